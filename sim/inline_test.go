@@ -24,7 +24,7 @@ func TestGoInlineNeedsNoEventIfProcessNeverBlocks(t *testing.T) {
 	require.Equal(t, uint64(1), k.Steps())
 }
 
-// countingTask is a Task that yields once and counts its completed runs.
+// countingTask is a ProcTask that yields once and counts its completed runs.
 type countingTask struct{ runs int }
 
 func (w *countingTask) Run(p *Proc) {

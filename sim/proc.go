@@ -27,7 +27,7 @@ type Proc struct {
 // ProcTask is the body of a process, as an alternative to a closure.
 type ProcTask interface{ Run(p *Proc) }
 
-// taskFunc adapts a function to the Task interface without allocating.
+// taskFunc adapts a function to the ProcTask interface without allocating.
 type taskFunc func(*Proc)
 
 func (fn taskFunc) Run(p *Proc) { fn(p) }
@@ -95,7 +95,7 @@ func (s *Scope) goTask(name string, task ProcTask) *Proc {
 // own. It must be the last thing a callback does. When called from a process or on a frozen scope, it behaves like Go.
 func (s *Scope) GoInline(name string, fn func(p *Proc)) { s.GoTaskInline(name, taskFunc(fn)) }
 
-// GoTaskInline is like GoInline but takes a Task. It does not allocate.
+// GoTaskInline is like GoInline but takes a ProcTask. It does not allocate.
 func (s *Scope) GoTaskInline(name string, task ProcTask) {
 	k := s.kernel
 	if k.runningProc != nil || !s.alive || s.frozen > 0 {

@@ -113,8 +113,8 @@ func (t *Trace) Events() []Event {
 	return t.decodedEvents
 }
 
-// SignificantEvents returns, in order, the events of level Story or Fault and the events that their Since fields refer to. In
-// a large run this is a small fraction of the trace.
+// SignificantEvents returns, in order, the events of level LevelSignificant or LevelFault and the events that their
+// Since fields refer to. In a large run this is a small fraction of the trace.
 func (t *Trace) SignificantEvents() []Event {
 	var ids []EventID
 	for id := EventID(1); id <= EventID(t.Len()); id++ {
@@ -167,7 +167,7 @@ func (t *Trace) RecordEtcdWrite(revision int64, id EventID) {
 }
 
 // EventOfRevision returns the event of the write that created the given revision, or 0 if there is none. It propagates causes
-// through the API: a component that reacts to an object calls Because(WriteOf(resourceVersion)).
+// through the API: a component that reacts to an object calls SetCause(EventOfRevision(resourceVersion)).
 func (t *Trace) EventOfRevision(revision int64) EventID {
 	if w := t.findWriteRange(revision, 0); w != nil {
 		return w.eventIDs[revision-w.firstRevision]

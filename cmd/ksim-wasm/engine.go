@@ -27,12 +27,12 @@ import (
 	"ksim/internal/ui/cockpit"
 )
 
-// pageRequest is a message from the page. Exactly one field is set, apart from the fields that qualify Open.
+// pageRequest is a message from the page. Exactly one field is set, apart from the fields that qualify ScenarioToOpen.
 type pageRequest struct {
 	ScenarioToOpen string            `json:"open"`    // scenario or moment to open, such as quorum-loss@7:12?seed=3
 	StudentID      string            `json:"student"` // ID of the student doing the drill
 	ExamName       string            `json:"exam"`    // name of the exam that the drill belongs to
-	Files          map[string]string `json:"files"`   // contents of the files that Open may refer to, by file name
+	Files          map[string]string `json:"files"`   // contents of the files that ScenarioToOpen may use, by name
 	ShowAsDemo     bool              `json:"watched"` // show the drill as a demonstration instead of starting it
 	Key            string            `json:"key"`     // key name as used by the terminal UI: esc, ctrl-c, $
 	InputText      string            `json:"text"`    // text that was typed or pasted in one piece
@@ -62,9 +62,9 @@ type pageReply struct {
 	ClipboardText string          `json:"copied,omitempty"` // text to copy to the clipboard
 	Quit          bool            `json:"left,omitempty"`   // the user has quit
 	ErrorMessage  string          `json:"wrong,omitempty"`  // error message of a failed request
-	PlaybackLink  string          `json:"of,omitempty"`     // the moment that Film was requested for
+	PlaybackLink  string          `json:"of,omitempty"`     // the moment that Playback was requested for
 	Playback      *pages.Playback `json:"film,omitempty"`
-	RunDigest     string          `json:"digest,omitempty"` // digest of the run that Film shows
+	RunDigest     string          `json:"digest,omitempty"` // digest of the run that Playback shows
 
 	Cluster        *clusterSummary          `json:"cluster,omitempty"` // summary of the cluster dump that was read
 	FailureOutcome *whatif.DisruptionResult `json:"case,omitempty"`    // result of the simulated failure

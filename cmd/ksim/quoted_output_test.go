@@ -20,8 +20,8 @@ import (
 	"ksim/internal/ui/studies"
 )
 
-// quotePattern matches the command output quoted in documents. Each quote is preceded by its source, in one of these
-// forms:
+// quotedOutputPattern matches the command output quoted in documents. Each quote is preceded by its source, in one of
+// these forms:
 //
 //	output of ksim run node-failure
 //	output of ksim run node-failure | sed -n '/NotReady/,/taint/p'
@@ -79,8 +79,8 @@ func topologyComparisonOutputs(t *testing.T) map[string]string {
 	return printed
 }
 
-// ownCluster is the file name that documents use for the reader's cluster dump, and realClusterDumpPath is the test file
-// substituted for it.
+// exampleDumpFileName is the file name that documents use for the reader's cluster dump, and realClusterDumpPath is the
+// test file substituted for it.
 const (
 	exampleDumpFileName = "cluster.yaml"
 	realClusterDumpPath = "../../internal/scenario/dump/testdata/cluster.yaml.gz"

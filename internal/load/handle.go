@@ -6,10 +6,10 @@ import "ksim/internal/scenario"
 // can reach the scenario with Unwrap while importers cannot.
 type ScenarioHandle struct{ parsedScenario *scenario.Scenario }
 
-// WrapScenario returns a Handle that holds the parsed scenario s.
+// WrapScenario returns a ScenarioHandle that holds the parsed scenario s.
 func WrapScenario(s *scenario.Scenario) ScenarioHandle { return ScenarioHandle{parsedScenario: s} }
 
-// UnwrapScenario returns the scenario in a value that embeds a Handle, or nil for a zero Handle.
+// UnwrapScenario returns the scenario in a value that embeds a ScenarioHandle, or nil for a zero ScenarioHandle.
 func UnwrapScenario(holder interface{ unwrap() *scenario.Scenario }) *scenario.Scenario {
 	return holder.unwrap()
 }

@@ -1,5 +1,5 @@
 // Package load finds scenarios and topologies by name or by path, and reads their files. The Go API and the commands
-// share it, so that a name means the same to both. Start reading at Find.
+// share it, so that a name means the same to both. Start reading at FindScenario.
 package load
 
 import (

@@ -55,7 +55,7 @@ type Scenario struct {
 	Remarks []string
 	// Dump is the state of the real cluster that this scenario copies, or nil for a newly built cluster.
 	Dump *dump.Dump
-	// Messages holds the recorded client messages parsed from Clients.
+	// Messages holds the recorded client messages parsed from RecordedClientTraffic.
 	Messages []*gateway.ClientMessage
 	// Text is the original text of the scenario file.
 	Text string
@@ -278,7 +278,7 @@ type ChoiceCondition struct{ Condition }
 // Window is a time interval, measured from the start of the scenario.
 type Window struct{ From, To time.Duration }
 
-// Expectation is an assertion about a run. Exactly one of Eventually, Always, Never, Finally and That is set.
+// Expectation is an assertion about a run. Exactly one of Eventually, Always, Never, Finally and HoldsAtTime is set.
 type Expectation struct {
 	Name                string         `yaml:"name" must:"be there" doc:"what is expected, as a sentence"`
 	Eventually          Condition      `yaml:"eventually" doc:"must become true; with between, first within that window"`
@@ -319,11 +319,12 @@ type Question struct {
 	Choices                  []Scalar `yaml:"choices" doc:"the answers to choose from"`
 	Answer                   *int     `yaml:"answer" doc:"the right choice, from 1"`
 	DemonstratingExpectation string   `yaml:"shown" doc:"the expectation that demonstrates this answer"`
-	// At and Holds let "ksim check" verify the answer: at time At, only the correct choice's condition may hold.
+	// At and ChoiceConditions let "ksim check" verify the answer: at time At, only the correct choice's condition may
+	// hold.
 	At               *time.Duration    `yaml:"at" doc:"the moment asked about, counted from the beginning of the step"`
 	ChoiceConditions []ChoiceCondition `yaml:"holds" doc:"for each choice, a condition that holds then if it is right; ~ if there is none"`
 	// ChoiceTimes is used by questions that ask when something happens. The correct choice must be the one closest to the time
-	// at which the Shown expectation is met.
+	// at which the DemonstratingExpectation expectation is met.
 	ChoiceTimes []*time.Duration `yaml:"times" doc:"for each choice, the time that it names; ~: none, as for never"`
 	// ChoiceOutputPatterns is used by questions that ask what a command prints.
 	ChoiceOutputPatterns []Scalar `yaml:"prints" doc:"for each choice, what its step prints if it is right: a regular expression"`

@@ -25,7 +25,8 @@ const (
 	OverrideKeepAll OverrideMode = iota
 	// OverrideDropExpectations drops the title, lesson and all expectations, so a run can neither pass nor fail.
 	OverrideDropExpectations
-	// OverrideKeepExpectations is like Variant but keeps the expectations and the steps' names and expected results.
+	// OverrideKeepExpectations is like OverrideDropExpectations but keeps the expectations and the steps' names and
+	// expected results.
 	OverrideKeepExpectations
 )
 

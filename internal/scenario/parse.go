@@ -17,8 +17,8 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Source is an unparsed scenario file. Name is used in error messages, and Open reads files from the scenario's
-// directory; Open is nil if there is no such directory.
+// Source is an unparsed scenario file. Name is used in error messages, and ReadFile reads files from the scenario's
+// directory; ReadFile is nil if there is no such directory.
 type Source struct {
 	Name     string
 	Data     []byte

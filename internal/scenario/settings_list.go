@@ -13,7 +13,7 @@ import (
 // Setting describes a value that --set can refer to by name.
 type Setting struct {
 	Name        string
-	Value       string // the value in this scenario, in --set syntax; empty if Fixed is true
+	Value       string // the value in this scenario, in --set syntax; empty if ReadOnly is true
 	Description string
 	ReadOnly    bool // true if the setting cannot be changed; Description then explains why
 }

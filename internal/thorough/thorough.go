@@ -1,7 +1,7 @@
-// Package thorough controls how exhaustively tests run. By default, `go test ./...` takes less than two minutes because
+// Package thorough controls how exhaustively tests run. By default, `go test ./...` takes only a few minutes because
 // it skips slow tests and samples large families of similar cases. CI runs everything with KSIM_TESTS=all go test ./...
 //
-// Start reading at Skip.
+// Start reading at SkipUnlessFullSuite.
 package thorough
 
 import (

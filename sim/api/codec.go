@@ -162,7 +162,7 @@ func extractProtobufMessage(r *Resource, value []byte) ([]byte, error) {
 // the input bytes.
 //
 // A real API server applies defaults on every read. Values written by simulated servers are already defaulted, so the
-// codec skips that step until Admit has seen a value that lacks defaults.
+// codec skips that step until ValidateDirectWrite has seen a value that lacks defaults.
 type Codec struct {
 	// cache indexed by revision modulo its length; a newer revision evicts an older one
 	cache                 []decodeCacheEntry

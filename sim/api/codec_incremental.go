@@ -24,7 +24,7 @@ func (c *Codec) decodeIncremental(r *Resource, value []byte, modRevision int64, 
 	if _, typed := before.Object.(protoMessage); !typed || err != nil || oldErr != nil {
 		return Decode(r, value, modRevision)
 	}
-	if r == StatefulSets { // completeDecoded mutates nested StatefulSet fields, so versions cannot share memory
+	if r == StatefulSets { // setTypeMetaAndRevision mutates nested StatefulSet fields, so versions cannot share memory
 		return Decode(r, value, modRevision)
 	}
 	obj := r.New()

@@ -137,7 +137,7 @@ func RevisionHash(data []byte, collisionCount *int32) string {
 // IsDefaultStorageClassAnnotation).
 const DefaultClassAnnotation = "storageclass.kubernetes.io/is-default-class"
 
-// ClaimProtection and PVProtectionFinalizer are the finalizers that block the deletion of in-use PVCs and PVs
+// PVCProtectionFinalizer and PVProtectionFinalizer are the finalizers that block the deletion of in-use PVCs and PVs
 // (pkg/volume/util PVCProtectionFinalizer, PVProtectionFinalizer, v1.36).
 const (
 	PVCProtectionFinalizer = "kubernetes.io/pvc-protection"

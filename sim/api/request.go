@@ -144,8 +144,8 @@ type Response struct {
 	// Release is the release of the responding API server. It stands in for discovery data: which types are served, and
 	// in which versions.
 	Release *Release
-	// In response to Request.IsDiscovery, Custom lists every served version of every custom resource. Syncing is true if the
-	// server has not yet been able to read the CRDs.
+	// In response to Request.IsDiscovery, CustomResources lists every served version of every custom resource.
+	// CRDsNotSynced is true if the server has not yet been able to read the CRDs.
 	CustomResources []*Resource
 	CRDsNotSynced   bool
 	// WatchCacheObjectCounts holds the number of objects in each watch cache, keyed by names such as jobs.batch. It is set for

@@ -121,8 +121,8 @@ func (r *Resource) missingOperatorNote(name string) string {
 	}
 }
 
-// UnmodeledWarningFor is like Warning for a specific object. It also covers the webhook and custom resource behavior that ksim
-// omits.
+// UnmodeledWarningFor is like UnmodeledWarning for a specific object. It also covers the webhook and custom resource
+// behavior that ksim omits.
 func (r *Resource) UnmodeledWarningFor(obj Object) string {
 	var conditional []string
 	switch o := obj.(type) {

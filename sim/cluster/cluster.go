@@ -110,8 +110,8 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	return c, nil
 }
 
-// bootMin and maxBootDuration bound the time from power-on until a machine's services start. An estimate for a small server or
-// VM; not measured.
+// minBootDuration and maxBootDuration bound the time from power-on until a machine's services start. An estimate for a
+// small server or VM; not measured.
 const (
 	minBootDuration = 20 * time.Second
 	maxBootDuration = 30 * time.Second

@@ -66,7 +66,7 @@ type groundTruth struct {
 	etcdLeaderIndex    int // index in members of that cluster's leader, or -1
 	clusterName        string
 	etcd               truth.Etcd        // cached result of Etcd
-	etcdCacheVersion   uint64            // the EtcdState change count when etcd was cached
+	etcdCacheVersion   uint64            // the CategoryEtcdState change count when etcd was cached
 	memberEntryBuffer  []etcdMemberEntry // buffer reused by etcdMemberEntries
 	machineBuf         []truth.Machine
 	apiServerReadiness []truth.APIServerReadiness

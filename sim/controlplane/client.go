@@ -15,7 +15,7 @@ import (
 
 // Models client-go's REST client (rest/request.go, rest/with_retry.go, v0.36): one connection per address for all
 // requests and watches, errors that include the request URL, up to ten retries of responses with Retry-After, retries
-// of reads after a broken connection, and rate limits (see Throttled). Leaves out: warnings.
+// of reads after a broken connection, and rate limits (see WithRateLimit). Leaves out: warnings.
 
 const (
 	// maxRetries is the maximum number of retries per request (client-go rest/request.go NewRequest, v0.36).

@@ -47,7 +47,7 @@ func (f *Flags) DeclareIgnored(names ...string) {
 	f.ignoredValueFlags = append(f.ignoredValueFlags, names...)
 }
 
-// DeclareIgnoredBools is like Accept, for flags that take no value.
+// DeclareIgnoredBools is like DeclareIgnored, for flags that take no value.
 func (f *Flags) DeclareIgnoredBools(names ...string) {
 	f.ignoredBoolFlags = append(f.ignoredBoolFlags, names...)
 }
@@ -85,8 +85,8 @@ func (f *Flags) Names() (modelled, accepted []string) {
 	return modelled, accepted
 }
 
-// AddValidator registers a check of the given flags, which Problems runs when flags are validated before a simulation. The
-// component also validates the values when it uses them, and exits as the real one does.
+// AddValidator registers a check of the given flags, which ReportValidationErrors runs when flags are validated before
+// a simulation. The component also validates the values when it uses them, and exits as the real one does.
 func (f *Flags) AddValidator(check func() error, flags ...string) {
 	f.validators = append(f.validators, flagValidator{check, flags})
 }

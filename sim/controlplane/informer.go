@@ -105,7 +105,7 @@ func (inf *Informer[T]) AddHandler(h InformerHandler[T]) {
 	inf.kernel.SetCause(cause)
 }
 
-// HandleAny is like Handle for a handler of untyped objects. OnAdd, OnUpdate and OnDelete must all be set.
+// HandleAny is like AddHandler for a handler of untyped objects. OnAdd, OnUpdate and OnDelete must all be set.
 func (inf *Informer[T]) HandleAny(h InformerHandler[api.Object]) {
 	inf.AddHandler(InformerHandler[T]{OnAdd: func(object T) { h.OnAdd(object) },
 		OnUpdate: func(old, object T) { h.OnUpdate(old, object) },

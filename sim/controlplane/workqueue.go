@@ -11,7 +11,7 @@ import (
 
 // RetryRateLimits determines how long a WorkQueue waits before retrying a failed key.
 type RetryRateLimits struct {
-	BaseDelay, MaxDelay time.Duration // the per-key delay is Base * 2^failures, capped at Max
+	BaseDelay, MaxDelay time.Duration // the per-key delay is BaseDelay * 2^failures, capped at MaxDelay
 	// minimum interval between retries across all keys once Burst is used up; 0 means no limit
 	TokenRefillInterval time.Duration
 	Burst               int64

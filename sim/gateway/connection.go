@@ -18,7 +18,7 @@ type Connection struct {
 	clients                 *Clients
 	handler                 Handler
 	calls                   []*Call     // calls in progress, oldest first
-	userActionStartEvent    sim.EventID // trace event of the first request in the connection's latest Change
+	userActionStartEvent    sim.EventID // trace event of the first request in the connection's latest UserAction
 	lastMutationTime        sim.Time    // time of the connection's most recent mutating request
 	awaitingServerHandshake bool        // the server has accepted the connection but is not serving yet
 }
@@ -53,8 +53,8 @@ func (c *Connection) notifyConnected(err error) {
 	}
 }
 
-// DelayHandshake lets a Protocol delay the client's handshake until the returned function is called. In the meantime, a
-// client with several endpoints uses the others.
+// DelayHandshake lets a ProtocolFunc delay the client's handshake until the returned function is called. In the
+// meantime, a client with several endpoints uses the others.
 func (c *Connection) DelayHandshake() (done func()) {
 	c.awaitingServerHandshake = true
 	return func() {
@@ -130,7 +130,7 @@ type Call struct {
 	Trailer        Header         // sent to the client when the handler returns
 	connection     *Connection
 	scope          *sim.Scope
-	bodyMessages   *sim.Queue[*ClientMessage] // Send and Finish messages of a streaming request; nil once the body is complete
+	bodyMessages   *sim.Queue[*ClientMessage] // body messages of a streaming request; nil once the body is complete
 }
 
 func (c *Call) receive(m *ClientMessage) {
@@ -146,7 +146,7 @@ func (c *Call) end() {
 	c.scope.Kill("the call has ended")
 }
 
-// clientTransport returns the Peer that receives the response, or nil if there is none.
+// clientTransport returns the ClientTransport that receives the response, or nil if there is none.
 func (c *Call) clientTransport() ClientTransport {
 	if !c.scope.Alive() {
 		return nil
@@ -214,8 +214,8 @@ type UserAction struct {
 	Summary string // for example, "kubectl: delete pod/default/web"
 }
 
-// minGapBetweenUserActions is how long a connection must go without a mutating request before the next one starts a new Change. A
-// heuristic: it exceeds the 2s between leader election Lease renewals, which are not user actions.
+// minGapBetweenUserActions is how long a connection must go without a mutating request before the next one starts a new
+// UserAction. A heuristic: it exceeds the 2s between leader election Lease renewals, which are not user actions.
 const minGapBetweenUserActions = 5 * time.Second
 
 // TraceMutatingRequest emits a trace event for a mutating request and makes it the cause of what follows. request is a short

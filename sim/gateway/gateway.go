@@ -1,14 +1,14 @@
 // Package gateway lets real programs such as kubectl, etcdctl or an operator use the simulated cluster.
 //
-// Everything such a client does arrives as a Message: connecting, sending an HTTP request, sending more data, canceling
-// the request, or closing the connection. Messages are plain data, so a run can record them and replay them without a
-// network. Each real connection is backed by a simulated one from the administrator's machine, so it goes through the
-// same load balancer and is subject to the same faults as any simulated client.
+// Everything such a client does arrives as a ClientMessage: connecting, sending an HTTP request, sending more data,
+// canceling the request, or closing the connection. Messages are plain data, so a run can record them and replay them
+// without a network. Each real connection is backed by a simulated one from the administrator's machine, so it goes
+// through the same load balancer and is subject to the same faults as any simulated client.
 //
-// A Protocol translates real requests into simulated ones and encodes the responses: kubeapi for the Kubernetes API,
-// etcdapi for etcd's gRPC API. Sockets, TLS and the wall clock are handled in internal/live/serve.
+// A ProtocolFunc translates real requests into simulated ones and encodes the responses: kubeapi for the Kubernetes
+// API, etcdapi for etcd's gRPC API. Sockets, TLS and the wall clock are handled in internal/live/serve.
 //
-// A run depends only on the messages and their times, never on the Peer that receives the responses.
+// A run depends only on the messages and their times, never on the ClientTransport that receives the responses.
 //
 // Start reading at Clients.Receive.
 package gateway
@@ -44,7 +44,7 @@ const (
 // Port is a simulated address that real clients can dial.
 type Port struct {
 	Machine string // the machine that serves the port, or "" for a load balancer
-	API     string // Kubernetes or Etcd
+	API     string // KubernetesAPI or EtcdAPI
 	Address string // for example, lb-1:6443
 }
 
@@ -74,14 +74,14 @@ type ClientMessage struct {
 	At         time.Duration // time since the start of the run
 	Action     MessageAction
 	Connection int // connection number, starting at 1
-	Call       int // call number within the connection, starting at 1; 0 for Connect and Close
+	Call       int // call number within the connection, starting at 1; 0 for ActionConnect and ActionClose
 
-	API, Address string // for Connect: Kubernetes or Etcd, and a simulated address such as lb-1:6443
+	API, Address string // for ActionConnect: KubernetesAPI or EtcdAPI, and a simulated address such as lb-1:6443
 
-	Method, URL      string // for Request: the HTTP method, and the path with its query
-	Header           Header // for Request: the HTTP header
-	HasStreamingBody bool   // for Request: the body is incomplete and continues in Send messages
-	Body             string // for Request and Send: the body data
+	Method, URL      string // for ActionRequest: the HTTP method, and the path with its query
+	Header           Header // for ActionRequest: the HTTP header
+	HasStreamingBody bool   // for ActionRequest: the body is incomplete and continues in ActionSendBody messages
+	Body             string // for ActionRequest and ActionSendBody: the body data
 }
 
 // Header holds HTTP header values by canonical name, such as Content-Type.

@@ -12,7 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// recordedMessage is the JSON form of a Message in a recording. A body that is not printable text is stored in Binary.
+// recordedMessage is the JSON form of a ClientMessage in a recording. A body that is not printable text is stored in
+// BinaryBody.
 type recordedMessage struct {
 	At         string        `json:"at"`
 	Action     MessageAction `json:"does"`
@@ -75,8 +76,8 @@ func ReadRecording(text string, ports []Port) (messages []*ClientMessage, err er
 	return messages, nil
 }
 
-// openingMessagesByCall maps a (connection, call) number pair to the Connect or Request message that opened it. Entries are
-// never removed, because a real client may send a final message after the end.
+// openingMessagesByCall maps a (connection, call) number pair to the ActionConnect or ActionRequest message that opened
+// it. Entries are never removed, because a real client may send a final message after the end.
 type openingMessagesByCall map[[2]int]*ClientMessage
 
 // add records m. It returns an error if m reuses a number or refers to a connection or call that no earlier line

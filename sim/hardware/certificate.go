@@ -101,7 +101,7 @@ func CertificateRequestPEM(subject string) []byte {
 var ErrNoCertificateRequest = errors.New("PEM block type must be CERTIFICATE REQUEST")
 
 // ParseCertificateRequest returns the subject of a CSR created by CertificateRequestPEM or by the real openssl. It returns
-// ErrNoRequest if the file contains no CSR, or a parse error if the CSR is malformed.
+// ErrNoCertificateRequest if the file contains no CSR, or a parse error if the CSR is malformed.
 func ParseCertificateRequest(file []byte) (subject string, err error) {
 	text := string(file)
 	if _, rest, plain := strings.Cut(text, csrPEMHeader+"Subject: CN="); plain {

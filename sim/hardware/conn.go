@@ -91,7 +91,7 @@ type Conn struct {
 	onClose          func(error)
 	bufferedFrames   []frame // frames that arrived before a receiver was set
 	err              error
-	quiescedPinger   quiescedChecker      // the pinger to resume when the connection may fail; see Quiesce
+	quiescedPinger   quiescedChecker      // the pinger to resume when the connection may fail; see QuiescePings
 	retransmission   *retransmitState     // nil unless sent data is unacknowledged
 	partitionStall   *partitionStall      // nil unless a partition is blocking the connection
 	floatingIPState  *floatingIPConnState // nil unless the dialed address is a floating IP
@@ -208,7 +208,7 @@ func (c *Conn) WouldGoUnacknowledged() bool {
 func (c *Conn) Send(msg any) { c.send(frame{payload: msg}) }
 
 // SendNoOpMessage simulates sending a message that has no effect on the receiver. Later messages cannot overtake it, but it
-// schedules no event and does not update Received.
+// schedules no event and does not update LastReceivedAt.
 func (c *Conn) SendNoOpMessage() {
 	if !c.closed && !c.peer.closed && (c.net.cutLinkCount == 0 || !c.isStalledByPartition()) {
 		c.advancePeerArrivalTime()

@@ -15,7 +15,7 @@ import (
 // refused if the machine is up and nothing is listening. If there is no response, the SYN is retransmitted after 1, 1,
 // 1, 1, 1, 2, 4, 8 ... s (Linux 6.5 and later: net.ipv4.tcp_syn_linear_timeouts 4) until the timeout expires
 // (ErrDialTimeout) or 131 s have passed (ErrConnectTimedOut). Dialing an unassigned address also gets no response,
-// unless the address is in a subnet routed to a machine (see Route), which gives ErrUnreachable.
+// unless the address is in a subnet routed to a machine (see AddSubnetRoute), which gives ErrUnreachable.
 func (p *Process) Dial(addr string, timeout time.Duration, done func(*Conn, error)) (cancel func()) {
 	return p.dial(addr, timeout, nil, done).cancel
 }
@@ -65,7 +65,7 @@ type pendingDial struct {
 	podIP               string      // the pod IP routed through the destination machine; "" for the machine's own address
 	destinationPort     int
 	forwardedByFirstHop bool // the first destination machine has already forwarded the connection
-	// why the last SYN was dropped: by the packet filter, by a Steering, or because the pod is gone
+	// why the last SYN was dropped: by the packet filter, by a BackendSelector, or because the pod is gone
 	dropCause          sim.EventID
 	currentAddressDial *pendingDial // for a name with DNS records, the dial of the address currently being tried
 	attempts           int

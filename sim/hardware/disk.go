@@ -204,7 +204,7 @@ func (d *Disk) WriteFileSync(path string, data []byte) error {
 	return d.WriteSync(path, FileBytes(data))
 }
 
-// WriteSync is like WriteFileSync but takes any Content.
+// WriteSync is like WriteFileSync but takes any FileContent.
 func (d *Disk) WriteSync(path string, content FileContent) error {
 	return d.write(path, content, writeSync)
 }

@@ -13,7 +13,7 @@ type RecordLog struct {
 
 	disk          *Disk
 	chunks        [][]any // records in chunks of logChunkSize (or as passed to Replace), so that growth never copies
-	freeChunks    [][]any // chunks emptied by Release, kept for reuse
+	freeChunks    [][]any // chunks emptied by DiscardUnneeded, kept for reuse
 	length        int
 	syncedRecords int
 	dirtySince    time.Duration // machine run time at which the oldest unsynced record was appended

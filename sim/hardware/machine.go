@@ -41,7 +41,7 @@ type Datacenter struct {
 	changedProcessesBuffer []*Process
 	onChange               func()
 	quiescedCheckers       []quiescedChecker
-	lastCheckerWakeTime    sim.Time // time of the most recent call to Wake
+	lastCheckerWakeTime    sim.Time // time of the most recent call to WakePeriodicCheckers
 
 	subnetPrefixLengths []int // the distinct prefix lengths in subnets
 	flowFilter          func(Flow) (passes bool, by sim.EventID)
@@ -89,7 +89,7 @@ func New(k *sim.Kernel, config NetworkConfig) *Datacenter {
 // Kernel returns the simulation kernel.
 func (d *Datacenter) Kernel() *sim.Kernel { return d.kernel }
 
-// OnChange sets the callback that runs whenever the result of Changes or Changed may differ from before.
+// OnChange sets the callback that runs whenever the result of ChangeCount or TakeChangedProcesses may differ from before.
 func (d *Datacenter) OnChange(fn func()) { d.onChange = fn }
 
 // ChangeCount returns a counter of changes to power state and processes, for observers. As long as it is unchanged, so are

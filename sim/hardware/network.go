@@ -158,8 +158,8 @@ func (d *Datacenter) Isolate(m *Machine) {
 // Isolated reports whether the machine is isolated.
 func (m *Machine) Isolated() bool { return m.isolated }
 
-// CutLink drops all packets in one direction between two machines until Heal. If reject is true, connections are reset and
-// refused instead.
+// CutLink drops all packets in one direction between two machines until HealNetwork. If reject is true, connections are
+// reset and refused instead.
 func (d *Datacenter) CutLink(from, to *Machine, reject bool) {
 	if from == to {
 		return

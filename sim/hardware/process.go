@@ -154,7 +154,7 @@ func (p *Process) NotifyObservableStateChanged() {
 	}
 }
 
-// ObservableState returns the value set by Publish, or nil once the process has exited.
+// ObservableState returns the value set by SetObservableState, or nil once the process has exited.
 func (p *Process) ObservableState() any {
 	if !p.alive {
 		return nil
@@ -274,7 +274,7 @@ func (p *Process) Signal(sig Signal) {
 	}
 }
 
-// Mount maps the file or directory Host on the machine to Path inside a container.
+// Mount maps the file or directory HostPath on the machine to Path inside a container.
 type Mount struct{ Path, HostPath string }
 
 // SetContainerRoot gives the process a container's file system: the given mounts, with all other paths under the host directory

@@ -8,9 +8,9 @@ import (
 )
 
 // Health checks of an idle cluster always give the same result, so a checker can quiesce: it skips its checks, just as
-// pings are elided on a healthy connection. Anything that could change the result calls Wake, which resumes the checks.
-// That includes power changes, process starts, exits and signals, network and disk faults, and etcd state changes such
-// as elections.
+// pings are elided on a healthy connection. Anything that could change the result calls WakePeriodicCheckers, which
+// resumes the checks. That includes power changes, process starts, exits and signals, network and disk faults, and etcd
+// state changes such as elections.
 
 // PeriodicChecker is a periodic check that can be suspended while the cluster is idle.
 type PeriodicChecker interface {
@@ -24,8 +24,8 @@ type quiescedChecker struct {
 	cause   sim.EventID
 }
 
-// quiesceDelayAfterWake is how long checkers stay active after the most recent Wake. A heuristic: by then any consequence, such as
-// an election, has either finished or caused another Wake.
+// quiesceDelayAfterWake is how long checkers stay active after the most recent WakePeriodicCheckers. A heuristic: by
+// then any consequence, such as an election, has either finished or caused another WakePeriodicCheckers.
 const quiesceDelayAfterWake = 10 * time.Second
 
 // maxLatencyForQuiescing is the highest packet or fsync latency at which checkers may quiesce. A heuristic: above it, a check
@@ -33,7 +33,7 @@ const quiesceDelayAfterWake = 10 * time.Second
 const maxLatencyForQuiescing = 50 * time.Millisecond
 
 // TryQuiesceChecker reports whether a checker whose check has just succeeded may skip its checks. If so, c.Resume is called on
-// the next Wake.
+// the next WakePeriodicCheckers.
 func (d *Datacenter) TryQuiesceChecker(c PeriodicChecker) bool {
 	if d.kernel.Now().Sub(d.lastCheckerWakeTime) < quiesceDelayAfterWake || d.net.cutLinkCount > 0 || len(d.net.faults) > 0 || d.net.hasHighLatency() ||
 		slices.ContainsFunc(d.machines, (*Machine).isDiskFullOrSlow) {
@@ -43,7 +43,7 @@ func (d *Datacenter) TryQuiesceChecker(c PeriodicChecker) bool {
 	return true
 }
 
-// ResumeCheckerOnWake registers c.Resume to be called once, on the next Wake.
+// ResumeCheckerOnWake registers c.Resume to be called once, on the next WakePeriodicCheckers.
 func (d *Datacenter) ResumeCheckerOnWake(c PeriodicChecker) {
 	d.quiescedCheckers = append(d.quiescedCheckers, quiescedChecker{c, d.kernel.Cause()})
 }

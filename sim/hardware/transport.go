@@ -70,7 +70,7 @@ type clientConn struct {
 	readIdleTimeout, pingTimeout time.Duration // copied from the TransportConfig
 }
 
-// ResponseHandler receives the results of a request. Message is called for each message of a stream, and Ended is
+// ResponseHandler receives the results of a request. OnMessage is called for each message of a stream, and OnEnd is
 // called once with the outcome described at Transport.Start.
 type ResponseHandler interface {
 	OnMessage(msg any)
@@ -124,7 +124,7 @@ func (t *Transport) endpointFor(addr string) *transportEndpoint {
 }
 
 // StartWithoutDeadline sends a request with no deadline. The handler is called in the process's scope, and never after Cancel. x
-// provides the storage for the request; it must be a new or finished Exchange.
+// provides the storage for the request; it must be a new or finished ClientRequest.
 func (t *Transport) StartWithoutDeadline(x *ClientRequest, addr string, req any, handler ResponseHandler) {
 	h := t.endpointFor(addr)
 	*x = ClientRequest{endpoint: h, payload: req, handler: handler, began: t.process.Kernel().Now()}
@@ -196,7 +196,7 @@ func (h *transportEndpoint) dial(call *ClientRequest) {
 	h.latestDial = t.process.dial(h.addr, t.config.DialTimeout, t.config.OnDialRouted, func(conn *Conn, err error) {
 		switch {
 		case err != nil:
-			if call.id == number && h.stopWaiting(call) { // skip an Exchange that has been reused for another request
+			if call.id == number && h.stopWaiting(call) { // skip a ClientRequest that has been reused
 				call.finish(nil, err)
 			}
 		case h.currentConn != nil:
@@ -316,7 +316,7 @@ func (cc *clientConn) end(err error) {
 	calls := cc.calls
 	cc.calls = nil
 	for _, call := range calls {
-		if call.value.conn == cc && call.value.id == call.id { // skip an Exchange that has been reused for another request
+		if call.value.conn == cc && call.value.id == call.id { // skip a ClientRequest that has been reused
 			call.value.finish(nil, err)
 		}
 	}

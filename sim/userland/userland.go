@@ -2,7 +2,7 @@
 //
 // It knows about a machine and its files, but not about clusters.
 //
-// Start reading at Find.
+// Start reading at FindProgram.
 package userland
 
 import (

@@ -274,7 +274,7 @@ func TestMaintenanceOfAllWorkers(t *testing.T) {
 	}
 }
 
-// TestCELConditionsOnResults checks CEL conditions that are evaluated over the fields of a Case.
+// TestCELConditionsOnResults checks CEL conditions that are evaluated over the fields of a DisruptionResult.
 func TestCELConditionsOnResults(t *testing.T) {
 	c := &whatif.DisruptionResult{Lost: "zone/a", BlockedDrains: []whatif.BlockedEviction{},
 		Workloads: []whatif.DegradedWorkload{{Name: "deployment/shop/web", Wanted: 3, Lowest: 1, Below: 352.2}}}

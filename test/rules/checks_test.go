@@ -1,6 +1,6 @@
 package rules_test
 
-// This file implements the checks for the rules that are listed in laws_test.go.
+// This file implements the checks for the rules that are listed in rules_test.go.
 
 import (
 	"fmt"

@@ -7,8 +7,8 @@
 // The package never overrides a user's GOGC or GOMEMLIMIT. The collection threshold grows with the live heap, so a run
 // that needs more than the budget slows down but is never terminated.
 //
-// The package does nothing until Enable is called, which importing package tuned does. Code that runs simulations must
-// call CollectIfNeeded periodically, from any goroutine.
+// The package does nothing until EnableGCTuning is called, which importing package tuned does. Code that runs
+// simulations must call CollectIfNeeded periodically, from any goroutine.
 //
 // Start reading at GCTuner.
 package memory
@@ -35,7 +35,7 @@ const (
 	heapObjectsMetric    = "/memory/classes/heap/objects:bytes"
 )
 
-// gcTuningEnabled is set by Enable, before main starts.
+// gcTuningEnabled is set by EnableGCTuning, before main starts.
 var gcTuningEnabled bool
 
 // EnableGCTuning lets this package tune the process's garbage collector, unless the user has set GOGC or GOMEMLIMIT. It must be
@@ -56,7 +56,7 @@ type GCTuner struct {
 	limit  uint64 // the heap size that triggers a collection; 0 means never
 }
 
-// NewGCTuner returns a GCTuner for a heap budget in bytes. The GCTuner does nothing unless Enable was called.
+// NewGCTuner returns a GCTuner for a heap budget in bytes. The GCTuner does nothing unless EnableGCTuning was called.
 func NewGCTuner(budget int) *GCTuner {
 	k := &GCTuner{budget: uint64(budget)}
 	if gcTuningEnabled {

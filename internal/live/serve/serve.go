@@ -2,11 +2,11 @@
 // operator can use it.
 //
 // Each API server, the load balancer and each etcd member gets a port on 127.0.0.1 that requires TLS and a client
-// certificate. Incoming traffic is converted to gateway.ClientMessage values, which the session records as actions. This
-// package handles only HTTP; the Kubernetes and etcd APIs are implemented in sim/gateway.
+// certificate. Incoming traffic is converted to gateway.ClientMessage values, which the session records as actions.
+// This package handles only HTTP; the Kubernetes and etcd APIs are implemented in sim/gateway.
 //
-// Only the goroutine that calls Run or Deliver accesses the session. Network goroutines communicate with it through
-// unbounded queues, so a slow client never blocks the simulation.
+// Only the goroutine that calls Run or DeliverClientMessages accesses the session. Network goroutines communicate with
+// it through unbounded queues, so a slow client never blocks the simulation.
 //
 // Start reading at Listen, then Server.Run.
 package serve
@@ -46,8 +46,8 @@ type Server struct {
 }
 
 // Listen opens the ports of a session and writes a kubeconfig and etcd's certificates to folder. If folder is "", it
-// uses a temporary directory that Close removes. Clients are served only during calls to Run or Deliver. Listen fails
-// if a port cannot be opened or the directory cannot be written.
+// uses a temporary directory that Close removes. Clients are served only during calls to Run or DeliverClientMessages.
+// Listen fails if a port cannot be opened or the directory cannot be written.
 func Listen(f *session.Session, folder string) (*Server, error) {
 	s := &Server{session: f, inbox: newMailbox[func()](), connections: map[int]*connection{}, listener: newQueueListener(),
 		Ports: clusterPorts(f.Scenario.Spec)}
@@ -136,7 +136,7 @@ func (s *Server) forwardToSession(c *connection, m *gateway.ClientMessage) {
 		if m.Action == gateway.ActionConnect {
 			c.simulationRun = s.currentRun
 		}
-		// resetAll misses a connection that its client has just closed
+		// resetAllConnections misses a connection that its client has just closed
 		if !c.simulatedConnLost && c.simulationRun == s.currentRun {
 			s.session.ReceiveClientMessage(m)
 		}

@@ -71,9 +71,9 @@ func (s *Session) Interrupt() (command string) {
 }
 
 // RunBlockingCommand runs a command at a prompt, where time is otherwise paused. The command starts when the previous one has
-// exited, and Enter advances time until it exits too. If stop is not nil, it is called after each event and reports
-// whether Ctrl-C was pressed. A line from a saved session carries its own input and Ctrl-C; if it also has a time, it
-// starts at that time and Enter does not wait for it.
+// exited, and RunBlockingCommand advances time until it exits too. If stop is not nil, it is called after each event
+// and reports whether Ctrl-C was pressed. A line from a saved session carries its own input and Ctrl-C; if it also has
+// a time, it starts at that time and RunBlockingCommand does not wait for it.
 func (s *Session) RunBlockingCommand(line runner.RecordedCommand, stop func() bool) {
 	s.invalidateForecast()
 	a := Action{RecordedCommand: line, Blocking: line.At == nil}

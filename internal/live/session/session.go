@@ -64,7 +64,7 @@ type Session struct {
 	CurrentBranch    *Branch // the active branch
 	ClockRunning     bool    // the clock is running, so the advice may be a few seconds old
 	options          Options
-	baselineDiff     *story.BaselineDiff // the comparison with the unmodified scenario; nil until Differences is called
+	baselineDiff     *story.BaselineDiff // comparison with the unmodified scenario, cached by DifferencesFromBaseline
 	savedAs          string              // the file that the session was last saved to; "" if there is none
 	otherBranches    []*Branch           // the inactive branches, in the order in which the user left them
 	redoStack        []*Branch           // the redo stack: Redo returns to the end of the last branch in it

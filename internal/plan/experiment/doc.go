@@ -9,5 +9,5 @@
 //
 // The package never contacts a real cluster; it only reads and writes text.
 //
-// Start reading at Timeline, then Predict and Verify.
+// Start reading at Timeline, then PredictTimeline and Verify.
 package experiment

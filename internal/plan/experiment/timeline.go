@@ -47,7 +47,7 @@ type TimelineEntry struct {
 	ID            string         `yaml:"id"`
 	Event         string         `yaml:"event"`
 	Subject       string         `yaml:"of"`
-	AfterEntryID  string         `yaml:"after"` // ID of the entry from which In is measured; empty means from the step
+	AfterEntryID  string         `yaml:"after"` // the entry from which ExpectedDelay is measured; empty means the step
 	ExpectedDelay *time.Duration `yaml:"in"`    // the expected delay; nil means any time
 	Probe         string         `yaml:"probe"`
 	Metric        string         `yaml:"figure" oneof:"longestOutage|lastFailure|p50Rise|p90Rise"`

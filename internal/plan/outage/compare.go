@@ -78,7 +78,7 @@ func compareTopologyPairs(results []*Result) []Comparison {
 	return all
 }
 
-// verdict returns Outcome, but distinguishes comparisons that are inconclusive because of common-cause failures.
+// verdict returns Says, but distinguishes comparisons that are inconclusive because of common-cause failures.
 func (c *Comparison) verdict() Verdict {
 	if c.CommonCauseNote != "" {
 		return verdictDependsOnCommonCauses

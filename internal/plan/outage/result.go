@@ -79,15 +79,15 @@ type DowntimeContribution struct {
 	isCommonCause bool // true if the set includes a common-cause failure
 }
 
-// AnnualDowntime is the expected downtime in minutes per year. The total is the sum of Settled, Failover and Planned.
+// AnnualDowntime is the expected downtime in minutes per year. The total is the sum of SteadyState, Failover and Planned.
 type AnnualDowntime struct {
 	SteadyState float64 `json:"settled"` // steady-state downtime, which lasts until the failed units are repaired
 	// transient downtime after a failure or recovery, until the cluster has settled
 	Failover float64 `json:"failover"`
 	Planned  float64 `json:"planned"` // downtime caused by upgrades and reboots
-	// the portion of Settled and Failover that is due to common-cause failures
+	// the portion of SteadyState and Failover that is due to common-cause failures
 	CommonCause    float64 `json:"common"`
-	ConfidenceLow  float64 `json:"low"` // Low and High bound the 95% confidence interval of the total
+	ConfidenceLow  float64 `json:"low"` // ConfidenceLow and ConfidenceHigh bound the 95% confidence interval of the total
 	ConfidenceHigh float64 `json:"high"`
 	// upper bound on the downtime from more simultaneous failures than were simulated
 	UnsimulatedUpperBound float64 `json:"notCovered"`

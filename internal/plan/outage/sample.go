@@ -110,9 +110,9 @@ type ExtraRunBudget struct {
 	interimAnalysesDone int
 }
 
-// maxAnalyses is the number of interim analyses: one after the initial runs and one after each batch of extra runs.
-// Each is an opportunity for equal topologies to differ by chance. maxSeedGrowthFactor is a heuristic: each batch at most
-// quadruples the number of seeds.
+// maxInterimAnalyses is the number of interim analyses: one after the initial runs and one after each batch of extra
+// runs. Each is an opportunity for equal topologies to differ by chance. maxSeedGrowthFactor is a heuristic: each batch
+// at most quadruples the number of seeds.
 const (
 	maxInterimAnalyses  = 4
 	maxSeedGrowthFactor = 4

@@ -12,8 +12,9 @@ import (
 )
 
 // Study measures the downtime of one topology due to failures and planned maintenance. The caller executes the runs
-// that Next returns, passes each Observation to StudyRun.Record, and repeats until Next returns nothing. Between the
-// first and second call to Next, PlanExtraRuns returns additional seeds for the runs that decide a comparison.
+// that NextRuns returns, passes each Observation to StudyRun.Record, and repeats until NextRuns returns nothing.
+// Between the first and second call to NextRuns, PlanExtraRuns returns additional seeds for the runs that decide a
+// comparison.
 type Study struct {
 	*scenario.Topology
 	FailureUnits []FailureUnit // the units that can fail

@@ -242,8 +242,8 @@ func addObstacle(all *[]SchedulingObstacle, o SchedulingObstacle) {
 	}
 }
 
-// obstacleForPod returns an Obstacle for a single pod. Unlike the workload counts, it includes Jobs, because their pods also
-// need capacity.
+// obstacleForPod returns a SchedulingObstacle for a single pod. Unlike the workload counts, it includes Jobs, because
+// their pods also need capacity.
 func (s *nodeLossRun) obstacleForPod(pod *corev1.Pod, rule, why string) SchedulingObstacle {
 	name := s.workloadOf(pod)
 	if name == "" {

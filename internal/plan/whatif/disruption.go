@@ -1,10 +1,10 @@
 // Package whatif predicts what happens to a real cluster when part of it is lost or drained, by simulating a copy of
 // the cluster once for each disruption.
 //
-// A Case is the outcome of one disruption: which workloads drop below their desired replica count and for how long,
-// which pods cannot be scheduled, and which PodDisruptionBudgets block a drain. Each Case includes the command that
-// reproduces it. MeasureCapacity adds a Capacity: the remaining resources, how many more nodes would be enough, and the
-// problems that more nodes would not fix.
+// A DisruptionResult is the outcome of one disruption: which workloads drop below their desired replica count and for
+// how long, which pods cannot be scheduled, and which PodDisruptionBudgets block a drain. Each DisruptionResult
+// includes the command that reproduces it. MeasureCapacity adds a Capacity: the remaining resources, how many more
+// nodes would be enough, and the problems that more nodes would not fix.
 //
 // Reading the cluster state is left to package dump, and running simulations in parallel is left to the caller.
 //

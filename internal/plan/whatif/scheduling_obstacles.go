@@ -14,8 +14,8 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// schedulerFilterRules maps substrings of scheduler filter messages to Obstacle rule names. A node that fails a later rule was
-// closer to accepting the pod.
+// schedulerFilterRules maps substrings of scheduler filter messages to SchedulingObstacle rule names. A node that fails
+// a later rule was closer to accepting the pod.
 var schedulerFilterRules = [][2]string{{"taint", "taint"}, {"node selector", "node affinity"},
 	{"Pod's node affinity", "node affinity"}, {"free ports", "host port"}, {"Insufficient", "size"},
 	{"Too many pods", "size"}, {"olume", "volume"}, {"topology spread", "spread"},

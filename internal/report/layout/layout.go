@@ -118,8 +118,8 @@ func ExpandTabs(line string) string {
 	return b.String()
 }
 
-// MarkdownBlock is a Markdown block. Kind is "text" (a paragraph), "heading", "item" (a list item, with its marker in Mark),
-// "code" (one line of code) or "gap" (a blank line).
+// MarkdownBlock is a Markdown block. Kind is "text" (a paragraph), "heading", "item" (a list item, with its marker in
+// ListMarker), "code" (one line of code) or "gap" (a blank line).
 type MarkdownBlock struct{ Kind, ListMarker, Text string }
 
 // listItemPattern matches "- text", "* text" or "1. text".

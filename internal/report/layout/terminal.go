@@ -40,7 +40,7 @@ func FormatShellTranscript(script string, screen []string, width int, full bool)
 	return all
 }
 
-// FormatShellCommand lays out a script like Terminal, but without output.
+// FormatShellCommand lays out a script like FormatShellTranscript, but without output.
 func FormatShellCommand(script string, width int) []string {
 	var lines []string
 	for _, typed := range FormatShellTranscript(script, nil, width, false) {

@@ -6,7 +6,7 @@
 //
 // The same run always gives the same page. Names, messages and output from a scenario are always escaped.
 //
-// Start reading at HTML, then page.html. Film is the data that the script displays.
+// Start reading at HTML, then page.html. Playback is the data that the script displays.
 package pages
 
 import (
@@ -33,7 +33,7 @@ var sharedTemplates string
 //go:embed page.css
 var StyleSheet string
 
-// PlaybackJavaScript is the JavaScript that draws a Film and implements the time slider.
+// PlaybackJavaScript is the JavaScript that draws a Playback and implements the time slider.
 //
 //go:embed page.js
 var PlaybackJavaScript string

@@ -4,7 +4,7 @@
 // Results contain no invisible characters and no control characters except newlines and tabs. Safe text is returned
 // unchanged. The wording is not checked: a lesson may still say "pass".
 //
-// All ksim output goes through a Writer. Reports are sanitized with Clean before they are laid out.
+// All ksim output goes through a Writer. Reports are sanitized with SanitizeAllStrings before they are laid out.
 package printable
 
 import (
@@ -63,13 +63,13 @@ func isVisible(r rune) bool {
 		unicode.IsGraphic(r) && !unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
 }
 
-// EscapeLine is like Text, but also replaces newlines and tabs with spaces.
+// EscapeLine is like EscapeText, but also replaces newlines and tabs with spaces.
 func EscapeLine(text string) string {
 	return strings.NewReplacer("\n", " ", "\t", " ").Replace(EscapeText(text))
 }
 
-// SanitizeAllStrings sanitizes every string reachable from the pointer v with Line, or with Text for fields tagged `text:"lines"`.
-// Fields tagged `text:"-"` are skipped.
+// SanitizeAllStrings sanitizes every string reachable from the pointer v with EscapeLine, or with EscapeText for fields
+// tagged `text:"lines"`. Fields tagged `text:"-"` are skipped.
 func SanitizeAllStrings(v any) { sanitizeValue(reflect.ValueOf(v).Elem(), EscapeLine) }
 
 func sanitizeValue(v reflect.Value, form func(string) string) {
@@ -102,7 +102,8 @@ func sanitizeValue(v reflect.Value, form func(string) string) {
 // allowedANSIPattern matches the ANSI style sequences that reports use.
 var allowedANSIPattern = regexp.MustCompile("\x1b\\[(?:0|1|2|31|32|1;33)m")
 
-// Writer sanitizes its input with Text and writes it to To. The color codes used by reports are passed through.
+// Writer sanitizes its input with EscapeText and writes it to Destination. The color codes used by reports are passed
+// through.
 type Writer struct{ Destination io.Writer }
 
 func (w *Writer) Write(p []byte) (int, error) {

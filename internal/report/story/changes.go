@@ -7,7 +7,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// ChangeKind identifies the property that a Change is about.
+// ChangeKind identifies the property that a StateChange is about.
 type ChangeKind int
 
 // The kinds of changes. Each comment gives what Change.Name refers to, and which field holds the new value.

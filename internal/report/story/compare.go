@@ -240,7 +240,8 @@ func (t PodCount) plus(o PodCount, times int) PodCount {
 	return PodCount{t.Time, t.NotTerminating + times*o.NotTerminating, t.Ready + times*o.Ready, t.Serving + times*o.Serving}
 }
 
-// RecoveryTimes holds the times from which a run stayed healthy until its end. A time is Never if the run did not recover.
+// RecoveryTimes holds the times from which a run stayed healthy until its end. A time is NeverTime if the run did not
+// recover.
 type RecoveryTimes struct {
 	RequestsHealthySince  time.Duration // since when all requests succeed
 	WorkloadsHealthySince time.Duration // since when every workload has all its pods, ignoring immediate replacements

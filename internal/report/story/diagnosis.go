@@ -110,7 +110,7 @@ func (d *diagnosis) isMachineOn(machine string) bool {
 	return d.isPoweredOn(machine, neverHappenedTime)
 }
 
-// firstTimeWhen returns the first time after now at which a condition holds, or Never if it does not hold in the
+// firstTimeWhen returns the first time after now at which a condition holds, or NeverTime if it does not hold in the
 // simulated future.
 func (d *diagnosis) firstTimeWhen(holds func(at sim.Time) bool) time.Duration {
 	for _, c := range d.futureStates.run.Changes {
@@ -298,7 +298,7 @@ func (d *diagnosis) describePodWait(p *PodLifecycle) string {
 	return what
 }
 
-// workloadsRecoverAt returns when all workloads that lack pods have them again, or Never.
+// workloadsRecoverAt returns when all workloads that lack pods have them again, or NeverTime.
 func (d *diagnosis) workloadsRecoverAt() (until time.Duration) {
 	for _, w := range d.run.After.Workloads {
 		pods := filter(d.podsOf(&w), func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })

@@ -53,14 +53,15 @@ var metricOutcomeTexts = map[metricOutcome]string{
 	outcomeStepSucceeded:    "succeeded",
 }
 
-// NotReached returns the Amount of something that had not happened when the run ended. evidence describes the state then.
+// NotReached returns the MetricValue of something that had not happened when the run ended. evidence describes the
+// state then.
 func NotReached(evidence string) MetricValue {
 	amount := outcomeNotByRunEnd.amount()
 	amount.MissingReason += ": " + evidence
 	return amount
 }
 
-// amount returns an Amount that has this outcome instead of a value.
+// amount returns a MetricValue that has this outcome instead of a value.
 func (o metricOutcome) amount() MetricValue {
 	return MetricValue{MissingReason: metricOutcomeTexts[o], IsNotReached: o == outcomeNotByRunEnd, outcome: o}
 }

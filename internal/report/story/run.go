@@ -1,9 +1,9 @@
 // Package story turns simulation runs into reports: a human-readable timeline (the story), diagnoses, forecasts,
 // comparisons and JUnit XML.
 //
-// The timeline is built in stages. Trace events are grouped into timeline entries by subject, time and topic. Each topic turns
-// its timeline entries into lines of text; an event with an unknown reason uses its own message. The lines are then laid out in
-// columns.
+// The timeline is built in stages. Trace events are grouped into timeline entries by subject, time and topic. Each
+// topic turns its timeline entries into lines of text; an event with an unknown reason uses its own message. The lines
+// are then laid out in columns.
 //
 // The package knows nothing about flags, and nothing about terminals except width and color support. Its only entry
 // point that runs a simulation is Simulate.
@@ -11,8 +11,8 @@
 // The same run always gives the same text, apart from the reported wall time. A report states only what the trace and
 // the recorded cluster state show.
 //
-// Start reading at BuildTimeline, then topics. phrases.yaml holds the wording, text.go lays out the timeline entries, and why.go
-// follows causal chains. Package layout wraps text, and package printable sanitizes it.
+// Start reading at BuildTimeline, then eventCategoryOf. phrases.yaml holds the wording, text.go lays out the timeline
+// entries, and why.go follows causal chains. Package layout wraps text, and package printable sanitizes it.
 package story
 
 import (

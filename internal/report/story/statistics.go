@@ -243,7 +243,8 @@ func (f Statistic) IsMeasurement() bool {
 	return f.isRunMetric || f.isTraffic
 }
 
-// Verdict returns Fail if the expectation failed in any run, Open if it was undecided in any, and Pass otherwise.
+// Verdict returns VerdictFail if the expectation failed in any run, VerdictUndecided if it was undecided in any, and
+// VerdictPass otherwise.
 func (f Statistic) Verdict(runs []*RunRecord) string {
 	switch {
 	case f.Held+f.UndecidedRuns < len(runs):

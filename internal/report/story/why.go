@@ -343,7 +343,7 @@ type Explanation struct {
 	Object             string
 	WaitingFor         string // what the object is waiting for, if anything
 	CausalChain        []CausalChainStep
-	FailureCausalChain []CausalChainStep // the causes of the earlier failure, if Links explains a recovery
+	FailureCausalChain []CausalChainStep // the causes of the earlier failure, if CausalChain explains a recovery
 }
 
 // Write writes what the object is waiting for, followed by the causal chain.

@@ -36,7 +36,8 @@ func InflectForCount(n int, format string, args ...any) string {
 	return fmt.Sprintf(text, args...)
 }
 
-// conjugateForCount is like Inflect for a predicate that starts with a singular verb, which it also pluralizes if necessary.
+// conjugateForCount is like InflectForCount for a predicate that starts with a singular verb, which it also pluralizes
+// if necessary.
 func conjugateForCount(n int, predicate string) string {
 	text := InflectForCount(n, predicate)
 	if n != 1 && !strings.HasPrefix(predicate, "{") {

@@ -162,11 +162,11 @@ func (v *NonNegativeNumber) DecodeNode(d *source.Decoder, n *source.Node) {
 	*v = NonNegativeNumber(number)
 }
 
-// maxNonNegativeNumber is the largest accepted Number. A policy may allow every minute of a year, and nothing fails more than once
-// a minute.
+// maxNonNegativeNumber is the largest accepted NonNegativeNumber. A policy may allow every minute of a year, and
+// nothing fails more than once a minute.
 const maxNonNegativeNumber = minutesPerYear
 
-// Schema returns the JSON Schema of a Number.
+// Schema returns the JSON Schema of a NonNegativeNumber.
 func (v *NonNegativeNumber) Schema() map[string]any {
 	return map[string]any{"type": "number", "minimum": 0, "maximum": maxNonNegativeNumber}
 }

@@ -36,7 +36,7 @@ type Condition struct {
 	// with API write access can forge these fields.
 	UnverifiedFields []string
 
-	dependsOnTimeContinuously bool     // true if time can also change the result between Breakpoints
+	dependsOnTimeContinuously bool     // true if time can also change the result between TimeThresholds
 	listVariables             []string // the object list variables, such as pods, that the expression uses
 	program                   cel.Program
 	// lazily compiles the variant optimized for large clusters; returns nil if there is none

@@ -16,7 +16,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// changeTrackingWorld is a fake world that reports its pod changes through Since, as a running cluster does.
+// changeTrackingWorld is a fake world that reports its pod changes through ObjectChangesSince, as a running cluster does.
 type changeTrackingWorld struct {
 	*fakeWorld
 	history []truth.ObjectChange

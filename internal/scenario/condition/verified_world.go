@@ -53,7 +53,7 @@ type verifiedObjectCache struct {
 	generation      uint64 // the resource's change counter when list was built, plus 1
 	list            []api.Object
 	replacedCount   int  // number of objects that were replaced
-	hadReplacements bool // true if some objects were replaced at the last call to Since
+	hadReplacements bool // true if some objects were replaced at the last call to ObjectChangesSince
 }
 
 // NewForgeryProofState wraps w so that it reports only the state that the cluster's machines confirm. Drills use it to keep

@@ -59,7 +59,8 @@ type Options struct {
 	Release string // the Kubernetes release; empty means the release of the nodes
 	// upper bound on creation timestamps; if zero, the newest object is dated to the start of the simulation
 	MaxCreationTime time.Time
-	// ParallelFor calls do for every index below n, possibly in parallel. If Each is nil, the calls are sequential.
+	// ParallelFor calls do for every index below n, possibly in parallel. If ParallelFor is nil, the calls are
+	// sequential.
 	ParallelFor func(n int, do func(i int))
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// fileHeaderPrefix starts the line that precedes each file in a Folder's text. The file's name follows it.
+// fileHeaderPrefix starts the line that precedes each file in a FileConcatenator's text. The file's name follows it.
 const fileHeaderPrefix = "--- # Source: "
 
 // FileConcatenator concatenates the files of a directory or archive into one text that can be read as a File. It handles the

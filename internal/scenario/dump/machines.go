@@ -105,7 +105,7 @@ func ZoneOf(node *corev1.Node) string {
 // maxControlPlanes is the maximum number of control plane nodes, and so of etcd members, in a simulated cluster.
 const maxControlPlanes = 9
 
-// CheckClusterSpec returns the error that Fill would return, if any.
+// CheckClusterSpec returns the error that FillClusterSpec would return, if any.
 func (d *Dump) CheckClusterSpec() error { return d.FillClusterSpec(&spec.ClusterSpec{}) }
 
 // Nodes returns the number of nodes in the dump.

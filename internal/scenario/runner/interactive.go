@@ -120,7 +120,7 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 	return nil
 }
 
-// Verdicts returns the current result of each expectation. Pending expectations have the verdict Undecided.
+// Verdicts returns the current result of each expectation. Pending expectations have the verdict VerdictUndecided.
 func (r *ScenarioRun) Verdicts() []ExpectationResult {
 	var all []ExpectationResult
 	for _, t := range r.expectationTrackers {

@@ -29,7 +29,7 @@ type ClusterBuilder func(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, err
 type Options struct {
 	Seed         *uint64        // the random seed; nil uses the scenario's seed
 	StopAt       time.Duration  // if nonzero, the scenario time at which the run stops early
-	BuildCluster ClusterBuilder // creates the cluster; nil uses the Build function
+	BuildCluster ClusterBuilder // creates the cluster; nil uses the BuildCluster function
 	// Progress, if set, is called about every thousand events with the scenario time, which is negative during setup.
 	// Returning false aborts the run with ErrInterrupted.
 	Progress func(t time.Duration) bool

@@ -154,7 +154,7 @@ func marshal(v any) ([]byte, error) {
 	return yaml.MarshalWithOptions(v, yaml.UseLiteralStyleIfMultiline(true), yaml.IndentSequence(true))
 }
 
-// Save serializes the session in the format that Read parses.
+// Save serializes the session in the format that ReadSession parses.
 func (s *SavedSession) Save() ([]byte, error) {
 	written, err := marshal(append(yaml.MapSlice{{Key: "ksim", Value: 1}}, s.yamlFields()...))
 	return append(bytes.TrimRight(written, "\n"), '\n'), err

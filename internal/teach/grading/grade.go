@@ -5,7 +5,7 @@
 //
 // One student's submission never affects another's score, and each is replayed within fixed memory and time limits.
 //
-// Start reading at Request.GradeSubmissions.
+// Start reading at Options.GradeSubmissions.
 package grading
 
 import (

@@ -1,10 +1,10 @@
 // Package proof verifies, by simulation, that a scenario teaches what it claims.
 //
-// A Case collects runs of one scenario: one per seed with its steps, and some without them. Its Findings list the
-// claims that the runs do not support, with their positions in the file and how to fix them.
+// A ScenarioVerifier collects runs of one scenario: one per seed with its steps, and some without them. Its Findings
+// list the claims that the runs do not support, with their positions in the file and how to fix them.
 //
 // Static checks are left to package scenario, which does them while parsing. The caller decides which runs execute in
-// parallel. Start reading at Case.
+// parallel. Start reading at ScenarioVerifier.
 package proof
 
 import (

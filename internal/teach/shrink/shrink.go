@@ -29,7 +29,7 @@ type Result struct {
 	Text []byte
 	// FailingCheck names the expectation or step that still fails, and Detail says how.
 	FailingCheck, Detail string
-	// OriginalSize and After are the sizes of the original and the minimized scenario.
+	// OriginalSize and MinimizedSize are the sizes of the original and the minimized scenario.
 	OriginalSize, MinimizedSize ScenarioSize
 }
 

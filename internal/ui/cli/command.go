@@ -4,7 +4,7 @@
 // A command returns an error to fail. A StatusError carries an exit status; any other error is a mistake in the user's
 // request and leads to ExitUsage.
 //
-// Start reading at Streams and Request.Load.
+// Start reading at Streams and LoadOptions.Load.
 package cli
 
 import (

@@ -52,7 +52,7 @@ func LoadExam(word string, learner bool) (*Exam, error) {
 	return e, nil
 }
 
-// loadDrill loads one drill of the exam in the given file, and adds it to e.Inputs.
+// loadDrill loads one drill of the exam in the given file, and adds it to e.DrillInputs.
 func (e *Exam) loadDrill(p *drill.ExamDrill, file string) error {
 	in, err := loadDrillInput(p, file)
 	if err != nil {

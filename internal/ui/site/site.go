@@ -6,7 +6,7 @@
 // The same scenarios always give the same bytes. Pages load nothing from other sites, work from a local disk, and
 // contain their text in the HTML itself.
 //
-// Start reading at Site.Do.
+// Start reading at SiteOptions.Do.
 package site
 
 import (

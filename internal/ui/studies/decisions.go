@@ -16,8 +16,8 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// RecordedComparisonRuns holds the results of the runs behind Decisions, gzipped, in the shard format. They take minutes to
-// compute, so they are checked in. After a change to the simulation, record them again:
+// RecordedComparisonRuns holds the results of the runs behind ComputeTopologyDecisions, gzipped, in the shard format.
+// They take minutes to compute, so they are checked in. After a change to the simulation, record them again:
 //
 //	go test ./cmd/ksim -timeout 0 -run Documents -comparisons -update
 //

@@ -160,7 +160,7 @@ func (o *ShardedExecution) writeLine(line any) bool {
 	return o.writeErr == nil
 }
 
-// shardResultsContextKey is the context key for the shard results that Merge passes to a command.
+// shardResultsContextKey is the context key for the shard results that MergeShardResults passes to a command.
 type shardResultsContextKey struct{}
 
 // MergeShardResults repeats the shards' command, using their results instead of simulating. A non-empty output overrides their

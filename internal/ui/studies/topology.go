@@ -23,7 +23,7 @@ type TopologyCompareOptions struct {
 	AllCombinations  bool
 	TimeBudget       time.Duration
 	FailureRatesFile string
-	Settings         []string // each entry may list several values, as in Sweep
+	Settings         []string // each entry may list several values, as in SweepOptions
 	Question         string
 	Output           cli.EnumFlagValue
 	ShardedExecution

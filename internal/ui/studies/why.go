@@ -25,7 +25,7 @@ type whyCommandOutput struct {
 	Object              string            `json:"object"`
 	WaitingFor          string            `json:"waits,omitempty"` // what the object is waiting for at that time
 	CauseChain          []causeChainEntry `json:"chain"`
-	EarlierFailureChain []causeChainEntry `json:"before,omitempty"` // the earlier failure, if Chain explains a recovery
+	EarlierFailureChain []causeChainEntry `json:"before,omitempty"` // the earlier failure, if CauseChain explains a recovery
 }
 
 type causeChainEntry struct {

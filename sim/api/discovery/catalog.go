@@ -1,7 +1,7 @@
 // Package discovery lists the API groups, versions and resources that an API server serves, and renders the discovery
 // documents that clients read.
 //
-// A Catalog is immutable once created. Start reading at Builtin.
+// A Catalog is immutable once created. Start reading at BuiltinCatalog.
 package discovery
 
 import (

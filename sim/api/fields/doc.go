@@ -8,5 +8,5 @@
 // Every field of every modeled type has a table row and every row has a field; a test enforces this by walking the
 // types.
 //
-// Start reading at Check, then table.txt, beginning with pods.
+// Start reading at FindIneffective, then table.txt, beginning with pods.
 package fields

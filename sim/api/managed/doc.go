@@ -9,10 +9,10 @@
 //     the first write that is a server-side apply, sets managedFields, or has Request.ManagedFields set, as requests
 //     from real clients do.
 //   - Untracked: the object stores no entries, and SizeEstimator estimates how much they would add to the database.
-//     Writes by kubectl and autoscalers are recorded, and Owners.EntriesOf computes the entries from those records on
-//     demand. Changes between two recorded writes are attributed to the component that usually makes them.
+//     Writes by kubectl and autoscalers are recorded, and OwnershipTracker.EntriesOf computes the entries from those
+//     records on demand. Changes between two recorded writes are attributed to the component that usually makes them.
 //
 // No result depends on the wall clock or on map iteration order, and no argument is modified.
 //
-// Start reading at Owners.Update, then Owners.EntriesOf.
+// Start reading at OwnershipTracker.Update, then OwnershipTracker.EntriesOf.
 package managed

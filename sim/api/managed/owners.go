@@ -38,7 +38,7 @@ type OwnershipTracker struct {
 	histories  map[types.UID]*writeHistory
 }
 
-// NewOwnershipTracker returns an empty Owners for one simulation.
+// NewOwnershipTracker returns an empty OwnershipTracker for one simulation.
 func NewOwnershipTracker() *OwnershipTracker {
 	return &OwnershipTracker{converters: map[schema.GroupVersionKind]*converter{}, histories: map[types.UID]*writeHistory{}}
 }

@@ -150,14 +150,14 @@ func (q Query) Table(do func(*api.Request) (*api.Response, error)) (*metav1.Tabl
 	return t, nil
 }
 
-// KubeletPath is the URL path at which a kubelet serves its Readings.
+// KubeletPath is the URL path at which a kubelet serves its NodeScrape.
 const KubeletPath = "/metrics/resource"
 
 // UsageSample is a sample of the resource counters of a container or machine.
 type UsageSample struct {
 	Namespace, Pod, Container string
 	StartTime                 sim.Time
-	CPU                       time.Duration // cumulative CPU time since Started
+	CPU                       time.Duration // cumulative CPU time since StartTime
 	Memory                    int64         // working set in bytes
 }
 

@@ -8,10 +8,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Requests returns the resource requests of r. It is meant to be passed to Total.
+// Requests returns the resource requests of r. It is meant to be passed to PodResourceTotal.
 func Requests(r *corev1.ResourceRequirements) corev1.ResourceList { return r.Requests }
 
-// Limits returns the resource limits of r. It is meant to be passed to Total.
+// Limits returns the resource limits of r. It is meant to be passed to PodResourceTotal.
 func Limits(r *corev1.ResourceRequirements) corev1.ResourceList { return r.Limits }
 
 // PodResourceTotal returns a pod's effective requests or limits: the sum over its containers and sidecars, raised to the peak

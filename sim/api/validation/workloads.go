@@ -410,7 +410,7 @@ func (f *validator) validateCronJob(c *batchv1.CronJob) {
 // limit.
 const MaxPodsPerWorkload = 150_000
 
-// TooManyPodsMessage is the error detail for a workload that requests more than MaxPods.
+// TooManyPodsMessage is the error detail for a workload that requests more than MaxPodsPerWorkload.
 const TooManyPodsMessage = "ksim simulates at most 150000 pods, the most that Kubernetes supports (a real API server " +
 	"would accept this value)"
 

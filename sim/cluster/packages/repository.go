@@ -26,7 +26,7 @@ const (
 // RepositorySigningKey is a placeholder for the public key that signs all pkgs.k8s.io repositories.
 const RepositorySigningKey = "-----BEGIN PGP PUBLIC KEY BLOCK-----\nisv:kubernetes OBS Project\n-----END PGP PUBLIC KEY BLOCK-----\n"
 
-// Repository is a pkgs.k8s.io repository, identified by its minor release, or Legacy.
+// Repository is a pkgs.k8s.io repository, identified by its minor release, or LegacyRepository.
 type Repository int
 
 // LegacyRepository is the old apt.kubernetes.io repository.

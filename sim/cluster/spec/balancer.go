@@ -38,7 +38,7 @@ const (
 // BalancerPlacement selects the machines that run the load balancer.
 type BalancerPlacement string
 
-// Load balancer placements. They apply only to HAProxy, Keepalived and BalancerKubeVIP.
+// Load balancer placements. They apply only to BalancerHAProxy, BalancerKeepalived and BalancerKubeVIP.
 const (
 	BalancerOnDedicatedMachines BalancerPlacement = "machines" // dedicated machines named lb-1, lb-2 and so on
 	BalancerOnControlPlanes     BalancerPlacement = "control-planes"
@@ -48,7 +48,7 @@ const (
 type LoadBalancer struct {
 	Kind                 BalancerKind
 	Placement            BalancerPlacement
-	CheckScript          KeepalivedCheckScript // the check script, for kind Keepalived
+	CheckScript          KeepalivedCheckScript // the check script, for kind BalancerKeepalived
 	Lease                KubeVIPLeaseTiming    // leader election timing, for kind BalancerKubeVIP
 	KubeVIPLoadBalancing bool                  // kube-vip spreads connections across all API servers
 	HealthCheck          string                // health check: /healthz, /readyz, /livez or tcp
@@ -62,7 +62,7 @@ type LoadBalancer struct {
 	Zones                []string      // zones assigned round-robin to the load balancer machines; empty means no zone
 	PerNodeProxyProgram  string        // the local proxy for kind BalancerPerNode: nginx, haproxy or k3s-agent
 	FailTimeout          time.Duration // how long nginx skips a server after a failed connection; 0 means nginx's default
-	TTL                  time.Duration // TTL of the DNS record, for kind DNS
+	TTL                  time.Duration // TTL of the DNS record, for kind BalancerDNS
 	Hairpin              HairpinMode   // hairpin mode of a cloud load balancer
 }
 
@@ -123,7 +123,7 @@ func (c *ClusterSpec) HasVirtualIP() bool {
 	return c.LoadBalancer != nil && (c.LoadBalancer.Placement == BalancerOnControlPlanes || c.LoadBalancer.Count > 1)
 }
 
-// CanOwnAPIAddress reports whether a machine can own the address returned by Server.
+// CanOwnAPIAddress reports whether a machine can own the address returned by APIHost.
 func (c *ClusterSpec) CanOwnAPIAddress(m Machine) bool {
 	if lb := c.LoadBalancer; lb != nil && lb.Placement == BalancerOnControlPlanes {
 		return m.Role == RoleControlPlane
@@ -176,7 +176,7 @@ func (c *ClusterSpec) APIHost() string {
 	return c.FirstControlPlane()
 }
 
-// APIEndpointPort returns the port at which the host returned by Server serves the API.
+// APIEndpointPort returns the port at which the host returned by APIHost serves the API.
 func (c *ClusterSpec) APIEndpointPort() int {
 	if lb := c.LoadBalancer; lb != nil && lb.Placement == BalancerOnControlPlanes && lb.Kind != BalancerKubeVIP {
 		return colocatedProxyPort
@@ -189,8 +189,9 @@ func (c *ClusterSpec) ControlPlaneEndpoint() string {
 	return fmt.Sprintf("%s:%d", c.APIHost(), c.APIEndpointPort())
 }
 
-// APIEndpointFor returns the host and port at which a machine's kubelet and kube-proxy reach the API. This is Endpoint,
-// except with per-node proxies, where workers use their local proxy and control plane nodes their own API server.
+// APIEndpointFor returns the host and port at which a machine's kubelet and kube-proxy reach the API. This is
+// ControlPlaneEndpoint, except with per-node proxies, where workers use their local proxy and control plane nodes their
+// own API server.
 func (c *ClusterSpec) APIEndpointFor(m Machine) string {
 	switch {
 	case c.hasLocalProxy(m):

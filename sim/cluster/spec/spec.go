@@ -33,7 +33,7 @@ type ClusterSpec struct {
 	InstallMethod     InstallMethod
 	Topology          EtcdTopology
 	ControlPlanes     int
-	ExternalEtcdCount int // number of etcd machines; 0 unless the topology is External
+	ExternalEtcdCount int // number of etcd machines; 0 unless the topology is TopologyExternal
 	// custom machine names and zones by role; the defaults are cp-1, etcd-1 and so on
 	Placements             map[Role][]MachinePlacement
 	Workers                []Worker
@@ -113,8 +113,8 @@ func Roles() []Role {
 	return []Role{RoleControlPlane, RoleEtcd, RoleWorker, RoleLoadBalancer, RoleAdmin}
 }
 
-// Admin is the name of the administrator's workstation, and BalancerName that of the first load balancer machine.
-// SharedName is the host name of the address shared by several load balancers.
+// AdminMachineName is the name of the administrator's workstation, and BalancerName that of the first load balancer
+// machine. VirtualIPHostName is the host name of the address shared by several load balancers.
 const (
 	AdminMachineName  = "admin"
 	BalancerName      = "lb-1"

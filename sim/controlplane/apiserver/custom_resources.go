@@ -46,7 +46,7 @@ const crdRetryDelay = time.Second
 // establishing_controller.go).
 const crdNamesAcceptedMessage = "the initial names have been accepted"
 
-// instancePollInterval and crdFinalizerTimeout control how the CRD finalizer waits for custom resources to be deleted
+// crdFinalizerPollInterval and crdFinalizerTimeout control how the CRD finalizer waits for custom resources to be deleted
 // (crd_finalizer.go).
 const (
 	crdFinalizerPollInterval = 5 * time.Second

@@ -13,6 +13,6 @@
 // The server is driven by requests (a hardware.Call with an *api.Request, answered with an *api.Response or an error),
 // by etcd's watch responses, and by its own background processes.
 //
-// Start reading at Server.currentRun for the process lifecycle and request.go for the path of a request, then watchCache and
+// Start reading at Server.run for the process lifecycle and request.go for the path of a request, then watchCache and
 // storage.go.
 package apiserver

@@ -119,7 +119,7 @@ func (q *request) awaitCacheRevision(p *sim.Proc, revision int64, force bool) er
 	}
 	fresh := sim.NewFuture[struct{}]()
 	q.cache.whenRevisionReached(revision, force, func(err error) { fresh.Resolve(struct{}{}, err) })
-	_, err := fresh.Await(p, sim.NoTimeout) // whenFresh times out on its own after three seconds
+	_, err := fresh.Await(p, sim.NoTimeout) // whenRevisionReached times out on its own after three seconds
 	p.SetCause(q.traceCause)
 	return err
 }

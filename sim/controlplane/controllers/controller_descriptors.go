@@ -162,7 +162,7 @@ func (m *manager) knownControllers(services *servicePodTracker, nodes *manager) 
 }
 
 // unmodeledControllers lists the controllers that ksim does not model. The API server warns about objects that depend
-// on one of them; see Resource.UnmodeledWarning in sim/api and Unattended in sim/api/warnings.
+// on one of them; see Resource.UnmodeledWarning in sim/api and ForMissingController in sim/api/warnings.
 var unmodeledControllers = []controllerDescriptor{
 	{name: "certificatesigningrequest-approving-controller csrapproving"}, // simulated kubelets do not request certificates
 	// simulated kubelets register with their pod CIDR already set

@@ -21,7 +21,7 @@ import (
 // in app/*.go), and the exit behavior of older releases. Leaves out: leader migration, per-controller credentials.
 
 // manager holds the state shared by all controllers in a process. Each controller has a copy with its own client (see
-// withClient).
+// withRateLimitedClient).
 type manager struct {
 	process *hardware.Process
 	kernel  *sim.Kernel

@@ -139,7 +139,7 @@ func (s *jobSync) findAwaitingReplacement() {
 
 // matchSuccessPolicy returns the condition message if the Job meets its success policy, or "" if it does not.
 func (s *jobSync) matchSuccessPolicy(completions int) string {
-	// JobEndsLast also stands for success policies; both were enabled in v1.31
+	// JobAwaitsPodTermination also stands for success policies; both were enabled in v1.31
 	if s.job.Spec.SuccessPolicy == nil || !s.release.JobAwaitsPodTermination {
 		return ""
 	}

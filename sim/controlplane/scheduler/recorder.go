@@ -24,7 +24,7 @@ const (
 	eventSeriesTimeout    = 6 * time.Minute // a series ends after this long without a repeat (finishTime)
 	maxEventWriteAttempts = 12              // maximum attempts per Event (maxTriesPerEvent)
 	eventRetryDelay       = 10 * time.Second
-	maxEventRetryDelay    = 12500 * time.Millisecond // recordRetry plus a wait.Jitter of 25%
+	maxEventRetryDelay    = 12500 * time.Millisecond // eventRetryDelay plus a wait.Jitter of 25%
 )
 
 // podEvent is an Event that the scheduler records about a pod.

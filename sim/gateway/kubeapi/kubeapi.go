@@ -8,7 +8,7 @@
 // Everything the package knows about the cluster comes from the API server that it is connected to, never from the
 // simulator's internal state.
 //
-// Each call runs in its own process. Start reading at exchange.serve.
+// Each call runs in its own process. Start reading at httpExchange.serve.
 package kubeapi
 
 import (

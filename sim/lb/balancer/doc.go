@@ -11,5 +11,5 @@
 //
 // A load balancer is driven by callbacks in its process's scope.
 //
-// Start reading at HAProxy, then policy.
+// Start reading at RunHAProxy, then balancerBehavior.
 package balancer

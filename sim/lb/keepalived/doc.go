@@ -9,5 +9,5 @@
 //
 // The package is driven by callbacks in its process's scope.
 //
-// Start reading at Main, then instance.onAdvert.
+// Start reading at Main, then vrrpInstance.onAdvert.
 package keepalived

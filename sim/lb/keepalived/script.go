@@ -99,8 +99,8 @@ func (t *trackedScript) run() {
 // Resume makes the script run again after it was quiesced.
 func (t *trackedScript) Resume() { t.quiesced = false }
 
-// recordResult records a run's exit status. The first result takes effect immediately; after that, a change needs Fall
-// or Rise consecutive runs.
+// recordResult records a run's exit status. The first result takes effect immediately; after that, a change needs
+// FailureThreshold or SuccessThreshold consecutive runs.
 func (t *trackedScript) recordResult(status int) {
 	i := t.instance
 	good := status == 0

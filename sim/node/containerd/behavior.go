@@ -16,18 +16,18 @@ const AnnotationPrefix = "container.ksim.dev/"
 // InfiniteDuration represents an infinite duration.
 const InfiniteDuration time.Duration = -1
 
-// ContainerBehavior describes how a container behaves, in addition to what its command does. The zero Behavior is that of a
+// ContainerBehavior describes how a container behaves, in addition to what its command does. The zero value is that of a
 // long-running server.
 type ContainerBehavior struct {
 	PullDuration        time.Duration // time to pull the image; 0 means that the image is already on the machine
 	PullFails           bool
 	MissingImagePattern string        // limits PullFails to images whose name contains this text; "" means all images
-	StartDuration       time.Duration // time to start the container; 0 means a random duration from Timing
+	StartDuration       time.Duration // time to start the container; 0 means a random duration from CRILatencies
 	ReadyAfter          time.Duration // time from the start until the container passes its probes
 	UnhealthyAfter      time.Duration // time from the start until liveness probes begin to fail; 0 means never
 	RunDuration         time.Duration // time from the start until the container exits by itself; 0 means never
 	ExitCode            int           // the exit code when the container exits by itself
-	// time from SIGTERM to exit; 0 means a random duration, and Never means that SIGTERM is ignored
+	// time from SIGTERM to exit; 0 means a random duration, and InfiniteDuration means that SIGTERM is ignored
 	StopDuration    time.Duration
 	HasRunDuration  bool
 	HasStopDuration bool

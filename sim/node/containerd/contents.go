@@ -119,8 +119,8 @@ func (c *Container) terminationMessage() string {
 // ImageUnpacked reports whether the container's files are on disk, in which case updates to its volumes are observable.
 func (c *Container) ImageUnpacked() bool { return c.imageUnpacked }
 
-// fileReaders are programs that fail if an operand does not exist. fileCopyingCommands do so too, except for their last
-// operand, which is the destination.
+// fileReadingCommands are programs that fail if an operand does not exist. fileCopyingCommands do so too, except for
+// their last operand, which is the destination.
 var (
 	fileReadingCommands = []string{"cat", "chmod", "chown", "head", "tail", "sed", "source", "."}
 	fileCopyingCommands = []string{"cp", "mv", "ln", "install"}

@@ -2,7 +2,7 @@
 // calls.
 //
 // It leaves out cgroups, namespaces, and everything in the network plugin except address allocation. A container runs a
-// script, a server described by the table in package images or by its Behavior, or a simulated program such as
+// script, a server described by the table in package images or by its ContainerBehavior, or a simulated program such as
 // kube-apiserver.
 //
 // Containers belong to the machine: they outlive the kubelet and containerd itself, but not the machine. After a power

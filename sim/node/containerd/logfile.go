@@ -65,7 +65,8 @@ func (c *Container) removeLog() {
 	}
 }
 
-// LogChunk is one kubelet response for a followed log. The client sends back Run and Seen to get the next chunk.
+// LogChunk is one kubelet response for a followed log. The client sends back ContainerID and LinesDelivered to get the
+// next chunk.
 type LogChunk struct {
 	ContainerID    string // the ID of the container that wrote the log
 	LinesDelivered int    // the number of log lines delivered so far

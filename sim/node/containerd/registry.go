@@ -42,7 +42,7 @@ func (r *ImageRegistry) MarkImageWarned(image string) bool {
 // ContainerBehavior returns the behavior of one of a pod's containers, or an error if its annotation is invalid.
 func (r *Runtime) ContainerBehavior(pod *corev1.Pod, c *corev1.Container) (ContainerBehavior, error) {
 	text := pod.Annotations[AnnotationPrefix+c.Name]
-	if pod.Namespace == metav1.NamespaceSystem { // pods in kube-system are exempt from Freeze
+	if pod.Namespace == metav1.NamespaceSystem { // pods in kube-system are exempt from FreezeImageBehaviors
 		return BehaviorOf(pod.Annotations, c.Name)
 	}
 	registry := r.options.Registry

@@ -50,8 +50,8 @@ func (l *ResourceUsage) parseSetting(key, value string) (err error) {
 const (
 	mebibyte = 1 << 20
 	maxCores = 1024
-	// defaultCPUPerRequest is the CPU time per request if a server's Load specifies none. An estimate for nginx with a new
-	// connection; not measured.
+	// defaultCPUPerRequest is the CPU time per request if a server's ResourceUsage specifies none. An estimate for
+	// nginx with a new connection; not measured.
 	defaultCPUPerRequest = 200 * time.Microsecond
 	// cpuQuotaPeriod is the period over which a CPU limit is enforced (the kubelet's cpuCFSQuotaPeriod).
 	cpuQuotaPeriod = 100 * time.Millisecond

@@ -212,7 +212,7 @@ func (s *containerStream) attach(p *sim.Proc, run *containerd.Container) {
 				input.CloseWrite()
 			}
 		})
-		_, _ = input.Write(nil) // makes a reader that is already blocked call OnWait again
+		_, _ = input.Write(nil) // makes a reader that is already blocked call OnReaderBlocked again
 	}
 	s.tty, s.options = run.TTY, url.Values{"follow": {"true"}, "attached": {"true"}, "tailLines": {"0"}}
 	s.sendLog(p, run, time.Time{})

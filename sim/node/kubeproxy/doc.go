@@ -11,5 +11,5 @@
 //
 // The proxy is driven by callbacks in its process's scope. The rules are evaluated whenever a process dials an address.
 //
-// Start reading at Main, then Rule, then Table.
+// Start reading at Main, then Rule, then RuleTable.
 package kubeproxy

@@ -124,7 +124,7 @@ type recentChange struct {
 // revisions per second, and healthy members are less than a second apart.
 const maxLagForSharing = 256
 
-// NewSharedHistory returns an empty Versions for the members of one simulation.
+// NewSharedHistory returns an empty SharedHistory for the members of one simulation.
 func NewSharedHistory() *SharedHistory { return &SharedHistory{} }
 
 // intern returns a version equal to kv: the one that another store has recently created, or else a new one.

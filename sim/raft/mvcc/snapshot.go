@@ -76,7 +76,7 @@ func (p *Snapshot) NewStore() *Store {
 }
 
 // Restore replaces the store's content with the snapshot's. Watchers are kept and receive the events they missed on the
-// next Sync.
+// next SyncWatchers.
 func (s *Store) Restore(p *Snapshot) {
 	s.load(p)
 	s.watchHub.markAllUnsynced()

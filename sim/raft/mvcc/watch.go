@@ -9,7 +9,7 @@ type Watcher struct {
 	nextRevision   int64 // the next revision to deliver
 	synced         bool  // the watcher has received all events up to the store's revision
 	closed         bool
-	noRecentEvents bool // no events have been delivered since the last call to Quiet
+	noRecentEvents bool // no events have been delivered since the last call to IsProgressNotifyDue
 }
 
 // WatchOptions configures a watcher.
@@ -44,7 +44,8 @@ type watcherGroup struct {
 	matchingChangeIndexes []int      // during notify, the indexes of the transaction's changes that affect this group
 }
 
-// Watch adds a watcher. A watcher that starts at a past revision is unsynced until Sync delivers the events it missed.
+// Watch adds a watcher. A watcher that starts at a past revision is unsynced until SyncWatchers delivers the events it
+// missed.
 func (s *Store) Watch(o WatchOptions) *Watcher {
 	w := &Watcher{options: o, nextRevision: o.StartRevision, noRecentEvents: true}
 	w.group = s.watchHub.groupFor(o.Key, o.RangeEnd)
@@ -57,7 +58,7 @@ func (s *Store) Watch(o WatchOptions) *Watcher {
 	return w
 }
 
-// UnsyncedWatcherCount returns the number of watchers that are waiting for Sync.
+// UnsyncedWatcherCount returns the number of watchers that are waiting for SyncWatchers.
 func (s *Store) UnsyncedWatcherCount() int { return len(s.watchHub.unsynced) }
 
 // Watchers returns the number of watchers.

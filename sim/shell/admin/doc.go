@@ -3,5 +3,5 @@
 // A program reaches the cluster only through the files and network of its machine. Cluster.Faults is reserved for the
 // fault command and for commands that act on the hardware, such as reboot.
 //
-// Start reading at Cluster, then Of.
+// Start reading at Cluster, then ClusterOf.
 package admin

@@ -37,7 +37,7 @@ func (h host) SetClock(m *hardware.Machine, by time.Duration) error {
 	return h.Faults().SkewClock(m.Name, by)
 }
 
-// OnJobStarted notifies the cluster of a new background job, if the cluster is a Supervisor.
+// OnJobStarted notifies the cluster of a new background job, if the cluster is a ShellSupervisor.
 func (h host) OnJobStarted(job *hardware.Process) {
 	if supervisor, ok := h.Cluster.(ShellSupervisor); ok {
 		supervisor.OnJobStarted(job)

@@ -26,7 +26,7 @@ type Environment struct {
 	NestingDepth    int    // the current nesting depth of commands
 	Budget          *WorkBudget
 	UsesBusyBox     bool // the programs are BusyBox applets, as in the busybox and Alpine images, instead of GNU's
-	IsPeriodicCheck bool // the programs run as part of a periodic check; see hardware.Machine.StartRoutine
+	IsPeriodicCheck bool // the programs run as part of a periodic check; see hardware.Machine.StartPeriodicCheckProcess
 	User            User
 	// MainProcess is the process that the next shell started in this environment takes over, so that the shell's traps
 	// receive that process's signals. If it is nil, the shell runs as a child.

@@ -1,6 +1,6 @@
 // Package roles provides the default RBAC roles and bindings of a new cluster.
 //
-// Start reading at Default.
+// Start reading at BuiltIn.
 package roles
 
 import (
@@ -29,7 +29,7 @@ var (
 // ObjectsByResource holds roles and bindings, grouped by resource.
 type ObjectsByResource map[*api.Resource][]api.Object
 
-// RBACResources lists the resources of a Set in creation order.
+// RBACResources lists the resources of an ObjectsByResource in creation order.
 var RBACResources = [...]*api.Resource{api.ClusterRoles, api.ClusterRoleBindings, api.Roles, api.RoleBindings}
 
 // BuiltIn returns the roles and bindings that kube-apiserver creates in the given minor release. Aggregated roles

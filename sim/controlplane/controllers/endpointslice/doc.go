@@ -3,8 +3,8 @@
 //
 // It leaves out topology hints, trafficDistribution, and pod addresses other than IPv4.
 //
-// Invariants: the package sends no API requests and, except for Truncate, does not modify its arguments; an endpoint
-// stays in its slice for as long as it is needed; as few slices as possible are changed.
+// Invariants: the package sends no API requests and, except for TruncateSubsets, does not modify its arguments; an
+// endpoint stays in its slice for as long as it is needed; as few slices as possible are changed.
 //
 // It is used by the controllers that write Endpoints and EndpointSlices.
 //

@@ -61,7 +61,7 @@ type portGroup struct {
 }
 
 // Reconcile returns the changes that make a Service's slices match its pods. An error describes pods that were skipped.
-// The Change still covers the other pods, except in releases that give up on such an error, where it is empty.
+// The SliceChanges still covers the other pods, except in releases that give up on such an error, where it is empty.
 func (r *Reconciler) Reconcile(service *corev1.Service, pods SelectedPods,
 	existing []*discoveryv1.EndpointSlice) (SliceChanges, error) {
 	var c SliceChanges

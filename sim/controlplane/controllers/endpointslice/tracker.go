@@ -20,7 +20,7 @@ type GenerationTracker struct {
 	generations map[api.Key]map[types.UID]int64
 }
 
-// NewGenerationTracker returns an empty Tracker.
+// NewGenerationTracker returns an empty GenerationTracker.
 func NewGenerationTracker() *GenerationTracker {
 	return &GenerationTracker{generations: map[api.Key]map[types.UID]int64{}}
 }

@@ -8,7 +8,7 @@
 //
 // It is driven by callbacks in each client's scope.
 //
-// Start reading at Server.Client, then Server.handleReady.
+// Start reading at Server.Client, then Server.handle.
 package fakeapi
 
 import (
@@ -75,7 +75,8 @@ func New(k *sim.Kernel) *Server {
 // Client returns a client whose callbacks run in scope.
 func (s *Server) Client(scope *sim.Scope) api.Client { return &client{s, scope} }
 
-// recordWrite appends a copy of r to Writes. It must copy, because clients reuse a request's memory after the response.
+// recordWrite appends a copy of r to WriteRequests. It must copy, because clients reuse a request's memory after the
+// response.
 func (s *Server) recordWrite(r *api.Request) {
 	kept := *r
 	if r.Object != nil {

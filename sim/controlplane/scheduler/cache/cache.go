@@ -263,7 +263,8 @@ func (c *Cache) replacePod(state *podState, pod *corev1.Pod) {
 	node.ReplacePod(before, state.info)
 }
 
-// PodInfo parses a pod. It shares the Demands of the previously parsed pod if they are equal, which they usually are.
+// PodInfo parses a pod. It shares the PodRequirements of the previously parsed pod if they are equal, which they
+// usually are.
 func (c *Cache) PodInfo(pod *corev1.Pod) *fwk.PodInfo {
 	info := fwk.NewPodInfo(pod, c.features, c.lastParsedPodRequirements)
 	c.lastParsedPodRequirements = info.PodRequirements

@@ -55,7 +55,7 @@ type scorePluginEntry struct {
 	skipMaskBit uint32
 }
 
-// New returns a framework without plugins. Call Use to add them.
+// New returns a framework without plugins. Call RegisterPlugins to add them.
 func New(handle Handle, listers *Listers) *Framework {
 	return &Framework{Handle: handle, Listers: listers}
 }

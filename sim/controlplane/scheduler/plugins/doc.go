@@ -9,5 +9,5 @@
 //
 // It is driven by calls from the framework.
 //
-// Start reading at Default, then TaintToleration, which is the shortest complete plugin, then PodTopologySpread.
+// Start reading at DefaultPlugins, then TaintToleration, which is the shortest complete plugin, then PodTopologySpread.
 package plugins

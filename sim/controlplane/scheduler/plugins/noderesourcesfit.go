@@ -132,7 +132,7 @@ func (pl *Fit) leastAllocatedScore(pod *fwk.PodInfo, node *fwk.NodeInfo) int64 {
 	return score / weights
 }
 
-// ScoreNodes implements fwk.ScoreAllPlugin.
+// ScoreNodes implements fwk.BatchScorePlugin.
 func (pl *Fit) ScoreNodes(state *fwk.CycleState, pod *fwk.PodInfo, nodes []*fwk.NodeInfo, scores []int64) {
 	for j, node := range nodes {
 		scores[j] = pl.Score(state, pod, node)

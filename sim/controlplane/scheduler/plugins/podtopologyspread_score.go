@@ -158,7 +158,7 @@ func (pl *PodTopologySpread) Score(state *fwk.CycleState, pod *fwk.PodInfo, node
 	return score[0]
 }
 
-// ScoreNodes implements fwk.ScoreAllPlugin.
+// ScoreNodes implements fwk.BatchScorePlugin.
 func (pl *PodTopologySpread) ScoreNodes(state *fwk.CycleState, _ *fwk.PodInfo, nodes []*fwk.NodeInfo, scores []int64) {
 	s := state.Read(fwk.TopologySpreadScoreStateKey).(*spreadScoreState)
 	clear(scores)

@@ -67,7 +67,7 @@ func (pl *TaintToleration) Score(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.
 	return count
 }
 
-// ScoreNodes implements fwk.ScoreAllPlugin.
+// ScoreNodes implements fwk.BatchScorePlugin.
 func (pl *TaintToleration) ScoreNodes(state *fwk.CycleState, pod *fwk.PodInfo, nodes []*fwk.NodeInfo, scores []int64) {
 	for j, node := range nodes {
 		scores[j] = pl.Score(state, pod, node)

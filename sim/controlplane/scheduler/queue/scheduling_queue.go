@@ -30,8 +30,8 @@ type QueuedPodInfo struct {
 	Attempts  int
 	// UnschedulablePlugins lists the plugins that rejected the pod in its last attempt. It is empty after an error.
 	UnschedulablePlugins []string
-	// AttemptTraceCause is the trace event that led to the current attempt. If a timer did, Since, Wait and Setting describe the
-	// preceding wait.
+	// AttemptTraceCause is the trace event that led to the current attempt. If a timer did, RetryDelayStartEvent,
+	// RetryDelay and RetryDelayConfigName describe the preceding wait.
 	AttemptTraceCause    sim.EventID
 	RetryDelayStartEvent sim.EventID
 	RetryDelay           time.Duration

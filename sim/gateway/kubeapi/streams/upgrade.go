@@ -98,7 +98,7 @@ func (s *Stream) startReaderWithCallback(conn *upgradedConn, read func() error, 
 type SendOnlyWebSocket struct {
 	stream    *Stream
 	handshake *handshake
-	socket    *webSocket // nil until Begin is called
+	socket    *webSocket // nil until Upgrade is called
 }
 
 // NegotiateSendOnlyWebSocket negotiates a send-only WebSocket for the request. It returns nil if the client did not request a WebSocket
@@ -129,7 +129,7 @@ func (f *SendOnlyWebSocket) Send(data []byte, text bool) {
 	f.socket.send(opcode, data)
 }
 
-// Close closes the WebSocket. It does nothing if f is nil or Begin has not been called.
+// Close closes the WebSocket. It does nothing if f is nil or Upgrade has not been called.
 func (f *SendOnlyWebSocket) Close() {
 	if f != nil && f.socket != nil {
 		f.socket.close()

@@ -38,11 +38,11 @@ type Features struct {
 	Programs           []string // program names or full paths
 }
 
-// FeatureKeys lists the keys that Set accepts.
+// FeatureKeys lists the keys that ParseSetting accepts.
 const FeatureKeys = "ports, paths, files, programs"
 
 // ParseSetting parses a comma-separated value and adds it to the list for key, as in ports=8080,53/udp. known is false if key is
-// not one of Keys.
+// not one of FeatureKeys.
 func (s *Features) ParseSetting(key, value string) (known bool, err error) {
 	list := strings.FieldsFunc(value, func(r rune) bool { return r == ',' })
 	switch key {
@@ -82,7 +82,7 @@ func (s *Features) addPorts(list []string) error {
 	return nil
 }
 
-// ServesPath reports whether a request path matches one of Paths.
+// ServesPath reports whether a request path matches one of URLPaths.
 func (s *Features) ServesPath(requestPath string) bool {
 	return slices.ContainsFunc(s.URLPaths, func(p string) bool {
 		prefix, open := strings.CutSuffix(p, "*")
