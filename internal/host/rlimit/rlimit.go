@@ -110,7 +110,7 @@ func (c *Child) Wait() error {
 	case status == exitCodeMemoryLimit, outOfMemoryPattern.MatchString(output):
 		return &LimitError{fmt.Sprintf("more than %d MiB of memory", c.limits.Memory>>20)}
 	case status == exitCodeTimeLimit, killed && c.limits.CPUTime > 0 && used > c.limits.CPUTime-time.Second:
-		return &LimitError{"more than " + c.limits.CPUTime.String() + " of processor time"}
+		return &LimitError{"more than " + c.limits.CPUTime.String() + " of CPU time"}
 	case strings.Contains(output, "stack overflow"):
 		return &LimitError{"a deeper stack than there is"}
 	case output != "":
