@@ -250,7 +250,7 @@ func TestFaultVerbsHaveDistinctEffects(t *testing.T) {
 		result := l.runScript(t, NewSession(l, "admin"), strings.Join(words, " "))
 		require.Empty(t, result.Stderr, v.name)
 		require.Len(t, l.actions, 1, v.name)
-		act, _, _ := strings.Cut(l.actions[0], " ")
+		act := l.actions[0]
 		require.Empty(t, does[act], "%s does the same as %s", v.name, does[act])
 		does[act] = v.name
 	}
