@@ -41,3 +41,14 @@ func TestPrevalidatedBuiltinsParseIdentically(t *testing.T) {
 		require.Equal(t, checked, vetted, name)
 	}
 }
+
+func TestEveryDocumentOfAManifestWithCRLFIsChecked(t *testing.T) {
+	const configMap = "apiVersion: v1\r\nkind: ConfigMap\r\nmetadata: {name: %s}\r\n%s: {key: value}\r\n"
+	parseWithSecondField := func(field string) error {
+		manifest := fmt.Sprintf(configMap+"---\r\n"+configMap, "first", "data", "second", field)
+		_, err := Parse(Source{Name: "a.yaml", Data: fmt.Appendf(nil, "ksim: 1\nname: a\nmanifests: [%q]\n", manifest)})
+		return err
+	}
+	require.NoError(t, parseWithSecondField("data"))
+	require.ErrorContains(t, parseWithSecondField("datta"), `unknown field "datta"`)
+}
