@@ -1,0 +1,245 @@
+package film
+
+import "strings"
+
+// Recording is what an observer saw during one run: the true state of the cluster, what the API said about it, and the
+// messages and timers that changed it.
+type Recording struct {
+	Length      float64      `json:"length"`
+	Machines    []Machine    `json:"machines"` // in the order of the cluster's spec
+	Pods        []Pod        `json:"pods"`     // in order of creation; static pods appear as components instead
+	Cuts        []Cut        `json:"cuts"`
+	Connections []Connection `json:"connections"` // in the order in which they were opened
+	Messages    []Message    `json:"messages"`    // in the order in which they were sent
+	Timers      []Timer      `json:"timers"`
+}
+
+// Role is a purpose that a machine has in the cluster.
+type Role string
+
+// The roles of machines. A stacked control plane node has two.
+const (
+	RoleControlPlane Role = "control-plane"
+	RoleEtcd         Role = "etcd"
+	RoleWorker       Role = "worker"
+	RoleBalancer     Role = "balancer"
+	RoleAdmin        Role = "admin" // the machine on which commands are typed
+)
+
+// Power is the power state of a machine.
+type Power string
+
+// The power states.
+const (
+	PowerOn     Power = "on"
+	PowerOff    Power = "off"
+	PowerFrozen Power = "frozen" // the machine has power, but runs nothing and answers nothing
+)
+
+// Machine is the history of one machine.
+type Machine struct {
+	Name       string           `json:"name"`
+	Zone       string           `json:"zone,omitempty"`
+	Roles      []Role           `json:"roles"`
+	Power      Series[Power]    `json:"power"`
+	Node       Series[Node]     `json:"node,omitempty"`       // what the API says about the machine
+	Faults     Series[[]string] `json:"faults,omitempty"`     // short labels of faults other than power and cuts, such as "slow disk"
+	VirtualIPs Series[[]string] `json:"virtualIPs,omitempty"` // names of the virtual IPs that the machine holds
+	Components []Component      `json:"components"`           // every component that ran there at some time
+}
+
+// Node is what the API says about a machine. The zero value means that there is no Node object.
+type Node struct {
+	Ready          string   `json:"ready,omitempty"` // status of the Ready condition: True, False or Unknown
+	Unschedulable  bool     `json:"unschedulable,omitempty"`
+	Taints         []string `json:"taints,omitempty"` // NoExecute taints, by key
+	KubeletVersion string   `json:"kubeletVersion,omitempty"`
+}
+
+// Endpoint names the sender or receiver of a message, or the owner of a timer, as "MACHINE/NAME". NAME is a program, such
+// as kube-apiserver or kubectl; "pod/NAMESPACE/POD" for a pod; or Users for the source of a traffic probe.
+type Endpoint string
+
+// NewEndpoint returns the endpoint with the given name on a machine.
+func NewEndpoint(machine, name string) Endpoint { return Endpoint(machine + "/" + name) }
+
+// Machine returns the name of the endpoint's machine.
+func (e Endpoint) Machine() string {
+	machine, _, _ := strings.Cut(string(e), "/")
+	return machine
+}
+
+// Name returns the endpoint's name on its machine.
+func (e Endpoint) Name() string {
+	_, name, _ := strings.Cut(string(e), "/")
+	return name
+}
+
+// Names of endpoints that reports treat specially.
+const (
+	APIServer         = "kube-apiserver"
+	ControllerManager = "kube-controller-manager"
+	Scheduler         = "kube-scheduler"
+	Etcd              = "etcd"
+	Kubelet           = "kubelet"
+	Users             = "users"
+)
+
+// Component is the history of one long-running program of the cluster on one machine, across its restarts.
+type Component struct {
+	// Name is the endpoint's name. Further etcd members on the same machine are called "etcd:MEMBER".
+	Name   string                 `json:"name"`
+	States Series[ComponentState] `json:"states"`
+	Raft   Series[RaftState]      `json:"raft,omitempty"` // only for etcd
+}
+
+// ComponentState is the true state of a component. The zero value means that it does not run.
+type ComponentState struct {
+	Running bool   `json:"running,omitempty"`
+	Frozen  bool   `json:"frozen,omitempty"` // the process exists, but has been stopped
+	Version string `json:"version,omitempty"`
+	Unready bool   `json:"unready,omitempty"` // an API server runs, but fails its readiness check
+	// Active is set while a controller manager or scheduler does its work. HoldsLease is set while the leader election
+	// Lease names it. A dead leader holds the Lease until another takes it, and without leader election all are active.
+	Active     bool `json:"active,omitempty"`
+	HoldsLease bool `json:"holdsLease,omitempty"`
+}
+
+// RaftState is the state of an etcd member. While the member is down, Role is "" and the numbers keep their last values.
+type RaftState struct {
+	Role      string `json:"role,omitempty"`    // leader, follower, pre-candidate, candidate or learner
+	Outside   bool   `json:"outside,omitempty"` // the cluster's member list does not include it: not yet added, or removed
+	ClusterID string `json:"clusterID,omitempty"`
+	Term      uint64 `json:"term"`
+	Last      uint64 `json:"last"`   // index of the last entry in its log
+	Commit    uint64 `json:"commit"` // index of the last entry that it knows to be committed
+}
+
+// Pod is the history of one pod, from when the API or a machine first had it until neither does. Pods that follow each
+// other under one name, as those of a StatefulSet do, are separate.
+type Pod struct {
+	Namespace string         `json:"namespace"`
+	Name      string         `json:"name"`
+	Workload  string         `json:"workload"` // name of the top-level owner, or the pod's own name if it has none
+	Runs      Series[PodRun] `json:"runs"`     // what really runs
+	API       Series[PodAPI] `json:"api"`      // what the API reports
+}
+
+// PodRun is the true state of a pod's containers. The zero value means that none runs.
+type PodRun struct {
+	Machine    string `json:"machine,omitempty"`
+	Containers int    `json:"containers,omitempty"` // how many run
+	Restarts   int    `json:"restarts,omitempty"`
+}
+
+// PodAPI is what the API reports about a pod. The zero value means that it has no such object.
+type PodAPI struct {
+	Status string `json:"status,omitempty"` // the STATUS column of kubectl get pods
+	Node   string `json:"node,omitempty"`   // "" while the pod is not scheduled
+	Ready  bool   `json:"ready,omitempty"`
+}
+
+// Cut is an interval in which no packet gets from one machine to another. A partition has a Cut for each direction.
+type Cut struct {
+	From  string  `json:"from"`
+	To    string  `json:"to"`
+	Begin float64 `json:"begin"`
+	End   float64 `json:"end,omitempty"` // 0 if the link is still cut at the end of the run
+}
+
+// Connection is a TCP connection, followed through proxies.
+type Connection struct {
+	Path   []Endpoint `json:"path"`             // the client, any proxies, and the server
+	Opened float64    `json:"opened"`           // negative if it was opened before the scenario started
+	Closed float64    `json:"closed,omitempty"` // when the client's end closed; 0 if it is still open at the end of the run
+	// Broken is when the server's end ceased to exist, if the client did not notice that at once; otherwise 0.
+	Broken float64 `json:"broken,omitempty"`
+}
+
+// Lens is one subject of a run. The stage shows one at a time, because a run has too many messages to show them all.
+type Lens string
+
+// The lenses.
+const (
+	LensWrite      Lens = "write"      // a write on its way to etcd, and the components that react to it
+	LensRaft       Lens = "raft"       // heartbeats, elections and replication among etcd's members
+	LensLeases     Lens = "leases"     // leader election of controller managers and schedulers
+	LensHeartbeats Lens = "heartbeats" // node heartbeats, and the timers that evict pods
+	LensTraffic    Lens = "traffic"    // requests of users to Services
+)
+
+// Lenses returns all lenses, in the order in which they are offered.
+func Lenses() []Lens { return []Lens{LensWrite, LensRaft, LensLeases, LensHeartbeats, LensTraffic} }
+
+// MessageKind says what a message is.
+type MessageKind string
+
+// The kinds of messages.
+const (
+	APIRequest   MessageKind = "api-request"
+	APIResponse  MessageKind = "api-response"
+	WatchEvent   MessageKind = "watch-event" // from etcd to an API server, or from there to a client
+	EtcdRequest  MessageKind = "etcd-request"
+	EtcdResponse MessageKind = "etcd-response"
+
+	RaftHeartbeat         MessageKind = "raft-heartbeat"
+	RaftHeartbeatResponse MessageKind = "raft-heartbeat-response"
+	RaftProposal          MessageKind = "raft-proposal" // a follower forwards a write to the leader
+	RaftAppend            MessageKind = "raft-append"
+	RaftAppendResponse    MessageKind = "raft-append-response"
+	RaftCommit            MessageKind = "raft-commit" // an append without entries, which only carries the commit index
+	RaftPreVote           MessageKind = "raft-pre-vote"
+	RaftPreVoteResponse   MessageKind = "raft-pre-vote-response"
+	RaftVote              MessageKind = "raft-vote"
+	RaftVoteResponse      MessageKind = "raft-vote-response"
+	RaftOther             MessageKind = "raft-other" // linearizable reads, snapshots and leadership transfers
+
+	HealthCheck         MessageKind = "health-check"
+	HealthCheckResponse MessageKind = "health-check-response"
+	UserRequest         MessageKind = "user-request"
+	UserResponse        MessageKind = "user-response"
+	OtherMessage        MessageKind = "other"
+)
+
+// Message is one message from its sender to its final receiver.
+type Message struct {
+	Kind MessageKind `json:"kind"`
+	Lens Lens        `json:"lens,omitempty"` // the lens whose subject it is; "" for background, such as health checks
+	// Path lists the sender, any proxies, and the receiver. It has only the sender if the message had nowhere to go, like
+	// a request to a Service without endpoints.
+	Path    []Endpoint `json:"path"`
+	Sent    float64    `json:"sent"`
+	Arrived float64    `json:"arrived,omitempty"` // 0 if it never arrived
+	Label   string     `json:"label"`             // a few words to draw beside it, such as "vote for me in term 4"
+	// Failed marks a response that reports an error or a refusal, such as a rejected vote.
+	Failed bool `json:"failed,omitempty"`
+	// Reconstructed marks a periodic message that the simulator skipped while the cluster was idle. Its times follow
+	// from its period.
+	Reconstructed bool `json:"reconstructed,omitempty"`
+
+	Cause    uint64 `json:"cause,omitempty"`    // the trace event that led to it
+	Exchange int    `json:"exchange,omitempty"` // shared by a request and its response; 0 for other messages
+	Verb     string `json:"verb,omitempty"`     // of a request, response or watch event, such as update or ADDED
+	Object   string `json:"object,omitempty"`   // kind/name or kind/namespace/name, as in the trace; or a traffic probe's name
+	Term     uint64 `json:"term,omitempty"`     // of a Raft message
+	Index    uint64 `json:"index,omitempty"`    // the Raft log entry that it carries, acknowledges, commits or results in
+}
+
+// Lost reports whether the message never reached its receiver.
+func (m *Message) Lost() bool { return m.Arrived == 0 }
+
+// Timer is the history of one timeout of one component.
+type Timer struct {
+	Owner   Endpoint `json:"owner"`
+	Setting string   `json:"setting"`           // the flag or field that decides it, such as node-monitor-grace-period
+	Subject string   `json:"subject,omitempty"` // what it waits for, as in the trace, such as node/worker-1
+	Lens    Lens     `json:"lens"`
+	// Countdowns has a sample for each time that the timer was started, reset or stopped.
+	Countdowns Series[Countdown] `json:"countdowns"`
+}
+
+// Countdown is one run of a timer. The zero value means that the timer is stopped.
+type Countdown struct {
+	Start    float64 `json:"start,omitempty"`
+	Deadline float64 `json:"deadline,omitempty"`
+}

@@ -1,0 +1,41 @@
+package film
+
+// Step is one thing that happens in a run, with the sentence that explains it and the shots that show it. The steps of
+// a run are in order of time, and no step comes before its cause.
+type Step struct {
+	// ID names the step, such as "not-ready/worker-1". A scenario uses it to reword the step.
+	ID       string `json:"id"`
+	Lens     Lens   `json:"lens"`
+	Sentence string `json:"sentence"`         // what happens, in one sentence
+	Reason   string `json:"reason,omitempty"` // why, in another
+	// Action marks what a person did, such as pulling a plug. Such a step belongs to every lens.
+	Action  bool     `json:"action,omitempty"`
+	Command *Command `json:"command,omitempty"`
+	Shots   []Shot   `json:"shots"` // at least one, in order of time
+	// Still is the moment whose picture best shows the sentence. It is shown when nothing may move.
+	Still float64 `json:"still"`
+	// Focus lists what the sentence is about: machines by name, components as endpoints, and pods as
+	// "pod/NAMESPACE/NAME". The stage never folds, hides or dims them.
+	Focus []string `json:"focus,omitempty"`
+}
+
+// Command is a command of the scenario with the output that it had in the run.
+type Command struct {
+	Text     string   `json:"text"`
+	Output   []string `json:"output,omitempty"`   // one element for each line
+	Deciding []int    `json:"deciding,omitempty"` // indexes of the lines of Output that show the point of the step
+}
+
+// Shot is a stretch of a run that is played at one pace.
+//
+// In a hop, the listed messages travel together and take the same time on the screen, however long they really took. In
+// a wait, the clock runs evenly, timers drain, and the periodic messages of the lens pass in the background.
+type Shot struct {
+	From     float64 `json:"from"`
+	To       float64 `json:"to"`
+	Seconds  float64 `json:"seconds"`            // how long it takes on the screen
+	Messages []int   `json:"messages,omitempty"` // indexes into Recording.Messages; empty for a wait
+}
+
+// IsHop reports whether the shot follows particular messages.
+func (s *Shot) IsHop() bool { return len(s.Messages) > 0 }
