@@ -35,6 +35,7 @@ type Scenario struct {
 	Notes                 []Note           `yaml:"notes" doc:"the author's notes, shown in the story at their time"`
 	Expect                []Expectation    `yaml:"expect" doc:"what must hold"`
 	Questions             []Question       `yaml:"questions" doc:"for ksim learn"`
+	Stage                 Stage            `yaml:"stage" doc:"for web pages: the lens, and changes to the steps that explain the run"`
 	Task                  string           `yaml:"task" doc:"for ksim drill: the task shown to the learner"`
 	Hints                 []Hint           `yaml:"hints" doc:"for ksim drill, in this order: text, or {when, say}"`
 	TimeLimit             *time.Duration   `yaml:"timeLimit" doc:"for ksim drill: time limit, in virtual time; default 1h"`
@@ -333,6 +334,21 @@ type Question struct {
 	MeasuredExpectation string         `yaml:"measured" doc:"the eventually whose time, counted from the step's start, is the answer"`
 	Within              *time.Duration `yaml:"within" doc:"for measured: the tolerance of the answer"`
 	Because             string         `yaml:"because" doc:"why"`
+}
+
+// Stage holds an author's choices about the moving picture of a run. Without them, everything is derived from the run.
+type Stage struct {
+	Lens  string      `yaml:"lens" oneof:"write|raft|leases|heartbeats|traffic" doc:"the main subject; default: derived from the run"`
+	Steps []StageStep `yaml:"steps" doc:"changes to the derived steps"`
+}
+
+// StageStep changes one of the steps that are derived from a run. Fields that are not set keep their derived values.
+type StageStep struct {
+	ID       string `yaml:"step" must:"be there" doc:"its ID, such as not-ready/worker-1; ksim run -o film lists them"`
+	Sentence string `yaml:"sentence" doc:"what happens, in one sentence"`
+	Reason   string `yaml:"reason" doc:"why, in another"`
+	InLesson *bool  `yaml:"lesson" doc:"true: the lesson must have this step; false: it must not"`
+	Deciding string `yaml:"deciding" doc:"a regular expression for the lines of the command's output to mark"`
 }
 
 // Script returns the step's command as a self-contained script, with any recorded input attached as a here-document.

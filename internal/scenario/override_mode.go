@@ -89,6 +89,7 @@ func (s *Scenario) stripLessonAndExpectations() {
 	s.ClaimIDs = nil
 	s.Questions = nil
 	s.Notes = nil
+	s.Stage.Steps = nil
 	s.Task = ""
 	s.Hints = nil
 	s.Grade = nil

@@ -195,6 +195,7 @@ func (c *validator) check() {
 	if !c.isPrevalidated() {
 		c.checkQuestions()
 	}
+	c.checkStage()
 	c.checkDrill()
 }
 

@@ -9,7 +9,10 @@ type Step struct {
 	Sentence string `json:"sentence"`         // what happens, in one sentence
 	Reason   string `json:"reason,omitempty"` // why, in another
 	// Action marks what a person did, such as pulling a plug. Such a step belongs to every lens.
-	Action  bool     `json:"action,omitempty"`
+	Action bool `json:"action,omitempty"`
+	// Aside marks a step that is shown only when its lens is chosen, such as normal operation in a lens that is not the
+	// run's main subject. The default sequence consists of all other steps, each shown in its own lens.
+	Aside   bool     `json:"aside,omitempty"`
 	Command *Command `json:"command,omitempty"`
 	Shots   []Shot   `json:"shots"` // at least one, in order of time
 	// Still is the moment whose picture best shows the sentence. It is shown when nothing may move.

@@ -67,6 +67,8 @@ type RunRecord struct {
 	History   *history.History `text:"-"` // nil if no history was kept
 	FullTrace *sim.Trace       `text:"-"` // all events, including those after Duration
 
+	Scenario *scenario.Scenario `text:"-"` // the scenario that was run, unsanitized
+
 	Result       *runner.Result `text:"-"` // the unsanitized result, for machine-readable output
 	Steps        []runner.StepResult
 	Notes        []scenario.Note // the author's notes up to Duration, in order
@@ -483,6 +485,7 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 	// cloned because Sanitize modifies them
 	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations)
 	run.Unmodeled = slices.Clone(result.Unmodeled)
+	run.Scenario = s
 	run.Unjudged = !s.ChecksExpectations()
 	run.Changed = s.FormatOverrides()
 	run.Remarks = slices.Clone(s.Remarks)
