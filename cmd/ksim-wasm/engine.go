@@ -1,6 +1,6 @@
 //go:build js
 
-// Command engine is ksim compiled for the browser. It runs in a web worker (see internal/ui/site/worker.js), which
+// Command engine is ksim compiled for the browser. It runs in a web worker (see internal/ui/site/workers/worker.js), which
 // forwards user input to it and receives the terminal UI lines to display. Messages in both directions are JSON; see
 // request and reply.
 //

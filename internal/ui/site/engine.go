@@ -40,7 +40,7 @@ func loadOrBuildEngine(s *cli.Streams, level int) (*wasmEngine, error) {
 			return nil, err
 		}
 	}
-	worker, err := assets.ReadFile("worker.js")
+	worker, err := embedded.ReadFile("workers/worker.js")
 	if err != nil {
 		return nil, err
 	}

@@ -41,11 +41,27 @@ import (
 	"ksim/internal/ui/studies"
 )
 
-//go:embed site.html
-var siteTemplates string
+// embedded holds the page templates, the assets that are copied to every site as they are, and the scripts of workers.
+//
+//go:embed templates assets workers
+var embedded embed.FS // read-only
 
-//go:embed site.css *.js
-var assets embed.FS // read-only
+// loadTemplates returns the text of all page templates.
+func loadTemplates() (string, error) {
+	names, err := fs.Glob(embedded, "templates/*.html")
+	if err != nil {
+		return "", err
+	}
+	var all strings.Builder
+	for _, name := range names {
+		text, err := embedded.ReadFile(name)
+		if err != nil {
+			return "", err
+		}
+		all.Write(text)
+	}
+	return all.String(), nil
+}
 
 // SiteOptions holds the options of `ksim site`.
 type SiteOptions struct {
@@ -452,8 +468,12 @@ func (w *siteWriter) writeScenarioList(path, title, template, about string, them
 	return nil
 }
 
-// writePage renders a page from the named template in site.html.
+// writePage renders a page from the named template.
 func (w *siteWriter) writePage(name string, p pageData) error {
+	templates, err := loadTemplates()
+	if err != nil {
+		return err
+	}
 	var out bytes.Buffer
 	p.BaseURL = w.BaseURL
 	p.Course = w.course != nil
@@ -463,29 +483,24 @@ func (w *siteWriter) writePage(name string, p pageData) error {
 	p.Engine = w.builtEngine
 	p.Offline = w.writesToFolder
 	p.Exam = w.exam
-	if err := pages.Render(&out, siteTemplates+`{{template "`+name+`" .}}`, templateFuncs, p); err != nil {
+	if err := pages.Render(&out, templates+`{{template "`+name+`" .}}`, templateFuncs, p); err != nil {
 		return err
 	}
-	w.files[strings.TrimPrefix(p.Path+"/index.html", "/")] = out.Bytes()
+	w.files[strings.TrimPrefix(p.Path+"/index.html", "/")] = bytes.TrimLeft(out.Bytes(), "\n")
 	return nil
 }
 
 // sharedAssets returns the style sheets and scripts that all pages load.
 func sharedAssets() (map[string][]byte, error) {
 	files := map[string][]byte{"page.css": []byte(pages.StyleSheet), "page.js": []byte(pages.PlaybackJavaScript)}
-	entries, err := assets.ReadDir(".")
-	if err != nil {
-		return nil, err
-	}
-	for _, file := range entries {
-		if file.Name() != "worker.js" && file.Name() != serviceWorkerFile {
-			files[file.Name()], err = assets.ReadFile(file.Name())
-			if err != nil {
-				return nil, err
-			}
+	err := fs.WalkDir(embedded, "assets", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
 		}
-	}
-	return files, nil
+		files[name], err = embedded.ReadFile(name)
+		return err
+	})
+	return files, err
 }
 
 // serviceWorkerFile is the service worker that caches pages in the browser. It contains a list of all files of the
@@ -503,7 +518,7 @@ func buildServiceWorker(site map[string][]byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	worker, err := assets.ReadFile(serviceWorkerFile)
+	worker, err := embedded.ReadFile("workers/" + serviceWorkerFile)
 	if err != nil {
 		return nil, err
 	}
