@@ -103,24 +103,60 @@ type Chapter struct {
 	Lessons, Drills []string
 }
 
-// GuideChapters returns the chapters of docs/guide, each with the scenarios it mentions, in order.
+// GuideChapters returns the chapters of docs/guide, each with its lessons and drills in the order of the text. Together,
+// the lessons demonstrate every claim of docs/claims.md.
 func GuideChapters() []Chapter {
 	return []Chapter{
-		{"What is in a cluster", []string{"crash-or-delete"}, []string{"node-repair"}},
-		{"A worker dies", []string{"node-failure", "back-in-time", "not-rebalanced"}, []string{"survive-a-zone"}},
-		{"Draining a worker for maintenance", []string{"after-the-reboot", "budget"}, []string{"drain-budget"}},
-		{"Pods that are not replaced", []string{"what-drain-refuses", "sts-poweroff", "out-of-service"},
-			[]string{"stuck-terminating"}},
-		{"The control plane: who does what", []string{"who-does-what", "master-loss", "reboot-without-master"},
-			[]string{"lost-manifest"}},
-		{"Leader election", []string{"leader-frozen"}, []string{"two-managers"}},
-		{"etcd, Raft and quorum", []string{"one-to-seven", "add-before-remove", "quorum-loss"}, []string{"quorum-restart"}},
-		{"Backup and restore", []string{"get-all", "etcd-restore", "restore-three", "three-backups"},
-			[]string{"first-backup", "restore-etcd", "move-namespace"}},
-		{"Upgrades", []string{"only-master", "three-masters", "workers-one-by-one", "workers-at-once"},
-			[]string{"master-upgrade", "workers-upgrade"}},
-		{"High availability: what to build", []string{"one-of-three", "two-masters", "balancer-lost"},
-			[]string{"dead-balancer"}},
+		{
+			Title:   "What is in a cluster",
+			Lessons: []string{"life-of-a-write", "crash-or-delete"},
+			Drills:  []string{"node-repair"},
+		},
+		{
+			Title:   "A worker dies",
+			Lessons: []string{"lost-worker", "toleration-seconds", "back-in-time", "back-too-late"},
+			Drills:  []string{"survive-a-zone"},
+		},
+		{
+			Title:   "Draining a worker for maintenance",
+			Lessons: []string{"cordon", "budget", "after-the-reboot"},
+			Drills:  []string{"drain-budget"},
+		},
+		{
+			Title:   "Pods that are not replaced",
+			Lessons: []string{"what-drain-refuses", "sts-poweroff"},
+			Drills:  []string{"stuck-terminating"},
+		},
+		{
+			Title:   "The control plane: who does what",
+			Lessons: []string{"who-does-what", "master-loss", "reboot-without-master"},
+			Drills:  []string{"lost-manifest"},
+		},
+		{
+			Title:   "Leader election",
+			Lessons: []string{"leader-killed", "leader-frozen", "no-election"},
+			Drills:  []string{"two-managers"},
+		},
+		{
+			Title:   "etcd, Raft and quorum",
+			Lessons: []string{"election", "any-member", "leader-cut-off", "even-split"},
+			Drills:  []string{"quorum-restart"},
+		},
+		{
+			Title:   "Backup and restore",
+			Lessons: []string{"get-all", "etcdctl-certificates", "etcd-restore", "cluster-id-mismatch"},
+			Drills:  []string{"first-backup", "restore-etcd", "move-namespace"},
+		},
+		{
+			Title:   "Upgrades",
+			Lessons: []string{"only-master", "three-releases-behind", "workers-at-once", "workers-one-by-one", "workers-replaced"},
+			Drills:  []string{"master-upgrade", "workers-upgrade"},
+		},
+		{
+			Title:   "High availability: what to build",
+			Lessons: []string{"one-of-three", "two-masters", "second-master", "same-machine", "three-masters"},
+			Drills:  []string{"dead-balancer"},
+		},
 	}
 }
 
