@@ -12,6 +12,11 @@ import (
 //go:embed theme.css
 var Variables string
 
+// Base is a style sheet for plain elements, such as headings and links. It needs Variables.
+//
+//go:embed base.css
+var Base string
+
 // Font is the typeface Inter with all weights and the Latin alphabet, in WOFF2 format. It is the file
 // inter-latin-wght-normal.woff2 of the npm package @fontsource-variable/inter 5.3.2.
 //
@@ -32,3 +37,6 @@ func FontFace(url string) string {
 func InlineFontFace() string {
 	return FontFace("data:font/woff2;base64," + base64.StdEncoding.EncodeToString([]byte(Font)))
 }
+
+// StandaloneStyleSheet returns the font, Variables and Base, for a document that must not load anything.
+func StandaloneStyleSheet() string { return InlineFontFace() + Variables + Base }
