@@ -337,29 +337,75 @@ func TestParseProvenanceComments(t *testing.T) {
 		modeledBehavior: "signals", omittedBehavior: "with a notice: users (all of them)"}}, parseProvenanceComments(group))
 }
 
-var scenarioCommandPattern = regexp.MustCompile(`ksim (run|learn|shell|drill) ([a-z][a-z-]+)`)
+var (
+	// lessonPattern matches a lesson in a chapter: the marker that the site replaces, and the line for other readers.
+	lessonPattern = regexp.MustCompile("\n\n<!-- lesson: ([a-z-]+) -->\nLesson: `ksim learn ([a-z-]+)`\n\n")
+	drillPattern  = regexp.MustCompile(`ksim drill ([a-z][a-z-]+)`)
+	claimPattern  = regexp.MustCompile(`(?m)^\| (C\d+) \|`)
+)
 
-// TestTheCourseFollowsTheGuide checks that "ksim learn" has the same chapters as the guide, with the scenarios and
-// drills that each chapter mentions.
+// TestTheCourseFollowsTheGuide checks that "ksim learn" has the same chapters as the guide, with the lessons that each
+// chapter contains and the drills with which it ends.
 func TestTheCourseFollowsTheGuide(t *testing.T) {
 	course := scenario.CourseChapters()
 	pages, err := filepath.Glob("guide/[0-9]*.md")
 	require.NoError(t, err)
+	require.Len(t, scenario.GuideChapters(), len(pages))
 	require.Greater(t, len(course), len(pages), "and the scenarios that the guide does not name")
 	for i, page := range pages {
-		text, err := os.ReadFile(page)
+		data, err := os.ReadFile(page)
 		require.NoError(t, err)
-		title, _, _ := strings.Cut(string(text), "\n")
+		text, ending, found := strings.Cut(string(data), "\n## Drill\n")
+		require.True(t, found, "%s does not end with a drill", page)
+
+		title, _, _ := strings.Cut(text, "\n")
 		named := scenario.Chapter{Title: strings.TrimPrefix(title, fmt.Sprintf("# %d ", i+1))}
-		for _, found := range scenarioCommandPattern.FindAllStringSubmatch(string(text), -1) {
-			list := &named.Lessons
-			if found[1] == "drill" {
-				list = &named.Drills
-			}
-			if !slices.Contains(*list, found[2]) {
-				*list = append(*list, found[2])
-			}
+		for _, lesson := range lessonPattern.FindAllStringSubmatch(text+"\n", -1) {
+			assert.Equal(t, lesson[1], lesson[2], "%s: the marker and the command name different lessons", page)
+			named.Lessons = append(named.Lessons, lesson[1])
+		}
+		for _, drill := range drillPattern.FindAllStringSubmatch(ending, -1) {
+			named.Drills = append(named.Drills, drill[1])
 		}
 		assert.Equal(t, named, course[i], page)
+		assert.Equal(t, len(named.Lessons), strings.Count(string(data), "<!-- lesson"), "%s has a malformed lesson", page)
+	}
+}
+
+// guideLessons returns the scenarios of the lessons in the guide's chapters.
+func guideLessons(t *testing.T) []*scenario.Scenario {
+	t.Helper()
+	var lessons []*scenario.Scenario
+	for _, chapter := range scenario.GuideChapters() {
+		for _, name := range chapter.Lessons {
+			from, err := scenario.Builtin(name)
+			require.NoError(t, err)
+			lesson, err := scenario.Parse(from)
+			require.NoError(t, err)
+			lessons = append(lessons, lesson)
+		}
+	}
+	return lessons
+}
+
+func TestLessonsOfTheGuideCoverEveryClaim(t *testing.T) {
+	var covered []string
+	for _, lesson := range guideLessons(t) {
+		covered = append(covered, lesson.ClaimIDs...)
+	}
+	text, err := os.ReadFile("claims.md")
+	require.NoError(t, err)
+	claims := claimPattern.FindAllStringSubmatch(string(text), -1)
+	require.GreaterOrEqual(t, len(claims), 50)
+	for _, claim := range claims {
+		assert.True(t, slices.Contains(covered, claim[1]), "no lesson of the guide demonstrates %s", claim[1])
+	}
+}
+
+func TestEachLessonHasAQuestionASettingAndTheAddons(t *testing.T) {
+	for _, lesson := range guideLessons(t) {
+		assert.NotEmpty(t, lesson.Questions, "%s asks no question", lesson.Name)
+		assert.NotEmpty(t, lesson.SuggestedOverrides, "%s has no setting to try", lesson.Name)
+		assert.True(t, lesson.Cluster.Addons, "%s lacks CoreDNS and kube-proxy", lesson.Name)
 	}
 }

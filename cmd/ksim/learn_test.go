@@ -85,10 +85,10 @@ func TestLessonAsksQuestionBeforeShowingOutcome(t *testing.T) {
 	assert.Contains(t, l.pressKeys("3", "enter"), "✗ The answer is: only the Deployment's.")
 	assert.Contains(t, l.pressKeys("enter"), "✓ Correct: no.")
 	shown = l.pressKeys("enter")
-	assert.Contains(t, shown, "You got 1 of 3 right. Missed questions come back tomorrow. Next: back-in-time.")
+	assert.Contains(t, shown, "You got 1 of 3 right. Missed questions come back tomorrow. Next: no-room.")
 	assert.Contains(t, shown, "When a node dies, there are two waits, not one.")
 	assert.Len(t, l.MissedQuestions, 2)
-	assert.Contains(t, l.pressKeys("enter"), "worker-1 has been off for three minutes and is now coming back.")
+	assert.Contains(t, l.pressKeys("enter"), "Three workers have 4 CPUs each.")
 	assert.Contains(t, l.Scenarios, "node-failure")
 }
 
@@ -104,6 +104,6 @@ func TestAChapterEndsWithADrill(t *testing.T) {
 	assert.Contains(t, l.pressKeys("enter", "enter"), "TASK")
 	l.pressKeys("$", "ssh worker-1 systemctl enable --now kubelet", "enter", "$", "done", "enter")
 	assert.Contains(t, screenText(l.screen), "PASSED")
-	assert.Contains(t, l.pressKeys("enter"), "Question 1 of 3  A worker dies")
+	assert.Contains(t, l.pressKeys("enter"), "worker-1 runs one of web's three pods")
 	assert.True(t, l.Scenarios["node-repair"].DrillDone)
 }

@@ -13,15 +13,16 @@ lesson: |
 
   In real life, stop all members before you restore, and restore every one of them. Use a new token each time. With the
   old token, the cluster ID may stay the same, and then the old member can join.
-try: [renewDeadline=20s]
+params: {token: restored}
+try: [token=etcd-cluster]
 
 cluster:
   kubernetes: v1.36
-  install: systemd
   topology: external
   controlPlanes: 1
   etcd: 3
   workers: 1
+  addons: true
 
 files:
   admin:
@@ -32,7 +33,7 @@ files:
       etcdutl snapshot restore snapshot.db --data-dir /var/lib/etcd \
         --name $(hostname) --initial-advertise-peer-urls https://$(hostname):2380 \
         --initial-cluster etcd-1=https://etcd-1:2380,etcd-2=https://etcd-2:2380,etcd-3=https://etcd-3:2380 \
-        --initial-cluster-token restored 2> /dev/null
+        --initial-cluster-token ${token} 2> /dev/null
       systemctl start etcd
 
 traffic:
@@ -50,14 +51,14 @@ steps:
     at: 1m
     on: admin
     run: |
-      ssh cp-1 systemctl stop kube-apiserver
+      ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/
       scp etcd-1:snapshot.db .
       for server in etcd-1 etcd-2; do
         scp snapshot.db restore.sh $server:
         ssh $server bash restore.sh &
       done
       wait
-      ssh cp-1 systemctl start kube-apiserver
+      ssh cp-1 mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/
   - name: etcd-3 logs two different cluster IDs
     at: 2m
     run: |

@@ -18,12 +18,15 @@ lesson: |
   Alternatively, restore with `--bump-revision 1000000000 --mark-compacted`, so that they all notice the restore. Keep
   your snapshots on another machine.
 duration: 7m
+params: {restoreFlags: ""}
+try: [restoreFlags=--bump-revision=1000000000 --mark-compacted]
 
 cluster:
   kubernetes: v1.36
   topology: single
   controlPlanes: 1
   workers: 2
+  addons: true
 
 manifests:
   - |
@@ -69,7 +72,7 @@ steps:
   - name: the snapshot is restored into a new directory
     on: cp-1
     run: |
-      etcdutl snapshot restore /root/snapshot.db --data-dir /var/lib/etcd-restored 2> /dev/null
+      etcdutl snapshot restore /root/snapshot.db --data-dir /var/lib/etcd-restored ${restoreFlags} 2> /dev/null
       sed -i 's#path: /var/lib/etcd$#path: /var/lib/etcd-restored#' /root/stopped/etcd.yaml
   - name: the control plane starts with the restored data
     on: cp-1
@@ -80,6 +83,7 @@ steps:
     run: |
       kubectl get pods -o wide
       ssh worker-1 crictl ps
+    output: Running .* blog-
   - name: the kubelets are restarted
     at: 5m
     run: |
@@ -89,6 +93,7 @@ steps:
   - name: now the worker runs the shop
     after: 20s
     run: ssh worker-1 crictl ps
+    output: Running .* shop-
 
 expect:
   - name: before the restore, the blog has replaced the shop

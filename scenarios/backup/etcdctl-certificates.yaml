@@ -20,12 +20,15 @@ lesson: |
   In real life, a nightly backup that hangs reports no error. Pass `--command-timeout=5m`, and check every morning that
   there is a new file. A file whose name ends in `.part` is not a backup.
 duration: 4m
+params: {cacert: /etc/kubernetes/pki/etcd/ca.crt}
+try: [cacert=/etc/kubernetes/pki/ca.crt]
 
 cluster:
   kubernetes: v1.36
   topology: single
   controlPlanes: 1
   workers: 1
+  addons: true
 
 steps:
   - name: etcdctl lists the members, without certificates
@@ -54,7 +57,7 @@ steps:
     after: 20s
     on: cp-1
     run: |
-      export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=/etc/kubernetes/pki/etcd/ca.crt
+      export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=${cacert}
       export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
       etcdctl snapshot save /root/snapshot.db
     output: Snapshot saved at /root/snapshot.db

@@ -18,13 +18,15 @@ lesson: |
   - Velero backs up all of them: see `ksim run three-backups`.
   - An etcd snapshot covers the whole cluster, but can only be restored as a whole.
 duration: 6m
-try: [disk.fsync=200ms]
+params: {kinds: all}
+try: ["kinds=all,configmaps"]
 
 cluster:
   kubernetes: v1.36
   topology: single
   controlPlanes: 1
   workers: 2
+  addons: true
 
 manifests:
   - |
@@ -64,7 +66,7 @@ steps:
   - name: everything seems to be backed up
     at: 20s
     run: |
-      kubectl get all --namespace shop -o yaml > shop.yaml
+      kubectl get ${kinds} --namespace shop -o yaml > shop.yaml
       grep '^  kind:' shop.yaml | sort | uniq -c
   - name: somebody deletes the namespace
     at: 1m

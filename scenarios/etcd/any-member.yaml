@@ -17,15 +17,16 @@ lesson: |
   In real life, keep etcd members close together, within a few milliseconds of each other, and give clients the
   endpoints of all members.
 duration: 1m30s
-try: [disk.fsync=200ms]
+params: {latency: 300ms}
+try: [latency=1s]
 
 cluster:
   kubernetes: v1.36
-  install: systemd
   topology: external
   controlPlanes: 1
   etcd: 3
   workers: 0
+  addons: true
 
 files:
   admin:
@@ -52,13 +53,15 @@ steps:
     run: etcdctl --endpoints https://etcd-2:2379 get "" --prefix --keys-only | grep -v registry
   - name: the link between etcd-3 and the leader becomes slow
     at: 40s
-    run: fault slow-link etcd-1 etcd-3 300ms
+    run: fault slow-link etcd-1 etcd-3 ${latency}
   - name: a write through etcd-2 is fast
     at: 45s
     run: time etcdctl --endpoints https://etcd-2:2379 put colour blue
+    output: ^real\s+0m0\.0
   - name: a write through etcd-3 goes to the leader and back
     at: 50s
     run: time etcdctl --endpoints https://etcd-3:2379 put colour green
+    output: ^real\s+0m0\.[6-9]
   - name: etcd-3 can reach etcd-2, but not the leader
     at: 1m
     run: fault partition etcd-3 etcd-1
@@ -66,6 +69,7 @@ steps:
     at: 1m2s
     run: etcdctl --endpoints https://etcd-3:2379 put colour yellow
     exit: 1
+    output: '^Error: context deadline exceeded'
   - name: etcd-3 responds from its local copy
     after: 0s
     run: |

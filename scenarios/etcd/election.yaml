@@ -16,23 +16,21 @@ lesson: |
 
   In real life, keep the defaults unless the members are far apart. The election timeout must be at least ten times the
   round-trip time between members.
+seed: 5                          # etcd-3 wins: with etcd-1, it would look as if the lowest number decided
 duration: 1m30s
 try: [election-timeout=1000]
 
 cluster:
   kubernetes: v1.36
-  install: systemd
   topology: external
   controlPlanes: 1
   etcd: 3
   workers: 0
   flags:
     etcd: {heartbeat-interval: 1000, election-timeout: 10000}
+  addons: true
 
 steps:
-  - name: the control plane is switched off, leaving only etcd
-    at: 5s
-    run: fault crash cp-1
   - name: the leader loses power
     at: 30s
     run: fault crash etcd/leader
@@ -62,11 +60,12 @@ questions:
   - before: the leader loses power
     ask: The etcd leader is about to lose power. How is the next one chosen?
     choices:
-      - the member with the lowest number takes over
+      - the leader has named a deputy, which takes over at once
       - an administrator appoints one
       - the first follower to time out asks the others for their votes
     answer: 3
     shown: a follower becomes a candidate when its timer expires
+    times: [0s, ~, 15s]
     at: 30s
     holds:
       - ~

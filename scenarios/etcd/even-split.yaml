@@ -2,7 +2,7 @@ ksim: 1
 name: even-split
 title: Four etcd members are in two rooms, and the link between the rooms is cut
 level: intermediate
-claims: [C46, C47]
+claims: [C44, C46, C47, C50]
 lesson: |
   There are two rooms with two etcd members each. When the link between them is cut, each side sees two of the four
   members. Neither side has a quorum, so nothing can be written anywhere, even though no machine has failed. This is by
@@ -20,12 +20,24 @@ try: [etcd=5]
 
 cluster:
   kubernetes: v1.36
-  install: systemd
   topology: external
   controlPlanes: [{name: cp-1, zone: a}]
   etcd: [{name: etcd-1, zone: a}, {name: etcd-2, zone: a}, {name: etcd-3, zone: b}, {name: etcd-4, zone: b}]
   workers: [{name: worker-1, zone: a}]
   zones: [a, b]
+  addons: true
+
+manifests:
+  - |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec:
+      replicas: 1
+      selector: {matchLabels: {app: web}}
+      template:
+        metadata: {labels: {app: web}}
+        spec: {containers: [{name: web, image: "nginx:1.28"}]}
 
 files:
   admin:
@@ -42,6 +54,11 @@ steps:
   - name: the link between the rooms is cut
     at: 30s
     run: fault partition zone/a zone/b
+  - name: nothing can be created
+    at: 50s
+    run: kubectl create configmap note --request-timeout 10s
+    exit: 1
+    output: ^error
   - name: the link is repaired
     at: 1m30s
     run: fault heal
@@ -56,6 +73,7 @@ steps:
   - name: everything works in the room with two members
     at: 3m
     run: etcdctl endpoint health
+    output: is healthy
 
 expect:
   - name: split two and two, neither side has a quorum
@@ -67,6 +85,12 @@ expect:
   - name: on that side, writes succeed again after a few seconds
     always: traffic["writes"].up
     between: [2m45s, 4m]
+    steady: true
+  - name: without a quorum, no write succeeds
+    always: '!traffic["writes"].up'
+    between: [45s, 1m29s]
+  - name: the application keeps running
+    always: machines["worker-1"].containers.exists(c, c.pod.startsWith("web-") && c.running && c.restarts == 0)
     steady: true
 
 questions:

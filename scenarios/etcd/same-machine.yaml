@@ -14,14 +14,16 @@ lesson: |
   In real life, give every member its own machine. Spread the machines across three hosts, racks or zones, and configure
   your virtualisation platform to keep them apart (anti-affinity).
 duration: 2m
+params: {lost: etcd-1}
+try: [lost=etcd-2]
 
 cluster:
   kubernetes: v1.36
-  install: systemd
   topology: external
   controlPlanes: 1
   etcd: 2
   workers: 1
+  addons: true
 
 files:
   admin:
@@ -59,7 +61,7 @@ steps:
     run: etcdctl endpoint status --cluster | cut -d, -f1,9
   - name: etcd-1 loses power
     at: 1m
-    run: fault crash etcd-1
+    run: fault crash ${lost}
   - name: nothing can be created
     at: 1m20s
     run: kubectl create configmap note --from-literal=a=b --request-timeout 10s

@@ -22,6 +22,7 @@ cluster:
   topology: stacked
   controlPlanes: 3
   workers: 1
+  addons: true
 
 steps:
   - name: the active controller manager freezes for 30 seconds
@@ -30,6 +31,7 @@ steps:
   - name: it wakes up, but another instance holds the Lease
     at: 1m31s
     run: kubectl get lease -n kube-system kube-controller-manager
+    output: ^kube-controller-manager +cp-
 
 expect:
   - name: a standby takes over

@@ -16,23 +16,27 @@ lesson: |
   During those seconds, lost pods are not replaced. Everything else keeps working. In real life, this is harmless, and
   you do not have to do anything.
 duration: 2m
+try: [leaseDurationSeconds=30]
 
 cluster:
   kubernetes: v1.36
   topology: stacked
   controlPlanes: 3
   workers: 1
+  addons: true
 
 steps:
   - name: the lock names the leader
     at: 30s
     run: kubectl get lease -n kube-system kube-controller-manager
+    output: ^kube-controller-manager +cp-
   - name: the active controller manager crashes
     at: 1m
     run: fault kill kube-controller-manager@holder/kube-controller-manager
   - name: the Lease names a new leader
     at: 1m30s
     run: kubectl get lease -n kube-system kube-controller-manager
+    output: ^kube-controller-manager +cp-
 
 expect:
   - name: at first, there is no leader

@@ -23,6 +23,7 @@ cluster:
   topology: single
   controlPlanes: 1
   workers: 3
+  addons: true
 
 manifests:
   - |

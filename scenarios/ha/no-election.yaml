@@ -24,6 +24,7 @@ cluster:
   workers: 2
   flags:
     kube-controller-manager: {leader-elect: false}
+  addons: true
 
 files:
   admin:
@@ -53,6 +54,7 @@ steps:
     run: |
       echo "$(kubectl get events | grep -c 'Created pod') pods were created. These are left:"
       kubectl get pods
+    output: pods were created
   - name: a Job that should run once is created
     at: 1m10s
     run: kubectl create job payment --image busybox -- sh -c 'sleep 5'

@@ -2,7 +2,7 @@ ksim: 1
 name: one-of-three
 title: One of three control plane nodes loses power
 level: beginner
-claims: [C31, C36, C49]
+claims: [C31, C32, C36, C49]
 lesson: |
   Each of the three machines runs all control plane components and a member of etcd, the cluster's database. Now the
   most important machine loses power: the one with the etcd leader.
@@ -24,6 +24,7 @@ cluster:
   topology: stacked
   controlPlanes: 3
   workers: 2
+  addons: true
 
 manifests:
   - |
@@ -63,6 +64,7 @@ steps:
   - name: kubectl works as before
     at: 1m30s
     run: kubectl get deployments
+    output: ^web 
   - name: the machine is switched on again
     at: 3m
     run: fault start role/control-plane
@@ -72,6 +74,13 @@ expect:
     eventually: etcd.leader != ""
     again: true
     between: [1m, 1m3s]
+  - name: all three API servers are active at the same time
+    always: api.ready.all(m, api.ready[m])
+    between: [0s, 59s]
+    steady: true
+  - name: an API server and an etcd member are lost together, and the other two API servers serve all requests
+    always: api.ready.filter(m, api.ready[m]).size() == 2 && etcd.members.filter(m, etcd.members[m].up).size() == 2 && traffic["writes"].up
+    between: [1m20s, 3m]
   - name: fewer than ten writes fail
     finally: traffic["writes"].failed > 0 && traffic["writes"].failed < 10
   - name: no request to the application fails

@@ -2,7 +2,7 @@ ksim: 1
 name: second-master
 title: One of two control plane nodes dies; etcd runs on three other machines
 level: beginner
-claims: [C31, C37]
+claims: [C31, C37, C38]
 lesson: |
   This cluster has two control plane nodes, and etcd, the cluster's database, runs on three other machines. When one
   control plane node dies, the load balancer sends requests to the other. That node's controller manager and scheduler
@@ -17,7 +17,7 @@ lesson: |
   In real life, run three stacked control plane nodes, or at least two control plane nodes with etcd on three other
   machines.
 duration: 2m
-try: [leaseDurationSeconds=7]
+try: [topology=stacked-2]
 
 cluster:
   kubernetes: v1.36
@@ -25,6 +25,7 @@ cluster:
   controlPlanes: 2
   etcd: 3
   workers: 2
+  addons: true
 
 manifests:
   - |
@@ -46,6 +47,10 @@ manifests:
               ports: [{containerPort: 80}]
 
 steps:
+  - name: only the API server has the addresses of etcd's members
+    at: 30s
+    run: ssh cp-1 'grep -h 2379 /etc/kubernetes/*.conf /etc/kubernetes/manifests/*'
+    output: \A +- --etcd-servers=.*etcd-1.*etcd-2.*etcd-3.*\n?\z
   - name: the control plane node with the active controller manager loses power
     at: 1m
     run: fault crash holder/kube-controller-manager
@@ -55,6 +60,7 @@ steps:
   - name: two new pods are running
     at: 1m50s
     run: kubectl get pods
+    output: Running
 
 expect:
   - name: the other controller manager takes over
@@ -65,10 +71,12 @@ expect:
     eventually: podsOf("web").ready().size() == 2 && podsOf("web").terminating().size() == 0
     again: true
     between: [1m14s, 1m50s]
-
   - name: the API stays available
     always: api.ready.exists(m, api.ready[m])
     steady: true
+  - name: no etcd member is lost with the control plane node
+    always: etcd.members.all(m, etcd.members[m].up) && machines.exists(m, !machines[m].up)
+    between: [1m1s, 2m]
 
 questions:
   - before: both pods are deleted

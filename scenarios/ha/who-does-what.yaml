@@ -14,45 +14,48 @@ lesson: |
     down.
 
   So the symptom tells you which component is down. If pods have no node and no events, check the scheduler. If there
-  are no pods at all, check the controller manager. In real life, `kubectl get pods -n kube-system` shows both on
-  clusters built with `kubeadm`.
+  are no pods at all, check the controller manager. With `kubeadm` they are static pods: each runs while its file
+  is in `/etc/kubernetes/manifests`, and `kubectl get pods -n kube-system` lists them.
 duration: 2m50s
+try: [controlPlanes=3]
 
 cluster:
   kubernetes: v1.36
-  install: systemd
   topology: single
   controlPlanes: 1
   workers: 1
+  addons: true
 
 steps:
   - name: the scheduler is stopped
     at: 10s
-    run: ssh cp-1 systemctl stop kube-scheduler
+    run: ssh cp-1 mv /etc/kubernetes/manifests/kube-scheduler.yaml /root/
   - name: a new pod is not scheduled
     at: 15s
     run: |
       kubectl create deployment one --image nginx
       sleep 10
       kubectl get deployments,pods
+    output: ^pod/one-.* Pending
   - name: the scheduler is back
     at: 40s
-    run: ssh cp-1 systemctl start kube-scheduler
+    run: ssh cp-1 mv /root/kube-scheduler.yaml /etc/kubernetes/manifests/
   - name: the controller manager is stopped
     at: 1m
-    run: ssh cp-1 systemctl stop kube-controller-manager
+    run: ssh cp-1 mv /etc/kubernetes/manifests/kube-controller-manager.yaml /root/
   - name: a new Deployment gets no pods at all
     at: 1m5s
     run: |
       kubectl create deployment two --image nginx
       sleep 10
       kubectl get deployments,pods
+    output: ^deployment.apps/two +0/1 +0 
   - name: the controller manager is back
     at: 1m30s
-    run: ssh cp-1 systemctl start kube-controller-manager
+    run: ssh cp-1 mv /root/kube-controller-manager.yaml /etc/kubernetes/manifests/
   - name: the API server is stopped
     at: 2m10s
-    run: ssh cp-1 systemctl stop kube-apiserver
+    run: ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/
   - name: kubectl fails, but the containers keep running
     at: 2m15s
     run: |
@@ -74,12 +77,12 @@ expect:
     eventually: podsOf("two").ready().size() == 1
     between: [1m43s, 1m53s]
   - name: without an API server, both containers keep running
-    always: machines["worker-1"].containers.filter(c, c.running).size() == 2 && !api.ready["cp-1"]
+    always: machines["worker-1"].containers.filter(c, c.running && c.pod.matches("^(one|two)-")).size() == 2 && !api.ready["cp-1"]
     between: [2m11s, 2m50s]
 
 questions:
   - before: a new pod is not scheduled
-    ask: The scheduler is stopped. You create a Deployment with one pod. What do you see?
+    ask: The scheduler is stopped. You create a Deployment with one pod. What do you see ten seconds later?
     choices: [no pod, a pod that stays Pending, a pod that runs on the first node, an error message from kubectl]
     answer: 2
     shown: without a scheduler, the pod stays Pending
@@ -91,7 +94,7 @@ questions:
       - '!deployments.exists(d, d.metadata.name == "one")'
     because: The controller manager creates the pod, but only the scheduler can assign it to a node.
   - before: a new Deployment gets no pods at all
-    ask: Now the scheduler is running, but the controller manager is stopped. You create a Deployment with one pod. What do you see?
+    ask: Now the scheduler is running, but the controller manager is stopped. You create a Deployment with one pod. What do you see ten seconds later?
     choices: [no pod, a pod that stays Pending, a pod that runs, an error message from kubectl]
     answer: 1
     shown: without a controller manager, no pod is created

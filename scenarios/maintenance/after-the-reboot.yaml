@@ -19,6 +19,7 @@ try: [workers=1]
 cluster:
   topology: single
   workers: 3
+  addons: true
 
 manifests:
   - |
@@ -49,12 +50,14 @@ steps:
   - name: it is Ready, and still unschedulable
     at: 4m
     run: kubectl get nodes
+    output: Ready,SchedulingDisabled
   - name: worker-1 is uncordoned
     after: 30s
     run: kubectl uncordon worker-1
   - name: no pod has come back
     at: 5m30s
     run: kubectl get pods -o wide
+    output: Running .* worker-[23]
   - name: web is scaled up by two pods
     after: 30s
     run: kubectl scale deployment web --replicas=5
@@ -73,7 +76,7 @@ expect:
 questions:
   - before: it is Ready, and still unschedulable
     ask: worker-1 was drained and then rebooted. It is Ready again. Does it get new pods?
-    choices: ["yes", "yes, after five minutes", "no, not until somebody uncordons it"]
+    choices: ["yes", only those that ran there before the drain, "no, not until somebody uncordons it"]
     answer: 3
     shown: after the reboot worker-1 is unschedulable
     at: 0s

@@ -14,11 +14,13 @@ lesson: |
   A PDB only counts ready pods, so the pods need an accurate readiness probe. It only delays drains and other evictions
   through the API. It cannot prevent a power loss, and rollouts ignore it.
 duration: 4m
-try: [workers=4]
+params: {maxUnavailable: 1}
+try: [maxUnavailable=2]
 
 cluster:
   topology: single
   workers: 2
+  addons: true
 
 manifests:
   - |
@@ -49,7 +51,7 @@ manifests:
     metadata:
       name: web
     spec:
-      maxUnavailable: 1
+      maxUnavailable: ${maxUnavailable}
       selector:
         matchLabels: {app: web}
 
@@ -59,9 +61,15 @@ steps:
     run: |
       kubectl get pods -o wide
       kubectl get pdb
+    output: ^web +N/A +1 +1 
   - name: worker-1 is drained
     at: 1m
     run: kubectl drain worker-1 --ignore-daemonsets
+    output: Cannot evict pod
+  - name: all four pods run on worker-2
+    at: 2m
+    run: kubectl get pods -o wide
+    output: Running .* worker-2
 
 expect:
   - name: first one pod is evicted
@@ -76,6 +84,8 @@ expect:
     steady: true
   - name: in the end all four are on worker-2
     finally: podsOf("web").on("worker-2").ready().size() == 4
+  - name: worker-1 accepts no new pods
+    finally: nodes["worker-1"].spec.unschedulable
 
 questions:
   - before: worker-1 is drained
@@ -84,7 +94,7 @@ questions:
     choices:
       - it evicts both pods at once
       - it evicts one, and the other one when the first pod's replacement is ready
-      - it evicts one and fails with an error
+      - it evicts one, and gives up
       - it refuses to start
     answer: 2
     shown: the second is evicted once the first is replaced

@@ -18,6 +18,7 @@ try: [workers=1]
 cluster:
   topology: single
   workers: 3
+  addons: true
 
 manifests:
   - |
@@ -44,12 +45,14 @@ steps:
   - name: its pod keeps running
     at: 2m
     run: kubectl get nodes,pods -o wide
+    output: Ready,SchedulingDisabled
   - name: web is scaled up by three pods
     at: 3m
     run: kubectl scale deployment web --replicas=6
   - name: none of them is on worker-1
     after: 10s
     run: kubectl get pods -o wide
+    output: Running +0 +(9|10)s .* worker-[23]
 
 expect:
   - name: the pod on worker-1 keeps running

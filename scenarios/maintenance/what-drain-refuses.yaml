@@ -20,6 +20,7 @@ try: [workers=1]
 cluster:
   topology: single
   workers: 2
+  addons: true
 
 manifests:
   - |
@@ -82,6 +83,7 @@ steps:
   - name: with --force the drain goes ahead
     at: 2m
     run: kubectl drain worker-1 --ignore-daemonsets --delete-emptydir-data --force
+    output: ^pod/lonely evicted
   - name: the bare pod is gone
     at: 3m
     run: kubectl get pods -o wide

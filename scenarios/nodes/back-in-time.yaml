@@ -14,10 +14,12 @@ lesson: |
 
   So a quick reboot moves no pods. But until the worker is back, the application has one replica fewer, and Kubernetes
   does not create another one. Run enough replicas, or drain the node first.
+try: [tolerationSeconds=60]
 
 cluster:
   topology: single
   workers: 3
+  addons: true
 
 manifests:
   - |
@@ -44,12 +46,14 @@ steps:
   - name: the node is NotReady, and its pod is still listed as Running
     at: 3m30s
     run: kubectl get nodes,pods -o wide
+    output: ^node/worker-1 +NotReady
   - name: worker-1 is switched on again
     at: 4m
     run: fault start worker-1
   - name: its pod is as old as the others, and has restarted once
     at: 5m
     run: kubectl get pods -o wide
+    output: Running +1 \(
 
 expect:
   - name: NotReady 50 s after the last heartbeat

@@ -11,16 +11,17 @@ lesson: |
   - The **controller manager** runs in the control plane. It compares the desired state, three `web` pods, with the
     actual state. If three are missing, it creates three, and the new ones have new names.
 duration: 90s
-try: [disk.fsync=200ms]
+params: {replicas: 3}
+try: [replicas=6]
 
-cluster: {workers: 3}
+cluster: {workers: 3, addons: true}
 manifests:
   - |
     apiVersion: apps/v1
     kind: Deployment
     metadata: {name: web}
     spec:
-      replicas: 3
+      replicas: ${replicas}
       selector: {matchLabels: {app: web}}
       template:
         metadata: {labels: {app: web}}
@@ -33,12 +34,14 @@ steps:
   - name: ten seconds later
     after: 10s
     run: kubectl get pods
+    output: Running +1 \(
   - name: somebody deletes all pods
     at: 1m
     run: kubectl delete pods --all
   - name: ten seconds after that
     after: 10s
     run: kubectl get pods
+    output: Running +0 
 
 expect:
   - name: each container is restarted in the same pod

@@ -62,7 +62,7 @@ expect:
 
 questions:
   - before: web is scaled up
-    ask: web has two pods, and you ask for three. kubectl answers "scaled". What do you know at that moment?
+    ask: web has two pods, and you ask for three. kubectl answers "scaled". What does that answer guarantee?
     choices: [the third pod is running, a node has been told to start it, only that the number 3 is stored in etcd]
     answer: 3
     shown: kubectl has ended, and the new container is not running yet

@@ -15,10 +15,12 @@ lesson: |
   running, and both copies run in the meantime. Stateless web servers can cope with that. Add the same toleration for
   `node.kubernetes.io/not-ready`: a node gets that taint when its kubelet itself reports a problem.
 duration: 9m
+try: [node-monitor-grace-period=20s]
 
 cluster:
   topology: single
   workers: 3
+  addons: true
 
 manifests:
   - |
@@ -64,6 +66,7 @@ steps:
   - name: quick has been replaced, patient has not
     at: 3m
     run: kubectl get pods -o wide --sort-by=.metadata.name
+    output: ^quick.* Terminating 
 
 expect:
   - name: worker-1 is NotReady after the grace period

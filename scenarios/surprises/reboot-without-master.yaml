@@ -17,11 +17,13 @@ lesson: |
   Only static pods, files in `/etc/kubernetes/manifests`, start without an API server: that is how the control plane
   itself starts.
 duration: 8m
+try: [controlPlanes=3]
 
 cluster:
   kubernetes: v1.36
   topology: single
   workers: 2
+  addons: true
 
 manifests:
   - |
@@ -51,6 +53,7 @@ steps:
   - name: two minutes later no container is running there
     at: 4m30s
     run: ssh worker-1 crictl ps
+    output: \ACONTAINER .*\n?\z
   - name: the control plane node is switched on again
     at: 5m
     run: fault start cp-1
@@ -60,22 +63,22 @@ expect:
     always: machines["worker-1"].up && !machines["worker-1"].containers.exists(c, c.running)
     between: [3m, 5m]
   - name: the other worker keeps running
-    always: machines["worker-2"].containers.exists(c, c.running && c.restarts == 0)
+    always: machines["worker-2"].containers.exists(c, c.pod.startsWith("web-") && c.running && c.restarts == 0)
     steady: true
   - name: when the control plane is back, the pod starts again
-    eventually: machines["worker-1"].containers.exists(c, c.running && c.restarts == 1)
+    eventually: machines["worker-1"].containers.exists(c, c.pod.startsWith("web-") && c.running && c.restarts == 1)
     between: [5m20s, 7m]
 
 questions:
   - before: worker-1 reboots
     ask: The control plane node is down. worker-1 reboots and is back after a minute. What happens to its pod?
-    choices: [its kubelet starts it again, it starts only when the control plane node is back, it starts on the other worker]
+    choices: [its kubelet starts it at once, it starts only when the control plane node is back, it starts on the other worker]
     answer: 2
     shown: worker-1 is up again, and no container starts
     at: 2m50s
     holds:
-      - machines["worker-1"].containers.filter(c, c.running).size() == 1
-      - machines["worker-1"].containers.filter(c, c.running).size() == 0 && machines["worker-2"].containers.filter(c, c.running).size() == 1
-      - machines["worker-2"].containers.filter(c, c.running).size() == 2
+      - machines["worker-1"].containers.filter(c, c.pod.startsWith("web-") && c.running).size() == 1
+      - machines["worker-1"].containers.filter(c, c.pod.startsWith("web-") && c.running).size() == 0 && machines["worker-2"].containers.filter(c, c.pod.startsWith("web-") && c.running).size() == 1
+      - machines["worker-2"].containers.filter(c, c.pod.startsWith("web-") && c.running).size() == 2
     because: |
       A kubelet keeps its list of pods only in memory. After a restart it has to ask the API server.

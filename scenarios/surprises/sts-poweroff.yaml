@@ -14,11 +14,13 @@ lesson: |
   unreachable may still be writing), and then delete the pod with `--force`, or put the taint
   `node.kubernetes.io/out-of-service` on the node.
 duration: 12m
+try: [tolerationSeconds=60]
 
 cluster:
   kubernetes: v1.36
   topology: single
   workers: 3
+  addons: true
 
 manifests:
   - |

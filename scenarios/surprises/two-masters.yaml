@@ -23,6 +23,7 @@ cluster:
   topology: stacked
   controlPlanes: 2
   workers: 1
+  addons: true
 
 traffic:
   - {name: writes, api: write, every: 1s}

@@ -18,11 +18,13 @@ lesson: |
 
   In real life: drain the node before you upgrade its kubelet, and announce a deployment freeze.
 try: [controlPlanes=3]
+
 cluster:
   kubernetes: v1.35
   topology: single
   controlPlanes: 1
   workers: 2
+  addons: true
 
 manifests:
   - |
@@ -102,6 +104,7 @@ steps:
   - name: all nodes still show the old release
     at: 5m
     run: kubectl get nodes
+    output: ^cp-1 .*v1.35.0
   - name: the kubelet is upgraded by hand
     after: 10s
     on: cp-1
@@ -112,6 +115,7 @@ steps:
     after: 20s
     on: admin
     run: kubectl get nodes
+    output: ^cp-1 .*v1.36.0
 
 expect:
   - name: no user request fails

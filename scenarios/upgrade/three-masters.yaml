@@ -25,6 +25,7 @@ cluster:
   topology: stacked
   controlPlanes: 3
   workers: 1
+  addons: true
 
 traffic:
   - {name: reads, api: read, every: 500ms}
@@ -59,6 +60,7 @@ steps:
     after: 10s
     on: admin
     run: kubectl get pods -n kube-system -l component=kube-apiserver -o custom-columns=IMAGE:.spec.containers[0].image
+    output: kube-apiserver:v1.36.0
 
 expect:
   - name: no outage is longer than 3 s

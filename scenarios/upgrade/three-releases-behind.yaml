@@ -2,13 +2,14 @@ ksim: 1
 name: three-releases-behind
 title: A cluster that is three releases behind is upgraded
 level: intermediate
-claims: [C12, C14, C15]
+claims: [C12, C13, C14, C15, C16]
 lesson: |
   Kubernetes publishes three minor releases a year. Each gets fixes for about 14 months, so the newest three are
   supported, and a fourth for a few more weeks. A cluster does not stop when support for its release ends: v1.33 works
   as before. But new vulnerabilities go unpatched.
 
-  The control plane has to go through the releases in between: v1.34, v1.35, and then v1.36.
+  The control plane has to go through the releases in between: v1.34, v1.35, and then v1.36. Each time, kubeadm itself
+  is upgraded first. It also installs the versions of etcd and CoreDNS that belong to the release.
 
   The workers do not. A kubelet may be three minor releases older than the API server (two before v1.28), so it can
   wait. Then each worker is drained, which replaces its pods on other nodes, and rebuilt with v1.36. It cannot be
@@ -16,12 +17,15 @@ lesson: |
 
   In real life it is enough to upgrade the workers once a year. Do it before the control plane's fourth upgrade, because
   kubeadm refuses to upgrade while a kubelet is too old.
+params: {firstMinor: 34}
+try: [firstMinor=35]
 
 cluster:
   kubernetes: v1.33
   topology: single
   controlPlanes: 1
   workers: 2
+  addons: true
 
 manifests:
   - |
@@ -54,14 +58,20 @@ steps:
   - name: the old release still works
     at: 20s
     run: kubectl scale deployment web --replicas 4
+  - name: kubeadm refuses to skip a release, or to install one that is newer than itself
+    at: 40s
+    on: cp-1
+    run: kubeadm upgrade apply --yes v1.36.0 > /dev/null
+    exit: 1
+    output: only 1 minor version at a time|higher than the kubeadm minor release
   - name: the control plane goes to v1.34
     at: 1m
     on: cp-1
     run: |
-      sed -i s/v1.33/v1.34/ /etc/apt/sources.list.d/kubernetes.list
+      sed -i s/v1.33/v1.${firstMinor}/ /etc/apt/sources.list.d/kubernetes.list
       apt-get update > /dev/null
-      apt-get install -y kubeadm=1.34.0-1.1 > /dev/null
-      kubeadm upgrade apply --yes v1.34.0 | grep SUCCESS
+      apt-get install -y kubeadm=1.${firstMinor}.0-1.1 > /dev/null
+      kubeadm upgrade apply --yes v1.${firstMinor}.0 | grep SUCCESS
   - name: the control plane goes to v1.35
     at: 6m
     on: cp-1
@@ -78,6 +88,11 @@ steps:
       apt-get update > /dev/null
       apt-get install -y kubeadm=1.36.0-1.1 > /dev/null
       kubeadm upgrade apply --yes v1.36.0 | grep SUCCESS
+  - name: etcd and CoreDNS have versions of their own
+    at: 15m50s
+    on: cp-1
+    run: kubectl get pods -n kube-system -o custom-columns=IMAGE:.spec.containers[0].image | sort -u
+    output: /(etcd|coredns):v?[0-9]
   - name: the workers are still v1.33
     at: 16m
     on: admin
@@ -86,6 +101,7 @@ steps:
       apt-get update > /dev/null
       apt-get install -y kubectl=1.36.0-1.1 > /dev/null
       kubectl get nodes
+    output: ^worker-. +Ready .*v1.33.0
   - name: each worker is rebuilt with v1.36
     after: 10s
     run: |
@@ -106,14 +122,22 @@ steps:
     after: 15s
     on: admin
     run: kubectl get nodes
+    output: ^worker-. +Ready .*v1.36.0
 
 expect:
   - name: the old release still creates pods
     eventually: podsOf("web").ready().size() == 4
     between: [20s, 30s]
+  - name: the refused upgrade has changed nothing
+    at: 1m
+    that: machines["cp-1"].releases["kube-apiserver"] == "v1.33.0"
+    steady: true
   - name: the API server is v1.34 first
     at: 6m
     that: pods.exists(p, p.spec.containers[0].image.endsWith("kube-apiserver:v1.34.0"))
+  - name: with v1.34 come etcd 3.6 and CoreDNS 1.12.1
+    at: 6m
+    that: pods.exists(p, p.spec.containers[0].image.contains("etcd:3.6")) && podsOf("kube-system/coredns").all(p, p.spec.containers[0].image.endsWith(":v1.12.1"))
   - name: then it is v1.35
     at: 11m
     that: pods.exists(p, p.spec.containers[0].image.endsWith("kube-apiserver:v1.35.0"))

@@ -20,6 +20,7 @@ cluster:
   topology: single
   controlPlanes: 1
   workers: 3
+  addons: true
 
 manifests:
   - |
@@ -64,6 +65,10 @@ steps:
     at: 5m
     on: admin
     run: kubectl drain worker-1 worker-2 worker-3 --ignore-daemonsets
+  - name: the new pods are Pending
+    after: 0s
+    run: kubectl get pods
+    output: Pending
   - name: all workers are upgraded
     after: 5s
     run: |
@@ -88,14 +93,14 @@ expect:
   - name: the application responds again
     eventually: traffic["users"].up
     again: true
-    between: [5m55s, 6m15s]
+    between: [5m55s, 6m30s]
   - name: in the end all workers are v1.36
     finally: '["worker-1", "worker-2", "worker-3"].all(n, nodes[n].ready == "True" && nodes[n].status.nodeInfo.kubeletVersion == "v1.36.0")'
 
 questions:
   - before: all workers are drained
-    ask: All three workers are drained at once. Where do their pods go?
-    choices: [to the control plane node, back to the workers, "nowhere: they stay Pending"]
+    ask: All three workers are drained at once. Where do their pods run twenty seconds later?
+    choices: [on the control plane node, still on the workers, "nowhere: they are Pending"]
     answer: 3
     shown: the new pods cannot be scheduled
     at: 20s

@@ -18,13 +18,15 @@ lesson: |
   spreads them again.
 
   In real life: a PodDisruptionBudget makes the drain wait until enough pods are ready.
-try: [workers=4]
+params: {preStop: 5}
+try: [preStop=0]
 
 cluster:
   kubernetes: v1.35
   topology: single
   controlPlanes: 1
   workers: 3
+  addons: true
 
 manifests:
   - |
@@ -45,7 +47,9 @@ manifests:
               image: nginx:1.28
               ports: [{containerPort: 80}]
               lifecycle:       # serve on until every kube-proxy knows that the pod is going
-                preStop: {sleep: {seconds: 5}}
+                preStop:
+                  sleep:
+                    seconds: ${preStop}
   - |
     apiVersion: v1
     kind: Service
@@ -87,6 +91,7 @@ steps:
     run: |
       kubectl uncordon worker-1
       kubectl get nodes
+    output: ^worker-1 +Ready .*v1.36.0
   - name: the other workers follow, one after the other
     after: 10s
     run: |
@@ -101,6 +106,7 @@ steps:
       done
   - name: where the pods are now
     run: kubectl get pods -o wide
+    output: Running .* worker-[12]
 
 expect:
   - name: no user request fails

@@ -16,13 +16,15 @@ lesson: |
   Remember to delete the Node object. If you only switch the machine off, the node stays in the list as NotReady.
 
   In real life: the data on the old machine's disk is lost with it. Move local volumes first.
-try: [workers=4]
+params: {preStop: 5}
+try: [preStop=0]
 
 cluster:
   kubernetes: v1.35
   topology: single
   controlPlanes: 1
   workers: 2
+  addons: true
 
 manifests:
   - |
@@ -43,7 +45,9 @@ manifests:
               image: nginx:1.28
               ports: [{containerPort: 80}]
               lifecycle:       # serve on until every kube-proxy knows that the pod is going
-                preStop: {sleep: {seconds: 5}}
+                preStop:
+                  sleep:
+                    seconds: ${preStop}
   - |
     apiVersion: v1
     kind: Service
@@ -86,6 +90,7 @@ steps:
       kubectl delete node worker-1
       fault crash worker-1
       kubectl get nodes
+    output: ^worker-2 +Ready .*v1.36.0
 
 expect:
   - name: no user request fails

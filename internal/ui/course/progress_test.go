@@ -41,6 +41,6 @@ func TestUnreadableProgressIsReported(t *testing.T) {
 	p := readProgress(s)
 	require.NoError(t, os.MkdirAll(filepath.Dir(p.path), 0o755))
 	require.NoError(t, os.WriteFile(p.path, []byte("50\n2\n"), 0o600))
-	require.Equal(t, "crash-or-delete", readProgress(s).nextLesson(nil).scenario)
+	require.Equal(t, "life-of-a-write", readProgress(s).nextLesson(nil).scenario)
 	require.Contains(t, notes.String(), "note: your progress cannot be read")
 }
