@@ -63,9 +63,14 @@ expect:
 questions:
   - before: web is scaled up
     ask: web has two pods, and you ask for three. kubectl answers "scaled". What does that answer guarantee?
-    choices: [the third pod is running, a node has been told to start it, only that the number 3 is stored in etcd]
+    choices: [the third pod is running, "its container has started, but may not be ready", only that the number 3 is stored in etcd]
     answer: 3
     shown: kubectl has ended, and the new container is not running yet
+    at: 200ms
+    holds:
+      - podsOf("web").ready().size() == 3
+      - machines.filter(m, machines[m].containers.exists(c, c.running && c.pod.startsWith("web-"))).size() == 3
+      - deployments.exists(d, d.metadata.name == "web" && d.spec.replicas == 3)
     because: |
       The API server answers as soon as etcd has stored the change. Other components notice it afterwards, and do the
       work.
