@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"ksim/internal/scenario/runner"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
 )
@@ -26,7 +27,13 @@ const (
 // headlineStatementRules match the parts of the headline: machine faults, their effects and duration, their causes, and the
 // suggested repair.
 var headlineStatementRules = slices.Concat([]statementRule{
-	{`All is well\.(?: Select a machine .*| b breaks .*)?$`, func(m *sentenceCheck, _ []string) string {
+	{`(All is well|No failure so far)\.(?: Select a machine .*| b breaks .*)?$`, func(m *sentenceCheck, words []string) string {
+		for _, t := range m.traffic {
+			answered := slices.ContainsFunc(t.Requests, func(r runner.Request) bool { return r.AnsweredBy(m.shownAt) })
+			if words[0] == "All is well" && !answered {
+				return "no request of " + t.Name + " has been answered"
+			}
+		}
 		// a problem that has only just started cannot have been noticed yet
 		before := m.problemsAt(max(m.shownAt-time.Second, 0))
 		fresh := func(trouble string) bool { return !slices.Contains(before, trouble) }
@@ -161,6 +168,12 @@ var faultEffectStatementRules = []statementRule{
 	{`(?:([Aa]ll) requests|(\d+)% of requests) from (\S+) are failing`, func(m *sentenceCheck, words []string) string {
 		m.endTime = func() (time.Duration, bool) { return m.recoveryTime(words[2]) }
 		return m.checkFailureRate(words[2], cmp.Or(words[1], "100"))
+	}},
+	{`[Rr]equests from (\S+) are (failing|delayed)`, func(m *sentenceCheck, words []string) string {
+		m.endTime = func() (time.Duration, bool) { return m.recoveryTime(words[0]) }
+		until, _ := m.recoveryTime(words[0])
+		_, failed := m.countRequests(words[0], m.shownAt-time.Minute, until+time.Second)
+		return errorIf(failed == 0 || until < m.shownAt, "they succeed")
 	}},
 	{`(\d+) pods? down`, func(m *sentenceCheck, words []string) string {
 		m.setPodShortageCondition()

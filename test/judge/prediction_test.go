@@ -29,10 +29,10 @@ var predictionStatementRules = slices.Concat([]statementRule{
 	{namePattern + `: (all requests start to fail|some requests fail|all requests succeed again)$`,
 		func(m *sentenceCheck, words []string) string {
 			_, before := m.countRequests(words[0], m.predictedTime-2*time.Second, m.predictedTime-time.Millisecond)
-			sent, after := m.countRequests(words[0], m.predictedTime, m.predictedTime+2*time.Second)
+			_, after := m.countRequests(words[0], m.predictedTime, m.predictedTime+2*time.Second)
 			switch words[1] {
 			case "all requests start to fail":
-				return errorIf(after < sent || after == 0, fmt.Sprintf("%d of %d fail", after, sent))
+				return m.checkAllRequestsFail(words[0])
 			case "some requests fail":
 				return errorIf(after == 0, "none fail")
 			}
@@ -291,6 +291,23 @@ func (m *sentenceCheck) checkBecomesTrue(holds func(*clusterState) bool) string 
 	}
 	at, ok = m.firstTimeConditionHolds(at, holds)
 	return "that happens " + formatTimeOrNever(at, ok)
+}
+
+// checkAllRequestsFail checks that each request of a probe fails that is sent in the two seconds from the stated time.
+func (m *sentenceCheck) checkAllRequestsFail(probe string) string {
+	sent, failed := 0, 0
+	for _, t := range m.traffic {
+		for _, r := range t.Requests {
+			if t.Name != probe || r.SentAt < m.predictedTime-time.Millisecond || r.SentAt >= m.predictedTime+2*time.Second {
+				continue
+			}
+			sent++
+			if r.Failed() {
+				failed++
+			}
+		}
+	}
+	return errorIf(failed < sent || failed == 0, fmt.Sprintf("%d of %d fail", failed, sent))
 }
 
 // outageEndsAtStatedTime reports whether one of a probe's outages ends at the stated time. Its last failed request may have

@@ -73,6 +73,10 @@ func (d *Drill) redactSetupEvents(run *story.RunRecord) {
 		}
 	}
 	for i := range run.Traffic {
+		for j := range run.Traffic[i].FailureKinds {
+			kind := &run.Traffic[i].FailureKinds[j]
+			kind.What = kind.ClientError
+		}
 		for _, spell := range run.Traffic[i].Outages {
 			for j := range spell.Failures {
 				spell.Failures[j].What = spell.Failures[j].ClientError
@@ -163,14 +167,11 @@ func (r *InteractiveRun) resultSoFar() *runner.Result {
 		}
 	}
 	for i := range whole.Traffic {
-		spells := whole.Traffic[i].Outages
-		for j := range spells {
-			s := &spells[j]
-			s.From, s.To = s.From+passed, s.To+passed
-			if s.Ongoing {
-				s.To = now // the interval is still open: nothing has changed since the last event
-			}
+		probe := whole.Traffic[i].Shifted(passed)
+		if last := len(probe.Outages) - 1; last >= 0 && probe.Outages[last].Ongoing {
+			probe.Outages[last].To = now // the interval is still open: nothing has changed since the last event
 		}
+		whole.Traffic[i] = probe
 	}
 	if r.Drill == nil || r.Drill.earlierPhases == nil {
 		return whole
@@ -178,11 +179,7 @@ func (r *InteractiveRun) resultSoFar() *runner.Result {
 	before := r.Drill.earlierPhases
 	whole.Steps = slices.Concat(before.Steps, whole.Steps)
 	for i := range whole.Traffic {
-		spells := slices.Clone(before.Traffic[i].Outages)
-		for j := range spells {
-			spells[j].Ongoing = false
-		}
-		whole.Traffic[i].Outages = append(spells, whole.Traffic[i].Outages...)
+		whole.Traffic[i] = before.Traffic[i].FollowedBy(&whole.Traffic[i], now)
 	}
 	return whole
 }

@@ -1,12 +1,14 @@
 package pages
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
 	"ksim/sim"
 )
 
@@ -56,7 +58,7 @@ type playbackPod struct {
 
 type playbackTrafficProbe struct {
 	Name       string        `json:"name"`
-	OutageBars []timelineBar `json:"bars"` // intervals in which requests failed or none were sent
+	OutageBars []timelineBar `json:"bars"` // the phases of outages, and the intervals in which no requests were sent
 }
 
 // playbackTimelineEntry is a timeline entry: time, subject, lines as [tone, text] pairs, and the command that caused it, if any.
@@ -116,20 +118,39 @@ func NewPlayback(run *story.RunRecord) *Playback {
 	for i := range run.Traffic {
 		t := &run.Traffic[i]
 		one := playbackTrafficProbe{Name: t.Name, OutageBars: []timelineBar{}}
+		if start := min(t.StartAt, run.Duration); start > probeWarmUp {
+			one.OutageBars = append(one.OutageBars, timelineBar{0, round(start), "off", "none sent", "the probe has not begun"})
+		}
 		for _, s := range run.ProbeGaps(t) {
 			one.OutageBars = append(one.OutageBars, timelineBar{round(s.From), round(s.To), "off", "none sent", t.From + " " + s.State})
 		}
 		for j := range t.Outages {
-			s := &t.Outages[j]
-			kind, text := "fails", "all fail"
-			if s.Failed < s.Sent {
-				kind, text = "partly", story.FailureRate(s)+" fail"
+			for _, phase := range story.OutagePhases(t, &t.Outages[j]) {
+				if kind, text, why := describePhase(t, &phase); kind != "" {
+					one.OutageBars = append(one.OutageBars, timelineBar{round(phase.From), round(phase.To), kind, text, why})
+				}
 			}
-			one.OutageBars = append(one.OutageBars, timelineBar{round(s.From), round(s.To), kind, text, story.FailureReasons(s)})
 		}
 		f.Probes = append(f.Probes, one)
 	}
 	return f
+}
+
+// probeWarmUp is how late a probe may begin without a bar that says so. Probes of Services always wait for a moment.
+const probeWarmUp = 2 * time.Second
+
+// describePhase returns the category, label and description of the bar for a phase of an outage. A phase in which requests
+// succeed has no bar, and no category.
+func describePhase(probe *runner.TrafficResult, phase *story.OutagePhase) (category, label, description string) {
+	switch phase.State {
+	case story.AllRequestsFail:
+		return "fails", "all fail", phase.Reasons
+	case story.SomeRequestsFail:
+		return "partly", phase.FailureRate() + " fail", phase.Reasons
+	case story.RequestsDelayed:
+		return "partly", "delayed", fmt.Sprintf("%d of %d wait longer than %s", phase.Late, phase.Sent, story.FormatDuration(probe.LateThreshold))
+	}
+	return "", "", ""
 }
 
 func (f *Playback) addMachines(run *story.RunRecord, at func(sim.Time) float64) {

@@ -3,6 +3,7 @@ package story
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -63,7 +64,7 @@ func TestTimeoutEvictionDoesNotMentionTaint(t *testing.T) {
 		Since: 1, Wait: 5 * time.Minute, Setting: "pod-eviction-timeout", Component: "kube-controller-manager"})
 	var text bytes.Buffer
 	WriteText(&text, run, Style{Width: 120})
-	assert.Contains(t, text.String(), "the node had sent no heartbeat for 300 s (pod-eviction-timeout)")
+	assert.Contains(t, text.String(), "the controller manager had seen no heartbeat for 300 s (pod-eviction-timeout)")
 	assert.NotContains(t, text.String(), "tolerated")
 }
 
@@ -234,4 +235,28 @@ func TestUpgradeIsSummarizedInOneSentence(t *testing.T) {
 	}
 	assert.Equal(t, []string{"1:00 cp-1 kubeadm upgrades its etcd, then its API server (1:50) and scheduler (2:10)",
 		"6:40 etcd cp-1 has stopped"}, told)
+}
+
+// A kubelet replaces the mirror pods of its static pods when it returns. Nothing stops then.
+func TestMirrorPodIsNotStoppedWhenItsNodeReturns(t *testing.T) {
+	run := nodeFailureRun()
+	run.Changes = slices.DeleteFunc(run.Changes, func(c StateChange) bool { return c.Kind == PowerChange })
+	for _, p := range run.Pods[:2] {
+		p.Node = "worker-1"
+		p.Running = true
+		p.RemovedAt = run.Start.Add(5 * time.Minute)
+	}
+	run.Pods[1].Owner = "node/worker-1"
+	assert.Equal(t, []string{"web-7c9d-x2k9p"}, newRunIndex(run).orphanedPods("worker-1", run.Start.Add(511*time.Second)))
+}
+
+// The pods of a lost node outlast their tolerationSeconds if another controller manager takes over.
+func TestEvictionSaysThatANewLeaderRestartedTheTimer(t *testing.T) {
+	run := nodeFailureRun()
+	run.Changes = append(run.Changes, StateChange{Time: run.Start.Add(111 * time.Second), Kind: LeaderChange,
+		Name: "kube-controller-manager", Leaders: []string{"cp-1"}})
+	assert.Subset(t, timelineText(run), []string{
+		"6:50 the controller manager on cp-1 took over at 1:51 and restarted the timer",
+		"6:50 they then tolerated the taint for 300 s (tolerationSeconds)",
+	})
 }

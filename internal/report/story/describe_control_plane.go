@@ -261,10 +261,42 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 				until = ", last at " + last
 			}
 			text += fmt.Sprintf(" (%d times%s)", g.count, until)
+		} else if g.firstEvent.Reason != "LeaderElection" {
+			text += m.laterTimeSuffix(s, g)
 		}
 		lines = append(lines, Line{textToneForEvent(g.firstEvent), text})
+		lines = append(lines, m.describeLeaderTimes(s, g)...)
 	}
 	return lines
+}
+
+// describeLeaderTimes says when each leader election of a line happened, unless all did at the time of the entry. The
+// leaders of a machine share an entry although each has a timer of its own, and other entries refer to their times.
+func (m *runIndex) describeLeaderTimes(s *TimelineEntry, g *namesWithSameKey[string]) []Line {
+	clockOf := func(e *sim.Event) string { return FormatClock(m.sinceScenarioStart(e.T)) }
+	if g.firstEvent.Reason != "LeaderElection" || g.count > len(g.names) || clockOf(g.lastEvent) == clockOf(s.events[0]) {
+		return nil
+	}
+	var times []string
+	for _, e := range s.events {
+		if name, text := s.eventText(e); text == g.key {
+			times = append(times, "the "+name+" at "+clockOf(e))
+		}
+	}
+	return []Line{{ToneDetail, strings.Join(times, ", ")}}
+}
+
+// laterTimeSuffix says when the events of a line happened, if that was noticeably later than the time of their entry.
+func (m *runIndex) laterTimeSuffix(s *TimelineEntry, g *namesWithSameKey[string]) string {
+	const noticeable = 3 * time.Second // A heuristic: about the time that it takes to read an entry.
+	if g.lastEvent.T.Sub(s.events[0].T) < noticeable {
+		return ""
+	}
+	last := FormatClock(m.sinceScenarioStart(g.lastEvent.T))
+	if last == FormatClock(m.sinceScenarioStart(g.firstEvent.T)) {
+		return " (at " + last + ")"
+	}
+	return " (the last at " + last + ")"
 }
 
 // eventText returns the subject and text for an event. name is "" if the entry's subject or the text already identifies

@@ -155,6 +155,9 @@ func (m *runIndex) orphanedPods(node string, back sim.Time) []string {
 	lost := m.At(NodeChange, node, back-1).Time
 	var names []string
 	for _, p := range m.run.Pods {
+		if objectKind(p.Owner) == "node" { // A static pod follows its manifest, whatever happens to its mirror pod.
+			continue
+		}
 		if p.Node == node && p.Running && p.RemovedAt > lost && p.RemovedAt < back && !m.wasOff(node, p.ScheduledAt, back) {
 			names = append(names, objectBaseName(p.Name))
 		}
@@ -181,11 +184,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	lines := []Line{{ToneFailure, fmt.Sprintf("%s marked for deletion: %s", FormatCountWithNoun(n, "pod"), joinTruncatedList(marked, 6))}}
 	byNode := s.events[0].Reason == "NodeControllerEviction" // up to v1.12, eviction does not use taints and tolerations
 	if i := slices.IndexFunc(s.events, func(e *sim.Event) bool { return e.Setting != "" }); i >= 0 {
-		e, text := s.events[i], InflectForCount(n, "{it|they} tolerated the taint for ")
-		if byNode {
-			text = "the node had sent no heartbeat for "
-		}
-		lines = append(lines, Line{ToneDetail, text + FormatDuration(e.Wait) + " (" + e.Setting + ")"})
+		lines = append(lines, m.describeEvictionWait(s.events[i], n)...)
 	}
 	var fates namesByKey[string]
 	for _, p := range m.podsOn(s.subjects(), s.events[0].T) {
@@ -212,6 +211,19 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		lines = append(lines, Line{ToneDetail, strings.TrimSpace(joinTruncatedList(g.names, 4) + " " + InflectForCount(g.count, g.key))})
 	}
 	return lines
+}
+
+// describeEvictionWait says how long the controller manager waited before it evicted some pods. The node may have been
+// lost for longer, because each new controller manager starts the timer anew.
+func (m *runIndex) describeEvictionWait(e *sim.Event, pods int) []Line {
+	wait := FormatDuration(e.Wait) + " (" + e.Setting + ")"
+	if e.Reason == "NodeControllerEviction" {
+		return []Line{{ToneDetail, "the controller manager had seen no heartbeat for " + wait}}
+	}
+	if takeover := m.leaderChangeDelayNote(e); takeover != "" {
+		return []Line{{ToneDetail, takeover}, {ToneDetail, InflectForCount(pods, "{it|they} then tolerated the taint for ") + wait}}
+	}
+	return []Line{{ToneDetail, InflectForCount(pods, "{it|they} tolerated the taint for ") + wait}}
 }
 
 // evictionBatchWindow is the longest time between the first and the last eviction on a node whose pods all have the same

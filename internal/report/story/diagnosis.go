@@ -176,25 +176,23 @@ func (d *diagnosis) checkControlPlane() {
 // checkRequests reports the probes whose requests are failing.
 func (d *diagnosis) checkRequests(apiAvailable bool) {
 	at := d.run.Duration
-	for i, probe := range d.run.Traffic {
-		last := len(probe.Outages) - 1
-		if last < 0 || probe.Service == "" && !apiAvailable { // checkControlPlane reports an unavailable API.
+	for i := range d.run.Traffic {
+		probe := &d.run.Traffic[i]
+		status := d.run.RequestsAt(probe, at)
+		if status.Outage == nil || status.Phase.State == RequestsSucceed {
 			continue
 		}
-		s, later := &probe.Outages[last], &d.futureStates.run.Traffic[i].Outages[last]
-		if !s.Ongoing || !later.IsFailingAt(at) {
+		if probe.Service == "" && !apiAvailable { // checkControlPlane reports an unavailable API.
 			continue
 		}
-		t := Problem{Severity: SeverityUserImpact, What: FailureRate(s) + " of requests from " + probe.Name + " are failing", EndsAt: NeverTime,
-			Why: FailureReasons(s), Object: "traffic/" + probe.Name}
-		if _, down := s.FullyDownSince(at); down {
-			t.What = "all requests from " + probe.Name + " are failing"
+		s := status.Outage
+		future, index := &d.futureStates.run.Traffic[i], len(probe.Outages)-1
+		if status.Phase.State.Failing() && !future.Outages[index].IsFailingAt(at) {
+			continue
 		}
-		// A heuristic: if only some requests fail, a shorter failure-free period may be a coincidence.
-		const confirmation = 10 * time.Second
-		if !later.Ongoing && later.To+confirmation <= d.futureStates.run.Duration {
-			t.EndsAt = later.To
-		}
+		t := Problem{Severity: SeverityUserImpact, What: describeRequestsNow(probe, status.Phase), Why: status.Phase.Reasons,
+			Object: "traffic/" + probe.Name}
+		d.forecastEndOfOutage(&t, future, index)
 		switch act, known := d.rootCauseEvent(s.CauseAt(at)); {
 		case d.scaledToZero(probe.Service):
 			t.Why = "the Service has no pods"
@@ -204,6 +202,38 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 			t.Causes = d.blameFailedRequests(s)
 		}
 		d.add(t)
+	}
+}
+
+// describeRequestsNow says what happens to a probe's requests in the current phase of an outage.
+func describeRequestsNow(probe *runner.TrafficResult, phase *OutagePhase) string {
+	const smallestSample = 5 // A heuristic: fewer requests say nothing about the share that fails.
+	requests := "requests from " + probe.Name
+	switch {
+	case phase.State == RequestsDelayed:
+		return requests + " are delayed"
+	case phase.Sent < smallestSample:
+		return requests + " are failing"
+	case phase.State == AllRequestsFail:
+		return "all " + requests + " are failing"
+	}
+	return phase.FailureRate() + " of " + requests + " are failing"
+}
+
+// forecastEndOfOutage sets when the problem of a probe's requests ends. future is the probe in the run that was simulated
+// further, and index selects the outage.
+func (d *diagnosis) forecastEndOfOutage(t *Problem, future *runner.TrafficResult, index int) {
+	// A heuristic: if only some requests fail, a shorter failure-free period may be a coincidence.
+	const confirmation = 10 * time.Second
+	outage := &future.Outages[index]
+	t.EndsAt = NeverTime
+	if outage.Ongoing || outage.To+confirmation > d.futureStates.run.Duration {
+		return
+	}
+	t.EndsAt = outage.End()
+	phases := OutagePhases(future, outage)
+	if last := phases[len(phases)-1]; last.From > d.run.Duration { // The present rate does not last until the end.
+		t.ShortDescription = "requests from " + future.Name + " are failing"
 	}
 }
 

@@ -121,16 +121,17 @@ func (o *forecaster) entries() []ForecastEntry {
 // addTrafficChanges forecasts when requests next start failing, and when they succeed again for more than a minute.
 func (o *forecaster) addTrafficChanges() {
 	for t := range elementPointers(o.run.Traffic) {
-		var next *runner.Outage
+		var next *runner.Outage  // the last of the coming outages that follow each other closely
+		var phases []OutagePhase // the phases of the first of them
 		const calm = time.Minute // A heuristic: requests that succeed for this long count as recovered.
-		for _, s := range t.Outages {
-			switch {
-			case s.To <= o.startTime || s.Sent == 1 || !s.IsFailingAt(o.startTime):
-			case next == nil:
-				next = &s
-			case s.From-next.To < calm:
-				next.To, next.Ongoing = s.To, s.Ongoing
+		for s := range elementPointers(t.Outages) {
+			if s.End() <= o.startTime || s.Sent == 1 || next != nil && s.From-next.To >= calm {
+				continue
 			}
+			if next == nil {
+				phases = OutagePhases(t, s)
+			}
+			next = s
 		}
 		if next == nil {
 			continue
@@ -138,15 +139,18 @@ func (o *forecaster) addTrafficChanges() {
 		add := func(at time.Duration, what string) {
 			o.add(o.run.Start.Add(at), SeverityUserImpact, "traffic/"+t.Name, t.Name+": "+what, "")
 		}
-		if _, failed := next.CountRequestsBetween(next.From, o.startTime); next.From > o.startTime || failed == 0 {
-			what := "some requests fail"
-			if next.Failed == next.Sent && (next.Ongoing || next.To-next.From >= shortOutageThreshold) {
-				what = "all requests start to fail"
+		for i, phase := range phases {
+			lasts := phase.Ongoing || phase.To-phase.From >= shortOutageThreshold
+			switch {
+			case phase.From <= o.startTime:
+			case phase.State == AllRequestsFail && lasts:
+				add(phase.From, "all requests start to fail")
+			case i == 0:
+				add(phase.From, "some requests fail")
 			}
-			add(max(next.From, o.startTime+1), what)
 		}
 		if !next.Ongoing && next.To+calm < o.run.Duration {
-			add(next.To, "all requests succeed again")
+			add(next.End(), "all requests succeed again")
 		}
 	}
 }

@@ -126,9 +126,8 @@ func trafficMetrics(run *RunRecord) []RunMetric {
 		var unavailable MetricValue
 		for _, outage := range probe.Outages {
 			unavailable.Value += outage.LongestGap.Seconds()
-			_, down := outage.FullyDownSince(run.Duration)
-			unavailable.IsLowerBound = outage.Ongoing && down
 		}
+		unavailable.IsLowerBound = run.RequestsAt(&probe, run.Duration).Now == AllRequestsFail
 		failed := newCountMetric(probe.Name+": requests failed", probe.Failed)
 		// If nearly all failures occurred during downtime, the failure count adds no information.
 		failed.redundant = float64(probe.Failed)*probe.RequestInterval.Seconds() <= 1.5*unavailable.Value
@@ -138,7 +137,7 @@ func trafficMetrics(run *RunRecord) []RunMetric {
 }
 
 func latencyMetrics(run *RunRecord) []RunMetric {
-	if run.Paused { // the percentiles cover the whole run, not just the part so far
+	if run.Paused { // runs that were paused at different times would not be comparable
 		return nil
 	}
 	var all []RunMetric

@@ -111,7 +111,7 @@ LeaderElection/Released:
   said: *leader
 LeaderElection/Expired:
   next: takes over as $lock
-  past: "takes over from $name: its Lease was not renewed for $wait"
+  past: takes over from $name after waiting $wait for the old Lease to expire # counted from when it first read the Lease
   said: *leader
 LeaderElection/Own: # after a restart
   next: becomes the active $lock again

@@ -266,14 +266,8 @@ func (r *RunRecord) TruncatedAt(t time.Duration) *RunRecord {
 		}
 	}
 	past.Traffic = slices.Clone(r.Traffic)
-	for probe := range elementPointers(past.Traffic) {
-		probe.Outages = slices.Clone(prefixBeforeFirstMatch(probe.Outages, func(s runner.Outage) bool { return s.From > t }))
-		for s := range elementPointers(probe.Outages) {
-			if s.To > t {
-				s.To, s.Ongoing = t, true
-				s.Sent, s.Failed = s.CountRequestsBetween(s.From, t)
-			}
-		}
+	for i := range past.Traffic {
+		past.Traffic[i] = r.Traffic[i].AsOf(t)
 	}
 	return &past
 }

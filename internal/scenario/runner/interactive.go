@@ -101,7 +101,7 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 	r.sessions = map[string]*shell.Session{}
 	for _, probe := range r.probes {
 		probe.stats, probe.startAt = probe.stats.forNextPhase(), max(0, probe.startAt-played)
-		probe.stats.lastOK, probe.stats.lastOKSentAt = probe.startAt, probe.startAt
+		probe.stats.lastOK = probe.startAt
 	}
 	r.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
 	for _, a := range r.conditionWaiters {

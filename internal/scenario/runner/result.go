@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -169,6 +168,10 @@ type TrafficResult struct {
 	RequestInterval time.Duration    `json:"-"`          // the interval between requests
 	LateThreshold   time.Duration    `json:"-"`          // how long a request may take before it counts as late
 	Outages         []Outage         `json:"-"`          // the intervals during which requests failed
+
+	StartAt      time.Duration         `json:"-"`          // when the probe begins to send
+	Requests     []Request             `json:"-" text:"-"` // all requests in the order of sending; shared with the run
+	FailureKinds []RequestFailureGroup `json:"-"`          // the errors that Requests refer to, without counts
 }
 
 // MarshalJSON encodes the probe result with its times in seconds.
@@ -182,12 +185,17 @@ type Outage struct {
 	To           time.Duration
 	Ongoing      bool
 	Sent, Failed int
-	LongestGap   time.Duration         // the longest time between two successful requests
+	LongestGap   time.Duration         // the longest time between two successful responses
 	Failures     []RequestFailureGroup // the kinds of failure, in order of first occurrence
 	PerSecond    []RequestCounts       // request counts for each second since From
 
 	startCause, endCause sim.EventID // the trace events that caused the outage to start and to end
+
+	answeredAt time.Duration // when the request that was sent at To succeeded; 0 if none was sent then
 }
+
+// End returns when requests have succeeded again, or the end of the run if the outage is ongoing.
+func (s *Outage) End() time.Duration { return max(s.To, s.answeredAt) }
 
 // RequestCounts holds how many requests a probe sent during one second, and how many of them failed.
 type RequestCounts struct {
@@ -208,22 +216,6 @@ type RequestFailureGroup struct {
 // bucketIndex returns the index in PerSecond for the given time, or the last index if the time is later.
 func (s *Outage) bucketIndex(at time.Duration) int {
 	return min(int((at-s.From)/time.Second), len(s.PerSecond)-1)
-}
-
-// FullyDownSince reports whether all requests are failing at the given time, and since when. During a partial outage
-// several consecutive requests may fail by chance, so the streak must be long enough to make that unlikely.
-func (s *Outage) FullyDownSince(at time.Duration) (since time.Duration, down bool) {
-	const byChance = 0.001 // A heuristic: a false positive less than once in 15 minutes of partial outage.
-	failing := 0
-	for i := s.bucketIndex(at); i >= 0; i-- {
-		if r := s.PerSecond[i]; r.Sent > r.Failed {
-			// the failure rate before the streak, plus 1 to smooth small samples
-			share := float64(s.Failed-failing+1) / float64(s.Sent-failing+1)
-			return s.From + time.Duration(i+1)*time.Second, math.Pow(share, float64(failing)) < byChance
-		}
-		failing += int(s.PerSecond[i].Failed)
-	}
-	return s.From, true
 }
 
 // IsFailingAt reports whether any request failed shortly before or after the given time. A slow response can keep an

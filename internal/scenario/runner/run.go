@@ -476,9 +476,16 @@ func (p *trafficProbe) result(now time.Duration, spells []Outage) TrafficResult 
 	v, t := p.statsForConditions(now), p.spec
 	var times LatencyHistogram
 	times.Merge(p.stats.latencies) // work on a copy, because the run may continue
-	return TrafficResult{Name: t.Name, OK: v.OK, Failed: v.Failed, LateRequests: v.LateRequests, LongestOutage: v.LongestOutage,
+	result := TrafficResult{Name: t.Name, OK: v.OK, Failed: v.Failed, LateRequests: v.LateRequests, LongestOutage: v.LongestOutage,
 		Service: t.Service, APIRequestKind: t.APIOperation, From: p.run.probeMachineName(t), RequestInterval: ptr.Deref(t.Interval, scenario.DefaultProbeInterval), LateThreshold: t.EffectiveLateThreshold(),
 		Outages: spells, P50: v.P50, P90: v.P90, P99: v.P99, Max: v.MaxLatency, Latencies: times}
+	result.StartAt = p.startAt
+	result.Requests = p.stats.allRequests()
+	result.FailureKinds = slices.Clone(p.stats.failureKinds)
+	if len(spells) > 0 {
+		result.measureOutages(result.answerTimes(now), now)
+	}
+	return result
 }
 
 // shellClusterAdapter adapts a cluster.Cluster to the shell.Cluster interface.

@@ -69,7 +69,7 @@ func (r *ScenarioRun) startProbes() {
 			p.startAt, p.serviceGeneration = serviceProbeDelay, ^uint64(0)
 		}
 		p.startAt = max(p.startAt, p.spec.StartAt)
-		p.stats.lastOK, p.stats.lastOKSentAt = p.startAt, p.startAt
+		p.stats.lastOK = p.startAt
 		r.probes = append(r.probes, p)
 		machine := r.probeMachine(p.spec)
 		if r.gradingMachine != nil {

@@ -40,6 +40,9 @@ type probeStats struct {
 	longestOutage        time.Duration
 	latencies            LatencyHistogram // latencies of the successful requests
 
+	history      []Request             // the requests that precede the pending ones
+	failureKinds []RequestFailureGroup // the errors that requests have had, in all phases
+
 	outages                []Outage
 	inOutage               bool          // true while the last outage is ongoing
 	successStreak          int           // number of consecutive successful requests since the last failure
@@ -48,7 +51,6 @@ type probeStats struct {
 	streakRequestsInOutage int           // number of requests in the streak that count as part of the outage
 	// the Service rule that routed the last failed request; 0 once requests use another rule
 	failedProxyRule sim.EventID
-	lastOKSentAt    time.Duration // when the last successful request was sent
 }
 
 // newProbeStats returns empty statistics for a probe.
@@ -62,7 +64,15 @@ func newProbeStats(t *scenario.Traffic) probeStats {
 // forNextPhase returns empty statistics for the next phase of the run. Requests that are in flight count toward neither
 // phase.
 func (r *probeStats) forNextPhase() probeStats {
-	return probeStats{slowThreshold: r.slowThreshold, recoveryStreak: r.recoveryStreak, totalSent: r.totalSent, sentInEarlierPhases: r.totalSent, lastRequestSucceeded: r.lastRequestSucceeded, latestCompletedSeq: r.latestCompletedSeq}
+	return probeStats{
+		slowThreshold:        r.slowThreshold,
+		recoveryStreak:       r.recoveryStreak,
+		totalSent:            r.totalSent,
+		sentInEarlierPhases:  r.totalSent,
+		lastRequestSucceeded: r.lastRequestSucceeded,
+		latestCompletedSeq:   r.latestCompletedSeq,
+		failureKinds:         r.failureKinds,
+	}
 }
 
 // recordSent records that a request was sent at the given time, and returns that request.
@@ -104,6 +114,7 @@ func (r *probeStats) processCompleted() (news []*Outage) {
 		if spell := r.processRequest(r.pending[0]); spell != nil {
 			news = append(news, spell)
 		}
+		r.history = append(r.history, r.requestOf(r.pending[0]))
 		r.pending = r.pending[1:]
 	}
 	return news
@@ -153,14 +164,11 @@ const defaultSlowThreshold = time.Second
 // the outage delayed have completed. A request sent after the first response does not count as delayed, however slow it
 // is.
 func (r *probeStats) processSuccess(s *probeRequest) *Outage {
-	gap := s.sentAt - r.lastOKSentAt
-	r.lastOKSentAt = s.sentAt
 	if !r.inOutage {
 		return nil
 	}
 	spell := &r.outages[len(r.outages)-1]
 	spell.addRequest(s.sentAt, 0)
-	spell.LongestGap = max(spell.LongestGap, gap)
 	r.successStreak++
 	if r.successStreak == 1 || r.failedProxyRule != 0 && s.proxyRuleEvent != r.failedProxyRule {
 		r.recoveredAt = s.sentAt
@@ -210,9 +218,12 @@ func (s *Outage) addFailure(failed *probeRequest) {
 		ClientError: cmp.Or(failed.clientError, failed.failure)})
 }
 
-// finalOutages returns the outages as of the end of the run. The last one counts as over if the success streak is seven times
-// the mean gap between failures, which happens by chance once in a thousand, and no request has been in flight for
-// long.
+// finalStreakFactor decides whether an outage is over when a run or a phase ends. The success streak must be this many
+// times the mean gap between failures, which happens by chance once in a thousand.
+const finalStreakFactor = 7
+
+// finalOutages returns the outages as of the end of the run. The last one counts as over if the success streak is long
+// enough, and no request has been in flight for long.
 func (r *probeStats) finalOutages(end time.Duration) []Outage {
 	if !r.inOutage {
 		return r.outages
@@ -220,9 +231,8 @@ func (r *probeStats) finalOutages(end time.Duration) []Outage {
 	spell := &r.outages[len(r.outages)-1]
 	hangs := len(r.pending) > 0 && end-r.pending[0].sentAt > r.slowThreshold
 	spell.To = r.recoveredAt
-	if r.successStreak == 0 || hangs || !r.successStreakShowsRecovery(spell, 7) {
+	if r.successStreak == 0 || hangs || !r.successStreakShowsRecovery(spell, finalStreakFactor) {
 		spell.To, spell.Ongoing = end, true
-		spell.LongestGap = max(spell.LongestGap, end-r.lastOKSentAt)
 		spell.Sent += r.successStreak
 	} else {
 		spell.Sent += r.streakRequestsInOutage

@@ -332,36 +332,65 @@ func (f *clusterFrame) workloadAt(owner, namespace, name string, at sim.Time) ap
 func (f *clusterFrame) addTrafficProbeRows() {
 	for i := range f.runSoFar.Traffic {
 		t := &f.runSoFar.Traffic[i]
-		r := &overviewRow{name: t.Name, trafficResult: t, state: "all OK", displayPriority: rowPriorityProbe, object: t.Name,
+		r := &overviewRow{name: t.Name, trafficResult: t, displayPriority: rowPriorityProbe, object: t.Name,
 			detailViewArgs: []string{"traffic", t.Name}}
-		for _, s := range t.Outages {
-			now := problemInterval{from: s.From, to: min(s.To, f.viewTime), labelVariants: []string{"ALL FAIL", "FAIL"}}
-			if s.Failed < s.Sent {
-				now.labelVariants[0], now.partialOutage = story.FailureRate(&s)+" FAIL", &s
-			}
-			r.problemIntervals, r.unhealthy = append(r.problemIntervals, now), s.Ongoing
-			switch since, down := s.FullyDownSince(f.viewTime); {
-			case !s.Ongoing:
-				r.state = "OK again"
-			case down:
-				r.state = "down " + formatClock(f.viewTime-since)
-			default:
-				r.state = story.FailureRate(&s) + " failing for " + formatClock(f.viewTime-s.From)
-			}
+		for j := range t.Outages {
+			r.problemIntervals = append(r.problemIntervals, outageIntervals(t, &t.Outages[j])...)
 		}
 		for _, silent := range f.runSoFar.ProbeGaps(t) {
 			r.problemIntervals = append(r.problemIntervals, problemInterval{from: silent.From, to: silent.To, labelVariants: []string{"SILENT"}})
-			if silent.To >= f.viewTime && f.viewTime > 0 {
-				why := silent.State
-				if silent.Cause == hardware.FaultPoweredOff {
-					why = "is off"
-				}
-				r.unhealthy = true
-				r.state = "silent: " + t.From + " " + why
-			}
 		}
+		status := f.runSoFar.RequestsAt(t, f.runSoFar.Duration)
+		r.state = f.describeRequests(t, status)
+		r.unhealthy = status.Now != story.RequestsSucceed && status.Now != story.NoAnswerYet
+		f.awaitsFirstAnswer = f.awaitsFirstAnswer || status.Now == story.NoAnswerYet
+		f.requestsAreDelayed = f.requestsAreDelayed || status.Now == story.RequestsDelayed
 		f.rows = append(f.rows, r)
 	}
+}
+
+// outageIntervals returns a problem for each phase of an outage in which requests fail or are delayed.
+func outageIntervals(probe *runner.TrafficResult, outage *runner.Outage) []problemInterval {
+	var intervals []problemInterval
+	for _, phase := range story.OutagePhases(probe, outage) {
+		interval := problemInterval{from: phase.From, to: phase.To}
+		switch phase.State {
+		case story.AllRequestsFail:
+			interval.labelVariants = []string{"ALL FAIL", "FAIL"}
+		case story.SomeRequestsFail:
+			interval.labelVariants = []string{phase.FailureRate() + " FAIL", "FAIL"}
+			interval.partialOutage = outage
+		case story.RequestsDelayed:
+			interval.labelVariants = []string{"DELAYED", "SLOW"}
+		default:
+			continue
+		}
+		intervals = append(intervals, interval)
+	}
+	return intervals
+}
+
+// describeRequests says what happens to a probe's requests at the time shown, and for how long it has been so.
+func (f *clusterFrame) describeRequests(probe *runner.TrafficResult, status story.RequestStatus) string {
+	switch status.Now {
+	case story.NoAnswerYet:
+		return "no answer yet"
+	case story.NoRequestsSent:
+		if !f.isMachineOn(probe.From) {
+			return "silent: " + probe.From + " is off"
+		}
+		return "silent: " + probe.From + " is paused"
+	case story.RequestsDelayed:
+		return "delayed"
+	case story.SomeRequestsFail:
+		return status.Phase.FailureRate() + " failing for " + formatClock(f.viewTime-status.Phase.From)
+	case story.AllRequestsFail:
+		return "down " + formatClock(f.viewTime-status.Phase.From)
+	}
+	if status.HasFailed {
+		return "OK again"
+	}
+	return "all OK"
 }
 
 // rowLines returns the rows as list lines, including the text that filters match. Large worker groups are collapsed

@@ -39,8 +39,12 @@ func (f *clusterFrame) buildHeadline() {
 			story.InflectForCount(len(cordoned), " {is cordoned: it gets|are cordoned: they get} no new pods.")
 		f.headlineVariants = []string{said + " kubectl uncordon " + strings.Join(cordoned, " ") + " reverts that.", said}
 	default:
-		f.headlineVariants = []string{"All is well. Select a machine and press b to break it; u undoes it.",
-			"All is well. b breaks the selected row, u undoes it.", "All is well."}
+		verdict := "All is well."
+		if f.awaitsFirstAnswer || f.requestsAreDelayed {
+			verdict = "No failure so far."
+		}
+		f.headlineVariants = []string{verdict + " Select a machine and press b to break it; u undoes it.",
+			verdict + " b breaks the selected row, u undoes it.", verdict}
 	}
 	if !f.drill.HidesRootCauses() {
 		return
@@ -111,7 +115,7 @@ func narrowFaultHeadline(t *story.Problem) string {
 // toSentence capitalizes text, unless it starts with a name, and appends a period.
 func toSentence(text string) string {
 	word, _, _ := strings.Cut(text, " ")
-	if slices.Contains([]string{"the", "an", "all", "no", "new", "failed"}, word) {
+	if slices.Contains([]string{"the", "an", "all", "no", "new", "failed", "requests"}, word) {
 		text = strings.ToUpper(text[:1]) + text[1:]
 	}
 	return text + "."

@@ -123,9 +123,9 @@ func (f *clusterFrame) renderTemplate(name string, about templateData) []string 
 		"differences": (*session.Session).DifferencesFromBaseline,
 		"expected":    (*session.Session).Expectations, "faults": faultMenuLines, "now": f.applicableFaults, "clock": formatClock,
 		"first": story.FirstLine, "bytes": func(n int64) string { return humanize.Bytes(uint64(n)) },
-		"inside":  func(lines string) string { return "- " + strings.ReplaceAll(strings.TrimSpace(lines), "\n", "\n- ") },
-		"join":    func(names []string) string { return strings.Join(names, ", ") },
-		"reasons": story.FailureReasons, "sends": story.DescribeProbe,
+		"inside": func(lines string) string { return "- " + strings.ReplaceAll(strings.TrimSpace(lines), "\n", "\n- ") },
+		"join":   func(names []string) string { return strings.Join(names, ", ") },
+		"phases": phasesOfAllOutages, "sends": story.DescribeProbe,
 		"member": func(machine string) string { // returns the object that ksim why should explain for a machine's etcd member
 			return cmp.Or(f.systemPod("etcd-"+machine), "machine/"+machine)
 		},
@@ -144,6 +144,15 @@ func (f *clusterFrame) renderTemplate(name string, about templateData) []string 
 		words := strings.Fields(strings.TrimLeft(text, "- "))
 		return len(words) == 0 || f.drill.HidesRootCauses() && words[0] == "fault" && !drill.LearnerMayInjectFault(words[1])
 	})
+}
+
+// phasesOfAllOutages returns the phases of all outages of a probe, in order.
+func phasesOfAllOutages(probe *runner.TrafficResult) []story.OutagePhase {
+	var phases []story.OutagePhase
+	for i := range probe.Outages {
+		phases = append(phases, story.OutagePhases(probe, &probe.Outages[i])...)
+	}
+	return phases
 }
 
 // systemPod returns the object name of a pod in kube-system, or "" if the pod does not exist.

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gdamore/tcell/v2"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/live/session"
+	"ksim/internal/scenario"
+)
+
+// The probes of a drill begin to count anew at "done" and after the grade. That is no recovery.
+func TestDrillReportsNoRecoveryWithoutAnAnsweredRequest(t *testing.T) {
+	source, err := scenario.Builtin("restore-etcd")
+	require.NoError(t, err)
+	s, err := scenario.Parse(source)
+	require.NoError(t, err)
+	user := openDrill(t, s, session.Options{})
+	assert.NotRegexp(t, `(?m)^.shop .*OK`, user.pressKeys(""))
+
+	user.pressKeys("$", "wait 2m", "enter", "$", "done", "enter")
+	screen := user.pressKeys("esc")
+	assert.NotContains(t, screen, "All is well")
+	assert.Regexp(t, `(?m)^.shop .*down 7:00`, screen)
+
+	story := user.pressKeys(":", "story", "enter")
+	assert.NotContains(t, story, "succeed again")
+	assert.Equal(t, 1, strings.Count(story, "requests fail so far"), story)
+}
+
+// The forecast has simulated half an hour of requests. The view of the traffic must count none of them.
+func TestTrafficViewDoesNotCountTheForecast(t *testing.T) {
+	source, err := scenario.Builtin("playground")
+	require.NoError(t, err)
+	s, err := scenario.Parse(source)
+	require.NoError(t, err)
+	run, err := session.New(s, session.Options{Seed: 1, StartAt: 3 * time.Second,
+		Actions: []session.Action{{Run: "fault crash worker-1"}}})
+	require.NoError(t, err)
+	defer run.Close()
+	screen := tcell.NewSimulationScreen("UTF-8")
+	require.NoError(t, screen.Init())
+	defer screen.Fini()
+	screen.SetSize(160, 30)
+	ui := newUIDriver(run)
+	ui.WaitForForecast(screen)
+	for _, key := range []string{":", "traffic", "enter"} {
+		ui.Press(screen, key)
+	}
+	assert.Regexp(t, `users: .*; so far, [1-6] of [1-6] requests failed or hang`, screenText(screen))
+	assert.Regexp(t, `writes: .*; so far, all 3 requests succeeded`, screenText(screen))
+}

@@ -1,0 +1,221 @@
+package story
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+)
+
+// shortOutageThreshold is the limit below which an outage's start and end are reported in one timeline entry. A heuristic: nothing else
+// of interest happens in so short a time.
+const shortOutageThreshold = 3 * time.Second
+
+// outageTimelineEntries returns timeline entries for each phase of an outage, and for its end.
+func outageTimelineEntries(m *runIndex) []*TimelineEntry {
+	var entries []*TimelineEntry
+	for probe := range elementPointers(m.run.Traffic) {
+		for _, silent := range m.run.ProbeGaps(probe) {
+			text := "no requests are sent: they come from " + probe.From + ", which " + silent.State
+			entries = append(entries, newTrafficEntry(probe, silent.From, Line{ToneFailure, text}))
+		}
+		for outage := range elementPointers(probe.Outages) {
+			entries = append(entries, m.describeOutage(probe, outage)...)
+		}
+	}
+	return entries
+}
+
+func newTrafficEntry(probe *runner.TrafficResult, at time.Duration, lines ...Line) *TimelineEntry {
+	return &TimelineEntry{T: at, Who: probe.Name, category: &trafficCategory, Lines: lines}
+}
+
+// describeOutage returns the timeline entries of one outage.
+func (m *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Outage) []*TimelineEntry {
+	phases := OutagePhases(probe, outage)
+	first := &phases[0]
+	begins := m.firstFailureTime(probe, first)
+	length := outage.To - outage.From
+	switch {
+	case outage.Failed == 1:
+		return []*TimelineEntry{newTrafficEntry(probe, begins, Line{ToneFailure, "a request fails: " + first.Reasons})}
+	case !outage.Ongoing && length < shortOutageThreshold:
+		text := describeFailureRate(first, "fail within "+FormatDuration(length)) + ": " + first.Reasons
+		return []*TimelineEntry{newTrafficEntry(probe, begins, Line{ToneFailure, text})}
+	}
+	var entries []*TimelineEntry
+	for phase := range elementPointers(phases) {
+		at := begins
+		if phase != first {
+			at = m.firstFailureTime(probe, phase)
+		}
+		// The recovery has an entry of its own.
+		if phase.State != RequestsSucceed || phase.To < outage.End() || phase.Ongoing {
+			entries = append(entries, newTrafficEntry(probe, at, m.describePhase(probe, phase)...))
+		}
+	}
+	if outage.Ongoing {
+		return entries
+	}
+	again := "requests succeed again; none did for "
+	if slices.ContainsFunc(phases, func(p OutagePhase) bool { return p.State == SomeRequestsFail }) {
+		again = "all requests succeed again; at worst, none did for "
+	}
+	return append(entries, newTrafficEntry(probe, outage.End(), Line{ToneRecovery, again + FormatDuration(outage.LongestGap)}))
+}
+
+// firstFailureTime returns where the timeline lists a phase. Its first request may have been in flight when the cause of
+// its failure struck, and an effect must not precede its cause.
+func (m *runIndex) firstFailureTime(probe *runner.TrafficResult, phase *OutagePhase) time.Duration {
+	requests := probe.RequestsBetween(phase.From, phase.From+1)
+	if len(requests) == 0 || !requests[0].Failed() {
+		return phase.From
+	}
+	first := requests[0]
+	at := first.SentAt
+	if cause := m.run.eventByID(first.Cause); cause != nil {
+		at = max(at, m.sinceScenarioStart(cause.T))
+	}
+	// The trace does not know the cause of every timeout. A request that was already late owes nothing to a new fault.
+	stillHealthy := min(first.EndedAt, first.SentAt+probe.LateThreshold)
+	fault := findFirst(m.run.Trace, func(e *sim.Event) bool { return isFault(e) && m.sinceScenarioStart(e.T) >= first.SentAt })
+	if fault != nil && m.sinceScenarioStart(fault.T) <= stillHealthy {
+		at = max(at, m.sinceScenarioStart(fault.T))
+	}
+	return min(at, phase.To)
+}
+
+// describePhase says what happens to the requests of one phase of an outage, and for how long.
+func (m *runIndex) describePhase(probe *runner.TrafficResult, phase *OutagePhase) []Line {
+	when := "until " + FormatClock(phase.To)
+	if phase.Ongoing && m.run.Paused {
+		when = "so far"
+	} else if phase.Ongoing {
+		when = "from now on"
+	}
+	switch {
+	case phase.State.Failing():
+		return []Line{{ToneFailure, describeFailureRate(phase, "fail "+when)}, {ToneDetail, phase.Reasons}}
+	case phase.State == RequestsSucceed:
+		return []Line{{TonePlain, "no request fails " + when}}
+	case phase.Late == 0: // The requests were sent a moment ago.
+		return nil
+	}
+	text := InflectForCount(phase.Late, "%s of %s requests {waits|wait} longer than %s for an answer %s", formatThousands(phase.Late),
+		formatThousands(phase.Sent), FormatDuration(probe.LateThreshold), when)
+	return []Line{{ToneFailure, text}}
+}
+
+// describeFailureRate says how many requests of a phase fail, as in "33% of requests fail until 1:40 (62 of 188)".
+func describeFailureRate(phase *OutagePhase, fail string) string {
+	switch {
+	case phase.Sent == 1:
+		return "a request " + strings.Replace(fail, "fail", "fails", 1)
+	case phase.State == AllRequestsFail && phase.Sent == 2:
+		return "both requests " + fail
+	case phase.State == AllRequestsFail:
+		return fmt.Sprintf("all %s requests %s", formatThousands(phase.Sent), fail)
+	}
+	return fmt.Sprintf("%s of requests %s (%s of %s)", phase.FailureRate(), fail, formatThousands(phase.Failed), formatThousands(phase.Sent))
+}
+
+// formatPercent formats part/whole as a percentage.
+func formatPercent(part, whole int) string {
+	percent := (200*part + whole) / (2 * whole)
+	if part < whole { // never round up to 100%, which would imply that no request succeeded
+		percent = min(percent, 99)
+	}
+	if percent == 0 {
+		return "less than 1%"
+	}
+	return fmt.Sprintf("%d%%", percent)
+}
+
+// failureReasons lists how and where requests failed, in order of first occurrence, as in "connection refused
+// (worker-1..3)".
+func failureReasons(failures []runner.RequestFailureGroup) string {
+	var reasons namesByKey[string]
+	for _, f := range failures {
+		reasons.add(f.What, f.Machine)
+	}
+	var said []string
+	for _, g := range reasons {
+		said = append(said, g.key+parenthesized(JoinNames(g.names)))
+	}
+	const most = 3
+	if len(said) > most {
+		said = append(said[:most], fmt.Sprintf("and %d more", len(said)-most))
+	}
+	return strings.Join(said, "; ")
+}
+
+// percentile is a named latency percentile of a probe's successful requests.
+type percentile struct {
+	name    string
+	latency time.Duration
+}
+
+func percentiles(t *runner.TrafficResult) []percentile {
+	return []percentile{{"p50", t.P50}, {"p90", t.P90}, {"p99", t.P99}, {"max", t.Max}}
+}
+
+// FormatLatencies formats the latencies of a probe's successful requests, as in "p50 4.2 ms, p90 6 ms, p99 31 ms, max
+// 1.2 s".
+func FormatLatencies(t *runner.TrafficResult) string {
+	if t.Max == 0 {
+		return ""
+	}
+	var said []string
+	for _, p := range percentiles(t) {
+		said = append(said, layout.WithNonBreakingSpaces(p.name+" "+runner.FormatLatency(p.latency)))
+	}
+	return strings.Join(said, ", ")
+}
+
+// TrafficSummary summarizes the results of a probe.
+func (r *RunRecord) TrafficSummary(t *runner.TrafficResult) string {
+	text := r.describeRequestTotals(t)
+	if t.LateRequests > 0 {
+		text += fmt.Sprintf("; %s took longer than %s", formatThousands(t.LateRequests), FormatDuration(t.LateThreshold))
+	}
+	hanging := filter(t.Requests, func(q runner.Request) bool {
+		return !q.Failed() && q.InFlightAt(r.Duration) && isLate(t, &q, r.Duration)
+	})
+	if r.Paused && len(hanging) > 0 {
+		text += InflectForCount(len(hanging), "; {n} more {is|are} waiting for an answer")
+	}
+	for _, silent := range r.ProbeGaps(t) {
+		text += fmt.Sprintf("; none were sent from %s to %s: %s %s", FormatClock(silent.From), FormatClock(silent.To), t.From,
+			silent.State)
+	}
+	return text
+}
+
+// describeRequestTotals says how many of a probe's requests failed, and when.
+func (r *RunRecord) describeRequestTotals(t *runner.TrafficResult) string {
+	sent := t.OK + t.Failed
+	soFar := ""
+	if r.Paused {
+		soFar = "so far, "
+	}
+	switch {
+	case sent == 0:
+		return soFar + "no request was answered"
+	case t.Failed == 0:
+		return soFar + "all " + formatThousands(sent) + " requests succeeded"
+	}
+	failed := "failed"
+	if slices.ContainsFunc(t.Requests, func(q runner.Request) bool { return q.Failed() && q.InFlightAt(r.Duration) }) {
+		failed = "failed or hang"
+	}
+	text := fmt.Sprintf("%s%s of %s requests %s (%s)", soFar, formatThousands(t.Failed), formatThousands(sent), failed,
+		formatPercent(t.Failed, sent))
+	if n := len(t.Outages); n > 0 {
+		text += fmt.Sprintf(", all between %s and %s", FormatClock(t.Outages[0].From), FormatClock(t.Outages[n-1].End()))
+	}
+	return text + "; longest outage " + FormatDuration(t.LongestOutage)
+}

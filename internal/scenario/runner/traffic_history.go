@@ -1,0 +1,274 @@
+package runner
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"time"
+
+	"ksim/sim"
+)
+
+// Request is one request of a probe, and its outcome.
+type Request struct {
+	SentAt  time.Duration
+	EndedAt time.Duration // when it was answered or failed; negative if the run has not got that far
+	Cause   sim.EventID   // the trace event that caused the outcome
+	Failure int           // 1 plus the index of its error in TrafficResult.FailureKinds; 0 if it has not failed
+}
+
+// Failed reports whether the request fails.
+func (r *Request) Failed() bool { return r.Failure > 0 }
+
+// Undecided reports whether the request was still in flight when the run stopped.
+func (r *Request) Undecided() bool { return r.EndedAt < 0 }
+
+// AnsweredBy reports whether the request has succeeded by the given time.
+func (r *Request) AnsweredBy(at time.Duration) bool { return !r.Failed() && !r.InFlightAt(at) }
+
+// InFlightAt reports whether the request, if it has been sent, is still waiting for its outcome at the given time.
+func (r *Request) InFlightAt(at time.Duration) bool { return r.Undecided() || r.EndedAt > at }
+
+// RequestsBetween returns the requests that were sent at or after from, and before to.
+func (t *TrafficResult) RequestsBetween(from, to time.Duration) []Request {
+	first := sort.Search(len(t.Requests), func(i int) bool { return t.Requests[i].SentAt >= from })
+	end := sort.Search(len(t.Requests), func(i int) bool { return t.Requests[i].SentAt >= to })
+	return t.Requests[first:max(first, end):max(first, end)]
+}
+
+// RequestsOf returns the requests of an outage whose outcome is known. Successes that follow an undecided request are
+// left out: a success is known sooner than a timeout, so they would make the outage look milder than it is.
+func (t *TrafficResult) RequestsOf(outage *Outage) []Request {
+	end := outage.To
+	if outage.Ongoing {
+		end++ // include a request that is sent at this very moment
+	}
+	requests := t.RequestsBetween(outage.From, end)
+	undecided := slices.IndexFunc(requests, func(r Request) bool { return r.Undecided() })
+	if undecided < 0 {
+		return requests
+	}
+	decided := slices.Clone(requests[:undecided])
+	for _, r := range requests[undecided:] {
+		if r.Failed() {
+			decided = append(decided, r)
+		}
+	}
+	return decided
+}
+
+// GroupFailures counts the failures among some of the probe's requests by their kind, in order of first occurrence.
+func (t *TrafficResult) GroupFailures(requests []Request) []RequestFailureGroup {
+	var groups []RequestFailureGroup
+	indexByFailure := map[int]int{}
+	for _, r := range requests {
+		if !r.Failed() {
+			continue
+		}
+		i, known := indexByFailure[r.Failure]
+		if !known {
+			i = len(groups)
+			indexByFailure[r.Failure] = i
+			groups = append(groups, t.FailureKinds[r.Failure-1])
+		}
+		groups[i].Count++
+	}
+	return groups
+}
+
+// AsOf returns the probe's result at an earlier time. A request that ends in a failure counts as failed from when it is
+// sent, as it does in an Outage. It counts as successful only once its answer has arrived.
+func (t *TrafficResult) AsOf(at time.Duration) TrafficResult {
+	past := *t
+	past.Requests = t.RequestsBetween(0, at+1)
+	past.Outages = nil
+	for _, outage := range t.Outages {
+		if outage.From > at {
+			break
+		}
+		if outage.End() > at {
+			outage.To = at
+			outage.Ongoing = true
+			past.recount(&outage)
+		}
+		past.Outages = append(past.Outages, outage)
+	}
+	past.total(at)
+	return past
+}
+
+// Shifted returns the probe's result with the given time added to all of its times.
+func (t *TrafficResult) Shifted(by time.Duration) TrafficResult {
+	shifted := *t
+	if by == 0 {
+		return shifted
+	}
+	shifted.StartAt += by
+	shifted.Requests = slices.Clone(t.Requests)
+	for i := range shifted.Requests {
+		r := &shifted.Requests[i]
+		r.SentAt += by
+		if !r.Undecided() {
+			r.EndedAt += by
+		}
+	}
+	shifted.Outages = slices.Clone(t.Outages)
+	for i := range shifted.Outages {
+		outage := &shifted.Outages[i]
+		outage.From += by
+		outage.To += by
+		outage.answeredAt += by
+	}
+	return shifted
+}
+
+// FollowedBy joins the probe's results of two consecutive phases of a run, whose times count from the same moment. The
+// second phase has got as far as now. An outage does not end with its phase: it lasts until requests succeed again.
+func (t *TrafficResult) FollowedBy(next *TrafficResult, now time.Duration) TrafficResult {
+	whole := *next
+	whole.StartAt = t.StartAt
+	earlier := slices.DeleteFunc(slices.Clone(t.Requests), func(r Request) bool { return r.Undecided() }) // see forNextPhase
+	whole.Requests = append(earlier, next.Requests...)
+	whole.Outages = slices.Concat(t.Outages, next.Outages)
+	if last := len(t.Outages) - 1; last >= 0 && t.Outages[last].Ongoing {
+		open := &whole.Outages[last]
+		switch {
+		case len(next.Outages) > 0 && len(next.RequestsBetween(0, next.Outages[0].From)) < minRecoveryStreak:
+			open.To = next.Outages[0].To
+			open.Ongoing = next.Outages[0].Ongoing
+			whole.Outages = slices.Delete(whole.Outages, last+1, last+2)
+		case next.OK*open.Failed >= finalStreakFactor*open.Sent:
+			open.To = next.Requests[0].SentAt
+			for i := len(earlier) - 1; !earlier[i].Failed(); i-- {
+				open.To = earlier[i].SentAt
+			}
+			open.Ongoing = false
+		default:
+			open.To = now
+		}
+		whole.recount(open)
+	}
+	whole.total(now)
+	return whole
+}
+
+// recount derives the counts of an outage from the requests that were sent during it.
+func (t *TrafficResult) recount(outage *Outage) {
+	requests := t.RequestsOf(outage)
+	outage.Sent = len(requests)
+	outage.Failed = 0
+	outage.Failures = t.GroupFailures(requests)
+	outage.PerSecond = nil
+	for _, r := range requests {
+		if !r.Failed() {
+			outage.addRequest(r.SentAt, 0)
+			continue
+		}
+		outage.Failed++
+		outage.addRequest(r.SentAt, 1)
+		outage.PerSecond[len(outage.PerSecond)-1].Cause = r.Cause
+	}
+}
+
+// total derives the probe's totals up to now from its requests.
+func (t *TrafficResult) total(now time.Duration) {
+	t.OK = 0
+	t.Failed = 0
+	t.LateRequests = 0
+	t.Latencies = nil
+	for _, r := range t.Requests {
+		if r.Failed() {
+			t.Failed++
+		}
+		if !r.AnsweredBy(now) {
+			continue
+		}
+		t.OK++
+		t.Latencies.Add(r.EndedAt - r.SentAt)
+		if r.EndedAt-r.SentAt > t.LateThreshold {
+			t.LateRequests++
+		}
+	}
+	t.P50 = t.Latencies.Percentile(50)
+	t.P90 = t.Latencies.Percentile(90)
+	t.P99 = t.Latencies.Percentile(99)
+	t.Max = t.Latencies.Percentile(100)
+
+	answers := t.answerTimes(now)
+	t.LongestOutage = t.longestGap(answers, 0, now)
+	if n := len(t.Outages); n > 0 && t.Outages[n-1].Ongoing {
+		t.LongestOutage = t.longestGap(append(answers, now), 0, now)
+	}
+	t.measureOutages(answers, now)
+}
+
+// measureOutages sets the times of the outages that depend on when answers arrived. It uses the measure of LongestOutage,
+// so that a report has one value for the longest outage.
+func (t *TrafficResult) measureOutages(answers []time.Duration, now time.Duration) {
+	for i := range t.Outages {
+		outage := &t.Outages[i]
+		if outage.Ongoing {
+			outage.answeredAt = 0
+			outage.LongestGap = min(t.longestGap(append(answers, now), outage.From, now), t.LongestOutage)
+			continue
+		}
+		if after := t.RequestsBetween(outage.To, outage.To+1); len(after) > 0 && after[0].AnsweredBy(now) {
+			outage.answeredAt = min(after[0].EndedAt, outage.To+defaultSlowThreshold)
+		}
+		outage.LongestGap = t.longestGap(answers, outage.From, outage.To)
+	}
+}
+
+// answerTimes returns the sorted times up to now at which requests succeeded.
+func (t *TrafficResult) answerTimes(now time.Duration) []time.Duration {
+	var times []time.Duration
+	for _, r := range t.Requests {
+		if r.AnsweredBy(now) {
+			times = append(times, r.EndedAt)
+		}
+	}
+	slices.Sort(times)
+	return times
+}
+
+// longestGap returns the longest time between two consecutive answers that overlaps the interval from from to to. The
+// probe's start counts as an answer.
+func (t *TrafficResult) longestGap(answers []time.Duration, from, to time.Duration) time.Duration {
+	var longest time.Duration
+	first, _ := slices.BinarySearch(answers, from)
+	previous := t.StartAt
+	if first > 0 {
+		previous = answers[first-1]
+	}
+	for _, answer := range answers[first:] {
+		if previous > to {
+			break
+		}
+		longest = max(longest, answer-previous)
+		previous = answer
+	}
+	return longest
+}
+
+// requestOf returns the entry for a request in the probe's history, and adds its error to the known kinds.
+func (r *probeStats) requestOf(s *probeRequest) Request {
+	request := Request{SentAt: s.sentAt, EndedAt: s.endedAt, Cause: s.cause}
+	if s.failure == "" {
+		return request
+	}
+	kind := RequestFailureGroup{What: s.failure, Machine: s.targetMachine, ClientError: cmp.Or(s.clientError, s.failure)}
+	if !slices.Contains(r.failureKinds, kind) {
+		r.failureKinds = append(r.failureKinds, kind)
+	}
+	request.Failure = slices.Index(r.failureKinds, kind) + 1
+	return request
+}
+
+// allRequests returns the requests that were sent so far, in the order of sending.
+func (r *probeStats) allRequests() []Request {
+	all := slices.Clip(r.history)
+	for _, s := range r.pending {
+		all = append(all, r.requestOf(s))
+	}
+	return all
+}
