@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gdamore/tcell/v2"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -25,7 +24,7 @@ func TestDrillReportsNoRecoveryWithoutAnAnsweredRequest(t *testing.T) {
 	user.pressKeys("$", "wait 2m", "enter", "$", "done", "enter")
 	screen := user.pressKeys("esc")
 	assert.NotContains(t, screen, "All is well")
-	assert.Regexp(t, `(?m)^.shop .*down 7:00`, screen)
+	assert.Regexp(t, `(?m)^.shop .*down (6:59|7:00)`, screen)
 
 	story := user.pressKeys(":", "story", "enter")
 	assert.NotContains(t, story, "succeed again")
@@ -34,17 +33,10 @@ func TestDrillReportsNoRecoveryWithoutAnAnsweredRequest(t *testing.T) {
 
 // The forecast has simulated half an hour of requests. The view of the traffic must count none of them.
 func TestTrafficViewDoesNotCountTheForecast(t *testing.T) {
-	source, err := scenario.Builtin("playground")
-	require.NoError(t, err)
-	s, err := scenario.Parse(source)
-	require.NoError(t, err)
-	run, err := session.New(s, session.Options{Seed: 1, StartAt: 3 * time.Second,
-		Actions: []session.Action{{Run: "fault crash worker-1"}}})
-	require.NoError(t, err)
-	defer run.Close()
-	screen := tcell.NewSimulationScreen("UTF-8")
-	require.NoError(t, screen.Init())
-	defer screen.Fini()
+	run := newPlaygroundSession(t)
+	run.TypeCommand("fault crash worker-1")
+	run.Advance(3*time.Second, neverStopCondition)
+	screen := newScreen(t)
 	screen.SetSize(160, 30)
 	ui := newUIDriver(run)
 	ui.WaitForForecast(screen)

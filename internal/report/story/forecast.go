@@ -144,9 +144,9 @@ func (o *forecaster) addTrafficChanges() {
 			switch {
 			case phase.From <= o.startTime:
 			case phase.State == AllRequestsFail && lasts:
-				add(phase.From, "all requests start to fail")
+				add(o.firstFailureTime(t, &phase), "all requests start to fail")
 			case i == 0:
-				add(phase.From, "some requests fail")
+				add(o.firstFailureTime(t, &phase), "some requests fail")
 			}
 		}
 		if !next.Ongoing && next.To+calm < o.run.Duration {

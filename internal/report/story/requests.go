@@ -91,7 +91,7 @@ func isLate(probe *runner.TrafficResult, request *runner.Request, at time.Durati
 // failures.
 func OutagePhases(probe *runner.TrafficResult, outage *runner.Outage) []OutagePhase {
 	var phases []OutagePhase
-	for i, requests := range splitOutage(probe, outage) {
+	for i, requests := range alignWithNewErrors(splitOutage(probe, outage)) {
 		phase := newOutagePhase(probe, outage, requests)
 		if i > 0 {
 			phase.From = requests[0].SentAt
@@ -156,6 +156,25 @@ func splitOutage(probe *runner.TrafficResult, outage *runner.Outage) [][]runner.
 		return [][]runner.Request{before, streak}
 	}
 	return splitAtRateChanges(requests)
+}
+
+// alignWithNewErrors lets a part begin with its first new kind of error, if that comes soon. When a partial outage gets
+// worse, the last requests before that may have failed by chance, and the new phase would seem to precede its cause.
+func alignWithNewErrors(parts [][]runner.Request) [][]runner.Request {
+	const byChance = 10 // A heuristic: when half of the requests fail, so many do in a row once in a thousand.
+	for i := 1; i < len(parts); i++ {
+		earlier := map[int]bool{}
+		for _, request := range parts[i-1] {
+			earlier[request.Failure] = true
+		}
+		const success = 0
+		first := slices.IndexFunc(parts[i], func(request runner.Request) bool { return !earlier[request.Failure] })
+		if earlier[success] && len(earlier) > 1 && first > 0 && first < byChance {
+			parts[i-1] = slices.Concat(parts[i-1], parts[i][:first])
+			parts[i] = parts[i][first:]
+		}
+	}
+	return parts
 }
 
 // startOfLastStreak returns the index from which all requests have the same outcome as the last one.
