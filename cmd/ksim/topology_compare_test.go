@@ -16,6 +16,7 @@ import (
 	"mvdan.cc/sh/v3/shell"
 
 	"ksim/internal/plan/outage"
+	"ksim/internal/report/theme"
 	"ksim/internal/thorough"
 	"ksim/internal/ui/cli"
 	"ksim/internal/ui/studies"
@@ -165,6 +166,7 @@ func TestDecisionReportIsReproducible(t *testing.T) {
 		assert.Contains(t, page, want)
 	}
 	assert.Contains(t, strings.ReplaceAll(page, "&#39;", ""), "<pre>ksim "+command+"</pre>")
+	page = strings.Replace(page, theme.InlineFontFace(), "", 1) // The font is in the page itself.
 	assert.NotRegexp(t, `(?i)<script|(src|href)="?https?:|@import|url\(|ZgotmplZ`, page)
 	for _, link := range regexp.MustCompile(`href="#([^"]+)"`).FindAllStringSubmatch(page, -1) {
 		assert.Contains(t, page, `id="`+link[1]+`"`)

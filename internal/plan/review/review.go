@@ -24,6 +24,7 @@ import (
 	"ksim/internal/plan/outage"
 	"ksim/internal/report/pages"
 	"ksim/internal/report/story"
+	"ksim/internal/report/theme"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/cluster/spec"
@@ -32,7 +33,7 @@ import (
 //go:embed review.html
 var htmlTemplate string
 
-// DocumentCSS is the CSS that a review document needs in addition to the style sheet shared by all pages.
+// DocumentCSS is the CSS that a review document needs in addition to the style sheets of package theme.
 //
 //go:embed review.css
 var DocumentCSS string
@@ -61,7 +62,8 @@ func (d *Document) render(w io.Writer, name string) error {
 	var cited []string // commands, in the order in which the document first cites them
 	functions := template.FuncMap{"question": questionOrDefault, "choice": summarizeTopology, "minutes": downtimeChart, "times": latencyChart,
 		"main": (*outage.Review).PrimarySLOs, "deciding": slosShownInDetail, "what": outage.SLO.What,
-		"sheet": func() template.CSS { return template.CSS(DocumentCSS) }, "cited": func() []string { return cited },
+		"sheet": func() template.CSS { return template.CSS(theme.StandaloneStyleSheet() + DocumentCSS) },
+		"cited": func() []string { return cited },
 		"cite": func(command string) int {
 			if !slices.Contains(cited, command) {
 				cited = append(cited, command)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	htmltemplate "github.com/DataDog/datadog-agent/pkg/template/html"
 	template "github.com/DataDog/datadog-agent/pkg/template/text"
 
 	"sigs.k8s.io/yaml"
@@ -20,6 +21,7 @@ import (
 	"ksim/internal/report/pages"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
+	"ksim/internal/report/theme"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/teach/drill"
@@ -198,11 +200,15 @@ func (c *classReport) writeJUnit(s *cli.Streams) error {
 //go:embed class.html
 var htmlTemplate string
 
+//go:embed class.css
+var styleSheet string
+
 // writeHTML writes the instructor's page. It reveals nothing about the drill that students may not see afterward.
 func (c *classReport) writeHTML(s *cli.Streams) error {
 	printable.SanitizeAllStrings(c)
 	share := func(part, all int) int { return 100 * part / max(all, 1) }
-	return pages.Render(cli.RawWriter(s.Out, false), htmlTemplate, template.FuncMap{"share": share,
+	sheet := func() htmltemplate.CSS { return htmltemplate.CSS(theme.StandaloneStyleSheet() + styleSheet) }
+	return pages.Render(cli.RawWriter(s.Out, false), htmlTemplate, template.FuncMap{"share": share, "sheet": sheet,
 		"judged": (*submission).EntriesForLMS, "length": (*submission).VirtualDuration}, c)
 }
 
