@@ -60,3 +60,9 @@ func (s *RandomStream) Jitter(d time.Duration, perMille int64) time.Duration {
 
 // Chance returns true with probability perMillion/1,000,000.
 func (s *RandomStream) Chance(perMillion int64) bool { return s.Int64N(1_000_000) < perMillion }
+
+// Clone returns a stream that yields the same numbers as s will, without affecting s.
+func (s *RandomStream) Clone() *RandomStream {
+	source := *s.source
+	return &RandomStream{rand.New(&source), &source}
+}

@@ -112,6 +112,7 @@ func NewLeaderElector(p *hardware.Process, client api.Client, config LeaderElect
 	elector := &LeaderElector{Identity: identity, config: config, process: p, kernel: p.Kernel(),
 		random: random, recorder: NewEventRecorder(client, cmp.Or(config.EventSourceComponent, config.Name)).WithHost("", p.Machine().Clock().Now),
 		observedAt: unsetTime, standby: standbyCandidate{kernel: p.Kernel()}}
+	elector.standby.elector = elector
 	lock, err := newResourceLock(client, &config, identity)
 	elector.lock = lock
 	return elector, err
@@ -171,6 +172,7 @@ func (le *LeaderElector) acquire(p *sim.Proc) {
 	for began := p.Now(); !le.tryAcquireOrRenew(p, sim.NoTimeout) && !le.kernel.Broken("lock"); began = p.Now() {
 		le.waitForNextPoll(p, began)
 	}
+	le.reportTimerStopped(LeaseDurationSetting)
 	le.log(acquiredLease, nil)
 	le.becameLeader()
 }
@@ -181,9 +183,11 @@ func (le *LeaderElector) renew(p *sim.Proc) {
 		}
 	} else {
 		for le.renewOnce(p) || le.kernel.Broken("renew deadline") {
+			le.reportTimerStopped(RenewDeadlineSetting)
 			p.Sleep(le.config.RetryPeriod)
 		}
 	}
+	le.reportTimerStopped(RenewDeadlineSetting)
 	le.log(failedToRenew, sim.ErrTimeout)
 	le.stoppedLeading()
 	if le.config.ReleaseOnCancel {
@@ -196,6 +200,7 @@ func (le *LeaderElector) renew(p *sim.Proc) {
 // wait.PollUntilContextTimeout).
 func (le *LeaderElector) renewOnce(p *sim.Proc) bool {
 	start := p.Now()
+	le.reportTimer(RenewDeadlineSetting, start, le.config.RenewDeadline)
 	for tick := time.Duration(0); ; tick++ {
 		if le.tryAcquireOrRenew(p, le.config.RenewDeadline-p.Now().Sub(start)) {
 			return true
@@ -220,6 +225,7 @@ func (le *LeaderElector) renewOnce(p *sim.Proc) bool {
 // (apimachinery wait.Poll).
 func (le *LeaderElector) renewOnceLegacy(p *sim.Proc) bool {
 	start := p.Now()
+	le.reportTimer(RenewDeadlineSetting, start, le.config.RenewDeadline)
 	for {
 		passed := p.Now().Sub(start)
 		next := min((passed/le.config.RetryPeriod+1)*le.config.RetryPeriod, le.config.RenewDeadline)
@@ -273,6 +279,9 @@ func (le *LeaderElector) tryAcquireOrRenew(p *sim.Proc, timeout time.Duration) b
 		le.setObservedRecord(old.record)
 		le.standby.observeChange(le, &old)
 		le.lastReadLockState, le.observedWriteEventID = old, old.writeEvent
+		if !le.leading {
+			le.reportTimer(LeaseDurationSetting, le.observedAt, le.leaseDuration())
+		}
 	}
 	held := old.record.HolderIdentity != "" || !le.config.AcquiresUnheldLocks
 	if held && (le.leaseValid(start) || le.kernel.Broken("lease expiry")) && !le.IsLeader() {
@@ -321,11 +330,33 @@ func (le *LeaderElector) observeOwnWrite(record LeaderElectionRecord) {
 }
 
 func (le *LeaderElector) leaseValid(now sim.Time) bool {
-	duration := le.config.LeaseDuration
+	return le.observedAt.Add(le.leaseDuration()) > now
+}
+
+// leaseDuration returns how long the observed record stays valid.
+func (le *LeaderElector) leaseDuration() time.Duration {
 	if le.config.UsesRecordedLeaseDuration {
-		duration = le.observedRecord.LeaseDuration
+		return le.observedRecord.LeaseDuration
 	}
-	return le.observedAt.Add(duration) > now
+	return le.config.LeaseDuration
+}
+
+// The flags that name an elector's timers for observers.
+const (
+	LeaseDurationSetting = "leader-elect-lease-duration"
+	RenewDeadlineSetting = "leader-elect-renew-deadline"
+)
+
+func (le *LeaderElector) reportTimer(setting string, start sim.Time, length time.Duration) {
+	if le.process.Observed() {
+		le.process.ReportTimer(setting, le.lockObjectName(), start, start.Add(length))
+	}
+}
+
+func (le *LeaderElector) reportTimerStopped(setting string) {
+	if le.process.Observed() {
+		le.process.ReportTimerStopped(setting, le.lockObjectName())
+	}
 }
 
 func (le *LeaderElector) clock() time.Time {

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/hardware"
 )
 
 // standbyCandidate is the state of a candidate while another one holds the lock. In an idle cluster every poll finds the lock
@@ -11,6 +13,9 @@ import (
 // what they would have observed.
 type standbyCandidate struct {
 	kernel              *sim.Kernel
+	elector             *LeaderElector
+	lastPollBegan       sim.Time
+	nextPoll            sim.Time // when the poll after the last real one is due
 	renewalSeenAt       sim.Time // time of the last poll that found the lock renewed by its holder
 	wakeSignal          sim.Signal
 	resumedAt           sim.Time
@@ -23,11 +28,26 @@ func (s *standbyCandidate) Resume() {
 	s.wakeSignal.Broadcast()
 }
 
+// Schedule declares the skipped polls. Each takes as long as the last real one, and finds the lock renewed.
+func (s *standbyCandidate) Schedule() hardware.Schedule {
+	le := s.elector
+	took := s.kernel.Now().Sub(s.lastPollBegan)
+	schedule := hardware.Schedule{Process: le.process, Last: s.lastPollBegan, Next: s.nextPoll, Period: took,
+		Jitter: &hardware.Jitter{Random: le.random.Clone(), Pause: le.config.RetryPeriod, PerMille: jitterPerMille},
+		Timers: []hardware.TimerReset{{Setting: LeaseDurationSetting, Subject: le.lockObjectName(), After: took, Length: le.leaseDuration()}}}
+	for _, lock := range le.lock.objectLocks() {
+		poll := &api.Request{Verb: api.Get, Resource: lock.resource, Namespace: lock.key.Namespace, Name: lock.key.Name}
+		schedule.Exchanges = append(schedule.Exchanges, hardware.Exchange{Request: poll})
+	}
+	return schedule
+}
+
 // waitForNextPoll waits between two polls of the lock (wait.JitterUntil). began is the start time of the previous poll.
 func (le *LeaderElector) waitForNextPoll(p *sim.Proc, began sim.Time) {
 	pause := func() time.Duration { return le.random.Jitter(le.config.RetryPeriod, jitterPerMille) }
 	s, ended := &le.standby, p.Now()
 	next := ended.Add(pause())
+	s.lastPollBegan, s.nextPoll = began, next
 	if s.renewalSeenAt == ended && le.process.Machine().Datacenter().TryQuiesceChecker(s) {
 		s.wakeSignal.Wait(p, sim.NoTimeout)
 		for took := ended.Sub(began); next.Add(took) <= s.resumedAt; next = s.lastSkippedPollTime.Add(pause()) {

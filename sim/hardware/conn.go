@@ -76,6 +76,8 @@ type frame struct {
 	id      uint32
 	payload any
 	err     error
+	// what the observer was told of the frame; nil if there is no observer
+	observed *Message
 }
 
 type frameKind uint8
@@ -172,6 +174,9 @@ func (c *Conn) OnMessage(fn func(any)) { c.setReceiver(frameReceiverFunc(fn)) }
 // Forward relays all incoming frames, including buffered ones, to another connection.
 func (c *Conn) Forward(to *Conn) {
 	c.forwardTo = to
+	if o := c.net.observer; o != nil {
+		o.ConnJoined(c, to)
+	}
 	c.setReceiver((*frameForwarder)(to))
 }
 
@@ -195,17 +200,24 @@ func (c *Conn) WouldGoUnacknowledged() bool {
 func (c *Conn) Send(msg any) { c.send(frame{payload: msg}) }
 
 // SendNoOpMessage simulates sending a message that has no effect on the receiver. Later messages cannot overtake it, but it
-// schedules no event and does not update LastReceivedAt.
-func (c *Conn) SendNoOpMessage() {
+// schedules no event and does not update LastReceivedAt. Only the observer sees msg.
+func (c *Conn) SendNoOpMessage(msg any) {
 	if !c.closed && !c.peer.closed && (c.net.cutLinkCount == 0 || !c.isStalledByPartition()) {
 		c.advancePeerArrivalTime()
+		if o := c.net.observer; o != nil && !c.peer.scope.Frozen() {
+			o.MessageSent(&Message{From: c, Payload: msg, SkippedArrival: c.peer.lastInFlightArrival})
+		}
 	}
 }
 
 func (c *Conn) send(out frame) {
-	if !c.closed {
-		c.transmit(out)
+	if c.closed {
+		return
 	}
+	if c.net.observer != nil && out.observed == nil { // a frame that a proxy forwards has been reported already
+		out.observed = c.observeSend(out)
+	}
+	c.transmit(out)
 }
 
 // Close closes the connection from this end. Messages already sent are delivered, and then the peer sees ErrClosed.
@@ -238,6 +250,9 @@ func (c *Conn) markClosed() {
 	}
 	c.stopRetransmitting()
 	c.closed = true
+	if o := c.net.observer; o != nil {
+		o.ConnClosed(c)
+	}
 }
 
 // handleOwnerDeath handles the death of the connection's owner. If the machine is still running, its kernel resets the
@@ -317,6 +332,9 @@ func (d *packetInFlight) Run() {
 		c.fail(ErrReset)
 	default:
 		c.lastReceived = net.datacenter.kernel.Now()
+		if in.observed != nil && c.forwardTo == nil {
+			net.observer.MessageArrived(in.observed, c)
+		}
 		if c.receiver == nil {
 			c.bufferedFrames = append(c.bufferedFrames, in)
 			return

@@ -239,6 +239,11 @@ func (d *pendingDial) finish(c *Conn, err error) {
 		return
 	}
 	d.cancel()
+	// A dial of a name with several addresses is reported once for each of them.
+	if o := d.process.machine.datacenter.net.observer; o != nil && err != nil && d.currentAddressDial == nil {
+		o.DialFailed(FailedDial{Process: d.process, Began: d.began, Machine: d.destinationMachine, PodIP: d.podIP,
+			Port: d.destinationPort, Err: err})
+	}
 	done(c, err)
 }
 
@@ -336,6 +341,9 @@ func (d *pendingDial) onSYNArrival() {
 	d.accepted = true
 	local, remote := newConnPair(&p.sockets, socket.Owner, d.addr, syn)
 	remote.peerPodIP = p.PodIP
+	if net.observer != nil {
+		net.observer.ConnOpened(local, remote, d.began)
+	}
 	if d.floatingIP != nil {
 		d.floatingIP.trackConn(local, remote)
 	}

@@ -274,7 +274,7 @@ func TestCopyOfLiveFileIsASnapshot(t *testing.T) {
 func TestIdleMessageDelaysLaterMessagesWithoutAnEvent(t *testing.T) {
 	var arrivals [2]sim.Time
 	var steps [2]uint64
-	for i, first := range [...]func(*Conn){func(c *Conn) { c.Send("first") }, (*Conn).SendNoOpMessage} {
+	for i, first := range [...]func(*Conn){func(c *Conn) { c.Send("first") }, func(c *Conn) { c.SendNoOpMessage("first") }} {
 		k, d, a, b := newMachinePair(t)
 		d.SetLinkPacketLoss(a, b, 900_000)
 		b.StartProcess("sink", func(p *Process) {

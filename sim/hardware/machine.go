@@ -232,6 +232,9 @@ func (m *Machine) BootID() string {
 func (m *Machine) notifyChanged() {
 	m.datacenter.WakePeriodicCheckers()
 	m.datacenter.changeCount++
+	if o := m.datacenter.net.observer; o != nil {
+		o.MachineChanged(m)
+	}
 	m.datacenter.onChange()
 }
 

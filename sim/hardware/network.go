@@ -9,6 +9,7 @@ import (
 // network models the links between machines: latency, packet loss and faults.
 type network struct {
 	datacenter                                 *Datacenter
+	observer                                   Observer // nil unless the run is observed
 	config                                     NetworkConfig
 	random                                     *sim.RandomStream
 	intraZoneLatencyTail, interZoneLatencyTail *latencyTailDistribution // latency tails within a zone and between zones

@@ -202,6 +202,9 @@ func (p *Process) cleanUp(status ExitStatus) {
 	p.environment = nil
 	p.outageCauseCallbacks = nil
 	p.sockets.abandonConns()
+	if o := p.machine.datacenter.net.observer; o != nil {
+		o.ProcessExited(p)
+	}
 	if p.machine.listeners != nil {
 		for _, list := range p.machine.listeners { // any order: each listener of the dead process is closed independently
 			for _, l := range list {

@@ -18,6 +18,14 @@ type PeriodicChecker interface {
 	Resume()
 }
 
+// ScheduledChecker is a PeriodicChecker that can say what it skips.
+type ScheduledChecker interface {
+	PeriodicChecker
+	// Schedule declares the checks that are skipped from now on. It is called only for an observer, and must not change
+	// anything.
+	Schedule() Schedule
+}
+
 // quiescedChecker is a checker that is waiting to be woken, with the trace cause of its last check.
 type quiescedChecker struct {
 	checker PeriodicChecker
@@ -34,12 +42,15 @@ const maxLatencyForQuiescing = 50 * time.Millisecond
 
 // TryQuiesceChecker reports whether a checker whose check has just succeeded may skip its checks. If so, c.Resume is called on
 // the next WakePeriodicCheckers.
-func (d *Datacenter) TryQuiesceChecker(c PeriodicChecker) bool {
+func (d *Datacenter) TryQuiesceChecker(c ScheduledChecker) bool {
 	if d.kernel.Now().Sub(d.lastCheckerWakeTime) < quiesceDelayAfterWake || d.net.cutLinkCount > 0 || len(d.net.faults) > 0 || d.net.hasHighLatency() ||
 		slices.ContainsFunc(d.machines, (*Machine).isDiskFullOrSlow) {
 		return false
 	}
 	d.ResumeCheckerOnWake(c)
+	if o := d.net.observer; o != nil {
+		o.ChecksSkipped(c.Schedule())
+	}
 	return true
 }
 
@@ -66,6 +77,9 @@ func (d *Datacenter) WakePeriodicCheckers() {
 	d.lastCheckerWakeTime = k.Now()
 	if len(d.quiescedCheckers) == 0 {
 		return
+	}
+	if o := d.net.observer; o != nil {
+		o.ChecksResumed()
 	}
 	cause, list := k.Cause(), d.quiescedCheckers
 	d.quiescedCheckers = nil

@@ -64,3 +64,5 @@ func TestCheckersNeverQuiesceOnSlowOrLossyNetwork(t *testing.T) {
 		require.False(t, d.TryQuiesceChecker(&fakeChecker{}), "%+v", config)
 	}
 }
+
+func (*fakeChecker) Schedule() Schedule { return Schedule{} }

@@ -16,6 +16,9 @@ type SocketSet struct {
 	scope   *sim.Scope
 	conns   []*Conn
 	process *Process // the owning process; nil for a container
+
+	// Pod is the name in the trace of a container's pod, for observers.
+	Pod string
 }
 
 // NewSocketSet returns the socket set for a container. Callbacks on its connections run in the given scope.

@@ -257,6 +257,7 @@ func (cc *clientConn) receive(f frame) {
 			cc.stopHealthCheck()
 		}
 	case framePong:
+		cc.reportPingEnded()
 		cc.pingOutstanding = false
 	case frameGoAway:
 		cc.goAway = true
@@ -280,6 +281,7 @@ func (cc *clientConn) Run() {
 	if cc.pingOutstanding && silent >= limit {
 		limit += cc.pingTimeout
 	} else {
+		cc.reportPingEnded()
 		cc.pingOutstanding = false
 	}
 	switch {
@@ -296,6 +298,7 @@ func (cc *clientConn) Run() {
 }
 
 func (cc *clientConn) ping() {
+	cc.reportPing()
 	cc.pingOutstanding = true
 	cc.conn.send(frame{kind: framePing})
 	cc.healthTimer = cc.conn.scope.ScheduleRunnerAfter(cc.pingTimeout, "ping", cc)
@@ -303,6 +306,7 @@ func (cc *clientConn) ping() {
 
 // stopHealthCheck stops the connection's pings or keepalive probes.
 func (cc *clientConn) stopHealthCheck() {
+	cc.reportPingEnded()
 	cc.healthTimer.Stop()
 	cc.stopSkippingPings()
 }

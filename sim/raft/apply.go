@@ -64,6 +64,9 @@ func (s *Server) applyEntry(e *pb.Entry) {
 		if !needResponse && isReadOnlyRequest(request) || e.GetIndex() <= s.consistentIndex && !concernsMembership(request) {
 			return
 		}
+		if s.process.Observed() {
+			s.process.Note(Applying{ID: id, Index: e.GetIndex(), Revision: s.store.Revision() + 1})
+		}
 		result := s.applyUnlessCorrupt(request, needResponse)
 		if result.err == ErrNoSpace {
 			s.kernel.SetCause(s.alarmCause)

@@ -409,7 +409,7 @@ func (p *peerTransport) send(messages []*pb.Message) {
 			continue
 		}
 		if x.isRedundantAck(m, s.committed) && x.outboundConn != nil {
-			x.outboundConn.SendNoOpMessage()
+			x.outboundConn.SendNoOpMessage(m)
 			continue
 		}
 		switch {

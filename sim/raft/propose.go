@@ -65,6 +65,9 @@ func (s *Server) propose(request any, to responder) {
 		to.respond(nil, ErrRequestTooLarge)
 		return
 	}
+	if s.process.Observed() {
+		s.process.Note(Proposed{ID: id})
+	}
 	var x *proposal
 	if call, ok := to.(*serverCall); ok {
 		x = &call.proposal // a call makes at most one proposal, so use its embedded storage

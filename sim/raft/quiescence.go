@@ -71,10 +71,16 @@ func (r *quiescence) Resume() {
 	r.timer = s.scope.ScheduleRunnerAt(r.lastTick.Add(period), "raft tick", s)
 	if s.isLeader() {
 		s.electionTimer.skipLeaderTicks(int(skipped))
+		if s.process.Observed() {
+			s.reportTimers(false)
+		}
 		return
 	}
 	if heard := r.quiescedAt.Add(now.Sub(r.quiescedAt) / period * period); heard > s.lastLeaderContact {
 		s.lastLeaderContact = heard
 	}
 	s.electionTimer.resetFollowerTicks(r.lastTick > s.lastLeaderContact)
+	if s.process.Observed() {
+		s.reportResumedElectionTimer()
+	}
 }

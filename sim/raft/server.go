@@ -84,9 +84,10 @@ type Server struct {
 	leaderLostEvent       sim.EventID // the trace event for losing the leader
 	quorumLost            bool
 	started               sim.Time
-	startEvent            sim.EventID // the trace event for the member's start
-	joinedExistingCluster bool        // the member started without data and joined an existing cluster
-	leaderChanges         int         // number of leader changes seen, for observers
+	startEvent            sim.EventID        // the trace event for the member's start
+	joinedExistingCluster bool               // the member started without data and joined an existing cluster
+	leaderChanges         int                // number of leader changes seen, for observers
+	reportedElection      hardware.Countdown // the election timer as last reported; kept only for an observer
 }
 
 // Run performs one raft tick and schedules the next.
@@ -119,6 +120,9 @@ func (s *Server) tick() {
 	}
 	s.processPendingReadys()
 	s.updateElectionDeadline()
+	if s.process.Observed() {
+		s.reportTimers(false)
+	}
 }
 
 // step passes a message to raft.
@@ -129,6 +133,9 @@ func (s *Server) step(m *pb.Message) {
 	}
 	_ = s.raftNode.Step(m) // as in etcd, messages that raft rejects, such as those from unknown peers, are dropped
 	s.processPendingReadys()
+	if s.process.Observed() {
+		s.reportTimers(IsHeartbeat(m))
+	}
 }
 
 // updateMinAckedIndex records one follower's acknowledgment and returns the highest index that all followers have

@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"ksim/internal/host/files"
+	"ksim/internal/report/observer"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
@@ -48,6 +49,7 @@ type Options struct {
 	// history.
 	NonInteractive    bool
 	DiscardHistory    bool          // do not record object history, which would grow for hours; Report must not be called
+	Record            bool          // observe every run, so that RecordedReport needs no replay
 	CheckExpectations bool          // track the scenario's expectations, so that RunToEnd can check them
 	Actions           []Action      // actions to replay before At
 	StartAt           time.Duration // the virtual time at which the session opens
@@ -176,15 +178,23 @@ func (s *Session) onRunProgress(time.Duration) bool {
 }
 
 // start starts a new run of the scenario.
-func (s *Session) start() (*InteractiveRun, error) {
+func (s *Session) start() (*InteractiveRun, error) { return s.startRun(s.options.Record) }
+
+// startRun starts a new run of the scenario, with an observer if record is set.
+func (s *Session) startRun(record bool) (*InteractiveRun, error) {
+	var build runner.ClusterBuilder
+	if record {
+		build = observer.Attach(nil)
+	}
 	if s.options.DrillSubcommand != "" {
-		return s.openDrill()
+		return s.openDrill(build)
 	}
 	sandbox := s.Scenario.InteractiveCopy(scenario.MaxDuration)
 	if s.options.CheckExpectations {
 		sandbox.Expect = s.Scenario.Expect
 	}
-	r, err := runner.NewRun(sandbox, runner.Options{Seed: &s.options.Seed, OmitEvents: true, Progress: s.onRunProgress})
+	r, err := runner.NewRun(sandbox, runner.Options{Seed: &s.options.Seed, OmitEvents: true, Progress: s.onRunProgress,
+		BuildCluster: build})
 	if err != nil {
 		return nil, err
 	}
@@ -193,7 +203,7 @@ func (s *Session) start() (*InteractiveRun, error) {
 		return nil, err
 	}
 	r.ShellSession(spec.AdminMachineName).Interactive = !s.options.NonInteractive
-	if s.options.DiscardHistory {
+	if s.options.DiscardHistory && !record {
 		return &InteractiveRun{run: r, start: r.Start}, nil
 	}
 	return newRecordedRun(r), nil
@@ -202,6 +212,24 @@ func (s *Session) start() (*InteractiveRun, error) {
 // newRecordedRun wraps a prepared run at time zero and attaches a history recorder.
 func newRecordedRun(r *runner.ScenarioRun) *InteractiveRun {
 	return &InteractiveRun{run: r, start: r.Start, recorder: story.NewRecorder(r, true)}
+}
+
+// RecordedReport is like Report, but the result also has a Recording, unless the session is a drill that still hides its
+// causes. Without Options.Record, it replays the session up to now with an observer.
+func (s *Session) RecordedReport() *story.RunRecord {
+	r := s.InteractiveRun
+	if r.Drill.HidesRootCauses() {
+		return r.Report()
+	}
+	if !s.options.Record {
+		observed, err := s.startRun(true)
+		must(err)
+		r = s.replay(observed, s.Actions, s.Now())
+		defer r.close()
+	}
+	report := *r.Report()
+	report.Recording = r.recorder.Recording(report.Duration)
+	return &report
 }
 
 // PreviewCommandOutput returns the output of a command at the given time. The command runs in a copy of the cluster, so it has no

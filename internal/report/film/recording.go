@@ -7,11 +7,22 @@ import "strings"
 type Recording struct {
 	Length      float64      `json:"length"`
 	Machines    []Machine    `json:"machines"` // in the order of the cluster's spec
-	Pods        []Pod        `json:"pods"`     // in order of creation; static pods appear as components instead
+	Pods        []Pod        `json:"pods"`     // in order of creation; the components' static pods appear as components instead
 	Cuts        []Cut        `json:"cuts"`
 	Connections []Connection `json:"connections"` // in the order in which they were opened
 	Messages    []Message    `json:"messages"`    // in the order in which they were sent
 	Timers      []Timer      `json:"timers"`
+	// Omissions is empty unless the run was too long or too large to keep all of it.
+	Omissions []Omission `json:"omissions,omitempty"`
+}
+
+// Omission is an interval for which the messages of a lens were left out, because nothing significant happened near it. A
+// timer of that lens that was reset there counts as stopped. For LensRaft, the indexes in RaftState are not kept up to date.
+// For the background, connections that were opened and closed within the interval are left out, too.
+type Omission struct {
+	Lens Lens    `json:"lens"` // "" for the background
+	From float64 `json:"from"`
+	To   float64 `json:"to"`
 }
 
 // Role is a purpose that a machine has in the cluster.
@@ -211,13 +222,19 @@ type Message struct {
 	Sent    float64    `json:"sent"`
 	Arrived float64    `json:"arrived,omitempty"` // 0 if it never arrived
 	Label   string     `json:"label"`             // a few words to draw beside it, such as "vote for me in term 4"
-	// Failed marks a response that reports an error or a refusal, such as a rejected vote.
+	// Failed marks a response that reports an error or a refusal, such as a rejected vote. It also marks a message that has
+	// a Failure.
 	Failed bool `json:"failed,omitempty"`
+	// Failure says why a user's request, or an attempt to connect, has failed, such as "connection refused".
+	Failure string `json:"failure,omitempty"`
 	// Reconstructed marks a periodic message that the simulator skipped while the cluster was idle. Its times follow
 	// from its period.
 	Reconstructed bool `json:"reconstructed,omitempty"`
 
-	Cause    uint64 `json:"cause,omitempty"`    // the trace event that led to it
+	Cause uint64 `json:"cause,omitempty"` // the trace event that led to it
+	// Event is the trace event of the write that the message carries or reports, from the client's request through etcd's log
+	// to the watch events. It is 0 if there is no write, or if it failed. An append with several writes names one of them.
+	Event    uint64 `json:"event,omitempty"`
 	Exchange int    `json:"exchange,omitempty"` // shared by a request and its response; 0 for other messages
 	Verb     string `json:"verb,omitempty"`     // of a request, response or watch event, such as update or ADDED
 	Object   string `json:"object,omitempty"`   // kind/name or kind/namespace/name, as in the trace; or a traffic probe's name
@@ -233,8 +250,10 @@ type Timer struct {
 	Owner   Endpoint `json:"owner"`
 	Setting string   `json:"setting"`           // the flag or field that decides it, such as node-monitor-grace-period
 	Subject string   `json:"subject,omitempty"` // what it waits for, as in the trace, such as node/worker-1
+	Label   string   `json:"label,omitempty"`   // what its owner does when it runs out, such as "evicts the pod"
 	Lens    Lens     `json:"lens"`
-	// Countdowns has a sample for each time that the timer was started, reset or stopped.
+	// Countdowns has a sample for each time that the timer was started, reset or stopped. A timer that runs out is stopped
+	// when its owner acts, which can be later than its deadline.
 	Countdowns Series[Countdown] `json:"countdowns"`
 }
 

@@ -11,12 +11,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"ksim/internal/report/film"
 	"ksim/internal/report/history"
+	"ksim/internal/report/observer"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/api/table"
 	"ksim/sim/cluster/truth"
+	"ksim/sim/hardware"
 )
 
 // runIndex indexes the pods and events of a whole run. Because it covers the run to its end, descriptions can also
@@ -260,7 +263,8 @@ type Recorder struct {
 	initialSnapshot    *Snapshot
 	vipMachines        []truth.Machine // machines that share a virtual IP
 	history            *history.History
-	keepHistory        bool // keep every object version, for viewing earlier times
+	keepHistory        bool               // keep every object version, for viewing earlier times
+	observer           *observer.Observer // nil unless the cluster was built with observer.Attach
 }
 
 // NewRecorder starts recording a run that has just begun. If keepHistory is set, it keeps every version of each object.
@@ -279,7 +283,33 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 		p.InitialWaitReason = p.WaitReason
 	}
 	run.AfterEvent = r.Sample
+	r.observer = observer.Of(run)
+	if r.observer != nil {
+		r.observer.Start(run, observer.Wording{
+			FaultLabel: func(f hardware.Fault) string { return ShortFaultLabel(f) },
+			Workload:   topLevelWorkloadOf,
+		})
+		run.AfterEvent = func(now sim.Time) {
+			r.Sample(now)
+			r.observer.Sample(now)
+		}
+	}
 	return r
+}
+
+// Recording returns what the run's observer has recorded in the given time since the recorder was created, or nil if the run
+// has no observer. It may be called again as the run continues.
+func (r *Recorder) Recording(length time.Duration) *film.Recording {
+	if r.observer == nil {
+		return nil
+	}
+	return r.observer.Recording(length)
+}
+
+func topLevelWorkloadOf(pod *corev1.Pod) string {
+	var p PodLifecycle
+	p.Owner, p.Workload = ownerOf(pod)
+	return p.TopLevelWorkload()
 }
 
 // recordVolumeWaits records which pods are waiting for a volume. Only Event objects carry that information.

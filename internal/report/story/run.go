@@ -25,7 +25,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"ksim/internal/report/film"
 	"ksim/internal/report/history"
+	"ksim/internal/report/observer"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -68,6 +70,8 @@ type RunRecord struct {
 	FullTrace *sim.Trace       `text:"-"` // all events, including those after Duration
 
 	Scenario *scenario.Scenario `text:"-"` // the scenario that was run, unsanitized
+	// Recording is nil unless runner.Options.Record was set. Its text is already sanitized, and TruncatedAt does not shorten it.
+	Recording *film.Recording `text:"-"`
 
 	Result       *runner.Result `text:"-"` // the unsanitized result, for machine-readable output
 	Steps        []runner.StepResult
@@ -442,6 +446,9 @@ func DescribeCluster(c *spec.ClusterSpec) string {
 func Simulate(s *scenario.Scenario, seed uint64, o runner.Options) (*RunRecord, error) {
 	began := time.Now()
 	o.Seed = &seed
+	if o.Record {
+		o.BuildCluster = observer.Attach(o.BuildCluster)
+	}
 	r, err := runner.NewRun(s, o)
 	if err != nil {
 		return nil, err
@@ -452,6 +459,7 @@ func Simulate(s *scenario.Scenario, seed uint64, o runner.Options) (*RunRecord, 
 	if err != nil && result == nil {
 		return nil, err
 	}
+	started := result == nil
 	recorder := NewRecorder(r, false)
 	for result == nil && !r.Ended() {
 		if err := r.Step(); err != nil {
@@ -462,6 +470,11 @@ func Simulate(s *scenario.Scenario, seed uint64, o runner.Options) (*RunRecord, 
 		result = r.Finish()
 	}
 	run := NewRunRecord(r, result, recorder)
+	if started {
+		run.Recording = recorder.Recording(run.Duration)
+	} else if o.Record {
+		run.Recording = &film.Recording{}
+	}
 	if o.AllEvents {
 		run.Trace = r.Kernel.Trace().Events()
 	}

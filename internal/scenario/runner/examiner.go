@@ -25,7 +25,7 @@ func (r *ScenarioRun) probeMachine(t *scenario.Traffic) *hardware.Machine {
 // cannot reach. Its requests are scheduled from the examiner machine, so powering off the machine counts as failures
 // instead of silencing the probe.
 func (p *trafficProbe) startAsHiddenProcess(machine *hardware.Machine) {
-	name := "probe-" + p.spec.Name
+	name := ProbeProcessPrefix + p.spec.Name
 	p.timerScope = p.run.gradingMachine.StartProcess(name, func(*hardware.Process) { p.scheduleFirstRequest() }).Scope()
 	start := func() {
 		p.process = machine.StartObserverProcess(name, func(*hardware.Process) {})

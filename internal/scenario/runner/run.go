@@ -39,6 +39,8 @@ type Options struct {
 	AllEvents bool
 	// TraceCauses records, for each expectation, the trace event that made its condition true.
 	TraceCauses bool
+	// Record asks story.Simulate for a recording of the run's messages, connections and timers. It does not change the run.
+	Record bool
 	// AddGradingMachine adds an examiner machine for grading a drill. Probes without a "from" machine run on it, as do the
 	// steps of a Phase that sets OnGradingMachine.
 	AddGradingMachine bool
@@ -59,6 +61,8 @@ type ScenarioRun struct {
 	Seed     uint64
 	// AfterEvent, if set, is called with the kernel time after each event. It must not modify the cluster.
 	AfterEvent func(now sim.Time)
+	// AfterProbeRequest, if set, is called when the outcome of a probe's request is known. It must not modify the cluster.
+	AfterProbeRequest func(ProbeOutcome)
 
 	options            Options
 	scope              *sim.Scope

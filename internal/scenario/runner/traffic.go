@@ -46,6 +46,17 @@ type trafficProbe struct {
 	knownBackends []string // the applications that responded before the learner took over
 }
 
+// ProbeProcessPrefix, followed by the probe's name, is the name of the process that sends a probe's requests.
+const ProbeProcessPrefix = "probe-"
+
+// ProbeOutcome is the outcome of one request of a probe.
+type ProbeOutcome struct {
+	Probe   string
+	Machine *hardware.Machine // where the request was made
+	Sent    sim.Time
+	Failure string // why the request failed; "" if it succeeded
+}
+
 // probeUser is the user that API probes authenticate as. Like the admin kubeconfig, it has full access.
 const probeUser = "kubernetes-admin"
 
@@ -84,7 +95,7 @@ func (r *ScenarioRun) startProbes() {
 }
 
 func (p *trafficProbe) start(machine *hardware.Machine) {
-	machine.StartProcess("probe-"+p.spec.Name, func(process *hardware.Process) {
+	machine.StartProcess(ProbeProcessPrefix+p.spec.Name, func(process *hardware.Process) {
 		p.process, p.timerScope = process, process.Scope()
 		for i := range p.configMapsToWrite {
 			p.configMapsToWrite[i].writeInFlight = false
@@ -334,6 +345,9 @@ func (p *trafficProbe) recordOutcome(s *probeRequest, failure string) {
 	}
 	if tell := p.run.options.OnProbeResult; tell != nil {
 		tell(p.spec.Name, s.sentAt, s.endedAt-s.sentAt, failure == "")
+	}
+	if report := p.run.AfterProbeRequest; report != nil && p.spec.APIOperation != "heartbeat" { // that probe sends nothing
+		report(ProbeOutcome{Probe: p.spec.Name, Machine: p.run.probeMachine(p.spec), Sent: p.run.Start.Add(s.sentAt), Failure: failure})
 	}
 	for _, spell := range p.stats.recordOutcome(s) {
 		p.emitOutageEvent(spell)

@@ -37,6 +37,8 @@ type Options struct {
 	GradingSeed *uint64
 	// IdleBeforeGrading is how long Replay lets the cluster run between the last command and "done". It is capped by the time limit.
 	IdleBeforeGrading time.Duration
+	// BuildCluster is passed on to runner.Options.
+	BuildCluster runner.ClusterBuilder
 	// Progress is called periodically with the virtual time of the current phase. Returning false aborts the drill with
 	// runner.ErrInterrupted.
 	Progress func(time.Duration) bool
@@ -166,7 +168,7 @@ func Open(s *scenario.Scenario, o Options) (*Drill, error) {
 		return nil, err
 	}
 	r, err := runner.NewRun(s.InteractiveCopy(scenario.MaxDuration), runner.Options{Seed: &seed, OmitEvents: true,
-		AddGradingMachine: true, Progress: o.Progress})
+		AddGradingMachine: true, Progress: o.Progress, BuildCluster: o.BuildCluster})
 	if err != nil {
 		return nil, err
 	}

@@ -78,7 +78,7 @@ func newAttachDetachController(m *manager) *attachDetachController {
 			}
 		},
 		OnDelete: func(a *storagev1.VolumeAttachment, _ bool) {
-			delete(c.detachRequestedAt, a.Name)
+			c.forgetDetachRequest(a)
 			delete(c.delayedDetachEventIDs, a.Name)
 			c.attachmentChanged(a)
 		}})
@@ -159,7 +159,7 @@ func (c *attachDetachController) sync(p *sim.Proc, name string) error {
 			continue
 		}
 		if slices.ContainsFunc(users, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == a.Spec.NodeName }) {
-			delete(c.detachRequestedAt, a.Name)
+			c.forgetDetachRequest(a)
 			attachedNodes = append(attachedNodes, a.Spec.NodeName)
 			continue
 		}
@@ -196,6 +196,14 @@ func (c *attachDetachController) sync(p *sim.Proc, name string) error {
 	return nil
 }
 
+// forgetDetachRequest ends the wait of an attachment that is gone or is needed again.
+func (c *attachDetachController) forgetDetachRequest(a *storagev1.VolumeAttachment) {
+	if _, requested := c.detachRequestedAt[a.Name]; requested && a.Spec.Source.PersistentVolumeName != nil {
+		c.reportTimerStopped(ForceDetachSetting, api.PersistentVolumes, api.Key{Name: *a.Spec.Source.PersistentVolumeName})
+	}
+	delete(c.detachRequestedAt, a.Name)
+}
+
 // isMultiAttachAllowed reports whether v can be attached to several nodes at once (pkg/volume/util
 // IsMultiAttachAllowed).
 func isMultiAttachAllowed(v *corev1.PersistentVolume) bool {
@@ -221,12 +229,13 @@ func (c *attachDetachController) mayDetach(volume string, a *storagev1.VolumeAtt
 	}
 	left := maxWaitForUnmount - c.kernel.Now().Sub(since)
 	event := sim.Event{Level: sim.LevelSignificant, Object: "persistentvolume/" + volume, Related: nodeTraceName(a.Spec.NodeName),
-		Wait: maxWaitForUnmount, Setting: "maxWaitForUnmountDuration"}
+		Wait: maxWaitForUnmount, Setting: ForceDetachSetting}
 	if left >= 0 {
 		event.Reason = "DetachWaits"
 		if c.delayedDetachEventIDs[a.Name] == 0 {
 			c.delayedDetachEventIDs[a.Name] = c.scope.Emit(event)
 		}
+		c.reportTimer(ForceDetachSetting, api.PersistentVolumes, api.Key{Name: volume}, since, maxWaitForUnmount)
 		c.queue.AddAfter(volume, left+1)
 		return false
 	}
@@ -283,7 +292,7 @@ func (c *attachDetachController) reportMultiAttachError(p *sim.Proc, pod *corev1
 		if reported != wait {
 			p.SetCause(wait)
 			c.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "VolumeWaits", Object: api.TraceObjectName(pod),
-				Related: "persistentvolume/" + v.Name, Setting: "maxWaitForUnmountDuration", Wait: maxWaitForUnmount,
+				Related: "persistentvolume/" + v.Name, Setting: ForceDetachSetting, Wait: maxWaitForUnmount,
 				Message: "waits for its volume, which is still attached to another node"})
 		}
 		return

@@ -186,7 +186,9 @@ func (nc *nodeLifecycleController) observeIfStillHealthy(h *nodeHealth) bool {
 		nc.evictByTimeout {
 		return false
 	}
-	nc.observeLease(h)
+	if nc.observeLease(h) {
+		nc.reportGracePeriod(h)
+	}
 	return nc.kernel.Now() <= h.probeTime.Add(nc.options.NodeMonitorGracePeriod) && !h.zone.queue.has(h.name)
 }
 
@@ -256,6 +258,8 @@ func (nc *nodeLifecycleController) forgetDeletedNodes() {
 		h := nc.health[name]
 		nc.kernel.SetCause(h.deletionEvent)
 		nc.recordNodeEvent(name, "RemovingNode", fmt.Sprintf("Node %s event: Removing Node %s from Controller", name, name))
+		nc.reportTimerStopped(GracePeriodSetting, api.Nodes, api.Key{Name: name})
+		nc.reportTimerStopped(PodEvictionTimeoutSetting, api.Nodes, api.Key{Name: name})
 		h.zone = nil
 		h.evictionCause = 0
 		h.evicted = false
@@ -328,6 +332,7 @@ func (nc *nodeLifecycleController) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealt
 	if !nc.observeStatus(h, node, current) {
 		nc.observeLease(h)
 	}
+	nc.reportGracePeriod(h)
 	if now <= h.probeTime.Add(grace) || current != nil && current.Status == corev1.ConditionUnknown ||
 		nc.kernel.Broken("node monitor") {
 		return observed, current, nil // the node sent a recent heartbeat or is already Unknown
@@ -350,6 +355,7 @@ func (nc *nodeLifecycleController) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealt
 	if h.lease != nil && h.lease.Spec.RenewTime != nil {
 		h.renewTime = h.lease.Spec.RenewTime.Time
 	}
+	nc.reportGracePeriod(h)
 	nc.setTraceCause(updated)
 	return observed, current, nil
 }
@@ -430,7 +436,7 @@ func (nc *nodeLifecycleController) recordNotReady(h *nodeHealth, current *corev1
 		trace.Cause = nc.missedHeartbeatCause(h)
 		trace.Since = h.lastHeartbeatEventID
 		trace.Wait = nc.options.NodeMonitorGracePeriod
-		trace.Setting = "node-monitor-grace-period"
+		trace.Setting = GracePeriodSetting
 		trace.How = ""
 		if h.leaseRenewTimeRegressed {
 			trace.How = "OlderHeartbeats"

@@ -53,11 +53,15 @@ func (nc *nodeLifecycleController) processPod(p *sim.Proc, key api.Key) error {
 // podEvictionTimeoutElapsed reports whether a node with the given Ready status has been unhealthy for longer than
 // --pod-eviction-timeout.
 func (nc *nodeLifecycleController) podEvictionTimeoutElapsed(h *nodeHealth, ready corev1.ConditionStatus) bool {
-	since := h.probeTime // for Unknown, count from the last heartbeat
+	return ready != corev1.ConditionTrue && nc.kernel.Now() > h.unhealthySince(ready).Add(nc.options.PodEvictionTimeout)
+}
+
+// unhealthySince returns the time from which --pod-eviction-timeout counts for a node with the given Ready status.
+func (h *nodeHealth) unhealthySince(ready corev1.ConditionStatus) sim.Time {
 	if ready == corev1.ConditionFalse {
-		since = h.readyTransition
+		return h.readyTransition
 	}
-	return ready != corev1.ConditionTrue && nc.kernel.Now() > since.Add(nc.options.PodEvictionTimeout)
+	return h.probeTime // for Unknown, count from the last heartbeat
 }
 
 // processTimeoutEviction queues a node for eviction once --pod-eviction-timeout has passed, or cancels the eviction if
@@ -67,11 +71,15 @@ func (nc *nodeLifecycleController) processTimeoutEviction(p *sim.Proc, h *nodeHe
 	case ready == corev1.ConditionTrue:
 		nc.cancelPodEviction(h)
 	case nc.podEvictionTimeoutElapsed(h, ready):
+		nc.reportTimerStopped(PodEvictionTimeoutSetting, api.Nodes, api.Key{Name: h.name})
 		nc.evictPods(p, h, nc.podsByNode.Get(h.name))
+	default:
+		nc.reportTimer(PodEvictionTimeoutSetting, api.Nodes, api.Key{Name: h.name}, h.unhealthySince(ready), nc.options.PodEvictionTimeout)
 	}
 }
 
 func (nc *nodeLifecycleController) cancelPodEviction(h *nodeHealth) {
+	nc.reportTimerStopped(PodEvictionTimeoutSetting, api.Nodes, api.Key{Name: h.name})
 	h.zone.queue.remove(h.name)
 	h.evictionCause, h.evicted = 0, false
 }

@@ -208,6 +208,7 @@ func (tc *taintEvictionController) scheduleEviction(e evictionInfo, createdAt si
 	tc.scheduledEvictions[key] = work
 	fire := func() {
 		work.fired = true
+		tc.reportTimerStopped(TolerationSetting, api.Pods, key)
 		tc.scope.Go("taint-eviction", func(p *sim.Proc) {
 			deleted := tc.deletePod(p, e)
 			if tc.scheduledEvictions[key] == work && !(deleted && tc.release.DeletesTaintedPodsOnce) {
@@ -220,11 +221,11 @@ func (tc *taintEvictionController) scheduleEviction(e evictionInfo, createdAt si
 		return
 	}
 	tc.kernel.SetCause(e.taintEvent)
-	const setting = "tolerationSeconds"
 	tc.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "EvictionScheduled", Related: nodeTraceName(e.node),
-		Object: api.TraceNameForResource(api.Pods, key.Namespace, key.Name), Wait: wait, Setting: setting,
+		Object: api.TraceNameForResource(api.Pods, key.Namespace, key.Name), Wait: wait, Setting: TolerationSetting,
 		Details: sim.Details{Name: e.taintKey}})
-	work.timer = tc.scope.After(wait, setting, fire)
+	work.timer = tc.scope.After(wait, TolerationSetting, fire)
+	tc.reportTimer(TolerationSetting, api.Pods, key, tc.kernel.Now(), wait)
 }
 
 // cancel cancels a pod's scheduled eviction, and records an Event if it had not fired yet.
@@ -239,6 +240,7 @@ func (tc *taintEvictionController) cancel(pod *corev1.Pod) {
 		return
 	}
 	work.timer.Stop()
+	tc.reportTimerStopped(TolerationSetting, api.Pods, key)
 	tc.events.Record(controlplane.Event{Resource: api.Pods, Object: podRefWithoutUID(pod), Reason: "TaintManagerEviction",
 		Message: fmt.Sprintf("Cancelling deletion of Pod %s", key),
 		TraceEvent: sim.Event{Level: sim.LevelSignificant, Related: nodeTraceName(pod.Spec.NodeName),
@@ -262,7 +264,7 @@ func (tc *taintEvictionController) deletePod(p *sim.Proc, e evictionInfo) (delet
 	if e.toleratedFor > 0 {
 		trace.Since = e.taintEvent
 		trace.Wait = e.toleratedFor
-		trace.Setting = "tolerationSeconds"
+		trace.Setting = TolerationSetting
 	}
 	if pod, ok := tc.pods.Get(key); ok && pod.DeletionTimestamp != nil { // the pod is already being deleted
 		trace = sim.Event{Level: sim.LevelDetail, Related: trace.Related, Cause: e.taintEvent, Details: sim.Details{Name: e.taintKey}}

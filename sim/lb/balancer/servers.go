@@ -82,11 +82,7 @@ func (s *server) startCheck() {
 	s.lastCheckStartedAt = s.process().Scope().Now()
 	config := s.balancer.config
 	connect := min(cmp.Or(config.ConnectTimeout, s.check.interval), s.check.interval)
-	address := s.address
-	if s.check.port != 0 {
-		host, _, _ := hardware.SplitAddress(address) // cannot fail: the parser has validated the address
-		address = fmt.Sprintf("%s:%d", host, s.check.port)
-	}
+	address := s.checkAddress()
 	if config.CheckPath == "" || !s.check.usesTLS && s.isAPIServerAt(address) {
 		s.process().Dial(address, connect, func(c *hardware.Conn, err error) {
 			if err == nil {
@@ -100,8 +96,7 @@ func (s *server) startCheck() {
 		return
 	}
 	s.healthCheckTransport = hardware.NewTransport(s.process(), hardware.TransportConfig{DialTimeout: connect})
-	request := &api.Request{Verb: api.Get, Path: config.CheckPath, UserAgent: "haproxy"}
-	s.healthCheckTransport.Start(address, request, cmp.Or(config.CheckTimeout, s.check.interval), func(resp any, err error) {
+	s.healthCheckTransport.Start(address, s.checkRequest(), cmp.Or(config.CheckTimeout, s.check.interval), func(resp any, err error) {
 		var refusal apierrors.APIStatus
 		if answer, ok := resp.(hardware.HTTPResponse); err == nil && ok {
 			status, _ := answer.HTTPStatus()
@@ -111,6 +106,19 @@ func (s *server) startCheck() {
 		}
 		s.finishCheck(err)
 	})
+}
+
+// checkAddress returns the address to which health checks are sent.
+func (s *server) checkAddress() string {
+	if s.check.port == 0 {
+		return s.address
+	}
+	host, _, _ := hardware.SplitAddress(s.address) // cannot fail: the parser has validated the address
+	return fmt.Sprintf("%s:%d", host, s.check.port)
+}
+
+func (s *server) checkRequest() *api.Request {
+	return &api.Request{Verb: api.Get, Path: s.balancer.config.CheckPath, UserAgent: "haproxy"}
 }
 
 // isAPIServerAt reports whether an API server listens on the port of address, which is on the server's machine.
@@ -144,6 +152,9 @@ func (s *server) finishCheck(err error) {
 		s.healthCheckTransport = nil
 	}
 	s.lastCheckEndedAt = b.process.Scope().Now()
+	if p := b.process; p.Observed() {
+		p.ReportTimer(CheckIntervalSetting, s.traceName(), s.lastCheckEndedAt, s.lastCheckEndedAt.Add(s.nextCheckDelay()))
+	}
 	agrees := (err == nil) == s.up || b.process.Kernel().Broken("balancer check")
 	if agrees {
 		s.checksTowardTransition = 0
@@ -179,6 +190,19 @@ func (s *server) Resume() {
 	scope.After(max(s.nextCheckDelay()-since%round, 0), "check", s.startCheck)
 }
 
+// CheckIntervalSetting names the timer of a server's next health check for observers.
+const CheckIntervalSetting = "inter"
+
+// Schedule declares the skipped health checks.
+func (s *server) Schedule() hardware.Schedule {
+	took, pause := s.lastCheckEndedAt.Sub(s.lastCheckStartedAt), s.nextCheckDelay()
+	return hardware.Schedule{Process: s.process(), Last: s.lastCheckStartedAt, Next: s.lastCheckEndedAt.Add(pause), Period: took + pause,
+		Exchanges: []hardware.Exchange{{Request: s.checkRequest(), Address: s.checkAddress()}},
+		Timers:    []hardware.TimerReset{{Setting: CheckIntervalSetting, Subject: s.traceName(), After: took, Length: pause}}}
+}
+
+func (s *server) traceName() string { return "server/apiserver/" + s.name }
+
 // setHealth marks the server down if err is not nil, and up otherwise. It emits a trace event.
 func (s *server) setHealth(err error, setting string) {
 	b := s.balancer
@@ -187,7 +211,7 @@ func (s *server) setHealth(err error, setting string) {
 		s.logTransition(err)
 	}
 	left := b.countUpServers()
-	e := sim.Event{Level: sim.LevelSignificant, Reason: "ServerDown", Object: "server/apiserver/" + s.name, Setting: setting,
+	e := sim.Event{Level: sim.LevelSignificant, Reason: "ServerDown", Object: s.traceName(), Setting: setting,
 		Message: fmt.Sprintf("Server apiserver/%s is DOWN, reason: %v; %d of %d servers are left for new connections",
 			s.name, err, left, len(b.servers)),
 		Details: sim.Details{How: b.failureDetectionMethod, Count: int64(left), Total: int64(len(b.servers))}}

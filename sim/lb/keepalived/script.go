@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/hardware"
 )
 
 // Models vrrp_script and track_script (keepalived/vrrp/vrrp_scheduler.c, vrrp_track.c, v2.2.7). Leaves out: init_fail,
@@ -71,6 +72,9 @@ func (t *trackedScript) run() {
 
 // Resume makes the script run again after it was quiesced.
 func (t *trackedScript) Resume() { t.quiesced = false }
+
+// Schedule declares nothing, because observers do not record the requests of check scripts.
+func (t *trackedScript) Schedule() hardware.Schedule { return hardware.Schedule{} }
 
 // recordResult records a run's exit status. The first result takes effect immediately; after that, a change needs
 // FailureThreshold or SuccessThreshold consecutive runs.

@@ -131,6 +131,9 @@ func (i *instance) Resume() {
 	i.runScope.After(every-i.runScope.Now().Sub(i.leaderSince)%every, "gratuitous ARP", i.repeatGratuitousARP)
 }
 
+// Schedule declares nothing, because observers do not see ARP.
+func (i *instance) Schedule() hardware.Schedule { return hardware.Schedule{} }
+
 // dropVIP removes the VIP from the machine if it is assigned there.
 func (i *instance) dropVIP(message string) {
 	if m := i.process.Machine(); m.HasFloatingIP(i.config.VirtualIP) {

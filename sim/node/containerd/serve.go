@@ -104,6 +104,7 @@ func (c *Container) socket() hardware.ListeningSocket {
 	if c.server == nil {
 		c.server = hardware.NewServer(c.handleRequest)
 		c.sockets = c.runtime.machine.NewSocketSet(c.scope)
+		c.sockets.Pod = c.podRef()
 	}
 	return hardware.ListeningSocket{Owner: c.sockets, Accept: c.server.Accept}
 }

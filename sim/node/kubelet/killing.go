@@ -8,14 +8,19 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/node/containerd"
 )
 
 // Models kuberuntime's killPodWithSyncResult and killContainer, and lifecycle hooks (pkg/kubelet/kuberuntime,
 // lifecycle, v1.36): hooks count against the grace period, the runtime always gets at least 2 seconds, and sidecars
 // stop last. Leaves out: HTTP hooks.
+
+// TerminationGraceSetting names, for observers, the timer that runs while a pod's containers are being stopped.
+const TerminationGraceSetting = "terminationGracePeriodSeconds"
 
 // killPod stops all of a pod's containers and then its sandboxes. pod is nil for an orphan that only the runtime knows.
 func (kl *Kubelet) killPod(p *sim.Proc, pod *corev1.Pod, status containerd.PodStatus, override *int64) error {
@@ -58,10 +63,16 @@ func containerSpec(pod *corev1.Pod, name string) *corev1.Container {
 // killContainers stops containers concurrently and waits until all have exited. Sidecars stop after the main
 // containers, in reverse order, as long as the grace period allows (kuberuntime_termination_order.go).
 func (kl *Kubelet) killContainers(p *sim.Proc, pod *corev1.Pod, kills []containerKill, override *int64) error {
-	switch len(kills) {
-	case 0:
+	if len(kills) == 0 {
 		return nil
-	case 1:
+	}
+	if pod != nil && kl.process.Observed() {
+		grace := time.Duration(ptr.Deref(override, kl.gracePeriod(pod, &kills[0]))) * time.Second
+		name := api.TraceObjectName(pod)
+		kl.process.ReportTimer(TerminationGraceSetting, name, p.Now(), p.Now().Add(max(grace, minimumGracePeriod*time.Second)))
+		defer kl.process.ReportTimerStopped(TerminationGraceSetting, name)
+	}
+	if len(kills) == 1 {
 		return kl.killContainer(p, pod, &kills[0], override, nil)
 	}
 	main, sidecars := 0, sidecarsInKillOrder(pod, kills)

@@ -28,6 +28,9 @@ const (
 	leaseControllerName = "lease"
 )
 
+// LeaseRenewalSetting names the timer of the next renewal for observers. The timer runs for a quarter of that setting.
+const LeaseRenewalSetting = "nodeLeaseDurationSeconds"
+
 // leaseController periodically renews the node's Lease.
 type leaseController struct {
 	kubelet     *Kubelet
@@ -59,6 +62,7 @@ func (c *leaseController) start() { c.Run() }
 
 // Run performs one sync: it renews the Lease, or first gets or creates it.
 func (c *leaseController) Run() {
+	c.kubelet.process.ReportTimerStopped(LeaseRenewalSetting, "")
 	if c.latest != nil {
 		c.tries = 0
 		c.update(true)
@@ -70,7 +74,9 @@ func (c *leaseController) Run() {
 
 func (c *leaseController) scheduleNext() {
 	interval := c.kubelet.config.leaseDuration / leaseRenewFraction
-	c.kubelet.scope.ScheduleRunnerAfter(c.random.Jitter(interval, leaseRenewJitter), leaseControllerName, c)
+	wait, now := c.random.Jitter(interval, leaseRenewJitter), c.kubelet.kernel.Now()
+	c.kubelet.scope.ScheduleRunnerAfter(wait, leaseControllerName, c)
+	c.kubelet.process.ReportTimer(LeaseRenewalSetting, "", now, now.Add(wait))
 }
 
 // update writes a new renewTime to the last known Lease. If fallBackToEnsure is set, five failed attempts are followed

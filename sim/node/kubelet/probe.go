@@ -126,6 +126,16 @@ func (w *probeWorker) quiesce() bool {
 	return w.quiesced
 }
 
+// Schedule declares the skipped probes of a simulated component.
+func (w *probeWorker) Schedule() hardware.Schedule {
+	if w.request == nil || w.cachedHostPort == "" {
+		return hardware.Schedule{}
+	}
+	next := tickAtOrAfter(w.tickerStartTime, w.kubelet.kernel.Now().Add(time.Nanosecond), w.period())
+	return hardware.Schedule{Process: w.kubelet.process, Last: next.Add(-w.period()), Next: next, Period: w.period(),
+		Exchanges: []hardware.Exchange{{Request: w.request, Address: w.cachedHostPort}}}
+}
+
 // Resume restarts probing at the worker's next tick.
 func (w *probeWorker) Resume() {
 	rested := w.quiesced

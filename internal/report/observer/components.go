@@ -1,0 +1,221 @@
+package observer
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"ksim/internal/report/film"
+	"ksim/sim"
+	"ksim/sim/cluster/truth"
+	"ksim/sim/hardware"
+	"ksim/sim/raft"
+)
+
+// component is the history of one long-running program on one machine.
+type component struct {
+	name       string
+	machine    *machine
+	isExpected bool              // the machine is meant to run it, so it is listed even if it never does
+	process    *hardware.Process // its latest process, which may have exited; nil if it has had none
+	states     film.Series[film.ComponentState]
+
+	// The remaining fields are for etcd.
+	memberName string
+	clusterID  uint64
+	raft       []change[film.RaftState]
+}
+
+const kubeProxy = "kube-proxy"
+
+// isKubernetesComponent reports whether a program is one of those that have the version of a Kubernetes release.
+func isKubernetesComponent(program string) bool {
+	switch program {
+	case film.APIServer, film.ControllerManager, film.Scheduler, film.Kubelet, kubeProxy:
+		return true
+	}
+	return false
+}
+
+// isComponent reports whether a program is a part of the cluster on a machine. A pod's nginx, for example, is not.
+func (s *clusterState) isComponent(m *machine, program string) bool {
+	return isKubernetesComponent(program) || program == film.Etcd || program == "containerd" ||
+		slices.Contains(s.cluster.Spec().BalancerProcesses(m.described), program)
+}
+
+func (s *clusterState) expectComponents(m *machine) {
+	for _, program := range s.cluster.Spec().ServerProcessNames(m.described) {
+		s.component(m, program).isExpected = true
+	}
+}
+
+// component returns the component of a machine with the given name, creating it if necessary.
+func (s *clusterState) component(m *machine, name string) *component {
+	for _, c := range m.components {
+		if c.name == name {
+			return c
+		}
+	}
+	c := &component{name: name, machine: m}
+	m.components = append(m.components, c)
+	if isEtcd(name) {
+		s.members = append(s.members, c)
+	}
+	return c
+}
+
+// furtherMemberPrefix begins the names of a machine's etcd members other than the first.
+const furtherMemberPrefix = film.Etcd + ":"
+
+func isEtcd(name string) bool {
+	return name == film.Etcd || strings.HasPrefix(name, furtherMemberPrefix)
+}
+
+func (c *component) isRunning() bool { return c.process != nil && c.process.Alive() }
+
+// etcdComponentName returns the name of the component that an etcd process is, and assigns the process to it. It returns
+// film.Etcd without doing so for a second process that does not know its member's name yet.
+func (s *clusterState) etcdComponentName(p *hardware.Process) string {
+	m := s.machinesByName[p.Machine().Name]
+	if m == nil {
+		return film.Etcd
+	}
+	for _, c := range m.components {
+		if c.process == p {
+			return c.name
+		}
+	}
+	c := s.component(m, film.Etcd)
+	if c.isRunning() {
+		server, hasStarted := p.ObservableState().(*raft.Server)
+		if !hasStarted {
+			return film.Etcd
+		}
+		c = s.component(m, furtherMemberPrefix+sanitized(server.Name()))
+	}
+	c.process = p
+	s.markChanged(m.Name)
+	return c.name
+}
+
+// findComponents assigns the processes of a machine to its components.
+func (s *clusterState) findComponents(m *machine) {
+	m.lacksVersion = false
+	for _, p := range m.hardware.Processes() {
+		switch {
+		case p.PodIP != "" || !s.isComponent(m, p.Name):
+		case p.Name == film.Etcd:
+			s.etcdComponentName(p)
+		default:
+			if c := s.component(m, p.Name); !c.isRunning() {
+				c.process = p
+			}
+			m.lacksVersion = m.lacksVersion || isKubernetesComponent(p.Name) && m.versions[p.Name] == ""
+		}
+	}
+}
+
+func (s *clusterState) recordComponents(m *machine) {
+	for _, c := range m.components {
+		setValue(&c.states, s.now, s.stateOf(c))
+	}
+}
+
+func (s *clusterState) stateOf(c *component) film.ComponentState {
+	machine := c.machine.Name
+	state := film.ComponentState{HoldsLease: s.leaseHolders[c.name] == machine}
+	if !c.isRunning() {
+		return state
+	}
+	state.Running = true
+	state.Frozen = c.process.Stopped() || c.machine.hardware.Frozen()
+	state.Version = c.machine.versions[c.name]
+	state.Active = slices.Contains(s.world.ActingLeaders(c.name), machine)
+	if c.name == film.APIServer {
+		state.Unready = !slices.Contains(s.world.APIReady(), truth.APIServerReadiness{Machine: machine, Ready: true})
+	}
+	if server, isMember := c.process.ObservableState().(*raft.Server); isMember {
+		state.Version = server.Version()
+	}
+	return state
+}
+
+// sampleRaft records the states of the etcd members, and returns how many have changed. No counter says when a log grows,
+// so the members are read after every event.
+func (s *clusterState) sampleRaft(now sim.Time) (changes int) {
+	for _, c := range s.members {
+		var last film.RaftState
+		if n := len(c.raft); n > 0 {
+			last = c.raft[n-1].value
+		}
+		state := s.raftStateOf(c, last)
+		if state == last {
+			continue
+		}
+		c.raft = append(c.raft, change[film.RaftState]{now, state})
+		changes++
+		if last.Role == "" { // the member has started, and knows its version
+			s.markChanged(c.machine.Name)
+		}
+	}
+	return changes
+}
+
+func (s *clusterState) raftStateOf(c *component, last film.RaftState) film.RaftState {
+	var server *raft.Server
+	if c.process != nil {
+		server, _ = c.process.ObservableState().(*raft.Server)
+	}
+	state := last
+	state.Role = ""
+	if server != nil {
+		state.Role = server.Role()
+		if server.IsPreCandidate() {
+			state.Role = "pre-candidate"
+		}
+		state.Term = server.Term()
+		state.Last = server.LastIndex()
+		state.Commit = min(server.Commit(), state.Last)
+		c.memberName = server.Name()
+		if id := server.ClusterID(); id != c.clusterID {
+			c.clusterID = id
+			state.ClusterID = strconv.FormatUint(id, 16)
+		}
+	}
+	inOtherCluster := server != nil && s.etcd.ClusterID != "" && state.ClusterID != s.etcd.ClusterID
+	state.Outside = inOtherCluster || !s.isListed(c)
+	return state
+}
+
+// isListed reports whether etcd's member list has an entry for a component.
+func (s *clusterState) isListed(c *component) bool {
+	return slices.ContainsFunc(s.etcd.Members, func(entry truth.EtcdMember) bool {
+		return entry.Machine == c.machine.Name && (c.name == film.Etcd || entry.Name == c.memberName)
+	})
+}
+
+// keptRaftStates returns the states that are in effect at some time in the kept windows, and those that change more than the
+// numbers of the log.
+func keptRaftStates(all []change[film.RaftState], kept windows) []change[film.RaftState] {
+	var result []change[film.RaftState]
+	for i, c := range all {
+		if i > 0 && i+1 < len(all) && !kept.overlap(c.at, all[i+1].at) {
+			before := all[i-1].value
+			before.Last = c.value.Last
+			before.Commit = c.value.Commit
+			if before == c.value {
+				continue
+			}
+		}
+		result = append(result, c)
+	}
+	return result
+}
+
+func (o *Observer) recordedComponent(c *component, keptRaft windows) film.Component {
+	recorded := film.Component{Name: c.name, States: cloneSeries(c.states)}
+	for _, state := range keptRaftStates(c.raft, keptRaft) {
+		setValue(&recorded.Raft, o.seconds(state.at), state.value)
+	}
+	return recorded
+}

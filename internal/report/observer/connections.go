@@ -1,0 +1,183 @@
+package observer
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/film"
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/hardware"
+)
+
+// connection is a client's connection, together with those over which proxies carry it on.
+type connection struct {
+	path, returnPath []film.Endpoint
+	client           *hardware.Conn // the client's end; nil once it is closed
+	probe            string         // the name of the traffic probe that is the client, if any
+	dialed, opened   sim.Time
+	closed           sim.Time    // when the client's end closed
+	broken           sim.Time    // when the first of the other ends closed
+	continues        *connection // for a proxy's connection to a server: the connection that it carries on
+}
+
+// connectionEnd is what the observer remembers about one end of a connection.
+type connectionEnd struct {
+	connection *connection
+	isServer   bool
+	requests   map[uint64]*message // at a server: the requests that it has yet to answer, by their ID on the connection
+}
+
+// listenerAddress is a port of a machine.
+type listenerAddress struct {
+	machine *hardware.Machine
+	port    int
+}
+
+// noticeDelay is how long after the server's end a client's end may close and still count as having noticed at once. A
+// heuristic: longer than a reset takes on a slow link, and shorter than any timeout that detects a dead connection.
+const noticeDelay = time.Second
+
+// ConnOpened implements hardware.Observer.
+func (o *Observer) ConnOpened(client, server *hardware.Conn, dialed sim.Time) {
+	machine, process, _ := client.Owner()
+	c := &connection{client: client, dialed: dialed, opened: o.kernel.Now(), probe: probeOf(process)}
+	c.setPath([]film.Endpoint{o.endpointOfConn(client), o.endpointOfConn(server)})
+	if serverMachine, listener, _ := server.Owner(); listener != nil {
+		o.listeners[listenerAddress{serverMachine, server.ServerPort()}] = c.path[1]
+	}
+	if !o.shows(machine, process) {
+		return
+	}
+	o.ends[client] = &connectionEnd{connection: c}
+	o.ends[server] = &connectionEnd{connection: c, isServer: true}
+	o.connections = append(o.connections, c)
+	o.tracks[background].size++
+}
+
+// shows reports whether the recording includes what a process asks of others. It leaves out the machine that stands for a
+// cloud's health checkers, and the short-lived processes of check scripts.
+func (o *Observer) shows(machine *hardware.Machine, p *hardware.Process) bool {
+	return o.state.machinesByName[shownName(machine)] != nil && !p.IsPeriodicCheck()
+}
+
+// shownName returns the name under which a machine appears. A drill's hidden examiner stands in for the administrator.
+func shownName(m *hardware.Machine) string {
+	if m.Name == spec.GradingMachineName {
+		return spec.AdminMachineName
+	}
+	return m.Name
+}
+
+// probeOf returns the name of the traffic probe that a process runs, or "".
+func probeOf(p *hardware.Process) string {
+	if name, isProbe := strings.CutPrefix(p.Name, runner.ProbeProcessPrefix); isProbe {
+		return name
+	}
+	return ""
+}
+
+func (c *connection) setPath(path []film.Endpoint) {
+	c.path = path
+	c.returnPath = slices.Clone(path)
+	slices.Reverse(c.returnPath)
+}
+
+// ConnJoined implements hardware.Observer. The proxy's own connection becomes a part of its client's.
+func (o *Observer) ConnJoined(from, to *hardware.Conn) {
+	incoming, outgoing := o.ends[from], o.ends[to]
+	if incoming == nil || outgoing == nil || !incoming.isServer {
+		return // the opposite direction is joined as well
+	}
+	whole, rest := incoming.connection, outgoing.connection
+	whole.setPath(slices.Concat(whole.path, rest.path[1:]))
+	rest.continues = whole
+}
+
+// whole returns the client's connection of which c is a part.
+func (c *connection) whole() *connection {
+	for c.continues != nil {
+		c = c.continues
+	}
+	return c
+}
+
+// ConnClosed implements hardware.Observer.
+func (o *Observer) ConnClosed(conn *hardware.Conn) {
+	end := o.ends[conn]
+	if end == nil {
+		return
+	}
+	delete(o.ends, conn)
+	now := o.kernel.Now()
+	if c := end.connection; c.client == conn {
+		c.client = nil
+		c.closed = now
+	}
+	if c := end.connection.whole(); c.client != nil && c.broken == 0 {
+		c.broken = now
+	}
+}
+
+func (o *Observer) endpointOfConn(c *hardware.Conn) film.Endpoint {
+	machine, process, pod := c.Owner()
+	if process == nil {
+		return film.NewEndpoint(machine.Name, sanitized(pod))
+	}
+	return o.process(process).endpoint
+}
+
+func (o *Observer) endpointOf(p *hardware.Process) film.Endpoint {
+	name := p.Name
+	switch {
+	case probeOf(p) != "":
+		name = film.Users
+	case name == film.Etcd:
+		name = o.state.etcdComponentName(p)
+	case o.state.podsByIP[p.PodIP] != "":
+		name = o.state.podsByIP[p.PodIP]
+	}
+	return film.NewEndpoint(shownName(p.Machine()), sanitized(name))
+}
+
+// forgetClosedConnections drops the connections that ended before the recording starts.
+func (o *Observer) forgetClosedConnections() {
+	o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return c.continues != nil || c.client == nil })
+	o.tracks[background].size = len(o.connections)
+}
+
+// isKept reports whether a connection belongs in a recording that covers the given windows.
+func (c *connection) isKept(kept windows) bool {
+	return c.continues == nil && (c.client != nil || kept.overlap(c.opened, c.closed))
+}
+
+func (o *Observer) recordedConnections(kept windows) []film.Connection {
+	all := []film.Connection{}
+	for _, c := range o.connections {
+		if !c.isKept(kept) {
+			continue
+		}
+		recorded := film.Connection{Path: c.path, Opened: o.seconds(c.opened)}
+		if c.client == nil {
+			recorded.Closed = o.secondsNotZero(c.closed)
+		}
+		if c.broken != 0 && (c.client != nil || c.closed.Sub(c.broken) > noticeDelay) {
+			recorded.Broken = o.secondsNotZero(c.broken)
+		}
+		all = append(all, recorded)
+	}
+	return all
+}
+
+// secondsNotZero is like seconds, for a field in which 0 means never.
+func (o *Observer) secondsNotZero(t sim.Time) float64 { return notZero(o.seconds(t)) }
+
+// notZero moves time zero to the next time that a recording can express.
+func notZero(seconds float64) float64 {
+	if seconds == 0 {
+		return 1e-6
+	}
+	return seconds
+}

@@ -1,0 +1,242 @@
+package observer
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"ksim/internal/report/film"
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/controlplane"
+	"ksim/sim/hardware"
+)
+
+// describeHTTPRequest describes a request to an API server, a health endpoint or a pod.
+func (o *Observer) describeHTTPRequest(m *message, payload any) {
+	request, isAPIRequest := payload.(*api.Request)
+	get, isGet := payload.(hardware.HTTPGet)
+	switch {
+	case isAPIRequest && request.Resource != nil:
+		o.describeAPIRequest(m, request)
+	case isAPIRequest && request.IsDiscovery:
+		m.Kind = film.APIRequest
+		m.Verb = string(api.Get)
+		m.Label = "discover the API"
+		if isTypedCommand(m.connection.path[0].Name()) {
+			m.Lens = film.LensWrite
+		}
+	case isGet:
+		path, _, _ := strings.Cut(get.HTTPPath(), "?")
+		m.Kind = film.OtherMessage
+		m.Verb = string(api.Get)
+		m.Label = "GET " + cmp.Or(path, "/")
+		if isHealthPath(path) {
+			m.Kind = film.HealthCheck
+		}
+	default:
+		m.Kind = film.OtherMessage
+		m.Label = "request"
+	}
+	if probe := m.connection.probe; probe != "" {
+		m.sent = m.connection.dialed // the user has been waiting since then
+		o.markUserRequest(m, probe)
+	}
+}
+
+func isHealthPath(path string) bool {
+	return strings.HasPrefix(path, "/health") || strings.HasPrefix(path, "/livez") || strings.HasPrefix(path, "/readyz")
+}
+
+func (o *Observer) describeAPIRequest(m *message, r *api.Request) {
+	o.objects.learn(r.Resource)
+	ref := objectRef{r.Resource, r.Namespace, r.Name}
+	if ref.name == "" && r.Object != nil {
+		ref.name = cmp.Or(r.Object.GetName(), r.Object.GetGenerateName())
+	}
+	m.Kind = film.APIRequest
+	m.Verb = string(r.Verb)
+	m.Object = ref.traceName()
+	m.Label = o.labelOfAPIRequest(r, ref)
+	m.Lens = ref.lens()
+	m.target = ref
+	if isTypedCommand(m.connection.path[0].Name()) {
+		m.Lens = film.LensWrite
+	} else if r.Verb == api.Watch {
+		m.Lens = background
+	}
+	if changesObjects(m.Verb) && m.Object != "" {
+		o.objects.lenses.put(m.Object, m.Lens)
+	}
+}
+
+func changesObjects(verb string) bool {
+	switch api.Verb(verb) {
+	case api.Create, api.Update, api.Patch, api.Delete:
+		return true
+	}
+	return false
+}
+
+func (o *Observer) labelOfAPIRequest(r *api.Request, ref objectRef) string {
+	switch {
+	case ref.isNodeLease() && r.Verb == api.Update:
+		return "renew Lease"
+	case ref.isLock() && r.Verb == api.Get:
+		return "who holds the " + ref.lockNoun() + "?"
+	case ref.isLock() && r.Object != nil:
+		return o.verbOfLockWrite(ref, r.Object) + " " + ref.lockNoun()
+	case r.Verb == api.DeleteCollection:
+		return "delete " + ref.String()
+	case r.Subresource == "":
+		return string(r.Verb) + " " + ref.String()
+	case r.Subresource == "eviction":
+		return "evict " + ref.String()
+	case r.Subresource == "scale" && r.Verb != api.Get:
+		return "scale " + ref.String()
+	case r.Subresource == "status" && r.Verb != api.Get:
+		return "status of " + ref.String()
+	}
+	if binding, isBinding := r.Object.(*corev1.Binding); isBinding {
+		return "bind " + ref.name + " to " + binding.Target.Name
+	}
+	return r.Subresource + " of " + ref.String()
+}
+
+// verbOfLockWrite says what a candidate tries to do by writing a lock.
+func (o *Observer) verbOfLockWrite(ref objectRef, lock api.Object) string {
+	switch controlplane.LockHolder(lock) {
+	case "":
+		return "release"
+	case o.lockHolders[ref.traceName()]:
+		return "renew"
+	}
+	return "take"
+}
+
+// describeHTTPResponse describes the response to a request that describeHTTPRequest has described.
+func (o *Observer) describeHTTPResponse(m, request *message, payload any, err error) {
+	switch request.Kind {
+	case film.APIRequest:
+		m.Kind = film.APIResponse
+	case film.HealthCheck:
+		m.Kind = film.HealthCheckResponse
+	case film.UserRequest:
+		m.Kind = film.UserResponse
+	default:
+		m.Kind = film.OtherMessage
+	}
+	status := httpStatusOf(payload, err)
+	m.Failed = err != nil || status >= http.StatusBadRequest
+	switch {
+	case m.Failed && status != 0:
+		m.Label = strconv.Itoa(status) + " " + http.StatusText(status)
+	case m.Failed:
+		m.Label = "error"
+	default:
+		m.Label = "OK"
+	}
+	if m.Kind == film.UserResponse && status < http.StatusInternalServerError && err == nil {
+		m.Failed = false // the pod has answered, which is all that a probe asks for
+		m.Label = "OK"
+	}
+	if response, isAPIResponse := payload.(*api.Response); isAPIResponse && !m.Failed && m.Kind == film.APIResponse {
+		o.describeAPISuccess(m, request, response)
+	}
+}
+
+// httpStatusOf returns the status of a response, or 0 if it has none.
+func httpStatusOf(payload any, err error) int {
+	if err != nil {
+		var refusal apierrors.APIStatus
+		if errors.As(err, &refusal) {
+			return int(refusal.Status().Code)
+		}
+		return 0
+	}
+	if response, isHTTP := payload.(hardware.HTTPResponse); isHTTP {
+		status, _ := response.HTTPStatus()
+		return status
+	}
+	return 0
+}
+
+func (o *Observer) describeAPISuccess(m, request *message, response *api.Response) {
+	ref := request.target
+	if request.Verb == string(api.Watch) {
+		m.Label = "watch ended"
+	}
+	if ref.isLock() && response.Object != nil && response.Table == nil {
+		holder := controlplane.LockHolder(response.Object)
+		o.lockHolders[request.Object] = holder
+		if request.Verb == string(api.Get) {
+			machine, _, _ := strings.Cut(holder, "_")
+			m.Label = "held by " + cmp.Or(machine, "nobody")
+		}
+	}
+	if !changesObjects(request.Verb) {
+		return
+	}
+	// An API server answers with the write as the cause, unless there was nothing to write.
+	if o.delivering != nil {
+		o.writes.findEvent(o.delivering.write, o.kernel.Trace())
+	}
+	w, found := o.writes.byEvent.get(sim.EventID(m.Cause))
+	if !found || w.sent < request.sent || request.Object == "" || !strings.HasPrefix(w.object, request.Object) {
+		return
+	}
+	if w.object != request.Object { // the server has generated the rest of the name
+		request.Label += strings.TrimPrefix(w.object, request.Object)
+		request.Object = w.object
+		m.Object = w.object
+	}
+	request.write = w
+	m.write = w
+}
+
+// describeWatchEvent describes an event that an API server sends to a client in answer to the request watch.
+func (o *Observer) describeWatchEvent(m, watch *message, event *api.WatchEvent) {
+	m.Kind = film.WatchEvent
+	m.Verb = string(event.Type)
+	switch event.Type {
+	case api.Error:
+		m.Label = "watch failed"
+		m.Failed = true
+		return
+	case api.Bookmark:
+		m.Label = "bookmark"
+		return
+	}
+	ref := objectRef{watch.target.resource, event.Object.GetNamespace(), event.Object.GetName()}
+	m.Object = ref.traceName()
+	m.Label = labelOfChange(ref, event.Type)
+	m.Cause = uint64(cmp.Or(event.Cause, sim.EventID(m.Cause)))
+	if w := o.writes.ofRevision(api.Revision(event.Object), o.kernel.Trace()); w != nil && w.event == event.Cause {
+		m.write = w
+		m.Lens = w.lens
+	} else if event.Cause != 0 { // otherwise the event only repeats what exists, at the start of a watch
+		m.Lens = o.objects.lensOfChange(ref)
+	}
+}
+
+func labelOfChange(ref objectRef, change api.EventType) string {
+	if ref.isNodeLease() && change == api.Modified {
+		return "Lease of " + ref.name + " renewed"
+	}
+	return ref.String() + " " + pastTense(change)
+}
+
+func pastTense(change api.EventType) string {
+	switch change {
+	case api.Added:
+		return "added"
+	case api.Deleted:
+		return "deleted"
+	}
+	return "changed"
+}

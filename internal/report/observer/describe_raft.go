@@ -1,0 +1,179 @@
+package observer
+
+import (
+	"slices"
+	"strconv"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"ksim/internal/report/film"
+	"ksim/sim/raft"
+)
+
+// raftRequestKey identifies the Raft requests that a member receives of one kind from one peer.
+type raftRequestKey struct {
+	from uint64
+	kind film.MessageKind
+}
+
+// describeRaftMessage describes a message that the member sender sends to another.
+func (o *Observer) describeRaftMessage(m *message, r *pb.Message, sender *processState) {
+	m.Lens = film.LensRaft
+	m.Term = r.GetTerm()
+	m.Failed = r.GetReject()
+	switch r.GetType() {
+	case pb.MsgHeartbeat, pb.MsgHeartbeatResp:
+		o.describeHeartbeat(m, r, sender)
+	case pb.MsgProp:
+		m.Kind = film.RaftProposal
+		m.Label = "forward the write"
+		m.carry(o.writes.inEntries(r.Entries))
+	case pb.MsgApp:
+		o.describeAppend(m, r)
+	case pb.MsgAppResp:
+		describeAppendResponse(m, r, sender)
+	case pb.MsgPreVote:
+		o.beginRaftExchange(m, r, film.RaftPreVote)
+		m.Label = "would you vote for me?"
+	case pb.MsgVote:
+		o.beginRaftExchange(m, r, film.RaftVote)
+		m.Label = "vote for me in term " + formatNumber(m.Term)
+	case pb.MsgPreVoteResp, pb.MsgVoteResp:
+		describeVoteResponse(m, r, sender)
+	case pb.MsgSnap:
+		m.Kind = film.RaftOther
+		m.Index = r.GetSnapshot().GetMetadata().GetIndex()
+		m.Label = "snapshot up to entry " + formatNumber(m.Index)
+	case pb.MsgTimeoutNow:
+		m.Kind = film.RaftOther
+		m.Label = "take over now"
+	case pb.MsgTransferLeader:
+		m.Kind = film.RaftOther
+		m.Label = "hand over leadership"
+	case pb.MsgReadIndex:
+		describeReadMessage(m, "what is committed?")
+	case pb.MsgReadIndexResp:
+		m.Index = r.GetIndex()
+		describeReadMessage(m, "up to entry "+formatNumber(m.Index))
+	default:
+		m.Kind = film.RaftOther
+		m.Label = r.GetType().String()
+	}
+}
+
+func formatNumber(n uint64) string { return strconv.FormatUint(n, 10) }
+
+// describeReadMessage describes a message that only serves a linearizable read.
+func describeReadMessage(m *message, label string) {
+	m.Kind = film.RaftOther
+	m.Lens = background
+	m.Label = label
+}
+
+func (o *Observer) beginRaftExchange(m *message, r *pb.Message, kind film.MessageKind) {
+	m.Kind = kind
+	m.raftRequest = raftRequestKey{r.GetFrom(), kind}
+	o.beginExchange(m)
+}
+
+// maxUnanswered limits the requests of one kind that are remembered for a member that does not answer them. A heuristic: more
+// than arrive during one sync of its log.
+const maxUnanswered = 256
+
+func (p *processState) receiveRaftRequest(m *message) {
+	if p.unansweredRaft == nil {
+		p.unansweredRaft = map[raftRequestKey][]*message{}
+	}
+	waiting := p.unansweredRaft[m.raftRequest]
+	if len(waiting) == maxUnanswered {
+		waiting = waiting[1:]
+	}
+	p.unansweredRaft[m.raftRequest] = append(waiting, m)
+}
+
+// answerRaftRequests makes m the response to the latest waiting request that covers accepts. The earlier ones that it accepts
+// get no response of their own.
+func (p *processState) answerRaftRequests(m *message, key raftRequestKey, covers func(request *message) bool) {
+	waiting := p.unansweredRaft[key]
+	for _, request := range slices.Backward(waiting) {
+		if covers(request) {
+			m.answer(request)
+			p.unansweredRaft[key] = slices.DeleteFunc(waiting, covers)
+			return
+		}
+	}
+}
+
+func anyRequest(*message) bool { return true }
+
+func (o *Observer) describeHeartbeat(m *message, r *pb.Message, sender *processState) {
+	switch {
+	case raft.IsHeartbeat(r):
+		o.beginRaftExchange(m, r, film.RaftHeartbeat)
+		m.Label = "heartbeat"
+	case r.GetType() == pb.MsgHeartbeat:
+		describeReadMessage(m, "am I still the leader?")
+	case len(r.Context) > 0:
+		describeReadMessage(m, "yes")
+	default:
+		m.Kind = film.RaftHeartbeatResponse
+		m.Label = "OK"
+		sender.answerRaftRequests(m, raftRequestKey{r.GetTo(), film.RaftHeartbeat}, anyRequest)
+	}
+}
+
+func (o *Observer) describeAppend(m *message, r *pb.Message) {
+	if len(r.Entries) == 0 {
+		m.Kind = film.RaftCommit
+		m.Index = r.GetCommit()
+		m.Label = "entry " + formatNumber(m.Index) + " is committed"
+		w, _ := o.writes.byIndex.get(m.Index)
+		m.carry(w)
+		return
+	}
+	o.beginRaftExchange(m, r, film.RaftAppend)
+	m.Index = r.Entries[len(r.Entries)-1].GetIndex()
+	m.Label = "entry " + formatNumber(m.Index)
+	if len(r.Entries) > 1 {
+		m.Label = "entries " + formatNumber(r.Entries[0].GetIndex()) + " to " + formatNumber(m.Index)
+	}
+	o.writes.appended(r.Entries)
+	m.carry(o.writes.inEntries(r.Entries))
+}
+
+func describeAppendResponse(m *message, r *pb.Message, sender *processState) {
+	m.Kind = film.RaftAppendResponse
+	m.Index = r.GetIndex()
+	key := raftRequestKey{r.GetTo(), film.RaftAppend}
+	if r.GetReject() {
+		m.Label = "my log does not match"
+		sender.answerRaftRequests(m, key, anyRequest)
+		m.write = nil
+		m.Object = ""
+		return
+	}
+	m.Label = "I have entry " + formatNumber(m.Index)
+	sender.answerRaftRequests(m, key, func(request *message) bool { return request.Index <= m.Index })
+	m.carry(m.write)
+}
+
+// describeRedundantAck describes a follower's answer to a commit, which tells the leader nothing new.
+func describeRedundantAck(m *message) {
+	m.Kind = film.RaftOther
+	m.Lens = background
+	m.Label = "OK"
+}
+
+func describeVoteResponse(m *message, r *pb.Message, sender *processState) {
+	m.Kind = film.RaftVoteResponse
+	asked := film.RaftVote
+	if r.GetType() == pb.MsgPreVoteResp {
+		m.Kind = film.RaftPreVoteResponse
+		asked = film.RaftPreVote
+	}
+	m.Label = "yes"
+	if r.GetReject() {
+		m.Label = "no"
+	}
+	sender.answerRaftRequests(m, raftRequestKey{r.GetTo(), asked}, anyRequest)
+}

@@ -1,0 +1,171 @@
+package observer
+
+import (
+	"slices"
+
+	"ksim/internal/report/film"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/hardware"
+	"ksim/sim/node/containerd"
+	"ksim/sim/shell"
+)
+
+// machine is the history of one machine.
+type machine struct {
+	film.Machine // without its components
+	described    spec.Machine
+	hardware     *hardware.Machine
+	runtime      *containerd.Runtime // nil if the machine has none
+	components   []*component
+
+	isChanged        bool
+	seenRuntimeCount uint64            // the runtime's count of changes when the machine was last inspected
+	versions         map[string]string // by component
+	lacksVersion     bool              // a component has been started, but does not know its version yet
+	cutOff           []link            // the cut links that the machine reported when it was last inspected
+	runningPods      []*pod
+}
+
+// link is one direction of the network between two machines.
+type link struct{ from, to string }
+
+func newMachine(cluster shell.Cluster, described spec.Machine) *machine {
+	m := &machine{described: described, hardware: cluster.Machine(described.Name), runtime: cluster.Containerd(described.Name)}
+	m.Name = described.Name
+	m.Zone = sanitized(described.Zone)
+	switch described.Role {
+	case spec.RoleControlPlane:
+		m.Roles = []film.Role{film.RoleControlPlane}
+	case spec.RoleWorker:
+		m.Roles = []film.Role{film.RoleWorker}
+	case spec.RoleLoadBalancer:
+		m.Roles = []film.Role{film.RoleBalancer}
+	case spec.RoleAdmin:
+		m.Roles = []film.Role{film.RoleAdmin}
+	}
+	if described.HasRole(spec.RoleEtcd) {
+		m.Roles = append(m.Roles, film.RoleEtcd)
+	}
+	return m
+}
+
+// mayHaveChanged reports whether the machine must be inspected although its power and its processes are the same.
+func (m *machine) mayHaveChanged() bool {
+	if m.lacksVersion || m.runtime != nil && m.runtime.ChangeCount() != m.seenRuntimeCount {
+		return true
+	}
+	addresses, _ := m.hardware.FloatingIPs()
+	return !slices.Equal(addresses, lastValue(m.VirtualIPs))
+}
+
+func (m *machine) power() film.Power {
+	switch {
+	case !m.hardware.Up():
+		return film.PowerOff
+	case m.hardware.Frozen():
+		return film.PowerFrozen
+	}
+	return film.PowerOn
+}
+
+func (s *clusterState) inspectChangedMachines() {
+	cutsChanged := false
+	for _, m := range s.changed {
+		m.isChanged = false
+		actual := s.world.InspectMachine(m.Name)
+		setValue(&m.Power, s.now, m.power())
+		setValueFunc(&m.VirtualIPs, s.now, actual.Addresses, slices.Equal)
+		labels, cutOff := s.sortFaults(m, actual.Faults)
+		setValueFunc(&m.Faults, s.now, labels, slices.Equal)
+		if !slices.Equal(cutOff, m.cutOff) {
+			m.cutOff = cutOff
+			cutsChanged = true
+		}
+		m.versions = actual.Releases
+		s.findComponents(m)
+		s.recordComponents(m)
+		s.recordContainers(m)
+	}
+	s.changed = s.changed[:0]
+	if cutsChanged {
+		s.recordCuts()
+	}
+}
+
+// sortFaults returns the links that a machine's faults cut, and the labels of those that are neither cuts nor power states.
+func (s *clusterState) sortFaults(m *machine, faults hardware.Faults) (labels []string, cutOff []link) {
+	for _, f := range faults {
+		switch {
+		case f.Kind == hardware.FaultMachinePaused, f.Kind == hardware.FaultInboundCut: // the peer reports that cut as outbound
+		case f.Kind == hardware.FaultIsolated:
+			for _, peer := range s.machines {
+				if peer != m {
+					cutOff = append(cutOff, link{m.Name, peer.Name}, link{peer.Name, m.Name})
+				}
+			}
+		case f.Kind == hardware.FaultPartitioned, f.Kind == hardware.FaultOutboundCut:
+			for _, peer := range f.Peers {
+				cutOff = append(cutOff, link{m.Name, peer})
+			}
+		case f.Kind == hardware.FaultFirewall && len(f.Ports) == 0:
+			labels = append(labels, sanitized(s.wording.FaultLabel(f)))
+			for _, peer := range f.Peers {
+				cutOff = append(cutOff, link{m.Name, peer}, link{peer, m.Name})
+			}
+		default:
+			labels = append(labels, sanitized(s.wording.FaultLabel(f)))
+		}
+	}
+	return labels, cutOff
+}
+
+// recordCuts begins the cuts that the machines now report, and ends the others.
+func (s *clusterState) recordCuts() {
+	stillOpen := map[link]int{}
+	for _, m := range s.machines {
+		for _, l := range m.cutOff {
+			_, isKnown := stillOpen[l]
+			if isKnown || s.machinesByName[l.from] == nil || s.machinesByName[l.to] == nil {
+				continue
+			}
+			i, wasOpen := s.openCuts[l]
+			if !wasOpen {
+				i = len(s.cuts)
+				s.cuts = append(s.cuts, film.Cut{From: l.from, To: l.to, Begin: s.now})
+			}
+			stillOpen[l] = i
+		}
+	}
+	for l, i := range s.openCuts { // any order: each cut is ended independently
+		if _, isOpen := stillOpen[l]; !isOpen {
+			s.cuts[i].End = notZero(s.now)
+		}
+	}
+	s.openCuts = stillOpen
+}
+
+func lastValue[T any](series film.Series[T]) (value T) {
+	if n := len(series); n > 0 {
+		value = series[n-1].Value
+	}
+	return value
+}
+
+func (o *Observer) recordedMachines(keptRaft windows) []film.Machine {
+	all := []film.Machine{}
+	for _, m := range o.state.machines {
+		recorded := m.Machine
+		recorded.Power = cloneSeries(m.Power)
+		recorded.Node = slices.Clone(m.Node)
+		recorded.Faults = slices.Clone(m.Faults)
+		recorded.VirtualIPs = slices.Clone(m.VirtualIPs)
+		recorded.Components = []film.Component{}
+		for _, c := range m.components {
+			if c.isExpected || len(c.states) > 0 {
+				recorded.Components = append(recorded.Components, o.recordedComponent(c, keptRaft))
+			}
+		}
+		all = append(all, recorded)
+	}
+	return all
+}

@@ -1,0 +1,306 @@
+package observer
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"ksim/internal/report/film"
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/hardware"
+	"ksim/sim/raft"
+)
+
+// background is the lens of messages that are the subject of none.
+const background film.Lens = ""
+
+// message is a message while it is being recorded. Its path, its times and what is known of its write are filled in last.
+type message struct {
+	film.Message
+	number        int // counts messages in the order in which they were sent
+	sent, arrived sim.Time
+	connection    *connection // nil if there was none; Path is then set
+	fromServer    bool
+	hopsOnArrival int            // the length of the connection's path when the message arrived
+	call          uint64         // the ID of its request on the connection
+	awaitsReply   bool           // it is a request that the server will answer on the same connection
+	cancels       bool           // it only tells the server that the client has given up a call, and is not recorded
+	raftRequest   raftRequestKey // set if an etcd member will answer it
+	target        objectRef      // what a request to the API is about
+	response      *message
+	write         *write // the write to etcd that it carries or reports
+}
+
+// MessageSent implements hardware.Observer.
+func (o *Observer) MessageSent(sent *hardware.Message) {
+	end := o.ends[sent.From]
+	if end == nil {
+		return
+	}
+	m := &message{sent: o.kernel.Now(), connection: end.connection.whole(), fromServer: end.isServer, call: uint64(sent.Stream)}
+	m.Cause = uint64(o.kernel.Cause())
+	if !o.describe(m, sent, end) {
+		return
+	}
+	sent.ObserverState = m
+	if m.cancels {
+		return
+	}
+	if sent.SkippedArrival != 0 {
+		m.Reconstructed = true
+		m.arrive(sent.SkippedArrival)
+	}
+	o.rememberIfPeriodic(m, sent)
+	o.add(m)
+}
+
+// describe says what a message is, and reports whether the observer has any use for it.
+func (o *Observer) describe(m *message, sent *hardware.Message, end *connectionEnd) bool {
+	switch sent.Kind {
+	case hardware.MessagePlain:
+		return o.describeEtcdMessage(m, sent, end)
+	case hardware.MessageRequest:
+		o.describeHTTPRequest(m, sent.Payload)
+		o.beginExchange(m)
+		m.awaitsReply = true
+	case hardware.MessageReply:
+		request := end.answer(m)
+		if request == nil {
+			return false
+		}
+		o.describeHTTPResponse(m, request, sent.Payload, sent.Err)
+	case hardware.MessageStream:
+		event, isWatchEvent := sent.Payload.(*api.WatchEvent)
+		if watch := end.requests[m.call]; isWatchEvent && watch != nil && watch.target.resource != nil {
+			o.describeWatchEvent(m, watch, event)
+		} else {
+			m.Kind = film.OtherMessage
+			m.Label = "stream data"
+		}
+	case hardware.MessageCancel:
+		m.cancels = true
+	case hardware.MessagePing:
+		m.Kind = film.HealthCheck
+		m.Label = "ping"
+		if m.connection.path[0].Name() == film.Kubelet {
+			m.Lens = film.LensHeartbeats
+		}
+		o.beginExchange(m)
+		m.awaitsReply = true
+	case hardware.MessagePong:
+		m.Kind = film.HealthCheckResponse
+		m.Label = "pong"
+		return end.answer(m) != nil
+	default:
+		return false
+	}
+	return true
+}
+
+func (o *Observer) beginExchange(request *message) {
+	o.exchangeCount++
+	request.Exchange = o.exchangeCount
+}
+
+// answer makes m the response to the request with the same ID, and returns that request, or nil if there is none.
+func (e *connectionEnd) answer(m *message) *message {
+	request := e.requests[m.call]
+	if request != nil {
+		delete(e.requests, m.call)
+		m.answer(request)
+	}
+	return request
+}
+
+// answer makes m the response to a request, and gives it the request's subject.
+func (m *message) answer(request *message) {
+	request.response = m
+	m.Exchange = request.Exchange
+	m.Lens = request.Lens
+	m.Verb = request.Verb
+	m.Object = request.Object
+	m.write = request.write
+}
+
+// MessageArrived implements hardware.Observer.
+func (o *Observer) MessageArrived(sent *hardware.Message, at *hardware.Conn) {
+	m, isKnown := sent.ObserverState.(*message)
+	end := o.ends[at]
+	if !isKnown || end == nil {
+		return
+	}
+	m.arrive(o.kernel.Now())
+	o.delivering = m
+	switch {
+	case m.cancels:
+		delete(end.requests, m.call)
+	case m.awaitsReply:
+		if end.requests == nil {
+			end.requests = map[uint64]*message{}
+		}
+		end.requests[m.call] = m
+	case m.raftRequest != raftRequestKey{}:
+		_, member, _ := at.Owner()
+		o.process(member).receiveRaftRequest(m)
+	}
+}
+
+func (m *message) arrive(at sim.Time) {
+	m.arrived = at
+	m.hopsOnArrival = len(m.connection.path)
+}
+
+// hasArrived reports whether the message has reached its final receiver. One that only waited at a proxy, until the proxy had
+// a connection to a server, has not.
+func (m *message) hasArrived() bool {
+	return m.arrived != 0 && m.hopsOnArrival == len(m.connection.path)
+}
+
+// DialFailed implements hardware.Observer. The attempt is recorded as a message that never arrived.
+func (o *Observer) DialFailed(dial hardware.FailedDial) {
+	if !o.started || !o.shows(dial.Process.Machine(), dial.Process) {
+		return
+	}
+	client := o.process(dial.Process).endpoint
+	m := &message{sent: max(dial.Began, o.start)}
+	m.Path = []film.Endpoint{client}
+	if server := o.endpointAt(dial); server != "" {
+		m.Path = append(m.Path, server)
+	}
+	m.Kind = film.OtherMessage
+	m.Lens = lensOfClient(client.Name())
+	m.Label = "connect"
+	m.Cause = uint64(o.kernel.Cause())
+	m.Failed = true
+	m.Failure = describeDialError(dial.Err)
+	if probe := probeOf(dial.Process); probe != "" {
+		o.markUserRequest(m, probe)
+	}
+	o.add(m)
+}
+
+// endpointAt returns who was last known to be at the address of a failed dial, or "" if nobody was.
+func (o *Observer) endpointAt(dial hardware.FailedDial) film.Endpoint {
+	if pod := o.state.podsByIP[dial.PodIP]; pod != "" {
+		return film.NewEndpoint(dial.Machine.Name, sanitized(pod))
+	}
+	if dial.PodIP != "" {
+		return ""
+	}
+	return o.listeners[listenerAddress{dial.Machine, dial.Port}]
+}
+
+// lensOfClient returns the lens in which it matters that a program cannot connect.
+func lensOfClient(program string) film.Lens {
+	switch program {
+	case film.Kubelet:
+		return film.LensHeartbeats
+	case film.ControllerManager, film.Scheduler:
+		return film.LensLeases
+	}
+	if isTypedCommand(program) {
+		return film.LensWrite
+	}
+	return background
+}
+
+// isTypedCommand reports whether a program is a client that people run.
+func isTypedCommand(program string) bool {
+	return program == "kubectl" || program == "etcdctl" || program == "kubeadm"
+}
+
+func describeDialError(err error) string {
+	switch {
+	case errors.Is(err, hardware.ErrRefused):
+		return "connection refused"
+	case errors.Is(err, hardware.ErrUnreachable), errors.Is(err, hardware.ErrNetworkUnreachable):
+		return "no route to host"
+	case errors.Is(err, hardware.ErrDialTimeout), errors.Is(err, hardware.ErrConnectTimedOut):
+		return "timed out"
+	}
+	return err.Error()
+}
+
+// Noted implements hardware.Observer.
+func (o *Observer) Noted(_ *hardware.Process, note any) {
+	switch n := note.(type) {
+	case raft.Proposed:
+		if m := o.delivering; m != nil && m.Kind == film.EtcdRequest && m.arrived == o.kernel.Now() {
+			o.writes.proposed(m.write, n.ID)
+		}
+	case raft.Applying:
+		o.writes.applying(n)
+	}
+}
+
+// add puts a message into the recording, if that has started.
+func (o *Observer) add(m *message) {
+	if !o.started || m.sent < o.start {
+		return
+	}
+	o.messageCount++
+	m.number = o.messageCount
+	t := o.tracks[m.Lens]
+	t.messages = append(t.messages, m)
+	t.size++
+}
+
+// maxFlightTime is how long before the end of a recording a message may have been sent and still count as on its way. A
+// heuristic: longer than the latency of a slow link.
+const maxFlightTime = time.Second
+
+// isUnderWay reports whether nothing suggests that a message will be lost, although it has not arrived by the end.
+func (m *message) isUnderWay(end sim.Time) bool {
+	c := m.connection
+	if c == nil || m.hasArrived() || end.Sub(m.sent) > maxFlightTime {
+		return false
+	}
+	return c.client != nil && c.broken == 0 && !c.client.IsUnresponsive()
+}
+
+// recordedMessages returns the real and the reconstructed messages in the order in which they were sent. A message that is
+// still under way at the end is left out, because it would look lost.
+func (o *Observer) recordedMessages(kept map[film.Lens]windows, reconstructed []*message, end sim.Time) []film.Message {
+	all := reconstructed
+	for _, lens := range allLenses() {
+		for _, m := range o.tracks[lens].messages {
+			if kept[lens].contain(m.sent) && !m.isUnderWay(end) {
+				all = append(all, m)
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b *message) int {
+		return cmp.Or(cmp.Compare(a.sent, b.sent), cmp.Compare(a.number, b.number))
+	})
+	recorded := make([]film.Message, len(all))
+	for i, m := range all {
+		recorded[i] = o.recordedMessage(m)
+	}
+	return recorded
+}
+
+func (o *Observer) recordedMessage(m *message) film.Message {
+	r := m.Message
+	r.Sent = o.seconds(m.sent)
+	if m.hasArrived() {
+		r.Arrived = o.secondsNotZero(m.arrived)
+	}
+	switch {
+	case m.connection == nil:
+	case m.fromServer:
+		r.Path = m.connection.returnPath
+	default:
+		r.Path = m.connection.path
+	}
+	if w := m.write; w != nil {
+		r.Event = uint64(w.event)
+		r.Index = cmp.Or(r.Index, w.index)
+	}
+	r.Label = sanitized(r.Label)
+	r.Verb = sanitized(r.Verb)
+	r.Object = sanitized(r.Object)
+	r.Failure = sanitized(r.Failure)
+	return r
+}

@@ -1,0 +1,148 @@
+package observer
+
+import (
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/internal/report/film"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+)
+
+// objectRef identifies an API object, or a collection if it has no name.
+type objectRef struct {
+	resource        *api.Resource
+	namespace, name string
+}
+
+// traceName returns the object's name in the trace, or "" for a collection.
+func (r objectRef) traceName() string {
+	if r.name == "" {
+		return ""
+	}
+	return api.TraceNameForResource(r.resource, r.namespace, r.name)
+}
+
+// String returns the words for the object in a label, such as "pod web-x7k2p" or "pods".
+func (r objectRef) String() string {
+	if r.name == "" {
+		return r.resource.Plural
+	}
+	if r.resource == api.Events { // their names say nothing
+		return r.resource.Singular
+	}
+	return r.resource.Singular + " " + r.name
+}
+
+func (r objectRef) isNodeLease() bool {
+	return r.resource == api.Leases && r.namespace == corev1.NamespaceNodeLease
+}
+
+// isLock reports whether the object is used for leader election. API servers have Leases too, but only to say that they exist.
+func (r objectRef) isLock() bool {
+	switch r.resource {
+	case api.Leases:
+		return r.name != "" && !r.isNodeLease() && !strings.Contains(r.name, "apiserver-")
+	case api.Endpoints, api.ConfigMaps:
+		return r.namespace == metav1.NamespaceSystem && (r.name == film.ControllerManager || r.name == film.Scheduler)
+	}
+	return false
+}
+
+// lockNoun returns what labels call a lock.
+func (r objectRef) lockNoun() string {
+	if r.resource == api.Leases {
+		return "Lease"
+	}
+	return "lock"
+}
+
+// lens returns the lens whose subject the changes that components make to the object are.
+func (r objectRef) lens() film.Lens {
+	switch {
+	case r.name == "":
+		return background
+	case r.isNodeLease(), r.resource == api.Nodes:
+		return film.LensHeartbeats
+	case r.isLock():
+		return film.LensLeases
+	case r.resource == api.Leases, r.resource == api.Events, r.resource.IsReviewKind:
+		return background
+	case r.resource == api.ConfigMaps && strings.HasPrefix(r.name, runner.ProbeProcessPrefix):
+		return background
+	}
+	return film.LensWrite
+}
+
+// objectNames finds the API objects behind etcd's keys.
+type objectNames struct {
+	resourcesByPrefix map[string]*api.Resource
+	// by object: the lens of the latest request to change it, which the messages that follow from it share
+	lenses recent[string, film.Lens]
+}
+
+func newObjectNames() *objectNames {
+	n := &objectNames{resourcesByPrefix: map[string]*api.Resource{}}
+	for _, r := range api.Resources() {
+		n.resourcesByPrefix[r.EtcdPrefix] = r
+	}
+	return n
+}
+
+// learn makes the keys of a resource known. Custom resources are not known from the start.
+func (n *objectNames) learn(r *api.Resource) {
+	if r.Definition != nil {
+		n.resourcesByPrefix[r.EtcdPrefix] = r
+	}
+}
+
+// atKey returns the object or collection that an API server stores under a key. found is false for any other key.
+func (n *objectNames) atKey(key string) (ref objectRef, found bool) {
+	for end := strings.LastIndexByte(key, '/'); end > 0; end = strings.LastIndexByte(key[:end], '/') {
+		resource := n.resourcesByPrefix[key[:end+1]]
+		if resource == nil {
+			continue
+		}
+		ref = objectRef{resource: resource, name: key[end+1:]}
+		if resource.Namespaced {
+			ref.namespace, ref.name, _ = strings.Cut(ref.name, "/")
+		}
+		return ref, true
+	}
+	return objectRef{}, false
+}
+
+// lensOfChange returns the lens of the messages that carry a change to an object.
+func (n *objectNames) lensOfChange(ref objectRef) film.Lens {
+	if lens, known := n.lenses.get(ref.traceName()); known {
+		return lens
+	}
+	return ref.lens()
+}
+
+// recent is a map that forgets its oldest entries. The zero value is empty and ready to use.
+type recent[K comparable, V any] struct {
+	newer, older map[K]V
+}
+
+// recentEntries is how many entries a recent map keeps at least. A heuristic: more than the writes that are under way at once
+// in a large cluster.
+const recentEntries = 1 << 13
+
+func (r *recent[K, V]) put(key K, value V) {
+	if r.newer == nil || len(r.newer) >= recentEntries {
+		r.older = r.newer
+		r.newer = map[K]V{}
+	}
+	r.newer[key] = value
+}
+
+func (r *recent[K, V]) get(key K) (value V, found bool) {
+	if value, found = r.newer[key]; found {
+		return value, true
+	}
+	value, found = r.older[key]
+	return value, found
+}

@@ -1,0 +1,270 @@
+package observer
+
+import (
+	"slices"
+	"time"
+
+	"ksim/internal/report/film"
+	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/hardware"
+	"ksim/sim/raft"
+)
+
+// In an idle cluster the simulator skips periodic checks, such as Raft heartbeats, polls of a Lease and health checks. A checker
+// that stops declares a hardware.Schedule: when its rounds are due, which requests each round sends, and which timers it resets.
+// The observer keeps only that declaration and the checker's last real exchanges. When the recording is made, it repeats them
+// for each round that would have been over before the checker resumed.
+
+// topic tells apart the periodic requests of one process.
+type topic struct {
+	object objectRef
+	path   string
+	member uint64 // the receiver of a Raft heartbeat
+}
+
+// topicOf returns the topic of a request. isPeriodic is false for a request that no checker repeats, such as a write.
+func topicOf(payload any) (t topic, isPeriodic bool) {
+	if r, isAPIRequest := payload.(*api.Request); isAPIRequest {
+		t = topic{object: objectRef{r.Resource, r.Namespace, r.Name}, path: r.Path}
+		return t, r.Verb == api.Get && (r.Resource == nil || t.object.isLock())
+	}
+	if m := raft.Unwrap(payload).Raft; m != nil {
+		return topic{member: m.GetTo()}, raft.IsHeartbeat(m)
+	}
+	return topic{}, false
+}
+
+// periodicRequest is the latest request of a process on a topic to an address.
+type periodicRequest struct {
+	topic   topic
+	address string
+	message *message
+}
+
+func (o *Observer) rememberIfPeriodic(m *message, sent *hardware.Message) {
+	t, isPeriodic := topicOf(sent.Payload)
+	_, process, _ := sent.From.Owner()
+	if !isPeriodic || m.connection.probe != "" {
+		return
+	}
+	p := o.process(process)
+	latest := periodicRequest{t, sent.From.RemoteName(), m}
+	p.periodicRequests = slices.DeleteFunc(p.periodicRequests, func(r periodicRequest) bool {
+		return r.topic == t && r.address == latest.address
+	})
+	p.periodicRequests = append(p.periodicRequests, latest)
+}
+
+// latestRequest returns the latest real request of a declared exchange, or nil if there is none.
+func (p *processState) latestRequest(exchange hardware.Exchange) *message {
+	t, _ := topicOf(exchange.Request)
+	for _, r := range slices.Backward(p.periodicRequests) {
+		if r.topic == t && (exchange.Address == "" || exchange.Address == r.address) {
+			return r.message
+		}
+	}
+	return nil
+}
+
+// skippedChecks is an interval in which one checker was quiesced.
+type skippedChecks struct {
+	last, next sim.Time // when the last real round and the first skipped round begin
+	period     time.Duration
+	jitter     *hardware.Jitter
+	resumed    sim.Time   // 0 while the checker is still quiesced
+	requests   []*message // the requests of the last real round
+	resets     []skippedReset
+}
+
+// skippedReset is a timer that each skipped round restarts.
+type skippedReset struct {
+	timer         *timer
+	after, length time.Duration
+}
+
+// ChecksSkipped implements hardware.Observer.
+func (o *Observer) ChecksSkipped(schedule hardware.Schedule) {
+	if schedule.Process == nil {
+		return
+	}
+	s := &skippedChecks{last: schedule.Last, next: schedule.Next, period: schedule.Period, jitter: schedule.Jitter}
+	var lens film.Lens
+	for _, reset := range schedule.Timers {
+		if t := o.timerOf(schedule.Process, reset.Setting, reset.Subject); t != nil {
+			s.resets = append(s.resets, skippedReset{t, reset.After, reset.Length})
+			lens = t.Lens
+		}
+	}
+	for _, exchange := range schedule.Exchanges {
+		if request := o.process(schedule.Process).latestRequest(exchange); request != nil {
+			s.requests = append(s.requests, request)
+			lens = request.Lens
+		}
+	}
+	o.skipping = append(o.skipping, s)
+	t := o.tracks[lens]
+	t.skipped = append(t.skipped, s)
+	t.size++
+}
+
+// ChecksResumed implements hardware.Observer.
+func (o *Observer) ChecksResumed() {
+	for _, s := range o.skipping {
+		s.resumed = o.kernel.Now()
+	}
+	o.skipping = nil
+}
+
+// until returns when the checker resumed, or end if it has not.
+func (s *skippedChecks) until(end sim.Time) sim.Time {
+	if s.resumed == 0 {
+		return end
+	}
+	return s.resumed
+}
+
+// longestPeriod returns the longest time that can pass between the beginnings of two rounds.
+func (s *skippedChecks) longestPeriod() time.Duration {
+	if j := s.jitter; j != nil {
+		return s.period + j.Pause + j.Pause/1000*time.Duration(j.PerMille)
+	}
+	return s.period
+}
+
+// sizeWithin returns at least as many messages and timer resets as reconstruction yields for the windows.
+func (s *skippedChecks) sizeWithin(kept windows, end sim.Time) int {
+	shortest := s.period
+	if s.jitter != nil {
+		shortest += s.jitter.Pause
+	}
+	rounds := 0
+	for _, w := range kept.between(s.next, s.until(end)) {
+		rounds += int(min(w.to, s.until(end)).Sub(max(w.from, s.next))/shortest) + 1
+	}
+	return rounds * (2*len(s.requests) + len(s.resets))
+}
+
+// exchanges returns the requests of the last real round that were answered, and how long a round takes.
+func (s *skippedChecks) exchanges() (answered []*message, took time.Duration) {
+	for _, request := range s.requests {
+		if request.hasArrived() && request.response != nil && request.response.hasArrived() {
+			answered = append(answered, request)
+			took = max(took, request.response.arrived.Sub(s.beginningOfRound(request)))
+		}
+	}
+	for _, reset := range s.resets {
+		took = max(took, reset.after)
+	}
+	return answered, took
+}
+
+// beginningOfRound returns when the real round began in which a request was sent.
+func (s *skippedChecks) beginningOfRound(request *message) sim.Time { return min(s.last, request.sent) }
+
+// rounds steps through the times at which skipped rounds begin.
+type rounds struct {
+	checks *skippedChecks
+	next   sim.Time
+	random *sim.RandomStream // nil if the rounds are evenly spaced
+}
+
+func (s *skippedChecks) rounds() *rounds {
+	r := &rounds{checks: s, next: s.next}
+	if s.jitter != nil {
+		r.random = s.jitter.Random.Clone()
+	}
+	return r
+}
+
+func (r *rounds) advance() {
+	r.next = r.next.Add(r.checks.period)
+	if j := r.checks.jitter; j != nil {
+		r.next = r.next.Add(r.random.Jitter(j.Pause, j.PerMille))
+	}
+}
+
+// skipTo advances to the first round that begins at or after t.
+func (r *rounds) skipTo(t sim.Time) {
+	if r.random == nil && r.next < t {
+		r.next = r.next.Add(t.Sub(r.next) / r.checks.period * r.checks.period)
+	}
+	for r.next < t {
+		r.advance()
+	}
+}
+
+// reconstruction collects what the skipped rounds would have done.
+type reconstruction struct {
+	messages      []*message
+	resets        map[*timer][]change[countdown]
+	messageCount  int
+	exchangeCount int
+}
+
+// reconstruct returns the messages and timer resets of the rounds that were skipped within the kept windows.
+func (o *Observer) reconstruct(kept map[film.Lens]windows, end sim.Time) *reconstruction {
+	r := &reconstruction{resets: map[*timer][]change[countdown]{}, messageCount: o.messageCount, exchangeCount: o.exchangeCount}
+	for _, lens := range allLenses() {
+		for _, s := range o.tracks[lens].skipped {
+			r.addRounds(s, kept[lens], s.until(end))
+		}
+	}
+	return r
+}
+
+// addRounds adds the rounds of s that are over before until, and that lie in a window or decide the timers at its beginning.
+func (r *reconstruction) addRounds(s *skippedChecks, kept windows, until sim.Time) {
+	requests, took := s.exchanges()
+	lookBack := s.longestPeriod() + took
+	isSkipped := func(round sim.Time) bool { return round.Add(took) < until }
+	rounds := s.rounds()
+	// The resets of the last round hold until the resumed checker has finished a round of its own.
+	for _, w := range kept.between(s.next, until.Add(lookBack)) {
+		if from := min(w.from, until).Add(-lookBack); rounds.next < from {
+			r.stopTimers(s, rounds.next) // for the time that is left out
+			rounds.skipTo(from)
+		}
+		for ; rounds.next <= w.to && isSkipped(rounds.next); rounds.advance() {
+			r.addResets(s, rounds.next)
+			for _, request := range requests {
+				r.addExchange(request, rounds.next.Sub(s.beginningOfRound(request)), kept)
+			}
+		}
+	}
+	if isSkipped(rounds.next) {
+		r.stopTimers(s, rounds.next)
+	}
+}
+
+func (r *reconstruction) addResets(s *skippedChecks, round sim.Time) {
+	for _, reset := range s.resets {
+		at := round.Add(reset.after)
+		r.resets[reset.timer] = append(r.resets[reset.timer], change[countdown]{at, countdown{at, at.Add(reset.length)}})
+	}
+}
+
+// stopTimers makes the timers count as stopped from a round on that is left out, so that they do not seem to run out.
+func (r *reconstruction) stopTimers(s *skippedChecks, round sim.Time) {
+	for _, reset := range s.resets {
+		r.resets[reset.timer] = append(r.resets[reset.timer], change[countdown]{at: round.Add(reset.after)})
+	}
+}
+
+// addExchange repeats a request and its response after a delay.
+func (r *reconstruction) addExchange(request *message, delay time.Duration, kept windows) {
+	r.exchangeCount++
+	for _, original := range []*message{request, request.response} {
+		if !kept.contain(original.sent.Add(delay)) {
+			continue
+		}
+		m := *original
+		r.messageCount++
+		m.number = r.messageCount
+		m.sent = m.sent.Add(delay)
+		m.arrived = m.arrived.Add(delay)
+		m.Exchange = r.exchangeCount
+		m.Reconstructed = true
+		r.messages = append(r.messages, &m)
+	}
+}

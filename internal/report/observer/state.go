@@ -1,0 +1,171 @@
+package observer
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/history"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+	"ksim/sim/shell"
+)
+
+// clusterState is the history of the true state of a cluster, and of what its API says about nodes and pods.
+type clusterState struct {
+	cluster shell.Cluster
+	world   truth.ActualClusterState
+	wording Wording
+	now     float64
+	sampled bool
+	seen    truth.ChangeCounters // the counters at the last sample
+
+	machines       []*machine
+	machinesByName map[string]*machine
+	changed        []*machine   // the machines that must be inspected at the next sample
+	members        []*component // the etcd members of all machines
+	leaseHolders   map[string]string
+	etcd           truth.Etcd // etcd's member list when it last changed
+	cuts           []film.Cut
+	openCuts       map[link]int // indexes into cuts
+
+	objects   *history.History
+	pods      []*pod
+	podsByUID map[types.UID]*pod
+	podsInAPI map[string]*pod   // by namespace/name
+	podsByIP  map[string]string // the name in the trace of the pod that last had each address
+}
+
+func newClusterState(cluster shell.Cluster) *clusterState {
+	s := &clusterState{
+		cluster:        cluster,
+		world:          cluster.World(),
+		machinesByName: map[string]*machine{},
+		leaseHolders:   map[string]string{},
+		openCuts:       map[link]int{},
+		podsByUID:      map[types.UID]*pod{},
+		podsInAPI:      map[string]*pod{},
+		podsByIP:       map[string]string{},
+	}
+	for _, described := range cluster.Spec().Machines() {
+		m := newMachine(cluster, described)
+		s.machines = append(s.machines, m)
+		s.machinesByName[m.Name] = m
+	}
+	return s
+}
+
+func (s *clusterState) start(wording Wording) {
+	s.wording = wording
+	s.objects = history.New(s.world, false, map[*api.Resource]func(string, api.Object){
+		api.Pods:  s.recordPodObject,
+		api.Nodes: s.recordNodeObject,
+	})
+	for _, m := range s.machines {
+		s.expectComponents(m)
+	}
+}
+
+// markChanged has a machine inspected at the next sample.
+func (s *clusterState) markChanged(name string) {
+	if m := s.machinesByName[name]; m != nil && !m.isChanged {
+		m.isChanged = true
+		s.changed = append(s.changed, m)
+	}
+}
+
+// sample records what has changed since the last call.
+func (s *clusterState) sample(now float64) {
+	counters := s.world.ChangeCounters()
+	if s.sampled && counters.Total == s.seen.Total && len(s.changed) == 0 {
+		return
+	}
+	s.now = now
+	changed := func(category truth.StateCategory) bool {
+		return !s.sampled || counters.ByCategory[category] != s.seen.ByCategory[category]
+	}
+	s.objects.Record(0, changed) // the history keeps no earlier versions, so their times do not matter
+	if changed(truth.CategoryMachines) || changed(truth.CategoryMachineFaults) {
+		for _, m := range s.machines {
+			if changed(truth.CategoryMachineFaults) || m.mayHaveChanged() {
+				s.markChanged(m.Name)
+			}
+		}
+	}
+	s.inspectChangedMachines()
+	if changed(truth.CategoryEtcdLeader) {
+		s.etcd = s.world.Etcd()
+		s.etcd.Members = slices.Clone(s.etcd.Members)
+	}
+	if changed(truth.CategoryLeases) || changed(truth.CategoryEndpoints) || changed(truth.CategoryConfigMaps) {
+		s.leaseHolders[film.ControllerManager] = s.world.LeaseHolder(film.ControllerManager)
+		s.leaseHolders[film.Scheduler] = s.world.LeaseHolder(film.Scheduler)
+	}
+	for _, m := range s.machines {
+		if !slices.Contains(m.Roles, film.RoleControlPlane) {
+			break // control plane machines come first
+		}
+		s.recordComponents(m)
+	}
+	s.seen = *counters
+	s.sampled = true
+}
+
+func (s *clusterState) recordNodeObject(key string, object api.Object) {
+	m := s.machinesByName[key[len("/"):]]
+	if m == nil {
+		return
+	}
+	var state film.Node
+	if node, exists := object.(*corev1.Node); exists {
+		state = describeNode(node)
+	}
+	setValueFunc(&m.Node, s.now, state, func(a, b film.Node) bool {
+		return a.Ready == b.Ready && a.Unschedulable == b.Unschedulable && a.KubeletVersion == b.KubeletVersion &&
+			slices.Equal(a.Taints, b.Taints)
+	})
+}
+
+func describeNode(node *corev1.Node) film.Node {
+	state := film.Node{Ready: string(corev1.ConditionUnknown), Unschedulable: node.Spec.Unschedulable,
+		KubeletVersion: sanitized(node.Status.NodeInfo.KubeletVersion)}
+	for _, c := range node.Status.Conditions {
+		if c.Type == corev1.NodeReady {
+			state.Ready = sanitized(string(c.Status))
+		}
+	}
+	for _, taint := range node.Spec.Taints {
+		if taint.Effect == corev1.TaintEffectNoExecute {
+			state.Taints = append(state.Taints, sanitized(taint.Key))
+		}
+	}
+	return state
+}
+
+// setValue makes value the value of a series from time t on, which must not be before its last sample.
+func setValue[T comparable](series *film.Series[T], t float64, value T) {
+	setValueFunc(series, t, value, func(a, b T) bool { return a == b })
+}
+
+// setValueFunc is like setValue, with a function that compares values. A value that did not last leaves no sample.
+func setValueFunc[T any](series *film.Series[T], t float64, value T, equal func(a, b T) bool) {
+	samples := *series
+	if n := len(samples); n > 0 && samples[n-1].T == t {
+		samples = samples[:n-1]
+	}
+	var before T
+	if n := len(samples); n > 0 {
+		before = samples[n-1].Value
+	}
+	if !equal(before, value) {
+		samples = append(samples, film.Sample[T]{T: t, Value: value})
+	}
+	*series = samples
+}
+
+// cloneSeries returns a copy of a series that is not nil, so that it is an array in JSON.
+func cloneSeries[T any](series film.Series[T]) film.Series[T] {
+	return append(film.Series[T]{}, series...)
+}

@@ -1,0 +1,169 @@
+package observer
+
+import (
+	"math"
+	"slices"
+	"sort"
+	"time"
+
+	"ksim/internal/report/film"
+	"ksim/sim"
+)
+
+// Each lens has a budget of messages and changes of timers. While a run stays within it, everything is kept. Beyond it, the lens
+// keeps only what lies within a margin of a significant event, of the start or of the present, and the margin is halved until
+// that fits. The margin never grows, so what was dropped earlier lies outside the final windows, too.
+
+// The budgets. A heuristic: three etcd members send about 5,000 messages a minute, and a message takes about 500 bytes.
+const (
+	lensBudget       = 80_000
+	backgroundBudget = 10_000
+)
+
+// track holds what is recorded for one lens.
+type track struct {
+	messages []*message
+	skipped  []*skippedChecks
+	budget   int
+	size     int // counts the above, the changes of the lens's timers, Raft states, and for the background connections
+	thinAt   int // the size at which the track is thinned next
+	margin   time.Duration
+}
+
+// allLenses returns the lenses, and the background.
+func allLenses() []film.Lens { return append(film.Lenses(), background) }
+
+func newTracks() map[film.Lens]*track {
+	tracks := map[film.Lens]*track{}
+	for _, lens := range allLenses() {
+		budget := lensBudget
+		if lens == background {
+			budget = backgroundBudget
+		}
+		tracks[lens] = &track{budget: budget, thinAt: budget, margin: math.MaxInt64}
+	}
+	return tracks
+}
+
+// window is an interval that includes both of its ends.
+type window struct{ from, to sim.Time }
+
+// windows are disjoint intervals, in order.
+type windows []window
+
+// between returns the windows that overlap an interval.
+func (ws windows) between(from, to sim.Time) windows {
+	first := sort.Search(len(ws), func(i int) bool { return ws[i].to >= from })
+	end := sort.Search(len(ws), func(i int) bool { return ws[i].from > to })
+	return ws[first:max(first, end)]
+}
+
+func (ws windows) overlap(from, to sim.Time) bool { return len(ws.between(from, to)) > 0 }
+
+func (ws windows) contain(t sim.Time) bool { return ws.overlap(t, t) }
+
+func (o *Observer) noteSignificantEvent(e sim.Event) {
+	if e.Level >= sim.LevelSignificant && e.T > o.moments[len(o.moments)-1] {
+		o.moments = append(o.moments, e.T)
+	}
+}
+
+// windowsAround returns the times from the start until now that are within margin of a significant event or of now.
+func (o *Observer) windowsAround(margin time.Duration, now sim.Time) windows {
+	margin = min(margin, now.Sub(o.start))
+	var all windows
+	for _, moment := range append(slices.Clip(o.moments), now) {
+		w := window{max(moment.Add(-margin), o.start), min(moment.Add(margin), now)}
+		if n := len(all); n > 0 && w.from <= all[n-1].to {
+			all[n-1].to = w.to
+		} else if w.from <= w.to {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// thinIfTooLarge thins the tracks that have outgrown their budgets.
+func (o *Observer) thinIfTooLarge(now sim.Time) {
+	if o.kernel.Steps()%thinningInterval != 0 {
+		return
+	}
+	for _, lens := range allLenses() {
+		t := o.tracks[lens]
+		if t.size <= t.thinAt {
+			continue
+		}
+		o.dropOutside(lens, o.windowsAround(t.margin, now))
+		for t.size > t.budget && t.margin > 0 {
+			t.margin = min(t.margin, now.Sub(o.start)) / 2
+			o.dropOutside(lens, o.windowsAround(t.margin, now))
+		}
+		t.thinAt = max(t.budget, t.size+t.size/2)
+	}
+}
+
+// thinningInterval is the number of events between two looks at the budgets. The value is arbitrary.
+const thinningInterval = 1024
+
+// dropOutside drops what a lens has recorded outside the windows.
+func (o *Observer) dropOutside(lens film.Lens, kept windows) {
+	t := o.tracks[lens]
+	t.messages = slices.DeleteFunc(t.messages, func(m *message) bool { return !kept.contain(m.sent) })
+	t.size = len(t.messages) + len(t.skipped)
+	for _, timer := range o.timers {
+		if timer.Lens == lens {
+			timer.changes = keptCountdowns(timer.changes, kept)
+			t.size += len(timer.changes)
+		}
+	}
+	switch lens {
+	case film.LensRaft:
+		for _, member := range o.state.members {
+			member.raft = keptRaftStates(member.raft, kept)
+			t.size += len(member.raft)
+		}
+	case background:
+		o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return !c.isKept(kept) })
+		t.size += len(o.connections)
+	}
+}
+
+// finalWindows returns, for each lens, the times that a recording covers. It counts the messages that will be reconstructed.
+func (o *Observer) finalWindows(end sim.Time) map[film.Lens]windows {
+	kept := map[film.Lens]windows{}
+	for _, lens := range allLenses() {
+		t := o.tracks[lens]
+		margin := min(t.margin, end.Sub(o.start))
+		for margin > 0 && t.sizeWithin(o.windowsAround(margin, end), end) > t.budget {
+			margin /= 2
+		}
+		kept[lens] = o.windowsAround(margin, end)
+	}
+	return kept
+}
+
+// sizeWithin estimates the size of the track's real and reconstructed messages within the windows.
+func (t *track) sizeWithin(kept windows, end sim.Time) int {
+	size := 0
+	for _, m := range t.messages {
+		if kept.contain(m.sent) {
+			size++
+		}
+	}
+	for _, s := range t.skipped {
+		size += s.sizeWithin(kept, end)
+	}
+	return size
+}
+
+// omissions returns the gaps between the kept windows. The first window begins at the start, and the last ends at the end.
+func (o *Observer) omissions(kept map[film.Lens]windows) []film.Omission {
+	var all []film.Omission
+	for _, lens := range allLenses() {
+		ws := kept[lens]
+		for i := 1; i < len(ws); i++ {
+			all = append(all, film.Omission{Lens: lens, From: o.seconds(ws[i-1].to), To: o.seconds(ws[i].from)})
+		}
+	}
+	return all
+}

@@ -1,0 +1,47 @@
+package observer
+
+import (
+	"slices"
+	"time"
+
+	"ksim/internal/report/film"
+	"ksim/internal/scenario/runner"
+)
+
+// markUserRequest turns a message of a traffic probe into a user's request, whose outcome the probe will report.
+func (o *Observer) markUserRequest(m *message, probe string) {
+	if m.Kind != film.APIRequest {
+		m.Label = "request"
+	}
+	m.Kind = film.UserRequest
+	m.Lens = film.LensTraffic
+	m.Object = probe
+	o.userRequests[probe] = append(o.userRequests[probe], m)
+}
+
+// maxOutcomeDelay is how long a user's request is remembered. Some get no outcome, such as those with which a probe cleans up.
+// A heuristic: longer than any probe waits.
+const maxOutcomeDelay = time.Hour
+
+// recordProbeOutcome marks a user's request that has failed. If the request was never sent, it is recorded now.
+func (o *Observer) recordProbeOutcome(outcome runner.ProbeOutcome) {
+	waiting := o.userRequests[outcome.Probe]
+	var request *message
+	if i := slices.IndexFunc(waiting, func(m *message) bool { return m.sent == outcome.Sent }); i >= 0 {
+		request = waiting[i]
+	}
+	if request == nil && outcome.Failure != "" {
+		request = &message{sent: outcome.Sent}
+		request.Path = []film.Endpoint{film.NewEndpoint(shownName(outcome.Machine), film.Users)}
+		request.Cause = uint64(o.kernel.Cause())
+		o.markUserRequest(request, outcome.Probe)
+		o.add(request)
+	}
+	o.userRequests[outcome.Probe] = slices.DeleteFunc(o.userRequests[outcome.Probe], func(m *message) bool {
+		return m == request || outcome.Sent.Sub(m.sent) > maxOutcomeDelay
+	})
+	if outcome.Failure != "" {
+		request.Failed = true
+		request.Failure = outcome.Failure
+	}
+}

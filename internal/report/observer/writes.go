@@ -1,0 +1,101 @@
+package observer
+
+import (
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"ksim/internal/report/film"
+	"ksim/sim"
+	"ksim/sim/raft"
+)
+
+// write is one write to etcd. On its way it is known by a proposal's ID, an index in the log, a revision and at last a trace
+// event. All of its messages point to it, so the early ones learn what is found out later.
+type write struct {
+	object    string
+	lens      film.Lens
+	cause     uint64
+	sent      sim.Time // when the client sent it to etcd
+	index     uint64
+	revision  int64 // the revision that it creates if it succeeds
+	succeeded bool
+	event     sim.EventID
+}
+
+// writeIndex finds recent writes by each of their names.
+type writeIndex struct {
+	byProposal recent[uint64, *write]
+	byIndex    recent[uint64, *write]
+	byRevision recent[int64, *write]
+	byEvent    recent[sim.EventID, *write]
+}
+
+// carry marks m as a message that carries a write, if w is not nil. Its cause is the write's, whatever else the sender was
+// doing at the time.
+func (m *message) carry(w *write) {
+	if w != nil {
+		m.write = w
+		m.Object = w.object
+		m.Cause = w.cause
+	}
+}
+
+func (x *writeIndex) proposed(w *write, id uint64) {
+	if w != nil {
+		x.byProposal.put(id, w)
+	}
+}
+
+// appended notes the places of writes in the leader's log. An entry replaces what an earlier leader had at its index.
+func (x *writeIndex) appended(entries []*pb.Entry) {
+	for _, e := range entries {
+		w, _ := x.byProposal.get(raft.ProposalID(e))
+		x.byIndex.put(e.GetIndex(), w)
+	}
+}
+
+// applying notes that a write is committed, when the first member applies it.
+func (x *writeIndex) applying(note raft.Applying) {
+	w, found := x.byProposal.get(note.ID)
+	if !found || w.index != 0 {
+		return
+	}
+	w.index = note.Index
+	w.revision = note.Revision
+	x.byRevision.put(note.Revision, w)
+}
+
+// inEntries returns the write that stands for a batch of entries: the first that belongs to the lens of writes, or else the
+// last. It returns nil if they hold no known write.
+func (x *writeIndex) inEntries(entries []*pb.Entry) *write {
+	var last *write
+	for _, e := range entries {
+		w, found := x.byProposal.get(raft.ProposalID(e))
+		if !found {
+			continue
+		}
+		if w.lens == film.LensWrite {
+			return w
+		}
+		last = w
+	}
+	return last
+}
+
+// findEvent looks up the trace event of a write, if w is not nil. An API server emits it when it first hears that the write
+// has succeeded. An event older than the write belongs to the same revision before etcd was restored.
+func (x *writeIndex) findEvent(w *write, trace *sim.Trace) {
+	if w == nil || !w.succeeded || w.event != 0 {
+		return
+	}
+	if id := trace.EventOfRevision(w.revision); id != 0 && trace.TimeOf(id) >= w.sent {
+		w.event = id
+		x.byEvent.put(id, w)
+	}
+}
+
+// ofRevision returns the write that created a revision, or nil if it is not known.
+func (x *writeIndex) ofRevision(revision int64, trace *sim.Trace) *write {
+	w, _ := x.byRevision.get(revision)
+	x.findEvent(w, trace)
+	return w
+}

@@ -1,0 +1,183 @@
+package hardware
+
+import (
+	"time"
+
+	"ksim/sim"
+)
+
+// Observer is told what happens in a Datacenter. Its methods are called in the middle of events. They must not change
+// anything in the simulation, so that a run is the same with and without an observer.
+type Observer interface {
+	// ConnOpened is called with both ends of a new connection, and the time at which the client began to dial.
+	ConnOpened(client, server *Conn, dialed sim.Time)
+	// ConnJoined is called when a proxy begins to forward what arrives at from to another connection.
+	ConnJoined(from, to *Conn)
+	// ConnClosed is called when one end of a connection ceases to exist.
+	ConnClosed(end *Conn)
+	DialFailed(FailedDial)
+
+	// MessageSent is called once for each message, at its original sender. The payload may be recycled afterward.
+	MessageSent(*Message)
+	// MessageArrived is called just before the receiver handles a message. Proxies that forward it do not count.
+	MessageArrived(m *Message, at *Conn)
+
+	// MachineChanged is called when a machine's power or processes are about to change, or have just changed.
+	MachineChanged(*Machine)
+	ProcessExited(*Process)
+	// TimerSet is called when a process starts, resets or stops one of the timers that it reports.
+	TimerSet(*Process, Countdown)
+	// Noted passes on a value whose meaning the component's package defines; see Process.Note.
+	Noted(p *Process, note any)
+
+	// ChecksSkipped is called when a checker quiesces. Its schedule holds until ChecksResumed is called.
+	ChecksSkipped(Schedule)
+	ChecksResumed()
+}
+
+// SetObserver sets the datacenter's only observer. It must be called before the first event runs.
+func (d *Datacenter) SetObserver(o Observer) { d.net.observer = o }
+
+// Observer returns the datacenter's observer, or nil if it has none.
+func (d *Datacenter) Observer() Observer { return d.net.observer }
+
+// MessageKind is the role of a message in HTTP/2.
+type MessageKind uint8
+
+// The kinds of messages.
+const (
+	MessagePlain   = MessageKind(frameData) // sent with Conn.Send; the payload has a protocol of its own
+	MessageRequest = MessageKind(frameRequest)
+	MessageCancel  = MessageKind(frameCancel)
+	MessageStream  = MessageKind(frameMessage) // one message of a stream, such as a watch event
+	MessageReply   = MessageKind(frameReply)
+	MessagePing    = MessageKind(framePing)
+	MessagePong    = MessageKind(framePong)
+)
+
+// Message describes a message to an Observer.
+type Message struct {
+	From    *Conn
+	Kind    MessageKind
+	Stream  uint32 // shared by a request and all that belongs to it on the same connection
+	Payload any
+	Err     error
+	// SkippedArrival is set for a message that the simulator does not deliver, because it has no effect. It is when the
+	// message would arrive. MessageArrived is not called for it.
+	SkippedArrival sim.Time
+	// ObserverState is for the observer to remember the message by until it arrives.
+	ObserverState any
+}
+
+// observeSend reports a frame to the observer, and returns what the frame carries along to report its arrival.
+func (c *Conn) observeSend(out frame) *Message {
+	m := &Message{From: c, Kind: MessageKind(out.kind), Stream: out.id, Payload: out.payload, Err: out.err}
+	c.net.observer.MessageSent(m)
+	return m
+}
+
+// FailedDial describes a connection that could not be opened.
+type FailedDial struct {
+	Process *Process
+	Began   sim.Time
+	Machine *Machine // where the packets were sent, after NAT; nil if they went nowhere
+	PodIP   string   // the pod on that machine; "" for the machine itself
+	Port    int
+	Err     error
+}
+
+// Owner returns the owner of this end of the connection: a process or, if that is nil, the pod with the given name in the
+// trace. It is for observers only.
+func (c *Conn) Owner() (machine *Machine, process *Process, pod string) {
+	return c.machine, c.socketSet.process, c.socketSet.Pod
+}
+
+// ServerPort returns the port, after NAT, at which the connection was accepted.
+func (c *Conn) ServerPort() int { return c.syn.DestinationPort }
+
+// Countdown is one run of a timer that a process reports to the observer.
+type Countdown struct {
+	Setting         string   // the flag or field that decides its length
+	Subject         string   // what the timer waits for, such as node/worker-1; "" if the process has only one such timer
+	Start, Deadline sim.Time // both are 0 if the timer is stopped
+}
+
+// Observed reports whether the datacenter has an observer. Check it before doing any work to report something.
+func (p *Process) Observed() bool { return p.machine.datacenter.net.observer != nil }
+
+// IsPeriodicCheck reports whether the process was started with StartPeriodicCheckProcess.
+func (p *Process) IsPeriodicCheck() bool { return p.isPeriodicCheck }
+
+// ReportTimer tells the observer, if there is one, that a timer of the process runs from start until deadline.
+func (p *Process) ReportTimer(setting, subject string, start, deadline sim.Time) {
+	if o := p.machine.datacenter.net.observer; o != nil && p.alive {
+		o.TimerSet(p, Countdown{Setting: setting, Subject: subject, Start: start, Deadline: deadline})
+	}
+}
+
+// ReportTimerStopped tells the observer, if there is one, that a timer has fired or was canceled. The timers of a process
+// that exits need not be reported.
+func (p *Process) ReportTimerStopped(setting, subject string) { p.ReportTimer(setting, subject, 0, 0) }
+
+// Note tells the observer something that no message shows. It may be called only if Observed is true.
+func (p *Process) Note(note any) { p.machine.datacenter.net.observer.Noted(p, note) }
+
+// Schedule declares what a checker would do if it had not quiesced, so that an observer can reconstruct it. Each skipped
+// round repeats the checker's latest real exchanges, with the same delays. The zero Schedule declares nothing.
+type Schedule struct {
+	Process *Process
+	Last    sim.Time      // when the last real round began
+	Next    sim.Time      // when the first skipped round begins
+	Period  time.Duration // from the beginning of one round to that of the next, without Jitter
+	Jitter  *Jitter       // nil if rounds are evenly spaced
+
+	Exchanges []Exchange
+	Timers    []TimerReset
+}
+
+// Jitter is a random pause that is added to each period of a Schedule.
+type Jitter struct {
+	Random   *sim.RandomStream // a copy of the stream from which the checker will draw its pauses
+	Pause    time.Duration     // the arguments of RandomStream.Jitter
+	PerMille int64
+}
+
+// Exchange identifies a request, with its response, that each round of a Schedule repeats.
+type Exchange struct {
+	Request any    // a payload like the one that the checker sends
+	Address string // where it is sent; "" if the process sends such requests to only one place
+}
+
+// TimerReset is a reported timer that each round of a Schedule restarts.
+type TimerReset struct {
+	Setting, Subject string
+	After            time.Duration // from the beginning of the round to the reset
+	Length           time.Duration
+}
+
+// The environment variables that set client-go's HTTP/2 health check (apimachinery pkg/util/net/http.go, v0.36). They name
+// its timers for observers.
+const (
+	ReadIdleTimeoutSetting = "HTTP2_READ_IDLE_TIMEOUT_SECONDS"
+	PingTimeoutSetting     = "HTTP2_PING_TIMEOUT_SECONDS"
+)
+
+// reportPing reports the timers of the health check when it sends a ping. The read idle timer is reported only now that it
+// has run out, because every frame resets it.
+func (cc *clientConn) reportPing() {
+	p, addr := cc.endpoint.transport.process, cc.endpoint.addr
+	if !p.Observed() {
+		return
+	}
+	now := p.Kernel().Now()
+	p.ReportTimer(ReadIdleTimeoutSetting, addr, cc.conn.lastReceived, cc.conn.lastReceived.Add(cc.readIdleTimeout))
+	p.ReportTimerStopped(ReadIdleTimeoutSetting, addr)
+	p.ReportTimer(PingTimeoutSetting, addr, now, now.Add(cc.pingTimeout))
+}
+
+// reportPingEnded reports that an outstanding ping, if there is one, is no longer waited for.
+func (cc *clientConn) reportPingEnded() {
+	if cc.pingOutstanding {
+		cc.endpoint.transport.process.ReportTimerStopped(PingTimeoutSetting, cc.endpoint.addr)
+	}
+}
