@@ -59,6 +59,13 @@ func (s *Scenario) WithoutOverrides() (*Scenario, error) {
 	return unchanged, err
 }
 
+// Variant reparses the scenario with a further override, and without its author's statements. It can fail like Parse.
+func (s *Scenario) Variant(change Param) (*Scenario, error) {
+	from := s.sourceFile
+	from.OverrideMode = OverrideDropExpectations
+	return parse(from, append(slices.Clone(s.overrides), change), s.variedParamsSeed)
+}
+
 // HasSameClusterAndParams reports whether another version of the scenario has the same cluster and parameters, and the duration is not
 // overridden.
 func (s *Scenario) HasSameClusterAndParams(other *Scenario) bool {

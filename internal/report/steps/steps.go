@@ -1,74 +1,335 @@
 // Package steps explains a run in steps of one sentence each, and chooses the few that make a lesson.
+//
+// Steps are derived in four stages. A narrator writes drafts from the run's trace and recording, with one file for each
+// subject: actions.go, write.go, elections.go, nodes.go and so on. What none of them explains is taken from the story's
+// timeline. Then the drafts are sorted, named and reworded as the scenario asks (this file). Then Derive or NewLesson
+// chooses among them. Last, shots.go gives the chosen drafts their shots, so a step takes over the waits and messages of
+// those that were left out.
+//
+// Sentences are made from typed values, and nothing parses them. The same run always gives the same steps.
+//
+// Start reading at Derive, then draft.
 package steps
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
 	"ksim/internal/report/film"
+	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
-	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 )
 
-// Derive returns the steps that explain a run, in order of time.
+// Derive returns the steps that explain a run, in order of time. The run must have been simulated with
+// runner.Options.Record; otherwise there are no steps.
 func Derive(run *story.RunRecord) []film.Step {
-	var all []film.Step
-	for i, entry := range story.BuildTimeline(run) {
-		t := entry.T.Seconds()
-		step := film.Step{ID: fmt.Sprint("event/", i), Lens: film.LensHeartbeats, Action: entry.Act, Still: t + 0.1,
-			Shots: []film.Shot{{From: t, To: t + 0.1, Seconds: 2}}}
-		if entry.Act {
-			step.Sentence = entry.Step.Name
-			step.Command = &film.Command{Text: entry.Step.Command, Output: strings.Split(entry.Step.Stdout, "\n")}
-		} else {
-			step.Sentence = entry.Who + ": " + entry.Lines[0].Text
-		}
-		all = append(all, step)
-	}
-	return all
+	n := narrate(run, "")
+	n.setAside()
+	return n.shoot(n.drafts)
 }
 
-// Check returns an error for each entry of the scenario's "stage" section that names a step which the run lacks.
+// Check returns an error with a position for each entry of the scenario's "stage" section that does not fit the run: it names
+// a step that the run lacks, or marks lines that the step's command did not print.
 func Check(run *story.RunRecord) error {
-	known := map[string]bool{}
-	for _, step := range Derive(run) {
-		known[step.ID] = true
+	if len(run.Scenario.Stage.Steps) == 0 {
+		return nil
 	}
+	n := narrate(run, "")
 	problems := &source.Problems{}
+	report := func(entry int, key, format string, args ...any) {
+		p := run.Scenario.ProblemAtYAMLPath(fmt.Sprintf("stage.steps[%d].%s", entry, key), format, args...)
+		problems.AddInFile(p.File, p.Line, p.Column, p.Message)
+	}
+	var ids []string
+	for _, d := range n.drafts {
+		ids = append(ids, d.id)
+	}
 	for i, change := range run.Scenario.Stage.Steps {
-		if !known[change.ID] {
-			p := run.Scenario.ProblemAtYAMLPath(fmt.Sprintf("stage.steps[%d].step", i), "the run has no step %q", change.ID)
-			problems.AddInFile(p.File, p.Line, p.Column, p.Message)
+		d := n.draftWithID(change.ID)
+		switch {
+		case d == nil:
+			report(i, "step", "step: the run has no step %q%s; it has: %s", change.ID,
+				source.SuggestClosestWord(change.ID, ids), strings.Join(ids, ", "))
+		case change.Deciding != "" && d.command == nil:
+			report(i, "deciding", "deciding: the step %s has no command; only steps that begin with do/ have one", d.id)
+		case change.Deciding != "" && len(d.command.Deciding) == 0:
+			report(i, "deciding", "deciding: no line in the output of %s matches %q", d.id, change.Deciding)
+		case d.excluded && n.isAskedAbout(d):
+			report(i, "lesson", "lesson: false, but a question is asked before %s, so the lesson needs it", d.id)
 		}
 	}
 	return problems.Err()
 }
 
-// Question is a question of the scenario, with the time at which the run has shown its answer.
-type Question struct {
-	*scenario.Question
-	Shown time.Duration
+// importance says how much a step adds to the explanation of its run.
+type importance int
+
+const (
+	minor   importance = iota + 1 // shown only when its lens is chosen
+	notable                       // shown unless the run has too many steps
+	major                         // the run cannot be understood without it
+)
+
+// A draft is a step before it has shots.
+type draft struct {
+	id       string // made unique by nameDrafts
+	lens     film.Lens
+	sentence string // until punctuate, without a capital letter and a full stop
+	reason   string
+	focus    []string
+
+	importance importance
+	detail     bool // it explains a mechanism, and is shown only if its lens is the main one or is chosen
+	opening    bool // it shows normal operation before the first action
+	aside      bool // see film.Step.Aside
+
+	action     bool               // a person did it
+	step       *runner.StepResult // the step of the scenario that it shows, if any
+	observes   bool               // it is an action that changes nothing
+	command    *film.Command      // of the scenario's step
+	required   bool               // the author wants it in the lesson
+	excluded   bool               // the author does not
+	conclusion bool               // it states an expectation of the scenario
+
+	// at is the moment at which the sentence is true. Drafts are sorted by it.
+	at float64
+	// lead is how long before at the wait begins that leads to it.
+	lead float64
+	// hops are the messages to follow, in causal order. Those that an earlier step shows are skipped.
+	hops []hop
+	// hold is how long the step goes on after at or its last hop, unless the next step begins. 0 means a moment.
+	hold float64
+	// settle is how long after at the picture shows the sentence. It is not used if inFlight is set.
+	settle float64
+	// inFlight is set if the still picture is the last hop, rather than the state after it.
+	inFlight bool
+
+	// A step about a lasting state answers questions about its subjects until that state ends.
+	subjects []string // words by which a condition refers to the state, such as traffic["users"]
+	until    float64
 }
 
-// Lesson is a run told in a few steps, with the places of its questions.
-type Lesson struct {
-	Steps     []film.Step
-	Questions []Placement // one for each question, in the order in which they were given
+// kind returns what sort of step it is: the first part of its ID.
+func (d *draft) kind() string {
+	kind, _, _ := strings.Cut(d.id, "/")
+	return kind
 }
 
-// Placement says where a question belongs in a lesson. Both fields are indexes into Lesson.Steps.
-type Placement struct {
-	Before int // the question is asked before this step plays
-	Answer int // this step shows the answer; it is never less than Before
-}
-
-// NewLesson chooses the steps that teach a run and answer the questions.
-func NewLesson(run *story.RunRecord, questions ...Question) *Lesson {
-	lesson := &Lesson{Steps: Derive(run)}
-	for range questions {
-		lesson.Questions = append(lesson.Questions, Placement{Answer: len(lesson.Steps) - 1})
+// narrate writes all drafts of a run. lens is the main lens if the scenario names none; "" derives it from the run.
+func narrate(run *story.RunRecord, lens film.Lens) *narrator {
+	if run.Recording == nil || run.Duration == 0 {
+		return &narrator{run: run}
 	}
-	return lesson
+	n := newNarrator(run)
+	n.explainActions()
+	n.explainNormalOperation()
+	n.explainQuorum()
+	n.explainElections()
+	n.explainMembers()
+	n.explainLeases()
+	n.explainNodes()
+	n.explainPods()
+	n.explainDisagreements()
+	n.explainUpgrades()
+	n.explainBalancers()
+	n.explainTraffic()
+	n.explainSimpleEvents()
+	n.explainRemainingEvents()
+	n.sortDrafts()
+	n.foldRepetitions()
+	n.findAnswers()
+	n.sortDrafts()
+	n.nameDrafts()
+	n.lens = cmp.Or(film.Lens(run.Scenario.Stage.Lens), lens, n.mainLens())
+	n.assignLenses()
+	n.punctuate()
+	n.applyAuthorsChanges()
+	return n
+}
+
+// sortDrafts puts the drafts in order of time, and moves those of the same moment slightly apart, so that each can have a
+// shot. At the same moment, an action comes before its effects.
+func (n *narrator) sortDrafts() {
+	n.drafts = slices.DeleteFunc(n.drafts, func(d *draft) bool { return d.at < 0 || d.at > n.recording.Length })
+	slices.SortStableFunc(n.drafts, func(a, b *draft) int { return cmp.Compare(a.at, b.at) })
+	for i := 1; i < len(n.drafts); i++ {
+		n.drafts[i].at = max(n.drafts[i].at, roundTime(n.drafts[i-1].at+shortestStep))
+	}
+}
+
+// foldRepetitions keeps only the first two of the steps with the same ID between two actions, as in a crash loop. The second
+// then says how often it happens again.
+func (n *narrator) foldRepetitions() {
+	const kept = 2
+	type series struct {
+		id      string
+		actions int // how many came before it
+	}
+	repeats := map[series][]*draft{}
+	actions := 0
+	n.drafts = slices.DeleteFunc(n.drafts, func(d *draft) bool {
+		if d.action {
+			actions++
+			return false
+		}
+		key := series{d.id, actions}
+		repeats[key] = append(repeats[key], d)
+		return len(repeats[key]) > kept
+	})
+	for _, all := range repeats { // any order: each series changes its own draft
+		if more := len(all) - kept; more > 0 {
+			all[kept-1].reason = inflect(more, "something like this happens {once more, at|{n} more times, until} %s",
+				clock(all[len(all)-1].at))
+		}
+	}
+}
+
+// nameDrafts makes the IDs unique by numbering repetitions.
+func (n *narrator) nameDrafts() {
+	taken := map[string]bool{}
+	for _, d := range n.drafts {
+		id := d.id
+		for count := 2; taken[id]; count++ {
+			id = fmt.Sprintf("%s/%d", d.id, count)
+		}
+		taken[id] = true
+		d.id = id
+	}
+}
+
+func (n *narrator) draftWithID(id string) *draft {
+	for _, d := range n.drafts {
+		if d.id == id {
+			return d
+		}
+	}
+	return nil
+}
+
+// mainLens returns the lens of the step that answers the first question. If that is an action or there is no question, it
+// returns the lens with the most important steps.
+func (n *narrator) mainLens() film.Lens {
+	if len(n.answers) > 0 && n.answers[0].step.lens != "" && !n.answers[0].step.action {
+		return n.answers[0].step.lens
+	}
+	weights := map[film.Lens]int{}
+	counted := map[string]bool{}
+	for _, d := range n.drafts {
+		if d.detail || d.importance == minor || d.action && d.lens == film.LensWrite || counted[d.kind()] && !d.action {
+			continue
+		}
+		counted[d.kind()] = true
+		weight := int(d.importance * d.importance)
+		if len(n.answers) > 0 && d.at >= n.answers[0].asked.at && d.at <= n.answers[0].step.at {
+			weight *= 3
+		}
+		weights[d.lens] += weight
+	}
+	return slices.MaxFunc(film.Lenses(), func(a, b film.Lens) int { return cmp.Compare(weights[a], weights[b]) })
+}
+
+// assignLenses gives a lens to the steps that have none of their own. An action that changes something takes the lens of
+// its effects. Other steps keep the lens of the step before, so that the picture stays calm.
+func (n *narrator) assignLenses() {
+	previous := n.lens
+	for i, d := range n.drafts {
+		if d.lens == "" && d.action && !d.observes {
+			d.lens = n.lensOfEffects(n.drafts[i+1:])
+		}
+		d.lens = cmp.Or(d.lens, previous)
+		if n.isShownByDefault(d) {
+			previous = d.lens
+		}
+	}
+}
+
+// lensOfEffects returns the main lens if a step before the next change has it, and otherwise the lens of the first such step.
+func (n *narrator) lensOfEffects(later []*draft) film.Lens {
+	var first film.Lens
+	for _, d := range later {
+		if d.action && !d.observes {
+			break
+		}
+		if d.lens == n.lens {
+			return n.lens
+		}
+		if !d.action && n.isShownByDefault(d) {
+			first = cmp.Or(first, d.lens)
+		}
+	}
+	return cmp.Or(first, n.lens)
+}
+
+// isShownByDefault reports whether a step belongs to the default sequence of a run that has room for it.
+func (n *narrator) isShownByDefault(d *draft) bool {
+	if d.action || d.required || n.isAnswer(d) {
+		return true
+	}
+	if d.detail {
+		return d.lens == n.lens
+	}
+	return d.importance > minor
+}
+
+// setAside takes steps out of the default sequence, beginning with the least important, until it is short enough to read.
+// They remain in the sequences of their lenses.
+func (n *narrator) setAside() {
+	const most = 15 // A heuristic: the list fits beside the stage.
+	var optional []*draft
+	shown := 0
+	for _, d := range n.drafts {
+		d.aside = !n.isShownByDefault(d)
+		if d.aside {
+			continue
+		}
+		shown++
+		if !d.action && !d.required && !n.isAnswer(d) {
+			optional = append(optional, d)
+		}
+	}
+	worth := n.worthOfSteps(optional)
+	slices.SortStableFunc(optional, func(a, b *draft) int { return cmp.Compare(worth[b], worth[a]) })
+	// A run with many actions still shows what they do.
+	room := max(most-(shown-len(optional)), most/2)
+	for _, d := range optional[min(room, len(optional)):] {
+		d.aside = true
+	}
+}
+
+// worthOfSteps rates steps that are in order of time: important ones, those of the main lens, and the first of each kind
+// are worth more.
+func (n *narrator) worthOfSteps(drafts []*draft) map[*draft]int {
+	worth := map[*draft]int{}
+	seen := map[string]bool{}
+	for _, d := range drafts {
+		worth[d] = 20 * int(d.importance)
+		if d.lens == n.lens {
+			worth[d] += 15
+		}
+		if seen[d.kind()] {
+			worth[d] -= 22
+		}
+		seen[d.kind()] = true
+	}
+	return worth
+}
+
+// applyAuthorsChanges applies the scenario's "stage" section, except for the marked lines, which newCommand has chosen.
+func (n *narrator) applyAuthorsChanges() {
+	for _, change := range n.run.Scenario.Stage.Steps {
+		d := n.draftWithID(change.ID)
+		if d == nil {
+			continue // Check reports it
+		}
+		d.sentence = cmp.Or(printable.EscapeLine(change.Sentence), d.sentence)
+		d.reason = cmp.Or(printable.EscapeLine(change.Reason), d.reason)
+		if change.InLesson != nil {
+			d.required = *change.InLesson
+			d.excluded = !*change.InLesson
+		}
+	}
 }

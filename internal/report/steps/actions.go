@@ -1,0 +1,284 @@
+package steps
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+)
+
+const (
+	// actionLead is how long before an action its step begins, in seconds, so that the viewer sees it happen.
+	actionLead = 0.2
+	// faultDelay is how soon after its command a fault must occur to be part of that step. Scripts that sleep take longer.
+	faultDelay = 1.0
+)
+
+// explainActions adds a step for each step of the scenario, for each fault that a script injects later, and for what real
+// clients did.
+func (n *narrator) explainActions() {
+	n.markExplained(n.events("Step", "Command")...)
+	faults := filter(n.reported, func(e *sim.Event) bool {
+		return e.Level == sim.LevelFault && !n.explained[*e] && e.Reason != "ClientRequest"
+	})
+	origins := n.stepsOfOrigin()
+	hasEffects := n.stepsWithEffects(origins)
+	for i := range n.run.Steps {
+		step := &n.run.Steps[i]
+		own := filter(faults, func(e *sim.Event) bool {
+			return origins[e.Seq] == step.Event && n.timeOf(e)-toSeconds(step.T) < faultDelay
+		})
+		n.add(n.newAction(step, own, hasEffects[step.Event]), own...)
+	}
+	for _, events := range n.groupEvents(filter(faults, func(e *sim.Event) bool { return !n.explained[*e] }), faultDelay) {
+		n.add(n.newLaterFault(events), events...)
+	}
+	for _, events := range n.groupEvents(n.events("ClientRequest"), 2) {
+		d := &draft{id: "client/" + slug(nameOf(events[0].Object)), importance: major, action: true, at: n.timeOf(events[0]),
+			lens: film.LensWrite, lead: actionLead, sentence: "a client sends a request: " + events[0].Name}
+		if len(events) > 1 {
+			d.reason = inflect(len(events)-1, "{n} more {change follows|changes follow}")
+		}
+		n.add(d, events...)
+	}
+
+	for _, d := range n.drafts {
+		if d.action && !d.observes {
+			n.changes = append(n.changes, d.at)
+		}
+	}
+	slices.Sort(n.changes)
+	n.nameActions()
+	n.attachCommands()
+	n.explainWrites()
+}
+
+// stepsOfOrigin returns, by event ID, the Step event at which the event's chain of causes begins, or 0.
+func (n *narrator) stepsOfOrigin() []sim.EventID {
+	origins := make([]sim.EventID, len(n.trace)+1)
+	for i := range n.trace {
+		e := &n.trace[i]
+		if e.Reason == "Step" {
+			origins[e.Seq] = e.Seq
+		} else if e.Cause < e.Seq {
+			origins[e.Seq] = origins[e.Cause]
+		}
+	}
+	return origins
+}
+
+// stepsWithEffects returns the Step events that lead to a fault, a write to the API or a significant event.
+func (n *narrator) stepsWithEffects(origins []sim.EventID) map[sim.EventID]bool {
+	found := map[sim.EventID]bool{}
+	for i := range n.trace {
+		e := &n.trace[i]
+		if e.Reason != "Step" && e.Reason != "Command" && (e.Level >= sim.LevelSignificant || isAPIWrite(e)) {
+			found[origins[e.Seq]] = true
+		}
+	}
+	return found
+}
+
+// newAction returns the draft for a step of the scenario. faults are those that it injects at once.
+func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEffects bool) *draft {
+	d := &draft{id: "do/" + cmp.Or(slug(step.Name), "step"), importance: major, action: true, step: step,
+		at: toSeconds(step.T), lead: actionLead, sentence: step.Headline()}
+	if len(faults) > 0 {
+		happened := n.timeOf(last(faults))
+		d.settle = happened - d.at
+		d.hold = d.settle + defaultHold
+		d.focus = faultFocus(faults)
+		d.reason = n.consequenceOfFault(faults, happened)
+		if d.sentence == "" {
+			d.sentence = describeFaults(faults)
+		} else if machines := faultyMachines(faults); len(machines) == 1 && !strings.Contains(step.Name, machines[0]) {
+			d.sentence += " (" + machines[0] + ")" // the author could not know which machine has a role
+		}
+		return d
+	}
+
+	d.observes = !hasEffects && strings.TrimSpace(step.Stdout+step.Stderr) != ""
+	if d.sentence == "" {
+		d.sentence = n.describeCommand(step)
+	}
+	if !d.observes {
+		d.settle = n.endOf(step) - d.at + defaultHold/2
+		d.hold = d.settle + defaultHold/2
+	}
+	return d
+}
+
+// endOf returns when a step of the scenario ended, or the end of the run if it did not.
+func (n *narrator) endOf(step *runner.StepResult) float64 {
+	if step.Ended < step.T {
+		return n.recording.Length
+	}
+	return toSeconds(step.Ended)
+}
+
+// describeCommand words a step of the scenario that has no name.
+func (n *narrator) describeCommand(step *runner.StepResult) string {
+	const mostWords = 3
+	words := strings.Fields(step.FirstLine())
+	end := slices.IndexFunc(words, func(word string) bool { return strings.ContainsAny(word[:1], `-|&;<>"'$`) })
+	if end < 0 {
+		end = len(words)
+	}
+	text := "you run " + strings.Join(words[:min(end, mostWords)], " ")
+	if end == 0 || strings.Contains(step.Command, "\n") {
+		text = "you run a script"
+	}
+	if step.ExitCode > 0 {
+		text += ", which fails"
+	}
+	return text
+}
+
+// newLaterFault returns the draft for faults that occur during a script, or that end by themselves.
+func (n *narrator) newLaterFault(faults []*sim.Event) *draft {
+	first := faults[0]
+	d := &draft{id: "fault/" + slug(nameOf(first.Object)), importance: notable, at: n.timeOf(last(faults)), lead: actionLead,
+		sentence: describeFaults(faults), focus: faultFocus(faults)}
+	d.reason = n.consequenceOfFault(faults, d.at)
+	if cause := n.event(first.Cause); cause != nil && cause.Reason == "Command" && n.timeOf(first)-n.timeOf(cause) < faultDelay {
+		d.action = true
+	}
+	switch first.Reason {
+	case "ProcessResumed", "MachineResumed":
+		d.id = "resumed/" + faultyMachines(faults)[0]
+		d.importance = major
+	case "MachineStarted":
+		d.id = "switched-on/" + nameOf(first.Object)
+	}
+	return d
+}
+
+// nameActions gives the steps of the scenario their final IDs early, because the author's patterns are looked up by them.
+func (n *narrator) nameActions() {
+	slices.SortStableFunc(n.drafts, func(a, b *draft) int { return cmp.Compare(a.at, b.at) })
+	n.nameDrafts()
+}
+
+// actionOf returns the draft for the scenario's step with the given name, or nil if it did not run.
+func (n *narrator) actionOf(name string) *draft {
+	for _, d := range n.drafts {
+		if d.step != nil && d.step.Name == name {
+			return d
+		}
+	}
+	return nil
+}
+
+// scenarioActions returns the draft for each of the run's steps.
+func (n *narrator) scenarioActions() []*draft {
+	return filter(n.drafts, func(d *draft) bool { return d.step != nil })
+}
+
+// faultyMachines returns the machines that faults hit as a whole, or in one of their processes.
+func faultyMachines(faults []*sim.Event) []string {
+	return distinct(faults, func(e *sim.Event) string {
+		if kind := kindOf(e.Object); kind != "machine" && kind != "process" {
+			return ""
+		}
+		return strings.Split(e.Object, "/")[1]
+	})
+}
+
+func faultFocus(faults []*sim.Event) []string {
+	return distinct(faults, func(e *sim.Event) string {
+		switch kind, name, _ := strings.Cut(e.Object, "/"); kind {
+		case "machine", "process":
+			return name
+		case "pod":
+			return e.Object
+		}
+		return ""
+	})
+}
+
+// faultPredicates says what a fault does to the machines or processes that it hits.
+var faultPredicates = map[string]string{
+	"MachineCrashed":   "{loses|lose} power",
+	"MachineStarted":   "{is|are} switched on",
+	"MachineRebooting": "{reboots|reboot}",
+	"MachinePaused":    "{freezes|freeze}",
+	"MachineResumed":   "{wakes|wake} up",
+	"MachineIsolated":  "{is|are} cut off from every other machine",
+	"ProcessKilled":    "is killed",
+	"ProcessPaused":    "freezes",
+	"ProcessResumed":   "wakes up",
+}
+
+// describeFaults words the first kind of fault among the given ones.
+func describeFaults(faults []*sim.Event) string {
+	first := faults[0]
+	same := filter(faults, func(e *sim.Event) bool { return e.Reason == first.Reason })
+	machines := faultyMachines(same)
+	predicate := faultPredicates[first.Reason]
+	switch {
+	case first.Reason == "ContainerKilled":
+		return inflect(len(objectNames(same)), "the containers of {n} {pod|pods} are killed")
+	case predicate == "":
+		return first.Message
+	case kindOf(first.Object) == "process":
+		return fmt.Sprintf("%s on %s %s", withArticle(nameOf(first.Object)), machineList(machines), predicate)
+	}
+	return machineList(machines) + " " + inflect(len(machines), predicate)
+}
+
+// withArticle returns the name of a component as the subject of a sentence.
+func withArticle(component string) string {
+	if name := componentName(component); name != component || component == film.Kubelet {
+		return "the " + name
+	}
+	return component
+}
+
+// consequenceOfFault says what is worth knowing about the moment after a fault, or returns "".
+func (n *narrator) consequenceOfFault(faults []*sim.Event, t float64) string {
+	machines := faultyMachines(faults)
+	switch last(faults).Reason {
+	case "MachineCrashed", "MachineRebooting", "DiskLost":
+		return n.consequenceOfPowerLoss(machines, t)
+	case "MachineStarted":
+		return inflect(len(machines), "{it has|they have} to boot before anything runs there")
+	case "NetworkPartitioned", "MachineIsolated":
+		return "every program keeps running, and packets are lost without an error"
+	case "ProcessPaused", "MachinePaused":
+		return "its connections stay open, but it answers nothing"
+	case "ProcessResumed", "MachineResumed":
+		for _, component := range leaderElected {
+			active := n.active(component, t)
+			if len(active) > 1 && slices.Contains(active, machines[0]) {
+				return fmt.Sprintf("it does not know that it was replaced, so %s %ss are active", number(len(active)),
+					componentName(component))
+			}
+		}
+	case "ProcessKilled":
+		if slices.Contains(leaderElected, nameOf(last(faults).Object)) && n.stateOf(machines[0], nameOf(last(faults).Object), t).HoldsLease {
+			return "it had no chance to release its Lease"
+		}
+	case "ContainerKilled":
+		return "only processes end: the pod objects in the API stay"
+	}
+	return ""
+}
+
+func (n *narrator) consequenceOfPowerLoss(machines []string, t float64) string {
+	before, after := n.etcd.At(t-actionLead), n.etcd.At(t)
+	switch {
+	case after.up < before.up && after.voters > 1:
+		return inflect(after.up, "{n} of etcd's %s members {is|are} left, and the quorum is %s", number(after.voters),
+			number(story.QuorumSize(after.voters)))
+	case n.apiOutage(t) != "" && n.apiOutage(t-actionLead) == "":
+		return "nobody can use the API now: " + n.apiOutage(t)
+	case n.apiOutage(t) == "" && n.nodeAt(machines[0], t).Ready == "True":
+		return "the API still says Ready: it knows only what it was last told"
+	}
+	return ""
+}

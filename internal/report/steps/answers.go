@@ -1,0 +1,191 @@
+package steps
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/learn"
+)
+
+// An answer ties a question to the steps of its run.
+type answer struct {
+	question scenario.Question
+	asked    *draft  // the action before which it is asked
+	moment   float64 // the time that it is about
+	step     *draft  // the step that shows the answer
+}
+
+// findAnswers finds the step that shows the answer to each question. Where no step does, it adds one that states the question's
+// expectation.
+func (n *narrator) findAnswers() {
+	for _, q := range learn.QuestionsInOrder(n.run.Scenario) {
+		if asked := n.actionOf(q.BeforeStep); asked != nil {
+			n.answers = append(n.answers, &answer{question: q, asked: asked})
+		}
+	}
+	for _, a := range n.answers {
+		expectation, result := n.expectationOf(&a.question)
+		a.moment = n.momentOf(a, expectation, result)
+		a.step = n.stepThatShows(a, expectation, result)
+	}
+}
+
+func (n *narrator) isAnswer(d *draft) bool {
+	return slices.ContainsFunc(n.answers, func(a *answer) bool { return a.step == d })
+}
+
+func (n *narrator) isAskedAbout(d *draft) bool {
+	return slices.ContainsFunc(n.answers, func(a *answer) bool { return a.asked == d })
+}
+
+// expectationOf returns the expectation that shows the answer to a question, or nil if there is none or it does not hold.
+func (n *narrator) expectationOf(q *scenario.Question) (*scenario.Expectation, *runner.ExpectationResult) {
+	right, err := n.run.Result.CorrectQuizAnswer(q)
+	if err != nil || right.Shown == nil {
+		return nil, nil
+	}
+	all := n.run.Scenario.Expect
+	return &all[slices.IndexFunc(all, func(e scenario.Expectation) bool { return e.Name == right.Shown.Name })], right.Shown
+}
+
+// momentOf returns the time that a question is about.
+func (n *narrator) momentOf(a *answer, e *scenario.Expectation, result *runner.ExpectationResult) float64 {
+	moment := a.asked.at
+	switch {
+	case a.question.At != nil:
+		moment += toSeconds(*a.question.At)
+	case e != nil:
+		moment = max(moment, toSeconds(result.T))
+	}
+	return min(moment, n.recording.Length)
+}
+
+// stepThatShows chooses the step for an answer. A command's output is the best evidence, unless the question asks when something
+// happens.
+func (n *narrator) stepThatShows(a *answer, e *scenario.Expectation, result *runner.ExpectationResult) *draft {
+	q := &a.question
+	if len(q.ChoiceOutputPatterns) > 0 {
+		return a.asked
+	}
+	var happening *draft
+	if e != nil && result.IsMeasurement {
+		happening = n.stepAtMoment(a, toSeconds(result.T))
+	}
+	if happening != nil && (len(q.ChoiceTimes) > 0 || q.MeasuredExpectation != "" || q.At == nil) {
+		return happening
+	}
+	if found := cmp.Or(n.observationNear(a), n.lastingState(a, e), happening); found != nil {
+		return found
+	}
+	if at, ok := n.whenExpectationShows(a, e, result); ok {
+		return n.addConclusion(e, at)
+	}
+	return n.latestStepBy(a, n.drafts)
+}
+
+// stepAtMoment returns the step that is about what happened at time t, or nil.
+func (n *narrator) stepAtMoment(a *answer, t float64) *draft {
+	const near = 1.5 // seconds; the API and the machines change a little apart
+	var best *draft
+	distance := func(d *draft) float64 {
+		if d.importance == minor && !d.detail {
+			return math.Abs(d.at-t) + near/2
+		}
+		return math.Abs(d.at - t)
+	}
+	for _, d := range n.drafts {
+		if d.at >= a.asked.at && !d.opening && !d.action && math.Abs(d.at-t) < near && (best == nil || distance(d) < distance(best)) {
+			best = d
+		}
+	}
+	return best
+}
+
+// observationNear returns the command that looks at the cluster at about the moment that a question is about, or nil.
+func (n *narrator) observationNear(a *answer) *draft {
+	var best *draft
+	for _, d := range n.drafts {
+		// A later command shows the same, unless something has been changed in between.
+		unchanged := d.at <= n.nextChange(min(a.moment, d.at)) && a.moment <= n.nextChange(d.at)+faultDelay
+		slack := max((a.moment-a.asked.at)/2, longestStart)
+		if !d.observes || d.at < a.asked.at || !unchanged || math.Abs(d.at-a.moment) > slack || d != a.asked && n.isAskedAbout(d) {
+			continue
+		}
+		if best == nil || math.Abs(d.at-a.moment) < math.Abs(best.at-a.moment) {
+			best = d
+		}
+	}
+	return best
+}
+
+// lastingState returns the step about a state that the expectation refers to and that lasts until the question's moment, or nil.
+func (n *narrator) lastingState(a *answer, e *scenario.Expectation) *draft {
+	if e == nil {
+		return nil
+	}
+	condition := string(e.Eventually + e.Always + e.Finally + e.HoldsAtTime)
+	for _, d := range n.drafts {
+		refers := slices.ContainsFunc(d.subjects, func(subject string) bool { return strings.Contains(condition, subject) })
+		if refers && d.at >= a.asked.at && d.at-d.lead <= a.moment && a.moment <= d.until {
+			return d
+		}
+	}
+	return nil
+}
+
+// whenExpectationShows returns a time near the question's moment at which its expectation is known to hold.
+func (n *narrator) whenExpectationShows(a *answer, e *scenario.Expectation, result *runner.ExpectationResult) (at float64, ok bool) {
+	switch {
+	case e == nil:
+		return 0, false
+	case e.Always != "" || e.Never != "":
+		at = a.moment
+		if e.Between != nil {
+			at = min(max(at, toSeconds(e.Between.From)), toSeconds(e.Between.To))
+		}
+	case e.Finally != "":
+		at = n.recording.Length
+		if n.nextChange(a.moment) < at {
+			return 0, false
+		}
+	default:
+		at = toSeconds(result.T)
+	}
+	at = min(at, n.recording.Length-defaultHold)
+	return at, at > a.asked.at
+}
+
+// addConclusion adds a step that states an expectation, unless another question has led to the same step.
+func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
+	id := "shown/" + cmp.Or(slug(e.Name), "expectation")
+	if d := n.draftWithID(id); d != nil && d.at == at {
+		return d
+	}
+	d := &draft{id: id, importance: major, conclusion: true, at: at, lead: at - n.lastChange(at), sentence: e.Name, focus: n.troubledMachines(at)}
+	condition := string(e.Eventually + e.Always + e.Never + e.Finally + e.HoldsAtTime)
+	for i := range n.run.Traffic {
+		probe := &n.run.Traffic[i]
+		if strings.Contains(condition, `traffic["`+probe.Name+`"]`) {
+			d.lens = newTrafficStep("", probe, at).lens
+			d.reason = requestsSoFar(probe, at)
+			break
+		}
+	}
+	n.add(d)
+	return d
+}
+
+// latestStepBy returns the last of some steps that is not after the moment of a question, or else the question's own action.
+func (n *narrator) latestStepBy(a *answer, drafts []*draft) *draft {
+	latest := a.asked
+	for _, d := range drafts {
+		if d.at > latest.at && d.at <= a.moment+faultDelay && d.importance == major && !d.detail && !d.excluded && !n.isAskedAbout(d) {
+			latest = d
+		}
+	}
+	return latest
+}

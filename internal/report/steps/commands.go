@@ -1,0 +1,256 @@
+package steps
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario/runner"
+)
+
+// attachCommands gives each step of the scenario its command and output, and marks the deciding lines.
+func (n *narrator) attachCommands() {
+	earlier := map[string][]string{} // the latest output of each command
+	for _, d := range n.scenarioActions() {
+		step := d.step
+		lines := outputLines(step)
+		deciding := n.decidingLines(d, step, lines, earlier[step.Command])
+		earlier[step.Command] = lines
+		d.command = &film.Command{Text: printable.EscapeText(step.Command)}
+		d.command.Output, d.command.Deciding = shorten(lines, deciding)
+		if d.observes {
+			d.focus = n.namedIn(lines, deciding, d.at)
+			d.reason = n.explainOutput(step, lines)
+		}
+	}
+}
+
+// outputLines returns what the terminal showed for a step, without empty lines at its ends.
+func outputLines(step *runner.StepResult) []string {
+	text := strings.Join(step.TerminalOutput, "")
+	if len(step.TerminalOutput) == 0 { // the step has not ended
+		text = step.Stdout + step.Stderr
+	}
+	var lines []string
+	for line := range strings.Lines(strings.Trim(text, "\r\n")) {
+		lines = append(lines, layout.ExpandTabs(printable.EscapeText(strings.TrimRight(line, " \t\r\n"))))
+	}
+	return lines
+}
+
+// decidingLines returns the indexes of the lines that show the point of a step. It returns none rather than guess.
+func (n *narrator) decidingLines(d *draft, step *runner.StepResult, lines, earlier []string) []int {
+	for _, change := range n.run.Scenario.Stage.Steps {
+		if change.ID == d.id && change.Deciding != "" {
+			return linesWhere(lines, regexp.MustCompile(change.Deciding).MatchString) // the scenario has been validated
+		}
+	}
+	if pattern := n.expectedOutput(step); pattern != "" {
+		return linesMatching(lines, pattern)
+	}
+	if !d.observes {
+		return nil
+	}
+	if earlier != nil {
+		if changed := changedLines(lines, earlier); isSelective(changed, lines) {
+			return changed
+		}
+	}
+	troubled := n.troubledMachines(d.at)
+	naming := linesWhere(lines, func(line string) bool {
+		return slices.ContainsFunc(wordsOf(line), func(word string) bool { return slices.Contains(troubled, word) })
+	})
+	if step.ExitCode == 0 && isSelective(naming, lines) {
+		return naming
+	}
+	return nil
+}
+
+// expectedOutput returns the pattern that a step's output must match: its own, or that of a question's right choice.
+func (n *narrator) expectedOutput(step *runner.StepResult) string {
+	for _, written := range n.run.Scenario.Steps {
+		if written.Line == step.Line && written.Output != "" {
+			return written.Output
+		}
+	}
+	for _, q := range n.run.Scenario.Questions {
+		if q.BeforeStep == step.Name && len(q.ChoiceOutputPatterns) > 0 && q.Answer != nil {
+			return string(q.ChoiceOutputPatterns[*q.Answer-1])
+		}
+	}
+	return ""
+}
+
+// linesMatching returns the lines that the matches of a pattern cover. Of a match that spans many lines, only the first and
+// the last are what the pattern asks for.
+func linesMatching(lines []string, pattern string) []int {
+	const longestMatch = 3
+	re, err := regexp.Compile("(?m)" + pattern)
+	if err != nil {
+		return nil
+	}
+	text := strings.Join(lines, "\n") + "\n"
+	var found []int
+	for _, match := range re.FindAllStringIndex(text, -1) {
+		matched := strings.Trim(text[match[0]:match[1]], "\n")
+		if matched == "" {
+			continue
+		}
+		first := strings.Count(text[:match[0]+strings.Index(text[match[0]:], matched)], "\n")
+		final := first + strings.Count(matched, "\n")
+		for i := first; i <= final; i++ {
+			if i == first || i == final || final-first < longestMatch {
+				found = append(found, i)
+			}
+		}
+	}
+	return slices.Compact(found)
+}
+
+// agePattern matches the ages that kubectl and crictl print, which change from one call to the next.
+var agePattern = regexp.MustCompile(`\b(\d+[smhd])+\b|\b(\d+|About an?) (second|minute|hour)s? ago`)
+
+// changedLines returns the lines that an earlier output of the same command lacks, apart from ages and spacing.
+func changedLines(lines, earlier []string) []int {
+	normalize := func(line string) string {
+		return strings.Join(strings.Fields(agePattern.ReplaceAllString(line, "")), " ")
+	}
+	known := map[string]bool{"": true}
+	for _, line := range earlier {
+		known[normalize(line)] = true
+	}
+	return linesWhere(lines, func(line string) bool { return !known[normalize(line)] && !isTableHeader(line) })
+}
+
+func isTableHeader(line string) bool {
+	return line == strings.ToUpper(line) && strings.Contains(line, "  ")
+}
+
+// isSelective reports whether marking the chosen lines draws the eye to a few of them.
+func isSelective(chosen []int, lines []string) bool {
+	const most = 4
+	return len(chosen) > 0 && len(chosen) <= most && len(chosen) < len(lines)
+}
+
+func linesWhere(lines []string, fits func(string) bool) []int {
+	var indexes []int
+	for i, line := range lines {
+		if fits(line) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
+// wordsOf splits a line of output into words, of which the names of machines and pods are one each.
+func wordsOf(line string) []string {
+	return strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(` ,:/"=|`, r) })
+}
+
+// troubledMachines returns the machines that are not on, not Ready or cordoned.
+func (n *narrator) troubledMachines(t float64) []string {
+	var names []string
+	for _, m := range n.recording.Machines {
+		node := m.Node.At(t)
+		if !n.isOn(m.Name, t) || node.Unschedulable || node.Ready != "" && node.Ready != "True" {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// namedIn returns the machines and pods that some lines of output name, as Step.Focus lists them.
+func (n *narrator) namedIn(lines []string, indexes []int, t float64) []string {
+	var words []string
+	for _, i := range indexes {
+		words = append(words, wordsOf(lines[i])...)
+	}
+	focus := filter(words, func(word string) bool { return n.machines[word] != nil })
+	for i := range n.recording.Pods {
+		p := &n.recording.Pods[i]
+		if slices.Contains(words, p.Name) && (p.API.At(t).Status != "" || p.Runs.At(t).Containers > 0) {
+			focus = append(focus, podObject(p))
+		}
+	}
+	return distinct(focus, func(name string) string { return name })
+}
+
+// shorten leaves out the middle of a long output, except for the deciding lines, and returns their new indexes.
+func shorten(lines []string, deciding []int) (kept []string, marked []int) {
+	const longest, head, tail, mostMarked = 16, 5, 5, 8
+	if len(lines) <= longest {
+		return lines, deciding
+	}
+	deciding = deciding[:min(len(deciding), mostMarked)]
+	keep := func(i int) bool { return i < head || i >= len(lines)-tail || slices.Contains(deciding, i) }
+	for i := 0; i < len(lines); i++ {
+		end := i
+		for !keep(end) {
+			end++
+		}
+		if end-i > 1 {
+			kept = append(kept, fmt.Sprintf("[%d lines left out]", end-i))
+			i = end
+		}
+		if slices.Contains(deciding, i) {
+			marked = append(marked, len(kept))
+		}
+		kept = append(kept, lines[i])
+	}
+	return kept, marked
+}
+
+// explainOutput says what lies behind the output of a command that changes nothing, or returns "".
+func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string {
+	t := toSeconds(step.T)
+	if !n.runsProgram(step, "kubectl") {
+		return ""
+	}
+	if outage := n.apiOutage(t); outage != "" && (step.ExitCode != 0 || len(step.FailedCommands) > 0) {
+		return outage
+	}
+	words := wordsOf(strings.Join(lines, " "))
+	for i := range n.recording.Pods {
+		if p := &n.recording.Pods[i]; slices.Contains(words, p.Name) && p.Namespace != systemNamespace {
+			if text := n.explainPodStatus(p, t); text != "" {
+				return text
+			}
+		}
+	}
+	for _, m := range n.recording.Machines {
+		if slices.Contains(words, m.Name) && slices.Contains(words, "Ready") && m.Node.At(t).Ready == "True" && !n.isOn(m.Name, t) {
+			return "the API is out of date: " + m.Name + " is down"
+		}
+	}
+	return ""
+}
+
+// explainPodStatus says why the API reports a status that a pod does not really have or cannot leave, or returns "".
+func (n *narrator) explainPodStatus(p *film.Pod, t float64) string {
+	api, runs := p.API.At(t), p.Runs.At(t).Containers > 0
+	switch {
+	case api.Status == "Running" && !runs && !n.isOn(api.Node, t):
+		return fmt.Sprintf("only the kubelet updates that status, and %s is down", api.Node)
+	case api.Status == "Running" && !runs:
+		return fmt.Sprintf("the API is wrong: no container of %s runs on %s", p.Workload, api.Node)
+	case api.Status == "Terminating" && !n.isOn(api.Node, t):
+		return fmt.Sprintf("only the kubelet on %s could confirm that the pod has ended", api.Node)
+	case api.Status == "Pending" && api.Node == "" && len(n.active(film.Scheduler, t)) == 0:
+		return "no scheduler is active to choose a node"
+	}
+	return ""
+}
+
+// runsProgram reports whether a step of the scenario starts the given program.
+func (n *narrator) runsProgram(step *runner.StepResult, program string) bool {
+	for id := int(step.Event); id < len(n.trace) && n.timeOf(&n.trace[id]) <= n.endOf(step); id++ {
+		if n.trace[id].Object == "command/"+program {
+			return true
+		}
+	}
+	return false
+}

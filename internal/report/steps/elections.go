@@ -1,0 +1,167 @@
+package steps
+
+import (
+	"fmt"
+	"slices"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/sim"
+)
+
+// An election is how one member became the leader of etcd.
+type election struct {
+	winner     *member
+	term       uint64
+	at         float64
+	leaderless float64 // since when there was no leader with a quorum; equal to at if there still was one
+	quorate    float64 // since when an election could succeed
+
+	preVotes, preVoteResponses hop
+	votes, voteResponses       hop
+}
+
+// explainElections adds the steps of each election. Only the first in which a leader is lost is explained in detail.
+func (n *narrator) explainElections() {
+	explainedOne := false
+	for _, e := range n.events("BecameLeader") {
+		winner := n.memberNamed(nameOf(e.Object))
+		if winner == nil {
+			continue
+		}
+		el := n.newElection(winner, e)
+		n.addResult(el, e)
+		if !explainedOne && len(el.preVotes) > 0 && el.quorate <= el.leaderless && el.leaderless < el.at {
+			n.addTimeout(el)
+			n.addCampaign(el)
+			explainedOne = true
+		}
+	}
+}
+
+func (n *narrator) newElection(winner *member, e *sim.Event) *election {
+	el := &election{winner: winner, term: uint64(e.Count), at: n.timeOf(e)}
+	since := func(fits func(etcdStatus) bool) float64 {
+		for _, i := range intervalsWhere(n.etcd, n.recording.Length, fits) {
+			if i.from < el.at && el.at <= i.to+faultDelay/100 {
+				return i.from
+			}
+		}
+		return el.at
+	}
+	el.leaderless = since(func(s etcdStatus) bool { return s.leader == nil })
+	el.quorate = since(etcdStatus.hasQuorum)
+
+	const longestCampaign = 5 // seconds; with very slow links, the messages of an election are not shown
+	inTerm := func(m *film.Message) bool { return m.Term == el.term }
+	el.votes = n.sentBetween(el.at-longestCampaign, el.at, ofKind(film.RaftVote), sentBy(winner.endpoint), inTerm)
+	if len(el.votes) == 0 {
+		return el
+	}
+	asked := n.sentAt(el.votes)
+	el.voteResponses = n.sentBetween(asked, el.at, ofKind(film.RaftVoteResponse), sentTo(winner.endpoint))
+	if rounds := n.rounds(n.sentBetween(asked-longestCampaign, asked, ofKind(film.RaftPreVote), sentBy(winner.endpoint), inTerm)); rounds != nil {
+		el.preVotes = last(rounds)
+		el.preVoteResponses = n.sentBetween(n.sentAt(el.preVotes), asked, ofKind(film.RaftPreVoteResponse), sentTo(winner.endpoint))
+	}
+	return el
+}
+
+// addResult adds the step in which the winner becomes the leader.
+func (n *narrator) addResult(el *election, e *sim.Event) {
+	const settled = 3.0 // seconds in which the other members hear of the leader
+	status := n.etcd.At(el.at + shortestStep)
+	d := &draft{id: "elected", lens: film.LensRaft, importance: major, at: el.at, focus: []string{string(el.winner.endpoint)},
+		hops: []hop{el.preVotes, el.preVoteResponses, el.votes, el.voteResponses}}
+	d.lead = el.at - max(el.leaderless, el.quorate)
+	d.sentence = fmt.Sprintf("with %s votes of %s, %s becomes the leader of etcd", number(story.QuorumSize(status.voters)),
+		number(status.voters), el.winner.name())
+	without := duration(el.at - el.leaderless)
+	switch {
+	case status.voters == 1:
+		d.id = "etcd-up"
+		d.importance = minor
+		d.sentence = "etcd on " + el.winner.name() + " runs again"
+		d.reason = "as the only member, it elects itself"
+	case status.leader != el.winner:
+		d.importance = minor
+		d.sentence = el.winner.name() + " becomes a leader of etcd"
+	case el.quorate > el.leaderless:
+		d.id = "quorum-back"
+		d.sentence = fmt.Sprintf("etcd has a quorum again, and elects %s", el.winner.name())
+		d.reason = "nothing could be written for " + without
+	case len(el.votes) > 0 && len(el.preVotes) == 0 && el.at-el.leaderless < 0.1:
+		d.id = "handed-over"
+		d.importance = notable
+		d.sentence = "etcd's leader hands over to " + el.winner.name()
+		d.reason = "no timer has to run out, so writes hardly pause"
+	case el.leaderless < el.at:
+		d.reason = "nothing could be written for " + without
+	}
+	n.add(d, e)
+	n.markExplained(n.eventsBetween(el.at-settled, el.at+settled, "MemberReady", "QuorumRegained")...)
+}
+
+// addTimeout adds the step in which the followers wait for a leader that is gone.
+func (n *narrator) addTimeout(el *election) {
+	asking := n.sentBetween(el.leaderless, el.at, ofKind(film.RaftPreVote))
+	if len(asking) == 0 {
+		return
+	}
+	first := n.sentAt(asking)
+	d := &draft{id: "election/timers", lens: film.LensRaft, detail: true, importance: major,
+		sentence: "no heartbeat arrives, so the election timers of the followers run down",
+		reason:   "each has a random length, so that they rarely run out together"}
+	var lengths []string
+	for _, timer := range n.recording.Timers {
+		countdown := timer.Countdowns.At((el.leaderless + first) / 2)
+		m := n.memberNamed(memberName(timer.Owner))
+		if timer.Setting == "election-timeout" && countdown.Deadline > 0 && m != nil && m.roles.At(first-shortestStep).Role == "follower" {
+			lengths = append(lengths, duration(countdown.Deadline-countdown.Start)+" on "+m.name())
+			d.focus = append(d.focus, string(timer.Owner))
+		}
+	}
+	if len(lengths) > 1 && len(lengths) <= 4 {
+		d.reason = "their lengths are random: " + list(lengths)
+	}
+	n.addWait(d, el.leaderless, first)
+}
+
+// addCampaign adds the steps in which members ask for votes.
+func (n *narrator) addCampaign(el *election) {
+	newStep := func(id string, level importance, sentence, reason string) *draft {
+		return &draft{id: "election/" + id, lens: film.LensRaft, detail: true, importance: level, sentence: sentence, reason: reason}
+	}
+	earlier := n.rounds(n.sentBetween(el.leaderless, n.sentAt(el.preVotes)-shortestStep, ofKind(film.RaftPreVote)))
+	if len(earlier) > 0 && n.sentAt(el.preVotes)-n.sentAt(earlier[0]) > 0.01 {
+		loser := n.message(earlier[0][0]).Path[0]
+		d := newStep("first-try", notable, memberName(loser)+"'s timer runs out first, but it does not get enough votes",
+			n.whyNotElected(loser, n.sentAt(earlier[0])))
+		d.lead = n.sentAt(earlier[0]) - el.leaderless
+		n.addHops(d, n.where(earlier[0], sentBy(loser)))
+	}
+	preVote := newStep("pre-vote", major, el.winner.name()+"'s timer runs out, and it asks whether it could win",
+		"this pre-vote keeps a member that is cut off from disturbing the others")
+	preVote.lead = n.sentAt(el.preVotes) - el.leaderless
+	n.addHops(preVote, el.preVotes)
+	n.addHops(newStep("vote", major, fmt.Sprintf("%s begins term %d, and asks for votes", el.winner.name(), el.term),
+		"a member votes only once in a term, so no two can win it"), el.preVotes, el.preVoteResponses, el.votes)
+}
+
+// whyNotElected says why a member's pre-vote at time t failed, or returns "" if the recording does not show it.
+func (n *narrator) whyNotElected(candidate film.Endpoint, t float64) string {
+	const answered = 0.05 // seconds
+	own := n.memberNamed(memberName(candidate)).raft.At(t)
+	others := filter(n.members, func(m *member) bool { return m.endpoint != candidate && m.votes(t) && n.isUp(m, t) })
+	responses := n.sentBetween(t, t+answered, ofKind(film.RaftPreVoteResponse), sentTo(candidate))
+	switch {
+	case len(n.where(responses, func(m *film.Message) bool { return m.Failed })) > 0 &&
+		slices.ContainsFunc(others, func(m *member) bool { return m.raft.At(t).Last > own.Last }):
+		return "a member refuses a candidate whose log is shorter than its own"
+	case len(responses) == 0 && slices.ContainsFunc(others, func(m *member) bool {
+		return m.roles.At(t).Role == "follower" && !n.isCut(m.endpoint.Machine(), candidate.Machine(), t)
+	}):
+		return "a follower ignores candidates for one election-timeout after the last heartbeat"
+	}
+	return ""
+}

@@ -1,0 +1,156 @@
+package steps
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/sim"
+)
+
+// A simpleEvent says how to explain events that need no other data. word gets the first event, and the names of the objects or
+// pods of all events that share the step, with their number.
+type simpleEvent struct {
+	reason     string
+	kind       string // the first part of the step's ID
+	lens       film.Lens
+	importance importance
+	word       func(e *sim.Event, subject string, count int) (sentence, reason string)
+}
+
+var simpleEvents = []simpleEvent{
+	{"EvictionRefused", "eviction-refused", film.LensWrite, major, func(e *sim.Event, pods string, _ int) (string, string) {
+		sentence := fmt.Sprintf("the PodDisruptionBudget %s blocks the eviction of %s", nameOf(e.Related), pods)
+		if e.Count > e.Total {
+			return sentence, "the eviction just before has used up what it allows"
+		}
+		return sentence, inflect(int(e.Total), "it requires {n} healthy {pod|pods}, and counts %s", number(int(e.Count)))
+	}},
+	{"DetachWaits", "volume-stuck", film.LensHeartbeats, major, func(e *sim.Event, _ string, count int) (string, string) {
+		return inflect(count, "{a volume stays|{n} volumes stay} attached to %s", nameOf(e.Related)),
+			fmt.Sprintf("the controller manager waits up to %s for its kubelet to unmount it", duration(e.Wait.Seconds()))
+	}},
+	{"ForceDetach", "volume-detached", film.LensHeartbeats, major, func(e *sim.Event, _ string, count int) (string, string) {
+		return inflect(count, "{the volume is|{n} volumes are} detached from %s by force", nameOf(e.Related)),
+			fmt.Sprintf("its kubelet has not answered for %s (%s)", duration(e.Wait.Seconds()), e.Setting)
+	}},
+	{"FailedAttachVolume", "volume-wait", film.LensHeartbeats, notable, func(_ *sim.Event, pods string, count int) (string, string) {
+		return inflect(count, "%s {waits for its volume|wait for their volumes}", pods),
+			"a ReadWriteOnce volume can be attached to only one node"
+	}},
+	{"SuccessfulAttachVolume", "volume-attached", film.LensWrite, minor, func(_ *sim.Event, pods string, count int) (string, string) {
+		return inflect(count, "%s {gets its volume|get their volumes}", pods), ""
+	}},
+	{"DeletionByPodGC", "collected", film.LensHeartbeats, major, func(e *sim.Event, pods string, _ int) (string, string) {
+		return "the controller manager removes " + pods + " without asking a kubelet", e.Message
+	}},
+	{"FullDisruption", "evictions-stop", film.LensHeartbeats, major, func(*sim.Event, string, int) (string, string) {
+		return "the controller manager stops all evictions", "when every node is NotReady, the fault is probably not in the nodes"
+	}},
+	{"Failed", "cannot-start", film.LensWrite, major, func(e *sim.Event, pods string, _ int) (string, string) {
+		return pods + " cannot start", e.Message
+	}},
+	{"Unhealthy", "unhealthy", film.LensTraffic, notable, func(e *sim.Event, pods string, count int) (string, string) {
+		return inflect(count, "%s {fails its|fail their} %s probe", pods, strings.ToLower(e.How)), e.Message
+	}},
+	{"Evicted", "kubelet-evicts", film.LensHeartbeats, major, func(e *sim.Event, pods string, _ int) (string, string) {
+		return "the kubelet evicts " + pods, e.Message
+	}},
+	{"Preempted", "preempted", film.LensWrite, major, func(_ *sim.Event, pods string, _ int) (string, string) {
+		return "the scheduler preempts " + pods, "a pod with a higher priority needs the room"
+	}},
+	{"Completed", "completed", film.LensWrite, minor, func(_ *sim.Event, jobs string, count int) (string, string) {
+		return inflect(count, "the {Job|Jobs} %s {is|are} complete", jobs), ""
+	}},
+	{"MemberFailed", "etcd-fails", film.LensRaft, major, func(e *sim.Event, members string, _ int) (string, string) {
+		return "etcd cannot run on " + members, "its error is: " + e.Message
+	}},
+	{"ClusterIDMismatch", "cluster-id-mismatch", film.LensRaft, major, func(*sim.Event, string, int) (string, string) {
+		return "members of etcd reject each other's messages", "they have different cluster IDs, so they belong to different clusters"
+	}},
+	{"AlarmRaised", "etcd-full", film.LensRaft, major, func(e *sim.Event, _ string, _ int) (string, string) {
+		return "etcd raises an alarm, and rejects writes", e.Message
+	}},
+}
+
+// explainSimpleEvents adds the steps of simpleEvents. An event that keeps recurring, as a retry does, gets one step.
+func (n *narrator) explainSimpleEvents() {
+	const recurring = 330.0 // seconds; a little more than the longest backoff of a kubelet
+	for _, simple := range simpleEvents {
+		for _, all := range groupAcrossActions(n.events(simple.reason), recurring, n.timeAndWorkload) {
+			first := all[0]
+			events := filter(all, func(e *sim.Event) bool { return n.timeOf(e)-n.timeOf(first) < podWindow })
+			d := &draft{id: simple.kind, lens: simple.lens, importance: simple.importance, at: n.timeOf(last(events))}
+			names := objectNames(events)
+			subject := list(names)
+			if pods := n.podsOf(events); len(pods) > 0 {
+				d = newPodStep(simple.kind, pods, simple.importance, d.at)
+				d.lens = simple.lens
+				subject = podList(pods, "")
+			} else if kindOf(first.Object) == "pod" { // a static pod
+				d.importance = minor
+			}
+			if kindOf(first.Related) == "node" {
+				d.focus = append(d.focus, nameOf(first.Related))
+			}
+			if first.Since != 0 {
+				d.lead = first.Wait.Seconds()
+			}
+			d.sentence, d.reason = simple.word(first, subject, len(names))
+			n.add(d, all...)
+		}
+	}
+}
+
+// timeAndWorkload returns the time of an event, and the workload of its pod or else its variant.
+func (n *narrator) timeAndWorkload(e *sim.Event) (float64, string) {
+	if pods := n.podsOf([]*sim.Event{e}); len(pods) > 0 {
+		return n.timeOf(e), pods[0].TopLevelWorkload() + "/" + e.How
+	}
+	return n.timeOf(e), e.How
+}
+
+// explainRemainingEvents adds a step for each of the author's notes, and for each entry of the story's timeline that has events
+// which no draft accounts for. It uses the timeline's own words.
+func (n *narrator) explainRemainingEvents() {
+	for _, entry := range story.BuildTimeline(n.run) {
+		if entry.IsNote {
+			n.add(&draft{id: "note", importance: major, at: toSeconds(entry.T), sentence: entry.Lines[0].Text})
+		}
+		events := entry.Events()
+		if entry.Act || len(events) == 0 || slices.ContainsFunc(events, func(e *sim.Event) bool { return n.explained[*e] }) {
+			continue
+		}
+		e := events[0]
+		d := &draft{id: "event/" + slug(e.Reason), lens: lensOfEvent(e), importance: notable, at: n.timeOf(e),
+			sentence: entry.Lines[0].Text}
+		if entry.Who != "" && !strings.Contains(d.sentence, entry.Who) {
+			d.sentence = entry.Who + ": " + d.sentence
+		}
+		if len(entry.Lines) > 1 {
+			d.reason = entry.Lines[1].Text
+		}
+		if pods := n.podsOf(events); len(pods) > 0 {
+			d.focus = podFocus(pods)
+		} else if machine := cmp.Or(e.Machine, entry.Who); n.machines[machine] != nil && e.Component != film.ControllerManager {
+			d.focus = []string{machine}
+		}
+		n.add(d, events...)
+	}
+}
+
+// lensOfEvent returns the lens to which the object of an event belongs.
+func lensOfEvent(e *sim.Event) film.Lens {
+	switch kindOf(e.Object) {
+	case "etcdmember":
+		return film.LensRaft
+	case "lease":
+		return film.LensLeases
+	case "node", "controller":
+		return film.LensHeartbeats
+	}
+	return film.LensWrite
+}

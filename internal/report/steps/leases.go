@@ -1,0 +1,119 @@
+package steps
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+	"ksim/sim"
+)
+
+// leaderElected lists the components of which only the holder of a Lease is active.
+var leaderElected = []string{film.ControllerManager, film.Scheduler}
+
+func leaseOf(component string) string { return "lease/kube-system/" + component }
+
+// explainLeases adds steps for controller managers and schedulers that take over or give up.
+func (n *narrator) explainLeases() {
+	const together = 8.0 // seconds; the two components poll their Leases independently
+	events := filter(n.events("LeaderElection"), func(e *sim.Event) bool { return slices.Contains(leaderElected, e.Component) })
+	for _, all := range n.groupEvents(events, together) {
+		// The controller manager decides the step's moment, because its work is what the following steps show.
+		main := all[max(slices.IndexFunc(all, func(e *sim.Event) bool { return e.Component == film.ControllerManager }), 0)]
+		told := filter(all, func(e *sim.Event) bool { return e.T <= main.T })
+		d := &draft{lens: film.LensLeases, importance: major, at: n.timeOf(main)}
+		for _, e := range told {
+			d.focus = append(d.focus, endpoints(e.Component, nameOf(e.Related))...)
+		}
+		if main.How == "NotRenewed" || main.How == "Overtaken" {
+			n.describeStepDown(d, main, told)
+		} else {
+			n.describeTakeover(d, main, told)
+		}
+		d.id += "/" + strings.TrimPrefix(main.Component, "kube-")
+		n.add(d, told...)
+
+		for _, e := range filter(all, func(e *sim.Event) bool { return e.T > main.T }) {
+			n.add(&draft{id: d.kind() + "/" + strings.TrimPrefix(e.Component, "kube-"), lens: film.LensLeases, importance: minor,
+				at: n.timeOf(e), focus: endpoints(e.Component, nameOf(e.Related)),
+				sentence: instanceList([]*sim.Event{e}) + " " + leaseChange(e, 1),
+				reason:   "each component has a Lease of its own"}, e)
+		}
+	}
+}
+
+// instanceList names the components that events of leader election are about, as in "the scheduler on cp-1".
+func instanceList(events []*sim.Event) string {
+	var parts []string
+	for _, machine := range distinct(events, func(e *sim.Event) string { return nameOf(e.Related) }) {
+		own := filter(events, func(e *sim.Event) bool { return nameOf(e.Related) == machine })
+		names := distinct(own, func(e *sim.Event) string { return "the " + componentName(e.Component) })
+		slices.Sort(names)
+		parts = append(parts, list(names)+" on "+machine)
+	}
+	return list(parts)
+}
+
+// leaseChange returns the predicate for an event of leader election that happened to count components.
+func leaseChange(e *sim.Event, count int) string {
+	switch {
+	case e.How == "NotRenewed" || e.How == "Overtaken":
+		return inflect(count, "{stops|stop} working")
+	case e.How == "Expired" && e.Name != nameOf(e.Related):
+		return inflect(count, "{takes|take} over")
+	}
+	return inflect(count, "{becomes|become} active")
+}
+
+func (n *narrator) describeStepDown(d *draft, main *sim.Event, events []*sim.Event) {
+	d.id = "gives-up"
+	d.sentence = instanceList(events) + " " + leaseChange(main, len(events))
+	d.reason = inflect(len(events), "{it has|they have} failed to renew {its Lease|their Leases} for %s (%s)",
+		duration(main.Wait.Seconds()), main.Setting)
+	d.lead = main.Wait.Seconds()
+	if main.How == "NotRenewed" {
+		d.importance = notable
+	}
+}
+
+func (n *narrator) describeTakeover(d *draft, main *sim.Event, events []*sim.Event) {
+	d.id = "takeover"
+	d.sentence = instanceList(events) + " " + leaseChange(main, len(events))
+	if write := n.event(main.Cause); write != nil && isAPIWrite(write) {
+		d.hops = []hop{n.requestFor(write)}
+	}
+	switch {
+	case main.How == "Released":
+		d.importance = notable
+		d.reason = "the last holder released the Lease when it stopped, so there is no wait"
+	case main.How != "Expired":
+		d.importance = minor
+	case main.Name == nameOf(main.Related):
+		d.importance = notable
+		d.lead = main.Wait.Seconds()
+		d.reason = fmt.Sprintf("a restarted process must first wait %s for its own old Lease to expire (%s)",
+			duration(main.Wait.Seconds()), main.Setting)
+	default:
+		d.lead = main.Wait.Seconds()
+		d.reason = fmt.Sprintf("%s has not renewed the Lease for %s (%s)", main.Name, duration(main.Wait.Seconds()), main.Setting)
+		n.addLeaseWait(main)
+	}
+}
+
+// addLeaseWait adds the step before a takeover, in which the Lease still names an instance that does not work.
+func (n *narrator) addLeaseWait(takeover *sim.Event) {
+	to := n.timeOf(takeover)
+	from := to - takeover.Wait.Seconds()
+	for _, t := range []float64{from + takeover.Wait.Seconds()/20, to - faultDelay} {
+		if len(n.active(takeover.Component, t)) > 0 || !n.stateOf(takeover.Name, takeover.Component, t).HoldsLease {
+			return
+		}
+	}
+	name := componentName(takeover.Component)
+	n.addWait(&draft{id: "lease-wait/" + strings.TrimPrefix(takeover.Component, "kube-"), lens: film.LensLeases, detail: true,
+		importance: major, focus: endpoints(takeover.Component, takeover.Name, nameOf(takeover.Related)),
+		sentence: fmt.Sprintf("no %s is working, but the Lease still names %s", name, takeover.Name),
+		reason:   fmt.Sprintf("a standby waits until it has seen no renewal for %s", duration(takeover.Wait.Seconds()))},
+		from, to)
+}

@@ -1,0 +1,126 @@
+package steps
+
+import (
+	"cmp"
+	"slices"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+)
+
+// The number of steps in a lesson. It has fewer only if the run has, and more only if its questions and its author require them.
+const (
+	MinLessonSteps = 4
+	MaxLessonSteps = 7
+)
+
+// Lesson is a run told in a few steps, with the places of its questions.
+type Lesson struct {
+	Steps     []film.Step
+	Questions []Placement // one for each question, in the order in which they were given
+}
+
+// Placement says where a question belongs in a lesson. Both fields are indexes into Lesson.Steps.
+type Placement struct {
+	Before int // the question is asked before this step plays
+	Answer int // this step shows the answer; it is never less than Before
+}
+
+// NewLesson chooses the steps that teach a run: the actions, what answers each question, and what leads there. The questions
+// must be those of the run's scenario. One whose step did not run is placed at the first step.
+func NewLesson(run *story.RunRecord, questions ...*scenario.Question) *Lesson {
+	n := narrate(run, "")
+	chosen := n.chooseLesson(nil)
+	lesson := &Lesson{Steps: n.shoot(chosen)}
+	for _, q := range questions {
+		var place Placement
+		for _, a := range n.answers {
+			if a.question.BeforeStep == q.BeforeStep && a.question.Ask == q.Ask {
+				place = Placement{Before: slices.Index(chosen, a.asked), Answer: slices.Index(chosen, a.step)}
+			}
+		}
+		lesson.Questions = append(lesson.Questions, place)
+	}
+	return lesson
+}
+
+// chooseLesson returns the drafts of the lesson, in order. bonus, which may be nil, adds to the worth of a step.
+func (n *narrator) chooseLesson(bonus func(*draft) int) []*draft {
+	chosen := map[*draft]bool{}
+	for _, d := range n.drafts {
+		if d.required {
+			chosen[d] = true
+		}
+	}
+	for _, a := range n.answers {
+		if a.step.excluded {
+			a.step = n.latestStepBy(a, n.drafts)
+		}
+		chosen[a.asked] = true
+		chosen[a.step] = true
+	}
+
+	candidates := filter(n.drafts, func(d *draft) bool { return !chosen[d] && !d.excluded })
+	worth := n.worthInLesson(candidates)
+	if bonus != nil {
+		for _, d := range candidates {
+			worth[d] += bonus(d)
+		}
+	}
+	slices.SortStableFunc(candidates, func(a, b *draft) int { return cmp.Compare(worth[b], worth[a]) })
+	for _, d := range candidates {
+		if worth[d] < worthShowing && len(chosen) >= MinLessonSteps {
+			break
+		}
+		// No effect is shown without the action before it.
+		needed := filter([]*draft{d, n.changeBefore(d)}, func(d *draft) bool { return d != nil && !chosen[d] && !d.excluded })
+		if len(chosen)+len(needed) <= MaxLessonSteps {
+			for _, d := range needed {
+				chosen[d] = true
+			}
+		}
+	}
+	return filter(n.drafts, func(d *draft) bool { return chosen[d] })
+}
+
+// worthShowing is the least worth of a step that a lesson has although it has enough steps.
+const worthShowing = 50
+
+// worthInLesson rates the steps that a lesson may have. The numbers are heuristics, from reading the lessons of the course.
+func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
+	end := n.recording.Length
+	if len(n.answers) > 0 {
+		end = slices.MaxFunc(n.answers, func(a, b *answer) int { return cmp.Compare(a.step.at, b.step.at) }).step.at
+	}
+	worth := n.worthOfSteps(filter(n.drafts, func(d *draft) bool { return !d.action && !d.detail && d.importance > minor }))
+	for _, d := range candidates {
+		switch {
+		case d.action && !d.observes && d.at < end:
+			worth[d] = 100 // what the answers follow from
+		case d.observes && len(d.command.Deciding) > 0:
+			worth[d] = 72
+		case d.action:
+			worth[d] = 62
+		case d.opening && d.lens == n.lens:
+			worth[d] = 64
+		case d.detail && d.lens == n.lens:
+			worth[d] = 20*int(d.importance) + 14
+		}
+		if d.at > n.nextChange(end) || d.at >= end && d.action && !d.observes {
+			worth[d] -= 15 // it follows the last answer
+		}
+	}
+	return worth
+}
+
+// changeBefore returns the latest action before a step that changes something, or nil.
+func (n *narrator) changeBefore(d *draft) *draft {
+	var latest *draft
+	for _, other := range n.drafts {
+		if other.at < d.at && other.action && !other.observes && (!d.action || d.observes) {
+			latest = other
+		}
+	}
+	return latest
+}

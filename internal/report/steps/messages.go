@@ -1,0 +1,154 @@
+package steps
+
+import (
+	"slices"
+	"sort"
+
+	"ksim/internal/report/film"
+	"ksim/sim"
+)
+
+// A hop lists messages that travel together, as indexes into Recording.Messages. It is empty if they were not recorded.
+type hop []int
+
+// A messageFilter selects messages.
+type messageFilter func(*film.Message) bool
+
+func ofKind(kind film.MessageKind) messageFilter {
+	return func(m *film.Message) bool { return m.Kind == kind }
+}
+
+func sentBy(sender film.Endpoint) messageFilter {
+	return func(m *film.Message) bool { return m.Path[0] == sender }
+}
+
+func sentTo(receiver film.Endpoint) messageFilter {
+	return func(m *film.Message) bool { return last(m.Path) == receiver }
+}
+
+func about(object string) messageFilter {
+	return func(m *film.Message) bool { return m.Object == object }
+}
+
+func (n *narrator) message(index int) *film.Message { return &n.recording.Messages[index] }
+
+// where returns the messages of a hop that pass all filters.
+func (n *narrator) where(h hop, filters ...messageFilter) hop {
+	return filter(h, func(index int) bool { return passes(n.message(index), filters) })
+}
+
+func passes(m *film.Message, filters []messageFilter) bool {
+	return !slices.ContainsFunc(filters, func(fits messageFilter) bool { return !fits(m) })
+}
+
+// sentBetween returns the messages of an interval that pass all filters.
+func (n *narrator) sentBetween(from, to float64, filters ...messageFilter) hop {
+	all := n.recording.Messages
+	var found hop
+	for i := sort.Search(len(all), func(i int) bool { return all[i].Sent >= from }); i < len(all) && all[i].Sent <= to; i++ {
+		if passes(&all[i], filters) {
+			found = append(found, i)
+		}
+	}
+	return found
+}
+
+func firstOf(h hop) hop { return h[:min(len(h), 1)] }
+
+func lastOf(h hop) hop { return h[max(len(h)-1, 0):] }
+
+// firstPerLink keeps the first message from each sender to each receiver.
+func (n *narrator) firstPerLink(h hop) hop {
+	seen := map[[2]film.Endpoint]bool{}
+	return filter(h, func(index int) bool {
+		path := n.message(index).Path
+		link := [2]film.Endpoint{path[0], last(path)}
+		isFirst := !seen[link]
+		seen[link] = true
+		return isFirst
+	})
+}
+
+// rounds splits messages into those that were sent at the same moment, such as a leader's heartbeats to all followers.
+func (n *narrator) rounds(h hop) []hop {
+	const sameMoment = 0.005
+	var all []hop
+	for _, index := range h {
+		if len(all) == 0 || n.message(index).Sent-n.message(last(all)[0]).Sent > sameMoment {
+			all = append(all, nil)
+		}
+		all[len(all)-1] = append(last(all), index)
+	}
+	return all
+}
+
+// responseTo returns the response to a request, if there is one.
+func (n *narrator) responseTo(request hop) hop {
+	const longest = 65 // seconds; an API server gives up after 60
+	if len(request) == 0 || n.message(request[0]).Exchange == 0 {
+		return nil
+	}
+	asked := n.message(request[0])
+	all := n.recording.Messages
+	for i := request[0] + 1; i < len(all) && all[i].Sent < asked.Sent+longest; i++ {
+		if all[i].Exchange == asked.Exchange && all[i].Kind != asked.Kind && all[i].Kind != film.WatchEvent {
+			return hop{i}
+		}
+	}
+	return nil
+}
+
+// requestFor returns the request that made a write to the API. write may be nil.
+func (n *narrator) requestFor(write *sim.Event) hop {
+	if write == nil {
+		return nil
+	}
+	return firstOf(n.where(n.carriers[write.Seq], ofKind(film.APIRequest)))
+}
+
+// notification returns the watch event by which a component learned of a write to the API. write may be nil.
+func (n *narrator) notification(write *sim.Event, machine, component string) hop {
+	if write == nil {
+		return nil
+	}
+	return firstOf(n.where(n.carriers[write.Seq], ofKind(film.WatchEvent), sentTo(film.NewEndpoint(machine, component))))
+}
+
+// reaction returns the hops behind a component's write: the watch event that set it off, if any, and its request.
+func (n *narrator) reaction(write *sim.Event) []hop {
+	if write == nil {
+		return nil
+	}
+	return []hop{n.notification(n.event(write.Cause), write.Machine, write.Component), n.requestFor(write)}
+}
+
+// sentAt returns when the first message of a hop was sent. The hop must not be empty.
+func (n *narrator) sentAt(h hop) float64 { return n.message(h[0]).Sent }
+
+// endsOf returns the senders and receivers of the hops, as Step.Focus lists them.
+func (n *narrator) endsOf(hops ...hop) []string {
+	var ends []film.Endpoint
+	for _, index := range slices.Concat(hops...) {
+		ends = append(ends, n.message(index).Path[0], last(n.message(index).Path))
+	}
+	return distinct(ends, func(e film.Endpoint) string {
+		if kindOf(e.Name()) == "pod" {
+			return e.Name()
+		}
+		return string(e)
+	})
+}
+
+// addHops adds a draft whose sentence is about its last hop. It adds nothing if that hop was not recorded.
+func (n *narrator) addHops(d *draft, hops ...hop) {
+	if len(last(hops)) == 0 {
+		return
+	}
+	d.hops = hops
+	d.inFlight = true
+	d.at = roundTime(n.sentAt(last(hops)) + shortestStep)
+	if d.focus == nil {
+		d.focus = n.endsOf(last(hops))
+	}
+	n.add(d)
+}

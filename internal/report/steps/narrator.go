@@ -1,0 +1,326 @@
+package steps
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/sim"
+)
+
+// A narrator collects the drafts of one run. Its times are those of package film: seconds since the scenario started.
+type narrator struct {
+	run       *story.RunRecord
+	recording *film.Recording
+	machines  map[string]*film.Machine
+	members   []*member
+	etcd      film.Series[etcdStatus]
+	pods      []*story.PodLifecycle // without static pods and those of health checks
+
+	trace     []sim.Event             // all events; the event with ID i has index i-1
+	writes    map[string][]*sim.Event // the API writes since the scenario started, by object
+	carriers  map[sim.EventID][]int   // for each such write, the indexes of the messages that carry it
+	reported  []*sim.Event            // the events that the story's timeline reports
+	explained map[sim.Event]bool      // those of them that a draft accounts for
+
+	drafts  []*draft
+	changes []float64 // when the actions begin that change something, in order
+	answers []*answer // in the order in which the questions are asked
+	lens    film.Lens // the main lens
+}
+
+func newNarrator(run *story.RunRecord) *narrator {
+	n := &narrator{
+		run:       run,
+		recording: run.Recording,
+		machines:  map[string]*film.Machine{},
+		trace:     run.FullTrace.Events(),
+		writes:    map[string][]*sim.Event{},
+		carriers:  map[sim.EventID][]int{},
+		reported:  story.ReportedEvents(run),
+		explained: map[sim.Event]bool{},
+	}
+	for i := range n.recording.Machines {
+		m := &n.recording.Machines[i]
+		n.machines[m.Name] = m
+	}
+	for i := range n.trace {
+		if e := &n.trace[i]; e.T >= run.Start && isAPIWrite(e) {
+			n.writes[e.Object] = append(n.writes[e.Object], e)
+		}
+	}
+	for i := range n.recording.Messages {
+		if id := sim.EventID(n.message(i).Event); id != 0 {
+			n.carriers[id] = append(n.carriers[id], i)
+		}
+	}
+	for _, p := range run.Pods {
+		if kindOf(p.Owner) != "node" && !p.IsHealthCheck() {
+			n.pods = append(n.pods, p)
+		}
+	}
+	n.members = membersOf(n.recording)
+	n.etcd = n.etcdHistory()
+	return n
+}
+
+// isAPIWrite reports whether an event is a write to the API, other than that of an Event object.
+func isAPIWrite(e *sim.Event) bool {
+	switch e.Reason {
+	case "Created": // a kubelet gives this reason for containers
+		return kindOf(e.Object) != "event" && e.Component != film.Kubelet
+	case "Updated", "Patched", "Deleted", "MarkedForDeletion":
+		return kindOf(e.Object) != "event"
+	}
+	return false
+}
+
+// add adds a draft, which accounts for the given events.
+func (n *narrator) add(d *draft, events ...*sim.Event) {
+	n.drafts = append(n.drafts, d)
+	n.markExplained(events...)
+}
+
+func (n *narrator) markExplained(events ...*sim.Event) {
+	for _, e := range events {
+		n.explained[*e] = true
+	}
+}
+
+// events returns the reported events with one of the given reasons that no draft accounts for yet.
+func (n *narrator) events(reasons ...string) []*sim.Event {
+	return filter(n.reported, func(e *sim.Event) bool { return slices.Contains(reasons, e.Reason) && !n.explained[*e] })
+}
+
+// eventsBetween is like events, but only for an interval.
+func (n *narrator) eventsBetween(from, to float64, reasons ...string) []*sim.Event {
+	return filter(n.events(reasons...), func(e *sim.Event) bool { return n.timeOf(e) >= from && n.timeOf(e) <= to })
+}
+
+// event returns the event with the given ID, or nil for ID 0.
+func (n *narrator) event(id sim.EventID) *sim.Event {
+	if id == 0 {
+		return nil
+	}
+	return &n.trace[id-1]
+}
+
+// writeNear returns the write to an object that fits and was made within a second of t, or nil.
+func (n *narrator) writeNear(object string, t float64, fits func(*sim.Event) bool) *sim.Event {
+	for _, e := range n.writes[object] {
+		if math.Abs(n.timeOf(e)-t) < 1 && fits(e) {
+			return e
+		}
+	}
+	return nil
+}
+
+// seconds converts a time of the trace. A time that never came becomes one after the end of the run.
+func (n *narrator) seconds(t sim.Time) float64 { return toSeconds(t.Sub(n.run.Start)) }
+
+func (n *narrator) timeOf(e *sim.Event) float64 { return n.seconds(e.T) }
+
+func toSeconds(d time.Duration) float64 { return roundTime(d.Seconds()) }
+
+func toDuration(seconds float64) time.Duration {
+	return time.Duration(math.Round(seconds*1e6)) * time.Microsecond
+}
+
+// roundTime rounds to the microsecond, as all times of package film are.
+func roundTime(seconds float64) float64 { return math.Round(seconds*1e6) / 1e6 }
+
+// nextChange returns when the first action after t begins that changes something, or else the end of the run.
+func (n *narrator) nextChange(t float64) float64 {
+	for _, at := range n.changes {
+		if at > t {
+			return at
+		}
+	}
+	return n.recording.Length
+}
+
+// addWait adds a draft whose sentence is true throughout a wait. It is placed early in the wait, and before the next action.
+func (n *narrator) addWait(d *draft, from, to float64) {
+	to = min(to, n.recording.Length)
+	d.at = from + (to-from)/2
+	for _, other := range n.drafts {
+		if other.action && other.at > from+(to-from)/20 {
+			d.at = min(d.at, from+(other.at-from)*3/4)
+		}
+	}
+	d.at = roundTime(d.at)
+	d.lead = d.at - from
+	d.hold = to - d.at
+	d.until = to
+	n.add(d)
+}
+
+// group splits items that are in order of time into those that one step can tell: they have the same key, follow each other
+// within the window, and no action comes between them.
+func group[T any](n *narrator, items []T, window float64, timeAndKey func(T) (float64, string)) [][]T {
+	return splitIntoGroups(items, timeAndKey, func(previous, t float64) bool { return t-previous <= window && t <= n.nextChange(previous) })
+}
+
+// splitIntoGroups adds each item to the latest group with its key if it follows that group's last item, and otherwise to a new one.
+func splitIntoGroups[T any](items []T, timeAndKey func(T) (float64, string), follows func(previous, t float64) bool) [][]T {
+	type openGroup struct {
+		index int
+		last  float64
+	}
+	var groups [][]T
+	open := map[string]*openGroup{}
+	for _, item := range items {
+		t, key := timeAndKey(item)
+		g := open[key]
+		if g == nil || !follows(g.last, t) {
+			g = &openGroup{index: len(groups)}
+			open[key] = g
+			groups = append(groups, nil)
+		}
+		g.last = t
+		groups[g.index] = append(groups[g.index], item)
+	}
+	return groups
+}
+
+// groupEvents groups events with the same reason and variant.
+func (n *narrator) groupEvents(events []*sim.Event, window float64) [][]*sim.Event {
+	return group(n, events, window, func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Reason + "/" + e.How })
+}
+
+func (n *narrator) isOn(machine string, t float64) bool {
+	m := n.machines[machine]
+	return m != nil && m.Power.At(t) == film.PowerOn
+}
+
+// stateOf returns the state of a component, which is the zero value if the machine never had it.
+func (n *narrator) stateOf(machine, component string, t float64) film.ComponentState {
+	if c := n.component(machine, component); c != nil {
+		return c.States.At(t)
+	}
+	return film.ComponentState{}
+}
+
+func (n *narrator) component(machine, name string) *film.Component {
+	m := n.machines[machine]
+	if m == nil {
+		return nil
+	}
+	for i := range m.Components {
+		if m.Components[i].Name == name {
+			return &m.Components[i]
+		}
+	}
+	return nil
+}
+
+// runs reports whether a component runs on a machine, and is not frozen.
+func (n *narrator) runs(machine, component string, t float64) bool {
+	state := n.stateOf(machine, component, t)
+	return n.isOn(machine, t) && state.Running && !state.Frozen
+}
+
+// machinesRunning returns the machines on which a component runs.
+func (n *narrator) machinesRunning(component string, t float64) []string {
+	var names []string
+	for _, m := range n.recording.Machines {
+		if n.runs(m.Name, component, t) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// active returns the machines whose controller manager or scheduler is doing its work.
+func (n *narrator) active(component string, t float64) []string {
+	return filter(n.machinesRunning(component, t), func(m string) bool { return n.stateOf(m, component, t).Active })
+}
+
+// nodeAt returns what the API says about a machine.
+func (n *narrator) nodeAt(machine string, t float64) film.Node {
+	if m := n.machines[machine]; m != nil {
+		return m.Node.At(t)
+	}
+	return film.Node{}
+}
+
+// isCut reports whether packets are lost in either direction between two machines.
+func (n *narrator) isCut(a, b string, t float64) bool {
+	return slices.ContainsFunc(n.recording.Cuts, func(c film.Cut) bool {
+		between := c.From == a && c.To == b || c.From == b && c.To == a
+		return between && c.Begin <= t && (c.End == 0 || t < c.End)
+	})
+}
+
+// apiOutage says why no client can use the API at time t, or returns "" if no reason is known.
+func (n *narrator) apiOutage(t float64) string {
+	if len(n.machinesRunning(film.APIServer, t)) == 0 {
+		return "no API server is running"
+	}
+	if status := n.etcd.At(t); status.up == 0 {
+		return "etcd is not running"
+	} else if !status.hasQuorum() {
+		return "etcd has no quorum"
+	}
+	var balancers []string
+	for _, m := range n.recording.Machines {
+		if slices.Equal(m.Roles, []film.Role{film.RoleBalancer}) {
+			balancers = append(balancers, m.Name)
+		}
+	}
+	if len(balancers) > 0 && !slices.ContainsFunc(balancers, func(m string) bool { return n.isOn(m, t) }) {
+		return "the load balancer is down"
+	}
+	return ""
+}
+
+// kindOf returns the kind in the trace's name of an object, such as pod for pod/default/web-1.
+func kindOf(object string) string {
+	kind, _, _ := strings.Cut(object, "/")
+	return kind
+}
+
+// nameOf returns the last part of the trace's name of an object.
+func nameOf(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
+
+func filter[T any](all []T, fits func(T) bool) []T {
+	var some []T
+	for _, item := range all {
+		if fits(item) {
+			some = append(some, item)
+		}
+	}
+	return some
+}
+
+// distinct returns the non-empty values of a property of the items, each once, in the order of their first appearance.
+func distinct[T any](items []T, property func(T) string) []string {
+	var values []string
+	seen := map[string]bool{"": true}
+	for _, item := range items {
+		if value := property(item); !seen[value] {
+			seen[value] = true
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+// objectNames returns the names of the objects that events are about.
+func objectNames(events []*sim.Event) []string {
+	return distinct(events, func(e *sim.Event) string { return nameOf(e.Object) })
+}
+
+func last[T any](items []T) T { return items[len(items)-1] }
+
+// endpoints returns the endpoints of a component on several machines, as Step.Focus lists them.
+func endpoints(component string, machines ...string) []string {
+	var all []string
+	for _, machine := range machines {
+		all = append(all, string(film.NewEndpoint(machine, component)))
+	}
+	return all
+}

@@ -1,0 +1,233 @@
+package steps
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/sim"
+)
+
+// nodeWindow is how far apart, in seconds, nodes may change and still share a step: one heartbeat and one check of the nodes.
+const nodeWindow = 15.0
+
+// explainNodes adds steps for nodes that fall silent, become NotReady, are tainted and return.
+func (n *narrator) explainNodes() {
+	lost := filter(n.events("NodeNotReady"), func(e *sim.Event) bool { return kindOf(e.Object) == "node" })
+	for _, events := range n.groupEvents(lost, nodeWindow) {
+		n.addNotReady(events)
+	}
+	n.markExplained(n.events("PodsMarkedNotReady")...)
+	for _, events := range n.groupEvents(n.events("TaintAdded"), nodeWindow) {
+		n.addToleration(events)
+	}
+	for _, events := range n.groupEvents(n.events("NodeReady"), nodeWindow) {
+		n.addReady(events)
+	}
+	for _, events := range n.groupEvents(n.events("NodeUnnoticed"), nodeWindow) {
+		nodes := objectNames(events)
+		n.add(&draft{id: "unnoticed/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, notable),
+			at: n.timeOf(last(events)), lead: 60, focus: nodes,
+			sentence: inflect(len(nodes), "%s {is|are} still stored as Ready, a minute after losing power", machineList(nodes)),
+			reason:   "no controller manager is active to notice the missing heartbeats"}, events...)
+	}
+	n.explainDeadConnections()
+}
+
+// importanceOfNodes returns the given importance if one of the nodes is a worker, and a lower one otherwise.
+func (n *narrator) importanceOfNodes(nodes []string, ofWorkers importance) importance {
+	for _, node := range nodes {
+		if m := n.machines[node]; m != nil && slices.Contains(m.Roles, film.RoleWorker) {
+			return ofWorkers
+		}
+	}
+	return minor
+}
+
+func (n *narrator) addNotReady(events []*sim.Event) {
+	nodes := objectNames(events)
+	e := last(events)
+	d := &draft{id: "not-ready/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, major),
+		at: n.timeOf(e), focus: nodes}
+	d.hops = []hop{n.requestFor(n.writeNear(e.Object, d.at, func(w *sim.Event) bool { return w.Component == e.Component }))}
+	n.add(d, events...)
+	if e.Setting == "" {
+		d.sentence = inflect(len(nodes), "%s {reports that it is|report that they are} NotReady", machineList(nodes))
+		if e.Component == film.Kubelet {
+			d.reason = "its kubelet says: " + e.Message
+		}
+		return
+	}
+
+	grace := e.Wait.Seconds()
+	d.lead = grace
+	d.focus = append(d.focus, endpoints(film.ControllerManager, e.Machine)...)
+	d.sentence = "the controller manager marks " + machineList(nodes) + " NotReady"
+	d.reason = fmt.Sprintf("it has seen no heartbeat for %s (%s)", duration(grace), e.Setting)
+	if e.How == "OlderHeartbeats" {
+		d.reason = "the node's clock was set back, so its heartbeats look older than the last one"
+		return
+	}
+	heard := n.event(events[0].Since)
+	if heard == nil {
+		return
+	}
+	silentSince := n.timeOf(heard)
+	if since := n.activeSince(e.Machine, film.ControllerManager, d.at); since > silentSince {
+		d.reason = fmt.Sprintf("it became active at %s, and then waited a full %s (%s)", clock(since), duration(grace), e.Setting)
+		silentSince = since
+	}
+	d.lead = d.at - silentSince
+	n.addSilence(nodes, d.importance, max(silentSince, n.lastChange(d.at)), n.timeOf(events[0]))
+}
+
+// lastChange returns when the latest action before t began that changes something, or 0.
+func (n *narrator) lastChange(t float64) float64 {
+	latest := 0.0
+	for _, at := range n.changes {
+		if at < t {
+			latest = at
+		}
+	}
+	return latest
+}
+
+// activeSince returns since when a component has been active at time t.
+func (n *narrator) activeSince(machine, component string, t float64) float64 {
+	if c := n.component(machine, component); c != nil {
+		for _, i := range intervalsWhere(c.States, n.recording.Length, func(s film.ComponentState) bool { return s.Active }) {
+			if i.from <= t && t <= i.to {
+				return i.from
+			}
+		}
+	}
+	return 0
+}
+
+// addSilence adds the step in which the grace period of silent nodes runs.
+func (n *narrator) addSilence(nodes []string, level importance, from, to float64) {
+	const shortest = 10.0 // seconds
+	if to-from < shortest || level == minor {
+		return
+	}
+	d := &draft{id: "silent/" + nodes[0], lens: film.LensHeartbeats, detail: true, importance: notable, focus: nodes,
+		sentence: inflect(len(nodes), "no heartbeat arrives from %s, but {it still counts|they still count} as Ready", machineList(nodes)),
+		reason:   "the controller manager cannot tell a dead node from a slow one, so it waits"}
+	n.addWait(d, from, to)
+}
+
+// addToleration adds the step in which the pods of tainted nodes wait for their eviction. It adds none if no pod has to.
+func (n *narrator) addToleration(events []*sim.Event) {
+	n.markExplained(events...)
+	nodes := objectNames(events)
+	from := n.timeOf(last(events))
+	if !strings.HasSuffix(events[0].Name, ":NoExecute") {
+		return
+	}
+	toleration := func(p *story.PodLifecycle) float64 {
+		if strings.Contains(events[0].Name, "not-ready") {
+			return p.NotReadyToleration.Seconds()
+		}
+		return p.UnreachableToleration.Seconds()
+	}
+	waiting := applicationPods(filter(n.podsOn(nodes, from), func(p *story.PodLifecycle) bool {
+		return toleration(p) > 0 && toleration(p) < story.NeverTime.Seconds()
+	}))
+	if len(waiting) == 0 {
+		return
+	}
+	var waits []float64
+	for _, p := range waiting {
+		waits = append(waits, toleration(p))
+	}
+	to := n.timeOf(events[0]) + slices.Min(waits)
+	if ready := n.readyAgain(nodes[0], from); ready < to {
+		to = ready
+	}
+	if to-from < 2 {
+		return
+	}
+	length := duration(slices.Min(waits))
+	if slices.Max(waits) > slices.Min(waits) {
+		length += " to " + duration(slices.Max(waits))
+	}
+	d := &draft{id: "tolerated/" + nodes[0], lens: film.LensHeartbeats, importance: major, focus: append(podFocus(waiting), nodes...),
+		sentence: inflect(len(nodes), "%s {is|are} tainted, and ", machineList(nodes)) +
+			inflect(len(waiting), "%s {tolerates|tolerate} that for %s", podList(waiting, ""), length),
+		reason: inflect(len(nodes), "tolerationSeconds gives the {node|nodes} this long to come back")}
+	if isSystemPod(waiting[0]) {
+		d.importance = minor
+	}
+	n.addWait(d, from, to)
+}
+
+// readyAgain returns when a node next becomes Ready or loses its taints, or else the end of the run.
+func (n *narrator) readyAgain(node string, t float64) float64 {
+	if m := n.machines[node]; m != nil {
+		for _, sample := range m.Node {
+			if sample.T > t && (sample.Value.Ready == "True" || len(sample.Value.Taints) == 0) {
+				return sample.T
+			}
+		}
+	}
+	return n.recording.Length
+}
+
+func (n *narrator) addReady(events []*sim.Event) {
+	const untainted = 10.0 // seconds in which the controller manager removes the taints
+	nodes := objectNames(events)
+	d := &draft{id: "ready/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, major),
+		at: n.timeOf(last(events)), focus: nodes, settle: defaultHold / 2,
+		sentence: inflect(len(nodes), "%s {is|are} Ready", machineList(nodes))}
+	d.lead = min(d.at-n.lastChange(d.at), 60)
+	d.hops = []hop{n.requestFor(n.writeNear(last(events).Object, d.at, func(w *sim.Event) bool { return w.Component == film.Kubelet }))}
+	n.add(d, events...)
+	n.markExplained(filter(n.eventsBetween(n.timeOf(events[0])-untainted, d.at+untainted, "TaintRemoved", "RegisteredNode"),
+		func(e *sim.Event) bool { return slices.Contains(nodes, nameOf(e.Object)) })...)
+
+	m := n.machines[nodes[0]]
+	if m == nil {
+		return
+	}
+	var away interval
+	for _, i := range intervalsWhere(m.Node, n.recording.Length, func(node film.Node) bool { return node.Ready != "True" }) {
+		if i.from < d.at {
+			away = i
+		}
+	}
+	if n.nodeAt(nodes[0], away.from).Ready == "" {
+		d.sentence = inflect(len(nodes), "%s {joins|join} the cluster, and {is|are} Ready", machineList(nodes))
+		d.reason = "a kubelet creates the Node object for its own machine"
+		return
+	}
+	d.sentence += " again"
+	pods := filter(n.podsOn(nodes, away.from), func(p *story.PodLifecycle) bool { return !isSystemPod(p) && kindOf(p.Owner) != "daemonset" })
+	evicted := filter(pods, func(p *story.PodLifecycle) bool { return n.seconds(p.MarkedForDeletionAt) < d.at })
+	switch {
+	case len(evicted) > 0:
+		d.reason = "pods that were evicted in the meantime do not come back"
+	case len(pods) > 0:
+		d.reason = inflect(len(nodes), "{it is|they are} back in time, so no pod was evicted")
+	}
+}
+
+// explainDeadConnections adds a step when kubelets stay connected to an API server whose machine is gone.
+func (n *narrator) explainDeadConnections() {
+	const shortest = 20.0 // seconds; two heartbeats
+	hanging := filter(n.recording.Connections, func(c film.Connection) bool {
+		return c.Broken > 0 && c.Closed-c.Broken > shortest && c.Path[0].Name() == film.Kubelet && last(c.Path).Name() == film.APIServer &&
+			n.isOn(c.Path[0].Machine(), c.Closed) && !n.isOn(last(c.Path).Machine(), c.Broken+faultDelay) && n.apiOutage(c.Broken+shortest) == ""
+	})
+	if len(hanging) == 0 {
+		return
+	}
+	c := hanging[0]
+	node := c.Path[0].Machine()
+	n.addWait(&draft{id: "dead-connection/" + node, lens: film.LensHeartbeats, detail: true, importance: notable,
+		focus:    []string{string(c.Path[0]), last(c.Path).Machine()},
+		sentence: fmt.Sprintf("the kubelet on %s still talks to the dead API server on %s", node, last(c.Path).Machine()),
+		reason:   "a machine without power resets no connection, so the kubelet gives up only after " + duration(c.Closed-c.Broken)},
+		c.Broken, c.Closed)
+}

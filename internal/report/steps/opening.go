@@ -1,0 +1,146 @@
+package steps
+
+import (
+	"fmt"
+	"math"
+
+	"ksim/internal/report/film"
+)
+
+// explainNormalOperation adds a step for each lens that shows its periodic messages before anything has been changed.
+func (n *narrator) explainNormalOperation() {
+	end := n.nextChange(-1)
+	for _, d := range n.drafts {
+		if d.action && d.at > end/4 { // the opening comes before a command that only looks, too, if there is time
+			end = min(end, d.at)
+		}
+	}
+	end -= 2 * actionLead
+	n.explainRaftHeartbeats(end)
+	n.explainLeaseRenewals(end)
+	n.explainNodeHeartbeats(end)
+	n.explainUserRequests(end)
+	n.explainStoredHeartbeat(end)
+}
+
+// addOpening adds a draft that shows a few periods, and then follows the given hops.
+func (n *narrator) addOpening(d *draft, lead float64, hops ...hop) {
+	d.id = "normal/" + string(d.lens)
+	d.detail = true
+	d.opening = true
+	d.importance = notable
+	d.lead = min(lead, n.sentAt(last(hops)))
+	n.addHops(d, hops...)
+}
+
+// period returns the time between the last two rounds of messages, rounded to two digits. ok is false if there are fewer.
+func (n *narrator) period(rounds []hop) (seconds float64, ok bool) {
+	if len(rounds) < 2 {
+		return 0, false
+	}
+	seconds = n.sentAt(last(rounds)) - n.sentAt(rounds[len(rounds)-2])
+	unit := math.Pow(10, math.Floor(math.Log10(seconds*1.05))-1)
+	return math.Round(seconds/unit) * unit, true
+}
+
+func (n *narrator) explainRaftHeartbeats(end float64) {
+	leader := n.etcd.At(end).leader
+	if leader == nil {
+		return
+	}
+	rounds := n.rounds(n.sentBetween(0, end, ofKind(film.RaftHeartbeat), sentBy(leader.endpoint)))
+	period, ok := n.period(rounds)
+	if !ok {
+		return
+	}
+	n.addOpening(&draft{lens: film.LensRaft,
+		sentence: fmt.Sprintf("etcd's leader, %s, sends a heartbeat every %s", leader.name(), duration(period)),
+		reason:   "each one resets the election timers of the followers"}, 4*period, last(rounds))
+}
+
+// isUpdateOf selects the requests that write an object.
+func isUpdateOf(object string) messageFilter {
+	return func(m *film.Message) bool {
+		return m.Kind == film.APIRequest && m.Object == object && isWriteVerb(m.Verb)
+	}
+}
+
+func (n *narrator) explainLeaseRenewals(end float64) {
+	renewals := n.sentBetween(0, end, isUpdateOf(leaseOf(film.ControllerManager)))
+	period, ok := n.period(n.rounds(renewals))
+	if !ok {
+		return
+	}
+	holder := n.message(last(renewals)).Path[0].Machine()
+	d := &draft{lens: film.LensLeases, focus: endpoints(film.ControllerManager, n.machinesRunning(film.ControllerManager, end)...),
+		sentence: fmt.Sprintf("the controller manager on %s renews its Lease every %s", holder, duration(period)),
+		reason:   "it may work only as long as it holds the Lease"}
+	if len(d.focus) > 1 {
+		d.reason = "the others read the Lease, and stand by as long as it keeps changing"
+	}
+	n.addOpening(d, 3*period, lastOf(renewals))
+}
+
+func nodeLease(node string) string { return "lease/kube-node-lease/" + node }
+
+// watchedNode returns the node whose heartbeats matter most: the first that becomes NotReady, or else the first worker.
+func (n *narrator) watchedNode() string {
+	for _, e := range n.events("NodeNotReady") {
+		if kindOf(e.Object) == "node" {
+			return nameOf(e.Object)
+		}
+	}
+	if len(n.run.Scenario.Spec.Workers) > 0 {
+		return n.run.Scenario.Spec.Workers[0].Name
+	}
+	return ""
+}
+
+func (n *narrator) explainNodeHeartbeats(end float64) {
+	renewals := n.sentBetween(0, end, isUpdateOf(nodeLease(n.watchedNode())))
+	if len(renewals) == 0 {
+		return
+	}
+	d := &draft{lens: film.LensHeartbeats, sentence: "every kubelet renews the Lease of its node regularly: its heartbeat",
+		reason: "each renewal resets a timer in the controller manager"}
+	period, ok := n.period(n.rounds(renewals))
+	if ok { // kubelets add a few percent of jitter
+		d.sentence = "every kubelet sends a heartbeat every " + duration(max(math.Floor(period), 1)) + ": it renews the Lease of its node"
+	}
+	n.addOpening(d, 2*period, lastOf(renewals))
+}
+
+// explainStoredHeartbeat shows the way of a write by that of a heartbeat, which every cluster has.
+func (n *narrator) explainStoredHeartbeat(end float64) {
+	for _, d := range n.drafts {
+		if d.kind() == "write" {
+			return // the way of a command's write is shown instead
+		}
+	}
+	writes := n.writes[nodeLease(n.watchedNode())]
+	for i := len(writes) - 1; i >= 0; i-- {
+		path := &writePath{request: n.requestFor(writes[i]), store: lastOf(n.where(n.carriers[writes[i].Seq], ofKind(film.EtcdRequest)))}
+		path.response = n.responseTo(path.request)
+		if len(path.response) == 0 || n.sentAt(path.response) > end {
+			continue
+		}
+		n.followThroughEtcd(path)
+		n.addOpening(&draft{lens: film.LensWrite, sentence: "every write goes through an API server to etcd, like this heartbeat of a kubelet",
+			reason: "the answer comes only when etcd has stored it"}, 0, path.hops()...)
+		return
+	}
+}
+
+func (n *narrator) explainUserRequests(end float64) {
+	for _, probe := range n.run.Traffic {
+		request := lastOf(n.sentBetween(0, end, ofKind(film.UserRequest), about(probe.Name)))
+		response := n.responseTo(request)
+		if probe.Service == "" || len(response) == 0 || n.message(response[0]).Failed {
+			continue
+		}
+		n.addOpening(&draft{lens: film.LensTraffic, sentence: "users send requests to the Service " + probe.Service,
+			reason: "kube-proxy's rules pass each one to a ready pod, without asking the control plane"},
+			4*probe.RequestInterval.Seconds(), request)
+		return
+	}
+}

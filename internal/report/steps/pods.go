@@ -1,0 +1,459 @@
+package steps
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/sim"
+)
+
+const systemNamespace = "kube-system"
+
+// Heuristics, in seconds.
+const (
+	podWindow      = 4.0  // how far apart pods may change and still share a step
+	longestBinding = 5.0  // a pod that waits longer for a node is called Pending
+	longestStart   = 60.0 // a pod that takes longer to become ready is not said to run
+)
+
+func isSystemPod(p *story.PodLifecycle) bool {
+	return p.Name == "pod/"+systemNamespace+"/"+nameOf(p.Name)
+}
+
+// applicationPods leaves out the cluster's own pods, unless there are no others.
+func applicationPods(pods []*story.PodLifecycle) []*story.PodLifecycle {
+	if own := filter(pods, func(p *story.PodLifecycle) bool { return !isSystemPod(p) }); len(own) > 0 {
+		return own
+	}
+	return pods
+}
+
+func podObject(p *film.Pod) string { return "pod/" + p.Namespace + "/" + p.Name }
+
+// podFocus returns the names of the first few pods, as Step.Focus lists them. The stage may fold the others.
+func podFocus(pods []*story.PodLifecycle) []string {
+	const most = 12
+	return distinct(pods[:min(len(pods), most)], func(p *story.PodLifecycle) string { return p.Name })
+}
+
+func nodesOf(pods []*story.PodLifecycle) []string {
+	return distinct(pods, func(p *story.PodLifecycle) string { return p.Node })
+}
+
+// podsOn returns the pods that are bound to some nodes at time t, and not marked for deletion.
+func (n *narrator) podsOn(nodes []string, t float64) []*story.PodLifecycle {
+	return filter(n.pods, func(p *story.PodLifecycle) bool {
+		return slices.Contains(nodes, p.Node) && n.seconds(p.ScheduledAt) <= t && t < n.seconds(min(p.MarkedForDeletionAt, p.RemovedAt))
+	})
+}
+
+// podsOf returns the pods that events are about, each once.
+func (n *narrator) podsOf(events []*sim.Event) []*story.PodLifecycle {
+	var pods []*story.PodLifecycle
+	for _, e := range events {
+		var latest *story.PodLifecycle
+		for _, p := range n.pods {
+			if p.Name == e.Object && p.CreatedAt <= e.T {
+				latest = p
+			}
+		}
+		if latest != nil && !slices.Contains(pods, latest) {
+			pods = append(pods, latest)
+		}
+	}
+	return pods
+}
+
+// newPodStep returns a draft about pods. The first pod's workload completes its ID.
+func newPodStep(kind string, pods []*story.PodLifecycle, level importance, at float64) *draft {
+	if isSystemPod(pods[0]) {
+		level = minor
+	}
+	return &draft{id: kind + "/" + pods[0].TopLevelWorkload(), lens: film.LensWrite, importance: level, at: at, focus: podFocus(pods)}
+}
+
+// A podChange is one write to the API about a pod.
+type podChange struct {
+	pod   *story.PodLifecycle
+	write *sim.Event
+	at    float64
+	how   string // the variant; only changes of the same variant share a step
+}
+
+// groupChanges returns the changes that share a step. The cluster's own pods get steps of their own.
+func (n *narrator) groupChanges(changes []podChange, window float64) [][]podChange {
+	slices.SortStableFunc(changes, func(a, b podChange) int { return cmp.Compare(a.at, b.at) })
+	return group(n, changes, window, func(c podChange) (float64, string) { return c.at, fmt.Sprint(c.how, isSystemPod(c.pod)) })
+}
+
+func podsIn(changes []podChange) []*story.PodLifecycle {
+	var pods []*story.PodLifecycle
+	for _, c := range changes {
+		pods = append(pods, c.pod)
+	}
+	return pods
+}
+
+// explainPods adds steps for pods that are deleted, created, scheduled and restarted.
+func (n *narrator) explainPods() {
+	n.explainDeletions()
+	n.explainCreations()
+	n.explainRestarts()
+	n.explainRemovals()
+	n.markExplained(filter(n.events("TaintManagerEviction", "NodeControllerEviction", "ScalingReplicaSet", "Scheduled", "FailedScheduling",
+		"SuccessfulCreate", "SuccessfulDelete"), func(e *sim.Event) bool { return kindOf(e.Object) != "cronjob" })...)
+}
+
+// The ways in which a pod comes to be deleted.
+const (
+	deletedByTaint      = "taint"
+	deletedByEviction   = "eviction" // through the Eviction API, as by kubectl drain
+	deletedByController = "controller"
+	deletedOtherwise    = "other"
+)
+
+func (n *narrator) explainDeletions() {
+	evictions := map[string][]*sim.Event{}
+	for _, e := range n.events("TaintManagerEviction", "NodeControllerEviction") {
+		if e.How != "Cancelled" {
+			evictions[e.Object] = append(evictions[e.Object], e)
+		}
+	}
+	var changes []podChange
+	for _, p := range n.pods {
+		c := podChange{pod: p, at: n.seconds(min(p.MarkedForDeletionAt, p.RemovedAt)), how: deletedOtherwise}
+		c.write = n.writeNear(p.Name, c.at, func(e *sim.Event) bool { return e.Reason == "MarkedForDeletion" || e.Reason == "Deleted" })
+		if c.write == nil || c.write.Component == film.Kubelet {
+			continue
+		}
+		switch cause := n.event(c.write.Cause); {
+		case slices.ContainsFunc(evictions[p.Name], func(e *sim.Event) bool { return n.timeOf(e) < c.at+faultDelay }):
+			c.how = deletedByTaint
+		case c.write.Name == "eviction":
+			c.how = deletedByEviction
+		case cause != nil && (cause.Reason == "DeletionByPodGC" || cause.Reason == "Preempted"):
+			continue // these events have steps of their own
+		case c.write.Component == film.ControllerManager:
+			c.how = deletedByController
+		}
+		changes = append(changes, c)
+	}
+	for _, all := range n.groupChanges(changes, podWindow) {
+		pods := podsIn(all)
+		d := newPodStep("deleted", pods, notable, last(all).at)
+		d.hops = []hop{n.requestFor(last(all).write)}
+		switch all[0].how {
+		case deletedByTaint:
+			n.describeTaintEviction(d, pods, last(evictions[pods[0].Name]))
+		case deletedByEviction:
+			d = newPodStep("evicted", pods, major, d.at)
+			d.hops = []hop{n.requestFor(last(all).write)}
+			d.sentence = inflect(len(pods), "%s {is|are} evicted from %s", podList(pods, ""), machineList(nodesOf(pods)))
+			d.reason = cmp.Or(fateOfEvicted(pods), "a pod is never moved: it is deleted, and its controller creates another")
+		case deletedByController:
+			d.sentence = "the controller manager deletes " + podList(pods, "")
+		default:
+			d.importance = minor // the action says the same
+			d.sentence = inflect(len(pods), "%s {is|are} deleted", podList(pods, ""))
+		}
+		n.add(d)
+		n.addStuckStatefulPods(pods, d.at)
+	}
+}
+
+// fateOfEvicted says which of some evicted pods nothing will replace, or returns "".
+func fateOfEvicted(pods []*story.PodLifecycle) string {
+	bare := filter(pods, func(p *story.PodLifecycle) bool { return p.Owner == "" })
+	if len(bare) == 0 {
+		return ""
+	}
+	return inflect(len(bare), "nothing will replace %s, because {it has|they have} no controller", podList(bare, ""))
+}
+
+func (n *narrator) describeTaintEviction(d *draft, pods []*story.PodLifecycle, eviction *sim.Event) {
+	nodes := nodesOf(pods)
+	d.id = "evicted/" + pods[0].TopLevelWorkload()
+	d.lens = film.LensHeartbeats
+	d.lead = eviction.Wait.Seconds()
+	d.focus = append(d.focus, nodes...)
+	if !isSystemPod(pods[0]) {
+		d.importance = major
+	}
+	d.sentence = fmt.Sprintf("the controller manager evicts %s from %s", podList(pods, ""), machineList(nodes))
+	if eviction.Setting != "" {
+		d.sentence = fmt.Sprintf("after %s, %s", duration(eviction.Wait.Seconds()), d.sentence)
+	}
+	if n.seconds(pods[0].RemovedAt) > d.at+longestBinding && n.nodeAt(nodes[0], d.at).Ready == "Unknown" {
+		d.reason = inflect(len(pods), "{it stays|they stay} Terminating, because only the kubelet can confirm that {it has|they have} ended")
+	}
+	d.reason = cmp.Or(fateOfEvicted(pods), d.reason)
+}
+
+// addStuckStatefulPods adds a step if a StatefulSet's pods stay Terminating for long after time t.
+func (n *narrator) addStuckStatefulPods(deleted []*story.PodLifecycle, t float64) {
+	stuck := filter(deleted, func(p *story.PodLifecycle) bool {
+		return kindOf(p.Owner) == "statefulset" && min(n.seconds(p.RemovedAt), n.recording.Length) > t+longestStart
+	})
+	if len(stuck) == 0 {
+		return
+	}
+	d := newPodStep("not-replaced", stuck, major, 0)
+	d.lens = film.LensHeartbeats
+	d.subjects = []string{nameOf(stuck[0].Name), `podsOf("` + stuck[0].Workload + `")`}
+	d.sentence = "nothing replaces " + podList(stuck, "")
+	d.reason = "a StatefulSet never runs two pods with one name, and the old one might still be running"
+	n.addWait(d, t, n.seconds(stuck[0].RemovedAt))
+}
+
+// The ways in which a new pod's start goes.
+const (
+	startRuns     = "runs"
+	startNotReady = "not ready"
+	startPending  = "pending"
+)
+
+func (n *narrator) explainCreations() {
+	replaced := n.run.ReplacedPods()
+	var created, placed []podChange
+	for _, p := range n.pods {
+		c := podChange{pod: p, at: n.seconds(p.CreatedAt)}
+		c.write = n.writeNear(p.Name, c.at, func(e *sim.Event) bool { return e.Reason == "Created" })
+		if c.write == nil {
+			continue // it existed at the start, or a restore of etcd brought it back
+		}
+		end := min(n.seconds(min(p.MarkedForDeletionAt, p.RemovedAt)), n.recording.Length)
+		c.how = n.startOf(p)
+		if min(n.seconds(p.ScheduledAt), end)-c.at > longestBinding {
+			if n.seconds(p.ScheduledAt) < end {
+				placed = append(placed, podChange{pod: p, write: c.write, at: n.seconds(p.ScheduledAt), how: c.how})
+			}
+			c.how = startPending
+		}
+		if c.how == startNotReady && end-c.at < longestBinding {
+			c.how = startRuns // it is one of too many, which addStarted counts
+		}
+		created = append(created, c)
+	}
+
+	explainedOne := false
+	for _, all := range n.groupChanges(created, podWindow) {
+		if all[0].how == startPending {
+			n.addPending(all)
+			continue
+		}
+		d := n.addStarted(all)
+		if old := replaced[all[0].pod.Name]; old != "" && d.kind() == "running" {
+			n.describeReplacement(d, all[0].pod, old)
+		}
+		if !explainedOne && d.importance > minor && d.lens == film.LensWrite && d.kind() != "too-many" {
+			n.explainStart(all)
+			explainedOne = true
+		}
+	}
+	for _, all := range n.groupChanges(placed, podWindow) {
+		d := n.addStarted(all)
+		d.hops = d.hops[2:] // their creation is long past
+		d.reason = inflect(len(all), "{it was|they were} Pending for %s", duration(all[0].at-n.seconds(all[0].pod.CreatedAt)))
+	}
+}
+
+func (n *narrator) startOf(p *story.PodLifecycle) string {
+	if ready := n.seconds(p.ReadyAt); ready <= n.recording.Length && ready-n.seconds(p.ScheduledAt) < longestStart {
+		return startRuns
+	}
+	return startNotReady
+}
+
+// bindingOf returns the write by which the scheduler bound a pod to its node, or nil.
+func (n *narrator) bindingOf(p *story.PodLifecycle) *sim.Event {
+	return n.writeNear(p.Name, n.seconds(p.ScheduledAt), func(e *sim.Event) bool { return e.Name == "binding" })
+}
+
+// startHops returns the five hops from the creation of a pod to its kubelet: two for its controller, two for the scheduler, and the
+// kubelet's watch event.
+func (n *narrator) startHops(c podChange) []hop {
+	hops := n.reaction(c.write)
+	binding := n.bindingOf(c.pod)
+	if binding == nil {
+		return append(hops, nil, nil, n.notification(c.write, c.pod.Node, film.Kubelet))
+	}
+	return append(hops, n.notification(c.write, binding.Machine, film.Scheduler), n.requestFor(binding),
+		n.notification(binding, c.pod.Node, film.Kubelet))
+}
+
+// addStarted adds the step in which new pods run, or at least have a node.
+func (n *narrator) addStarted(all []podChange) *draft {
+	pods := podsIn(all)
+	ready := filter(pods, func(p *story.PodLifecycle) bool { return n.startOf(p) == startRuns })
+	d := newPodStep("running", pods, major, last(all).at)
+	d.hops = n.startHops(all[0])
+	for _, p := range ready {
+		d.at = max(d.at, n.seconds(p.ReadyAt))
+	}
+	kept := filter(pods, func(p *story.PodLifecycle) bool { return n.seconds(min(p.MarkedForDeletionAt, p.RemovedAt)) > d.at })
+	creators := distinct(all, func(c podChange) string { return string(film.NewEndpoint(c.write.Machine, c.write.Component)) })
+	switch {
+	case len(creators) > 1 && len(n.active(film.ControllerManager, all[0].at)) > 1:
+		d.id = "too-many/" + pods[0].TopLevelWorkload()
+		d.at = last(all).at
+		d.hops = nil
+		d.lens = film.LensLeases
+		d.focus = append(d.focus, creators...)
+		d.sentence = fmt.Sprintf("%s controller managers create %s between them", number(len(creators)), podList(pods, ""))
+		d.reason = "all are active, and none knows what the others have just done"
+	case len(kept) == 0 || len(ready) == 0:
+		d.id = "created/" + pods[0].TopLevelWorkload()
+		d.importance = min(d.importance, notable)
+		d.sentence = inflect(len(pods), "%s {is|are} created", podList(pods, "new "))
+		if len(kept) == len(pods) && n.seconds(last(pods).ScheduledAt) < d.at+longestBinding {
+			d.at = max(d.at, n.seconds(last(pods).ScheduledAt))
+			d.sentence = inflect(len(pods), "%s {is|are} assigned to %s", podList(pods, "new "), machineList(nodesOf(pods)))
+		}
+	default:
+		d.focus = podFocus(kept)
+		d.sentence = inflect(len(kept), "%s {runs|run} on %s", podList(kept, "new "), machineList(nodesOf(kept)))
+		d.reason = n.describeStart(kept[0])
+	}
+	n.add(d)
+	return d
+}
+
+// describeStart says what is notable about the start of a pod that became ready.
+func (n *narrator) describeStart(p *story.PodLifecycle) string {
+	scheduled := n.seconds(p.ScheduledAt)
+	cordoned := filter(n.recording.Machines, func(m film.Machine) bool {
+		return slices.Contains(m.Roles, film.RoleWorker) && m.Node.At(scheduled).Unschedulable
+	})
+	switch took := n.seconds(p.ReadyAt) - scheduled; {
+	case n.startOf(p) == startRuns && took > longestBinding:
+		return "it took " + duration(took) + " to become ready"
+	case len(cordoned) > 0 && kindOf(p.Owner) != "daemonset":
+		return inflect(len(cordoned), "the scheduler avoids %s, which {is|are} cordoned",
+			machineList(distinct(cordoned, func(m film.Machine) string { return m.Name })))
+	}
+	return "nobody calls a kubelet: it watches for pods that are bound to its node"
+}
+
+// describeReplacement adapts the step in which a pod runs to a pod that replaces the one with the given name.
+func (n *narrator) describeReplacement(d *draft, p *story.PodLifecycle, oldName string) {
+	d.id = "replaced/" + p.TopLevelWorkload()
+	for _, old := range n.pods {
+		deleted := n.seconds(old.MarkedForDeletionAt)
+		if old == p || nameOf(old.Name) != oldName || deleted > d.at || old.Owner != p.Owner {
+			continue
+		}
+		d.focus = append(d.focus, old.Name)
+		if n.nodeAt(old.Node, deleted).Ready == "Unknown" {
+			d.lens = film.LensHeartbeats
+		}
+		if took := n.seconds(p.ReadyAt) - n.seconds(p.ScheduledAt); took > longestBinding {
+			continue
+		}
+		switch kindOf(p.Owner) {
+		case "replicaset":
+			d.reason = "a ReplicaSet does not count deleted pods, and creates as many as are missing"
+		case "statefulset":
+			d.reason = "the old pod is gone from the API, so its name is free"
+		}
+	}
+}
+
+// explainStart adds the steps in which a controller creates a pod and the scheduler binds it.
+func (n *narrator) explainStart(all []podChange) {
+	c := all[0]
+	hops := n.startHops(c)
+	workload := c.pod.TopLevelWorkload()
+	if c.write.Component == film.ControllerManager {
+		n.addHops(&draft{id: "create/" + workload, lens: film.LensWrite, detail: true, importance: major,
+			sentence: inflect(len(all), "the controller manager sees that {a pod is|pods are} missing, and creates {one|them}"),
+			reason:   "it watches the API, and what it does is only another write"}, hops[:2]...)
+	}
+	d := &draft{id: "schedule/" + workload, lens: film.LensWrite, detail: true, importance: major,
+		sentence: "the scheduler chooses " + c.pod.Node + " for the pod", reason: "it starts nothing: it only writes the node's name into the pod"}
+	if len(all) > 1 {
+		d.sentence = "the scheduler chooses " + c.pod.Node + " for the first pod"
+	}
+	n.addHops(d, hops[:4]...)
+}
+
+func (n *narrator) addPending(all []podChange) {
+	pods := podsIn(all)
+	d := newPodStep("pending", pods, major, last(all).at)
+	d.hops = n.reaction(all[0].write)
+	d.subjects = []string{`podsOf("` + pods[0].Workload + `")`}
+	d.until = n.seconds(min(pods[0].ScheduledAt, pods[0].RemovedAt))
+	d.sentence = inflect(len(pods), "%s {stays|stay} Pending", podList(pods, "new "))
+	for _, e := range n.eventsBetween(all[0].at, d.until, "FailedScheduling") {
+		if e.Object == pods[0].Name && e.Name != "" {
+			d.reason = "the scheduler reports: " + e.Name
+			break
+		}
+	}
+	if len(n.active(film.Scheduler, d.at)) == 0 {
+		d.reason = "no scheduler is active to choose a node"
+	}
+	n.add(d)
+}
+
+// explainRestarts adds steps for containers that exit and are started again.
+func (n *narrator) explainRestarts() {
+	ofOwnPods := func(events []*sim.Event) [][]*sim.Event {
+		events = filter(events, func(e *sim.Event) bool { return len(n.podsOf([]*sim.Event{e})) > 0 })
+		return group(n, events, podWindow, func(e *sim.Event) (float64, string) {
+			return n.timeOf(e), fmt.Sprint(e.How, isSystemPod(n.podsOf([]*sim.Event{e})[0]))
+		})
+	}
+	for _, events := range ofOwnPods(n.events("ContainerDied")) {
+		e, pods := events[0], n.podsOf(events)
+		if cause := n.event(e.Cause); cause != nil && cause.Reason == "ContainerKilled" {
+			n.markExplained(events...) // the action says it
+			continue
+		}
+		d := newPodStep("exited", pods, notable, n.timeOf(last(events)))
+		d.sentence = inflect(len(pods), "the {container|containers} of %s {exits|exit} with status %d", podList(pods, ""), e.Count)
+		if e.How != "" {
+			d.reason = "the kubelet gives the reason " + e.How
+		}
+		n.add(d, events...)
+	}
+	for _, events := range ofOwnPods(n.events("Started")) {
+		pods := n.podsOf(events)
+		d := newPodStep("restarted", pods, major, n.timeOf(last(events)))
+		d.lens = ""
+		d.focus = append(d.focus, endpoints(film.Kubelet, nodesOf(pods)...)...)
+		d.sentence = inflect(len(nodesOf(pods)), "the {kubelet starts|kubelets start} ") +
+			inflect(len(pods), "the {container|containers} of %s again", podList(pods, ""))
+		d.reason = inflect(len(pods), "{it is the same pod, with the same name and node|they are the same pods, with the same names and nodes}")
+		if n.apiOutage(d.at) != "" {
+			d.reason = "a kubelet knows its pods, and needs no control plane for that"
+		}
+		n.add(d, events...)
+	}
+}
+
+// removalReasons says why a pod stayed in the API for long, by the variants of story's PodRemoved event.
+var removalReasons = map[string]string{
+	"Confirmed": "the kubelet has confirmed that {it does|they do} not run",
+	"Stopped":   "{it|they} kept running until the kubelet learned of the deletion",
+	"Forced":    "no kubelet has confirmed that, so {it|they} may still be running",
+	"Erased":    "no kubelet has confirmed that, because the machine has no power",
+}
+
+// explainRemovals adds steps for pods that disappear long after they were marked for deletion.
+func (n *narrator) explainRemovals() {
+	for _, events := range n.groupEvents(n.events("PodRemoved"), podWindow) {
+		pods := applicationPods(n.podsOf(events))
+		if len(pods) == 0 {
+			continue
+		}
+		d := newPodStep("removed", pods, notable, n.timeOf(last(events)))
+		d.lens = film.LensHeartbeats
+		d.focus = nodesOf(pods)
+		d.sentence = inflect(len(pods), "%s {disappears|disappear} from the API", podList(pods, ""))
+		d.reason = inflect(len(pods), removalReasons[events[0].How])
+		n.add(d, events...)
+	}
+}

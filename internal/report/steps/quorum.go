@@ -1,0 +1,276 @@
+package steps
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/sim"
+)
+
+// A member is one etcd server.
+type member struct {
+	endpoint film.Endpoint
+	raft     film.Series[film.RaftState]
+	roles    film.Series[film.RaftState] // the samples of raft in which the role or the membership changes
+}
+
+func (m *member) name() string { return memberName(m.endpoint) }
+
+// memberName returns the name of the etcd member at an endpoint.
+func memberName(e film.Endpoint) string {
+	_, name, _ := strings.Cut(e.Name(), ":")
+	return cmp.Or(name, e.Machine())
+}
+
+func membersOf(recording *film.Recording) []*member {
+	var members []*member
+	for _, machine := range recording.Machines {
+		for _, c := range machine.Components {
+			if len(c.Raft) == 0 {
+				continue
+			}
+			roles := slices.CompactFunc(slices.Clone(c.Raft), func(a, b film.Sample[film.RaftState]) bool {
+				return a.Value.Role == b.Value.Role && a.Value.Outside == b.Value.Outside && a.Value.ClusterID == b.Value.ClusterID
+			})
+			members = append(members, &member{film.NewEndpoint(machine.Name, c.Name), c.Raft, roles})
+		}
+	}
+	return members
+}
+
+func (n *narrator) memberNamed(name string) *member {
+	for _, m := range n.members {
+		if m.name() == name {
+			return m
+		}
+	}
+	return nil
+}
+
+// votes reports whether a member counts for the quorum at time t. A learner does not, even while it is down.
+func (m *member) votes(t float64) bool {
+	if t < m.roles[0].T || m.roles.At(t).Outside {
+		return false
+	}
+	role := ""
+	for _, sample := range m.roles {
+		if sample.T <= t {
+			role = cmp.Or(sample.Value.Role, role)
+		}
+	}
+	return role != "learner"
+}
+
+func (n *narrator) isUp(m *member, t float64) bool {
+	return n.runs(m.endpoint.Machine(), m.endpoint.Name(), t) && m.roles.At(t).Role != ""
+}
+
+// etcdStatus is the true state of the etcd cluster.
+type etcdStatus struct {
+	voters    int     // members that count for the quorum
+	up        int     // those of them that run
+	connected int     // the most of those that one of them can reach, including itself
+	leader    *member // the leader, if it can reach a quorum
+}
+
+func (s etcdStatus) hasQuorum() bool { return s.connected >= story.QuorumSize(s.voters) }
+
+// etcdHistory returns the status of etcd throughout the run.
+func (n *narrator) etcdHistory() film.Series[etcdStatus] {
+	var times []float64
+	for _, m := range n.members {
+		times = appendTimes(times, m.roles)
+		times = appendTimes(times, n.machines[m.endpoint.Machine()].Power)
+		times = appendTimes(times, n.component(m.endpoint.Machine(), m.endpoint.Name()).States)
+	}
+	for _, cut := range n.recording.Cuts {
+		times = append(times, cut.Begin, cut.End)
+	}
+	history := sampleAt(times, n.etcdStatusAt)
+	if len(history) > 0 {
+		history[0].T = -1 // the cluster ran before the scenario started
+	}
+	return history
+}
+
+func appendTimes[T any](times []float64, series film.Series[T]) []float64 {
+	for _, sample := range series {
+		times = append(times, sample.T)
+	}
+	return times
+}
+
+// sampleAt returns the changes of a value that can change only at the given times.
+func sampleAt[T comparable](times []float64, valueAt func(float64) T) film.Series[T] {
+	slices.Sort(times)
+	var series film.Series[T]
+	for _, t := range slices.Compact(times) {
+		if value := valueAt(t); len(series) == 0 || value != last(series).Value {
+			series = append(series, film.Sample[T]{T: t, Value: value})
+		}
+	}
+	return series
+}
+
+// An interval is a stretch of the run in which something is the case.
+type interval struct{ from, to float64 }
+
+func (i interval) length() float64 { return i.to - i.from }
+
+// intervalsWhere returns when the value of a series fits. An interval that does not end lasts until the given end.
+func intervalsWhere[T any](series film.Series[T], end float64, fits func(T) bool) []interval {
+	var all []interval
+	inside := false
+	for _, sample := range series {
+		switch now := fits(sample.Value); {
+		case now && !inside:
+			all = append(all, interval{sample.T, end})
+		case !now && inside:
+			all[len(all)-1].to = sample.T
+		}
+		inside = fits(sample.Value)
+	}
+	return all
+}
+
+func (n *narrator) etcdStatusAt(t float64) etcdStatus {
+	voters := filter(n.members, func(m *member) bool { return m.votes(t) })
+	up := filter(voters, func(m *member) bool { return n.isUp(m, t) })
+	status := etcdStatus{voters: len(voters), up: len(up)}
+	for _, m := range up {
+		reached := len(filter(up, func(other *member) bool {
+			return m.roles.At(t).ClusterID == other.roles.At(t).ClusterID && !n.isCut(m.endpoint.Machine(), other.endpoint.Machine(), t)
+		}))
+		status.connected = max(status.connected, reached)
+		if m.roles.At(t).Role == "leader" && reached >= story.QuorumSize(len(voters)) {
+			status.leader = m
+		}
+	}
+	return status
+}
+
+// memberFocus returns the endpoints of the members that count for the quorum.
+func (n *narrator) memberFocus(t float64) []string {
+	return distinct(filter(n.members, func(m *member) bool { return m.votes(t) }), func(m *member) string { return string(m.endpoint) })
+}
+
+// explainQuorum adds a step for each time that etcd has no quorum for more than a moment.
+func (n *narrator) explainQuorum() {
+	const shortest = 2.0 // seconds; a member that is restarted is back sooner
+	for _, outage := range intervalsWhere(n.etcd, n.recording.Length, func(s etcdStatus) bool { return !s.hasQuorum() }) {
+		if outage.length() < shortest || outage.from < 0 {
+			continue
+		}
+		d := &draft{id: "quorum-lost", lens: film.LensRaft, importance: major, at: roundTime(outage.from + min(outage.length()/2, 1)),
+			subjects: []string{"etcd.quorum"}, until: outage.to}
+		// The members that are left go on asking for votes, in vain.
+		asking := n.rounds(n.sentBetween(outage.from, min(outage.to, n.nextChange(outage.from)), ofKind(film.RaftPreVote)))
+		if len(asking) > 0 {
+			d.at = roundTime(n.sentAt(asking[0]) + shortestStep)
+			d.hops = asking[:1]
+			d.inFlight = true
+		}
+		d.lead = d.at - outage.from
+		d.focus = n.memberFocus(d.at)
+		n.describeLostQuorum(d, n.etcd.At(d.at))
+		n.add(d, n.eventsBetween(outage.from-1, outage.to, "QuorumLost", "SteppedDown", "MemberStopped")...)
+	}
+}
+
+func (n *narrator) describeLostQuorum(d *draft, status etcdStatus) {
+	quorum := number(story.QuorumSize(status.voters))
+	switch {
+	case status.up == 0:
+		d.id = "etcd-down"
+		d.sentence = "etcd is not running"
+		d.reason = "the cluster's state can be neither read nor changed"
+		d.importance = notable
+		if len(n.machinesRunning(film.APIServer, d.at)) == 0 {
+			d.importance = minor
+		}
+	case status.connected < status.up && status.up >= story.QuorumSize(status.voters):
+		d.sentence = fmt.Sprintf("no side has a quorum: at most %s of etcd's %s members can reach each other",
+			number(status.connected), number(status.voters))
+		d.reason = "an election and a write both need " + quorum
+	default:
+		d.sentence = inflect(status.up, "etcd has no quorum: only {n} of its %s members {runs|run}", number(status.voters))
+		d.reason = "an election and a write both need " + quorum
+	}
+}
+
+// explainMembers adds steps for members that are added, removed, left alone or back.
+func (n *narrator) explainMembers() {
+	for _, m := range n.members {
+		n.explainMembership(m)
+	}
+	for _, e := range n.events("SteppedDown") {
+		if e.Setting == "" { // it has heard of a newer leader, whose election is a step
+			n.markExplained(e)
+			continue
+		}
+		n.addMemberStep(&draft{id: "stepped-down", importance: major, lead: e.Wait.Seconds(),
+			sentence: nameOf(e.Object) + " steps down as leader",
+			reason:   fmt.Sprintf("it has not heard from a quorum for %s (%s)", duration(e.Wait.Seconds()), e.Setting)}, e)
+	}
+	for _, events := range n.groupEvents(n.events("QuorumLost"), 3) {
+		d := &draft{id: "no-leader", importance: notable}
+		names := objectNames(events)
+		d.sentence = inflect(len(names), "%s {finds|find} no leader, and {accepts|accept} no writes", machineList(names))
+		if leader := n.etcd.At(n.timeOf(last(events))).leader; leader != nil {
+			d.reason = "the others still have a quorum, and " + leader.name() + " leads them"
+		}
+		n.addMemberStep(d, events...)
+	}
+	back := n.events("MemberReady", "QuorumRegained")
+	for _, events := range group(n, back, 3, func(e *sim.Event) (float64, string) { return n.timeOf(e), "" }) {
+		names := objectNames(events)
+		d := &draft{id: "following", importance: notable, sentence: inflect(len(names), "etcd on %s serves clients", machineList(names))}
+		if leader := n.etcd.At(n.timeOf(last(events))).leader; leader != nil && !slices.Contains(names, leader.name()) {
+			d.sentence = inflect(len(names), "%s now {follows|follow} etcd's leader, %s", machineList(names), leader.name())
+			d.reason = inflect(len(names), "the leader sends {it|them} the entries that {it lacks|they lack}")
+		}
+		d.detail = true
+		n.addMemberStep(d, events...)
+	}
+	for _, events := range n.groupEvents(n.events("MemberStopped"), 3) {
+		n.addMemberStep(&draft{id: "member-stopped", importance: minor,
+			sentence: "etcd stops on " + machineList(objectNames(events))}, events...)
+	}
+}
+
+// addMemberStep adds a draft for events about members. The first member's name completes its ID.
+func (n *narrator) addMemberStep(d *draft, events ...*sim.Event) {
+	d.id += "/" + nameOf(events[0].Object)
+	d.lens = film.LensRaft
+	d.at = n.timeOf(last(events))
+	for _, name := range objectNames(events) {
+		if m := n.memberNamed(name); m != nil {
+			d.focus = append(d.focus, string(m.endpoint))
+		}
+	}
+	n.add(d, events...)
+}
+
+// explainMembership adds a step for each time that a member begins or ceases to count for the quorum.
+func (n *narrator) explainMembership(m *member) {
+	const settled = 5.0 // seconds in which a removed member shuts down, or a new one starts
+	for _, change := range sampleAt(appendTimes([]float64{0}, m.roles), m.votes)[1:] {
+		voters := n.etcd.At(change.T).voters
+		if change.T <= 0 || voters == 0 {
+			continue
+		}
+		d := &draft{id: "member-removed/" + m.name(), lens: film.LensRaft, importance: notable, at: change.T,
+			sentence: m.name() + " is no longer a member of etcd", focus: []string{string(m.endpoint)}}
+		if change.Value {
+			d.id = "member-added/" + m.name()
+			d.sentence = m.name() + " becomes a voting member of etcd"
+		}
+		d.reason = inflect(voters, "with {n} {member|members}, the quorum is %s", number(story.QuorumSize(voters)))
+		n.add(d, filter(n.eventsBetween(change.T-settled, change.T+settled, "MemberRemoved", "MemberReady"),
+			func(e *sim.Event) bool { return nameOf(e.Object) == m.name() })...)
+	}
+}

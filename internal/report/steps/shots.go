@@ -1,0 +1,222 @@
+package steps
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+)
+
+// Lengths in the time of the run, in seconds.
+const (
+	shortestStep = 4e-6 // leaves room for a shot with a moment inside it
+	defaultHold  = 0.4  // how long a step goes on after its last change
+	shortestWait = 0.2  // a shorter gap between two hops is jumped over
+	// lostFlight is how long a message that never arrives is followed. It is the default latency of the network.
+	lostFlight = 0.0005
+)
+
+// Lengths on the screen, in seconds. They are heuristics, from watching.
+const (
+	hopSeconds      = 1.2
+	proxySeconds    = 0.5 // for each further leg of a hop
+	holdSeconds     = 1.5
+	longestWait     = 7.0
+	secondsPerWord  = 0.22 // a step lasts long enough to read it
+	shortestReading = 2.5
+)
+
+// shoot turns drafts that are in order of time into steps. The shots of two steps overlap only if no sequence has both.
+func (n *narrator) shoot(drafts []*draft) []film.Step {
+	steps := []film.Step{}
+	for i, d := range drafts {
+		frame := timeFrame{to: max(n.recording.Length, d.at+shortestStep), shown: map[int]bool{}}
+		for j, earlier := range drafts[:i] {
+			if shareSequence(earlier, d) {
+				frame.exclude(&steps[j])
+			}
+		}
+		for _, later := range drafts[i+1:] {
+			if shareSequence(d, later) {
+				frame.to = min(frame.to, n.latestStart(later, d))
+			}
+		}
+		step := film.Step{ID: d.id, Lens: d.lens, Sentence: d.sentence, Reason: d.reason, Action: d.action, Aside: d.aside,
+			Command: d.command, Focus: d.focus}
+		step.Shots, step.Still = n.shotsOf(d, frame)
+		stretchForReading(&step)
+		steps = append(steps, step)
+	}
+	return steps
+}
+
+// shareSequence reports whether the default sequence or that of a lens has both steps.
+func shareSequence(a, b *draft) bool {
+	return !a.aside && !b.aside || a.action || b.action || a.lens == b.lens
+}
+
+// timeFrame is the part of the run that a step may show.
+type timeFrame struct {
+	from, to float64
+	shown    map[int]bool // the messages that earlier steps have followed
+}
+
+// exclude removes from the frame what an earlier step shows.
+func (f *timeFrame) exclude(earlier *film.Step) {
+	f.from = max(f.from, last(earlier.Shots).To)
+	for _, shot := range earlier.Shots {
+		for _, message := range shot.Messages {
+			f.shown[message] = true
+		}
+	}
+}
+
+// latestStart returns when a step must begin at the latest, given an earlier one: with its first own message after that step's
+// moment, or else just before its own moment.
+func (n *narrator) latestStart(d, earlier *draft) float64 {
+	room := d.at - earlier.at
+	start := d.at - min(room/2, shortestStep)
+	if d.action {
+		start = d.at - min(room/2, d.lead)
+	}
+	for _, h := range d.hops {
+		isOwn := earlier.action || !slices.ContainsFunc(earlier.hops, func(other hop) bool { return slices.Equal(h, other) })
+		if sent, _ := n.flightOf(h); isOwn && sent > earlier.at {
+			start = min(start, max(sent, earlier.at+shortestStep/2))
+		}
+	}
+	return roundTime(start)
+}
+
+// shotsOf returns the shots of a step within a frame, and the moment of its still picture.
+func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still float64) {
+	hops := n.hopShots(d, frame)
+	now := max(frame.from, roundTime(d.at-d.lead))
+	if d.lead == 0 || d.action {
+		now = math.Inf(1)
+	}
+	for _, h := range hops {
+		if h.From-now >= shortestWait {
+			shots = append(shots, newWait(now, h.From))
+		}
+		shots = append(shots, h)
+		now = h.To
+	}
+	if d.inFlight && len(hops) > 0 {
+		return shots, n.momentInFlight(last(hops))
+	}
+
+	// The last shot shows the change happen, and stays on the new state.
+	from := min(now, d.at)
+	switch {
+	case len(hops) > 0:
+		from = now
+	case d.action || d.lead == 0:
+		from = max(frame.from, roundTime(d.at-max(d.lead, shortestWait)), 0)
+	}
+	changed := max(from, d.at)
+	hold := d.hold
+	if hold == 0 {
+		hold = defaultHold
+	}
+	to := roundTime(min(max(d.at+hold, changed+min(hold, defaultHold)), frame.to))
+	if to <= from && len(hops) > 0 {
+		return shots, n.momentInFlight(last(hops))
+	}
+	still = max(d.at+d.settle, changed+shortestStep/4)
+	if still >= to {
+		still = changed + (to-changed)*3/4
+	}
+	if d.hold == 0 && d.at-from >= 1 {
+		// After a long wait, the pace drops to show its result.
+		shots = append(shots, newWait(from, roundTime(d.at-shortestWait)))
+		from = last(shots).To
+	}
+	final := newWait(from, to)
+	if to-from < 1 && d.hold == 0 {
+		final.Seconds = holdSeconds
+	}
+	return append(shots, final), min(roundTime(still), roundTime(to-shortestStep/4))
+}
+
+// hopShots returns a shot for each hop of a step that no earlier step shows, and that travels within the frame.
+func (n *narrator) hopShots(d *draft, frame timeFrame) []film.Shot {
+	var shots []film.Shot
+	now := frame.from
+	for i, h := range d.hops {
+		if len(h) == 0 || slices.ContainsFunc(h, func(message int) bool { return frame.shown[message] }) {
+			continue
+		}
+		from, to := n.flightOf(h)
+		from = max(from, now)
+		to = min(to, frame.to)
+		// A hop ends when its first arrival sets off the next one.
+		for _, next := range d.hops[i+1:] {
+			if sent, _ := n.flightOf(next); len(next) > 0 && sent > from {
+				to = min(to, sent)
+			}
+		}
+		shot := film.Shot{From: from, To: to, Seconds: hopSeconds, Messages: h}
+		if roundTime(to-from) < shortestStep/2 || !n.isInFlight(shot, n.momentInFlight(shot)) {
+			continue
+		}
+		shot.Seconds += proxySeconds * float64(max(len(n.message(h[0]).Path)-2, 0))
+		shots = append(shots, shot)
+		now = to
+	}
+	return shots
+}
+
+// flightOf returns when the first message of a hop was sent, and when the last one arrived.
+func (n *narrator) flightOf(h hop) (sent, arrived float64) {
+	sent = math.Inf(1)
+	for _, index := range h {
+		sent = min(sent, n.message(index).Sent)
+		arrived = max(arrived, endOfFlight(n.message(index)))
+	}
+	return sent, arrived
+}
+
+func endOfFlight(m *film.Message) float64 {
+	if m.Lost() {
+		return roundTime(m.Sent + lostFlight)
+	}
+	return m.Arrived
+}
+
+// momentInFlight returns the middle of a hop if one of its messages travels then, and otherwise that of its first flight.
+func (n *narrator) momentInFlight(shot film.Shot) float64 {
+	middle := roundTime((shot.From + shot.To) / 2)
+	if n.isInFlight(shot, middle) {
+		return middle
+	}
+	first := n.message(shot.Messages[0])
+	return roundTime((max(shot.From, first.Sent) + min(shot.To, endOfFlight(first))) / 2)
+}
+
+func (n *narrator) isInFlight(shot film.Shot, t float64) bool {
+	return shot.From < t && t < shot.To && slices.ContainsFunc(shot.Messages, func(index int) bool {
+		return n.message(index).Sent <= t && t <= endOfFlight(n.message(index))
+	})
+}
+
+// newWait returns a shot in which the clock runs evenly. Ten times the wait takes only a little longer on the screen.
+func newWait(from, to float64) film.Shot {
+	seconds := min(2.5+1.7*math.Log10(1+to-from), longestWait)
+	return film.Shot{From: from, To: to, Seconds: math.Round(seconds*10) / 10}
+}
+
+// stretchForReading slows a step down until there is time to read it.
+func stretchForReading(step *film.Step) {
+	words := len(strings.Fields(step.Sentence + " " + step.Reason))
+	needed := max(float64(words)*secondsPerWord, shortestReading)
+	total := 0.0
+	for _, shot := range step.Shots {
+		total += shot.Seconds
+	}
+	for i := range step.Shots {
+		shot := &step.Shots[i]
+		shot.Seconds = math.Round(shot.Seconds*max(needed/total, 1)*10) / 10
+	}
+}

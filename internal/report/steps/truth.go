@@ -1,0 +1,113 @@
+package steps
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+)
+
+// A disagreement is a time in which the API is wrong about a pod, although the pod's machine is on.
+type disagreement struct {
+	interval
+	pod     *film.Pod
+	machine string
+	orphan  bool // the pod runs, and the API does not know it; otherwise the API says that it runs, and it does not
+}
+
+// explainDisagreements adds steps for a restore of etcd, and for times in which machines do not run what the API says.
+func (n *narrator) explainDisagreements() {
+	restores := n.explainRestores()
+	var all []disagreement
+	for i := range n.recording.Pods {
+		if p := &n.recording.Pods[i]; p.Namespace != systemNamespace {
+			all = append(all, n.disagreementsAbout(p)...)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b disagreement) int { return cmp.Compare(a.from, b.from) })
+	for _, same := range group(n, all, nodeWindow, func(d disagreement) (float64, string) { return d.from, "" }) {
+		from := last(same).from
+		to := slices.MinFunc(same, func(a, b disagreement) int { return cmp.Compare(a.to, b.to) }).to
+		if to <= from {
+			continue
+		}
+		restored := slices.ContainsFunc(restores, func(t float64) bool { return t <= from+nodeWindow && from-t < longestStart })
+		n.addDisagreement(same, interval{from, to}, restored)
+	}
+}
+
+// explainRestores adds a step for each time that etcd forgets acknowledged writes, and returns those times.
+func (n *narrator) explainRestores() []float64 {
+	var times []float64
+	var lost int64
+	for _, c := range n.run.Changes {
+		if c.Kind != story.LostWritesChange || c.LostWrites <= lost {
+			continue
+		}
+		at := n.seconds(c.Time)
+		n.add(&draft{id: "restored", lens: film.LensWrite, importance: major, at: at, focus: n.memberFocus(at), settle: defaultHold / 2,
+			sentence: "etcd starts from an earlier state",
+			reason:   inflect(int(c.LostWrites-lost), "{the one write|the {n} writes} since then {is|are} lost")})
+		lost = c.LostWrites
+		times = append(times, at)
+	}
+	return times
+}
+
+func (n *narrator) disagreementsAbout(p *film.Pod) []disagreement {
+	const shortest = 40.0 // seconds; longer than a boot, and than the usual grace period of a pod
+	times := appendTimes(appendTimes(nil, p.API), p.Runs)
+	for _, node := range distinct(p.API, func(s film.Sample[film.PodAPI]) string { return s.Value.Node }) {
+		if m := n.machines[node]; m != nil {
+			times = appendTimes(times, m.Power)
+		}
+	}
+	states := sampleAt(times, func(t float64) disagreement {
+		switch api, run := p.API.At(t), p.Runs.At(t); {
+		case api.Status == "" && run.Containers > 0:
+			return disagreement{pod: p, machine: run.Machine, orphan: true}
+		case api.Status == "Running" && run.Containers == 0 && n.isOn(api.Node, t):
+			return disagreement{pod: p, machine: api.Node}
+		}
+		return disagreement{}
+	})
+	var found []disagreement
+	for _, i := range intervalsWhere(states, n.recording.Length, func(d disagreement) bool { return d.pod != nil }) {
+		if d := states.At(i.from); i.length() > shortest {
+			d.interval = i
+			found = append(found, d)
+		}
+	}
+	return found
+}
+
+func (n *narrator) addDisagreement(all []disagreement, during interval, restored bool) {
+	workloads := func(orphan bool) []string {
+		return distinct(filter(all, func(d disagreement) bool { return d.orphan == orphan }),
+			func(d disagreement) string { return d.pod.Workload })
+	}
+	running, listed := workloads(true), workloads(false)
+	machines := distinct(all, func(d disagreement) string { return d.machine })
+	d := &draft{id: "api-wrong/" + machines[0], lens: film.LensWrite, importance: major, subjects: []string{".containers"},
+		focus: append(distinct(all, func(d disagreement) string { return podObject(d.pod) }), machines...)}
+	where := machineList(machines)
+	switch {
+	case len(running) == 0:
+		d.sentence = inflect(len(machines), "%s {is|are} on, but {does|do} not run the pods of %s that the API lists as Running", where, list(listed))
+	case len(listed) == 0:
+		d.sentence = inflect(len(machines), "%s still {runs|run} pods of %s that the API no longer has", where, list(running))
+	default:
+		d.sentence = inflect(len(machines), "the API lists %s as Running, but %s still {runs|run} %s", list(listed), where, list(running))
+	}
+	n.addWait(d, during.from, during.to)
+	switch outage := n.apiOutage(d.at); {
+	case !n.runs(machines[0], film.Kubelet, d.at):
+		d.reason = "no kubelet runs on " + machines[0]
+	case outage != "":
+		d.reason = fmt.Sprintf("a kubelet learns its pods from the API, and %s", outage)
+	case restored:
+		d.reason = "a kubelet waits for changes newer than the last one that it saw, and the restored state is older"
+	}
+}

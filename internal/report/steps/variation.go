@@ -1,0 +1,102 @@
+package steps
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// Variation is the end of a lesson: the same run with one setting changed, and what differs.
+type Variation struct {
+	Setting     string           // as --set takes it, such as tolerationSeconds=60
+	Run         *story.RunRecord // the changed run, with its recording
+	Steps       []film.Step      // as many as a lesson has
+	Differences []string         // one to four sentences
+}
+
+// NewVariation runs the scenario of a recorded run again, with its first "try" setting. It returns nil if there is none, and an
+// error if the scenario cannot run with it.
+func NewVariation(original *story.RunRecord) (*Variation, error) {
+	if len(original.Scenario.SuggestedOverrides) == 0 {
+		return nil, nil
+	}
+	setting := original.Scenario.SuggestedOverrides[0]
+	name, value, _ := strings.Cut(setting, "=")
+	changed, err := original.Scenario.Variant(scenario.Param{Name: name, Value: value})
+	if err != nil {
+		return nil, fmt.Errorf("try: %s: %w", setting, err)
+	}
+	run, err := story.Simulate(changed, original.Seed, runner.Options{OmitEvents: true, Record: true})
+	if err != nil {
+		return nil, fmt.Errorf("try: %s: %w", setting, err)
+	}
+	if run.Result.SetupError != nil {
+		return nil, changed.StartupError(run.Result.SetupError)
+	}
+	run.Sanitize()
+
+	before := narrate(original, "")
+	after := narrate(run, before.lens)
+	lesson := before.chooseLesson(nil)
+	// The changed run is told as the lesson was, so that the two can be compared.
+	chosen := after.chooseLesson(func(d *draft) int {
+		if slices.ContainsFunc(lesson, d.correspondsTo) {
+			return 30
+		}
+		return 0
+	})
+	differences, err := describeDifferences(before, after, lesson, chosen)
+	if err != nil {
+		return nil, fmt.Errorf("try: %s: %w", setting, err)
+	}
+	return &Variation{Setting: setting, Run: run, Steps: after.shoot(chosen), Differences: differences}, nil
+}
+
+// correspondsTo reports whether a step of another run of the scenario is about the same thing. Machines may differ.
+func (d *draft) correspondsTo(other *draft) bool {
+	if d.step != nil && other.step != nil {
+		return d.step.Line == other.step.Line
+	}
+	if d.detail {
+		return d.id == other.id
+	}
+	return d.kind() == other.kind()
+}
+
+// describeDifferences compares two runs by the major steps that only one of them has, and then by their metrics.
+func describeDifferences(before, after *narrator, toldBefore, toldAfter []*draft) ([]string, error) {
+	const most = 4
+	onlyIn := func(told []*draft, other *narrator) []*draft {
+		return filter(told, func(d *draft) bool {
+			return d.importance == major && !d.action && !d.detail && !d.conclusion && !slices.ContainsFunc(other.drafts, d.correspondsTo)
+		})
+	}
+	var sentences []string
+	if gone := onlyIn(toldBefore, after); len(gone) > 0 {
+		sentences = append(sentences, "This no longer happens: “"+gone[0].sentence+"”")
+	}
+	if added := onlyIn(toldAfter, before); len(added) > 0 {
+		sentences = append(sentences, "This is new: “"+added[0].sentence+"”")
+	}
+
+	baseline := story.Baseline{SkipExtraSeeds: true, RunScenarios: func(all []*scenario.Scenario, seeds []uint64) ([]*story.RunRecord, error) {
+		run, err := story.Simulate(all[0], seeds[0], runner.Options{OmitEvents: true})
+		return []*story.RunRecord{run}, err
+	}}
+	diff, err := baseline.Compare(after.run.Scenario, []*story.RunRecord{after.run})
+	if err != nil {
+		return nil, err
+	}
+	names := properNames(after.run)
+	for _, line := range diff.Lines() {
+		if line.Tone == story.TonePlain && (len(sentences) == 0 || len(diff.Differences) > 0) {
+			sentences = append(sentences, sentence(line.Text, names))
+		}
+	}
+	return sentences[:min(len(sentences), most)], nil
+}

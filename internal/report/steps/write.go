@@ -1,0 +1,208 @@
+package steps
+
+import (
+	"fmt"
+	"slices"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/sim"
+)
+
+// writePath holds the hops of one write, from the client to etcd's members and back. Hops that it did not take are empty.
+type writePath struct {
+	request  hop // from the client to an API server; empty if the client is etcdctl
+	store    hop // from there to a member of etcd
+	proposal hop // from that member to the leader
+	appends  hop
+	acks     hop
+	commits  hop
+	stored   hop // the member's response
+	response hop // the API server's response
+}
+
+func (p *writePath) hops() []hop {
+	return []hop{p.request, p.store, p.proposal, p.appends, p.acks, p.commits, p.stored, p.response}
+}
+
+// explainWrites adds to each command the messages that it sent. The first write of kubectl is also explained hop by hop.
+func (n *narrator) explainWrites() {
+	explainedOne := false
+	for _, d := range n.scenarioActions() {
+		if request := n.decidingRequest(d, "etcdctl", film.EtcdRequest); len(request) > 0 {
+			n.followEtcdctl(d, request)
+			continue
+		}
+		request := n.decidingRequest(d, "kubectl", film.APIRequest)
+		if len(request) == 0 {
+			continue
+		}
+		d.hops = []hop{request, n.responseTo(request)}
+		write := n.event(sim.EventID(n.message(request[0]).Event))
+		if write == nil || !isWriteVerb(n.message(request[0]).Verb) || d.reason != "" {
+			d.inFlight = d.observes && len(d.hops[1]) == 0
+			continue
+		}
+		d.reason = n.consequenceOfWrite(d, write)
+		if kindOf(write.Object) != "node" {
+			d.lens = film.LensWrite
+		}
+		if !explainedOne {
+			explainedOne = n.explainWrite(d, request)
+		}
+	}
+}
+
+func isWriteVerb(verb string) bool {
+	return slices.Contains([]string{"create", "update", "patch", "apply", "delete", "deletecollection", "put", "txn"}, verb)
+}
+
+// decidingRequest returns the request to show for a step of the scenario: the program's first write, or else its last request.
+// It returns none for a step that mainly runs something else, such as a script that only begins with a query.
+func (n *narrator) decidingRequest(d *draft, program string, kind film.MessageKind) hop {
+	requests := n.sentBetween(d.at, n.endOf(d.step), ofKind(kind), func(m *film.Message) bool {
+		return m.Path[0].Name() == program && n.isCausedBy(sim.EventID(m.Cause), d.step.Event)
+	})
+	writes := n.where(requests, func(m *film.Message) bool { return isWriteVerb(m.Verb) })
+	if len(writes) > 0 {
+		return firstOf(writes)
+	}
+	if d.observes {
+		return lastOf(requests)
+	}
+	return nil
+}
+
+// isCausedBy reports whether the chain of causes of an event includes another event.
+func (n *narrator) isCausedBy(id, cause sim.EventID) bool {
+	for id > cause {
+		id = min(n.event(id).Cause, id-1)
+	}
+	return id == cause
+}
+
+// consequenceOfWrite says what is worth knowing about a command's write, or returns "".
+func (n *narrator) consequenceOfWrite(d *draft, write *sim.Event) string {
+	t := n.timeOf(write)
+	if kindOf(write.Object) == "node" {
+		node := nameOf(write.Object)
+		d.focus = []string{node}
+		switch before, after := n.nodeAt(node, d.at), n.nodeAt(node, t+defaultHold); {
+		case after.Unschedulable && !before.Unschedulable:
+			return "the Node is marked unschedulable, so the scheduler puts no new pods there"
+		case before.Unschedulable && !after.Unschedulable:
+			return "the scheduler may use the node again, but only for pods that have no node yet"
+		}
+	}
+	if len(n.active(film.ControllerManager, t)) == 0 {
+		return "the API stores the change, but no controller manager is active to act on it"
+	}
+	return ""
+}
+
+// followEtcdctl lets a step follow a request of etcdctl through the members.
+func (n *narrator) followEtcdctl(d *draft, request hop) {
+	d.hops = []hop{request, n.responseTo(request)}
+	d.lens = film.LensRaft
+	if !isWriteVerb(n.message(request[0]).Verb) {
+		return
+	}
+	path := &writePath{store: request}
+	n.followThroughEtcd(path)
+	d.hops = path.hops()
+	d.observes = false
+	d.inFlight = true
+	asked := last(n.message(request[0]).Path)
+	succeeded := len(path.stored) > 0 && !n.message(path.stored[0]).Failed
+	switch {
+	case succeeded && len(path.proposal) > 0:
+		d.reason = fmt.Sprintf("%s forwards it to the leader, %s, and answers after %s", memberName(asked),
+			memberName(last(n.message(path.proposal[0]).Path)), duration(n.sentAt(path.stored)-n.message(request[0]).Arrived))
+	case succeeded && len(path.appends) > 0:
+		d.reason = memberName(asked) + " is the leader, and answers as soon as a quorum has the entry"
+	case len(path.appends) > 0 && len(path.acks) == 0:
+		d.reason = "the leader adds the entry to its own log, but no other member confirms it"
+		d.hops = []hop{request, path.proposal, path.appends}
+	case len(path.proposal) > 0 && n.message(path.proposal[0]).Lost():
+		d.reason = memberName(asked) + " forwards it to the leader, but the message is lost"
+		d.hops = []hop{request, path.proposal}
+	}
+}
+
+// followThroughEtcd fills in the hops that follow path.store.
+func (n *narrator) followThroughEtcd(path *writePath) {
+	const atOnce = 0.05 // seconds in which a member passes a message on, including a write to its disk
+	if len(path.store) == 0 || n.message(path.store[0]).Lost() {
+		return
+	}
+	store := n.message(path.store[0])
+	path.stored = n.responseTo(path.store)
+	leader, arrived := last(store.Path), store.Arrived
+	path.proposal = firstOf(n.sentBetween(arrived, arrived+atOnce, ofKind(film.RaftProposal), sentBy(leader)))
+	if len(path.proposal) > 0 {
+		proposal := n.message(path.proposal[0])
+		if proposal.Lost() {
+			return
+		}
+		leader, arrived = last(proposal.Path), proposal.Arrived
+	}
+	end := arrived + atOnce
+	if len(path.stored) > 0 && !n.message(path.stored[0]).Failed {
+		end = n.sentAt(path.stored)
+	}
+	index := store.Index
+	hasEntry := func(m *film.Message) bool { return m.Index >= index && !m.Failed }
+	path.appends = n.firstPerLink(n.sentBetween(arrived, end, ofKind(film.RaftAppend), sentBy(leader), hasEntry))
+	if len(path.appends) == 0 {
+		return
+	}
+	index = max(index, n.message(path.appends[0]).Index)
+	path.acks = n.firstPerLink(n.sentBetween(arrived, end, ofKind(film.RaftAppendResponse), sentTo(leader), hasEntry))
+	if len(path.proposal) > 0 { // a follower must hear of the commit before it can answer
+		path.commits = n.firstPerLink(n.sentBetween(arrived, end, ofKind(film.RaftCommit), sentBy(leader), hasEntry))
+	}
+}
+
+// explainWrite adds the steps of a write's way through etcd, and reports whether that way was recorded.
+func (n *narrator) explainWrite(action *draft, request hop) bool {
+	carriers := n.carriers[sim.EventID(n.message(request[0]).Event)]
+	path := &writePath{request: request, response: n.responseTo(request)}
+	path.store = lastOf(n.where(carriers, ofKind(film.EtcdRequest)))
+	n.followThroughEtcd(path)
+	if len(path.stored) == 0 || len(path.response) == 0 {
+		return false
+	}
+	if route := n.message(request[0]).Path; len(route) > 2 && action.reason == "" {
+		action.reason = "the load balancer passes the request to one API server, here the one on " + last(route).Machine()
+	}
+	asked := last(n.message(path.store[0]).Path)
+	voters := n.etcd.At(n.sentAt(path.store)).voters
+	newStep := func(id string, level importance, sentence, reason string) *draft {
+		return &draft{id: "write/" + id, lens: film.LensWrite, detail: true, importance: level, sentence: sentence, reason: reason}
+	}
+
+	if len(path.proposal) > 0 {
+		n.addHops(newStep("forward", minor, "the API server asks etcd on "+asked.Machine()+", which forwards the write to the leader",
+			"only the leader of etcd may add an entry to the log"), path.store, path.proposal)
+	} else {
+		n.addHops(newStep("store", minor, "the API server checks the request, and asks etcd to store it",
+			"it is the only component that talks to etcd"), path.store)
+	}
+	if len(path.appends) > 0 {
+		entry := n.message(path.appends[0])
+		n.addHops(newStep("append", notable,
+			fmt.Sprintf("etcd's leader, %s, sends the write to the others as entry %d", memberName(entry.Path[0]), entry.Index),
+			"each member writes it to its disk before it answers"), path.store, path.proposal, path.appends)
+		quorum := story.QuorumSize(voters)
+		reason := "with " + number(voters) + " members, the quorum is all of them"
+		if quorum < voters {
+			reason = inflect(quorum-1, "the leader counts itself, so it needs only {n} {answer|answers}")
+		}
+		n.addHops(newStep("commit", major,
+			fmt.Sprintf("when %s of etcd's %s members have the entry, it is committed", number(quorum), number(voters)), reason),
+			path.store, path.proposal, path.appends, path.acks)
+	}
+	n.addHops(newStep("response", major, "only now does kubectl get its answer",
+		"so far, the change is only stored; other components have yet to act on it"), path.hops()[1:]...)
+	return true
+}

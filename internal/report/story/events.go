@@ -1,0 +1,24 @@
+package story
+
+import (
+	"cmp"
+	"slices"
+
+	"ksim/sim"
+)
+
+// ReportedEvents returns the events that the timeline of a run reports, in order of time. Noise is left out, and the events
+// of syntheticEvents are included.
+func ReportedEvents(run *RunRecord) []*sim.Event {
+	m := newRunIndex(run)
+	events := append(slices.Collect(m.timelineEvents()), m.syntheticEvents()...)
+	events = slices.DeleteFunc(events, m.isOmittedFromTimeline)
+	slices.SortStableFunc(events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
+	return events
+}
+
+// Events returns the events that the entry describes. It returns none for a note or the outage of a probe.
+func (s *TimelineEntry) Events() []*sim.Event { return s.events }
+
+// IsHealthCheck reports whether a traffic probe or kubeadm has created the pod only to check the cluster.
+func (p *PodLifecycle) IsHealthCheck() bool { return isHealthCheckEvent(&sim.Event{Object: p.Name}) }
