@@ -7,6 +7,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"ksim/internal/report/film"
+	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 )
@@ -44,101 +45,106 @@ func newTrafficStep(kind string, probe *runner.TrafficResult, at float64) *draft
 	return d
 }
 
+// addOutage adds one step for a short outage. A long one gets a step for each change between some and all requests failing, and
+// one for its end.
 func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage) {
 	const (
-		sample      = 30.0 // seconds for which the first step counts, so that it says nothing of later actions
-		fewFailures = 3
+		longestShort = 15.0 // seconds
+		fewFailures  = 3
 	)
-	from, to := toSeconds(outage.From), toSeconds(outage.To)
-	begin := from
-	// The first request that fails may have been on its way before the fault.
-	if cause := n.event(outage.CauseAt(outage.From)); cause != nil {
-		begin = max(from, min(n.timeOf(cause), to))
-	}
-	if change := n.nextChange(from); change < to && change-from < faultDelay {
-		begin = max(begin, change)
-	}
-	d := newTrafficStep("failing", probe, roundTime(begin+defaultHold))
-	d.subjects = []string{`traffic["` + probe.Name + `"]`}
-	d.until = to
-	d.reason = n.whyRequestsFail(probe, outage, begin+min((to-begin)/2, faultDelay))
-	if failed := firstOf(n.sentBetween(begin, min(to, begin+sample), about(probe.Name), isFailedRequest)); len(failed) > 0 {
-		d.at = roundTime(n.sentAt(failed) + shortestStep)
-		d.hops = []hop{failed}
-		d.inFlight = true
-		d.focus = n.endsOf(failed)
-	}
-	n.add(d)
-
-	if !outage.Ongoing && to-from <= sample {
-		d.sentence = fmt.Sprintf("for %s, %s fail", duration(to-from), share(outage.Failed, outage.Sent, requestsOf(probe)))
+	phases := story.OutagePhases(probe, outage)
+	from, to := toSeconds(outage.From), toSeconds(outage.End())
+	if !outage.Ongoing && to-from <= longestShort {
+		d := n.addFailures(probe, outage, interval{from, to})
+		d.sentence = fmt.Sprintf("within %s, %s fail", duration(to-from), share(outage.Failed, outage.Sent, requestsOf(probe)))
 		if outage.Failed < fewFailures {
 			d.importance = minor
 			d.sentence = inflect(outage.Failed, "{n} of the %s {fails|fail}", requestsOf(probe))
 		}
 		return
 	}
-	end := min(from+sample, to)
-	sent, failed := outage.CountRequestsBetween(outage.From, toDuration(end-1))
-	d.sentence = fmt.Sprintf("over the next %s, %s fail", duration(end-from), share(failed, sent, requestsOf(probe)))
+	for i, phase := range phases {
+		if !phase.State.Failing() || i > 0 && phase.State == phases[i-1].State {
+			continue
+		}
+		d := n.addFailures(probe, outage, interval{toSeconds(phase.From), toSeconds(phase.To)})
+		d.sentence = fmt.Sprintf("%s of the %s now fail", phase.FailureRate(), requestsOf(probe))
+		if phase.State == story.AllRequestsFail {
+			d.sentence = "all " + requestsOf(probe) + " now fail"
+		}
+	}
 	if !outage.Ongoing {
 		n.addRecovery(probe, outage)
 	}
 }
 
-func isFailedRequest(m *film.Message) bool {
-	return m.Kind == film.UserRequest && (m.Failed || m.Lost())
+// addFailures adds the step in which requests begin to fail. It has no sentence yet.
+func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outage, during interval) *draft {
+	begin := during.from
+	// The first request that fails may have been on its way before the fault.
+	if cause := n.event(outage.CauseAt(toDuration(begin))); cause != nil && n.timeOf(cause) < during.to {
+		begin = max(begin, n.timeOf(cause))
+	}
+	if change := n.nextChange(begin); change < during.to && change-begin < faultDelay {
+		begin = change
+	}
+	d := newTrafficStep("failing", probe, roundTime(begin+defaultHold))
+	d.subjects = []string{`traffic["` + probe.Name + `"]`}
+	d.until = during.to
+	failed := firstOf(n.sentBetween(begin+shortestWait, during.to, about(probe.Name), isFailedRequest))
+	if len(failed) > 0 {
+		d.at = roundTime(n.sentAt(failed) + shortestStep)
+		d.hops = []hop{failed}
+		d.inFlight = true
+		d.focus = n.endsOf(failed)
+	}
+	d.reason = n.whyRequestsFail(probe, failed, d.at)
+	n.add(d)
+	return d
 }
 
-// share words how many of some requests fail, as in "all API writes" or "50 of 150 API writes".
+func isFailedRequest(m *film.Message) bool { return m.Kind == film.UserRequest && m.Failed }
+
+// share words how many of some requests fail, as in "all 20 API writes" or "50 of 150 API writes".
 func share(failed, sent int, requests string) string {
 	if failed == sent {
-		return "all " + requests
+		return fmt.Sprintf("all %s %s", humanize.Comma(int64(sent)), requests)
 	}
 	return fmt.Sprintf("%s of %s %s", humanize.Comma(int64(failed)), humanize.Comma(int64(sent)), requests)
 }
 
 func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outage) {
-	d := newTrafficStep("recovered", probe, toSeconds(outage.To))
+	end := toSeconds(outage.End())
+	d := newTrafficStep("recovered", probe, end)
 	d.sentence = requestsOf(probe) + " succeed again"
-	d.reason = fmt.Sprintf("this outage lasted %s, and %s failed in it", duration((outage.To - outage.From).Seconds()),
+	d.reason = fmt.Sprintf("this outage lasted %s, and %s failed in it", duration(end-toSeconds(outage.From)),
 		share(outage.Failed, outage.Sent, "requests"))
-	// The first request that succeeds may have waited for the repair, so its answer is what counts.
-	const longestAnswer = 15.0
-	for _, e := range n.trace {
-		if t := n.timeOf(&e); e.Reason == "RequestsSucceed" && e.Object == "traffic/"+probe.Name && t >= d.at {
-			if cause := n.event(e.Cause); cause != nil && n.timeOf(cause) < d.at+longestAnswer {
-				d.at = max(d.at, n.timeOf(cause))
-			}
-			break
-		}
-	}
-	if change := n.nextChange(d.at); change < n.recording.Length && change-d.at < longestAnswer && n.apiOutage(d.at) != "" {
-		d.at = change
-	}
-	d.at = roundTime(d.at + defaultHold)
-	request := firstOf(n.sentBetween(d.at, d.at+longestBinding, ofKind(film.UserRequest), about(probe.Name)))
-	if response := n.responseTo(request); len(response) > 0 && !n.message(response[0]).Failed {
+	// The step follows a later request, so that it comes after the repair that has ended the outage.
+	request := firstOf(n.sentBetween(end+defaultHold, end+longestBinding, ofKind(film.UserRequest), about(probe.Name)))
+	if response := n.responseTo(request); len(response) > 0 && !n.message(request[0]).Failed {
 		n.addHops(d, request, response)
 		return
 	}
 	n.add(d)
 }
 
-// whyRequestsFail gives the reason for the failures at the beginning of an outage.
-func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, outage *runner.Outage, t float64) string {
-	first := outage.Failures[0]
-	switch {
-	case probe.Service != "" && first.Machine != "" && !n.isOn(first.Machine, t):
-		return fmt.Sprintf("the Service still sends requests to %s, which is down", first.Machine)
-	case probe.Service == "" && n.apiOutage(t) != "":
-		return n.apiOutage(t)
-	case probe.Service == "" && n.etcd.At(t).leader == nil:
-		return "etcd has no leader at first"
-	case first.Machine != "":
-		return fmt.Sprintf("the first error, from %s, is: %s", first.Machine, first.What)
+// whyRequestsFail gives the reason for a request that fails at time t, or "". failed is empty if it was not recorded.
+func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t float64) string {
+	if outage := n.apiOutage(t); probe.Service == "" && outage != "" {
+		return outage
 	}
-	return "the first error is: " + first.What
+	if len(failed) == 0 {
+		return ""
+	}
+	request := n.message(failed[0])
+	target := last(request.Path).Machine()
+	switch {
+	case probe.Service != "" && len(request.Path) > 1 && !n.isOn(target, t):
+		return fmt.Sprintf("the Service still sends requests to %s, which is down", target)
+	case probe.Service == "" && n.etcd.At(t).leader == nil:
+		return "at this moment, etcd has no leader"
+	}
+	return "this one fails with: " + request.Failure
 }
 
 // addUndisturbedRequests adds a step if a Service's users notice nothing of an outage of the API.
@@ -203,12 +209,9 @@ func (n *narrator) explainBalancers() {
 
 // requestsSoFar says how many of a probe's requests have failed from the start of the run until time t.
 func requestsSoFar(probe *runner.TrafficResult, t float64) string {
-	total := 0
-	for i := range probe.Outages {
-		if outage := &probe.Outages[i]; toSeconds(outage.From) <= t {
-			_, failed := outage.CountRequestsBetween(outage.From, toDuration(t))
-			total += failed
-		}
+	past := probe.AsOf(toDuration(t))
+	if past.Failed == 0 {
+		return fmt.Sprintf("so far, all %s %s have succeeded", humanize.Comma(int64(past.OK)), requestsOf(probe))
 	}
-	return inflect(total, "so far in this run, {n} of the %s {has|have} failed", requestsOf(probe))
+	return fmt.Sprintf("so far in this run, %s have failed", share(past.Failed, past.OK+past.Failed, requestsOf(probe)))
 }

@@ -54,7 +54,7 @@ func (n *narrator) explainWrites() {
 }
 
 func isWriteVerb(verb string) bool {
-	return slices.Contains([]string{"create", "update", "patch", "apply", "delete", "deletecollection", "put", "txn"}, verb)
+	return slices.Contains([]string{"create", "update", "patch", "delete", "deletecollection", "put", "del"}, verb)
 }
 
 // decidingRequest returns the request to show for a step of the scenario: the program's first write, or else its last request.
