@@ -238,6 +238,7 @@ type Message struct {
 	Exchange int    `json:"exchange,omitempty"` // shared by a request and its response; 0 for other messages
 	Verb     string `json:"verb,omitempty"`     // of a request, response or watch event, such as update or ADDED
 	Object   string `json:"object,omitempty"`   // kind/name or kind/namespace/name, as in the trace; or a traffic probe's name
+	Service  string `json:"service,omitempty"`  // of a user request or its response: the name of the Service that it goes through
 	Term     uint64 `json:"term,omitempty"`     // of a Raft message
 	Index    uint64 `json:"index,omitempty"`    // the Raft log entry that it carries, acknowledges, commits or results in
 }
