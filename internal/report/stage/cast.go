@@ -1,0 +1,243 @@
+package stage
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+)
+
+// partKind says how a part is drawn. Parts are drawn in the order of their kinds.
+type partKind int
+
+const (
+	framePart    partKind = iota // the outline and heading of a card
+	troubledWire                 // a wire while it is cut, or carries only dead connections
+	healthyWire                  // a wire at other times; it covers a troubled one where both take the same way
+	trayPart                     // the place of the pods that have no node
+	pillPart                     // a load balancer, the administrator's machine, users or a Service
+	chipPart                     // a main component
+	badgePart                    // a minor component, or a pod of kube-system
+	podPart                      // a place for pods
+	memberPart                   // an etcd member
+	logPart                      // the end of a member's log
+	timerPart                    // a timer as a bar next to its owner
+	electionPart                 // a timer as a ring around an etcd member
+	captionPart                  // a sentence under the picture
+)
+
+// part is one thing in the picture, without its coordinates.
+type part struct {
+	kind  partKind
+	id    int    // index in cast.parts, and so in Scene.Elements
+	name  string // parts of one kind and name get the same height
+	card  *card  // nil if it belongs to no machine
+	lit   []film.Lens
+	only  []film.Lens
+	faces film.Series[face]
+
+	timers     []*part      // of a component: one for each lens
+	log        *part        // of a member
+	countdowns [][3]float64 // of a timer
+	ends       [2]*part     // of a wire
+}
+
+// face is what a part says at one time. The zero value means that it is not drawn.
+type face struct {
+	style string // CSS classes
+	title string
+	lines []line
+	notes []line // of a frame: the lines under its title, whereas lines stand opposite it
+	log   logWindow
+}
+
+// line is a line of text under a title. It is wrapped if it is too long.
+type line struct {
+	text  string
+	style string // a CSS class, or ""
+}
+
+// Styles of lines.
+const (
+	apiSays = "api-says" // what the API reports, where that is not the truth
+	trouble = "trouble"
+	good    = "good"
+	strong  = "strong"
+)
+
+// tier is the row of the picture that a card is in.
+type tier int
+
+const (
+	workerTier tier = iota
+	balancerTier
+	adminTier
+	controlPlaneTier
+	etcdTier
+)
+
+// card is one machine, or several similar workers that are folded into one.
+type card struct {
+	name     string
+	tier     tier
+	machines []*film.Machine
+
+	frame    *part   // a pill for a load balancer or the administrator's machine, which have no other parts
+	main     *part   // the API server, or a worker's kubelet
+	managers []*part // the controller manager and the scheduler
+	members  []*part
+	badges   []*part
+	pods     []*part
+}
+
+func (c *card) isFolded() bool { return len(c.machines) > 1 }
+
+// cast is the set of parts that show a run.
+type cast struct {
+	recording *film.Recording
+	steps     []film.Step
+	network   *network
+	focus     map[string]bool // what any step is about
+
+	parts    []*part
+	cards    []*card
+	tray     *part
+	pending  []*part
+	apiUsers *part
+	services []*part // preceded by their users, if these are outside the cluster
+	captions []*part
+
+	machines  map[string]*film.Machine
+	cardOf    map[string]*card        // by the name of a machine
+	endpoints map[film.Endpoint]*part // all but pods
+	seats     map[string][]seat       // by "pod/NAMESPACE/NAME"
+	visits    map[*part]intervals     // when each endpoint that is not a component is shown
+}
+
+func newCast(recording *film.Recording, steps []film.Step) *cast {
+	c := &cast{
+		recording: recording,
+		steps:     steps,
+		network:   newNetwork(recording),
+		focus:     map[string]bool{},
+		machines:  map[string]*film.Machine{},
+		cardOf:    map[string]*card{},
+		endpoints: map[film.Endpoint]*part{},
+		seats:     map[string][]seat{},
+		visits:    map[*part]intervals{},
+	}
+	for _, step := range steps {
+		for _, name := range step.Focus {
+			c.focus[name] = true
+		}
+	}
+	c.addCards()
+	c.addComponents()
+	c.addClients()
+	c.addPods()
+	c.addLogs()
+	c.addTimers()
+	c.addQuorumCaption()
+	c.addCutCaption()
+	c.addWires()
+	slices.SortStableFunc(c.parts, func(a, b *part) int { return cmp.Compare(a.kind, b.kind) })
+	for i, p := range c.parts {
+		p.id = i
+	}
+	return c
+}
+
+func (c *cast) add(p *part) *part {
+	c.parts = append(c.parts, p)
+	return p
+}
+
+func (c *cast) cardsOf(t tier) []*card {
+	var cards []*card
+	for _, card := range c.cards {
+		if card.tier == t {
+			cards = append(cards, card)
+		}
+	}
+	return cards
+}
+
+// partAt returns the part that stands for an endpoint at a time, or nil if the picture has none.
+func (c *cast) partAt(endpoint film.Endpoint, t float64) *part {
+	card := c.cardOf[endpoint.Machine()]
+	switch {
+	case card == nil:
+		return nil
+	case c.endpoints[endpoint] != nil:
+		return c.endpoints[endpoint]
+	case isPod(endpoint.Name()):
+		return c.seatAt(endpoint.Name(), card, t)
+	case card.frame.kind == pillPart:
+		return card.frame
+	case card.isFolded():
+		return card.main
+	}
+	return nil
+}
+
+// partsNamed returns the parts that an entry of Step.Focus stands for.
+func (c *cast) partsNamed(name string) []*part {
+	var parts []*part
+	if isPod(name) {
+		for _, seat := range c.seats[name] {
+			parts = append(parts, seat.part)
+		}
+		return parts
+	}
+	if card := c.cardOf[name]; card != nil {
+		for _, p := range c.parts {
+			if p.card == card {
+				parts = append(parts, p)
+			}
+		}
+		return parts
+	}
+	if p := c.partAt(film.Endpoint(name), 0); p != nil {
+		parts = append(parts, p)
+	}
+	return parts
+}
+
+func isPod(name string) bool { return strings.HasPrefix(name, "pod/") }
+
+// detailedIntervals returns when the stage can show each change of something that changes all the time, such as a log. These
+// are the stills, and the shots with few changes, of the steps that can be seen through one of the lenses. Keeping all
+// changes of a run would make its scene many times larger.
+func (c *cast) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) intervals {
+	const mostChanges = 40 // A heuristic: more in one shot pass too quickly to be read.
+	var detailed intervals
+	for _, step := range c.steps {
+		if !step.Action && !slices.Contains(lenses, step.Lens) {
+			continue
+		}
+		detailed = append(detailed, interval{step.Still, step.Still})
+		for _, shot := range step.Shots {
+			during := interval{shot.From - tick, shot.To}
+			if countWithin(sortedChanges, during) <= mostChanges {
+				detailed = append(detailed, during)
+			}
+		}
+	}
+	return detailed
+}
+
+func (p *part) element() Element {
+	element := Element{
+		Behind:     p.kind <= trayPart,
+		Lit:        p.lit,
+		Only:       p.only,
+		Changes:    changeTimes(p.faces),
+		Countdowns: p.countdowns,
+	}
+	if p.card != nil {
+		element.Machine = p.card.name
+		element.Button = p == p.card.frame && !p.card.isFolded() && p.card.tier != adminTier
+	}
+	return element
+}

@@ -1,0 +1,219 @@
+package stage
+
+import (
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
+
+	"ksim/internal/report/film"
+)
+
+// versions lists the versions that occur in a run, oldest first.
+type versions struct {
+	kubernetes []string
+	etcd       []string
+}
+
+func versionsOf(recording *film.Recording) versions {
+	var all versions
+	for _, m := range recording.Machines {
+		for _, component := range m.Components {
+			for _, state := range component.States {
+				switch version := state.Value.Version; {
+				case version == "":
+				case isMember(component.Name):
+					all.etcd = appendNew(all.etcd, version)
+				case isKubernetes(component.Name):
+					all.kubernetes = appendNew(all.kubernetes, version)
+				}
+			}
+		}
+	}
+	semver.Sort(all.kubernetes)
+	return all
+}
+
+func isKubernetes(name string) bool {
+	return name == film.APIServer || name == film.Kubelet || isManager(name)
+}
+
+// isManager reports whether a component takes part in leader election.
+func isManager(name string) bool { return name == film.ControllerManager || name == film.Scheduler }
+
+func isMember(name string) bool { return name == film.Etcd || strings.HasPrefix(name, film.Etcd+":") }
+
+// lensesOf returns the lenses in which a component plays a role.
+func lensesOf(name string) []film.Lens {
+	switch {
+	case isMember(name):
+		return []film.Lens{film.LensWrite, film.LensRaft}
+	case name == film.ControllerManager:
+		return []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats}
+	case name == film.Scheduler:
+		return []film.Lens{film.LensWrite, film.LensLeases}
+	case name == film.Kubelet:
+		return []film.Lens{film.LensWrite, film.LensHeartbeats}
+	case name == film.Users:
+		return []film.Lens{film.LensTraffic}
+	}
+	return []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats, film.LensTraffic}
+}
+
+func (c *cast) addComponents() {
+	versions := versionsOf(c.recording)
+	for _, card := range c.cards {
+		if card.frame.kind == pillPart {
+			continue
+		}
+		if card.isFolded() {
+			c.addFoldedKubelets(card, versions)
+			continue
+		}
+		m := card.machines[0]
+		for i := range m.Components {
+			if component := &m.Components[i]; c.isWorthShowing(m, component) {
+				c.addComponent(card, component, versions)
+			}
+		}
+		slices.SortFunc(card.managers, func(a, b *part) int { return strings.Compare(a.name, b.name) })
+	}
+}
+
+// isWorthShowing leaves out the container runtime, which every node has, unless something happens to it.
+func (c *cast) isWorthShowing(m *film.Machine, component *film.Component) bool {
+	const bootSeconds = 60 // longer than any machine takes from power to its first programs
+	if component.Name != "containerd" || c.focus[string(film.NewEndpoint(m.Name, component.Name))] {
+		return true
+	}
+	return slices.ContainsFunc(component.States, func(s film.Sample[film.ComponentState]) bool {
+		stopped := !s.Value.Running || s.Value.Frozen
+		return stopped && m.Power.At(s.T) == film.PowerOn && m.Power.At(max(s.T-bootSeconds, 0)) == film.PowerOn
+	})
+}
+
+func (c *cast) addComponent(card *card, component *film.Component, versions versions) {
+	m := card.machines[0]
+	p := c.add(&part{kind: chipPart, name: component.Name, card: card, lit: lensesOf(component.Name)})
+	c.endpoints[film.NewEndpoint(m.Name, component.Name)] = p
+	switch {
+	case isMember(component.Name):
+		p.kind = memberPart
+		card.members = append(card.members, p)
+	case isManager(component.Name):
+		card.managers = append(card.managers, p)
+	case component.Name == film.APIServer, component.Name == film.Kubelet && card.tier == workerTier:
+		card.main = p
+	default:
+		p.kind = badgePart
+		card.badges = append(card.badges, p)
+	}
+	installed := firstAppearance(component)
+	p.faces = sample(func(t float64) face {
+		if t < installed || !card.exists(t) {
+			return face{}
+		}
+		var f face
+		if p.kind == memberPart {
+			f = memberFace(m, component, versions, t)
+		} else {
+			f = componentFace(p, component.States.At(t), m.Power.At(t), versions)
+		}
+		f.style += card.powerStyle(t)
+		return f
+	}, changeTimes(m.Power), changeTimes(component.States), roleChanges(component.Raft), []float64{installed})
+}
+
+// firstAppearance returns when a component first ran, or 0 if it never did.
+func firstAppearance(component *film.Component) float64 {
+	for _, state := range component.States {
+		if state.Value.Running {
+			return state.T
+		}
+	}
+	return 0
+}
+
+func componentFace(p *part, state film.ComponentState, power film.Power, versions versions) face {
+	f := face{style: "chip", title: p.name}
+	var status line
+	switch {
+	case power == film.PowerOff:
+		status = line{text: "down"}
+	case !state.Running:
+		f.style = "chip stopped"
+		status = line{"down", trouble}
+	case state.Frozen || power == film.PowerFrozen:
+		f.style = "chip stopped"
+		status = line{"frozen", trouble}
+	case state.Unready:
+		status = line{"runs, not ready", trouble}
+	case state.Active && state.HoldsLease:
+		f.style = "chip active"
+		status = line{text: "active"}
+	case state.Active:
+		f.style = "chip active"
+		status = line{text: "active · no Lease"}
+	case isManager(p.name):
+		f.style = "chip standby"
+		status = line{text: "standby"}
+	}
+	if state.HoldsLease {
+		status.text += " · has the Lease"
+		if f.style != "chip active" {
+			status.style = apiSays
+		}
+	}
+	// A badge has little room, and its machine already says that it is off or frozen.
+	if status.text != "" && (p.kind == chipPart || power == film.PowerOn) {
+		f.lines = append(f.lines, status)
+	}
+	mixed := len(versions.kubernetes) > 1 && isKubernetes(p.name)
+	if state.Running && state.Version != "" && (mixed || p == p.card.main && len(f.lines) == 0) {
+		f.lines = append(f.lines, versions.line(state.Version))
+	}
+	return f
+}
+
+// line returns a version of Kubernetes as a line. If the run has several, they stand out, and the newest most of all.
+func (v versions) line(version string) line {
+	switch {
+	case len(v.kubernetes) < 2:
+		return line{text: version}
+	case version == v.kubernetes[len(v.kubernetes)-1]:
+		return line{version, "newest"}
+	}
+	return line{version, strong}
+}
+
+// addFoldedKubelets adds one chip for the kubelets of all machines of a card.
+func (c *cast) addFoldedKubelets(card *card, versions versions) {
+	var kubelets []film.Series[film.ComponentState]
+	times := card.powerChanges()
+	for _, m := range card.machines {
+		for _, component := range m.Components {
+			if component.Name == film.Kubelet {
+				kubelets = append(kubelets, component.States)
+				times = append(times, changeTimes(component.States)...)
+			}
+		}
+	}
+	card.main = c.add(&part{kind: chipPart, name: film.Kubelet, card: card, lit: lensesOf(film.Kubelet)})
+	card.main.faces = sample(func(t float64) face {
+		if !card.exists(t) {
+			return face{}
+		}
+		var lines []line
+		for _, states := range kubelets {
+			switch state := states.At(t); {
+			case !state.Running:
+				lines = append(lines, line{"down", trouble})
+			case state.Frozen:
+				lines = append(lines, line{"frozen", trouble})
+			default:
+				lines = append(lines, versions.line(state.Version))
+			}
+		}
+		return face{style: "chip" + card.powerStyle(t), title: "kubelets", lines: tally(lines, len(kubelets))}
+	}, times)
+}

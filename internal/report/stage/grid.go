@@ -1,0 +1,210 @@
+package stage
+
+import (
+	"container/heap"
+	"math"
+	"slices"
+)
+
+// stubLength is how far a wire of the grid leaves a part before it may turn, in pixels.
+const stubLength = wireGap / 2
+
+// The two directions in which a wire of the grid runs.
+const (
+	horizontal = iota
+	vertical
+)
+
+// grid has lines that pass each obstacle on all sides and through the middle of each part. Wires run along them.
+type grid struct {
+	xs, ys []float64
+	// costs has, for each direction and crossing, the cost per pixel of the edge to the next crossing on the right or below.
+	// It is infinite if the edge is blocked.
+	costs [2][]float64
+}
+
+func newGrid(l *layout, obstacles []rect) *grid {
+	g := &grid{ys: slices.Clone(l.lanes)}
+	for _, p := range l.cast.parts {
+		box := l.boxes[p]
+		if p.kind == framePart {
+			g.xs = append(g.xs, box.center().x)
+		}
+		if p.kind >= trayPart && p.kind <= logPart {
+			g.xs = append(g.xs, box.x-stubLength, box.center().x, box.right()+stubLength)
+			g.ys = append(g.ys, box.y-stubLength, box.center().y, box.bottom()+stubLength)
+		}
+	}
+	g.xs = sortedWithin(g.xs, l.width)
+	g.ys = sortedWithin(g.ys, l.height)
+	for direction := range g.costs {
+		g.costs[direction] = slices.Repeat([]float64{1}, len(g.xs)*len(g.ys))
+	}
+	for _, lane := range l.lanes {
+		g.scaleCosts(rect{0, lane - 0.25, l.width, 0.5}, 0.8, horizontal)
+	}
+	for _, card := range l.cast.cards {
+		// A wire should stay out of cards, and above all not run along their edges.
+		box := l.boxes[card.frame]
+		g.scaleCosts(box, 1.5, horizontal, vertical)
+		g.scaleCosts(rect{box.x - 3, box.y, 6, box.h}, 3, vertical)
+		g.scaleCosts(rect{box.right() - 3, box.y, 6, box.h}, 3, vertical)
+		g.scaleCosts(rect{box.x, box.y - 5, box.w, 10}, 3, horizontal)
+		g.scaleCosts(rect{box.x, box.bottom() - 5, box.w, 10}, 3, horizontal)
+	}
+	for _, p := range l.cast.parts {
+		if p.kind == timerPart {
+			g.scaleCosts(l.boxes[p], 1.3, horizontal, vertical)
+		}
+	}
+	for _, obstacle := range obstacles {
+		g.scaleCosts(obstacle.grown(wireClearance), math.Inf(1), horizontal, vertical)
+	}
+	return g
+}
+
+// sortedWithin returns the different coordinates between 0 and a limit, in order.
+func sortedWithin(coordinates []float64, limit float64) []float64 {
+	slices.Sort(coordinates)
+	return slices.DeleteFunc(slices.Compact(coordinates), func(c float64) bool { return c < 1 || c > limit-1 })
+}
+
+// scaleCosts multiplies the costs of the edges that enter a box.
+func (g *grid) scaleCosts(box rect, factor float64, directions ...int) {
+	left, _ := slices.BinarySearch(g.xs, box.x)
+	right, _ := slices.BinarySearch(g.xs, box.right())
+	top, _ := slices.BinarySearch(g.ys, box.y)
+	bottom, _ := slices.BinarySearch(g.ys, box.bottom())
+	for _, direction := range directions {
+		firstColumn, firstRow := max(left-1, 0), top
+		if direction == vertical {
+			firstColumn, firstRow = left, max(top-1, 0)
+		}
+		for row := firstRow; row < bottom; row++ {
+			for column := firstColumn; column < right; column++ {
+				g.costs[direction][row*len(g.xs)+column] *= factor
+			}
+		}
+	}
+}
+
+func (g *grid) point(crossing int) point {
+	return point{g.xs[crossing%len(g.xs)], g.ys[crossing/len(g.xs)]}
+}
+
+// position is a crossing with the direction in which a wire passes it.
+type position struct {
+	crossing, direction int
+}
+
+func (p position) index() int { return 2*p.crossing + p.direction }
+
+// port is where a wire may leave a box: the middle of a side, and the position in front of it.
+type port struct {
+	edge point
+	position
+}
+
+func (g *grid) ports(box rect) []port {
+	middle := box.center()
+	var ports []port
+	add := func(edge, stub point, direction int) {
+		column, onColumn := slices.BinarySearch(g.xs, stub.x)
+		row, onRow := slices.BinarySearch(g.ys, stub.y)
+		if onColumn && onRow {
+			ports = append(ports, port{edge, position{row*len(g.xs) + column, direction}})
+		}
+	}
+	add(point{middle.x, box.y}, point{middle.x, box.y - stubLength}, vertical)
+	add(point{middle.x, box.bottom()}, point{middle.x, box.bottom() + stubLength}, vertical)
+	add(point{box.x, middle.y}, point{box.x - stubLength, middle.y}, horizontal)
+	add(point{box.right(), middle.y}, point{box.right() + stubLength, middle.y}, horizontal)
+	return ports
+}
+
+// visit is a position that the search has reached, with the way there.
+type visit struct {
+	position
+	cost     float64
+	estimate float64 // of the cost of the whole way
+	previous *visit
+}
+
+// search returns the corners of the cheapest way between two boxes, or nil if there is none. It is the A* algorithm.
+func (g *grid) search(from, to rect) []point {
+	const costOfTurn = 30
+	starts, goals := g.ports(from), g.ports(to)
+	cheapest := slices.Repeat([]float64{math.Inf(1)}, 2*len(g.xs)*len(g.ys))
+	var queue visitQueue
+	reach := func(p position, cost float64, previous *visit) {
+		if cost < cheapest[p.index()] {
+			cheapest[p.index()] = cost
+			at := g.point(p.crossing)
+			distance := max(to.x-at.x, at.x-to.right(), 0) + max(to.y-at.y, at.y-to.bottom(), 0)
+			heap.Push(&queue, &visit{p, cost, cost + distance, previous})
+		}
+	}
+	for _, start := range starts {
+		reach(start.position, 0, nil)
+	}
+	for queue.Len() > 0 {
+		v := heap.Pop(&queue).(*visit)
+		if v.cost > cheapest[v.index()] {
+			continue
+		}
+		if i := slices.IndexFunc(goals, func(goal port) bool { return goal.position == v.position }); i >= 0 {
+			return g.corners(starts, v, goals[i])
+		}
+		reach(position{v.crossing, 1 - v.direction}, v.cost+costOfTurn, v)
+		for _, next := range g.neighbors(v.position) {
+			length := g.point(v.crossing).distance(g.point(next))
+			reach(position{next, v.direction}, v.cost+length*g.costs[v.direction][min(v.crossing, next)], v)
+		}
+	}
+	return nil
+}
+
+// neighbors returns the crossings before and after a position, in its direction.
+func (g *grid) neighbors(p position) []int {
+	place, count, stride := p.crossing%len(g.xs), len(g.xs), 1
+	if p.direction == vertical {
+		place, count, stride = p.crossing/len(g.xs), len(g.ys), len(g.xs)
+	}
+	var crossings []int
+	if place > 0 {
+		crossings = append(crossings, p.crossing-stride)
+	}
+	if place+1 < count {
+		crossings = append(crossings, p.crossing+stride)
+	}
+	return crossings
+}
+
+// corners returns the ends of a way that the search has found, and the points at which it turns.
+func (g *grid) corners(starts []port, last *visit, goal port) []point {
+	corners := []point{goal.edge}
+	v := last
+	for ; v.previous != nil; v = v.previous {
+		if v.previous.direction != v.direction {
+			corners = append(corners, g.point(v.crossing))
+		}
+	}
+	start := starts[slices.IndexFunc(starts, func(p port) bool { return p.position == v.position })]
+	corners = append(corners, start.edge)
+	slices.Reverse(corners)
+	return corners
+}
+
+// visitQueue is a heap.Interface that gives the visit with the lowest estimate first.
+type visitQueue []*visit
+
+func (q visitQueue) Len() int           { return len(q) }
+func (q visitQueue) Less(i, j int) bool { return q[i].estimate < q[j].estimate }
+func (q visitQueue) Swap(i, j int)      { q[i], q[j] = q[j], q[i] }
+func (q *visitQueue) Push(v any)        { *q = append(*q, v.(*visit)) }
+
+func (q *visitQueue) Pop() any {
+	last := (*q)[len(*q)-1]
+	*q = (*q)[:len(*q)-1]
+	return last
+}

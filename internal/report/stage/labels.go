@@ -1,0 +1,130 @@
+package stage
+
+import (
+	"math"
+	"slices"
+
+	"ksim/internal/report/film"
+)
+
+// placeLabels returns the shapes of labels that are on the screen together. Each is as close to the middle of its message's
+// way as it can be without covering anything. A label for which the picture has no room at all has no shapes.
+func (c *canvas) placeLabels(set labelSet, paths []path) [][]shape {
+	if len(set.labels) == 0 {
+		return nil
+	}
+	search := labelSearch{bounds: rect{0, 0, c.width, c.height}, taken: c.coveredDuring(set.during, set.lenses)}
+	for _, j := range set.journeys {
+		points := paths[j].points()
+		search.ways = append(search.ways, points...)
+		end := points[len(points)-1]
+		search.taken = append(search.taken, rect{end.x, end.y, 0, 0}.grown(8))
+	}
+	var all [][]shape
+	for _, l := range set.labels {
+		box, lines := search.place(l.text, paths[l.journey].points())
+		if lines == nil {
+			all = append(all, nil)
+			continue
+		}
+		search.taken = append(search.taken, box)
+		text := textColumn(lines, titleFont, point{box.center().x, box.y + labelPadding}, centered)
+		all = append(all, append([]shape{boxShape("body", box, 11)}, text...))
+	}
+	return all
+}
+
+// coveredDuring returns the boxes that are covered at some time in an interval, through one of some lenses.
+func (c *canvas) coveredDuring(during interval, lenses []film.Lens) []rect {
+	var boxes []rect
+	for _, p := range c.cast.parts {
+		if len(p.only) > 0 && !slices.ContainsFunc(lenses, func(lens film.Lens) bool { return slices.Contains(p.only, lens) }) {
+			continue
+		}
+		for i, f := range p.faces {
+			if f.T <= during.to && (i+1 == len(p.faces) || p.faces[i+1].T > during.from) {
+				boxes = append(boxes, c.covered(p, i)...)
+			}
+		}
+	}
+	return slices.Compact(boxes)
+}
+
+// labelPadding is the room above and below a label's text.
+const labelPadding = 3.5
+
+// labelSearch finds free room for labels.
+type labelSearch struct {
+	bounds rect
+	taken  []rect
+	ways   []pathPoint // of all messages on the screen; a label covers them only if it would otherwise be far away
+
+	best     rect
+	bestCost float64
+}
+
+// place returns the box of a label and its wrapped text, or no text if there is no room.
+func (s *labelSearch) place(text string, way []pathPoint) (rect, []line) {
+	const costOfLine = 14
+	var bestLines []line
+	s.bestCost = math.Inf(1)
+	for _, width := range []float64{min(260, s.bounds.w-30), 150, 96} {
+		lines := titleFont.wrapLines([]line{{text: text}}, width)
+		size := rect{h: float64(len(lines))*titleFont.lineHeight + 2*labelPadding}
+		for _, l := range lines {
+			size.w = max(size.w, math.Ceil(titleFont.width(l.text))+18)
+		}
+		before := s.bestCost
+		s.tryAlong(way, size, float64(len(lines))*costOfLine)
+		if math.IsInf(s.bestCost, 1) {
+			s.tryEverywhere(way[len(way)/2].point, size)
+		}
+		if s.bestCost < before {
+			bestLines = lines
+		}
+	}
+	return s.best, bestLines
+}
+
+// tryAlong tries the four sides of points along a way, at growing distances.
+func (s *labelSearch) tryAlong(way []pathPoint, size rect, cost float64) {
+	for _, distance := range []float64{10, 18, 28, 42, 60, 85} {
+		for rank, p := range fromTheMiddle(way) {
+			cost := cost + distance*1.5 + 40*float64(rank)/float64(len(way))
+			// A label above or below the way may slide sideways, as long as it stays over the point.
+			for _, share := range []float64{0.5, 0.1, 0.9} {
+				x := min(max(p.x-size.w*share, 1), s.bounds.w-size.w-1)
+				s.try(rect{x, p.y - distance - size.h, size.w, size.h}, cost+10*math.Abs(share-0.5))
+				s.try(rect{x, p.y + distance, size.w, size.h}, cost+10*math.Abs(share-0.5)+1)
+			}
+			s.try(rect{p.x + distance, p.y - size.h/2, size.w, size.h}, cost)
+			s.try(rect{p.x - distance - size.w, p.y - size.h/2, size.w, size.h}, cost+1)
+		}
+	}
+}
+
+func (s *labelSearch) tryEverywhere(near point, size rect) {
+	const step, costOfDetour = 6, 500
+	for y := 0.0; y < s.bounds.h; y += step {
+		for x := 0.0; x < s.bounds.w; x += step {
+			box := rect{x, y, size.w, size.h}
+			s.try(box, costOfDetour+near.distance(box.center()))
+		}
+	}
+}
+
+// try keeps a box if it is free and cheaper than the best so far.
+func (s *labelSearch) try(box rect, cost float64) {
+	const costOfCoveringWay = 45
+	if cost >= s.bestCost || !s.bounds.encloses(box) || slices.ContainsFunc(s.taken, box.grown(2).overlaps) {
+		return
+	}
+	near := box.grown(3)
+	if slices.ContainsFunc(s.ways, func(p pathPoint) bool { return near.contains(p.point) }) {
+		cost += costOfCoveringWay
+	}
+	if cost < s.bestCost {
+		s.best = box
+		s.bestCost = cost
+	}
+}

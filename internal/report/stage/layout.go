@@ -1,0 +1,311 @@
+package stage
+
+import (
+	"math"
+	"slices"
+)
+
+// format is the room that a picture has.
+type format struct {
+	width   float64
+	columns int // the most cards in a row
+}
+
+var (
+	wideFormat   = format{width: 892, columns: 7}
+	narrowFormat = format{width: 376, columns: 3}
+)
+
+// Distances in a layout, in pixels.
+const (
+	margin    = 6  // around the picture; it has room for the wall around a card that is cut off
+	rowGap    = 54 // between rows of cards; it has room for wires and labels
+	hubGap    = 30 // above and below the row of the load balancer
+	partGap   = 5
+	wireGap   = 14 // between parts where a wire passes
+	cardWidth = 280
+)
+
+// layout gives each part a box. From top to bottom, the picture has users and their Services, the workers, the row of the
+// load balancer, the control plane nodes, the machines of an external etcd, and captions. Nothing moves during a run:
+// each part has room for the largest of its faces.
+type layout struct {
+	cast *cast
+	format
+	height float64
+	boxes  map[*part]rect
+	lanes  []float64 // heights between rows, along which wires should run
+	// heights has the height of each kind and name of part at each width, as far as it has been computed.
+	heights map[heightKey]float64
+}
+
+type heightKey struct {
+	kind  partKind
+	name  string
+	width float64
+}
+
+func newLayout(c *cast, f format) *layout {
+	l := &layout{cast: c, format: f, height: margin, boxes: map[*part]rect{}, heights: map[heightKey]float64{}}
+	l.placeServices()
+	l.placeCards(c.cardsOf(workerTier), workerSections)
+	controlPlanes := c.cardsOf(controlPlaneTier)
+	if len(controlPlanes) == 1 && len(c.cardsOf(balancerTier)) == 0 && l.cardWidth(controlPlanes, 1) <= (l.width-2*200) {
+		// Beside a single control plane node, there is room for what otherwise needs a row.
+		l.skip(rowGap)
+		top := l.height
+		l.placeRow(controlPlanes, 1, controlPlaneSections)
+		side := l.boxes[controlPlanes[0].frame].x - margin - 24
+		l.height = max(l.height, l.placeClients(rect{margin, top + 30, side, 0}), l.placeTray(rect{l.width - margin - side, top, side, 0}))
+	} else {
+		l.placeHub()
+		l.skip(hubGap)
+		l.placeRows(controlPlanes, controlPlaneSections)
+	}
+	l.placeCards(c.cardsOf(etcdTier), controlPlaneSections)
+	l.placeCaptions()
+	l.height = math.Ceil(l.height + margin)
+	return l
+}
+
+// skip leaves a gap under the last row, if there is one.
+func (l *layout) skip(gap float64) {
+	if l.height > margin {
+		l.lanes = append(l.lanes, math.Round(l.height+gap/2))
+		l.height += gap
+	}
+}
+
+// place puts a part into a box of some width, and returns the bottom of the box.
+func (l *layout) place(p *part, x, y, width float64) float64 {
+	width = 2 * math.Floor(width/2) // so that its middle is on a whole pixel
+	l.boxes[p] = rect{math.Round(x), math.Round(y), width, l.heightOf(p, width)}
+	return l.boxes[p].bottom()
+}
+
+// placeCentered is like place, but centers a part of at most some width in an area.
+func (l *layout) placeCentered(p *part, area rect, width float64) float64 {
+	width = 2 * math.Floor(min(width, area.w)/2)
+	return l.place(p, area.center().x-width/2, area.y, width)
+}
+
+// heightOf returns the height that a part needs at a width. It is the same for all parts of its kind and name.
+func (l *layout) heightOf(p *part, width float64) float64 {
+	key := heightKey{p.kind, p.name, width}
+	if height, known := l.heights[key]; known {
+		return height
+	}
+	height := 0.0
+	for _, other := range l.cast.parts {
+		if other.kind == p.kind && (other.name == p.name || isManager(other.name) && isManager(p.name)) {
+			for _, f := range other.faces {
+				height = max(height, neededHeight(other, f.Value, width))
+			}
+		}
+	}
+	l.heights[key] = 2 * math.Ceil(height/2)
+	return l.heights[key]
+}
+
+func neededHeight(p *part, f face, width float64) float64 {
+	_, _, text := labelledBoxText(p.kind, f, width)
+	switch p.kind {
+	case memberPart:
+		return memberSize
+	case logPart:
+		return logHeight
+	case timerPart:
+		return heightOfText(drawFace(p, f, width, 0)) + 3
+	case electionPart:
+		return max(heightOfText(drawFace(p, f, width, 0)), memberSize)
+	case badgePart:
+		return text + 3
+	case pillPart:
+		return max(text+10, 34)
+	}
+	return text + 7
+}
+
+// placeGrid puts parts into columns that fill an area's width, and returns the bottom of the last row.
+func (l *layout) placeGrid(parts []*part, area rect, columns int, gap float64) float64 {
+	width := (area.w+gap)/float64(columns) - gap
+	bottom := area.y
+	for row := range slices.Chunk(parts, columns) {
+		for i, p := range row {
+			bottom = max(bottom, l.place(p, area.x+float64(i)*(width+gap), area.y, width))
+		}
+		area.y = bottom + partGap
+	}
+	return bottom
+}
+
+func (l *layout) placeServices() {
+	const gap = 36
+	for row := range slices.Chunk(l.cast.services, min(l.columns, 5)) {
+		l.skip(hubGap)
+		count := float64(len(row))
+		width := min(count*(130+gap)-gap, l.width-2*margin)
+		l.height = l.placeGrid(row, rect{(l.width - width) / 2, l.height, width, 0}, len(row), gap)
+		l.alignMiddles(row)
+	}
+}
+
+// alignMiddles moves parts down until their middles are at the same height.
+func (l *layout) alignMiddles(parts []*part) {
+	middle := 0.0
+	for _, p := range parts {
+		middle = max(middle, l.boxes[p].center().y)
+	}
+	for _, p := range parts {
+		l.boxes[p] = l.boxes[p].moved(point{0, middle - l.boxes[p].center().y})
+	}
+}
+
+// placeHub places the row with the administrator on the left, the load balancers in the middle and the tray on the right.
+func (l *layout) placeHub() {
+	l.skip(hubGap)
+	const gap = 16
+	third := (l.width - 2*margin - 2*gap) / 3
+	area := rect{margin, l.height, third, 0}
+	bottom := l.placeClients(area)
+	var balancers []*part
+	for _, card := range l.cast.cardsOf(balancerTier) {
+		balancers = append(balancers, card.frame)
+	}
+	area.x += third + gap
+	switch {
+	case len(balancers) == 1:
+		bottom = max(bottom, l.placeCentered(balancers[0], area, 160))
+	case third >= roomyWidth:
+		bottom = max(bottom, l.placeGrid(balancers, area, 2, wireGap))
+	default:
+		bottom = max(bottom, l.placeGrid(balancers, area, 1, 0))
+	}
+	area.x += third + gap
+	bottom = max(bottom, l.placeTray(area))
+	for _, column := range [][]*part{l.clients(), balancers} {
+		end := l.height
+		for _, p := range column {
+			end = max(end, l.boxes[p].bottom())
+		}
+		for _, p := range column {
+			l.boxes[p] = l.boxes[p].moved(point{0, math.Round((bottom - end) / 2)})
+		}
+	}
+	l.height = bottom
+}
+
+// clients returns the parts that send requests to the API from outside the cluster.
+func (l *layout) clients() []*part {
+	var parts []*part
+	for _, card := range l.cast.cardsOf(adminTier) {
+		parts = append(parts, card.frame)
+	}
+	if l.cast.apiUsers != nil {
+		parts = append(parts, l.cast.apiUsers)
+	}
+	return parts
+}
+
+func (l *layout) placeClients(area rect) float64 {
+	bottom := area.y
+	for _, p := range l.clients() {
+		bottom = l.placeCentered(p, area, min(area.w-12, 124))
+		area.y = bottom + partGap
+	}
+	return bottom
+}
+
+func (l *layout) placeTray(area rect) float64 {
+	if l.cast.tray == nil {
+		return area.y
+	}
+	const inset, titleHeight, podWidth = 5, 19, 130
+	columns := max(min(int(area.w/(podWidth-10)), len(l.cast.pending)), 1)
+	width := min(area.w, float64(columns)*podWidth+2*inset)
+	left := math.Round(area.center().x - width/2)
+	bottom := l.placeGrid(l.cast.pending, rect{left + inset, area.y + titleHeight, width - 2*inset, 0}, columns, partGap) + inset
+	l.boxes[l.cast.tray] = rect{left, area.y, math.Round(width), bottom - area.y}
+	return bottom
+}
+
+func (l *layout) placeCaptions() {
+	l.height += 10
+	for _, p := range l.cast.captions {
+		box := rect{margin, l.height, l.width - 2*margin, 0}
+		for _, f := range p.faces {
+			box.h = max(box.h, heightOfText(drawFace(p, f.Value, box.w, 0)))
+		}
+		l.boxes[p] = box
+		l.height += box.h
+	}
+}
+
+// placeCards places cards under the last row.
+func (l *layout) placeCards(cards []*card, sections []section) {
+	if len(cards) > 0 {
+		l.skip(rowGap)
+		l.placeRows(cards, sections)
+	}
+}
+
+// placeRows places cards in as few rows as possible, of about the same length.
+func (l *layout) placeRows(cards []*card, sections []section) {
+	if len(cards) == 0 {
+		return
+	}
+	rows := (len(cards) + l.columns - 1) / l.columns
+	columns := (len(cards) + rows - 1) / rows
+	for i, row := range slices.Collect(slices.Chunk(cards, columns)) {
+		if i > 0 {
+			l.skip(hubGap)
+		}
+		l.placeRow(row, columns, sections)
+	}
+}
+
+// cardGap returns the distance between the cards of a row.
+func (l *layout) cardGap(columns int) float64 {
+	if l.width/float64(columns) < 170 {
+		return 8
+	}
+	return 20
+}
+
+// cardWidth returns the width of the cards in a row. A machine that is alone or has several etcd members gets more.
+func (l *layout) cardWidth(cards []*card, columns int) float64 {
+	wanted := float64(cardWidth)
+	if columns == 1 {
+		wanted = 348
+	}
+	for _, c := range cards {
+		wanted = max(wanted, float64(len(c.members))*(memberCellWidth+wireGap)+20)
+	}
+	gap := l.cardGap(columns)
+	return 2 * math.Floor(min(wanted, (l.width-2*margin+gap)/float64(columns)-gap)/2)
+}
+
+// placeRow places cards side by side. Each section starts at the same height in all of them.
+func (l *layout) placeRow(cards []*card, columns int, sections []section) {
+	width, gap := l.cardWidth(cards, columns), l.cardGap(columns)
+	left := math.Round((l.width - float64(len(cards))*(width+gap) + gap) / 2)
+	top := l.height
+	for i, c := range cards {
+		l.boxes[c.frame] = rect{left + float64(i)*(width+gap), top, width, 0}
+		for _, f := range c.frame.faces {
+			l.height = max(l.height, top+heightOfText(drawFace(c.frame, f.Value, width, 0)))
+		}
+	}
+	for _, section := range sections {
+		y := l.height
+		for _, c := range cards {
+			l.height = max(l.height, section(l, c, l.interior(c, y)))
+		}
+	}
+	l.height += 10
+	for _, c := range cards {
+		box := l.boxes[c.frame]
+		box.h = l.height - top
+		l.boxes[c.frame] = box
+	}
+}

@@ -1,0 +1,307 @@
+package stage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+)
+
+// addCards gives each machine a card, or a share in one.
+func (c *cast) addCards() {
+	var workers []*film.Machine
+	for i := range c.recording.Machines {
+		m := &c.recording.Machines[i]
+		c.machines[m.Name] = m
+		if tierOf(m) == workerTier {
+			workers = append(workers, m)
+		} else {
+			c.addCard(m.Name, []*film.Machine{m})
+		}
+	}
+	for _, group := range c.foldWorkers(workers) {
+		c.addCard(groupName(group, workers), group)
+	}
+}
+
+func tierOf(m *film.Machine) tier {
+	switch {
+	case slices.Contains(m.Roles, film.RoleControlPlane) || hasComponent(m, film.APIServer):
+		return controlPlaneTier
+	case slices.Contains(m.Roles, film.RoleEtcd) || hasComponent(m, film.Etcd):
+		return etcdTier
+	case slices.Contains(m.Roles, film.RoleBalancer) && !slices.Contains(m.Roles, film.RoleWorker):
+		return balancerTier
+	case slices.Contains(m.Roles, film.RoleAdmin):
+		return adminTier
+	}
+	return workerTier
+}
+
+func hasComponent(m *film.Machine, name string) bool {
+	return slices.ContainsFunc(m.Components, func(c film.Component) bool { return c.Name == name })
+}
+
+func (c *cast) addCard(name string, machines []*film.Machine) {
+	card := &card{name: name, tier: tierOf(machines[0]), machines: machines}
+	times := [][]float64{changeTimes(c.network.states)}
+	for _, m := range machines {
+		c.cardOf[m.Name] = card
+		times = append(times, changeTimes(m.Power), changeTimes(m.Node), changeTimes(m.Faults), changeTimes(m.VirtualIPs))
+		for _, component := range m.Components {
+			times = append(times, changeTimes(component.States))
+		}
+	}
+	card.frame = c.add(&part{kind: framePart, card: card})
+	switch card.tier {
+	case balancerTier, adminTier:
+		card.frame.kind = pillPart
+		card.frame.name = name
+		card.frame.lit = []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats, film.LensTraffic}
+		card.frame.faces = sample(func(t float64) face { return c.pillFace(card, t) }, times...)
+	default:
+		zoned := c.hasZones()
+		card.frame.faces = sample(func(t float64) face { return c.frameFace(card, zoned, t) }, times...)
+	}
+	c.cards = append(c.cards, card)
+}
+
+// hasZones reports whether the machines are in more than one zone.
+func (c *cast) hasZones() bool {
+	var zones []string
+	for i := range c.recording.Machines {
+		if m := &c.recording.Machines[i]; m.Zone != "" && tierOf(m) != adminTier {
+			zones = appendNew(zones, m.Zone)
+		}
+	}
+	return len(zones) > 1
+}
+
+// foldWorkers returns the workers of each card. In a large cluster, those that no step is about share a card if they fare alike.
+func (c *cast) foldWorkers(workers []*film.Machine) [][]*film.Machine {
+	// Heuristics: a row has room for six cards, three single workers show the pattern, and more than two rows are not read.
+	const mostUnfolded, leastSingle, mostSingle, mostFolds = 6, 3, 10, 3
+	if len(workers) <= mostUnfolded {
+		return slices.Collect(slices.Chunk(workers, 1))
+	}
+	single := map[*film.Machine]bool{}
+	for _, m := range workers {
+		if len(single) < mostSingle && c.isInFocus(m) {
+			single[m] = true
+		}
+	}
+	var groups [][]*film.Machine
+	var others []*film.Machine
+	for _, m := range workers {
+		if len(single) < leastSingle {
+			single[m] = true
+		}
+		if single[m] {
+			groups = append(groups, []*film.Machine{m})
+		} else {
+			others = append(others, m)
+		}
+	}
+	folds := groupBy(others, c.fateOf)
+	if len(folds) > mostFolds {
+		folds = append(folds[:mostFolds-1], slices.Concat(folds[mostFolds-1:]...))
+	}
+	return append(groups, folds...)
+}
+
+// isInFocus reports whether a step is about the machine or one of its components.
+func (c *cast) isInFocus(m *film.Machine) bool {
+	return c.focus[m.Name] || slices.ContainsFunc(m.Components, func(component film.Component) bool {
+		return c.focus[string(film.NewEndpoint(m.Name, component.Name))]
+	})
+}
+
+// fateOf returns a text that is equal for machines to which the same happens.
+func (c *cast) fateOf(m *film.Machine) string {
+	var fate strings.Builder
+	for _, power := range m.Power {
+		fmt.Fprint(&fate, power.Value, " ")
+	}
+	for _, node := range m.Node {
+		fmt.Fprint(&fate, node.Value.Ready, node.Value.Unschedulable, " ")
+	}
+	for _, links := range c.network.states {
+		fmt.Fprint(&fate, links.Value.notes[m.Name] != "", " ")
+	}
+	return fate.String()
+}
+
+// groupName returns the title of a card. It is a range only if the card has all workers from its first to its last.
+func groupName(group, workers []*film.Machine) string {
+	first, last := group[0], group[len(group)-1]
+	if len(group) == 1 {
+		return first.Name
+	}
+	start := slices.Index(workers, first)
+	if start+len(group) <= len(workers) && slices.Equal(workers[start:start+len(group)], group) {
+		return first.Name + " … " + last.Name
+	}
+	return fmt.Sprintf("%s and %d more", first.Name, len(group)-1)
+}
+
+// powerStyle returns the CSS classes that all parts of a card get from its power, to be appended to their own.
+func (c *card) powerStyle(t float64) string {
+	power := c.machines[0].Power.At(t)
+	if power == film.PowerOn || slices.ContainsFunc(c.machines, func(m *film.Machine) bool { return m.Power.At(t) != power }) {
+		return ""
+	}
+	if power == film.PowerFrozen {
+		return " frozen"
+	}
+	return " off"
+}
+
+// powerChanges returns the times at which powerStyle may change.
+func (c *card) powerChanges() []float64 {
+	var times []float64
+	for _, m := range c.machines {
+		times = append(times, changeTimes(m.Power)...)
+	}
+	return times
+}
+
+// exists reports whether any machine of the card has been added by a time.
+func (c *card) exists(t float64) bool {
+	return slices.ContainsFunc(c.machines, func(m *film.Machine) bool { return m.Power.At(t) != "" })
+}
+
+func (c *cast) frameFace(card *card, zoned bool, t float64) face {
+	if !card.exists(t) {
+		return face{}
+	}
+	var lines, notes []line
+	var zones []string
+	cutOff := 0
+	for _, m := range card.machines {
+		lines = append(lines, powerLines(m, t)...)
+		lines = append(lines, c.nodeLines(m, t)...)
+		notes = append(notes, c.machineNotes(m, t)...)
+		if zoned && m.Zone != "" {
+			zones = appendNew(zones, m.Zone)
+		}
+		if c.network.states.At(t).notes[m.Name] != "" {
+			cutOff++
+		}
+	}
+	f := face{style: "frame" + card.powerStyle(t), title: card.name, lines: lines}
+	if cutOff == len(card.machines) {
+		f.style += " cut-off"
+	}
+	if card.isFolded() {
+		f.lines = tally(lines, len(card.machines))
+		f.notes = []line{{fmt.Sprintf("%d machines", len(card.machines)), strong}}
+		notes = tally(notes, len(card.machines))
+	}
+	if len(zones) == 1 {
+		f.notes = append(f.notes, line{text: "zone " + zones[0]})
+	}
+	f.notes = append(f.notes, notes...)
+	return f
+}
+
+// tally merges equal lines, and says how many of all machines each applies to.
+func tally(lines []line, all int) []line {
+	var merged []line
+	for _, same := range groupBy(lines, func(l line) string { return l.text }) {
+		l := same[0]
+		if len(same) < all {
+			l.text = fmt.Sprintf("%d × %s", len(same), l.text)
+		}
+		merged = append(merged, l)
+	}
+	return merged
+}
+
+func powerLines(m *film.Machine, t float64) []line {
+	switch m.Power.At(t) {
+	case film.PowerOff:
+		return []line{{"no power", strong}}
+	case film.PowerFrozen:
+		return []line{{"frozen", strong}}
+	}
+	return nil
+}
+
+// nodeLines returns the status of a machine's Node. It is marked as the API's view unless it is plainly true.
+func (c *cast) nodeLines(m *film.Machine, t float64) []line {
+	ready := m.Node.At(t).Ready
+	isNode := ever(m.Node, func(n film.Node) bool { return n.Ready != "" })
+	switch {
+	case !isNode:
+		return nil
+	case ready == "":
+		return []line{{"API: no such Node", apiSays}}
+	case ready != "True":
+		return []line{{"API: NotReady", apiSays}}
+	case m.Power.At(t) != film.PowerOn || !works(m, film.Kubelet, t):
+		return []line{{"API: still Ready", apiSays}}
+	case c.network.states.At(t).notes[m.Name] != "":
+		return []line{{text: "API: Ready"}}
+	}
+	return []line{{text: "Ready"}}
+}
+
+// works reports whether a component runs and is not frozen.
+func works(m *film.Machine, name string, t float64) bool {
+	return slices.ContainsFunc(m.Components, func(c film.Component) bool {
+		state := c.States.At(t)
+		return c.Name == name && state.Running && !state.Frozen
+	})
+}
+
+func (c *cast) machineNotes(m *film.Machine, t float64) []line {
+	var notes []line
+	if cut := c.network.states.At(t).notes[m.Name]; cut != "" {
+		notes = append(notes, line{cut, trouble})
+	}
+	for _, fault := range m.Faults.At(t) {
+		notes = append(notes, line{fault, trouble})
+	}
+	if len(m.VirtualIPs.At(t)) > 0 {
+		notes = append(notes, line{"has the virtual IP", good})
+	}
+	node := m.Node.At(t)
+	if node.Unschedulable {
+		notes = append(notes, line{"cordoned", strong})
+	}
+	for _, taint := range node.Taints {
+		notes = append(notes, line{text: "taint: " + lastSegment(taint)})
+	}
+	return notes
+}
+
+// lastSegment returns what follows the last slash of a name.
+func lastSegment(name string) string { return name[strings.LastIndexByte(name, '/')+1:] }
+
+// pillFace returns the face of a load balancer or of the administrator's machine.
+func (c *cast) pillFace(card *card, t float64) face {
+	if !card.exists(t) {
+		return face{}
+	}
+	m := card.machines[0]
+	f := face{style: "pill" + card.powerStyle(t), title: "$ kubectl"}
+	name := m.Name
+	var stopped []line
+	if card.tier == balancerTier {
+		f.title = "load balancer"
+		for i, component := range m.Components {
+			if i == 0 {
+				name += " · " + component.Name
+			}
+			if m.Power.At(t) == film.PowerOn && !works(m, component.Name, t) {
+				stopped = append(stopped, line{component.Name + " is down", trouble})
+			}
+		}
+	}
+	if c.network.states.At(t).notes[m.Name] != "" {
+		f.style += " cut-off"
+	}
+	f.lines = slices.Concat([]line{{text: name}}, powerLines(m, t), stopped, c.machineNotes(m, t))
+	return f
+}

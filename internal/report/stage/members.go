@@ -1,0 +1,219 @@
+package stage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
+
+	"ksim/internal/report/film"
+)
+
+// member is an etcd member with its machine.
+type member struct {
+	machine *film.Machine
+	*film.Component
+}
+
+func (c *cast) members() []member {
+	var members []member
+	for i := range c.recording.Machines {
+		m := &c.recording.Machines[i]
+		for j := range m.Components {
+			if isMember(m.Components[j].Name) {
+				members = append(members, member{m, &m.Components[j]})
+			}
+		}
+	}
+	return members
+}
+
+func (m member) isUp(t float64) bool {
+	return m.machine.Power.At(t) == film.PowerOn && works(m.machine, m.Name, t)
+}
+
+// roleChanges returns the times at which more than the log of a member changes.
+func roleChanges(states film.Series[film.RaftState]) []float64 {
+	var times []float64
+	var previous film.RaftState
+	for _, s := range states {
+		state := s.Value
+		state.Last = 0
+		state.Commit = 0
+		if state != previous {
+			times = append(times, s.T)
+		}
+		previous = state
+	}
+	return times
+}
+
+// everBefore reports whether a member had a state that satisfies a condition at or before a time.
+func everBefore(states film.Series[film.RaftState], t float64, condition func(film.RaftState) bool) bool {
+	return slices.ContainsFunc(states, func(s film.Sample[film.RaftState]) bool { return s.T <= t && condition(s.Value) })
+}
+
+func memberFace(m *film.Machine, component *film.Component, versions versions, t float64) face {
+	state := component.States.At(t)
+	raft := component.Raft.At(t)
+	f := face{style: "member", title: strings.TrimPrefix(component.Name, film.Etcd+":")}
+	if len(versions.etcd) > 1 && state.Version != "" && f.title == film.Etcd {
+		f.title += " " + strings.TrimPrefix(semver.MajorMinor("v"+strings.TrimPrefix(state.Version, "v")), "v")
+	}
+	role := line{text: raft.Role}
+	switch {
+	case raft.Outside && everBefore(component.Raft, t, func(s film.RaftState) bool { return s.Role != "" && !s.Outside }):
+		f.style = "member outside"
+		role = line{text: "removed"}
+	case raft.Outside:
+		f.style = "member outside"
+		role = line{text: "not added"}
+	case m.Power.At(t) == film.PowerOff:
+		f.style = "member down"
+		role = line{text: "down"}
+	case !state.Running:
+		f.style = "member stopped"
+		role = line{"down", trouble}
+	case state.Frozen || m.Power.At(t) == film.PowerFrozen:
+		f.style = "member stopped"
+		role = line{"frozen", trouble}
+	case raft.Role == "":
+		role = line{text: "starting"}
+	case raft.Role == "leader":
+		f.style = "member leader"
+	}
+	f.lines = []line{role}
+	if !raft.Outside && raft.Term > 0 {
+		f.lines = append(f.lines, line{text: fmt.Sprintf("term %d", raft.Term)})
+	}
+	return f
+}
+
+// logWindow is the end of a member's log. The zero value means that the log changes too quickly to be shown.
+type logWindow struct {
+	top    uint64 // the index of the last cell; it is the same for all members, so that their logs can be compared
+	last   uint64
+	commit uint64
+}
+
+func (c *cast) addLogs() {
+	members := c.members()
+	lenses := []film.Lens{film.LensWrite, film.LensRaft}
+	var changes []float64
+	for _, m := range members {
+		changes = append(changes, changeTimes(m.Raft)...)
+	}
+	slices.Sort(changes)
+	detailed := c.detailedIntervals(changes, lenses...)
+	changes = slices.DeleteFunc(changes, func(t float64) bool { return !detailed.contains(t) })
+	for _, m := range members {
+		owner := c.endpoints[film.NewEndpoint(m.machine.Name, m.Name)]
+		if owner == nil {
+			continue
+		}
+		owner.log = c.add(&part{kind: logPart, card: owner.card, only: lenses})
+		owner.log.faces = sample(func(t float64) face {
+			raft := m.Raft.At(t)
+			if owner.faces.At(t).style == "" || raft.Outside {
+				return face{}
+			}
+			f := face{style: "log" + owner.card.powerStyle(t)}
+			if detailed.contains(t) {
+				f.log = logWindow{top: longestLog(members, raft.ClusterID, t) + 1, last: raft.Last, commit: raft.Commit}
+			}
+			return f
+		}, changes, detailed.edges(), changeTimes(owner.faces))
+	}
+}
+
+func longestLog(members []member, clusterID string, t float64) uint64 {
+	var longest uint64
+	for _, m := range members {
+		if raft := m.Raft.At(t); raft.ClusterID == clusterID && !raft.Outside {
+			longest = max(longest, raft.Last)
+		}
+	}
+	return longest
+}
+
+// addQuorumCaption adds the sentence that says whether etcd has a quorum.
+func (c *cast) addQuorumCaption() {
+	members := c.members()
+	times := [][]float64{changeTimes(c.network.states)}
+	for _, m := range members {
+		times = append(times, changeTimes(m.machine.Power), changeTimes(m.States), roleChanges(m.Raft))
+	}
+	c.addCaption(sample(func(t float64) face { return c.quorumFace(members, t) }, times...))
+}
+
+func (c *cast) addCaption(faces film.Series[face]) *part {
+	caption := c.add(&part{kind: captionPart, faces: faces})
+	c.captions = append(c.captions, caption)
+	return caption
+}
+
+func captionFace(text, style string) face {
+	return face{style: "caption", lines: []line{{text, style}}}
+}
+
+func (c *cast) quorumFace(members []member, t float64) face {
+	var voters, up []member
+	var clusters []string
+	for _, m := range members {
+		raft := m.Raft.At(t)
+		if raft.Outside || raft.ClusterID == "" && raft.Term == 0 || m.lastRole(t) == "learner" {
+			continue
+		}
+		voters = append(voters, m)
+		if raft.ClusterID != "" {
+			clusters = appendNew(clusters, raft.ClusterID)
+		}
+		if m.isUp(t) {
+			up = append(up, m)
+		}
+	}
+	if len(voters) == 0 {
+		return face{}
+	}
+	if len(clusters) > 1 {
+		return captionFace(fmt.Sprintf("etcd: the members belong to %d different clusters", len(clusters)), strong)
+	}
+	quorum := len(voters)/2 + 1
+	connected := c.largestConnectedGroup(up, t)
+	text := fmt.Sprintf("%d of %s up", len(up), plural(len(voters), "member"))
+	if connected < len(up) {
+		text += fmt.Sprintf(", at most %d on one side of the cut", connected)
+	}
+	text += fmt.Sprintf(" · quorum is %d", quorum)
+	if connected < quorum {
+		return captionFace("etcd has no quorum: "+text, trouble)
+	}
+	return captionFace("etcd: "+text, "")
+}
+
+// lastRole returns the role that a member has at a time, or had before it went down.
+func (m member) lastRole(t float64) string {
+	role := ""
+	for _, s := range m.Raft {
+		if s.T <= t && s.Value.Role != "" {
+			role = s.Value.Role
+		}
+	}
+	return role
+}
+
+// largestConnectedGroup returns the largest number of members that any one can exchange messages with, including itself.
+func (c *cast) largestConnectedGroup(members []member, t float64) int {
+	largest := 0
+	for _, a := range members {
+		size := 0
+		for _, b := range members {
+			if !c.network.isCutEitherWay(a.machine.Name, b.machine.Name, t) {
+				size++
+			}
+		}
+		largest = max(largest, size)
+	}
+	return largest
+}

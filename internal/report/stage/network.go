@@ -1,0 +1,138 @@
+package stage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+)
+
+// network is the history of the links that are cut.
+type network struct {
+	states film.Series[links]
+}
+
+// links describes the cuts at one time.
+type links struct {
+	cut map[[2]string]bool // by sender and receiver
+	// notes says whom a machine cannot reach. The largest group of machines with the same cuts gets none: it is seen as
+	// the cluster from which the others are cut off.
+	notes     map[string]string
+	sentences []string // one for each group with notes
+}
+
+func newNetwork(recording *film.Recording) *network {
+	var times []float64
+	for _, cut := range recording.Cuts {
+		times = append(times, cut.Begin, cut.End)
+	}
+	return &network{states: sample(func(t float64) links { return linksAt(recording, t) }, times)}
+}
+
+func (n *network) isCut(from, to string, t float64) bool {
+	return n.states.At(t).cut[[2]string{from, to}]
+}
+
+func (n *network) isCutEitherWay(a, b string, t float64) bool {
+	return n.isCut(a, b, t) || n.isCut(b, a, t)
+}
+
+// side is a machine with those to which it cannot send, and those from which it cannot receive.
+type side struct {
+	name       string
+	mute, deaf []string
+}
+
+func linksAt(recording *film.Recording, t float64) links {
+	l := links{cut: map[[2]string]bool{}, notes: map[string]string{}}
+	for _, cut := range recording.Cuts {
+		if cut.Begin <= t && (cut.End == 0 || t < cut.End) {
+			l.cut[[2]string{cut.From, cut.To}] = true
+		}
+	}
+	if len(l.cut) == 0 {
+		return l
+	}
+	var sides []side
+	for _, m := range recording.Machines {
+		s := side{name: m.Name}
+		for _, other := range recording.Machines {
+			if l.cut[[2]string{m.Name, other.Name}] {
+				s.mute = append(s.mute, other.Name)
+			}
+			if l.cut[[2]string{other.Name, m.Name}] {
+				s.deaf = append(s.deaf, other.Name)
+			}
+		}
+		sides = append(sides, s)
+	}
+	groups := groupBy(sides, func(s side) string { return fmt.Sprint(s.mute, s.deaf) })
+	slices.SortStableFunc(groups, func(a, b []side) int { return len(b) - len(a) })
+	described := map[string]bool{}
+	for _, group := range groups[1:] {
+		l.describe(group, len(sides), described)
+	}
+	return l
+}
+
+// describe words the cuts of machines that have the same ones. A cut gets no second sentence from its other end.
+func (l *links) describe(group []side, machines int, described map[string]bool) {
+	s := group[0]
+	if len(s.mute)+len(s.deaf) == 0 {
+		return
+	}
+	list := func(names []string) string {
+		if len(names) == machines-len(group) && len(names) > 2 {
+			return "all other machines"
+		}
+		return listNames(names)
+	}
+	var names []string
+	for _, member := range group {
+		names = append(names, member.name)
+	}
+	var note, sentence string
+	switch {
+	case slices.Equal(s.mute, s.deaf):
+		note = "cut off from " + listNames(s.mute)
+		if len(s.mute) > 2 {
+			note = "cut off"
+		}
+		sentence = "no packet gets through between " + listNames(names) + " and " + list(s.mute)
+		if len(names) > 1 {
+			sentence = listNames(names) + " are cut off from " + list(s.mute)
+		}
+	case len(s.deaf) == 0:
+		note = "cut when sending"
+		sentence = "packets from " + listNames(names) + " to " + list(s.mute) + " are lost"
+	case len(s.mute) == 0:
+		note = "cut when receiving"
+		sentence = "packets from " + list(s.deaf) + " to " + listNames(names) + " are lost"
+	default:
+		note = "partly cut off"
+		sentence = listNames(names) + " cannot send to " + list(s.mute) + ", nor hear from " + list(s.deaf)
+	}
+	if slices.ContainsFunc(slices.Concat(s.mute, s.deaf), func(name string) bool { return !described[name] }) {
+		l.sentences = append(l.sentences, sentence)
+	}
+	for _, name := range names {
+		l.notes[name] = note
+		described[name] = true
+	}
+}
+
+// addCutCaption adds the sentence that says which links are cut.
+func (c *cast) addCutCaption() {
+	const mostSentences = 3
+	c.addCaption(sample(func(t float64) face {
+		sentences := c.network.states.At(t).sentences
+		if len(sentences) == 0 {
+			return face{}
+		}
+		if len(sentences) > mostSentences {
+			sentences = append(slices.Clone(sentences[:mostSentences]), "more links are cut")
+		}
+		return captionFace("Network: "+strings.Join(sentences, "; "), trouble)
+	}, changeTimes(c.network.states)))
+}

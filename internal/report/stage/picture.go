@@ -1,0 +1,206 @@
+package stage
+
+import (
+	"fmt"
+	"math"
+	"slices"
+)
+
+// canvas draws the parts of a layout.
+type canvas struct {
+	*layout
+	shapes map[*part][][]shape // for each face of each part but wires, relative to its box
+	router *router
+}
+
+func newCanvas(l *layout) *canvas {
+	c := &canvas{layout: l, shapes: map[*part][][]shape{}}
+	for _, p := range l.cast.parts {
+		if p.isWire() {
+			continue
+		}
+		for _, f := range p.faces {
+			c.shapes[p] = append(c.shapes[p], drawFace(p, f.Value, l.boxes[p].w, l.boxes[p].h))
+		}
+	}
+	c.router = newRouter(l, c.wireObstacles())
+	return c
+}
+
+func (p *part) isWire() bool { return p.kind == troubledWire || p.kind == healthyWire }
+
+// covered returns the boxes that one face of a part covers. Only the text counts of a part that is mostly empty.
+func (c *canvas) covered(p *part, face int) []rect {
+	box := c.boxes[p]
+	if p.isWire() || len(c.shapes[p][face]) == 0 {
+		return nil
+	}
+	if p.kind != framePart && p.kind != captionPart && p.kind != electionPart {
+		return []rect{box}
+	}
+	var boxes []rect
+	for _, s := range c.shapes[p][face] {
+		if s.text != "" {
+			boxes = append(boxes, s.box.moved(point{box.x, box.y}))
+		}
+	}
+	if gauge, text := gaugeOf(p, box); gauge != nil {
+		boxes = append(boxes, text.moved(point{box.x, box.y}))
+	}
+	return boxes
+}
+
+// wireObstacles returns what wires must avoid: all that is ever covered. The exception is the timers of managers, which are
+// opaque, and stand where the wires of other lenses need to pass.
+func (c *canvas) wireObstacles() []rect {
+	var obstacles []rect
+	for _, p := range c.cast.parts {
+		if p.kind == timerPart {
+			continue
+		}
+		var boxes []rect
+		for i := range p.faces {
+			for _, box := range c.covered(p, i) {
+				boxes = appendNew(boxes, box)
+			}
+		}
+		obstacles = append(obstacles, boxes...)
+	}
+	return obstacles
+}
+
+func (c *canvas) picture(board *storyboard) *Picture {
+	picture := &Picture{Width: c.width, Height: c.height, Elements: []Placement{}, Looks: []string{""}, Routes: []Route{}, Labels: []string{""}}
+	looks := map[string]int{"": 0}
+	for _, p := range c.cast.parts {
+		box := c.boxes[p]
+		placement := Placement{X: box.x, Y: box.y}
+		placement.Gauge, _ = gaugeOf(p, box)
+		for i := range p.faces {
+			markup := c.look(p, i)
+			if _, known := looks[markup]; !known {
+				looks[markup] = len(picture.Looks)
+				picture.Looks = append(picture.Looks, markup)
+			}
+			placement.Looks = append(placement.Looks, looks[markup])
+		}
+		picture.Elements = append(picture.Elements, placement)
+	}
+	var paths []path
+	for _, j := range board.journeys {
+		way := c.pathOf(j)
+		paths = append(paths, way)
+		picture.Routes = append(picture.Routes, Route{Path: way.data(), End: endMark(way, j.lost).markup})
+	}
+	for _, set := range board.labelSets {
+		for i, shapes := range c.placeLabels(set, paths) {
+			picture.Labels = append(picture.Labels, group("label "+set.labels[i].style, shapes))
+		}
+	}
+	return picture
+}
+
+// look returns the markup of one face of a part.
+func (c *canvas) look(p *part, face int) string {
+	style := p.faces[face].Value.style
+	if style == "" {
+		return ""
+	}
+	if !p.isWire() {
+		return group(style, c.shapes[p][face])
+	}
+	way := c.router.route(p.ends[0], p.ends[1])
+	shapes := []shape{pathShape("line", way.data())}
+	if hasClass(style, "cut") {
+		if at, found := c.cutPoint(p, way); found {
+			shapes = append(shapes, crossShape(at))
+		}
+	}
+	return group(style, shapes)
+}
+
+// cutPoint returns where to mark a wire as cut: near its middle, away from text, and where no wire passes that is never cut.
+func (c *canvas) cutPoint(wire *part, way path) (point, bool) {
+	const clearance = 9
+	var others []pathPoint
+	for _, p := range c.cast.parts {
+		isEverCut := slices.ContainsFunc(c.cast.parts, func(other *part) bool {
+			return other.ends == p.ends && ever(other.faces, func(f face) bool { return hasClass(f.style, "cut") })
+		})
+		if p.kind == healthyWire && p.ends != wire.ends && !isEverCut {
+			others = append(others, c.router.route(p.ends[0], p.ends[1]).points()...)
+		}
+	}
+	for _, candidate := range fromTheMiddle(way.points()) {
+		room := rect{candidate.x, candidate.y, 0, 0}.grown(clearance)
+		crossed := slices.ContainsFunc(others, func(p pathPoint) bool { return room.contains(p.point) })
+		if !crossed && !slices.ContainsFunc(c.router.obstacles, room.overlaps) {
+			return candidate.point, true
+		}
+	}
+	return point{}, false
+}
+
+// fromTheMiddle orders the points of a path by their distance from its middle.
+func fromTheMiddle(points []pathPoint) []pathPoint {
+	middle := len(points) / 2
+	ordered := []pathPoint{points[middle]}
+	for distance := 1; distance <= middle; distance++ {
+		ordered = append(ordered, points[middle-distance])
+		if middle+distance < len(points) {
+			ordered = append(ordered, points[middle+distance])
+		}
+	}
+	return ordered
+}
+
+// pathOf returns the way of a message. It passes behind the proxies on its way, and a lost one stops short of its goal.
+func (c *canvas) pathOf(j journey) path {
+	if len(j.stops) == 1 { // It has nowhere to go, or stays among the machines of a folded card.
+		box := c.boxes[j.stops[0]]
+		start := point{box.center().x, box.bottom()}
+		return path{straight(start, point{start.x, start.y + 16})}
+	}
+	var way path
+	for i := 1; i < len(j.stops); i++ {
+		leg := c.router.route(j.stops[i-1], j.stops[i])
+		if j.lost && i == len(j.stops)-1 {
+			leg = c.cutShort(leg, j.stops[i-1], j.stops[i])
+		}
+		if i > 1 {
+			middle := c.boxes[j.stops[i-1]].center()
+			way = append(way, straight(way[len(way)-1][3], middle), straight(middle, leg[0][0]))
+		}
+		way = append(way, leg...)
+	}
+	return way
+}
+
+// cutShort ends a leg in front of the receiver's machine, or in front of the receiver if it has no card of its own.
+func (c *canvas) cutShort(leg path, from, to *part) path {
+	goal := c.boxes[to].grown(12)
+	if to.card != nil && to.card != from.card && to.card.frame.kind == framePart {
+		goal = c.boxes[to.card.frame].grown(9)
+	}
+	points := leg.points()
+	end := slices.IndexFunc(points, func(p pathPoint) bool { return goal.contains(p.point) })
+	if end < 2 {
+		end = len(points) / 2
+	}
+	return leg.until(points[end])
+}
+
+// endMark returns the cross at the end of a lost message's way, or else an arrowhead.
+func endMark(way path, lost bool) shape {
+	points := way.points()
+	tip := points[len(points)-1].point
+	if lost {
+		return crossShape(tip)
+	}
+	behind := points[max(len(points)-3, 0)]
+	angle := math.Atan2(tip.y-behind.y, tip.x-behind.x)
+	corner := func(turn float64) point {
+		return point{tip.x - 11*math.Cos(angle+turn), tip.y - 11*math.Sin(angle+turn)}
+	}
+	return pathShape("arrowhead", fmt.Sprintf("M%sL%sL%sZ", tip, corner(0.5), corner(-0.5)))
+}

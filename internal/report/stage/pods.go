@@ -1,0 +1,377 @@
+package stage
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"ksim/internal/report/film"
+)
+
+// How many pods are shown side by side before they are counted by workload. Heuristics: more take too much room.
+const (
+	podsPerMachine  = 6
+	podsPerFold     = 4
+	podsInTray      = 2
+	mostPodsInFocus = 4 // of one card: those that keep their own place when the others are counted
+)
+
+// podState is how a pod appears in one place. The zero value means that it is not there.
+type podState struct {
+	runs  bool
+	truth string
+	api   string // what the API says, if that is something else
+}
+
+// stay is the time that a pod spends on one card, or in the tray.
+type stay struct {
+	pod    *film.Pod
+	states film.Series[podState]
+}
+
+func (s stay) name() string { return "pod/" + s.pod.Namespace + "/" + s.pod.Name }
+
+// occupant is what takes up a place for a while: one pod, or several that are counted together.
+type occupant struct {
+	stays  []stay
+	faces  film.Series[face]
+	during interval
+}
+
+// seat says which part shows a pod, and when.
+type seat struct {
+	part   *part
+	during interval
+}
+
+func (c *cast) addPods() {
+	stays := map[*card][]stay{} // under nil, those in the tray
+	for i := range c.recording.Pods {
+		pod := &c.recording.Pods[i]
+		for _, place := range c.placesOf(pod) {
+			states := sample(func(t float64) podState { return c.podStateAt(pod, place, t) }, changeTimes(pod.Runs), changeTimes(pod.API))
+			if ever(states, func(s podState) bool { return s != podState{} }) {
+				stays[place] = append(stays[place], stay{pod, states})
+			}
+		}
+	}
+	for _, card := range c.cards {
+		var ordinary []stay
+		var modest []occupant
+		for _, s := range stays[card] {
+			if !card.isFolded() && c.isModest(s, card) {
+				modest = append(modest, newBadgeOccupant(s))
+			} else {
+				ordinary = append(ordinary, s)
+			}
+		}
+		capacity := podsPerMachine
+		if card.isFolded() {
+			capacity = podsPerFold
+		}
+		card.pods = c.addPlaces(podPart, card, c.occupantsOf(ordinary, capacity))
+		card.badges = append(card.badges, c.addPlaces(badgePart, card, modest)...)
+	}
+	c.pending = c.addPlaces(podPart, nil, c.occupantsOf(stays[nil], podsInTray))
+	c.addTray()
+}
+
+// placesOf returns the cards on which a pod may appear, and nil for the tray.
+func (c *cast) placesOf(pod *film.Pod) []*card {
+	places := []*card{nil}
+	for _, run := range pod.Runs {
+		places = appendNew(places, c.cardOf[run.Value.Machine])
+	}
+	for _, api := range pod.API {
+		places = appendNew(places, c.cardOf[api.Value.Node])
+	}
+	return places
+}
+
+// podStateAt compares what runs on a card with what the API says. A nil card is the tray.
+func (c *cast) podStateAt(pod *film.Pod, place *card, t float64) podState {
+	run, api := pod.Runs.At(t), pod.API.At(t)
+	listed := api.Status != "" && c.cardOf[api.Node] == place
+	if place == nil {
+		if !listed {
+			return podState{}
+		}
+		if api.Node != "" {
+			return podState{truth: api.Status, api: "on " + api.Node}
+		}
+		return podState{truth: api.Status}
+	}
+	runs := run.Containers > 0 && c.cardOf[run.Machine] == place
+	switch {
+	case runs && api.Status == "":
+		return podState{runs: true, truth: "runs", api: "API: no such pod"}
+	case runs && !listed:
+		return podState{runs: true, truth: "runs", api: "API: on " + cmp.Or(api.Node, "no node")}
+	case runs && api.Status != "Running":
+		return podState{runs: true, truth: "runs", api: "API: " + api.Status}
+	case runs && !api.Ready:
+		return podState{runs: true, truth: "runs", api: "API: not ready"}
+	case runs:
+		return podState{runs: true, truth: "Running"}
+	case !listed:
+		return podState{}
+	case api.Status == "Running":
+		return podState{truth: "does not run", api: "API: Running"}
+	case api.Status == "Terminating":
+		return podState{truth: "does not run", api: "API: Terminating"}
+	}
+	return podState{truth: api.Status}
+}
+
+// isModest reports whether a pod needs no more than a badge: it is an add-on, such as CoreDNS, that no step is about.
+func (c *cast) isModest(s stay, card *card) bool {
+	return s.pod.Namespace == "kube-system" && !c.focus[s.name()] && card.frame.kind == framePart
+}
+
+// occupantsOf returns one occupant for each pod if they fit into a number of places, and else one for each workload.
+func (c *cast) occupantsOf(stays []stay, capacity int) []occupant {
+	var occupants []occupant
+	for _, s := range stays {
+		occupants = append(occupants, newPodOccupant(s))
+	}
+	if len(assignPlaces(occupants)) <= capacity {
+		return occupants
+	}
+	occupants = nil
+	var counted []stay
+	for _, s := range stays {
+		if c.focus[s.name()] && len(occupants) < mostPodsInFocus {
+			occupants = append(occupants, newPodOccupant(s))
+		} else {
+			counted = append(counted, s)
+		}
+	}
+	workloads := groupBy(counted, func(s stay) string { return s.pod.Namespace + "/" + s.pod.Workload })
+	room := max(capacity-len(assignPlaces(occupants)), 1)
+	for i, workload := range workloads {
+		if i == room-1 && len(workloads) > room {
+			return append(occupants, c.newCountingOccupant("other", slices.Concat(workloads[i:]...)))
+		}
+		if len(workload) == 1 {
+			occupants = append(occupants, newPodOccupant(workload[0]))
+		} else {
+			occupants = append(occupants, c.newCountingOccupant(workload[0].pod.Workload, workload))
+		}
+	}
+	return occupants
+}
+
+func newOccupant(stays []stay, faces film.Series[face]) occupant {
+	o := occupant{stays: stays, faces: faces, during: interval{math.Inf(1), math.Inf(1)}}
+	for _, f := range faces {
+		if f.Value.style != "" {
+			o.during.from = min(o.during.from, f.T)
+		}
+	}
+	if last := faces[len(faces)-1]; last.Value.style == "" {
+		o.during.to = last.T
+	}
+	return o
+}
+
+func (s podState) style() string {
+	if s.runs {
+		return "pod runs"
+	}
+	return "pod"
+}
+
+func newPodOccupant(s stay) occupant {
+	return newOccupant([]stay{s}, sample(func(t float64) face {
+		state := s.states.At(t)
+		if state == (podState{}) {
+			return face{}
+		}
+		f := face{style: state.style(), title: s.pod.Name, lines: []line{{text: state.truth}}}
+		if state.api != "" {
+			f.lines = append(f.lines, line{state.api, apiSays})
+		}
+		return f
+	}, changeTimes(s.states)))
+}
+
+// newBadgeOccupant shows only a pod's workload, and whether it runs.
+func newBadgeOccupant(s stay) occupant {
+	return newOccupant([]stay{s}, sample(func(t float64) face {
+		state := s.states.At(t)
+		if state == (podState{}) {
+			return face{}
+		}
+		return face{style: state.style() + " modest", title: s.pod.Workload}
+	}, changeTimes(s.states)))
+}
+
+// newCountingOccupant shows how many of some pods are in each state.
+func (c *cast) newCountingOccupant(workload string, stays []stay) occupant {
+	type change struct {
+		t        float64
+		from, to podState
+	}
+	var changes []change
+	var times []float64
+	for _, s := range stays {
+		var previous podState
+		for _, state := range s.states {
+			changes = append(changes, change{state.T, previous, state.Value})
+			times = append(times, state.T)
+			previous = state.Value
+		}
+	}
+	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(a.t, b.t) })
+	counts := map[podState]int{}
+	return newOccupant(stays, sample(func(t float64) face { // It is called in order of time.
+		for len(changes) > 0 && changes[0].t <= t {
+			counts[changes[0].from]--
+			counts[changes[0].to]++
+			changes = changes[1:]
+		}
+		return countingFace(workload, counts)
+	}, c.thinned(times)))
+}
+
+// thinned returns the times at which a count is updated. If thousands of pods change, that is at the stills, at the ends
+// of shots, and a few hundred times in between.
+func (c *cast) thinned(times []float64) []float64 {
+	const most = 300
+	slices.Sort(times)
+	times = slices.Compact(times)
+	if len(times) <= most {
+		return times
+	}
+	var kept []float64
+	for chunk := range slices.Chunk(times, len(times)/most+1) {
+		kept = append(kept, chunk[len(chunk)-1])
+	}
+	for i := 1; i < len(times); i++ {
+		if times[i]-times[i-1] > 1 { // the end of a burst, after which a stale count would stand for long
+			kept = append(kept, times[i-1])
+		}
+	}
+	for _, step := range c.steps {
+		kept = append(kept, step.Still, step.Shots[len(step.Shots)-1].To)
+	}
+	return kept
+}
+
+func countingFace(workload string, counts map[podState]int) face {
+	const mostLines = 3
+	states := slices.SortedFunc(maps.Keys(counts), func(a, b podState) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a.truth, b.truth), cmp.Compare(a.api, b.api))
+	})
+	f := face{style: "pod"}
+	total, listed := 0, 0
+	for _, state := range states {
+		count := counts[state]
+		if state == (podState{}) || count == 0 {
+			continue
+		}
+		total += count
+		if state.runs {
+			f.style = state.style()
+		}
+		if len(f.lines) < mostLines {
+			listed += count
+			f.lines = append(f.lines, state.countedLine(count))
+		}
+	}
+	if total == 0 {
+		return face{}
+	}
+	if listed < total {
+		f.lines = append(f.lines, line{text: fmt.Sprintf("and %d more", total-listed)})
+	}
+	f.title = plural(total, workload+" pod")
+	return f
+}
+
+func (s podState) countedLine(count int) line {
+	if s.api == "" {
+		return line{text: fmt.Sprintf("%d × %s", count, s.truth)}
+	}
+	return line{fmt.Sprintf("%d × %s · %s", count, s.truth, s.api), apiSays}
+}
+
+// assignPlaces gives each occupant the first place that is free when it comes. It returns the occupants of each place.
+func assignPlaces(occupants []occupant) [][]occupant {
+	occupants = slices.Clone(occupants)
+	slices.SortStableFunc(occupants, func(a, b occupant) int { return cmp.Compare(a.during.from, b.during.from) })
+	var places [][]occupant
+	for _, o := range occupants {
+		free := slices.IndexFunc(places, func(place []occupant) bool { return place[len(place)-1].during.to <= o.during.from })
+		if free < 0 {
+			free = len(places)
+			places = append(places, nil)
+		}
+		places[free] = append(places[free], o)
+	}
+	return places
+}
+
+// addPlaces adds a part for each place that the occupants need. A nil card is the tray.
+func (c *cast) addPlaces(kind partKind, card *card, occupants []occupant) []*part {
+	var parts []*part
+	for _, place := range assignPlaces(occupants) {
+		p := c.add(&part{kind: kind, card: card, lit: []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}})
+		var times [][]float64
+		if card == nil {
+			p.name = "pending"
+		} else {
+			times = append(times, card.powerChanges())
+		}
+		for _, o := range place {
+			times = append(times, changeTimes(o.faces))
+			for _, s := range o.stays {
+				c.seats[s.name()] = append(c.seats[s.name()], seat{p, o.during})
+			}
+		}
+		p.faces = sample(func(t float64) face { return occupiedFace(place, card, t) }, times...)
+		parts = append(parts, p)
+	}
+	return parts
+}
+
+func occupiedFace(place []occupant, card *card, t float64) face {
+	for _, o := range place {
+		if f := o.faces.At(t); f.style != "" {
+			if card != nil {
+				f.style += card.powerStyle(t)
+			}
+			return f
+		}
+	}
+	return face{}
+}
+
+// seatAt returns the part of a card that shows a pod at a time, or nil.
+func (c *cast) seatAt(pod string, card *card, t float64) *part {
+	for _, seat := range c.seats[pod] {
+		if seat.part.card == card && seat.during.contains(t) {
+			return seat.part
+		}
+	}
+	return nil
+}
+
+// addTray adds the outline around the pods that have no node. It is drawn only while there are any.
+func (c *cast) addTray() {
+	if len(c.pending) == 0 {
+		return
+	}
+	var times [][]float64
+	for _, p := range c.pending {
+		times = append(times, changeTimes(p.faces))
+	}
+	c.tray = c.add(&part{kind: trayPart, faces: sample(func(t float64) face {
+		if slices.ContainsFunc(c.pending, func(p *part) bool { return p.faces.At(t).style != "" }) {
+			return face{style: "tray", title: "without a node"}
+		}
+		return face{}
+	}, times...)})
+}

@@ -1,0 +1,170 @@
+// Package stage draws the moving picture of a run: its machines, what runs on them, and the messages and timers that
+// change them.
+//
+// All layout and wording is decided here, and the result is a display list, the Scene. Script plays a Scene in a browser,
+// and WriteSVG turns it into an animation without scripts. Neither knows anything about Kubernetes.
+//
+// A scene is made in four stages:
+//
+//  1. The cast (cast.go) decides which parts there are, and what each says at each time. It has no coordinates.
+//  2. The storyboard (storyboard.go) chooses the messages that travel in each shot.
+//  3. A layout (layout.go) gives each part a box, once for wide screens and once for phones.
+//  4. Drawing (picture.go) turns parts into shapes, routes wires around all text, and finds free room for labels.
+//
+// Start reading at NewScene.
+package stage
+
+import (
+	_ "embed"
+
+	"ksim/internal/report/film"
+)
+
+// Script is the JavaScript that defines createStage, which plays a Scene.
+//
+//go:embed stage.js
+var Script string
+
+// StyleSheet is the style sheet of the player and its picture. It needs the variables of package theme.
+var StyleSheet = playerStyles + pictureStyles
+
+//go:embed stage.css
+var playerStyles string
+
+//go:embed picture.css
+var pictureStyles string
+
+// Scene is everything that a player needs to show a run. It is passed to createStage as JSON. Times are seconds of the run.
+type Scene struct {
+	Length float64      `json:"length"`
+	Lenses []LensChoice `json:"lenses"`
+	Steps  []Step       `json:"steps"`
+	Loops  []Loop       `json:"loops"`
+	// Elements are the things in the picture, from back to front.
+	Elements []Element `json:"elements"`
+	Wide     *Picture  `json:"wide"`
+	Narrow   *Picture  `json:"narrow"`
+}
+
+// LensChoice is a lens with the name under which it is offered.
+type LensChoice struct {
+	Lens film.Lens `json:"lens"`
+	Name string    `json:"name"`
+}
+
+// Step is a film.Step that is ready to be played.
+type Step struct {
+	ID       string        `json:"id"`
+	Lens     film.Lens     `json:"lens"`
+	Sentence string        `json:"sentence"`
+	Reason   string        `json:"reason,omitempty"`
+	Action   bool          `json:"action,omitempty"`
+	Aside    bool          `json:"aside,omitempty"`
+	Command  *film.Command `json:"command,omitempty"`
+	Shots    []Shot        `json:"shots"`
+	// Still is the step's picture without motion. It lasts no time, and its flights are drawn as arrows.
+	Still Shot `json:"still"`
+	// Focus lists the elements that are not dimmed during the step, whatever the lens.
+	Focus []int `json:"focus,omitempty"`
+}
+
+// Shot is a stretch of the run that is played at one pace.
+type Shot struct {
+	From    float64 `json:"from"`
+	To      float64 `json:"to"`
+	Seconds float64 `json:"seconds"` // how long it takes on the screen
+	// Moving is the share of Seconds in which the clock runs. For the rest, the picture stands at To.
+	Moving   float64  `json:"moving"`
+	Pace     string   `json:"pace,omitempty"`     // such as "50× faster"
+	Decimals int      `json:"decimals,omitempty"` // of the clock's seconds
+	Flights  []Flight `json:"flights,omitempty"`
+}
+
+// Loop has the periodic requests of an interval in which nothing else changes. It is repeated while the stage is idle.
+type Loop struct {
+	From    float64  `json:"from"`
+	To      float64  `json:"to"`
+	Seconds float64  `json:"seconds"` // how long one round takes on the screen
+	Flights []Flight `json:"flights"`
+}
+
+// Flight is a message on the screen. Its times are seconds on the screen since its shot or loop began.
+type Flight struct {
+	Route   int       `json:"route"`           // index into Picture.Routes
+	Style   string    `json:"style"`           // CSS class
+	Lens    film.Lens `json:"lens,omitempty"`  // the only lens that shows it; "" for all
+	Label   int       `json:"label,omitempty"` // index into Picture.Labels, whose first is empty
+	Departs float64   `json:"departs"`
+	Arrives float64   `json:"arrives"`
+	Fades   float64   `json:"fades"`
+}
+
+// Element is a thing in the picture, whose look changes over time.
+type Element struct {
+	Machine string      `json:"machine,omitempty"` // the name of the card that it belongs to
+	Button  bool        `json:"button,omitempty"`  // it is the outline of a single machine, which a reader may click
+	Behind  bool        `json:"behind,omitempty"`  // flights pass in front of it
+	Lit     []film.Lens `json:"lit,omitempty"`     // other lenses dim it; empty if it is never dimmed
+	Only    []film.Lens `json:"only,omitempty"`    // other lenses hide it; empty if it is never hidden
+	// Changes has the times from which each of its looks holds. The first is 0.
+	Changes []float64 `json:"changes"`
+	// Countdowns is set for a timer. Each has the time from which it is shown, its start and its deadline.
+	Countdowns [][3]float64 `json:"countdowns,omitempty"`
+}
+
+// Picture is the geometry of a scene for one width of the screen. All text in its markup is escaped.
+type Picture struct {
+	Width    float64     `json:"width"`
+	Height   float64     `json:"height"`
+	Elements []Placement `json:"elements"` // one for each of Scene.Elements
+	Looks    []string    `json:"looks"`    // SVG markup; the first is empty
+	Routes   []Route     `json:"routes"`
+	Labels   []string    `json:"labels"` // SVG markup
+}
+
+// Placement says where an element is, and how it looks.
+type Placement struct {
+	X     float64 `json:"x,omitempty"`
+	Y     float64 `json:"y,omitempty"`
+	Looks []int   `json:"looks"` // indexes into Picture.Looks, one for each of Element.Changes
+	Gauge *Gauge  `json:"gauge,omitempty"`
+}
+
+// Gauge is the moving part of a timer, relative to its element: a line that drains, and the seconds that remain.
+type Gauge struct {
+	Path  string  `json:"path"`
+	X     float64 `json:"x"`
+	Y     float64 `json:"y"`
+	Class string  `json:"class"` // of the text
+}
+
+// Route is the way of a flight.
+type Route struct {
+	Path string `json:"path"` // SVG path data
+	End  string `json:"end"`  // SVG markup of the arrowhead, or of the cross if the message is lost
+}
+
+// NewScene returns the scene that shows the steps of a recorded run. The same input always gives the same scene.
+func NewScene(recording *film.Recording, steps []film.Step) *Scene {
+	cast := newCast(recording, steps)
+	board := newStoryboard(cast)
+	scene := &Scene{
+		Length: recording.Length,
+		Lenses: []LensChoice{
+			{film.LensWrite, "A write"},
+			{film.LensRaft, "Raft"},
+			{film.LensLeases, "Leases"},
+			{film.LensHeartbeats, "Node heartbeats"},
+			{film.LensTraffic, "User traffic"},
+		},
+		Steps:    board.steps,
+		Loops:    board.loops,
+		Elements: []Element{},
+		Wide:     newCanvas(newLayout(cast, wideFormat)).picture(board),
+		Narrow:   newCanvas(newLayout(cast, narrowFormat)).picture(board),
+	}
+	for _, p := range cast.parts {
+		scene.Elements = append(scene.Elements, p.element())
+	}
+	return scene
+}

@@ -1,0 +1,138 @@
+package stage
+
+import "slices"
+
+// section places some parts of a card in an area, and returns the bottom of what it has placed.
+type section func(l *layout, c *card, area rect) float64
+
+// A worker has its kubelet at the bottom and a control plane node its API server at the top, so that they face each other.
+var (
+	workerSections       = []section{placePods, placeStackedBadges, placeMain}
+	controlPlaneSections = []section{placeMain, placeManagers, placeMembers, placePods, placeStackedBadges}
+)
+
+// memberCellWidth is the least width for an etcd member with its timer and log.
+const memberCellWidth = 98
+
+func (l *layout) isRoomy(c *card) bool { return l.boxes[c.frame].w >= roomyWidth }
+
+// interior returns the area for a card's parts from a height on. A card that is not roomy has a channel for wires on its left.
+func (l *layout) interior(c *card, y float64) rect {
+	box := l.boxes[c.frame]
+	if l.isRoomy(c) {
+		return rect{box.x + 8, y, box.w - 16, 0}
+	}
+	return rect{box.x + 12, y, box.w - 16, 0}
+}
+
+func placePods(l *layout, c *card, area rect) float64 {
+	if len(c.pods) == 0 {
+		return area.y
+	}
+	area.y += 8
+	if l.isRoomy(c) {
+		return l.placeGrid(c.pods, area, 2, wireGap)
+	}
+	return l.placeGrid(c.pods, area, 1, 0)
+}
+
+// placeStackedBadges places the badges of a card that has no room for them beside its main component.
+func placeStackedBadges(l *layout, c *card, area rect) float64 {
+	if l.isRoomy(c) || len(c.badges) == 0 {
+		return area.y
+	}
+	area.y += 8
+	return l.placeBadgeTimers(c, area, l.placeGrid(c.badges, area, max(int(area.w/70), 1), partGap))
+}
+
+// placeMain places the API server or kubelet, and in a roomy card the badges on both its sides.
+func placeMain(l *layout, c *card, area rect) float64 {
+	const mainWidth = 112
+	bottom := area.y
+	area.y += 10
+	if !l.isRoomy(c) {
+		if c.main == nil {
+			return bottom
+		}
+		return l.placeTimers(c.main, area, l.placeCentered(c.main, area, area.w))
+	}
+	if c.main != nil {
+		bottom = l.placeCentered(c.main, area, mainWidth)
+	}
+	sideWidth := min((area.w-mainWidth)/2-partGap-1, 90)
+	lefts := []float64{area.x, area.right() - sideWidth}
+	tops := []float64{area.y, area.y}
+	for _, badge := range c.badges {
+		side := slices.Index(tops, slices.Min(tops))
+		end := l.place(badge, lefts[side], tops[side], sideWidth)
+		tops[side] = end + 2
+		bottom = max(bottom, end)
+	}
+	if c.main != nil {
+		bottom = l.placeTimers(c.main, rect{area.center().x - 70, 0, 140, 0}, bottom)
+	}
+	return l.placeBadgeTimers(c, rect{area.x, 0, 140, 0}, bottom)
+}
+
+// placeTimers places a component's timers under a height, and returns their bottom. They share one box, because each
+// belongs to another lens.
+func (l *layout) placeTimers(owner *part, column rect, y float64) float64 {
+	bottom := y
+	for _, timer := range owner.timers {
+		bottom = max(bottom, l.place(timer, column.x, y+3, column.w))
+	}
+	return bottom
+}
+
+func (l *layout) placeBadgeTimers(c *card, column rect, y float64) float64 {
+	for _, badge := range c.badges {
+		y = l.placeTimers(badge, column, y)
+	}
+	return y
+}
+
+// placeManagers places the controller manager and the scheduler, each with its timers under it.
+func placeManagers(l *layout, c *card, area rect) float64 {
+	bottom := area.y
+	for i, manager := range c.managers {
+		column := rect{area.x, bottom + 8, area.w, 0}
+		if l.isRoomy(c) {
+			width := (area.w - wireGap) / 2
+			column = rect{area.x + float64(i)*(width+wireGap), area.y + 20, width, 0}
+		}
+		bottom = max(bottom, l.placeTimers(manager, column, l.place(manager, column.x, column.y, column.w)))
+	}
+	return bottom
+}
+
+// placeMembers places etcd's members, each with its timer around it and its log under it.
+func placeMembers(l *layout, c *card, area rect) float64 {
+	// The wires between members that are not neighbors pass above them, where other lenses have the managers' timers.
+	const headroom = 26
+	if len(c.members) == 0 {
+		return area.y
+	}
+	columns := max(min(len(c.members), int((area.w+wireGap)/(memberCellWidth+wireGap))), 1)
+	width := (area.w+wireGap)/float64(columns) - wireGap
+	bottom := area.y
+	if l.isRoomy(c) && l.managersHaveTimers() && c.tier == controlPlaneTier {
+		bottom -= headroom - 4
+	}
+	for row := range slices.Chunk(c.members, columns) {
+		top := bottom + headroom
+		for i, member := range row {
+			cell := rect{area.x + float64(i)*(width+wireGap), top, width, 0}
+			end := l.placeCentered(member, cell, memberSize)
+			for _, timer := range member.timers {
+				l.placeCentered(timer, cell, width)
+			}
+			end = max(end, top+l.heightOf(&part{kind: electionPart}, width))
+			bottom = max(bottom, l.place(member.log, cell.x, end+ringDistance+5, width))
+		}
+	}
+	return bottom
+}
+
+func (l *layout) managersHaveTimers() bool {
+	return slices.ContainsFunc(l.cast.parts, func(p *part) bool { return isManager(p.name) && len(p.timers) > 0 })
+}

@@ -1,0 +1,300 @@
+package stage
+
+import (
+	"fmt"
+	"html"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// shape is an SVG element with the box that it covers.
+type shape struct {
+	markup string
+	box    rect
+	text   string // "" unless it is a text
+}
+
+// alignment says which point of a text is given. Each is the name of a CSS class.
+type alignment string
+
+const (
+	centered     alignment = ""
+	leftAligned  alignment = "start"
+	rightAligned alignment = "end"
+)
+
+// escape makes a text safe for SVG and HTML. It also drops control characters, which XML does not allow.
+func escape(text string) string {
+	return html.EscapeString(strings.Map(func(r rune) rune {
+		if !unicode.IsGraphic(r) {
+			return -1
+		}
+		return r
+	}, text))
+}
+
+// textShape returns a line of text whose top is at a point.
+func textShape(l line, f font, at point, align alignment) shape {
+	box := rect{at.x, at.y, f.styled(l.style).width(l.text), f.lineHeight}
+	switch align {
+	case centered:
+		box.x -= box.w / 2
+	case rightAligned:
+		box.x -= box.w
+	}
+	classes := strings.Join(strings.Fields(f.class+" "+l.style+" "+string(align)), " ")
+	markup := fmt.Sprintf(`<text class="%s" x="%s" y="%s">%s</text>`, classes, number(at.x), number(at.y+f.lineHeight/2), escape(l.text))
+	return shape{markup, box, l.text}
+}
+
+// textColumn returns lines of text below each other, starting at a point.
+func textColumn(lines []line, f font, at point, align alignment) []shape {
+	var shapes []shape
+	for _, l := range lines {
+		shapes = append(shapes, textShape(l, f, at, align))
+		at.y += f.lineHeight
+	}
+	return shapes
+}
+
+func boxShape(class string, box rect, radius float64) shape {
+	markup := fmt.Sprintf(`<rect class="%s" x="%s" y="%s" width="%s" height="%s" rx="%s"/>`,
+		class, number(box.x), number(box.y), number(box.w), number(box.h), number(radius))
+	return shape{markup: markup, box: box}
+}
+
+// pathShape returns a line, which covers nothing.
+func pathShape(class, data string) shape {
+	return shape{markup: fmt.Sprintf(`<path class="%s" d="%s"/>`, class, data)}
+}
+
+func crossShape(at point) shape {
+	return pathShape("cross", "M"+at.String()+"m-6-6l12 12m0-12l-12 12")
+}
+
+// group returns shapes as one SVG element with CSS classes.
+func group(classes string, shapes []shape) string {
+	var markup strings.Builder
+	markup.WriteString(`<g class="` + classes + `">`)
+	for _, s := range shapes {
+		markup.WriteString(s.markup)
+	}
+	return markup.String() + "</g>"
+}
+
+// heightOfText returns how far down the texts among some shapes reach.
+func heightOfText(shapes []shape) float64 {
+	height := 0.0
+	for _, s := range shapes {
+		if s.text != "" {
+			height = max(height, s.box.bottom())
+		}
+	}
+	return height
+}
+
+// Measures of parts, in pixels.
+const (
+	memberSize   = 70
+	ringDistance = 6 // between a member and the middle of its timer's ring
+	logHeight    = 22
+	textInset    = 3
+	roomyWidth   = 250 // from this width on, a card has its parts side by side
+)
+
+// drawFace returns the shapes of a part in a box of some size whose corner is the origin.
+func drawFace(p *part, f face, w, h float64) []shape {
+	if f.style == "" {
+		return nil
+	}
+	box := rect{0, 0, w, h}
+	switch p.kind {
+	case framePart:
+		return drawFrame(f, box, p.card.isFolded())
+	case trayPart:
+		return []shape{boxShape("body", box, 12), textShape(line{text: f.title}, smallFont, point{w / 2, 3}, centered)}
+	case memberPart:
+		return drawMember(f)
+	case logPart:
+		return drawLog(f.log, w)
+	case timerPart:
+		return drawTimer(f, box)
+	case electionPart:
+		return drawElectionTimer(f, w)
+	case captionPart:
+		return textColumn(captionFont.wrapLines(f.lines, w), captionFont, point{w / 2, 0}, centered)
+	}
+	return drawLabelledBox(p.kind, f, box)
+}
+
+// labelledBoxText returns the title's font and the wrapped lines of a pill, chip, badge or pod, and the height of both.
+func labelledBoxText(kind partKind, f face, w float64) (font, []line, float64) {
+	title := titleFont
+	if kind == badgePart {
+		title = smallFont
+	}
+	lines := smallFont.wrapLines(f.lines, w-2*textInset)
+	return title, lines, title.lineHeight + float64(len(lines))*smallFont.lineHeight
+}
+
+func drawLabelledBox(kind partKind, f face, box rect) []shape {
+	radius := 8.0
+	switch kind {
+	case pillPart:
+		radius = min(box.h/2, 19)
+	case badgePart:
+		radius = 6
+	}
+	var shapes []shape
+	if hasClass(f.style, "cut-off") {
+		shapes = append(shapes, boxShape("wall", box.grown(3), radius+3))
+	}
+	font, lines, height := labelledBoxText(kind, f, box.w)
+	top := point{box.w / 2, (box.h - height) / 2}
+	title := line{text: font.shorten(f.title, box.w-2*textInset)}
+	shapes = append(shapes, boxShape("body", box, radius), textShape(title, font, top, centered))
+	top.y += font.lineHeight
+	return append(shapes, textColumn(lines, smallFont, top, centered)...)
+}
+
+// drawFrame draws a card with its heading. A roomy heading leaves its middle free for wires, and another its left edge.
+func drawFrame(f face, box rect, folded bool) []shape {
+	const inset, top, channel = 13, 9, 20
+	var shapes []shape
+	if folded {
+		shapes = append(shapes, boxShape("body", box.moved(point{4, 4}), 14))
+	}
+	if hasClass(f.style, "cut-off") {
+		shapes = append(shapes, boxShape("wall", box.grown(3), 17))
+	}
+	shapes = append(shapes, boxShape("body", box, 14))
+	half := (box.w-channel)/2 - inset
+	if box.w >= roomyWidth && headingFont.width(f.title) <= half {
+		shapes = append(shapes, textShape(line{text: f.title}, headingFont, point{inset, top}, leftAligned))
+		notes := f.notes
+		titleEnd := headingFont.width(f.title) + 7
+		if len(notes) > 0 && strings.HasPrefix(notes[0].text, "zone ") && titleEnd+smallFont.width(notes[0].text) <= half {
+			shapes = append(shapes, textShape(notes[0], smallFont, point{inset + titleEnd, top + 4}, leftAligned))
+			notes = notes[1:]
+		}
+		shapes = append(shapes, textColumn(smallFont.wrapLines(notes, half), smallFont, point{inset, top + 19}, leftAligned)...)
+		return append(shapes, textColumn(smallFont.wrapLines(f.lines, half), smallFont, point{box.w - inset, top + 4}, rightAligned)...)
+	}
+	width := box.w - inset - 4
+	font := headingFont
+	if font.width(f.title) > width {
+		font = titleFont
+	}
+	titles := font.wrapLines([]line{{text: f.title}}, width)
+	shapes = append(shapes, textColumn(titles, font, point{inset, top}, leftAligned)...)
+	lines := smallFont.wrapLines(append(append([]line{}, f.lines...), f.notes...), width)
+	return append(shapes, textColumn(lines, smallFont, point{inset, heightOfText(shapes)}, leftAligned)...)
+}
+
+func drawMember(f face) []shape {
+	const middle = memberSize / 2
+	top := middle - (titleFont.lineHeight+float64(len(f.lines))*smallFont.lineHeight)/2
+	shapes := []shape{
+		boxShape("body", rect{0, 0, memberSize, memberSize}, middle),
+		textShape(line{text: titleFont.shorten(f.title, memberSize-18)}, titleFont, point{middle, top}, centered),
+	}
+	var lines []line
+	for _, l := range f.lines {
+		lines = append(lines, line{smallFont.styled(l.style).shorten(l.text, memberSize-8), l.style})
+	}
+	return append(shapes, textColumn(lines, smallFont, point{middle, top + titleFont.lineHeight}, centered)...)
+}
+
+// drawLog draws the last entries of a log as cells: filled if they are committed, and dashed if they are not.
+func drawLog(log logWindow, w float64) []shape {
+	const mostCells, gap, nameWidth = 6, 3, 24
+	var shapes []shape
+	area := rect{0, 0, w, logHeight}
+	if w >= 2*nameWidth+100 {
+		shapes = append(shapes, textShape(line{text: "log"}, smallFont, point{2, 4}, leftAligned))
+		area = rect{nameWidth, 0, w - nameWidth, logHeight}
+	}
+	digits := len(strconv.FormatUint(max(log.top, 100), 10))
+	cells := max(min(int((area.w+gap)/(float64(digits)*7+6+gap)), mostCells), 1)
+	first := max(int(log.top)-cells+1, 1)
+	if log.top > 0 && int(log.last) < first {
+		text := smallFont.shorten(fmt.Sprintf("ends at %d", log.last), area.w)
+		return append(shapes, boxShape("cell", area, 5), textShape(line{text: text}, smallFont, point{area.center().x, 4}, centered))
+	}
+	width := (area.w+gap)/float64(cells) - gap
+	for i := range cells {
+		cell := rect{area.x + float64(i)*(width+gap), 0, width, logHeight}
+		index := uint64(first + i)
+		switch {
+		case log.top == 0 || index > log.last:
+			shapes = append(shapes, boxShape("cell", cell, 5))
+			continue
+		case index <= log.commit:
+			shapes = append(shapes, boxShape("cell committed", cell, 5))
+		default:
+			shapes = append(shapes, boxShape("cell uncommitted", cell, 5))
+		}
+		shapes = append(shapes, textShape(line{text: strconv.FormatUint(index, 10)}, smallFont, point{cell.center().x, 4}, centered))
+	}
+	return shapes
+}
+
+// remainingWidth is the room for the seconds that remain of a timer, such as "300 s".
+const remainingWidth = 36
+
+// drawTimer draws what stands still of a timer: its setting and subject, and the track of its bar.
+func drawTimer(f face, box rect) []shape {
+	const inset = 5
+	shapes := []shape{boxShape("body", box, 8), pathShape("track", timerGauge(box).Path)}
+	shapes = append(shapes, textColumn(smallFont.wrapLines(f.lines, box.w-2*textInset), smallFont, point{box.w / 2, 26}, centered)...)
+	if f.title != "" {
+		title := line{smallFont.styled(strong).shorten(f.title, box.w-2*inset-remainingWidth), strong}
+		shapes = append(shapes, textShape(title, smallFont, point{inset, 3}, leftAligned))
+	}
+	return shapes
+}
+
+func timerGauge(box rect) *Gauge {
+	return &Gauge{Path: "M8 21H" + number(box.w-8), X: box.w - 5, Y: 10, Class: "remaining end"}
+}
+
+// drawElectionTimer draws what stands still of a member's timer. The member is in the middle of the width, at the top.
+func drawElectionTimer(f face, w float64) []shape {
+	gauge := electionGauge(w)
+	width := w
+	if w >= roomyWidth {
+		width = (w-memberSize)/2 - ringDistance
+	}
+	setting := smallFont.wrapLines(f.lines[:1], width)
+	return append([]shape{pathShape("track", gauge.Path)}, textColumn(setting, smallFont, point{gauge.X, gauge.Y + 8}, centered)...)
+}
+
+// electionGauge has its text beside the member if there is room, below the wires to other members, and else under it.
+func electionGauge(w float64) *Gauge {
+	const radius = memberSize/2 + ringDistance
+	gauge := &Gauge{
+		Path:  fmt.Sprintf("M%s %d a%d %d 0 1 1 -.01 0", number(w/2), -ringDistance, radius, radius),
+		X:     w / 2,
+		Y:     memberSize + 18,
+		Class: "remaining",
+	}
+	if w >= roomyWidth {
+		gauge.X = (w + w/2 + radius) / 2
+		gauge.Y = memberSize/2 + 15
+	}
+	return gauge
+}
+
+// gaugeOf returns the moving part of a timer in a box, and the box of its text. It returns nil for other parts.
+func gaugeOf(p *part, box rect) (*Gauge, rect) {
+	switch p.kind {
+	case timerPart:
+		gauge := timerGauge(box)
+		return gauge, rect{gauge.X - remainingWidth, gauge.Y - 7, remainingWidth, 14}
+	case electionPart:
+		gauge := electionGauge(box.w)
+		return gauge, rect{gauge.X - 22, gauge.Y - 7, 44, 14}
+	}
+	return nil, rect{}
+}

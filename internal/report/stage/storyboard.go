@@ -1,0 +1,338 @@
+package stage
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+	"strconv"
+
+	"ksim/internal/report/film"
+)
+
+const (
+	hopMovingShare = 0.7  // of a hop's time on the screen; then the result stands still, so that it can be seen
+	flightSeconds  = 0.9  // how long a periodic message travels on the screen
+	lingerSeconds  = 0.25 // how long its arrowhead or cross stays
+	loopSeconds    = 4.0
+	mostArrows     = 12 // in one hop or still
+	mostLabels     = 4  // in one hop or still
+)
+
+// journey is the way of a message in the picture, without its coordinates.
+type journey struct {
+	stops []*part
+	lost  bool
+}
+
+// labelSet is the labels that are on the screen together.
+type labelSet struct {
+	during   interval
+	lenses   []film.Lens // through which they can be seen
+	journeys []int       // of all messages on the screen, with or without a label
+	labels   []label
+}
+
+// label is the text beside a message.
+type label struct {
+	journey     int
+	text, style string
+}
+
+// storyboard says which messages travel in each shot.
+type storyboard struct {
+	cast       *cast
+	steps      []Step
+	loops      []Loop
+	journeys   []journey  // in the order of Picture.Routes
+	labelSets  []labelSet // their labels are in the order of Picture.Labels
+	labelCount int
+	journeyIDs map[string]int
+}
+
+func newStoryboard(c *cast) *storyboard {
+	b := &storyboard{cast: c, steps: []Step{}, loops: []Loop{}, journeyIDs: map[string]int{}}
+	for _, step := range c.steps {
+		b.addStep(step)
+	}
+	b.addLoops()
+	return b
+}
+
+func (b *storyboard) addStep(step film.Step) {
+	lenses := []film.Lens{step.Lens}
+	if step.Action {
+		lenses = film.Lenses()
+	}
+	played := Step{
+		ID:       step.ID,
+		Lens:     step.Lens,
+		Sentence: step.Sentence,
+		Reason:   step.Reason,
+		Action:   step.Action,
+		Aside:    step.Aside,
+		Command:  step.Command,
+		Still:    Shot{From: step.Still, To: step.Still},
+	}
+	var messages []int
+	for _, shot := range step.Shots {
+		s := Shot{From: shot.From, To: shot.To, Seconds: shot.Seconds, Moving: 1}
+		if shot.IsHop() {
+			s.Moving = hopMovingShare
+			s.Flights = b.labelledFlights(shot.Messages, interval{shot.From, shot.To}, lenses, shot.Seconds)
+			messages = append(messages, shot.Messages...)
+		} else {
+			for _, lens := range lenses {
+				s.Flights = append(s.Flights, b.passingFlights(shot, lens)...)
+			}
+		}
+		s.Pace, s.Decimals = paceOf((s.To - s.From) / (s.Seconds * s.Moving))
+		if (interval{s.From, s.To}).contains(step.Still) {
+			played.Still.Decimals = s.Decimals
+		}
+		played.Shots = append(played.Shots, s)
+	}
+	played.Still.Flights = b.labelledFlights(messages, interval{step.Still, step.Still}, lenses, 0)
+	played.Focus = b.focusOf(step, messages)
+	b.steps = append(b.steps, played)
+}
+
+// paceOf words how many seconds of the run pass in one on the screen, and returns how many decimals the clock needs.
+func paceOf(speed float64) (string, int) {
+	switch {
+	case speed <= 0 || math.IsNaN(speed) || math.IsInf(speed, 0):
+		return "time stands still", 0
+	case speed < 1/1.5:
+		return roughly(1/speed) + "× slower", 3
+	case speed < 1.5:
+		return "real time", 1
+	}
+	return roughly(speed) + "× faster", 0
+}
+
+// roughly returns a number of at least 1 with one significant digit, and with commas.
+func roughly(number float64) string {
+	unit := math.Pow(10, math.Floor(math.Log10(number)))
+	digits := strconv.FormatFloat(math.Round(number/unit)*unit, 'f', 0, 64)
+	for i := len(digits) - 3; i > 0; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
+	}
+	return digits
+}
+
+// focusOf returns the elements that a step is about, or that its messages pass.
+func (b *storyboard) focusOf(step film.Step, messages []int) []int {
+	var parts []*part
+	for _, name := range step.Focus {
+		parts = append(parts, b.cast.partsNamed(name)...)
+	}
+	for _, i := range messages {
+		parts = append(parts, b.cast.stopsOf(&b.cast.recording.Messages[i])...)
+	}
+	var ids []int
+	for _, p := range parts {
+		if len(p.lit) > 0 {
+			ids = append(ids, p.id)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// flightOf returns a flight without times for a message. It returns false if the picture lacks its sender or receiver.
+func (b *storyboard) flightOf(message *film.Message) (Flight, bool) {
+	stops := b.cast.stopsOf(message)
+	if len(stops) == 0 {
+		return Flight{}, false
+	}
+	key := strconv.FormatBool(message.Lost())
+	for _, stop := range stops {
+		key += fmt.Sprint(" ", stop.id)
+	}
+	id, known := b.journeyIDs[key]
+	if !known {
+		id = len(b.journeys)
+		b.journeyIDs[key] = id
+		b.journeys = append(b.journeys, journey{stops, message.Lost()})
+	}
+	return Flight{Route: id, Style: styleOf(message)}, true
+}
+
+func styleOf(message *film.Message) string {
+	switch {
+	case message.Lost() || message.Failed:
+		return "lost"
+	case message.Kind == film.WatchEvent:
+		return "watch"
+	case isMember(message.Path[0].Name()) && isMember(message.Path[len(message.Path)-1].Name()):
+		return "raft"
+	}
+	return "request"
+}
+
+// labelledFlights returns the flights of messages that are on the screen together. Of several with the same text, one is
+// labelled.
+func (b *storyboard) labelledFlights(messages []int, during interval, lenses []film.Lens, seconds float64) []Flight {
+	set := labelSet{during: during, lenses: lenses}
+	var flights []Flight
+	var texts []string
+	for _, i := range messages {
+		message := &b.cast.recording.Messages[i]
+		flight, ok := b.flightOf(message)
+		if !ok || slices.Contains(set.journeys, flight.Route) || len(flights) == mostArrows {
+			continue
+		}
+		flight.Arrives = roundToMillis(seconds * hopMovingShare)
+		flight.Fades = seconds
+		flights = append(flights, flight)
+		texts = append(texts, message.Label)
+		set.journeys = append(set.journeys, flight.Route)
+	}
+	// A message that arrives is preferred: the label of a lost one would suggest that all like it were lost.
+	for _, lost := range []bool{false, true} {
+		for i := range flights {
+			taken := slices.ContainsFunc(set.labels, func(l label) bool { return l.text == texts[i] })
+			if b.journeys[flights[i].Route].lost != lost || taken || texts[i] == "" || len(set.labels) == mostLabels {
+				continue
+			}
+			set.labels = append(set.labels, label{flights[i].Route, texts[i], flights[i].Style})
+			b.labelCount++
+			flights[i].Label = b.labelCount
+		}
+	}
+	b.labelSets = append(b.labelSets, set)
+	return flights
+}
+
+// messagesDuring returns the messages that were sent in an interval.
+func (b *storyboard) messagesDuring(during interval) []film.Message {
+	messages := b.cast.recording.Messages
+	first := sort.Search(len(messages), func(i int) bool { return messages[i].Sent >= during.from })
+	end := sort.Search(len(messages), func(i int) bool { return messages[i].Sent > during.to })
+	return messages[first:max(first, end)]
+}
+
+// isPeriodic reports whether a message is one that a lens shows in the background.
+func isPeriodic(message *film.Message, lens film.Lens) bool {
+	if message.Lens != lens || lens == film.LensWrite {
+		return false
+	}
+	switch message.Kind {
+	case film.RaftHeartbeat, film.RaftPreVote, film.APIRequest, film.UserRequest:
+		return true
+	case film.APIResponse, film.UserResponse:
+		return message.Failed
+	}
+	return false
+}
+
+// passingFlights returns a sample of the periodic messages of a wait. Each departs at its true time.
+func (b *storyboard) passingFlights(shot film.Shot, lens film.Lens) []Flight {
+	const mostAtOnce = 4
+	if shot.To <= shot.From || shot.Seconds <= 0 {
+		return nil
+	}
+	speed := (shot.To - shot.From) / shot.Seconds
+	travel := min(flightSeconds, shot.Seconds/3)
+	if lens == film.LensRaft {
+		travel /= 2 // Members are close to each other, and their heartbeats are frequent.
+	}
+	var flights []Flight
+	messages := b.messagesDuring(interval{shot.From, shot.To - travel*speed})
+	for i := range messages {
+		message := &messages[i]
+		departs := (message.Sent - shot.From) / speed
+		if !isPeriodic(message, lens) {
+			continue
+		}
+		flying := slices.DeleteFunc(slices.Clone(flights), func(f Flight) bool { return f.Arrives <= departs })
+		if len(flying) >= mostAtOnce && lens != film.LensRaft || b.isOvertaken(message, message.Sent+travel*speed) {
+			continue
+		}
+		flight, ok := b.flightOf(message)
+		if !ok || slices.ContainsFunc(flying, func(f Flight) bool { return f.Route == flight.Route }) {
+			continue
+		}
+		flights = append(flights, flight.timed(lens, departs, travel, shot.Seconds))
+	}
+	return flights
+}
+
+// isOvertaken reports whether a message would still be on the screen at a time at which a fault has made it impossible.
+func (b *storyboard) isOvertaken(message *film.Message, t float64) bool {
+	previous := message.Path[0].Machine()
+	for i, endpoint := range message.Path {
+		if (i == 0 || !message.Lost()) && !b.cast.canDeliver(previous, endpoint.Machine(), t) {
+			return true
+		}
+		previous = endpoint.Machine()
+	}
+	return false
+}
+
+// timed returns the flight with its times in a shot or loop that ends after some seconds.
+func (f Flight) timed(lens film.Lens, departs, travel, end float64) Flight {
+	hundredths := func(seconds float64) float64 { return math.Round(seconds*100) / 100 }
+	f.Lens = lens
+	f.Departs = hundredths(departs)
+	f.Arrives = hundredths(departs + travel)
+	f.Fades = f.Arrives
+	if f.Style == "lost" {
+		f.Fades = min(hundredths(f.Arrives+lingerSeconds), end)
+	}
+	return f
+}
+
+// addLoops adds a loop for the longest intervals in which no machine, component or pod changes.
+func (b *storyboard) addLoops() {
+	const mostLoops = 24
+	times := []float64{0, b.cast.recording.Length}
+	for _, p := range b.cast.parts {
+		if p.kind == framePart || p.kind >= pillPart && p.kind <= memberPart {
+			times = append(times, changeTimes(p.faces)...)
+		}
+	}
+	slices.Sort(times)
+	times = slices.Compact(times)
+	var calm intervals
+	for i := 1; i < len(times); i++ {
+		calm = append(calm, interval{times[i-1], times[i]})
+	}
+	slices.SortStableFunc(calm, func(a, b interval) int { return cmp.Compare(b.to-b.from, a.to-a.from) })
+	calm = calm[:min(len(calm), mostLoops)]
+	slices.SortFunc(calm, func(a, b interval) int { return cmp.Compare(a.from, b.from) })
+	for _, during := range calm {
+		loop := Loop{From: during.from, To: during.to, Seconds: loopSeconds}
+		for _, lens := range film.Lenses() {
+			loop.Flights = append(loop.Flights, b.loopFlights(during, lens)...)
+		}
+		if len(loop.Flights) > 0 {
+			b.loops = append(b.loops, loop)
+		}
+	}
+}
+
+// loopFlights returns the different periodic requests of a lens in an interval, spread evenly over a loop.
+func (b *storyboard) loopFlights(during interval, lens film.Lens) []Flight {
+	const mostFlights, travel = 6, 1.2
+	var flights []Flight
+	messages := b.messagesDuring(interval{during.from, during.to - tick})
+	for i := 0; i < len(messages) && len(flights) < mostFlights; i++ {
+		if !isPeriodic(&messages[i], lens) {
+			continue
+		}
+		flight, ok := b.flightOf(&messages[i])
+		if ok && !slices.Contains(flights, flight) {
+			flights = append(flights, flight)
+		}
+	}
+	for i := range flights {
+		departs := (loopSeconds - travel) * (float64(i) + 0.5) / float64(len(flights))
+		if lens == film.LensTraffic {
+			departs = (loopSeconds - travel) * float64(i) / float64(max(len(flights)-1, 1))
+		}
+		flights[i] = flights[i].timed(lens, departs, travel, loopSeconds)
+	}
+	return flights
+}

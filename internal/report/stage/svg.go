@@ -1,0 +1,380 @@
+package stage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/theme"
+)
+
+const (
+	svgPadding    = 20
+	svgClockWidth = 150
+	svgFinalPause = 3.0 // seconds for which the last picture stands before the animation begins again
+	svgTextRate   = 4   // how often in a second the clock and the timers' numbers change
+)
+
+// svgStyles shows the still instead of the animation to a reader who prefers reduced motion. The fallback typefaces are
+// no wider than Inter, for which the layout is made.
+const svgStyles = `svg { --sans: Inter, "Helvetica Neue", "Segoe UI", Arial, "Liberation Sans", sans-serif; }
+.backdrop { fill: var(--page); }
+@media (prefers-reduced-motion: reduce) { .still { display: inline !important; } .motion { display: none !important; } }
+`
+
+// WriteSVG writes the steps of a scene as an SVG image that plays them in a loop, without scripts. It leaves out asides.
+// Where the image cannot or should not move, it shows the still of one step. The title is its accessible name.
+func WriteSVG(w io.Writer, scene *Scene, title string) error {
+	steps := slices.DeleteFunc(slices.Clone(scene.Steps), func(s Step) bool { return s.Aside })
+	if len(steps) == 0 {
+		return errors.New("the run has no steps to show")
+	}
+	a := &animation{scene: scene, picture: scene.Wide}
+	var sentences []string
+	headerHeight := 0.0
+	for _, step := range steps {
+		a.addStep(step)
+		sentences = append(sentences, step.Sentence)
+		headerHeight = max(headerHeight, heightOfText(a.header(step))+12)
+	}
+	last := &a.cues[len(a.cues)-1]
+	last.hold = svgFinalPause
+	a.length += svgFinalPause
+
+	width, height := a.picture.Width+2*svgPadding, a.picture.Height+headerHeight+2*svgPadding
+	var out strings.Builder
+	fmt.Fprintf(&out, `<svg xmlns="http://www.w3.org/2000/svg" class="stage-picture" viewBox="0 0 %[1]s %[2]s" width="%[1]s" height="%[2]s" role="img">`+"\n",
+		number(width), number(height))
+	fmt.Fprintf(&out, "<title>%s</title>\n<desc>%s</desc>\n", escape(title), escape(strings.Join(sentences, " ")))
+	fmt.Fprintf(&out, "<style>\n%s%s%s</style>\n", theme.Variables, pictureStyles, svgStyles)
+	out.WriteString(boxShape("backdrop", rect{0, 0, width, height}, 14).markup + "\n")
+	fmt.Fprintf(&out, `<g transform="translate(%d %s)">`+"\n", svgPadding, number(svgPadding+headerHeight))
+	fmt.Fprintf(&out, `<g class="still"><set attributeName="display" to="none"/>`+"\n%s</g>\n", a.still(posterStep(steps), headerHeight))
+	fmt.Fprintf(&out, `<g class="motion" display="none"><set attributeName="display" to="inline"/>`+
+		`<set id="loop" attributeName="opacity" to="1" begin="0s;loop.end" dur="%s"/>`+"\n%s</g>\n", seconds(a.length), a.motion(headerHeight))
+	out.WriteString("</g>\n</svg>\n")
+	_, err := io.WriteString(w, out.String())
+	return err
+}
+
+// posterStep returns the step whose still stands for the animation: the first after an action that has messages, if any.
+func posterStep(steps []Step) Step {
+	action := max(slices.IndexFunc(steps, func(s Step) bool { return s.Action }), 0)
+	for _, step := range steps[action:] {
+		if len(step.Still.Flights) > 0 {
+			return step
+		}
+	}
+	return steps[action]
+}
+
+// cue is a shot with its place in the animation. All its durations are seconds on the screen.
+type cue struct {
+	Shot
+	step  Step
+	begin float64
+	hold  float64 // how long its last picture stands in addition
+}
+
+func (c cue) end() float64 { return c.begin + c.Seconds + c.hold }
+
+// screenTime returns when the clock shows a time of the run.
+func (c cue) screenTime(t float64) float64 {
+	if t <= c.From {
+		return c.begin
+	}
+	return c.begin + (t-c.From)/(c.To-c.From)*c.Seconds*c.Moving
+}
+
+// runTime returns the time of the run at a time on the screen.
+func (c cue) runTime(screen float64) float64 {
+	if screen >= c.begin+c.Seconds*c.Moving {
+		return c.To
+	}
+	return c.From + (c.To-c.From)*(screen-c.begin)/(c.Seconds*c.Moving)
+}
+
+// periods calls a function for each part of the cue in which none of the sorted times passes. It passes the index of the last
+// time that has passed, and the period on the screen.
+func (c cue) periods(times []float64, each func(index int, onScreen interval)) {
+	for i := indexAt(times, c.From); i < len(times) && times[i] <= c.To; i++ {
+		onScreen := interval{c.screenTime(times[i]), c.end()}
+		if i+1 < len(times) && times[i+1] <= c.To {
+			onScreen.to = c.screenTime(times[i+1])
+		}
+		each(i, onScreen)
+	}
+}
+
+// indexAt returns the index of the last of the sorted times that is not after t, or 0.
+func indexAt(times []float64, t float64) int {
+	return max(sort.Search(len(times), func(i int) bool { return times[i] > t })-1, 0)
+}
+
+// animation turns a scene into SVG markup that is timed with SMIL.
+type animation struct {
+	scene   *Scene
+	picture *Picture
+	cues    []cue
+	length  float64
+}
+
+func (a *animation) addStep(step Step) {
+	for _, shot := range step.Shots {
+		a.cues = append(a.cues, cue{Shot: shot, step: step, begin: a.length})
+		a.length += shot.Seconds
+	}
+}
+
+// header returns the sentence and reason of a step.
+func (a *animation) header(step Step) []shape {
+	width := a.picture.Width - svgClockWidth - margin
+	shapes := textColumn(sentenceFont.wrapLines([]line{{text: step.Sentence}}, width), sentenceFont, point{margin, 0}, leftAligned)
+	if step.Reason == "" {
+		return shapes
+	}
+	reason := reasonFont.wrapLines([]line{{text: step.Reason}}, width)
+	return append(shapes, textColumn(reason, reasonFont, point{margin, heightOfText(shapes) + 2}, leftAligned)...)
+}
+
+func (a *animation) clock(t float64, decimals int) string {
+	return textShape(line{text: formatClock(t, decimals)}, sentenceFont, point{a.picture.Width - margin, 0}, rightAligned).markup
+}
+
+// formatClock returns a time as minutes and seconds, as stage.js does.
+func formatClock(t float64, decimals int) string {
+	millis := int(t*1000 + 0.001)
+	text := fmt.Sprintf("%d:%02d", millis/60_000, millis/1000%60)
+	if millis >= 3_600_000 {
+		text = fmt.Sprintf("%d:%02d:%02d", millis/3_600_000, millis/60_000%60, millis/1000%60)
+	}
+	if decimals > 0 {
+		text += fmt.Sprintf(".%03d", millis%1000)[:1+decimals]
+	}
+	return text
+}
+
+// look returns the markup of an element's look during a step, or "" if it is not drawn.
+func (a *animation) look(element, change int, step Step) string {
+	e := a.scene.Elements[element]
+	markup := a.picture.Looks[a.picture.Elements[element].Looks[change]]
+	switch {
+	case markup == "" || !seenThrough(e.Only, step.Lens):
+		return ""
+	case seenThrough(e.Lit, step.Lens) || slices.Contains(step.Focus, element):
+		return markup
+	}
+	return `<g class="dim">` + markup + "</g>"
+}
+
+// seenThrough reports whether a list of lenses has one. An empty list stands for all.
+func seenThrough(lenses []film.Lens, lens film.Lens) bool {
+	return len(lenses) == 0 || slices.Contains(lenses, lens)
+}
+
+// layers returns the markup of all elements, with that of the flights between those behind and those in front.
+func (a *animation) layers(flights string, draw func(element int) string) string {
+	var behind, front strings.Builder
+	for i, e := range a.scene.Elements {
+		layer := &front
+		if e.Behind {
+			layer = &behind
+		}
+		if markup := draw(i); markup != "" {
+			layer.WriteString(translated(a.picture.Elements[i].X, a.picture.Elements[i].Y, markup))
+		}
+	}
+	return behind.String() + flights + front.String()
+}
+
+func translated(x, y float64, markup string) string {
+	return fmt.Sprintf(`<g transform="translate(%s)">%s</g>`+"\n", point{x, y}, markup)
+}
+
+func (a *animation) still(step Step, headerHeight float64) string {
+	t := step.Still.To
+	var flights, marks strings.Builder
+	for _, flight := range step.Still.Flights {
+		route := a.picture.Routes[flight.Route]
+		fmt.Fprintf(&flights, `<g class="flight %s"><path class="trail" d="%s"/>%s</g>`+"\n", flight.Style, route.Path, route.End)
+		marks.WriteString(a.picture.Labels[flight.Label])
+	}
+	picture := a.layers(flights.String(), func(i int) string {
+		e := a.scene.Elements[i]
+		markup := a.look(i, indexAt(e.Changes, t), step)
+		if gauge := a.picture.Elements[i].Gauge; gauge != nil && markup != "" {
+			countdown := e.Countdowns[indexAt(countdownTimes(e), t)]
+			markup += gaugeLine(gauge, countdown, t, "") + gaugeText(gauge, countdown, t)
+		}
+		return markup
+	})
+	return picture + marks.String() + translated(0, -headerHeight, group("header", a.header(step))+a.clock(t, step.Still.Decimals))
+}
+
+func (a *animation) motion(headerHeight float64) string {
+	var flights strings.Builder
+	var header, labels schedule
+	for _, c := range a.cues {
+		whole := interval{c.begin, c.end()}
+		header.add(group("header", a.header(c.step)), whole)
+		header.add(textShape(line{text: c.Pace}, reasonFont, point{a.picture.Width - margin, 28}, rightAligned).markup, whole)
+		for _, period := range textPeriods(whole) {
+			header.add(a.clock(c.runTime(period.from), c.Decimals), period)
+		}
+		for _, flight := range c.Flights {
+			if flight.Lens == "" || flight.Lens == c.step.Lens {
+				flights.WriteString(a.flight(flight, c.begin))
+				labels.add(a.picture.Labels[flight.Label], interval{c.begin + flight.Departs, c.begin + flight.Fades})
+			}
+		}
+	}
+	return a.layers(flights.String(), a.element) + labels.markup() + translated(0, -headerHeight, header.markup())
+}
+
+// textPeriods divides a period on the screen into those in which a changing number stands still.
+func textPeriods(whole interval) intervals {
+	count := math.Max(math.Round((whole.to-whole.from)*svgTextRate), 1)
+	length := (whole.to - whole.from) / count
+	var periods intervals
+	for i := 0.0; i < count; i++ {
+		periods = append(periods, interval{whole.from + i*length, whole.from + (i+1)*length})
+	}
+	return periods
+}
+
+// element returns all looks of an element, each shown at its times.
+func (a *animation) element(i int) string {
+	e := a.scene.Elements[i]
+	var looks, gauges schedule
+	for _, c := range a.cues {
+		c.periods(e.Changes, func(change int, onScreen interval) {
+			looks.add(a.look(i, change, c.step), onScreen)
+		})
+		if gauge := a.picture.Elements[i].Gauge; gauge != nil && seenThrough(e.Only, c.step.Lens) {
+			c.periods(countdownTimes(e), func(index int, onScreen interval) {
+				gauges.addCountdown(gauge, e.Countdowns[index], c, onScreen)
+			})
+		}
+	}
+	return looks.markup() + gauges.markup()
+}
+
+func countdownTimes(e Element) []float64 {
+	var times []float64
+	for _, countdown := range e.Countdowns {
+		times = append(times, countdown[0])
+	}
+	return times
+}
+
+// drained returns the share of a countdown that has passed at a time.
+func drained(countdown [3]float64, t float64) string {
+	start, deadline := countdown[1], countdown[2]
+	return strconv.FormatFloat(min(max((t-start)/(deadline-start), 0), 1), 'f', 3, 64)
+}
+
+func gaugeLine(gauge *Gauge, countdown [3]float64, t float64, content string) string {
+	return fmt.Sprintf(`<path class="gauge" d="%s" pathLength="1" stroke-dashoffset="%s">%s</path>`, gauge.Path, drained(countdown, t), content)
+}
+
+// gaugeText returns the seconds that remain of a countdown, as stage.js words them.
+func gaugeText(gauge *Gauge, countdown [3]float64, t float64) string {
+	start, deadline := countdown[1], countdown[2]
+	remaining := min(max(deadline-t, 0), deadline-start)
+	text := fmt.Sprintf("%.0f s", remaining)
+	if deadline-start < 5 {
+		text = fmt.Sprintf("%.2f s", remaining)
+	}
+	return fmt.Sprintf(`<text class="%s" x="%s" y="%s">%s</text>`, gauge.Class, number(gauge.X), number(gauge.Y), text)
+}
+
+// flight returns a message that travels in a shot that begins at a time on the screen.
+func (a *animation) flight(f Flight, begin float64) string {
+	route := a.picture.Routes[f.Route]
+	travel := interval{begin + f.Departs, begin + f.Arrives}
+	const eased = `calcMode="spline" keyTimes="0;1" keySplines=".4 0 .6 1"`
+	markup := fmt.Sprintf(`<path class="trail" d="%s" pathLength="1"><animate attributeName="stroke-dashoffset" values="1;0" %s %s/></path>`,
+		route.Path, eased, timing(travel))
+	markup += fmt.Sprintf(`<circle class="dot" r="6" display="none">%s<animateMotion path="%s" keyPoints="0;1" %s %s/></circle>`,
+		showing(travel), route.Path, eased, timing(travel))
+	if f.Fades > f.Arrives {
+		markup += `<g display="none">` + showing(interval{travel.to, begin + f.Fades}) + route.End + "</g>"
+	}
+	classes := "flight travelling " + f.Style
+	if f.Lens != "" {
+		classes += " periodic"
+	}
+	return fmt.Sprintf(`<g class="%s" display="none">%s%s</g>`+"\n", classes, showing(interval{travel.from, begin + f.Fades}), markup)
+}
+
+func seconds(value float64) string {
+	return strconv.FormatFloat(roundToMillis(value), 'f', -1, 64) + "s"
+}
+
+// timing returns the attributes of a SMIL element that is active during a period of each loop.
+func timing(period interval) string {
+	return fmt.Sprintf(`begin="loop.begin+%s" dur="%s"`, seconds(period.from), seconds(roundToMillis(period.to)-roundToMillis(period.from)))
+}
+
+func showing(period interval) string {
+	return `<set attributeName="display" to="inline" ` + timing(period) + "/>"
+}
+
+// schedule collects pieces of markup with the periods in which each is on the screen.
+type schedule struct {
+	pieces  []string
+	periods map[string]intervals
+}
+
+func (s *schedule) add(markup string, period interval) {
+	if markup == "" || roundToMillis(period.to) <= roundToMillis(period.from) {
+		return
+	}
+	if s.periods == nil {
+		s.periods = map[string]intervals{}
+	}
+	periods := s.periods[markup]
+	if len(periods) == 0 {
+		s.pieces = append(s.pieces, markup)
+	} else if last := &periods[len(periods)-1]; period.from-last.to < 0.002 {
+		last.to = period.to
+		return
+	}
+	s.periods[markup] = append(periods, period)
+}
+
+// addCountdown adds a timer that drains during a period of a cue.
+func (s *schedule) addCountdown(gauge *Gauge, countdown [3]float64, c cue, onScreen interval) {
+	if countdown[2] <= countdown[1] {
+		return
+	}
+	draining := interval{onScreen.from, min(onScreen.to, c.screenTime(min(countdown[2], c.To)))}
+	from, to := c.runTime(draining.from), c.runTime(max(draining.to, draining.from))
+	animate := ""
+	if draining.to-draining.from > 0.01 && drained(countdown, from) != drained(countdown, to) {
+		animate = fmt.Sprintf(`<animate attributeName="stroke-dashoffset" values="%s;%s" %s/>`,
+			drained(countdown, from), drained(countdown, to), timing(draining))
+	}
+	s.add(gaugeLine(gauge, countdown, to, animate), onScreen)
+	for _, period := range textPeriods(onScreen) {
+		s.add(gaugeText(gauge, countdown, c.runTime(period.from)), period)
+	}
+}
+
+func (s *schedule) markup() string {
+	var out strings.Builder
+	for _, piece := range s.pieces {
+		out.WriteString(`<g display="none">`)
+		for _, period := range s.periods[piece] {
+			out.WriteString(showing(period))
+		}
+		out.WriteString(piece + "</g>\n")
+	}
+	return out.String()
+}

@@ -1,0 +1,141 @@
+package stage
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+)
+
+// timer is a recorded timer with the intervals in which it is overdue: what normally resets it fails to come.
+type timer struct {
+	*film.Timer
+	overdue intervals
+}
+
+func newTimer(recorded *film.Timer, length float64) timer {
+	// A heuristic: in a healthy cluster, each timer is reset before this share of it has passed.
+	const overdueShare = 0.45
+	t := timer{Timer: recorded}
+	for i, s := range recorded.Countdowns {
+		end := length
+		if i+1 < len(recorded.Countdowns) {
+			end = recorded.Countdowns[i+1].T - tick
+		}
+		countdown := s.Value
+		if countdown != (film.Countdown{}) && end-countdown.Start > overdueShare*(countdown.Deadline-countdown.Start) {
+			t.overdue = append(t.overdue, interval{s.T, end})
+		}
+	}
+	return t
+}
+
+// addTimers gives each component that owns timers one place for each lens, in which the most urgent of them is shown.
+func (c *cast) addTimers() {
+	var timers []timer
+	for i := range c.recording.Timers {
+		timers = append(timers, newTimer(&c.recording.Timers[i], c.recording.Length))
+	}
+	for _, group := range groupBy(timers, func(t timer) string { return string(t.Owner) + " " + string(t.Lens) }) {
+		if owner := c.endpoints[group[0].Owner]; owner != nil {
+			c.addTimer(owner, group)
+		}
+	}
+}
+
+func (c *cast) addTimer(owner *part, timers []timer) {
+	lens := timers[0].Lens
+	// While all is well, one timer stands for all: if possible, one that will run out later.
+	routine := timers[max(slices.IndexFunc(timers, func(t timer) bool { return len(t.overdue) > 0 }), 0)]
+	var detailed intervals
+	if owner.kind == memberPart || isManager(owner.name) {
+		detailed = c.detailedIntervals(changeTimes(routine.Countdowns), lens)
+	}
+	times := [][]float64{
+		detailed.edges(),
+		slices.DeleteFunc(changeTimes(routine.Countdowns), func(t float64) bool { return !detailed.contains(t) }),
+		changeTimes(owner.faces),
+	}
+	for _, t := range timers {
+		for _, overdue := range t.overdue {
+			times = append(times, []float64{overdue.from, overdue.to + tick})
+		}
+	}
+	for _, step := range c.steps {
+		times = append(times, []float64{step.Shots[0].From})
+	}
+	type shown struct {
+		face      face
+		countdown film.Countdown
+	}
+	series := sample(func(t float64) shown {
+		chosen, others := c.mostUrgent(timers, t)
+		if chosen == nil && detailed.contains(t) {
+			chosen = routine.Timer
+		}
+		if chosen == nil || chosen.Countdowns.At(t) == (film.Countdown{}) || owner.card.powerStyle(t) != "" {
+			return shown{}
+		}
+		return shown{timerFace(chosen, others), chosen.Countdowns.At(t)}
+	}, times...)
+	if len(series) == 1 && series[0].Value.face.style == "" {
+		return
+	}
+	p := c.add(&part{kind: timerPart, card: owner.card, only: []film.Lens{lens}})
+	if owner.kind == memberPart {
+		p.kind = electionPart
+	}
+	p.faces = sample(func(t float64) face { return series.At(t).face }, changeTimes(series))
+	for _, s := range series {
+		countdown := s.Value.countdown
+		p.countdowns = append(p.countdowns, [3]float64{s.T, roundToMillis(countdown.Start), roundToMillis(countdown.Deadline)})
+	}
+	owner.timers = append(owner.timers, p)
+}
+
+func roundToMillis(seconds float64) float64 { return math.Round(seconds*1000) / 1000 }
+
+// mostUrgent returns the overdue timer whose subject the current step is about, or else the one that runs out first, or nil.
+// It also returns how many others with the same setting are overdue.
+func (c *cast) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
+	var overdue []*film.Timer
+	for _, candidate := range timers {
+		if candidate.overdue.contains(t) {
+			overdue = append(overdue, candidate.Timer)
+		}
+	}
+	if len(overdue) == 0 {
+		return nil, 0
+	}
+	var focus []string
+	for _, step := range c.steps {
+		if step.Shots[0].From <= t && !step.Aside {
+			focus = step.Focus
+		}
+	}
+	rank := func(candidate *film.Timer) int {
+		if slices.Contains(focus, strings.TrimPrefix(candidate.Subject, "node/")) {
+			return 0
+		}
+		return 1
+	}
+	chosen := slices.MinFunc(overdue, func(a, b *film.Timer) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Countdowns.At(t).Deadline, b.Countdowns.At(t).Deadline))
+	})
+	alike := slices.DeleteFunc(overdue, func(other *film.Timer) bool { return other.Setting != chosen.Setting })
+	return chosen, len(alike) - 1
+}
+
+func timerFace(t *film.Timer, others int) face {
+	f := face{style: "timer", title: lastSegment(t.Subject), lines: []line{{text: t.Setting}}}
+	if strings.HasPrefix(t.Subject, "lease/") {
+		f.title = "Lease"
+	}
+	if others > 0 {
+		f.lines = append(f.lines, line{text: fmt.Sprintf("and %d more", others)})
+	}
+	return f
+}

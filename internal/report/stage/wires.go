@@ -1,0 +1,180 @@
+package stage
+
+import (
+	"slices"
+
+	"ksim/internal/report/film"
+)
+
+// wire is the line between two parts, with the connections that use it.
+type wire struct {
+	ends      [2]*part
+	permanent bool // it is drawn even while no connection is open
+	lit       []film.Lens
+	open      intervals
+	dead      intervals // the server is gone, and the client has not noticed
+}
+
+// addWires adds the wires between etcd's members, and those of the connections that stay open.
+func (c *cast) addWires() {
+	var wires []*wire
+	between := func(a, b *part) *wire {
+		for _, w := range wires {
+			if w.ends == [2]*part{a, b} || w.ends == [2]*part{b, a} {
+				return w
+			}
+		}
+		w := &wire{ends: [2]*part{a, b}, permanent: a.kind == pillPart}
+		wires = append(wires, w)
+		return w
+	}
+	var members []*part
+	for _, card := range c.cards {
+		members = append(members, card.members...)
+	}
+	for i, a := range members {
+		for _, b := range members[i+1:] {
+			w := between(a, b)
+			w.permanent = true
+			w.lit = lensesOf(film.Etcd)
+		}
+	}
+	var dead []deadConnection
+	for _, connection := range c.recording.Connections {
+		stops := c.wiredStops(connection)
+		for i := 1; i < len(stops); i++ {
+			between(stops[i-1], stops[i]).carry(connection, c.recording.Length)
+		}
+		if len(stops) > 1 && connection.Broken > 0 && stops[0].name == film.Kubelet {
+			dead = append(dead, deadConnection{connection.Path, brokenInterval(connection, c.recording.Length)})
+		}
+	}
+	for _, w := range wires {
+		c.addWire(w)
+	}
+	c.addDeadConnectionCaption(dead)
+}
+
+// wiredStops returns the parts that a connection passes, or nil if it would only clutter the picture.
+func (c *cast) wiredStops(connection film.Connection) []*part {
+	var stops []*part
+	for _, endpoint := range connection.Path {
+		stop := c.partAt(endpoint, connection.Opened)
+		if endpoint.Name() == film.Users && stop != nil && stop.kind == pillPart {
+			stop = c.apiUsers
+		}
+		if stop == nil || isPod(endpoint.Name()) {
+			return nil
+		}
+		stops = append(stops, stop)
+	}
+	if len(stops) < 2 || stops[0].kind == badgePart || stops[0].kind == memberPart {
+		return nil
+	}
+	return slices.Compact(stops)
+}
+
+func brokenInterval(connection film.Connection, length float64) interval {
+	if connection.Closed == 0 {
+		return interval{connection.Broken, length}
+	}
+	return interval{connection.Broken, connection.Closed - tick}
+}
+
+func (w *wire) carry(connection film.Connection, length float64) {
+	const briefSeconds = 3 // A shorter connection, such as that of a health check, would only make the wire flicker.
+	for _, lens := range lensesOf(connection.Path[0].Name()) {
+		if !isMember(connection.Path[len(connection.Path)-1].Name()) || lens == film.LensWrite {
+			w.lit = appendNew(w.lit, lens)
+		}
+	}
+	broken := brokenInterval(connection, length)
+	open := interval{connection.Opened, broken.to}
+	if open.to-open.from < briefSeconds && connection.Closed != 0 {
+		return
+	}
+	if connection.Broken > 0 {
+		open.to = connection.Broken - tick
+		w.dead = append(w.dead, broken)
+	}
+	w.open = append(w.open, open)
+}
+
+func (c *cast) addWire(w *wire) {
+	a, b := w.ends[0], w.ends[1]
+	styles := sample(func(t float64) string {
+		switch {
+		case !a.isConnectable(t) || !b.isConnectable(t):
+			return ""
+		case c.areCutApart(a.card, b.card, t) && (w.permanent || len(w.open) > 0):
+			return "wire cut"
+		case w.open.contains(t):
+			return "wire"
+		case w.dead.contains(t):
+			return "wire dead"
+		case w.permanent:
+			return "wire"
+		}
+		return ""
+	}, changeTimes(a.faces), changeTimes(b.faces), changeTimes(c.network.states), w.open.edges(), w.dead.edges())
+	for _, kind := range []partKind{troubledWire, healthyWire} {
+		faces := sample(func(t float64) face {
+			if style := styles.At(t); (style == "wire") == (kind == healthyWire) {
+				return face{style: style}
+			}
+			return face{}
+		}, changeTimes(styles))
+		if ever(faces, func(f face) bool { return f.style != "" }) {
+			c.add(&part{kind: kind, lit: w.lit, faces: faces, ends: w.ends})
+		}
+	}
+}
+
+// isConnectable reports whether wires lead to a part: it is drawn, and is not a member that was removed.
+func (p *part) isConnectable(t float64) bool {
+	style := p.faces.At(t).style
+	return style != "" && !hasClass(style, "outside")
+}
+
+// areCutApart reports whether the links between all machines of two cards are cut, in at least one direction.
+func (c *cast) areCutApart(a, b *card, t float64) bool {
+	if a == nil || b == nil {
+		return false
+	}
+	for _, one := range a.machines {
+		for _, other := range b.machines {
+			if !c.network.isCutEitherWay(one.Name, other.Name, t) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// deadConnection is a kubelet's connection to an API server that no longer exists.
+type deadConnection struct {
+	path   []film.Endpoint
+	during interval
+}
+
+// addDeadConnectionCaption explains the dotted wires to a reader who follows the heartbeats that get lost on them.
+func (c *cast) addDeadConnectionCaption(connections []deadConnection) {
+	var all intervals
+	for _, connection := range connections {
+		all = append(all, connection.during)
+	}
+	caption := c.addCaption(sample(func(t float64) face {
+		var clients, servers []string
+		for _, connection := range connections {
+			if connection.during.contains(t) {
+				clients = appendNew(clients, connection.path[0].Machine())
+				servers = appendNew(servers, connection.path[len(connection.path)-1].Machine())
+			}
+		}
+		if len(clients) == 0 {
+			return face{}
+		}
+		return captionFace("Dotted: dead connections, from "+listNames(clients)+" to "+listNames(servers), apiSays)
+	}, all.edges()))
+	caption.only = []film.Lens{film.LensHeartbeats}
+}
