@@ -5,9 +5,9 @@
 //
 // The public methods are those of the class Stage. The host element gets the events "stagestep", whose detail is the index
 // of the current step or -1, and "stagetime", whose detail is the time of the run in seconds.
-'use strict';
-
 (function () {
+  'use strict';
+
   const NARROW_BELOW = 620; // pixels of the host's width
   const SIDE_BY_SIDE_FROM = 1040;
   const TICK = 1e-6; // the resolution of a scene's times
