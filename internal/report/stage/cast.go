@@ -48,6 +48,7 @@ type face struct {
 	style string // CSS classes
 	title string
 	lines []line
+	zone  string // of a frame
 	notes []line // of a frame: the lines under its title, whereas lines stand opposite it
 	log   logWindow
 }
@@ -141,6 +142,7 @@ func newCast(recording *film.Recording, steps []film.Step) *cast {
 	c.addQuorumCaption()
 	c.addCutCaption()
 	c.addWires()
+	c.addOmissionCaptions()
 	slices.SortStableFunc(c.parts, func(a, b *part) int { return cmp.Compare(a.kind, b.kind) })
 	for i, p := range c.parts {
 		p.id = i
@@ -225,6 +227,34 @@ func (c *cast) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) i
 		}
 	}
 	return detailed
+}
+
+// omitted returns the intervals for which the recording lacks the messages of a lens.
+func (c *cast) omitted(lens film.Lens) intervals {
+	var omitted intervals
+	for _, omission := range c.recording.Omissions {
+		if omission.Lens == lens {
+			omitted = append(omitted, interval{omission.From, omission.To})
+		}
+	}
+	return omitted
+}
+
+// addOmissionCaptions tells the reader when a lens is quiet only because its messages were not recorded.
+func (c *cast) addOmissionCaptions() {
+	for _, lens := range film.Lenses() {
+		omitted := c.omitted(lens)
+		if len(omitted) == 0 {
+			continue
+		}
+		caption := c.addCaption("omission", sample(func(t float64) face {
+			if omitted.contains(t) {
+				return captionFace("Routine messages are left out here, because the run has too many.", "")
+			}
+			return face{}
+		}, omitted.edges()))
+		caption.only = []film.Lens{lens}
+	}
 }
 
 func (p *part) element() Element {

@@ -80,10 +80,12 @@ func (c *cast) addComponents() {
 	}
 }
 
-// isWorthShowing leaves out the container runtime, which every node has, unless something happens to it.
+// isWorthShowing leaves out the container runtime and the process of kube-proxy, which every node has, unless something
+// happens to them.
 func (c *cast) isWorthShowing(m *film.Machine, component *film.Component) bool {
 	const bootSeconds = 60 // longer than any machine takes from power to its first programs
-	if component.Name != "containerd" || c.focus[string(film.NewEndpoint(m.Name, component.Name))] {
+	ordinary := component.Name == "containerd" || component.Name == "kube-proxy"
+	if !ordinary || c.focus[string(film.NewEndpoint(m.Name, component.Name))] {
 		return true
 	}
 	return slices.ContainsFunc(component.States, func(s film.Sample[film.ComponentState]) bool {

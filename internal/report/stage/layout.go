@@ -20,7 +20,7 @@ var (
 const (
 	margin    = 6  // around the picture; it has room for the wall around a card that is cut off
 	rowGap    = 54 // between rows of cards; it has room for wires and labels
-	hubGap    = 30 // above and below the row of the load balancer
+	hubGap    = 28 // above and below the row of the load balancer
 	partGap   = 5
 	wireGap   = 14 // between parts where a wire passes
 	cardWidth = 280
@@ -115,7 +115,7 @@ func neededHeight(p *part, f face, width float64) float64 {
 	case logPart:
 		return logHeight
 	case timerPart:
-		return heightOfText(drawFace(p, f, width, 0)) + 3
+		return max(heightOfText(drawFace(p, f, width, 0)), 17) + 10
 	case electionPart:
 		return max(heightOfText(drawFace(p, f, width, 0)), memberSize)
 	case badgePart:
@@ -123,7 +123,7 @@ func neededHeight(p *part, f face, width float64) float64 {
 	case pillPart:
 		return max(text+10, 34)
 	}
-	return text + 7
+	return text + 5
 }
 
 // placeGrid puts parts into columns that fill an area's width, and returns the bottom of the last row.
@@ -230,13 +230,16 @@ func (l *layout) placeTray(area rect) float64 {
 }
 
 func (l *layout) placeCaptions() {
-	l.height += 10
-	for _, p := range l.cast.captions {
+	l.height += 8
+	// Captions of the same name belong to different lenses, and share a line.
+	for _, captions := range groupBy(l.cast.captions, func(p *part) string { return p.name }) {
 		box := rect{margin, l.height, l.width - 2*margin, 0}
-		for _, f := range p.faces {
-			box.h = max(box.h, heightOfText(drawFace(p, f.Value, box.w, 0)))
+		for _, p := range captions {
+			for _, f := range p.faces {
+				box.h = max(box.h, heightOfText(drawFace(p, f.Value, box.w, 0)))
+			}
+			l.boxes[p] = box
 		}
-		l.boxes[p] = box
 		l.height += box.h
 	}
 }
@@ -302,7 +305,7 @@ func (l *layout) placeRow(cards []*card, columns int, sections []section) {
 			l.height = max(l.height, section(l, c, l.interior(c, y)))
 		}
 	}
-	l.height += 10
+	l.height += 8
 	for _, c := range cards {
 		box := l.boxes[c.frame]
 		box.h = l.height - top

@@ -62,6 +62,9 @@ func (c *cast) addCard(name string, machines []*film.Machine) {
 		card.frame.faces = sample(func(t float64) face { return c.pillFace(card, t) }, times...)
 	default:
 		zoned := c.hasZones()
+		if card.tier == workerTier {
+			card.frame.lit = []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}
+		}
 		card.frame.faces = sample(func(t float64) face { return c.frameFace(card, zoned, t) }, times...)
 	}
 	c.cards = append(c.cards, card)
@@ -199,7 +202,7 @@ func (c *cast) frameFace(card *card, zoned bool, t float64) face {
 		notes = tally(notes, len(card.machines))
 	}
 	if len(zones) == 1 {
-		f.notes = append(f.notes, line{text: "zone " + zones[0]})
+		f.zone = "zone " + zones[0]
 	}
 	f.notes = append(f.notes, notes...)
 	return f
@@ -270,8 +273,8 @@ func (c *cast) machineNotes(m *film.Machine, t float64) []line {
 	if node.Unschedulable {
 		notes = append(notes, line{"cordoned", strong})
 	}
-	for _, taint := range node.Taints {
-		notes = append(notes, line{text: "taint: " + lastSegment(taint)})
+	if len(node.Taints) > 0 {
+		notes = append(notes, line{text: "taint: NoExecute"})
 	}
 	return notes
 }

@@ -106,6 +106,7 @@ func (c *cast) addLogs() {
 	}
 	slices.Sort(changes)
 	detailed := c.detailedIntervals(changes, lenses...)
+	omitted := c.omitted(film.LensRaft)
 	changes = slices.DeleteFunc(changes, func(t float64) bool { return !detailed.contains(t) })
 	for _, m := range members {
 		owner := c.endpoints[film.NewEndpoint(m.machine.Name, m.Name)]
@@ -119,11 +120,11 @@ func (c *cast) addLogs() {
 				return face{}
 			}
 			f := face{style: "log" + owner.card.powerStyle(t)}
-			if detailed.contains(t) {
+			if detailed.contains(t) && !omitted.contains(t) {
 				f.log = logWindow{top: longestLog(members, raft.ClusterID, t) + 1, last: raft.Last, commit: raft.Commit}
 			}
 			return f
-		}, changes, detailed.edges(), changeTimes(owner.faces))
+		}, changes, detailed.edges(), omitted.edges(), changeTimes(owner.faces))
 	}
 }
 
@@ -144,11 +145,11 @@ func (c *cast) addQuorumCaption() {
 	for _, m := range members {
 		times = append(times, changeTimes(m.machine.Power), changeTimes(m.States), roleChanges(m.Raft))
 	}
-	c.addCaption(sample(func(t float64) face { return c.quorumFace(members, t) }, times...))
+	c.addCaption("quorum", sample(func(t float64) face { return c.quorumFace(members, t) }, times...))
 }
 
-func (c *cast) addCaption(faces film.Series[face]) *part {
-	caption := c.add(&part{kind: captionPart, faces: faces})
+func (c *cast) addCaption(name string, faces film.Series[face]) *part {
+	caption := c.add(&part{kind: captionPart, name: name, faces: faces})
 	c.captions = append(c.captions, caption)
 	return caption
 }

@@ -125,7 +125,7 @@ func (l *links) describe(group []side, machines int, described map[string]bool) 
 // addCutCaption adds the sentence that says which links are cut.
 func (c *cast) addCutCaption() {
 	const mostSentences = 3
-	c.addCaption(sample(func(t float64) face {
+	c.addCaption("cuts", sample(func(t float64) face {
 		sentences := c.network.states.At(t).sentences
 		if len(sentences) == 0 {
 			return face{}

@@ -7,8 +7,8 @@ type section func(l *layout, c *card, area rect) float64
 
 // A worker has its kubelet at the bottom and a control plane node its API server at the top, so that they face each other.
 var (
-	workerSections       = []section{placePods, placeStackedBadges, placeMain}
-	controlPlaneSections = []section{placeMain, placeManagers, placeMembers, placePods, placeStackedBadges}
+	workerSections       = []section{placePods, placeStackedBadges, placeMinorTimers, placeMain}
+	controlPlaneSections = []section{placeMain, placeMinorTimers, placeManagers, placeMembers, placePods, placeStackedBadges}
 )
 
 // memberCellWidth is the least width for an etcd member with its timer and log.
@@ -29,7 +29,7 @@ func placePods(l *layout, c *card, area rect) float64 {
 	if len(c.pods) == 0 {
 		return area.y
 	}
-	area.y += 8
+	area.y += 5
 	if l.isRoomy(c) {
 		return l.placeGrid(c.pods, area, 2, wireGap)
 	}
@@ -41,25 +41,25 @@ func placeStackedBadges(l *layout, c *card, area rect) float64 {
 	if l.isRoomy(c) || len(c.badges) == 0 {
 		return area.y
 	}
-	area.y += 8
-	return l.placeBadgeTimers(c, area, l.placeGrid(c.badges, area, max(int(area.w/70), 1), partGap))
+	area.y += 6
+	return l.placeGrid(c.badges, area, max(int(area.w/70), 1), partGap)
 }
 
 // placeMain places the API server or kubelet, and in a roomy card the badges on both its sides.
 func placeMain(l *layout, c *card, area rect) float64 {
 	const mainWidth = 112
 	bottom := area.y
-	area.y += 10
+	area.y += 6
 	if !l.isRoomy(c) {
 		if c.main == nil {
 			return bottom
 		}
-		return l.placeTimers(c.main, area, l.placeCentered(c.main, area, area.w))
+		return l.placeCentered(c.main, area, area.w)
 	}
 	if c.main != nil {
 		bottom = l.placeCentered(c.main, area, mainWidth)
 	}
-	sideWidth := min((area.w-mainWidth)/2-partGap-1, 90)
+	sideWidth := min((area.w-mainWidth)/2-partGap, 90)
 	lefts := []float64{area.x, area.right() - sideWidth}
 	tops := []float64{area.y, area.y}
 	for _, badge := range c.badges {
@@ -68,10 +68,18 @@ func placeMain(l *layout, c *card, area rect) float64 {
 		tops[side] = end + 2
 		bottom = max(bottom, end)
 	}
-	if c.main != nil {
-		bottom = l.placeTimers(c.main, rect{area.center().x - 70, 0, 140, 0}, bottom)
+	return bottom
+}
+
+// placeMinorTimers places the timers of the kubelet and of badges, across the card.
+func placeMinorTimers(l *layout, c *card, area rect) float64 {
+	bottom := area.y
+	for _, owner := range append([]*part{c.main}, c.badges...) {
+		if owner != nil && len(owner.timers) > 0 {
+			bottom = l.placeTimers(owner, area, bottom+2)
+		}
 	}
-	return l.placeBadgeTimers(c, rect{area.x, 0, 140, 0}, bottom)
+	return bottom
 }
 
 // placeTimers places a component's timers under a height, and returns their bottom. They share one box, because each
@@ -79,16 +87,9 @@ func placeMain(l *layout, c *card, area rect) float64 {
 func (l *layout) placeTimers(owner *part, column rect, y float64) float64 {
 	bottom := y
 	for _, timer := range owner.timers {
-		bottom = max(bottom, l.place(timer, column.x, y+3, column.w))
+		bottom = max(bottom, l.place(timer, column.x, y+2, column.w))
 	}
 	return bottom
-}
-
-func (l *layout) placeBadgeTimers(c *card, column rect, y float64) float64 {
-	for _, badge := range c.badges {
-		y = l.placeTimers(badge, column, y)
-	}
-	return y
 }
 
 // placeManagers places the controller manager and the scheduler, each with its timers under it.
@@ -98,7 +99,7 @@ func placeManagers(l *layout, c *card, area rect) float64 {
 		column := rect{area.x, bottom + 8, area.w, 0}
 		if l.isRoomy(c) {
 			width := (area.w - wireGap) / 2
-			column = rect{area.x + float64(i)*(width+wireGap), area.y + 20, width, 0}
+			column = rect{area.x + float64(i)*(width+wireGap), area.y + 18, width, 0}
 		}
 		bottom = max(bottom, l.placeTimers(manager, column, l.place(manager, column.x, column.y, column.w)))
 	}
@@ -127,7 +128,7 @@ func placeMembers(l *layout, c *card, area rect) float64 {
 				l.placeCentered(timer, cell, width)
 			}
 			end = max(end, top+l.heightOf(&part{kind: electionPart}, width))
-			bottom = max(bottom, l.place(member.log, cell.x, end+ringDistance+5, width))
+			bottom = max(bottom, l.place(member.log, cell.x, end+ringDistance+4, width))
 		}
 	}
 	return bottom

@@ -3,6 +3,7 @@ package stage
 import (
 	"fmt"
 	"html"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -134,8 +135,28 @@ func labelledBoxText(kind partKind, f face, w float64) (font, []line, float64) {
 	if kind == badgePart {
 		title = smallFont
 	}
-	lines := smallFont.wrapLines(f.lines, w-2*textInset)
+	lines := f.lines
+	if kind == podPart {
+		lines = compactPodLines(lines, w-2*textInset)
+	}
+	lines = smallFont.wrapLines(lines, w-2*textInset)
 	return title, lines, title.lineHeight + float64(len(lines))*smallFont.lineHeight
+}
+
+// compactPodLines puts what a pod does and what the API says on as few lines as the width allows.
+func compactPodLines(lines []line, width float64) []line {
+	if len(lines) != 2 {
+		return lines
+	}
+	status, isAPI := strings.CutPrefix(lines[1].text, "API: ")
+	font := smallFont.styled(apiSays)
+	switch joined := lines[0].text + " · API:"; {
+	case isAPI && font.width(joined+" "+status) <= width:
+		return []line{{joined + " " + status, apiSays}}
+	case isAPI && font.width(lines[1].text) > width:
+		return []line{{joined, apiSays}, {status, apiSays}}
+	}
+	return lines
 }
 
 func drawLabelledBox(kind partKind, f face, box rect) []shape {
@@ -160,7 +181,7 @@ func drawLabelledBox(kind partKind, f face, box rect) []shape {
 
 // drawFrame draws a card with its heading. A roomy heading leaves its middle free for wires, and another its left edge.
 func drawFrame(f face, box rect, folded bool) []shape {
-	const inset, top, channel = 13, 9, 20
+	const inset, top, channel = 13, 8, 20
 	var shapes []shape
 	if folded {
 		shapes = append(shapes, boxShape("body", box.moved(point{4, 4}), 14))
@@ -169,27 +190,33 @@ func drawFrame(f face, box rect, folded bool) []shape {
 		shapes = append(shapes, boxShape("wall", box.grown(3), 17))
 	}
 	shapes = append(shapes, boxShape("body", box, 14))
-	half := (box.w-channel)/2 - inset
-	if box.w >= roomyWidth && headingFont.width(f.title) <= half {
-		shapes = append(shapes, textShape(line{text: f.title}, headingFont, point{inset, top}, leftAligned))
-		notes := f.notes
-		titleEnd := headingFont.width(f.title) + 7
-		if len(notes) > 0 && strings.HasPrefix(notes[0].text, "zone ") && titleEnd+smallFont.width(notes[0].text) <= half {
-			shapes = append(shapes, textShape(notes[0], smallFont, point{inset + titleEnd, top + 4}, leftAligned))
-			notes = notes[1:]
-		}
-		shapes = append(shapes, textColumn(smallFont.wrapLines(notes, half), smallFont, point{inset, top + 19}, leftAligned)...)
-		return append(shapes, textColumn(smallFont.wrapLines(f.lines, half), smallFont, point{box.w - inset, top + 4}, rightAligned)...)
+	half := box.w/2 - inset
+	if box.w >= roomyWidth {
+		half -= channel / 2
 	}
 	width := box.w - inset - 4
+	twoColumns := half >= 88 && headingFont.width(f.title) <= half
 	font := headingFont
-	if font.width(f.title) > width {
+	if twoColumns {
+		width = half
+	} else if font.width(f.title) > width {
 		font = titleFont
 	}
 	titles := font.wrapLines([]line{{text: f.title}}, width)
 	shapes = append(shapes, textColumn(titles, font, point{inset, top}, leftAligned)...)
-	lines := smallFont.wrapLines(append(append([]line{}, f.lines...), f.notes...), width)
-	return append(shapes, textColumn(lines, smallFont, point{inset, heightOfText(shapes)}, leftAligned)...)
+	below := point{inset, heightOfText(shapes)}
+	notes := f.notes
+	if titleEnd := font.width(f.title) + 5; f.zone != "" && titleEnd+smallFont.width(f.zone) <= width+3 {
+		shapes = append(shapes, textShape(line{text: f.zone}, smallFont, point{inset + titleEnd, below.y - 15}, leftAligned))
+	} else if f.zone != "" {
+		notes = slices.Concat([]line{{text: f.zone}}, notes)
+	}
+	if twoColumns {
+		shapes = append(shapes, textColumn(smallFont.wrapLines(f.lines, half), smallFont, point{box.w - inset, top + 4}, rightAligned)...)
+	} else {
+		notes = slices.Concat(f.lines, notes)
+	}
+	return append(shapes, textColumn(smallFont.wrapLines(notes, width), smallFont, below, leftAligned)...)
 }
 
 func drawMember(f face) []shape {
@@ -241,22 +268,30 @@ func drawLog(log logWindow, w float64) []shape {
 }
 
 // remainingWidth is the room for the seconds that remain of a timer, such as "300 s".
-const remainingWidth = 36
+const remainingWidth = 35
 
 // drawTimer draws what stands still of a timer: its setting and subject, and the track of its bar.
 func drawTimer(f face, box rect) []shape {
-	const inset = 5
+	const inset = 6
 	shapes := []shape{boxShape("body", box, 8), pathShape("track", timerGauge(box).Path)}
-	shapes = append(shapes, textColumn(smallFont.wrapLines(f.lines, box.w-2*textInset), smallFont, point{box.w / 2, 26}, centered)...)
-	if f.title != "" {
-		title := line{smallFont.styled(strong).shorten(f.title, box.w-2*inset-remainingWidth), strong}
+	title, setting := line{f.title, strong}, f.lines
+	room := box.w - 2*inset - remainingWidth
+	if box.w >= roomyWidth {
+		title = setting[0]
+		if both := f.title + " · " + title.text; f.title != "" && smallFont.width(both) <= room {
+			title.text = both
+		}
+		setting = nil
+	}
+	title.text = smallFont.styled(title.style).shorten(title.text, room)
+	if title.text != "" {
 		shapes = append(shapes, textShape(title, smallFont, point{inset, 3}, leftAligned))
 	}
-	return shapes
+	return append(shapes, textColumn(smallFont.wrapLines(setting, box.w-inset-2), smallFont, point{inset, 17}, leftAligned)...)
 }
 
 func timerGauge(box rect) *Gauge {
-	return &Gauge{Path: "M8 21H" + number(box.w-8), X: box.w - 5, Y: 10, Class: "remaining end"}
+	return &Gauge{Path: "M" + point{8, box.h - 6}.String() + "H" + number(box.w-8), X: box.w - 6, Y: 10, Class: "remaining end"}
 }
 
 // drawElectionTimer draws what stands still of a member's timer. The member is in the middle of the width, at the top.

@@ -3,6 +3,7 @@
 //
 //   const stage = createStage(host, scene, {stepList: true, lensSwitch: true, autoplay: false, onMachineClick: name => {}});
 //
+// Without stepList, only the current step is shown, under the controls. With {caption: false}, the page shows it itself.
 // The public methods are those of the class Stage. The host element gets the events "stagestep", whose detail is the index
 // of the current step or -1, and "stagetime", whose detail is the time of the run in seconds.
 (function () {
@@ -260,7 +261,7 @@
 
     constructor(host, scene, options) {
       this.#host = host;
-      this.#options = {stepList: true, lensSwitch: true, autoplay: false, ...options};
+      this.#options = {stepList: true, caption: true, lensSwitch: true, autoplay: false, ...options};
       this.#createParts();
       this.load(scene);
       // The change is deferred, because it changes the size that is being observed.
@@ -380,6 +381,7 @@
       parts.steps = createElement('ol', {class: 'stage-steps', 'aria-label': 'Steps'});
       parts.player = createElement('div', {class: 'stage-player'}, parts.lenses, parts.figure, controls, parts.steps);
       parts.player.classList.toggle('without-list', !this.#options.stepList);
+      parts.player.classList.toggle('without-caption', !this.#options.caption);
       parts.player.addEventListener('keydown', event => this.#handleKey(event));
       this.#host.replaceChildren(parts.player);
     }

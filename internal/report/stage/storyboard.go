@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 	"strconv"
+	"strings"
 
 	"ksim/internal/report/film"
 )
@@ -159,6 +160,13 @@ func (b *storyboard) flightOf(message *film.Message) (Flight, bool) {
 	return Flight{Route: id, Style: styleOf(message)}, true
 }
 
+func labelOf(message *film.Message) string {
+	if message.Failure == "" || strings.Contains(message.Label, message.Failure) {
+		return message.Label
+	}
+	return message.Label + ": " + message.Failure
+}
+
 func styleOf(message *film.Message) string {
 	switch {
 	case message.Lost() || message.Failed:
@@ -186,7 +194,7 @@ func (b *storyboard) labelledFlights(messages []int, during interval, lenses []f
 		flight.Arrives = roundToMillis(seconds * hopMovingShare)
 		flight.Fades = seconds
 		flights = append(flights, flight)
-		texts = append(texts, message.Label)
+		texts = append(texts, labelOf(message))
 		set.journeys = append(set.journeys, flight.Route)
 	}
 	// A message that arrives is preferred: the label of a lost one would suggest that all like it were lost.
@@ -221,7 +229,7 @@ func isPeriodic(message *film.Message, lens film.Lens) bool {
 	switch message.Kind {
 	case film.RaftHeartbeat, film.RaftPreVote, film.APIRequest, film.UserRequest:
 		return true
-	case film.APIResponse, film.UserResponse:
+	case film.APIResponse, film.UserResponse, film.OtherMessage:
 		return message.Failed
 	}
 	return false

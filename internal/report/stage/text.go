@@ -100,6 +100,9 @@ func (f font) shorten(name string, width float64) string {
 	return "…"
 }
 
+// syllablePattern matches the parts of a setting's name, after each of which a line may end.
+var syllablePattern = regexp.MustCompile(`[A-Z0-9]*[^A-Z_-]*[_-]?`)
+
 // wrap breaks a text into lines that fit into a width. It prefers to break at a middle dot, which it then leaves out.
 func (f font) wrap(text string, width float64) []string {
 	if f.width(text) <= width {
@@ -113,7 +116,7 @@ func (f font) wrap(text string, width float64) []string {
 		if f.width(strings.TrimSpace(word)) <= width {
 			pieces = append(pieces, word)
 		} else {
-			pieces = append(pieces, strings.SplitAfter(word, "-")...)
+			pieces = append(pieces, syllablePattern.FindAllString(word, -1)...)
 		}
 	}
 	lines := []string{""}

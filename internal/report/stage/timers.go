@@ -10,6 +10,10 @@ import (
 	"ksim/internal/report/film"
 )
 
+// periodSettings are the settings of timers that run out all the time, to send a periodic message. The stage shows those
+// messages instead.
+var periodSettings = []string{"heartbeat-interval", "nodeLeaseDurationSeconds"}
+
 // timer is a recorded timer with the intervals in which it is overdue: what normally resets it fails to come.
 type timer struct {
 	*film.Timer
@@ -37,10 +41,14 @@ func newTimer(recorded *film.Timer, length float64) timer {
 func (c *cast) addTimers() {
 	var timers []timer
 	for i := range c.recording.Timers {
-		timers = append(timers, newTimer(&c.recording.Timers[i], c.recording.Length))
+		if t := &c.recording.Timers[i]; t.Lens != "" && !slices.Contains(periodSettings, t.Setting) {
+			timers = append(timers, newTimer(t, c.recording.Length))
+		}
 	}
 	for _, group := range groupBy(timers, func(t timer) string { return string(t.Owner) + " " + string(t.Lens) }) {
-		if owner := c.endpoints[group[0].Owner]; owner != nil {
+		// Only the managers and etcd have room for a timer anyway. For another owner, the picture grows if a step is about it.
+		owner := c.endpoints[group[0].Owner]
+		if owner != nil && (owner.kind == memberPart || isManager(owner.name) || c.focus[string(group[0].Owner)]) {
 			c.addTimer(owner, group)
 		}
 	}
@@ -87,6 +95,8 @@ func (c *cast) addTimer(owner *part, timers []timer) {
 	p := c.add(&part{kind: timerPart, card: owner.card, only: []film.Lens{lens}})
 	if owner.kind == memberPart {
 		p.kind = electionPart
+	} else if !isManager(owner.name) {
+		p.name = owner.name
 	}
 	p.faces = sample(func(t float64) face { return series.At(t).face }, changeTimes(series))
 	for _, s := range series {
@@ -135,7 +145,7 @@ func timerFace(t *film.Timer, others int) face {
 		f.title = "Lease"
 	}
 	if others > 0 {
-		f.lines = append(f.lines, line{text: fmt.Sprintf("and %d more", others)})
+		f.lines[0].text += fmt.Sprintf(" (%d more)", others)
 	}
 	return f
 }

@@ -163,7 +163,7 @@ func (c *cast) addDeadConnectionCaption(connections []deadConnection) {
 	for _, connection := range connections {
 		all = append(all, connection.during)
 	}
-	caption := c.addCaption(sample(func(t float64) face {
+	caption := c.addCaption("dead connections", sample(func(t float64) face {
 		var clients, servers []string
 		for _, connection := range connections {
 			if connection.during.contains(t) {
