@@ -47,8 +47,8 @@ func newGrid(l *layout, obstacles []rect) *grid {
 		// A wire should stay out of cards, and above all not run along their edges.
 		box := l.boxes[card.frame]
 		g.scaleCosts(box, 1.5, horizontal, vertical)
-		g.scaleCosts(rect{box.x - 3, box.y, 6, box.h}, 3, vertical)
-		g.scaleCosts(rect{box.right() - 3, box.y, 6, box.h}, 3, vertical)
+		g.scaleCosts(rect{box.x - 5, box.y, 8, box.h}, 3, vertical)
+		g.scaleCosts(rect{box.right() - 3, box.y, 8, box.h}, 3, vertical)
 		g.scaleCosts(rect{box.x, box.y - 5, box.w, 10}, 3, horizontal)
 		g.scaleCosts(rect{box.x, box.bottom() - 5, box.w, 10}, 3, horizontal)
 	}

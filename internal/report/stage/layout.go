@@ -32,9 +32,10 @@ const (
 type layout struct {
 	cast *cast
 	format
-	height float64
-	boxes  map[*part]rect
-	lanes  []float64 // heights between rows, along which wires should run
+	height  float64
+	boxes   map[*part]rect
+	flanked *card     // the card that has the clients beside it, if any
+	lanes   []float64 // heights between rows, along which wires should run
 	// heights has the height of each kind and name of part at each width, as far as it has been computed.
 	heights map[heightKey]float64
 }
@@ -50,13 +51,8 @@ func newLayout(c *cast, f format) *layout {
 	l.placeServices()
 	l.placeCards(c.cardsOf(workerTier), workerSections)
 	controlPlanes := c.cardsOf(controlPlaneTier)
-	if len(controlPlanes) == 1 && len(c.cardsOf(balancerTier)) == 0 && l.cardWidth(controlPlanes, 1) <= (l.width-2*200) {
-		// Beside a single control plane node, there is room for what otherwise needs a row.
-		l.skip(rowGap)
-		top := l.height
-		l.placeRow(controlPlanes, 1, controlPlaneSections)
-		side := l.boxes[controlPlanes[0].frame].x - margin - 24
-		l.height = max(l.height, l.placeClients(rect{margin, top + 30, side, 0}), l.placeTray(rect{l.width - margin - side, top, side, 0}))
+	if len(controlPlanes) == 1 && len(c.cardsOf(balancerTier)) == 0 && l.width-l.cardWidth(controlPlanes, 1) >= 2*200 {
+		l.placeLoneControlPlane(controlPlanes[0])
 	} else {
 		l.placeHub()
 		l.skip(hubGap)
@@ -66,6 +62,20 @@ func newLayout(c *cast, f format) *layout {
 	l.placeCaptions()
 	l.height = math.Ceil(l.height + margin)
 	return l
+}
+
+// placeLoneControlPlane places the only control plane node, with what otherwise needs a row on both its sides.
+func (l *layout) placeLoneControlPlane(c *card) {
+	l.skip(rowGap)
+	top := l.height
+	l.flanked = c
+	l.placeRow([]*card{c}, 1, controlPlaneSections)
+	side := l.boxes[c.frame].x - margin - 24
+	clients := rect{margin, top, side, 0}
+	if c.main != nil {
+		clients.y = max(top, l.boxes[c.main].center().y-(l.placeClients(clients)-top)/2)
+	}
+	l.height = max(l.height, l.placeClients(clients), l.placeTray(rect{l.width - margin - side, top, side, 0}))
 }
 
 // skip leaves a gap under the last row, if there is one.
@@ -257,7 +267,11 @@ func (l *layout) placeRows(cards []*card, sections []section) {
 	if len(cards) == 0 {
 		return
 	}
-	rows := (len(cards) + l.columns - 1) / l.columns
+	most := l.columns
+	if cards[0].tier == etcdTier {
+		most = max(most, 4) // They have no long names in them.
+	}
+	rows := (len(cards) + most - 1) / most
 	columns := (len(cards) + rows - 1) / rows
 	for i, row := range slices.Collect(slices.Chunk(cards, columns)) {
 		if i > 0 {

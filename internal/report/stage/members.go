@@ -90,13 +90,14 @@ func memberFace(m *film.Machine, component *film.Component, versions versions, t
 	return f
 }
 
-// logWindow is the end of a member's log. The zero value means that the log changes too quickly to be shown.
+// logWindow is the end of a member's log.
 type logWindow struct {
 	top    uint64 // the index of the last cell; it is the same for all members, so that their logs can be compared
 	last   uint64
 	commit uint64
 }
 
+// addLogs adds the log of each member. It is hidden while it changes too quickly to be read.
 func (c *cast) addLogs() {
 	members := c.members()
 	lenses := []film.Lens{film.LensWrite, film.LensRaft}
@@ -116,14 +117,11 @@ func (c *cast) addLogs() {
 		owner.log = c.add(&part{kind: logPart, card: owner.card, only: lenses})
 		owner.log.faces = sample(func(t float64) face {
 			raft := m.Raft.At(t)
-			if owner.faces.At(t).style == "" || raft.Outside {
+			if owner.faces.At(t).style == "" || raft.Outside || !detailed.contains(t) || omitted.contains(t) {
 				return face{}
 			}
-			f := face{style: "log" + owner.card.powerStyle(t)}
-			if detailed.contains(t) && !omitted.contains(t) {
-				f.log = logWindow{top: longestLog(members, raft.ClusterID, t) + 1, last: raft.Last, commit: raft.Commit}
-			}
-			return f
+			window := logWindow{top: longestLog(members, raft.ClusterID, t) + 1, last: raft.Last, commit: raft.Commit}
+			return face{style: "log" + owner.card.powerStyle(t), log: window}
 		}, changes, detailed.edges(), omitted.edges(), changeTimes(owner.faces))
 	}
 }

@@ -109,25 +109,34 @@ func (c *canvas) look(p *part, face int) string {
 	if !p.isWire() {
 		return group(style, c.shapes[p][face])
 	}
+	if !c.isDrawn(p) {
+		return ""
+	}
 	way := c.router.route(p.ends[0], p.ends[1])
 	shapes := []shape{pathShape("line", way.data())}
 	if hasClass(style, "cut") {
-		if at, found := c.cutPoint(p, way); found {
+		if at, found := c.cutPoint(way); found {
 			shapes = append(shapes, crossShape(at))
 		}
 	}
 	return group(style, shapes)
 }
 
+// isDrawn leaves out the wires between members in different rows, which would hide more than they show.
+func (c *canvas) isDrawn(wire *part) bool {
+	a, b := wire.ends[0], wire.ends[1]
+	return a.kind != memberPart || b.kind != memberPart || c.boxes[a].y == c.boxes[b].y
+}
+
 // cutPoint returns where to mark a wire as cut: near its middle, away from text, and where no wire passes that is never cut.
-func (c *canvas) cutPoint(wire *part, way path) (point, bool) {
+func (c *canvas) cutPoint(way path) (point, bool) {
 	const clearance = 9
 	var others []pathPoint
 	for _, p := range c.cast.parts {
 		isEverCut := slices.ContainsFunc(c.cast.parts, func(other *part) bool {
 			return other.ends == p.ends && ever(other.faces, func(f face) bool { return hasClass(f.style, "cut") })
 		})
-		if p.kind == healthyWire && p.ends != wire.ends && !isEverCut {
+		if p.kind == healthyWire && !isEverCut && c.isDrawn(p) {
 			others = append(others, c.router.route(p.ends[0], p.ends[1]).points()...)
 		}
 	}

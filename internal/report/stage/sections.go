@@ -1,6 +1,10 @@
 package stage
 
-import "slices"
+import (
+"slices"
+
+"ksim/internal/report/film"
+)
 
 // section places some parts of a card in an area, and returns the bottom of what it has placed.
 type section func(l *layout, c *card, area rect) float64
@@ -16,13 +20,23 @@ const memberCellWidth = 98
 
 func (l *layout) isRoomy(c *card) bool { return l.boxes[c.frame].w >= roomyWidth }
 
-// interior returns the area for a card's parts from a height on. A card that is not roomy has a channel for wires on its left.
+func (l *layout) hasBadgesBesideMain(c *card) bool {
+	return l.isRoomy(c) && c != l.flanked && c.main != nil
+}
+
+// interior returns the area for a card's parts from a height on. Where a control plane node's components are stacked, they
+// leave a channel for their wires on the left.
 func (l *layout) interior(c *card, y float64) rect {
 	box := l.boxes[c.frame]
-	if l.isRoomy(c) {
-		return rect{box.x + 8, y, box.w - 16, 0}
+	switch {
+	case c.tier == controlPlaneTier && box.w < 150:
+		return rect{box.x + 12, y, box.w - 16, 0}
+	case c.tier == controlPlaneTier && !l.isRoomy(c):
+		return rect{box.x + 15, y, box.w - 23, 0}
+	case box.w < 150:
+		return rect{box.x + 4, y, box.w - 8, 0}
 	}
-	return rect{box.x + 12, y, box.w - 16, 0}
+	return rect{box.x + 8, y, box.w - 16, 0}
 }
 
 func placePods(l *layout, c *card, area rect) float64 {
@@ -38,11 +52,11 @@ func placePods(l *layout, c *card, area rect) float64 {
 
 // placeStackedBadges places the badges of a card that has no room for them beside its main component.
 func placeStackedBadges(l *layout, c *card, area rect) float64 {
-	if l.isRoomy(c) || len(c.badges) == 0 {
+	if l.hasBadgesBesideMain(c) || len(c.badges) == 0 {
 		return area.y
 	}
-	area.y += 6
-	return l.placeGrid(c.badges, area, max(int(area.w/70), 1), partGap)
+	area.y += 7
+	return l.placeGrid(c.badges, area, min(max(int(area.w/70), 1), 4), partGap)
 }
 
 // placeMain places the API server or kubelet, and in a roomy card the badges on both its sides.
@@ -58,6 +72,9 @@ func placeMain(l *layout, c *card, area rect) float64 {
 	}
 	if c.main != nil {
 		bottom = l.placeCentered(c.main, area, mainWidth)
+	}
+	if !l.hasBadgesBesideMain(c) {
+		return bottom
 	}
 	sideWidth := min((area.w-mainWidth)/2-partGap, 90)
 	lefts := []float64{area.x, area.right() - sideWidth}
@@ -116,7 +133,7 @@ func placeMembers(l *layout, c *card, area rect) float64 {
 	columns := max(min(len(c.members), int((area.w+wireGap)/(memberCellWidth+wireGap))), 1)
 	width := (area.w+wireGap)/float64(columns) - wireGap
 	bottom := area.y
-	if l.isRoomy(c) && l.managersHaveTimers() && c.tier == controlPlaneTier {
+	if c.tier == controlPlaneTier && l.managersHaveTimers(c) {
 		bottom -= headroom - 4
 	}
 	for row := range slices.Chunk(c.members, columns) {
@@ -134,6 +151,9 @@ func placeMembers(l *layout, c *card, area rect) float64 {
 	return bottom
 }
 
-func (l *layout) managersHaveTimers() bool {
-	return slices.ContainsFunc(l.cast.parts, func(p *part) bool { return isManager(p.name) && len(p.timers) > 0 })
+// managersHaveTimers reports whether the row of a card has timers directly above its members.
+func (l *layout) managersHaveTimers(c *card) bool {
+	return slices.ContainsFunc(l.cast.parts, func(p *part) bool {
+		return len(p.timers) > 0 && (p.name == film.Scheduler || p.name == film.ControllerManager && l.isRoomy(c))
+	})
 }

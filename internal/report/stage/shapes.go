@@ -100,7 +100,7 @@ const (
 	memberSize   = 70
 	ringDistance = 6 // between a member and the middle of its timer's ring
 	logHeight    = 22
-	textInset    = 3
+	textInset    = 2
 	roomyWidth   = 250 // from this width on, a card has its parts side by side
 )
 
@@ -154,7 +154,7 @@ func compactPodLines(lines []line, width float64) []line {
 	case isAPI && font.width(joined+" "+status) <= width:
 		return []line{{joined + " " + status, apiSays}}
 	case isAPI && font.width(lines[1].text) > width:
-		return []line{{joined, apiSays}, {status, apiSays}}
+		return []line{{joined, apiSays}, {font.shorten(status, width), apiSays}}
 	}
 	return lines
 }
@@ -199,7 +199,7 @@ func drawFrame(f face, box rect, folded bool) []shape {
 	font := headingFont
 	if twoColumns {
 		width = half
-	} else if font.width(f.title) > width {
+	} else if font.width(f.title) > width || f.zone != "" && box.w < 130 {
 		font = titleFont
 	}
 	titles := font.wrapLines([]line{{text: f.title}}, width)
@@ -245,7 +245,7 @@ func drawLog(log logWindow, w float64) []shape {
 	digits := len(strconv.FormatUint(max(log.top, 100), 10))
 	cells := max(min(int((area.w+gap)/(float64(digits)*7+6+gap)), mostCells), 1)
 	first := max(int(log.top)-cells+1, 1)
-	if log.top > 0 && int(log.last) < first {
+	if int(log.last) < first {
 		text := smallFont.shorten(fmt.Sprintf("ends at %d", log.last), area.w)
 		return append(shapes, boxShape("cell", area, 5), textShape(line{text: text}, smallFont, point{area.center().x, 4}, centered))
 	}
@@ -254,7 +254,7 @@ func drawLog(log logWindow, w float64) []shape {
 		cell := rect{area.x + float64(i)*(width+gap), 0, width, logHeight}
 		index := uint64(first + i)
 		switch {
-		case log.top == 0 || index > log.last:
+		case index > log.last:
 			shapes = append(shapes, boxShape("cell", cell, 5))
 			continue
 		case index <= log.commit:
@@ -274,20 +274,23 @@ const remainingWidth = 35
 func drawTimer(f face, box rect) []shape {
 	const inset = 6
 	shapes := []shape{boxShape("body", box, 8), pathShape("track", timerGauge(box).Path)}
-	title, setting := line{f.title, strong}, f.lines
+	title := line{f.title, strong}
 	room := box.w - 2*inset - remainingWidth
+	setting := smallFont.wrapLines(f.lines[:1], box.w-inset-2)
 	if box.w >= roomyWidth {
-		title = setting[0]
+		title = f.lines[0]
 		if both := f.title + " · " + title.text; f.title != "" && smallFont.width(both) <= room {
 			title.text = both
 		}
 		setting = nil
+	} else if last := &setting[len(setting)-1]; len(f.lines) > 1 && smallFont.width(last.text+" ("+f.lines[1].text+")") <= box.w-inset-2 {
+		last.text += " (" + f.lines[1].text + ")"
 	}
-	title.text = smallFont.styled(title.style).shorten(title.text, room)
 	if title.text != "" {
+		title.text = smallFont.styled(title.style).shorten(title.text, room)
 		shapes = append(shapes, textShape(title, smallFont, point{inset, 3}, leftAligned))
 	}
-	return append(shapes, textColumn(smallFont.wrapLines(setting, box.w-inset-2), smallFont, point{inset, 17}, leftAligned)...)
+	return append(shapes, textColumn(setting, smallFont, point{inset, 17}, leftAligned)...)
 }
 
 func timerGauge(box rect) *Gauge {

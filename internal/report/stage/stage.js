@@ -11,6 +11,7 @@
 
   const NARROW_BELOW = 620; // pixels of the host's width
   const SIDE_BY_SIDE_FROM = 1040;
+  const LONG_LINE = 46; // characters that fit beside the picture
   const TICK = 1e-6; // the resolution of a scene's times
   const IDLE_LENSES = ['traffic', 'heartbeats']; // whose requests move in an idle cluster while no lens is chosen
   const ICONS = {
@@ -200,6 +201,15 @@
       };
     }
 
+    /** Returns the height in the window of what a step is about: its messages, or else its focus. It is NaN if there is neither. */
+    middleOf(step) {
+      const routes = step.still.flights?.map(flight => appendMarkup(this.flightLayer, `<path d="${this.picture.routes[flight.route].path}"/>`));
+      const nodes = routes ?? step.focus?.map(i => this.nodes[i].group) ?? [];
+      const boxes = nodes.map(node => node.getBoundingClientRect()).filter(box => box.width + box.height > 0);
+      routes?.forEach(route => route.remove());
+      return (Math.min(...boxes.map(box => box.top)) + Math.max(...boxes.map(box => box.bottom))) / 2;
+    }
+
     /** Returns the text of the picture as sentences: one for each machine, and one for each thing outside machines. */
     describe() {
       const textOf = group => [...group.querySelectorAll('text')].map(text => text.textContent).join(', ');
@@ -222,6 +232,7 @@
     const lines = output.map((line, i) => createElement(command.deciding?.includes(i) ? 'mark' : 'span', {}, line));
     const attributes = {class: 'stage-command', tabindex: '0', role: 'group', 'aria-label': 'The command and its output'};
     const block = createElement('div', attributes, createElement('b', {}, '$ ' + command.text), ...lines);
+    lines.forEach(line => line.classList.toggle('long', line.textContent.length > LONG_LINE));
     block.classList.toggle('columns', output.some(line => /\S {2,}\S/.test(line)));
     return block;
   }
@@ -367,7 +378,7 @@
       parts.lenses = createElement('div', {class: 'stage-lenses', role: 'group', 'aria-label': 'Lens'});
       parts.lenses.hidden = !this.#options.lensSwitch;
       parts.description = createElement('ul', {class: 'stage-unseen', 'aria-label': 'What the picture shows'});
-      parts.figure = createElement('div', {class: 'stage-figure'}, parts.description);
+      parts.figure = createElement('div', {class: 'stage-figure', tabindex: '0', role: 'group', 'aria-label': 'Picture'}, parts.description);
       parts.now = createElement('p', {class: 'stage-now', 'aria-live': 'polite'});
       parts.play = createIconButton('play', 'Play', () => this.#togglePlaying());
       parts.previous = createIconButton('previous', 'Previous step', () => this.#stepBy(-1));
@@ -518,6 +529,7 @@
       this.#updateControls();
       if (frame.step !== previous?.step) {
         this.#markCurrentStep();
+        this.#scrollPicture(step);
         this.#host.dispatchEvent(new CustomEvent('stagestep', {detail: frame.step}));
       }
       if (!this.#playing || frame.step !== previous?.step) {
@@ -562,6 +574,18 @@
       const mark = block?.querySelector('mark');
       if (mark) {
         block.scrollTop += mark.getBoundingClientRect().bottom - block.getBoundingClientRect().bottom + block.clientHeight / 3;
+      }
+    }
+
+    /** Where the picture is taller than its frame, scrolls to what a step is about. */
+    #scrollPicture(step) {
+      const figure = this.#parts.figure;
+      if (!step || !this.#parts.player.classList.contains('narrow')) {
+        return;
+      }
+      const distance = this.#view.middleOf(step) - figure.getBoundingClientRect().top - figure.clientHeight / 2;
+      if (!Number.isNaN(distance)) {
+        figure.scrollBy({top: distance, behavior: this.#playing ? 'smooth' : 'instant'});
       }
     }
 
@@ -663,7 +687,7 @@
       if (event.key === 'ArrowLeft' || event.key === 'ArrowRight') {
         this.#stepBy(event.key === 'ArrowLeft' ? -1 : 1);
         event.preventDefault();
-      } else if (event.key === ' ' && event.target === this.#parts.scrubber && !reducedMotion.matches) {
+      } else if (event.key === ' ' && [this.#parts.scrubber, this.#parts.figure].includes(event.target) && !reducedMotion.matches) {
         this.#togglePlaying();
         event.preventDefault();
       }

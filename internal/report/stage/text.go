@@ -103,10 +103,14 @@ func (f font) shorten(name string, width float64) string {
 // syllablePattern matches the parts of a setting's name, after each of which a line may end.
 var syllablePattern = regexp.MustCompile(`[A-Z0-9]*[^A-Z_-]*[_-]?`)
 
-// wrap breaks a text into lines that fit into a width. It prefers to break at a middle dot, which it then leaves out.
+// wrap breaks a text into lines that fit into a width. A status with a middle dot first loses its article, and then
+// is broken at the dot.
 func (f font) wrap(text string, width float64) []string {
 	if f.width(text) <= width {
 		return []string{text}
+	}
+	if terse := strings.Replace(text, " the ", " ", 1); strings.Contains(text, " · ") && f.width(terse) <= width {
+		return []string{terse}
 	}
 	if before, after, found := strings.Cut(text, " · "); found {
 		return append(f.wrap(before, width), f.wrap(after, width)...)

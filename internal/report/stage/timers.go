@@ -139,13 +139,15 @@ func (c *cast) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
 	return chosen, len(alike) - 1
 }
 
+// timerFace has the setting as its first line. A second one counts the other subjects that are overdue.
 func timerFace(t *film.Timer, others int) face {
 	f := face{style: "timer", title: lastSegment(t.Subject), lines: []line{{text: t.Setting}}}
 	if strings.HasPrefix(t.Subject, "lease/") {
 		f.title = "Lease"
 	}
+	f.title, _, _ = strings.Cut(f.title, ":") // the port of a server
 	if others > 0 {
-		f.lines[0].text += fmt.Sprintf(" (%d more)", others)
+		f.lines = append(f.lines, line{text: fmt.Sprintf("+%d", others)})
 	}
 	return f
 }

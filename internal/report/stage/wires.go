@@ -68,7 +68,10 @@ func (c *cast) wiredStops(connection film.Connection) []*part {
 		}
 		stops = append(stops, stop)
 	}
-	if len(stops) < 2 || stops[0].kind == badgePart || stops[0].kind == memberPart {
+	if len(stops) < 2 || stops[0].kind == badgePart {
+		return nil
+	}
+	if stops[len(stops)-1].kind == memberPart && stops[0].name != film.APIServer {
 		return nil
 	}
 	return slices.Compact(stops)
