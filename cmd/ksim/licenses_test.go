@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -147,7 +148,25 @@ func licenseNoticesForOS(t *testing.T, system string) []licenseNotice {
 			break
 		}
 	}
-	return slices.Collect(maps.Values(found))
+	return append(slices.Collect(maps.Values(found)), bundledLicenseNotices(t)...)
+}
+
+// bundledLicenseNotices returns the notices of the fonts and scripts that are committed to this repository and embedded in
+// ksim. Each is beside its files, and is called NAME.LICENSE or LICENSES.txt.
+func bundledLicenseNotices(t *testing.T) []licenseNotice {
+	t.Helper()
+	var notices []licenseNotice
+	repository := os.DirFS("../..")
+	require.NoError(t, fs.WalkDir(repository, "internal", func(path string, file fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".LICENSE") && file.Name() != "LICENSES.txt" {
+			return err
+		}
+		text, err := fs.ReadFile(repository, path)
+		notices = append(notices, licenseNotice{"For web pages: " + path, string(text)})
+		return err
+	}))
+	require.NotEmpty(t, notices)
+	return notices
 }
 
 // collectLicenseNotices adds the notices found in a package directory and in its parents up to the module root.

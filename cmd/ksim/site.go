@@ -12,9 +12,10 @@ func newSiteCommand(s *cli.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "site [folder] [scenario|folder]...",
 		Short: "Generate a website of scenarios",
-		Long: `Generate a website: a cluster that readers can break in their browser, a lesson
-for every scenario with questions, a drill for every one with a task, and a page
-for every scenario, with its timeline, its story and the cluster at any moment.
+		Long: `Generate a website: a cluster that readers can break in their browser, the
+course with its lessons and drills, and a library that can be searched. Every
+scenario with questions gets a lesson, every one with a task a drill, and each
+a page with the moving picture of its run, its timeline and its story.
 Any web server can serve the folder, and the pages also work as local files.
 They load nothing from other sites.
 
@@ -35,7 +36,7 @@ scenario files in a folder, or the drills of an exam.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&o.BaseURL, "base", "", "`address` of the site, for search engines: https://example.org/ksim/")
+	flags.StringVar(&o.BaseURL, "base", "", "`address` of the site, for link previews: https://example.org/ksim/")
 	flags.BoolVar(&o.Engine, "engine", true, "let the pages run ksim in the browser")
 	flags.BoolVar(&o.OpenBrowser, "open", false, "show the site in your browser; only this computer can see it")
 	return cmd

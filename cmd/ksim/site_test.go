@@ -2,7 +2,11 @@ package main
 
 import (
 	"bytes"
+	"compress/gzip"
+	"fmt"
+	"html"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/browsertest"
 	"ksim/internal/thorough"
 	"ksim/internal/ui/cli"
 )
@@ -42,7 +47,7 @@ func TestSite(t *testing.T) {
 	assert.Contains(t, string(page), ">ksim play mine.yaml<")
 	again := folder + "-again"
 	runKsim(t, cli.ExitOK, "site", again, course, "--base", "https://example.org/ksim", "--engine=false")
-	for _, file := range []string{"data/home.js", "scenarios/mine/index.html", "course/mine/index.html"} {
+	for _, file := range []string{"offline.js", "scenarios/mine/index.html", "course/mine/index.html"} { // offline.js has a hash of all files
 		one, err := os.ReadFile(filepath.Join(folder, file))
 		require.NoError(t, err)
 		two, err := os.ReadFile(filepath.Join(again, file))
@@ -55,8 +60,8 @@ func TestSite(t *testing.T) {
 	runKsim(t, cli.ExitOK, "site", again, other, "--engine=false")
 	assert.NoDirExists(t, filepath.Join(again, "scenarios", "mine"), "a page of the older site")
 	assert.FileExists(t, filepath.Join(again, "CNAME"))
-	t.Run("a lesson", func(t *testing.T) { checkLessonQuizInBrowser(t, filepath.Join(folder, "course", "mine")) })
-	t.Run("a machine is broken", func(t *testing.T) { checkMachineCrashInBrowser(t, folder) })
+	assertLessonsAreLight(t, folder)
+	checkLessonQuizInBrowser(t, filepath.Join(folder, "course", "mine", "index.html"))
 }
 
 // TestFullSiteIncludesGuideChapters generates the site for all built-in scenarios and checks that its course includes the guide's
@@ -66,10 +71,11 @@ func TestFullSiteIncludesGuideChapters(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "public")
 	runKsim(t, cli.ExitOK, "site", folder, "--base", "https://example.org/ksim", "--engine=false")
 	assertSelfContained(t, folder)
+	assertLessonsAreLight(t, folder)
 	chapter, err := os.ReadFile(filepath.Join(folder, "guide", "02-worker-dies", "index.html"))
 	require.NoError(t, err)
-	assert.Contains(t, string(chapter), `<a href="../../course/node-failure/index.html"><code>ksim learn node-failure</code></a>`)
-	assert.Contains(t, string(chapter), `<a href="../../guide/03-maintenance/index.html">`)
+	assert.Contains(t, string(chapter), `id="lesson-lost-worker"`)
+	assert.Contains(t, string(chapter), `href="../../guide/03-maintenance/index.html">Next chapter`)
 	assert.NotContains(t, string(chapter), "<!-- ")
 	decision, err := os.ReadFile(filepath.Join(folder, "topologies", "one-balancer-or-two", "index.html"))
 	require.NoError(t, err)
@@ -91,12 +97,17 @@ func assertSelfContained(t *testing.T, folder string) (pages int) {
 		page := string(text)
 		assert.Less(t, len(page), 60_000)
 		assert.Contains(t, page, `<link rel="canonical" href="https://example.org/ksim/`)
+		for _, tag := range []string{`property="og:image"`, `name="twitter:image"`} {
+			card := regexp.MustCompile(tag + ` content="https://example.org/ksim/(.*\.png)"`).FindStringSubmatch(page)
+			require.NotNil(t, card, "%s has no %s", path, tag)
+			assert.FileExists(t, filepath.Join(folder, html.UnescapeString(card[1])))
+		}
 		page = regexp.MustCompile(`<link rel="canonical".*>`).ReplaceAllString(page, "")
 		assert.NotRegexp(t, `(?i)(src|href)="?https?:|@import|url\(`, page)
-		for _, link := range regexp.MustCompile(`(?:href|src)="([^"#]+)"`).FindAllStringSubmatch(page, -1) {
-			if link[1] != "data:," {
-				assert.FileExists(t, filepath.Join(filepath.Dir(path), link[1]), path)
-			}
+		for _, link := range regexp.MustCompile(`(?:href|src|data-scene|data-index)="([^"#]+)["#]`).FindAllStringSubmatch(page, -1) {
+			target, err := url.PathUnescape(html.UnescapeString(link[1]))
+			require.NoError(t, err)
+			assert.FileExists(t, filepath.Join(filepath.Dir(path), target), path)
 		}
 		return nil
 	}))
@@ -118,57 +129,52 @@ func TestSiteDoesNotOverwriteOtherFiles(t *testing.T) {
 
 // checkLessonQuizInBrowser answers a question incorrectly, and checks that the correct answer and its explanation appear only
 // afterward.
-func checkLessonQuizInBrowser(t *testing.T, folder string) {
+func checkLessonQuizInBrowser(t *testing.T, file string) {
 	t.Helper()
-	var seen []string
-	runPageScript(t, folder, `
-const parts = [host, forms[0], document.getElementById('end')]
-const text = () => parts.map(part => part.innerText).join(' ').replace(/\s+/g, ' ')
-setTimeout(() => {
-  const seen = [text()]
-  forms[0].querySelector('input').click()
-  forms[0].querySelector('button').click()
-  setTimeout(() => { document.title = 'seen' + JSON.stringify([...seen, text()]) }, 100)
-}, 100)`, &seen)
-	require.Len(t, seen, 2)
-	assert.Contains(t, seen[0], "What happens?")
-	assert.NotRegexp(t, "no power|Not quite|was cut|You got", seen[0])
-	for _, want := range []string{"no power", "Not quite. The answer is: its power goes.", "You got 0 of 1 right.",
-		"It &lt;b&gt;was&lt;/b&gt; cut."} { // HTML-escaped, as it appears in the document title
-		assert.Contains(t, seen[1], want)
+	page := browsertest.Open(t, browsertest.FileURL(file), browsertest.Options{ReducedMotion: true})
+	clickNextUntil := func(selector string) {
+		page.Wait(fmt.Sprintf("document.querySelector(%q).checkVisibility() || void document.querySelector('.lesson-next').click()", selector))
+	}
+	clickNextUntil(".lesson-question")
+	assert.Contains(t, page.Text("main"), "What happens?")
+	assert.NotRegexp(t, "no power|The answer|was cut|You predicted", page.Text("main"))
+	page.Click(".lesson-choice")
+	clickNextUntil(".lesson-verdict")
+	for _, want := range []string{"no power", "You predicted “nothing”. The answer: its power goes", "It <b>was</b> cut."} {
+		assert.Contains(t, page.Text("main"), want)
+	}
+	clickNextUntil(".lesson-summary")
+	assert.Contains(t, page.Text("main"), "You predicted 0 of 1 right")
+}
+
+// assertLessonsAreLight checks that each lesson takes at most 200 kB when a web server compresses it: its page, the font,
+// and all scripts, style sheets and scenes.
+func assertLessonsAreLight(t *testing.T, folder string) {
+	t.Helper()
+	lessons, err := filepath.Glob(filepath.Join(folder, "course", "*", "index.html"))
+	require.NoError(t, err)
+	require.NotEmpty(t, lessons)
+	resourcePattern := regexp.MustCompile(`(?:src|data-scene|<link rel="(?:stylesheet|icon)" href)="([^"]+)"`)
+	for _, lesson := range lessons {
+		page, err := os.ReadFile(lesson)
+		require.NoError(t, err)
+		require.Contains(t, string(page), "data-scene=")
+		size := compressedSize(t, lesson) + compressedSize(t, filepath.Join(folder, "assets", "inter.woff2"))
+		for _, resource := range resourcePattern.FindAllStringSubmatch(string(page), -1) {
+			size += compressedSize(t, filepath.Join(filepath.Dir(lesson), resource[1]))
+		}
+		assert.LessOrEqual(t, size, 200_000, lesson)
 	}
 }
 
-// runPageScript opens a directory's index.html in a browser and runs a script in it.
-func runPageScript(t *testing.T, folder, script string, seen any) {
+func compressedSize(t *testing.T, file string) int {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(folder, "index.html"))
+	content, err := os.ReadFile(file)
 	require.NoError(t, err)
-	file := filepath.Join(folder, "driven.html")
-	driven := strings.Replace(string(page), "</html>", "<script>"+script+"</script></html>", 1)
-	require.NoError(t, os.WriteFile(file, []byte(driven), 0o644))
-	loadInBrowser(t, file, seen)
-}
-
-// checkMachineCrashInBrowser clicks a machine on the home page and checks the start and end of the resulting run.
-func checkMachineCrashInBrowser(t *testing.T, folder string) {
-	t.Helper()
-	var seen [][]string
-	runPageScript(t, folder, `
-picture.boxes.get('worker-1').click()
-const {range} = picture, text = () => [picture.boxes.get('worker-1'), picture.requests, picture.told.lastElementChild]
-  .map(element => element.textContent.replace(/\s+/g, ' '))
-const see = t => {
-  range.value = t
-  range.dispatchEvent(new Event('input'))
-  return text()
-}
-document.title = 'seen' + JSON.stringify([see(11), see(480)])`, &seen)
-	require.Len(t, seen, 2)
-	assert.Equal(t, "worker-1no power; the API still says Readyweb down", seen[0][0])
-	assert.Contains(t, seen[0][1], "Users: 28% fail")
-	assert.Contains(t, seen[0][2], "28% of requests fail")
-	assert.Contains(t, seen[1][0], "no power; NotReady")
-	assert.Contains(t, seen[1][1], "Users: OK")
-	assert.Contains(t, seen[1][2], " replaces ")
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, err = w.Write(content)
+	require.NoError(t, err)
+	require.NoError(t, w.Close())
+	return packed.Len()
 }

@@ -315,19 +315,25 @@ func (w *Executor) RunAll(all []ScenarioInput, o runner.Options) ([]*story.RunRe
 	defer w.gcTuner.CollectAfterRun()
 	runs := make([]*story.RunRecord, len(all))
 	return runs, w.ForEachParallel(len(all), all[0].Name, func(i int) (err error) {
-		in, o := &all[i], o
-		o.StopAt, o.Progress = in.Moment.StartAt, w.OnProgress
-		if runs[i], err = story.Simulate(in.Scenario, in.Moment.Seed, o); err != nil {
-			return fmt.Errorf("%s with seed %d: %w", in.Word, in.Moment.Seed, err)
-		}
-		runs[i].Source, runs[i].File = in.Source, in.File()
-		if len(in.Overrides()) > 0 && in.File() == "" {
-			for _, warning := range in.WarningsBesidesNotices() {
-				runs[i].Warnings = append(runs[i].Warnings, warning.Message)
-			}
-		}
-		runs[i].Suggestion = in.suggestSettingChange(runs[i])
-		runs[i].Sanitize()
-		return nil
+		runs[i], err = w.RunOne(&all[i], o)
+		return err
 	})
+}
+
+// RunOne runs one scenario. It may be called from the function that is passed to ForEachParallel.
+func (w *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord, error) {
+	o.StopAt, o.Progress = in.Moment.StartAt, w.OnProgress
+	run, err := story.Simulate(in.Scenario, in.Moment.Seed, o)
+	if err != nil {
+		return nil, fmt.Errorf("%s with seed %d: %w", in.Word, in.Moment.Seed, err)
+	}
+	run.Source, run.File = in.Source, in.File()
+	if len(in.Overrides()) > 0 && in.File() == "" {
+		for _, warning := range in.WarningsBesidesNotices() {
+			run.Warnings = append(run.Warnings, warning.Message)
+		}
+	}
+	run.Suggestion = in.suggestSettingChange(run)
+	run.Sanitize()
+	return run, nil
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	template "github.com/DataDog/datadog-agent/pkg/template/html"
@@ -16,38 +17,36 @@ import (
 	"ksim/docs"
 )
 
-// document is a documentation file rendered as a page. The guide's documents are the chapters of the course.
+// document is a documentation file rendered as a page. The guide's documents are the texts of the course's chapters.
 type document struct {
 	file        string // path relative to the docs directory
 	Path, Title string // path and title of the document's page
 	markdown    string // the Markdown text after the title
-	// the moment that a chapter's embedded terminal UI opens: that of its first "ksim shell" example
-	initialScenarioArg string
-	*scenarioGroup     // the lessons and drills of a chapter; nil for other documents
 }
 
-// loadDocuments returns the documents for a site with the whole library, starting with the chapters of the guide.
-func loadDocuments() ([]*document, error) {
+// loadManual returns the documents that are not part of the course.
+func loadManual() ([]*document, error) {
 	var all []*document
-	chapters, err := fs.Glob(docs.Files, "guide/[0-9]*.md")
-	if err != nil {
-		return nil, err
-	}
-	for _, file := range chapters {
-		d, err := readDocument(file, "guide/")
-		if err != nil {
-			return nil, err
-		}
-		d.initialScenarioArg = defaultScenario
-		if shell := regexp.MustCompile("(?m)^ksim shell(?: (.+))?$").FindStringSubmatch(d.markdown); shell != nil {
-			part := ksimCommandPartsPattern.FindStringSubmatch(shell[0])
-			d.initialScenarioArg = shellScenarioArg(part[3], part[4])
-		}
-		all = append(all, d)
-	}
 	for _, file := range []string{"accuracy.md", "claims.md", "clients.md", "commands.md", "course-notes.md",
 		"decisions.md", "experiments.md", "instructors.md", "latency.md", "play.md", "scenarios.md", "whatif.md"} {
 		d, err := readDocument(file, "docs/")
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, d)
+	}
+	return all, nil
+}
+
+// loadGuide returns the texts of the chapters, in the order of scenario.GuideChapters.
+func loadGuide() ([]*document, error) {
+	names, err := fs.Glob(docs.Files, "guide/[0-9]*.md")
+	if err != nil {
+		return nil, err
+	}
+	var all []*document
+	for _, name := range names {
+		d, err := readDocument(name, "guide/")
 		if err != nil {
 			return nil, err
 		}
@@ -68,9 +67,26 @@ func readDocument(file, folder string) (*document, error) {
 	return d, nil
 }
 
+// firstScenarioArg returns the moment that the terminal on a chapter's page opens: that of its first "ksim shell" example.
+func (d *document) firstScenarioArg() string {
+	shell := shellCommandPattern.FindString(d.markdown)
+	if shell == "" {
+		return defaultScenario
+	}
+	part := ksimCommandPartsPattern.FindStringSubmatch(shell)
+	return shellScenarioArg(part[3], part[4])
+}
+
+// summary returns the beginning of the document as plain text.
+func (d *document) summary() string {
+	text := commentPattern.ReplaceAllString(d.markdown, "")
+	return firstSentences(linkPattern.ReplaceAllString(text, "$1"))
+}
+
 var (
-	commentPattern = regexp.MustCompile("(?m)^<!-- .* -->$") // matches the HTML comments that mark generated text
-	linkPattern    = regexp.MustCompile(`\[([^]]*)\]\(([^)#]*)(#[^)]*)?\)`)
+	shellCommandPattern = regexp.MustCompile("(?m)^ksim shell(?: (.+))?$")
+	commentPattern      = regexp.MustCompile("(?m)^<!-- .* -->$") // matches the HTML comments that mark generated text
+	linkPattern         = regexp.MustCompile(`\[([^]]*)\]\(([^)#]*)(#[^)]*)?\)`)
 	// ksimCommandPattern matches a ksim command, either inline or as a code block of its own.
 	ksimCommandPattern      = regexp.MustCompile("`" + ksimCommandExpr + "`|(?m)^```\n" + ksimCommandExpr + "\n```$")
 	ksimCommandPartsPattern = regexp.MustCompile(ksimCommandExpr)
@@ -79,8 +95,8 @@ var (
 const ksimCommandExpr = `(ksim (\w+)(?: (\w[\w-]*))?(?: --at (\w+))?)`
 
 // render converts a document to HTML. It points links at other pages of the site, and links each ksim command to the
-// page that runs it.
-func (w *siteWriter) render(d *document) (template.HTML, error) {
+// page that runs it. hasTerminal is set if the document's own page has a terminal.
+func (w *siteWriter) render(d *document, hasTerminal bool) (template.HTML, error) {
 	if err := w.copyImages(d); err != nil {
 		return "", err
 	}
@@ -99,7 +115,7 @@ func (w *siteWriter) render(d *document) (template.HTML, error) {
 	})
 	text = ksimCommandPattern.ReplaceAllStringFunc(text, func(text string) string {
 		part := ksimCommandPartsPattern.FindStringSubmatch(text)
-		if to := w.commandLink(part[2], part[3], part[4], d.scenarioGroup != nil); to != "" {
+		if to := w.commandLink(part[2], part[3], part[4], hasTerminal); to != "" {
 			return "[`" + part[1] + "`](" + to + ")"
 		}
 		return text
@@ -141,7 +157,7 @@ func (w *siteWriter) sitePathOf(file string) string {
 	if path.Ext(file) == ".svg" {
 		return "docs/" + file
 	}
-	for _, d := range w.documents {
+	for _, d := range w.documents() {
 		if d.file == file {
 			return d.Path + "/index.html"
 		}
@@ -154,9 +170,9 @@ func shellScenarioArg(scenario, at string) string {
 	return cmp.Or(scenario, "sandbox") + strings.TrimSuffix("@"+at, "@")
 }
 
-// commandLink returns the link target for a command with its scenario and time, or "" if there is none. cockpit is set
-// for pages that embed the terminal UI.
-func (w *siteWriter) commandLink(command, scenario, at string, cockpit bool) string {
+// commandLink returns the link target for a command with its scenario and time, or "" if there is none. hasTerminal is
+// set for pages that have a terminal of their own.
+func (w *siteWriter) commandLink(command, scenario, at string, hasTerminal bool) string {
 	folder := map[string]string{"learn": "course/", "drill": "drills/", "run": "scenarios/", "list": "scenarios/"}[command]
 	to := strings.ReplaceAll(folder+scenario+"/index.html", "//", "/")
 	switch {
@@ -166,8 +182,34 @@ func (w *siteWriter) commandLink(command, scenario, at string, cockpit bool) str
 		return ""
 	}
 	to = "#" + shellScenarioArg(scenario, at)
-	if !cockpit {
+	if !hasTerminal {
 		to = "../../lab/index.html" + to
 	}
 	return to
+}
+
+// documents returns all documents that are on the site.
+func (w *siteWriter) documents() []*document {
+	all := slices.Clone(w.manual)
+	for _, c := range w.course {
+		if c.Document != nil {
+			all = append(all, c.Document)
+		}
+	}
+	return all
+}
+
+// writeManual writes a page for each document that is not part of the course.
+func (w *siteWriter) writeManual() error {
+	for _, d := range w.manual {
+		text, err := w.render(d, false)
+		if err != nil {
+			return err
+		}
+		page := pageData{Path: d.Path, Kind: "Documentation", Title: d.Title, About: d.summary(), Text: text}
+		if err := w.writePage("document", page); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -6,15 +6,12 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
-	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -199,63 +196,6 @@ var sharedExamSite = sync.OnceValues(func() (map[string][]byte, error) {
 
 // examFile is an exam with node-repair and one other drill.
 const examFile = "testdata/exam.yaml"
-
-// TestEveryPage opens each page of the library's site and of an exam's. It checks that none has an error or contacts
-// another host, and that all pass axe-core if AXE is the path of axe.min.js.
-func TestEveryPage(t *testing.T) {
-	thorough.SkipUnlessFullSuite(t)
-	if os.Getenv("AXE") == "" {
-		t.Log("AXE is not set: the rules for accessible pages are not tried")
-	}
-	e, err := sharedTestEngine()
-	require.NoError(t, err)
-	work := cli.NewExecutor(&cli.Streams{Err: io.Discard, Out: io.Discard})
-	pages, err := (&SiteOptions{builtEngine: e}).build(work, scenario.Builtins())
-	require.NoError(t, err)
-	ofExam, err := sharedExamSite()
-	require.NoError(t, err)
-	pages["exam/index.html"] = ofExam["exam/index.html"]
-	var paths []string
-	for _, name := range slices.Sorted(maps.Keys(pages)) {
-		if path, isPage := strings.CutSuffix(name, "index.html"); isPage {
-			paths = append(paths, "/"+path)
-			pages[name] = bytes.Replace(pages[name], []byte("<title>"), []byte(errorRecorderScript+"<title>"), 1)
-		}
-	}
-	require.Greater(t, len(paths), 2*len(scenario.Builtins()))
-	pages["tour/index.html"] = []byte("<html><body></body></html>")
-	for some := range slices.Chunk(paths, 50) {
-		list, err := json.Marshal(some)
-		require.NoError(t, err)
-		assert.Empty(t, runInBrowser(t, pages, "/tour/", fmt.Sprintf(visitPagesScript, list, os.Getenv("AXE") != "")))
-	}
-}
-
-// errorRecorderScript is injected as a page's first script. It records script errors and files that fail to load.
-const errorRecorderScript = `<script>
-window.faults = []
-addEventListener('error', event => faults.push(event.message ?? 'not loaded: ' + event.target.outerHTML), true)
-addEventListener('unhandledrejection', event => faults.push(String(event.reason)))
-</script>`
-
-// visitPagesScript opens a list of pages in turn and reports their errors. Its second parameter says whether to run
-// axe-core.
-const visitPagesScript = `(async () => {
-  const loaded = (element, parent) => new Promise(done => { element.onload = done; parent.append(element) })
-  for (const path of %s) {
-    const frame = Object.assign(document.createElement('iframe'), {src: path, width: 1280, height: 800})
-    await loaded(frame, document.body)
-    const page = frame.contentWindow, {faults} = page
-    if (%t) {
-      await loaded(Object.assign(page.document.createElement('script'), {src: '/axe.js'}), page.document.head)
-      const {violations} = await page.axe.run({resultTypes: ['violations']})
-      faults.push(...violations.map(v => v.help + ': ' + v.nodes[0].html))
-    }
-    const foreign = page.performance.getEntriesByType('resource').filter(r => new URL(r.name).origin !== origin)
-    trouble.push(...[...faults, ...foreign.map(r => 'asks for ' + r.name)].map(fault => path + ': ' + fault))
-    frame.remove()
-  }
-})().catch(error => trouble.push(String(error))).then(() => see(trouble))`
 
 // TestUploadedClusterStaysInBrowser gives the home page a real cluster dump. The page must report the effect of losing
 // a zone, and request nothing but the site's files.

@@ -1,89 +1,116 @@
 package site
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"ksim/internal/host/files"
 	"ksim/internal/live/session"
+	"ksim/internal/report/pages"
+	"ksim/internal/report/steps"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
 	"ksim/internal/ui/cli"
-	"ksim/internal/ui/cockpit"
 )
 
-// scenarioGroup is a theme of the library or a chapter of the course, with its scenarios in reading order.
+// scenarioGroup is a theme of the library, with its scenarios in reading order.
 type scenarioGroup struct {
 	Name      string // "" for the user's own scenarios
 	Scenarios []*scenarioEntry
-	Drills    []*scenarioEntry // the drills of a course chapter, which follow its lessons
-	Chapter   *document        // the chapter's text; nil if it has none
-	Next      *scenarioGroup   // the next chapter of the course; nil for the last one
 }
 
-// scenarioEntry is a scenario in the site's library.
+// scenarioEntry is a scenario of the site.
 type scenarioEntry struct {
 	*story.RunRecord
-	Level       string
-	Questions   []session.Question
-	Params      scenario.Params // the parameters that a visitor may change
-	Task        string          // the drill's task; "" if the scenario is not a drill
-	Sealed      bool            // the scenario is sealed, so only its drill may be shown
-	Next        *scenarioEntry  // the next lesson; nil for the last one, or if this is not a lesson
-	Chapter     *scenarioGroup  // the chapter that has this scenario as a lesson; nil if none does
-	Part        *scenarioGroup  // the chapter that has this scenario as a drill; nil if none does
-	Poster      screenPreview
-	scenarioArg string            // the argument that named the scenario
-	Files       map[string]string // the files that the engine needs to run the scenario, by name; empty for a built-in one
+	Params scenario.Params   // the parameters that a visitor may change
+	Task   string            // the drill's task; "" if the scenario is not a drill
+	Sealed bool              // the scenario is sealed, so only its drill may be shown
+	Files  map[string]string // the files that the engine needs to run the scenario, by name; empty for a built-in one
+
+	View   *pages.RunView    // the whole run; nil if the scenario is sealed
+	Guided *lesson           // the run as a lesson; nil if the scenario is sealed or has no questions
+	scenes map[string][]byte // the scripts with the scenes of View and Guided, by path
+
+	Chapter     *chapter // the chapter that has the scenario as a lesson or drill; nil if none does
+	AfterLesson *link    // what follows its lesson in the course; nil if nothing does
+	AfterDrill  *link    // what follows its drill in the course; nil if the drill is not part of the course
 }
 
-// groupScenariosByTheme groups the scenarios by theme. The user's own scenarios have no theme and keep their order.
-func groupScenariosByTheme(loaded []cli.ScenarioInput, runs []*story.RunRecord) ([]*scenarioGroup, error) {
-	known := map[string]int{} // position of each built-in scenario, by name
-	all, err := scenario.Summaries()
+// runScenarios runs the scenarios on all cores, and returns an entry for each.
+func runScenarios(work *cli.Executor, loaded []cli.ScenarioInput) ([]*scenarioEntry, error) {
+	seen := map[string]bool{}
+	for _, in := range loaded {
+		if seen[in.Name] {
+			return nil, fmt.Errorf("two scenarios are called %s; a page has the name of its scenario", in.Name)
+		}
+		seen[in.Name] = true
+	}
+	entries := make([]*scenarioEntry, len(loaded))
+	err := work.ForEachParallel(len(loaded), "scenarios", func(i int) (err error) {
+		entries[i], err = newScenarioEntry(work, &loaded[i])
+		return err
+	})
+	return entries, err
+}
+
+// recordRun runs a scenario with everything that the stage needs.
+func recordRun(work *cli.Executor, in *cli.ScenarioInput) (*story.RunRecord, error) {
+	run, err := work.RunOne(in, runner.Options{Record: true, TraceCauses: true})
 	if err != nil {
 		return nil, cli.InternalError(err)
 	}
-	for i, s := range all {
-		known[s.Name] = i
+	return run, nil
+}
+
+// newScenarioEntry runs a scenario, and prepares everything that its pages show.
+func newScenarioEntry(work *cli.Executor, in *cli.ScenarioInput) (*scenarioEntry, error) {
+	run, err := recordRun(work, in)
+	if err != nil {
+		return nil, err
 	}
-	place := func(e *scenarioEntry) int { return known[e.Name] }
-	var entries []*scenarioEntry
-	for i, in := range loaded {
-		if slices.ContainsFunc(entries, func(e *scenarioEntry) bool { return e.Name == in.Name }) {
-			return nil, fmt.Errorf("two scenarios are called %s; a page has the name of its scenario", in.Name)
-		}
-		questions, unfit := session.QuizQuestionsOf(in.Scenario, runs[i])
-		if len(unfit) > 0 {
-			return nil, fmt.Errorf("%s: %v", in.Word, errors.Join(unfit...))
-		}
-		if file := in.File(); file != "" { // strip the directory, since visitors keep the file elsewhere
-			runs[i].Source = strings.TrimPrefix(in.Source, file[:len(file)-len(filepath.Base(file))])
-		}
-		texts, err := readSourceFiles(&in)
-		if err != nil {
-			return nil, err
-		}
-		entries = append(entries, &scenarioEntry{RunRecord: runs[i], Level: in.Level, Questions: questions, Task: in.Task,
-			Sealed: in.IsHiddenFromLearner(), Params: in.Params, Files: texts, scenarioArg: in.Word})
+	if file := in.File(); file != "" { // strip the directory, since visitors keep the file elsewhere
+		run.Source = strings.TrimPrefix(in.Source, strings.TrimSuffix(file, filepath.Base(file)))
 	}
-	var themes []*scenarioGroup
-	if slices.ContainsFunc(loaded, func(in cli.ScenarioInput) bool { return in.File() != "" }) {
-		return []*scenarioGroup{{Scenarios: entries}}, nil
+	run.Title = cmp.Or(run.Title, run.Name)
+	e := &scenarioEntry{RunRecord: run, Params: in.Params, Task: in.Task, Sealed: in.IsHiddenFromLearner(), scenes: map[string][]byte{}}
+	e.Files, err = readSourceFiles(in)
+	if err != nil {
+		return nil, err
 	}
-	slices.SortStableFunc(entries, func(a, b *scenarioEntry) int { return place(a) - place(b) })
-	for _, e := range entries {
-		name := all[place(e)].Theme
-		if n := len(themes); n == 0 || themes[n-1].Name != name {
-			themes = append(themes, &scenarioGroup{Name: name})
+	if !e.Sealed {
+		if err := e.prepareScenes(); err != nil {
+			return nil, fmt.Errorf("%s: %w", in.Word, err)
 		}
-		last := themes[len(themes)-1]
-		last.Scenarios = append(last.Scenarios, e)
 	}
-	return themes, nil
+	run.Recording = nil // The recordings of all scenarios together would take too much memory.
+	return e, nil
+}
+
+// prepareScenes makes the view of the whole run and, if the scenario has questions, its lesson.
+func (e *scenarioEntry) prepareScenes() error {
+	if err := steps.Check(e.RunRecord); err != nil {
+		return err
+	}
+	e.View = pages.NewRunView(e.RunRecord)
+	questions, unanswerable := session.QuizQuestionsOf(e.Scenario, e.RunRecord)
+	if len(unanswerable) > 0 || len(questions) == 0 {
+		return errors.Join(unanswerable...)
+	}
+	return e.prepareLesson(questions)
+}
+
+// addScene adds a script with a scene to the entry's files, and returns its path in the site.
+func (e *scenarioEntry) addScene(name string, scene any) (string, error) {
+	path := "data/scenes/" + e.Name + "/" + name + ".js"
+	script, err := dataScript(scene)
+	e.scenes[path] = script
+	return path, err
 }
 
 // readSourceFiles returns the contents of the files that a scenario was read from.
@@ -103,105 +130,116 @@ func readSourceFiles(in *cli.ScenarioInput) (map[string]string, error) {
 	return texts, nil
 }
 
-// defaultScenario is what the terminal UI opens on pages that are not about a particular scenario.
-const defaultScenario = "playground"
-
-// screenPreview is the initial screen of the terminal UI, line by line. It is nil if the site has no engine.
-type screenPreview [][]cockpit.StyledText
-
-// renderPreviews renders the initial screen for each scenario or moment in words.
-func renderPreviews(work *cli.Executor, words []string) (map[string]screenPreview, error) {
-	drawn := make([]screenPreview, len(words))
-	err := work.ForEachParallel(len(words), "pictures of the cockpit", func(i int) error {
-		s, err := (&cli.SessionOptions{}).OpenScenarioAtTime(words[i])
-		if err != nil {
-			return err
-		}
-		defer s.Close()
-		drawn[i] = cockpit.New(s, cockpit.OptionsFor(s, false)).RenderSpans(120, 24)
-		return nil
-	})
+// groupByTheme groups built-in scenarios by theme, in reading order.
+func groupByTheme(entries []*scenarioEntry) ([]*scenarioGroup, error) {
+	summaries, err := scenario.Summaries()
 	if err != nil {
 		return nil, cli.InternalError(err)
 	}
-	posters := map[string]screenPreview{}
-	for i, word := range words {
-		posters[word] = drawn[i]
+	var groups []*scenarioGroup
+	for _, summary := range summaries {
+		e := findEntry(entries, summary.Name)
+		if e == nil {
+			continue
+		}
+		if len(groups) == 0 || groups[len(groups)-1].Name != summary.Theme {
+			groups = append(groups, &scenarioGroup{Name: summary.Theme})
+		}
+		last := groups[len(groups)-1]
+		last.Scenarios = append(last.Scenarios, e)
 	}
-	return posters, nil
+	// The scenarios that commands use as tools, such as the playground, have no theme.
+	others := &scenarioGroup{Name: "others"}
+	for _, e := range entries {
+		if !slices.ContainsFunc(summaries, func(s scenario.Summary) bool { return s.Name == e.Name }) {
+			others.Scenarios = append(others.Scenarios, e)
+		}
+	}
+	return append(groups, others), nil
 }
 
-// filterScenarioGroups returns the groups reduced to the scenarios for which fits returns true, or nil if there are none.
-func filterScenarioGroups(library []*scenarioGroup, fits func(*scenarioEntry) bool) (fitting []*scenarioGroup) {
-	for _, t := range library {
-		part := &scenarioGroup{Name: t.Name}
-		for _, e := range t.Scenarios {
-			if fits(e) {
+// findEntry returns the entry with a name, or nil.
+func findEntry(entries []*scenarioEntry, name string) *scenarioEntry {
+	for _, e := range entries {
+		if e.Name == name {
+			return e
+		}
+	}
+	return nil
+}
+
+// filterScenarioGroups returns the groups reduced to the scenarios for which keep returns true, or nil if there are none.
+func filterScenarioGroups(groups []*scenarioGroup, keep func(*scenarioEntry) bool) []*scenarioGroup {
+	var kept []*scenarioGroup
+	for _, group := range groups {
+		part := &scenarioGroup{Name: group.Name}
+		for _, e := range group.Scenarios {
+			if keep(e) {
 				part.Scenarios = append(part.Scenarios, e)
 			}
 		}
 		if part.Scenarios != nil {
-			fitting = append(fitting, part)
+			kept = append(kept, part)
 		}
 	}
-	return fitting
+	return kept
 }
 
-// buildCourse groups the lessons into the chapters of the course, and links each lesson to the next. The user's own
-// scenarios form a single chapter.
-func buildCourse(library []*scenarioGroup) (course []*scenarioGroup) {
-	lessons, own := map[string]*scenarioEntry{}, scenario.Chapter{}
-	for _, t := range library {
-		for _, e := range t.Scenarios {
-			lessons[e.Name], own.Lessons = e, append(own.Lessons, e.Name)
-		}
-	}
-	chapters := scenario.CourseChapters()
-	if len(library) > 0 && library[0].Name == "" {
-		chapters = []scenario.Chapter{own}
-	}
-	last := &scenarioEntry{}
-	for _, c := range chapters {
-		chapter := &scenarioGroup{Name: c.Title}
-		for _, name := range c.Lessons {
-			if e := lessons[name]; e != nil && len(e.Questions) > 0 {
-				chapter.Scenarios = append(chapter.Scenarios, e)
-				last.Next = e
-				last = e
-				e.Chapter = chapter
-			}
-		}
-		for _, name := range c.Drills {
-			if e := lessons[name]; e != nil {
-				chapter.Drills, e.Part = append(chapter.Drills, e), chapter
-			}
-		}
-		if chapter.Scenarios != nil {
-			if n := len(course); n > 0 {
-				course[n-1].Next = chapter
-			}
-			course = append(course, chapter)
-		}
-	}
-	return course
-}
-
-// homePageFailureDemo is a set of machines that a visitor can power off on the home page, and the moment whose run shows the
-// result.
-type homePageFailureDemo struct{ machines, scenarioArg string }
-
-// homePageFailureDemos returns the failure of each playground machine and of each pair of machines.
-func homePageFailureDemos() (all []homePageFailureDemo) {
-	machines := []string{"cp-1", "cp-2", "cp-3", "worker-1", "worker-2", "worker-3", "lb-1"}
-	add := func(off ...string) {
-		words := strings.Join(off, " ")
-		all = append(all, homePageFailureDemo{words, "playground@8:00?do=0:10 fault crash " + words})
-	}
-	for i, one := range machines {
-		add(one)
-		for _, other := range machines[i+1:] {
-			add(one, other)
-		}
+// entriesOf returns the scenarios of all groups.
+func entriesOf(groups []*scenarioGroup) []*scenarioEntry {
+	var all []*scenarioEntry
+	for _, group := range groups {
+		all = append(all, group.Scenarios...)
 	}
 	return all
+}
+
+// writeLibrary writes the library with its search index, and the pages of each scenario: its run and its lesson.
+func (w *siteWriter) writeLibrary() error {
+	for _, e := range entriesOf(w.library) {
+		maps.Copy(w.files, e.scenes)
+		page := pageData{Path: "scenarios/" + e.Name, Kind: "Scenario", Title: e.Title, Data: e,
+			About: cmp.Or(firstSentences(e.Lesson), e.Cluster)}
+		if err := w.writePage("scenario", page); err != nil {
+			return err
+		}
+		if e.Guided == nil {
+			continue
+		}
+		page = pageData{Path: "course/" + e.Name, Kind: "Predict, then watch", Title: e.Title, Data: e,
+			About: plainText(e.Guided.Questions[0].Ask)}
+		if err := w.writePage("lesson-page", page); err != nil {
+			return err
+		}
+	}
+	if err := w.writeSearchIndex("scenarios", w.library, libraryPassages); err != nil {
+		return err
+	}
+	return w.writePage("list", pageData{Path: "scenarios", Kind: "Search by term, command or setting", Title: "Library", Groups: w.library,
+		About: "Each scenario is a run of a whole cluster. See what happened, when, and which setting decided it."})
+}
+
+// writeDrills writes the list of drills with its search index, a page for each drill, and the page of the exam.
+func (w *siteWriter) writeDrills() error {
+	if w.drills == nil {
+		return nil
+	}
+	for _, e := range entriesOf(w.drills) {
+		page := pageData{Path: "drills/" + e.Name, Kind: "Drill", Title: e.Title, About: firstSentences(e.Task), Data: e}
+		if err := w.writePage("drill", page); err != nil {
+			return err
+		}
+	}
+	if w.exam != nil {
+		page := pageData{Path: "exam", Kind: "Drills", Title: "Exam: " + w.exam.Name,
+			About: "Repair each of these clusters. What you type is kept in this browser until you hand it in."}
+		if err := w.writePage("exam", page); err != nil {
+			return err
+		}
+	}
+	if err := w.writeSearchIndex("drills", w.drills, drillPassages); err != nil {
+		return err
+	}
+	return w.writePage("list", pageData{Path: "drills", Kind: "Practice in a terminal", Title: "Drills", Groups: w.drills,
+		About: "Repair a cluster that others have broken, and get a grade."})
 }

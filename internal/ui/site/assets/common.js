@@ -26,6 +26,13 @@ const site = (() => {
     })
   }
 
+  // loadData returns the value that a script in the site's folder "data" holds.
+  async function loadData(url) {
+    const script = await loadScript(url)
+    script.remove()
+    return script.payload
+  }
+
   // notifyParent sends a message to the page that embeds this one. Anybody could send the same, so it proves nothing.
   function notifyParent(message) {
     if (isEmbedded) {
@@ -64,5 +71,5 @@ const site = (() => {
     notifyParent({ksim: 'grade', score, max})
   }
 
-  return {isEmbedded, element, loadScript, notifyParent, readProgress, recordLessonScore, recordDrillGrade}
+  return {isEmbedded, element, loadScript, loadData, notifyParent, readProgress, recordLessonScore, recordDrillGrade}
 })()

@@ -1,35 +1,73 @@
 'use strict'
-// The first page: a press on a machine cuts its power, and the recorded run plays. A second machine may fail with it.
 
-const order = Object.keys(films).filter(key => !key.includes(' ')), again = make('button', '', 'Start again')
-const note = make('p', 'facts')
-let off = []
+// The home page: a healthy cluster waits for a click on a machine, and then the run in which that machine loses power plays.
+// The site has a run for each machine and each pair of machines. The address names them, as in #cp-1+cp-2.
+{
+  const host = document.getElementById('cluster')
+  const note = document.getElementById('home-note')
+  const plugInButton = document.getElementById('plug-in')
+  let stage = null
+  let healthyScene = null
+  let unplugged = [] // in the order in which they were clicked
 
-// keepsOff explains why a machine cannot be switched on here, and where it can.
-const keepsOff = name => {
-  const lab = document.querySelector('.bar a[href^="lab/"]'), link = make('a', '', 'Open this moment in the cockpit')
-  link.href = `lab/index.html#playground@8:00?do=0:10 fault crash ${off.join(' ')}`
-  note.replaceChildren(`${name} stays off in this recording. `, ...lab ? [link, ` to switch it on.`] : [])
+  function showHealthyCluster() {
+    stage.load(healthyScene)
+    stage.idle(healthyScene.steps[0].still.to)
+  }
+
+  // setUnplugged shows the run in which these machines lose power together.
+  async function setUnplugged(machines) {
+    const sorted = machines.toSorted()
+    unplugged = machines
+    note.textContent = ''
+    if (machines.length === 0) {
+      showHealthyCluster()
+    } else {
+      const scene = await site.loadData(`data/home/${sorted.join('_')}.js`)
+      if (unplugged !== machines) {
+        return // Another click came first.
+      }
+      stage.load(scene)
+      stage.playSteps(0, scene.steps.length - 1)
+      note.textContent = machines.length === 1 ? 'Click a second machine to lose both at once.' : 'Click a machine that is off to keep it running.'
+    }
+    plugInButton.hidden = machines.length === 0
+    history.replaceState(null, '', location.pathname + location.search + (sorted.length > 0 ? `#${sorted.join('+')}` : ''))
+  }
+
+  function unplug(machines) {
+    setUnplugged(machines).catch(error => {
+      unplugged = []
+      showHealthyCluster()
+      note.textContent = error.message
+    })
+  }
+
+  function toggleMachine(name) {
+    if (!pluggableMachines().includes(name)) {
+      note.textContent = `${name} is not part of the cluster. Click another machine.`
+    } else if (unplugged.includes(name)) {
+      unplug(unplugged.filter(other => other !== name))
+    } else {
+      unplug([...unplugged.slice(-1), name])
+    }
+  }
+
+  function pluggableMachines() {
+    return host.dataset.machines.split(' ')
+  }
+
+  async function start() {
+    healthyScene = await site.loadData('data/home/healthy.js')
+    stage = createStage(host, healthyScene, {stepList: true, lensSwitch: true, onMachineClick: toggleMachine})
+    showHealthyCluster()
+    plugInButton.addEventListener('click', () => unplug([]))
+    const named = location.hash.slice(1).split('+')
+    const machines = pluggableMachines().filter(name => named.includes(name)).slice(0, 2)
+    if (machines.length > 0) {
+      unplug(machines)
+    }
+  }
+
+  start()
 }
-
-const cut = machines => {
-  off = order.filter(name => machines.includes(name)).slice(0, 2)
-  const film = films[off.join(' ')] ?? films[order[0]]
-  for (const entry of film.story) if (entry[3]) entry[1] = `${off.join(' and ')} ${off.length > 1 ? 'lose' : 'loses'} power`
-  history.replaceState(null, '', off.length ? `#${off.join('+')}` : location.pathname)
-  for (const [name, box] of picture.boxes) box.setAttribute('aria-pressed', off.includes(name))
-  note.replaceChildren()
-  picture.play.disabled = picture.range.disabled = !off.length
-  if (!off.length) return picture.load(film, 0, 0)
-  picture.load(film, film.acts[0][0] + 1) // the first requests have failed
-  picture.run()
-}
-
-const picture = newPicture(document.getElementById('cluster'), films[order[0]].machines,
-  name => off.includes(name) ? keepsOff(name) : cut([...off.slice(-1), name]))
-again.type = 'button'
-again.addEventListener('click', () => cut([]))
-picture.controls.append(again)
-note.setAttribute('role', 'status')
-picture.controls.after(note)
-cut(decodeURIComponent(location.hash.slice(1)).split('+'))

@@ -1,36 +1,58 @@
+// The service worker caches the files that were visited, and all files after the message "keep". The generator defines
+// `version`, which changes with the site's content, and `files` above this comment.
 
-// The pages that were visited stay when there is no network; all of them after the message "keep". A new site has another
-// version, and begins anew.
-
-addEventListener('install', () => skipWaiting())
-addEventListener('activate', event => event.waitUntil((async () => {
-  for (const old of await caches.keys()) if (old !== version) await caches.delete(old)
+async function deleteOlderCaches() {
+  for (const name of await caches.keys()) {
+    if (name !== version) {
+      await caches.delete(name)
+    }
+  }
   await clients.claim()
-})()))
-
-const get = async request => {
-  const url = new URL(request.url ?? request, location)
-  if (url.pathname.endsWith('/')) url.pathname += 'index.html'
-  url.search = url.hash = ''
-  const kept = await caches.open(version), there = await kept.match(url)
-  if (there) return there
-  const answer = await fetch(url)
-  if (answer.ok) await kept.put(url, answer.clone())
-  return answer
 }
-addEventListener('fetch', event => {
-  if (event.request.method === 'GET' && event.request.url.startsWith(location.origin)) event.respondWith(get(event.request))
-})
 
-addEventListener('message', async ({source}) => {
+// fetchThroughCache returns a file from the cache, after downloading it if it is not there yet.
+async function fetchThroughCache(address) {
+  const url = new URL(address, location)
+  if (url.pathname.endsWith('/')) {
+    url.pathname += 'index.html'
+  }
+  url.search = ''
+  url.hash = ''
+  const cache = await caches.open(version)
+  const cached = await cache.match(url)
+  if (cached) {
+    return cached
+  }
+  const response = await fetch(url)
+  if (response.ok) {
+    await cache.put(url, response.clone())
+  }
+  return response
+}
+
+// cacheWholeSite downloads every file that pages use, and reports its progress to a page.
+async function cacheWholeSite(page) {
+  const needed = files.filter(file => !file.startsWith('cards/')) // Only other sites show the preview images.
   let done = 0
   try {
-    for (const file of files) {
-      await get(file)
-      if (++done % 20 === 0) source.postMessage(`${done} of ${files.length} files`)
+    for (const file of needed) {
+      await fetchThroughCache(file)
+      done++
+      if (done % 20 === 0) {
+        page.postMessage(`${done} of ${needed.length} files`)
+      }
     }
-    source.postMessage('The whole site is kept.')
+    page.postMessage('The whole site is kept.')
   } catch {
-    source.postMessage(`There was no answer after ${done} of ${files.length} files. Press again to go on.`)
+    page.postMessage(`The download stopped after ${done} of ${needed.length} files. Press again to go on.`)
+  }
+}
+
+addEventListener('install', () => skipWaiting())
+addEventListener('activate', event => event.waitUntil(deleteOlderCaches()))
+addEventListener('message', event => event.waitUntil(cacheWholeSite(event.source)))
+addEventListener('fetch', event => {
+  if (event.request.method === 'GET' && event.request.url.startsWith(location.origin)) {
+    event.respondWith(fetchThroughCache(event.request.url))
   }
 })

@@ -1,0 +1,89 @@
+package site
+
+import (
+	"strings"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/pages"
+	"ksim/internal/report/stage"
+	"ksim/internal/report/story"
+	"ksim/internal/ui/cli"
+)
+
+// homeMachines returns the machines of the playground's cluster, sorted by name as assets/home.js expects.
+func homeMachines() []string {
+	return []string{"cp-1", "cp-2", "cp-3", "lb-1", "worker-1", "worker-2", "worker-3"}
+}
+
+// homeFailures returns the sets of machines whose plugs a visitor can pull on the home page: each machine, and each pair.
+func homeFailures() [][]string {
+	machines := homeMachines()
+	var all [][]string
+	for i, one := range machines {
+		all = append(all, []string{one})
+		for _, other := range machines[i+1:] {
+			all = append(all, []string{one, other})
+		}
+	}
+	return all
+}
+
+// homeFailureTime is when the machines lose power in the runs of the home page. Until then, the cluster is healthy.
+const homeFailureTime = "0:10"
+
+// writeHome writes the home page, the scene of the healthy cluster, and a scene for each failure.
+func (w *siteWriter) writeHome() error {
+	failures := homeFailures()
+	scripts := make([][]byte, len(failures))
+	err := w.work.ForEachParallel(len(failures), "runs of the home page", func(i int) error {
+		run, err := w.recordPlayground("@8:00?do=" + homeFailureTime + " fault crash " + strings.Join(failures[i], " "))
+		if err != nil {
+			return err
+		}
+		scripts[i], err = dataScript(pages.NewScene(run))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for i, machines := range failures {
+		w.files["data/home/"+strings.Join(machines, "_")+".js"] = scripts[i]
+	}
+	healthy, err := w.healthyScene()
+	if err != nil {
+		return err
+	}
+	w.files["data/home/healthy.js"], err = dataScript(healthy)
+	if err != nil {
+		return err
+	}
+	return w.writePage("home", pageData{Kind: "A flight simulator for Kubernetes", Title: "Break a cluster, and see what it does",
+		About: "Pull the plug of a machine, and watch every heartbeat, vote and timer of a simulated Kubernetes cluster."})
+}
+
+// healthyScene returns the scene in which the home page waits for the first click. Its only step invites that click.
+func (w *siteWriter) healthyScene() (*stage.Scene, error) {
+	run, err := w.recordPlayground("@" + homeFailureTime)
+	if err != nil {
+		return nil, err
+	}
+	length := run.Recording.Length
+	invitation := film.Step{
+		ID:       "healthy",
+		Lens:     film.LensTraffic,
+		Sentence: "Click a machine to pull its plug.",
+		Reason:   "Users are sending requests to an application with three pods. Which machine can the cluster do without?",
+		Shots:    []film.Shot{{To: length, Seconds: length}},
+		Still:    length / 2,
+	}
+	return stage.NewScene(run.Recording, []film.Step{invitation}), nil
+}
+
+// recordPlayground runs the playground with what may follow a scenario's name in an argument, such as a time.
+func (w *siteWriter) recordPlayground(suffix string) (*story.RunRecord, error) {
+	loaded, err := (&cli.LoadOptions{}).LoadUpToTime(defaultScenario + suffix)
+	if err != nil {
+		return nil, err
+	}
+	return recordRun(w.work, &loaded[0])
+}

@@ -1,0 +1,67 @@
+package site
+
+import (
+	"bytes"
+	"strings"
+
+	template "github.com/DataDog/datadog-agent/pkg/template/html"
+	"github.com/yuin/goldmark"
+	"github.com/yuin/goldmark/parser"
+	"github.com/yuin/goldmark/util"
+)
+
+// renderScenarioText converts the Markdown of a scenario file to HTML. The file may come from a stranger, so HTML tags,
+// links and images stay plain text.
+func renderScenarioText(markdown string) (template.HTML, error) {
+	restricted := parser.NewParser(
+		parser.WithBlockParsers(
+			util.Prioritized(parser.NewListParser(), 1),
+			util.Prioritized(parser.NewListItemParser(), 2),
+			util.Prioritized(parser.NewCodeBlockParser(), 3),
+			util.Prioritized(parser.NewATXHeadingParser(), 4),
+			util.Prioritized(parser.NewFencedCodeBlockParser(), 5),
+			util.Prioritized(parser.NewParagraphParser(), 6)),
+		parser.WithInlineParsers(
+			util.Prioritized(parser.NewCodeSpanParser(), 1),
+			util.Prioritized(parser.NewEmphasisParser(), 2)))
+	var out bytes.Buffer
+	if err := goldmark.New(goldmark.WithParser(restricted)).Convert([]byte(markdown), &out); err != nil {
+		return "", err
+	}
+	return template.HTML(htmlAccessibilityReplacer.Replace(headingReplacer.Replace(out.String()))), nil
+}
+
+// headingReplacer puts a scenario's headings below those of the lesson around them.
+var headingReplacer = strings.NewReplacer("<h1>", "<h4>", "</h1>", "</h4>", "<h2>", "<h4>", "</h2>", "</h4>", "<h3>", "<h4>", "</h3>", "</h4>")
+
+// renderInlineText converts one sentence to HTML. Its only markup is code between backticks.
+func renderInlineText(sentence string) template.HTML {
+	parts := strings.Split(template.HTMLEscapeString(sentence), "`")
+	if len(parts)%2 == 0 { // a backtick has no partner
+		return template.HTML(template.HTMLEscapeString(sentence))
+	}
+	for i := 1; i < len(parts); i += 2 {
+		parts[i] = "<code>" + parts[i] + "</code>"
+	}
+	return template.HTML(strings.Join(parts, ""))
+}
+
+// plainText returns Markdown as one line without the marks for code and strong text.
+func plainText(markdown string) string {
+	return strings.Join(strings.Fields(strings.NewReplacer("`", "", "**", "").Replace(markdown)), " ")
+}
+
+// firstSentences returns the beginning of the first paragraph of Markdown as plain text: as many sentences as a link
+// preview shows, and at least one.
+func firstSentences(markdown string) string {
+	const maxLength = 200
+	paragraph, _, _ := strings.Cut(strings.TrimSpace(markdown), "\n\n")
+	var text string
+	for sentence := range strings.SplitAfterSeq(plainText(paragraph), ". ") {
+		if text != "" && len(text)+len(sentence) > maxLength {
+			break
+		}
+		text += sentence
+	}
+	return strings.TrimSpace(text)
+}
