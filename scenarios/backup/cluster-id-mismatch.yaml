@@ -103,3 +103,18 @@ questions:
       - etcd.members["etcd-3"].up
       - etcd.quorum && !etcd.members["etcd-3"].up
     because: A restore creates a new cluster with its own ID. Members with a different ID are ignored.
+
+stage:
+  steps:
+    - {step: do/a-snapshot-is-saved, lesson: true}
+    - {step: do/etcd-1-and-etcd-2-are-restored-but-etcd-3-is-left-out, lesson: true}
+    - {step: cluster-id-mismatch, lesson: true}
+    - step: no-leader/etcd-3
+      lesson: true
+      reason: It has the newer data, but it is alone in the old cluster.
+    - step: do/etcd-3-logs-two-different-cluster-ids
+      lesson: true
+      deciding: cluster-id
+    - step: do/etcd-3-is-restored-from-the-same-file
+      lesson: true
+      reason: Now it has the new cluster ID, and can join the others.

@@ -134,3 +134,20 @@ questions:
       - machines["worker-1"].containers.exists(c, c.running && c.pod.startsWith("blog"))
       - '!machines["worker-1"].containers.exists(c, c.running)'
     because: The kubelets are watching for changes newer than the last one they saw, and the restored state is older.
+
+stage:
+  steps:
+    - {step: do/an-etcd-snapshot-is-saved, lesson: true}
+    - step: do/a-new-application-is-created
+      lesson: true
+      sentence: A new application, the blog, is created.
+    - {step: do/somebody-deletes-the-shop, lesson: true}
+    - step: do/the-snapshot-is-restored-into-a-new-directory
+      lesson: true
+      sentence: The control plane is stopped, and the snapshot is restored into a new directory.
+    - {step: do/the-control-plane-starts-with-the-restored-data, lesson: true}
+    - {step: restored, lesson: true}
+    - step: do/kubectl-shows-the-shop-but-a-worker-still-runs-the-blog
+      lesson: true
+      reason: The kubelets wait for changes that are newer than the last one they saw.
+      deciding: '^shop-.* worker-1|Running .* blog-'

@@ -87,3 +87,17 @@ questions:
       - '!("etcdctl" in machines["cp-1"].processes)'
       - '"etcdctl" in machines["cp-1"].processes'
     because: Other commands time out after 5 s. A snapshot can take a long time, so snapshot save has no timeout.
+
+stage:
+  steps:
+    - step: do/etcdctl-lists-the-members-without-certificates
+      sentence: Without certificates, etcdctl cannot list the members.
+      reason: etcd closes each connection, and etcdctl gives up after 5 s.
+    - step: do/etcdctl-saves-a-snapshot-without-certificates
+      sentence: Without certificates, snapshot save hangs until somebody presses Ctrl-C.
+      reason: This command has no timeout, because a large snapshot takes time.
+    - step: do/the-same-command-is-run-with-a-timeout
+      sentence: With a timeout, the same command fails after 10 s.
+      deciding: '^Error'
+    - step: do/it-works-with-all-four-settings
+      sentence: With the endpoint, the CA, a certificate and its key, the snapshot is saved.

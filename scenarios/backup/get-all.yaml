@@ -115,3 +115,12 @@ questions:
       - podsOf("shop/web").size() == 2 && podsOf("shop/web").ready().size() == 0
       - '!deployments.exists(d, d.metadata.name == "web") && pods.exists(p, p.metadata.namespace == "shop")'
     because: "\"all\" does not include ConfigMaps, and the pods cannot start without theirs."
+
+stage:
+  steps:
+    - step: do/everything-seems-to-be-backed-up
+      reason: The file has a Deployment, a ReplicaSet and pods, and nothing else.
+      deciding: 'kind:'
+    - step: do/the-pods-do-not-start
+      sentence: kubectl shows why the pods are stuck.
+      reason: Their ConfigMap was not in the backup.

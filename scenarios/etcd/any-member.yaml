@@ -99,3 +99,18 @@ questions:
       - etcd.members["etcd-3"].applied >= etcd.members["etcd-2"].applied
       - etcd.members["etcd-3"].applied < etcd.members["etcd-1"].applied
     because: Only the leader can commit writes, and each member has to reach it directly.
+
+stage:
+  steps:
+    - {step: do/etcd-1-becomes-the-leader, lesson: false}
+    - {step: do/each-member-accepts-a-write, lesson: true}
+    - {step: do/a-write-through-etcd-2-is-fast, lesson: true}
+    - step: do/the-link-between-etcd-3-and-the-leader-becomes-slow
+      lesson: true
+      sentence: The link between etcd-3 and the leader, etcd-1, becomes slow.
+    - {step: do/a-write-through-etcd-3-goes-to-the-leader-and-back, lesson: true}
+    - {step: do/etcd-3-can-reach-etcd-2-but-not-the-leader, lesson: true}
+    - step: do/a-write-through-etcd-3-fails
+      lesson: true
+      reason: It has to go to the leader, and followers do not relay for each other.
+    - {step: no-leader/etcd-3, lesson: true}

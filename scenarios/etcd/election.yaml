@@ -72,3 +72,8 @@ questions:
       - etcd.leader == ""
       - etcd.leader != ""
     because: Each follower has a random election timeout. The first one to go that long without a heartbeat becomes a candidate.
+
+stage:
+  steps:
+    - step: do/the-logs-show-how-the-new-leader-was-elected
+      sentence: The members' logs tell the same story.

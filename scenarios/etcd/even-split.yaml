@@ -119,3 +119,8 @@ questions:
       - etcd.quorum && etcd.leader == "etcd-3"
       - '!etcd.quorum'
     because: Two of three members form a quorum.
+
+stage:
+  steps:
+    - step: do/etcd-4-leaves-the-cluster
+      reason: Three members are left, and their quorum is two.

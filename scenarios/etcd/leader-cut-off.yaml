@@ -82,3 +82,18 @@ questions:
     shown: the other two elect a new leader
     prints: ['^OK$', '^OK$', 'context deadline exceeded']
     because: A leader answers only when a majority of the members has stored the write. Alone, it is one of three.
+
+stage:
+  steps:
+    - {step: do/etcd-1-becomes-the-leader, lesson: false}
+    - step: do/etcd-1-is-cut-off-from-the-other-members
+      lesson: true
+      sentence: The leader, etcd-1, is cut off from the other members.
+    - {step: do/a-write-to-etcd-1-times-out, lesson: true}
+    - {step: elected, lesson: true}
+    - {step: do/a-write-to-etcd-2-succeeds, lesson: true}
+    - {step: do/the-network-is-repaired, lesson: true}
+    - step: following/etcd-1
+      lesson: true
+      reason: It sees the higher term, and its uncommitted entries are overwritten.
+    - {step: do/etcd-1-has-only-the-second-write, lesson: true}

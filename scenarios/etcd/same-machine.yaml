@@ -90,3 +90,11 @@ questions:
       - '!etcd.quorum'
       - etcd.quorum
     because: What matters is how many members are left. One of three is not a quorum, no matter where the leader was.
+
+stage:
+  steps:
+    - step: do/there-are-three-members-now
+      sentence: There are three members now, and two of them run on etcd-1.
+      deciding: 'etcd-1:'
+    - step: do/nothing-can-be-created
+      deciding: '^error'

@@ -56,3 +56,8 @@ questions:
     measured: a standby takes over
     within: 5s
     because: A standby waits until the Lease has not been renewed for 15 s. It checks the Lease every 2 to 4 s.
+
+stage:
+  steps:
+    - step: do/the-lock-names-the-leader
+      sentence: The Lease names the leader.

@@ -136,3 +136,14 @@ questions:
       - traffic["users"].failed > 0 && traffic["users"].failed < 200
       - traffic["users"].failed >= 200
     because: Only the control plane can remove a dead pod from the Service's endpoints. Until then it gets its share of the requests.
+
+stage:
+  lens: traffic
+  steps:
+    - {step: do/the-control-plane-loses-power, lesson: true}
+    - {step: undisturbed/users, lesson: true}
+    - {step: do/kubectl-gets-no-response, lesson: true}
+    - {step: do/a-container-crashes, lesson: true}
+    - {step: restarted/steady, lesson: true}
+    - {step: do/a-worker-dies-too, lesson: true}
+    - {step: failing/users, lesson: true}

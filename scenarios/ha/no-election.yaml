@@ -100,3 +100,9 @@ questions:
       - events.filter(e, e.reason == "Started" && e.involvedObject.name.startsWith("payment-")).size() == 2
       - events.filter(e, e.reason == "Started" && e.involvedObject.name.startsWith("payment-")).size() == 0
     because: Each controller manager creates a pod for it. One of the two is deleted immediately, but its program has already started.
+
+stage:
+  steps:
+    - {step: do/many-pods-were-created-and-four-are-left, lesson: true}
+    - {step: too-many/payment, lesson: true}
+    - {step: deleted/payment, lesson: false}

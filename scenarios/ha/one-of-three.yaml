@@ -97,3 +97,16 @@ questions:
     measured: etcd has a new leader
     within: 1s
     because: After 1 to 2 s without a heartbeat from the leader, the other two members elect a new one.
+
+stage:
+  steps:
+    - {step: normal/raft, lesson: true}
+    - {step: do/the-machine-with-the-etcd-leader-loses-power, lesson: true}
+    - {step: elected, lesson: true}
+    - {step: balancer-drops/cp-2, lesson: true}
+    - {step: takeover/controller-manager, lesson: true}
+    - {step: do/kubectl-works-as-before, lesson: true}
+    - {step: election/timers, lesson: false}
+    - {step: election/pre-vote, lesson: false}
+    - {step: election/first-try, lesson: false}
+    - {step: election/vote, lesson: false}

@@ -105,3 +105,24 @@ questions:
       - podsOf("two").ready().size() == 1
       - '!deployments.exists(d, d.metadata.name == "two")'
     because: The API server stores the Deployment, but only the controller manager can create a pod for it.
+
+stage:
+  steps:
+    - step: do/the-scheduler-is-stopped
+      lesson: true
+      reason: Its manifest is moved away, so the kubelet stops its static pod.
+    - step: do/a-new-pod-is-not-scheduled
+      lesson: true
+      sentence: A new Deployment gets a pod, which stays Pending.
+      reason: The controller manager has created it, but nobody chooses a node.
+    - {step: do/the-scheduler-is-back, lesson: true}
+    - step: running/one
+      lesson: true
+      sentence: The waiting pod gets a node, and starts.
+    - {step: do/the-controller-manager-is-stopped, lesson: true}
+    - {step: do/a-new-deployment-gets-no-pods-at-all, lesson: true}
+    - step: do/the-controller-manager-is-back
+      lesson: true
+      reason: It will find the Deployment, and create the missing pod.
+    - {step: pending/one, lesson: false}
+    - {step: shown/without-a-controller-manager-no-pod-is-created, lesson: false}

@@ -96,3 +96,16 @@ questions:
       - podsOf("web").on("worker-1").size() > 0
       - podsOf("web").on("worker-1").size() == 0
     because: Nothing moves a running pod. Only new pods may land on worker-1.
+
+stage:
+  steps:
+    - {step: do/worker-1-is-drained, lesson: true}
+    - {step: do/worker-1-reboots, lesson: true}
+    - step: do/it-is-ready-and-still-unschedulable
+      lesson: true
+      sentence: worker-1 is Ready, and still unschedulable.
+      reason: The cordon is stored in the API, not on the machine.
+    - {step: do/worker-1-is-uncordoned, lesson: true}
+    - {step: do/no-pod-has-come-back, lesson: true}
+    - {step: do/web-is-scaled-up-by-two-pods, lesson: true}
+    - {step: running/web, lesson: true}

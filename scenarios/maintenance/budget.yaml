@@ -106,3 +106,17 @@ questions:
       - podsOf("web").on("worker-1").size() == 2
     because: |
       The API server refuses the second eviction while a pod is unavailable, and kubectl drain retries every 5 s.
+
+stage:
+  steps:
+    - {step: do/two-pods-are-on-worker-1-and-the-pdb-allows-one-disruption, lesson: true}
+    - {step: do/worker-1-is-drained, lesson: true}
+    - {step: evicted/web, lesson: true}
+    - {step: eviction-refused/web, lesson: true}
+    - {step: replaced/web, lesson: true}
+    - step: evicted/web/2
+      lesson: true
+      sentence: Now the second pod is evicted.
+      reason: kubectl has asked again every 5 s, and at last all four pods are ready.
+    - {step: do/all-four-pods-run-on-worker-2, lesson: true}
+    - {step: shown/the-second-is-evicted-once-the-first-is-replaced, lesson: false}

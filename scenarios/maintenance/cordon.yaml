@@ -74,3 +74,19 @@ questions:
       - podsOf("web").on("worker-1").size() == 0
       - podsOf("web").on("worker-1").size() == 0
     because: Cordoning only keeps new pods away. To empty a node, use kubectl drain.
+
+stage:
+  steps:
+    - {step: do/worker-1-is-cordoned, lesson: true}
+    - step: do/its-pod-keeps-running
+      lesson: true
+      sentence: The pod on worker-1 keeps running.
+      reason: Only the scheduler looks at the cordon, and only for pods that have no node yet.
+      deciding: 'SchedulingDisabled|Running .* worker-1'
+    - {step: do/web-is-scaled-up-by-three-pods, lesson: true}
+    - {step: running/web, lesson: true}
+    - step: do/none-of-them-is-on-worker-1
+      lesson: true
+      sentence: None of the new pods is on worker-1.
+    - {step: create/web, lesson: false}
+    - {step: schedule/web, lesson: false}

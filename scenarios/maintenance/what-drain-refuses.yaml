@@ -127,3 +127,14 @@ questions:
       - pods.on("worker-1").exists(p, p.metadata.name == "lonely")
       - '!pods.exists(p, p.metadata.name == "lonely")'
     because: A bare pod has no controller to replace it.
+
+stage:
+  steps:
+    - step: do/the-drain-refuses-and-says-why
+      reason: It has cordoned the node, but evicts nothing.
+      deciding: '^cannot delete'
+    - step: do/with-two-flags-the-bare-pod-still-blocks-the-drain
+      reason: As long as the drain refuses one pod, it evicts none.
+      deciding: '^cannot delete'
+    - step: do/the-bare-pod-is-gone
+      sentence: The bare pod is gone, and the DaemonSet's pod has stayed.

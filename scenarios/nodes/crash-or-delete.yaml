@@ -76,3 +76,10 @@ questions:
       - podsOf("web").size() == 0
     because: |
       The Deployment still wants three pods. The controller manager sees that they are missing, and creates new ones.
+
+stage:
+  steps:
+    - step: do/ten-seconds-later
+      sentence: Ten seconds later, kubectl lists the same three pods, each with one restart.
+    - step: do/ten-seconds-after-that
+      sentence: Ten seconds later, kubectl lists three pods with new names.

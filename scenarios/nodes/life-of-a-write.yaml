@@ -74,3 +74,18 @@ questions:
     because: |
       The API server answers as soon as etcd has stored the change. Other components notice it afterwards, and do the
       work.
+
+stage:
+  steps:
+    - step: do/web-is-scaled-up
+      lesson: true
+      sentence: kubectl asks the API server for three web pods instead of two.
+    - {step: write/store, lesson: true}
+    - {step: write/response, lesson: true}
+    - {step: create/web, lesson: true}
+    - {step: schedule/web, lesson: true}
+    - {step: running/web, lesson: true}
+    - step: do/the-new-pod-is-running
+      lesson: true
+      sentence: kubectl lists the new pod as Running.
+      reason: The kubelet has reported that, with one more write.

@@ -71,3 +71,13 @@ questions:
     because: |
       Two waits add up: the node becomes NotReady 50 s after its last heartbeat, and then the pod tolerates that for
       another 300 s.
+
+stage:
+  steps:
+    - {step: normal/heartbeats, lesson: true}
+    - {step: do/worker-1-loses-power, lesson: true}
+    - {step: not-ready/worker-1, lesson: true}
+    - {step: do/the-api-still-lists-its-pod-as-running, lesson: true}
+    - {step: tolerated/worker-1, lesson: true}
+    - {step: evicted/web, lesson: true}
+    - {step: replaced/web, lesson: true}

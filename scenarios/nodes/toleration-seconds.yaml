@@ -91,3 +91,9 @@ questions:
     because: |
       The 10 s timer starts when the node gets its taint. Before that, the cluster has to notice that the node is gone,
       which takes 50 s.
+
+stage:
+  steps:
+    - step: do/quick-has-been-replaced-patient-has-not
+      sentence: The quick pod has been replaced, and the patient pod has not.
+      reason: patient has the default toleration, and waits for 300 s.

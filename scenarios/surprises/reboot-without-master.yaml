@@ -82,3 +82,17 @@ questions:
       - machines["worker-2"].containers.filter(c, c.pod.startsWith("web-") && c.running).size() == 2
     because: |
       A kubelet keeps its list of pods only in memory. After a restart it has to ask the API server.
+
+stage:
+  lens: heartbeats
+  steps:
+    - {step: do/the-only-control-plane-node-loses-power, lesson: true}
+    - {step: do/worker-1-reboots, lesson: true}
+    - {step: api-wrong/worker-1, lesson: true}
+    - step: do/two-minutes-later-no-container-is-running-there
+      lesson: true
+      sentence: crictl lists no container on worker-1.
+    - {step: do/the-control-plane-node-is-switched-on-again, lesson: true}
+    - step: restarted/web
+      lesson: true
+      reason: Now the kubelet can ask the API server for its pods.

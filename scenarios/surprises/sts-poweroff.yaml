@@ -78,3 +78,15 @@ questions:
       - podsOf("db").ready().size() == 2
     because: |
       A new db-1 is created only when the old one is gone, and only the dead machine's kubelet could confirm that.
+
+stage:
+  steps:
+    - {step: do/db-1s-machine-loses-power, lesson: true}
+    - {step: not-ready/worker-1, lesson: true}
+    - {step: evicted/db, lesson: true}
+    - {step: not-replaced/db, lesson: true}
+    - {step: do/nine-minutes-later-nothing-has-replaced-it, lesson: true}
+    - step: do/the-administrator-force-deletes-it
+      lesson: true
+      sentence: The administrator has made sure that the machine is off, and force-deletes the pod.
+    - {step: replaced/db, lesson: true}

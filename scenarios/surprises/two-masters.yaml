@@ -69,3 +69,8 @@ questions:
     because: |
       etcd has one member on each control plane node. With two members, a quorum requires both, and reads need a quorum
       too.
+
+stage:
+  steps:
+    - step: do/the-other-one-cannot-even-list-the-nodes
+      deciding: Unable to connect

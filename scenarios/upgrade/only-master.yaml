@@ -167,3 +167,22 @@ questions:
     shown: the API server is v1.36, and its node still shows v1.35
     prints: ['^cp-1 .*v1.36.0', '^cp-1 .*v1.35.0']
     because: The VERSION column shows the version of the kubelet, which kubeadm does not upgrade.
+
+stage:
+  lens: traffic
+  steps:
+    - {step: do/kubeadm-upgrades-the-control-plane, lesson: true}
+    - step: do/kubectl-gets-no-response
+      lesson: true
+      deciding: Unable to connect
+    - {step: do/two-containers-crash, lesson: true}
+    - step: replaced/import
+      lesson: true
+      sentence: The Job gets its new pod only when the controller manager is back.
+      reason: A kubelet restarts containers, but it cannot create pods.
+    - step: do/all-nodes-still-show-the-old-release
+      lesson: true
+      reason: VERSION is that of the kubelet, which kubeadm does not upgrade.
+    - step: do/now-cp-1-shows-the-new-release
+      lesson: true
+      sentence: After an upgrade of its kubelet, cp-1 shows the new release.

@@ -89,3 +89,19 @@ questions:
       - traffic["writes"].failed > 0 && traffic["writes"].longestOutage < duration("3s")
       - traffic["writes"].longestOutage > duration("30s")
     because: The load balancer needs a few seconds to notice that a node is not responding. Only requests that it sends there fail.
+
+stage:
+  lens: write
+  steps:
+    - {step: do/the-first-control-plane-node-is-upgraded, lesson: true}
+    - step: failing/reads
+      lesson: true
+      reason: The load balancer has not noticed yet that cp-1 does not answer.
+    - {step: balancer-drops/cp-1, lesson: true}
+    - step: do/the-second-is-upgraded
+      lesson: true
+      sentence: The second control plane node is upgraded, with kubeadm upgrade node.
+    - step: do/then-the-third
+      lesson: true
+      sentence: The third one follows.
+    - {step: do/all-api-servers-run-the-new-release, lesson: true}

@@ -169,3 +169,22 @@ questions:
       - '["worker-1", "worker-2"].all(n, nodes[n].status.nodeInfo.kubeletVersion == "v1.36.0")'
       - '["worker-1", "worker-2"].all(n, nodes[n].status.nodeInfo.kubeletVersion == "v1.34.0")'
     because: A kubelet may be three minor releases older than the API server. So it can wait, and skip the releases in between.
+
+stage:
+  steps:
+    - {step: do/the-old-release-still-works, lesson: true}
+    - {step: do/kubeadm-refuses-to-skip-a-release-or-to-install-one-that-is-newer-than-itself, lesson: true}
+    - step: do/the-control-plane-goes-to-v1-34
+      lesson: true
+      reason: First comes the kubeadm package, and then kubeadm upgrades the rest.
+    - step: do/the-control-plane-goes-to-v1-36
+      lesson: true
+      sentence: The control plane goes to v1.35 in the same way, and then to v1.36.
+    - {step: do/etcd-and-coredns-have-versions-of-their-own, lesson: true}
+    - step: do/the-workers-are-still-v1-33
+      lesson: true
+      sentence: The workers are still v1.33, and Ready.
+      reason: A kubelet may be three minor releases older than the API server.
+    - step: do/all-nodes-are-v1-36
+      lesson: true
+      sentence: Each worker is rebuilt once, and goes straight to v1.36.

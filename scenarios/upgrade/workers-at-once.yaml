@@ -99,13 +99,30 @@ expect:
 
 questions:
   - before: all workers are drained
-    ask: All three workers are drained at once. Where do their pods run twenty seconds later?
+    ask: All three workers are drained at once. Where do their pods run fifteen seconds later?
     choices: [on the control plane node, still on the workers, "nowhere: they are Pending"]
     answer: 3
     shown: the new pods cannot be scheduled
-    at: 20s
+    at: 15s
     holds:
       - podsOf("web").on("cp-1").size() == 3
       - podsOf("web").ready().size() > 0
       - podsOf("web").pending().size() == 3
     because: Drained nodes get no new pods, and the control plane node has a taint that keeps ordinary pods away.
+
+stage:
+  lens: traffic
+  steps:
+    - {step: do/the-control-plane-is-upgraded-first, lesson: false}
+    - step: do/all-workers-are-drained
+      lesson: true
+      reason: All three Nodes are marked unschedulable.
+    - {step: evicted/web, lesson: true}
+    - {step: failing/users, lesson: true}
+    - step: do/the-new-pods-are-pending
+      lesson: true
+      reason: Every worker is cordoned, and the control plane node has a taint.
+    - {step: do/all-workers-are-upgraded, lesson: true}
+    - {step: do/the-workers-are-uncordoned, lesson: true}
+    - {step: recovered/users, lesson: true}
+    - {step: pending/web, lesson: false}

@@ -135,3 +135,22 @@ questions:
       - podsOf("web").on("worker-3").size() == 1
       - podsOf("web").on("worker-3").size() == 3
     because: Its pods have been replaced on the other nodes, and uncordon does not bring them back.
+
+stage:
+  lens: traffic
+  steps:
+    - {step: do/the-control-plane-is-upgraded-first, lesson: false}
+    - {step: do/worker-1-is-drained, lesson: true}
+    - {step: replaced/web, lesson: true}
+    - step: do/worker-1-is-upgraded
+      lesson: true
+      reason: The order is kubeadm, kubeadm upgrade node, the kubelet, and its restart.
+    - {step: do/worker-1-is-uncordoned, lesson: true}
+    - step: do/the-other-workers-follow-one-after-the-other
+      lesson: true
+      reason: Each is drained, upgraded and uncordoned before the next.
+    - {step: replaced/web/3, lesson: true}
+    - step: do/where-the-pods-are-now
+      lesson: true
+      sentence: The last worker, worker-3, stays empty.
+      reason: Kubernetes does not move running pods back.

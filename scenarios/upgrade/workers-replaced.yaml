@@ -121,3 +121,19 @@ questions:
       - podsOf("web").on("worker-1").ready().size() == 1
       - podsOf("web").on("worker-1").ready().size() == 2
     because: Kubernetes does not move running pods. New pods may go to the new worker.
+
+stage:
+  steps:
+    - {step: do/worker-2-becomes-an-empty-machine, lesson: false}
+    - {step: do/the-control-plane-is-upgraded-first, lesson: false}
+    - step: do/a-new-machine-joins
+      lesson: true
+      sentence: A new machine, worker-2, gets the packages of v1.36 and runs kubeadm join.
+    - {step: ready/worker-2, lesson: true}
+    - {step: shown/until-the-drain-the-old-worker-keeps-its-pods, lesson: true}
+    - {step: do/the-old-worker-is-drained, lesson: true}
+    - {step: replaced/web/2, lesson: true}
+    - step: do/the-old-worker-is-removed
+      lesson: true
+      sentence: The old worker is deleted from the API, and switched off.
+      reason: Otherwise its Node would stay in the list as NotReady.
