@@ -90,14 +90,15 @@ func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEf
 		at: toSeconds(step.T), lead: actionLead, sentence: step.Headline()}
 	if len(faults) > 0 {
 		happened := n.timeOf(last(faults))
-		d.settle = happened - d.at
-		d.hold = d.settle + defaultHold
+		d.settle = happened - d.at + defaultHold/4
+		d.hold = d.settle + defaultHold/4
 		d.focus = faultFocus(faults)
 		d.reason = n.consequenceOfFault(faults, happened)
 		if d.sentence == "" {
 			d.sentence = describeFaults(faults)
-		} else if machines := faultyMachines(faults); len(machines) == 1 && !strings.Contains(step.Name, machines[0]) {
-			d.sentence += " (" + machines[0] + ")" // the author could not know which machine has a role
+		} else if machines := faultyMachines(faults); len(machines) == 1 && !strings.Contains(step.Name, machines[0]) &&
+			faultPredicates[faults[0].Reason] != "" {
+			d.sentence += " (" + machines[0] + ")" // a name such as "the leader loses power" leaves that open
 		}
 		return d
 	}
@@ -109,8 +110,25 @@ func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEf
 	if !d.observes {
 		d.settle = n.endOf(step) - d.at + defaultHold/2
 		d.hold = d.settle + defaultHold/2
+		d.focus = n.startedOrStopped(d.at, d.at+d.settle)
 	}
 	return d
+}
+
+// startedOrStopped returns the endpoints of the components that start or stop within an interval.
+func (n *narrator) startedOrStopped(from, to float64) []string {
+	var found []string
+	for _, m := range n.recording.Machines {
+		for _, c := range m.Components {
+			running := c.States.At(from - shortestStep).Running
+			if slices.ContainsFunc(c.States, func(s film.Sample[film.ComponentState]) bool {
+				return s.T >= from && s.T <= to && s.Value.Running != running
+			}) {
+				found = append(found, endpoints(c.Name, m.Name)...)
+			}
+		}
+	}
+	return found
 }
 
 // endOf returns when a step of the scenario ended, or the end of the run if it did not.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ksim/internal/report/film"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/teach/learn"
@@ -71,63 +72,94 @@ func (n *narrator) stepThatShows(a *answer, e *scenario.Expectation, result *run
 	if len(q.ChoiceOutputPatterns) > 0 {
 		return a.asked
 	}
+	asksWhen := len(q.ChoiceTimes) > 0 || q.MeasuredExpectation != ""
 	var happening *draft
 	if e != nil && result.IsMeasurement {
-		happening = n.stepAtMoment(a, toSeconds(result.T))
+		happening = n.stepAtMoment(a, toSeconds(result.T), asksWhen)
 	}
-	if happening != nil && (len(q.ChoiceTimes) > 0 || q.MeasuredExpectation != "" || q.At == nil) {
+	if happening != nil && (asksWhen || math.Abs(happening.at-a.moment) < faultDelay) {
 		return happening
 	}
-	if found := cmp.Or(n.observationNear(a), n.lastingState(a, e), happening); found != nil {
+	if found := cmp.Or(n.observationNear(a, e), n.lastingState(a, e), happening); found != nil {
 		return found
 	}
 	if at, ok := n.whenExpectationShows(a, e, result); ok {
 		return n.addConclusion(e, at)
 	}
-	return n.latestStepBy(a, n.drafts)
+	return n.latestStepBy(a)
 }
 
-// stepAtMoment returns the step that is about what happened at time t, or nil.
-func (n *narrator) stepAtMoment(a *answer, t float64) *draft {
-	const near = 1.5 // seconds; the API and the machines change a little apart
+// stepAtMoment returns the step that is about what happened at time t, or nil. If roughly is set, only the time matters, and a step
+// shortly before or after will do.
+func (n *narrator) stepAtMoment(a *answer, t float64, roughly bool) *draft {
 	var best *draft
-	distance := func(d *draft) float64 {
-		if d.importance == minor && !d.detail {
-			return math.Abs(d.at-t) + near/2
-		}
-		return math.Abs(d.at - t)
+	shortest := 0.05 // seconds; the trace and the recording note a change a little apart
+	if roughly {
+		shortest = 1.5
 	}
 	for _, d := range n.drafts {
-		if d.at >= a.asked.at && !d.opening && !d.action && math.Abs(d.at-t) < near && (best == nil || distance(d) < distance(best)) {
-			best = d
-		}
-	}
-	return best
-}
-
-// observationNear returns the command that looks at the cluster at about the moment that a question is about, or nil.
-func (n *narrator) observationNear(a *answer) *draft {
-	var best *draft
-	for _, d := range n.drafts {
-		// A later command shows the same, unless something has been changed in between.
-		unchanged := d.at <= n.nextChange(min(a.moment, d.at)) && a.moment <= n.nextChange(d.at)+faultDelay
-		slack := max((a.moment-a.asked.at)/2, longestStart)
-		if !d.observes || d.at < a.asked.at || !unchanged || math.Abs(d.at-a.moment) > slack || d != a.asked && n.isAskedAbout(d) {
+		// The step in which a pod runs shows its creation and scheduling as well, and says more.
+		if d.at < a.asked.at || d.opening || d.action || d.kind() == "create" || d.kind() == "schedule" {
 			continue
 		}
-		if best == nil || math.Abs(d.at-a.moment) < math.Abs(best.at-a.moment) {
+		distance := math.Abs(d.at - t)
+		for _, h := range d.hops {
+			if len(h) > 0 && d.lens != film.LensRaft { // the steps of an election share their hops
+				_, arrived := n.flightOf(h)
+				distance = min(distance, math.Abs(arrived-t))
+			}
+		}
+		if d.importance == minor {
+			distance += 0.02
+		}
+		if distance < shortest {
+			best, shortest = d, distance
+		}
+	}
+	return best
+}
+
+// observationNear returns the command whose output shows the state that a question is about, or nil.
+func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
+	if step := a.asked.step; len(a.asked.command.Deciding) > 0 && math.Abs(n.endOf(step)-a.moment) < 2*faultDelay {
+		return a.asked
+	}
+	slack := max(a.moment-a.asked.at, longestStart) + faultDelay
+	var best *draft
+	for _, d := range n.drafts {
+		if !d.observes || d.at < a.asked.at || math.Abs(d.at-a.moment) > slack || d != a.asked && n.isAskedAbout(d) {
+			continue
+		}
+		// What happens to a probe's requests shows in a command only if that fails, too.
+		if strings.Contains(conditionOf(e), "traffic[") && d.step.ExitCode == 0 {
+			continue
+		}
+		if !n.changesBetween(d.at, a.moment) && (best == nil || math.Abs(d.at-a.moment) < math.Abs(best.at-a.moment)) {
 			best = d
 		}
 	}
 	return best
+}
+
+// changesBetween reports whether an action or a major event lies between two times, which may come in either order.
+func (n *narrator) changesBetween(a, b float64) bool {
+	return slices.ContainsFunc(n.drafts, func(d *draft) bool {
+		isWait := d.hold > 0 && !d.action
+		return d.at > min(a, b)+faultDelay && d.at < max(a, b)-faultDelay && d.importance == major && !d.observes && !isWait && !d.conclusion
+	})
+}
+
+// conditionOf returns the condition of an expectation, which may be nil.
+func conditionOf(e *scenario.Expectation) string {
+	if e == nil {
+		return ""
+	}
+	return string(cmp.Or(e.Eventually, e.Always, e.Never, e.Finally, e.HoldsAtTime))
 }
 
 // lastingState returns the step about a state that the expectation refers to and that lasts until the question's moment, or nil.
 func (n *narrator) lastingState(a *answer, e *scenario.Expectation) *draft {
-	if e == nil {
-		return nil
-	}
-	condition := string(e.Eventually + e.Always + e.Finally + e.HoldsAtTime)
+	condition := conditionOf(e)
 	for _, d := range n.drafts {
 		refers := slices.ContainsFunc(d.subjects, func(subject string) bool { return strings.Contains(condition, subject) })
 		if refers && d.at >= a.asked.at && d.at-d.lead <= a.moment && a.moment <= d.until {
@@ -144,6 +176,9 @@ func (n *narrator) whenExpectationShows(a *answer, e *scenario.Expectation, resu
 		return 0, false
 	case e.Always != "" || e.Never != "":
 		at = a.moment
+		if change := n.nextChange(at - faultDelay); change > a.asked.at && change < at+faultDelay {
+			at = change - faultDelay // the picture must not show the next action yet
+		}
 		if e.Between != nil {
 			at = min(max(at, toSeconds(e.Between.From)), toSeconds(e.Between.To))
 		}
@@ -166,10 +201,9 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 		return d
 	}
 	d := &draft{id: id, importance: major, conclusion: true, at: at, lead: at - n.lastChange(at), sentence: e.Name, focus: n.troubledMachines(at)}
-	condition := string(e.Eventually + e.Always + e.Never + e.Finally + e.HoldsAtTime)
 	for i := range n.run.Traffic {
 		probe := &n.run.Traffic[i]
-		if strings.Contains(condition, `traffic["`+probe.Name+`"]`) {
+		if strings.Contains(conditionOf(e), `traffic["`+probe.Name+`"]`) {
 			d.lens = newTrafficStep("", probe, at).lens
 			d.reason = requestsSoFar(probe, at)
 			break
@@ -179,10 +213,10 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 	return d
 }
 
-// latestStepBy returns the last of some steps that is not after the moment of a question, or else the question's own action.
-func (n *narrator) latestStepBy(a *answer, drafts []*draft) *draft {
+// latestStepBy returns the last major step that is not after the moment of a question, or else the question's own action.
+func (n *narrator) latestStepBy(a *answer) *draft {
 	latest := a.asked
-	for _, d := range drafts {
+	for _, d := range n.drafts {
 		if d.at > latest.at && d.at <= a.moment+faultDelay && d.importance == major && !d.detail && !d.excluded && !n.isAskedAbout(d) {
 			latest = d
 		}

@@ -19,14 +19,37 @@ func (n *narrator) attachCommands() {
 		step := d.step
 		lines := outputLines(step)
 		deciding := n.decidingLines(d, step, lines, earlier[step.Command])
+		deciding = withoutRepetitions(deciding, lines)
 		earlier[step.Command] = lines
 		d.command = &film.Command{Text: printable.EscapeText(step.Command)}
 		d.command.Output, d.command.Deciding = shorten(lines, deciding)
-		if d.observes {
-			d.focus = n.namedIn(lines, deciding, d.at)
-			d.reason = n.explainOutput(step, lines)
+		if !d.observes {
+			continue
 		}
+		if len(deciding) > 0 {
+			lines = pick(lines, deciding)
+			d.focus = n.namedIn(lines, d.at)
+		}
+		d.reason = n.explainOutput(step, lines)
 	}
+}
+
+func pick(lines []string, indexes []int) []string {
+	var picked []string
+	for _, i := range indexes {
+		picked = append(picked, lines[i])
+	}
+	return picked
+}
+
+// withoutRepetitions leaves out the lines that repeat an earlier one after other output, as those of a retry do.
+func withoutRepetitions(indexes []int, lines []string) []int {
+	seen := map[string]bool{}
+	return filter(indexes, func(i int) bool {
+		isRetry := seen[lines[i]] && !slices.Contains(indexes, i-1)
+		seen[lines[i]] = true
+		return !isRetry
+	})
 }
 
 // outputLines returns what the terminal showed for a step, without empty lines at its ends.
@@ -164,11 +187,8 @@ func (n *narrator) troubledMachines(t float64) []string {
 }
 
 // namedIn returns the machines and pods that some lines of output name, as Step.Focus lists them.
-func (n *narrator) namedIn(lines []string, indexes []int, t float64) []string {
-	var words []string
-	for _, i := range indexes {
-		words = append(words, wordsOf(lines[i])...)
-	}
+func (n *narrator) namedIn(lines []string, t float64) []string {
+	words := wordsOf(strings.Join(lines, " "))
 	focus := filter(words, func(word string) bool { return n.machines[word] != nil })
 	for i := range n.recording.Pods {
 		p := &n.recording.Pods[i]

@@ -112,17 +112,19 @@ func (n *narrator) addTimeout(el *election) {
 	d := &draft{id: "election/timers", lens: film.LensRaft, detail: true, importance: major,
 		sentence: "no heartbeat arrives, so the election timers of the followers run down",
 		reason:   "each has a random length, so that they rarely run out together"}
-	var lengths []string
+	var lengths, owners []string
 	for _, timer := range n.recording.Timers {
 		countdown := timer.Countdowns.At((el.leaderless + first) / 2)
 		m := n.memberNamed(memberName(timer.Owner))
 		if timer.Setting == "election-timeout" && countdown.Deadline > 0 && m != nil && m.roles.At(first-shortestStep).Role == "follower" {
-			lengths = append(lengths, duration(countdown.Deadline-countdown.Start)+" on "+m.name())
+			length := story.FormatDuration(toDuration(countdown.Deadline - countdown.Start))
+			lengths = append(lengths, length)
+			owners = append(owners, length+" on "+m.name())
 			d.focus = append(d.focus, string(timer.Owner))
 		}
 	}
-	if len(lengths) > 1 && len(lengths) <= 4 {
-		d.reason = "their lengths are random: " + list(lengths)
+	if len(slices.Compact(lengths)) > 1 && len(owners) <= 4 {
+		d.reason = "their lengths are random: " + list(owners)
 	}
 	n.addWait(d, el.leaderless, first)
 }
@@ -152,7 +154,7 @@ func (n *narrator) addCampaign(el *election) {
 func (n *narrator) whyNotElected(candidate film.Endpoint, t float64) string {
 	const answered = 0.05 // seconds
 	own := n.memberNamed(memberName(candidate)).raft.At(t)
-	others := filter(n.members, func(m *member) bool { return m.endpoint != candidate && m.votes(t) && n.isUp(m, t) })
+	others := filter(n.members, func(m *member) bool { return m.endpoint != candidate && n.votes(m, t) && n.isUp(m, t) })
 	responses := n.sentBetween(t, t+answered, ofKind(film.RaftPreVoteResponse), sentTo(candidate))
 	switch {
 	case len(n.where(responses, func(m *film.Message) bool { return m.Failed })) > 0 &&

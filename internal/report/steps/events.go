@@ -22,13 +22,6 @@ type simpleEvent struct {
 }
 
 var simpleEvents = []simpleEvent{
-	{"EvictionRefused", "eviction-refused", film.LensWrite, major, func(e *sim.Event, pods string, _ int) (string, string) {
-		sentence := fmt.Sprintf("the PodDisruptionBudget %s blocks the eviction of %s", nameOf(e.Related), pods)
-		if e.Count > e.Total {
-			return sentence, "the eviction just before has used up what it allows"
-		}
-		return sentence, inflect(int(e.Total), "it requires {n} healthy {pod|pods}, and counts %s", number(int(e.Count)))
-	}},
 	{"DetachWaits", "volume-stuck", film.LensHeartbeats, major, func(e *sim.Event, _ string, count int) (string, string) {
 		return inflect(count, "{a volume stays|{n} volumes stay} attached to %s", nameOf(e.Related)),
 			fmt.Sprintf("the controller manager waits up to %s for its kubelet to unmount it", duration(e.Wait.Seconds()))
@@ -50,8 +43,8 @@ var simpleEvents = []simpleEvent{
 	{"FullDisruption", "evictions-stop", film.LensHeartbeats, major, func(*sim.Event, string, int) (string, string) {
 		return "the controller manager stops all evictions", "when every node is NotReady, the fault is probably not in the nodes"
 	}},
-	{"Failed", "cannot-start", film.LensWrite, major, func(e *sim.Event, pods string, _ int) (string, string) {
-		return pods + " cannot start", e.Message
+	{"Failed", "cannot-start", film.LensWrite, major, func(e *sim.Event, pods string, count int) (string, string) {
+		return inflect(count, "%s {does|do} not start", pods), e.Message
 	}},
 	{"Unhealthy", "unhealthy", film.LensTraffic, notable, func(e *sim.Event, pods string, count int) (string, string) {
 		return inflect(count, "%s {fails its|fail their} %s probe", pods, strings.ToLower(e.How)), e.Message
@@ -90,6 +83,9 @@ func (n *narrator) explainSimpleEvents() {
 				d = newPodStep(simple.kind, pods, simple.importance, d.at)
 				d.lens = simple.lens
 				subject = podList(pods, "")
+				if (first.Reason == "Failed" || first.Reason == "Unhealthy") && n.becomesReadySoon(pods[0], d.at) {
+					d.importance = minor
+				}
 			} else if kindOf(first.Object) == "pod" { // a static pod
 				d.importance = minor
 			}

@@ -55,7 +55,7 @@ func (n *narrator) chooseLesson(bonus func(*draft) int) []*draft {
 	}
 	for _, a := range n.answers {
 		if a.step.excluded {
-			a.step = n.latestStepBy(a, n.drafts)
+			a.step = n.latestStepBy(a)
 		}
 		chosen[a.asked] = true
 		chosen[a.step] = true
@@ -93,6 +93,8 @@ func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
 	if len(n.answers) > 0 {
 		end = slices.MaxFunc(n.answers, func(a, b *answer) int { return cmp.Compare(a.step.at, b.step.at) }).step.at
 	}
+	isAboutWritePath := len(n.answers) == 0 && len(n.changes) == 1 ||
+		slices.ContainsFunc(n.answers, func(a *answer) bool { return a.step.kind() == "write" })
 	worth := n.worthOfSteps(filter(n.drafts, func(d *draft) bool { return !d.action && !d.detail && d.importance > minor }))
 	for _, d := range candidates {
 		switch {
@@ -102,9 +104,12 @@ func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
 			worth[d] = 72
 		case d.action:
 			worth[d] = 62
-		case d.opening && d.lens == n.lens:
+		case !d.detail || d.lens != n.lens:
+		case d.lens == film.LensWrite && !isAboutWritePath:
+			worth[d] = 10 * int(d.importance) // every lesson has writes, and few are about their way
+		case d.opening:
 			worth[d] = 64
-		case d.detail && d.lens == n.lens:
+		default:
 			worth[d] = 20*int(d.importance) + 14
 		}
 		if d.at > n.nextChange(end) || d.at >= end && d.action && !d.observes {

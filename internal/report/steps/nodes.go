@@ -153,13 +153,11 @@ func (n *narrator) addToleration(events []*sim.Event) {
 	if slices.Max(waits) > slices.Min(waits) {
 		length += " to " + duration(slices.Max(waits))
 	}
-	d := &draft{id: "tolerated/" + nodes[0], lens: film.LensHeartbeats, importance: major, focus: append(podFocus(waiting), nodes...),
+	d := &draft{id: "tolerated/" + nodes[0], lens: film.LensHeartbeats, focus: append(podFocus(waiting), nodes...),
 		sentence: inflect(len(nodes), "%s {is|are} tainted, and ", machineList(nodes)) +
 			inflect(len(waiting), "%s {tolerates|tolerate} that for %s", podList(waiting, ""), length),
 		reason: inflect(len(nodes), "tolerationSeconds gives the {node|nodes} this long to come back")}
-	if isSystemPod(waiting[0]) {
-		d.importance = minor
-	}
+	d.importance = importanceOfPods(waiting, major)
 	n.addWait(d, from, to)
 }
 
@@ -179,7 +177,7 @@ func (n *narrator) addReady(events []*sim.Event) {
 	const untainted = 10.0 // seconds in which the controller manager removes the taints
 	nodes := objectNames(events)
 	d := &draft{id: "ready/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, major),
-		at: n.timeOf(last(events)), focus: nodes, settle: defaultHold / 2,
+		at: n.timeOf(last(events)), focus: nodes,
 		sentence: inflect(len(nodes), "%s {is|are} Ready", machineList(nodes))}
 	d.lead = min(d.at-n.lastChange(d.at), 60)
 	d.hops = []hop{n.requestFor(n.writeNear(last(events).Object, d.at, func(w *sim.Event) bool { return w.Component == film.Kubelet }))}

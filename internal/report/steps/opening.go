@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -28,7 +29,7 @@ func (n *narrator) addOpening(d *draft, lead float64, hops ...hop) {
 	d.id = "normal/" + string(d.lens)
 	d.detail = true
 	d.opening = true
-	d.importance = notable
+	d.importance = cmp.Or(d.importance, notable)
 	d.lead = min(lead, n.sentAt(last(hops)))
 	n.addHops(d, hops...)
 }
@@ -97,17 +98,22 @@ func (n *narrator) watchedNode() string {
 }
 
 func (n *narrator) explainNodeHeartbeats(end float64) {
-	renewals := n.sentBetween(0, end, isUpdateOf(nodeLease(n.watchedNode())))
-	if len(renewals) == 0 {
+	renewal := lastOf(n.sentBetween(0, end, isUpdateOf(nodeLease(n.watchedNode()))))
+	if len(renewal) == 0 {
 		return
 	}
-	d := &draft{lens: film.LensHeartbeats, sentence: "every kubelet renews the Lease of its node regularly: its heartbeat",
-		reason: "each renewal resets a timer in the controller manager"}
-	period, ok := n.period(n.rounds(renewals))
-	if ok { // kubelets add a few percent of jitter
-		d.sentence = "every kubelet sends a heartbeat every " + duration(max(math.Floor(period), 1)) + ": it renews the Lease of its node"
+	kubelet := n.message(renewal[0]).Path[0]
+	for _, timer := range n.recording.Timers {
+		countdown := timer.Countdowns.At(n.sentAt(renewal) + faultDelay/10)
+		if timer.Owner != kubelet || timer.Setting != "nodeLeaseDurationSeconds" || countdown.Deadline == 0 {
+			continue
+		}
+		period := max(math.Floor(countdown.Deadline-countdown.Start+0.1), 1) // a kubelet adds a few percent of jitter
+		n.addOpening(&draft{lens: film.LensHeartbeats,
+			sentence: "each kubelet sends a heartbeat every " + duration(period) + ": it renews the Lease of its node",
+			reason:   "every renewal resets a timer in the controller manager"}, 2*period, renewal)
+		return
 	}
-	n.addOpening(d, 2*period, lastOf(renewals))
 }
 
 // explainStoredHeartbeat shows the way of a write by that of a heartbeat, which every cluster has.
@@ -125,8 +131,9 @@ func (n *narrator) explainStoredHeartbeat(end float64) {
 			continue
 		}
 		n.followThroughEtcd(path)
-		n.addOpening(&draft{lens: film.LensWrite, sentence: "every write goes through an API server to etcd, like this heartbeat of a kubelet",
-			reason: "the answer comes only when etcd has stored it"}, 0, path.hops()...)
+		n.addOpening(&draft{lens: film.LensWrite, importance: minor,
+			sentence: "every write goes through an API server to etcd, like this heartbeat of a kubelet",
+			reason:   "the answer comes only when etcd has stored it"}, 0, path.hops()...)
 		return
 	}
 }

@@ -3,6 +3,7 @@ package steps
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"ksim/internal/report/film"
@@ -69,10 +70,16 @@ func (n *narrator) podsOf(events []*sim.Event) []*story.PodLifecycle {
 
 // newPodStep returns a draft about pods. The first pod's workload completes its ID.
 func newPodStep(kind string, pods []*story.PodLifecycle, level importance, at float64) *draft {
+	return &draft{id: kind + "/" + pods[0].TopLevelWorkload(), lens: film.LensWrite, importance: importanceOfPods(pods, level), at: at,
+		focus: podFocus(pods)}
+}
+
+// importanceOfPods returns the given importance for the pods of applications, and a lower one for the cluster's own.
+func importanceOfPods(pods []*story.PodLifecycle, ofApplications importance) importance {
 	if isSystemPod(pods[0]) {
-		level = minor
+		return minor
 	}
-	return &draft{id: kind + "/" + pods[0].TopLevelWorkload(), lens: film.LensWrite, importance: level, at: at, focus: podFocus(pods)}
+	return ofApplications
 }
 
 // A podChange is one write to the API about a pod.
@@ -100,6 +107,7 @@ func podsIn(changes []podChange) []*story.PodLifecycle {
 // explainPods adds steps for pods that are deleted, created, scheduled and restarted.
 func (n *narrator) explainPods() {
 	n.explainDeletions()
+	n.explainRefusedEvictions()
 	n.explainCreations()
 	n.explainRestarts()
 	n.explainRemovals()
@@ -149,8 +157,8 @@ func (n *narrator) explainDeletions() {
 		case deletedByTaint:
 			n.describeTaintEviction(d, pods, last(evictions[pods[0].Name]))
 		case deletedByEviction:
-			d = newPodStep("evicted", pods, major, d.at)
-			d.hops = []hop{n.requestFor(last(all).write)}
+			d.id = "evicted/" + pods[0].TopLevelWorkload()
+			d.importance = importanceOfPods(pods, major)
 			d.sentence = inflect(len(pods), "%s {is|are} evicted from %s", podList(pods, ""), machineList(nodesOf(pods)))
 			d.reason = cmp.Or(fateOfEvicted(pods), "a pod is never moved: it is deleted, and its controller creates another")
 		case deletedByController:
@@ -162,6 +170,38 @@ func (n *narrator) explainDeletions() {
 		n.add(d)
 		n.addStuckStatefulPods(pods, d.at)
 	}
+}
+
+// explainRefusedEvictions adds a step when a PodDisruptionBudget blocks a drain.
+func (n *narrator) explainRefusedEvictions() {
+	const nextTry = 10.0 // seconds; kubectl drain tries again every five
+	for _, events := range group(n, n.events("EvictionRefused"), longestStart, n.timeAndWorkload) {
+		e, pods := events[0], n.podsOf(events)
+		if len(pods) == 0 {
+			continue
+		}
+		// The step comes after the eviction that has used up the budget, which may be stored a moment later.
+		d := newPodStep("eviction-refused", pods, major, n.timeOf(e)+defaultHold/4)
+		d.sentence = fmt.Sprintf("the PodDisruptionBudget %s blocks the eviction of %s", nameOf(e.Related), podList(pods, ""))
+		d.reason = inflect(int(e.Total), "it requires {n} healthy {pod|pods}, and has none to spare")
+		n.markExplained(events...)
+		refusal := firstOf(n.sentBetween(d.at, d.at+nextTry, ofKind(film.APIResponse), about(e.Object),
+			func(m *film.Message) bool { return m.Failed }))
+		if len(refusal) > 0 && n.sentAt(refusal) < n.nextChange(d.at) {
+			n.addHops(d, refusal)
+			d.focus = append(d.focus, n.endsOf(refusal)...)
+			continue
+		}
+		n.add(d)
+	}
+}
+
+// becomesReadySoon reports whether a pod's trouble at time t passes by itself within a few retries.
+func (n *narrator) becomesReadySoon(p *story.PodLifecycle, t float64) bool {
+	const soon = 30.0 // seconds
+	return slices.ContainsFunc(n.recording.Pods, func(recorded film.Pod) bool {
+		return podObject(&recorded) == p.Name && recorded.API.At(t+soon).Ready && recorded.Runs.At(t+soon).Containers > 0
+	})
 }
 
 // fateOfEvicted says which of some evicted pods nothing will replace, or returns "".
@@ -179,9 +219,7 @@ func (n *narrator) describeTaintEviction(d *draft, pods []*story.PodLifecycle, e
 	d.lens = film.LensHeartbeats
 	d.lead = eviction.Wait.Seconds()
 	d.focus = append(d.focus, nodes...)
-	if !isSystemPod(pods[0]) {
-		d.importance = major
-	}
+	d.importance = importanceOfPods(pods, major)
 	d.sentence = fmt.Sprintf("the controller manager evicts %s from %s", podList(pods, ""), machineList(nodes))
 	if eviction.Setting != "" {
 		d.sentence = fmt.Sprintf("after %s, %s", duration(eviction.Wait.Seconds()), d.sentence)
@@ -386,14 +424,15 @@ func (n *narrator) addPending(all []podChange) {
 	d.subjects = []string{`podsOf("` + pods[0].Workload + `")`}
 	d.until = n.seconds(min(pods[0].ScheduledAt, pods[0].RemovedAt))
 	d.sentence = inflect(len(pods), "%s {stays|stay} Pending", podList(pods, "new "))
-	for _, e := range n.eventsBetween(all[0].at, d.until, "FailedScheduling") {
-		if e.Object == pods[0].Name && e.Name != "" {
+	if len(n.active(film.Scheduler, d.at)) == 0 {
+		d.reason = "no scheduler is active to choose a node"
+	}
+	for i := range n.run.Trace {
+		e := &n.run.Trace[i]
+		if e.Reason == "FailedScheduling" && e.Object == pods[0].Name && e.Name != "" && math.Abs(n.timeOf(e)-all[0].at) < longestBinding {
 			d.reason = "the scheduler reports: " + e.Name
 			break
 		}
-	}
-	if len(n.active(film.Scheduler, d.at)) == 0 {
-		d.reason = "no scheduler is active to choose a node"
 	}
 	n.add(d)
 }

@@ -51,9 +51,15 @@ func (n *narrator) memberNamed(name string) *member {
 	return nil
 }
 
-// votes reports whether a member counts for the quorum at time t. A learner does not, even while it is down.
-func (m *member) votes(t float64) bool {
-	if t < m.roles[0].T || m.roles.At(t).Outside {
+// votes reports whether a member counts for the quorum at time t. A learner does not, even while it is down. A member that was
+// left out of a restore does, because the others list its name.
+func (n *narrator) votes(m *member, t float64) bool {
+	state := m.roles.At(t)
+	leftOut := state.Role != "" && slices.ContainsFunc(n.members, func(other *member) bool {
+		theirs := other.roles.At(t)
+		return !theirs.Outside && theirs.ClusterID != "" && theirs.ClusterID != state.ClusterID
+	})
+	if t < m.roles[0].T || state.Outside && !leftOut {
 		return false
 	}
 	role := ""
@@ -138,7 +144,7 @@ func intervalsWhere[T any](series film.Series[T], end float64, fits func(T) bool
 }
 
 func (n *narrator) etcdStatusAt(t float64) etcdStatus {
-	voters := filter(n.members, func(m *member) bool { return m.votes(t) })
+	voters := filter(n.members, func(m *member) bool { return n.votes(m, t) })
 	up := filter(voters, func(m *member) bool { return n.isUp(m, t) })
 	status := etcdStatus{voters: len(voters), up: len(up)}
 	for _, m := range up {
@@ -155,7 +161,7 @@ func (n *narrator) etcdStatusAt(t float64) etcdStatus {
 
 // memberFocus returns the endpoints of the members that count for the quorum.
 func (n *narrator) memberFocus(t float64) []string {
-	return distinct(filter(n.members, func(m *member) bool { return m.votes(t) }), func(m *member) string { return string(m.endpoint) })
+	return distinct(filter(n.members, func(m *member) bool { return n.votes(m, t) }), func(m *member) string { return string(m.endpoint) })
 }
 
 // explainQuorum adds a step for each time that etcd has no quorum for more than a moment.
@@ -258,9 +264,10 @@ func (n *narrator) addMemberStep(d *draft, events ...*sim.Event) {
 // explainMembership adds a step for each time that a member begins or ceases to count for the quorum.
 func (n *narrator) explainMembership(m *member) {
 	const settled = 5.0 // seconds in which a removed member shuts down, or a new one starts
-	for _, change := range sampleAt(appendTimes([]float64{0}, m.roles), m.votes)[1:] {
+	votes := sampleAt(appendTimes([]float64{0}, m.roles), func(t float64) bool { return n.votes(m, t) })
+	for _, change := range votes[1:] {
 		voters := n.etcd.At(change.T).voters
-		if change.T <= 0 || voters == 0 {
+		if voters == 0 || n.isRestoreNear(change.T) {
 			continue
 		}
 		d := &draft{id: "member-removed/" + m.name(), lens: film.LensRaft, importance: notable, at: change.T,
@@ -273,4 +280,13 @@ func (n *narrator) explainMembership(m *member) {
 		n.add(d, filter(n.eventsBetween(change.T-settled, change.T+settled, "MemberRemoved", "MemberReady"),
 			func(e *sim.Event) bool { return nameOf(e.Object) == m.name() })...)
 	}
+}
+
+// isRestoreNear reports whether a member changes its cluster ID at about time t. Membership is unclear while members are restored
+// one after the other.
+func (n *narrator) isRestoreNear(t float64) bool {
+	return slices.ContainsFunc(n.members, func(m *member) bool {
+		before, after := m.roles.At(t-nodeWindow).ClusterID, m.roles.At(t+nodeWindow).ClusterID
+		return before != "" && after != "" && before != after
+	})
 }

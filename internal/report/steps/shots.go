@@ -125,6 +125,9 @@ func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still 
 		return shots, n.momentInFlight(last(hops))
 	}
 	still = max(d.at+d.settle, changed+shortestStep/4)
+	if d.hold == 0 { // what follows at once belongs in the picture
+		still = max(still, changed+defaultHold/2)
+	}
 	if still >= to {
 		still = changed + (to-changed)*3/4
 	}

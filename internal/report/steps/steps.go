@@ -232,18 +232,14 @@ func (n *narrator) mainLens() film.Lens {
 	return slices.MaxFunc(film.Lenses(), func(a, b film.Lens) int { return cmp.Compare(weights[a], weights[b]) })
 }
 
-// assignLenses gives a lens to the steps that have none of their own. An action that changes something takes the lens of
-// its effects. Other steps keep the lens of the step before, so that the picture stays calm.
+// assignLenses gives a lens to the steps that have none of their own: to an action that changes something the lens of its
+// effects, and to all others the main lens.
 func (n *narrator) assignLenses() {
-	previous := n.lens
 	for i, d := range n.drafts {
 		if d.lens == "" && d.action && !d.observes {
 			d.lens = n.lensOfEffects(n.drafts[i+1:])
 		}
-		d.lens = cmp.Or(d.lens, previous)
-		if n.isShownByDefault(d) {
-			previous = d.lens
-		}
+		d.lens = cmp.Or(d.lens, n.lens)
 	}
 }
 
@@ -270,7 +266,7 @@ func (n *narrator) isShownByDefault(d *draft) bool {
 		return true
 	}
 	if d.detail {
-		return d.lens == n.lens
+		return d.lens == n.lens && (d.importance > minor || !d.opening)
 	}
 	return d.importance > minor
 }

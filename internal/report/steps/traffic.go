@@ -141,10 +141,19 @@ func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t fl
 	switch {
 	case probe.Service != "" && len(request.Path) > 1 && !n.isOn(target, t):
 		return fmt.Sprintf("the Service still sends requests to %s, which is down", target)
+	case probe.Service != "" && len(request.Path) > 1 && n.hasEnded(last(request.Path), t):
+		return "the Service's rules still lead to a pod that has ended"
 	case probe.Service == "" && n.etcd.At(t).leader == nil:
 		return "at this moment, etcd has no leader"
 	}
-	return "this one fails with: " + request.Failure
+	return "the error is: " + request.Failure
+}
+
+// hasEnded reports whether an endpoint is a pod of which no container runs.
+func (n *narrator) hasEnded(e film.Endpoint, t float64) bool {
+	return kindOf(e.Name()) == "pod" && !slices.ContainsFunc(n.recording.Pods, func(p film.Pod) bool {
+		return podObject(&p) == e.Name() && p.Runs.At(t).Containers > 0
+	})
 }
 
 // addUndisturbedRequests adds a step if a Service's users notice nothing of an outage of the API.

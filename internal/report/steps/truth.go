@@ -47,13 +47,32 @@ func (n *narrator) explainRestores() []float64 {
 			continue
 		}
 		at := n.seconds(c.Time)
-		n.add(&draft{id: "restored", lens: film.LensWrite, importance: major, at: at, focus: n.memberFocus(at), settle: defaultHold / 2,
-			sentence: "etcd starts from an earlier state",
-			reason:   inflect(int(c.LostWrites-lost), "{the one write|the {n} writes} since then {is|are} lost")})
+		n.add(&draft{id: "restored", lens: film.LensWrite, importance: major, at: at, focus: n.memberFocus(at),
+			sentence: "etcd starts from an earlier state", reason: n.describeRestoredState(at)})
 		lost = c.LostWrites
 		times = append(times, at)
 	}
 	return times
+}
+
+// describeRestoredState says which workloads a restore at time t has brought back, and which it has lost.
+func (n *narrator) describeRestoredState(t float64) string {
+	workloads := func(t float64) []string {
+		listed := filter(n.recording.Pods, func(p film.Pod) bool { return p.Namespace != systemNamespace && p.API.At(t).Status != "" })
+		return distinct(listed, func(p film.Pod) string { return p.Workload })
+	}
+	before, after := workloads(t-faultDelay), workloads(t+defaultHold/2)
+	back := filter(after, func(name string) bool { return !slices.Contains(before, name) })
+	gone := filter(before, func(name string) bool { return !slices.Contains(after, name) })
+	switch {
+	case len(back) > 0 && len(gone) > 0:
+		return fmt.Sprintf("it has %s again, and knows nothing of %s", list(back), list(gone))
+	case len(back) > 0:
+		return "it has " + list(back) + " again, and every later write is lost"
+	case len(gone) > 0:
+		return "it knows nothing of " + list(gone) + ", because every later write is lost"
+	}
+	return "every later write is lost"
 }
 
 func (n *narrator) disagreementsAbout(p *film.Pod) []disagreement {
@@ -93,7 +112,10 @@ func (n *narrator) addDisagreement(all []disagreement, during interval, restored
 	d := &draft{id: "api-wrong/" + machines[0], lens: film.LensWrite, importance: major, subjects: []string{".containers"},
 		focus: append(distinct(all, func(d disagreement) string { return podObject(d.pod) }), machines...)}
 	where := machineList(machines)
+	n.addWait(d, during.from, during.to)
 	switch {
+	case len(running) == 0 && n.apiOutage(d.at) != "":
+		d.sentence = inflect(len(machines), "%s {is|are} on, but {starts|start} no pods of %s", where, list(listed))
 	case len(running) == 0:
 		d.sentence = inflect(len(machines), "%s {is|are} on, but {does|do} not run the pods of %s that the API lists as Running", where, list(listed))
 	case len(listed) == 0:
@@ -101,7 +123,6 @@ func (n *narrator) addDisagreement(all []disagreement, during interval, restored
 	default:
 		d.sentence = inflect(len(machines), "the API lists %s as Running, but %s still {runs|run} %s", list(listed), where, list(running))
 	}
-	n.addWait(d, during.from, during.to)
 	switch outage := n.apiOutage(d.at); {
 	case !n.runs(machines[0], film.Kubelet, d.at):
 		d.reason = "no kubelet runs on " + machines[0]

@@ -2,6 +2,7 @@ package steps
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -16,7 +17,7 @@ type Variation struct {
 	Setting     string           // as --set takes it, such as tolerationSeconds=60
 	Run         *story.RunRecord // the changed run, with its recording
 	Steps       []film.Step      // as many as a lesson has
-	Differences []string         // one to four sentences
+	Differences []string         // one to three sentences
 }
 
 // NewVariation runs the scenario of a recorded run again, with its first "try" setting. It returns nil if there is none, and an
@@ -68,22 +69,10 @@ func (d *draft) correspondsTo(other *draft) bool {
 	return d.kind() == other.kind()
 }
 
-// describeDifferences compares two runs by the major steps that only one of them has, and then by their metrics.
+// describeDifferences compares two runs: first by their steps, and then by the metrics that users notice.
 func describeDifferences(before, after *narrator, toldBefore, toldAfter []*draft) ([]string, error) {
-	const most = 4
-	onlyIn := func(told []*draft, other *narrator) []*draft {
-		return filter(told, func(d *draft) bool {
-			return d.importance == major && !d.action && !d.detail && !d.conclusion && !slices.ContainsFunc(other.drafts, d.correspondsTo)
-		})
-	}
-	var sentences []string
-	if gone := onlyIn(toldBefore, after); len(gone) > 0 {
-		sentences = append(sentences, "This no longer happens: “"+gone[0].sentence+"”")
-	}
-	if added := onlyIn(toldAfter, before); len(added) > 0 {
-		sentences = append(sentences, "This is new: “"+added[0].sentence+"”")
-	}
-
+	const most = 3
+	sentences := compareSteps(before, after, toldBefore, toldAfter)
 	baseline := story.Baseline{SkipExtraSeeds: true, RunScenarios: func(all []*scenario.Scenario, seeds []uint64) ([]*story.RunRecord, error) {
 		run, err := story.Simulate(all[0], seeds[0], runner.Options{OmitEvents: true})
 		return []*story.RunRecord{run}, err
@@ -92,11 +81,50 @@ func describeDifferences(before, after *narrator, toldBefore, toldAfter []*draft
 	if err != nil {
 		return nil, err
 	}
-	names := properNames(after.run)
-	for _, line := range diff.Lines() {
-		if line.Tone == story.TonePlain && (len(sentences) == 0 || len(diff.Differences) > 0) {
-			sentences = append(sentences, sentence(line.Text, names))
+	metrics := diff.NoticedByUsers()
+	if len(sentences)+len(metrics) == 0 {
+		for _, line := range diff.Lines() { // it has a line even if nothing differs
+			if line.Tone == story.TonePlain {
+				metrics = append(metrics, line.Text)
+			}
 		}
 	}
+	names := properNames(after.run)
+	for _, probe := range after.run.Traffic {
+		names[probe.Name] = true
+	}
+	for _, metric := range metrics {
+		sentences = append(sentences, sentence(metric, names))
+	}
 	return sentences[:min(len(sentences), most)], nil
+}
+
+// compareSteps names the first major step that only one of two runs has, and the last one that comes at another time.
+func compareSteps(before, after *narrator, toldBefore, toldAfter []*draft) []string {
+	isEvent := func(d *draft) bool {
+		return d.importance == major && !d.action && !d.detail && !d.conclusion && d.kind() != "undisturbed"
+	}
+	onlyIn := func(told []*draft, other *narrator) []*draft {
+		return filter(told, func(d *draft) bool { return isEvent(d) && !slices.ContainsFunc(other.drafts, d.correspondsTo) })
+	}
+	var sentences []string
+	if gone := onlyIn(toldBefore, after); len(gone) > 0 {
+		sentences = append(sentences, "This no longer happens: “"+gone[0].sentence+"”")
+	}
+	if added := onlyIn(toldAfter, before); len(added) > 0 {
+		sentences = append(sentences, "This is new: “"+added[0].sentence+"”")
+	}
+	for _, old := range slices.Backward(toldBefore) {
+		now := after.draftWithID(old.id)
+		if now == nil || !isEvent(old) || old.hold > 0 {
+			continue
+		}
+		was, is := old.at-before.lastChange(old.at), now.at-after.lastChange(now.at)
+		sameAction := slices.Index(before.changes, before.lastChange(old.at)) == slices.Index(after.changes, after.lastChange(now.at))
+		// A heuristic: the jitter of the cluster's timers does not explain so large a difference.
+		if apart := math.Abs(was - is); sameAction && apart > 2 && (apart > 20 || apart > 0.4*max(was, is)) {
+			return append(sentences, fmt.Sprintf("This takes %s instead of %s: “%s”", duration(is), duration(was), now.sentence))
+		}
+	}
+	return sentences
 }

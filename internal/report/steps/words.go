@@ -70,7 +70,7 @@ func podList(pods []*story.PodLifecycle, adjective string) string {
 	if len(workloads) > 3 {
 		return number(len(pods)) + " " + adjective + "pods"
 	}
-	var parts []string
+	var parts, named []string
 	for _, workload := range workloads {
 		own := filter(pods, func(p *story.PodLifecycle) bool { return p.TopLevelWorkload() == workload })
 		hasFixedName := own[0].Owner == "" || kindOf(own[0].Owner) == "statefulset"
@@ -80,14 +80,14 @@ func podList(pods []*story.PodLifecycle, adjective string) string {
 		case hasFixedName && adjective != "":
 			parts = append(parts, "a "+adjective+"pod "+nameOf(own[0].Name))
 		case hasFixedName:
-			parts = append(parts, "the pod "+nameOf(own[0].Name))
+			named = append(named, "the pod "+nameOf(own[0].Name))
 		case adjective != "":
 			parts = append(parts, "a "+adjective+workload+" pod")
 		default:
 			parts = append(parts, "one "+workload+" pod")
 		}
 	}
-	return list(parts)
+	return list(append(parts, named...))
 }
 
 var notInID = regexp.MustCompile(`[^\pL\pN]+`)

@@ -86,12 +86,15 @@ func (n *narrator) consequenceOfWrite(d *draft, write *sim.Event) string {
 	t := n.timeOf(write)
 	if kindOf(write.Object) == "node" {
 		node := nameOf(write.Object)
-		d.focus = []string{node}
-		switch before, after := n.nodeAt(node, d.at), n.nodeAt(node, t+defaultHold); {
-		case after.Unschedulable && !before.Unschedulable:
-			return "the Node is marked unschedulable, so the scheduler puts no new pods there"
-		case before.Unschedulable && !after.Unschedulable:
-			return "the scheduler may use the node again, but only for pods that have no node yet"
+		wasCordoned := n.nodeAt(node, d.at).Unschedulable
+		d.focus = filter(distinct(n.recording.Machines, func(m film.Machine) string { return m.Name }), func(name string) bool {
+			return name == node || n.nodeAt(name, d.at).Unschedulable != n.nodeAt(name, t+defaultHold).Unschedulable
+		})
+		switch isCordoned := n.nodeAt(node, t+defaultHold).Unschedulable; {
+		case isCordoned && !wasCordoned:
+			return inflect(len(d.focus), "%s {is|are} marked unschedulable, so the scheduler puts no new pods there", machineList(d.focus))
+		case wasCordoned && !isCordoned:
+			return "the scheduler may use " + machineList(d.focus) + " again, but only for pods that have no node yet"
 		}
 	}
 	if len(n.active(film.ControllerManager, t)) == 0 {
@@ -110,7 +113,6 @@ func (n *narrator) followEtcdctl(d *draft, request hop) {
 	path := &writePath{store: request}
 	n.followThroughEtcd(path)
 	d.hops = path.hops()
-	d.observes = false
 	d.inFlight = true
 	asked := last(n.message(request[0]).Path)
 	succeeded := len(path.stored) > 0 && !n.message(path.stored[0]).Failed

@@ -32,6 +32,7 @@ type MetricDifference struct {
 	// random: changing a setting also shifts random timers and may elect different leaders.
 	ConsistentAcrossSeeds bool `json:"confirmed"`
 
+	ofProbe                                 bool
 	baselineRunDuration, changedRunDuration time.Duration // when the two runs ended
 }
 
@@ -110,7 +111,7 @@ func newDiff(unchanged, changed []*RunRecord, shown int) *BaselineDiff {
 		if len(was) == 0 || len(is) == 0 {
 			continue
 		}
-		d := MetricDifference{Name: figure.Name, Unit: figure.Unit,
+		d := MetricDifference{Name: figure.Name, Unit: figure.Unit, ofProbe: figure.ofProbe,
 			Before: medianOf(was[:min(shown, len(was))]), After: medianOf(is[:min(shown, len(is))]),
 			baselineRunDuration: unchanged[0].Duration, changedRunDuration: changed[0].Duration}
 		if d.isNoticeable() {
@@ -239,6 +240,17 @@ func (d MetricDifference) Text() string {
 		return a.Text(d.Unit)
 	}
 	return d.Name + ": " + side(d.Before, d.baselineRunDuration) + " before, " + side(d.After, d.changedRunDuration) + " now"
+}
+
+// NoticedByUsers returns the texts of the large differences in the outages of probes and in the results of commands.
+func (d *BaselineDiff) NoticedByUsers() []string {
+	var texts []string
+	for _, difference := range d.Differences {
+		if (difference.ofProbe || difference.Unit == unitCommandResult) && difference.isLarge() {
+			texts = append(texts, difference.Text())
+		}
+	}
+	return texts
 }
 
 // Lines returns a short human-readable summary of the comparison. Lines with ToneDetail are caveats.
