@@ -134,18 +134,21 @@ func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
 		if strings.Contains(conditionOf(e), "traffic[") && d.step.ExitCode == 0 {
 			continue
 		}
-		if !n.changesBetween(d.at, a.moment) && (best == nil || math.Abs(d.at-a.moment) < math.Abs(best.at-a.moment)) {
+		if !n.changesBetween(a, d) && (best == nil || math.Abs(d.at-a.moment) < math.Abs(best.at-a.moment)) {
 			best = d
 		}
 	}
 	return best
 }
 
-// changesBetween reports whether an action or a major event lies between two times, which may come in either order.
-func (n *narrator) changesBetween(a, b float64) bool {
+// changesBetween reports whether an action or a major event lies between the moment of a question and an observation. One that
+// comes at that very moment counts as later.
+func (n *narrator) changesBetween(a *answer, observation *draft) bool {
+	from := min(a.moment, observation.at) - actionLead
+	to := max(a.moment, observation.at) - actionLead
 	return slices.ContainsFunc(n.drafts, func(d *draft) bool {
 		isWait := d.hold > 0 && !d.action
-		return d.at > min(a, b)+faultDelay && d.at < max(a, b)-faultDelay && d.importance == major && !d.observes && !isWait && !d.conclusion
+		return d.at > from && d.at < to && d != a.asked && d.importance == major && !d.observes && !isWait && !d.conclusion
 	})
 }
 

@@ -227,13 +227,19 @@ func shorten(lines []string, deciding []int) (kept []string, marked []int) {
 // explainOutput says what lies behind the output of a command that changes nothing, or returns "".
 func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string {
 	t := toSeconds(step.T)
+	words := wordsOf(strings.Join(lines, " "))
+	for i := range n.recording.Pods {
+		p := &n.recording.Pods[i]
+		if run := p.Runs.At(t); slices.Contains(words, p.Name) && run.Containers > 0 && p.API.At(t).Status == "" {
+			return fmt.Sprintf("the kubelet on %s has not noticed that the API no longer has this pod", run.Machine)
+		}
+	}
 	if !n.runsProgram(step, "kubectl") {
 		return ""
 	}
 	if outage := n.apiOutage(t); outage != "" && (step.ExitCode != 0 || len(step.FailedCommands) > 0) {
 		return outage
 	}
-	words := wordsOf(strings.Join(lines, " "))
 	for i := range n.recording.Pods {
 		if p := &n.recording.Pods[i]; slices.Contains(words, p.Name) && p.Namespace != systemNamespace {
 			if text := n.explainPodStatus(p, t); text != "" {

@@ -134,6 +134,8 @@ func (n *narrator) addCampaign(el *election) {
 	newStep := func(id string, level importance, sentence, reason string) *draft {
 		return &draft{id: "election/" + id, lens: film.LensRaft, detail: true, importance: level, sentence: sentence, reason: reason}
 	}
+	preVote := newStep("pre-vote", major, el.winner.name()+"'s timer runs out, and it asks whether it could win",
+		"this pre-vote keeps a member that is cut off from disturbing the others")
 	earlier := n.rounds(n.sentBetween(el.leaderless, n.sentAt(el.preVotes)-shortestStep, ofKind(film.RaftPreVote)))
 	if len(earlier) > 0 && n.sentAt(el.preVotes)-n.sentAt(earlier[0]) > 0.01 {
 		loser := n.message(earlier[0][0]).Path[0]
@@ -141,9 +143,11 @@ func (n *narrator) addCampaign(el *election) {
 			n.whyNotElected(loser, n.sentAt(earlier[0])))
 		d.lead = n.sentAt(earlier[0]) - el.leaderless
 		n.addHops(d, n.where(earlier[0], sentBy(loser)))
+		preVote.sentence = fmt.Sprintf("after %s has tried in vain, %s asks whether it could win", memberName(loser), el.winner.name())
+		if loser == el.winner.endpoint {
+			preVote.sentence = el.winner.name() + "'s timer runs out again, and it asks once more whether it could win"
+		}
 	}
-	preVote := newStep("pre-vote", major, el.winner.name()+"'s timer runs out, and it asks whether it could win",
-		"this pre-vote keeps a member that is cut off from disturbing the others")
 	preVote.lead = n.sentAt(el.preVotes) - el.leaderless
 	n.addHops(preVote, el.preVotes)
 	n.addHops(newStep("vote", major, fmt.Sprintf("%s begins term %d, and asks for votes", el.winner.name(), el.term),

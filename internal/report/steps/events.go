@@ -44,7 +44,7 @@ var simpleEvents = []simpleEvent{
 		return "the controller manager stops all evictions", "when every node is NotReady, the fault is probably not in the nodes"
 	}},
 	{"Failed", "cannot-start", film.LensWrite, major, func(e *sim.Event, pods string, count int) (string, string) {
-		return inflect(count, "%s {does|do} not start", pods), e.Message
+		return inflect(count, "%s {does|do} not start", pods), "the kubelet says: " + e.Message
 	}},
 	{"Unhealthy", "unhealthy", film.LensTraffic, notable, func(e *sim.Event, pods string, count int) (string, string) {
 		return inflect(count, "%s {fails its|fail their} %s probe", pods, strings.ToLower(e.How)), e.Message

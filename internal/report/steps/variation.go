@@ -99,7 +99,7 @@ func describeDifferences(before, after *narrator, toldBefore, toldAfter []*draft
 	return sentences[:min(len(sentences), most)], nil
 }
 
-// compareSteps names the first major step that only one of two runs has, and the last one that comes at another time.
+// compareSteps names the first major step that only one of two runs has, or else the last one that comes at another time.
 func compareSteps(before, after *narrator, toldBefore, toldAfter []*draft) []string {
 	isEvent := func(d *draft) bool {
 		return d.importance == major && !d.action && !d.detail && !d.conclusion && d.kind() != "undisturbed"
@@ -113,6 +113,9 @@ func compareSteps(before, after *narrator, toldBefore, toldAfter []*draft) []str
 	}
 	if added := onlyIn(toldAfter, before); len(added) > 0 {
 		sentences = append(sentences, "This is new: “"+added[0].sentence+"”")
+	}
+	if len(sentences) > 0 {
+		return sentences
 	}
 	for _, old := range slices.Backward(toldBefore) {
 		now := after.draftWithID(old.id)

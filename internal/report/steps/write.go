@@ -47,7 +47,8 @@ func (n *narrator) explainWrites() {
 		if kindOf(write.Object) != "node" {
 			d.lens = film.LensWrite
 		}
-		if !explainedOne {
+		// A command that goes on after its first write, as a drain does, is a poor example.
+		if !explainedOne && n.endOf(d.step)-n.timeOf(write) < shortestWait {
 			explainedOne = n.explainWrite(d, request)
 		}
 	}
@@ -81,6 +82,9 @@ func (n *narrator) isCausedBy(id, cause sim.EventID) bool {
 	return id == cause
 }
 
+// controlledKinds are the kinds of objects whose changes the controller manager acts on.
+var controlledKinds = []string{"deployment", "replicaset", "statefulset", "daemonset", "job", "cronjob", "pod", "namespace"}
+
 // consequenceOfWrite says what is worth knowing about a command's write, or returns "".
 func (n *narrator) consequenceOfWrite(d *draft, write *sim.Event) string {
 	t := n.timeOf(write)
@@ -91,13 +95,15 @@ func (n *narrator) consequenceOfWrite(d *draft, write *sim.Event) string {
 			return name == node || n.nodeAt(name, d.at).Unschedulable != n.nodeAt(name, t+defaultHold).Unschedulable
 		})
 		switch isCordoned := n.nodeAt(node, t+defaultHold).Unschedulable; {
+		case isCordoned && !wasCordoned && d.step.ExitCode != 0:
+			return "although the command fails, " + node + " stays cordoned"
 		case isCordoned && !wasCordoned:
 			return inflect(len(d.focus), "%s {is|are} marked unschedulable, so the scheduler puts no new pods there", machineList(d.focus))
-		case wasCordoned && !isCordoned:
+		case wasCordoned && !isCordoned && n.nodeAt(node, t+defaultHold).Ready != "":
 			return "the scheduler may use " + machineList(d.focus) + " again, but only for pods that have no node yet"
 		}
 	}
-	if len(n.active(film.ControllerManager, t)) == 0 {
+	if len(n.active(film.ControllerManager, t)) == 0 && slices.Contains(controlledKinds, kindOf(write.Object)) {
 		return "the API stores the change, but no controller manager is active to act on it"
 	}
 	return ""
