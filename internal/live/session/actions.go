@@ -39,14 +39,18 @@ func (a Action) String() string {
 	return a.Run
 }
 
-// ParseAction parses an action from a session link, such as "1:05 fault crash worker-1".
+// blockingMark precedes the command of a blocking action in a link, like the prompt at which it was typed.
+const blockingMark = "$ "
+
+// ParseAction parses an action from a session link, such as "1:05 fault crash worker-1" or "1:05 $ wait 5m".
 func ParseAction(text string) (Action, error) {
 	when, command, _ := strings.Cut(text, " ")
+	command, blocking := strings.CutPrefix(command, blockingMark)
 	at, ok := scenario.ParseScenarioTime(when)
 	if !ok || command == "" || at != at.Truncate(time.Millisecond) || at > scenario.MaxDuration {
 		return Action{}, fmt.Errorf("%q: expected a time and a command, such as 1:05 fault crash worker-1", text)
 	}
-	return Action{At: at, RecordedCommand: runner.RecordedCommand{Run: command}}, nil
+	return Action{At: at, Blocking: blocking, RecordedCommand: runner.RecordedCommand{Run: command}}, nil
 }
 
 // TypeCommand starts a command on the administrator's machine. The command runs as time advances; if another command is still
@@ -113,6 +117,14 @@ func (r *InteractiveRun) advanceToIdleAfter(at time.Duration) time.Duration {
 		at += time.Millisecond
 	}
 	return at
+}
+
+// advanceIfEarlier advances the run to the given time if that is still to come. Unlike Advance, it otherwise leaves the
+// remaining events of the current instant alone, as a prompt does between two commands.
+func (r *InteractiveRun) advanceIfEarlier(to time.Duration) {
+	if r.Now() < to {
+		r.Advance(to, neverStopCondition)
+	}
 }
 
 // advanceToInputTime advances the run to the time at which a command or client message is injected.
@@ -274,6 +286,14 @@ func (r *InteractiveRun) ExitStatus() int {
 
 // Shell returns the administrator's shell, in which typed commands run.
 func (r *InteractiveRun) Shell() *shell.Session { return r.run.ShellSession(spec.AdminMachineName) }
+
+// PlugCommand returns the command that pulls a machine's plug, or puts it back if the machine is off.
+func (r *InteractiveRun) PlugCommand(machine string) string {
+	if m := r.run.Cluster.Machine(machine); m != nil && !m.Up() {
+		return "fault start " + printable.ShellQuote(machine)
+	}
+	return "fault crash " + printable.ShellQuote(machine)
+}
 
 // PromptHostAndDir returns the machine and directory to show in the prompt, or "" in the administrator's home directory.
 func (r *InteractiveRun) PromptHostAndDir() string {

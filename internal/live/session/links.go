@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"ksim/internal/scenario"
 )
@@ -63,11 +64,9 @@ func (m *ParsedLink) addSetting(setting string) error {
 	}
 	switch name {
 	case "do":
-		act, err := ParseAction(value)
-		if err != nil {
+		if err := m.addAction(value); err != nil {
 			return fmt.Errorf("do: %w", err)
 		}
-		m.Actions = append(m.Actions, act)
 	case "seed":
 		seed, err := strconv.ParseUint(value, 10, 64)
 		if err != nil {
@@ -78,6 +77,51 @@ func (m *ParsedLink) addSetting(setting string) error {
 		m.ParamOverrides = append(m.ParamOverrides, setting)
 	}
 	return nil
+}
+
+// addAction records the value of a do= setting: an action, or the keyboard input or Ctrl-C of the action before it.
+func (m *ParsedLink) addAction(text string) error {
+	word, value, _ := strings.Cut(text, " ")
+	if word != "input" && word != "interrupt" {
+		action, err := ParseAction(text)
+		if err != nil {
+			return err
+		}
+		m.Actions = append(m.Actions, action)
+		return nil
+	}
+	if len(m.Actions) == 0 || !m.Actions[len(m.Actions)-1].Blocking {
+		return fmt.Errorf("%q: %s must follow a command typed at a prompt, such as 1:05 $ cat > note", text, word)
+	}
+	last := &m.Actions[len(m.Actions)-1]
+	if word == "input" {
+		last.Input = value
+		return nil
+	}
+	after, err := time.ParseDuration(value)
+	if err != nil || after < 0 || after > scenario.MaxDuration {
+		return fmt.Errorf("%q: expected how long the command ran until Ctrl-C, such as interrupt 12s", text)
+	}
+	last.InterruptAfter = &after
+	return nil
+}
+
+// linkSettingsOf returns the do= settings that repeat an action. A blocking action starts when the one before it ends, so
+// it needs no exact time.
+func linkSettingsOf(a Action) []string {
+	seconds := float64((a.At % time.Minute).Milliseconds()) / 1000
+	when := fmt.Sprintf("%d:%s", a.At/time.Minute, strconv.FormatFloat(seconds, 'f', -1, 64))
+	if !a.Blocking {
+		return []string{"do=" + when + " " + a.Run}
+	}
+	settings := []string{"do=" + when + " " + blockingMark + a.Run}
+	if a.Input != "" {
+		settings = append(settings, "do=input "+a.Input)
+	}
+	if a.InterruptAfter != nil {
+		settings = append(settings, "do=interrupt "+a.InterruptAfter.String())
+	}
+	return settings
 }
 
 var percentEscapePattern = regexp.MustCompile(`%[0-9A-Fa-f]{2}`)

@@ -19,7 +19,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -97,10 +96,20 @@ func New(scenario *scenario.Scenario, options Options) (*Session, error) {
 	}
 	s.replay(s.InteractiveRun, nil, 0)
 	for _, a := range options.Actions {
+		if a.Blocking {
+			s.waitForCommand(nil)
+			s.advanceIfEarlier(a.At)
+			s.RunBlockingCommand(a.RecordedCommand, nil)
+			continue
+		}
 		a.At = s.advanceToIdleAfter(a.At) // a handwritten time may coincide with an event
 		s.performAction(a, nil)
 	}
-	s.Advance(options.StartAt, neverStopCondition)
+	if n := len(options.Actions); n > 0 && options.Actions[n-1].Blocking {
+		s.advanceIfEarlier(options.StartAt)
+	} else {
+		s.Advance(options.StartAt, neverStopCondition)
+	}
 	return s, nil
 }
 
@@ -264,8 +273,7 @@ func (s *Session) ShareLink(at time.Duration) string {
 	}
 	for _, a := range s.Actions {
 		if a.At <= at && a.ClientMessage == nil {
-			seconds := strconv.FormatFloat((a.At % time.Minute).Seconds(), 'f', -1, 64)
-			settings = append(settings, fmt.Sprintf("do=%d:%s %s", a.At/time.Minute, seconds, a.Run))
+			settings = append(settings, linkSettingsOf(a)...)
 		}
 	}
 	return AppendSettingsToLink(word, settings)
