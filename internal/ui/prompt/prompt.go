@@ -22,7 +22,6 @@ import (
 	"github.com/peterh/liner"
 	"github.com/spf13/pflag"
 
-	"ksim/internal/host/files"
 	"ksim/internal/live/session"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
@@ -38,21 +37,34 @@ type Prompt struct {
 	Session    *session.Session
 	Transcript io.Writer // receives a copy of all input and output; may be nil
 
-	userInput       lineReader // reads the user's input; nil if the commands come from a script
-	lastExitStatus  int        // exit status of the latest command
-	aborted         bool       // Ctrl-C was pressed while a command was reading from the terminal
-	warnedAboutExit bool       // the user was warned that exiting the shell ends the drill
+	userInput       Terminal // reads the user's input; nil if the commands come from a script
+	lastExitStatus  int      // exit status of the latest command
+	aborted         bool     // Ctrl-C was pressed while a command was reading from the terminal
+	warnedAboutExit bool     // the user was warned that exiting the shell ends the drill
 }
 
-// lineReader reads the lines that a user types. It returns io.EOF for Ctrl-D and liner.ErrPromptAborted for Ctrl-C.
-type lineReader interface {
-	readLine(prompt string) (string, error)
+// Terminal is where a user types: the terminal of this process, or one on a web page.
+type Terminal interface {
+	// ReadLine reads a line. The prompt is "" if the line is input for a running command. It returns io.EOF for Ctrl-D
+	// and ErrAborted for Ctrl-C.
+	ReadLine(prompt string) (string, error)
+	// Edit is a session.Editor.
+	Edit(program, name, text string) (string, error)
+	// CaptureInterrupts is called when a command starts, and release when it has ended. In between, pressed is called
+	// after each event, and reports whether Ctrl-C was pressed.
+	CaptureInterrupts() (pressed func() bool, release func())
 }
+
+// ErrAborted means that Ctrl-C was pressed while a line was being read.
+var ErrAborted = liner.ErrPromptAborted
+
+// ContinuationPrompt is the prompt for the further lines of an incomplete command.
+const ContinuationPrompt = "> "
 
 // RunInteractive reads commands from the terminal until the user exits or the drill is over. It fails if the terminal
 // cannot be set up.
 func (p *Prompt) RunInteractive() error {
-	terminal, err := newTerminal(p.Session)
+	terminal, err := newTerminal(p.Session, p.Interrupts)
 	if err != nil {
 		return err
 	}
@@ -62,21 +74,22 @@ func (p *Prompt) RunInteractive() error {
 		_ = terminal.Close() // nothing can be done if restoring the terminal fails
 		release()
 	}()
-	p.readEvalLoop(terminal)
+	p.RunOn(terminal)
 	return nil
 }
 
-func (p *Prompt) readEvalLoop(person lineReader) {
+// RunOn reads commands from a terminal until the user exits, the drill is over, or reading fails.
+func (p *Prompt) RunOn(person Terminal) {
 	p.userInput = person
 	p.attachToSession(p.readInput)
 	for partial := ""; !p.Session.PromptClosed(); {
 		prompt := p.promptText()
 		if partial != "" {
-			prompt = "> "
+			prompt = ContinuationPrompt
 		}
-		line, err := person.readLine(prompt)
+		line, err := person.ReadLine(prompt)
 		switch {
-		case errors.Is(err, liner.ErrPromptAborted):
+		case errors.Is(err, ErrAborted):
 			partial = ""
 			continue
 		case errors.Is(err, io.EOF) && partial != "":
@@ -146,8 +159,8 @@ func (p *Prompt) promptText() string {
 
 // readInput reads a line of standard input for the running command.
 func (p *Prompt) readInput() (line string, more bool) {
-	line, err := p.userInput.readLine("")
-	p.aborted = errors.Is(err, liner.ErrPromptAborted)
+	line, err := p.userInput.ReadLine("")
+	p.aborted = errors.Is(err, ErrAborted)
 	if err != nil {
 		return "", false
 	}
@@ -179,10 +192,14 @@ func (p *Prompt) runLine(line runner.RecordedCommand) {
 	if p.runBuiltin(line.Run) {
 		return
 	}
-	interrupted, release := p.Interrupts.Capture()
+	capture := p.Interrupts.Capture
+	if p.userInput != nil {
+		capture = p.userInput.CaptureInterrupts
+	}
+	interrupted, release := capture()
 	defer release()
 	if p.userInput != nil {
-		typed, said := p.Session.RunEditorForCommand(p.Session.Now(), line.Run, files.EditInUserEditor)
+		typed, said := p.Session.RunEditorForCommand(p.Session.Now(), line.Run, p.userInput.Edit)
 		if typed == "" {
 			p.PrintNote("%s", said)
 			return

@@ -17,10 +17,13 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// scriptedReader is a lineReader that returns predefined lines. "^D" stands for Ctrl-D.
-type scriptedReader struct{ lines []string }
+// scriptedReader is a Terminal that returns predefined lines. "^D" stands for Ctrl-D.
+type scriptedReader struct {
+	terminal
+	lines []string
+}
 
-func (f *scriptedReader) readLine(string) (string, error) {
+func (f *scriptedReader) ReadLine(string) (string, error) {
 	line := f.lines[0]
 	f.lines = f.lines[1:]
 	if line == "^D" {
@@ -47,8 +50,8 @@ func runPromptWithInput(t *testing.T, sc string, lines ...string) (string, *Prom
 	t.Cleanup(f.Close)
 	var out bytes.Buffer
 	p := &Prompt{Session: f, Streams: &cli.Streams{Out: &out, Err: &out, Getenv: func(string) string { return "" }}}
-	typed := &scriptedReader{lines}
-	p.readEvalLoop(typed)
+	typed := &scriptedReader{lines: lines}
+	p.RunOn(typed)
 	assert.Empty(t, typed.lines)
 	return out.String(), p
 }

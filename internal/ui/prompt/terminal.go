@@ -8,23 +8,26 @@ import (
 
 	"github.com/peterh/liner"
 
+	"ksim/internal/host/files"
 	"ksim/internal/live/session"
 	"ksim/internal/report/printable"
+	"ksim/internal/ui/cli"
 )
 
-// terminal is a lineReader with line editing, tab completion, and a history that Ctrl-R searches.
+// terminal is the Terminal of this process, with line editing, tab completion, and a history that Ctrl-R searches.
 type terminal struct {
 	*liner.State
+	interrupts           *cli.InterruptRouter
 	history              []string          // command history, oldest first
 	normalMode, editMode liner.ModeApplier // terminal modes for running commands and for editing a line
 }
 
-func newTerminal(s *session.Session) (*terminal, error) {
+func newTerminal(s *session.Session, interrupts *cli.InterruptRouter) (*terminal, error) {
 	usual, err := liner.TerminalMode()
 	if err != nil {
 		return nil, err
 	}
-	t := &terminal{history: LoadHistory(), normalMode: usual}
+	t := &terminal{interrupts: interrupts, history: LoadHistory(), normalMode: usual}
 	t.State = liner.NewLiner() // NewLiner switches the terminal mode
 	t.editMode, err = liner.TerminalMode()
 	if err != nil {
@@ -35,18 +38,8 @@ func newTerminal(s *session.Session) (*terminal, error) {
 	t.SetBeep(false)
 	t.SetTabCompletionStyle(liner.TabPrints)
 	t.SetWordCompleter(func(line string, pos int) (head string, words []string, tail string) {
-		head, tail = string([]rune(line)[:pos]), string([]rune(line)[pos:])
-		from, words := s.Shell().Complete(head)
-		if len(words) == 0 {
-			return "", nil, ""
-		}
-		for i, word := range words {
-			words[i] = printable.EscapeLine(word)
-		}
-		if len(words) == 1 && !strings.HasSuffix(words[0], "/") {
-			words[0] += " "
-		}
-		return head[:from], words, tail
+		head, words = Complete(s, string([]rune(line)[:pos]))
+		return head, words, string([]rune(line)[pos:])
 	})
 	for _, line := range t.history {
 		t.AppendHistory(line)
@@ -54,8 +47,31 @@ func newTerminal(s *session.Session) (*terminal, error) {
 	return t, nil
 }
 
-// readLine implements lineReader. Input for a running command has no prompt and is not added to the history.
-func (t *terminal) readLine(prompt string) (string, error) {
+// Complete returns the words that can replace the last word of a line, and the part of the line before that word. An
+// only word that is complete ends in a space.
+func Complete(s *session.Session, line string) (head string, words []string) {
+	from, words := s.Shell().Complete(line)
+	for i, word := range words {
+		words[i] = printable.EscapeLine(word)
+	}
+	if len(words) == 1 && !strings.HasSuffix(words[0], "/") {
+		words[0] += " "
+	}
+	return line[:from], words
+}
+
+// Edit implements Terminal.
+func (t *terminal) Edit(program, name, text string) (string, error) {
+	return files.EditInUserEditor(program, name, text)
+}
+
+// CaptureInterrupts implements Terminal.
+func (t *terminal) CaptureInterrupts() (pressed func() bool, release func()) {
+	return t.interrupts.Capture()
+}
+
+// ReadLine implements Terminal. Input for a running command has no prompt and is not added to the history.
+func (t *terminal) ReadLine(prompt string) (string, error) {
 	if err := t.editMode.ApplyMode(); err != nil {
 		return "", err
 	}
