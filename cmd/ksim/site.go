@@ -19,9 +19,10 @@ a page with the moving picture of its run, its timeline and its story.
 Any web server can serve the folder, and the pages also work as local files.
 They load nothing from other sites.
 
-On a web server, the pages can also run ksim itself: the UI of ksim play, for
-any scenario and any moment. Releases include it. If you built ksim from source,
-it is compiled with Go, which takes a few minutes the first time.
+On a web server, the pages can also run ksim itself: a terminal with an editor,
+and the UI of ksim play, for any scenario and any moment. Releases include it.
+If you built ksim from source, it is compiled with Go, which takes a few minutes
+the first time.
 
 The site has all built-in scenarios, or those that you name: your own files, all
 scenario files in a folder, or the drills of an exam.`,

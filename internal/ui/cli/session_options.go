@@ -25,6 +25,7 @@ type SessionOptions struct {
 	Student   string // the student's ID; "" for none
 	Exam      string // name of the exam that the drill belongs to; "" for none
 	WatchOnly bool   // show the scenario from the start, even if it has a drill
+	Record    bool   // see session.Options.Record
 }
 
 // SpeedFlag is the value of --speed: the virtual seconds that pass in one real second.
@@ -52,6 +53,7 @@ func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
 	options := in.Moment.Options
 	options.Student = o.Student
 	options.ExamName = o.Exam
+	options.Record = o.Record
 	options.ParamOverrides = slices.Concat(options.ParamOverrides, o.Set)
 	options.InBrowser = runtime.GOOS == "js"
 	// The ID must be usable as a file name, because ksim grade looks for it there.

@@ -21,8 +21,11 @@ const (
 	styleFailure  = story.ToneFailure
 	styleRecovery = story.ToneRecovery
 	styleAction   = story.ToneAction
-	styleSelected = story.ToneStrong + 1 // highlights the selected line
+	styleSelected = ToneSelected
 )
+
+// ToneSelected highlights the selected line. It is the only tone that reports do not have.
+const ToneSelected = story.ToneStrong + 1
 
 func styleForHealth(unhealthy bool) textStyle {
 	if unhealthy {

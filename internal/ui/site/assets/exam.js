@@ -1,74 +1,150 @@
 'use strict'
-// An exam of several drills. What a student types in each is kept in this browser until it is handed in as one file.
 
-// takes returns what is kept of a student's exam: when it began, and of each drill what was typed, as text and as a link
-// that opens it again. keep stores it.
-const takes = (exam, student) => {
-  const key = `ksim exam ${exam} ${student.toLowerCase()}`
-  let kept = {began: 0, ended: 0, drills: {}, links: {}, done: {}}
-  try { kept = {...kept, ...JSON.parse(localStorage.getItem(key))} } catch { /* a private window */ }
-  return {kept, keep(changes) {
-    Object.assign(kept, {began: kept.began || Date.now()}, changes)
-    localStorage.setItem(key, JSON.stringify(kept))
-  }}
-}
+// An exam of several drills. What a student types is kept in this browser until it is handed in as one file.
 
-// tellTime says how much of an exam's time is left, each minute.
-const tellTime = (place, minutes, {began}) => {
-  const tell = () => {
-    const more = minutes - Math.floor((Date.now() - began) / 60000)
-    place.textContent = more > 0 ? `${more} of ${minutes} minutes are left.` :
-      `The ${minutes} minutes are over. You can go on, and your teacher will see it.`
+const MILLISECONDS_PER_MINUTE = 60000
+
+// ExamAttempt is what this browser has stored of one student's exam.
+class ExamAttempt {
+  constructor(name, student) {
+    this.name = name
+    this.storageKey = `ksim exam ${name} ${student.toLowerCase()}`
   }
-  if (!minutes) return
-  tell()
-  setInterval(tell, 60000)
-}
 
-// handedIn returns the file of a whole exam, in which the drills stand in their order.
-const handedIn = (exam, minutes, {began, ended, drills}, order) => {
-  const files = order.map(name => drills[name]).filter(Boolean), took = Math.floor((ended - began) / 60000)
-  const part = text => text.trimEnd().split('\n').slice(1).map((line, i) => `${i ? '    ' : '  - '}${line}`).join('\n')
-  return ['ksim: 1', `drill: ${exam}`, ...files[0].match(/^(?:seed|student): .*$/gm), ...took && minutes ? [`minutes: ${took}`] : [],
-    'drills:', ...files.map(part), ''].join('\n')
-}
-
-const sheet = document.getElementById('exam'), asked = new URLSearchParams(location.search)
-const student = asked.get('student')?.trim(), left = document.getElementById('left')
-if (student) {
-  for (const link of document.querySelectorAll('a[href$="exam/index.html"]')) link.search = new URLSearchParams({student})
-}
-if (!sheet && student && asked.has('exam')) tellTime(left, Number(left.dataset.minutes), takes(asked.get('exam'), student).kept)
-if (sheet) {
-  const {exam} = sheet.dataset, minutes = Number(sheet.dataset.minutes), who = document.getElementById('who')
-  const begin = () => {
-    const {kept, keep} = takes(exam, student), items = [...sheet.querySelectorAll('[data-drill]')]
-    who.hidden = true
-    sheet.hidden = false
+  // read returns when the exam began and was last worked on. For each drill that was started, it also has the saved session,
+  // the link that continues it, and whether it is done.
+  read() {
+    const empty = {began: 0, ended: 0, drills: {}, links: {}, done: {}}
     try {
-      keep()
+      return {...empty, ...JSON.parse(localStorage.getItem(this.storageKey))}
     } catch {
-      left.textContent = 'This browser keeps nothing, so the exam cannot be taken in it. Is this a private window?'
-      return
-    }
-    tellTime(left, minutes, kept)
-    asked.set('exam', exam)
-    for (const li of items) {
-      const {drill} = li.dataset
-      li.querySelector('a').search = asked
-      if (kept.drills[drill]) li.append(make('b', '', kept.done[drill] ? ' ✓ done' : ' begun'))
-    }
-    if (Object.keys(kept.drills).length) {
-      const link = document.getElementById('hand-in')
-      const text = handedIn(exam, minutes, kept, items.map(li => li.dataset.drill))
-      link.href = URL.createObjectURL(new Blob([text], {type: 'application/yaml'}))
-      link.download = link.textContent = `${student}.yaml`
-      link.closest('p').hidden = false
+      return empty // The browser allows no storage.
     }
   }
-  if (student && takes(exam, student).kept.began) begin()
-  else if (student) {
-    who.querySelector('input').value = student
-    who.addEventListener('submit', event => { event.preventDefault(); begin() })
+
+  // update changes what is stored, and begins the exam if necessary. It throws if the browser allows no storage.
+  update(change) {
+    const record = this.read()
+    record.began ||= Date.now()
+    change?.(record)
+    localStorage.setItem(this.storageKey, JSON.stringify(record))
+  }
+
+  linkOf(drill) {
+    return this.read().links[drill]
+  }
+
+  storeDrill(drill, link, session, isDone) {
+    this.update(record => {
+      if (record.drills[drill] !== session) {
+        record.ended = Date.now()
+      }
+      record.drills[drill] = session
+      record.links[drill] = link
+      record.done[drill] = isDone
+    })
+  }
+
+  // fileToHandIn returns the sessions of the given drills as one file for ksim grade, or '' if none was started.
+  fileToHandIn(drillNames, isTimed) {
+    const {began, ended, drills} = this.read()
+    const sessions = drillNames.map(name => drills[name]).filter(Boolean)
+    if (sessions.length === 0) {
+      return ''
+    }
+    const lines = ['ksim: 1', `drill: ${this.name}`, ...sessions[0].match(/^(?:seed|student): .*$/gm)]
+    const minutes = Math.floor((ended - began) / MILLISECONDS_PER_MINUTE)
+    if (isTimed && minutes > 0) {
+      lines.push(`minutes: ${minutes}`)
+    }
+    lines.push('drills:')
+    for (const session of sessions) {
+      const [, first, ...rest] = session.trimEnd().split('\n') // The first line is the format's version.
+      lines.push(`  - ${first}`, ...rest.map(line => `    ${line}`))
+    }
+    return `${lines.join('\n')}\n`
   }
 }
+
+// showExamTime says how much of the exam's time is left, and keeps that up to date.
+function showExamTime(attempt) {
+  const status = document.getElementById('exam-time')
+  const minutes = Number(status.dataset.minutes)
+  function refresh() {
+    const began = attempt.read().began || Date.now()
+    const left = minutes - Math.floor((Date.now() - began) / MILLISECONDS_PER_MINUTE)
+    status.textContent = left > 0
+      ? `${left} of ${minutes} minutes are left.`
+      : `The ${minutes} minutes are over. You can go on, and your teacher will see it.`
+  }
+  if (minutes > 0) {
+    refresh()
+    setInterval(refresh, MILLISECONDS_PER_MINUTE)
+  }
+}
+
+// showExamSheet begins or continues the exam: it lists the drills with their state, and offers the file to hand in.
+function showExamSheet(sheet, attempt, student) {
+  const status = document.getElementById('exam-time')
+  document.getElementById('who').hidden = true
+  sheet.hidden = false
+  try {
+    attempt.update()
+  } catch {
+    status.textContent = 'This browser stores nothing, so the exam cannot be taken in it. Is this a private window?'
+    return
+  }
+  showExamTime(attempt)
+  const {drills, done} = attempt.read()
+  const items = [...sheet.querySelectorAll('[data-drill]')]
+  const query = new URLSearchParams(location.search)
+  query.set('exam', attempt.name)
+  for (const item of items) {
+    item.querySelector('a').search = query
+    if (drills[item.dataset.drill]) {
+      item.append(site.element('b', '', done[item.dataset.drill] ? ' ✓ done' : ' begun'))
+    }
+  }
+  const text = attempt.fileToHandIn(items.map(item => item.dataset.drill), Number(status.dataset.minutes) > 0)
+  if (text) {
+    const link = document.getElementById('hand-in')
+    link.href = URL.createObjectURL(new Blob([text], {type: 'application/yaml'}))
+    link.download = `${student}.yaml`
+    link.textContent = link.download
+    link.closest('p').hidden = false
+  }
+}
+
+// setUpExam prepares the exam's page or that of one of its drills, once the address names a student.
+function setUpExam() {
+  const address = new URLSearchParams(location.search)
+  const student = address.get('student')?.trim()
+  if (!student) {
+    return
+  }
+  for (const link of document.querySelectorAll('a[href$="exam/index.html"]')) {
+    link.search = new URLSearchParams({student})
+  }
+  const sheet = document.getElementById('exam')
+  if (!sheet) {
+    if (address.has('exam')) {
+      showExamTime(new ExamAttempt(address.get('exam'), student))
+    }
+    return
+  }
+  const attempt = new ExamAttempt(sheet.dataset.exam, student)
+  if (attempt.read().began) {
+    showExamSheet(sheet, attempt, student)
+    return
+  }
+  const form = document.getElementById('who')
+  form.elements.student.value = student
+  form.addEventListener('submit', event => {
+    if (form.elements.student.value.trim() === student) { // Another ID reloads the page with that ID.
+      event.preventDefault()
+      showExamSheet(sheet, attempt, student)
+    }
+  })
+}
+
+setUpExam()

@@ -1,187 +1,200 @@
 'use strict'
-// The cockpit on a page: ksim itself, run by a worker that is loaded when the reader asks for it.
 
-const names = {ArrowUp: 'up', ArrowDown: 'down', ArrowLeft: 'left', ArrowRight: 'right', PageUp: 'pageup', PageDown: 'pagedown',
-  Escape: 'esc', Enter: 'enter', Tab: 'tab', Backspace: 'backspace', Delete: 'delete', Home: 'home', End: 'end'}
+// Playground is a live cluster: the stage shows what the commands in the terminal beside it do.
+class Playground {
+  // The constructor fills an element. engine and request are those of ConsolePanel. onLink is called with the link to
+  // the present moment whenever that changes.
+  constructor(host, engine, request, onLink) {
+    this.host = host
+    this.firstRequest = request
+    this.view = 'prompt'
+    this.stage = null
+    this.seconds = 0 // the virtual time of the session
+    this.shown = null // the virtual time and the step IDs of the session's last scene; null before the first
 
-// newLab makes a place for the cockpit of a moment. changed is told the link of what is shown and, in a drill, what was typed.
-const newLab = (host, moment, changed = () => {}) => {
-  const {engine} = host.dataset, prompts = host.closest('[data-prompt]') // here, most readers type commands
-  const screen = host.querySelector('.cockpit'), state = make('p', 'state')
-  const begin = make('button', '', 'Start the cockpit'), form = make('form', 'command'), saved = make('ul', 'saved')
-  const buttons = make('div', 'keys')
-  const typed = make('input'), label = make('label', '', 'Command ')
-  let send = null, live = false, leaving = false
-  const lines = [...screen.children] // a picture of what will be there
+    this.console = new ConsolePanel(engine, request, {
+      open: () => this.handleOpen(),
+      state: state => {
+        this.seconds = state.seconds
+        onLink?.(state.link)
+      },
+      view: view => this.handleView(view),
+      scene: scene => this.showScene(scene),
+      file: file => this.console.offerDownload(file),
+    })
+    this.viewButton = this.createTool('Cockpit', () => this.console.send({view: this.view === 'prompt' ? 'cockpit' : 'prompt'}))
+    this.promptTools = [
+      this.createTool('Wait 1 min', () => this.console.run('wait 1m')),
+      this.createTool('Wait 5 min', () => this.console.run('wait 5m')),
+      this.createTool('Undo', () => this.console.run('undo')),
+    ]
+    this.console.toolbar.append(...this.promptTools, this.viewButton, this.createTool('Reset', () => this.open(this.firstRequest)))
+    this.undockButton = createButton('Hide', () => this.setDocked(false))
+    this.undockButton.hidden = true
+    this.console.bar.append(this.undockButton)
+    this.stageHost = site.element('div')
+    const help = site.element('p', 'console-help', 'Click a machine to pull its plug or to put it back. Then let time pass.')
+    this.stagePanel = site.element('div', 'lab-stage', this.stageHost, help)
+    this.stagePanel.hidden = true
+    host.replaceChildren(site.element('div', 'lab-layout', this.stagePanel, this.console.element))
+  }
 
-  const size = () => {
-    if (!lines.length) screen.append(lines[0] = make('div'))
-    const one = make('span', 'measure', 'x'.repeat(100))
-    screen.append(one)
-    const {width} = one.getBoundingClientRect()
-    one.remove()
-    const columns = Math.max(40, Math.min(200, Math.floor(screen.clientWidth / width * 100)))
-    const around = host.offsetHeight - screen.offsetHeight + 40 // what is to be seen with the screen, and its edges
-    const rows = Math.max(16, Math.min(60, Math.floor((innerHeight - around) / lines[0].offsetHeight)))
-    while (lines.length > rows) lines.pop().remove()
-    while (lines.length < rows) {
-      lines.push(make('div'))
-      screen.append(lines.at(-1))
+  createTool(label, action) {
+    return createButton(label, () => {
+      action()
+      this.console.focus()
+    })
+  }
+
+  // open starts another session. The Reset button returns to its beginning.
+  open(request) {
+    this.firstRequest = request
+    this.console.open(request)
+  }
+
+  // runDocked types a command in the cluster that a link opens. The terminal stays at the bottom of the window, so that the
+  // reader keeps their place in the page.
+  runDocked(link, command) {
+    if (link !== this.firstRequest.link) {
+      this.open({link})
     }
-    send({size: [columns, rows]})
+    this.setDocked(true)
+    this.console.run(command)
+    this.console.focus()
   }
 
-  const told = {
-    loaded: part => { state.textContent = loading(part) },
-    ready() {
-      state.textContent = 'Starting the cluster ...'
-      form.hidden = buttons.hidden = false
-      size()
-      host.scrollIntoView()
-      send(moment)
-    },
-    lines(changes) {
-      if (!live && prompts) typed.focus({preventScroll: true})
-      live = true
-      state.textContent = ''
-      for (const [y, pieces] of Object.entries(changes)) {
-        lines[y]?.replaceChildren(...pieces.map(([tone, text]) => tone ? make('span', `tone-${tone}`, text) : text))
-      }
-    },
-    link: (link, {typed}) => changed(link, typed),
-    grade({score, max}) {
-      mark(`drill ${host.closest('[data-drill]')?.dataset.drill}`, score, max)
-      tellParent({ksim: 'grade', score, max})
-      document.getElementById('next')?.removeAttribute('hidden')
-    },
-    copied: text => navigator.clipboard?.writeText(text),
-    file(name, {text}) {
-      if (moment.files[name] === text) return
-      if (moment.exam && text.startsWith('ksim: 1\ndrill: ')) {
-        changed(moment.open, text, true)
-        const back = make('a', '', 'Back to the exam'), item = make('li')
-        back.href = `../../exam/index.html?${new URLSearchParams({student: moment.student})}`
-        item.append('What you typed is kept for the exam. ', back)
-        return saved.replaceChildren(item)
-      }
-      const link = make('a', '', `Download ${name}`)
-      link.href = URL.createObjectURL(new Blob([text], {type: 'application/yaml'}))
-      link.download = name
-      const item = make('li')
-      item.append(link)
-      saved.replaceChildren(...[...saved.children].filter(old => old.textContent !== link.textContent), item)
-    },
-    wrong: why => live ? state.textContent = why : state.replaceChildren(`${why} `, begin),
-    left() {
-      state.textContent = 'You have left the cockpit. '
-      state.append(begin)
-    },
+  setDocked(isDocked) {
+    this.console.element.classList.toggle('docked', isDocked)
+    this.undockButton.hidden = !isDocked
   }
 
-  begin.type = 'button'
-  begin.addEventListener('click', () => {
-    screen.focus()
-    if (send) return send(moment)
-    state.textContent = loading(0)
-    send = newEngine(engine, told)
-  })
-
-  form.hidden = buttons.hidden = true
-  for (const [key, says] of [['up', 'Up'], ['down', 'Down'], [' ', 'Play or stop'], ['[', 'Back'], [']', 'Next event'], ['b', 'Break'], ['u', 'Undo'], ['w', 'Why'], ['esc', 'Close'], ['?', 'Keys']]) {
-    if (key === 'w' && host.closest('[data-drill]')) continue // the cause is to be found
-    const button = make('button', '', says)
-    button.type = 'button'
-    button.addEventListener('click', () => send({key}))
-    buttons.append(button)
+  handleOpen() {
+    this.shown = null
+    this.stage?.pause()
+    this.stagePanel.hidden = true
   }
-  screen.tabIndex = 0
-  screen.setAttribute('role', 'application')
-  screen.setAttribute('aria-label', 'Cockpit. Press ? for its keys. Escape, then Tab, leaves it.')
-  screen.addEventListener('keydown', event => {
-    const {key, ctrlKey, metaKey, altKey} = event
-    if (metaKey || altKey || !send || key === 'Tab' && leaving) return
-    if (prompts && !ctrlKey && /^[a-z]$/i.test(key)) return typed.focus() // which gets the letter
-    leaving = key === 'Escape'
-    const name = ctrlKey ? 'acdeklnpru'.includes(key) && !getSelection().toString() && `ctrl-${key}` :
-      key.length === 1 ? key : names[key]
-    if (!name) return
-    event.preventDefault()
-    send({key: name})
-  })
-  screen.addEventListener('paste', event => send?.({text: event.clipboardData.getData('text')}))
-  const at = event => {
-    const box = screen.getBoundingClientRect(), line = lines[0].getBoundingClientRect()
-    const column = make('span', 'measure', 'x'.repeat(100))
-    screen.append(column)
-    const {width} = column.getBoundingClientRect()
-    column.remove()
-    return {x: Math.floor((event.clientX - box.left) / width * 100), y: Math.floor((event.clientY - line.top) / line.height)}
-  }
-  screen.addEventListener('click', event => {
-    if (!send) begin.click()
-    else if (!getSelection().toString()) send({mouse: at(event)})
-  })
-  screen.addEventListener('wheel', event => {
-    if (!live) return
-    event.preventDefault()
-    send({mouse: {...at(event), wheel: event.deltaY < 0 ? 'up' : 'down'}})
-  }, {passive: false})
 
-  typed.setAttribute('autocapitalize', 'off')
-  typed.autocomplete = 'off'
-  typed.spellcheck = false
-  label.append(typed)
-  form.append(label, make('button', '', 'Run'), ...document.querySelectorAll('#left[data-minutes]')) // an exam's time stays in sight
-  form.addEventListener('submit', event => {
-    event.preventDefault()
-    if (typed.value.trim()) send({run: typed.value})
-    typed.value = ''
-  })
-  addEventListener('resize', () => { if (live) size() })
-  state.setAttribute('role', 'status')
-  state.append(begin, ` This loads ksim (${host.dataset.size} MB) and runs it in this page.`)
-  host.prepend(state)
-  host.append(buttons, form, saved)
-  return {start: () => begin.click(), open(asked) { moment = asked; begin.click() }}
+  handleView(view) {
+    const isCockpit = view === 'cockpit'
+    this.view = view
+    this.host.classList.toggle('shows-cockpit', isCockpit)
+    this.viewButton.textContent = isCockpit ? 'Prompt and stage' : 'Cockpit'
+    for (const tool of this.promptTools) {
+      tool.hidden = isCockpit
+    }
+  }
+
+  // showScene plays what has happened since the last scene, and then shows the cluster as it is now.
+  async showScene(scene) {
+    const before = this.shown
+    const now = this.seconds
+    this.shown = {seconds: now, stepIDs: new Set(scene.steps.map(step => step.id))}
+    await loadStage()
+    this.loadScene(scene)
+    const isNew = step => !step.aside && !before.stepIDs.has(step.id) && step.still.to >= before.seconds
+    const mayMove = !matchMedia('(prefers-reduced-motion: reduce)').matches
+    const first = before && mayMove ? scene.steps.findIndex(isNew) : -1
+    const wasInterrupted = first >= 0 && !await this.stage.playSteps(first, scene.steps.length - 1)
+    if (!wasInterrupted) {
+      this.stage.idle(now)
+    }
+  }
+
+  // loadScene puts a scene on the stage. A machine that has the focus keeps it.
+  loadScene(scene) {
+    this.stagePanel.hidden = false
+    if (!this.stage) {
+      const onMachineClick = machine => this.console.send({plug: machine})
+      this.stage = createStage(this.stageHost, scene, {stepList: false, lensSwitch: true, autoplay: false, onMachineClick})
+      return
+    }
+    const focused = this.stageHost.querySelector('[data-machine]:focus')?.dataset.machine
+    this.stage.load(scene)
+    if (focused) {
+      this.stageHost.querySelector(`[data-machine="${CSS.escape(focused)}"]`)?.focus({preventScroll: true})
+    }
+  }
 }
 
-// keeperOf keeps what was typed in a drill, so that a reader who leaves the page can go on later.
-const keeperOf = (drill, {student, exam}) => {
-  if (exam) {
-    const {kept, keep} = takes(exam, student), add = (part, value) => ({[part]: {...kept[part], [drill]: value}})
-    return {link: kept.links[drill], keep: (link, text, done) => keep(
-      {ended: Date.now(), ...add('drills', text), ...done ? add('done', true) : add('links', link)})}
-  }
-  const key = `ksim drill ${drill} ${student}`
-  return {link: sessionStorage.getItem(key), keep: link => sessionStorage.setItem(key, link)}
+// engineOf returns the folder and size of the engine that an element names.
+function engineOf(element) {
+  return {folder: element.dataset.engine, megabytes: element.dataset.size}
 }
 
-// A page has one cockpit: of its own scenario, or of the moment that its address names.
-const place = document.querySelector('.lab')
-if (place) {
-  const {open, first, files} = place.dataset, address = new URLSearchParams(location.search)
-  const asked = () => document.querySelector(':target') ? '' : decodeURIComponent(location.hash.slice(1))
-  const wanted = () => ({open: open ?? (asked() || first), student: address.get('student') ?? '', exam: address.get('exam') ?? '',
-    files: JSON.parse(files ?? '{}')})
-  const drill = place.closest('[data-drill]')?.dataset.drill, keeper = drill && keeperOf(drill, wanted())
-  if (!open && asked() || keeper?.link || address.has('student')) { // the picture is of another cluster
-    const what = open ? 'your cluster' : asked()
-    place.querySelector('.cockpit').replaceChildren(make('div', '', ` The cockpit will show ${what} here.`))
+// linkInAddress returns the moment that the page's address names after its #, or '' if it names none.
+function linkInAddress() {
+  const fragment = location.hash.slice(1)
+  if (document.getElementById(fragment)) {
+    return ''
   }
-  const lab = newLab(place, {...wanted(), ...keeper?.link && {open: keeper.link}}, (link, text, done) => {
-    if (!open) history.replaceState(null, '', `#${encodeURI(link)}`)
-    else if (text) keeper?.keep(link, text, done)
-  })
-  if (keeper?.link) {
-    const anew = make('button', '', 'Begin anew')
-    anew.addEventListener('click', () => { anew.remove(); lab.open(wanted()) })
-    place.querySelector('.state').append(' You can go on where you stopped. ', anew)
+  try {
+    return decodeURIComponent(fragment)
+  } catch {
+    return fragment // It was written by hand, and has a percent sign as in loss=5%.
   }
-  addEventListener('hashchange', () => { if (!open && asked()) lab.open(wanted()) })
-  const again = document.querySelector('.again') // parameters of the scenario
-  again?.addEventListener('submit', event => {
+}
+
+// addRunButtons puts a button after each command of a chapter's transcripts. A transcript belongs to the cluster of the
+// last link to "ksim shell" before it.
+function addRunButtons(playground, firstLink) {
+  let link = firstLink
+  for (const element of document.querySelectorAll('.document .prose :is(a[href^="#"], pre > code)')) {
+    if (element.tagName === 'CODE') {
+      addRunButtonsToTranscript(element, playground, link)
+    } else if (element.textContent.startsWith('ksim shell')) {
+      link = decodeURIComponent(element.hash.slice(1))
+    }
+  }
+}
+
+function addRunButtonsToTranscript(code, playground, link) {
+  const promptAndCommand = /^\d[\d:.]* root@\S+# (.+(?:\n> .*)*)$/gm
+  const text = code.textContent
+  const parts = []
+  let copied = 0
+  for (const match of text.matchAll(promptAndCommand)) {
+    const command = match[1].replaceAll('\n> ', '\n')
+    const button = createButton('Run', () => playground.runDocked(link, command), 'run-command')
+    button.setAttribute('aria-label', `Run ${command}`)
+    const end = match.index + match[0].length
+    parts.push(text.slice(copied, end), button)
+    copied = end
+  }
+  code.replaceChildren(...parts, text.slice(copied))
+}
+
+// setUpScenarioPlayground fills the playground of a page about one scenario, and connects the form with its parameters.
+function setUpScenarioPlayground(host) {
+  const {scenario, duration} = host.dataset
+  const request = {link: scenario, files: JSON.parse(host.dataset.files ?? '{}')}
+  const playground = new Playground(host, engineOf(host), request)
+  const form = document.querySelector('form.again')
+  form?.addEventListener('submit', event => {
     event.preventDefault()
-    const set = [...new FormData(again)].map(([name, value]) => `${name}=${value.replace(/[%&]/g, encodeURIComponent)}`)
-    lab.open({...wanted(), open: `${open}?${set.join('&')}`})
+    const [name, settings] = scenario.split('?')
+    const values = [...new FormData(form)].map(([key, value]) => `${key}=${value.replace(/[%&]/g, encodeURIComponent)}`)
+    playground.open({...request, link: `${name}@${duration}?${[settings ?? [], values].flat().join('&')}`})
   })
+}
+
+// setUpLinkedPlayground fills the playground of any other page. The page's address always leads to its present moment.
+function setUpLinkedPlayground(host) {
+  const keepInAddress = link => history.replaceState(history.state, '', `#${encodeURI(link)}`)
+  const playground = new Playground(host, engineOf(host), {link: linkInAddress() || host.dataset.first}, keepInAddress)
+  playground.firstRequest = {link: host.dataset.first}
+  addEventListener('hashchange', () => {
+    const link = linkInAddress()
+    if (link) {
+      playground.open({link})
+      host.scrollIntoView({block: 'nearest'})
+    }
+  })
+  addRunButtons(playground, host.dataset.first)
+}
+
+for (const host of document.querySelectorAll('.lab[data-scenario]')) {
+  setUpScenarioPlayground(host)
+}
+for (const host of document.querySelectorAll('.lab[data-first]')) {
+  setUpLinkedPlayground(host)
 }

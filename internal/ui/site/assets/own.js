@@ -1,94 +1,198 @@
 'use strict'
-// The reader's own cluster: what it loses with a zone, a control plane node or a node. It is read here and sent nowhere.
 
-const own = document.getElementById('own')
+// OwnCluster shows what the visitor's own cluster loses with a zone, a control plane node or a worker. The file with its
+// objects is read in the browser and sent nowhere.
+class OwnCluster {
+  constructor(host) {
+    this.engine = engineOf(host)
+    this.send = null // sends a request to the engine; null until a file is chosen
+    this.isReady = false
+    this.text = '' // the content of the file
+    this.outcomes = new Map() // the simulated failures, by what fails
+    this.queue = [] // the failures that are still to be simulated; the first one is being simulated
+    this.isReplacingCluster = false // outcomes that arrive now are those of the file before
+    this.chosen = '' // the failure whose details are shown
+    this.playground = null
 
-const count = (n, what) => `${n} ${what}${n === 1 ? '' : 's'}`
+    this.status = site.element('p', 'facts')
+    this.status.setAttribute('role', 'status')
+    this.choices = site.element('ul', 'own-failures')
+    this.omissions = site.element('div')
+    this.details = site.element('div', 'own-details')
+    this.playgroundHost = site.element('div', 'lab')
+    this.playgroundHost.hidden = true
+    host.append(this.status, this.choices, this.omissions, this.details, this.playgroundHost)
 
-// brief says in a few words what a loss does.
-const brief = ({workloads}) => {
-  const gone = workloads.filter(w => w.down), stay = workloads.filter(w => !w.recovers)
-  if (!workloads.length) return 'no workload loses a pod'
-  const parts = [gone.length ? `${count(gone.length, 'workload')} without any pod` : `${count(workloads.length, 'workload')} with fewer pods`]
-  if (stay.length) parts.push(`${stay.length} not complete again after 10 minutes`)
-  return parts.join(', ')
+    const input = host.querySelector('input')
+    input.addEventListener('change', () => this.read(input.files[0]))
+    addEventListener('dragover', event => event.preventDefault())
+    addEventListener('drop', event => {
+      event.preventDefault()
+      this.read(event.dataTransfer.files[0])
+    })
+  }
+
+  async read(file) {
+    if (!file) {
+      return
+    }
+    this.text = await file.text()
+    this.isReplacingCluster = true
+    this.outcomes.clear()
+    this.playgroundHost.hidden = true
+    for (const element of [this.choices, this.omissions, this.details]) {
+      element.replaceChildren()
+    }
+    if (this.isReady) {
+      this.send({cluster: this.text})
+    } else if (!this.send) {
+      this.loadEngine()
+    }
+  }
+
+  loadEngine() {
+    const showStatus = text => {
+      this.status.textContent = text
+    }
+    const handleCrash = message => {
+      this.send = null
+      this.isReady = false
+      showStatus(message)
+    }
+    try {
+      this.send = startEngine(this.engine.folder, {
+        progress: fraction => showStatus(describeEngineProgress(fraction)),
+        ready: () => {
+          this.isReady = true
+          this.send({cluster: this.text})
+        },
+        cluster: summary => this.showCluster(summary),
+        case: outcome => this.addOutcome(outcome),
+        error: showStatus,
+        crash: handleCrash,
+      })
+    } catch (error) {
+      handleCrash(error.message)
+    }
+  }
+
+  showCluster({nodes, pods, losses, notModelled}) {
+    this.isReplacingCluster = false
+    this.status.textContent = `${formatCount(nodes, 'node')}, ${formatCount(pods, 'pod')}. Choose what is lost.`
+    for (const failure of losses) {
+      const button = createButton(site.element('b', '', failure), () => this.choose(failure))
+      button.value = failure
+      button.append(site.element('small', '', '…'))
+      this.choices.append(site.element('li', '', button))
+    }
+    if (notModelled?.length) {
+      const summary = site.element('summary', '', 'What ksim leaves out of this cluster')
+      this.omissions.append(site.element('details', '', summary, ...notModelled.map(text => site.element('p', '', text))))
+    }
+    this.queue = losses
+    this.choose(losses[0])
+    this.simulateNext()
+  }
+
+  simulateNext() {
+    if (this.queue.length > 0) {
+      this.send({lose: this.queue[0]})
+    }
+  }
+
+  addOutcome(outcome) {
+    if (this.isReplacingCluster) {
+      return
+    }
+    const failure = this.queue.shift()
+    this.outcomes.set(failure, outcome)
+    this.choices.querySelector(`[value="${CSS.escape(failure)}"] small`).textContent = summarizeOutcome(outcome)
+    if (failure === this.chosen) {
+      this.showDetails()
+    }
+    this.simulateNext()
+  }
+
+  // choose shows the details of a failure. If it has not been simulated yet, it is next.
+  choose(failure) {
+    this.chosen = failure
+    this.playgroundHost.hidden = true
+    const position = this.queue.indexOf(failure)
+    if (position > 1) {
+      this.queue.splice(position, 1)
+      this.queue.splice(1, 0, failure)
+    }
+    for (const button of this.choices.querySelectorAll('button')) {
+      button.setAttribute('aria-pressed', button.value === failure)
+    }
+    this.showDetails()
+  }
+
+  showDetails() {
+    const outcome = this.outcomes.get(this.chosen)
+    if (!outcome) {
+      this.details.replaceChildren(site.element('p', '', `Switching off ${this.chosen} in a copy of your cluster…`))
+      return
+    }
+    this.details.replaceChildren(site.element('h3', '', `Without ${this.chosen}: ${summarizeOutcome(outcome)}`))
+    if (outcome.workloads.length > 0) {
+      this.details.append(createWorkloadTable(outcome.workloads))
+    }
+    this.details.append(createButton('Watch it happen', () => this.watch()))
+  }
+
+  // watch opens the cluster ten seconds after the chosen failure, which happens at 1:00.
+  watch() {
+    const request = {link: `cluster.yaml@1:10?lose=${this.chosen}`, files: {'cluster.yaml': this.text}}
+    this.playgroundHost.hidden = false
+    this.playground ??= new Playground(this.playgroundHost, this.engine, request)
+    this.playground.open(request)
+    this.playgroundHost.scrollIntoView({block: 'nearest'})
+  }
 }
 
-// workloadRow tells of a workload. The scheduler's reasons end with what else it has tried.
-const workloadRow = w => make('tr', '', make('th', '', w.name), make('td', '', `${w.lowest} of ${w.wanted}`),
-  make('td', w.down ? 'loss' : '', w.down ? clock(w.down) : 'never'), make('td', '', w.recovers ? clock(w.below) : 'not in 10:00'),
-  make('td', '', w.notRescheduled[0]?.why.split(/ no new claims| preemption:/)[0] ?? ''))
+function formatCount(count, noun) {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
 
-if (own) {
-  const state = make('p', 'state'), losses = make('ul', 'losses'), shown = make('section', ''), found = new Map()
-  const file = own.querySelector('input'), {engine} = own.dataset
-  const watch = make('button', '', 'Watch it happen'), stage = make('section', 'lab', make('div', 'cockpit', make('div')))
-  let ask = null, text = '', queue = [], chosen = '', watched = '', lab = null
-  Object.assign(stage.dataset, own.dataset)
-  watch.type = 'button'
-  watch.addEventListener('click', () => {
-    const moment = {open: `cluster.yaml@1:10?lose=${chosen}`, files: {'cluster.yaml': text}} // the loss is at 1:00
-    watched = chosen
-    show()
-    lab ??= newLab(stage, moment)
-    lab.open(moment)
-  })
-  state.setAttribute('role', 'status')
-  own.append(state, losses, shown)
+function formatMinutesAndSeconds(seconds) {
+  const whole = Math.floor(seconds)
+  return `${Math.floor(whole / 60)}:${String(whole % 60).padStart(2, '0')}`
+}
 
-  const show = () => {
-    const loss = found.get(chosen)
-    for (const button of losses.querySelectorAll('button')) button.setAttribute('aria-pressed', button.value === chosen)
-    if (!loss) return shown.replaceChildren(make('p', '', `${chosen} is switched off in a copy of your cluster ...`))
-    const head = ['workload', 'fewest pods', 'none for', 'all back after', 'why pods are missing in the end'].map(name => make('th', '', name))
-    shown.replaceChildren(make('h3', '', `Without ${chosen}: ${brief(loss)}`), make('p', '', watch), ...watched === chosen ? [stage] : [], ...loss.workloads.length ?
-      [make('div', 'wide', make('table', 'sides', make('thead', '', make('tr', '', ...head)), make('tbody', '', ...loss.workloads.map(workloadRow))))] : [])
+// summarizeOutcome says in a few words what a failure does.
+function summarizeOutcome({workloads}) {
+  if (workloads.length === 0) {
+    return 'no workload loses a pod'
   }
-  const next = () => { if (queue.length) ask({lose: queue[0]}) }
-  const choose = loss => {
-    chosen = loss
-    if (queue.includes(loss)) queue = [queue[0], ...new Set([loss, ...queue.slice(1)])].filter((name, i, all) => all.indexOf(name) === i)
-    show()
-  }
+  const down = workloads.filter(workload => workload.down).length
+  const incomplete = workloads.filter(workload => !workload.recovers).length
+  const effect = down > 0
+    ? `${formatCount(down, 'workload')} without any pod`
+    : `${formatCount(workloads.length, 'workload')} with fewer pods`
+  return incomplete > 0 ? `${effect}, ${incomplete} not complete again after 10 minutes` : effect
+}
 
-  const told = {
-    loaded: part => { state.textContent = loading(part) },
-    ready: () => ask({cluster: text}),
-    cluster({nodes, pods, losses: all, notModelled}) {
-      state.textContent = `${count(nodes, 'node')}, ${count(pods, 'pod')}. Choose what is lost.`
-      losses.replaceChildren(...all.map(name => {
-        const button = make('button', '', make('b', '', name), make('span', '', '...'))
-        button.type = 'button'
-        button.value = name
-        button.addEventListener('click', () => choose(name))
-        return make('li', '', button)
-      }))
-      if (notModelled?.length) losses.after(make('details', '', make('summary', '', 'What ksim leaves out of this cluster'), ...notModelled.map(what => make('p', '', what))))
-      queue = all
-      choose(all[0])
-      next()
-    },
-    case(loss) {
-      const name = queue.shift()
-      found.set(name, loss)
-      losses.querySelector(`[value="${CSS.escape(name)}"] span`).textContent = brief(loss)
-      if (name === chosen) show()
-      next()
-    },
-    wrong(why) { state.textContent = why },
-  }
-  const read = async given => {
-    if (!given) return
-    text = await given.text()
-    found.clear()
-    watched = ''
-    shown.replaceChildren()
-    losses.replaceChildren()
-    if (ask) return ask({cluster: text})
-    state.textContent = loading(0)
-    ask = newEngine(engine, told)
-  }
-  file.addEventListener('change', () => read(file.files[0]))
-  for (const name of ['dragover', 'drop']) addEventListener(name, event => event.preventDefault())
-  addEventListener('drop', event => read(event.dataTransfer.files[0]))
+function createWorkloadTable(workloads) {
+  const headings = ['workload', 'fewest pods', 'none for', 'all back after', 'why pods are missing in the end']
+  const head = site.element('thead', '', site.element('tr', '', ...headings.map(text => site.element('th', '', text))))
+  const body = site.element('tbody', '', ...workloads.map(createWorkloadRow))
+  const wrapper = site.element('div', 'wide', site.element('table', 'own-workloads', head, body))
+  wrapper.tabIndex = 0
+  return wrapper
+}
+
+function createWorkloadRow(workload) {
+  // The scheduler's reason ends with what else it has tried.
+  const reason = workload.notRescheduled[0]?.why.split(/ no new claims| preemption:/)[0] ?? ''
+  return site.element('tr', '',
+    site.element('th', '', workload.name),
+    site.element('td', '', `${workload.lowest} of ${workload.wanted}`),
+    site.element('td', workload.down ? 'missed' : '', workload.down ? formatMinutesAndSeconds(workload.down) : 'never'),
+    site.element('td', '', workload.recovers ? formatMinutesAndSeconds(workload.below) : 'not in 10:00'),
+    site.element('td', '', reason))
+}
+
+for (const host of document.querySelectorAll('#own')) {
+  new OwnCluster(host)
 }

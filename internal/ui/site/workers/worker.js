@@ -1,104 +1,206 @@
 'use strict'
-// The worker runs the engine: ksim as WebAssembly, with files that are only in its memory. What both say is JSON.
 
-const files = new Map([['/', null]]), opened = new Map(), decoder = new TextDecoder()
-const say = told => postMessage(JSON.stringify(told))
-const failure = code => Object.assign(new Error(code), {code})
-const constants = {O_WRONLY: 1, O_RDWR: 2, O_CREAT: 64, O_EXCL: 128, O_TRUNC: 512, O_APPEND: 1024, O_DIRECTORY: 65536}
+// This worker runs the engine: ksim compiled to WebAssembly, with a file system that exists only in memory. Its messages
+// in both directions are JSON; see assets/engine.js.
 
-// place is where a file lies: ./a/b.yaml and a/b.yaml are /a/b.yaml.
-const place = path => `/${path}`.replace(/\/\.?(?=\/|$)/g, '') || '/'
+const OPEN_FLAGS = {O_WRONLY: 1, O_RDWR: 2, O_CREAT: 64, O_EXCL: 128, O_TRUNC: 512, O_APPEND: 1024, O_DIRECTORY: 65536}
+const LAST_STANDARD_DESCRIPTOR = 2
 
-const content = path => {
-  const at = place(path)
-  if (files.has(at)) return files.get(at)
-  if ([...files.keys()].some(name => name.startsWith(`${at}/`))) return null // a folder
-  throw failure('ENOENT')
+const files = new Map([['/', null]]) // contents by absolute path; null for a folder
+const openFiles = new Map() // {path, position, written} by file descriptor
+const decoder = new TextDecoder()
+
+function reply(message) {
+  postMessage(JSON.stringify(message))
 }
 
-const about = path => {
-  const data = content(path)
-  return {dev: 1, ino: [...files.keys()].indexOf(place(path)) + 1, mode: data ? 0o100644 : 0o040755, nlink: 1, uid: 0, gid: 0, rdev: 0,
-    size: data?.length ?? 0, blksize: 4096, blocks: 1, atimeMs: 0, mtimeMs: 0, ctimeMs: 0, isDirectory: () => !data}
+// systemError returns an error that Go recognizes by its code, such as ENOENT.
+function systemError(code) {
+  return Object.assign(new Error(code), {code})
 }
 
-// kept tells the page of a file that is complete.
-const kept = path => { if (!path.endsWith('.part')) say({file: path.replace(/^.*\//, ''), text: decoder.decode(files.get(path))}) }
+// absolutePath turns both a/b.yaml and ./a/b.yaml into /a/b.yaml.
+function absolutePath(name) {
+  const parts = name.split('/').filter(part => part !== '' && part !== '.')
+  return `/${parts.join('/')}`
+}
 
-const calls = {
+// contentOf returns the content of a file, or null for a folder. It throws if there is neither.
+function contentOf(name) {
+  const path = absolutePath(name)
+  if (files.has(path)) {
+    return files.get(path)
+  }
+  if ([...files.keys()].some(other => other.startsWith(`${path}/`))) {
+    return null
+  }
+  throw systemError('ENOENT')
+}
+
+function stat(name) {
+  const content = contentOf(name)
+  return {
+    dev: 1,
+    ino: [...files.keys()].indexOf(absolutePath(name)) + 1,
+    mode: content ? 0o100644 : 0o040755,
+    nlink: 1,
+    uid: 0,
+    gid: 0,
+    rdev: 0,
+    size: content?.length ?? 0,
+    blksize: 4096,
+    blocks: 1,
+    atimeMs: 0,
+    mtimeMs: 0,
+    ctimeMs: 0,
+    isDirectory: () => !content,
+  }
+}
+
+// reportFile sends the page a file that the engine has written, unless it is a temporary one.
+function reportFile(path) {
+  if (!path.endsWith('.part')) {
+    reply({file: {name: path.split('/').at(-1), text: decoder.decode(files.get(path))}})
+  }
+}
+
+// systemCalls has the file operations that the engine uses, with the names and arguments that they have in Node.js.
+const systemCalls = {
   open(name, flags) {
-    const path = place(name)
-    if (flags & constants.O_EXCL && files.has(path)) throw failure('EEXIST')
-    if (!(flags & constants.O_CREAT)) content(path)
-    if (flags & constants.O_TRUNC || !files.has(path)) files.set(path, new Uint8Array())
-    const fd = Math.max(2, ...opened.keys()) + 1
-    opened.set(fd, {path, at: 0, written: false})
-    return fd
+    const path = absolutePath(name)
+    if (flags & OPEN_FLAGS.O_EXCL && files.has(path)) {
+      throw systemError('EEXIST')
+    }
+    if (!(flags & OPEN_FLAGS.O_CREAT)) {
+      contentOf(path)
+    }
+    if (flags & OPEN_FLAGS.O_TRUNC || !files.has(path)) {
+      files.set(path, new Uint8Array())
+    }
+    const descriptor = Math.max(LAST_STANDARD_DESCRIPTOR, ...openFiles.keys()) + 1
+    openFiles.set(descriptor, {path, position: 0, written: false})
+    return descriptor
   },
-  read(fd, into, offset, length, position) {
-    const file = opened.get(fd), from = position ?? file.at, part = files.get(file.path).subarray(from, from + length)
-    into.set(part, offset)
-    if (position === null) file.at += part.length
-    return part.length
+
+  read(descriptor, buffer, offset, length, position) {
+    const file = openFiles.get(descriptor)
+    const start = position ?? file.position
+    const bytes = files.get(file.path).subarray(start, start + length)
+    buffer.set(bytes, offset)
+    if (position === null) {
+      file.position += bytes.length
+    }
+    return bytes.length
   },
-  write(fd, from, offset, length) {
-    const file = opened.get(fd)
-    if (!file) return console.log(decoder.decode(from.subarray(offset, offset + length))), length
-    const old = files.get(file.path), all = new Uint8Array(Math.max(old.length, file.at + length))
-    all.set(old)
-    all.set(from.subarray(offset, offset + length), file.at)
-    files.set(file.path, all)
-    file.at += length
+
+  write(descriptor, buffer, offset, length) {
+    const bytes = buffer.subarray(offset, offset + length)
+    if (descriptor <= LAST_STANDARD_DESCRIPTOR) {
+      console.log(decoder.decode(bytes))
+      return length
+    }
+    const file = openFiles.get(descriptor)
+    const before = files.get(file.path)
+    const after = new Uint8Array(Math.max(before.length, file.position + length))
+    after.set(before)
+    after.set(bytes, file.position)
+    files.set(file.path, after)
+    file.position += length
     file.written = true
     return length
   },
-  close(fd) {
-    const {path, written} = opened.get(fd)
-    opened.delete(fd)
-    if (written) kept(path)
+
+  close(descriptor) {
+    const file = openFiles.get(descriptor)
+    openFiles.delete(descriptor)
+    if (file.written) {
+      reportFile(file.path)
+    }
   },
+
   rename(from, to) {
-    files.set(place(to), content(from))
-    files.delete(place(from))
-    kept(place(to))
+    files.set(absolutePath(to), contentOf(from))
+    files.delete(absolutePath(from))
+    reportFile(absolutePath(to))
   },
-  unlink(path) {
-    content(path)
-    files.delete(place(path))
+
+  unlink(name) {
+    contentOf(name)
+    files.delete(absolutePath(name))
   },
-  stat: about, lstat: about, fstat: fd => about(opened.get(fd).path), fsync() {},
+
+  stat,
+  lstat: stat,
+  fstat: descriptor => stat(openFiles.get(descriptor).path),
+  fsync() {},
 }
 
-// Go calls these as Node.js has them: the last argument is told the error or the result.
-globalThis.fs = new Proxy({constants, writeSync: (fd, data) => calls.write(fd, data, 0, data.length)}, {
-  get: (own, name) => own[name] ?? ((...given) => {
-    const back = given.pop()
-    let result
-    try {
-      if (!calls[name]) throw failure('ENOSYS')
-      result = calls[name](...given)
-    } catch (error) {
-      return back(error)
-    }
-    back(null, result)
-  }),
-})
-globalThis.process = {pid: 1, ppid: 0, cwd: () => '/', umask: () => 0, getuid: () => 0, getgid: () => 0, geteuid: () => 0,
-  getegid: () => 0, getgroups: () => []}
+// callWithCallback makes a system call as Go does: the last argument is a function that gets the error or the result.
+function callWithCallback(name, ...args) {
+  const callback = args.pop()
+  if (!systemCalls[name]) {
+    callback(systemError('ENOSYS'))
+    return
+  }
+  let result
+  try {
+    result = systemCalls[name](...args)
+  } catch (error) {
+    callback(error)
+    return
+  }
+  callback(null, result)
+}
 
-const start = async () => {
+// Go expects these two objects of Node.js.
+const synchronousMembers = {
+  constants: OPEN_FLAGS,
+  writeSync: (descriptor, bytes) => systemCalls.write(descriptor, bytes, 0, bytes.length),
+}
+globalThis.fs = new Proxy(synchronousMembers, {
+  get: (members, name) => members[name] ?? callWithCallback.bind(null, name),
+})
+globalThis.process = {
+  pid: 1,
+  ppid: 0,
+  cwd: () => '/',
+  umask: () => 0,
+  getuid: () => 0,
+  getgid: () => 0,
+  geteuid: () => 0,
+  getegid: () => 0,
+  getgroups: () => [],
+}
+
+// reportProgress returns a stream that passes its data on, and tells the page how much of the total has passed.
+function reportProgress(total) {
+  let received = 0
+  return new TransformStream({
+    transform(chunk, controller) {
+      received += chunk.length
+      reply({progress: total ? Math.min(received / total, 1) : 0})
+      controller.enqueue(chunk)
+    },
+  })
+}
+
+// runEngine loads the engine and runs it. It returns only if the engine fails.
+async function runEngine() {
   importScripts('wasm_exec.js')
-  const answer = await fetch('engine.data'), size = Number(answer.headers.get('Content-Length'))
-  if (!answer.ok) throw new Error(`the engine cannot be loaded: ${answer.status}`)
-  let got = 0
-  const counted = new TransformStream({transform(part, on) {
-    got += part.length
-    say({loaded: size ? got / size : 0})
-    on.enqueue(part)
-  }})
-  const program = answer.body.pipeThrough(counted).pipeThrough(new DecompressionStream('gzip')), go = new Go()
-  const {instance} = await WebAssembly.instantiateStreaming(
-    new Response(program, {headers: {'Content-Type': 'application/wasm'}}), go.importObject)
+  const response = await fetch('engine.data')
+  if (!response.ok) {
+    throw new Error(`the server answered with status ${response.status}`)
+  }
+  const program = response.body
+    .pipeThrough(reportProgress(Number(response.headers.get('Content-Length'))))
+    .pipeThrough(new DecompressionStream('gzip'))
+  const go = new Go()
+  const module = new Response(program, {headers: {'Content-Type': 'application/wasm'}})
+  const {instance} = await WebAssembly.instantiateStreaming(module, go.importObject)
   await go.run(instance)
 }
-start().catch(error => say({wrong: error.message, over: true}))
+
+runEngine().then(
+  () => reply({crash: 'ksim has stopped. The browser may have run out of memory.'}),
+  error => reply({crash: `ksim could not be loaded: ${error.message}`}),
+)

@@ -1,0 +1,154 @@
+// Package engine is ksim as a web page uses it. It runs the prompt of ksim shell and ksim drill, or the screen of ksim
+// play, on the page's terminal emulator, and sends the page what it shows beside the terminal: the state of a drill,
+// its grade, and the scene for the stage.
+//
+// The package knows nothing of browsers. cmd/ksim-wasm compiles it to WebAssembly, and passes its requests and replies
+// as JSON. One goroutine does all the work: whichever function waits for the user also handles the requests that
+// arrive in the meantime.
+//
+// Start reading at Serve, then runSession.
+package engine
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/plan/whatif"
+	"ksim/internal/report/pages"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/dump"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/cli"
+)
+
+// engine holds what outlasts a session.
+type engine struct {
+	requests <-chan Request
+	send     func(Reply)
+	stopped  bool // the channel of requests is closed
+
+	size        Size
+	view        View         // the view that the page wants
+	nextSession *OpenRequest // the session that the page wants; nil if it is the current one
+	clusterDump *dump.Dump   // the cluster that the user supplied; nil if there is none
+
+	output  strings.Builder // what has not been sent to the terminal yet
+	midLine bool            // the last output did not end its line
+}
+
+// Serve handles requests until the channel is closed. It calls send for each reply.
+func Serve(requests <-chan Request, send func(Reply)) {
+	e := &engine{requests: requests, send: send, size: Size{Columns: 80, Rows: 24}}
+	send(Reply{Ready: true})
+	for !e.stopped {
+		if open := e.nextSession; open != nil {
+			e.nextSession = nil
+			e.reportFailure(func() error { return e.runSession(open) })
+			continue
+		}
+		e.handle(e.receive())
+	}
+}
+
+// receive sends the pending output, and waits for a request. It returns an empty one if there will be no more.
+func (e *engine) receive() Request {
+	e.flush()
+	request, open := <-e.requests
+	e.stopped = !open
+	return request
+}
+
+// sessionIsOver reports whether the page has no more use for the current session.
+func (e *engine) sessionIsOver() bool { return e.stopped || e.nextSession != nil }
+
+// handle handles a request that is not input for a session, and ignores all others.
+func (e *engine) handle(r Request) {
+	switch {
+	case r.Open != nil:
+		e.nextSession = r.Open
+	case r.Size != nil:
+		e.size = Size{Columns: max(r.Size.Columns, 1), Rows: max(r.Size.Rows, 1)}
+	case r.View != "":
+		e.view = r.View
+	case r.SceneLink != "":
+		e.reportFailure(func() error { return e.simulateMoment(r.SceneLink) })
+	case r.ClusterDump != "":
+		e.reportFailure(func() error { return e.loadCluster(r.ClusterDump) })
+	case r.FailureTarget != "" && e.clusterDump != nil:
+		e.reportFailure(func() error { return e.simulateFailure(r.FailureTarget) })
+	}
+}
+
+// reportFailure calls do, and sends the page its error or panic.
+func (e *engine) reportFailure(do func() error) {
+	if err := cli.CallRecoveringPanic(do); err != nil {
+		e.reply(Reply{Error: err.Error()})
+	}
+}
+
+// Write adds text to the terminal's output. Lines end in a line feed alone.
+func (e *engine) Write(text []byte) (int, error) {
+	if len(text) > 0 {
+		e.midLine = text[len(text)-1] != '\n' && !strings.HasSuffix(string(text), eraseScrollback)
+	}
+	return e.output.Write(text)
+}
+
+// flush sends the pending output to the terminal.
+func (e *engine) flush() {
+	if e.output.Len() > 0 {
+		e.send(Reply{Output: e.output.String()})
+		e.output.Reset()
+	}
+}
+
+// reply sends a reply after the output that precedes it.
+func (e *engine) reply(r Reply) {
+	e.flush()
+	e.send(r)
+}
+
+// simulateMoment runs a scenario up to the time in a link, and sends its scene and digest.
+func (e *engine) simulateMoment(link string) error {
+	loaded, err := (&cli.LoadOptions{}).LoadUpToTime(link)
+	if err != nil {
+		return err
+	}
+	in := loaded[0]
+	run, err := story.Simulate(in.Scenario, in.Moment.Seed, runner.Options{StopAt: in.Moment.StartAt /*SHIM*/, TraceCauses: true})
+	if err != nil {
+		return err
+	}
+	run.Sanitize()
+	e.reply(Reply{Scene: pages.NewScene(run), Digest: run.Result.Digest})
+	return nil
+}
+
+// loadCluster parses a cluster dump and lists the failures that can be simulated: zones first, then control plane
+// nodes, then workers.
+func (e *engine) loadCluster(text string) error {
+	d, err := dump.Read([]dump.File{{Name: "cluster.yaml", Data: []byte(text)}}, dump.Options{ParallelFor: cli.ParallelFor})
+	if err != nil {
+		return err
+	}
+	if err := d.CheckClusterSpec(); err != nil {
+		return err
+	}
+	const maxWorkers = 40 // A heuristic: more than a user will browse.
+	e.clusterDump = d
+	failures := slices.Concat(d.Zones(), d.ControlPlaneNodes(), d.MostCriticalWorkers(maxWorkers))
+	e.reply(Reply{Cluster: &ClusterSummary{Nodes: d.Nodes(), Pods: d.Pods, PossibleFailures: failures, UnmodeledFeatures: d.NotModelled}})
+	return nil
+}
+
+// simulateFailure sends what the user's cluster loses with one of its parts.
+func (e *engine) simulateFailure(target string) error {
+	const duration = 10 * time.Minute // as in ksim whatif
+	result, err := whatif.Simulate(e.clusterDump, whatif.Disruption{Action: "lose", Target: target}, duration, nil)
+	if err != nil {
+		return err
+	}
+	e.reply(Reply{FailureOutcome: result})
+	return nil
+}

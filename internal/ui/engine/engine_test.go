@@ -1,0 +1,267 @@
+package engine
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
+)
+
+const (
+	smallCluster = "ksim: 1\nname: small\ncluster: {topology: single, workers: 1}\n"
+	smallDrill   = smallCluster + `task: Switch worker-1 on.
+timeLimit: 20m
+steps: [{name: the plug is pulled, run: fault crash worker-1}]
+hints: [{say: It has no power.}]
+grade: [{name: worker-1 is on, points: 2, finally: 'machines["worker-1"].up'}]
+`
+)
+
+// testPage plays the part of the web page.
+type testPage struct {
+	t        *testing.T
+	requests chan Request
+	replies  chan Reply
+	output   string // what has been written since the last call of waitForOutput
+	state    State  // the latest one
+	scenes   int    // how many have arrived
+}
+
+// openPage starts an engine and opens a session. The file small.yaml has the given scenario.
+func openPage(t *testing.T, scenarioText string, open OpenRequest) *testPage {
+	t.Chdir(t.TempDir())
+	p := &testPage{t: t, requests: make(chan Request, 100), replies: make(chan Reply, 100_000)}
+	go func() {
+		defer close(p.replies)
+		Serve(p.requests, func(r Reply) { p.replies <- r })
+	}()
+	t.Cleanup(func() {
+		close(p.requests)
+		for range p.replies {
+		}
+	})
+	open.Files = map[string]string{"small.yaml": scenarioText}
+	p.requests <- Request{Open: &open}
+	p.waitFor(func(r Reply) bool { return r.State != nil })
+	return p
+}
+
+// waitFor reads replies until one fits, and returns that.
+func (p *testPage) waitFor(fits func(Reply) bool) Reply {
+	p.t.Helper()
+	timeout := time.After(time.Minute)
+	for {
+		select {
+		case r := <-p.replies:
+			require.Empty(p.t, r.Error)
+			p.output += r.Output
+			if r.State != nil {
+				p.state = *r.State
+			}
+			if r.Scene != nil {
+				p.scenes++
+			}
+			if fits(r) {
+				return r
+			}
+		case <-timeout:
+			p.t.Fatalf("the reply did not come; the terminal shows:\n%s", p.output)
+		}
+	}
+}
+
+// waitForOutput returns the output up to and including a text.
+func (p *testPage) waitForOutput(text string) string {
+	p.t.Helper()
+	if !strings.Contains(p.output, text) {
+		p.waitFor(func(Reply) bool { return strings.Contains(p.output, text) })
+	}
+	before, after, _ := strings.Cut(p.output, text)
+	p.output = after
+	return before + text
+}
+
+// press sends each argument as one piece of input: a key, or pasted text.
+func (p *testPage) press(keys ...string) {
+	for _, key := range keys {
+		p.requests <- Request{Keys: key}
+	}
+}
+
+// enter presses keys that run one command, and waits until it has ended.
+func (p *testPage) enter(keys ...string) {
+	p.t.Helper()
+	p.press(keys...)
+	p.waitFor(func(r Reply) bool { return r.State != nil })
+}
+
+// commands returns the commands in the session's link.
+func (p *testPage) commands() []string {
+	var all []string
+	for _, setting := range strings.Split(p.state.Link, "&do=")[1:] {
+		_, command, _ := strings.Cut(setting, "$ ")
+		all = append(all, command)
+	}
+	return all
+}
+
+func TestLinesCanBeEditedRecalledAndCompleted(t *testing.T) {
+	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml", History: []string{"echo earlier"}})
+	const up, left = "\x1b[A", "\x1b[D"
+	p.enter(up, keyEnter)
+	p.enter("echo ac", left, "b", keyEscape, "\ufffd", keyEnter)
+	p.enter("echo dropped", keyCtrlC, "kubec", "\t", "ver", "\t", keyEnter)
+	p.enter(keyCtrlR, "e", "c", "h", keyCtrlR, keyEnd, " again", keyEnter)
+	assert.Equal(t, []string{"echo earlier", "echo abc", "kubectl version ", "echo earlier again"}, p.commands())
+	p.waitForOutput("echo dropped^C\n")
+
+	p.press("kubectl c", "\t")
+	assert.Contains(t, p.waitForOutput("cordon"), "cluster-info")
+}
+
+func TestPastedHereDocumentKeepsItsTabs(t *testing.T) {
+	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p.enter("cat > note <<EOF\r\tkubec\tx\rEOF\r")
+	p.press("cat note | tr '\\t' _\r")
+	p.waitForOutput("_kubec_x\n")
+}
+
+func TestAWatchStreamsUntilCtrlC(t *testing.T) {
+	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p.enter("kubectl run web --image nginx\r")
+	p.press("kubectl get pods -w\r")
+	p.waitForOutput("Running")
+	p.enter("echo typed ahead\r", keyCtrlC)
+	assert.Contains(t, p.state.Link, "kubectl get pods -w&do=interrupt ")
+	p.enter("echo next\r")
+	assert.NotContains(t, p.state.Link, "typed ahead")
+}
+
+// A reload opens the link of the last state, so the link must repeat everything: input, edits and Ctrl-C.
+func TestALinkContinuesTheSameRun(t *testing.T) {
+	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml@0:30"})
+	p.enter("cat > note\r", "100% & #1\r", "\x04")
+	p.press("vi note\r")
+	edit := p.waitFor(func(r Reply) bool { return r.Edit != nil }).Edit
+	assert.Equal(t, &EditRequest{Program: "vi", Name: "note", Text: "100% & #1\n"}, edit)
+	p.requests <- Request{Edited: new(edit.Text + "edited\n")}
+	p.waitFor(func(r Reply) bool { return r.State != nil })
+	p.press("kubectl get nodes -w\r")
+	p.waitForOutput("worker-1")
+	p.enter(keyCtrlC)
+	p.enter("kubectl create configmap note --from-file note\r")
+	p.enter("wait 1m\r")
+	before := p.state
+	p.press("save first.yaml\r")
+	p.waitForOutput("saved")
+
+	p.requests <- Request{Open: &OpenRequest{Link: before.Link}}
+	p.waitFor(func(r Reply) bool { return r.State != nil })
+	assert.Equal(t, before, p.state)
+	p.press("save second.yaml\r", "kubectl get configmap note -o yaml\r")
+	p.waitForOutput("100% & #1\n    edited\n")
+	first, err := os.ReadFile("first.yaml")
+	require.NoError(t, err)
+	second, err := os.ReadFile("second.yaml")
+	require.NoError(t, err)
+	assert.Equal(t, string(first), string(second))
+}
+
+func TestAClickOnAMachineTypesTheCommandForItsPlug(t *testing.T) {
+	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p.press("half a line")
+	for range 2 {
+		p.requests <- Request{Plug: "worker-1"}
+		p.waitFor(func(r Reply) bool { return r.State != nil })
+		p.waitFor(func(r Reply) bool { return r.Scene != nil })
+	}
+	assert.Equal(t, []string{"fault crash worker-1", "fault start worker-1"}, p.commands())
+	p.enter("undo\r")
+	assert.Equal(t, []string{"fault crash worker-1"}, p.commands())
+}
+
+func TestThePlaygroundSurvivesExit(t *testing.T) {
+	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p.enter("exit\r", "\x04", "hostname\r")
+	assert.Equal(t, []string{"hostname"}, p.commands())
+}
+
+func TestTheCockpitAndThePromptShareTheSession(t *testing.T) {
+	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p.enter("fault crash worker-1\r")
+	p.requests <- Request{View: ViewCockpit}
+	p.waitForOutput("worker-1 has been off")
+	p.press("$", "kubectl get nodes -w", keyEnter)
+	p.waitForOutput("STATUS")
+	p.requests <- Request{View: ViewPrompt}
+	p.waitForOutput("interrupted: kubectl get nodes -w")
+	p.press("ssh cp-1 hostname\r")
+	p.waitForOutput("\ncp-1\n")
+}
+
+func TestADrillShowsItsSceneOnlyWithItsGrade(t *testing.T) {
+	p := openPage(t, smallDrill, OpenRequest{Link: "small.yaml", Drill: true, Student: "ann"})
+	p.enter("hint\r")
+	p.enter("fault start worker-1; sleep 60\r")
+	assert.Equal(t, []string{"It has no power."}, p.state.Drill.Hints)
+	assert.Equal(t, "19:00", p.state.Drill.TimeLeft)
+	p.requests <- Request{Command: "done"}
+	grade := p.waitFor(func(r Reply) bool { return r.Grade != nil }).Grade
+	assert.Zero(t, p.scenes)
+	assert.Equal(t, &Grade{Score: 2, Max: 2, Passed: true, Checks: []Check{{Name: "worker-1 is on", Held: true}}}, grade)
+	p.waitFor(func(r Reply) bool { return r.Ended })
+	assert.Equal(t, 1, p.scenes)
+
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(smallDrill)})
+	require.NoError(t, err)
+	saved, err := drill.ReadSession("ann.yaml", []byte(p.state.Drill.Session))
+	require.NoError(t, err)
+	result, err := drill.Replay(s, saved, drill.Options{})
+	require.NoError(t, err)
+	assert.Equal(t, grade.Score, result.Score)
+	assert.Equal(t, 1, result.Hints)
+	assert.False(t, result.Unfinished)
+
+	p.requests <- Request{Open: &OpenRequest{Link: p.state.Link, Drill: true, Student: "ann"}}
+	assert.Equal(t, grade, p.waitFor(func(r Reply) bool { return r.Grade != nil }).Grade, "after a reload")
+}
+
+func TestASealedDrillRevealsNothing(t *testing.T) {
+	source := scenario.Source{Name: "small.yaml", Data: []byte(smallDrill)}
+	s, err := scenario.Parse(source)
+	require.NoError(t, err)
+	sealed, err := drill.SealForLearners(source, s)
+	require.NoError(t, err)
+	p := openPage(t, string(sealed), OpenRequest{Link: "small.yaml", Drill: true, Student: "ann"})
+	p.press("done\r")
+	p.waitFor(func(r Reply) bool {
+		assert.Nil(t, r.Grade)
+		return r.Ended
+	})
+	assert.Zero(t, p.scenes)
+	assert.True(t, p.state.Drill.Done)
+	assert.Contains(t, p.output, "Hand in the file ann.yaml.")
+	assert.NotContains(t, p.output, "plug")
+}
+
+func TestABadLinkIsReportedAndTheEngineGoesOn(t *testing.T) {
+	requests := make(chan Request, 2)
+	requests <- Request{Open: &OpenRequest{Link: "playground?do=interrupt 5s"}}
+	requests <- Request{Open: &OpenRequest{Link: "playground?do=0:00 $ sleep 9&do=interrupt soon"}}
+	close(requests)
+	var messages []string
+	Serve(requests, func(r Reply) {
+		if r.Error != "" {
+			messages = append(messages, r.Error)
+		}
+	})
+	require.Len(t, messages, 2)
+	assert.Contains(t, messages[0], "interrupt must follow a command")
+	assert.Contains(t, messages[1], "such as interrupt 12s")
+}

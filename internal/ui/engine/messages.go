@@ -1,0 +1,114 @@
+package engine
+
+import (
+	"ksim/internal/plan/whatif"
+	"ksim/internal/report/stage"
+)
+
+// Request is a message from the page. Exactly one field is set.
+type Request struct {
+	Open    *OpenRequest `json:"open"`
+	Size    *Size        `json:"size"`
+	Keys    string       `json:"keys"`    // what the terminal emulator sends for a key, a click or pasted text
+	Command string       `json:"command"` // a command to type on the user's behalf
+	Plug    string       `json:"plug"`    // a machine whose plug to pull or put back, by typing the command for that
+	View    View         `json:"view"`    // the view to switch to
+	Edited  *string      `json:"edited"`  // the text that was last saved in the editor, which has now been closed
+
+	SceneLink     string `json:"scene"`   // a moment to simulate, for its scene and its digest
+	ClusterDump   string `json:"cluster"` // the objects of a real cluster, as printed by kubectl get -o yaml
+	FailureTarget string `json:"lose"`    // the part of that cluster whose failure to simulate, such as zone/a
+}
+
+// OpenRequest starts a session, and ends the one before it.
+type OpenRequest struct {
+	Link    string            `json:"link"`    // a scenario or a moment, such as quorum-loss@7:12?seed=3
+	Files   map[string]string `json:"files"`   // the files that the scenario needs, by name
+	History []string          `json:"history"` // the commands of earlier sessions, oldest first
+	// Drill is set by a page that shows the task of the scenario's drill. Other pages get the scenario's cluster, unless
+	// the link continues a drill.
+	Drill   bool   `json:"drill"`
+	Student string `json:"student"` // the ID of the student who does the drill
+	Exam    string `json:"exam"`    // the name of the exam that the drill belongs to
+}
+
+// Size is the size of the terminal.
+type Size struct {
+	Columns int `json:"columns"`
+	Rows    int `json:"rows"`
+}
+
+// View is what the terminal shows of a session.
+type View string
+
+// The views.
+const (
+	ViewPrompt  View = "prompt"  // the prompt of ksim shell or ksim drill
+	ViewCockpit View = "cockpit" // the screen of ksim play
+)
+
+// Reply is a message to the page. It has only the fields that it is about.
+type Reply struct {
+	Ready     bool         `json:"ready,omitempty"`  // the engine accepts requests
+	Output    string       `json:"output,omitempty"` // text and escape sequences for the terminal emulator
+	View      View         `json:"view,omitempty"`   // the view that begins
+	State     *State       `json:"state,omitempty"`
+	History   []string     `json:"history,omitempty"` // all remembered commands, oldest first
+	Edit      *EditRequest `json:"edit,omitempty"`
+	Clipboard string       `json:"clipboard,omitempty"` // text to copy
+	Grade     *Grade       `json:"grade,omitempty"`
+	Ended     bool         `json:"ended,omitempty"` // the session accepts no more commands
+	Error     string       `json:"error,omitempty"` // why a request failed
+
+	Scene  *stage.Scene `json:"scene,omitempty"`  // the run so far, or the run that was asked for
+	Digest string       `json:"digest,omitempty"` // the digest of the run that was asked for
+
+	Cluster        *ClusterSummary          `json:"cluster,omitempty"`
+	FailureOutcome *whatif.DisruptionResult `json:"case,omitempty"`
+}
+
+// State describes a session between two commands.
+type State struct {
+	Link    string      `json:"link"`    // opens the session again as it is now
+	Seconds float64     `json:"seconds"` // the virtual time
+	Drill   *DrillState `json:"drill,omitempty"`
+}
+
+// DrillState is what a learner may know about a drill in progress.
+type DrillState struct {
+	Task     string   `json:"task"` // in Markdown; it can depend on the student
+	TimeLeft string   `json:"timeLeft"`
+	Hints    []string `json:"hints"`   // those that were given
+	Session  string   `json:"session"` // what was typed, as ksim grade reads it
+	Done     bool     `json:"done"`
+}
+
+// Grade is the result of a drill.
+type Grade struct {
+	Score  int     `json:"score"`
+	Max    int     `json:"max"`
+	Passed bool    `json:"passed"`
+	Checks []Check `json:"checks"`
+}
+
+// Check is the verdict on one of the things that a drill grades.
+type Check struct {
+	Name string `json:"name"`
+	Held bool   `json:"held"`
+	Saw  string `json:"saw"` // what was observed instead; "" if the check held
+}
+
+// EditRequest asks the page to open its editor. The page answers with Request.Edited.
+type EditRequest struct {
+	Program string `json:"program"` // vi, vim or nano
+	Name    string `json:"name"`
+	Text    string `json:"text"`
+}
+
+// ClusterSummary describes the dump of a real cluster.
+type ClusterSummary struct {
+	Nodes             int      `json:"nodes"`
+	Pods              int      `json:"pods"`
+	PossibleFailures  []string `json:"losses"` // failures that can be simulated, largest first
+	UnmodeledFeatures []string `json:"notModelled"`
+}

@@ -1,0 +1,213 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"ksim/internal/live/session"
+	"ksim/internal/report/pages"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/ui/cli"
+	"ksim/internal/ui/prompt"
+)
+
+// pageSession is a session that the page shows.
+type pageSession struct {
+	*engine
+	session  *session.Session
+	streams  *cli.Streams
+	isInExam bool
+	history  []string // the commands of this session and of earlier ones, oldest first
+
+	typeahead       []string // keys that have arrived, but have not been read yet
+	pendingCommands []string // commands that the page wants typed
+
+	sentLink     string // the link of the last State that was sent
+	sceneIsStale bool   // the session has changed since the last scene was sent
+}
+
+// runSession opens a session, and shows it until it ends or the page opens another.
+func (e *engine) runSession(r *OpenRequest) error {
+	s, err := openSession(r)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	screen := &printable.Writer{Destination: e}
+	streams := &cli.Streams{Out: screen, Err: screen, InIsTerminal: true, OutIsTerminal: true, ErrIsTerminal: true,
+		Width: e.size.Columns, Getenv: func(string) string { return "" }}
+	p := &pageSession{engine: e, session: s, streams: streams, isInExam: r.Exam != "", history: r.History}
+	e.view = ViewPrompt
+	p.greet(r)
+	for !e.sessionIsOver() && !s.PromptClosed() {
+		if e.view == ViewCockpit {
+			p.runCockpit()
+		} else {
+			p.runPrompt()
+		}
+	}
+	if e.sessionIsOver() {
+		return nil
+	}
+	if s.Drill != nil {
+		p.finishDrill()
+	}
+	p.sendState()
+	p.sendScene()
+	e.reply(Reply{Ended: true})
+	return nil
+}
+
+// openSession stores the files of a request, and runs its scenario up to the moment in its link.
+func openSession(r *OpenRequest) (*session.Session, error) {
+	for _, name := range slices.Sorted(maps.Keys(r.Files)) {
+		if err := os.WriteFile(name, []byte(r.Files[name]), 0o644); err != nil {
+			return nil, err
+		}
+	}
+	link, err := session.ParseLink(r.Link)
+	if err != nil {
+		return nil, err
+	}
+	options := cli.SessionOptions{
+		Student:   r.Student,
+		Exam:      r.Exam,
+		WatchOnly: !r.Drill && !link.HasTime && len(link.Actions) == 0,
+		Record:    !r.Drill, // A drill needs only one scene, for which it is replayed.
+	}
+	return options.OpenScenarioAtTime(r.Link)
+}
+
+// greet prints what a user needs to know before the first prompt.
+func (p *pageSession) greet(r *OpenRequest) {
+	fmt.Fprint(p, clearScreen+eraseScrollback)
+	s := p.session
+	p.streams.WarnAboutOmittedObjects(s.Scenario)
+	p.streams.WarnAboutSettings(s.Scenario)
+	if s.Drill == nil {
+		p.streams.PrintNote("Time passes only while a command runs.\nType help for what to try first.")
+	} else {
+		if !r.Drill {
+			story.WriteDrillTask(p.streams.Out, s.Report(), s.Drill.Played.Task, p.streams.Style("auto"))
+		}
+		if problem := s.Drill.InitialStateProblem; problem != "" {
+			p.streams.PrintNote("warning: this drill does not start as it should: %s", problem)
+		}
+		p.streams.PrintNote("Time passes only while a command runs.\nAlso: task, status, hint, done, help.")
+	}
+	if len(s.Actions) > 0 {
+		p.streams.PrintNote("Typed so far:")
+	}
+	for _, action := range s.Actions {
+		p.streams.PrintNote("  %s %s", scenario.FormatScenarioTime(action.At), story.FirstLine(action.String()))
+	}
+}
+
+// runPrompt shows the prompt until it closes or the page wants something else.
+func (p *pageSession) runPrompt() {
+	p.reply(Reply{View: ViewPrompt})
+	s := p.session
+	// A link or the cockpit can leave a command running, for which the prompt would wait forever.
+	if s.IsCommandRunning() {
+		p.streams.PrintNote("interrupted: %s", story.FirstLine(s.Interrupt()))
+	}
+	s.TakeOutput() // The prompt would print the output of earlier commands after the next one.
+	(&prompt.Prompt{Streams: p.streams, Session: s}).RunOn(p)
+	s.Terminal = nil
+	if s.Drill == nil && s.Shell().Closed() {
+		s.Undo()
+		p.streams.PrintNote("This is the outermost shell, so it stays open.")
+	}
+}
+
+// finishDrill saves what was typed, and grades the drill unless it is sealed.
+func (p *pageSession) finishDrill() {
+	s := p.session
+	p.sendState() // The work is safe even if the page is closed during the examination.
+	s.SaveDrill()
+	if s.Scenario.IsHiddenFromLearner() {
+		p.streams.PrintNote("%s", s.SubmissionInstructions())
+		return
+	}
+	s.FinishDrill()
+	s.PrintDrillResult(p.streams.Out, p.streams.Style("auto"))
+	result := s.Drill.Result
+	grade := &Grade{Score: result.Score, Max: result.Max, Passed: result.Passed}
+	for _, criterion := range slices.Concat(result.Grade, result.Harm) {
+		grade.Checks = append(grade.Checks, Check{Name: criterion.Name, Held: criterion.Held, Saw: criterion.Saw})
+	}
+	p.reply(Reply{Grade: grade})
+	p.sceneIsStale = true
+}
+
+// sendState sends the state of the session if it has changed.
+func (p *pageSession) sendState() { p.sendStateWithLink(p.session.ShareLink(p.session.Now())) }
+
+func (p *pageSession) sendStateWithLink(link string) {
+	if link == p.sentLink {
+		return
+	}
+	s := p.session
+	state := &State{Link: link, Seconds: s.Now().Seconds()}
+	if d := s.Drill; d != nil {
+		used := s.Now()
+		if d.Ended {
+			used = d.Done
+		}
+		state.Drill = &DrillState{
+			Task:     d.Played.Task,
+			TimeLeft: scenario.FormatScenarioTime(max(d.Played.TimeLimit()-used.Truncate(time.Second), 0)),
+			Hints:    d.Played.GivenHints(),
+			Session:  string(s.Save()),
+			Done:     s.PromptClosed(),
+		}
+	}
+	p.sentLink = link
+	p.sceneIsStale = true
+	p.reply(Reply{State: state})
+}
+
+// sendScene sends the scene of the run so far, if the page lacks it and may see it.
+func (p *pageSession) sendScene() {
+	if !p.sceneIsStale || p.isInExam || p.session.Drill.HidesRootCauses() {
+		return
+	}
+	p.sceneIsStale = false
+	p.flush() // The user need not wait for the scene to see the prompt.
+	p.reply(Reply{Scene: pages.NewScene(p.session.RecordedReport())})
+}
+
+// accept handles a request that arrives while the prompt is shown. It queues input for whoever reads next.
+func (p *pageSession) accept(r Request) {
+	switch {
+	case r.Keys != "":
+		p.typeahead = append(p.typeahead, splitKeys(r.Keys)...)
+	case r.Command != "":
+		p.pendingCommands = append(p.pendingCommands, r.Command)
+	case r.Plug != "":
+		p.pendingCommands = append(p.pendingCommands, p.session.PlugCommand(r.Plug))
+	default:
+		p.handle(r)
+		p.streams.Width = p.size.Columns
+	}
+}
+
+// Edit implements prompt.Terminal.
+func (p *pageSession) Edit(program, name, text string) (string, error) {
+	p.reply(Reply{Edit: &EditRequest{Program: cmp.Or(program, "vi"), Name: name, Text: text}})
+	for !p.sessionIsOver() {
+		request := p.receive()
+		if request.Edited != nil {
+			return *request.Edited, nil
+		}
+		p.accept(request)
+	}
+	return "", errors.New("the editor was not closed")
+}
