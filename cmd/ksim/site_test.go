@@ -144,7 +144,7 @@ func checkLessonQuizInBrowser(t *testing.T, file string) {
 		assert.Contains(t, page.Text("main"), want)
 	}
 	clickNextUntil(".lesson-summary")
-	assert.Contains(t, page.Text("main"), "You predicted 0 of 1 right")
+	assert.Contains(t, page.Text("main"), "You got 0 of 1 right")
 }
 
 // assertLessonsAreLight checks that each lesson takes at most 200 kB when a web server compresses it: its page, the font,

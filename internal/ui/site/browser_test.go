@@ -128,8 +128,12 @@ func finishLesson(t *testing.T, page *browsertest.Page, e *scenarioEntry) {
 		page.WaitForText(section+" .lesson-panel", changed.Setting)
 		assert.NotContains(t, strings.Join(page.Requests(), " "), changed.Scene, "it is loaded on demand")
 		page.Type(browsertest.Enter)
-		page.WaitForText(section+" .lesson-next", "What to remember")
+		page.WaitForText(section+" .lesson-position", "Step 1 of")
 		assert.Contains(t, spokenText(page), withoutSpace(changed.Differences[0]))
+		for _, step := range changed.Steps[1:] {
+			page.Type(browsertest.Enter)
+			assert.Contains(t, withoutSpace(page.Text(section+" .lesson-variation [aria-current]")), withoutSpace(step.Sentence))
+		}
 	}
 	assert.NotContains(t, page.Text(section), "Everything that happened")
 	page.Type(browsertest.Enter)
@@ -167,7 +171,7 @@ func TestALessonWorksFromADiskOnAPhone(t *testing.T) {
 	w, _ := serveSmallSite(t)
 	folder := t.TempDir()
 	require.NoError(t, writeSite(folder, w.files))
-	e := findEntry(entriesOf(w.library), "node-failure")
+	e := w.course[1].Lessons[0]
 	require.NotNil(t, e.Guided.Variation)
 	address := browsertest.FileURL(filepath.Join(folder, "course", e.Name, "index.html"))
 	page := browsertest.Open(t, address, browsertest.Options{Width: 400, Dark: true})

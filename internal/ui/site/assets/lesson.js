@@ -139,6 +139,9 @@
       if (this.run === this.original && this.original.current < this.original.last) {
         return {label: this.original.current < 0 ? 'Start' : 'Next step', perform: () => this.approach(this.original.current + 1)}
       }
+      if (this.run === this.variation && this.variation.current < this.variation.last) {
+        return {label: 'Next step', perform: () => this.play(this.variation.current + 1, this.variation.last)}
+      }
       if (this.run === this.original && this.variation) {
         return {label: 'Change one setting', perform: () => this.offerVariation()}
       }
@@ -150,7 +153,9 @@
     }
 
     goBack() {
-      if (this.run === this.variation) {
+      if (this.run === this.variation && this.variation.current > 0) {
+        this.play(this.variation.current - 1)
+      } else if (this.run === this.variation) {
         this.run = this.original
         this.play(this.original.last)
       } else {
@@ -223,7 +228,7 @@
 
     recordScore() {
       const right = this.questions.filter(question => question.isRight).length
-      this.part('score').textContent = `You predicted ${right} of ${this.questions.length} right`
+      this.part('score').textContent = `You got ${right} of ${this.questions.length} right`
       site.recordLessonScore(this.section.dataset.name, right, this.questions.length)
     }
 
@@ -267,6 +272,14 @@
       this.scrollToDecidingLine()
       this.renderPredictions()
       this.renderControls()
+      this.scrollPanelTo(asking?.form ?? currentItem)
+    }
+
+    // scrollPanelTo scrolls the text beside the stage just far enough to show an element, without scrolling the page.
+    scrollPanelTo(element) {
+      const panel = this.part('panel')
+      const margin = 8
+      panel.scrollTop = element ? Math.min(element.offsetTop, element.offsetTop + element.offsetHeight + margin - panel.clientHeight) : 0
     }
 
     scrollToDecidingLine() {
