@@ -17,8 +17,8 @@ lesson: |
   In real life, keep etcd members close together, within a few milliseconds of each other, and give clients the
   endpoints of all members.
 duration: 1m30s
-params: {latency: 300ms}
-try: [latency=1s]
+params: {cutFrom: etcd-1}
+try: [cutFrom=etcd-2]
 
 cluster:
   kubernetes: v1.36
@@ -53,7 +53,7 @@ steps:
     run: etcdctl --endpoints https://etcd-2:2379 get "" --prefix --keys-only | grep -v registry
   - name: the link between etcd-3 and the leader becomes slow
     at: 40s
-    run: fault slow-link etcd-1 etcd-3 ${latency}
+    run: fault slow-link etcd-1 etcd-3 300ms
   - name: a write through etcd-2 is fast
     at: 45s
     run: time etcdctl --endpoints https://etcd-2:2379 put colour blue
@@ -64,7 +64,7 @@ steps:
     output: ^real\s+0m0\.[6-9]
   - name: etcd-3 can reach etcd-2, but not the leader
     at: 1m
-    run: fault partition etcd-3 etcd-1
+    run: fault partition etcd-3 ${cutFrom}
   - name: a write through etcd-3 fails
     at: 1m2s
     run: etcdctl --endpoints https://etcd-3:2379 put colour yellow

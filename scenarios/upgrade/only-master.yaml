@@ -17,7 +17,7 @@ lesson: |
   kubelet.
 
   In real life: drain the node before you upgrade its kubelet, and announce a deployment freeze.
-try: [controlPlanes=3]
+try: [etcd=3]
 
 cluster:
   kubernetes: v1.35

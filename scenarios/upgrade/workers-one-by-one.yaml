@@ -18,8 +18,8 @@ lesson: |
   spreads them again.
 
   In real life: a PodDisruptionBudget makes the drain wait until enough pods are ready.
-params: {preStop: 5}
-try: [preStop=0]
+params: {replicas: 3}
+try: [replicas=1]
 
 cluster:
   kubernetes: v1.35
@@ -35,21 +35,21 @@ manifests:
     metadata:
       name: web
     spec:
-      replicas: 3
+      replicas: ${replicas}
       selector:
         matchLabels: {app: web}
       template:
         metadata:
           labels: {app: web}
+          annotations:  # it needs 10 s to start
+            container.ksim.dev/web: starts=10s
         spec:
           containers:
             - name: web
               image: nginx:1.28
               ports: [{containerPort: 80}]
               lifecycle:       # serve on until every kube-proxy knows that the pod is going
-                preStop:
-                  sleep:
-                    seconds: ${preStop}
+                preStop: {sleep: {seconds: 5}}
   - |
     apiVersion: v1
     kind: Service

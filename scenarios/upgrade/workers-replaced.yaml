@@ -16,8 +16,8 @@ lesson: |
   Remember to delete the Node object. If you only switch the machine off, the node stays in the list as NotReady.
 
   In real life: the data on the old machine's disk is lost with it. Move local volumes first.
-params: {preStop: 5}
-try: [preStop=0]
+params: {prepare: drain --ignore-daemonsets}
+try: [prepare=cordon]
 
 cluster:
   kubernetes: v1.35
@@ -45,9 +45,7 @@ manifests:
               image: nginx:1.28
               ports: [{containerPort: 80}]
               lifecycle:       # serve on until every kube-proxy knows that the pod is going
-                preStop:
-                  sleep:
-                    seconds: ${preStop}
+                preStop: {sleep: {seconds: 5}}
   - |
     apiVersion: v1
     kind: Service
@@ -83,7 +81,7 @@ steps:
       ssh worker-2 "apt-get install -y kubeadm=1.36.0-1.1 kubelet=1.36.0-1.1; $JOIN" > /dev/null
   - name: the old worker is drained
     after: 20s
-    run: kubectl drain worker-1 --ignore-daemonsets
+    run: kubectl ${prepare} worker-1
   - name: the old worker is removed
     after: 5s
     run: |
