@@ -26,7 +26,8 @@ them together to a cluster with two workers and reports whether their pods come
 up.
 
 With -o film, ksim prints what the web page of a run shows, as JSON: machines,
-pods, leaders, waits, requests and the story, each with its times in seconds.
+pods (what runs, and what the API reports), leaders, connections, messages,
+timers and the story, each with its times in seconds. See docs/film.md.
 
 With --experiment, ksim writes the scenario's steps for a real cluster instead,
 with the timeline that it expects there (see ksim verify --help). The tolerances

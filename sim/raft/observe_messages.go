@@ -72,8 +72,11 @@ const (
 	HeartbeatIntervalSetting = "heartbeat-interval"
 )
 
-// IsHeartbeat reports whether m is a periodic heartbeat, rather than one that confirms the leader for a linearizable read.
-func IsHeartbeat(m *pb.Message) bool { return m.GetType() == pb.MsgHeartbeat && len(m.Context) == 0 }
+// IsPeriodicHeartbeat reports whether a message that the member is sending is the heartbeat of a tick. Other heartbeats confirm
+// the leader for linearizable reads. They have a context, but so has a periodic one while a read is waiting.
+func (s *Server) IsPeriodicHeartbeat(m *pb.Message) bool {
+	return m.GetType() == pb.MsgHeartbeat && (len(m.Context) == 0 || s.lastTickAt == s.kernel.Now())
+}
 
 // reportTimers reports the leader's heartbeat timer, or the election timer of another voting member. Raft counts time in
 // ticks, so a message from the leader moves the election deadline only once per tick. heartbeat says that a heartbeat has

@@ -134,7 +134,7 @@ func (s *Server) step(m *pb.Message) {
 	_ = s.raftNode.Step(m) // as in etcd, messages that raft rejects, such as those from unknown peers, are dropped
 	s.processPendingReadys()
 	if s.process.Observed() {
-		s.reportTimers(IsHeartbeat(m))
+		s.reportTimers(m.GetType() == pb.MsgHeartbeat)
 	}
 }
 

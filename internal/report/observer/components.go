@@ -60,6 +60,7 @@ func (s *clusterState) component(m *machine, name string) *component {
 	m.components = append(m.components, c)
 	if isEtcd(name) {
 		s.members = append(s.members, c)
+		c.raft = []change[film.RaftState]{{value: film.RaftState{Outside: true}}} // until it is first sampled
 	}
 	return c
 }
@@ -144,10 +145,7 @@ func (s *clusterState) stateOf(c *component) film.ComponentState {
 // so the members are read after every event.
 func (s *clusterState) sampleRaft(now sim.Time) (changes int) {
 	for _, c := range s.members {
-		var last film.RaftState
-		if n := len(c.raft); n > 0 {
-			last = c.raft[n-1].value
-		}
+		last := c.raft[len(c.raft)-1].value
 		state := s.raftStateOf(c, last)
 		if state == last {
 			continue
@@ -215,7 +213,7 @@ func keptRaftStates(all []change[film.RaftState], kept windows) []change[film.Ra
 func (o *Observer) recordedComponent(c *component, keptRaft windows) film.Component {
 	recorded := film.Component{Name: c.name, States: cloneSeries(c.states)}
 	for _, state := range keptRaftStates(c.raft, keptRaft) {
-		setValue(&recorded.Raft, o.seconds(state.at), state.value)
+		setValue(&recorded.Raft, o.seconds(max(state.at, o.start)), state.value)
 	}
 	return recorded
 }

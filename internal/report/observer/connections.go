@@ -1,6 +1,7 @@
 package observer
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -138,6 +139,8 @@ func (o *Observer) endpointOf(p *hardware.Process) film.Endpoint {
 		name = o.state.etcdComponentName(p)
 	case o.state.podsByIP[p.PodIP] != "":
 		name = o.state.podsByIP[p.PodIP]
+	default:
+		name = cmp.Or(o.state.podThatStarted(p), name)
 	}
 	return film.NewEndpoint(shownName(p.Machine()), sanitized(name))
 }

@@ -141,10 +141,6 @@ func (o *Observer) describeHTTPResponse(m, request *message, payload any, err er
 	default:
 		m.Label = "OK"
 	}
-	if m.Kind == film.UserResponse && status < http.StatusInternalServerError && err == nil {
-		m.Failed = false // the pod has answered, which is all that a probe asks for
-		m.Label = "OK"
-	}
 	if response, isAPIResponse := payload.(*api.Response); isAPIResponse && !m.Failed && m.Kind == film.APIResponse {
 		o.describeAPISuccess(m, request, response)
 	}

@@ -16,7 +16,7 @@ func (o *Observer) describeEtcdMessage(m *message, sent *hardware.Message, end *
 	switch {
 	case wire.Raft != nil:
 		_, member, _ := sent.From.Owner()
-		o.describeRaftMessage(m, wire.Raft, o.process(member))
+		o.describeRaftMessage(m, wire.Raft, member)
 		if sent.SkippedArrival != 0 {
 			describeRedundantAck(m)
 		}
@@ -155,6 +155,7 @@ func labelOfEtcdCall(request any) string {
 
 func describeEtcdResponse(m *message, response any, err error) {
 	m.Kind = film.EtcdResponse
+	m.carry(m.write)
 	txn, isTxn := response.(*raft.TxnResponse)
 	switch {
 	case err != nil:

@@ -7,6 +7,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"ksim/internal/report/film"
+	"ksim/sim/hardware"
 	"ksim/sim/raft"
 )
 
@@ -16,14 +17,17 @@ type raftRequestKey struct {
 	kind film.MessageKind
 }
 
-// describeRaftMessage describes a message that the member sender sends to another.
-func (o *Observer) describeRaftMessage(m *message, r *pb.Message, sender *processState) {
+// describeRaftMessage describes a message that a member sends to another.
+func (o *Observer) describeRaftMessage(m *message, r *pb.Message, member *hardware.Process) {
+	sender := o.process(member)
 	m.Lens = film.LensRaft
 	m.Term = r.GetTerm()
 	m.Failed = r.GetReject()
 	switch r.GetType() {
-	case pb.MsgHeartbeat, pb.MsgHeartbeatResp:
-		o.describeHeartbeat(m, r, sender)
+	case pb.MsgHeartbeat:
+		o.describeHeartbeat(m, r, member)
+	case pb.MsgHeartbeatResp:
+		describeHeartbeatResponse(m, r, sender)
 	case pb.MsgProp:
 		m.Kind = film.RaftProposal
 		m.Label = "forward the write"
@@ -106,20 +110,33 @@ func (p *processState) answerRaftRequests(m *message, key raftRequestKey, covers
 
 func anyRequest(*message) bool { return true }
 
-func (o *Observer) describeHeartbeat(m *message, r *pb.Message, sender *processState) {
-	switch {
-	case raft.IsHeartbeat(r):
-		o.beginRaftExchange(m, r, film.RaftHeartbeat)
-		m.Label = "heartbeat"
-	case r.GetType() == pb.MsgHeartbeat:
+func (o *Observer) describeHeartbeat(m *message, r *pb.Message, member *hardware.Process) {
+	if server, isRunning := member.ObservableState().(*raft.Server); isRunning && !server.IsPeriodicHeartbeat(r) {
 		describeReadMessage(m, "am I still the leader?")
-	case len(r.Context) > 0:
-		describeReadMessage(m, "yes")
-	default:
-		m.Kind = film.RaftHeartbeatResponse
-		m.Label = "OK"
-		sender.answerRaftRequests(m, raftRequestKey{r.GetTo(), film.RaftHeartbeat}, anyRequest)
+	} else {
+		m.Kind = film.RaftHeartbeat
+		m.Label = "heartbeat"
 	}
+	m.raftRequest = raftRequestKey{r.GetFrom(), film.RaftHeartbeat}
+	o.beginExchange(m)
+}
+
+// describeHeartbeatResponse describes the answer to the oldest heartbeat that has none. A member answers each, in order.
+func describeHeartbeatResponse(m *message, r *pb.Message, sender *processState) {
+	m.Kind = film.RaftHeartbeatResponse
+	m.Label = "OK"
+	key := raftRequestKey{r.GetTo(), film.RaftHeartbeat}
+	waiting := sender.unansweredRaft[key]
+	// A heartbeat of an earlier term may have been ignored.
+	i := slices.IndexFunc(waiting, func(request *message) bool { return request.Term == m.Term })
+	if i < 0 {
+		return
+	}
+	m.answer(waiting[i])
+	if waiting[i].Kind != film.RaftHeartbeat {
+		describeReadMessage(m, "yes")
+	}
+	sender.unansweredRaft[key] = slices.Delete(waiting, 0, i+1)
 }
 
 func (o *Observer) describeAppend(m *message, r *pb.Message) {

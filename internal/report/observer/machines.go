@@ -71,7 +71,6 @@ func (m *machine) power() film.Power {
 func (s *clusterState) inspectChangedMachines() {
 	cutsChanged := false
 	for _, m := range s.changed {
-		m.isChanged = false
 		actual := s.world.InspectMachine(m.Name)
 		setValue(&m.Power, s.now, m.power())
 		setValueFunc(&m.VirtualIPs, s.now, actual.Addresses, slices.Equal)
@@ -85,6 +84,7 @@ func (s *clusterState) inspectChangedMachines() {
 		s.findComponents(m)
 		s.recordComponents(m)
 		s.recordContainers(m)
+		m.isChanged = false // only now, because finding an etcd member marks its machine again
 	}
 	s.changed = s.changed[:0]
 	if cutsChanged {

@@ -121,6 +121,7 @@ func (m *message) answer(request *message) {
 	m.Lens = request.Lens
 	m.Verb = request.Verb
 	m.Object = request.Object
+	m.Service = request.Service
 	m.write = request.write
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"ksim/internal/report/film"
 	"ksim/internal/report/printable"
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 	"ksim/sim/cluster/spec"
@@ -44,6 +45,7 @@ type Observer struct {
 	objects       *objectNames
 	lockHolders   map[string]string     // by object: the holder that the last response named
 	userRequests  map[string][]*message // by probe: the requests whose outcome is not known yet
+	services      map[string]string     // by probe: the name of the Service that it asks
 
 	timers      []*timer // in the order in which they were first set
 	timersByKey map[timerKey]*timer
@@ -98,6 +100,7 @@ func newObserver(cluster shell.Cluster) *Observer {
 		objects:      newObjectNames(),
 		lockHolders:  map[string]string{},
 		userRequests: map[string][]*message{},
+		services:     map[string]string{},
 		timersByKey:  map[timerKey]*timer{},
 	}
 }
@@ -109,6 +112,11 @@ func (o *Observer) Start(run *runner.ScenarioRun, wording Wording) {
 	o.moments = []sim.Time{o.start}
 	o.kernel.Observe(o.noteSignificantEvent)
 	run.AfterProbeRequest = o.recordProbeOutcome
+	for _, probe := range run.Scenario.Traffic {
+		if service, err := scenario.ParseServiceRef(probe.Service); probe.Service != "" && err == nil {
+			o.services[probe.Name] = sanitized(service.Name)
+		}
+	}
 	o.forgetClosedConnections()
 	o.state.start(wording)
 	o.Sample(o.start)

@@ -11,6 +11,7 @@ import (
 	"ksim/internal/report/film"
 	"ksim/sim/api"
 	"ksim/sim/api/table"
+	"ksim/sim/hardware"
 	"ksim/sim/node/containerd"
 )
 
@@ -97,6 +98,21 @@ func (s *clusterState) recordContainers(m *machine) {
 		p.setRun(m.Name, runs[p], s.now)
 	}
 	m.runningPods = running
+}
+
+// podThatStarted returns the name in the trace of the pod whose program a process simulates, as for CoreDNS. It returns "" for
+// a component, and for a process that belongs to no pod.
+func (s *clusterState) podThatStarted(p *hardware.Process) string {
+	m := s.machinesByName[p.Machine().Name]
+	if m == nil || m.runtime == nil || s.isComponent(m, p.Name) {
+		return ""
+	}
+	for _, c := range m.runtime.AllContainers() {
+		if c.StartedSimTime == p.Started() && c.ProgramName() == p.Name {
+			return api.TraceNameForResource(api.Pods, c.Namespace, c.Pod)
+		}
+	}
+	return ""
 }
 
 // setRun records what a machine runs of the pod. If several machines run it, the one that started it last is recorded.

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"ksim/internal/report/film"
 	"ksim/sim"
 	"ksim/sim/api"
@@ -30,7 +32,7 @@ func topicOf(payload any) (t topic, isPeriodic bool) {
 		return t, r.Verb == api.Get && (r.Resource == nil || t.object.isLock())
 	}
 	if m := raft.Unwrap(payload).Raft; m != nil {
-		return topic{member: m.GetTo()}, raft.IsHeartbeat(m)
+		return topic{member: m.GetTo()}, m.GetType() == pb.MsgHeartbeat
 	}
 	return topic{}, false
 }
@@ -45,7 +47,7 @@ type periodicRequest struct {
 func (o *Observer) rememberIfPeriodic(m *message, sent *hardware.Message) {
 	t, isPeriodic := topicOf(sent.Payload)
 	_, process, _ := sent.From.Owner()
-	if !isPeriodic || m.connection.probe != "" {
+	if !isPeriodic || m.Kind == film.UserRequest || m.Kind == film.RaftOther {
 		return
 	}
 	p := o.process(process)

@@ -16,6 +16,7 @@ func (o *Observer) markUserRequest(m *message, probe string) {
 	m.Kind = film.UserRequest
 	m.Lens = film.LensTraffic
 	m.Object = probe
+	m.Service = o.services[probe]
 	o.userRequests[probe] = append(o.userRequests[probe], m)
 }
 
@@ -40,8 +41,16 @@ func (o *Observer) recordProbeOutcome(outcome runner.ProbeOutcome) {
 	o.userRequests[outcome.Probe] = slices.DeleteFunc(o.userRequests[outcome.Probe], func(m *message) bool {
 		return m == request || outcome.Sent.Sub(m.sent) > maxOutcomeDelay
 	})
-	if outcome.Failure != "" {
-		request.Failed = true
-		request.Failure = outcome.Failure
+	if request == nil {
+		return
+	}
+	request.Failed = outcome.Failure != ""
+	request.Failure = outcome.Failure
+	// The probe decides what counts as an answer. A pod's 404 does, for example, and a page of the wrong application does not.
+	if response := request.response; response != nil && response.arrived == o.kernel.Now() {
+		response.Failed = request.Failed
+		if !response.Failed {
+			response.Label = "OK"
+		}
 	}
 }

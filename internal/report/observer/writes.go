@@ -87,6 +87,9 @@ func (x *writeIndex) findEvent(w *write, trace *sim.Trace) {
 	if w == nil || !w.succeeded || w.event != 0 {
 		return
 	}
+	if creator, _ := x.byRevision.get(w.revision); creator != w { // it changed nothing, like the deletion of a missing key
+		return
+	}
 	if id := trace.EventOfRevision(w.revision); id != 0 && trace.TimeOf(id) >= w.sent {
 		w.event = id
 		x.byEvent.put(id, w)

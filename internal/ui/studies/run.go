@@ -97,7 +97,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	began := time.Now()
 	// Omit traces unless they are needed: text output does not use them, and hundreds in one document are not useful.
 	quiet := o.Output == "text" || o.Runs > 1 && o.Output != "jsonl" && !o.Verbose
-	runs, failed := work.RunAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet})
+	runs, failed := work.RunAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet, Record: o.needsRecording() && o.Runs == 1})
 	wall := time.Since(began)
 	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed
 	for i, in := range loaded {
@@ -110,6 +110,11 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		}
 		if len(group) == o.Runs {
 			failed = errors.Join(failed, compareWithBaseline(work, in, group))
+		}
+		if o.needsRecording() && o.Runs > 1 {
+			if err := recordRepresentativeRun(work, in, group); err != nil {
+				return cli.InternalError(err)
+			}
 		}
 		groups = append(groups, group)
 	}
@@ -130,6 +135,22 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return o.CheckNotices(story.NoticesOf(slices.Concat(groups...)))
+}
+
+// needsRecording reports whether the output shows the messages and timers of a run.
+func (o *RunOptions) needsRecording() bool { return o.Output == "film" }
+
+// recordRepresentativeRun repeats the one of several runs that will be shown, to record it. Recordings of all of them would
+// take too much memory.
+func recordRepresentativeRun(work *cli.Executor, in cli.ScenarioInput, group []*story.RunRecord) error {
+	shown := representativeRuns([][]*story.RunRecord{group})[0]
+	in.Moment.Seed = shown.Seed
+	again, err := work.RunAll([]cli.ScenarioInput{in}, runner.Options{OmitEvents: true, Record: true})
+	if err != nil {
+		return err
+	}
+	shown.Recording = again[0].Recording
+	return nil
 }
 
 // compareWithBaseline attaches a comparison with the unchanged scenario to the runs of a scenario with changed
@@ -180,9 +201,9 @@ func (o *RunOptions) writeFiles(groups [][]*story.RunRecord) error {
 // printReport prints the report. Each group has the runs of one scenario.
 func (o *RunOptions) printReport(s *cli.Streams, groups [][]*story.RunRecord, wall time.Duration) error {
 	if o.Output == "film" {
-		var films []*pages.Playback
+		var films []*pages.FilmDocument
 		for _, run := range representativeRuns(groups) {
-			films = append(films, pages.NewPlayback(run).AddTimelineText(run))
+			films = append(films, pages.NewFilmDocument(run))
 		}
 		return cli.WriteDocuments(s.Out, "json", films)
 	}

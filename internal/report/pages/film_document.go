@@ -1,0 +1,128 @@
+package pages
+
+import (
+	"math"
+	"slices"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/sim"
+)
+
+// FilmDocument is what "ksim run -o film" prints: the playback data of a run, and what its recording adds. docs/film.md
+// describes the format.
+type FilmDocument struct {
+	*Playback
+	Pods        []filmPod         `json:"pods"` // in place of the playback's
+	Cuts        []film.Cut        `json:"cuts"`
+	Connections []film.Connection `json:"connections"`
+	Messages    []film.Message    `json:"messages"`
+	Timers      []film.Timer      `json:"timers"`
+	Omissions   []film.Omission   `json:"omissions"`
+}
+
+// filmPod adds to a pod's playback data what really runs, and what the API reports in the same form.
+type filmPod struct {
+	playbackPod
+	Namespace string                   `json:"namespace"`
+	Runs      film.Series[film.PodRun] `json:"runs"`
+	API       film.Series[film.PodAPI] `json:"api"`
+}
+
+// NewFilmDocument returns the film of a run, which must have a recording.
+func NewFilmDocument(run *story.RunRecord) *FilmDocument {
+	r := run.Recording
+	d := &FilmDocument{
+		Playback:    NewPlayback(run).AddTimelineText(run),
+		Pods:        []filmPod{},
+		Cuts:        orEmpty(r.Cuts),
+		Connections: orEmpty(r.Connections),
+		Messages:    orEmpty(r.Messages),
+		Timers:      orEmpty(r.Timers),
+		Omissions:   orEmpty(r.Omissions),
+	}
+	d.addPods(run)
+	return d
+}
+
+// orEmpty returns a list that is an array in JSON even if it has no elements.
+func orEmpty[List ~[]T, T any](list List) List {
+	if list == nil {
+		return List{}
+	}
+	return list
+}
+
+// addPods adds the pods that the API has listed, in the playback's order, and then those that only ran.
+func (d *FilmDocument) addPods(run *story.RunRecord) {
+	recorded := run.Recording.Pods
+	indexesByName := map[string][]int{}
+	for i, p := range recorded {
+		name := "pod/" + p.Namespace + "/" + p.Name
+		indexesByName[name] = append(indexesByName[name], i)
+	}
+	isAdded := make([]bool, len(recorded))
+	for i, listed := range d.Playback.Pods {
+		lifecycle := run.Pods[i]
+		created := secondsSinceStart(run, lifecycle.CreatedAt)
+		candidates := indexesByName[lifecycle.Name]
+		j := slices.IndexFunc(candidates, func(k int) bool { return recorded[k].API.At(created).Status != "" })
+		if j < 0 {
+			d.Pods = append(d.Pods, componentPod(run, listed, lifecycle))
+			continue
+		}
+		p := recorded[candidates[j]]
+		isAdded[candidates[j]] = true
+		d.Pods = append(d.Pods, filmPod{playbackPod: listed, Namespace: p.Namespace, Runs: p.Runs, API: p.API})
+	}
+	for i, p := range recorded {
+		if isAdded[i] || len(p.Runs) == 0 {
+			continue
+		}
+		unlisted := playbackPod{Name: p.Name, Workload: p.Workload, InKubeSystem: p.Namespace == "kube-system",
+			Node: p.Runs[0].Value.Machine, ScheduledAt: p.Runs[0].T, StatusChanges: []podStatusChange{}}
+		d.Pods = append(d.Pods, filmPod{playbackPod: unlisted, Namespace: p.Namespace, Runs: p.Runs, API: p.API})
+	}
+}
+
+// secondsSinceStart converts a time of the trace to that of a recording.
+func secondsSinceStart(run *story.RunRecord, t sim.Time) float64 {
+	return math.Round(float64(t.Sub(run.Start))/1e3) / 1e6
+}
+
+// componentPod returns the static pod of a component. A recording has the component in its place.
+func componentPod(run *story.RunRecord, listed playbackPod, lifecycle *story.PodLifecycle) filmPod {
+	p := filmPod{playbackPod: listed, Namespace: "kube-system", Runs: film.Series[film.PodRun]{}, API: film.Series[film.PodAPI]{}}
+	for _, change := range lifecycle.StatusChanges {
+		status := film.PodAPI{Status: change.Status, Node: listed.Node, Ready: change.Ready}
+		p.API = append(p.API, film.Sample[film.PodAPI]{T: secondsSinceStart(run, change.Time), Value: status})
+	}
+	if !lifecycle.Exists() {
+		p.API = append(p.API, film.Sample[film.PodAPI]{T: secondsSinceStart(run, lifecycle.RemovedAt)})
+	}
+	wasRunning := false
+	for _, state := range statesOfStaticPod(run.Recording, listed) {
+		if state.Value.Running == wasRunning {
+			continue
+		}
+		wasRunning = state.Value.Running
+		sample := film.Sample[film.PodRun]{T: state.T}
+		if wasRunning {
+			sample.Value = film.PodRun{Machine: listed.Node, Containers: 1}
+		}
+		p.Runs = append(p.Runs, sample)
+	}
+	return p
+}
+
+// statesOfStaticPod returns the states of the component that a static pod runs.
+func statesOfStaticPod(r *film.Recording, pod playbackPod) film.Series[film.ComponentState] {
+	for _, m := range r.Machines {
+		for _, c := range m.Components {
+			if m.Name == pod.Node && c.Name+"-"+m.Name == pod.Name {
+				return c.States
+			}
+		}
+	}
+	return nil
+}

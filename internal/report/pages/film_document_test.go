@@ -1,0 +1,55 @@
+package pages
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+func TestFilmSaysWhatRunsAndWhatTheAPIReports(t *testing.T) {
+	from, err := scenario.Builtin("etcd-restore")
+	require.NoError(t, err)
+	s, err := scenario.Parse(from)
+	require.NoError(t, err)
+	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{Record: true, OmitEvents: true})
+	require.NoError(t, err)
+	text, err := json.Marshal(NewFilmDocument(run))
+	require.NoError(t, err)
+
+	var keys map[string]json.RawMessage
+	require.NoError(t, json.Unmarshal(text, &keys))
+	for _, key := range []string{"length", "acts", "machines", "leaders", "waits", "probes", "story", "connections", "messages", "timers"} {
+		assert.Contains(t, keys, key)
+	}
+	var pods []struct {
+		Name, Workload string
+		Is             [][]any
+		Runs           film.Series[film.PodRun]
+		API            film.Series[film.PodAPI]
+	}
+	require.NoError(t, json.Unmarshal(keys["pods"], &pods))
+	const afterRestore = 4*60 + 5
+	seen := map[string]bool{}
+	for _, p := range pods {
+		runs, listed := p.Runs.At(afterRestore).Containers > 0, p.API.At(afterRestore).Status != ""
+		assert.NotEmpty(t, p.Is, p.Name)
+		switch {
+		case p.Workload == "blog":
+			assert.True(t, runs && !listed, p.Name)
+		case p.Workload == "shop":
+			assert.True(t, !runs && listed, p.Name)
+		case strings.HasPrefix(p.Name, "etcd-"):
+			assert.True(t, runs, p.Name)
+		}
+		seen[p.Workload] = true
+	}
+	assert.True(t, seen["blog"] && seen["shop"] && seen["cp-1"], "%v", seen)
+}
