@@ -33,7 +33,7 @@ func (n *narrator) explainActions() {
 		own := filter(faults, func(e *sim.Event) bool {
 			return origins[e.Seq] == step.Event && n.timeOf(e)-toSeconds(step.T) < faultDelay
 		})
-		n.add(n.newAction(step, own, hasEffects[step.Event]), own...)
+		n.add(n.newAction(step, own, hasEffects[step.Event]), append([]*sim.Event{n.event(step.Event)}, own...)...)
 	}
 	for _, events := range n.groupEvents(filter(faults, func(e *sim.Event) bool { return !n.explained[*e] }), faultDelay) {
 		n.add(n.newLaterFault(events), events...)

@@ -206,11 +206,15 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 	d := &draft{id: id, importance: major, conclusion: true, at: at, lead: at - n.lastChange(at), sentence: e.Name, focus: n.troubledMachines(at)}
 	for i := range n.run.Traffic {
 		probe := &n.run.Traffic[i]
-		if strings.Contains(conditionOf(e), `traffic["`+probe.Name+`"]`) {
-			d.lens = newTrafficStep("", probe, at).lens
-			d.reason = requestsSoFar(probe, at)
-			break
+		_, field, refers := strings.Cut(conditionOf(e), `traffic["`+probe.Name+`"].`)
+		if !refers {
+			continue
 		}
+		d.lens = lensOfProbe(probe)
+		if slices.ContainsFunc([]string{"up", "failed", "longestOutage"}, func(name string) bool { return strings.HasPrefix(field, name) }) {
+			d.reason = requestsSoFar(probe, at)
+		}
+		break
 	}
 	n.add(d)
 	return d

@@ -230,7 +230,7 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 	words := wordsOf(strings.Join(lines, " "))
 	for i := range n.recording.Pods {
 		p := &n.recording.Pods[i]
-		if run := p.Runs.At(t); slices.Contains(words, p.Name) && run.Containers > 0 && p.API.At(t).Status == "" {
+		if run := p.Runs.At(t); slices.Contains(words, p.Name) && run.Containers > 0 && !n.isListed(podObject(p), t) {
 			return fmt.Sprintf("the kubelet on %s has not noticed that the API no longer has this pod", run.Machine)
 		}
 	}
@@ -253,6 +253,11 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 		}
 	}
 	return ""
+}
+
+// isListed reports whether the API has a pod of the given name.
+func (n *narrator) isListed(pod string, t float64) bool {
+	return slices.ContainsFunc(n.recording.Pods, func(p film.Pod) bool { return podObject(&p) == pod && p.API.At(t).Status != "" })
 }
 
 // explainPodStatus says why the API reports a status that a pod does not really have or cannot leave, or returns "".

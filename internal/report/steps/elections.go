@@ -95,6 +95,10 @@ func (n *narrator) addResult(el *election, e *sim.Event) {
 		d.importance = notable
 		d.sentence = "etcd's leader hands over to " + el.winner.name()
 		d.reason = "no timer has to run out, so writes hardly pause"
+		if n.etcd.At(el.at+faultDelay).leader == nil { // all members are being stopped, one after the other
+			d.importance = minor
+			d.reason = ""
+		}
 	case el.leaderless < el.at:
 		d.reason = "nothing could be written for " + without
 	}

@@ -40,6 +40,12 @@ var simpleEvents = []simpleEvent{
 	{"DeletionByPodGC", "collected", film.LensHeartbeats, major, func(e *sim.Event, pods string, _ int) (string, string) {
 		return "the controller manager removes " + pods + " without asking a kubelet", e.Message
 	}},
+	{"FailedCreate", "cannot-create", film.LensWrite, major, func(e *sim.Event, owners string, _ int) (string, string) {
+		return "the controller manager cannot create pods for " + owners, e.Message
+	}},
+	{"AddressDropped", "virtual-ip-dropped", film.LensWrite, major, func(_ *sim.Event, machines string, count int) (string, string) {
+		return inflect(count, "%s {drops|drop} the virtual IP", machines), ""
+	}},
 	{"FullDisruption", "evictions-stop", film.LensHeartbeats, major, func(*sim.Event, string, int) (string, string) {
 		return "the controller manager stops all evictions", "when every node is NotReady, the fault is probably not in the nodes"
 	}},
@@ -95,7 +101,11 @@ func (n *narrator) explainSimpleEvents() {
 			if first.Since != 0 {
 				d.lead = first.Wait.Seconds()
 			}
+			if m := n.memberNamed(names[0]); first.Reason == "MemberFailed" && m != nil && n.isUp(m, d.at+longestBinding) {
+				d.importance = minor // its next start succeeds
+			}
 			d.sentence, d.reason = simple.word(first, subject, len(names))
+			d.reason = abbreviate(d.reason)
 			n.add(d, all...)
 		}
 	}
@@ -122,12 +132,15 @@ func (n *narrator) explainRemainingEvents() {
 		}
 		e := events[0]
 		d := &draft{id: "event/" + slug(e.Reason), lens: lensOfEvent(e), importance: notable, at: n.timeOf(e),
-			sentence: entry.Lines[0].Text}
-		if entry.Who != "" && !strings.Contains(d.sentence, entry.Who) {
+			sentence: abbreviate(entry.Lines[0].Text)}
+		if e.Reason == "ContainerDied" { // of a static pod, whose restarts are routine
+			d.importance = minor
+		}
+		if entry.Who != "" && kindOf(e.Object) != "controller" && !strings.Contains(d.sentence, entry.Who) {
 			d.sentence = entry.Who + ": " + d.sentence
 		}
 		if len(entry.Lines) > 1 {
-			d.reason = entry.Lines[1].Text
+			d.reason = abbreviate(entry.Lines[1].Text)
 		}
 		if pods := n.podsOf(events); len(pods) > 0 {
 			d.focus = podFocus(pods)

@@ -96,7 +96,8 @@ func (n *narrator) describeTakeover(d *draft, main *sim.Event, events []*sim.Eve
 			duration(main.Wait.Seconds()), main.Setting)
 	default:
 		d.lead = main.Wait.Seconds()
-		d.reason = fmt.Sprintf("%s has not renewed the Lease for %s (%s)", main.Name, duration(main.Wait.Seconds()), main.Setting)
+		d.reason = fmt.Sprintf("a standby waits %s for a renewal (%s), and none came from %s", duration(main.Wait.Seconds()), main.Setting,
+			main.Name)
 		n.addLeaseWait(main)
 	}
 }
@@ -114,6 +115,6 @@ func (n *narrator) addLeaseWait(takeover *sim.Event) {
 	n.addWait(&draft{id: "lease-wait/" + strings.TrimPrefix(takeover.Component, "kube-"), lens: film.LensLeases, detail: true,
 		importance: major, focus: endpoints(takeover.Component, takeover.Name, nameOf(takeover.Related)),
 		sentence: fmt.Sprintf("no %s is working, but the Lease still names %s", name, takeover.Name),
-		reason:   fmt.Sprintf("a standby waits until it has seen no renewal for %s", duration(takeover.Wait.Seconds()))},
+		reason:   "nobody tells the standbys: they only see that the Lease stops changing"},
 		from, to)
 }

@@ -80,6 +80,9 @@ func isAPIWrite(e *sim.Event) bool {
 
 // add adds a draft, which accounts for the given events.
 func (n *narrator) add(d *draft, events ...*sim.Event) {
+	if len(events) > 0 {
+		d.event = events[0].Seq
+	}
 	n.drafts = append(n.drafts, d)
 	n.markExplained(events...)
 }

@@ -30,7 +30,7 @@ func (n *narrator) explainNodes() {
 		nodes := objectNames(events)
 		n.add(&draft{id: "unnoticed/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, notable),
 			at: n.timeOf(last(events)), lead: 60, focus: nodes,
-			sentence: inflect(len(nodes), "%s {is|are} still stored as Ready, a minute after losing power", machineList(nodes)),
+			sentence: inflect(len(nodes), "%s {is|are} still stored as Ready, a minute after losing power", nodeList(nodes)),
 			reason:   "no controller manager is active to notice the missing heartbeats"}, events...)
 	}
 	n.explainDeadConnections()
@@ -54,7 +54,7 @@ func (n *narrator) addNotReady(events []*sim.Event) {
 	d.hops = []hop{n.requestFor(n.writeNear(e.Object, d.at, func(w *sim.Event) bool { return w.Component == e.Component }))}
 	n.add(d, events...)
 	if e.Setting == "" {
-		d.sentence = inflect(len(nodes), "%s {reports that it is|report that they are} NotReady", machineList(nodes))
+		d.sentence = inflect(len(nodes), "%s {reports that it is|report that they are} NotReady", nodeList(nodes))
 		if e.Component == film.Kubelet {
 			d.reason = "its kubelet says: " + e.Message
 		}
@@ -64,7 +64,7 @@ func (n *narrator) addNotReady(events []*sim.Event) {
 	grace := e.Wait.Seconds()
 	d.lead = grace
 	d.focus = append(d.focus, endpoints(film.ControllerManager, e.Machine)...)
-	d.sentence = "the controller manager marks " + machineList(nodes) + " NotReady"
+	d.sentence = "the controller manager marks " + nodeList(nodes) + " NotReady"
 	d.reason = fmt.Sprintf("it has seen no heartbeat for %s (%s)", duration(grace), e.Setting)
 	if e.How == "OlderHeartbeats" {
 		d.reason = "the node's clock was set back, so its heartbeats look older than the last one"
@@ -113,7 +113,7 @@ func (n *narrator) addSilence(nodes []string, level importance, from, to float64
 		return
 	}
 	d := &draft{id: "silent/" + nodes[0], lens: film.LensHeartbeats, detail: true, importance: notable, focus: nodes,
-		sentence: inflect(len(nodes), "no heartbeat arrives from %s, but {it still counts|they still count} as Ready", machineList(nodes)),
+		sentence: inflect(len(nodes), "no heartbeat arrives from %s, but {it still counts|they still count} as Ready", nodeList(nodes)),
 		reason:   "the controller manager cannot tell a dead node from a slow one, so it waits"}
 	n.addWait(d, from, to)
 }
@@ -154,7 +154,7 @@ func (n *narrator) addToleration(events []*sim.Event) {
 		length += " to " + duration(slices.Max(waits))
 	}
 	d := &draft{id: "tolerated/" + nodes[0], lens: film.LensHeartbeats, focus: append(podFocus(waiting), nodes...),
-		sentence: inflect(len(nodes), "%s {is|are} tainted, and ", machineList(nodes)) +
+		sentence: inflect(len(nodes), "%s {is|are} tainted, and ", nodeList(nodes)) +
 			inflect(len(waiting), "%s {tolerates|tolerate} that for %s", podList(waiting, ""), length),
 		reason: inflect(len(nodes), "tolerationSeconds gives the {node|nodes} this long to come back")}
 	d.importance = importanceOfPods(waiting, major)
@@ -178,7 +178,7 @@ func (n *narrator) addReady(events []*sim.Event) {
 	nodes := objectNames(events)
 	d := &draft{id: "ready/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, major),
 		at: n.timeOf(last(events)), focus: nodes,
-		sentence: inflect(len(nodes), "%s {is|are} Ready", machineList(nodes))}
+		sentence: inflect(len(nodes), "%s {is|are} Ready", nodeList(nodes))}
 	d.lead = min(d.at-n.lastChange(d.at), 60)
 	d.hops = []hop{n.requestFor(n.writeNear(last(events).Object, d.at, func(w *sim.Event) bool { return w.Component == film.Kubelet }))}
 	n.add(d, events...)
@@ -196,18 +196,24 @@ func (n *narrator) addReady(events []*sim.Event) {
 		}
 	}
 	if n.nodeAt(nodes[0], away.from).Ready == "" {
-		d.sentence = inflect(len(nodes), "%s {joins|join} the cluster, and {is|are} Ready", machineList(nodes))
+		d.sentence = inflect(len(nodes), "%s {joins|join} the cluster, and {is|are} Ready", nodeList(nodes))
 		d.reason = "a kubelet creates the Node object for its own machine"
 		return
 	}
 	d.sentence += " again"
-	pods := filter(n.podsOn(nodes, away.from), func(p *story.PodLifecycle) bool { return !isSystemPod(p) && kindOf(p.Owner) != "daemonset" })
-	evicted := filter(pods, func(p *story.PodLifecycle) bool { return n.seconds(p.MarkedForDeletionAt) < d.at })
+	pods := filter(n.podsOn(nodes, away.from), func(p *story.PodLifecycle) bool {
+		return !isSystemPod(p) && kindOf(p.Owner) != "daemonset"
+	})
 	switch {
-	case len(evicted) > 0:
+	case len(pods) == 0:
+	case slices.ContainsFunc(pods, func(p *story.PodLifecycle) bool { return n.seconds(p.MarkedForDeletionAt) < d.at }):
 		d.reason = "pods that were evicted in the meantime do not come back"
-	case len(pods) > 0:
+	case slices.ContainsFunc(pods, func(p *story.PodLifecycle) bool { return p.TerminatedAt > 0 && n.seconds(p.TerminatedAt) < d.at }):
+		d.reason = "pods that have ended in the meantime do not come back"
+	case away.length() < pods[0].UnreachableToleration.Seconds():
 		d.reason = inflect(len(nodes), "{it is|they are} back in time, so no pod was evicted")
+	default:
+		d.reason = "no pod was evicted in the meantime"
 	}
 }
 

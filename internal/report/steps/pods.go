@@ -109,6 +109,7 @@ func (n *narrator) explainPods() {
 	n.explainDeletions()
 	n.explainRefusedEvictions()
 	n.explainCreations()
+	n.explainLateStarts()
 	n.explainRestarts()
 	n.explainRemovals()
 	n.markExplained(filter(n.events("TaintManagerEviction", "NodeControllerEviction", "ScalingReplicaSet", "Scheduled", "FailedScheduling",
@@ -159,10 +160,11 @@ func (n *narrator) explainDeletions() {
 		case deletedByEviction:
 			d.id = "evicted/" + pods[0].TopLevelWorkload()
 			d.importance = importanceOfPods(pods, major)
-			d.sentence = inflect(len(pods), "%s {is|are} evicted from %s", podList(pods, ""), machineList(nodesOf(pods)))
+			d.sentence = inflect(len(pods), "%s {is|are} evicted from %s", podList(pods, ""), nodeList(nodesOf(pods)))
 			d.reason = cmp.Or(fateOfEvicted(pods), "a pod is never moved: it is deleted, and its controller creates another")
 		case deletedByController:
 			d.sentence = "the controller manager deletes " + podList(pods, "")
+			d.reason = n.whyControllerDeletes(all[0])
 		default:
 			d.importance = minor // the action says the same
 			d.sentence = inflect(len(pods), "%s {is|are} deleted", podList(pods, ""))
@@ -170,6 +172,21 @@ func (n *narrator) explainDeletions() {
 		n.add(d)
 		n.addStuckStatefulPods(pods, d.at)
 	}
+}
+
+// whyControllerDeletes returns the reason for which the controller manager deletes a pod, or "".
+func (n *narrator) whyControllerDeletes(c podChange) string {
+	for _, e := range slices.Backward(n.writes[c.pod.Owner]) {
+		if e.Reason == "Deleted" && n.timeOf(e) <= c.at {
+			return "a pod whose owner is gone is deleted, too"
+		}
+	}
+	for _, e := range n.eventsBetween(c.at-faultDelay, c.at+faultDelay, "ScalingReplicaSet") {
+		if e.Related == c.pod.Owner && e.Count < e.Total {
+			return "the Deployment has scaled a ReplicaSet down"
+		}
+	}
+	return ""
 }
 
 // explainRefusedEvictions adds a step when a PodDisruptionBudget blocks a drain.
@@ -220,7 +237,7 @@ func (n *narrator) describeTaintEviction(d *draft, pods []*story.PodLifecycle, e
 	d.lead = eviction.Wait.Seconds()
 	d.focus = append(d.focus, nodes...)
 	d.importance = importanceOfPods(pods, major)
-	d.sentence = fmt.Sprintf("the controller manager evicts %s from %s", podList(pods, ""), machineList(nodes))
+	d.sentence = fmt.Sprintf("the controller manager evicts %s from %s", podList(pods, ""), nodeList(nodes))
 	if eviction.Setting != "" {
 		d.sentence = fmt.Sprintf("after %s, %s", duration(eviction.Wait.Seconds()), d.sentence)
 	}
@@ -298,6 +315,23 @@ func (n *narrator) explainCreations() {
 	}
 }
 
+// explainLateStarts adds steps for new pods that become ready long after they were scheduled.
+func (n *narrator) explainLateStarts() {
+	var changes []podChange
+	for _, p := range n.pods {
+		if ready := n.seconds(p.ReadyAt); p.CreatedAt > n.run.Start && ready <= n.recording.Length && n.startOf(p) == startNotReady {
+			changes = append(changes, podChange{pod: p, at: ready})
+		}
+	}
+	for _, all := range n.groupChanges(changes, nodeWindow) {
+		pods := podsIn(all)
+		d := newPodStep("finally-running", pods, major, last(all).at)
+		d.sentence = inflect(len(pods), "%s finally {runs|run} on %s", podList(pods, ""), nodeList(nodesOf(pods)))
+		d.reason = "the start has taken " + duration(d.at-n.seconds(pods[0].ScheduledAt))
+		n.add(d)
+	}
+}
+
 func (n *narrator) startOf(p *story.PodLifecycle) string {
 	if ready := n.seconds(p.ReadyAt); ready <= n.recording.Length && ready-n.seconds(p.ScheduledAt) < longestStart {
 		return startRuns
@@ -348,18 +382,22 @@ func (n *narrator) addStarted(all []podChange) *draft {
 		d.sentence = inflect(len(pods), "%s {is|are} created", podList(pods, "new "))
 		if len(kept) == len(pods) && n.seconds(last(pods).ScheduledAt) < d.at+longestBinding {
 			d.at = max(d.at, n.seconds(last(pods).ScheduledAt))
-			d.sentence = inflect(len(pods), "%s {is|are} assigned to %s", podList(pods, "new "), machineList(nodesOf(pods)))
+			d.sentence = inflect(len(pods), "%s {is|are} assigned to %s", podList(pods, "new "), nodeList(nodesOf(pods)))
 		}
 	default:
 		d.focus = podFocus(kept)
-		d.sentence = inflect(len(kept), "%s {runs|run} on %s", podList(kept, "new "), machineList(nodesOf(kept)))
+		d.sentence = inflect(len(kept), "%s {runs|run} on %s", podList(kept, "new "), nodeList(nodesOf(kept)))
 		d.reason = n.describeStart(kept[0])
+		isFirst := !slices.ContainsFunc(n.drafts, func(d *draft) bool { return d.kind() == "running" && d.importance > minor })
+		if d.reason == "" && isFirst {
+			d.reason = "nobody calls a kubelet: it watches for pods that are bound to its node"
+		}
 	}
 	n.add(d)
 	return d
 }
 
-// describeStart says what is notable about the start of a pod that became ready.
+// describeStart says what is notable about the start of a pod that became ready, or returns "".
 func (n *narrator) describeStart(p *story.PodLifecycle) string {
 	scheduled := n.seconds(p.ScheduledAt)
 	cordoned := filter(n.recording.Machines, func(m film.Machine) bool {
@@ -370,9 +408,9 @@ func (n *narrator) describeStart(p *story.PodLifecycle) string {
 		return "it took " + duration(took) + " to become ready"
 	case len(cordoned) > 0 && kindOf(p.Owner) != "daemonset":
 		return inflect(len(cordoned), "the scheduler avoids %s, which {is|are} cordoned",
-			machineList(distinct(cordoned, func(m film.Machine) string { return m.Name })))
+			nodeList(distinct(cordoned, func(m film.Machine) string { return m.Name })))
 	}
-	return "nobody calls a kubelet: it watches for pods that are bound to its node"
+	return ""
 }
 
 // describeReplacement adapts the step in which a pod runs to a pod that replaces the one with the given name.
@@ -393,6 +431,8 @@ func (n *narrator) describeReplacement(d *draft, p *story.PodLifecycle, oldName 
 		switch kindOf(p.Owner) {
 		case "replicaset":
 			d.reason = "a ReplicaSet does not count deleted pods, and creates as many as are missing"
+		case "job":
+			d.reason = "a Job creates another pod for each attempt"
 		case "statefulset":
 			d.reason = "the old pod is gone from the API, so its name is free"
 		}

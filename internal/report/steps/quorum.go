@@ -183,7 +183,8 @@ func (n *narrator) explainQuorum() {
 		d.lead = d.at - outage.from
 		d.focus = n.memberFocus(d.at)
 		n.describeLostQuorum(d, n.etcd.At(d.at))
-		n.add(d, n.eventsBetween(outage.from-1, outage.to, "QuorumLost", "SteppedDown", "MemberStopped")...)
+		n.add(d)
+		n.markExplained(n.eventsBetween(outage.from-1, outage.to, "QuorumLost", "SteppedDown", "MemberStopped")...)
 	}
 }
 
@@ -265,7 +266,12 @@ func (n *narrator) addMemberStep(d *draft, events ...*sim.Event) {
 func (n *narrator) explainMembership(m *member) {
 	const settled = 5.0 // seconds in which a removed member shuts down, or a new one starts
 	votes := sampleAt(appendTimes([]float64{0}, m.roles), func(t float64) bool { return n.votes(m, t) })
-	for _, change := range votes[1:] {
+	for i, change := range votes {
+		// A new learner takes itself for a follower until it has heard from the leader.
+		isBrief := func(i int) bool { return i > 0 && i+1 < len(votes) && votes[i+1].T-votes[i].T < faultDelay }
+		if i == 0 || isBrief(i) || isBrief(i-1) {
+			continue
+		}
 		voters := n.etcd.At(change.T).voters
 		if voters == 0 || n.isRestoreNear(change.T) {
 			continue

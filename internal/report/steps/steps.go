@@ -14,6 +14,7 @@ package steps
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -22,6 +23,7 @@ import (
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
+	"ksim/sim"
 )
 
 // Derive returns the steps that explain a run, in order of time. The run must have been simulated with
@@ -81,6 +83,7 @@ type draft struct {
 	sentence string // until punctuate, without a capital letter and a full stop
 	reason   string
 	focus    []string
+	event    sim.EventID // the first trace event that it accounts for, or 0
 
 	importance importance
 	detail     bool // it explains a mechanism, and is shown only if its lens is the main one or is chosen
@@ -152,16 +155,19 @@ func narrate(run *story.RunRecord, lens film.Lens) *narrator {
 }
 
 // sortDrafts puts the drafts in order of time, and moves those of the same moment slightly apart, so that each can have a
-// shot. At the same moment, an action comes before its effects.
+// shot. At the same moment, they keep the order of the trace, in which causes come first.
 func (n *narrator) sortDrafts() {
 	n.drafts = slices.DeleteFunc(n.drafts, func(d *draft) bool { return d.at < 0 || d.at > n.recording.Length })
-	slices.SortStableFunc(n.drafts, func(a, b *draft) int { return cmp.Compare(a.at, b.at) })
+	slices.SortStableFunc(n.drafts, func(a, b *draft) int {
+		const unknown = math.MaxUint64
+		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(cmp.Or(a.event, unknown), cmp.Or(b.event, unknown)))
+	})
 	for i := 1; i < len(n.drafts); i++ {
 		n.drafts[i].at = max(n.drafts[i].at, roundTime(n.drafts[i-1].at+shortestStep))
 	}
 }
 
-// foldRepetitions keeps only the first two of the steps with the same ID between two actions, as in a crash loop. The second
+// foldRepetitions keeps only the first two of many steps with the same ID between two actions, as in a crash loop. The second
 // then says how often it happens again.
 func (n *narrator) foldRepetitions() {
 	const kept = 2
@@ -171,21 +177,24 @@ func (n *narrator) foldRepetitions() {
 	}
 	repeats := map[series][]*draft{}
 	actions := 0
-	n.drafts = slices.DeleteFunc(n.drafts, func(d *draft) bool {
+	for _, d := range n.drafts {
 		if d.action {
 			actions++
-			return false
+			continue
 		}
 		key := series{d.id, actions}
 		repeats[key] = append(repeats[key], d)
-		return len(repeats[key]) > kept
-	})
-	for _, all := range repeats { // any order: each series changes its own draft
-		if more := len(all) - kept; more > 0 {
-			all[kept-1].reason = inflect(more, "something like this happens {once more, at|{n} more times, until} %s",
-				clock(all[len(all)-1].at))
+	}
+	folded := map[*draft]bool{}
+	for _, all := range repeats { // any order: each series changes its own drafts
+		if more := len(all) - kept; more > 1 {
+			all[kept-1].reason = fmt.Sprintf("something like this happens %s more times, until %s", number(more), clock(last(all).at))
+			for _, d := range all[kept:] {
+				folded[d] = true
+			}
 		}
 	}
+	n.drafts = slices.DeleteFunc(n.drafts, func(d *draft) bool { return folded[d] })
 }
 
 // nameDrafts makes the IDs unique by numbering repetitions.

@@ -2,6 +2,7 @@ package steps
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/dustin/go-humanize"
@@ -36,11 +37,25 @@ func requestsOf(probe *runner.TrafficResult) string {
 	return "checks of the probe " + probe.Name
 }
 
-func newTrafficStep(kind string, probe *runner.TrafficResult, at float64) *draft {
-	d := &draft{id: kind + "/" + probe.Name, lens: film.LensTraffic, importance: major, at: at}
+// lensOfProbe returns the lens for the requests of a probe. Those to the API take the way of a write.
+func lensOfProbe(probe *runner.TrafficResult) film.Lens {
 	if probe.Service == "" {
-		d.lens = film.LensWrite
-		d.importance = notable
+		return film.LensWrite
+	}
+	return film.LensTraffic
+}
+
+// newTrafficStep returns a draft about a probe. Of several probes of the API that change together, only the first is important.
+func (n *narrator) newTrafficStep(kind string, probe *runner.TrafficResult, at float64) *draft {
+	d := &draft{id: kind + "/" + probe.Name, lens: lensOfProbe(probe), importance: major, at: at}
+	if probe.Service != "" {
+		return d
+	}
+	d.importance = notable
+	if slices.ContainsFunc(n.drafts, func(other *draft) bool {
+		return other.kind() == kind && other.id != d.id && other.lens == d.lens && math.Abs(other.at-at) < podWindow
+	}) {
+		d.importance = minor
 	}
 	return d
 }
@@ -56,7 +71,7 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 	from, to := toSeconds(outage.From), toSeconds(outage.End())
 	if !outage.Ongoing && to-from <= longestShort {
 		d := n.addFailures(probe, outage, interval{from, to})
-		d.sentence = fmt.Sprintf("within %s, %s fail", duration(to-from), share(outage.Failed, outage.Sent, requestsOf(probe)))
+		d.sentence = fmt.Sprintf("for %s, %s fail", duration(to-from), share(outage.Failed, outage.Sent, requestsOf(probe)))
 		if outage.Failed < fewFailures {
 			d.importance = minor
 			d.sentence = inflect(outage.Failed, "{n} of the %s {fails|fail}", requestsOf(probe))
@@ -82,16 +97,16 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outage, during interval) *draft {
 	begin := during.from
 	// The first request that fails may have been on its way before the fault.
-	if cause := n.event(outage.CauseAt(toDuration(begin))); cause != nil && n.timeOf(cause) < during.to {
+	if cause := n.event(outage.CauseAt(toDuration(begin))); cause != nil && n.timeOf(cause) < min(during.to, begin+longestBinding) {
 		begin = max(begin, n.timeOf(cause))
 	}
 	if change := n.nextChange(begin); change < during.to && change-begin < faultDelay {
 		begin = change
 	}
-	d := newTrafficStep("failing", probe, roundTime(begin+defaultHold))
+	d := n.newTrafficStep("failing", probe, roundTime(begin+defaultHold))
 	d.subjects = []string{`traffic["` + probe.Name + `"]`}
 	d.until = during.to
-	failed := firstOf(n.sentBetween(begin+shortestWait, during.to, about(probe.Name), isFailedRequest))
+	failed := firstOf(n.sentBetween(begin+shortestWait, min(during.to, begin+2*longestBinding), about(probe.Name), isFailedRequest))
 	if len(failed) > 0 {
 		d.at = roundTime(n.sentAt(failed) + shortestStep)
 		d.hops = []hop{failed}
@@ -115,7 +130,7 @@ func share(failed, sent int, requests string) string {
 
 func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outage) {
 	end := toSeconds(outage.End())
-	d := newTrafficStep("recovered", probe, end)
+	d := n.newTrafficStep("recovered", probe, end)
 	d.sentence = requestsOf(probe) + " succeed again"
 	d.reason = fmt.Sprintf("this outage lasted %s, and %s failed in it", duration(end-toSeconds(outage.From)),
 		share(outage.Failed, outage.Sent, "requests"))
@@ -141,6 +156,8 @@ func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t fl
 	switch {
 	case probe.Service != "" && len(request.Path) > 1 && !n.isOn(target, t):
 		return fmt.Sprintf("the Service still sends requests to %s, which is down", target)
+	case probe.Service != "" && n.isCut(request.Path[0].Machine(), target, t):
+		return fmt.Sprintf("the Service still sends requests to %s, which is cut off", target)
 	case probe.Service != "" && len(request.Path) > 1 && n.hasEnded(last(request.Path), t):
 		return "the Service's rules still lead to a pod that has ended"
 	case probe.Service == "" && n.etcd.At(t).leader == nil:
@@ -170,7 +187,7 @@ func (n *narrator) addUndisturbedRequests(probe *runner.TrafficResult) {
 		if len(response) == 0 || n.message(response[0]).Failed || n.apiOutage(n.sentAt(response)) == "" {
 			continue
 		}
-		d := newTrafficStep("undisturbed", probe, 0)
+		d := n.newTrafficStep("undisturbed", probe, 0)
 		d.lead = after
 		d.sentence = requestsOf(probe) + " still succeed"
 		d.reason = "running pods and kube-proxy's rules need no control plane"
@@ -222,5 +239,5 @@ func requestsSoFar(probe *runner.TrafficResult, t float64) string {
 	if past.Failed == 0 {
 		return fmt.Sprintf("so far, all %s %s have succeeded", humanize.Comma(int64(past.OK)), requestsOf(probe))
 	}
-	return fmt.Sprintf("so far in this run, %s have failed", share(past.Failed, past.OK+past.Failed, requestsOf(probe)))
+	return inflect(past.Failed, "so far in this run, %s {has|have} failed", share(past.Failed, past.OK+past.Failed, requestsOf(probe)))
 }

@@ -111,7 +111,7 @@ func (n *narrator) addDisagreement(all []disagreement, during interval, restored
 	machines := distinct(all, func(d disagreement) string { return d.machine })
 	d := &draft{id: "api-wrong/" + machines[0], lens: film.LensWrite, importance: major, subjects: []string{".containers"},
 		focus: append(distinct(all, func(d disagreement) string { return podObject(d.pod) }), machines...)}
-	where := machineList(machines)
+	where := nodeList(machines)
 	n.addWait(d, during.from, during.to)
 	switch {
 	case len(running) == 0 && n.apiOutage(d.at) != "":
@@ -128,6 +128,8 @@ func (n *narrator) addDisagreement(all []disagreement, during interval, restored
 		d.reason = "no kubelet runs on " + machines[0]
 	case outage != "":
 		d.reason = fmt.Sprintf("a kubelet learns its pods from the API, and %s", outage)
+	case !restored && n.nodeAt(machines[0], d.at).Ready == "Unknown":
+		d.reason = "only the kubelet can start or stop containers, and it has lost touch with the API"
 	case restored:
 		d.reason = "a kubelet waits for changes newer than the last one that it saw, and the restored state is older"
 	}

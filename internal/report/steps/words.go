@@ -51,6 +51,24 @@ func machineList(names []string) string {
 	return list(slices.Sorted(slices.Values(names)))
 }
 
+// nodeList names a few nodes, and counts many.
+func nodeList(names []string) string {
+	if len(names) > 3 {
+		return number(len(names)) + " nodes"
+	}
+	return machineList(names)
+}
+
+// abbreviate shortens a program's message that is too long for a step.
+func abbreviate(message string) string {
+	const mostWords = 28
+	words := strings.Fields(message)
+	if len(words) <= mostWords {
+		return message
+	}
+	return strings.Join(words[:mostWords], " ") + " ..."
+}
+
 // componentName returns the name that a component has in prose.
 func componentName(component string) string {
 	switch component {
@@ -77,10 +95,8 @@ func podList(pods []*story.PodLifecycle, adjective string) string {
 		switch {
 		case len(own) > 1:
 			parts = append(parts, fmt.Sprintf("%s %s%s pods", number(len(own)), adjective, workload))
-		case hasFixedName && adjective != "":
-			parts = append(parts, "a "+adjective+"pod "+nameOf(own[0].Name))
 		case hasFixedName:
-			named = append(named, "the pod "+nameOf(own[0].Name))
+			named = append(named, "the "+adjective+"pod "+nameOf(own[0].Name))
 		case adjective != "":
 			parts = append(parts, "a "+adjective+workload+" pod")
 		default:
@@ -99,7 +115,7 @@ func slug(name string) string {
 }
 
 // programNames are written in lowercase even at the beginning of a sentence.
-var programNames = []string{"containerd", "crictl", "etcd", "etcdctl", "etcdutl", "keepalived", "kubeadm", "kubectl", "nginx",
+var programNames = []string{"containerd", "crictl", "etcd", "etcdctl", "etcdutl", "haproxy", "keepalived", "kubeadm", "kubectl", "nginx",
 	"ssh", "systemctl", "systemd"}
 
 // plainFirstWord matches a first word that consists only of lowercase letters, unlike worker-1 or tolerationSeconds.

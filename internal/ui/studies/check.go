@@ -9,6 +9,7 @@ import (
 
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
+	"ksim/internal/report/steps"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -70,7 +71,11 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 	}
 	var all []*checkResult
 	for i := range cases {
-		all = append(all, newCheckResult(&cases[i], &loaded[i]))
+		result := newCheckResult(&cases[i], &loaded[i])
+		if err := result.checkStage(loaded[i].Scenario); err != nil {
+			return cli.InternalError(err)
+		}
+		all = append(all, result)
 	}
 	if o.Output == "json" {
 		if err := cli.WriteDocuments(s.Out, "json", all); err != nil {
@@ -119,6 +124,26 @@ func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput) *checkResu
 		r.Verdict, r.Findings = runner.VerdictFail, append(r.Findings, f)
 	}
 	return r
+}
+
+// checkStage adds a finding for each entry of the scenario's "stage" section that does not fit its run. Pages show the run
+// with the scenario's own seed, so no other seed is tried.
+func (r *checkResult) checkStage(s *scenario.Scenario) error {
+	if len(s.Stage.Steps) == 0 {
+		return nil
+	}
+	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{OmitEvents: true, Record: true})
+	if err != nil {
+		return err
+	}
+	var problems *source.Problems
+	if errors.As(steps.Check(run), &problems) {
+		r.Verdict = runner.VerdictFail
+		for _, problem := range problems.List() {
+			r.Findings = append(r.Findings, proof.Finding{Problem: problem})
+		}
+	}
+	return nil
 }
 
 // ShrinkOptions holds the options of `ksim shrink`.
