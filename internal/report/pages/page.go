@@ -1,12 +1,11 @@
-// Package pages renders runs as HTML pages with a graphical timeline, the event narrative, and the cluster state at any
-// moment.
+// Package pages renders runs as HTML pages: the stage, and under it a graphical timeline and the story, which follow its time.
 //
 // It only displays a story.RunRecord; it does not evaluate expectations or word events. A page is a single file that
-// loads no resources. Its text is in the HTML itself, and the script only adds the time slider.
+// loads no resources. The story and the results are in the HTML itself, and scripts add the stage and the timeline.
 //
 // The same run always gives the same page. Names, messages and output from a scenario are always escaped.
 //
-// Start reading at HTML, then page.html. Playback is the data that the script displays.
+// Start reading at HTML, then page.html. Playback is the data of the timeline.
 package pages
 
 import (
@@ -21,32 +20,37 @@ import (
 	template "github.com/DataDog/datadog-agent/pkg/template/html"
 
 	"ksim/internal/report/layout"
+	"ksim/internal/report/stage"
 	"ksim/internal/report/story"
+	"ksim/internal/report/theme"
 	"ksim/internal/scenario/runner"
 )
 
 //go:embed page.html
 var sharedTemplates string
 
-// StyleSheet is the style sheet of all pages.
+// StyleSheet is the style sheet of the template "run". It needs those of the theme and the stage.
 //
 //go:embed page.css
 var StyleSheet string
 
-// PlaybackJavaScript is the JavaScript that draws a Playback and implements the time slider.
+// PlaybackJavaScript starts the stage of each run on a page, and draws its timeline. It needs stage.Script.
 //
 //go:embed page.js
 var PlaybackJavaScript string
 
-// RunView is the template data for one run: the run and its playback data.
+// RunView is the data of the template "run".
 type RunView struct {
 	*story.RunRecord
-	Film *Playback
+	Timeline *Playback
+	Scene    *stage.Scene // nil if the run was not recorded
+	// SceneURL keeps Scene out of the page, if it is set. The page then gets it with site.loadData(SceneURL).
+	SceneURL string
 }
 
 // NewRunView returns the template data for a run.
 func NewRunView(run *story.RunRecord) *RunView {
-	return &RunView{RunRecord: run, Film: NewPlayback(run)}
+	return &RunView{RunRecord: run, Timeline: NewPlayback(run), Scene: NewScene(run)}
 }
 
 // HTML writes a page with one or more runs.
@@ -66,8 +70,8 @@ func Render(w io.Writer, markup string, more template.FuncMap, data any) error {
 }
 
 var templateFuncs = template.FuncMap{
-	"style":    func() template.CSS { return template.CSS(StyleSheet) },
-	"script":   func() template.JS { return template.JS(PlaybackJavaScript) },
+	"style":    func() template.CSS { return template.CSS(theme.StandaloneStyleSheet() + stage.StyleSheet + StyleSheet) },
+	"script":   func() template.JS { return template.JS(stage.Script + PlaybackJavaScript) },
 	"clock":    story.FormatClock,
 	"span":     story.FormatDuration,
 	"opening":  story.DescribeInitialState,

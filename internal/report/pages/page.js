@@ -1,244 +1,385 @@
-'use strict'
-// The script draws the timeline of each run from the data beside it, and adds a control for the time, which shows the
-// cluster as it was then and marks the entry of the story. All text comes in as text: no name can become markup.
+// This script brings each run of a page to life: it starts the stage, draws the timeline under it, and keeps the time of
+// the stage, the timeline and the story the same. It needs the stage's script. Names from a run only ever become text.
+(function () {
+  'use strict';
 
-const make = (tag, name, ...content) => {
-  const element = document.createElement(tag)
-  element.className = name
-  element.append(...content)
-  return element
-}
+  const COMPONENT_NAMES = {'kube-controller-manager': 'controller manager', 'kube-scheduler': 'scheduler'};
+  const LETTERS_ACROSS = 88; // how many letters fit across the timeline on a screen of 1280 pixels
+  const MOST_POD_ROWS = 10; // of one machine
+  const MOST_MACHINE_LANES = 30; // Beyond this, machines that fared alike share a lane.
+  const MOST_WORKLOADS_IN_KEY = 16;
+  const MOST_TICKS = 9;
+  const TICK_INTERVALS = [1, 5, 10, 30, 60, 120, 300, 600, 900, 1800, 3600];
+  const TIME_ROUNDING = 0.01; // The timeline's and the story's times are rounded to this many seconds.
 
-// at returns what held at a time: the last of the moments until then.
-const at = (moments, t) => (moments ?? []).findLast(m => m[0] <= t) ?? []
-
-const clock = t => {
-  const two = n => String(Math.floor(n)).padStart(2, '0')
-  return (t < 3600 ? Math.floor(t / 60) : Math.floor(t / 3600) + ':' + two(t / 60 % 60)) + ':' + two(t % 60)
-}
-
-const short = {'kube-controller-manager': 'controller manager', 'kube-scheduler': 'scheduler'}
-
-// fold joins what is the same but for its name: [[key, items], ...] in the order of the first of each.
-const fold = (items, key) => [...Map.groupBy(items, key)]
-
-// podsOf says what pods are: one a line, or how many of a workload where there are too many.
-const podsOf = pods => {
-  const state = p => p.status + (p.ready || p.status !== 'Running' ? '' : ', not ready')
-  const groups = fold(pods, p => pods.length > 8 ? p.workload + state(p) : p.name)
-  return groups.map(([, [p, ...more]]) => make('li', `hue${p.hue ?? 0} ${p.ready || p.status === 'Completed' ? '' : 'not'}`,
-    make('b', '', more.length ? `${more.length + 1} ${p.workload} pods` : p.name), ' ' + state(p)))
-}
-
-// machinesAt returns the machines of a film with their state and pods at a time.
-const machinesAt = (film, t) => {
-  const pods = film.pods.filter(p => p.is[0]?.[0] <= t && !(p.gone <= t)).map(p => {
-    const [, status, ready] = at(p.is, t)
-    return {...p, status, ready, node: p.on <= t ? p.node : ''}
-  }).filter(p => !p.system || !p.ready && p.status !== 'Completed')
-  const on = Map.groupBy(pods, p => p.node)
-  const machines = film.machines.map(m => {
-    const off = at(m.power, t)[1] === 'down', ready = m.ready && at(m.ready, t)[1]
-    const node = ready === 'True' ? 'Ready' : ready === 'Deleted' ? 'not in the API' : ready && 'NotReady'
-    const cordoned = node && ready !== 'Deleted' && at(m.cordon, t)[1] && 'SchedulingDisabled'
-    const leads = Object.keys(film.leaders).filter(c => at(film.leaders[c], t)[1]?.split(' ').includes(m.name))
-    const state = [off && 'no power', off && node === 'Ready' ? 'the API still says Ready' : node, cordoned,
-      leads.map(c => c === 'etcd' ? 'etcd leader' : 'active ' + (short[c] ?? c)).join(', ')].filter(Boolean).join('; ')
-    return {...m, state: state || m.does || 'on', kind: off ? 'dark' : !node || node === 'Ready' ? '' : 'lost', pods: on.get(m.name) ?? []}
-  })
-  const waiting = on.get('') ?? []
-  return waiting.length ? [...machines, {name: 'no node yet', state: '', kind: 'lost', pods: waiting}] : machines
-}
-
-const show = (panel, film, t) => {
-  const machines = machinesAt(film, t)
-  const like = m => m.state + m.zone + m.pods.map(p => p.workload + p.status + p.ready).sort()
-  const leaders = Object.keys(film.leaders).map(c => {
-    const leader = at(film.leaders[c], t)[1]
-    return make('span', leader ? '' : 'none', `${short[c] ?? c}: `, make('b', '', leader || 'no leader'))
-  })
-  panel.replaceChildren(make('h2', '', `The cluster at ${clock(t)}`), make('p', 'leaders', ...leaders),
-    make('ul', 'machines', ...fold(machines, m => machines.length > 16 ? like(m) : m.name).map(([, all]) => {
-      const [m] = all, names = all.length > 2 ? `${m.name} … ${all.at(-1).name}` : all.map(m => m.name).join(', ')
-      const note = (all.length > 2 ? `${all.length} machines ` : '') + (m.zone ? `zone ${m.zone}` : '')
-      return make('li', m.kind, make('h3', '', names, ' ', make('small', '', note)), make('p', '', m.state),
-        make('ul', '', ...podsOf(all.flatMap(m => m.pods))))
-    })))
-}
-
-// The timeline: lanes below each other, time to the right. A bar has from, to, kind, text and title.
-
-const placed = (bar, length) => {
-  const i = make('i', [bar.kind, bar.hue && `hue${bar.hue}`, bar.end && 'end'].filter(Boolean).join(' '), bar.text ?? '')
-  i.style.left = 100 * bar.from / length + '%'
-  i.style.width = 100 * (bar.to - bar.from) / length + '%'
-  if (bar.title) i.title = bar.title
-  return i
-}
-
-// fitting shortens a text to the words that have room on a part of the timeline.
-const fitting = (text, part) => {
-  const letters = 88, words = (text ?? '').split(' ') // chosen: so many stand side by side on a screen of 1280 pixels
-  while (words.join(' ').length > part * letters - 1 && words.length) words.pop()
-  return words.join(' ')
-}
-
-// rowOf draws bars side by side. Names of pods have room.
-const rowOf = (bars, length) => make('div', 'row', ...bars.map(bar => {
-  const next = Math.min(length, ...bars.filter(b => b.from > bar.from).map(b => b.from))
-  return placed({...bar, text: bar.kind === 'name' ? bar.text : fitting(bar.text, (next - bar.from) / length)}, length)
-}))
-
-// spans returns the bars of a thing's states, without those that describe gives no kind.
-const spans = (film, name, moments, describe) => (moments ?? []).map(([from, state], i) => {
-  const bar = {from, to: Math.min(moments[i + 1]?.[0] ?? film.length, film.length), ...describe(state)}
-  return {...bar, title: `${name}: ${bar.text} from ${clock(bar.from)} to ${clock(bar.to)}`}
-}).filter(b => b.kind && b.to > b.from)
-
-const lane = (name, note, rows, ...more) => make('div', 'lane', make('span', 'name', name, ' ', make('small', '', note)),
-  make('div', 'rows', ...rows.length ? rows : [make('div', 'row')], ...more.filter(Boolean).map(text => make('p', '', text))))
-
-// podBars draws what a pod was from one moment to the next.
-const podBars = (film, p) => {
-  let ending = false
-  const bars = []
-  for (const [i, [t, status, ready]] of p.is.entries()) {
-    ending ||= status === 'Terminating'
-    const kind = ending ? 'deleting' : status === 'Completed' ? 'done' : ready ? 'ready' : 'unready'
-    const from = Math.max(t, p.on), to = Math.min(Math.max(p.is[i + 1]?.[0] ?? film.length, p.on), p.gone ?? film.length)
-    if (bars.at(-1)?.kind === kind) bars.at(-1).to = to
-    else if (to > from) bars.push({from, to, kind, hue: p.hue})
+  function createElement(tag, className, ...children) {
+    const element = document.createElement(tag);
+    element.className = className;
+    element.append(...children);
+    return element;
   }
-  return bars
-}
 
-// podRows draws the pods of a machine, each in the first row with room for it and its name.
-const podRows = (film, m) => {
-  const rows = [], most = 10, room = film.length / 5 // chosen: a name can be read there; more rows are no longer seen
-  let more = 0
-  for (const p of film.pods.filter(p => p.node === m.name && !p.system && p.on < film.length && p.gone !== 0)) {
-    const end = p.gone ?? film.length, title = `${p.name} from ${clock(p.on)} to ${clock(end)}`
-    const name = {from: p.on, to: end, kind: 'name', text: p.name, title: title + (p.replaces ? `, replaces ${p.replaces}` : '')}
-    if (end - p.on < room) { // the name goes on after the end, or begins before it
-      name.end = p.on + room > film.length
-      name.to = Math.min(p.on + room, film.length)
-      name.from = name.to - room
+  function formatClock(seconds) {
+    const twoDigits = number => String(Math.floor(number)).padStart(2, '0');
+    if (seconds < 3600) {
+      return `${Math.floor(seconds / 60)}:${twoDigits(seconds % 60)}`;
     }
-    let row = rows.find(row => !row.some(b => b.kind === 'name' && b.to > name.from && b.from < name.to))
-    if (!row && rows.length === most) { more++; continue }
-    if (!row) rows.push(row = [])
-    row.push(...podBars(film, p), name)
+    return `${Math.floor(seconds / 3600)}:${twoDigits((seconds / 60) % 60)}:${twoDigits(seconds % 60)}`;
   }
-  return [rows, more && `and ${more} more pods`]
-}
 
-// machineLanes draws power, waits, the Node's readiness and its cordon, each in a row of its own, so that all can be seen
-// at one time, and the pods. Of many machines that fared alike, two of each zone are drawn.
-const machineLanes = film => {
-  const most = 30, fates = new Map() // chosen: two screens
-  const lanes = film.machines.map(m => {
-    const off = spans(film, m.name, m.power, s => ({kind: s === 'down' && 'off', text: 'no power'}))
-    const lost = spans(film, m.name, m.ready, s => s === 'Deleted' ? {kind: 'deleted', text: 'not in the API'} :
-      {kind: s !== 'True' && 'notready', text: 'NotReady'})
-    const waits = film.waits.filter(w => w[2] === m.name).map(([from, to, , text, setting]) => ({from, to, kind: 'wait', text,
-      title: `${m.name}: waiting from ${clock(from)} to ${clock(to)} (${setting})`}))
-    const cordoned = spans(film, m.name, m.cordon, s => ({kind: s && 'cordoned', text: 'no new pods'}))
-    const [pods, more] = podRows(film, m), rows = [off, waits, lost, cordoned].filter(r => r.length)
-    const times = off.map(b => `${Math.floor(b.from / 10)}-${Math.floor(b.to / 10)}`)
-    const fate = [m.name.replace(/\d+$/, ''), m.zone, times, !!lost.length, pods.flat().some(b => b.kind === 'deleting')].join()
-    return {m, fate, more, rows: [...rows, ...pods]}
-  })
-  lanes.forEach(l => fates.set(l.fate, [...fates.get(l.fate) ?? [], l]))
-  const alike = l => fates.get(l.fate), many = lanes.length > most
-  return lanes.filter(l => !many || alike(l).indexOf(l) < 2).map(l => lane(l.m.name, l.m.zone ? `zone ${l.m.zone}` : '',
-    l.rows.map(row => rowOf(row, film.scale)), l.more, many && alike(l)[1] === l && alike(l).length > 2 && `and ${alike(l).length - 2} more like it`))
-}
-
-// probeLane draws failures, and between them that all requests were answered: that users notice nothing may surprise.
-const probeLane = (film, {name, bars}) => {
-  const bad = bars.map(([from, to, kind, text, why]) => ({from, to, kind, text, title: `${name}: from ${clock(from)} to ${clock(to)} ${text}: ${why}`}))
-    .sort((a, b) => a.from - b.from)
-  let from = 0
-  const good = [...bad, {from: film.length, to: film.length}].flatMap(next => {
-    const bar = {from, to: next.from, kind: 'answered', text: 'all OK', title: `${name}: all requests succeed from ${clock(from)} to ${clock(next.from)}`}
-    from = Math.max(from, next.to)
-    return bar.to > bar.from ? [bar] : []
-  })
-  return lane(name, 'requests', [rowOf([...good, ...bad].sort((a, b) => a.from - b.from), film.scale)])
-}
-
-// marks are the times of the axis: at most nine, so that they can be read on a small screen.
-const marks = length => {
-  const most = 9, steps = [1, 5, 10, 30, 60, 120, 300, 600, 900, 1800, 3600]
-  const step = steps.find(s => length < most * s) ?? Math.ceil(length / most / 3600) * 3600
-  return Array.from({length: Math.floor(length / step) + 1}, (_, i) => ({from: i * step, to: i * step, text: clock(i * step),
-    end: i * step > length * .95}))
-}
-
-// actsOf returns what the outside world did, each with the room until the next. Those of one moment are one.
-const actsOf = film => film.acts.reduce((all, [from, text]) => {
-  const last = all.at(-1), title = `${clock(from)} ${text}`
-  if (last && from - last.from < film.length / 30) return [...all.slice(0, -1), {...last, text: `${last.text}, ${text}`, title: `${last.title}\n${title}`}]
-  if (last) last.to = from
-  return [...all, {from, to: film.length, text, title}]
-}, [])
-
-// keyOf explains the colours of workloads, and what pods are that look different.
-const keyOf = film => {
-  const most = 16, seen = new Set(), kinds = {unready: 'not ready', deleting: 'marked for deletion', done: 'completed'} // chosen: two lines
-  const pods = film.pods.filter(p => p.node && !p.system), all = [...new Map(pods.map(p => [p.workload, p.hue ?? 0]))]
-  pods.forEach(p => podBars(film, p).forEach(b => seen.add(b.kind)))
-  const items = [...all.slice(0, most).map(([name, hue]) => make('li', `hue${hue}`, name)), ...all.length > most ? [make('li', '', `and ${all.length - most} more`)] : [],
-    ...Object.keys(kinds).filter(k => seen.has(k)).map(k => make('li', k, kinds[k]))]
-  return all.length ? [make('ul', 'key', ...items)] : []
-}
-
-// draw fills the element of a film's lanes, and returns the strip with its acts.
-const draw = (lanes, film) => {
-  const acts = actsOf(film), strip = make('div', 'acts', ...acts.map(a => placed({...a, text: fitting(a.text, (a.to - a.from) / film.scale - .03)}, film.scale)))
-  const lines = [...marks(film.scale), ...acts.map(a => ({...a, kind: 'act'}))].map(b => placed({...b, text: '', title: ''}, film.scale))
-  const leaders = Object.keys(film.leaders).map(c => lane(short[c] ?? c, '', [rowOf(spans(film, short[c] ?? c, film.leaders[c], s => s ?
-    {kind: 'leads', text: `${s.replaceAll(' ', ' and ')} ${s.includes(' ') ? 'are leaders' : 'is leader'}`} : {kind: 'nobody', text: 'no leader'}), film.scale)]))
-  lanes.replaceChildren(make('div', 'over', ...lines), ...leaders, ...machineLanes(film),
-    ...film.probes.map(p => probeLane(film, p)), make('div', 'over head', make('i', '')))
-  lanes.after(...keyOf(film))
-  return strip
-}
-
-// A link may name a time: page.html#1:51.
-const named = /^#(\d+:)?\d+:\d\d$/.test(location.hash) ?
-  location.hash.slice(1).split(':').reduce((t, part) => t * 60 + Number(part), 0) : null
-
-for (const reel of document.querySelectorAll('.reel')) {
-  const range = reel.querySelector('input[type=range]'), story = reel.querySelector('.story')
-  if (!range) continue // the run did not begin
-  const entries = [...story.querySelectorAll('[data-t]')]
-  const film = {...JSON.parse(reel.querySelector('script').textContent), scale: Number(range.max)}
-  range.before(draw(reel.querySelector('.lanes'), film), make('div', 'ticks', ...marks(range.max).map(m => placed(m, range.max))))
-  let present = 0
-  const go = (t, entry) => {
-    present = entry ?? entries.findLastIndex(e => e.dataset.t <= t)
-    range.value = t
-    range.setAttribute('aria-valuetext', `${clock(t)}, ${entries[present].querySelector('b, pre').textContent}`)
-    reel.querySelector('output').textContent = clock(t)
-    reel.style.setProperty('--now', t / range.max)
-    entries.forEach((e, i) => i === present ? e.setAttribute('aria-current', 'true') : e.removeAttribute('aria-current'))
-    const {offsetTop: top, offsetHeight: height} = entries[present], from = story.scrollTop
-    const seen = Math.min(story.clientHeight, innerHeight - story.getBoundingClientRect().top)
-    if (top < from || top + height > from + seen) story.scrollTop = top - Math.max((seen - height) / 3, 0)
-    // an event comes a moment before what it does can be read from the API
-    show(reel.querySelector('.now'), film, t + .1)
+  function describePeriod(from, to) {
+    return `from ${formatClock(from)} to ${formatClock(to)}`;
   }
-  const to = i => entries[i] && go(Number(entries[i].dataset.t), i)
-  range.addEventListener('input', () => go(Number(range.value)))
-  range.addEventListener('change', () => history.replaceState(null, '', '#' + clock(range.value)))
-  reel.querySelectorAll('[data-go]').forEach(b => b.addEventListener('click', () => to(present + Number(b.dataset.go))))
-  entries.forEach((e, i) => e.querySelector('time').addEventListener('click', () => to(i)))
-  reel.querySelectorAll('.rows').forEach(rows => rows.addEventListener('click', e => {
-    const box = rows.getBoundingClientRect()
-    go((e.clientX - box.left) / box.width * range.max)
-  }))
-  document.documentElement.classList.add('js')
-  if (named !== null && named <= range.max) go(named)
-  else to(Math.max(entries.findIndex(e => e.matches('.act')), 0))
-}
+
+  // A bar is an object with from and to in seconds, and optionally kind (a CSS class), hue, text, title and alignRight.
+
+  function createBar(bar, length) {
+    const element = createElement('span', bar.kind ?? '', bar.text ?? '');
+    element.classList.toggle('align-right', Boolean(bar.alignRight));
+    if (bar.hue) {
+      element.classList.add('hue' + bar.hue);
+    }
+    if (bar.title) {
+      element.title = bar.title;
+    }
+    element.style.left = (100 * bar.from) / length + '%';
+    element.style.width = (100 * (bar.to - bar.from)) / length + '%';
+    return element;
+  }
+
+  /** Returns as many words of a text as fit into a share of the timeline's width. */
+  function shorten(text, share) {
+    const words = (text ?? '').split(' ');
+    while (words.length > 0 && words.join(' ').length > share * LETTERS_ACROSS - 1) {
+      words.pop();
+    }
+    return words.join(' ');
+  }
+
+  /** Draws bars side by side. A text may run on until the next bar begins. */
+  function createRow(bars, length) {
+    const elements = bars.map(bar => {
+      if (bar.kind === 'pod-name') {
+        return createBar(bar, length);
+      }
+      const next = Math.min(length, ...bars.filter(other => other.from > bar.from).map(other => other.from));
+      return createBar({...bar, text: shorten(bar.text, (next - bar.from) / length)}, length);
+    });
+    return createElement('div', 'row', ...elements);
+  }
+
+  function createLane(name, note, rows, remarks, length) {
+    const heading = createElement('span', 'lane-name', name, ' ', createElement('small', '', note));
+    const content = createElement('div', 'rows', ...rows.map(row => createRow(row, length)));
+    content.append(...remarks.map(remark => createElement('p', '', remark)));
+    return createElement('div', 'lane', heading, content);
+  }
+
+  /** Returns a bar for each state of a list of [time, state], unless the function that describes the state returns null. */
+  function stateBars(name, changes, length, describe) {
+    const bars = [];
+    (changes ?? []).forEach(([from, state], i) => {
+      const to = Math.min(changes[i + 1]?.[0] ?? length, length);
+      const description = describe(state);
+      if (description && to > from) {
+        bars.push({from, to, ...description, title: `${name}: ${description.text} ${describePeriod(from, to)}`});
+      }
+    });
+    return bars;
+  }
+
+  function describeLeaders(leaders) {
+    if (!leaders) {
+      return {kind: 'leaderless', text: 'no leader'};
+    }
+    const names = leaders.split(' ');
+    return {kind: 'leader', text: names.join(' and ') + (names.length > 1 ? ' are leaders' : ' is leader')};
+  }
+
+  function createLeaderLanes(timeline) {
+    return Object.entries(timeline.leaders).map(([component, changes]) => {
+      const name = COMPONENT_NAMES[component] ?? component;
+      return createLane(name, '', [stateBars(name, changes, timeline.length, describeLeaders)], [], timeline.length);
+    });
+  }
+
+  function podKind(status, ready) {
+    if (status === 'Completed') {
+      return 'completed';
+    }
+    return ready ? 'ready' : 'unready';
+  }
+
+  function podBars(pod, length) {
+    const bars = [];
+    let terminating = false;
+    pod.is.forEach(([time, status, ready], i) => {
+      terminating ||= status === 'Terminating';
+      const kind = terminating ? 'terminating' : podKind(status, ready);
+      const from = Math.max(time, pod.on);
+      const to = Math.min(Math.max(pod.is[i + 1]?.[0] ?? length, pod.on), pod.gone ?? length);
+      if (bars.at(-1)?.kind === kind) {
+        bars.at(-1).to = to;
+      } else if (to > from) {
+        bars.push({from, to, kind, hue: pod.hue});
+      }
+    });
+    return bars;
+  }
+
+  /** Returns the bar with a pod's name. That of a short-lived pod goes on after its end, or begins before it. */
+  function podNameBar(pod, length) {
+    const leastWidth = length / 5;
+    const end = pod.gone ?? length;
+    const bar = {from: pod.on, to: end, kind: 'pod-name', text: pod.name, title: `${pod.name} ${describePeriod(pod.on, end)}`};
+    if (pod.replaces) {
+      bar.title += `, replaces ${pod.replaces}`;
+    }
+    if (end - pod.on < leastWidth) {
+      bar.alignRight = pod.on + leastWidth > length;
+      bar.to = Math.min(pod.on + leastWidth, length);
+      bar.from = bar.to - leastWidth;
+    }
+    return bar;
+  }
+
+  /** Puts each pod of a machine into the first row with room for its name, and counts those for which there is none. */
+  function podRows(timeline, machine) {
+    const rows = [];
+    let omitted = 0;
+    for (const pod of timeline.pods) {
+      if (pod.node !== machine.name || pod.system || pod.on >= timeline.length || pod.gone === 0) {
+        continue;
+      }
+      const name = podNameBar(pod, timeline.length);
+      const collides = bar => bar.kind === 'pod-name' && bar.to > name.from && bar.from < name.to;
+      const row = rows.find(candidate => !candidate.some(collides));
+      if (row) {
+        row.push(...podBars(pod, timeline.length), name);
+      } else if (rows.length < MOST_POD_ROWS) {
+        rows.push([...podBars(pod, timeline.length), name]);
+      } else {
+        omitted++;
+      }
+    }
+    return {rows, omitted};
+  }
+
+  function describeReadiness(ready) {
+    if (ready === 'Deleted') {
+      return {kind: 'deleted', text: 'not in the API'};
+    }
+    return ready === 'True' ? null : {kind: 'not-ready', text: 'NotReady'};
+  }
+
+  /** Returns the rows of a machine, and a fate that is equal for machines to which the same happened. */
+  function machineHistory(timeline, machine) {
+    const {name} = machine;
+    const {length} = timeline;
+    const outages = stateBars(name, machine.power, length, power => (power === 'down' ? {kind: 'no-power', text: 'no power'} : null));
+    const unready = stateBars(name, machine.ready, length, describeReadiness);
+    const cordons = stateBars(name, machine.cordon, length, cordoned => (cordoned ? {kind: 'cordoned', text: 'no new pods'} : null));
+    const waits = timeline.waits
+      .filter(([, , node]) => node === name)
+      .map(([from, to, , text, setting]) => ({from, to, kind: 'wait', text, title: `${name}: waiting ${describePeriod(from, to)} (${setting})`}));
+    const pods = podRows(timeline, machine);
+    const roughOutages = outages.map(bar => [Math.floor(bar.from / 10), Math.floor(bar.to / 10)]);
+    const losesPods = pods.rows.flat().some(bar => bar.kind === 'terminating');
+    return {
+      machine,
+      rows: [outages, waits, unready, cordons, ...pods.rows].filter(row => row.length > 0),
+      remarks: pods.omitted > 0 ? [`and ${pods.omitted} more pods`] : [],
+      fate: JSON.stringify([name.replace(/\d+$/, ''), machine.zone, roughOutages, unready.length > 0, losesPods]),
+    };
+  }
+
+  /** Of many machines that fared alike, only two get a lane. */
+  function createMachineLanes(timeline) {
+    let histories = timeline.machines.map(machine => machineHistory(timeline, machine));
+    if (histories.length > MOST_MACHINE_LANES) {
+      const byFate = Map.groupBy(histories, history => history.fate);
+      for (const alike of byFate.values()) {
+        if (alike.length > 2) {
+          alike[1].remarks.push(`and ${alike.length - 2} more like it`);
+        }
+      }
+      histories = histories.filter(history => byFate.get(history.fate).indexOf(history) < 2);
+    }
+    return histories.map(({machine, rows, remarks}) =>
+      createLane(machine.name, machine.zone ? `zone ${machine.zone}` : '', rows, remarks, timeline.length));
+  }
+
+  /** Draws when a probe's requests failed, and also when they did not: that users notice nothing may be the surprise. */
+  function createProbeLane(probe, length) {
+    const troubles = probe.bars
+      .map(([from, to, kind, text, why]) => ({from, to, kind: 'requests-' + kind, text, title: `${probe.name}: ${describePeriod(from, to)} ${text}: ${why}`}))
+      .sort((a, b) => a.from - b.from);
+    const bars = [];
+    let from = 0;
+    const addSuccess = to => {
+      if (to > from) {
+        bars.push({from, to, kind: 'requests-ok', text: 'all OK', title: `${probe.name}: all requests succeed ${describePeriod(from, to)}`});
+      }
+    };
+    for (const trouble of troubles) {
+      addSuccess(trouble.from);
+      bars.push(trouble);
+      from = Math.max(from, trouble.to);
+    }
+    addSuccess(length);
+    return createLane(probe.name, 'requests', [bars], [], length);
+  }
+
+  function tickBars(length) {
+    const interval = TICK_INTERVALS.find(seconds => length < MOST_TICKS * seconds) ?? Math.ceil(length / MOST_TICKS / 3600) * 3600;
+    const bars = [];
+    for (let time = 0; time <= length; time += interval) {
+      bars.push({from: time, to: time, text: formatClock(time), alignRight: time > length * 0.95});
+    }
+    return bars;
+  }
+
+  /** Returns a bar for each action, which lasts until the next. Actions that are close together share one. */
+  function actionBars(timeline) {
+    const bars = [];
+    for (const [from, text] of timeline.acts) {
+      const last = bars.at(-1);
+      const title = `${formatClock(from)} ${text}`;
+      if (last && from - last.from < timeline.length / 30) {
+        last.text += ', ' + text;
+        last.title += '\n' + title;
+        continue;
+      }
+      if (last) {
+        last.to = from;
+      }
+      bars.push({from, to: timeline.length, text, title});
+    }
+    return bars;
+  }
+
+  /** Explains the colors of the workloads, and the looks of pods that are not simply ready. */
+  function createKey(timeline) {
+    const pods = timeline.pods.filter(pod => pod.node && !pod.system);
+    const workloads = [...new Map(pods.map(pod => [pod.workload, pod.hue ?? 0]))];
+    const key = createElement('ul', 'key');
+    for (const [name, hue] of workloads.slice(0, MOST_WORKLOADS_IN_KEY)) {
+      key.append(createElement('li', 'ready hue' + hue, name));
+    }
+    if (workloads.length > MOST_WORKLOADS_IN_KEY) {
+      key.append(createElement('li', 'more', `and ${workloads.length - MOST_WORKLOADS_IN_KEY} more`));
+    }
+    const kinds = new Set(pods.flatMap(pod => podBars(pod, timeline.length)).map(bar => bar.kind));
+    for (const [kind, meaning] of Object.entries({unready: 'not ready', terminating: 'marked for deletion', completed: 'completed'})) {
+      if (kinds.has(kind)) {
+        key.append(createElement('li', kind, meaning));
+      }
+    }
+    return key;
+  }
+
+  function drawTimeline(section, timeline) {
+    const {length} = timeline;
+    const actions = actionBars(timeline);
+    const ticks = tickBars(length);
+    const labels = actions.map(bar => createBar({...bar, text: shorten(bar.text, (bar.to - bar.from) / length - 0.03)}, length));
+    section.querySelector('.axis').prepend(
+      createElement('div', 'actions', ...labels),
+      createElement('div', 'ticks', ...ticks.map(bar => createBar(bar, length))),
+    );
+    const lines = [
+      ...ticks.map(({from}) => createBar({from, to: from}, length)),
+      ...actions.map(({from}) => createBar({from, to: from, kind: 'action'}, length)),
+    ];
+    const lanes = section.querySelector('.lanes');
+    lanes.replaceChildren(
+      createElement('div', 'overlay', ...lines),
+      ...createLeaderLanes(timeline),
+      ...createMachineLanes(timeline),
+      ...timeline.probes.map(probe => createProbeLane(probe, length)),
+      createElement('div', 'overlay', createElement('span', 'playhead')),
+    );
+    lanes.after(createKey(timeline));
+  }
+
+  /** Marks the last entry of the story that has happened by a time, and scrolls the story, but not the page, to it. */
+  function markStoryEntry(story, time) {
+    const entry = [...story.querySelectorAll('[data-t]')].findLast(item => Number(item.dataset.t) <= time + TIME_ROUNDING / 2);
+    if (entry.hasAttribute('aria-current')) {
+      return;
+    }
+    story.querySelector('[aria-current]')?.removeAttribute('aria-current');
+    entry.setAttribute('aria-current', 'true');
+    if (entry.offsetTop < story.scrollTop || entry.offsetTop + entry.offsetHeight > story.scrollTop + story.clientHeight) {
+      story.scrollTop = entry.offsetTop - Math.max((story.clientHeight - entry.offsetHeight) / 3, 0);
+    }
+  }
+
+  /** Returns the time that the address names, as in page.html#1:51, or null. */
+  function timeInAddress() {
+    if (!/^#(\d+:)?\d+:\d\d$/.test(location.hash)) {
+      return null;
+    }
+    return location.hash.slice(1).split(':').reduce((seconds, part) => seconds * 60 + Number(part), 0);
+  }
+
+  /** Returns the scene of a stage's host, or null. On the site it is a file of its own, which the site's script loads. */
+  async function loadScene(host) {
+    if (host.dataset.scene) {
+      return site.loadData(host.dataset.scene);
+    }
+    return JSON.parse(host.querySelector('script').textContent);
+  }
+
+  async function setUpRun(run) {
+    const section = run.querySelector('.timeline');
+    const story = run.querySelector('.story');
+    const slider = section.querySelector('input');
+    const host = run.querySelector('.run-stage');
+    const timeline = JSON.parse(section.querySelector('script').textContent);
+    let stage = null;
+
+    function follow(time) {
+      slider.value = time;
+      slider.setAttribute('aria-valuetext', formatClock(time));
+      section.querySelector('.timeline-clock').textContent = formatClock(time);
+      section.querySelector('.playhead').style.left = (100 * time) / timeline.length + '%';
+      markStoryEntry(story, time);
+    }
+
+    function goTo(time) {
+      stage?.seek(time);
+      follow(time);
+    }
+
+    drawTimeline(section, timeline);
+    run.classList.add('interactive');
+    follow(0);
+    slider.addEventListener('input', () => goTo(Number(slider.value)));
+    slider.addEventListener('change', () => history.replaceState(null, '', '#' + formatClock(Number(slider.value))));
+    for (const entry of story.querySelectorAll('[data-t]')) {
+      entry.querySelector('time').addEventListener('click', () => goTo(Number(entry.dataset.t) + TIME_ROUNDING / 2));
+    }
+    for (const rows of section.querySelectorAll('.rows')) {
+      rows.addEventListener('click', event => {
+        const box = rows.getBoundingClientRect();
+        goTo(((event.clientX - box.left) / box.width) * timeline.length);
+      });
+    }
+
+    const scene = host && (await loadScene(host));
+    if (scene) {
+      host.addEventListener('stagetime', event => follow(event.detail));
+      stage = createStage(host, scene, {});
+      stage.showStep(scene.steps.findIndex(step => !step.aside));
+    }
+    const named = timeInAddress();
+    if (named !== null && named <= timeline.length) {
+      goTo(named);
+    }
+  }
+
+  for (const run of document.querySelectorAll('.run:has(.timeline)')) {
+    setUpRun(run);
+  }
+})();
