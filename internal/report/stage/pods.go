@@ -12,10 +12,10 @@ import (
 
 // How many pods are shown side by side before they are counted by workload. Heuristics: more take too much room.
 const (
-	podsPerMachine  = 6
-	podsPerFold     = 4
-	podsInTray      = 2
-	mostPodsInFocus = 4 // of one card: those that keep their own place when the others are counted
+	podsPerMachine   = 6
+	podsPerSmallCard = 4
+	podsInTray       = 2
+	mostPodsInFocus  = 2 // of one card: those that keep their own place when the others are counted
 )
 
 // podState is how a pod appears in one place. The zero value means that it is not there.
@@ -68,8 +68,8 @@ func (c *cast) addPods() {
 			}
 		}
 		capacity := podsPerMachine
-		if card.isFolded() {
-			capacity = podsPerFold
+		if len(c.cardsOf(card.tier)) > 3 || card.isFolded() {
+			capacity = podsPerSmallCard
 		}
 		card.pods = c.addPlaces(podPart, card, c.occupantsOf(ordinary, capacity))
 		card.badges = append(card.badges, c.addPlaces(badgePart, card, modest)...)
@@ -189,7 +189,7 @@ func newPodOccupant(s stay) occupant {
 		if state == (podState{}) {
 			return face{}
 		}
-		f := face{style: state.style(), title: s.pod.Name, lines: []line{{text: state.truth}}}
+		f := face{style: state.style(), title: withShortPodNames(s.pod.Name), lines: []line{{text: state.truth}}}
 		if state.api != "" {
 			f.lines = append(f.lines, line{state.api, apiSays})
 		}
@@ -327,6 +327,9 @@ func (c *cast) addPlaces(kind partKind, card *card, occupants []occupant) []*par
 		}
 		for _, o := range place {
 			times = append(times, changeTimes(o.faces))
+			if len(o.stays) > 1 {
+				p.name = "counted"
+			}
 			for _, s := range o.stays {
 				c.seats[s.name()] = append(c.seats[s.name()], seat{p, o.during})
 			}

@@ -1,9 +1,9 @@
 package stage
 
 import (
-"slices"
+	"slices"
 
-"ksim/internal/report/film"
+	"ksim/internal/report/film"
 )
 
 // section places some parts of a card in an area, and returns the bottom of what it has placed.

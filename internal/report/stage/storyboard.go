@@ -162,7 +162,7 @@ func (b *storyboard) flightOf(message *film.Message) (Flight, bool) {
 
 func labelOf(message *film.Message) string {
 	if message.Failure == "" || strings.Contains(message.Label, message.Failure) {
-		return message.Label
+		return withShortPodNames(message.Label)
 	}
 	return message.Label + ": " + message.Failure
 }

@@ -76,15 +76,18 @@ var abbreviations = map[string][]string{
 	"pre-candidate":        {"pre-vote"},
 }
 
-// generatedNamePattern matches the name of a Deployment's pod: the workload, a hash of its template, and a suffix.
-var generatedNamePattern = regexp.MustCompile(`^(.+)-[a-z0-9]{8,10}-([a-z0-9]{5})$`)
+// generatedNamePattern matches the end of the name of a Deployment's pod: a hash of its template, and a suffix. Both consist
+// of the characters that Kubernetes uses for generated names.
+var generatedNamePattern = regexp.MustCompile(`-[b-df-hj-np-tv-xz2-9]{8,10}-([b-df-hj-np-tv-xz2-9]{5})\b`)
+
+// withShortPodNames leaves the hashes out of the pods' names in a text.
+func withShortPodNames(text string) string {
+	return generatedNamePattern.ReplaceAllString(text, "-…$1")
+}
 
 // shorten returns the longest form of a name that fits into a width. As a last resort, it leaves out the middle.
 func (f font) shorten(name string, width float64) string {
 	forms := append([]string{name}, abbreviations[name]...)
-	if generatedNamePattern.MatchString(name) {
-		forms = append(forms, generatedNamePattern.ReplaceAllString(name, "$1-…$2"))
-	}
 	for _, form := range forms {
 		if f.width(form) <= width {
 			return form

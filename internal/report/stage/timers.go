@@ -141,7 +141,7 @@ func (c *cast) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
 
 // timerFace has the setting as its first line. A second one counts the other subjects that are overdue.
 func timerFace(t *film.Timer, others int) face {
-	f := face{style: "timer", title: lastSegment(t.Subject), lines: []line{{text: t.Setting}}}
+	f := face{style: "timer", title: withShortPodNames(lastSegment(t.Subject)), lines: []line{{text: t.Setting}}}
 	if strings.HasPrefix(t.Subject, "lease/") {
 		f.title = "Lease"
 	}

@@ -1,0 +1,211 @@
+package stage
+
+import (
+	"encoding/json"
+	"fmt"
+	"html"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/report/film"
+)
+
+var (
+	textPattern  = regexp.MustCompile(`<text[^>]*>([^<]*)`)
+	classPattern = regexp.MustCompile(`^<g class="([^"]*)"`)
+)
+
+// drawn is an element of a finished scene at one time.
+type drawn struct {
+	Element
+	classes string
+	text    string // its lines, separated by spaces
+}
+
+// drawnAt reads a scene as a player does. It returns the elements of a card, or of all cards for "*", that have a CSS class.
+func drawnAt(scene *Scene, t float64, card, class string) []drawn {
+	var all []drawn
+	for i, element := range scene.Elements {
+		markup := scene.Wide.Looks[scene.Wide.Elements[i].Looks[indexAt(element.Changes, t)]]
+		if markup == "" || card != "*" && element.Machine != card {
+			continue
+		}
+		var lines []string
+		for _, match := range textPattern.FindAllStringSubmatch(markup, -1) {
+			lines = append(lines, html.UnescapeString(match[1]))
+		}
+		if classes := classPattern.FindStringSubmatch(markup)[1]; hasClass(classes, class) {
+			all = append(all, drawn{element, classes, strings.Join(lines, " ")})
+		}
+	}
+	return all
+}
+
+func textsOf(elements []drawn) string {
+	var texts []string
+	for _, element := range elements {
+		texts = append(texts, element.text)
+	}
+	return strings.Join(texts, "\n")
+}
+
+func TestEachStillAgreesWithTheRecording(t *testing.T) {
+	forEachRun(t, func(t *testing.T, run recordedRun) {
+		scene := run.scene()
+		for _, step := range run.steps {
+			for i := range run.recording.Machines {
+				checkMachine(t, scene, &run.recording.Machines[i], step.Still)
+			}
+			checkPods(t, scene, run.recording, step.Still)
+			cut := slices.ContainsFunc(run.recording.Cuts, func(c film.Cut) bool { return c.Begin <= step.Still && (c.End == 0 || step.Still < c.End) })
+			assert.Equal(t, cut, len(drawnAt(scene, step.Still, "*", "cut-off")) > 0, "%s: a wall is drawn if a link is cut", step.ID)
+		}
+	})
+}
+
+func checkMachine(t *testing.T, scene *Scene, m *film.Machine, at float64) {
+	frames := drawnAt(scene, at, m.Name, "frame")
+	if len(frames) == 0 { // It is folded, a pill, or not there yet.
+		return
+	}
+	where := fmt.Sprintf("%s at %v", m.Name, at)
+	off := m.Power.At(at) == film.PowerOff
+	assert.Equal(t, off, hasClass(frames[0].classes, "off"), where)
+	assert.Equal(t, off, strings.Contains(frames[0].text, "no power"), where)
+	node := m.Node.At(at)
+	assert.Equal(t, node.Ready == "False" || node.Ready == "Unknown", strings.Contains(frames[0].text, "NotReady"), where)
+	assert.Equal(t, node.Unschedulable, strings.Contains(frames[0].text, "cordoned"), where)
+	if off && node.Ready == "True" {
+		assert.Contains(t, frames[0].text, "API: still Ready", where)
+	}
+	leaders, active := 0, 0
+	for _, component := range m.Components {
+		state, raft := component.States.At(at), component.Raft.At(at)
+		if !state.Running || state.Frozen || m.Power.At(at) != film.PowerOn {
+			continue
+		}
+		if raft.Role == "leader" && !raft.Outside {
+			leaders++
+		}
+		if state.Active && isManager(component.Name) {
+			active++
+		}
+		if raft.Term > 0 && !raft.Outside {
+			assert.Contains(t, textsOf(drawnAt(scene, at, m.Name, "member")), fmt.Sprintf("term %d", raft.Term), where)
+		}
+	}
+	assert.Len(t, drawnAt(scene, at, m.Name, "leader"), leaders, where)
+	assert.Len(t, drawnAt(scene, at, m.Name, "active"), active, where)
+}
+
+// runningCountPattern matches the lines that count pods whose containers run.
+var runningCountPattern = regexp.MustCompile(`(\d+) × (Running|runs)`)
+
+func checkPods(t *testing.T, scene *Scene, recording *film.Recording, at float64) {
+	running, shown := 0, 0
+	for _, pod := range recording.Pods {
+		if pod.Runs.At(at).Containers > 0 {
+			running++
+		}
+	}
+	for _, pod := range drawnAt(scene, at, "*", "runs") {
+		counts := runningCountPattern.FindAllStringSubmatch(pod.text, -1)
+		if counts == nil {
+			shown++
+		}
+		for _, match := range counts {
+			var count int
+			fmt.Sscan(match[1], &count)
+			shown += count
+		}
+	}
+	assert.Equal(t, running, shown, "running pods at %v", at)
+}
+
+func TestThePictureSaysWhereTheAPIIsWrong(t *testing.T) {
+	scene := record(t, "troubles").scene()
+	assert.Contains(t, textsOf(drawnAt(scene, 40, "worker-1", "pod")), "does not run API: Running")
+	assert.Contains(t, textsOf(drawnAt(scene, 115, "worker-2", "runs")), "runs API: Terminating", "it is cut off, but has power")
+	assert.Contains(t, textsOf(drawnAt(scene, 40, "", "pod")), "homeless Pending")
+	assert.Contains(t, textsOf(drawnAt(scene, 40, "", "caption")), "between worker-2 and all other machines")
+}
+
+func TestANodesTimersAreAtTheActiveControllerManager(t *testing.T) {
+	run := record(t, "troubles")
+	scene := run.scene()
+	for at, want := range map[float64]string{55: "worker-1 node-monitor-grace- period", 85: "tolerationSeconds"} {
+		timers := slices.DeleteFunc(drawnAt(scene, at, "*", "timer"), func(d drawn) bool { return !strings.Contains(d.text, want) })
+		require.Len(t, timers, 1, "%s at %v", want, at)
+		assert.Contains(t, textsOf(drawnAt(scene, at, timers[0].Machine, "active")), "controller-manager")
+		countdown := timers[0].Countdowns[indexAt(countdownTimes(timers[0].Element), at)]
+		assert.True(t, countdown[1] < at && at < countdown[2], "%s runs at %v: %v", want, at, countdown)
+	}
+}
+
+func TestTheCaptionSaysWhetherEtcdHasAQuorum(t *testing.T) {
+	scene := record(t, "even-split").scene()
+	assert.Equal(t, "etcd: 4 of 4 members up · quorum is 3", textsOf(drawnAt(scene, 10, "", "caption")))
+	assert.Contains(t, textsOf(drawnAt(scene, 45, "", "caption")), "etcd has no quorum")
+	assert.Contains(t, textsOf(drawnAt(scene, 170, "", "caption")), "etcd: 3 of 3 members up, at most 2 on one side")
+	assert.Contains(t, textsOf(drawnAt(scene, 170, "etcd-4", "member")), "removed")
+}
+
+func TestSimilarWorkersAreFoldedButNotThoseThatAStepIsAbout(t *testing.T) {
+	scene := record(t, "troubles", "workers=30").scene()
+	var cards []string
+	for _, frame := range drawnAt(scene, 0, "*", "frame") {
+		cards = append(cards, frame.Machine)
+	}
+	assert.Subset(t, cards, []string{"cp-1", "worker-1", "worker-2"})
+	assert.Less(t, len(cards), 3+10)
+	assert.Regexp(t, `^worker-\d+ (… worker-30|and \d+ more)$`, cards[len(cards)-1])
+}
+
+func TestEachFlightOfAHopIsOneOfItsMessages(t *testing.T) {
+	run := record(t, "troubles")
+	scene := run.scene()
+	hops := 0
+	for i, step := range run.steps {
+		for j, shot := range step.Shots {
+			flights := scene.Steps[i].Shots[j].Flights
+			if !shot.IsHop() {
+				continue
+			}
+			hops++
+			assert.NotEmpty(t, flights, step.ID)
+			assert.LessOrEqual(t, len(flights), len(shot.Messages), step.ID)
+			anyLost := slices.ContainsFunc(shot.Messages, func(m int) bool { return run.recording.Messages[m].Lost() })
+			anyCross := slices.ContainsFunc(flights, func(f Flight) bool { return strings.Contains(scene.Wide.Routes[f.Route].End, "cross") })
+			assert.Equal(t, anyLost, anyCross, "%s: a lost message ends in a cross", step.ID)
+		}
+	}
+	assert.Positive(t, hops)
+}
+
+func TestPaceIsRoundedAndSaysItsDirection(t *testing.T) {
+	for speed, want := range map[float64]string{0.00081: "1,000× slower", 0.5: "2× slower", 1.2: "real time", 47: "50× faster"} {
+		pace, _ := paceOf(speed)
+		assert.Equal(t, want, pace)
+	}
+}
+
+func TestTheSameRunGivesTheSameScene(t *testing.T) {
+	run := record(t, "troubles", "workers=8", "replicas=40")
+	first, err := json.Marshal(run.scene())
+	require.NoError(t, err)
+	second, err := json.Marshal(run.scene())
+	require.NoError(t, err)
+	assert.True(t, string(first) == string(second))
+}
+
+func TestAnEmptyRecordingGivesAnEmptyScene(t *testing.T) {
+	scene := NewScene(&film.Recording{}, nil)
+	_, err := json.Marshal(scene)
+	require.NoError(t, err)
+	assert.EqualError(t, WriteSVG(&strings.Builder{}, scene, ""), "the run has no steps to show")
+}
