@@ -3,8 +3,8 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"ksim/internal/thorough"
+	"ksim/internal/browsertest"
 	"ksim/internal/ui/cli"
 )
 
@@ -33,6 +33,7 @@ func renderPage(t *testing.T, args ...string) string {
 // contain no URLs, no elements that load resources, and a policy that forbids loading.
 func TestPageLoadsNoExternalResources(t *testing.T) {
 	page := renderPage(t, "run", "node-failure")
+	page = regexp.MustCompile(`src: url\(data:font/woff2;base64,[A-Za-z0-9+/=]+\)`).ReplaceAllString(page, "") // the embedded typeface
 	loads := regexp.MustCompile(`(?i)https?:|src=|url\(|@import|<(img|iframe|object|embed|base|form)\b`)
 	assert.Empty(t, loads.FindAllString(page, -1))
 	assert.Equal(t, []string{`<link rel="icon" href="data:,">`}, regexp.MustCompile(`<link[^>]*>`).FindAllString(page, -1))
@@ -64,64 +65,57 @@ func TestModifiedScenarioPageShowsDiffWithoutVerdict(t *testing.T) {
 	}
 }
 
-// timeSliderTestScript is appended to a page. It moves the time slider and stores what the page then shows in the document
-// title.
-const timeSliderTestScript = `<script>
-addEventListener('load', () => {
-  const range = document.querySelector('input[type=range]'), text = q => document.querySelector(q)?.textContent
-  const lane = [...document.querySelectorAll('.lane')].find(l => l.textContent.startsWith('worker-1'))
-  const seen = [[...lane.querySelectorAll('.off, .wait, .notready')].map(b => b.textContent.replace(/\s/g, ' '))]
-  const look = () => seen.push([text('output'), text('.story [aria-current] b'), text('.machines .dark p')])
-  look()
-  document.querySelector('[data-go="1"]').click()
-  look()
-  range.value = 500
-  range.dispatchEvent(new Event('input'))
-  look()
-  document.title = 'seen' + JSON.stringify({seen, trouble})
-})
-</script>`
+// TestPageInABrowser checks that the stage, the timeline and the story of a page follow each other.
+func TestPageInABrowser(t *testing.T) {
+	files := map[string][]byte{"index.html": []byte(renderPage(t, "run", "node-failure"))}
+	page := browsertest.Open(t, browsertest.Serve(t, files), browsertest.Options{ReducedMotion: true})
+	var bars []string
+	page.Evaluate(`[...[...document.querySelectorAll('.lane')].find(lane => lane.textContent.startsWith('worker-1'))
+		.querySelectorAll('.no-power, .wait, .not-ready')].map(bar => bar.textContent.replace(/\s/g, ' '))`, &bars)
+	assert.Equal(t, []string{"no power", "54 s", "300 s tolerationSeconds", "NotReady"}, bars)
 
-// loadInBrowser opens a page in headless Chromium and decodes into seen the JSON that the page's script stored after
-// "seen" in the title. It skips the test if Chromium is not installed.
-func loadInBrowser(t *testing.T, file string, seen any) {
-	t.Helper()
-	browser, err := exec.LookPath("chromium")
-	if err != nil {
-		t.Skip("Chromium is not installed: the page's script is not tested")
-	}
-	t.Parallel() // The test mostly waits for the browser.
-	run := exec.Command(browser, "--headless", "--disable-gpu", "--user-data-dir="+t.TempDir(),
-		"--force-prefers-reduced-motion", "--virtual-time-budget=10000", "--dump-dom", "file://"+file)
-	if os.Geteuid() == 0 { // Chromium refuses to run as root with its sandbox
-		run.Args = append(run.Args, "--no-sandbox")
-	}
-	dom, err := run.Output()
-	require.NoError(t, err)
-	title := regexp.MustCompile(`<title>seen(.*)</title>`).FindSubmatch(dom)
-	require.NotNil(t, title, "the page's script did not come to its end")
-	require.NoError(t, json.Unmarshal(title[1], seen))
+	page.Click(".stage-next")
+	page.WaitForText(".story [aria-current] b", "worker-1 loses power")
+	assert.Equal(t, "1:00", page.Text(".timeline-clock"))
+	assert.Contains(t, page.Text(".stage-picture"), "API: still Ready")
+
+	const moveSlider = `{ const slider = document.querySelector('.timeline input'); slider.value = %d; slider.dispatchEvent(new Event('input')) }`
+	page.Evaluate(fmt.Sprintf(moveSlider, 120), nil)
+	assert.Equal(t, "2:00", page.Text(".stage-clock"))
+	assert.Equal(t, "1:52", page.Text(".story [aria-current] time"))
+	assert.Contains(t, page.Text(".stage-picture"), "API: NotReady")
+
+	page.Evaluate(fmt.Sprintf(moveSlider, 500), nil)
+	assert.Equal(t, "worker-1 is switched on again", page.Text(".story [aria-current] b"))
+	assert.NotContains(t, page.Text(".stage-picture"), "no power")
+	page.CheckAccessibility()
 }
 
-// TestPageInABrowser checks that moving the time slider updates the page.
-func TestPageInABrowser(t *testing.T) {
-	thorough.SkipUnlessFullSuite(t)
-	const listening = `<script>const trouble = []
-for (const name of ['error', 'securitypolicyviolation'])
-  addEventListener(name, e => trouble.push(e.message ?? e.blockedURI))
-for (const name of ['log', 'warn', 'error']) console[name] = m => trouble.push(String(m))</script>`
-	page := strings.Replace(renderPage(t, "run", "node-failure"), "<style>", listening+"<style>", 1)
-	file := filepath.Join(t.TempDir(), "driven.html")
-	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(page, "</html>", timeSliderTestScript+"</html>", 1)), 0o644))
-	var got struct {
-		Seen    [][]string
-		Trouble []string
+func TestEachRunOfAPageHasItsOwnStage(t *testing.T) {
+	page := renderPage(t, "run", "election", "leader-killed", "--runs", "2")
+	assert.Equal(t, 2, strings.Count(page, `<div class="run-stage"><script type="application/json">{"length":`))
+}
+
+// The animation in the README is what its command writes today. After a change, run with -update and watch it.
+func TestReadmeAnimationMatchGolden(t *testing.T) {
+	written := filepath.Join(t.TempDir(), "stage.svg")
+	runKsim(t, cli.ExitOK, "run", "lost-worker", "--svg", written)
+	is, err := os.ReadFile(written)
+	require.NoError(t, err)
+	assert.Less(t, len(is), 200_000, "the animation is too large for the README")
+	file := filepath.Join("..", "..", "docs", "lost-worker.svg")
+	if *updateGoldenFlag {
+		require.NoError(t, os.WriteFile(file, is, 0o644))
 	}
-	loadInBrowser(t, file, &got)
-	assert.Empty(t, got.Trouble, "the console is silent")
-	assert.Equal(t, [][]string{
-		{"no power", "54 s", "300 s tolerationSeconds", "NotReady"}, // the bars drawn in the worker-1 lane
-		{"1:00", "worker-1 loses power", "no power; the API still says Ready"},
-		{"1:52", "worker-1", "no power; NotReady"},
-		{"8:20", "worker-1 is switched on again", ""}}, got.Seen)
+	was, err := os.ReadFile(file)
+	require.NoError(t, err)
+	assert.True(t, bytes.Equal(was, is), "%s is out of date: go test ./cmd/ksim -run MatchGolden -update", file)
+}
+
+func TestAnAnimationNeedsOneScenarioAndItsOwnFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "stage.svg")
+	assert.Contains(t, runKsim(t, cli.ExitUsage, "run", "election", "drain", "--svg", file), "--svg: 2 scenarios, want one")
+	assert.Contains(t, runKsim(t, cli.ExitUsage, "run", "election", "--svg", file, "--html", file), "--html and --svg: both write")
+	assert.Contains(t, runKsim(t, cli.ExitUsage, "run", "election", "--svg", filepath.Join(file, "a.svg")), "no such folder")
+	assert.NoFileExists(t, file)
 }

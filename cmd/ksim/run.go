@@ -45,8 +45,10 @@ of ksim always give the same trace.`,
   $ ksim run deployment.yaml service.yaml
   # Your own scenario, as JSON
   $ ksim run mine.yaml -o json
-  # A page to share, with the timeline drawn
+  # A page to share, with a moving picture of the run
   $ ksim run quorum-loss --html quorum-loss.html
+  # The same picture for a slide or a README
+  $ ksim run election --svg election.svg
   # The same failure for a real cluster
   $ ksim run node-failure --experiment shell > node-failure.sh`,
 		Args:              cli.CheckArgs,
@@ -57,7 +59,8 @@ of ksim always give the same trace.`,
 	cli.ChoiceVarP(cmd, &o.Experiment, "experiment", "", "", []string{"shell"},
 		"write the steps for a real cluster, in this `format`")
 	cli.FileVarP(flags, &o.HTML, "html", "",
-		"also write a web page to this `file`: timeline, story, the cluster at any moment")
+		"also write a web page to this `file`: the stage, the timeline and the story")
+	cli.FileVarP(flags, &o.SVG, "svg", "", "also write the stage to this `file`, as an animated SVG without scripts")
 	cli.FileVarP(flags, &o.JUnit, "junit", "", "also write JUnit XML to this `file`")
 	cli.CountVar(flags, &o.Runs, "runs", 1, "run with this many seeds, one after another, and report the spread")
 	cli.TimeVar(flags, &o.Until, "until", "stop no later than this virtual time")

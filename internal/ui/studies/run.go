@@ -11,6 +11,7 @@ package studies
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 
 	"ksim/internal/report/layout"
 	"ksim/internal/report/pages"
+	"ksim/internal/report/stage"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -48,7 +50,8 @@ type RunOptions struct {
 	Output, Color cli.EnumFlagValue
 	Experiment    cli.EnumFlagValue
 	Until         *time.Duration // nil means the end of the scenario
-	HTML, JUnit   cli.OutputFile
+	HTML, SVG     cli.OutputFile
+	JUnit         cli.OutputFile
 	Verbose       bool
 }
 
@@ -75,14 +78,8 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	if o.Experiment != "" {
 		return o.writeExperiment(s, work, loaded)
 	}
-	if err := o.HTML.Check(loaded); err != nil {
+	if err := o.checkFiles(loaded); err != nil {
 		return err
-	}
-	if err := o.JUnit.Check(loaded); err != nil {
-		return err
-	}
-	if o.HTML.Path != "" && filepath.Clean(o.HTML.Path) == filepath.Clean(o.JUnit.Path) {
-		return fmt.Errorf("--html and --junit: both write %s", o.HTML.Path)
 	}
 	var all []cli.ScenarioInput
 	for i := range loaded {
@@ -177,7 +174,39 @@ func compareWithBaseline(work *cli.Executor, in cli.ScenarioInput, runs []*story
 	return err
 }
 
-// writeFiles writes the files of --html and --junit.
+// checkFiles checks that the files of --html, --svg and --junit can be written.
+func (o *RunOptions) checkFiles(loaded []cli.ScenarioInput) error {
+	if o.SVG.Path != "" && len(loaded) > 1 {
+		return fmt.Errorf("--svg: %d scenarios, want one: an animation shows one run", len(loaded))
+	}
+	files := []cli.OutputFile{o.HTML, o.SVG, o.JUnit}
+	for i, file := range files {
+		if err := file.Check(loaded); err != nil {
+			return err
+		}
+		for _, earlier := range files[:i] {
+			if file.Path != "" && filepath.Clean(file.Path) == filepath.Clean(earlier.Path) {
+				return fmt.Errorf("--%s and --%s: both write %s", earlier.Flag, file.Flag, earlier.Path)
+			}
+		}
+	}
+	return nil
+}
+
+// writeAnimation writes the file of --svg.
+func (o *RunOptions) writeAnimation(run *story.RunRecord) error {
+	scene := pages.NewScene(run)
+	if scene == nil {
+		return errors.New("--svg: the run did not begin, so there is nothing to show")
+	}
+	var image bytes.Buffer
+	if err := stage.WriteSVG(&image, scene, cmp.Or(run.Title, run.Name)); err != nil {
+		return fmt.Errorf("--svg: %w", err)
+	}
+	return o.SVG.Write(image.Bytes())
+}
+
+// writeFiles writes the files of --html, --svg and --junit.
 func (o *RunOptions) writeFiles(groups [][]*story.RunRecord) error {
 	if o.HTML.Path != "" {
 		var page bytes.Buffer
@@ -185,6 +214,11 @@ func (o *RunOptions) writeFiles(groups [][]*story.RunRecord) error {
 			return cli.InternalError(err)
 		}
 		if err := o.HTML.Write(page.Bytes()); err != nil {
+			return err
+		}
+	}
+	if o.SVG.Path != "" {
+		if err := o.writeAnimation(representativeRuns(groups)[0]); err != nil {
 			return err
 		}
 	}
