@@ -98,6 +98,14 @@ func (e *scenarioEntry) prepareScenes() error {
 		return err
 	}
 	e.View = pages.NewRunView(e.RunRecord)
+	if e.View.Scene != nil {
+		path, err := e.addScene("run", e.View.Scene)
+		if err != nil {
+			return err
+		}
+		e.View.SceneURL = "../../" + path
+		e.View.Scene = nil
+	}
 	questions, unanswerable := session.QuizQuestionsOf(e.Scenario, e.RunRecord)
 	if len(unanswerable) > 0 || len(questions) == 0 {
 		return errors.Join(unanswerable...)

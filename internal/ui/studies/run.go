@@ -135,7 +135,9 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 }
 
 // needsRecording reports whether the output shows the messages and timers of a run.
-func (o *RunOptions) needsRecording() bool { return o.Output == "film" }
+func (o *RunOptions) needsRecording() bool {
+	return o.Output == "film" || o.HTML.Path != "" || o.SVG.Path != ""
+}
 
 // recordRepresentativeRun repeats the one of several runs that will be shown, to record it. Recordings of all of them would
 // take too much memory.
