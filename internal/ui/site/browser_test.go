@@ -1,6 +1,7 @@
 package site
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -24,7 +25,7 @@ func quietExecutor() *cli.Executor {
 }
 
 // sharedSmallSite returns a site without an engine, built once for all tests. It has the first chapter, one lesson of the
-// second, and two scenarios of the library.
+// second, and two scenarios of the library. It lacks the home page and the topologies, which take longest.
 var sharedSmallSite = sync.OnceValues(func() (*siteWriter, error) {
 	chapters := scenario.GuideChapters()
 	names := slices.Concat(chapters[0].Lessons, chapters[0].Drills, chapters[1].Lessons[:1], []string{"node-failure", "quorum-loss"})
@@ -32,8 +33,28 @@ var sharedSmallSite = sync.OnceValues(func() (*siteWriter, error) {
 	if err != nil {
 		return nil, err
 	}
-	return w, w.writeAll()
+	return w, errors.Join(w.writeAssets(), w.writeLibrary(), w.writeDrills(), w.writeCourse(), w.writeServiceWorker())
 })
+
+// sharedWholeSite returns the files of the small site with the home page and the topologies.
+var sharedWholeSite = sync.OnceValues(func() (map[string][]byte, error) {
+	small, err := sharedSmallSite()
+	if err != nil {
+		return nil, err
+	}
+	w := *small
+	w.files = maps.Clone(small.files)
+	return w.files, errors.Join(w.writeHome(), w.writeTopologies(), w.writeServiceWorker())
+})
+
+// serveWholeSite returns the address of the shared whole site.
+func serveWholeSite(t *testing.T) string {
+	t.Helper()
+	thorough.SkipUnlessFullSuite(t)
+	files, err := sharedWholeSite()
+	require.NoError(t, err)
+	return browsertest.Serve(t, files)
+}
 
 // serveSmallSite returns the shared small site and its address.
 func serveSmallSite(t *testing.T) (*siteWriter, string) {
@@ -143,7 +164,7 @@ func finishLesson(t *testing.T, page *browsertest.Page, e *scenarioEntry) {
 func TestAChapterCanBeCompletedAndContinueLeadsOn(t *testing.T) {
 	w, address := serveSmallSite(t)
 	first, second := w.course[0], w.course[1]
-	page := browsertest.Open(t, address, browsertest.Options{ReducedMotion: true})
+	page := browsertest.Open(t, address+"course/", browsertest.Options{ReducedMotion: true})
 	assert.Equal(t, "Start the course", page.Text(".continue"))
 	page.Click(".continue a")
 	page.WaitForText("h1", first.Title)
@@ -194,8 +215,8 @@ func TestAnEmbeddedLessonReportsItsResult(t *testing.T) {
 }
 
 func TestTheHomePageMovesBeforeAClickAndShowsAPulledPlug(t *testing.T) {
-	_, address := serveSmallSite(t)
-	page := browsertest.Open(t, address, browsertest.Options{})
+	page := browsertest.Open(t, serveWholeSite(t), browsertest.Options{})
+	assert.Equal(t, "Start the course", page.Text(".continue"))
 	page.WaitForText("#cluster", "Click a machine to pull its plug")
 	for range 3 {
 		page.Evaluate("window.earlier = cluster.innerHTML", nil)
@@ -203,9 +224,11 @@ func TestTheHomePageMovesBeforeAClickAndShowsAPulledPlug(t *testing.T) {
 	}
 	assert.NotContains(t, strings.Join(page.Requests(), " "), "worker-1", "a failure is loaded on demand")
 
+	page.Emulate(browsertest.Options{ReducedMotion: true})
 	page.Click("#cluster [data-machine=worker-1]")
-	page.WaitForText("#cluster", "worker-1 loses power")
-	assert.Contains(t, page.Text("#cluster"), "NotReady")
+	page.WaitForText("#cluster [aria-current]", "worker-1 loses power")
+	assert.Contains(t, page.Text("#cluster [data-machine=worker-1]"), "no power")
+	assert.Regexp(t, `(?s)loses power.*requests.*fail.*NotReady.*new web pod`, page.Text("#cluster ol"), "causes come before their effects")
 	page.Click("#cluster [data-machine=cp-2]")
 	page.Wait("location.hash === '#cp-2+worker-1'")
 	page.Click("#plug-in")
@@ -250,9 +273,9 @@ func waitUntilLoaded(page *browsertest.Page) {
 }
 
 func TestEachKindOfPageIsAccessibleInLightAndDark(t *testing.T) {
-	w, address := serveSmallSite(t)
+	address := serveWholeSite(t)
 	page := browsertest.Open(t, address, browsertest.Options{ReducedMotion: true})
-	for _, path := range []string{"", "course/", w.course[0].Document.Path + "/", "course/node-failure/", "scenarios/",
+	for _, path := range []string{"", "course/", "guide/01-cluster/", "course/node-failure/", "scenarios/",
 		"scenarios/node-failure/", "drills/", "topologies/", "topologies/stacked-3/", "topologies/one-balancer-or-two/"} {
 		page.Navigate(address + path)
 		waitUntilLoaded(page)

@@ -43,19 +43,14 @@ func (o *SiteOptions) build(work *cli.Executor, names []string) (map[string][]by
 	if err != nil {
 		return nil, err
 	}
-	return w.files, w.writeAll()
-}
-
-// writeAll adds all files of the site to w.files.
-func (w *siteWriter) writeAll() error {
 	// Documents link only to pages that exist, so chapters and the manual come after the pages of scenarios.
 	for _, write := range []func() error{w.writeAssets, w.writeHome, w.writeLibrary, w.writeDrills, w.writeCourse,
 		w.writeManual, w.writeTopologies, w.writePlayground, w.writeCards, w.writeServiceWorker} {
 		if err := write(); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return w.files, nil
 }
 
 // newSiteWriter runs the named scenarios, and arranges them in the library, the drills and the course.

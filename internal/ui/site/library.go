@@ -224,7 +224,7 @@ func (w *siteWriter) writeLibrary() error {
 		return err
 	}
 	return w.writePage("list", pageData{Path: "scenarios", Kind: "Search by term, command or setting", Title: "Library", Groups: w.library,
-		About: "Each scenario is a run of a whole cluster. See what happened, when, and which setting decided it."})
+		About: "Each scenario is a run of a whole cluster: what happened, when, and why."})
 }
 
 // writeDrills writes the list of drills with its search index, a page for each drill, and the page of the exam.

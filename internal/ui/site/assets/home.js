@@ -28,7 +28,8 @@
         return // Another click came first.
       }
       stage.load(scene)
-      stage.playSteps(0, scene.steps.length - 1)
+      const powerLoss = scene.steps.findIndex(step => step.action)
+      stage.playSteps(powerLoss, scene.steps.findLastIndex(step => !step.aside))
       note.textContent = machines.length === 1 ? 'Click a second machine to lose both at once.' : 'Click a machine that is off to keep it running.'
     }
     plugInButton.hidden = machines.length === 0
