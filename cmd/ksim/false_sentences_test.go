@@ -12,13 +12,17 @@ import (
 	"ksim/internal/scenario"
 )
 
-// The probes of a drill begin to count anew at "done" and after the grade. That is no recovery.
-func TestDrillReportsNoRecoveryWithoutAnAnsweredRequest(t *testing.T) {
-	source, err := scenario.Builtin("restore-etcd")
+func builtinScenario(t *testing.T, name string) *scenario.Scenario {
+	source, err := scenario.Builtin(name)
 	require.NoError(t, err)
 	s, err := scenario.Parse(source)
 	require.NoError(t, err)
-	user := openDrill(t, s, session.Options{})
+	return s
+}
+
+// The probes of a drill begin to count anew at "done" and after the grade. That is no recovery.
+func TestDrillReportsNoRecoveryWithoutAnAnsweredRequest(t *testing.T) {
+	user := openDrill(t, builtinScenario(t, "restore-etcd"), session.Options{})
 	assert.NotRegexp(t, `(?m)^.shop .*OK`, user.pressKeys(""))
 
 	user.pressKeys("$", "wait 2m", "enter", "$", "done", "enter")

@@ -7,8 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/live/session"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -152,4 +154,40 @@ manifests:
     spec: {nodeName: worker-1, containers: [{name: app, image: app}]}
 steps:
 %s`, masters, began+c.delayBeforeQuery, &steps)
+}
+
+// In ksim play, the key s turns the answer of why into the diagram that ksim why --sequence prints.
+func TestPlayShowsTheSequenceDiagramOfWhy(t *testing.T) {
+	f := newSessionAt(t, "node-failure", 2*time.Minute)
+	shown := screensAfterKeys(t, f, 80, 24, parseKeys("down down down w ? esc s G esc")...)
+	why, help, top, bottom, back := shown[3], shown[4], shown[6], shown[7], shown[8]
+	assert.Contains(t, why, "s sequence")
+	assert.Contains(t, help, "as a sequence diagram")
+	assert.Contains(t, top, "why worker-1 --sequence")
+	assert.Contains(t, back, "last heartbeat of worker-1")
+	assert.NotContains(t, back, "--sequence")
+
+	diagram, err := f.WhySequence("worker-1", f.Now(), false, story.Style{Width: 78})
+	require.NoError(t, err)
+	lines := strings.Split(strings.TrimSpace(diagram), "\n")
+	require.Greater(t, len(lines), 24, "the page must scroll")
+	for _, line := range lines[:12] {
+		assert.Contains(t, top, line)
+	}
+	for _, line := range lines[len(lines)-12:] {
+		assert.Contains(t, bottom, line)
+	}
+
+	for _, keys := range [][]string{{"$", "why node/worker-1 --sequence", "enter"}, {"down", "down", "down", ":", "sequence", "enter"}} {
+		shown = screensAfterKeys(t, f, 80, 24, keys...)
+		assert.Contains(t, shown[len(shown)-1], "kubelet on worker-1", keys)
+	}
+	assert.Empty(t, f.Actions, "looking is no action")
+}
+
+func TestSequenceDiagramDoesNotGiveADrillAway(t *testing.T) {
+	user := openDrill(t, builtinScenario(t, "restore-etcd"), session.Options{})
+	assert.Contains(t, user.pressKeys(":", "sequence cp-1", "enter"), "The why command is disabled in drills")
+	_, err := user.WhySequence("cp-1", 0, false, story.Style{Width: 80})
+	assert.ErrorContains(t, err, "a drill hides its causes")
 }

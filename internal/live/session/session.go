@@ -13,6 +13,7 @@ package session
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -25,6 +26,7 @@ import (
 	"ksim/internal/host/files"
 	"ksim/internal/report/observer"
 	"ksim/internal/report/printable"
+	"ksim/internal/report/sequence"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -492,6 +494,22 @@ func (r *InteractiveRun) Why(object string, at time.Duration, verbose bool, styl
 	}
 	var out strings.Builder
 	a.Write(&out, run, style)
+	return out.String(), nil
+}
+
+// WhySequence is like Why, but draws the messages behind the event as a sequence diagram.
+func (s *Session) WhySequence(object string, at time.Duration, verbose bool, style story.Style) (string, error) {
+	if s.Drill.HidesRootCauses() {
+		return "", errors.New("a drill hides its causes until it is graded")
+	}
+	run := s.RecordedReport().TruncatedAt(at)
+	run.Trace = s.run.Kernel.Trace().Events()
+	a, err := run.Explain(object, at, verbose)
+	if err != nil {
+		return "", err
+	}
+	var out strings.Builder
+	sequence.Write(&out, run, a, verbose, style)
 	return out.String(), nil
 }
 

@@ -56,7 +56,7 @@ func (m *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
 	}
 	var silent []time.Duration
 	for _, e := range s.events {
-		if since := m.run.eventByID(e.Since); e.Reason == lost.Reason && since != nil {
+		if since := m.run.EventByID(e.Since); e.Reason == lost.Reason && since != nil {
 			silent = append(silent, e.T.Sub(since.T))
 		} else if e.Reason == lost.Reason {
 			silent = append(silent, e.Wait)
@@ -102,7 +102,7 @@ func (m *runIndex) timeoutStartTime(e, since *sim.Event) sim.Time {
 // leaderChangeDelayNote explains why a node became NotReady long after its grace period: a new controller manager restarts the
 // timer when it takes over. It returns "" if that was not the case.
 func (m *runIndex) leaderChangeDelayNote(e *sim.Event) string {
-	since, took := m.run.eventByID(e.Since), m.At(LeaderChange, e.Component, e.T)
+	since, took := m.run.EventByID(e.Since), m.At(LeaderChange, e.Component, e.T)
 	if since == nil || m.timeoutStartTime(e, since) == since.T {
 		return ""
 	}

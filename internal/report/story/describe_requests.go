@@ -77,7 +77,7 @@ func (m *runIndex) firstFailureTime(probe *runner.TrafficResult, phase *OutagePh
 	}
 	first := requests[0]
 	at := first.SentAt
-	if cause := m.run.eventByID(first.Cause); cause != nil {
+	if cause := m.run.EventByID(first.Cause); cause != nil {
 		at = max(at, m.sinceScenarioStart(cause.T))
 	}
 	// The trace does not know the cause of every timeout. A request that was already late owes nothing to a new fault.

@@ -160,7 +160,7 @@ func (o *forecaster) addTrafficChanges() {
 func (o *forecaster) addEvents() {
 	byTime := func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) } // some events reach the API server late
 	for _, e := range slices.SortedStableFunc(o.runIndex.timelineEvents(), byTime) {
-		at, cause := e.T, o.run.eventByID(e.Cause)
+		at, cause := e.T, o.run.EventByID(e.Cause)
 		if p := o.pods[e.Object]; p != nil && strings.HasSuffix(e.Reason, "Eviction") && p.CreatedAt <= e.T {
 			at = p.becameInactiveAt() // With a slow etcd, the deletion is written well after the decision.
 		}

@@ -238,7 +238,7 @@ func (run *RunRecord) podCreationFailure(w *Workload) string {
 func (run *RunRecord) blockingWebhook(w *Workload) string {
 	for _, e := range slices.Backward(run.Trace) {
 		if (e.Reason == "FailedCreate" || e.Reason == "SuccessfulCreate") && w.owns(e.Object) {
-			if cause := run.eventByID(e.Cause); cause != nil && cause.Reason == "WebhookFails" {
+			if cause := run.EventByID(e.Cause); cause != nil && cause.Reason == "WebhookFails" {
 				return "the webhook " + cause.Name + " did not respond"
 			}
 			break

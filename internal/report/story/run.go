@@ -111,8 +111,8 @@ func (r *RunRecord) Sanitize() {
 	}
 }
 
-// eventByID returns the event with the given ID, or nil if it is not in Trace.
-func (r *RunRecord) eventByID(id sim.EventID) *sim.Event {
+// EventByID returns the event with the given ID, or nil if it is not in Trace.
+func (r *RunRecord) EventByID(id sim.EventID) *sim.Event {
 	i, there := slices.BinarySearchFunc(r.Trace, id, func(e sim.Event, id sim.EventID) int {
 		return cmp.Compare(e.Seq, id)
 	})
@@ -377,7 +377,7 @@ func (r *RunRecord) NodeTimeouts() (all []NodeTimeout) {
 	m, known := newRunIndex(r), map[string]time.Duration{}
 	for e := range elementPointers(r.Trace) {
 		lost := e.Reason == "NodeNotReady" && objectKind(e.Object) == "node"
-		since := r.eventByID(e.Since)
+		since := r.EventByID(e.Since)
 		if !lost && (e.Reason != "TaintManagerEviction" || e.How == evictionCanceled) || e.Setting == "" || since == nil ||
 			e.T <= r.Start {
 			continue

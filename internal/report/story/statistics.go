@@ -160,8 +160,8 @@ func (s Style) render(w io.Writer, name string, data any) {
 		"draw":    func(t *Topology) string { return layout.WithNonBreakingSpaces(t.draw(s)) },
 		"outcome": describeSimulationSpeed, "broken": (*RunRecord).firstFailedExpectation, "worth": formatGradePoints,
 		"mark": func(verdict string) string {
-			signs := map[string]string{runner.VerdictUndecided: s.colorize(ToneDetail, "·"), runner.VerdictPass: s.colorize(ToneRecovery, "✓")}
-			return cmp.Or(signs[verdict], s.colorize(ToneFailure, "✗"))
+			signs := map[string]string{runner.VerdictUndecided: s.Colorize(ToneDetail, "·"), runner.VerdictPass: s.Colorize(ToneRecovery, "✓")}
+			return cmp.Or(signs[verdict], s.Colorize(ToneFailure, "✗"))
 		},
 		"script": func(text string) (lines string) {
 			for _, line := range layout.FormatShellCommand(text, max(s.Width-4, 24)) {
@@ -183,14 +183,14 @@ func (s Style) render(w io.Writer, name string, data any) {
 		"failed": func(runs []*RunRecord) []*RunRecord {
 			return filter(runs, func(r *RunRecord) bool { return !r.Passed })
 		},
-		"painted": func(l Line) string { return s.colorize(l.Tone, l.Text) },
+		"painted": func(l Line) string { return s.Colorize(l.Tone, l.Text) },
 	}
 	tones := map[string]TextTone{"plain": TonePlain, "loss": ToneFailure, "repair": ToneRecovery, "explain": ToneDetail, "act": ToneAction,
 		"strong": ToneStrong}
-	words["paint"] = func(tone, text string) string { return s.colorize(tones[tone], text) }
+	words["paint"] = func(tone, text string) string { return s.Colorize(tones[tone], text) }
 	maps.Copy(words, TemplateFuncs)
 	for name, tone := range tones { // any order: each tone defines its own function
-		words[name] = func(text string) string { return s.colorize(tone, text) }
+		words[name] = func(text string) string { return s.Colorize(tone, text) }
 	}
 	text, err := templateFS.ReadFile("texts/" + name + ".txt")
 	if err == nil {

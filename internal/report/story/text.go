@@ -127,9 +127,9 @@ func WriteMarkdown(w io.Writer, style Style, text string) {
 		case "gap":
 			fmt.Fprintln(w)
 		case "heading":
-			fmt.Fprintln(w, "  "+style.colorize(ToneStrong, block.Text))
+			fmt.Fprintln(w, "  "+style.Colorize(ToneStrong, block.Text))
 		case "code":
-			fmt.Fprintln(w, "    "+style.colorize(ToneDetail, block.Text))
+			fmt.Fprintln(w, "    "+style.Colorize(ToneDetail, block.Text))
 		default:
 			mark := "  " + block.ListMarker
 			lines := layout.WrapProse(block.Text, max(style.Width-len(mark), 24))
@@ -253,7 +253,7 @@ func WriteEvents(w io.Writer, run *RunRecord, style Style) {
 		if e.Level >= sim.LevelSignificant {
 			tone = textToneForEvent(e)
 		}
-		fmt.Fprintln(w, style.colorize(tone, strings.TrimRight(line, " ")))
+		fmt.Fprintln(w, style.Colorize(tone, strings.TrimRight(line, " ")))
 	}
 }
 
@@ -277,8 +277,8 @@ type Style struct {
 	FullOutput bool // do not shorten command output
 }
 
-// colorize wraps text in the ANSI color of a tone. Lay out text before coloring it.
-func (s Style) colorize(tone TextTone, text string) string {
+// Colorize wraps text in the ANSI color of a tone. Lay out text before coloring it.
+func (s Style) Colorize(tone TextTone, text string) string {
 	codes := [...]string{TonePlain: "", ToneFailure: "31", ToneRecovery: "32", ToneDetail: "2", ToneAction: "1;33", ToneStrong: "1"}
 	if !s.Color || codes[tone] == "" || text == "" {
 		return text
@@ -293,7 +293,7 @@ func (t *TimelineWriter) writeRow(tone TextTone, when, who, text string) {
 	if tone == ToneDetail { // dim only the explanation, not its subject
 		beside = TonePlain
 	}
-	first := fmt.Sprintf("  %*s  %s  ", t.timeWidth, when, t.colorize(beside, layout.Pad(who, t.subjectWidth)))
+	first := fmt.Sprintf("  %*s  %s  ", t.timeWidth, when, t.Colorize(beside, layout.Pad(who, t.subjectWidth)))
 	third := 2 + t.timeWidth + 2 + t.subjectWidth + 2
 	left, room := strings.Repeat(" ", third), t.Width-third
 	if room < 32 {
@@ -305,7 +305,7 @@ func (t *TimelineWriter) writeRow(tone TextTone, when, who, text string) {
 		fmt.Fprintln(t.out, strings.TrimRight(first, " "))
 		first = left
 	}
-	for _, line := range layout.Wrap(t.colorize(tone, text), room) {
+	for _, line := range layout.Wrap(t.Colorize(tone, text), room) {
 		fmt.Fprintln(t.out, first+line)
 		first = left
 	}
@@ -322,25 +322,25 @@ func (t *TimelineWriter) writeAction(s *TimelineEntry) {
 	alone := strings.TrimPrefix(first.Command[0], "$ ")
 	headline := s.Step.Headline()
 	gap := min(room, widest-layout.Width(prefix)) - layout.Width(headline+alone)
-	lines := layout.Wrap(t.colorize(ToneAction, headline), room)
+	lines := layout.Wrap(t.Colorize(ToneAction, headline), room)
 	switch single := len(typed) == 1 && len(first.Command) == 1; {
 	case headline == "" && single:
-		lines, first.Command = []string{t.colorize(ToneAction, alone)}, nil
+		lines, first.Command = []string{t.Colorize(ToneAction, alone)}, nil
 	case headline == "":
-		lines, first.Command = []string{t.colorize(ToneAction, first.Command[0])}, first.Command[1:]
+		lines, first.Command = []string{t.Colorize(ToneAction, first.Command[0])}, first.Command[1:]
 	case single && gap >= 3:
-		lines, first.Command = []string{t.colorize(ToneAction, headline) + strings.Repeat(" ", gap) + alone}, nil
+		lines, first.Command = []string{t.Colorize(ToneAction, headline) + strings.Repeat(" ", gap) + alone}, nil
 	}
 	for _, command := range typed {
 		lines = append(lines, command.Command...)
 		for _, line := range command.Output {
-			lines = append(lines, t.colorize(ToneDetail, line))
+			lines = append(lines, t.Colorize(ToneDetail, line))
 		}
 	}
 	for _, line := range s.Lines {
-		lines = append(lines, layout.Wrap(t.colorize(line.Tone, line.Text), room)...)
+		lines = append(lines, layout.Wrap(t.Colorize(line.Tone, line.Text), room)...)
 	}
-	fmt.Fprintln(t.out, strings.Join(layout.WithPrefix(t.colorize(ToneAction, prefix), lines), "\n"))
+	fmt.Fprintln(t.out, strings.Join(layout.WithPrefix(t.Colorize(ToneAction, prefix), lines), "\n"))
 	t.lastStepFitOneLine = len(lines) == 1
 }
 

@@ -172,7 +172,7 @@ func (t *Topology) draw(style Style) string {
 		if zone == "" {
 			title = "no zone"
 		}
-		box := append([]string{style.colorize(ToneStrong, title) + " "}, layout.FormatColumns(t.zoneRows(zone, style), math.MaxInt)...)
+		box := append([]string{style.Colorize(ToneStrong, title) + " "}, layout.FormatColumns(t.zoneRows(zone, style), math.MaxInt)...)
 		for _, line := range box {
 			width = max(width, layout.Width(line))
 		}
@@ -207,7 +207,7 @@ func (t *Topology) zoneRows(zone string, style Style) [][]string {
 		if slices.Contains(t.SinglePointOfFailureNames(), m.Name) {
 			tone = ToneFailure
 		}
-		row := []string{style.colorize(tone, m.Name), style.colorize(ToneDetail, brief.Replace(strings.Join(m.Runs, ", ")))}
+		row := []string{style.Colorize(tone, m.Name), style.Colorize(ToneDetail, brief.Replace(strings.Join(m.Runs, ", ")))}
 		switch {
 		case m.Zone != zone:
 		case m.runsProgram("kubelet"):
@@ -219,7 +219,7 @@ func (t *Topology) zoneRows(zone string, style Style) [][]string {
 		}
 	}
 	if n := len(workers); n > most {
-		workers = [][]string{{FormatCountWithNoun(n, "worker"), style.colorize(ToneDetail, "pods")}}
+		workers = [][]string{{FormatCountWithNoun(n, "worker"), style.Colorize(ToneDetail, "pods")}}
 	}
 	return slices.Concat(balancers, planes, workers)
 }

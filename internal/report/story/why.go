@@ -34,7 +34,7 @@ type CausalChainStep struct {
 // CausalChain follows the causes of an event back to the command, fault or scenario start that it originates from.
 // Unimportant intermediate events are omitted unless all is set.
 func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
-	chain := causesOf(run, id)
+	chain := run.CausesOf(id)
 	var links []CausalChainStep
 	for i, e := range chain {
 		shown := e
@@ -96,10 +96,10 @@ func descriptiveEventFor(trace []sim.Event, write *sim.Event) *sim.Event {
 	return best
 }
 
-// causesOf returns an event followed by its causes, ending with the root cause.
-func causesOf(run *RunRecord, id sim.EventID) []*sim.Event {
+// CausesOf returns an event followed by its causes, ending with the root cause.
+func (r *RunRecord) CausesOf(id sim.EventID) []*sim.Event {
 	var chain []*sim.Event
-	for e := run.eventByID(id); e != nil; e = run.eventByID(e.Cause) {
+	for e := r.EventByID(id); e != nil; e = r.EventByID(e.Cause) {
 		chain = append(chain, e)
 		if e.Cause >= e.Seq {
 			break // A cause must precede its effect; this guards against cycles.
@@ -144,7 +144,7 @@ func insertTimerStartEvents(run *RunRecord, links []CausalChainStep) []CausalCha
 		}
 		out = append(out, link)
 		e := link.Event
-		since := run.eventByID(e.Since)
+		since := run.EventByID(e.Since)
 		switch {
 		case since == nil || link.eventID == since.Seq || isUserCommand(&e):
 		case i+1 < len(links) && (links[i+1].eventID == e.Since || links[i+1].Event.Seq == e.Since):
@@ -175,7 +175,7 @@ func WriteCausalChain(w io.Writer, run *RunRecord, links []CausalChainStep, styl
 func (l *CausalChainStep) text(run *RunRecord, style Style) string {
 	command := CommandThatInjectedFault(run, &l.Event)
 	if command != "" {
-		command = style.colorize(ToneAction, layout.WithNonBreakingSpaces("▶ "+command))
+		command = style.Colorize(ToneAction, layout.WithNonBreakingSpaces("▶ "+command))
 	}
 	if isUserCommand(&l.Event) {
 		return command
@@ -189,7 +189,7 @@ func (l *CausalChainStep) text(run *RunRecord, style Style) string {
 	if l.OnlyStartedTimer {
 		tone = ToneDetail
 	}
-	return strings.TrimSpace(style.colorize(tone, text) + " " + layout.WithNonBreakingSpaces("  ") + command)
+	return strings.TrimSpace(style.Colorize(tone, text) + " " + layout.WithNonBreakingSpaces("  ") + command)
 }
 
 // describeCause describes an event in a causal chain: what happened, in which component and on which machine.
@@ -206,6 +206,21 @@ func describeCause(e *sim.Event) string {
 	return text + " [" + e.Component + " on " + e.Machine + "]"
 }
 
+// DescribeEvent describes an event of a causal chain for a reader who sees elsewhere which component has emitted it, how long
+// that has waited, and which command was typed. So the text is empty for a command.
+func DescribeEvent(e *sim.Event) Line {
+	text := eventSentence(e)
+	switch name := objectBaseName(e.Object); {
+	case isUserCommand(e):
+		text = ""
+	case objectKind(e.Object) == "pod" && !strings.Contains(text, name):
+		text = name + ": " + text
+	case e.Wait == 0:
+		text += timeoutSettingSuffix(e)
+	}
+	return Line{textToneForEvent(e), text}
+}
+
 // CommandThatInjectedFault returns the command that injected a fault event, or "" for other events. For a command run through a
 // wrapper such as ssh or sudo, it returns the whole wrapper command.
 func CommandThatInjectedFault(run *RunRecord, act *sim.Event) string {
@@ -213,7 +228,7 @@ func CommandThatInjectedFault(run *RunRecord, act *sim.Event) string {
 		return ""
 	}
 	command := ""
-	for _, e := range causesOf(run, act.Seq) {
+	for _, e := range run.CausesOf(act.Seq) {
 		if command != "" && (e.Reason != "Command" || !strings.HasSuffix(e.Name, " "+command)) {
 			break
 		}

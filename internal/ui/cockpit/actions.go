@@ -185,7 +185,10 @@ func (c *Cockpit) inspectSelectedRow(key string) {
 	}
 }
 
-func (c *Cockpit) explainSelected() {
+func (c *Cockpit) explainSelected() { c.explainObject(c.objectToExplain()) }
+
+// objectToExplain returns the object whose last event best explains the state of the selected row.
+func (c *Cockpit) objectToExplain() string {
 	f, r := c.currentFrame(), c.selectedRow()
 	object := r.object
 	// the selected row is healthy, so explain the headline's problem instead
@@ -204,20 +207,61 @@ func (c *Cockpit) explainSelected() {
 			object = cmp.Or(f.systemPod(part+r.name), object)
 		}
 	}
-	c.explainObject(cmp.Or(object, r.name))
+	return cmp.Or(object, r.name)
 }
 
 func (c *Cockpit) explainObject(object string) {
 	if c.runDrillBuiltin("why " + object) {
 		return
 	}
-	c.openPage = &page{title: "why " + object, parent: c.openPage, generateText: func(at time.Duration) string {
+	c.openPage = &page{title: "why " + object, parent: c.openPage, explainedObject: object, generateText: func(at time.Duration) string {
 		text, err := c.session.Why(object, at, false, story.Style{Width: c.width - 2})
 		if err != nil {
 			return err.Error()
 		}
 		return text
 	}}
+}
+
+// showSequence opens a page with the messages behind the last event of an object, as a sequence diagram.
+func (c *Cockpit) showSequence(object string) {
+	if c.runDrillBuiltin("why " + object) {
+		return
+	}
+	c.showBusyMessage("Recording the messages ...")
+	c.openPage = &page{title: "why " + object + " " + sequenceFlag, parent: c.openPage, generateText: func(at time.Duration) string {
+		text, err := c.session.WhySequence(object, at, false, story.Style{Width: c.width - 2})
+		if err != nil {
+			return err.Error()
+		}
+		return text
+	}}
+}
+
+// sequenceFlag turns the answer of the command why into a sequence diagram.
+const sequenceFlag = "--sequence"
+
+// parseWhyArguments returns the object that the arguments of why name, or "" if they have a flag other than sequenceFlag.
+func parseWhyArguments(arguments string) (object string, asSequence bool) {
+	words := strings.Fields(arguments)
+	asSequence = slices.Contains(words, sequenceFlag)
+	words = slices.DeleteFunc(words, func(word string) bool { return word == sequenceFlag })
+	if len(words) != 1 {
+		return "", false
+	}
+	return words[0], asSequence
+}
+
+// runWhyCommand opens the page for a typed why.
+func (c *Cockpit) runWhyCommand(arguments string) {
+	switch object, asSequence := parseWhyArguments(arguments); {
+	case object == "":
+		c.statusMessage = "usage: why OBJECT [" + sequenceFlag + "]"
+	case asSequence:
+		c.showSequence(object)
+	default:
+		c.explainObject(object)
+	}
 }
 
 // openReadOnlyCommandPage opens a page with the output of a read-only command at the time shown.

@@ -50,6 +50,7 @@ func (c *Cockpit) keyHandlers() map[string]func(key string) {
 		"moment": do(c.copyShareLink), "nextPane": do(c.nextPane), "note": do(func() { c.openPrompt(":note ") }),
 		"openRow": do(c.openRow), "quit": do(c.quit), "redo": do(c.redo), "start": do(c.startMachine),
 		"stepwise": do(c.togglePauseAtEvents), "toggle": do(c.togglePause), "undo": do(c.undo), "why": do(c.explainSelected),
+		"sequence": do(func() { c.showSequence(c.openPage.explainedObject) }),
 	}
 }
 
@@ -81,6 +82,8 @@ func (c *Cockpit) activeBindings() []keyBinding {
 		return keyBindingsForContext("list")
 	case p.render != nil:
 		return keyBindingsForContext("view")
+	case p.explainedObject != "":
+		return append(keyBindingsForContext("why"), keyBindingsForContext("told")...)
 	case p.generateText != nil:
 		return keyBindingsForContext("told")
 	}
@@ -323,7 +326,8 @@ func (c *Cockpit) runUICommand(command string) bool {
 	word, rest, _ := strings.Cut(strings.TrimSpace(view), " ")
 	rest = strings.TrimSpace(rest)
 	leaves := word == "q" || word == "quit" || word == "exit" && (looks || !c.session.Shell().HasNestedShell())
-	explains := word == "why" && len(strings.Fields(rest)) == 1
+	object, _ := parseWhyArguments(rest)
+	explains := word == "why" && object != ""
 	if !looks && !leaves && !explains && word != "save" && word != "" {
 		return false
 	}
@@ -333,8 +337,9 @@ func (c *Cockpit) runUICommand(command string) bool {
 	}
 	c.input.addToHistory(command)
 	quit := func(string) { c.quit() }
-	takes := map[string]func(string){"until": c.runUntil, "note": c.setTimelineNote, "name": c.nameBranch, "save": c.save, "why": c.explainObject,
-		"tries": func(string) { c.showBranches() }, "clients": func(string) { c.showClients() },
+	takes := map[string]func(string){"until": c.runUntil, "note": c.setTimelineNote, "name": c.nameBranch, "save": c.save, "why": c.runWhyCommand,
+		"sequence": func(object string) { c.showSequence(cmp.Or(object, c.objectToExplain())) },
+		"tries":    func(string) { c.showBranches() }, "clients": func(string) { c.showClients() },
 		"q": quit, "quit": quit, "exit": quit}[word]
 	switch at, timed := scenario.ParseScenarioTime(word); {
 	case word == "":

@@ -252,6 +252,8 @@ type page struct {
 	generatedAt    time.Duration // the time that generate was last called with
 	generatedWidth int           // the screen width at that call
 	showsWallClock bool          // the title includes the wall-clock time, to compare with timestamps in the text
+	// the object whose causes the page lists; "" for other pages
+	explainedObject string
 
 	detailLines int    // number of lines reserved at the bottom for the selected line's truncated text
 	keyContext  string // key binding context ("help", "menu" or "lesson"); if "", it is derived from the content

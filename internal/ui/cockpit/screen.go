@@ -47,7 +47,8 @@ func RunOnScreen(s *session.Session, screen tcell.Screen, options *Options) erro
 // asciiFallback replaces the characters that a non-Unicode terminal lacks, as with LANG=C. tcell would use the
 // terminal's alternate character set for arrows, which many terminals show as punctuation.
 var asciiFallback = strings.NewReplacer("·", ".", "…", "~", "✓", "+", "✗", "x", "▶", ">", "▁", "1", "▂", "2", "▃", "3",
-	"▄", "4", "▅", "5", "▆", "6", "▇", "7", "█", "8", "↑", "^", "↓", "v", "←", "<", "→", ">")
+	"▄", "4", "▅", "5", "▆", "6", "▇", "7", "█", "8", "↑", "^", "↓", "v", "←", "<", "→", ">",
+	"│", "|", "┊", ":", "┃", "#", "●", "*", "─", "-", "═", "=", "├", "+", "┤", "+", "◀", "<")
 
 // Show draws the current state on the screen.
 func (c *Cockpit) Show(screen tcell.Screen) {

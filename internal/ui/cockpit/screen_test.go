@@ -45,6 +45,10 @@ func TestNonUnicodeTerminalUsesASCIIFallback(t *testing.T) {
 	require.Equal(t, "..48 web~ ^v", string(shown))
 }
 
+func TestSequenceDiagramHasAnASCIIFallback(t *testing.T) {
+	require.Equal(t, "| : # * = +-> <-+ +-x", asciiFallback.Replace("│ ┊ ┃ ● ═ ├─▶ ◀─┤ ├─✗"))
+}
+
 func TestTheLineIsEditedAsInAShell(t *testing.T) {
 	l := &textInput{history: []string{"first", "second"}}
 	for _, step := range []struct{ key, want string }{

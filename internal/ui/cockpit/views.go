@@ -80,7 +80,7 @@ func viewNames() []string {
 			}
 		}
 	}
-	return append(names, "until", "note", "save", "tries", "name", "clients")
+	return append(names, "sequence", "until", "note", "save", "tries", "name", "clients")
 }
 
 // completions returns the completion candidates for the text before the cursor, and the offset at which they start.

@@ -242,7 +242,7 @@ type builtin struct {
 var builtins = map[string]builtin{
 	"save": {`usage: save FILE     such as: save mine.yaml
   write this session as a scenario that replays it`, false, (*Prompt).runSaveCommand},
-	"why": {`usage: why OBJECT [--at TIME] [-v]     such as: why node/worker-1 --at 3m
+	"why": {`usage: why OBJECT [--at TIME] [-v] [--sequence]     such as: why node/worker-1 --at 3m
   explain what has happened to an object, and why`, false, (*Prompt).runWhyCommand},
 	"undo": {`usage: undo
   go back to before the last command; redo does it again`, true, (*Prompt).undo},
@@ -315,10 +315,15 @@ func (p *Prompt) runWhyCommand(args []string) (string, error) {
 	flags := pflag.NewFlagSet("why", pflag.ContinueOnError)
 	flags.Usage = func() {}
 	at, verbose := flags.Duration("at", p.Session.Now(), ""), flags.BoolP("verbose", "v", false, "")
+	asSequence := flags.Bool("sequence", false, "")
 	if flags.Parse(args) != nil || flags.NArg() != 1 {
 		return "", errUsage
 	}
-	return p.Session.Why(flags.Arg(0), min(max(*at, 0), p.Session.Now()), *verbose, p.Style("auto"))
+	explain := p.Session.Why
+	if *asSequence {
+		explain = p.Session.WhySequence
+	}
+	return explain(flags.Arg(0), min(max(*at, 0), p.Session.Now()), *verbose, p.Style("auto"))
 }
 
 func (p *Prompt) undo(args []string) (string, error) {

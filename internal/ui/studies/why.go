@@ -5,6 +5,7 @@ import (
 
 	"k8s.io/utils/ptr"
 
+	"ksim/internal/report/sequence"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/ui/cli"
@@ -16,6 +17,7 @@ type WhyOptions struct {
 	At            *time.Duration // nil means the end of the run
 	Output, Color cli.EnumFlagValue
 	Verbose       bool
+	Sequence      bool // draw the messages behind the event
 }
 
 // whyCommandOutput is the output of `ksim why -o json`. Its chain of causes starts with the event that was asked about.
@@ -26,6 +28,10 @@ type whyCommandOutput struct {
 	WaitingFor          string            `json:"waits,omitempty"` // what the object is waiting for at that time
 	CauseChain          []causeChainEntry `json:"chain"`
 	EarlierFailureChain []causeChainEntry `json:"before,omitempty"` // the earlier failure, if CauseChain explains a recovery
+
+	// The diagrams of the two chains, with --sequence.
+	Sequence               *sequence.Diagram `json:"sequence,omitempty"`
+	EarlierFailureSequence *sequence.Diagram `json:"sequenceBefore,omitempty"`
 }
 
 type causeChainEntry struct {
@@ -50,7 +56,7 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 		at = ptr.Deref(o.At, in.Moment.StartAt)
 	}
 	in.Moment.StartAt = 0 // Run to the end, because later events may help to explain it.
-	runs, err := work.RunAll([]cli.ScenarioInput{in}, runner.Options{OmitEvents: true, AllEvents: true})
+	runs, err := work.RunAll([]cli.ScenarioInput{in}, runner.Options{OmitEvents: true, AllEvents: true, Record: o.Sequence})
 	if err != nil {
 		return cli.InternalError(err)
 	}
@@ -62,12 +68,27 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return err
 	}
-	if o.Output == "json" {
-		return cli.WriteJSON(s.Out, whyCommandOutput{Scenario: run.Name, Seed: run.Seed, Object: a.Object, WaitingFor: a.WaitingFor,
-			CauseChain: causeChainEntries(run, a.CausalChain), EarlierFailureChain: causeChainEntries(run, a.FailureCausalChain)})
+	switch {
+	case o.Output == "json":
+		return cli.WriteJSON(s.Out, o.jsonOutput(run, a))
+	case o.Sequence:
+		sequence.Write(s.Out, run, a, o.Verbose, s.Style(o.Color))
+	default:
+		a.Write(s.Out, run, s.Style(o.Color))
 	}
-	a.Write(s.Out, run, s.Style(o.Color))
 	return nil
+}
+
+func (o *WhyOptions) jsonOutput(run *story.RunRecord, a *story.Explanation) whyCommandOutput {
+	output := whyCommandOutput{Scenario: run.Name, Seed: run.Seed, Object: a.Object, WaitingFor: a.WaitingFor,
+		CauseChain: causeChainEntries(run, a.CausalChain), EarlierFailureChain: causeChainEntries(run, a.FailureCausalChain)}
+	if o.Sequence {
+		output.Sequence = sequence.New(run, a.CausalChain, o.Verbose)
+	}
+	if o.Sequence && a.FailureCausalChain != nil {
+		output.EarlierFailureSequence = sequence.New(run, a.FailureCausalChain, o.Verbose)
+	}
+	return output
 }
 
 func causeChainEntries(run *story.RunRecord, links []story.CausalChainStep) []causeChainEntry {

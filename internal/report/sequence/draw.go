@@ -1,0 +1,277 @@
+package sequence
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/story"
+)
+
+// The lifelines stand close together on the left, and each row has its text to the right of them. Labels on the arrows
+// themselves would not fit: a write alone involves five lifelines.
+
+// The characters of a drawing.
+const (
+	running   = '│'
+	down      = '┊'
+	waiting   = '┃'
+	eventMark = '●'
+	shaft     = '─'
+	rightHead = '▶'
+	leftHead  = '◀'
+	rightTail = '├'
+	leftTail  = '┤'
+	lostMark  = '✗'
+	rule      = '═'
+)
+
+// Write writes the answer of ksim why as sequence diagrams: what the object is waiting for, the diagram of its last event, and
+// that of the earlier failure if the event is a recovery. The run must have a Recording and all of its events.
+func Write(w io.Writer, run *story.RunRecord, answer *story.Explanation, verbose bool, style story.Style) {
+	if answer.WaitingFor != "" {
+		writeProse(w, answer.Object+" "+answer.WaitingFor, style)
+		fmt.Fprintln(w)
+	}
+	writeChain(w, run, answer.CausalChain, verbose, style)
+	if answer.FailureCausalChain != nil {
+		fmt.Fprint(w, "\nthe earlier failure\n\n")
+		writeChain(w, run, answer.FailureCausalChain, verbose, style)
+	}
+}
+
+func writeChain(w io.Writer, run *story.RunRecord, chain []story.CausalChainStep, verbose bool, style story.Style) {
+	d := New(run, chain, verbose)
+	switch {
+	case d.HasMessages():
+		d.draw(w, style)
+	case chain[0].Time < 0:
+		writeProse(w, "This event precedes the scenario, so no messages were recorded. Its causes, the latest first:", style)
+		story.WriteCausalChain(w, run, chain, style)
+	default:
+		writeProse(w, "No recorded message lies behind this event. Its causes, the latest first:", style)
+		story.WriteCausalChain(w, run, chain, style)
+	}
+	if d.Incomplete {
+		writeProse(w, "Messages may be missing: the run is too long or too large to record all of them.", style)
+	}
+}
+
+func writeProse(w io.Writer, text string, style story.Style) {
+	fmt.Fprintln(w, strings.Join(layout.WrapProse(text, style.Width), "\n"))
+}
+
+// drawing holds the layout of a diagram while it is written.
+type drawing struct {
+	*Diagram
+	out       io.Writer
+	style     story.Style
+	timeWidth int
+	spacing   int           // the distance between two lifelines
+	used      map[rune]bool // the characters that were drawn, for the legend
+}
+
+func (d *Diagram) draw(w io.Writer, style story.Style) {
+	p := &drawing{Diagram: d, out: w, style: style, used: map[rune]bool{}}
+	for _, row := range d.Rows {
+		p.timeWidth = max(p.timeWidth, len(story.FormatClockMillis(duration(row.T))))
+	}
+	const comfortableText, narrowest, widest = 42, 3, 8
+	p.spacing = min(max((style.Width-p.margin()-comfortableText)/len(d.Lifelines), narrowest), widest)
+
+	p.writeNames()
+	for i, row := range d.Rows {
+		const pause = 0.5 // in seconds; a heuristic: longer than any exchange in a healthy cluster
+		if i > 0 && row.T-d.Rows[i-1].T >= pause {
+			p.writeLine("", p.lifelinesAfter(i-1, (d.Rows[i-1].T+row.T)/2), "")
+		}
+		p.writeRow(i)
+	}
+	const screenful = 30 // rows after which the names at the top are probably out of sight
+	if len(d.Rows) > screenful {
+		p.writeNamesBelow()
+	}
+	p.writeLegend()
+}
+
+// margin returns the column of the first lifeline.
+func (p *drawing) margin() int { return p.timeWidth + 2 }
+
+// column returns the position of an endpoint's lifeline, counted from the first one.
+func (p *drawing) column(endpoint film.Endpoint) int {
+	return slices.Index(p.Lifelines, endpoint) * p.spacing
+}
+
+// blankCells returns the cells of an empty line. They leave room for a lost message to the right of the last lifeline.
+func (p *drawing) blankCells() []rune {
+	return []rune(strings.Repeat(" ", (len(p.Lifelines)-1)*p.spacing+3))
+}
+
+// writeNames writes the name of each lifeline at its top, one below the other.
+func (p *drawing) writeNames() {
+	for i := range p.Lifelines {
+		p.writeName(i)
+	}
+	p.writeLine("", p.lifelinesAfter(-1, p.Rows[0].T-time.Microsecond.Seconds()), "")
+}
+
+// writeNamesBelow repeats the names at the bottom of the lifelines.
+func (p *drawing) writeNamesBelow() {
+	end := len(p.Rows) - 1
+	p.writeLine("", p.lifelinesAfter(end, p.Rows[end].T), "")
+	for i := range slices.Backward(p.Lifelines) {
+		p.writeName(i)
+	}
+}
+
+// writeName writes the name of a lifeline, and the lifelines to the left of it.
+func (p *drawing) writeName(index int) {
+	left := strings.Repeat(" ", p.margin()) + strings.Repeat(layout.Pad(string(running), p.spacing), index)
+	const narrowest = 12
+	for _, line := range layout.Wrap(nameOf(p.Lifelines[index]), max(p.style.Width-layout.Width(left), narrowest)) {
+		fmt.Fprintln(p.out, left+p.style.Colorize(story.ToneStrong, line))
+	}
+}
+
+// nameOf returns the title of an endpoint's lifeline.
+func nameOf(endpoint film.Endpoint) string {
+	name := endpoint.Name()
+	if strings.HasPrefix(name, "pod/") {
+		name = "pod " + name[strings.LastIndexByte(name, '/')+1:]
+	}
+	return name + " on " + endpoint.Machine()
+}
+
+// lifelinesAfter returns the cells of the lifelines at a time, when the rows up to an index have been drawn.
+func (p *drawing) lifelinesAfter(index int, t float64) []rune {
+	cells := p.blankCells()
+	for _, endpoint := range p.Lifelines {
+		cells[p.column(endpoint)] = running
+		if p.isDown(endpoint, t) {
+			cells[p.column(endpoint)] = down
+		}
+	}
+	for _, row := range p.Rows[:index+1] {
+		if row.Kind == TimerRow && t < row.Until {
+			cells[p.column(row.From)] = waiting
+		}
+	}
+	return cells
+}
+
+// writeRow writes the row with the given index, and wraps its text.
+func (p *drawing) writeRow(index int) {
+	row := &p.Rows[index]
+	between := p.lifelinesAfter(index, row.T)
+	cells := slices.Clone(between)
+	switch {
+	case row.Kind == MessageRow:
+		p.drawArrow(cells, row)
+	case row.Kind == EventRow && row.From != "":
+		cells[p.column(row.From)] = eventMark
+	case row.Kind == ExpiryRow:
+		cells[p.column(row.From)] = waiting
+	case row.Kind == ActionRow:
+		for x := range cells[:len(cells)-2] {
+			cells[x] = rule
+		}
+	}
+	when := story.FormatClockMillis(duration(row.T))
+	const narrowest = 24
+	room := p.style.Width - p.margin() - len(cells) - 1
+	for _, text := range textsOf(row) {
+		text = p.style.Colorize(row.tone, text)
+		lines := layout.Wrap(text, room)
+		if room < narrowest || slices.ContainsFunc(lines, func(line string) bool { return layout.Width(line) > room }) {
+			if when != "" {
+				p.writeLine(when, cells, "")
+			}
+			p.writeFullWidth(text)
+			lines = nil
+		}
+		for _, line := range lines {
+			p.writeLine(when, cells, line)
+			when = ""
+			cells = between
+		}
+		when = ""
+		cells = between
+	}
+}
+
+// textsOf returns the text of a row and its command, as far as it has them. The command stays on one line, so that it can be
+// copied.
+func textsOf(row *Row) []string {
+	var texts []string
+	if row.Text != "" || row.Command == "" {
+		texts = append(texts, row.Text)
+	}
+	if row.Command != "" {
+		texts = append(texts, layout.WithNonBreakingSpaces("▶ "+row.Command))
+	}
+	return texts
+}
+
+// writeFullWidth writes a text that does not fit beside the lifelines across them.
+func (p *drawing) writeFullWidth(text string) {
+	indent := p.margin()
+	if layout.Width(text) > p.style.Width-indent {
+		indent = 2
+	}
+	for _, line := range layout.Wrap(strings.ReplaceAll(text, layout.NBSP, " "), p.style.Width-indent) {
+		fmt.Fprintln(p.out, strings.Repeat(" ", indent)+line)
+	}
+}
+
+// drawArrow draws a message from its sender to just before its receiver.
+func (p *drawing) drawArrow(cells []rune, row *Row) {
+	from := p.column(row.From)
+	to := from + 3
+	if row.To != "" && row.To != row.From {
+		to = p.column(row.To)
+	}
+	step, tail, head := 1, rightTail, rightHead
+	if to < from {
+		step, tail, head = -1, leftTail, leftHead
+	}
+	if row.Lost {
+		head = lostMark
+	}
+	cells[from] = tail
+	for x := from + step; x != to; x += step {
+		cells[x] = shaft
+	}
+	cells[to-step] = head
+}
+
+func (p *drawing) writeLine(when string, cells []rune, text string) {
+	for _, cell := range cells {
+		p.used[cell] = true
+	}
+	line := fmt.Sprintf("%*s  %s %s", p.timeWidth, when, string(cells), text)
+	fmt.Fprintln(p.out, strings.TrimRight(line, " "))
+}
+
+// writeLegend explains the characters that were drawn.
+func (p *drawing) writeLegend() {
+	var parts []string
+	for _, entry := range []struct {
+		char    rune
+		meaning string
+	}{{eventMark, "event"}, {waiting, "timer runs"}, {lostMark, "does not arrive"}, {down, "not running"}} {
+		if p.used[entry.char] {
+			parts = append(parts, layout.WithNonBreakingSpaces(string(entry.char)+" "+entry.meaning+"  "))
+		}
+	}
+	if len(parts) == 0 {
+		return
+	}
+	fmt.Fprintln(p.out)
+	for _, line := range layout.Wrap(strings.Join(parts, " "), p.style.Width) {
+		fmt.Fprintln(p.out, p.style.Colorize(story.ToneDetail, strings.TrimRight(line, " ")))
+	}
+}

@@ -1,0 +1,103 @@
+package sequence
+
+import (
+	"slices"
+	"sort"
+
+	"ksim/internal/report/film"
+)
+
+// Tolerances for relating messages to events, in seconds. Heuristics.
+const (
+	moment  = 0.01 // between two things that a program does in one go
+	briefly = 1    // between a request and its effects in a healthy cluster
+)
+
+// messageLog holds messages in the order in which they were sent.
+type messageLog []film.Message
+
+// between returns the messages that were sent from one time up to and including another.
+func (l messageLog) between(from, to float64) messageLog {
+	begin := sort.Search(len(l), func(i int) bool { return l[i].Sent >= from })
+	end := sort.Search(len(l), func(i int) bool { return l[i].Sent > to })
+	return l[begin:max(begin, end)]
+}
+
+// where returns the messages for which matches returns true.
+func (l messageLog) where(matches func(*film.Message) bool) []*film.Message {
+	var found []*film.Message
+	for i := range l {
+		if matches(&l[i]) {
+			found = append(found, &l[i])
+		}
+	}
+	return found
+}
+
+func (l messageLog) all() []*film.Message {
+	return l.where(func(*film.Message) bool { return true })
+}
+
+// responseTo returns the response to a request, or nil if there is none or the request is nil.
+func (l messageLog) responseTo(request *film.Message) *film.Message {
+	if request == nil || request.Lost() {
+		return nil
+	}
+	return l.between(request.Arrived, request.Arrived+longestWrite).partnerOf(request)
+}
+
+// requestOf returns the request of a response, or nil if there is none or the response is nil.
+func (l messageLog) requestOf(response *film.Message) *film.Message {
+	if response == nil {
+		return nil
+	}
+	return l.between(response.Sent-longestWrite, response.Sent).partnerOf(response)
+}
+
+// partnerOf returns the other message of an exchange, or nil.
+func (l messageLog) partnerOf(m *film.Message) *film.Message {
+	for i := range l {
+		if other := &l[i]; m.Exchange != 0 && other.Exchange == m.Exchange && other != m {
+			return other
+		}
+	}
+	return nil
+}
+
+// succeededBy reports whether a request had a good answer by a time.
+func (l messageLog) succeededBy(request *film.Message, t float64) bool {
+	response := l.responseTo(request)
+	return response != nil && !response.Failed && !response.Lost() && response.Arrived <= t
+}
+
+// first returns the first message for which matches returns true, or nil.
+func first(messages []*film.Message, matches func(*film.Message) bool) *film.Message {
+	if i := slices.IndexFunc(messages, matches); i >= 0 {
+		return messages[i]
+	}
+	return nil
+}
+
+// last returns the last message for which matches returns true, or nil.
+func last(messages []*film.Message, matches func(*film.Message) bool) *film.Message {
+	for _, m := range slices.Backward(messages) {
+		if matches(m) {
+			return m
+		}
+	}
+	return nil
+}
+
+func hasKind(kind film.MessageKind) func(*film.Message) bool {
+	return func(m *film.Message) bool { return m.Kind == kind }
+}
+
+func senderOf(m *film.Message) film.Endpoint { return m.Path[0] }
+
+// receiverOf returns the final receiver of a message, or "" if it had nowhere to go.
+func receiverOf(m *film.Message) film.Endpoint {
+	if len(m.Path) < 2 {
+		return ""
+	}
+	return m.Path[len(m.Path)-1]
+}

@@ -1,0 +1,352 @@
+package sequence
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/film"
+	"ksim/internal/report/story"
+	"ksim/sim"
+)
+
+// selection collects the rows of a diagram.
+type selection struct {
+	run     *story.RunRecord
+	log     messageLog
+	end     float64 // the time of the event that is explained
+	verbose bool
+
+	rows     []Row                      // all rows except messages
+	remarks  map[*film.Message][]string // the chosen messages, with what is said after their labels
+	followed bool                       // a write has been followed through etcd
+}
+
+func newSelection(run *story.RunRecord, end float64, verbose bool) *selection {
+	return &selection{run: run, log: run.Recording.Messages, end: end, verbose: verbose, remarks: map[*film.Message][]string{}}
+}
+
+func (s *selection) timeOf(e *sim.Event) float64 { return seconds(e.T.Sub(s.run.Start)) }
+
+// isLost reports whether a message is lost, or held up until after the event that is explained. TCP delivers a message when a
+// partition ends, but that is too late to matter.
+func (s *selection) isLost(m *film.Message) bool {
+	return m.Lost() || m.Arrived > s.end+moment && m.Arrived-m.Sent > briefly
+}
+
+// choose adds messages to the diagram. It ignores nil.
+func (s *selection) choose(messages ...*film.Message) {
+	for _, m := range messages {
+		if _, chosen := s.remarks[m]; m != nil && !chosen {
+			s.remarks[m] = nil
+		}
+	}
+}
+
+// chooseWithRemark adds a message to the diagram, and a remark to its label.
+func (s *selection) chooseWithRemark(m *film.Message, remark string) {
+	if !slices.Contains(s.remarks[m], remark) {
+		s.remarks[m] = append(s.remarks[m], remark)
+	}
+}
+
+// selectChain selects the rows for a causal chain, which lists the latest event first.
+func (s *selection) selectChain(chain []story.CausalChainStep) {
+	// The chain leaves out minor events, such as most writes, and may name a write by an event that describes it.
+	causes := s.run.CausesOf(chain[0].Event.Seq)
+	events := slices.Clone(causes)
+	var noted []*sim.Event
+	for i := range chain {
+		noted = append(noted, &chain[i].Event)
+	}
+	for _, e := range causes {
+		if e.Setting != "" {
+			noted = append(noted, e)
+		}
+	}
+	events = inOrder(append(events, noted...))
+	noted = inOrder(noted)
+	events = slices.DeleteFunc(events, func(e *sim.Event) bool { return e.Seq < noted[0].Seq })
+
+	for _, e := range noted {
+		s.addNote(e)
+	}
+	for _, e := range events {
+		if ownerOf(e) != "" {
+			s.selectMessagesOf(e, slices.ContainsFunc(causes, func(cause *sim.Event) bool { return cause.Seq == e.Seq }))
+		}
+	}
+	s.selectDescribedWrite(causes[0])
+}
+
+// inOrder sorts events by their place in the trace, and removes duplicates.
+func inOrder(events []*sim.Event) []*sim.Event {
+	slices.SortFunc(events, func(a, b *sim.Event) int { return cmp.Compare(a.Seq, b.Seq) })
+	return slices.CompactFunc(events, func(a, b *sim.Event) bool { return a.Seq == b.Seq })
+}
+
+// addNote adds the row of an event, and that of the timer which it has waited for.
+func (s *selection) addNote(e *sim.Event) {
+	line := story.DescribeEvent(e)
+	row := Row{T: s.timeOf(e), Kind: EventRow, From: ownerOf(e), Text: line.Text, tone: line.Tone}
+	if e.Level == sim.LevelFault {
+		row.Kind = ActionRow
+		row.Command = story.CommandThatInjectedFault(s.run, e)
+	}
+	// A step and its command are one action, and a fault has an event for each machine that it strikes.
+	if n := len(s.rows); n > 0 && row.Kind == ActionRow && s.rows[n-1].Command == row.Command && s.rows[n-1].T == row.T {
+		if previous := s.rows[n-1].Text; previous == "" || previous == row.Text {
+			s.rows = s.rows[:n-1]
+		}
+	}
+	if timer, waited := s.countdownBefore(e); waited {
+		wait := story.FormatDuration(e.Wait)
+		s.rows = append(s.rows, Row{T: timer.Start, Kind: TimerRow, From: row.From, Setting: e.Setting, Until: min(timer.Deadline, row.T),
+			Text: "waits " + wait + " (" + e.Setting + ")", tone: story.ToneStrong})
+		if row.T-timer.Deadline >= time.Millisecond.Seconds() {
+			s.rows = append(s.rows, Row{T: timer.Deadline, Kind: ExpiryRow, From: row.From, Setting: e.Setting,
+				Text: "the wait of " + wait + " is over", tone: story.ToneStrong})
+		}
+	}
+	s.rows = append(s.rows, row)
+}
+
+// countdownBefore returns the countdown whose expiry led to an event. A component that only polls acts some time after the
+// expiry, so the recorded timer is more exact than the event.
+func (s *selection) countdownBefore(e *sim.Event) (countdown film.Countdown, waited bool) {
+	if e.Setting == "" || e.Wait == 0 || ownerOf(e) == "" {
+		return film.Countdown{}, false
+	}
+	const longestPoll = 10 // in seconds; twice the default of --node-monitor-period
+	end := s.timeOf(e)
+	earliestDeadline := end - min(seconds(e.Wait), longestPoll)
+	for _, timer := range s.run.Recording.Timers {
+		if timer.Owner != ownerOf(e) || !slices.Contains([]string{"", e.Object, e.Related}, timer.Subject) {
+			continue
+		}
+		for _, sample := range slices.Backward(timer.Countdowns) {
+			c := sample.Value
+			// An event may name a field of a configuration file where the timer names the flag.
+			isSame := timer.Setting == e.Setting || math.Abs(c.Deadline-c.Start-seconds(e.Wait)) < moment
+			if isSame && c.Deadline != 0 && c.Deadline <= end+moment && c.Deadline > earliestDeadline {
+				return c, true
+			}
+		}
+	}
+	return film.Countdown{Start: end - seconds(e.Wait), Deadline: end}, true
+}
+
+// selectMessagesOf selects the messages that led to an event, and those of the event itself if it is a write. isCause is false
+// for an event that only started a timer or describes another.
+func (s *selection) selectMessagesOf(e *sim.Event, isCause bool) {
+	s.selectWrite(uint64(e.Seq), isCause)
+	switch {
+	case isEtcd(ownerOf(e)):
+		s.selectRaftMessages(e)
+	case strings.HasPrefix(e.Object, trafficPrefix):
+		s.selectUserRequest(e)
+	case e.Level != sim.LevelRoutine: // A heartbeat needs no explanation.
+		s.selectTrigger(e, e.Cause)
+		s.selectTrigger(e, e.Since)
+		s.selectPolls(e)
+		s.selectFailedAttempts(e)
+	}
+}
+
+// selectTrigger selects the message from which the owner of an event learned of an earlier event.
+func (s *selection) selectTrigger(e *sim.Event, earlier sim.EventID) {
+	cause := s.run.EventByID(earlier)
+	if cause == nil {
+		return
+	}
+	owner, now := ownerOf(e), s.timeOf(e)
+	arrivals := s.log.between(s.timeOf(cause)-moment, now).where(func(m *film.Message) bool {
+		return receiverOf(m) == owner && !m.Lost() && m.Arrived <= now
+	})
+	if watch := first(arrivals, func(m *film.Message) bool { return m.Kind == film.WatchEvent && m.Event == uint64(earlier) }); watch != nil {
+		s.choose(watch)
+		return
+	}
+	request := last(arrivals, func(m *film.Message) bool {
+		return m.Kind == film.APIRequest && m.Cause == uint64(earlier) && isAbout(m, e) && now-m.Arrived < briefly
+	})
+	s.choose(request, s.log.responseTo(request))
+}
+
+// isAbout reports whether a message concerns one of the objects of an event.
+func isAbout(m *film.Message, e *sim.Event) bool {
+	return m.Object != "" && (m.Object == e.Object || m.Object == e.Related)
+}
+
+// selectPolls selects, for a standby that waits for a Lease to expire, the read that started it and the last one.
+func (s *selection) selectPolls(e *sim.Event) {
+	timer, waited := s.countdownBefore(e)
+	if !waited {
+		return
+	}
+	answers := s.log.between(timer.Start-briefly, s.timeOf(e)).where(func(m *film.Message) bool {
+		isPoll := m.Kind == film.APIResponse && m.Lens == film.LensLeases && m.Verb == "get"
+		return isPoll && m.Object == e.Object && receiverOf(m) == ownerOf(e) && !m.Lost() && !m.Failed
+	})
+	if len(answers) == 0 || answers[0].Arrived > timer.Start+moment {
+		return
+	}
+	s.choose(s.log.requestOf(answers[0]), answers[0])
+	if len(answers) == 1 {
+		return
+	}
+	final := answers[len(answers)-1]
+	s.choose(final)
+	if request := s.log.requestOf(final); request != nil {
+		s.chooseWithRemark(request, "the last of "+story.FormatCountWithNoun(len(answers), "poll"))
+	}
+}
+
+// selectFailedAttempts selects the requests whose failure led to an event: those of its owner, and those of the component that
+// the owner was waiting to hear from.
+func (s *selection) selectFailedAttempts(e *sim.Event) {
+	cause := s.run.EventByID(e.Cause)
+	if cause == nil || e.Level < sim.LevelSignificant {
+		return
+	}
+	from := s.timeOf(cause) - briefly
+	isAttempt := func(m *film.Message) bool {
+		return senderOf(m) == ownerOf(e) && (m.Kind == film.APIRequest && m.Object == e.Object || checksHealthOf(m, e.Object))
+	}
+	if since := s.run.EventByID(e.Since); since != nil && ownerOf(since) != "" && since.Level == sim.LevelRoutine {
+		from = s.timeOf(since)
+		isAttempt = func(m *film.Message) bool {
+			return senderOf(m) == ownerOf(since) && (m.Kind == film.APIRequest && m.Object == since.Object || isFailedDial(m))
+		}
+	}
+	attempts := s.log.between(from, s.timeOf(e)).where(isAttempt)
+	failed := len(attempts)
+	for failed > 0 && !s.log.succeededBy(attempts[failed-1], s.timeOf(e)+briefly) {
+		failed--
+	}
+	if failed == len(attempts) {
+		return
+	}
+	s.selectFailure(attempts[failed], s.timeOf(e))
+	if more := len(attempts) - failed - 1; more > 0 {
+		s.chooseWithRemark(attempts[failed], story.InflectForCount(more, "{n} more {attempt fails|attempts fail}"))
+	}
+}
+
+// checksHealthOf reports whether a message is a health check of a pod or of a load balancer's server, or an attempt at one.
+func checksHealthOf(m *film.Message, object string) bool {
+	if m.Kind != film.HealthCheck && !isFailedDial(m) {
+		return false
+	}
+	target := receiverOf(m)
+	return target.Name() == object || strings.HasPrefix(object, "server/") && strings.HasSuffix(object, "/"+target.Machine())
+}
+
+func isFailedDial(m *film.Message) bool { return m.Kind == film.OtherMessage && m.Failure != "" }
+
+// selectUserRequest selects the first request that failed in an outage, or the first that succeeded after it.
+func (s *selection) selectUserRequest(e *sim.Event) {
+	name := strings.TrimPrefix(e.Object, trafficPrefix)
+	now := s.timeOf(e)
+	began := -1.0
+	for _, probe := range s.run.Traffic {
+		for _, outage := range probe.Outages {
+			change := outage.From
+			if e.Reason == "RequestsSucceed" {
+				change = outage.To
+			}
+			if probe.Name == name && seconds(change) <= now {
+				began = seconds(change)
+			}
+		}
+	}
+	if began < 0 {
+		return
+	}
+	request := first(s.log.between(began, now).all(), func(m *film.Message) bool { return m.Kind == film.UserRequest && m.Object == name })
+	switch {
+	case request == nil:
+	case e.Reason == "RequestsSucceed" && !request.Failed:
+		s.choose(request, s.log.responseTo(request))
+	case e.Reason == "RequestsFail" && request.Failed:
+		s.selectFailure(request, now)
+	}
+}
+
+// selectFailure selects a request that had failed by a time, and follows it to where it got stuck.
+func (s *selection) selectFailure(request *film.Message, until float64) {
+	s.choose(request)
+	if s.isLost(request) {
+		return
+	}
+	if response := s.log.responseTo(request); response != nil && response.Sent <= until {
+		s.choose(response)
+	} else if request.Failure == "" {
+		s.chooseWithRemark(request, "no answer")
+	}
+	for _, next := range s.log.between(request.Arrived, min(request.Arrived+briefly, until)).all() {
+		if senderOf(next) != receiverOf(request) || !sharesSubject(request, next) {
+			continue
+		}
+		switch {
+		case next.Kind == film.EtcdRequest && !s.log.succeededBy(next, until):
+			s.selectFailure(next, until)
+			return
+		case request.Kind == film.EtcdRequest && (next.Kind == film.RaftProposal || next.Kind == film.RaftAppend):
+			s.choose(next)
+		}
+	}
+}
+
+// sharesSubject reports whether a message is about the object of a request. A probe writes objects that are named after it.
+func sharesSubject(request, m *film.Message) bool {
+	if request.Kind == film.UserRequest {
+		return strings.HasSuffix(request.Label, m.Object[strings.LastIndexByte(m.Object, '/')+1:]) && m.Object != ""
+	}
+	return m.Object != "" && m.Object == request.Object
+}
+
+// messageRows returns the rows of the chosen messages, in the order in which they were sent.
+func (s *selection) messageRows() []Row {
+	var rows []Row
+	var knownRoutes []string
+	for _, m := range s.log.all() {
+		remarks, chosen := s.remarks[m]
+		if !chosen {
+			continue
+		}
+		row := Row{T: m.Sent, Kind: MessageRow, From: senderOf(m), To: receiverOf(m), Text: m.Label, Lost: s.isLost(m)}
+		if m.Failure != "" {
+			row.Text += ": " + m.Failure
+		}
+		if row.Lost || m.Failed {
+			row.tone = story.ToneFailure
+		}
+		if !row.Lost && m.Arrived-m.Sent > briefly {
+			remarks = append(remarks, "arrives at "+story.FormatClockMillis(duration(m.Arrived)))
+		}
+		// A proxy gets no lifeline. It is named at the first message between two endpoints.
+		route := string(min(row.From, row.To) + " " + max(row.From, row.To))
+		if len(m.Path) > 2 && !slices.Contains(knownRoutes, route) {
+			knownRoutes = append(knownRoutes, route)
+			remarks = slices.Insert(remarks, 0, "via "+m.Path[1].Machine())
+		}
+		if len(remarks) > 0 {
+			row.Text += " (" + strings.Join(remarks, "; ") + ")"
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// touchesOmission reports whether the recording has left out messages at the time of an event or at the start of a timer.
+func (s *selection) touchesOmission() bool {
+	for _, gap := range s.run.Recording.Omissions {
+		if gap.Lens != "" && slices.ContainsFunc(s.rows, func(row Row) bool { return gap.From < row.T && row.T < gap.To }) {
+			return true
+		}
+	}
+	return false
+}

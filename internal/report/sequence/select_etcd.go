@@ -1,0 +1,147 @@
+package sequence
+
+import (
+	"slices"
+
+	"ksim/internal/report/film"
+	"ksim/sim"
+)
+
+// longestWrite is how long before or after its trace event the messages of a write are looked for, in seconds. It is the
+// default of the API server's --request-timeout.
+const longestWrite = 60
+
+// selectWrite selects the request that made a write, given the write's trace event. It does nothing for other events. If follow
+// is set and this is the first such write, it also selects the way through etcd.
+func (s *selection) selectWrite(event uint64, follow bool) {
+	written := s.timeOf(s.run.EventByID(sim.EventID(event)))
+	carriers := s.log.between(written-longestWrite, written+longestWrite).where(func(m *film.Message) bool { return m.Event == event })
+	request := first(carriers, hasKind(film.APIRequest))
+	if _, chosen := s.remarks[request]; request == nil || chosen {
+		return
+	}
+	store := first(carriers, hasKind(film.EtcdRequest))
+	stored := first(carriers, hasKind(film.EtcdResponse))
+	if store == nil || stored == nil || !s.verbose && (s.followed || !follow) {
+		s.chooseWithRemark(request, "stored in etcd")
+		return
+	}
+	s.followed = true
+	s.choose(request, store, first(carriers, hasKind(film.RaftProposal)), stored, first(carriers, hasKind(film.APIResponse)))
+	s.selectReplication(store, stored)
+}
+
+// selectReplication selects the messages that put a write into the logs of the members before it was acknowledged. It goes by
+// the write's index, because one message may carry several writes.
+func (s *selection) selectReplication(store, stored *film.Message) {
+	type link struct {
+		kind     film.MessageKind
+		from, to film.Endpoint
+	}
+	seen := map[link]bool{}
+	for _, m := range s.log.between(store.Sent, stored.Sent).all() {
+		replicates := m.Kind == film.RaftAppend || m.Kind == film.RaftAppendResponse && !m.Failed
+		// A follower that has forwarded the write answers once it hears of the commit.
+		releases := m.Kind == film.RaftCommit && receiverOf(m) == senderOf(stored)
+		key := link{m.Kind, senderOf(m), receiverOf(m)}
+		if (replicates || releases) && m.Index >= stored.Index && !seen[key] {
+			seen[key] = true
+			s.choose(m)
+		}
+	}
+}
+
+// selectDescribedWrite selects the write that an event such as Scheduled reports, which is not among its causes.
+func (s *selection) selectDescribedWrite(e *sim.Event) {
+	if cause := s.run.EventByID(e.Cause); cause != nil && cause.Object == e.Object && ownerOf(cause) == ownerOf(e) {
+		return // The event reports its cause.
+	}
+	now := s.timeOf(e)
+	request := first(s.log.between(now-briefly, now+briefly).all(), func(m *film.Message) bool {
+		related := m.Cause == uint64(e.Cause) || m.Cause == uint64(e.Seq)
+		return m.Kind == film.APIRequest && senderOf(m) == ownerOf(e) && m.Event != 0 && related && isAbout(m, e)
+	})
+	if request != nil && s.run.EventByID(sim.EventID(request.Event)) != nil {
+		s.selectWrite(request.Event, true)
+	}
+}
+
+// selectRaftMessages selects the messages behind an event of an etcd member.
+func (s *selection) selectRaftMessages(e *sim.Event) {
+	member, now := ownerOf(e), s.timeOf(e)
+	causedAt := now
+	if cause := s.run.EventByID(e.Cause); cause != nil {
+		causedAt = s.timeOf(cause)
+	}
+	recent := s.log.between(min(causedAt, now-seconds(e.Wait))-briefly, now)
+	switch e.Reason {
+	case "LostLeader":
+		s.selectSilence(recent.where(func(m *film.Message) bool { return receiverOf(m) == member && resetsElectionTimer(m) }), now)
+	case "SteppedDown":
+		s.selectLostFollowers(recent, member, now)
+	case "BecameLeader", "QuorumLost":
+		campaign := s.log.between(causedAt, now)
+		s.selectLastRound(campaign, member, film.RaftPreVote, now)
+		s.selectLastRound(campaign, member, film.RaftVote, now)
+	}
+}
+
+func resetsElectionTimer(m *film.Message) bool {
+	return m.Kind == film.RaftHeartbeat || m.Kind == film.RaftAppend || m.Kind == film.RaftCommit
+}
+
+// selectSilence selects the last of some messages that arrived by a time, and the first that was lost after it.
+func (s *selection) selectSilence(messages []*film.Message, now float64) {
+	heard := last(messages, func(m *film.Message) bool { return !m.Lost() && m.Arrived <= now })
+	if heard != nil {
+		s.chooseWithRemark(heard, "the last to arrive")
+		messages = messages[slices.Index(messages, heard)+1:]
+	}
+	s.selectLost(messages)
+}
+
+// selectLost selects the first of some messages that was lost.
+func (s *selection) selectLost(messages []*film.Message) {
+	lost := slices.DeleteFunc(slices.Clone(messages), func(m *film.Message) bool { return !s.isLost(m) })
+	if len(lost) == 0 {
+		return
+	}
+	s.choose(lost[0])
+	if len(lost) > 1 {
+		s.chooseWithRemark(lost[0], "later ones are lost, too")
+	}
+}
+
+// selectLostFollowers selects, for each follower, the leader's last answered heartbeat and what was lost after it.
+func (s *selection) selectLostFollowers(recent messageLog, leader film.Endpoint, now float64) {
+	heartbeats := recent.where(func(m *film.Message) bool { return m.Kind == film.RaftHeartbeat && senderOf(m) == leader })
+	var followers []film.Endpoint
+	for _, m := range heartbeats {
+		if !slices.Contains(followers, receiverOf(m)) {
+			followers = append(followers, receiverOf(m))
+		}
+	}
+	for _, follower := range followers {
+		exchanged := recent.where(func(m *film.Message) bool {
+			return m.Kind == film.RaftHeartbeat && senderOf(m) == leader && receiverOf(m) == follower ||
+				m.Kind == film.RaftHeartbeatResponse && senderOf(m) == follower && receiverOf(m) == leader
+		})
+		answer := last(exchanged, func(m *film.Message) bool { return senderOf(m) == follower && !m.Lost() && m.Arrived <= now })
+		s.choose(s.log.requestOf(answer), answer)
+		s.selectLost(exchanged[slices.Index(exchanged, answer)+1:])
+	}
+}
+
+// selectLastRound selects a candidate's last requests for votes or pre-votes, and the answers that were sent by a time.
+func (s *selection) selectLastRound(campaign messageLog, candidate film.Endpoint, kind film.MessageKind, now float64) {
+	requests := campaign.where(func(m *film.Message) bool { return m.Kind == kind && senderOf(m) == candidate })
+	for _, request := range requests {
+		if request.Sent < requests[len(requests)-1].Sent-moment {
+			continue
+		}
+		s.choose(request)
+		if response := s.log.responseTo(request); response != nil && response.Sent <= now {
+			s.choose(response)
+		}
+	}
+}
