@@ -53,7 +53,7 @@ func writeChain(w io.Writer, run *story.RunRecord, chain []story.CausalChainStep
 		writeProse(w, "This event precedes the scenario, so no messages were recorded. Its causes, the latest first:", style)
 		story.WriteCausalChain(w, run, chain, style)
 	default:
-		writeProse(w, "No recorded message lies behind this event. Its causes, the latest first:", style)
+		writeProse(w, "No message was found behind this event. Its causes, the latest first:", style)
 		story.WriteCausalChain(w, run, chain, style)
 	}
 	if d.Incomplete {
@@ -218,10 +218,7 @@ func textsOf(row *Row) []string {
 
 // writeFullWidth writes a text that does not fit beside the lifelines across them.
 func (p *drawing) writeFullWidth(text string) {
-	indent := p.margin()
-	if layout.Width(text) > p.style.Width-indent {
-		indent = 2
-	}
+	const indent = 2
 	for _, line := range layout.Wrap(strings.ReplaceAll(text, layout.NBSP, " "), p.style.Width-indent) {
 		fmt.Fprintln(p.out, strings.Repeat(" ", indent)+line)
 	}

@@ -152,6 +152,7 @@ func (s *selection) selectMessagesOf(e *sim.Event, isCause bool) {
 		s.selectTrigger(e, e.Since)
 		s.selectPolls(e)
 		s.selectFailedAttempts(e)
+		s.selectLastHealthCheck(e)
 	}
 }
 
@@ -222,6 +223,11 @@ func (s *selection) selectFailedAttempts(e *sim.Event) {
 		}
 	}
 	attempts := s.log.between(from, s.timeOf(e)).where(isAttempt)
+	// A program may pass one kind of health check while it fails another.
+	check := last(attempts, func(m *film.Message) bool { return !s.log.succeededBy(m, s.timeOf(e)+briefly) })
+	if check != nil && check.Kind == film.HealthCheck {
+		attempts = slices.DeleteFunc(attempts, func(m *film.Message) bool { return m.Label != check.Label })
+	}
 	failed := len(attempts)
 	for failed > 0 && !s.log.succeededBy(attempts[failed-1], s.timeOf(e)+briefly) {
 		failed--
@@ -235,13 +241,27 @@ func (s *selection) selectFailedAttempts(e *sim.Event) {
 	}
 }
 
+// selectLastHealthCheck selects the health check whose answer has just led to an event, if there is one.
+func (s *selection) selectLastHealthCheck(e *sim.Event) {
+	now := s.timeOf(e)
+	for _, response := range s.log.between(now-briefly, now).where(hasKind(film.HealthCheckResponse)) {
+		if receiverOf(response) != ownerOf(e) || response.Arrived != now {
+			continue
+		}
+		if check := s.log.requestOf(response); check != nil && checksHealthOf(check, e.Object) {
+			s.choose(check, response)
+		}
+	}
+}
+
 // checksHealthOf reports whether a message is a health check of a pod or of a load balancer's server, or an attempt at one.
 func checksHealthOf(m *film.Message, object string) bool {
 	if m.Kind != film.HealthCheck && !isFailedDial(m) {
 		return false
 	}
 	target := receiverOf(m)
-	return target.Name() == object || strings.HasPrefix(object, "server/") && strings.HasSuffix(object, "/"+target.Machine())
+	staticPod := "pod/kube-system/" + target.Name() + "-" + target.Machine()
+	return object == target.Name() || object == staticPod || strings.HasPrefix(object, "server/") && strings.HasSuffix(object, "/"+target.Machine())
 }
 
 func isFailedDial(m *film.Message) bool { return m.Kind == film.OtherMessage && m.Failure != "" }
@@ -341,10 +361,12 @@ func (s *selection) messageRows() []Row {
 	return rows
 }
 
-// touchesOmission reports whether the recording has left out messages at the time of an event or at the start of a timer.
+// touchesOmission reports whether the recording has left out messages at the time of a row. Most runs lose some of their
+// background, such as health checks, so that counts only if no message was found.
 func (s *selection) touchesOmission() bool {
 	for _, gap := range s.run.Recording.Omissions {
-		if gap.Lens != "" && slices.ContainsFunc(s.rows, func(row Row) bool { return gap.From < row.T && row.T < gap.To }) {
+		matters := gap.Lens != "" || len(s.remarks) == 0
+		if matters && slices.ContainsFunc(s.rows, func(row Row) bool { return gap.From < row.T && row.T < gap.To }) {
 			return true
 		}
 	}

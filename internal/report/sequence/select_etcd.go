@@ -79,6 +79,10 @@ func (s *selection) selectRaftMessages(e *sim.Event) {
 		s.selectSilence(recent.where(func(m *film.Message) bool { return receiverOf(m) == member && resetsElectionTimer(m) }), now)
 	case "SteppedDown":
 		s.selectLostFollowers(recent, member, now)
+	case "QuorumRegained", "MemberReady":
+		s.choose(last(recent.all(), func(m *film.Message) bool {
+			return receiverOf(m) == member && resetsElectionTimer(m) && m.Arrived <= now && m.Arrived > now-moment
+		}))
 	case "BecameLeader", "QuorumLost":
 		campaign := s.log.between(causedAt, now)
 		s.selectLastRound(campaign, member, film.RaftPreVote, now)

@@ -161,7 +161,7 @@ func TestDiagramSaysWhatItCannotShow(t *testing.T) {
 	run := simulate(t, "fault crash worker-1", 6, "")
 	crash := explainLast(t, run, "MachineCrashed", "")
 	text := textOf(run, crash, story.Style{Width: 80})
-	assert.Contains(t, text, "No recorded message lies behind this event")
+	assert.Contains(t, text, "No message was found behind this event")
 	assert.Contains(t, text, "worker-1 loses power")
 	assert.NotContains(t, text, "Messages may be missing")
 
