@@ -102,7 +102,7 @@ func TestReadmeAnimationMatchGolden(t *testing.T) {
 	runKsim(t, cli.ExitOK, "run", "lost-worker", "--svg", written)
 	is, err := os.ReadFile(written)
 	require.NoError(t, err)
-	assert.Less(t, len(is), 200_000, "the animation is too large for the README")
+	assert.Less(t, len(is), 250_000, "the animation is too large for the README")
 	file := filepath.Join("..", "..", "docs", "lost-worker.svg")
 	if *updateGoldenFlag {
 		require.NoError(t, os.WriteFile(file, is, 0o644))

@@ -101,13 +101,17 @@ type cast struct {
 	network   *network
 	focus     map[string]bool // what any step is about
 
-	parts    []*part
-	cards    []*card
-	tray     *part
-	pending  []*part
-	apiUsers *part
-	services []*part // preceded by their users, if these are outside the cluster
-	captions []*part
+	parts      []*part
+	cards      []*card
+	tray       *part
+	pending    []*part
+	apiUsers   *part
+	serviceRow []*part // the users of Services, and then the Services
+	captions   []*part
+
+	services        map[string]*part
+	serviceUsers    map[film.Endpoint]*part
+	visitedServices [][2]*part // pairs of users and a Service that they call
 
 	machines  map[string]*film.Machine
 	cardOf    map[string]*card        // by the name of a machine
@@ -118,15 +122,17 @@ type cast struct {
 
 func newCast(recording *film.Recording, steps []film.Step) *cast {
 	c := &cast{
-		recording: recording,
-		steps:     steps,
-		network:   newNetwork(recording),
-		focus:     map[string]bool{},
-		machines:  map[string]*film.Machine{},
-		cardOf:    map[string]*card{},
-		endpoints: map[film.Endpoint]*part{},
-		seats:     map[string][]seat{},
-		visits:    map[*part]intervals{},
+		recording:    recording,
+		steps:        steps,
+		network:      newNetwork(recording),
+		focus:        map[string]bool{},
+		services:     map[string]*part{},
+		serviceUsers: map[film.Endpoint]*part{},
+		machines:     map[string]*film.Machine{},
+		cardOf:       map[string]*card{},
+		endpoints:    map[film.Endpoint]*part{},
+		seats:        map[string][]seat{},
+		visits:       map[*part]intervals{},
 	}
 	for _, step := range steps {
 		for _, name := range step.Focus {

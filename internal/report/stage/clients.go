@@ -29,51 +29,47 @@ func (c *cast) addClients() {
 func (c *cast) addUsers(request *film.Message) {
 	sender := request.Path[0]
 	card := c.cardOf[sender.Machine()]
-	if request.Service != "" && c.service(request.Service) == nil {
-		c.services = append(c.services, c.addPill(request.Service, "Service"))
-	}
 	switch {
-	case card == nil || card.isFolded():
-	case card.frame.kind != pillPart:
-		if c.endpoints[sender] == nil {
-			c.addVisitor(card, sender, interval{0, c.recording.Length}).lit = lensesOf(film.Users)
+	case card == nil:
+	case request.Service != "":
+		if c.services[request.Service] == nil {
+			c.services[request.Service] = c.addPill(request.Service, "Service")
+			c.serviceRow = append(c.serviceRow, c.services[request.Service])
 		}
-	case request.Service == "":
+		if c.serviceUsers[sender] == nil {
+			c.serviceUsers[sender] = c.addServiceUsers(c.machines[sender.Machine()])
+			c.serviceRow = slices.Insert(c.serviceRow, 0, c.serviceUsers[sender])
+		}
+		c.visitedServices = appendNew(c.visitedServices, [2]*part{c.serviceUsers[sender], c.services[request.Service]})
+	case card.frame.kind == pillPart:
 		if c.apiUsers == nil {
 			c.apiUsers = c.addPill(film.Users, "of the API")
 		}
-	case c.service(outsideUsers) == nil:
-		users := c.addPill(film.Users, "")
-		users.name = outsideUsers
-		c.services = slices.Insert(c.services, 0, users)
+	case c.endpoints[sender] == nil && !card.isFolded():
+		c.addVisitor(card, sender, interval{0, c.recording.Length}).lit = lensesOf(film.Users)
 	}
-}
-
-// outsideUsers is the name of the part for the users of Services who are outside the cluster. No Service can have it.
-const outsideUsers = "outside users"
-
-// service returns the part of cast.services that has a name, or nil.
-func (c *cast) service(name string) *part {
-	for _, p := range c.services {
-		if p.name == name {
-			return p
-		}
-	}
-	return nil
 }
 
 func (c *cast) addPill(title, subtitle string) *part {
-	f := face{style: "pill", title: title}
-	if subtitle != "" {
-		f.lines = []line{{text: subtitle}}
-	}
+	f := face{style: "pill", title: title, lines: []line{{text: subtitle}}}
 	return c.add(&part{kind: pillPart, name: title, lit: lensesOf(film.Users), faces: film.Series[face]{{Value: f}}})
+}
+
+// addServiceUsers adds the users who call Services from a machine. They are drawn beside the Services, and name the machine.
+func (c *cast) addServiceUsers(m *film.Machine) *part {
+	return c.add(&part{kind: pillPart, name: film.Users, lit: lensesOf(film.Users), faces: sample(func(t float64) face {
+		f := face{style: "pill", title: film.Users, lines: []line{{text: "on " + m.Name}}}
+		if m.Power.At(t) == film.PowerOff {
+			f.style += " off"
+		}
+		return f
+	}, changeTimes(m.Power))})
 }
 
 // addCommand shows a program that runs only briefly on a machine, such as etcdctl, while a step follows its messages.
 func (c *cast) addCommand(endpoint film.Endpoint, step film.Step) {
 	card := c.cardOf[endpoint.Machine()]
-	if card == nil || card.isFolded() || card.frame.kind == pillPart || isPod(endpoint.Name()) {
+	if card == nil || card.isFolded() || card.frame.kind == pillPart || isPod(endpoint.Name()) || endpoint.Name() == film.Users {
 		return
 	}
 	during := interval{min(step.Shots[0].From, step.Still), max(step.Shots[len(step.Shots)-1].To, step.Still)}
@@ -116,7 +112,7 @@ func (c *cast) stopsOf(message *film.Message) []*part {
 		if stop != nil {
 			stops = append(stops, stop)
 		}
-		if service := c.service(message.Service); i == 0 && service != nil {
+		if service := c.services[message.Service]; i == 0 && service != nil {
 			stops = append(stops, service)
 		}
 		if stop != nil && i > 0 && message.Lost() && !c.canDeliver(message.Path[i-1].Machine(), endpoint.Machine(), message.Sent) {
@@ -127,14 +123,16 @@ func (c *cast) stopsOf(message *film.Message) []*part {
 }
 
 func (c *cast) stopAt(endpoint film.Endpoint, message *film.Message) *part {
-	card := c.cardOf[endpoint.Machine()]
-	if endpoint.Name() != film.Users || card == nil || card.frame.kind != pillPart {
+	if endpoint.Name() != film.Users {
 		return c.partAt(endpoint, message.Sent)
 	}
 	if message.Service != "" {
-		return c.service(outsideUsers)
+		return c.serviceUsers[endpoint]
 	}
-	return c.apiUsers
+	if card := c.cardOf[endpoint.Machine()]; card != nil && card.frame.kind == pillPart {
+		return c.apiUsers
+	}
+	return c.partAt(endpoint, message.Sent)
 }
 
 // canDeliver reports whether a packet from one machine reaches another that has power.

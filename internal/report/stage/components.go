@@ -9,6 +9,8 @@ import (
 	"ksim/internal/report/film"
 )
 
+const kubeProxy = "kube-proxy"
+
 // versions lists the versions that occur in a run, oldest first.
 type versions struct {
 	kubernetes []string
@@ -84,7 +86,10 @@ func (c *cast) addComponents() {
 // happens to them.
 func (c *cast) isWorthShowing(m *film.Machine, component *film.Component) bool {
 	const bootSeconds = 60 // longer than any machine takes from power to its first programs
-	ordinary := component.Name == "containerd" || component.Name == "kube-proxy"
+	if component.Name == kubeProxy && slices.ContainsFunc(c.recording.Pods, func(p film.Pod) bool { return p.Workload == kubeProxy }) {
+		return false // Its pod stands for it.
+	}
+	ordinary := component.Name == "containerd" || component.Name == kubeProxy
 	if !ordinary || c.focus[string(film.NewEndpoint(m.Name, component.Name))] {
 		return true
 	}

@@ -32,10 +32,11 @@ const (
 type layout struct {
 	cast *cast
 	format
-	height  float64
-	boxes   map[*part]rect
-	flanked *card     // the card that has the clients beside it, if any
-	lanes   []float64 // heights between rows, along which wires should run
+	height    float64
+	skippedTo float64 // the height at which the last gap ends
+	boxes     map[*part]rect
+	flanked   *card     // the card that has the clients beside it, if any
+	lanes     []float64 // heights between rows, along which wires should run
 	// heights has the height of each kind and name of part at each width, as far as it has been computed.
 	heights map[heightKey]float64
 }
@@ -47,9 +48,10 @@ type heightKey struct {
 }
 
 func newLayout(c *cast, f format) *layout {
-	l := &layout{cast: c, format: f, height: margin, boxes: map[*part]rect{}, heights: map[heightKey]float64{}}
+	l := &layout{cast: c, format: f, height: margin, skippedTo: margin, boxes: map[*part]rect{}, heights: map[heightKey]float64{}}
 	l.placeServices()
-	l.placeCards(c.cardsOf(workerTier), workerSections)
+	l.skip(hubGap)
+	l.placeRows(c.cardsOf(workerTier), workerSections)
 	controlPlanes := c.cardsOf(controlPlaneTier)
 	if len(controlPlanes) == 1 && len(c.cardsOf(balancerTier)) == 0 && l.width-l.cardWidth(controlPlanes, 1) >= 2*200 {
 		l.placeLoneControlPlane(controlPlanes[0])
@@ -58,7 +60,10 @@ func newLayout(c *cast, f format) *layout {
 		l.skip(hubGap)
 		l.placeRows(controlPlanes, controlPlaneSections)
 	}
-	l.placeCards(c.cardsOf(etcdTier), controlPlaneSections)
+	if etcd := c.cardsOf(etcdTier); len(etcd) > 0 {
+		l.skip(rowGap)
+		l.placeRows(etcd, controlPlaneSections)
+	}
 	l.placeCaptions()
 	l.height = math.Ceil(l.height + margin)
 	return l
@@ -78,11 +83,12 @@ func (l *layout) placeLoneControlPlane(c *card) {
 	l.height = max(l.height, l.placeClients(clients), l.placeTray(rect{l.width - margin - side, top, side, 0}))
 }
 
-// skip leaves a gap under the last row, if there is one.
+// skip leaves a gap under the last row, unless there is no row or a gap already.
 func (l *layout) skip(gap float64) {
-	if l.height > margin {
+	if l.height > l.skippedTo {
 		l.lanes = append(l.lanes, math.Round(l.height+gap/2))
 		l.height += gap
+		l.skippedTo = l.height
 	}
 }
 
@@ -151,11 +157,15 @@ func (l *layout) placeGrid(parts []*part, area rect, columns int, gap float64) f
 
 func (l *layout) placeServices() {
 	const gap = 36
-	for row := range slices.Chunk(l.cast.services, min(l.columns, 5)) {
+	for row := range slices.Chunk(l.cast.serviceRow, min(l.columns, 5)) {
 		l.skip(hubGap)
 		count := float64(len(row))
 		width := min(count*(130+gap)-gap, l.width-2*margin)
-		l.height = l.placeGrid(row, rect{(l.width - width) / 2, l.height, width, 0}, len(row), gap)
+		left := (l.width - width) / 2
+		if len(row) == 2 && l.width >= 3*(130+gap) {
+			left -= (130 + gap) / 2 // A single Service stands above the middle of the workers.
+		}
+		l.height = l.placeGrid(row, rect{left, l.height, width, 0}, len(row), gap)
 		l.alignMiddles(row)
 	}
 }
@@ -251,14 +261,6 @@ func (l *layout) placeCaptions() {
 			l.boxes[p] = box
 		}
 		l.height += box.h
-	}
-}
-
-// placeCards places cards under the last row.
-func (l *layout) placeCards(cards []*card, sections []section) {
-	if len(cards) > 0 {
-		l.skip(rowGap)
-		l.placeRows(cards, sections)
 	}
 }
 

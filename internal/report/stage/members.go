@@ -178,9 +178,15 @@ func (c *cast) quorumFace(members []member, t float64) face {
 	if len(clusters) > 1 {
 		return captionFace(fmt.Sprintf("etcd: the members belong to %d different clusters", len(clusters)), strong)
 	}
+	if len(voters) == 1 && len(up) == 1 {
+		return captionFace("etcd: its only member is up", "")
+	}
+	if len(voters) == 1 {
+		return captionFace("etcd has no quorum: its only member is down", trouble)
+	}
 	quorum := len(voters)/2 + 1
 	connected := c.largestConnectedGroup(up, t)
-	text := fmt.Sprintf("%d of %s up", len(up), plural(len(voters), "member"))
+	text := fmt.Sprintf("%d of %d members up", len(up), len(voters))
 	if connected < len(up) {
 		text += fmt.Sprintf(", at most %d on one side of the cut", connected)
 	}

@@ -16,8 +16,8 @@ type network struct {
 // links describes the cuts at one time.
 type links struct {
 	cut map[[2]string]bool // by sender and receiver
-	// notes says whom a machine cannot reach. The largest group of machines with the same cuts gets none: it is seen as
-	// the cluster from which the others are cut off.
+	// notes marks the machines that are seen as cut off. Each cut has one at its end: those with the most cuts come first,
+	// so of a partition it is the smaller side.
 	notes     map[string]string
 	sentences []string // one for each group with notes
 }
@@ -44,6 +44,8 @@ type side struct {
 	mute, deaf []string
 }
 
+func (s side) peers() []string { return slices.Concat(s.mute, s.deaf) }
+
 func linksAt(recording *film.Recording, t float64) links {
 	l := links{cut: map[[2]string]bool{}, notes: map[string]string{}}
 	for _, cut := range recording.Cuts {
@@ -68,20 +70,19 @@ func linksAt(recording *film.Recording, t float64) links {
 		sides = append(sides, s)
 	}
 	groups := groupBy(sides, func(s side) string { return fmt.Sprint(s.mute, s.deaf) })
-	slices.SortStableFunc(groups, func(a, b []side) int { return len(b) - len(a) })
-	described := map[string]bool{}
-	for _, group := range groups[1:] {
-		l.describe(group, len(sides), described)
+	slices.Reverse(groups) // Of two equal sides, the one without the first control plane node is called cut off.
+	slices.SortStableFunc(groups, func(a, b []side) int { return len(b[0].peers()) - len(a[0].peers()) })
+	for _, group := range groups {
+		if slices.ContainsFunc(group[0].peers(), func(peer string) bool { return l.notes[peer] == "" }) {
+			l.describe(group, len(sides))
+		}
 	}
 	return l
 }
 
-// describe words the cuts of machines that have the same ones. A cut gets no second sentence from its other end.
-func (l *links) describe(group []side, machines int, described map[string]bool) {
+// describe words the cuts of machines that have the same ones.
+func (l *links) describe(group []side, machines int) {
 	s := group[0]
-	if len(s.mute)+len(s.deaf) == 0 {
-		return
-	}
 	list := func(names []string) string {
 		if len(names) == machines-len(group) && len(names) > 2 {
 			return "all other machines"
@@ -99,7 +100,7 @@ func (l *links) describe(group []side, machines int, described map[string]bool) 
 		if len(s.mute) > 2 {
 			note = "cut off"
 		}
-		sentence = "no packet gets through between " + listNames(names) + " and " + list(s.mute)
+		sentence = listNames(names) + " is cut off from " + list(s.mute)
 		if len(names) > 1 {
 			sentence = listNames(names) + " are cut off from " + list(s.mute)
 		}
@@ -113,12 +114,9 @@ func (l *links) describe(group []side, machines int, described map[string]bool) 
 		note = "partly cut off"
 		sentence = listNames(names) + " cannot send to " + list(s.mute) + ", nor hear from " + list(s.deaf)
 	}
-	if slices.ContainsFunc(slices.Concat(s.mute, s.deaf), func(name string) bool { return !described[name] }) {
-		l.sentences = append(l.sentences, sentence)
-	}
+	l.sentences = append(l.sentences, sentence)
 	for _, name := range names {
 		l.notes[name] = note
-		described[name] = true
 	}
 }
 

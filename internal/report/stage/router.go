@@ -63,7 +63,7 @@ func (r *router) curves(from, to *part) []path {
 	var ways []path
 	switch {
 	case outerA.bottom() < outerB.y:
-		ways = append(ways, descent(a, b, outerA.bottom(), outerB.y))
+		ways = append(ways, descent(a, b, outerA.bottom(), outerB.y), descentThroughMiddle(a, b, outerB))
 	case outerB.bottom() < outerA.y:
 		ways = append(ways, descent(b, a, outerB.bottom(), outerA.y).reversed())
 	case outerA == outerB && a.bottom()+wireGap <= b.y:
@@ -94,6 +94,12 @@ func descent(upper, lower rect, top, bottom float64) path {
 		{{from, top}, {from, middle + (bottom-top)/4}, {to, middle - (bottom-top)/4}, {to, bottom}},
 		straight(point{to, bottom}, point{to, lower.y}),
 	}
+}
+
+// descentThroughMiddle goes down into a card through the free middle of its heading, and only then turns to a box in it.
+func descentThroughMiddle(upper, lower, card rect) path {
+	gate := rect{card.center().x, card.y, 0, 0}
+	return append(descent(upper, gate, upper.bottom(), card.y), descent(gate, lower, lower.y-podApproach+2, lower.y)...)
 }
 
 // sideways goes from one box to another on its right.

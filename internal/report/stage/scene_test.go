@@ -132,7 +132,7 @@ func TestThePictureSaysWhereTheAPIIsWrong(t *testing.T) {
 	assert.Contains(t, textsOf(drawnAt(scene, 40, "worker-1", "pod")), "does not run API: Running")
 	assert.Contains(t, textsOf(drawnAt(scene, 115, "worker-2", "runs")), "runs API: Terminating", "it is cut off, but has power")
 	assert.Contains(t, textsOf(drawnAt(scene, 40, "", "pod")), "homeless Pending")
-	assert.Contains(t, textsOf(drawnAt(scene, 40, "", "caption")), "between worker-2 and all other machines")
+	assert.Contains(t, textsOf(drawnAt(scene, 40, "", "caption")), "worker-2 is cut off from all other machines")
 }
 
 func TestANodesTimersAreAtTheActiveControllerManager(t *testing.T) {

@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"math"
 	"slices"
 
 	"ksim/internal/report/film"
@@ -14,6 +15,9 @@ var (
 	workerSections       = []section{placePods, placeStackedBadges, placeMinorTimers, placeMain}
 	controlPlaneSections = []section{placeMain, placeMinorTimers, placeManagers, placeMembers, placePods, placeStackedBadges}
 )
+
+// podApproach is the room above a card's pods in which a request from a Service turns to one of them.
+const podApproach = 20
 
 // memberCellWidth is the least width for an etcd member with its timer and log.
 const memberCellWidth = 98
@@ -44,6 +48,9 @@ func placePods(l *layout, c *card, area rect) float64 {
 		return area.y
 	}
 	area.y += 5
+	if len(l.cast.services) > 0 {
+		area.y += podApproach - 5
+	}
 	if l.isRoomy(c) {
 		return l.placeGrid(c.pods, area, 2, wireGap)
 	}
@@ -116,7 +123,7 @@ func placeManagers(l *layout, c *card, area rect) float64 {
 		column := rect{area.x, bottom + 8, area.w, 0}
 		if l.isRoomy(c) {
 			width := (area.w - wireGap) / 2
-			column = rect{area.x + float64(i)*(width+wireGap), area.y + 18, width, 0}
+			column = rect{area.x + float64(i)*(width+wireGap), area.y + math.Round(area.w/14), width, 0}
 		}
 		bottom = max(bottom, l.placeTimers(manager, column, l.place(manager, column.x, column.y, column.w)))
 	}

@@ -87,7 +87,7 @@
       this.svg.setAttribute('viewBox', `0 0 ${picture.width} ${picture.height}`);
       this.svg.setAttribute('role', onMachineClick ? 'group' : 'img');
       this.svg.setAttribute('aria-label', 'The cluster. A description follows.');
-      this.svg.style.setProperty('--least-height', picture.height * 0.88 + 'px');
+      this.svg.style.setProperty('--least-height', picture.height * 0.8 + 'px');
       const [behind, flightLayer, front, labelLayer] = this.svg.children;
       this.flightLayer = flightLayer;
       this.labelLayer = labelLayer;
@@ -224,6 +224,11 @@
       const messages = [...this.labelLayer.children].map(label => 'Message: ' + textOf(label));
       return [...[...sentences.values()].map(texts => texts.join('; ')), ...messages];
     }
+  }
+
+  /** Returns a text as nodes, so that no line ends at the hyphen of a name such as worker-1. */
+  function keepNamesTogether(text) {
+    return text.split(/(\b[a-z]+-\d\w*)/).map((piece, i) => (i % 2 === 1 ? createElement('span', {class: 'stage-name'}, piece) : piece));
   }
 
   /** Returns a command with its output, in which the deciding lines are marked. */
@@ -398,7 +403,7 @@
     }
 
     #createItem(step, index) {
-      const button = createElement('button', {type: 'button'}, step.sentence);
+      const button = createElement('button', {type: 'button'}, ...keepNamesTogether(step.sentence));
       button.tabIndex = this.#options.stepList ? 0 : -1;
       button.addEventListener('click', () => {
         this.pause();
@@ -406,7 +411,7 @@
       });
       const item = createElement('li', {class: 'stage-step'}, button);
       if (step.reason) {
-        item.append(createElement('p', {class: 'stage-reason'}, step.reason));
+        item.append(createElement('p', {class: 'stage-reason'}, ...keepNamesTogether(step.reason)));
       }
       if (step.command) {
         item.append(createCommand(step.command));
@@ -532,7 +537,7 @@
         this.#scrollPicture(step);
         this.#host.dispatchEvent(new CustomEvent('stagestep', {detail: frame.step}));
       }
-      if (!this.#playing || frame.step !== previous?.step) {
+      if (!this.#playing) {
         this.#describe();
       }
       if (frame.time !== previous?.time) {
@@ -562,7 +567,7 @@
       const list = this.#parts.steps;
       const item = this.#items[this.#frame.step];
       list.querySelector('[aria-current]')?.removeAttribute('aria-current');
-      setText(this.#parts.now, this.#scene.steps[this.#frame.step]?.sentence ?? '');
+      this.#parts.now.replaceChildren(...keepNamesTogether(this.#scene.steps[this.#frame.step]?.sentence ?? ''));
       if (!item) {
         return;
       }
@@ -640,6 +645,7 @@
       const lenses = this.#lens ? [this.#lens] : IDLE_LENSES;
       const frame = this.#frame;
       frame.flights = loop.flights.filter(flight => lenses.includes(flight.lens));
+      frame.pace = 'time stands still';
       this.#playing = true; // so that the button can stop the motion
       this.#updateControls();
       this.#animate(seconds => {

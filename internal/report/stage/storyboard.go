@@ -76,13 +76,11 @@ func (b *storyboard) addStep(step film.Step) {
 		Command:  step.Command,
 		Still:    Shot{From: step.Still, To: step.Still},
 	}
-	var messages []int
 	for _, shot := range step.Shots {
 		s := Shot{From: shot.From, To: shot.To, Seconds: shot.Seconds, Moving: 1}
 		if shot.IsHop() {
 			s.Moving = hopMovingShare
 			s.Flights = b.labelledFlights(shot.Messages, interval{shot.From, shot.To}, lenses, shot.Seconds)
-			messages = append(messages, shot.Messages...)
 		} else {
 			for _, lens := range lenses {
 				s.Flights = append(s.Flights, b.passingFlights(shot, lens)...)
@@ -94,9 +92,22 @@ func (b *storyboard) addStep(step film.Step) {
 		}
 		played.Shots = append(played.Shots, s)
 	}
+	messages := messagesAroundStill(step)
 	played.Still.Flights = b.labelledFlights(messages, interval{step.Still, step.Still}, lenses, 0)
 	played.Focus = b.focusOf(step, messages)
 	b.steps = append(b.steps, played)
+}
+
+// messagesAroundStill returns the messages of a step's hops, those of the hop closest to its still first. Where a still has
+// no room for all, it keeps the first.
+func messagesAroundStill(step film.Step) []int {
+	shots := slices.Clone(step.Shots)
+	slices.SortStableFunc(shots, func(a, b film.Shot) int { return cmp.Compare(math.Abs(a.To-step.Still), math.Abs(b.To-step.Still)) })
+	var messages []int
+	for _, shot := range shots {
+		messages = append(messages, shot.Messages...)
+	}
+	return messages
 }
 
 // paceOf words how many seconds of the run pass in one on the screen, and returns how many decimals the clock needs.
@@ -160,11 +171,18 @@ func (b *storyboard) flightOf(message *film.Message) (Flight, bool) {
 	return Flight{Route: id, Style: styleOf(message)}, true
 }
 
-func labelOf(message *film.Message) string {
-	if message.Failure == "" || strings.Contains(message.Label, message.Failure) {
-		return withShortPodNames(message.Label)
+// labelOf returns the text beside one of some messages that are on the screen together. It says if the message fails.
+func labelOf(message *film.Message, all []*film.Message) string {
+	text := withShortPodNames(message.Label)
+	switch {
+	case message.Failure != "" && !strings.Contains(text, message.Failure):
+		return text + ": " + message.Failure
+	case message.Failure != "" || !message.Lost():
+		return text
+	case slices.ContainsFunc(all, func(other *film.Message) bool { return other.Label == message.Label && !other.Lost() }):
+		return "lost"
 	}
-	return message.Label + ": " + message.Failure
+	return text + " (lost)"
 }
 
 func styleOf(message *film.Message) string {
@@ -184,7 +202,7 @@ func styleOf(message *film.Message) string {
 func (b *storyboard) labelledFlights(messages []int, during interval, lenses []film.Lens, seconds float64) []Flight {
 	set := labelSet{during: during, lenses: lenses}
 	var flights []Flight
-	var texts []string
+	var shown []*film.Message
 	for _, i := range messages {
 		message := &b.cast.recording.Messages[i]
 		flight, ok := b.flightOf(message)
@@ -194,20 +212,17 @@ func (b *storyboard) labelledFlights(messages []int, during interval, lenses []f
 		flight.Arrives = roundToMillis(seconds * hopMovingShare)
 		flight.Fades = seconds
 		flights = append(flights, flight)
-		texts = append(texts, labelOf(message))
+		shown = append(shown, message)
 		set.journeys = append(set.journeys, flight.Route)
 	}
-	// A message that arrives is preferred: the label of a lost one would suggest that all like it were lost.
-	for _, lost := range []bool{false, true} {
-		for i := range flights {
-			taken := slices.ContainsFunc(set.labels, func(l label) bool { return l.text == texts[i] })
-			if b.journeys[flights[i].Route].lost != lost || taken || texts[i] == "" || len(set.labels) == mostLabels {
-				continue
-			}
-			set.labels = append(set.labels, label{flights[i].Route, texts[i], flights[i].Style})
-			b.labelCount++
-			flights[i].Label = b.labelCount
+	for i, flight := range flights {
+		text := labelOf(shown[i], shown)
+		if text == "" || len(set.labels) == mostLabels || slices.ContainsFunc(set.labels, func(l label) bool { return l.text == text }) {
+			continue
 		}
+		set.labels = append(set.labels, label{flight.Route, text, flight.Style})
+		b.labelCount++
+		flights[i].Label = b.labelCount
 	}
 	b.labelSets = append(b.labelSets, set)
 	return flights
@@ -222,9 +237,15 @@ func (b *storyboard) messagesDuring(during interval) []film.Message {
 }
 
 // isPeriodic reports whether a message is one that a lens shows in the background.
-func isPeriodic(message *film.Message, lens film.Lens) bool {
+func (b *storyboard) isPeriodic(message *film.Message, lens film.Lens) bool {
 	if message.Lens != lens || lens == film.LensWrite {
 		return false
+	}
+	if sender := b.cast.endpoints[message.Path[0]]; sender != nil && sender.name == film.Kubelet && sender.kind == badgePart {
+		// The kubelets of the control plane have no wires. Their heartbeats would distract from those of the workers.
+		if len(b.cast.cardsOf(workerTier)) > 0 {
+			return false
+		}
 	}
 	switch message.Kind {
 	case film.RaftHeartbeat, film.RaftPreVote, film.APIRequest, film.UserRequest:
@@ -251,7 +272,7 @@ func (b *storyboard) passingFlights(shot film.Shot, lens film.Lens) []Flight {
 	for i := range messages {
 		message := &messages[i]
 		departs := (message.Sent - shot.From) / speed
-		if !isPeriodic(message, lens) {
+		if !b.isPeriodic(message, lens) {
 			continue
 		}
 		flying := slices.DeleteFunc(slices.Clone(flights), func(f Flight) bool { return f.Arrives <= departs })
@@ -327,7 +348,7 @@ func (b *storyboard) loopFlights(during interval, lens film.Lens) []Flight {
 	var flights []Flight
 	messages := b.messagesDuring(interval{during.from, during.to - tick})
 	for i := 0; i < len(messages) && len(flights) < mostFlights; i++ {
-		if !isPeriodic(&messages[i], lens) {
+		if !b.isPeriodic(&messages[i], lens) {
 			continue
 		}
 		flight, ok := b.flightOf(&messages[i])

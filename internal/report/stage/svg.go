@@ -21,8 +21,8 @@ const (
 	svgTextRate   = 4   // how often in a second the clock and the timers' numbers change
 )
 
-// svgStyles shows the still instead of the animation to a reader who prefers reduced motion. The fallback typefaces are
-// no wider than Inter, for which the layout is made.
+// svgStyles shows the still instead of the animation to a reader who prefers reduced motion. For programs that ignore
+// the embedded typeface, it names others that are no wider.
 const svgStyles = `svg { --sans: Inter, "Helvetica Neue", "Segoe UI", Arial, "Liberation Sans", sans-serif; }
 .backdrop { fill: var(--page); }
 @media (prefers-reduced-motion: reduce) { .still { display: inline !important; } .motion { display: none !important; } }
@@ -52,7 +52,7 @@ func WriteSVG(w io.Writer, scene *Scene, title string) error {
 	fmt.Fprintf(&out, `<svg xmlns="http://www.w3.org/2000/svg" class="stage-picture" viewBox="0 0 %[1]s %[2]s" width="%[1]s" height="%[2]s" role="img">`+"\n",
 		number(width), number(height))
 	fmt.Fprintf(&out, "<title>%s</title>\n<desc>%s</desc>\n", escape(title), escape(strings.Join(sentences, " ")))
-	fmt.Fprintf(&out, "<style>\n%s%s%s</style>\n", theme.Variables, pictureStyles, svgStyles)
+	fmt.Fprintf(&out, "<style>\n%s%s%s%s</style>\n", theme.InlineFontFace(), theme.Variables, pictureStyles, svgStyles)
 	out.WriteString(boxShape("backdrop", rect{0, 0, width, height}, 14).markup + "\n")
 	fmt.Fprintf(&out, `<g transform="translate(%d %s)">`+"\n", svgPadding, number(svgPadding+headerHeight))
 	fmt.Fprintf(&out, `<g class="still"><set attributeName="display" to="none"/>`+"\n%s</g>\n", a.still(posterStep(steps), headerHeight))

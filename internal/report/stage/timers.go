@@ -109,7 +109,7 @@ func (c *cast) addTimer(owner *part, timers []timer) {
 func roundToMillis(seconds float64) float64 { return math.Round(seconds*1000) / 1000 }
 
 // mostUrgent returns the overdue timer whose subject the current step is about, or else the one that runs out first, or nil.
-// It also returns how many others with the same setting are overdue.
+// Add-ons come last. It also returns how many others with the same setting are overdue.
 func (c *cast) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
 	var overdue []*film.Timer
 	for _, candidate := range timers {
@@ -129,6 +129,9 @@ func (c *cast) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
 	rank := func(candidate *film.Timer) int {
 		if slices.Contains(focus, strings.TrimPrefix(candidate.Subject, "node/")) {
 			return 0
+		}
+		if strings.HasPrefix(candidate.Subject, "pod/kube-system/") {
+			return 2
 		}
 		return 1
 	}

@@ -39,6 +39,9 @@ func (c *cast) addWires() {
 			w.lit = lensesOf(film.Etcd)
 		}
 	}
+	for _, pair := range c.visitedServices {
+		between(pair[0], pair[1]).lit = lensesOf(film.Users)
+	}
 	var dead []deadConnection
 	for _, connection := range c.recording.Connections {
 		stops := c.wiredStops(connection)
