@@ -2,6 +2,7 @@ package sequence
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -303,7 +304,7 @@ func (s *selection) selectFailure(request *film.Message, until float64) {
 	}
 	if response := s.log.responseTo(request); response != nil && response.Sent <= until {
 		s.choose(response)
-	} else if request.Failure == "" {
+	} else if request.Failure == "" && !s.isOmitted(request.Lens, request.Sent, until) {
 		s.chooseWithRemark(request, "no answer")
 	}
 	for _, next := range s.log.between(request.Arrived, min(request.Arrived+briefly, until)).all() {
@@ -361,14 +362,23 @@ func (s *selection) messageRows() []Row {
 	return rows
 }
 
-// touchesOmission reports whether the recording has left out messages at the time of a row. Most runs lose some of their
-// background, such as health checks, so that counts only if no message was found.
-func (s *selection) touchesOmission() bool {
-	for _, gap := range s.run.Recording.Omissions {
-		matters := gap.Lens != "" || len(s.remarks) == 0
-		if matters && slices.ContainsFunc(s.rows, func(row Row) bool { return gap.From < row.T && row.T < gap.To }) {
-			return true
-		}
+// isOmitted reports whether the recording has left out messages of a lens at some time in an interval.
+func (s *selection) isOmitted(lens film.Lens, from, to float64) bool {
+	return slices.ContainsFunc(s.run.Recording.Omissions, func(gap film.Omission) bool {
+		return gap.Lens == lens && gap.From < to && from < gap.To
+	})
+}
+
+// isIncomplete reports whether the recording has left out messages at the time of a row. Most runs lose some of their
+// background, so that counts only if the diagram has nothing else to show or shows a part of the background.
+func (s *selection) isIncomplete() bool {
+	const background film.Lens = ""
+	lenses := film.Lenses()
+	chosen := slices.Collect(maps.Keys(s.remarks)) // any order: it is only searched
+	if len(chosen) == 0 || slices.ContainsFunc(chosen, func(m *film.Message) bool { return m.Lens == background }) {
+		lenses = append(lenses, background)
 	}
-	return false
+	return slices.ContainsFunc(s.rows, func(row Row) bool {
+		return slices.ContainsFunc(lenses, func(lens film.Lens) bool { return s.isOmitted(lens, row.T-moment, row.T) })
+	})
 }

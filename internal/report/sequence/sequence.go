@@ -76,7 +76,7 @@ func New(run *story.RunRecord, chain []story.CausalChainStep, verbose bool) *Dia
 		}
 	}
 	slices.SortStableFunc(d.Lifelines, compareLifelines)
-	d.Incomplete = s.touchesOmission()
+	d.Incomplete = s.isIncomplete()
 	return d
 }
 
