@@ -47,13 +47,13 @@
     return element;
   }
 
-  /** Returns as many words of a text as fit into a share of the timeline's width. */
+  /** Returns as many words of a text as fit into a share of the timeline's width, and do not end in the middle of a phrase. */
   function shorten(text, share) {
     const words = (text ?? '').split(' ');
     while (words.length > 0 && words.join(' ').length > share * LETTERS_ACROSS - 1) {
       words.pop();
     }
-    return words.join(' ');
+    return words.join(' ').replace(/ (is|are|and)$/, '');
   }
 
   /** Draws bars side by side. A text may run on until the next bar begins. */
