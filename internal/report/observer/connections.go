@@ -92,7 +92,7 @@ func (o *Observer) ConnJoined(from, to *hardware.Conn) {
 	if incoming == nil || outgoing == nil || !incoming.isServer {
 		return // the opposite direction is joined as well
 	}
-	whole, rest := incoming.connection, outgoing.connection
+	whole, rest := incoming.connection.whole(), outgoing.connection
 	whole.setPath(slices.Concat(whole.path, rest.path[1:]))
 	rest.continues = whole
 }

@@ -134,6 +134,12 @@ func (s *skippedChecks) longestPeriod() time.Duration {
 	return s.period
 }
 
+// matters reports whether the checks can affect what a recording says about the windows. Their timers are next reset one round
+// after the checker has resumed.
+func (s *skippedChecks) matters(kept windows) bool {
+	return s.resumed == 0 || kept.overlap(s.last, s.resumed.Add(2*s.longestPeriod()))
+}
+
 // sizeWithin returns at least as many messages and timer resets as reconstruction yields for the windows.
 func (s *skippedChecks) sizeWithin(kept windows, end sim.Time) int {
 	shortest := s.period

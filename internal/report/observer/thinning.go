@@ -109,11 +109,12 @@ const thinningInterval = 1024
 func (o *Observer) dropOutside(lens film.Lens, kept windows) {
 	t := o.tracks[lens]
 	t.messages = slices.DeleteFunc(t.messages, func(m *message) bool { return !kept.contain(m.sent) })
+	t.skipped = slices.DeleteFunc(t.skipped, func(s *skippedChecks) bool { return !s.matters(kept) })
 	t.size = len(t.messages) + len(t.skipped)
 	for _, timer := range o.timers {
 		if timer.Lens == lens {
 			timer.changes = keptCountdowns(timer.changes, kept)
-			t.size += len(timer.changes)
+			t.size += max(len(timer.changes)-1, 0) // the last change is always kept
 		}
 	}
 	switch lens {
