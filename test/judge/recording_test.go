@@ -155,7 +155,9 @@ func trueFacts(r *runner.ScenarioRun) facts {
 	}
 	for _, program := range []string{film.ControllerManager, film.Scheduler} {
 		for _, machine := range world.ActingLeaders(program) {
-			f.add("%s is active on %s", program, machine)
+			if !hasStoppedLeading(r, machine, program) {
+				f.add("%s is active on %s", program, machine)
+			}
 		}
 		if holder := world.LeaseHolder(program); holder != "" {
 			f.add("%s holds the Lease on %s", program, holder)
@@ -174,6 +176,26 @@ func trueFacts(r *runner.ScenarioRun) facts {
 		}
 	}
 	return f.sorted()
+}
+
+// hasStoppedLeading reports whether a program is shutting down because it could not renew its Lease. It then tries to release the
+// Lease for at most a renew deadline, so only the last minute of the trace is searched.
+func hasStoppedLeading(r *runner.ScenarioRun, machine, program string) bool {
+	since := r.Kernel.Now().Add(-time.Minute)
+	for _, p := range r.Cluster.Machine(machine).Processes() {
+		if p.Name == program {
+			since = max(since, p.Started())
+		}
+	}
+	for _, e := range slices.Backward(r.Kernel.Trace().Events()) {
+		if e.T < since {
+			break
+		}
+		if e.Machine == machine && e.Component == program && strings.HasSuffix(e.Message, "stopped leading") {
+			return true
+		}
+	}
+	return false
 }
 
 func addTrueEtcdFacts(f *facts, r *runner.ScenarioRun) {

@@ -110,8 +110,9 @@ type ComponentState struct {
 	Frozen  bool   `json:"frozen,omitempty"` // the process exists, but has been stopped
 	Version string `json:"version,omitempty"`
 	Unready bool   `json:"unready,omitempty"` // an API server runs, but fails its readiness check
-	// Active is set while a controller manager or scheduler does its work. HoldsLease is set while the leader election
-	// Lease names it. A dead leader holds the Lease until another takes it, and without leader election all are active.
+	// Active is set while a controller manager or scheduler does its work, until it says that it has stopped leading.
+	// HoldsLease is set while the leader election Lease names it.
+	// A dead leader holds the Lease until another takes it, and without leader election all are active.
 	Active     bool `json:"active,omitempty"`
 	HoldsLease bool `json:"holdsLease,omitempty"`
 }

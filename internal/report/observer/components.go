@@ -19,6 +19,7 @@ type component struct {
 	isExpected bool              // the machine is meant to run it, so it is listed even if it never does
 	process    *hardware.Process // its latest process, which may have exited; nil if it has had none
 	states     film.Series[film.ComponentState]
+	resigned   *hardware.Process // its latest process that has failed to renew its Lease
 
 	// The remaining fields are for etcd.
 	memberName string
@@ -131,7 +132,7 @@ func (s *clusterState) stateOf(c *component) film.ComponentState {
 	state.Running = true
 	state.Frozen = c.process.Stopped() || c.machine.hardware.Frozen()
 	state.Version = c.machine.versions[c.name]
-	state.Active = slices.Contains(s.world.ActingLeaders(c.name), machine)
+	state.Active = slices.Contains(s.world.ActingLeaders(c.name), machine) && c.resigned != c.process
 	if c.name == film.APIServer {
 		state.Unready = !slices.Contains(s.world.APIReady(), truth.APIServerReadiness{Machine: machine, Ready: true})
 	}
@@ -139,6 +140,21 @@ func (s *clusterState) stateOf(c *component) film.ComponentState {
 		state.Version = server.Version()
 	}
 	return state
+}
+
+// noteResignation notes an event by which a leader says that it has stopped leading. Its process can live on for some seconds,
+// while it tries in vain to release the Lease.
+func (s *clusterState) noteResignation(e sim.Event) {
+	m := s.machinesByName[e.Machine]
+	if m == nil || e.Reason != "LeaderElection" || e.How != "NotRenewed" && e.How != "Overtaken" {
+		return
+	}
+	for _, c := range m.components {
+		if c.name == e.Component {
+			c.resigned = c.process
+			s.markChanged(m.Name)
+		}
+	}
 }
 
 // sampleRaft records the states of the etcd members, and returns how many have changed. No counter says when a log grows,

@@ -111,6 +111,7 @@ func (o *Observer) Start(run *runner.ScenarioRun, wording Wording) {
 	o.start = run.Start
 	o.moments = []sim.Time{o.start}
 	o.kernel.Observe(o.noteSignificantEvent)
+	o.kernel.Observe(o.state.noteResignation)
 	run.AfterProbeRequest = o.recordProbeOutcome
 	for _, probe := range run.Scenario.Traffic {
 		if service, err := scenario.ParseServiceRef(probe.Service); probe.Service != "" && err == nil {

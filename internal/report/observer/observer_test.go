@@ -365,7 +365,9 @@ cluster: {controlPlanes: 3, workers: 1}
 steps:
   - {name: cut, at: 10s, run: fault isolate etcd/leader}
 `).Recording
-	lost := messagesWhere(r, func(m *film.Message) bool { return m.Kind == film.RaftHeartbeat && m.Sent > 10 && m.Sent < 11 && m.Lost() })
+	lost := messagesWhere(r, func(m *film.Message) bool {
+		return m.Kind == film.RaftHeartbeat && m.Sent > 10 && m.Sent < 11 && m.Lost()
+	})
 	assert.Len(t, lost, 2*10)
 }
 
