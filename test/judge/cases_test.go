@@ -110,7 +110,7 @@ func TestUIStatementRegressionsInLibraryScenarios(t *testing.T) {
 		{"back-in-time", 4 * time.Minute, "worker-1 is booting", "rollout restart"},
 		{"graceful-reboot", 248500 * time.Millisecond, "broker has 1 of 2 pods", "All is well"},
 		{"etcd-restore", 157 * time.Second, "2 of 2 pods .* until 5:02", "all is well"},
-		{"planned-work", 235 * time.Second, "repair are failing until 4:10", "all is well"}, // other machines are repaired afterward
+		{"planned-work", 235 * time.Second, "repair are failing until 4:11", "all is well"}, // other machines are repaired afterward
 		{"expired-certificates", 450 * time.Second, "API server's certificate on cp-1 has expired: .*not replaced", ""},
 		{"learner", 104 * time.Second, "All is well", "can(not)? lose"}, // one of the etcd members is only a learner
 	} {
