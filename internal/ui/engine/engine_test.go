@@ -175,6 +175,7 @@ func TestALinkContinuesTheSameRun(t *testing.T) {
 
 func TestAClickOnAMachineTypesTheCommandForItsPlug(t *testing.T) {
 	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p.waitFor(func(r Reply) bool { return r.Scene != nil }) // There is something to click before any time has passed.
 	p.press("half a line")
 	for range 2 {
 		p.requests <- Request{Plug: "worker-1"}

@@ -69,9 +69,8 @@ type Reply struct {
 
 // State describes a session between two commands.
 type State struct {
-	Link    string      `json:"link"`    // opens the session again as it is now
-	Seconds float64     `json:"seconds"` // the virtual time
-	Drill   *DrillState `json:"drill,omitempty"`
+	Link  string      `json:"link"` // opens the session again as it is now
+	Drill *DrillState `json:"drill,omitempty"`
 }
 
 // DrillState is what a learner may know about a drill in progress.

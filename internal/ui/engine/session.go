@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"ksim/internal/live/session"
-	"ksim/internal/report/pages"
 	"ksim/internal/report/printable"
+	"ksim/internal/report/stage"
+	"ksim/internal/report/steps"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/ui/cli"
@@ -155,7 +156,7 @@ func (p *pageSession) sendStateWithLink(link string) {
 		return
 	}
 	s := p.session
-	state := &State{Link: link, Seconds: s.Now().Seconds()}
+	state := &State{Link: link}
 	if d := s.Drill; d != nil {
 		used := s.Now()
 		if d.Ended {
@@ -181,7 +182,9 @@ func (p *pageSession) sendScene() {
 	}
 	p.sceneIsStale = false
 	p.flush() // The user need not wait for the scene to see the prompt.
-	p.reply(Reply{Scene: pages.NewScene(p.session.RecordedReport())})
+	run := p.session.RecordedReport()
+	// Unlike pages.NewScene, this also gives a scene before any time has passed.
+	p.reply(Reply{Scene: stage.NewScene(run.Recording, steps.Derive(run))})
 }
 
 // accept handles a request that arrives while the prompt is shown. It queues input for whoever reads next.

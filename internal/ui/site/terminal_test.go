@@ -135,7 +135,7 @@ func TestRestoreEtcdCanBeRepairedWithTheEditor(t *testing.T) {
 
 	page.edit("vi stopped/etcd.yaml")
 	page.CheckAccessibility()
-	page.Type(`/path: .var.lib.etcd` + browsertest.Enter + "A-restored" + browsertest.Escape + ":q" + browsertest.Enter)
+	page.Type(`/ path: .var.lib.etcd` + browsertest.Enter + "A-restored" + browsertest.Escape + ":q" + browsertest.Enter)
 	page.WaitForText(".editor-message", "No write since last change")
 	page.Type(":wq" + browsertest.Enter)
 	page.waitUntilEditorCloses()

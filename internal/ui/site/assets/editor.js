@@ -52,6 +52,11 @@ class Editor {
       ],
     })
     Editor.editorsByView.set(this.view, this)
+    // Vim's command line is a text field without a label.
+    textArea.addEventListener('focusin', event => event.target.closest('.cm-vim-panel input')?.setAttribute('aria-label', 'Vim command'))
+    if (!isNano && matchMedia('(pointer: coarse)').matches) {
+      cm.Vim.handleKey(cm.getCM(this.view), 'i') // The keyboard of a phone is of little use in normal mode.
+    }
     this.warnBeforeUnload = event => event.preventDefault()
     addEventListener('beforeunload', this.warnBeforeUnload)
     this.view.focus()

@@ -9,15 +9,11 @@ class Playground {
     this.firstRequest = request
     this.view = 'prompt'
     this.stage = null
-    this.seconds = 0 // the virtual time of the session
     this.shown = null // the virtual time and the step IDs of the session's last scene; null before the first
 
     this.console = new ConsolePanel(engine, request, {
       open: () => this.handleOpen(),
-      state: state => {
-        this.seconds = state.seconds
-        onLink?.(state.link)
-      },
+      state: state => onLink?.(state.link),
       view: view => this.handleView(view),
       scene: scene => this.showScene(scene),
       file: file => this.console.offerDownload(file),
@@ -33,8 +29,8 @@ class Playground {
     this.undockButton.hidden = true
     this.console.bar.append(this.undockButton)
     this.stageHost = site.element('div')
-    const help = site.element('p', 'console-help', 'Click a machine to pull its plug or to put it back. Then let time pass.')
-    this.stagePanel = site.element('div', 'lab-stage', this.stageHost, help)
+    const help = site.element('p', 'lab-help', 'Click a machine to pull its plug or to put it back. Then let time pass.')
+    this.stagePanel = site.element('div', 'lab-stage', help, this.stageHost)
     this.stagePanel.hidden = true
     host.replaceChildren(site.element('div', 'lab-layout', this.stagePanel, this.console.element))
   }
@@ -87,13 +83,13 @@ class Playground {
   // showScene plays what has happened since the last scene, and then shows the cluster as it is now.
   async showScene(scene) {
     const before = this.shown
-    const now = this.seconds
+    const now = scene.length
     this.shown = {seconds: now, stepIDs: new Set(scene.steps.map(step => step.id))}
     await loadStage()
     this.loadScene(scene)
     const isNew = step => !step.aside && !before.stepIDs.has(step.id) && step.still.to >= before.seconds
     const mayMove = !matchMedia('(prefers-reduced-motion: reduce)').matches
-    const first = before && mayMove ? scene.steps.findIndex(isNew) : -1
+    const first = mayMove && now > before?.seconds ? scene.steps.findIndex(isNew) : -1
     const wasInterrupted = first >= 0 && !await this.stage.playSteps(first, scene.steps.length - 1)
     if (!wasInterrupted) {
       this.stage.idle(now)
@@ -154,7 +150,10 @@ function addRunButtonsToTranscript(code, playground, link) {
   let copied = 0
   for (const match of text.matchAll(promptAndCommand)) {
     const command = match[1].replaceAll('\n> ', '\n')
-    const button = createButton('Run', () => playground.runDocked(link, command), 'run-command')
+    const button = createButton('Run', () => {
+      playground.runDocked(link, command)
+      button.scrollIntoView({block: 'nearest'}) // The terminal may now cover it.
+    }, 'run-command')
     button.setAttribute('aria-label', `Run ${command}`)
     const end = match.index + match[0].length
     parts.push(text.slice(copied, end), button)

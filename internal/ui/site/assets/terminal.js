@@ -11,6 +11,7 @@ function createTerminal(host, {onKeys, onResize, descriptionID}) {
     fontFamily: style.fontFamily,
     fontSize: parseFloat(style.fontSize),
     lineHeight: 1.2,
+    reflowCursorLine: true,
     screenReaderMode: true,
     scrollback: SCROLLBACK_LINES,
     theme: readTheme(),
