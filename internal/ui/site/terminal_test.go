@@ -1,6 +1,7 @@
 package site
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -80,6 +85,24 @@ func openTerminalPage(t *testing.T, site func() (map[string][]byte, error), path
 	return terminalPage{browsertest.Open(t, root+path, browsertest.Options{Timeout: 3 * time.Minute}), root}
 }
 
+// Type presses keys as a keyboard does, so that a key whose default is prevented inserts no text. Page.Type sends the
+// text of a key as an event of its own, which would reach the file in Vim's normal mode.
+func (p terminalPage) Type(keys string) {
+	p.Do(chromedp.Func(func(ctx context.Context, target *chromedp.Target) error {
+		for _, key := range keys {
+			events := kb.Encode(key)
+			down, up := events[0], events[len(events)-1]
+			down.Text = events[1].Text
+			for _, event := range []*input.DispatchKeyEventParams{down, up} {
+				if _, err := cdp.Call(ctx, target, input.DispatchKeyEvent, *event); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}))
+}
+
 // start starts the terminal, and waits for its first prompt.
 func (p terminalPage) start() {
 	p.Click(startButton)
@@ -95,7 +118,8 @@ func (p terminalPage) waitForPrompt() {
 func (p terminalPage) run(command string) string {
 	p.TypeWithControl("l")
 	p.Type(command)
-	p.Wait(fmt.Sprintf(`document.querySelector(%q).innerText.replace(/\s/g, '').endsWith(%q)`, terminalRows, strings.ReplaceAll(command, " ", "")))
+	withoutSpaces := strings.ReplaceAll(command, " ", "") // A long command wraps.
+	p.Wait(fmt.Sprintf(`document.querySelector(%q).innerText.replace(/\s/g, '').endsWith(%q)`, terminalRows, withoutSpaces))
 	p.Type(browsertest.Enter)
 	p.waitForPrompt()
 	return p.Text(terminalRows)
@@ -232,7 +256,7 @@ func TestThePlaygroundOpensAMoment(t *testing.T) {
 	page.Click(".console-tools button:nth-child(4)")
 	page.WaitForText(terminalRows, "cp-1 and worker-1 are off")
 	assert.Contains(t, page.Text(terminalRows), "etcd 2/3 !")
-	page.Type("q" + "q")
+	page.Type("q")
 	page.waitForPrompt()
 	assert.Contains(t, page.run("undo"), "undone: fault crash cp-1")
 }

@@ -46,7 +46,6 @@ class Editor {
         cm.search(),
         cm.lineNumbers(),
         cm.drawSelection(),
-        cm.EditorView.lineWrapping,
         cm.EditorView.contentAttributes.of({'aria-label': name, 'aria-describedby': help.id, 'tabindex': '0'}),
         /\.(ya?ml|conf)$|config$/.test(name) ? [cm.yaml(), cm.syntaxHighlighting(cm.classHighlighter)] : [],
       ],
