@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ksim/internal/report/film"
+	"ksim/internal/report/steps"
 	"ksim/internal/report/story"
 	"ksim/sim"
 )
@@ -19,6 +20,7 @@ type FilmDocument struct {
 	Messages    []film.Message    `json:"messages"`
 	Timers      []film.Timer      `json:"timers"`
 	Omissions   []film.Omission   `json:"omissions"`
+	Steps       []film.Step       `json:"steps"`
 }
 
 // filmPod adds to a pod's playback data what really runs, and what the API reports in the same form.
@@ -40,6 +42,7 @@ func NewFilmDocument(run *story.RunRecord) *FilmDocument {
 		Messages:    orEmpty(r.Messages),
 		Timers:      orEmpty(r.Timers),
 		Omissions:   orEmpty(r.Omissions),
+		Steps:       steps.Derive(run),
 	}
 	d.addPods(run)
 	return d

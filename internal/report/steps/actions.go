@@ -15,8 +15,9 @@ import (
 const (
 	// actionLead is how long before an action its step begins, in seconds, so that the viewer sees it happen.
 	actionLead = 0.2
-	// faultDelay is how soon after its command a fault must occur to be part of that step. Scripts that sleep take longer.
-	faultDelay = 1.0
+	// shortDelay is how soon one thing must follow another, in seconds, to count as its immediate effect. Scripts that sleep
+	// take longer.
+	shortDelay = 1.0
 )
 
 // explainActions adds a step for each step of the scenario, for each fault that a script injects later, and for what real
@@ -31,11 +32,11 @@ func (n *narrator) explainActions() {
 	for i := range n.run.Steps {
 		step := &n.run.Steps[i]
 		own := filter(faults, func(e *sim.Event) bool {
-			return origins[e.Seq] == step.Event && n.timeOf(e)-toSeconds(step.T) < faultDelay
+			return origins[e.Seq] == step.Event && n.timeOf(e)-toSeconds(step.T) < shortDelay
 		})
 		n.add(n.newAction(step, own, hasEffects[step.Event]), append([]*sim.Event{n.event(step.Event)}, own...)...)
 	}
-	for _, events := range n.groupEvents(filter(faults, func(e *sim.Event) bool { return !n.explained[*e] }), faultDelay) {
+	for _, events := range n.groupEvents(filter(faults, func(e *sim.Event) bool { return !n.explained[*e] }), shortDelay) {
 		n.add(n.newLaterFault(events), events...)
 	}
 	for _, events := range n.groupEvents(n.events("ClientRequest"), 2) {
@@ -163,7 +164,7 @@ func (n *narrator) newLaterFault(faults []*sim.Event) *draft {
 	d := &draft{id: "fault/" + slug(nameOf(first.Object)), importance: notable, at: n.timeOf(last(faults)), lead: actionLead,
 		sentence: describeFaults(faults), focus: faultFocus(faults)}
 	d.reason = n.consequenceOfFault(faults, d.at)
-	if cause := n.event(first.Cause); cause != nil && cause.Reason == "Command" && n.timeOf(first)-n.timeOf(cause) < faultDelay {
+	if cause := n.event(first.Cause); cause != nil && cause.Reason == "Command" && n.timeOf(first)-n.timeOf(cause) < shortDelay {
 		d.action = true
 	}
 	switch first.Reason {

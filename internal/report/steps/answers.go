@@ -77,7 +77,7 @@ func (n *narrator) stepThatShows(a *answer, e *scenario.Expectation, result *run
 	if e != nil && result.IsMeasurement {
 		happening = n.stepAtMoment(a, toSeconds(result.T), asksWhen)
 	}
-	if happening != nil && (asksWhen || math.Abs(happening.at-a.moment) < faultDelay) {
+	if happening != nil && (asksWhen || math.Abs(happening.at-a.moment) < shortDelay) {
 		return happening
 	}
 	if found := cmp.Or(n.observationNear(a, e), n.lastingState(a, e), happening); found != nil {
@@ -121,10 +121,10 @@ func (n *narrator) stepAtMoment(a *answer, t float64, roughly bool) *draft {
 
 // observationNear returns the command whose output shows the state that a question is about, or nil.
 func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
-	if step := a.asked.step; len(a.asked.command.Deciding) > 0 && math.Abs(n.endOf(step)-a.moment) < 2*faultDelay {
+	if step := a.asked.step; len(a.asked.command.Deciding) > 0 && math.Abs(n.endOf(step)-a.moment) < 2*shortDelay {
 		return a.asked
 	}
-	slack := max(a.moment-a.asked.at, longestStart) + faultDelay
+	slack := max(a.moment-a.asked.at, longestStart) + shortDelay
 	var best *draft
 	for _, d := range n.drafts {
 		if !d.observes || d.at < a.asked.at || math.Abs(d.at-a.moment) > slack || d != a.asked && n.isAskedAbout(d) {
@@ -179,8 +179,8 @@ func (n *narrator) whenExpectationShows(a *answer, e *scenario.Expectation, resu
 		return 0, false
 	case e.Always != "" || e.Never != "":
 		at = a.moment
-		if change := n.nextChange(at - faultDelay); change > a.asked.at && change < at+faultDelay {
-			at = change - faultDelay // the picture must not show the next action yet
+		if change := n.nextChange(at - shortDelay); change > a.asked.at && change < at+shortDelay {
+			at = change - shortDelay // the picture must not show the next action yet
 		}
 		if e.Between != nil {
 			at = min(max(at, toSeconds(e.Between.From)), toSeconds(e.Between.To))
@@ -224,7 +224,7 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 func (n *narrator) latestStepBy(a *answer) *draft {
 	latest := a.asked
 	for _, d := range n.drafts {
-		if d.at > latest.at && d.at <= a.moment+faultDelay && d.importance == major && !d.detail && !d.excluded && !n.isAskedAbout(d) {
+		if d.at > latest.at && d.at <= a.moment+shortDelay && d.importance == major && !d.detail && !d.excluded && !n.isAskedAbout(d) {
 			latest = d
 		}
 	}

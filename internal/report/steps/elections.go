@@ -41,9 +41,10 @@ func (n *narrator) explainElections() {
 
 func (n *narrator) newElection(winner *member, e *sim.Event) *election {
 	el := &election{winner: winner, term: uint64(e.Count), at: n.timeOf(e)}
+	const noted = 0.01 // seconds; the recording may note the new leader just before the trace does
 	since := func(fits func(etcdStatus) bool) float64 {
 		for _, i := range intervalsWhere(n.etcd, n.recording.Length, fits) {
-			if i.from < el.at && el.at <= i.to+faultDelay/100 {
+			if i.from < el.at && el.at <= i.to+noted {
 				return i.from
 			}
 		}
@@ -95,7 +96,7 @@ func (n *narrator) addResult(el *election, e *sim.Event) {
 		d.importance = notable
 		d.sentence = "etcd's leader hands over to " + el.winner.name()
 		d.reason = "no timer has to run out, so writes hardly pause"
-		if n.etcd.At(el.at+faultDelay).leader == nil { // all members are being stopped, one after the other
+		if n.etcd.At(el.at+shortDelay).leader == nil { // all members are being stopped, one after the other
 			d.importance = minor
 			d.reason = ""
 		}

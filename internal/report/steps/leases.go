@@ -106,7 +106,7 @@ func (n *narrator) describeTakeover(d *draft, main *sim.Event, events []*sim.Eve
 func (n *narrator) addLeaseWait(takeover *sim.Event) {
 	to := n.timeOf(takeover)
 	from := to - takeover.Wait.Seconds()
-	for _, t := range []float64{from + takeover.Wait.Seconds()/20, to - faultDelay} {
+	for _, t := range []float64{from + takeover.Wait.Seconds()/20, to - shortDelay} {
 		if len(n.active(takeover.Component, t)) > 0 || !n.stateOf(takeover.Name, takeover.Component, t).HoldsLease {
 			return
 		}

@@ -222,7 +222,7 @@ func (n *narrator) explainDeadConnections() {
 	const shortest = 20.0 // seconds; two heartbeats
 	hanging := filter(n.recording.Connections, func(c film.Connection) bool {
 		return c.Broken > 0 && c.Closed-c.Broken > shortest && c.Path[0].Name() == film.Kubelet && last(c.Path).Name() == film.APIServer &&
-			n.isOn(c.Path[0].Machine(), c.Closed) && !n.isOn(last(c.Path).Machine(), c.Broken+faultDelay) && n.apiOutage(c.Broken+shortest) == ""
+			n.isOn(c.Path[0].Machine(), c.Closed) && !n.isOn(last(c.Path).Machine(), c.Broken+shortDelay) && n.apiOutage(c.Broken+shortest) == ""
 	})
 	if len(hanging) == 0 {
 		return

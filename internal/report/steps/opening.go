@@ -104,7 +104,7 @@ func (n *narrator) explainNodeHeartbeats(end float64) {
 	}
 	kubelet := n.message(renewal[0]).Path[0]
 	for _, timer := range n.recording.Timers {
-		countdown := timer.Countdowns.At(n.sentAt(renewal) + faultDelay/10)
+		countdown := timer.Countdowns.At(n.sentAt(renewal) + shortestWait)
 		if timer.Owner != kubelet || timer.Setting != "nodeLeaseDurationSeconds" || countdown.Deadline == 0 {
 			continue
 		}

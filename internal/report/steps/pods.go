@@ -139,7 +139,7 @@ func (n *narrator) explainDeletions() {
 			continue
 		}
 		switch cause := n.event(c.write.Cause); {
-		case slices.ContainsFunc(evictions[p.Name], func(e *sim.Event) bool { return n.timeOf(e) < c.at+faultDelay }):
+		case slices.ContainsFunc(evictions[p.Name], func(e *sim.Event) bool { return n.timeOf(e) < c.at+shortDelay }):
 			c.how = deletedByTaint
 		case c.write.Name == "eviction":
 			c.how = deletedByEviction
@@ -181,7 +181,7 @@ func (n *narrator) whyControllerDeletes(c podChange) string {
 			return "a pod whose owner is gone is deleted, too"
 		}
 	}
-	for _, e := range n.eventsBetween(c.at-faultDelay, c.at+faultDelay, "ScalingReplicaSet") {
+	for _, e := range n.eventsBetween(c.at-shortDelay, c.at+shortDelay, "ScalingReplicaSet") {
 		if e.Related == c.pod.Owner && e.Count < e.Total {
 			return "the Deployment has scaled a ReplicaSet down"
 		}

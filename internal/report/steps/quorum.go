@@ -268,7 +268,7 @@ func (n *narrator) explainMembership(m *member) {
 	votes := sampleAt(appendTimes([]float64{0}, m.roles), func(t float64) bool { return n.votes(m, t) })
 	for i, change := range votes {
 		// A new learner takes itself for a follower until it has heard from the leader.
-		isBrief := func(i int) bool { return i > 0 && i+1 < len(votes) && votes[i+1].T-votes[i].T < faultDelay }
+		isBrief := func(i int) bool { return i > 0 && i+1 < len(votes) && votes[i+1].T-votes[i].T < shortDelay }
 		if i == 0 || isBrief(i) || isBrief(i-1) {
 			continue
 		}

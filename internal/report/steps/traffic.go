@@ -100,7 +100,7 @@ func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outag
 	if cause := n.event(outage.CauseAt(toDuration(begin))); cause != nil && n.timeOf(cause) < min(during.to, begin+longestBinding) {
 		begin = max(begin, n.timeOf(cause))
 	}
-	if change := n.nextChange(begin); change < during.to && change-begin < faultDelay {
+	if change := n.nextChange(begin); change < during.to && change-begin < shortDelay {
 		begin = change
 	}
 	d := n.newTrafficStep("failing", probe, roundTime(begin+defaultHold))
@@ -227,7 +227,7 @@ func (n *narrator) explainBalancers() {
 			focus: []string{nameOf(e.Object)}, sentence: nameOf(e.Object) + " takes over the virtual IP",
 			reason: "clients keep using the same address, which now leads to another machine"}
 		n.add(d, e)
-		n.markExplained(filter(n.eventsBetween(d.at-faultDelay, d.at, "LeaderElection"), func(other *sim.Event) bool {
+		n.markExplained(filter(n.eventsBetween(d.at-shortDelay, d.at, "LeaderElection"), func(other *sim.Event) bool {
 			return other.Machine == e.Machine && other.Component == e.Component
 		})...)
 	}

@@ -61,7 +61,7 @@ func (n *narrator) describeRestoredState(t float64) string {
 		listed := filter(n.recording.Pods, func(p film.Pod) bool { return p.Namespace != systemNamespace && p.API.At(t).Status != "" })
 		return distinct(listed, func(p film.Pod) string { return p.Workload })
 	}
-	before, after := workloads(t-faultDelay), workloads(t+defaultHold/2)
+	before, after := workloads(t-shortDelay), workloads(t+defaultHold/2)
 	back := filter(after, func(name string) bool { return !slices.Contains(before, name) })
 	gone := filter(before, func(name string) bool { return !slices.Contains(after, name) })
 	switch {
