@@ -127,6 +127,9 @@ func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
 	slack := max(a.moment-a.asked.at, longestStart) + shortDelay
 	var best *draft
 	for _, d := range n.drafts {
+		if d.observes && d.at >= a.asked.at && n.isAboutLastingEffect(a, e, d) {
+			return d
+		}
 		if !d.observes || d.at < a.asked.at || math.Abs(d.at-a.moment) > slack || d != a.asked && n.isAskedAbout(d) {
 			continue
 		}
@@ -139,6 +142,16 @@ func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
 		}
 	}
 	return best
+}
+
+// isAboutLastingEffect reports whether an observation is the last word on an action whose effect is expected to last: it is made
+// before the next action, although the question is about a time after that.
+func (n *narrator) isAboutLastingEffect(a *answer, e *scenario.Expectation, observation *draft) bool {
+	next := n.nextChange(a.asked.at + shortDelay)
+	if e == nil || e.Always == "" || a.moment < next || observation.at > next || n.isAskedAbout(observation) {
+		return false
+	}
+	return !strings.Contains(conditionOf(e), "traffic[") && (e.Between == nil || observation.at >= toSeconds(e.Between.From))
 }
 
 // changesBetween reports whether an action or a major event lies between the moment of a question and an observation. One that
@@ -203,7 +216,8 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 	if d := n.draftWithID(id); d != nil && d.at == at {
 		return d
 	}
-	d := &draft{id: id, importance: major, conclusion: true, at: at, lead: at - n.lastChange(at), sentence: e.Name, focus: n.troubledMachines(at)}
+	d := &draft{id: id, importance: major, conclusion: true, at: at, lead: at - n.lastChange(at),
+		sentence: e.Name, focus: n.troubledMachines(at)}
 	for i := range n.run.Traffic {
 		probe := &n.run.Traffic[i]
 		_, field, refers := strings.Cut(conditionOf(e), `traffic["`+probe.Name+`"].`)

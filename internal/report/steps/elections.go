@@ -61,7 +61,8 @@ func (n *narrator) newElection(winner *member, e *sim.Event) *election {
 	}
 	asked := n.sentAt(el.votes)
 	el.voteResponses = n.sentBetween(asked, el.at, ofKind(film.RaftVoteResponse), sentTo(winner.endpoint))
-	if rounds := n.rounds(n.sentBetween(asked-longestCampaign, asked, ofKind(film.RaftPreVote), sentBy(winner.endpoint), inTerm)); rounds != nil {
+	rounds := n.rounds(n.sentBetween(asked-longestCampaign, asked, ofKind(film.RaftPreVote), sentBy(winner.endpoint), inTerm))
+	if len(rounds) > 0 {
 		el.preVotes = last(rounds)
 		el.preVoteResponses = n.sentBetween(n.sentAt(el.preVotes), asked, ofKind(film.RaftPreVoteResponse), sentTo(winner.endpoint))
 	}

@@ -405,7 +405,7 @@ func (n *narrator) describeStart(p *story.PodLifecycle) string {
 	})
 	switch took := n.seconds(p.ReadyAt) - scheduled; {
 	case n.startOf(p) == startRuns && took > longestBinding:
-		return "it took " + duration(took) + " to become ready"
+		return "becoming ready has taken " + duration(took)
 	case len(cordoned) > 0 && kindOf(p.Owner) != "daemonset":
 		return inflect(len(cordoned), "the scheduler avoids %s, which {is|are} cordoned",
 			nodeList(distinct(cordoned, func(m film.Machine) string { return m.Name })))
@@ -450,7 +450,8 @@ func (n *narrator) explainStart(all []podChange) {
 			reason:   "it watches the API, and what it does is only another write"}, hops[:2]...)
 	}
 	d := &draft{id: "schedule/" + workload, lens: film.LensWrite, detail: true, importance: major,
-		sentence: "the scheduler chooses " + c.pod.Node + " for the pod", reason: "it starts nothing: it only writes the node's name into the pod"}
+		sentence: "the scheduler chooses " + c.pod.Node + " for the pod",
+		reason:   "it starts nothing: it only writes the node's name into the pod"}
 	if len(all) > 1 {
 		d.sentence = "the scheduler chooses " + c.pod.Node + " for the first pod"
 	}

@@ -178,7 +178,9 @@ func (n *narrator) addUndisturbedRequests(probe *runner.TrafficResult) {
 	const after = 5.0 // seconds into the outage
 	for _, change := range n.etcd {
 		t := change.T + after
-		disturbed := slices.ContainsFunc(probe.Outages, func(o runner.Outage) bool { return toSeconds(o.From) <= t+after && t <= toSeconds(o.To) })
+		disturbed := slices.ContainsFunc(probe.Outages, func(o runner.Outage) bool {
+			return toSeconds(o.From) <= t+after && t <= toSeconds(o.To)
+		})
 		if change.T < 0 || n.apiOutage(t) == "" || disturbed {
 			continue
 		}
@@ -221,8 +223,12 @@ func (n *narrator) explainBalancers() {
 		n.add(d, events...)
 	}
 
-	moves := n.events("BecameMaster", "AddressTaken")
-	for _, e := range moves {
+	for _, e := range n.events("BecameMaster", "AddressTaken") {
+		if m := n.machines[nameOf(e.Object)]; m != nil && len(m.VirtualIPs.At(n.timeOf(e)+defaultHold)) == 0 {
+			n.markExplained(e) // another machine has taken it at the same moment, and keeps it
+			n.markExplained(n.eventsBetween(n.timeOf(e), n.timeOf(e)+defaultHold, "AddressYielded")...)
+			continue
+		}
 		d := &draft{id: "virtual-ip/" + nameOf(e.Object), lens: film.LensWrite, importance: major, at: n.timeOf(e), lead: e.Wait.Seconds(),
 			focus: []string{nameOf(e.Object)}, sentence: nameOf(e.Object) + " takes over the virtual IP",
 			reason: "clients keep using the same address, which now leads to another machine"}

@@ -117,7 +117,8 @@ func (n *narrator) addDisagreement(all []disagreement, during interval, restored
 	case len(running) == 0 && n.apiOutage(d.at) != "":
 		d.sentence = inflect(len(machines), "%s {is|are} on, but {starts|start} no pods of %s", where, list(listed))
 	case len(running) == 0:
-		d.sentence = inflect(len(machines), "%s {is|are} on, but {does|do} not run the pods of %s that the API lists as Running", where, list(listed))
+		d.sentence = inflect(len(machines), "%s {is|are} on, but {does|do} not run the pods of %s that the API lists as Running",
+			where, list(listed))
 	case len(listed) == 0:
 		d.sentence = inflect(len(machines), "%s still {runs|run} pods of %s that the API no longer has", where, list(running))
 	default:

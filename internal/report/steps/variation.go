@@ -129,5 +129,9 @@ func compareSteps(before, after *narrator, toldBefore, toldAfter []*draft) []str
 			return append(sentences, fmt.Sprintf("This takes %s instead of %s: “%s”", duration(is), duration(was), now.sentence))
 		}
 	}
-	return sentences
+	// The difference may lie in a step for which the lesson had no room.
+	if gone := onlyIn(before.drafts, after); len(gone) > 0 {
+		return []string{"This no longer happens: “" + gone[0].sentence + "”"}
+	}
+	return nil
 }
