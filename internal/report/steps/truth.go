@@ -113,7 +113,13 @@ func (n *narrator) addDisagreement(all []disagreement, during interval, restored
 		focus: append(distinct(all, func(d disagreement) string { return podObject(d.pod) }), machines...)}
 	where := nodeList(machines)
 	n.addWait(d, during.from, during.to)
+	booted := !n.isOn(machines[0], all[0].from-shortestStep)
 	switch {
+	case len(running) == 0 && !booted && !restored:
+		d.importance = notable
+		d.sentence = fmt.Sprintf("a pod of %s has ended on %s, but is still stored as Running", listed[0], machines[0])
+		d.reason = "only its kubelet can report that, and the report has not reached etcd"
+		return
 	case len(running) == 0 && n.apiOutage(d.at) != "":
 		d.sentence = inflect(len(machines), "%s {is|are} on, but {starts|start} no pods of %s", where, list(listed))
 	case len(running) == 0:
