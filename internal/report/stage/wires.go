@@ -163,7 +163,7 @@ type deadConnection struct {
 	during interval
 }
 
-// addDeadConnectionCaption explains the dotted wires to a reader who follows the heartbeats that get lost on them.
+// addDeadConnectionCaption explains the dotted wires of kubelets, in the lenses that do not dim them.
 func (c *cast) addDeadConnectionCaption(connections []deadConnection) {
 	var all intervals
 	for _, connection := range connections {
@@ -182,5 +182,5 @@ func (c *cast) addDeadConnectionCaption(connections []deadConnection) {
 		}
 		return captionFace("Dotted: dead connections, from "+listNames(clients)+" to "+listNames(servers), apiSays)
 	}, all.edges()))
-	caption.only = []film.Lens{film.LensHeartbeats}
+	caption.only = lensesOf(film.Kubelet)
 }
