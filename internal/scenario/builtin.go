@@ -101,7 +101,12 @@ func Summaries() ([]Summary, error) {
 type Chapter struct {
 	Title           string
 	Lessons, Drills []string
+	// Examples are further scenarios that the chapter's text recommends running.
+	Examples []string
 }
+
+// Scenarios returns the names of the chapter's lessons, examples and drills, in that order.
+func (c Chapter) Scenarios() []string { return slices.Concat(c.Lessons, c.Examples, c.Drills) }
 
 // GuideChapters returns the chapters of docs/guide, each with its lessons and drills in the order of the text. Together,
 // the lessons demonstrate every claim of docs/claims.md.
@@ -113,9 +118,10 @@ func GuideChapters() []Chapter {
 			Drills:  []string{"node-repair"},
 		},
 		{
-			Title:   "A worker dies",
-			Lessons: []string{"lost-worker", "toleration-seconds", "back-in-time", "back-too-late"},
-			Drills:  []string{"survive-a-zone"},
+			Title:    "A worker dies",
+			Lessons:  []string{"lost-worker", "toleration-seconds", "back-in-time", "back-too-late"},
+			Drills:   []string{"survive-a-zone"},
+			Examples: []string{"node-failure"},
 		},
 		{
 			Title:   "Draining a worker for maintenance",
@@ -138,9 +144,10 @@ func GuideChapters() []Chapter {
 			Drills:  []string{"two-managers"},
 		},
 		{
-			Title:   "etcd, Raft and quorum",
-			Lessons: []string{"election", "any-member", "leader-cut-off", "even-split"},
-			Drills:  []string{"quorum-restart"},
+			Title:    "etcd, Raft and quorum",
+			Lessons:  []string{"election", "any-member", "leader-cut-off", "even-split"},
+			Drills:   []string{"quorum-restart"},
+			Examples: []string{"one-to-seven", "quorum-loss"},
 		},
 		{
 			Title:   "Backup and restore",
@@ -153,9 +160,10 @@ func GuideChapters() []Chapter {
 			Drills:  []string{"master-upgrade", "workers-upgrade"},
 		},
 		{
-			Title:   "High availability: what to build",
-			Lessons: []string{"one-of-three", "two-masters", "second-master", "same-machine", "three-masters"},
-			Drills:  []string{"dead-balancer"},
+			Title:    "High availability: what to build",
+			Lessons:  []string{"one-of-three", "two-masters", "second-master", "same-machine", "three-masters"},
+			Drills:   []string{"dead-balancer"},
+			Examples: []string{"balancer-lost"},
 		},
 	}
 }

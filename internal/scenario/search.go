@@ -43,7 +43,7 @@ func suggestBuiltins(name string, wanted func(Summary) bool) string {
 	// Put the guide's scenarios first so that they win ties.
 	var inGuide []string
 	for _, chapter := range GuideChapters() {
-		inGuide = slices.Concat(inGuide, chapter.Lessons, chapter.Drills)
+		inGuide = append(inGuide, chapter.Scenarios()...)
 	}
 	rank := func(s Summary) int {
 		if i := slices.Index(inGuide, s.Name); i >= 0 {

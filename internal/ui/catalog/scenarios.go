@@ -115,7 +115,7 @@ func groupByChapter(all []scenario.Summary) []scenarioGroup {
 	var sections []scenarioGroup
 	for number, chapter := range scenario.GuideChapters() {
 		next := scenarioGroup{heading: fmt.Sprintf("%d. %s", number+1, chapter.Title)}
-		for _, name := range slices.Concat(chapter.Lessons, chapter.Drills) {
+		for _, name := range chapter.Scenarios() {
 			i := slices.IndexFunc(all, func(s scenario.Summary) bool { return s.Name == name })
 			next.rows = append(next.rows, all[i])
 		}
