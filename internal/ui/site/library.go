@@ -61,7 +61,7 @@ func runScenarios(work *cli.Executor, loaded []cli.ScenarioInput) ([]*scenarioEn
 
 // recordRun runs a scenario with everything that the stage needs.
 func recordRun(work *cli.Executor, in *cli.ScenarioInput) (*story.RunRecord, error) {
-	run, err := work.RunOne(in, runner.Options{Record: true, TraceCauses: true})
+	run, err := work.RunOne(in, runner.Options{Record: true, OmitEvents: true})
 	if err != nil {
 		return nil, cli.InternalError(err)
 	}
