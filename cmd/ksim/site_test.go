@@ -95,7 +95,11 @@ func assertSelfContained(t *testing.T, folder string) (pages int) {
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
 		page := string(text)
-		assert.Less(t, len(page), 60_000)
+		maxSize := 60_000
+		if strings.Contains(page, `<article class="document`) { // a long text; a chapter also contains its lessons
+			maxSize = 80_000
+		}
+		assert.Less(t, len(page), maxSize, path)
 		assert.Contains(t, page, `<link rel="canonical" href="https://example.org/ksim/`)
 		for _, tag := range []string{`property="og:image"`, `name="twitter:image"`} {
 			card := regexp.MustCompile(tag + ` content="https://example.org/ksim/(.*\.png)"`).FindStringSubmatch(page)
