@@ -193,6 +193,7 @@ class Editor {
     define('wq', 'wq', editor => editor.saveAndClose())
     define('wqall', 'wqa', editor => editor.saveAndClose())
     define('xit', 'x', editor => editor.saveAndClose())
+    Vim.setOption('pcre', false) // Patterns are those of Vim, not of JavaScript.
     Vim.map('ZZ', ':x<CR>', 'normal')
     Vim.map('ZQ', ':q!<CR>', 'normal')
   }
