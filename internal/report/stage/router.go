@@ -63,9 +63,11 @@ func (r *router) curves(from, to *part) []path {
 	var ways []path
 	switch {
 	case outerA.bottom() < outerB.y:
-		ways = append(ways, descent(a, b, outerA.bottom(), outerB.y), descentThroughMiddle(a, b, outerB))
+		ways = descentsIntoCard(a, b, outerA.bottom(), outerB)
 	case outerB.bottom() < outerA.y:
-		ways = append(ways, descent(b, a, outerB.bottom(), outerA.y).reversed())
+		for _, way := range descentsIntoCard(b, a, outerB.bottom(), outerA) {
+			ways = append(ways, way.reversed())
+		}
 	case outerA == outerB && a.bottom()+wireGap <= b.y:
 		ways = append(ways, descent(a, b, a.bottom(), b.y), descent(a, b, b.y-20, b.y))
 	case outerA == outerB && b.bottom()+wireGap <= a.y:
@@ -96,10 +98,16 @@ func descent(upper, lower rect, top, bottom float64) path {
 	}
 }
 
-// descentThroughMiddle goes down into a card through the free middle of its heading, and only then turns to a box in it.
-func descentThroughMiddle(upper, lower, card rect) path {
+// descentsIntoCard returns the ways down to a box in a card, which turn sideways from a height on. They pass the card's
+// heading above the box, or through its free middle, or to the right of its text.
+func descentsIntoCard(upper, lower rect, top float64, card rect) []path {
 	gate := rect{card.center().x, card.y, 0, 0}
-	return append(descent(upper, gate, upper.bottom(), card.y), descent(gate, lower, lower.y-podApproach+2, lower.y)...)
+	rightEnd := rect{lower.right() - 9, lower.y, 0, 0}
+	return []path{
+		descent(upper, lower, top, card.y),
+		append(descent(upper, gate, top, card.y), descent(gate, lower, lower.y-podApproach+2, lower.y)...),
+		descent(upper, rightEnd, top, card.y),
+	}
 }
 
 // sideways goes from one box to another on its right.
