@@ -108,10 +108,10 @@ func assertSelfContained(t *testing.T, folder string) (pages int) {
 		}
 		page = regexp.MustCompile(`<link rel="canonical".*>`).ReplaceAllString(page, "")
 		assert.NotRegexp(t, `(?i)(src|href)="?https?:|@import|url\(`, page)
-		for _, link := range regexp.MustCompile(`(?:href|src|data-scene|data-index)="([^"#]+)["#]`).FindAllStringSubmatch(page, -1) {
-			target, err := url.PathUnescape(html.UnescapeString(link[1]))
+		for _, link := range regexp.MustCompile(`(?:href|src|data-scene|data-index)="([^"#][^"]*)"`).FindAllStringSubmatch(page, -1) {
+			target, err := url.Parse(html.UnescapeString(link[1]))
 			require.NoError(t, err)
-			assert.FileExists(t, filepath.Join(filepath.Dir(path), target), path)
+			assert.FileExists(t, filepath.Join(filepath.Dir(path), target.Path), path)
 		}
 		return nil
 	}))
