@@ -367,6 +367,11 @@ func TestTheCourseFollowsTheGuide(t *testing.T) {
 		for _, drill := range drillPattern.FindAllStringSubmatch(ending, -1) {
 			named.Drills = append(named.Drills, drill[1])
 		}
+		for _, example := range course[i].Examples {
+			if strings.Contains(text, "ksim run "+example) {
+				named.Examples = append(named.Examples, example)
+			}
+		}
 		assert.Equal(t, named, course[i], page)
 		assert.Equal(t, len(named.Lessons), strings.Count(string(data), "<!-- lesson"), "%s has a malformed lesson", page)
 	}

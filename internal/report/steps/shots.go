@@ -17,7 +17,7 @@ const (
 	lostFlight = 0.0005
 )
 
-// Lengths on the screen, in seconds. They are heuristics, from watching.
+// Lengths on the screen, in seconds. They are heuristics.
 const (
 	hopSeconds      = 1.2
 	proxySeconds    = 0.5 // for each further leg of a hop
