@@ -255,7 +255,7 @@ func TestThePlaygroundOpensAMoment(t *testing.T) {
 	page.Wait(`decodeURIComponent(location.hash).endsWith('$ fault crash cp-1')`)
 	page.Click(".console-tools button:nth-child(4)")
 	page.WaitForText(terminalRows, "cp-1 and worker-1 are off")
-	assert.Contains(t, page.Text(terminalRows), "etcd 2/3 !")
+	page.WaitForText(terminalRows, "etcd 2/3 !") // It fits once the cockpit has taken the place of the stage.
 	page.Type("q")
 	page.waitForPrompt()
 	assert.Contains(t, page.run("undo"), "undone: fault crash cp-1")
