@@ -13,8 +13,8 @@ lesson: |
 
   In real life, stop all members before you restore, and restore every one of them. Use a new token each time. With the
   old token, the cluster ID may stay the same, and then the old member can join.
-params: {token: restored}
-try: [token=etcd-cluster]
+params: {token: restored, stopped: etcd-1 etcd-2}
+try: [stopped=etcd-1 etcd-2 etcd-3, token=etcd-cluster]
 
 cluster:
   kubernetes: v1.36
@@ -53,6 +53,7 @@ steps:
     run: |
       ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/
       scp etcd-1:snapshot.db .
+      for server in ${stopped}; do ssh $server systemctl stop etcd; done
       for server in etcd-1 etcd-2; do
         scp snapshot.db restore.sh $server:
         ssh $server bash restore.sh &

@@ -117,18 +117,18 @@ questions:
     choices: [both, only the blog, only the shop]
     answer: 3
     shown: the API shows the state in the snapshot
-    at: 1m
+    at: 1m30s
     holds:
       - podsOf("blog").size() > 0 && podsOf("shop").size() > 0
       - podsOf("blog").size() > 0 && podsOf("shop").size() == 0
       - podsOf("blog").size() == 0 && podsOf("shop").size() > 0
     because: A restore brings back exactly the state in the snapshot. All later changes are lost.
-  - before: kubectl shows the shop, but a worker still runs the blog
-    ask: The API now shows only the shop. Which containers are running on the workers?
+  - before: the control plane starts with the restored data
+    ask: And which containers run on the workers a minute or two after the restore?
     choices: [the shop's, the blog's, none]
     answer: 2
     shown: the workers still run the blog, not the shop
-    at: 0s
+    at: 1m30s
     holds:
       - machines["worker-1"].containers.exists(c, c.running && c.pod.startsWith("shop"))
       - machines["worker-1"].containers.exists(c, c.running && c.pod.startsWith("blog"))

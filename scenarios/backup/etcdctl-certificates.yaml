@@ -59,7 +59,7 @@ steps:
     run: |
       export ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=${cacert}
       export ETCDCTL_CERT=/etc/kubernetes/pki/etcd/server.crt ETCDCTL_KEY=/etc/kubernetes/pki/etcd/server.key
-      etcdctl snapshot save /root/snapshot.db
+      etcdctl snapshot save /root/snapshot.db 2> /dev/null
     output: Snapshot saved at /root/snapshot.db
 
 expect:
@@ -96,6 +96,7 @@ stage:
     - step: do/etcdctl-saves-a-snapshot-without-certificates
       sentence: Without certificates, snapshot save hangs until somebody presses Ctrl-C.
       reason: This command has no timeout, because a large snapshot takes time.
+      deciding: waits until you press Ctrl-C
     - step: do/the-same-command-is-run-with-a-timeout
       sentence: With a timeout, the same command fails after 10 s.
       deciding: '^Error'

@@ -105,7 +105,7 @@ expect:
 
 questions:
   - before: once the namespace is created, the rest can be restored
-    ask: The backup was made with kubectl get all. What comes back?
+    ask: The pods read a ConfigMap, and the backup was made with kubectl get all. What comes back?
     choices: [everything, "the Deployment, but its pods do not start", only the pods]
     answer: 2
     shown: no pod starts without the ConfigMap
@@ -121,6 +121,8 @@ stage:
     - step: do/everything-seems-to-be-backed-up
       reason: The file has a Deployment, a ReplicaSet and pods, and nothing else.
       deciding: 'kind:'
+    - step: do/once-the-namespace-is-created-the-rest-can-be-restored
+      reason: AlreadyExists does no harm here. The Deployment has created its ReplicaSet before kubectl got to it.
     - step: do/the-pods-do-not-start
       sentence: kubectl shows why the pods are stuck.
       reason: Their ConfigMap was not in the backup.

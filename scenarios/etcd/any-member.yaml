@@ -104,11 +104,15 @@ stage:
   steps:
     - {step: do/etcd-1-becomes-the-leader, lesson: false}
     - {step: do/each-member-accepts-a-write, lesson: true}
-    - {step: do/a-write-through-etcd-2-is-fast, lesson: true}
+    - step: do/a-write-through-etcd-2-is-fast
+      lesson: true
+      reason: etcd-2 forwards it to the leader over a link that is still fast.
     - step: do/the-link-between-etcd-3-and-the-leader-becomes-slow
       lesson: true
       sentence: The link between etcd-3 and the leader, etcd-1, becomes slow.
-    - {step: do/a-write-through-etcd-3-goes-to-the-leader-and-back, lesson: true}
+    - step: do/a-write-through-etcd-3-goes-to-the-leader-and-back
+      lesson: true
+      reason: The slow link adds 300 ms in each direction.
     - {step: do/etcd-3-can-reach-etcd-2-but-not-the-leader, lesson: true}
     - step: do/a-write-through-etcd-3-fails
       lesson: true

@@ -1,20 +1,20 @@
 ksim: 1
 name: even-split
-title: Four etcd members are in two rooms, and the link between the rooms is cut
+title: Four etcd members are in two zones, and the link between the zones is cut
 level: intermediate
 claims: [C44, C46, C47, C50]
 lesson: |
-  There are two rooms with two etcd members each. When the link between them is cut, each side sees two of the four
+  There are two zones with two etcd members each. When the link between them is cut, each side sees two of the four
   members. Neither side has a quorum, so nothing can be written anywhere, even though no machine has failed. This is by
   design: if both sides kept going, there would be two clusters with different data.
 
   With one member fewer, there are two members on one side and one on the other, and the side with two keeps working.
   When an odd number of members is split in two, one side always has a majority.
 
-  But if the room with the majority loses power, the other room stops too. With only two rooms, there is always one
+  But if the zone with the majority loses power, the other zone stops too. With only two zones, there is always one
   whose loss stops the cluster.
 
-  In real life, spread three members across three rooms or zones. A third location is worth more than a fourth member.
+  In real life, spread three members across three zones. A third location is worth more than a fourth member.
 duration: 4m
 try: [etcd=5]
 
@@ -51,7 +51,7 @@ traffic:
   - {name: writes, api: write, every: 500ms}
 
 steps:
-  - name: the link between the rooms is cut
+  - name: the link between the zones is cut
     at: 30s
     run: fault partition zone/a zone/b
   - name: nothing can be created
@@ -70,10 +70,10 @@ steps:
   - name: the link is cut again
     at: 2m30s
     run: fault partition zone/a zone/b
-  - name: everything works in the room with two members
+  - name: zone a still accepts writes
     at: 3m
-    run: etcdctl endpoint health
-    output: is healthy
+    run: kubectl create configmap second-note --request-timeout 10s
+    output: created
 
 expect:
   - name: split two and two, neither side has a quorum
@@ -94,9 +94,9 @@ expect:
     steady: true
 
 questions:
-  - before: the link between the rooms is cut
+  - before: the link between the zones is cut
     ask: >-
-      The link between the rooms is cut, leaving two of four etcd members on each side. The only API server is in room
+      The link between the zones is cut, leaving two of four etcd members on each side. The only API server is in zone
       a. Which side keeps working?
     choices: [the one with the leader, the one with the API server, both, neither]
     answer: 4
@@ -109,8 +109,8 @@ questions:
       - '!etcd.quorum && !traffic["writes"].up'
     because: The quorum of four members is three. A leader that can reach only one other member steps down.
   - before: the link is cut again
-    ask: Now there are three members, two in room a and one in room b. Which side keeps working?
-    choices: [room a, room b, neither]
+    ask: Now there are three members, two in zone a and one in zone b. The link is cut again. Which side keeps working?
+    choices: [zone a, zone b, neither]
     answer: 1
     shown: split two and one, the larger side keeps working
     at: 30s
@@ -124,3 +124,7 @@ stage:
   steps:
     - step: do/etcd-4-leaves-the-cluster
       reason: Three members are left, and their quorum is two.
+    - {step: shown/split-two-and-one-the-larger-side-keeps-working, lesson: false}
+    - step: do/zone-a-still-accepts-writes
+      lesson: true
+      reason: It has two of the three members, and that is a quorum.

@@ -92,8 +92,12 @@ stage:
     - {step: do/a-write-to-etcd-1-times-out, lesson: true}
     - {step: elected, lesson: true}
     - {step: do/a-write-to-etcd-2-succeeds, lesson: true}
-    - {step: do/the-network-is-repaired, lesson: true}
+    - step: do/the-network-is-repaired
+      lesson: true
+      reason: Meanwhile, API requests that went to etcd-1 have hung, so the controller manager and the scheduler have lost their Leases.
     - step: following/etcd-1
       lesson: true
-      reason: It sees the higher term, and its uncommitted entries are overwritten.
-    - {step: do/etcd-1-has-only-the-second-write, lesson: true}
+      reason: It sees the higher term, and copies the new leader's log.
+    - step: do/etcd-1-has-only-the-second-write
+      lesson: true
+      reason: The first was never committed, so etcd-1 has dropped it.

@@ -58,7 +58,7 @@ steps:
       ssh etcd-1 systemctl start etcd-1b
   - name: there are three members now
     at: 20s
-    run: etcdctl endpoint status --cluster | cut -d, -f1,9
+    run: etcdctl endpoint status --cluster | cut -d, -f1,2
   - name: etcd-1 loses power
     at: 1m
     run: fault crash ${lost}

@@ -28,8 +28,8 @@ steps:
   - name: the active controller manager freezes for 30 seconds
     at: 1m
     run: fault pause kube-controller-manager@holder/kube-controller-manager --for 30s
-  - name: it wakes up, but another instance holds the Lease
-    at: 1m31s
+  - name: another instance holds the Lease
+    at: 1m25s
     run: kubectl get lease -n kube-system kube-controller-manager
     output: ^kube-controller-manager +cp-
 
@@ -46,10 +46,10 @@ expect:
     between: [1m39s, 1m41s]
 
 questions:
-  - before: it wakes up, but another instance holds the Lease
-    ask: The frozen controller manager has woken up, but another one now holds the Lease. How long does the old one keep working?
+  - before: another instance holds the Lease
+    ask: A standby has taken over, and the frozen controller manager is about to wake up. How long does it keep working then?
     choices: [it stops immediately, for about 10 seconds, for about a minute, until somebody stops it]
-    times: [0s, 10s, 1m, ~]
+    times: [5s, 15s, 1m5s, ~] # it wakes up 5 s after the step
     answer: 2
     shown: it gives up after 10 seconds
     because: A leader only stops once it has failed to renew its Lease for 10 s. That timer starts when it wakes up.

@@ -130,7 +130,7 @@ questions:
     choices: [nothing, a third of the requests fail for a minute, a third of the requests fail until the control plane is back]
     answer: 3
     shown: a third of the requests fail until the control plane is back
-    at: 3m50s
+    at: 6m
     holds:
       - traffic["users"].failed == 0
       - traffic["users"].failed > 0 && traffic["users"].failed < 200
@@ -142,8 +142,11 @@ stage:
   steps:
     - {step: do/the-control-plane-loses-power, lesson: true}
     - {step: undisturbed/users, lesson: true}
-    - {step: do/kubectl-gets-no-response, lesson: true}
     - {step: do/a-container-crashes, lesson: true}
     - {step: restarted/steady, lesson: true}
     - {step: do/a-worker-dies-too, lesson: true}
     - {step: failing/users, lesson: true}
+    - step: recovered/users
+      lesson: true
+      sentence: Requests to web succeed again only after cp-1 is back, and has marked worker-3 NotReady.
+    - {step: shown/a-third-of-the-requests-fail-until-the-control-plane-is-back, lesson: false}

@@ -88,7 +88,7 @@ questions:
       - events.filter(e, e.reason == "SuccessfulCreate" && e.involvedObject.name.startsWith("web")).size() > 4 && podsOf("web").size() == 4
       - podsOf("web").size() == 8
       - leaders("kube-controller-manager").size() == 1
-    because: Both see four missing pods, and each creates them. After that, both see too many.
+    because: Both see four missing pods, and each creates them. Then both delete some, and may have to create more again.
   - before: a Job that should run once is created
     ask: A Job pays a bill. You create it once. How many times does its program start?
     choices: [once, twice, never]
@@ -99,10 +99,12 @@ questions:
       - events.filter(e, e.reason == "Started" && e.involvedObject.name.startsWith("payment-")).size() == 1
       - events.filter(e, e.reason == "Started" && e.involvedObject.name.startsWith("payment-")).size() == 2
       - events.filter(e, e.reason == "Started" && e.involvedObject.name.startsWith("payment-")).size() == 0
-    because: Each controller manager creates a pod for it. One of the two is deleted immediately, but its program has already started.
+    because: Each controller manager creates a pod for it, and both programs start before the extra pod is removed.
 
 stage:
   steps:
+    - step: too-many/web
+      reason: Each creates four. Then they delete one too many between them, and create another.
     - {step: do/many-pods-were-created-and-four-are-left, lesson: true}
     - {step: too-many/payment, lesson: true}
     - {step: deleted/payment, lesson: false}

@@ -33,10 +33,10 @@ steps:
   - name: a new pod is not scheduled
     at: 15s
     run: |
-      kubectl create deployment one --image nginx
+      kubectl create deployment web --image nginx
       sleep 10
       kubectl get deployments,pods
-    output: ^pod/one-.* Pending
+    output: ^pod/web-.* Pending
   - name: the scheduler is back
     at: 40s
     run: ssh cp-1 mv /root/kube-scheduler.yaml /etc/kubernetes/manifests/
@@ -46,10 +46,10 @@ steps:
   - name: a new Deployment gets no pods at all
     at: 1m5s
     run: |
-      kubectl create deployment two --image nginx
+      kubectl create deployment shop --image nginx
       sleep 10
       kubectl get deployments,pods
-    output: ^deployment.apps/two +0/1 +0 
+    output: ^deployment.apps/shop +0/1 +0 
   - name: the controller manager is back
     at: 1m30s
     run: ssh cp-1 mv /root/kube-controller-manager.yaml /etc/kubernetes/manifests/
@@ -65,19 +65,19 @@ steps:
 
 expect:
   - name: without a scheduler, the pod stays Pending
-    always: podsOf("one").pending().size() == 1
+    always: podsOf("web").pending().size() == 1
     between: [16s, 40s]
   - name: once the scheduler is back, the pod starts within a few seconds
-    eventually: podsOf("one").ready().size() == 1
+    eventually: podsOf("web").ready().size() == 1
     between: [40s, 46s]
   - name: without a controller manager, no pod is created
-    always: deployments.exists(d, d.metadata.name == "two") && podsOf("two").size() == 0
+    always: deployments.exists(d, d.metadata.name == "shop") && podsOf("shop").size() == 0
     between: [1m6s, 1m30s]
   - name: once the controller manager is back, the pod is created
-    eventually: podsOf("two").ready().size() == 1
+    eventually: podsOf("shop").ready().size() == 1
     between: [1m43s, 1m53s]
   - name: without an API server, both containers keep running
-    always: machines["worker-1"].containers.filter(c, c.running && c.pod.matches("^(one|two)-")).size() == 2 && !api.ready["cp-1"]
+    always: machines["worker-1"].containers.filter(c, c.running && c.pod.matches("^(web|shop)-")).size() == 2 && !api.ready["cp-1"]
     between: [2m11s, 2m50s]
 
 questions:
@@ -88,10 +88,10 @@ questions:
     shown: without a scheduler, the pod stays Pending
     at: 5s
     holds:
-      - deployments.exists(d, d.metadata.name == "one") && podsOf("one").size() == 0
-      - podsOf("one").pending().size() == 1
-      - podsOf("one").ready().size() == 1
-      - '!deployments.exists(d, d.metadata.name == "one")'
+      - deployments.exists(d, d.metadata.name == "web") && podsOf("web").size() == 0
+      - podsOf("web").pending().size() == 1
+      - podsOf("web").ready().size() == 1
+      - '!deployments.exists(d, d.metadata.name == "web")'
     because: The controller manager creates the pod, but only the scheduler can assign it to a node.
   - before: a new Deployment gets no pods at all
     ask: Now the scheduler is running, but the controller manager is stopped. You create a Deployment with one pod. What do you see ten seconds later?
@@ -100,10 +100,10 @@ questions:
     shown: without a controller manager, no pod is created
     at: 5s
     holds:
-      - deployments.exists(d, d.metadata.name == "two") && podsOf("two").size() == 0
-      - podsOf("two").pending().size() == 1
-      - podsOf("two").ready().size() == 1
-      - '!deployments.exists(d, d.metadata.name == "two")'
+      - deployments.exists(d, d.metadata.name == "shop") && podsOf("shop").size() == 0
+      - podsOf("shop").pending().size() == 1
+      - podsOf("shop").ready().size() == 1
+      - '!deployments.exists(d, d.metadata.name == "shop")'
     because: The API server stores the Deployment, but only the controller manager can create a pod for it.
 
 stage:
@@ -116,13 +116,14 @@ stage:
       sentence: A new Deployment gets a pod, which stays Pending.
       reason: The controller manager has created it, but nobody chooses a node.
     - {step: do/the-scheduler-is-back, lesson: true}
-    - step: running/one
+    - step: running/web
       lesson: true
       sentence: The waiting pod gets a node, and starts.
     - {step: do/the-controller-manager-is-stopped, lesson: true}
     - {step: do/a-new-deployment-gets-no-pods-at-all, lesson: true}
-    - step: do/the-controller-manager-is-back
+    - step: running/shop
       lesson: true
-      reason: It will find the Deployment, and create the missing pod.
-    - {step: pending/one, lesson: false}
+      sentence: Once the controller manager is back, shop gets its pod, which starts.
+      reason: The controller manager finds the stored Deployment, and creates what is missing.
+    - {step: pending/web, lesson: false}
     - {step: shown/without-a-controller-manager-no-pod-is-created, lesson: false}

@@ -74,12 +74,12 @@ expect:
     between: [6m, 6m10s]
 
 questions:
-  - before: it is Ready, and still unschedulable
-    ask: worker-1 was drained and then rebooted. It is Ready again. Does it get new pods?
+  - before: worker-1 reboots
+    ask: worker-1 is drained, and reboots now. When it is Ready again, does it get new pods?
     choices: ["yes", only those that ran there before the drain, "no, not until somebody uncordons it"]
     answer: 3
     shown: after the reboot worker-1 is unschedulable
-    at: 0s
+    at: 2m
     holds:
       - '!has(nodes["worker-1"].spec.unschedulable)'
       - ~

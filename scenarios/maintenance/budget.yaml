@@ -110,13 +110,14 @@ questions:
 stage:
   steps:
     - {step: do/two-pods-are-on-worker-1-and-the-pdb-allows-one-disruption, lesson: true}
-    - {step: do/worker-1-is-drained, lesson: true}
+    - step: do/worker-1-is-drained
+      lesson: true
+      sentence: The drain of worker-1 begins.
     - {step: evicted/web, lesson: true}
     - {step: eviction-refused/web, lesson: true}
     - {step: replaced/web, lesson: true}
-    - step: evicted/web/2
+    - step: shown/the-second-is-evicted-once-the-first-is-replaced
       lesson: true
-      sentence: Now the second pod is evicted.
-      reason: kubectl has asked again every 5 s, and at last all four pods are ready.
+      sentence: Only now is the second pod evicted.
+      reason: kubectl has asked again every 5 s. With the first replacement ready, three pods are left without this one.
     - {step: do/all-four-pods-run-on-worker-2, lesson: true}
-    - {step: shown/the-second-is-evicted-once-the-first-is-replaced, lesson: false}

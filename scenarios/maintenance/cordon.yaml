@@ -44,8 +44,8 @@ steps:
     run: kubectl cordon worker-1
   - name: its pod keeps running
     at: 2m
-    run: kubectl get nodes,pods -o wide
-    output: Ready,SchedulingDisabled
+    run: kubectl get pods -o wide
+    output: Running .* worker-1
   - name: web is scaled up by three pods
     at: 3m
     run: kubectl scale deployment web --replicas=6
@@ -65,14 +65,14 @@ expect:
 questions:
   - before: worker-1 is cordoned
     ask: worker-1 runs one of three pods. Now it is cordoned. What happens to that pod?
-    choices: [it keeps running, it is moved to another worker, it is deleted after five minutes]
+    choices: [it keeps running, it is moved to another worker, it is stopped until the worker is uncordoned]
     answer: 1
     shown: the pod on worker-1 keeps running
-    at: 6m
+    at: 1m
     holds:
-      - podsOf("web").on("worker-1").size() == 1
+      - podsOf("web").on("worker-1").ready().size() == 1
       - podsOf("web").on("worker-1").size() == 0
-      - podsOf("web").on("worker-1").size() == 0
+      - podsOf("web").on("worker-1").size() == 1 && podsOf("web").on("worker-1").ready().size() == 0
     because: Cordoning only keeps new pods away. To empty a node, use kubectl drain.
 
 stage:
@@ -82,7 +82,6 @@ stage:
       lesson: true
       sentence: The pod on worker-1 keeps running.
       reason: Only the scheduler looks at the cordon, and only for pods that have no node yet.
-      deciding: 'SchedulingDisabled|Running .* worker-1'
     - {step: do/web-is-scaled-up-by-three-pods, lesson: true}
     - {step: running/web, lesson: true}
     - step: do/none-of-them-is-on-worker-1

@@ -67,16 +67,16 @@ expect:
     steady: true
 
 questions:
-  - before: worker-1 is switched on again
-    ask: worker-1 has been off for three minutes and is now coming back. What happens to the pod that ran on it?
+  - before: worker-1 loses power
+    ask: worker-1 loses power now, and is switched on again three minutes later. What happens to its pod?
     choices:
-      - it has been replaced on another worker
+      - it is replaced on another worker
       - a new pod is created on worker-1
       - the same pod runs on worker-1 again
       - it stays dead until somebody deletes it
     answer: 3
     shown: the same pod runs again on worker-1
-    at: 1m30s
+    at: 4m30s
     holds:
       - podsOf("web").filter(p, p.spec.nodeName != "worker-1").size() == 3
       - podsOf("web").on("worker-1").ready().exists(p, p.status.containerStatuses[0].restartCount == 0)

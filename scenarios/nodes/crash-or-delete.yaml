@@ -11,8 +11,8 @@ lesson: |
   - The **controller manager** runs in the control plane. It compares the desired state, three `web` pods, with the
     actual state. If three are missing, it creates three, and the new ones have new names.
 duration: 90s
-params: {replicas: 3}
-try: [replicas=6]
+params: {replicas: 3, deleted: pods}
+try: [deleted=deployments, replicas=6]
 
 cluster: {workers: 3, addons: true}
 manifests:
@@ -35,9 +35,9 @@ steps:
     after: 10s
     run: kubectl get pods
     output: Running +1 \(
-  - name: somebody deletes all pods
+  - name: somebody deletes all ${deleted}
     at: 1m
-    run: kubectl delete pods --all
+    run: kubectl delete ${deleted} --all
   - name: ten seconds after that
     after: 10s
     run: kubectl get pods
@@ -64,7 +64,7 @@ questions:
       - podsOf("web").size() == 3 && podsOf("web").all(p, p.status.containerStatuses[0].restartCount == 0)
       - podsOf("web").size() == 0
     because: The kubelet on each node sees that a container has exited, and restarts it in the same pod.
-  - before: somebody deletes all pods
+  - before: somebody deletes all ${deleted}
     ask: Now somebody deletes all three pods. What does kubectl get pods show ten seconds later?
     choices: [the same three pods, three new pods, no pods]
     answer: 2

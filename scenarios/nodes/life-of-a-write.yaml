@@ -15,7 +15,7 @@ lesson: |
   So "scaled" means only that your wish is stored. To wait until it has come true, use `kubectl rollout status`.
 params: {replicas: 3}
 duration: 40s
-try: [replicas=6]
+try: [workers=0, replicas=6]
 
 cluster:
   topology: single

@@ -85,7 +85,9 @@ stage:
     - {step: not-ready/worker-1, lesson: true}
     - {step: evicted/db, lesson: true}
     - {step: not-replaced/db, lesson: true}
-    - {step: do/nine-minutes-later-nothing-has-replaced-it, lesson: true}
+    - step: do/nine-minutes-later-nothing-has-replaced-it
+      lesson: true
+      sentence: Nine minutes after the power loss, db-1 is still Terminating.
     - step: do/the-administrator-force-deletes-it
       lesson: true
       sentence: The administrator has made sure that the machine is off, and force-deletes the pod.

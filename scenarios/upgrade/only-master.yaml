@@ -139,18 +139,18 @@ expect:
 
 questions:
   - before: kubeadm upgrades the control plane
-    ask: The only control plane node is upgraded now. What do the application's users notice?
-    choices: [nothing, a one-minute outage, a few failed requests]
+    ask: The only control plane node is upgraded now. What do the application's users notice while the API is unavailable?
+    choices: [nothing, all their requests fail, a few of their requests fail]
     answer: 1
     shown: no user request fails
-    at: 4m
+    at: 33s
     holds:
       - traffic["users"].failed == 0
-      - traffic["users"].longestOutage > duration("20s")
+      - '!traffic["users"].up'
       - traffic["users"].failed > 0
     because: Their requests go from worker to worker. They do not pass through the control plane.
   - before: two containers crash
-    ask: A Job's container crashes while no controller is running. The Job allows another attempt. When does its new pod appear?
+    ask: A Job's container crashes while the API is unavailable. The Job allows another attempt. When does its new pod appear?
     choices: [at once, when the control plane is back, never]
     answer: 2
     shown: the Job's pod is replaced when the controllers are back
@@ -174,11 +174,13 @@ stage:
     - {step: do/kubeadm-upgrades-the-control-plane, lesson: true}
     - step: do/kubectl-gets-no-response
       lesson: true
+      sentence: kubectl gets no response, but the requests of users still succeed.
+      reason: The API server is unavailable, and their requests do not pass through it.
       deciding: Unable to connect
     - {step: do/two-containers-crash, lesson: true}
     - step: replaced/import
       lesson: true
-      sentence: The Job gets its new pod only when the controller manager is back.
+      sentence: The Job gets its new pod only when the control plane is back.
       reason: A kubelet restarts containers, but it cannot create pods.
     - step: do/all-nodes-still-show-the-old-release
       lesson: true

@@ -63,7 +63,7 @@ steps:
     output: kube-apiserver:v1.36.0
 
 expect:
-  - name: no outage is longer than 3 s
+  - name: after a failed request, another succeeds within 3 s
     always: traffic["reads"].longestOutage < duration("3s") && traffic["writes"].longestOutage < duration("3s")
     steady: true
   - name: etcd never loses quorum
@@ -82,7 +82,7 @@ questions:
     ask: Three control plane nodes behind a load balancer are upgraded, one after the other. What do API clients notice?
     choices: [nothing at all, "a few requests fail, but a retry succeeds", an outage of about a minute for each control plane node]
     answer: 2
-    shown: no outage is longer than 3 s
+    shown: after a failed request, another succeeds within 3 s
     at: 8m
     holds:
       - traffic["writes"].failed == 0

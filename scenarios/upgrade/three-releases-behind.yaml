@@ -17,8 +17,8 @@ lesson: |
 
   In real life it is enough to upgrade the workers once a year. Do it before the control plane's fourth upgrade, because
   kubeadm refuses to upgrade while a kubelet is too old.
-params: {firstMinor: 34}
-try: [firstMinor=35]
+params: {firstMinor: 34, workerMinor: 36}
+try: [workerMinor=34, firstMinor=35]
 
 cluster:
   kubernetes: v1.33
@@ -102,14 +102,14 @@ steps:
       apt-get install -y kubectl=1.36.0-1.1 > /dev/null
       kubectl get nodes
     output: ^worker-. +Ready .*v1.33.0
-  - name: each worker is rebuilt with v1.36
+  - name: each worker is rebuilt with v1.${workerMinor}
     after: 10s
     run: |
       for node in worker-1 worker-2; do
         kubectl drain $node --ignore-daemonsets > /dev/null
         kubectl delete node $node
-        ssh $node "sed -i s/v1.33/v1.36/ /etc/apt/sources.list.d/kubernetes.list && apt-get update" > /dev/null
-        ssh $node "kubeadm reset --force; apt-get install -y kubeadm=1.36.0-1.1 kubelet=1.36.0-1.1" > /dev/null
+        ssh $node "sed -i s/v1.33/v1.${workerMinor}/ /etc/apt/sources.list.d/kubernetes.list && apt-get update" > /dev/null
+        ssh $node "kubeadm reset --force; apt-get install -y kubeadm=1.${workerMinor}.0-1.1 kubelet=1.${workerMinor}.0-1.1" > /dev/null
         ssh $node $(ssh cp-1 kubeadm token create --print-join-command) > /dev/null
         kubectl wait --for=condition=Ready node/$node
       done
@@ -118,11 +118,11 @@ steps:
     run: |
       apt-get install -y kubelet=1.36.0-1.1 > /dev/null
       systemctl restart kubelet
-  - name: all nodes are v1.36
+  - name: the workers are v1.${workerMinor}
     after: 15s
     on: admin
     run: kubectl get nodes
-    output: ^worker-. +Ready .*v1.36.0
+    output: ^worker-. +Ready .*v1.${workerMinor}.0
 
 expect:
   - name: the old release still creates pods
@@ -185,6 +185,6 @@ stage:
       lesson: true
       sentence: The workers are still v1.33, and Ready.
       reason: A kubelet may be three minor releases older than the API server.
-    - step: do/all-nodes-are-v1-36
+    - step: do/the-workers-are-v1-36
       lesson: true
       sentence: Each worker is rebuilt once, and goes straight to v1.36.

@@ -124,12 +124,12 @@ expect:
     finally: podsOf("web").ready().size() == 3 && podsOf("web").on("worker-3").size() == 0
 
 questions:
-  - before: the other workers follow, one after the other
-    ask: The last worker is drained, upgraded and uncordoned. How many of the three pods run on it then?
+  - before: worker-1 is drained
+    ask: Each of three workers runs one pod. In turn, each is drained, upgraded and uncordoned. How many pods run on the last one in the end?
     choices: [none, one, all]
     answer: 1
     shown: the last worker stays empty
-    at: 2m30s
+    at: 3m
     holds:
       - podsOf("web").on("worker-3").size() == 0
       - podsOf("web").on("worker-3").size() == 1
@@ -140,11 +140,13 @@ stage:
   lens: traffic
   steps:
     - {step: do/the-control-plane-is-upgraded-first, lesson: false}
-    - {step: do/worker-1-is-drained, lesson: true}
+    - step: do/worker-1-is-drained
+      lesson: true
+      sentence: The drain of worker-1 begins.
     - {step: replaced/web, lesson: true}
     - step: do/worker-1-is-upgraded
       lesson: true
-      reason: The order is kubeadm, kubeadm upgrade node, the kubelet, and its restart.
+      reason: The new kubeadm updates the configuration. Then the new kubelet is installed and restarted.
     - {step: do/worker-1-is-uncordoned, lesson: true}
     - step: do/the-other-workers-follow-one-after-the-other
       lesson: true

@@ -123,7 +123,9 @@ questions:
 stage:
   steps:
     - {step: do/worker-2-becomes-an-empty-machine, lesson: false}
-    - {step: do/the-control-plane-is-upgraded-first, lesson: false}
+    - step: do/the-control-plane-is-upgraded-first
+      lesson: true
+      reason: No kubelet may be newer than the API server.
     - step: do/a-new-machine-joins
       lesson: true
       sentence: A new machine, worker-2, gets the packages of v1.36 and runs kubeadm join.
