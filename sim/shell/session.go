@@ -97,10 +97,22 @@ const (
 type scriptRun struct {
 	stdout, stderr terminalWriter
 	transcript     terminalTranscript
+	lineTimes      []sim.Time     // when each line of the transcript was completed
 	failedCommands []*syntax.Stmt // the top-level commands that exited with a nonzero status
 	done           *sim.Future[Result]
 	scope          *sim.Scope
 	interrupted    bool // the script was stopped with Ctrl-C
+}
+
+// record adds output to the script's transcript.
+func (r *scriptRun) record(output []byte) {
+	r.transcript.write(output)
+	if r.scope == nil {
+		return
+	}
+	for range bytes.Count(output, []byte("\n")) {
+		r.lineTimes = append(r.lineTimes, r.scope.Now())
+	}
 }
 
 // terminalTranscript holds what a terminal shows for a script: one buffer per command, with stdout and stderr interleaved.
@@ -118,7 +130,7 @@ func (s *terminalTranscript) write(b []byte) {
 // terminalWriter is the stdout or stderr of a script when it is connected to the terminal.
 type terminalWriter struct {
 	text        bytes.Buffer
-	transcript  *terminalTranscript
+	script      *scriptRun
 	liveOutput  io.Writer    // receives output as it is written; may be nil
 	onJobOutput func(string) // receives output written after the script has ended; may be nil
 	ended       bool
@@ -128,7 +140,7 @@ type terminalWriter struct {
 func (o *terminalWriter) Write(b []byte) (int, error) {
 	if !o.ended {
 		o.text.Write(b)
-		o.transcript.write(b)
+		o.script.record(b)
 	} else if o.onJobOutput != nil {
 		o.onJobOutput(string(b))
 	}
@@ -143,7 +155,7 @@ func (o *terminalWriter) Terminal() {}
 
 func (s *Session) newScript() *scriptRun {
 	run := &scriptRun{done: sim.NewFuture[Result]()}
-	run.stdout.transcript, run.stderr.transcript = &run.transcript, &run.transcript
+	run.stdout.script, run.stderr.script = run, run
 	if s.LiveIO != nil {
 		run.stdout.liveOutput, run.stderr.liveOutput = s.LiveIO.Stdout, s.LiveIO.Stderr
 	}
@@ -257,6 +269,9 @@ func (s *Session) LastScriptTranscript() []string {
 	}
 	return texts
 }
+
+// LastScriptLineTimes returns when each complete line of the last script's transcript was printed.
+func (s *Session) LastScriptLineTimes() []sim.Time { return s.runningScript.lineTimes }
 
 // FailedCommands returns the top-level commands of the last script whose exit status was not 0. The script's own
 // status is only that of its last command.

@@ -106,14 +106,46 @@ func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEf
 
 	d.observes = !hasEffects && strings.TrimSpace(step.Stdout+step.Stderr) != ""
 	if d.sentence == "" {
-		d.sentence = n.describeCommand(step)
+		d.sentence = describeCommand(step)
 	}
 	if !d.observes {
-		d.settle = n.endOf(step) - d.at + defaultHold/2
+		d.effect = n.delayedEffect(step)
+		d.settle = max(n.endOf(step), d.effect) - d.at + defaultHold/2
 		d.hold = d.settle + defaultHold/2
 		d.focus = n.startedOrStopped(d.at, d.at+d.settle)
 	}
 	return d
+}
+
+// delayedEffect returns when a component starts or stops shortly after a step has ended, as a static pod does whose manifest was
+// moved, or 0. Only machines count on which the step has run a command, and only the time until the next step.
+func (n *narrator) delayedEffect(step *runner.StepResult) float64 {
+	const longestDelay = 25.0 // seconds; a kubelet reads its manifests at least every 20
+	begin, end := toSeconds(step.T), n.endOf(step)
+	limit := end + longestDelay
+	for _, other := range n.run.Steps {
+		if other.Event > step.Event {
+			limit = min(limit, toSeconds(other.T))
+		}
+	}
+	used := map[string]bool{}
+	for id := int(step.Event); id < len(n.trace) && n.timeOf(&n.trace[id]) <= end; id++ {
+		if e := &n.trace[id]; kindOf(e.Object) == "command" {
+			used[e.Machine] = true
+		}
+	}
+	effect := 0.0
+	for _, m := range n.recording.Machines {
+		for _, c := range m.Components {
+			first := slices.IndexFunc(c.States, func(s film.Sample[film.ComponentState]) bool {
+				return s.T >= begin && s.Value.Running != c.States.At(begin-shortestStep).Running
+			})
+			if used[m.Name] && first >= 0 && c.States[first].T > end && c.States[first].T < limit {
+				effect = max(effect, c.States[first].T)
+			}
+		}
+	}
+	return effect
 }
 
 // startedOrStopped returns the endpoints of the components that start or stop within an interval.
@@ -138,24 +170,6 @@ func (n *narrator) endOf(step *runner.StepResult) float64 {
 		return n.recording.Length
 	}
 	return toSeconds(step.Ended)
-}
-
-// describeCommand words a step of the scenario that has no name.
-func (n *narrator) describeCommand(step *runner.StepResult) string {
-	const mostWords = 3
-	words := strings.Fields(step.FirstLine())
-	end := slices.IndexFunc(words, func(word string) bool { return strings.ContainsAny(word[:1], `-|&;<>"'$`) })
-	if end < 0 {
-		end = len(words)
-	}
-	text := "you run " + strings.Join(words[:min(end, mostWords)], " ")
-	if end == 0 || strings.Contains(step.Command, "\n") {
-		text = "you run a script"
-	}
-	if step.ExitCode > 0 {
-		text += ", which fails"
-	}
-	return text
 }
 
 // newLaterFault returns the draft for faults that occur during a script, or that end by themselves.
@@ -187,6 +201,16 @@ func (n *narrator) nameActions() {
 func (n *narrator) actionOf(name string) *draft {
 	for _, d := range n.drafts {
 		if d.step != nil && d.step.Name == name {
+			return d
+		}
+	}
+	return nil
+}
+
+// actionOnLine returns the draft for the step on a line of the scenario's file, or nil if it did not run.
+func (n *narrator) actionOnLine(line int) *draft {
+	for _, d := range n.scenarioActions() {
+		if d.step.Line == line {
 			return d
 		}
 	}

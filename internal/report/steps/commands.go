@@ -22,7 +22,11 @@ func (n *narrator) attachCommands() {
 		deciding = withoutRepetitions(deciding, lines)
 		earlier[step.Command] = lines
 		d.command = &film.Command{Text: printable.EscapeText(step.Command)}
-		d.command.Output, d.command.Deciding = shorten(lines, deciding)
+		var origins []int
+		d.command.Output, d.command.Deciding, origins = shorten(lines, deciding)
+		for _, line := range origins {
+			d.printed = append(d.printed, n.timeOfLine(step, line))
+		}
 		if !d.observes {
 			continue
 		}
@@ -32,6 +36,40 @@ func (n *narrator) attachCommands() {
 		}
 		d.reason = n.explainOutput(step, lines)
 	}
+}
+
+// timeOfLine returns when a step printed one of its outputLines. If that is not known, it returns when the step ended.
+func (n *narrator) timeOfLine(step *runner.StepResult, line int) float64 {
+	text := strings.Join(step.TerminalOutput, "")
+	line += strings.Count(strings.TrimSuffix(text, strings.TrimLeft(text, "\r\n")), "\n") // outputLines leaves these out
+	if line < len(step.LineTimes) {
+		return n.seconds(step.LineTimes[line])
+	}
+	return n.endOf(step)
+}
+
+// commandAt returns the command of a step, or nil. A note sets off the output that comes after the step's still picture.
+func commandAt(d *draft, still float64) *film.Command {
+	if len(d.printed) == 0 || last(d.printed) < still+defaultHold {
+		return d.command
+	}
+	first := slices.IndexFunc(d.printed, func(t float64) bool { return t > still })
+	end := clock(last(d.printed))
+	note := "[printed later, until " + end + ":]"
+	switch end {
+	case clock(still):
+		note = "[printed a moment later:]"
+	case clock(d.printed[first]):
+		note = "[printed later, at " + end + ":]"
+	}
+	command := &film.Command{Text: d.command.Text, Output: slices.Insert(slices.Clone(d.command.Output), first, note)}
+	for _, line := range d.command.Deciding {
+		if line >= first {
+			line++
+		}
+		command.Deciding = append(command.Deciding, line)
+	}
+	return command
 }
 
 func pick(lines []string, indexes []int) []string {
@@ -67,6 +105,9 @@ func outputLines(step *runner.StepResult) []string {
 
 // decidingLines returns the indexes of the lines that show the point of a step. It returns none rather than guess.
 func (n *narrator) decidingLines(d *draft, step *runner.StepResult, lines, earlier []string) []int {
+	if n.original != nil {
+		return decidingLinesOfChangedRun(lines, n.original.actionOnLine(step.Line))
+	}
 	for _, change := range n.run.Scenario.Stage.Steps {
 		if change.ID == d.id && change.Deciding != "" {
 			return linesWhere(lines, regexp.MustCompile(change.Deciding).MatchString) // the scenario has been validated
@@ -200,10 +241,11 @@ func (n *narrator) namedIn(lines []string, t float64) []string {
 }
 
 // shorten leaves out the middle of a long output, except for the deciding lines, and returns their new indexes.
-func shorten(lines []string, deciding []int) (kept []string, marked []int) {
+// origins has the index that each kept line had before.
+func shorten(lines []string, deciding []int) (kept []string, marked, origins []int) {
 	const longest, head, tail, mostMarked = 16, 5, 5, 8
 	if len(lines) <= longest {
-		return lines, deciding
+		return lines, deciding, linesWhere(lines, func(string) bool { return true })
 	}
 	deciding = deciding[:min(len(deciding), mostMarked)]
 	keep := func(i int) bool { return i < head || i >= len(lines)-tail || slices.Contains(deciding, i) }
@@ -214,14 +256,16 @@ func shorten(lines []string, deciding []int) (kept []string, marked []int) {
 		}
 		if end-i > 1 {
 			kept = append(kept, fmt.Sprintf("[%d lines left out]", end-i))
+			origins = append(origins, i)
 			i = end
 		}
 		if slices.Contains(deciding, i) {
 			marked = append(marked, len(kept))
 		}
 		kept = append(kept, lines[i])
+		origins = append(origins, i)
 	}
-	return kept, marked
+	return kept, marked, origins
 }
 
 // explainOutput says what lies behind the output of a command that changes nothing, or returns "".

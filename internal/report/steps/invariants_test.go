@@ -98,7 +98,7 @@ func checkHop(t *testing.T, run *story.RunRecord, step *film.Step, shot film.Sho
 // checkCausesComeFirst checks that no step accounts for an event whose cause a later step accounts for. Only the first event of
 // each step counts, because a step also stands for the repetitions that follow.
 func checkCausesComeFirst(t *testing.T, run *story.RunRecord) {
-	n := narrate(run, "")
+	n := narrate(run, nil)
 	places := map[sim.EventID]int{}
 	for i, d := range n.drafts {
 		places[d.event] = i

@@ -30,7 +30,7 @@ type Placement struct {
 // NewLesson chooses the steps that teach a run: the actions, what answers each question, and what leads there. The questions
 // must be those of the run's scenario. One whose step did not run is placed at the first step.
 func NewLesson(run *story.RunRecord, questions ...*scenario.Question) *Lesson {
-	n := narrate(run, "")
+	n := narrate(run, nil)
 	chosen := n.chooseLesson(nil)
 	lesson := &Lesson{Steps: n.shoot(chosen)}
 	for _, q := range questions {

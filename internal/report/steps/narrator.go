@@ -14,6 +14,7 @@ import (
 // A narrator collects the drafts of one run. Its times are those of package film: seconds since the scenario started.
 type narrator struct {
 	run       *story.RunRecord
+	original  *narrator // of the unchanged run, if this one has a changed setting
 	recording *film.Recording
 	machines  map[string]*film.Machine
 	members   []*member

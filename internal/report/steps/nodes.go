@@ -149,14 +149,18 @@ func (n *narrator) addToleration(events []*sim.Event) {
 	if to-from < 2 {
 		return
 	}
-	length := duration(slices.Min(waits))
-	if slices.Max(waits) > slices.Min(waits) {
-		length += " to " + duration(slices.Max(waits))
+	tolerating := func(seconds float64) []*story.PodLifecycle {
+		return filter(waiting, func(p *story.PodLifecycle) bool { return toleration(p) == seconds })
+	}
+	waits = slices.Compact(slices.Sorted(slices.Values(waits)))
+	first := tolerating(waits[0])
+	clauses := []string{inflect(len(first), "%s {tolerates|tolerate} that for %s", podList(first, ""), duration(waits[0]))}
+	for _, wait := range waits[1:] {
+		clauses = append(clauses, podList(tolerating(wait), "")+" for "+duration(wait))
 	}
 	d := &draft{id: "tolerated/" + nodes[0], lens: film.LensHeartbeats, focus: append(podFocus(waiting), nodes...),
-		sentence: inflect(len(nodes), "%s {is|are} tainted, and ", nodeList(nodes)) +
-			inflect(len(waiting), "%s {tolerates|tolerate} that for %s", podList(waiting, ""), length),
-		reason: inflect(len(nodes), "tolerationSeconds gives the {node|nodes} this long to come back")}
+		sentence: inflect(len(nodes), "%s {is|are} tainted, and ", nodeList(nodes)) + strings.Join(clauses, ", "),
+		reason:   inflect(len(nodes), "tolerationSeconds gives the {node|nodes} this long to come back")}
 	d.importance = importanceOfPods(waiting, major)
 	n.addWait(d, from, to)
 }

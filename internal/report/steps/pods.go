@@ -153,6 +153,7 @@ func (n *narrator) explainDeletions() {
 	for _, all := range n.groupChanges(changes, podWindow) {
 		pods := podsIn(all)
 		d := newPodStep("deleted", pods, notable, last(all).at)
+		d.since = all[0].at
 		d.hops = []hop{n.requestFor(last(all).write)}
 		switch all[0].how {
 		case deletedByTaint:
@@ -376,6 +377,9 @@ func (n *narrator) addStarted(all []podChange) *draft {
 		d.focus = append(d.focus, creators...)
 		d.sentence = fmt.Sprintf("%s controller managers create %s between them", number(len(creators)), podList(pods, ""))
 		d.reason = "all are active, and none knows what the others have just done"
+		if len(creators) == 2 {
+			d.reason = "both are active, and neither knows what the other has just done"
+		}
 	case len(kept) == 0 || len(ready) == 0:
 		d.id = "created/" + pods[0].TopLevelWorkload()
 		d.importance = min(d.importance, notable)
@@ -390,7 +394,7 @@ func (n *narrator) addStarted(all []podChange) *draft {
 		d.reason = n.describeStart(kept[0])
 		isFirst := !slices.ContainsFunc(n.drafts, func(d *draft) bool { return d.kind() == "running" && d.importance > minor })
 		if d.reason == "" && isFirst {
-			d.reason = "nobody calls a kubelet: it watches for pods that are bound to its node"
+			d.reason = "the kubelet watches for pods that are bound to its node"
 		}
 	}
 	n.add(d)
@@ -444,12 +448,18 @@ func (n *narrator) explainStart(all []podChange) {
 	c := all[0]
 	hops := n.startHops(c)
 	workload := c.pod.TopLevelWorkload()
+	requested := c.at
+	if len(hops[1]) > 0 {
+		requested = n.sentAt(hops[1])
+	}
+	// A step about several deletions comes after the last one. A lesson does not show the effects of the first one before it.
+	precedesCause := slices.ContainsFunc(n.drafts, func(d *draft) bool { return d.since > 0 && d.since <= c.at && requested < d.at })
 	if c.write.Component == film.ControllerManager {
-		n.addHops(&draft{id: "create/" + workload, lens: film.LensWrite, detail: true, importance: major,
+		n.addHops(&draft{id: "create/" + workload, lens: film.LensWrite, detail: true, importance: major, excluded: precedesCause,
 			sentence: inflect(len(all), "the controller manager sees that {a pod is|pods are} missing, and creates {one|them}"),
 			reason:   "it watches the API, and what it does is only another write"}, hops[:2]...)
 	}
-	d := &draft{id: "schedule/" + workload, lens: film.LensWrite, detail: true, importance: major,
+	d := &draft{id: "schedule/" + workload, lens: film.LensWrite, detail: true, importance: major, excluded: precedesCause,
 		sentence: "the scheduler chooses " + c.pod.Node + " for the pod",
 		reason:   "it starts nothing: it only writes the node's name into the pod"}
 	if len(all) > 1 {
@@ -504,8 +514,8 @@ func (n *narrator) explainRestarts() {
 		d := newPodStep("restarted", pods, major, n.timeOf(last(events)))
 		d.lens = ""
 		d.focus = append(d.focus, endpoints(film.Kubelet, nodesOf(pods)...)...)
-		d.sentence = inflect(len(nodesOf(pods)), "the {kubelet starts|kubelets start} ") +
-			inflect(len(pods), "the {container|containers} of %s again", podList(pods, ""))
+		d.sentence = inflect(len(nodesOf(pods)), "the {kubelet restarts|kubelets restart} ") +
+			inflect(len(pods), "the {container|containers} of %s", podList(pods, ""))
 		d.reason = inflect(len(pods), "{it is the same pod, with the same name and node|they are the same pods, with the same names and nodes}")
 		if n.apiOutage(d.at) != "" {
 			d.reason = "a kubelet knows its pods, and needs no control plane for that"

@@ -43,8 +43,9 @@ func (n *narrator) shoot(drafts []*draft) []film.Step {
 			}
 		}
 		step := film.Step{ID: d.id, Lens: d.lens, Sentence: d.sentence, Reason: d.reason, Action: d.action, Aside: d.aside,
-			Command: d.command, Focus: d.focus}
+			Focus: d.focus}
 		step.Shots, step.Still = n.shotsOf(d, frame)
+		step.Command = commandAt(d, step.Still)
 		stretchForReading(&step)
 		steps = append(steps, step)
 	}
@@ -130,6 +131,9 @@ func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still 
 	}
 	if still >= to {
 		still = changed + (to-changed)*3/4
+		if still <= d.effect && d.effect < to {
+			still = (d.effect + to) / 2
+		}
 	}
 	if d.hold == 0 && d.at-from >= 1 {
 		// After a long wait, the pace drops to show its result.

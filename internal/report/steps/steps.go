@@ -29,7 +29,7 @@ import (
 // Derive returns the steps that explain a run, in order of time. The run must have been simulated with
 // runner.Options.Record; otherwise there are no steps.
 func Derive(run *story.RunRecord) []film.Step {
-	n := narrate(run, "")
+	n := narrate(run, nil)
 	n.setAside()
 	return n.shoot(n.drafts)
 }
@@ -40,7 +40,7 @@ func Check(run *story.RunRecord) error {
 	if len(run.Scenario.Stage.Steps) == 0 {
 		return nil
 	}
-	n := narrate(run, "")
+	n := narrate(run, nil)
 	problems := &source.Problems{}
 	report := func(entry int, key, format string, args ...any) {
 		p := run.Scenario.ProblemAtYAMLPath(fmt.Sprintf("stage.steps[%d].%s", entry, key), format, args...)
@@ -94,6 +94,7 @@ type draft struct {
 	step       *runner.StepResult // the step of the scenario that it shows, if any
 	observes   bool               // it is an action that changes nothing
 	command    *film.Command      // of the scenario's step
+	printed    []float64          // when each line of the command's output was printed
 	required   bool               // the author wants it in the lesson
 	excluded   bool               // the author does not
 	conclusion bool               // it states an expectation of the scenario
@@ -108,6 +109,10 @@ type draft struct {
 	hold float64
 	// settle is how long after at the picture shows the sentence. It is not used if inFlight is set.
 	settle float64
+	// effect is when a component starts or stops that the picture must show if the step lasts that long, or 0.
+	effect float64
+	// since is when the first of several deletions happened that the step tells together, or 0.
+	since float64
 	// inFlight is set if the still picture is the last hop, rather than the state after it.
 	inFlight bool
 
@@ -122,12 +127,13 @@ func (d *draft) kind() string {
 	return kind
 }
 
-// narrate writes all drafts of a run. lens is the main lens if the scenario names none; "" derives it from the run.
-func narrate(run *story.RunRecord, lens film.Lens) *narrator {
+// narrate writes all drafts of a run. For a run with a changed setting, original tells the unchanged one; otherwise it is nil.
+func narrate(run *story.RunRecord, original *narrator) *narrator {
 	if run.Recording == nil || run.Duration == 0 {
 		return &narrator{run: run}
 	}
 	n := newNarrator(run)
+	n.original = original
 	n.explainActions()
 	n.explainNormalOperation()
 	n.explainQuorum()
@@ -147,7 +153,10 @@ func narrate(run *story.RunRecord, lens film.Lens) *narrator {
 	n.findAnswers()
 	n.sortDrafts()
 	n.nameDrafts()
-	n.lens = cmp.Or(film.Lens(run.Scenario.Stage.Lens), lens, n.mainLens())
+	n.lens = cmp.Or(film.Lens(run.Scenario.Stage.Lens), n.mainLens())
+	if original != nil {
+		n.lens = original.lens
+	}
 	n.assignLenses()
 	n.punctuate()
 	n.applyAuthorsChanges()

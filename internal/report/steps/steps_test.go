@@ -191,7 +191,7 @@ func TestAVariationSaysWhatDiffersAndDropsTheAuthorsWords(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, "node-monitor-grace-period=20s", v.Setting)
 	assert.Contains(t, stepWithID(t, v.Steps, "not-ready/worker-1").Reason, "20"+layout.NBSP+"s")
-	assert.Regexp(t, `^This takes [12]\d.s instead of [45]\d.s: “The controller manager marks worker-1 NotReady.”$`, v.Differences[0])
+	assert.Regexp(t, `^This comes [23]\d.s sooner: “The controller manager marks worker-1 NotReady.”$`, v.Differences[0])
 	checkSequence(t, v.Run, v.Steps)
 
 	v, err = NewVariation(recordText(t, strings.Replace(lostWorker, "try: [node-monitor-grace-period=20s]\n", "", 1)))
@@ -231,7 +231,62 @@ func TestShortenedOutputKeepsItsDecidingLine(t *testing.T) {
 	for i := range 40 {
 		lines = append(lines, fmt.Sprint("line ", i))
 	}
-	kept, marked := shorten(lines, []int{20})
+	kept, marked, origins := shorten(lines, []int{20})
+	assert.Equal(t, []int{4, 5, 20, 21, 35}, origins[4:9])
 	assert.Equal(t, []string{"line 4", "[15 lines left out]", "line 20", "[14 lines left out]", "line 35"}, kept[4:9])
 	assert.Equal(t, []int{6}, marked)
+}
+
+func TestOutputAfterTheStillPictureIsSetOff(t *testing.T) {
+	t.Parallel()
+	steps := Derive(recordText(t, `ksim: 1
+name: mine
+duration: 2m
+cluster: {workers: 2}
+steps:
+  - {name: look, at: 10s, run: echo now; sleep 20; echo later, output: later}
+`))
+	look := stepWithID(t, steps, "do/look").Command
+	assert.Equal(t, []string{"now", "[printed later, at 0:30:]", "later"}, look.Output)
+	assert.Equal(t, []int{2}, look.Deciding)
+}
+
+func TestAnActionsPictureShowsTheComponentThatItStarts(t *testing.T) {
+	t.Parallel()
+	run := recordBuiltin(t, "who-does-what")
+	steps := lessonOf(run).Steps
+	n := newNarrator(run)
+	assert.True(t, n.runs("cp-1", film.Scheduler, stepWithID(t, steps, "do/the-scheduler-is-back").Still))
+	assert.True(t, n.runs("cp-1", film.ControllerManager, stepWithID(t, steps, "do/the-controller-manager-is-back").Still))
+}
+
+func TestAStepWithoutANameIsCalledAfterItsMainCommand(t *testing.T) {
+	for _, c := range [][2]string{
+		{"kubectl delete pod db-1 --force", "you run kubectl delete pod db-1 --force"},
+		{"ssh cp-1 sudo systemctl stop kubelet", "you run systemctl stop kubelet on cp-1"},
+		{"export A=1\n. ./env\netcdctl --endpoints $all member list | grep a", "you run etcdctl member list (with --endpoints)"},
+		{`for n in a b; do ssh $n "apt-get update; kubeadm upgrade node"; done`, "you run a script with kubeadm upgrade node"},
+	} {
+		assert.Equal(t, c[1], describeCommand(&runner.StepResult{Command: c[0]}))
+	}
+}
+
+func TestAVariationShowsAndNamesACommandWithAnotherResult(t *testing.T) {
+	t.Parallel()
+	v, err := NewVariation(recordText(t, `ksim: 1
+name: mine
+duration: 1m
+try: [workers=3]
+cluster: {workers: 2}
+steps:
+  - {name: look, at: 10s, run: kubectl get nodes, output: worker-1}
+  - {name: there is no third worker, at: 20s, run: kubectl get node worker-3, exit: 1}
+`))
+	require.NoError(t, err)
+	assert.Equal(t, []string{"At 0:20, kubectl get node succeeded; before, it failed."}, v.Differences)
+	actions := filter(v.Steps, func(s film.Step) bool { return s.Action })
+	require.Len(t, actions, 2)
+	require.Len(t, actions[0].Command.Deciding, 1)
+	assert.Contains(t, actions[0].Command.Output[actions[0].Command.Deciding[0]], "worker-3")
+	assert.Equal(t, "You run kubectl get node worker-3.", actions[1].Sentence)
 }

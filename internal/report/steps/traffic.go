@@ -106,7 +106,8 @@ func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outag
 	d := n.newTrafficStep("failing", probe, roundTime(begin+defaultHold))
 	d.subjects = []string{`traffic["` + probe.Name + `"]`}
 	d.until = during.to
-	failed := firstOf(n.sentBetween(begin+shortestWait, min(during.to, begin+2*longestBinding), about(probe.Name), isFailedRequest))
+	all := n.sentBetween(begin+shortestWait, min(during.to, begin+2*longestBinding), about(probe.Name), isFailedRequest)
+	failed := n.clearestFailure(all)
 	if len(failed) > 0 {
 		d.at = roundTime(n.sentAt(failed) + shortestStep)
 		d.hops = []hop{failed}
@@ -114,6 +115,9 @@ func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outag
 		d.focus = n.endsOf(failed)
 	}
 	d.reason = n.whyRequestsFail(probe, failed, d.at)
+	if workload := n.stoppedWorkload(firstOf(all), d.at); workload != "" && n.isOn(last(n.message(all[0]).Path).Machine(), d.at) {
+		d.reason = "no pod of " + workload + " is running"
+	}
 	n.add(d)
 	return d
 }
@@ -132,7 +136,7 @@ func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outag
 	end := toSeconds(outage.End())
 	d := n.newTrafficStep("recovered", probe, end)
 	d.sentence = requestsOf(probe) + " succeed again"
-	d.reason = fmt.Sprintf("this outage lasted %s, and %s failed in it", duration(end-toSeconds(outage.From)),
+	d.reason = fmt.Sprintf("during this outage of %s, %s failed", duration(end-toSeconds(outage.From)),
 		share(outage.Failed, outage.Sent, "requests"))
 	// The step follows a later request, so that it comes after the repair that has ended the outage.
 	request := firstOf(n.sentBetween(end+defaultHold, end+longestBinding, ofKind(film.UserRequest), about(probe.Name)))
@@ -164,6 +168,50 @@ func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t fl
 		return "at this moment, etcd has no leader"
 	}
 	return "the error is: " + request.Failure
+}
+
+// clearestFailure returns the first of some failed requests, unless the picture shows the cause better for one that follows soon:
+// etcd or the API server has stopped on its machine, or the Service no longer leads to a pod that is gone.
+func (n *narrator) clearestFailure(failed hop) hop {
+	first := firstOf(failed)
+	if len(first) == 0 {
+		return nil
+	}
+	begin := n.sentAt(first)
+	limit := begin + longestBinding
+	for _, action := range n.scenarioActions() {
+		if action.at > begin {
+			limit = min(limit, action.at-actionLead)
+		}
+	}
+	target := last(n.message(first[0]).Path)
+	isGone := n.stoppedWorkload(first, begin) != "" && !n.isListed(target.Name(), begin)
+	clearer := n.where(failed, func(m *film.Message) bool {
+		hasStopped := func(component string) bool {
+			return n.runs(target.Machine(), component, 0) && !n.runs(target.Machine(), component, m.Sent)
+		}
+		showsStop := target.Name() == film.APIServer && last(m.Path) == target && (hasStopped(film.Etcd) || hasStopped(film.APIServer))
+		return m.Sent < limit && (showsStop || isGone && len(m.Path) == 1)
+	})
+	if len(clearer) > 0 {
+		return firstOf(clearer)
+	}
+	return first
+}
+
+// stoppedWorkload returns the workload of the pod that a request went to if none of its pods runs at time t, and otherwise "".
+func (n *narrator) stoppedWorkload(request hop, t float64) string {
+	if len(request) == 0 {
+		return ""
+	}
+	pods := n.recording.Pods
+	target := slices.IndexFunc(pods, func(p film.Pod) bool { return podObject(&p) == last(n.message(request[0]).Path).Name() })
+	if target < 0 || slices.ContainsFunc(pods, func(p film.Pod) bool {
+		return p.Workload == pods[target].Workload && p.Runs.At(t).Containers > 0
+	}) {
+		return ""
+	}
+	return pods[target].Workload
 }
 
 // hasEnded reports whether an endpoint is a pod of which no container runs.

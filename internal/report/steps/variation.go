@@ -41,11 +41,16 @@ func NewVariation(original *story.RunRecord) (*Variation, error) {
 	}
 	run.Sanitize()
 
-	before := narrate(original, "")
-	after := narrate(run, before.lens)
+	before := narrate(original, nil)
+	after := narrate(run, before)
+	after.reuseSentences()
+	news := after.stepsWithNews()
 	lesson := before.chooseLesson(nil)
 	// The changed run is told as the lesson was, so that the two can be compared.
 	chosen := after.chooseLesson(func(d *draft) int {
+		if slices.Contains(news, d) {
+			return 200
+		}
 		if slices.ContainsFunc(lesson, d.correspondsTo) {
 			return 30
 		}
@@ -69,43 +74,56 @@ func (d *draft) correspondsTo(other *draft) bool {
 	return d.kind() == other.kind()
 }
 
-// describeDifferences compares two runs: first by their steps, and then by the metrics that users notice.
+// isEvent reports whether a step tells something important that the cluster does.
+func (d *draft) isEvent() bool {
+	return d.importance == major && !d.action && !d.detail && !d.conclusion && d.kind() != "undisturbed"
+}
+
+// describeDifferences compares two runs by their steps, the requests of their probes and the results of their commands. If those
+// are alike, it compares their metrics.
 func describeDifferences(before, after *narrator, toldBefore, toldAfter []*draft) ([]string, error) {
 	const most = 3
-	sentences := compareSteps(before, after, toldBefore, toldAfter)
+	texts := slices.Concat(compareSteps(before, after, toldBefore, toldAfter), after.compareProbes(), after.compareResults(toldAfter))
+	if len(texts) == 0 {
+		var err error
+		if texts, err = compareMetrics(after.run); err != nil {
+			return nil, err
+		}
+	}
+	names := properNames(after.run)
+	var sentences []string
+	for _, text := range texts[:min(len(texts), most)] {
+		if !strings.HasSuffix(text, "”") {
+			text = sentence(text, names)
+		}
+		sentences = append(sentences, text)
+	}
+	return sentences, nil
+}
+
+// compareMetrics returns the differences that ksim run --set reports. There is a line even if nothing differs.
+func compareMetrics(changed *story.RunRecord) ([]string, error) {
 	baseline := story.Baseline{SkipExtraSeeds: true, RunScenarios: func(all []*scenario.Scenario, seeds []uint64) ([]*story.RunRecord, error) {
 		run, err := story.Simulate(all[0], seeds[0], runner.Options{OmitEvents: true})
 		return []*story.RunRecord{run}, err
 	}}
-	diff, err := baseline.Compare(after.run.Scenario, []*story.RunRecord{after.run})
+	diff, err := baseline.Compare(changed.Scenario, []*story.RunRecord{changed})
 	if err != nil {
 		return nil, err
 	}
-	metrics := diff.NoticedByUsers()
-	if len(sentences)+len(metrics) == 0 {
-		for _, line := range diff.Lines() { // it has a line even if nothing differs
-			if line.Tone == story.TonePlain {
-				metrics = append(metrics, line.Text)
-			}
+	var texts []string
+	for _, line := range diff.Lines() {
+		if line.Tone == story.TonePlain {
+			texts = append(texts, line.Text)
 		}
 	}
-	names := properNames(after.run)
-	for _, probe := range after.run.Traffic {
-		names[probe.Name] = true
-	}
-	for _, metric := range metrics {
-		sentences = append(sentences, sentence(metric, names))
-	}
-	return sentences[:min(len(sentences), most)], nil
+	return texts, nil
 }
 
 // compareSteps names the first major step that only one of two runs has, or else the last one that comes at another time.
 func compareSteps(before, after *narrator, toldBefore, toldAfter []*draft) []string {
-	isEvent := func(d *draft) bool {
-		return d.importance == major && !d.action && !d.detail && !d.conclusion && d.kind() != "undisturbed"
-	}
 	onlyIn := func(told []*draft, other *narrator) []*draft {
-		return filter(told, func(d *draft) bool { return isEvent(d) && !slices.ContainsFunc(other.drafts, d.correspondsTo) })
+		return filter(told, func(d *draft) bool { return d.isEvent() && !slices.ContainsFunc(other.drafts, d.correspondsTo) })
 	}
 	var sentences []string
 	if gone := onlyIn(toldBefore, after); len(gone) > 0 {
@@ -119,14 +137,18 @@ func compareSteps(before, after *narrator, toldBefore, toldAfter []*draft) []str
 	}
 	for _, old := range slices.Backward(toldBefore) {
 		now := after.draftWithID(old.id)
-		if now == nil || !isEvent(old) || old.hold > 0 {
+		if now == nil || !old.isEvent() || old.hold > 0 {
 			continue
 		}
 		was, is := old.at-before.lastChange(old.at), now.at-after.lastChange(now.at)
 		sameAction := slices.Index(before.changes, before.lastChange(old.at)) == slices.Index(after.changes, after.lastChange(now.at))
 		// A heuristic: the jitter of the cluster's timers does not explain so large a difference.
 		if apart := math.Abs(was - is); sameAction && apart > 2 && (apart > 20 || apart > 0.4*max(was, is)) {
-			return append(sentences, fmt.Sprintf("This takes %s instead of %s: “%s”", duration(is), duration(was), now.sentence))
+			direction := "later"
+			if is < was {
+				direction = "sooner"
+			}
+			return []string{fmt.Sprintf("This comes %s %s: “%s”", duration(apart), direction, now.sentence)}
 		}
 	}
 	// The difference may lie in a step for which the lesson had no room.

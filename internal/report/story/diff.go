@@ -242,17 +242,6 @@ func (d MetricDifference) Text() string {
 	return d.Name + ": " + side(d.Before, d.baselineRunDuration) + " before, " + side(d.After, d.changedRunDuration) + " now"
 }
 
-// NoticedByUsers returns the texts of the large differences in the outages of probes and in the results of commands.
-func (d *BaselineDiff) NoticedByUsers() []string {
-	var texts []string
-	for _, difference := range d.Differences {
-		if (difference.ofProbe || difference.Unit == unitCommandResult) && difference.isLarge() {
-			texts = append(texts, difference.Text())
-		}
-	}
-	return texts
-}
-
 // Lines returns a short human-readable summary of the comparison. Lines with ToneDetail are caveats.
 func (d *BaselineDiff) Lines() []Line {
 	if d.identical {

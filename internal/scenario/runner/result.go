@@ -96,6 +96,8 @@ type StepResult struct {
 	Stderr   string        `json:"stderr" text:"lines"`
 	// TerminalOutput holds the terminal output of each command in the script, with stdout and stderr interleaved in time order.
 	TerminalOutput []string `json:"-" text:"lines"`
+	// LineTimes holds the time of the trace at which each line of TerminalOutput was printed, until the step finished.
+	LineTimes []sim.Time `json:"-"`
 	// Event is the step's event in the trace. Ended is the scenario time at which the step finished.
 	Event  sim.EventID   `json:"-"`
 	Ended  time.Duration `json:"-"`

@@ -234,6 +234,7 @@ func (q *stepSequence) recordResult(run *stepRun, result shell.Result) {
 	run.result.Stdout = result.Stdout
 	run.result.Stderr = result.Stderr
 	run.result.TerminalOutput = run.session.LastScriptTranscript()
+	run.result.LineTimes = run.session.LastScriptLineTimes()
 	run.result.FailedCommands = run.session.FailedCommands()
 	said := scenario.FirstLine(result.Stdout + result.Stderr)
 	if said != "" {

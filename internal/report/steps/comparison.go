@@ -1,0 +1,194 @@
+package steps
+
+// This file compares a run that has a changed setting with the original one. Its methods need narrator.original.
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/film"
+	"ksim/internal/scenario/runner"
+)
+
+// incidental matches what differs between any two runs: the generated parts of pods' names, addresses, IDs and times.
+var incidental = regexp.MustCompile(`(-[a-z0-9]{8,10})?-[bcdfghj-np-tv-z0-9]{5}\b|\b\d+(\.\d+){3}\b|\b[0-9a-f]{12,}\b|\d\d:\d\d[:.\d]*`)
+
+// essence returns a line of output without ages, spacing and incidental parts.
+func essence(line string) string {
+	return strings.Join(strings.Fields(agePattern.ReplaceAllString(incidental.ReplaceAllString(line, ""), "")), " ")
+}
+
+func essences(lines []string) []string {
+	var all []string
+	for _, line := range lines {
+		all = append(all, essence(line))
+	}
+	slices.Sort(all)
+	return all
+}
+
+// decidingLinesOfChangedRun returns the few lines that the original step did not print. If it printed the same, they are those
+// that it has marked. old may be nil.
+func decidingLinesOfChangedRun(lines []string, old *draft) []int {
+	if old == nil {
+		return nil
+	}
+	known := essences(outputLines(old.step))
+	if slices.Equal(known, essences(lines)) {
+		marked := essences(pick(old.command.Output, old.command.Deciding))
+		return linesWhere(lines, func(line string) bool { return slices.Contains(marked, essence(line)) })
+	}
+	added := linesWhere(lines, func(line string) bool {
+		isLog := strings.HasPrefix(line, `{"level"`)
+		return line != "" && !isLog && !isTableHeader(line) && !slices.Contains(known, essence(line))
+	})
+	if isSelective(added, lines) {
+		return added
+	}
+	return nil
+}
+
+// reuseSentences gives an action its sentence from the original run if nothing suggests that it has become false: the machines,
+// the command, its result and output, and the kinds of steps that follow it are the same.
+func (n *narrator) reuseSentences() {
+	if !slices.EqualFunc(n.recording.Machines, n.original.recording.Machines, func(a, b film.Machine) bool { return a.Name == b.Name }) {
+		return
+	}
+	for _, d := range n.scenarioActions() {
+		old := n.original.actionOnLine(d.step.Line)
+		if old == nil || old.step.Headline() == "" || old.step.Command != d.step.Command || resultOf(old.step) != resultOf(d.step) {
+			continue
+		}
+		// A fault is described from the run, because the same command may hit another machine.
+		isFault := slices.ContainsFunc(callsOf(d.step.Command, ""), func(c call) bool { return c.words[0] == "fault" })
+		if !isFault && slices.Equal(essences(outputLines(old.step)), essences(outputLines(d.step))) &&
+			slices.Equal(n.original.kindsDuring(old), n.kindsDuring(d)) {
+			d.sentence = old.sentence
+		}
+	}
+}
+
+// kindsDuring returns the kinds of the major steps from an action until shortly after its end, in alphabetical order.
+func (n *narrator) kindsDuring(action *draft) []string {
+	during := filter(n.drafts, func(d *draft) bool {
+		return d.isEvent() && d.at >= action.at && d.at <= n.endOf(action.step)+shortDelay
+	})
+	return slices.Sorted(slices.Values(distinct(during, (*draft).kind)))
+}
+
+// resultOf says how a step of the scenario ended.
+func resultOf(step *runner.StepResult) string {
+	switch {
+	case step.ExitCode < 0 || wasInterrupted(step):
+		return "did not finish"
+	case step.ExitCode > 0 || len(step.FailedCommands) > 0:
+		return "failed"
+	}
+	return "succeeded"
+}
+
+// changedResults returns the actions that end differently than in the original run.
+func (n *narrator) changedResults() []*draft {
+	return filter(n.scenarioActions(), func(d *draft) bool {
+		old := n.original.actionOnLine(d.step.Line)
+		return old != nil && resultOf(old.step) != resultOf(d.step)
+	})
+}
+
+// stepsWithNews returns the steps that the changed run must show: the first commands with another result, the first event of a
+// kind that the original run lacks, and for each probe of which many more requests fail, its longest outage.
+func (n *narrator) stepsWithNews() []*draft {
+	const mostCommands = 2
+	news := n.changedResults()
+	news = news[:min(len(news), mostCommands)]
+	if i := slices.IndexFunc(n.drafts, func(d *draft) bool {
+		return d.isEvent() && d.kind() != "failing" && !slices.ContainsFunc(n.original.drafts, d.correspondsTo)
+	}); i >= 0 {
+		news = append(news, n.drafts[i])
+	}
+	for i := range n.run.Traffic {
+		probe := &n.run.Traffic[i]
+		if old := n.original.probeNamed(probe.Name); old == nil || probe.Failed <= old.Failed || !failuresDiffer(old, probe) {
+			continue
+		}
+		outages := filter(n.drafts, func(d *draft) bool {
+			return d.kind() == "failing" && strings.Split(d.id, "/")[1] == probe.Name && (probe.Service != "" || d.importance > minor)
+		})
+		if len(outages) > 0 {
+			news = append(news, slices.MaxFunc(outages, func(a, b *draft) int { return cmp.Compare(a.until-a.at, b.until-b.at) }))
+		}
+	}
+	return news
+}
+
+// compareResults words the changed results of the commands among the told steps.
+func (n *narrator) compareResults(told []*draft) []string {
+	var texts []string
+	for _, d := range filter(n.changedResults(), func(d *draft) bool { return slices.Contains(told, d) }) {
+		old := n.original.actionOnLine(d.step.Line).step
+		name := "the script"
+		script := slices.Concat(d.step.FailedCommands, old.FailedCommands, []string{d.step.Command})[0]
+		if calls := callsOf(script, ""); len(calls) > 0 {
+			name = mainCall(calls).name()
+		}
+		texts = append(texts, fmt.Sprintf("at %s, %s %s; before, it %s", clock(d.at), name, resultOf(d.step), resultOf(old)))
+	}
+	return texts
+}
+
+func (n *narrator) probeNamed(name string) *runner.TrafficResult {
+	for i := range n.run.Traffic {
+		if n.run.Traffic[i].Name == name {
+			return &n.run.Traffic[i]
+		}
+	}
+	return nil
+}
+
+// downtime returns for how many seconds no request of a probe succeeded.
+func downtime(probe *runner.TrafficResult) float64 {
+	total := 0.0
+	for _, outage := range probe.Outages {
+		total += outage.LongestGap.Seconds()
+	}
+	return total
+}
+
+// failuresDiffer reports whether two runs' numbers of failed requests are far apart. The threshold is a heuristic.
+func failuresDiffer(a, b *runner.TrafficResult) bool {
+	return math.Abs(float64(a.Failed-b.Failed)) > max(0.25*float64(max(a.Failed, b.Failed)), 1)
+}
+
+// compareProbes words the large differences in the downtime of probes, or else in their failed requests.
+func (n *narrator) compareProbes() []string {
+	var texts []string
+	for i := range n.run.Traffic {
+		probe := &n.run.Traffic[i]
+		old := n.original.probeNamed(probe.Name)
+		if old == nil {
+			continue
+		}
+		requests := requestsOf(probe)
+		was, is := downtime(old), downtime(probe)
+		// A heuristic: the jitter of the cluster's timers does not explain so large a difference.
+		apart := math.Abs(was - is)
+		isLarge := apart > 20 || apart > 2 && apart > 0.25*max(was, is)
+		switch {
+		case !isLarge && !failuresDiffer(old, probe):
+		case probe.Failed == 0:
+			texts = append(texts, fmt.Sprintf("no %s failed; before, %s did", requests, number(old.Failed)))
+		case isLarge && old.Failed == 0:
+			texts = append(texts, fmt.Sprintf("%s failed for %s in all; before, none failed", requests, duration(is)))
+		case isLarge && was > 0 && is > 0:
+			texts = append(texts, fmt.Sprintf("%s failed for %s in all; before, for %s", requests, duration(is), duration(was)))
+		default:
+			texts = append(texts, fmt.Sprintf("%s failed; before, %s did", share(probe.Failed, probe.OK+probe.Failed, requests),
+				number(old.Failed)))
+		}
+	}
+	return texts
+}

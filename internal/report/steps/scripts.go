@@ -1,0 +1,155 @@
+package steps
+
+import (
+	"slices"
+	"strings"
+
+	"mvdan.cc/sh/v3/syntax"
+
+	"ksim/internal/scenario/runner"
+)
+
+// A call is a simple command of a script, without prefixes such as ssh and sudo.
+type call struct {
+	words   []string // as they are written
+	machine string   // where ssh runs it, or ""
+}
+
+// describeCommand words a step of the scenario that has no name.
+func describeCommand(step *runner.StepResult) string {
+	calls := callsOf(step.Command, "")
+	if len(calls) == 0 {
+		return "you run a script"
+	}
+	text := "you run " + mainCall(calls).withFlags()
+	if len(calls) > 1 {
+		text = "you run a script with " + mainCall(calls).withFlags()
+	}
+	switch {
+	case step.ExitCode <= 0:
+	case wasInterrupted(step):
+		text += ", and interrupt it"
+	case len(calls) > 1:
+		text += ", and the script fails"
+	default:
+		text += ", which fails"
+	}
+	return text
+}
+
+// exitInterrupted is the exit status of a script that was stopped with Ctrl-C.
+const exitInterrupted = 130
+
+func wasInterrupted(step *runner.StepResult) bool { return step.ExitCode == exitInterrupted }
+
+// auxiliaryPrograms only prepare or accompany the commands that a script is about.
+var auxiliaryPrograms = []string{".", "source", "cd", "set", "unset", "sleep", "echo", "printf", "true", "exit", "[", "test"}
+
+// callsOf returns the commands of a script, except auxiliary ones, substitutions and the filters of pipelines.
+func callsOf(script, machine string) []call {
+	file, err := syntax.NewParser().Parse(strings.NewReader(script), "")
+	if err != nil {
+		return nil
+	}
+	var calls []call
+	var visit func(syntax.Node) bool
+	visit = func(node syntax.Node) bool {
+		switch node := node.(type) {
+		case *syntax.CmdSubst:
+			return false
+		case *syntax.BinaryCmd:
+			if node.Op == syntax.Pipe || node.Op == syntax.PipeAll {
+				count := len(calls)
+				syntax.Walk(node.X, visit)
+				if len(calls) == count { // as in echo ... | kubectl apply -f -
+					syntax.Walk(node.Y, visit)
+				}
+				return false
+			}
+		case *syntax.CallExpr:
+			var words []string
+			for _, word := range node.Args {
+				words = append(words, script[word.Pos().Offset():word.End().Offset()])
+			}
+			calls = append(calls, unwrap(words, machine)...)
+			return false
+		}
+		return true
+	}
+	syntax.Walk(file, visit)
+	return calls
+}
+
+// unwrap returns what a simple command runs.
+func unwrap(words []string, machine string) []call {
+	switch {
+	case len(words) == 0 || slices.Contains(auxiliaryPrograms, words[0]):
+		return nil
+	case words[0] == "sudo" && len(words) > 1 && !isFlag(words[1]):
+		return unwrap(words[1:], machine)
+	case words[0] != "ssh" || len(words) < 3 || isFlag(words[1]):
+		return []call{{words: words, machine: machine}}
+	}
+	machine, remote := words[1], words[2:]
+	if strings.Contains(machine, "$") {
+		machine = ""
+	}
+	if quoted := remote[0]; len(remote) == 1 && strings.ContainsAny(quoted[:1], `"'`) {
+		return callsOf(quoted[1:len(quoted)-1], machine)
+	}
+	return unwrap(remote, machine)
+}
+
+func isFlag(word string) bool { return strings.HasPrefix(word, "-") }
+
+// mainCall returns the first command that changes the cluster through one of its own tools, or else the first that is not
+// about installing software. There must be a call.
+func mainCall(calls []call) call {
+	rank := func(c call) int {
+		switch {
+		case slices.Contains(c.words, "get") || slices.Contains(c.words, "list") || slices.Contains(c.words, "ps"):
+			return 1
+		case slices.Contains([]string{"kubeadm", "kubectl", "etcdctl", "etcdutl"}, c.words[0]):
+			return 3
+		case c.words[0] == "apt-get":
+			return 0
+		}
+		return 2
+	}
+	return slices.MaxFunc(calls, func(a, b call) int { return rank(a) - rank(b) })
+}
+
+// name returns the program and its subcommands, as in etcdctl snapshot save.
+func (c call) name() string {
+	const mostWords = 3
+	name := []string{c.words[0]}
+	for i := 1; i < len(c.words) && len(name) < mostWords; i++ {
+		word := c.words[i]
+		if isFlag(word) && !strings.Contains(word, "=") {
+			i++ // it may have a value
+		} else if !isFlag(word) {
+			if strings.ContainsAny(word, `/"'$`) {
+				break
+			}
+			name = append(name, word)
+		}
+	}
+	return strings.Join(name, " ")
+}
+
+// withFlags returns the whole command if it is short, and otherwise its name and the names of its flags.
+func (c call) withFlags() string {
+	const longest = 64
+	text := strings.Join(c.words, " ")
+	if len(text) > longest || strings.ContainsAny(text, "$\n") {
+		text = c.name()
+		flags := distinct(filter(c.words, isFlag), func(flag string) string { return strings.Split(flag, "=")[0] })
+		if len(flags) > 0 {
+			text += " (with " + list(flags) + ")"
+		}
+	}
+	if c.machine != "" {
+		text += " on " + c.machine
+	}
+	return text
+}
