@@ -125,7 +125,7 @@ expect:
 
 questions:
   - before: worker-1 is drained
-    ask: Each of three workers runs one pod. In turn, each is drained, upgraded and uncordoned. How many pods run on the last one in the end?
+    ask: Three workers with one pod each are drained, upgraded and uncordoned in turn. How many pods end up on the last one?
     choices: [none, one, all]
     answer: 1
     shown: the last worker stays empty
