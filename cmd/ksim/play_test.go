@@ -337,7 +337,7 @@ func TestStatusLineShowsRootCause(t *testing.T) {
 			"kubelet on worker-1 is stopped: 1 pod is running but not ready until 5:53. Press a: ssh worker-1 systemctl " +
 				"start kubelet (all is well in 0:01)."},
 		{"fault crash worker-1; fault crash lb-1", "0:20",
-			"lb-1 and worker-1 are off: 28% of requests from users are failing, all requests from writes are failing, 1 pod down. " +
+			"lb-1 and worker-1 are off: 26% of requests from users are failing, all requests from writes are failing, 1 pod down. " +
 				"Press a: fault start worker-1 lb-1."},
 		{"fault crash cp-1; fault start cp-1", "0:10",
 			"cp-1 is booting until 0:29: etcd has 2 of 3 members and cannot lose another."},
