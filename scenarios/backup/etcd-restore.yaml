@@ -124,7 +124,7 @@ questions:
       - podsOf("blog").size() == 0 && podsOf("shop").size() > 0
     because: A restore brings back exactly the state in the snapshot. All later changes are lost.
   - before: the control plane starts with the restored data
-    ask: And which containers run on the workers a minute or two after the restore?
+    ask: Which containers run on the workers a minute or two after the restore?
     choices: [the shop's, the blog's, none]
     answer: 2
     shown: the workers still run the blog, not the shop

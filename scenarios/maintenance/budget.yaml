@@ -119,5 +119,5 @@ stage:
     - step: shown/the-second-is-evicted-once-the-first-is-replaced
       lesson: true
       sentence: Only now is the second pod evicted.
-      reason: kubectl has asked again every 5 s. With the first replacement ready, three pods are left without this one.
+      reason: kubectl has asked again every 5 s. Now three other pods are ready, as the budget requires.
     - {step: do/all-four-pods-run-on-worker-2, lesson: true}
