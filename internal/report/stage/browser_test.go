@@ -96,6 +96,10 @@ func TestALimitHidesLaterStepsAndALensChoosesAmongThem(t *testing.T) {
 	assert.NotContains(t, page.AccessibilityTree(), "worker-1 loses power")
 	assert.NotContains(t, page.Text(".stage-picture"), "no power")
 
+	const timersAtStarts = "scene.steps.some((step, i) => { stage.showStart(i); return !!host.querySelector('.gauge') })"
+	page.Evaluate("stage.limitTo(Infinity)", nil)
+	assert.False(t, page.IsTrue(timersAtStarts), "a timer would give the next step away")
+
 	var finished bool
 	page.Evaluate("stage.limitTo(crash); stage.playSteps(crash, Infinity)", &finished)
 	assert.True(t, finished)

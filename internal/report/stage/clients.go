@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"cmp"
 	"slices"
 
 	"ksim/internal/report/film"
@@ -64,6 +65,28 @@ func (c *cast) addServiceUsers(m *film.Machine) *part {
 		}
 		return f
 	}, changeTimes(m.Power))})
+}
+
+// programsOn returns the program on a machine whose messages the steps follow at each time. Without any, it is kubectl.
+func (c *cast) programsOn(m *film.Machine) film.Series[string] {
+	var programs film.Series[string]
+	for _, step := range c.steps {
+		for _, shot := range step.Shots {
+			for _, i := range shot.Messages {
+				for _, endpoint := range c.recording.Messages[i].Path {
+					if endpoint.Machine() == m.Name && endpoint.Name() != film.Users {
+						programs = append(programs, film.Sample[string]{T: min(shot.From, step.Still), Value: endpoint.Name()})
+					}
+				}
+			}
+		}
+	}
+	if len(programs) == 0 {
+		return film.Series[string]{{Value: "kubectl"}}
+	}
+	slices.SortStableFunc(programs, func(a, b film.Sample[string]) int { return cmp.Compare(a.T, b.T) })
+	programs[0].T = 0
+	return programs
 }
 
 // addCommand shows a program that runs only briefly on a machine, such as etcdctl, while a step follows its messages.

@@ -116,19 +116,26 @@ func (c *cast) addComponent(card *card, component *film.Component, versions vers
 		card.badges = append(card.badges, p)
 	}
 	installed := firstAppearance(component)
+	times := [][]float64{changeTimes(m.Power), changeTimes(m.Node), changeTimes(component.States), {installed}}
+	if p.kind == memberPart {
+		times = append(times, c.allRoleChanges())
+	}
 	p.faces = sample(func(t float64) face {
 		if t < installed || !card.exists(t) {
 			return face{}
 		}
 		var f face
-		if p.kind == memberPart {
-			f = memberFace(m, component, versions, t)
-		} else {
-			f = componentFace(p, component.States.At(t), m.Power.At(t), versions)
+		switch state := component.States.At(t); {
+		case p.kind == memberPart:
+			f = c.memberFace(m, component, versions, t)
+		case p.name == film.Kubelet && !state.Running && joinsLater(m, t):
+			f = face{style: "chip standby", title: p.name, lines: []line{{text: "not running"}}}
+		default:
+			f = componentFace(p, state, m.Power.At(t), versions)
 		}
 		f.style += card.powerStyle(t)
 		return f
-	}, changeTimes(m.Power), changeTimes(component.States), roleChanges(component.Raft), []float64{installed})
+	}, times...)
 }
 
 // firstAppearance returns when a component first ran, or 0 if it never did.
@@ -161,11 +168,15 @@ func componentFace(p *part, state film.ComponentState, power film.Power, version
 	case state.Active:
 		f.style = "chip active"
 		status = line{text: "active · no Lease"}
+	case state.HoldsLease:
+		// The Lease still names an earlier instance on this machine, or this one before it stopped leading.
+		f.style = "chip standby"
+		status = line{"waits · old Lease", apiSays}
 	case isManager(p.name):
 		f.style = "chip standby"
 		status = line{text: "standby"}
 	}
-	if state.HoldsLease {
+	if state.HoldsLease && f.style != "chip standby" {
 		status.text += " · has the Lease"
 		if f.style != "chip active" {
 			status.style = apiSays

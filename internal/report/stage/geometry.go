@@ -93,6 +93,16 @@ func (p path) points() []pathPoint {
 	return append(points, pathPoint{p[last][3], last, 1})
 }
 
+// boundsOf returns the smallest box around some points.
+func boundsOf(points []pathPoint) rect {
+	least, most := points[0].point, points[0].point
+	for _, p := range points {
+		least = point{min(least.x, p.x), min(least.y, p.y)}
+		most = point{max(most.x, p.x), max(most.y, p.y)}
+	}
+	return rect{least.x, least.y, most.x - least.x, most.y - least.y}
+}
+
 // until returns the path's beginning, up to one of its points.
 func (p path) until(end pathPoint) path {
 	return append(slices.Clone(p[:end.curve]), p[end.curve].until(end.u))

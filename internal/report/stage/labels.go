@@ -3,12 +3,13 @@ package stage
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"ksim/internal/report/film"
 )
 
-// placeLabels returns the shapes of labels that are on the screen together. Each is as close to the middle of its message's
-// way as it can be without covering anything. A label for which the picture has no room at all has no shapes.
+// placeLabels returns the shapes of labels that are on the screen together. Each is as close to the first part of its
+// message's way as it can be without covering anything. A label for which the picture has no room has no shapes.
 func (c *canvas) placeLabels(set labelSet, paths []path) [][]shape {
 	if len(set.labels) == 0 {
 		return nil
@@ -22,6 +23,7 @@ func (c *canvas) placeLabels(set labelSet, paths []path) [][]shape {
 	}
 	var all [][]shape
 	for _, l := range set.labels {
+		search.misleading = c.misleadingPlaces(l.stops, set.during)
 		box, lines := search.place(l.text, paths[l.journey].points())
 		if lines == nil {
 			all = append(all, nil)
@@ -32,6 +34,46 @@ func (c *canvas) placeLabels(set labelSet, paths []path) [][]shape {
 		all = append(all, append([]shape{boxShape("body", box, 11)}, text...))
 	}
 	return all
+}
+
+// misleadingPlace is a card or wire on which a label would seem to belong to another sender.
+type misleadingPlace struct {
+	box    rect
+	points []pathPoint // of a wire; a card fills its box
+	cost   float64
+}
+
+func (m misleadingPlace) touches(box rect) bool {
+	const wireClearance = 8
+	if m.points == nil {
+		return m.box.overlaps(box.grown(-3))
+	}
+	near := box.grown(wireClearance)
+	return m.box.overlaps(near) && slices.ContainsFunc(m.points, func(p pathPoint) bool { return near.contains(p.point) })
+}
+
+// misleadingPlaces returns the cards without power, and the cards and wires that have no part in a message with some stops.
+func (c *canvas) misleadingPlaces(stops []*part, during interval) []misleadingPlace {
+	const costOfOffCard, costOfOtherCard, costOfOtherWire, costOfClientsWire = 160, 70, 15, 90
+	var places []misleadingPlace
+	for _, p := range c.cast.parts {
+		style := p.faces.At(during.to).style
+		switch {
+		case style == "":
+		case p.kind == framePart && hasClass(style, "off"):
+			places = append(places, misleadingPlace{box: c.boxes[p].grown(12), cost: costOfOffCard})
+		case p.kind == framePart && !slices.ContainsFunc(stops, func(stop *part) bool { return stop.card == p.card }):
+			places = append(places, misleadingPlace{box: c.boxes[p], cost: costOfOtherCard})
+		case p.isWire() && c.isDrawn(p) && !(slices.Contains(stops, p.ends[0]) && slices.Contains(stops, p.ends[1])):
+			points := c.router.route(p.ends[0], p.ends[1]).points()
+			place := misleadingPlace{boundsOf(points).grown(1), points, costOfOtherWire}
+			if slices.Contains(c.clients(), p.ends[0]) { // A reader expects requests to come from there.
+				place.cost = costOfClientsWire
+			}
+			places = append(places, place)
+		}
+	}
+	return places
 }
 
 // coveredDuring returns the boxes that are covered at some time in an interval, through one of some lenses.
@@ -59,23 +101,27 @@ type labelSearch struct {
 	taken  []rect
 	ways   []pathPoint // of all messages on the screen; a label covers them only if it would otherwise be far away
 
+	misleading []misleadingPlace // for the label that is being placed
+
 	best     rect
 	bestCost float64
 }
 
 // place returns the box of a label and its wrapped text, or no text if there is no room.
 func (s *labelSearch) place(text string, way []pathPoint) (rect, []line) {
-	const costOfLine = 14
+	const costOfLine, costOfOmission = 14, 200
 	var bestLines []line
 	s.bestCost = math.Inf(1)
 	for _, width := range []float64{min(260, s.bounds.w-30), 150, 96} {
 		lines := titleFont.wrapLines([]line{{text: text}}, width)
 		size := rect{h: float64(len(lines))*titleFont.lineHeight + 2*labelPadding}
+		omissions := -strings.Count(text, "…")
 		for _, l := range lines {
+			omissions += strings.Count(l.text, "…")
 			size.w = max(size.w, math.Ceil(titleFont.width(l.text))+18)
 		}
 		before := s.bestCost
-		s.tryAlong(way, size, float64(len(lines))*costOfLine)
+		s.tryAlong(way, size, float64(len(lines)*costOfLine+omissions*costOfOmission))
 		if math.IsInf(s.bestCost, 1) {
 			s.tryEverywhere(way[len(way)/2].point, size)
 		}
@@ -88,9 +134,10 @@ func (s *labelSearch) place(text string, way []pathPoint) (rect, []line) {
 
 // tryAlong tries the four sides of points along a way, at growing distances.
 func (s *labelSearch) tryAlong(way []pathPoint, size rect, cost float64) {
+	const bestShare = 0.2 // of the way; near the sender, a label tells a request from its response
 	for _, distance := range []float64{10, 18, 28, 42, 60, 85} {
-		for rank, p := range fromTheMiddle(way) {
-			cost := cost + distance*1.5 + 40*float64(rank)/float64(len(way))
+		for i, p := range way {
+			cost := cost + distance*1.5 + 60*math.Abs(float64(i)/float64(len(way))-bestShare)
 			// A label above or below the way may slide sideways, as long as it stays over the point.
 			for _, share := range []float64{0.5, 0.1, 0.9} {
 				x := min(max(p.x-size.w*share, 1), s.bounds.w-size.w-1)
@@ -119,8 +166,13 @@ func (s *labelSearch) try(box rect, cost float64) {
 	if cost >= s.bestCost || !s.bounds.encloses(box) || slices.ContainsFunc(s.taken, box.grown(2).overlaps) {
 		return
 	}
+	for _, place := range s.misleading {
+		if cost < s.bestCost && place.touches(box) {
+			cost += place.cost
+		}
+	}
 	near := box.grown(3)
-	if slices.ContainsFunc(s.ways, func(p pathPoint) bool { return near.contains(p.point) }) {
+	if cost < s.bestCost && slices.ContainsFunc(s.ways, func(p pathPoint) bool { return near.contains(p.point) }) {
 		cost += costOfCoveringWay
 	}
 	if cost < s.bestCost {

@@ -127,6 +127,30 @@ func checkWires(t *testing.T, c *canvas) {
 	}
 }
 
+func TestNoVoteIsLabelledOnAMachineWithoutPower(t *testing.T) {
+	run := record(t, "election")
+	cast := newCast(run.recording, run.steps)
+	board := newStoryboard(cast)
+	c := newCanvas(newLayout(cast, wideFormat))
+	var paths []path
+	for _, j := range board.journeys {
+		paths = append(paths, c.pathOf(j))
+	}
+	checked := 0
+	for _, set := range board.labelSets {
+		for _, card := range cast.cards {
+			if card.powerStyle(set.during.to) != " off" {
+				continue
+			}
+			for _, shapes := range c.placeLabels(set, paths) {
+				checked++
+				assert.False(t, c.boxes[card.frame].contains(shapes[0].box.center()), "%q is on %s", shapes[1].text, card.name)
+			}
+		}
+	}
+	assert.Positive(t, checked)
+}
+
 func TestLongNamesAreShortenedAndSettingsAreWrapped(t *testing.T) {
 	assert.Equal(t, "controller-manager", titleFont.shorten(film.ControllerManager, 120))
 	assert.Equal(t, "delete pod web-…ghv5m", withShortPodNames("delete pod web-65c6cdb55b-ghv5m"))

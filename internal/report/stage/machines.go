@@ -46,6 +46,9 @@ func hasComponent(m *film.Machine, name string) bool {
 func (c *cast) addCard(name string, machines []*film.Machine) {
 	card := &card{name: name, tier: tierOf(machines[0]), machines: machines}
 	times := [][]float64{changeTimes(c.network.states)}
+	if slices.ContainsFunc(c.members(), func(m member) bool { return m.machine == machines[0] }) {
+		times = append(times, c.allRoleChanges())
+	}
 	for _, m := range machines {
 		c.cardOf[m.Name] = card
 		times = append(times, changeTimes(m.Power), changeTimes(m.Node), changeTimes(m.Faults), changeTimes(m.VirtualIPs))
@@ -59,7 +62,9 @@ func (c *cast) addCard(name string, machines []*film.Machine) {
 		card.frame.kind = pillPart
 		card.frame.name = name
 		card.frame.lit = []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats, film.LensTraffic}
-		card.frame.faces = sample(func(t float64) face { return c.pillFace(card, t) }, times...)
+		programs := c.programsOn(machines[0])
+		times = append(times, changeTimes(programs))
+		card.frame.faces = sample(func(t float64) face { return c.pillFace(card, programs.At(t), t) }, times...)
 	default:
 		zoned := c.hasZones()
 		if card.tier == workerTier {
@@ -238,6 +243,8 @@ func (c *cast) nodeLines(m *film.Machine, t float64) []line {
 	switch {
 	case !isNode:
 		return nil
+	case joinsLater(m, t):
+		return []line{{text: "not joined yet"}}
 	case ready == "":
 		return []line{{"API: no such Node", apiSays}}
 	case ready != "True":
@@ -250,6 +257,12 @@ func (c *cast) nodeLines(m *film.Machine, t float64) []line {
 	return []line{{text: "Ready"}}
 }
 
+// joinsLater reports whether a machine has its first Node object only after a time.
+func joinsLater(m *film.Machine, t float64) bool {
+	first := slices.IndexFunc(m.Node, func(s film.Sample[film.Node]) bool { return s.Value.Ready != "" })
+	return first >= 0 && t < m.Node[first].T
+}
+
 // works reports whether a component runs and is not frozen.
 func works(m *film.Machine, name string, t float64) bool {
 	return slices.ContainsFunc(m.Components, func(c film.Component) bool {
@@ -259,7 +272,7 @@ func works(m *film.Machine, name string, t float64) bool {
 }
 
 func (c *cast) machineNotes(m *film.Machine, t float64) []line {
-	var notes []line
+	notes := c.clusterNotes(m, t)
 	if cut := c.network.states.At(t).notes[m.Name]; cut != "" {
 		notes = append(notes, line{cut, trouble})
 	}
@@ -282,13 +295,13 @@ func (c *cast) machineNotes(m *film.Machine, t float64) []line {
 // lastSegment returns what follows the last slash of a name.
 func lastSegment(name string) string { return name[strings.LastIndexByte(name, '/')+1:] }
 
-// pillFace returns the face of a load balancer or of the administrator's machine.
-func (c *cast) pillFace(card *card, t float64) face {
+// pillFace returns the face of a load balancer or of the administrator's machine while it runs a program.
+func (c *cast) pillFace(card *card, program string, t float64) face {
 	if !card.exists(t) {
 		return face{}
 	}
 	m := card.machines[0]
-	f := face{style: "pill" + card.powerStyle(t), title: "$ kubectl"}
+	f := face{style: "pill" + card.powerStyle(t), title: "$ " + program}
 	name := m.Name
 	var stopped []line
 	if card.tier == balancerTier {

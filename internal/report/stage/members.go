@@ -33,6 +33,39 @@ func (m member) isUp(t float64) bool {
 	return m.machine.Power.At(t) == film.PowerOn && works(m.machine, m.Name, t)
 }
 
+// inOtherCluster reports whether a member runs with another cluster ID than the members that etcd lists.
+func (c *cast) inOtherCluster(component *film.Component, t float64) bool {
+	own := component.Raft.At(t)
+	return own.Outside && own.Role != "" && own.ClusterID != "" && slices.ContainsFunc(c.members(), func(m member) bool {
+		listed := m.Raft.At(t)
+		return !listed.Outside && listed.ClusterID != "" && listed.ClusterID != own.ClusterID
+	})
+}
+
+// allRoleChanges returns the times at which more than the log of any member changes.
+func (c *cast) allRoleChanges() []float64 {
+	var times []float64
+	for _, m := range c.members() {
+		times = append(times, roleChanges(m.Raft)...)
+	}
+	return times
+}
+
+// clusterNotes returns a note for each member on a machine that belongs to another cluster.
+func (c *cast) clusterNotes(m *film.Machine, t float64) []line {
+	var notes []line
+	for i := range m.Components {
+		if component := &m.Components[i]; c.inOtherCluster(component, t) {
+			notes = append(notes, line{memberTitle(component) + ": other cluster", trouble})
+		}
+	}
+	return notes
+}
+
+func memberTitle(component *film.Component) string {
+	return strings.TrimPrefix(component.Name, film.Etcd+":")
+}
+
 // roleChanges returns the times at which more than the log of a member changes.
 func roleChanges(states film.Series[film.RaftState]) []float64 {
 	var times []float64
@@ -54,19 +87,21 @@ func everBefore(states film.Series[film.RaftState], t float64, condition func(fi
 	return slices.ContainsFunc(states, func(s film.Sample[film.RaftState]) bool { return s.T <= t && condition(s.Value) })
 }
 
-func memberFace(m *film.Machine, component *film.Component, versions versions, t float64) face {
+func (c *cast) memberFace(m *film.Machine, component *film.Component, versions versions, t float64) face {
 	state := component.States.At(t)
 	raft := component.Raft.At(t)
-	f := face{style: "member", title: strings.TrimPrefix(component.Name, film.Etcd+":")}
+	foreign := c.inOtherCluster(component, t)
+	unlisted := raft.Outside && !foreign
+	f := face{style: "member", title: memberTitle(component)}
 	if len(versions.etcd) > 1 && state.Version != "" && f.title == film.Etcd {
 		f.title += " " + strings.TrimPrefix(semver.MajorMinor("v"+strings.TrimPrefix(state.Version, "v")), "v")
 	}
 	role := line{text: raft.Role}
 	switch {
-	case raft.Outside && everBefore(component.Raft, t, func(s film.RaftState) bool { return s.Role != "" && !s.Outside }):
+	case unlisted && everBefore(component.Raft, t, func(s film.RaftState) bool { return s.Role != "" && !s.Outside }):
 		f.style = "member outside"
 		role = line{text: "removed"}
-	case raft.Outside:
+	case unlisted:
 		f.style = "member outside"
 		role = line{text: "not added"}
 	case m.Power.At(t) == film.PowerOff:
@@ -83,8 +118,11 @@ func memberFace(m *film.Machine, component *film.Component, versions versions, t
 	case raft.Role == "leader":
 		f.style = "member leader"
 	}
+	if foreign {
+		f.style += " foreign"
+	}
 	f.lines = []line{role}
-	if !raft.Outside && raft.Term > 0 {
+	if !unlisted && raft.Term > 0 {
 		f.lines = append(f.lines, line{text: fmt.Sprintf("term %d", raft.Term)})
 	}
 	return f
@@ -117,19 +155,20 @@ func (c *cast) addLogs() {
 		owner.log = c.add(&part{kind: logPart, card: owner.card, only: lenses})
 		owner.log.faces = sample(func(t float64) face {
 			raft := m.Raft.At(t)
-			if owner.faces.At(t).style == "" || raft.Outside || !detailed.contains(t) || omitted.contains(t) {
+			if !owner.isConnectable(t) || !detailed.contains(t) || omitted.contains(t) {
 				return face{}
 			}
-			window := logWindow{top: longestLog(members, raft.ClusterID, t) + 1, last: raft.Last, commit: raft.Commit}
+			window := logWindow{top: longestLog(members, raft, t) + 1, last: raft.Last, commit: raft.Commit}
 			return face{style: "log" + owner.card.powerStyle(t), log: window}
 		}, changes, detailed.edges(), omitted.edges(), changeTimes(owner.faces))
 	}
 }
 
-func longestLog(members []member, clusterID string, t float64) uint64 {
+// longestLog returns the last index of any log in the cluster of a member with the given state.
+func longestLog(members []member, own film.RaftState, t float64) uint64 {
 	var longest uint64
 	for _, m := range members {
-		if raft := m.Raft.At(t); raft.ClusterID == clusterID && !raft.Outside {
+		if raft := m.Raft.At(t); raft.ClusterID == own.ClusterID && raft.Outside == own.Outside {
 			longest = max(longest, raft.Last)
 		}
 	}
@@ -157,26 +196,23 @@ func captionFace(text, style string) face {
 }
 
 func (c *cast) quorumFace(members []member, t float64) face {
+	if clusters := c.clustersAt(members, t); len(clusters) > 1 {
+		text := fmt.Sprintf("etcd's members belong to %d clusters: %s", len(clusters), strings.Join(clusters, " · "))
+		return captionFace(text, strong)
+	}
 	var voters, up []member
-	var clusters []string
 	for _, m := range members {
 		raft := m.Raft.At(t)
 		if raft.Outside || raft.ClusterID == "" && raft.Term == 0 || m.lastRole(t) == "learner" {
 			continue
 		}
 		voters = append(voters, m)
-		if raft.ClusterID != "" {
-			clusters = appendNew(clusters, raft.ClusterID)
-		}
 		if m.isUp(t) {
 			up = append(up, m)
 		}
 	}
 	if len(voters) == 0 {
 		return face{}
-	}
-	if len(clusters) > 1 {
-		return captionFace(fmt.Sprintf("etcd: the members belong to %d different clusters", len(clusters)), strong)
 	}
 	if len(voters) == 1 && len(up) == 1 {
 		return captionFace("etcd: its only member is up", "")
@@ -195,6 +231,23 @@ func (c *cast) quorumFace(members []member, t float64) face {
 		return captionFace("etcd has no quorum: "+text, trouble)
 	}
 	return captionFace("etcd: "+text, "")
+}
+
+// clustersAt returns a phrase for each cluster ID, which names the machines of its members.
+func (c *cast) clustersAt(members []member, t float64) []string {
+	members = slices.DeleteFunc(slices.Clone(members), func(m member) bool {
+		raft := m.Raft.At(t)
+		return raft.ClusterID == "" || raft.Outside && !c.inOtherCluster(m.Component, t)
+	})
+	var clusters []string
+	for _, cluster := range groupBy(members, func(m member) string { return m.Raft.At(t).ClusterID }) {
+		var names []string
+		for _, m := range cluster {
+			names = appendNew(names, m.machine.Name)
+		}
+		clusters = append(clusters, listNames(names))
+	}
+	return clusters
 }
 
 // lastRole returns the role that a member has at a time, or had before it went down.

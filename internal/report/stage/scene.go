@@ -64,7 +64,7 @@ type Step struct {
 	Shots    []Shot        `json:"shots"`
 	// Still is the step's picture without motion. It lasts no time, and its flights are drawn as arrows.
 	Still Shot `json:"still"`
-	// Focus lists the elements that are not dimmed during the step, whatever the lens.
+	// Focus lists the elements that the step is about. They are not dimmed, whatever the lens.
 	Focus []int `json:"focus,omitempty"`
 }
 

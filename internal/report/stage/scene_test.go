@@ -89,7 +89,7 @@ func checkMachine(t *testing.T, scene *Scene, m *film.Machine, at float64) {
 		if !state.Running || state.Frozen || m.Power.At(at) != film.PowerOn {
 			continue
 		}
-		if raft.Role == "leader" && !raft.Outside {
+		if raft.Role == "leader" && (!raft.Outside || strings.Contains(frames[0].text, "other cluster")) {
 			leaders++
 		}
 		if state.Active && isManager(component.Name) {
@@ -153,6 +153,37 @@ func TestTheCaptionSaysWhetherEtcdHasAQuorum(t *testing.T) {
 	assert.Contains(t, textsOf(drawnAt(scene, 45, "", "caption")), "etcd has no quorum")
 	assert.Contains(t, textsOf(drawnAt(scene, 170, "", "caption")), "etcd: 3 of 3 members up, at most 2 on one side")
 	assert.Contains(t, textsOf(drawnAt(scene, 170, "etcd-4", "member")), "removed")
+	assert.Empty(t, drawnAt(scene, 170, "etcd-4", "timer"))
+}
+
+func TestAMemberOfAnotherClusterIsNotCalledRemoved(t *testing.T) {
+	scene := record(t, "cluster-id-mismatch").scene()
+	assert.Contains(t, textsOf(drawnAt(scene, 120, "etcd-3", "frame")), "other cluster")
+	assert.Contains(t, textsOf(drawnAt(scene, 120, "etcd-3", "member")), "term")
+	assert.Contains(t, textsOf(drawnAt(scene, 120, "", "caption")), "2 clusters: etcd-1 and etcd-2 · etcd-3")
+	assert.Contains(t, textsOf(drawnAt(scene, 300, "", "caption")), "3 of 3 members up")
+}
+
+func TestAnInstanceThatWaitsDoesNotHaveTheLease(t *testing.T) {
+	manager := &part{kind: chipPart, name: film.Scheduler}
+	f := componentFace(manager, film.ComponentState{Running: true, HoldsLease: true}, film.PowerOn, versions{})
+	assert.Equal(t, []line{{"waits · old Lease", apiSays}}, f.lines)
+}
+
+func TestAMachineThatJoinsLaterDoesNotLookBroken(t *testing.T) {
+	m := &film.Machine{Node: film.Series[film.Node]{{}, {T: 10, Value: film.Node{Ready: "True"}}, {T: 20}}}
+	assert.Equal(t, []line{{text: "not joined yet"}}, new(cast).nodeLines(m, 5))
+	assert.Equal(t, []line{{"API: no such Node", apiSays}}, new(cast).nodeLines(m, 25))
+}
+
+func TestTheAdministratorsPillNamesTheProgram(t *testing.T) {
+	run := record(t, "any-member")
+	scene := run.scene()
+	var pills []drawn
+	for _, step := range run.steps {
+		pills = append(pills, drawnAt(scene, step.Still, "admin", "pill")...)
+	}
+	assert.Contains(t, textsOf(pills), "$ etcdctl")
 }
 
 func TestSimilarWorkersAreFoldedButNotThoseThatAStepIsAbout(t *testing.T) {

@@ -147,7 +147,7 @@
     drawElement(element, i, frame) {
       const node = this.nodes[i];
       const placement = this.picture.elements[i];
-      const hidden = element.only && !element.only.includes(frame.lens);
+      const hidden = (element.only && !element.only.includes(frame.lens)) || (placement.gauge && frame.withoutTimers);
       const look = hidden ? 0 : placement.looks[indexAt(element.changes, frame.time, time => time)];
       if (look !== node.look) {
         node.look = look;
@@ -201,12 +201,23 @@
       };
     }
 
-    /** Returns the height in the window of what a step is about: its messages, or else its focus. It is NaN if there is neither. */
+    /**
+     * Returns the height in the window of what a step is about. That is the first of these that the picture shows: its messages,
+     * its focus, the timers, and what changes in the step. It is NaN if there is none.
+     */
     middleOf(step) {
-      const routes = step.still.flights?.map(flight => appendMarkup(this.flightLayer, `<path d="${this.picture.routes[flight.route].path}"/>`));
-      const nodes = routes ?? step.focus?.map(i => this.nodes[i].group) ?? [];
-      const boxes = nodes.map(node => node.getBoundingClientRect()).filter(box => box.width + box.height > 0);
-      routes?.forEach(route => route.remove());
+      const routes = (step.still.flights ?? []).map(flight => appendMarkup(this.flightLayer, `<path d="${this.picture.routes[flight.route].path}"/>`));
+      const groupsWhere = condition => this.nodes.filter((node, i) => condition(this.scene.elements[i], i)).map(node => node.group);
+      const isInStep = time => time > 0 && step.shots[0].from <= time && time <= step.shots.at(-1).to;
+      const candidates = [
+        routes,
+        groupsWhere((element, i) => step.focus?.includes(i)),
+        groupsWhere(element => element.countdowns),
+        groupsWhere(element => element.machine && element.changes.some(isInStep)),
+      ];
+      const boxesOf = nodes => nodes.map(node => node.getBoundingClientRect()).filter(box => box.width + box.height > 0);
+      const boxes = candidates.map(boxesOf).find(shown => shown.length > 0) ?? [];
+      routes.forEach(route => route.remove());
       return (Math.min(...boxes.map(box => box.top)) + Math.max(...boxes.map(box => box.bottom))) / 2;
     }
 
@@ -309,7 +320,7 @@
       this.#showStill(index);
     }
 
-    /** Shows the picture just before a step begins, without giving the step away. */
+    /** Shows the picture just before a step begins, without the timers, which would give the step away. */
     showStart(index) {
       this.#interrupt();
       const step = this.#scene.steps[index];
@@ -318,7 +329,7 @@
       }
       const previous = this.#sequence.findLast(i => i < index) ?? -1;
       this.#position = this.#endOf(previous);
-      this.#show({time: Math.max(step.shots[0].from - TICK, 0), step: previous, lens: step.lens, focus: []});
+      this.#show({time: Math.max(step.shots[0].from - TICK, 0), step: previous, lens: step.lens, focus: [], withoutTimers: true});
     }
 
     /**
@@ -534,7 +545,7 @@
       this.#updateControls();
       if (frame.step !== previous?.step) {
         this.#markCurrentStep();
-        this.#scrollPicture(step);
+        this.#scrollToStep();
         this.#host.dispatchEvent(new CustomEvent('stagestep', {detail: frame.step}));
       }
       if (!this.#playing) {
@@ -568,10 +579,27 @@
       const item = this.#items[this.#frame.step];
       list.querySelector('[aria-current]')?.removeAttribute('aria-current');
       this.#parts.now.replaceChildren(...keepNamesTogether(this.#scene.steps[this.#frame.step]?.sentence ?? ''));
+      item?.setAttribute('aria-current', 'step');
+    }
+
+    /** Scrolls the list and the picture to the current step. That needs a layout, so during play it waits until the frame is drawn. */
+    #scrollToStep() {
+      const scroll = () => {
+        this.#scrollList(this.#items[this.#frame.step]);
+        this.#scrollPicture(this.#scene.steps[this.#frame.step]);
+      };
+      if (this.#playing) {
+        setTimeout(scroll);
+      } else {
+        scroll();
+      }
+    }
+
+    #scrollList(item) {
+      const list = this.#parts.steps;
       if (!item) {
         return;
       }
-      item.setAttribute('aria-current', 'step');
       if (item.offsetTop < list.scrollTop || item.offsetTop + item.offsetHeight > list.scrollTop + list.clientHeight) {
         list.scrollTop = item.offsetTop - Math.max((list.clientHeight - item.offsetHeight) / 3, 0);
       }
@@ -585,7 +613,7 @@
     /** Where the picture is taller than its frame, scrolls to what a step is about. */
     #scrollPicture(step) {
       const figure = this.#parts.figure;
-      if (!step || !this.#parts.player.classList.contains('narrow')) {
+      if (!step || !this.#parts.player.classList.contains('narrow') || figure.scrollHeight <= figure.clientHeight) {
         return;
       }
       const distance = this.#view.middleOf(step) - figure.getBoundingClientRect().top - figure.clientHeight / 2;

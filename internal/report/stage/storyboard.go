@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"ksim/internal/report/film"
 )
 
@@ -38,6 +40,7 @@ type labelSet struct {
 // label is the text beside a message.
 type label struct {
 	journey     int
+	stops       []*part // of the journey
 	text, style string
 }
 
@@ -126,11 +129,7 @@ func paceOf(speed float64) (string, int) {
 // roughly returns a number of at least 1 with one significant digit, and with commas.
 func roughly(number float64) string {
 	unit := math.Pow(10, math.Floor(math.Log10(number)))
-	digits := strconv.FormatFloat(math.Round(number/unit)*unit, 'f', 0, 64)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
+	return humanize.Comma(int64(math.Round(number/unit) * unit))
 }
 
 // focusOf returns the elements that a step is about, or that its messages pass.
@@ -144,9 +143,7 @@ func (b *storyboard) focusOf(step film.Step, messages []int) []int {
 	}
 	var ids []int
 	for _, p := range parts {
-		if len(p.lit) > 0 {
-			ids = append(ids, p.id)
-		}
+		ids = append(ids, p.id)
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
@@ -220,7 +217,7 @@ func (b *storyboard) labelledFlights(messages []int, during interval, lenses []f
 		if text == "" || len(set.labels) == mostLabels || slices.ContainsFunc(set.labels, func(l label) bool { return l.text == text }) {
 			continue
 		}
-		set.labels = append(set.labels, label{flight.Route, text, flight.Style})
+		set.labels = append(set.labels, label{flight.Route, b.journeys[flight.Route].stops, text, flight.Style})
 		b.labelCount++
 		flights[i].Label = b.labelCount
 	}

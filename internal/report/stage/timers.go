@@ -2,7 +2,6 @@ package stage
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -84,7 +83,7 @@ func (c *cast) addTimer(owner *part, timers []timer) {
 		if chosen == nil && detailed.contains(t) {
 			chosen = routine.Timer
 		}
-		if chosen == nil || chosen.Countdowns.At(t) == (film.Countdown{}) || owner.card.powerStyle(t) != "" {
+		if chosen == nil || chosen.Countdowns.At(t) == (film.Countdown{}) || owner.card.powerStyle(t) != "" || !owner.isConnectable(t) {
 			return shown{}
 		}
 		return shown{timerFace(chosen, others), chosen.Countdowns.At(t)}
@@ -142,15 +141,15 @@ func (c *cast) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
 	return chosen, len(alike) - 1
 }
 
-// timerFace has the setting as its first line. A second one counts the other subjects that are overdue.
+// timerFace has the setting as its first line. A second one counts the other pods or nodes that are overdue.
 func timerFace(t *film.Timer, others int) face {
 	f := face{style: "timer", title: withShortPodNames(lastSegment(t.Subject)), lines: []line{{text: t.Setting}}}
 	if strings.HasPrefix(t.Subject, "lease/") {
 		f.title = "Lease"
 	}
 	f.title, _, _ = strings.Cut(f.title, ":") // the port of a server
-	if others > 0 {
-		f.lines = append(f.lines, line{text: fmt.Sprintf("+%d", others)})
+	if kind, _, _ := strings.Cut(t.Subject, "/"); others > 0 && (kind == "pod" || kind == "node") {
+		f.lines = append(f.lines, line{text: "+" + plural(others, kind)})
 	}
 	return f
 }

@@ -2,6 +2,7 @@ package site
 
 import (
 	"bytes"
+	"regexp"
 	"strings"
 
 	template "github.com/DataDog/datadog-agent/pkg/template/html"
@@ -28,7 +29,7 @@ func renderScenarioText(markdown string) (template.HTML, error) {
 	if err := goldmark.New(goldmark.WithParser(restricted)).Convert([]byte(markdown), &out); err != nil {
 		return "", err
 	}
-	return template.HTML(htmlAccessibilityReplacer.Replace(headingReplacer.Replace(out.String()))), nil
+	return keepNamesTogether(htmlAccessibilityReplacer.Replace(headingReplacer.Replace(out.String()))), nil
 }
 
 // headingReplacer puts a scenario's headings below those of the lesson around them.
@@ -38,12 +39,25 @@ var headingReplacer = strings.NewReplacer("<h1>", "<h4>", "</h1>", "</h4>", "<h2
 func renderInlineText(sentence string) template.HTML {
 	parts := strings.Split(template.HTMLEscapeString(sentence), "`")
 	if len(parts)%2 == 0 { // a backtick has no partner
-		return template.HTML(template.HTMLEscapeString(sentence))
+		return keepNamesTogether(template.HTMLEscapeString(sentence))
 	}
 	for i := 1; i < len(parts); i += 2 {
 		parts[i] = "<code>" + parts[i] + "</code>"
 	}
-	return template.HTML(strings.Join(parts, ""))
+	return keepNamesTogether(strings.Join(parts, ""))
+}
+
+// tagOrNamePattern matches an HTML tag, or a name such as worker-1.
+var tagOrNamePattern = regexp.MustCompile(`<[^>]*>|\b[a-z]+-\d\w*`)
+
+// keepNamesTogether marks the names in safe HTML, so that no line ends at their hyphens.
+func keepNamesTogether(html string) template.HTML {
+	return template.HTML(tagOrNamePattern.ReplaceAllStringFunc(html, func(match string) string {
+		if strings.HasPrefix(match, "<") {
+			return match
+		}
+		return `<span class="unbroken">` + match + "</span>"
+	}))
 }
 
 // plainText returns Markdown as one line without the marks for code and strong text.

@@ -17,6 +17,10 @@ func TestTheTextOfAScenarioCannotLoadOrRunAnything(t *testing.T) {
 	assert.EqualValues(t, "a ` alone", renderInlineText("a ` alone"))
 }
 
+func TestNoLineEndsAtTheHyphenOfAName(t *testing.T) {
+	assert.EqualValues(t, `<span class="unbroken">worker-1</span> runs kube-proxy.`, renderInlineText("worker-1 runs kube-proxy."))
+}
+
 func TestAPreviewHasWholeSentencesOfTheFirstParagraph(t *testing.T) {
 	assert.Equal(t, "One kubelet. Two.", firstSentences("\nOne `kubelet`.\n**Two.**\n\nThree."))
 	long := strings.Repeat("word ", 60) + "end."

@@ -15,6 +15,18 @@
     return 60 * Number(minutes ?? 0) + Number(seconds ?? 0)
   }
 
+  // copyForConsole returns a copy of a command with its output, in which the first line stays in view while the rest scrolls.
+  function copyForConsole(command) {
+    const copy = command.cloneNode(true)
+    const rest = copy.querySelector('kbd')
+    const firstLine = document.createElement('kbd')
+    firstLine.className = 'is-pinned'
+    firstLine.textContent = rest.textContent.split('\n')[0]
+    rest.textContent = rest.textContent.slice(firstLine.textContent.length)
+    copy.prepend(firstLine)
+    return copy
+  }
+
   // Question is one prediction: its form, and its verdict in the step that shows the answer.
   class Question {
     constructor(form, verdict, onAnswer) {
@@ -268,8 +280,8 @@
         question.form.classList.toggle('is-shown', question === asking)
       }
       const command = currentItem?.querySelector('.lesson-command')
-      this.part('console').replaceChildren(...command ? [command.cloneNode(true)] : [])
-      this.scrollToDecidingLine()
+      this.part('console').replaceChildren(...command ? [copyForConsole(command)] : [])
+      this.scrollToDecidingLines()
       this.renderPredictions()
       this.renderControls()
       this.scrollPanelTo(asking?.form ?? currentItem)
@@ -282,12 +294,18 @@
       panel.scrollTop = element ? Math.min(element.offsetTop, element.offsetTop + element.offsetHeight + margin - panel.clientHeight) : 0
     }
 
-    scrollToDecidingLine() {
-      const line = this.part('console').querySelector('mark')
-      if (line) {
-        const output = line.parentElement
-        output.scrollTop = line.offsetTop - output.clientHeight / 2
+    // scrollToDecidingLines makes the console tall enough for the marked lines, and scrolls no further than they need.
+    scrollToDecidingLines() {
+      const marks = [...this.part('console').querySelectorAll('mark')]
+      if (marks.length === 0) {
+        return
       }
+      const context = 32 // pixels for one more line and the padding
+      const output = marks[0].parentElement
+      const pinned = output.querySelector('.is-pinned').offsetHeight
+      const bottom = marks.at(-1).offsetTop + marks.at(-1).offsetHeight + context
+      output.style.setProperty('--needed-height', `${bottom}px`)
+      output.scrollTop = Math.min(marks[0].offsetTop - pinned, bottom - output.clientHeight)
     }
 
     // renderPredictions reminds the learner of the answers whose verdicts are still to come.
