@@ -254,10 +254,9 @@ steps:
 func TestAnActionsPictureShowsTheComponentThatItStarts(t *testing.T) {
 	t.Parallel()
 	run := recordBuiltin(t, "who-does-what")
-	steps := lessonOf(run).Steps
 	n := newNarrator(run)
-	assert.True(t, n.runs("cp-1", film.Scheduler, stepWithID(t, steps, "do/the-scheduler-is-back").Still))
-	assert.True(t, n.runs("cp-1", film.ControllerManager, stepWithID(t, steps, "do/the-controller-manager-is-back").Still))
+	assert.True(t, n.runs("cp-1", film.Scheduler, stepWithID(t, lessonOf(run).Steps, "do/the-scheduler-is-back").Still))
+	assert.True(t, n.runs("cp-1", film.ControllerManager, stepWithID(t, Derive(run), "do/the-controller-manager-is-back").Still))
 }
 
 func TestAStepWithoutANameIsCalledAfterItsMainCommand(t *testing.T) {

@@ -171,7 +171,7 @@ func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t fl
 }
 
 // clearestFailure returns the first of some failed requests, unless the picture shows the cause better for one that follows soon:
-// etcd or the API server has stopped on its machine, or the Service no longer leads to a pod that is gone.
+// its API server is not ready, that or its etcd has stopped, or the Service no longer leads to a pod that is gone.
 func (n *narrator) clearestFailure(failed hop) hop {
 	first := firstOf(failed)
 	if len(first) == 0 {
@@ -185,13 +185,17 @@ func (n *narrator) clearestFailure(failed hop) hop {
 		}
 	}
 	target := last(n.message(first[0]).Path)
+	if target.Name() == film.APIServer && (n.apiOutage(begin) != "" || n.etcd.At(begin).leader == nil) {
+		return first // the picture shows the cause already
+	}
 	isGone := n.stoppedWorkload(first, begin) != "" && !n.isListed(target.Name(), begin)
 	clearer := n.where(failed, func(m *film.Message) bool {
 		hasStopped := func(component string) bool {
 			return n.runs(target.Machine(), component, 0) && !n.runs(target.Machine(), component, m.Sent)
 		}
-		showsStop := target.Name() == film.APIServer && last(m.Path) == target && (hasStopped(film.Etcd) || hasStopped(film.APIServer))
-		return m.Sent < limit && (showsStop || isGone && len(m.Path) == 1)
+		isTroubled := hasStopped(film.Etcd) || hasStopped(film.APIServer) || n.stateOf(target.Machine(), film.APIServer, m.Sent).Unready
+		showsTrouble := target.Name() == film.APIServer && last(m.Path) == target && isTroubled
+		return m.Sent < limit && (showsTrouble || isGone && len(m.Path) == 1)
 	})
 	if len(clearer) > 0 {
 		return firstOf(clearer)
