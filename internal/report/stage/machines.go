@@ -257,10 +257,15 @@ func (c *cast) nodeLines(m *film.Machine, t float64) []line {
 	return []line{{text: "Ready"}}
 }
 
-// joinsLater reports whether a machine has its first Node object only after a time.
+// joinsLater reports whether a machine waits to become a Node: it has never been one, or it has been reset since.
 func joinsLater(m *film.Machine, t float64) bool {
-	first := slices.IndexFunc(m.Node, func(s film.Sample[film.Node]) bool { return s.Value.Ready != "" })
-	return first >= 0 && t < m.Node[first].T
+	wasNode, willBeNode := false, false
+	for _, s := range m.Node {
+		wasNode = wasNode || s.Value.Ready != "" && s.T <= t
+		willBeNode = willBeNode || s.Value.Ready != "" && s.T > t
+	}
+	isReset := m.Node.At(t).Ready == "" && m.Power.At(t) == film.PowerOn && !works(m, film.Kubelet, t)
+	return willBeNode && (!wasNode || isReset)
 }
 
 // works reports whether a component runs and is not frozen.
@@ -277,7 +282,9 @@ func (c *cast) machineNotes(m *film.Machine, t float64) []line {
 		notes = append(notes, line{cut, trouble})
 	}
 	for _, fault := range m.Faults.At(t) {
-		notes = append(notes, line{fault, trouble})
+		if fault != "stopped "+film.Kubelet || !joinsLater(m, t) {
+			notes = append(notes, line{fault, trouble})
+		}
 	}
 	if len(m.VirtualIPs.At(t)) > 0 {
 		notes = append(notes, line{"has the virtual IP", good})

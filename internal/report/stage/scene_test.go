@@ -174,6 +174,9 @@ func TestAMachineThatJoinsLaterDoesNotLookBroken(t *testing.T) {
 	m := &film.Machine{Node: film.Series[film.Node]{{}, {T: 10, Value: film.Node{Ready: "True"}}, {T: 20}}}
 	assert.Equal(t, []line{{text: "not joined yet"}}, new(cast).nodeLines(m, 5))
 	assert.Equal(t, []line{{"API: no such Node", apiSays}}, new(cast).nodeLines(m, 25))
+
+	reset := textsOf(drawnAt(record(t, "workers-replaced").scene(), 200, "worker-2", "frame"))
+	assert.Equal(t, "worker-2 not joined yet", reset)
 }
 
 func TestTheAdministratorsPillNamesTheProgram(t *testing.T) {
