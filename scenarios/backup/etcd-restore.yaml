@@ -145,7 +145,9 @@ stage:
     - step: do/the-snapshot-is-restored-into-a-new-directory
       lesson: true
       sentence: The control plane is stopped, and the snapshot is restored into a new directory.
-    - {step: do/the-control-plane-starts-with-the-restored-data, lesson: true}
+    - step: do/the-control-plane-starts-with-the-restored-data
+      lesson: true
+      sentence: The manifests are moved back, so that the kubelet starts the control plane.
     - {step: restored, lesson: true}
     - step: do/kubectl-shows-the-shop-but-a-worker-still-runs-the-blog
       lesson: true

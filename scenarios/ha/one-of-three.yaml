@@ -108,5 +108,5 @@ stage:
     - {step: do/kubectl-works-as-before, lesson: true}
     - {step: election/timers, lesson: false}
     - {step: election/pre-vote, lesson: false}
-    - {step: election/first-try, lesson: false}
+    - {step: election/first-try, lesson: true}
     - {step: election/vote, lesson: false}

@@ -93,7 +93,9 @@ questions:
 stage:
   lens: write
   steps:
-    - {step: do/the-first-control-plane-node-is-upgraded, lesson: true}
+    - step: do/the-first-control-plane-node-is-upgraded
+      lesson: true
+      sentence: The upgrade of the first control plane node begins.
     - step: failing/reads
       lesson: true
       reason: The load balancer has not noticed yet that cp-1 does not answer.

@@ -116,6 +116,7 @@ stage:
     - {step: do/the-control-plane-is-upgraded-first, lesson: false}
     - step: do/all-workers-are-drained
       lesson: true
+      sentence: The drain of all workers begins.
       reason: All three Nodes are marked unschedulable.
     - {step: evicted/web, lesson: true}
     - {step: failing/users, lesson: true}

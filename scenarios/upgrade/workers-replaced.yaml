@@ -131,7 +131,9 @@ stage:
       sentence: A new machine, worker-2, gets the packages of v1.36 and runs kubeadm join.
     - {step: ready/worker-2, lesson: true}
     - {step: shown/until-the-drain-the-old-worker-keeps-its-pods, lesson: true}
-    - {step: do/the-old-worker-is-drained, lesson: true}
+    - step: do/the-old-worker-is-drained
+      lesson: true
+      sentence: The drain of the old worker begins.
     - {step: replaced/web/2, lesson: true}
     - step: do/the-old-worker-is-removed
       lesson: true
