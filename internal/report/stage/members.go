@@ -197,7 +197,7 @@ func captionFace(text, style string) face {
 
 func (c *cast) quorumFace(members []member, t float64) face {
 	if clusters := c.clustersAt(members, t); len(clusters) > 1 {
-		text := fmt.Sprintf("etcd's members belong to %d clusters: %s", len(clusters), strings.Join(clusters, " · "))
+		text := fmt.Sprintf("etcd's members belong to %d clusters: %s", len(clusters), strings.Join(clusters, "; "))
 		return captionFace(text, strong)
 	}
 	var voters, up []member

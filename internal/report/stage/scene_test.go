@@ -160,7 +160,7 @@ func TestAMemberOfAnotherClusterIsNotCalledRemoved(t *testing.T) {
 	scene := record(t, "cluster-id-mismatch").scene()
 	assert.Contains(t, textsOf(drawnAt(scene, 120, "etcd-3", "frame")), "other cluster")
 	assert.Contains(t, textsOf(drawnAt(scene, 120, "etcd-3", "member")), "term")
-	assert.Contains(t, textsOf(drawnAt(scene, 120, "", "caption")), "2 clusters: etcd-1 and etcd-2 · etcd-3")
+	assert.Contains(t, textsOf(drawnAt(scene, 120, "", "caption")), "2 clusters: etcd-1 and etcd-2; etcd-3")
 	assert.Contains(t, textsOf(drawnAt(scene, 300, "", "caption")), "3 of 3 members up")
 }
 

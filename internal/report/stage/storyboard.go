@@ -20,7 +20,7 @@ const (
 	lingerSeconds  = 0.25 // how long its arrowhead or cross stays
 	loopSeconds    = 4.0
 	mostArrows     = 12 // in one hop or still
-	mostLabels     = 4  // in one hop or still
+	mostLabels     = 3  // in one hop or still
 )
 
 // journey is the way of a message in the picture, without its coordinates.
@@ -95,7 +95,7 @@ func (b *storyboard) addStep(step film.Step) {
 		}
 		played.Shots = append(played.Shots, s)
 	}
-	messages := messagesAroundStill(step)
+	messages := b.withoutPlainAnswers(messagesAroundStill(step))
 	played.Still.Flights = b.labelledFlights(messages, interval{step.Still, step.Still}, lenses, 0)
 	played.Focus = b.focusOf(step, messages)
 	b.steps = append(b.steps, played)
@@ -111,6 +111,21 @@ func messagesAroundStill(step film.Step) []int {
 		messages = append(messages, shot.Messages...)
 	}
 	return messages
+}
+
+// withoutPlainAnswers leaves out the API's successful responses to requests among the messages. In a still, both would share
+// one line, and each label would stand at the other's arrowhead.
+func (b *storyboard) withoutPlainAnswers(messages []int) []int {
+	all := b.cast.recording.Messages
+	return slices.DeleteFunc(slices.Clone(messages), func(i int) bool {
+		response := &all[i]
+		if response.Kind != film.APIResponse || response.Failed || response.Lost() {
+			return false
+		}
+		return slices.ContainsFunc(messages, func(j int) bool {
+			return all[j].Kind == film.APIRequest && all[j].Exchange == response.Exchange
+		})
+	})
 }
 
 // paceOf words how many seconds of the run pass in one on the screen, and returns how many decimals the clock needs.
