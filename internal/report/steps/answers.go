@@ -32,6 +32,27 @@ func (n *narrator) findAnswers() {
 		expectation, result := n.expectationOf(&a.question)
 		a.moment = n.momentOf(a, expectation, result)
 		a.step = n.stepThatShows(a, expectation, result)
+		n.followUserRequest(a.step, expectation)
+	}
+}
+
+// followUserRequest lets a step that answers a question about a Service's users follow one of their requests, unless it does.
+func (n *narrator) followUserRequest(d *draft, e *scenario.Expectation) {
+	if len(n.where(slices.Concat(d.hops...), ofKind(film.UserRequest))) > 0 {
+		return
+	}
+	for _, probe := range n.run.Traffic {
+		if probe.Service == "" || !strings.Contains(conditionOf(e), `traffic["`+probe.Name+`"]`) {
+			continue
+		}
+		from := d.at
+		for _, h := range d.hops {
+			_, arrived := n.flightOf(h)
+			from = max(from, arrived)
+		}
+		request := firstOf(n.sentBetween(from, from+shortDelay, ofKind(film.UserRequest), about(probe.Name)))
+		d.hops = append(d.hops, request, n.responseTo(request))
+		return
 	}
 }
 
@@ -218,6 +239,11 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 	}
 	d := &draft{id: id, importance: major, conclusion: true, at: at, lead: at - n.lastChange(at),
 		sentence: e.Name, focus: n.troubledMachines(at)}
+	for _, earlier := range n.drafts { // The conclusion follows from what has happened to these pods.
+		if earlier.at >= n.lastChange(at) && earlier.at <= at && earlier.importance == major {
+			d.focus = append(d.focus, filter(earlier.focus, func(name string) bool { return kindOf(name) == "pod" })...)
+		}
+	}
 	for i := range n.run.Traffic {
 		probe := &n.run.Traffic[i]
 		_, field, refers := strings.Cut(conditionOf(e), `traffic["`+probe.Name+`"].`)

@@ -259,6 +259,30 @@ func TestAnActionsPictureShowsTheComponentThatItStarts(t *testing.T) {
 	assert.True(t, n.runs("cp-1", film.ControllerManager, stepWithID(t, Derive(run), "do/the-controller-manager-is-back").Still))
 }
 
+// kindsFollowedBy returns the kinds of the messages that a step's shots follow.
+func kindsFollowedBy(run *story.RunRecord, step *film.Step) []film.MessageKind {
+	var kinds []film.MessageKind
+	for _, shot := range step.Shots {
+		for _, i := range shot.Messages {
+			kinds = append(kinds, run.Recording.Messages[i].Kind)
+		}
+	}
+	return kinds
+}
+
+func TestAnAnswerAboutUsersFollowsOneOfTheirRequests(t *testing.T) {
+	run := recordBuiltin(t, "only-master")
+	step := stepWithID(t, lessonOf(run).Steps, "do/kubectl-gets-no-response")
+	assert.Subset(t, kindsFollowedBy(run, step), []film.MessageKind{film.UserRequest, film.UserResponse})
+}
+
+func TestALoadBalancerDropsAServerAfterAFailedCheck(t *testing.T) {
+	run := recordBuiltin(t, "one-of-three")
+	step := stepWithID(t, lessonOf(run).Steps, "balancer-drops/cp-2")
+	require.NotEmpty(t, step.Shots[0].Messages)
+	assert.True(t, run.Recording.Messages[step.Shots[0].Messages[0]].Lost())
+}
+
 func TestAStepWithoutANameIsCalledAfterItsMainCommand(t *testing.T) {
 	for _, c := range [][2]string{
 		{"kubectl delete pod db-1 --force", "you run kubectl delete pod db-1 --force"},

@@ -270,6 +270,7 @@ func (n *narrator) explainBalancers() {
 			d.reason = "it has failed to reach that API server"
 			if e.How == "" {
 				d.reason = "several health checks in a row have failed (" + e.Setting + ")"
+				d.hops = []hop{n.lastFailedCheck(e.Machine, nameOf(e.Object), d.at)}
 			}
 		}
 		n.add(d, events...)
@@ -289,6 +290,20 @@ func (n *narrator) explainBalancers() {
 			return other.Machine == e.Machine && other.Component == e.Component
 		})...)
 	}
+}
+
+// lastFailedCheck returns the message that shows the failure of a load balancer's latest health check of a server before time t.
+// That is the server's refusal, or else the check itself, which got no answer.
+func (n *narrator) lastFailedCheck(balancer, server string, t float64) hop {
+	const longestCheck = 15.0 // seconds
+	return lastOf(n.sentBetween(t-longestCheck, t, func(m *film.Message) bool {
+		from, to := m.Path[0].Machine(), last(m.Path).Machine()
+		if m.Kind == film.HealthCheckResponse {
+			return m.Failed && from == server && to == balancer
+		}
+		isCheck := m.Kind == film.HealthCheck || m.Kind == film.OtherMessage && m.Failed
+		return isCheck && from == balancer && to == server
+	}))
 }
 
 // requestsSoFar says how many of a probe's requests have failed from the start of the run until time t.
