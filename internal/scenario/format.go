@@ -45,6 +45,7 @@ type Scenario struct {
 	PostDrillSteps        []Step           `yaml:"then" doc:"for ksim drill: steps after done, which the learner does not see"`
 	Solutions             []Solution       `yaml:"solutions" doc:"for ksim check: sessions that must pass the drill"`
 	WrongSolutions        []Solution       `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
+	Causes                []RootCause      `yaml:"causes" doc:"for ksim drill: what was wrong, for the debrief"`
 
 	// Spec is the cluster with all defaults applied. LoadedManifests holds the text of each entry of Manifests, with file
 	// paths replaced by their contents.
@@ -305,6 +306,20 @@ type Solution struct {
 	Name  string `yaml:"name" must:"be there" doc:"what is done, in a few words"`
 	Run   string `yaml:"run" must:"be there" doc:"what is typed"`
 	Fails string `yaml:"fails" doc:"for wrong: the grade or harm entry that must fail"`
+}
+
+// RootCause describes one thing that is wrong when a drill begins. The learner sees it only after the drill.
+type RootCause struct {
+	Name        string     `yaml:"name" must:"be there" doc:"its name: letters, digits, dashes"`
+	Title       string     `yaml:"title" must:"be there" doc:"what is wrong, in one line"`
+	Explanation string     `yaml:"explanation" doc:"why that has these effects, in a few sentences of Markdown"`
+	Evidence    []Evidence `yaml:"evidence" doc:"the commands that lead to it, in the order in which one would try them"`
+}
+
+// Evidence is a command whose output points to a root cause. It is typed on the admin machine before anything is repaired.
+type Evidence struct {
+	Run   string `yaml:"run" must:"be there" doc:"a command that changes nothing"`
+	Shows string `yaml:"shows" must:"be there" doc:"a regular expression for the lines of its output that matter"`
 }
 
 // Hint is a tip that a learner can request during a drill.
