@@ -22,14 +22,14 @@ func (c *validator) checkExpectations() {
 	seen := map[string]bool{}
 	for i := range c.Expect {
 		e := &c.Expect[i]
-		c.checkExpectation(e, seen, c.NodeOf(e))
+		c.checkExpectation(e, seen, c.NodeOf(e), true)
 		c.checkExpectationTimes(e)
 	}
 	seen = map[string]bool{}
 	for _, list := range [][]GradeCriterion{c.Grade, c.Harm} {
 		for i := range list {
 			g := &list[i]
-			c.checkExpectation(&g.Expectation, seen, c.NodeOf(g))
+			c.checkExpectation(&g.Expectation, seen, c.NodeOf(g), len(g.Steps) == 0)
 			switch {
 			case g.Points == nil && !g.Fatal && c.NodeOf(g).Kind == source.KindMap:
 				c.errorf(g, "points is missing; only an entry with fatal: true needs none")
@@ -53,7 +53,7 @@ func (e *Expectation) Clauses() []ExpectationClause {
 		{"that", &e.HoldsAtTime}}
 }
 
-func (c *validator) checkExpectation(e *Expectation, seen map[string]bool, at *source.Node) {
+func (c *validator) checkExpectation(e *Expectation, seen map[string]bool, at *source.Node, needsCondition bool) {
 	if at == nil || at.Kind != source.KindMap {
 		return
 	}
@@ -77,7 +77,9 @@ func (c *validator) checkExpectation(e *Expectation, seen map[string]bool, at *s
 	}
 	switch given {
 	case "":
-		c.Problems.AddAt(at, "no verb; allowed: eventually, always, never, finally, or at with that")
+		if needsCondition || e.At != nil || e.Between != nil {
+			c.Problems.AddAt(at, "no verb; allowed: eventually, always, never, finally, or at with that")
+		}
 	case "that":
 		if e.At == nil {
 			c.errorf(&e.HoldsAtTime, "that: needs at, the time when it must hold")
@@ -245,6 +247,7 @@ func (c *validator) checkDrill() {
 		c.checkUnique(seen, &s.Name, "step")
 		c.checkStep(s, &last)
 	}
+	c.checkGradedSteps()
 	entries := append(namesOf(c.Grade, func(g *GradeCriterion) string { return g.Name }),
 		namesOf(c.Harm, func(g *GradeCriterion) string { return g.Name })...)
 	for _, list := range [][]Solution{c.Solutions, c.WrongSolutions} {
@@ -266,6 +269,21 @@ func (c *validator) checkDrill() {
 	for i := range c.WrongSolutions {
 		if s := &c.WrongSolutions[i]; c.NodeOf(s).Kind == source.KindMap && s.Fails == "" {
 			c.errorf(s, "fails is missing: the grade or harm entry that must fail")
+		}
+	}
+}
+
+// checkGradedSteps validates the names of examination steps in the grade and harm entries.
+func (c *validator) checkGradedSteps() {
+	names := namesOf(c.PostDrillSteps, func(s *Step) string { return s.Name })
+	for i := range c.Grade {
+		for j := range c.Grade[i].Steps {
+			c.checkNameExists(&c.Grade[i].Steps[j], "steps", "step of then", names)
+		}
+	}
+	for i := range c.Harm {
+		if len(c.Harm[i].Steps) > 0 {
+			c.errorf(&c.Harm[i].Steps, "steps: works only in grade, because harm is judged before the steps of then run")
 		}
 	}
 }

@@ -296,8 +296,9 @@ type Expectation struct {
 
 // GradeCriterion is a drill expectation that is worth points or, if Fatal is set, fails the whole drill when it does not hold.
 type GradeCriterion struct {
-	Points *int `yaml:"points" doc:"what it is worth"`
-	Fatal  bool `yaml:"fatal" doc:"if it does not hold, the drill fails with 0 points"`
+	Points *int     `yaml:"points" doc:"what it is worth"`
+	Fatal  bool     `yaml:"fatal" doc:"if it does not hold, the drill fails with 0 points"`
+	Steps  []string `yaml:"steps" doc:"for grade: names of steps of then, all of which must succeed"`
 	Expectation
 }
 
@@ -314,6 +315,7 @@ type RootCause struct {
 	Title       string     `yaml:"title" must:"be there" doc:"what is wrong, in one line"`
 	Explanation string     `yaml:"explanation" doc:"why that has these effects, in a few sentences of Markdown"`
 	Evidence    []Evidence `yaml:"evidence" doc:"the commands that lead to it, in the order in which one would try them"`
+	Repair      string     `yaml:"repair" doc:"if there are several causes: what repairs this one; the next one's evidence is taken after that"`
 }
 
 // Evidence is a command whose output points to a root cause. It is typed on the admin machine before anything is repaired.

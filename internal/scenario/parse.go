@@ -163,7 +163,7 @@ func (c *validator) check() {
 	if place := c.NodeOf(&c.FormatVersion); place != nil && c.FormatVersion != 1 && place.Text != "" {
 		c.errorf(&c.FormatVersion, "ksim: %s, this ksim reads format 1", c.NodeOf(&c.FormatVersion).Text)
 	}
-	if c.Name != "" && !scenarioNamePattern.MatchString(c.Name) {
+	if _, isIncident := IncidentSeed(c.Name); c.Name != "" && !isIncident && !ValidName(c.Name) {
 		c.errorf(&c.Name, "name: %q; only lowercase letters, digits and dashes are allowed", c.Name)
 	}
 	if strings.Contains(c.Title, "\n") {

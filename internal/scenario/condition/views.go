@@ -59,6 +59,7 @@ type TrafficView struct {
 	Failed        int           `json:"failed"`
 	LateRequests  int           `json:"late"`
 	Up            bool          `json:"up"`
+	Streak        int           `json:"streak"` // number of requests that have succeeded since the last failure
 	LongestOutage time.Duration `json:"longestOutage"`
 	P50           time.Duration `json:"p50"` // latency percentiles cover successful requests only; 0 if there were none
 	P90           time.Duration `json:"p90"`

@@ -65,6 +65,9 @@ type Phase struct {
 	// OnGradingMachine runs the steps on the examiner machine unless they name another, and lets them execute only ksim's own
 	// programs on any machine. It requires Options.AddGradingMachine.
 	OnGradingMachine bool
+	// IsDecided, if set, is called after a step has failed, with all failures so far. If it returns true, the phase ends
+	// without its remaining steps.
+	IsDecided func(stepFailures []ExpectationResult) bool
 }
 
 // StartPhase starts a new phase of the run on the same cluster. The current time becomes time zero, undecided
@@ -110,6 +113,7 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 	if err := r.initPhase(); err != nil {
 		return err
 	}
+	r.steps.isDecided = p.IsDecided
 	r.beginPhase()
 	// open the expectations' windows before the user can type
 	for len(p.Steps) == 0 && len(r.scheduledActions) > 0 && r.scheduledActions[0].at == 0 {

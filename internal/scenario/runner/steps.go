@@ -12,6 +12,7 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/condition"
 	"ksim/sim"
+	"ksim/sim/cluster/spec"
 	"ksim/sim/shell"
 )
 
@@ -24,10 +25,11 @@ type stepSequence struct {
 	awaitedCondition   *condition.Condition // the "when" condition that the next step is waiting for, or nil
 	startTimer         sim.Timer            // fires when the next step is due to start
 	stepFailures       []ExpectationResult
-	lastStart          time.Duration // the start time of the most recent step
-	timeoutTimer       sim.Timer     // ends the run if the current step exceeds StepTimeLimit
-	done               bool          // true once all steps have started and every foreground step has finished or timed out
-	endTime            time.Duration // the end of the run if the scenario sets no duration; valid once done is true
+	lastStart          time.Duration                               // the start time of the most recent step
+	timeoutTimer       sim.Timer                                   // ends the run if the current step exceeds StepTimeLimit
+	done               bool                                        // true once all steps have started and every foreground step has finished or timed out
+	endTime            time.Duration                               // the end of the run if the scenario sets no duration; valid once done is true
+	isDecided          func(stepFailures []ExpectationResult) bool // see Phase.IsDecided
 }
 
 // stepRun is the state of a step that has started.
@@ -47,6 +49,11 @@ type stepRun struct {
 func (q *stepSequence) scheduleNext() {
 	r := q.run
 	if q != r.steps { // this sequence belongs to an earlier phase of the run
+		return
+	}
+	if len(q.stepFailures) > 0 && q.isDecided != nil && q.isDecided(q.stepFailures) {
+		q.dropRemaining()
+		q.done, q.endTime = true, r.Now()
 		return
 	}
 	if q.next >= len(r.Scenario.Steps) {
@@ -115,7 +122,10 @@ func (q *stepSequence) awaitStepCondition(s *scenario.Step) {
 			return
 		}
 		q.awaitedCondition = nil
-		q.failStep(s.Name, "did not start: its condition did not hold within %s%s", scenario.FormatDuration(within), explainCondition(cond, r))
+		q.failStep(s.Name, "did not start: its condition did not hold within %s%s", scenario.FormatDuration(within), explainCondition(cond, q.observer()))
+		if r.options.AddGradingMachine {
+			q.stepFailures[len(q.stepFailures)-1].Saw = q.observer().DescribeState(cond)
+		}
 		q.lastStart = now
 		q.next++
 		q.scheduleNext()
@@ -124,8 +134,17 @@ func (q *stepSequence) awaitStepCondition(s *scenario.Step) {
 	q.checkAwaitedCondition(true)
 }
 
-func explainCondition(cond *condition.Condition, r *ScenarioRun) string {
-	if text := cond.Explain(r.conditionObserver); text != "" {
+// observer returns the view of the cluster on which "when" conditions are evaluated. An examiner's steps must not trust a
+// status that the learner may have forged.
+func (q *stepSequence) observer() *condition.Observer {
+	if q.run.defaultMachine == spec.GradingMachineName {
+		return q.run.expectationObserver
+	}
+	return q.run.conditionObserver
+}
+
+func explainCondition(cond *condition.Condition, observer *condition.Observer) string {
+	if text := cond.Explain(observer); text != "" {
 		return " (" + text + ")"
 	}
 	return ""
@@ -136,7 +155,7 @@ func (q *stepSequence) checkAwaitedCondition(changed bool) {
 	if q.awaitedCondition == nil || !changed && !q.awaitedCondition.DependsOnTime {
 		return
 	}
-	if value, _ := q.awaitedCondition.Evaluate(q.run.conditionObserver); !value.Holds {
+	if value, _ := q.awaitedCondition.Evaluate(q.observer()); !value.Holds {
 		return
 	}
 	q.awaitedCondition = nil

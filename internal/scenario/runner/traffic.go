@@ -377,7 +377,8 @@ func (p *trafficProbe) emitOutageEvent(s *Outage) {
 func (p *trafficProbe) statsForConditions(now time.Duration) condition.TrafficView {
 	m := &p.stats
 	v := condition.TrafficView{OK: m.ok, Failed: m.failed, LateRequests: m.lateCount, Up: m.lastRequestSucceeded, LongestOutage: m.longestOutage,
-		P50: m.latencies.Percentile(50), P90: m.latencies.Percentile(90), P99: m.latencies.Percentile(99), MaxLatency: m.latencies.Percentile(100)}
+		Streak: m.okSinceLastFailure,
+		P50:    m.latencies.Percentile(50), P90: m.latencies.Percentile(90), P99: m.latencies.Percentile(99), MaxLatency: m.latencies.Percentile(100)}
 	if !m.lastRequestSucceeded && m.failed > 0 {
 		v.LongestOutage = max(v.LongestOutage, now-m.lastOK)
 	}

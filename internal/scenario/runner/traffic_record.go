@@ -33,6 +33,7 @@ type probeStats struct {
 	sentInEarlierPhases int // number of requests sent in earlier phases of the run
 
 	ok, failed           int
+	okSinceLastFailure   int  // number of requests that have succeeded since the last failure
 	lateCount            int  // number of successful requests that were late
 	lastRequestSucceeded bool // whether the most recently sent of the completed requests succeeded
 	latestCompletedSeq   int  // sequence number of the most recently sent of the completed requests
@@ -94,10 +95,12 @@ func (r *probeStats) recordOutcome(s *probeRequest) (news []*Outage) {
 			r.longestOutage = max(r.longestOutage, s.endedAt-r.lastOK)
 		}
 		r.ok++
+		r.okSinceLastFailure++
 		r.latencies.Add(s.endedAt - s.sentAt)
 		r.lastOK = s.endedAt
 	} else {
 		r.failed++
+		r.okSinceLastFailure = 0
 	}
 	return r.processCompleted()
 }

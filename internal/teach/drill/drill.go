@@ -44,8 +44,11 @@ type Options struct {
 	Progress func(time.Duration) bool
 }
 
-// SeedForStudent returns a student's seed for a drill.
+// SeedForStudent returns a student's seed for a drill. A generated incident has the same seed for all students: the one in its name.
 func SeedForStudent(student, drill string) uint64 {
+	if seed, isIncident := scenario.IncidentSeed(drill); isIncident {
+		return seed
+	}
 	return xxhash.Sum64String(drill+"\n"+normalizeStudentID(student))&0xffffffff + 1 // short enough to type, and never 0
 }
 
@@ -288,7 +291,7 @@ func (d *Drill) EndLearnerPhase(after time.Duration) error {
 		d.Kernel.Reseed(*d.options.GradingSeed)
 	}
 	return d.StartPhase(runner.Phase{Steps: slices.Clone(d.scenario.PostDrillSteps), Expect: expectationsOfCriteria(d.scenario.Grade),
-		Cluster: d.learnerCluster.Cluster, OnGradingMachine: true})
+		Cluster: d.learnerCluster.Cluster, OnGradingMachine: true, IsDecided: d.allGradeEntriesFailed})
 }
 
 // Finish runs the examination that follows "done" and grades the drill. The score is 0 if the examination itself fails.
@@ -306,7 +309,9 @@ func (d *Drill) Finish() (*Result, error) {
 			result.Hints++
 		}
 	}
-	result.checkGradingSteps(d.scenario.PostDrillSteps, after.Expectations[len(d.scenario.Grade):])
+	stepFailures := after.Expectations[len(d.scenario.Grade):]
+	ungradedFailures := result.applyGradedSteps(d.scenario.Grade, stepFailures)
+	result.checkGradingSteps(d.scenario.PostDrillSteps, ungradedFailures)
 	result.computeScore(d.passThreshold())
 	return result, nil
 }
@@ -331,7 +336,11 @@ func (d *Drill) runToEnd() error {
 func expectationsOfCriteria(list []scenario.GradeCriterion) []scenario.Expectation {
 	var all []scenario.Expectation
 	for _, g := range list {
-		all = append(all, g.Expectation)
+		expectation := g.Expectation
+		if !slices.ContainsFunc(g.Clauses(), func(c scenario.ExpectationClause) bool { return *c.Condition != "" }) {
+			expectation.Finally = "true" // the entry is judged by its steps alone
+		}
+		all = append(all, expectation)
 	}
 	return all
 }

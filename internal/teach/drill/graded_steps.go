@@ -1,0 +1,66 @@
+package drill
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// failedStepName returns the name of the step that a failure is about.
+func failedStepName(failure runner.ExpectationResult) string {
+	return strings.TrimPrefix(failure.Name, "step ")
+}
+
+// firstFailedStep returns the index of the first failure that is about one of the entry's steps, or -1.
+func firstFailedStep(entry scenario.GradeCriterion, stepFailures []runner.ExpectationResult) int {
+	return slices.IndexFunc(stepFailures, func(failure runner.ExpectationResult) bool {
+		return slices.Contains(entry.Steps, failedStepName(failure))
+	})
+}
+
+// allGradeEntriesFailed reports whether each grade entry that is worth points names a step that has failed, so that the rest
+// of the examination cannot change the score.
+func (d *Drill) allGradeEntriesFailed(stepFailures []runner.ExpectationResult) bool {
+	anyFailed := false
+	for _, entry := range d.scenario.Grade {
+		failed := firstFailedStep(entry, stepFailures) >= 0
+		if !failed && (criterionPoints(&entry) > 0 || len(entry.Steps) > 0) {
+			return false
+		}
+		anyFailed = anyFailed || failed
+	}
+	return anyFailed
+}
+
+// applyGradedSteps fails each grade entry that names a failed step. It returns the failures of the steps that no entry names.
+func (r *Result) applyGradedSteps(entries []scenario.GradeCriterion, stepFailures []runner.ExpectationResult) []runner.ExpectationResult {
+	var graded []string
+	for i, entry := range entries {
+		graded = append(graded, entry.Steps...)
+		first := firstFailedStep(entry, stepFailures)
+		if first < 0 {
+			continue
+		}
+		failure := stepFailures[first]
+		result := &r.Grade[i]
+		result.Got = 0
+		result.Held = false
+		result.Fatal = entry.Fatal
+		result.Detail = fmt.Sprintf("the step %q: %s", failedStepName(failure), failure.Detail)
+		result.Saw = fmt.Sprintf("the check %q failed: %s", failedStepName(failure), describeStepFailure(failure))
+	}
+	return slices.DeleteFunc(slices.Clone(stepFailures), func(failure runner.ExpectationResult) bool {
+		return slices.Contains(graded, failedStepName(failure))
+	})
+}
+
+// describeStepFailure says what the examiner saw when a step failed.
+func describeStepFailure(failure runner.ExpectationResult) string {
+	if failure.Saw != "" {
+		return failure.Saw
+	}
+	return strings.TrimPrefix(failure.Detail, scenario.FormatScenarioTime(failure.T)+" ")
+}
