@@ -197,6 +197,7 @@ func (c *validator) check() {
 	}
 	c.checkStage()
 	c.checkDrill()
+	c.checkCauses()
 }
 
 // IsHiddenFromLearner reports whether the scenario is a learner's copy of a drill, whose contents must not be revealed.

@@ -304,6 +304,9 @@ func (d *Drill) Finish() (*Result, error) {
 		Kubernetes: d.scenario.Release(), Digest: after.Digest, After: after, Unmodeled: d.Notices(d.promptOpenedAt),
 		Grade: criterionResults(d.scenario.Grade, after, false),
 		Harm:  criterionResults(d.scenario.Harm, d.harmCheckResult, true)}
+	for _, cause := range d.scenario.Causes {
+		result.Causes = append(result.Causes, cause.Name)
+	}
 	for _, given := range d.hintGiven {
 		if given {
 			result.Hints++

@@ -32,6 +32,8 @@ type Result struct {
 	// Unmodeled lists the inputs that had no effect in ksim, with times that count from the first prompt. If there are any,
 	// the grade needs a review. It is never nil.
 	Unmodeled []runner.Notice `json:"unmodelled"`
+	// Causes holds the names of the drill's root causes, if it lists any.
+	Causes []string `json:"causes,omitempty"`
 	// Notes are remarks for the instructor; see the Grade function.
 	Notes []string `json:"-"`
 	// Examined is false if an examination step did not end as the scenario specifies, which makes the grade meaningless.

@@ -38,7 +38,7 @@ type sealedDrillPayload struct {
 }
 
 // sectionsHiddenFromLearners lists the scenario sections that are removed from the learners' copy.
-var sectionsHiddenFromLearners = []string{"solutions", "wrong", "then", "questions", "lesson", "expect"}
+var sectionsHiddenFromLearners = []string{"solutions", "wrong", "then", "questions", "lesson", "expect", "causes"}
 
 // SealForLearners returns the sealed learners' copy of the drill s, which was parsed from the given source.
 func SealForLearners(from scenario.Source, s *scenario.Scenario) ([]byte, error) {

@@ -34,8 +34,9 @@ type SeedRun struct {
 	Scenario *scenario.Scenario // the scenario with variants resolved for the seed
 	Result   *runner.Result
 
-	observations []questionObservation // one observation per question
-	drillResults *drillResults         // nil if the scenario has no drill
+	observations []questionObservation    // one observation per question
+	drillResults *drillResults            // nil if the scenario has no drill
+	evidence     [][]drill.EvidenceOutput // the output of each evidence command of each cause
 }
 
 // ScenarioVerifier is a scenario together with the runs used to verify it.
@@ -52,6 +53,9 @@ func RunSeed(s *scenario.Scenario, seed uint64, progress func(time.Duration) boo
 	played, err := runWithSteps(s, seed, progress)
 	if err == nil && played.ClusterStarted() && drill.IsDrill(s) {
 		played.drillResults, err = runDrill(played.Scenario, seed, progress)
+	}
+	if err == nil && played.drillResults != nil {
+		played.evidence, err = drill.GatherEvidence(played.Scenario, drill.Options{Seed: &seed, Progress: progress})
 	}
 	return played, err
 }
@@ -217,6 +221,7 @@ func (c *ScenarioVerifier) Findings() []Finding {
 	}
 	faults = append(faults, c.checkDrill()...)
 	faults = append(faults, c.checkCheats()...)
+	faults = append(faults, c.checkEvidence()...)
 	slices.SortStableFunc(faults, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})

@@ -1,0 +1,38 @@
+package proof
+
+import (
+	"fmt"
+	"strings"
+)
+
+// checkEvidence reports each evidence command that does not show what its cause says, with the first seed for which it does not.
+func (c *ScenarioVerifier) checkEvidence() []Finding {
+	var findings []Finding
+	reported := map[string]bool{}
+	for _, run := range c.Runs {
+		for i, outputs := range run.evidence {
+			for j, output := range outputs {
+				path := fmt.Sprintf("causes[%d].evidence[%d]", i, j)
+				if output.ShowsCause() || reported[path] {
+					continue
+				}
+				reported[path] = true
+				finding := c.newFinding(path, run.Seed, "correct the command or shows:, which is matched against each line",
+					"when the prompt opens, %q prints no line that matches %q; %s", output.Command, output.Pattern,
+					describeOutput(output.Lines))
+				finding.Subcommand = "drill"
+				findings = append(findings, finding)
+			}
+		}
+	}
+	return findings
+}
+
+// describeOutput quotes the end of a command's output.
+func describeOutput(lines []string) string {
+	const quotedLines = 3
+	if len(lines) == 0 {
+		return "it prints nothing"
+	}
+	return fmt.Sprintf("its output ends with %q", strings.Join(lines[max(len(lines)-quotedLines, 0):], "\n"))
+}
