@@ -25,19 +25,25 @@ func (c *validator) checkCauses() {
 		for j := range cause.Evidence {
 			c.checkEvidence(&cause.Evidence[j])
 		}
+		c.checkTypedScript(&cause.Repair)
 	}
 }
 
 // checkEvidence validates an evidence command and the pattern for its output.
 func (c *validator) checkEvidence(e *Evidence) {
-	for _, issue := range shell.CheckScript(e.Run, c.Spec, c.stepScripts...) {
-		c.Problems.AddAtOffset(c.NodeOf(&e.Run), issue.Offset, "%s", issue.Message)
-	}
+	c.checkTypedScript(&e.Run)
 	pattern, err := regexp.Compile(e.Shows)
 	switch {
 	case err != nil:
 		c.errorf(&e.Shows, "shows: %v", err)
 	case c.NodeOf(&e.Shows) != nil && pattern.MatchString("") && pattern.MatchString("x"):
 		c.errorf(&e.Shows, "shows: %q matches every line; want a regular expression for the lines that point to the cause", e.Shows)
+	}
+}
+
+// checkTypedScript validates commands that are typed at a drill's prompt.
+func (c *validator) checkTypedScript(script *string) {
+	for _, issue := range shell.CheckScript(*script, c.Spec, c.stepScripts...) {
+		c.Problems.AddAtOffset(c.NodeOf(script), issue.Offset, "%s", issue.Message)
 	}
 }

@@ -318,7 +318,7 @@ type RootCause struct {
 	Repair      string     `yaml:"repair" doc:"if there are several causes: what repairs this one; the next one's evidence is taken after that"`
 }
 
-// Evidence is a command whose output points to a root cause. It is typed on the admin machine before anything is repaired.
+// Evidence is a command whose output points to a root cause. It is typed on the admin machine before the cause is repaired.
 type Evidence struct {
 	Run   string `yaml:"run" must:"be there" doc:"a command that changes nothing"`
 	Shows string `yaml:"shows" must:"be there" doc:"a regular expression for the lines of its output that matter"`

@@ -111,19 +111,30 @@ func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, er
 		return nil, err
 	}
 	defer d.Kernel.Close()
-	for _, line := range session.RecordedCommands() {
-		if err := d.RunLine(line); err != nil {
-			return nil, err
-		}
-	}
-	if err := d.AdvanceToCommandTime(runner.RecordedCommand{}); err != nil {
+	if err := d.TypeSession(session); err != nil {
 		return nil, err
 	}
-	open := !d.done && !d.Shell().Closed()
-	if d.IsOver() {
-		o.IdleBeforeGrading = 0
+	return d.EndAndGrade()
+}
+
+// TypeSession enters all lines of a session, and waits until the last command has ended.
+func (d *Drill) TypeSession(session *SavedSession) error {
+	for _, line := range session.RecordedCommands() {
+		if err := d.RunLine(line); err != nil {
+			return err
+		}
 	}
-	if err := d.EndLearnerPhase(o.IdleBeforeGrading); err != nil {
+	return d.AdvanceToCommandTime(runner.RecordedCommand{})
+}
+
+// EndAndGrade closes the prompt after TypeSession, and grades the drill.
+func (d *Drill) EndAndGrade() (*Result, error) {
+	open := !d.done && !d.Shell().Closed()
+	idle := d.options.IdleBeforeGrading
+	if d.IsOver() {
+		idle = 0
+	}
+	if err := d.EndLearnerPhase(idle); err != nil {
 		return nil, err
 	}
 	result, err := d.Finish()

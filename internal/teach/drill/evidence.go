@@ -14,7 +14,7 @@ import (
 // up on an API server that does not answer.
 const evidenceTimeout = 3 * time.Minute
 
-// EvidenceOutput is what an evidence command printed before anything was repaired.
+// EvidenceOutput is what an evidence command printed before its cause was repaired.
 type EvidenceOutput struct {
 	Command string
 	// Pattern matches the lines that point to the cause.
@@ -27,7 +27,8 @@ type EvidenceOutput struct {
 func (e EvidenceOutput) ShowsCause() bool { return slices.ContainsFunc(e.Lines, e.Pattern.MatchString) }
 
 // GatherEvidence opens a drill in a run of its own, and types the evidence commands of its causes at the prompt, one after the
-// other. The result has an element for each of the scenario's causes.
+// other. One cause may hide the next, so each cause's repair follows its evidence. The result has an element for each of the
+// scenario's causes.
 func GatherEvidence(s *scenario.Scenario, o Options) ([][]EvidenceOutput, error) {
 	all := make([][]EvidenceOutput, len(s.Causes))
 	if !slices.ContainsFunc(s.Causes, func(c scenario.RootCause) bool { return len(c.Evidence) > 0 }) {
@@ -46,6 +47,14 @@ func GatherEvidence(s *scenario.Scenario, o Options) ([][]EvidenceOutput, error)
 				return nil, err
 			}
 			all[i] = append(all[i], output)
+		}
+		if i == len(all)-1 {
+			break
+		}
+		for _, line := range SessionFromScript(cause.Repair).RecordedCommands() {
+			if err := d.RunLine(line); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return all, nil

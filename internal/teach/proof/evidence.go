@@ -18,7 +18,7 @@ func (c *ScenarioVerifier) checkEvidence() []Finding {
 				}
 				reported[path] = true
 				finding := c.newFinding(path, run.Seed, "correct the command or shows:, which is matched against each line",
-					"when the prompt opens, %q prints no line that matches %q; %s", output.Command, output.Pattern,
+					"before the cause is repaired, %q prints no line that matches %q; %s", output.Command, output.Pattern,
 					describeOutput(output.Lines))
 				finding.Subcommand = "drill"
 				findings = append(findings, finding)

@@ -22,6 +22,10 @@ causes:
       - {run: sleep 1h, shows: woke up}
       - {run: ssh worker-1 systemctl is-active kubelet, shows: ^inactive$}
       - {run: ssh worker-1 systemctl is-enabled kubelet, shows: disabled}
+    repair: ssh worker-1 systemctl start kubelet
+  - name: hidden-by-the-first
+    title: Its evidence is taken after the first repair
+    evidence: [{run: ssh worker-1 systemctl is-active kubelet, shows: ^activ}]
 `)})
 	require.NoError(t, err)
 	run, err := RunSeed(s, 1, nil)
