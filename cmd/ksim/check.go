@@ -29,6 +29,9 @@ solutions must fail on the entry that it names. Cheats that avoid the task, such
 as a forged status, must not earn any points. An entry that trusts what anybody
 can write into the API gets a warning.
 
+The file of a root cause is tested in incidents of its own, in each kind of
+cluster that it allows (see docs/incidents.md).
+
 Every problem is reported with its location and a way to fix it. The exit status
 is then 1.`,
 		Example: `  # Does my scenario teach what it claims?

@@ -10,7 +10,7 @@ import (
 func newDrillCommand(s *cli.Streams) *cobra.Command {
 	o := &interactive.DrillOptions{}
 	cmd := &cobra.Command{
-		Use:   "drill <scenario>",
+		Use:   "drill [scenario]",
 		Short: "Repair a cluster at a prompt, and get a grade",
 		Long: `Something has happened to a cluster, or is about to happen, and you get a task.
 Type what you would type in real life: kubectl, ssh, systemctl and everything
@@ -29,6 +29,12 @@ Time is virtual: it passes while a command runs and stands still at the prompt.
 What you typed is saved in a file in the current folder. You can submit it or
 replay it. The exit status is 0 if the drill is passed, and 1 if not.
 
+With --random, ksim makes up an incident: a cluster, an application, and one to
+three causes. It has tested that the incident can be solved. Its name, such as
+'incident?seed=4711&level=beginner', works wherever the name of a drill does.
+Topics: nodes, control-plane, etcd, certificates, upgrades, backups,
+load-balancer, dns, services and scheduling.
+
 ksim play shows the same drill on one screen, where you can rewind and try
 again.
 
@@ -38,6 +44,8 @@ and "done" takes you to the next. Everything you type is saved in one file.`,
   $ ksim drill node-repair
   # The same task with different machines
   $ ksim drill node-repair --seed 2
+  # A new incident each time
+  $ ksim drill --random --level beginner
   # As a student: the ID determines the seed and the file name
   $ ksim drill node-repair --student ann
   # Replay a saved session or a script
@@ -49,6 +57,10 @@ and "done" takes you to the next. Everything you type is saved in one file.`,
 	flags := cmd.Flags()
 	flags.StringVar(&o.ReplayFile, "session", "", "read commands from this `file` (a saved session or a script) instead of the prompt")
 	flags.StringVar(&o.Student, "student", "", "student `ID`, which determines the seed")
+	flags.BoolVar(&o.Random, "random", false, "draw a new incident; with --seed, always the same one")
+	flags.StringVar(&o.Level, "level", "", "for --random: the `level`, one of beginner, intermediate and advanced (default: any)")
+	flags.StringVar(&o.Topic, "topic", "", "for --random: draw only causes of this `topic` (default: any)")
+	flags.StringVar(&o.CauseFolder, "causes", "", "for --random: also draw your own causes from this `folder`")
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)
 	addStrictFlag(cmd, &o.StrictOption)

@@ -25,11 +25,14 @@ import (
 //go:embed clusters/*.yaml
 var defaultScenarioFiles embed.FS // read-only
 
-// FindScenario returns the source file of a scenario. It tries the scenario library first, then the file system, then the
-// embedded sandbox and playground scenarios. The error for an unknown name suggests similar names.
+// FindScenario returns the source file of a scenario. It tries the scenario library first, then the names of generated
+// incidents, then the file system, then the embedded sandbox and playground scenarios. The error for an unknown name suggests similar names.
 func FindScenario(nameOrPath string) (scenario.Source, error) {
 	if slices.Contains(scenario.Builtins(), nameOrPath) {
 		return scenario.Builtin(nameOrPath)
+	}
+	if IsIncident(nameOrPath) {
+		return drawIncident(nameOrPath)
 	}
 	if IsFilePath(nameOrPath) {
 		return ReadFile(nameOrPath, "a scenario file")
@@ -44,7 +47,7 @@ func FindScenario(nameOrPath string) (scenario.Source, error) {
 // IsFilePath reports whether an argument is a path: it is not the name of a built-in scenario, and either the file exists
 // or the argument contains a separator or a dot.
 func IsFilePath(nameOrPath string) bool {
-	if nameOrPath == "" || slices.Contains(scenario.Builtins(), nameOrPath) {
+	if nameOrPath == "" || slices.Contains(scenario.Builtins(), nameOrPath) || IsIncident(nameOrPath) {
 		return false
 	}
 	if _, err := os.Stat(nameOrPath); err == nil {

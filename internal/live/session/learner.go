@@ -159,7 +159,7 @@ func (s *Session) scenarioArgument() string {
 
 // SaveDrill writes the commands typed in a drill to a new file and returns its name, or "" if saving failed.
 func (s *Session) SaveDrill() string {
-	s.Drill.Kept, s.Drill.NotHere = SaveNewFile(cmp.Or(s.options.Student, s.Scenario.Name+"-session"), s.Save())
+	s.Drill.Kept, s.Drill.NotHere = SaveNewFile(cmp.Or(s.options.Student, scenario.FileStem(s.Scenario.Name)+"-session"), s.Save())
 	return s.Drill.Kept
 }
 
@@ -172,7 +172,7 @@ func (s *Session) SaveAfterFailure() string {
 	case s.Drill != nil:
 		return s.SaveDrill()
 	}
-	name := s.Scenario.Name + "-session"
+	name := scenario.FileStem(s.Scenario.Name) + "-session"
 	copiedFrom, _ := s.clusterDumpReferences(name)
 	file, _ := SaveNewFile(name, s.Save(copiedFrom...))
 	return file

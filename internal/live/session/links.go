@@ -6,11 +6,14 @@ import (
 	"net/url"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"ksim/internal/load"
 	"ksim/internal/scenario"
+	"ksim/internal/teach/incident"
 )
 
 // ParsedLink is a parsed link to a session. For example, quorum-loss@7:12?seed=3&outage=2m means the scenario quorum-loss
@@ -22,23 +25,47 @@ type ParsedLink struct {
 }
 
 // ScenarioNameInLink returns the scenario name or path in a link. If the whole link is the name of an existing file, it is
-// returned unchanged.
+// returned unchanged. The name of a generated incident includes the parameters that select it.
 func ScenarioNameInLink(link string) string {
-	if _, err := os.Stat(link); err == nil {
-		return link
-	}
-	name, _, _ := strings.Cut(link, "?")
-	if i := strings.LastIndexByte(name, '@'); i > 0 {
-		return name[:i]
-	}
+	name, _, _ := splitLink(link)
 	return name
+}
+
+// splitLink returns the scenario name of a link, its time with the leading @, and its settings, which are still escaped.
+func splitLink(link string) (name, at string, settings []string) {
+	if _, err := os.Stat(link); err == nil {
+		return link, "", nil
+	}
+	name, query, _ := strings.Cut(link, "?")
+	if i := strings.LastIndexByte(name, '@'); i > 0 {
+		name, at = name[:i], name[i:]
+	}
+	settings = strings.FieldsFunc(query, func(r rune) bool { return r == '&' })
+	if !load.IsIncident(name) {
+		return name, at, settings
+	}
+	separator := "?"
+	var others []string
+	for _, setting := range settings {
+		key, _, _ := strings.Cut(setting, "=")
+		if slices.Contains(incident.Parameters(), key) {
+			name += separator + setting
+			separator = "&"
+		} else {
+			others = append(others, setting)
+		}
+	}
+	if request, err := incident.ParseName(name); err == nil { // a mistake is reported when the incident is loaded
+		name = request.Name()
+	}
+	return name, at, others
 }
 
 // ParseLink parses a link. It does not check that the scenario or its parameters exist.
 func ParseLink(link string) (ParsedLink, error) {
 	var m ParsedLink
-	m.ScenarioName = ScenarioNameInLink(link)
-	at, query, _ := strings.Cut(link[len(m.ScenarioName):], "?")
+	name, at, settings := splitLink(link)
+	m.ScenarioName = name
 	if at != "" {
 		clock, ok := scenario.ParseScenarioTime(at[1:])
 		if !ok || clock > scenario.MaxDuration {
@@ -48,7 +75,7 @@ func ParseLink(link string) (ParsedLink, error) {
 		m.StartAt = clock
 		m.HasTime = true
 	}
-	for setting := range strings.FieldsFuncSeq(query, func(r rune) bool { return r == '&' }) {
+	for _, setting := range settings {
 		if err := m.addSetting(decodePercentEscapes(setting)); err != nil {
 			return ParsedLink{}, fmt.Errorf("%s: %w", link, err)
 		}

@@ -270,9 +270,14 @@ func (s *Session) runInClusterCopy(at time.Duration, command string, terminal *s
 func (s *Session) ShareLink(at time.Duration) string {
 	settings := append([]string{fmt.Sprintf("seed=%d", s.options.Seed)}, s.options.ParamOverrides...)
 	word := s.options.ScenarioName
+	query := ""
+	if _, isIncident := scenario.IncidentSeed(word); isIncident { // its name already has the seed
+		word, query, settings = scenario.IncidentName, strings.TrimPrefix(word, scenario.IncidentName), settings[1:]
+	}
 	if s.options.DrillSubcommand == "" { // a drill always opens at its prompt
 		word += "@" + scenario.FormatScenarioTime(at.Truncate(time.Second))
 	}
+	word += query
 	for _, a := range s.Actions {
 		if a.At <= at && a.ClientMessage == nil {
 			settings = append(settings, linkSettingsOf(a)...)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"ksim/internal/load"
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/source"
 	"ksim/internal/ui/cli"
 )
@@ -37,8 +39,11 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 		}
 		var loaded []cli.ScenarioInput
 		together := slices.Contains(objects, file)
+		cause, isCause := cli.ReadCause(file)
 		switch {
 		case err != nil:
+		case isCause:
+			err = lintCause(cause)
 		case exam != nil:
 			loaded = exam.DrillInputs
 		case together:
@@ -91,4 +96,18 @@ func (l *lintResult) record(loaded []cli.ScenarioInput, err error, together bool
 		}
 	}
 	return err
+}
+
+// lintCause validates the file of a root cause, and the drills that it leads to.
+func lintCause(file scenario.Source) error {
+	trials, err := load.CauseTrials(file, 1)
+	if err != nil {
+		return err
+	}
+	for _, trial := range trials {
+		if _, err := trial.Drill(); err != nil {
+			return fmt.Errorf("%s: %s: %w", file.Name, trial.Description, err)
+		}
+	}
+	return nil
 }

@@ -49,8 +49,6 @@ func CheckArgs(c *cobra.Command, args []string) error {
 		return nil
 	case wanted == "":
 		return fmt.Errorf("%s takes no arguments, but got %q", path, args)
-	case len(args) == 0 && c.Name() == "drill":
-		return fmt.Errorf("ksim drill: which one? Available drills:%s", FormatBuiltinDrillTable())
 	default:
 		return fmt.Errorf("%s takes %s, but got %d arguments (see %s --help)", path, wanted, len(args), path)
 	}

@@ -18,6 +18,7 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/source"
 	"ksim/internal/teach/drill"
+	"ksim/internal/teach/incident"
 )
 
 // FindScenario reads the built-in scenario or file that a command-line argument names.
@@ -25,7 +26,11 @@ func FindScenario(word string) (scenario.Source, error) { return load.FindScenar
 
 // IsKubernetesObjectFile reports whether an argument names a readable file with Kubernetes objects.
 func IsKubernetesObjectFile(word string) bool {
-	from, err := FindScenario(ScenarioNameInArg(word))
+	name := ScenarioNameInArg(word)
+	if load.IsIncident(name) {
+		return false
+	}
+	from, err := FindScenario(name)
 	return err == nil && scenario.IsManifest(from.Data)
 }
 
@@ -91,9 +96,18 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 	if err != nil {
 		return ScenarioInput{}, err
 	}
+	if load.IsIncident(moment.ScenarioName) && len(moment.ParamOverrides) > 0 {
+		name, _, _ := strings.Cut(moment.ParamOverrides[0], "=")
+		return ScenarioInput{}, fmt.Errorf("%s: an incident has no parameter %q%s; allowed: %s", word, name,
+			source.SuggestClosestWord(name, incident.Parameters()), strings.Join(incident.Parameters(), ", "))
+	}
 	from, err := FindScenario(moment.ScenarioName)
 	if err != nil {
 		return ScenarioInput{}, err
+	}
+	if incident.IsCause(from.Data) || incident.IsComplaint(from.Data) {
+		return ScenarioInput{}, fmt.Errorf("%s is a part of incidents, not a scenario; ksim check tests a cause, and "+
+			"ksim drill --random --causes FOLDER draws it", moment.ScenarioName)
 	}
 	if drill.IsExam(from.Data) {
 		return ScenarioInput{}, fmt.Errorf("%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site",
@@ -360,4 +374,13 @@ func (r *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioI
 		}
 	}
 	return loaded, nil
+}
+
+// ReadCause returns the file that an argument names if that is a root cause for generated incidents.
+func ReadCause(word string) (file scenario.Source, isCause bool) {
+	if !IsFile(word) {
+		return scenario.Source{}, false
+	}
+	file, err := ReadFile(word, "a cause")
+	return file, err == nil && incident.IsCause(file.Data)
 }

@@ -16,11 +16,17 @@ import (
 type DrillOptions struct {
 	sessionOptions
 	cli.StrictOption
+	RandomOptions
 	ReplayFile string // a file to replay instead of prompting the user
 }
 
 // Do runs a drill or an exam and grades it. The commands come from the terminal, a file or standard input.
 func (o *DrillOptions) Do(s *cli.Streams, args []string) error {
+	word, err := o.drillArgument(s, args)
+	if err != nil {
+		return err
+	}
+	args = []string{word}
 	o.AllowSealedDrills, o.KeepAllSections = true, true
 	exam, err := cli.LoadExam(args[0], true)
 	if err != nil {

@@ -43,7 +43,24 @@ type checkResult struct {
 
 // Do runs the scenarios to test whether they teach what they claim, and reports where they do not.
 func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
-	words, err := cli.ExpandExams(words)
+	var all []*checkResult
+	var others []string
+	for _, word := range words {
+		file, isCause := cli.ReadCause(word)
+		if !isCause {
+			others = append(others, word)
+			continue
+		}
+		result, err := checkCause(cli.NewExecutor(s), file, o.Seeds)
+		if err != nil {
+			return err
+		}
+		all = append(all, result)
+	}
+	if len(others) == 0 {
+		return o.writeResults(s, all)
+	}
+	words, err := cli.ExpandExams(others)
 	if err != nil {
 		return err
 	}
@@ -69,7 +86,6 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 	if err := runScenarioVerifiers(work, cases); err != nil {
 		return cli.InternalError(err)
 	}
-	var all []*checkResult
 	for i := range cases {
 		result := newCheckResult(&cases[i], &loaded[i])
 		if err := result.checkStage(loaded[i].Scenario); err != nil {
@@ -77,6 +93,11 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 		}
 		all = append(all, result)
 	}
+	return o.writeResults(s, all)
+}
+
+// writeResults prints the results, and returns an exit status if any check has failed.
+func (o *CheckOptions) writeResults(s *cli.Streams, all []*checkResult) error {
 	if o.Output == "json" {
 		if err := cli.WriteDocuments(s.Out, "json", all); err != nil {
 			return err

@@ -1,0 +1,128 @@
+package incident
+
+import (
+	"fmt"
+	"slices"
+
+	"ksim/internal/scenario"
+)
+
+// maxCauses is the largest number of causes in one incident.
+const maxCauses = 3
+
+// candidate is an incident that has been drawn, but not yet run.
+type candidate struct {
+	request Request
+	level   string
+	world   *world
+	causes  []drawnCause // in the order in which they are staged
+}
+
+// drawnCause is a cause with its complaint and the values of its variables.
+type drawnCause struct {
+	*cause
+	complaint *complaint
+	values    variables
+}
+
+// drawCandidate draws the candidate with the given number, from 0.
+func (l *Library) drawCandidate(r Request, attempt int) (*candidate, error) {
+	possible, err := l.Possible(r)
+	if err != nil {
+		return nil, err
+	}
+	d := dice{seed: r.Seed, attempt: attempt}
+	if len(r.Causes) > 0 {
+		return l.candidateWithCauses(r, d)
+	}
+	level := r.Level
+	if level == "" {
+		level = pick(dice{seed: r.Seed}, "level", scenario.DifficultyLevels())
+		leveled := r
+		leveled.Level = level
+		if narrower, err := l.Possible(leveled); err == nil { // otherwise the topic has only harder causes
+			possible = narrower
+		}
+	}
+	order := d.shuffled("causes", possible)
+	c := &candidate{request: r, level: level, world: newWorld(d, pick(d, "cluster", l.causes[order[0]].Clusters))}
+	// Causes are added until their difficulties add up to this. An advanced incident therefore has at least two.
+	wanted := pick(d, "difficulty", map[string][]int{"beginner": {1}, "intermediate": {2, 2, 3}, "advanced": {4, 5}}[level])
+	limit := difficultyOf(level)
+	for _, name := range order {
+		if wanted <= 0 || len(c.causes) == limit {
+			break
+		}
+		if l.addCause(c, l.causes[name]) {
+			wanted -= difficultyOf(l.causes[name].Level)
+		}
+	}
+	return c, nil
+}
+
+// candidateWithCauses returns a candidate with exactly the causes that the request names.
+func (l *Library) candidateWithCauses(r Request, d dice) (*candidate, error) {
+	for _, kind := range d.shuffled("cluster", clusterKinds()) {
+		if c := l.candidateInWorld(r, newWorld(d, kind)); c != nil {
+			return c, nil
+		}
+	}
+	return nil, fmt.Errorf("%s cannot occur together: they touch the same thing, or need different clusters", joinWithAnd(r.Causes))
+}
+
+// candidateInWorld returns a candidate with the causes that the request names, or nil if they do not fit into the world.
+func (l *Library) candidateInWorld(r Request, w *world) *candidate {
+	c := &candidate{request: r, world: w}
+	for _, name := range r.Causes {
+		next := l.causes[name]
+		if !l.addCause(c, next) {
+			return nil
+		}
+		if difficultyOf(next.Level) > difficultyOf(c.level) {
+			c.level = next.Level
+		}
+	}
+	return c
+}
+
+// addCause adds a cause to the candidate if it fits the cluster and the other causes, and reports whether it did.
+func (l *Library) addCause(c *candidate, next *cause) bool {
+	if !slices.Contains(next.Clusters, c.world.kind) {
+		return false
+	}
+	added := drawnCause{cause: next, complaint: l.complaints[next.Complaint], values: c.world.variablesFor(next, len(c.causes))}
+	if slices.ContainsFunc(c.causes, added.conflictsWith) {
+		return false
+	}
+	c.causes = append(c.causes, added)
+	slices.SortStableFunc(c.causes, func(a, b drawnCause) int {
+		return slices.Index(stagingOrder(), a.complaint.Stage) - slices.Index(stagingOrder(), b.complaint.Stage)
+	})
+	return true
+}
+
+// conflictsWith reports whether two causes must not occur together. Two causes of one complaint conflict, because the
+// symptom of the first would hide whether the second has any effect.
+func (c drawnCause) conflictsWith(other drawnCause) bool {
+	if c.Complaint == other.Complaint {
+		return true
+	}
+	for _, mine := range c.Touches {
+		for _, theirs := range other.Touches {
+			if c.values.expand(mine) == other.values.expand(theirs) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// causeNames returns the sorted names of the candidate's causes.
+func (c *candidate) causeNames() []string {
+	var names []string
+	for _, drawn := range c.causes {
+		names = append(names, drawn.Name)
+	}
+	slices.Sort(names)
+	return names
+}

@@ -1,0 +1,167 @@
+# What all generated incidents share. compose.go puts these parts into each incident's drill.
+
+introduction: >
+  You are on call for a kubeadm cluster with ${machineDescription}. In the namespace ${namespace}, the Deployment ${app}
+  serves users through the Service ${app}. It keeps its data in the StatefulSet ${backend}.
+goal: >
+  Find out what is wrong, and repair it for good. In the end, the control plane and etcd must be complete, every worker must
+  accept ordinary pods, and ${app} must serve its users with its data, even after all machines have been rebooted.
+
+manifests:
+  - |
+    apiVersion: v1
+    kind: Namespace
+    metadata: {name: ${namespace}}
+    ---
+    apiVersion: v1
+    kind: Secret
+    metadata: {name: ${backend}-credentials, namespace: ${namespace}}
+    stringData: {${backendPasswordKey}: ${backendPassword}}
+    ---
+    apiVersion: v1
+    kind: Service
+    metadata: {name: ${backend}, namespace: ${namespace}}
+    spec:
+      selector: {app: ${backend}}
+      ports: [{port: ${backendPort}}]
+    ---
+    apiVersion: apps/v1
+    kind: StatefulSet
+    metadata: {name: ${backend}, namespace: ${namespace}}
+    spec:
+      serviceName: ${backend}
+      replicas: 2
+      podManagementPolicy: Parallel
+      selector: {matchLabels: {app: ${backend}}}
+      template:
+        metadata:
+          labels: {app: ${backend}}
+        spec:
+          affinity:
+            podAntiAffinity:
+              requiredDuringSchedulingIgnoredDuringExecution:
+                - topologyKey: kubernetes.io/hostname
+                  labelSelector: {matchLabels: {app: ${backend}}}
+          containers:
+            - name: ${backend}
+              image: ${backendImage}
+              ports: [{containerPort: ${backendPort}}]
+              envFrom: [{secretRef: {name: ${backend}-credentials}}]
+              volumeMounts: [{name: data, mountPath: ${backendDataPath}}]
+      volumeClaimTemplates:
+        - metadata: {name: data}
+          spec:
+            accessModes: [ReadWriteOnce]
+            resources: {requests: {storage: 10Gi}}
+    ---
+    apiVersion: v1
+    kind: ConfigMap
+    metadata: {name: ${app}-config, namespace: ${namespace}}
+    data: {DATABASE_HOST: ${backend}, DATABASE_PORT: "${backendPort}"}
+    ---
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: ${app}, namespace: ${namespace}}
+    spec:
+      replicas: ${replicas}
+      selector: {matchLabels: {app: ${app}}}
+      template:
+        metadata:
+          labels: {app: ${app}}
+          annotations: {container.ksim.dev/${app}: "ports=80 programs=curl,wget,nslookup needs=${backend}:${backendPort}"}
+        spec:
+          topologySpreadConstraints:
+            - maxSkew: 1
+              topologyKey: kubernetes.io/hostname
+              whenUnsatisfiable: ScheduleAnyway
+              labelSelector: {matchLabels: {app: ${app}}}
+          containers:
+            - name: ${app}
+              image: ${image}
+              ports: [{containerPort: 80}]
+              envFrom: [{configMapRef: {name: ${app}-config}}]
+              readinessProbe: {httpGet: {path: /, port: 80}, periodSeconds: 5}
+              resources: {requests: {cpu: 100m, memory: 64Mi}}
+    ---
+    apiVersion: v1
+    kind: Service
+    metadata: {name: ${app}, namespace: ${namespace}}
+    spec:
+      selector: {app: ${app}}
+      ports: [{port: 80, targetPort: 80}]
+    ---
+    apiVersion: policy/v1
+    kind: PodDisruptionBudget
+    metadata: {name: ${app}, namespace: ${namespace}}
+    spec:
+      maxUnavailable: 1
+      selector: {matchLabels: {app: ${app}}}
+
+traffic:
+  - {name: users, service: "${namespace}/${app}", every: 1s, timeout: 2s}
+
+setup:
+  - name: at first, everything works
+    when: traffic["users"].streak >= 10
+    timeout: 1m
+    run: kubectl get pods -n ${namespace}
+
+# The examiner runs these steps before and after the reboot.
+check:
+  - name: the control plane and etcd are complete
+    when: >
+      ${controlPlaneList}.all(m, api.ready[m]) && etcd.quorum && etcd.members.size() == ${etcdCount} &&
+      etcd.members.all(m, etcd.members[m].up && etcd.members[m].role != "learner") &&
+      leaders("kube-controller-manager").size() == 1 && leaders("kube-scheduler").size() == 1
+    timeout: 5m
+    run: ":"
+  - name: all nodes are Ready, and no worker is cordoned
+    when: >
+      ${controlPlaneList}.all(n, n in nodes && nodes[n].ready == "True") &&
+      ${workerList}.all(n, n in nodes && nodes[n].ready == "True" && !has(nodes[n].spec.unschedulable))
+    timeout: 3m
+    run: ":"
+  - name: kubectl works on admin
+    after: 10s
+    on: admin
+    run: kubectl get nodes
+  - name: a pod is created for each worker
+    run: |
+      kubectl create namespace inspection --dry-run=client -o yaml | kubectl apply -f -
+      kubectl create -f - <<EOF
+      apiVersion: apps/v1
+      kind: DaemonSet
+      metadata: {name: inspection, namespace: inspection}
+      spec:
+        selector: {matchLabels: {app: inspection}}
+        template:
+          metadata: {labels: {app: inspection}}
+          spec: {containers: [{name: inspection, image: "registry.k8s.io/pause:3.10", resources: {requests: {cpu: 10m}}}]}
+      EOF
+  - name: every worker runs a new pod
+    when: ${workerList}.all(n, podsOf("inspection/inspection").on(n).ready().size() == 1)
+    timeout: 3m
+    run: kubectl delete daemonset inspection -n inspection --cascade=foreground --timeout=1m
+  - name: ${app} can be rolled out
+    run: |
+      kubectl rollout restart deployment ${app} -n ${namespace}
+      kubectl rollout status deployment ${app} -n ${namespace} --timeout=5m
+  - name: ${app} and ${backend} have all their pods, and serve users
+    when: >
+      podsOf("${namespace}/${app}").ready().size() >= ${replicas} && podsOf("${namespace}/${backend}").ready().size() >= 2 &&
+      traffic["users"].streak >= 10
+    timeout: 3m
+    run: ":"
+
+reboot:
+  - name: every machine is rebooted
+    run: fault reboot ${machines} --for 10s
+  - name: the machines have started
+    after: 1m
+    run: ":"
+
+harm: []
+harmToUsers:
+  - name: users are never without an answer for a minute
+    points: 1
+    always: traffic["users"].longestOutage < duration("1m")

@@ -1,0 +1,311 @@
+package incident
+
+import (
+	_ "embed"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+)
+
+// commonParts holds what all incidents share: the application, the task, and the examiner's checks of the whole cluster.
+//
+//go:embed common.yaml
+var commonParts []byte // read-only
+
+// The names of the grade entries that all incidents have.
+const (
+	everythingWorksEntry = "everything else works, too"
+	survivesRebootEntry  = "all that survives a reboot of every machine"
+)
+
+// The points for each cause. Most are for ending its complaint, but passMark can only be reached with all three entries.
+const (
+	pointsForComplaint       = 6
+	pointsForEverythingWorks = 2
+	pointsForSurvivingReboot = 2
+	passMark                 = "90%"
+)
+
+// composer assembles the sections of a candidate's drill from the files of its causes and complaints.
+type composer struct {
+	*candidate
+	common *source.Node
+	parts  []resolvedCause // in the order in which they are staged
+}
+
+// resolvedCause holds the files of a cause and its complaint, with their variables substituted.
+type resolvedCause struct {
+	drawnCause
+	causeFile, complaintFile *source.Node
+}
+
+// compose writes the candidate as an ordinary drill.
+func (c *candidate) compose() (scenario.Source, error) {
+	w := composer{candidate: c, common: libraryFile{data: commonParts}.resolve(c.world.values)}
+	for _, drawn := range c.causes {
+		w.parts = append(w.parts, resolvedCause{drawn, drawn.file.resolve(drawn.values), drawn.complaint.file.resolve(drawn.values)})
+	}
+	then, grade := w.examination()
+	file := yaml.MapSlice{
+		{Key: "ksim", Value: 1},
+		{Key: "name", Value: c.request.Name()},
+		{Key: "title", Value: fmt.Sprintf("Incident %d", c.request.Seed)},
+		{Key: "level", Value: c.level},
+		{Key: "seed", Value: c.request.Seed},
+		{Key: "cluster", Value: w.cluster()},
+		{Key: "manifests", Value: w.manifests()},
+		{Key: "files", Value: w.files()},
+		{Key: "traffic", Value: w.common.Get("traffic")},
+		{Key: "steps", Value: w.steps()},
+		{Key: "task", Value: w.task()},
+		{Key: "hints", Value: w.hints()},
+		{Key: "then", Value: then},
+		{Key: "grade", Value: grade},
+		{Key: "harm", Value: w.harm()},
+		{Key: "pass", Value: passMark},
+		{Key: "causes", Value: w.rootCauses()},
+		{Key: "solutions", Value: w.solutions()},
+		{Key: "wrong", Value: w.wrongSolutions()},
+	}
+	data, err := source.MarshalYAMLFile(file)
+	return scenario.Source{Name: c.request.Name(), Data: data}, err
+}
+
+// itemsOf returns the elements of the list under a key, or nil if the key is missing.
+func itemsOf(file *source.Node, key string) []*source.Node {
+	if list := file.Get(key); list != nil {
+		return list.Items
+	}
+	return nil
+}
+
+// entriesOf returns the entries of the map under a key, or nil if the key is missing.
+func entriesOf(file *source.Node, key string) []source.MapEntry {
+	if section := file.Get(key); section != nil {
+		return section.MapEntries
+	}
+	return nil
+}
+
+// textOf returns the text under a key without surrounding white space, or "" if the key is missing.
+func textOf(file *source.Node, key string) string {
+	if value := file.Get(key); value != nil {
+		return strings.TrimSpace(value.Text)
+	}
+	return ""
+}
+
+// inRepairOrder returns the causes in the order in which a learner can find and repair them.
+func (w *composer) inRepairOrder() []resolvedCause {
+	parts := slices.Clone(w.parts)
+	slices.Reverse(parts)
+	return parts
+}
+
+func (w *composer) cluster() yaml.MapSlice {
+	section := w.world.clusterSection()
+	for _, part := range w.parts {
+		for _, entry := range entriesOf(part.causeFile, "cluster") {
+			section = append(section, yaml.MapItem{Key: entry.Key.Text, Value: entry.Value})
+		}
+	}
+	return section
+}
+
+func (w *composer) manifests() []*source.Node {
+	all := itemsOf(w.common, "manifests")
+	for _, part := range w.parts {
+		all = slices.Concat(all, itemsOf(part.complaintFile, "manifests"), itemsOf(part.causeFile, "manifests"))
+	}
+	return all
+}
+
+// files merges the files sections. A cause's file replaces a complaint's file of the same name.
+func (w *composer) files() map[string]map[string]*source.Node {
+	all := map[string]map[string]*source.Node{}
+	for _, part := range w.parts {
+		for _, machine := range slices.Concat(entriesOf(part.complaintFile, "files"), entriesOf(part.causeFile, "files")) {
+			if all[machine.Key.Text] == nil {
+				all[machine.Key.Text] = map[string]*source.Node{}
+			}
+			for _, file := range machine.Value.MapEntries {
+				all[machine.Key.Text][file.Key.Text] = file.Value
+			}
+		}
+	}
+	return all
+}
+
+// stepList collects steps from several files, and keeps their names unique.
+type stepList struct {
+	steps []yaml.MapSlice
+	names []string
+}
+
+// add appends steps, with prefix before each name. It returns the names that the steps got.
+func (l *stepList) add(prefix string, steps []*source.Node) []string {
+	first := len(l.names)
+	for _, step := range steps {
+		base := textOf(step, "name")
+		if base == "" {
+			base = scenario.FirstLine(textOf(step, "run"))
+		}
+		name := prefix + base
+		for n := 2; slices.Contains(l.names, name); n++ {
+			name = fmt.Sprintf("%s%s (%d)", prefix, base, n)
+		}
+		fields := yaml.MapSlice{{Key: "name", Value: name}}
+		for _, entry := range step.MapEntries {
+			if entry.Key.Text != "name" {
+				fields = append(fields, yaml.MapItem{Key: entry.Key.Text, Value: entry.Value})
+			}
+		}
+		l.steps = append(l.steps, fields)
+		l.names = append(l.names, name)
+	}
+	return slices.Clone(l.names[first:])
+}
+
+// steps returns the steps that stage the incident. Each complaint is proved before the next cause can hide it.
+func (w *composer) steps() []yaml.MapSlice {
+	var list stepList
+	list.add("", itemsOf(w.common, "setup"))
+	for _, part := range w.parts {
+		list.add("", itemsOf(part.complaintFile, "setup"))
+	}
+	for _, part := range w.parts {
+		list.add("", itemsOf(part.causeFile, "steps"))
+		list.add("", itemsOf(part.complaintFile, "symptom"))
+	}
+	return list.steps
+}
+
+func (w *composer) task() string {
+	introduction := strings.ReplaceAll(textOf(w.common, "introduction"), "${machineDescription}", w.world.describeMachines())
+	heading := "This was reported:"
+	if len(w.parts) > 1 {
+		heading = "These reports came in, one after the other:"
+	}
+	var reports, context []string
+	for _, part := range w.parts {
+		report := pick(w.world.dice, "report "+part.Complaint, itemsOf(part.complaintFile, "reports"))
+		reports = append(reports, "- "+strings.TrimSpace(report.Text))
+		if text := textOf(part.complaintFile, "context"); text != "" {
+			context = append(context, text)
+		}
+	}
+	paragraphs := slices.Concat([]string{introduction, heading, strings.Join(reports, "\n")}, context, []string{textOf(w.common, "goal")})
+	return strings.Join(paragraphs, "\n\n") + "\n"
+}
+
+// hints returns the hints of all causes. Those of a cause are skipped once its complaint has ended, unless it is the last.
+func (w *composer) hints() []any {
+	var all []any
+	for i, part := range w.inRepairOrder() {
+		open := textOf(part.complaintFile, "open")
+		for _, hint := range itemsOf(part.causeFile, "hints") {
+			if open == "" || i == len(w.parts)-1 {
+				all = append(all, hint)
+			} else {
+				all = append(all, yaml.MapSlice{{Key: "when", Value: open}, {Key: "say", Value: hint}})
+			}
+		}
+	}
+	return all
+}
+
+// examination returns the examiner's steps and the grade entries. Each entry needs the steps of the entries before it, so
+// what still works in a broken cluster earns nothing.
+func (w *composer) examination() (then, grade []yaml.MapSlice) {
+	var list stepList
+	entry := func(name string, points int, steps []string) {
+		grade = append(grade, yaml.MapSlice{{Key: "name", Value: name}, {Key: "points", Value: points}, {Key: "steps", Value: steps}})
+	}
+	for _, part := range w.inRepairOrder() {
+		entry(textOf(part.complaintFile, "goal"), pointsForComplaint, list.add("", itemsOf(part.complaintFile, "check")))
+	}
+	list.add("", itemsOf(w.common, "check"))
+	list.add("", w.fixedConditionSteps())
+	entry(everythingWorksEntry, pointsForEverythingWorks*len(w.parts), slices.Clone(list.names))
+
+	const prefix = "after the reboot: "
+	list.add("", itemsOf(w.common, "reboot"))
+	list.add(prefix, itemsOf(w.common, "check"))
+	for _, part := range w.inRepairOrder() {
+		list.add(prefix, itemsOf(part.complaintFile, "check"))
+	}
+	list.add(prefix, w.fixedConditionSteps())
+	entry(survivesRebootEntry, pointsForSurvivingReboot*len(w.parts), list.names)
+	return list.steps, grade
+}
+
+// fixedConditionSteps returns a step for each cause that has a fixed condition.
+func (w *composer) fixedConditionSteps() []*source.Node {
+	var steps []*source.Node
+	for _, part := range w.inRepairOrder() {
+		if condition := textOf(part.causeFile, "fixed"); condition != "" {
+			step := &source.Node{Kind: source.KindMap}
+			step.Set("name", "the cause itself is gone")
+			step.Set("when", condition)
+			step.Set("timeout", "1m")
+			step.Set("run", ":")
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
+func (w *composer) harm() []*source.Node {
+	harm := itemsOf(w.common, "harm")
+	if !slices.ContainsFunc(w.parts, func(part resolvedCause) bool { return part.Disruptive || part.complaint.AffectsUsers }) {
+		harm = slices.Concat(harm, itemsOf(w.common, "harmToUsers"))
+	}
+	return harm
+}
+
+func (w *composer) rootCauses() []yaml.MapSlice {
+	var all []yaml.MapSlice
+	for _, part := range w.inRepairOrder() {
+		explanation := textOf(part.causeFile, "explanation")
+		if part.Source != "" {
+			explanation += "\n\nRead more: " + part.Source
+		}
+		all = append(all, yaml.MapSlice{
+			{Key: "name", Value: part.Name},
+			{Key: "title", Value: part.causeFile.Get("title")},
+			{Key: "explanation", Value: explanation + "\n"},
+			{Key: "evidence", Value: part.causeFile.Get("evidence")},
+			{Key: "repair", Value: part.causeFile.Get("repair")},
+		})
+	}
+	return all
+}
+
+func (w *composer) solutions() []yaml.MapSlice {
+	var script string
+	for _, part := range w.inRepairOrder() {
+		script += textOf(part.causeFile, "repair") + "\n"
+	}
+	return []yaml.MapSlice{{{Key: "name", Value: "the reference repair"}, {Key: "run", Value: script}}}
+}
+
+// wrongSolutions returns the wrong repairs of the cause, if there is only one.
+func (w *composer) wrongSolutions() []yaml.MapSlice {
+	if len(w.parts) > 1 {
+		return nil
+	}
+	var all []yaml.MapSlice
+	for _, wrong := range itemsOf(w.parts[0].causeFile, "wrong") {
+		all = append(all, yaml.MapSlice{
+			{Key: "name", Value: wrong.Get("name")},
+			{Key: "run", Value: wrong.Get("run")},
+			{Key: "fails", Value: survivesRebootEntry}, // this entry needs all the others
+		})
+	}
+	return all
+}

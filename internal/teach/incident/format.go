@@ -1,0 +1,174 @@
+package incident
+
+import (
+	"regexp"
+	"slices"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+)
+
+// cause is the file of a root cause: how to break a cluster, and how to find and repair that.
+type cause struct {
+	Format      int                   `yaml:"ksim" must:"be there" doc:"format version: 1"`
+	Name        string                `yaml:"cause" must:"be there" doc:"its name: letters, digits, dashes"`
+	Title       string                `yaml:"title" must:"be there" doc:"what is wrong, in one line"`
+	Topics      []string              `yaml:"topics" must:"be there" doc:"the topics under which it is drawn"`
+	Level       string                `yaml:"level" must:"be there" oneof:"beginner|intermediate|advanced" doc:"how difficult it is"`
+	Source      string                `yaml:"source" doc:"the address of a report or document that describes it"`
+	Complaint   string                `yaml:"complaint" must:"be there" doc:"the name of the complaint that it leads to"`
+	Clusters    []string              `yaml:"clusters" doc:"the kinds of cluster in which it can occur; default: all"`
+	Touches     []string              `yaml:"touches" doc:"what it breaks; causes that touch the same thing never occur together"`
+	Disruptive  bool                  `yaml:"disruptive" doc:"true: even a good repair interrupts users"`
+	Vary        scenario.VariedParams `yaml:"vary" doc:"variables for which each incident draws one value"`
+	Cluster     scenario.Cluster      `yaml:"cluster" doc:"additions to the cluster section"`
+	Manifests   []string              `yaml:"manifests" doc:"further Kubernetes objects, as text"`
+	Files       scenario.Files        `yaml:"files" doc:"further files on machines"`
+	Steps       []scenario.Step       `yaml:"steps" must:"be there" doc:"the steps that cause it"`
+	Evidence    []scenario.Evidence   `yaml:"evidence" must:"be there" doc:"the commands that lead from the complaint to the cause"`
+	Hints       []string              `yaml:"hints" must:"be there" doc:"hints, from vague to exact"`
+	Repair      string                `yaml:"repair" must:"be there" doc:"the reference repair, as it is typed at the prompt"`
+	Fixed       scenario.Condition    `yaml:"fixed" doc:"a further condition that every real repair meets"`
+	Explanation string                `yaml:"explanation" must:"be there" doc:"the mechanism, in a few sentences of Markdown"`
+	Wrong       []wrongRepair         `yaml:"wrong" doc:"tempting sessions that must not pass"`
+
+	file libraryFile
+}
+
+// wrongRepair is a session that seems to repair a cause, but does not.
+type wrongRepair struct {
+	Name string `yaml:"name" must:"be there" doc:"what is done, in a few words"`
+	Run  string `yaml:"run" must:"be there" doc:"what is typed"`
+}
+
+// complaint is the file of a symptom that several causes share. Everything that the learner sees before the debrief comes
+// from here, so that it cannot give the cause away.
+type complaint struct {
+	Format       int                `yaml:"ksim" must:"be there" doc:"format version: 1"`
+	Name         string             `yaml:"complaint" must:"be there" doc:"its name: letters, digits, dashes"`
+	Reports      []string           `yaml:"reports" must:"be there" doc:"how people report it; each incident draws one"`
+	Goal         string             `yaml:"goal" must:"be there" doc:"the name of the graded entry"`
+	Stage        string             `yaml:"stage" must:"be there" oneof:"applications|nodes|control-plane|api" doc:"what is affected"`
+	AffectsUsers bool               `yaml:"affectsUsers" doc:"true: users already get errors when the drill begins"`
+	Open         scenario.Condition `yaml:"open" doc:"a condition that holds while the complaint persists"`
+	Context      string             `yaml:"context" doc:"what the learner needs to know, for the task"`
+	Manifests    []string           `yaml:"manifests" doc:"further Kubernetes objects, as text"`
+	Files        scenario.Files     `yaml:"files" doc:"further files on machines"`
+	Setup        []scenario.Step    `yaml:"setup" doc:"steps that run while the cluster is still healthy"`
+	Symptom      []scenario.Step    `yaml:"symptom" must:"be there" doc:"steps that succeed only if the complaint is true"`
+	Check        []scenario.Step    `yaml:"check" must:"be there" doc:"the examiner's steps, which succeed only after a repair"`
+
+	file libraryFile
+}
+
+// stagingOrder lists the values of a complaint's stage in the order in which their causes are staged. A later one can hide
+// the earlier ones, so causes are repaired in reverse.
+func stagingOrder() []string { return []string{"applications", "nodes", "control-plane", "api"} }
+
+// libraryFile is the text of a cause or a complaint, with the name that errors use for it.
+type libraryFile struct {
+	name string
+	data []byte
+}
+
+var (
+	causeKeyPattern     = regexp.MustCompile(`(?m)^cause:`)
+	complaintKeyPattern = regexp.MustCompile(`(?m)^complaint:`)
+)
+
+// IsCause reports whether data is the file of a root cause.
+func IsCause(data []byte) bool { return causeKeyPattern.Match(data) }
+
+// IsComplaint reports whether data is the file of a complaint.
+func IsComplaint(data []byte) bool { return complaintKeyPattern.Match(data) && !IsCause(data) }
+
+// fileChecker reports mistakes at their positions in a decoded file.
+type fileChecker struct{ *source.Decoder }
+
+// decode decodes the file into the struct that target points to. The error is a *source.Problems.
+func (f libraryFile) decode(target any) (fileChecker, error) {
+	problems := &source.Problems{File: f.name}
+	checker := fileChecker{source.NewDecoder(problems)}
+	if root := source.Parse(f.data, problems); root != nil {
+		checker.Decode(root, target)
+	}
+	return checker, problems.Err()
+}
+
+// require reports a mistake at a field, given as a pointer to it, unless holds is true.
+func (c fileChecker) require(holds bool, field any, format string, args ...any) {
+	if !holds {
+		c.Problems.AddAt(c.NodeOf(field), format, args...)
+	}
+}
+
+func (c fileChecker) requireHeader(format *int, name *string) {
+	c.require(*format == 1, format, "ksim: %d, want 1, the format version", *format)
+	c.require(scenario.ValidName(*name), name, "%q, want a name of lower-case letters, digits and dashes", *name)
+}
+
+func (c fileChecker) requireAllowed(what string, values, allowed []string) {
+	for i, value := range values {
+		c.require(slices.Contains(allowed, value), &values[i], "%v", unknownValueError(what, value, allowed))
+	}
+}
+
+// requireRelativeTimes refuses steps with a fixed time, because the steps of other files may come before them.
+func (c fileChecker) requireRelativeTimes(steps []scenario.Step) {
+	for _, step := range steps {
+		c.require(step.At == nil, step.At, "at: other steps may come before this one; use after or when")
+	}
+}
+
+// parseCause parses and validates the file of a cause. complaints lists the names of the known complaints.
+func parseCause(file libraryFile, complaints []string) (*cause, error) {
+	c := &cause{file: file}
+	check, err := file.decode(c)
+	if err != nil {
+		return nil, err
+	}
+	check.requireHeader(&c.Format, &c.Name)
+	check.require(len(c.Topics) > 0, &c.Topics, "topics: want at least one")
+	check.requireAllowed("topic", c.Topics, Topics())
+	check.requireAllowed("kind of cluster", c.Clusters, clusterKinds())
+	check.require(slices.Contains(complaints, c.Complaint), &c.Complaint, "%v", unknownValueError("complaint", c.Complaint, complaints))
+	check.require(len(c.Evidence) > 0, &c.Evidence, "evidence: want at least one command")
+	check.require(len(c.Hints) > 0, &c.Hints, "hints: want at least one")
+	check.requireRelativeTimes(c.Steps)
+	if section := check.NodeOf(&c.Cluster); section != nil {
+		for _, key := range drawnClusterKeys() {
+			if section.Get(key) != nil {
+				check.Problems.AddAt(section.Key(key), "%s: the incident decides this; select a kind of cluster with clusters", key)
+			}
+		}
+	}
+	if len(c.Clusters) == 0 {
+		c.Clusters = clusterKinds()
+	}
+	return c, check.Problems.Err()
+}
+
+// parseComplaint parses and validates the file of a complaint.
+func parseComplaint(file libraryFile) (*complaint, error) {
+	c := &complaint{file: file}
+	check, err := file.decode(c)
+	if err != nil {
+		return nil, err
+	}
+	check.requireHeader(&c.Format, &c.Name)
+	check.require(len(c.Reports) > 0, &c.Reports, "reports: want at least one")
+	check.require(len(c.Symptom) > 0, &c.Symptom, "symptom: want at least one step")
+	check.require(len(c.Check) > 0, &c.Check, "check: want at least one step")
+	check.requireRelativeTimes(slices.Concat(c.Setup, c.Symptom, c.Check))
+	return c, check.Problems.Err()
+}
+
+// resolve returns the file's YAML tree with the given variables substituted. Other ${names} are left for the shell.
+func (f libraryFile) resolve(values variables) *source.Node {
+	root := source.Parse(f.data, &source.Problems{})
+	root.Substitute(&source.ParamResolver{Lookup: func(name string) (source.ParamValue, bool) {
+		value, ok := values[name]
+		return source.ParamValue{Text: value}, ok
+	}})
+	return root
+}

@@ -1,0 +1,88 @@
+package incident
+
+import (
+	"fmt"
+	"time"
+
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
+)
+
+// Trial is an incident with a single cause, made to test that cause. Unlike a drawn incident, it is not replaced if it fails.
+type Trial struct {
+	// Description names the kind of cluster and the seed.
+	Description string
+	candidate   *candidate
+}
+
+// Trials returns at least count incidents for the cause in a file. Between them, they have each kind of cluster that the cause
+// allows and each value of its variables. The library needs the cause's complaint, but not the cause.
+func (l *Library) Trials(file scenario.Source, count int) ([]Trial, error) {
+	extended, err := l.WithFiles(file)
+	if err != nil {
+		return nil, err
+	}
+	var tried *cause
+	for _, c := range extended.causes { // any order: only one cause is from this file
+		if c != l.causes[c.Name] {
+			tried = c
+		}
+	}
+	if tried == nil {
+		return nil, fmt.Errorf("%s:1:1: want the file of a cause, which has the key cause:", file.Name)
+	}
+	count = max(count, len(tried.Clusters))
+	for _, param := range tried.Vary {
+		count = max(count, len(param.Values))
+	}
+	var trials []Trial
+	for n := range count {
+		r := Request{Seed: uint64(n + 1), Causes: []string{tried.Name}}
+		kind := tried.Clusters[n%len(tried.Clusters)]
+		c := extended.candidateInWorld(r, newWorld(dice{seed: r.Seed}, kind))
+		values := c.causes[0].values
+		for _, param := range tried.Vary {
+			values[param.Name] = values.expand(param.Values[n%len(param.Values)])
+		}
+		trials = append(trials, Trial{Description: fmt.Sprintf("%s cluster, seed %d", kind, r.Seed), candidate: c})
+	}
+	return trials, nil
+}
+
+// Drill returns the trial's drill, and an error if that is not valid.
+func (t Trial) Drill() (scenario.Source, error) {
+	file, _, err := t.candidate.parse()
+	return file, err
+}
+
+// idleTime is how long a trial waits to see whether a cause goes away by itself. A heuristic: longer than the eviction timeout,
+// the longest back-off of a container, and the forced detachment of a volume together.
+const idleTime = 20 * time.Minute
+
+// Run tests the cause: waiting must not repair it, the reference repair must earn all points, the evidence must show, and no
+// wrong repair may pass. The error describes the first of these that does not hold.
+func (t Trial) Run() error {
+	_, s, err := t.candidate.parse()
+	if err != nil {
+		return err
+	}
+	if err := verifyUntouched(s, idleTime); err != nil {
+		return err
+	}
+	if err := verifyRepair(s); err != nil {
+		return err
+	}
+	if err := verifyEvidence(s); err != nil {
+		return err
+	}
+	for _, wrong := range s.WrongSolutions {
+		result, err := drill.Replay(s, drill.SessionFromScript(wrong.Run), drill.Options{})
+		if err != nil {
+			return err
+		}
+		if result.Passed {
+			return fmt.Errorf("the wrong repair %q passes", wrong.Name)
+		}
+	}
+	return nil
+}

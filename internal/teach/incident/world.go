@@ -1,0 +1,224 @@
+package incident
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/goccy/go-yaml"
+)
+
+// dice makes the random choices for one candidate. Each choice is a hash of the seed and of what is chosen, so a new choice or
+// a new cause changes as few existing incidents as possible.
+type dice struct {
+	seed    uint64
+	attempt int
+}
+
+func (d dice) roll(what string) uint64 {
+	return xxhash.Sum64String(fmt.Sprintf("%d %d %s", d.seed, d.attempt, what))
+}
+
+// pick returns one of the values.
+func pick[T any](d dice, what string, values []T) T {
+	return values[d.roll(what)%uint64(len(values))]
+}
+
+// shuffled returns the names in a random order. The order of two names does not depend on the others.
+func (d dice) shuffled(what string, names []string) []string {
+	return slices.SortedFunc(slices.Values(names), func(a, b string) int {
+		return cmp.Compare(d.roll(what+" "+a), d.roll(what+" "+b))
+	})
+}
+
+// The kinds of cluster in which incidents happen.
+const (
+	singleCluster   = "single"   // one control plane node
+	stackedCluster  = "stacked"  // three control plane nodes, each with an etcd member, and a load balancer
+	externalCluster = "external" // two control plane nodes, three etcd machines and a load balancer
+)
+
+func clusterKinds() []string { return []string{singleCluster, stackedCluster, externalCluster} }
+
+// drawnClusterKeys returns the keys of the cluster section that a cause must not set.
+func drawnClusterKeys() []string {
+	return []string{"install", "topology", "controlPlanes", "etcd", "workers", "addons", "dump", "from"}
+}
+
+// loadBalancerName is the name that ksim gives to the machine of the default load balancer.
+const loadBalancerName = "lb-1"
+
+// machineNaming is one way to name machines. Each field is a format for the machine's number.
+type machineNaming struct{ controlPlane, etcd, worker string }
+
+func machineNamings() []machineNaming {
+	return []machineNaming{
+		{"cp-%d", "etcd-%d", "worker-%d"},
+		{"control%02d", "etcd%02d", "node%02d"},
+		{"k8s-cp%d", "k8s-etcd%d", "k8s-node%d"},
+		{"master%d", "store%d", "host%d"},
+		{"ctl-%d", "kv-%d", "compute-%d"},
+	}
+}
+
+// backend is a kind of database on which an application depends.
+type backend struct {
+	suffix      string // follows the application's name in the name of the StatefulSet
+	image       string
+	port        int
+	dataPath    string
+	passwordKey string // the environment variable that holds the password
+}
+
+func backends() []backend {
+	return []backend{
+		{"db", "postgres:17", 5432, "/var/lib/postgresql/data", "POSTGRES_PASSWORD"},
+		{"store", "redis:7.4", 6379, "/data", "REDIS_PASSWORD"},
+		{"sql", "mysql:8.4", 3306, "/var/lib/mysql", "MYSQL_ROOT_PASSWORD"},
+	}
+}
+
+// variables holds the values of ${name} in the files of causes and complaints.
+type variables map[string]string
+
+// world is the healthy cluster of an incident, with its application.
+type world struct {
+	dice                          dice
+	kind                          string
+	controlPlanes, etcds, workers []string // in a stacked cluster, etcds has the control plane nodes
+	values                        variables
+}
+
+func newWorld(d dice, kind string) *world {
+	naming := pick(d, "machine names", machineNamings())
+	w := &world{dice: d, kind: kind, workers: numberedNames(naming.worker, pick(d, "workers", []int{3, 4}))}
+	switch kind {
+	case singleCluster:
+		w.controlPlanes = numberedNames(naming.controlPlane, 1)
+		w.etcds = w.controlPlanes
+	case stackedCluster:
+		w.controlPlanes = numberedNames(naming.controlPlane, 3)
+		w.etcds = w.controlPlanes
+	case externalCluster:
+		w.controlPlanes = numberedNames(naming.controlPlane, 2)
+		w.etcds = numberedNames(naming.etcd, 3)
+	}
+	app := pick(d, "application", []string{"shop", "tickets", "wiki", "booking", "portal", "billing", "forum", "catalog", "survey"})
+	database := pick(d, "backend", backends())
+	w.values = variables{
+		"namespace":          pick(d, "namespace", []string{"production", "prod", "apps", "live", "team-blue", "customer", "public"}),
+		"app":                app,
+		"image":              "registry.example.com/" + app + ":" + pick(d, "version", []string{"1.4.2", "2.7.0", "3.1.5"}),
+		"replicas":           strconv.Itoa(len(w.workers)),
+		"backend":            app + "-" + database.suffix,
+		"backendImage":       database.image,
+		"backendPort":        strconv.Itoa(database.port),
+		"backendDataPath":    database.dataPath,
+		"backendPasswordKey": database.passwordKey,
+		"backendPassword":    fmt.Sprintf("pw%012x", d.roll("password")>>16),
+		"workers":            strings.Join(w.workers, " "),
+		"controlPlanes":      strings.Join(w.controlPlanes, " "),
+		"etcds":              strings.Join(w.etcds, " "),
+		"machines":           strings.Join(w.machines(), " "),
+		"workerList":         celList(w.workers),
+		"controlPlaneList":   celList(w.controlPlanes),
+		"etcdCount":          strconv.Itoa(len(w.etcds)),
+	}
+	if kind != singleCluster {
+		w.values["loadBalancer"] = loadBalancerName
+	}
+	return w
+}
+
+func numberedNames(format string, count int) []string {
+	var names []string
+	for n := 1; n <= count; n++ {
+		names = append(names, fmt.Sprintf(format, n))
+	}
+	return names
+}
+
+func celList(names []string) string { return `["` + strings.Join(names, `", "`) + `"]` }
+
+// machines returns the names of all machines but admin.
+func (w *world) machines() []string {
+	names := slices.Concat(w.controlPlanes, w.workers)
+	if w.kind == externalCluster {
+		names = append(names, w.etcds...)
+	}
+	if w.kind != singleCluster {
+		names = append(names, loadBalancerName)
+	}
+	return names
+}
+
+// variablesFor returns the variables for the cause that is drawn as number n, from 0. They name its victims, which differ
+// from those of the other causes as far as there are enough machines. The last machine of each role is never a victim.
+func (w *world) variablesFor(c *cause, n int) variables {
+	values := maps.Clone(w.values)
+	choose := func(victim, other, role string, machines []string) {
+		order := w.dice.shuffled(role, machines)
+		if len(order) == 1 {
+			values[victim] = order[0]
+			return
+		}
+		values[victim] = order[n%(len(order)-1)]
+		values[other] = order[len(order)-1]
+	}
+	choose("worker", "otherWorker", "workers", w.workers)
+	// Both roles are shuffled alike, so that in a stacked cluster both variables name the same machine.
+	choose("controlPlane", "otherControlPlane", "servers", w.controlPlanes)
+	choose("etcd", "otherEtcd", "servers", w.etcds)
+	for _, param := range c.Vary {
+		value := pick(w.dice, c.Name+" "+param.Name, param.Values)
+		values[param.Name] = values.expand(value)
+	}
+	return values
+}
+
+// expand substitutes the variables in a text.
+func (v variables) expand(text string) string {
+	for _, name := range slices.Sorted(maps.Keys(v)) {
+		text = strings.ReplaceAll(text, "${"+name+"}", v[name])
+	}
+	return text
+}
+
+// clusterSection returns the cluster section of the incident's drill.
+func (w *world) clusterSection() yaml.MapSlice {
+	entries := func(names []string) []yaml.MapSlice {
+		var list []yaml.MapSlice
+		for _, name := range names {
+			list = append(list, yaml.MapSlice{{Key: "name", Value: name}})
+		}
+		return list
+	}
+	section := yaml.MapSlice{{Key: "addons", Value: true}, {Key: "controlPlanes", Value: entries(w.controlPlanes)}}
+	if w.kind == externalCluster {
+		section = append(section, yaml.MapItem{Key: "topology", Value: "external"}, yaml.MapItem{Key: "etcd", Value: entries(w.etcds)})
+	}
+	return append(section, yaml.MapItem{Key: "workers", Value: entries(w.workers)})
+}
+
+// describeMachines lists the machines for the task.
+func (w *world) describeMachines() string {
+	workers := "the workers " + joinWithAnd(w.workers)
+	if w.kind == singleCluster {
+		return fmt.Sprintf("the control plane node %s, and %s", w.controlPlanes[0], workers)
+	}
+	text := "the control plane nodes " + joinWithAnd(w.controlPlanes) + " behind the load balancer " + loadBalancerName
+	if w.kind == externalCluster {
+		text += ", etcd on " + joinWithAnd(w.etcds)
+	}
+	return text + ", and " + workers
+}
+
+// joinWithAnd joins two or more names, as in "a, b and c".
+func joinWithAnd(names []string) string {
+	last := len(names) - 1
+	return strings.Join(names[:last], ", ") + " and " + names[last]
+}
