@@ -55,8 +55,9 @@ type host struct {
 	components            []componentInstance  // the Kubernetes components started here; some may have exited
 	containerCache        []truth.Container    // cached container list for observers
 	containerCacheVersion uint64               // the runtime's change count when containerCache was built
-	certExpired           bool                 // the API server's serving certificate has expired
-	isBeingReinstalled    bool                 // a fault is replacing the files, so that their changes give no notices
+	upgradeHistory        upgradeHistory
+	certExpired           bool // the API server's serving certificate has expired
+	isBeingReinstalled    bool // a fault is replacing the files, so that their changes give no notices
 
 	unitStartLimitBurst int // StartLimitBurst of the machine's units; 0 means systemd's default
 }
@@ -285,6 +286,8 @@ func (w *groundTruth) InspectMachine(name string) truth.Machine {
 	}
 	m.Addresses, _ = h.machine.FloatingIPs()
 	m.Releases = h.componentVersions()
+	m.KubeletUpgrades = h.upgradeHistory.upgrades
+	m.ConfiguredBy = h.upgradeHistory.configuredBy
 	for _, p := range h.machine.Processes() {
 		m.Processes = append(m.Processes, p.Name)
 	}

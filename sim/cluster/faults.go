@@ -344,7 +344,7 @@ func (f *faultInjector) LoseDisk(machine string) error {
 			kept[path] = content
 		}
 	}
-	disk.Remove("/var/lib")
+	m[0].KeepingVolumes(func() { disk.Remove("/var/lib") })
 	for _, path := range stays {
 		if content := kept[path]; content != nil {
 			if err := disk.WriteSync(path, content); err != nil {

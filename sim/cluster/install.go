@@ -154,6 +154,7 @@ func (c *Cluster) installKubelet(h *host) {
 	mustSucceed(c.kubeadmNode(h).WriteKubeletCredentials(c.caCertificate()))
 	if c.spec.InstallMethod == spec.InstallKubeadm {
 		mustSucceed(c.kubeadmNode(h).WriteKubeletFiles())
+		c.RecordKubeletConfigured(h.Name, c.release)
 	} else {
 		h.writeFile(phases.KubeletConfig, []byte(packages.KubeletConfig))
 	}

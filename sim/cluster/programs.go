@@ -190,6 +190,7 @@ func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd
 	return map[string]systemd.Program{
 		"kubelet": func(p *hardware.Process, argv []string) {
 			c.versionSkewChecker.onStart(componentInstance{component: "kubelet", process: p, release: release, argv: argv})
+			c.recordKubeletStart(h, p, release)
 			o := kubelet.Options{Runtime: h.runtime, TokenSource: c.apiServers.TokenSource, Release: release, Capacity: h.capacity()}
 			if was := c.originalNodeStatus(h); was != nil {
 				o.Capacity, o.Allocatable = was.Capacity, was.Allocatable

@@ -1,5 +1,10 @@
 package hardware
 
+import (
+	"maps"
+	"slices"
+)
+
 // AttachVolume moves a network-attached volume to the machine, where its files appear in dir. The directory identifies
 // the volume across the data center.
 //
@@ -8,7 +13,45 @@ package hardware
 func (m *Machine) AttachVolume(dir string) {
 	if from := m.datacenter.volumeAttachments[dir]; from != nil && from != m {
 		m.Disk().Remove(dir)
-		_ = m.Disk().CopyDir(from.Disk(), dir, dir) // if the disk is full, the files are left missing
+		_ = m.Disk().CopyDir(from.Disk(), dir, dir) // if the disk is full, empty directories and logs are left missing
+		m.Disk().storeVolumeFiles(from.Disk().volumeFiles(dir))
 	}
 	m.datacenter.volumeAttachments[dir] = m
+}
+
+// KeepingVolumes calls erase, which deletes files of the machine. Network-attached volumes are not affected, because their
+// files are not really on its disk.
+func (m *Machine) KeepingVolumes(erase func()) {
+	var files []volumeFile
+	for _, dir := range slices.Sorted(maps.Keys(m.datacenter.volumeAttachments)) {
+		if m.datacenter.volumeAttachments[dir] == m {
+			files = append(files, m.Disk().volumeFiles(dir)...)
+		}
+	}
+	erase()
+	m.Disk().storeVolumeFiles(files)
+}
+
+// volumeFile is a copy of a file on a network-attached volume.
+type volumeFile struct {
+	path       string
+	content    FileContent
+	executable bool
+}
+
+func (d *Disk) volumeFiles(dir string) []volumeFile {
+	var files []volumeFile
+	for _, path := range d.List(dir) {
+		f := d.files[path]
+		files = append(files, volumeFile{path: path, content: f.currentContent(), executable: f.executable})
+	}
+	return files
+}
+
+// storeVolumeFiles writes the files of a volume durably, even if the machine's own disk is full.
+func (d *Disk) storeVolumeFiles(files []volumeFile) {
+	for _, f := range files {
+		d.store(f.path, f.content, writeSync)
+		d.files[f.path].executable = f.executable
+	}
 }

@@ -51,10 +51,11 @@ func (l *fakeCluster) Faults() Faults                        { return l }
 func (l *fakeCluster) Systemd(string) *systemd.Manager       { return nil }
 func (l *fakeCluster) DNSConfig(string) *coredns.Config      { return nil }
 
-func (l *fakeCluster) KubeProxyRules(string) *kubeproxy.RuleTable { return nil }
-func (l *fakeCluster) Capacity(string) corev1.ResourceList        { return nil }
-func (l *fakeCluster) Registry() *containerd.ImageRegistry        { return &containerd.ImageRegistry{} }
-func (l *fakeCluster) Containerd(string) *containerd.Runtime      { return nil }
+func (l *fakeCluster) KubeProxyRules(string) *kubeproxy.RuleTable   { return nil }
+func (l *fakeCluster) Capacity(string) corev1.ResourceList          { return nil }
+func (l *fakeCluster) RecordKubeletConfigured(string, *api.Release) {}
+func (l *fakeCluster) Registry() *containerd.ImageRegistry          { return &containerd.ImageRegistry{} }
+func (l *fakeCluster) Containerd(string) *containerd.Runtime        { return nil }
 func (l *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
 	panic("no API here")
 }

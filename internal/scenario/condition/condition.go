@@ -29,6 +29,8 @@ type Condition struct {
 	TimeThresholds []time.Duration
 	// MentionedWorkloads lists the workload names that the expression passes to podsOf.
 	MentionedWorkloads []NameOccurrence
+	// servedImages lists the image names that the expression passes to serving.
+	servedImages []string
 	// IsConstant is true if the result can never change. ConstantValue then holds that result.
 	IsConstant, ConstantValue bool
 
@@ -94,6 +96,11 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 				if name, ok := stringLiteral(call.Args()[1]); ok {
 					at := checked.SourceInfo().GetStartLocation(call.Args()[1].ID())
 					c.MentionedWorkloads = append(c.MentionedWorkloads, NameOccurrence{byteOffset(text, at.Line(), at.Column()), name})
+				}
+			}
+			if call := e.AsCall(); call.FunctionName() == "serving" {
+				if image, ok := stringLiteral(call.Args()[2]); ok && !slices.Contains(c.servedImages, image) {
+					c.servedImages = append(c.servedImages, image)
 				}
 			}
 			name, message := l.findUnknownName(e.AsCall())
@@ -209,6 +216,10 @@ func (l *Language) findUnknownName(call celast.CallExpr) (at celast.Expr, messag
 	switch call.FunctionName() {
 	case "leaders", "holder":
 		return check(1, "leader-elected component", LeaderElectedComponents())
+	case "serving":
+		if image, ok := stringLiteral(args[2]); ok && (image == "" || strings.ContainsAny(image, "/@")) {
+			return args[2], `want an image's name without its registry, such as "nginx" or "nginx:1.28"`
+		}
 	case "on":
 		if len(args) == 1 {
 			return check(0, "machine", l.scenarioNames.Nodes)

@@ -81,6 +81,8 @@ func stateReadByFunction(function string) []truth.StateCategory {
 	switch function {
 	case "podsOf":
 		return []truth.StateCategory{truth.CategoryPods, truth.CategoryReplicaSets}
+	case "serving":
+		return []truth.StateCategory{truth.CategoryMachines}
 	case "leaders":
 		return []truth.StateCategory{truth.CategoryComponentLeaders}
 	case "holder":
@@ -212,7 +214,7 @@ func (r *typeRegistry) functionDeclarations() []cel.EnvOption {
 		options = append(options, cel.Function(f.name, noTypeGuards,
 			cel.MemberOverload("pods_"+f.name, []*cel.Type{podList}, podList, filter)))
 	}
-	return append(options, r.countingFunctions()...)
+	return slices.Concat(options, r.servingDeclarations(), r.countingFunctions())
 }
 
 func (r *typeRegistry) podListType() *types.Type {

@@ -21,7 +21,7 @@ import (
 
 // celErrorRewriter rewrites internal type names and terse phrases in CEL error messages into user-friendly ones.
 var celErrorRewriter = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machineView", "machine",
-	"ksim.containerView", "container", "ksim.memberView", "member", "ksim.etcdView", "etcd", "ksim.apiView", "api",
+	"ksim.containerView", "container", "ksim.upgradeView", "upgrade", "ksim.memberView", "member", "ksim.etcdView", "etcd", "ksim.apiView", "api",
 	"ksim.TrafficView", "traffic", " (in container '')", "",
 	"wrapper(string)", "string", "wrapper(int)", "int", "wrapper(bool)", "bool",
 	"invalid duration argument", `not a duration, want one such as "90s", "1m30s", "500ms"`,
@@ -118,7 +118,7 @@ func explainTypeError(before, after, message string) string {
 }
 
 // customFunctionNames lists the functions that ksim adds to standard CEL.
-var customFunctionNames = []string{"podsOf", "leaders", "holder", "on", "ready", "running", "terminating", "pending"}
+var customFunctionNames = []string{"podsOf", "leaders", "holder", "on", "ready", "running", "terminating", "pending", "serving"}
 
 var standardFunctionNames = []string{"size", "all", "exists", "exists_one", "map", "filter", "has", "duration", "timestamp",
 	"startsWith", "contains", "matches"}
@@ -145,7 +145,7 @@ func (l *Language) suggestion(before, message string) string {
 	}
 	if strings.HasSuffix(before, "."+name) || strings.HasSuffix(before, ".") {
 		return "; lists have size(), exists(x, ...), all(x, ...), filter(x, ...); lists of pods also have on(node), " +
-			"ready(), running(), pending(), terminating()"
+			"ready(), running(), pending(), terminating(), serving(image)"
 	}
 	return l.fallbackHint
 }
@@ -192,7 +192,7 @@ func findInvalidEnumValue(call celast.CallExpr) (at celast.Expr, message string)
 func (o *Observer) DescribeState(c *Condition) string {
 	var parts []string
 	for _, m := range c.MentionedWorkloads {
-		if saw := o.describePods(m.Name); !slices.Contains(parts, saw) { // a condition may mention the same workload twice
+		if saw := o.describePods(m.Name, c.servedImages); !slices.Contains(parts, saw) { // a condition may mention the same workload twice
 			parts = append(parts, saw)
 		}
 	}
@@ -209,11 +209,36 @@ func (o *Observer) DescribeState(c *Condition) string {
 			}
 		}
 	}
-	return strings.Join(parts, "; ")
+	return strings.Join(append(parts, o.describeUpgrades(c.Text)...), "; ")
 }
 
-// describePods reports how many of a workload's pods are ready, and the phases of the others.
-func (o *Observer) describePods(workload string) string {
+// describeUpgrades names the machines whose kubelet was upgraded without a step that the condition's text asks about.
+func (o *Observer) describeUpgrades(text string) []string {
+	asksForDrain := strings.Contains(text, ".drained")
+	asksForKubeadm := strings.Contains(text, ".configuredBy")
+	if !asksForDrain && !asksForKubeadm {
+		return nil
+	}
+	var parts []string
+	for _, machine := range o.World.Machines() {
+		m := o.World.InspectMachine(machine.Name)
+		if len(m.KubeletUpgrades) == 0 {
+			continue
+		}
+		if asksForDrain && slices.ContainsFunc(m.KubeletUpgrades, func(u truth.KubeletUpgrade) bool { return !u.Drained }) {
+			parts = append(parts, m.Name+" was not drained when its kubelet was upgraded")
+		}
+		if version := m.KubeletUpgrades[len(m.KubeletUpgrades)-1].To; asksForKubeadm && m.ConfiguredBy != version {
+			parts = append(parts, fmt.Sprintf("kubeadm %s has not upgraded %s", version, m.Name))
+		}
+	}
+	return parts
+}
+
+// describePods reports how many of a workload's pods are ready, and the phases of the others. If there are images, it
+// also names a ready pod that serves none of them.
+func (o *Observer) describePods(workload string, images []string) string {
+	standIn := ""
 	all, ready := 0, 0
 	others := map[string]int{}
 	owned := o.ownedByPredicate(workload)
@@ -225,6 +250,9 @@ func (o *Observer) describePods(workload string) string {
 		all++
 		if podReady(pod) {
 			ready++
+			if len(images) > 0 && standIn == "" {
+				standIn = o.describeStandIn(pod, images)
+			}
 		} else {
 			others[string(pod.Status.Phase)]++
 		}
@@ -235,6 +263,9 @@ func (o *Observer) describePods(workload string) string {
 	text := fmt.Sprintf("%d of %d pods of %s are ready", ready, all, workload)
 	for _, phase := range slices.Sorted(maps.Keys(others)) {
 		text += fmt.Sprintf(", %d %s", others[phase], phase)
+	}
+	if standIn != "" {
+		text += ", but " + standIn
 	}
 	return text
 }

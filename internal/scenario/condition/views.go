@@ -20,6 +20,14 @@ type machineView struct {
 	Processes         []string          `json:"processes"`
 	ComponentVersions map[string]string `json:"releases"`
 	Addresses         []string          `json:"addresses"`
+	KubeletUpgrades   []upgradeView     `json:"kubeletUpgrades"`
+	ConfiguredBy      string            `json:"configuredBy"`
+}
+
+type upgradeView struct {
+	From    string `json:"from"`
+	To      string `json:"to"`
+	Drained bool   `json:"drained"`
 }
 
 type containerView struct {
@@ -82,9 +90,12 @@ func (o *Observer) viewMachines() *mapValue {
 			return nil, false
 		}
 		v := machineView{Name: m.Name, Up: m.Up, Zone: m.Zone, Processes: m.Processes, Addresses: m.Addresses,
-			ComponentVersions: m.Releases}
+			ComponentVersions: m.Releases, ConfiguredBy: m.ConfiguredBy}
 		for _, c := range m.Containers {
-			v.Containers = append(v.Containers, containerView(c))
+			v.Containers = append(v.Containers, containerView{Pod: c.Pod, Namespace: c.Namespace, Name: c.Name, Running: c.Running, Restarts: c.Restarts})
+		}
+		for _, upgrade := range m.KubeletUpgrades {
+			v.KubeletUpgrades = append(v.KubeletUpgrades, upgradeView(upgrade))
 		}
 		return o.language.registry.wrapValue(reflect.ValueOf(v)), true
 	}}

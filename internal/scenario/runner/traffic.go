@@ -248,12 +248,15 @@ func (p *trafficProbe) send(s *probeRequest, r *api.Request) {
 }
 
 // checkBackend returns a failure message if a response came from an application that the probe has not seen before, or
-// "" otherwise. The scenario's own steps may replace the application, but a learner must keep it.
+// "" otherwise. The scenario's own steps may replace the application, but a learner must keep it and its data.
 func (p *trafficProbe) checkBackend(resp any) string {
 	from := "kube-apiserver"
 	page, isPage := resp.(*containerd.HTTPPage)
 	if isPage {
 		from = page.RespondingImage
+		if page.Data != "" {
+			from += " with the data " + page.Data
+		}
 	}
 	switch {
 	case slices.Contains(p.knownBackends, from):

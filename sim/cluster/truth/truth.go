@@ -124,6 +124,17 @@ type Machine struct {
 	Releases  map[string]string
 	Addresses []string        // names of the virtual IPs that the machine currently holds
 	Faults    hardware.Faults // the active faults of its network, disk, clock and services
+	// KubeletUpgrades lists each time that a kubelet started with another version than the one before it.
+	KubeletUpgrades []KubeletUpgrade
+	// ConfiguredBy is the version of the kubeadm that last wrote the kubelet's configuration, with init, join or upgrade. It is
+	// "" if none has.
+	ConfiguredBy string
+}
+
+// KubeletUpgrade is a change of the version of a machine's running kubelet.
+type KubeletUpgrade struct {
+	From, To string
+	Drained  bool // the node took no new pods, and had none left that a drain would evict
 }
 
 // FaultedMachine is a machine affected by a persistent fault.
@@ -137,6 +148,9 @@ type Container struct {
 	Pod, Namespace, Name string
 	Running              bool
 	Restarts             int
+	Image, Tag           string // the image's name without registry and directories, and its tag
+	Serving              bool   // it runs its image's server, has its data, and reaches the Services that it needs
+	LacksData            bool
 }
 
 // Etcd is the actual state of the etcd cluster.

@@ -32,7 +32,8 @@ type ContainerBehavior struct {
 	HasRunDuration  bool
 	HasStopDuration bool
 	ResourceUsage   ResourceUsage
-	Needs           []string // the Services, as HOST:PORT, without which the container is not ready
+	Needs           []Need // the Services without which the container is not ready
+	DataFile        string // the file that holds the application's data; "" if it has none
 	// what the container serves in addition to its image's defaults; nil if not annotated
 	ExtraImageFeatures *images.Features
 }
@@ -69,7 +70,7 @@ func (b *ContainerBehavior) failsToPull(image string) bool {
 	return b.PullFails && strings.Contains(image, b.MissingImagePattern)
 }
 
-const behaviorAnnotationKeys = "pulls, starts, ready, healthy, runs, exits, stops, cpu, memory, request, needs, " + images.FeatureKeys
+const behaviorAnnotationKeys = "pulls, starts, ready, healthy, runs, exits, stops, cpu, memory, request, needs, data, " + images.FeatureKeys
 
 func (b *ContainerBehavior) parseSetting(key, value string) (err error) {
 	switch key {
@@ -83,6 +84,8 @@ func (b *ContainerBehavior) parseSetting(key, value string) (err error) {
 		return b.ResourceUsage.parseSetting(key, value)
 	case "needs":
 		b.Needs, err = parseNeeds(value)
+	case "data":
+		b.DataFile, err = parseDataFile(value)
 	case "starts":
 		b.StartDuration, err = parseBehaviorDuration(value, "")
 	case "ready":

@@ -108,6 +108,7 @@ type Container struct {
 	hasDaemon      bool   // a server runs beside the script
 	unmetNeed      string // see UnmetNeed
 	unmetNeedCause sim.EventID
+	hasData        bool // the container's data file holds the application's data
 	imageUnpacked  bool // the image's files have been written to disk
 	// exec probe commands that have already succeeded without depending on any external state
 	passedExecProbes []string
@@ -282,6 +283,7 @@ func (r *Runtime) start(c *Container) {
 	}
 	c.claimMemory()
 	if c.State == ContainerRunning {
+		c.openData()
 		c.startDependencyChecks()
 		r.notifySubscribers(c.PodUID)
 	}

@@ -3,16 +3,19 @@ package containerd
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/hardware"
 	"ksim/sim/userland/program"
 )
 
 // Models an application that depends on Services (needs= in its annotation). It resolves their names and connects to them
-// periodically, as a program in the container would. Leaves out: connection pools, and what the Services answer.
+// periodically, as a program in the container would. Leaves out: connection pools, and what the Services answer,
+// except for whether they have the data that it asks for.
 
 // The timing of the checks. A heuristic: a failure shows within seconds, and one dead endpoint among several rarely counts.
 const (
@@ -21,16 +24,25 @@ const (
 	dependencyAttempts    = 3
 )
 
-// parseNeeds parses a list such as db:5432,cache.shop:6379.
-func parseNeeds(text string) ([]string, error) {
-	addresses := strings.Split(text, ",")
-	for _, address := range addresses {
+// Need is a Service that a container depends on.
+type Need struct {
+	Address string // HOST:PORT
+	Data    string // the name of the data that the Service must have; "" if a connection is enough
+}
+
+// parseNeeds parses a list such as db:5432/orders,cache.shop:6379.
+func parseNeeds(text string) ([]Need, error) {
+	var needs []Need
+	for item := range strings.SplitSeq(text, ",") {
+		address, data, hasData := strings.Cut(item, "/")
 		host, port, err := hardware.SplitAddress(address)
-		if err != nil || host == "" || strings.Contains(host, ":") || strings.Contains(address, "/") || port < 1 || port > 65535 {
-			return nil, fmt.Errorf("want Services with their ports, such as db:5432,cache.NAMESPACE:6379, found %q", address)
+		badAddress := err != nil || host == "" || strings.Contains(host, ":") || port < 1 || port > 65535
+		if badAddress || hasData && (data == "" || strings.Contains(data, "/")) {
+			return nil, fmt.Errorf("want Services with their ports, such as db:5432,cache.NAMESPACE:6379 or db:5432/DATA, found %q", item)
 		}
+		needs = append(needs, Need{Address: address, Data: data})
 	}
-	return addresses, nil
+	return needs, nil
 }
 
 // UnmetNeed says which Service the container needs and cannot reach, and why. It returns "" if there is none.
@@ -41,18 +53,17 @@ func (c *Container) startDependencyChecks() {
 	if len(c.Behavior.Needs) == 0 {
 		return
 	}
-	connect := c.runtime.extraPrograms().Connect
-	if connect == nil {
+	if c.runtime.extraPrograms().Connect == nil {
 		c.runtime.machine.ReportUnmodeled("needs= has no effect in a cluster without a shell", "")
 		return
 	}
-	c.unmetNeed = "not yet connected to " + c.Behavior.Needs[0]
+	c.unmetNeed = "not yet connected to " + c.Behavior.Needs[0].Address
 	process := c.runtime.machine.StartPeriodicCheckProcess(c.Name, func(p *hardware.Process) {
 		p.Go("needs", func(proc *sim.Proc) {
 			call := &program.Call{Env: c.Environment(), Proc: proc, Streams: program.Streams{Stdout: io.Discard, Stderr: io.Discard}}
 			call.Env.IsPeriodicCheck = true
 			for {
-				c.checkDependencies(func(address string) error { return connect(call, address, dependencyDialTimeout) })
+				c.checkDependencies(call)
 				proc.Sleep(dependencyCheckPeriod)
 			}
 		})
@@ -60,15 +71,33 @@ func (c *Container) startDependencyChecks() {
 	c.scope.OnKill(func() { process.Signal(hardware.SIGKILL) })
 }
 
-func (c *Container) checkDependencies(connect func(address string) error) {
+// checkNeed connects to a Service once and, if the container needs its data, asks for that.
+func (c *Container) checkNeed(call *program.Call, need Need) error {
+	tools := c.runtime.extraPrograms()
+	if need.Data == "" {
+		return tools.Connect(call, need.Address, dependencyDialTimeout)
+	}
+	response, err := tools.Request(call, need.Address, &api.Request{Verb: api.Get, Path: "/"}, dependencyDialTimeout)
+	if err != nil {
+		return err
+	}
+	if page, isPage := response.(*HTTPPage); !isPage || !slices.Contains(strings.Split(page.Data, ","), need.Data) {
+		return fmt.Errorf("the server does not have the data %q", need.Data)
+	}
+	return nil
+}
+
+func (c *Container) checkDependencies(call *program.Call) {
 	unmet := ""
-	for _, address := range c.Behavior.Needs {
-		err := connect(address)
+	var addresses []string
+	for _, need := range c.Behavior.Needs {
+		addresses = append(addresses, need.Address)
+		err := c.checkNeed(call, need)
 		for attempt := 1; err != nil && attempt < dependencyAttempts; attempt++ {
-			err = connect(address)
+			err = c.checkNeed(call, need)
 		}
 		if err != nil {
-			unmet = fmt.Sprintf("cannot reach %s: %v", address, err)
+			unmet = fmt.Sprintf("cannot reach %s: %v", need.Address, err)
 			break
 		}
 	}
@@ -77,12 +106,13 @@ func (c *Container) checkDependencies(connect func(address string) error) {
 	switch {
 	case unmet == was:
 	case unmet == "":
-		c.Logf("connected to %s", strings.Join(c.Behavior.Needs, ", "))
+		c.Logf("connected to %s", strings.Join(addresses, ", "))
 	default:
 		c.Logf("error: %s", unmet)
 		c.unmetNeedCause = c.runtime.kernel.Cause()
 	}
 	if (unmet == "") != (was == "") {
+		c.cachedResponse = responseCache{}
 		c.resumeHealthCheckers()
 		c.runtime.notifySubscribers(c.PodUID)
 	}

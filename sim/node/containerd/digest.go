@@ -1,6 +1,7 @@
 package containerd
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"strings"
@@ -28,7 +29,18 @@ func (r *Runtime) ImageDigestReference(image string) string {
 	if digest == "" {
 		sum := sha256.Sum256([]byte(repository + ":" + tag))
 		digest = "sha256:" + hex.EncodeToString(sum[:])
+		registry := r.options.Registry
+		if registry.tagsByDigest == nil {
+			registry.tagsByDigest = map[string]string{}
+		}
+		registry.tagsByDigest[digest] = tag
 	}
 	known[image] = repository + "@" + digest
 	return known[image]
+}
+
+// imageTag returns the tag of the container's image. A digest stands for the tag under which the cluster has run it.
+func (c *Container) imageTag() string {
+	_, digest, _ := strings.Cut(c.Image, "@")
+	return cmp.Or(c.runtime.options.Registry.tagsByDigest[digest], c.image.Tag)
 }

@@ -17,6 +17,9 @@ type ContainerSummary struct {
 	Pod, Namespace, Name string
 	Running              bool
 	Restarts             int
+	Image, Tag           string // the image's name without registry and directories, and its tag
+	Serving              bool   // it runs its image's server, has its data, and reaches the Services that it needs
+	LacksData            bool
 }
 
 // ContainerSummaries iterates over the machine's containers, in the order in which their pods were first started.
@@ -25,12 +28,17 @@ func (r *Runtime) ContainerSummaries() iter.Seq[ContainerSummary] {
 		for _, pod := range r.podsInCreationOrder {
 			for i, c := range pod.containers { // the containers are ordered newest first
 				again := slices.ContainsFunc(pod.containers[:i], func(newer *Container) bool { return newer.Name == c.Name })
-				if !again && !yield(ContainerSummary{c.Pod, c.Namespace, c.Name, c.State == ContainerRunning, c.Attempt}) {
+				if !again && !yield(c.summary()) {
 					return
 				}
 			}
 		}
 	}
+}
+
+func (c *Container) summary() ContainerSummary {
+	return ContainerSummary{Pod: c.Pod, Namespace: c.Namespace, Name: c.Name, Running: c.State == ContainerRunning, Restarts: c.Attempt,
+		Image: c.ImageName(), Tag: c.imageTag(), Serving: c.isServing(), LacksData: c.lacksData()}
 }
 
 // AllContainers returns every container that the runtime knows, newest first within each pod. It backs crictl and kubectl logs.

@@ -13,12 +13,16 @@ import (
 // ImageRegistry records what a cluster knows about its images. All runtimes in the cluster share it. The zero Registry is
 // empty and ready to use.
 type ImageRegistry struct {
-	// behaviorsByImage maps an image name to the behavior annotations that the image has run with. "" stands for a pod without
-	// an annotation.
-	behaviorsByImage   map[string][]string
+	// behaviorsByImage maps an image name to the behavior annotations that the image has run with.
+	behaviorsByImage   map[string][]annotationUse
 	behaviorsFrozen    bool
-	warnedRepositories map[string]bool // the image repositories that the user has already been warned about
+	warnedRepositories map[string]bool     // the image repositories that the user has already been warned about
+	datasets           map[string]*dataset // the data of applications, by name
+	tagsByDigest       map[string]string   // the tag of each image whose digest has been reported
 }
+
+// annotationUse is a behavior annotation that a pod has run with. The text "" stands for a pod without an annotation.
+type annotationUse struct{ namespace, text string }
 
 // FreezeImageBehaviors makes images keep the behavior that they have had so far, regardless of the annotations on later pods.
 //
@@ -47,15 +51,33 @@ func (r *Runtime) ContainerBehavior(pod *corev1.Pod, c *corev1.Container) (Conta
 	}
 	registry := r.options.Registry
 	name := path.Base(images.Find(c.Image, nil).Repository)
-	switch texts := registry.behaviorsByImage[name]; {
-	case slices.Contains(texts, text):
+	seen := registry.behaviorsByImage[name]
+	own := annotationUse{namespace: pod.Namespace, text: text}
+	switch {
+	case slices.Contains(seen, own):
 	case !registry.behaviorsFrozen:
 		if registry.behaviorsByImage == nil {
-			registry.behaviorsByImage = map[string][]string{}
+			registry.behaviorsByImage = map[string][]annotationUse{}
 		}
-		registry.behaviorsByImage[name] = append(texts, text)
-	case len(texts) > 0:
-		return BehaviorOf(map[string]string{AnnotationPrefix + c.Name: texts[0]}, c.Name)
+		registry.behaviorsByImage[name] = append(seen, own)
+	case len(seen) > 0:
+		return frozenBehavior(seen, own)
 	}
 	return BehaviorOf(pod.Annotations, c.Name)
+}
+
+// frozenBehavior returns the behavior of a container whose image has run before, but not with this annotation in this
+// namespace. The annotations of its own namespace come first. Without any, and unless the pod repeats one from elsewhere,
+// the container is not part of that application, and does not inherit its data or the Services that it needs.
+func frozenBehavior(seen []annotationUse, own annotationUse) (ContainerBehavior, error) {
+	if i := slices.IndexFunc(seen, func(use annotationUse) bool { return use.namespace == own.namespace }); i >= 0 {
+		return ParseBehavior(seen[i].text)
+	}
+	if slices.ContainsFunc(seen, func(use annotationUse) bool { return use.text == own.text }) {
+		return ParseBehavior(own.text)
+	}
+	behavior, err := ParseBehavior(seen[0].text)
+	behavior.Needs = nil
+	behavior.DataFile = ""
+	return behavior, err
 }

@@ -33,7 +33,9 @@ type ExtraPrograms struct {
 	Find       func(name string) *program.Program // looks up a tool, returning nil for an unknown name; may itself be nil
 	FindOnHost func(name string) *program.Program // looks up a program of the host, for chroot
 	// Connect resolves HOST:PORT for a program in a container, and opens and closes a TCP connection to it. It may be nil.
-	Connect       func(c *program.Call, address string, timeout time.Duration) error
+	Connect func(c *program.Call, address string, timeout time.Duration) error
+	// Request is like Connect, but also sends a request and returns the response.
+	Request       func(c *program.Call, address string, request any, timeout time.Duration) (any, error)
 	ClusterAccess program.Host // the tools' interface to the cluster
 }
 

@@ -122,6 +122,9 @@ func (c *Container) responseFor(request any) *HTTPPage {
 		c.runtime.kernel.SetCause(c.unmetNeedCause)
 		return &HTTPPage{Status: 503, ContentType: contentTypePlainText, Body: c.unmetNeed + "\n"}
 	}
+	if c.lacksData() {
+		return &HTTPPage{Status: 503, ContentType: contentTypePlainText, Body: c.missingDataMessage() + "\n"}
+	}
 	if get, ok := request.(hardware.HTTPGet); ok {
 		return c.ServeGET(get.HTTPPath())
 	}

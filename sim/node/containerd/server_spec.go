@@ -131,6 +131,7 @@ type HTTPPage struct {
 	UnmodeledImage string // the image name if ksim only assumes this response; "" otherwise
 	// the responding image's name without registry and tag, which shows users which application answered
 	RespondingImage string
+	Data            string // the names of the data behind the response, separated by commas; see data= in the annotation
 }
 
 // HTTPStatus returns the page's status code and body.
@@ -159,7 +160,11 @@ func (c *Container) ServeGET(requestPath string) *HTTPPage {
 	}
 	c.cachedResponse = responseCache{path: requestPath}
 	page := c.renderHTTPPage("/" + strings.TrimPrefix(requestPath, "/"))
-	page.RespondingImage, page.ServerHeader = path.Base(c.image.Repository), c.expandPagePlaceholders(c.serverSpec().imageProfile.ServerHeader, "")
+	page.RespondingImage = c.ImageName()
+	page.ServerHeader = c.expandPagePlaceholders(c.serverSpec().imageProfile.ServerHeader, "")
+	if c.isServing() {
+		page.Data = c.servedData()
+	}
 	c.cachedResponse.page = page
 	return page
 }

@@ -46,6 +46,8 @@ type MachineServices interface {
 	DNSConfig(podIP string) *coredns.Config
 	// Capacity returns the CPU, memory and disk capacity of the named machine, which must exist.
 	Capacity(machine string) corev1.ResourceList
+	// RecordKubeletConfigured notes for observers that a kubeadm of the given release has written a kubelet's configuration.
+	RecordKubeletConfigured(machine string, kubeadm *api.Release)
 }
 
 // ConditionWaiter is implemented by a Cluster that can evaluate conditions against its true state.

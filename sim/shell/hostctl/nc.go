@@ -104,15 +104,39 @@ func probeTCP(c *programCall, address string, within time.Duration) error {
 
 // Connect resolves HOST:PORT as a program in the call's environment does, and opens and closes a TCP connection to it.
 func Connect(c *programCall, address string, timeout time.Duration) error {
-	host, port, err := hardware.SplitAddress(address)
+	resolved, err := resolveAddress(c, address)
 	if err != nil {
 		return err
 	}
+	return probeTCP(c, resolved, timeout)
+}
+
+// Request is like Connect, but also sends a request and returns the response.
+func Request(c *programCall, address string, request any, timeout time.Duration) (response any, err error) {
+	resolved, err := resolveAddress(c, address)
+	if err != nil {
+		return nil, err
+	}
+	c.RunAsProcess("nc", func(p *hardware.Process, proc *sim.Proc) int {
+		transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: timeout})
+		response, err = transport.Do(proc, resolved, request, 2*timeout) // as long again for the response
+		transport.Close()
+		return 0
+	})
+	return response, err
+}
+
+// resolveAddress turns HOST:PORT into IP:PORT.
+func resolveAddress(c *programCall, address string) (string, error) {
+	host, port, err := hardware.SplitAddress(address)
+	if err != nil {
+		return "", err
+	}
 	ip, err := fetch.ResolveHost(c, host)
 	if err != nil {
-		return fmt.Errorf("lookup %s: %w", host, err)
+		return "", fmt.Errorf("lookup %s: %w", host, err)
 	}
-	return probeTCP(c, ip+":"+strconv.Itoa(port), timeout)
+	return ip + ":" + strconv.Itoa(port), nil
 }
 
 func connectErrorText(err error) string {

@@ -109,6 +109,7 @@ func (i *initRun) startKubelet() error {
 	if err := i.firstNode().WriteKubeletFiles(); err != nil {
 		return err
 	}
+	i.recordKubeletConfigured()
 	now := "[kubelet-start] Starting the kubelet"
 	if i.version.Minor < 17 {
 		now = "[kubelet-start] Activating the kubelet service"

@@ -301,6 +301,7 @@ func (j *joinRun) startKubelet() error {
 	if err := cmp.Or(j.node.WriteKubeletFiles(), j.node.WriteKubeletCredentials(j.authority)); err != nil {
 		return err
 	}
+	j.recordKubeletConfigured()
 	if err := j.restartKubeProxy(j.node.APIServerURL, j.authority); err != nil {
 		return err
 	}

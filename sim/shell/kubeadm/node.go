@@ -14,6 +14,7 @@ import (
 	"ksim/sim/cluster/kubeadm/config"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/hardware"
+	"ksim/sim/shell/admin"
 	"ksim/sim/userland/program"
 )
 
@@ -207,10 +208,16 @@ func (r *invocation) upgradeNodeConfig() error {
 	if err := r.writeFile(kubeletConfigFile, text); err != nil {
 		return err
 	}
+	r.recordKubeletConfigured()
 	r.Printf("[kubelet-start] Writing kubelet configuration to file %q\n[upgrade] The configuration for this node was "+
 		"successfully updated!\n[upgrade] Now you should go ahead and upgrade the kubelet package using your package "+
 		"manager.\n", kubeletConfigFile)
 	return nil
+}
+
+// recordKubeletConfigured tells observers that this kubeadm has written the kubelet's configuration.
+func (r *invocation) recordKubeletConfigured() {
+	admin.ClusterOf(r.Env).RecordKubeletConfigured(r.Env.Machine.Name, r.version)
 }
 
 func (r *invocation) writeFile(path, text string) error {
@@ -254,6 +261,7 @@ func (u *upgrade) writeKubeletConfig() error {
 	if err := u.writeFile(kubeletConfigFile, text); err != nil {
 		return err
 	}
+	u.recordKubeletConfigured()
 	u.Printf("[kubelet-start] Writing kubelet configuration to file %q\n", kubeletConfigFile)
 	if u.version.Minor >= firstMinorWithUpgradePhases {
 		u.Printf("[upgrade/kubelet-config] The kubelet configuration for this node was successfully upgraded!\n")

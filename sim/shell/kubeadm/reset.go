@@ -90,10 +90,12 @@ func (r *invocation) cleanUpNode() error {
 		r.Failf(0, "[reset] Failed to remove containers: %v", err)
 	}
 	r.Printf("[reset] Deleting contents of directories: %v\n", dirs)
-	for _, dir := range dirs {
-		disk.Remove(dir)
-		disk.MakeDir(dir)
-	}
+	r.Env.Machine.KeepingVolumes(func() {
+		for _, dir := range dirs {
+			disk.Remove(dir)
+			disk.MakeDir(dir)
+		}
+	})
 	r.Printf("[reset] Deleting files: %v\n", files)
 	for _, file := range files {
 		disk.Remove(file)
