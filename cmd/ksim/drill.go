@@ -21,9 +21,10 @@ a hint.
 
 "done" ends the drill. So do Ctrl-D and the time limit. Then the cluster keeps
 running without you, and more may happen to it: a machine may reboot, for
-example. At the end you see a grade, and what was right and wrong. The checks
-run from a machine that you cannot reach. If the cluster is too broken for them
-to run, you get no points.
+example. The checks run from a machine that you cannot reach. If the cluster is
+too broken for them to run, you get no points. At the end you get a debrief: the
+cause and its evidence, your commands and what changed, what users lost, one
+solution, and your grade. With -o json, it is under "debrief".
 
 Time is virtual: it passes while a command runs and stands still at the prompt.
 What you typed is saved in a file in the current folder. You can submit it or

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/internal/report/debrief"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
@@ -17,20 +18,20 @@ import (
 // scenario runs and the drill is graded. From then on, any command is allowed and no causes are hidden.
 type Drill struct {
 	Played              *drill.Drill
-	Ended               bool             // the user typed "done", or the time limit was reached
-	Done                time.Duration    // the time at which the prompt closed
-	Result              *drill.Result    // the grade; nil until the drill is graded
-	After               *story.RunRecord // the report of what happened after "done"; nil until the drill is graded
-	GradeNotYetShown    bool             // the grade has not been shown yet
-	InitialStateProblem string           // describes a problem with the drill's initial state; "" if there is none
+	Ended               bool          // the user typed "done", or the time limit was reached
+	Done                time.Duration // the time at which the prompt closed
+	Result              *drill.Result // the grade; nil until the drill is graded
+	GradeNotYetShown    bool          // the grade has not been shown yet
+	InitialStateProblem string        // describes a problem with the drill's initial state; "" if there is none
 
 	Kept    string // the file in which the typed commands were saved; "" if there is none
 	NotHere string // why the file could not be saved in the current directory; "" if it was
 
 	lastEventBeforePromptOpened sim.EventID    // the last event before the prompt opened
-	lastEventBeforePromptClosed sim.EventID    // the last event before the prompt closed
 	setupNoticeCount            int            // the number of notices before the prompt opened
 	earlierPhases               *runner.Result // the combined result of the phases that have ended
+	debriefRecorder             *debrief.Recorder
+	cachedDebrief               *debrief.Debrief // the result of Debrief; nil until its first call
 }
 
 // openDrill runs a drill up to the point where its prompt opens.
@@ -42,7 +43,7 @@ func (s *Session) openDrill(build runner.ClusterBuilder) (*InteractiveRun, error
 	}
 	r := newRecordedRun(d.ScenarioRun)
 	r.Drill = &Drill{Played: d, lastEventBeforePromptOpened: sim.EventID(d.Kernel.Trace().Len()),
-		setupNoticeCount: len(d.Kernel.Notices())}
+		setupNoticeCount: len(d.Kernel.Notices()), debriefRecorder: debrief.NewRecorder(d, r.recorder)}
 	if n := len(d.SetupFailures); n > 0 {
 		r.Drill.InitialStateProblem = printable.EscapeLine(d.SetupFailures[n-1].Name + ": " + d.SetupFailures[n-1].Detail)
 	}
@@ -60,7 +61,7 @@ func (d *Drill) acceptsInput() bool { return d != nil && !d.Ended }
 // removes what an administrator could not see: faults, the active controller managers and schedulers, and why requests
 // were refused.
 func (d *Drill) redactSetupEvents(run *story.RunRecord) {
-	hideEventsUpTo(run, d.lastEventBeforePromptOpened)
+	run.HideEventsUpTo(d.lastEventBeforePromptOpened)
 	if d.Result != nil {
 		return
 	}
@@ -81,16 +82,6 @@ func (d *Drill) redactSetupEvents(run *story.RunRecord) {
 			for j := range spell.Failures {
 				spell.Failures[j].What = spell.Failures[j].ClientError
 			}
-		}
-	}
-}
-
-// hideEventsUpTo hides all events up to and including the given one from a run's report. It uses event IDs because some
-// of those events may share the run's start time.
-func hideEventsUpTo(run *story.RunRecord, before sim.EventID) {
-	for i := range run.Trace {
-		if e := &run.Trace[i]; e.Seq <= before {
-			e.Level = min(e.Level, sim.LevelRoutine)
 		}
 	}
 }
@@ -125,7 +116,8 @@ func (r *InteractiveRun) closeDrillPrompt() {
 	if d.Played.Ended() {
 		d.Played.RunBuiltin("done") // "done" is implied when the time limit is reached
 	}
-	d.earlierPhases, d.lastEventBeforePromptClosed = r.resultSoFar(), sim.EventID(r.run.Kernel.Trace().Len())
+	d.earlierPhases = r.resultSoFar()
+	d.debriefRecorder.RecordWork(d.earlierPhases)
 	must(d.Played.EndLearnerPhase(0))
 	d.Ended, r.commands = true, nil
 }
@@ -139,9 +131,8 @@ func (r *InteractiveRun) gradeDrill() {
 	d.earlierPhases = r.resultSoFar()
 	result, err := d.Played.Finish()
 	must(err)
-	d.Result, d.After = result, story.NewRunRecord(r.run, result.After, r.recorder)
-	hideEventsUpTo(d.After, d.lastEventBeforePromptClosed)
-	d.After.Sanitize()
+	d.Result = result
+	d.debriefRecorder.RecordGrade(result)
 	printable.SanitizeAllStrings(&d.Result.Grade)
 	printable.SanitizeAllStrings(&d.Result.Harm)
 	d.GradeNotYetShown = true

@@ -12,14 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pmezard/go-difflib/difflib"
-
 	"ksim/internal/host/files"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
-	"ksim/internal/teach/drill"
 	"ksim/internal/teach/learn"
 	"ksim/sim"
 )
@@ -233,48 +230,4 @@ func (s *Session) FinishDrill() {
 		s.closeDrillPrompt()
 	}
 	s.Advance(unboundedPhaseDuration, func() bool { return s.Drill.Result != nil })
-}
-
-// PrintDrillResult prints what happened after "done", the grade, the drill's explanation and suggested next steps.
-func (s *Session) PrintDrillResult(w io.Writer, style story.Style) {
-	d := s.Drill
-	about := struct {
-		*Drill
-		Missed  []drill.CriterionResult // the checks that failed
-		Mistake *scenario.Solution      // a known wrong solution that resembles the typed commands; nil if there is none
-		Typed   []string                // the commands that the learner typed
-		Word    string                  // the scenario's name and settings as a command-line argument
-		How     string                  // the ksim subcommand that opened the drill
-		Replay  string                  // the command that replays the drill as it was typed
-		Next    uint64                  // a different seed to try next
-		OnPage  bool                    // the drill runs in a browser, where ksim commands cannot be typed
-		ForExam string                  // instructions to show after an exam drill; "" outside an exam
-	}{Drill: d, Word: s.scenarioArgument(), How: s.options.DrillSubcommand, Replay: s.ReplayCommand(d.Kept), Next: d.Result.Seed + 1,
-		OnPage: s.options.InBrowser}
-	if s.options.ExamName != "" {
-		about.ForExam = examDrillSavedMessage
-	}
-	for _, line := range d.Played.Transcript().RecordedCommands() {
-		if line.Run != "hint" && line.Run != "done" {
-			about.Typed = append(about.Typed, line.Run)
-		}
-	}
-	about.Missed = slices.DeleteFunc(slices.Concat(d.Result.Grade, d.Result.Harm),
-		func(e drill.CriterionResult) bool { return e.Held })
-	about.Mistake = closestKnownWrongSolution(d.Played.ResolvedScenario().WrongSolutions, about.Missed, strings.Join(about.Typed, "\n"))
-	story.WriteGrade(w, d.After, about, style)
-}
-
-// closestKnownWrongSolution returns the known wrong solution that is most similar to the typed commands and fails one of the same
-// checks, or nil.
-func closestKnownWrongSolution(known []scenario.Solution, missed []drill.CriterionResult, typed string) (nearest *scenario.Solution) {
-	bestSimilarity := 0.6 // A heuristic: the minimum similarity, at which both scripts mostly consist of the same words.
-	for i, k := range known {
-		share := difflib.NewMatcher(strings.Fields(k.Run), strings.Fields(typed)).Ratio()
-		fits := func(e drill.CriterionResult) bool { return e.Name == k.Fails }
-		if share > bestSimilarity && slices.ContainsFunc(missed, fits) {
-			nearest, bestSimilarity = &known[i], share
-		}
-	}
-	return nearest
 }

@@ -111,6 +111,16 @@ func (r *RunRecord) Sanitize() {
 	}
 }
 
+// HideEventsUpTo hides all events up to and including the given one from reports. It uses an event ID because some of those
+// events may share the run's start time.
+func (r *RunRecord) HideEventsUpTo(last sim.EventID) {
+	for e := range elementPointers(r.Trace) {
+		if e.Seq <= last {
+			e.Level = min(e.Level, sim.LevelRoutine)
+		}
+	}
+}
+
 // EventByID returns the event with the given ID, or nil if it is not in Trace.
 func (r *RunRecord) EventByID(id sim.EventID) *sim.Event {
 	i, there := slices.BinarySearchFunc(r.Trace, id, func(e sim.Event, id sim.EventID) int {

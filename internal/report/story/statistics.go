@@ -16,7 +16,6 @@ import (
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario/runner"
-	"ksim/internal/teach/drill"
 )
 
 // Statistic summarizes one measurement across several runs of a scenario. Times and durations are in seconds.
@@ -147,9 +146,9 @@ var templateFS embed.FS // read-only
 var TemplateFuncs = template.FuncMap{
 	"amount": MetricValue.Text, "differs": (*MetricPair).Differs, "evidence": (*runner.ExpectationResult).Evidence,
 	"enough": Quorum.MinSizeWithSameTolerance, "figure": Statistic.Text, "first": (*RunComparison).First, "held": (*RunRecord).Held,
-	"limit": (*drill.Drill).TimeLimit, "ofTraffic": Statistic.IsMeasurement, "seconds": time.Duration.Seconds,
-	"silences": (*RunRecord).ProbeGaps, "told": (*drill.Drill).ResolvedScenario, "totals": (*RunRecord).TrafficSummary,
-	"unexamined": (*drill.Result).NotGradedReason, "verdict": Statistic.Verdict, "word": (*RunRecord).Word, "took": FormatLatencies,
+	"ofTraffic": Statistic.IsMeasurement, "seconds": time.Duration.Seconds,
+	"silences": (*RunRecord).ProbeGaps, "totals": (*RunRecord).TrafficSummary,
+	"verdict": Statistic.Verdict, "word": (*RunRecord).Word, "took": FormatLatencies,
 	"lines": (*BaselineDiff).Lines, "notice": formatNotice, "noticesOf": NoticesOf,
 }
 
@@ -158,26 +157,15 @@ func (s Style) render(w io.Writer, name string, data any) {
 	words := template.FuncMap{"clock": FormatClock, "count": FormatCountWithNoun, "span": FormatDuration, "whole": layout.WithNonBreakingSpaces,
 		"line": printable.EscapeLine, "list": joinTruncatedList,
 		"draw":    func(t *Topology) string { return layout.WithNonBreakingSpaces(t.draw(s)) },
-		"outcome": describeSimulationSpeed, "broken": (*RunRecord).firstFailedExpectation, "worth": formatGradePoints,
+		"outcome": describeSimulationSpeed, "broken": (*RunRecord).firstFailedExpectation,
 		"mark": func(verdict string) string {
 			signs := map[string]string{runner.VerdictUndecided: s.Colorize(ToneDetail, "·"), runner.VerdictPass: s.Colorize(ToneRecovery, "✓")}
 			return cmp.Or(signs[verdict], s.Colorize(ToneFailure, "✗"))
-		},
-		"script": func(text string) (lines string) {
-			for _, line := range layout.FormatShellCommand(text, max(s.Width-4, 24)) {
-				lines += "\n    " + layout.WithNonBreakingSpaces(line)
-			}
-			return lines
 		},
 		"lesson": func(text string) string {
 			var lines strings.Builder
 			WriteMarkdown(&lines, s, text)
 			return layout.WithNonBreakingSpaces(lines.String())
-		},
-		"hint": func(question, command string) string {
-			var lines strings.Builder
-			Hint{question, command}.Write(&lines, 23, s.Width)
-			return "\n" + layout.WithNonBreakingSpaces(strings.TrimSuffix(lines.String(), "\n"))
 		},
 		"trim": strings.TrimSuffix,
 		"failed": func(runs []*RunRecord) []*RunRecord {

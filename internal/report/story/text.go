@@ -12,7 +12,6 @@ import (
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario/runner"
-	"ksim/internal/teach/drill"
 	"ksim/sim"
 )
 
@@ -33,28 +32,6 @@ func WriteDrillTask(w io.Writer, run *RunRecord, task string, style Style) {
 	style.render(w, "head", run)
 	fmt.Fprintln(w)
 	WriteMarkdown(w, style, task)
-}
-
-// WriteGrade writes the result of a drill. after covers what happened after "done", and about is the data for the
-// templates done.txt and graded.txt.
-func WriteGrade(w io.Writer, after *RunRecord, about any, style Style) {
-	style.render(w, "done", about)
-	scenes := BuildTimeline(after)
-	NewTimelineWriter(w, scenes, style).Write(scenes)
-	style.render(w, "graded", about)
-}
-
-// formatGradePoints formats the points that a grading entry earned, or lost if it is a harm entry.
-func formatGradePoints(e *drill.CriterionResult, isHarm bool) string {
-	switch {
-	case e.Fatal:
-		return "fatal"
-	case isHarm && e.Got < e.Points:
-		return fmt.Sprintf("-%d", e.Points-e.Got)
-	case !isHarm && e.Points > 0:
-		return fmt.Sprintf("%d/%d", e.Got, e.Points)
-	}
-	return ""
 }
 
 // TimelineWriter writes a run's timeline, at once or incrementally, in three columns: time, subject and description.

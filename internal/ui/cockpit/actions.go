@@ -355,7 +355,7 @@ func (c *Cockpit) showGrade() {
 	if c.course != nil {
 		keyContext = "lesson"
 	}
-	c.openPage = &page{title: "Your grade", keyContext: keyContext,
+	c.openPage = &page{title: "Debrief", keyContext: keyContext,
 		text: splitLines(printable.EscapeText(text.String())), scrollList: scrollList{followTail: true}}
 }
 

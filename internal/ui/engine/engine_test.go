@@ -215,7 +215,8 @@ func TestADrillShowsItsSceneOnlyWithItsGrade(t *testing.T) {
 	p.requests <- Request{Command: "done"}
 	grade := p.waitFor(func(r Reply) bool { return r.Grade != nil }).Grade
 	assert.Zero(t, p.scenes)
-	assert.Equal(t, &Grade{Score: 2, Max: 2, Passed: true, Checks: []Check{{Name: "worker-1 is on", Held: true}}}, grade)
+	assert.Equal(t, &Grade{Score: 2, Max: 2, Passed: true, Debrief: grade.Debrief}, grade)
+	assert.Regexp(t, `(?s)"Passed:".*worker-1 is on.*\$ fault start worker-1; sleep 60`, grade.Debrief)
 	p.waitFor(func(r Reply) bool { return r.Ended })
 	assert.Equal(t, 1, p.scenes)
 

@@ -84,17 +84,10 @@ type DrillState struct {
 
 // Grade is the result of a drill.
 type Grade struct {
-	Score  int     `json:"score"`
-	Max    int     `json:"max"`
-	Passed bool    `json:"passed"`
-	Checks []Check `json:"checks"`
-}
-
-// Check is the verdict on one of the things that a drill grades.
-type Check struct {
-	Name string `json:"name"`
-	Held bool   `json:"held"`
-	Saw  string `json:"saw"` // what was observed instead; "" if the check held
+	Score   int    `json:"score"`
+	Max     int    `json:"max"`
+	Passed  bool   `json:"passed"`
+	Debrief string `json:"debrief"` // in HTML
 }
 
 // EditRequest asks the page to open its editor. The page answers with Request.Edited.

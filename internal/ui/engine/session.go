@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ksim/internal/live/session"
+	"ksim/internal/report/debrief"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/stage"
 	"ksim/internal/report/steps"
@@ -58,7 +59,9 @@ func (e *engine) runSession(r *OpenRequest) error {
 		return nil
 	}
 	if s.Drill != nil {
-		p.finishDrill()
+		if err := p.finishDrill(r); err != nil {
+			return err
+		}
 	}
 	p.sendState()
 	p.sendScene()
@@ -129,23 +132,33 @@ func (p *pageSession) runPrompt() {
 }
 
 // finishDrill saves what was typed, and grades the drill unless it is sealed.
-func (p *pageSession) finishDrill() {
+func (p *pageSession) finishDrill(r *OpenRequest) error {
 	s := p.session
 	p.sendState() // The work is safe even if the page is closed during the examination.
 	s.SaveDrill()
 	if s.Scenario.IsHiddenFromLearner() {
 		p.streams.PrintNote("%s", s.SubmissionInstructions())
-		return
+		return nil
 	}
 	s.FinishDrill()
-	s.PrintDrillResult(p.streams.Out, p.streams.Style("auto"))
-	result := s.Drill.Result
-	grade := &Grade{Score: result.Score, Max: result.Max, Passed: result.Passed}
-	for _, criterion := range slices.Concat(result.Grade, result.Harm) {
-		grade.Checks = append(grade.Checks, Check{Name: criterion.Name, Held: criterion.Held, Saw: criterion.Saw})
+	if r.Drill {
+		fmt.Fprint(p.streams.Out, "\nThe debrief is below the terminal.\n")
+		s.PrintDrillVerdict(p.streams.Out, p.streams.Style("auto"))
+	} else { // The page has no place for a debrief.
+		s.PrintDrillResult(p.streams.Out, p.streams.Style("auto"))
+	}
+	grade, err := newGrade(s.Drill.Debrief())
+	if err != nil {
+		return err
 	}
 	p.reply(Reply{Grade: grade})
 	p.sceneIsStale = true
+	return nil
+}
+
+func newGrade(d *debrief.Debrief) (*Grade, error) {
+	html, err := d.HTML()
+	return &Grade{Score: d.Result.Score, Max: d.Result.Max, Passed: d.Result.Passed, Debrief: html}, err
 }
 
 // sendState sends the state of the session if it has changed.

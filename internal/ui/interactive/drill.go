@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"ksim/internal/live/session"
+	"ksim/internal/report/debrief"
 	"ksim/internal/report/story"
 	"ksim/internal/teach/drill"
 	"ksim/internal/ui/cli"
@@ -68,7 +69,7 @@ func (o *DrillOptions) Do(s *cli.Streams, args []string) error {
 	f.FinishDrill()
 	f.PrintDrillResult(shown.Out, shown.Style("auto"))
 	if o.Output == "json" {
-		if err := cli.WriteJSON(s.Out, f.Drill.Result); err != nil {
+		if err := cli.WriteJSON(s.Out, debrief.GradedDrill{Result: f.Drill.Result, Debrief: f.Drill.Debrief()}); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"ksim/internal/plan/review"
+	"ksim/internal/report/debrief"
 	"ksim/internal/report/pages"
 	"ksim/internal/report/stage"
 	"ksim/internal/report/theme"
@@ -117,6 +118,7 @@ func (w *siteWriter) writeAssets() error {
 		"assets/stage.js":      []byte(stage.Script),
 		"assets/run.css":       []byte(pages.StyleSheet),
 		"assets/run.js":        []byte(pages.PlaybackJavaScript),
+		"assets/debrief.css":   []byte(debrief.StyleSheet),
 		"assets/review.css":    []byte(review.DocumentCSS),
 	})
 	if w.builtEngine != nil {

@@ -61,17 +61,18 @@ class DrillPage {
 
   hideResult() {
     this.stage?.pause()
-    for (const id of ['drill-controls', 'drill-end', 'grade', 'replay']) {
+    for (const id of ['drill-controls', 'drill-end', 'grade', 'debrief', 'replay']) {
       document.getElementById(id).hidden = true
     }
   }
 
-  showGrade({score, max, passed, checks}) {
+  showGrade({score, max, passed, debrief}) {
     site.recordDrillGrade(this.name, score, max)
     const verdict = document.getElementById('verdict')
     verdict.textContent = `${passed ? 'Passed' : 'Not passed'}: ${score} of ${max} ${max === 1 ? 'point' : 'points'}`
     verdict.className = passed ? 'held' : 'missed'
-    document.getElementById('checks').replaceChildren(...checks.map(createCheckItem))
+    document.getElementById('debrief-text').innerHTML = debrief // The engine has escaped all text in it.
+    document.getElementById('debrief').hidden = false
     document.getElementById('grade').hidden = false
     verdict.focus()
   }
@@ -102,17 +103,6 @@ class DrillPage {
 function createParagraph(markdown) {
   const parts = markdown.split('`').map((text, index) => index % 2 === 1 ? site.element('code', '', text) : text)
   return site.element('p', '', ...parts)
-}
-
-function createCheckItem({name, held, saw}) {
-  const mark = site.element('span', held ? 'held' : 'missed', held ? '✓' : '✗')
-  mark.setAttribute('role', 'img')
-  mark.setAttribute('aria-label', held ? 'Passed:' : 'Failed:')
-  const text = site.element('span', '', name)
-  if (saw) {
-    text.append(site.element('small', '', saw))
-  }
-  return site.element('li', '', mark, text)
 }
 
 new DrillPage(document.querySelector('[data-drill]'))

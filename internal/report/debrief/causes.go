@@ -1,0 +1,152 @@
+package debrief
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+)
+
+// Cause is a root cause of the drill.
+type Cause struct {
+	Name        string     `json:"name"`
+	Title       string     `json:"title"`
+	Explanation string     `json:"explanation,omitempty" text:"lines"` // in Markdown
+	Evidence    []Evidence `json:"evidence,omitempty"`
+	// AfterRepairs is set if the evidence was taken after earlier causes had been repaired.
+	AfterRepairs bool `json:"afterRepairs,omitempty"`
+}
+
+// Evidence is a command whose output points to a cause.
+type Evidence struct {
+	Command string       `json:"command" text:"lines"`
+	Output  []OutputLine `json:"output"` // an excerpt
+	// Seen is the first of the learner's commands that printed a line like the deciding ones, or nil.
+	Seen *Entry `json:"seen,omitempty"`
+	// Missed is set if it is certain that none did. It is not while a command still runs, whose output is unknown.
+	Missed bool `json:"missed,omitempty"`
+}
+
+// OutputLine is a line of a command's output, or stands for lines that are left out.
+type OutputLine struct {
+	Text     string `json:"text,omitempty"`
+	Deciding bool   `json:"deciding,omitempty"` // the line points to the cause
+	Omitted  int    `json:"omitted,omitempty"`  // the number of lines left out
+}
+
+// describeCauses joins the causes with the output of their evidence, and looks for that evidence in what the learner saw.
+func describeCauses(causes []scenario.RootCause, outputs [][]drill.EvidenceOutput, commands []runner.StepResult) []Cause {
+	var all []Cause
+	afterRepairs := false
+	for i, cause := range causes {
+		described := Cause{Name: cause.Name, Title: strings.TrimSpace(cause.Title), Explanation: strings.TrimSpace(cause.Explanation),
+			AfterRepairs: afterRepairs}
+		for _, output := range outputs[i] {
+			described.Evidence = append(described.Evidence, describeEvidence(output, commands))
+		}
+		all = append(all, described)
+		afterRepairs = afterRepairs || cause.Repair != ""
+	}
+	return all
+}
+
+func describeEvidence(output drill.EvidenceOutput, commands []runner.StepResult) Evidence {
+	e := Evidence{Command: output.Command, Output: excerpt(output)}
+	if !output.ShowsCause() { // The learner cannot have missed what was not there. ksim check reports such evidence.
+		return e
+	}
+	for _, command := range commands {
+		if slices.ContainsFunc(drill.TerminalLines(command), output.Pattern.MatchString) {
+			e.Seen = &Entry{T: runner.Seconds(command.T), Kind: KindCommand, Text: abbreviate(command.Command)}
+			return e
+		}
+	}
+	e.Missed = !slices.ContainsFunc(commands, func(command runner.StepResult) bool { return command.ExitCode < 0 })
+	return e
+}
+
+// The size of an excerpt. Heuristics: the nodes of a small cluster fit, and so do two long lines of a log.
+const (
+	maxCompleteLines = 6
+	maxDecidingLines = 3
+	maxExcerptBytes  = 480
+)
+
+// excerpt returns short output completely. Of longer output it returns the header of a table and the last deciding lines, or the
+// last lines if none is deciding.
+func excerpt(output drill.EvidenceOutput) []OutputLine {
+	lines := slices.DeleteFunc(slices.Clone(output.Lines), func(line string) bool { return line == "" })
+	keep := linesToKeep(lines, output)
+	shown := []OutputLine{}
+	for i, line := range lines {
+		last := len(shown) - 1
+		switch {
+		case keep[i]:
+			shown = append(shown, OutputLine{Text: layout.ExpandTabs(line), Deciding: output.Pattern.MatchString(line)})
+		case last >= 0 && shown[last].Omitted > 0:
+			shown[last].Omitted++
+		default:
+			shown = append(shown, OutputLine{Omitted: 1})
+		}
+	}
+	return shown
+}
+
+func linesToKeep(lines []string, output drill.EvidenceOutput) []bool {
+	if len(lines) <= maxCompleteLines && len(strings.Join(lines, "")) <= maxExcerptBytes {
+		return slices.Repeat([]bool{true}, len(lines))
+	}
+	keep := make([]bool, len(lines))
+	keep[0] = isTableHeader(lines[0])
+	hasDecidingLines := output.ShowsCause()
+	count, size := 0, 0
+	for i, line := range slices.Backward(lines) {
+		if hasDecidingLines && !output.Pattern.MatchString(line) {
+			continue
+		}
+		size += len(line)
+		if count == maxDecidingLines || count > 0 && size > maxExcerptBytes {
+			break
+		}
+		keep[i] = true
+		count++
+	}
+	return keep
+}
+
+func isTableHeader(line string) bool {
+	return strings.Contains(line, "  ") && line == strings.ToUpper(line) && line != strings.ToLower(line)
+}
+
+// causeHeading returns the heading of the cause with the given index.
+func (d *Debrief) causeHeading(i int) string {
+	if len(d.Causes) == 1 {
+		return "The cause: " + d.Causes[i].Title
+	}
+	return fmt.Sprintf("Cause %d of %d: %s", i+1, len(d.Causes), d.Causes[i].Title)
+}
+
+// evidenceCaption says when the evidence was taken.
+func (c Cause) evidenceCaption() string {
+	if c.AfterRepairs {
+		return "The evidence, once the causes above are repaired:"
+	}
+	return "The evidence, when the drill began:"
+}
+
+// remark says whether the learner has seen the evidence. It returns "" if that is unknown.
+func (e Evidence) remark() string {
+	switch {
+	case e.Seen != nil && e.Seen.Text == e.Command:
+		return "You saw such a line at " + formatClock(e.Seen.T) + "."
+	case e.Seen != nil:
+		return "You saw such a line at " + formatClock(e.Seen.T) + ", from: " + e.Seen.Text
+	case e.Missed:
+		return "None of your commands printed such a line."
+	}
+	return ""
+}

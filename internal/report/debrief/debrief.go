@@ -1,0 +1,213 @@
+// Package debrief explains a graded drill to the learner: the cause and its evidence, the learner's commands and what changed,
+// what users lost meanwhile, and the reference repair.
+//
+// A Debrief is one value with a text, an HTML and a JSON form. It gives the answer away, so it exists only for a drill that has
+// been graded, which a sealed copy never is.
+//
+// Start reading at Recorder.Debrief. Package story words the events of the timeline.
+package debrief
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pmezard/go-difflib/difflib"
+
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
+	"ksim/sim"
+)
+
+// Debrief is what a learner reads after a drill. All its text is safe to print.
+type Debrief struct {
+	Result *drill.Result `json:"-" text:"-"`
+	// FinishedAt is when the prompt closed. TimeWasUp is set if the time limit closed it.
+	FinishedAt runner.Seconds `json:"finishedAt"`
+	TimeWasUp  bool           `json:"timeWasUp,omitempty"`
+
+	Causes []Cause `json:"causes,omitempty"`
+	// Setup holds the steps that prepared the drill, if it lists no causes.
+	Setup []Script `json:"setup,omitempty"`
+	// Timeline holds the learner's commands and what changed, with times that count from the first prompt.
+	Timeline []Entry `json:"timeline"`
+	// ExaminationSteps names the steps that ran after "done".
+	ExaminationSteps []string `json:"examinationSteps,omitempty"`
+	// Examination holds the steps after "done" and what changed, with times that count from its start. It is set only if
+	// the examination cost points.
+	Examination []Entry `json:"examination,omitempty"`
+	// Users holds what each probe saw while the prompt was open.
+	Users []Impact `json:"users,omitempty"`
+	// Repair is the drill's first solution, or nil if it has none.
+	Repair *Script `json:"repair,omitempty"`
+	Lesson string  `json:"lesson,omitempty" text:"lines"` // in Markdown
+	// Mistake is the name of a known wrong solution that resembles the learner's commands, or "".
+	Mistake string `json:"mistake,omitempty"`
+}
+
+// GradedDrill is the JSON output of ksim drill: the keys of the result, and the debrief.
+type GradedDrill struct {
+	*drill.Result
+	Debrief *Debrief `json:"debrief"`
+}
+
+// Script is a named sequence of commands.
+type Script struct {
+	Name string `json:"name,omitempty"`
+	Run  string `json:"run" text:"lines"`
+}
+
+// Impact counts the requests of one probe.
+type Impact struct {
+	Probe    string `json:"probe"`
+	Requests int    `json:"requests"`
+	Failed   int    `json:"failed"`
+	Summary  string `json:"summary"` // what the probe sends, and what became of it
+}
+
+// Recorder collects what a debrief needs while a drill runs. Call RecordWork before the prompt closes, RecordGrade after the
+// drill is graded, and then Debrief.
+type Recorder struct {
+	drill  *drill.Drill
+	states *story.Recorder
+
+	lastEventOfPreviousPhase sim.EventID
+	work, examination        *story.RunRecord
+	result                   *drill.Result
+}
+
+// NewRecorder returns a recorder for a drill whose prompt has just opened. states must be attached to the drill's run.
+func NewRecorder(d *drill.Drill, states *story.Recorder) *Recorder {
+	return &Recorder{drill: d, states: states, lastEventOfPreviousPhase: sim.EventID(d.Kernel.Trace().Len())}
+}
+
+// RecordWork records the time in which the prompt was open. soFar is the result of that phase.
+func (r *Recorder) RecordWork(soFar *runner.Result) {
+	r.work = r.recordPhase(soFar)
+}
+
+// RecordGrade records the examination and its result.
+func (r *Recorder) RecordGrade(result *drill.Result) {
+	r.result = result
+	r.examination = r.recordPhase(result.After)
+	r.examination.Paused = false
+}
+
+// recordPhase returns a record of the phase that ends now. It does not change when the run continues.
+func (r *Recorder) recordPhase(result *runner.Result) *story.RunRecord {
+	run := story.NewRunRecord(r.drill.ScenarioRun, result, r.states)
+	run.HideEventsUpTo(r.lastEventOfPreviousPhase)
+	r.lastEventOfPreviousPhase = sim.EventID(r.drill.Kernel.Trace().Len())
+	run = run.TruncatedAt(run.Duration)
+	run.Notes = nil // The author's notes are about the scenario's own steps.
+	run.Level = ""  // The definitions of terms that beginners get would crowd the timeline.
+	run.Sanitize()
+	return run
+}
+
+// Debrief returns the debrief. If the drill has evidence, this takes a second run.
+func (r *Recorder) Debrief() (*Debrief, error) {
+	s := r.drill.ResolvedScenario()
+	evidence, err := drill.GatherEvidence(s, drill.Options{Seed: &r.drill.Seed})
+	if err != nil {
+		return nil, err
+	}
+	d := &Debrief{
+		Result:     r.result,
+		FinishedAt: runner.Seconds(r.work.Duration),
+		TimeWasUp:  r.work.Duration >= r.drill.TimeLimit(),
+		Causes:     describeCauses(s.Causes, evidence, r.work.Steps),
+		Timeline:   workTimeline(r.work),
+		Users:      measureImpact(r.work),
+		Lesson:     strings.TrimSpace(s.Lesson),
+		Mistake:    closestWrongSolution(s.WrongSolutions, r.result, r.work.Steps),
+	}
+	for _, step := range r.examination.Steps {
+		d.ExaminationSteps = append(d.ExaminationSteps, step.Name)
+	}
+	if len(s.Causes) == 0 {
+		d.Setup = setupScripts(s.Steps)
+	}
+	if slices.ContainsFunc(r.result.Grade, func(c drill.CriterionResult) bool { return !c.Held }) {
+		d.Examination = examinationTimeline(r.examination)
+	}
+	if len(s.Solutions) > 0 {
+		d.Repair = &Script{Name: s.Solutions[0].Name, Run: strings.TrimSpace(s.Solutions[0].Run)}
+	}
+	printable.SanitizeAllStrings(d)
+	return d, nil
+}
+
+// Replay replays a session, grades it and returns its debrief. Its arguments and errors are those of drill.Replay.
+func Replay(s *scenario.Scenario, session *drill.SavedSession, o drill.Options) (*Debrief, error) {
+	d, err := session.Open(s, o)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Kernel.Close()
+	recorder := NewRecorder(d, story.NewRecorder(d.ScenarioRun, false))
+	if err := d.TypeSession(session); err != nil {
+		return nil, err
+	}
+	recorder.RecordWork(d.PartialResult())
+	result, err := d.EndAndGrade()
+	if err != nil {
+		return nil, err
+	}
+	recorder.RecordGrade(result)
+	return recorder.Debrief()
+}
+
+func setupScripts(steps []scenario.Step) []Script {
+	var scripts []Script
+	for _, step := range steps {
+		script := Script{Run: strings.TrimSpace(step.Run)}
+		if step.Name != scenario.FirstLine(step.Run) {
+			script.Name = step.Name
+		}
+		scripts = append(scripts, script)
+	}
+	return scripts
+}
+
+// measureImpact summarizes each probe that has sent a request.
+func measureImpact(work *story.RunRecord) []Impact {
+	ended := *work
+	ended.Paused = false // A summary of a paused run would say "so far".
+	var all []Impact
+	for i := range work.Traffic {
+		probe := &work.Traffic[i]
+		requests := probe.OK + probe.Failed
+		if requests == 0 {
+			continue
+		}
+		all = append(all, Impact{Probe: probe.Name, Requests: requests, Failed: probe.Failed,
+			Summary: ended.TrafficSummary(probe) + " (" + story.DescribeProbe(probe) + ")"})
+	}
+	return all
+}
+
+// closestWrongSolution returns the name of the wrong solution that is most similar to the learner's commands and fails one of
+// the same entries, or "".
+func closestWrongSolution(known []scenario.Solution, result *drill.Result, commands []runner.StepResult) string {
+	var typed []string
+	for _, command := range commands {
+		typed = append(typed, strings.Fields(command.Command)...)
+	}
+	closest := ""
+	bestSimilarity := 0.6 // A heuristic: the minimum similarity, at which both scripts mostly consist of the same words.
+	for _, wrong := range known {
+		similarity := difflib.NewMatcher(strings.Fields(wrong.Run), typed).Ratio()
+		failsToo := func(c drill.CriterionResult) bool { return c.Name == wrong.Fails && !c.Held }
+		if similarity > bestSimilarity && slices.ContainsFunc(slices.Concat(result.Grade, result.Harm), failsToo) {
+			closest = wrong.Name
+			bestSimilarity = similarity
+		}
+	}
+	return closest
+}
+
+func formatClock(t runner.Seconds) string { return story.FormatClock(time.Duration(t)) }

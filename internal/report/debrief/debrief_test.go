@@ -1,0 +1,104 @@
+package debrief
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
+)
+
+var rewriteFlag = flag.Bool("rewrite", false, "write golden files anew")
+
+// replayScript returns the debrief of a script in testdata/two-causes.yaml.
+func replayScript(t *testing.T, script string) *Debrief {
+	t.Helper()
+	data, err := os.ReadFile("testdata/two-causes.yaml")
+	require.NoError(t, err)
+	s, err := scenario.Parse(scenario.Source{Name: "two-causes.yaml", Data: data})
+	require.NoError(t, err)
+	d, err := Replay(s, drill.SessionFromScript(script), drill.Options{})
+	require.NoError(t, err)
+	return d
+}
+
+func textOf(d *Debrief) string {
+	var text strings.Builder
+	d.WriteText(&text, story.Style{Width: 80})
+	return text.String()
+}
+
+func TestTheDebriefOfAHalfRepair(t *testing.T) {
+	d := replayScript(t, `kubectl get no
+sleep 20
+ssh worker-2 systemctl start kubelet
+kubectl scale deployment web --replicas 1
+sleep 30`)
+	const golden = "testdata/half-repair.txt"
+	if *rewriteFlag {
+		require.NoError(t, os.WriteFile(golden, []byte(textOf(d)), 0o644))
+	}
+	want, err := os.ReadFile(golden)
+	require.NoError(t, err)
+	assert.Equal(t, string(want), textOf(d))
+	assert.Equal(t, "NOT PASSED  2 of 4 points", d.Verdict())
+	assert.Equal(t, []string{"kubelet-disabled", "scaled-to-zero"}, d.Result.Causes)
+}
+
+func TestEvidenceIsTakenBeforeTheRepair(t *testing.T) {
+	d := replayScript(t, `ssh worker-2 systemctl enable --now kubelet
+kubectl scale deployment web --replicas 1
+sleep 30
+kubectl get nodes`)
+	require.True(t, d.Result.Passed)
+	assert.Regexp(t, `> worker-2 +NotReady`, textOf(d))
+	nodes := d.Causes[0].Evidence[0]
+	assert.Nil(t, nodes.Seen, "the learner typed the same command, but too late")
+	assert.True(t, nodes.Missed)
+	assert.Empty(t, d.Examination, "it cost no points")
+}
+
+func TestWhatALearnerTypesIsNeitherMarkupNorControlCharacters(t *testing.T) {
+	d := replayScript(t, "echo '<script>\x1b[2J' NotReady")
+	assert.NotContains(t, textOf(d), "\x1b")
+	var page strings.Builder
+	require.NoError(t, WritePage(&page, "<i>Ann", d))
+	assert.NotRegexp(t, "<script>|<i>|<b>disabled|\x1b", page.String())
+	assert.Contains(t, page.String(), "&lt;script&gt;")
+	assert.Regexp(t, `<mark>worker-2 +NotReady`, page.String())
+}
+
+func TestAnExcerptKeepsTheHeaderAndTheDecidingLines(t *testing.T) {
+	lines := []string{"NAME   STATUS"}
+	for i := range 20 {
+		lines = append(lines, fmt.Sprintf("web-%d  Running", i))
+	}
+	lines[5] = "web-4  Pending"
+	assert.Equal(t, []OutputLine{{Text: "NAME   STATUS"}, {Omitted: 4}, {Text: "web-4  Pending", Deciding: true}, {Omitted: 15}},
+		excerpt(drill.EvidenceOutput{Lines: lines, Pattern: regexp.MustCompile("Pending")}))
+	assert.Len(t, excerpt(drill.EvidenceOutput{Lines: lines, Pattern: regexp.MustCompile("Running")}), 2+maxDecidingLines)
+	assert.Empty(t, excerpt(drill.EvidenceOutput{Pattern: regexp.MustCompile("Pending")}))
+}
+
+func TestALongTimelineLosesChangesButNoCommand(t *testing.T) {
+	var entries []Entry
+	for range 3 {
+		entries = append(entries, Entry{Kind: KindCommand})
+		for range 4 * maxChangesInARow {
+			entries = append(entries, Entry{Kind: KindFailure})
+		}
+	}
+	short := shortenChanges(entries)
+	require.Len(t, short, 3*(1+maxChangesInARow))
+	for i, entry := range short {
+		assert.Equal(t, i%(1+maxChangesInARow) == 0, entry.Kind == KindCommand)
+	}
+}

@@ -1,0 +1,117 @@
+package debrief
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/teach/drill"
+)
+
+// check is a graded entry as the learner reads it.
+type check struct {
+	Name   string
+	Held   bool
+	Points string // such as 2/3, -1 or fatal
+	Why    string // why it did not hold
+}
+
+// checks returns the graded entries. Those that did not hold come last, next to the verdict.
+func (d *Debrief) checks() []check {
+	var all []check
+	for _, c := range d.Result.Grade {
+		all = append(all, check{Name: c.Name, Held: c.Held, Points: formatPoints(c, false), Why: c.Saw})
+	}
+	for _, c := range d.Result.Harm {
+		all = append(all, check{Name: c.Name, Held: c.Held, Points: formatPoints(c, true), Why: describeHarm(c)})
+	}
+	printable.SanitizeAllStrings(&all)
+	held := slices.DeleteFunc(slices.Clone(all), func(c check) bool { return !c.Held })
+	missed := slices.DeleteFunc(all, func(c check) bool { return c.Held })
+	return append(held, missed...)
+}
+
+// formatPoints formats the points that an entry earned, or that it cost if it is a harm entry.
+func formatPoints(c drill.CriterionResult, isHarm bool) string {
+	switch {
+	case c.Fatal:
+		return "fatal"
+	case isHarm && c.Got < c.Points:
+		return fmt.Sprintf("-%d", c.Points-c.Got)
+	case !isHarm && c.Points > 0:
+		return fmt.Sprintf("%d/%d", c.Got, c.Points)
+	}
+	return ""
+}
+
+// describeHarm says what was damaged, when, and after which command. It returns "" if the entry held.
+func describeHarm(c drill.CriterionResult) string {
+	switch {
+	case c.Held:
+		return ""
+	case strings.HasPrefix(c.Detail, c.Saw):
+		return c.Detail
+	}
+	return c.Saw + " (" + c.Detail + ")"
+}
+
+// gradeRemarks returns the sentences that follow the graded entries.
+func (d *Debrief) gradeRemarks() []string {
+	var remarks []string
+	if d.Mistake != "" {
+		remarks = append(remarks, "This is a common mistake: "+d.Mistake+".")
+	}
+	if reason := d.Result.NotGradedReason(); reason != "" {
+		remarks = append(remarks, printable.EscapeLine(reason))
+	}
+	return remarks
+}
+
+// notices describes what the learner did that ksim does not model.
+func (d *Debrief) notices() []string {
+	var all []string
+	for _, notice := range d.Result.Unmodeled {
+		all = append(all, printable.EscapeLine(notice.String()))
+	}
+	return all
+}
+
+// ending says how the learner's work ended.
+func (d *Debrief) ending() string {
+	switch {
+	case d.TimeWasUp:
+		return "Time is up."
+	case !slices.ContainsFunc(d.Timeline, Entry.isAction):
+		return "You did not type any commands."
+	}
+	return "You finished after " + formatClock(d.FinishedAt) + "."
+}
+
+// examinationSummary names the first steps after "done". It returns "" if there are none, or if they have a timeline.
+func (d *Debrief) examinationSummary() string {
+	const maxNames = 3
+	names := d.ExaminationSteps
+	if len(names) == 0 || len(d.Examination) > 0 {
+		return ""
+	}
+	if len(names) > maxNames {
+		names = append(names[:maxNames:maxNames], "and "+story.FormatCountWithNoun(len(names)-maxNames, "more step"))
+	}
+	return "Then the cluster was examined: " + strings.Join(names, "; ") + "."
+}
+
+// Verdict returns the last line of a drill, which begins with PASSED or NOT PASSED.
+func (d *Debrief) Verdict() string {
+	r := d.Result
+	verdict := "NOT PASSED"
+	if r.Passed {
+		verdict = "PASSED"
+	}
+	verdict += fmt.Sprintf("  %d of %s", r.Score, story.FormatCountWithNoun(r.Max, "point"))
+	if r.Hints > 0 {
+		verdict += "  with " + story.FormatCountWithNoun(r.Hints, "hint")
+	}
+	return verdict
+}

@@ -1,0 +1,200 @@
+package debrief
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/story"
+)
+
+// WriteText writes the whole debrief for a terminal, without its Verdict.
+func (d *Debrief) WriteText(w io.Writer, style story.Style) {
+	d.WriteAccount(w, style)
+	d.WriteGrade(w, style)
+}
+
+// WriteAccount writes what was wrong and what happened. Each section begins with an empty line.
+func (d *Debrief) WriteAccount(w io.Writer, style story.Style) {
+	t := textWriter{w, style}
+	for i, cause := range d.Causes {
+		t.heading(d.causeHeading(i))
+		t.cause(cause)
+	}
+	if len(d.Setup) > 0 {
+		t.heading("What happened before the drill began")
+	}
+	for _, step := range d.Setup {
+		t.paragraph("  ", story.TonePlain, step.Name)
+		t.script("    ", step.Run)
+	}
+	t.heading("What you did, and what changed")
+	t.timeline(d.Timeline)
+	t.paragraph("  ", story.TonePlain, d.ending())
+	t.paragraph("  ", story.TonePlain, d.examinationSummary())
+	if len(d.Users) > 0 {
+		t.heading("What users lost meanwhile")
+	}
+	for _, impact := range d.Users {
+		t.paragraph("  ", story.TonePlain, impact.Probe+": "+impact.Summary)
+	}
+	if len(d.Examination) > 0 {
+		t.heading("What happened afterwards, on a new clock")
+		t.timeline(d.Examination)
+	}
+	if d.Repair != nil {
+		t.heading("One solution: " + d.Repair.Name)
+		t.script("  ", d.Repair.Run)
+	}
+	if d.Lesson != "" {
+		t.heading("What to remember")
+		t.markdown(d.Lesson)
+	}
+}
+
+// WriteGrade writes the graded entries, and what may make the grade wrong.
+func (d *Debrief) WriteGrade(w io.Writer, style story.Style) {
+	t := textWriter{w, style}
+	t.heading("Your grade")
+	checks := d.checks()
+	pointsWidth := 0
+	for _, c := range checks {
+		pointsWidth = max(pointsWidth, len(c.Points))
+	}
+	for _, c := range checks {
+		prefix := "  " + t.mark(c.Held) + " " + layout.Pad(c.Points, pointsWidth) + "  "
+		t.paragraph(prefix, story.TonePlain, c.Name)
+		t.paragraph(layout.Pad("", layout.Width(prefix)), story.ToneDetail, c.Why)
+	}
+	for _, remark := range d.gradeRemarks() {
+		t.paragraph("  ", story.TonePlain, remark)
+	}
+	notices := d.notices()
+	if len(notices) > 0 {
+		t.heading("Not modelled, so this grade needs a review")
+	}
+	for _, notice := range notices {
+		t.paragraph("  "+style.Colorize(story.ToneFailure, "!")+" ", story.TonePlain, notice)
+	}
+}
+
+// textWriter writes the elements of a debrief.
+type textWriter struct {
+	out   io.Writer
+	style story.Style
+}
+
+// room returns the width that is left beside a prefix.
+func (t textWriter) room(prefix string) int {
+	const narrowest = 24
+	return max(t.style.Width-layout.Width(prefix), narrowest)
+}
+
+// lines writes the first line after a prefix, and the others below it.
+func (t textWriter) lines(prefix string, lines []string) {
+	fmt.Fprintln(t.out, strings.Join(layout.WithPrefix(prefix, lines), "\n"))
+}
+
+// paragraph writes wrapped text after a prefix, or nothing if there is no text.
+func (t textWriter) paragraph(prefix string, tone story.TextTone, text string) {
+	if text != "" {
+		t.lines(prefix, layout.WrapProse(t.style.Colorize(tone, text), t.room(prefix)))
+	}
+}
+
+func (t textWriter) heading(text string) {
+	fmt.Fprintln(t.out)
+	t.paragraph("", story.ToneStrong, text)
+}
+
+func (t textWriter) markdown(text string) {
+	var block strings.Builder
+	story.WriteMarkdown(&block, t.style, text)
+	fmt.Fprint(t.out, strings.TrimSuffix(block.String(), "\n")) // The next section begins with the empty line.
+}
+
+func (t textWriter) script(indent, script string) {
+	t.lines(indent, layout.FormatShellCommand(script, t.room(indent)))
+}
+
+func (t textWriter) mark(isGood bool) string {
+	if isGood {
+		return t.style.Colorize(story.ToneRecovery, "✓")
+	}
+	return t.style.Colorize(story.ToneFailure, "✗")
+}
+
+func (t textWriter) cause(c Cause) {
+	t.markdown(c.Explanation)
+	if len(c.Evidence) == 0 {
+		return
+	}
+	fmt.Fprintln(t.out)
+	t.paragraph("  ", story.TonePlain, c.evidenceCaption())
+	for _, e := range c.Evidence {
+		t.script("  ", e.Command)
+		for _, line := range e.Output {
+			t.outputLine(line)
+		}
+		t.paragraph("    "+t.mark(e.Seen != nil)+" ", story.TonePlain, e.remark())
+	}
+}
+
+func (t textWriter) outputLine(line OutputLine) {
+	prefix, tone := "    ", story.ToneDetail
+	if line.Deciding {
+		prefix, tone = "  > ", story.ToneAction
+	}
+	parts := layout.WrapWithHangingIndent(line.display(), t.room(prefix))
+	for i, part := range parts {
+		parts[i] = t.style.Colorize(tone, part)
+	}
+	t.lines(prefix, parts)
+}
+
+// display returns the line, or a note on the lines that it stands for.
+func (l OutputLine) display() string {
+	if l.Omitted > 0 {
+		return "... " + story.FormatCountWithNoun(l.Omitted, "line")
+	}
+	return l.Text
+}
+
+func (t textWriter) timeline(entries []Entry) {
+	timeWidth := 0
+	for _, e := range entries {
+		timeWidth = max(timeWidth, len(formatClock(e.T)))
+	}
+	for _, e := range entries {
+		when := fmt.Sprintf("  %*s  ", timeWidth, formatClock(e.T))
+		switch e.Kind {
+		case KindCommand:
+			t.paragraph(when+"$ ", story.ToneStrong, e.display())
+		case KindStep:
+			t.paragraph(when+"▶ ", story.ToneStrong, e.display())
+		case KindFailure:
+			t.change(when, story.ToneFailure, e)
+		case KindRecovery:
+			t.change(when, story.ToneRecovery, e)
+		default:
+			t.change(when, story.ToneDetail, e)
+		}
+	}
+}
+
+func (t textWriter) change(when string, tone story.TextTone, e Entry) {
+	text := e.Text
+	if e.Subject != "" {
+		text = e.Subject + layout.NBSP + " " + text // Wrapping would reduce two ordinary spaces to one.
+	}
+	t.paragraph(when+"    ", tone, text)
+}
+
+// display returns the entry's text, with the exit status of a command that failed.
+func (e Entry) display() string {
+	if e.Exit != 0 {
+		return fmt.Sprintf("%s  # exit status %d", e.Text, e.Exit)
+	}
+	return e.Text
+}

@@ -1,0 +1,124 @@
+package debrief
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
+)
+
+// EntryKind says what a timeline entry is about.
+type EntryKind string
+
+// The kinds of timeline entries.
+const (
+	KindCommand  EntryKind = "command"  // the learner typed a command
+	KindStep     EntryKind = "step"     // the examiner did something
+	KindFailure  EntryKind = "failure"  // something failed or was lost
+	KindRecovery EntryKind = "recovery" // something works again
+	KindChange   EntryKind = "change"   // anything else changed
+	KindOmitted  EntryKind = "omitted"  // stands for entries that are left out
+)
+
+// Entry is a line of a timeline.
+type Entry struct {
+	T       runner.Seconds `json:"t"`
+	Kind    EntryKind      `json:"kind"`
+	Subject string         `json:"subject,omitempty"` // what changed, such as worker-1
+	Text    string         `json:"text"`
+	Exit    int            `json:"exit,omitempty"` // the exit status of a command that failed
+}
+
+func (e Entry) isAction() bool { return e.Kind == KindCommand || e.Kind == KindStep }
+
+// The length of timelines. Heuristics: what a reader takes in at a glance.
+const (
+	maxChangesInARow      = 5
+	maxExaminationEntries = 15
+)
+
+// workTimeline returns all of the learner's commands, each followed by what changed before the next one.
+func workTimeline(work *story.RunRecord) []Entry {
+	entries := []Entry{}
+	for _, told := range story.BuildTimeline(work) {
+		if !told.Act {
+			entries = append(entries, newChange(told))
+		} else if told.Step.Event != 0 { // Other actions are the later parts of a script.
+			entries = append(entries, Entry{T: runner.Seconds(told.T), Kind: KindCommand, Text: abbreviate(told.Step.Command),
+				Exit: max(told.Step.ExitCode, 0)})
+		}
+	}
+	return shortenChanges(entries)
+}
+
+// examinationTimeline returns the examiner's steps that failed or were followed by a change, and those changes.
+func examinationTimeline(examination *story.RunRecord) []Entry {
+	var entries []Entry
+	timeline := story.BuildTimeline(examination)
+	for i, told := range timeline {
+		if !told.Act {
+			entries = append(entries, newChange(told))
+			continue
+		}
+		step := Entry{T: runner.Seconds(told.T), Kind: KindStep, Text: told.Step.Headline()}
+		if step.Text == "" {
+			step.Text = abbreviate(told.Step.Command)
+		}
+		if told.Step.Failed != "" {
+			step.Text += ": this failed"
+		}
+		if told.Step.Failed != "" || i+1 < len(timeline) && !timeline[i+1].Act {
+			entries = append(entries, step)
+		}
+	}
+	return omitMiddle(shortenChanges(entries), maxExaminationEntries)
+}
+
+// newChange returns an entry with the first statement of an entry of the story.
+func newChange(told story.TimelineEntry) Entry {
+	first := told.Lines[0]
+	entry := Entry{T: runner.Seconds(told.T), Kind: KindChange, Subject: told.Who, Text: first.Text}
+	switch first.Tone {
+	case story.ToneFailure:
+		entry.Kind = KindFailure
+	case story.ToneRecovery:
+		entry.Kind = KindRecovery
+	}
+	return entry
+}
+
+// shortenChanges leaves out the middle of each long row of changes.
+func shortenChanges(entries []Entry) []Entry {
+	short := []Entry{}
+	for {
+		action := slices.IndexFunc(entries, Entry.isAction)
+		if action < 0 {
+			return append(short, omitMiddle(entries, maxChangesInARow)...)
+		}
+		short = append(short, omitMiddle(entries[:action], maxChangesInARow)...)
+		short = append(short, entries[action])
+		entries = entries[action+1:]
+	}
+}
+
+// omitMiddle returns at most limit entries: the first ones, one that stands for the middle, and the last ones.
+func omitMiddle(entries []Entry, limit int) []Entry {
+	if len(entries) <= limit {
+		return entries
+	}
+	kept := (limit - 1) / 2
+	middle := entries[kept : len(entries)-kept]
+	gap := Entry{T: middle[0].T, Kind: KindOmitted, Text: fmt.Sprintf("... and more until %s", formatClock(middle[len(middle)-1].T))}
+	return slices.Concat(entries[:kept], []Entry{gap}, entries[len(entries)-kept:])
+}
+
+// abbreviate returns the first line of a command, with a mark if it has more.
+func abbreviate(command string) string {
+	first, _, more := strings.Cut(strings.TrimSpace(command), "\n")
+	if more {
+		return first + " ..."
+	}
+	return first
+}
