@@ -27,8 +27,13 @@ cause and its evidence, your commands and what changed, what users lost, one
 solution, and your grade. With -o json, it is under "debrief".
 
 Time is virtual: it passes while a command runs and stands still at the prompt.
-What you typed is saved in a file in the current folder. You can submit it or
-replay it. The exit status is 0 if the drill is passed, and 1 if not.
+The exit status is 0 if the drill is passed, and 1 if not.
+
+After each command, what you typed is saved in a file in the current folder. You
+can submit it or replay it. If the terminal closes or ksim is killed, the same
+command resumes the drill or exam; an exam's clock keeps running meanwhile. A
+finished session is never resumed or overwritten. Commands from a pipe or from
+--session always start afresh.
 
 With --random, ksim makes up an incident: a cluster, an application, and one to
 three causes. It has tested that the incident can be solved. Its name, such as
@@ -56,6 +61,7 @@ and "done" takes you to the next. Everything you type is saved in one file.`,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
+	flags.BoolVar(&o.Fresh, "fresh", false, "begin a new attempt instead of resuming an unfinished one, whose file stays")
 	flags.StringVar(&o.ReplayFile, "session", "", "read commands from this `file` (a saved session or a script) instead of the prompt")
 	flags.StringVar(&o.Student, "student", "", "student `ID`, which determines the seed")
 	flags.BoolVar(&o.Random, "random", false, "draw a new incident; with --seed, always the same one")

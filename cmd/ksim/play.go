@@ -24,8 +24,9 @@ remaining steps.
 A scenario with a drill opens as a drill, as in ksim drill: the screen shows the
 task and the time, and you type "hint", "status" and "done" like commands. You
 can rewind and try again, even after "done". The commands that you typed are
-saved in the current folder, for ksim grade. To watch such a scenario instead,
-add a time to its name.
+saved in the current folder, for ksim grade, and an unfinished drill is resumed.
+To watch such a scenario instead, add a time to its name. Other sessions are
+kept in your cache folder, as in ksim shell.
 
 With --listen, your own kubectl, etcdctl and programs can use the cluster, as
 with ksim serve. The cluster then runs in real time. While you pause it, time
@@ -52,6 +53,7 @@ prints the screen's contents as data.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.KubeconfigDir, "dir", "", "with --listen: write kubeconfig and etcd's certificates into this `folder`")
+	flags.BoolVar(&o.Fresh, "fresh", false, "begin a new attempt at a drill instead of resuming an unfinished one")
 	flags.BoolVar(&o.Listen, "listen", false, "open ports for real clients")
 	flags.BoolVar(&o.PrintOneScreen, "print", false, "print one screen as text and exit; no terminal is needed")
 	flags.StringVar(&o.ScreenSize, "size", interactive.DefaultScreenSize, "`COLUMNSxLINES` of the screen for --print")

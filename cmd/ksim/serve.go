@@ -22,7 +22,8 @@ connections. kubectl --context cp-2 talks to one API server directly.
 
 Lines on standard input run as commands in the simulation, such as "fault crash
 cp-1" (see ksim help commands). The scenario's steps keep running alongside
-them. exit or Ctrl-C stops the cluster.
+them. exit or Ctrl-C stops the cluster. After each command, the session is
+written to your cache folder, as in ksim shell.
 
 At --speed 0, time passes only while a command runs, a request waits for its
 response, or a watch of one object is open, as with kubectl wait.`,
@@ -40,7 +41,7 @@ response, or a watch of one object is open, as with kubectl wait.`,
 	flags.StringVar(&o.KubeconfigDir, "dir", "",
 		"write kubeconfig and etcd's certificates into this `folder` (default: a temporary one)")
 	cli.FileVarP(flags, &o.SaveFile, "save", "",
-		"at the end, write the session to this `file`, as a scenario that replays it exactly")
+		"write the session to this `file`, as a scenario that replays it exactly")
 	addSeedFlag(cmd, &o.Seed)
 	addSetFlag(cmd, &o.Set)
 	addSpeedFlag(cmd, &o.SimulationSpeed)

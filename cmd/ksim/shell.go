@@ -25,6 +25,9 @@ what has happened to an object, as ksim why does. "undo" reverts the last
 command, and "redo" reapplies it. vi, nano and kubectl edit open your own
 editor. "save FILE" writes the session as a scenario that replays it exactly.
 
+After each command, the session is also written to your cache folder, where it
+stays for 30 days. If it is cut off, the next session says how to continue it.
+
 If standard input is not a terminal, ksim runs it as a script and exits with the
 script's exit status. A script cannot write files here; --save saves its
 session.`,
@@ -41,7 +44,7 @@ session.`,
 	flags := cmd.Flags()
 	cli.TimeVar(flags, &o.StartTime, "at", "run the scenario's own steps until this virtual time, and open the prompt there")
 	cli.FileVarP(flags, &o.SaveFile, "save", "",
-		"write the session of a script to this `file`, as a scenario that replays it exactly")
+		"write the session to this `file`, as a scenario that replays it exactly")
 	cli.FileVarP(flags, &o.Transcript, "transcript", "", "also write all input and output to this `file`")
 	addSeedFlag(cmd, &o.Seed)
 	addSetFlag(cmd, &o.Set)

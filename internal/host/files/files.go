@@ -31,7 +31,7 @@ import (
 )
 
 // Replace writes text to the file at path. If writing fails, for example because the disk is full, an existing file is
-// left unchanged.
+// left unchanged. So it is if the process is killed or the power fails.
 func Replace(path string, text []byte) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
@@ -48,7 +48,9 @@ func Replace(path string, text []byte) error {
 		}
 		_ = old.Close() // nothing was written, so a close error does not matter
 	}
-	part := fmt.Sprintf("%s.%d.part", path, os.Getpid())
+	// The name is hidden, so that ksim grade ignores what a killed process leaves behind.
+	part := filepath.Join(filepath.Dir(path), fmt.Sprintf(".%s.%d.part", filepath.Base(path), os.Getpid()))
+	_ = os.Remove(part) // It exists only if a killed process had the same ID.
 	err := createFile(part, text, mode)
 	if err == nil {
 		err = os.Rename(part, path)
@@ -69,6 +71,9 @@ func createFile(path string, text []byte, mode fs.FileMode) error {
 		return err
 	}
 	_, err = file.Write(text)
+	if err == nil {
+		err = file.Sync()
+	}
 	if err = errors.Join(err, file.Close()); err != nil {
 		_ = os.Remove(path) // do not leave a partial file behind
 	}

@@ -202,6 +202,7 @@ func (r *InteractiveRun) startCommand(a Action) {
 	}
 	typed := enter(a.Run)
 	r.commands = append(r.commands, typed)
+	r.lastCommandStart = r.Now()
 	live := &shell.LiveIO{Stdout: &commandOutput{r, typed, false}, Stderr: &commandOutput{r, typed, true}}
 	r.Shell().LiveIO = live
 	switch here := r.Terminal; {

@@ -21,6 +21,7 @@ func (s *Session) ReceiveClientMessage(m *gateway.ClientMessage) {
 func (r *InteractiveRun) applyClientMessage(a Action) {
 	r.advanceToInputTime(a.At)
 	r.Actions, r.cachedReport = append(r.Actions, a), nil
+	r.clientActionCount++
 	r.run.ReceiveClientMessage(a.ClientMessage)
 	r.Advance(a.At, neverStopCondition)
 }

@@ -22,6 +22,7 @@ type Drill struct {
 	Done                time.Duration // the time at which the prompt closed
 	Result              *drill.Result // the grade; nil until the drill is graded
 	GradeNotYetShown    bool          // the grade has not been shown yet
+	InstructionsShown   bool          // the learner has been told what to hand in after a sealed drill
 	InitialStateProblem string        // describes a problem with the drill's initial state; "" if there is none
 
 	Kept    string // the file in which the typed commands were saved; "" if there is none
@@ -29,6 +30,7 @@ type Drill struct {
 
 	lastEventBeforePromptOpened sim.EventID    // the last event before the prompt opened
 	setupNoticeCount            int            // the number of notices before the prompt opened
+	setupDigest                 string         // the digest of the trace when the prompt opened
 	earlierPhases               *runner.Result // the combined result of the phases that have ended
 	debriefRecorder             *debrief.Recorder
 	cachedDebrief               *debrief.Debrief // the result of Debrief; nil until its first call
@@ -43,7 +45,7 @@ func (s *Session) openDrill(build runner.ClusterBuilder) (*InteractiveRun, error
 	}
 	r := newRecordedRun(d.ScenarioRun)
 	r.Drill = &Drill{Played: d, lastEventBeforePromptOpened: sim.EventID(d.Kernel.Trace().Len()),
-		setupNoticeCount: len(d.Kernel.Notices()), debriefRecorder: debrief.NewRecorder(d, r.recorder)}
+		setupNoticeCount: len(d.Kernel.Notices()), setupDigest: d.Kernel.Trace().Digest(), debriefRecorder: debrief.NewRecorder(d, r.recorder)}
 	if n := len(d.SetupFailures); n > 0 {
 		r.Drill.InitialStateProblem = printable.EscapeLine(d.SetupFailures[n-1].Name + ": " + d.SetupFailures[n-1].Detail)
 	}
@@ -56,6 +58,9 @@ func (d *Drill) HidesRootCauses() bool { return d != nil && d.Result == nil }
 
 // acceptsInput reports whether the drill's prompt accepts input.
 func (d *Drill) acceptsInput() bool { return d != nil && !d.Ended }
+
+// isOver reports whether the drill's prompt has closed.
+func (d *Drill) isOver() bool { return d != nil && d.Ended }
 
 // redactSetupEvents removes everything that happened before the prompt opened from a report. Until the drill is graded, it also
 // removes what an administrator could not see: faults, the active controller managers and schedulers, and why requests

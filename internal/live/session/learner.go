@@ -1,18 +1,13 @@
 package session
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"ksim/internal/host/files"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
@@ -125,13 +120,18 @@ func (q *Question) ExplainAnswer(w io.Writer, style story.Style) {
 // ReplayCommand returns the shell command that replays a session saved in file.
 func (s *Session) ReplayCommand(file string) string {
 	if s.Drill == nil {
-		if _, outside := s.clusterDumpReferences(file); len(outside) > 0 {
-			return fmt.Sprintf("cp %s %s && ksim run %s", strings.Join(outside, " "), printable.ShellQuote(filepath.Dir(file)),
-				printable.ShellQuote(file))
-		}
-		return "ksim run " + printable.ShellQuote(file)
+		return s.commandOnScenarioFile("run", file)
 	}
 	return "ksim drill " + s.scenarioArgument() + " --session " + printable.ShellQuote(file)
+}
+
+// commandOnScenarioFile returns the shell command that runs a subcommand of ksim on a scenario saved in file.
+func (s *Session) commandOnScenarioFile(subcommand, file string) string {
+	command := "ksim " + subcommand + " " + printable.ShellQuote(file)
+	if _, outside := s.clusterDumpReferences(file); len(outside) > 0 {
+		return fmt.Sprintf("cp %s %s && %s", strings.Join(outside, " "), printable.ShellQuote(filepath.Dir(file)), command)
+	}
+	return command
 }
 
 // clusterDumpReferences returns the names by which a scenario saved in file refers to the cluster's dump or snapshot. A scenario
@@ -154,36 +154,25 @@ func (s *Session) scenarioArgument() string {
 	return printable.ShellQuote(AppendSettingsToLink(s.options.ScenarioName, s.options.ParamOverrides))
 }
 
-// SaveDrill writes the commands typed in a drill to a new file and returns its name, or "" if saving failed.
-func (s *Session) SaveDrill() string {
-	s.Drill.Kept, s.Drill.NotHere = SaveNewFile(cmp.Or(s.options.Student, scenario.FileStem(s.Scenario.Name)+"-session"), s.Save())
-	return s.Drill.Kept
-}
-
-// SaveAfterFailure writes the typed commands to a new file after ksim has failed, and returns the file's name. It returns ""
-// if nothing was typed or no file can be written. It does not advance the simulation, which may be broken.
+// SaveAfterFailure saves the typed commands after ksim has failed, and returns the file's name. It returns "" if nothing
+// was typed, no file can be written, or the file is that of an exam or a ScenarioJournal. It does not advance the
+// simulation, which may be broken.
 func (s *Session) SaveAfterFailure() string {
 	switch {
-	case len(s.Actions) == 0:
+	case len(s.Actions) == 0, s.journal != nil && s.Drill == nil:
 		return ""
+	case s.journal != nil:
+		s.journal.write()
+		return s.Drill.Kept
 	case s.Drill != nil:
-		return s.SaveDrill()
+		typed := s.Drill.Played.Transcript() // The command that failed must run to its end when it is replayed.
+		typed.SavedBy = SavedByVersionStamp()
+		return s.saveDrillSession(typed)
 	}
-	name := scenario.FileStem(s.Scenario.Name) + "-session"
-	copiedFrom, _ := s.clusterDumpReferences(name)
-	file, _ := SaveNewFile(name, s.Save(copiedFrom...))
-	return file
-}
-
-// SaveNewFile writes text to a new file in the current directory. If that fails, it uses the temporary directory, and
-// fallbackReason says why. file is "" if both attempts fail.
-func SaveNewFile(name string, text []byte) (file, fallbackReason string) {
-	file, err := writeUniquelyNamedFile(name, text)
-	if err != nil {
-		fallbackReason = files.ErrorTextWithoutPath(err)
-		file, _ = writeUniquelyNamedFile(filepath.Join(os.TempDir(), name), text)
-	}
-	return file, fallbackReason
+	file := NewDrillFile(s.Scenario.Name, "", s.options.Seed) // The file is named like that of a drill.
+	copiedFrom, _ := s.clusterDumpReferences(file.stem())
+	file.create(s.Save(copiedFrom...), true)
+	return file.Path
 }
 
 // SubmissionInstructions tells the learner what to do after a sealed drill, whose grade only the teacher sees.
@@ -191,36 +180,12 @@ func (s *Session) SubmissionInstructions() string {
 	if s.options.ExamName != "" && s.Drill.Kept != "" {
 		return examDrillSavedMessage
 	}
-	return SubmissionInstructions(s.Drill.Kept, s.Drill.NotHere)
+	return s.DrillFile().SubmissionInstructions()
 }
 
 // examDrillSavedMessage is shown in the browser after each drill of an exam. The exam page offers a single file for all its
 // drills.
 const examDrillSavedMessage = "Your commands are saved for the exam. Go back to the exam for the next drill, or to hand in your work."
-
-// SubmissionInstructions tells the learner which file to hand in, given the results of SaveNewFile.
-func SubmissionInstructions(file, fallbackReason string) string {
-	if file == "" {
-		return "Your commands cannot be saved here: " + fallbackReason
-	}
-	return "You are done. Hand in the file " + printable.ShellQuote(file) + "."
-}
-
-// writeUniquelyNamedFile writes text to name.yaml or, if that exists, to name-2.yaml and so on. It reuses an existing file that has
-// the same content.
-func writeUniquelyNamedFile(name string, text []byte) (file string, err error) {
-	file = name + ".yaml"
-	for n := 2; ; n++ {
-		err = files.WriteNew(file, text)
-		// the file was just written or already had this content
-		if there, _ := os.ReadFile(file); string(there) == string(text) {
-			return file, nil
-		} else if !errors.Is(err, fs.ErrExist) {
-			return "", err
-		}
-		file = fmt.Sprintf("%s-%d.yaml", name, n)
-	}
-}
 
 // FinishDrill closes the drill's prompt and advances until the drill is graded.
 func (s *Session) FinishDrill() {

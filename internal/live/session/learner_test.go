@@ -24,7 +24,7 @@ func TestDrillSessionIsSavedSafely(t *testing.T) {
 	assert.Equal(t, "small-session-2.yaml", s.SaveDrill())
 	assert.NoFileExists(t, "outside")
 
-	t.Setenv("TMPDIR", t.TempDir())
+	useTemporaryHome(t)
 	require.NoError(t, os.Mkdir("gone", 0o755))
 	t.Chdir("gone")
 	require.NoError(t, os.Remove("../gone"))
@@ -32,4 +32,12 @@ func TestDrillSessionIsSavedSafely(t *testing.T) {
 	require.NoError(t, err)
 	assert.Contains(t, string(kept), "drill: small")
 	assert.Equal(t, "no such file or directory", s.Drill.NotHere)
+}
+
+// useTemporaryHome gives the test a cache directory of its own.
+func useTemporaryHome(t *testing.T) {
+	home := t.TempDir()
+	for _, name := range []string{"HOME", "XDG_CACHE_HOME", "LocalAppData"} {
+		t.Setenv(name, home)
+	}
 }

@@ -21,18 +21,18 @@ func (r *InteractiveRun) Notices() []runner.Notice {
 	return all
 }
 
-// TakeNotices returns a line for each notice that it has not returned before, even in a run that was undone. It is
-// cheap enough to be called after every event.
+// TakeNotices returns the lines given to AddMessage, and a line for each notice that it has not returned before, even in
+// a run that was undone. It is cheap enough to be called after every event.
 func (s *Session) TakeNotices() []string {
+	lines := s.TakeMessages()
 	count := len(s.run.Kernel.Notices())
 	if count == s.takenNoticeCount {
-		return nil
+		return lines
 	}
 	s.takenNoticeCount = count
 	if s.shownNotices == nil {
 		s.shownNotices = map[string]bool{}
 	}
-	var lines []string
 	for _, n := range s.Notices() {
 		if !s.shownNotices[n.What] {
 			s.shownNotices[n.What] = true

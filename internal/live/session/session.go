@@ -77,6 +77,11 @@ type Session struct {
 	shownNotices     map[string]bool // the What of each notice that TakeNotices has returned
 	adviceComputedAt time.Duration   // when the advice was computed; -1 if not since the last action
 
+	journal     *journal   // nil unless KeepJournal was called
+	drillFile   *DrillFile // cached by DrillFile
+	fingerprint string     // cached by drillFingerprint
+	messages    []string   // lines for the user that TakeNotices has not returned yet
+
 	// State of Prepare's background work, which runs in slices between keystrokes.
 	resumeBackgroundWork func() (bool, bool) // runs the next slice; nil if no work is in progress
 	cancelBackgroundWork func()
@@ -125,8 +130,11 @@ func ScenarioWithActions(sc *scenario.Scenario, options Options) (*scenario.Scen
 	return scenario.Parse(scenario.Source{Name: sc.Name, Data: s.Save(), Dump: sc.Dump})
 }
 
-// Close shuts down all of the session's runs.
+// Close shuts down all of the session's runs, and releases its file.
 func (s *Session) Close() {
+	if s.drillFile != nil {
+		s.drillFile.Close()
+	}
 	s.invalidateForecast()
 	s.standbyRun.close()
 	s.InteractiveRun.close()
@@ -267,7 +275,9 @@ func (s *Session) runInClusterCopy(at time.Duration, command string, terminal *s
 
 // ShareLink returns a link that opens the session at the given time, such as quorum-loss@7:12?seed=3. It includes the
 // commands typed up to that time, but not the requests of real clients.
-func (s *Session) ShareLink(at time.Duration) string {
+func (s *Session) ShareLink(at time.Duration) string { return s.linkWithActions(s.Actions, at) }
+
+func (s *Session) linkWithActions(actions []Action, at time.Duration) string {
 	settings := append([]string{fmt.Sprintf("seed=%d", s.options.Seed)}, s.options.ParamOverrides...)
 	word := s.options.ScenarioName
 	query := ""
@@ -278,7 +288,7 @@ func (s *Session) ShareLink(at time.Duration) string {
 		word += "@" + scenario.FormatScenarioTime(at.Truncate(time.Second))
 	}
 	word += query
-	for _, a := range s.Actions {
+	for _, a := range actions {
 		if a.At <= at && a.ClientMessage == nil {
 			settings = append(settings, linkSettingsOf(a)...)
 		}
@@ -408,18 +418,20 @@ func (s *Session) saveUsing(path string, write func(path string, text []byte) er
 // InteractiveRun is one run of the scenario together with the user's actions in it. All times are relative to its
 // start.
 type InteractiveRun struct {
-	run              *runner.ScenarioRun
-	start            sim.Time      // the kernel time that counts as time zero
-	Drill            *Drill        // the drill state; nil if the run is not a drill
-	Terminal         *shell.LiveIO // streams command output and supplies command input; if nil, use TakeOutput
-	Actions          []Action      // the user's actions in the current branch, oldest first
-	recorder         *story.Recorder
-	commands         []*runner.TypedCommand // the commands that the actions have started
-	clock            time.Duration          // the current time; the last event may be earlier
-	pendingOutput    bytes.Buffer           // output of the last command that TakeOutput has not returned yet
-	backgroundOutput string                 // the last output line of an earlier command that is still running
-	takenNoticeCount int                    // how many notices the kernel had at the last call of TakeNotices
-	cachedReport     *story.RunRecord       // the cached result of Report
+	run               *runner.ScenarioRun
+	start             sim.Time      // the kernel time that counts as time zero
+	Drill             *Drill        // the drill state; nil if the run is not a drill
+	Terminal          *shell.LiveIO // streams command output and supplies command input; if nil, use TakeOutput
+	Actions           []Action      // the user's actions in the current branch, oldest first
+	recorder          *story.Recorder
+	commands          []*runner.TypedCommand // the commands that the actions have started
+	lastCommandStart  time.Duration          // when the last of them started
+	clientActionCount int                    // how many of the actions are messages from real clients
+	clock             time.Duration          // the current time; the last event may be earlier
+	pendingOutput     bytes.Buffer           // output of the last command that TakeOutput has not returned yet
+	backgroundOutput  string                 // the last output line of an earlier command that is still running
+	takenNoticeCount  int                    // how many notices the kernel had at the last call of TakeNotices
+	cachedReport      *story.RunRecord       // the cached result of Report
 }
 
 func (r *InteractiveRun) close() {

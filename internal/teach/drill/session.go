@@ -30,6 +30,8 @@ type SavedSession struct {
 	Typed               []savedCommand `yaml:"typed"`
 	ExamDurationMinutes int            `yaml:"minutes"` // for an exam, the wall-clock time that it took
 	Drills              []SavedSession `yaml:"drills"`  // for an exam, the sessions of the drills that were started
+	// Unfinished is set in the journal of a drill or exam that can still be resumed.
+	Unfinished *Progress `yaml:"unfinished"`
 }
 
 // savedCommand is a line of a saved session. In YAML it is a string, or a map if it has input or timing.
@@ -177,6 +179,9 @@ func (s *SavedSession) yamlFields() yaml.MapSlice {
 	}
 	if s.ExamDurationMinutes > 0 {
 		file = append(file, yaml.MapItem{Key: "minutes", Value: s.ExamDurationMinutes})
+	}
+	if s.Unfinished != nil {
+		file = append(file, yaml.MapItem{Key: "unfinished", Value: s.Unfinished.yamlFields()})
 	}
 	if len(s.Drills) > 0 {
 		var drills []yaml.MapSlice

@@ -27,14 +27,17 @@ func splitAttemptNumbers(name string) (first string, numbers []int) {
 	}
 }
 
-// sortKey orders a student's files so that the one that counts comes last: gradable files sort after the others, then
-// by attempt number.
+// sortKey orders a student's files so that the one that counts comes last: gradable files sort after the others, and
+// those with commands after empty ones. The attempt number decides among equals.
 func (h *submission) sortKey() []int {
 	_, numbers := splitAttemptNumbers(strings.TrimSuffix(filepath.Base(h.File), filepath.Ext(h.File)))
 	if h.Error != "" {
 		return append([]int{0}, numbers...)
 	}
-	return append([]int{1}, numbers...)
+	if h.IsEmpty {
+		return append([]int{1}, numbers...)
+	}
+	return append([]int{2}, numbers...)
 }
 
 // hasSameAuthor reports whether two files are by the same student. Files in different folders are not, unless the class

@@ -73,6 +73,7 @@ type workerResult struct {
 	MismatchedKsimVersion string `json:"savedBy,omitempty"`
 	Typed                 string `json:"-" text:"lines"` // all commands that were typed
 	NotASession           bool   `json:"-"`              // the file is neither a session nor a script
+	IsEmpty               bool   `json:"-"`              // the session has no command for the cluster
 	// number of distinct commands in Typed that appear in no solution
 	NonSolutionCommandCount int      `json:"-"`
 	Anomalies               []string `json:"-"`               // signs that the session may be incomplete or unusual
@@ -398,6 +399,7 @@ func (t *workerTask) replaySession(s *cli.Streams, p *workerResult) error {
 		return nil
 	}
 	p.StudentInSession = session.Student
+	p.IsEmpty = session.IsEmpty()
 	p.ExamDurationMinutes = session.ExamDurationMinutes
 	p.MismatchedKsimVersion = session.MismatchedKsimVersion(driven.SavedByVersionStamp())
 	for n := range uint64(t.Seeds) {

@@ -47,6 +47,15 @@ func (s *SpeedFlag) String() string { return fmt.Sprint(float64(*s)) }
 // Type returns the value's name in help output.
 func (*SpeedFlag) Type() string { return "number" }
 
+// CheckStudent returns an error unless the student's ID is usable as a file name, where ksim grade looks for it.
+func (o *SessionOptions) CheckStudent() error {
+	if o.Student != "" && (o.Student != filepath.Base(o.Student) || strings.HasPrefix(o.Student, ".") ||
+		o.Student != printable.EscapeLine(o.Student) || len(o.Student) > 200) {
+		return fmt.Errorf("--student: %q, want an ID that is a valid file name", o.Student)
+	}
+	return nil
+}
+
 // Open starts a session and runs it until it accepts commands. The seed comes from the command line, the student's ID
 // or the scenario, in that order.
 func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
@@ -56,10 +65,8 @@ func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
 	options.Record = o.Record
 	options.ParamOverrides = slices.Concat(options.ParamOverrides, o.Set)
 	options.InBrowser = runtime.GOOS == "js"
-	// The ID must be usable as a file name, because ksim grade looks for it there.
-	if o.Student != "" && (o.Student != filepath.Base(o.Student) || strings.HasPrefix(o.Student, ".") ||
-		o.Student != printable.EscapeLine(o.Student) || len(o.Student) > 200) {
-		return nil, fmt.Errorf("--student: %q, want an ID that is a valid file name", o.Student)
+	if err := o.CheckStudent(); err != nil {
+		return nil, err
 	}
 	if o.Seed != nil { // a saved session may have set the seed after the scenario was loaded
 		options.Seed = *o.Seed

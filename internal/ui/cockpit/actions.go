@@ -328,7 +328,8 @@ func (c *Cockpit) finishDrill() {
 	switch d := c.session.Drill; {
 	case d == nil || !d.Ended || c.quitting:
 	case c.session.Scenario.IsHiddenFromLearner():
-		if d.Kept == "" && d.NotHere == "" {
+		if !d.InstructionsShown {
+			d.InstructionsShown = true
 			c.session.SaveDrill()
 			c.allCommandsSaved, c.openPage = true, &page{title: "The drill is over", text: []string{c.session.SubmissionInstructions()}}
 		}

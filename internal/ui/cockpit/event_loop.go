@@ -49,9 +49,11 @@ var ErrInterrupted = errors.New("interrupted")
 // ErrInterrupted if a signal arrives.
 func RunEventLoop[Event any](c *Cockpit, events <-chan Event, signals <-chan os.Signal, on func(Event), show func()) error {
 	c.redraw = show
-	var began, pressed time.Time // when the last frame began, and when the last input event arrived
+	defer func() { c.session.UpdateJournal() }() // The last input may have arrived together with the key that quits.
+	var began, pressed time.Time                 // when the last frame began, and when the last input event arrived
 	late := func() bool { return len(events) > 0 || time.Since(began) > redrawInterval }
 	for prepared := false; !c.quitting; {
+		c.updateJournal()
 		show()
 		var next <-chan time.Time
 		switch {
@@ -91,6 +93,14 @@ func RunEventLoop[Event any](c *Cockpit, events <-chan Event, signals <-chan os.
 		}
 	}
 	return nil
+}
+
+// updateJournal writes the session's journal if it is due, and shows what the user must know about it.
+func (c *Cockpit) updateJournal() {
+	c.session.UpdateJournal()
+	if messages := c.session.TakeMessages(); len(messages) > 0 {
+		c.statusMessage = messages[len(messages)-1]
+	}
 }
 
 // HasQuit reports whether the user has quit.

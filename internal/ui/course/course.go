@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ksim/internal/live/session"
+	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/ui/cli"
 	"ksim/internal/ui/cockpit"
@@ -79,6 +80,13 @@ func (c *Course) OpenLesson() ([]session.Question, error) {
 	opened, err := o.OpenScenarioAtTime(word)
 	if err != nil {
 		return nil, err
+	}
+	if opened.Drill != nil {
+		afresh := fmt.Sprintf("To start afresh: ksim play %s --fresh", printable.ShellQuote(word))
+		if err := interactive.KeepDrillJournal(c.Streams, opened, false, afresh); err != nil {
+			opened.Close()
+			return nil, err
+		}
 	}
 	var questions []session.Question
 	if !c.currentLesson.isDrill {

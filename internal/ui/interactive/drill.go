@@ -2,11 +2,10 @@ package interactive
 
 import (
 	"fmt"
-	"os/signal"
-	"syscall"
 
 	"ksim/internal/live/session"
 	"ksim/internal/report/debrief"
+	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/teach/drill"
 	"ksim/internal/ui/cli"
@@ -19,6 +18,7 @@ type DrillOptions struct {
 	cli.StrictOption
 	RandomOptions
 	ReplayFile string // a file to replay instead of prompting the user
+	Fresh      bool   // begin a new attempt even if an unfinished one could be resumed
 }
 
 // Do runs a drill or an exam and grades it. The commands come from the terminal, a file or standard input.
@@ -53,15 +53,15 @@ func (o *DrillOptions) Do(s *cli.Streams, args []string) error {
 		return err
 	}
 	shown := o.interactiveStreams(s)
-	f, release, err := o.runPrompt(s, shown, in, typed)
+	f, err := o.openDrill(in, typed)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	if o.ReplayFile == "" {
-		f.SaveDrill()
+	defer saveOnPanic(s, f)
+	if err := o.takeCommands(shown, f, typed); err != nil {
+		return err
 	}
-	release()
 	if in.IsHiddenFromLearner() {
 		fmt.Fprintln(shown.Out, f.SubmissionInstructions())
 		return nil
@@ -89,34 +89,60 @@ func (o *DrillOptions) interactiveStreams(s *cli.Streams) *cli.Streams {
 	return &shown
 }
 
-// runPrompt prints a drill's task and runs the learner's commands, taken from typed, or from the terminal if that is
-// nil. The caller must close the session, and call release once the commands are saved.
-func (o *DrillOptions) runPrompt(s, shown *cli.Streams, in cli.ScenarioInput, typed *drill.SavedSession) (f *session.Session,
-	release func(), err error) {
+// openDrill runs a drill up to its prompt. typed is the script that will run there, or nil.
+func (o *DrillOptions) openDrill(in cli.ScenarioInput, typed *drill.SavedSession) (*session.Session, error) {
 	in.Moment.DrillSubcommand = "drill"
-	f, err = o.open(in, typed)
-	if err != nil {
-		return nil, nil, err
+	return o.open(in, typed)
+}
+
+// takeCommands prints a drill's task, and runs and saves the learner's commands. They come from typed, or from the
+// terminal if that is nil. Only at a terminal is an unfinished session resumed: a script always starts afresh.
+func (o *DrillOptions) takeCommands(s *cli.Streams, f *session.Session, typed *drill.SavedSession) error {
+	if typed != nil {
+		printTask(s, f)
+		runScript(s, f, typed)
+		if o.ReplayFile == "" {
+			f.SaveDrill()
+			printMessages(s, f)
+		}
+		return nil
 	}
-	defer saveOnPanic(s, f)
-	story.WriteDrillTask(shown.Out, f.Report(), f.Drill.Played.Task, shown.Style("auto"))
+	found, err := findUnfinished(s, f.DrillFile(), o.Fresh)
+	if err != nil {
+		return err
+	}
+	printTask(s, f)
+	drillChanged := false
+	if found.Session != nil {
+		s.PrintNote("Resuming your session from %s. %s", printable.ShellQuote(found.From), freshHint)
+		drillChanged = f.ResumeDrill(found.Session)
+	}
+	f.KeepJournal(func() { f.SaveDrill() })
+	if f.PromptClosed() { // The drill has changed, and the old commands now end it.
+		f.SaveDrill()
+	}
+	return runAtTerminal(s, f, drillChanged)
+}
+
+// printTask prints the task of a drill that has just been opened.
+func printTask(s *cli.Streams, f *session.Session) {
+	story.WriteDrillTask(s.Out, f.Report(), f.Drill.Played.Task, s.Style("auto"))
 	if wrong := f.Drill.InitialStateProblem; wrong != "" {
 		s.PrintNote("warning: this drill does not start as it should: %s", wrong)
 	}
-	p := &prompt.Prompt{Streams: shown, Session: f}
-	if typed != nil {
-		p.RunScript(typed.RecordedCommands())
-		return f, func() {}, nil
-	}
+}
 
-	// Neither Ctrl-C nor closing the terminal may terminate ksim before the commands are saved.
-	_, release = s.Interrupts.Capture()
-	signal.Ignore(syscall.SIGHUP)
-	s.PrintNote("Time passes only while a command runs. Also: task, status, hint, done, help.\n")
-	if err := p.RunInteractive(); err != nil {
-		release()
-		f.Close()
-		return nil, nil, err
+// runScript runs a script at a drill's prompt, and ends the drill.
+func runScript(s *cli.Streams, f *session.Session, typed *drill.SavedSession) {
+	(&prompt.Prompt{Streams: s, Session: f}).RunScript(typed.RecordedCommands())
+}
+
+// runAtTerminal prompts for the commands of a drill until it is over. It fails if the terminal is closed before that.
+func runAtTerminal(s *cli.Streams, f *session.Session, drillChanged bool) error {
+	if drillChanged {
+		s.PrintNote("%s", drillChangedWarning)
 	}
-	return f, release, nil
+	printTypedSoFar(s, f)
+	s.PrintNote("Time passes only while a command runs. Also: task, status, hint, done, help.\n")
+	return (&prompt.Prompt{Streams: s, Session: f}).RunInteractive()
 }

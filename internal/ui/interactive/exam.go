@@ -1,11 +1,10 @@
 package interactive
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
-	"ksim/internal/host/files"
 	"ksim/internal/live/session"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
@@ -16,11 +15,15 @@ import (
 // examAttempt is one student's attempt at an exam.
 type examAttempt struct {
 	*cli.Exam
-	began                   time.Time
-	savedSession            *drill.SavedSession // the commands entered so far
-	sessionFile             string              // the file that the commands are saved in; empty before the first save
-	sessionFileLocationNote string              // explains why the file is not in the current folder, if it is not
-	results                 []*drill.Result     // one result per drill; nil if the drill was not started or the exam is sealed
+	options        *DrillOptions
+	streams, shown *cli.Streams
+	seed           uint64
+	script         *drill.SavedSession // the commands to run; nil if they come from the terminal
+
+	began    time.Time
+	file     *session.DrillFile
+	sessions []drill.SavedSession // what was typed in each drill that has any input
+	results  []*drill.Result      // one result per drill; nil if the drill was not started or the exam is sealed
 }
 
 // runExam runs an exam, drill by drill. The commands come from the terminal, a file or standard input.
@@ -28,35 +31,32 @@ func (o *DrillOptions) runExam(s *cli.Streams, exam *cli.Exam) error {
 	if exam.IsLearnerCopy() && o.ReplayFile != "" {
 		return fmt.Errorf("--session: %s is sealed for learners; replay the session with the teacher's file", exam.Name)
 	}
-	from, err := o.readSession(s, o.ReplayFile, cli.ScenarioInput{Scenario: exam.AsScenario()})
+	script, err := o.readSession(s, o.ReplayFile, cli.ScenarioInput{Scenario: exam.AsScenario()})
 	if err != nil {
 		return err
 	}
-	seed := exam.Seed(from, drill.Options{Seed: o.Seed, Student: o.Student})
+	if err := o.CheckStudent(); err != nil {
+		return err
+	}
+	seed := exam.Seed(script, drill.Options{Seed: o.Seed, Student: o.Student})
 	o.Seed = &seed
-	at := &examAttempt{Exam: exam, began: time.Now(), results: make([]*drill.Result, len(exam.Drills)),
-		savedSession: &drill.SavedSession{Drill: exam.Name, Seed: &seed, Student: o.Student, SavedBy: session.SavedByVersionStamp()}}
-	shown := o.interactiveStreams(s)
-	for i := range exam.Drills {
-		var typed *drill.SavedSession
-		if from != nil {
-			typed = exam.SessionFor(from, i)
-			if typed == nil {
-				continue
-			}
-		}
-		fmt.Fprintf(shown.Out, "Drill %d of %d, worth %d points.%s\n\n", i+1, len(exam.Drills), exam.Drills[i].Points,
-			at.timeLeftText())
-		if err := at.runDrill(i, o, s, shown, typed); err != nil {
-			return err
-		}
+	at := &examAttempt{Exam: exam, options: o, streams: s, shown: o.interactiveStreams(s), seed: seed, script: script,
+		began: time.Now(), file: session.NewDrillFile(exam.Name, o.Student, seed), results: make([]*drill.Result, len(exam.Drills))}
+	defer at.file.Close()
+	if script == nil {
+		err = at.runAtTerminal()
+	} else {
+		err = at.runScript()
+	}
+	if err != nil {
+		return err
 	}
 	if exam.IsLearnerCopy() {
-		fmt.Fprintln(shown.Out, session.SubmissionInstructions(at.sessionFile, at.sessionFileLocationNote))
+		fmt.Fprintln(at.shown.Out, at.file.SubmissionInstructions())
 		return nil
 	}
 	result := exam.Result(seed, o.Student, at.results)
-	at.printResult(shown, result)
+	at.printResult(result)
 	if o.Output == "json" {
 		if err := cli.WriteJSON(s.Out, result); err != nil {
 			return err
@@ -68,38 +68,161 @@ func (o *DrillOptions) runExam(s *cli.Streams, exam *cli.Exam) error {
 	return o.CheckNotices(result.Unmodeled)
 }
 
-// runDrill runs drill i of the exam.
-func (at *examAttempt) runDrill(i int, o *DrillOptions, s, shown *cli.Streams, typed *drill.SavedSession) error {
-	f, release, err := o.runPrompt(s, shown, at.DrillInputs[i], typed)
+// runScript runs the drills for which the script has commands, and saves them unless they come from a file.
+func (at *examAttempt) runScript() error {
+	for i := range at.Drills {
+		if typed := at.SessionFor(at.script, i); typed != nil {
+			if err := at.runDrillFromScript(i, typed); err != nil {
+				return err
+			}
+		}
+	}
+	if at.options.ReplayFile == "" {
+		at.saveAndReport(true)
+	}
+	return nil
+}
+
+func (at *examAttempt) runDrillFromScript(i int, typed *drill.SavedSession) error {
+	at.printHeading(i)
+	f, err := at.options.openDrill(at.DrillInputs[i], typed)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	done := f.Drill.Played.Transcript()
-	done.Seed, done.Student = nil, "" // these are stored once, for the whole exam
-	at.savedSession.Drills = append(at.savedSession.Drills, *done)
-	at.savedSession.ExamDurationMinutes = int(time.Since(at.began).Minutes())
-	if o.ReplayFile == "" {
-		if err := at.save(); err != nil {
+	defer saveOnPanic(at.streams, f)
+	printTask(at.shown, f)
+	runScript(at.shown, f, typed)
+	at.record(f)
+	at.grade(i, f)
+	fmt.Fprintln(at.shown.Out)
+	return nil
+}
+
+// runAtTerminal resumes or begins the exam, and prompts for each drill that is not finished.
+func (at *examAttempt) runAtTerminal() error {
+	if err := at.resume(); err != nil {
+		return err
+	}
+	if at.file.Path == "" {
+		at.saveAndReport(false) // The clock runs from now on, even if no command follows.
+	}
+	for i := range at.Drills {
+		if err := at.runDrillAtTerminal(i); err != nil {
 			return err
 		}
 	}
-	release()
+	return nil
+}
+
+// resume takes over the commands and the clock of the student's unfinished attempt, if there is one.
+func (at *examAttempt) resume() error {
+	found, err := findUnfinished(at.streams, at.file, at.options.Fresh)
+	if err != nil || found.Session == nil {
+		return err
+	}
+	saved := found.Session
+	at.sessions = slices.Clone(saved.Drills)
+	// The minutes in the file count even if the computer's clock has been set back.
+	at.began = at.began.Add(-time.Duration(saved.ExamDurationMinutes) * time.Minute)
+	if began := time.Unix(saved.Unfinished.Began, 0); saved.Unfinished.Began > 0 && began.Before(at.began) {
+		at.began = began
+	}
+	at.streams.PrintNote("Resuming the exam from %s. %s\n", printable.ShellQuote(found.From), freshHint)
+	return nil
+}
+
+// runDrillAtTerminal replays what was typed in drill i before, and prompts for more unless that has finished it.
+func (at *examAttempt) runDrillAtTerminal(i int) error {
+	f, err := at.options.openDrill(at.DrillInputs[i], nil)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	drillChanged := false
+	if saved := at.indexOfSession(f); saved >= 0 {
+		drillChanged = f.ResumeDrill(&at.sessions[saved])
+	}
+	isLast := i == len(at.Drills)-1
+	if f.PromptClosed() {
+		fmt.Fprintf(at.shown.Out, "Drill %d of %d is done.\n", i+1, len(at.Drills))
+		if isLast { // The exam's file has changed, or the session would have been finished.
+			at.record(f)
+			at.saveAndReport(true)
+		}
+	} else {
+		at.printHeading(i)
+		printTask(at.shown, f)
+		f.KeepJournal(func() {
+			at.record(f)
+			f.AddMessage(at.save(isLast && f.PromptClosed()))
+		})
+		if err := runAtTerminal(at.shown, f, drillChanged); err != nil {
+			return err
+		}
+	}
+	at.grade(i, f)
+	fmt.Fprintln(at.shown.Out)
+	return nil
+}
+
+// indexOfSession returns where at.sessions has the session of a drill, or -1.
+func (at *examAttempt) indexOfSession(f *session.Session) int {
+	return slices.IndexFunc(at.sessions, func(saved drill.SavedSession) bool { return saved.Drill == f.Scenario.Name })
+}
+
+// record notes what has been typed in a drill so far.
+func (at *examAttempt) record(f *session.Session) {
+	typed := f.DrillProgress()
+	// These are stored once, for the whole exam.
+	typed.Seed = nil
+	typed.Student = ""
+	typed.SavedBy = ""
+	if i := at.indexOfSession(f); i >= 0 {
+		at.sessions[i] = *typed
+	} else {
+		at.sessions = append(at.sessions, *typed)
+	}
+}
+
+// save writes the exam's file, and returns what the student must be told about that, or "".
+func (at *examAttempt) save(isFinished bool) (message string) {
+	whole := &drill.SavedSession{Drill: at.Name, Seed: &at.seed, Student: at.options.Student, SavedBy: session.SavedByVersionStamp(),
+		ExamDurationMinutes: at.usedMinutes(), Drills: slices.Clone(at.sessions)}
+	if !isFinished {
+		whole.Unfinished = &drill.Progress{Began: at.began.Unix()}
+	}
+	return at.file.Write(whole)
+}
+
+func (at *examAttempt) saveAndReport(isFinished bool) {
+	if message := at.save(isFinished); message != "" {
+		at.streams.PrintNote("%s", message)
+	}
+}
+
+// grade grades drill i, unless the exam is sealed.
+func (at *examAttempt) grade(i int, f *session.Session) {
 	if !at.IsLearnerCopy() {
 		f.FinishDrill()
 		at.results[i] = f.Drill.Result
 	}
-	fmt.Fprintln(shown.Out)
-	return nil
+}
+
+// usedMinutes returns the wall-clock time since the exam began, including any time in which ksim did not run.
+func (at *examAttempt) usedMinutes() int { return int(time.Since(at.began).Minutes()) }
+
+func (at *examAttempt) printHeading(i int) {
+	fmt.Fprintf(at.shown.Out, "Drill %d of %d, worth %d points.%s\n\n", i+1, len(at.Drills), at.Drills[i].Points, at.timeLeftText())
 }
 
 // timeLeftText describes the remaining time, or returns "" if the exam has no time limit.
 func (at *examAttempt) timeLeftText() string {
-	left := at.Minutes - int(time.Since(at.began).Minutes())
+	left := at.Minutes - at.usedMinutes()
 	switch {
 	case at.Minutes == 0:
 		return ""
-	case len(at.savedSession.Drills) == 0:
+	case len(at.sessions) == 0 && left == at.Minutes:
 		return fmt.Sprintf(" You have %d minutes for the exam.", at.Minutes)
 	case left <= 0:
 		return fmt.Sprintf(" The %d minutes of the exam are over. You can go on, and your teacher will see it.", at.Minutes)
@@ -107,20 +230,9 @@ func (at *examAttempt) timeLeftText() string {
 	return fmt.Sprintf(" %d of %d minutes are left.", left, at.Minutes)
 }
 
-// save saves the commands so far, so that they survive a crash during the next drill.
-func (at *examAttempt) save() error {
-	text, err := at.savedSession.Save()
-	if err != nil {
-		return err
-	}
-	if at.sessionFile == "" || files.Replace(at.sessionFile, text) != nil {
-		at.sessionFile, at.sessionFileLocationNote = session.SaveNewFile(cmp.Or(at.savedSession.Student, at.Name+"-session"), text)
-	}
-	return nil
-}
-
 // printResult prints the points for each drill and the checks that failed.
-func (at *examAttempt) printResult(s *cli.Streams, result *drill.Result) {
+func (at *examAttempt) printResult(result *drill.Result) {
+	s := at.shown
 	rows := [][]string{{"DRILL", "POINTS", "WHAT DID NOT HOLD"}}
 	for _, e := range result.Grade {
 		rows = append(rows, []string{e.Name, fmt.Sprintf("%d/%d", e.Got, e.Points), printable.EscapeLine(e.Saw)})
@@ -134,7 +246,7 @@ func (at *examAttempt) printResult(s *cli.Streams, result *drill.Result) {
 		verdict = "Passed"
 	}
 	fmt.Fprintf(s.Out, "\n%s: %d of %d points.\n", verdict, result.Score, result.Max)
-	if at.sessionFile != "" {
-		fmt.Fprintf(s.Out, "What you typed is in %s.\n", printable.ShellQuote(at.sessionFile))
+	if at.file.Path != "" && at.file.Earlier == "" {
+		fmt.Fprintf(s.Out, "What you typed is in %s.\n", printable.ShellQuote(at.file.Path))
 	}
 }

@@ -37,10 +37,15 @@ func (o *sessionOptions) open(in cli.ScenarioInput, typed *drill.SavedSession) (
 	return o.Open(in)
 }
 
+// isTypedAtTerminal reports whether a user types the commands, given the value of --session.
+func isTypedAtTerminal(s *cli.Streams, sessionFile string) bool {
+	return sessionFile == "" && s.InIsTerminal && s.OutIsTerminal
+}
+
 // readSession reads commands from a file or from standard input. It returns nil if the user types them at a terminal.
 // The file's seed and student apply unless the command line names others.
 func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.ScenarioInput) (*drill.SavedSession, error) {
-	if from == "" && s.InIsTerminal && s.OutIsTerminal {
+	if isTypedAtTerminal(s, from) {
 		return nil, nil
 	}
 	name, text, err := s.ReadText(from)

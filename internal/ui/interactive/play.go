@@ -20,6 +20,7 @@ type PlayOptions struct {
 	ScreenSize     string // size of the printed screen, as COLUMNSxLINES
 	Listen         bool   // open ports for real clients
 	KubeconfigDir  string // the folder for the clients' kubeconfig
+	Fresh          bool   // begin a new attempt at a drill even if an unfinished one could be resumed
 }
 
 // DefaultScreenSize is the default of PlayOptions.ScreenSize.
@@ -59,8 +60,23 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 		fmt.Fprint(s.Out, cockpit.RenderPlainText(f, width, height))
 		return nil
 	}
+	if f.Drill == nil {
+		return showWithJournal(s, f, cockpit.OptionsFor(f, true))
+	}
+	if err := KeepDrillJournal(s, f, o.Fresh, freshHint); err != nil {
+		return err
+	}
 	defer SaveUnfinishedDrill(s, f)
 	return ShowOnTerminal(s, f, cockpit.OptionsFor(f, true))
+}
+
+// showWithJournal is ShowOnTerminal for a session that is not a drill, and keeps its journal.
+func showWithJournal(s *cli.Streams, f *session.Session, options *cockpit.Options) error {
+	journal := keepScenarioJournal(s, f, "")
+	defer journal.close()
+	err := ShowOnTerminal(s, f, options)
+	journal.isCutOff = err != nil
+	return err
 }
 
 // ShowOnTerminal shows a session in the terminal UI until the user quits.
@@ -80,15 +96,6 @@ func ShowOnTerminal(s *cli.Streams, f *session.Session, reader *cockpit.Options)
 		return cli.StatusErrorf(cli.ExitInterrupted, "%v", err)
 	}
 	return cli.InternalError(err)
-}
-
-// SaveUnfinishedDrill saves the commands of a drill that the user left without typing done, and says how to grade them.
-func SaveUnfinishedDrill(s *cli.Streams, f *session.Session) {
-	if d := f.Drill; d != nil && !d.Ended && len(f.Actions) > 0 {
-		if file := f.SaveDrill(); file != "" {
-			s.PrintNote("You have not typed done. To grade what you typed so far:  %s", f.ReplayCommand(file))
-		}
-	}
 }
 
 // showWithRealClients shows a session on the screen while real clients use it.
@@ -112,5 +119,5 @@ func (o *PlayOptions) showWithRealClients(s *cli.Streams, word string) error {
 	defer server.Close()
 	server.CallerDrivesTypedCommands = true
 	clients := &cockpit.RealClientBridge{Serve: server.Run, ShellEnvCommands: server.ClientConfig.ShortExportLines()}
-	return ShowOnTerminal(s, f, &cockpit.Options{Clients: clients})
+	return showWithJournal(s, f, &cockpit.Options{Clients: clients})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"ksim/internal/live/session"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
 	"ksim/internal/teach/drill"
@@ -48,7 +49,26 @@ func (o *DrillOptions) drillArgument(s *cli.Streams, args []string) (string, err
 		request.Seed = drill.SeedForStudent(o.Student, scenario.IncidentName)
 	default:
 		request.Seed = 1 + rand.Uint64N(largestRandomSeed)
+		if seed, found := o.unfinishedIncident(s, request); found {
+			request.Seed = seed
+			s.PrintNote("You have not finished your last incident. To draw a new one instead, add --fresh.")
+		}
 	}
 	s.PrintNote("To get this incident again: ksim drill %s\n", printable.ShellQuote(request.Name()))
 	return request.Name(), nil
+}
+
+// unfinishedIncident returns the seed of the latest incident that can be resumed and differs from the request only in
+// its seed. It finds none with --fresh, or if the commands do not come from a terminal.
+func (o *DrillOptions) unfinishedIncident(s *cli.Streams, request incident.Request) (seed uint64, found bool) {
+	if o.Fresh || !isTypedAtTerminal(s, o.ReplayFile) {
+		return 0, false
+	}
+	for _, name := range session.UnfinishedDrills(o.Student) {
+		request.Seed, found = scenario.IncidentSeed(name)
+		if found && request.Name() == name {
+			return request.Seed, true
+		}
+	}
+	return 0, false
 }

@@ -61,14 +61,11 @@ func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 
 // saveSession writes the session to the file of --save, if there is one.
 func (o *realClientOptions) saveSession(s *cli.Streams, f *session.Session) error {
-	if o.SaveFile.Path != "" {
-		err := f.SaveOverwriting(o.SaveFile.Path)
-		if err != nil {
-			return fmt.Errorf("--save: %v", err)
-		}
+	saved, err := saveAtEnd(s, f, o.SaveFile.Path)
+	if saved {
 		s.PrintNote("saved with the digest %s; to replay it: %s", f.Digest(), f.ReplayCommand(o.SaveFile.Path))
 	}
-	return nil
+	return err
 }
 
 // ServeOptions holds the options of `ksim serve`.
@@ -85,7 +82,8 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 	}
 	defer f.Close()
 	defer server.Close()
-	defer saveOnPanic(s, f)
+	journal := keepScenarioJournal(s, f, o.SaveFile.Path)
+	defer journal.close()
 	pressed, release := s.Interrupts.Capture()
 	defer release()
 	ctx, stop := context.WithCancel(context.Background())
@@ -106,6 +104,7 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 	typed, used := make(chan string), false
 	go readCommands(ctx, s, typed)
 	server.Run(ctx, float64(o.SimulationSpeed), func() {
+		f.UpdateJournal()
 		screen.printNewSteps()
 		printNotices(s, f)
 		switch {
@@ -123,6 +122,7 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 		}
 	})
 	screen.closed = true
+	journal.isCutOff = len(ended) > 0 && <-ended == syscall.SIGHUP
 	if err := o.saveSession(s, f); err != nil {
 		return err
 	}

@@ -57,22 +57,23 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 	}
 	status := 0
 	if typed == nil {
+		journal := keepScenarioJournal(s, f, o.SaveFile.Path)
+		defer journal.close()
 		s.PrintNote("%s", story.DescribeCluster(in.Spec))
 		s.PrintNote("The cluster is ready. Type help for what to try first; Ctrl-D exits.")
 		if err := p.RunInteractive(); err != nil {
+			journal.isCutOff = true
 			return err
 		}
 	} else {
 		status = p.RunScript(typed.RecordedCommands())
 	}
-	if o.SaveFile.Path != "" {
-		err := f.SaveOverwriting(o.SaveFile.Path)
-		if err != nil {
-			return fmt.Errorf("--save: %v", err)
-		}
-		if in.Dump != nil { // the replay command also needs the cluster dump's files
-			s.PrintNote("saved; to replay it: %s", f.ReplayCommand(o.SaveFile.Path))
-		}
+	saved, err := saveAtEnd(s, f, o.SaveFile.Path)
+	if err != nil {
+		return err
+	}
+	if saved && in.Dump != nil { // the replay command also needs the cluster dump's files
+		s.PrintNote("saved; to replay it: %s", f.ReplayCommand(o.SaveFile.Path))
 	}
 	if status != cli.ExitOK {
 		return cli.ExitStatus(status)

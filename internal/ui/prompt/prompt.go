@@ -58,11 +58,14 @@ type Terminal interface {
 // ErrAborted means that Ctrl-C was pressed while a line was being read.
 var ErrAborted = liner.ErrPromptAborted
 
+// ErrTerminalClosed means that the terminal has gone away. Unlike Ctrl-D, that does not end a drill.
+var ErrTerminalClosed = errors.New("the terminal was closed")
+
 // ContinuationPrompt is the prompt for the further lines of an incomplete command.
 const ContinuationPrompt = "> "
 
 // RunInteractive reads commands from the terminal until the user exits or the drill is over. It fails if the terminal
-// cannot be set up.
+// cannot be set up, or is closed before that.
 func (p *Prompt) RunInteractive() error {
 	terminal, err := newTerminal(p.Session, p.Interrupts)
 	if err != nil {
@@ -70,15 +73,18 @@ func (p *Prompt) RunInteractive() error {
 	}
 	_, release := p.Interrupts.Capture() // in a narrow terminal, Ctrl-C arrives as a signal
 	defer func() {
-		SaveHistory(terminal.history)
 		_ = terminal.Close() // nothing can be done if restoring the terminal fails
 		release()
 	}()
 	p.RunOn(terminal)
+	if terminal.closed {
+		return cli.StatusErrorf(cli.ExitInterrupted, "%v", ErrTerminalClosed)
+	}
 	return nil
 }
 
-// RunOn reads commands from a terminal until the user exits, the drill is over, or reading fails.
+// RunOn reads commands from a terminal until the user exits, the drill is over, or reading fails. The session's
+// journal is up to date before each prompt.
 func (p *Prompt) RunOn(person Terminal) {
 	p.userInput = person
 	p.attachToSession(p.readInput)
@@ -112,6 +118,8 @@ func (p *Prompt) RunOn(person Terminal) {
 		partial = rest
 		for _, command := range commands {
 			p.runLine(runner.RecordedCommand{Run: command})
+			p.Session.UpdateJournal()
+			p.printNotices()
 		}
 	}
 }
@@ -137,7 +145,7 @@ func (p *Prompt) attachToSession(typist func() (string, bool)) {
 	p.printNotices()
 }
 
-// printNotices prints the new notices about inputs that are not modelled.
+// printNotices prints the new notices about inputs that are not modelled, and messages about the journal.
 func (p *Prompt) printNotices() {
 	for _, line := range p.Session.TakeNotices() {
 		fmt.Fprintln(p.teeTranscript(p.Err), line)
@@ -159,8 +167,9 @@ func (p *Prompt) promptText() string {
 
 // readInput reads a line of standard input for the running command.
 func (p *Prompt) readInput() (line string, more bool) {
+	p.Session.UpdateJournal()
 	line, err := p.userInput.ReadLine("")
-	p.aborted = errors.Is(err, ErrAborted)
+	p.aborted = errors.Is(err, ErrAborted) || errors.Is(err, ErrTerminalClosed)
 	if err != nil {
 		return "", false
 	}
@@ -208,6 +217,7 @@ func (p *Prompt) runLine(line runner.RecordedCommand) {
 	}
 	tooLong := p.throttleVirtualTime(line.Run)
 	p.Session.RunBlockingCommand(line, func() bool {
+		p.Session.UpdateJournal()
 		p.printNotices()
 		if interrupted() {
 			p.PrintNote("") // start a new line after the ^C that the terminal echoes

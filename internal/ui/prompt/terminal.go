@@ -1,6 +1,8 @@
 package prompt
 
 import (
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,6 +22,7 @@ type terminal struct {
 	interrupts           *cli.InterruptRouter
 	history              []string          // command history, oldest first
 	normalMode, editMode liner.ModeApplier // terminal modes for running commands and for editing a line
+	closed               bool              // the terminal has gone away
 }
 
 func newTerminal(s *session.Session, interrupts *cli.InterruptRouter) (*terminal, error) {
@@ -73,13 +76,19 @@ func (t *terminal) CaptureInterrupts() (pressed func() bool, release func()) {
 // ReadLine implements Terminal. Input for a running command has no prompt and is not added to the history.
 func (t *terminal) ReadLine(prompt string) (string, error) {
 	if err := t.editMode.ApplyMode(); err != nil {
-		return "", err
+		t.closed = true
+		return "", ErrTerminalClosed
 	}
-	defer func() { _ = t.normalMode.ApplyMode() }() // nothing can be done if restoring the mode fails
 	text, err := t.Prompt(prompt)
+	// A closed terminal can look like Ctrl-D, but it has no mode anymore.
+	if t.normalMode.ApplyMode() != nil || err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, ErrAborted) {
+		t.closed = true
+		return "", ErrTerminalClosed
+	}
 	if err == nil && prompt != "" && strings.TrimSpace(text) != "" {
 		t.AppendHistory(text)
 		t.history = append(t.history, text)
+		SaveHistory(t.history)
 	}
 	return text, err
 }

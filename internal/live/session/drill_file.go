@@ -1,0 +1,409 @@
+package session
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ksim/internal/host/files"
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+	"ksim/internal/teach/drill"
+)
+
+// DrillFile keeps the session of one attempt at a drill or an exam on the disk. The file is both the journal and what
+// the student hands in. Attempts are numbered: ann.yaml, ann-2.yaml and so on.
+//
+// A DrillFile overwrites only what it has written or resumed itself, and only while that is unfinished.
+type DrillFile struct {
+	Path    string // "" until something is written or resumed
+	NotHere string // why the file is not in the current folder; "" if it is
+	// Earlier is the file of an attempt with commands, in favor of which an empty session was not saved; otherwise "".
+	Earlier string
+
+	drill, student string
+	seed           uint64
+	settings       string
+	saved          *drill.SavedSession // what Path holds
+	text           []byte              // the same, as it is on the disk
+	unlock         func()              // releases the lock on Path; nil if none is held
+}
+
+// NewDrillFile returns the file for an attempt at the named drill or exam. student may be "".
+func NewDrillFile(name, student string, seed uint64) *DrillFile {
+	return &DrillFile{drill: name, student: student, seed: seed}
+}
+
+// DrillFile returns the file in which SaveDrill saves the session.
+func (s *Session) DrillFile() *DrillFile {
+	if s.drillFile == nil {
+		s.drillFile = NewDrillFile(s.Scenario.Name, s.options.Student, s.Drill.Played.Seed)
+		s.drillFile.settings = s.settings()
+	}
+	return s.drillFile
+}
+
+// SaveDrill saves the commands typed in a drill so far, and returns the file's name, or "" if nothing was saved.
+func (s *Session) SaveDrill() string { return s.saveDrillSession(s.DrillProgress()) }
+
+func (s *Session) saveDrillSession(typed *drill.SavedSession) string {
+	file := s.DrillFile()
+	s.AddMessage(file.Write(typed))
+	s.Drill.Kept = file.Path
+	s.Drill.NotHere = file.NotHere
+	if file.Earlier != "" {
+		s.Drill.Kept = ""
+	}
+	return s.Drill.Kept
+}
+
+// spareDrillFolder returns where session files go if the current folder cannot be written.
+func spareDrillFolder() string { return privateFolder("drills") }
+
+// stem returns the name of the first attempt's file, without its extension.
+func (f *DrillFile) stem() string { return cmp.Or(f.student, scenario.FileStem(f.drill)+"-session") }
+
+// numberedFile is a file whose name fits an attempt. It may hold anything.
+type numberedFile struct {
+	path   string
+	number int
+	info   fs.FileInfo
+}
+
+// numberedFiles returns the files in a folder that are named like attempts, the highest number first.
+func (f *DrillFile) numberedFiles(folder string) []numberedFile {
+	entries, _ := os.ReadDir(folder) // A folder that cannot be read has nothing to resume.
+	var found []numberedFile
+	for _, entry := range entries {
+		number := attemptNumber(entry.Name(), f.stem())
+		if number == 0 {
+			continue
+		}
+		if info, err := entry.Info(); err == nil {
+			found = append(found, numberedFile{filepath.Join(folder, entry.Name()), number, info})
+		}
+	}
+	slices.SortStableFunc(found, func(a, b numberedFile) int { return cmp.Compare(b.number, a.number) })
+	return found
+}
+
+// attemptNumber returns 1 for the file name STEM.yaml, N for STEM-N.yaml, and 0 for any other. As in ksim grade, N has
+// at most three digits.
+func attemptNumber(name, stem string) int {
+	name, isYAML := strings.CutSuffix(name, ".yaml")
+	if !isYAML {
+		return 0
+	}
+	if drill.SameStudent(name, stem) {
+		return 1
+	}
+	dash := strings.LastIndexByte(name, '-')
+	number, err := strconv.Atoi(name[dash+1:])
+	if dash < 0 || err != nil || number > 999 || !drill.SameStudent(name[:dash], stem) {
+		return 0
+	}
+	return number
+}
+
+// attempt is a session file that has been read.
+type attempt struct {
+	numberedFile
+	text    []byte
+	session *drill.SavedSession // nil if nothing of the file can be read
+	damage  error               // why the file, or its end, cannot be read; nil if it is intact
+}
+
+// readAttempt reads a session file. If the file is damaged, the session has what precedes the damage.
+func readAttempt(file numberedFile) attempt {
+	a := attempt{numberedFile: file}
+	a.text, a.damage = files.Read(file.path, source.MaxFileBytes)
+	if a.damage != nil {
+		a.damage = fmt.Errorf("%s: %s", file.path, files.ErrorTextWithoutPath(a.damage))
+		return a
+	}
+	if len(a.text) == 0 {
+		a.damage = fmt.Errorf("%s: the file is empty", file.path)
+		return a
+	}
+	const maxCuts = 20 // A heuristic: the damaged entry is rarely reported more lines after its start.
+	text := a.text
+	for range maxCuts {
+		saved, err := drill.ReadSession(file.path, text)
+		var problems *source.Problems
+		if !errors.As(err, &problems) {
+			a.session = saved
+			break
+		}
+		first := problems.List()[0]
+		a.damage = cmp.Or(a.damage, errors.New(first.String()))
+		lines := slices.Collect(bytes.Lines(text))
+		intact := min(first.Line, len(lines)) - 1
+		if intact <= 0 { // The parser may not know the line.
+			intact = max(len(lines)-1, 0)
+		}
+		text = bytes.Join(lines[:intact], nil)
+	}
+	return a
+}
+
+// attempts reads the regular files in a folder that are named like attempts, the highest number first.
+func (f *DrillFile) attempts(folder string) []attempt {
+	var all []attempt
+	for _, file := range f.numberedFiles(folder) {
+		if file.info.Mode().IsRegular() {
+			all = append(all, readAttempt(file))
+		}
+	}
+	return all
+}
+
+// isByLearner reports whether a session is by the same student and of the same drill, in whichever variant.
+func (f *DrillFile) isByLearner(s *drill.SavedSession) bool {
+	return s != nil && s.Drill == f.drill && drill.SameStudent(s.Student, f.student)
+}
+
+// isSameVariant reports whether a session's commands were typed in the cluster that this attempt has.
+func (f *DrillFile) isSameVariant(s *drill.SavedSession) bool {
+	return f.isByLearner(s) && s.Seed != nil && *s.Seed == f.seed && (s.Unfinished == nil || s.Unfinished.Settings == f.settings)
+}
+
+// latestAttempt returns the last attempt in the same variant, or nil, and the unreadable files that may be later ones.
+func (f *DrillFile) latestAttempt() (latest *attempt, unreadable []error) {
+	for _, folder := range []string{".", spareDrillFolder()} {
+		for _, a := range f.attempts(folder) {
+			if a.damage != nil && (a.session == nil || a.session.Drill == "") {
+				unreadable = append(unreadable, a.damage)
+			}
+			if !f.isSameVariant(a.session) {
+				continue
+			}
+			// What was finished in another folder says nothing about this one.
+			isHereOrOpen := folder == "." || a.session.Unfinished != nil
+			if isHereOrOpen && (latest == nil || a.info.ModTime().After(latest.info.ModTime())) {
+				latest = &a
+			}
+			break
+		}
+	}
+	return latest, unreadable
+}
+
+// Resumption is what DrillFile.Resume has found.
+type Resumption struct {
+	Session *drill.SavedSession // the session to resume; nil if there is none
+	From    string              // the file that Session was read from
+	Notes   []string            // what the user should know about the other files
+}
+
+// Resume looks for the latest attempt with the same drill, student and seed, and takes its file over if it is
+// unfinished. A damaged file is left as it is, and its intact part continues in a new one. Resume fails if another
+// process is writing the file.
+func (f *DrillFile) Resume() (Resumption, error) {
+	var r Resumption
+	latest, unreadable := f.latestAttempt()
+	for _, err := range unreadable {
+		r.Notes = append(r.Notes, fmt.Sprintf("warning: a file cannot be resumed, and is left as it is: %v", err))
+	}
+	if latest == nil {
+		return r, nil
+	}
+	name := printable.ShellQuote(latest.path)
+	if latest.session.Unfinished == nil {
+		if f.student != "" && !latest.session.IsEmpty() {
+			r.Notes = append(r.Notes, fmt.Sprintf("Your finished attempt stays in %s. This is a new one, with a file of its own.", name))
+		}
+		return r, nil
+	}
+	if latest.damage != nil {
+		r.Notes = append(r.Notes, fmt.Sprintf("warning: only the beginning of a damaged file is resumed: %v", latest.damage))
+	} else {
+		unlock, ok := files.TryLock(latest.path)
+		if !ok {
+			return r, fmt.Errorf("%s is in use by ksim in another terminal; go on there, or close that terminal and try again", name)
+		}
+		f.Path = latest.path
+		f.saved = latest.session
+		f.text = latest.text
+		f.unlock = unlock
+	}
+	r.Session = latest.session
+	r.From = latest.path
+	return r, nil
+}
+
+// UnfinishedDrills returns the names of the drills that Resume would continue for a student, who may be "". The one
+// that was worked on last comes first.
+func UnfinishedDrills(student string) []string {
+	var names []string
+	modified := map[string]time.Time{}
+	for _, folder := range []string{".", spareDrillFolder()} {
+		paths, _ := filepath.Glob(filepath.Join(folder, "*.yaml")) // An invalid pattern matches nothing.
+		for _, path := range paths {
+			text, err := files.Read(path, source.MaxFileBytes)
+			if err != nil || !bytes.Contains(text, []byte("\nunfinished:")) {
+				continue
+			}
+			saved := readAttempt(numberedFile{path: path}).session
+			if saved == nil || saved.Seed == nil || slices.Contains(names, saved.Drill) {
+				continue
+			}
+			latest, _ := NewDrillFile(saved.Drill, student, *saved.Seed).latestAttempt()
+			if latest != nil && latest.session.Unfinished != nil {
+				names = append(names, saved.Drill)
+				modified[saved.Drill] = latest.info.ModTime()
+			}
+		}
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return modified[b].Compare(modified[a]) })
+	return names
+}
+
+// Write saves the session, and returns what the user must be told about that, or "". An empty session is not saved
+// if there is an attempt with commands. If the current folder cannot be written, the file goes to another.
+func (f *DrillFile) Write(typed *drill.SavedSession) (message string) {
+	text, err := typed.Save()
+	must(err)
+	f.Earlier = ""
+	if typed.IsEmpty() {
+		f.Earlier = f.attemptWithCommands()
+	}
+	if f.Earlier != "" && typed.Unfinished == nil {
+		return fmt.Sprintf("This session has no commands, so it is not saved. Your earlier one is still in %s.",
+			printable.ShellQuote(f.Earlier))
+	}
+	if f.Earlier != "" || bytes.Equal(text, f.text) && f.checkUnchanged() == nil {
+		return ""
+	}
+	reasonBefore := f.NotHere
+	if f.Path != "" && f.saved.Unfinished != nil {
+		err := f.replace(text)
+		if err == nil {
+			f.hold(typed, text)
+			return ""
+		}
+		message = fmt.Sprintf("%s cannot be updated: %s. ", printable.ShellQuote(f.Path), files.ErrorTextWithoutPath(err))
+	}
+	f.create(text, typed.Unfinished == nil)
+	f.hold(typed, text)
+	switch {
+	case f.Path == "" && f.NotHere != reasonBefore:
+		return fmt.Sprintf("warning: %sYour commands cannot be saved: %s", message, f.NotHere)
+	case f.Path == "":
+		return "" // The user has been told.
+	case f.NotHere != "":
+		message = fmt.Sprintf("This folder cannot be written: %s. ", f.NotHere)
+	case message == "":
+		return ""
+	}
+	return fmt.Sprintf("%sYour commands are saved in %s.", message, printable.ShellQuote(f.Path))
+}
+
+// attemptWithCommands returns the file of the learner's latest session that is not empty, or "".
+func (f *DrillFile) attemptWithCommands() string {
+	if f.Path != "" && !f.saved.IsEmpty() {
+		return f.Path
+	}
+	for _, a := range f.attempts(".") {
+		if f.isByLearner(a.session) && !a.session.IsEmpty() {
+			return a.path
+		}
+	}
+	return ""
+}
+
+// checkUnchanged returns an error unless the file still holds what was last written to it.
+func (f *DrillFile) checkUnchanged() error {
+	there, err := os.ReadFile(f.Path)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(there, f.text) {
+		return errors.New("another program has changed it")
+	}
+	return nil
+}
+
+// replace overwrites the file, unless somebody else has done so.
+func (f *DrillFile) replace(text []byte) error {
+	if err := f.checkUnchanged(); err != nil {
+		return err
+	}
+	return files.Replace(f.Path, text)
+}
+
+// create writes a new file in the current folder, or else in the spare one. If both fail, Path is "".
+func (f *DrillFile) create(text []byte, isFinished bool) {
+	var err error
+	f.NotHere = ""
+	f.Path, err = f.createIn(".", text, isFinished)
+	if err != nil {
+		f.NotHere = files.ErrorTextWithoutPath(err)
+		f.Path, _ = f.createIn(spareDrillFolder(), text, isFinished) // The first error is the one to report.
+	}
+}
+
+// createIn writes a file whose number is higher than that of any other attempt in the folder. A finished session that
+// equals the last attempt is not written twice.
+func (f *DrillFile) createIn(folder string, text []byte, isFinished bool) (string, error) {
+	number := 1
+	if others := f.numberedFiles(folder); len(others) > 0 {
+		there, _ := files.Read(others[0].path, source.MaxFileBytes) // What cannot be read is not the same.
+		if isFinished && bytes.Equal(there, text) {
+			return others[0].path, nil
+		}
+		number = others[0].number + 1
+	}
+	for ; ; number++ {
+		path := filepath.Join(folder, f.stem()+".yaml")
+		if number > 1 {
+			path = filepath.Join(folder, fmt.Sprintf("%s-%d.yaml", f.stem(), number))
+		}
+		err := files.WriteNew(path, text)
+		if err == nil {
+			return path, nil
+		}
+		if !errors.Is(err, fs.ErrExist) {
+			return "", err
+		}
+	}
+}
+
+// hold records what has just been written, and locks the file while it is unfinished.
+func (f *DrillFile) hold(typed *drill.SavedSession, text []byte) {
+	f.Close()
+	f.saved = typed
+	f.text = text
+	if f.Path == "" {
+		f.text = nil
+	} else if typed.Unfinished != nil {
+		f.unlock, _ = files.TryLock(f.Path) // If another process was faster, replace notices its changes.
+	}
+}
+
+// Close releases the file, so that another process can resume it.
+func (f *DrillFile) Close() {
+	if f.unlock != nil {
+		f.unlock()
+		f.unlock = nil
+	}
+}
+
+// SubmissionInstructions tells the learner which file to hand in.
+func (f *DrillFile) SubmissionInstructions() string {
+	switch {
+	case f.Earlier != "":
+		return "You typed no command this time. Your earlier session is in " + printable.ShellQuote(f.Earlier) + "."
+	case f.Path == "":
+		return "Your commands cannot be saved here: " + f.NotHere
+	}
+	return "You are done. Hand in the file " + printable.ShellQuote(f.Path) + "."
+}

@@ -1,0 +1,146 @@
+package session
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/host/files"
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+)
+
+const (
+	// cutOffMark begins the first line of a journal whose session has not ended in order. The rest of the line is the
+	// command that continues the session.
+	cutOffMark = "# This session has not ended. To continue it: "
+	// JournalDays is how long the journal of a scenario is kept. A heuristic: longer than a holiday.
+	JournalDays = 30
+)
+
+// journalNamePattern matches the files of a journal. Its groups are the scenario's name and the extension.
+var journalNamePattern = regexp.MustCompile(`^(.+)-\d{8}-\d{6}\.\d{6}(\.yaml|\.clients\.jsonl)$`)
+
+// ScenarioJournal keeps a session that is not a drill as a scenario that replays it. The file is in the user's cache
+// directory, because the user has not asked for it. Every session has a file of its own.
+type ScenarioJournal struct {
+	session *Session
+	path    string
+	written bool   // the file exists
+	failed  bool   // the last write failed, and the user has been told
+	unlock  func() // releases the lock on the file
+}
+
+// NewScenarioJournal returns a journal for a session. It writes nothing yet, but deletes journals that have expired.
+func NewScenarioJournal(s *Session) *ScenarioJournal {
+	folder := privateFolder("journals")
+	name := scenario.FileStem(s.Scenario.Name) + time.Now().UTC().Format("-20060102-150405.000000") + ".yaml"
+	j := &ScenarioJournal{session: s, path: filepath.Join(folder, name), unlock: func() {}}
+	if folder != os.TempDir() { // Others use that folder, too.
+		j.deleteExpired()
+	}
+	return j
+}
+
+// neighbors returns the files of all journals in the same folder. Those of one scenario are in chronological order.
+func (j *ScenarioJournal) neighbors() []os.DirEntry {
+	entries, _ := os.ReadDir(filepath.Dir(j.path)) // A folder that cannot be read has no journals.
+	return slices.DeleteFunc(entries, func(entry os.DirEntry) bool { return !journalNamePattern.MatchString(entry.Name()) })
+}
+
+func (j *ScenarioJournal) deleteExpired() {
+	for _, entry := range j.neighbors() {
+		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > JournalDays*24*time.Hour {
+			_ = os.Remove(filepath.Join(filepath.Dir(j.path), entry.Name())) // The next session tries again.
+		}
+	}
+}
+
+// CutOffSession returns the command that continues the previous session of the same scenario, if that did not end in
+// order and is not running elsewhere. Otherwise it returns "".
+func (j *ScenarioJournal) CutOffSession() string {
+	for _, entry := range slices.Backward(j.neighbors()) {
+		parts := journalNamePattern.FindStringSubmatch(entry.Name())
+		if parts[1] != scenario.FileStem(j.session.Scenario.Name) || parts[2] != ".yaml" {
+			continue
+		}
+		path := filepath.Join(filepath.Dir(j.path), entry.Name())
+		unlock, isFree := files.TryLock(path)
+		unlock()
+		if !isFree {
+			continue
+		}
+		text, _ := files.Read(path, source.MaxFileBytes) // What cannot be read cannot be continued.
+		firstLine, _, _ := bytes.Cut(text, []byte("\n"))
+		if command, isCutOff := strings.CutPrefix(string(firstLine), cutOffMark); isCutOff {
+			return printable.EscapeLine(command)
+		}
+		break
+	}
+	return ""
+}
+
+// Write saves the session so far.
+func (j *ScenarioJournal) Write() {
+	s := j.session
+	command := fmt.Sprintf("%s --at %s", s.commandOnScenarioFile("shell", j.path), s.Now().Truncate(time.Millisecond)+time.Millisecond)
+	j.writeWithHeader(cutOffMark + printable.EscapeLine(command) + "\n")
+}
+
+func (j *ScenarioJournal) writeWithHeader(header string) {
+	err := j.session.saveUsing(j.path, func(path string, text []byte) error {
+		if path == j.path { // The other file is the recording of real clients.
+			text = append([]byte(header), text...)
+		}
+		return files.Replace(path, text)
+	})
+	if err != nil && !j.failed {
+		j.session.AddMessage(fmt.Sprintf("warning: the journal of this session cannot be written: %v", err))
+	}
+	j.failed = err != nil
+	j.written = j.written || err == nil
+	j.unlock()
+	j.unlock, _ = files.TryLock(j.path) // No other process writes this file.
+}
+
+// Close saves the session a last time, and returns the file, or "" if none was needed or written. Unless isCutOff is set,
+// CutOffSession will not point to it.
+func (j *ScenarioJournal) Close(isCutOff bool) string {
+	if !j.written && !j.session.UserIntervened() {
+		return ""
+	}
+	switch {
+	case len(j.session.Actions) == 0: // Everything was undone, so the file keeps what it has.
+	case isCutOff:
+		j.Write()
+	default:
+		j.writeWithHeader("")
+	}
+	j.unlock()
+	if !j.written {
+		return ""
+	}
+	return j.path
+}
+
+// CanRewrite reports whether path names a file that can be written again and again, unlike a pipe or a terminal.
+func CanRewrite(path string) bool {
+	info, err := os.Stat(path)
+	return path != "" && (err != nil || info.Mode().IsRegular())
+}
+
+// HoldsCommands reports whether a file is a saved session with commands or with requests of real clients.
+func HoldsCommands(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	text, _ := files.Read(path, source.MaxFileBytes) // What cannot be read is no session.
+	has := func(key string) bool { return bytes.Contains(text, []byte("\n"+key+":")) }
+	return has("savedBy") && (has("steps") || has("clients") || has("typed") || has("drills"))
+}

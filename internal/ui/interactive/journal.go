@@ -1,0 +1,153 @@
+package interactive
+
+import (
+	"fmt"
+
+	"ksim/internal/live/session"
+	"ksim/internal/report/printable"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/ui/cli"
+)
+
+// freshHint tells the user of a resumed drill or exam how to get a new attempt.
+const freshHint = "To start afresh, add --fresh."
+
+// drillChangedWarning is shown if a resumed drill is no longer the one in which the commands were typed.
+const drillChangedWarning = "warning: the drill or ksim has changed since then, so your commands may have had other effects"
+
+// findUnfinished takes over the unfinished session that belongs in file, if there is one, and prints what the user
+// should know about other files. If fresh is set, it finds nothing.
+func findUnfinished(s *cli.Streams, file *session.DrillFile, fresh bool) (session.Resumption, error) {
+	if fresh {
+		return session.Resumption{}, nil
+	}
+	found, err := file.Resume()
+	for _, note := range found.Notes {
+		s.PrintNote("%s", printable.EscapeLine(note))
+	}
+	if err != nil {
+		return found, fmt.Errorf("%w. For a separate attempt, add --fresh", err)
+	}
+	return found, nil
+}
+
+// printTypedSoFar reminds a learner who resumes a drill of the last commands, and of the hints.
+func printTypedSoFar(s *cli.Streams, f *session.Session) {
+	const most = 10 // A heuristic: the task stays on the screen.
+	lines := f.Drill.Played.Transcript().RecordedCommands()
+	if len(lines) == 0 {
+		return
+	}
+	s.PrintNote("Typed so far:")
+	if len(lines) > most {
+		s.PrintNote("  (%s)", story.FormatCountWithNoun(len(lines)-most, "earlier command"))
+		lines = lines[len(lines)-most:]
+	}
+	for _, line := range lines {
+		text := printable.EscapeLine(story.FirstLine(line.Run))
+		if line.InterruptAfter != nil {
+			text += fmt.Sprintf("   (interrupted after %s)", scenario.FormatDuration(*line.InterruptAfter))
+		}
+		s.PrintNote("  %s", text)
+	}
+	for i, hint := range f.Drill.Played.GivenHints() {
+		s.PrintNote("Hint %d: %s", i+1, hint)
+	}
+}
+
+// printMessages prints what a session has to say about its files.
+func printMessages(s *cli.Streams, f *session.Session) {
+	for _, line := range f.TakeMessages() {
+		s.PrintNote("%s", line)
+	}
+}
+
+// KeepDrillJournal saves a drill in the terminal UI after each command. Unless fresh is set, it first replays the
+// unfinished session of the drill, if there is one, and says so together with howToStartAfresh.
+func KeepDrillJournal(s *cli.Streams, f *session.Session, fresh bool, howToStartAfresh string) error {
+	hasOwnCommands := len(f.Actions) > 0 // They come from a link.
+	found, err := findUnfinished(s, f.DrillFile(), fresh || hasOwnCommands)
+	if err != nil {
+		return err
+	}
+	if found.Session != nil {
+		message := "Resumed your session. "
+		if f.ResumeDrill(found.Session) {
+			message = "Resumed, but the drill has changed. "
+		}
+		f.AddMessage(message + howToStartAfresh)
+	}
+	f.KeepJournal(func() { f.SaveDrill() })
+	return nil
+}
+
+// SaveUnfinishedDrill saves the commands of a drill that the user left without typing done, and says how to go on.
+func SaveUnfinishedDrill(s *cli.Streams, f *session.Session) {
+	if d := f.Drill; d == nil || d.Ended || len(f.Actions) == 0 {
+		return
+	}
+	file := f.SaveDrill()
+	printMessages(s, f)
+	if file != "" {
+		s.PrintNote("You have not typed done. Open the drill again to go on. To grade what you typed so far:  %s", f.ReplayCommand(file))
+	}
+}
+
+// scenarioJournal keeps a session that is not a drill: in the user's cache directory and, with --save, in that file.
+type scenarioJournal struct {
+	streams    *cli.Streams
+	session    *session.Session
+	file       *session.ScenarioJournal
+	savePath   string // the value of --save
+	saveFailed bool   // the last write to savePath failed, and the user has been told
+	// isCutOff is set if the user may not see how the session ends. The next session then points to the journal.
+	isCutOff bool
+}
+
+// keepScenarioJournal starts the journal of a session, and points to that of the previous one if it was cut off.
+func keepScenarioJournal(s *cli.Streams, f *session.Session, savePath string) *scenarioJournal {
+	j := &scenarioJournal{streams: s, session: f, file: session.NewScenarioJournal(f), savePath: savePath}
+	if command := j.file.CutOffSession(); command != "" {
+		s.PrintNote("Your last session was cut off. This is a new one. To continue the other:  %s", command)
+	}
+	f.KeepJournal(j.write)
+	return j
+}
+
+func (j *scenarioJournal) write() {
+	j.file.Write()
+	if !session.CanRewrite(j.savePath) {
+		return
+	}
+	err := j.session.SaveOverwriting(j.savePath)
+	if err != nil && !j.saveFailed {
+		j.session.AddMessage(fmt.Sprintf("warning: --save: %v", err))
+	}
+	j.saveFailed = err != nil
+}
+
+// close ends the journal, and says where it is unless the user has named a file.
+func (j *scenarioJournal) close() {
+	file := j.file.Close(j.isCutOff)
+	printMessages(j.streams, j.session)
+	if file != "" && (j.savePath == "" || j.saveFailed) {
+		j.streams.PrintNote("This session is kept for %d days. To replay it:  %s", session.JournalDays, j.session.ReplayCommand(file))
+	}
+}
+
+// saveAtEnd writes a session to the file of --save, and reports whether it did. It writes nothing if path is "", and
+// does not put an empty session in the place of one with commands.
+func saveAtEnd(s *cli.Streams, f *session.Session, path string) (saved bool, err error) {
+	if path == "" {
+		return false, nil
+	}
+	if len(f.Actions) == 0 && session.HoldsCommands(path) {
+		s.PrintNote("--save: this session has no commands, so the one in %s is kept", printable.ShellQuote(path))
+		return false, nil
+	}
+	if err := f.SaveOverwriting(path); err != nil {
+		return false, fmt.Errorf("--save: %v", err)
+	}
+	return true, nil
+}
