@@ -20,6 +20,7 @@ import (
 	"ksim/sim/node/kubelet"
 	"ksim/sim/node/kubeproxy"
 	"ksim/sim/node/systemd"
+	"ksim/sim/userland/program"
 )
 
 // Cluster is a running simulated cluster.
@@ -38,6 +39,7 @@ type Cluster struct {
 	groundTruth             *groundTruth
 	versionSkewChecker      *skewChecker
 	containerTools          containerd.ExtraPrograms // extra programs available inside containers
+	supervisor              program.Supervisor
 	dnsServers              []*coredns.Server
 
 	registry   containerd.ImageRegistry
@@ -219,6 +221,9 @@ func (c *Cluster) Systemd(machine string) *systemd.Manager {
 	}
 	return nil
 }
+
+// Supervisor implements admin.Cluster.
+func (c *Cluster) Supervisor() *program.Supervisor { return &c.supervisor }
 
 // Registry implements admin.MachineServices.
 func (c *Cluster) Registry() *containerd.ImageRegistry { return &c.registry }

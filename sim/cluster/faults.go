@@ -20,7 +20,8 @@ import (
 type faultInjector struct {
 	cluster                 *Cluster
 	scope                   *sim.Scope
-	lastFaultEnd            sim.Time
+	lastRebootEnd           sim.Time
+	lastPauseEnd            sim.Time
 	reboots                 map[string]*pendingReboot         // reboots in progress, by machine name
 	faultedMachinesByTarget map[string][]truth.FaultedMachine // the machines hit so far, by target; used by the fault command
 }
@@ -32,12 +33,7 @@ type pendingReboot struct {
 }
 
 // LastFaultEndTime returns the time at which the last reboot or pause is scheduled to end.
-func (f *faultInjector) LastFaultEndTime() sim.Time { return f.lastFaultEnd }
-
-// extendFaultEndTime records that a self-ending fault lasts for d from now.
-func (f *faultInjector) extendFaultEndTime(d time.Duration) {
-	f.lastFaultEnd = max(f.lastFaultEnd, f.scope.Now().Add(d))
-}
+func (f *faultInjector) LastFaultEndTime() sim.Time { return max(f.lastRebootEnd, f.lastPauseEnd) }
 
 func newFaultInjector(c *Cluster) *faultInjector {
 	return &faultInjector{cluster: c, scope: c.kernel.Root().Child("faults"), faultedMachinesByTarget: map[string][]truth.FaultedMachine{},
@@ -98,6 +94,7 @@ func (f *faultInjector) PowerOn(machine string) error {
 	case m.Up():
 		return nil
 	}
+	delete(f.reboots, machine) // a reboot that was waiting to start the machine has nothing left to do
 	f.emit("machine/"+machine, "MachineStarted", "%s is switched on", machine)
 	m.PowerOn()
 	return nil
@@ -110,7 +107,7 @@ func (f *faultInjector) Reboot(machine string, downtime time.Duration) error {
 		return err
 	}
 	f.emit("machine/"+machine, "MachineRebooting", "%s shuts down, and starts again %s later", machine, downtime)
-	f.extendFaultEndTime(downtime)
+	f.lastRebootEnd = max(f.lastRebootEnd, f.scope.Now().Add(downtime))
 	r := &pendingReboot{powerOnTime: f.scope.Now().Add(downtime)}
 	r.powerOn = func() {
 		if f.reboots[machine] != r {
@@ -134,6 +131,7 @@ func (f *faultInjector) Reboot(machine string, downtime time.Duration) error {
 
 // FinishReboots cuts all pending reboots short: the machines power on now, or as soon as they have shut down.
 func (f *faultInjector) FinishReboots() {
+	f.lastRebootEnd = min(f.lastRebootEnd, f.scope.Now())
 	for _, m := range f.cluster.datacenter.Machines() {
 		if r := f.reboots[m.Name]; r != nil {
 			r.powerOnTime = f.scope.Now()
@@ -188,7 +186,7 @@ func (f *faultInjector) KillPod(namespace, name string) error {
 
 // Pause suspends a component for d, or the whole machine if component is "".
 func (f *faultInjector) Pause(component, machine string, d time.Duration) error {
-	f.extendFaultEndTime(d)
+	f.lastPauseEnd = max(f.lastPauseEnd, f.scope.Now().Add(d))
 	if component == "" {
 		m, err := f.runningMachine(machine)
 		if err != nil {

@@ -63,6 +63,8 @@ func (c *Cluster) shellProgram(h *host, command string) systemd.Program {
 			name, value, _ := strings.Cut(variable, "=")
 			env.ExportVar(name, value)
 		}
+		text, _ := h.machine.Disk().ReadFile(command) // empty unless the command is a script
+		env.MarkIfPlanted(command+" "+program.JoinArgs(argv)+"\n"+string(text), program.PlantedOnMachine)
 		output := h.systemdManager.Output(p)
 		// With this event as their cause, the script's commands are not traced as if somebody had typed them.
 		started := p.Scope().Emit(sim.Event{Level: sim.LevelDetail, Component: "systemd", Reason: "ScriptStarted",

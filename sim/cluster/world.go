@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -72,8 +73,9 @@ type groundTruth struct {
 	apiServerReadiness []truth.APIServerReadiness
 	leaders            [len(leaderElectedComponents)][]string
 	leaderLocks        [len(leaderElectedComponents)]leaderLockKey
-	newestEtcdStore    *mvcc.Store         // store of the most up-to-date member; kept while all members are down
-	lostRevisions      int64               // number of revisions lost when earlier stores were replaced
+	newestEtcdStore    *mvcc.Store // store of the most up-to-date member; kept while all members are down
+	lostRevisions      int64       // number of revisions lost when earlier stores were replaced
+	superseded         supersededStore
 	etcdDataLost       bool                // every disk that held newestEtcdStore has been lost
 	seenRevision       int64               // the revision of newestEtcdStore at the last refresh
 	keyspaces          []*resourceKeyspace // one entry per resource, most frequently changed first
@@ -321,14 +323,18 @@ func (w *groundTruth) trackNewestEtcdStore() {
 	if store != w.newestEtcdStore && w.newestEtcdStore != nil {
 		switch {
 		case w.seenRevision == 0 || w.etcdDataLost: // a different or empty etcd cluster has replaced the observed one
-			w.lostRevisions, w.etcdDataLost = w.lostRevisions+store.CountMissingRevisions(w.newestEtcdStore), false
+			w.lostRevisions += store.CountMissingRevisions(cmp.Or(w.superseded.store, w.newestEtcdStore))
+			w.etcdDataLost = false
+			w.superseded = supersededStore{}
 			w.markEtcdLeaderChanged()
 			w.seenRevision = 0
 		case !store.SharesHistory(w.newestEtcdStore, w.seenRevision):
+			w.superseded.store = cmp.Or(w.superseded.store, w.newestEtcdStore)
 			w.seenRevision = 0
 		}
 	}
 	w.newestEtcdStore = store
+	w.checkSupersededStore()
 	if store.Revision() == w.seenRevision {
 		return
 	}
@@ -342,6 +348,39 @@ func (w *groundTruth) trackNewestEtcdStore() {
 		}
 	}
 	w.seenRevision = store.Revision()
+}
+
+// supersededStore is the store of a stopped etcd member, with writes that the running members of the same cluster lack. Either they
+// lag behind, or the cluster has lost those writes and kept its ID, as after a restore with the members' own names.
+type supersededStore struct {
+	store *mvcc.Store // nil if there is none
+	// the term and the commit index of the current leader when it was first seen
+	leaderTerm, leaderCommit uint64
+}
+
+// checkSupersededStore counts the writes of a superseded store as lost once it is certain that no member is going to apply them.
+// That is when a leader has committed an entry in its own term and has applied it, because it then has all earlier ones.
+func (w *groundTruth) checkSupersededStore() {
+	old := &w.superseded
+	if old.store == nil {
+		return
+	}
+	if w.newestEtcdStore.SharesHistory(old.store, old.store.Revision()) {
+		*old = supersededStore{}
+		return
+	}
+	if w.etcdLeaderIndex < 0 {
+		return
+	}
+	switch leader := &w.etcdMembers[w.etcdLeaderIndex]; {
+	case leader.Term != old.leaderTerm:
+		old.leaderTerm = leader.Term
+		old.leaderCommit = leader.Commit
+	case leader.Commit > old.leaderCommit && leader.Applied == leader.Commit:
+		w.lostRevisions += leader.store.CountMissingRevisions(old.store)
+		w.markEtcdLeaderChanged()
+		*old = supersededStore{}
+	}
 }
 
 // onDiskLost records the loss of a machine's disk, and whether it held the last copy of etcd's data.

@@ -12,6 +12,7 @@ import (
 	"ksim/sim/shell/etcdctl"
 	"ksim/sim/shell/kubectl"
 	"ksim/sim/userland/bash"
+	"ksim/sim/userland/program"
 )
 
 // Complete returns the tab completions for the last word of line, and the byte offset at which that word starts.
@@ -51,7 +52,8 @@ func (s *Session) completionCandidates(before []string, prefix string) []string 
 	switch before[0] {
 	case "ssh":
 		if at := slices.IndexFunc(before, func(w string) bool { return slices.Contains(machines, w) }); at > 0 {
-			return NewSession(admin.ClusterOf(s.Environment), before[at]).completionCandidates(before[at+1:], prefix)
+			there := s.NewLogin(admin.ClusterOf(s.Environment).Machine(before[at]))
+			return newSessionInEnv(there).completionCandidates(before[at+1:], prefix)
 		}
 		return machines
 	case "fault":
@@ -77,12 +79,13 @@ var flagPattern = regexp.MustCompile(`--?[a-z]+[a-z-]*`)
 // completeFault returns completion candidates for the fault command: its verbs, then the targets and flags of the given
 // verb.
 func (s *Session) completeFault(before []string, prefix string, machines []string) []string {
+	verbs := grantedFaultVerbs(s.Grant)
 	if len(before) == 0 {
-		return slices.DeleteFunc(faultVerbNames(), func(verb string) bool { return !isVerbAllowed(admin.ClusterOf(s.Environment), verb) })
+		return verbs
 	}
 	kind := findFaultKind(before[0])
 	switch {
-	case kind == nil:
+	case !slices.Contains(verbs, before[0]):
 		return nil
 	case strings.HasPrefix(prefix, "-"):
 		return flagPattern.FindAllString(strings.TrimPrefix(kind.usage, "fault "+before[0]), -1)
@@ -115,8 +118,11 @@ func (s *Session) machineSelectorTargets() []string {
 			words = append(words, zone)
 		}
 	}
-	return append(words, "role/worker", "role/control-plane", "role/etcd", "etcd/leader", "etcd/followers",
-		"holder/kube-controller-manager", "holder/kube-scheduler")
+	words = append(words, "role/worker", "role/control-plane", "role/etcd")
+	if !s.Grant.Allows(program.ReadTrueState) {
+		return words
+	}
+	return append(words, "etcd/leader", "etcd/followers", "holder/kube-controller-manager", "holder/kube-scheduler")
 }
 
 // completePath returns the completions of a file path on the session's machine.

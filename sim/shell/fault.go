@@ -12,28 +12,36 @@ import (
 
 	"ksim/sim/api/quantity"
 	"ksim/sim/cluster/spec"
-	"ksim/sim/shell/admin"
 	"ksim/sim/userland/program"
 )
 
 // FaultVerbsHelp returns the usage and help text of every fault verb, formatted for 80 columns.
-func FaultVerbsHelp() string { return allowedFaultVerbsHelp(nil) }
+func FaultVerbsHelp() string {
+	return grantedFaultVerbsHelp(&program.Grant{Capabilities: program.AllCapabilities})
+}
 
-// allowedFaultVerbsHelp is like FaultVerbsHelp, but includes only the verbs that the cluster allows.
-func allowedFaultVerbsHelp(cluster Cluster) string {
+// grantedFaultVerbsHelp is like FaultVerbsHelp, but includes only the verbs that the grant allows.
+func grantedFaultVerbsHelp(grant *program.Grant) string {
 	var b strings.Builder
 	for _, v := range faultKinds {
-		if isVerbAllowed(cluster, v.name) {
+		if grant.Allows(CapabilityForFault(v.name)) {
 			b.WriteString(helpEntry(v.usage, v.help))
 		}
 	}
 	return b.String()
 }
 
-// isVerbAllowed reports whether the cluster's shells may use the given fault verb.
-func isVerbAllowed(cluster Cluster, verb string) bool {
-	supervisor, ok := cluster.(admin.ShellSupervisor)
-	return !ok || supervisor.AllowsFault(verb)
+// grantedFaultVerbs returns the verbs of the fault command that the grant allows.
+func grantedFaultVerbs(grant *program.Grant) []string {
+	return slices.DeleteFunc(faultVerbNames(), func(verb string) bool { return !grant.Allows(CapabilityForFault(verb)) })
+}
+
+// CapabilityForFault returns the capability that a shell needs for a verb of the fault command.
+func CapabilityForFault(verb string) program.Capabilities {
+	if slices.Contains([]string{"crash", "start", "reboot"}, verb) {
+		return program.SwitchPower
+	}
+	return program.InjectFaults
 }
 
 // killableComponents are the processes that can be killed or paused.

@@ -272,10 +272,16 @@ var faultKinds = []faultKind{
 	},
 }
 
+// maxFaultDuration is the longest value of --for. No run lasts longer.
+const maxFaultDuration = 30 * 24 * time.Hour
+
 // validateDurationFlag checks the flag --for.
 func validateDurationFlag(_ *pflag.FlagSet, o faultOptions) error {
 	if o.duration < 0 {
 		return errors.New("--for is missing or negative")
+	}
+	if o.duration > maxFaultDuration {
+		return errors.New("--for is longer than 720h, the longest run")
 	}
 	return nil
 }

@@ -15,8 +15,15 @@ import (
 // runFault implements the fault command. If it fails for one target, it still processes the others and then exits with
 // status 1.
 func runFault(c *programCall) int {
+	grant := c.Env.Grant
+	verbs := grantedFaultVerbs(grant)
+	if len(verbs) == 0 {
+		c.Failf(program.ExitNotFound, "bash: fault: command not found")
+		c.PrintAdvice(program.Advice{Reason: "only a scenario's steps and your prompt have fault; containers and units do not"})
+		return program.ExitNotFound
+	}
 	if len(c.Args) == 2 && (c.Args[1] == "--help" || c.Args[1] == "help") {
-		c.Printf("%s", allowedFaultVerbsHelp(admin.ClusterOf(c.Env)))
+		c.Printf("%s", grantedFaultVerbsHelp(grant))
 		return 0
 	}
 	p, issue := parseFault(c.Args)
@@ -24,12 +31,13 @@ func runFault(c *programCall) int {
 		return c.Failf(program.ExitUsage, "%s", issue.Message)
 	}
 	cluster := admin.ClusterOf(c.Env)
-	if !isVerbAllowed(cluster, p.kind.name) {
-		works := slices.DeleteFunc(faultVerbNames(), func(verb string) bool { return !isVerbAllowed(cluster, verb) })
-		return c.Failf(program.ExitUsage, "fault %s: not allowed here; allowed: %s", p.kind.name,
-			strings.Join(works, ", "))
+	if !slices.Contains(verbs, p.kind.name) {
+		return c.Failf(program.ExitUsage, "fault %s: not allowed here; allowed: %s", p.kind.name, strings.Join(verbs, ", "))
 	}
 	for _, t := range p.allTargets() {
+		if isDynamicFaultTarget(t) && !grant.Allows(program.ReadTrueState) {
+			return c.Failf(program.ExitUsage, "fault %s: %s is not allowed here; name the machine", p.kind.name, t)
+		}
 		if message := checkTarget(p.kind, t, cluster.Spec()); message != "" {
 			return c.Failf(program.ExitUsage, "fault %s: %s", p.kind.name, message)
 		}

@@ -85,12 +85,13 @@ func runSSH(c *programCall) int {
 	if status := connectSSH(c, name); status != 0 {
 		return status
 	}
-	name = admin.ClusterOf(c.Env).Machine(name).Name // resolve a virtual IP to the machine that serves it
+	machine := admin.ClusterOf(c.Env).Machine(name)
+	name = machine.Name // resolve a virtual IP to the machine that serves it
 	if slices.Contains(options, "-n") {
 		c.Stdin = program.NewPipeFromText("")
 	}
 	command := strings.TrimPrefix(strings.Join(args[1:], " "), "-- ")
-	remoteEnv, farewell := admin.NewEnvironment(admin.ClusterOf(c.Env), name), "Connection to "+name+" closed.\n"
+	remoteEnv, farewell := c.Env.NewLogin(machine), "Connection to "+name+" closed.\n"
 	switch {
 	case command == "" && c.Stdin.IsTerminal():
 		c.OpenedNestedShell = &program.NestedShell{Env: remoteEnv, ExitMessage: "logout\n" + farewell}
@@ -134,7 +135,7 @@ func connectSSH(c *programCall, name string) int {
 		c.Proc.Sleep(arpTimeout)
 		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: No route to host", name)
 	}
-	if to == nil {
+	if to == nil || to.Name == spec.GradingMachineName && c.Env.Grant == nil { // a learner's script that the examiner runs has no grant
 		return c.Failf(exitSSHFailed, "ssh: Could not resolve hostname %s: Name or service not known", name)
 	}
 	dc := to.Datacenter()

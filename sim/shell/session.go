@@ -42,7 +42,7 @@ type Result struct {
 	Stdout, Stderr string
 }
 
-// NewSession opens a shell on the named machine, which must exist.
+// NewSession opens a shell on the named machine, which must exist. It cannot inject faults until it is given a Grant.
 func NewSession(cluster admin.Cluster, machine string) *Session {
 	s := newSessionInEnv(admin.NewEnvironment(cluster, machine))
 	s.readsStartupFiles = true
@@ -99,6 +99,7 @@ type scriptRun struct {
 	transcript     terminalTranscript
 	lineTimes      []sim.Time     // when each line of the transcript was completed
 	failedCommands []*syntax.Stmt // the top-level commands that exited with a nonzero status
+	failedLine     *FailedLine    // where the script stopped because every line must succeed
 	done           *sim.Future[Result]
 	scope          *sim.Scope
 	interrupted    bool // the script was stopped with Ctrl-C
@@ -232,8 +233,10 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 	s.readStartupFiles(p, io)
 	for i := 0; i < len(list) && !s.Exited; i++ {
 		p.SetCause(cause)
+		stderrBefore := 0
 		if s.runningScript != nil {
 			s.runningScript.transcript.startCommand()
+			stderrBefore = s.runningScript.stderr.text.Len()
 		}
 		there := s.nestedSession
 		if there == nil {
@@ -252,6 +255,10 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 		}
 		if s.LastExitStatus != 0 && s.runningScript != nil {
 			s.runningScript.failedCommands = append(s.runningScript.failedCommands, list[i])
+		}
+		if s.LastExitStatus != 0 && s.MustSucceed() {
+			s.recordFailedLine(list[i], stderrBefore)
+			break
 		}
 	}
 	s.closed = s.Exited
@@ -278,11 +285,16 @@ func (s *Session) LastScriptLineTimes() []sim.Time { return s.runningScript.line
 func (s *Session) FailedCommands() []string {
 	var commands []string
 	for _, statement := range s.runningScript.failedCommands {
-		var text strings.Builder
-		_ = syntax.NewPrinter(syntax.SingleLine(true)).Print(&text, statement) // writes to a Builder cannot fail
-		commands = append(commands, text.String())
+		commands = append(commands, formatOnOneLine(statement))
 	}
 	return commands
+}
+
+// formatOnOneLine returns the text of a statement without line breaks, except for those of here-documents and quoted strings.
+func formatOnOneLine(statement *syntax.Stmt) string {
+	var text strings.Builder
+	_ = syntax.NewPrinter(syntax.SingleLine(true)).Print(&text, statement) // writes to a Builder cannot fail
+	return text.String()
 }
 
 // Interrupt stops the running script, like Ctrl-C. The script exits with status 130.

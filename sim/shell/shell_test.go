@@ -20,6 +20,7 @@ import (
 	"ksim/sim/node/containerd"
 	"ksim/sim/node/kubeproxy"
 	"ksim/sim/node/systemd"
+	"ksim/sim/userland/program"
 )
 
 // fakeCluster is a Cluster of bare machines that records the faults injected into it.
@@ -27,8 +28,16 @@ type fakeCluster struct {
 	kernel     *sim.Kernel
 	spec       *spec.ClusterSpec
 	datacenter *hardware.Datacenter
+	supervisor program.Supervisor
 	actions    []string
 	victims    map[string][]truth.FaultedMachine
+}
+
+// newSession opens a shell that may inject faults.
+func (l *fakeCluster) newSession(machine string) *Session {
+	s := NewSession(l, machine)
+	s.Grant = &program.Grant{Capabilities: program.AllCapabilities}
+	return s
 }
 
 func newFakeCluster() *fakeCluster {
@@ -56,6 +65,7 @@ func (l *fakeCluster) Capacity(string) corev1.ResourceList          { return nil
 func (l *fakeCluster) RecordKubeletConfigured(string, *api.Release) {}
 func (l *fakeCluster) Registry() *containerd.ImageRegistry          { return &containerd.ImageRegistry{} }
 func (l *fakeCluster) Containerd(string) *containerd.Runtime        { return nil }
+func (l *fakeCluster) Supervisor() *program.Supervisor              { return &l.supervisor }
 func (l *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
 	panic("no API here")
 }
@@ -201,7 +211,7 @@ func TestShellBehavesLikeBash(t *testing.T) {
 		{script: "date -u +%T; sleep 1m30s; date +%T", stdout: "00:00:00\n00:01:30\n"},
 	} {
 		l := newFakeCluster()
-		got := l.runScript(t, NewSession(l, "admin"), test.script)
+		got := l.runScript(t, l.newSession("admin"), test.script)
 		assert.Equal(t, Result{test.exit, test.stdout, test.stderr}, got, test.script)
 	}
 }
@@ -232,7 +242,7 @@ func TestFaultsReachTheirTargets(t *testing.T) {
 	} {
 		l := newFakeCluster()
 		require.Empty(t, CheckScript(script, l.spec), script)
-		l.runScript(t, NewSession(l, "admin"), script)
+		l.runScript(t, l.newSession("admin"), script)
 		assert.Equal(t, acts, l.actions, script)
 	}
 }
@@ -252,7 +262,7 @@ func TestFaultVerbsHaveDistinctEffects(t *testing.T) {
 		words := append([]string{"fault", v.name, targets}, v.exampleArgs()...)
 		l := newFakeCluster()
 		require.NoError(t, l.Machine("cp-1").Disk().WriteFile("/var/lib/etcd/member/snap/db", nil))
-		result := l.runScript(t, NewSession(l, "admin"), strings.Join(words, " "))
+		result := l.runScript(t, l.newSession("admin"), strings.Join(words, " "))
 		require.Empty(t, result.Stderr, v.name)
 		require.Len(t, l.actions, 1, v.name)
 		act := l.actions[0]
@@ -271,7 +281,7 @@ func TestFaultReportsErrors(t *testing.T) {
 		"fault kill worker-1":                          "fault kill: \"worker-1\": fault kill takes COMPONENT@TARGET or pod/NAME; to power a machine off: fault crash\n",
 	} {
 		l := newFakeCluster()
-		got := l.runScript(t, NewSession(l, "admin"), script)
+		got := l.runScript(t, l.newSession("admin"), script)
 		assert.Equal(t, says, got.Stderr, script)
 		assert.NotZero(t, got.ExitStatus, script)
 	}
@@ -280,7 +290,7 @@ func TestFaultReportsErrors(t *testing.T) {
 func TestProgramsThatAreNotModelledAreRefusedByName(t *testing.T) {
 	for _, script := range []string{"perl -e 1", "minikube ip", "ssh-keygen -f id"} {
 		l := newFakeCluster()
-		got := l.runScript(t, NewSession(l, "admin"), script)
+		got := l.runScript(t, l.newSession("admin"), script)
 		name, _, _ := strings.Cut(script, " ")
 		assert.Regexp(t, "^"+name+": .* not modelled by ksim", got.Stderr)
 		assert.Equal(t, 1, got.ExitStatus, script)
@@ -289,7 +299,7 @@ func TestProgramsThatAreNotModelledAreRefusedByName(t *testing.T) {
 
 func TestScriptEndsWithItsMachine(t *testing.T) {
 	l := newFakeCluster()
-	session := NewSession(l, "cp-1")
+	session := l.newSession("cp-1")
 	got := l.runScript(t, session, "echo before; fault crash cp-1; echo after")
 	assert.Equal(t, Result{255, "before\n", "Connection to cp-1 closed by remote host.\n"}, got)
 	got = l.runScript(t, session, "echo x")
@@ -302,16 +312,16 @@ func TestSSHIsRefusedDuringBoot(t *testing.T) {
 	l := newFakeCluster()
 	l.datacenter.AddMachine(hardware.MachineSpec{Name: "slow", MinBootTime: time.Minute, MaxBootTime: time.Minute}).PowerOn()
 	const refused = "ssh: connect to host slow port 22: Connection refused\n"
-	assert.Equal(t, Result{0, "slow\n", refused + refused}, l.runScript(t, NewSession(l, "admin"),
+	assert.Equal(t, Result{0, "slow\n", refused + refused}, l.runScript(t, l.newSession("admin"),
 		"ssh slow hostname; scp slow:/etc/x .; sleep 60; ssh slow hostname"))
 	l.datacenter.Machine("slow").PowerOff()
 	l.datacenter.Machine("slow").PowerOn()
-	assert.Equal(t, Result{255, "", refused}, l.runScript(t, NewSession(l, "slow"), "hostname"))
+	assert.Equal(t, Result{255, "", refused}, l.runScript(t, l.newSession("slow"), "hostname"))
 }
 
 func TestSSHSessionLastsUntilExit(t *testing.T) {
 	l := newFakeCluster()
-	session := NewSession(l, "admin")
+	session := l.newSession("admin")
 	assert.Equal(t, Result{3, "cp-1 none\nadmin\n", ""},
 		l.runScript(t, session, "X=1; ssh cp-1 'echo $(hostname) ${X:-none}'; hostname; ssh cp-2 exit 3"))
 	got := l.runScript(t, session, "ssh root@cp-1\nhostname; echo x > /etc/there\nssh cp-2\nhostname")
@@ -335,7 +345,7 @@ func TestNestedShellsLastUntilExit(t *testing.T) {
 		"sudo su - root": "logout\n", "ssh -t cp-1 sudo -i": "logout\nConnection to cp-1 closed.\n",
 	} {
 		l := newFakeCluster()
-		session := NewSession(l, "admin")
+		session := l.newSession("admin")
 		assert.Equal(t, Result{0, "inner\n", ""}, l.runScript(t, session, "X=outer; "+typed+"\nX=inner; echo $X"), typed)
 		assert.True(t, session.HasNestedShell(), typed)
 		assert.Equal(t, Result{3, "", farewell}, l.runScript(t, session, "exit 3"), typed)
@@ -361,7 +371,7 @@ func TestShellsRunScriptsFromStdin(t *testing.T) {
 		{script: "printf 'echo one\\n# hostname\\necho (\\necho two\\n' | bash 2>/dev/null", stdout: "one\n", exit: 2},
 	} {
 		l := newFakeCluster()
-		got := l.runScript(t, NewSession(l, "admin"), test.script)
+		got := l.runScript(t, l.newSession("admin"), test.script)
 		assert.Equal(t, Result{test.exit, test.stdout, test.stderr}, got, test.script)
 	}
 }
@@ -375,7 +385,7 @@ func TestSystemInfoCommandsDescribeMachine(t *testing.T) {
 		_, err := p.Listen(2379, func(*hardware.Conn) {})
 		require.NoError(t, err)
 	})
-	session := NewSession(l, "cp-1")
+	session := l.newSession("cp-1")
 	session.Interactive = true
 	for _, test := range [][2]string{
 		{"openssl x509 -enddate -subject -noout -in a.crt", "notAfter=Jan  1 00:00:00 2027 GMT\nsubject=CN = kube-apiserver\n"},
@@ -394,7 +404,7 @@ func TestSystemInfoCommandsDescribeMachine(t *testing.T) {
 
 func TestCompletionSuggestsSubcommandsFlagsAndTargets(t *testing.T) {
 	l := newFakeCluster()
-	session := NewSession(l, "admin")
+	session := l.newSession("admin")
 	l.runScript(t, session, "touch a.yaml")
 	for line, want := range map[string][]string{ // any order: the test cases are independent
 		"kubectl roll": {"rollout"}, "kubectl rollout sta": {"status"}, "kubectl create dep": {"deployment"},
@@ -418,7 +428,7 @@ func TestCompletionSuggestsSubcommandsFlagsAndTargets(t *testing.T) {
 
 func TestInterruptStopsScriptAndKeepsSession(t *testing.T) {
 	l := newFakeCluster()
-	session := NewSession(l, "admin")
+	session := l.newSession("admin")
 	done := session.Run("cd /etc; echo before; sleep infinity; echo after")
 	require.NoError(t, l.kernel.RunUntil(sim.Time(time.Minute)))
 	session.Interrupt()
@@ -482,7 +492,7 @@ func TestLoopBodyIsCheckedPerWord(t *testing.T) {
 
 func TestDynamicTargetIgnoresRecoveredMachines(t *testing.T) {
 	l := newFakeCluster()
-	session := NewSession(l, "admin")
+	session := l.newSession("admin")
 	remembered := func(verb string, victims ...truth.FaultedMachine) []string {
 		l.actions = nil
 		l.victims["etcd/leader"] = victims

@@ -1,17 +1,23 @@
 package shell
 
 import (
+	"io"
 	"slices"
 
 	"ksim/sim"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/userland/bash"
 	"ksim/sim/userland/program"
 )
 
 // Models the startup files of an interactive bash on Ubuntu 24.04: ~/.bashrc and ~/.bash_aliases. As there, they do not affect
 // scripts or ssh MACHINE COMMAND. Leaves out: the profiles of login shells, which give a notice.
 
+// interactivePS1 is the value of PS1 while startup files are read. They test it to tell whether the shell is interactive.
+const interactivePS1 = `\u@\h:\w\$ `
+
 // startupFiles returns the files that the session has yet to read. The shells that grade a drill read none, because the
-// learner could have written them.
+// learner could have written them; see importLearnersVariables.
 func (s *Session) startupFiles() []string {
 	if !s.readsStartupFiles || s.IsGradingExam() || s.ContainerToHostPath != nil {
 		return nil
@@ -22,7 +28,10 @@ func (s *Session) startupFiles() []string {
 }
 
 // readStartupFiles runs the startup files, unless the session has already done so.
-func (s *Session) readStartupFiles(p *sim.Proc, io program.Streams) {
+func (s *Session) readStartupFiles(p *sim.Proc, streams program.Streams) {
+	if s.readsStartupFiles && s.IsGradingExam() && s.Machine.Name == spec.AdminMachineName {
+		s.importLearnersVariables(p)
+	}
 	files := s.startupFiles()
 	s.readsStartupFiles = false
 	for _, name := range files {
@@ -30,23 +39,48 @@ func (s *Session) readStartupFiles(p *sim.Proc, io program.Streams) {
 			s.Machine.ReportUnmodeled("~/"+name+" is not read", "a real login shell runs it; ksim reads ~/.bashrc")
 			continue
 		}
-		s.AssignVar("PS1", `\u@\h:\w\$ `) // startup files test it to tell whether the shell is interactive
+		s.AssignVar("PS1", interactivePS1)
 		source, err := parseScript(". "+HomeDir+"/"+name, nil)
 		sim.Assert(err == nil, "the command that reads a startup file does not parse: %v", err)
-		s.Shell.Run(p, source.Stmts, io)
+		s.Shell.Run(p, source.Stmts, streams)
 		s.OpenedNestedShell = nil
 	}
 }
 
+// importLearnersVariables gives an examiner's shell on the learner's machine the variables that a new terminal would have there,
+// such as KUBECONFIG. The startup files run in a shell of their own, which has no grant, and no program that waits or acts on the
+// cluster. Their functions and aliases stay in that shell.
+func (s *Session) importLearnersVariables(p *sim.Proc) {
+	harmless := []string{"basename", "cat", "cd", "dirname", "echo", "exit", "false", "hostname", "ls", "printf", "pwd", "true", "whoami"}
+	reader := bash.New(program.NewEnvironment(s.Host, s.Machine), func(name string) *program.Program {
+		if !slices.Contains(harmless, name) {
+			return nil
+		}
+		return s.FindProgram(name)
+	})
+	reader.AssignVar("PS1", interactivePS1)
+	silent := program.Streams{Stdin: program.NewPipeFromText(""), Stdout: io.Discard, Stderr: io.Discard}
+	for _, name := range []string{".bash_aliases", ".bashrc"} {
+		if s.Machine.Disk().Exists(HomeDir + "/" + name) {
+			reader.RunScript(p, ". "+HomeDir+"/"+name, silent)
+		}
+	}
+	for _, name := range reader.ExportedNames() {
+		if name != "IFS" && name != "PWD" { // bash does not take these from its environment
+			s.ExportVar(name, reader.VarValue(name))
+		}
+	}
+}
+
 // startNestedSession lets a session that has just been opened read its startup files before its first prompt.
-func (s *Session) startNestedSession(p *sim.Proc, io program.Streams) {
+func (s *Session) startNestedSession(p *sim.Proc, streams program.Streams) {
 	there := s.nestedSession
 	if len(there.startupFiles()) > 0 {
-		there.runRemote(p, io, nil)
+		there.runRemote(p, streams, nil)
 	}
 	there.readsStartupFiles = false
 	if there.closed {
 		s.nestedSession = nil
-		s.finishLogin(p, there.login, io)
+		s.finishLogin(p, there.login, streams)
 	}
 }

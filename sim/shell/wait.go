@@ -23,10 +23,11 @@ func waitCommand() *command {
 				return c.Failf(program.ExitUsage, "usage: wait 5m | wait until CONDITION")
 			}
 			cluster, judges := admin.ClusterOf(c.Env).(admin.ConditionWaiter)
-			if !judges {
+			if !judges || !c.Env.Grant.Allows(program.WaitForObjects) {
 				return c.Failf(program.ExitUsage, "wait: conditions are not available here")
 			}
-			if err := cluster.Await(c.Proc, program.JoinArgs(c.Args[2:])); err != nil {
+			objectsOnly := !c.Env.Grant.Allows(program.ReadTrueState)
+			if err := cluster.Await(c.Proc, program.JoinArgs(c.Args[2:]), objectsOnly); err != nil {
 				return c.Failf(program.ExitUsage, "wait: %v", err)
 			}
 			return 0

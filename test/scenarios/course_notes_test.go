@@ -71,7 +71,7 @@ func newTestShellUser(t *testing.T, cluster string) *testShellUser {
 
 // loginTo switches to a new shell on a machine.
 func (s *testShellUser) loginTo(machine string) {
-	s.session = shell.NewSession(s.scenarioRun.Cluster, machine)
+	s.session = s.scenarioRun.NewShellSession(machine)
 }
 
 // runCommand runs a command, pressing Ctrl-C after five minutes. It returns the exit status, the combined output and ksim's

@@ -238,7 +238,7 @@ func (r shellRecording) replay(t *testing.T) []string {
 		require.NoError(t, disk.WriteFileSync(shell.HomeDir+"/"+filepath.Base(file), text))
 	}
 	require.NoError(t, run.Prepare())
-	typist := &commandRunner{run: run, session: shell.NewSession(run.Cluster, spec.AdminMachineName)}
+	typist := &commandRunner{run: run, session: run.NewShellSession(spec.AdminMachineName)}
 	_, err = typist.runCommand(r.setupScript, 0)
 	require.NoError(t, err)
 	var said []string
@@ -283,7 +283,7 @@ func (y *commandRunner) runCommand(command string, pause time.Duration) (shell.R
 			return shell.Result{}, err
 		}
 		if kernel.Now() > deadline {
-			y.session = shell.NewSession(y.run.Cluster, spec.AdminMachineName)
+			y.session = y.run.NewShellSession(spec.AdminMachineName)
 			return shell.Result{ExitStatus: -1, Stderr: "had not ended after a minute\n"}, nil
 		}
 	}

@@ -29,6 +29,7 @@ type Drill struct {
 	NotHere string // why the file could not be saved in the current directory; "" if it was
 
 	lastEventBeforePromptOpened sim.EventID    // the last event before the prompt opened
+	examinationBegun            bool           // the cluster has become quiet after "done"
 	setupNoticeCount            int            // the number of notices before the prompt opened
 	setupDigest                 string         // the digest of the trace when the prompt opened
 	earlierPhases               *runner.Result // the combined result of the phases that have ended
@@ -108,23 +109,33 @@ func (r *InteractiveRun) advanceDrillPhase() {
 	if d.acceptsInput() && d.Played.IsOver() && !(d.Played.Shell().Closed() && r.IsCommandRunning()) {
 		r.closeDrillPrompt()
 	}
+	if d != nil && d.Ended && !d.examinationBegun && r.run.Ended() {
+		r.beginExamination()
+	}
 	// only the teacher may see the grade of a sealed drill
-	if d.HidesRootCauses() && d.Ended && r.run.Ended() && !r.run.Scenario.IsHiddenFromLearner() {
+	if d.HidesRootCauses() && d.examinationBegun && r.run.Ended() && !r.run.Scenario.IsHiddenFromLearner() {
 		r.gradeDrill()
 	}
 }
 
-// closeDrillPrompt closes the prompt and starts the hidden part of the scenario.
+// closeDrillPrompt closes the prompt. The phase goes on until the cluster is quiet.
 func (r *InteractiveRun) closeDrillPrompt() {
 	d := r.Drill
 	d.Done = r.Now()
 	if d.Played.Ended() {
 		d.Played.RunBuiltin("done") // "done" is implied when the time limit is reached
 	}
+	must(d.Played.ClosePrompt(0))
+	d.Ended, r.commands = true, nil
+}
+
+// beginExamination starts the hidden part of the scenario.
+func (r *InteractiveRun) beginExamination() {
+	d := r.Drill
 	d.earlierPhases = r.resultSoFar()
 	d.debriefRecorder.RecordWork(d.earlierPhases)
-	must(d.Played.EndLearnerPhase(0))
-	d.Ended, r.commands = true, nil
+	d.examinationBegun = true
+	must(d.Played.BeginExamination())
 }
 
 // unboundedPhaseDuration is the length of the phase after grading. A heuristic: longer than anyone would keep a session open.

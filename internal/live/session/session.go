@@ -494,6 +494,11 @@ func (r *InteractiveRun) NextEvent() string {
 // CompileCondition compiles a "wait until" condition. The returned function reports whether the condition currently
 // holds.
 func (r *InteractiveRun) CompileCondition(condition string) (func() bool, error) {
+	if r.Drill.HidesRootCauses() {
+		if err := r.run.CheckReadsOnlyObjects(condition); err != nil {
+			return nil, err
+		}
+	}
 	return r.run.CompileCondition(condition)
 }
 

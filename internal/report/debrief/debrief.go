@@ -84,7 +84,7 @@ func NewRecorder(d *drill.Drill, states *story.Recorder) *Recorder {
 	return &Recorder{drill: d, states: states, lastEventOfPreviousPhase: sim.EventID(d.Kernel.Trace().Len())}
 }
 
-// RecordWork records the time in which the prompt was open. soFar is the result of that phase.
+// RecordWork records the time from the first prompt until the cluster was quiet after "done". soFar is the result of that phase.
 func (r *Recorder) RecordWork(soFar *runner.Result) {
 	r.work = r.recordPhase(soFar)
 }
@@ -117,8 +117,8 @@ func (r *Recorder) Debrief() (*Debrief, error) {
 	}
 	d := &Debrief{
 		Result:     r.result,
-		FinishedAt: runner.Seconds(r.work.Duration),
-		TimeWasUp:  r.work.Duration >= r.drill.TimeLimit(),
+		FinishedAt: r.result.Duration,
+		TimeWasUp:  time.Duration(r.result.Duration) >= r.drill.TimeLimit(),
 		Causes:     describeCauses(s.Causes, evidence, r.work.Steps),
 		Timeline:   workTimeline(r.work),
 		Users:      measureImpact(r.work),

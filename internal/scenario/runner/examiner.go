@@ -80,13 +80,10 @@ func (r *ScenarioRun) copyFilesToGradingMachine() {
 }
 
 // saveUntamperedScripts saves the current text files of the cluster's machines. The examiner runs these saved copies, even if
-// the learner later changes the files.
+// the learner later changes the files. On the admin machine, they only tell which files the learner has changed.
 func (r *ScenarioRun) saveUntamperedScripts() {
 	r.untamperedScripts = map[string]map[string]program.Script{}
 	for _, m := range r.actualClusterState.Machines() {
-		if m.Name == spec.AdminMachineName {
-			continue // a step that runs on the admin machine is meant to see the learner's files
-		}
 		disk, texts := r.Cluster.Machine(m.Name).Disk(), map[string]program.Script{}
 		for _, path := range disk.List("/") {
 			content, err := disk.Read(path)

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"ksim/sim/cluster/truth"
 	"ksim/sim/gateway"
 	"ksim/sim/shell"
+	"ksim/sim/userland/program"
 )
 
 // RunUntilPrompt advances an interactive session to the given scenario time and prepares it for typed commands. Steps
@@ -60,10 +62,11 @@ type Phase struct {
 	Steps  []scenario.Step
 	Expect []scenario.Expectation
 	Length time.Duration // if 0, the phase ends two minutes after its last step and any reboots or pauses it started
-	// Cluster replaces the cluster that the phase's shells operate on. If nil, the current one is kept.
-	Cluster shell.Cluster
+	// Grant is what the phase's shells may do. If it is nil, they may do everything, like a scenario's steps.
+	Grant *program.Grant
 	// OnGradingMachine runs the steps on the examiner machine unless they name another, and lets them execute only ksim's own
-	// programs on any machine. It requires Options.AddGradingMachine.
+	// programs on any machine. Every line of a step must succeed, unless the step expects another exit status than 0. It requires
+	// Options.AddGradingMachine.
 	OnGradingMachine bool
 	// IsDecided, if set, is called after a step has failed, with all failures so far. If it returns true, the phase ends
 	// without its remaining steps.
@@ -95,9 +98,7 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 	r.scheduledActions = nil
 	r.expectationsDependOnTime = false
 	r.deferredSteps = nil
-	if p.Cluster != nil {
-		r.Cluster = p.Cluster
-	}
+	r.grant = cmp.Or(p.Grant, fullGrant())
 	if p.OnGradingMachine {
 		r.switchToGradingMachine()
 	}
@@ -114,6 +115,7 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 		return err
 	}
 	r.steps.isDecided = p.IsDecided
+	r.steps.everyLineMustSucceed = p.OnGradingMachine
 	r.beginPhase()
 	// open the expectations' windows before the user can type
 	for len(p.Steps) == 0 && len(r.scheduledActions) > 0 && r.scheduledActions[0].at == 0 {
@@ -481,15 +483,32 @@ type clusterWithConditionWait struct {
 	run *ScenarioRun
 }
 
-// Await blocks p until a condition over the cluster's actual state holds. It returns an error if the condition does not
-// compile or is too expensive to evaluate.
-func (j clusterWithConditionWait) Await(p *sim.Proc, text string) error {
+// CheckReadsOnlyObjects returns an error if a condition does not compile, or is about anything but API objects and the time. The
+// rest of the cluster's actual state is hidden from the learner of a drill.
+func (r *ScenarioRun) CheckReadsOnlyObjects(text string) error {
+	cond, issues := r.conditionLanguage.Compile(text)
+	if len(issues) > 0 {
+		return errors.New(issues[0].Message)
+	}
+	if slices.ContainsFunc(cond.Inputs, func(input truth.StateCategory) bool { return input > truth.CategoryOtherObjects }) {
+		return errors.New("in a drill, a condition may only use t and API objects, such as nodes and pods")
+	}
+	return nil
+}
+
+// Await implements admin.ConditionWaiter. It also fails if the condition is too expensive to evaluate.
+func (j clusterWithConditionWait) Await(p *sim.Proc, text string, objectsOnly bool) error {
 	r := j.run
+	if objectsOnly {
+		if err := r.CheckReadsOnlyObjects(text); err != nil {
+			return err
+		}
+	}
 	cond, issues := r.conditionLanguage.Compile(text)
 	if len(issues) > 0 {
 		return fmt.Errorf("%s", issues[0].Message)
 	}
-	switch value, _ := cond.Evaluate(r.conditionObserver); {
+	switch value, _ := cond.Evaluate(r.steps.observer()); {
 	case value.TooExpensive:
 		return errors.New(value.Err)
 	case value.Holds:
@@ -511,7 +530,7 @@ func (r *ScenarioRun) wakeWaiters(changed bool) {
 			continue
 		}
 		if changed || a.cond.DependsOnTime {
-			if value, _ := a.cond.Evaluate(r.conditionObserver); value.Holds {
+			if value, _ := a.cond.Evaluate(r.steps.observer()); value.Holds {
 				r.Kernel.RunExternalAction(func() { a.satisfied.Resolve(struct{}{}, nil) })
 				continue
 			}

@@ -3,6 +3,7 @@ package runner
 import (
 	"slices"
 
+	"ksim/internal/scenario"
 	"ksim/sim"
 )
 
@@ -13,6 +14,9 @@ type Notice struct {
 	Machine    string  `json:"machine"` // "" if the notice concerns the whole cluster
 	What       string  `json:"what"`
 	RealEffect string  `json:"realEffect,omitempty"` // what a real cluster might do
+	// Line is the line that the learner of a drill had typed last when the input was met; "" outside of drills, and for an input that
+	// was met before the first line or during the examination.
+	Line string `json:"line,omitempty"`
 }
 
 // String returns the notice as one sentence without a final period, such as "on cp-1, kube-apiserver --audit-log-path
@@ -25,6 +29,9 @@ func (n Notice) String() string {
 	if n.RealEffect != "" {
 		text += "; " + n.RealEffect
 	}
+	if n.Line != "" {
+		text += " (last typed: " + scenario.FirstLine(n.Line) + ")"
+	}
 	return text
 }
 
@@ -32,9 +39,14 @@ func (n Notice) String() string {
 func (r *ScenarioRun) Notices(start sim.Time) []Notice {
 	all := []Notice{}
 	for _, n := range r.Kernel.Notices() {
-		all = append(all, Notice{T: Seconds(max(n.T.Sub(start), 0)), Machine: n.Machine, What: n.What, RealEffect: n.RealEffect})
+		all = append(all, NewNotice(n, start))
 	}
 	return all
+}
+
+// NewNotice converts a notice of the simulation, with a time that counts from start.
+func NewNotice(n sim.Notice, start sim.Time) Notice {
+	return Notice{T: Seconds(max(n.T.Sub(start), 0)), Machine: n.Machine, What: n.What, RealEffect: n.RealEffect}
 }
 
 // MergeNotices combines the notices of several runs. Of those about the same input it keeps the first. It never returns

@@ -77,6 +77,7 @@ type ScenarioRun struct {
 	deferredSteps               *remainingSteps // the steps set aside when the user first typed a command; nil until then
 	probes                      []*trafficProbe
 	sessions                    map[string]*shell.Session
+	grant                       *program.Grant                       // what the shells of the current phase may do
 	gradingMachine              *hardware.Machine                    // the machine from which a drill is graded; nil if there is none
 	untamperedScripts           map[string]map[string]program.Script // script contents by machine and path, saved by saveUntamperedScripts
 	defaultMachine              string                               // the machine for steps that do not specify one
@@ -141,7 +142,7 @@ func NewRun(s *scenario.Scenario, options Options) (*ScenarioRun, error) {
 		s = s.WithGradingMachine()
 	}
 	options.BuildCluster = build
-	r := &ScenarioRun{Scenario: s, Seed: seed, options: options, defaultMachine: spec.AdminMachineName}
+	r := &ScenarioRun{Scenario: s, Seed: seed, options: options, defaultMachine: spec.AdminMachineName, grant: fullGrant()}
 	if err := r.startSimulation(scenario.PowerOnLeadTimes[0]); err != nil {
 		return nil, err
 	}
@@ -389,11 +390,20 @@ func (r *ScenarioRun) reportProgress() error {
 func (r *ScenarioRun) ShellSession(machine string) *shell.Session {
 	s := r.sessions[machine]
 	if s == nil {
-		s = shell.NewSession(r.Cluster, machine)
+		s = r.NewShellSession(machine)
 		r.sessions[machine] = s
 	}
 	return s
 }
+
+// NewShellSession opens another shell session on a machine. It may do what the steps of the current phase may, such as injecting faults.
+func (r *ScenarioRun) NewShellSession(machine string) *shell.Session {
+	s := shell.NewSession(r.Cluster, machine)
+	s.Grant = r.grant
+	return s
+}
+
+func fullGrant() *program.Grant { return &program.Grant{Capabilities: program.AllCapabilities} }
 
 // newResult returns a passing Result with the run's metadata and events, but no steps, expectations or traffic yet.
 func (r *ScenarioRun) newResult(end time.Duration) *Result {

@@ -18,18 +18,19 @@ import (
 
 // stepSequence runs the steps of a scenario in order.
 type stepSequence struct {
-	run                *ScenarioRun
-	next               int // index of the next step to start
-	started            []*stepRun
-	interruptibleSteps []*stepRun           // started steps that have an "interrupt" time
-	awaitedCondition   *condition.Condition // the "when" condition that the next step is waiting for, or nil
-	startTimer         sim.Timer            // fires when the next step is due to start
-	stepFailures       []ExpectationResult
-	lastStart          time.Duration                               // the start time of the most recent step
-	timeoutTimer       sim.Timer                                   // ends the run if the current step exceeds StepTimeLimit
-	done               bool                                        // true once all steps have started and every foreground step has finished or timed out
-	endTime            time.Duration                               // the end of the run if the scenario sets no duration; valid once done is true
-	isDecided          func(stepFailures []ExpectationResult) bool // see Phase.IsDecided
+	run                  *ScenarioRun
+	next                 int // index of the next step to start
+	started              []*stepRun
+	interruptibleSteps   []*stepRun           // started steps that have an "interrupt" time
+	awaitedCondition     *condition.Condition // the "when" condition that the next step is waiting for, or nil
+	startTimer           sim.Timer            // fires when the next step is due to start
+	stepFailures         []ExpectationResult
+	lastStart            time.Duration                               // the start time of the most recent step
+	timeoutTimer         sim.Timer                                   // ends the run if the current step exceeds StepTimeLimit
+	done                 bool                                        // true once all steps have started and every foreground step has finished or timed out
+	endTime              time.Duration                               // the end of the run if the scenario sets no duration; valid once done is true
+	isDecided            func(stepFailures []ExpectationResult) bool // see Phase.IsDecided
+	everyLineMustSucceed bool                                        // in the steps that expect the exit status 0
 }
 
 // stepRun is the state of a step that has started.
@@ -186,11 +187,12 @@ func (q *stepSequence) start() {
 	session := r.ShellSession(on)
 	if at, _ := session.CurrentMachineAndDir(); s.Machine != "" && at != s.Machine {
 		// The session is logged in elsewhere through ssh, so a step that names its machine gets a new shell.
-		session = shell.NewSession(r.Cluster, on)
+		session = r.NewShellSession(on)
 		if !s.Background {
 			r.sessions[on] = session
 		}
 	}
+	session.SetStopsAtFailure(q.everyLineMustSucceed && s.Exit == scenario.ExpectedExit{})
 	run.sessionIfBackgrounded = session.Fork()
 	if s.Background { // a background step runs in the clone, leaving the terminal free
 		session, run.sessionIfBackgrounded = run.sessionIfBackgrounded, nil
@@ -259,7 +261,9 @@ func (q *stepSequence) recordResult(run *stepRun, result shell.Result) {
 	if said != "" {
 		said = ": " + said
 	}
-	if !run.Exit.Any && result.ExitStatus != run.Exit.Status {
+	if line := run.session.LastFailedLine(); line != nil {
+		q.failStep(run.Name, "%s", describeFailedLine(line, result.ExitStatus))
+	} else if !run.Exit.Any && result.ExitStatus != run.Exit.Status {
 		why := said
 		if wrong := firstErrorLine(result.Stderr); wrong != "" {
 			why = ": " + wrong
@@ -273,6 +277,15 @@ func (q *stepSequence) recordResult(run *stepRun, result shell.Result) {
 	if re, err := regexp.Compile("(?m)" + run.Output); err != nil || !re.MatchString(result.Stdout+result.Stderr) {
 		q.failStep(run.Name, "its output does not match %q%s", run.Output, said)
 	}
+}
+
+// describeFailedLine says which line of a step has failed, and how.
+func describeFailedLine(line *shell.FailedLine, status int) string {
+	text := fmt.Sprintf("line %d (%s) exited %d", line.Number, scenario.FirstLine(line.Text), status)
+	if wrong := firstErrorLine(line.Stderr); wrong != "" {
+		text += ": " + wrong
+	}
+	return text
 }
 
 // klogPrefix matches the start of a k8s.io/klog log line, as opposed to a message addressed to the user.

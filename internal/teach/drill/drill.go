@@ -16,7 +16,7 @@ import (
 	"ksim/sim/cluster/spec"
 	"ksim/sim/hardware"
 	"ksim/sim/shell"
-	"ksim/sim/shell/admin"
+	"ksim/sim/userland/program"
 )
 
 // defaultPassThreshold is the fraction of points needed to pass, in millionths, unless the scenario sets one.
@@ -61,7 +61,7 @@ func normalizeStudentID(student string) string { return strings.ToLower(norm.NFC
 // IsDrill reports whether a scenario has a drill.
 func IsDrill(s *scenario.Scenario) bool { return len(s.Grade) > 0 }
 
-// Drill is a drill in progress. After Open, the learner types commands; Close and Finish then determine the grade.
+// Drill is a drill in progress. After Open, the learner types commands; EndLearnerPhase and Finish then determine the grade.
 type Drill struct {
 	*runner.ScenarioRun
 	// Task is the task description shown to the learner.
@@ -69,39 +69,34 @@ type Drill struct {
 	// SetupFailures lists the setup steps that did not end as the scenario specifies.
 	SetupFailures []runner.ExpectationResult
 
-	scenario        *scenario.Scenario // the scenario, with variants resolved for the seed
-	options         Options
-	learnerCluster  *learnerCluster
-	inputLines      []inputLine
-	hintGiven       []bool // whether each hint has been given
-	done            bool
-	harmCheckResult *runner.Result
-	promptOpenedAt  sim.Time
+	scenario                 *scenario.Scenario // the scenario, with variants resolved for the seed
+	options                  Options
+	learnerGrant             *program.Grant
+	learnerJobs              []*hardware.Process // the background jobs that were started from the prompt
+	inputLines               []inputLine
+	hintGiven                []bool // whether each hint has been given
+	done                     bool
+	harmCheckResult          *runner.Result
+	promptOpenedAt           sim.Time
+	promptOpenFor            time.Duration // the time from the first prompt to "done"
+	noticesBeforeExamination int           // the number of the kernel's notices when the examination began
 }
 
 // inputLine is a line that the learner entered: a cluster command, or a built-in command of the drill.
 type inputLine struct {
 	command *runner.TypedCommand
 	builtin runner.RecordedCommand
+	// the numbers of notices and refusals when the command was typed
+	noticesBefore, refusalsBefore int
 }
 
-// learnerCluster is the cluster as seen from the learner's shells. The only faults that it allows are power operations.
-type learnerCluster struct {
-	shell.Cluster
-	admin.ConditionWaiter
-	jobs []*hardware.Process
+// learnerCapabilities are those of a drill's prompt, until "done".
+const learnerCapabilities = program.SwitchPower | program.WaitForObjects
+
+// LearnerMayInjectFault reports whether a learner may use a verb of the fault command.
+func LearnerMayInjectFault(verb string) bool {
+	return learnerCapabilities&shell.CapabilityForFault(verb) != 0
 }
-
-// AllowsFault implements admin.ShellSupervisor.
-func (p *learnerCluster) AllowsFault(fault string) bool { return LearnerMayInjectFault(fault) }
-
-// LearnerMayInjectFault reports whether a learner may use a fault. Only crash, start and reboot are allowed.
-func LearnerMayInjectFault(fault string) bool {
-	return slices.Contains([]string{"crash", "start", "reboot"}, fault)
-}
-
-// OnJobStarted implements admin.ShellSupervisor.
-func (p *learnerCluster) OnJobStarted(job *hardware.Process) { p.jobs = append(p.jobs, job) }
 
 // Replay replays a session in a drill and grades it. It fails if the request is invalid (ErrNoDrill, ErrSessionDrillMismatch), if
 // the cluster cannot be prepared, or on an internal error.
@@ -203,8 +198,10 @@ func (d *Drill) setUp() error {
 		return err
 	}
 	d.SetupFailures = d.ScenarioRun.Finish().Expectations
-	d.learnerCluster = &learnerCluster{Cluster: d.Cluster, ConditionWaiter: d.Cluster.(admin.ConditionWaiter)}
-	err := d.StartPhase(runner.Phase{Expect: expectationsOfCriteria(d.scenario.Harm), Length: d.TimeLimit(), Cluster: d.learnerCluster})
+	d.learnerGrant = &program.Grant{Capabilities: learnerCapabilities,
+		OnJobStarted: func(job *hardware.Process) { d.learnerJobs = append(d.learnerJobs, job) }}
+	d.Cluster.Supervisor().OpenPrompt()
+	err := d.StartPhase(runner.Phase{Expect: expectationsOfCriteria(d.scenario.Harm), Length: d.TimeLimit(), Grant: d.learnerGrant})
 	d.promptOpenedAt = d.Start
 	d.Shell().Interactive = true
 	d.Cluster.Registry().FreezeImageBehaviors()
@@ -227,9 +224,10 @@ func (d *Drill) IsOver() bool { return d.done || d.Ended() || d.Shell().Closed()
 
 // Type starts a command at the current time. The caller must run the simulation until the command ends.
 func (d *Drill) Type(command string) *runner.TypedCommand {
-	t := d.ScenarioRun.TypeCommand(command)
-	d.inputLines = append(d.inputLines, inputLine{command: t})
-	return t
+	line := inputLine{noticesBefore: len(d.Kernel.Notices()), refusalsBefore: len(d.Cluster.Supervisor().Refusals())}
+	line.command = d.ScenarioRun.TypeCommand(command)
+	d.inputLines = append(d.inputLines, line)
+	return line.command
 }
 
 // AdvanceToCommandTime advances the simulation to when a line is due: its own time or, if it has none, the end of the previous
@@ -277,42 +275,14 @@ func (d *Drill) Transcript() *SavedSession {
 	return s
 }
 
-// EndLearnerPhase closes the prompt after the given delay, stops everything started from it, evaluates the harm entries, and
-// starts the examination phase.
-func (d *Drill) EndLearnerPhase(after time.Duration) error {
-	d.done = true
-	d.EndAfter(min(after, d.TimeLimit()-d.Now()))
-	if err := d.runToEnd(); err != nil {
-		return err
-	}
-	d.harmCheckResult = d.ScenarioRun.Finish()
-	d.Kernel.RunExternalAction(func() {
-		d.Shell().Interrupt()
-		for _, line := range d.inputLines {
-			if line.command != nil { // the command may still be running in another terminal
-				line.command.CloseTerminal()
-			}
-		}
-		for _, job := range d.learnerCluster.jobs {
-			job.Signal(hardware.SIGKILL)
-		}
-		d.Cluster.Faults().FinishReboots() // Finish pending reboots now, so that no machine returns during the examination.
-	})
-	if d.options.GradingSeed != nil {
-		d.Kernel.Reseed(*d.options.GradingSeed)
-	}
-	return d.StartPhase(runner.Phase{Steps: slices.Clone(d.scenario.PostDrillSteps), Expect: expectationsOfCriteria(d.scenario.Grade),
-		Cluster: d.learnerCluster.Cluster, OnGradingMachine: true, IsDecided: d.allGradeEntriesFailed})
-}
-
 // Finish runs the examination that follows "done" and grades the drill. The score is 0 if the examination itself fails.
 func (d *Drill) Finish() (*Result, error) {
 	if err := d.runToEnd(); err != nil {
 		return nil, err
 	}
 	after := d.ScenarioRun.Finish()
-	result := &Result{Scenario: d.scenario.Name, Seed: d.Seed, Student: d.options.Student, Duration: d.harmCheckResult.Duration,
-		Kubernetes: d.scenario.Release(), Digest: after.Digest, After: after, Unmodeled: d.Notices(d.promptOpenedAt),
+	result := &Result{Scenario: d.scenario.Name, Seed: d.Seed, Student: d.options.Student, Duration: runner.Seconds(d.promptOpenFor),
+		Kubernetes: d.scenario.Release(), Digest: after.Digest, After: after, Unmodeled: d.unmodeledInputs(),
 		Grade: criterionResults(d.scenario.Grade, after, false),
 		Harm:  criterionResults(d.scenario.Harm, d.harmCheckResult, true)}
 	for _, cause := range d.scenario.Causes {

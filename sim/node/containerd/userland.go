@@ -51,7 +51,7 @@ func (c *Container) runMain(argv []string) {
 	c.shellProcess = r.machine.StartContainerInit(path.Base(argv[0]), func(p *hardware.Process) {
 		p.OnSIGTERM(func() {}) // the kernel does not deliver unhandled signals to a container's PID 1
 		p.Go(p.Name, func(proc *sim.Proc) {
-			shell := c.newShell(p, c.findMainCommandProgram)
+			shell := c.newShell(p, argv, c.findMainCommandProgram)
 			c.trackScriptCPU(p, shell.Budget)
 			status := c.run(proc, shell, argv, program.Streams{Stdin: c.stdin, Stdout: log, Stderr: log})
 			log.flush()
@@ -85,11 +85,28 @@ func (c *Container) Interrupt() {
 	}
 }
 
-// newShell returns a shell that runs as process p in the container.
-func (c *Container) newShell(p *hardware.Process, find func(string) *program.Program) *bash.Shell {
-	shell := bash.New(c.Environment(), find)
+// newShell returns a shell that runs a command as process p in the container.
+func (c *Container) newShell(p *hardware.Process, argv []string, find func(string) *program.Program) *bash.Shell {
+	shell := bash.New(c.ScriptEnvironment(argv), find)
 	shell.AttachProcess(p)
 	return shell
+}
+
+// ScriptEnvironment is like Environment, for a shell that runs argv. For an interactive shell, argv is nil.
+func (c *Container) ScriptEnvironment(argv []string) *program.Environment {
+	origin := program.PlantedInContainer
+	if slices.ContainsFunc(c.Mounts, isSystemMount) {
+		origin = program.PlantedOnMachine
+	}
+	env := c.Environment()
+	env.MarkIfPlanted(c.Namespace+"/"+c.Name+" "+program.JoinArgs(argv), origin)
+	return env
+}
+
+// isSystemMount reports whether a mount gives access to the machine's configuration or programs.
+func isSystemMount(m hardware.Mount) bool {
+	top, _, _ := strings.Cut(strings.TrimPrefix(m.HostPath, "/"), "/")
+	return slices.Contains([]string{"", "etc", "root", "usr"}, top)
 }
 
 // run runs a command to completion and returns its exit status.
@@ -201,7 +218,7 @@ type ExecResult struct {
 func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Process {
 	process := c.runtime.machine.StartProcess(path.Base(argv[0]), func(process *hardware.Process) {
 		process.Go(process.Name, func(proc *sim.Proc) {
-			shell := c.newShell(process, c.FindProgram)
+			shell := c.newShell(process, argv, c.FindProgram)
 			c.trackScriptCPU(process, shell.Budget)
 			process.Exit(c.run(proc, shell, argv, streams), "")
 		})
@@ -283,6 +300,9 @@ func (c *Container) chroot(call *program.Call) int {
 	env.Dir = "/"
 	env.NestingDepth = call.Env.NestingDepth
 	env.Budget = call.Env.Budget
+	if call.Env.Origin != program.NotPlanted {
+		env.Origin = program.PlantedOnMachine
+	}
 	if len(argv) == 0 {
 		argv = []string{"sh"}
 	}

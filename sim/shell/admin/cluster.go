@@ -15,6 +15,7 @@ import (
 	"ksim/sim/node/containerd"
 	"ksim/sim/node/kubeproxy"
 	"ksim/sim/node/systemd"
+	"ksim/sim/userland/program"
 )
 
 // Cluster is a running cluster as seen by shell commands.
@@ -25,6 +26,8 @@ type Cluster interface {
 	// Machine returns the named machine, or nil if it does not exist.
 	Machine(name string) *hardware.Machine
 	Faults() Faults
+	// Supervisor returns the supervisor of all shells of the cluster.
+	Supervisor() *program.Supervisor
 	MachineServices
 	// Client creates an API client in process p from kubeconfig settings. Each client has its own connections, which
 	// close when the process exits.
@@ -53,17 +56,8 @@ type MachineServices interface {
 // ConditionWaiter is implemented by a Cluster that can evaluate conditions against its true state.
 type ConditionWaiter interface {
 	// Await blocks process p until a CEL condition, written as in scenarios, holds. It returns an error if the condition
-	// is invalid.
-	Await(p *sim.Proc, condition string) error
-}
-
-// ShellSupervisor is implemented by a Cluster that restricts which faults its shells may inject, and that tracks background
-// jobs so that they do not outlive their shell.
-type ShellSupervisor interface {
-	// AllowsFault reports whether the given verb of the fault command is permitted.
-	AllowsFault(fault string) bool
-	// OnJobStarted is called whenever a shell starts a background job.
-	OnJobStarted(job *hardware.Process)
+	// is invalid, or if objectsOnly is set and the condition is about anything but API objects and the time.
+	Await(p *sim.Proc, condition string, objectsOnly bool) error
 }
 
 // Faults injects faults into machines, processes and the network. Each method takes effect immediately and emits

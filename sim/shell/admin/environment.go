@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"time"
 
 	"ksim/sim"
@@ -37,12 +38,8 @@ func (h host) SetClock(m *hardware.Machine, by time.Duration) error {
 	return h.Faults().SkewClock(m.Name, by)
 }
 
-// OnJobStarted notifies the cluster of a new background job, if the cluster is a ShellSupervisor.
-func (h host) OnJobStarted(job *hardware.Process) {
-	if supervisor, ok := h.Cluster.(ShellSupervisor); ok {
-		supervisor.OnJobStarted(job)
-	}
-}
+// IsExaminersMachine reports whether m is the machine from which an exam is graded.
+func (h host) IsExaminersMachine(m *hardware.Machine) bool { return m.Name == spec.GradingMachineName }
 
 // IsGradingExam reports whether the shells are used to grade an exam.
 func (h host) IsGradingExam() bool {
@@ -53,8 +50,15 @@ func (h host) IsGradingExam() bool {
 // PreExamScript returns a script file as it was when the exam was prepared. ok is false if the shell should run the
 // file's current content instead.
 func (h host) PreExamScript(m *hardware.Machine, path string) (script program.Script, ok bool) {
-	if examination, examines := h.Cluster.(*ExamGradingView); examines {
-		script, ok = examination.PreExamScripts[m.Name][path]
+	examination, examines := h.Cluster.(*ExamGradingView)
+	if !examines {
+		return script, false
+	}
+	script, ok = examination.PreExamScripts[m.Name][path]
+	if ok && m.Name == spec.AdminMachineName { // a step that runs there is meant to see the learner's changes
+		current, err := m.Disk().ReadFile(path)
+		script.Executable = m.Disk().IsExecutable(path)
+		ok = err == nil && bytes.Equal(current, script.Text)
 	}
 	return script, ok
 }

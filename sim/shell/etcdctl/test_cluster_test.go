@@ -18,6 +18,7 @@ import (
 	"ksim/sim/raft/logline"
 	"ksim/sim/shell"
 	"ksim/sim/shell/admin"
+	"ksim/sim/userland/program"
 )
 
 // testCluster reproduces the setup of the recordings: etcd members with TLS on different ports of one machine.
@@ -28,6 +29,7 @@ type testCluster struct {
 	machine       *hardware.Machine
 	members       map[int]*hardware.Process
 	session       *shell.Session
+	supervisor    program.Supervisor
 	release       string
 	controlPlanes int // the number of control plane machines that Spec reports
 }
@@ -63,7 +65,8 @@ func newTestCluster(t *testing.T) *testCluster {
 	return r
 }
 
-func (r *testCluster) Kernel() *sim.Kernel { return r.kernel }
+func (r *testCluster) Kernel() *sim.Kernel             { return r.kernel }
+func (r *testCluster) Supervisor() *program.Supervisor { return &r.supervisor }
 func (r *testCluster) Spec() *spec.ClusterSpec {
 	return &spec.ClusterSpec{KubernetesVersion: r.release, ControlPlanes: r.controlPlanes}
 }

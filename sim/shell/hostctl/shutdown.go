@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"ksim/sim/hardware"
 	"ksim/sim/shell/admin"
 )
 
@@ -16,6 +17,14 @@ import (
 
 // scheduledShutdownFile is where systemd-logind records a pending shutdown.
 const scheduledShutdownFile = "/run/systemd/shutdown/scheduled"
+
+// IsShutdownScheduled reports whether a machine is going to power off or reboot because of an earlier shutdown command.
+func IsShutdownScheduled(m *hardware.Machine) bool {
+	return m.Up() && m.Disk().Exists(scheduledShutdownFile)
+}
+
+// CancelShutdown cancels a machine's scheduled shutdown, if there is one.
+func CancelShutdown(m *hardware.Machine) { m.Disk().Remove(scheduledShutdownFile) }
 
 func shutdown(c *programCall) int {
 	flags := pflag.NewFlagSet("shutdown", pflag.ContinueOnError)
@@ -31,7 +40,7 @@ func shutdown(c *programCall) int {
 	}
 	m := c.Env.Machine
 	if *cancel {
-		m.Disk().Remove(scheduledShutdownFile)
+		CancelShutdown(m)
 		return 0
 	}
 	when := "+1"

@@ -111,7 +111,7 @@ func (k *kubectl) enterContainer(pod *corev1.Pod, container, then string) bool {
 	if run == nil {
 		return false
 	}
-	k.OpenedNestedShell = &program.NestedShell{Env: run.Environment(), FindProgram: run.FindProgram, CommandAfterExit: then,
+	k.OpenedNestedShell = &program.NestedShell{Env: run.ScriptEnvironment(nil), FindProgram: run.FindProgram, CommandAfterExit: then,
 		IsAlive: func() bool { return run.State == containerd.ContainerRunning }}
 	if then != "" { // on exit, send EOF to the container's own shell
 		k.OpenedNestedShell.OnExit = func() { run.WriteAndCloseStdin("") }

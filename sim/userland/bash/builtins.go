@@ -214,6 +214,8 @@ func (r *runner) source(args []string, io program.Streams) int {
 	data, err := r.Machine.Disk().ReadFile(r.PathOnMachine(args[1]))
 	if script, kept := r.Environment.PreExamScript(r.PathOnMachine(args[1])); kept {
 		data, err = script.Text, nil
+	} else if err == nil {
+		r.DistrustInput() // for good, because the file can define functions, aliases and traps
 	}
 	if err != nil {
 		r.fail(io, 1, "%s: No such file or directory", args[1])

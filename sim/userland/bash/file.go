@@ -21,7 +21,8 @@ func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 	}
 	content, _ := disk.Read(path)
 	runs := disk.IsExecutable(path)
-	if script, kept := r.Environment.PreExamScript(path); kept {
+	script, kept := r.Environment.PreExamScript(path)
+	if kept {
 		content, runs = script.Text, script.Executable
 	}
 	if !runs {
@@ -33,6 +34,10 @@ func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 			return false // probably an HTML page that was downloaded instead of the program
 		}
 		shell := New(r.Clone(), r.FindProgram).WithParams(name, args[1:])
+		shell.SetStopsAtFailure(false) // a script file chooses its own options
+		if !kept {
+			shell.DistrustInput()
+		}
 		shell.AttachMainProcess()
 		r.LastExitStatus = shell.SetOptions(ShebangOptions(string(file)), io)
 		if r.LastExitStatus == 0 {

@@ -54,8 +54,8 @@ func (r *runner) startJob(stmt *syntax.Stmt, io program.Streams) {
 	if _, simple := stmt.Cmd.(*syntax.CallExpr); simple { // bash replaces itself with the program
 		j.process.Args = strings.Fields(formatStatement(&foreground))
 	}
-	if r.Host != nil {
-		r.Host.OnJobStarted(j.process)
+	if r.Grant != nil && r.Grant.OnJobStarted != nil {
+		r.Grant.OnJobStarted(j.process)
 	}
 	j.process.Wait(r.Machine.Scope(), func(status hardware.ExitStatus) {
 		j.status = status.Code

@@ -47,6 +47,9 @@ func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 	r.pipeStatus = append(statuses, status)
 	r.LastExitStatus = status
 	for i := last; i >= 0 && r.LastExitStatus == 0 && r.options.pipefail; i-- {
+		if r.StopsAtFailure && r.pipeStatus[i] == program.ExitBrokenPipe {
+			continue // a reader such as grep -q or head has had enough
+		}
 		r.LastExitStatus = r.pipeStatus[i]
 	}
 }

@@ -80,6 +80,7 @@ func (r *runner) chargeWorkBudget(kind program.WorkKind, n int, io program.Strea
 func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 	r.NestingDepth++
 	defer func() { r.NestingDepth-- }()
+	r.BlockIfSuspended(r.proc, "")
 	if !r.chargeWorkBudget(program.WorkSteps, budgetStepsPerCommand, io) {
 		return
 	}
@@ -129,7 +130,10 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 			r.conditionDepth--
 			r.LastExitStatus = status
 		}
-		r.exiting = r.exiting || r.options.errexit
+		if r.options.errexit {
+			r.exiting = true
+			r.FailedStatement = stmt
+		}
 	}
 }
 
@@ -390,6 +394,7 @@ type sigpipe struct{}
 
 // runProgram runs a command that is neither a function nor an interpreter builtin.
 func (r *runner) runProgram(args []string, io program.Streams) {
+	r.BlockIfSuspended(r.proc, args[0][strings.LastIndexByte(args[0], '/')+1:])
 	if r.IsGradingExam() {
 		if name := program.NameFromBinPath(args[0]); r.FindProgram(name) != nil {
 			args = append([]string{name}, args[1:]...)
@@ -452,6 +457,7 @@ func (r *runner) traceCommand(args []string) (cause sim.EventID) {
 
 func (r *runner) reportCommandNotFound(args []string, io program.Streams) {
 	name := args[0]
+	r.ReportMissingCommand(name, r.FindProgram)
 	switch path := r.PathOnMachine(name); {
 	case strings.HasPrefix(name, "--"):
 		r.fail(io, program.ExitNotFound, "%s: command not found", name)

@@ -24,6 +24,8 @@ type Shell struct {
 	OpenedNestedShell *program.NestedShell
 	// Exited is set by exit, and by a failure under set -e.
 	Exited bool
+	// FailedStatement is the statement whose failure has last made the shell exit under set -e.
+	FailedStatement *syntax.Stmt
 	// Interactive is true if a user types into the shell. Only interactive shells report job status.
 	Interactive bool
 	// History holds the commands that the user has typed, for the history builtin.
@@ -47,8 +49,23 @@ type Shell struct {
 
 // New returns a shell that runs in env and looks up programs with find.
 func New(env *program.Environment, find func(name string) *program.Program) *Shell {
-	return &Shell{Environment: env, FindProgram: find, name: "bash", traps: &traps{}}
+	return &Shell{Environment: env, FindProgram: find, name: "bash", traps: &traps{},
+		options: options{errexit: env.StopsAtFailure, pipefail: env.StopsAtFailure}}
 }
+
+// SetStopsAtFailure turns set -e and set -o pipefail on or off, for this shell and for those that start in its environment. Turning
+// them off has no effect if the script has set them itself.
+func (s *Shell) SetStopsAtFailure(on bool) {
+	if !on && !s.StopsAtFailure {
+		return
+	}
+	s.StopsAtFailure = on
+	s.options.errexit = on
+	s.options.pipefail = on
+}
+
+// MustSucceed reports whether SetStopsAtFailure is in effect, and the script has not turned it off with set +e.
+func (s *Shell) MustSucceed() bool { return s.StopsAtFailure && s.options.errexit }
 
 // WithParams sets $0 and the positional parameters, and returns the shell.
 func (s *Shell) WithParams(name string, params []string) *Shell {

@@ -28,6 +28,11 @@ type Environment struct {
 	UsesBusyBox     bool // the programs are BusyBox applets, as in the busybox and Alpine images, instead of GNU's
 	IsPeriodicCheck bool // the programs run as part of a periodic check; see hardware.Machine.StartPeriodicCheckProcess
 	User            User
+	// Grant holds what the shell may do to the simulation itself, such as injecting faults. It is nil unless it was handed over.
+	Grant  *Grant
+	Origin ScriptOrigin
+	// StopsAtFailure makes the shells that start in this environment stop at the first command that fails.
+	StopsAtFailure bool
 	// MainProcess is the process that the next shell started in this environment takes over, so that the shell's traps
 	// receive that process's signals. If it is nil, the shell runs as a child.
 	MainProcess *hardware.Process
@@ -49,11 +54,13 @@ type Host interface {
 	IsExecutableInUse(m *hardware.Machine, path string) bool
 	// SetClock shifts a machine's wall clock by the given duration.
 	SetClock(m *hardware.Machine, by time.Duration) error
-	// OnJobStarted is called whenever a shell starts a background job.
-	OnJobStarted(job *hardware.Process)
+	// Supervisor returns the supervisor of the cluster's shells. It is never nil.
+	Supervisor() *Supervisor
 	// IsGradingExam reports whether the shells are used to grade an exam. Such shells always run ksim's built-in programs,
 	// even if a file of the same name exists.
 	IsGradingExam() bool
+	// IsExaminersMachine reports whether m is the machine from which an exam is graded, which the learner cannot change.
+	IsExaminersMachine(m *hardware.Machine) bool
 	// PreExamScript returns the saved content that a shell must run in place of the file at path. ok is false if the
 	// shell should run the file's current content.
 	PreExamScript(m *hardware.Machine, path string) (script Script, ok bool)
@@ -63,7 +70,9 @@ type Host interface {
 
 // PrintError writes a program's error message and a newline, using BusyBox wording if the environment calls for it.
 func (e *Environment) PrintError(to io.Writer, format string, args ...any) {
-	fmt.Fprintln(to, e.rewordForBusyBox(fmt.Sprintf(format, args...)))
+	message := fmt.Sprintf(format, args...)
+	e.reportIfRefusal(message)
+	fmt.Fprintln(to, e.rewordForBusyBox(message))
 }
 
 // NewEnvironment returns the environment of a fresh login on machine m.
@@ -74,6 +83,16 @@ func NewEnvironment(host Host, m *hardware.Machine) *Environment {
 	e.ExportVar("HOSTNAME", m.Name)
 	e.ExportVar("USER", "root")
 	return e
+}
+
+// NewLogin returns the environment of a fresh login on machine m, as ssh or su opens it from this environment. The login has no
+// variables of this environment, but the same rights and duties.
+func (e *Environment) NewLogin(m *hardware.Machine) *Environment {
+	login := NewEnvironment(e.Host, m)
+	login.Grant = e.Grant
+	login.Origin = e.Origin
+	login.StopsAtFailure = e.StopsAtFailure
+	return login
 }
 
 // ExportVar assigns a value to a variable and exports it.
@@ -125,6 +144,14 @@ func (e *Environment) PreExamScript(path string) (script Script, ok bool) {
 		return script, false
 	}
 	return e.Host.PreExamScript(e.Machine, path)
+}
+
+// DistrustInput is called before a shell runs commands from a file or a pipe, other than a PreExamScript. In an examiner's shell,
+// the learner may have written them, so the shell loses its Grant.
+func (e *Environment) DistrustInput() {
+	if e.IsGradingExam() && !e.Host.IsExaminersMachine(e.Machine) {
+		e.Grant = nil
+	}
 }
 
 // VarValue returns a variable's value, "" if it is not set.

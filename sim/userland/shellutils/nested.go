@@ -41,10 +41,14 @@ func wrapperPrograms() []*program.Program {
 // exitWrapperFailed is the exit status of env, nohup and timeout when their own arguments are invalid.
 const exitWrapperFailed = 125
 
-// isRunnable reports whether name is a known program, or a path that may refer to a script.
+// isRunnable reports whether name is a known program, or a path that may refer to a script. It reports a missing command.
 func isRunnable(c *program.Call, name string) bool {
 	command := c.FindProgram(name)
-	return command != nil && command.Run != nil || strings.Contains(name, "/")
+	if command != nil && command.Run != nil || strings.Contains(name, "/") {
+		return true
+	}
+	c.Env.ReportMissingCommand(name, c.FindProgram)
+	return false
 }
 
 // parseWrapperFlags parses the flags of a wrapper program and returns the command that follows them.

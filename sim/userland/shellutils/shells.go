@@ -15,6 +15,9 @@ func runBash(c *program.Call) int {
 	name, args := c.Args[0], invocation.Operands
 	shell := bash.New(c.Env.Clone(), c.FindProgram)
 	shell.AttachMainProcess()
+	if len(args) > 0 && !invocation.HasCommandFlag && !invocation.Stdin {
+		shell.SetStopsAtFailure(false) // a script file chooses its own options
+	}
 	if status := shell.SetOptions(invocation.Options, c.Streams); status != 0 {
 		return status
 	}
@@ -30,6 +33,7 @@ func runBash(c *program.Call) int {
 		script, kept := c.Env.PreExamScript(c.Env.PathOnMachine(args[0]))
 		text := string(script.Text)
 		if !kept {
+			shell.DistrustInput()
 			text, kept = c.ReadFile(args[0])
 			if !kept {
 				return program.ExitNotFound
@@ -37,6 +41,7 @@ func runBash(c *program.Call) int {
 		}
 		return shell.WithParams(args[0], args[1:]).RunScript(c.Proc, text, c.Streams)
 	case !c.Stdin.IsTerminal():
+		shell.DistrustInput()
 		return runScriptFromStdin(shell.WithParams(name, args), c)
 	case invocation.Login:
 		c.OpenedNestedShell = &program.NestedShell{Env: shell.Environment, ExitMessage: "logout\n"}
@@ -77,7 +82,7 @@ func sudo(c *program.Call) int {
 		case option == "-i":
 			opens = true
 			shell = []string{"bash", "-l"}
-			inner = program.NewEnvironment(c.Env.Host, c.Env.Machine)
+			inner = c.Env.NewLogin(c.Env.Machine)
 		case option == "-s":
 			opens = true
 		case option == "-u" && len(args) > 1 && args[1] == "root":
@@ -103,7 +108,7 @@ func su(c *program.Call) int {
 	for args := c.Args[1:]; len(args) > 0; args = args[1:] {
 		switch arg := args[0]; {
 		case arg == "-" || arg == "-l" || arg == "--login":
-			shell, inner = append(shell, "-l"), program.NewEnvironment(c.Env.Host, c.Env.Machine)
+			shell, inner = append(shell, "-l"), c.Env.NewLogin(c.Env.Machine)
 		case arg == "-c" && len(args) > 1:
 			args = args[1:]
 			shell = append(shell, "-c", args[0])

@@ -1,0 +1,68 @@
+package drill
+
+import (
+	"slices"
+	"time"
+
+	"ksim/internal/scenario/runner"
+	"ksim/sim/hardware"
+)
+
+// After "done", harm is watched until the cluster has been quiet for quietPeriod, but for no longer than maxTimeToQuiet. Heuristics:
+// the period is longer than the 50s after which a silent node becomes NotReady, the slowest common consequence of a command. The limit
+// ends the wait for a cluster that never comes to rest.
+const (
+	quietPeriod    = time.Minute
+	maxTimeToQuiet = 5 * time.Minute
+)
+
+// EndLearnerPhase closes the prompt after the given delay, runs the simulation until the cluster is quiet, and begins the examination.
+func (d *Drill) EndLearnerPhase(after time.Duration) error {
+	if err := d.ClosePrompt(after); err != nil {
+		return err
+	}
+	if err := d.runToEnd(); err != nil {
+		return err
+	}
+	return d.BeginExamination()
+}
+
+// ClosePrompt closes the prompt after the given delay, and stops everything that was started from it. Harm is still watched: the
+// caller must run the simulation until Ended returns true, which is when the cluster is quiet, and then call BeginExamination.
+func (d *Drill) ClosePrompt(after time.Duration) error {
+	d.done = true
+	d.EndAfter(min(after, d.TimeLimit()-d.Now()))
+	if err := d.runToEnd(); err != nil {
+		return err
+	}
+	d.promptOpenFor, _ = d.End()
+	d.learnerGrant.Capabilities = 0
+	d.Kernel.RunExternalAction(func() {
+		d.Shell().Interrupt()
+		for _, line := range d.inputLines {
+			if line.command != nil { // the command may still be running in another terminal
+				line.command.CloseTerminal()
+			}
+		}
+		for _, job := range d.learnerJobs {
+			job.Signal(hardware.SIGKILL)
+		}
+		d.Cluster.Faults().FinishReboots() // so that no machine returns during the examination
+	})
+	d.EndWhenQuiet(quietPeriod, maxTimeToQuiet)
+	return nil
+}
+
+// BeginExamination decides the harm entries, and starts the phase in which the examiner's steps run. The learner's delayed actions
+// that have not happened by now never do.
+func (d *Drill) BeginExamination() error {
+	d.harmCheckResult = d.ScenarioRun.Finish()
+	d.noticesBeforeExamination = len(d.Kernel.Notices())
+	d.Cluster.Supervisor().BeginExamination()
+	d.Kernel.RunExternalAction(d.CancelScheduledShutdowns)
+	if d.options.GradingSeed != nil {
+		d.Kernel.Reseed(*d.options.GradingSeed)
+	}
+	return d.StartPhase(runner.Phase{Steps: slices.Clone(d.scenario.PostDrillSteps), Expect: expectationsOfCriteria(d.scenario.Grade),
+		OnGradingMachine: true, IsDecided: d.allGradeEntriesFailed})
+}

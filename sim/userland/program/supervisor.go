@@ -1,0 +1,153 @@
+package program
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"ksim/sim"
+)
+
+// Supervisor watches all shells of a cluster on behalf of a drill, including those in containers and systemd units. It records
+// what ksim refuses to do while the prompt is open, and tells the scripts that the learner starts from the scenario's own.
+// It has no effect until OpenPrompt is called. The zero value is ready for use.
+type Supervisor struct {
+	phase        drillPhase
+	knownScripts map[string]bool // the scripts that machines started before the prompt opened
+	seenRefusals map[string]bool
+	refusals     []sim.Notice
+}
+
+type drillPhase uint8
+
+const (
+	beforePrompt drillPhase = iota
+	afterPromptOpened
+	duringExamination
+)
+
+// OpenPrompt marks the moment from which new scripts and refusals are the learner's.
+func (s *Supervisor) OpenPrompt() { s.phase = afterPromptOpened }
+
+// BeginExamination suspends the scripts that the learner has left running. Each stops before its next command, so that an action
+// cannot be put off until harm is no longer watched, or until the examiner has injected a fault. Scripts that a machine starts from
+// now on run as usual: they are part of the cluster's lasting configuration.
+func (s *Supervisor) BeginExamination() { s.phase = duringExamination }
+
+// Refusals returns the commands, flags and subcommands that ksim has refused since the prompt opened because it does not model
+// them, oldest first. The caller must not modify the slice.
+func (s *Supervisor) Refusals() []sim.Notice { return s.refusals }
+
+// ScriptOrigin says whether a shell runs a script that the learner of a drill has made a machine start.
+type ScriptOrigin uint8
+
+// The origins of a shell.
+const (
+	NotPlanted         ScriptOrigin = iota
+	PlantedInContainer              // the script can affect the cluster only with a client such as kubectl
+	PlantedOnMachine                // the script can change the machine's files
+)
+
+// MarkIfPlanted is called when a machine starts a script in this environment. identity is a text that is the same whenever the same
+// script starts. If the learner of a drill has brought that script about, the environment gets the given origin.
+func (e *Environment) MarkIfPlanted(identity string, origin ScriptOrigin) {
+	if e.Host == nil {
+		return
+	}
+	switch s := e.Host.Supervisor(); {
+	case s.phase == beforePrompt:
+		if s.knownScripts == nil {
+			s.knownScripts = map[string]bool{}
+		}
+		s.knownScripts[identity] = true
+	case s.phase == afterPromptOpened && !s.knownScripts[identity]:
+		e.Origin = origin
+	}
+}
+
+// BlockIfSuspended blocks p forever if the shell must not run the named program; see Supervisor.BeginExamination. name is "" for a
+// statement of the shell itself.
+func (e *Environment) BlockIfSuspended(p *sim.Proc, name string) {
+	if e.Origin == NotPlanted || e.Host.Supervisor().phase != duringExamination {
+		return
+	}
+	if e.Origin == PlantedInContainer && !slices.Contains([]string{"kubectl", "etcdctl", "chroot"}, name) {
+		return
+	}
+	e.Machine.ReportUnmodeled("a script that was left running in a container or a unit is suspended during the examination",
+		"on a real cluster it would go on")
+	_, _ = sim.NewFuture[struct{}]().Await(p, sim.NoTimeout) // never returns: nobody resolves the future
+}
+
+// maxRefusals limits the refusals that are recorded, since a loop can produce any number. A heuristic: more than anyone reviews.
+const maxRefusals = 50
+
+// ReportRefusal records that ksim has refused something that a real machine would do. Error messages that say so themselves need no
+// such call; see refusalPattern.
+func (e *Environment) ReportRefusal(what string) {
+	if e.Host == nil {
+		return
+	}
+	s := e.Host.Supervisor()
+	if s.phase == duringExamination || s.seenRefusals[what] || len(s.refusals) == maxRefusals {
+		return
+	}
+	// An error that the scenario's own scripts produce again and again is not the learner's.
+	if s.phase == beforePrompt && e.Grant != nil {
+		return
+	}
+	if s.seenRefusals == nil {
+		s.seenRefusals = map[string]bool{}
+	}
+	s.seenRefusals[what] = true
+	if s.phase == afterPromptOpened {
+		s.refusals = append(s.refusals, sim.Notice{T: e.Machine.Scope().Now(), Machine: e.Machine.Name, What: what})
+	}
+}
+
+// refusalPattern matches the wordings with which simulated programs blame ksim for an error. The error messages of real programs
+// never name ksim.
+var refusalPattern = regexp.MustCompile(`modelled by ksim|\bksim (does not model|models|has|runs|knows|prints|attaches|sends|asks) `)
+
+// reportIfRefusal calls ReportRefusal with the first line of an error message that blames ksim, if there is one.
+func (e *Environment) reportIfRefusal(message string) {
+	if !strings.Contains(message, "ksim") {
+		return
+	}
+	for line := range strings.Lines(message) {
+		if refusalPattern.MatchString(line) {
+			e.ReportRefusal(strings.TrimSuffix(strings.TrimSpace(line), "."))
+			return
+		}
+	}
+}
+
+// missingCommands are programs that an Ubuntu server with Kubernetes has, or that its administrators commonly install.
+const missingCommands = `addgroup adduser apt-config apt-key arch arp at awk base32 bc blkid bridge busybox bzip2 cal calicoctl
+	cfssl cfssljson chattr chroot chronyc cilium cksum cmp conntrack containerd-shim-runc-v2 csplit ctr dash debugfs dmidecode docker
+	dpkg-query dpkg-reconfigure ed emacs envsubst ethtool ex expand fdisk file findmnt flock fmt fold fsck fuser gawk getfacl git
+	groupadd groups haproxy helm hexdump host htop hwclock iconv ifconfig ionice iostat ip6tables ipset iptables-restore ipvsadm join
+	k9s keepalived kubectx kubelet kubens kustomize last ldd link lnstat locale logger loginctl logname logrotate losetup lsattr
+	lsb_release lsblk lscpu lsmod lsns lsof make mawk mkfifo mkfs mkfs.ext4 mknod mount mountpoint mtr namei ncat nerdctl networkctl
+	nft nginx nice nsenter ntpdate numfmt od parted passwd patch pstree python python3 realpath rename renice resize2fs resolvectl
+	rmmod route runc runuser screen script sdiff setfacl setsid sftp sha1sum sha512sum shred shuf snap socat split sponge ssh-add
+	ssh-agent ssh-copy-id ssh-keyscan stdbuf strace stty sudoedit systemd-analyze systemd-cat systemd-cgls systemd-delta systemd-run
+	tc tcpdump telnet tmux tput tracepath traceroute tree tty ufw ulimit umask umount unexpand unlink unshare unxz unzip
+	update-alternatives update-ca-certificates useradd usermod uuidgen view vimdiff vmstat w wall whereis who xxd xz zgrep zip zstd
+	caller compgen dirs disown enable getopt getopts halt init logout popd pushd builtin`
+
+// ReportMissingCommand is called when a shell does not find a command. It calls ReportRefusal if real machines have the command,
+// as opposed to a typing mistake. find looks up the shell's programs. What a container lacks depends on its image, so it is not
+// reported.
+func (e *Environment) ReportMissingCommand(command string, find func(name string) *Program) {
+	if e.ContainerToHostPath != nil {
+		return
+	}
+	name := command
+	if base := NameFromBinPath(command); base != "" {
+		name = base
+	}
+	if slices.Contains(strings.Fields(missingCommands), name) || name != command && find(name) != nil {
+		e.ReportRefusal("the command " + command + " is not modelled by ksim")
+	}
+}
