@@ -5,7 +5,8 @@ package scenarios
 
 import "embed"
 
-// Files holds one folder of scenario YAML files per topic, plus the topologies folder.
+// Files holds one folder of scenario YAML files per topic, plus the topologies, and the causes and complaints of generated
+// incidents.
 //
 //go:embed */*.yaml
 var Files embed.FS

@@ -38,6 +38,7 @@ func (d *Drill) allGradeEntriesFailed(stepFailures []runner.ExpectationResult) b
 // applyGradedSteps fails each grade entry that names a failed step. It returns the failures of the steps that no entry names.
 func (r *Result) applyGradedSteps(entries []scenario.GradeCriterion, stepFailures []runner.ExpectationResult) []runner.ExpectationResult {
 	var graded []string
+	firstEntryOfFailure := map[int]string{}
 	for i, entry := range entries {
 		graded = append(graded, entry.Steps...)
 		first := firstFailedStep(entry, stepFailures)
@@ -49,8 +50,13 @@ func (r *Result) applyGradedSteps(entries []scenario.GradeCriterion, stepFailure
 		result.Got = 0
 		result.Held = false
 		result.Fatal = entry.Fatal
-		result.Detail = fmt.Sprintf("the step %q: %s", failedStepName(failure), failure.Detail)
-		result.Saw = fmt.Sprintf("the check %q failed: %s", failedStepName(failure), describeStepFailure(failure))
+		if earlier, explained := firstEntryOfFailure[first]; explained {
+			result.Saw = fmt.Sprintf("this needs %q", earlier)
+		} else {
+			result.Saw = fmt.Sprintf("the check %q failed: %s", failedStepName(failure), describeStepFailure(failure))
+			firstEntryOfFailure[first] = entry.Name
+		}
+		result.Detail = result.Saw
 	}
 	return slices.DeleteFunc(slices.Clone(stepFailures), func(failure runner.ExpectationResult) bool {
 		return slices.Contains(graded, failedStepName(failure))

@@ -34,10 +34,7 @@ func (l *Library) draw(r Request, onRejected func(*candidate, error)) (scenario.
 		if err != nil {
 			return scenario.Source{}, fmt.Errorf("%s: %w", r.Name(), err)
 		}
-		file, s, err := c.parse()
-		if err == nil {
-			err = verify(s)
-		}
+		file, err := c.prove()
 		if err == nil {
 			return file, nil
 		}
@@ -79,15 +76,19 @@ func (c *candidate) parse() (scenario.Source, *scenario.Scenario, error) {
 	return file, nil, fmt.Errorf("the drill is not valid: %s", strings.Join(slices.Compact(texts), "; "))
 }
 
-// verify runs an incident's drill, and returns an error that says why it must not be handed out, or nil.
-func verify(s *scenario.Scenario) error {
+// prove runs the candidate's drill and returns it, or an error that says why it must not be handed out.
+func (c *candidate) prove() (scenario.Source, error) {
+	file, s, err := c.parse()
+	if err != nil {
+		return file, err
+	}
 	var untouched, repaired, evidence error
 	var runs sync.WaitGroup
 	runs.Go(func() { untouched = verifyUntouched(s, 0) })
 	runs.Go(func() { repaired = verifyRepair(s) })
 	runs.Go(func() { evidence = verifyEvidence(s) })
 	runs.Wait()
-	return cmp.Or(untouched, repaired, evidence)
+	return file, cmp.Or(untouched, repaired, evidence)
 }
 
 // verifyUntouched checks that the staging succeeds, and that a learner who only waits for the given time neither earns nor
