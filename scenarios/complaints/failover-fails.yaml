@@ -1,0 +1,33 @@
+ksim: 1
+complaint: failover-fails
+reports:
+  - 'A colleague: "We have just tested a power cut on a control plane node, and the rest of the cluster did not carry on as it should."'
+  - 'An auditor: "The cluster is said to survive the loss of any one control plane node. In our test it did not. All machines are on again."'
+goal: with any one control plane node off, kubectl works, the workers stay Ready, and a scheduler and a controller manager are active
+stage: control-plane
+symptom:
+  - {name: a control plane node loses power, run: "fault crash ${controlPlane}\nsleep 90"}
+  - name: the cluster does not carry on
+    run: |
+      kubectl wait node ${workers} --for=condition=Ready --timeout=5s &&
+        ! kubectl get leases -n kube-system kube-scheduler kube-controller-manager | grep " ${controlPlane}_"
+    exit: 1
+  - name: the node is switched on again
+    run: |
+      fault start ${controlPlane}
+      until kubectl --server https://${controlPlane}:6443 get --raw /readyz; do sleep 5; done
+      sleep 60
+check:
+  - name: each control plane node loses power in turn
+    run: |
+      failed=
+      for node in ${controlPlanes}; do
+        fault crash $node
+        sleep 90
+        kubectl wait node ${workers} --for=condition=Ready --timeout=5s || failed="$failed $node"
+        if kubectl get leases -n kube-system kube-scheduler kube-controller-manager | grep " $node"_; then failed="$failed $node"; fi
+        fault start $node
+        sleep 90
+      done
+      echo "The cluster depends on:$failed"
+      test -z "$failed"

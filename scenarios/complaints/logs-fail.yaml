@@ -1,0 +1,21 @@
+ksim: 1
+complaint: logs-fail
+reports:
+  - 'A developer: "kubectl logs gives me an error for some pods, although they are running."'
+  - 'A developer: "I need the logs of ${app} for a bug report, but I do not get them from every pod. kubectl get works."'
+goal: kubectl logs works for pods on every node, through every API server
+stage: control-plane
+symptom:
+  - name: a pod's log cannot be read
+    run: |
+      pod=$(kubectl get pods -n kube-system -l k8s-app=kube-proxy --field-selector spec.nodeName=${worker} -o name)
+      kubectl logs -n kube-system $pod --tail=1
+    exit: 1
+check:
+  - name: logs can be read from every node
+    run: |
+      pods=$(kubectl get pods -n kube-system -l k8s-app=kube-proxy -o name)
+      test -n "$pods"
+      for server in ${controlPlanes}; do
+        for pod in $pods; do kubectl --server https://$server:6443 logs -n kube-system $pod --tail=1; done
+      done
