@@ -14,7 +14,8 @@ steps:
       sleep 60
 evidence:
   - {run: 'kubectl logs -n kube-system kube-controller-manager-${controlPlane} --tail=2', shows: forbidden}
-  - {run: kubectl get clusterrolebinding system:kube-controller-manager system:kube-scheduler -o wide, shows: ClusterRole/system:kube-controller-manager}
+  - run: kubectl get clusterrolebinding system:kube-controller-manager system:kube-scheduler -o wide
+    shows: ClusterRole/system:kube-controller-manager
 hints:
   - Find the Lease that is not renewed, and read the log of the component that should hold it.
   - The controller manager may not do its work. Which ClusterRoleBinding should allow it? Compare it with the scheduler's.

@@ -2,7 +2,7 @@ ksim: 1
 complaint: failover-fails
 reports:
   - 'A colleague: "We have just tested a power cut on a control plane node, and the rest of the cluster did not carry on as it should."'
-  - 'An auditor: "The cluster is said to survive the loss of any one control plane node. In our test it did not. All machines are on again."'
+  - 'An auditor: "The cluster should survive the loss of any one control plane node. In our test it did not. The node is on again."'
 goal: with any one control plane node off, kubectl works, the workers stay Ready, and a scheduler and a controller manager are active
 stage: control-plane
 symptom:

@@ -25,28 +25,55 @@ func RunHAProxy(p *hardware.Process, argv []string) {
 	}
 }
 
-func startHAProxy(p *hardware.Process, argv []string) error {
-	paths, checkOnly, err := parseHAProxyArguments(p, argv)
+// ErrNotACheck is returned by CheckHAProxy for a command line without -c.
+var ErrNotACheck = errors.New("the command line has no -c")
+
+// CheckHAProxy does the work of haproxy -c -f FILE, and returns HAProxy's complaint if the configuration is invalid. resolve turns the
+// file names on the command line into absolute paths.
+func CheckHAProxy(m *hardware.Machine, argv []string, resolve func(string) string) error {
+	paths, checkOnly, err := parseHAProxyArguments(m, argv, resolve)
 	if err != nil {
 		return err
 	}
-	parser := newHAProxyParser(p.ReportUnmodeled, func(host string) bool { return resolves(p.Machine(), host) })
+	if !checkOnly {
+		return ErrNotACheck
+	}
+	_, err = readHAProxyConfig(m, paths, func(string, string) {}) // what is left out matters only once HAProxy runs
+	return err
+}
+
+// readHAProxyConfig returns the frontends that the files describe.
+func readHAProxyConfig(m *hardware.Machine, paths []string, reportUnmodeled func(what, realEffect string)) ([]*Config, error) {
+	parser := newHAProxyParser(reportUnmodeled, func(host string) bool { return resolves(m, host) })
 	for _, file := range paths {
-		text, err := p.Machine().Disk().ReadFile(file)
+		text, err := m.Disk().ReadFile(file)
 		if err != nil {
-			return fmt.Errorf("[ALERT] config : Cannot open configuration file/directory %s : No such file or directory", file)
+			return nil, fmt.Errorf("[ALERT] config : Cannot open configuration file/directory %s : No such file or directory", file)
 		}
 		if err := parser.parseFile(file, string(text)); err != nil {
-			return fmt.Errorf("[ALERT] config : %w", err)
+			return nil, fmt.Errorf("[ALERT] config : %w", err)
 		}
 	}
 	configs, err := parser.frontends()
-	switch {
-	case err != nil:
-		return fmt.Errorf("[ALERT] config : %w", err)
-	case len(configs) == 0:
-		return errors.New("[ALERT] [/usr/sbin/haproxy.main()] No enabled listener found (check for 'bind' directives) ! Exiting.")
-	case checkOnly:
+	if err != nil {
+		return nil, fmt.Errorf("[ALERT] config : %w", err)
+	}
+	if len(configs) == 0 {
+		return nil, errors.New("[ALERT] [/usr/sbin/haproxy.main()] No enabled listener found (check for 'bind' directives) ! Exiting.")
+	}
+	return configs, nil
+}
+
+func startHAProxy(p *hardware.Process, argv []string) error {
+	paths, checkOnly, err := parseHAProxyArguments(p.Machine(), argv, path.Clean)
+	if err != nil {
+		return err
+	}
+	configs, err := readHAProxyConfig(p.Machine(), paths, p.ReportUnmodeled)
+	if err != nil {
+		return err
+	}
+	if checkOnly {
 		p.Log(logLine("Configuration file is valid"))
 		p.Exit(0, "checked")
 		return nil
@@ -68,7 +95,7 @@ func startHAProxy(p *hardware.Process, argv []string) error {
 }
 
 // parseHAProxyArguments returns the configuration files that the command line names, and whether they are only to be checked.
-func parseHAProxyArguments(p *hardware.Process, argv []string) (paths []string, checkOnly bool, err error) {
+func parseHAProxyArguments(m *hardware.Machine, argv []string, resolve func(string) string) (paths []string, checkOnly bool, err error) {
 	usage := errors.New("Usage : haproxy [-f <cfgfile|cfgdir>]* [ -vdVD ] [ -n <maxconn> ] [ -N <maxpconn> ]")
 	for len(argv) > 0 {
 		flag, value := argv[0], ""
@@ -81,7 +108,7 @@ func parseHAProxyArguments(p *hardware.Process, argv []string) (paths []string, 
 		}
 		switch {
 		case flag == "-f":
-			paths = append(paths, configFilesAt(p.Machine().Disk(), value)...)
+			paths = append(paths, configFilesAt(m.Disk(), resolve(value))...)
 		case flag == "--":
 			paths, argv = append(paths, argv...), nil
 		case flag == "-c":
@@ -89,12 +116,12 @@ func parseHAProxyArguments(p *hardware.Process, argv []string) (paths []string, 
 		case flag == "-sf" || flag == "-st":
 			for len(argv) > 0 && !strings.HasPrefix(argv[0], "-") {
 				argv = argv[1:]
-				p.ReportUnmodeled("haproxy "+flag+" has no effect", "a real HAProxy stops the given processes")
+				m.ReportUnmodeled("haproxy "+flag+" has no effect", "a real HAProxy stops the given processes")
 			}
 		case isOneOf(flag, "-W -Ws -db -d -V -q -p -S -L -de -dp -dS -dG"):
 		case (flag == "-n" || flag == "-N") && isAmpleLimit(value):
 		case isOneOf(flag, "-x -n -N -m -C -cc -D -v -vv") || strings.HasPrefix(flag, "-d"):
-			p.ReportUnmodeled("haproxy "+flag+" has no effect", "a real HAProxy obeys it")
+			m.ReportUnmodeled("haproxy "+flag+" has no effect", "a real HAProxy obeys it")
 		default:
 			return nil, false, usage
 		}

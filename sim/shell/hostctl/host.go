@@ -27,6 +27,8 @@ func processAndNetworkPrograms() []*program.Program {
 			Help: "show this machine's addresses, or change them until it reboots", Run: runIPCommand},
 		{Name: "containerd", Usage: "containerd config default | --version", Help: "print the default configuration of containerd",
 			Run: runContainerdCommand},
+		{Name: "kubelet", Usage: "kubelet --version", Help: "print the release of the installed kubelet", Run: runKubeletCommand},
+		{Name: "haproxy", Usage: "haproxy -c -f FILE", Help: "check a configuration of HAProxy", Run: runHAProxyCommand},
 		{Name: "netplan", Usage: "netplan apply|generate", Help: "set the addresses that /etc/netplan names, as a boot does",
 			Run: runNetplan},
 	}

@@ -1,0 +1,41 @@
+package hostctl
+
+import (
+	"errors"
+	"slices"
+
+	"ksim/sim/cluster/packages"
+	"ksim/sim/lb/balancer"
+	"ksim/sim/userland/program"
+)
+
+// runKubeletCommand implements kubelet --version, which names the installed release. That need not be the one that runs.
+func runKubeletCommand(c *programCall) int {
+	release := packages.InstalledRelease(c.Env.Machine, "kubelet")
+	if release == nil {
+		return c.Failf(program.ExitNotFound, "bash: kubelet: command not found")
+	}
+	if !slices.Equal(c.Args[1:], []string{"--version"}) {
+		return c.Failf(1, "ksim runs the kubelet only as a service; there are kubelet --version and systemctl start kubelet")
+	}
+	c.Printf("Kubernetes %s\n", release.Version())
+	return 0
+}
+
+// runHAProxyCommand implements haproxy -c, which checks a configuration without starting the daemon.
+func runHAProxyCommand(c *programCall) int {
+	if !c.Env.Machine.Disk().IsExecutable("/usr/sbin/haproxy") {
+		return c.Failf(program.ExitNotFound, "bash: haproxy: command not found")
+	}
+	err := balancer.CheckHAProxy(c.Env.Machine, c.Args[1:], c.Env.PathOnMachine)
+	if errors.Is(err, balancer.ErrNotACheck) {
+		return c.Failf(1, "ksim runs HAProxy only as a service; there are haproxy -c -f FILE and systemctl start haproxy")
+	}
+	if err != nil {
+		return c.Failf(1, "%v", err)
+	}
+	if !slices.Contains(c.Args, "-q") {
+		c.Printf("Configuration file is valid\n")
+	}
+	return 0
+}
