@@ -19,6 +19,6 @@ symptom:
     run: ":"
 check:
   - name: ${app} has its two additional pods
-    when: podsOf("${namespace}/${app}").ready().size() >= ${replicas} + 2
+    when: podsOf("${namespace}/${app}").serving("${app}").size() >= ${replicas} + 2
     timeout: 6m
     run: ":"

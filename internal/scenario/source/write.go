@@ -91,6 +91,8 @@ func (n *Node) MarshalYAML() (any, error) {
 		switch {
 		case n.isNumberOrBool():
 			return rawYAML(n.Text), nil
+		case IsNumber(n.Text): // the encoder would not quote 127.0.0.1, which the decoder takes for a number
+			return rawYAML(strconv.Quote(n.Text)), nil
 		// a block scalar cannot start with whitespace
 		case strings.Contains(n.Text, "\n") && strings.TrimLeft(n.Text, " \n") != n.Text:
 			return rawYAML(strconv.Quote(n.Text)), nil

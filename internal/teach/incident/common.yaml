@@ -36,6 +36,7 @@ manifests:
       template:
         metadata:
           labels: {app: ${backend}}
+          annotations: {container.ksim.dev/${backend}: "data=${backendDataPath}/records"}
         spec:
           affinity:
             podAntiAffinity:
@@ -68,7 +69,7 @@ manifests:
       template:
         metadata:
           labels: {app: ${app}}
-          annotations: {container.ksim.dev/${app}: "ports=80 programs=curl,wget,nslookup needs=${backend}:${backendPort}"}
+          annotations: {container.ksim.dev/${app}: "ports=80 pulls=fail::v programs=curl,wget,nslookup needs=${backend}:${backendPort}/records"}
         spec:
           topologySpreadConstraints:
             - maxSkew: 1
@@ -148,8 +149,8 @@ check:
       kubectl rollout status deployment ${app} -n ${namespace} --timeout=5m
   - name: ${app} and ${backend} have all their pods, and serve users
     when: >
-      podsOf("${namespace}/${app}").ready().size() >= ${replicas} && podsOf("${namespace}/${backend}").ready().size() >= 2 &&
-      traffic["users"].streak >= 10
+      podsOf("${namespace}/${app}").serving("${app}").size() >= ${replicas} &&
+      podsOf("${namespace}/${backend}").serving("${backendProduct}").size() >= 2 && traffic["users"].streak >= 10
     timeout: 3m
     run: ":"
 

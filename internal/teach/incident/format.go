@@ -170,5 +170,17 @@ func (f libraryFile) resolve(values variables) *source.Node {
 		value, ok := values[name]
 		return source.ParamValue{Text: value}, ok
 	}})
-	return root
+	return literalCopy(root)
+}
+
+// literalCopy returns a copy of a tree that has forgotten its substitutions, so that a quoted "${port}" stays text.
+func literalCopy(n *source.Node) *source.Node {
+	copied := &source.Node{Kind: n.Kind, Text: n.Text, Style: n.Style}
+	for _, item := range n.Items {
+		copied.Items = append(copied.Items, literalCopy(item))
+	}
+	for _, entry := range n.MapEntries {
+		copied.MapEntries = append(copied.MapEntries, source.MapEntry{Key: literalCopy(entry.Key), Value: literalCopy(entry.Value)})
+	}
+	return copied
 }

@@ -34,7 +34,7 @@ func builtin(t *testing.T) *Library {
 func TestNamesRoundTrip(t *testing.T) {
 	for name, request := range map[string]Request{
 		"incident?seed=4711&level=beginner":                {Seed: 4711, Level: "beginner"},
-		"incident?seed=0&topic=etcd&without=a,b":           {Topic: "etcd", Without: []string{"a", "b"}},
+		"incident?seed=0&topic=etcd":                       {Topic: "etcd"},
 		"incident?seed=1&cause=a&causes=../our+%26+theirs": {Seed: 1, Causes: []string{"a"}, CauseFolder: "../our & theirs"},
 	} {
 		assert.Equal(t, name, request.Name())
@@ -57,7 +57,7 @@ func TestMistakesInNamesAreExplained(t *testing.T) {
 		"incident?seed=1&level=beginer":     `did you mean "beginner"`,
 		"incident?seed=1&topic=storage":     "allowed: nodes, control-plane",
 		"incident?seed=1&levl=beginner":     `unknown parameter "levl"`,
-		"incident?seed=1&cause=a&topic=dns": "leave out level, topic and without",
+		"incident?seed=1&cause=a&topic=dns": "leave out level and topic",
 	} {
 		_, err := ParseName(name)
 		assert.ErrorContains(t, err, want, name)
@@ -107,10 +107,6 @@ func TestCandidatesFitTheirRequest(t *testing.T) {
 			if r.Topic != "" {
 				assert.Contains(t, cause.Topics, r.Topic, r.Name())
 			}
-		}
-		r.Without = c.causeNames()
-		if others, err := library.FirstChoice(r); err == nil {
-			assert.NotSubset(t, others, r.Without[:1], r.Name())
 		}
 	}
 	assert.Equal(t, slices.Sorted(maps.Keys(library.causes)), slices.Sorted(maps.Keys(drawn)))

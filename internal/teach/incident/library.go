@@ -152,7 +152,7 @@ func (l *Library) Possible(r Request) ([]string, error) {
 		return nil, err
 	}
 	all := slices.Sorted(maps.Keys(l.causes))
-	for _, name := range slices.Concat(r.Causes, r.Without) {
+	for _, name := range r.Causes {
 		if l.causes[name] == nil {
 			return nil, unknownValueError("cause", name, all)
 		}
@@ -164,10 +164,10 @@ func (l *Library) Possible(r Request) ([]string, error) {
 		c := l.causes[name]
 		otherTopic := r.Topic != "" && !slices.Contains(c.Topics, r.Topic)
 		tooHard := r.Level != "" && difficultyOf(c.Level) > difficultyOf(r.Level)
-		return otherTopic || tooHard || slices.Contains(r.Without, name)
+		return otherTopic || tooHard
 	})
 	if len(possible) == 0 {
-		return nil, errors.New("no cause is left for this level and topic; choose a higher level or another topic")
+		return nil, errors.New("no cause has this level and topic; choose a higher level or another topic")
 	}
 	return possible, nil
 }

@@ -31,8 +31,6 @@ type Request struct {
 	Topic string
 	// Causes names the causes of the incident, instead of Level and Topic. It is meant for trying out a cause.
 	Causes []string
-	// Without names causes that must not be drawn.
-	Without []string
 	// CauseFolder is the path of an instructor's folder of causes. It only becomes part of the incident's name; the caller
 	// adds the folder to the library with Library.With.
 	CauseFolder string
@@ -49,13 +47,12 @@ func (r Request) Name() string {
 	add("level", r.Level)
 	add("topic", r.Topic)
 	add("cause", strings.Join(r.Causes, ","))
-	add("without", strings.Join(r.Without, ","))
 	add("causes", r.CauseFolder)
 	return name
 }
 
 // Parameters returns the parameters that an incident's name can have.
-func Parameters() []string { return []string{"seed", "level", "topic", "cause", "without", "causes"} }
+func Parameters() []string { return []string{"seed", "level", "topic", "cause", "causes"} }
 
 // IsName reports whether name is meant to be the name of an incident. ParseName may still find a mistake in it.
 func IsName(name string) bool {
@@ -106,8 +103,6 @@ func (r *Request) set(key, escaped string) error {
 		r.Topic = value
 	case "cause":
 		r.Causes = strings.Split(value, ",")
-	case "without":
-		r.Without = strings.Split(value, ",")
 	case "causes":
 		r.CauseFolder = value
 	}
@@ -121,8 +116,8 @@ func (r Request) Validate() error {
 		return unknownValueError("level", r.Level, scenario.DifficultyLevels())
 	case r.Topic != "" && !slices.Contains(Topics(), r.Topic):
 		return unknownValueError("topic", r.Topic, Topics())
-	case len(r.Causes) > 0 && (r.Level != "" || r.Topic != "" || len(r.Without) > 0):
-		return fmt.Errorf("cause names the causes, so leave out level, topic and without")
+	case len(r.Causes) > 0 && (r.Level != "" || r.Topic != ""):
+		return fmt.Errorf("cause names the causes, so leave out level and topic")
 	case len(r.Causes) > maxCauses:
 		return fmt.Errorf("cause: %d causes, want at most %d", len(r.Causes), maxCauses)
 	}

@@ -67,18 +67,18 @@ func machineNamings() []machineNaming {
 
 // backend is a kind of database on which an application depends.
 type backend struct {
-	suffix      string // follows the application's name in the name of the StatefulSet
-	image       string
-	port        int
-	dataPath    string
-	passwordKey string // the environment variable that holds the password
+	suffix           string // follows the application's name in the name of the StatefulSet
+	product, version string // the name and the tag of its image
+	port             int
+	dataPath         string
+	passwordKey      string // the environment variable that holds the password
 }
 
 func backends() []backend {
 	return []backend{
-		{"db", "postgres:17", 5432, "/var/lib/postgresql/data", "POSTGRES_PASSWORD"},
-		{"store", "redis:7.4", 6379, "/data", "REDIS_PASSWORD"},
-		{"sql", "mysql:8.4", 3306, "/var/lib/mysql", "MYSQL_ROOT_PASSWORD"},
+		{"db", "postgres", "17", 5432, "/var/lib/postgresql/data", "POSTGRES_PASSWORD"},
+		{"store", "redis", "7.4", 6379, "/data", "REDIS_PASSWORD"},
+		{"sql", "mysql", "8.4", 3306, "/var/lib/mysql", "MYSQL_ROOT_PASSWORD"},
 	}
 }
 
@@ -115,7 +115,8 @@ func newWorld(d dice, kind string) *world {
 		"image":              "registry.example.com/" + app + ":" + pick(d, "version", []string{"1.4.2", "2.7.0", "3.1.5"}),
 		"replicas":           strconv.Itoa(len(w.workers)),
 		"backend":            app + "-" + database.suffix,
-		"backendImage":       database.image,
+		"backendProduct":     database.product,
+		"backendImage":       database.product + ":" + database.version,
 		"backendPort":        strconv.Itoa(database.port),
 		"backendDataPath":    database.dataPath,
 		"backendPasswordKey": database.passwordKey,
