@@ -111,6 +111,7 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	if s.HasGradingMachine {
 		c.gradingHost = c.addHost(spec.Machine{Name: spec.GradingMachineName, Role: spec.RoleAdmin})
 		c.installAdminMachine(c.gradingHost)
+		c.renewExaminerCredentials()
 		c.installBalancer(c.gradingHost)
 		c.gradingHost.machine.SetOutboundPacketFilter(c.routeGradingMachineTraffic)
 		c.gradingHost.machine.PowerOn()
