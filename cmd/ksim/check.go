@@ -32,6 +32,10 @@ can write into the API gets a warning.
 The file of a root cause is tested in incidents of its own, in each kind of
 cluster that it allows (see docs/incidents.md).
 
+Of an exam, the drills that it names are checked, and one copy is drawn. A slot
+with fewer than five possible causes gets a warning, as do random drills without
+a secret.
+
 Every problem is reported with its location and a way to fix it. The exit status
 is then 1.`,
 		Example: `  # Does my scenario teach what it claims?

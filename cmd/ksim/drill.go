@@ -44,8 +44,9 @@ load-balancer, dns, services and scheduling.
 ksim play shows the same drill on one screen, where you can rewind and try
 again.
 
-An exam is a file that names several drills. You do them one after the other,
-and "done" takes you to the next. Everything you type is saved in one file.`,
+An exam is a file with several drills, which may differ from student to student.
+You do them one after the other, and "done" takes you to the next. Everything
+you type is saved in one file.`,
 		Example: `  # A first drill
   $ ksim drill node-repair
   # The same task with different machines

@@ -19,7 +19,12 @@ writing a drill to grading it.
 A session belongs to the student whose ID is in the name of the file or of its
 folder. With a class list (--class) an email address or a name also works, and
 students who have submitted nothing are listed, too. If a student has several
-files, the last one counts: ann-2.yaml comes after ann.yaml.
+files, the last one with commands counts: ann-2.yaml comes after ann.yaml. The
+part of a name that a learning platform has added outranks the rest.
+
+A session is reported if it has an unexpected seed, names another student, or
+shares most of its commands with another. A student can edit a file before
+handing it in, so a grade shows that the commands work, and not who found them.
 
 With --seeds 3 each session is replayed three times, with different random
 events after "done". The lowest score counts, so that nobody passes by luck.
@@ -33,7 +38,12 @@ another version of ksim saved a session, because that one might grade it
 differently.
 
 With an exam of several drills, each drill is one entry, worth the points that
-the exam gives it.
+the exam gives it. Neither hints nor minutes change the score. If the exam has a
+secret, a session is graded in the drills that were drawn for its author,
+whatever it says itself.
+
+--debriefs writes a page for each student with the causes, their evidence, the
+student's commands and a repair. The html output has these debriefs, too.
 
 The output formats are a table, csv, json, junit, a web page for the instructor
 (html), and the result files of three platforms: gradescope, prairielearn and
@@ -42,6 +52,8 @@ classroom50.`,
   $ ksim grade drain-budget submissions/
   # A web page about the class
   $ ksim grade drain-budget submissions/ --class class.csv -o html > class.html
+  # An exam, with a debrief to give back to each student
+  $ ksim grade exam.yaml submissions/ --class class.csv --debriefs debriefs
   # For a spreadsheet, each with three different endings
   $ ksim grade drain-budget submissions/ --seeds 3 -o csv
   # In a Gradescope autograder
@@ -52,6 +64,7 @@ classroom50.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.ClassListPath, "class", "", "class list, a CSV `file` with a header row: id, name, email, section")
+	flags.StringVar(&o.DebriefFolder, "debriefs", "", "write a debrief for each student to this `folder`")
 	cli.CountVar(flags, &o.Seeds, "seeds", 1, "replay each session this many times; the lowest score counts")
 	addOutputFlag(cmd, &o.Output, "table", "csv", "json", "junit", "html", "gradescope", "prairielearn", "classroom50")
 	addStrictFlag(cmd, &o.StrictOption)

@@ -25,19 +25,27 @@ If you built ksim from source, it is compiled with Go, which takes a few minutes
 the first time.
 
 The site has all built-in scenarios, or those that you name: your own files, all
-scenario files in a folder, or the drills of an exam.`,
+scenario files in a folder, or an exam.
+
+With --class, each student gets their own sealed pages of the exam, at an
+address that only the exam's secret gives, and ksim prints the links as CSV.
+Without it, an exam with random drills or a secret is sealed once for everybody.
+The site of any other unsealed exam or drill shows its grades and solutions.`,
 		Example: `  # Look at the site in your browser
   $ ksim site --open
   # Write it to a folder
   $ ksim site public
   # A site of your own scenarios
-  $ ksim site public scenarios/`,
+  $ ksim site public scenarios/
+  # An exam, with a link for each student
+  $ ksim site public exam.yaml --class class.csv > links.csv`,
 		Args:              cli.CheckArgs,
 		ValidArgsFunction: cli.CompleteArgs,
 		RunE:              cli.RunE(s, o.Do),
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&o.BaseURL, "base", "", "`address` of the site, for link previews: https://example.org/ksim/")
+	flags.StringVar(&o.ClassListPath, "class", "", "make pages of the exam for each student in this CSV `file`, as for ksim grade")
 	flags.BoolVar(&o.Engine, "engine", true, "let the pages run ksim in the browser")
 	flags.BoolVar(&o.OpenBrowser, "open", false, "show the site in your browser; only this computer can see it")
 	return cmd

@@ -66,8 +66,8 @@ type fileError struct {
 func (e *fileError) Error() string { return e.location + ": " + files.ErrorTextWithoutPath(e.cause) }
 func (e *fileError) Unwrap() error { return e.cause }
 
-// ReadFile reads a file or, if name is a directory, the Kubernetes objects in the files it contains. A sealed drill (an
-// obfuscated exercise file) is unsealed. wanted describes the expected file for error messages, as in "a scenario
+// ReadFile reads a file or, if name is a directory, the Kubernetes objects in the files it contains. A sealed drill (a
+// learner's copy) is unpacked. wanted describes the expected file for error messages, as in "a scenario
 // file".
 func ReadFile(name, wanted string) (scenario.Source, error) {
 	data, err := files.Read(name, files.MaxFileSize)

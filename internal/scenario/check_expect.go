@@ -29,7 +29,7 @@ func (c *validator) checkExpectations() {
 	for _, list := range [][]GradeCriterion{c.Grade, c.Harm} {
 		for i := range list {
 			g := &list[i]
-			c.checkExpectation(&g.Expectation, seen, c.NodeOf(g), len(g.Steps) == 0)
+			c.checkExpectation(&g.Expectation, seen, c.NodeOf(g), len(g.Steps) == 0 && !c.IsHiddenFromLearner())
 			switch {
 			case g.Points == nil && !g.Fatal && c.NodeOf(g).Kind == source.KindMap:
 				c.errorf(g, "points is missing; only an entry with fatal: true needs none")

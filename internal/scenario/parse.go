@@ -29,6 +29,9 @@ type Source struct {
 	Dump *dump.Dump
 	// HiddenFromLearner is true for a learner's copy of a drill, whose contents must not be revealed.
 	HiddenFromLearner bool
+	// SimulationSeed, if set, seeds the simulation in place of the run's seed. A learner's copy that holds one variant of a
+	// drill has it, so that the seed on the learner's screen does not lead to the original.
+	SimulationSeed *uint64
 	// DefaultKubernetesRelease is the Kubernetes release to use if the file specifies none. Empty means ksim's default.
 	DefaultKubernetesRelease string
 	// Prevalidated is true for a built-in file that tests have already validated. Parse then skips the expensive checks,
@@ -202,6 +205,9 @@ func (c *validator) check() {
 
 // IsHiddenFromLearner reports whether the scenario is a learner's copy of a drill, whose contents must not be revealed.
 func (s *Scenario) IsHiddenFromLearner() bool { return s.sourceFile.HiddenFromLearner }
+
+// SimulationSeed returns the seed that replaces that of any run, or nil if there is none; see Source.SimulationSeed.
+func (s *Scenario) SimulationSeed() *uint64 { return s.sourceFile.SimulationSeed }
 
 // ProblemAtYAMLPath returns a Problem positioned at a path in the scenario file, such as expect[2].name.
 func (s *Scenario) ProblemAtYAMLPath(path, format string, args ...any) source.Problem {

@@ -152,7 +152,8 @@ func NewRun(s *scenario.Scenario, options Options) (*ScenarioRun, error) {
 // startSimulation creates a new kernel and cluster. If the scenario sets a clock, the machines are powered on lead
 // before that time.
 func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
-	s, k := r.Scenario, sim.New(r.Seed)
+	s := r.Scenario
+	k := sim.New(ptr.Deref(s.SimulationSeed(), r.Seed))
 	if clock := s.Cluster.StartTime; !clock.IsZero() {
 		k.SetEpoch(clock.Add(-lead))
 	}

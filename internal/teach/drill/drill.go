@@ -49,14 +49,15 @@ func SeedForStudent(student, drill string) uint64 {
 	if seed, isIncident := scenario.IncidentSeed(drill); isIncident {
 		return seed
 	}
-	return xxhash.Sum64String(drill+"\n"+normalizeStudentID(student))&0xffffffff + 1 // short enough to type, and never 0
+	return xxhash.Sum64String(drill+"\n"+NormalizeStudentID(student))&0xffffffff + 1 // short enough to type, and never 0
 }
 
 // SameStudent reports whether two IDs refer to the same student. It ignores case and Unicode normalization, which file
 // systems and platforms may change.
-func SameStudent(a, b string) bool { return normalizeStudentID(a) == normalizeStudentID(b) }
+func SameStudent(a, b string) bool { return NormalizeStudentID(a) == NormalizeStudentID(b) }
 
-func normalizeStudentID(student string) string { return strings.ToLower(norm.NFC.String(student)) }
+// NormalizeStudentID returns the spelling that all IDs of one student have in common.
+func NormalizeStudentID(student string) string { return strings.ToLower(norm.NFC.String(student)) }
 
 // IsDrill reports whether a scenario has a drill.
 func IsDrill(s *scenario.Scenario) bool { return len(s.Grade) > 0 }
@@ -141,10 +142,19 @@ func (d *Drill) EndAndGrade() (*Result, error) {
 
 // CheckDrill returns ErrSessionDrillMismatch if the session was recorded in a different drill. A plain script matches any drill.
 func (s *SavedSession) CheckDrill(in *scenario.Scenario) error {
-	if s.Drill != "" && s.Drill != in.Name {
+	if s.Drill != "" && s.Drill != in.Name && !isAnonymousNameOf(s.Drill, in) {
 		return fmt.Errorf("%w: it was recorded in %s, not in %s", ErrSessionDrillMismatch, s.Drill, in.Name)
 	}
 	return nil
+}
+
+// RecordedSeed returns the seed with which the session must be replayed in a drill, or nil if it records none. The
+// learner's copy of an incident shows and records a seed that is not the incident's.
+func (s *SavedSession) RecordedSeed(in *scenario.Scenario) *uint64 {
+	if seed, isIncident := scenario.IncidentSeed(in.Name); isIncident && s.Drill != in.Name {
+		return &seed
+	}
+	return s.Seed
 }
 
 // Open opens the session's drill, using the session's seed unless the options specify a seed or a student.
@@ -153,7 +163,8 @@ func (s *SavedSession) Open(in *scenario.Scenario, o Options) (*Drill, error) {
 		return nil, err
 	}
 	if o.Student == "" && o.Seed == nil {
-		o.Student, o.Seed = s.Student, s.Seed
+		o.Student = s.Student
+		o.Seed = s.RecordedSeed(in)
 	}
 	return Open(in, o)
 }

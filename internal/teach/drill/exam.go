@@ -3,31 +3,32 @@ package drill
 import (
 	"bytes"
 	"fmt"
-	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/goccy/go-yaml"
+	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
-	"ksim/internal/scenario/source"
 )
 
-// Exam is a set of drills that are submitted as one file.
+// Exam is the drills that one student gets, and submits as one file. Package exam draws them from the instructor's file.
 type Exam struct {
-	Format  int         `yaml:"ksim" must:"be there" doc:"format version: 1"`
-	Name    string      `yaml:"exam" must:"be there" doc:"the exam's name: letters, digits, dashes"`
-	Minutes int         `yaml:"minutes" doc:"how long students have, in real time; the teacher is told who took longer"`
-	Drills  []ExamDrill `yaml:"drills" must:"be there" doc:"the drills, in order"`
+	Name    string
+	Minutes int                // how long students have, in real time; 0 if there is no limit
+	Pass    *scenario.Fraction // the share of the points needed to pass; nil means the default
+	Student string             // "" if unknown
+	Seed    uint64             // the seed from which the drills were drawn, and which selects their variants
+	Drills  []ExamDrill
 }
 
 // ExamDrill is one drill of an exam.
 type ExamDrill struct {
-	Drill       string `yaml:"drill" must:"be there" doc:"a built-in drill, or a file in the exam's folder or below it"`
-	Points      int    `yaml:"points" must:"be there" doc:"what the whole drill is worth"`
-	LearnerCopy string `yaml:"sealed" doc:"the learners' copy of the drill, as ksim seal writes it"`
-	// Scenario is the loaded scenario that Drill refers to. The caller of ReadExam sets it.
+	// Label names the drill in results. It is the same for all students, even if they get different drills.
+	Label    string
+	Points   int // what the whole drill is worth
 	Scenario *scenario.Scenario
 }
 
@@ -36,77 +37,58 @@ func IsExam(data []byte) bool {
 	return bytes.HasPrefix(data, []byte("exam:")) || bytes.Contains(data, []byte("\nexam:"))
 }
 
-// ReadExam parses an exam without loading the scenarios of its drills. The error is a *source.Problems.
-func ReadExam(file string, data []byte) (*Exam, error) {
-	problems := &source.Problems{File: file}
-	root := source.Parse(data, problems)
-	if root == nil {
-		return nil, problems.Err()
+// IsLearnerCopy reports whether the exam was read from a sealed copy for learners.
+func (e *Exam) IsLearnerCopy() bool { return e.Drills[0].Scenario.IsHiddenFromLearner() }
+
+// SeedOf returns the seed of the drill with the given index. An incident has its own, and all other drills have the exam's.
+func (e *Exam) SeedOf(drill int) uint64 {
+	if seed, isIncident := scenario.IncidentSeed(e.Drills[drill].Scenario.Name); isIncident {
+		return seed
 	}
-	e, d := &Exam{}, source.NewDecoder(problems)
-	d.Decode(root, e)
-	if problems.Err() != nil {
-		return nil, problems.Err()
-	}
-	check := func(holds bool, place any, format string, args ...any) {
-		if !holds {
-			problems.AddAt(d.NodeOf(place), format, args...)
-		}
-	}
-	check(e.Format == 1, &e.Format, "ksim: %d, want 1, the format version", e.Format)
-	check(scenario.ValidName(e.Name), &e.Name, "exam: %q, want lower-case letters, digits and dashes", e.Name)
-	check(e.Minutes >= 0, &e.Minutes, "minutes: %d, want a number above 0", e.Minutes)
-	check(len(e.Drills) > 0, &e.Drills, "drills: want at least one")
-	for i := range e.Drills {
-		p := &e.Drills[i]
-		check(p.Points > 0, &p.Points, "points: %d, want a number above 0", p.Points)
-		check(filepath.IsLocal(p.Drill), &p.Drill,
-			"drill: %q, want a built-in drill, or a relative path that stays inside the exam's folder", p.Drill)
-		check(!strings.Contains(p.Drill, "?"), &p.Drill, "drill: %q, want a name or a file without parameters", p.Drill)
-		twice := slices.ContainsFunc(e.Drills[:i], func(other ExamDrill) bool { return other.Drill == p.Drill })
-		check(!twice, &p.Drill, "drill: %s is in this exam twice", p.Drill)
-	}
-	return e, problems.Err()
+	return e.Seed
 }
 
-// IsLearnerCopy reports whether the exam is the sealed copy for learners.
-func (e *Exam) IsLearnerCopy() bool { return e.Drills[0].LearnerCopy != "" }
-
-// EncodeLearnerCopy returns the learners' copy of the exam. copies holds the sealed copy of each drill, in the order of Drills.
-func (e *Exam) EncodeLearnerCopy(copies [][]byte) ([]byte, error) {
+// SealForLearners returns the learner's copy of the exam. sources holds the file of each drill. With allVariants, the copy
+// serves a whole class, and each student's ID selects the variants. Otherwise it holds only those of e.Seed.
+func (e *Exam) SealForLearners(sources []scenario.Source, allVariants bool) ([]byte, error) {
 	file := yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "exam", Value: yamlString(e.Name)}}
+	if e.Student != "" {
+		file = append(file, yaml.MapItem{Key: "student", Value: yamlString(e.Student)})
+	}
+	if !allVariants {
+		file = append(file, yaml.MapItem{Key: "seed", Value: e.Seed})
+	}
 	if e.Minutes > 0 {
 		file = append(file, yaml.MapItem{Key: "minutes", Value: e.Minutes})
 	}
 	var drills []yaml.MapSlice
 	for i, p := range e.Drills {
-		drills = append(drills, yaml.MapSlice{{Key: "drill", Value: yamlString(p.Scenario.Name)}, {Key: "points", Value: p.Points},
-			{Key: "sealed", Value: string(copies[i])}})
+		o := sealOptions{name: anonymousName(p.Scenario, i+1), title: fmt.Sprintf("Drill %d", i+1), shownSeed: e.Seed}
+		if !allVariants {
+			seed := e.SeedOf(i)
+			o.variantSeed = &seed
+		}
+		sealed, err := seal(sources[i], p.Scenario, o)
+		if err != nil {
+			return nil, err
+		}
+		drills = append(drills, yaml.MapSlice{{Key: "drill", Value: o.name}, {Key: "points", Value: p.Points},
+			{Key: "sealed", Value: string(sealed)}})
 	}
 	return marshal(append(file, yaml.MapItem{Key: "drills", Value: drills}))
-}
-
-// AsScenario returns the exam as a scenario with one grade entry per drill. The scenario cannot be run.
-func (e *Exam) AsScenario() *scenario.Scenario {
-	whole := &scenario.Scenario{Name: e.Name, Title: fmt.Sprintf("An exam of %d drills", len(e.Drills))}
-	for i := range e.Drills {
-		p := &e.Drills[i]
-		whole.Grade = append(whole.Grade, scenario.GradeCriterion{Points: &p.Points,
-			Expectation: scenario.Expectation{Name: p.Scenario.Name}})
-	}
-	return whole
 }
 
 // SessionFor returns the part of session that belongs to the drill with the given index, or nil if that drill was not
 // started. In a script, each "done" ends a drill.
 func (e *Exam) SessionFor(session *SavedSession, drill int) *SavedSession {
-	name := e.Drills[drill].Scenario.Name
 	if len(session.Drills) > 0 {
-		i := slices.IndexFunc(session.Drills, func(s SavedSession) bool { return s.Drill == name })
+		i := e.findPart(session, drill)
 		if i < 0 {
 			return nil
 		}
-		return &session.Drills[i]
+		part := session.Drills[i]
+		part.Drill = e.Drills[drill].Scenario.Name
+		return &part
 	}
 	lines := session.Typed
 	for ; ; drill-- {
@@ -123,44 +105,97 @@ func (e *Exam) SessionFor(session *SavedSession, drill int) *SavedSession {
 	}
 }
 
-// Seed returns the seed for all drills. It comes from the options, the student or the session, in that order.
-func (e *Exam) Seed(session *SavedSession, o Options) uint64 {
-	switch {
-	case o.Seed != nil:
-		return *o.Seed
-	case o.Student != "":
-		return SeedForStudent(o.Student, e.Name)
-	case session != nil && session.Seed != nil:
-		return *session.Seed
+// findPart returns the index in session.Drills of what was typed in a drill, or -1. It prefers the drill's own name, then
+// its name in a learner's copy, and then any drill of a learner's copy with the same number that this exam does not have.
+func (e *Exam) findPart(session *SavedSession, drill int) int {
+	s := e.Drills[drill].Scenario
+	if i := slices.IndexFunc(session.Drills, func(part SavedSession) bool { return part.Drill == s.Name }); i >= 0 {
+		return i
 	}
-	return 1
+	if e.IsLearnerCopy() {
+		return -1
+	}
+	fingerprints := make([]string, len(e.Drills))
+	for i, p := range e.Drills {
+		fingerprints[i] = fingerprint(p.Scenario)
+	}
+	found := -1
+	for i, part := range session.Drills {
+		name := anonymousNamePattern.FindStringSubmatch(part.Drill)
+		if name == nil {
+			continue
+		}
+		sameNumber := name[1] == strconv.Itoa(drill+1)
+		sameDrill := name[2] == fingerprints[drill]
+		// Two drills have the same fingerprint if they differ only in their task and grading.
+		isUnique := slices.Index(fingerprints, name[2]) == drill && !slices.Contains(fingerprints[drill+1:], name[2])
+		if sameDrill && (sameNumber || isUnique) {
+			return i
+		}
+		if sameNumber && found < 0 && !slices.Contains(fingerprints, name[2]) {
+			found = i
+		}
+	}
+	return found
 }
 
-// Grade replays a student's session for every drill of the exam, and grades each like the package-level Grade.
+// SessionMismatches returns a remark for each part of a session that was not typed in a drill of this exam.
+func (e *Exam) SessionMismatches(session *SavedSession) []string {
+	const reasons = "it is from another student's copy, or the exam or ksim has changed since the copy was made"
+	var remarks []string
+	used := make([]bool, len(session.Drills))
+	for drill, p := range e.Drills {
+		i := e.findPart(session, drill)
+		if i < 0 {
+			continue
+		}
+		used[i] = true
+		if session.Drills[i].CheckDrill(p.Scenario) != nil {
+			remarks = append(remarks, fmt.Sprintf("needs a review, because drill %d was typed in a different cluster: %s", drill+1, reasons))
+		}
+	}
+	if i := slices.Index(used, false); i >= 0 {
+		remarks = append(remarks, fmt.Sprintf("needs a review, because the commands for %s belong to none of this student's drills, "+
+			"and are not graded", session.Drills[i].Drill))
+	}
+	return remarks
+}
+
+// Grade replays a student's session for every drill of the exam, and grades each like the package-level Grade. The seed
+// and the student are the exam's, whatever the session and the options say.
 func (e *Exam) Grade(session *SavedSession, o Options) (*Result, error) {
-	seed := e.Seed(session, o)
-	o.Seed = &seed
 	results := make([]*Result, len(e.Drills))
 	for i := range e.Drills {
 		typed := e.SessionFor(session, i)
 		if typed == nil {
 			continue
 		}
+		seed := e.SeedOf(i)
+		o.Seed = &seed
+		o.Student = e.Student
 		var err error
 		if results[i], err = Grade(e.Drills[i].Scenario, typed, o); err != nil {
 			return nil, err
 		}
+		if part := e.findPart(session, i); part >= 0 && anonymousNamePattern.MatchString(session.Drills[part].Drill) {
+			results[i].Hints = 0 // a learner's copy has no hints to give
+		}
 	}
-	return e.Result(seed, o.Student, results), nil
+	whole := e.Result(results)
+	whole.Notes = append(whole.Notes, e.SessionMismatches(session)...)
+	return whole, nil
 }
 
 // Result combines the results of the exam's drills, given in order with nil for a drill that was not started. Each
-// drill's score is scaled to the points that the exam assigns to it.
-func (e *Exam) Result(seed uint64, student string, results []*Result) *Result {
-	whole := &Result{Scenario: e.Name, Seed: seed, Student: student, Examined: true, FailedStep: -1, Harm: []CriterionResult{},
+// drill's score is scaled to the points that the exam assigns to it. Neither hints nor time change the score.
+func (e *Exam) Result(results []*Result) *Result {
+	whole := &Result{Scenario: e.Name, Seed: e.Seed, Student: e.Student, Examined: true, FailedStep: -1, Harm: []CriterionResult{},
 		Unmodeled: []runner.Notice{}}
 	for i, p := range e.Drills {
-		entry := CriterionResult{Name: p.Scenario.Name, Points: p.Points, Detail: "not started", Saw: "not started"}
+		entry := CriterionResult{Name: p.Label, Points: p.Points, Detail: "not started", Saw: "not started"}
+		for _, cause := range p.Scenario.Causes {
+			whole.Causes = append(whole.Causes, cause.Name)
+		}
 		if r := results[i]; r != nil {
 			entry.Got, entry.Held = r.scaledScore(p.Points), r.Passed && r.Score == r.Max
 			entry.Saw = r.failureSummary()
@@ -174,7 +209,7 @@ func (e *Exam) Result(seed uint64, student string, results []*Result) *Result {
 		}
 		whole.Grade = append(whole.Grade, entry)
 	}
-	whole.computeScore(defaultPassThreshold)
+	whole.computeScore(int64(ptr.Deref(e.Pass, defaultPassThreshold)))
 	return whole
 }
 

@@ -10,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/goccy/go-yaml"
@@ -18,8 +19,8 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// sealedDrillFile is the file that learners get for an exam. It shows the task and hides how the cluster was broken. The
-// hidden part is compressed, not encrypted, because ksim must read it on the learners' computers.
+// sealedDrillFile is the file that learners get. It shows the task, and has the steps that break the cluster in a packed
+// part. That part is compressed, not encrypted, because ksim must read it on the learners' computers.
 type sealedDrillFile struct {
 	Format    int    `yaml:"ksim"`
 	DrillName string `yaml:"sealed"` // the drill's name
@@ -28,59 +29,101 @@ type sealedDrillFile struct {
 	Packed    string `yaml:"packed"`
 }
 
-// sealedDrillPayload is the hidden part of a sealed file: the drill and the files that it refers to.
+// sealedDrillPayload is the packed part of a sealed file: the reduced drill and the files that it refers to.
 type sealedDrillPayload struct {
 	Drill string            `json:"drill"`
 	Files map[string]string `json:"files"`
 	// Release is the Kubernetes release that the instructor's ksim used for the drill. It overrides the learners'
 	// default.
 	Release string `json:"release"`
+	// SimulationSeed is set if the copy holds one variant of the drill; see scenario.Source.
+	SimulationSeed *uint64 `json:"simulationSeed,omitempty"`
 }
 
-// sectionsHiddenFromLearners lists the scenario sections that are removed from the learners' copy.
-var sectionsHiddenFromLearners = []string{"solutions", "wrong", "then", "questions", "lesson", "expect", "causes"}
+// sealOptions say how a learner's copy presents a drill.
+type sealOptions struct {
+	name, title string
+	// variantSeed selects the only variant that the copy holds. If it is nil, the copy holds all variants.
+	variantSeed *uint64
+	// shownSeed is the seed that learners see in place of variantSeed, which may be part of an incident's name.
+	shownSeed uint64
+}
 
-// SealForLearners returns the sealed learners' copy of the drill s, which was parsed from the given source.
+// SealForLearners returns the learners' copy of the drill s, which was parsed from the given source. The copy has the task,
+// the steps that stage it, and the names and points of what is graded.
 func SealForLearners(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
+	o := sealOptions{name: s.Name, title: "A sealed drill"}
+	if seed, isIncident := scenario.IncidentSeed(s.Name); isIncident {
+		o.name = anonymousName(s, 1)
+		o.variantSeed = &seed
+		o.shownSeed = 1
+	}
+	return seal(from, s, o)
+}
+
+func seal(from scenario.Source, s *scenario.Scenario, o sealOptions) ([]byte, error) {
 	if !IsDrill(s) {
 		return nil, ErrNoDrill
 	}
-	var whole, kept yaml.MapSlice
-	if err := yaml.Unmarshal(from.Data, &whole); err != nil {
-		return nil, err
-	}
-	for _, item := range whole {
-		if name, _ := item.Key.(string); !slices.Contains(sectionsHiddenFromLearners, name) {
-			kept = append(kept, item)
+	for _, setting := range s.Overrides() {
+		if setting.Name != "kubernetes" {
+			return nil, fmt.Errorf("%s: a learner's copy cannot have the setting %s; change it in the drill's file", from.Name, setting.Name)
 		}
 	}
-	plain, err := marshal(kept)
+	text, err := learnerYAML(s, o)
 	if err != nil {
 		return nil, err
 	}
-	hidden := sealedDrillPayload{string(plain), map[string]string{}, s.Release()}
-	for _, name := range s.ReferencedFiles() {
+	payload := &sealedDrillPayload{Drill: text, Files: map[string]string{}, Release: s.Release(), SimulationSeed: o.variantSeed}
+	// Parsing the copy reads exactly the files that it needs, in all of its variants.
+	copySource := payload.toScenarioSource(from.Name)
+	copySource.ReadFile = func(name string) ([]byte, error) {
 		data, err := from.ReadFile(name)
+		payload.Files[name] = string(data)
+		return data, err
+	}
+	reduced, err := scenario.Parse(copySource)
+	if err != nil {
+		return nil, fmt.Errorf("without its grading and its solutions, the drill is not valid: %w", err)
+	}
+	packed, err := payload.pack()
+	if err != nil {
+		return nil, err
+	}
+	return marshal(yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "sealed", Value: yamlString(o.name)},
+		{Key: "title", Value: o.title}, {Key: "task", Value: TaskForEveryStudent(reduced)}, {Key: "packed", Value: packed}})
+}
+
+// learnerYAML returns the scenario file inside a learner's copy.
+func learnerYAML(s *scenario.Scenario, o sealOptions) (string, error) {
+	root := reduceDrill(s, slices.Concat(stagingKeys, briefingKeys))
+	numberSteps(root)
+	if o.variantSeed != nil {
+		variant, err := s.ForSeed(*o.variantSeed)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
+			return "", err
 		}
-		hidden.Files[name] = string(data)
+		keepOneVariant(root, variant)
+		root.Delete("seed")
+		root.Set("seed", strconv.FormatUint(o.shownSeed, 10))
 	}
-	if _, err := scenario.Parse(hidden.toScenarioSource(from.Name)); err != nil {
-		return nil, fmt.Errorf("without its solutions, the drill is not valid: %w", err)
-	}
+	return fmt.Sprintf("ksim: 1\nname: %q\ntitle: %q\n%s", o.name, o.title, blockYAML(root)), nil
+}
+
+// pack returns the payload as compressed JSON in lines of base64.
+func (c *sealedDrillPayload) pack() (string, error) {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	if err := errors.Join(json.NewEncoder(w).Encode(hidden), w.Close()); err != nil {
-		return nil, err
+	if err := errors.Join(json.NewEncoder(w).Encode(c), w.Close()); err != nil {
+		return "", err
 	}
 	const width = 100
 	var lines strings.Builder
 	for line := range slices.Chunk([]byte(base64.StdEncoding.EncodeToString(packed.Bytes())), width) {
-		lines.Write(append(line, '\n'))
+		lines.Write(line)
+		lines.WriteByte('\n')
 	}
-	return marshal(yaml.MapSlice{{Key: "ksim", Value: 1}, {Key: "sealed", Value: yamlString(s.Name)},
-		{Key: "title", Value: s.Title}, {Key: "task", Value: s.Task}, {Key: "packed", Value: lines.String()}})
+	return lines.String(), nil
 }
 
 // DecodeSealedDrill extracts the drill from a sealed file. isSealed is false if data is not a sealed file, and an error means that
@@ -122,5 +165,6 @@ func (c *sealedDrillPayload) toScenarioSource(name string) scenario.Source {
 		}
 		return []byte(text), nil
 	}
-	return scenario.Source{Name: name, Data: []byte(c.Drill), HiddenFromLearner: true, DefaultKubernetesRelease: c.Release, ReadFile: open}
+	return scenario.Source{Name: name, Data: []byte(c.Drill), HiddenFromLearner: true, DefaultKubernetesRelease: c.Release,
+		SimulationSeed: c.SimulationSeed, ReadFile: open}
 }

@@ -32,8 +32,50 @@ func hasWord(name, word string) bool {
 	return err == nil && found && word != ""
 }
 
-// matchStudents returns the students that a path's folder and file names refer to. Stronger matches take precedence,
-// and among them the outermost name, because the platform names the folders while the student names the file.
+// matchPath returns the students that the parts of a path refer to. The outermost folder that names a student decides,
+// because the platform names the folders while the student names the file. The first shared parts are common to all
+// submissions, so they are probably the instructor's own folders, and have no such precedence.
+func matchPath(class []rosterEntry, parts []string, shared int) []rosterEntry {
+	for i, folder := range parts[:max(len(parts)-1, 0)] {
+		found := matchStudents(class, []string{folder})
+		if !platformPartPattern.MatchString(folder) {
+			found = slices.DeleteFunc(found, func(c rosterEntry) bool { return i < shared || isOnlyShortNumberOf(folder, c) })
+		}
+		if len(found) == 0 {
+			continue
+		}
+		if fewer := matchStudents(found, parts[i+1:]); len(fewer) > 0 {
+			return fewer
+		}
+		return found
+	}
+	return matchStudents(class, parts)
+}
+
+// shortNumberPattern matches numbers that are common in the names of folders.
+var shortNumberPattern = regexp.MustCompile(`^\d{1,3}$`)
+
+// isOnlyShortNumberOf reports whether a folder matches a student only by a short number among other words. The folder
+// "group 7" does not belong to the student with the ID 7.
+func isOnlyShortNumberOf(folder string, c rosterEntry) bool {
+	hasOtherMatch := slices.ContainsFunc(c.aliases(), func(id string) bool {
+		return sameName(id, folder) || hasWord(folder, id) && !shortNumberPattern.MatchString(id)
+	})
+	return !hasOtherMatch && !fileNameContainsPerson(folder, c.Name)
+}
+
+// sharedFolderCount returns how many leading folders the paths of all submissions have in common.
+func sharedFolderCount(all []*submission) int {
+	for i := 0; ; i++ {
+		for _, h := range all {
+			if i >= len(h.pathParts)-1 || h.pathParts[i] != all[0].pathParts[i] {
+				return i
+			}
+		}
+	}
+}
+
+// matchStudents returns the students that some names refer to. Stronger matches take precedence, and among them the first name.
 func matchStudents(class []rosterEntry, names []string) (found []rosterEntry) {
 	for _, fits := range []func(c rosterEntry, name string) bool{
 		func(c rosterEntry, name string) bool {
@@ -94,6 +136,7 @@ func fileNameContainsPerson(file, person string) bool {
 
 // identifySubmitters determines who handed in each file, from all evidence except the session itself.
 func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []*submission) error {
+	shared := sharedFolderCount(all)
 	for _, h := range all {
 		h.inferredSubmitter = distinguishingPathName(h, all)
 		first, _ := splitAttemptNumbers(h.inferredSubmitter)
@@ -110,18 +153,26 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 			if len(users) > 0 {
 				h.inferredSubmitter, h.pathParts = users[0].Email, nil
 				for _, user := range users {
+					login, _, _ := strings.Cut(user.Email, "@")
 					h.pathParts = append(h.pathParts, user.Email, user.Name)
+					h.platformIDs = append(h.platformIDs, user.Email, login)
 				}
 			}
 		} else if owner := s.Getenv("OWNER"); o.Output == "classroom50" && owner != "" {
 			h.inferredSubmitter, h.pathParts = owner, []string{owner}
+			h.platformIDs = []string{owner}
 		}
-		h.candidateStudents = matchStudents(class, h.pathParts)
+		if h.platformIDs != nil {
+			h.candidateStudents = matchStudents(class, h.pathParts)
+		} else {
+			h.candidateStudents = matchPath(class, h.pathParts, shared)
+		}
 		if len(h.candidateStudents) == 1 {
 			h.inferredSubmitter = h.candidateStudents[0].ID
 		}
-		if last := len(h.pathParts) - 1; last > 0 && len(matchStudents(class, h.pathParts[:last])) != 1 {
-			h.folder = h.pathParts[0]
+		if last := len(h.pathParts) - 1; last > shared && len(matchStudents(class, h.pathParts[shared:last])) != 1 {
+			folders := h.pathParts[shared:last]
+			h.folder = folders[max(slices.IndexFunc(folders, platformPartPattern.MatchString), 0)]
 		}
 	}
 	return nil
@@ -218,11 +269,27 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 	} else if class != nil {
 		h.addNote("%s is not on the class list", student)
 	}
-	other := h.MismatchedSessionAuthor != "" // a session typed by someone else has that student's variant
-	if own := drill.SeedForStudent(cmp.Or(said, student), h.Scenario); h.Error == "" && h.Seed != own && !other {
-		h.addNote("replayed with seed %d, as recorded; the variant for %s has a different seed", h.Seed, student)
-	}
 	h.Student = printable.EscapeLine(student)
+}
+
+// disownImpostors takes a student's name from a file that claims it, if the platform has put that file in a different folder
+// than the one that bears the name. The file is then listed under the name of its folder.
+func disownImpostors(all []*submission) {
+	isOwnFolder := func(h *submission) bool {
+		return strings.Contains(strings.ToLower(h.folder), strings.ToLower(h.Student)) || fileNameContainsPerson(h.folder, h.Name)
+	}
+	for _, h := range all {
+		isOwner := func(other *submission) bool {
+			return other != h && sameName(other.Student, h.Student) && (isOwnFolder(other) || other.folder == "" && len(other.pathParts) > 1)
+		}
+		if h.folder == "" || isOwnFolder(h) || !slices.ContainsFunc(all, isOwner) {
+			continue
+		}
+		h.addNote("claims to be by %s, who has a folder of their own; it is listed under the name of its folder", h.Student)
+		h.MismatchedSessionAuthor = h.Student
+		h.Student = printable.EscapeLine(h.folder)
+		h.rosterEntry = rosterEntry{}
+	}
 }
 
 // pathMatchesStudent reports whether the submission's path matches the given student.

@@ -29,8 +29,12 @@ func resolveAuthors(t *testing.T, o *Options, class []rosterEntry, files ...test
 	if err := o.identifySubmitters(s, class, all); err != nil {
 		panic(err)
 	}
-	for i, h := range all {
+	for _, h := range all {
 		h.resolveAuthor(class)
+	}
+	disownImpostors(all)
+	for i, h := range all {
+		h.noteUnexpectedSeed(nil)
 		assert.Equal(t, files[i].wantAuthor, h.Student, "%s, which names %q", files[i].file, files[i].namedInSession)
 	}
 	return all
@@ -68,6 +72,7 @@ func TestSuspiciousSubmissionsAreFlagged(t *testing.T) {
 	chosen := &submission{File: "ann.yaml", inferredSubmitter: "ann"}
 	chosen.workerResult = workerResult{StudentInSession: "ann", Result: &drill.Result{Scenario: "small", Seed: 7}}
 	chosen.resolveAuthor(nil)
+	chosen.noteUnexpectedSeed(nil)
 	assert.Contains(t, strings.Join(chosen.Notes, "\n"), "seed 7")
 }
 
@@ -91,13 +96,42 @@ func TestClassListMatchesStudents(t *testing.T) {
 	assert.Equal(t, "0815", files[3].IdenticalToStudent)
 	assert.Contains(t, strings.Join(files[4].Notes, "\n"), "eve is not on the class list")
 
-	// A session may name its student by email address or name as well as by ID.
-	for _, said := range []string{"ann.smith@example.edu", "Ann.Smith", "ann smith", "4711"} {
+	// A session may name its student by email address or name as well as by ID. But each spelling has another variant.
+	for _, said := range []string{"ann.smith@example.edu", "Ann.Smith", "ann smith", "Ann Smith 2"} {
 		h := resolveAuthors(t, &Options{}, class, testFile{"in/Ann Smith_99_file/x.yaml", said, "4711"})[0]
-		assert.Empty(t, h.Notes, said)
+		require.Len(t, h.Notes, 1, said)
+		assert.Contains(t, h.Notes[0], `that of the ID "`+said+`", as recorded; the variant for 4711 has a different seed`)
 		assert.Empty(t, h.IdenticalToStudent, said)
 	}
+}
 
+// TestThePlatformOutranksTheFileName has Ann name her upload after Bob, in the export of each platform.
+func TestThePlatformOutranksTheFileName(t *testing.T) {
+	class := []rosterEntry{{ID: "asmith", Name: "Ann Smith"}, {ID: "blee", Name: "Bob Lee"}}
+	for _, prefixes := range [][2]string{
+		{"Lab_asmith_attempt_2026-03-01-10-05-00_", "Lab_blee_attempt_2026-03-01-10-00-00_"},
+		{"smithann_4711_99_", "leebob_4712_98_"},
+		{"Ann Smith_11_assignsubmission_file_", "Bob Lee_12_assignsubmission_file_"},
+		{"Ann Smith_11_assignsubmission_file/", "Bob Lee_12_assignsubmission_file/"},
+		{"11-5 - Ann Smith - Mar 1, 2026 1005 AM - ", "12-5 - Bob Lee - Mar 1, 2026 1000 AM - "},
+		{"in/lab-asmith/", "in/lab-blee/"},
+	} {
+		bob := testFile{prefixes[1] + "blee.yaml", "blee", "blee"}
+		for _, chosen := range []string{"Bob Lee-9", "blee", "blee-2", prefixes[1] + "blee-9", "leebob_4712_98_blee", "blee/blee"} {
+			ann := testFile{prefixes[0] + chosen + ".yaml", "blee", "asmith"}
+			assert.Equal(t, "blee", resolveAuthors(t, &Options{}, class, ann, bob)[0].MismatchedSessionAuthor, ann.file)
+		}
+	}
+	// Without a class list, only the platform's part says who she is.
+	resolveAuthors(t, &Options{}, nil, testFile{"Lab_blee_attempt_2026-03-01-10-00-00_blee.yaml", "blee", "blee"},
+		testFile{"Lab_asmith_attempt_2026-03-01-10-05-00_blee-9.yaml", "blee", "Lab_asmith_attempt"})
+}
+
+// TestTheInstructorsFoldersBelongToNoStudent covers folders whose names happen to contain an ID.
+func TestTheInstructorsFoldersBelongToNoStudent(t *testing.T) {
+	class := []rosterEntry{{ID: "7"}, {ID: "ann"}, {ID: "bob"}}
+	resolveAuthors(t, &Options{}, class, testFile{"group 7/ann.yaml", "ann", "ann"}, testFile{"group 8/bob.yaml", "bob", "bob"})
+	resolveAuthors(t, &Options{}, class, testFile{"ann-grades/ann.yaml", "ann", "ann"}, testFile{"ann-grades/bob.yaml", "bob", "bob"})
 }
 
 // TestClassListsOfOtherProgramsAreRead covers the column headers of each platform and the encodings of spreadsheets.

@@ -100,6 +100,25 @@ func readClassList(file string) (class []rosterEntry, err error) {
 	return class, nil
 }
 
+// ReadStudentIDs returns the IDs in a class list, each of which is a valid file name. There is at least one.
+func ReadStudentIDs(file string) ([]string, error) {
+	class, err := readClassList(file)
+	if err != nil {
+		return nil, err
+	}
+	if len(class) == 0 {
+		return nil, fmt.Errorf("%s: the class list has no students; want a row for each below the headings", file)
+	}
+	var ids []string
+	for _, student := range class {
+		if err := cli.CheckStudentID(student.ID); err != nil {
+			return nil, fmt.Errorf("%s: id: %w", file, err)
+		}
+		ids = append(ids, student.ID)
+	}
+	return ids, nil
+}
+
 // readCSVRows reads the rows of a CSV file, in the encodings and with the separators that spreadsheets use. It returns at
 // least one row.
 func readCSVRows(file string) ([][]string, error) {

@@ -1,7 +1,6 @@
 package grading
 
 import (
-	"cmp"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -95,25 +94,4 @@ func separateNonSubmissions(all []*submission) (handedIn []*submission, others [
 		return all, nil
 	}
 	return handedIn, others
-}
-
-// minCommandsForPlagiarism is how many distinct commands, excluding those in the solutions, two identical sessions must have
-// to be reported as copies. A heuristic: if students pick the same next command a third of the time, 8 match by chance
-// in one of 6500 pairs, and a class of 30 has 435 pairs.
-const minCommandsForPlagiarism = 8
-
-// flagIdenticalSessions finds sessions whose commands are identical, and adds a note for the instructor if a
-// coincidence is unlikely.
-func flagIdenticalSessions(all []*submission) {
-	for _, h := range all {
-		i := slices.IndexFunc(all, func(o *submission) bool { return o.Typed == h.Typed && !sameName(o.Student, h.Student) })
-		if i < 0 || h.Typed == "" {
-			continue
-		}
-		h.IdenticalToStudent = cmp.Or(h.IdenticalToStudent, all[i].Student)
-		if h.NonSolutionCommandCount >= minCommandsForPlagiarism {
-			h.copiedFrom = all[i].Student
-			h.addNote("the same lines as %s", h.copiedFrom)
-		}
-	}
 }

@@ -1,6 +1,8 @@
 package grading
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,11 +37,11 @@ func TestTheLastFileOfAStudentCounts(t *testing.T) {
 		{nil, []testFile{{"ann (1).sh", "", "ann"}, {"ann-10.sh", "", "ann"}, {"ann-9.sh", "", "ann"},
 			{"ann.sh", "", "ann"}}, "ann-10.sh"},
 		{nil, []testFile{{"team-2.yaml", "team-2", "team-2"}, {"team.yaml", "team", "team"}}, "team-2.yaml team.yaml"},
-		{nil, []testFile{{"Ann_1/ann.yaml", "ann", "ann"}, {"Eve_2/ann-2.yaml", "ann", "ann"}},
+		{nil, []testFile{{"Ann_1/ann.yaml", "ann", "ann"}, {"Eve_2/ann-2.yaml", "ann", "Eve_2"}},
 			"Ann_1/ann.yaml Eve_2/ann-2.yaml"},
 		{nil, []testFile{{"smithann_7_8_x-1.yaml", "smithann", "smithann"}, {"smithann_7_9_x.yaml", "smithann", "smithann"},
 			{"leebob_8_10_x.sh", "", "leebob_8"}}, "smithann_7_8_x-1.yaml leebob_8_10_x.sh"},
-		{class, []testFile{{"Ann_1/ann.yaml", "ann", "ann"}, {"x_2/ann-2.yaml", "ann", "ann"}},
+		{class, []testFile{{"Ann_1/ann.yaml", "ann", "ann"}, {"x_2/ann-2.yaml", "ann", "x_2"}},
 			"Ann_1/ann.yaml x_2/ann-2.yaml"},
 		{class, []testFile{{"7.yaml", "7", "7"}, {"Bob Lee_1_file/x-1.yaml", "7", "7"}}, "Bob Lee_1_file/x-1.yaml"},
 		{nil, []testFile{{"ann-2.yaml", "ann", "ann"}, {"ann-3.yaml", "ann", "ann"}, {"ann.yaml", "ann", "ann"}},
@@ -84,9 +86,9 @@ func TestOnlyLongIdenticalSessionsAreFlagged(t *testing.T) {
 		var all []*submission
 		// any order: every matching pair is found
 		for student, typed := range map[string]string{"ann": "a", "bob": "a", "cyd": "b"} {
-			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student}, Typed: typed, NonSolutionCommandCount: own}})
+			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student}, Typed: typed, OwnCommands: commandsOf(typed, own)}})
 		}
-		flagIdenticalSessions(all)
+		flagCopies(all)
 		for _, h := range all {
 			other := map[string]string{"ann": "bob", "bob": "ann"}[h.Student]
 			assert.Equal(t, other, h.IdenticalToStudent)
@@ -94,4 +96,52 @@ func TestOnlyLongIdenticalSessionsAreFlagged(t *testing.T) {
 			assert.Equal(t, len(h.Notes) > 0, h.copiedFrom != "")
 		}
 	}
+}
+
+// commandsOf returns count distinct commands that begin with a word, sorted.
+func commandsOf(word string, count int) []string {
+	var commands []string
+	for i := range count {
+		commands = append(commands, fmt.Sprintf("%s %03d", word, i))
+	}
+	return commands
+}
+
+// TestNearCopiesAreFoundByWhatTheyShare puts two sessions into a class in which everybody types the same ten commands first.
+func TestNearCopiesAreFoundByWhatTheyShare(t *testing.T) {
+	usual := commandsOf("kubectl get", 10)
+	anns := commandsOf("ann", 12)
+	for name, test := range map[string]struct { // any order: each case is checked independently
+		bob    []string
+		isCopy bool
+	}{
+		"one more line":           {slices.Concat(usual, anns, []string{"ls"}), true},
+		"buried in other lines":   {slices.Concat(usual, anns, commandsOf("echo", 60)), true},
+		"a few lines left out":    {slices.Concat(usual, anns[3:]), true},
+		"only the usual commands": {usual, false},
+		"a few lines in common":   {slices.Concat(usual, anns[:4], commandsOf("bob", 8)), false},
+	} {
+		var all []*submission
+		add := func(student string, commands []string) {
+			all = append(all, &submission{workerResult: workerResult{Result: &drill.Result{Student: student},
+				Typed: strings.Join(commands, "\n"), OwnCommands: slices.Sorted(slices.Values(commands))}})
+		}
+		add("ann", slices.Concat(usual, anns))
+		add("bob", test.bob)
+		for _, other := range commandsOf("student", 10) {
+			add(other, slices.Concat(usual, commandsOf(other, 5)))
+		}
+		flagCopies(all)
+		assert.Equal(t, test.isCopy, all[0].copiedFrom == "bob", name)
+		assert.Equal(t, test.isCopy, all[1].copiedFrom == "ann", name)
+		for _, other := range all[2:] {
+			assert.Empty(t, other.Notes, name)
+		}
+	}
+	assert.Equal(t, "kubectl get pods", normalizeCommand("kubectl  get\tpods; # mine"))
+}
+
+func TestDebriefFilesStayInTheirFolder(t *testing.T) {
+	assert.Equal(t, "_.._etc_passwd", unusedFileName("../../etc/passwd", nil))
+	assert.Equal(t, "Ann (2)", unusedFileName("Ann", []string{"ann"}))
 }

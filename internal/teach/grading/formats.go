@@ -17,6 +17,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"ksim/internal/report/debrief"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/pages"
 	"ksim/internal/report/printable"
@@ -53,8 +54,10 @@ type failedCriterion struct {
 }
 
 func newClassReport(scenario *scenario.Scenario, all []*submission) *classReport {
-	c := &classReport{Drill: scenario.Name, Title: scenario.Title, Task: strings.TrimSpace(scenario.Task), Students: all,
-		Max: all[0].Max}
+	c := &classReport{Drill: scenario.Name, Title: scenario.Title, Students: all, Max: all[0].Max}
+	if scenario.Task != "" && drill.TaskForEveryStudent(scenario) == scenario.Task {
+		c.Task = strings.TrimSpace(scenario.Task)
+	}
 	// maximum number of bars. A heuristic: it fits on a phone, and 100 points split into tens.
 	const most = 11
 	points := (c.Max + most) / most // points per bar
@@ -203,12 +206,14 @@ var htmlTemplate string
 //go:embed class.css
 var styleSheet string
 
-// writeHTML writes the instructor's page. It reveals nothing about the drill that students may not see afterward.
+// writeHTML writes the instructor's page. Its debriefs have the causes and the solutions.
 func (c *classReport) writeHTML(s *cli.Streams) error {
 	printable.SanitizeAllStrings(c)
 	share := func(part, all int) int { return 100 * part / max(all, 1) }
-	sheet := func() htmltemplate.CSS { return htmltemplate.CSS(theme.StandaloneStyleSheet() + styleSheet) }
-	return pages.Render(cli.RawWriter(s.Out, false), htmlTemplate, template.FuncMap{"share": share, "sheet": sheet,
+	sheet := func() htmltemplate.CSS {
+		return htmltemplate.CSS(theme.StandaloneStyleSheet() + debrief.StyleSheet + styleSheet)
+	}
+	return pages.Render(cli.RawWriter(s.Out, false), htmlTemplate, template.FuncMap{"share": share, "sheet": sheet, "debriefHTML": debriefHTML,
 		"judged": (*submission).EntriesForLMS, "length": (*submission).VirtualDuration}, c)
 }
 

@@ -10,30 +10,26 @@ package grading
 
 import (
 	"bytes"
-	"cmp"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"ksim/internal/host/files"
-	"ksim/internal/host/memory"
-	"ksim/internal/host/rlimit"
 	driven "ksim/internal/live/session"
+	"ksim/internal/report/debrief"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 	"ksim/internal/teach/drill"
+	"ksim/internal/teach/exam"
 	"ksim/internal/ui/cli"
 )
 
@@ -42,6 +38,7 @@ type Options struct {
 	cli.StrictOption
 	Drill         string
 	ClassListPath string // path of the class list; "" if there is none
+	DebriefFolder string // where to write a debrief for each student; "" for nowhere
 	Seeds         int
 	Output        cli.EnumFlagValue
 }
@@ -52,32 +49,37 @@ type submission struct {
 	rosterEntry
 	File                    string   `json:"file"`
 	MismatchedSessionAuthor string   `json:"typedBy,omitempty"` // the student named in the session, if that is not the submitter
-	IdenticalToStudent      string   `json:"sameAs,omitempty"`  // another student whose session is identical to this one
+	IdenticalToStudent      string   `json:"sameAs,omitempty"`  // another student whose session is the same or nearly so
 	Notes                   []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
 
-	copiedFrom string // the student with identical commands, if a coincidence is unlikely
+	copiedFrom string // the student with the same commands or nearly, if a coincidence is unlikely
 	// folder names below the path given on the command line, then the file name without extension
 	pathParts         []string
 	folder            string        // the outermost folder; "" if there is none or the class list identifies its owner
 	inferredSubmitter string        // the submitter, according to all evidence except the session itself
 	candidateStudents []rosterEntry // class list entries that match the path; a single match is conclusive
+	platformIDs       []string      // the submitter's IDs, if an autograder's platform reports them
+	slots             []exam.Slot   // the drills that were drawn for the submitter of an exam
 	Written           time.Time     `json:"-"`
 }
 
 // workerResult is what a worker process reports about a session.
 type workerResult struct {
 	*drill.Result              // the worst result of all replays
-	StudentInSession    string `json:"-"`                 // the student named in the session
+	StudentInSession    string `json:"-"` // the student named in the session
+	SeedInSession       uint64 `json:"-"` // the seed that the session records, if HasSeed
+	HasSeed             bool   `json:"-"`
 	ExamDurationMinutes int    `json:"minutes,omitempty"` // wall-clock duration of an exam, according to the session
 	// the ksim version that saved the session, if it differs from this one
 	MismatchedKsimVersion string `json:"savedBy,omitempty"`
 	Typed                 string `json:"-" text:"lines"` // all commands that were typed
 	NotASession           bool   `json:"-"`              // the file is neither a session nor a script
 	IsEmpty               bool   `json:"-"`              // the session has no command for the cluster
-	// number of distinct commands in Typed that appear in no solution
-	NonSolutionCommandCount int      `json:"-"`
-	Anomalies               []string `json:"-"`               // signs that the session may be incomplete or unusual
-	Error                   string   `json:"error,omitempty"` // why the session could not be replayed; its score is then 0
+	// the distinct commands in Typed that appear in no solution, normalized and sorted
+	OwnCommands []string           `json:"-"`
+	Debriefs    []*debrief.Debrief `json:"debriefs,omitempty" text:"-"` // one for each drill, if the output has them
+	Anomalies   []string           `json:"-"`                           // signs that the session may be incomplete or unusual
+	Error       string             `json:"error,omitempty"`             // why the session could not be replayed; its score is then 0
 	// ksim failed to replay the session, through no fault of the student
 	ReplayFailed bool `json:"-"`
 }
@@ -95,6 +97,9 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	if err != nil {
 		return err
 	}
+	if exam != nil {
+		cli.Warn(s.Err, exam.SecretWarnings())
+	}
 	class, err := readClassList(o.ClassListPath)
 	if err != nil {
 		return err
@@ -106,15 +111,12 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	if err := o.identifySubmitters(s, class, all); err != nil {
 		return err
 	}
-	parts := 1
-	if exam != nil {
-		parts = len(exam.Drills)
-	}
-	if err := o.replayAll(s, scenario, parts, all); err != nil {
+	g := &grader{Options: o, streams: s, scenario: scenario, exam: exam}
+	if err := g.gradeAll(class, all); err != nil {
 		return cli.InternalError(err)
 	}
 	for _, h := range all {
-		h.resolveAuthor(class)
+		h.noteUnexpectedSeed(exam)
 		for _, note := range h.Anomalies {
 			h.addNote("%s", note)
 		}
@@ -126,7 +128,7 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 			h.addNote("was saved by %s, which might grade it differently from this %s", h.MismatchedKsimVersion, driven.SavedByVersionStamp())
 		}
 		if exam != nil && exam.Minutes > 0 && h.ExamDurationMinutes > exam.Minutes {
-			h.addNote("took %d minutes; the exam allows %d", h.ExamDurationMinutes, exam.Minutes)
+			h.addNote("took %d minutes; the exam allows %d (as the file says; this does not change the score)", h.ExamDurationMinutes, exam.Minutes)
 		}
 	}
 	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.ReplayFailed })
@@ -135,11 +137,21 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 		s.PrintNote("ignored, as these are not sessions: %s", printable.EscapeLine(layout.JoinTruncatedList(others, 10)))
 	}
 	all = latestPerStudent(all)
-	flagIdenticalSessions(all)
+	flagCopies(all)
+	if o.wantsDebriefs(exam != nil) {
+		if err := g.addDebriefs(all); err != nil {
+			return cli.InternalError(err)
+		}
+	}
 	all = append(all, missingSubmissions(class, all, scenario)...)
 	o.printNotes(s, all)
 	if err := newClassReport(scenario, all).write(s, o.Output); err != nil {
 		return err
+	}
+	if o.DebriefFolder != "" {
+		if err := writeDebriefs(s, o.DebriefFolder, all); err != nil {
+			return err
+		}
 	}
 	if failed {
 		return cli.StatusErrorf(cli.ExitInternal, "ksim failed on at least one session, which is not the students' fault")
@@ -153,13 +165,13 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 
 // loadDrillOrExam loads what is graded. An exam is also returned as a scenario with one grade entry for each of its drills.
 // For a single drill, the exam is nil.
-func loadDrillOrExam(s *cli.Streams, word string) (*scenario.Scenario, *drill.Exam, error) {
+func loadDrillOrExam(s *cli.Streams, word string) (*scenario.Scenario, *cli.ExamFile, error) {
 	exam, err := cli.LoadExam(word, false)
 	if err != nil {
 		return nil, nil, err
 	}
 	if exam != nil {
-		return exam.AsScenario(), exam.Exam, nil
+		return exam.AsScenario(), exam, nil
 	}
 	loaded, err := (&cli.LoadOptions{KeepAllSections: true}).LoadIgnoringTime(s, word)
 	if err != nil {
@@ -218,18 +230,41 @@ func collectSubmissions(words []string, own ...string) (all []*submission, err e
 	return all, nil
 }
 
-// canvasFilePattern matches the name of a file downloaded from Canvas: student name and number, file number, and
-// original name.
-var canvasFilePattern = regexp.MustCompile(`^(\pL[^_]*(?:_LATE)?_\d+)_\d+_(.+)$`)
+// platformPrefixPatterns match the names of files downloaded from learning platforms. The first group is what the platform
+// says about the student, and the second is the name that the student chose.
+var platformPrefixPatterns = []*regexp.Regexp{
+	regexp.MustCompile(`^(\pL[^_]*(?:_LATE)?_\d+)_\d+_(.+)$`),        // Canvas: name and number, then the file's number
+	regexp.MustCompile(`^(.+?_attempt)_\d{4}(?:-\d\d){5}_(.+)$`),     // Blackboard: assignment and login, then the time
+	regexp.MustCompile(`^(.+?_\d+_assignsubmission_file)_(.+)$`),     // Moodle without folders: name and number
+	regexp.MustCompile(`^(\d+-\d+ - .+?) - .*?\b\d{4}\b.*? - (.+)$`), // Brightspace: numbers and name, then the time
+}
 
-// pathElements returns the folder names of a path, then the file name without extension. The prefix that Canvas adds to
-// a file name counts as a folder.
+// platformPartPattern matches a part of a path that a platform has named after a student.
+var platformPartPattern = regexp.MustCompile(`^\pL[^_]*(_LATE)?_\d{4,}$|_attempt$|_\d+_assignsubmission_file_?$|^\d+-\d+ - `)
+
+// pathElements returns the folder names of a path, then the file name without extension. The prefix that a platform adds to
+// a name counts as a folder.
 func pathElements(file string) []string {
-	names := strings.Split(strings.TrimSuffix(filepath.ToSlash(filepath.Clean(file)), filepath.Ext(file)), "/")
-	if parts := canvasFilePattern.FindStringSubmatch(names[len(names)-1]); parts != nil {
-		names = append(names[:len(names)-1], parts[1:]...)
+	var parts []string
+	for name := range strings.SplitSeq(strings.TrimSuffix(filepath.ToSlash(filepath.Clean(file)), filepath.Ext(file)), "/") {
+		parts = append(parts, splitPlatformPrefixes(name)...)
 	}
-	return names
+	return parts
+}
+
+// splitPlatformPrefixes splits a name after each prefix of a platform. A student may imitate such a prefix, but the platform's
+// comes first and is the shortest.
+func splitPlatformPrefixes(name string) []string {
+	prefix, rest := "", ""
+	for _, pattern := range platformPrefixPatterns {
+		if groups := pattern.FindStringSubmatch(name); groups != nil && (prefix == "" || len(groups[1]) < len(prefix)) {
+			prefix, rest = groups[1], groups[2]
+		}
+	}
+	if prefix == "" {
+		return []string{name}
+	}
+	return append([]string{prefix}, splitPlatformPrefixes(rest)...)
 }
 
 // readSession reads a session file and checks that it can be replayed.
@@ -282,185 +317,3 @@ func (h *submission) gradeEntries() []drill.CriterionResult { return slices.Conc
 
 // VirtualDuration returns the virtual time from the first prompt to "done".
 func (h *submission) VirtualDuration() time.Duration { return time.Duration(h.Duration) }
-
-// Resource limits for replaying one session. A heuristic: sessions of the largest drill need about a tenth of this.
-const (
-	SessionCPULimit    = 30 * time.Second // CPU time for each of --seeds
-	SessionMemoryLimit = 1 << 30
-)
-
-// WorkerCommand is the hidden subcommand that replays one session in a separate process.
-const WorkerCommand = "grade-worker"
-
-// workerTask is a file for a worker to grade. Student is used if the session names none.
-type workerTask struct {
-	Drill, File, Student string
-	Seeds                int
-	GCHeapBytes          int // heap size in bytes at which the worker collects garbage
-}
-
-// replayAll replays all sessions in parallel, each in its own process so that it cannot affect the others. drills is
-// the number of drills per session. An error means that ksim itself failed.
-func (o *Options) replayAll(s *cli.Streams, scenario *scenario.Scenario, drills int, all []*submission) error {
-	limits := rlimit.Limits{Memory: SessionMemoryLimit, CPUTime: time.Duration(o.Seeds*drills) * SessionCPULimit}
-	// A heuristic: the workers share one process's memory budget, with a minimum that avoids constant garbage collection.
-	heap := max(memory.DefaultHeapBudget/max(min(runtime.GOMAXPROCS(0), len(all)), 1), 96<<20)
-	return (&cli.Executor{Streams: s}).ForEachParallel(len(all), "sessions", func(i int) error {
-		h := all[i]
-		if h.Error == "" {
-			t := workerTask{o.Drill, h.File, h.inferredSubmitter, o.Seeds, heap}
-			if err := t.grade(&h.workerResult, limits); err != nil {
-				return err
-			}
-			h.Error = printable.EscapeLine(h.Error)
-		}
-		if h.Result == nil {
-			h.Result = drill.ZeroScoreResult(scenario, "")
-		}
-		return nil
-	})
-}
-
-// grade replays the file in a worker process and stores the outcome in p. If the worker crashes or exceeds its limits,
-// that is recorded in p too. An error means that no worker could be started.
-func (t *workerTask) grade(p *workerResult, limits rlimit.Limits) error {
-	var in, out bytes.Buffer
-	if err := gob.NewEncoder(&in).Encode(t); err != nil {
-		return err
-	}
-	worker, err := rlimit.Start([]string{WorkerCommand}, limits, func(c *exec.Cmd) { c.Stdin, c.Stdout = &in, &out })
-	if err != nil {
-		return err
-	}
-	ended := worker.Wait()
-	var over *rlimit.LimitError
-	if errors.As(ended, &over) {
-		p.Error = over.Error() + ", and was killed (see ksim help limits)"
-	} else if err := gob.NewDecoder(&out).Decode(p); err != nil {
-		p.setInternalError(cmp.Or(ended, err))
-	} else if p.Result != nil {
-		restoreEmptyLists(p.Result)
-	}
-	return nil
-}
-
-// restoreEmptyLists replaces the nil that gob makes of an empty slice, so that JSON output has [] instead of null.
-func restoreEmptyLists(r *drill.Result) {
-	if r.Harm == nil {
-		r.Harm = []drill.CriterionResult{}
-	}
-	if r.Unmodeled == nil {
-		r.Unmodeled = []runner.Notice{}
-	}
-	for _, part := range r.Drills {
-		restoreEmptyLists(part)
-	}
-}
-
-// RunWorker is the main function of a worker process. It reads a task from standard input and writes the result to
-// standard output.
-func RunWorker(s *cli.Streams, _ []string) error {
-	var t workerTask
-	if err := gob.NewDecoder(s.In).Decode(&t); err != nil {
-		return err
-	}
-	var p workerResult
-	if err := cli.CallRecoveringPanic(func() error { return t.replaySession(s, &p) }); err != nil {
-		p.setInternalError(err)
-	}
-	return gob.NewEncoder(cli.RawWriter(s.Out, false)).Encode(p)
-}
-
-// replaySession replays a session in the drill variant in which it was recorded, and stores the result in p. It does so
-// t.Seeds times, with different randomness after "done", and keeps the worst result.
-func (t *workerTask) replaySession(s *cli.Streams, p *workerResult) error {
-	keeper := memory.NewGCTuner(t.GCHeapBytes)
-	sc, exam, err := loadDrillOrExam(s, t.Drill)
-	if err != nil {
-		return err
-	}
-	replay := func(session *drill.SavedSession, o drill.Options) (*drill.Result, error) {
-		if exam != nil {
-			return exam.Grade(session, o)
-		}
-		return drill.Grade(sc, session, o)
-	}
-	session, err := p.readSession(t.File, sc)
-	if err != nil {
-		p.Error = err.Error()
-		var problems *source.Problems
-		if errors.As(err, &problems) {
-			first := problems.List()[0]
-			p.Error = first.Message
-			if first.Line > 1 {
-				p.Error = fmt.Sprintf("the file is damaged: line %d: %s", first.Line, first.Message)
-			}
-		}
-		return nil
-	}
-	p.StudentInSession = session.Student
-	p.IsEmpty = session.IsEmpty()
-	p.ExamDurationMinutes = session.ExamDurationMinutes
-	p.MismatchedKsimVersion = session.MismatchedKsimVersion(driven.SavedByVersionStamp())
-	for n := range uint64(t.Seeds) {
-		o := drill.Options{Seed: session.Seed, Student: cmp.Or(p.StudentInSession, t.Student), Progress: func(time.Duration) bool {
-			keeper.CollectIfNeeded()
-			return true
-		}}
-		if n > 0 {
-			o.GradingSeed = &n
-		}
-		result, err := replay(session, o)
-		if err != nil {
-			return err
-		}
-		if p.Result == nil || p.IsBetterThan(result) {
-			result.After = nil // not needed for grading
-			p.Result = result
-		}
-	}
-	p.Anomalies = p.Result.Notes
-	drills := []*scenario.Scenario{sc}
-	if exam != nil {
-		drills = nil
-		for _, part := range exam.Drills {
-			drills = append(drills, part.Scenario)
-		}
-	}
-	return p.recordCommandsAndAnomalies(session, drills)
-}
-
-// recordCommandsAndAnomalies records what was typed in a session, and anything unusual that a teacher should know about.
-func (p *workerResult) recordCommandsAndAnomalies(session *drill.SavedSession, drills []*scenario.Scenario) error {
-	solutions, own := "", map[string]bool{}
-	for _, s := range drills {
-		variant, err := s.ForSeed(p.Seed)
-		if err != nil {
-			return err
-		}
-		for _, solution := range variant.Solutions {
-			solutions += solution.Run + "\n"
-		}
-	}
-	answered := []string{"", "task", "status", "hint", "done", "help", "exit"} // commands that do not act on the cluster
-	for _, line := range session.RecordedCommands() {
-		run := strings.TrimSpace(line.Run)
-		if slices.Contains(answered, run) {
-			continue
-		}
-		p.Typed += run + "\n" + line.Input
-		if !strings.Contains(solutions, run) {
-			own[run] = true
-		}
-	}
-	p.NonSolutionCommandCount = len(own)
-	if p.Typed == "" {
-		p.Anomalies = append(p.Anomalies, "no command was typed")
-	} else if !session.HasKnownCommand() {
-		p.Anomalies = append(p.Anomalies, "none of the lines is a command that exists")
-	}
-	if session.Drill != "" && p.Unfinished { // a script does not need to end with "done"
-		p.Anomalies = append(p.Anomalies, "the file does not end with done: either it was cut off, or the student had not finished")
-	}
-	return nil
-}

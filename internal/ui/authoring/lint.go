@@ -45,7 +45,8 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 		case isCause:
 			err = lintCause(cause)
 		case exam != nil:
-			loaded = exam.DrillInputs
+			loaded = exam.NamedDrills
+			l.Warnings = append(l.Warnings, exam.SecretWarnings()...)
 		case together:
 			loaded, err = cli.LoadScenarioArgs(objects, o.ParamOverrides...)
 		default:

@@ -1,13 +1,50 @@
 package authoring
 
 import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"ksim/internal/host/files"
+	"ksim/internal/report/story"
 	"ksim/internal/teach/drill"
+	"ksim/internal/teach/grading"
 	"ksim/internal/ui/cli"
 )
 
-// PrintLearnerCopy prints the learners' copy of the drill or exam that args[0] names.
-func PrintLearnerCopy(s *cli.Streams, args []string) error {
-	sealed, err := buildLearnerCopy(args[0])
+// SealOptions holds the options of `ksim seal`.
+type SealOptions struct {
+	Student       string // whom the copy is for; "" means everybody
+	ClassListPath string // a list of students who each get a copy; "" if there is none
+	Folder        string // where the copies for a class are written
+}
+
+// Do prints the learners' copy of the drill or exam that args[0] names, or writes a copy for each student of a class.
+func (o *SealOptions) Do(s *cli.Streams, args []string) error {
+	switch {
+	case o.Student != "" && o.ClassListPath != "":
+		return errors.New("--student and --class: want one of them, for one student's copy or for those of a whole class")
+	case o.ClassListPath != "" && o.Folder == "":
+		return errors.New("--class: want --folder too, which says where to write the copies")
+	case o.ClassListPath == "" && o.Folder != "":
+		return errors.New("--folder: works only with --class; a single copy is printed")
+	}
+	exam, err := cli.LoadExam(args[0], false)
+	if err != nil {
+		return err
+	}
+	isPersonal := o.Student != "" || o.ClassListPath != ""
+	var sealed []byte
+	if exam == nil {
+		sealed, err = sealDrill(args[0], isPersonal)
+	} else {
+		exam.WarnAboutCopies(s, isPersonal)
+		if o.ClassListPath != "" {
+			return o.writeCopies(s, exam)
+		}
+		sealed, err = exam.Seal(o.Student)
+	}
 	if err != nil {
 		return err
 	}
@@ -15,33 +52,41 @@ func PrintLearnerCopy(s *cli.Streams, args []string) error {
 	return err
 }
 
-// buildLearnerCopy returns the learners' copy of a drill or an exam.
-func buildLearnerCopy(word string) ([]byte, error) {
-	exam, err := cli.LoadExam(word, false)
+// writeCopies writes each student's copy of an exam. The names differ from those of the sessions that students save beside them.
+func (o *SealOptions) writeCopies(s *cli.Streams, exam *cli.ExamFile) error {
+	students, err := grading.ReadStudentIDs(o.ClassListPath)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(o.Folder, 0o755); err != nil {
+		return fmt.Errorf("--folder: %s: %s", o.Folder, files.ErrorTextWithoutPath(err))
+	}
+	copies, err := exam.SealForClass(cli.NewExecutor(s), students)
+	if err != nil {
+		return err
+	}
+	for i, student := range students {
+		path := filepath.Join(o.Folder, exam.Name+"-for-"+student+".yaml")
+		if err := files.Replace(path, copies[i]); err != nil {
+			return fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))
+		}
+	}
+	fmt.Fprintf(s.Out, "Wrote the exam for %s to %s. Give each student only their own file.\n",
+		story.FormatCountWithNoun(len(students), "student"), o.Folder)
+	return nil
+}
+
+// sealDrill returns the learners' copy of a single drill, which is always the same for all students.
+func sealDrill(word string, isPersonal bool) ([]byte, error) {
+	in, err := (&cli.LoadOptions{KeepAllSections: true}).LoadOne(word)
 	if err != nil {
 		return nil, err
 	}
-	if exam == nil {
-		in, err := (&cli.LoadOptions{KeepAllSections: true}).LoadOne(word)
-		if err != nil {
-			return nil, err
-		}
-		return sealDrill(in)
-	}
-	var copies [][]byte
-	for _, in := range exam.DrillInputs {
-		sealed, err := sealDrill(in)
-		if err != nil {
-			return nil, err
-		}
-		copies = append(copies, sealed)
-	}
-	return exam.EncodeLearnerCopy(copies)
-}
-
-func sealDrill(in cli.ScenarioInput) ([]byte, error) {
 	if err := in.CheckDrill(); err != nil {
 		return nil, err
+	}
+	if isPersonal {
+		return nil, fmt.Errorf("%s is a drill, and only an exam has a copy for each student; list the drill in an exam file", word)
 	}
 	from, err := cli.FindScenario(in.Moment.ScenarioName)
 	if err != nil {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,13 +9,29 @@ import (
 	"path/filepath"
 	"slices"
 
+	"k8s.io/utils/ptr"
+
 	"ksim/internal/host/files"
+	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/source"
 	"ksim/internal/teach/drill"
+	"ksim/internal/teach/exam"
+	"ksim/internal/teach/incident"
 )
 
-// Exam is an exam whose drills have been loaded.
+// ExamFile is an exam file whose drills and causes have been loaded. Open draws one student's exam from it.
+type ExamFile struct {
+	*exam.Plan
+	Path string
+	// NamedDrills holds the built-in drills, files and sealed drills that the exam names, each once.
+	NamedDrills []ScenarioInput
+
+	drillByName map[string]ScenarioInput
+	catalog     exam.Catalog
+}
+
+// Exam is one student's exam.
 type Exam struct {
 	*drill.Exam
 	DrillInputs []ScenarioInput // one input per drill
@@ -22,7 +39,7 @@ type Exam struct {
 
 // LoadExam loads the exam that a command-line argument names. It returns nil and no error if the argument names
 // something else. A sealed exam is refused unless learner is true.
-func LoadExam(word string, learner bool) (*Exam, error) {
+func LoadExam(word string, learner bool) (*ExamFile, error) {
 	file := ScenarioNameInArg(word)
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || slices.Contains(scenario.Builtins(), word) {
 		return nil, nil
@@ -34,65 +51,103 @@ func LoadExam(word string, learner bool) (*Exam, error) {
 	if file != word {
 		return nil, fmt.Errorf("%s: an exam has no time and no parameters; want %s", word, file)
 	}
-	parsed, err := drill.ReadExam(word, data)
+	return ParseExam(file, data, learner)
+}
+
+// ParseExam is like LoadExam for the contents of an exam file.
+func ParseExam(path string, data []byte, learner bool) (*ExamFile, error) {
+	plan, err := exam.Read(path, data)
 	if err != nil {
 		return nil, err
 	}
-	e := &Exam{Exam: parsed}
-	if e.IsLearnerCopy() && !learner {
-		return nil, fmt.Errorf("%s is sealed for learners: only ksim drill opens it", word)
+	if plan.IsLearnerCopy() && !learner {
+		return nil, fmt.Errorf("%s is sealed for learners: only ksim drill opens it", path)
 	}
-	var errs []error
-	for i := range e.Drills {
-		errs = append(errs, e.loadDrill(&e.Drills[i], word))
+	f := &ExamFile{Plan: plan, Path: path, drillByName: map[string]ScenarioInput{}, catalog: exam.Catalog{Causes: map[string][]string{}}}
+	errs := []error{f.loadLibrary()}
+	for _, entry := range plan.Entries {
+		for _, name := range entry.Names() {
+			if _, loaded := f.drillByName[name]; !loaded && !incident.IsName(name) {
+				errs = append(errs, f.loadDrill(name, entry.LearnerCopy))
+			}
+		}
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
-	return e, nil
+	// This finds unknown topics and levels, and entries that leave nothing for each other.
+	if _, err := f.Slots(f.SeedFor(""), f.catalog); err != nil {
+		return nil, err
+	}
+	return f, nil
 }
 
-// loadDrill loads one drill of the exam in the given file, and adds it to e.DrillInputs.
-func (e *Exam) loadDrill(p *drill.ExamDrill, file string) error {
-	in, err := loadDrillInput(p, file)
+// loadLibrary loads the root causes for the exam's incidents, if it has any.
+func (f *ExamFile) loadLibrary() (err error) {
+	if !f.HasIncidents() {
+		return nil
+	}
+	f.catalog.Library, err = incident.Builtin()
+	if err != nil || f.CauseFolder == "" {
+		return err
+	}
+	examFolder, err := os.OpenRoot(filepath.Dir(f.Path))
+	if err != nil {
+		return err
+	}
+	defer examFolder.Close()
+	causes, err := examFolder.OpenRoot(f.CauseFolder)
+	if err != nil {
+		return f.ErrorAt("causes", "causes: %s: %s; want a folder inside the exam's folder", f.CauseFolder, files.ErrorTextWithoutPath(err))
+	}
+	defer causes.Close()
+	f.catalog.Library, err = f.catalog.Library.With(causes.FS(), filepath.Join(filepath.Dir(f.Path), f.CauseFolder))
+	return err
+}
+
+// loadDrill loads a drill that the exam names. sealed is its text in a learner's copy, and "" in the instructor's file.
+func (f *ExamFile) loadDrill(name, sealed string) error {
+	in, err := loadDrillInput(name, sealed, f.Path)
 	if err != nil {
 		return err
 	}
 	if err := in.CheckDrill(); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(e.DrillInputs, func(other ScenarioInput) bool { return other.Name == in.Name }) {
+	if slices.ContainsFunc(f.NamedDrills, func(other ScenarioInput) bool { return other.Name == in.Name }) {
 		return fmt.Errorf("%s: two of its drills are called %s; want unique names, so that their sessions can be told apart",
-			file, in.Name)
+			f.Path, in.Name)
 	}
-	e.DrillInputs = append(e.DrillInputs, in)
-	p.Scenario = in.Scenario
+	f.NamedDrills = append(f.NamedDrills, in)
+	f.drillByName[name] = in
+	f.catalog.Causes[name] = exam.CauseNames(in.Scenario)
 	return nil
 }
 
 // loadDrillInput loads a drill from the built-in library, from the exam's folder, or from its sealed copy inside the
 // exam.
-func loadDrillInput(p *drill.ExamDrill, exam string) (ScenarioInput, error) {
-	word := p.Drill
-	if p.LearnerCopy == "" {
-		located, err := locateDrill(word, exam)
+func loadDrillInput(name, sealed, examPath string) (ScenarioInput, error) {
+	if sealed == "" {
+		located, err := locateDrill(name, examPath)
 		if err != nil {
 			return ScenarioInput{}, err
 		}
 		return (&LoadOptions{}).LoadOne(located)
 	}
-	from, sealed, err := drill.DecodeSealedDrill(exam, []byte("\n"+p.LearnerCopy))
-	if !sealed {
-		return ScenarioInput{}, fmt.Errorf("%s: the copy of the drill %s is damaged; ask for the exam again", exam, word)
+	from, isSealed, err := drill.DecodeSealedDrill(examPath, []byte("\n"+sealed))
+	if !isSealed {
+		return ScenarioInput{}, fmt.Errorf("%s: the copy of the drill %s is damaged; ask for the exam again", examPath, name)
 	}
 	if err != nil {
 		return ScenarioInput{}, err
 	}
-	moment, err := ParseScenarioArg(word)
-	if err != nil {
-		return ScenarioInput{}, err
-	}
-	in := ScenarioInput{Word: word, Moment: moment, sources: []scenario.Source{from}}
+	return parseDrillInput(name, from)
+}
+
+// parseDrillInput parses a drill that has no file of its own.
+func parseDrillInput(name string, from scenario.Source) (ScenarioInput, error) {
+	in := ScenarioInput{Word: name, Source: name, sources: []scenario.Source{from}}
+	in.Moment.ScenarioName = name
 	if err := in.parse(&LoadOptions{}); err != nil {
 		return ScenarioInput{}, err
 	}
@@ -101,11 +156,11 @@ func loadDrillInput(p *drill.ExamDrill, exam string) (ScenarioInput, error) {
 
 // locateDrill returns the name of a built-in drill, or the path of a drill's file. The file must be inside the exam's
 // folder, even after resolving symbolic links.
-func locateDrill(name, exam string) (string, error) {
+func locateDrill(name, examPath string) (string, error) {
 	if slices.Contains(scenario.Builtins(), name) {
 		return name, nil
 	}
-	folder, err := os.OpenRoot(filepath.Dir(exam))
+	folder, err := os.OpenRoot(filepath.Dir(examPath))
 	if err != nil {
 		return "", err
 	}
@@ -113,46 +168,110 @@ func locateDrill(name, exam string) (string, error) {
 	info, err := folder.Stat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && scenario.ValidName(name):
-		return "", fmt.Errorf("%s: %w", exam, scenario.UnknownScenarioError(name))
+		return "", fmt.Errorf("%s: %w", examPath, scenario.UnknownScenarioError(name))
 	case err != nil:
-		return "", fmt.Errorf("%s: drill %s: %s; want a file inside the exam's folder", exam, name, files.ErrorTextWithoutPath(err))
+		return "", fmt.Errorf("%s: drill %s: %s; want a file inside the exam's folder", examPath, name, files.ErrorTextWithoutPath(err))
 	case !info.Mode().IsRegular():
-		return "", fmt.Errorf("%s: drill %s is not a regular file", exam, name)
+		return "", fmt.Errorf("%s: drill %s is not a regular file", examPath, name)
 	}
-	return filepath.Join(filepath.Dir(exam), name), nil
+	return filepath.Join(filepath.Dir(examPath), name), nil
 }
 
-// UnpackDrills returns a scenario argument for each drill. The drills of a sealed exam are first written to files in folder.
-func (e *Exam) UnpackDrills(folder string) (words []string, err error) {
-	for i, p := range e.Drills {
-		word := e.DrillInputs[i].Word
-		if p.LearnerCopy != "" {
-			word = filepath.Join(folder, p.Scenario.Name+".yaml")
-			if err := os.WriteFile(word, []byte(p.LearnerCopy), 0o600); err != nil {
+// AsScenario returns the exam as a scenario with one grade entry per drill. The scenario cannot be run. A drill that
+// differs between students is named by its number.
+func (f *ExamFile) AsScenario() *scenario.Scenario {
+	whole := &scenario.Scenario{Name: f.Name}
+	for _, entry := range f.Entries {
+		for range entry.Count() {
+			label := fmt.Sprintf("drill %d", len(whole.Grade)+1)
+			if in, isNamed := f.drillByName[entry.Drill]; isNamed {
+				label = in.Name
+			}
+			whole.Grade = append(whole.Grade, scenario.GradeCriterion{Points: &entry.Points, Expectation: scenario.Expectation{Name: label}})
+		}
+	}
+	whole.Title = "An exam of " + story.FormatCountWithNoun(len(whole.Grade), "drill")
+	return whole
+}
+
+// Warnings returns what makes it easy for students to learn or share their answers.
+func (f *ExamFile) Warnings() ([]source.Problem, error) {
+	variety, err := f.VarietyWarnings(f.catalog)
+	return append(f.SecretWarnings(), variety...), err
+}
+
+// Open draws a student's exam. If seed is nil, it is the student's. A copy that was drawn in advance fits only its own
+// student and seed.
+func (f *ExamFile) Open(student string, seed *uint64) (*Exam, error) {
+	if err := CheckStudentID(student); err != nil {
+		return nil, fmt.Errorf("--student: %w", err)
+	}
+	if f.Student != "" && student != "" && !drill.SameStudent(student, f.Student) {
+		return nil, fmt.Errorf("%s was made for %q, not for %q; ask your instructor for your own copy", f.Path, f.Student, student)
+	}
+	if f.Seed != nil && seed != nil && *seed != *f.Seed {
+		return nil, fmt.Errorf("%s was drawn from the seed %d, and cannot run with %d", f.Path, *f.Seed, *seed)
+	}
+	student = cmp.Or(f.Student, student)
+	drawnFrom := ptr.Deref(seed, f.SeedFor(student))
+	slots, err := f.DrawSlots(drawnFrom)
+	if err != nil {
+		return nil, err
+	}
+	return f.Assemble(student, drawnFrom, slots)
+}
+
+// DrawSlots draws the drills for a seed. This takes seconds if the exam has incidents.
+func (f *ExamFile) DrawSlots(seed uint64) ([]exam.Slot, error) { return f.Draw(seed, f.catalog) }
+
+// Assemble returns a student's exam from the slots that were drawn for a seed.
+func (f *ExamFile) Assemble(student string, seed uint64, slots []exam.Slot) (*Exam, error) {
+	e := &Exam{Exam: &drill.Exam{Name: f.Name, Minutes: f.Minutes, Pass: f.Pass, Student: student, Seed: seed}}
+	entries := f.AsScenario().Grade
+	for i, slot := range slots {
+		in := f.drillByName[slot.Drill]
+		if slot.Incident != nil {
+			var err error
+			if in, err = parseDrillInput(slot.Drill, scenario.Source{Name: slot.Drill, Data: slot.Incident}); err != nil {
 				return nil, err
 			}
 		}
-		words = append(words, word)
+		e.DrillInputs = append(e.DrillInputs, in)
+		e.Drills = append(e.Drills, drill.ExamDrill{Label: entries[i].Name, Points: slot.Points, Scenario: in.Scenario})
 	}
-	return words, nil
+	return e, nil
 }
 
-// ExpandExams replaces each exam among the arguments with its drills.
-func ExpandExams(words []string) (all []string, err error) {
-	for _, word := range words {
-		exam, err := LoadExam(word, false)
-		if err != nil {
-			return nil, err
-		}
-		if exam == nil {
-			all = append(all, word)
-			continue
-		}
-		drills, err := exam.UnpackDrills("") // The exam is not sealed, so no folder is needed.
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, drills...)
+// Seal returns a student's copy of the exam. For the student "", it returns one copy for the whole class.
+func (f *ExamFile) Seal(student string) ([]byte, error) {
+	e, err := f.Open(student, nil)
+	if err != nil {
+		return nil, err
 	}
-	return all, nil
+	var sources []scenario.Source
+	for _, in := range e.DrillInputs {
+		sources = append(sources, in.sources[0])
+	}
+	return e.SealForLearners(sources, student == "" && !f.NeedsInstructor())
+}
+
+// SealForClass returns the copy of each student, in the same order.
+func (f *ExamFile) SealForClass(work *Executor, students []string) ([][]byte, error) {
+	copies := make([][]byte, len(students))
+	err := work.ForEachParallel(len(students), "students", func(i int) (err error) {
+		if copies[i], err = f.Seal(students[i]); err != nil {
+			return fmt.Errorf("the copy for %s: %w", students[i], err)
+		}
+		return nil
+	})
+	return copies, err
+}
+
+// WarnAboutCopies warns if the copies that are about to be made protect the exam less than an instructor would expect.
+// personal says that each student gets their own.
+func (f *ExamFile) WarnAboutCopies(s *Streams, personal bool) {
+	Warn(s.Err, f.SecretWarnings())
+	if !personal && f.NeedsInstructor() {
+		s.PrintNote("warning: every student gets the same drills from this copy of %s; use --class to draw each student's own", f.Path)
+	}
 }

@@ -47,15 +47,6 @@ func (s *SpeedFlag) String() string { return fmt.Sprint(float64(*s)) }
 // Type returns the value's name in help output.
 func (*SpeedFlag) Type() string { return "number" }
 
-// CheckStudent returns an error unless the student's ID is usable as a file name, where ksim grade looks for it.
-func (o *SessionOptions) CheckStudent() error {
-	if o.Student != "" && (o.Student != filepath.Base(o.Student) || strings.HasPrefix(o.Student, ".") ||
-		o.Student != printable.EscapeLine(o.Student) || len(o.Student) > 200) {
-		return fmt.Errorf("--student: %q, want an ID that is a valid file name", o.Student)
-	}
-	return nil
-}
-
 // Open starts a session and runs it until it accepts commands. The seed comes from the command line, the student's ID
 // or the scenario, in that order.
 func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
@@ -65,12 +56,12 @@ func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
 	options.Record = o.Record
 	options.ParamOverrides = slices.Concat(options.ParamOverrides, o.Set)
 	options.InBrowser = runtime.GOOS == "js"
-	if err := o.CheckStudent(); err != nil {
-		return nil, err
+	if err := CheckStudentID(o.Student); err != nil {
+		return nil, fmt.Errorf("--student: %w", err)
 	}
 	if o.Seed != nil { // a saved session may have set the seed after the scenario was loaded
 		options.Seed = *o.Seed
-	} else if o.Student != "" {
+	} else if o.Student != "" && in.SimulationSeed() == nil { // a copy with one variant keeps the seed that it was made for
 		options.Seed = drill.SeedForStudent(o.Student, cmp.Or(o.Exam, in.Name))
 	}
 	options.OnProgress = memory.NewGCTuner(memory.InteractiveHeapBudget).CollectIfNeeded
@@ -87,6 +78,14 @@ func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
 		return nil, InternalError(err)
 	}
 	return f, nil
+}
+
+// CheckStudentID returns an error unless an ID is empty or usable as a file name, where ksim grade looks for it.
+func CheckStudentID(id string) error {
+	if id != "" && (id != filepath.Base(id) || strings.HasPrefix(id, ".") || id != printable.EscapeLine(id) || len(id) > 200) {
+		return fmt.Errorf("%q, want an ID that is a valid file name", id)
+	}
+	return nil
 }
 
 // LoadForRealClients loads a scenario for use by real clients. With realTime, simulated clocks start at the current time

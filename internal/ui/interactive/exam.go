@@ -17,7 +17,6 @@ type examAttempt struct {
 	*cli.Exam
 	options        *DrillOptions
 	streams, shown *cli.Streams
-	seed           uint64
 	script         *drill.SavedSession // the commands to run; nil if they come from the terminal
 
 	began    time.Time
@@ -27,21 +26,14 @@ type examAttempt struct {
 }
 
 // runExam runs an exam, drill by drill. The commands come from the terminal, a file or standard input.
-func (o *DrillOptions) runExam(s *cli.Streams, exam *cli.Exam) error {
-	if exam.IsLearnerCopy() && o.ReplayFile != "" {
-		return fmt.Errorf("--session: %s is sealed for learners; replay the session with the teacher's file", exam.Name)
-	}
-	script, err := o.readSession(s, o.ReplayFile, cli.ScenarioInput{Scenario: exam.AsScenario()})
+func (o *DrillOptions) runExam(s *cli.Streams, file *cli.ExamFile) error {
+	exam, script, err := o.openExam(s, file)
 	if err != nil {
 		return err
 	}
-	if err := o.CheckStudent(); err != nil {
-		return err
-	}
-	seed := exam.Seed(script, drill.Options{Seed: o.Seed, Student: o.Student})
-	o.Seed = &seed
-	at := &examAttempt{Exam: exam, options: o, streams: s, shown: o.interactiveStreams(s), seed: seed, script: script,
-		began: time.Now(), file: session.NewDrillFile(exam.Name, o.Student, seed), results: make([]*drill.Result, len(exam.Drills))}
+	o.Student = exam.Student
+	at := &examAttempt{Exam: exam, options: o, streams: s, shown: o.interactiveStreams(s), script: script,
+		began: time.Now(), file: session.NewDrillFile(exam.Name, exam.Student, exam.Seed), results: make([]*drill.Result, len(exam.Drills))}
 	defer at.file.Close()
 	if script == nil {
 		err = at.runAtTerminal()
@@ -55,7 +47,7 @@ func (o *DrillOptions) runExam(s *cli.Streams, exam *cli.Exam) error {
 		fmt.Fprintln(at.shown.Out, at.file.SubmissionInstructions())
 		return nil
 	}
-	result := exam.Result(seed, o.Student, at.results)
+	result := exam.Result(at.results)
 	at.printResult(result)
 	if o.Output == "json" {
 		if err := cli.WriteJSON(s.Out, result); err != nil {
@@ -66,6 +58,40 @@ func (o *DrillOptions) runExam(s *cli.Streams, exam *cli.Exam) error {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return o.CheckNotices(result.Unmodeled)
+}
+
+// openExam draws the student's exam, and reads the commands unless they come from the terminal.
+func (o *DrillOptions) openExam(s *cli.Streams, file *cli.ExamFile) (*cli.Exam, *drill.SavedSession, error) {
+	if file.IsLearnerCopy() && o.ReplayFile != "" {
+		return nil, nil, fmt.Errorf("--session: %s is sealed for learners; replay the session with the teacher's file", file.Name)
+	}
+	hasSeedFlag := o.Seed != nil
+	script, err := o.readSession(s, o.ReplayFile, cli.ScenarioInput{Scenario: file.AsScenario()})
+	if err != nil {
+		return nil, nil, err
+	}
+	if !hasSeedFlag && o.Seed != nil && !file.AcceptsSeed(*o.Seed, o.Student) {
+		s.PrintNote("warning: the session's seed %d is not that of a copy for its student, so it is ignored, as in ksim grade; "+
+			"--seed %[1]d replays it as recorded", *o.Seed)
+		o.Seed = nil
+	}
+	exam, err := file.Open(o.Student, o.Seed)
+	if err != nil {
+		return nil, nil, err
+	}
+	if script != nil {
+		for _, mismatch := range exam.SessionMismatches(script) {
+			s.PrintNote("warning: the session %s", printable.EscapeLine(mismatch))
+		}
+	}
+	return exam, script, nil
+}
+
+// openDrill runs drill i up to its prompt. typed is the script that will run there, or nil.
+func (at *examAttempt) openDrill(i int, typed *drill.SavedSession) (*session.Session, error) {
+	seed := at.SeedOf(i)
+	at.options.Seed = &seed
+	return at.options.openDrill(at.DrillInputs[i], typed)
 }
 
 // runScript runs the drills for which the script has commands, and saves them unless they come from a file.
@@ -85,7 +111,7 @@ func (at *examAttempt) runScript() error {
 
 func (at *examAttempt) runDrillFromScript(i int, typed *drill.SavedSession) error {
 	at.printHeading(i)
-	f, err := at.options.openDrill(at.DrillInputs[i], typed)
+	f, err := at.openDrill(i, typed)
 	if err != nil {
 		return err
 	}
@@ -134,7 +160,7 @@ func (at *examAttempt) resume() error {
 
 // runDrillAtTerminal replays what was typed in drill i before, and prompts for more unless that has finished it.
 func (at *examAttempt) runDrillAtTerminal(i int) error {
-	f, err := at.options.openDrill(at.DrillInputs[i], nil)
+	f, err := at.openDrill(i, nil)
 	if err != nil {
 		return err
 	}
@@ -187,7 +213,7 @@ func (at *examAttempt) record(f *session.Session) {
 
 // save writes the exam's file, and returns what the student must be told about that, or "".
 func (at *examAttempt) save(isFinished bool) (message string) {
-	whole := &drill.SavedSession{Drill: at.Name, Seed: &at.seed, Student: at.options.Student, SavedBy: session.SavedByVersionStamp(),
+	whole := &drill.SavedSession{Drill: at.Name, Seed: &at.Seed, Student: at.options.Student, SavedBy: session.SavedByVersionStamp(),
 		ExamDurationMinutes: at.usedMinutes(), Drills: slices.Clone(at.sessions)}
 	if !isFinished {
 		whole.Unfinished = &drill.Progress{Began: at.began.Unix()}

@@ -64,7 +64,8 @@ func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.Scenari
 		s.PrintNote("warning: %s was %s", name, session.VersionMismatchWarning(other))
 	}
 	if o.Seed == nil && in.Moment.ExplicitSeed == nil && o.Student == "" {
-		o.Seed, o.Student = typed.Seed, typed.Student
+		o.Seed = typed.RecordedSeed(in.Scenario)
+		o.Student = typed.Student
 	}
 	return typed, nil
 }

@@ -45,7 +45,7 @@ func (o *SiteOptions) build(work *cli.Executor, names []string) (map[string][]by
 		return nil, err
 	}
 	// Documents link only to pages that exist, so chapters and the manual come after the pages of scenarios.
-	for _, write := range []func() error{w.writeAssets, w.writeHome, w.writeLibrary, w.writeDrills, w.writeCourse,
+	for _, write := range []func() error{w.writeAssets, w.writeHome, w.writeLibrary, w.writeDrills, w.writeExam, w.writeCourse,
 		w.writeManual, w.writeTopologies, w.writePlayground, w.writeCards, w.writeServiceWorker} {
 		if err := write(); err != nil {
 			return nil, err
@@ -61,7 +61,8 @@ func (o *SiteOptions) newSiteWriter(work *cli.Executor, names []string) (*siteWr
 		return nil, err
 	}
 	w := &siteWriter{SiteOptions: o, work: work, files: map[string][]byte{}}
-	w.allScenariosBuiltin = !slices.ContainsFunc(loaded, func(in cli.ScenarioInput) bool { return in.File() != "" })
+	w.allScenariosBuiltin = len(loaded) > 0 &&
+		!slices.ContainsFunc(loaded, func(in cli.ScenarioInput) bool { return in.File() != "" })
 	w.templates, err = loadTemplates()
 	if err != nil {
 		return nil, err
@@ -156,7 +157,7 @@ func (w *siteWriter) writePlayground() error {
 }
 
 // serviceWorkerFile is the service worker that caches pages in the browser. It contains a list of all files of the
-// site.
+// site, except the students' own pages.
 const serviceWorkerFile = "offline.js"
 
 // writeServiceWorker adds the service worker, if the site has a stable address. It must be written last.
@@ -169,7 +170,7 @@ func (w *siteWriter) writeServiceWorker() error {
 	for _, name := range names {
 		fmt.Fprintf(sum, "%s %x\n", name, sha256.Sum256(w.files[name]))
 	}
-	list, err := json.Marshal(names)
+	list, err := json.Marshal(slices.DeleteFunc(names, personalPagePattern.MatchString))
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
 	"ksim/internal/ui/cli"
 )
 
@@ -32,6 +33,9 @@ type scenarioEntry struct {
 	Task   string            // the drill's task; "" if the scenario is not a drill
 	Sealed bool              // the scenario is sealed, so only its drill may be shown
 	Files  map[string]string // the files that the engine needs to run the scenario, by name; empty for a built-in one
+
+	// StudentTask replaces Task until a student starts the drill, if students get different tasks. Otherwise it is "".
+	StudentTask string
 
 	View   *pages.RunView    // the whole run; nil if the scenario is sealed
 	Guided *lesson           // the run as a lesson; nil if the scenario is sealed or has no questions
@@ -79,6 +83,11 @@ func newScenarioEntry(work *cli.Executor, in *cli.ScenarioInput) (*scenarioEntry
 	}
 	run.Title = cmp.Or(run.Title, run.Name)
 	e := &scenarioEntry{RunRecord: run, Params: in.Params, Task: in.Task, Sealed: in.IsHiddenFromLearner(), scenes: map[string][]byte{}}
+	if task := drill.TaskForEveryStudent(in.Scenario); e.Sealed {
+		e.Task = task
+	} else if task != e.Task {
+		e.StudentTask = task
+	}
 	e.Files, err = readSourceFiles(in)
 	if err != nil {
 		return nil, err
@@ -227,7 +236,7 @@ func (w *siteWriter) writeLibrary() error {
 		About: "Each scenario is a run of a whole cluster: what happened, when, and why."})
 }
 
-// writeDrills writes the list of drills with its search index, a page for each drill, and the page of the exam.
+// writeDrills writes the list of drills with its search index, and a page for each drill.
 func (w *siteWriter) writeDrills() error {
 	if w.drills == nil {
 		return nil
@@ -235,13 +244,6 @@ func (w *siteWriter) writeDrills() error {
 	for _, e := range entriesOf(w.drills) {
 		page := pageData{Path: "drills/" + e.Name, Kind: "Drill", Title: e.Title, About: firstSentences(e.Task), Data: e}
 		if err := w.writePage("drill", page); err != nil {
-			return err
-		}
-	}
-	if w.exam != nil {
-		page := pageData{Path: "exam", Kind: "Drills", Title: "Exam: " + w.exam.Name,
-			About: "Repair each of these clusters. What you type is kept in this browser until you hand it in."}
-		if err := w.writePage("exam", page); err != nil {
 			return err
 		}
 	}

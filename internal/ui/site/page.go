@@ -13,7 +13,6 @@ import (
 	"ksim/internal/plan/outage"
 	"ksim/internal/report/pages"
 	"ksim/internal/report/story"
-	"ksim/internal/ui/cli"
 	"ksim/internal/ui/site/card"
 	"ksim/internal/ui/studies"
 )
@@ -38,7 +37,7 @@ type pageData struct {
 	// What writePage adds to every page.
 	BaseURL string      // the site's public URL; "" if unknown
 	Card    string      // path of the page's preview image
-	Exam    *cli.Exam   // nil if the site has no exam
+	Exam    *examSheet  // the exam that the page belongs to, or the site's; nil if there is none
 	Course  []*chapter  // nil if the site has no course
 	Drills  bool        // the site has drills
 	Designs bool        // the site has topology pages
@@ -100,7 +99,9 @@ func (p pageData) navigation() []navigationItem {
 	}
 	add(p.Course != nil, "course", "Course")
 	add(p.Drills, "drills", "Drills")
-	add(p.Exam != nil, "exam", "Exam")
+	if p.Exam != nil {
+		items = append(items, navigationItem{Folder: p.Exam.Path, Title: "Exam", Current: section == examFolder})
+	}
 	add(true, "scenarios", "Library")
 	add(p.Designs, "topologies", "Topologies")
 	add(p.Engine != nil, "lab", "Playground")
@@ -111,7 +112,11 @@ func (p pageData) navigation() []navigationItem {
 func (w *siteWriter) writePage(name string, p pageData) error {
 	p.BaseURL = w.BaseURL
 	p.Card = "cards/" + cmp.Or(p.Path, "home") + ".png"
-	p.Exam = w.exam
+	isPersonal := personalPagePattern.MatchString(p.Path + "/")
+	if isPersonal { // a card of its own would give the address away
+		p.Card = "cards/" + examFolder + ".png"
+	}
+	p.Exam = cmp.Or(p.Exam, w.exam)
 	p.Course = w.course
 	p.Drills = w.drills != nil
 	p.Designs = w.allScenariosBuiltin
@@ -123,7 +128,9 @@ func (w *siteWriter) writePage(name string, p pageData) error {
 		return err
 	}
 	w.files[path.Join(p.Path, "index.html")] = bytes.TrimLeft(out.Bytes(), "\n")
-	w.cards = append(w.cards, previewCard{path: p.Card, Card: card.Card{Kind: p.Kind, Title: p.Title}})
+	if !isPersonal {
+		w.cards = append(w.cards, previewCard{path: p.Card, Card: card.Card{Kind: p.Kind, Title: p.Title}})
+	}
 	return nil
 }
 

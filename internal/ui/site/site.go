@@ -33,10 +33,13 @@ import (
 type SiteOptions struct {
 	BaseURL        string // the site's public URL
 	OpenBrowser    bool
-	Engine         bool // include the engine, so that pages can run ksim in the browser
+	Engine         bool   // include the engine, so that pages can run ksim in the browser
+	ClassListPath  string // a list of students who each get their own pages of the exam; "" if there is none
 	builtEngine    *wasmEngine
-	writesToFolder bool      // the site is written to a folder, so it has a stable address
-	exam           *cli.Exam // nil if the site has no exam
+	writesToFolder bool          // the site is written to a folder, so it has a stable address
+	examFile       *cli.ExamFile // nil if the site has no exam
+	exam           *examSheet    // nil unless the site has one exam for everybody
+	personalExams  []*examSheet  // one for each student of the class
 }
 
 // Do runs the scenarios, and writes the pages to a folder or serves them.
@@ -59,16 +62,13 @@ func (o *SiteOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil || o.BaseURL != "" && (base.Host == "" || base.Scheme != "https" && base.Scheme != "http") {
 		return fmt.Errorf("--base: %q, want an address as in https://example.org/ksim/", o.BaseURL)
 	}
+	if folder == "" && o.ClassListPath != "" {
+		return errors.New("--class: want a folder and an exam, as in: ksim site public exam.yaml --class class.csv")
+	}
 	work := cli.NewExecutor(s)
 	library := scenario.Builtins()
-	if len(args) > 1 {
-		sealed, err := os.MkdirTemp("", "ksim")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(sealed)
-		library, err = o.expandArgs(args[1:], sealed)
-		if err != nil {
+	if len(args) > 1 || o.ClassListPath != "" {
+		if library, err = o.expandArgs(work, args[1:]); err != nil {
 			return err
 		}
 	}
@@ -94,12 +94,28 @@ func (o *SiteOptions) Do(s *cli.Streams, args []string) error {
 		if err := writeSite(folder, site); err != nil {
 			return err
 		}
-		fmt.Fprintf(s.Out, "The site has %s. Open %s in a browser, or put the folder on a web server.\n",
-			story.FormatCountWithNoun(len(library), "scenario"), filepath.Join(folder, "index.html"))
+		if err := o.printSummary(s, folder, len(library)); err != nil {
+			return err
+		}
 	}
 	if o.OpenBrowser {
 		return serve(s, site)
 	}
+	return nil
+}
+
+// printSummary says what was written to a folder. For a class, standard output has only the students' links.
+func (o *SiteOptions) printSummary(s *cli.Streams, folder string, scenarios int) error {
+	if o.personalExams != nil {
+		s.PrintNote("The site has the exam for %s. Put the folder %s on a web server, and send each student only their own link.",
+			story.FormatCountWithNoun(len(o.personalExams), "student"), folder)
+		return o.writeExamLinks(s.Out)
+	}
+	content := story.FormatCountWithNoun(scenarios, "scenario")
+	if scenarios == 0 {
+		content = "an exam"
+	}
+	fmt.Fprintf(s.Out, "The site has %s. Open %s in a browser, or put the folder on a web server.\n", content, filepath.Join(folder, "index.html"))
 	return nil
 }
 
@@ -112,6 +128,9 @@ func writeSite(folder string, site map[string][]byte) error {
 		if err := json.Unmarshal(list[1], &older); err != nil {
 			return err
 		}
+	}
+	if err := removePersonalPages(folder); err != nil {
+		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(site)) {
 		path := filepath.Join(folder, filepath.FromSlash(name))
@@ -153,24 +172,19 @@ func checkOutputFolder(folder string) error {
 
 const generatorMetaTag = `<meta name="generator" content="ksim">`
 
-// expandArgs expands arguments into scenarios. A folder stands for the scenario files in it, and an exam for its
-// drills. The drills of a sealed exam are unpacked into the folder sealed.
-func (o *SiteOptions) expandArgs(words []string, sealed string) (names []string, err error) {
+// expandArgs expands arguments into scenarios, and prepares the exam among them. A folder stands for the scenario files in
+// it, and an exam for its public drills.
+func (o *SiteOptions) expandArgs(work *cli.Executor, words []string) (names []string, err error) {
 	for _, word := range words {
 		exam, err := cli.LoadExam(word, true)
 		if err != nil {
 			return nil, err
 		}
 		if exam != nil {
-			if o.exam != nil {
+			if o.examFile != nil {
 				return nil, fmt.Errorf("%s: a site has one exam; want a site for each", word)
 			}
-			o.exam = exam
-			drills, err := exam.UnpackDrills(sealed)
-			if err != nil {
-				return nil, err
-			}
-			names = append(names, drills...)
+			o.examFile = exam
 			continue
 		}
 		if info, err := os.Stat(word); err != nil || !info.IsDir() || slices.Contains(scenario.Builtins(), word) {
@@ -186,5 +200,6 @@ func (o *SiteOptions) expandArgs(words []string, sealed string) (names []string,
 		}
 		names = append(names, found...)
 	}
-	return names, nil
+	drills, err := o.prepareExam(work)
+	return append(names, drills...), err
 }

@@ -32,7 +32,7 @@ func buildSiteWithEngine(args []string, parts ...func(*siteWriter) error) (map[s
 		return nil, err
 	}
 	o := &SiteOptions{builtEngine: e}
-	names, err := o.expandArgs(args, "")
+	names, err := o.expandArgs(quietExecutor(), args)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,7 @@ const examFile = "testdata/exam.yaml"
 
 // sharedExamSite returns a site with an exam, built once for all tests.
 var sharedExamSite = sync.OnceValues(func() (map[string][]byte, error) {
-	return buildSiteWithEngine([]string{examFile}, (*siteWriter).writeDrills)
+	return buildSiteWithEngine([]string{examFile}, (*siteWriter).writeDrills, (*siteWriter).writeExam)
 })
 
 // terminalPage is a page with a terminal.
@@ -289,7 +289,9 @@ func TestExamInBrowser(t *testing.T) {
 	require.NoError(t, err)
 	loaded, err := cli.LoadExam(examFile, false)
 	require.NoError(t, err)
-	result, err := loaded.Grade(typed, drill.Options{})
+	exam, err := loaded.Open(typed.Student, typed.Seed)
+	require.NoError(t, err)
+	result, err := exam.Grade(typed, drill.Options{})
 	require.NoError(t, err)
 	assert.Equal(t, drill.SeedForStudent("ann", "week-7"), result.Seed)
 	assert.Equal(t, "not started", result.Grade[0].Saw)

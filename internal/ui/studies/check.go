@@ -46,6 +46,21 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 	var all []*checkResult
 	var others []string
 	for _, word := range words {
+		exam, err := cli.LoadExam(word, false)
+		if err != nil {
+			return err
+		}
+		if exam != nil {
+			result, err := checkExam(s, exam)
+			if err != nil {
+				return err
+			}
+			all = append(all, result)
+			for _, in := range exam.NamedDrills {
+				others = append(others, in.Word)
+			}
+			continue
+		}
 		file, isCause := cli.ReadCause(word)
 		if !isCause {
 			others = append(others, word)
@@ -60,10 +75,7 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 	if len(others) == 0 {
 		return o.writeResults(s, all)
 	}
-	words, err := cli.ExpandExams(others)
-	if err != nil {
-		return err
-	}
+	words = others
 	for _, word := range words {
 		if cli.IsKubernetesObjectFile(word) {
 			return fmt.Errorf("%s:1:1: this file has Kubernetes objects; want a scenario (ksim run tests objects)",

@@ -30,6 +30,10 @@ class DrillPage {
     this.console.startButton.textContent = savedLink ? 'Continue the drill' : 'Start the drill'
     this.console.toolbar.append(createButton('Start again', () => this.startAgain()))
     host.append(this.console.element)
+    const task = document.getElementById('task')
+    if (this.student && task.dataset.studentTask) { // The page has the task of another variant.
+      task.replaceChildren(createParagraph(task.dataset.studentTask))
+    }
     for (const button of document.querySelectorAll('[data-command]')) {
       button.addEventListener('click', () => {
         this.console.run(button.dataset.command)

@@ -98,6 +98,7 @@ function showExamSheet(sheet, attempt, student) {
   const {drills, done} = attempt.read()
   const items = [...sheet.querySelectorAll('[data-drill]')]
   const query = new URLSearchParams(location.search)
+  query.set('student', student)
   query.set('exam', attempt.name)
   for (const item of items) {
     item.querySelector('a').search = query
@@ -115,17 +116,18 @@ function showExamSheet(sheet, attempt, student) {
   }
 }
 
-// setUpExam prepares the exam's page or that of one of its drills, once the address names a student.
+// setUpExam prepares the exam's page or that of one of its drills, once the student is known. A page that was made for
+// one student names them; any other takes the student from the address.
 function setUpExam() {
   const address = new URLSearchParams(location.search)
-  const student = address.get('student')?.trim()
+  const sheet = document.getElementById('exam')
+  const student = sheet?.dataset.student ?? address.get('student')?.trim()
   if (!student) {
     return
   }
   for (const link of document.querySelectorAll('a[href$="exam/index.html"]')) {
     link.search = new URLSearchParams({student})
   }
-  const sheet = document.getElementById('exam')
   if (!sheet) {
     if (address.has('exam')) {
       showExamTime(new ExamAttempt(address.get('exam'), student))

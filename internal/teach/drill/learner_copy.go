@@ -1,0 +1,162 @@
+package drill
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
+)
+
+// The keys of a drill that a learner's copy keeps. Everything else stays with the instructor.
+var (
+	// stagingKeys determine the cluster that the learner finds at the prompt.
+	stagingKeys = []string{"seed", "params", "vary", "cluster", "manifests", "files", "traffic", "steps", "clients"}
+	// briefingKeys determine what "task" and "status" show.
+	briefingKeys = []string{"task", "timeLimit", "pass", "grade", "harm"}
+	// criterionKeys are the keys of a grade or harm entry that say what it is worth, but not how it is judged.
+	criterionKeys = []string{"name", "points", "fatal"}
+)
+
+// reduceDrill returns the YAML of a drill with only the given top-level keys. Steps lose their names, grade and harm entries
+// lose their conditions, and parameters that nothing refers to any more are removed.
+func reduceDrill(s *scenario.Scenario, keys []string) *source.Node {
+	root := source.Parse([]byte(s.Text), &source.Problems{}) // cannot fail: s was parsed from this text
+	keepKeys(root, keys)
+	for _, step := range itemsOf(root.Get("steps")) {
+		step.Delete("output")
+		step.Delete("name")
+	}
+	for _, criterion := range slices.Concat(itemsOf(root.Get("grade")), itemsOf(root.Get("harm"))) {
+		keepKeys(criterion, criterionKeys)
+	}
+	removeUnusedParams(root, "params")
+	return root
+}
+
+func keepKeys(n *source.Node, keys []string) {
+	n.MapEntries = slices.DeleteFunc(slices.Clone(n.MapEntries), func(e source.MapEntry) bool {
+		return !slices.Contains(keys, e.Key.Text)
+	})
+}
+
+// itemsOf returns the items of a list, or nil if there is no list.
+func itemsOf(list *source.Node) []*source.Node {
+	if list == nil {
+		return nil
+	}
+	return list.Items
+}
+
+// removeUnusedParams removes the entries of the section "params" or "vary" that nothing in root refers to. They may hold
+// parts of a condition or a solution.
+func removeUnusedParams(root *source.Node, section string) {
+	params := root.Get(section)
+	if params == nil {
+		return
+	}
+	// A parameter can refer only to those above it, so one pass from the end finds all that are unused.
+	for _, param := range slices.Backward(slices.Clone(params.MapEntries)) {
+		if !strings.Contains(flowYAML(root), "${"+param.Key.Text+"}") {
+			params.Delete(param.Key.Text)
+		}
+	}
+}
+
+// keepOneVariant reduces each list of the "vary" section to the value that it has in variant.
+func keepOneVariant(root *source.Node, variant *scenario.Scenario) {
+	for _, varied := range variant.Vary {
+		for i, value := range varied.Values {
+			if slices.Contains(variant.Params, scenario.Param{Name: varied.Name, Value: value}) {
+				list := root.Get("vary").Get(varied.Name)
+				list.Items = list.Items[i : i+1]
+				break
+			}
+		}
+	}
+	removeUnusedParams(root, "vary")
+	removeUnusedParams(root, "params")
+}
+
+// numberSteps names the steps by their numbers. A step without a name would be named after its command.
+func numberSteps(root *source.Node) {
+	for i, step := range itemsOf(root.Get("steps")) {
+		step.Set("name", fmt.Sprintf("step %d", i+1))
+	}
+}
+
+// blockYAML returns a map as a YAML file with one line for each key.
+func blockYAML(root *source.Node) string {
+	var text strings.Builder
+	for _, e := range root.MapEntries {
+		fmt.Fprintf(&text, "%s: %s\n", e.Key.Text, flowYAML(e.Value))
+	}
+	return text.String()
+}
+
+// flowYAML returns a node as one line of YAML. All text is quoted, so that it is read back exactly as it is.
+func flowYAML(n *source.Node) string {
+	var parts []string
+	switch n.Kind {
+	case source.KindMap:
+		for _, e := range n.MapEntries {
+			parts = append(parts, quoteText(e.Key.Text)+": "+flowYAML(e.Value))
+		}
+		return "{" + strings.Join(parts, ", ") + "}"
+	case source.KindList:
+		for _, item := range n.Items {
+			parts = append(parts, flowYAML(item))
+		}
+		return "[" + strings.Join(parts, ", ") + "]"
+	case source.KindScalar:
+		if n.IsText() {
+			return quoteText(n.Text)
+		}
+		return n.Text
+	}
+	return "null"
+}
+
+func quoteText(text string) string {
+	quoted, _ := json.Marshal(text) // cannot fail for a string
+	return string(quoted)
+}
+
+// TaskForEveryStudent returns the task of a drill for a place that is the same for all students, such as a web page. If
+// the task depends on the seed, it returns a sentence that says when the task is shown.
+func TaskForEveryStudent(s *scenario.Scenario) string {
+	root := reduceDrill(s, []string{"params", "vary", "task"})
+	removeUnusedParams(root, "vary")
+	for _, varied := range s.Vary {
+		if len(varied.Values) > 1 && root.Get("vary").Get(varied.Name) != nil {
+			return "Your task is shown when you start the drill."
+		}
+	}
+	return s.Task
+}
+
+// anonymousNamePattern matches the names that anonymousName returns.
+var anonymousNamePattern = regexp.MustCompile(`^drill-([1-9][0-9]{0,3})-([0-9a-f]{6})$`)
+
+// anonymousName returns a name for a drill that says nothing about its cause, such as drill-2-8f3a2c. It consists of the
+// drill's number in its exam and of its fingerprint.
+func anonymousName(s *scenario.Scenario, number int) string {
+	return fmt.Sprintf("drill-%d-%s", number, fingerprint(s))
+}
+
+// fingerprint returns a short hash of what stages a drill. A session records it, so the grader notices if the drill is no
+// longer the one that the student had. Changes to the grading leave it as it is.
+func fingerprint(s *scenario.Scenario) string {
+	sum := sha256.Sum256([]byte(blockYAML(reduceDrill(s, stagingKeys))))
+	return fmt.Sprintf("%x", sum[:3])
+}
+
+// isAnonymousNameOf reports whether name is what a learner's copy calls the drill, under any number.
+func isAnonymousNameOf(name string, s *scenario.Scenario) bool {
+	parts := anonymousNamePattern.FindStringSubmatch(name)
+	return parts != nil && parts[2] == fingerprint(s)
+}

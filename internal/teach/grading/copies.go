@@ -1,0 +1,104 @@
+package grading
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// minCommandsForPlagiarism is how many distinct commands, excluding those in the solutions, two sessions must share to be
+// reported as copies. A heuristic: if students pick the same next command a third of the time, 8 match by chance in one
+// of 6500 pairs, and a class of 30 has 435 pairs.
+const minCommandsForPlagiarism = 8
+
+// Heuristics for sessions that are not identical. Honest students also share many commands, such as kubectl get nodes, so
+// the shared ones must be nearly everything in both sessions, or most of what is unusual in one of them.
+const (
+	minPercentOfBothSessions = 80
+	minPercentOfRareCommands = 70
+)
+
+// normalizeCommand removes what a copier can change without understanding a command: spacing, and a comment at its end.
+func normalizeCommand(command string) string {
+	words := strings.Fields(command)
+	comment := slices.IndexFunc(words, func(word string) bool { return strings.HasPrefix(word, "#") })
+	if comment >= 0 && !strings.Contains(strings.TrimSpace(command), "\n") {
+		words = words[:comment]
+	}
+	return strings.TrimSuffix(strings.Join(words, " "), ";")
+}
+
+// flagCopies finds sessions with the same or nearly the same commands, and adds a note for the instructor if a coincidence
+// is unlikely.
+func flagCopies(all []*submission) {
+	rare := rareCommands(all)
+	for i, h := range all {
+		others := func(matches func(j int) bool) *submission {
+			for j, other := range all {
+				if !sameName(other.Student, h.Student) && matches(j) {
+					return other
+				}
+			}
+			return nil
+		}
+		if twin := others(func(j int) bool { return h.Typed != "" && all[j].Typed == h.Typed }); twin != nil {
+			h.IdenticalToStudent = cmp.Or(h.IdenticalToStudent, twin.Student)
+			if len(h.OwnCommands) >= minCommandsForPlagiarism {
+				h.copiedFrom = twin.Student
+				h.addNote("the same lines as %s", twin.Student)
+			}
+			continue
+		}
+		if similar := others(func(j int) bool { return areNearCopies(h.OwnCommands, all[j].OwnCommands, rare[i], rare[j]) }); similar != nil {
+			h.copiedFrom = similar.Student
+			h.IdenticalToStudent = cmp.Or(h.IdenticalToStudent, similar.Student)
+			h.addNote("shares %d commands with %s, out of %d that are in no solution", countShared(h.OwnCommands, similar.OwnCommands),
+				similar.Student, len(h.OwnCommands))
+		}
+	}
+}
+
+// rareCommands returns for each submission those of its own commands that few students typed: at most a quarter of the class,
+// or three.
+func rareCommands(all []*submission) [][]string {
+	typedBy := map[string]int{}
+	for _, h := range all {
+		for _, command := range h.OwnCommands {
+			typedBy[command]++
+		}
+	}
+	few := max(len(all)/4, 3)
+	rare := make([][]string, len(all))
+	for i, h := range all {
+		rare[i] = slices.DeleteFunc(slices.Clone(h.OwnCommands), func(command string) bool { return typedBy[command] > few })
+	}
+	return rare
+}
+
+// areNearCopies reports whether two sessions share more than chance explains. It takes the commands of each, and the rare
+// ones among them.
+func areNearCopies(a, b, rareA, rareB []string) bool {
+	shared := countShared(a, b)
+	if shared < minCommandsForPlagiarism {
+		return false
+	}
+	if 100*shared >= minPercentOfBothSessions*max(len(a), len(b)) {
+		return true
+	}
+	shared = countShared(rareA, rareB)
+	return shared >= minCommandsForPlagiarism && 100*shared >= minPercentOfRareCommands*min(len(rareA), len(rareB))
+}
+
+// countShared returns the number of commands that are in both sorted lists.
+func countShared(a, b []string) int {
+	if len(a) > len(b) {
+		a, b = b, a
+	}
+	shared := 0
+	for _, command := range a {
+		if _, found := slices.BinarySearch(b, command); found {
+			shared++
+		}
+	}
+	return shared
+}

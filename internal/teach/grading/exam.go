@@ -1,0 +1,79 @@
+package grading
+
+import (
+	"cmp"
+	"slices"
+
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+)
+
+// drawExams draws the drills for each readable submission. It runs outside the workers, so it costs no student's CPU
+// allowance, and a session contributes nothing to it but one seed.
+func drawExams(s *cli.Streams, exam *cli.ExamFile, all []*submission) error {
+	return (&cli.Executor{Streams: s}).ForEachParallel(len(all), "exams", func(i int) error {
+		h := all[i]
+		if h.Error != "" {
+			h.Seed = exam.SeedFor(h.Student)
+			return nil
+		}
+		h.Seed = h.examSeed(exam)
+		var err error
+		if h.slots, err = exam.DrawSlots(h.Seed); err != nil {
+			result := h.Result
+			h.setInternalError(err)
+			h.Result = result
+		}
+		return nil
+	})
+}
+
+// examSeed returns the seed from which a submission's drills are drawn. Without a secret, the session decides. With one,
+// it can only name a copy that the instructor has made for its author.
+func (h *submission) examSeed(exam *cli.ExamFile) uint64 {
+	switch {
+	case h.HasSeed && exam.AcceptsSeed(h.SeedInSession, h.authorIDs()...):
+		return h.SeedInSession
+	case exam.Secret == "":
+		return exam.SeedFor(cmp.Or(h.StudentInSession, h.Student))
+	}
+	return exam.SeedFor(h.Student)
+}
+
+// authorIDs returns all IDs by which the author of a submission is known.
+func (h *submission) authorIDs() []string {
+	ids := slices.Concat([]string{h.Student}, h.aliases(), h.platformIDs)
+	if h.StudentInSession != "" && h.MismatchedSessionAuthor == "" {
+		ids = append(ids, h.StudentInSession)
+	}
+	return ids
+}
+
+// noteUnexpectedSeed adds a note unless the session has the seed of its author's ID. exam is nil for a single drill.
+func (h *submission) noteUnexpectedSeed(exam *cli.ExamFile) {
+	if h.Error != "" {
+		return
+	}
+	seedFor := func(id string) uint64 { return drill.SeedForStudent(id, h.Scenario) }
+	ids := append([]string{h.Student}, h.platformIDs...)
+	if exam != nil {
+		seedFor = exam.SeedFor
+		if exam.Secret != "" { // only the instructor can have made a copy under another of the student's IDs
+			ids = h.authorIDs()
+		}
+	}
+	switch {
+	case exam != nil && h.HasSeed && h.SeedInSession != h.Seed:
+		h.addNote("records the seed %d, which is not that of a copy for %s; it is graded in the drills that were drawn for %[2]s",
+			h.SeedInSession, h.Student)
+	case slices.ContainsFunc(ids, func(id string) bool { return seedFor(id) == h.Seed }):
+	case exam != nil && exam.NeedsInstructor() && h.Seed == seedFor(""):
+		h.addNote("replayed with seed %d, that of the copy that is the same for all students", h.Seed)
+	case h.MismatchedSessionAuthor != "": // there is a note already, and the seed is the other student's
+	case h.StudentInSession != "" && h.Seed == seedFor(h.StudentInSession):
+		h.addNote("replayed with seed %d, that of the ID %q, as recorded; the variant for %s has a different seed",
+			h.Seed, h.StudentInSession, h.Student)
+	default:
+		h.addNote("replayed with seed %d, as recorded; the variant for %s has a different seed", h.Seed, h.Student)
+	}
+}
