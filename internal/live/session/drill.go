@@ -133,7 +133,6 @@ func (r *InteractiveRun) closeDrillPrompt() {
 func (r *InteractiveRun) beginExamination() {
 	d := r.Drill
 	d.earlierPhases = r.resultSoFar()
-	d.debriefRecorder.RecordWork(d.earlierPhases)
 	d.examinationBegun = true
 	must(d.Played.BeginExamination())
 }

@@ -25,9 +25,6 @@ import (
 // Debrief is what a learner reads after a drill. All its text is safe to print.
 type Debrief struct {
 	Result *drill.Result `json:"-" text:"-"`
-	// FinishedAt is when the prompt closed. TimeWasUp is set if the time limit closed it.
-	FinishedAt runner.Seconds `json:"finishedAt"`
-	TimeWasUp  bool           `json:"timeWasUp,omitempty"`
 
 	Causes []Cause `json:"causes,omitempty"`
 	// Setup holds the steps that prepared the drill, if it lists no causes.
@@ -39,7 +36,7 @@ type Debrief struct {
 	// Examination holds the steps after "done" and what changed, with times that count from its start. It is set only if
 	// the examination cost points.
 	Examination []Entry `json:"examination,omitempty"`
-	// Users holds what each probe saw while the prompt was open.
+	// Users holds what each probe saw from the first prompt until the examination.
 	Users []Impact `json:"users,omitempty"`
 	// Repair is the drill's first solution, or nil if it has none.
 	Repair *Script `json:"repair,omitempty"`
@@ -68,25 +65,22 @@ type Impact struct {
 	Summary  string `json:"summary"` // what the probe sends, and what became of it
 }
 
-// Recorder collects what a debrief needs while a drill runs. Call RecordWork before the prompt closes, RecordGrade after the
-// drill is graded, and then Debrief.
+// Recorder collects what a debrief needs while a drill runs. Call RecordGrade when the drill is graded, and then Debrief.
 type Recorder struct {
 	drill  *drill.Drill
 	states *story.Recorder
 
 	lastEventOfPreviousPhase sim.EventID
-	work, examination        *story.RunRecord
+	work                     *story.RunRecord // from the first prompt until the cluster was quiet after "done"
+	examination              *story.RunRecord
 	result                   *drill.Result
 }
 
 // NewRecorder returns a recorder for a drill whose prompt has just opened. states must be attached to the drill's run.
 func NewRecorder(d *drill.Drill, states *story.Recorder) *Recorder {
-	return &Recorder{drill: d, states: states, lastEventOfPreviousPhase: sim.EventID(d.Kernel.Trace().Len())}
-}
-
-// RecordWork records the time from the first prompt until the cluster was quiet after "done". soFar is the result of that phase.
-func (r *Recorder) RecordWork(soFar *runner.Result) {
-	r.work = r.recordPhase(soFar)
+	r := &Recorder{drill: d, states: states, lastEventOfPreviousPhase: sim.EventID(d.Kernel.Trace().Len())}
+	d.BeforeExamination = func() { r.work = r.recordPhase(d.PartialResult()) }
+	return r
 }
 
 // RecordGrade records the examination and its result.
@@ -116,14 +110,12 @@ func (r *Recorder) Debrief() (*Debrief, error) {
 		return nil, err
 	}
 	d := &Debrief{
-		Result:     r.result,
-		FinishedAt: r.result.Duration,
-		TimeWasUp:  time.Duration(r.result.Duration) >= r.drill.TimeLimit(),
-		Causes:     describeCauses(s.Causes, evidence, r.work.Steps),
-		Timeline:   workTimeline(r.work),
-		Users:      measureImpact(r.work),
-		Lesson:     strings.TrimSpace(s.Lesson),
-		Mistake:    closestWrongSolution(s.WrongSolutions, r.result, r.work.Steps),
+		Result:   r.result,
+		Causes:   describeCauses(s.Causes, evidence, r.work.Steps),
+		Timeline: workTimeline(r.work, r.endOfWork()),
+		Users:    measureImpact(r.work),
+		Lesson:   strings.TrimSpace(s.Lesson),
+		Mistake:  closestWrongSolution(s.WrongSolutions, r.result, r.work.Steps),
 	}
 	for _, step := range r.examination.Steps {
 		d.ExaminationSteps = append(d.ExaminationSteps, step.Name)
@@ -141,6 +133,17 @@ func (r *Recorder) Debrief() (*Debrief, error) {
 	return d, nil
 }
 
+// endOfWork returns the timeline entry for the moment at which the prompt closed.
+func (r *Recorder) endOfWork() Entry {
+	end := Entry{T: r.result.Duration, Kind: KindEnd, Text: "You finished."}
+	if time.Duration(end.T) >= r.drill.TimeLimit() {
+		end.Text = "Time is up."
+	} else if len(r.work.Steps) == 0 {
+		end.Text = "You finished without typing a command."
+	}
+	return end
+}
+
 // Replay replays a session, grades it and returns its debrief. Its arguments and errors are those of drill.Replay.
 func Replay(s *scenario.Scenario, session *drill.SavedSession, o drill.Options) (*Debrief, error) {
 	d, err := session.Open(s, o)
@@ -152,7 +155,6 @@ func Replay(s *scenario.Scenario, session *drill.SavedSession, o drill.Options) 
 	if err := d.TypeSession(session); err != nil {
 		return nil, err
 	}
-	recorder.RecordWork(d.PartialResult())
 	result, err := d.EndAndGrade()
 	if err != nil {
 		return nil, err

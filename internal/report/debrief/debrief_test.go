@@ -66,6 +66,11 @@ kubectl get nodes`)
 	assert.Empty(t, d.Examination, "it cost no points")
 }
 
+func TestTheTimelineShowsWhatTheLastCommandChangedAfterDone(t *testing.T) {
+	d := replayScript(t, "kubectl scale deployment web --replicas 1")
+	assert.Regexp(t, `(?s)--replicas 1.*You finished\..*scales from 0 to 1 pod.*What users lost`, textOf(d))
+}
+
 func TestWhatALearnerTypesIsNeitherMarkupNorControlCharacters(t *testing.T) {
 	d := replayScript(t, "echo '<script>\x1b[2J' NotReady")
 	assert.NotContains(t, textOf(d), "\x1b")

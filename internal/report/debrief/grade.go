@@ -61,7 +61,7 @@ func describeHarm(c drill.CriterionResult) string {
 func (d *Debrief) gradeRemarks() []string {
 	var remarks []string
 	if d.Mistake != "" {
-		remarks = append(remarks, "This is a common mistake: "+d.Mistake+".")
+		remarks = append(remarks, "Your commands resemble a common mistake: "+d.Mistake+".")
 	}
 	if reason := d.Result.NotGradedReason(); reason != "" {
 		remarks = append(remarks, printable.EscapeLine(reason))
@@ -76,17 +76,6 @@ func (d *Debrief) notices() []string {
 		all = append(all, printable.EscapeLine(notice.String()))
 	}
 	return all
-}
-
-// ending says how the learner's work ended.
-func (d *Debrief) ending() string {
-	switch {
-	case d.TimeWasUp:
-		return "Time is up."
-	case !slices.ContainsFunc(d.Timeline, Entry.isAction):
-		return "You did not type any commands."
-	}
-	return "You finished after " + formatClock(d.FinishedAt) + "."
 }
 
 // examinationSummary names the first steps after "done". It returns "" if there are none, or if they have a timeline.

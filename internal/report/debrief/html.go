@@ -23,7 +23,6 @@ var templateFuncs = template.FuncMap{
 	"debriefStyle":    func() template.CSS { return template.CSS(theme.StandaloneStyleSheet() + StyleSheet) },
 	"causeHeading":    (*Debrief).causeHeading,
 	"checks":          (*Debrief).checks,
-	"ending":          (*Debrief).ending,
 	"examined":        (*Debrief).examinationSummary,
 	"gradeRemarks":    (*Debrief).gradeRemarks,
 	"notices":         (*Debrief).notices,

@@ -31,7 +31,6 @@ func (d *Debrief) WriteAccount(w io.Writer, style story.Style) {
 	}
 	t.heading("What you did, and what changed")
 	t.timeline(d.Timeline)
-	t.paragraph("  ", story.TonePlain, d.ending())
 	t.paragraph("  ", story.TonePlain, d.examinationSummary())
 	if len(d.Users) > 0 {
 		t.heading("What users lost meanwhile")
@@ -171,6 +170,8 @@ func (t textWriter) timeline(entries []Entry) {
 		switch e.Kind {
 		case KindCommand:
 			t.paragraph(when+"$ ", story.ToneStrong, e.display())
+		case KindEnd:
+			t.paragraph(when, story.ToneStrong, e.Text)
 		case KindStep:
 			t.paragraph(when+"▶ ", story.ToneStrong, e.display())
 		case KindFailure:

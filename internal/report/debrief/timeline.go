@@ -15,6 +15,7 @@ type EntryKind string
 // The kinds of timeline entries.
 const (
 	KindCommand  EntryKind = "command"  // the learner typed a command
+	KindEnd      EntryKind = "end"      // the prompt closed
 	KindStep     EntryKind = "step"     // the examiner did something
 	KindFailure  EntryKind = "failure"  // something failed or was lost
 	KindRecovery EntryKind = "recovery" // something works again
@@ -31,7 +32,9 @@ type Entry struct {
 	Exit    int            `json:"exit,omitempty"` // the exit status of a command that failed
 }
 
-func (e Entry) isAction() bool { return e.Kind == KindCommand || e.Kind == KindStep }
+func (e Entry) isAction() bool {
+	return e.Kind == KindCommand || e.Kind == KindEnd || e.Kind == KindStep
+}
 
 // The length of timelines. Heuristics: what a reader takes in at a glance.
 const (
@@ -39,9 +42,9 @@ const (
 	maxExaminationEntries = 15
 )
 
-// workTimeline returns all of the learner's commands, each followed by what changed before the next one.
-func workTimeline(work *story.RunRecord) []Entry {
-	entries := []Entry{}
+// workTimeline returns all of the learner's commands and the end of the work, each followed by what changed next.
+func workTimeline(work *story.RunRecord, end Entry) []Entry {
+	var entries []Entry
 	for _, told := range story.BuildTimeline(work) {
 		if !told.Act {
 			entries = append(entries, newChange(told))
@@ -50,7 +53,11 @@ func workTimeline(work *story.RunRecord) []Entry {
 				Exit: max(told.Step.ExitCode, 0)})
 		}
 	}
-	return shortenChanges(entries)
+	position := len(entries)
+	for position > 0 && entries[position-1].T > end.T && entries[position-1].Kind != KindCommand {
+		position--
+	}
+	return shortenChanges(slices.Insert(entries, position, end))
 }
 
 // examinationTimeline returns the examiner's steps that failed or were followed by a change, and those changes.

@@ -56,6 +56,9 @@ func (d *Drill) ClosePrompt(after time.Duration) error {
 // BeginExamination decides the harm entries, and starts the phase in which the examiner's steps run. The learner's delayed actions
 // that have not happened by now never do.
 func (d *Drill) BeginExamination() error {
+	if d.BeforeExamination != nil {
+		d.BeforeExamination()
+	}
 	d.harmCheckResult = d.ScenarioRun.Finish()
 	d.noticesBeforeExamination = len(d.Kernel.Notices())
 	d.Cluster.Supervisor().BeginExamination()

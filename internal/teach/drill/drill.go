@@ -69,6 +69,8 @@ type Drill struct {
 	Task string
 	// SetupFailures lists the setup steps that did not end as the scenario specifies.
 	SetupFailures []runner.ExpectationResult
+	// BeforeExamination, if set, is called at the end of the learner's phase. It must not change the cluster.
+	BeforeExamination func()
 
 	scenario                 *scenario.Scenario // the scenario, with variants resolved for the seed
 	options                  Options
