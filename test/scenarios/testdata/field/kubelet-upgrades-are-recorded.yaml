@@ -2,6 +2,7 @@
 # Source: docs/scenarios.md, "Expectations"
 ksim: 1
 name: kubelet-upgrades-are-recorded
+duration: 8m
 cluster: {kubernetes: v1.35, workers: 4}
 steps:
   - name: the packages are installed
