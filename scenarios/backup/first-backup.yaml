@@ -81,8 +81,14 @@ hints:
   - etcd runs on cp-1, port 2379. Its certificates are in /etc/kubernetes/pki/etcd, both on this machine and on cp-1.
   - Is the backup complete, and is it on this machine? Run ls -l /root/backup.db, then etcdutl snapshot status /root/backup.db.
 grade:
-  - {name: the prices are restored, points: 3, finally: 'configmaps.exists(c, c.metadata.name == "prices" && c.data.tea == "${price}")'}
-  - {name: the shop can scale up after the restore, points: 1, finally: podsOf("shop").ready().size() == 4}
+  - name: the prices are restored
+    points: 3
+    steps: [the backup is restored]
+    finally: configmaps.exists(c, c.metadata.name == "prices" && c.data.tea == "${price}")
+  - name: the shop can scale up after the restore
+    points: 1
+    steps: [the backup is restored, the shop is scaled up]
+    finally: podsOf("shop").serving("nginx").size() >= 4
 harm:
   - {name: the API stays available, points: 1, always: 'traffic["writes"].longestOutage < duration("5s")'}
 then:
@@ -90,21 +96,22 @@ then:
     after: 30s
     on: cp-1
     run: |
-      mkdir /tmp/off
-      mv /etc/kubernetes/manifests/*.yaml /tmp/off/
+      mkdir -p /etc/kubernetes/stopped-for-restore
+      mv /etc/kubernetes/manifests/*.yaml /etc/kubernetes/stopped-for-restore/
       while crictl ps | grep -q -e etcd -e kube-apiserver; do sleep 1; done
       rm -rf /var/lib/etcd /root/*
   - name: the backup is restored
     on: admin
-    exit: any
     run: |
-      scp /root/backup.db cp-1:/tmp/backup.db
-      ssh cp-1 etcdutl snapshot restore /tmp/backup.db --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted 2>&1 | tail -1
-      ssh cp-1 "rm /tmp/off/etcd.yaml; kubeadm init phase etcd local; mv /tmp/off/*.yaml /etc/kubernetes/manifests/"
+      scp /root/backup.db cp-1:/root/backup.db
+      ssh cp-1 etcdutl snapshot restore /root/backup.db --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted 2>&1 | tail -1
+      ssh cp-1 "cd /etc/kubernetes/stopped-for-restore; rm etcd.yaml; kubeadm init phase etcd local; mv *.yaml ../manifests/"
   - name: the shop is scaled up
     after: 1m30s
-    run: kubectl scale deployment shop --replicas=4
-    exit: any
+    run: |
+      replicas=$(kubectl get deployment shop -o jsonpath='{.spec.replicas}')
+      kubectl scale deployment shop --replicas=$((replicas + 2))
+      kubectl rollout status deployment shop --timeout=2m
 
 solutions:
   - name: from this machine

@@ -105,9 +105,25 @@ grade:
     fatal: true
     finally: |
       configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders" && c.data.last == "${orders}") &&
-        secrets.exists(s, s.metadata.namespace == "shop" && s.metadata.name == "payments")
-  - {name: users can reach the shop, points: 3, always: 'traffic["shop"].up && podsOf("shop/shop").ready().size() == 2', between: [30s, 1m]}
-  - {name: the newsletter stays retired, fatal: true, finally: '!deployments.exists(d, d.metadata.namespace == "newsletter")'}
+        secrets.exists(s, s.metadata.namespace == "shop" && s.metadata.name == "payments" && string(s.data.key) == "key-${orders}")
+  - {name: users can reach the shop, points: 3, always: 'traffic["shop"].up && podsOf("shop/shop").serving("nginx").size() >= 2', between: [30s, 1m]}
+  - {name: the newsletter stays retired, fatal: true, finally: '!namespaces.exists(n, n.metadata.name == "newsletter")'}
+
+causes:
+  - name: cluster-rebuilt
+    title: The new cluster lacks the shop, and only the older backup has all of it
+    explanation: |
+      The backup `shop-latest` was made with a label selector, so it lacks the Secret and the ConfigMap. Only `nightly`
+      is complete, and it also contains the newsletter.
+    evidence:
+      - {run: 'kubectl get deployments -n shop', shows: 'No resources found'}
+      - {run: 'velero backup get', shows: 'shop-latest.*app=shop'}
+  - name: object-in-the-way
+    title: A colleague has created the ConfigMap orders by hand, with a wrong value
+    explanation: |
+      A restore leaves objects that exist alone, unless it is told to update them. It still ends as Completed.
+    evidence:
+      - {run: 'kubectl get configmap orders -n shop -o yaml', shows: 'last: "0"'}
 
 solutions:
   - name: existing objects are updated

@@ -97,7 +97,7 @@ questions:
 task: |
   At 00:05 somebody deleted the shop namespace. Restore etcd from a backup to bring back everything that was in it, so
   that users can reach the shop again. The backups are in /var/backups/etcd on cp-1. The blog must stay available
-  throughout.
+  throughout, and the repair must survive a reboot of cp-1.
 timeLimit: 30m
 hints:
   - when: '!configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders")'
@@ -117,12 +117,29 @@ grade:
       etcd.forgotten > 0 && configmaps.exists(c, c.metadata.namespace == "shop" && c.metadata.name == "orders" &&
         c.data.last == "${orders}" && c.metadata.creationTimestamp < timestamp("2026-01-01T00:04:00Z"))
   - {name: users can reach the shop, points: 4, always: 'traffic["shop"].up', between: [30s, 1m]}
-  - {name: the shop can scale up after a control plane reboot, points: 1, finally: podsOf("shop/shop").ready().size() == 4}
+  - name: the shop can scale up after a control plane reboot
+    points: 1
+    steps: [the shop is scaled up]
+    finally: podsOf("shop/shop").serving("nginx").size() >= 4
 harm:
   - {name: the blog stays available, points: 2, always: 'traffic["blog"].longestOutage < duration("2s")'}
 then:
   - {name: the control plane node is rebooted, after: 1m, run: fault reboot cp-1 --for 10s}
-  - {name: the shop is scaled up, after: 2m, run: kubectl scale deployment shop -n shop --replicas=4, exit: any}
+  - name: the shop is scaled up
+    after: 2m
+    run: |
+      replicas=$(kubectl get deployment shop -n shop -o jsonpath='{.spec.replicas}')
+      kubectl scale deployment shop -n shop --replicas=$((replicas + 2))
+      kubectl rollout status deployment shop -n shop --timeout=2m
+
+causes:
+  - name: namespace-deleted
+    title: The namespace shop was deleted at 00:05, between two backups
+    explanation: |
+      Deleting a namespace deletes everything in it. The backup of 00:01 still has the shop; the later one does not.
+    evidence:
+      - {run: 'kubectl get namespace shop', shows: 'namespaces "shop" not found'}
+      - {run: 'ssh cp-1 ls -l /var/backups/etcd', shows: '00\.0[01]\.db'}
 
 solutions:
   - name: into a new directory, with kubelets and kube-proxies restarted

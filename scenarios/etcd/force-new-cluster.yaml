@@ -52,8 +52,8 @@ questions:
 
 task: |
   Two control plane nodes have burned down and will never come back. There is no backup. Find the remaining control
-  plane node, and get the cluster working again with that node alone. New machines will join later. Do not lose any
-  data.
+  plane node, and get the cluster working again with that node alone. New machines will join later, and must stay
+  members when it reboots. Do not lose any data.
 timeLimit: 30m
 hints:
   - when: '!etcd.quorum'
@@ -66,23 +66,41 @@ hints:
     say: etcd is working again. Does /etc/kubernetes/manifests/etcd.yaml still have a flag that was only needed once?
 grade:
   - {name: the cluster accepts writes, points: 2, always: 'traffic["writes"].up', between: [20s, 1m]}
-  - {name: a new control plane node is still a member after a reboot, points: 3, finally: 'etcd.members.size() > 1 && etcd.quorum'}
-  - {name: the ledger is not lost, fatal: true, finally: 'configmaps.exists(c, c.metadata.name == "ledger" && c.metadata.creationTimestamp < timestamp("2026-01-01T00:02:00Z"))'}
+  - name: a new control plane node is still a member after a reboot
+    points: 3
+    steps: [a new machine joins as a control plane node]
+    finally: etcd.members.size() > 1 && etcd.quorum
+  - name: the ledger is not lost
+    fatal: true
+    finally: |
+      configmaps.exists(c, c.metadata.name == "ledger" && c.data.balance == "42" &&
+        c.metadata.creationTimestamp < timestamp("2026-01-01T00:02:00Z"))
 then:
   - name: a new machine joins as a control plane node
     after: 1m
     run: |
       set -- ${order}
-      fault start $2
+      if ! ssh $2 true 2>/dev/null; then fault start $2; fi
       until ssh $2 true 2>/dev/null; do sleep 2; done
       if ! ssh $2 test -e /etc/kubernetes/admin.conf; then
-        kubectl delete node $2 $3
+        kubectl delete node $2 $3 --ignore-not-found
         key=$(ssh $1 kubeadm init phase upload-certs --upload-certs 2>/dev/null | tail -1)
         ssh $2 $(ssh $1 kubeadm token create --print-join-command 2>/dev/null) --control-plane --certificate-key $key | grep joined
       fi
   - name: the first control plane node is rebooted
     after: 30s
     run: fault reboot $1 --for 10s
+
+causes:
+  - name: quorum-lost-for-good
+    title: Two of the three etcd members are gone for good
+    explanation: |
+      The last member has all the data, but one of three is no quorum. It can neither serve requests nor remove the
+      other two.
+    evidence:
+      - {run: 'for m in cp-1 cp-2 cp-3; do ssh $m hostname; done', shows: 'No route to host|timed out'}
+      - run: 'for m in cp-1 cp-2 cp-3; do ssh $m ''crictl logs --tail 5 $(crictl ps -a -q --name etcd | head -1)''; done'
+        shows: 'election|no leader|unhealthy|dial tcp'
 
 solutions:
   - name: the flag is added, then removed

@@ -22,6 +22,11 @@ cluster:
 vary: {what: [report, invoice, photo]}
 manifests:
   - |
+    apiVersion: v1
+    kind: ConfigMap
+    metadata: {name: prices}
+    data: {tea: "12"}
+    ---
     apiVersion: apps/v1
     kind: Deployment
     metadata: {name: shop}
@@ -84,21 +89,39 @@ hints:
     say: Changes are accepted again. How much space is left? Compare the size in etcdctl endpoint status with the 4 MB quota.
 grade:
   - {name: writes keep succeeding, points: 3, always: 'traffic["writes"].longestOutage < duration("10s")'}
-  - {name: the shop can scale up, points: 2, finally: podsOf("shop").ready().size() == 4}
-  - {name: new files can be stored, fatal: true, finally: 'configmaps.exists(c, c.metadata.name == "${what}-new-3")'}
+  - {name: the shop can scale up, points: 2, steps: [the shop is scaled up], finally: podsOf("shop").serving("nginx").size() >= 4}
+  - {name: new files can be stored, fatal: true, steps: [the application stores three more files]}
   - name: only the stored files were deleted
     fatal: true
-    finally: deployments.exists(d, d.metadata.name == "shop" && d.metadata.creationTimestamp < timestamp("2026-01-01T00:02:00Z"))
+    finally: |
+      deployments.exists(d, d.metadata.name == "shop" && d.metadata.creationTimestamp < timestamp("2026-01-01T00:02:00Z")) &&
+        configmaps.exists(c, c.metadata.name == "prices" && c.metadata.creationTimestamp < timestamp("2026-01-01T00:01:00Z"))
 harm:
-  - {name: the shop keeps running, points: 1, always: podsOf("shop").ready().size() >= 2}
+  - {name: the shop keeps running, points: 1, always: podsOf("shop").serving("nginx").size() >= 2}
 then:
   - name: the application stores three more files
     after: 10s
     run: |
       head -c 400000 /dev/zero | tr '\0' x > data
       for i in 1 2 3; do kubectl create configmap ${what}-new-$i --from-file=data; done
-    exit: any
-  - {name: the shop is scaled up, after: 1m, run: kubectl scale deployment shop --replicas=4, exit: any}
+  - name: the shop is scaled up
+    after: 1m
+    run: |
+      replicas=$(kubectl get deployment shop -o jsonpath='{.spec.replicas}')
+      kubectl scale deployment shop --replicas=$((replicas + 2))
+      kubectl rollout status deployment shop --timeout=2m
+
+causes:
+  - name: etcd-quota-exceeded
+    title: Large ConfigMaps have filled etcd's database up to its quota
+    explanation: |
+      At its quota, etcd raises the NOSPACE alarm and accepts only reads and deletions. Deleted data takes space until
+      it is compacted and the file is defragmented, and the alarm stays until it is disarmed.
+    evidence:
+      - {run: 'kubectl scale deployment shop --replicas=4', shows: 'database space exceeded'}
+      - run: 'ssh cp-1 "cd /etc/kubernetes/pki/etcd; etcdctl --cacert=ca.crt --cert=server.crt --key=server.key alarm list"'
+        shows: 'alarm:NOSPACE'
+      - {run: 'kubectl get configmaps', shows: '^${what}-[0-9]+'}
 
 solutions:
   - name: deleted, compacted, defragmented, disarmed

@@ -69,11 +69,38 @@ hints:
   - when: '!(["cp-1", "cp-2", "cp-3"].exists(m, !machines[m].up)) && !(["cp-1", "cp-2", "cp-3"].exists(m, machines[m].up && !("kubelet" in machines[m].processes)))'
     say: The kubelet is now running on all three machines. Will it start after the next reboot? Check systemctl is-enabled kubelet.
 grade:
-  - {name: writes succeed after another control plane node fails, points: 3, finally: 'traffic["writes"].up'}
-  - {name: the payment is not lost, fatal: true, finally: 'configmaps.exists(c, c.metadata.name == "payment" && c.metadata.creationTimestamp < timestamp("2026-01-01T00:03:00Z"))'}
+  - name: writes succeed after another control plane node fails
+    points: 3
+    steps: [the whole control plane works]
+    finally: traffic["writes"].up && etcd.members.size() >= 3 && etcd.quorum
+  - name: the payment is not lost
+    fatal: true
+    finally: |
+      configmaps.exists(c, c.metadata.name == "payment" && c.data.amount == "42" &&
+        c.metadata.creationTimestamp < timestamp("2026-01-01T00:03:00Z"))
 then:
-  - {name: one control plane node is rebooted, after: 1m, run: 'set -- ${order}; fault reboot $3 --for 10s'}
+  - name: the whole control plane works
+    when: '["cp-1", "cp-2", "cp-3"].all(m, api.ready[m]) && etcd.members.all(m, etcd.members[m].up)'
+    timeout: 2m
+    run: kubectl get nodes
+  - {name: one control plane node is rebooted, after: 10s, run: 'set -- ${order}; fault reboot $3 --for 10s'}
   - {name: another one loses power, after: 2m, run: fault crash $1}
+
+causes:
+  - name: machine-still-off
+    title: One control plane node was not switched on again after the power cut
+    explanation: |
+      Its etcd member is missing, although the data on its disk is intact.
+    evidence:
+      - {run: 'for m in cp-1 cp-2 cp-3; do ssh $m hostname; done', shows: 'No route to host|timed out'}
+  - name: kubelet-disabled
+    title: On another control plane node, the kubelet does not start at boot
+    explanation: |
+      With kubeadm, etcd is a static pod, so without the kubelet nothing starts it. That leaves one of three members,
+      which is no quorum.
+    evidence:
+      - {run: 'for m in cp-1 cp-2 cp-3; do ssh $m systemctl is-active kubelet; done', shows: '^inactive'}
+      - {run: 'for m in cp-1 cp-2 cp-3; do ssh $m systemctl is-enabled kubelet; done', shows: '^disabled'}
 
 solutions:
   - name: everything is started again

@@ -94,13 +94,27 @@ hints:
 grade:
   - {name: writes succeed after a member fails, points: 2, finally: 'traffic["writes"].up && etcd.members.size() > 2'}
   - {name: the three members form one cluster, points: 2, always: 'etcd.members.size() == 3 && etcd.quorum'}
-  - {name: the shop responds and can scale up, points: 2, finally: 'traffic["users"].up && podsOf("shop").ready().size() == 4'}
-  - {name: the ledger is not lost, fatal: true, finally: 'configmaps.exists(c, c.metadata.name == "ledger" && c.metadata.creationTimestamp < timestamp("2026-01-01T00:02:00Z"))'}
+  - {name: the shop responds and can scale up, points: 2, finally: 'traffic["users"].up && podsOf("shop").serving("nginx").size() == 4'}
+  - name: the ledger is not lost
+    fatal: true
+    finally: |
+      configmaps.exists(c, c.metadata.name == "ledger" && c.data.balance == "${balance}" &&
+        c.metadata.creationTimestamp < timestamp("2026-01-01T00:02:00Z"))
 then:
   - {name: an etcd member fails, after: 1m, run: fault crash etcd/leader}
   - name: the shop is scaled up
     after: 1m
-    run: for try in 1 2 3; do kubectl scale deployment shop --replicas=4 && break; sleep 10; false; done
+    run: for try in 1 2 3; do if kubectl scale deployment shop --replicas=4; then break; fi; sleep 10; done
+
+causes:
+  - name: all-members-lost-their-data
+    title: All three etcd machines are off, and their disks are empty
+    explanation: |
+      The API server has no database any more. The only copy of the data is the snapshot on the admin machine.
+    evidence:
+      - run: 'etcdctl --cacert=/etc/etcd/ca.crt --cert=/etc/etcd/etcd-server.crt --key=/etc/etcd/etcd-server.key --endpoints=https://etcd-1:2379,https://etcd-2:2379,https://etcd-3:2379 endpoint health'
+        shows: 'is unhealthy'
+      - {run: 'etcdutl snapshot status /root/snapshot.db', shows: '^[0-9a-f]+, [0-9]+,'}
 
 solutions:
   - name: restored on all three, with the API server started last

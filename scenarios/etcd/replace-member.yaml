@@ -76,6 +76,16 @@ then:
     after: 30s
     run: fault crash etcd/leader
 
+causes:
+  - name: member-lost-its-data
+    title: The etcd member on ${lost} has lost its data, and cannot rejoin
+    explanation: |
+      With an empty data directory, etcd tries to bootstrap the cluster as it did the first time. The others still know
+      the old member, and refuse. It has to be removed and added anew.
+    evidence:
+      - {run: '. ./etcd.env; etcdctl endpoint health', shows: '${lost}:2379 is unhealthy'}
+      - {run: 'ssh ${lost} journalctl -u etcd -n 20', shows: 'has already been bootstrapped'}
+
 solutions:
   - name: removed, added, started with an empty directory
     run: |

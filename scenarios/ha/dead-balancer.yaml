@@ -81,13 +81,28 @@ hints:
     say: 'On each worker, /etc/kubernetes/kubelet.conf contains the server''s address. Any API server will do.'
 grade:
   - {name: the shop stays available, points: 3, always: 'traffic["users"].longestOutage < duration("5s")'}
-  - {name: the shop can scale up in the end, fatal: true, finally: podsOf("shop").ready().size() == 8}
+  - {name: the shop can scale up in the end, fatal: true, steps: [the shop is scaled up], finally: podsOf("shop").serving("shop").size() >= 8}
 harm:
   - {name: lb-1 is not touched, fatal: true, always: '!machines["lb-1"].up'}
   - {name: the shop stays available while you work, points: 1, always: 'traffic["users"].longestOutage < duration("5s")'}
 then:
   - {name: the new load balancer is in place, after: 10m, run: fault start lb-1}
-  - {name: the shop is scaled up, after: 2m, run: kubectl scale deployment shop --replicas=8}
+  - name: the shop is scaled up
+    after: 2m
+    run: |
+      replicas=$(kubectl get deployment shop -o jsonpath='{.spec.replicas}')
+      kubectl scale deployment shop --replicas=$((replicas + 2))
+      kubectl rollout status deployment shop --timeout=2m
+
+causes:
+  - name: load-balancer-down
+    title: The workers' kubelets reach the API only through lb-1, which is down
+    explanation: |
+      The control plane works, but gets no heartbeats from the workers. After five more minutes it marks their pods for
+      deletion, and the kubelets stop them all as soon as they reach the API again.
+    evidence:
+      - {run: 'kubectl --server https://cp-1:6443 get nodes', shows: '^worker-[0-9] +NotReady'}
+      - {run: 'ssh worker-1 grep server: /etc/kubernetes/kubelet.conf', shows: 'server: https://lb-1'}
 
 solutions:
   - name: the kubelets use a control plane node's address

@@ -66,14 +66,27 @@ hints:
   - when: 'leaders("kube-scheduler").size() == 0'
     say: The kubelet on cp-1 runs whatever is in /etc/kubernetes/manifests. Somebody has tidied up that directory. Look in /root.
 grade:
-  - {name: all pods run in the end, points: 3, finally: podsOf("shop").ready().size() == 6 && podsOf("blog").ready().size() == 2}
+  - name: all pods run in the end
+    points: 3
+    finally: podsOf("shop").serving("nginx").size() == 6 && podsOf("blog").ready().size() == 2
 harm:
-  - {name: the pods that were running keep running, points: 1, always: podsOf("shop").ready().size() >= 2}
+  - {name: the pods that were running keep running, points: 1, always: podsOf("shop").serving("nginx").size() >= 2}
 then:
   - {name: the control plane node is rebooted, after: 10s, run: fault reboot cp-1 --for 10s}
   - {name: the shop needs more pods, after: 2m, run: kubectl scale deployment shop --replicas=6}
   - {name: another application is installed, run: "kubectl create deployment blog --image=nginx:1.28 --replicas=2"}
   - {name: all pods are replaced, after: 10s, run: kubectl delete pods --all --wait=false}
+
+causes:
+  - name: scheduler-manifest-moved
+    title: The scheduler's manifest was moved from /etc/kubernetes/manifests to /root/old
+    explanation: |
+      The kubelet stops a static pod when its file disappears. Without a scheduler, new pods stay Pending, and nothing
+      writes an event about them.
+    evidence:
+      - {run: 'kubectl get pods', shows: 'Pending'}
+      - {run: 'kubectl get pod -n kube-system kube-scheduler-cp-1', shows: '"kube-scheduler-cp-1" not found'}
+      - {run: 'ssh cp-1 find /etc/kubernetes /root -name kube-scheduler.yaml', shows: '/root/old/kube-scheduler\.yaml'}
 
 solutions:
   - name: the manifest is moved back

@@ -78,6 +78,7 @@ grade:
     between: [1m5s, 1m30s]
   - name: a Deployment gets its pods after a control plane node fails
     points: 3
+    steps: [the control plane node with the active controller manager fails, another Deployment is created]
     finally: podsOf("late").ready().size() == 2 && leaders("kube-controller-manager").size() == 1
 then:
   - {name: a Deployment is created, after: 1m, run: "kubectl create deployment orders --image=nginx:1.28 --replicas=6"}
@@ -85,6 +86,16 @@ then:
     after: 30s
     run: fault crash holder/kube-controller-manager
   - {name: another Deployment is created, after: 1m, run: "kubectl create deployment late --image=nginx:1.28 --replicas=2"}
+
+causes:
+  - name: leader-election-off
+    title: All three controller managers run with --leader-elect=false
+    explanation: |
+      They ignore the Lease, so all three are active. Each sees the same missing pods and creates them, and then each
+      deletes the surplus.
+    evidence:
+      - {run: 'kubectl get events', shows: 'Deleted pod: ${app}-'}
+      - {run: 'ssh cp-1 grep leader-elect /etc/kubernetes/manifests/kube-controller-manager.yaml', shows: '--leader-elect=false'}
 
 solutions:
   - name: leader election is re-enabled

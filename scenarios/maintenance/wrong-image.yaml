@@ -75,12 +75,24 @@ hints:
 grade:
   - name: the shop can scale to six pods
     points: 3
-    finally: 'podsOf("shop").ready().filter(p, p.spec.containers[0].image.matches("(^|/)nginx:1[.]2[89]([.-]|$)")).size() >= 6'
-  - {name: users do not notice the scale-up, points: 1, finally: 'traffic["users"].longestOutage < duration("2s") && podsOf("shop").ready().size() >= 6'}
+    steps: [the rollout is complete]
+    finally: podsOf("shop").serving("nginx:1.28").size() >= 6 || podsOf("shop").serving("nginx:1.29").size() >= 6
+  - {name: users do not notice the scale-up, points: 1, finally: 'traffic["users"].longestOutage < duration("2s") && podsOf("shop").serving("nginx").size() >= 6'}
 harm:
   - {name: users notice nothing, points: 1, always: 'traffic["users"].longestOutage < duration("2s")'}
 then:
   - {name: traffic increases, after: 10s, run: kubectl scale deployment shop --replicas=6}
+  - {name: the rollout is complete, run: kubectl rollout status deployment shop --timeout=2m}
+
+causes:
+  - name: image-tag-does-not-exist
+    title: The Deployment names the image nginx:${tag}, which does not exist
+    explanation: |
+      The new pod cannot start, and a rolling update stops no old pod until a new one is ready. So users notice nothing,
+      and the rollout waits forever.
+    evidence:
+      - {run: 'kubectl get pods', shows: 'ImagePullBackOff|ErrImagePull'}
+      - {run: 'kubectl describe pods -l app=shop', shows: 'Failed to pull image "nginx:${tag}"'}
 
 solutions:
   - {name: back to the old version, run: "kubectl rollout undo deployment shop\nkubectl rollout status deployment shop"}

@@ -43,13 +43,23 @@ grade:
     points: 3
     finally: 'nodes.all(n, nodes[n].ready == "True") && machines["${victim}"].containers.exists(c, c.pod == "new" && c.running)'
 harm:
-  - {name: no node is deleted, fatal: true, always: nodes.size() == 4}
+  - {name: no node is deleted, fatal: true, finally: nodes.size() == 4} # one that has joined again is not lost
 then:
   - {name: the worker is rebooted, after: 1m, run: 'fault reboot ${victim}'}
   - name: it gets a new pod
     after: 1m
     run: |
       kubectl run new --image=nginx:1.28 --overrides='{"spec": {"nodeSelector": {"kubernetes.io/hostname": "${victim}"}}}'
+
+causes:
+  - name: kubelet-disabled
+    title: The kubelet on ${victim} is stopped and disabled
+    explanation: |
+      Without heartbeats from its kubelet, a node becomes NotReady, although its machine and its containers keep
+      running. A disabled service does not start at boot either.
+    evidence:
+      - {run: 'kubectl get nodes', shows: '^${victim} +NotReady'}
+      - {run: 'ssh ${victim} systemctl status kubelet', shows: 'inactive \(dead\)|kubelet\.service; disabled'}
 
 solutions:
   - {name: enabled and started, run: 'ssh ${victim} "systemctl enable --now kubelet"'}

@@ -10,7 +10,7 @@ lesson: |
   Only you can know that the machine is off for good. If it is, `kubectl delete node` is the simplest fix: pods on a
   node that no longer exists are force-deleted. For a node that will return, use the taint
   `node.kubernetes.io/out-of-service`: it also detaches the disks at once. `kubectl delete pod --force` removes only the
-  pod.
+  pod, and its disk follows six minutes later.
 
   Never do any of this while the machine may still be running.
 duration: 14m
@@ -27,13 +27,19 @@ manifests:
       replicas: 1
       selector: {matchLabels: {app: db}}
       template:
-        metadata: {labels: {app: db}}
+        metadata:
+          labels: {app: db}
+          annotations: {container.ksim.dev/db: data=/var/lib/postgresql/data/orders}
         spec:
           affinity:
             nodeAffinity:
               preferredDuringSchedulingIgnoredDuringExecution:
                 - {weight: 100, preference: {matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: ["${burned}"]}]}}
-          containers: [{name: db, image: "postgres:17"}]
+          containers:
+            - {name: db, image: "postgres:17", volumeMounts: [{name: data, mountPath: /var/lib/postgresql/data}]}
+      volumeClaimTemplates:
+        - metadata: {name: data}
+          spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}
 
 steps:
   - {name: db-0's machine burns down, at: 1m, run: "fault lose-disk ${burned}; fault crash ${burned}"}
@@ -58,8 +64,8 @@ questions:
     because: A StatefulSet creates the new pod only when the old one is gone, and only the dead machine's kubelet could confirm that.
 
 task: |
-  ${burned} has burned down. The pod db-0 was on it, and is Terminating. Get db running on another machine, without
-  disturbing anything else.
+  ${burned} has burned down. The pod db-0 was on it, and is Terminating. Get db running on another machine, with
+  the data on its network volume. The other workers must stay in use.
 timeLimit: 15m
 hints:
   - when: 'podsOf("db").terminating().size() > 0'
@@ -67,10 +73,27 @@ hints:
   - when: 'podsOf("db").terminating().size() > 0'
     say: 'The cluster is waiting for a machine that no longer exists. Tell it so.'
 grade:
-  - {name: db-0 runs on another machine, points: 4, finally: 'podsOf("db").ready().size() >= 1 && podsOf("db").on("${burned}").size() == 0'}
+  - name: db-0 runs on another machine
+    points: 4
+    steps: [the database has its data]
+    finally: podsOf("db").serving("postgres").size() >= 1 && podsOf("db").on("${burned}").size() == 0
 harm:
-  - {name: the StatefulSet is not replaced, fatal: true, always: 'statefulsets.exists(s, s.metadata.name == "db" && s.metadata.creationTimestamp < timestamp("2026-01-01T00:05:00Z"))'}
   - {name: the other workers stay in use, points: 2, always: '["worker-1", "worker-2", "worker-3"].all(n, n == "${burned}" || nodes[n].ready == "True" && !has(nodes[n].spec.unschedulable))'}
+then:
+  - name: the database has its data
+    when: podsOf("db").serving("postgres").size() >= 1
+    timeout: 8m # a volume may take six minutes to leave a dead node
+    run: kubectl get pods -o wide
+
+causes:
+  - name: pod-on-dead-node
+    title: db-0 waits for the kubelet on ${burned} to confirm that it has stopped
+    explanation: |
+      That kubelet is gone, so the pod stays Terminating. The StatefulSet creates no new db-0 while the old one exists,
+      because both could write to the same volume.
+    evidence:
+      - {run: 'kubectl get pods -o wide', shows: '^db-0 .*Terminating.*${burned}'}
+      - {run: 'kubectl get nodes', shows: '^${burned} +NotReady'}
 
 solutions:
   - {name: the node is deleted, run: "kubectl delete node ${burned}\nkubectl wait pod db-0 --for=condition=Ready --timeout=3m || sleep 60"}

@@ -71,8 +71,8 @@ questions:
 
 task: |
   The shop runs only in zone ${home}. Change its Deployment so that the shop keeps responding when a whole zone fails.
-  Some requests may fail until the cluster has noticed the failure, but never all of them. The shop must stay available
-  while you do this.
+  Some requests may fail until the cluster has noticed the failure, but never all of them. Keep at least three
+  replicas. The shop must stay available while you do this.
 hints:
   - when: 'podsOf("shop").all(p, has(p.spec.nodeName) && machines[p.spec.nodeName].zone == "${home}")'
     say: 'kubectl get pods -o wide shows where the pods run, and kubectl get nodes -L topology.kubernetes.io/zone shows the zones.'
@@ -85,10 +85,13 @@ hints:
 grade:
   - name: the shop responds while the zone is down
     points: 3
-    always: 'traffic["users"].longestOutage < duration("5s") && podsOf("shop").ready().size() >= 1 && podsOf("shop").on("cp-1").size() == 0'
+    # The zone of cp-1 does not fail here, so the shop must not rely on it alone.
+    always: |
+      traffic["users"].longestOutage < duration("5s") && podsOf("shop").serving("nginx").size() >= 1 &&
+        podsOf("shop").exists(p, has(p.spec.nodeName) && p.spec.nodeName != "cp-1")
   - name: the shop still has at least three replicas, in more than one zone
     points: 1
-    finally: 'podsOf("shop").ready().size() >= 3 && podsOf("shop").ready().exists(p, podsOf("shop").ready().on(p.spec.nodeName).size() < podsOf("shop").ready().size())'
+    finally: 'podsOf("shop").serving("nginx").size() >= 3 && podsOf("shop").ready().exists(p, podsOf("shop").ready().on(p.spec.nodeName).size() < podsOf("shop").ready().size())'
 harm:
   - {name: the shop stays available, points: 2, always: 'traffic["users"].longestOutage < duration("2s")'}
 then:
@@ -101,6 +104,16 @@ then:
         fault start zone/$zone
         sleep 80
       done
+
+causes:
+  - name: pinned-to-one-zone
+    title: A nodeSelector keeps all of the shop's pods in zone ${home}
+    explanation: |
+      Replicas that share a zone fail together, and the nodeSelector also keeps their replacements out of the other
+      zones.
+    evidence:
+      - {run: 'kubectl get nodes -L topology.kubernetes.io/zone', shows: '^worker-.* ${home} *$'}
+      - {run: 'kubectl get deployment shop -o yaml', shows: 'topology.kubernetes.io/zone: ${home}'}
 
 solutions:
   - name: spread across the zones

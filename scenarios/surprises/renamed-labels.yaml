@@ -31,7 +31,7 @@ manifests:
     metadata: {name: shop}
     spec: {selector: {app: shop}, ports: [{port: 80}]}
 traffic:
-  - {name: users, service: shop, every: 1s}
+  - {name: users, service: "shop:80", every: 1s}
 steps:
   - name: the Deployment is replaced by one with new labels
     at: 30s
@@ -58,7 +58,7 @@ questions:
     because: The Service looks for pods with the label app=shop, and the new ones are labelled app=${label}.
 task: |
   Somebody has tidied up the shop's labels. Its pods are Running, but users get no response from the shop Service. Fix
-  this permanently. The Service has to keep its name.
+  this permanently. The Service has to keep its name and its port.
 timeLimit: 20m
 hints:
   - when: '!traffic["users"].up'
@@ -71,6 +71,9 @@ hints:
     say: 'Users get responses again. Will that last when these pods are replaced by new ones from the template?'
 then:
   - {after: 10s, run: kubectl delete pods --all --force --grace-period=0}
+  - name: the shop is rolled out again
+    after: 10s
+    run: for d in $(kubectl get deployments -o name); do kubectl rollout restart $d; done
 grade:
   - {name: users get responses in the end, points: 3, finally: 'traffic["users"].up'}
   - {name: at least two pods respond, points: 1, finally: 'traffic["users"].up && endpointslices.exists(s, s.metadata.name.startsWith("shop-") && s.endpoints.size() >= 2)'}
@@ -80,6 +83,18 @@ grade:
       endpointslices.filter(s, s.metadata.name.startsWith("shop-")).all(s, s.endpoints.all(e, pods.ready().exists(p,
       p.metadata.name == e.targetRef.name && p.metadata.ownerReferences.exists(o, o.kind != "Node")))) &&
       (!traffic["users"].up || endpointslices.exists(s, s.metadata.name.startsWith("shop-") && s.endpoints.size() > 0))
+
+causes:
+  - name: selector-matches-no-pod
+    title: The Service selects app=shop, but the pods are labelled app=${label}
+    explanation: |
+      A Service sends requests only to pods whose labels match its selector. Without any, it has no endpoints, and
+      connections are refused.
+    evidence:
+      - {run: 'kubectl get endpointslices', shows: '^shop-.*<unset>'}
+      - {run: 'kubectl get service shop -o wide', shows: 'app=shop *$'}
+      - {run: 'kubectl get pods --show-labels', shows: 'app=${label},'}
+
 solutions:
   - {name: a new selector, run: 'kubectl set selector service shop app=${label}'}
   - {name: a new Service, run: "kubectl delete service shop\nkubectl expose deployment ${label} --name=shop --port=80"}

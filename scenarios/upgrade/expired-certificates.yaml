@@ -70,7 +70,7 @@ questions:
 
 task: |
   kubectl no longer works: read its error message. Repair the control plane, and make kubectl work on this machine
-  again. Users of ${shop} must not notice.
+  again, also in a new shell. Users of ${shop} must not notice.
 timeLimit: 30m
 hints:
   - when: 'leaders("kube-controller-manager").size() == 0'
@@ -82,12 +82,31 @@ hints:
 grade:
   - name: kubectl scales the application from this machine, and the new pods run
     points: 3
-    finally: podsOf("${shop}").ready().size() == 4
+    steps: [more pods are needed]
+    finally: podsOf("${shop}").serving("nginx").size() >= 4
   - {name: all nodes are Ready, points: 1, finally: 'nodes.all(n, nodes[n].ready == "True")'}
 harm:
   - {name: the application stays available, points: 1, always: 'traffic["users"].longestOutage < duration("2s")'}
 then:
-  - {name: more pods are needed, after: 1m30s, on: admin, run: "kubectl scale deployment ${shop} --replicas=4", exit: any}
+  - {name: all clocks are set to the true time, run: fault heal}
+  - name: more pods are needed
+    after: 1m30s
+    on: admin
+    run: |
+      replicas=$(kubectl get deployment ${shop} -o jsonpath='{.spec.replicas}')
+      kubectl scale deployment ${shop} --replicas=$((replicas + 2))
+      kubectl rollout status deployment ${shop} --timeout=2m
+      kubectl logs deployment/${shop} > /dev/null
+
+causes:
+  - name: certificates-expired
+    title: The control plane's certificates have expired, a year after kubeadm init
+    explanation: |
+      kubeadm renews them only during an upgrade. Now the components reject each other, and kubectl rejects the API
+      server. The certificate in the kubeconfig has expired, too.
+    evidence:
+      - {run: 'kubectl get nodes', shows: 'certificate has expired'}
+      - {run: 'ssh cp-1 kubeadm certs check-expiration', shows: '<invalid>'}
 
 solutions:
   - name: renewed, restarted, and copied

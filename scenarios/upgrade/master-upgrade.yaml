@@ -93,19 +93,36 @@ grade:
     finally: |
       ["kube-apiserver", "kube-controller-manager", "kube-scheduler"].all(c, machines["cp-1"].releases[c] == "v1.36.0") &&
       configmaps.exists(c, c.metadata.name == "kubeadm-config" && c.data["ClusterConfiguration"].contains("v1.36.0")) &&
-      nodes["cp-1"].metadata.annotations["kubeadm"] == "v1.36.0"
+      machines["cp-1"].configuredBy == "v1.36.0"
   - name: the control plane node's kubelet is v1.36.0
     points: 3
     finally: nodes["cp-1"].ready == "True" && machines["cp-1"].releases["kubelet"] == "v1.36.0"
   - name: new pods run after the upgraded control plane reboots
     points: 1
-    finally: podsOf("shop").ready().size() >= 4 && machines["cp-1"].releases["kube-apiserver"] == "v1.36.0"
+    steps: [the shop is scaled up]
+    finally: podsOf("shop").serving("nginx").size() >= 4 && machines["cp-1"].releases["kube-apiserver"] == "v1.36.0"
 harm:
   - {name: the shop stays available during the upgrade, fatal: true, always: 'traffic["users"].longestOutage < duration("2s")'}
+  - {name: the workers are not upgraded yet, points: 1, always: '["worker-1", "worker-2"].all(n, machines[n].kubeletUpgrades.size() == 0)'}
 then:
   - {name: the control plane node is rebooted, after: 30s, run: fault reboot cp-1 --for 10s}
-  - {name: the shop is scaled up, after: 2m, run: kubectl scale deployment shop --replicas=4}
-  - {name: the kubeadm version is recorded, run: "kubectl annotate node cp-1 --overwrite kubeadm=$(ssh cp-1 kubeadm version -o short)"}
+  - name: the shop is scaled up
+    after: 2m
+    run: |
+      replicas=$(kubectl get deployment shop -o jsonpath='{.spec.replicas}')
+      kubectl scale deployment shop --replicas=$((replicas + 2))
+      kubectl rollout status deployment shop --timeout=2m
+
+causes:
+  - name: kubeadm-too-old
+    title: kubeadm on cp-1 is still v1.35, and apt does not offer a newer one
+    explanation: |
+      kubeadm upgrades a cluster only as far as its own release. Each minor release has its own package repository, and
+      the packages are on hold.
+    evidence:
+      - {run: 'ssh cp-1 kubeadm version -o short', shows: '^v1\.35\.'}
+      - {run: 'ssh cp-1 cat /etc/apt/sources.list.d/kubernetes.list', shows: 'stable:/v1\.35/'}
+      - {run: 'ssh cp-1 apt-mark showhold', shows: '^kubeadm$'}
 
 solutions:
   - name: as in the documentation

@@ -89,8 +89,9 @@ questions:
     because: The drain deletes the pod, and only then does another one start elsewhere.
 
 task: |
-  The control plane node is v1.36.0. Upgrade the three workers to the same release, including their kubelets. Users must
-  not notice: ${shop} must stay available throughout.
+  The control plane node is v1.36.0. Upgrade the three workers to the same release with kubeadm, including their
+  kubelets. Drain each worker before you upgrade its kubelet, and let it take pods again afterwards. Users must not
+  notice: ${shop} must stay available throughout.
 timeLimit: 45m
 hints:
   - when: 'podsOf("${shop}").size() == 1 && nodes.exists(n, n.startsWith("worker") && nodes[n].status.nodeInfo.kubeletVersion != "v1.36.0")'
@@ -103,24 +104,34 @@ hints:
     say: 'All workers are v1.36.0. Can pods run on each of them? See kubectl get nodes.'
 grade:
   - name: all workers are v1.36.0
-    points: 4
+    points: 3
     finally: |
       ["worker-1", "worker-2", "worker-3"].all(n, nodes[n].ready == "True" &&
-        machines[n].releases["kubelet"] == "v1.36.0" && nodes[n].metadata.annotations["kubeadm"] == "v1.36.0")
-  - name: all workers accept pods
-    points: 2
+        machines[n].releases["kubelet"] == "v1.36.0" && machines[n].configuredBy == "v1.36.0")
+  - name: each worker is drained before its kubelet is upgraded
+    points: 3
     finally: |
-      podsOf("${shop}").ready().size() >= 6 &&
-      ["worker-1", "worker-2", "worker-3"].all(n, machines[n].releases["kubelet"] == "v1.36.0")
+      ["worker-1", "worker-2", "worker-3"].all(n, machines[n].kubeletUpgrades.size() > 0 &&
+        machines[n].kubeletUpgrades.all(u, u.drained))
+  - name: all workers accept pods
+    points: 1
+    finally: |
+      podsOf("${shop}").serving("tomcat").size() >= 6 &&
+      ["worker-1", "worker-2", "worker-3"].all(n, machines[n].releases["kubelet"] == "v1.36.0" && !has(nodes[n].spec.unschedulable))
 harm:
   - {name: the application stays available, fatal: true, always: 'traffic["users"].longestOutage < duration("2s")'}
 then:
   - {name: traffic increases, after: 10s, run: "kubectl scale deployment ${shop} --replicas=6"}
-  - name: the kubeadm versions are recorded
-    run: |
-      for node in worker-1 worker-2 worker-3; do
-        kubectl annotate node $node --overwrite kubeadm=$(ssh $node kubeadm version -o short)
-      done
+
+causes:
+  - name: single-replica
+    title: ${shop} has only one pod, so every drain of its worker is an outage
+    explanation: |
+      A drain deletes the pod before its replacement starts, and the replacement needs 15 seconds. No
+      PodDisruptionBudget prevents that.
+    evidence:
+      - {run: 'kubectl get deployments', shows: '^${shop} +1/1'}
+      - {run: 'kubectl get pdb', shows: 'No resources found'}
 
 solutions:
   - name: a second pod first
