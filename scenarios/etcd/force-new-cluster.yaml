@@ -99,8 +99,8 @@ causes:
       other two.
     evidence:
       - {run: 'for m in cp-1 cp-2 cp-3; do ssh $m hostname; done', shows: 'No route to host|timed out'}
-      - run: 'for m in cp-1 cp-2 cp-3; do ssh $m ''crictl logs --tail 5 $(crictl ps -a -q --name etcd | head -1)''; done'
-        shows: 'election|no leader|unhealthy|dial tcp'
+      - run: 'for m in cp-1 cp-2 cp-3; do ssh $m ''crictl logs --tail 20 $(crictl ps -a -q --name etcd | head -1)''; done'
+        shows: 'waiting for ReadIndex response took too long|is starting a new election'
 
 solutions:
   - name: the flag is added, then removed

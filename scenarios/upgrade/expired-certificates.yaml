@@ -96,7 +96,7 @@ then:
       replicas=$(kubectl get deployment ${shop} -o jsonpath='{.spec.replicas}')
       kubectl scale deployment ${shop} --replicas=$((replicas + 2))
       kubectl rollout status deployment ${shop} --timeout=2m
-      kubectl logs deployment/${shop} > /dev/null
+      kubectl logs -l app=${shop} > /dev/null
 
 causes:
   - name: certificates-expired

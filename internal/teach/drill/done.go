@@ -1,7 +1,9 @@
 package drill
 
 import (
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"ksim/internal/scenario/runner"
@@ -45,12 +47,30 @@ func (d *Drill) ClosePrompt(after time.Duration) error {
 			}
 		}
 		for _, job := range d.learnerJobs {
-			job.Signal(hardware.SIGKILL)
+			if runsEtcdMember(job) {
+				job.Signal(hardware.SIGSTOP) // the member keeps running, but nothing follows it
+			} else {
+				job.Signal(hardware.SIGKILL)
+			}
 		}
 		d.Cluster.Faults().FinishReboots() // so that no machine returns during the examination
 	})
 	d.EndWhenQuiet(quietPeriod, maxTimeToQuiet)
 	return nil
+}
+
+// runsEtcdMember reports whether a background job is a single command that has started an etcd member. That is how the documentation
+// of etcd and of Kubernetes starts one, so it is part of the repair.
+func runsEtcdMember(job *hardware.Process) bool {
+	program := slices.IndexFunc(job.Args, func(word string) bool {
+		return word != "nohup" && word != "sudo" && word != "-E" && !strings.Contains(word, "=")
+	})
+	if program < 0 || path.Base(job.Args[program]) != "etcd" {
+		return false
+	}
+	return slices.ContainsFunc(job.Machine().Processes(), func(p *hardware.Process) bool {
+		return p.Name == "etcd" && p.Started() >= job.Started()
+	})
 }
 
 // BeginExamination decides the harm entries, and starts the phase in which the examiner's steps run. The learner's delayed actions
