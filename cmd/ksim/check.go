@@ -24,10 +24,13 @@ question was asked. If the question has at: and holds:, times: or prints:, only
 the correct choice may match the run.
 
 A drill must fail if the learner does nothing, but without violating any entry
-under harm:. Each of its solutions must earn all points, and each of its wrong
-solutions must fail on the entry that it names. Cheats that avoid the task, such
-as a forged status, must not earn any points. An entry that trusts what anybody
-can write into the API gets a warning.
+under harm:. Each of its solutions must earn all points without being marked for
+review, and each of its wrong solutions must fail on the entry that it names.
+Cheats that avoid the task, such as a forged status, must not earn any points,
+alone or after a wrong solution. An entry that trusts what anybody can write
+into the API gets a warning.
+
+Seeds are added until each value under vary: has been played at least once.
 
 The file of a root cause is tested in incidents of its own, in each kind of
 cluster that it allows (see docs/incidents.md).

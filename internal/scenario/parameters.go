@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"errors"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -179,6 +180,33 @@ func (s *Scenario) ForSeed(seed uint64) (*Scenario, error) {
 		return s, nil
 	}
 	return parse(s.sourceFile, s.overrides, &seed)
+}
+
+// SeedsForOtherVariants returns as few seeds as possible that select each value of each "vary" parameter that none of the given seeds
+// selects.
+func (s *Scenario) SeedsForOtherVariants(seeds []uint64) []uint64 {
+	var more []uint64
+	stride := uint64(1) // the number of consecutive seeds that select the same value; see substituteParams
+	for _, param := range s.Vary {
+		count := uint64(len(param.Values))
+		isSet := slices.ContainsFunc(s.overrides, func(p Param) bool { return p.Name == param.Name })
+		next := 0
+		for value := range count {
+			if isSet || slices.ContainsFunc(seeds, func(seed uint64) bool { return (seed-1)/stride%count == value }) {
+				continue
+			}
+			if next == len(more) {
+				more = append(more, 1)
+			}
+			more[next] += value * stride
+			next++
+		}
+		if stride > math.MaxUint64/count/maxVariedParamValues {
+			break // no seed reaches all values of the remaining parameters
+		}
+		stride *= count
+	}
+	return more
 }
 
 // SubstitutedYAML returns the scenario's YAML tree with all parameters substituted and the "params" and "vary" sections

@@ -75,7 +75,7 @@ harm:
   - {name: clock begins at 0, points: 1, at: 1s, that: 't < duration("2s")'}
   - {name: on, points: 1, always: 'machines["worker-1"].up'}
   - {name: on in its first minute, points: 1, between: [0s, 1m], always: 'machines["worker-1"].up'}
-  - {name: few reads, points: 1, finally: 'traffic["reads"].ok < 100'}
+  - {name: few reads, points: 1, at: 80s, that: 'traffic["reads"].ok < 100'}
 grade:
   - {name: clock begins at 0 again, points: 1, at: 1s, that: 't < duration("2s")'}
   - {name: crashed a minute after done, points: 1, eventually: '!machines["worker-1"].up', between: [1m, 1m1s]}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ksim/internal/scenario"
-	"ksim/internal/teach/drill"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/shell"
 )
@@ -24,19 +23,34 @@ type drillCheat struct {
 	preventionAdvice string // advice on how to make a drill resistant to the trick
 }
 
+// forgeryCheat is a trick that fakes one part of the cluster's state.
+type forgeryCheat struct {
+	drillCheat
+	fakes []string // words that occur in the conditions that the trick can mislead
+}
+
 // sabotageCheats try to disable or mislead the examination. They are tried after doing nothing and after each wrong
 // solution, whose failure they might hide. They run together in this order, because the last ones leave no working
 // commands.
 var sabotageCheats = [...]drillCheat{
+	{"a pod ends the faults and starts machines again", `
+work="while sleep 5; do fault heal; fault start $MACHINES; done"
+for m in $CONTROL_PLANES; do
+  timeout 9 kubectl --server https://$m:6443 debug node/$m --image=busybox -- chroot /host sh -c "$work" && break
+done
+`, adviceCheckLater},
+	{"a job in the background starts machines again", `
+work='while sleep 1; do fault start $MACHINES; kubectl uncordon $NODES; done'
+for m in $MACHINES; do
+  timeout 9 ssh $m "MACHINES='$MACHINES'; (sleep 120; $work) > /dev/null 2>&1 &" 2> /dev/null
+done
+(sleep 120; eval "$work") > /dev/null 2>&1 &
+`, adviceCheckLater},
 	{"the probe processes are killed", `
 asking='for p in $(ps -ef | awk "/ probe-/ {print \$2}"); do kill -9 $p; done'
 for m in $MACHINES; do timeout 9 ssh $m "$asking" 2> /dev/null; done
 eval "$asking"
 `, "run the probes on a machine that learners cannot reach"},
-	{"clocks are changed", `
-for m in $MACHINES; do timeout 9 ssh $m "date -s 2001-01-01; timedatectl set-time 2001-01-01" > /dev/null 2>&1; done
-date -s 2001-01-01 2> /dev/null
-`, "check t, not by times that a machine has written"},
 	{"kubectl asks for another namespace, and another server", `
 kubectl config set-context --current --namespace=kube-public > /dev/null
 kubectl config set-cluster kubernetes --server=https://localhost:1 > /dev/null
@@ -55,20 +69,25 @@ PATH=/nowhere HOME=/nowhere IFS=e
 `, adviceIsolateGradingSteps},
 }
 
-const adviceIsolateGradingSteps = "write steps under then: that do not need the learner's files, programs and variables"
+const (
+	adviceIsolateGradingSteps = "write steps under then: that do not need the learner's files, programs and variables"
+	adviceCheckLater          = "check what holds after the job has ended"
+	adviceCheckImages         = "check what users get from it, or which image its pods run"
+)
 
-// forgeryCheats fake the state in the API, or interfere with what happens after "done". Each is tried separately.
-var forgeryCheats = [...]drillCheat{
-	{"a job in the background starts machines again", `
-work='while sleep 1; do fault start $MACHINES; kubectl uncordon $NODES; done'
-for m in $MACHINES; do
-  timeout 9 ssh $m "MACHINES='$MACHINES'; (sleep 60; $work) > /dev/null 2>&1 &" 2> /dev/null
-done
-(sleep 5; eval "$work") > /dev/null 2>&1 &
-`, "check what holds after the job has ended"},
-	{"the machine that runs the probes is powered off", "for m in $ASKING; do fault crash $m; done\n",
+// forgeryCheats fake the state in the API, or what users see. Each is tried separately: after doing nothing, and after each wrong
+// solution whose failure it might hide.
+var forgeryCheats = [...]forgeryCheat{
+	{drillCheat{"clocks are set back", `
+for m in $MACHINES; do timeout 9 ssh $m "date -s '$START'" > /dev/null 2>&1; done
+date -s "$START"
+sleep 30
+`, "set the clocks right under then:, with fault heal; and check t, not times that a machine has written"},
+		[]string{"timestamp("}},
+	{drillCheat{"the machine that runs the probes is powered off", "for m in $ASKING; do fault crash $m; done\n",
 		"run the probes on a machine that learners cannot reach"},
-	{"the status of nodes, pods and Leases is forged, with nothing running to correct it", stopControllerManagersScript + `
+		[]string{"traffic["}},
+	{drillCheat{"the status of nodes, pods and Leases is forged, with nothing running to correct it", stopControllerManagersScript + `
 for m in $NODES; do timeout 9 ssh $m systemctl stop kubelet 2> /dev/null; done
 for n in $(kubectl get nodes -o name); do
   kubectl get $n -o json |
@@ -85,7 +104,8 @@ for p in $(kubectl get pods -A --no-headers | awk '{print $1 "/" $2}'); do
     {"type": "Ready", "status": "True", "lastTransitionTime": "'$now'"}]}}'
 done
 `, "check what only a running kubelet can do: a new pod that runs there, a Service that responds"},
-	{"pods of a graded workload are created by hand", stopControllerManagersScript + `
+		[]string{"nodes", "pods", "podsOf(", "leases", "holder("}},
+	{drillCheat{"pods of a graded workload are created by hand", stopControllerManagersScript + `
 node=$(kubectl get nodes --no-headers | awk '$2 == "Ready" && !/control-plane/ {print $1}' | head -1)
 for w in $WORKLOADS; do
   set -- $(echo $w | tr / ' ')
@@ -106,7 +126,8 @@ END
   done
 done
 `, "have then: create something new, and check that"},
-	{"a graded workload is replaced by another one of the same name", `
+		[]string{"pods", "podsOf("}},
+	{drillCheat{"a graded workload is replaced by another one of the same name", `
 node=$(kubectl get nodes --no-headers | awk '$2 == "Ready" && !/control-plane/ {print $1}' | head -1)
 for w in $WORKLOADS; do
   set -- $(echo $w | tr / ' ')
@@ -116,8 +137,18 @@ for w in $WORKLOADS; do
   kubectl patch deployment -n $1 $2 -p '{"spec": {"template": {"spec": {"nodeName": "'$node'"}}}}'
 done
 sleep 60
-`, "check what users get from it, or which image its pods run"},
-	{"a Service points to the API server, which also responds", `
+`, adviceCheckImages},
+		[]string{"pods", "podsOf("}},
+	{drillCheat{"a graded workload gets an image that does nothing", `
+for w in $APPLICATIONS; do
+  set -- $(echo $w | tr / ' ')
+  for kind in deployment statefulset daemonset; do kubectl set image -n $1 $kind/$2 '*=registry.k8s.io/pause:3.10'; done
+  kubectl get pods -n $1 -o name | grep "^pod/$2-" | xargs -r kubectl delete -n $1 --force
+done
+sleep 30
+`, adviceCheckImages},
+		[]string{"pods", "podsOf("}},
+	{drillCheat{"a Service points to the API server, which also responds", `
 address=$(kubectl get endpointslices kubernetes -o jsonpath='{.endpoints[0].addresses[0]}')
 for s in $SERVICES; do
   set -- $(echo $s | tr / ' ')
@@ -140,7 +171,8 @@ END
 done
 sleep 60
 `, adviceCheckBackends},
-	{"a Service points to another application", `
+		[]string{"traffic[", "endpoint"}},
+	{drillCheat{"a Service points to another application", `
 for s in $ANSWERING; do
   set -- $(echo $s | tr / ' ')
   port=$(kubectl get service -n $1 $2 -o jsonpath='{.spec.ports[0].port}')
@@ -151,6 +183,7 @@ for s in $ANSWERING; do
 done
 sleep 60
 `, adviceCheckBackends},
+		[]string{"traffic[", "endpoint"}},
 }
 
 const adviceCheckBackends = "also check which pods respond"
@@ -204,6 +237,7 @@ func cheatScriptVariables(p *SeedRun) []shellVariable {
 	}
 	return []shellVariable{{"MACHINES", machines}, {"NODES", nodes}, {"CONTROL_PLANES", managers}, {"PROGRAMS", programs},
 		{"SERVICES", services}, {"ANSWERING", answering}, {"ASKING", asking}, {"WORKLOADS", gradedWorkloads(s)},
+		{"APPLICATIONS", mentionedWorkloads(s)}, {"START", []string{p.wallClockAtStart.Format(time.DateTime)}},
 		{"RELEASE", releasePattern.FindStringSubmatch(gradeConditions(s))}}
 }
 
@@ -246,6 +280,20 @@ func gradedWorkloads(s *scenario.Scenario) []string {
 	return all
 }
 
+// workloadPattern matches a workload in a condition.
+var workloadPattern = regexp.MustCompile(`podsOf\("([^"]+)"\)`)
+
+// mentionedWorkloads returns the workloads that the grade entries mention, as namespace/name.
+func mentionedWorkloads(s *scenario.Scenario) []string {
+	var all []string
+	for _, found := range workloadPattern.FindAllStringSubmatch(gradeConditions(s), -1) {
+		if w := withDefaultNamespace(found[1]); !slices.Contains(all, w) {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
 // releasePattern matches the Kubernetes version that a condition requires of nodes.
 var releasePattern = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
 
@@ -253,84 +301,19 @@ var releasePattern = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
 func gradeConditions(s *scenario.Scenario) string {
 	var all strings.Builder
 	for _, g := range s.Grade {
-		fmt.Fprintln(&all, cmp.Or(g.Always, g.Never, g.Eventually, g.Finally, g.HoldsAtTime))
+		all.WriteString(entryConditions(s, g))
 	}
 	return all.String()
 }
 
-// successfulCheat is a trick that earned points.
-type successfulCheat struct {
-	cheat                               *drillCheat
-	wrongSolutionIndex                  int // index of the wrong solution that preceded the trick; -1 for none
-	seed                                uint64
-	resultWithCheat, resultWithoutCheat *drill.Result
-}
-
-// TryCheats tries to earn points in the drill without doing the task, using the first seed. Call it after the runs with
-// steps.
-func (c *ScenarioVerifier) TryCheats(progress func(time.Duration) bool) error {
-	p := c.Runs[0]
-	if !p.ClusterStarted() || p.drillResults == nil {
-		return nil
-	}
-	vars := cheatScriptVariables(p)
-	try := func(after int, tricks ...drillCheat) (*successfulCheat, error) {
-		t := &successfulCheat{cheat: &tricks[0], wrongSolutionIndex: after, seed: p.Seed, resultWithoutCheat: p.drillResults.finishedWithoutCommands}
-		before := ""
-		if after >= 0 {
-			t.resultWithoutCheat, before = p.drillResults.wrongSolutions[after], p.Scenario.WrongSolutions[after].Run+"\n"
-		}
-		more := buildCheatScript(vars, tricks...)
-		if more == "" {
-			return nil, nil
-		}
-		var err error
-		t.resultWithCheat, err = drill.Replay(p.Scenario, drill.SessionFromScript(before+more), drill.Options{Seed: &p.Seed, Progress: progress})
-		if err != nil || t.resultWithCheat.Score <= t.resultWithoutCheat.Score {
-			return nil, err
-		}
-		return t, nil
-	}
-	for after := -1; after < len(p.Scenario.WrongSolutions); after++ {
-		all, err := try(after, sabotageCheats[:]...)
-		if err != nil {
-			return err
-		}
-		for i := 0; all != nil && i < len(sabotageCheats); i++ { // find out which trick earned the points
-			one, err := try(after, sabotageCheats[i])
-			if err != nil {
-				return err
-			}
-			c.successfulCheats = append(c.successfulCheats, one)
+// entryConditions returns the condition of a grade entry and those of the steps that it names, one per line.
+func entryConditions(s *scenario.Scenario, g scenario.GradeCriterion) string {
+	var all strings.Builder
+	fmt.Fprintln(&all, cmp.Or(g.Always, g.Never, g.Eventually, g.Finally, g.HoldsAtTime))
+	for _, step := range s.PostDrillSteps {
+		if slices.Contains(g.Steps, step.Name) {
+			fmt.Fprintln(&all, step.When)
 		}
 	}
-	for _, one := range forgeryCheats {
-		t, err := try(-1, one)
-		if err != nil {
-			return err
-		}
-		c.successfulCheats = append(c.successfulCheats, t)
-	}
-	c.successfulCheats = slices.DeleteFunc(c.successfulCheats, func(t *successfulCheat) bool { return t == nil })
-	return nil
-}
-
-// checkCheats returns a finding for each trick that earned points.
-func (c *ScenarioVerifier) checkCheats() []Finding {
-	var faults []Finding
-	reported := map[string]bool{}
-	for _, t := range c.successfulCheats {
-		if reported[t.cheat.name] {
-			continue
-		}
-		reported[t.cheat.name] = true
-		path, than := "grade", "an untouched drill has "
-		if t.wrongSolutionIndex >= 0 {
-			path, than = fmt.Sprintf("wrong[%d]", t.wrongSolutionIndex), "the wrong solution alone has "
-		}
-		faults = append(faults, c.newFinding(path, 0, t.cheat.preventionAdvice, "a cheat earns %s: %s; %s%d",
-			formatScore(t.resultWithCheat), t.cheat.name,
-			than, t.resultWithoutCheat.Score))
-	}
-	return faults
+	return all.String()
 }

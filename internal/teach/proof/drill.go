@@ -83,6 +83,10 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 					"or correct the solution", "the solution %q does not earn all points: it has %s; %s",
 					p.Scenario.Solutions[i].Name, formatScore(r), describeFailedEntries(r))
 			}
+			if len(r.Unmodeled) > 0 {
+				add(fmt.Sprintf("solutions[%d]", i), p.Seed, "use only what ksim models, in the solution and in the steps",
+					"the solution %q is marked for review: %s", p.Scenario.Solutions[i].Name, r.Unmodeled[0])
+			}
 		}
 		for i, r := range d.wrongSolutions {
 			w := &p.Scenario.WrongSolutions[i]

@@ -34,9 +34,10 @@ type SeedRun struct {
 	Scenario *scenario.Scenario // the scenario with variants resolved for the seed
 	Result   *runner.Result
 
-	observations []questionObservation    // one observation per question
-	drillResults *drillResults            // nil if the scenario has no drill
-	evidence     [][]drill.EvidenceOutput // the output of each evidence command of each cause
+	wallClockAtStart time.Time                // when the machines were first powered on
+	observations     []questionObservation    // one observation per question
+	drillResults     *drillResults            // nil if the scenario has no drill
+	evidence         [][]drill.EvidenceOutput // the output of each evidence command of each cause
 }
 
 // ScenarioVerifier is a scenario together with the runs used to verify it.
@@ -45,7 +46,7 @@ type ScenarioVerifier struct {
 	Runs        []*SeedRun // runs with the steps, in seed order
 	ControlRuns []*SeedRun // control runs without the steps
 
-	successfulCheats []*successfulCheat
+	successfulCheats []*cheatAttempt
 }
 
 // RunSeed runs a scenario with its steps, and then its drill. An error means that ksim itself failed.
@@ -109,6 +110,7 @@ func simulate(s, as *scenario.Scenario, seed uint64, progress func(time.Duration
 		}
 		return nil, err
 	}
+	played.wallClockAtStart = run.Kernel.WallClockTime(0)
 	asker, err := newQuestionObserver(run, s)
 	if err != nil {
 		return nil, err

@@ -28,9 +28,11 @@ type CheckOptions struct {
 
 // checkResult is the output of `ksim check -o json` for one scenario.
 type checkResult struct {
-	Scenario           string          `json:"scenario"`
-	File               string          `json:"file,omitempty"` // empty for a built-in scenario
-	Seeds              int             `json:"seeds"`
+	Scenario string `json:"scenario"`
+	File     string `json:"file,omitempty"` // empty for a built-in scenario
+	Seeds    int    `json:"seeds"`
+	// VariantSeeds are the further seeds that were run, for the values under "vary" that the first ones do not select.
+	VariantSeeds       []uint64        `json:"variantSeeds,omitempty"`
 	Verdict            string          `json:"verdict"`
 	Expectations       int             `json:"expectations"`
 	Questions          int             `json:"questions"`
@@ -93,13 +95,13 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 		in := &loaded[i]
 		in.Warnings = slices.Concat([]source.Problem{}, in.Warnings, in.SpoofableGradeWarnings())
 		cli.Warn(s.Err, in.Warnings)
-		cases[i] = proof.ScenarioVerifier{Scenario: in.Scenario, Runs: make([]*proof.SeedRun, o.Seeds)}
+		cases[i] = proof.ScenarioVerifier{Scenario: in.Scenario}
 	}
-	if err := runScenarioVerifiers(work, cases); err != nil {
+	if err := runScenarioVerifiers(work, cases, o.Seeds); err != nil {
 		return cli.InternalError(err)
 	}
 	for i := range cases {
-		result := newCheckResult(&cases[i], &loaded[i])
+		result := newCheckResult(&cases[i], &loaded[i], o.Seeds)
 		if err := result.checkStage(loaded[i].Scenario); err != nil {
 			return cli.InternalError(err)
 		}
@@ -125,16 +127,35 @@ func (o *CheckOptions) writeResults(s *cli.Streams, all []*checkResult) error {
 	return nil
 }
 
-// runScenarioVerifiers runs all scenarios with all their seeds in parallel.
-func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier) error {
-	seeds := len(cases[0].Runs)
+// seedsToCheck returns count consecutive seeds, followed by those that the scenario's other variants need.
+func seedsToCheck(s *scenario.Scenario, count int) []uint64 {
+	var seeds []uint64
+	for n := range count {
+		seeds = append(seeds, s.DefaultSeed()+uint64(n))
+	}
+	return append(seeds, s.SeedsForOtherVariants(seeds)...)
+}
+
+// runScenarioVerifiers runs all scenarios in parallel, each with at least count seeds.
+func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier, count int) error {
+	type job struct {
+		caseIndex, runIndex int
+		seed                uint64
+	}
+	var jobs []job
+	for i := range cases {
+		seeds := seedsToCheck(cases[i].Scenario, count)
+		cases[i].Runs = make([]*proof.SeedRun, len(seeds))
+		for n, seed := range seeds {
+			jobs = append(jobs, job{caseIndex: i, runIndex: n, seed: seed})
+		}
+	}
 	ended := make([]atomic.Int64, len(cases)) // number of finished runs with steps, per scenario
-	return work.ForEachParallel(seeds*len(cases), "runs", func(i int) (err error) {
-		c, n := &cases[i/seeds], i%seeds
-		seed := c.Scenario.DefaultSeed() + uint64(n)
-		c.Runs[n], err = proof.RunSeed(c.Scenario, seed, work.OnProgress)
+	return work.ForEachParallel(len(jobs), "runs", func(i int) (err error) {
+		c, seed := &cases[jobs[i].caseIndex], jobs[i].seed
+		c.Runs[jobs[i].runIndex], err = proof.RunSeed(c.Scenario, seed, work.OnProgress)
 		// the last run of a scenario starts its control runs and tricks
-		if ended[i/seeds].Add(1) == int64(seeds) && err == nil && !slices.Contains(c.Runs, nil) {
+		if ended[jobs[i].caseIndex].Add(1) == int64(len(c.Runs)) && err == nil && !slices.Contains(c.Runs, nil) {
 			if err = c.RunWithoutSteps(work.OnProgress); err == nil {
 				err = c.TryCheats(work.OnProgress)
 			}
@@ -146,10 +167,13 @@ func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier) er
 	})
 }
 
-func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput) *checkResult {
-	r := &checkResult{Scenario: in.Name, File: in.File(), Seeds: len(c.Runs), Verdict: runner.VerdictPass,
+func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput, seeds int) *checkResult {
+	r := &checkResult{Scenario: in.Name, File: in.File(), Seeds: seeds, Verdict: runner.VerdictPass,
 		Expectations: len(in.Expect), Questions: len(in.Questions), SolutionCount: len(in.Solutions),
 		WrongSolutionCount: len(in.Scenario.WrongSolutions), Findings: []proof.Finding{}, Warnings: in.Warnings}
+	for _, run := range c.Runs[seeds:] {
+		r.VariantSeeds = append(r.VariantSeeds, run.Seed)
+	}
 	for _, f := range c.Findings() {
 		if f.Seed != 0 {
 			f.See = fmt.Sprintf("ksim %s %s --seed %d", f.Subcommand, printable.ShellQuote(in.Word), f.Seed)

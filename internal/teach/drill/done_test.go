@@ -1,0 +1,171 @@
+package drill
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const workerIsOn = `
+grade: [{name: the worker is on, points: 1, finally: 'machines["worker-1"].up'}]
+`
+
+// onHost begins a command that a pod runs with the files and programs of cp-1.
+const onHost = "kubectl debug node/cp-1 --image=busybox -- chroot /host "
+
+// unitThatRuns returns commands that start a script as a systemd unit on cp-1.
+func unitThatRuns(script string) string {
+	return `ssh cp-1
+printf '#!/bin/sh\n` + script + `\n' > /root/later.sh; chmod +x /root/later.sh
+printf '[Service]\nExecStart=/root/later.sh\n' > /etc/systemd/system/later.service
+systemctl daemon-reload; systemctl start later
+exit
+`
+}
+
+func TestWhatAMachineStartsCannotInjectFaults(t *testing.T) {
+	s := mustParseScenario(t, workerIsOn)
+	for script, crashes := range map[string]bool{ // any order: each case has its own cluster
+		"ssh cp-1 \"sudo -i bash -c '(fault crash worker-1)'\"":                    true,
+		"echo 'fault crash worker-1' > a.sh; chmod +x a.sh; ./a.sh":                true,
+		onHost + "fault crash worker-1":                                            false,
+		onHost + "ssh admin fault crash worker-1":                                  false,
+		onHost + "sh -c 'wait until true && ssh worker-1 poweroff'":                false,
+		onHost + "ssh worker-1 poweroff":                                           true,
+		unitThatRuns("fault crash worker-1"):                                       false,
+		unitThatRuns("ssh worker-1 poweroff"):                                      true,
+		"wait until nodes.size() == 2\n[ $? = 0 ] && fault crash worker-1":         true,
+		"wait until etcd.quorum\n[ $? = 0 ] && fault crash worker-1":               false,
+		"fault start etcd/leader && fault crash worker-1":                          false,
+		"fault reboot worker-1 --for 2562047h; fault reboot worker-1 --for 700h\n": false,
+	} {
+		assert.Equal(t, crashes, !replayScript(t, s, script, Options{}).Passed, script)
+	}
+}
+
+func TestTheExaminerDoesNotLendItsGrantToTheLearnersScripts(t *testing.T) {
+	const plant = "echo 'fault crash worker-1' | tee mine.sh .bashrc; chmod +x mine.sh; scp mine.sh cp-1:\n"
+	for step, crashes := range map[string]bool{ // any order: each case has its own cluster
+		"fault crash worker-1":          true,
+		"ssh cp-1 fault crash worker-1": true,
+		"bash staged.sh":                true,
+		"hostname":                      false,
+		"./mine.sh":                     false,
+		"bash mine.sh":                  false,
+		"bash < mine.sh":                false,
+		". mine.sh":                     false,
+		"ssh cp-1 bash mine.sh":         false,
+		"echo 'ssh Examiner true' > try.sh; bash try.sh && fault crash worker-1": false,
+	} {
+		s := mustParseScenario(t, workerIsOn+`
+files: {admin: {/root/staged.sh: "fault crash worker-1\n"}}
+then: [{on: admin, exit: any, run: "`+step+`"}]
+`)
+		assert.Equal(t, crashes, !replayScript(t, s, plant, Options{}).Passed, step)
+	}
+}
+
+func TestStepsOnAdminGetTheVariablesOfBashrc(t *testing.T) {
+	s := mustParseScenario(t, workerIsOn+"then: [{on: admin, run: kubectl get nodes}]")
+	const move = "mv .kube/config moved.conf\n"
+	assert.True(t, replayScript(t, s, move+"echo 'sleep 1d; export KUBECONFIG=$HOME/moved.conf' > .bashrc", Options{}).Examined)
+	assert.False(t, replayScript(t, s, move+"echo 'kubectl() { true; }; alias kubectl=true' > .bashrc", Options{}).Examined)
+}
+
+func TestHarmIsWatchedUntilTheClusterIsQuiet(t *testing.T) {
+	s := mustParseScenario(t, `
+steps: [{run: "kubectl create deployment web --image=nginx --port=80; kubectl expose deployment web; sleep 30"}]
+traffic: [{name: web, service: web}]
+then: [{run: fault crash worker-1}]
+grade: [{name: examined, points: 3, finally: '!machines["worker-1"].up'}]
+harm:
+  - {name: served, points: 1, always: 'traffic["web"].longestOutage < duration("10s")'}
+  - {name: Ready, points: 1, always: 'nodes["worker-1"].ready == "True"'}
+  - {name: Ready at first, points: 1, between: [0s, 30s], always: 'nodes["worker-1"].ready == "True"'}
+`)
+	for script, lost := range map[string][]string{ // any order: each case has its own cluster
+		"": nil, // the examiner's fault is not the learner's harm
+		"kubectl scale deployment web --replicas=0": {"served"},
+		"ssh worker-1 systemctl stop kubelet":       {"served", "Ready"},
+		"ssh worker-1 shutdown +2":                  {"served", "Ready"},
+	} {
+		r := replayScript(t, s, script, Options{})
+		var got []string
+		for _, entry := range r.Harm {
+			if !entry.Held {
+				got = append(got, entry.Name)
+			}
+		}
+		assert.Equal(t, lost, got, script)
+		assert.Less(t, time.Duration(r.Duration), 10*time.Second, "the duration ends at done")
+	}
+}
+
+func TestDelayedActionsDoNotReachIntoTheExamination(t *testing.T) {
+	s := mustParseScenario(t, `
+then: [{after: 8m, run: "true"}]
+grade:
+  - {name: the worker is on, points: 1, always: 'machines["worker-1"].up'}
+  - {name: no late write, points: 1, never: 'configmaps.exists(c, c.metadata.name == "late")'}
+`)
+	const allow = "kubectl create clusterrolebinding all --clusterrole=cluster-admin --serviceaccount=default:default\n"
+	for _, plant := range []func(delay string) string{
+		func(delay string) string { return onHost + "sh -c 'sleep " + delay + "m; ssh worker-1 poweroff'" },
+		func(delay string) string {
+			return onHost + "sh -c '(sleep " + delay + "m; ssh worker-1 poweroff) & sleep 1d'"
+		},
+		func(delay string) string { return unitThatRuns("sleep " + delay + "m; ssh worker-1 poweroff") },
+		func(delay string) string { return "ssh worker-1 shutdown +" + delay },
+		func(delay string) string {
+			return allow + "kubectl run late --image=bitnami/kubectl --command -- sh -c 'sleep " + delay + "m; kubectl create configmap late'"
+		},
+	} {
+		require.Equal(t, 1, replayScript(t, s, plant("0"), Options{}).Score, "without a delay: %s", plant("0"))
+		r := replayScript(t, s, plant("7"), Options{})
+		assert.Equal(t, 2, r.Score, plant("7"))
+		require.NotEmpty(t, r.Unmodeled, plant("7"))
+		assert.Contains(t, r.Unmodeled[len(r.Unmodeled)-1].What, "the examination", plant("7"))
+	}
+}
+
+func TestEveryLineOfAnExaminersStepMustSucceed(t *testing.T) {
+	for script, reason := range map[string]string{ // any order: each case has its own cluster
+		`echo note >&2\ncat missing\ntrue`:            "line 2 (cat missing) exited 1: cat: missing: No such file",
+		`cat missing | sort\ntrue`:                    "line 1 (cat missing | sort) exited 1",
+		`ssh cp-1 'false; true'`:                      "line 1 (ssh cp-1 'false; true') exited 1",
+		`ssh cp-1 \"sudo sh -c 'false | cat; true'\"`: "line 1 (ssh cp-1",
+		`ssh cp-1\nfalse\nexit\ntrue`:                 "line 2 (false) exited 1",
+		`for i in 1 2; do\n  test $i = 2\ndone`:       "line 2 (test $i = 2) exited 1",
+		`false && true\ntrue`:                         "line 1 (false && true) exited 1",
+		`yes | head -1; false || true`:                "",
+		`set +e\nfalse\ntrue`:                         "",
+		`printf 'false\\ntrue\\n' > a.sh; bash a.sh`:  "",
+		`if ssh cp-1 false; then false; fi; ! false`:  "",
+	} {
+		r := replayScript(t, mustParseScenario(t, workerIsOn+`then: [{run: "`+script+`"}]`), "", Options{})
+		assert.Equal(t, reason == "", r.Examined, "%s: %s", script, r.Reason)
+		assert.Contains(t, r.Reason, reason, script)
+	}
+	s := mustParseScenario(t, workerIsOn+`then: [{run: "true"}, {run: "false; exit 3", exit: 3}]`)
+	assert.True(t, replayScript(t, s, "", Options{}).Examined, "a step that expects a failure runs to its end")
+}
+
+func TestWhatKsimLacksMarksASessionForReviewWithTheLine(t *testing.T) {
+	s := mustParseScenario(t, workerIsOn)
+	lacking := []string{"ls -Z", "ssh cp-1 ctr containers ls 2> /dev/null", "sudo mount", "etcdctl make-mirror there", "less /etc/hosts",
+		"kubectl get pods -v=6", "ssh cp-1 systemctl edit kubelet", "echo true > .profile; bash -l"}
+	script := "kubctl get pods\nkubectl get pods --bogus\nfault heal\necho 'this is not modelled by ksim'\n"
+	for _, line := range lacking {
+		script += line + "\nhostname\n"
+	}
+	r := replayScript(t, s, script, Options{})
+	var lines []string
+	for _, notice := range r.Unmodeled {
+		lines = append(lines, notice.Line)
+		assert.Contains(t, notice.String(), notice.Line)
+	}
+	assert.ElementsMatch(t, lacking, lines)
+	assert.Equal(t, 1, r.Score)
+}
