@@ -1,8 +1,8 @@
 ksim: 1
 complaint: logs-fail
 reports:
-  - 'A developer: "kubectl logs gives me an error for some pods, although they are running."'
-  - 'A developer: "I need the logs of ${app} for a bug report, but I do not get them from every pod. kubectl get works."'
+  - 'A developer: "kubectl logs gives me an error for a pod, although the pod is running."'
+  - 'A developer: "I need the logs of all pods of ${app} for a bug report, but I get errors. kubectl get works."'
 goal: kubectl logs works for pods on every node, through every API server
 stage: control-plane
 symptom:
