@@ -173,6 +173,22 @@ func TestALinkContinuesTheSameRun(t *testing.T) {
 	assert.Equal(t, string(first), string(second))
 }
 
+func TestAReloadDuringAWatchResumesWithTimeLeft(t *testing.T) {
+	p := openPage(t, smallDrill, OpenRequest{Link: "small.yaml", Drill: true})
+	assert.True(t, p.state.Drill.Empty)
+	p.press("fault start worker-1; kubectl get nodes -w\r")
+	p.waitForOutput("VERSION")
+	journal := p.waitFor(func(r Reply) bool { return r.Journal != nil }).Journal
+	assert.False(t, journal.Drill.Empty)
+	assert.Contains(t, journal.Drill.Session, "interrupt: ")
+
+	p.requests <- Request{Open: &OpenRequest{Link: journal.Link, Drill: true}}
+	p.waitForOutput("The session resumes here. To start afresh, click Start again.")
+	p.requests <- Request{Command: "done"}
+	assert.True(t, p.waitFor(func(r Reply) bool { return r.Grade != nil }).Grade.Passed)
+	assert.NotEqual(t, "0:00", p.state.Drill.TimeLeft)
+}
+
 func TestAClickOnAMachineTypesTheCommandForItsPlug(t *testing.T) {
 	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
 	p.waitFor(func(r Reply) bool { return r.Scene != nil }) // There is something to click before any time has passed.

@@ -53,6 +53,7 @@ type Reply struct {
 	Output    string       `json:"output,omitempty"` // text and escape sequences for the terminal emulator
 	View      View         `json:"view,omitempty"`   // the view that begins
 	State     *State       `json:"state,omitempty"`
+	Journal   *State       `json:"journal,omitempty"` // the state to resume from while a command or the cockpit's clock runs
 	History   []string     `json:"history,omitempty"` // all remembered commands, oldest first
 	Edit      *EditRequest `json:"edit,omitempty"`
 	Clipboard string       `json:"clipboard,omitempty"` // text to copy
@@ -67,7 +68,7 @@ type Reply struct {
 	FailureOutcome *whatif.DisruptionResult `json:"case,omitempty"`
 }
 
-// State describes a session between two commands.
+// State describes a session between two commands or, as a Reply.Journal, during one.
 type State struct {
 	Link  string      `json:"link"` // opens the session again as it is now
 	Drill *DrillState `json:"drill,omitempty"`
@@ -79,6 +80,7 @@ type DrillState struct {
 	TimeLeft string   `json:"timeLeft"`
 	Hints    []string `json:"hints"`   // those that were given
 	Session  string   `json:"session"` // what was typed, as ksim grade reads it
+	Empty    bool     `json:"empty"`   // no command for the cluster was typed
 	Done     bool     `json:"done"`
 }
 

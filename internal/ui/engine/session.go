@@ -31,8 +31,9 @@ type pageSession struct {
 	typeahead       []string // keys that have arrived, but have not been read yet
 	pendingCommands []string // commands that the page wants typed
 
-	sentLink     string // the link of the last State that was sent
-	sceneIsStale bool   // the session has changed since the last scene was sent
+	sentLink       string // the link of the last State that was sent
+	journalIsNewer bool   // a Journal was sent after that
+	sceneIsStale   bool   // the session has changed since the last scene was sent
 }
 
 // runSession opens a session, and shows it until it ends or the page opens another.
@@ -48,6 +49,7 @@ func (e *engine) runSession(r *OpenRequest) error {
 	p := &pageSession{engine: e, session: s, streams: streams, isInExam: r.Exam != "", history: r.History}
 	e.view = ViewPrompt
 	p.greet(r)
+	s.KeepJournal(p.sendJournal)
 	for !e.sessionIsOver() && !s.PromptClosed() {
 		if e.view == ViewCockpit {
 			p.runCockpit()
@@ -112,6 +114,13 @@ func (p *pageSession) greet(r *OpenRequest) {
 	for _, action := range s.Actions {
 		p.streams.PrintNote("  %s %s", scenario.FormatScenarioTime(action.At), story.FirstLine(action.String()))
 	}
+	if len(s.Actions) > 0 && !s.PromptClosed() {
+		button := "Reset"
+		if r.Drill {
+			button = "Start again"
+		}
+		p.streams.PrintNote("The session resumes here. To start afresh, click %s.", button)
+	}
 }
 
 // runPrompt shows the prompt until it closes or the page wants something else.
@@ -165,27 +174,50 @@ func newGrade(d *debrief.Debrief) (*Grade, error) {
 func (p *pageSession) sendState() { p.sendStateWithLink(p.session.ShareLink(p.session.Now())) }
 
 func (p *pageSession) sendStateWithLink(link string) {
-	if link == p.sentLink {
-		return
+	switch {
+	case link != p.sentLink:
+		p.sentLink = link
+		p.sceneIsStale = true
+		p.reply(Reply{State: p.state(link)})
+	case p.journalIsNewer: // What it recorded has been undone.
+		p.reply(Reply{Journal: p.state(link)})
 	}
+	p.journalIsNewer = false
+}
+
+// sendJournal lets the page store the session at times at which no State is sent.
+func (p *pageSession) sendJournal() {
+	if p.session.IsCommandRunning() || p.view == ViewCockpit {
+		p.journalIsNewer = true
+		p.reply(Reply{Journal: p.state(p.session.ResumeLink())})
+	}
+}
+
+// state describes the session, which the given link opens again.
+func (p *pageSession) state(link string) *State {
 	s := p.session
-	state := &State{Link: link}
-	if d := s.Drill; d != nil {
-		used := s.Now()
-		if d.Ended {
-			used = d.Done
-		}
-		state.Drill = &DrillState{
-			Task:     d.Played.Task,
-			TimeLeft: scenario.FormatScenarioTime(max(d.Played.TimeLimit()-used.Truncate(time.Second), 0)),
-			Hints:    d.Played.GivenHints(),
-			Session:  string(s.Save()),
-			Done:     s.PromptClosed(),
-		}
+	d := s.Drill
+	if d == nil {
+		return &State{Link: link}
 	}
-	p.sentLink = link
-	p.sceneIsStale = true
-	p.reply(Reply{State: state})
+	used := s.Now()
+	if d.Ended {
+		used = d.Done
+	}
+	typed := s.DrillProgress()
+	typed.Unfinished = nil // The page resumes from the link.
+	text, err := typed.Save()
+	if err != nil {
+		panic(err) // Every session can be written as YAML.
+	}
+	return &State{Link: link, Drill: &DrillState{
+		Task:     d.Played.Task,
+		TimeLeft: scenario.FormatScenarioTime(max(d.Played.TimeLimit()-used.Truncate(time.Second), 0)),
+		Hints:    d.Played.GivenHints(),
+		Session:  string(text),
+		Empty:    typed.IsEmpty(),
+		Done:     s.PromptClosed(),
+	}}
 }
 
 // sendScene sends the scene of the run so far, if the page lacks it and may see it.

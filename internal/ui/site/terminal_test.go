@@ -261,6 +261,52 @@ func TestThePlaygroundOpensAMoment(t *testing.T) {
 	assert.Contains(t, page.run("undo"), "undone: fault crash cp-1")
 }
 
+func TestADrillOutlastsItsTab(t *testing.T) {
+	const address = "drills/restore-etcd/?student=ann"
+	page := openTerminalPage(t, sharedDrillSite, address)
+	reopen := func() {
+		page.Evaluate(`sessionStorage.clear()`, nil) // as in a new tab
+		page.Navigate(page.root + address)
+	}
+	page.start()
+	page.run("echo first > note")
+	page.Type("while true; do sleep 1; done" + browsertest.Enter)
+	page.Wait(`JSON.stringify(localStorage).includes('do=interrupt')`)
+	reopen()
+	assert.Equal(t, "Continue the drill", page.Text(startButton))
+	page.CheckAccessibility()
+	page.start()
+	page.WaitForText(terminalRows, "The session resumes here")
+
+	t.Log("a new attempt without a command replaces nothing")
+	page.Evaluate(`window.confirm = () => true`, nil)
+	page.Click(".console-tools button")
+	page.Wait(`document.querySelector('.console-cover').hidden && document.getElementById('time-left').innerText.endsWith(':00')`)
+	reopen()
+	page.start()
+	assert.Contains(t, page.run("cat note"), "first")
+
+	t.Log("a tab stops when another continues the drill")
+	page.Evaluate(`{
+		const key = Object.keys(localStorage).find(key => key.startsWith('ksim drill'))
+		const record = JSON.parse(localStorage[key])
+		record.link += '&do=0:00 $ echo second > note'
+		localStorage[key] = JSON.stringify(record)
+		dispatchEvent(new Event('storage'))
+	}`, nil)
+	page.WaitForText(".console-status", "continued in another tab")
+	page.Click(startButton)
+	page.WaitForText(terminalRows, "echo second")
+	page.waitForPrompt()
+
+	t.Log("a finished attempt is kept, but not resumed")
+	page.Click("[data-command=done]")
+	page.WaitForText("#verdict", "Not passed")
+	reopen()
+	assert.Equal(t, "Start the drill", page.Text(startButton))
+	assert.Contains(t, string(page.download(".console-downloads a")), "echo second > note")
+}
+
 func TestTheCommandsOfAChapterCanBeRunInIt(t *testing.T) {
 	page := openTerminalPage(t, sharedDrillSite, "guide/01-cluster/")
 	page.Click(`.run-command[aria-label="Run kubectl get nodes"]`)

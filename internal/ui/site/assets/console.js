@@ -189,6 +189,7 @@ class ConsolePanel {
       ready: () => this.handleReady(),
       output: text => this.terminal.write(text),
       state: state => this.handleState(state),
+      journal: state => this.continueFrom(state.link),
       history: lines => writeTabStorage(ConsolePanel.HISTORY_KEY, JSON.stringify(lines)),
       edit: file => this.edit(file),
       clipboard: text => navigator.clipboard?.writeText(text),
@@ -225,8 +226,13 @@ class ConsolePanel {
     this.send({open: {...this.request, history: JSON.parse(readTabStorage(ConsolePanel.HISTORY_KEY))}})
   }
 
+  // continueFrom makes the start button open a link, for example after a failure.
+  continueFrom(link) {
+    this.request = {...this.request, link}
+  }
+
   handleState(state) {
-    this.request = {...this.request, link: state.link} // After a failure, the start button continues from here.
+    this.continueFrom(state.link)
     if (!this.cover.hidden) {
       this.cover.hidden = true
       this.toolbar.hidden = false

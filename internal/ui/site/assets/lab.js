@@ -13,7 +13,8 @@ class Playground {
 
     this.console = new ConsolePanel(engine, request, {
       open: () => this.handleOpen(),
-      state: state => onLink?.(state.link),
+      state: state => onLink(state.link),
+      journal: state => onLink(state.link),
       view: view => this.handleView(view),
       scene: scene => this.showScene(scene),
       file: file => this.console.offerDownload(file),
@@ -163,10 +164,13 @@ function addRunButtonsToTranscript(code, playground, link) {
 }
 
 // setUpScenarioPlayground fills the playground of a page about one scenario, and connects the form with its parameters.
+// The tab keeps the present moment for a reload.
 function setUpScenarioPlayground(host) {
   const {scenario, duration} = host.dataset
   const request = {link: scenario, files: JSON.parse(host.dataset.files ?? '{}')}
-  const playground = new Playground(host, engineOf(host), request)
+  const storageKey = `ksim playground ${location.pathname}`
+  const playground = new Playground(host, engineOf(host), request, link => writeTabStorage(storageKey, link))
+  playground.console.continueFrom(readTabStorage(storageKey) ?? scenario)
   const form = document.querySelector('form.again')
   form?.addEventListener('submit', event => {
     event.preventDefault()
