@@ -276,7 +276,7 @@ func (c *Cockpit) openReadOnlyCommandPage(command string) {
 // quit asks for a second key press if unsaved commands would be lost.
 func (c *Cockpit) quit() {
 	c.quitting = c.allCommandsSaved || c.confirmingQuit
-	c.confirmingQuit, c.statusMessage = true, "Your session is not saved (:save FILE). Press q again to quit."
+	c.confirmingQuit, c.statusMessage = true, "To keep this session in a file, type :save FILE. Press q again to quit."
 	if c.session.Drill.HidesRootCauses() {
 		c.statusMessage = "You have not typed done, so nothing is graded yet. Press q again to quit."
 	}

@@ -101,14 +101,17 @@ type scenarioJournal struct {
 	file       *session.ScenarioJournal
 	savePath   string // the value of --save
 	saveFailed bool   // the last write to savePath failed, and the user has been told
+	// followsCutOffSession is set if the user has been pointed to the previous session's journal.
+	followsCutOffSession bool
 	// isCutOff is set if the user may not see how the session ends. The next session then points to the journal.
 	isCutOff bool
 }
 
-// keepScenarioJournal starts the journal of a session, and points to that of the previous one if it was cut off.
+// keepScenarioJournal starts the journal of a session. It points to the previous session's, if that was cut off.
 func keepScenarioJournal(s *cli.Streams, f *session.Session, savePath string) *scenarioJournal {
 	j := &scenarioJournal{streams: s, session: f, file: session.NewScenarioJournal(f), savePath: savePath}
 	if command := j.file.CutOffSession(); command != "" {
+		j.followsCutOffSession = true
 		s.PrintNote("Your last session was cut off. This is a new one. To continue the other:  %s", command)
 	}
 	f.KeepJournal(j.write)

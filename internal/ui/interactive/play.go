@@ -74,6 +74,9 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 func showWithJournal(s *cli.Streams, f *session.Session, options *cockpit.Options) error {
 	journal := keepScenarioJournal(s, f, "")
 	defer journal.close()
+	if journal.followsCutOffSession { // The screen covers what was printed about it.
+		f.AddMessage("Your last session was cut off. Quit (q) to see how to continue it.")
+	}
 	err := ShowOnTerminal(s, f, options)
 	journal.isCutOff = err != nil
 	return err
