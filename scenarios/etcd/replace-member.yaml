@@ -64,7 +64,9 @@ grade:
   - {name: the cluster survives the loss of another member, points: 3, finally: 'traffic["writes"].up && etcd.members.size() > 2'}
   - name: the cluster has three members
     points: 1
-    always: etcd.members.size() == 3 && etcd.members.all(m, etcd.members[m].up)
+    always: |
+      etcd.members.size() == 3 &&
+        etcd.members.all(m, etcd.members[m].role in ["leader", "follower"] && etcd.members[m].term == etcd.term)
     between: [0s, 29s]
   - name: no data is lost
     fatal: true
