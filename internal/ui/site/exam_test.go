@@ -9,9 +9,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"ksim/internal/browsertest"
+	"ksim/internal/teach/drill"
 )
 
-// buildClassSite returns the site of an exam with a secret, for the students ann and bob.
+// buildClassSite returns the site of an exam with a secret, for the students ann and bob. It leaves out the home page,
+// which takes long.
 func buildClassSite(t *testing.T, folder string, engine *wasmEngine) (*SiteOptions, map[string][]byte) {
 	t.Helper()
 	exam, class := filepath.Join(folder, "exam.yaml"), filepath.Join(folder, "class.csv")
@@ -21,9 +25,12 @@ func buildClassSite(t *testing.T, folder string, engine *wasmEngine) (*SiteOptio
 	o := &SiteOptions{ClassListPath: class, builtEngine: engine, writesToFolder: true}
 	names, err := o.expandArgs(quietExecutor(), []string{exam})
 	require.NoError(t, err)
-	files, err := o.build(quietExecutor(), names)
+	w, err := o.newSiteWriter(quietExecutor(), names)
 	require.NoError(t, err)
-	return o, files
+	for _, write := range []func() error{w.writeAssets, w.writeLibrary, w.writeDrills, w.writeExam, w.writeCards, w.writeServiceWorker} {
+		require.NoError(t, write())
+	}
+	return o, w.files
 }
 
 func TestNoFileOfAClassSiteLeadsToAnotherStudentsPages(t *testing.T) {
@@ -47,4 +54,37 @@ func TestNoFileOfAClassSiteLeadsToAnotherStudentsPages(t *testing.T) {
 	require.DirExists(t, filepath.Join(public, ann.Path))
 	require.NoError(t, writeSite(public, map[string][]byte{"index.html": {}}))
 	assert.NoDirExists(t, filepath.Join(public, ann.Path), "the pages of an older exam are removed")
+}
+
+// TestAStudentsOwnExamInBrowser checks that the link alone identifies the student, and that the file to hand in earns the
+// points in the instructor's exam.
+func TestAStudentsOwnExamInBrowser(t *testing.T) {
+	var o *SiteOptions
+	page := openTerminalPage(t, func() (files map[string][]byte, err error) {
+		engine, err := sharedTestEngine()
+		if err == nil {
+			o, files = buildClassSite(t, t.TempDir(), engine)
+		}
+		return files, err
+	}, "exam/")
+	page.Navigate(page.root + o.personalExams[0].Path + "/index.html")
+	page.Click("#who button")
+	page.Click("[data-drill^=drill-1] a")
+	page.start()
+	page.run("for n in 1 2 3; do ssh worker-$n systemctl enable --now kubelet; done")
+	page.Type("done" + browsertest.Enter)
+	page.Wait(`document.querySelector('#drill-end').checkVisibility()`)
+	page.Click("#drill-end a")
+	page.WaitForText("#exam", "7 points ✓ done")
+
+	typed, err := drill.ReadSession("ann.yaml", page.download("#hand-in"))
+	require.NoError(t, err)
+	assert.Equal(t, "ann", typed.Student)
+	assert.Equal(t, o.examFile.SeedFor("ann"), *typed.Seed)
+	exam, err := o.examFile.Open("ann", nil)
+	require.NoError(t, err)
+	result, err := exam.Grade(typed, drill.Options{})
+	require.NoError(t, err)
+	assert.Equal(t, 7, result.Score)
+	assert.Empty(t, result.Notes)
 }
