@@ -66,13 +66,14 @@ func isOnlyShortNumberOf(folder string, c rosterEntry) bool {
 
 // sharedFolderCount returns how many leading folders the paths of all submissions have in common.
 func sharedFolderCount(all []*submission) int {
-	for i := 0; ; i++ {
+	for i := 0; len(all) > 0; i++ {
 		for _, h := range all {
 			if i >= len(h.pathParts)-1 || h.pathParts[i] != all[0].pathParts[i] {
 				return i
 			}
 		}
 	}
+	return 0
 }
 
 // matchStudents returns the students that some names refer to. Stronger matches take precedence, and among them the first name.
@@ -170,12 +171,22 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 		if len(h.candidateStudents) == 1 {
 			h.inferredSubmitter = h.candidateStudents[0].ID
 		}
-		if last := len(h.pathParts) - 1; last > shared && len(matchStudents(class, h.pathParts[shared:last])) != 1 {
-			folders := h.pathParts[shared:last]
-			h.folder = folders[max(slices.IndexFunc(folders, platformPartPattern.MatchString), 0)]
+		if last := len(h.pathParts) - 1; last > shared {
+			h.identifyFolder(class, h.pathParts[shared:last])
 		}
 	}
 	return nil
+}
+
+// identifyFolder records which of a submission's folders sets it apart, and whether the class list says whose that is.
+func (h *submission) identifyFolder(class []rosterEntry, folders []string) {
+	if i := slices.IndexFunc(folders, platformPartPattern.MatchString); i >= 0 {
+		folders = folders[i : i+1] // the student has named all that follow
+	}
+	h.isInListedFolder = len(matchStudents(class, folders[:1])) == 1
+	if len(matchStudents(class, folders)) != 1 {
+		h.folder = folders[0]
+	}
 }
 
 // distinguishingPathName returns a file's name or, if other folders contain files with that name, the innermost folder name
@@ -280,7 +291,7 @@ func disownImpostors(all []*submission) {
 	}
 	for _, h := range all {
 		isOwner := func(other *submission) bool {
-			return other != h && sameName(other.Student, h.Student) && (isOwnFolder(other) || other.folder == "" && len(other.pathParts) > 1)
+			return other != h && sameName(other.Student, h.Student) && (isOwnFolder(other) || other.isInListedFolder)
 		}
 		if h.folder == "" || isOwnFolder(h) || !slices.ContainsFunc(all, isOwner) {
 			continue

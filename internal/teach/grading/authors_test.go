@@ -122,6 +122,10 @@ func TestThePlatformOutranksTheFileName(t *testing.T) {
 			assert.Equal(t, "blee", resolveAuthors(t, &Options{}, class, ann, bob)[0].MismatchedSessionAuthor, ann.file)
 		}
 	}
+	// A class list without logins cannot confirm Bob's file, but an imitated prefix does not take it from him.
+	resolveAuthors(t, &Options{}, []rosterEntry{{ID: "0815", Name: "Bob Lee"}},
+		testFile{"Lab_blee_attempt_2026-03-01-10-00-00_0815.yaml", "0815", "0815"},
+		testFile{"Lab_asmith_attempt_2026-03-01-10-05-00_Bob Lee_12_assignsubmission_file_x.yaml", "0815", "0815"})
 	// Without a class list, only the platform's part says who she is.
 	resolveAuthors(t, &Options{}, nil, testFile{"Lab_blee_attempt_2026-03-01-10-00-00_blee.yaml", "blee", "blee"},
 		testFile{"Lab_asmith_attempt_2026-03-01-10-05-00_blee-9.yaml", "blee", "Lab_asmith_attempt"})

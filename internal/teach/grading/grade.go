@@ -56,6 +56,7 @@ type submission struct {
 	// folder names below the path given on the command line, then the file name without extension
 	pathParts         []string
 	folder            string        // the outermost folder; "" if there is none or the class list identifies its owner
+	isInListedFolder  bool          // the class list identifies the owner of the outermost folder
 	inferredSubmitter string        // the submitter, according to all evidence except the session itself
 	candidateStudents []rosterEntry // class list entries that match the path; a single match is conclusive
 	platformIDs       []string      // the submitter's IDs, if an autograder's platform reports them
