@@ -44,7 +44,11 @@ func (q *request) reportUnmodeledParts(stored, old api.Object) {
 		return
 	}
 	warning := q.notSimulatedWarning(stored)
-	if warning != "" && (old == nil || q.notSimulatedWarning(old) != warning) {
+	switch {
+	case warning == "":
+	case q.server.hasOnlyOrphanedWebhooks(stored): // their calls fail as real ones do, until somebody creates a Service
+		q.server.sharedState.webhookNotices[stored.GetUID()] = warning
+	case old == nil || q.notSimulatedWarning(old) != warning || q.server.hasOnlyOrphanedWebhooks(old):
 		q.reportUnmodeled(warning, "")
 	}
 	for _, what := range ignoredAddonSettings(stored) {
@@ -64,6 +68,19 @@ func (q *request) reportUnmodeledParts(stored, old api.Object) {
 			q.reportUnmodeled(f.Notice(q.Resource.GVK.Kind), "")
 		}
 	}
+}
+
+// hasOnlyOrphanedWebhooks reports whether an object is a webhook configuration, and each of its webhooks is called
+// unconditionally at a Service that does not exist.
+func (s *Server) hasOnlyOrphanedWebhooks(obj api.Object) bool {
+	all := webhooksOf(obj)
+	for _, w := range all {
+		service := w.ClientConfig.Service
+		if service == nil || len(w.MatchConditions) > 0 || s.getCached(api.Services, service.Namespace, service.Name) != nil {
+			return false
+		}
+	}
+	return len(all) > 0
 }
 
 // ignoredAddonSettings describes the settings of an object that take permissions from kube-proxy or CoreDNS. The simulated

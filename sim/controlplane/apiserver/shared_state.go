@@ -27,6 +27,7 @@ type SharedState struct {
 	refusedEvictions map[types.UID]sim.EventID // the trace event of each pod's first refused eviction
 
 	failingWebhooks       map[string]sim.EventID // the trace event of each failing webhook, by configuration UID and webhook name
+	webhookNotices        map[types.UID]string   // the notice to give when a webhook answers, by configuration UID
 	changedComponentRoles map[string]bool        // the components whose default role or binding a user has changed, by user name
 
 	servingPeriods []*servingPeriod // every server that has served requests, oldest first
@@ -51,7 +52,7 @@ type pendingWrite struct {
 func NewSharedState(k *sim.Kernel) *SharedState {
 	return &SharedState{kernel: k, codec: api.CodecOf(k), managedFieldsSizeEstimator: managed.NewSizeEstimator(), fieldOwners: managed.NewOwnershipTracker(),
 		pendingWrites: map[string]*pendingWrite{}, newEtcdClient: connectEtcd,
-		refusedEvictions: map[types.UID]sim.EventID{}, failingWebhooks: map[string]sim.EventID{},
+		refusedEvictions: map[types.UID]sim.EventID{}, failingWebhooks: map[string]sim.EventID{}, webhookNotices: map[types.UID]string{},
 		changedComponentRoles: map[string]bool{}}
 }
 

@@ -59,6 +59,9 @@ func (q *request) callWebhook(p *sim.Proc, w *webhook) error {
 	p.SetCause(q.traceCause)
 	switch {
 	case err == nil:
+		if notice := s.sharedState.webhookNotices[w.configuration.GetUID()]; notice != "" {
+			q.reportUnmodeled(notice, "")
+		}
 		return nil
 	case p.Now() >= q.deadline:
 		q.failureCause = cmp.Or(q.failureCause, failed)

@@ -23,6 +23,8 @@ type Sandbox struct {
 	CreatedAt   time.Time
 	// GracePeriod is the pod's terminationGracePeriodSeconds, which the kubelet stores in a label.
 	GracePeriod *int64
+	// ClusterDNS holds the cluster's name servers as the kubelet knew them when it created the sandbox.
+	ClusterDNS []string
 }
 
 // ErrNoSandbox returns the error for port forwarding to a sandbox that no longer exists.

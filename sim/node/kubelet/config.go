@@ -63,6 +63,7 @@ type config struct {
 	syncFrequency         time.Duration
 	fileCheckFrequency    time.Duration
 	maxPods               int64
+	clusterDNS            []string
 	shutdownGrace         time.Duration
 	shutdownGraceCritical time.Duration
 	maxCrashLoopBackoff   time.Duration
@@ -96,6 +97,7 @@ func defaultConfig(release *api.Release) config {
 		memoryManagerPolicy:   "None",
 		fileCheckFrequency:    20 * time.Second,
 		maxPods:               110,
+		clusterDNS:            []string{defaultClusterDNS},
 		maxCrashLoopBackoff:   5 * time.Minute, // MaxCrashLoopBackOff, pkg/kubelet/kubelet.go
 		apiRateLimit:          defaultClientRateLimit(release.Minor),
 		eventRateLimit:        defaultClientRateLimit(release.Minor),
@@ -125,6 +127,7 @@ func (c *config) flags(minor int) *controlplane.Flags {
 	f.DurationVar(&c.syncFrequency, "sync-frequency", c.syncFrequency, "")
 	f.DurationVar(&c.fileCheckFrequency, "file-check-frequency", c.fileCheckFrequency, "")
 	f.Int64Var(&c.maxPods, "max-pods", c.maxPods, "")
+	f.StringSliceVar(&c.clusterDNS, "cluster-dns", c.clusterDNS, "")
 	f.Int32Var(&c.apiRateLimit.qps, "kube-api-qps", c.apiRateLimit.qps, "")
 	f.Int32Var(&c.apiRateLimit.burst, "kube-api-burst", c.apiRateLimit.burst, "")
 	f.Int32Var(&c.eventRateLimit.qps, "event-qps", c.eventRateLimit.qps, "")
@@ -293,6 +296,7 @@ func (c *config) readFile(p *hardware.Process) error {
 	c.tlsCertFile, c.tlsKeyFile = file.TLSCertFile, file.TLSPrivateKeyFile
 	c.serverTLSBootstrap = file.ServerTLSBootstrap
 	c.taints = file.RegisterWithTaints
+	c.clusterDNS = file.ClusterDNS
 	c.cpuManagerPolicy = cmp.Or(file.CPUManagerPolicy, c.cpuManagerPolicy)
 	c.memoryManagerPolicy = cmp.Or(file.MemoryManagerPolicy, c.memoryManagerPolicy)
 	if file.ContainerRuntimeEndpoint != "" {

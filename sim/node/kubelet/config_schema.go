@@ -32,7 +32,7 @@ var configSchema = &controlplane.ConfigSchema{
 		nodeStatusUpdateFrequency nodeStatusReportFrequency syncFrequency fileCheckFrequency
 		shutdownGracePeriod shutdownGracePeriodCriticalPods failSwapOn kubeReserved systemReserved
 		evictionHard evictionSoft evictionSoftGracePeriod evictionMinimumReclaim evictionPressureTransitionPeriod
-		evictionMaxPodGracePeriod mergeDefaultEvictionSettings tlsCertFile tlsPrivateKeyFile serverTLSBootstrap`),
+		evictionMaxPodGracePeriod mergeDefaultEvictionSettings tlsCertFile tlsPrivateKeyFile serverTLSBootstrap clusterDNS`),
 	Defaults: pairs(`
 		address=0.0.0.0 port=10250 enableServer=true healthzBindAddress=127.0.0.1 healthzPort=10248 enableDebuggingHandlers=true
 		authentication.webhook.enabled=true authentication.webhook.cacheTTL=2m0s authorization.mode=Webhook
@@ -55,7 +55,6 @@ var configSchema = &controlplane.ConfigSchema{
 	Assumed: map[string][]string{
 		"enforceNodeAllocatable": {"pods", "none", ""},
 		"cgroupDriver":           {"systemd"},
-		"clusterDNS":             {clusterDNS},
 		"clusterDomain":          {"cluster.local"},
 		"rotateCertificates":     {"true"},
 		"resolvConf":             {"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"},

@@ -13,13 +13,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
+	"ksim/sim/node/containerd"
 	"ksim/sim/userland/program"
 )
 
 // Models the pod settings that are visible inside a container (v1.36): environment variables
 // (pkg/kubelet/kubelet_pods.go makeEnvironmentVariables, pkg/kubelet/envvars), $(NAME) expansion in commands and values
 // (third_party/forked/golang/expansion), /etc/hosts and /etc/resolv.conf. Leaves out: setHostnameAsFQDN, and the
-// kubelet's clusterDNS and clusterDomain settings.
+// kubelet's clusterDomain setting.
 
 // configMapOrSecretData returns the data of a ConfigMap or Secret in the kubelet's cache.
 func (kl *Kubelet) configMapOrSecretData(key configMapOrSecretKey) map[string]string {
@@ -245,15 +246,19 @@ func (kl *Kubelet) hostsFile(pod *corev1.Pod, ip string) string {
 	return text
 }
 
-// clusterDNS is the IP address of the kube-dns Service in kubeadm's default Service range.
-const clusterDNS = "10.96.0.10"
+// defaultClusterDNS is the IP address of the kube-dns Service in kubeadm's default Service range. A kubelet without a
+// configuration file is assumed to use it.
+const defaultClusterDNS = "10.96.0.10"
 
-// resolvConf returns the content of a pod's /etc/resolv.conf (pkg/kubelet/network/dns/dns.go GetPodDNS).
-func (kl *Kubelet) resolvConf(pod *corev1.Pod) (text string) {
+// resolvConf returns the content of a pod's /etc/resolv.conf (pkg/kubelet/network/dns/dns.go GetPodDNS). If the kubelet
+// knows no cluster DNS server, the pod gets the machine's settings.
+func (kl *Kubelet) resolvConf(pod *corev1.Pod, sandbox *containerd.Sandbox) (text string) {
 	var servers, search, options []string
-	if policy := pod.Spec.DNSPolicy; policy == corev1.DNSClusterFirstWithHostNet ||
-		policy != corev1.DNSDefault && policy != corev1.DNSNone && !pod.Spec.HostNetwork {
-		servers, options = []string{clusterDNS}, []string{"ndots:5"}
+	policy := pod.Spec.DNSPolicy
+	wantsClusterDNS := policy == corev1.DNSClusterFirstWithHostNet ||
+		policy != corev1.DNSDefault && policy != corev1.DNSNone && !pod.Spec.HostNetwork
+	if wantsClusterDNS && len(sandbox.ClusterDNS) > 0 {
+		servers, options = slices.Clone(sandbox.ClusterDNS), []string{"ndots:5"}
 		search = []string{pod.Namespace + ".svc.cluster.local", "svc.cluster.local", "cluster.local"}
 	} else if policy != corev1.DNSNone {
 		machines, _ := kl.machine.Disk().ReadFile("/etc/resolv.conf") // if the file is missing, the pod has no name server

@@ -136,7 +136,8 @@ func earliestBackoffError(a, b error) error {
 
 func (kl *Kubelet) createSandbox(p *sim.Proc, pod *corev1.Pod, attempt int) (*containerd.Sandbox, error) {
 	return kl.runtime.RunPodSandbox(p, containerd.Sandbox{PodUID: pod.UID, Namespace: pod.Namespace, Name: pod.Name,
-		Attempt: attempt, HostNetwork: pod.Spec.HostNetwork, GracePeriod: pod.Spec.TerminationGracePeriodSeconds})
+		Attempt: attempt, HostNetwork: pod.Spec.HostNetwork, GracePeriod: pod.Spec.TerminationGracePeriodSeconds,
+		ClusterDNS: kl.config.clusterDNS})
 }
 
 // dropOldSandboxes removes all but the most recent dead sandbox, whose containers provide the last termination state.
@@ -229,7 +230,7 @@ func (kl *Kubelet) generateContainerConfig(o *containerStartSpec, attempt int, b
 		TerminationMessagePath:    spec.TerminationMessagePath,
 		TerminationMessageFromLog: spec.TerminationMessagePolicy == corev1.TerminationMessageFallbackToLogsOnError,
 		User:                      containerUserAndGroups(pod, spec), SharesProcessNamespace: sharesProcessNamespace(pod, spec.Name),
-		ResolvConf:        func() string { return kl.resolvConf(worker.pod) },
+		ResolvConf:        func() string { return kl.resolvConf(worker.pod, sandbox) },
 		WriteKubeletFiles: func(hostPath func(string) string) { kl.writeContainerFiles(worker.pod, sandbox, hostPath) }}
 	for i := range spec.VolumeMounts {
 		if mount := &spec.VolumeMounts[i]; mount.ReadOnly && pod.Spec.HostNetwork {

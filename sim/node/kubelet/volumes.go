@@ -256,7 +256,7 @@ func (kl *Kubelet) writeVolumes(pod *corev1.Pod) {
 // needs them. From then on, each pod sync refreshes the pod's volumes.
 func (kl *Kubelet) writeContainerFiles(pod *corev1.Pod, sandbox *containerd.Sandbox, hostPath func(string) string) {
 	for _, file := range [...][2]string{{"/etc/hostname", kl.hostname(pod) + "\n"},
-		{"/etc/hosts", kl.hostsFile(pod, sandbox.IP)}, {"/etc/resolv.conf", kl.resolvConf(pod)}} {
+		{"/etc/hosts", kl.hostsFile(pod, sandbox.IP)}, {"/etc/resolv.conf", kl.resolvConf(pod, sandbox)}} {
 		if at := hostPath(file[0]); !kl.machine.Disk().Exists(at) { // do not overwrite a file that a volume provides
 			_ = kl.machine.Disk().WriteFile(at, []byte(file[1])) // on a full disk, the file is simply missing
 		}

@@ -84,6 +84,11 @@ func grep(c *programCall) int {
 		return c.Failf(exitCodeSeriousError, "grep: %s: %v", strings.Join(*patterns, "|"), err)
 	}
 	g.afterContext, g.beforeContext = max(g.afterContext, *around), max(g.beforeContext, *around)
+	for _, name := range args {
+		if _, isOpaque := c.Env.Machine.Disk().ReadOpaque(c.Env.PathOnMachine(name)); isOpaque {
+			return c.Failf(exitCodeSeriousError, "grep: the bytes of %s are not modelled by ksim: it is a file of etcd", name)
+		}
+	}
 	if *recursive {
 		args = g.expandDirs(args)
 	}
