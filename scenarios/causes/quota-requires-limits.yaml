@@ -1,0 +1,37 @@
+ksim: 1
+cause: quota-requires-limits
+title: A ResourceQuota on memory limits rejects the pods of ${app}, which have no limit
+topics: [scheduling]
+level: intermediate
+complaint: pods-missing
+touches: [app, admission]
+steps:
+  - {name: the namespace gets a generous quota, run: 'kubectl -n ${namespace} create quota memory --hard=limits.memory=32Gi'}
+evidence:
+  - {run: 'kubectl -n ${namespace} describe deployment ${app} | grep -A5 Conditions', shows: 'ReplicaFailure +True'}
+  - {run: 'kubectl -n ${namespace} get events --field-selector reason=FailedCreate | tail -2', shows: must specify limits.memory}
+  - {run: 'kubectl -n ${namespace} describe resourcequota', shows: '^limits.memory'}
+hints:
+  - The missing pods are not even Pending; they do not exist. Which object creates them, and what do its events say?
+  - The quota is far from used up. Read the message again. What does it demand of every new pod?
+  - >-
+    Give all containers in ${namespace} a memory limit, also those of ${backend}. A LimitRange with a default does that
+    for every new pod.
+repair: |
+  kubectl apply -f - <<END
+  apiVersion: v1
+  kind: LimitRange
+  metadata: {name: default-limits, namespace: ${namespace}}
+  spec: {limits: [{type: Container, default: {memory: 1Gi}, defaultRequest: {memory: 64Mi}}]}
+  END
+  kubectl -n ${namespace} rollout restart deployment ${app}
+  kubectl -n ${namespace} rollout status deployment ${app}
+explanation: |
+  A quota on `limits.memory` can only be enforced if every container has such a limit, so the API server rejects pods
+  without one. The ReplicaSet gets that error, and you see it only in its events. It retries with growing pauses, so
+  pods may take minutes to appear after the repair unless you start a rollout. Create a LimitRange with defaults together
+  with every such quota.
+wrong:
+  - name: the quota is raised
+    run: |
+      kubectl -n ${namespace} patch resourcequota memory -p '{"spec": {"hard": {"limits.memory": "64Gi"}}}'
