@@ -36,6 +36,8 @@ type ContainerBehavior struct {
 	DataFile        string // the file that holds the application's data; "" if it has none
 	// what the container serves in addition to its image's defaults; nil if not annotated
 	ExtraImageFeatures *images.Features
+	// the learner of a drill has given the image another command, so a script does not stand for the program that is described here
+	replacesProgram bool
 }
 
 // ParseBehavior parses an annotation such as "pulls=3s starts=200ms ready=5s runs=30s exits=1 stops=8s". An error names

@@ -3,6 +3,7 @@ package containerd
 import (
 	"path"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -15,6 +16,7 @@ import (
 type ImageRegistry struct {
 	// behaviorsByImage maps an image name to the behavior annotations that the image has run with.
 	behaviorsByImage   map[string][]annotationUse
+	commands           map[string]bool // each image name, followed by a command that it has run with
 	behaviorsFrozen    bool
 	warnedRepositories map[string]bool     // the image repositories that the user has already been warned about
 	datasets           map[string]*dataset // the data of applications, by name
@@ -45,6 +47,31 @@ func (r *ImageRegistry) MarkImageWarned(image string) bool {
 
 // ContainerBehavior returns the behavior of one of a pod's containers, or an error if its annotation is invalid.
 func (r *Runtime) ContainerBehavior(pod *corev1.Pod, c *corev1.Container) (ContainerBehavior, error) {
+	behavior, err := r.annotatedBehavior(pod, c)
+	behavior.replacesProgram = r.options.Registry.isNewCommand(c)
+	return behavior, err
+}
+
+// isNewCommand reports whether a container has a command that its image did not run with before FreezeImageBehaviors. Until then, it
+// records the command.
+func (r *ImageRegistry) isNewCommand(c *corev1.Container) bool {
+	if len(c.Command) == 0 {
+		return false
+	}
+	name := imageName(c.Image)
+	command := name + " " + strings.Join(slices.Concat(c.Command, c.Args), " ")
+	if r.behaviorsFrozen {
+		return len(r.behaviorsByImage[name]) > 0 && !r.commands[command]
+	}
+	if r.commands == nil {
+		r.commands = map[string]bool{}
+	}
+	r.commands[command] = true
+	return false
+}
+
+// annotatedBehavior returns the behavior in a container's annotation or, after FreezeImageBehaviors, that of its image.
+func (r *Runtime) annotatedBehavior(pod *corev1.Pod, c *corev1.Container) (ContainerBehavior, error) {
 	text := pod.Annotations[AnnotationPrefix+c.Name]
 	if pod.Namespace == metav1.NamespaceSystem { // pods in kube-system are exempt from FreezeImageBehaviors
 		return BehaviorOf(pod.Annotations, c.Name)

@@ -14,7 +14,8 @@ import (
 // IsServer reports whether the container runs a server. A container that runs a simulated command does not listen,
 // unless it has started a server, or its behavior says what it serves or when it becomes ready or unhealthy.
 func (c *Container) IsServer() bool {
-	return c.shellProcess == nil || c.serving || c.hasDaemon || c.Behavior.ReadyAfter > 0 || c.Behavior.UnhealthyAfter > 0
+	describesServer := !c.Behavior.replacesProgram && (c.Behavior.ReadyAfter > 0 || c.Behavior.UnhealthyAfter > 0)
+	return c.shellProcess == nil || c.serving || c.hasDaemon || describesServer
 }
 
 // scriptListenDelay is how long a script runs before it listens on the ports of its annotation. A heuristic: a script that
@@ -23,7 +24,7 @@ const scriptListenDelay = 10 * time.Millisecond
 
 // listenOnAnnotatedPorts makes a container that runs a script serve what its annotation describes.
 func (c *Container) listenOnAnnotatedPorts() {
-	if f := c.Behavior.ExtraImageFeatures; f != nil && len(f.TCPPorts)+len(f.UDPPorts)+len(f.URLPaths) > 0 {
+	if f := c.Behavior.ExtraImageFeatures; f != nil && !c.Behavior.replacesProgram && len(f.TCPPorts)+len(f.UDPPorts)+len(f.URLPaths) > 0 {
 		c.scope.After(scriptListenDelay, "listen", func() {
 			c.hasDaemon = true
 			c.runtime.notifySubscribers(c.PodUID)
