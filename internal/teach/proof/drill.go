@@ -10,12 +10,16 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// drillResults holds the results of a drill with one seed. untouched is for a learner who types "done" immediately, and
-// waited for one who does nothing until the time limit.
+// drillResults holds the results of a drill with one seed. finishedWithoutCommands is for a learner who types "done" immediately,
+// and onlyWaited for one who first lets time pass.
 type drillResults struct {
-	finishedWithoutCommands, idleUntilTimeLimit *drill.Result
-	solutions, wrongSolutions                   []*drill.Result
+	finishedWithoutCommands, onlyWaited *drill.Result
+	solutions, wrongSolutions           []*drill.Result
 }
+
+// idleTimeOfOtherSeeds is how long the learner who only waits does so with any seed but the scenario's own, since this is the most
+// expensive run. A heuristic: longer than the eviction timeout, the longest back-off and the forced detachment of a volume together.
+const idleTimeOfOtherSeeds = 20 * time.Minute
 
 // runDrill runs a scenario's drill without any commands, and with each solution and wrong solution in the file.
 func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*drillResults, error) {
@@ -28,7 +32,11 @@ func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bo
 		result, failed = drill.Replay(s, drill.SessionFromScript(script), drill.Options{Seed: &seed, IdleBeforeGrading: idle, Progress: progress})
 		return result
 	}
-	d := &drillResults{finishedWithoutCommands: play("", 0), idleUntilTimeLimit: play("", scenario.MaxDuration)}
+	idle := idleTimeOfOtherSeeds
+	if seed == s.DefaultSeed() {
+		idle = scenario.MaxDuration // until the time limit
+	}
+	d := &drillResults{finishedWithoutCommands: play("", 0), onlyWaited: play("", idle)}
 	for i := range s.Solutions {
 		d.solutions = append(d.solutions, play(s.Solutions[i].Run, 0))
 	}
@@ -61,9 +69,9 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 		if d.finishedWithoutCommands.Passed {
 			add("grade", p.Seed, "add an entry to grade: that holds only after the task is done",
 				"the drill is passed with %s by a learner who does nothing", formatScore(d.finishedWithoutCommands))
-		} else if d.idleUntilTimeLimit.Passed {
+		} else if d.onlyWaited.Passed {
 			add("grade", p.Seed, "add an entry to grade: that does not hold by itself",
-				"the drill is passed with %s by a learner who only waits", formatScore(d.idleUntilTimeLimit))
+				"the drill is passed with %s by a learner who only waits", formatScore(d.onlyWaited))
 		}
 		for i, e := range d.finishedWithoutCommands.Harm {
 			if !e.Held {
