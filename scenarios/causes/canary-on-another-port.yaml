@@ -21,7 +21,7 @@ steps:
               container.ksim.dev/${app}: ports=8080 programs=curl,wget,nslookup needs=${backend}:${backendPort}/records
           spec:
             containers:
-              - {name: ${app}, image: "registry.example.com/${app}-rootless:0.1.0", ports: [{containerPort: 8080}]}
+              - {name: ${app}, image: "registry.example.com/rootless/${app}:0.1.0", ports: [{containerPort: 8080}]}
       END
 evidence:
   - {run: 'kubectl -n ${namespace} describe endpointslices -l kubernetes.io/service-name=${app} | grep TargetRef', shows: 'Pod/${app}-canary'}

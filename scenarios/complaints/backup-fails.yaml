@@ -79,7 +79,4 @@ check:
           done
         done
       done
-      if [ $saved -lt $revision ]; then
-        echo "no new snapshot has appeared in /var/backups/etcd"
-        exit 1
-      fi
+      test $saved -ge $revision

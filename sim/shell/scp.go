@@ -39,16 +39,22 @@ func runSCP(c *programCall) int {
 		if failed != 0 {
 			return failed
 		}
-		into := target
-		if to.IsDir(target) {
-			into = path.Join(target, path.Base(file))
+		files := []string{file}
+		if isRemotePath(arg) {
+			files = expandRemoteGlob(from, file)
 		}
-		if from.IsDir(file) && !*recursive {
-			status = c.Failf(1, "scp: %s: not a regular file", file)
-			continue
-		}
-		if !copyToMachine(c, from, file, to, into) {
-			status = 1
+		for _, file := range files {
+			into := target
+			if to.IsDir(target) {
+				into = path.Join(target, path.Base(file))
+			}
+			if from.IsDir(file) && !*recursive {
+				status = c.Failf(1, "scp: %s: not a regular file", file)
+				continue
+			}
+			if !copyToMachine(c, from, file, to, into) {
+				status = 1
+			}
 		}
 	}
 	return status

@@ -79,6 +79,7 @@ func (s *Server) fail(message string) {
 	s.Container.SetListeningPorts(nil, nil)
 	s.Container.AfterUnlessExited(failureDelay, func() {
 		s.Container.Logf("%s", message)
+		s.Container.KeepVolumesUpdated() // so that a later restart finds the corrected Corefile
 		s.Container.Exit(1)
 	})
 }
