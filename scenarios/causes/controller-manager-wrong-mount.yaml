@@ -26,7 +26,6 @@ repair: |
     ssh $node "sed -i 's#${wrongFolder}#/etc/kubernetes/pki#' /etc/kubernetes/manifests/kube-controller-manager.yaml"
   done
   kubectl rollout status deployment/${app} -n ${namespace} --timeout=5m
-fixed: ${controlPlaneList}.all(n, pods.on(n).ready().exists(p, p.metadata.name == "kube-controller-manager-" + n))
 explanation: |
   Without a controller manager the API server still accepts changes, but nothing acts on them. The paths in a component's flags are paths
   inside its container, so a file can exist on the node and be missing there. With `type: DirectoryOrCreate`, a wrong `hostPath` causes no

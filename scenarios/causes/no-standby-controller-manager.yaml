@@ -25,7 +25,6 @@ repair: |
     test $node = ${controlPlane} || ssh $node mv /root/kube-controller-manager.yaml /etc/kubernetes/manifests/
   done
   sleep 40
-fixed: ${controlPlaneList}.all(n, pods.on(n).ready().exists(p, p.metadata.name == "kube-controller-manager-" + n))
 explanation: |
   Only one controller manager is active at a time, so nothing seems wrong when the others are missing. They are there to take over its
   Lease, about 15 seconds after it stops renewing it. Without them, nothing replaces lost pods or even marks the failed node as NotReady.

@@ -24,7 +24,6 @@ hints:
 repair: |
   for node in ${controlPlanes}; do ssh $node mv ${oldFolder}/kube-scheduler.yaml /etc/kubernetes/manifests/; done
   kubectl rollout status deployment/${app} -n ${namespace} --timeout=3m
-fixed: ${controlPlaneList}.all(n, pods.on(n).ready().exists(p, p.metadata.name == "kube-scheduler-" + n))
 explanation: |
   A Pending pod without any event has not been seen by a scheduler; otherwise an event would say why no node fits. The scheduler is a
   static pod, which runs as long as its file is in `/etc/kubernetes/manifests`. If the file is lost,

@@ -26,7 +26,6 @@ repair: |
     ssh $node "sed -i 's/kube-scheduler:latest/kube-scheduler:$version/' /etc/kubernetes/manifests/kube-scheduler.yaml"
   done
   sleep 60
-fixed: ${controlPlaneList}.all(n, pods.on(n).ready().exists(p, p.metadata.name == "kube-scheduler-" + n))
 explanation: |
   The images of Kubernetes have no tag `latest`. When a manifest changes, the kubelet stops the old static pod before it knows whether
   the new one can start, and nothing rolls back. The pod that kubectl shows is only a mirror of the file, so editing or deleting it changes

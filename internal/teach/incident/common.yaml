@@ -113,6 +113,8 @@ check:
     when: >
       ${controlPlaneList}.all(m, api.ready[m]) && etcd.quorum && etcd.members.size() == ${etcdCount} &&
       etcd.members.all(m, etcd.members[m].up && etcd.members[m].role != "learner") &&
+      ${controlPlaneList}.all(m, ["kube-controller-manager-", "kube-scheduler-"].all(name,
+        machines[m].containers.exists(c, c.pod == name + m && c.running))) &&
       leaders("kube-controller-manager").size() == 1 && leaders("kube-scheduler").size() == 1
     timeout: 5m
     run: ":"

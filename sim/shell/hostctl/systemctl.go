@@ -3,11 +3,13 @@ package hostctl
 import (
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/lb/balancer"
 	"ksim/sim/node/systemd"
 	"ksim/sim/shell/admin"
 	"ksim/sim/shell/advice"
@@ -221,12 +223,25 @@ func (r *systemdCommand) restart() int {
 	return r.awaitStart()
 }
 
+// reload makes a load balancer read its configuration again. The units of the other services have no ExecReload.
 func (r *systemdCommand) reload() int {
-	if _, err := r.systemd.Status(r.unit); err != nil {
+	status, err := r.systemd.Status(r.unit)
+	switch {
+	case err != nil:
 		return r.reportResult("reload", err)
+	case !slices.Contains([]string{"haproxy", "nginx", "keepalived"}, r.unit):
+		return r.Failf(1, "Failed to reload %[1]s.service: Job type reload is not applicable for unit %[1]s.service.", r.unit)
+	case status.State != systemd.StateActive:
+		return r.Failf(1, "%s.service is not active, cannot reload.", r.unit)
 	}
-	return r.Failf(1, "Failed to reload %s.service: Job type reload is not applicable for unit %s.service.", r.unit,
-		r.unit)
+	// HAProxy's unit checks the configuration first, so that a mistake leaves the old process running.
+	check := []string{"-c", "-f", balancer.HAProxyConfigPath}
+	if r.unit == "haproxy" && balancer.CheckHAProxy(r.Env.Machine, check, path.Clean) != nil {
+		return r.Failf(1, "Job for haproxy.service failed.\n"+
+			`See "systemctl status haproxy.service" and "journalctl -xeu haproxy.service" for details.`)
+	}
+	r.Env.Machine.ReportUnmodeled("systemctl reload "+r.unit+" restarts the service", "a real reload keeps open connections")
+	return r.restart()
 }
 
 func (r *systemdCommand) isActive() int {

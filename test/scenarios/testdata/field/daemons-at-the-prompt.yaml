@@ -9,6 +9,15 @@ steps:
     exit: 1
     output: 'parsing \[/root/new.cfg:4\] : unknown keyword'
   - {on: lb-1, run: haproxy -f /etc/haproxy/haproxy.cfg, exit: 1, output: only as a service}
+  - name: a reload refuses a broken file, and keeps the old process
+    on: lb-1
+    run: cp /etc/haproxy/haproxy.cfg /root/old.cfg; cp /root/new.cfg /etc/haproxy/haproxy.cfg; systemctl reload haproxy; systemctl is-active haproxy
+    output: '^active$'
+  - name: it applies a valid one
+    on: lb-1
+    run: sed '/bind/s/6443/7443/' /root/old.cfg > /etc/haproxy/haproxy.cfg; systemctl reload haproxy; sleep 1; ss -ltn
+    output: ':7443'
+  - {on: lb-1, run: cp /root/old.cfg /etc/haproxy/haproxy.cfg; systemctl restart haproxy}
   - {on: lb-1, run: kubelet --version, exit: 127}
   - {on: worker-1, run: haproxy -c -f /etc/haproxy/haproxy.cfg, exit: 127}
   - on: worker-1
