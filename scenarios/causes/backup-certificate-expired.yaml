@@ -1,6 +1,6 @@
 ksim: 1
 cause: backup-certificate-expired
-title: The backup's client certificate has expired, so etcd rejects it and the Job hangs
+title: The backup's client certificate has expired, so etcd rejects its connections
 topics: [backups, certificates, etcd]
 level: advanced
 complaint: backup-fails
@@ -16,28 +16,27 @@ steps:
         --from-file=$dir/tls.key --dry-run=client -o yaml | kubectl replace -f -
       rm -r $dir
 evidence:
-  - {run: kubectl -n kube-system get jobs, shows: 'etcd-backup.* Running'}
+  - {run: kubectl -n kube-system get pods -l app=etcd-backup, shows: 'etcd-backup.* Error'}
   - {run: kubectl -n kube-system describe cronjob etcd-backup | grep -e --cert -e SecretName, shows: 'SecretName: +etcd-backup'}
   - run: >-
       kubectl -n kube-system get secret etcd-backup -o jsonpath='{.data.tls\.crt}' | base64 -d |
       openssl x509 -noout -enddate -checkend 0
     shows: Certificate will expire
 hints:
-  - A Job has been running for minutes. etcdctl snapshot save waits forever if it cannot connect. What does etcd log?
+  - The backup's pods fail, and their logs only show a timeout. What does etcd log at the same time?
   - etcd rejects the client's certificate. Take it out of the Secret etcd-backup, and look at it with openssl x509.
   - >-
     Put a valid client certificate from etcd's CA, and its key, into the Secret etcd-backup. The CA is in
-    /etc/kubernetes/pki/etcd. Then delete the Job that hangs, because it holds up the next one.
+    /etc/kubernetes/pki/etcd.
 repair: |
   pki=/etc/kubernetes/pki/etcd
   openssl req -new -newkey rsa:2048 -nodes -keyout tls.key -subj /CN=etcd-backup -out tls.csr
   openssl x509 -req -in tls.csr -CA $pki/ca.crt -CAkey $pki/ca.key -days 365 -out tls.crt
   kubectl -n kube-system create secret generic etcd-backup --from-file=$pki/ca.crt --from-file=tls.crt --from-file=tls.key \
     --dry-run=client -o yaml | kubectl replace -f -
-  kubectl -n kube-system delete jobs -l app=etcd-backup
 explanation: |
-  `kubeadm certs renew` renews the files on a node, but not certificates that are kept in Secrets. `etcdctl snapshot save`
-  has no timeout by default, so it hangs instead of failing, and the reason appears in etcd's log. With
-  `concurrencyPolicy: Forbid`, one hanging Job stops all later backups. Give such Jobs an `activeDeadlineSeconds`.
+  `kubeadm certs renew` renews the files on a node, but not certificates that are kept in Secrets. `etcdctl` keeps trying
+  to connect until its timeout ends, so a rejected certificate looks like a slow server. The reason appears in etcd's log.
+  Without `--command-timeout`, `etcdctl snapshot save` would wait forever.
 wrong:
-  - {name: the Job is only deleted, run: kubectl -n kube-system delete jobs -l app=etcd-backup}
+  - {name: the failed Jobs are only deleted, run: kubectl -n kube-system delete jobs -l app=etcd-backup}

@@ -27,6 +27,7 @@ setup:
         jobTemplate:
           metadata: {labels: {app: etcd-backup}}
           spec:
+            backoffLimit: 2
             template:
               metadata: {labels: {app: etcd-backup}}
               spec:
@@ -43,6 +44,7 @@ setup:
                       - --cacert=/certs/ca.crt
                       - --cert=/certs/tls.crt
                       - --key=/certs/tls.key
+                      - --command-timeout=20s
                       - snapshot
                       - save
                       - /backup/\$(POD_NAME).db
