@@ -11,7 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/browsertest"
+	"ksim/internal/scenario"
 	"ksim/internal/teach/drill"
+	"ksim/internal/thorough"
 )
 
 // buildClassSite returns the site of an exam with a secret, for the students ann and bob. It leaves out the home page,
@@ -54,6 +56,41 @@ func TestNoFileOfAClassSiteLeadsToAnotherStudentsPages(t *testing.T) {
 	require.DirExists(t, filepath.Join(public, ann.Path))
 	require.NoError(t, writeSite(public, map[string][]byte{"index.html": {}}))
 	assert.NoDirExists(t, filepath.Join(public, ann.Path), "the pages of an older exam are removed")
+}
+
+func TestAnExamWithARandomDrillIsSealedEvenWithoutAClass(t *testing.T) {
+	thorough.SkipUnlessFullSuite(t)
+	exam := filepath.Join(t.TempDir(), "exam.yaml")
+	require.NoError(t, os.WriteFile(exam, []byte("ksim: 1\nexam: quiz\ndrills: [{drill: random, level: beginner, points: 1}]\n"), 0o644))
+	o := &SiteOptions{builtEngine: &wasmEngine{}}
+	names, err := o.expandArgs(quietExecutor(), []string{exam})
+	require.NoError(t, err)
+	assert.Empty(t, names, "no drill is public")
+	w, err := o.newSiteWriter(quietExecutor(), names)
+	require.NoError(t, err)
+	require.NoError(t, w.writeExam())
+	drillPage := o.exam.Drills[0].Path + "/index.html"
+	assert.Contains(t, string(w.files["exam/index.html"]), drillPage)
+	assert.Contains(t, string(w.files[drillPage]), "packed:")
+	assert.NotContains(t, string(w.files[drillPage]), "incident?")
+}
+
+func TestThePageOfASealedDrillShowsNoVariantsTask(t *testing.T) {
+	from, err := scenario.Builtin("stuck-terminating")
+	require.NoError(t, err)
+	s, err := scenario.Parse(from)
+	require.NoError(t, err)
+	sealed, err := drill.SealForLearners(from, s)
+	require.NoError(t, err)
+	file := filepath.Join(t.TempDir(), "copy.yaml")
+	require.NoError(t, os.WriteFile(file, sealed, 0o644))
+	w, err := (&SiteOptions{}).newSiteWriter(quietExecutor(), []string{file})
+	require.NoError(t, err)
+	require.NoError(t, w.writeDrills())
+	assert.Contains(t, string(w.files["drills/stuck-terminating/index.html"]), "Your task is shown when you start the drill.")
+	for name, text := range w.files { // any order: each file is checked independently
+		assert.NotContains(t, string(text), "worker-1", name)
+	}
 }
 
 // TestAStudentsOwnExamInBrowser checks that the link alone identifies the student, and that the file to hand in earns the
