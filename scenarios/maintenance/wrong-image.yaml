@@ -92,7 +92,7 @@ causes:
       and the rollout waits forever.
     evidence:
       - {run: 'kubectl get pods', shows: 'ImagePullBackOff|ErrImagePull'}
-      - {run: 'kubectl describe pods -l app=shop', shows: 'Failed to pull image "nginx:${tag}"'}
+      - {run: 'kubectl get events', shows: 'Failed to pull image "nginx:${tag}"'}
 
 solutions:
   - {name: back to the old version, run: "kubectl rollout undo deployment shop\nkubectl rollout status deployment shop"}
