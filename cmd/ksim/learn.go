@@ -16,7 +16,8 @@ func newLearnCommand(s *cli.Streams) *cobra.Command {
 questions: you predict what will happen, watch it, and see the right answer with
 its causes. Before you answer, you can look around in the cluster. After the
 lessons of a chapter comes a drill, in which you repair a cluster yourself. The
-chapters are those of the guide, docs/guide.
+chapters are those of the guide, docs/guide. They end with a mock exam of three
+generated incidents in 60 minutes, whose points and debriefs come at the end.
 
 Without the name of a scenario, the course continues where you left off. A
 question that you missed is repeated the next day and, if you then get it right,
@@ -36,6 +37,8 @@ none are asked: ksim shows what differs instead, as ksim run does.`,
   $ ksim learn
   # Learn about a worker that dies
   $ ksim learn node-failure
+  # Take the mock exam, with new incidents each time
+  $ ksim learn mock-exam
   # Check answers from a file, as JSON
   $ ksim learn node-failure --answers mine.txt -o json`,
 		Args:              cli.CheckArgs,

@@ -6,8 +6,9 @@ import (
 
 	"ksim/internal/report/debrief"
 	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
-	"ksim/internal/scenario"
+	"ksim/internal/teach/incident"
 )
 
 // Debrief returns the debrief, or nil until the drill is graded.
@@ -68,9 +69,9 @@ func (s *Session) hintsAfterDrill() []story.Hint {
 		add("replay it", "%s", s.ReplayCommand(d.Kept))
 	}
 	subcommand, word := s.options.DrillSubcommand, s.scenarioArgument()
-	if _, isIncident := scenario.IncidentSeed(s.Scenario.Name); isIncident {
+	if request, err := incident.ParseName(s.Scenario.Name); err == nil {
 		add("try it again", "ksim %s %s", subcommand, word)
-		add("try another incident", "ksim drill --random")
+		add("try another incident", "%s", commandForAnotherIncident(request))
 		return hints
 	}
 	if !d.Result.Passed {
@@ -83,4 +84,19 @@ func (s *Session) hintsAfterDrill() []story.Hint {
 		add("submit an attempt", "ksim %s %s --student ID", subcommand, word)
 	}
 	return hints
+}
+
+// commandForAnotherIncident returns the command that draws a new incident of the same level, topic and library.
+func commandForAnotherIncident(r incident.Request) string {
+	command := "ksim drill --random"
+	if r.Level != "" {
+		command += " --level " + r.Level
+	}
+	if r.Topic != "" {
+		command += " --topic " + r.Topic
+	}
+	if r.CauseFolder != "" {
+		command += " --causes " + printable.ShellQuote(r.CauseFolder)
+	}
+	return command
 }

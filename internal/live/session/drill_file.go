@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"ksim/internal/host/files"
 	"ksim/internal/report/printable"
@@ -244,7 +243,25 @@ func (f *DrillFile) Resume() (Resumption, error) {
 // that was worked on last comes first.
 func UnfinishedDrills(student string) []string {
 	var names []string
-	modified := map[string]time.Time{}
+	for _, a := range unfinishedAttempts(student) {
+		names = append(names, a.session.Drill)
+	}
+	return names
+}
+
+// UnfinishedSeed returns the seed with which Resume would continue the named drill or exam for a learner without an ID.
+func UnfinishedSeed(name string) (seed uint64, found bool) {
+	for _, a := range unfinishedAttempts("") {
+		if a.session.Drill == name {
+			return *a.session.Seed, true
+		}
+	}
+	return 0, false
+}
+
+// unfinishedAttempts returns a student's attempts that can be resumed, one for each drill and seed, the latest first.
+func unfinishedAttempts(student string) []*attempt {
+	var found []*attempt
 	for _, folder := range []string{".", spareDrillFolder()} {
 		paths, _ := filepath.Glob(filepath.Join(folder, "*.yaml")) // An invalid pattern matches nothing.
 		for _, path := range paths {
@@ -253,18 +270,18 @@ func UnfinishedDrills(student string) []string {
 				continue
 			}
 			saved := readAttempt(numberedFile{path: path}).session
-			if saved == nil || saved.Seed == nil || slices.Contains(names, saved.Drill) {
+			if saved == nil || saved.Seed == nil {
 				continue
 			}
 			latest, _ := NewDrillFile(saved.Drill, student, *saved.Seed).latestAttempt()
-			if latest != nil && latest.session.Unfinished != nil {
-				names = append(names, saved.Drill)
-				modified[saved.Drill] = latest.info.ModTime()
+			isKnown := func(a *attempt) bool { return a.path == latest.path }
+			if latest != nil && latest.session.Unfinished != nil && !slices.ContainsFunc(found, isKnown) {
+				found = append(found, latest)
 			}
 		}
 	}
-	slices.SortStableFunc(names, func(a, b string) int { return modified[b].Compare(modified[a]) })
-	return names
+	slices.SortStableFunc(found, func(a, b *attempt) int { return b.info.ModTime().Compare(a.info.ModTime()) })
+	return found
 }
 
 // Write saves the session, and returns what the user must be told about that, or "". An empty session is not saved

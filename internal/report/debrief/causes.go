@@ -76,8 +76,8 @@ const (
 	maxExcerptBytes  = 480
 )
 
-// excerpt returns short output completely. Of longer output it returns the header of a table and the last deciding lines, or the
-// last lines if none is deciding.
+// excerpt returns short output completely. Of longer output it returns the last deciding lines, or the last lines if none is
+// deciding, and the header of their table.
 func excerpt(output drill.EvidenceOutput) []OutputLine {
 	lines := slices.DeleteFunc(slices.Clone(output.Lines), func(line string) bool { return line == "" })
 	keep := linesToKeep(lines, output)
@@ -101,7 +101,6 @@ func linesToKeep(lines []string, output drill.EvidenceOutput) []bool {
 		return slices.Repeat([]bool{true}, len(lines))
 	}
 	keep := make([]bool, len(lines))
-	keep[0] = isTableHeader(lines[0])
 	hasDecidingLines := output.ShowsCause()
 	count, size := 0, 0
 	for i, line := range slices.Backward(lines) {
@@ -114,6 +113,12 @@ func linesToKeep(lines []string, output drill.EvidenceOutput) []bool {
 		}
 		keep[i] = true
 		count++
+	}
+	for i, line := range slices.Backward(lines[:slices.Index(keep, true)]) {
+		if isTableHeader(line) {
+			keep[i] = true
+			break
+		}
 	}
 	return keep
 }

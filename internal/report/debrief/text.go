@@ -3,6 +3,7 @@ package debrief
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"ksim/internal/report/layout"
@@ -145,11 +146,25 @@ func (t textWriter) outputLine(line OutputLine) {
 	if line.Deciding {
 		prefix, tone = "  > ", story.ToneAction
 	}
-	parts := layout.WrapWithHangingIndent(line.display(), t.room(prefix))
+	parts := wrapOutput(line.display(), t.room(prefix))
 	for i, part := range parts {
 		parts[i] = t.style.Colorize(tone, part)
 	}
 	t.lines(prefix, parts)
+}
+
+var columnGapPattern = regexp.MustCompile(`(\S) {2,}`)
+
+// wrapOutput wraps a line of output. If it is too wide, two spaces remain between its columns.
+func wrapOutput(line string, width int) []string {
+	if layout.Width(line) <= width {
+		return []string{line}
+	}
+	parts := layout.WrapWithHangingIndent(columnGapPattern.ReplaceAllString(line, "${1}"+layout.NBSP+" "), width)
+	for i, part := range parts {
+		parts[i] = strings.TrimRight(strings.ReplaceAll(part, layout.NBSP, " "), " ")
+	}
+	return parts
 }
 
 // display returns the line, or a note on the lines that it stands for.

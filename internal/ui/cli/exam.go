@@ -24,6 +24,8 @@ import (
 type ExamFile struct {
 	*exam.Plan
 	Path string
+	// IsMock is set for the course's mock exam, which is practice: each attempt is new, and ends with debriefs.
+	IsMock bool
 	// NamedDrills holds the built-in drills, files and sealed drills that the exam names, each once.
 	NamedDrills []ScenarioInput
 
@@ -41,7 +43,12 @@ type Exam struct {
 // something else. A sealed exam is refused unless learner is true.
 func LoadExam(word string, learner bool) (*ExamFile, error) {
 	file := ScenarioNameInArg(word)
-	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || slices.Contains(scenario.Builtins(), word) {
+	info, err := os.Stat(file)
+	isFile := err == nil && info.Mode().IsRegular()
+	if word == exam.MockName && !isFile {
+		return LoadMockExam()
+	}
+	if !isFile || slices.Contains(scenario.Builtins(), word) {
 		return nil, nil
 	}
 	data, err := files.Read(file, source.MaxFileBytes)
@@ -52,6 +59,16 @@ func LoadExam(word string, learner bool) (*ExamFile, error) {
 		return nil, fmt.Errorf("%s: an exam has no time and no parameters; want %s", word, file)
 	}
 	return ParseExam(file, data, learner)
+}
+
+// LoadMockExam loads the built-in exam with which the course ends.
+func LoadMockExam() (*ExamFile, error) {
+	f, err := ParseExam(exam.MockName, []byte(exam.MockFile), false)
+	if err != nil {
+		return nil, err
+	}
+	f.IsMock = true
+	return f, nil
 }
 
 // ParseExam is like LoadExam for the contents of an exam file.

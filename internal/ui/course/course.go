@@ -9,6 +9,7 @@ import (
 	"ksim/internal/live/session"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
+	"ksim/internal/teach/exam"
 	"ksim/internal/ui/cli"
 	"ksim/internal/ui/cockpit"
 	"ksim/internal/ui/interactive"
@@ -56,8 +57,13 @@ func (c *Course) showLessons() error {
 
 // run shows the lessons, and then prints how to continue the course.
 func (c *Course) run() error {
-	if c.currentLesson != nil {
+	if c.currentLesson != nil && !c.currentLesson.isMockExam() {
 		if err := c.showLessons(); err != nil {
+			return err
+		}
+	}
+	if c.currentLesson.isMockExam() { // The lessons may have led here.
+		if err := c.takeMockExam(); err != nil {
 			return err
 		}
 	}
@@ -70,6 +76,20 @@ func (c *Course) run() error {
 		first := slices.MinFunc(c.MissedQuestions, func(a, b missedQuestion) int { return cmp.Compare(a.Due, b.Due) })
 		fmt.Fprintf(c.Out, "Due for review from %s: %s.\n", first.Due, story.FormatCountWithNoun(len(c.MissedQuestions), "question"))
 	}
+	return nil
+}
+
+// takeMockExam runs the mock exam at a prompt. It counts as done whether it is passed or not.
+func (c *Course) takeMockExam() error {
+	o := &interactive.DrillOptions{}
+	o.LoadOptions = c.firstLessonLoadOptions
+	o.Output = "text"
+	if err := o.Do(c.Streams, []string{exam.MockName}); err != nil && cli.ExitStatusOf(err) != cli.ExitFailed {
+		return err
+	}
+	c.markDone(&lesson{scenario: exam.MockName, isDrill: true})
+	c.write(c.Streams)
+	fmt.Fprintf(c.Out, "\nFor another one, with new incidents:  ksim learn %s\n", exam.MockName)
 	return nil
 }
 
@@ -139,6 +159,8 @@ func (c *Course) DescribeNext() string {
 	switch next := c.nextLesson(c.currentLesson); {
 	case next == nil:
 		return text + "This was the last lesson."
+	case next.isMockExam():
+		return text + "Next, the mock exam: generated incidents, against the clock."
 	case next.isDrill:
 		return text + "Next, repair a cluster yourself: the drill " + next.scenario + "."
 	default:
@@ -147,7 +169,7 @@ func (c *Course) DescribeNext() string {
 }
 
 // Next opens the lesson after the current one. It returns a nil session, which ends the terminal UI, if there is no
-// such lesson or it cannot be opened.
+// such lesson, it cannot be opened, or it is the mock exam.
 func (c *Course) Next() (*session.Session, []session.Question) {
 	next := c.nextLesson(c.currentLesson)
 	c.CloseLesson(true)
@@ -155,6 +177,9 @@ func (c *Course) Next() (*session.Session, []session.Question) {
 		return nil, nil
 	}
 	c.currentLesson, c.firstLessonLoadOptions = next, cli.LoadOptions{}
+	if next.isMockExam() {
+		return nil, nil
+	}
 	questions, err := c.OpenLesson()
 	if err != nil {
 		c.nextLessonErr = err

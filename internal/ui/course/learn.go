@@ -14,6 +14,7 @@ import (
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
+	"ksim/internal/teach/exam"
 	"ksim/internal/teach/learn"
 	"ksim/internal/ui/cli"
 	"ksim/internal/ui/studies"
@@ -43,6 +44,9 @@ func (o *LearnOptions) Do(s *cli.Streams, args []string) error {
 	}
 	if o.AnswersFile == "" && s.InIsTerminal && s.OutIsTerminal && o.Output == "text" {
 		return New(s, o.LoadOptions, args...).run()
+	}
+	if len(args) > 0 && args[0] == exam.MockName {
+		return fmt.Errorf("ksim learn %s needs a terminal; ksim drill %[1]s also takes commands from a file", exam.MockName)
 	}
 	if o.AnswersFile == "" && s.InIsTerminal {
 		return errors.New("ksim learn needs a terminal. To redirect its output, use --answers FILE.")

@@ -11,6 +11,7 @@ import (
 
 	"ksim/internal/host/files"
 	"ksim/internal/scenario"
+	"ksim/internal/teach/exam"
 	"ksim/internal/ui/cli"
 )
 
@@ -46,8 +47,17 @@ type lesson struct {
 	reviewQuestions   []string // the questions to review; nil to ask all
 }
 
+// isMockExam reports whether the lesson is the mock exam, which runs at a prompt instead of in the terminal UI.
+func (l *lesson) isMockExam() bool { return l != nil && l.scenario == exam.MockName }
+
+// chaptersWithMockExam returns the chapters of the course, with the mock exam after those of the guide.
+func chaptersWithMockExam() []scenario.Chapter {
+	mockExam := scenario.Chapter{Title: "Mock exam", Drills: []string{exam.MockName}}
+	return slices.Insert(scenario.CourseChapters(), len(scenario.GuideChapters()), mockExam)
+}
+
 func readProgress(s *cli.Streams) *progress {
-	p := &progress{today: time.Now(), chapters: scenario.CourseChapters(), Scenarios: map[string]scenarioCompletion{}}
+	p := &progress{today: time.Now(), chapters: chaptersWithMockExam(), Scenarios: map[string]scenarioCompletion{}}
 	home, err := os.UserHomeDir()
 	dir := filepath.Join(home, ".local", "state")
 	if given := s.Getenv("XDG_STATE_HOME"); filepath.IsAbs(given) { // the XDG specification says to ignore relative paths

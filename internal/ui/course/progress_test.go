@@ -3,6 +3,7 @@ package course
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -43,4 +44,17 @@ func TestUnreadableProgressIsReported(t *testing.T) {
 	require.NoError(t, os.WriteFile(p.path, []byte("50\n2\n"), 0o600))
 	require.Equal(t, "life-of-a-write", readProgress(s).nextLesson(nil).scenario)
 	require.Contains(t, notes.String(), "note: your progress cannot be read")
+}
+
+func TestTheMockExamFollowsTheLastChapterOfTheGuide(t *testing.T) {
+	p := &progress{chapters: chaptersWithMockExam(), Scenarios: map[string]scenarioCompletion{}}
+	for _, chapter := range scenario.GuideChapters() {
+		require.False(t, p.nextLesson(nil).isMockExam())
+		for _, name := range slices.Concat(chapter.Lessons, chapter.Drills) {
+			p.markDone(&lesson{scenario: name, isDrill: true})
+		}
+	}
+	require.True(t, p.nextLesson(nil).isMockExam())
+	p.markDone(p.nextLesson(nil))
+	require.False(t, p.nextLesson(nil).isMockExam())
 }

@@ -73,6 +73,8 @@ func (e *engine) handle(r Request) {
 		e.view = r.View
 	case r.SceneLink != "":
 		e.reportFailure(func() error { return e.simulateMoment(r.SceneLink) })
+	case r.GradeMockExam != nil:
+		e.reportFailure(func() error { return e.gradeMockExam(r.GradeMockExam) })
 	case r.ClusterDump != "":
 		e.reportFailure(func() error { return e.loadCluster(r.ClusterDump) })
 	case r.FailureTarget != "" && e.clusterDump != nil:

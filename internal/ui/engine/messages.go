@@ -18,6 +18,8 @@ type Request struct {
 	SceneLink     string `json:"scene"`   // a moment to simulate, for its scene and its digest
 	ClusterDump   string `json:"cluster"` // the objects of a real cluster, as printed by kubectl get -o yaml
 	FailureTarget string `json:"lose"`    // the part of that cluster whose failure to simulate, such as zone/a
+
+	GradeMockExam *MockExamAttempt `json:"gradeMockExam"`
 }
 
 // OpenRequest starts a session, and ends the one before it.
@@ -30,6 +32,20 @@ type OpenRequest struct {
 	Drill   bool   `json:"drill"`
 	Student string `json:"student"` // the ID of the student who does the drill
 	Exam    string `json:"exam"`    // the name of the exam that the drill belongs to
+	// MockExam is set for an incident of the mock exam, which is not graded when it is done. Link is "" until it is begun.
+	MockExam *MockExamDrill `json:"mockExam"`
+}
+
+// MockExamDrill identifies an incident of the mock exam.
+type MockExamDrill struct {
+	Seed  uint64 `json:"seed"` // the seed of the whole exam
+	Index int    `json:"index"`
+}
+
+// MockExamAttempt is what was typed in a mock exam.
+type MockExamAttempt struct {
+	Seed     uint64   `json:"seed"`
+	Sessions []string `json:"sessions"` // DrillState.Session for each incident; "" if it was not begun
 }
 
 // Size is the size of the terminal.
@@ -58,8 +74,11 @@ type Reply struct {
 	Edit      *EditRequest `json:"edit,omitempty"`
 	Clipboard string       `json:"clipboard,omitempty"` // text to copy
 	Grade     *Grade       `json:"grade,omitempty"`
-	Ended     bool         `json:"ended,omitempty"` // the session accepts no more commands
-	Error     string       `json:"error,omitempty"` // why a request failed
+	Ended     bool         `json:"ended,omitempty"`  // the session accepts no more commands
+	Error     string       `json:"error,omitempty"`  // why a request failed
+	Status    string       `json:"status,omitempty"` // what the engine is busy with, until the next State
+
+	MockExamResult *MockExamResult `json:"mockExamResult,omitempty"`
 
 	Scene  *stage.Scene `json:"scene,omitempty"`  // the run so far, or the run that was asked for
 	Digest string       `json:"digest,omitempty"` // the digest of the run that was asked for
@@ -70,8 +89,9 @@ type Reply struct {
 
 // State describes a session between two commands or, as a Reply.Journal, during one.
 type State struct {
-	Link  string      `json:"link"` // opens the session again as it is now
-	Drill *DrillState `json:"drill,omitempty"`
+	Link     string         `json:"link"` // opens the session again as it is now
+	Drill    *DrillState    `json:"drill,omitempty"`
+	MockExam *MockExamDrill `json:"mockExam,omitempty"` // as in the request that opened the session
 }
 
 // DrillState is what a learner may know about a drill in progress.
@@ -89,6 +109,22 @@ type Grade struct {
 	Score   int    `json:"score"`
 	Max     int    `json:"max"`
 	Passed  bool   `json:"passed"`
+	Debrief string `json:"debrief"` // in HTML
+}
+
+// MockExamResult is the result of a mock exam.
+type MockExamResult struct {
+	Score  int                   `json:"score"`
+	Max    int                   `json:"max"`
+	Passed bool                  `json:"passed"`
+	Drills []MockExamDrillResult `json:"drills"`
+}
+
+// MockExamDrillResult is the result of one incident, in the points of the exam.
+type MockExamDrillResult struct {
+	Name    string `json:"name"`
+	Score   int    `json:"score"`
+	Max     int    `json:"max"`
 	Debrief string `json:"debrief"` // in HTML
 }
 

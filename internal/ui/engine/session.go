@@ -16,6 +16,7 @@ import (
 	"ksim/internal/report/steps"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
+	"ksim/internal/teach/incident"
 	"ksim/internal/ui/cli"
 	"ksim/internal/ui/prompt"
 )
@@ -26,7 +27,8 @@ type pageSession struct {
 	session  *session.Session
 	streams  *cli.Streams
 	isInExam bool
-	history  []string // the commands of this session and of earlier ones, oldest first
+	mockExam *MockExamDrill // nil outside of the mock exam
+	history  []string       // the commands of this session and of earlier ones, oldest first
 
 	typeahead       []string // keys that have arrived, but have not been read yet
 	pendingCommands []string // commands that the page wants typed
@@ -38,6 +40,16 @@ type pageSession struct {
 
 // runSession opens a session, and shows it until it ends or the page opens another.
 func (e *engine) runSession(r *OpenRequest) error {
+	if r.MockExam != nil && r.Link == "" {
+		name, err := r.MockExam.incidentName()
+		if err != nil {
+			return err
+		}
+		r.Link = name
+	}
+	if incident.IsName(r.Link) {
+		e.reply(Reply{Status: "Drawing the incident, and testing that it can be solved. This can take half a minute."})
+	}
 	s, err := openSession(r)
 	if err != nil {
 		return err
@@ -46,7 +58,7 @@ func (e *engine) runSession(r *OpenRequest) error {
 	screen := &printable.Writer{Destination: e}
 	streams := &cli.Streams{Out: screen, Err: screen, InIsTerminal: true, OutIsTerminal: true, ErrIsTerminal: true,
 		Width: e.size.Columns, Getenv: func(string) string { return "" }}
-	p := &pageSession{engine: e, session: s, streams: streams, isInExam: r.Exam != "", history: r.History}
+	p := &pageSession{engine: e, session: s, streams: streams, isInExam: r.Exam != "", mockExam: r.MockExam, history: r.History}
 	e.view = ViewPrompt
 	p.greet(r)
 	s.KeepJournal(p.sendJournal)
@@ -114,7 +126,7 @@ func (p *pageSession) greet(r *OpenRequest) {
 	for _, action := range s.Actions {
 		p.streams.PrintNote("  %s %s", scenario.FormatScenarioTime(action.At), story.FirstLine(action.String()))
 	}
-	if len(s.Actions) > 0 && !s.PromptClosed() {
+	if len(s.Actions) > 0 && !s.PromptClosed() && r.MockExam == nil {
 		button := "Reset"
 		if r.Drill {
 			button = "Start again"
@@ -140,15 +152,21 @@ func (p *pageSession) runPrompt() {
 	}
 }
 
-// finishDrill saves what was typed, and grades the drill unless it is sealed.
+// finishDrill saves what was typed, and grades the drill unless it is sealed or belongs to the mock exam.
 func (p *pageSession) finishDrill(r *OpenRequest) error {
 	s := p.session
 	p.sendState() // The work is safe even if the page is closed during the examination.
+	if p.mockExam != nil {
+		p.streams.PrintNote("This incident is done. You see your points at the end of the exam.")
+		return nil
+	}
 	s.SaveDrill()
 	if s.Scenario.IsHiddenFromLearner() {
 		p.streams.PrintNote("%s", s.SubmissionInstructions())
 		return nil
 	}
+	p.streams.PrintNote("The cluster is being examined.")
+	p.flush()
 	s.FinishDrill()
 	if r.Drill {
 		fmt.Fprint(p.streams.Out, "\nThe debrief is below the terminal.\n")
@@ -210,7 +228,7 @@ func (p *pageSession) state(link string) *State {
 	if err != nil {
 		panic(err) // Every session can be written as YAML.
 	}
-	return &State{Link: link, Drill: &DrillState{
+	return &State{Link: link, MockExam: p.mockExam, Drill: &DrillState{
 		Task:     d.Played.Task,
 		TimeLeft: scenario.FormatScenarioTime(max(d.Played.TimeLimit()-used.Truncate(time.Second), 0)),
 		Hints:    d.Played.GivenHints(),

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ksim/internal/live/session"
+	"ksim/internal/report/debrief"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
 	"ksim/internal/teach/drill"
@@ -23,6 +24,9 @@ type examAttempt struct {
 	file     *session.DrillFile
 	sessions []drill.SavedSession // what was typed in each drill that has any input
 	results  []*drill.Result      // one result per drill; nil if the drill was not started or the exam is sealed
+
+	isMock   bool
+	debriefs []*debrief.Debrief // like results, but only a mock exam has debriefs
 }
 
 // runExam runs an exam, drill by drill. The commands come from the terminal, a file or standard input.
@@ -33,7 +37,8 @@ func (o *DrillOptions) runExam(s *cli.Streams, file *cli.ExamFile) error {
 	}
 	o.Student = exam.Student
 	at := &examAttempt{Exam: exam, options: o, streams: s, shown: o.interactiveStreams(s), script: script,
-		began: time.Now(), file: session.NewDrillFile(exam.Name, exam.Student, exam.Seed), results: make([]*drill.Result, len(exam.Drills))}
+		began: time.Now(), file: session.NewDrillFile(exam.Name, exam.Student, exam.Seed), results: make([]*drill.Result, len(exam.Drills)),
+		isMock: file.IsMock, debriefs: make([]*debrief.Debrief, len(exam.Drills))}
 	defer at.file.Close()
 	if script == nil {
 		err = at.runAtTerminal()
@@ -48,6 +53,9 @@ func (o *DrillOptions) runExam(s *cli.Streams, file *cli.ExamFile) error {
 		return nil
 	}
 	result := exam.Result(at.results)
+	if at.isMock {
+		at.printDebriefs()
+	}
 	at.printResult(result)
 	if o.Output == "json" {
 		if err := cli.WriteJSON(s.Out, result); err != nil {
@@ -74,6 +82,11 @@ func (o *DrillOptions) openExam(s *cli.Streams, file *cli.ExamFile) (*cli.Exam, 
 		s.PrintNote("warning: the session's seed %d is not that of a copy for its student, so it is ignored, as in ksim grade; "+
 			"--seed %[1]d replays it as recorded", *o.Seed)
 		o.Seed = nil
+	}
+	if file.IsMock && o.Seed == nil && o.Student == "" {
+		seed := o.mockExamSeed(s)
+		o.Seed = &seed
+		s.PrintNote("Drawing the incidents. You see your points and the debriefs after the last one.\n")
 	}
 	exam, err := file.Open(o.Student, o.Seed)
 	if err != nil {
@@ -154,7 +167,11 @@ func (at *examAttempt) resume() error {
 	if began := time.Unix(saved.Unfinished.Began, 0); saved.Unfinished.Began > 0 && began.Before(at.began) {
 		at.began = began
 	}
-	at.streams.PrintNote("Resuming the exam from %s. %s\n", printable.ShellQuote(found.From), freshHint)
+	howToStartAfresh := freshHint
+	if at.isMock { // ksim learn has no such flag.
+		howToStartAfresh = fmt.Sprintf("To start afresh: ksim drill %s --fresh", at.Name)
+	}
+	at.streams.PrintNote("Resuming the exam from %s. %s\n", printable.ShellQuote(found.From), howToStartAfresh)
 	return nil
 }
 
@@ -233,6 +250,9 @@ func (at *examAttempt) grade(i int, f *session.Session) {
 		f.FinishDrill()
 		at.results[i] = f.Drill.Result
 	}
+	if at.isMock {
+		at.debriefs[i] = f.Drill.Debrief()
+	}
 }
 
 // usedMinutes returns the wall-clock time since the exam began, including any time in which ksim did not run.
@@ -250,6 +270,8 @@ func (at *examAttempt) timeLeftText() string {
 		return ""
 	case len(at.sessions) == 0 && left == at.Minutes:
 		return fmt.Sprintf(" You have %d minutes for the exam.", at.Minutes)
+	case left <= 0 && at.isMock:
+		return fmt.Sprintf(" The %d minutes of the exam are over. You can go on for practice.", at.Minutes)
 	case left <= 0:
 		return fmt.Sprintf(" The %d minutes of the exam are over. You can go on, and your teacher will see it.", at.Minutes)
 	}

@@ -35,6 +35,7 @@ type siteWriter struct {
 	allScenariosBuiltin bool
 	library, drills     []*scenarioGroup // nil if there is nothing to list
 	course              []*chapter       // nil if the site has no course
+	practice            *practice        // nil if the site has no generated incidents
 	manual              []*document      // nil unless the site has all built-in scenarios
 }
 
@@ -45,8 +46,8 @@ func (o *SiteOptions) build(work *cli.Executor, names []string) (map[string][]by
 		return nil, err
 	}
 	// Documents link only to pages that exist, so chapters and the manual come after the pages of scenarios.
-	for _, write := range []func() error{w.writeAssets, w.writeHome, w.writeLibrary, w.writeDrills, w.writeExam, w.writeCourse,
-		w.writeManual, w.writeTopologies, w.writePlayground, w.writeCards, w.writeServiceWorker} {
+	for _, write := range []func() error{w.writeAssets, w.writeHome, w.writeLibrary, w.writeDrills, w.writeExam, w.writePractice,
+		w.writeCourse, w.writeManual, w.writeTopologies, w.writePlayground, w.writeCards, w.writeServiceWorker} {
 		if err := write(); err != nil {
 			return nil, err
 		}
@@ -83,7 +84,15 @@ func (o *SiteOptions) newSiteWriter(work *cli.Executor, names []string) (*siteWr
 			return nil, err
 		}
 	}
-	linkCourse(w.course)
+	afterCourse := &link{Href: "scenarios/index.html", Title: "After the course: the library"}
+	if w.allScenariosBuiltin && o.builtEngine != nil && o.examFile == nil {
+		w.practice, err = newPractice()
+		if err != nil {
+			return nil, err
+		}
+		afterCourse = &link{Href: mockExamItem().Href, Title: "The end of the course: the mock exam"}
+	}
+	linkCourse(w.course, afterCourse)
 	w.library = filterScenarioGroups(groups, func(e *scenarioEntry) bool { return !e.Sealed })
 	w.drills = filterScenarioGroups(groups, func(e *scenarioEntry) bool { return e.Task != "" })
 	if w.allScenariosBuiltin && len(names) == len(scenario.Builtins()) {

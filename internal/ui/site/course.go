@@ -98,19 +98,22 @@ func (c *chapter) path() []pathItem {
 	return items
 }
 
-// coursePath returns the items of all chapters that a learner can complete on the site. Drills need the engine.
+// coursePath returns the items of all chapters that a learner can complete on the site, and the mock exam. Drills need the engine.
 func coursePath(p pageData) []pathItem {
 	var items []pathItem
 	for _, c := range p.Course {
 		items = append(items, c.path()...)
 	}
+	if p.Practice != nil {
+		items = append(items, mockExamItem())
+	}
 	return slices.DeleteFunc(items, func(item pathItem) bool { return item.IsDrill && p.Engine == nil })
 }
 
-// linkCourse tells each chapter, lesson and drill of a course what follows it.
-func linkCourse(course []*chapter) {
+// linkCourse tells each chapter, lesson and drill of a course what follows it. afterCourse follows the last chapter.
+func linkCourse(course []*chapter, afterCourse *link) {
 	for i, c := range course {
-		c.Next = &link{Href: "scenarios/index.html", Title: "After the course: the library"}
+		c.Next = afterCourse
 		if i+1 < len(course) {
 			next := course[i+1]
 			c.Next = &link{Href: next.path()[0].Href, Title: "Next chapter: " + next.Title}

@@ -28,7 +28,7 @@ func entriesOfGuide() []*scenarioEntry {
 func TestTheCourseLeadsFromLessonsToDrillsToTheNextChapter(t *testing.T) {
 	course, err := guideCourse(entriesOfGuide())
 	require.NoError(t, err)
-	linkCourse(course)
+	linkCourse(course, &link{Href: "scenarios/index.html"})
 	first, last := course[0], course[len(course)-1]
 	assert.Equal(t, "guide/01-cluster/index.html#lesson-"+first.Lessons[1].Name, first.Lessons[0].AfterLesson.Href)
 	assert.Equal(t, "drills/node-repair/index.html", first.Lessons[len(first.Lessons)-1].AfterLesson.Href)

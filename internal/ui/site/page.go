@@ -13,6 +13,8 @@ import (
 	"ksim/internal/plan/outage"
 	"ksim/internal/report/pages"
 	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/teach/exam"
 	"ksim/internal/ui/site/card"
 	"ksim/internal/ui/studies"
 )
@@ -35,15 +37,16 @@ type pageData struct {
 	First      string                     // the moment that the terminal opens, if the page is not about a scenario
 
 	// What writePage adds to every page.
-	BaseURL string      // the site's public URL; "" if unknown
-	Card    string      // path of the page's preview image
-	Exam    *examSheet  // the exam that the page belongs to, or the site's; nil if there is none
-	Course  []*chapter  // nil if the site has no course
-	Drills  bool        // the site has drills
-	Designs bool        // the site has topology pages
-	Manual  bool        // the site includes the documentation
-	Engine  *wasmEngine // nil if the site has no engine
-	Offline bool        // pages are cached for offline use
+	BaseURL  string      // the site's public URL; "" if unknown
+	Card     string      // path of the page's preview image
+	Exam     *examSheet  // the exam that the page belongs to, or the site's; nil if there is none
+	Course   []*chapter  // nil if the site has no course
+	Practice *practice   // nil if the site has no generated incidents
+	Drills   bool        // the site has drills
+	Designs  bool        // the site has topology pages
+	Manual   bool        // the site includes the documentation
+	Engine   *wasmEngine // nil if the site has no engine
+	Offline  bool        // pages are cached for offline use
 }
 
 // link is a link to a page of the site.
@@ -85,8 +88,11 @@ type navigationItem struct {
 // navigation returns a link to each part that the site has.
 func (p pageData) navigation() []navigationItem {
 	section, _, _ := strings.Cut(p.Path, "/")
-	if section == "guide" {
+	switch section {
+	case "guide", exam.MockName:
 		section = "course"
+	case scenario.IncidentName:
+		section = "drills"
 	}
 	if section == "course" && p.Data != nil && p.Data.Chapter == nil { // a lesson of the library
 		section = "scenarios"
@@ -118,6 +124,7 @@ func (w *siteWriter) writePage(name string, p pageData) error {
 	}
 	p.Exam = cmp.Or(p.Exam, w.exam)
 	p.Course = w.course
+	p.Practice = w.practice
 	p.Drills = w.drills != nil
 	p.Designs = w.allScenariosBuiltin
 	p.Manual = w.manual != nil
@@ -159,6 +166,7 @@ var templateFuncs = template.FuncMap{
 	"canonicalURL":   pageData.canonicalURL,
 	"navigation":     pageData.navigation,
 	"coursePath":     coursePath,
+	"mockExamItem":   mockExamItem,
 	"chapterPath":    (*chapter).path,
 	"lessonOn":       newLessonOnPage,
 	"zones":          zonesOf,

@@ -48,11 +48,12 @@ func buildSiteWithEngine(args []string, parts ...func(*siteWriter) error) (map[s
 	return w.files, nil
 }
 
-// sharedDrillSite returns a site with the drill restore-etcd, the first chapter and the playground, built once for all tests.
+// sharedDrillSite returns a site with the drill restore-etcd, the first chapter, the playground and generated incidents, built
+// once for all tests.
 var sharedDrillSite = sync.OnceValues(func() (map[string][]byte, error) {
 	names := append([]string{"restore-etcd"}, scenario.GuideChapters()[0].Lessons...)
 	return buildSiteWithEngine(names, (*siteWriter).writeLibrary, (*siteWriter).writeDrills, (*siteWriter).writeCourse,
-		(*siteWriter).writePlayground)
+		(*siteWriter).writePlayground, (*siteWriter).writePractice)
 })
 
 // examFile is an exam with node-repair and one other drill.

@@ -19,6 +19,27 @@ function createDownloadLink(name, text) {
   return link
 }
 
+// createText returns an element with Markdown in which only code is marked up.
+function createText(tag, markdown) {
+  const parts = markdown.split('`').map((text, index) => index % 2 === 1 ? site.element('code', '', text) : text)
+  return site.element(tag, '', ...parts)
+}
+
+// createBlocks returns the paragraphs and lists of Markdown.
+function createBlocks(markdown) {
+  return markdown.split(/\n\n+/).map(block => {
+    if (!block.startsWith('- ')) {
+      return createText('p', block)
+    }
+    return site.element('ul', '', ...block.slice(2).split('\n- ').map(item => createText('li', item)))
+  })
+}
+
+// randomSeed returns a seed for an incident or an exam that is short enough to pass on.
+function randomSeed() {
+  return 1 + Math.floor(Math.random() * 999999)
+}
+
 const assetLoads = new Map() // a promise for each asset that has been asked for
 
 // loadAsset loads a script or style sheet of the site, unless it has done so before.
@@ -187,6 +208,7 @@ class ConsolePanel {
     const own = {
       progress: fraction => this.showStatus(describeEngineProgress(fraction)),
       ready: () => this.handleReady(),
+      status: text => this.showStatus(text),
       output: text => this.terminal.write(text),
       state: state => this.handleState(state),
       journal: state => this.continueFrom(state.link),

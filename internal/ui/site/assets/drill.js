@@ -107,7 +107,7 @@ class DrillPage {
     host.append(this.console.element)
     const task = document.getElementById('task')
     if (this.student && task.dataset.studentTask) { // The page has the task of another variant.
-      task.replaceChildren(createParagraph(task.dataset.studentTask))
+      task.replaceChildren(...createBlocks(task.dataset.studentTask))
     }
     for (const button of document.querySelectorAll('[data-command]')) {
       button.addEventListener('click', () => {
@@ -173,12 +173,12 @@ class DrillPage {
 
   showState({link, drill}) {
     this.store({link, drill})
-    if (this.student) { // Each student has a variant of the task.
-      document.getElementById('task').replaceChildren(...drill.task.split(/\n\n+/).map(createParagraph))
+    if (this.student || this.name.startsWith('incident?')) { // The page cannot know these tasks in advance.
+      document.getElementById('task').replaceChildren(...createBlocks(drill.task))
     }
     document.getElementById('time-left').textContent = drill.timeLeft
     document.getElementById('drill-controls').hidden = drill.done
-    const hints = (drill.hints ?? []).map(hint => site.element('li', '', createParagraph(hint)))
+    const hints = (drill.hints ?? []).map(hint => site.element('li', '', createText('p', hint)))
     document.getElementById('hints').replaceChildren(...hints)
   }
 
@@ -198,6 +198,7 @@ class DrillPage {
     document.getElementById('debrief').hidden = false
     document.getElementById('grade').hidden = false
     verdict.focus()
+    this.showEnd() // The learner need not wait for the scene.
   }
 
   showEnd() {
@@ -222,10 +223,7 @@ class DrillPage {
   }
 }
 
-// createParagraph returns a paragraph of Markdown in which only code is marked up.
-function createParagraph(markdown) {
-  const parts = markdown.split('`').map((text, index) => index % 2 === 1 ? site.element('code', '', text) : text)
-  return site.element('p', '', ...parts)
+// The page of generated incidents knows its drill only later.
+for (const host of document.querySelectorAll('[data-drill]')) {
+  new DrillPage(host)
 }
-
-new DrillPage(document.querySelector('[data-drill]'))

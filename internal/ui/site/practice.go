@@ -1,0 +1,64 @@
+package site
+
+import (
+	"strings"
+
+	"ksim/internal/scenario"
+	"ksim/internal/teach/exam"
+	"ksim/internal/teach/incident"
+)
+
+// practice is what the pages with generated incidents offer.
+type practice struct {
+	Levels   []string
+	Topics   []practiceTopic
+	MockExam *exam.Plan
+}
+
+// practiceTopic is a topic of incidents.
+type practiceTopic struct {
+	Name   string
+	Levels string // the levels at which it has causes, separated by spaces
+}
+
+// mockExamItem returns the last item of the course.
+func mockExamItem() pathItem {
+	return pathItem{Key: "drill " + exam.MockName, Href: exam.MockName + "/index.html", Title: "Mock exam", IsDrill: true}
+}
+
+// newPractice returns the choices that the built-in library of causes allows.
+func newPractice() (*practice, error) {
+	library, err := incident.Builtin()
+	if err != nil {
+		return nil, err
+	}
+	p := &practice{Levels: scenario.DifficultyLevels()}
+	for _, topic := range incident.Topics() {
+		var levels []string
+		for _, level := range p.Levels {
+			if _, err := library.Possible(incident.Request{Level: level, Topic: topic}); err == nil {
+				levels = append(levels, level)
+			}
+		}
+		if levels != nil {
+			p.Topics = append(p.Topics, practiceTopic{Name: topic, Levels: strings.Join(levels, " ")})
+		}
+	}
+	p.MockExam, err = exam.Read(exam.MockName, []byte(exam.MockFile))
+	return p, err
+}
+
+// writePractice writes the page of generated incidents and that of the mock exam. The first has the name that incidents
+// have, so that the end of its address is the name of an incident.
+func (w *siteWriter) writePractice() error {
+	if w.practice == nil {
+		return nil
+	}
+	page := pageData{Path: scenario.IncidentName, Kind: "Practice in a terminal", Title: "Incidents",
+		About: "ksim makes up a cluster, breaks it, and tests that it can be repaired. You are on call."}
+	if err := w.writePage("incident", page); err != nil {
+		return err
+	}
+	return w.writePage("mock-exam", pageData{Path: exam.MockName, Kind: "The end of the course", Title: "Mock exam",
+		About: "Repair incidents that nobody has seen before, against the clock."})
+}
