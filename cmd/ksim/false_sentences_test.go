@@ -28,7 +28,7 @@ func TestDrillReportsNoRecoveryWithoutAnAnsweredRequest(t *testing.T) {
 	user.pressKeys("$", "wait 2m", "enter", "$", "done", "enter")
 	screen := user.pressKeys("esc")
 	assert.NotContains(t, screen, "All is well")
-	assert.Regexp(t, `(?m)^.shop .*down (6:59|7:00)`, screen)
+	assert.Regexp(t, `(?m)^.shop .*down (7:59|8:00)`, screen) // including the quiet minute after done
 
 	story := user.pressKeys(":", "story", "enter")
 	assert.NotContains(t, story, "succeed again")

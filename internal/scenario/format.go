@@ -40,8 +40,8 @@ type Scenario struct {
 	Hints                 []Hint           `yaml:"hints" doc:"for ksim drill, in this order: text, or {when, say}"`
 	TimeLimit             *time.Duration   `yaml:"timeLimit" doc:"for ksim drill: time limit, in virtual time; default 1h"`
 	PassThreshold         *Fraction        `yaml:"pass" doc:"for ksim drill: the share of the points needed to pass; default 60%"`
-	Grade                 []GradeCriterion `yaml:"grade" doc:"for ksim drill: like expect, with points; checked from done to the end"`
-	Harm                  []GradeCriterion `yaml:"harm" doc:"the same, checked from the prompt to done: what costs points"`
+	Grade                 []GradeCriterion `yaml:"grade" doc:"for ksim drill: like expect, with points; checked in the examination"`
+	Harm                  []GradeCriterion `yaml:"harm" doc:"the same, checked before the examination: what costs points"`
 	PostDrillSteps        []Step           `yaml:"then" doc:"for ksim drill: steps after done, which the learner does not see"`
 	Solutions             []Solution       `yaml:"solutions" doc:"for ksim check: sessions that must pass the drill"`
 	WrongSolutions        []Solution       `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
