@@ -18,6 +18,7 @@ import (
 	"ksim/sim/hardware"
 	"ksim/sim/shell"
 	"ksim/sim/shell/admin"
+	"ksim/sim/userland/program"
 )
 
 // unimplementedInterfaces embeds nil interfaces, so any method that the fake cluster does not override panics.
@@ -33,6 +34,7 @@ type fakeCluster struct {
 	spec       *spec.ClusterSpec
 	datacenter *hardware.Datacenter
 	changes    truth.ChangeCounters
+	supervisor program.Supervisor
 }
 
 func buildFakeCluster(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
@@ -46,6 +48,7 @@ func buildFakeCluster(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error)
 
 func (c *fakeCluster) Kernel() *sim.Kernel                                        { return c.kernel }
 func (c *fakeCluster) Spec() *spec.ClusterSpec                                    { return c.spec }
+func (c *fakeCluster) Supervisor() *program.Supervisor                            { return &c.supervisor }
 func (c *fakeCluster) World() truth.ActualClusterState                            { return c }
 func (c *fakeCluster) Machine(name string) *hardware.Machine                      { return c.datacenter.Machine(name) }
 func (c *fakeCluster) Faults() shell.Faults                                       { return c }
