@@ -127,6 +127,11 @@ func isTableHeader(line string) bool {
 	return strings.Contains(line, "  ") && line == strings.ToUpper(line) && line != strings.ToLower(line)
 }
 
+// isTable reports whether the output has the header of a table.
+func (e Evidence) isTable() bool {
+	return slices.ContainsFunc(e.Output, func(line OutputLine) bool { return isTableHeader(line.Text) })
+}
+
 // causeHeading returns the heading of the cause with the given index.
 func (d *Debrief) causeHeading(i int) string {
 	if len(d.Causes) == 1 {

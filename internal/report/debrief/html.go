@@ -28,6 +28,7 @@ var templateFuncs = template.FuncMap{
 	"notices":         (*Debrief).notices,
 	"verdictLine":     (*Debrief).Verdict,
 	"evidenceCaption": Cause.evidenceCaption,
+	"isTable":         Evidence.isTable,
 	"remark":          Evidence.remark,
 	"entryText":       Entry.display,
 	"lineText":        OutputLine.display,

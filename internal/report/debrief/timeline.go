@@ -74,7 +74,7 @@ func examinationTimeline(examination *story.RunRecord) []Entry {
 			step.Text = abbreviate(told.Step.Command)
 		}
 		if told.Step.Failed != "" {
-			step.Text += ": this failed"
+			step.Text = `the check "` + step.Text + `" failed`
 		}
 		if told.Step.Failed != "" || i+1 < len(timeline) && !timeline[i+1].Act {
 			entries = append(entries, step)

@@ -243,6 +243,10 @@ func (p *pageSession) sendScene() {
 	if !p.sceneIsStale || p.isInExam || p.session.Drill.HidesRootCauses() {
 		return
 	}
+	// The steps of an incident's examination are named after what should hold, and the stage would present them as facts.
+	if p.session.Drill != nil && incident.IsName(p.session.Scenario.Name) {
+		return
+	}
 	p.sceneIsStale = false
 	p.flush() // The user need not wait for the scene to see the prompt.
 	run := p.session.RecordedReport()

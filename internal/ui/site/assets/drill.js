@@ -184,8 +184,8 @@ class DrillPage {
 
   hideResult() {
     this.stage?.pause()
-    for (const id of ['drill-controls', 'drill-end', 'grade', 'debrief', 'replay']) {
-      document.getElementById(id).hidden = true
+    for (const part of document.querySelectorAll('#drill-controls, #drill-end, #grade, #debrief, #replay')) {
+      part.hidden = true
     }
   }
 
@@ -198,7 +198,6 @@ class DrillPage {
     document.getElementById('debrief').hidden = false
     document.getElementById('grade').hidden = false
     verdict.focus()
-    this.showEnd() // The learner need not wait for the scene.
   }
 
   showEnd() {
