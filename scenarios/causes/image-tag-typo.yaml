@@ -7,7 +7,10 @@ complaint: rollout-stuck
 touches: [app]
 steps:
   - name: somebody writes a v before the version, which the registry's tags do not have
-    run: kubectl -n ${namespace} set image deployment ${app} ${app}=$(echo ${image} | sed 's/:/:v/')
+    run: |
+      kubectl -n ${namespace} get deployment ${app} -o json | jq '
+        .spec.template.spec.containers[0].image |= sub(":"; ":v")
+        | .spec.template.metadata.annotations["container.ksim.dev/${app}"] += " pulls=fail::v"' | kubectl replace -f -
 evidence:
   - {run: 'kubectl -n ${namespace} get pods', shows: ImagePull}
   - {run: 'kubectl -n ${namespace} get events --field-selector reason=Failed', shows: 'Failed to pull image.*not found'}

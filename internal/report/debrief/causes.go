@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pmezard/go-difflib/difflib"
+
 	"ksim/internal/report/layout"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -25,10 +27,9 @@ type Cause struct {
 type Evidence struct {
 	Command string       `json:"command" text:"lines"`
 	Output  []OutputLine `json:"output"` // an excerpt
-	// Seen is the first of the learner's commands that printed a line like the deciding ones, or nil.
+	// Seen is the first of the learner's commands that printed a line like the deciding ones, or nil. The learner may
+	// also have seen the same fact in another form.
 	Seen *Entry `json:"seen,omitempty"`
-	// Missed is set if it is certain that none did. It is not while a command still runs, whose output is unknown.
-	Missed bool `json:"missed,omitempty"`
 }
 
 // OutputLine is a line of a command's output, or stands for lines that are left out.
@@ -56,17 +57,25 @@ func describeCauses(causes []scenario.RootCause, outputs [][]drill.EvidenceOutpu
 
 func describeEvidence(output drill.EvidenceOutput, commands []runner.StepResult) Evidence {
 	e := Evidence{Command: output.Command, Output: excerpt(output)}
-	if !output.ShowsCause() { // The learner cannot have missed what was not there. ksim check reports such evidence.
-		return e
+	isDeciding := func(seen string) bool {
+		// A pattern may be as general as "Running", so the line must also resemble one that the evidence has.
+		return output.Pattern.MatchString(seen) && slices.ContainsFunc(output.Lines, func(line string) bool {
+			return output.Pattern.MatchString(line) && haveSimilarWords(line, seen)
+		})
 	}
 	for _, command := range commands {
-		if slices.ContainsFunc(drill.TerminalLines(command), output.Pattern.MatchString) {
+		if slices.ContainsFunc(drill.TerminalLines(command), isDeciding) {
 			e.Seen = &Entry{T: runner.Seconds(command.T), Kind: KindCommand, Text: abbreviate(command.Command)}
 			return e
 		}
 	}
-	e.Missed = !slices.ContainsFunc(commands, func(command runner.StepResult) bool { return command.ExitCode < 0 })
 	return e
+}
+
+// haveSimilarWords reports whether two lines consist mostly of the same words in the same order.
+func haveSimilarWords(a, b string) bool {
+	const minSimilarity = 0.6 // A heuristic: two lines of one table or log differ in their ages and times, but not in much more.
+	return difflib.NewMatcher(strings.Fields(a), strings.Fields(b)).Ratio() >= minSimilarity
 }
 
 // The size of an excerpt. Heuristics: the nodes of a small cluster fit, and so do two long lines of a log.
@@ -148,15 +157,13 @@ func (c Cause) evidenceCaption() string {
 	return "The evidence, when the drill began:"
 }
 
-// remark says whether the learner has seen the evidence. It returns "" if that is unknown.
+// remark says when the learner has seen the evidence. It returns "" if that is unknown.
 func (e Evidence) remark() string {
 	switch {
 	case e.Seen != nil && e.Seen.Text == e.Command:
 		return "You saw such a line at " + formatClock(e.Seen.T) + "."
 	case e.Seen != nil:
 		return "You saw such a line at " + formatClock(e.Seen.T) + ", from: " + e.Seen.Text
-	case e.Missed:
-		return "None of your commands printed such a line."
 	}
 	return ""
 }

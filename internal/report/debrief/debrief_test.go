@@ -62,7 +62,6 @@ kubectl get nodes`)
 	assert.Regexp(t, `> worker-2 +NotReady`, textOf(d))
 	nodes := d.Causes[0].Evidence[0]
 	assert.Nil(t, nodes.Seen, "the learner typed the same command, but too late")
-	assert.True(t, nodes.Missed)
 	assert.Empty(t, d.Examination, "it cost no points")
 }
 

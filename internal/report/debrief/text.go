@@ -34,7 +34,7 @@ func (d *Debrief) WriteAccount(w io.Writer, style story.Style) {
 	t.timeline(d.Timeline)
 	t.paragraph("  ", story.TonePlain, d.examinationSummary())
 	if len(d.Users) > 0 {
-		t.heading("What users lost meanwhile")
+		t.heading("What users lost, until the cluster was quiet")
 	}
 	for _, impact := range d.Users {
 		t.paragraph("  ", story.TonePlain, impact.Probe+": "+impact.Summary)
@@ -137,7 +137,7 @@ func (t textWriter) cause(c Cause) {
 		for _, line := range e.Output {
 			t.outputLine(line)
 		}
-		t.paragraph("    "+t.mark(e.Seen != nil)+" ", story.TonePlain, e.remark())
+		t.paragraph("    "+t.mark(true)+" ", story.TonePlain, e.remark())
 	}
 }
 

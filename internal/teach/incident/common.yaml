@@ -69,7 +69,7 @@ manifests:
       template:
         metadata:
           labels: {app: ${app}}
-          annotations: {container.ksim.dev/${app}: "ports=80 pulls=fail::v programs=curl,wget,nslookup needs=${backend}:${backendPort}/records"}
+          annotations: {container.ksim.dev/${app}: "ports=80 programs=curl,wget,nslookup needs=${backend}:${backendPort}/records"}
         spec:
           topologySpreadConstraints:
             - maxSkew: 1

@@ -78,8 +78,46 @@ func startHAProxy(p *hardware.Process, argv []string) error {
 		p.Exit(0, "checked")
 		return nil
 	}
+	return serveFrontends(p, paths, configs)
+}
+
+// ReloadHAProxy makes a running HAProxy read its configuration again, as systemctl reload does. Open connections stay with their
+// servers. If the configuration is invalid, it returns HAProxy's complaint, and nothing changes.
+func ReloadHAProxy(p *hardware.Process) error {
+	b, ok := p.ObservableState().(*balancer)
+	if !ok || b.reload == nil {
+		return errors.New("the process is not a running HAProxy")
+	}
+	return b.reload()
+}
+
+// serveFrontends starts a balancer for each frontend. paths are the files that a reload reads.
+func serveFrontends(p *hardware.Process, paths []string, configs []*Config) error {
+	var running []*balancer
+	reload := func() error {
+		configs, err := readHAProxyConfig(p.Machine(), paths, p.ReportUnmodeled)
+		if err != nil {
+			p.Log(logLine(err.Error()))
+			return err
+		}
+		p.WakePeriodicCheckers()
+		for _, b := range running {
+			b.replaced = true
+			for _, listener := range b.listeners {
+				listener.Close()
+			}
+		}
+		if err := serveFrontends(p, paths, configs); err != nil {
+			p.Log(logLine(err.Error()))
+			p.Exit(1, err.Error())
+			return err
+		}
+		return nil
+	}
 	for _, config := range configs {
 		b := newBalancer(p, config, balancerBehavior{logsTransitions: true})
+		b.reload = reload
+		running = append(running, b)
 		if failed, err := b.listen(); err != nil {
 			return fmt.Errorf("[ALERT] Binding [%s] for %s: cannot bind socket (%s) for [%s]", failed.position, config.frontend,
 				bindErrorText(err), failed)

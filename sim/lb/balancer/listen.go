@@ -37,10 +37,11 @@ func addBind(list []bindAddress, a bindAddress) []bindAddress {
 func (b *balancer) listen() (bindAddress, error) {
 	p, m := b.process, b.process.Machine()
 	for _, a := range b.config.binds {
-		_, err := p.ListenOn(a.host, a.port, b.accept)
+		listener, err := p.ListenOn(a.host, a.port, b.accept)
 		ownsPort := func(s hardware.SocketInfo) bool { return s.Listening && s.LocalPort == a.port && s.Process == p }
 		switch {
 		case err == nil:
+			b.listeners = append(b.listeners, listener)
 			continue
 		case errors.Is(err, hardware.ErrAddressInUse) && slices.ContainsFunc(m.Sockets(), ownsPort):
 			p.ReportUnmodeled(fmt.Sprintf("%s listens twice on port %d, and only the first listener gets connections", p.Name, a.port),

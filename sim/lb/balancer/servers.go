@@ -32,6 +32,9 @@ type balancer struct {
 	config          *Config
 	servers         []*server
 	nextServerIndex int // index at which the search for a server starts
+	listeners       []*hardware.Listener
+	replaced        bool         // a reload has replaced the configuration; only the open sessions go on
+	reload          func() error // see ReloadHAProxy; nil for other programs
 }
 
 // server is one backend server and the state of its health check.
@@ -79,6 +82,9 @@ func (s *server) machine() *hardware.Machine {
 // startCheck starts one health check on a new connection. The check's connect timeout is the smaller of "timeout
 // connect" and "inter" (configuration manual, "timeout check").
 func (s *server) startCheck() {
+	if s.balancer.replaced {
+		return
+	}
 	s.lastCheckStartedAt = s.process().Scope().Now()
 	config := s.balancer.config
 	connect := min(cmp.Or(config.ConnectTimeout, s.check.interval), s.check.interval)

@@ -348,8 +348,7 @@ func dpkg(c *programCall) int {
 			if p.Held {
 				desired = 'h'
 			}
-			c.Printf("%ci  %-14s %-12s %-12s %s\n", desired, p.Name, p.Version, "amd64",
-				"of Kubernetes")
+			c.Printf("%ci  %-14s %-12s %-12s %s\n", desired, p.Name, p.Version, "amd64", packageDescription(p.Name))
 		}
 	}
 	status := 0
@@ -359,4 +358,17 @@ func dpkg(c *programCall) int {
 		}
 	}
 	return status
+}
+
+// packageDescription returns the summary of a package from pkgs.k8s.io, as dpkg -l shows it.
+func packageDescription(name string) string {
+	switch name {
+	case "kubeadm":
+		return "Command-line utility for administering a Kubernetes cluster"
+	case "kubectl":
+		return "Command-line utility for interacting with a Kubernetes cluster"
+	case "kubelet":
+		return "Node agent for Kubernetes clusters"
+	}
+	return name
 }

@@ -3,7 +3,6 @@ package hostctl
 import (
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -231,17 +230,18 @@ func (r *systemdCommand) reload() int {
 		return r.reportResult("reload", err)
 	case !slices.Contains([]string{"haproxy", "nginx", "keepalived"}, r.unit):
 		return r.Failf(1, "Failed to reload %[1]s.service: Job type reload is not applicable for unit %[1]s.service.", r.unit)
-	case status.State != systemd.StateActive:
+	case status.State != systemd.StateActive || status.Process == nil:
 		return r.Failf(1, "%s.service is not active, cannot reload.", r.unit)
 	}
-	// HAProxy's unit checks the configuration first, so that a mistake leaves the old process running.
-	check := []string{"-c", "-f", balancer.HAProxyConfigPath}
-	if r.unit == "haproxy" && balancer.CheckHAProxy(r.Env.Machine, check, path.Clean) != nil {
+	if r.unit != "haproxy" {
+		r.Env.Machine.ReportUnmodeled("systemctl reload "+r.unit+" restarts the service", "a real reload keeps open connections")
+		return r.restart()
+	}
+	if balancer.ReloadHAProxy(status.Process) != nil {
 		return r.Failf(1, "Job for haproxy.service failed.\n"+
 			`See "systemctl status haproxy.service" and "journalctl -xeu haproxy.service" for details.`)
 	}
-	r.Env.Machine.ReportUnmodeled("systemctl reload "+r.unit+" restarts the service", "a real reload keeps open connections")
-	return r.restart()
+	return 0
 }
 
 func (r *systemdCommand) isActive() int {

@@ -128,6 +128,20 @@ func (v *invocation) getLocations() error {
 	return nil
 }
 
+// getSchedules prints nothing, as Velero does if there are no schedules. ksim cannot create any.
+func (v *invocation) getSchedules() error {
+	if err := v.parseFlags(); err != nil {
+		return err
+	}
+	if err := v.connect(); err != nil {
+		return err
+	}
+	if len(v.args) > 0 {
+		return apierrors.NewNotFound(groupResource("Schedule"), v.args[0])
+	}
+	return nil
+}
+
 func (v *invocation) backupLogs() error {
 	return printLog(v, "backup", func() []*backup { return v.store.backups })
 }

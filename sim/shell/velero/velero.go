@@ -95,13 +95,15 @@ func subcommands() []subcommand {
 		{"restore describe", "[NAME...]", "Describe restores", (*invocation).describeRestores, download},
 		{"restore logs", "NAME", "Get restore logs", (*invocation).restoreLogs, download},
 		{"restore delete", "[NAME...]", "Delete restores", (*invocation).deleteRestores, ""},
+		{"schedule get", "", "Get schedules", (*invocation).getSchedules, printing + " selector"},
 		{"version", "", "Print the velero version", (*invocation).printVersion, "timeout"},
 	}
 }
 
 // unmodeledCommands lists the real commands that ksim refuses.
 var unmodeledCommands = [...]string{"backup download", "backup-location create", "backup-location delete", "backup-location set",
-	"bug", "client", "completion", "debug", "install", "plugin", "repo", "schedule", "snapshot-location", "uninstall"}
+	"bug", "client", "completion", "debug", "install", "plugin", "repo", "schedule create", "schedule delete", "schedule describe",
+	"schedule pause", "schedule unpause", "snapshot-location", "uninstall"}
 
 // splitCommand separates the name of the subcommand, such as "backup get", from the other arguments. It also accepts
 // the form "get backups".

@@ -17,7 +17,7 @@ type programCall = program.Call
 // Programs returns the commands, in the order in which help lists them.
 func Programs() []*program.Program {
 	return []*program.Program{
-		{Name: "cat", Usage: "cat [-n] [FILE...]", Help: "print files", Run: cat},
+		{Name: "cat", Usage: "cat [-n] [-A] [FILE...]", Help: "print files", Run: cat},
 		{Name: "ls", Usage: "ls [-l] [-h] [-a] [-1] [-t] [-S] [-d] [-R] [FILE...]", Help: "list files", Run: ls},
 		{Name: "du", Usage: "du [-s] [-h] [-a] [-c] [-d DEPTH] [FILE...]", Help: "show disk usage of files and directories", Run: du},
 		{Name: "cp", Usage: "cp [-r] FILE... TO", Help: "copy files", Run: cp},

@@ -17,15 +17,30 @@ import (
 func cat(c *programCall) int {
 	o := newCommandFlags(c)
 	numbers := o.defineBool("n", "number")
+	all := o.defineBool("A", "show-all")
+	tabs := o.defineBool("T", "show-tabs")
+	ends := o.defineBool("E", "show-ends")
 	files, ok := o.parse(1)
 	switch {
 	case !ok:
 		return 1
-	case *numbers:
+	case *numbers || *all || *tabs || *ends:
 		n := 0
 		for line := range c.InputLines(files, &ok) {
 			n++
-			c.Printf("%6d\t%s\n", n, line)
+			if *all {
+				line = showNonPrinting(line)
+			}
+			if *all || *tabs {
+				line = strings.ReplaceAll(line, "\t", "^I")
+			}
+			if *all || *ends {
+				line += "$"
+			}
+			if *numbers {
+				c.Printf("%6d\t", n)
+			}
+			c.Printf("%s\n", line)
 		}
 	case len(files) == 1 && copyBinaryContent(c, files[0]):
 	default:
@@ -44,6 +59,24 @@ func cat(c *programCall) int {
 		return 1
 	}
 	return 0
+}
+
+// showNonPrinting writes control characters other than tabs as ^X, and bytes above 127 as M-X, like cat -v.
+func showNonPrinting(line string) string {
+	var shown strings.Builder
+	for _, b := range []byte(line) {
+		isTab := b == '\t'
+		if b >= 128 {
+			shown.WriteString("M-")
+			b -= 128
+		}
+		if b < ' ' && !isTab || b == 127 {
+			shown.WriteByte('^')
+			b ^= 64
+		}
+		shown.WriteByte(b)
+	}
+	return shown.String()
 }
 
 // copyBinaryContent copies a non-text file to the file or pipe that stdout is redirected to. It reports whether it did so.

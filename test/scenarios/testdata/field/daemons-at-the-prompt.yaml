@@ -17,7 +17,9 @@ steps:
     on: lb-1
     run: sed '/bind/s/6443/7443/' /root/old.cfg > /etc/haproxy/haproxy.cfg; systemctl reload haproxy; sleep 1; ss -ltn
     output: ':7443'
-  - {on: lb-1, run: cp /root/old.cfg /etc/haproxy/haproxy.cfg; systemctl restart haproxy}
+  - {on: lb-1, run: cp /root/old.cfg /etc/haproxy/haproxy.cfg; systemctl reload haproxy}
+  - {on: lb-1, run: "printf 'a\\tb\\r\\n' | cat -A", output: '^a\^Ib\^M\$$'}
+  - {on: admin, run: velero schedule get}
   - {on: lb-1, run: kubelet --version, exit: 127}
   - {on: worker-1, run: haproxy -c -f /etc/haproxy/haproxy.cfg, exit: 127}
   - on: worker-1
