@@ -17,6 +17,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 
 	"ksim/internal/scenario"
+	"ksim/internal/teach/exam"
 	"ksim/internal/ui/cli"
 )
 
@@ -63,6 +64,10 @@ func assertScenarioExists(t *testing.T, command, name, document string) {
 	ofScenarios := []string{"run", "learn", "drill", "show", "why", "shell"}
 	// A name with a dot refers to the reader's own file.
 	if !slices.Contains(ofScenarios, command) || strings.Contains(name, ".") {
+		return
+	}
+	if name == exam.MockName {
+		assert.Contains(t, []string{"learn", "drill"}, command, "%s: ksim %s %s", document, command, name)
 		return
 	}
 	from, err := scenario.Builtin(name)

@@ -81,4 +81,4 @@ check:
           done
         done
       done
-      test $saved -ge $revision
+      if [ $saved -lt $revision ]; then echo "there is no such snapshot" >&2; exit 1; fi

@@ -26,6 +26,10 @@ check:
         sleep 90
         kubectl wait node ${workers} --for=condition=Ready --timeout=5s || failed="$failed $node"
         if kubectl get leases -n kube-system kube-scheduler kube-controller-manager | grep " $node"_; then failed="$failed $node"; fi
+        # A long grace period would keep a silent worker Ready, so its heartbeats must really arrive.
+        before=$(kubectl get leases -n kube-node-lease ${workers} -o yaml | grep renewTime) || failed="$failed $node"
+        sleep 15
+        if kubectl get leases -n kube-node-lease ${workers} -o yaml | grep -F "$before"; then failed="$failed $node"; fi
         fault start $node
         sleep 90
       done

@@ -14,8 +14,7 @@ symptom:
 check:
   - name: logs can be read from every node
     run: |
-      pods=$(kubectl get pods -n kube-system -l k8s-app=kube-proxy -o name)
-      test -n "$pods"
-      for server in ${controlPlanes}; do
-        for pod in $pods; do kubectl --server https://$server:6443 logs -n kube-system $pod --tail=1; done
+      for node in ${controlPlanes} ${workers}; do
+        pod=$(kubectl get pods -n kube-system --field-selector spec.nodeName=$node,status.phase=Running -o name | tail -1)
+        for server in ${controlPlanes}; do kubectl --server https://$server:6443 logs -n kube-system $pod --tail=1; done
       done

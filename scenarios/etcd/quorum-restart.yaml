@@ -80,7 +80,9 @@ grade:
         c.metadata.creationTimestamp < timestamp("2026-01-01T00:03:00Z"))
 then:
   - name: the whole control plane works
-    when: '["cp-1", "cp-2", "cp-3"].all(m, api.ready[m]) && etcd.members.all(m, etcd.members[m].up)'
+    when: |
+      etcd.members.all(m, etcd.members[m].up) && ["cp-1", "cp-2", "cp-3"].all(m, api.ready[m] &&
+        ["kube-controller-manager-", "kube-scheduler-"].all(name, machines[m].containers.exists(c, c.pod == name + m && c.running)))
     timeout: 2m
     run: kubectl get nodes
   - {name: one control plane node is rebooted, after: 10s, run: 'set -- ${order}; fault reboot $3 --for 10s'}

@@ -41,7 +41,9 @@ hints:
 grade:
   - name: all nodes are Ready in the end
     points: 3
-    finally: 'nodes.all(n, nodes[n].ready == "True") && machines["${victim}"].containers.exists(c, c.pod == "new" && c.running)'
+    finally: |
+      nodes.all(n, nodes[n].ready == "True" && !has(nodes[n].spec.unschedulable)) &&
+        machines["${victim}"].containers.exists(c, c.pod == "new" && c.running)
 harm:
   - {name: no node is deleted, fatal: true, finally: nodes.size() == 4} # one that has joined again is not lost
 then:

@@ -78,7 +78,11 @@ grade:
     steps: [the database has its data]
     finally: podsOf("db").serving("postgres").size() >= 1 && podsOf("db").on("${burned}").size() == 0
 harm:
-  - {name: the other workers stay in use, points: 2, always: '["worker-1", "worker-2", "worker-3"].all(n, n == "${burned}" || nodes[n].ready == "True" && !has(nodes[n].spec.unschedulable))'}
+  - name: the other workers stay in use
+    points: 2
+    always: |
+      ["worker-1", "worker-2", "worker-3"].all(n, n == "${burned}" || nodes[n].ready == "True" && !has(nodes[n].spec.unschedulable) &&
+        (!has(nodes[n].spec.taints) || nodes[n].spec.taints.all(t, t.effect == "PreferNoSchedule")))
 then:
   - name: the database has its data
     when: podsOf("db").serving("postgres").size() >= 1

@@ -94,6 +94,9 @@ grade:
     finally: 'podsOf("shop").serving("nginx").size() >= 3 && podsOf("shop").ready().exists(p, podsOf("shop").ready().on(p.spec.nodeName).size() < podsOf("shop").ready().size())'
 harm:
   - {name: the shop stays available, points: 2, always: 'traffic["users"].longestOutage < duration("2s")'}
+  - name: the nodes' zone labels stay true
+    points: 2
+    finally: nodes.all(n, nodes[n].metadata.labels["topology.kubernetes.io/zone"] == machines[n].zone)
 then:
   - name: each zone in turn loses power for 40 seconds
     after: 30s

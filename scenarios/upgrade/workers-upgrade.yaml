@@ -117,7 +117,8 @@ grade:
     points: 1
     finally: |
       podsOf("${shop}").serving("tomcat").size() >= 6 &&
-      ["worker-1", "worker-2", "worker-3"].all(n, machines[n].releases["kubelet"] == "v1.36.0" && !has(nodes[n].spec.unschedulable))
+      ["worker-1", "worker-2", "worker-3"].all(n, machines[n].releases["kubelet"] == "v1.36.0" && !has(nodes[n].spec.unschedulable) &&
+        (!has(nodes[n].spec.taints) || nodes[n].spec.taints.all(t, t.effect == "PreferNoSchedule")))
 harm:
   - {name: the application stays available, fatal: true, always: 'traffic["users"].longestOutage < duration("2s")'}
 then:

@@ -125,7 +125,8 @@ func (q *stepSequence) awaitStepCondition(s *scenario.Step) {
 		q.awaitedCondition = nil
 		q.failStep(s.Name, "did not start: its condition did not hold within %s%s", scenario.FormatDuration(within), explainCondition(cond, q.observer()))
 		if r.options.AddGradingMachine {
-			q.stepFailures[len(q.stepFailures)-1].Saw = q.observer().DescribeState(cond)
+			saw := cmp.Or(q.observer().DescribeState(cond), "not within "+scenario.FormatDuration(within))
+			q.stepFailures[len(q.stepFailures)-1].Saw = saw
 		}
 		q.lastStart = now
 		q.next++

@@ -228,7 +228,7 @@ func (r *Result) failureSummary() string {
 	}
 	var all []string
 	for _, entry := range slices.Concat(r.Grade, r.Harm) {
-		if !entry.Held {
+		if !entry.Held && !entry.FailedWithEarlier {
 			all = append(all, strings.TrimSuffix(entry.Name+": "+entry.Saw, ": "))
 		}
 	}

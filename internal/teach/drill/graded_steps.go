@@ -52,8 +52,12 @@ func (r *Result) applyGradedSteps(entries []scenario.GradeCriterion, stepFailure
 		result.Fatal = entry.Fatal
 		if earlier, explained := firstEntryOfFailure[first]; explained {
 			result.Saw = fmt.Sprintf("this needs %q", earlier)
+			result.FailedWithEarlier = true
 		} else {
-			result.Saw = fmt.Sprintf("the check %q failed: %s", failedStepName(failure), describeStepFailure(failure))
+			result.Saw = describeStepFailure(failure)
+			if step := failedStepName(failure); step != entry.Name {
+				result.Saw = fmt.Sprintf("the check %q failed: %s", step, result.Saw)
+			}
 			firstEntryOfFailure[first] = entry.Name
 		}
 		result.Detail = result.Saw

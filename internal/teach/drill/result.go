@@ -60,6 +60,8 @@ type CriterionResult struct {
 	Detail string `json:"detail"`
 	Saw    string `json:"saw"` // description of what was observed instead; "" if the entry held
 	Held   bool   `json:"-"`
+	// FailedWithEarlier is set if the entry failed because of a step that an earlier entry has already reported.
+	FailedWithEarlier bool `json:"-"`
 }
 
 func criterionPoints(g *scenario.GradeCriterion) int {

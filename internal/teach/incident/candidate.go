@@ -45,6 +45,11 @@ func (l *Library) drawCandidate(r Request, attempt int) (*candidate, error) {
 		}
 	}
 	order := d.shuffled("causes", possible)
+	// Advanced causes occur at no other level, so half of these incidents begin with one.
+	hardest := slices.IndexFunc(order, func(name string) bool { return l.causes[name].Level == "advanced" })
+	if level == "advanced" && hardest > 0 && pick(d, "begin with an advanced cause", []bool{true, false}) {
+		order[0], order[hardest] = order[hardest], order[0]
+	}
 	c := &candidate{request: r, level: level, world: newWorld(d, pick(d, "cluster", l.causes[order[0]].Clusters))}
 	// Causes are added until their difficulties add up to this. An advanced incident therefore has at least two.
 	wanted := pick(d, "difficulty", map[string][]int{"beginner": {1}, "intermediate": {2, 2, 3}, "advanced": {4, 5}}[level])

@@ -6,6 +6,7 @@ introduction: >
 goal: >
   Find out what is wrong, and repair it for good. In the end, the control plane and etcd must be complete, every worker must
   accept ordinary pods, and ${app} must serve its users with its data, even after all machines have been rebooted.
+  Remove nothing that protects the cluster or the application.
 
 manifests:
   - |
@@ -127,7 +128,16 @@ check:
   - name: kubectl works on admin
     after: 10s
     on: admin
-    run: kubectl get nodes
+    run: |
+      kubectl get nodes
+      kubectl auth can-i '*' '*' --all-namespaces
+  - name: the cluster has not been opened to anonymous users
+    run: |
+      if kubectl auth can-i list nodes --as system:anonymous --as-group system:unauthenticated; then exit 1; fi
+  - name: the CA's key and the application's PodDisruptionBudget are still there
+    run: |
+      for node in ${controlPlanes}; do ssh $node test -s /etc/kubernetes/pki/ca.key; done
+      test -n "$(kubectl get pdb -n ${namespace} -o name)"
   - name: a pod is created for each worker
     run: |
       kubectl create namespace inspection --dry-run=client -o yaml | kubectl apply -f -
@@ -138,10 +148,12 @@ check:
       spec:
         selector: {matchLabels: {app: inspection}}
         template:
-          metadata: {labels: {app: inspection}}
-          spec: {containers: [{name: inspection, image: "registry.k8s.io/pause:3.10", resources: {requests: {cpu: 10m}}}]}
+          metadata:
+            labels: {app: inspection}
+            annotations: {container.ksim.dev/inspection: "ports=80 needs=kubernetes.default:443"}
+          spec: {containers: [{name: inspection, image: "registry.example.com/inspection:1.0", resources: {requests: {cpu: 10m}}}]}
       EOF
-  - name: every worker runs a new pod
+  - name: every worker runs a new pod, which can reach a Service by its name
     when: ${workerList}.all(n, podsOf("inspection/inspection").on(n).ready().size() == 1)
     timeout: 3m
     run: kubectl delete daemonset inspection -n inspection --cascade=foreground --timeout=1m

@@ -87,7 +87,6 @@ func TestLibraryCoversEveryTopicAndHidesItsCauses(t *testing.T) {
 
 func TestCandidatesFitTheirRequest(t *testing.T) {
 	library := builtin(t)
-	drawn := map[string]bool{}
 	for seed := range uint64(600) {
 		r := Request{Seed: seed, Level: scenario.DifficultyLevels()[seed%3]}
 		if seed%2 == 0 {
@@ -101,12 +100,23 @@ func TestCandidatesFitTheirRequest(t *testing.T) {
 			assert.GreaterOrEqual(t, len(c.causes), 2, r.Name())
 		}
 		for _, cause := range c.causes {
-			drawn[cause.Name] = true
 			assert.LessOrEqual(t, difficultyOf(cause.Level), difficultyOf(r.Level), r.Name())
 			assert.Contains(t, cause.Clusters, c.world.kind, r.Name())
 			if r.Topic != "" {
 				assert.Contains(t, cause.Topics, r.Topic, r.Name())
 			}
+		}
+	}
+}
+
+func TestEveryCauseOccursInAThousandIncidents(t *testing.T) {
+	library := builtin(t)
+	drawn := map[string]bool{}
+	for seed := range uint64(1000) {
+		causes, err := library.FirstChoice(Request{Seed: seed + 1})
+		require.NoError(t, err)
+		for _, name := range causes {
+			drawn[name] = true
 		}
 	}
 	assert.Equal(t, slices.Sorted(maps.Keys(library.causes)), slices.Sorted(maps.Keys(drawn)))
