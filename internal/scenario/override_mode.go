@@ -100,6 +100,7 @@ func (s *Scenario) stripLessonAndExpectations() {
 	s.Task = ""
 	s.Hints = nil
 	s.Grade = nil
+	s.Causes = nil
 	s.Harm = nil
 	s.PostDrillSteps = nil
 	s.Solutions = nil

@@ -121,7 +121,7 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 	for _, p := range root.MapEntries {
 		switch p.Key.Text {
 		case "params", "vary", "try":
-		case "manifests", "files", "lesson", "task", "questions", "hints":
+		case "manifests", "files", "lesson", "task", "questions", "hints", "causes":
 			p.Value.Substitute(lax)
 		case "steps", "then", "solutions", "wrong":
 			substituteParamsInSteps(p.Value, strict, lax)
