@@ -250,7 +250,7 @@ func TestRandomScenariosDetectDisabledMechanisms(t *testing.T) {
 	for _, m := range []struct{ mechanism, needs, kind string }{
 		{"exclusive attachment", `StatefulSet(?s).*delete pods`, "a ReadWriteOnce volume is at two nodes"},
 		{"grace period", `StatefulSet(?s).*delete pods`, "two pods of one name run at once"},
-		{"durable log", `controlPlanes: 1(?s).*note last`, "no acknowledged write is lost"},
+		{"durable log", `controlPlanes: 1(?s).*note last`, "etcd has forgotten confirmed writes"},
 		{"garbagecollector", `crash holder(?s).*kubectl delete (deployment|replicaset)`, "an object outlives its owner"},
 		{"container restart", `fault kill \$`, "a pod is not ready"},
 	} {
