@@ -176,6 +176,8 @@ func (n *Node) substitute(p *ParamResolver) {
 		return
 	}
 	var b strings.Builder
+	// The node stays unchanged until the end, because the callbacks look up positions in its text.
+	var made []substitution
 	text, done := n.Text, 0 // done is the length of the prefix of text that has been copied to b
 	for at := strings.Index(text, "${"); at >= 0; {
 		end := strings.IndexByte(text[at:], '}')
@@ -187,13 +189,12 @@ func (n *Node) substitute(p *ParamResolver) {
 			p.OnUnknownName(n, at, name)
 		} else if ok {
 			if !n.countSubstitutedBytes(value, p) {
-				n.substitutions = nil
 				return
 			}
 			if at == 0 && next == len(text) {
 				n.structuredParamValue = value.Structured
 			}
-			n.substitutions = append(n.substitutions, substitution{at, end + 1, len(value.Text), name, value.Text})
+			made = append(made, substitution{at, end + 1, len(value.Text), name, value.Text})
 			b.WriteString(text[done:at])
 			b.WriteString(value.Text)
 			done = next
@@ -204,6 +205,7 @@ func (n *Node) substitute(p *ParamResolver) {
 		}
 	}
 	n.Text = b.String() + text[done:]
+	n.substitutions = made
 }
 
 // countSubstitutedBytes adds a value's size to the document's substitution total. It returns false if that exceeds the
