@@ -3,8 +3,8 @@
 // Playground is a live cluster: the stage shows what the commands in the terminal beside it do.
 class Playground {
   // The constructor fills an element. engine and request are those of ConsolePanel. onLink is called with the link to
-  // the present moment whenever that changes.
-  constructor(host, engine, request, onLink) {
+  // the present moment whenever that changes; it is optional.
+  constructor(host, engine, request, onLink = () => {}) {
     this.host = host
     this.firstRequest = request
     this.view = 'prompt'
