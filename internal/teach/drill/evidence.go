@@ -39,8 +39,9 @@ func GatherEvidence(s *scenario.Scenario, o Options) ([][]EvidenceOutput, error)
 		return nil, err
 	}
 	defer d.Kernel.Close()
-	d.EndAfter(scenario.MaxDuration) // the learner's time limit does not apply
 	for i, cause := range d.scenario.Causes {
+		// Each repair gets the learner's time limit, since it may wait forever for something that another cause prevents.
+		d.EndAfter(time.Duration(len(cause.Evidence))*evidenceTimeout + d.TimeLimit())
 		for _, evidence := range cause.Evidence {
 			output, err := d.runEvidence(evidence)
 			if err != nil {
@@ -56,8 +57,25 @@ func GatherEvidence(s *scenario.Scenario, o Options) ([][]EvidenceOutput, error)
 				return nil, err
 			}
 		}
+		if d.Ended() {
+			return all, fillWithoutOutput(all[i+1:], d.scenario.Causes[i+1:])
+		}
 	}
 	return all, nil
+}
+
+// fillWithoutOutput lists the evidence of causes that could not be reached, because an earlier repair did not end.
+func fillWithoutOutput(outputs [][]EvidenceOutput, causes []scenario.RootCause) error {
+	for i, cause := range causes {
+		for _, e := range cause.Evidence {
+			pattern, err := regexp.Compile(e.Shows)
+			if err != nil {
+				return err
+			}
+			outputs[i] = append(outputs[i], EvidenceOutput{Command: strings.TrimSpace(e.Run), Pattern: pattern})
+		}
+	}
+	return nil
 }
 
 // runEvidence types an evidence command and waits for its output.
