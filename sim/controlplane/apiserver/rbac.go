@@ -152,7 +152,6 @@ func (who rbacSubject) isAuthenticated() bool { return slices.Contains(who.group
 // matchedRoleBinding is a RoleBinding or, if it has no namespace, a ClusterRoleBinding, together with the subject that matched.
 type matchedRoleBinding struct {
 	name, namespace string
-	subjects        []rbacv1.Subject
 	role            rbacv1.RoleRef
 	matchedSubject  rbacv1.Subject
 	roleMissing     bool
@@ -178,13 +177,21 @@ func (b *matchedRoleBinding) String() string {
 func (s *Server) visitRules(p *sim.Proc, who rbacSubject, namespace string,
 	visit func(*matchedRoleBinding, []rbacv1.PolicyRule) bool) error {
 	var bindings []matchedRoleBinding
+	addIfMatching := func(name, namespace string, subjects []rbacv1.Subject, role rbacv1.RoleRef) {
+		for _, subject := range subjects {
+			if who.matches(subject, namespace) {
+				bindings = append(bindings, matchedRoleBinding{name: name, namespace: namespace, role: role, matchedSubject: subject})
+				return
+			}
+		}
+	}
 	everywhere, err := s.doLoopbackRequest(p, &api.Request{Verb: api.List, Resource: api.ClusterRoleBindings})
 	if err != nil {
 		return err
 	}
 	for _, o := range everywhere.Items {
 		b := o.(*rbacv1.ClusterRoleBinding)
-		bindings = append(bindings, matchedRoleBinding{name: b.Name, subjects: b.Subjects, role: b.RoleRef})
+		addIfMatching(b.Name, "", b.Subjects, b.RoleRef)
 	}
 	if namespace != "" {
 		here, err := s.doLoopbackRequest(p, &api.Request{Verb: api.List, Resource: api.RoleBindings, Namespace: namespace})
@@ -193,17 +200,11 @@ func (s *Server) visitRules(p *sim.Proc, who rbacSubject, namespace string,
 		}
 		for _, o := range here.Items {
 			b := o.(*rbacv1.RoleBinding)
-			bindings = append(bindings, matchedRoleBinding{name: b.Name, namespace: namespace, subjects: b.Subjects,
-				role: b.RoleRef})
+			addIfMatching(b.Name, namespace, b.Subjects, b.RoleRef)
 		}
 	}
 	var missing []error
 	for _, b := range bindings {
-		at := slices.IndexFunc(b.subjects, func(x rbacv1.Subject) bool { return who.matches(x, b.namespace) })
-		if at < 0 {
-			continue
-		}
-		b.matchedSubject = b.subjects[at]
 		rules, err := s.rulesOfRole(p, b.role, b.namespace)
 		if err != nil {
 			missing = append(missing, err)

@@ -117,7 +117,7 @@ type Runtime struct {
 	stateChangedAt      sim.Time    // when the daemon last became ready or exited
 	exitCause           sim.EventID // the event that caused the daemon's last exit
 	pendingCRICalls     []*criCall
-	bootID              string     // the ID of the boot that the known containers belong to
+	bootCount           int        // the number of the boot that the known containers belong to
 	bootScope           *sim.Scope // the boot scope whose termination signals a power loss
 	pods                map[types.UID]*podRecord
 	podsInCreationOrder []*podRecord // the pods, ordered by the creation of their first sandbox
@@ -263,10 +263,10 @@ func (r *Runtime) recoverState() {
 		_ = disk.WriteFileSync(metadataStorePath, []byte(metadataStoreContent))
 		r.markChanged()
 	}
-	if r.bootID == r.machine.BootID() {
+	if r.bootCount == r.machine.BootCount() {
 		return
 	}
-	r.bootID = r.machine.BootID()
+	r.bootCount = r.machine.BootCount()
 	for _, pod := range r.podsInCreationOrder {
 		for _, s := range pod.sandboxes {
 			s.Ready, s.IP = false, ""

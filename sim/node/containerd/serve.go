@@ -83,7 +83,7 @@ func (c *Container) podIP() string {
 // where host-network pods listen.
 func (r *Runtime) socket(address string, port int) (s hardware.ListeningSocket, known bool) {
 	known = address == ""
-	if r.bootID != r.machine.BootID() { // pods from before the reboot no longer exist
+	if r.bootCount != r.machine.BootCount() { // pods from before the reboot no longer exist
 		return s, known
 	}
 	for _, pod := range r.podsInCreationOrder {
