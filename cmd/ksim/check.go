@@ -54,5 +54,6 @@ is then 1.`,
 	flags := cmd.Flags()
 	cli.CountVar(flags, &o.Seeds, "seeds", 5, "run with this many seeds, beginning with the scenario's own")
 	addOutputFlag(cmd, &o.Output, "text", "json")
+	addBatchFlags(cmd, &o.Batch)
 	return cmd
 }

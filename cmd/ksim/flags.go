@@ -3,8 +3,8 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
-	"ksim/internal/ui/studies"
 )
 
 // This file declares the flags that several commands have in common.
@@ -41,12 +41,12 @@ func addSpeedFlag(cmd *cobra.Command, p *cli.SpeedFlag) {
 		"how fast time passes: 1 is real time; at 0 it passes only while a client or a command waits")
 }
 
-// addShardFlags adds the flags that spread a command's runs over several machines.
-func addShardFlags(cmd *cobra.Command, o *studies.ShardedExecution) {
+// addBatchFlags adds the flags that keep a command's runs in a folder, and spread them over several machines.
+func addBatchFlags(cmd *cobra.Command, o *batch.Options) {
 	flags := cmd.Flags()
-	flags.StringVar(&o.Shard, "shard", "", "`i/n`: run only this shard, and write JSON lines for ksim merge")
-	flags.StringVar(&o.ResultsFile, "results", "", "output `file` for --shard; an interrupted shard resumes from it")
-	cli.CountVar(flags, &o.JobPodCount, "kubernetes-job", 0,
-		"print the manifest of a Job that runs all shards in this `number` of pods")
-	flags.StringVar(&o.Image, "image", "", "container image that contains ksim, for --kubernetes-job (default: ksim)")
+	flags.StringVar(&o.ResultFolder, "results", "", "keep finished runs in this `folder`, and skip those that are there (see ksim help results)")
+	flags.StringVar(&o.Shard, "shard", "", "make only share `I/N` of the runs, for --results, and print no report")
+	cli.CountVar(flags, &o.JobShards, "kubernetes-job", 0, "print the manifest of a Job that runs this `number` of shards")
+	flags.StringVar(&o.Image, "image", "", "the container image of ksim, for --kubernetes-job")
+	flags.StringVar(&o.Claim, "claim", "", "the PersistentVolumeClaim for --kubernetes-job (default: "+batch.DefaultClaim+")")
 }

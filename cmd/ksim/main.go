@@ -97,7 +97,6 @@ To begin, type "ksim learn".`,
 	)
 	addCommandGroup(root, &cobra.Group{ID: "compare", Title: "Compare Runs:"},
 		newSweepCommand(s),
-		newMergeCommand(s),
 		newVerifyCommand(s),
 	)
 	addCommandGroup(root, &cobra.Group{ID: "write", Title: "Write Scenarios:"},
@@ -110,7 +109,7 @@ To begin, type "ksim learn".`,
 		newSealCommand(s),
 		newSiteCommand(s),
 	)
-	root.AddCommand(newVersionCommand(s), newGradeWorkerCommand(s))
+	root.AddCommand(newVersionCommand(s), newGradeWorkerCommand(s), newRemovedMergeCommand())
 	root.AddCommand(newHelpTopics()...)
 	addHelpAndCompletion(root)
 	return root

@@ -72,5 +72,6 @@ of ksim always give the same trace.`,
 	addSeedFlag(cmd, &o.Seed)
 	addSetFlag(cmd, &o.Set)
 	addStrictFlag(cmd, &o.StrictOption)
+	addBatchFlags(cmd, &o.Batch)
 	return cmd
 }

@@ -35,6 +35,6 @@ for each combination.`,
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)
 	addSetFlag(cmd, &o.Set)
-	addShardFlags(cmd, &o.ShardedExecution)
+	addBatchFlags(cmd, &o.Batch)
 	return cmd
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"os"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -44,10 +43,9 @@ func TestSweepShowsBenefitAndCostOfSetting(t *testing.T) {
 	assert.Greater(t, value(columns[0], "false alarms (of 5)"), value(columns[1], "false alarms (of 5)"))
 
 	for _, shard := range []string{"1", "2"} {
-		lines := run(cli.ExitOK, append(command, "--shard", shard+"/2")...)
-		require.NoError(t, os.WriteFile(shard, []byte(lines), 0o644))
+		run(cli.ExitOK, append(command, "--results", "runs", "--shard", shard+"/2")...)
 	}
-	assert.Equal(t, whole, run(cli.ExitOK, "merge", "1", "2"))
+	assert.Equal(t, whole, run(cli.ExitOK, append(command, "--results", "runs")...))
 
 	for set, told := range map[string]string{"workers=2": "want several values", "workers": "want name=value,value",
 		"wrokers=2,3": `"wrokers"`, "workers=2,many": "many"} {

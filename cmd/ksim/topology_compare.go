@@ -58,6 +58,6 @@ but only the runs with other seeds that follow.`,
 	flags.StringVar(&o.FailureRatesFile, "rates", "", "`file` with failure rates and repair times")
 	flags.StringArrayVar(&o.Settings, "set", nil, "`field=value,value` of the cluster, such as disk.fsync=1ms,100ms")
 	addOutputFlag(cmd, &o.Output, "table", "json", "html")
-	addShardFlags(cmd, &o.ShardedExecution)
+	addBatchFlags(cmd, &o.Batch)
 	return cmd
 }

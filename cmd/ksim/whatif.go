@@ -87,7 +87,7 @@ weaknesses of the cluster. See docs/pull-requests.md.`,
 	flags.StringArrayVar(&o.Require, "require", nil, "condition in CEL that must hold for every loss and drain")
 	cli.FileVarP(flags, &o.Save, "save", "", "also write the plan of --maintenance to this file, as a scenario")
 	addOutputFlag(cmd, &o.Output, "table", "json", "html", "markdown", "sarif")
-	addShardFlags(cmd, &o.ShardedExecution)
+	addBatchFlags(cmd, &o.Batch)
 	addStrictFlag(cmd, &o.StrictOption)
 	return cmd
 }

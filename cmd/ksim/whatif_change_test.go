@@ -232,7 +232,7 @@ func TestChangeRefusesWhatItCannotCheck(t *testing.T) {
 	for args, want := range map[string]string{ // any order: the cases are independent
 		"-f base.yaml --change change.yaml":               "change.yaml",
 		"-f base.yaml --change change.yaml --maintenance": "not with --maintenance",
-		"-f base.yaml --change change.yaml --shard 1/2":   "not with --shard",
+		"-f base.yaml --change change.yaml --shard 1/2":   "requires --results",
 		"-f - --change -": "only once",
 	} {
 		assert.Contains(t, runKsim(t, cli.ExitUsage, strings.Fields("whatif "+args)...), want)

@@ -19,7 +19,6 @@ import (
 // Options says how cases are run and reported.
 type Options struct {
 	ObserveFor time.Duration // how long each run continues after its loss or drain
-	AddNodes   string        // as in whatif.Disruption
 	// RequireAll makes every workload that is neither examined nor waived fail the check, even if the change does not touch it.
 	RequireAll bool
 	// Skipped lists the cases that are not in the report because they cannot harm the changed cluster.
@@ -27,19 +26,34 @@ type Options struct {
 	// RunWithoutLoss is the command that shows the cluster without any loss.
 	RunWithoutLoss string
 
-	// ForEach calls do for every index below n, possibly in parallel, and returns their errors. what describes the work.
-	ForEach  func(n int, what string, do func(i int) error) error
-	Progress func(time.Duration) bool // as in runner.Options
+	Simulator Simulator
 }
+
+// Simulator makes the runs that a check needs, possibly in parallel. Its methods correspond to whatif.RunBaseline,
+// whatif.FindWeakNodes and whatif.Simulate.
+type Simulator interface {
+	Baselines(clusters ...Cluster) ([]*whatif.Baseline, error)
+	WeakNodes(c Cluster, b *whatif.Baseline) (*whatif.WeakNodes, error)
+	Cases(c Cluster, b *whatif.Baseline, cases []whatif.Disruption) ([]*whatif.DisruptionResult, error)
+}
+
+// Cluster is one version of the cluster.
+type Cluster struct {
+	Copy    *scenario.Copy
+	Version string // tells the clusters of one check apart
+}
+
+// Examined returns the version that the report is about: the one with the change, if there is a change.
+func Examined(c *scenario.Copy) Cluster { return Cluster{Copy: c, Version: "as given"} }
 
 // variant is a cluster on which cases are run.
 type variant struct {
-	cluster  *scenario.Copy
+	cluster  Cluster
 	baseline *whatif.Baseline
 	results  map[whatif.Disruption]*whatif.DisruptionResult
 }
 
-func newVariant(cluster *scenario.Copy) *variant {
+func newVariant(cluster Cluster) *variant {
 	return &variant{cluster: cluster, results: map[whatif.Disruption]*whatif.DisruptionResult{}}
 }
 
@@ -82,7 +96,7 @@ func Weaknesses(cluster *scenario.Copy, report *whatif.Report, o Options) *Resul
 }
 
 func newChecker(cluster *scenario.Copy, report *whatif.Report, o Options) *checker {
-	c := &checker{Options: o, manifests: newManifests(cluster), report: report, changed: newVariant(cluster)}
+	c := &checker{Options: o, manifests: newManifests(cluster), report: report, changed: newVariant(Examined(cluster))}
 	c.changed.baseline = &report.Baseline
 	for _, result := range report.Cases {
 		c.cases = append(c.cases, disruptionOf(result))
@@ -105,19 +119,23 @@ func (c *checker) runBaselines(original *scenario.Copy) error {
 		if err != nil {
 			return fmt.Errorf("restarting the workloads as they were before the change: %w", err)
 		}
-		c.before = append(c.before, newVariant(restarted))
+		c.before = append(c.before, newVariant(Cluster{Copy: restarted, Version: "before the change, restarted"}))
 	}
-	c.original = newVariant(original)
+	c.original = newVariant(Cluster{Copy: original, Version: "before the change"})
 	c.before = append(c.before, c.original)
-	return c.ForEach(len(c.before), "runs before the change", func(i int) (err error) {
-		v := c.before[i]
-		v.baseline, err = whatif.RunBaseline(v.cluster, c.AddNodes, c.ObserveFor, c.Progress)
-		if err != nil {
-			return err
-		}
+	var clusters []Cluster
+	for _, v := range c.before {
+		clusters = append(clusters, v.cluster)
+	}
+	baselines, err := c.Simulator.Baselines(clusters...)
+	if err != nil {
+		return err
+	}
+	for i, v := range c.before {
+		v.baseline = baselines[i]
 		v.baseline.AdoptInferredQuorums(c.changed.baseline)
-		return nil
-	})
+	}
+	return nil
 }
 
 // runCasesBefore runs as few cases before the change as it takes to be sure of each regression. Most weaknesses existed before
@@ -148,7 +166,7 @@ func (c *checker) runRemainingCases(v *variant) error {
 	if len(remaining) == 0 {
 		return nil
 	}
-	weak, err := FindWeakNodes(v.cluster, v.baseline, c.Options)
+	weak, err := c.Simulator.WeakNodes(v.cluster, v.baseline)
 	if err != nil {
 		return err
 	}
@@ -157,12 +175,6 @@ func (c *checker) runRemainingCases(v *variant) error {
 		cases = append(cases, filter(c.casesOfKind(r.kind), func(e whatif.Disruption) bool { return weak.CanHarm(e, r.workload) })...)
 	}
 	return c.run(v, cases)
-}
-
-// FindWeakNodes calls whatif.FindWeakNodes with the options of a check.
-func FindWeakNodes(cluster *scenario.Copy, b *whatif.Baseline, o Options) (*whatif.WeakNodes, error) {
-	forEach := func(n int, do func(int) error) error { return o.ForEach(n, "runs that place the pods", do) }
-	return whatif.FindWeakNodes(cluster, b, o.AddNodes, forEach, o.Progress)
 }
 
 func (c *checker) casesOfKind(kind caseKind) []whatif.Disruption {
@@ -181,17 +193,14 @@ func (c *checker) run(v *variant, cases []whatif.Disruption) error {
 			missing = append(missing, e)
 		}
 	}
-	results := make([]*whatif.DisruptionResult, len(missing))
-	err := c.ForEach(len(missing), "runs to compare with", func(i int) (err error) {
-		e := missing[i]
-		e.AddNodes = c.AddNodes
-		results[i], err = whatif.Simulate(v.cluster, v.baseline, e, c.ObserveFor, c.Progress)
+	results, err := c.Simulator.Cases(v.cluster, v.baseline, missing)
+	if err != nil {
 		return err
-	})
+	}
 	for i, e := range missing {
 		v.results[e] = results[i]
 	}
-	return err
+	return nil
 }
 
 // exposuresIn returns what the given cases do in any of the variants, as far as they have been run.

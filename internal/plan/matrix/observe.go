@@ -12,7 +12,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Observation is the result of one run. Shards exchange it as JSON.
+// Observation is the result of one run. Result folders keep it as JSON.
 type Observation struct {
 	Impacts map[Subject]Impact `json:"impacts"`
 	// WriteSecondsBefore and WriteSecondsAfter are the median latencies of a write before the fault and at the end.

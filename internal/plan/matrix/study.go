@@ -45,17 +45,37 @@ func (s *Study) FirstRuns() []Run {
 // RemainingRuns returns the other cases of the rows, and the runs that confirm the cut sets.
 func (s *Study) RemainingRuns() []Run {
 	s.structure.addressHolder = cmp.Or(s.baseline().AddressHolder, s.structure.addressHolder)
-	var failures []failure
-	for _, row := range rowKinds() {
-		cases, _ := s.structure.casesOf(row)
-		failures = append(failures, cases...)
-	}
+	failures := casesOfAllRows(s.structure)
 	for _, search := range s.searches {
 		for _, set := range search.cutSets(s.outcomesByClass(search)) {
 			failures = append(failures, s.structure.powerLoss(set.Example...))
 		}
 	}
 	return s.plan(failures)
+}
+
+// RunsKnownInAdvance returns FirstRuns, and those of RemainingRuns that no result decides. Call it instead of them.
+func (s *Study) RunsKnownInAdvance() []Run {
+	failures := casesOfAllRows(s.structure)
+	for _, entrance := range s.structure.entrances { // Only a run shows which of them has the API's address.
+		other := newStructure(s.topology.Spec, s.structure.workloads)
+		other.addressHolder = entrance.Name
+		needed := map[string]bool{}
+		for _, f := range casesOfAllRows(other) {
+			needed[s.runOf(f).command] = true
+		}
+		failures = slices.DeleteFunc(failures, func(f failure) bool { return !needed[s.runOf(f).command] })
+	}
+	return slices.Concat(s.FirstRuns(), s.plan(failures))
+}
+
+func casesOfAllRows(s *structure) []failure {
+	var failures []failure
+	for _, row := range rowKinds() {
+		cases, _ := s.casesOf(row)
+		failures = append(failures, cases...)
+	}
+	return failures
 }
 
 // plan returns the runs of those failures that have not been planned before.
@@ -121,6 +141,9 @@ type Run struct {
 
 // Command returns the ksim command line that replays the run.
 func (r Run) Command() string { return r.command }
+
+// Topology returns the topology that the run simulates.
+func (r Run) Topology() *scenario.Topology { return r.study.topology }
 
 // Record stores the result of the run in its study.
 func (r Run) Record(o *Observation) { r.study.observations[r.command] = o }

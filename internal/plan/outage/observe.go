@@ -19,7 +19,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Observation holds the measurements from one simulation run. Shards exchange it as JSON.
+// Observation holds the measurements from one simulation run. Result folders keep it as JSON.
 type Observation struct {
 	// ImpactAfterFailure holds the losses after each failure, and ImpactAfterRecovery the losses after each recovery. Units recover
 	// in the reverse order of their failure.
@@ -309,7 +309,8 @@ func (w timeWindow) measureImpact(lost downtimeFunc) PhaseImpact {
 	if settled > 0.98 { // requests are bucketed by second, so one may fall outside the window
 		settled = 1
 	}
-	return PhaseImpact{settled, max(lost(w).Seconds()-settled*(w.to-w.from).Seconds(), 0)}
+	// The conversion keeps arm64 from fusing the multiplication with the subtraction, which would round differently than amd64.
+	return PhaseImpact{settled, max(lost(w).Seconds()-float64(settled*(w.to-w.from).Seconds()), 0)}
 }
 
 // downtime returns how long the probe's requests failed during the window. Each failed request counts as one probe

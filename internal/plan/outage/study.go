@@ -144,6 +144,26 @@ func (s *Study) NextRuns() []StudyRun {
 	return nil
 }
 
+// RunsKnownInAdvance returns those runs of NextRuns that no result decides. Call it instead of NextRuns.
+func (s *Study) RunsKnownInAdvance() []StudyRun {
+	runs := s.NextRuns()
+	if s.simulateEquivalentSequences {
+		inFirstRound := map[string]bool{}
+		for _, run := range runs {
+			inFirstRound[run.failureSequence.key()] = true
+		}
+		for _, run := range s.remainingFailureRuns() {
+			if !inFirstRound[run.failureSequence.key()] {
+				runs = append(runs, run)
+			}
+		}
+	}
+	for i := range s.latencyAndRestoreUnits {
+		runs = append(runs, s.latencyOrRestoreRun(i))
+	}
+	return runs
+}
+
 // remainingFailureRuns returns the failure runs that are needed in addition to those of the sample groups.
 func (s *Study) remainingFailureRuns() []StudyRun {
 	var wanted []failureSequence
@@ -202,7 +222,7 @@ func (s *Study) unitsOverlap(others []int, i int) bool {
 }
 
 // isWorthSimulating reports whether simulating a set of failures can show anything new, that is, whether some SLO survives
-// each of the failures alone. It uses only first-round results, so shards can run the second round independently.
+// each of the failures alone. It uses only first-round results.
 func (s *Study) isWorthSimulating(set failureSequence) bool {
 	return slices.ContainsFunc(s.testedSLOs(), func(p SLO) bool {
 		return !slices.ContainsFunc(set, func(i int) bool {

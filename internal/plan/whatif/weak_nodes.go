@@ -23,10 +23,13 @@ type WeakNodes struct {
 	atRisk map[string][]string
 }
 
+// WorkloadsAtRisk is the result of one run of FindWeakNodes: the workloads that each node puts at risk.
+type WorkloadsAtRisk map[string][]string
+
 // FindWeakNodes starts the cluster once for each zone, with the worst placement for that zone, and looks at where the pods are. It
-// injects no fault. forEach calls do for every index below n, possibly in parallel.
-func FindWeakNodes(c *scenario.Copy, b *Baseline, addNodes string, forEach func(n int, do func(i int) error) error,
-	progress func(time.Duration) bool) (*WeakNodes, error) {
+// injects no fault. runAll returns the result of place for every index below n, and may call it in parallel.
+func FindWeakNodes(c *scenario.Copy, b *Baseline, addNodes string, progress func(time.Duration) bool,
+	runAll func(n int, place func(i int) (*WorkloadsAtRisk, error)) ([]*WorkloadsAtRisk, error)) (*WeakNodes, error) {
 	weak := &WeakNodes{baseline: b, atRisk: map[string][]string{}}
 	if hasInterchangeableNodes(c) { // there are too few cases for this to save time
 		return weak, nil
@@ -35,21 +38,22 @@ func FindWeakNodes(c *scenario.Copy, b *Baseline, addNodes string, forEach func(
 	if len(c.Stages()) == 0 && len(groups) > 0 { // the placement is the same in every run
 		groups = [][]string{slices.Concat(groups...)}
 	}
-	found := make([]map[string][]string, len(groups))
-	err := forEach(len(groups), func(i int) error {
+	found, err := runAll(len(groups), func(i int) (*WorkloadsAtRisk, error) {
 		e := Disruption{Action: "lose", Target: "node/" + strings.Join(groups[i], ",node/"), AddNodes: addNodes}
 		t, err := e.runUntilStart(c, b, time.Minute, progress)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		defer t.run.Kernel.Close()
-		found[i] = t.workloadsAtRisk(groups[i])
-		return nil
+		return new(WorkloadsAtRisk(t.workloadsAtRisk(groups[i]))), nil
 	})
-	for _, atRisk := range found {
-		maps.Copy(weak.atRisk, atRisk)
+	if err != nil {
+		return nil, err
 	}
-	return weak, err
+	for _, atRisk := range found {
+		maps.Copy(weak.atRisk, *atRisk)
+	}
+	return weak, nil
 }
 
 // workersByZone returns the names of the workers, in one group for each zone.

@@ -63,17 +63,29 @@ const (
 	maxBaselineWorkers = 100
 )
 
+// UnchangedScenario returns the scenario that s is compared with, or nil if its settings change nothing. The error is
+// ErrInvalidBaseline or ErrBaselineTooLarge.
+func UnchangedScenario(s *scenario.Scenario) (*scenario.Scenario, error) {
+	original, err := s.WithoutOverrides()
+	switch {
+	case err != nil:
+		return nil, ErrInvalidBaseline
+	case len(original.Spec.Workers()) > maxBaselineWorkers:
+		return nil, ErrBaselineTooLarge
+	case s.HasSameClusterAndParams(original):
+		return nil, nil
+	}
+	return original, nil
+}
+
 // Compare returns how runs of a changed scenario, with consecutive seeds, differ from runs of the unchanged one. With
 // several runs it compares medians. The error is ErrInvalidBaseline, ErrBaselineTooLarge, or an error from RunScenarios.
 func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*BaselineDiff, error) {
-	original, err := s.WithoutOverrides()
+	original, err := UnchangedScenario(s)
 	if err != nil {
-		return nil, ErrInvalidBaseline
+		return nil, err
 	}
-	if len(original.Spec.Workers()) > maxBaselineWorkers {
-		return nil, ErrBaselineTooLarge
-	}
-	if s.HasSameClusterAndParams(original) {
+	if original == nil {
 		return &BaselineDiff{Differences: []MetricDifference{}, identical: true}, nil
 	}
 	asked := len(changed)
@@ -87,7 +99,7 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*Baseline
 	}
 	diff := newDiff(unchanged, changed, asked)
 	further := seeds[asked:]
-	cheap := max(unchanged[0].FullTrace.Len(), changed[0].FullTrace.Len()) <= maxEventsForExtraSeeds
+	cheap := max(unchanged[0].traceLength(), changed[0].traceLength()) <= maxEventsForExtraSeeds
 	if len(further) == 0 || b.SkipExtraSeeds || !cheap || len(diff.Differences) == 0 {
 		return diff, nil
 	}
@@ -122,19 +134,26 @@ func newDiff(unchanged, changed []*RunRecord, shown int) *BaselineDiff {
 	return diff
 }
 
-// metricsOf returns the metrics of each run. Step results directly follow the probe metrics, because users notice those
-// first.
+// metricsOf returns the comparedMetrics of each run.
 func metricsOf(runs []*RunRecord) [][]RunMetric {
 	var all [][]RunMetric
 	for _, run := range runs {
-		figures := measureRun(run)
-		if run.Duration > 0 {
-			figures = slices.Insert(figures, len(trafficMetrics(run)),
-				slices.Concat(stepMetrics(run), survivingWorkloadMetrics(run))...)
-		}
-		all = append(all, figures)
+		all = append(all, comparedMetrics(run))
 	}
 	return all
+}
+
+// comparedMetrics returns the metrics of a run. Step results directly follow the probe metrics, because users notice those first.
+func comparedMetrics(run *RunRecord) []RunMetric {
+	if run.IsSummary() {
+		return restoreMetrics(run.summary.ComparedMetrics)
+	}
+	figures := measureRun(run)
+	if run.Duration > 0 {
+		figures = slices.Insert(figures, len(trafficMetrics(run)),
+			slices.Concat(stepMetrics(run), survivingWorkloadMetrics(run))...)
+	}
+	return figures
 }
 
 func findMetric(figures []RunMetric, id string) *RunMetric {

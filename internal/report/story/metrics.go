@@ -108,6 +108,9 @@ func RunMetrics(run *RunRecord) []RunMetric {
 
 // measureRun returns all metrics of a run, with the user-facing ones first.
 func measureRun(run *RunRecord) []RunMetric {
+	if run.IsSummary() {
+		return restoreMetrics(run.summary.Metrics)
+	}
 	if run.After == nil || run.Duration == 0 {
 		return []RunMetric{{Name: "fully recovered", Unit: unitTimeSinceStart, MetricValue: outcomeNotStarted.amount()}}
 	}

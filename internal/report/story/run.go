@@ -86,6 +86,8 @@ type RunRecord struct {
 	Warnings   []string      // warnings about changed settings that have no effect
 	Diff       *BaselineDiff // comparison with the unchanged scenario; nil if there is none
 	Suggestion string        // a command that runs the scenario with a further change; "" for none
+
+	summary *RunSummary // set if the record was made from a summary, and so has no trace
 }
 
 // WallClockAt returns the simulated wall-clock time at offset t from the scenario's start.

@@ -84,6 +84,11 @@ type GuidelineViolation struct {
 // MarshalJSON encodes the violation with its times in seconds.
 func (c GuidelineViolation) MarshalJSON() ([]byte, error) { return marshalDurationsAsSeconds(c) }
 
+// UnmarshalJSON decodes what MarshalJSON has encoded.
+func (c *GuidelineViolation) UnmarshalJSON(text []byte) error {
+	return unmarshalSecondsAsDurations(text, c)
+}
+
 // Published latency limits for etcd. OpenShift's round-trip limits assume etcd's default heartbeat interval.
 const (
 	recommendedEtcdRoundTrip = 33 * time.Millisecond

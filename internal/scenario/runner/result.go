@@ -66,19 +66,44 @@ func (s *Seconds) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// marshalDurationsAsSeconds encodes a struct as JSON, with each time.Duration field written as a number of seconds.
-func marshalDurationsAsSeconds(v any) ([]byte, error) {
-	from, seconds := reflect.ValueOf(v), reflect.TypeFor[Seconds]()
-	fields := reflect.VisibleFields(from.Type())
+// newWithSeconds returns a new struct like those of type t, but with Seconds in place of each time.Duration, and without methods.
+func newWithSeconds(t reflect.Type) reflect.Value {
+	fields := reflect.VisibleFields(t)
 	for i := range fields {
 		if fields[i].Type == reflect.TypeFor[time.Duration]() {
-			fields[i].Type = seconds
+			fields[i].Type = reflect.TypeFor[Seconds]()
 		}
 	}
-	to := reflect.New(reflect.StructOf(fields)).Elem()
-	for i := range fields {
-		to.Field(i).Set(from.Field(i).Convert(fields[i].Type))
+	return reflect.New(reflect.StructOf(fields)).Elem()
+}
+
+// copyFields converts each field of a struct to the field of another struct that has the same index.
+func copyFields(to, from reflect.Value) {
+	for i := range to.NumField() {
+		field := to.Field(i)
+		field.Set(from.Field(i).Convert(field.Type()))
+		// JSON has U+FFFD for a byte that is not UTF-8. Replacing it here spells it the same way when it is encoded a second time.
+		if field.Kind() == reflect.String {
+			field.SetString(string([]rune(field.String())))
+		}
 	}
+}
+
+// unmarshalSecondsAsDurations is the inverse of marshalDurationsAsSeconds. v is a pointer to the struct.
+func unmarshalSecondsAsDurations(text []byte, v any) error {
+	to := reflect.ValueOf(v).Elem()
+	from := newWithSeconds(to.Type())
+	if err := json.Unmarshal(text, from.Addr().Interface()); err != nil {
+		return err
+	}
+	copyFields(to, from)
+	return nil
+}
+
+// marshalDurationsAsSeconds encodes a struct as JSON, with each time.Duration field written as a number of seconds.
+func marshalDurationsAsSeconds(v any) ([]byte, error) {
+	to := newWithSeconds(reflect.TypeOf(v))
+	copyFields(to, reflect.ValueOf(v))
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false) // leave HTML escaping to the outer encoder
@@ -110,6 +135,9 @@ type StepResult struct {
 
 // MarshalJSON encodes the step result with its times in seconds.
 func (s StepResult) MarshalJSON() ([]byte, error) { return marshalDurationsAsSeconds(s) }
+
+// UnmarshalJSON decodes what MarshalJSON has encoded.
+func (s *StepResult) UnmarshalJSON(text []byte) error { return unmarshalSecondsAsDurations(text, s) }
 
 // FirstLine returns the first line of the step's command.
 func (s *StepResult) FirstLine() string { return scenario.FirstLine(s.Command) }
@@ -147,6 +175,11 @@ type ExpectationResult struct {
 // MarshalJSON encodes the expectation result with its time in seconds.
 func (e ExpectationResult) MarshalJSON() ([]byte, error) { return marshalDurationsAsSeconds(e) }
 
+// UnmarshalJSON decodes what MarshalJSON has encoded.
+func (e *ExpectationResult) UnmarshalJSON(text []byte) error {
+	return unmarshalSecondsAsDurations(text, e)
+}
+
 // Evidence returns Detail without the PassDetailSuffix suffix.
 func (e *ExpectationResult) Evidence() string {
 	return strings.TrimSuffix(e.Detail, e.PassDetailSuffix)
@@ -178,6 +211,9 @@ type TrafficResult struct {
 
 // MarshalJSON encodes the probe result with its times in seconds.
 func (t TrafficResult) MarshalJSON() ([]byte, error) { return marshalDurationsAsSeconds(t) }
+
+// UnmarshalJSON decodes what MarshalJSON has encoded.
+func (t *TrafficResult) UnmarshalJSON(text []byte) error { return unmarshalSecondsAsDurations(text, t) }
 
 // Outage is an interval during which some or all of a probe's requests failed.
 type Outage struct {

@@ -34,10 +34,14 @@ func ExitStatus(status int) error {
 	return &StatusError{Status: status}
 }
 
-// InternalError marks err as a failure of ksim itself, which leads to ExitInternal. It returns nil if err is nil.
+// InternalError marks err as a failure of ksim itself, which leads to ExitInternal. It returns nil if err is nil, and
+// err if that is a StatusError.
 func InternalError(err error) error {
 	if err == nil {
 		return nil
+	}
+	if _, hasStatus := err.(*StatusError); hasStatus {
+		return err
 	}
 	return StatusErrorf(ExitInternal, "ksim failed: %v", err)
 }

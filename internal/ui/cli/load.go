@@ -50,8 +50,9 @@ type ScenarioInput struct {
 	Moment ScenarioArg
 
 	sources                []scenario.Source
-	holdsKubernetesObjects bool     // the sources hold Kubernetes objects instead of a scenario
-	setFlagValues          []string // the values of --set
+	holdsKubernetesObjects bool               // the sources hold Kubernetes objects instead of a scenario
+	setFlagValues          []string           // the values of --set
+	parsed                 *scenario.Scenario // Scenario as it was read, before any commands of a link were added
 }
 
 // IsFromKubernetesObjects reports whether the scenario was generated from files with Kubernetes objects.
@@ -116,6 +117,9 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 		return ScenarioInput{}, fmt.Errorf("%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site",
 			moment.ScenarioName)
 	}
+	if r.PinFiles && from.ReadFile != nil {
+		from.ReadFile = readEachFileOnce(from.ReadFile)
+	}
 	from.Prevalidated = r.SkipValidation && slices.Contains(scenario.Builtins(), moment.ScenarioName)
 	return ScenarioInput{Word: word, Moment: moment, sources: []scenario.Source{from}, holdsKubernetesObjects: scenario.IsManifest(from.Data)}, nil
 }
@@ -144,6 +148,7 @@ func (in *ScenarioInput) parse(r *LoadOptions) error {
 	if err != nil {
 		return err
 	}
+	in.parsed = in.Scenario
 	in.Scenario.Seed = cmp.Or(in.Moment.ExplicitSeed, in.Scenario.Seed)
 	if in.SavedByVersion != "" && in.SavedByVersion != session.SavedByVersionStamp() {
 		in.Warnings = append(in.Warnings, in.ProblemAtYAMLPath("savedBy", "%s", session.VersionMismatchWarning(in.SavedByVersion)))
@@ -339,6 +344,8 @@ type LoadOptions struct {
 	MoreFiles []string `text:"-"`
 	// SkipValidation loads built-in scenarios without checking them for mistakes.
 	SkipValidation bool `text:"-"`
+	// PinFiles keeps the files that a scenario refers to in memory, so that an edit during the command changes none of its runs.
+	PinFiles bool `text:"-"`
 }
 
 // Load reads and parses all scenarios, so that mistakes are reported before anything runs. Commands encoded in a link

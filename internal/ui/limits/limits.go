@@ -87,6 +87,6 @@ func commandInputFiles(s *cli.Streams, c *cobra.Command, args []string) (files [
 func isLongRunning(c *cobra.Command) bool {
 	given := func(flag string) bool { return c.Flags().Changed(flag) }
 	is := func(name string) bool { return slices.Contains(strings.Fields(c.CommandPath()), name) }
-	return slices.ContainsFunc([]string{"runs", "seeds", "budget", "experiment", "class"}, given) ||
-		slices.ContainsFunc([]string{"sweep", "merge", "shrink", "topology", "whatif"}, is)
+	return slices.ContainsFunc([]string{"runs", "seeds", "budget", "experiment", "class", "results"}, given) ||
+		slices.ContainsFunc([]string{"sweep", "shrink", "topology", "whatif"}, is)
 }

@@ -16,6 +16,7 @@ import (
 	"ksim/internal/scenario/source"
 	"ksim/internal/teach/proof"
 	"ksim/internal/teach/shrink"
+	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
 )
 
@@ -23,6 +24,7 @@ import (
 type CheckOptions struct {
 	cli.LoadOptions
 	Seeds  int
+	Batch  batch.Options
 	Output cli.EnumFlagValue
 }
 
@@ -45,69 +47,111 @@ type checkResult struct {
 
 // Do runs the scenarios to test whether they teach what they claim, and reports where they do not.
 func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
-	var all []*checkResult
-	var others []string
+	work := cli.NewExecutor(s)
+	var examsAndCauses []func(*batch.Batch) (*checkResult, error)
+	var files, scenarios []string
 	for _, word := range words {
 		exam, err := cli.LoadExam(word, false)
 		if err != nil {
 			return err
 		}
 		if exam != nil {
-			result, err := checkExam(s, exam)
-			if err != nil {
-				return err
-			}
-			all = append(all, result)
+			files = append(files, word)
+			examsAndCauses = append(examsAndCauses, func(b *batch.Batch) (*checkResult, error) { return checkExam(b, exam) })
 			for _, in := range exam.NamedDrills {
-				others = append(others, in.Word)
+				scenarios = append(scenarios, in.Word)
 			}
-			continue
+		} else if file, isCause := cli.ReadCause(word); isCause {
+			files = append(files, word)
+			examsAndCauses = append(examsAndCauses, func(b *batch.Batch) (*checkResult, error) { return checkCause(b, file, o.Seeds) })
+		} else {
+			scenarios = append(scenarios, word)
 		}
-		file, isCause := cli.ReadCause(word)
-		if !isCause {
-			others = append(others, word)
-			continue
-		}
-		result, err := checkCause(cli.NewExecutor(s), file, o.Seeds)
+	}
+	loaded, err := o.loadScenarios(s, scenarios)
+	if err != nil {
+		return err
+	}
+	b, err := o.Batch.Start(work, append(files, filesOf(loaded)...))
+	if err != nil {
+		return err
+	}
+	defer b.PrintSummary()
+	var all []*checkResult
+	for _, check := range examsAndCauses {
+		result, err := check(b)
 		if err != nil {
 			return err
 		}
 		all = append(all, result)
 	}
-	if len(others) == 0 {
-		return o.writeResults(s, all)
+	results, err := checkScenarios(b, loaded, o.Seeds)
+	if err != nil {
+		return cli.InternalError(err)
 	}
-	words = others
+	if b.IsShard() {
+		return b.EndShard()
+	}
+	return o.writeResults(s, append(all, results...))
+}
+
+// loadScenarios loads the scenarios to check, and prints their warnings.
+func (o *CheckOptions) loadScenarios(s *cli.Streams, words []string) ([]cli.ScenarioInput, error) {
 	for _, word := range words {
 		if cli.IsKubernetesObjectFile(word) {
-			return fmt.Errorf("%s:1:1: this file has Kubernetes objects; want a scenario (ksim run tests objects)",
-				word)
+			return nil, fmt.Errorf("%s:1:1: this file has Kubernetes objects; want a scenario (ksim run tests objects)", word)
 		}
 	}
-	work := cli.NewExecutor(s)
 	o.KeepAllSections = true
+	o.PinFiles = o.Batch.InUse()
 	loaded, err := o.LoadIgnoringTime(s, words...)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	cases := make([]proof.ScenarioVerifier, len(loaded))
 	for i := range loaded {
 		in := &loaded[i]
 		in.Warnings = slices.Concat([]source.Problem{}, in.Warnings, in.SpoofableGradeWarnings())
 		cli.Warn(s.Err, in.Warnings)
-		cases[i] = proof.ScenarioVerifier{Scenario: in.Scenario}
 	}
-	if err := runScenarioVerifiers(work, cases, o.Seeds); err != nil {
-		return cli.InternalError(err)
-	}
-	for i := range cases {
-		result := newCheckResult(&cases[i], &loaded[i], o.Seeds)
-		if err := result.checkStage(loaded[i].Scenario); err != nil {
-			return cli.InternalError(err)
+	return loaded, nil
+}
+
+// checkScenarios checks each scenario with at least count seeds. A shard checks only its share, and its results are incomplete.
+//
+// The findings compare the runs of a scenario in detail, so a result folder has one result for all of them.
+func checkScenarios(b *batch.Batch, loaded []cli.ScenarioInput, count int) ([]*checkResult, error) {
+	var identities []batch.Run
+	for i := range loaded {
+		var digests []string
+		for _, seed := range seedsToCheck(loaded[i].Scenario, count) {
+			digests = append(digests, digestOfScenario(b, &loaded[i], seed))
 		}
-		all = append(all, result)
+		name := fmt.Sprintf("%s --seeds %d", formatCommand([]string{"check", loaded[i].Word}), count)
+		identities = append(identities, batch.Run{Name: name, Input: batch.Digest(digests...)})
 	}
-	return o.writeResults(s, all)
+	results := make([]*checkResult, len(loaded))
+	var missing []int
+	var err error
+	if b.IsShard() {
+		missing, err = batch.MissingShare(b, identities)
+	} else {
+		results, missing, err = batch.Load[checkResult](b, identities)
+	}
+	if err != nil {
+		return nil, err
+	}
+	cases := make([]proof.ScenarioVerifier, len(missing))
+	for n, i := range missing {
+		cases[n].Scenario = loaded[i].Scenario
+	}
+	return results, runScenarioVerifiers(b.Executor, cases, count, func(n int) error {
+		i := missing[n]
+		results[i] = newCheckResult(&cases[n], &loaded[i], count)
+		if err := results[i].checkStage(loaded[i].Scenario); err != nil {
+			return err
+		}
+		return b.Save(identities[i], results[i])
+	})
 }
 
 // writeResults prints the results, and returns an exit status if any check has failed.
@@ -136,8 +180,9 @@ func seedsToCheck(s *scenario.Scenario, count int) []uint64 {
 	return append(seeds, s.SeedsForOtherVariants(seeds)...)
 }
 
-// runScenarioVerifiers runs all scenarios in parallel, each with at least count seeds.
-func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier, count int) error {
+// runScenarioVerifiers runs all scenarios in parallel, each with at least count seeds. It calls done with the index of each
+// scenario whose runs have all ended.
+func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier, count int, done func(i int) error) error {
 	type job struct {
 		caseIndex, runIndex int
 		seed                uint64
@@ -158,6 +203,9 @@ func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier, co
 		if ended[jobs[i].caseIndex].Add(1) == int64(len(c.Runs)) && err == nil && !slices.Contains(c.Runs, nil) {
 			if err = c.RunWithoutSteps(work.OnProgress); err == nil {
 				err = c.TryCheats(work.OnProgress)
+			}
+			if err == nil {
+				return done(jobs[i].caseIndex)
 			}
 		}
 		if err != nil {

@@ -11,30 +11,50 @@ import (
 	"ksim/internal/scenario/source"
 	"ksim/internal/teach/incident"
 	"ksim/internal/teach/proof"
+	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
 )
 
-// checkCause tests the file of a root cause in at least count incidents.
-func checkCause(work *cli.Executor, file scenario.Source, count int) (*checkResult, error) {
+// trialResult is the outcome of one incident that tests a cause.
+type trialResult struct {
+	Failure string `json:"failure"` // empty if the cause works
+}
+
+// checkCause tests the file of a root cause in at least count incidents. A shard makes only its share, and returns nil.
+func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, error) {
 	trials, err := load.CauseTrials(file, count)
 	if err != nil {
 		return nil, err
 	}
-	failures := make([]error, len(trials))
-	err = work.ForEachParallel(len(trials), "incidents", func(i int) error {
-		failures[i] = trials[i].Run()
-		return nil
-	})
+	var identities []batch.Run
+	for _, trial := range trials {
+		identity := batch.Run{Name: formatCommand([]string{"check", file.Name}) + ": " + trial.Description}
+		if b.KeepsResults() {
+			drill, invalid := trial.Drill() // It also has the cause's complaint, which comes from another file.
+			identity.Input = batch.Digest(string(file.Data), string(drill.Data), fmt.Sprint(invalid))
+		}
+		identities = append(identities, identity)
+	}
+	simulate := func(i int) (*trialResult, error) {
+		if failure := trials[i].Run(); failure != nil {
+			return &trialResult{Failure: failure.Error()}, nil
+		}
+		return &trialResult{}, nil
+	}
+	if b.IsShard() {
+		return nil, cli.InternalError(batch.MakeShare(b, "incidents", identities, simulate))
+	}
+	outcomes, err := batch.Results(b, "incidents", identities, simulate)
 	if err != nil {
 		return nil, cli.InternalError(err)
 	}
 	result := &checkResult{Scenario: file.Name, File: file.Name, Seeds: len(trials), Verdict: runner.VerdictPass, SolutionCount: 1,
 		Findings: []proof.Finding{}, Warnings: []source.Problem{}}
-	for i, failure := range failures {
-		if failure == nil {
+	for i, outcome := range outcomes {
+		if outcome.Failure == "" {
 			continue
 		}
-		problem := source.Problem{File: file.Name, Line: 1, Column: 1, Message: fmt.Sprintf("%s: %v", trials[i].Description, failure)}
+		problem := source.Problem{File: file.Name, Line: 1, Column: 1, Message: fmt.Sprintf("%s: %v", trials[i].Description, outcome.Failure)}
 		result.Verdict = runner.VerdictFail
 		result.Findings = append(result.Findings, proof.Finding{Problem: problem, See: commandThatOpens(trials[i])})
 	}

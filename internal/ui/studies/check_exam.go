@@ -6,17 +6,21 @@ import (
 	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 	"ksim/internal/teach/proof"
+	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
 )
 
 // checkExam tests an exam by drawing and sealing one copy, which verifies its incidents. It warns about what lets students
-// share their answers. The drills that the exam names are not run.
-func checkExam(s *cli.Streams, exam *cli.ExamFile) (*checkResult, error) {
+// share their answers. The drills that the exam names are not run. A shard does nothing, and returns nil.
+func checkExam(b *batch.Batch, exam *cli.ExamFile) (*checkResult, error) {
+	if b.IsShard() {
+		return nil, nil
+	}
 	warnings, err := exam.Warnings()
 	if err != nil {
 		return nil, err
 	}
-	cli.Warn(s.Err, warnings)
+	cli.Warn(b.Err, warnings)
 	result := &checkResult{Scenario: exam.Name, File: exam.Path, Seeds: 1, Verdict: runner.VerdictPass, Findings: []proof.Finding{},
 		Warnings: append([]source.Problem{}, warnings...)}
 	_, err = exam.Seal("")

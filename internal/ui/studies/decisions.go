@@ -5,16 +5,18 @@ import (
 	"compress/gzip"
 	_ "embed"
 	"encoding/json"
-	"io"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"ksim/internal/plan/review"
+	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
 )
 
-// RecordedComparisonRuns holds the results of the runs behind ComputeTopologyDecisions, gzipped, in the shard format.
+// RecordedComparisonRuns holds the results of the runs behind ComputeTopologyDecisions, as gzipped JSON lines.
 // They take minutes to compute, so they are checked in. After a change to the simulation, record them again:
 //
 //	go test ./cmd/ksim -timeout 0 -run Documents -comparisons -update
@@ -57,20 +59,11 @@ const availabilityExample = "one-or-three"
 // ComputeTopologyDecisions computes the decisions. It simulates only the runs that the recording lacks, and also returns a new
 // recording with exactly the runs that were needed.
 func ComputeTopologyDecisions(s *cli.Streams, recording []byte) (all []TopologyDecision, needed []byte, err error) {
-	known, used := newShardResults(), map[string]json.RawMessage{}
-	if recording != nil {
-		reader, err := gzip.NewReader(bytes.NewReader(recording))
-		if err != nil {
-			return nil, nil, err
-		}
-		text, err := io.ReadAll(reader)
-		if err != nil {
-			return nil, nil, err
-		}
-		if _, err := known.read("recorded.jsonl.gz", text); err != nil {
-			return nil, nil, err
-		}
+	store, err := readRecordedRuns(recording)
+	if err != nil {
+		return nil, nil, fmt.Errorf("the recorded runs: %w", err)
 	}
+	start := func(work *cli.Executor, _ []string) (*batch.Batch, error) { return batch.New(work, store), nil }
 	for _, a := range topologyDecisionSpecs {
 		o := &TopologyCompareOptions{MaxFailures: DefaultSimultaneousFailures, TimeBudget: DefaultTimeBudget,
 			Settings: strings.Fields(a.settingOverrides), Question: a.question}
@@ -79,36 +72,86 @@ func ComputeTopologyDecisions(s *cli.Streams, recording []byte) (all []TopologyD
 			o.MaxFailures = 1
 			o.TimeBudget = 0
 		}
-		o.onResult = func(run string, seen any) error {
-			result, err := json.Marshal(seen)
-			if err != nil {
-				return err
-			}
-			used[run] = result
-			known.runs[run] = result
-			return nil
-		}
-		begin := func([]string) error {
-			o.knownResults = known
-			return nil
-		}
-		d, err := o.compare(s, strings.Fields(a.topologies), begin)
+		d, err := o.compare(s, strings.Fields(a.topologies), start)
 		if err != nil {
 			return nil, nil, err
 		}
 		all = append(all, TopologyDecision{a.name, d})
 	}
-	lines := []any{shardHeader{KsimVersion: "recorded", Command: []string{"topology", "compare"}}}
-	for _, run := range slices.Sorted(maps.Keys(used)) {
-		lines = append(lines, map[string]any{"run": run, "result": used[run]})
+	needed, err = store.encodeUsed()
+	return all, needed, err
+}
+
+// recordedRuns is a batch.Store for a recording. It knows a run by its command alone, because the decisions read no files, and
+// the recording is meant to outlast a build.
+type recordedRuns struct {
+	mu          sync.Mutex
+	known, used map[string]json.RawMessage
+}
+
+// recordingHeader is the first line of a recording. Each further line is a recordedRun.
+const recordingHeader = `{"ksim":"recorded","command":["topology","compare"]}`
+
+type recordedRun struct {
+	Result json.RawMessage `json:"result"`
+	Run    string          `json:"run"`
+}
+
+// readRecordedRuns decodes a recording, which may be nil.
+func readRecordedRuns(recording []byte) (*recordedRuns, error) {
+	r := &recordedRuns{known: map[string]json.RawMessage{}, used: map[string]json.RawMessage{}}
+	if recording == nil {
+		return r, nil
+	}
+	reader, err := gzip.NewReader(bytes.NewReader(recording))
+	if err != nil {
+		return nil, err
+	}
+	for lines := json.NewDecoder(reader); lines.More(); {
+		var line recordedRun
+		if err := lines.Decode(&line); err != nil {
+			return nil, err
+		}
+		if line.Run != "" { // The header names no run.
+			r.known[line.Run] = line.Result
+		}
+	}
+	return r, nil
+}
+
+// Load implements batch.Store.
+func (r *recordedRuns) Load(run batch.Run) ([]byte, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	result, known := r.known[run.Name]
+	if known {
+		r.used[run.Name] = result
+	}
+	return result, nil
+}
+
+// Save implements batch.Store.
+func (r *recordedRuns) Save(run batch.Run, result []byte) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.known[run.Name] = result
+	r.used[run.Name] = result
+	return nil
+}
+
+// encodeUsed returns a recording of the runs that were loaded or saved.
+func (r *recordedRuns) encodeUsed() ([]byte, error) {
+	lines := []any{json.RawMessage(recordingHeader)}
+	for _, run := range slices.Sorted(maps.Keys(r.used)) {
+		lines = append(lines, recordedRun{Result: r.used[run], Run: run})
 	}
 	var packed bytes.Buffer
 	writer := gzip.NewWriter(&packed)
 	if err := cli.WriteDocuments(writer, "jsonl", lines); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if err := writer.Close(); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return all, packed.Bytes(), nil
+	return packed.Bytes(), nil
 }

@@ -4,9 +4,9 @@
 // Reporting a run is left to internal/report/story, and the measurements to the packages outage, whatif, proof and
 // shrink.
 //
-// Results never depend on how many cores or machines executed the runs. Shards distributes the runs across machines.
+// Results never depend on how many cores or machines executed the runs. Package batch keeps and distributes them.
 //
-// Start reading at RunOptions.Do, then runSharded.
+// Start reading at RunOptions.Do.
 package studies
 
 import (
@@ -15,6 +15,7 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -27,6 +28,7 @@ import (
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
 )
 
@@ -53,6 +55,7 @@ type RunOptions struct {
 	HTML, SVG     cli.OutputFile
 	JUnit         cli.OutputFile
 	Verbose       bool
+	Batch         batch.Options
 }
 
 // representativeRuns returns one run per scenario for display: the first that failed, or else the first.
@@ -71,6 +74,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	}
 	work := cli.NewExecutor(s)
 	o.SkipValidation = true
+	o.PinFiles = o.Batch.InUse()
 	loaded, err := o.LoadUpToTime(words...)
 	if err != nil {
 		return err
@@ -92,10 +96,19 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 			in.Moment.Seed++
 		}
 	}
+	b, err := o.Batch.Start(work, filesOf(loaded))
+	if err != nil {
+		return err
+	}
+	defer b.PrintSummary()
+	source := &scenarioRuns{Batch: b, options: o, stored: map[*story.RunRecord]*storedRun{}}
+	if b.IsShard() {
+		return source.makeShare(all)
+	}
 	began := time.Now()
 	// Omit traces unless they are needed: text output does not use them, and hundreds in one document are not useful.
 	quiet := o.Output == "text" || o.Runs > 1 && o.Output != "jsonl" && !o.Verbose
-	runs, failed := work.RunAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet, Record: o.needsRecording() && o.Runs == 1})
+	runs, failed := source.runAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet, Record: o.needsRecording() && o.Runs == 1})
 	wall := time.Since(began)
 	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed
 	for i, in := range loaded {
@@ -107,12 +120,10 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 			return err
 		}
 		if len(group) == o.Runs {
-			failed = errors.Join(failed, compareWithBaseline(work, in, group))
+			failed = errors.Join(failed, compareWithBaseline(source, in, group))
 		}
-		if o.needsRecording() && o.Runs > 1 {
-			if err := recordRepresentativeRun(work, in, group); err != nil {
-				return cli.InternalError(err)
-			}
+		if err := source.completeShownRun(in, group); err != nil {
+			return cli.InternalError(err)
 		}
 		groups = append(groups, group)
 	}
@@ -120,7 +131,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		return cli.InternalError(failed)
 	}
 	unsaved := o.writeFiles(groups) // The report is printed even if a file cannot be written.
-	if err := o.printReport(s, groups, wall); err != nil {
+	if err := o.printReport(s, source, groups, wall); err != nil {
 		return err
 	}
 	if unsaved != nil {
@@ -140,23 +151,15 @@ func (o *RunOptions) needsRecording() bool {
 	return o.Output == "film" || o.HTML.Path != "" || o.SVG.Path != ""
 }
 
-// recordRepresentativeRun repeats the one of several runs that will be shown, to record it. Recordings of all of them would
-// take too much memory.
-func recordRepresentativeRun(work *cli.Executor, in cli.ScenarioInput, group []*story.RunRecord) error {
-	shown := representativeRuns([][]*story.RunRecord{group})[0]
-	in.Moment.Seed = shown.Seed
-	again, err := work.RunAll([]cli.ScenarioInput{in}, runner.Options{OmitEvents: true, Record: true})
-	if err != nil {
-		return err
-	}
-	shown.Recording = again[0].Recording
-	return nil
+// hasBaseline reports whether the runs of a scenario are compared with those of the unchanged one.
+func hasBaseline(in *cli.ScenarioInput) bool {
+	return len(in.Overrides()) > 0 && !in.IsFromKubernetesObjects()
 }
 
 // compareWithBaseline attaches a comparison with the unchanged scenario to the runs of a scenario with changed
 // settings. An error means that ksim itself failed.
-func compareWithBaseline(work *cli.Executor, in cli.ScenarioInput, runs []*story.RunRecord) error {
-	if len(in.Overrides()) == 0 || in.IsFromKubernetesObjects() || runs[0].Duration == 0 {
+func compareWithBaseline(source *scenarioRuns, in cli.ScenarioInput, runs []*story.RunRecord) error {
+	if !hasBaseline(&in) || runs[0].Duration == 0 {
 		return nil
 	}
 	baseline := story.Baseline{RunScenarios: func(all []*scenario.Scenario, seeds []uint64) ([]*story.RunRecord, error) {
@@ -164,11 +167,11 @@ func compareWithBaseline(work *cli.Executor, in cli.ScenarioInput, runs []*story
 		for i := range inputs {
 			inputs[i].Scenario, inputs[i].Moment.Seed = all[i], seeds[i]
 		}
-		return work.RunAll(inputs, runner.Options{OmitEvents: true})
+		return source.runAll(inputs, runner.Options{OmitEvents: true})
 	}}
 	diff, err := baseline.Compare(in.Scenario, runs)
 	if errors.Is(err, story.ErrInvalidBaseline) || errors.Is(err, story.ErrBaselineTooLarge) {
-		work.PrintNote("note: no comparison, because %v", err)
+		source.PrintNote("note: no comparison, because %v", err)
 		return nil
 	}
 	for _, run := range runs {
@@ -236,7 +239,7 @@ func (o *RunOptions) writeFiles(groups [][]*story.RunRecord) error {
 }
 
 // printReport prints the report. Each group has the runs of one scenario.
-func (o *RunOptions) printReport(s *cli.Streams, groups [][]*story.RunRecord, wall time.Duration) error {
+func (o *RunOptions) printReport(s *cli.Streams, source *scenarioRuns, groups [][]*story.RunRecord, wall time.Duration) error {
 	if o.Output == "film" {
 		var films []*pages.FilmDocument
 		for _, run := range representativeRuns(groups) {
@@ -264,13 +267,22 @@ func (o *RunOptions) printReport(s *cli.Streams, groups [][]*story.RunRecord, wa
 			story.WriteSeedStatistics(s.Out, g, wall, style)
 			continue
 		}
-		if o.Verbose {
-			story.WriteEvents(s.Out, g[0], style)
-			fmt.Fprintln(s.Out)
+		if g[0].IsSummary() {
+			fmt.Fprint(s.Out, source.storedStory(g[0]))
+			continue
 		}
-		story.WriteText(s.Out, g[0], style)
+		writeStory(s.Out, g[0], style)
 	}
 	return nil
+}
+
+// writeStory writes the text report of one run. With style.FullOutput, all events come first.
+func writeStory(w io.Writer, run *story.RunRecord, style story.Style) {
+	if style.FullOutput {
+		story.WriteEvents(w, run, style)
+		fmt.Fprintln(w)
+	}
+	story.WriteText(w, run, style)
 }
 
 // multiRunDocument is the machine-readable output for several runs of one scenario.

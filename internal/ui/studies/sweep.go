@@ -14,13 +14,14 @@ import (
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
 )
 
 // SweepOptions holds the options of `ksim sweep`. Each entry of Set may list several values.
 type SweepOptions struct {
 	cli.LoadOptions
-	ShardedExecution
+	Batch  batch.Options
 	Output cli.EnumFlagValue
 }
 
@@ -70,7 +71,7 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 	var inputs []cli.ScenarioInput
 	var runs []string // the command that reproduces each run
 	for _, set := range all {
-		one := cli.LoadOptions{Set: set, Seed: o.Seed}
+		one := cli.LoadOptions{Set: set, Seed: o.Seed, PinFiles: o.Batch.InUse()}
 		loaded, err := one.LoadIgnoringTime(s, words...)
 		if err != nil {
 			return err
@@ -83,14 +84,31 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 		runs = append(runs, run)
 	}
 	cli.Warn(s.Err, inputs[0].Warnings)
-	if err := o.prepare(s, inputs[0].Files); err != nil {
-		return err
-	}
-	columns, err := runSharded(work, &o.ShardedExecution, runs, false, func(i int) (*sweepResult, error) {
-		return runSweepCombination(inputs[i].Scenario, inputs[i].Moment.Seed, work.OnProgress)
-	})
+	b, err := o.Batch.Start(work, filesOf(inputs))
 	if err != nil {
 		return err
+	}
+	defer b.PrintSummary()
+	var identities []batch.Run
+	for i := range inputs {
+		identities = append(identities, batch.Run{Name: "ksim sweep: " + runs[i], Input: digestOfScenario(b, &inputs[i], inputs[i].Moment.Seed)})
+	}
+	simulate := func(i int) (*sweepResult, error) {
+		column, err := runSweepCombination(inputs[i].Scenario, inputs[i].Moment.Seed, work.OnProgress)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", runs[i], err)
+		}
+		return column, nil
+	}
+	if b.IsShard() {
+		if err := batch.MakeShare(b, "runs", identities, simulate); err != nil {
+			return cli.InternalError(err)
+		}
+		return b.EndShard()
+	}
+	columns, err := batch.Results(b, "runs", identities, simulate)
+	if err != nil {
+		return cli.InternalError(err)
 	}
 	for i, c := range columns {
 		c.Settings, c.RunCommand = all[i], runs[i]

@@ -3,7 +3,6 @@ package studies
 import (
 	"bytes"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"ksim/internal/report/layout"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/availability"
+	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
 )
 
@@ -33,9 +33,9 @@ type TopologyCompareOptions struct {
 	Settings []string // each entry may list several values, as in SweepOptions
 	Question string
 	Output   cli.EnumFlagValue
-	ShardedExecution
+	Batch    batch.Options
 
-	onResult func(run string, result any) error // called with the result of each run; may be nil
+	workloadsDigest string // of the files of -f, as they were read
 }
 
 // The defaults of --failures and --budget.
@@ -70,7 +70,7 @@ func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 	if slices.ContainsFunc(availabilityFlags(), s.Command.Flags().Changed) {
 		o.Availability = true
 	}
-	d, err := o.compare(s, words, func(files []string) error { return o.prepare(s, files) })
+	d, err := o.compare(s, words, o.Batch.Start)
 	if err != nil {
 		return err
 	}
@@ -94,10 +94,10 @@ func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 	return nil
 }
 
-// compare simulates the runs whose results are not known yet. Before the first one, it calls begin with the files that
-// it has read.
+// compare simulates the runs whose results are not known yet. Before the first one, it calls start with the files that it has
+// read. A shard makes only its share, and returns batch.ErrNoReport.
 func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
-	begin func(files []string) error) (*review.Document, error) {
+	start func(work *cli.Executor, files []string) (*batch.Batch, error)) (*review.Document, error) {
 	rates, err := readFailureRates(o.FailureRatesFile)
 	if err != nil {
 		return nil, err
@@ -117,19 +117,30 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 	files := slices.DeleteFunc(slices.Concat(words, []string{o.FailureRatesFile}), func(word string) bool {
 		return word == "" || scenario.IsTopology(word)
 	})
-	if err := begin(append(files, o.WorkloadFiles...)); err != nil {
-		return nil, err
-	}
-	work := cli.NewExecutor(s)
-	d := &review.Document{Designs: topologies, Question: o.Question, Command: o.commandLine(words), Version: session.Version()}
-	d.Matrix, err = o.runMatrix(work, topologies, workloads)
-	if outageStudies != nil && (err == nil || errors.Is(err, errSkipReport)) { // a shard has its share of these runs, too
-		err = o.runStudies(work, outageStudies, &rates)
-	}
+	b, err := start(cli.NewExecutor(s), append(files, o.WorkloadFiles...))
 	if err != nil {
 		return nil, err
 	}
+	defer b.PrintSummary()
+	var matrixStudies []*matrix.Study
+	for _, t := range topologies {
+		study := matrix.NewStudy(t, workloads)
+		if err := study.CheckSetup(b.OnProgress); err != nil {
+			return nil, err
+		}
+		matrixStudies = append(matrixStudies, study)
+	}
+	if b.IsShard() {
+		return nil, o.makeShare(b, matrixStudies, outageStudies)
+	}
+	d := &review.Document{Designs: topologies, Question: o.Question, Command: o.commandLine(words), Version: session.Version()}
+	if d.Matrix, err = o.runMatrix(b, matrixStudies); err != nil {
+		return nil, err
+	}
 	if outageStudies != nil {
+		if err := o.runStudies(b, outageStudies, &rates); err != nil {
+			return nil, err
+		}
 		d.Review = outage.NewReview(outageStudies, rates)
 		if workloads != nil {
 			d.Assumptions = append(d.Assumptions, "The minutes a year are those of the built-in application, not of your workloads.")
@@ -168,32 +179,61 @@ func (o *TopologyCompareOptions) readWorkloads() (*matrix.Workloads, error) {
 		}
 		files = append(files, file)
 	}
+	o.workloadsDigest = digestOfFiles(files)
 	return matrix.NewWorkloads(files)
 }
 
-// runMatrix executes the runs of the failure matrix. Every shard needs the first of them, because they determine the others.
-func (o *TopologyCompareOptions) runMatrix(work *cli.Executor, topologies []*scenario.Topology,
-	workloads *matrix.Workloads) (*matrix.Comparison, error) {
-	var studies []*matrix.Study
+// makeShare makes a shard's share of the runs that are known in advance, and returns batch.ErrNoReport.
+func (o *TopologyCompareOptions) makeShare(b *batch.Batch, matrixStudies []*matrix.Study, outageStudies []*outage.Study) error {
+	var matrixRuns []matrix.Run
+	for _, study := range matrixStudies {
+		matrixRuns = append(matrixRuns, study.RunsKnownInAdvance()...)
+	}
+	var outageRuns []outage.StudyRun
+	for _, study := range outageStudies {
+		outageRuns = append(outageRuns, study.RunsKnownInAdvance()...)
+	}
+	if err := batch.MakeShare(b, "runs", o.identifyMatrixRuns(matrixRuns), simulator(b, matrixRuns)); err != nil {
+		return cli.InternalError(err)
+	}
+	if err := batch.MakeShare(b, "runs", identifyOutageRuns(outageRuns), simulator(b, outageRuns)); err != nil {
+		return cli.InternalError(err)
+	}
+	return b.EndShard()
+}
+
+// runMatrix executes the runs of the failure matrix. The first of them determine the others.
+func (o *TopologyCompareOptions) runMatrix(b *batch.Batch, studies []*matrix.Study) (*matrix.Comparison, error) {
 	var first, remaining []matrix.Run
-	for _, t := range topologies {
-		study := matrix.NewStudy(t, workloads)
-		if err := study.CheckSetup(work.OnProgress); err != nil {
-			return nil, err
-		}
-		studies = append(studies, study)
+	for _, study := range studies {
 		first = append(first, study.FirstRuns()...)
 	}
-	if err := runBatchInParallel(o, work, first, true); err != nil {
+	if err := runAndRecord(b, first, o.identifyMatrixRuns(first)); err != nil {
 		return nil, err
 	}
 	for _, study := range studies {
 		remaining = append(remaining, study.RemainingRuns()...)
 	}
-	if err := runBatchInParallel(o, work, remaining, false); err != nil {
+	if err := runAndRecord(b, remaining, o.identifyMatrixRuns(remaining)); err != nil {
 		return nil, err
 	}
 	return matrix.Compare(studies), nil
+}
+
+// identifyMatrixRuns returns the identity of each run. Its command has everything but the contents of files.
+func (o *TopologyCompareOptions) identifyMatrixRuns(runs []matrix.Run) (all []batch.Run) {
+	for _, run := range runs {
+		all = append(all, batch.Run{Name: run.Command(), Input: batch.Digest(run.Topology().Value, o.workloadsDigest)})
+	}
+	return all
+}
+
+// identifyOutageRuns returns the identity of each run. These never have the user's workloads.
+func identifyOutageRuns(runs []outage.StudyRun) (all []batch.Run) {
+	for _, run := range runs {
+		all = append(all, batch.Run{Name: run.Command(), Input: batch.Digest(run.Topology.Value)})
+	}
+	return all
 }
 
 // commandLine returns the command line that reproduces the comparison.
@@ -312,9 +352,8 @@ func (o *TopologyCompareOptions) newOutageStudies(topologies []*scenario.Topolog
 	return all, nil
 }
 
-// runStudies executes the runs that the studies need, plus those that the budget allows. Every shard needs the results
-// of the early rounds, because they determine the later runs.
-func (o *TopologyCompareOptions) runStudies(work *cli.Executor, studies []*outage.Study, rates *availability.Rates) error {
+// runStudies executes the runs that the studies need, plus those that the budget allows. Each round determines the next.
+func (o *TopologyCompareOptions) runStudies(b *batch.Batch, studies []*outage.Study, rates *availability.Rates) error {
 	next := func() (plays []outage.StudyRun) {
 		for _, s := range studies {
 			plays = append(plays, s.NextRuns()...)
@@ -323,39 +362,40 @@ func (o *TopologyCompareOptions) runStudies(work *cli.Executor, studies []*outag
 	}
 	budget := &outage.ExtraRunBudget{RemainingSimEvents: uint64(o.TimeBudget.Seconds() * eventsPerBudgetSecond)}
 	for plays := next(); len(plays) > 0; plays = outage.PlanExtraRuns(studies, rates, budget) {
-		if err := runBatchInParallel(o, work, plays, true); err != nil {
+		if err := runAndRecord(b, plays, identifyOutageRuns(plays)); err != nil {
 			return err
 		}
 	}
-	return runBatchInParallel(o, work, next(), false)
+	last := next()
+	return runAndRecord(b, last, identifyOutageRuns(last))
 }
 
 // comparisonRun is a run of the failure matrix or of the minutes per year. Its result is of type T.
 type comparisonRun[T any] interface {
 	Command() string
-	Simulate(progress func(time.Duration) bool) (T, error)
-	Record(T)
+	Simulate(progress func(time.Duration) bool) (*T, error)
+	Record(*T)
 }
 
-// runBatchInParallel executes runs in parallel. If needed is true, every shard executes all of them.
-func runBatchInParallel[T any, R comparisonRun[T]](o *TopologyCompareOptions, work *cli.Executor, plays []R, needed bool) error {
-	var names []string
-	for _, p := range plays {
-		names = append(names, p.Command())
-	}
-	seen, err := runSharded(work, &o.ShardedExecution, names, needed, func(i int) (T, error) {
-		return plays[i].Simulate(work.OnProgress)
-	})
-	if err != nil {
-		return err
-	}
-	for i, p := range plays {
-		p.Record(seen[i])
-		if o.onResult != nil {
-			if err := o.onResult(names[i], seen[i]); err != nil {
-				return err
-			}
+// simulator returns a function that simulates the run with a given index.
+func simulator[T any, R comparisonRun[T]](b *batch.Batch, runs []R) func(i int) (*T, error) {
+	return func(i int) (*T, error) {
+		result, err := runs[i].Simulate(b.OnProgress)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", runs[i].Command(), err)
 		}
+		return result, nil
+	}
+}
+
+// runAndRecord gets the results of runs, and records them in their studies.
+func runAndRecord[T any, R comparisonRun[T]](b *batch.Batch, runs []R, identities []batch.Run) error {
+	results, err := batch.Results(b, "runs", identities, simulator(b, runs))
+	if err != nil {
+		return cli.InternalError(err)
+	}
+	for i, run := range runs {
+		run.Record(results[i])
 	}
 	return nil
 }

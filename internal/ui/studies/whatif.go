@@ -17,6 +17,7 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
 )
 
@@ -30,8 +31,10 @@ type WhatifOptions struct {
 	Output                                      cli.EnumFlagValue
 	Save                                        cli.OutputFile
 	Maintenance                                 bool
-	ShardedExecution                            `text:"-"`
+	Batch                                       batch.Options `text:"-"`
 	cli.StrictOption
+
+	filesDigest, changeDigest string // of the files of -f and --change, as they were read
 }
 
 // DefaultObservationTime is how long a run continues after a loss, unless --for is given.
@@ -67,26 +70,28 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if err != nil {
 		return err
 	}
-	if err := o.prepare(s, o.Filename); err != nil {
-		return err
-	}
-	work := cli.NewExecutor(s)
-	b, err := o.runBaseline(work, c)
+	files := slices.Concat(o.Filename, o.Change)
+	runs, err := o.startRuns(s, files)
 	if err != nil {
 		return err
 	}
+	defer runs.PrintSummary()
+	baselines, err := runs.Baselines(change.Examined(c))
+	if err != nil {
+		return baselineError(err)
+	}
+	b := baselines[0]
 	if err := b.Ignore(o.Ignore); err != nil {
 		return fmt.Errorf("--ignore: %w", err)
 	}
 	if err := checkRequiredNames(required, b, events); err != nil {
 		return err
 	}
-	events, skipped, err := o.withoutHarmlessCases(work, c, b, events)
+	events, skipped, err := o.withoutHarmlessCases(runs, c, b, events)
 	if err != nil {
 		return err
 	}
-	files := slices.Concat(o.Filename, o.Change)
-	report, err := o.examine(work, c, b, files, events)
+	report, err := o.examine(runs, c, b, files, events)
 	if err != nil {
 		return err
 	}
@@ -95,7 +100,7 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if !o.reportsFindings() {
 		return o.writeResults(s, c, report)
 	}
-	result, err := o.findings(work, original, c, files, report, skipped)
+	result, err := o.findings(runs, original, c, files, report, skipped)
 	if err != nil {
 		return err
 	}
@@ -114,16 +119,6 @@ func nameStandardInput(files []string) {
 	}
 }
 
-// runBaseline runs the copy without a loss, to find out which workloads can be examined.
-func (o *WhatifOptions) runBaseline(work *cli.Executor, c *scenario.Copy) (*whatif.Baseline, error) {
-	var b *whatif.Baseline
-	err := work.ForEachParallel(1, "running the cluster without a loss", func(int) (err error) {
-		b, err = whatif.RunBaseline(c, strings.Join(o.Add, ","), o.For, work.OnProgress)
-		return err
-	})
-	return b, baselineError(err)
-}
-
 // baselineError returns the mistake in the user's files that has ended a run without a loss, or else an internal error.
 func baselineError(err error) error {
 	var badAnnotation *whatif.AnnotationError
@@ -139,7 +134,7 @@ func baselineError(err error) error {
 
 // examine simulates the disruptions and, with --maintenance, the whole plan. files are the arguments of the commands that
 // reproduce the runs.
-func (o *WhatifOptions) examine(work *cli.Executor, c *scenario.Copy, b *whatif.Baseline, files []string,
+func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Baseline, files []string,
 	events []whatif.Disruption) (*whatif.Report, error) {
 	d := c.Dump
 	enlarged, err := d.WithAddedNodes(strings.Join(o.Add, ","))
@@ -148,16 +143,13 @@ func (o *WhatifOptions) examine(work *cli.Executor, c *scenario.Copy, b *whatif.
 	}
 	report := &whatif.Report{Baseline: *b, Automation: append([]string{}, d.Automation...), FailedRequirements: []whatif.FailedRequirement{},
 		Objects: d.Objects, Nodes: d.Nodes(), AddedNodes: enlarged.Nodes() - d.Nodes()}
-	report.Cases, err = o.runDisruptions(work, c, b, files, events)
+	report.Cases, err = o.runDisruptions(runs, c, b, files, events)
 	if err != nil {
 		return nil, err
 	}
 	report.Unmodeled = collectNotices(d, b, report.Cases)
 	if o.Maintenance {
-		if err := work.ForEachParallel(1, "simulating the whole plan", func(int) (err error) {
-			report.Plan, err = whatif.PlanMaintenance(c, b, report.Cases, o.For, work.OnProgress)
-			return err
-		}); err != nil {
+		if report.Plan, err = runs.maintenancePlan(c, b, report.Cases); err != nil {
 			return nil, cli.InternalError(err)
 		}
 	}
@@ -269,6 +261,7 @@ func (o *WhatifOptions) readCopy() (*scenario.Copy, error) {
 		}
 		files = append(files, from)
 	}
+	o.filesDigest = digestOfFiles(files)
 	return scenario.NewCopy(files, scenario.CopyOptions{Nodes: o.MadeUpNodes, ParallelFor: cli.ParallelFor})
 }
 
@@ -308,28 +301,37 @@ func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.Copy) (list 
 	return whatif.Disruptions(c)
 }
 
-// runDisruptions runs a copy of the cluster for each event, and returns the results, worst first.
-func (o *WhatifOptions) runDisruptions(work *cli.Executor, cluster *scenario.Copy, b *whatif.Baseline, files []string,
+// runDisruptions runs a copy of the cluster for each event, and returns the results, worst first. A shard makes only its share, and
+// returns batch.ErrNoReport.
+func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy, b *whatif.Baseline, files []string,
 	events []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
-	var runs []string // the command that reproduces each run
-	for i := range events {
-		events[i].AddNodes = strings.Join(o.Add, ",")
-		runs = append(runs, whatifCommand(cluster, files, events[i], o.For))
-	}
 	measured := o.Lose
 	if measured == nil {
 		measured = whatif.WorstCaseFailureTargets(cluster.Dump)
 	}
-	cases, err := runSharded(work, &o.ShardedExecution, runs, false, func(i int) (*whatif.DisruptionResult, error) {
+	needsCapacity := func(e whatif.Disruption) bool {
+		return e.Action == "lose" && slices.Contains(measured, e.Target) && o.measuresCapacity()
+	}
+	var identities []batch.Run
+	for _, e := range events {
+		purpose := "for the report"
+		if needsCapacity(e) {
+			purpose = "with the capacity"
+		}
+		identities = append(identities, runs.identifyCase(change.Examined(cluster), e, purpose))
+	}
+	simulate := func(i int) (*whatif.DisruptionResult, error) {
 		e, play := events[i], whatif.Simulate
-		if e.Action == "lose" && slices.Contains(measured, e.Target) && o.measuresCapacity() {
+		e.AddNodes = runs.addNodes
+		if needsCapacity(e) {
 			play = whatif.MeasureCapacity
 		}
-		c, err := play(cluster, b, e, o.For, work.OnProgress)
+		command := whatifCommand(cluster, files, e, o.For)
+		c, err := play(cluster, b, e, o.For, runs.OnProgress)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%s: %w", command, err)
 		}
-		c.Run = runs[i]
+		c.Run = command
 		for j := range c.Reruns {
 			again := e
 			again.PlaceOnly = c.Reruns[j].PlaceOnly
@@ -341,9 +343,16 @@ func (o *WhatifOptions) runDisruptions(work *cli.Executor, cluster *scenario.Cop
 			c.Capacity.Run = whatifCommand(cluster, files, e, max(o.For, settled))
 		}
 		return c, nil
-	})
+	}
+	if runs.IsShard() {
+		if err := batch.MakeShare(runs.Batch, "runs", identities, simulate); err != nil {
+			return nil, cli.InternalError(err)
+		}
+		return nil, runs.EndShard()
+	}
+	cases, err := batch.Results(runs.Batch, "runs", identities, simulate)
 	if err != nil {
-		return nil, err
+		return nil, cli.InternalError(err)
 	}
 	whatif.SortWorstFirst(cases)
 	return cases, nil

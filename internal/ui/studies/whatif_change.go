@@ -44,8 +44,6 @@ func (o *WhatifOptions) validateChange() error {
 		return errors.New("--change: not with --maintenance; to plan the upgrade of the changed cluster, add the manifests with -f")
 	case o.Maintenance && o.reportsFindings():
 		return errors.New("--output: want table or json with --maintenance")
-	case len(o.Change) > 0 && (o.Shard != "" || o.JobPodCount > 0):
-		return errors.New("--change: not with --shard or --kubernetes-job, because later runs depend on the results of earlier ones")
 	}
 	return nil
 }
@@ -63,6 +61,7 @@ func (o *WhatifOptions) applyChange(c *scenario.Copy) (*scenario.Copy, error) {
 		}
 		files = append(files, from)
 	}
+	o.changeDigest = digestOfFiles(files)
 	return c.WithChange(files)
 }
 
@@ -90,12 +89,12 @@ func singleDisruptions(original, changed *scenario.Copy) (all []whatif.Disruptio
 
 // withoutHarmlessCases sets aside the losses and drains that cannot lead to a finding of --change. It keeps all cases if the
 // user has named them, or if a requirement has to see them.
-func (o *WhatifOptions) withoutHarmlessCases(work *cli.Executor, c *scenario.Copy, b *whatif.Baseline,
+func (o *WhatifOptions) withoutHarmlessCases(runs *whatifRuns, c *scenario.Copy, b *whatif.Baseline,
 	events []whatif.Disruption) (kept, skipped []whatif.Disruption, err error) {
 	if len(o.Change) == 0 || len(o.Require)+len(o.Lose)+len(o.Drain) > 0 {
 		return events, nil, nil
 	}
-	weak, err := change.FindWeakNodes(c, b, change.Options{AddNodes: strings.Join(o.Add, ","), ForEach: work.ForEachParallel, Progress: work.OnProgress})
+	weak, err := runs.WeakNodes(change.Examined(c), b)
 	if err != nil {
 		return nil, nil, cli.InternalError(err)
 	}
@@ -111,17 +110,15 @@ func (o *WhatifOptions) withoutHarmlessCases(work *cli.Executor, c *scenario.Cop
 
 // findings returns what the change has made worse or, without --change, the weaknesses of the cluster. report is about changed,
 // and files are the arguments of the commands that reproduce its runs.
-func (o *WhatifOptions) findings(work *cli.Executor, original, changed *scenario.Copy, files []string, report *whatif.Report,
+func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.Copy, files []string, report *whatif.Report,
 	skipped []whatif.Disruption) (*change.Result, error) {
 	added := strings.Join(o.Add, ",")
 	options := change.Options{
 		ObserveFor:     o.For,
-		AddNodes:       added,
 		Skipped:        skipped,
 		RequireAll:     len(o.Require) > 0,
 		RunWithoutLoss: whatifCommand(changed, files, whatif.Disruption{AddNodes: added}, DefaultObservationTime),
-		ForEach:        work.ForEachParallel,
-		Progress:       work.OnProgress,
+		Simulator:      runs,
 	}
 	if len(o.Change) == 0 {
 		return change.Weaknesses(changed, report, options), nil

@@ -17,8 +17,8 @@ func (o *WhatifOptions) readLiveCluster(s *cli.Streams) error {
 		return nil
 	case o.MadeUpNodes != "":
 		return errors.New("--nodes: not with --context, whose cluster has nodes of its own")
-	case o.Shard != "" || o.JobPodCount > 0 || o.Save.Path != "":
-		return errors.New("--context: not with --shard, --kubernetes-job or --save, which read the cluster again later; " +
+	case o.Batch.InUse() || o.Save.Path != "":
+		return errors.New("--context: not with --results, --shard, --kubernetes-job or --save, which need the same objects again later; " +
 			"want -f with " + dumpCommandHint)
 	}
 	text, err := kubectl.Dump(o.Context)

@@ -1,0 +1,46 @@
+package whatif
+
+import (
+	"slices"
+
+	"ksim/internal/scenario/runner"
+)
+
+// StoredBaseline is a Baseline in a form that survives encoding/json. The JSON of a Baseline has only what reports show.
+type StoredBaseline struct {
+	Shown                    Baseline
+	HasPDBs                  bool
+	NotReadyPods             []MissingPod
+	Notices                  []runner.Notice
+	UnusedPDBs               []string
+	InferredQuorums          []string // the names of the workloads with QuorumIsInferred
+	WorkloadByPart           map[string]string
+	CreatesUnschedulablePods map[string]bool
+}
+
+// Stored returns the baseline's stored form.
+func (b *Baseline) Stored() *StoredBaseline {
+	s := &StoredBaseline{Shown: *b, HasPDBs: b.HasPDBs, NotReadyPods: b.NotReadyPods, Notices: b.Notices, UnusedPDBs: b.UnusedPDBs,
+		WorkloadByPart: b.workloadByPart, CreatesUnschedulablePods: b.createsUnschedulablePods}
+	for _, w := range b.Workloads {
+		if w.QuorumIsInferred {
+			s.InferredQuorums = append(s.InferredQuorums, w.Name)
+		}
+	}
+	return s
+}
+
+// Baseline is the inverse of Baseline.Stored.
+func (s *StoredBaseline) Baseline() *Baseline {
+	b := s.Shown
+	b.HasPDBs = s.HasPDBs
+	b.NotReadyPods = s.NotReadyPods
+	b.Notices = s.Notices
+	b.UnusedPDBs = s.UnusedPDBs
+	b.workloadByPart = s.WorkloadByPart
+	b.createsUnschedulablePods = s.CreatesUnschedulablePods
+	for i := range b.Workloads {
+		b.Workloads[i].QuorumIsInferred = slices.Contains(s.InferredQuorums, b.Workloads[i].Name)
+	}
+	return &b
+}

@@ -1,0 +1,144 @@
+package story
+
+import (
+	"errors"
+	"time"
+
+	"ksim/internal/scenario/runner"
+)
+
+// RunSummary is what statistics, comparisons with a baseline, JUnit and JSON output need of a run. Unlike a RunRecord, it survives
+// encoding/json.
+type RunSummary struct {
+	Name, Title, Source, File, Cluster string
+	Seed                               uint64
+	Duration                           time.Duration
+	Passed, Unjudged                   bool
+	Changed                            string
+	Remarks, Warnings                  []string
+
+	Result     *runner.Result // as JSON output shows it
+	SetupError string         // the text of Result.SetupError
+
+	Steps        []stepSummary
+	Expectations []expectationSummary
+	Traffic      []trafficSummary
+	Guidance     []runner.GuidelineViolation
+	Unmodeled    []runner.Notice
+
+	TraceLength     int             // the number of all events
+	Metrics         []metricSummary // of measureRun
+	ComparedMetrics []metricSummary // of comparedMetrics
+}
+
+// stepSummary holds fields of a runner.StepResult.
+type stepSummary struct {
+	Name, Failed, Stdout, Stderr string
+	T                            time.Duration
+	Line                         int
+}
+
+// expectationSummary holds fields of a runner.ExpectationResult.
+type expectationSummary struct {
+	Name, Verdict, Detail, PassDetailSuffix string
+	T                                       time.Duration
+	IsMeasurement, IsStepFailure            bool
+}
+
+// trafficSummary holds fields of a runner.TrafficResult.
+type trafficSummary struct {
+	Name                              string
+	OK, Failed                        int
+	LongestOutage, P50, P90, P99, Max time.Duration
+}
+
+// metricSummary is a RunMetric with its unexported fields.
+type metricSummary struct {
+	Metric                         RunMetric
+	Outcome, OutcomeIfAbsent       metricOutcome
+	ComparisonKey                  string
+	OfProbe, Misleading, Redundant bool
+}
+
+// Summarize returns the summary of a run that has ended.
+func Summarize(run *RunRecord) *RunSummary {
+	s := &RunSummary{Name: run.Name, Title: run.Title, Source: run.Source, File: run.File, Cluster: run.Cluster, Seed: run.Seed,
+		Duration: run.Duration, Passed: run.Passed, Unjudged: run.Unjudged, Changed: run.Changed, Remarks: run.Remarks,
+		Warnings: run.Warnings, Result: run.Result, Guidance: run.Guidance, Unmodeled: run.Unmodeled, TraceLength: run.traceLength(),
+		Metrics: summarizeMetrics(measureRun(run)), ComparedMetrics: summarizeMetrics(comparedMetrics(run))}
+	if run.Result.SetupError != nil {
+		s.SetupError = run.Result.SetupError.Error()
+	}
+	for _, step := range run.Steps {
+		s.Steps = append(s.Steps, stepSummary{Name: step.Name, Failed: step.Failed, Stdout: step.Stdout, Stderr: step.Stderr,
+			T: step.T, Line: step.Line})
+	}
+	for _, e := range run.Expectations {
+		s.Expectations = append(s.Expectations, expectationSummary{Name: e.Name, Verdict: e.Verdict, Detail: e.Detail,
+			PassDetailSuffix: e.PassDetailSuffix, T: e.T, IsMeasurement: e.IsMeasurement, IsStepFailure: e.IsStepFailure})
+	}
+	for _, t := range run.Traffic {
+		s.Traffic = append(s.Traffic, trafficSummary{Name: t.Name, OK: t.OK, Failed: t.Failed, LongestOutage: t.LongestOutage,
+			P50: t.P50, P90: t.P90, P99: t.P99, Max: t.Max})
+	}
+	return s
+}
+
+// Record returns a record without a trace. It is enough for WriteSeedStatistics, StatisticsAcrossSeeds, Baseline.Compare, JUnit and
+// NoticesOf, but not for a timeline or a page.
+func (s *RunSummary) Record() *RunRecord {
+	run := &RunRecord{Name: s.Name, Title: s.Title, Source: s.Source, File: s.File, Cluster: s.Cluster, Seed: s.Seed,
+		Duration: s.Duration, Passed: s.Passed, Unjudged: s.Unjudged, Changed: s.Changed, Remarks: s.Remarks, Warnings: s.Warnings,
+		Result: s.Result, Guidance: s.Guidance, Unmodeled: s.Unmodeled, summary: s}
+	if s.SetupError != "" {
+		run.Result.SetupError = errors.New(s.SetupError)
+	}
+	for _, step := range s.Steps {
+		run.Steps = append(run.Steps, runner.StepResult{Name: step.Name, Failed: step.Failed, Stdout: step.Stdout, Stderr: step.Stderr,
+			T: step.T, Line: step.Line})
+	}
+	for _, e := range s.Expectations {
+		run.Expectations = append(run.Expectations, runner.ExpectationResult{Name: e.Name, Verdict: e.Verdict, Detail: e.Detail,
+			PassDetailSuffix: e.PassDetailSuffix, T: e.T, IsMeasurement: e.IsMeasurement, IsStepFailure: e.IsStepFailure})
+	}
+	for _, t := range s.Traffic {
+		run.Traffic = append(run.Traffic, runner.TrafficResult{Name: t.Name, OK: t.OK, Failed: t.Failed, LongestOutage: t.LongestOutage,
+			P50: t.P50, P90: t.P90, P99: t.P99, Max: t.Max})
+	}
+	return run
+}
+
+// IsSummary reports whether the record comes from RunSummary.Record.
+func (r *RunRecord) IsSummary() bool { return r.summary != nil }
+
+// traceLength returns the number of all events of the run.
+func (r *RunRecord) traceLength() int {
+	if r.IsSummary() {
+		return r.summary.TraceLength
+	}
+	return r.FullTrace.Len()
+}
+
+func summarizeMetrics(metrics []RunMetric) []metricSummary {
+	var all []metricSummary
+	for _, m := range metrics {
+		all = append(all, metricSummary{Metric: m, Outcome: m.outcome, OutcomeIfAbsent: m.outcomeIfAbsent, ComparisonKey: m.comparisonKey,
+			OfProbe: m.ofProbe, Misleading: m.misleadingWhenCompared, Redundant: m.redundant})
+	}
+	return all
+}
+
+func restoreMetrics(summaries []metricSummary) []RunMetric {
+	var all []RunMetric
+	for _, s := range summaries {
+		m := s.Metric
+		m.outcome = s.Outcome
+		m.outcomeIfAbsent = s.OutcomeIfAbsent
+		m.comparisonKey = s.ComparisonKey
+		m.ofProbe = s.OfProbe
+		m.misleadingWhenCompared = s.Misleading
+		m.redundant = s.Redundant
+		all = append(all, m)
+	}
+	return all
+}

@@ -1,0 +1,159 @@
+// Package batch lets a command keep the results of its runs in a folder, and share the runs among several processes. It
+// implements the flags --results, --shard and --kubernetes-job.
+//
+// The folder has one file per finished run, named by a hash of the build, the input and the run. Processes never talk to
+// each other and take no locks: a file is either complete or absent, and a run always has the same result. Starting and
+// retrying the processes is left to a batch system, such as a Kubernetes Job or GNU parallel.
+//
+// A shard passes the runs that are known in advance to MakeShare, and ends without a report. Any other process calls Results,
+// which makes what is missing. Start reading at Options.Start.
+package batch
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"ksim/internal/report/story"
+	"ksim/internal/ui/cli"
+)
+
+// Options holds the flags that concern result folders.
+type Options struct {
+	ResultFolder string // "" to keep no results
+	Shard        string // "I/N"; "" to make all runs
+	JobShards    int    // if not 0, print a Job with this many shards, and run nothing
+	Image        string // the container image of the Job
+	Claim        string // the name of the Job's PersistentVolumeClaim; "" for the default
+}
+
+// InUse reports whether results are kept, now or by a Job.
+func (o *Options) InUse() bool { return o.ResultFolder != "" || o.Shard != "" || o.JobShards > 0 }
+
+// maxShards is the largest allowed number of shards. A heuristic: more than any command has runs.
+const maxShards = 10000
+
+// ErrNoReport ends a command successfully before its report, because it is a shard or has printed a Job.
+var ErrNoReport = cli.ExitStatus(cli.ExitOK)
+
+// Start checks the options and returns the batch for a command's runs. inputs are the files that the command reads. With
+// --kubernetes-job, Start prints the Job and returns ErrNoReport.
+func (o *Options) Start(work *cli.Executor, inputs []string) (*Batch, error) {
+	switch {
+	case o.JobShards > 0:
+		if err := o.printJob(work.Streams, inputs); err != nil {
+			return nil, err
+		}
+		return nil, ErrNoReport
+	case o.Image != "":
+		return nil, errors.New("--image: requires --kubernetes-job")
+	case o.Claim != "":
+		return nil, errors.New("--claim: requires --kubernetes-job")
+	}
+	b := New(work, nil)
+	if o.Shard != "" {
+		var err error
+		if b.shard, b.shards, err = parseShard(o.Shard); err != nil {
+			return nil, err
+		}
+	}
+	if o.ResultFolder == "" {
+		if o.Shard != "" {
+			return nil, errors.New("--shard: requires --results, the folder in which the shard keeps its runs")
+		}
+		return b, nil
+	}
+	build, err := thisBuild()
+	if err != nil {
+		return nil, cli.InternalError(fmt.Errorf("--results: the program cannot be identified: %w", err))
+	}
+	if b.folder, err = openFolder(o.ResultFolder, build); err != nil {
+		return nil, err
+	}
+	b.store = b.folder
+	if other := b.folder.onlyOtherBuild(); other != "" {
+		work.PrintNote("warning: the results in %s cannot be used: they were made by %s, and this is %s", o.ResultFolder, other, build)
+	}
+	return b, nil
+}
+
+// parseShard parses "I/N". The shard that it returns is from 1 to shards. A Job counts from 0, so 0 stands for the last one.
+func parseShard(text string) (shard, shards int, err error) {
+	before, after, _ := strings.Cut(text, "/")
+	shard, shardErr := strconv.Atoi(before)
+	shards, shardsErr := strconv.Atoi(after)
+	if shardErr != nil || shardsErr != nil || shard < 0 || shards < max(shard, 1) || shards > maxShards {
+		return 0, 0, fmt.Errorf("--shard: %q, want I/N, such as 1/4 to 4/4, with at most %d shards", text, maxShards)
+	}
+	if shard == 0 {
+		shard = shards
+	}
+	return shard, shards, nil
+}
+
+// Run identifies a run. With one build of ksim, equal Runs must have equal results.
+type Run struct {
+	Name  string // for people; usually the command that repeats the run
+	Input string // the Digest of everything that decides the result, and that Name does not contain
+}
+
+// Store keeps the JSON of results. Its methods may be called concurrently.
+type Store interface {
+	// Load returns nil if there is no result, and an error if there is one that cannot be trusted.
+	Load(run Run) ([]byte, error)
+	Save(run Run, result []byte) error
+}
+
+// Batch makes the runs of one command. Only Save may be called concurrently.
+type Batch struct {
+	*cli.Executor
+	store  Store   // nil if no results are kept
+	folder *folder // the store, if that is a folder
+
+	shard, shards int // this process is shard I of N; both are 0 if it is no shard
+	// owners holds the shard that each run belongs to. Runs are dealt out in the order in which the command names them, which is
+	// the same in all shards.
+	owners map[Run]int
+
+	found, made atomic.Int64 // the numbers of runs that were in the store, and that were added to it
+	saveFailed  atomic.Bool
+}
+
+// New returns a batch that makes all runs, except those that are in the store. store may be nil.
+func New(work *cli.Executor, store Store) *Batch {
+	return &Batch{Executor: work, store: store, owners: map[Run]int{}}
+}
+
+// KeepsResults reports whether there is a store. If there is none, Run.Input is not needed.
+func (b *Batch) KeepsResults() bool { return b.store != nil }
+
+// IsShard reports whether the command is to make only its share of the runs, and then return EndShard.
+func (b *Batch) IsShard() bool { return b.shards > 0 }
+
+// claim assigns a run to the next shard, unless it has one. It reports whether the run is new and belongs to this process.
+func (b *Batch) claim(run Run) bool {
+	if _, known := b.owners[run]; known {
+		return false
+	}
+	b.owners[run] = len(b.owners)%b.shards + 1
+	return b.owns(run)
+}
+
+func (b *Batch) owns(run Run) bool { return !b.IsShard() || b.owners[run] == b.shard }
+
+// EndShard says what the shard has made and what to do next, and returns ErrNoReport.
+func (b *Batch) EndShard() error {
+	b.PrintNote("shard %d/%d: made %s and found %d in %s; all shards together have %d", b.shard, b.shards,
+		story.FormatCountWithNoun(int(b.made.Load()), "run"), b.found.Load(), b.folder.path, len(b.owners))
+	b.PrintNote("When the results of all shards are in one folder, the same command without --shard prints the report.")
+	return ErrNoReport
+}
+
+// PrintSummary says how many runs were missing from the folder, if any were. It prints nothing in a shard.
+func (b *Batch) PrintSummary() {
+	if made := int(b.made.Load()); made > 0 && b.folder != nil && !b.IsShard() {
+		b.PrintNote("made %s and found %d in %s", story.FormatCountWithNoun(made, "run"), b.found.Load(), b.folder.path)
+	}
+}

@@ -1,0 +1,138 @@
+package batch
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/ui/cli"
+)
+
+// process is a batch with a folder, and what it has printed and simulated.
+type process struct {
+	*Batch
+	stderr    bytes.Buffer
+	simulated atomic.Int64
+}
+
+func newProcess(t *testing.T, path, build string) *process {
+	p := &process{}
+	f, err := openFolder(path, build)
+	require.NoError(t, err)
+	p.Batch = New(&cli.Executor{Streams: &cli.Streams{Err: &p.stderr}}, f)
+	p.folder = f
+	return p
+}
+
+// square is the simulation of the tests.
+func (p *process) square(i int) (*int, error) {
+	p.simulated.Add(1)
+	return new(i * i), nil
+}
+
+func numberedRuns(n int) (runs []Run) {
+	for i := range n {
+		runs = append(runs, Run{Name: fmt.Sprint("run ", i), Input: "input"})
+	}
+	return runs
+}
+
+func TestShardsMakeEachRunOnce(t *testing.T) {
+	path, runs := t.TempDir(), numberedRuns(10)
+	var made []int64
+	for _, shard := range []int{1, 2, 3, 2} {
+		p := newProcess(t, path, "a")
+		p.shard, p.shards = shard, 3
+		require.NoError(t, MakeShare(p.Batch, "runs", runs[:5], p.square))
+		require.NoError(t, MakeShare(p.Batch, "runs", runs, p.square)) // names the first five again
+		made = append(made, p.simulated.Load())
+	}
+	assert.Equal(t, []int64{4, 3, 3, 0}, made)
+
+	p := newProcess(t, path, "a")
+	results, err := Results(p.Batch, "runs", runs, p.square)
+	require.NoError(t, err)
+	assert.Equal(t, 81, *results[9])
+	assert.Zero(t, p.simulated.Load())
+}
+
+func TestResultsOfAnotherBuildOrInputAreNotUsed(t *testing.T) {
+	path := t.TempDir()
+	for _, c := range []struct{ build, input, otherBuild string }{{"a", "x", ""}, {"a", "y", ""}, {"b", "x", "a"}} {
+		p := newProcess(t, path, c.build)
+		assert.Equal(t, c.otherBuild, p.folder.onlyOtherBuild())
+		_, err := Results(p.Batch, "runs", []Run{{Name: "run", Input: c.input}}, p.square)
+		require.NoError(t, err)
+		assert.EqualValues(t, 1, p.simulated.Load(), "%v", c)
+	}
+}
+
+func TestDamagedFileIsReportedAndReplaced(t *testing.T) {
+	path, runs := t.TempDir(), numberedRuns(3)
+	first := newProcess(t, path, "a")
+	_, err := Results(first.Batch, "runs", runs, first.square)
+	require.NoError(t, err)
+	file := first.folder.fileOf(runs[2])
+	good, err := os.ReadFile(file)
+	require.NoError(t, err)
+	foreign, err := os.ReadFile(first.folder.fileOf(runs[1]))
+	require.NoError(t, err)
+	for _, bad := range [][]byte{nil, good[:len(good)-2], bytes.Replace(good, []byte("\n4"), []byte("\n5"), 1), foreign} {
+		require.NoError(t, os.WriteFile(file, bad, 0o644))
+		p := newProcess(t, path, "a")
+		results, err := Results(p.Batch, "runs", runs, p.square)
+		require.NoError(t, err)
+		assert.Equal(t, 4, *results[2])
+		assert.Contains(t, p.stderr.String(), file+" is damaged")
+		repaired, err := os.ReadFile(file)
+		require.NoError(t, err)
+		assert.Equal(t, good, repaired)
+	}
+}
+
+func TestRunThatFailsIsNotKept(t *testing.T) {
+	path, runs := t.TempDir(), numberedRuns(2)
+	p := newProcess(t, path, "a")
+	_, err := Results(p.Batch, "runs", runs, func(i int) (*int, error) {
+		if i == 0 {
+			return new(7), errors.New("broken")
+		}
+		return p.square(i)
+	})
+	require.EqualError(t, err, "broken")
+	kept, err := filepath.Glob(filepath.Join(path, "*"))
+	require.NoError(t, err)
+	assert.Equal(t, []string{p.folder.fileOf(runs[1])}, kept)
+}
+
+func TestOnlyCleanBuildsOfOneCommitShareResults(t *testing.T) {
+	digest := func(dependency debug.Module, changes ...string) string {
+		info := &debug.BuildInfo{GoVersion: "go1.26", Deps: []*debug.Module{&dependency}}
+		settings := append([]string{"vcs.revision", "abc", "vcs.modified", "false", "GOARCH", "amd64"}, changes...)
+		for i := 0; i < len(settings); i += 2 {
+			info.Settings = append(info.Settings, debug.BuildSetting{Key: settings[i], Value: settings[i+1]})
+		}
+		return sourceDigest(info)
+	}
+	published := debug.Module{Sum: "h1:x"}
+	release := digest(published)
+	require.NotEmpty(t, release)
+	assert.Equal(t, release, digest(published, "GOARCH", "arm64"))
+	assert.NotEqual(t, release, digest(published, "vcs.revision", "abd"))
+	assert.NotEqual(t, release, digest(published, "-tags", "broken"))
+	assert.Empty(t, digest(published, "vcs.modified", "true"))
+	assert.Empty(t, digest(published, "vcs.revision", ""))
+	assert.Empty(t, digest(debug.Module{Sum: "h1:x", Replace: &debug.Module{Path: "../fork"}}))
+}
+
+func TestKubeletExpandsOnlyTheIndex(t *testing.T) {
+	assert.Equal(t, []string{"--require=$$(x)", "--shard=$(JOB_COMPLETION_INDEX)/2"}, shardArgs([]string{"--require=$(x)"}, 2))
+}

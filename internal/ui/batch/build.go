@@ -1,0 +1,75 @@
+package batch
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"runtime/debug"
+	"slices"
+	"sync"
+
+	"ksim/internal/live/session"
+)
+
+// thisBuild returns a name for the running program, such as "ksim v1.2.0 (source 3f9a…)". Programs with the same name have the same
+// results.
+//
+// A program that was built from a commit without local changes is named after its source, so that one release shares its results
+// between operating systems and processors. Any other is named after its own file.
+var thisBuild = sync.OnceValues(func() (string, error) {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		if digest := sourceDigest(info); digest != "" {
+			return fmt.Sprintf("ksim %s (source %.16s)", session.Version(), digest), nil
+		}
+	}
+	digest, err := executableDigest()
+	return fmt.Sprintf("ksim %s (program %.16s)", session.Version(), digest), err
+})
+
+// sourceDigest returns a hash of the commit, the Go version and the build flags that select code. It returns "" if these do not
+// tell what the program contains.
+func sourceDigest(info *debug.BuildInfo) string {
+	settings := map[string]string{}
+	for _, setting := range info.Settings {
+		settings[setting.Key] = setting.Value
+	}
+	// A module from a folder has no checksum, and can change without a commit.
+	isFromFolder := func(m *debug.Module) bool {
+		if m.Replace != nil {
+			m = m.Replace
+		}
+		return m.Sum == ""
+	}
+	if settings["vcs.revision"] == "" || settings["vcs.modified"] != "false" || slices.ContainsFunc(info.Deps, isFromFolder) {
+		return ""
+	}
+	return Digest(settings["vcs.revision"], info.GoVersion, settings["-tags"], settings["-gcflags"], settings["-ldflags"],
+		settings["GOEXPERIMENT"])
+}
+
+// executableDigest returns the SHA-256 of the program's file.
+func executableDigest() (string, error) {
+	file, err := openExecutable()
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	hash := sha256.New()
+	if _, err := io.Copy(hash, file); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%x", hash.Sum(nil)), nil
+}
+
+func openExecutable() (*os.File, error) {
+	// On Linux, this is the running program even if a new build has replaced its file.
+	if file, err := os.Open("/proc/self/exe"); err == nil {
+		return file, nil
+	}
+	path, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	return os.Open(path)
+}

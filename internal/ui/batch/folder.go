@@ -1,0 +1,164 @@
+package batch
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"ksim/internal/host/files"
+)
+
+// folder is a Store with one file per run. A file has two lines of JSON: a fileHeader and the result.
+type folder struct {
+	path  string
+	build string // see thisBuild
+}
+
+// fileHeader says whose result a file has.
+type fileHeader struct {
+	Run    string `json:"run"`
+	Build  string `json:"build"`
+	Input  string `json:"input"`
+	SHA256 string `json:"sha256"` // of the result
+}
+
+const resultExtension = ".jsonl"
+
+// openFolder creates the folder if it does not exist.
+func openFolder(path, build string) (*folder, error) {
+	if info, err := os.Stat(path); err == nil && !info.IsDir() {
+		return nil, fmt.Errorf("--results: %s is a file; want a folder", path)
+	}
+	f := &folder{path: path, build: build}
+	if err := os.MkdirAll(path, 0o777); err != nil {
+		return nil, f.describe(err)
+	}
+	return f, nil
+}
+
+// describe adds the flag and the folder to an error of the file system.
+func (f *folder) describe(err error) error {
+	return fmt.Errorf("--results: %s: %s", f.path, files.ErrorTextWithoutPath(err))
+}
+
+// fileOf returns the path of a run's file. Its name has 128 bits of the hash.
+func (f *folder) fileOf(run Run) string {
+	return filepath.Join(f.path, Digest(f.build, run.Input, run.Name)[:32]+resultExtension)
+}
+
+// headerLine returns the first line of the file for a result, without the newline.
+func (f *folder) headerLine(run Run, result []byte) []byte {
+	// Strings can always be encoded.
+	line, _ := json.Marshal(fileHeader{Run: run.Name, Build: f.build, Input: run.Input, SHA256: fmt.Sprintf("%x", sha256.Sum256(result))})
+	return line
+}
+
+// Load implements Store.
+func (f *folder) Load(run Run) ([]byte, error) {
+	path := f.fileOf(run)
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err == nil && !info.Mode().IsRegular() { // Reading a pipe or a device might never end.
+		return nil, fmt.Errorf("%s is not an ordinary file", path)
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))
+	}
+	header, result, _ := bytes.Cut(bytes.TrimSuffix(data, []byte("\n")), []byte("\n"))
+	if len(result) == 0 || !bytes.Equal(header, f.headerLine(run, result)) {
+		return nil, fmt.Errorf("%s is damaged, or belongs to another run", path)
+	}
+	return result, nil
+}
+
+// Save implements Store. The file gets its name only when it is complete and on the disk.
+func (f *folder) Save(run Run, result []byte) error {
+	file, err := f.createTemporary()
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(slices.Concat(f.headerLine(run, result), []byte("\n"), result, []byte("\n")))
+	if err == nil {
+		err = file.Sync()
+	}
+	if closeErr := file.Close(); err == nil {
+		err = closeErr
+	}
+	if err == nil {
+		err = os.Rename(file.Name(), f.fileOf(run))
+	}
+	if err != nil {
+		_ = os.Remove(file.Name()) // If it stays, it does no harm.
+		return f.describe(err)
+	}
+	return nil
+}
+
+// createTemporary creates a hidden file in the folder. The name is random, because processes in different containers have the
+// same ID. Unlike os.CreateTemp, it leaves the permissions to the umask, so that other users can collect the results.
+func (f *folder) createTemporary() (*os.File, error) {
+	file, err := os.OpenFile(filepath.Join(f.path, "."+rand.Text()+".part"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	if err != nil {
+		return nil, f.describe(err)
+	}
+	return file, nil
+}
+
+// checkWritable returns an error if no file can be created in the folder.
+func (f *folder) checkWritable() error {
+	file, err := f.createTemporary()
+	if err != nil {
+		return err
+	}
+	_ = file.Close() // Nothing was written.
+	_ = os.Remove(file.Name())
+	return nil
+}
+
+// onlyOtherBuild returns a build whose results the folder has, unless it also has some of this build. Otherwise it returns "".
+func (f *folder) onlyOtherBuild() string {
+	entries, _ := os.ReadDir(f.path) // This is only for a warning.
+	other := ""
+	for _, entry := range entries {
+		if !entry.Type().IsRegular() || !strings.HasSuffix(entry.Name(), resultExtension) {
+			continue
+		}
+		build := buildOfFile(filepath.Join(f.path, entry.Name()))
+		if build == f.build {
+			return ""
+		}
+		if build != "" {
+			other = build
+		}
+	}
+	return other
+}
+
+// buildOfFile returns the build that a file's header names, or "" if it has no header.
+func buildOfFile(path string) string {
+	const maxHeaderBytes = 1 << 20
+	file, err := os.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer file.Close()
+	line, err := bufio.NewReader(io.LimitReader(file, maxHeaderBytes)).ReadBytes('\n')
+	var header fileHeader
+	if err != nil || json.Unmarshal(line, &header) != nil {
+		return ""
+	}
+	return header.Build
+}

@@ -1,0 +1,140 @@
+package batch
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+
+	"ksim/internal/ui/cli"
+)
+
+// Digest returns a hash of a list of texts, for Run.Input.
+func Digest(parts ...string) string {
+	hash := sha256.New()
+	for _, part := range parts {
+		fmt.Fprintf(hash, "%d:", len(part))
+		_, _ = io.WriteString(hash, part) // Writing to a hash cannot fail.
+	}
+	return fmt.Sprintf("%x", hash.Sum(nil))
+}
+
+// Results returns the result of each run. It calls simulate, in parallel, for the runs that are not in the store, and saves
+// each result as soon as it has it. A result must survive encoding/json. what names the runs in the progress line.
+//
+// A shard may call Results for runs that all shards need. Each of them then makes these runs, but only one saves them.
+//
+// The error joins those of simulate, and the results of these runs are nil.
+func Results[T any](b *Batch, what string, runs []Run, simulate func(i int) (*T, error)) ([]*T, error) {
+	results, missing, err := Load[T](b, runs)
+	if err != nil {
+		return results, err
+	}
+	return results, simulateAndSave(b, what, runs, missing, func(i int) (result *T, err error) {
+		results[i], err = simulate(i)
+		return results[i], err
+	})
+}
+
+// MakeShare is like Results, but for a shard's share of the runs. All shards must make the same calls with the same runs.
+func MakeShare[T any](b *Batch, what string, runs []Run, simulate func(i int) (*T, error)) error {
+	missing, err := MissingShare(b, runs)
+	if err != nil {
+		return err
+	}
+	return simulateAndSave(b, what, runs, missing, simulate)
+}
+
+// simulateAndSave makes the runs with the given indexes.
+func simulateAndSave[T any](b *Batch, what string, runs []Run, indexes []int, simulate func(i int) (*T, error)) error {
+	return b.ForEachParallel(len(indexes), what, func(n int) error {
+		if b.saveFailed.Load() { // Further runs would be wasted. The call that failed returns the error.
+			return nil
+		}
+		i := indexes[n]
+		result, err := simulate(i)
+		if err != nil {
+			return err
+		}
+		return b.Save(runs[i], result)
+	})
+}
+
+// Load is the first half of Results, for a caller that schedules the runs itself and passes their results to Save. It returns the
+// stored results, and the indexes of the missing ones. An error means that these could not be saved.
+func Load[T any](b *Batch, runs []Run) (results []*T, missing []int, err error) {
+	results = make([]*T, len(runs))
+	for i, run := range runs {
+		if b.IsShard() {
+			b.claim(run)
+		}
+		if result := new(T); b.load(run, result) {
+			results[i] = result
+		} else {
+			missing = append(missing, i)
+		}
+	}
+	return results, missing, b.checkWritable(missing)
+}
+
+// MissingShare is the first half of MakeShare. It returns the indexes of the runs that this shard still has to make. An error
+// means that these could not be saved.
+func MissingShare(b *Batch, runs []Run) (missing []int, err error) {
+	for i, run := range runs {
+		if b.claim(run) && !b.load(run, new(json.RawMessage)) {
+			missing = append(missing, i)
+		}
+	}
+	return missing, b.checkWritable(missing)
+}
+
+// load decodes a run's stored result, and reports whether there is one. It warns about one that cannot be used.
+func (b *Batch) load(run Run, result any) bool {
+	if b.store == nil {
+		return false
+	}
+	data, err := b.store.Load(run)
+	if err == nil && data == nil {
+		return false
+	}
+	if err == nil {
+		err = json.Unmarshal(data, result)
+	}
+	if err != nil {
+		b.PrintNote("warning: %v; making the run again: %s", err, run.Name)
+		return false
+	}
+	if b.owns(run) {
+		b.found.Add(1)
+	}
+	return true
+}
+
+// checkWritable returns an error if runs are missing and the folder takes no files. A complete folder may be read-only.
+func (b *Batch) checkWritable(missing []int) error {
+	if len(missing) == 0 || b.folder == nil {
+		return nil
+	}
+	if err := b.folder.checkWritable(); err != nil {
+		return cli.StatusErrorf(cli.ExitUsage, "%v", err)
+	}
+	return nil
+}
+
+// Save stores the result of a run that has come to its end. It does nothing if there is no store, or if the run belongs to another
+// shard.
+func (b *Batch) Save(run Run, result any) error {
+	if b.store == nil || !b.owns(run) {
+		return nil
+	}
+	data, err := json.Marshal(result)
+	if err != nil {
+		return fmt.Errorf("the result of %s: %w", run.Name, err)
+	}
+	if err := b.store.Save(run, data); err != nil {
+		b.saveFailed.Store(true)
+		return err
+	}
+	b.made.Add(1)
+	return nil
+}

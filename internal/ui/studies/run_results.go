@@ -1,0 +1,160 @@
+package studies
+
+import (
+	"fmt"
+	"strings"
+
+	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/batch"
+	"ksim/internal/ui/cli"
+)
+
+// storedRun is the result of one run of ksim run, in a result folder.
+type storedRun struct {
+	*story.RunSummary
+	// Story is the text report of the run, and ColoredStory the same in color. Both are StoryWidth columns wide. They are empty for
+	// one of several seeds.
+	Story, ColoredStory string
+	StoryWidth          int
+}
+
+// scenarioRuns makes the runs of ksim run, or takes them from the result folder.
+type scenarioRuns struct {
+	*batch.Batch
+	options *RunOptions
+	stored  map[*story.RunRecord]*storedRun // for each record that is only a summary
+}
+
+// identify returns the identity of each run. allEvents is as in runner.Options.
+func (r *scenarioRuns) identify(inputs []cli.ScenarioInput, allEvents bool) []batch.Run {
+	var runs []batch.Run
+	for i := range inputs {
+		in := &inputs[i]
+		name := fmt.Sprintf("%s --seed %d", formatCommand([]string{"run", in.Source}), in.Moment.Seed)
+		if in.Moment.StartAt != 0 {
+			name += " --until " + in.Moment.StartAt.String()
+		}
+		if allEvents {
+			name += " --verbose"
+		}
+		if len(in.Overrides()) == 0 && in.Source != in.Word {
+			name += ", without the settings"
+		}
+		runs = append(runs, batch.Run{Name: name, Input: digestOfScenario(r.Batch, in, in.Moment.Seed)})
+	}
+	return runs
+}
+
+// simulate makes a run and returns its stored form, too. That has the events, whatever output is wanted now.
+func (r *scenarioRuns) simulate(in *cli.ScenarioInput, o runner.Options) (*story.RunRecord, *storedRun, error) {
+	o.OmitEvents = false
+	run, err := r.RunOne(in, o)
+	if err != nil {
+		return nil, nil, err
+	}
+	stored := &storedRun{RunSummary: story.Summarize(run)}
+	if r.options.Runs == 1 {
+		stored.StoryWidth = r.Style("never").Width
+		var plain, colored strings.Builder
+		writeStory(&plain, run, story.Style{Width: stored.StoryWidth, FullOutput: o.AllEvents})
+		writeStory(&colored, run, story.Style{Width: stored.StoryWidth, FullOutput: o.AllEvents, Color: true})
+		stored.Story, stored.ColoredStory = plain.String(), colored.String()
+	}
+	return run, stored, nil
+}
+
+// runAll is like cli.Executor.RunAll. The records of the runs that were in the result folder are only summaries.
+func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
+	if !r.KeepsResults() {
+		return r.RunAll(inputs, o)
+	}
+	runs := make([]*story.RunRecord, len(inputs))
+	results, err := batch.Results(r.Batch, inputs[0].Name, r.identify(inputs, o.AllEvents), func(i int) (stored *storedRun, err error) {
+		runs[i], stored, err = r.simulate(&inputs[i], o)
+		return stored, err
+	})
+	for i, stored := range results {
+		if stored == nil {
+			continue
+		}
+		if o.OmitEvents {
+			stored.Result.Events = []runner.TraceEventJSON{}
+		}
+		if runs[i] == nil {
+			runs[i] = stored.Record()
+			r.stored[runs[i]] = stored
+		}
+	}
+	return runs, err
+}
+
+// makeShare makes a shard's share of the runs, and of the runs with the same seeds that they are compared with.
+func (r *scenarioRuns) makeShare(inputs []cli.ScenarioInput) error {
+	var unchanged []cli.ScenarioInput
+	for first := 0; first < len(inputs); first += r.options.Runs {
+		if !hasBaseline(&inputs[first]) {
+			continue
+		}
+		original, err := story.UnchangedScenario(inputs[first].Scenario)
+		if err != nil || original == nil { // The command without --shard says why there is no comparison.
+			continue
+		}
+		for _, in := range inputs[first : first+r.options.Runs] {
+			in.Scenario = original
+			unchanged = append(unchanged, in)
+		}
+	}
+	share := func(inputs []cli.ScenarioInput, allEvents bool) error {
+		return batch.MakeShare(r.Batch, "runs", r.identify(inputs, allEvents), func(i int) (*storedRun, error) {
+			_, stored, err := r.simulate(&inputs[i], runner.Options{AllEvents: allEvents})
+			return stored, err
+		})
+	}
+	if err := share(inputs, r.options.Verbose); err != nil {
+		return cli.InternalError(err)
+	}
+	if err := share(unchanged, false); err != nil {
+		return cli.InternalError(err)
+	}
+	return r.EndShard()
+}
+
+// storedStory returns the text report of a run that is only a summary, or "" if the stored one is not the one to print.
+func (r *scenarioRuns) storedStory(run *story.RunRecord) string {
+	stored, style := r.stored[run], r.Style(r.options.Color)
+	if stored == nil || run.Diff != nil {
+		return ""
+	}
+	// A wider terminal is not worth repeating the run.
+	fitsTerminal := r.OutIsTerminal && stored.StoryWidth < style.Width
+	switch {
+	case stored.StoryWidth != style.Width && !fitsTerminal:
+		return ""
+	case style.Color:
+		return stored.ColoredStory
+	}
+	return stored.Story
+}
+
+// completeShownRun repeats the run of a scenario that will be shown, if its record lacks what the output needs. Recordings of all
+// seeds would take too much memory, and a result folder has no traces.
+func (r *scenarioRuns) completeShownRun(in cli.ScenarioInput, group []*story.RunRecord) error {
+	o := r.options
+	shown := representativeRuns([][]*story.RunRecord{group})[0]
+	lacksRecording := o.needsRecording() && shown.Recording == nil
+	lacksStory := o.Output == "text" && o.Runs == 1 && shown.IsSummary() && r.storedStory(shown) == ""
+	if !lacksRecording && !lacksStory {
+		return nil
+	}
+	in.Moment.Seed = shown.Seed
+	again, err := r.RunAll([]cli.ScenarioInput{in}, runner.Options{AllEvents: o.Verbose, OmitEvents: true, Record: o.needsRecording()})
+	if err != nil {
+		return err
+	}
+	again[0].Result = shown.Result
+	again[0].Diff = shown.Diff
+	*shown = *again[0]
+	delete(r.stored, shown)
+	return nil
+}

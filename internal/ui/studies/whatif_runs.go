@@ -1,0 +1,107 @@
+package studies
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"ksim/internal/plan/change"
+	"ksim/internal/plan/whatif"
+	"ksim/internal/scenario"
+	"ksim/internal/ui/batch"
+	"ksim/internal/ui/cli"
+)
+
+// whatifRuns makes the runs of ksim whatif, or takes them from the result folder. It implements change.Simulator.
+type whatifRuns struct {
+	*batch.Batch
+	input      string // the digest of the files, the made-up nodes and the added nodes
+	addNodes   string // as in whatif.Disruption
+	observeFor time.Duration
+}
+
+// startRuns applies the flags of result folders. It must be called after all files have been read.
+func (o *WhatifOptions) startRuns(s *cli.Streams, files []string) (*whatifRuns, error) {
+	b, err := o.Batch.Start(cli.NewExecutor(s), files)
+	if err != nil {
+		return nil, err
+	}
+	r := &whatifRuns{Batch: b, addNodes: strings.Join(o.Add, ","), observeFor: o.For}
+	r.input = batch.Digest(o.filesDigest, o.changeDigest, o.MadeUpNodes, r.addNodes)
+	return r, nil
+}
+
+// identify returns the identity of a run of one version of the cluster.
+func (r *whatifRuns) identify(c change.Cluster, what string) batch.Run {
+	return batch.Run{Name: fmt.Sprintf("ksim whatif --for %s, %s: %s", scenario.FormatDuration(r.observeFor), c.Version, what), Input: r.input}
+}
+
+// identifyCase returns the identity of a loss or a drain.
+func (r *whatifRuns) identifyCase(c change.Cluster, e whatif.Disruption, purpose string) batch.Run {
+	what := e.Action + " " + e.Target
+	if e.EvictAtOnce {
+		what += ", evicting at once"
+	}
+	return r.identify(c, what+", "+purpose)
+}
+
+// Baselines runs each cluster without a loss.
+func (r *whatifRuns) Baselines(clusters ...change.Cluster) ([]*whatif.Baseline, error) {
+	var runs []batch.Run
+	for _, c := range clusters {
+		runs = append(runs, r.identify(c, "no loss"))
+	}
+	stored, err := batch.Results(r.Batch, "running the cluster without a loss", runs, func(i int) (*whatif.StoredBaseline, error) {
+		b, err := whatif.RunBaseline(clusters[i].Copy, r.addNodes, r.observeFor, r.OnProgress)
+		if err != nil {
+			return nil, err
+		}
+		return b.Stored(), nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	var baselines []*whatif.Baseline
+	for _, s := range stored {
+		baselines = append(baselines, s.Baseline())
+	}
+	return baselines, nil
+}
+
+// WeakNodes finds the workers whose loss or drain can do harm.
+func (r *whatifRuns) WeakNodes(c change.Cluster, b *whatif.Baseline) (*whatif.WeakNodes, error) {
+	return whatif.FindWeakNodes(c.Copy, b, r.addNodes, r.OnProgress,
+		func(n int, place func(i int) (*whatif.WorkloadsAtRisk, error)) ([]*whatif.WorkloadsAtRisk, error) {
+			var runs []batch.Run
+			for i := range n {
+				runs = append(runs, r.identify(c, fmt.Sprintf("placement %d of %d", i+1, n)))
+			}
+			return batch.Results(r.Batch, "runs that place the pods", runs, place)
+		})
+}
+
+// Cases simulates losses and drains to compare with.
+func (r *whatifRuns) Cases(c change.Cluster, b *whatif.Baseline, cases []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
+	var runs []batch.Run
+	for _, e := range cases {
+		runs = append(runs, r.identifyCase(c, e, "to compare with"))
+	}
+	return batch.Results(r.Batch, "runs to compare with", runs, func(i int) (*whatif.DisruptionResult, error) {
+		e := cases[i]
+		e.AddNodes = r.addNodes
+		return whatif.Simulate(c.Copy, b, e, r.observeFor, r.OnProgress)
+	})
+}
+
+// maintenancePlan plans and simulates the upgrade of the nodes that the cases drain.
+func (r *whatifRuns) maintenancePlan(c *scenario.Copy, b *whatif.Baseline, cases []*whatif.DisruptionResult) (*whatif.MaintenancePlan, error) {
+	what := "the maintenance of"
+	for _, drain := range cases {
+		what += " " + drain.DrainedNode
+	}
+	runs := []batch.Run{r.identify(change.Examined(c), what)}
+	plans, err := batch.Results(r.Batch, "simulating the whole plan", runs, func(int) (*whatif.MaintenancePlan, error) {
+		return whatif.PlanMaintenance(c, b, cases, r.observeFor, r.OnProgress)
+	})
+	return plans[0], err
+}
