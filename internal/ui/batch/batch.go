@@ -117,8 +117,8 @@ type Batch struct {
 	// the same in all shards.
 	owners map[Run]int
 
-	found, made atomic.Int64 // the numbers of runs that were in the store, and that were added to it
-	saveFailed  atomic.Bool
+	found, made atomic.Int64          // the numbers of runs that were in the store, and that were added to it
+	saveError   atomic.Pointer[error] // the first error of Store.Save
 }
 
 // New returns a batch that makes all runs, except those that are in the store. store may be nil.

@@ -98,12 +98,15 @@ func TestDamagedFileIsReportedAndReplaced(t *testing.T) {
 	}
 }
 
-func TestRunThatFailsIsNotKept(t *testing.T) {
-	path, runs := t.TempDir(), numberedRuns(2)
+func TestRunThatFailsOrIsStoppedIsNotKept(t *testing.T) {
+	path, runs := t.TempDir(), numberedRuns(3)
 	p := newProcess(t, path, "a")
 	_, err := Results(p.Batch, "runs", runs, func(i int) (*int, error) {
 		if i == 0 {
 			return new(7), errors.New("broken")
+		}
+		if i == 2 {
+			return nil, nil
 		}
 		return p.square(i)
 	})
@@ -111,6 +114,22 @@ func TestRunThatFailsIsNotKept(t *testing.T) {
 	kept, err := filepath.Glob(filepath.Join(path, "*"))
 	require.NoError(t, err)
 	assert.Equal(t, []string{p.folder.fileOf(runs[1])}, kept)
+}
+
+// fullStore is a Store on a full disk.
+type fullStore struct{}
+
+func (fullStore) Load(Run) ([]byte, error) { return nil, nil }
+func (fullStore) Save(Run, []byte) error   { return errors.New("no space left") }
+
+func TestEveryCallFailsOnceAResultCouldNotBeSaved(t *testing.T) {
+	p := newProcess(t, t.TempDir(), "a")
+	p.store = fullStore{}
+	for range 2 {
+		_, err := Results(p.Batch, "runs", numberedRuns(1), p.square)
+		assert.EqualError(t, err, "no space left")
+	}
+	assert.EqualValues(t, 1, p.simulated.Load())
 }
 
 func TestOnlyCleanBuildsOfOneCommitShareResults(t *testing.T) {

@@ -59,7 +59,8 @@ func (o *Options) printJob(s *cli.Streams, inputs []string) error {
 				"named by a relative path", input)
 		}
 	}
-	args := append(commandWithoutBatchFlags(s.Command), "--results="+filepath.ToSlash(folder))
+	command := commandWithoutBatchFlags(s.Command)
+	args := slices.Concat(command, []string{"--results=" + filepath.ToSlash(folder)})
 	job := newJob(args, int32(o.JobShards), o.Image, claim)
 	if err := cli.WriteDocuments(cli.RawWriter(s.Out, s.OutIsTerminal), "yaml", []*batchv1.Job{job}); err != nil {
 		return err
@@ -68,7 +69,7 @@ func (o *Options) printJob(s *cli.Streams, inputs []string) error {
 	if len(inputs) > 0 {
 		s.PrintNote("First copy these to that volume, with the same paths: %s", quoteAll(inputs))
 	}
-	s.PrintNote("When the Job has ended, copy %s from the volume to this folder, and run:\n  ksim %s", folder, quoteAll(args))
+	s.PrintNote("When the Job has ended, copy %s from the volume to this folder, and run:\n  ksim %s", folder, quoteAll(append(command, "--results", folder)))
 	return nil
 }
 

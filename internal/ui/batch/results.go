@@ -20,7 +20,8 @@ func Digest(parts ...string) string {
 }
 
 // Results returns the result of each run. It calls simulate, in parallel, for the runs that are not in the store, and saves
-// each result as soon as it has it. A result must survive encoding/json. what names the runs in the progress line.
+// each result as soon as it has it. A result must survive encoding/json. simulate must return nil for a run that
+// was stopped before its end. what names the runs in the progress line.
 //
 // A shard may call Results for runs that all shards need. Each of them then makes these runs, but only one saves them.
 //
@@ -47,17 +48,21 @@ func MakeShare[T any](b *Batch, what string, runs []Run, simulate func(i int) (*
 
 // simulateAndSave makes the runs with the given indexes.
 func simulateAndSave[T any](b *Batch, what string, runs []Run, indexes []int, simulate func(i int) (*T, error)) error {
-	return b.ForEachParallel(len(indexes), what, func(n int) error {
-		if b.saveFailed.Load() { // Further runs would be wasted. The call that failed returns the error.
+	err := b.ForEachParallel(len(indexes), what, func(n int) error {
+		if b.saveError.Load() != nil { // Further runs would be wasted.
 			return nil
 		}
 		i := indexes[n]
 		result, err := simulate(i)
-		if err != nil {
+		if err != nil || result == nil {
 			return err
 		}
 		return b.Save(runs[i], result)
 	})
+	if saveError := b.saveError.Load(); saveError != nil {
+		return *saveError
+	}
+	return err
 }
 
 // Load is the first half of Results, for a caller that schedules the runs itself and passes their results to Save. It returns the
@@ -132,7 +137,7 @@ func (b *Batch) Save(run Run, result any) error {
 		return fmt.Errorf("the result of %s: %w", run.Name, err)
 	}
 	if err := b.store.Save(run, data); err != nil {
-		b.saveFailed.Store(true)
+		b.saveError.CompareAndSwap(nil, &err)
 		return err
 	}
 	b.made.Add(1)

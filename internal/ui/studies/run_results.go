@@ -46,12 +46,16 @@ func (r *scenarioRuns) identify(inputs []cli.ScenarioInput, allEvents bool) []ba
 	return runs
 }
 
-// simulate makes a run and returns its stored form, too. That has the events, whatever output is wanted now.
+// simulate makes a run and returns its stored form, too. That has the events, whatever output is wanted now. A run that
+// was interrupted has no stored form.
 func (r *scenarioRuns) simulate(in *cli.ScenarioInput, o runner.Options) (*story.RunRecord, *storedRun, error) {
 	o.OmitEvents = false
 	run, err := r.RunOne(in, o)
 	if err != nil {
 		return nil, nil, err
+	}
+	if run.Paused {
+		return run, nil, nil
 	}
 	stored := &storedRun{RunSummary: story.Summarize(run)}
 	if r.options.Runs == 1 {
@@ -75,15 +79,12 @@ func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*
 		return stored, err
 	})
 	for i, stored := range results {
-		if stored == nil {
-			continue
-		}
-		if o.OmitEvents {
-			stored.Result.Events = []runner.TraceEventJSON{}
-		}
-		if runs[i] == nil {
+		if runs[i] == nil && stored != nil {
 			runs[i] = stored.Record()
 			r.stored[runs[i]] = stored
+		}
+		if runs[i] != nil && o.OmitEvents {
+			runs[i].Result.Events = []runner.TraceEventJSON{}
 		}
 	}
 	return runs, err
