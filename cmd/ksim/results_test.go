@@ -41,6 +41,13 @@ kind: PodDisruptionBudget
 metadata: {name: web}
 spec: {minAvailable: 2, selector: {matchLabels: {app: web}}}
 `,
+	"large.yaml": `
+ksim: 1
+name: large
+duration: 80s
+cluster: {topology: single, workers: 12}
+steps: [{at: 5s, run: 'for n in $(seq 10); do fault crash worker-$n; done'}]
+`,
 	"mine.yaml": `
 ksim: 1
 name: mine
@@ -95,6 +102,7 @@ func TestShardsShareTheWorkAndGiveTheOutputOfOneProcess(t *testing.T) {
 		{command: "check mine.yaml election --seeds 1", formats: []string{"-o text", "-o json"}},
 		{command: "run mine.yaml --set node-monitor-grace-period=20s --runs 2", formats: []string{"-o text", "-o json"}, laterRuns: true},
 		{command: "topology compare small.yaml", formats: []string{"-o json"}, laterRuns: true},
+		{command: "run large.yaml --runs 2", formats: []string{"-o text", "-o json"}, onlyThorough: true},
 		{command: "run node-failure --set tolerationSeconds=60", formats: []string{"-o text"}, laterRuns: true, onlyThorough: true},
 		{command: "sweep mine.yaml --set disk.fsync=1ms,50ms", formats: []string{"-o text", "-o json"}, onlyThorough: true},
 		{command: "whatif -f nodes.yaml -f web.yaml --change budget.yaml", formats: []string{"-o json"}, laterRuns: true, onlyThorough: true},
