@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,16 +11,25 @@ import (
 )
 
 // objectCache holds the decoded objects of one resource, sorted by etcd key, and the changes not yet applied to them.
-// An observer that polls ten thousand pods every second pays only for the few that changed.
+// An observer that polls ten thousand pods every second pays only for the few that changed. One that follows only the
+// changes does not pay for keeping the objects sorted either.
 type objectCache struct {
-	etcdEntries        []*mvcc.KeyValue // the etcd entries that objects were decoded from
-	objects            []api.Object
-	pendingChanges     []*mvcc.KeyValue // pending changes; Version 0 marks a deletion
-	cachesEventObjects bool             // the cached resource is Events
+	etcdEntries        []*mvcc.KeyValue        // the etcd entries that objects were decoded from
+	objects            []api.Object            // nil where an object has been deleted since the last call of sorted
+	hasGaps            bool                    // objects may contain nil
+	added              map[string]cachedObject // objects whose keys are not in etcdEntries yet
+	pendingChanges     []*mvcc.KeyValue        // pending changes; Version 0 marks a deletion
+	cachesEventObjects bool                    // the cached resource is Events
 
 	changeLogEnabled bool                 // an observer has called since, so applied changes are logged
 	logStart         uint64               // position of the first entry in changeLog
 	changeLog        []truth.ObjectChange // the most recently applied changes
+}
+
+// cachedObject is an object and the etcd entry that it was decoded from.
+type cachedObject struct {
+	entry  *mvcc.KeyValue
+	object api.Object
 }
 
 // maxPendingChanges is the backlog at which a cache is dropped, provided the backlog also exceeds the number of
@@ -30,7 +40,7 @@ const maxPendingChanges = 1 << 10
 // numerous and rarely read, so their cache is dropped sooner.
 func (l *objectCache) enqueue(kv *mvcc.KeyValue) bool {
 	l.pendingChanges = append(l.pendingChanges, kv)
-	return len(l.pendingChanges) <= maxPendingChanges || !l.cachesEventObjects && len(l.pendingChanges) <= len(l.objects)
+	return len(l.pendingChanges) <= maxPendingChanges || !l.cachesEventObjects && len(l.pendingChanges) <= len(l.objects)+len(l.added)
 }
 
 // update applies the pending changes in place, so a previously returned list is valid only until the next event. decode
@@ -40,38 +50,47 @@ func (l *objectCache) update(decode func(kv, was *mvcc.KeyValue, before api.Obje
 		return
 	}
 	slices.SortStableFunc(l.pendingChanges, compareByEtcdKey)
-	var stored []*mvcc.KeyValue // entries with new keys, parallel to objects
-	var objects []api.Object
-	gone := false
 	for i, kv := range l.pendingChanges {
 		if i+1 < len(l.pendingChanges) && l.pendingChanges[i+1].Name() == kv.Name() {
 			continue // only the last change to a key matters
 		}
 		at, there := slices.BinarySearchFunc(l.etcdEntries, kv, compareByEtcdKey)
+		old := l.added[kv.Name()]
+		if there && l.objects[at] != nil {
+			old = cachedObject{l.etcdEntries[at], l.objects[at]}
+		}
 		var object api.Object
-		switch {
-		case kv.Version == 0:
-		case there:
-			object = decode(kv, l.etcdEntries[at], l.objects[at])
-		default:
-			object = decode(kv, nil, nil)
+		if kv.Version != 0 {
+			object = decode(kv, old.entry, old.object)
+		}
+		if old.object != nil || object != nil {
+			l.logChange(old.object, object)
 		}
 		switch {
 		case there:
-			l.logChange(l.objects[at], object)
 			l.etcdEntries[at], l.objects[at] = kv, object
-			gone = gone || object == nil
+			l.hasGaps = l.hasGaps || object == nil
 		case object != nil:
-			l.logChange(nil, object)
-			stored, objects = append(stored, kv), append(objects, object)
+			l.added[kv.Name()] = cachedObject{kv, object}
+		default:
+			delete(l.added, kv.Name())
 		}
 	}
 	clear(l.pendingChanges)
 	l.pendingChanges = l.pendingChanges[:0]
-	if gone {
+}
+
+// sorted returns all objects, sorted by etcd key.
+func (l *objectCache) sorted() []api.Object {
+	if l.hasGaps {
 		l.compact()
+		l.hasGaps = false
 	}
-	l.merge(stored, objects)
+	if len(l.added) > 0 {
+		l.merge(slices.SortedFunc(maps.Values(l.added), func(a, b cachedObject) int { return compareByEtcdKey(a.entry, b.entry) }))
+		l.added = map[string]cachedObject{} // a cleared map would keep its size, and be slow to iterate
+	}
+	return l.objects
 }
 
 func compareByEtcdKey(a, b *mvcc.KeyValue) int { return strings.Compare(a.Name(), b.Name()) }
@@ -118,20 +137,21 @@ func (l *objectCache) compact() {
 }
 
 // merge inserts sorted entries with new keys. It works backward so that each existing object moves only once.
-func (l *objectCache) merge(stored []*mvcc.KeyValue, objects []api.Object) {
+func (l *objectCache) merge(added []cachedObject) {
 	end := len(l.objects)
-	l.etcdEntries, l.objects = append(l.etcdEntries, stored...), append(l.objects, objects...)
-	for i := len(stored) - 1; i >= 0; i-- {
-		at, _ := slices.BinarySearchFunc(l.etcdEntries[:end], stored[i], compareByEtcdKey)
+	l.etcdEntries = append(l.etcdEntries, make([]*mvcc.KeyValue, len(added))...)
+	l.objects = append(l.objects, make([]api.Object, len(added))...)
+	for i := len(added) - 1; i >= 0; i-- {
+		at, _ := slices.BinarySearchFunc(l.etcdEntries[:end], added[i].entry, compareByEtcdKey)
 		copy(l.etcdEntries[at+i+1:], l.etcdEntries[at:end])
 		copy(l.objects[at+i+1:], l.objects[at:end])
-		l.etcdEntries[at+i], l.objects[at+i] = stored[i], objects[i]
+		l.etcdEntries[at+i], l.objects[at+i] = added[i].entry, added[i].object
 		end = at
 	}
 }
 
 // Objects returns the objects of a resource from the store of the most up-to-date etcd member.
-func (w *groundTruth) Objects(res *api.Resource) []api.Object { return w.cacheOf(res).objects }
+func (w *groundTruth) Objects(res *api.Resource) []api.Object { return w.cacheOf(res).sorted() }
 
 // ObjectChangesSince returns the changes to Objects since the given position; see truth.ActualClusterState.
 func (w *groundTruth) ObjectChangesSince(res *api.Resource, position uint64) (changes []truth.ObjectChange, now uint64, known bool) {
@@ -156,7 +176,8 @@ func (w *groundTruth) cacheOf(res *api.Resource) *objectCache {
 	if list == nil {
 		w.objectCacheCount++
 		// gives each cache a disjoint range of positions
-		list = &objectCache{cachesEventObjects: res == api.Events, logStart: w.objectCacheCount << 32}
+		list = &objectCache{cachesEventObjects: res == api.Events, logStart: w.objectCacheCount << 32,
+			added: map[string]cachedObject{}}
 		place.cache = list
 		if w.newestEtcdStore != nil {
 			w.newestEtcdStore.Each(res.EtcdPrefix, func(kv *mvcc.KeyValue) bool {

@@ -19,7 +19,7 @@ import (
 // that sees only the change log.
 func TestObjectCacheFollowsChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l := &objectCache{logStart: 1}
+		l := &objectCache{logStart: 1, added: map[string]cachedObject{}}
 		model := map[string]int64{}
 		revision := int64(0)
 		followed, position := map[string]bool{}, uint64(0)
@@ -49,16 +49,18 @@ func TestObjectCacheFollowsChanges(t *testing.T) {
 				want = append(want, fmt.Sprintf("%s@%d", key, at))
 			}
 			slices.Sort(want)
-			for _, object := range l.objects {
-				have = append(have, object.GetName())
+			if rapid.Bool().Draw(t, "lists") {
+				for _, object := range l.sorted() {
+					have = append(have, object.GetName())
+				}
+				require.Equal(t, want, have)
+				require.Len(t, l.etcdEntries, len(have))
 			}
-			require.Equal(t, want, have)
-			require.Len(t, l.etcdEntries, len(have))
 			changes, now, known := l.changesSince(position)
 			require.Equal(t, position != 0, known)
 			position = now
 			if !known {
-				for _, name := range have {
+				for _, name := range want {
 					followed[name] = true
 				}
 			}
@@ -70,7 +72,7 @@ func TestObjectCacheFollowsChanges(t *testing.T) {
 					followed[c.New.GetName()] = true
 				}
 			}
-			require.ElementsMatch(t, have, slices.Collect(maps.Keys(followed)))
+			require.ElementsMatch(t, want, slices.Collect(maps.Keys(followed)))
 		}
 	})
 }

@@ -120,9 +120,11 @@ func (index *Index[T]) Values(match func(string) bool) []string {
 	return values
 }
 
-func (b *indexBucket[T]) objects() []T {
-	objects := make([]T, len(b.entries))
-	for i, e := range b.entries {
+func (b *indexBucket[T]) objects() []T { return objectsOf(b.entries) }
+
+func objectsOf[T api.Object](entries []*storeEntry[T]) []T {
+	objects := make([]T, len(entries))
+	for i, e := range entries {
 		objects[i] = e.object
 	}
 	return objects

@@ -78,7 +78,7 @@ func (r *macroReplacer) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) b
 			continue
 		}
 		test := singletonListPrefix + list + ".exists(" + call.AsCall().Args()[0].AsIdent() + ", " + body + ")"
-		if !r.language.registerPredicate(list, test) {
+		if !r.language.registerPredicate(list, test, requiredName(call.AsCall().Args()[1], loop.IterVar())) {
 			continue
 		}
 		ctx.UpdateExpr(e, ctx.NewCall(countingFunctionByMacro[call.AsCall().FunctionName()], loop.IterRange(),
@@ -86,6 +86,41 @@ func (r *macroReplacer) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) b
 		return true
 	}
 	return false
+}
+
+// requiredName returns NAME if a macro's body is a conjunction with the term VARIABLE.metadata.name == "NAME", and otherwise "".
+// The scenario of a dump has such a condition for each workload, and to evaluate each for all workloads would take minutes.
+func requiredName(body celast.Expr, variable string) string {
+	if body.Kind() != celast.CallKind {
+		return ""
+	}
+	args := body.AsCall().Args()
+	switch body.AsCall().FunctionName() {
+	case operators.LogicalAnd:
+		for _, term := range args {
+			if name := requiredName(term, variable); name != "" {
+				return name
+			}
+		}
+	case operators.Equals:
+		object, ok := operandOfField(args[0], "name")
+		if ok {
+			object, ok = operandOfField(object, "metadata")
+		}
+		if ok && object.Kind() == celast.IdentKind && object.AsIdent() == variable {
+			name, _ := stringLiteral(args[1])
+			return name
+		}
+	}
+	return ""
+}
+
+// operandOfField returns X if e is X.field.
+func operandOfField(e celast.Expr, field string) (celast.Expr, bool) {
+	if e.Kind() != celast.SelectKind || e.AsSelect().IsTestOnly() || e.AsSelect().FieldName() != field {
+		return nil, false
+	}
+	return e.AsSelect().Operand(), true
 }
 
 // sourceListName returns the name of the object list that an expression selects from, such as "pods" for
@@ -126,8 +161,8 @@ func usesOnlyMacroVariables(e celast.NavigableExpr, loop celast.ComprehensionExp
 }
 
 // registerPredicate compiles a macro body into a per-object predicate and registers it under its text. It returns false
-// if the body does not compile on its own.
-func (l *Language) registerPredicate(list, text string) bool {
+// if the body does not compile on its own. If onlyName is not "", the body is false for objects with any other name.
+func (l *Language) registerPredicate(list, text, onlyName string) bool {
 	if _, known := l.registry.predicates[text]; known {
 		return true
 	}
@@ -153,6 +188,9 @@ func (l *Language) registerPredicate(list, text string) bool {
 		return false
 	}
 	l.registry.predicates[text] = predicate{text, func(obj api.Object) (bool, error) {
+		if onlyName != "" && obj.GetName() != onlyName {
+			return false, nil
+		}
 		alone := types.NewRefValList(l.registry, []ref.Val{l.registry.wrapValue(reflect.ValueOf(obj))})
 		out, _, err := program.Eval(map[string]any{singletonListPrefix + list: alone})
 		return out == types.True, err

@@ -36,6 +36,7 @@ type cachedVariable struct {
 	value      ref.Val
 	resource   *api.Resource
 	objects    *objectCache // set only if the variable is a list of API objects
+	wasLong    bool         // see hasLongObjectList
 }
 
 // InitObserver initializes o so that the language's variables refer to its cluster, and returns o.
@@ -109,10 +110,13 @@ func (o *Observer) readVariable(in *cachedVariable) ref.Val {
 	return m
 }
 
-// hasLongObjectList reports whether any of the named object lists is too long to scan after every change.
+// hasLongObjectList reports whether any of the named object lists is too long to scan after every change, or once was.
+// Even to read the length of a long list is costly, because the list must be kept sorted.
 func (o *Observer) hasLongObjectList(lists []string) bool {
 	return slices.ContainsFunc(lists, func(name string) bool {
-		return len(o.World.Objects(o.cachedVariables[name].resource)) >= o.language.incrementalCountThreshold
+		v := o.cachedVariables[name]
+		v.wasLong = v.wasLong || len(o.World.Objects(v.resource)) >= o.language.incrementalCountThreshold
+		return v.wasLong
 	})
 }
 
@@ -134,22 +138,37 @@ func (r *typeRegistry) filterPods(list ref.Val, t predicate) ref.Val {
 	return types.NewRefValList(r, kept)
 }
 
-// ownerPredicate is the cached predicate behind podsOf. It stays valid until any ReplicaSet changes.
+// ownerPredicate is the cached predicate behind podsOf. It stays valid until a ReplicaSet is created, deleted,
+// adopted or released.
 type ownerPredicate struct {
 	predicate
-	generation uint64 // the ReplicaSet change counter when the predicate was built, plus 1
+	generation        uint64 // the ReplicaSet change counter when the predicate was last checked, plus 1
+	changeLogPosition uint64 // position in the changes of ReplicaSets at that time
 }
 
 // podsOf returns the pods of a workload, such as a Deployment, StatefulSet or DaemonSet, by following controller
 // references.
 func (o *Observer) podsOf(name string) ref.Val {
 	owned := o.ownerPredicates[name]
-	if now := o.World.ChangeCounters().ByCategory[truth.CategoryReplicaSets] + 1; owned == nil || owned.generation != now {
-		owned = &ownerPredicate{o.ownedByPredicate(name), now}
+	if owned == nil {
+		owned = &ownerPredicate{}
 		o.ownerPredicates[name] = owned
+	}
+	if now := o.World.ChangeCounters().ByCategory[truth.CategoryReplicaSets] + 1; owned.generation != now {
+		changes, position, known := o.World.ObjectChangesSince(api.ReplicaSets, owned.changeLogPosition)
+		if !known || slices.ContainsFunc(changes, changesOwnership) {
+			owned.predicate = o.ownedByPredicate(name)
+		}
+		owned.generation = now
+		owned.changeLogPosition = position
 	}
 	pods, _ := o.ResolveName("pods")
 	return o.language.registry.filterPods(pods.(ref.Val), owned.predicate)
+}
+
+// changesOwnership reports whether a change creates or deletes an object, or gives it another controller.
+func changesOwnership(c truth.ObjectChange) bool {
+	return c.Old == nil || c.New == nil || !reflect.DeepEqual(metav1.GetControllerOfNoCopy(c.Old), metav1.GetControllerOfNoCopy(c.New))
 }
 
 func (o *Observer) ownedByPredicate(workload string) predicate {

@@ -87,6 +87,10 @@ func TestPodsAreCountedAsTheyChange(t *testing.T) {
 		`podsOf("web").exists_one(p, p.spec.nodeName == "worker-0")`, `pods.all(p, p.metadata.deletionTimestamp != null)`,
 		`deployments.exists(d, d.spec.replicas == 3) && replicasets.filter(r, r.metadata.name != "web").size() == 1`,
 		`pods.filter(p, pods.exists(q, q.metadata.name > p.metadata.name)).size() > 10`,
+		`pods.exists(p, p.metadata.name == "web-1-03" && p.spec.nodeName == "worker-1")`,
+		`pods.exists(p, p.metadata.deletionTimestamp != null && p.metadata.name == "web-1-04")`,
+		`pods.filter(p, p.metadata.name == "web-1-03" || p.spec.nodeName == "worker-1").size() > 4`,
+		`pods.filter(p, !(p.metadata.name == "web-1-03") && true).size() > 20`,
 	} {
 		c, issues := l.Compile(text)
 		require.Empty(t, issues, text)

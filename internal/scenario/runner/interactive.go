@@ -95,6 +95,7 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 	r.pastFirstPhase = true
 	r.Scenario = &s
 	r.expectationTrackers = nil
+	r.monitoredTrackers = nil
 	r.scheduledActions = nil
 	r.expectationsDependOnTime = false
 	r.deferredSteps = nil

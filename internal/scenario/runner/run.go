@@ -75,7 +75,8 @@ type ScenarioRun struct {
 	// evaluates expectations; in a drill it sees only verified state, otherwise it equals observer
 	expectationObserver         *condition.Observer
 	expectationTrackers         []*expectationTracker
-	scheduledActions            []scheduledAction // pending actions, sorted by time
+	monitoredTrackers           []*expectationTracker // those that need to see each change; a dump has thousands of others
+	scheduledActions            []scheduledAction     // pending actions, sorted by time
 	steps                       *stepSequence
 	deferredSteps               *remainingSteps // the steps set aside when the user first typed a command; nil until then
 	probes                      []*trafficProbe
@@ -165,6 +166,7 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 	r.configuredStartTime = sim.Time(lead)
 	r.sessions = map[string]*shell.Session{}
 	r.expectationTrackers = nil
+	r.monitoredTrackers = nil
 	r.scheduledActions = nil
 	r.scope = k.Root().Child("scenario").SetTraceLabels("", "scenario")
 	k.SetCause(r.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "Starting", Object: "scenario/" + s.Name,
@@ -247,6 +249,9 @@ func (r *ScenarioRun) trackExpectation(e *scenario.Expectation) error {
 		t.describeState = func() string { return r.expectationObserver.DescribeState(t.cond) }
 	}
 	r.expectationTrackers = append(r.expectationTrackers, t)
+	if t.temporalOperator != "finally" || r.options.TraceCauses {
+		r.monitoredTrackers = append(r.monitoredTrackers, t)
+	}
 	r.scheduledActions = append(r.scheduledActions, t.windowOpenCloseActions(r.expectationObserver)...)
 	return nil
 }
@@ -350,7 +355,7 @@ func (r *ScenarioRun) evaluateConditions() {
 	if r.options.TraceCauses {
 		r.latestChange.updateRevision(r.actualClusterState.Etcd().Revision)
 	}
-	for _, t := range r.expectationTrackers {
+	for _, t := range r.monitoredTrackers {
 		undecided := !t.decided
 		if t.active && !t.decided && (changed || t.cond.DependsOnTime) {
 			t.update(r.expectationObserver, now)

@@ -137,7 +137,7 @@ func (m *manager) knownControllers(services *servicePodTracker, nodes *manager) 
 		{"ephemeral-volume-controller ephemeral-volume", ephemeralVolumesFirstMinor,
 			func(own *manager) controller { return newEphemeralVolumeController(own) }},
 		{"persistentvolumeclaim-protection-controller pvc-protection", 0,
-			func(own *manager) controller { return newPVCProtectionController(own, services.podsByNS) }},
+			func(own *manager) controller { return newPVCProtectionController(own, services.podsByLabel) }},
 		{"persistentvolume-protection-controller pv-protection", 0,
 			func(own *manager) controller { return newPVProtectionController(own) }},
 		{"resourcequota-controller resourcequota", 0,
@@ -153,7 +153,7 @@ func (m *manager) knownControllers(services *servicePodTracker, nodes *manager) 
 		}},
 		// The following controllers share informers created by the garbage collector.
 		{"horizontal-pod-autoscaler-controller horizontalpodautoscaling", 0,
-			func(own *manager) controller { return newHPAController(own, services.podsByNS) }},
+			func(own *manager) controller { return newHPAController(own, services.podsByLabel) }},
 		{"clusterrole-aggregation-controller clusterrole-aggregation", 0, newRoleAggregationController},
 		{"persistentvolume-expander-controller persistentvolume-expander", 0, newVolumeExpander},
 		{"serviceaccount-token-controller serviceaccount-token", 0, newTokensController},

@@ -41,7 +41,8 @@ type disruptionController struct {
 	statefulSets           *controlplane.Informer[*appsv1.StatefulSet]
 	deployments            *controlplane.Informer[*appsv1.Deployment]
 	replicationControllers *controlplane.Informer[*corev1.ReplicationController]
-	podsByNamespace        *controlplane.Index[*corev1.Pod]
+	pdbsBySelector         *controlplane.SelectorIndex[*policyv1.PodDisruptionBudget]
+	podsByLabel            *controlplane.LabelIndex[*corev1.Pod]
 	queue                  *controlplane.WorkQueue[api.Key]
 	stalePodQueue          *controlplane.WorkQueue[api.Key] // pods whose DisruptionTarget condition may become stale
 	events                 *controlplane.EventRecorder
@@ -53,10 +54,13 @@ func newDisruptionController(m *manager) *disruptionController {
 		statefulSets: informerFor[*appsv1.StatefulSet](m, api.StatefulSets), deployments: informerFor[*appsv1.Deployment](m,
 			api.Deployments),
 		replicationControllers: informerFor[*corev1.ReplicationController](m, api.ReplicationControllers),
-		podsByNamespace:        m.pods.AddIndex(func(pod *corev1.Pod) string { return pod.Namespace }),
+		podsByLabel:            m.pods.AddLabelIndex(),
 		queue:                  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		stalePodQueue:          controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events:                 m.recorder("controllermanager")}
+	dc.pdbsBySelector = dc.pdbs.AddSelectorIndex(func(b *policyv1.PodDisruptionBudget) (map[string]string, bool) {
+		return matchLabelsOf(b.Spec.Selector), b.Spec.Selector != nil
+	})
 	dc.pdbs.AddHandler(controlplane.InformerHandler[*policyv1.PodDisruptionBudget]{
 		OnAdd:    func(b *policyv1.PodDisruptionBudget) { dc.queue.Add(api.KeyOf(b)) },
 		OnUpdate: func(_, b *policyv1.PodDisruptionBudget) { dc.queue.Add(api.KeyOf(b)) },
@@ -89,9 +93,8 @@ func (dc *disruptionController) run() {
 // are not updated.
 func (dc *disruptionController) podChanged(pod *corev1.Pod) {
 	var first *policyv1.PodDisruptionBudget
-	for i := range dc.pdbs.Len() {
-		b := dc.pdbs.At(i)
-		if b.Namespace != pod.Namespace || !pdbSelects(b.Spec.Selector, pod) {
+	for _, b := range dc.pdbsBySelector.Candidates(pod.Namespace, pod.Labels) {
+		if !pdbSelects(b.Spec.Selector, pod) {
 			continue
 		}
 		if first == nil {
@@ -108,6 +111,14 @@ func (dc *disruptionController) podChanged(pod *corev1.Pod) {
 func (dc *disruptionController) recordEvent(obj api.Object, kind, reason, message string) {
 	dc.events.Record(controlplane.Event{Resource: api.ResourceOf(obj), Object: obj, Type: kind, Reason: reason,
 		Message: message, TraceEvent: sim.Event{Level: sim.LevelDetail}})
+}
+
+// matchLabelsOf returns the matchLabels of a selector, which may be nil.
+func matchLabelsOf(selector *metav1.LabelSelector) map[string]string {
+	if selector == nil {
+		return nil
+	}
+	return selector.MatchLabels
 }
 
 // pdbSelects is like selects, except that an empty selector matches all pods (policy/v1).
@@ -138,7 +149,7 @@ func (dc *disruptionController) sync(p *sim.Proc, key api.Key) error {
 
 func (dc *disruptionController) trySync(p *sim.Proc, budget *policyv1.PodDisruptionBudget) error {
 	var pods []*corev1.Pod
-	for _, pod := range dc.podsByNamespace.Get(budget.Namespace) {
+	for _, pod := range dc.podsByLabel.Get(budget.Namespace, matchLabelsOf(budget.Spec.Selector)) {
 		if pdbSelects(budget.Spec.Selector, pod) {
 			pods = append(pods, pod)
 		}

@@ -17,6 +17,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/controlplane"
+	"ksim/sim/controlplane/labelindex"
 )
 
 // Models kube-controller-manager's HorizontalPodAutoscaler controller (pkg/controller/podautoscaler/horizontal.go,
@@ -50,14 +51,14 @@ type hpa = autoscalingv2.HorizontalPodAutoscaler
 type hpaController struct {
 	*manager
 	autoscalers    readableInformer
-	podsByNS       *controlplane.Index[*corev1.Pod]
+	podsByLabel    *controlplane.LabelIndex[*corev1.Pod]
 	queue          *controlplane.WorkQueue[api.Key]
 	events         *controlplane.EventRecorder
 	scaleHistories map[api.Key]*scaleHistory
 }
 
-func newHPAController(m *manager, podsByNS *controlplane.Index[*corev1.Pod]) *hpaController {
-	c := &hpaController{manager: m, autoscalers: m.untypedInformerFor(api.HorizontalPodAutoscalers), podsByNS: podsByNS,
+func newHPAController(m *manager, podsByLabel *controlplane.LabelIndex[*corev1.Pod]) *hpaController {
+	c := &hpaController{manager: m, autoscalers: m.untypedInformerFor(api.HorizontalPodAutoscalers), podsByLabel: podsByLabel,
 		queue:  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events: m.recorder("horizontal-pod-autoscaler"), scaleHistories: map[api.Key]*scaleHistory{}}
 	c.autoscalers.HandleAny(controlplane.InformerHandler[api.Object]{OnAdd: func(h api.Object) { c.enqueueAfterPeriod(api.KeyOf(h)) },
@@ -236,7 +237,7 @@ func (s *hpaSync) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
 		return nil, err
 	}
 	s.scaleHistories[api.KeyOf(s.hpa)].podSelector = selector
-	pods := slices.DeleteFunc(s.podsByNS.Get(s.hpa.Namespace), func(pod *corev1.Pod) bool {
+	pods := slices.DeleteFunc(s.podsByLabel.Get(s.hpa.Namespace, labelindex.Required(selector)), func(pod *corev1.Pod) bool {
 		return !selector.Matches(labels.Set(pod.Labels))
 	})
 	var rivals []string

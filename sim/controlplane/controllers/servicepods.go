@@ -21,10 +21,10 @@ import (
 // servicePodTracker maps pod changes to the Services that select them. The Endpoints and EndpointSlice controllers share it.
 type servicePodTracker struct {
 	*manager
-	services     *controlplane.Informer[*corev1.Service]
-	servicesByNS *controlplane.Index[*corev1.Service]
-	podsByNS     *controlplane.Index[*corev1.Pod]
-	queues       []*serviceQueue
+	services           *controlplane.Informer[*corev1.Service]
+	servicesBySelector *controlplane.SelectorIndex[*corev1.Service]
+	podsByLabel        *controlplane.LabelIndex[*corev1.Pod]
+	queues             []*serviceQueue
 }
 
 // serviceQueue holds the Services that one controller has yet to sync, and the pod changes since each one's last sync.
@@ -43,13 +43,10 @@ type serviceSyncState struct {
 
 func newServicePodTracker(m *manager) *servicePodTracker {
 	sp := &servicePodTracker{manager: m, services: informerFor[*corev1.Service](m, api.Services)}
-	sp.servicesByNS = sp.services.AddIndex(func(s *corev1.Service) string {
-		if len(s.Spec.Selector) == 0 {
-			return ""
-		}
-		return s.Namespace
+	sp.servicesBySelector = sp.services.AddSelectorIndex(func(s *corev1.Service) (map[string]string, bool) {
+		return s.Spec.Selector, len(s.Spec.Selector) > 0
 	})
-	sp.podsByNS = m.pods.AddIndex(func(pod *corev1.Pod) string { return pod.Namespace })
+	sp.podsByLabel = m.pods.AddLabelIndex()
 	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
 		OnAdd:    func(pod *corev1.Pod) { sp.podChanged(nil, pod) },
 		OnUpdate: sp.podChanged,
@@ -87,7 +84,11 @@ func (sp *servicePodTracker) podChanged(old, pod *corev1.Pod) {
 		return
 	}
 	name, namespace := cmp.Or(pod, old).Name, cmp.Or(pod, old).Namespace
-	for _, service := range sp.servicesByNS.Get(namespace) {
+	labelSets := []map[string]string{cmp.Or(pod, old).Labels}
+	if old != nil && pod != nil && !api.SameLabels(old.Labels, pod.Labels) {
+		labelSets = append(labelSets, old.Labels)
+	}
+	for _, service := range sp.servicesBySelector.Candidates(namespace, labelSets...) {
 		was, is := selectsPod(service, old), selectsPod(service, pod)
 		if !was && !is {
 			continue
@@ -158,11 +159,9 @@ func (q *serviceQueue) markSynced(service *corev1.Service) {
 	}
 }
 
-// podsOf returns the pods that a Service selects, sorted by name.
+// podsOf returns the pods of a Service that has a selector, sorted by name.
 func (sp *servicePodTracker) podsOf(service *corev1.Service) []*corev1.Pod {
-	pods := slices.DeleteFunc(sp.podsByNS.Get(service.Namespace), func(pod *corev1.Pod) bool {
-		return !selectsPod(service, pod)
-	})
+	pods := sp.podsByLabel.Get(service.Namespace, service.Spec.Selector)
 	sortByName(pods)
 	return pods
 }

@@ -38,13 +38,13 @@ func setProtectionFinalizer[T api.Object](p *sim.Proc, c api.Client, obj T, fina
 type pvcProtectionController struct {
 	*manager
 	claims                   *controlplane.Informer[*corev1.PersistentVolumeClaim]
-	podsByNS                 *controlplane.Index[*corev1.Pod]
+	podsByLabel              *controlplane.LabelIndex[*corev1.Pod]
 	pendingClaimsByNamespace map[string][]string
 	queue                    *controlplane.WorkQueue[string]
 }
 
-func newPVCProtectionController(m *manager, podsByNS *controlplane.Index[*corev1.Pod]) *pvcProtectionController {
-	c := &pvcProtectionController{manager: m, podsByNS: podsByNS, pendingClaimsByNamespace: map[string][]string{},
+func newPVCProtectionController(m *manager, podsByLabel *controlplane.LabelIndex[*corev1.Pod]) *pvcProtectionController {
+	c := &pvcProtectionController{manager: m, podsByLabel: podsByLabel, pendingClaimsByNamespace: map[string][]string{},
 		claims: informerFor[*corev1.PersistentVolumeClaim](m, api.PersistentVolumeClaims),
 		queue:  controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits())}
 	c.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{OnAdd: c.enqueue,
@@ -104,7 +104,7 @@ func (c *pvcProtectionController) sync(p *sim.Proc, namespace string) error {
 		p.SetCause(cause)
 		add, leaving := protectionFinalizerState(claim, api.PVCProtectionFinalizer)
 		var err error
-		if leaving && !isClaimInUse(c.podsByNS.Get(namespace), claim) {
+		if leaving && !isClaimInUse(c.podsByLabel.Get(namespace, nil), claim) {
 			if live == nil { // list live pods, because the cache may be missing a new one
 				live, _, err = api.ListObjects[*corev1.Pod](p, c.client, namespace, api.ListOptions{})
 			}

@@ -90,7 +90,7 @@ type informers struct {
 	storageClasses         *controlplane.Informer[*storagev1.StorageClass]
 	volumes                *controlplane.Informer[*corev1.PersistentVolume]
 
-	servicesByNamespace *controlplane.Index[*corev1.Service]
+	servicesBySelector *controlplane.SelectorIndex[*corev1.Service]
 }
 
 // New returns a scheduler for a release. Call Start to start its informers, then Run to schedule pods. Bindings, status
@@ -128,7 +128,9 @@ func (s *Scheduler) newInformers(client api.Client) {
 	inf.nodes = newInformer[*corev1.Node](client, api.Nodes)
 	inf.namespaces = newInformer[*corev1.Namespace](client, api.Namespaces)
 	inf.services = newInformer[*corev1.Service](client, api.Services)
-	inf.servicesByNamespace = inf.services.AddIndex(func(service *corev1.Service) string { return service.Namespace })
+	inf.servicesBySelector = inf.services.AddSelectorIndex(func(service *corev1.Service) (map[string]string, bool) {
+		return service.Spec.Selector, len(service.Spec.Selector) > 0
+	})
 	inf.replicationControllers = newInformer[*corev1.ReplicationController](client, api.ReplicationControllers)
 	inf.replicaSets = newInformer[*appsv1.ReplicaSet](client, api.ReplicaSets)
 	inf.statefulSets = newInformer[*appsv1.StatefulSet](client, api.StatefulSets)
@@ -179,7 +181,9 @@ const schedulingCycleDuration = time.Millisecond
 func (s *Scheduler) listers() *fwk.Listers {
 	inf := &s.informers
 	return &fwk.Listers{
-		Services:              inf.servicesByNamespace.Get,
+		Services: func(pod *corev1.Pod) []*corev1.Service {
+			return inf.servicesBySelector.Candidates(pod.Namespace, pod.Labels)
+		},
 		ReplicationController: newInformerGetter(inf.replicationControllers),
 		ReplicaSet:            newInformerGetter(inf.replicaSets),
 		StatefulSet:           newInformerGetter(inf.statefulSets),

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
+	"ksim/sim/controlplane"
 	"ksim/sim/node/containerd"
 	"ksim/sim/userland/program"
 )
@@ -46,7 +47,7 @@ func (kl *Kubelet) configMapOrSecretData(key configMapOrSecretKey) map[string]st
 // come from objects that could change in the meantime.
 func (w *podWorker) environ(o *containerStartSpec) func() map[string]string {
 	spec, sandbox := o.spec, o.sandbox
-	var all map[string]string
+	var variables func() map[string]string
 	collect := func(pod *corev1.Pod) {
 		if pod.Status.PodIP == "" { // the pod IP appears in the status only after the container has started
 			known := *pod
@@ -56,28 +57,33 @@ func (w *podWorker) environ(o *containerStartSpec) func() map[string]string {
 			}
 			pod = &known
 		}
-		all = w.kubelet.environmentVariables(pod, spec)
+		variables = w.kubelet.environmentVariables(pod, spec)
 	}
 	if len(spec.EnvFrom) > 0 || slices.ContainsFunc(spec.Env, func(v corev1.EnvVar) bool { return v.ValueFrom != nil }) {
 		collect(o.pod)
 	}
 	return func() map[string]string {
-		if all == nil {
+		if variables == nil {
 			collect(w.pod)
 		}
-		return all
+		return variables()
 	}
 }
 
-func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container) map[string]string {
-	all := map[string]string{"HOSTNAME": kl.hostname(pod), "HOME": "/root",
-		"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
-	links := pod.Spec.EnableServiceLinks == nil || *pod.Spec.EnableServiceLinks
-	for _, service := range kl.services.List() {
-		if service.Namespace == metav1.NamespaceDefault && service.Name == "kubernetes" ||
-			links && service.Namespace == pod.Namespace {
-			addServiceEnvVars(all, service)
+// environmentVariables returns a function that yields the environment variables that a container would get now. The variables
+// of Services are added only when it is called, because a large namespace has tens of thousands.
+func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container) func() map[string]string {
+	hostname, services := kl.hostname(pod), kl.services.Snapshot()
+	all := map[string]string{}
+	complete := false
+	withDefaults := func() map[string]string {
+		if !complete {
+			own := all
+			all = defaultEnvVars(pod, hostname, services)
+			maps.Copy(all, own)
+			complete = true
 		}
+		return all
 	}
 	for _, from := range spec.EnvFrom {
 		key := configMapOrSecretKey{namespace: pod.Namespace}
@@ -97,7 +103,7 @@ func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container)
 		set := true
 		switch {
 		case from == nil:
-			value = expandVariables(env.Value, func() map[string]string { return all })
+			value = expandVariables(env.Value, withDefaults)
 		case from.ConfigMapKeyRef != nil:
 			value, set = kl.configMapOrSecretData(configMapOrSecretKey{false, pod.Namespace, from.ConfigMapKeyRef.Name})[from.ConfigMapKeyRef.Key]
 		case from.SecretKeyRef != nil:
@@ -111,6 +117,20 @@ func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container)
 		}
 		if set {
 			all[env.Name] = value
+		}
+	}
+	return withDefaults
+}
+
+// defaultEnvVars returns the environment variables that a container has unless its spec overrides them.
+func defaultEnvVars(pod *corev1.Pod, hostname string, services controlplane.Snapshot[*corev1.Service]) map[string]string {
+	all := map[string]string{"HOSTNAME": hostname, "HOME": "/root",
+		"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+	links := pod.Spec.EnableServiceLinks == nil || *pod.Spec.EnableServiceLinks
+	for _, service := range services.List() {
+		if service.Namespace == metav1.NamespaceDefault && service.Name == "kubernetes" ||
+			links && service.Namespace == pod.Namespace {
+			addServiceEnvVars(all, service)
 		}
 	}
 	return all

@@ -47,7 +47,7 @@ type Kubelet struct {
 	heartbeatClient api.Client
 
 	nodes    *controlplane.Informer[*corev1.Node]
-	services *controlplane.Informer[*corev1.Service]
+	services *controlplane.LazyInformer[*corev1.Service]
 	pods     *controlplane.Informer[*corev1.Pod]
 
 	startedAt         sim.Time // when Main was called
@@ -210,8 +210,7 @@ func (kl *Kubelet) run() {
 	if kl.options.Release.ServiceFieldSelectors { // headless Services give no environment variables
 		services.Fields = fields.OneTermNotEqualSelector("spec.clusterIP", corev1.ClusterIPNone)
 	}
-	kl.services = controlplane.NewInformer[*corev1.Service](kl.client, services)
-	kl.services.Start()
+	kl.services = controlplane.StartLazyInformer[*corev1.Service](kl.client, services)
 	kl.scope.After(apiServerSyncWaitPeriod, "api source", kl.waitForNode)
 	kl.recordNodeEvent(corev1.EventTypeNormal, "Starting", "Starting kubelet.", sim.Event{Level: sim.LevelDetail})
 	kl.recordNodeEvent(corev1.EventTypeNormal, "NodeAllocatableEnforced", "Updated Node Allocatable limit across pods",

@@ -32,7 +32,7 @@ func newFixture(minor int) *fixture {
 	b.cache = cache.New(b.features)
 	random := rand.New(rand.NewPCG(1, 2))
 	b.Framework = fwk.New(b.cache, &fwk.Listers{
-		Services:   func(string) []*corev1.Service { return b.services },
+		Services:   func(*corev1.Pod) []*corev1.Service { return b.services },
 		ReplicaSet: func(_, name string) *appsv1.ReplicaSet { return b.replicaSets[name] },
 		Namespaces: func() []*corev1.Namespace { return b.namespaces },
 		Namespace: func(name string) *corev1.Namespace {

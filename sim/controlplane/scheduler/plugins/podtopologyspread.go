@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"ksim/sim/controlplane/labelindex"
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
@@ -116,7 +117,7 @@ func toFrameworkSelector(s labels.Selector) fwk.Selector {
 	if _, selectable := s.Requirements(); !selectable {
 		text = "<nothing>" // labels.Nothing and labels.Everything have the same string form
 	}
-	return fwk.Selector{Text: text, Empty: s.Empty(),
+	return fwk.Selector{Text: text, Empty: s.Empty(), Required: labelindex.Required(s),
 		Match: func(set map[string]string) bool { return s.Matches(labels.Set(set)) }}
 }
 

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"ksim/sim/api"
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
@@ -123,8 +124,8 @@ type ownerSelectors struct {
 // ownerSelectorsOf returns the selectors of a pod's Services and controller.
 func ownerSelectorsOf(listers *fwk.Listers, pod *corev1.Pod) ownerSelectors {
 	var o ownerSelectors
-	for _, service := range listers.Services(pod.Namespace) {
-		if len(service.Spec.Selector) > 0 && labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(pod.Labels)) {
+	for _, service := range listers.Services(pod) {
+		if len(service.Spec.Selector) > 0 && api.HasLabels(pod.Labels, service.Spec.Selector) {
 			o.services = append(o.services, service.Spec.Selector)
 		}
 	}
