@@ -3,6 +3,7 @@ package bench_test
 import (
 	"fmt"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -223,6 +224,55 @@ func BenchmarkZoneLoss5000(b *testing.B) {
 	}
 	benchmarkZoneLoss(b, 5000, 150_000)
 }
+
+// BenchmarkServices starts 200 and 400 nodes, with a Service and a Deployment of 20 pods for each, and fails one zone. The larger
+// cluster should take about twice the time.
+func BenchmarkServices(b *testing.B) {
+	for _, nodes := range []int{200, 400} {
+		b.Run(fmt.Sprint(nodes), func(b *testing.B) {
+			var manifests strings.Builder
+			for i := range nodes {
+				fmt.Fprintf(&manifests, deploymentWithService, i)
+			}
+			scenario, err := scenario.Parse(scenario.Source{Name: "services.yaml", Data: fmt.Appendf(nil, `ksim: 1
+name: services
+duration: 30m
+cluster: {controlPlanes: 3, workers: %d, zones: [a, b, c, d, e]}
+manifests:%s
+steps:
+  - {name: a zone loses power, at: 1m, run: fault crash zone/a}
+expect:
+  - {name: the pods are replaced, finally: podsOf("app-0").ready().size() == 20}
+`, nodes, manifests.String())})
+			require.NoError(b, err)
+			tuner := memory.NewGCTuner(memory.DefaultHeapBudget)
+			collect := func(time.Duration) bool { tuner.CollectIfNeeded(); return true }
+			for b.Loop() {
+				_, result, err := runner.Execute(scenario, runner.Options{OmitEvents: true, Progress: collect})
+				require.NoError(b, err)
+				require.Equal(b, runner.VerdictPass, result.Verdict, "%v", result.Expectations)
+			}
+		})
+	}
+}
+
+// deploymentWithService is the format of an entry in a scenario's manifests. Its argument is the number of the workload.
+const deploymentWithService = `
+  - |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: app-%[1]d}
+    spec:
+      replicas: 20
+      selector: {matchLabels: {app: app-%[1]d}}
+      template:
+        metadata: {labels: {app: app-%[1]d}}
+        spec: {containers: [{name: app, image: registry.local/app}]}
+    ---
+    apiVersion: v1
+    kind: Service
+    metadata: {name: app-%[1]d}
+    spec: {selector: {app: app-%[1]d}, ports: [{port: 80}]}`
 
 // BenchmarkLargeScenario runs a 500-node scenario file from power-on to its verdict, with expectations that inspect all
 // pods after every change. It reports the speed relative to real time.
