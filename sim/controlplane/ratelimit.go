@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"strconv"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -50,6 +51,7 @@ func (l RateLimit) Validate() error {
 type clientRateLimiter struct {
 	scope             *sim.Scope
 	limit             RateLimit
+	delays            *DelayLog    // nil if delays are not recorded
 	sharedBucket      *tokenBucket // the bucket for all requests; nil if each API group has its own
 	bucketsByAPIGroup map[schema.GroupVersion]*tokenBucket
 }
@@ -76,7 +78,12 @@ func (l *clientRateLimiter) takeToken(r *api.Request) time.Duration {
 			l.bucketsByAPIGroup[group] = bucket
 		}
 	}
-	return bucket.take(l.scope.Now())
+	now := l.scope.Now()
+	wait := bucket.take(now)
+	if r.Resource != api.Events { // Nothing depends on when an Event is written.
+		l.delays.Add(now, now.Add(wait))
+	}
+	return wait
 }
 
 // tokenBucket allows an initial burst of requests and then one request per interval.
@@ -98,10 +105,23 @@ func (b *tokenBucket) take(now sim.Time) time.Duration {
 // WithRateLimit returns a client with its own rate limit. It shares the connection of client, as clients do through
 // client-go's transport cache.
 func WithRateLimit(client api.Client, limit RateLimit) api.Client {
+	return WithLoggedRateLimit(client, limit, nil)
+}
+
+// NewDelayLog returns a log for the delays of a client whose flags have the values in l. controller names the user of the
+// client within the component, or is "".
+func (l RateLimit) NewDelayLog(scope *sim.Scope, component, controller string) *DelayLog {
+	flags := []LimitFlag{{"kube-api-qps", TrimDecimal(l.QPS.String())}, {"kube-api-burst", strconv.Itoa(l.Burst)}}
+	return NewDelayLog(scope, Limit{Kind: LimitAPIRequests, Component: component, Subject: controller, Flags: flags})
+}
+
+// WithLoggedRateLimit is like WithRateLimit, and adds the waits of requests to delays.
+func WithLoggedRateLimit(client api.Client, limit RateLimit, delays *DelayLog) api.Client {
 	if limit.QPS < 0 {
 		return client
 	}
 	limiter := newLimiter(client.Scope(), limit)
+	limiter.delays = delays
 	if other, ok := client.(*throttledClient); ok {
 		client = other.Client
 	}

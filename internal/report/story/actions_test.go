@@ -140,8 +140,8 @@ func TestSimilarNodeEventsAreCollapsed(t *testing.T) {
 	WriteText(&text, run, Style{Width: 100})
 	assert.Contains(t, text.String(), "worker-1..12 lose power\n")
 	assert.Contains(t, text.String(), "1:00  12 nodes  NotReady", "at about the same time")
-	assert.Contains(t, text.String(), "1:40  worker-1  Ready\n")
-	assert.Contains(t, text.String(), "and the same for 11 more nodes until 1:51\n")
+	assert.Contains(t, text.String(), "1:40  12 nodes  Ready\n")
+	assert.Contains(t, text.String(), "the last at 1:51\n")
 	assert.NotContains(t, text.String(), "worker-7")
 }
 

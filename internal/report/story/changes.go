@@ -22,6 +22,7 @@ const (
 	LeaderChange
 	LostWritesChange  // Name is "etcd"; the value is in LostWrites
 	EtcdRestoreChange // Name is a pod brought back by an etcd restore; the value is in ResourceVersion
+	TaintChange       // Name is a Node; the value is in State
 )
 
 // State is the state of a machine, a Node or an API server.
@@ -43,6 +44,8 @@ const (
 
 	APIServerReady
 	APIServerNotReady
+
+	NodeTainted // the Node has a NoExecute taint whose key begins with node.kubernetes.io/
 )
 
 // RedactedLeaderName replaces the name of a leader in a drill, where the learner has to find it out.

@@ -266,8 +266,9 @@ func MeasureRecovery(run *RunRecord) *RecoveryTimes {
 			}
 		}
 	}
+	states := run.IndexStates()
 	for w := range elementPointers(run.After.Workloads) {
-		for _, p := range run.IndexStates().podShortagePeriods(w) {
+		for _, p := range states.podShortagePeriods(w) {
 			if p.To-p.From > podReplacementGracePeriod {
 				r.WorkloadsHealthySince = max(r.WorkloadsHealthySince, p.To)
 			}

@@ -32,10 +32,14 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 		case e.Reason == "TaintAdded" && !told[e.Name]:
 			told[e.Name] = true
 			text := eventSentence(e)
+			if s.isSummary {
+				taints = append(taints, Line{TonePlain, text + m.evictionDeadline(e, its, m.podsOn(s.subjects(), e.T), "after each taint")})
+				continue
+			}
 			if e.Setting != "" {
 				text += fmt.Sprintf(" after being rate limited for %s (%s)", FormatDuration(e.Wait), e.Setting)
 			}
-			taints = append(taints, Line{ToneDetail, text + m.evictionDeadline(e, its, m.podsOn(s.subjects(), e.T))})
+			taints = append(taints, Line{ToneDetail, text + m.evictionDeadline(e, its, m.podsOn(s.subjects(), e.T), "")})
 		}
 	}
 	if unready > 0 {
@@ -69,8 +73,9 @@ func (m *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
 	return fmt.Sprintf("no %s for %s (%s"+layout.NBSP+"%s)", what, formatDurationRange(silent), lost.Setting, FormatDuration(lost.Wait))
 }
 
-// evictionDeadline says when the given pods will be evicted because of the taint that event e added.
-func (m *runIndex) evictionDeadline(e *sim.Event, its string, pods []*PodLifecycle) string {
+// evictionDeadline says when the given pods will be evicted because of the taint that event e added. after says
+// from when the time counts, or is "" for now.
+func (m *runIndex) evictionDeadline(e *sim.Event, its string, pods []*PodLifecycle, after string) string {
 	var waits []time.Duration
 	for _, p := range pods {
 		wait := p.UnreachableToleration
@@ -86,6 +91,8 @@ func (m *runIndex) evictionDeadline(e *sim.Event, its string, pods []*PodLifecyc
 		return ""
 	case slices.Max(waits) == 0:
 		return ": " + its + " pods are evicted"
+	case after != "":
+		return fmt.Sprintf(": pods will be evicted %s %s unless their node is Ready by then", formatDurationRange(waits), after)
 	}
 	return fmt.Sprintf(": %s pods will be evicted in %s unless the node is Ready by then", its, formatDurationRange(waits))
 }
@@ -112,7 +119,6 @@ func (m *runIndex) leaderChangeDelayNote(e *sim.Event) string {
 
 // describeNodeReady reports that a node is Ready again, and that its former pods do not move back.
 func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
-	at := s.events[0].T
 	if s.findEvent("NodeReady") == nil {
 		return describeEventMessages(m, s)
 	}
@@ -124,25 +130,43 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 	returned := false
 	evicted := 0
 	kept := 0
-	for _, p := range m.run.Pods {
-		switch next := m.replacementByPod[p]; {
-		// these pods cannot run on another node
-		case p.Node != s.Who, objectKind(p.Owner) == "daemonset", objectKind(p.Owner) == "node":
-		case p.CreatedAt > at:
-			returned = returned || p.CreatedAt.Sub(at) < time.Minute // pods created later are unrelated to the node's return
-		case p.MarkedForDeletionAt <= at && (p.RemovedAt > at || next != nil):
-			evicted++
-			elsewhere = elsewhere || next != nil && next.Node != s.Who && next.ScheduledAt <= at
-		case p.ScheduledAt <= at && p.MarkedForDeletionAt > at && p.RemovedAt > at && p.Running && objectKind(p.Owner) != "job":
-			kept++
+	var orphans []string
+	returns := s.events[:1]
+	if s.isSummary {
+		returns = s.events
+	}
+	seen := map[string]bool{}
+	for _, e := range returns {
+		node, at := nodeNameOfEvent(m, e), e.T
+		if seen[node] {
+			continue
+		}
+		seen[node] = true
+		orphans = append(orphans, m.orphanedPods(node, at)...)
+		for _, i := range m.podsByNode[node] {
+			p := m.run.Pods[i]
+			switch next := m.replacementByPod[p]; {
+			// these pods cannot run on another node
+			case objectKind(p.Owner) == "daemonset", objectKind(p.Owner) == "node":
+			case p.CreatedAt > at:
+				returned = returned || p.CreatedAt.Sub(at) < time.Minute // pods created later are unrelated to the node's return
+			case p.MarkedForDeletionAt <= at && (p.RemovedAt > at || next != nil):
+				evicted++
+				elsewhere = elsewhere || next != nil && next.Node != node && next.ScheduledAt <= at
+			case p.ScheduledAt <= at && p.MarkedForDeletionAt > at && p.RemovedAt > at && p.Running && objectKind(p.Owner) != "job":
+				kept++
+			}
 		}
 	}
-	if names := m.orphanedPods(s.Who, at); len(names) > 0 {
-		lines = append(lines, Line{TonePlain, fmt.Sprintf("its kubelet stops %s, already deleted from the API", joinTruncatedList(names, 4))})
+	if len(orphans) > 0 {
+		lines = append(lines, Line{TonePlain, InflectForCount(len(seen), "{its kubelet stops|their kubelets stop} %s, already deleted from the API",
+			joinTruncatedList(orphans, 4))})
 	}
 	switch {
 	case elsewhere && !returned:
 		lines = append(lines, Line{ToneDetail, "nothing moves back: the new pods stay where they are"})
+	case evicted == 0 && kept > 0 && len(seen) > 1:
+		lines = append(lines, Line{ToneDetail, "none of their pods was evicted"})
 	case evicted == 0 && kept > 0:
 		lines = append(lines, Line{ToneDetail, InflectForCount(kept, "{its pod was not|none of its {n} pods was} evicted")})
 	}
@@ -154,11 +178,12 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 func (m *runIndex) orphanedPods(node string, back sim.Time) []string {
 	lost := m.At(NodeChange, node, back-1).Time
 	var names []string
-	for _, p := range m.run.Pods {
+	for _, i := range m.podsByNode[node] {
+		p := m.run.Pods[i]
 		if objectKind(p.Owner) == "node" { // A static pod follows its manifest, whatever happens to its mirror pod.
 			continue
 		}
-		if p.Node == node && p.Running && p.RemovedAt > lost && p.RemovedAt < back && !m.wasOff(node, p.ScheduledAt, back) {
+		if p.Running && p.RemovedAt > lost && p.RemovedAt < back && !m.wasOff(node, p.ScheduledAt, back) {
 			names = append(names, objectBaseName(p.Name))
 		}
 	}
@@ -169,11 +194,15 @@ func (m *runIndex) orphanedPods(node string, back sim.Time) []string {
 // be replaced.
 func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	var marked []string
+	isMarked := map[string]bool{}
+	var tolerated time.Duration
 	for _, e := range s.events {
 		name, p := objectBaseName(e.Object), m.pods[e.Object]
 		// the pod was already marked for deletion much earlier
 		again := p != nil && e.T.Sub(p.MarkedForDeletionAt) > evictionBatchWindow
-		if e.How != evictionCanceled && !again && !slices.Contains(marked, name) {
+		if e.How != evictionCanceled && !again && !isMarked[e.Object] {
+			isMarked[e.Object] = true
+			tolerated = max(tolerated, e.Wait)
 			marked = append(marked, name)
 		}
 	}
@@ -189,12 +218,12 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	var fates namesByKey[string]
 	for _, p := range m.podsOn(s.subjects(), s.events[0].T) {
 		name, owner := objectBaseName(p.Name), objectKind(p.Owner)
-		switch evicted := slices.Contains(marked, name); {
+		switch evicted := isMarked[p.Name]; {
 		case evicted && p.hasNoController():
 			fates.add("{is not replaced: it has|are not replaced: they have} no controller", name)
 		case evicted && owner == "statefulset":
 			fates.add("{is|are} not replaced yet: a StatefulSet waits until the old pod is gone", name)
-		case p.MarkedForDeletionAt <= s.lastEventTime()+sim.Time(evictionBatchWindow):
+		case evicted, p.MarkedForDeletionAt <= s.lastEventTime()+sim.Time(evictionBatchWindow):
 		case owner == "daemonset" && byNode:
 			fates.add("{stays|stay}: up to v1.12, DaemonSet pods are exempt", name)
 		case owner == "daemonset":
@@ -203,8 +232,10 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 			fates.add("its {static pod stays|{n} static pods stay}: they tolerate every NoExecute taint", "")
 		case p.UnreachableToleration == tolerateForever:
 			fates.add("{stays: it tolerates|stay: they tolerate} the taint forever (no tolerationSeconds)", name)
-		default:
+		case max(p.UnreachableToleration, p.NotReadyToleration) > tolerated:
 			fates.add("{stays|stay} for now: longer tolerationSeconds", name)
+		default:
+			fates.add("{stays|stay} for now", name)
 		}
 	}
 	for _, g := range fates {

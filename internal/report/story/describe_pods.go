@@ -131,7 +131,7 @@ func (m *runIndex) describePodStartup(p *PodLifecycle) string {
 // ready.
 func (m *runIndex) summarizeNewPods(made namesByKey[newPodSummary]) string {
 	var nodes []string
-	pods, last := 0, sim.Time(0)
+	pods, ready, last := 0, 0, sim.Time(0)
 	for _, g := range made {
 		p := m.pods[g.firstEvent.Related] // all pods of a group are on the same node
 		pods += len(g.names)
@@ -139,6 +139,7 @@ func (m *runIndex) summarizeNewPods(made namesByKey[newPodSummary]) string {
 			nodes = append(nodes, p.Node)
 		}
 		if p.ReadyAt != neverHappenedTime {
+			ready += len(g.names)
 			last = max(last, p.ReadyAt)
 		}
 	}
@@ -146,7 +147,9 @@ func (m *runIndex) summarizeNewPods(made namesByKey[newPodSummary]) string {
 	if len(nodes) > 0 {
 		text += " on " + JoinNames(nodes)
 	}
-	if last > 0 {
+	if 0 < ready && ready < pods {
+		text += fmt.Sprintf("; %d of them ready by %s", ready, FormatClock(m.sinceScenarioStart(last)))
+	} else if last > 0 {
 		text += "; ready by " + FormatClock(m.sinceScenarioStart(last))
 	}
 	return text

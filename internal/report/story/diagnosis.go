@@ -281,12 +281,13 @@ func (d *diagnosis) checkApplications() {
 		}
 		add(what, d.describePodWaits(waiting), waiting[0].Name)
 	}
+	webhooks := d.run.blockingWebhooks()
 	for w := range elementPointers(d.run.After.Workloads) {
 		pods := d.podsOf(w)
 		there := filter(pods, func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })
 		ready := filter(there, func(p *PodLifecycle) bool { return d.isServing(p, d.now) })
 		if len(pods) > 0 && len(there) < w.Wanted {
-			add(fmt.Sprintf("%s has %d of %d pods", w.Name, len(ready), w.Wanted), d.run.blockingWebhook(w), pods[len(pods)-1].Name)
+			add(fmt.Sprintf("%s has %d of %d pods", w.Name, len(ready), w.Wanted), webhooks[workloadKey{w.Namespace, w.Name}], pods[len(pods)-1].Name)
 		}
 	}
 	if len(replaced) > 0 {
@@ -543,8 +544,18 @@ func (d *diagnosis) lastRecentEventMatching(until sim.Time, fits func(*sim.Event
 	return nil
 }
 
+type workloadKey struct{ namespace, name string }
+
+// podsOf returns the pods that a workload had at any time, in creation order. The caller must not modify the slice.
 func (s *StateIndex) podsOf(w *Workload) []*PodLifecycle {
-	return filter(s.run.Pods, func(p *PodLifecycle) bool { return p.belongsTo(w) })
+	if s.podsByWorkload == nil {
+		s.podsByWorkload = map[workloadKey][]*PodLifecycle{}
+		for _, p := range s.run.Pods {
+			key := workloadKey{objectNamespace(p.Name), p.Workload}
+			s.podsByWorkload[key] = append(s.podsByWorkload[key], p)
+		}
+	}
+	return s.podsByWorkload[workloadKey{w.Namespace, w.Name}]
 }
 
 // stuckTerminating reports whether a pod is marked for deletion and its kubelet is not expected to confirm it.

@@ -138,15 +138,21 @@ func describeInitialState(run *RunRecord, explainComponents bool) []string {
 	}
 	all := run.initialWorkloads()
 	const most = 6
-	left := 0
+	const mostNotReady = 12 // Workloads that are not ready are listed in addition.
+	left, notReady := 0, 0
 	for i, g := range all {
-		if i >= most && len(all) > most+1 && g.isReady() { // workloads that are not ready are always listed
+		if !g.isReady() {
+			notReady++
+		}
+		if i >= most && len(all) > most+1 && (g.isReady() || notReady > mostNotReady) {
 			left++
 			continue
 		}
 		lines = append(lines, run.describePlacement(g))
 	}
-	if left > 0 {
+	if notReady > mostNotReady {
+		lines = append(lines, fmt.Sprintf("and %s, of which %d not ready", FormatCountWithNoun(left, "more workload"), notReady-mostNotReady))
+	} else if left > 0 {
 		lines = append(lines, "and "+FormatCountWithNoun(left, "more workload"))
 	}
 	for t := range elementPointers(run.Traffic) {
@@ -171,14 +177,20 @@ func (p *PodLifecycle) belongsTo(w *Workload) bool {
 func (run *RunRecord) initialWorkloads() []*workloadPods {
 	var all []*workloadPods
 	known := slices.Clone(run.Before.Workloads)
-	there := filter(run.Pods, func(p *PodLifecycle) bool { return p.CreatedAt <= run.Start })
-	for _, p := range there {
-		if !isSystemPod(p) && findFirst(known, p.belongsTo) == nil {
+	isKnown := map[workloadKey]bool{}
+	for _, w := range known {
+		isKnown[workloadKey{w.Namespace, w.Name}] = true
+	}
+	isThere := func(p *PodLifecycle) bool { return p.CreatedAt <= run.Start }
+	for _, p := range filter(run.Pods, isThere) {
+		if key := (workloadKey{objectNamespace(p.Name), p.Workload}); !isSystemPod(p) && !isKnown[key] {
+			isKnown[key] = true
 			known = append(known, Workload{Name: p.Workload, Namespace: objectNamespace(p.Name)})
 		}
 	}
+	states := run.IndexStates()
 	for w := range elementPointers(known) {
-		pods := filter(there, func(p *PodLifecycle) bool { return p.belongsTo(w) })
+		pods := filter(states.podsOf(w), isThere)
 		if w.Wanted > 0 || len(pods) > 0 {
 			// shorter delays are not worth reporting
 			waits := func(p *PodLifecycle) bool { return p.ReadyAt.Sub(run.Start) > time.Second }
@@ -195,10 +207,12 @@ func (g *workloadPods) isReady() bool { return len(g.notReadyPods) == 0 && len(g
 func (run *RunRecord) describePlacement(g *workloadPods) string {
 	var nodes []string
 	for _, p := range g.pods {
-		if p.ScheduledAt <= run.Start && !slices.Contains(nodes, p.Node) {
+		if p.ScheduledAt <= run.Start {
 			nodes = append(nodes, p.Node)
 		}
 	}
+	slices.Sort(nodes)
+	nodes = slices.Compact(nodes)
 	text := fmt.Sprintf("%s %d/%d", g.Name, len(g.pods)-len(g.notReadyPods), max(g.Wanted, len(g.pods)))
 	if len(nodes) > 0 {
 		text += " on " + JoinNames(nodes)
@@ -233,18 +247,20 @@ func (run *RunRecord) podCreationFailure(w *Workload) string {
 	return ""
 }
 
-// blockingWebhook describes the webhook failure that blocked a workload's latest pod creation, or returns "" if there
-// was none.
-func (run *RunRecord) blockingWebhook(w *Workload) string {
-	for _, e := range slices.Backward(run.Trace) {
-		if (e.Reason == "FailedCreate" || e.Reason == "SuccessfulCreate") && w.owns(e.Object) {
-			if cause := run.EventByID(e.Cause); cause != nil && cause.Reason == "WebhookFails" {
-				return "the webhook " + cause.Name + " did not respond"
-			}
-			break
+// blockingWebhooks describes, for each workload, the webhook failure that blocked its latest pod creation, if there was one.
+func (run *RunRecord) blockingWebhooks() map[workloadKey]string {
+	failures := map[workloadKey]string{}
+	for e := range elementPointers(run.Trace) {
+		if e.Reason != "FailedCreate" && e.Reason != "SuccessfulCreate" {
+			continue
+		}
+		key := workloadKey{objectNamespace(e.Object), objectBaseName(workloadOf(e.Object))}
+		delete(failures, key)
+		if cause := run.EventByID(e.Cause); cause != nil && cause.Reason == "WebhookFails" {
+			failures[key] = "the webhook " + cause.Name + " did not respond"
 		}
 	}
-	return ""
+	return failures
 }
 
 // owns reports whether object names the workload or one of its ReplicaSets.

@@ -26,12 +26,15 @@ import (
 // mention what never happened.
 type runIndex struct {
 	*StateIndex
-	pods             map[string]*PodLifecycle // pods by trace name; the latest one if a name was reused
-	podsByNode       map[string][]int         // indexes into the run's pod list, by node
-	predecessorByPod map[*PodLifecycle]*PodLifecycle
-	replacementByPod map[*PodLifecycle]*PodLifecycle // maps a pod to the pod that replaced it
-	workloadNames    map[string]string               // user-facing workload name by owner object
-	eventsByObject   map[string][]*sim.Event         // events by their Object and Related names, in order
+	pods                    map[string]*PodLifecycle   // pods by trace name; the latest one if a name was reused
+	podsByName              map[string][]*PodLifecycle // all pods that had a name, in creation order
+	zoneEvents              []*sim.Event               // changes of the zones' states, in order
+	evictionScheduledEvents map[string][]*sim.Event    // by pod; only in a trace that has all events
+	podsByNode              map[string][]int           // indexes into the run's pod list, by node
+	predecessorByPod        map[*PodLifecycle]*PodLifecycle
+	replacementByPod        map[*PodLifecycle]*PodLifecycle // maps a pod to the pod that replaced it
+	workloadNames           map[string]string               // user-facing workload name by owner object
+	eventsByObject          map[string][]*sim.Event         // events by their Object and Related names, in order
 	// set once the report has noted that kubectl still shows lost pods as Running
 	stalePodStatusReported bool
 }
@@ -39,13 +42,20 @@ type runIndex struct {
 func newRunIndex(run *RunRecord) *runIndex {
 	m := &runIndex{StateIndex: run.IndexStates(), pods: map[string]*PodLifecycle{}, podsByNode: map[string][]int{},
 		predecessorByPod: map[*PodLifecycle]*PodLifecycle{}, replacementByPod: map[*PodLifecycle]*PodLifecycle{}, workloadNames: map[string]string{},
-		eventsByObject: map[string][]*sim.Event{}}
+		eventsByObject: map[string][]*sim.Event{}, podsByName: map[string][]*PodLifecycle{}, evictionScheduledEvents: map[string][]*sim.Event{}}
 	for i, p := range run.Pods {
 		m.pods[p.Name] = p
+		m.podsByName[p.Name] = append(m.podsByName[p.Name], p)
 		m.podsByNode[p.Node] = append(m.podsByNode[p.Node], i)
 		m.workloadNames[p.Owner] = cmp.Or(m.workloadNames[p.Owner], p.Workload)
 	}
 	for e := range elementPointers(run.Trace) {
+		switch e.Reason {
+		case "FullDisruption", "FullDisruptionEnded", "ZoneStateChanged":
+			m.zoneEvents = append(m.zoneEvents, e)
+		case "EvictionScheduled":
+			m.evictionScheduledEvents[e.Object] = append(m.evictionScheduledEvents[e.Object], e)
+		}
 		if e.Level < sim.LevelSignificant {
 			continue
 		}
@@ -59,6 +69,16 @@ func newRunIndex(run *RunRecord) *runIndex {
 	return m
 }
 
+// podAt returns the pod that had a name at time t, or nil if no pod ever had it.
+func (m *runIndex) podAt(name string, t sim.Time) *PodLifecycle {
+	for i, p := range slices.Backward(m.podsByName[name]) {
+		if p.CreatedAt <= t || i == 0 {
+			return p
+		}
+	}
+	return nil
+}
+
 // eventsFor returns the events with the given reason that refer to an object, in order.
 func (m *runIndex) eventsFor(reason, object string) []*sim.Event {
 	return filter(m.eventsByObject[object], func(e *sim.Event) bool { return e.Reason == reason })
@@ -67,28 +87,36 @@ func (m *runIndex) eventsFor(reason, object string) []*sim.Event {
 // matchReplacementPods finds the pod that each new pod replaces: the earliest lost pod of the same owner that has no
 // replacement yet. For a StatefulSet it must have the same name, and for a DaemonSet the same node.
 func (m *runIndex) matchReplacementPods() {
-	lost := map[string][]*PodLifecycle{} // lost pods without a replacement, by owner, in order of loss
+	slotOf := func(p *PodLifecycle) [2]string {
+		switch objectKind(p.Owner) {
+		case "statefulset":
+			return [2]string{p.Owner, p.Name}
+		case "daemonset":
+			return [2]string{p.Owner, p.Node}
+		}
+		return [2]string{p.Owner}
+	}
+	lost := map[[2]string][]*PodLifecycle{} // lost pods without a replacement, by slot, in order of loss
 	first := func(a, b *PodLifecycle) int { return cmp.Compare(a.becameInactiveAt(), b.becameInactiveAt()) }
 	for _, p := range slices.SortedStableFunc(slices.Values(m.run.Pods), first) {
 		scaledAway := slices.ContainsFunc(m.eventsFor("SuccessfulDelete", p.Name), func(e *sim.Event) bool {
 			return objectKind(e.Object) == "replicaset"
 		})
 		if p.becameInactiveAt() != neverHappenedTime && !scaledAway {
-			lost[p.Owner] = append(lost[p.Owner], p)
+			lost[slotOf(p)] = append(lost[slotOf(p)], p)
 		}
 	}
 	for _, p := range m.run.Pods {
 		if p.CreatedAt <= m.run.Start || p.Owner == "" {
 			continue
 		}
-		left := lost[p.Owner]
-		i := slices.IndexFunc(left, func(o *PodLifecycle) bool {
-			return o != p && o.becameInactiveAt() <= p.CreatedAt && (objectKind(p.Owner) != "statefulset" || o.Name == p.Name) &&
-				(objectKind(p.Owner) != "daemonset" || o.Node == p.Node)
-		})
-		if i >= 0 {
-			m.predecessorByPod[p], m.replacementByPod[left[i]] = left[i], p
-			lost[p.Owner] = slices.Delete(left, i, i+1)
+		left := lost[slotOf(p)]
+		if len(left) > 1 && left[0] == p { // A pod does not replace itself.
+			left[0], left[1] = left[1], left[0]
+		}
+		if len(left) > 0 && left[0] != p && left[0].becameInactiveAt() <= p.CreatedAt {
+			m.predecessorByPod[p], m.replacementByPod[left[0]] = left[0], p
+			lost[slotOf(p)] = left[1:]
 		}
 	}
 }
@@ -199,6 +227,9 @@ type PodLifecycle struct {
 	// when the pod reached a terminal phase, as after a kubelet eviction; 0 if it has not
 	TerminatedAt  sim.Time
 	StatusChanges []PodStatusChange
+
+	leftPendingAt sim.Time // when the phase was first not Pending; 0 if it still is
+	finishedAt    sim.Time // when the phase became Succeeded or Failed, also for a Job's pod; 0 if it has not
 }
 
 // podWaitKind classifies the not-ready reasons that reports treat specially.
@@ -257,6 +288,7 @@ type Recorder struct {
 	started            bool
 	now                sim.Time
 	changes            []StateChange
+	taintChanges       []StateChange
 	latestChanges      map[changeSeriesKey]StateChange
 	pods               []*PodLifecycle
 	podsByKey          map[string]*PodLifecycle // existing pods by namespace/name
@@ -397,13 +429,18 @@ func (r *Recorder) record(c StateChange) {
 	}
 	c.Time = r.now
 	r.latestChanges[key] = c
-	r.changes = append(r.changes, c)
+	if c.Kind == TaintChange {
+		r.taintChanges = append(r.taintChanges, c)
+	} else {
+		r.changes = append(r.changes, c)
+	}
 }
 
 func (r *Recorder) onNodeChange(key string, object api.Object) {
 	node, there := object.(*corev1.Node)
 	if !there {
 		r.record(StateChange{Kind: NodeChange, Name: key[1:], State: NodeDeleted})
+		r.record(StateChange{Kind: TaintChange, Name: key[1:]})
 		return
 	}
 	r.record(StateChange{Kind: NodeChange, Name: node.Name, State: NodeReadyState(node)})
@@ -412,6 +449,13 @@ func (r *Recorder) onNodeChange(key string, object api.Object) {
 		cordon.State = NodeCordoned
 	}
 	r.record(cordon)
+	taint := StateChange{Kind: TaintChange, Name: node.Name}
+	for _, t := range node.Spec.Taints {
+		if t.Effect == corev1.TaintEffectNoExecute && strings.HasPrefix(t.Key, "node.kubernetes.io/") {
+			taint.State = NodeTainted
+		}
+	}
+	r.record(taint)
 }
 
 func (r *Recorder) onPodChange(key string, object api.Object) {
@@ -457,6 +501,12 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 	setTimeOnce(&p.ScheduledAt, p.Node != "", now)
 	setTimeOnce(&p.ReadyAt, ready, now)
 	setTimeOnce(&p.MarkedForDeletionAt, pod.DeletionTimestamp != nil, now)
+	if p.leftPendingAt == 0 && pod.Status.Phase != corev1.PodPending {
+		p.leftPendingAt = now
+	}
+	if p.finishedAt == 0 && (pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed) {
+		p.finishedAt = now
+	}
 	// success is the expected end of a Job's pod
 	succeeded := pod.Status.Phase == corev1.PodSucceeded && objectKind(p.Owner) != "job"
 	if p.TerminatedAt == 0 && (succeeded || pod.Status.Phase == corev1.PodFailed) {
@@ -489,6 +539,7 @@ func (r *Recorder) FillRunRecord(run *RunRecord) {
 	r.recordVolumeWaits()
 	run.Before, run.After = r.initialSnapshot, TakeSnapshot(r.clusterState)
 	run.Changes, run.Pods = r.changes, r.pods
+	run.TaintChanges = r.taintChanges
 	if r.keepHistory {
 		run.History = r.history
 	}

@@ -34,6 +34,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
+	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
 )
 
@@ -64,10 +65,12 @@ type RunRecord struct {
 	After  *Snapshot   // cluster state at the end; nil if unknown
 	// Pods lists every pod that existed during the scenario, in creation order. Changes lists the state changes of
 	// machines, nodes and leaders. Both use trace time.
-	Pods      []*PodLifecycle
-	Changes   []StateChange
-	History   *history.History `text:"-"` // nil if no history was kept
-	FullTrace *sim.Trace       `text:"-"` // all events, including those after Duration
+	Pods         []*PodLifecycle
+	Changes      []StateChange
+	TaintChanges []StateChange           // like Changes; TruncatedAt does not shorten it
+	DelayLogs    []controlplane.DelayLog `text:"-"` // when rate limits held work back, in trace time
+	History      *history.History        `text:"-"` // nil if no history was kept
+	FullTrace    *sim.Trace              `text:"-"` // all events, including those after Duration
 
 	Scenario *scenario.Scenario `text:"-"` // the scenario that was run, unsanitized
 	// Recording is nil unless runner.Options.Record was set. Its text is already sanitized, and TruncatedAt does not shorten it.
@@ -140,7 +143,8 @@ type StateIndex struct {
 	changesByProperty map[changeSeriesKey][]StateChange // changes by property, oldest first
 	// container start times by pod, after the first power-on or restore; built lazily
 	containerStarts map[string][]sim.Time
-	evictedAt       map[string]sim.Time // time of the latest kubelet eviction by pod; built lazily
+	evictedAt       map[string]sim.Time             // time of the latest kubelet eviction by pod; built lazily
+	podsByWorkload  map[workloadKey][]*PodLifecycle // built lazily
 }
 
 // IndexStates returns an index of the run's state changes.
@@ -477,6 +481,7 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations)
 	run.Unmodeled = slices.Clone(result.Unmodeled)
 	run.Scenario = s
+	run.DelayLogs = controlplane.DelayLogs(r.Kernel)
 	run.Unjudged = !s.ChecksExpectations()
 	run.Changed = s.FormatOverrides()
 	run.Remarks = slices.Clone(s.Remarks)

@@ -150,6 +150,8 @@ var TemplateFuncs = template.FuncMap{
 	"silences": (*RunRecord).ProbeGaps, "totals": (*RunRecord).TrafficSummary,
 	"verdict": Statistic.Verdict, "word": (*RunRecord).Word, "took": FormatLatencies,
 	"lines": (*BaselineDiff).Lines, "notice": formatNotice, "noticesOf": NoticesOf,
+	"listed": (*RunRecord).listExpectations, "largeFailure": DescribeLargeFailure, "countsTable": (*LargeFailure).Table,
+	"rateLimits": (*LargeFailure).RateLimitLines,
 }
 
 // render writes a report from the named template. Each tone is available as a template function.

@@ -21,6 +21,7 @@ func WriteText(w io.Writer, run *RunRecord, style Style) {
 	t := NewTimelineWriter(w, scenes, style)
 	t.WriteHeader(run)
 	t.Write(scenes)
+	writeLargeFailure(w, DescribeLargeFailure(run), style)
 	style.render(w, "run", run)
 	for _, h := range FollowUpHints(run) {
 		h.Write(w, 18, style.Width)
@@ -130,6 +131,22 @@ func describeSimulationSpeed(run *RunRecord) string {
 
 func (r *RunRecord) firstFailedExpectation() *runner.ExpectationResult {
 	return findFirst(r.Expectations, func(e *runner.ExpectationResult) bool { return e.Verdict == runner.VerdictFail })
+}
+
+// listedExpectations holds the expectations that a text report lists, and the number of others that did not hold.
+type listedExpectations struct {
+	Listed  []runner.ExpectationResult
+	Omitted int
+}
+
+// listExpectations returns all expectations if they are few, and otherwise the first of those that did not hold.
+func (r *RunRecord) listExpectations() listedExpectations {
+	const most = 25 // A heuristic: a screenful. The template has the same number.
+	if len(r.Expectations) <= most {
+		return listedExpectations{Listed: r.Expectations}
+	}
+	open := filter(r.Expectations, func(e runner.ExpectationResult) bool { return e.Verdict != runner.VerdictPass })
+	return listedExpectations{open[:min(len(open), most)], max(len(open)-most, 0)}
 }
 
 // roundDownToTwoDigits rounds n down to two significant digits: 8,123 becomes 8,100.

@@ -3,7 +3,6 @@ package story
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"sort"
@@ -32,6 +31,7 @@ type TimelineEntry struct {
 	category       *eventCategory
 	events         []*sim.Event // the events shown in this timeline entry, in order
 	mergedSubjects []string     // all subjects, if several timeline entries were merged into this one
+	isSummary      bool         // the entry holds many events of one kind, which may be far apart
 }
 
 // subjects returns the subjects of the timeline entry.
@@ -61,18 +61,20 @@ func BuildTimeline(run *RunRecord) []TimelineEntry {
 		scenes = append(scenes, &TimelineEntry{T: n.At, Who: "note", IsNote: true, category: &authorNoteCategory, Lines: []Line{{ToneStrong, n.Text}}})
 	}
 	sortTimelineEntries(scenes)
-	scenes = mergeSimilarEntries(scenes, run.From)
+	scenes = mergeSimilarEntries(summarizeCrowds(m, scenes), run.From)
 	for _, s := range scenes {
 		if s.Act {
 			s.Lines = append(s.Lines, describeAffectedMachines(s)...)
 			if run.Unjudged {
 				setHeadlineFromFault(s)
 			}
+		} else if s.isSummary {
+			s.Lines = describeSummary(m, s)
 		} else if s.category.describe != nil {
 			s.Lines = s.category.describe(m, s)
 		}
 	}
-	collapseSimilarEntries(scenes)
+	collapseSimilarEntries(m, scenes)
 	var visible []TimelineEntry
 	for _, s := range scenes {
 		if s.Act || len(s.Lines) > 0 {
@@ -154,13 +156,13 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 // exists or was removed promptly.
 func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 	returns := func(o *PodLifecycle) bool { // a static pod is recreated when its manifest changes
-		return o.Name == p.Name && o.CreatedAt >= p.RemovedAt && o.CreatedAt.Sub(p.RemovedAt) < time.Minute
+		return o.CreatedAt >= p.RemovedAt && o.CreatedAt.Sub(p.RemovedAt) < time.Minute
 	}
 	took := p.RemovedAt.Sub(p.MarkedForDeletionAt)
 	switch {
 	case p.RemovedAt == neverHappenedTime:
 		return ""
-	case objectKind(p.Owner) == "node" && (!m.removedByKubelet(p) || slices.ContainsFunc(m.run.Pods, returns)):
+	case objectKind(p.Owner) == "node" && (!m.removedByKubelet(p) || slices.ContainsFunc(m.podsByName[p.Name], returns)):
 		return ""
 	case objectKind(p.Owner) == "node":
 		return "Withdrawn"
@@ -322,7 +324,11 @@ func describeInjectedFaults(act *TimelineEntry) []Line {
 		}
 	}
 	var lines []Line
-	for _, g := range done {
+	for i, g := range done {
+		const most = similarEntryCollapseThreshold
+		if i == most && len(done) > most+1 {
+			return append(lines, Line{ToneAction, "and " + FormatCountWithNoun(len(done)-most, "more fault")})
+		}
 		what := InflectForCount(len(g.names), g.key)
 		lines = append(lines, Line{ToneAction, strings.TrimSpace(JoinNames(g.names) + " " + what)})
 	}
@@ -381,6 +387,9 @@ func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*Timelin
 
 // mergeKey returns the entry's content without its subject, or "" if the timeline entry cannot be merged with others.
 func (s *TimelineEntry) mergeKey() string {
+	if s.isSummary {
+		return ""
+	}
 	switch s.category {
 	case &trafficCategory:
 		return fmt.Sprint(FormatClock(s.T), s.Lines)
@@ -392,58 +401,4 @@ func (s *TimelineEntry) mergeKey() string {
 		return fmt.Sprint(slices.Compact(said))
 	}
 	return ""
-}
-
-// similarEntryCollapseThreshold is the number of similar timeline entries from which only the first is shown. A heuristic: a zone of a small
-// cluster is still listed node by node.
-const similarEntryCollapseThreshold = 10
-
-// collapseSimilarEntries keeps only the first of many similar timeline entries between two steps, and adds a summary of the rest.
-func collapseSimilarEntries(scenes []*TimelineEntry) {
-	type crowd struct {
-		topic *eventCategory
-		tone  TextTone
-		acts  int // number of preceding steps
-	}
-	acts, crowds := 0, map[crowd][]*TimelineEntry{}
-	for _, s := range scenes {
-		if s.Act {
-			acts++
-		} else if s.category.subjectNoun != "" && len(s.Lines) > 0 {
-			of := crowd{s.category, s.Lines[0].Tone, acts}
-			crowds[of] = append(crowds[of], s)
-		}
-	}
-	for _, all := range crowds { // any order: each group has its own timeline entries
-		if len(all) < similarEntryCollapseThreshold {
-			continue
-		}
-		for _, s := range all[1:] {
-			s.Lines = nil
-		}
-		all[0].Lines = append(all[0].Lines, Line{ToneDetail, summarizeCollapsedEntries(all)})
-	}
-}
-
-// summarizeCollapsedEntries says how many similar timeline entries followed the first one, and until when.
-func summarizeCollapsedEntries(all []*TimelineEntry) string {
-	subjects, pods := map[string]bool{}, map[string]bool{}
-	for _, s := range all {
-		for _, who := range s.subjects() {
-			subjects[who] = true
-		}
-		for _, e := range s.events {
-			pods[e.Object], pods[e.Related] = true, true
-		}
-	}
-	maps.DeleteFunc(pods, func(object string, _ bool) bool { return objectKind(object) != "pod" })
-	text := "and so on"
-	if others := len(subjects) - len(all[0].subjects()); others > 0 {
-		text = "and the same for " + FormatCountWithNoun(others, "more "+all[0].category.subjectNoun)
-	}
-	text += " until " + FormatClock(all[len(all)-1].T)
-	if n := len(pods); n > 0 {
-		text += ", " + FormatCountWithNoun(n, "pod") + " in total"
-	}
-	return text
 }

@@ -1,6 +1,7 @@
 package story
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -335,7 +336,9 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) string 
 // unknown.
 func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 	why := ""
-	for e := range elementPointers(m.run.Trace) {
+	events := slices.Concat(m.zoneEvents, m.evictionScheduledEvents[p.Name])
+	slices.SortFunc(events, func(a, b *sim.Event) int { return cmp.Compare(a.Seq, b.Seq) })
+	for _, e := range events {
 		if e.T > now {
 			break
 		}
@@ -345,6 +348,9 @@ func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 			why = ""
 		case e.Reason == "FullDisruption":
 			why = "is not evicted: all nodes are NotReady, which stops all evictions"
+		case m.hasSecondaryEvictionRate(e.Name):
+			why = fmt.Sprintf("is not evicted yet: %d of %d nodes in %s are NotReady, which slows evictions down (%s)", e.Count, e.Total,
+				e.Name, "secondary-node-eviction-rate")
 		case e.Reason == "ZoneStateChanged":
 			why = fmt.Sprintf("is not evicted: %d of %d nodes in %s are NotReady, which stops all evictions (%s)", e.Count, e.Total,
 				e.Name, e.Setting)

@@ -295,15 +295,25 @@ type multiRunDocument struct {
 	Passed     int               `json:"passed"`
 	Statistics []story.Statistic `json:"figures"`
 	Unmodeled  []runner.Notice   `json:"unmodelled"` // the notices of all runs
-	Results    []*runner.Result  `json:"results"`
+	Results    []runResult       `json:"results"`
 	changedSettingsSection
 }
 
 // singleRunDocument is the machine-readable output for one run.
 type singleRunDocument struct {
 	File string `json:"file,omitempty"` // distinguishes scenarios with the same name in different files
-	*runner.Result
+	runResult
 	changedSettingsSection
+}
+
+// runResult is what the machine-readable output says about each run.
+type runResult struct {
+	*runner.Result
+	LargeFailure *story.LargeFailure `json:"largeFailure,omitempty"`
+}
+
+func newRunResult(run *story.RunRecord) runResult {
+	return runResult{run.Result, story.DescribeLargeFailure(run)}
 }
 
 // changedSettingsSection is the part of an output document that describes changed settings.
@@ -324,14 +334,14 @@ func (o *RunOptions) outputDocuments(groups [][]*story.RunRecord) (all []any) {
 		changes := changedSettingsSection{Description: g[0].Changed, Remarks: g[0].Remarks, Comparison: g[0].Diff}
 		if o.Runs == 1 || o.Output == "jsonl" {
 			for _, run := range g {
-				all = append(all, singleRunDocument{File: file, Result: run.Result, changedSettingsSection: changes})
+				all = append(all, singleRunDocument{File: file, runResult: newRunResult(run), changedSettingsSection: changes})
 			}
 			continue
 		}
 		d := multiRunDocument{File: file, Scenario: g[0].Result.Scenario, Seed: g[0].Seed, Runs: o.Runs, Verdict: runner.VerdictPass,
 			Statistics: story.StatisticsAcrossSeeds(g), Unmodeled: story.NoticesOf(g), changedSettingsSection: changes}
 		for _, run := range g {
-			d.Results = append(d.Results, run.Result)
+			d.Results = append(d.Results, newRunResult(run))
 			switch {
 			case run.Unjudged:
 				d.Verdict = runner.VerdictUndecided

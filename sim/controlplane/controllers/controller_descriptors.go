@@ -29,11 +29,13 @@ var controllersDisabledByDefault = []string{"bootstrap-signer-controller", "toke
 // controllers creates the enabled controllers and starts their informers.
 func (m *manager) controllers() []controller {
 	var all []controller
-	for _, k := range m.knownControllers(newServicePodTracker(m), m.withRateLimitedClient(m.options.RateLimit)) {
+	services := newServicePodTracker(m)
+	for _, k := range m.knownControllers(services, m.withRateLimitedClient("node-lifecycle-controller", m.options.RateLimit)) {
 		switch {
 		case m.release.Minor < k.firstMinor || !m.options.isControllerEnabled(k.name):
 		case k.construct != nil:
-			all = append(all, k.construct(m.withRateLimitedClient(m.options.RateLimit)))
+			name, _, _ := strings.Cut(k.name, " ")
+			all = append(all, k.construct(m.withRateLimitedClient(name, m.options.RateLimit)))
 		case slices.ContainsFunc(m.options.Controllers, k.hasName):
 			m.process.Log(unsimulatedControllerLogEntry(strings.Fields(k.name)[0]))
 		}
@@ -121,7 +123,7 @@ func (m *manager) knownControllers(services *servicePodTracker, nodes *manager) 
 		{"serviceaccount-controller serviceaccount", 0, newServiceAccountController},
 		// namespace deletion needs a much higher rate limit (app/core.go)
 		{"namespace-controller namespace", 0, func(*manager) controller {
-			return newNamespaceController(m.withRateLimitedClient(limit.MultipliedBy(20, 100)))
+			return newNamespaceController(m.withRateLimitedClient("namespace-controller", limit.MultipliedBy(20, 100)))
 		}},
 		{"endpoints-controller endpoint", 0,
 			func(own *manager) controller { return newEndpointsController(own, services) }},
@@ -149,7 +151,7 @@ func (m *manager) knownControllers(services *servicePodTracker, nodes *manager) 
 		{"token-cleaner-controller tokencleaner", 0, func(own *manager) controller { return newTokenCleaner(own) }},
 		{"garbage-collector-controller garbagecollector", 0, func(*manager) controller {
 			// double the rate, because each deletion takes two requests (app/core.go)
-			return newGarbageCollector(m.withRateLimitedClient(limit.MultipliedBy(2, 1)))
+			return newGarbageCollector(m.withRateLimitedClient("garbage-collector-controller", limit.MultipliedBy(2, 1)))
 		}},
 		// The following controllers share informers created by the garbage collector.
 		{"horizontal-pod-autoscaler-controller horizontalpodautoscaling", 0,

@@ -237,9 +237,10 @@ func informerFor[T api.Object](m *manager, resource *api.Resource) *controlplane
 // withRateLimitedClient returns a copy of m with its own rate-limited client, for use by one controller. All of that controller's
 // requests, including Events, share the limit (ControllerContext.NewClient; each controller's Run calls
 // StartRecordingToSink with its own client).
-func (m *manager) withRateLimitedClient(limit controlplane.RateLimit) *manager {
+func (m *manager) withRateLimitedClient(controller string, limit controlplane.RateLimit) *manager {
 	own := *m
-	own.client = controlplane.WithRateLimit(m.client, limit)
+	delays := m.options.RateLimit.NewDelayLog(m.scope, "kube-controller-manager", controller)
+	own.client = controlplane.WithLoggedRateLimit(m.client, limit, delays)
 	return &own
 }
 

@@ -198,6 +198,7 @@ func (t *noExecuteTaintLoop) schedule() {
 	now := t.controller.kernel.Now()
 	at := sim.Time(-1)
 	for _, z := range t.controller.zones {
+		t.controller.logDelay(z)
 		if len(z.queue.pendingNodes) == 0 || z.limiter.rate <= 0 {
 			continue
 		}
@@ -230,7 +231,7 @@ func (nc *nodeLifecycleController) doNoExecuteTaintingPass(p *sim.Proc) {
 			if !z.limiter.tryAccept(p.Now()) || p.Now() < first.processAt {
 				break
 			}
-			if nc.evictFromQueue(p, first.name) {
+			if nc.evictFromQueue(p, z, first.name) {
 				z.queue.markProcessed(first.name)
 			} else if len(z.queue.pendingNodes) > 0 && z.queue.pendingNodes[0].name == first.name {
 				z.queue.retryLater(p.Now() + 1)
@@ -241,7 +242,7 @@ func (nc *nodeLifecycleController) doNoExecuteTaintingPass(p *sim.Proc) {
 
 // evictFromQueue taints one node or, with timeout-based eviction, deletes its pods. It returns false if it must be
 // retried.
-func (nc *nodeLifecycleController) evictFromQueue(p *sim.Proc, name string) bool {
+func (nc *nodeLifecycleController) evictFromQueue(p *sim.Proc, z *zone, name string) bool {
 	node, ok := nc.nodes.GetByName("", name)
 	h := nc.health[name]
 	if !ok || h == nil {
@@ -264,10 +265,11 @@ func (nc *nodeLifecycleController) evictFromQueue(p *sim.Proc, name string) bool
 		return false
 	}
 	e := sim.Event{Level: sim.LevelSignificant, Object: nodeTraceName(name)}
-	if waited := p.Now().Sub(h.evictionQueuedAt); waited > time.Second {
+	setting := z.settingThatDelayed(h.evictionQueuedAt)
+	if waited := p.Now().Sub(h.evictionQueuedAt); waited > time.Second && setting != "" {
 		e.Since = h.evictionCause
 		e.Wait = waited
-		e.Setting = "node-eviction-rate"
+		e.Setting = setting
 	}
 	h.evictionCause = 0
 	nc.emitTaintChanges(e, corev1.TaintEffectNoExecute, []string{wanted}, nil)

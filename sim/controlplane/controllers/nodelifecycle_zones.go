@@ -3,12 +3,14 @@ package controllers
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"ksim/sim"
+	"ksim/sim/controlplane"
 )
 
 // Models how the node lifecycle controller limits evictions when many nodes are lost at once
@@ -27,11 +29,14 @@ const (
 
 // zone is a failure domain: nodes with the same region and zone labels.
 type zone struct {
-	key             string
-	state           zoneState
-	ready, notReady int // node counts in the current monitoring pass
-	queue           evictionQueue
-	limiter         evictionLimiter
+	key              string
+	state            zoneState
+	ready, notReady  int // node counts in the current monitoring pass
+	queue            evictionQueue
+	limiter          evictionLimiter
+	limitKind        controlplane.LimitKind // what has set the rate of the limiter
+	lastTokenWaitEnd sim.Time               // the end of the latest wait of the queue for the limiter
+	delays           *controlplane.DelayLog // when the queue waited for the limiter; only for reports
 }
 
 func (z *zone) resetNodeCounts() { z.ready, z.notReady = 0, 0 }
@@ -97,6 +102,7 @@ func (nc *nodeLifecycleController) zoneNamed(key string) *zone {
 	z := nc.zonesByKey[key]
 	if z == nil {
 		z = &zone{key: key, state: zoneStateInitial, limiter: newEvictionLimiter(nc.options.NodeEvictionRate)}
+		z.limitKind = controlplane.LimitNodeEviction
 		nc.zonesByKey[key] = z
 		nc.zones = append(nc.zones, z)
 	}
@@ -167,6 +173,7 @@ func (nc *nodeLifecycleController) enterMasterDisruption(p *sim.Proc) {
 	}
 	for _, z := range nc.zones {
 		z.limiter.setRate(nc.kernel.Now(), 0)
+		z.limitKind = controlplane.LimitAllNodesNotReady
 		z.state = zoneStateFullDisruption
 	}
 }
@@ -195,13 +202,67 @@ func (nc *nodeLifecycleController) setLimiter(z *zone, state zoneState) {
 	switch state {
 	case zoneStateNormal, zoneStateFullDisruption:
 		z.limiter.setRate(now, nc.options.NodeEvictionRate)
+		z.limitKind = controlplane.LimitNodeEviction
 	case zoneStatePartialDisruption:
 		rate := fixedPointDecimal(0)
+		z.limitKind = controlplane.LimitSmallUnhealthyZone
 		if z.ready+z.notReady > int(nc.options.LargeClusterSizeThreshold) {
 			rate = nc.options.SecondaryNodeEvictionRate
+			z.limitKind = controlplane.LimitSecondaryNodeEviction
 		}
 		z.limiter.setRate(now, rate)
 	}
+}
+
+// logDelay records whether the nodes in a zone's queue now wait for its limiter, and until when.
+func (nc *nodeLifecycleController) logDelay(z *zone) {
+	now := nc.kernel.Now()
+	z.delays.EndAt(now)
+	z.lastTokenWaitEnd = min(z.lastTokenWaitEnd, now)
+	if len(z.queue.pendingNodes) == 0 {
+		return
+	}
+	if z.delays == nil || z.delays.Kind != z.limitKind {
+		z.delays = controlplane.NewDelayLog(nc.scope, controlplane.Limit{Kind: z.limitKind, Component: "kube-controller-manager",
+			Subject: z.name(), Flags: nc.flagsOfLimit(z.limitKind)})
+	}
+	until := z.limiter.nextTokenAt
+	if z.limiter.rate <= 0 {
+		until = controlplane.UntilFurtherNotice
+	}
+	if until > now {
+		z.delays.Add(now, until)
+		z.lastTokenWaitEnd = until
+	}
+}
+
+func (nc *nodeLifecycleController) flagsOfLimit(kind controlplane.LimitKind) []controlplane.LimitFlag {
+	decimal := func(name string, value fixedPointDecimal) controlplane.LimitFlag {
+		return controlplane.LimitFlag{Name: name, Value: controlplane.TrimDecimal(value.String())}
+	}
+	unhealthy := decimal("unhealthy-zone-threshold", nc.options.UnhealthyZoneThreshold)
+	large := controlplane.LimitFlag{Name: "large-cluster-size-threshold", Value: strconv.Itoa(int(nc.options.LargeClusterSizeThreshold))}
+	switch kind {
+	case controlplane.LimitNodeEviction:
+		return []controlplane.LimitFlag{decimal("node-eviction-rate", nc.options.NodeEvictionRate)}
+	case controlplane.LimitSecondaryNodeEviction:
+		return []controlplane.LimitFlag{decimal("secondary-node-eviction-rate", nc.options.SecondaryNodeEvictionRate), unhealthy, large}
+	case controlplane.LimitSmallUnhealthyZone:
+		return []controlplane.LimitFlag{unhealthy, large}
+	}
+	return nil
+}
+
+// settingThatDelayed returns the flag of the limit that last held back the zone's queue, or "" if none has since the given
+// time. A node also waits in the queue while the API requests for it or for other nodes are slow.
+func (z *zone) settingThatDelayed(since sim.Time) string {
+	switch {
+	case z.lastTokenWaitEnd <= since:
+		return ""
+	case z.limitKind == controlplane.LimitSecondaryNodeEviction:
+		return "secondary-node-eviction-rate"
+	}
+	return "node-eviction-rate"
 }
 
 func (nc *nodeLifecycleController) emitZoneState(z *zone, state zoneState) {
@@ -216,7 +277,7 @@ func (nc *nodeLifecycleController) emitZoneState(z *zone, state zoneState) {
 	}[state]
 	if state == zoneStatePartialDisruption && z.ready+z.notReady > int(nc.options.LargeClusterSizeThreshold) {
 		what = fmt.Sprintf("further nodes are tainted at %s/s (secondary-node-eviction-rate)",
-			&nc.options.SecondaryNodeEvictionRate)
+			controlplane.TrimDecimal(nc.options.SecondaryNodeEvictionRate.String()))
 	}
 	level := sim.LevelSignificant
 	if z.state == zoneStateFullDisruption && state == zoneStateNormal { // both states have the same eviction rate

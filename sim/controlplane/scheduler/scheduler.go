@@ -98,7 +98,8 @@ type informers struct {
 // separate client (cmd/kube-scheduler/app/options/options.go createClients, v1.36).
 func New(client api.Client, release *api.Release, options Options, now func() time.Time) *Scheduler {
 	scope := client.Scope()
-	s := &Scheduler{client: controlplane.WithRateLimit(client, options.RateLimit), scope: scope, kernel: scope.Kernel(),
+	delays := options.RateLimit.NewDelayLog(scope, "kube-scheduler", "")
+	s := &Scheduler{client: controlplane.WithLoggedRateLimit(client, options.RateLimit, delays), scope: scope, kernel: scope.Kernel(),
 		features: fwk.FeaturesOf(release), options: options, random: scope.Rand(scope.Path() + "/scheduling"), now: now,
 		preemptionsByPod: map[types.UID]*pendingPreemption{}, lastFailureMessage: map[types.UID]string{}}
 	s.recorder = newEventRecorder(s, controlplane.WithRateLimit(client, options.RateLimit))

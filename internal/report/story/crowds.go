@@ -1,0 +1,373 @@
+package story
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"ksim/sim"
+)
+
+// This file keeps the timeline of a large cluster short. Many events of one kind become a single entry, and many entries
+// that remain are collapsed into their first.
+
+// eventKind holds what events must have in common to be summarized together.
+type eventKind struct {
+	category    *eventCategory
+	reason, how string
+	detail      string
+}
+
+func kindOfEvent(e *sim.Event) eventKind {
+	k := eventKind{category: eventCategoryOf(e), reason: e.Reason, how: e.How}
+	switch {
+	case e.Reason == "TaintAdded", e.Reason == "TaintRemoved":
+		k.detail = e.Name
+	case e.Reason == "NodeNotReady":
+		k.detail = kubeletReadyReason(e)
+	case k.category == &evictionCategory:
+		k.detail = fmt.Sprint(e.Name, e.Wait)
+	}
+	return k
+}
+
+// timelinePeriod identifies the time between two steps. Nothing is summarized across a step.
+type timelinePeriod struct {
+	steps  int  // the number of preceding steps
+	hidden bool // the period precedes RunRecord.From
+}
+
+// crowd holds the events of one kind in one period.
+type crowd struct {
+	category *eventCategory
+	events   []*sim.Event
+}
+
+// summarizeCrowds moves the events that have many of their kind out of their entries, and into one entry for each wave.
+// The entries must be sorted, and the result is sorted.
+func summarizeCrowds(m *runIndex, entries []*TimelineEntry) []*TimelineEntry {
+	type key struct {
+		timelinePeriod
+		eventKind
+	}
+	var stepTimes []time.Duration
+	for _, s := range entries {
+		if s.Act {
+			stepTimes = append(stepTimes, s.T.Round(time.Microsecond))
+		}
+	}
+	var crowds []*crowd
+	byKey := map[key]*crowd{}
+	for _, s := range entries {
+		if s.Act || s.category == &etcdCategory || s.category.subjectNoun == "" && s.category != &defaultEventCategory {
+			continue
+		}
+		for _, e := range s.events {
+			at := m.sinceScenarioStart(e.T)
+			steps, _ := slices.BinarySearch(stepTimes, at.Round(time.Microsecond)+1)
+			k := key{timelinePeriod{steps, at < m.run.From}, kindOfEvent(e)}
+			if byKey[k] == nil {
+				byKey[k] = &crowd{category: s.category}
+				crowds = append(crowds, byKey[k])
+			}
+			byKey[k].events = append(byKey[k].events, e)
+		}
+	}
+	var summaries []*TimelineEntry
+	moved := map[*sim.Event]bool{}
+	for _, c := range crowds {
+		if !c.isLarge(m) {
+			continue
+		}
+		for _, wave := range c.waves() {
+			summaries = append(summaries, newSummaryEntry(m, c.category, wave))
+		}
+		for _, e := range c.events {
+			moved[e] = true
+		}
+	}
+	if summaries == nil {
+		return entries
+	}
+	for _, s := range entries {
+		if !s.Act && len(s.events) > 0 {
+			s.events = slices.DeleteFunc(s.events, func(e *sim.Event) bool { return moved[e] })
+			if len(s.events) == 0 {
+				continue
+			}
+			s.T = m.sinceScenarioStart(s.events[0].T)
+		}
+		summaries = append(summaries, s)
+	}
+	sortTimelineEntries(summaries)
+	return summaries
+}
+
+// isLarge reports whether the events are about many nodes or workloads, or about very many pods of a few.
+func (c *crowd) isLarge(m *runIndex) bool {
+	const manyObjects = 100 // A heuristic: more than the pods of a small cluster.
+	subjects, objects := map[string]bool{}, map[string]bool{}
+	for _, e := range c.events {
+		subjects[c.category.subjectOfEvent(m, e)] = true
+		objects[e.Object+" "+e.Related] = true
+	}
+	return len(subjects) >= similarEntryCollapseThreshold || len(objects) >= manyObjects
+}
+
+// waves sorts the events and divides them at long pauses. Events that trickle in with many such pauses are one wave.
+func (c *crowd) waves() [][]*sim.Event {
+	const pause, most = 2 * time.Minute, 3 // Heuristics: longer than the 100s of the default --secondary-node-eviction-rate.
+	slices.SortStableFunc(c.events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
+	var waves [][]*sim.Event
+	first := 0
+	for i, e := range c.events {
+		if i+1 == len(c.events) || c.events[i+1].T.Sub(e.T) > pause {
+			waves = append(waves, c.events[first:i+1:i+1])
+			first = i + 1
+		}
+	}
+	if len(waves) > most {
+		return [][]*sim.Event{c.events}
+	}
+	return waves
+}
+
+func newSummaryEntry(m *runIndex, category *eventCategory, events []*sim.Event) *TimelineEntry {
+	var subjects namesWithSameKey[string]
+	for _, e := range events {
+		subjects.recordEvent(category.subjectOfEvent(m, e), nil)
+	}
+	s := &TimelineEntry{T: m.sinceScenarioStart(events[0].T), category: category, events: events, mergedSubjects: subjects.names,
+		isSummary: true}
+	noun := category.subjectNoun
+	switch first := events[0]; {
+	case noun != "":
+	case first.Level == sim.LevelFault, first.Component == "systemd":
+		noun = "machine"
+	default:
+		noun = cmp.Or(objectKind(first.Object), "object")
+	}
+	s.Who = JoinNames(subjects.names)
+	if n := len(subjects.names); n > 2 {
+		s.Who = FormatCountWithNoun(n, noun)
+	}
+	return s
+}
+
+// describeSummary describes an entry that holds many events of one kind.
+func describeSummary(m *runIndex, s *TimelineEntry) []Line {
+	first, last := s.events[0], s.lastEventTime()
+	n := len(s.events)
+	var lines []Line
+	switch wording, _ := wordingForEvent(first); {
+	case s.category == &podReplacementCategory && objectKind(first.Related) == "pod":
+		return m.summarizeCreatedPods(s)
+	case s.category == &evictionCategory:
+		lines = describeEviction(m, s)
+		for _, e := range s.events { // A throttled controller deletes a pod long after it has decided to.
+			if p := m.podAt(e.Object, e.T); p != nil && p.MarkedForDeletionAt != neverHappenedTime {
+				last = max(last, p.MarkedForDeletionAt)
+			}
+		}
+	case s.category == &nodeLostCategory, first.Reason == "NodeReady", s.category == &workloadPodRemovalCategory:
+		lines = s.category.describe(m, s)
+	case wording.Fault != "":
+		lines = []Line{{textToneForEvent(first), InflectForCount(len(s.subjects()), wording.Fault)}}
+	case first.Reason == "Scheduled":
+		lines = []Line{{TonePlain, InflectForCount(n, "{n} {pod is assigned to a node|pods are assigned to nodes}")}}
+	default:
+		text := func(e *sim.Event) string {
+			_, text := s.eventText(e)
+			return text
+		}
+		said := text(first)
+		if !slices.ContainsFunc(s.events, func(e *sim.Event) bool { return text(e) != said }) {
+			return describeEventMessages(m, s)
+		}
+		example := &TimelineEntry{T: s.T, events: s.events[:1]}
+		more := fmt.Sprintf("and %s (%s)%s", FormatCountWithNoun(n-1, "similar event"), first.Reason, m.lastTimeSuffix(s, last))
+		return append(describeEventMessages(m, example), Line{ToneDetail, more})
+	}
+	if until := FormatClock(m.sinceScenarioStart(last)); len(lines) > 0 && until != FormatClock(s.T) {
+		lines = slices.Insert(lines, 1, Line{ToneDetail, "the last at " + until})
+	}
+	return lines
+}
+
+// lastTimeSuffix returns a phrase such as ", the last at 5:10", or "" if that is the time of the entry.
+func (m *runIndex) lastTimeSuffix(s *TimelineEntry, last sim.Time) string {
+	if clock := FormatClock(m.sinceScenarioStart(last)); clock != FormatClock(s.T) {
+		return ", the last at " + clock
+	}
+	return ""
+}
+
+// summarizeCreatedPods counts the pods that controllers created, by what became of them.
+func (m *runIndex) summarizeCreatedPods(s *TimelineEntry) []Line {
+	var replacements, ready, late, unscheduled, doomed int
+	var lastReady sim.Time
+	var longestWait time.Duration
+	var failure *sim.Event
+	for _, e := range s.events {
+		p := m.podAt(e.Related, e.T)
+		if p == nil {
+			continue
+		}
+		if m.predecessorByPod[p] != nil {
+			replacements++
+		}
+		if p.ReadyAt != neverHappenedTime {
+			ready++
+			lastReady = max(lastReady, p.ReadyAt)
+		}
+		if p.ScheduledAt == neverHappenedTime {
+			unscheduled++
+			failure = cmp.Or(failure, m.initialSchedulingFailure(p))
+			continue
+		}
+		if wait := p.ScheduledAt.Sub(p.CreatedAt); wait > podPendingThreshold {
+			late++
+			longestWait = max(longestWait, wait)
+		}
+		halted := !m.isPoweredOn(p.Node, p.ScheduledAt) || slices.ContainsFunc(m.At(FaultChange, p.Node, p.ScheduledAt).Faults, haltsMachine)
+		if halted && m.At(NodeChange, p.Node, p.ScheduledAt).State == NodeReady {
+			doomed++
+		}
+	}
+	n := len(s.events)
+	text := InflectForCount(n, "{n} {pod is|pods are} created")
+	if replacements == n {
+		text = InflectForCount(n, "{n} replacement {pod is|pods are} created")
+	} else if replacements > 0 {
+		text += InflectForCount(replacements, " ({n} as {a replacement|replacements})")
+	}
+	lines := []Line{{ToneRecovery, text + m.lastTimeSuffix(s, s.lastEventTime())}}
+	add := func(count int, tone TextTone, text, more string) {
+		if count > 0 {
+			lines = append(lines, Line{tone, InflectForCount(count, text) + more})
+		}
+	}
+	add(doomed, ToneFailure, "{n} {is assigned to a node that is down but still shows|are assigned to nodes that are down but still show} as Ready", "")
+	add(late, ToneFailure, "{n} {waits|wait} for a node, for up to ", FormatDuration(longestWait))
+	why := ""
+	if failure != nil {
+		why = "; at first: " + eventSentence(failure)
+	}
+	add(unscheduled, ToneFailure, "{n} {has|have} not been assigned to a node", why)
+	add(ready, ToneRecovery, "{n} {becomes|become} ready by ", FormatClock(m.sinceScenarioStart(lastReady)))
+	return lines
+}
+
+// similarEntryCollapseThreshold is the number of similar timeline entries from which only the first is shown. A heuristic: a zone of a small
+// cluster is still listed node by node.
+const similarEntryCollapseThreshold = 10
+
+// collapseSimilarEntries keeps only the first of many similar timeline entries between two steps, and adds a summary of the rest.
+func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
+	type key struct {
+		timelinePeriod
+		category *eventCategory
+		tone     TextTone
+	}
+	steps, groups := 0, map[key][]*TimelineEntry{}
+	for _, s := range entries {
+		if s.Act {
+			steps++
+		} else if s.category.subjectNoun != "" && len(s.Lines) > 0 && !s.isSummary {
+			k := key{timelinePeriod{steps, s.T < m.run.From}, s.category, s.Lines[0].Tone}
+			groups[k] = append(groups[k], s)
+		}
+	}
+	for _, group := range groups { // any order: each group has its own timeline entries
+		if len(group) < similarEntryCollapseThreshold {
+			continue
+		}
+		parts := map[string][]*TimelineEntry{"": group}
+		if slices.ContainsFunc(group, func(s *TimelineEntry) bool { return s.Who != group[0].Who }) {
+			clear(parts)
+			for _, s := range group {
+				kinds := distinctTexts(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How })
+				parts[kinds] = append(parts[kinds], s)
+			}
+		}
+		for _, all := range parts { // any order: each part has its own timeline entries
+			if len(all) == 1 {
+				continue
+			}
+			all[0].Lines = append(all[0].Lines, Line{ToneDetail, m.summarizeCollapsedEntries(all)})
+			for _, s := range all[1:] {
+				s.Lines = nil
+			}
+		}
+	}
+}
+
+// distinctTexts returns a key for the set of texts that some events have.
+func distinctTexts(events []*sim.Event, textOf func(*sim.Event) string) string {
+	var texts []string
+	for _, e := range events {
+		texts = append(texts, textOf(e))
+	}
+	slices.Sort(texts)
+	return fmt.Sprintf("%q", slices.Compact(texts))
+}
+
+// essence returns a key that is equal for entries that say the same, apart from names and times.
+func (m *runIndex) essence(s *TimelineEntry) string {
+	if len(s.events) == 0 {
+		return fmt.Sprint(s.Lines)
+	}
+	return distinctTexts(s.events, func(e *sim.Event) string {
+		switch s.category {
+		case &nodeLostCategory, &nodeReadyCategory, &workloadPodRemovalCategory:
+			return kindOfEvent(e).detail
+		case &evictionCategory:
+			if p := m.podAt(e.Object, e.T); p != nil { // The owner decides whether the pod is replaced.
+				return kindOfEvent(e).detail + objectKind(p.Owner)
+			}
+		case &podReplacementCategory:
+			if p := m.podAt(e.Related, e.T); p != nil {
+				return fmt.Sprint(m.predecessorByPod[p] != nil, p.ScheduledAt != neverHappenedTime, p.ReadyAt != neverHappenedTime)
+			}
+		case &rolloutCategory:
+			return fmt.Sprint(e.Total, e.Count)
+		}
+		_, text := s.eventText(e)
+		return text
+	})
+}
+
+// summarizeCollapsedEntries says how many similar timeline entries followed the first one, and until when.
+func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
+	subjects, pods := map[string]bool{}, map[string]bool{}
+	var until time.Duration
+	for _, s := range all {
+		until = max(until, s.T)
+		for _, who := range s.subjects() {
+			subjects[who] = true
+		}
+		for _, e := range s.events {
+			until = max(until, m.sinceScenarioStart(e.T))
+			for _, object := range []string{e.Object, e.Related} {
+				if objectKind(object) == "pod" {
+					pods[object] = true
+				}
+			}
+		}
+	}
+	text := "and so on"
+	if others := len(subjects) - len(all[0].subjects()); others > 0 {
+		text = "and the same for "
+		first := m.essence(all[0])
+		if slices.ContainsFunc(all[1:], func(s *TimelineEntry) bool { return m.essence(s) != first }) {
+			text = "and similar events for "
+		}
+		text += FormatCountWithNoun(others, "more "+all[0].category.subjectNoun)
+	}
+	text += " until " + FormatClock(until)
+	if n := len(pods); n > 0 {
+		text += ", " + FormatCountWithNoun(n, "pod") + " in total"
+	}
+	return text
+}

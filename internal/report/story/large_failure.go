@@ -1,0 +1,307 @@
+package story
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+	"time"
+
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+)
+
+// This file counts nodes and pods over time, for failures that are too large to follow node by node.
+
+// largeFailureNodes is how many nodes must be hit for a failure to be large. A heuristic: the timeline lists fewer one by one.
+const largeFailureNodes = similarEntryCollapseThreshold
+
+// overloadCaveat goes with every large failure.
+const overloadCaveat = "Overload of the API servers and etcd is not modelled: they never run out of CPU or memory, and " +
+	"API Priority and Fairness queues or rejects no request. A real cluster may be slower."
+
+// LargeFailure describes a run in which many nodes lost power, became NotReady or were cordoned. Its JSON form is part of
+// the output of "ksim run -o json".
+type LargeFailure struct {
+	Nodes int `json:"nodes"` // how many nodes were hit at some time
+	// Rows holds the counts at round times, from the first node that was hit to the last change. A time at which the counts
+	// are those of the previous row is left out.
+	Rows       []CountsRow      `json:"counts"`
+	Peak       FailureCounts    `json:"peak"`       // the highest value of each count, also between the rows
+	RateLimits []RateLimitDelay `json:"rateLimits"` // the limits that delayed something after the first node was hit
+	Caveat     string           `json:"caveat"`
+}
+
+// CountsRow holds the counts at a time since the scenario started.
+type CountsRow struct {
+	T runner.Seconds `json:"t"`
+	FailureCounts
+}
+
+// FailureCounts counts the nodes, and the pods of all namespaces, at one moment.
+type FailureCounts struct {
+	NodesOff      int `json:"nodesOff"` // their machines have no power, whatever the API shows
+	NodesNotReady int `json:"nodesNotReady"`
+	NodesTainted  int `json:"nodesTainted"` // they have a NoExecute taint whose key begins with node.kubernetes.io/
+	NodesCordoned int `json:"nodesCordoned"`
+	PodsNotReady  int `json:"podsNotReady"` // as the API shows them, without Terminating and finished pods
+	PodsEvicted   int `json:"podsEvicted"`  // so far, because of a lost or tainted node or through the Eviction API
+	// Replacements are pods that a controller has created in place of others. Terminating ones are not counted.
+	ReplacementsPending int `json:"replacementsPending"`
+	ReplacementsReady   int `json:"replacementsReady"`
+}
+
+// countColumn is an index into countColumns.
+type countColumn int
+
+const (
+	nodesOff countColumn = iota
+	nodesNotReady
+	nodesTainted
+	nodesCordoned
+	podsNotReady
+	podsEvicted
+	replacementsPending
+	replacementsReady
+)
+
+// countColumns describes the fields of FailureCounts as columns of a table.
+var countColumns = [...]struct {
+	group, title string
+	optional     bool // the column is left out if it is always zero
+	field        func(*FailureCounts) *int
+}{
+	nodesOff:            {"nodes", "off", true, func(c *FailureCounts) *int { return &c.NodesOff }},
+	nodesNotReady:       {"nodes", "NotReady", false, func(c *FailureCounts) *int { return &c.NodesNotReady }},
+	nodesTainted:        {"nodes", "NoExecute", false, func(c *FailureCounts) *int { return &c.NodesTainted }},
+	nodesCordoned:       {"nodes", "cordoned", true, func(c *FailureCounts) *int { return &c.NodesCordoned }},
+	podsNotReady:        {"pods", "not ready", false, func(c *FailureCounts) *int { return &c.PodsNotReady }},
+	podsEvicted:         {"pods", "evicted", false, func(c *FailureCounts) *int { return &c.PodsEvicted }},
+	replacementsPending: {"replacements", "Pending", false, func(c *FailureCounts) *int { return &c.ReplacementsPending }},
+	replacementsReady:   {"replacements", "ready", false, func(c *FailureCounts) *int { return &c.ReplacementsReady }},
+}
+
+// DescribeLargeFailure returns the counts and rate limits of a run, or nil if only a few of its nodes were hit.
+func DescribeLargeFailure(run *RunRecord) *LargeFailure {
+	nodes := map[string]bool{}
+	for _, c := range run.Changes {
+		if c.Kind == NodeChange {
+			nodes[c.Name] = true
+		}
+	}
+	hit, began := map[string]bool{}, neverHappenedTime
+	for _, c := range run.Changes {
+		if _, counted := nodeColumn(c); counted && nodes[c.Name] && c.Time > run.Start {
+			hit[c.Name] = true
+			began = min(began, c.Time)
+		}
+	}
+	if len(hit) < largeFailureNodes {
+		return nil
+	}
+	counter := &failureCounter{runIndex: newRunIndex(run)}
+	counter.countNodes(nodes)
+	counter.countPods()
+	counter.countEvictions()
+	perSecond, peak := counter.sum(began)
+	return &LargeFailure{Nodes: len(hit), Rows: selectRows(perSecond), Peak: peak, RateLimits: run.rateLimitDelays(began),
+		Caveat: overloadCaveat}
+}
+
+// nodeColumn returns the column that a change is about, or -1, and whether its node counts in that column afterward.
+func nodeColumn(c StateChange) (column countColumn, counted bool) {
+	switch c.Kind {
+	case PowerChange:
+		return nodesOff, c.State == MachineDown
+	case NodeChange:
+		return nodesNotReady, c.State == NodeNotReady || c.State == NodeUnknown
+	case TaintChange:
+		return nodesTainted, c.State == NodeTainted
+	case CordonChange:
+		return nodesCordoned, c.State == NodeCordoned
+	}
+	return -1, false
+}
+
+// failureCounter collects the moments at which a count goes up or down.
+type failureCounter struct {
+	*runIndex
+	steps []countStep
+}
+
+type countStep struct {
+	at     sim.Time
+	column countColumn
+	by     int
+}
+
+// count counts one object in a column from one time until another, which may be neverHappenedTime.
+func (f *failureCounter) count(column countColumn, from, to sim.Time) {
+	if from < to {
+		f.steps = append(f.steps, countStep{from, column, 1}, countStep{to, column, -1})
+	}
+}
+
+func (f *failureCounter) countNodes(nodes map[string]bool) {
+	type cell struct {
+		node   string
+		column countColumn
+	}
+	counted := map[cell]bool{}
+	set := func(c cell, at sim.Time, is bool) {
+		if is && !counted[c] {
+			f.steps = append(f.steps, countStep{at, c.column, 1})
+		} else if !is && counted[c] {
+			f.steps = append(f.steps, countStep{at, c.column, -1})
+		}
+		counted[c] = is
+	}
+	for _, c := range slices.Concat(f.run.Changes, f.run.TaintChanges) {
+		if column, is := nodeColumn(c); column >= 0 && nodes[c.Name] {
+			set(cell{c.Name, column}, c.Time, is)
+		}
+		if c.State == NodeDeleted {
+			set(cell{c.Name, nodesCordoned}, c.Time, false)
+		}
+	}
+}
+
+func (f *failureCounter) countPods() {
+	for _, p := range f.run.Pods {
+		end := min(p.MarkedForDeletionAt, p.RemovedAt, cmp.Or(p.finishedAt, neverHappenedTime))
+		isReplacement := f.predecessorByPod[p] != nil
+		if isReplacement {
+			f.count(replacementsPending, p.CreatedAt, min(end, cmp.Or(p.leftPendingAt, neverHappenedTime)))
+		}
+		for i, status := range p.StatusChanges {
+			until := end
+			if i+1 < len(p.StatusChanges) {
+				until = min(end, p.StatusChanges[i+1].Time)
+			}
+			if !status.Ready {
+				f.count(podsNotReady, status.Time, until)
+			} else if isReplacement {
+				f.count(replacementsReady, status.Time, until)
+			}
+		}
+	}
+}
+
+// countEvictions counts each evicted pod from the time at which the API showed it. A throttled controller decides earlier.
+func (f *failureCounter) countEvictions() {
+	log := f.run.FullTrace // A drain's evictions are not significant events.
+	if log == nil {
+		return
+	}
+	evicted := map[*PodLifecycle]bool{}
+	before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= f.run.Start })
+	for id := before + 1; id <= log.Len(); id++ {
+		e := log.Event(sim.EventID(id))
+		byController := eventCategoriesByReason[e.Reason] == &evictionCategory && e.Level >= sim.LevelSignificant && e.How != evictionCanceled
+		byAPI := (e.Reason == "MarkedForDeletion" || e.Reason == "Deleted") && e.Name == "eviction"
+		if !byController && !byAPI {
+			continue
+		}
+		if p := f.podAt(e.Object, e.T); p != nil && !evicted[p] {
+			evicted[p] = true
+			f.count(podsEvicted, min(p.MarkedForDeletionAt, p.RemovedAt), neverHappenedTime)
+		}
+	}
+}
+
+// sum returns the counts at the end of each second in which they changed, and their highest values. Both cover the time
+// from began to the end of the run.
+func (f *failureCounter) sum(began sim.Time) (perSecond []CountsRow, peak FailureCounts) {
+	slices.SortFunc(f.steps, func(a, b countStep) int { return cmp.Compare(a.at, b.at) })
+	var counts FailureCounts
+	for i, step := range f.steps {
+		if step.at > f.run.Start.Add(f.run.Duration) {
+			break
+		}
+		*countColumns[step.column].field(&counts) += step.by
+		if step.at < began || i+1 < len(f.steps) && f.steps[i+1].at == step.at {
+			continue
+		}
+		for _, column := range countColumns {
+			*column.field(&peak) = max(*column.field(&peak), *column.field(&counts))
+		}
+		second := runner.Seconds(min(roundUp(f.sinceScenarioStart(step.at), time.Second), f.run.Duration))
+		if n := len(perSecond); n > 0 && perSecond[n-1].T == second {
+			perSecond = perSecond[:n-1]
+		}
+		perSecond = append(perSecond, CountsRow{second, counts})
+	}
+	return perSecond, peak
+}
+
+func roundUp(d, unit time.Duration) time.Duration { return (d + unit - 1) / unit * unit }
+
+// selectRows returns the first row, the last change, and between them the counts at the shortest round interval that
+// keeps the table short.
+func selectRows(perSecond []CountsRow) []CountsRow {
+	const most = 14 // A heuristic: with its heading, the table fits on a small terminal.
+	perSecond = slices.CompactFunc(perSecond, func(a, b CountsRow) bool { return a.FailureCounts == b.FailureCounts })
+	intervals := []time.Duration{5 * time.Second, 10 * time.Second, 30 * time.Second, time.Minute, 2 * time.Minute,
+		5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute}
+	rows := perSecond
+	for i := 0; len(rows) > most; i++ {
+		if i == len(intervals) {
+			intervals = append(intervals, 2*intervals[i-1])
+		}
+		rows = rowsAtInterval(perSecond, intervals[i])
+	}
+	return rows
+}
+
+func rowsAtInterval(changes []CountsRow, interval time.Duration) []CountsRow {
+	rows := []CountsRow{changes[0]}
+	for i := 1; i < len(changes); i++ {
+		row := changes[i]
+		if i+1 < len(changes) {
+			row.T = runner.Seconds(roundUp(time.Duration(row.T), interval))
+			if changes[i+1].T <= row.T {
+				continue
+			}
+		}
+		if row.FailureCounts != rows[len(rows)-1].FailureCounts {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
+
+// CountsTable is the table of a LargeFailure, as text.
+type CountsTable struct {
+	Groups []ColumnGroup // the headings above Titles
+	Titles []string      // the headings of the columns after the first
+	Rows   [][]string    // each begins with its time
+}
+
+// ColumnGroup is a heading that spans several columns.
+type ColumnGroup struct {
+	Title   string
+	Columns int
+}
+
+// Table returns the counts as a table, whose last row has the peaks.
+func (l *LargeFailure) Table() CountsTable {
+	var t CountsTable
+	for _, row := range l.Rows {
+		t.Rows = append(t.Rows, []string{FormatClock(time.Duration(row.T))})
+	}
+	t.Rows = append(t.Rows, []string{"peak"})
+	all := append(slices.Clone(l.Rows), CountsRow{FailureCounts: l.Peak})
+	for _, column := range countColumns {
+		if column.optional && *column.field(&l.Peak) == 0 {
+			continue
+		}
+		if n := len(t.Groups); n == 0 || t.Groups[n-1].Title != column.group {
+			t.Groups = append(t.Groups, ColumnGroup{Title: column.group})
+		}
+		t.Groups[len(t.Groups)-1].Columns++
+		t.Titles = append(t.Titles, column.title)
+		for i := range all {
+			t.Rows[i] = append(t.Rows[i], formatThousands(*column.field(&all[i].FailureCounts)))
+		}
+	}
+	return t
+}

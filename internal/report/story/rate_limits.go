@@ -1,0 +1,141 @@
+package story
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario/runner"
+	"ksim/sim"
+	"ksim/sim/controlplane"
+)
+
+// RateLimitDelay says how long work waited for a rate limit. Times count from the scenario's start.
+type RateLimitDelay struct {
+	Kind      controlplane.LimitKind `json:"kind"`
+	Component string                 `json:"component"`
+	Subject   string                 `json:"subject,omitempty"` // the controller or zone that has the limit for itself
+	Flags     map[string]json.Number `json:"flags"`             // the flags that determine the limit
+	From      runner.Seconds         `json:"from"`
+	To        runner.Seconds         `json:"to"`
+	Total     runner.Seconds         `json:"total"`   // for how much of that time something was waiting
+	Ongoing   bool                   `json:"ongoing"` // something was still waiting when the run ended
+
+	flagsText string // Flags in the order of their importance
+}
+
+// rateLimitDelays returns the limits that delayed something between a time and the end of the run, in the order in which
+// they began to. Successive leaders with the same flags count as one.
+func (r *RunRecord) rateLimitDelays(from sim.Time) []RateLimitDelay {
+	const noticeable = time.Second // Reports give times in whole seconds.
+	end := r.Start.Add(r.Duration)
+	all, indexes := []RateLimitDelay{}, map[string]int{}
+	for _, log := range r.DelayLogs {
+		key := fmt.Sprint(log.Limit)
+		for _, delay := range log.Delays {
+			first, last := runner.Seconds(max(delay.From, from).Sub(r.Start)), runner.Seconds(min(delay.To, end).Sub(r.Start))
+			if first >= last {
+				continue
+			}
+			i, known := indexes[key]
+			if !known {
+				i = len(all)
+				indexes[key] = i
+				all = append(all, newRateLimitDelay(log.Limit, first))
+			}
+			d := &all[i]
+			d.From, d.To = min(d.From, first), max(d.To, last)
+			d.Total += last - first
+			d.Ongoing = d.Ongoing || delay.To > end
+		}
+	}
+	all = slices.DeleteFunc(all, func(d RateLimitDelay) bool { return time.Duration(d.Total) < noticeable })
+	slices.SortStableFunc(all, func(a, b RateLimitDelay) int { return cmp.Compare(a.From, b.From) })
+	return all
+}
+
+func newRateLimitDelay(limit controlplane.Limit, from runner.Seconds) RateLimitDelay {
+	d := RateLimitDelay{Kind: limit.Kind, Component: limit.Component, Subject: limit.Subject, From: from, Flags: map[string]json.Number{}}
+	var flags []string
+	for _, flag := range limit.Flags {
+		d.Flags[flag.Name] = json.Number(flag.Value)
+		flags = append(flags, flag.Name+layout.NBSP+flag.Value)
+	}
+	d.flagsText = strings.Join(flags, ", ")
+	return d
+}
+
+// RateLimitLines returns one sentence for each limit. Zones or controllers that have the same limit share a sentence.
+func (l *LargeFailure) RateLimitLines() []string {
+	var keys []string
+	groups := map[string][]RateLimitDelay{}
+	for _, d := range l.RateLimits {
+		key := fmt.Sprint(d.Kind, d.Component, d.flagsText)
+		if groups[key] == nil {
+			keys = append(keys, key)
+		}
+		groups[key] = append(groups[key], d)
+	}
+	var lines []string
+	for _, key := range keys {
+		lines = append(lines, describeRateLimit(groups[key]))
+	}
+	return lines
+}
+
+func describeRateLimit(delays []RateLimitDelay) string {
+	const most = 4
+	slices.SortStableFunc(delays, func(a, b RateLimitDelay) int { return cmp.Compare(b.Total, a.Total) })
+	var waits []string
+	for _, d := range delays[:min(len(delays), most)] {
+		who := cmp.Or(printable.EscapeLine(d.Subject), "the "+displayName(d.Component))
+		if d.Kind != controlplane.LimitAPIRequests {
+			who = "nodes in " + who
+		}
+		waits = append(waits, who+" waited "+d.describeTimes())
+	}
+	if len(delays) > most {
+		waits = append(waits, fmt.Sprintf("%d more waited less", len(delays)-most))
+	}
+	limit := delays[0]
+	var rule string
+	switch limit.Kind {
+	case controlplane.LimitAPIRequests:
+		rule = "The " + displayName(limit.Component) + " limits its API requests per second"
+		if limit.Subject != "" {
+			rule = "Each controller of the " + displayName(limit.Component) + " limits its API requests per second"
+		}
+	case controlplane.LimitNodeEviction:
+		rule = "Each zone limits the nodes per second whose eviction begins"
+	case controlplane.LimitSecondaryNodeEviction:
+		rule = "A large unhealthy zone has its own limit on the nodes per second whose eviction begins"
+	case controlplane.LimitSmallUnhealthyZone:
+		rule = "In a small unhealthy zone, no further eviction begins"
+	case controlplane.LimitAllNodesNotReady:
+		rule = "While all nodes are NotReady, no eviction begins"
+	}
+	return rule + parenthesized(limit.flagsText) + ": " + strings.Join(waits, "; ") + "."
+}
+
+func (d *RateLimitDelay) describeTimes() string {
+	from, to := FormatClock(time.Duration(d.From)), FormatClock(time.Duration(d.To))
+	if d.Ongoing {
+		to = "the end of the run"
+	}
+	if d.Total >= (d.To-d.From)/10*9 { // The gaps are only the time that the work itself took.
+		return "from " + from + " to " + to
+	}
+	return "for " + FormatDuration(time.Duration(d.Total)) + " in all between " + from + " and " + to
+}
+
+// hasSecondaryEvictionRate reports whether a zone is so large that evictions go on slowly while it is unhealthy.
+func (m *runIndex) hasSecondaryEvictionRate(zone string) bool {
+	return slices.ContainsFunc(m.run.DelayLogs, func(l controlplane.DelayLog) bool {
+		return l.Kind == controlplane.LimitSecondaryNodeEviction && l.Subject == zone
+	})
+}
