@@ -1,0 +1,187 @@
+package judge_test
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/internal/report/pages"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+	"ksim/sim/controlplane"
+)
+
+// largeFailureScenario returns a scenario with 36 workers in three zones, and 72 pods that tolerate a lost node for 30s.
+func largeFailureScenario(t *testing.T, managerFlags, steps string) *scenario.Scenario {
+	t.Helper()
+	j, err := newFactChecker(fmt.Sprintf(`ksim: 1
+name: large
+duration: 6m
+cluster: {controlPlanes: 3, workers: 36, zones: [a, b, c], flags: {kube-controller-manager: {%s}}}
+manifests:
+  - |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec:
+      replicas: 72
+      selector: {matchLabels: {app: web}}
+      template:
+        metadata: {labels: {app: web}}
+        spec:
+          containers: [{name: web, image: "nginx:1.28"}]
+          tolerations: [{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}]
+steps: [%s]
+`, managerFlags, steps), 1)
+	require.NoError(t, err)
+	return j.scenario
+}
+
+// actualCounts counts what is in a cluster. original holds the names of the pods that it had at the start. In these
+// scenarios, a pod only goes by eviction, and each new pod is a replacement.
+func actualCounts(world truth.ActualClusterState, original map[string]bool) story.FailureCounts {
+	var c story.FailureCounts
+	count := func(n *int, holds bool) {
+		if holds {
+			*n++
+		}
+	}
+	for _, object := range world.Objects(api.Nodes) {
+		node := object.(*corev1.Node)
+		count(&c.NodesOff, !world.InspectMachine(node.Name).Up)
+		count(&c.NodesNotReady, !slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+			return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+		}))
+		count(&c.NodesTainted, slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Effect == corev1.TaintEffectNoExecute }))
+		count(&c.NodesCordoned, node.Spec.Unschedulable)
+	}
+	c.PodsEvicted = len(original)
+	for _, object := range world.Objects(api.Pods) {
+		pod := object.(*corev1.Pod)
+		if pod.DeletionTimestamp != nil {
+			continue
+		}
+		ready := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+		})
+		count(&c.PodsNotReady, !ready)
+		if original[pod.Name] {
+			c.PodsEvicted--
+			continue
+		}
+		count(&c.ReplacementsPending, pod.Status.Phase == corev1.PodPending)
+		count(&c.ReplacementsReady, ready)
+	}
+	return c
+}
+
+// checkCounts compares each row, and the end of the run, with a second run that is stopped at that time.
+func checkCounts(t *testing.T, s *scenario.Scenario, rows []story.CountsRow) {
+	t.Helper()
+	seed := uint64(1)
+	r, err := runner.NewRun(s, runner.Options{Seed: &seed, OmitEvents: true})
+	require.NoError(t, err)
+	defer r.Kernel.Close()
+	require.NoError(t, r.Prepare())
+	original := map[string]bool{}
+	for _, pod := range r.Cluster.World().Objects(api.Pods) {
+		original[pod.GetName()] = true
+	}
+	end := story.CountsRow{T: runner.Seconds(*s.Duration), FailureCounts: rows[len(rows)-1].FailureCounts}
+	for _, row := range append(slices.Clone(rows), end) {
+		require.NoError(t, r.RunUntil(time.Duration(row.T)))
+		assert.Equal(t, actualCounts(r.Cluster.World(), original), row.FailureCounts, "at %s", time.Duration(row.T))
+	}
+}
+
+func TestReportOfALargeFailureHasTheActualCountsAndOnlyTheLimitsThatDelayedIt(t *testing.T) {
+	const (
+		loseZone   = `{at: 10.5s, run: fault crash zone/a}`
+		loseMost   = `{at: 10.5s, run: "for i in 1 4 7 10 13 16 19 22 25 28; do fault crash worker-$i; done"}`
+		noAPILimit = "kube-api-qps: 1000, kube-api-burst: 1000"
+	)
+	cases := []struct {
+		name, flags, steps string
+		limits             []controlplane.LimitKind
+		says, doesNotSay   []string
+	}{
+		{
+			name: "a zone is lost and comes back", flags: noAPILimit, steps: loseZone + `, {at: 4m30.5s, run: fault start zone/a}`,
+			limits:     []controlplane.LimitKind{controlplane.LimitNodeEviction},
+			says:       []string{"taint unreachable:NoExecute added", "(node-eviction-rate 0.1)"},
+			doesNotSay: []string{"kube-api-qps", "secondary-node-eviction-rate"},
+		},
+		{
+			name: "a throttled controller manager", flags: "kube-api-qps: 1, kube-api-burst: 2", steps: loseZone,
+			limits: []controlplane.LimitKind{controlplane.LimitAPIRequests},
+			says:   []string{"taint unreachable:NoExecute added", "(kube-api-qps 1, kube-api-burst 2)", "node-lifecycle-controller waited"},
+		},
+		{
+			name: "most of a large zone", flags: noAPILimit + ", large-cluster-size-threshold: 10", steps: loseMost,
+			limits: []controlplane.LimitKind{controlplane.LimitSecondaryNodeEviction},
+			says:   []string{"(secondary-node-eviction-rate 0.01, unhealthy-zone-threshold 0.55, large-cluster-size-threshold 10)"},
+		},
+		{
+			name: "a drain", flags: noAPILimit,
+			steps:      `{at: 10.5s, run: "kubectl drain -l topology.kubernetes.io/zone=a --ignore-daemonsets"}`,
+			doesNotSay: []string{"eviction-rate", "kube-api-qps"},
+		},
+	}
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			s := largeFailureScenario(t, c.flags, c.steps)
+			run, err := story.Simulate(s, 1, runner.Options{OmitEvents: true})
+			require.NoError(t, err)
+			failure := story.DescribeLargeFailure(run)
+			require.NotNil(t, failure)
+			assert.Positive(t, failure.Peak.PodsEvicted)
+			checkCounts(t, s, failure.Rows)
+
+			var kinds []controlplane.LimitKind
+			for _, limit := range failure.RateLimits {
+				kinds = append(kinds, limit.Kind)
+			}
+			assert.Subset(t, kinds, c.limits)
+			var text, page bytes.Buffer
+			story.WriteText(&text, run, story.Style{Width: 1000})
+			require.NoError(t, pages.HTML(&page, []*story.RunRecord{run}))
+			for _, report := range []string{text.String(), strings.ReplaceAll(page.String(), "\u00a0", " ")} {
+				for _, phrase := range append(c.says, "Counts over time", "Overload of the API servers and etcd is not modelled") {
+					assert.True(t, strings.Contains(report, phrase), "a report lacks %q:\n%s", phrase, &text)
+				}
+			}
+			for _, phrase := range c.doesNotSay {
+				assert.NotContains(t, text.String(), phrase)
+			}
+
+			// An entry about many nodes has events of one kind, and ends with the last of them.
+			for _, entry := range story.BuildTimeline(run) {
+				events := entry.Events()
+				if entry.Act || len(events) < 10 || !strings.HasPrefix(events[0].Object, "node/") {
+					continue
+				}
+				last := events[len(events)-1]
+				assert.Equal(t, events[0].Reason, last.Reason)
+				if clock := story.FormatClock(last.T.Sub(run.Start)); clock != story.FormatClock(entry.T) {
+					assert.Contains(t, fmt.Sprint(entry.Lines), clock)
+				}
+			}
+		})
+	}
+}
+
+func TestReportOfASmallFailureHasNoCounts(t *testing.T) {
+	run, err := story.Simulate(largeFailureScenario(t, "", `{at: 10s, run: fault crash worker-1}`), 1, runner.Options{OmitEvents: true})
+	require.NoError(t, err)
+	assert.Nil(t, story.DescribeLargeFailure(run))
+}
