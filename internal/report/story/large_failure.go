@@ -82,6 +82,9 @@ var countColumns = [...]struct {
 
 // DescribeLargeFailure returns the counts and rate limits of a run, or nil if only a few of its nodes were hit.
 func DescribeLargeFailure(run *RunRecord) *LargeFailure {
+	if run.IsSummary() {
+		return run.summary.LargeFailure
+	}
 	nodes := map[string]bool{}
 	for _, c := range run.Changes {
 		if c.Kind == NodeChange {

@@ -25,6 +25,7 @@ type RunSummary struct {
 	Traffic      []trafficSummary
 	Guidance     []runner.GuidelineViolation
 	Unmodeled    []runner.Notice
+	LargeFailure *LargeFailure // as JSON output shows it
 
 	TraceLength     int             // the number of all events
 	Metrics         []metricSummary // of measureRun
@@ -66,6 +67,7 @@ func Summarize(run *RunRecord) *RunSummary {
 		Duration: run.Duration, Passed: run.Passed, Unjudged: run.Unjudged, Changed: run.Changed, Remarks: run.Remarks,
 		Warnings: run.Warnings, Result: run.Result, Guidance: run.Guidance, Unmodeled: run.Unmodeled, TraceLength: run.traceLength(),
 		Metrics: summarizeMetrics(measureRun(run)), ComparedMetrics: summarizeMetrics(comparedMetrics(run))}
+	s.LargeFailure = DescribeLargeFailure(run)
 	if run.Result.SetupError != nil {
 		s.SetupError = run.Result.SetupError.Error()
 	}
