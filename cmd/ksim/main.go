@@ -5,6 +5,7 @@ package main
 
 import (
 	"os"
+	"runtime"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
@@ -36,11 +37,11 @@ func Main(args []string, s *cli.Streams) (status int) {
 			status = cli.ExitInternal
 		}
 	}()
-	s.Interrupts = &cli.InterruptRouter{}
-	s.Interrupts.Watch(func() {
-		s.PrintNote("interrupted")
-		os.Exit(cli.ExitInterrupted)
-	})
+	s.Interrupts = &cli.InterruptRouter{
+		// The parent repeats the first Ctrl-C, and ends its child at the second. On Windows it can do neither.
+		IgnoreRepeats: rlimit.IsChild() && runtime.GOOS != "windows",
+	}
+	s.Interrupts.Watch(func() { s.Abort(cli.ErrInterrupted) })
 	root := newRootCommand(s)
 	root.SetArgs(args)
 	err := root.Execute()

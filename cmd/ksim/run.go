@@ -34,6 +34,11 @@ With --experiment, ksim writes the scenario's steps for a real cluster instead,
 with the timeline that it expects there (see ksim verify --help). The tolerances
 come from 50 runs; --runs changes that number.
 
+Ctrl-C stops the run and reports it up to that time, with pending expectations
+left open; with --runs, it reports the finished runs. In JSON, such a result has
+"interrupted": true. A second Ctrl-C quits at once. Earlier reports in the files
+of --html, --svg and --junit are emptied at the start.
+
 All files are checked before anything runs. The same scenario, seed and version
 of ksim always give the same trace.`,
 		Example: `  # A worker dies: watch its pods being replaced

@@ -73,7 +73,7 @@ func (e *fileError) Unwrap() error { return e.cause }
 // learner's copy) is unpacked. wanted describes the expected file for error messages, as in "a scenario
 // file".
 func ReadFile(name, wanted string) (scenario.Source, error) {
-	data, err := files.Read(name, files.MaxFileSize)
+	data, err := files.Read(name, files.SizeLimit())
 	if errors.Is(err, fs.ErrNotExist) {
 		return scenario.Source{}, &fileError{location: name, cause: err}
 	}
@@ -101,7 +101,7 @@ func fileReaderForDir(folder string) func(name string) ([]byte, error) {
 			return nil, err
 		}
 		defer root.Close()
-		data, err := files.ReadFS(root.FS(), path.Clean(name), files.MaxFileSize)
+		data, err := files.ReadFS(root.FS(), path.Clean(name), files.SizeLimit())
 		if err != nil {
 			return nil, errors.New(files.ErrorTextWithoutPath(err))
 		}

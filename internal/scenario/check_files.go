@@ -107,10 +107,6 @@ func (c *validator) readReferencedFile(at *source.Node, name string) (data []byt
 		c.Problems.AddAt(at, "%q cannot be read: %v", name, err)
 		return nil, false
 	}
-	if len(data) > source.MaxReferencedFileBytes {
-		c.Problems.AddAt(at, "%q has %d bytes; at most %d are read", name, len(data), source.MaxReferencedFileBytes)
-		return nil, false
-	}
 	c.Scenario.referencedFiles = append(c.Scenario.referencedFiles, name)
 	return data, true
 }

@@ -249,7 +249,7 @@ func (c *Copy) scenarioExpecting(workloads []api.Object, set []Param) (*Scenario
 			"name":    fmt.Sprintf("%s %s is up", strings.ToLower(resource.GVK.Kind), api.KeyOf(w)),
 			"finally": readyCondition(resource.Plural, w.GetNamespace(), w.GetName())}))
 	}
-	return Parse(Source{Name: first, Data: []byte(text.String()), Copy: &enlarged}, set...)
+	return Parse(Source{Name: first, Data: []byte(text.String()), Copy: &enlarged, generated: true}, set...)
 }
 
 // ClusterSection returns the value of "cluster" by which a scenario file next to the copy's files builds the same copy.

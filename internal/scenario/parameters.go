@@ -213,7 +213,7 @@ func (s *Scenario) SeedsForOtherVariants(seeds []uint64) []uint64 {
 // removed.
 func (s *Scenario) SubstitutedYAML() *source.Node {
 	c := newValidator(s.sourceFile, s.overrides)
-	root := source.Parse(s.sourceFile.Data, c.Problems)
+	root := s.sourceFile.parseYAML(c.Problems)
 	if err := c.substituteParams(root, s.variedParamsSeed); err != nil {
 		panic(err) // cannot fail: the same input was parsed before
 	}

@@ -41,6 +41,16 @@ type Source struct {
 	Builtin bool
 	// OverrideMode determines what happens to the title, the lesson and the expectations when settings are overridden.
 	OverrideMode OverrideMode
+
+	generated bool // ksim has written Data, whose length follows from the size of a copied cluster
+}
+
+// parseYAML parses the file. It returns nil after recording a problem.
+func (from *Source) parseYAML(problems *source.Problems) *source.Node {
+	if from.generated {
+		return source.ParseGenerated(from.Data, problems)
+	}
+	return source.Parse(from.Data, problems)
 }
 
 // Parse parses and validates a scenario, applying the overrides in set. An override names a scenario parameter, a
@@ -89,7 +99,7 @@ func decodeSource(from Source, set []Param, seed *uint64) (*validator, error) {
 	c := newValidator(from, set)
 	c.Text, c.variedParamsSeed = string(from.Data), seed
 	problems := c.Problems
-	root := source.Parse(from.Data, problems)
+	root := from.parseYAML(problems)
 	if root == nil {
 		return nil, problems.Err()
 	}
@@ -212,7 +222,7 @@ func (s *Scenario) SimulationSeed() *uint64 { return s.sourceFile.SimulationSeed
 // ProblemAtYAMLPath returns a Problem positioned at a path in the scenario file, such as expect[2].name.
 func (s *Scenario) ProblemAtYAMLPath(path, format string, args ...any) source.Problem {
 	problem := source.Problem{File: s.sourceFile.Name, Line: 1, Column: 1, Message: fmt.Sprintf(format, args...)}
-	if n := source.Parse(s.sourceFile.Data, &source.Problems{}).FindByFieldPath(path); n != nil {
+	if n := s.sourceFile.parseYAML(&source.Problems{}).FindByFieldPath(path); n != nil {
 		problem.Line, problem.Column = n.Line, n.Column
 	}
 	return problem

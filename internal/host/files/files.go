@@ -26,6 +26,7 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
+	"ksim/internal/host/memory"
 	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/source"
 	"ksim/sim/raft/dbfile"
@@ -118,7 +119,7 @@ func EditInUserEditor(program, name, text string) (string, error) {
 }
 
 const (
-	// MaxFileSize is the size limit for one file after decompression, in bytes.
+	// MaxFileSize is the size limit for one file after decompression, in bytes, on any machine. See SizeLimit.
 	MaxFileSize = source.MaxReferencedFileBytes
 	// MaxTotalSize is the limit on the combined size of the files read from a directory or archive, in bytes. A
 	// heuristic: support bundles of large clusters contain less YAML and JSON than this.
@@ -133,6 +134,10 @@ const (
 	// this much data is cheap to process.
 	compressionCheckThreshold = 4 << 20
 )
+
+// SizeLimit returns the size limit for a user's own file after decompression, in bytes: an eighth of the memory that the
+// process may use, and at least MaxFileSize. A heuristic: parsing a file takes several times its size.
+func SizeLimit() int64 { return max(MaxFileSize, memory.Limit()/8) }
 
 // Read reads a file of at most maxBytes, or the Kubernetes objects in the files of a directory. Its errors do not
 // include the path.
@@ -264,7 +269,7 @@ type objectCollector struct {
 // add reads one file. A damaged file is recorded as such. An error means that a size limit is exceeded, or that the
 // archive ends within the file.
 func (g *objectCollector) add(name string, from io.Reader) error {
-	data, err := readLimited(from, MaxFileSize)
+	data, err := readLimited(from, SizeLimit())
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -274,11 +279,11 @@ func (g *objectCollector) add(name string, from io.Reader) error {
 	} else {
 		g.Add(name, data)
 	}
-	switch size := len(g.Text()); {
-	case size > MaxFileSize:
-		return fmt.Errorf("its objects have more than %d bytes, which is the limit", MaxFileSize)
-	case g.bytesRead > MaxTotalSize:
-		return fmt.Errorf("its files have more than %d bytes, which is the limit", MaxTotalSize)
+	switch totalLimit := max(MaxTotalSize, SizeLimit()); {
+	case int64(len(g.Text())) > SizeLimit():
+		return fmt.Errorf("its objects have more than %d bytes, which is the limit", SizeLimit())
+	case g.bytesRead > totalLimit:
+		return fmt.Errorf("its files have more than %d bytes, which is the limit", totalLimit)
 	}
 	return nil
 }
@@ -324,8 +329,8 @@ func readDirectory(from fs.FS) ([]byte, error) {
 			return err
 		}
 		// a sparse file can be huge while using almost no disk space
-		if info, err := entry.Info(); err == nil && info.Size() > MaxFileSize {
-			return fmt.Errorf("%s: %w", path.Clean(strings.ToValidUTF8(name, "?")), tooLargeError(info.Size(), MaxFileSize))
+		if info, err := entry.Info(); err == nil && info.Size() > SizeLimit() {
+			return fmt.Errorf("%s: %w", path.Clean(strings.ToValidUTF8(name, "?")), tooLargeError(info.Size(), SizeLimit()))
 		}
 		file, err := from.Open(name)
 		if err != nil {

@@ -4,8 +4,9 @@
 // and a large one grows to twice its live heap. A concurrent collection also costs twice as much as one between two
 // events, because the simulation then pays for write barriers and GC assists.
 //
-// The package never overrides a user's GOGC or GOMEMLIMIT. The collection threshold grows with the live heap, so a run
-// that needs more than the budget slows down but is never terminated.
+// The package never overrides a user's GOGC or GOMEMLIMIT. The collection threshold grows with the live heap, up to the
+// limit that SetLimit sets. The package never terminates a run: GCTuner.Exhausted tells the caller when to do so, and a
+// Throttle keeps parallel runs from exhausting the memory together.
 //
 // The package does nothing until EnableGCTuning is called, which importing package tuned does. Code that runs
 // simulations must call CollectIfNeeded periodically, from any goroutine.
@@ -20,20 +21,39 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+	"sync/atomic"
 )
 
 const (
-	// DefaultHeapBudget is the heap size in bytes at which garbage is collected. Including the overhead of the runtime and the
-	// program (partly used spans, tables and code, about 40%), a run with 500 nodes and 10,000 pods stays below 600 MiB.
+	// DefaultHeapBudget is the heap size in bytes at which garbage is collected, as long as the live heap is
+	// much smaller. The runtime and the program add about 40% (partly used spans, tables and code).
 	DefaultHeapBudget = 424 << 20
 	// InteractiveHeapBudget is the heap budget for interactive sessions, which can last for hours and be rewound. Their small
 	// live heap is collected in a few milliseconds, and reusing memory is cheaper than touching new pages.
 	InteractiveHeapBudget = 128 << 20
-	// minHeapGrowthPercent is how much the heap may always grow between collections, as a percentage of the live heap. It
-	// bounds the GC cost for a heap that is near or over the budget.
-	minHeapGrowthPercent = 40
-	heapObjectsMetric    = "/memory/classes/heap/objects:bytes"
 )
+
+// How much the heap grows between two collections. Heuristics: see heapLimit.
+const (
+	// maxHeapGrowth keeps the largest supported cluster, whose live heap is about 5.5 GB, below 8 GB.
+	maxHeapGrowth = 1536 << 20
+	// minHeapGrowthPercent is relative to the live heap. With less room, a run would do little but collect garbage.
+	minHeapGrowthPercent = 10
+	// heapSharePercent is the share of the process's limit that the heap and the stacks may fill. The rest is for partly
+	// used spans, the program's code, and the report of a run that is stopped.
+	heapSharePercent = 85
+	// fallbackMargin is how far above the collection threshold the runtime collects by itself.
+	fallbackMargin = 384 << 20
+)
+
+// processLimit is the value of SetLimit.
+var processLimit atomic.Int64
+
+// SetLimit says how many bytes of memory this process may use; 0 means that this is unknown. It does not enforce the limit.
+func SetLimit(bytes int64) { processLimit.Store(bytes) }
+
+// Limit returns the value of SetLimit.
+func Limit() int64 { return processLimit.Load() }
 
 // gcTuningEnabled is set by EnableGCTuning, before main starts.
 var gcTuningEnabled bool
@@ -51,19 +71,51 @@ func EnableGCTuning() {
 
 // GCTuner keeps the process's heap within a budget. The zero GCTuner leaves garbage collection to the runtime.
 type GCTuner struct {
-	lock   sync.Mutex
-	budget uint64
-	limit  uint64 // the heap size that triggers a collection; 0 means never
+	lock            sync.Mutex
+	budget          uint64
+	limit           uint64 // the heap size that triggers a collection; 0 means never
+	automaticCycles uint64 // how many collections the runtime had started by itself when limit was set
+
+	live      atomic.Uint64 // the live heap in bytes after the last collection
+	ceiling   atomic.Uint64 // the largest heap in bytes that fits into the process's limit
+	exhausted atomic.Bool
 }
+
+// newestTuner is the GCTuner that follows the runtime's own collections. The runtime has only one set of settings.
+var newestTuner atomic.Pointer[GCTuner]
 
 // NewGCTuner returns a GCTuner for a heap budget in bytes. The GCTuner does nothing unless EnableGCTuning was called.
 func NewGCTuner(budget int) *GCTuner {
 	k := &GCTuner{budget: uint64(budget)}
 	if gcTuningEnabled {
-		k.setLimit(4 << 20) // the runtime's minimum heap size
+		k.setLimit(max(readMetric(liveHeapMetric), 4<<20)) // the runtime's minimum heap size
+		newestTuner.Store(k)
+		k.followAutomaticCollections()
 	}
 	return k
 }
+
+// followAutomaticCollections adjusts the limit after each collection that the runtime starts by itself. Nobody calls
+// CollectIfNeeded while a large file is parsed, and a limit below the live heap would make the runtime collect without pause.
+func (k *GCTuner) followAutomaticCollections() {
+	// The object is garbage at once, so its cleanup runs after the next collection.
+	runtime.AddCleanup(new(*int), func(k *GCTuner) {
+		if newestTuner.Load() != k {
+			return
+		}
+		k.followAutomaticCollections()
+		if !k.lock.TryLock() { // whoever collects sets the limit
+			return
+		}
+		defer k.lock.Unlock()
+		if readMetric(automaticCyclesMetric) != k.automaticCycles {
+			k.setLimit(readMetric(liveHeapMetric))
+		}
+	}, k)
+}
+
+// Exhausted reports whether the last collection left too little room below the limit of SetLimit to go on.
+func (k *GCTuner) Exhausted() bool { return k.exhausted.Load() }
 
 // CollectIfNeeded runs the garbage collector if the heap has reached its limit. The check takes about a microsecond.
 // Other callers do not wait while one caller collects.
@@ -79,26 +131,80 @@ func (k *GCTuner) collect(divisor uint64) {
 		return
 	}
 	defer k.lock.Unlock()
-	if k.limit == 0 || heapSize() < k.limit/divisor {
-		return
+	// The runtime's own collections overestimate the live heap, so a lack of memory that they find must be confirmed.
+	unconfirmed := k.limit > k.ceiling.Load() && !k.Exhausted()
+	if k.limit != 0 && (unconfirmed || heapSize() >= k.limit/divisor) {
+		k.collectLocked()
 	}
-	runtime.GC()
-	k.setLimit(heapSize())
 }
 
-// setLimit sets the collection threshold for the given live heap size. The runtime's own trigger is set well above it,
+// collectNow runs the garbage collector, and returns the size of the heap in bytes before and after.
+func (k *GCTuner) collectNow() (before, after uint64) {
+	k.lock.Lock()
+	defer k.lock.Unlock()
+	before = heapSize()
+	k.collectLocked()
+	return before, k.live.Load()
+}
+
+func (k *GCTuner) collectLocked() {
+	runtime.GC()
+	k.setLimit(heapSize())
+	k.exhausted.Store(k.limit > k.ceiling.Load())
+}
+
+// usage returns the live heap and the largest heap that fits, in bytes. Both are 0 if the GCTuner does nothing.
+func (k *GCTuner) usage() (live, ceiling uint64) { return k.live.Load(), k.ceiling.Load() }
+
+// setLimit sets the collection threshold for the given live heap size. The runtime's own trigger is set above it,
 // as a fallback in case CollectIfNeeded is not called. That trigger is a percentage of the future live heap, which may
 // be much larger, so a memory limit is set as well.
 func (k *GCTuner) setLimit(live uint64) {
-	k.limit = heapLimit(k.budget, live)
-	debug.SetMemoryLimit(int64(min(k.limit*2, math.MaxInt64)))
+	overhead := readMetric(stacksMetric) + readMetric(metadataMetric) + readMetric(spanMetadataMetric)
+	ceiling := uint64(math.MaxInt64)
+	if limit := uint64(Limit()); limit > 0 {
+		share := limit / 100 * heapSharePercent
+		ceiling = share - min(overhead, share)
+	}
+	k.limit = heapLimit(k.budget, live, ceiling)
+	k.automaticCycles = readMetric(automaticCyclesMetric)
+	k.live.Store(live)
+	k.ceiling.Store(ceiling)
+	// Near the ceiling, the margin must not reach beyond the process's limit.
+	margin := min(fallbackMargin, max(ceiling, k.limit)/10)
+	// The runtime also counts the holes in partly used spans, and would collect without pause if they left no room.
+	inSpans := live + readMetric(unusedMetric) + live*minHeapGrowthPercent/100
+	debug.SetMemoryLimit(int64(max(k.limit, inSpans) + overhead + margin))
 	debug.SetGCPercent(int(min(k.limit*3/2*100/max(live, 1), math.MaxInt32)))
 }
 
-func heapLimit(budget, live uint64) uint64 { return max(budget, live+live*minHeapGrowthPercent/100) }
+// heapLimit returns the heap size at which to collect next. It is above ceiling only if the memory is exhausted. All sizes
+// are in bytes.
+//
+// A collection costs time in proportion to the live heap. The heap may double while that leaves half of the memory free,
+// and otherwise grows by 40%. A large heap grows by maxHeapGrowth, or by a fifth if that is more.
+func heapLimit(budget, live, ceiling uint64) uint64 {
+	limit := max(min(2*live, ceiling/2), live+live*40/100)
+	limit = min(limit, live+max(maxHeapGrowth, live/5))
+	limit = min(max(limit, budget), ceiling)
+	return max(limit, live+live*minHeapGrowthPercent/100)
+}
 
-func heapSize() uint64 {
-	sample := [...]metrics.Sample{{Name: heapObjectsMetric}}
+// Names in runtime/metrics.
+const (
+	heapObjectsMetric     = "/memory/classes/heap/objects:bytes"
+	stacksMetric          = "/memory/classes/heap/stacks:bytes"
+	metadataMetric        = "/memory/classes/metadata/other:bytes"
+	spanMetadataMetric    = "/memory/classes/metadata/mspan/inuse:bytes"
+	unusedMetric          = "/memory/classes/heap/unused:bytes"
+	liveHeapMetric        = "/gc/heap/live:bytes"
+	automaticCyclesMetric = "/gc/cycles/automatic:gc-cycles"
+)
+
+func heapSize() uint64 { return readMetric(heapObjectsMetric) }
+
+func readMetric(name string) uint64 {
+	sample := [...]metrics.Sample{{Name: name}}
 	metrics.Read(sample[:])
 	return sample[0].Value.Uint64()
 }

@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"runtime"
 	"runtime/debug"
 	"testing"
 
@@ -9,10 +10,39 @@ import (
 	"ksim/internal/host/memory/huge"
 )
 
-func TestHeapLimitIsBudgetOrScalesWithLiveHeap(t *testing.T) {
-	assert.EqualValues(t, DefaultHeapBudget, heapLimit(DefaultHeapBudget, 0))
-	assert.EqualValues(t, DefaultHeapBudget, heapLimit(DefaultHeapBudget, 300<<20))
-	assert.EqualValues(t, 1400<<20, heapLimit(InteractiveHeapBudget, 1000<<20))
+func TestHeapGrowsWithTheLiveHeapAndTheFreeMemory(t *testing.T) {
+	for name, c := range map[string]struct{ live, ceiling, want uint64 }{ // in MiB
+		"a small heap fills the budget":     {100, 20000, 424},
+		"a larger one doubles":              {1000, 20000, 2000},
+		"unless memory is short":            {1000, 2000, 1400},
+		"the largest cluster":               {5200, 20000, 6736},
+		"a huge heap grows by a fifth":      {20000, 100000, 24000},
+		"growth ends at the ceiling":        {1000, 1200, 1200},
+		"so does the budget":                {100, 300, 300},
+		"an exhausted heap still gets room": {1000, 1050, 1100},
+	} {
+		assert.Equal(t, c.want, heapLimit(DefaultHeapBudget, c.live<<20, c.ceiling<<20)>>20, name)
+	}
+}
+
+func TestMemoryIsExhaustedWhenTheLiveHeapNearsTheLimit(t *testing.T) {
+	t.Setenv("GOGC", "")
+	t.Setenv("GOMEMLIMIT", "")
+	EnableGCTuning()
+	SetLimit(100 << 20)
+	defer SetLimit(0)
+	k := NewGCTuner(DefaultHeapBudget)
+	k.collectNow()
+	assert.False(t, k.Exhausted())
+	held := make([]byte, 90<<20)
+	k.lock.Lock()
+	k.setLimit(heapSize()) // as after a collection that the runtime has started
+	k.lock.Unlock()
+	k.CollectIfNeeded()
+	assert.True(t, k.Exhausted())
+	runtime.KeepAlive(held)
+	k.collectNow()
+	assert.False(t, k.Exhausted())
 }
 
 func TestCollectsOnlyWhenLimitIsReached(t *testing.T) {

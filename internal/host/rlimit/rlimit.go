@@ -53,15 +53,25 @@ type Child struct {
 // ShouldRunInProcess reports whether this process already runs under limits, or the user has disabled child processes.
 func ShouldRunInProcess() bool { return os.Getenv(limitsEnvVar) != "" }
 
+// IsChild reports whether Start has started this process.
+func IsChild() bool {
+	_, limited := childLimits()
+	return limited
+}
+
+// childLimits returns the limits that Start has passed to this process, if any.
+func childLimits() (limits Limits, limited bool) {
+	_, err := fmt.Sscan(strings.TrimSuffix(os.Getenv(limitsEnvVar), "+"), &limits.Memory, (*int64)(&limits.CPUTime))
+	return limits, err == nil
+}
+
 // InitChild restores the child's standard error and applies its resource limits. A child must call it before doing
 // anything else.
 func InitChild() {
-	var limits Limits
-	text, shares := strings.CutSuffix(os.Getenv(limitsEnvVar), "+")
-	if shares {
+	if strings.HasSuffix(os.Getenv(limitsEnvVar), "+") {
 		os.Stderr = os.NewFile(stderrFD, os.Stderr.Name())
 	}
-	if _, err := fmt.Sscan(text, &limits.Memory, (*int64)(&limits.CPUTime)); err == nil {
+	if limits, limited := childLimits(); limited {
 		applyLimits(limits)
 	}
 }
@@ -95,6 +105,9 @@ func Start(args []string, limits Limits, prepare func(*exec.Cmd)) (*Child, error
 	return c, c.Cmd.Start()
 }
 
+// ErrKilled means that a child received SIGKILL, usually from the system's OOM killer.
+var ErrKilled = errors.New("killed from outside")
+
 // outOfMemoryPattern matches the Go runtime's crash messages for a failed memory allocation.
 var outOfMemoryPattern = regexp.MustCompile("out of memory|cannot allocate memory|pthread_create failed")
 
@@ -115,8 +128,8 @@ func (c *Child) Wait() error {
 		return &LimitError{"a deeper stack than there is"}
 	case output != "":
 		return errors.New(output)
-	case killed: // usually by the system's OOM killer
-		return errors.New("killed from outside")
+	case killed:
+		return ErrKilled
 	}
 	return nil
 }

@@ -23,12 +23,3 @@ func applyLimits(limits Limits) {
 
 // killOnParentExit makes the kernel kill the child when this process exits for any reason.
 func killOnParentExit(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
-
-// TotalMemory returns the host's physical memory in bytes, or 0 if it is unknown.
-func TotalMemory() int64 {
-	var info unix.Sysinfo_t
-	if unix.Sysinfo(&info) != nil {
-		return 0
-	}
-	return int64(uint64(info.Totalram) * uint64(info.Unit))
-}

@@ -28,6 +28,3 @@ func applyLimits(limits Limits) {
 }
 
 func killOnParentExit(*exec.Cmd) {}
-
-// TotalMemory returns 0, because the host's memory size is unknown on this platform.
-func TotalMemory() int64 { return 0 }

@@ -17,6 +17,7 @@ package story
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -56,6 +57,9 @@ type RunRecord struct {
 	Passed      bool
 	Unjudged    bool // expectations were skipped because settings were changed; Passed is then true
 	Paused      bool // the run continues after Duration, so reports must not claim that something never happens
+	// Interruption says when the run, or the series of runs that it belongs to, was interrupted, as in "after 3 of 50 runs".
+	// Reports then give no verdict. It is empty for a complete result.
+	Interruption string
 
 	Trace  []sim.Event `text:"-"` // events in order: either all of them or only those the timeline needs
 	Start  sim.Time    // trace time at which the scenario started
@@ -450,7 +454,10 @@ func Simulate(s *scenario.Scenario, seed uint64, o runner.Options) (*RunRecord, 
 	started := result == nil
 	recorder := NewRecorder(r, false)
 	for result == nil && !r.Ended() {
-		if err := r.Step(); err != nil {
+		err := r.Step()
+		if o.KeepPartialResult && errors.Is(err, runner.ErrInterrupted) {
+			result = r.FinishInterrupted()
+		} else if err != nil {
 			return nil, err
 		}
 	}
@@ -487,6 +494,12 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 	run.Remarks = slices.Clone(s.Remarks)
 	run.Traffic, run.Guidance = slices.Clone(result.Traffic), result.Guidance
 	run.Notes = prefixBeforeFirstMatch(s.Notes, func(n scenario.Note) bool { return n.At > run.Duration })
+	if result.Interrupted {
+		run.Interruption = "at " + FormatClock(run.Duration) + ", before the end of the run"
+		run.Passed = false
+		run.Paused = true
+		run.Lesson = "" // It describes the whole run.
+	}
 	recorder.FillRunRecord(run)
 	return run
 }

@@ -291,14 +291,18 @@ type junitCase struct {
 	Name            string
 	T               time.Duration
 	Failure, Output string
+	Error           string // why the run is incomplete
+	Skipped         bool   // the expectation is undecided
 }
 
 // JUnit writes runs as JUnit XML: a suite per run, and a case per expectation and per failed step. Times are virtual.
+// An undecided expectation is skipped, and an interrupted run has a case with an error.
 func JUnit(w io.Writer, runs []*RunRecord) error {
 	cases := func(runs ...*RunRecord) (all []junitCase) {
 		for _, run := range runs {
 			for _, e := range run.Expectations {
-				if c := (junitCase{e.Name, e.T, "", e.Evidence()}); !e.IsStepFailure {
+				c := junitCase{Name: e.Name, T: e.T, Output: e.Evidence(), Skipped: e.Verdict == runner.VerdictUndecided}
+				if !e.IsStepFailure {
 					if e.Verdict == runner.VerdictFail {
 						c.Failure = c.Output
 					}
@@ -307,14 +311,18 @@ func JUnit(w io.Writer, runs []*RunRecord) error {
 			}
 			for _, step := range run.Steps {
 				if step.Failed != "" {
-					all = append(all, junitCase{"step: " + step.Name, step.T, step.Failed, step.Stdout + step.Stderr})
+					all = append(all, junitCase{Name: "step: " + step.Name, T: step.T, Failure: step.Failed, Output: step.Stdout + step.Stderr})
 				}
+			}
+			if run.Interruption != "" {
+				all = append(all, junitCase{Name: "the result is complete", T: run.Duration, Error: "interrupted " + run.Interruption})
 			}
 		}
 		return all
 	}
 	words := template.FuncMap{"cases": cases, "notice": formatNotice, "all": func() []junitCase { return cases(runs...) },
 		"failures": func(all []junitCase) int { return len(filter(all, func(c junitCase) bool { return c.Failure != "" })) },
+		"errors":   func(all []junitCase) int { return len(filter(all, func(c junitCase) bool { return c.Error != "" })) },
 		"seconds":  func(d time.Duration) string { return fmt.Sprintf("%.3f", d.Seconds()) },
 		"xml": func(text string) (string, error) {
 			var escaped strings.Builder

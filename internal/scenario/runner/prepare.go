@@ -263,6 +263,9 @@ func (r *ScenarioRun) runSetupScript(session *shell.Session, script string, caus
 		if _, err := r.Kernel.Step(); err != nil {
 			return err
 		}
+		if err := r.reportProgress(); err != nil {
+			return err
+		}
 	}
 	if result.ExitStatus != 0 {
 		return &ManifestsRejectedError{strings.TrimSpace(result.Stderr)}

@@ -63,6 +63,9 @@ func (r *ScenarioRun) applyStage(stage manifest.Stage) error {
 		if _, err := r.Kernel.Step(); err != nil {
 			return err
 		}
+		if err := r.reportProgress(); err != nil {
+			return err
+		}
 	}
 	return refused
 }

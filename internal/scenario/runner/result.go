@@ -22,7 +22,7 @@ const (
 	VerdictPass = "pass"
 	VerdictFail = "fail"
 	// VerdictUndecided is the verdict of an expectation that was still pending when the run was stopped early, and of a run
-	// whose expectations are not checked.
+	// that was interrupted or whose expectations are not checked.
 	VerdictUndecided = "open"
 )
 
@@ -33,6 +33,7 @@ type Result struct {
 	Kubernetes   string               `json:"kubernetes"`
 	Duration     Seconds              `json:"duration"`
 	Verdict      string               `json:"verdict"`
+	Interrupted  bool                 `json:"interrupted,omitempty"` // the run was stopped at Duration, before its end
 	Digest       string               `json:"digest"`
 	Steps        []StepResult         `json:"steps"`
 	Expectations []ExpectationResult  `json:"expectations"`

@@ -34,6 +34,8 @@ type Options struct {
 	// Progress, if set, is called about every thousand events with the scenario time, which is negative during setup.
 	// Returning false aborts the run with ErrInterrupted.
 	Progress func(t time.Duration) bool
+	// KeepPartialResult asks story.Simulate to report a run that Progress aborts after time zero, instead of failing.
+	KeepPartialResult bool
 	// OmitEvents leaves the trace events out of the Result.
 	OmitEvents bool
 	// AllEvents includes every trace event in the Result, even routine ones.
@@ -91,6 +93,7 @@ type ScenarioRun struct {
 	expectationsDependOnTime bool // true if any expectation reads the scenario time t
 	timeAdvancedTo           time.Duration
 	eventCount               int
+	interrupted              bool       // true once FinishInterrupted has ended the run
 	pastFirstPhase           bool       // true once StartPhase has begun a later phase of the run
 	rollouts                 rolloutSet // the workloads of a copy's manifests
 	manifestObjects          []scenario.ObjectRef
@@ -271,6 +274,9 @@ func (r *ScenarioRun) Ended() bool {
 // End returns the scenario time at which the run ends. known is false for an interactive session whose end has not been
 // set.
 func (r *ScenarioRun) End() (end time.Duration, known bool) {
+	if r.interrupted {
+		return max(r.Now(), 1), true // a duration of zero would mean that the run never began
+	}
 	end, known = r.steps.end()
 	if !known && !r.Scenario.OpenEnded {
 		end, known = scenario.MaxDuration, true // upper bound while steps are still waiting
@@ -450,7 +456,7 @@ func (r *ScenarioRun) Finish() *Result {
 	for _, t := range r.expectationTrackers {
 		switch {
 		case t.decided:
-		case early:
+		case early || r.interrupted:
 			t.decide(VerdictUndecided, end, "the run was stopped at %s", scenario.FormatScenarioTime(end))
 		default:
 			t.closeWindow(r.expectationObserver, end)
@@ -477,6 +483,18 @@ func (r *ScenarioRun) Finish() *Result {
 	}
 	for _, p := range r.probes {
 		result.Traffic = append(result.Traffic, p.result(end, p.stats.finalOutages(end)))
+	}
+	return result
+}
+
+// FinishInterrupted ends a run at its current time, after Step has returned ErrInterrupted. Pending expectations stay
+// undecided, and so does the run, unless something has already failed.
+func (r *ScenarioRun) FinishInterrupted() *Result {
+	r.interrupted = true
+	result := r.Finish()
+	result.Interrupted = true
+	if result.Verdict == VerdictPass {
+		result.Verdict = VerdictUndecided
 	}
 	return result
 }

@@ -329,13 +329,13 @@ func (q *stepSequence) end() (time.Duration, bool) {
 func (q *stepSequence) results() []StepResult {
 	list := []StepResult{}
 	for _, run := range q.started {
-		if !run.ended && !run.Background {
+		if !run.ended && !run.Background && !q.run.interrupted {
 			q.failStep(run.Name, "was still running when the run ended")
 		}
 		list = append(list, run.result)
 	}
 	for _, s := range q.run.Scenario.Steps[q.next:] {
-		if q.run.options.StopAt == 0 {
+		if q.run.options.StopAt == 0 && !q.run.interrupted {
 			q.failStep(s.Name, "had not started when the run ended")
 		}
 	}

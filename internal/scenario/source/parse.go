@@ -32,8 +32,15 @@ func NormalizeText(data []byte) string {
 
 // Parse parses a single YAML document. If the input is empty or is not valid YAML, it records the reason in problems
 // and returns nil.
-func Parse(data []byte, problems *Problems) *Node {
-	if len(data) > MaxFileBytes {
+func Parse(data []byte, problems *Problems) *Node { return parseDocument(data, true, problems) }
+
+// ParseGenerated is like Parse for a document that ksim has written itself, which may have any length.
+func ParseGenerated(data []byte, problems *Problems) *Node {
+	return parseDocument(data, false, problems)
+}
+
+func parseDocument(data []byte, limitLength bool, problems *Problems) *Node {
+	if limitLength && len(data) > MaxFileBytes {
 		problems.Add(1, 1, "the document has %d bytes; at most %d are allowed", len(data), MaxFileBytes)
 		return nil
 	}
@@ -54,7 +61,7 @@ func Parse(data []byte, problems *Problems) *Node {
 		problems.Add(line, column, "nested more than %d levels deep", MaxNestingDepth)
 		return nil
 	}
-	return parse(text, lines, problems)
+	return parse(text, lines, limitLength, problems)
 }
 
 // explainSyntaxError rewrites the YAML parser's messages for common mistakes as advice on how to fix them.
@@ -81,7 +88,7 @@ func explainSyntaxError(message string) string {
 // unquotedNegationHint is shown when YAML parses "!" as a tag, which usually means an unquoted CEL negation.
 const unquotedNegationHint = "a condition with ! must be in quotes"
 
-func parse(text string, lines []string, problems *Problems) (root *Node) {
+func parse(text string, lines []string, limitLength bool, problems *Problems) (root *Node) {
 	// goccy/go-yaml has been known to panic on malformed input. Report that as a syntax error in the user's file.
 	defer func() {
 		if v := recover(); v != nil {
@@ -90,7 +97,7 @@ func parse(text string, lines []string, problems *Problems) (root *Node) {
 		}
 	}()
 	tokens := lexer.Tokenize(text)
-	if len(tokens) > maxTokens {
+	if limitLength && len(tokens) > maxTokens {
 		at := tokens[maxTokens].Position
 		problems.Add(at.Line, at.Column, "the document is too long: it has more than %d YAML tokens", maxTokens)
 		return nil
@@ -121,7 +128,7 @@ func parse(text string, lines []string, problems *Problems) (root *Node) {
 		problems.Add(1, 1, "the file is empty; want %s", wanted)
 		return nil
 	}
-	b := &treeBuilder{problems: problems, anchors: map[string]ast.Node{}, document: &document{lines: lines}}
+	b := &treeBuilder{problems: problems, anchors: map[string]ast.Node{}, document: &document{lines: lines}, limitLength: limitLength}
 	if len(bodies) > 1 {
 		start := bodies[1].Body.GetToken().Position
 		problems.Add(start.Line, start.Column, "a second document; a file holds one scenario")
@@ -135,6 +142,7 @@ type treeBuilder struct {
 	anchors       map[string]ast.Node
 	activeAliases []string // aliases currently being resolved, for cycle detection
 	valueCount    int
+	limitLength   bool // MaxYAMLValues applies
 	limitReached  bool
 	document      *document
 }
@@ -146,7 +154,7 @@ func (b *treeBuilder) build(from ast.Node, depth int) *Node {
 	}
 	setTokenPosition(n, from.GetToken())
 	b.valueCount++
-	if b.valueCount > MaxYAMLValues || depth > MaxNestingDepth {
+	if b.limitLength && b.valueCount > MaxYAMLValues || depth > MaxNestingDepth {
 		if !b.limitReached {
 			b.limitReached = true
 			b.problems.AddAt(n, "more than %d values, or more than %d levels deep, once aliases are resolved", MaxYAMLValues, MaxNestingDepth)

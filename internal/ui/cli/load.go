@@ -179,7 +179,7 @@ func parseWorstCase(files []scenario.Source, mode scenario.OverrideMode, params 
 
 // suggestSettingChange returns a command that runs the input with one more setting changed, or "" if none is worth trying.
 func (in *ScenarioInput) suggestSettingChange(run *story.RunRecord) string {
-	if in.holdsKubernetesObjects || len(in.sources) > 1 || run.Duration == 0 {
+	if in.holdsKubernetesObjects || len(in.sources) > 1 || run.Duration == 0 || run.Interruption != "" {
 		return ""
 	}
 	change := in.SuggestedOverride(run.SettingsAffectingTimeline())

@@ -1,30 +1,24 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"runtime"
+	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 	"sigs.k8s.io/yaml"
 
 	"ksim/internal/host/files"
-	"ksim/internal/host/memory"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
-	"ksim/internal/scenario"
-	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 )
 
@@ -40,6 +34,10 @@ type Streams struct {
 	Interrupts    *InterruptRouter
 	Command       *cobra.Command // the command being executed
 	Stdout        *errorTrackingWriter
+
+	errWidth int // the width of Err in columns; 0 if it is unknown
+	// progress holds the function that describes the work in progress. It is nil except in the SystemStreams.
+	progress *atomic.Pointer[func() string]
 }
 
 // errorTrackingWriter wraps standard output and records the first write error.
@@ -54,37 +52,6 @@ func (a *errorTrackingWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// InterruptRouter delivers Ctrl-C to the command that has claimed it, if any.
-type InterruptRouter struct{ captured, interruptPending atomic.Bool }
-
-// Watch starts listening for SIGINT, and calls end if no command has claimed Ctrl-C.
-//
-// It never calls signal.Stop or signal.Reset: on a busy machine they were seen to block forever, waiting for the
-// runtime's signal thread.
-func (k *InterruptRouter) Watch(end func()) {
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt)
-	go func() {
-		for range signals {
-			k.interruptPending.Store(true)
-			if !k.captured.Load() {
-				end()
-			}
-		}
-	}()
-}
-
-// Capture routes Ctrl-C to the caller until release is called. pressed reports whether Ctrl-C was pressed since its
-// previous call.
-func (k *InterruptRouter) Capture() (pressed func() bool, release func()) {
-	if k == nil { // signals are not watched, as in tests
-		return func() bool { return false }, func() {}
-	}
-	k.interruptPending.Store(false)
-	before := k.captured.Swap(true)
-	return func() bool { return k.interruptPending.Swap(false) }, func() { k.captured.Store(before) }
-}
-
 // SystemStreams returns the standard streams of the process.
 func SystemStreams() *Streams {
 	out := &errorTrackingWriter{underlying: os.Stdout}
@@ -94,6 +61,8 @@ func SystemStreams() *Streams {
 	s.OutIsTerminal = term.IsTerminal(int(os.Stdout.Fd()))
 	s.ErrIsTerminal = term.IsTerminal(int(os.Stderr.Fd()))
 	s.Width, _, _ = term.GetSize(int(os.Stdout.Fd()))
+	s.progress = &atomic.Pointer[func() string]{}
+	s.errWidth, _, _ = term.GetSize(int(os.Stderr.Fd()))
 	return s
 }
 
@@ -123,7 +92,12 @@ func (s *Streams) Style(color EnumFlagValue) story.Style {
 }
 
 // PrintNote writes a formatted line to standard error.
-func (s *Streams) PrintNote(format string, args ...any) { fmt.Fprintf(s.Err, format+"\n", args...) }
+func (s *Streams) PrintNote(format string, args ...any) {
+	if s.describeProgress() != "" {
+		s.EraseProgress()
+	}
+	fmt.Fprintf(s.Err, format+"\n", args...)
+}
 
 // StdinDisplayName is the name of standard input in messages.
 const StdinDisplayName = "standard input"
@@ -141,34 +115,6 @@ func (s *Streams) ReadText(file string) (name string, text []byte, err error) {
 		return "", nil, fmt.Errorf("%s: %s", file, files.ErrorTextWithoutPath(err))
 	}
 	return file, text, nil
-}
-
-// ShowProgress shows a progress line, updated every second, if standard error is a terminal. stop ends the updates and
-// erases the line.
-func (s *Streams) ShowProgress(line func() string) (stop func()) {
-	if !s.ErrIsTerminal {
-		return func() {}
-	}
-	screen, began := RawWriter(s.Err, false), time.Now() // unsanitized, so that cursor control sequences pass through
-	end, ended := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		wipe := "" // nothing to erase until the first update
-		for tick := time.Tick(time.Second); ; {
-			select {
-			case <-end:
-				fmt.Fprint(screen, wipe)
-				return
-			case <-tick:
-				wipe = "\r\x1b[K"
-				fmt.Fprintf(screen, "%s%s, %.0f s", wipe, printable.EscapeLine(line()), time.Since(began).Seconds())
-			}
-		}
-	}()
-	return func() {
-		close(end)
-		<-ended
-	}
 }
 
 // WriteDocuments writes documents as "json", "yaml" or "jsonl". In JSON and YAML, a single document is written on its
@@ -249,92 +195,21 @@ func (f OutputFile) Write(data []byte) error {
 	return nil
 }
 
-// Executor runs simulations on all cores within a memory budget, and shows their progress on a terminal.
-type Executor struct {
-	*Streams
-	gcTuner           *memory.GCTuner
-	latestVirtualTime atomic.Int64 // the virtual time most recently passed to OnProgress
-}
+// reportMarkers are texts by which the reports of "ksim run" are recognized: JUnit XML, a page and an animation.
+var reportMarkers = []string{`<testsuites name="ksim"`, " - ksim</title>", ` class="stage-picture" viewBox=`} // read-only
 
-// NewExecutor returns an Executor and starts enforcing the memory budget. Call it before loading scenarios, which also
-// allocates a few MiB.
-func NewExecutor(s *Streams) *Executor {
-	return &Executor{Streams: s, gcTuner: memory.NewGCTuner(memory.DefaultHeapBudget)}
-}
-
-// OnProgress is the callback that runs call periodically with their virtual time.
-func (w *Executor) OnProgress(now time.Duration) bool {
-	w.latestVirtualTime.Store(int64(max(now, 0)))
-	w.gcTuner.CollectIfNeeded()
-	return true
-}
-
-// ForEachParallel calls do for the indexes 0 to n-1 in parallel, and returns all errors joined. An error or panic in one call does
-// not stop the others.
-func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) error {
-	var done atomic.Int64
-	began := time.Now()
-	stop := w.ShowProgress(func() string {
-		if now := time.Duration(w.latestVirtualTime.Load()); n == 1 && now > 0 {
-			return what + ": at " + scenario.FormatScenarioTime(now)
-		}
-		ended, past := done.Load(), time.Since(began)
-		text := fmt.Sprintf("%s: %d of %d done", what, ended, n)
-		if ended > 0 && past > 10*time.Second {
-			left := past * time.Duration(int64(n)-ended) / time.Duration(ended)
-			text += fmt.Sprintf(" (about %s to go)", left.Round(time.Second))
-		}
-		return text
-	})
-	defer stop()
-	failed := make([]error, n)
-	ParallelFor(n, func(i int) {
-		failed[i] = CallRecoveringPanic(func() error { return do(i) })
-		done.Add(1)
-	})
-	return errors.Join(failed...)
-}
-
-// ParallelFor calls do for the indexes 0 to n-1 on all cores, starting them in order.
-func ParallelFor(n int, do func(i int)) {
-	var next atomic.Int64
-	var workers sync.WaitGroup
-	for range min(runtime.GOMAXPROCS(0), n) {
-		workers.Go(func() {
-			for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
-				do(i)
-			}
-		})
+// DiscardEarlierReport empties the file if it holds a report of ksim, so that a command that ends early does not leave an
+// earlier result in place of its own. Any other file is left alone, because it may turn out to be an input.
+func (f OutputFile) DiscardEarlierReport() {
+	info, err := os.Stat(f.Path)
+	if err != nil || !info.Mode().IsRegular() {
+		return
 	}
-	workers.Wait()
-}
-
-// RunAll runs each scenario with its seed, up to the time in its argument. The error lists the runs that ksim could not
-// finish, and their results are nil.
-func (w *Executor) RunAll(all []ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
-	defer w.gcTuner.CollectAfterRun()
-	runs := make([]*story.RunRecord, len(all))
-	return runs, w.ForEachParallel(len(all), all[0].Name, func(i int) (err error) {
-		runs[i], err = w.RunOne(&all[i], o)
-		return err
-	})
-}
-
-// RunOne runs one scenario. It may be called from the function that is passed to ForEachParallel.
-func (w *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord, error) {
-	o.StopAt, o.Progress = in.Moment.StartAt, w.OnProgress
-	run, err := story.Simulate(in.Scenario, in.Moment.Seed, o)
-	if err != nil {
-		return nil, fmt.Errorf("%s with seed %d: %w", in.Word, in.Moment.Seed, err)
+	text, err := os.ReadFile(f.Path)
+	if err != nil || !bytes.HasPrefix(text, []byte("<")) {
+		return
 	}
-	run.Source, run.File = in.Source, in.File()
-	run.NeedsFiles = len(in.sources) > 1 && !in.holdsKubernetesObjects
-	if len(in.Overrides()) > 0 && in.File() == "" {
-		for _, warning := range in.WarningsBesidesNotices() {
-			run.Warnings = append(run.Warnings, warning.Message)
-		}
+	if slices.ContainsFunc(reportMarkers, func(marker string) bool { return bytes.Contains(text, []byte(marker)) }) {
+		_ = os.Truncate(f.Path, 0) // If the file is not writable, Write reports that.
 	}
-	run.Suggestion = in.suggestSettingChange(run)
-	run.Sanitize()
-	return run, nil
 }

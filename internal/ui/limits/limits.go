@@ -1,4 +1,5 @@
-// Package limits decides which commands run in a child process with memory and CPU time limits (see ksim help limits).
+// Package limits decides how much memory and CPU time a command may use, and whether it runs in a child process (see ksim help
+// limits).
 // The limits themselves are applied by internal/host/rlimit.
 package limits
 
@@ -6,64 +7,87 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"ksim/internal/host/memory"
 	"ksim/internal/host/rlimit"
 	"ksim/internal/teach/grading"
 	"ksim/internal/ui/cli"
 )
 
-// ForUntrustedInput returns the limits of a command that reads files. It may use 1 GiB of memory plus 512 MiB per processor,
-// but at most three quarters of the installed memory.
-func ForUntrustedInput() rlimit.Limits {
-	memory := int64(1<<30 + runtime.GOMAXPROCS(0)*512<<20)
-	if installed := rlimit.TotalMemory(); installed > 0 {
-		memory = min(memory, installed/4*3)
-	}
-	return rlimit.Limits{Memory: memory, CPUTime: 10 * time.Minute}
-}
+// ForHandIn returns the limits of a command that replays a session, which somebody else may have written.
+func ForHandIn() rlimit.Limits { return rlimit.Limits{Memory: 2 << 30, CPUTime: 10 * time.Minute} }
 
-// RunInLimitedProcess runs the command in a child process with resource limits if it reads files, because those may be untrusted.
+// minChildMemory is the lowest memory limit of a child process, in bytes. The kernel also counts memory that Go has only
+// reserved, so a child could not start with much less. A lower limit is kept by package memory alone.
+const minChildMemory = 1 << 30
+
+// RunInLimitedProcess tells package memory how much the command may use. If the command reads files, it runs it in a child
+// process with that limit, because a Go program cannot report by itself that an allocation has failed.
 // It then returns a cli.StatusError with the child's exit status, even if that is 0, so that the command does not run
 // again in this process. It returns nil if the command is to run here.
 func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error {
-	// grade limits its own workers, and the other commands run for as long as the user wants.
-	unlimited := []string{grading.WorkerCommand, "grade", "play", "serve", "test"}
-	if s.Stdout == nil || rlimit.ShouldRunInProcess() || slices.Contains(unlimited, c.Name()) {
+	if s.Stdout == nil || c.Name() == "grade" { // grade limits its own workers, and reads files of a fixed size only
+		return nil
+	}
+	usable, err := rlimit.UsableMemory()
+	if err != nil {
+		return err
+	}
+	memory.SetLimit(usable)
+	// These commands run for as long as the user wants.
+	unlimited := []string{grading.WorkerCommand, "play", "serve", "test"}
+	if rlimit.ShouldRunInProcess() || slices.Contains(unlimited, c.Name()) {
 		return nil
 	}
 	files := commandInputFiles(s, c, args)
-	if len(files) == 0 {
+	limits := rlimit.Limits{Memory: max(usable, minChildMemory)}
+	if c.Name() == "drill" && c.Flags().Changed("session") {
+		limits = ForHandIn()
+	} else if usable == 0 {
 		return nil
 	}
-	limits := ForUntrustedInput()
-	if isLongRunning(c) {
-		limits.CPUTime = 0
+	if len(files) == 0 {
+		return nil
 	}
 	child, err := rlimit.Start(os.Args[1:], limits, rlimit.InheritStdio)
 	if err != nil { // on platforms without child processes, the command runs without limits
 		return nil
 	}
+	if !hasPrompt(c) { // at a prompt, the child would only interrupt the current command of its script
+		defer s.Interrupts.OnFirst(func() bool {
+			// A terminal signals the child as well, but kill(1) does not. Windows has only the former, and returns an error.
+			_ = child.Process.Signal(os.Interrupt)
+			return true
+		})()
+	}
 	err = child.Wait()
 	var over *rlimit.LimitError
-	if errors.As(err, &over) {
-		return fmt.Errorf("%s: killed because %v. If you trust the file, see ksim help limits",
-			strings.Join(files, ", "), over)
-	}
-	if err != nil {
+	switch names := strings.Join(files, ", "); {
+	case errors.As(err, &over):
+		s.EraseProgress()
+		return fmt.Errorf("%s: stopped because %v (see ksim help limits)", names, over)
+	case errors.Is(err, rlimit.ErrKilled):
+		s.EraseProgress()
+		return fmt.Errorf("%s: %v, probably because the machine ran out of memory (see ksim help limits)", names, err)
+	case err != nil:
 		return cli.InternalError(err)
 	}
 	return cli.ExitStatus(child.ExitStatus())
 }
 
+// hasPrompt reports whether a command reads simulated commands from standard input.
+func hasPrompt(c *cobra.Command) bool {
+	return slices.Contains([]string{"shell", "drill", "learn"}, c.Name())
+}
+
 // commandInputFiles returns the files that a command line names, and standard input if it is a script.
 func commandInputFiles(s *cli.Streams, c *cobra.Command, args []string) (files []string) {
-	if slices.Contains([]string{"shell", "drill", "learn"}, c.Name()) && !c.Flags().Changed("session") {
+	if hasPrompt(c) && !c.Flags().Changed("session") {
 		if s.InIsTerminal {
 			return nil
 		}
@@ -81,12 +105,4 @@ func commandInputFiles(s *cli.Streams, c *cobra.Command, args []string) (files [
 		}
 	}
 	return files
-}
-
-// isLongRunning reports whether a command repeats runs and is therefore expected to take long.
-func isLongRunning(c *cobra.Command) bool {
-	given := func(flag string) bool { return c.Flags().Changed(flag) }
-	is := func(name string) bool { return slices.Contains(strings.Fields(c.CommandPath()), name) }
-	return slices.ContainsFunc([]string{"runs", "seeds", "budget", "experiment", "class", "results"}, given) ||
-		slices.ContainsFunc([]string{"sweep", "shrink", "topology", "whatif"}, is)
 }

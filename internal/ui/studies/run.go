@@ -75,7 +75,12 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	work := cli.NewExecutor(s)
 	o.SkipValidation = true
 	o.PinFiles = o.Batch.InUse()
+	for _, file := range []cli.OutputFile{o.HTML, o.SVG, o.JUnit} {
+		file.DiscardEarlierReport()
+	}
+	stopProgress := s.ShowLoading(words)
 	loaded, err := o.LoadUpToTime(words...)
+	stopProgress()
 	if err != nil {
 		return err
 	}
@@ -108,42 +113,69 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	began := time.Now()
 	// Omit traces unless they are needed: text output does not use them, and hundreds in one document are not useful.
 	quiet := o.Output == "text" || o.Runs > 1 && o.Output != "jsonl" && !o.Verbose
-	runs, failed := source.runAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet, Record: o.needsRecording() && o.Runs == 1})
+	release := work.StopGracefully()
+	defer release()
+	runs, failed := source.runAll(all, runner.Options{AllEvents: o.Verbose, OmitEvents: quiet, Record: o.needsRecording() && o.Runs == 1,
+		KeepPartialResult: o.Runs == 1})
 	wall := time.Since(began)
+	if errors.Is(failed, work.StopReason()) {
+		failed = nil
+	}
 	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed
+	var missing []*story.RunRecord  // stand-ins for the scenarios that were stopped before they had a result
 	for i, in := range loaded {
-		group := slices.DeleteFunc(runs[i*o.Runs:(i+1)*o.Runs], func(r *story.RunRecord) bool { return r == nil })
+		group := runs[i*o.Runs : (i+1)*o.Runs]
+		if work.StopReason() != nil {
+			group = runsBeforeInterruption(group)
+			if len(group) == 0 {
+				s.PrintNote("%s: stopped before it had a result", in.Word)
+				missing = append(missing, &story.RunRecord{Name: in.Name, File: in.File(), Seed: in.Moment.Seed,
+					Interruption: "before there was a result"})
+			}
+		}
+		group = slices.DeleteFunc(group, func(r *story.RunRecord) bool { return r == nil })
 		if len(group) == 0 {
 			continue
 		}
 		if err := in.CheckOverridesAllowedStartup(group...); err != nil {
 			return err
 		}
-		if len(group) == o.Runs {
+		if len(group) == o.Runs && work.StopReason() == nil {
 			failed = errors.Join(failed, compareWithBaseline(source, in, group))
 		}
 		if err := source.completeShownRun(in, group); err != nil {
-			return cli.InternalError(err)
+			return cmp.Or(work.StopReason(), cli.InternalError(err))
 		}
 		groups = append(groups, group)
 	}
+	release()
 	if groups == nil {
-		return cli.InternalError(failed)
+		return cmp.Or(cli.InternalError(failed), work.StopReason())
 	}
-	unsaved := o.writeFiles(groups) // The report is printed even if a file cannot be written.
+	unsaved := o.writeFiles(groups, missing) // The report is printed even if a file cannot be written.
 	if err := o.printReport(s, source, groups, wall); err != nil {
 		return err
 	}
-	if unsaved != nil {
-		return unsaved
-	}
-	if failed != nil {
-		return cli.InternalError(failed)
+	if err := cmp.Or(unsaved, cli.InternalError(failed), work.StopReason()); err != nil {
+		return err
 	}
 	if slices.ContainsFunc(representativeRuns(groups), func(r *story.RunRecord) bool { return !r.Passed }) {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return o.CheckNotices(story.NoticesOf(slices.Concat(groups...)))
+}
+
+// runsBeforeInterruption returns the runs of a scenario up to the first one that has no result, and marks them if there is such a
+// run. Later ones are left out, because they would favor the seeds whose runs end sooner.
+func runsBeforeInterruption(runs []*story.RunRecord) []*story.RunRecord {
+	finished := slices.Index(runs, nil)
+	if finished < 0 {
+		return runs
+	}
+	for _, run := range runs[:finished] {
+		run.Interruption = fmt.Sprintf("after %d of %d runs", finished, len(runs))
+	}
+	return runs[:finished]
 }
 
 // needsRecording reports whether the output shows the messages and timers of a run.
@@ -170,6 +202,10 @@ func compareWithBaseline(source *scenarioRuns, in cli.ScenarioInput, runs []*sto
 		return source.runAll(inputs, runner.Options{OmitEvents: true})
 	}}
 	diff, err := baseline.Compare(in.Scenario, runs)
+	if source.StopReason() != nil {
+		source.PrintNote("note: no comparison, because the runs of the unchanged scenario were stopped")
+		return nil
+	}
 	if errors.Is(err, story.ErrInvalidBaseline) || errors.Is(err, story.ErrBaselineTooLarge) {
 		source.PrintNote("note: no comparison, because %v", err)
 		return nil
@@ -212,8 +248,8 @@ func (o *RunOptions) writeAnimation(run *story.RunRecord) error {
 	return o.SVG.Write(image.Bytes())
 }
 
-// writeFiles writes the files of --html, --svg and --junit.
-func (o *RunOptions) writeFiles(groups [][]*story.RunRecord) error {
+// writeFiles writes the files of --html, --svg and --junit. JUnit also lists the missing runs, so that it does not look complete.
+func (o *RunOptions) writeFiles(groups [][]*story.RunRecord, missing []*story.RunRecord) error {
 	if o.HTML.Path != "" {
 		var page bytes.Buffer
 		if err := pages.HTML(&page, representativeRuns(groups)); err != nil {
@@ -223,8 +259,9 @@ func (o *RunOptions) writeFiles(groups [][]*story.RunRecord) error {
 			return err
 		}
 	}
-	if o.SVG.Path != "" {
-		if err := o.writeAnimation(representativeRuns(groups)[0]); err != nil {
+	// An animation has no place to say that it is incomplete.
+	if shown := representativeRuns(groups)[0]; o.SVG.Path != "" && shown.Interruption == "" {
+		if err := o.writeAnimation(shown); err != nil {
 			return err
 		}
 	}
@@ -232,7 +269,7 @@ func (o *RunOptions) writeFiles(groups [][]*story.RunRecord) error {
 		return nil
 	}
 	var report bytes.Buffer
-	if err := story.JUnit(&report, slices.Concat(groups...)); err != nil {
+	if err := story.JUnit(&report, append(slices.Concat(groups...), missing...)); err != nil {
 		return cli.InternalError(err)
 	}
 	return o.JUnit.Write(report.Bytes())
@@ -287,15 +324,16 @@ func writeStory(w io.Writer, run *story.RunRecord, style story.Style) {
 
 // multiRunDocument is the machine-readable output for several runs of one scenario.
 type multiRunDocument struct {
-	File       string            `json:"file,omitempty"` // set only if several scenarios were requested
-	Scenario   string            `json:"scenario"`
-	Seed       uint64            `json:"seed"`
-	Runs       int               `json:"runs"`
-	Verdict    string            `json:"verdict"`
-	Passed     int               `json:"passed"`
-	Statistics []story.Statistic `json:"figures"`
-	Unmodeled  []runner.Notice   `json:"unmodelled"` // the notices of all runs
-	Results    []runResult       `json:"results"`
+	File        string            `json:"file,omitempty"` // set only if several scenarios were requested
+	Scenario    string            `json:"scenario"`
+	Seed        uint64            `json:"seed"`
+	Runs        int               `json:"runs"`
+	Verdict     string            `json:"verdict"`
+	Interrupted bool              `json:"interrupted,omitempty"` // fewer runs were made than requested
+	Passed      int               `json:"passed"`
+	Statistics  []story.Statistic `json:"figures"`
+	Unmodeled   []runner.Notice   `json:"unmodelled"` // the notices of all runs
+	Results     []runResult       `json:"results"`
 	changedSettingsSection
 }
 
@@ -338,8 +376,12 @@ func (o *RunOptions) outputDocuments(groups [][]*story.RunRecord) (all []any) {
 			}
 			continue
 		}
-		d := multiRunDocument{File: file, Scenario: g[0].Result.Scenario, Seed: g[0].Seed, Runs: o.Runs, Verdict: runner.VerdictPass,
+		d := multiRunDocument{File: file, Scenario: g[0].Result.Scenario, Seed: g[0].Seed, Runs: len(g), Verdict: runner.VerdictPass,
 			Statistics: story.StatisticsAcrossSeeds(g), Unmodeled: story.NoticesOf(g), changedSettingsSection: changes}
+		if g[0].Interruption != "" {
+			d.Interrupted = true
+			d.Verdict = runner.VerdictUndecided
+		}
 		for _, run := range g {
 			d.Results = append(d.Results, newRunResult(run))
 			switch {

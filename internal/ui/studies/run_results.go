@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ksim/internal/report/film"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/ui/batch"
@@ -150,11 +151,16 @@ func (r *scenarioRuns) completeShownRun(in cli.ScenarioInput, group []*story.Run
 	}
 	in.Moment.Seed = shown.Seed
 	again, err := r.RunAll([]cli.ScenarioInput{in}, runner.Options{AllEvents: o.Verbose, OmitEvents: true, Record: o.needsRecording()})
+	if r.StopReason() != nil && !shown.IsSummary() { // The run is shown without its stage.
+		shown.Recording = &film.Recording{}
+		return nil
+	}
 	if err != nil {
 		return err
 	}
 	again[0].Result = shown.Result
 	again[0].Diff = shown.Diff
+	again[0].Interruption = shown.Interruption
 	*shown = *again[0]
 	delete(r.stored, shown)
 	return nil

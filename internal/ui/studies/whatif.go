@@ -57,7 +57,10 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if err := o.readLiveCluster(s); err != nil {
 		return err
 	}
+	cli.NewExecutor(s) // Its memory budget also applies to loading.
+	stopProgress := s.ShowLoading(o.Filename)
 	original, err := o.readCopy()
+	stopProgress()
 	if err != nil {
 		return err
 	}

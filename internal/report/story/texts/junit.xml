@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="ksim" tests="{{len all}}" failures="{{failures all}}">
+<testsuites name="ksim" tests="{{len all}}" failures="{{failures all}}"{{with errors all}} errors="{{.}}"{{end}}>
 {{- range $run := .}}{{$cases := cases .}}
-  <testsuite name="{{xml .Name}} ({{with .Changed}}{{xml .}}, {{end}}seed {{.Seed}})"{{with .File}} file="{{xml .}}"{{end}} tests="{{len $cases}}" failures="{{failures $cases}}" time="{{seconds .Duration}}">
+  <testsuite name="{{xml .Name}} ({{with .Changed}}{{xml .}}, {{end}}seed {{.Seed}})"{{with .File}} file="{{xml .}}"{{end}} tests="{{len $cases}}" failures="{{failures $cases}}"{{with errors $cases}} errors="{{.}}"{{end}} time="{{seconds .Duration}}">
 {{- with .Traffic}}
     <properties>
 {{- range .}}
@@ -19,6 +19,10 @@
     <testcase name="{{xml .Name}}" classname="{{xml $run.Name}}"{{with $run.File}} file="{{xml .}}"{{end}} time="{{seconds .T}}">
 {{- with .Failure}}
       <failure message="{{xml .}}"></failure>{{end}}
+{{- with .Error}}
+      <error message="{{xml .}}"></error>{{end}}
+{{- if .Skipped}}
+      <skipped></skipped>{{end}}
 {{- with .Output}}
       <system-out>{{xml .}}</system-out>{{end}}
     </testcase>

@@ -1,0 +1,91 @@
+package memory
+
+import (
+	"math"
+	"sync"
+)
+
+// Throttle limits how many runs proceed in parallel, so that they do not exhaust the memory together.
+//
+// Nobody knows in advance how much memory a run needs, so all runs start at once. When they have filled an eighth of the free
+// memory, all but one pause. The memory that this one releases at its end shows how many fit side by side. If later runs need
+// more than that, the measurement is repeated.
+//
+// Each run calls Begin, then PauseIfNeeded periodically, and then End.
+type Throttle struct {
+	heap heapGauge
+
+	lock      sync.Mutex
+	changed   sync.Cond
+	running   int    // runs that have begun and are not paused
+	paused    int    // runs that wait in PauseIfNeeded
+	allowed   int    // how many runs may proceed
+	measuring bool   // one run proceeds alone, to be measured
+	expected  uint64 // the live heap in bytes above which a run is measured
+}
+
+// heapGauge is what a Throttle needs from a GCTuner.
+type heapGauge interface {
+	usage() (live, ceiling uint64)
+	collectNow() (before, after uint64)
+}
+
+// NewThrottle returns a Throttle for one set of runs. It never pauses a run if the memory limit is unknown.
+func (k *GCTuner) NewThrottle() *Throttle { return newThrottle(k) }
+
+func newThrottle(heap heapGauge) *Throttle {
+	t := &Throttle{heap: heap, allowed: math.MaxInt}
+	t.changed.L = &t.lock
+	live, ceiling := heap.usage()
+	t.expected = live + (max(ceiling, live)-live)/8
+	return t
+}
+
+// Begin waits until there is room for one more run. Paused runs go first, because they already hold memory.
+func (t *Throttle) Begin() {
+	t.lock.Lock()
+	defer t.lock.Unlock()
+	for t.running+t.paused >= t.allowed {
+		t.changed.Wait()
+	}
+	t.running++
+}
+
+// PauseIfNeeded waits while too many other runs proceed. One run always proceeds.
+func (t *Throttle) PauseIfNeeded() {
+	t.lock.Lock()
+	defer t.lock.Unlock()
+	if live, _ := t.heap.usage(); live > t.expected {
+		t.measuring = true
+		t.allowed = 1
+	}
+	if t.running <= t.allowed {
+		return
+	}
+	t.running--
+	t.paused++
+	for t.running >= t.allowed {
+		t.changed.Wait()
+	}
+	t.paused--
+	t.running++
+}
+
+// End reports that a run has ended. more says whether other runs still have work to do; if not, nothing is measured.
+func (t *Throttle) End(more bool) {
+	t.lock.Lock()
+	defer t.lock.Unlock()
+	defer t.changed.Broadcast()
+	t.running--
+	if !t.measuring || t.running > 0 || !more {
+		return
+	}
+	before, after := t.heap.collectNow()
+	_, ceiling := t.heap.usage()
+	perRun := max(before, after+1) - after
+	free := max(ceiling, after) - after
+	fitting := min(max(free*2/3/perRun, 1), math.MaxInt32) // A heuristic: a third is left for garbage and for larger runs.
+	t.measuring = false
+	t.allowed = int(fitting)
+	t.expected = after + max(min(fitting, uint64(t.paused)+1)*perRun, free/8)
+}

@@ -1,0 +1,51 @@
+package rlimit
+
+import (
+	"fmt"
+	"math"
+	"os"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+	"github.com/dustin/go-humanize"
+)
+
+// memoryEnvVar is the environment variable with which a user replaces the memory limit that follows from the machine.
+const memoryEnvVar = "KSIM_MEMORY"
+
+// minMemory is the lowest value of KSIM_MEMORY, in bytes. A heuristic: the smallest cluster needs about this much.
+const minMemory = 64 << 20
+
+// UsableMemory returns how many bytes this process may use, or 0 if that is unknown or the user has turned limits off. That is
+// nine tenths of the physical memory or of the cgroup's limit, or else the value of KSIM_MEMORY. In a child, it is at most the
+// child's limit. An error means that KSIM_MEMORY is invalid.
+func UsableMemory() (int64, error) {
+	usable := machineMemory(memlimit.FromSystem, memlimit.FromCgroup) / 10 * 9
+	limits, limited := childLimits()
+	if ShouldRunInProcess() && !limited {
+		usable = 0
+	}
+	if text := os.Getenv(memoryEnvVar); text != "" {
+		bytes, err := humanize.ParseBytes(text)
+		if err != nil || bytes < minMemory || bytes > math.MaxInt64 {
+			return 0, fmt.Errorf("%s: %q, want a size of at least %dMiB, such as 4GiB", memoryEnvVar, text, minMemory>>20)
+		}
+		usable = int64(bytes)
+	}
+	if limited && (usable == 0 || limits.Memory < usable) {
+		usable = limits.Memory
+	}
+	return usable, nil
+}
+
+// machineMemory returns the lowest size in bytes that the sources report, or 0 if none does. A source fails if it does not
+// apply, as cgroups on macOS.
+func machineMemory(sources ...func() (uint64, error)) int64 {
+	var lowest uint64
+	for _, source := range sources {
+		size, err := source()
+		if err == nil && size <= math.MaxInt64 && (lowest == 0 || size < lowest) {
+			lowest = size
+		}
+	}
+	return int64(lowest)
+}

@@ -1,0 +1,240 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ksim/internal/host/memory"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
+)
+
+// Executor runs simulations on all cores within the memory that there is, and shows their progress on a terminal.
+//
+// Ctrl-C or a lack of memory ends the process at once, so that nothing is concluded from runs that were cut short. A command
+// that can report such runs calls StopGracefully.
+type Executor struct {
+	*Streams
+	gcTuner *memory.GCTuner
+	batch   atomic.Pointer[batch] // the outermost call of ForEachParallel; nil if there is none
+
+	graceful   atomic.Bool // StopGracefully is in effect
+	hasResults atomic.Bool // a run has reached time zero, so that there is something to report
+	stopReason atomic.Pointer[StatusError]
+}
+
+// batch is the state of one call of ForEachParallel.
+type batch struct {
+	what     string
+	size     int
+	began    time.Time
+	throttle *memory.Throttle
+
+	done        atomic.Int64              // the number of calls that have returned
+	virtualTime atomic.Int64              // the time most recently passed to OnProgress; negative before time zero
+	virtualEnd  atomic.Int64              // the virtual time at which a run is expected to end; 0 if it is unknown
+	zeroReached atomic.Pointer[time.Time] // when the first run reached time zero
+}
+
+// noProgressYet is the virtualTime of a batch whose calls have not reported any progress. They may not be runs at all.
+const noProgressYet = -1
+
+// describe returns the text of the progress line at the given wall-clock time.
+func (b *batch) describe(now time.Time) string {
+	if done := b.done.Load(); b.size > 1 {
+		text := fmt.Sprintf("%s: %d of %d done", b.what, done, b.size)
+		return text + describeTimeLeft(float64(done)/float64(b.size), now.Sub(b.began))
+	}
+	at, end := time.Duration(b.virtualTime.Load()), time.Duration(b.virtualEnd.Load())
+	zeroReached := b.zeroReached.Load()
+	switch {
+	case at == noProgressYet && end == 0:
+		return b.what
+	case at < 0 || zeroReached == nil:
+		return b.what + ": starting the cluster"
+	}
+	text := b.what + ": at " + scenario.FormatScenarioTime(at.Truncate(time.Second))
+	if at > end {
+		return text
+	}
+	return text + " of " + scenario.FormatScenarioTime(end) + describeTimeLeft(float64(at)/float64(max(end, 1)), now.Sub(*zeroReached))
+}
+
+// NewExecutor returns an Executor and starts enforcing the memory budget. Call it before loading scenarios, which also
+// allocates a few MiB.
+func NewExecutor(s *Streams) *Executor {
+	return &Executor{Streams: s, gcTuner: memory.NewGCTuner(memory.DefaultHeapBudget)}
+}
+
+// StopGracefully has Ctrl-C and a lack of memory stop the runs instead of the process, until release is called. The caller must
+// then check StopReason. As long as no run has reached time zero, there is nothing to report, and the process still ends.
+func (w *Executor) StopGracefully() (release func()) {
+	w.graceful.Store(true)
+	releaseInterrupts := w.Interrupts.OnFirst(func() bool {
+		if !w.stop(ErrInterrupted) {
+			return false
+		}
+		w.EraseProgress()
+		w.PrintNote("stopping; press Ctrl-C again to quit without a report")
+		return true
+	})
+	return func() {
+		releaseInterrupts()
+		w.graceful.Store(false)
+	}
+}
+
+// stop makes all runs stop, and returns true, if the command can report what they have reached.
+func (w *Executor) stop(reason *StatusError) bool {
+	if !w.graceful.Load() || !w.hasResults.Load() {
+		return false
+	}
+	w.stopReason.CompareAndSwap(nil, reason)
+	return true
+}
+
+// StopReason returns the error with which the command must end because its runs were stopped, or nil if they were not.
+func (w *Executor) StopReason() error {
+	if reason := w.stopReason.Load(); reason != nil {
+		return reason
+	}
+	return nil
+}
+
+// OnProgress is the callback that runs call periodically with their virtual time. It waits while other runs need the memory,
+// and returns false if the run must stop.
+func (w *Executor) OnProgress(now time.Duration) bool {
+	if now >= 0 {
+		w.hasResults.Store(true)
+	}
+	if w.StopReason() != nil {
+		return false
+	}
+	w.gcTuner.CollectIfNeeded()
+	if w.gcTuner.Exhausted() {
+		reason := &StatusError{Status: ExitUsage,
+			Message: fmt.Sprintf("stopped because ksim needs more than %d MiB of memory (see ksim help limits)", memory.Limit()>>20)}
+		if !w.stop(reason) {
+			w.Abort(reason)
+		}
+		return false
+	}
+	if b := w.batch.Load(); b != nil {
+		if now >= 0 && b.zeroReached.Load() == nil {
+			b.zeroReached.Store(new(time.Now()))
+		}
+		b.virtualTime.Store(int64(now))
+		b.throttle.PauseIfNeeded()
+	}
+	return w.StopReason() == nil
+}
+
+// ForEachParallel calls do for the indexes 0 to n-1 in parallel, and returns all errors joined. An error or panic in one call does
+// not stop the others. If the runs are stopped, the remaining calls are left out, and the error is StopReason unless a call
+// has failed for another reason.
+func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) error {
+	tuner := w.gcTuner
+	if tuner == nil { // the calls only wait for child processes
+		tuner = &memory.GCTuner{}
+	}
+	b := &batch{what: what, size: n, began: time.Now(), throttle: tuner.NewThrottle()}
+	b.virtualTime.Store(noProgressYet)
+	if w.batch.CompareAndSwap(nil, b) {
+		defer w.batch.Store(nil)
+		defer w.ShowProgress(func() string { return b.describe(time.Now()) })()
+	}
+	failed := make([]error, n)
+	ParallelFor(n, func(i int) {
+		if w.StopReason() != nil {
+			return
+		}
+		b.throttle.Begin()
+		if w.StopReason() == nil {
+			failed[i] = CallRecoveringPanic(func() error { return do(i) })
+		}
+		stopped := w.StopReason() != nil
+		if stopped && errors.Is(failed[i], runner.ErrInterrupted) {
+			failed[i] = nil
+		}
+		b.throttle.End(b.done.Add(1) < int64(n) && !stopped)
+	})
+	if err := errors.Join(failed...); err != nil {
+		return err
+	}
+	return w.StopReason()
+}
+
+// expectedEnd returns the virtual time at which a run will probably end. Steps that wait for a condition can delay that.
+func expectedEnd(in *ScenarioInput) time.Duration {
+	var end time.Duration
+	for _, step := range in.Steps {
+		if step.At != nil {
+			end = max(end, *step.At)
+		}
+	}
+	end += scenario.DefaultTimeAfterLastStep
+	if in.Duration != nil {
+		end = *in.Duration
+	}
+	if in.Moment.StartAt > 0 {
+		end = min(end, in.Moment.StartAt)
+	}
+	return end
+}
+
+// ParallelFor calls do for the indexes 0 to n-1 on all cores, starting them in order.
+func ParallelFor(n int, do func(i int)) {
+	var next atomic.Int64
+	var workers sync.WaitGroup
+	for range min(runtime.GOMAXPROCS(0), n) {
+		workers.Go(func() {
+			for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
+				do(i)
+			}
+		})
+	}
+	workers.Wait()
+}
+
+// RunAll runs each scenario with its seed, up to the time in its argument. The error lists the runs that ksim could not
+// finish, and their results are nil.
+func (w *Executor) RunAll(all []ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
+	defer func() {
+		if !errors.Is(w.StopReason(), ErrInterrupted) { // The user is waiting.
+			w.gcTuner.CollectAfterRun()
+		}
+	}()
+	runs := make([]*story.RunRecord, len(all))
+	return runs, w.ForEachParallel(len(all), all[0].Name, func(i int) (err error) {
+		runs[i], err = w.RunOne(&all[i], o)
+		return err
+	})
+}
+
+// RunOne runs one scenario. It may be called from the function that is passed to ForEachParallel.
+func (w *Executor) RunOne(in *ScenarioInput, o runner.Options) (*story.RunRecord, error) {
+	o.StopAt, o.Progress = in.Moment.StartAt, w.OnProgress
+	if b := w.batch.Load(); b != nil {
+		b.virtualEnd.Store(int64(expectedEnd(in)))
+	}
+	run, err := story.Simulate(in.Scenario, in.Moment.Seed, o)
+	if err != nil {
+		return nil, fmt.Errorf("%s with seed %d: %w", in.Word, in.Moment.Seed, err)
+	}
+	w.hasResults.Store(true)
+	run.Source, run.File = in.Source, in.File()
+	run.NeedsFiles = len(in.sources) > 1 && !in.holdsKubernetesObjects
+	if len(in.Overrides()) > 0 && in.File() == "" {
+		for _, warning := range in.WarningsBesidesNotices() {
+			run.Warnings = append(run.Warnings, warning.Message)
+		}
+	}
+	run.Suggestion = in.suggestSettingChange(run)
+	run.Sanitize()
+	return run, nil
+}

@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"os"
+	"os/signal"
+	"sync/atomic"
+	"time"
+)
+
+// ErrInterrupted is the error of a command that Ctrl-C has stopped.
+var ErrInterrupted = &StatusError{Status: ExitInterrupted, Message: "interrupted"}
+
+// repeatDelay is how long after a SIGINT another one counts as the same Ctrl-C. A heuristic: timeout(1) signals first its
+// command and then the whole process group, and nobody presses a key twice so quickly.
+const repeatDelay = 100 * time.Millisecond
+
+// InterruptRouter delivers Ctrl-C to the command that has claimed it, if any.
+type InterruptRouter struct {
+	// IgnoreRepeats keeps a second Ctrl-C from ending the process, because another process sees to that.
+	IgnoreRepeats bool
+
+	captured, interruptPending atomic.Bool
+	onFirst                    atomic.Pointer[func() bool]
+	stoppingSince              time.Time // when onFirst accepted a Ctrl-C; only deliver uses it
+}
+
+// Watch starts listening for SIGINT, and calls end if no command has claimed Ctrl-C.
+//
+// It never calls signal.Stop or signal.Reset: on a busy machine they were seen to block forever, waiting for the
+// runtime's signal thread.
+func (k *InterruptRouter) Watch(end func()) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt)
+	go func() {
+		for range signals {
+			if !k.deliver(time.Now()) {
+				end()
+			}
+		}
+	}()
+}
+
+// deliver passes on a Ctrl-C that arrived at the given time, and reports whether the process goes on.
+func (k *InterruptRouter) deliver(now time.Time) bool {
+	k.interruptPending.Store(true)
+	if k.captured.Load() {
+		return true
+	}
+	if !k.stoppingSince.IsZero() {
+		return k.IgnoreRepeats || now.Sub(k.stoppingSince) < repeatDelay
+	}
+	stop := k.onFirst.Load()
+	if stop == nil || !(*stop)() {
+		return false
+	}
+	k.stoppingSince = now
+	return true
+}
+
+// OnFirst has the first Ctrl-C call stop, from another goroutine, until release is called. If stop returns true, the command
+// ends by itself, and only a second Ctrl-C ends the process.
+func (k *InterruptRouter) OnFirst(stop func() bool) (release func()) {
+	if k == nil { // signals are not watched, as in tests
+		return func() {}
+	}
+	k.onFirst.Store(&stop)
+	return func() { k.onFirst.Store(nil) }
+}
+
+// Capture routes Ctrl-C to the caller until release is called. pressed reports whether Ctrl-C was pressed since its
+// previous call.
+func (k *InterruptRouter) Capture() (pressed func() bool, release func()) {
+	if k == nil { // signals are not watched, as in tests
+		return func() bool { return false }, func() {}
+	}
+	k.interruptPending.Store(false)
+	before := k.captured.Swap(true)
+	return func() bool { return k.interruptPending.Swap(false) }, func() { k.captured.Store(before) }
+}
+
+// Abort ends the process at once with the message and exit status of err, and says how far the work had come.
+func (s *Streams) Abort(err *StatusError) {
+	message := err.Message
+	if progress := s.describeProgress(); progress != "" {
+		message += ", without a result (" + progress + ")"
+	}
+	s.EraseProgress()
+	s.PrintNote("%s", message)
+	os.Exit(err.Status)
+}
