@@ -41,6 +41,7 @@ type Datacenter struct {
 	changedProcessesBuffer []*Process
 	onChange               func()
 	quiescedCheckers       []quiescedChecker
+	quiescingDisabled      bool     // see DisableQuiescing
 	lastCheckerWakeTime    sim.Time // time of the most recent call to WakePeriodicCheckers
 
 	subnetPrefixLengths []int // the distinct prefix lengths in subnets

@@ -15,6 +15,7 @@ type network struct {
 	intraZoneLatencyTail, interZoneLatencyTail *latencyTailDistribution   // latency tails within a zone and between zones
 	zoneLinkTails                              []*latencyTailDistribution // the latency tail of each of config.ZoneLinks
 	faults                                     map[linkKey]*linkFault     // current link faults; empty while the network is healthy
+	slowOrLossyLinks                           map[linkKey]bool           // the faults that delay or lose some packets, rather than all
 	linkHistories                              map[linkKey]linkHistory    // outage history of every link that has ever had a fault
 	// number of isolated machines, plus cut links, plus hostRuleCount; if 0, nothing can be blocked
 	cutLinkCount        int
@@ -50,7 +51,8 @@ func newNetwork(d *Datacenter, config NetworkConfig) network {
 		zoneLinkTails = append(zoneLinkTails, newLatencyTailDistribution(link.Latency, link.LatencyP99))
 	}
 	return network{datacenter: d, config: config, random: d.kernel.Rand("network"), faults: map[linkKey]*linkFault{},
-		linkHistories: map[linkKey]linkHistory{}, intraZoneLatencyTail: newLatencyTailDistribution(config.Latency, config.LatencyP99),
+		slowOrLossyLinks: map[linkKey]bool{},
+		linkHistories:    map[linkKey]linkHistory{}, intraZoneLatencyTail: newLatencyTailDistribution(config.Latency, config.LatencyP99),
 		interZoneLatencyTail: newLatencyTailDistribution(config.InterZoneLatency, config.InterZoneLatencyP99), zoneLinkTails: zoneLinkTails}
 }
 
@@ -217,8 +219,9 @@ func (d *Datacenter) SlowLink(from, to *Machine, latency, jitter time.Duration) 
 	d.net.recordSlowdown(from, to, latency+jitter)
 }
 
-// recordSlowdown records the current trace cause as the reason for an extra delay in one direction of a link.
+// recordSlowdown records that one direction of a link has an extra delay, with the current trace cause as the reason.
 func (n *network) recordSlowdown(from, to *Machine, delay time.Duration) {
+	n.slowOrLossyLinks[linkKey{from.index, to.index}] = true
 	w := n.linkHistories[linkKey{from.index, to.index}]
 	if w.slowPeriod.until != outageNotEnded || delay > w.slowPeriodDelay {
 		w.slowPeriod, w.slowPeriodDelay = outage{n.datacenter.kernel.Cause(), outageNotEnded}, delay
@@ -253,6 +256,7 @@ func (d *Datacenter) HealNetwork(machines ...*Machine) {
 		if len(machines) == 0 || touched[key.from] || touched[key.to] {
 			d.net.cutLinkCount -= f.partitionCount
 			delete(d.net.faults, key)
+			delete(d.net.slowOrLossyLinks, key)
 			w := d.net.linkHistories[key]
 			w.cutPeriod.end(d.kernel)
 			w.slowPeriod.end(d.kernel)

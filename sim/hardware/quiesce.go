@@ -11,6 +11,9 @@ import (
 // pings are elided on a healthy connection. Anything that could change the result calls WakePeriodicCheckers, which
 // resumes the checks. That includes power changes, process starts, exits and signals, network and disk faults, and etcd
 // state changes such as elections.
+//
+// An idle cluster need not be healthy. A machine that is off, or a link that is cut, has the same effect on every check
+// until it is repaired. Only faults whose effect varies from one check to the next keep the checkers active.
 
 // PeriodicChecker is a periodic check that can be suspended while the cluster is idle.
 type PeriodicChecker interface {
@@ -43,8 +46,7 @@ const maxLatencyForQuiescing = 50 * time.Millisecond
 // TryQuiesceChecker reports whether a checker whose check has just succeeded may skip its checks. If so, c.Resume is called on
 // the next WakePeriodicCheckers.
 func (d *Datacenter) TryQuiesceChecker(c ScheduledChecker) bool {
-	if d.kernel.Now().Sub(d.lastCheckerWakeTime) < quiesceDelayAfterWake || d.net.cutLinkCount > 0 || len(d.net.faults) > 0 || d.net.hasHighLatency() ||
-		slices.ContainsFunc(d.machines, (*Machine).isDiskFullOrSlow) {
+	if !d.isSteady() {
 		return false
 	}
 	d.ResumeCheckerOnWake(c)
@@ -52,6 +54,24 @@ func (d *Datacenter) TryQuiesceChecker(c ScheduledChecker) bool {
 		o.ChecksSkipped(c.Schedule())
 	}
 	return true
+}
+
+// isSteady reports whether nothing has changed recently, and no check can fail by chance. Firewalls and lost addresses count
+// as unsteady, because their effect depends on the state of connections and of ARP caches.
+func (d *Datacenter) isSteady() bool {
+	if d.quiescingDisabled || d.kernel.Now().Sub(d.lastCheckerWakeTime) < quiesceDelayAfterWake {
+		return false
+	}
+	if d.net.hostRuleCount > 0 || len(d.net.slowOrLossyLinks) > 0 || d.net.hasHighLatency() {
+		return false
+	}
+	return !slices.ContainsFunc(d.machines, (*Machine).isDiskFullOrSlow)
+}
+
+// DisableQuiescing resumes all checkers and keeps them active from now on. Tests use it to show that quiescing changes no outcome.
+func (d *Datacenter) DisableQuiescing() {
+	d.quiescingDisabled = true
+	d.WakePeriodicCheckers()
 }
 
 // ResumeCheckerOnWake registers c.Resume to be called once, on the next WakePeriodicCheckers.

@@ -31,8 +31,7 @@ func TestCheckersQuiesceUntilSomethingChanges(t *testing.T) {
 		"a lost disk":       func(_ *Datacenter, b *Machine, _ *Process) { b.Disk().Wipe() },
 		"what a process is": func(_ *Datacenter, _ *Machine, p *Process) { p.WakePeriodicCheckers() },
 	}
-	lasting := map[string]bool{"a lost network": true, "a partition": true, "a slow link": true, "a lossy link": true,
-		"a slow disk": true, "a full disk": true}
+	lasting := map[string]bool{"a slow link": true, "a lossy link": true, "a slow disk": true, "a full disk": true}
 	for name, happens := range happenings {
 		t.Run(name, func(t *testing.T) {
 			k, d, _, b := newMachinePair(t)
@@ -52,6 +51,17 @@ func TestCheckersQuiesceUntilSomethingChanges(t *testing.T) {
 			require.Equal(t, !lasting[name], d.TryQuiesceChecker(checker))
 		})
 	}
+}
+
+func TestCheckersQuiesceAgainWhenTheLastSlowLinkIsHealed(t *testing.T) {
+	k, d, a, b := newMachinePair(t)
+	d.SlowLink(a, b, time.Second, 0)
+	d.CutLink(a, b, false)
+	runUntil(t, k, time.Minute)
+	require.False(t, d.TryQuiesceChecker(&fakeChecker{}))
+	d.HealNetwork(a)
+	runUntil(t, k, 2*time.Minute)
+	require.True(t, d.TryQuiesceChecker(&fakeChecker{}))
 }
 
 // Checkers do not quiesce if a check could fail without a fault.

@@ -126,6 +126,9 @@ func (r *quiescence) Schedule() hardware.Schedule {
 		schedule.Last = r.lastTick
 		schedule.Timers = []hardware.TimerReset{{Setting: HeartbeatIntervalSetting, Length: period}}
 		for _, x := range s.peers.peers {
+			if x.isUnreachable() {
+				continue
+			}
 			heartbeat := &pb.Message{Type: new(pb.MsgHeartbeat), To: new(x.id)}
 			schedule.Exchanges = append(schedule.Exchanges, hardware.Exchange{Request: heartbeat})
 		}

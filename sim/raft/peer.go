@@ -187,6 +187,7 @@ func (p *peerTransport) dial(x *peer) {
 			p.retryLater(x)
 			return
 		}
+		s.quiescence.onStreamChanged()
 		// resend the next acknowledgment, since the leader may have marked us unreachable
 		x.inboundConn, x.lastAck = c, appendAck{}
 		c.OnMessage(func(msg any) { p.receive(x, c, msg) })
@@ -214,6 +215,7 @@ const streamMsgApp = "stream MsgApp v2"
 func (p *peerTransport) markInactive(x *peer, why error) {
 	if x.activeSince >= 0 {
 		x.activeSince = -1
+		p.server.quiescence.onStreamChanged()
 		p.server.log.warn("rafthttp/stream.go:420", "lost TCP streaming connection with remote peer", "stream-reader-type",
 			streamMsgApp, "local-member-id", logline.FormatID(p.server.id), "remote-peer-id", logline.FormatID(x.id), "error", why.Error())
 		p.server.log.warn("rafthttp/peer_status.go:66", "peer became inactive (message send to peer failed)", "peer-id",
@@ -251,7 +253,7 @@ func (p *peerTransport) receive(x *peer, c *hardware.Conn, msg any) {
 		}
 	case *quiesceNotice:
 		if x.id == s.lead {
-			s.quiescence.tryQuiesce()
+			s.quiescence.tryQuiesce(m)
 		}
 	case *handshakeFailed:
 		x.dialError = m.err
@@ -374,6 +376,7 @@ func (p *peerTransport) serveStream(c *hardware.Conn, r *peerStreamRequest) {
 		c.Send(&peerRejection{404, s.cluster.id})
 		return
 	}
+	s.quiescence.onStreamChanged()
 	if old := x.outboundConn; old != nil {
 		x.outboundConn = nil
 		old.Close()

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"slices"
 	"time"
 
 	"ksim/sim"
@@ -9,54 +8,99 @@ import (
 
 // quiescence holds a member's tick timer and the state needed to suspend it. In an idle cluster every heartbeat is
 // answered and ticks have no effect, so a leader with healthy followers tells all members to quiesce. They stop ticking
-// until something changes (see hardware.Datacenter.Quiesce), and then resume as if they had never stopped. Reads and
-// writes continue in the meantime.
+// until something changes (see sim/hardware/quiesce.go), and then resume as if they had never stopped. Reads and
+// writes continue in the meantime. Members that the leader cannot reach do not prevent this: heartbeats to them would be
+// lost, and the others keep dialing them.
 type quiescence struct {
 	server     *Server
-	timer      sim.Timer
-	lastTick   sim.Time // time of the most recent tick
-	quiescedAt sim.Time // when ticking stopped, which for a follower is the time of its last heartbeat
+	timer      sim.Timer // the next tick or, while quiesced, the next call of keepStreamsAlive
+	lastTick   sim.Time  // time of the most recent tick
+	quiescedAt sim.Time  // when ticking stopped, which for a follower is the time of its last heartbeat
 	quiesced   bool
 	resumedAt  sim.Time
 }
 
 // quiesceNotice tells a follower that the leader will skip its heartbeats from now on.
-type quiesceNotice struct{}
+type quiesceNotice struct {
+	// keepStreamsAlive is set if some member is unreachable. The others must keep logging warnings about it. And it does not
+	// get this notice, so it still expects link heartbeats from any follower that it can reach.
+	keepStreamsAlive bool
+}
 
 const (
 	// ticksBetweenQuiesceAttempts is the number of ticks between a leader's attempts to quiesce the cluster. The value is
 	// arbitrary.
 	ticksBetweenQuiesceAttempts = 16
+	// ticksBetweenKeepAlives is the number of ticks between two calls of peerTransport.keepAlive.
+	ticksBetweenKeepAlives = 16
 	// minQuiesceElectionTimeout is the shortest election timeout at which followers cannot lose their leader by chance.
 	// etcd recommends ten times the message latency (tuning guide, v3.6); this is ten times the highest latency at which
 	// checkers may quiesce.
 	minQuiesceElectionTimeout = 500 * time.Millisecond
 )
 
-// tryQuiesceAll quiesces all members if they are all connected. After an idle period, every follower has caught up.
+// tryQuiesceAll quiesces the leader and its followers, if they are a quorum and all other members are unreachable. After an
+// idle period, every follower has caught up.
 func (r *quiescence) tryQuiesceAll() {
 	s := r.server
-	if s.config.ElectionTimeout < minQuiesceElectionTimeout || slices.ContainsFunc(s.peers.peers, func(x *peer) bool {
-		// with clock drift, one of the two members must keep logging warnings
-		return x.activeSince < 0 || s.peers.clockDrift(x).Abs() > time.Second
-	}) {
+	if s.config.ElectionTimeout < minQuiesceElectionTimeout || !s.peers.quorumConnectedSince(s.kernel.Now()) {
 		return
 	}
-	if r.tryQuiesce() {
-		for _, x := range s.peers.peers {
-			x.outboundConn.Send(&quiesceNotice{})
+	notice := &quiesceNotice{}
+	for _, x := range s.peers.peers {
+		switch {
+		case s.peers.clockDrift(x).Abs() > time.Second: // one of the two members must keep logging warnings
+			return
+		case x.isUnreachable():
+			notice.keepStreamsAlive = true
+		case x.activeSince < 0:
+			return
+		}
+	}
+	if !r.tryQuiesce(notice) {
+		return
+	}
+	for _, x := range s.peers.peers {
+		if x.activeSince >= 0 {
+			x.outboundConn.Send(notice)
 		}
 	}
 }
 
+// isUnreachable reports whether no stream to or from the peer works, and the last dial has found nobody. The stream to a
+// peer that has vanished stays open until TCP gives up.
+func (x *peer) isUnreachable() bool {
+	if x.outboundConn != nil && x.outboundConn.Healthy() {
+		return false
+	}
+	return x.inboundConn == nil && x.dialError != nil && !x.handshakeFails
+}
+
 // tryQuiesce stops the tick timer unless something has changed recently. It reports whether it did.
-func (r *quiescence) tryQuiesce() bool {
+func (r *quiescence) tryQuiesce(notice *quiesceNotice) bool {
 	if r.quiesced || !r.server.process.Machine().Datacenter().TryQuiesceChecker(r) {
 		return false
 	}
 	r.quiesced, r.quiescedAt = true, r.server.kernel.Now()
 	r.timer.Stop()
+	if notice.keepStreamsAlive {
+		r.keepStreamsAlive()
+	}
 	return true
+}
+
+// keepStreamsAlive does what ticks do for the streams to peers, and repeats that until the member resumes.
+func (r *quiescence) keepStreamsAlive() {
+	s := r.server
+	r.timer = s.scope.After(ticksBetweenKeepAlives*s.config.HeartbeatInterval, "peer keepalive", r.keepStreamsAlive)
+	s.peers.keepAlive()
+}
+
+// onStreamChanged wakes a quiesced cluster when a stream to a peer opens or breaks, because that peer may now need heartbeats.
+func (r *quiescence) onStreamChanged() {
+	if r.quiesced {
+		r.server.process.WakePeriodicCheckers()
+	}
 }
 
 // Resume restarts ticking on the original schedule and accounts for the skipped ticks and heartbeats.
@@ -68,6 +112,7 @@ func (r *quiescence) Resume() {
 	skipped := now.Sub(r.lastTick) / period
 	r.lastTick = r.lastTick.Add(skipped * period)
 	s.lastTickAt = r.lastTick
+	r.timer.Stop()
 	r.timer = s.scope.ScheduleRunnerAt(r.lastTick.Add(period), "raft tick", s)
 	if s.isLeader() {
 		s.electionTimer.skipLeaderTicks(int(skipped))

@@ -60,6 +60,45 @@ func TestQuiescingDoesNotChangeBehavior(t *testing.T) {
 	}
 }
 
+// A quorum quiesces without the members that its leader cannot reach. No stream breaks because of that, and a member that
+// returns catches up.
+func TestQuorumQuiescesWithoutUnreachableMembers(t *testing.T) {
+	for name, lose := range map[string]func(g *testCluster, leader, lost int){
+		"killed":   func(g *testCluster, _, lost int) { g.members[lost].Signal(hardware.SIGKILL) },
+		"isolated": func(g *testCluster, _, lost int) { g.datacenter.Isolate(g.machines[lost]) },
+		"cut off from the leader only": func(g *testCluster, leader, lost int) {
+			g.datacenter.CutLink(g.machines[leader], g.machines[lost], false)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newTestCluster(t, 1, 3)
+			g.run(5 * time.Second)
+			leader := g.leader()
+			follower, lost := (leader+1)%3, (leader+2)%3
+			lostID, term := g.server(lost).id, g.server(leader).term
+			lose(g, leader, lost)
+			g.run(30 * time.Second)
+			quiescedAt := g.server(leader).quiescence.quiescedAt
+			require.NoError(t, g.put(g.client(g.machines[leader].Name), "k", "v"))
+			g.run(time.Minute)
+			require.True(t, g.server(leader).quiescence.quiesced)
+			require.True(t, g.server(follower).quiescence.quiesced)
+			require.Equal(t, quiescedAt, g.server(leader).quiescence.quiescedAt, "nothing has woken the leader")
+			require.Len(t, g.server(leader).quiescence.Schedule().Exchanges, 1, "only the follower answers heartbeats")
+			warned := g.server(leader).peers.find(lostID).lastProbeWarning
+			require.Less(t, g.kernel.Now().Sub(warned), 2*probeWarningInterval, "the leader still logs that the peer is unhealthy")
+
+			g.datacenter.HealNetwork()
+			if name == "killed" {
+				g.restart(lost)
+			}
+			g.run(5 * time.Second)
+			require.Equal(t, term, g.server(leader).term)
+			require.Equal(t, g.server(leader).applied, g.server(lost).applied)
+		})
+	}
+}
+
 // resumeCountingChecker is a hardware.PeriodicChecker that counts how often it is resumed.
 type resumeCountingChecker struct{ count int }
 
@@ -97,9 +136,9 @@ func TestMemberStateChangesWakeCheckers(t *testing.T) {
 	}
 }
 
-// Members keep ticking if one of them is unhealthy, if the election timeout is short enough to lose the leader by
+// Members keep ticking if one of them hangs, if the election timeout is short enough to lose the leader by
 // chance, or if there is no leader.
-func TestMembersQuiesceOnlyWhenAllAreHealthy(t *testing.T) {
+func TestMembersQuiesceOnlyWhenTicksHaveNoEffect(t *testing.T) {
 	steps := func(g *testCluster) uint64 {
 		g.run(20 * time.Second)
 		before := g.kernel.Steps()

@@ -107,7 +107,7 @@ func (s *Server) Run() {
 func (s *Server) tick() {
 	defer s.recoverRaftPanic()
 	s.tickCount++
-	if s.tickCount&15 == 0 {
+	if s.tickCount%ticksBetweenKeepAlives == 0 {
 		s.peers.keepAlive()
 	}
 	now := s.kernel.Now()

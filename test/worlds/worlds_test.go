@@ -151,7 +151,12 @@ func (o scenarioOutcome) failureKind() string {
 }
 
 // runRandomScenario runs a world. If broken is not empty, that mechanism is disabled.
-func runRandomScenario(text, broken string) (o scenarioOutcome) {
+func runRandomScenario(text, broken string) scenarioOutcome {
+	return runAdjustedScenario(text, func(r *runner.ScenarioRun) { r.Kernel.DisableMechanism(broken) })
+}
+
+// runAdjustedScenario runs a world. It calls adjust when the cluster has started, before the first step.
+func runAdjustedScenario(text string, adjust func(*runner.ScenarioRun)) (o scenarioOutcome) {
 	text, _, _ = strings.Cut(text, "\nduration: ")
 	s, err := scenario.Parse(scenario.Source{Name: "world.yaml", Data: []byte(text + "\nduration: 24h\n")})
 	if err != nil {
@@ -165,7 +170,7 @@ func runRandomScenario(text, broken string) (o scenarioOutcome) {
 	if err := r.Prepare(); err != nil {
 		return scenarioOutcome{err: fmt.Errorf("no start: %w", err)}
 	}
-	r.Kernel.DisableMechanism(broken)
+	adjust(r)
 	o.err = runUntilSettled(r)
 	o.endTime = r.Now()
 	o.eventCount = r.Kernel.Steps()
