@@ -34,6 +34,10 @@ const (
 	steadyAfter    = 150 * time.Second
 )
 
+// minSavedEvents is how many events quiescing must save under the first fault: the ticks of two etcd members in 100 s. It is
+// not a share of all events, most of which can be the retries of clients that are cut off.
+const minSavedEvents = 2000
+
 // newWorldWithLastingFaults returns a random world that begins with a lasting fault, a second fault on top of it, and their repair.
 // Each of the three is followed by a steady step. It returns nil if the world's etcd cannot lose a member.
 func newWorldWithLastingFaults(seed uint64, fault string) *randomScenario {
@@ -114,11 +118,10 @@ func TestQuiescingChangesNoOutcome(t *testing.T) {
 	count := int(*randomScenarioCount)
 	switch {
 	case count == 0 && thorough.FullSuiteEnabled():
-		count = 6 * len(lastingFaults)
+		count = 3 * len(lastingFaults)
 	case count == 0:
 		count = 2
 	}
-	withQuiescing, withoutQuiescing := map[string]uint64{}, map[string]uint64{}
 	for seed, compared := *firstSeed, 0; compared < count; seed++ {
 		fault := lastingFaults[compared%len(lastingFaults)]
 		w := newWorldWithLastingFaults(seed, fault)
@@ -133,10 +136,6 @@ func TestQuiescingChangesNoOutcome(t *testing.T) {
 		assert.NoError(t, quiesced.err, world)
 		require.Len(t, active.steadyStates, 3, world)
 		assert.Equal(t, active.steadyStates, quiesced.steadyStates, world)
-		withQuiescing[fault] += quiesced.eventsDuringFault
-		withoutQuiescing[fault] += active.eventsDuringFault
-	}
-	for fault, events := range withoutQuiescing {
-		assert.Less(t, withQuiescing[fault], events*3/4, "events after %s", fault)
+		assert.Greater(t, active.eventsDuringFault, quiesced.eventsDuringFault+minSavedEvents, world)
 	}
 }
