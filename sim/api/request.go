@@ -88,6 +88,9 @@ type Request struct {
 	SkipInitialEvents bool // a watch without a resourceVersion starts at the next change
 	AsTable           bool // requests a metav1.Table in the response or in each watch event
 
+	// Subscription, if set, lets a list or a watch of all objects share its work with those of other clients.
+	Subscription *Subscription
+
 	// IsStreaming is set for pod log, exec, attach and portforward requests that exchange messages with the kubelet until the
 	// response arrives.
 	IsStreaming bool
@@ -148,6 +151,7 @@ func (r *Request) HTTPPath() string { return r.Path }
 type Response struct {
 	Object          Object        // the result of a request for a single object
 	Items           []Object      // the result of a list
+	Snapshot        *Snapshot     // may take the place of Items if the request has a Subscription
 	Table           *metav1.Table // the object or items as a table, if Request.AsTable was set
 	ResourceVersion string        // the resourceVersion of a list
 	Continue        string
@@ -178,6 +182,9 @@ type WatchEvent struct {
 	Err    error  // set for Error events: a *errors.StatusError such as 410 Gone
 	Cause  sim.EventID
 	Table  *metav1.Table // the object as a table, if requested; a bookmark's table has no rows
+	// Snapshot may be set if the watch has a Subscription. It holds all objects after this event, and may include the changes of
+	// earlier events that were not sent.
+	Snapshot *Snapshot
 }
 
 // EventType is the type of a WatchEvent.

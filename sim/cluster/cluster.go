@@ -47,7 +47,13 @@ type Cluster struct {
 	apiServers *apiserver.SharedState
 
 	worstPlacement *scheduler.WorstPlacement // nil if the schedulers break ties at random
+
+	proxiesShareWatches bool // see kubeproxy.Options.ShareWatches
 }
+
+// maxMachinesWithoutSharedWatches is the size up to which each kube-proxy gets every watch event as a message of its own. A
+// heuristic: that costs little in a small cluster, and the stage can show each message.
+const maxMachinesWithoutSharedWatches = 30
 
 // host is a cluster machine together with the software installed on it.
 type host struct {
@@ -85,6 +91,7 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	for _, m := range s.Machines() {
 		c.hosts = append(c.hosts, c.addHost(m))
 	}
+	c.proxiesShareWatches = len(c.hosts) > maxMachinesWithoutSharedWatches
 	c.clusterConfiguration = c.kubeadmConfig()
 	for _, h := range c.hosts {
 		c.installRoles(h)

@@ -94,7 +94,7 @@ func (c *Cluster) containerizedKubeProxy(release *api.Release) containerd.Progra
 		ca, _ := h.machine.Disk().ReadFile(pki.Dir + "ca.crt") // the kubelet gives pods this file, or an empty one
 		roots, _ := hardware.ParseCertificates(ca)
 		options := kubeproxy.Options{Table: h.kubeProxyRules, Release: release, PodTLS: &hardware.TLSClient{RootCAs: roots},
-			PodToken: c.apiServers.TokenSource(pod, p.Started())}
+			PodToken: c.apiServers.TokenSource(pod, p.Started()), ShareWatches: c.proxiesShareWatches}
 		main := func() { kubeproxy.Main(p, argv, options) }
 		if !h.systemdManager.Enabled(kubeProxyProgram) {
 			main()
@@ -213,7 +213,7 @@ func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd
 			}
 		},
 		kubeProxyProgram: func(p *hardware.Process, argv []string) {
-			kubeproxy.Main(p, argv, kubeproxy.Options{Table: h.kubeProxyRules, Release: release})
+			kubeproxy.Main(p, argv, kubeproxy.Options{Table: h.kubeProxyRules, Release: release, ShareWatches: c.proxiesShareWatches})
 		},
 	}
 }

@@ -381,7 +381,11 @@ func (inf *Informer[T]) handleWatchError(err error) {
 // logListError logs a failed list. A refused streaming list is not logged, because upstream logs it only with --v=2
 // (reflector.go watchList).
 func (inf *Informer[T]) logListError(err error) {
-	c, ok := inf.client.(*restClient)
+	client := inf.client
+	if diverting, ok := client.(*snapshotClient); ok {
+		client = diverting.Client
+	}
+	c, ok := client.(*restClient)
 	if !ok || inf.useWatchList && isConnectionRefused(err) {
 		return
 	}

@@ -55,6 +55,7 @@ type serverConn struct {
 	conn           *Conn
 	calls          inFlightStreams[Call]
 	tlsEstablished bool // the TLS handshake has succeeded; see Call.TLSHandshake
+	hasElided      bool // a call has elided messages at some time
 }
 
 // Call is the server's side of one request, until it is answered or canceled.
@@ -66,6 +67,7 @@ type Call struct {
 	done      bool
 	onCancel  func()
 	onMessage func(msg any)
+	elider    MessageElider // nil unless the call's messages are elided
 }
 
 // TLSHandshake simulates the TLS handshake of the call's connection. It returns the result of check, which is not called

@@ -103,6 +103,7 @@ func (cc *clientConn) accountForSkippedPings() {
 		return
 	}
 	conn := cc.conn
+	conn.accountForElidedMessages()
 	period := cc.readIdleTimeout + cc.skippedPings.rtt
 	pings := conn.net.datacenter.kernel.Now().Sub(conn.lastReceived) / period
 	if pings == 0 {
@@ -120,6 +121,7 @@ func (cc *clientConn) accountForSkippedPings() {
 // that assume a healthy network.
 func (n *network) suspendHealthyNetworkOptimizations() {
 	n.cancelProxyFastPaths()
+	n.resumeElidedMessages()
 	n.datacenter.WakePeriodicCheckers()
 	k := n.datacenter.kernel
 	cause, list := k.Cause(), n.connsSkippingPings
@@ -151,6 +153,7 @@ func (n *network) suspendHealthyNetworkOptimizations() {
 // LastReceivedAt returns when the last message arrived, or when the connection was established. Client pings count as
 // messages.
 func (c *Conn) LastReceivedAt() sim.Time {
+	c.accountForElidedMessages()
 	if cc, ok := c.peer.receiver.(*clientConn); ok && cc.skippedPings.index > 0 {
 		cc.accountForSkippedPings()
 	}

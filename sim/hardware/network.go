@@ -28,6 +28,7 @@ type network struct {
 	fastPathsCanceledAt sim.Time      // time of the most recent call to cancelProxyFastPaths
 	connsSkippingPings  []*clientConn // connections whose pings are elided
 	quiescedConns       []*Conn       // connections whose owners have stopped pinging; see Conn.QuiescePings
+	elidingCalls        []*Call       // calls whose messages are elided; see Call.TryElideMessages
 }
 
 type linkKey struct{ from, to int }

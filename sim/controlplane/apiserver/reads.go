@@ -206,6 +206,10 @@ func (q *request) listCached() (*api.Response, error) {
 		return nil, err
 	}
 	c := q.cache
+	if q.Subscription != nil && q.Verb == api.List {
+		snapshot := c.sharedWatchesFor(q.Subscription).snapshot
+		return &api.Response{Snapshot: snapshot, ResourceVersion: formatRevision(c.revision), Status: 200}, nil
+	}
 	l := &listBuilder{request: q, filter: f, revision: c.revision}
 	if q.ResourceVersion != "0" { // the limit is ignored for resourceVersion 0
 		l.limit = q.Limit
@@ -441,28 +445,37 @@ func (q *request) watch(call *hardware.Call) {
 // the watcher for future events.
 func (q *request) startWatcher(w *watcher, from int64) {
 	c := q.cache
-	if from == 0 {
+	w.cache = c
+	var err error
+	switch {
+	case from == 0:
 		w.startRevision = c.revision
-		w.cache = c
 		q.sendCurrentState(w)
-	} else {
-		w.cache = c
-		missed := func(ev *cacheEvent) {
-			if w.inScope(ev) {
-				q.server.kernel.SetCause(ev.cause)
-				w.deliver(ev)
-			}
-		}
-		if w.scope.node != "" && c.lastRevisionByNode[w.scope.node] <= from {
-			missed = nil // nothing to replay, which is typical when a kubelet reopens its pod watch
-		}
-		if err := c.forEachEventSince(from, missed); err != nil {
-			w.clientCall.Send(&api.WatchEvent{Type: api.Error, Err: err})
-			w.clientCall.Reply(&api.Response{Status: 200})
-			return
-		}
+	case q.Subscription != nil:
+		err = c.sharedWatchesFor(q.Subscription).subscribe(w, q.Subscription)
+	default:
+		err = q.sendEventsSince(w, from)
+	}
+	if err != nil {
+		w.clientCall.Send(&api.WatchEvent{Type: api.Error, Err: err})
+		w.clientCall.Reply(&api.Response{Status: 200})
+		return
 	}
 	c.watchers.add(w, q.watchLifetime())
+}
+
+// sendEventsSince sends the events after a revision. It returns a 410 error if the history does not reach back that far.
+func (q *request) sendEventsSince(w *watcher, from int64) error {
+	missed := func(ev *cacheEvent) {
+		if w.inScope(ev) {
+			q.server.kernel.SetCause(ev.cause)
+			w.deliver(ev)
+		}
+	}
+	if w.scope.node != "" && w.cache.lastRevisionByNode[w.scope.node] <= from {
+		missed = nil // nothing to replay, which is typical when a kubelet reopens its pod watch
+	}
+	return w.cache.forEachEventSince(from, missed)
 }
 
 func (q *request) sendCurrentState(w *watcher) {

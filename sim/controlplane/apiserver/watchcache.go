@@ -69,6 +69,7 @@ type watchCache struct {
 	progressRequestTimer sim.Timer
 	readyWaiters         []func()
 	watchers             watcherSet
+	shared               *sharedWatches // nil until a request has a subscription
 }
 
 type revisionWaiter struct {
@@ -125,6 +126,7 @@ func (c *watchCache) replace(kvs []*raft.KeyValue, revision int64) {
 		c.keyOrder.sorted.Insert(key)
 		c.indexByNode(e, nil, v)
 	}
+	c.shared = nil
 	clear(c.eventHistory)
 	c.historyStart = 0
 	c.historyLength = 0
@@ -246,6 +248,9 @@ func (c *watchCache) processEvent(e *raft.Event) {
 	c.indexByNode(place, ev.previous, ev.current)
 	c.appendToHistory(ev)
 	c.watchers.dispatch(&ev)
+	if c.shared != nil {
+		c.shared.dispatch(&ev)
+	}
 	if c == c.server.discoveryState.crdCache {
 		c.server.onCRDChanged(&ev)
 	}

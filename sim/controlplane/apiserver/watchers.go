@@ -45,7 +45,8 @@ type watcher struct {
 	allowsBookmarks bool
 	closed          bool
 	timeoutTimer    sim.Timer
-	tableRequest    *request // the watch request if it asked for tables; otherwise nil
+	tableRequest    *request    // the watch request if it asked for tables; otherwise nil
+	subscriber      *subscriber // nil unless the watch is served by sharedWatches
 
 	sameScopeWatchers *watcherList
 	listLinks         [2]watcherListLinks // list links, indexed by allWatchersListIndex and scopeWatchersListIndex
@@ -110,19 +111,26 @@ func (s *watcherSet) init(c *watchCache) {
 
 // add registers a watcher and schedules its timeout after lifetime.
 func (s *watcherSet) add(w *watcher, lifetime time.Duration) {
-	w.cache, w.sameScopeWatchers = s.cache, s.watchersByScope[w.scope]
-	if w.sameScopeWatchers == nil {
-		w.sameScopeWatchers = &watcherList{}
-		s.watchersByScope[w.scope] = w.sameScopeWatchers
-		s.scopeCountByFieldMask[w.scope.nonEmptyFieldMask()]++
-	}
+	w.cache = s.cache
 	s.all.add(w, allWatchersListIndex)
-	w.sameScopeWatchers.add(w, scopeWatchersListIndex)
+	if w.subscriber == nil {
+		s.addToScope(w)
+	}
 	w.clientCall.OnCancel(func() { s.remove(w) })
 	w.timeoutTimer = s.cache.server.scope.After(lifetime, "watch time-out", func() { s.closeWatcher(w) })
 	if w.allowsBookmarks {
 		s.scheduleBookmark(w)
 	}
+}
+
+func (s *watcherSet) addToScope(w *watcher) {
+	w.sameScopeWatchers = s.watchersByScope[w.scope]
+	if w.sameScopeWatchers == nil {
+		w.sameScopeWatchers = &watcherList{}
+		s.watchersByScope[w.scope] = w.sameScopeWatchers
+		s.scopeCountByFieldMask[w.scope.nonEmptyFieldMask()]++
+	}
+	w.sameScopeWatchers.add(w, scopeWatchersListIndex)
 }
 
 func (s *watcherSet) remove(w *watcher) {
@@ -132,6 +140,10 @@ func (s *watcherSet) remove(w *watcher) {
 	w.closed = true
 	w.timeoutTimer.Stop()
 	s.all.remove(w, allWatchersListIndex)
+	if w.subscriber != nil {
+		w.subscriber.stopEliding()
+		return
+	}
 	w.sameScopeWatchers.remove(w, scopeWatchersListIndex)
 	if w.sameScopeWatchers.first == nil {
 		delete(s.watchersByScope, w.scope)
@@ -277,6 +289,9 @@ func (s *watcherSet) sendBookmarks() {
 		w := d.watcher
 		if w.closed {
 			continue
+		}
+		if w.subscriber != nil {
+			w.subscriber.accountForElidedEvents()
 		}
 		if revision := s.cache.revision; revision > w.sentRevision && revision > w.startRevision {
 			w.send(s.bookmarkEventFor(revision))

@@ -10,6 +10,7 @@
 // stale, but they do not survive a reboot.
 //
 // The proxy is driven by callbacks in its process's scope. The rules are evaluated whenever a process dials an address.
+// In a large cluster, proxies share their watches, and sync.go replays what a proxy has done only when its rules are needed.
 //
 // Start reading at Main, then Rule, then RuleTable.
 package kubeproxy

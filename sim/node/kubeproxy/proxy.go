@@ -1,7 +1,6 @@
 package kubeproxy
 
 import (
-	"errors"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -32,22 +31,26 @@ type Options struct {
 
 	Table   *RuleTable
 	Release *api.Release
+	// ShareWatches makes the proxy share its lists and watch events with the other proxies; see api.Subscription.
+	ShareWatches bool
 }
 
 type proxy struct {
-	options           Options
-	scope             *sim.Scope
-	minSyncPeriod     time.Duration // the minimum time from the end of one sync to the start of the next
-	services          *controlplane.Informer[*corev1.Service]
-	slices            *controlplane.Informer[*discoveryv1.EndpointSlice] // nil in releases that use Endpoints
-	slicesByService   *controlplane.Index[*discoveryv1.EndpointSlice]
-	endpoints         *controlplane.Informer[*corev1.Endpoints]
-	syncTimer         sim.Timer
+	options       Options
+	scope         *sim.Scope
+	minSyncPeriod time.Duration // the minimum time from the end of one sync to the start of the next
+	services      *controlplane.SnapshotInformer
+	endpoints     *controlplane.SnapshotInformer // EndpointSlices, or Endpoints in older releases
+	exited        bool
+
+	syncPending       bool
 	syncRequestedAt   sim.Time // when the pending sync was requested
+	syncDueAt         sim.Time // when the pending sync starts
+	syncTimer         sim.Timer
+	timerRunsSync     bool     // syncTimer runs the pending sync; otherwise catchUp does
 	lastSyncEnd       sim.Time // when the last sync finished
 	tokenBucketFullAt sim.Time // when the burst token bucket will be full again, in releases that have one
 	hasWrittenRules   bool     // this process has written the rules at least once
-	ruleCache         ruleCache
 }
 
 // Main runs kube-proxy. argv excludes the program name. The process exits with status 1 if its flags are invalid, its
@@ -66,104 +69,36 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	if config.TokenFile != "" {
 		config.User, config.TLS, config.TokenSource = serviceAccountUser, options.PodTLS, options.PodToken
 	}
-	x := &proxy{options: options, scope: p.Scope(),
-		minSyncPeriod: settings.minSyncPeriod, ruleCache: p.Kernel().Memoize(ruleCacheKey{}, func() any { return ruleCache{} }).(ruleCache)}
+	x := &proxy{options: options, scope: p.Scope(), minSyncPeriod: settings.minSyncPeriod}
 	health := controlplane.ListenHealth(p, "", healthPort, x.health)
 	if !p.Alive() {
 		return
 	}
 	health.Serve()
 	client := controlplane.NewClient(p, config)
-	x.services = controlplane.NewInformer[*corev1.Service](client, controlplane.InformerConfig{Resource: api.Services})
-	syncOnInformerChange(x, x.services)
+	x.services = newInformer[*corev1.Service](x, client, api.Services)
 	if options.Release.EndpointSliceProxying {
-		x.slices = controlplane.NewInformer[*discoveryv1.EndpointSlice](client,
-			controlplane.InformerConfig{Resource: api.EndpointSlices})
-		x.slicesByService = x.slices.AddIndex(func(s *discoveryv1.EndpointSlice) string {
-			return s.Namespace + "/" + s.Labels[discoveryv1.LabelServiceName]
-		})
-		syncOnInformerChange(x, x.slices)
-		return
+		x.endpoints = newInformer[*discoveryv1.EndpointSlice](x, client, api.EndpointSlices)
+	} else {
+		x.endpoints = newInformer[*corev1.Endpoints](x, client, api.Endpoints)
 	}
-	x.endpoints = controlplane.NewInformer[*corev1.Endpoints](client, controlplane.InformerConfig{Resource: api.Endpoints})
-	syncOnInformerChange(x, x.endpoints)
+	options.Table.writer = x
+	x.scope.OnKill(x.onExit)
+	x.services.Start()
+	x.endpoints.Start()
 }
 
-type ruleCacheKey struct{}
-
-// syncOnInformerChange starts an informer that requests a sync on every change.
-func syncOnInformerChange[T api.Object](x *proxy, informer *controlplane.Informer[T]) {
-	informer.AddHandler(controlplane.InformerHandler[T]{
-		OnAdd:    func(T) { x.requestSync() },
-		OnUpdate: func(_, _ T) { x.requestSync() },
-		OnDelete: func(T, bool) { x.requestSync() },
-	})
-	informer.OnSync(x.requestSync)
-	informer.Start()
+// newInformer returns an informer that requests a sync on every change.
+func newInformer[T api.Object](x *proxy, client api.Client, resource *api.Resource) *controlplane.SnapshotInformer {
+	return controlplane.NewSnapshotInformer[T](client, controlplane.SnapshotInformerConfig{Resource: resource, Index: indexValues,
+		Share: x.options.ShareWatches, OnChange: x.onChange, CatchUp: x.catchUp, Settle: x.settle})
 }
 
-func (x *proxy) synced() bool {
-	return x.services.HasSynced() && (x.slices == nil || x.slices.HasSynced()) &&
-		(x.endpoints == nil || x.endpoints.HasSynced())
-}
-
-// requestSync schedules a sync of the rules as soon as the rate limit allows.
-func (x *proxy) requestSync() {
-	if !x.synced() {
-		return
+// onExit leaves the rules as they are at this moment.
+func (x *proxy) onExit() {
+	x.catchUp()
+	x.exited = true
+	if x.options.Table.writer == x {
+		x.options.Table.writer = nil
 	}
-	now := x.scope.Now()
-	if !x.syncTimer.Pending() {
-		x.syncRequestedAt = now
-	} else if !x.options.Release.ProxySyncBurst || x.nextSyncAllowed() > now || !x.syncTimer.Stop() {
-		return
-	}
-	x.syncTimer = x.scope.After(max(0, x.nextSyncAllowed().Sub(now)), "syncProxyRules", x.syncProxyRules)
-}
-
-// nextSyncAllowed returns when the next sync may start, which is minSyncPeriod after the end of the previous one. Up to v1.33
-// it may start immediately if a token is left in a bucket of two, which regains one token per minSyncPeriod
-// (pkg/util/async/bounded_frequency_runner.go).
-func (x *proxy) nextSyncAllowed() sim.Time {
-	switch {
-	case !x.hasWrittenRules:
-		return 0
-	case x.options.Release.ProxySyncBurst && x.tokenBucketFullAt <= x.scope.Now().Add(x.minSyncPeriod):
-		return x.lastSyncEnd
-	}
-	return x.lastSyncEnd.Add(x.minSyncPeriod)
-}
-
-func (x *proxy) health() error {
-	if x.syncTimer.Pending() && x.scope.Now().Sub(x.syncRequestedAt) > maxHealthySyncDelay {
-		return errors.New("the rules are not up to date")
-	}
-	return nil
-}
-
-// syncProxyRules rebuilds the kernel's rules from the informer caches, like the upstream method of the same name.
-func (x *proxy) syncProxyRules() {
-	rules := map[string]Rule{}
-	for _, service := range x.services.List() {
-		if service.Spec.ClusterIP == "" || service.Spec.ClusterIP == corev1.ClusterIPNone {
-			continue
-		}
-		var endpoints []*discoveryv1.EndpointSlice
-		if x.slicesByService != nil {
-			endpoints = x.slicesByService.Get(service.Namespace + "/" + service.Name)
-		}
-		for i := range service.Spec.Ports {
-			rule := x.ruleForServicePort(service, &service.Spec.Ports[i], endpoints)
-			rules[rule.ClusterIP] = rule
-		}
-	}
-	x.options.Table.scheduleReplace(rules, x.beginSync())
-}
-
-// beginSync records that a sync starts now, and returns when it will finish.
-func (x *proxy) beginSync() sim.Time {
-	now := x.scope.Now()
-	x.tokenBucketFullAt = max(x.tokenBucketFullAt, now).Add(x.minSyncPeriod)
-	x.lastSyncEnd, x.hasWrittenRules = now.Add(ruleWriteDuration), true
-	return x.lastSyncEnd
 }

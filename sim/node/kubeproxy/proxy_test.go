@@ -22,8 +22,7 @@ func newProxy(t *testing.T, minor int) (*proxy, *hardware.Machine) {
 	t.Cleanup(k.Close)
 	m := hardware.New(k, hardware.NetworkConfig{}).AddMachine(hardware.MachineSpec{Name: "n1"})
 	release := api.ReleaseOf(minor)
-	x := &proxy{options: Options{Table: NewRuleTable(m), Release: release}, ruleCache: ruleCache{},
-		minSyncPeriod: release.ProxyMinSyncPeriod}
+	x := &proxy{options: Options{Table: NewRuleTable(m), Release: release}, minSyncPeriod: release.ProxyMinSyncPeriod}
 	m.PowerOn()
 	x.scope = m.Scope()
 	require.NoError(t, k.RunUntil(sim.Time(time.Second)))
@@ -38,9 +37,9 @@ func TestRulesAreWrittenAtMostOnceASecond(t *testing.T) {
 		for at := began; at < began.Add(3500*time.Millisecond); at = at.Add(10 * time.Millisecond) {
 			require.NoError(t, m.Datacenter().Kernel().RunUntil(at))
 			asked := at.Sub(began)%(100*time.Millisecond) == 0 || len(times) > 0
-			if asked && x.nextSyncAllowed() <= at {
+			if asked && x.nextSyncAllowed(at) <= at {
 				times = append(times, at.Sub(began))
-				x.beginSync()
+				x.beginSync(at)
 			}
 		}
 		return times
@@ -70,9 +69,10 @@ type testEndpoint struct {
 	ready, serving, terminating bool
 }
 
-func newEndpointSlices(ends ...testEndpoint) []*discoveryv1.EndpointSlice {
+func newEndpointSlices(ends ...testEndpoint) []api.Object {
 	name, port := "", int32(8080)
-	s := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "7"},
+	s := &discoveryv1.EndpointSlice{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web-1", ResourceVersion: "7",
+		Labels: map[string]string{discoveryv1.LabelServiceName: "web"}},
 		Ports: []discoveryv1.EndpointPort{{Name: &name, Port: &port}}}
 	for i := range ends {
 		e := &ends[i]
@@ -80,16 +80,22 @@ func newEndpointSlices(ends ...testEndpoint) []*discoveryv1.EndpointSlice {
 			NodeName: &e.node, Conditions: discoveryv1.EndpointConditions{Ready: &e.ready, Serving: &e.serving,
 				Terminating: &e.terminating}})
 	}
-	return []*discoveryv1.EndpointSlice{s}
+	return []api.Object{s}
+}
+
+// newRuleSet returns the rules that a proxy writes for one Service.
+func newRuleSet(x *proxy, s *corev1.Service, slices []api.Object) ruleSet {
+	return ruleSet{services: api.NewSnapshot(indexValues, []api.Object{s}), endpoints: api.NewSnapshot(indexValues, slices),
+		release: x.options.Release, kernel: x.scope.Kernel()}
 }
 
 // countConnectionsPerEndpoint installs a Service's rule on a machine and opens 3000 connections. It returns the count per
 // endpoint and the last verdict.
-func countConnectionsPerEndpoint(t *testing.T, minor int, s *corev1.Service, slices []*discoveryv1.EndpointSlice) (map[string]int,
+func countConnectionsPerEndpoint(t *testing.T, minor int, s *corev1.Service, slices []api.Object) (map[string]int,
 	hardware.PacketVerdict) {
 	x, m := newProxy(t, minor)
-	rule := x.ruleForServicePort(s, &s.Spec.Ports[0], slices)
-	x.options.Table.scheduleReplace(map[string]Rule{rule.ClusterIP: rule}, x.scope.Now())
+	x.options.Table.scheduleReplace(newRuleSet(x, s, slices), x.scope.Now())
+	rule, _ := x.options.Table.Lookup("10.96.0.9:80")
 	assert.EqualValues(t, 7, rule.Revision)
 	met, last := map[string]int{}, hardware.VerdictPassed
 	for range 3000 {
@@ -145,8 +151,8 @@ func TestSessionAffinityLastsUntilTimeout(t *testing.T) {
 	s.Spec.SessionAffinityConfig = &corev1.SessionAffinityConfig{
 		ClientIP: &corev1.ClientIPConfig{TimeoutSeconds: &seconds}}
 	x, m := newProxy(t, 36)
-	rule := x.ruleForServicePort(s, &s.Spec.Ports[0], newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
-	x.options.Table.scheduleReplace(map[string]Rule{rule.ClusterIP: rule}, x.scope.Now())
+	rules := newRuleSet(x, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
+	x.options.Table.scheduleReplace(rules, x.scope.Now())
 	changes := 0
 	was, _ := x.options.Table.Translate("10.96.0.9", 80)
 	for range 100 {
@@ -162,7 +168,7 @@ func TestSessionAffinityLastsUntilTimeout(t *testing.T) {
 
 func TestRulesTakeEffectWhenWriteFinishes(t *testing.T) {
 	x, m := newProxy(t, 36)
-	x.options.Table.scheduleReplace(map[string]Rule{"10.96.0.9:80": {}}, x.scope.Now().Add(ruleWriteDuration))
+	x.options.Table.scheduleReplace(newRuleSet(x, newService(nil), nil), x.scope.Now().Add(ruleWriteDuration))
 	_, there := x.options.Table.Lookup("10.96.0.9:80")
 	assert.False(t, there)
 	require.NoError(t, m.Datacenter().Kernel().RunUntil(x.scope.Now().Add(ruleWriteDuration)))

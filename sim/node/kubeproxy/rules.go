@@ -3,12 +3,14 @@ package kubeproxy
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 
+	"ksim/sim"
 	"ksim/sim/api"
 )
 
@@ -57,33 +59,111 @@ func endpointsOnNode(list []LocalEndpoint, node string) []string {
 	return ready
 }
 
-// ruleCache holds the rules that a simulation's proxies have built, by Service port. Hundreds of proxies build the same
-// rules from the same objects, and rules are immutable, so they can be shared.
-type ruleCache map[servicePortName]*cachedRule
-
-type servicePortName struct{ namespace, service, port string }
-
-// cachedRule is a rule together with the objects that it was built from.
-type cachedRule struct {
-	service *corev1.Service
-	slices  []*discoveryv1.EndpointSlice
-	rule    Rule
+// ruleSet is the rules that one sync has written. It keeps the objects that they follow from, and a rule is built only when it is
+// needed, so a sync costs nothing for the Services that nobody connects to. The zero value has no rules.
+type ruleSet struct {
+	services  *api.Snapshot
+	endpoints *api.Snapshot // EndpointSlices, or Endpoints in older releases
+	release   *api.Release
+	kernel    *sim.Kernel
 }
 
-// ruleForServicePort returns the rule for one port of a Service.
-func (x *proxy) ruleForServicePort(service *corev1.Service, port *corev1.ServicePort,
-	endpoints []*discoveryv1.EndpointSlice) Rule {
-	name := servicePortName{service.Namespace, service.Name, port.Name}
-	if made := x.ruleCache[name]; made != nil && made.service == service && x.endpoints == nil &&
-		slices.Equal(made.slices, endpoints) {
-		return made.rule
+// indexValues indexes a Service by its cluster IP and node ports, and an EndpointSlice by its Service.
+func indexValues(object api.Object) []string {
+	var values []string
+	switch o := object.(type) {
+	case *corev1.Service:
+		if !hasClusterIP(o) {
+			return nil
+		}
+		values = append(values, o.Spec.ClusterIP)
+		for i := range o.Spec.Ports {
+			if port := o.Spec.Ports[i].NodePort; port != 0 {
+				values = append(values, strconv.Itoa(int(port)))
+			}
+		}
+	case *discoveryv1.EndpointSlice:
+		values = append(values, o.Namespace+"/"+o.Labels[discoveryv1.LabelServiceName])
 	}
-	rule := Rule{Revision: api.Revision(service),
-		ClusterIP: fmt.Sprintf("%s:%d", service.Spec.ClusterIP, port.Port)}
+	return values
+}
+
+func hasClusterIP(service *corev1.Service) bool {
+	return service.Spec.ClusterIP != "" && service.Spec.ClusterIP != corev1.ClusterIPNone
+}
+
+// exists reports whether kube-proxy has written the set.
+func (r *ruleSet) exists() bool { return r.services != nil }
+
+// forAddress returns the rule whose ClusterIP is address, or nil.
+func (r *ruleSet) forAddress(address string) *Rule {
+	colon := strings.LastIndexByte(address, ':')
+	ipStart := strings.IndexByte(address, '/') + 1
+	if !r.exists() || colon <= ipStart {
+		return nil
+	}
+	for object := range r.services.Find(address[ipStart:colon]) {
+		service := object.(*corev1.Service)
+		for i := range service.Spec.Ports {
+			if port := &service.Spec.Ports[i]; addressOf(service, port) == address {
+				return r.forServicePort(service, port)
+			}
+		}
+	}
+	return nil
+}
+
+// forNodePort returns the rule for a node port, or nil. If a Service uses the port for several protocols, it is the rule for TCP.
+func (r *ruleSet) forNodePort(nodePort int) *Rule {
+	if !r.exists() {
+		return nil
+	}
+	var rule *Rule
+	for object := range r.services.Find(strconv.Itoa(nodePort)) {
+		service := object.(*corev1.Service)
+		for i := range service.Spec.Ports {
+			if port := &service.Spec.Ports[i]; int(port.NodePort) == nodePort && (rule == nil || isTCP(port)) {
+				rule = r.forServicePort(service, port)
+			}
+		}
+	}
+	return rule
+}
+
+// all returns all rules, sorted by ClusterIP. If Services have the same address, the first one has the rule, as in forAddress.
+func (r *ruleSet) all() []*Rule {
+	if !r.exists() {
+		return nil
+	}
+	var rules []*Rule
+	for object := range r.services.All() {
+		if service := object.(*corev1.Service); hasClusterIP(service) {
+			for i := range service.Spec.Ports {
+				rules = append(rules, r.forServicePort(service, &service.Spec.Ports[i]))
+			}
+		}
+	}
+	slices.SortStableFunc(rules, func(a, b *Rule) int { return strings.Compare(a.ClusterIP, b.ClusterIP) })
+	return slices.CompactFunc(rules, func(a, b *Rule) bool { return a.ClusterIP == b.ClusterIP })
+}
+
+func isTCP(port *corev1.ServicePort) bool {
+	return port.Protocol == corev1.ProtocolTCP || port.Protocol == ""
+}
+
+// addressOf returns the ClusterIP field of the rule for a Service port.
+func addressOf(service *corev1.Service, port *corev1.ServicePort) string {
+	address := service.Spec.ClusterIP + ":" + strconv.Itoa(int(port.Port))
+	if isTCP(port) {
+		return address
+	}
+	return string(port.Protocol) + "/" + address
+}
+
+// forServicePort builds the rule for one port of a Service.
+func (r *ruleSet) forServicePort(service *corev1.Service, port *corev1.ServicePort) *Rule {
+	rule := &Rule{Revision: api.Revision(service), ClusterIP: addressOf(service, port)}
 	rule.Name = strings.TrimSuffix(service.Namespace+"/"+service.Name+":"+port.Name, ":")
-	if port.Protocol != corev1.ProtocolTCP && port.Protocol != "" {
-		rule.ClusterIP = string(port.Protocol) + "/" + rule.ClusterIP
-	}
 	rule.NodePort = int(port.NodePort)
 	if service.Spec.SessionAffinity == corev1.ServiceAffinityClientIP {
 		rule.SessionAffinityTimeout = time.Duration(corev1.DefaultClientIPServiceAffinitySeconds) * time.Second
@@ -91,30 +171,30 @@ func (x *proxy) ruleForServicePort(service *corev1.Service, port *corev1.Service
 			rule.SessionAffinityTimeout = time.Duration(*c.ClientIP.TimeoutSeconds) * time.Second
 		}
 	}
-	if x.endpoints != nil {
-		x.addBackendsFromEndpoints(&rule, service, port.Name)
+	if !r.release.EndpointSliceProxying {
+		r.addBackendsFromEndpoints(rule, service, port.Name)
 		return rule
 	}
 	policy := service.Spec.InternalTrafficPolicy
 	inside := policy != nil && *policy == corev1.ServiceInternalTrafficPolicyLocal
 	outside := rule.NodePort != 0 && service.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
-	local := x.addBackendsFromSlices(&rule, endpoints, port.Name, inside || outside)
+	local := r.addBackendsFromSlices(rule, service, port.Name, inside || outside)
 	if inside {
 		rule.InternalLocalEndpoints = local
 	}
 	if outside {
 		rule.ExternalLocalEndpoints = local
 	}
-	x.ruleCache[name] = &cachedRule{service, endpoints, rule}
 	return rule
 }
 
 // addBackendsFromSlices adds a Service port's ready endpoints to the rule or, if none is ready, the terminating ones that still
 // serve. If wantLocal is set, it also returns the endpoints with their nodes.
-func (x *proxy) addBackendsFromSlices(rule *Rule, endpoints []*discoveryv1.EndpointSlice, port string, wantLocal bool) []LocalEndpoint {
+func (r *ruleSet) addBackendsFromSlices(rule *Rule, service *corev1.Service, port string, wantLocal bool) []LocalEndpoint {
 	var leaving []string
 	local := []LocalEndpoint{}
-	for _, slice := range endpoints {
+	for object := range r.endpoints.Find(service.Namespace + "/" + service.Name) {
+		slice := object.(*discoveryv1.EndpointSlice)
 		rule.Revision = max(rule.Revision, api.Revision(slice))
 		number, ok := findEndpointPort(slice.Ports, port)
 		if !ok {
@@ -125,10 +205,10 @@ func (x *proxy) addBackendsFromSlices(rule *Rule, endpoints []*discoveryv1.Endpo
 			if len(e.Addresses) == 0 {
 				continue
 			}
-			address := fmt.Sprintf("%s:%d", e.Addresses[0], number)
-			ready := e.Conditions.Ready == nil || *e.Conditions.Ready || x.scope.Kernel().Broken("readiness")
+			address := e.Addresses[0] + ":" + strconv.Itoa(int(number))
+			ready := e.Conditions.Ready == nil || *e.Conditions.Ready || r.kernel.Broken("readiness")
 			serving := e.Conditions.Serving != nil && *e.Conditions.Serving && e.Conditions.Terminating != nil &&
-				*e.Conditions.Terminating && x.options.Release.ProxyTerminatingEndpoints
+				*e.Conditions.Terminating && r.release.ProxyTerminatingEndpoints
 			switch {
 			case ready:
 				rule.Endpoints = append(rule.Endpoints, address)
@@ -160,8 +240,8 @@ func findEndpointPort(ports []discoveryv1.EndpointPort, name string) (number int
 }
 
 // addBackendsFromEndpoints adds endpoints from the Endpoints object, as releases before EndpointSlices do.
-func (x *proxy) addBackendsFromEndpoints(rule *Rule, service *corev1.Service, port string) {
-	endpoints, ok := x.endpoints.GetByName(service.Namespace, service.Name)
+func (r *ruleSet) addBackendsFromEndpoints(rule *Rule, service *corev1.Service, port string) {
+	endpoints, ok := r.endpoints.Get(api.KeyOf(service)).(*corev1.Endpoints)
 	if !ok {
 		return
 	}

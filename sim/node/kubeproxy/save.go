@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/base32"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -15,7 +14,7 @@ import (
 
 // FormatIPTablesSave renders one of the kernel's tables, filter or nat, in the format of iptables-save.
 func (t *RuleTable) FormatIPTablesSave(table string) string {
-	t.commitPending()
+	t.update()
 	chains, hooks := []string{"KUBE-SERVICES"}, []string{"FORWARD", "OUTPUT"}
 	builtIn := []string{"INPUT", "FORWARD", "OUTPUT"}
 	if table == "nat" {
@@ -27,14 +26,14 @@ func (t *RuleTable) FormatIPTablesSave(table string) string {
 		chains = append(chains, chain)
 		rules[chain] = append(rules[chain], fmt.Sprintf(format, args...))
 	}
-	for _, address := range slices.Sorted(maps.Keys(t.rules)) {
-		t.renderRule(t.rules[address], table == "nat", add)
+	for _, rule := range t.rules.all() {
+		t.renderRule(rule, table == "nat", add)
 	}
 	if table == "nat" {
 		add("KUBE-SERVICES", `-m comment --comment "kubernetes service nodeports; NOTE: this must be the last rule in `+
 			`this chain" -m addrtype --dst-type LOCAL -j KUBE-NODEPORTS`)
 	}
-	if t.rules == nil { // kube-proxy has not written any rules since the machine booted
+	if !t.rules.exists() { // kube-proxy has not written any rules since the machine booted
 		chains, hooks = nil, nil
 	}
 	slices.Sort(chains)
@@ -59,7 +58,7 @@ func (t *RuleTable) FormatIPTablesSave(table string) string {
 }
 
 // renderRule adds the lines for one Service port to the nat or the filter table.
-func (t *RuleTable) renderRule(r Rule, nat bool, add func(chain, format string, args ...any)) {
+func (t *RuleTable) renderRule(r *Rule, nat bool, add func(chain, format string, args ...any)) {
 	cut := strings.IndexByte(r.ClusterIP, '/') + 1
 	protocol := cmp.Or(strings.ToLower(strings.TrimSuffix(r.ClusterIP[:cut], "/")), "tcp")
 	ip, port, _ := strings.Cut(r.ClusterIP[cut:], ":")

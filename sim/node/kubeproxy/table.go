@@ -3,6 +3,7 @@ package kubeproxy
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"ksim/sim"
 	"ksim/sim/hardware"
@@ -16,14 +17,17 @@ import (
 // RuleTable holds the Service rules in a machine's kernel, which route packets for Service ports. Create one per machine.
 // It is cleared on every boot.
 type RuleTable struct {
-	machine   *hardware.Machine
-	kernel    *sim.Kernel
-	random    *sim.RandomStream // created on first use
-	rules     map[string]Rule
-	nodePorts map[int]string // maps a node port to the key of its rule
-	lastSync  sim.Time
-	// the rules being written, which take effect at pendingRulesActiveAt; nil if there are none
-	pendingRules         map[string]Rule
+	machine *hardware.Machine
+	kernel  *sim.Kernel
+	random  *sim.RandomStream // created on first use
+	writer  *proxy            // the kube-proxy that is running, or nil
+	rules   ruleSet
+	// the results of the lookups since the rules took effect; a nil value means that there is no rule
+	byAddress  map[string]*Rule
+	byNodePort map[int]*Rule
+	lastSync   sim.Time
+	// the rules being written, if they exist, which take effect at pendingRulesActiveAt
+	pendingRules         ruleSet
 	pendingRulesActiveAt sim.Time
 	affinity             map[string]affinityEntry // session affinity state, by cluster IP
 }
@@ -37,7 +41,7 @@ type affinityEntry struct {
 // NewRuleTable creates an empty table for a machine and routes the machine's connections through it. The table is cleared
 // on every boot.
 func NewRuleTable(m *hardware.Machine) *RuleTable {
-	t := &RuleTable{machine: m, kernel: m.Datacenter().Kernel()}
+	t := &RuleTable{machine: m, kernel: m.Datacenter().Kernel(), byAddress: map[string]*Rule{}, byNodePort: map[int]*Rule{}}
 	m.OnBoot(t.Flush)
 	m.SetOutboundPacketFilter(t.Translate)
 	m.SetUDPPacketFilter(t.translateUDP)
@@ -47,52 +51,57 @@ func NewRuleTable(m *hardware.Machine) *RuleTable {
 
 // Flush removes all rules.
 func (t *RuleTable) Flush() {
-	t.rules = nil
-	t.nodePorts = nil
-	t.pendingRules = nil
+	t.update()
+	t.setRules(ruleSet{})
 	t.affinity = nil
 }
 
 // scheduleReplace schedules the rules to be replaced at the given time. Like iptables-restore, it commits them atomically.
-func (t *RuleTable) scheduleReplace(rules map[string]Rule, at sim.Time) {
+func (t *RuleTable) scheduleReplace(rules ruleSet, at sim.Time) {
 	t.commitPending()
 	t.pendingRules, t.pendingRulesActiveAt = rules, at
 }
 
+// update brings the table up to the present. It must be called before the rules are read.
+func (t *RuleTable) update() {
+	if t.writer != nil {
+		t.writer.catchUp()
+	}
+	t.commitPending()
+}
+
 // commitPending activates the pending rules if their write has finished.
 func (t *RuleTable) commitPending() {
-	if t.pendingRules != nil && t.kernel.Now() >= t.pendingRulesActiveAt {
-		t.rules = t.pendingRules
+	if t.pendingRules.exists() && t.kernel.Now() >= t.pendingRulesActiveAt {
 		t.lastSync = t.pendingRulesActiveAt
-		t.pendingRules = nil
-		t.nodePorts = nil
-		for address, rule := range t.rules { // any order: each node port belongs to exactly one Service
-			if rule.NodePort != 0 {
-				if t.nodePorts == nil {
-					t.nodePorts = map[int]string{}
-				}
-				t.nodePorts[rule.NodePort] = address
-			}
-		}
+		t.setRules(t.pendingRules)
 	}
+}
+
+func (t *RuleTable) setRules(rules ruleSet) {
+	t.rules = rules
+	t.pendingRules = ruleSet{}
+	clear(t.byAddress)
+	clear(t.byNodePort)
 }
 
 // Lookup returns the rule for "clusterIP:port".
 func (t *RuleTable) Lookup(address string) (Rule, bool) {
-	t.commitPending()
-	rule, ok := t.rules[address]
-	return rule, ok
-}
-
-// Len returns the number of rules.
-func (t *RuleTable) Len() int {
-	t.commitPending()
-	return len(t.rules)
+	t.update()
+	rule, known := t.byAddress[address]
+	if !known {
+		rule = t.rules.forAddress(address)
+		t.byAddress[strings.Clone(address)] = rule // with a copy, the caller's string need not be on the heap
+	}
+	if rule == nil {
+		return Rule{}, false
+	}
+	return *rule, true
 }
 
 // LastSync returns when the current rules took effect.
 func (t *RuleTable) LastSync() sim.Time {
-	t.commitPending()
+	t.update()
 	return t.lastSync
 }
 
@@ -128,12 +137,15 @@ func (t *RuleTable) translateUDP(host string, port int, flow string) (to string,
 
 // translateNodePort applies the rules to an incoming connection to one of the machine's ports.
 func (t *RuleTable) translateNodePort(port int) (to string, verdict hardware.PacketVerdict) {
-	t.commitPending()
-	address, ok := t.nodePorts[port]
-	if !ok {
+	t.update()
+	rule, known := t.byNodePort[port]
+	if !known {
+		rule = t.rules.forNodePort(port)
+		t.byNodePort[port] = rule
+	}
+	if rule == nil {
 		return "", hardware.VerdictPassed
 	}
-	rule := t.rules[address]
 	t.kernel.SetCause(t.kernel.Trace().EventOfRevision(rule.Revision))
 	endpoints := rule.Endpoints
 	if len(endpoints) == 0 {
@@ -145,7 +157,7 @@ func (t *RuleTable) translateNodePort(port int) (to string, verdict hardware.Pac
 			return "", hardware.VerdictDropped
 		}
 	}
-	return t.pickEndpoint(&rule, endpoints), hardware.VerdictTranslated
+	return t.pickEndpoint(rule, endpoints), hardware.VerdictTranslated
 }
 
 // pickEndpoint chooses an endpoint: the previous one while session affinity lasts, and otherwise a random one.

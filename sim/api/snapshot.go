@@ -1,0 +1,114 @@
+package api
+
+import (
+	"cmp"
+	"hash/fnv"
+	"iter"
+	"strconv"
+	"strings"
+
+	"github.com/tidwall/btree"
+)
+
+// Snapshot is an immutable set of objects of one resource, with an index. Snapshots that derive from each other share most of
+// their memory, so any number of clients can keep the version that they saw last.
+type Snapshot struct {
+	entries  *btree.BTreeG[*snapshotEntry]
+	index    IndexFunc
+	checksum uint64
+}
+
+// IndexFunc returns the values under which Snapshot.Find finds an object. They must not be empty.
+type IndexFunc func(Object) []string
+
+// snapshotEntry lists an object under one index value. Each object is also listed under "".
+type snapshotEntry struct {
+	value  string
+	key    Key
+	object Object
+}
+
+func (a *snapshotEntry) less(b *snapshotEntry) bool {
+	if a.value != b.value {
+		return a.value < b.value
+	}
+	return cmp.Or(strings.Compare(a.key.Namespace, b.key.Namespace), strings.Compare(a.key.Name, b.key.Name)) < 0
+}
+
+// NewSnapshot returns a snapshot of the given objects.
+func NewSnapshot(index IndexFunc, objects []Object) *Snapshot {
+	// The degree is low because each change copies the nodes on its path.
+	s := &Snapshot{index: index, entries: btree.NewBTreeGOptions((*snapshotEntry).less, btree.Options{NoLocks: true, Degree: 4})}
+	for _, object := range objects {
+		s.set(object)
+	}
+	return s
+}
+
+// With returns a snapshot in which object is added, or replaces the object of the same key.
+func (s *Snapshot) With(object Object) *Snapshot {
+	next := s.clone()
+	next.set(object)
+	return next
+}
+
+// Without returns a snapshot that lacks the object with the given key.
+func (s *Snapshot) Without(key Key) *Snapshot {
+	next := s.clone()
+	if old, had := next.entries.Delete(&snapshotEntry{key: key}); had {
+		next.forget(old)
+	}
+	return next
+}
+
+func (s *Snapshot) clone() *Snapshot {
+	return &Snapshot{entries: s.entries.Copy(), index: s.index, checksum: s.checksum}
+}
+
+func (s *Snapshot) set(object Object) {
+	key := KeyOf(object)
+	if old, had := s.entries.Set(&snapshotEntry{key: key, object: object}); had {
+		s.forget(old)
+	}
+	s.checksum += VersionChecksum(key, Revision(object))
+	for _, value := range s.index(object) {
+		s.entries.Set(&snapshotEntry{value: value, key: key, object: object})
+	}
+}
+
+// forget removes an object from the checksum and the index.
+func (s *Snapshot) forget(old *snapshotEntry) {
+	s.checksum -= VersionChecksum(old.key, Revision(old.object))
+	for _, value := range s.index(old.object) {
+		s.entries.Delete(&snapshotEntry{value: value, key: old.key})
+	}
+}
+
+// Get returns the object with the given key, or nil.
+func (s *Snapshot) Get(key Key) Object {
+	if e, ok := s.entries.Get(&snapshotEntry{key: key}); ok {
+		return e.object
+	}
+	return nil
+}
+
+// All returns all objects, sorted by namespace and name.
+func (s *Snapshot) All() iter.Seq[Object] { return s.Find("") }
+
+// Find returns the objects that are indexed under value, sorted by namespace and name.
+func (s *Snapshot) Find(value string) iter.Seq[Object] {
+	return func(yield func(Object) bool) {
+		s.entries.Ascend(&snapshotEntry{value: value}, func(e *snapshotEntry) bool { return e.value == value && yield(e.object) })
+	}
+}
+
+// Checksum returns the sum of the VersionChecksum of all objects. Snapshots with the same checksum have the same contents.
+func (s *Snapshot) Checksum() uint64 { return s.checksum }
+
+// VersionChecksum returns a hash that identifies one version of an object.
+func VersionChecksum(key Key, revision int64) uint64 {
+	h := fnv.New64a()
+	// The revision comes first: FNV mixes the last bytes too little for a sum of hashes.
+	_, _ = h.Write([]byte(strconv.FormatInt(revision, 10) + "/" + key.Namespace + "/" + key.Name)) // a hash never fails
+	return h.Sum64()
+}

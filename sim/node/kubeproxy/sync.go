@@ -1,0 +1,135 @@
+package kubeproxy
+
+import (
+	"errors"
+
+	"ksim/sim"
+)
+
+// Models when kube-proxy syncs its rules (pkg/proxy/runner/bounded_frequency_runner.go, v1.36).
+//
+// A change that arrives as a message requests a sync, and a timer runs it. In a large cluster, the watch events of a healthy proxy
+// are elided and cause no event at all. catchUp then replays the changes and the syncs that they requested, with the times at which
+// they would have happened, before anything depends on the proxy's state.
+
+// onChange handles a change that has arrived as a message.
+func (x *proxy) onChange() {
+	x.requestSync(x.scope.Now())
+	x.startSyncTimer()
+}
+
+// requestSync handles a request at time t: a sync becomes due as soon as the rate limit allows.
+func (x *proxy) requestSync(t sim.Time) {
+	if x.services.Snapshot() == nil || x.endpoints.Snapshot() == nil {
+		return
+	}
+	if !x.syncPending {
+		x.syncRequestedAt = t
+	} else if !x.options.Release.ProxySyncBurst || x.nextSyncAllowed(t) > t {
+		return
+	}
+	x.syncPending = true
+	x.syncDueAt = max(t, x.nextSyncAllowed(t))
+	x.timerRunsSync = false
+}
+
+// nextSyncAllowed returns when a sync that is requested at time t may start, which is minSyncPeriod after the end of the previous
+// one. Up to v1.33 it may start immediately if a token is left in a bucket of two, which regains one token per minSyncPeriod
+// (pkg/util/async/bounded_frequency_runner.go).
+func (x *proxy) nextSyncAllowed(t sim.Time) sim.Time {
+	switch {
+	case !x.hasWrittenRules:
+		return 0
+	case x.options.Release.ProxySyncBurst && x.tokenBucketFullAt <= t.Add(x.minSyncPeriod):
+		return x.lastSyncEnd
+	}
+	return x.lastSyncEnd.Add(x.minSyncPeriod)
+}
+
+// startSyncTimer leaves the pending sync, if there is one, to a timer. Unlike catchUp, a timer waits while the process is paused.
+func (x *proxy) startSyncTimer() {
+	if !x.syncPending || x.timerRunsSync {
+		return
+	}
+	x.timerRunsSync = true
+	x.syncTimer.Stop()
+	x.syncTimer = x.scope.At(x.syncDueAt, "syncProxyRules", func() {
+		x.catchUp()
+		if x.timerRunsSync {
+			x.syncProxyRules(x.scope.Now())
+		}
+	})
+}
+
+// catchUp replays the elided changes, and the syncs before now that no timer runs. It schedules no event, and its result does not
+// depend on how often it is called, so observers may call it.
+func (x *proxy) catchUp() {
+	for !x.exited {
+		if x.syncPending {
+			x.readElidedUntil(x.requestsIgnoredUntil())
+		}
+		at, changed := x.nextElided()
+		switch {
+		case changed && (!x.syncPending || x.timerRunsSync || at <= x.syncDueAt):
+			x.readElidedUntil(at)
+			x.requestSync(at)
+		case x.syncPending && !x.timerRunsSync && x.syncDueAt < x.scope.Now():
+			x.syncProxyRules(x.syncDueAt)
+		default:
+			return
+		}
+	}
+}
+
+// settle prepares for a time in which the process may be paused or cut off.
+func (x *proxy) settle() {
+	x.catchUp()
+	x.startSyncTimer()
+}
+
+// requestsIgnoredUntil returns the time up to which further requests do not affect the pending sync.
+func (x *proxy) requestsIgnoredUntil() sim.Time {
+	if !x.options.Release.ProxySyncBurst {
+		return x.syncDueAt
+	}
+	tokenAvailableAt := max(x.lastSyncEnd, x.tokenBucketFullAt.Add(-x.minSyncPeriod))
+	return min(x.syncDueAt, tokenAvailableAt-1)
+}
+
+func (x *proxy) nextElided() (at sim.Time, ok bool) {
+	at, ok = x.services.NextElided()
+	if other, changed := x.endpoints.NextElided(); changed && (!ok || other < at) {
+		return other, true
+	}
+	return at, ok
+}
+
+func (x *proxy) readElidedUntil(t sim.Time) {
+	x.services.ReadElidedUntil(t)
+	x.endpoints.ReadElidedUntil(t)
+}
+
+// syncProxyRules starts at time t to write the kernel's rules from the informer caches, like the upstream method of the same name.
+func (x *proxy) syncProxyRules(t sim.Time) {
+	x.syncPending = false
+	x.timerRunsSync = false
+	rules := ruleSet{services: x.services.Snapshot(), endpoints: x.endpoints.Snapshot(), release: x.options.Release,
+		kernel: x.scope.Kernel()}
+	x.options.Table.scheduleReplace(rules, x.beginSync(t))
+}
+
+// beginSync records that a sync starts at time t, and returns when it will finish.
+func (x *proxy) beginSync(t sim.Time) sim.Time {
+	x.tokenBucketFullAt = max(x.tokenBucketFullAt, t).Add(x.minSyncPeriod)
+	x.lastSyncEnd = t.Add(ruleWriteDuration)
+	x.hasWrittenRules = true
+	return x.lastSyncEnd
+}
+
+func (x *proxy) health() error {
+	x.catchUp()
+	if x.syncPending && x.scope.Now().Sub(x.syncRequestedAt) > maxHealthySyncDelay {
+		return errors.New("the rules are not up to date")
+	}
+	return nil
+}
