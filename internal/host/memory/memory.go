@@ -186,7 +186,8 @@ func (k *GCTuner) setLimit(live uint64) {
 func heapLimit(budget, live, ceiling uint64) uint64 {
 	limit := max(min(2*live, ceiling/2), live+live*40/100)
 	limit = min(limit, live+max(maxHeapGrowth, live/5))
-	limit = min(max(limit, budget), ceiling)
+	// A Throttle learns of the live heap only at a collection, so the first one must come long before the memory is full.
+	limit = min(max(limit, min(budget, ceiling/4)), ceiling)
 	return max(limit, live+live*minHeapGrowthPercent/100)
 }
 

@@ -18,7 +18,7 @@ func TestHeapGrowsWithTheLiveHeapAndTheFreeMemory(t *testing.T) {
 		"the largest cluster":               {5200, 20000, 6736},
 		"a huge heap grows by a fifth":      {20000, 100000, 24000},
 		"growth ends at the ceiling":        {1000, 1200, 1200},
-		"so does the budget":                {100, 300, 300},
+		"a small machine has less budget":   {10, 400, 100},
 		"an exhausted heap still gets room": {1000, 1050, 1100},
 	} {
 		assert.Equal(t, c.want, heapLimit(DefaultHeapBudget, c.live<<20, c.ceiling<<20)>>20, name)
