@@ -20,6 +20,7 @@ type Result struct {
 	Expectations []Expectation // the scenario's expectations, followed by a failed entry for each step that failed
 	Traffic      []Traffic     // one summary for each entry in the scenario's traffic section
 	Events       []Event       // events in chronological order, excluding routine ones such as heartbeats
+	MissingPods  []string      // says which workloads lacked pods at time zero, and why; empty if none did
 	Unmodeled    []Notice      // inputs that had no effect; if there are any, a real cluster may behave differently
 }
 
@@ -117,12 +118,13 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 
 func newResult(from *runner.Result) *Result {
 	result := &Result{
-		Passed:    from.Verdict == runner.VerdictPass,
-		Seed:      from.Seed,
-		Duration:  time.Duration(from.Duration),
-		Digest:    from.Digest,
-		Events:    eventsFromTrace(from.Events),
-		Unmodeled: noticesFromRun(from.Unmodeled),
+		Passed:      from.Verdict == runner.VerdictPass,
+		Seed:        from.Seed,
+		Duration:    time.Duration(from.Duration),
+		Digest:      from.Digest,
+		Events:      eventsFromTrace(from.Events),
+		Unmodeled:   noticesFromRun(from.Unmodeled),
+		MissingPods: runner.DescribeMissingPods(from.MissingPods),
 	}
 	for _, step := range from.Steps {
 		result.Steps = append(result.Steps, Step{Name: step.Name, Command: step.Command, At: step.T, Output: outputFromStepResult(step)})

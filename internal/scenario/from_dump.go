@@ -337,6 +337,6 @@ func dumpScenarioFaultYAML(d *dump.Dump, set []Param) (text string, placement *W
 }
 
 // PowerOnLeadTimes lists how long before the scenario's start time the machines are powered on. The first value that gives
-// the cluster enough time to become ready is used. A heuristic: most clusters need a minute, and two hours exceeds
-// every timeout in runner's Prepare.
+// the cluster enough time to become ready is used. A heuristic: most clusters need a minute, and hardly any needs
+// more than two hours.
 var PowerOnLeadTimes = [...]time.Duration{2 * time.Minute, 10 * time.Minute, 2 * time.Hour}

@@ -101,6 +101,9 @@ func New(scenario *scenario.Scenario, options Options) (*Session, error) {
 	if s.InteractiveRun, err = s.start(); err != nil {
 		return nil, err
 	}
+	for _, line := range runner.DescribeMissingPods(s.run.MissingPods()) {
+		s.AddMessage("ksim: " + line)
+	}
 	s.replay(s.InteractiveRun, nil, 0)
 	for _, a := range options.Actions {
 		if a.Blocking {

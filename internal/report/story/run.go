@@ -86,6 +86,7 @@ type RunRecord struct {
 	Expectations []runner.ExpectationResult
 	Traffic      []runner.TrafficResult
 	Guidance     []runner.GuidelineViolation
+	MissingPods  []string        // says which pods were missing at time zero
 	Unmodeled    []runner.Notice // inputs that have no effect in ksim, up to Duration
 
 	Changed    string        // the changed settings, formatted by Scenario.FormatOverrides
@@ -487,6 +488,7 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 	// cloned because Sanitize modifies them
 	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations)
 	run.Unmodeled = slices.Clone(result.Unmodeled)
+	run.MissingPods = runner.DescribeMissingPods(result.MissingPods)
 	run.Scenario = s
 	run.DelayLogs = controlplane.DelayLogs(r.Kernel)
 	run.Unjudged = !s.ChecksExpectations()

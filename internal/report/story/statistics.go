@@ -151,7 +151,7 @@ var TemplateFuncs = template.FuncMap{
 	"verdict": Statistic.Verdict, "word": (*RunRecord).Word, "took": FormatLatencies,
 	"lines": (*BaselineDiff).Lines, "notice": formatNotice, "noticesOf": NoticesOf,
 	"listed": (*RunRecord).listExpectations, "largeFailure": DescribeLargeFailure, "countsTable": (*LargeFailure).Table,
-	"rateLimits": (*LargeFailure).RateLimitLines,
+	"rateLimits": (*LargeFailure).RateLimitLines, "firstWithMissingPods": firstWithMissingPods,
 }
 
 // render writes a report from the named template. Each tone is available as a template function.

@@ -24,6 +24,7 @@ type RunSummary struct {
 	Expectations []expectationSummary
 	Traffic      []trafficSummary
 	Guidance     []runner.GuidelineViolation
+	MissingPods  []string
 	Unmodeled    []runner.Notice
 	LargeFailure *LargeFailure // as JSON output shows it
 
@@ -65,7 +66,8 @@ type metricSummary struct {
 func Summarize(run *RunRecord) *RunSummary {
 	s := &RunSummary{Name: run.Name, Title: run.Title, Source: run.Source, File: run.File, Cluster: run.Cluster, Seed: run.Seed,
 		Duration: run.Duration, Passed: run.Passed, Unjudged: run.Unjudged, Changed: run.Changed, Remarks: run.Remarks,
-		Warnings: run.Warnings, Result: run.Result, Guidance: run.Guidance, Unmodeled: run.Unmodeled, TraceLength: run.traceLength(),
+		Warnings: run.Warnings, Result: run.Result, MissingPods: run.MissingPods,
+		Guidance: run.Guidance, Unmodeled: run.Unmodeled, TraceLength: run.traceLength(),
 		Metrics: summarizeMetrics(measureRun(run)), ComparedMetrics: summarizeMetrics(comparedMetrics(run))}
 	s.LargeFailure = DescribeLargeFailure(run)
 	if run.Result.SetupError != nil {
@@ -91,7 +93,7 @@ func Summarize(run *RunRecord) *RunSummary {
 func (s *RunSummary) Record() *RunRecord {
 	run := &RunRecord{Name: s.Name, Title: s.Title, Source: s.Source, File: s.File, Cluster: s.Cluster, Seed: s.Seed,
 		Duration: s.Duration, Passed: s.Passed, Unjudged: s.Unjudged, Changed: s.Changed, Remarks: s.Remarks, Warnings: s.Warnings,
-		Result: s.Result, Guidance: s.Guidance, Unmodeled: s.Unmodeled, summary: s}
+		Result: s.Result, Guidance: s.Guidance, MissingPods: s.MissingPods, Unmodeled: s.Unmodeled, summary: s}
 	if s.SetupError != "" {
 		run.Result.SetupError = errors.New(s.SetupError)
 	}

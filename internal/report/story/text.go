@@ -344,6 +344,16 @@ func (t *TimelineWriter) writeAction(s *TimelineEntry) {
 // formatNotice returns a notice as one printable line.
 func formatNotice(n runner.Notice) string { return printable.EscapeLine(n.String()) }
 
+// firstWithMissingPods returns the first run that began without some of its pods, or nil if there is none.
+func firstWithMissingPods(runs []*RunRecord) *RunRecord {
+	for _, run := range runs {
+		if len(run.MissingPods) > 0 {
+			return run
+		}
+	}
+	return nil
+}
+
 // NoticesOf returns the notices of several runs, each input once.
 func NoticesOf(runs []*RunRecord) []runner.Notice {
 	var lists [][]runner.Notice

@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -9,15 +8,8 @@ import (
 	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
-	batchv1 "k8s.io/api/batch/v1"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/yaml"
-
-	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/condition"
@@ -28,7 +20,7 @@ import (
 	"ksim/sim/shell"
 )
 
-// How long Prepare waits for the cluster to become ready, and then for the manifests' pods to run.
+// How long Prepare waits for the cluster to become ready, and how long at least for pods that do not start.
 const (
 	clusterReadyTimeout = 15 * time.Minute
 	podsReadyTimeout    = 5 * time.Minute
@@ -68,9 +60,11 @@ func (r *ScenarioRun) writeFiles() error {
 }
 
 // Prepare advances the run to time zero of the scenario: the cluster is ready, the manifests are applied, and each of
-// their pods is running or unschedulable. It waits at most five minutes for those pods.
+// their pods is running or unschedulable. It waits for those pods as long as they make progress; MissingPods returns
+// the ones that it has given up on.
 func (r *ScenarioRun) Prepare() error {
 	r.Start = sim.Time(1 << 62) // placeholder until time zero is known, so that all earlier times are negative
+	r.awaited = awaitedObjects{}
 	if err := r.waitUntilReady(clusterReadyTimeout, r.unmetReadinessChecks); err != nil {
 		return err
 	}
@@ -86,13 +80,12 @@ func (r *ScenarioRun) Prepare() error {
 	if err := r.applyCopyManifests(); err != nil {
 		return err
 	}
-	r.manifestObjects = r.Scenario.ManifestObjects()
-	if len(r.manifestObjects) > 0 {
+	if objects := r.Scenario.ManifestObjects(); len(objects) > 0 {
 		if err := r.applyManifests(); err != nil {
 			return err
 		}
-		var stuck *ClusterNotReadyError
-		if err := r.waitUntilReady(podsReadyTimeout, r.pendingManifestPods); err != nil && !errors.As(err, &stuck) {
+		r.awaited.add(false, objects...)
+		if err := r.waitUntilPodsRun(objects); err != nil {
 			return err
 		}
 	}
@@ -102,6 +95,9 @@ func (r *ScenarioRun) Prepare() error {
 		return r.Prepare()
 	}
 	r.Start = r.Kernel.Now()
+	if !r.options.AddGradingMachine {
+		r.missingPods = r.findMissingPods()
+	}
 	r.Kernel.RunExternalAction(func() {
 		r.scope.Emit(
 			sim.Event{Level: sim.LevelSignificant, Reason: "Ready", Object: "scenario/" + r.Scenario.Name, Message: r.describeInitialLeaders()},
@@ -116,20 +112,33 @@ func (r *ScenarioRun) Prepare() error {
 // waitUntilReady runs the simulation until missing returns an empty list. It returns a *ClusterNotReadyError if that takes longer
 // than within.
 func (r *ScenarioRun) waitUntilReady(within time.Duration, missing func() []string) error {
+	lacks, err := r.pollUntilEmpty(missing, within, func(sim.Time) bool { return true })
+	if err == nil && len(lacks) > 0 {
+		return &ClusterNotReadyError{within, lacks}
+	}
+	return err
+}
+
+// pollUntilEmpty runs the simulation until missing returns an empty list. After each interval it calls givesUp with the
+// time. If that returns true, it stops and returns what is still missing.
+func (r *ScenarioRun) pollUntilEmpty(missing func() []string, interval time.Duration, givesUp func(sim.Time) bool) ([]string, error) {
 	begin := r.Kernel.Now()
-	deadline := begin.Add(within)
+	deadline := begin.Add(interval)
 	seen, next := uint64(0), begin
 	lacks := missing()
 	for len(lacks) > 0 {
-		at, more := r.Kernel.NextEventTime()
-		if !more || at > deadline {
-			return &ClusterNotReadyError{within, lacks}
+		if at, more := r.Kernel.NextEventTime(); !more || at > deadline {
+			if givesUp(deadline) {
+				return lacks, nil
+			}
+			deadline = deadline.Add(interval)
+			continue
 		}
 		if _, err := r.Kernel.Step(); err != nil {
-			return err
+			return nil, err
 		}
 		if err := r.reportProgress(); err != nil {
-			return err
+			return nil, err
 		}
 		if total := r.actualClusterState.ChangeCounters().Total; total != seen && r.Kernel.Now() >= next {
 			// Each poll scans all pods, so poll less often when there are many.
@@ -137,7 +146,7 @@ func (r *ScenarioRun) waitUntilReady(within time.Duration, missing func() []stri
 			lacks = missing()
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // applyStartJitter runs the cluster for a random time of up to maxStartJitter, and then waits until it is ready again
@@ -170,12 +179,22 @@ func (r *ScenarioRun) runUntilConfiguredStart() (late bool, err error) {
 	}
 	if now := r.Kernel.Now(); now > r.configuredStartTime {
 		r.Kernel.Close()
-		return true, r.startSimulation(scenario.PowerOnLeadTimes[slices.IndexFunc(scenario.PowerOnLeadTimes[:], func(l time.Duration) bool { return now < sim.Time(l) })])
+		return true, r.startSimulation(leadTimeAbove(time.Duration(now)))
 	}
 	if err := r.runEventsUntil(r.configuredStartTime); err != nil {
 		return false, err
 	}
 	return false, r.Kernel.RunUntil(r.configuredStartTime)
+}
+
+// leadTimeAbove returns how long before its start to power on a cluster whose preparation took the given time.
+func leadTimeAbove(took time.Duration) time.Duration {
+	for _, lead := range scenario.PowerOnLeadTimes {
+		if took < lead {
+			return lead
+		}
+	}
+	return 2 * took.Truncate(time.Hour)
 }
 
 // applyManifests applies the scenario's manifests with kubectl on the admin machine. After a manifest with
@@ -283,130 +302,6 @@ func (r *ScenarioRun) pendingCRDs() []string {
 		}
 	}
 	return lacks
-}
-
-// pendingManifestPods describes a pod of the manifests that is missing or is neither running nor unschedulable. It
-// returns nil if there is none.
-func (r *ScenarioRun) pendingManifestPods() []string {
-	pods := r.actualClusterState.Objects(api.Pods)
-	if len(pods) < r.minExpectedPodCount { // fast path: too few pods exist in total, whoever owns them
-		return []string{r.pendingPodsReason}
-	}
-	owned := r.podsByOwner(pods)
-	r.minExpectedPodCount, r.pendingPodsReason = 0, ""
-	for _, obj := range r.currentManifestObjects() {
-		tally := owned[obj.GetUID()]
-		if want := desiredPods(obj, tally); want > tally.existing {
-			r.minExpectedPodCount = max(r.minExpectedPodCount, len(pods)+want-tally.existing)
-			r.pendingPodsReason = fmt.Sprintf("%s/%s has %d of %d pods", obj.GetNamespace(), obj.GetName(), tally.existing, want)
-		} else if tally.pendingPod != "" && r.pendingPodsReason == "" {
-			r.pendingPodsReason = "pod " + tally.pendingPod + " is not running"
-		}
-	}
-	if r.pendingPodsReason == "" {
-		return nil
-	}
-	return []string{r.pendingPodsReason}
-}
-
-// currentManifestObjects returns the manifests' objects as they are currently stored in etcd.
-func (r *ScenarioRun) currentManifestObjects() []api.Object {
-	there, read := map[scenario.ObjectRef]api.Object{}, map[*api.Resource]bool{}
-	var all []api.Object
-	for _, b := range r.manifestObjects {
-		if !read[b.Resource] {
-			read[b.Resource] = true
-			for _, obj := range r.actualClusterState.Objects(b.Resource) {
-				there[scenario.ObjectRef{Resource: b.Resource, Namespace: obj.GetNamespace(), Name: obj.GetName()}] = obj
-			}
-		}
-		if obj := there[b]; obj != nil {
-			all = append(all, obj)
-		}
-	}
-	return all
-}
-
-// podCounts summarizes the existing pods of one workload.
-type podCounts struct {
-	existing      int
-	pendingPod    string // name of a pod that is neither running nor unschedulable, if any
-	unschedulable bool   // true if any of the pods is unschedulable
-}
-
-// podsByOwner counts pods by the UID of the workload that owns them, directly or through a ReplicaSet. A bare pod is
-// counted under its own UID.
-func (r *ScenarioRun) podsByOwner(pods []api.Object) map[types.UID]podCounts {
-	above := map[types.UID]types.UID{} // maps each ReplicaSet's UID to its Deployment's UID
-	for _, set := range r.actualClusterState.Objects(api.ReplicaSets) {
-		if owner := metav1.GetControllerOfNoCopy(set); owner != nil {
-			above[set.GetUID()] = owner.UID
-		}
-	}
-	owned := map[types.UID]podCounts{}
-	count := func(owner types.UID, pod *corev1.Pod) {
-		tally := owned[owner]
-		tally.existing++
-		if !isStartedOrUnschedulable(pod) {
-			tally.pendingPod = pod.Name
-		}
-		tally.unschedulable = tally.unschedulable || isUnschedulable(pod)
-		owned[owner] = tally
-	}
-	for _, obj := range pods {
-		pod := obj.(*corev1.Pod)
-		owner := metav1.GetControllerOfNoCopy(pod)
-		if owner == nil {
-			count(pod.UID, pod)
-			continue
-		}
-		count(owner.UID, pod)
-		if workload := above[owner.UID]; workload != "" {
-			count(workload, pod)
-		}
-	}
-	return owned
-}
-
-// desiredPods returns how many pods an object in the manifests should have.
-func desiredPods(obj api.Object, tally podCounts) int {
-	switch obj := obj.(type) {
-	case *corev1.Pod:
-		return 1
-	case *appsv1.Deployment:
-		return int(ptr.Deref(obj.Spec.Replicas, 1))
-	case *appsv1.ReplicaSet:
-		return int(ptr.Deref(obj.Spec.Replicas, 1))
-	case *appsv1.StatefulSet:
-		if tally.unschedulable { // a StatefulSet creates no further pods until the unschedulable one runs
-			return 0
-		}
-		return int(ptr.Deref(obj.Spec.Replicas, 1))
-	case *corev1.ReplicationController:
-		return int(ptr.Deref(obj.Spec.Replicas, 1))
-	case *appsv1.DaemonSet:
-		if obj.Status.ObservedGeneration < obj.Generation {
-			return tally.existing + 1 // keep waiting until the controller reports the desired number
-		}
-		return int(obj.Status.DesiredNumberScheduled)
-	case *batchv1.Job:
-		return int(ptr.Deref(obj.Spec.Parallelism, 1))
-	}
-	return 0
-}
-
-func isStartedOrUnschedulable(pod *corev1.Pod) bool {
-	return pod.Status.Phase != corev1.PodPending && pod.Status.Phase != "" || isUnschedulable(pod)
-}
-
-// isUnschedulable reports whether the scheduler has rejected a pod or scheduling gates are blocking it.
-func isUnschedulable(pod *corev1.Pod) bool {
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return c.Reason == corev1.PodReasonUnschedulable || c.Reason == corev1.PodReasonSchedulingGated
-		}
-	}
-	return false
 }
 
 // describeInitialLeaders returns a one-line description of the cluster's leaders at time zero.

@@ -30,7 +30,11 @@ func (r *ScenarioRun) applyCopyManifests() error {
 			return err
 		}
 		for _, w := range stage {
-			r.rollouts.add(scenario.ObjectRef{Resource: w.Resource, Namespace: w.Object.GetNamespace(), Name: w.Object.GetName()})
+			ref := scenario.ObjectRef{Resource: w.Resource, Namespace: w.Object.GetNamespace(), Name: w.Object.GetName()}
+			r.rollouts.add(ref)
+			if r.rollouts.workloads[ref] {
+				r.awaited.add(true, ref)
+			}
 		}
 		if err := r.awaitRollouts(began); err != nil {
 			return err

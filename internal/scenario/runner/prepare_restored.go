@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"errors"
 	"path"
 
 	corev1 "k8s.io/api/core/v1"
@@ -13,22 +12,27 @@ import (
 	"ksim/sim/shell"
 )
 
-// awaitRestoredPods waits until the pods of a cluster copied from a dump are ready or the wait times out, and then creates
-// the dump's webhooks.
+// awaitRestoredPods waits until the pods of a cluster copied from a dump are ready or make no more progress, and then
+// creates the dump's webhooks.
 func (r *ScenarioRun) awaitRestoredPods() error {
 	if r.Scenario.Dump == nil {
 		return nil
 	}
+	var workloads []scenario.ObjectRef
 	for _, w := range r.Scenario.Dump.Workloads() {
-		r.manifestObjects = append(r.manifestObjects,
-			scenario.ObjectRef{Resource: api.ResourceOf(w), Namespace: w.GetNamespace(), Name: w.GetName()})
+		workloads = append(workloads, refOf(w))
 	}
-	var stuck *ClusterNotReadyError
-	if err := r.waitUntilReady(podsReadyTimeout, r.pendingManifestPods); err != nil && !errors.As(err, &stuck) {
+	r.awaited.add(true, workloads...)
+	for _, set := range r.Scenario.Dump.List(api.DaemonSets) {
+		r.awaited.add(true, refOf(set))
+	}
+	for _, pod := range r.Scenario.Dump.StandalonePods() {
+		r.awaited.add(true, refOf(pod))
+	}
+	if err := r.waitUntilPodsRun(workloads); err != nil {
 		return err
 	}
-	r.pendingPodsReason, r.minExpectedPodCount = "", 0
-	if err := r.waitUntilReady(podsReadyTimeout, r.notReadyPods); err != nil && !errors.As(err, &stuck) {
+	if err := r.waitForPods(r.notReadyPods); err != nil {
 		return err
 	}
 	return r.restoreWebhooks()
@@ -56,8 +60,7 @@ func (r *ScenarioRun) restoreWebhooks() error {
 func (r *ScenarioRun) notReadyPods() []string {
 	for _, obj := range r.actualClusterState.Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)
-		over := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
-		if pod.Spec.NodeName != "" && !over && !isPodReady(pod) && r.Scenario.Dump.PodFailure(pod) == "" {
+		if pod.Spec.NodeName != "" && !hasEnded(pod) && !isPodReady(pod) && r.Scenario.Dump.PodFailure(pod) == "" {
 			return []string{"pod " + pod.Namespace + "/" + pod.Name + " is not ready"}
 		}
 	}

@@ -1,13 +1,13 @@
 package runner
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/condition"
 	"ksim/sim"
 	"ksim/sim/api"
@@ -88,18 +88,17 @@ func (r *ScenarioRun) usesLeaderElection(component string) bool {
 }
 
 // prepareSystemPods installs kubeadm's add-ons if the scenario enables them, and waits until all system pods are ready.
-// A scenario's files may prevent that, so it gives up without error after podsReadyTimeout.
+// A scenario's files may prevent that, so it gives up without an error when they make no more progress.
 func (r *ScenarioRun) prepareSystemPods() error {
 	if r.Scenario.Spec.Addons {
 		if err := r.installAddons(); err != nil {
 			return err
 		}
+		r.awaited.add(true,
+			scenario.ObjectRef{Resource: api.Deployments, Namespace: metav1.NamespaceSystem, Name: "coredns"},
+			scenario.ObjectRef{Resource: api.DaemonSets, Namespace: metav1.NamespaceSystem, Name: "kube-proxy"})
 	}
-	var stuck *ClusterNotReadyError
-	if err := r.waitUntilReady(podsReadyTimeout, r.pendingSystemPods); err != nil && !errors.As(err, &stuck) {
-		return err
-	}
-	return nil
+	return r.waitForPods(r.pendingSystemPods)
 }
 
 // installAddons runs kubeadm on the first control plane node to install CoreDNS and kube-proxy.

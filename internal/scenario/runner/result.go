@@ -39,6 +39,7 @@ type Result struct {
 	Expectations []ExpectationResult  `json:"expectations"`
 	Traffic      []TrafficResult      `json:"traffic"`
 	Guidance     []GuidelineViolation `json:"guidance,omitempty"`
+	MissingPods  []MissingPods        `json:"missingPods,omitempty"` // the workloads that lacked pods at time zero
 	Unmodeled    []Notice             `json:"unmodelled"`
 	Events       []TraceEventJSON     `json:"events"`
 	// SetupError is a *ClusterNotReadyError or *ManifestsRejectedError if the run could not start, and nil otherwise.

@@ -163,8 +163,7 @@ func (r *ScenarioRun) longestPodTransition(since time.Time) time.Duration {
 
 // isStarting reports whether a pod is on its way to becoming ready: it has a node, and nothing has failed.
 func isStarting(pod *corev1.Pod) bool {
-	hasEnded := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
-	return pod.Spec.NodeName != "" && !hasEnded && !isPodReady(pod) && containerFailure(pod) == ""
+	return pod.Spec.NodeName != "" && !hasEnded(pod) && !isPodReady(pod) && containerFailure(pod) == ""
 }
 
 // containerFailure says why a container of a pod does not run, or returns "" if none has failed.

@@ -93,17 +93,15 @@ type ScenarioRun struct {
 	expectationsDependOnTime bool // true if any expectation reads the scenario time t
 	timeAdvancedTo           time.Duration
 	eventCount               int
-	interrupted              bool       // true once FinishInterrupted has ended the run
-	pastFirstPhase           bool       // true once StartPhase has begun a later phase of the run
-	rollouts                 rolloutSet // the workloads of a copy's manifests
-	manifestObjects          []scenario.ObjectRef
-	configuredStartTime      sim.Time // the kernel time that corresponds to the scenario's "clock" setting
-	pendingPodsReason        string   // during Prepare, why the manifests' pods are not ready yet
-	// the manifests' pods cannot be complete while the cluster has fewer pods than this; 0 if unknown
-	minExpectedPodCount int
-	clients             *gateway.Clients // the gateway for real clients; nil until first needed
-	receivedMessages    []*gateway.ClientMessage
-	conditionWaiters    []*conditionWaiter // shell commands that are waiting for a condition
+	interrupted              bool           // true once FinishInterrupted has ended the run
+	pastFirstPhase           bool           // true once StartPhase has begun a later phase of the run
+	rollouts                 rolloutSet     // the workloads of a copy's manifests
+	awaited                  awaitedObjects // the objects whose pods should be up at time zero
+	missingPods              []MissingPods
+	configuredStartTime      sim.Time         // the kernel time that corresponds to the scenario's "clock" setting
+	clients                  *gateway.Clients // the gateway for real clients; nil until first needed
+	receivedMessages         []*gateway.ClientMessage
+	conditionWaiters         []*conditionWaiter // shell commands that are waiting for a condition
 }
 
 // Execute runs a scenario from power-on to its end. Failed expectations are reported in the Result; an error means that
@@ -436,6 +434,7 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 		Expectations: []ExpectationResult{},
 		Traffic:      []TrafficResult{},
 		Events:       []TraceEventJSON{},
+		MissingPods:  r.missingPods,
 		Unmodeled:    r.Notices(r.Start),
 		Guidance:     CheckEtcdGuidelines(r.Scenario.Spec),
 		Digest:       r.Kernel.Trace().Digest(),
@@ -504,7 +503,7 @@ func (r *ScenarioRun) FinishInterrupted() *Result {
 func (r *ScenarioRun) PartialResult() *Result {
 	now := r.Now()
 	result := &Result{Scenario: r.Scenario.Name, Seed: r.Seed, Kubernetes: r.Scenario.Spec.KubernetesVersion,
-		Duration: Seconds(now), Verdict: VerdictUndecided}
+		Duration: Seconds(now), Verdict: VerdictUndecided, MissingPods: r.missingPods}
 	for _, step := range r.steps.started {
 		result.Steps = append(result.Steps, step.result)
 	}

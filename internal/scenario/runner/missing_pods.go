@@ -1,0 +1,254 @@
+package runner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+	"ksim/sim/node/containerd"
+)
+
+// MissingPods describes a workload that lacks pods at time zero, although its input does not ask for that.
+type MissingPods struct {
+	Workload string `json:"workload"` // such as deployment/NAMESPACE/NAME
+	Missing  int    `json:"missing"`
+	Desired  int    `json:"desired"`
+	Why      string `json:"why"` // the reason for one of the missing pods
+}
+
+// MissingPods returns the workloads that lacked pods when Prepare returned. Pods that are unschedulable, or that the input
+// describes as failing, do not count. A drill that is graded has none, because they could give away its cause.
+func (r *ScenarioRun) MissingPods() []MissingPods { return r.missingPods }
+
+// maxDescribedWorkloads is how many workloads DescribeMissingPods names. A heuristic: more would hide the rest of a report.
+const maxDescribedWorkloads = 5
+
+// DescribeMissingPods returns a line for each of the first few workloads, and one for all others. The lines may contain
+// control characters from the input.
+func DescribeMissingPods(workloads []MissingPods) []string {
+	described := workloads
+	if len(workloads) > maxDescribedWorkloads+1 {
+		described = workloads[:maxDescribedWorkloads]
+	}
+	var lines []string
+	for _, w := range described {
+		if w.Desired == 1 {
+			lines = append(lines, fmt.Sprintf("at 0:00, %s is not up: %s", w.Workload, w.Why))
+		} else {
+			lines = append(lines, fmt.Sprintf("at 0:00, %s lacks %d of its %d pods: %s", w.Workload, w.Missing, w.Desired, w.Why))
+		}
+	}
+	if others := workloads[len(described):]; len(others) > 0 {
+		pods := 0
+		for _, w := range others {
+			pods += w.Missing
+		}
+		lines = append(lines, fmt.Sprintf("at 0:00, %d more workloads lack %d pods in all; -o json lists them", len(others), pods))
+	}
+	return lines
+}
+
+// findMissingPods returns the awaited workloads that lack pods now.
+func (r *ScenarioRun) findMissingPods() []MissingPods {
+	var all []MissingPods
+	var warnings map[types.UID]*corev1.Event
+	for _, w := range r.awaitedWorkloads() {
+		missing, example := r.countMissingPods(w)
+		if missing == 0 {
+			continue
+		}
+		if warnings == nil {
+			warnings = r.latestWarnings()
+		}
+		why := cmp.Or(w.failure(example, warnings), w.delay(example))
+		all = append(all, MissingPods{Workload: api.TraceObjectName(w.object), Missing: missing, Desired: w.desired, Why: why})
+	}
+	return all
+}
+
+// countMissingPods returns how many pods a workload lacks unintentionally, and one that exists but is not up, if there is any.
+func (r *ScenarioRun) countMissingPods(w awaitedWorkload) (missing int, example *corev1.Pod) {
+	missing = w.desired
+	for _, pod := range w.pods {
+		isIntended := isUnschedulable(pod) || r.isMeantToFail(pod)
+		switch {
+		case w.isUp(pod):
+			missing--
+		case isIntended && startsPodsInOrder(w.object):
+			return 0, nil // the later pods wait for this one
+		case isIntended:
+			missing--
+		case example == nil || containerFailure(example) == "" && containerFailure(pod) != "":
+			example = pod
+		}
+	}
+	return max(missing, 0), example
+}
+
+// isUp reports whether one of the workload's pods is in the state that Prepare waits for.
+func (w awaitedWorkload) isUp(pod *corev1.Pod) bool {
+	switch w.object.(type) {
+	case *corev1.Pod, *batchv1.Job:
+		if hasEnded(pod) {
+			return true
+		}
+	}
+	if w.needsReadyPods {
+		return isPodReady(pod)
+	}
+	return pod.Status.Phase == corev1.PodRunning && containerFailure(pod) == ""
+}
+
+// isMeantToFail reports whether the dump shows a pod failing, or an annotation tells one of its containers to fail.
+func (r *ScenarioRun) isMeantToFail(pod *corev1.Pod) bool {
+	if r.Scenario.Dump != nil && r.Scenario.Dump.PodFailure(pod) != "" {
+		return true
+	}
+	return slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(c corev1.Container) bool {
+		behavior, err := containerd.ParseBehavior(pod.Annotations[containerd.AnnotationPrefix+c.Name])
+		if err != nil {
+			return false
+		}
+		failsToPull := behavior.PullFails && strings.Contains(c.Image, behavior.MissingImagePattern)
+		return failsToPull || behavior.ExitCode != 0
+	})
+}
+
+// latestWarnings returns the latest Event of the type Warning for each object, by the object's UID.
+func (r *ScenarioRun) latestWarnings() map[types.UID]*corev1.Event {
+	latest := map[types.UID]*corev1.Event{}
+	for _, obj := range r.actualClusterState.Objects(api.Events) {
+		event := obj.(*corev1.Event)
+		known := latest[event.InvolvedObject.UID]
+		if event.Type == corev1.EventTypeWarning && (known == nil || !event.LastTimestamp.Before(&known.LastTimestamp)) {
+			latest[event.InvolvedObject.UID] = event
+		}
+	}
+	return latest
+}
+
+// failure returns the error that keeps one of the workload's pods from starting, or "" if none is known. If pod is nil, it
+// returns the error that keeps pods from being created.
+func (w awaitedWorkload) failure(pod *corev1.Pod, warnings map[types.UID]*corev1.Event) string {
+	if pod == nil {
+		if d, ok := w.object.(*appsv1.Deployment); ok {
+			for _, c := range d.Status.Conditions {
+				if c.Type == appsv1.DeploymentReplicaFailure {
+					return c.Message
+				}
+			}
+		}
+		if event := warnings[w.object.GetUID()]; event != nil && event.Reason == "FailedCreate" {
+			return event.Message
+		}
+		return ""
+	}
+	if failure := containerFailure(pod); failure != "" {
+		return failure
+	}
+	if hasEnded(pod) {
+		return strings.TrimSuffix("pod "+pod.Name+" has ended: "+pod.Status.Message, ": ")
+	}
+	if event := warnings[pod.UID]; event != nil && event.Reason == "FailedMount" && pod.Status.Phase == corev1.PodPending {
+		return event.Reason + ": " + event.Message
+	}
+	return ""
+}
+
+// delay says what one of the workload's pods is waiting for. pod is nil if it has not been created.
+func (w awaitedWorkload) delay(pod *corev1.Pod) string {
+	switch {
+	case pod == nil:
+		i := slices.IndexFunc(w.pods, func(pod *corev1.Pod) bool { return !isPodReady(pod) })
+		if i >= 0 && startsPodsInOrder(w.object) {
+			return "pod " + w.pods[i].Name + " is not ready, and the next one waits for it"
+		}
+		return "its controller has not created all pods"
+	case pod.Spec.NodeName == "":
+		return "the scheduler " + pod.Spec.SchedulerName + " has not scheduled pod " + pod.Name
+	case pod.Status.Phase == corev1.PodRunning:
+		return "pod " + pod.Name + " is running but not ready"
+	}
+	for _, c := range pod.Status.InitContainerStatuses {
+		if !c.Ready && c.State.Waiting == nil {
+			return "pod " + pod.Name + " waits for its init container " + c.Name
+		}
+	}
+	return "pod " + pod.Name + " has not started on " + pod.Spec.NodeName
+}
+
+// startsPodsInOrder reports whether a workload creates a pod only when all earlier ones are ready.
+func startsPodsInOrder(workload api.Object) bool {
+	set, ok := workload.(*appsv1.StatefulSet)
+	return ok && set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement
+}
+
+func hasEnded(pod *corev1.Pod) bool {
+	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+}
+
+// podsByOwner groups pods by the UID of the workload that owns them, directly or through a ReplicaSet. A bare pod is
+// listed under its own UID.
+func (r *ScenarioRun) podsByOwner() map[types.UID][]*corev1.Pod {
+	above := map[types.UID]types.UID{} // maps each ReplicaSet's UID to its Deployment's UID
+	for _, set := range r.actualClusterState.Objects(api.ReplicaSets) {
+		if owner := metav1.GetControllerOfNoCopy(set); owner != nil {
+			above[set.GetUID()] = owner.UID
+		}
+	}
+	owned := map[types.UID][]*corev1.Pod{}
+	for _, obj := range r.actualClusterState.Objects(api.Pods) {
+		pod := obj.(*corev1.Pod)
+		owner := metav1.GetControllerOfNoCopy(pod)
+		if owner == nil {
+			owned[pod.UID] = append(owned[pod.UID], pod)
+			continue
+		}
+		owned[owner.UID] = append(owned[owner.UID], pod)
+		if workload := above[owner.UID]; workload != "" {
+			owned[workload] = append(owned[workload], pod)
+		}
+	}
+	return owned
+}
+
+// desiredPods returns how many pods an object should have at a time. It is 0 for an object that is no workload.
+func desiredPods(obj api.Object) int {
+	switch obj := obj.(type) {
+	case *corev1.Pod:
+		if metav1.GetControllerOfNoCopy(obj) == nil && obj.DeletionTimestamp == nil {
+			return 1
+		}
+	case *appsv1.Deployment:
+		if obj.Spec.Paused && obj.Status.Replicas == 0 {
+			return 0 // a Deployment that is paused from the start gets no ReplicaSet
+		}
+		return int(ptr.Deref(obj.Spec.Replicas, 1))
+	case *appsv1.ReplicaSet:
+		return int(ptr.Deref(obj.Spec.Replicas, 1))
+	case *appsv1.StatefulSet:
+		return int(ptr.Deref(obj.Spec.Replicas, 1))
+	case *corev1.ReplicationController:
+		return int(ptr.Deref(obj.Spec.Replicas, 1))
+	case *appsv1.DaemonSet:
+		return int(obj.Status.DesiredNumberScheduled)
+	case *batchv1.Job:
+		hasFinished := slices.ContainsFunc(obj.Status.Conditions, func(c batchv1.JobCondition) bool {
+			return (c.Type == batchv1.JobComplete || c.Type == batchv1.JobFailed) && c.Status == corev1.ConditionTrue
+		})
+		if !hasFinished && !ptr.Deref(obj.Spec.Suspend, false) {
+			parallelism := ptr.Deref(obj.Spec.Parallelism, 1)
+			return int(min(parallelism, ptr.Deref(obj.Spec.Completions, parallelism)))
+		}
+	}
+	return 0
+}

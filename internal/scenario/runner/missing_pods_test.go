@@ -1,0 +1,93 @@
+package runner
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
+)
+
+// workloadManifest returns a workload on one line. spec and podSpec are further fields, each followed by a comma. behavior
+// is the annotation of the container c.
+func workloadManifest(kind, name, spec, podSpec, behavior string) string {
+	return fmt.Sprintf(`{apiVersion: apps/v1, kind: %s, metadata: {name: %s}, spec: {%s selector: {matchLabels: {app: %[2]s}}, `+
+		`template: {metadata: {labels: {app: %[2]s}, annotations: {container.ksim.dev/c: "%[5]s"}}, `+
+		`spec: {%[4]s containers: [{name: c, image: nginx, readinessProbe: {httpGet: {port: 80}}}]}}}}`, kind, name, spec, podSpec, behavior)
+}
+
+// scenarioWithManifests returns a scenario with the given further top-level fields and manifests of one line each.
+func scenarioWithManifests(t *testing.T, fields string, manifests ...string) *scenario.Scenario {
+	t.Helper()
+	text := "ksim: 1\nname: test\n" + fields + "\nmanifests:\n  - |\n    " + strings.Join(manifests, "\n  - |\n    ") + "\n"
+	s, err := scenario.Parse(scenario.Source{Name: "test.yaml", Data: []byte(text)})
+	require.NoError(t, err)
+	return s
+}
+
+const (
+	smallCluster  = "duration: 1s\ncluster: {topology: single, workers: 2}"
+	missingVolume = "volumes: [{name: v, configMap: {name: absent}}],"
+)
+
+func TestPodsThatAreMissingAtTheStartAreReportedWithTheReason(t *testing.T) {
+	_, result, err := Execute(scenarioWithManifests(t, smallCluster,
+		workloadManifest("Deployment", "healthy", "replicas: 2,", "", ""),
+		workloadManifest("Deployment", "refused", "replicas: 3,", "serviceAccountName: absent,", ""),
+		workloadManifest("DaemonSet", "volume", "", missingVolume, ""),
+		workloadManifest("StatefulSet", "ordered", "replicas: 3,", "", "ready=1h"),
+		workloadManifest("Deployment", "init", "", `initContainers: [{name: i, image: busybox, command: [sleep, "9999"]}],`, ""),
+		workloadManifest("Deployment", "crashing", "", `initContainers: [{name: i, image: busybox, command: ["false"]}],`, ""),
+		workloadManifest("Deployment", "scheduler", "", "schedulerName: other,", ""),
+		workloadManifest("Deployment", "unschedulable", "", "nodeSelector: {a: b},", ""),
+		workloadManifest("StatefulSet", "intended", "replicas: 3,", "", "pulls=fail"),
+	), Options{OmitEvents: true})
+	require.NoError(t, err)
+	want := []string{
+		`^at 0:00, deployment/default/refused lacks 3 of its 3 pods: .*serviceaccount "absent" not found`,
+		`daemonset/default/volume lacks 2 of its 2 pods: FailedMount: .*"absent" not found`,
+		`statefulset/default/ordered lacks 2 of its 3 pods: pod ordered-0 is not ready`,
+		`deployment/default/init is not up: .* waits for its init container i`,
+		`deployment/default/crashing is not up: (CrashLoopBackOff|.* init container i)`,
+		`deployment/default/scheduler is not up: the scheduler other has not scheduled`,
+	}
+	lines := DescribeMissingPods(result.MissingPods)
+	require.Len(t, lines, len(want))
+	for i, pattern := range want {
+		assert.Regexp(t, pattern, lines[i])
+	}
+}
+
+func TestASlowStatefulSetIsAwaitedEvenBeyondTheLongestLeadTime(t *testing.T) {
+	r, result, err := Execute(scenarioWithManifests(t, "duration: 1s\ncluster: {topology: single, workers: 1, clock: 2026-03-14T09:00:00Z}",
+		workloadManifest("StatefulSet", "db", "replicas: 42,", "", "ready=3m")), Options{OmitEvents: true})
+	require.NoError(t, err)
+	assert.Empty(t, result.MissingPods)
+	assert.Greater(t, time.Duration(r.Start), 2*time.Hour)
+	assert.Equal(t, "09:00:00", r.Kernel.WallClockTime(r.Start).UTC().Format(time.TimeOnly))
+}
+
+func TestWorkloadsThatWantFewerPodsThanTheyNameAreNotAwaited(t *testing.T) {
+	const job = `{apiVersion: batch/v1, kind: Job, metadata: {name: %s}, spec: {%s, template: {spec: {restartPolicy: Never, ` +
+		`containers: [{name: c, image: busybox, command: [sleep, "9999"]}]}}}}`
+	r, result, err := Execute(scenarioWithManifests(t, smallCluster, fmt.Sprintf(job, "suspended", "suspend: true"),
+		fmt.Sprintf(job, "short", "parallelism: 3, completions: 1"), workloadManifest("Deployment", "paused", "paused: true,", "", "")),
+		Options{OmitEvents: true})
+	require.NoError(t, err)
+	assert.Empty(t, result.MissingPods)
+	assert.Less(t, time.Duration(r.Start), 2*time.Minute)
+}
+
+func TestManyWorkloadsWithMissingPodsAreSummedUp(t *testing.T) {
+	workloads := make([]MissingPods, 8)
+	for i := range workloads {
+		workloads[i] = MissingPods{Workload: fmt.Sprint(i), Missing: 2, Desired: 3}
+	}
+	lines := DescribeMissingPods(workloads)
+	require.Len(t, lines, 6)
+	assert.Contains(t, lines[5], "3 more workloads lack 6 pods in all")
+}
