@@ -50,6 +50,7 @@ func (l RateLimit) Validate() error {
 // rest/config.go RESTClientForConfigAndClient).
 type clientRateLimiter struct {
 	scope             *sim.Scope
+	settling          *Settling
 	limit             RateLimit
 	delays            *DelayLog    // nil if delays are not recorded
 	sharedBucket      *tokenBucket // the bucket for all requests; nil if each API group has its own
@@ -57,15 +58,19 @@ type clientRateLimiter struct {
 }
 
 func newLimiter(scope *sim.Scope, limit RateLimit) *clientRateLimiter {
+	settling := SettlingOf(scope.Kernel())
 	if limit.QPS > 0 {
-		return &clientRateLimiter{scope: scope, sharedBucket: newTokenBucket(limit)}
+		return &clientRateLimiter{scope: scope, settling: settling, sharedBucket: newTokenBucket(limit)}
 	}
 	limit = RateLimit{QPS: defaultQPS, Burst: cmp.Or(limit.Burst, defaultBurst)}
-	return &clientRateLimiter{scope: scope, limit: limit, bucketsByAPIGroup: map[schema.GroupVersion]*tokenBucket{}}
+	return &clientRateLimiter{scope: scope, settling: settling, limit: limit, bucketsByAPIGroup: map[schema.GroupVersion]*tokenBucket{}}
 }
 
 // takeToken takes a token and returns how long the request must wait for it.
 func (l *clientRateLimiter) takeToken(r *api.Request) time.Duration {
+	if l.settling.On {
+		return 0
+	}
 	bucket := l.sharedBucket
 	if bucket == nil {
 		var group schema.GroupVersion

@@ -187,6 +187,9 @@ func (r *EventRecorder) enqueue(e *Event, cause sim.EventID) {
 	if e.Type == "" {
 		e.Type = corev1.EventTypeNormal
 	}
+	if e.Type == corev1.EventTypeNormal && SettlingOf(r.client.Scope().Kernel()).On {
+		return
+	}
 	key := eventKey{resource: e.Resource, uid: e.Object.GetUID(), namespace: e.Object.GetNamespace(),
 		name: e.Object.GetName(), container: containerFieldPath(e), eventType: e.Type, reason: e.Reason, message: e.Message}
 	if r.queueLength >= maxQueuedEvents || r.isSpam(key.spamHash()) {

@@ -65,6 +65,7 @@ func (r *ScenarioRun) writeFiles() error {
 func (r *ScenarioRun) Prepare() error {
 	r.Start = sim.Time(1 << 62) // placeholder until time zero is known, so that all earlier times are negative
 	r.awaited = awaitedObjects{}
+	r.settleIfLarge()
 	if err := r.waitUntilReady(clusterReadyTimeout, r.unmetReadinessChecks); err != nil {
 		return err
 	}
@@ -85,9 +86,13 @@ func (r *ScenarioRun) Prepare() error {
 			return err
 		}
 		r.awaited.add(false, objects...)
+		r.settleIfLarge()
 		if err := r.waitUntilPodsRun(objects); err != nil {
 			return err
 		}
+	}
+	if err := r.finishSettling(); err != nil {
+		return err
 	}
 	if late, err := r.runUntilConfiguredStart(); err != nil {
 		return err

@@ -36,6 +36,7 @@ func (r *ScenarioRun) applyCopyManifests() error {
 				r.awaited.add(true, ref)
 			}
 		}
+		r.settleIfLarge()
 		if err := r.awaitRollouts(began); err != nil {
 			return err
 		}

@@ -88,15 +88,19 @@ func (r *ScenarioRun) currentObjects(refs []scenario.ObjectRef) []api.Object {
 }
 
 // waitForPods runs the simulation until pending returns an empty list. It gives up without an error if podsReadyTimeout has
-// passed and the awaited workloads have made no progress for progressTimeout.
+// passed and the awaited workloads have made no progress for progressTimeout. A settling cluster gives up on failed pods sooner.
 func (r *ScenarioRun) waitForPods(pending func() []string) error {
 	begin := r.Kernel.Now()
 	progressAt := begin
 	best := 0
 	_, err := r.pollUntilEmpty(pending, progressCheckInterval, func(now sim.Time) bool {
-		if steps := countStartupSteps(r.awaitedWorkloads()); steps > best {
+		workloads := r.awaitedWorkloads()
+		if steps := countStartupSteps(workloads); steps > best {
 			best = steps
 			progressAt = now
+		}
+		if r.isSettling() && now.Sub(progressAt) >= failedPodsTimeout && r.onlyFailedPodsRemain(workloads) {
+			return true
 		}
 		return now.Sub(begin) >= podsReadyTimeout && now.Sub(progressAt) >= progressTimeout
 	})

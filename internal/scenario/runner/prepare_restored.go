@@ -35,6 +35,9 @@ func (r *ScenarioRun) awaitRestoredPods() error {
 	if err := r.waitForPods(r.notReadyPods); err != nil {
 		return err
 	}
+	if err := r.awaitBatchedUpdates(); err != nil {
+		return err
+	}
 	return r.restoreWebhooks()
 }
 

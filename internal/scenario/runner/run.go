@@ -98,6 +98,7 @@ type ScenarioRun struct {
 	rollouts                 rolloutSet     // the workloads of a copy's manifests
 	awaited                  awaitedObjects // the objects whose pods should be up at time zero
 	missingPods              []MissingPods
+	neverSettles             bool             // set by tests, to give a large cluster the ordinary start
 	configuredStartTime      sim.Time         // the kernel time that corresponds to the scenario's "clock" setting
 	clients                  *gateway.Clients // the gateway for real clients; nil until first needed
 	receivedMessages         []*gateway.ClientMessage

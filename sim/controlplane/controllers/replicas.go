@@ -62,7 +62,7 @@ func (r *replicaManager) addPod(pod *corev1.Pod) {
 	if ref := controllerOf(pod); ref != nil {
 		if owner, ok := r.resolveOwnerRef(pod.Namespace, ref); ok {
 			r.expectations.CreationObserved(owner.key)
-			r.queue.Add(owner.key)
+			r.queue.AddAfter(owner.key, controlplane.SettlingOf(r.kernel).BatchPeriod())
 		}
 		return
 	}
@@ -90,7 +90,7 @@ func (r *replicaManager) updatePod(old, pod *corev1.Pod) {
 		if !ok {
 			return
 		}
-		r.queue.Add(owner.key)
+		r.queue.AddAfter(owner.key, controlplane.SettlingOf(r.kernel).BatchPeriod())
 		if !isPodReady(old) && isPodReady(pod) && owner.minReadySeconds > 0 {
 			r.queue.AddAfter(owner.key, time.Duration(owner.minReadySeconds)*time.Second)
 		}

@@ -101,7 +101,7 @@ func (sp *servicePodTracker) podChanged(old, pod *corev1.Pod) {
 				}
 			}
 			if changed || was != is {
-				q.AddAfter(key, q.batchPeriod)
+				q.AddAfter(key, max(q.batchPeriod, controlplane.SettlingOf(sp.kernel).BatchPeriod()))
 			}
 		}
 	}

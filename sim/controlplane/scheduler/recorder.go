@@ -90,6 +90,9 @@ func (r *eventRecorder) Record(e podEvent) sim.EventID {
 }
 
 func (r *eventRecorder) recordToSink(e *podEvent) {
+	if e.eventType == corev1.EventTypeNormal && controlplane.SettlingOf(r.kernel).On {
+		return
+	}
 	now := r.now()
 	r.flushFinishedSeries(now)
 	key := eventCacheKey{uid: e.pod.UID, resourceVersion: e.pod.ResourceVersion, kind: e.eventType, reason: e.reason}

@@ -25,7 +25,6 @@ const (
 	syncTickerPeriod        = time.Second      // syncLoop (pkg/kubelet/kubelet.go)
 	housekeepingPeriod      = 2 * time.Second  // pkg/kubelet/kubelet.go
 	backOffPeriod           = 10 * time.Second // pkg/kubelet/kubelet.go
-	statusSyncPeriod        = 10 * time.Second // pkg/kubelet/status/status_manager.go
 	apiServerSyncWaitPeriod = time.Second      // WaitForAPIServerSyncPeriod (pkg/kubelet/config/apiserver.go)
 	minimumGracePeriod      = 2                // in seconds (kuberuntime_manager.go minimumGracePeriodInSeconds)
 )

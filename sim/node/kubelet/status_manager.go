@@ -16,6 +16,9 @@ import (
 // when the API server's copy differs. The real one sends patches; this one updates the pod that it has just read and
 // retries on a conflict, with the same result.
 
+// StatusSyncPeriod is how often a kubelet posts the pod statuses that are still due (pkg/kubelet/status/status_manager.go).
+const StatusSyncPeriod = 10 * time.Second
+
 // statusManager caches pod statuses and posts them to the API server.
 type statusManager struct {
 	kubelet        *Kubelet
@@ -33,6 +36,7 @@ type podStatus struct {
 	pod                    *corev1.Pod
 	status                 *corev1.PodStatus
 	version, postedVersion int
+	firstSetAt             sim.Time
 	postedToUID            types.UID // the UID of the API object that received the status; the mirror pod's for a static pod
 	postedResourceVersion  string    // that object's resourceVersion after the write
 	finished               bool
@@ -90,7 +94,7 @@ func (m *statusManager) update(pod *corev1.Pod, status *corev1.PodStatus, finish
 		return
 	}
 	if s == nil {
-		s = &podStatus{uid: pod.UID}
+		s = &podStatus{uid: pod.UID, firstSetAt: m.kubelet.kernel.Now()}
 		m.byUID[pod.UID] = s
 	}
 	s.pod = m.latestPod(pod)
@@ -286,7 +290,7 @@ func (m *statusManager) scheduleFullSync() {
 	if m.timer.Pending() {
 		return
 	}
-	due := tickAtOrAfter(m.kubelet.syncLoopStartTime, m.kubelet.kernel.Now()+1, statusSyncPeriod)
+	due := tickAtOrAfter(m.kubelet.syncLoopStartTime, m.kubelet.kernel.Now()+1, StatusSyncPeriod)
 	m.timer = m.kubelet.scope.At(due, "status sync", func() {
 		m.isFullSync = true
 		m.postPending()

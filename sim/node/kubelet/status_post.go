@@ -1,10 +1,14 @@
 package kubelet
 
 import (
+	"slices"
+	"time"
+
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
+	"ksim/sim/controlplane"
 )
 
 // statusPoster is the status manager's worker loop. It posts statuses one at a time, each with a get, an update and,
@@ -90,6 +94,10 @@ func (w *statusPoster) postRestOfBatch() {
 // begin starts posting one status (syncPod), and returns false if it sent no request. A status that was already posted
 // may still need the full sync, because it differs from the API's or the following delete failed (needsUpdate).
 func (w *statusPoster) begin(s *podStatus) bool {
+	if w.holdsBack(s) {
+		w.requeue(s)
+		return false
+	}
 	target := s.uid
 	if isStaticPod(s.pod) {
 		mirror := w.manager.kubelet.podManager.mirrorOf(s.pod)
@@ -113,6 +121,22 @@ func (w *statusPoster) begin(s *podStatus) bool {
 	w.tries = 0
 	w.getPod()
 	return true
+}
+
+// maxStatusHoldTime is how long a settling cluster's kubelet waits for a new pod to become ready before it reports the pod as it
+// is. A heuristic: two periods of a default readiness probe.
+const maxStatusHoldTime = 20 * time.Second
+
+// holdsBack reports whether a status is not posted yet, because the cluster is settling and the pod is still starting.
+func (w *statusPoster) holdsBack(s *podStatus) bool {
+	kernel := w.manager.kubelet.kernel
+	if s.postedVersion > 0 || !controlplane.SettlingOf(kernel).On || kernel.Now().Sub(s.firstSetAt) >= maxStatusHoldTime {
+		return false
+	}
+	isReady := slices.ContainsFunc(s.status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+	return !isReady && !isTerminalPhase(s.status.Phase) && !isStaticPod(s.pod) && s.pod.DeletionTimestamp == nil
 }
 
 // requeue defers a status to the next full sync.

@@ -1,0 +1,101 @@
+package runner
+
+import (
+	"time"
+
+	"ksim/sim/cluster/truth"
+	"ksim/sim/controlplane"
+	"ksim/sim/node/kubelet"
+)
+
+// The size from which a cluster starts settled; see controlplane.Settling. A heuristic: the ordinary start of a smaller one
+// takes about a second, and learners like to read its Events.
+const (
+	largeClusterNodes = 100
+	largeClusterPods  = 500
+)
+
+// settleIfLarge switches the settled start on if the cluster's nodes, or the pods that are known so far, make it large.
+func (r *ScenarioRun) settleIfLarge() {
+	if r.neverSettles || r.isSettling() {
+		return
+	}
+	pods := 0
+	for _, obj := range r.currentObjects(r.awaited.refs) {
+		pods += desiredPods(obj)
+	}
+	if r.Scenario.Dump != nil {
+		pods = max(pods, r.Scenario.Dump.Pods)
+	}
+	nodes := len(r.Scenario.NamesUsableInConditions().Nodes)
+	controlplane.SettlingOf(r.Kernel).On = nodes >= largeClusterNodes || pods >= largeClusterPods
+}
+
+func (r *ScenarioRun) isSettling() bool { return controlplane.SettlingOf(r.Kernel).On }
+
+// finishSettling ends a settled start, after all components have caught up with the pods. Otherwise it does nothing.
+func (r *ScenarioRun) finishSettling() error {
+	if !r.isSettling() {
+		return nil
+	}
+	if err := r.awaitBatchedUpdates(); err != nil {
+		return err
+	}
+	controlplane.SettlingOf(r.Kernel).On = false
+	// Kubelets may still hold back the statuses of pods that nobody has waited for.
+	return r.runEventsUntil(r.Kernel.Now().Add(kubelet.StatusSyncPeriod))
+}
+
+// maxCatchUpRounds bounds awaitBatchedUpdates. A heuristic: crashing pods and Jobs can keep a cluster busy forever.
+const maxCatchUpRounds = 5
+
+// awaitBatchedUpdates runs a settling cluster until its workloads and endpoints have not changed for a batch period.
+func (r *ScenarioRun) awaitBatchedUpdates() error {
+	if !r.isSettling() {
+		return nil
+	}
+	for range maxCatchUpRounds {
+		before := r.countWorkloadChanges()
+		if err := r.runEventsUntil(r.Kernel.Now().Add(controlplane.SettlingBatchPeriod + time.Second)); err != nil {
+			return err
+		}
+		if r.countWorkloadChanges() == before {
+			break
+		}
+	}
+	return nil
+}
+
+// countWorkloadChanges returns how often pods, and the objects that follow them, have changed so far.
+func (r *ScenarioRun) countWorkloadChanges() uint64 {
+	var count uint64
+	for _, category := range []truth.StateCategory{truth.CategoryPods, truth.CategoryDeployments, truth.CategoryReplicaSets,
+		truth.CategoryStatefulSets, truth.CategoryDaemonSets, truth.CategoryEndpointSlices, truth.CategoryEndpoints, truth.CategoryPDBs} {
+		count += r.actualClusterState.ChangeCounters().ByCategory[category]
+	}
+	return count
+}
+
+// failedPodsTimeout replaces progressTimeout in a settling cluster if all remaining pods have failed, because waiting is
+// expensive there. A heuristic: it covers the first three attempts of a kubelet's backoff.
+const failedPodsTimeout = 45 * time.Second
+
+// onlyFailedPodsRemain reports whether an error is known for every pod that the workloads lack unintentionally.
+func (r *ScenarioRun) onlyFailedPodsRemain(workloads []awaitedWorkload) bool {
+	warnings := r.latestWarnings()
+	for _, w := range workloads {
+		missing, example := r.countMissingPods(w)
+		if missing == 0 {
+			continue
+		}
+		if w.failure(example, warnings) == "" {
+			return false
+		}
+		for _, pod := range w.pods {
+			if !w.isUp(pod) && !isUnschedulable(pod) && !r.isMeantToFail(pod) && w.failure(pod, warnings) == "" {
+				return false
+			}
+		}
+	}
+	return len(workloads) > 0
+}

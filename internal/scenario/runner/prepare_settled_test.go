@@ -1,0 +1,136 @@
+package runner
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/internal/scenario"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+)
+
+// summarizeWorkloads counts the pods, containers and endpoints in each state. It leaves out names, addresses and times, which
+// depend on the order of events.
+func summarizeWorkloads(t *testing.T, r *ScenarioRun) map[string]int {
+	t.Helper()
+	counts := map[string]int{}
+	podIPs := map[string]string{}
+	for _, obj := range r.actualClusterState.Objects(api.Pods) {
+		pod := obj.(*corev1.Pod)
+		if pod.Namespace != metav1.NamespaceDefault {
+			continue
+		}
+		counts[fmt.Sprintf("pod %s %s ready=%t scheduled=%t ip=%t deleted=%t conditions=%d containers=%d", pod.Labels["app"],
+			pod.Status.Phase, isPodReady(pod), pod.Spec.NodeName != "", pod.Status.PodIP != "", pod.DeletionTimestamp != nil,
+			len(pod.Status.Conditions), len(pod.Status.ContainerStatuses))]++
+		if pod.Labels["app"] == "web" {
+			counts["web on "+pod.Spec.NodeName]++
+		}
+		if pod.Status.PodIP != "" {
+			require.Empty(t, podIPs[pod.Status.PodIP], "two pods have one address")
+			podIPs[pod.Status.PodIP] = pod.Name
+		}
+	}
+	for _, obj := range r.actualClusterState.Objects(api.EndpointSlices) {
+		for _, e := range obj.(*discoveryv1.EndpointSlice).Endpoints {
+			if e.TargetRef != nil {
+				require.Equal(t, e.TargetRef.Name, podIPs[e.Addresses[0]])
+				counts[fmt.Sprintf("endpoint ready=%t", *e.Conditions.Ready)]++
+			}
+		}
+	}
+	for _, obj := range r.actualClusterState.Objects(api.Deployments) {
+		counts["available in "+obj.GetName()] = int(obj.(*appsv1.Deployment).Status.AvailableReplicas)
+	}
+	return counts
+}
+
+// compareStarts runs a scenario with both starts, and requires the same state at 0:00 and at the end. The ordinary start
+// gets until 0:50 to become ready. It returns the settled run, and how often it had written pods at 0:00.
+func compareStarts(t *testing.T, s *scenario.Scenario) (settled *ScenarioRun, podWrites uint64) {
+	t.Helper()
+	prepare := func(neverSettles bool) *ScenarioRun {
+		r, err := NewRun(s, Options{OmitEvents: true})
+		require.NoError(t, err)
+		t.Cleanup(r.Kernel.Close)
+		r.neverSettles = neverSettles
+		require.NoError(t, r.Prepare())
+		return r
+	}
+	ordinary := prepare(true)
+	settled = prepare(false)
+	require.False(t, settled.isSettling())
+	podWrites = settled.actualClusterState.ChangeCounters().ByCategory[truth.CategoryPods]
+	require.NoError(t, ordinary.RunUntil(50*time.Second))
+	atStart := summarizeWorkloads(t, settled)
+	assert.Equal(t, summarizeWorkloads(t, ordinary), atStart)
+	require.NoError(t, ordinary.RunUntil(9*time.Minute))
+	require.NoError(t, settled.RunUntil(9*time.Minute))
+	atEnd := summarizeWorkloads(t, settled)
+	assert.NotEqual(t, atStart, atEnd)
+	assert.Equal(t, summarizeWorkloads(t, ordinary), atEnd)
+	return settled, podWrites
+}
+
+const (
+	webService = `{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}`
+	evenSpread = "topologySpreadConstraints: [{maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, " +
+		"nodeTaintsPolicy: Honor, labelSelector: {matchLabels: {app: web}}}],"
+)
+
+func TestManifestsReachTheSameStateWithASettledStart(t *testing.T) {
+	s := scenarioWithManifests(t, "duration: 10m\ncluster: {topology: single, workers: 11}\nsteps: [{at: 1m, run: fault crash worker-1}]",
+		webService,
+		workloadManifest("Deployment", "web", "replicas: 550,", evenSpread, ""),
+		workloadManifest("DaemonSet", "unready", "", "", "ready=1h"),
+		workloadManifest("DaemonSet", "image", "", "", "pulls=fail"),
+		workloadManifest("DaemonSet", "volume", "", missingVolume, ""),
+		workloadManifest("DaemonSet", "init", "", `initContainers: [{name: i, image: busybox, command: [sleep, "70"]}],`, ""),
+		workloadManifest("StatefulSet", "db", "replicas: 3,", "nodeSelector: {kubernetes.io/hostname: worker-2},", ""),
+		workloadManifest("Deployment", "unschedulable", "", "nodeSelector: {a: b},", ""))
+	r, podWrites := compareStarts(t, s)
+	assert.Less(t, podWrites, uint64(3.5*600), "a pod is created, bound and reported once")
+	assert.Less(t, time.Duration(r.Start), 5*time.Minute, "failed pods are not awaited for long")
+	require.Len(t, r.MissingPods(), 1)
+	assert.Equal(t, "daemonset/default/volume", r.MissingPods()[0].Workload)
+}
+
+func TestADumpReachesTheSameStateWithASettledStart(t *testing.T) {
+	source, _, err := Execute(scenarioWithManifests(t, "duration: 1m\ncluster: {topology: single, workers: 11}", webService,
+		workloadManifest("Deployment", "web", "replicas: 550,", evenSpread, ""),
+		workloadManifest("DaemonSet", "image", "", "", "pulls=fail"),
+		workloadManifest("Deployment", "unschedulable", "", "nodeSelector: {a: b},", "")), Options{OmitEvents: true})
+	require.NoError(t, err)
+	var items []api.Object
+	for _, resource := range []*api.Resource{api.Nodes, api.Services, api.Deployments, api.ReplicaSets, api.DaemonSets, api.Pods} {
+		for _, obj := range source.actualClusterState.Objects(resource) {
+			item := obj.DeepCopyObject().(api.Object)
+			item.GetObjectKind().SetGroupVersionKind(resource.GVK)
+			items = append(items, item)
+		}
+	}
+	text, err := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": items})
+	require.NoError(t, err)
+	c, err := scenario.NewCopy([]scenario.Source{{Name: "dump.json", Data: text}}, scenario.CopyOptions{})
+	require.NoError(t, err)
+	s, err := scenario.Parse(scenario.Source{Name: "copy.yaml", Copy: c,
+		Data: []byte("ksim: 1\nname: copy\nduration: 10m\ncluster: {dump: [dump.json]}\nsteps: [{at: 1m, run: fault crash worker-1}]\n")})
+	require.NoError(t, err)
+	r, podWrites := compareStarts(t, s)
+	assert.Less(t, podWrites, uint64(2.5*570), "a pod is restored and reported once")
+	assert.Less(t, time.Duration(r.Start), 4*time.Minute, "failed pods are not awaited for long")
+	assert.Empty(t, r.MissingPods())
+	assert.True(t, slices.ContainsFunc(r.actualClusterState.Objects(api.Events), func(obj api.Object) bool {
+		return obj.(*corev1.Event).Reason == "Scheduled"
+	}), "Events are written again after 0:00")
+}

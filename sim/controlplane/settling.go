@@ -1,0 +1,34 @@
+package controlplane
+
+import (
+	"time"
+
+	"ksim/sim"
+)
+
+// Settling is the switch for the fast start of a large cluster. It has no counterpart in Kubernetes. While it is on, components
+// make their usual decisions, but leave out work of which a cluster that has run for hours shows no trace:
+//   - Clients have no rate limits.
+//   - Events of the type Normal are not written.
+//   - Kubelets do not report the statuses through which a starting pod passes.
+//   - The controllers of ReplicaSets and endpoints handle the changes of pods in batches.
+type Settling struct{ On bool }
+
+type settlingKey struct{}
+
+// SettlingOf returns the switch that all components of a simulation share. It is off at first.
+func SettlingOf(k *sim.Kernel) *Settling {
+	return k.Memoize(settlingKey{}, func() any { return new(Settling) }).(*Settling)
+}
+
+// SettlingBatchPeriod is how long controllers collect the changes of pods while a cluster is settling. A heuristic: most pods that
+// are created together become ready within this time.
+const SettlingBatchPeriod = 5 * time.Second
+
+// BatchPeriod returns SettlingBatchPeriod while the switch is on, and otherwise 0.
+func (s *Settling) BatchPeriod() time.Duration {
+	if s.On {
+		return SettlingBatchPeriod
+	}
+	return 0
+}
