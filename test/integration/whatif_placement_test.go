@@ -121,13 +121,16 @@ spec: {maxUnavailable: 0, selector: {matchLabels: {app: strict}}}
 	const observeFor = 20 * time.Second
 	b, err := whatif.RunBaseline(c, "", observeFor, nil)
 	require.NoError(t, err)
-	inSequence := func(n int, do func(int) error) error {
+	inSequence := func(n int, place func(int) (*whatif.WorkloadsAtRisk, error)) ([]*whatif.WorkloadsAtRisk, error) {
+		var results []*whatif.WorkloadsAtRisk
 		for i := range n {
-			require.NoError(t, do(i))
+			result, err := place(i)
+			require.NoError(t, err)
+			results = append(results, result)
 		}
-		return nil
+		return results, nil
 	}
-	weak, err := whatif.FindWeakNodes(c, b, "", inSequence, nil)
+	weak, err := whatif.FindWeakNodes(c, b, "", nil, inSequence)
 	require.NoError(t, err)
 
 	for _, node := range []string{"node/n-a", "node/n-b", "node/n-c"} {
