@@ -6,7 +6,7 @@ import (
 	"ksim/sim"
 )
 
-// Models when kube-proxy syncs its rules (pkg/proxy/runner/bounded_frequency_runner.go, v1.36).
+// This file decides when kube-proxy syncs its rules, as pkg/proxy/runner/bounded_frequency_runner.go does in v1.36.
 //
 // A change that arrives as a message requests a sync, and a timer runs it. In a large cluster, the watch events of a healthy proxy
 // are elided and cause no event at all. catchUp then replays the changes and the syncs that they requested, with the times at which
