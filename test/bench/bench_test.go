@@ -26,8 +26,7 @@ import (
 	"ksim/sim/raft"
 )
 
-// These benchmarks measure the performance budgets in docs/performance.md. Run them all with `go test -bench . -run
-// '^$' ./test/bench`.
+// These benchmarks go with docs/performance.md. Run them all with `go test -bench . -run '^$' ./test/bench`.
 
 // BenchmarkKernelEvent measures scheduling and running one kernel event while a thousand others are queued.
 func BenchmarkKernelEvent(b *testing.B) {
