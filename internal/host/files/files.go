@@ -23,10 +23,10 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 
 	"golang.org/x/text/encoding/unicode"
 
-	"ksim/internal/host/memory"
 	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/source"
 	"ksim/sim/raft/dbfile"
@@ -135,9 +135,15 @@ const (
 	compressionCheckThreshold = 4 << 20
 )
 
+// memoryLimit is the value of SetMemoryLimit.
+var memoryLimit atomic.Int64
+
+// SetMemoryLimit says how many bytes of memory this process may use, which SizeLimit follows.
+func SetMemoryLimit(bytes int64) { memoryLimit.Store(bytes) }
+
 // SizeLimit returns the size limit for a user's own file after decompression, in bytes: an eighth of the memory that the
 // process may use, and at least MaxFileSize. A heuristic: parsing a file takes several times its size.
-func SizeLimit() int64 { return max(MaxFileSize, memory.Limit()/8) }
+func SizeLimit() int64 { return max(MaxFileSize, memoryLimit.Load()/8) }
 
 // Read reads a file of at most maxBytes, or the Kubernetes objects in the files of a directory. Its errors do not
 // include the path.

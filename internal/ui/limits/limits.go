@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ksim/internal/host/files"
 	"ksim/internal/host/memory"
 	"ksim/internal/host/rlimit"
 	"ksim/internal/teach/grading"
@@ -39,19 +40,20 @@ func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error 
 		return err
 	}
 	memory.SetLimit(usable)
+	files.SetMemoryLimit(usable)
 	// These commands run for as long as the user wants.
 	unlimited := []string{grading.WorkerCommand, "play", "serve", "test"}
 	if rlimit.ShouldRunInProcess() || slices.Contains(unlimited, c.Name()) {
 		return nil
 	}
-	files := commandInputFiles(s, c, args)
+	inputs := commandInputFiles(s, c, args)
 	limits := rlimit.Limits{Memory: max(usable, minChildMemory)}
 	if c.Name() == "drill" && c.Flags().Changed("session") {
 		limits = ForHandIn()
 	} else if usable == 0 {
 		return nil
 	}
-	if len(files) == 0 {
+	if len(inputs) == 0 {
 		return nil
 	}
 	child, err := rlimit.Start(os.Args[1:], limits, rlimit.InheritStdio)
@@ -67,7 +69,7 @@ func RunInLimitedProcess(s *cli.Streams, c *cobra.Command, args []string) error 
 	}
 	err = child.Wait()
 	var over *rlimit.LimitError
-	switch names := strings.Join(files, ", "); {
+	switch names := strings.Join(inputs, ", "); {
 	case errors.As(err, &over):
 		s.EraseProgress()
 		return fmt.Errorf("%s: stopped because %v (see ksim help limits)", names, over)
@@ -86,12 +88,12 @@ func hasPrompt(c *cobra.Command) bool {
 }
 
 // commandInputFiles returns the files that a command line names, and standard input if it is a script.
-func commandInputFiles(s *cli.Streams, c *cobra.Command, args []string) (files []string) {
+func commandInputFiles(s *cli.Streams, c *cobra.Command, args []string) (inputs []string) {
 	if hasPrompt(c) && !c.Flags().Changed("session") {
 		if s.InIsTerminal {
 			return nil
 		}
-		files = append(files, cli.StdinDisplayName)
+		inputs = append(inputs, cli.StdinDisplayName)
 	}
 	words := slices.Clone(args)
 	for _, flag := range cli.ChangedFlags(c) {
@@ -101,8 +103,8 @@ func commandInputFiles(s *cli.Streams, c *cobra.Command, args []string) (files [
 	for _, word := range words {
 		file := cli.ScenarioNameInArg(word)
 		if _, err := os.Stat(file); err == nil && cli.IsFile(file) {
-			files = append(files, file)
+			inputs = append(inputs, file)
 		}
 	}
-	return files
+	return inputs
 }
