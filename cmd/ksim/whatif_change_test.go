@@ -229,10 +229,11 @@ func TestSARIFPointsToTheHelmTemplate(t *testing.T) {
 
 func TestChangeRefusesWhatItCannotCheck(t *testing.T) {
 	writeChange(t, changeNodes("a1"), "")
+	require.NoError(t, os.WriteFile("valid.yaml", []byte("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\n"), 0o644))
 	for args, want := range map[string]string{ // any order: the cases are independent
 		"-f base.yaml --change change.yaml":               "change.yaml",
 		"-f base.yaml --change change.yaml --maintenance": "not with --maintenance",
-		"-f base.yaml --change change.yaml --shard 1/2":   "requires --results",
+		"-f base.yaml --change valid.yaml --shard 1/2":    "requires --results",
 		"-f - --change -": "only once",
 	} {
 		assert.Contains(t, runKsim(t, cli.ExitUsage, strings.Fields("whatif "+args)...), want)
