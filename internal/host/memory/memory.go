@@ -44,6 +44,8 @@ const (
 	heapSharePercent = 85
 	// fallbackMargin is how far above the collection threshold the runtime collects by itself.
 	fallbackMargin = 384 << 20
+	// minRuntimeHeap is the smallest heap at which the runtime collects.
+	minRuntimeHeap = 4 << 20
 )
 
 // processLimit is the value of SetLimit.
@@ -88,7 +90,7 @@ var newestTuner atomic.Pointer[GCTuner]
 func NewGCTuner(budget int) *GCTuner {
 	k := &GCTuner{budget: uint64(budget)}
 	if gcTuningEnabled {
-		k.setLimit(max(readMetric(liveHeapMetric), 4<<20)) // the runtime's minimum heap size
+		k.setLimit(max(readMetric(liveHeapMetric), minRuntimeHeap))
 		newestTuner.Store(k)
 		k.followAutomaticCollections()
 	}

@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"math"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -25,19 +26,29 @@ func TestHeapGrowsWithTheLiveHeapAndTheFreeMemory(t *testing.T) {
 	}
 }
 
-func TestMemoryIsExhaustedWhenTheLiveHeapNearsTheLimit(t *testing.T) {
+// newTestTuner returns a GCTuner that only the test drives. It does not follow the runtime's own collections, because it would do
+// so on another goroutine, at a moment that the test cannot know.
+func newTestTuner(t *testing.T) *GCTuner {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
+	t.Cleanup(func() {
+		debug.SetGCPercent(100)
+		debug.SetMemoryLimit(math.MaxInt64)
+	})
 	EnableGCTuning()
+	k := &GCTuner{budget: DefaultHeapBudget}
+	k.setLimit(minRuntimeHeap)
+	return k
+}
+
+func TestMemoryIsExhaustedWhenTheLiveHeapNearsTheLimit(t *testing.T) {
 	SetLimit(100 << 20)
 	defer SetLimit(0)
-	k := NewGCTuner(DefaultHeapBudget)
+	k := newTestTuner(t)
 	k.collectNow()
 	assert.False(t, k.Exhausted())
 	held := make([]byte, 90<<20)
-	k.lock.Lock()
 	k.setLimit(heapSize()) // as after a collection that the runtime has started
-	k.lock.Unlock()
 	k.CollectIfNeeded()
 	assert.True(t, k.Exhausted())
 	runtime.KeepAlive(held)
@@ -46,27 +57,23 @@ func TestMemoryIsExhaustedWhenTheLiveHeapNearsTheLimit(t *testing.T) {
 }
 
 func TestCollectsOnlyWhenLimitIsReached(t *testing.T) {
-	t.Setenv("GOGC", "")
-	t.Setenv("GOMEMLIMIT", "")
-	defer debug.SetGCPercent(100)
-	EnableGCTuning()
-	var before, after debug.GCStats
-	k := NewGCTuner(DefaultHeapBudget)
-	debug.ReadGCStats(&before)
+	const forcedCyclesMetric = "/gc/cycles/forced:gc-cycles"
+	k := newTestTuner(t)
+	before := readMetric(forcedCyclesMetric)
 	k.CollectIfNeeded()
-	debug.ReadGCStats(&after)
-	assert.Equal(t, before.NumGC, after.NumGC)
+	assert.Equal(t, before, readMetric(forcedCyclesMetric))
 	k.limit = 1
 	k.CollectIfNeeded()
-	debug.ReadGCStats(&after)
-	assert.Equal(t, before.NumGC+1, after.NumGC)
+	assert.Equal(t, before+1, readMetric(forcedCyclesMetric))
 	assert.EqualValues(t, DefaultHeapBudget, k.limit)
 
+	held := make([]byte, 32<<20) // so that the test's own allocations make no difference
 	k.limit = heapSize() * 3 / 2
 	k.CollectIfNeeded()
+	assert.Equal(t, before+1, readMetric(forcedCyclesMetric))
 	k.CollectAfterRun() // more than half of the limit is in use
-	debug.ReadGCStats(&after)
-	assert.Equal(t, before.NumGC+2, after.NumGC)
+	assert.Equal(t, before+2, readMetric(forcedCyclesMetric))
+	runtime.KeepAlive(held)
 }
 
 func TestUserGOGCDisablesTuning(t *testing.T) {
