@@ -119,7 +119,7 @@ func TestReportOfALargeFailureHasTheActualCountsAndOnlyTheLimitsThatDelayedIt(t 
 			name: "a zone is lost and comes back", flags: noAPILimit, steps: loseZone + `, {at: 4m30.5s, run: fault start zone/a}`,
 			limits:     []controlplane.LimitKind{controlplane.LimitNodeEviction},
 			says:       []string{"taint unreachable:NoExecute added", "(node-eviction-rate 0.1)"},
-			doesNotSay: []string{"kube-api-qps", "secondary-node-eviction-rate"},
+			doesNotSay: []string{"kube-api-qps", "secondary-node-eviction-rate", "still unfolding"},
 		},
 		{
 			name: "a throttled controller manager", flags: "kube-api-qps: 1, kube-api-burst: 2", steps: loseZone,
@@ -129,7 +129,8 @@ func TestReportOfALargeFailureHasTheActualCountsAndOnlyTheLimitsThatDelayedIt(t 
 		{
 			name: "most of a large zone", flags: noAPILimit + ", large-cluster-size-threshold: 10", steps: loseMost,
 			limits: []controlplane.LimitKind{controlplane.LimitSecondaryNodeEviction},
-			says:   []string{"(secondary-node-eviction-rate 0.01, unhealthy-zone-threshold 0.55, large-cluster-size-threshold 10)"},
+			says: []string{"(secondary-node-eviction-rate 0.01, unhealthy-zone-threshold 0.55, large-cluster-size-threshold 10)",
+				"still unfolding when the run ended at 6:00"},
 		},
 		{
 			name: "a drain", flags: noAPILimit,

@@ -6,8 +6,10 @@ import (
 	"sort"
 	"time"
 
+	"ksim/internal/report/layout"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
+	"ksim/sim/controlplane"
 )
 
 // This file counts nodes and pods over time, for failures that are too large to follow node by node.
@@ -28,7 +30,9 @@ type LargeFailure struct {
 	Rows       []CountsRow      `json:"counts"`
 	Peak       FailureCounts    `json:"peak"`       // the highest value of each count, also between the rows
 	RateLimits []RateLimitDelay `json:"rateLimits"` // the limits that delayed something after the first node was hit
-	Caveat     string           `json:"caveat"`
+	// Unfinished says that the failure was still unfolding when the run ended, and how to see its end. Otherwise it is empty.
+	Unfinished string `json:"unfinished,omitempty"`
+	Caveat     string `json:"caveat"`
 }
 
 // CountsRow holds the counts at a time since the scenario started.
@@ -106,8 +110,34 @@ func DescribeLargeFailure(run *RunRecord) *LargeFailure {
 	counter.countPods()
 	counter.countEvictions()
 	perSecond, peak := counter.sum(began)
-	return &LargeFailure{Nodes: len(hit), Rows: selectRows(perSecond), Peak: peak, RateLimits: run.rateLimitDelays(began),
+	l := &LargeFailure{Nodes: len(hit), Rows: selectRows(perSecond), Peak: peak, RateLimits: run.rateLimitDelays(began),
 		Caveat: overloadCaveat}
+	if !run.Paused && run.Interruption == "" && l.isUnfoldingAt(run.Duration) {
+		l.Unfinished = describeUnfinishedFailure(run)
+	}
+	return l
+}
+
+// isUnfoldingAt reports whether, at the given end of the run, the counts had just changed or work was waiting for its turn.
+func (l *LargeFailure) isUnfoldingAt(end time.Duration) bool {
+	const recent = 15 * time.Second // A heuristic: longer than the default time between the evictions of two nodes.
+	if n := len(l.Rows); n > 0 && end-time.Duration(l.Rows[n-1].T) < recent {
+		return true
+	}
+	return slices.ContainsFunc(l.RateLimits, func(d RateLimitDelay) bool {
+		// These two stop evictions for as long as the nodes are lost, so a longer run would show nothing new.
+		isSuspension := d.Kind == controlplane.LimitSmallUnhealthyZone || d.Kind == controlplane.LimitAllNodesNotReady
+		return d.Ongoing && !isSuspension
+	})
+}
+
+func describeUnfinishedFailure(run *RunRecord) string {
+	setting := "duration"
+	if run.Scenario != nil && run.Scenario.HasParam("for") {
+		setting = "for"
+	}
+	return "The failure was still unfolding when the run ended at " + FormatClock(run.Duration) + ", so the last counts are not " +
+		"its final state. To see that, run for longer with --set" + layout.NBSP + setting + "=DURATION."
 }
 
 // nodeColumn returns the column that a change is about, or -1, and whether its node counts in that column afterward.

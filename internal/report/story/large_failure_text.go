@@ -30,6 +30,10 @@ func writeLargeFailure(w io.Writer, l *LargeFailure, style Style) {
 	for _, line := range l.RateLimitLines() {
 		paragraph("  - ", TonePlain, line)
 	}
+	if l.Unfinished != "" {
+		fmt.Fprintln(w)
+		paragraph("  ", ToneStrong, l.Unfinished)
+	}
 	fmt.Fprintln(w)
 	paragraph("  ", ToneDetail, l.Caveat)
 }
