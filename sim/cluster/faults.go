@@ -334,7 +334,7 @@ func (f *faultInjector) LoseDisk(machine string) error {
 		disk.Remove("/root")
 		disk.MakeDir(phases.ManifestDir) // the kubelet package creates this directory
 	} else {
-		stays = append(stays, phases.KubeletConfig)
+		stays = append(stays, phases.KubeletConfig, phases.KubeletClientCertificate)
 	}
 	kept := map[string]hardware.FileContent{}
 	for _, path := range stays {

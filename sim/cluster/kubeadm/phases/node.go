@@ -28,9 +28,11 @@ const (
 	AdminConf     = KubernetesDir + "admin.conf"
 	KubeletConf   = KubernetesDir + "kubelet.conf"
 	KubeletConfig = "/var/lib/kubelet/config.yaml"
-	KubeletFlags  = "/var/lib/kubelet/kubeadm-flags.env"
-	ProxyConf     = "/var/lib/kube-proxy/kubeconfig.conf"
-	EtcdDataDir   = "/var/lib/etcd"
+	// KubeletClientCertificate holds the certificate and the key that KubeletConf refers to.
+	KubeletClientCertificate = "/var/lib/kubelet/pki/kubelet-client-current.pem"
+	KubeletFlags             = "/var/lib/kubelet/kubeadm-flags.env"
+	ProxyConf                = "/var/lib/kube-proxy/kubeconfig.conf"
+	EtcdDataDir              = "/var/lib/etcd"
 )
 
 // Node is a machine on which kubeadm runs, together with the inputs of its phases.
@@ -153,7 +155,7 @@ const nodeUserPrefix = "system:node:"
 // one year.
 func (n *Node) WriteKubeletCredentials(authority hardware.Certificate) error {
 	const dir = "/var/lib/kubelet/pki/"
-	const current = dir + "kubelet-client-current.pem"
+	const current = KubeletClientCertificate
 	name, now := n.Machine.Name, n.Machine.Clock().Now().UTC()
 	kernel := n.Machine.Datacenter().Kernel()
 	signed := kernel.WallClockTime(kernel.Now()) // the controller manager signs, so this machine's clock does not count
