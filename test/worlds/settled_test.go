@@ -433,13 +433,18 @@ func (s *clusterState) checkVolumes() error {
 // resourceVersions lists the versions of all objects that should stop changing. It skips Nodes, Leases, leader election
 // records, Events and CronJob objects.
 func resourceVersions(r *runner.ScenarioRun) string {
+	return resourceVersionsExcept(r, func(api.Object) bool { return false })
+}
+
+// resourceVersionsExcept is like resourceVersions, and also leaves out the objects for which skip returns true.
+func resourceVersionsExcept(r *runner.ScenarioRun, skip func(api.Object) bool) string {
 	var b strings.Builder
 	for _, res := range api.Resources() {
 		if res == api.Events || res == api.Leases || res == api.Nodes {
 			continue
 		}
 		for _, o := range r.Cluster.World().Objects(res) {
-			if o.GetNamespace() != cronJobNamespace && (res != api.Endpoints || o.GetNamespace() != metav1.NamespaceSystem) {
+			if !skip(o) && o.GetNamespace() != cronJobNamespace && (res != api.Endpoints || o.GetNamespace() != metav1.NamespaceSystem) {
 				b.WriteString(res.Plural + "/" + o.GetName() + " " + o.GetResourceVersion() + "\n")
 			}
 		}

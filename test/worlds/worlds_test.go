@@ -225,7 +225,7 @@ func runUntilSettled(r *runner.ScenarioRun) error {
 				wrong = fmt.Errorf("objects keep changing: %s", firstDifference(state, seen))
 				state, since = seen, now
 			} else if now-since >= requiredStablePeriod {
-				return nil
+				return checkRestartedControllersWriteNothing(r)
 			}
 		}
 		if late && wrong != nil {

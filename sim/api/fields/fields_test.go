@@ -99,7 +99,8 @@ spec:
 	job := parseObject(t, &batchv1.Job{}, "spec: {completionMode: NonIndexed, suspend: true, backoffLimit: 3}")
 	assert.Empty(t, findingMessages(job, 36))
 	job = parseObject(t, &batchv1.Job{}, "spec: {completionMode: Indexed, completions: 2, managedBy: example.com/x}")
-	assert.Equal(t, []string{"spec.managedBy is not modelled: the Job controller acts all the same"}, findingMessages(job, 36))
+	assert.Equal(t, []string{"spec.managedBy is not modelled: ksim does not run that controller, so the Job gets no pods"},
+		findingMessages(job, 36))
 	service := parseObject(t, &corev1.Service{}, "spec: {type: ClusterIP, sessionAffinity: None, ipFamilies: [IPv4]}")
 	assert.Empty(t, findingMessages(service, 36))
 	service = parseObject(t, &corev1.Service{}, "spec: {type: LoadBalancer, ipFamilies: [IPv6, IPv4]}")

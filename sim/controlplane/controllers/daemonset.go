@@ -67,7 +67,22 @@ func newDaemonSetController(m *manager) *daemonSetController {
 		OnUpdate: dsc.updatePod,
 		OnDelete: func(pod *corev1.Pod, _ bool) { dsc.deletePod(pod) },
 	})
+	dsc.history.revisions.AddHandler(controlplane.InformerHandler[*appsv1.ControllerRevision]{
+		OnUpdate: func(old, revision *appsv1.ControllerRevision) {
+			dsc.enqueueOwnerOf(old)
+			dsc.enqueueOwnerOf(revision)
+		},
+		OnDelete: func(revision *appsv1.ControllerRevision, _ bool) { dsc.enqueueOwnerOf(revision) },
+	})
 	return dsc
+}
+
+// enqueueOwnerOf queues the DaemonSet that controls a ControllerRevision, if there is one (updateHistory, deleteHistory). Unlike
+// upstream, it ignores the UID: a DaemonSet that replaces another of the same name uses that one's revision until it is collected.
+func (dsc *daemonSetController) enqueueOwnerOf(revision *appsv1.ControllerRevision) {
+	if owner := controllerOf(revision); owner != nil && owner.Kind == "DaemonSet" {
+		dsc.queue.Add(api.Key{Namespace: revision.Namespace, Name: owner.Name})
+	}
 }
 
 func (dsc *daemonSetController) run() {

@@ -72,7 +72,8 @@ func newDisruptionController(m *manager) *disruptionController {
 		},
 		OnUpdate: func(old, pod *corev1.Pod) {
 			if isPodReady(old) != isPodReady(pod) || (old.DeletionTimestamp == nil) != (pod.DeletionTimestamp == nil) ||
-				old.Status.Phase != pod.Status.Phase || !api.SameLabels(old.Labels, pod.Labels) {
+				old.Status.Phase != pod.Status.Phase || !api.SameLabels(old.Labels, pod.Labels) ||
+				controllerUID(old) != controllerUID(pod) {
 				dc.podChanged(pod)
 			}
 			dc.enqueueStaleCheck(pod)

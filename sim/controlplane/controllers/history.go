@@ -20,6 +20,10 @@ import (
 // Models the ControllerRevisions of DaemonSets and StatefulSets (pkg/controller/history, daemon/update.go,
 // statefulset/stateful_set_control.go, v1.36). Leaves out: hash collisions.
 
+// statefulSetRevisionHashLabel holds the hash of a StatefulSet's ControllerRevision (pkg/controller/history
+// ControllerRevisionHashLabel).
+const statefulSetRevisionHashLabel = "controller.kubernetes.io/hash"
+
 // revisionHistory keeps a ControllerRevision for each pod template that a DaemonSet or StatefulSet has had.
 type revisionHistory struct {
 	*manager
@@ -142,7 +146,11 @@ func (h *revisionHistory) ensureLatestRevision(p *sim.Proc, owner api.Object, te
 		copied.Revision = newest + 1
 		return api.UpdateObject(p, h.client, copied)
 	}
-	labels := map[string]string{appsv1.ControllerRevisionHashLabelKey: k.hash}
+	hashLabel := appsv1.DefaultDaemonSetUniqueLabelKey
+	if _, ok := owner.(*appsv1.StatefulSet); ok {
+		hashLabel = statefulSetRevisionHashLabel
+	}
+	labels := map[string]string{hashLabel: k.hash}
 	for key, value := range template.Labels { // any order: entries are copied into another map
 		labels[key] = value
 	}

@@ -14,8 +14,8 @@ import (
 
 // Models kube-controller-manager's Job controller (pkg/controller/job, v1.36): parallelism, completions, suspension,
 // backoff, replacement of lost pods, pod failure policies, deadlines, and tracking terminated pods with finalizers.
-// Releases without those finalizers count the existing pods instead (v1.20, v1.24). Leaves out: Jobs managed by other
-// controllers.
+// Releases without those finalizers count the existing pods instead (v1.20, v1.24). Jobs that are managed by other
+// controllers are left alone.
 
 const (
 	// Initial and maximum backoff after pod failures and API errors (pkg/controller/job DefaultJobPodFailureBackOff,
@@ -211,11 +211,20 @@ func (jm *jobController) syncOrphan(p *sim.Proc, key api.Key) error {
 		return nil
 	}
 	if ref := controllerOf(pod); ref != nil {
-		if job := jm.ownerOf(pod); ref.Kind != "Job" || job != nil && !jobFinished(job) {
+		if job := jm.ownerOf(pod); ref.Kind != "Job" || job != nil && (!jobFinished(job) || jm.isManagedExternally(job)) {
 			return nil
 		}
 	}
 	return jm.removeFinalizer(p, pod)
+}
+
+// jobManagedByFirstMinor is the first minor release that enables the JobManagedBy feature gate by default.
+const jobManagedByFirstMinor = 32
+
+// isManagedExternally reports whether spec.managedBy names another controller (managedByExternalController).
+func (jm *jobController) isManagedExternally(job *batchv1.Job) bool {
+	manager := job.Spec.ManagedBy
+	return jm.release.Minor >= jobManagedByFirstMinor && manager != nil && *manager != batchv1.JobControllerName
 }
 
 func hasJobFinalizer(pod *corev1.Pod) bool {

@@ -35,7 +35,7 @@ func (jm *jobController) sync(p *sim.Proc, key api.Key) error {
 		jm.expectations.Delete(key)
 		delete(jm.finalizerExpectations, key)
 	}
-	if !ok || jobFinished(cached) {
+	if !ok || jobFinished(cached) || jm.isManagedExternally(cached) {
 		delete(jm.failures, key)
 		return nil
 	}

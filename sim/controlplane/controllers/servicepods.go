@@ -72,7 +72,8 @@ func (sp *servicePodTracker) newQueue(limits controlplane.RetryRateLimits, batch
 // endpointChanged reports whether a pod change affects its endpoint (podEndpointsChanged).
 func endpointChanged(old, pod *corev1.Pod) bool {
 	return old == nil || pod == nil || old.DeletionTimestamp != nil || pod.DeletionTimestamp != nil ||
-		isPodReady(old) != isPodReady(pod) || old.Status.PodIP != pod.Status.PodIP || old.UID != pod.UID
+		isPodReady(old) != isPodReady(pod) || isPodTerminal(old) != isPodTerminal(pod) ||
+		old.Status.PodIP != pod.Status.PodIP || old.UID != pod.UID
 }
 
 // podChanged queues the Services affected by a pod change. old is nil for a new pod, and pod is nil for a deleted one.
