@@ -6,6 +6,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/manifest"
@@ -120,7 +121,8 @@ func sendWrite(p *sim.Proc, client api.Client, w manifest.Write) error {
 		return send(patch)
 	}
 	if w.Action == manifest.Replace {
-		if err := send(api.Request{Verb: api.Delete}); err != nil && !api.IsNotFound(err) {
+		deletion := api.Request{Verb: api.Delete, PropagationPolicy: new(metav1.DeletePropagationBackground)}
+		if err := send(deletion); err != nil && !api.IsNotFound(err) {
 			return err
 		}
 	}

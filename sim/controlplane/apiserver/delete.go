@@ -167,6 +167,8 @@ func (q *request) finalizersFor(obj api.Object) (finalizers []string, changed bo
 	if q.PropagationPolicy != nil {
 		orphan = *q.PropagationPolicy == metav1.DeletePropagationOrphan
 		foreground = *q.PropagationPolicy == metav1.DeletePropagationForeground
+	} else if !foreground && orphansDependentsByDefault(q.Resource) {
+		orphan = true
 	}
 	for _, f := range old {
 		if f != metav1.FinalizerOrphanDependents && f != metav1.FinalizerDeleteDependents {
@@ -180,6 +182,12 @@ func (q *request) finalizersFor(obj api.Object) (finalizers []string, changed bo
 		finalizers = append(finalizers, metav1.FinalizerDeleteDependents)
 	}
 	return finalizers, !slices.Equal(finalizers, old)
+}
+
+// orphansDependentsByDefault reports whether a deletion without a propagation policy leaves the dependents behind
+// (DefaultGarbageCollectionPolicy in pkg/registry/batch/job and pkg/registry/core/replicationcontroller, v1.36).
+func orphansDependentsByDefault(r *api.Resource) bool {
+	return r == api.Jobs || r == api.ReplicationControllers
 }
 
 // deleteCollection lists the matching objects and deletes them one at a time.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -108,7 +109,8 @@ func (nm *namespaceController) deleteAll(p *sim.Proc, ns *corev1.Namespace, reso
 			continue
 		}
 		nm.kernel.SetCause(cause)
-		_, err = nm.client.Do(p, &api.Request{Verb: api.Delete, Resource: resource, Namespace: ns.Name, Name: obj.GetName()})
+		_, err = nm.client.Do(p, &api.Request{Verb: api.Delete, Resource: resource, Namespace: ns.Name, Name: obj.GetName(),
+			PropagationPolicy: new(metav1.DeletePropagationBackground)})
 		if api.IsNotFound(err) {
 			err = nil
 		}

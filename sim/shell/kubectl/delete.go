@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -145,9 +146,7 @@ func (d *deleter) delete(at *resourceInfo) error {
 	}
 	r := &api.Request{Verb: api.Delete, Resource: at.resource, Namespace: at.namespace, Name: at.name,
 		DryRun: d.dryRunMode == dryRunServer}
-	if d.cascadePolicy != "" {
-		r.PropagationPolicy = &d.cascadePolicy
-	}
+	r.PropagationPolicy = new(cmp.Or(d.cascadePolicy, metav1.DeletePropagationBackground)) // kubectl always names a policy
 	if d.gracePeriodSeconds >= 0 {
 		r.GracePeriodSeconds = &d.gracePeriodSeconds
 	}
