@@ -18,7 +18,7 @@ USE_EXISTING_CLUSTER=true, which controller-runtime's envtest reads.
 
 If the command fails, ksim exits with the command's status. Otherwise ksim runs
 the rest of the scenario at full speed, and exits with status 1 if one of its
-expectations fails.`,
+expectations fails, or if the command ended before its faults began.`,
 		Example: `  # An operator's tests, with kubelets, a scheduler and controllers
   $ ksim test -- go test ./...
   # The same while a scenario injects faults

@@ -5,6 +5,7 @@ import (
 
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
+	"ksim/sim"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/gateway"
 	"ksim/sim/hardware"
@@ -75,6 +76,21 @@ func (s *Session) RunToEnd() *runner.Result {
 	must(err)
 	return result
 }
+
+// HasInjectedFault reports whether the fault command has been used since the start.
+func (r *InteractiveRun) HasInjectedFault() bool {
+	trace := r.run.Kernel.Trace()
+	for id := sim.EventID(trace.Len()); id > 0 && trace.TimeOf(id) >= r.start; id-- {
+		e := trace.Event(id)
+		if e.Level == sim.LevelFault && e.Reason != "Step" && e.Reason != "Command" && e.Reason != "ClientRequest" {
+			return true
+		}
+	}
+	return false
+}
+
+// EtcdRevision returns the revision of the most up-to-date etcd member.
+func (r *InteractiveRun) EtcdRevision() int64 { return r.run.Cluster.World().Etcd().Revision }
 
 // forecast records when the precomputed future was simulated. An operator sends a request every second or two, and each
 // request shifts the run slightly. Simulating the future again each time is too expensive, so it is kept as a forecast

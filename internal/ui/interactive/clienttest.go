@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"ksim/internal/live/session"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/ui/cli"
@@ -86,9 +87,16 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	if left := f.UpcomingSteps(); len(left) > 0 {
-		s.PrintNote("warning: the command ended at %s, before the step %q began", scenario.FormatScenarioTime(f.Now()), left[0].Name)
-	}
+	return o.finishScenario(s, f)
+}
+
+// finishScenario runs the rest of the scenario after the command has succeeded, and checks the expectations. It fails if the
+// command has not met the scenario's faults, because its success then says nothing about them.
+func (o *ClientTestOptions) finishScenario(s *cli.Streams, f *session.Session) error {
+	endedAt := scenario.FormatScenarioTime(f.Now())
+	missedSteps := f.UpcomingSteps()
+	missedAllSteps := len(missedSteps) > 0 && len(f.StartedSteps(0)) == 0
+	metFault := f.HasInjectedFault()
 	if !f.Scenario.ChecksExpectations() {
 		s.PrintNote("note: the scenario's expectations are for its own settings; --expect checks them anyway")
 	}
@@ -96,6 +104,14 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	printNotices(s, f)
 	for _, e := range result.Expectations {
 		s.PrintNote("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
+	}
+	if missedAllSteps || !metFault && f.HasInjectedFault() {
+		s.PrintNote("fail  the command ended at %s, before the scenario's faults began, so it was not tested against them. "+
+			"Let the steps begin earlier, or raise --speed.", endedAt)
+		return cli.ExitStatus(cli.ExitFailed)
+	}
+	if len(missedSteps) > 0 {
+		s.PrintNote("warning: the command ended at %s, before the step %q began", endedAt, missedSteps[0].Name)
 	}
 	if result.Verdict == runner.VerdictFail {
 		return cli.ExitStatus(cli.ExitFailed)
