@@ -47,6 +47,9 @@ func (cs *Clients) connect(m *ClientMessage) {
 	c.ClientProcess.Scope().OnKill(func() { c.NotifyLost(hardware.ErrReset) })
 }
 
+// ExternalRootCA returns Clients.ExternalRootCA.
+func (c *Connection) ExternalRootCA() []byte { return c.clients.ExternalRootCA }
+
 func (c *Connection) notifyConnected(err error) {
 	if peer := c.clients.Transport; peer != nil {
 		peer.Connected(c.Number, err)

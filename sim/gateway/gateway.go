@@ -124,6 +124,9 @@ type Clients struct {
 	UserActions []UserAction // the user actions so far, oldest first
 	// ToExternalURL, if not nil, translates a simulated URL to one that real clients can reach. It is used only in responses.
 	ToExternalURL func(simulated string) string
+	// ExternalRootCA, if not nil, is the PEM-encoded certificate that verifies the real ports. It is used only in responses, in
+	// place of the simulated one, which no real program can parse.
+	ExternalRootCA []byte
 
 	machine         *hardware.Machine
 	protocols       map[string]ProtocolFunc

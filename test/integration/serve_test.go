@@ -2,9 +2,13 @@ package integration_test
 
 import (
 	"context"
+	"crypto/x509"
+	"encoding/json"
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,6 +16,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/internal/live/serve"
 	"ksim/internal/live/session"
@@ -218,4 +224,108 @@ func TestUserKubeconfigIsNotOverwritten(t *testing.T) {
 	kept, err := os.ReadFile(own)
 	require.NoError(t, err)
 	assert.Equal(t, "users: [{name: me}]", string(kept))
+}
+
+func TestWatchFromAnAbandonedFutureExpires(t *testing.T) {
+	l := newServedSession(t)
+	c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
+	watchFrom := func(response string) error {
+		var object metav1.PartialObjectMetadata
+		require.NoError(t, json.Unmarshal([]byte(response), &object))
+		watch, err := c.openResponseStream(t.Context(), "GET", configMapsPath+"?watch=true&resourceVersion="+object.ResourceVersion, "")
+		if err == nil {
+			_ = watch.Close()
+		}
+		return err
+	}
+	var ghost string
+	l.serveDuringClientCall(func() {
+		ghost = c.mustDo(t, "POST", configMapsPath, configMap("ghost", ""))
+		assert.NoError(t, watchFrom(ghost))
+	})
+	l.advance(time.Minute)
+	l.DeliverClientMessages()
+	l.session.Undo()
+	l.DeliverClientMessages()
+	c.transport.CloseIdleConnections()
+	l.advance(10 * time.Second) // the new future has reached the revision of the ghost, but not the end of the old one
+	l.serveDuringClientCall(func() {
+		assert.ErrorContains(t, watchFrom(ghost), "410 Gone")
+		assert.NoError(t, watchFrom(c.mustDo(t, "GET", configMapsPath, "")))
+	})
+}
+
+func TestPublishedRootCAVerifiesTheRealPort(t *testing.T) {
+	cluster := simtest.Start(t, simtest.Options{Scenario: "playground", Speed: simtest.OnDemand})
+	c := clientForKubeconfigContext(t, cluster.Kubeconfig, "ksim")
+	var published corev1.ConfigMap
+	require.NoError(t, json.Unmarshal([]byte(c.mustDo(t, "GET", configMapsPath+"/kube-root-ca.crt", "")), &published))
+
+	other := clientForKubeconfigContext(t, cluster.Kubeconfig, "ksim")
+	other.transport.TLSClientConfig.RootCAs = x509.NewCertPool()
+	require.True(t, other.transport.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(published.Data["ca.crt"])))
+	assert.Equal(t, "ok", other.mustDo(t, "GET", "/readyz", ""))
+}
+
+func TestRecordingOfClientsIsAPrivateFile(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("files have no permission bits")
+	}
+	l := newServedSession(t)
+	c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
+	l.serveDuringClientCall(func() { c.mustDo(t, "POST", configMapsPath, configMap("password", "")) })
+	folder := t.TempDir()
+	existing, fresh := filepath.Join(folder, "existing.yaml"), filepath.Join(folder, "fresh.yaml")
+	require.NoError(t, os.WriteFile(existing, nil, 0o644))
+	require.NoError(t, l.session.SaveOverwriting(existing))
+	_, err := l.session.SaveAs(fresh)
+	require.NoError(t, err)
+	for _, file := range []string{existing, fresh} {
+		info, err := os.Stat(file)
+		require.NoError(t, err)
+		assert.Equal(t, os.FileMode(0o600), info.Mode().Perm(), file)
+	}
+}
+
+// No single backlog reaches the limit, but all of them together do.
+func TestBacklogOfAllSlowWatchersIsLimited(t *testing.T) {
+	t.Parallel()
+	thorough.SkipUnlessFullSuite(t)
+	const watchers, changes, size = 4, 40, 500_000
+	l := newServedSession(t)
+	l.MaxUnsentBytes = changes * size
+	writer := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
+	l.serveDuringClientCall(func() {
+		var watches []io.ReadCloser
+		for range watchers {
+			c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
+			watch, err := c.openResponseStream(t.Context(), "GET", configMapsPath+"?watch=true&fieldSelector=metadata.name=large", "")
+			assert.NoError(t, err)
+			watches = append(watches, watch)
+		}
+		writer.mustDo(t, "POST", configMapsPath, configMap("large", ""))
+		for i := range changes {
+			writer.mustDo(t, "PUT", configMapsPath+"/large", configMap("large", strconv.Itoa(i)+strings.Repeat("x", size)))
+		}
+		aborted := 0
+		for _, watch := range watches {
+			if _, err := io.CopyN(io.Discard, watch, changes*size); err != nil {
+				aborted++
+			}
+		}
+		assert.Positive(t, aborted)
+		assert.Less(t, aborted, watchers, "only as many as needed")
+	})
+}
+
+// client-go sends no propagation policy unless it is told to. kubectl always sends one.
+func TestJobDeletedWithoutAPolicyLeavesItsPods(t *testing.T) {
+	cluster := simtest.Start(t, simtest.Options{Scenario: "playground", Speed: simtest.OnDemand})
+	cluster.Run("for name in raw usual; do kubectl create job $name --image busybox -- sleep 7200; done; sleep 10")
+	clientForKubeconfigContext(t, cluster.Kubeconfig, "ksim").mustDo(t, "DELETE", "/apis/batch/v1/namespaces/default/jobs/raw", "")
+	cluster.Run("kubectl delete job usual; sleep 60")
+	assert.NotContains(t, cluster.Run("kubectl get jobs -o name"), "job.batch")
+	pods := cluster.Run("kubectl get pods -o name")
+	assert.Contains(t, pods, "pod/raw-")
+	assert.NotContains(t, pods, "pod/usual-")
 }

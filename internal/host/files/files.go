@@ -34,13 +34,22 @@ import (
 
 // Replace writes text to the file at path. If writing fails, for example because the disk is full, an existing file is
 // left unchanged. So it is if the process is killed or the power fails.
-func Replace(path string, text []byte) error {
+func Replace(path string, text []byte) error { return replace(path, text, fs.ModePerm) }
+
+// ReplacePrivate is like Replace, but only the owner can access the file afterward.
+func ReplacePrivate(path string, text []byte) error { return replace(path, text, privateMode) }
+
+// privateMode gives access only to the owner.
+const privateMode fs.FileMode = 0o600
+
+// replace implements Replace. The file has no permissions beyond those in allowed.
+func replace(path string, text []byte, allowed fs.FileMode) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	mode := fs.FileMode(0o644)
+	mode := 0o644 & allowed
 	if info, err := os.Stat(path); err == nil {
-		mode = info.Mode().Perm()
+		mode = info.Mode().Perm() & allowed
 		if !info.Mode().IsRegular() { // a pipe or device cannot be replaced by a rename
 			return os.WriteFile(path, text, mode)
 		}
@@ -49,6 +58,12 @@ func Replace(path string, text []byte) error {
 			return err
 		}
 		_ = old.Close() // nothing was written, so a close error does not matter
+		// The file may have to be written in place, which keeps its permissions.
+		if mode != info.Mode().Perm() {
+			if err := os.Chmod(path, mode); err != nil {
+				return err
+			}
+		}
 	}
 	// The name is hidden, so that ksim grade ignores what a killed process leaves behind.
 	part := filepath.Join(filepath.Dir(path), fmt.Sprintf(".%s.%d.part", filepath.Base(path), os.Getpid()))
@@ -66,6 +81,9 @@ func Replace(path string, text []byte) error {
 // WriteNew writes a new file, and returns fs.ErrExist if the file already exists. If writing fails, the partial file is
 // removed.
 func WriteNew(path string, text []byte) error { return createFile(path, text, 0o644) }
+
+// WriteNewPrivate is like WriteNew, but only the owner can access the file.
+func WriteNewPrivate(path string, text []byte) error { return createFile(path, text, privateMode) }
 
 func createFile(path string, text []byte, mode fs.FileMode) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)

@@ -112,7 +112,7 @@ func (c *connection) reset() {
 type inFlightRequest struct {
 	id            int
 	responseParts *mailbox[responsePart]
-	unsentBytes   atomic.Int64 // bytes queued but not yet written to the client
+	unsentBytes   atomic.Int64 // the size of the data in responseParts
 }
 
 // responsePart is one piece of a response: its status and header, a chunk of data, or its end.
@@ -147,6 +147,7 @@ func (c *connection) removeCall(old *inFlightRequest) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
 	delete(c.calls, old.id)
+	c.server.unsentBytes.Add(-old.unsentBytes.Swap(0))
 }
 
 // simulationCallbacks is the Server's callback interface for the simulation, which uses it to deliver responses and connection events.
@@ -190,25 +191,72 @@ func (p *simulationCallbacks) EndResponse(connection, call int, trailer gateway.
 	p.enqueueResponse(connection, call, responsePart{isLast: true, header: trailer, err: err})
 }
 
-// maxUnsentBytes is how much of a stream is buffered for a client that does not read. Beyond that the stream is
-// aborted, just as the API server ends a watch that is too slow. A heuristic: larger than a list of 20,000 pods.
+// maxUnsentBytes is how much is buffered in all for clients that do not read. Beyond that, the responses with the largest
+// backlog are aborted, just as the API server ends a watch that is too slow. A heuristic: larger than a list of 20,000 pods.
 const maxUnsentBytes = 256 << 20
 
 func (p *simulationCallbacks) enqueueResponse(number, callNumber int, next responsePart) {
 	p.responseCount++
-	c := (*Server)(p).findConnection(number)
+	s := (*Server)(p)
+	s.limitUnsentBytes()
+	c := s.findConnection(number)
 	if c == nil {
 		return
 	}
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	call := c.calls[callNumber]
-	if call == nil {
-		return
+	if call := c.calls[callNumber]; call != nil {
+		c.addUnsentBytes(call, len(next.data))
+		call.responseParts.put(next)
 	}
-	if call.unsentBytes.Add(int64(len(next.data))) > maxUnsentBytes+int64(len(next.data)) {
-		delete(c.calls, callNumber)
-		next = responsePart{isLast: true, err: errors.New("the client does not read")}
+}
+
+// addUnsentBytes changes the backlog of a call, and the server's total with it. bytes is negative if the backlog shrinks.
+func (c *connection) addUnsentBytes(call *inFlightRequest, bytes int) {
+	call.unsentBytes.Add(int64(bytes))
+	c.server.unsentBytes.Add(int64(bytes))
+}
+
+// limitUnsentBytes aborts responses until the backlog of all clients is within the limit.
+func (s *Server) limitUnsentBytes() {
+	for s.unsentBytes.Load() > s.MaxUnsentBytes {
+		c, call := s.largestBacklog()
+		if call == nil {
+			return
+		}
+		c.abort(call)
 	}
-	call.responseParts.put(next)
+}
+
+// largestBacklog returns the call that has the most unsent bytes, or nil if no call has any.
+func (s *Server) largestBacklog() (*connection, *inFlightRequest) {
+	s.lock.Lock()
+	connections := slices.Collect(maps.Values(s.connections))
+	s.lock.Unlock()
+	var owner *connection
+	var largest *inFlightRequest
+	var most int64
+	for _, c := range connections {
+		c.lock.Lock()
+		for _, call := range c.calls { // any order: among equals, it does not matter which one is aborted
+			if bytes := call.unsentBytes.Load(); bytes > most {
+				owner, largest, most = c, call, bytes
+			}
+		}
+		c.lock.Unlock()
+	}
+	return owner, largest
+}
+
+// abort drops what is queued for a call, and ends the call for both the client and the simulation.
+func (c *connection) abort(call *inFlightRequest) {
+	c.lock.Lock()
+	defer c.lock.Unlock()
+	delete(c.calls, call.id)
+	for _, part := range call.responseParts.take() {
+		c.addUnsentBytes(call, -len(part.data))
+	}
+	call.responseParts.put(responsePart{isLast: true, err: errors.New("the client does not read")})
+	// The goroutine that writes to the client cannot do this while it is blocked.
+	c.server.forwardToSession(c, &gateway.ClientMessage{Action: gateway.ActionCancel, Call: call.id})
 }

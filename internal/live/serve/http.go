@@ -43,6 +43,10 @@ func serveHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	x := &httpExchange{connection: ctx.Value(connectionContextKey{}).(*connection), responseWriter: w, cancel: cancel,
 		isGRPC: strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")}
+	if err := x.connection.server.rewinds.checkRequest(r); err != nil {
+		writeStatus(w, err)
+		return
+	}
 	m := &gateway.ClientMessage{Action: gateway.ActionRequest, Method: r.Method, URL: r.URL.RequestURI(),
 		Header: gateway.Header(r.Header.Clone()), HasStreamingBody: x.isGRPC || r.Header.Get("Upgrade") != ""}
 	for _, name := range droppedHeaders {
@@ -84,7 +88,9 @@ func (x *httpExchange) writeResponse(ctx context.Context) bool {
 			return false
 		case <-x.responseParts.notEmpty:
 		}
-		for _, p := range x.responseParts.take() {
+		// Parts are taken one by one, so that those behind a blocked write can be dropped.
+		for p, ok := x.responseParts.takeFirst(); ok; p, ok = x.responseParts.takeFirst() {
+			x.connection.addUnsentBytes(x.inFlightRequest, -len(p.data))
 			if p.isLast {
 				for name, values := range p.header { // any order: the entries are copied into another map
 					x.responseWriter.Header()[http.TrailerPrefix+name] = values
@@ -109,7 +115,6 @@ func (x *httpExchange) flush() {
 }
 
 func (x *httpExchange) write(p responsePart) (err error) {
-	defer x.unsentBytes.Add(-int64(len(p.data)))
 	x.responseStarted = true
 	switch {
 	case p.status != 0:

@@ -18,6 +18,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"ksim/internal/live/session"
 	"ksim/sim/gateway"
@@ -30,15 +31,21 @@ type Server struct {
 	// CallerDrivesTypedCommands means that a running typed command does not advance time at speed 0, because the caller
 	// advances it.
 	CallerDrivesTypedCommands bool
+	// MaxUnsentBytes limits what is buffered in all for clients that do not read. Listen sets it to a default.
+	MaxUnsentBytes int64
 
-	session       *session.Session
-	currentRun    *session.InteractiveRun // the run that the current connections belong to
-	tls           *tls.Config
-	http          *http.Server
-	listener      *queueListener
-	inbox         *mailbox[func()] // functions to run on the session's goroutine
-	pacer         virtualTimePacer
-	responseCount int // the number of response parts that the simulation has sent to clients
+	session        *session.Session
+	currentRun     *session.InteractiveRun // the run that the current connections belong to
+	tls            *tls.Config
+	rootCA         []byte // the PEM-encoded certificate that verifies the ports
+	http           *http.Server
+	listener       *queueListener
+	inbox          *mailbox[func()] // functions to run on the session's goroutine
+	pacer          virtualTimePacer
+	responseCount  int          // the number of response parts that the simulation has sent to clients
+	unsentBytes    atomic.Int64 // the sum of the backlogs of all calls
+	newestRevision int64        // the highest etcd revision that any run has reached
+	rewinds        rewindGuard
 
 	lock             sync.Mutex
 	connections      map[int]*connection
@@ -50,7 +57,7 @@ type Server struct {
 // Listen fails if a port cannot be opened or the directory cannot be written.
 func Listen(f *session.Session, folder string) (*Server, error) {
 	s := &Server{session: f, inbox: newMailbox[func()](), connections: map[int]*connection{}, listener: newQueueListener(),
-		Ports: clusterPorts(f.Scenario.Spec)}
+		Ports: clusterPorts(f.Scenario.Spec), MaxUnsentBytes: maxUnsentBytes}
 	for _, m := range slices.Concat(f.Scenario.Messages, f.ReceivedClientMessages()) {
 		s.lastConnectionID = max(s.lastConnectionID, m.Connection)
 	}
@@ -59,6 +66,7 @@ func Listen(f *session.Session, folder string) (*Server, error) {
 		return nil, err
 	}
 	s.tls = keys.server
+	s.rootCA = keys.caCert
 	s.http = &http.Server{Handler: http.HandlerFunc(serveHTTP), ConnContext: contextWithConnection,
 		ErrorLog: log.New(io.Discard, "", 0)} // broken connections are expected, so do not log them
 	go func() { _ = s.http.Serve(s.listener) }() // Serve returns when Close is called
@@ -100,6 +108,7 @@ func (s *Server) DeliverClientMessages() {
 	for _, fn := range s.inbox.take() {
 		fn()
 	}
+	s.newestRevision = max(s.newestRevision, s.session.EtcdRevision())
 	for _, p := range s.Ports {
 		if s.session.RefusesConnectionTo(p.Address) {
 			p.close()
@@ -118,8 +127,14 @@ func (s *Server) DeliverClientMessages() {
 // run, and closes the run's simulated connections, which have no real client.
 func (s *Server) switchToCurrentRun() {
 	first := s.currentRun == nil
+	if !first {
+		s.rewinds.noteRewind(s.newestRevision)
+	}
 	s.currentRun = s.session.InteractiveRun
-	s.session.ConnectedClients().Transport, s.session.ConnectedClients().ToExternalURL = (*simulationCallbacks)(s), s.toRealURL
+	clients := s.session.ConnectedClients()
+	clients.Transport = (*simulationCallbacks)(s)
+	clients.ToExternalURL = s.toRealURL
+	clients.ExternalRootCA = s.rootCA
 	if first {
 		return
 	}
@@ -185,4 +200,17 @@ func (m *mailbox[T]) take() []T {
 	items := m.items
 	m.items = nil
 	return items
+}
+
+// takeFirst removes the oldest item. ok is false if there is none.
+func (m *mailbox[T]) takeFirst() (item T, ok bool) {
+	m.lock.Lock()
+	defer m.lock.Unlock()
+	if len(m.items) == 0 {
+		return item, false
+	}
+	item = m.items[0]
+	clear(m.items[:1]) // lets the garbage collector free it
+	m.items = m.items[1:]
+	return item, true
 }

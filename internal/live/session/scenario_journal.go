@@ -98,7 +98,7 @@ func (j *ScenarioJournal) writeWithHeader(header string) {
 		if path == j.path { // The other file is the recording of real clients.
 			text = append([]byte(header), text...)
 		}
-		return files.Replace(path, text)
+		return j.session.replaceFile(path, text)
 	})
 	if err != nil && !j.failed {
 		j.session.AddMessage(fmt.Sprintf("warning: the journal of this session cannot be written: %v", err))

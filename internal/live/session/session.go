@@ -383,9 +383,9 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 		home, _ := os.UserHomeDir()
 		path = filepath.Join(home, rest)
 	}
-	write := files.WriteNew
+	write := s.writeNewFile
 	if path == s.savedAs {
-		write = files.Replace
+		write = s.replaceFile
 	}
 	if err := s.saveUsing(path, write); err != nil {
 		return "", err
@@ -395,7 +395,28 @@ func (s *Session) SaveAs(path string) (replay string, err error) {
 }
 
 // SaveOverwriting saves the session to path, overwriting any existing file.
-func (s *Session) SaveOverwriting(path string) error { return s.saveUsing(path, files.Replace) }
+func (s *Session) SaveOverwriting(path string) error { return s.saveUsing(path, s.replaceFile) }
+
+// mayHoldSecrets reports whether the saved session includes requests of real clients, with any Secrets and tokens that they sent.
+func (s *Session) mayHoldSecrets() bool {
+	return s.clientActionCount > 0 || len(s.Scenario.Messages) > 0
+}
+
+// replaceFile is files.Replace for the files of a saved session. They are private if they may hold secrets.
+func (s *Session) replaceFile(path string, text []byte) error {
+	if s.mayHoldSecrets() {
+		return files.ReplacePrivate(path, text)
+	}
+	return files.Replace(path, text)
+}
+
+// writeNewFile is files.WriteNew for the files of a saved session. They are private if they may hold secrets.
+func (s *Session) writeNewFile(path string, text []byte) error {
+	if s.mayHoldSecrets() {
+		return files.WriteNewPrivate(path, text)
+	}
+	return files.WriteNew(path, text)
+}
 
 // saveUsing saves the session. If the recording of real clients is too large for a scenario file, it is written to a
 // separate file in the same directory.

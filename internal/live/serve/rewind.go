@@ -1,0 +1,66 @@
+package serve
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"sync"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// rewindGuard makes clients list again after the session has been rewound.
+//
+// An informer whose connection is reset resumes its watch from the last resourceVersion that it saw. After a rewind, that version
+// may belong to the abandoned future, and the new future uses the same numbers. The simulated API server cannot tell them apart, and
+// the client would keep objects that no longer exist. So such a watch gets 410 Expired until its client has listed again.
+//
+// Its methods may be called from any goroutine. The zero value lets all requests pass.
+type rewindGuard struct {
+	lock            sync.Mutex
+	newestAbandoned int64              // no abandoned run has reached a higher revision; 0 before the first rewind
+	listed          map[listerKey]bool // who has listed what since the last rewind
+}
+
+// listerKey stands for an informer, which has no identity of its own. Two instances of one program count as one.
+type listerKey struct{ userAgent, path, labelSelector, fieldSelector string }
+
+// noteRewind records that a run has been abandoned, and the highest revision that any run has reached so far.
+func (g *rewindGuard) noteRewind(newestRevision int64) {
+	g.lock.Lock()
+	defer g.lock.Unlock()
+	g.newestAbandoned = newestRevision
+	g.listed = map[listerKey]bool{}
+}
+
+// checkRequest returns an error if the request resumes a watch that may have begun before the last rewind.
+func (g *rewindGuard) checkRequest(r *http.Request) *apierrors.StatusError {
+	g.lock.Lock()
+	defer g.lock.Unlock()
+	if g.newestAbandoned == 0 || r.Method != http.MethodGet {
+		return nil
+	}
+	query := r.URL.Query()
+	key := listerKey{r.UserAgent(), r.URL.Path, query.Get("labelSelector"), query.Get("fieldSelector")}
+	isWatch, _ := strconv.ParseBool(query.Get("watch"))
+	sendsAllObjects, _ := strconv.ParseBool(query.Get("sendInitialEvents"))
+	from, _ := strconv.ParseInt(query.Get("resourceVersion"), 10, 64) // the API server refuses a malformed one
+	switch {
+	case !isWatch || sendsAllObjects || from == 0:
+		g.listed[key] = true
+	case from <= g.newestAbandoned && !g.listed[key]:
+		return apierrors.NewResourceExpired(fmt.Sprintf("too old resource version: %d (the simulation was rewound)", from))
+	}
+	return nil
+}
+
+// writeStatus responds with an error in the format of the Kubernetes API.
+func writeStatus(w http.ResponseWriter, err *apierrors.StatusError) {
+	status := err.Status()
+	status.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(int(status.Code))
+	_ = json.NewEncoder(w).Encode(status) // fails only if the client has gone
+}
