@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	kjson "sigs.k8s.io/json"
@@ -132,8 +133,12 @@ func setTypeMetaAndRevision(r *Resource, obj Object, modRevision int64) {
 		obj.GetObjectKind().SetGroupVersionKind(r.GVK)
 	}
 	obj.SetResourceVersion(strconv.FormatInt(modRevision, 10))
-	if r == StatefulSets {
-		defaults.Set(obj) // restores the TypeMeta of the volume claim templates
+	if set, ok := obj.(*appsv1.StatefulSet); ok {
+		for i := range set.Spec.VolumeClaimTemplates {
+			if claim := &set.Spec.VolumeClaimTemplates[i]; claim.Kind == "" { // otherwise it is shared with an earlier version
+				claim.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "PersistentVolumeClaim"}
+			}
+		}
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim/api/crd"
 )
@@ -67,6 +68,9 @@ func PrepareForCreate(obj Object) {
 		o.Status.Phase = corev1.VolumePending
 	case *corev1.PersistentVolumeClaim:
 		o.Status.Phase = corev1.ClaimPending
+		normalizeDataSources(&o.Spec, &corev1.PersistentVolumeClaimSpec{})
+	case *corev1.ServiceAccount:
+		keepOnlySecretNames(o)
 	case *unstructured.Unstructured:
 		if crd.IsDefinition(o) {
 			delete(o.Object, "status")
@@ -110,6 +114,40 @@ func preparePod(p *corev1.Pod) {
 	for i := range p.Spec.TopologySpreadConstraints {
 		c := &p.Spec.TopologySpreadConstraints[i]
 		addLabelKeys(c.LabelSelector, c.MatchLabelKeys, metav1.LabelSelectorOpIn, p.Labels)
+	}
+}
+
+// keepOnlySecretNames reduces a ServiceAccount's references to Secrets to their names (pkg/registry/core/serviceaccount/strategy.go).
+func keepOnlySecretNames(account *corev1.ServiceAccount) {
+	var secrets []corev1.ObjectReference
+	for _, ref := range account.Secrets {
+		secrets = append(secrets, corev1.ObjectReference{Name: ref.Name})
+	}
+	account.Secrets = secrets
+}
+
+// normalizeDataSources drops the data sources of a claim that are not supported, unless its old version has one. It then makes
+// dataSource and dataSourceRef mirror each other (pkg/api/persistentvolumeclaim/util.go, v1.34).
+func normalizeDataSources(s, old *corev1.PersistentVolumeClaimSpec) {
+	if old.DataSource == nil && old.DataSourceRef == nil {
+		if s.DataSourceRef != nil && ptr.Deref(s.DataSourceRef.Namespace, "") != "" { // CrossNamespaceVolumeDataSource is alpha
+			s.DataSourceRef = nil
+		}
+		if source := s.DataSource; source != nil && s.DataSourceRef == nil {
+			group := ptr.Deref(source.APIGroup, "")
+			isClaim := group == "" && source.Kind == "PersistentVolumeClaim"
+			isSnapshot := group == "snapshot.storage.k8s.io" && source.Kind == "VolumeSnapshot"
+			if !isClaim && !isSnapshot {
+				s.DataSource = nil
+			}
+		}
+	}
+	switch source, ref := s.DataSource, s.DataSourceRef; {
+	case old.DataSource != nil && old.DataSourceRef == nil: // stored by a release without dataSourceRef, and immutable
+	case source != nil && ref == nil:
+		s.DataSourceRef = &corev1.TypedObjectReference{APIGroup: source.APIGroup, Kind: source.Kind, Name: source.Name}
+	case source == nil && ref != nil && old.DataSourceRef == nil:
+		s.DataSource = &corev1.TypedLocalObjectReference{APIGroup: ref.APIGroup, Kind: ref.Kind, Name: ref.Name}
 	}
 }
 
@@ -256,6 +294,10 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 		}
 	case *corev1.Service:
 		prepareServiceUpdate(o, old.(*corev1.Service))
+	case *corev1.PersistentVolumeClaim:
+		normalizeDataSources(&o.Spec, &old.(*corev1.PersistentVolumeClaim).Spec)
+	case *corev1.ServiceAccount:
+		keepOnlySecretNames(o)
 	case *corev1.Secret:
 		if o.Type == "" {
 			o.Type = old.(*corev1.Secret).Type

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 )
 
 // canonicalize is the last step before a write. It sets a Namespace's kubernetes.io/metadata.name label to its final,
@@ -18,14 +19,21 @@ func canonicalize(obj Object) {
 	}
 }
 
-// normalizeClusterIPs fills in clusterIP from clusterIPs or vice versa (pkg/registry/core/service/storage, v1.36).
+// normalizeClusterIPs fills in clusterIPs from clusterIP (pkg/registry/core/service/storage, v1.36).
 func normalizeClusterIPs(s *corev1.Service) {
-	switch {
-	case s.Spec.ClusterIP != "" && len(s.Spec.ClusterIPs) == 0:
+	if s.Spec.ClusterIP != "" && len(s.Spec.ClusterIPs) == 0 {
 		s.Spec.ClusterIPs = []string{s.Spec.ClusterIP}
-	case s.Spec.ClusterIP == "" && len(s.Spec.ClusterIPs) > 0:
-		s.Spec.ClusterIP = s.Spec.ClusterIPs[0]
 	}
+}
+
+// NeedsHealthCheckNodePort reports whether a Service has a port at which its load balancer asks each node for local endpoints.
+func NeedsHealthCheckNodePort(s *corev1.Service) bool {
+	return s.Spec.Type == corev1.ServiceTypeLoadBalancer && s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
+}
+
+func isExternallyAccessible(s *corev1.Service) bool {
+	return s.Spec.Type == corev1.ServiceTypeLoadBalancer || s.Spec.Type == corev1.ServiceTypeNodePort ||
+		s.Spec.Type == corev1.ServiceTypeClusterIP && len(s.Spec.ExternalIPs) > 0
 }
 
 // setIPFamilies defaults a Service's IP families for an IPv4-only cluster (alloc.go initIPFamilyFields).
@@ -73,6 +81,9 @@ func prepareServiceUpdate(s, was *corev1.Service) {
 	if needsNodePort(was) && needsNodePort(s) {
 		keepNodePorts(s, was)
 	}
+	if s.Spec.ClusterIP != was.Spec.ClusterIP && slices.Equal(s.Spec.ClusterIPs, was.Spec.ClusterIPs) {
+		s.Spec.ClusterIPs = nil // the client knows only clusterIP
+	}
 	normalizeClusterIPs(s)
 	if s.Spec.Type != corev1.ServiceTypeExternalName {
 		if s.Spec.IPFamilyPolicy == nil {
@@ -97,9 +108,14 @@ func prepareServiceUpdate(s, was *corev1.Service) {
 	if was.Spec.Type == corev1.ServiceTypeLoadBalancer && s.Spec.Type != corev1.ServiceTypeLoadBalancer {
 		s.Spec.AllocateLoadBalancerNodePorts = nil
 		s.Status.LoadBalancer = corev1.LoadBalancerStatus{}
+		if ptr.Equal(s.Spec.LoadBalancerClass, was.Spec.LoadBalancerClass) {
+			s.Spec.LoadBalancerClass = nil
+		}
 	}
-	if was.Spec.Type != s.Spec.Type && s.Spec.Type == corev1.ServiceTypeClusterIP && len(s.Spec.ExternalIPs) == 0 &&
-		s.Spec.ExternalTrafficPolicy == was.Spec.ExternalTrafficPolicy {
+	if NeedsHealthCheckNodePort(was) && !NeedsHealthCheckNodePort(s) && s.Spec.HealthCheckNodePort == was.Spec.HealthCheckNodePort {
+		s.Spec.HealthCheckNodePort = 0
+	}
+	if isExternallyAccessible(was) && !isExternallyAccessible(s) && s.Spec.ExternalTrafficPolicy == was.Spec.ExternalTrafficPolicy {
 		s.Spec.ExternalTrafficPolicy = ""
 	}
 }

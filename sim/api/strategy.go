@@ -1,9 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"time"
 
-	batchv1 "k8s.io/api/batch/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -47,11 +47,10 @@ func BeforeCreate(r *Resource, obj Object, o CreateOptions) error {
 		return err
 	}
 	PrepareForCreate(obj)
-	if job, ok := obj.(*batchv1.Job); ok && 0 < o.ServerMinor && o.ServerMinor < prefixedJobLabelsMinor {
-		useLegacyJobLabels(job)
-	}
+	minor := cmp.Or(o.ServerMinor, NewestMinor)
+	prepareForCreateInRelease(obj, minor)
 	if !o.SkipValidation {
-		if errs := Validate(r, obj); len(errs) > 0 {
+		if errs := validateInRelease(r, obj, minor); len(errs) > 0 {
 			return NewInvalidError(r, obj.GetName(), errs)
 		}
 	}
@@ -74,8 +73,14 @@ func applyRequestNamespace(r *Resource, obj Object, namespace string) error {
 
 // BeforeUpdate prepares obj to replace old (apiserver pkg/registry/rest/update.go, v0.36). It carries over old's UID,
 // creation time and deletion state, applies the update strategy for the subresource ("" for none) and validates the
-// result. It modifies obj but not old, and returns a BadRequest or Invalid StatusError on failure.
+// result. It modifies obj but not old, and returns a BadRequest or Invalid StatusError on failure. The rules that only some
+// releases have are skipped.
 func BeforeUpdate(r *Resource, obj, old Object, subresource string) error {
+	return BeforeUpdateInRelease(r, obj, old, subresource, validation.AnyRelease)
+}
+
+// BeforeUpdateInRelease is like BeforeUpdate, with all the rules of the given minor release.
+func BeforeUpdateInRelease(r *Resource, obj, old Object, subresource string, minor int) error {
 	if err := applyRequestNamespace(r, obj, old.GetNamespace()); err != nil {
 		return err
 	}
@@ -98,7 +103,7 @@ func BeforeUpdate(r *Resource, obj, old Object, subresource string) error {
 		obj.SetDeletionGracePeriodSeconds(grace)
 	}
 	errs = append(errs, validation.MetaUpdate(obj, old, r.Namespaced)...)
-	errs = append(errs, ValidateUpdate(obj, old, subresource)...)
+	errs = append(errs, validation.Update(obj, old, subresource, minor)...)
 	if len(errs) > 0 {
 		return NewInvalidError(r, obj.GetName(), errs)
 	}
@@ -107,9 +112,13 @@ func BeforeUpdate(r *Resource, obj, old Object, subresource string) error {
 }
 
 // Validate validates a new object after PrepareForCreate. A custom resource is also defaulted and pruned according to
-// its schema.
+// its schema. The rules that only some releases have are skipped.
 func Validate(r *Resource, obj Object) field.ErrorList {
-	errs, named := validation.Create(obj)
+	return validateInRelease(r, obj, validation.AnyRelease)
+}
+
+func validateInRelease(r *Resource, obj Object, minor int) field.ErrorList {
+	errs, named := validation.Create(obj, minor)
 	if u, ok := obj.(*unstructured.Unstructured); ok && r.Definition != nil {
 		errs = r.prepareCustomResource(u, nil, "")
 	}
@@ -131,7 +140,7 @@ func ValidateStored(r *Resource, obj Object) field.ErrorList {
 
 // ValidateUpdate validates an update of old or of one of its subresources. Call it after PrepareForUpdate.
 func ValidateUpdate(obj, old Object, subresource string) field.ErrorList {
-	return validation.Update(obj, old, subresource)
+	return validation.Update(obj, old, subresource, validation.AnyRelease)
 }
 
 // NewInvalidError returns the HTTP 422 error for an object's validation errors.

@@ -57,6 +57,8 @@ func defaultEndpoints(e *corev1.Endpoints) {
 }
 
 func defaultEndpointSlice(s *discoveryv1.EndpointSlice) {
+	nilIfEmpty(&s.Endpoints)
+	nilIfEmpty(&s.Ports)
 	for i := range s.Ports {
 		setIfNil(&s.Ports[i].Name, "")
 		setIfNil(&s.Ports[i].Protocol, corev1.ProtocolTCP)
@@ -76,6 +78,13 @@ func defaultNamespace(n *corev1.Namespace) {
 }
 
 func defaultNode(n *corev1.Node) {
+	// Both map to one internal field, and podCIDR wins (pkg/apis/core/v1/conversion.go).
+	switch s := &n.Spec; {
+	case s.PodCIDR != "" && (len(s.PodCIDRs) == 0 || s.PodCIDRs[0] != s.PodCIDR):
+		s.PodCIDRs = []string{s.PodCIDR}
+	case s.PodCIDR == "" && len(s.PodCIDRs) > 0:
+		s.PodCIDR = s.PodCIDRs[0]
+	}
 	if n.Status.Allocatable == nil && n.Status.Capacity != nil {
 		n.Status.Allocatable = n.Status.Capacity.DeepCopy()
 	}
@@ -96,8 +105,12 @@ func defaultSecret(s *corev1.Secret) {
 }
 
 func defaultLimitRange(l *corev1.LimitRange) {
+	nilIfEmpty(&l.Spec.Limits)
 	for i := range l.Spec.Limits {
 		item := &l.Spec.Limits[i]
+		for _, list := range [...]corev1.ResourceList{item.Max, item.Min, item.Default, item.DefaultRequest, item.MaxLimitRequestRatio} {
+			roundUpQuantities(list)
+		}
 		if item.Type != corev1.LimitTypeContainer {
 			continue
 		}
@@ -178,4 +191,17 @@ func defaultWebhook(failure **admissionv1.FailurePolicyType, match **admissionv1
 	setIfNil(failure, admissionv1.Fail)
 	setIfNil(match, admissionv1.Equivalent)
 	setIfNil(timeout, 10)
+}
+
+func defaultClaimSpec(s *corev1.PersistentVolumeClaimSpec) {
+	setIfNil(&s.VolumeMode, corev1.PersistentVolumeFilesystem)
+	roundUpQuantities(s.Resources.Limits)
+	roundUpQuantities(s.Resources.Requests)
+}
+
+// nilIfEmpty makes an empty list nil, as it is when it is read from storage. This shows only in fields without omitempty.
+func nilIfEmpty[T any](list *[]T) {
+	if *list != nil && len(*list) == 0 {
+		*list = nil
+	}
 }

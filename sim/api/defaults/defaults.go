@@ -71,9 +71,18 @@ func defaultNonWorkloadKinds(obj runtime.Object) {
 		setIfZero(&o.Status.Phase, corev1.VolumePending)
 		setIfZero(&o.Spec.PersistentVolumeReclaimPolicy, corev1.PersistentVolumeReclaimRetain)
 		setIfNil(&o.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
+		roundUpQuantities(o.Spec.Capacity)
 	case *corev1.PersistentVolumeClaim:
 		setIfZero(&o.Status.Phase, corev1.ClaimPending)
-		setIfNil(&o.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
+		defaultClaimSpec(&o.Spec)
+	case *corev1.ResourceQuota:
+		roundUpQuantities(o.Spec.Hard)
+		roundUpQuantities(o.Status.Hard)
+		roundUpQuantities(o.Status.Used)
+	case *rbacv1.Role:
+		nilIfEmpty(&o.Rules)
+	case *rbacv1.ClusterRole:
+		nilIfEmpty(&o.Rules)
 	case *corev1.LimitRange:
 		defaultLimitRange(o)
 	case *networkingv1.NetworkPolicy:
@@ -167,10 +176,9 @@ func defaultStatefulSet(s *appsv1.StatefulSet) {
 	defaultPodSpec(&s.Spec.Template.Spec)
 	for i := range s.Spec.VolumeClaimTemplates {
 		claim := &s.Spec.VolumeClaimTemplates[i]
-		setIfZero(&claim.APIVersion, "v1")
-		setIfZero(&claim.Kind, "PersistentVolumeClaim")
+		claim.APIVersion, claim.Kind = "v1", "PersistentVolumeClaim"
 		setIfZero(&claim.Status.Phase, corev1.ClaimPending)
-		setIfNil(&claim.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
+		defaultClaimSpec(&claim.Spec)
 	}
 }
 
@@ -183,7 +191,8 @@ func defaultJob(j *batchv1.Job) {
 		setIfNil(&j.Spec.BackoffLimit, math.MaxInt32)
 	}
 	setIfNil(&j.Spec.BackoffLimit, 6)
-	if len(j.Labels) == 0 && j.Spec.Template.Labels != nil {
+	// A Job without a selector is new, and gets its labels once the generated ones are in its template.
+	if len(j.Labels) == 0 && j.Spec.Template.Labels != nil && j.Spec.Selector != nil {
 		j.Labels = copyLabels(j.Spec.Template.Labels)
 	}
 	defaultJobSpec(&j.Spec)

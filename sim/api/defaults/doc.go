@@ -1,9 +1,9 @@
 // Package defaults fills in the default values of API objects, as kube-apiserver does for every request body it decodes
 // (pkg/apis/*/v1/defaults.go and zz_generated.defaults.go, v1.36).
 //
-// It leaves out volume types that simulated nodes cannot mount, and differences between releases: a field is defaulted
-// even if it is newer than the cluster's release. Values that depend on cluster state (Service IPs, tolerations,
-// priority) are not defaults and are set by the API server.
+// It leaves out the volume types of PersistentVolumes, and differences between releases, which api.Release.SetDefaults
+// adds. Values that depend on cluster state (Service IPs, tolerations, priority) are not defaults and are set by the
+// API server.
 //
 // Defaulting is idempotent.
 //

@@ -3,6 +3,7 @@ package defaults
 import (
 	"strings"
 
+	"github.com/distribution/reference"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 )
@@ -112,10 +113,13 @@ func defaultContainer(c *corev1.Container) {
 func defaultPullPolicy(image string) corev1.PullPolicy {
 	name, _, digested := strings.Cut(image, "@")
 	_, tag, tagged := strings.Cut(name[strings.LastIndexByte(name, '/')+1:], ":")
-	if tag == "latest" || !tagged && !digested {
-		return corev1.PullAlways
+	if tag != "latest" && (tagged || digested) {
+		return corev1.PullIfNotPresent
 	}
-	return corev1.PullIfNotPresent
+	if _, err := reference.ParseNormalizedNamed(name); err != nil { // an invalid reference has no tag
+		return corev1.PullIfNotPresent
+	}
+	return corev1.PullAlways
 }
 
 func defaultProbe(p *corev1.Probe) {
@@ -167,9 +171,21 @@ func defaultVolume(v *corev1.Volume) {
 	case s.Projected != nil:
 		defaultProjectedVolume(s.Projected)
 	case s.Ephemeral != nil && s.Ephemeral.VolumeClaimTemplate != nil:
-		setIfNil(&s.Ephemeral.VolumeClaimTemplate.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
+		defaultClaimSpec(&s.Ephemeral.VolumeClaimTemplate.Spec)
 	case s.ISCSI != nil:
 		setIfZero(&s.ISCSI.ISCSIInterface, "default")
+	case s.RBD != nil:
+		setIfZero(&s.RBD.RBDPool, "rbd")
+		setIfZero(&s.RBD.RadosUser, "admin")
+		setIfZero(&s.RBD.Keyring, "/etc/ceph/keyring")
+	case s.AzureDisk != nil:
+		setIfNil(&s.AzureDisk.CachingMode, corev1.AzureDataDiskCachingReadWrite)
+		setIfNil(&s.AzureDisk.Kind, corev1.AzureSharedBlobDisk)
+		setIfNil(&s.AzureDisk.FSType, "ext4")
+		setIfNil(&s.AzureDisk.ReadOnly, false)
+	case s.ScaleIO != nil:
+		setIfZero(&s.ScaleIO.StorageMode, "ThinProvisioned")
+		setIfZero(&s.ScaleIO.FSType, "xfs")
 	}
 }
 

@@ -52,8 +52,8 @@ func FindIneffective(obj runtime.Object, minor int) []Finding {
 	return c.findings
 }
 
-// DropDisabled clears the fields whose feature gate is off by default in the given release, as its API server does
-// (pkg/registry/*/strategy.go dropDisabledFields).
+// DropDisabled clears the fields that the given release does not have, or whose feature gate is off by default, as its API
+// server does (pkg/registry/*/strategy.go dropDisabledFields).
 func DropDisabled(obj runtime.Object, minor int) {
 	c := &checker{releaseMinor: minor, dropDisabled: true}
 	c.checkObject(obj)
@@ -63,6 +63,12 @@ func DropDisabled(obj runtime.Object, minor int) {
 // field.
 func ExistsInRelease(t reflect.Type, name string, minor int) bool {
 	return supportTable[t.Name()][name].addedMinor <= minor
+}
+
+// IsEnabled reports whether a release has the field with the given JSON name in the named type, and its feature is on by default.
+func IsEnabled(typeName, name string, minor int) bool {
+	row := supportTable[typeName][name]
+	return max(row.addedMinor, row.enabledMinor) <= minor
 }
 
 type checker struct {
@@ -125,11 +131,12 @@ func (c *checker) checkField(v reflect.Value, r fieldSupport, path string) {
 	}
 	r = supportForPathAndValue(r, v, path)
 	switch {
+	case c.dropDisabled && c.releaseMinor < max(r.addedMinor, r.enabledMinor):
+		v.SetZero()
+	case c.dropDisabled:
+		c.checkChildren(v, path)
 	case c.releaseMinor < r.addedMinor:
 		c.report(path, KindUnknownField, "is unknown in %s: it came with %s", versionString(c.releaseMinor), versionString(r.addedMinor))
-		return
-	case c.releaseMinor < r.enabledMinor && c.dropDisabled:
-		v.SetZero()
 		return
 	case c.releaseMinor < r.enabledMinor && r.enabledMinor == neverEnabledMinor:
 		c.report(path, KindDroppedByGate, "has no effect: no release has its feature on, and the API server drops it")
@@ -138,7 +145,7 @@ func (c *checker) checkField(v reflect.Value, r fieldSupport, path string) {
 		c.report(path, KindDroppedByGate, "has no effect: its feature is on from %s, and the API server of %s drops it",
 			versionString(r.enabledMinor), versionString(c.releaseMinor))
 		return
-	case r.level == supportUnmodeled && !c.dropDisabled && !isNoOpValue(v, r.noOpValues):
+	case r.level == supportUnmodeled && !isNoOpValue(v, r.noOpValues):
 		c.report(path, KindUnmodeled, unmodeledPrefix+"%s", r.unmodeledReason)
 		return
 	case r.level == supportModeled:
@@ -147,9 +154,7 @@ func (c *checker) checkField(v reflect.Value, r fieldSupport, path string) {
 }
 
 func (c *checker) report(path string, kind FindingKind, format string, args ...any) {
-	if !c.dropDisabled {
-		c.findings = append(c.findings, Finding{path, kind, fmt.Sprintf(format, args...)})
-	}
+	c.findings = append(c.findings, Finding{path, kind, fmt.Sprintf(format, args...)})
 }
 
 func versionString(minor int) string { return "v1." + strconv.Itoa(minor) }

@@ -59,7 +59,12 @@ func (r *Route) parseListOptions(q *api.Request, release *api.Release) error {
 	}
 	o.Watch = r.Verb == api.Watch
 	watchList := release.Minor == 32 || release.Minor >= 34 // feature gate WatchList (apiserver pkg/features)
-	if err := InvalidOptions("ListOptions", listvalidation.ValidateListOptions(&o, watchList)); err != nil {
+	if release.Minor < 27 {                                 // the parameter is unknown, and so ignored
+		o.SendInitialEvents = nil
+	}
+	defaulted := o
+	internalversion.SetListOptionsDefaults(&defaulted, watchList)
+	if err := InvalidOptions("ListOptions", listvalidation.ValidateListOptions(&defaulted, watchList)); err != nil {
 		return err
 	}
 	if o.Continue != "" && o.ResourceVersion != "" && o.ResourceVersion != "0" {

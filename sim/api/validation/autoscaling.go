@@ -29,6 +29,15 @@ func (f *validator) validateHPASpec(s *autoscalingv2.HorizontalPodAutoscalerSpec
 		f.addInvalid(at.Child("maxReplicas"), s.MaxReplicas, "must be greater than or equal to `minReplicas`")
 	}
 	f.validateScaleTarget(&s.ScaleTargetRef, at.Child("scaleTargetRef"))
+	if ref := s.ScaleTargetRef; f.since(34) && !strings.Contains(ref.APIVersion, "/") && ref.Kind != "ReplicationController" {
+		f.addInvalid(at.Child("scaleTargetRef", "apiVersion"), ref.APIVersion, "apiVersion must specify API group")
+	}
+	worksWithoutPods := func(m autoscalingv2.MetricSpec) bool {
+		return m.Type == autoscalingv2.ObjectMetricSourceType || m.Type == autoscalingv2.ExternalMetricSourceType
+	}
+	if s.MinReplicas != nil && *s.MinReplicas == 0 && !slices.ContainsFunc(s.Metrics, worksWithoutPods) {
+		f.addForbidden(at.Child("metrics"), "must specify at least one Object or External metric to support scaling to zero replicas")
+	}
 	for i := range s.Metrics {
 		f.validateMetric(&s.Metrics[i], at.Child("metrics").Index(i))
 	}

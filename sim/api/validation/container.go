@@ -16,7 +16,7 @@ import (
 
 // validateContainers validates the regular containers of a pod (pkg/apis/core/validation/validation.go
 // validateContainers, v1.36).
-func (f *validator) validateContainers(spec *corev1.PodSpec, volumes map[string]bool, at *field.Path) {
+func (f *validator) validateContainers(spec *corev1.PodSpec, volumes volumesByName, at *field.Path) {
 	if len(spec.Containers) == 0 {
 		f.addRequired(at, "")
 		return
@@ -35,7 +35,7 @@ func (f *validator) validateContainers(spec *corev1.PodSpec, volumes map[string]
 
 // validateInitContainers validates a pod's init containers. Only sidecars (restartPolicy Always) may have probes and
 // lifecycle hooks.
-func (f *validator) validateInitContainers(spec *corev1.PodSpec, volumes map[string]bool, at *field.Path) {
+func (f *validator) validateInitContainers(spec *corev1.PodSpec, volumes volumesByName, at *field.Path) {
 	names := map[string]bool{}
 	for i := range spec.Containers {
 		names[spec.Containers[i].Name] = true
@@ -67,30 +67,47 @@ func (f *validator) validateInitContainers(spec *corev1.PodSpec, volumes map[str
 	}
 }
 
-// validateEphemeralContainers validates an update of a pod's ephemeral containers (upstream's
-// ValidatePodEphemeralContainersUpdate).
-func (f *validator) validateEphemeralContainers(spec, old *corev1.PodSpec) {
-	at, volumes := specPath().Child("ephemeralContainers"), f.validateVolumes(spec.Volumes, specPath().Child("volumes"))
+// validateEphemeralContainerList validates the ephemeral containers of a pod spec.
+func (f *validator) validateEphemeralContainerList(spec *corev1.PodSpec, volumes volumesByName, specAt *field.Path) {
+	if len(spec.EphemeralContainers) == 0 {
+		return
+	}
 	targets := map[string]bool{}
 	for _, c := range slices.Concat(spec.Containers, spec.InitContainers) {
 		targets[c.Name] = true
 	}
 	names := maps.Clone(targets)
 	for i := range spec.EphemeralContainers {
-		e, here := &spec.EphemeralContainers[i], at.Index(i)
+		e, here := &spec.EphemeralContainers[i], specAt.Child("ephemeralContainers").Index(i)
 		f.validateContainer((*corev1.Container)(&e.EphemeralContainerCommon), volumes, here)
 		f.validateUnique(here.Child("name"), names, e.Name)
 		if e.TargetContainerName != "" && !targets[e.TargetContainerName] {
-			f.errs = append(f.errs, field.NotFound(here.Child("targetContainerName"), e.TargetContainerName))
+			f.add(field.NotFound(here.Child("targetContainerName"), e.TargetContainerName))
 		}
-		set := []bool{len(e.Ports) > 0, len(e.Resources.Limits)+len(e.Resources.Requests) > 0, e.LivenessProbe != nil,
+		const forbidden = "cannot be set for an Ephemeral Container"
+		set := []bool{len(e.Ports) > 0, e.Resources.Size() > 0, len(e.ResizePolicy) > 0, e.LivenessProbe != nil,
 			e.ReadinessProbe != nil, e.StartupProbe != nil, e.Lifecycle != nil}
-		for j, name := range []string{"ports", "resources", "livenessProbe", "readinessProbe", "startupProbe", "lifecycle"} {
+		for j, name := range []string{"ports", "resources", "resizePolicy", "livenessProbe", "readinessProbe", "startupProbe", "lifecycle"} {
 			if set[j] {
-				f.addForbidden(here.Child(name), "cannot be set for an Ephemeral Container")
+				f.addForbidden(here.Child(name), forbidden)
+			}
+		}
+		for j, m := range e.VolumeMounts {
+			if m.SubPath != "" {
+				f.addForbidden(here.Child("volumeMounts").Index(j).Child("subPath"), forbidden)
+			}
+			if m.SubPathExpr != "" {
+				f.addForbidden(here.Child("volumeMounts").Index(j).Child("subPathExpr"), forbidden)
 			}
 		}
 	}
+}
+
+// validateEphemeralContainers validates an update of a pod's ephemeral containers (upstream's
+// ValidatePodEphemeralContainersUpdate).
+func (f *validator) validateEphemeralContainers(spec, old *corev1.PodSpec) {
+	at := specPath().Child("ephemeralContainers")
+	f.validateEphemeralContainerList(spec, f.validateVolumes(spec.Volumes, specPath().Child("volumes")), specPath())
 	for _, was := range old.EphemeralContainers {
 		i := slices.IndexFunc(spec.EphemeralContainers, func(e corev1.EphemeralContainer) bool { return e.Name == was.Name })
 		if i < 0 {
@@ -103,7 +120,7 @@ func (f *validator) validateEphemeralContainers(spec, old *corev1.PodSpec) {
 }
 
 // validateContainer validates the fields common to regular, init and ephemeral containers.
-func (f *validator) validateContainer(c *corev1.Container, volumes map[string]bool, at *field.Path) {
+func (f *validator) validateContainer(c *corev1.Container, volumes volumesByName, at *field.Path) {
 	if c.Name == "" {
 		f.addRequired(at.Child("name"), "")
 	} else {
@@ -117,9 +134,25 @@ func (f *validator) validateContainer(c *corev1.Container, volumes map[string]bo
 	f.validatePorts(c.Ports, at.Child("ports"))
 	f.validateEnv(c.Env, at.Child("env"))
 	f.validateEnvFrom(c.EnvFrom, at.Child("envFrom"))
-	f.validateMounts(c.VolumeMounts, volumes, at.Child("volumeMounts"))
+	f.validateMounts(c, volumes, at.Child("volumeMounts"))
+	f.validateVolumeDevices(c, volumes, at)
 	validateEnum(f, at.Child("imagePullPolicy"), c.ImagePullPolicy, corev1.PullAlways, corev1.PullIfNotPresent, corev1.PullNever)
 	f.validateResources(&c.Resources, at.Child("resources"))
+	if len(c.ResizePolicy) > 0 {
+		f.validateResizePolicy(c.ResizePolicy, at.Child("resizePolicy"))
+	}
+	if c.SecurityContext != nil {
+		f.validateSecurityContext(c.SecurityContext, at.Child("securityContext"))
+	}
+}
+
+func (f *validator) validateResizePolicy(policies []corev1.ContainerResizePolicy, at *field.Path) {
+	seen := map[string]bool{}
+	for i, p := range policies {
+		f.validateUnique(at.Index(i), seen, string(p.ResourceName))
+		validateEnum(f, at, p.ResourceName, corev1.ResourceCPU, corev1.ResourceMemory)
+		validateEnum(f, at, p.RestartPolicy, corev1.NotRequired, corev1.RestartContainer)
+	}
 }
 
 func (f *validator) validateContainerRestartPolicy(c *corev1.Container, at *field.Path) {
@@ -179,7 +212,7 @@ func (f *validator) validateEnv(vars []corev1.EnvVar, at *field.Path) {
 		if v.Name == "" {
 			f.addRequired(here.Child("name"), "")
 		} else {
-			f.addInvalid(here.Child("name"), v.Name, validation.IsRelaxedEnvVarName(v.Name)...)
+			f.validateEnvName(here.Child("name"), v.Name)
 		}
 		if v.ValueFrom != nil {
 			f.validateEnvSource(v, here.Child("valueFrom"))
@@ -187,19 +220,24 @@ func (f *validator) validateEnv(vars []corev1.EnvVar, at *field.Path) {
 	}
 }
 
+func (f *validator) validateEnvName(at *field.Path, name string) {
+	if f.before(32) { // feature gate RelaxedEnvironmentVariableValidation
+		f.addInvalid(at, name, validation.IsEnvVarName(name)...)
+	} else {
+		f.addInvalid(at, name, validation.IsRelaxedEnvVarName(name)...)
+	}
+}
+
 func (f *validator) validateEnvSource(v corev1.EnvVar, at *field.Path) {
 	sources := 0
 	if s := v.ValueFrom.FieldRef; s != nil {
 		sources++
-		if s.FieldPath == "" {
-			f.addRequired(at.Child("fieldRef").Child("fieldPath"), "")
-		}
+		f.validateFieldRef(s, at, "metadata.name", "metadata.namespace", "metadata.uid", "spec.nodeName", "spec.serviceAccountName",
+			"status.hostIP", "status.hostIPs", "status.podIP", "status.podIPs")
 	}
 	if s := v.ValueFrom.ResourceFieldRef; s != nil {
 		sources++
-		if s.Resource == "" {
-			f.addRequired(at.Child("resourceFieldRef").Child("resource"), "")
-		}
+		f.validateResourceFieldRef(s, at.Child("resourceFieldRef"))
 	}
 	if s := v.ValueFrom.ConfigMapKeyRef; s != nil {
 		sources++
@@ -222,9 +260,7 @@ func (f *validator) validateEnvSource(v corev1.EnvVar, at *field.Path) {
 }
 
 func (f *validator) validateKeySelector(name, key string, at *field.Path) {
-	if name == "" {
-		f.addRequired(at.Child("name"), "")
-	}
+	f.validateDNSSubdomain(at.Child("name"), name)
 	if key == "" {
 		f.addRequired(at.Child("key"), "")
 		return
@@ -235,11 +271,14 @@ func (f *validator) validateKeySelector(name, key string, at *field.Path) {
 func (f *validator) validateEnvFrom(vars []corev1.EnvFromSource, at *field.Path) {
 	for i, v := range vars {
 		here := at.Index(i)
-		if v.ConfigMapRef != nil && v.ConfigMapRef.Name == "" {
-			f.addRequired(here.Child("configMapRef").Child("name"), "")
+		if v.Prefix != "" {
+			f.validateEnvName(here.Child("prefix"), v.Prefix)
 		}
-		if v.SecretRef != nil && v.SecretRef.Name == "" {
-			f.addRequired(here.Child("secretRef").Child("name"), "")
+		if v.ConfigMapRef != nil {
+			f.validateEnvFromName(here.Child("configMapRef", "name"), v.ConfigMapRef.Name)
+		}
+		if v.SecretRef != nil {
+			f.validateEnvFromName(here.Child("secretRef", "name"), v.SecretRef.Name)
 		}
 		switch {
 		case v.ConfigMapRef == nil && v.SecretRef == nil:
@@ -250,26 +289,11 @@ func (f *validator) validateEnvFrom(vars []corev1.EnvFromSource, at *field.Path)
 	}
 }
 
-func (f *validator) validateMounts(mounts []corev1.VolumeMount, volumes map[string]bool, at *field.Path) {
-	paths := map[string]bool{}
-	for i, m := range mounts {
-		here := at.Index(i)
-		if m.Name == "" {
-			f.addRequired(here.Child("name"), "")
-		}
-		if !volumes[m.Name] {
-			f.add(field.NotFound(here.Child("name"), m.Name))
-		}
-		if m.MountPath == "" {
-			f.addRequired(here.Child("mountPath"), "")
-		}
-		if paths[m.MountPath] {
-			f.addInvalid(here.Child("mountPath"), m.MountPath, "must be unique")
-		}
-		paths[m.MountPath] = true
-		if m.SubPath != "" && m.SubPathExpr != "" {
-			f.addInvalid(here.Child("subPathExpr"), m.SubPathExpr, "subPathExpr and subPath are mutually exclusive")
-		}
+func (f *validator) validateEnvFromName(at *field.Path, name string) {
+	if name == "" {
+		f.addRequired(at, "")
+	} else {
+		f.addInvalid(at, name, validateSubdomainName(name, true)...) // upstream allows a trailing dash here
 	}
 }
 
@@ -426,21 +450,6 @@ func isOvercommitAllowed(name corev1.ResourceName) bool {
 
 func (f *validator) validateQuantity(name corev1.ResourceName, list corev1.ResourceList, at *field.Path) {
 	here := at.Key(string(name))
-	if wrong := validation.IsQualifiedName(string(name)); len(wrong) > 0 {
-		f.addInvalid(here, name, wrong...)
-	} else if !strings.Contains(string(name), "/") && !strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) {
-		switch name {
-		case corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceEphemeralStorage:
-		case corev1.ResourceStorage, corev1.ResourcePods:
-			f.addInvalid(here, name, "must be a standard resource for containers")
-		default:
-			f.addInvalid(here, name, "must be a standard resource type or fully qualified",
-				"must be a standard resource for containers")
-		}
-	}
-	if q := list[name]; q.Sign() < 0 {
-		f.addInvalid(here, q.String(), "must be greater than or equal to 0")
-	} else if !isOvercommitAllowed(name) && q.MilliValue()%1000 != 0 {
-		f.addInvalid(here, q, "must be an integer")
-	}
+	f.validateContainerResourceName(here, name)
+	f.validateResourceValue(here, name, list[name])
 }

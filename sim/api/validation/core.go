@@ -2,6 +2,7 @@ package validation
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"net/netip"
 	"slices"
@@ -9,10 +10,10 @@ import (
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
 )
 
 // validateService follows the function of the same name in pkg/apis/core/validation/validation.go, v1.36.
@@ -45,14 +46,109 @@ func (f *validator) validateService(s *corev1.Service) {
 	f.validateLabels(at.Child("selector"), s.Spec.Selector)
 	validateEnum(f, at.Child("sessionAffinity"), s.Spec.SessionAffinity,
 		corev1.ServiceAffinityClientIP, corev1.ServiceAffinityNone)
-	f.validateClusterIPs(s)
+	f.validateSessionAffinityTimeout(s)
 	for i, ip := range s.Spec.ExternalIPs {
-		f.validateIP(at.Child("externalIPs").Index(i), ip)
+		f.validateEndpointIP(at.Child("externalIPs").Index(i), ip)
 	}
 	validateEnum(f, at.Child("type"), s.Spec.Type, corev1.ServiceTypeClusterIP, corev1.ServiceTypeExternalName,
 		corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeNodePort)
 	f.validateUniqueServicePorts(s)
+	f.validateLoadBalancerFields(s)
 	f.validateTrafficPolicies(s)
+	validateOptionalEnum(f, at.Child("trafficDistribution"), s.Spec.TrafficDistribution, f.trafficDistributions()...)
+}
+
+func (f *validator) trafficDistributions() []string {
+	if f.before(34) { // feature gate PreferSameTrafficDistribution
+		return []string{"PreferClose"}
+	}
+	return []string{"PreferClose", "PreferSameZone", "PreferSameNode"}
+}
+
+func (f *validator) validateSessionAffinityTimeout(s *corev1.Service) {
+	const maxSeconds = 24 * 60 * 60
+	config := s.Spec.SessionAffinityConfig
+	if s.Spec.SessionAffinity != corev1.ServiceAffinityClientIP || config == nil || config.ClientIP == nil {
+		return
+	}
+	if seconds := config.ClientIP.TimeoutSeconds; seconds != nil && (*seconds <= 0 || *seconds > maxSeconds) {
+		f.addInvalid(specPath().Child("sessionAffinityConfig", "clientIP", "timeoutSeconds"), *seconds,
+			"must be greater than 0 and less than 86400")
+	}
+}
+
+// validateLoadBalancerFields validates the fields that only a Service of type LoadBalancer may have.
+func (f *validator) validateLoadBalancerFields(s *corev1.Service) {
+	const onlyLoadBalancers = "may only be used when `type` is 'LoadBalancer'"
+	at, isLoadBalancer := specPath(), s.Spec.Type == corev1.ServiceTypeLoadBalancer
+	ranges := at.Child("LoadBalancerSourceRanges") // upstream's spelling
+	if len(s.Spec.LoadBalancerSourceRanges) > 0 && !isLoadBalancer {
+		f.addForbidden(ranges, onlyLoadBalancers)
+	}
+	for i, cidr := range s.Spec.LoadBalancerSourceRanges {
+		f.validateCIDR(ranges.Index(i), strings.TrimSpace(cidr))
+	}
+	if s.Spec.AllocateLoadBalancerNodePorts != nil && !isLoadBalancer {
+		f.addForbidden(at.Child("allocateLoadBalancerNodePorts"), onlyLoadBalancers)
+	}
+	if class := s.Spec.LoadBalancerClass; class != nil && isLoadBalancer {
+		f.validateQualifiedName(at.Child("loadBalancerClass"), *class)
+	} else if class != nil {
+		f.addForbidden(at.Child("loadBalancerClass"), onlyLoadBalancers)
+	}
+	isLocal := s.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
+	if s.Spec.HealthCheckNodePort != 0 && (!isLoadBalancer || !isLocal) {
+		f.addInvalid(at.Child("healthCheckNodePort"), s.Spec.HealthCheckNodePort,
+			"may only be set when `type` is 'LoadBalancer' and `externalTrafficPolicy` is 'Local'")
+	}
+}
+
+func (f *validator) validateCIDR(at *field.Path, cidr string) {
+	if _, err := netip.ParsePrefix(cidr); err != nil {
+		f.addInvalid(at, cidr, invalidCIDRMessage)
+	}
+}
+
+// ClusterIPs validates the cluster IPs and IP families of a Service, which the server needs before it can allocate addresses. Create
+// and Update include these rules.
+func ClusterIPs(s *corev1.Service) field.ErrorList {
+	f := &validator{}
+	f.validateClusterIPs(s)
+	return f.errs
+}
+
+func (f *validator) validateClusterIPs(s *corev1.Service) {
+	if s.Spec.Type == corev1.ServiceTypeExternalName {
+		return
+	}
+	at := specPath().Child("clusterIPs")
+	switch {
+	case len(s.Spec.ClusterIPs) == 0:
+	case s.Spec.ClusterIP == "":
+		f.addInvalid(at, s.Spec.ClusterIPs, "must be empty when `clusterIP` is not specified")
+	case s.Spec.ClusterIPs[0] != s.Spec.ClusterIP:
+		f.addInvalid(at, s.Spec.ClusterIPs, "first value must match `clusterIP`")
+	}
+	families := map[string]bool{}
+	for i, family := range s.Spec.IPFamilies {
+		validateOptionalEnum(f, specPath().Child("ipFamilies").Index(i), &family, corev1.IPv4Protocol, corev1.IPv6Protocol)
+		f.validateUnique(specPath().Child("ipFamilies").Index(i), families, string(family))
+	}
+	validateOptionalEnum(f, specPath().Child("ipFamilyPolicy"), s.Spec.IPFamilyPolicy, corev1.IPFamilyPolicyPreferDualStack,
+		corev1.IPFamilyPolicyRequireDualStack, corev1.IPFamilyPolicySingleStack)
+	for i, text := range s.Spec.ClusterIPs {
+		ip, err := netip.ParseAddr(text)
+		switch {
+		case text == corev1.ClusterIPNone && i == 0:
+			if len(s.Spec.ClusterIPs) > 1 {
+				f.addInvalid(at.Index(i), text, "'None' must be the first and only value")
+			}
+		case err != nil:
+			f.validateIP(at.Index(i), text)
+		case ip.Is4() && i < len(s.Spec.IPFamilies) && s.Spec.IPFamilies[i] == corev1.IPv6Protocol:
+			f.addInvalid(at.Index(i), text, fmt.Sprintf("expected an IPv6 value as indicated by `ipFamilies[%d]`", i))
+		}
+	}
 }
 
 func (f *validator) validateServicePort(p *corev1.ServicePort, named bool, names map[string]bool, at *field.Path) {
@@ -100,25 +196,6 @@ func (f *validator) validateUniqueServicePorts(s *corev1.Service) {
 	}
 }
 
-func (f *validator) validateClusterIPs(s *corev1.Service) {
-	if s.Spec.Type == corev1.ServiceTypeExternalName {
-		return
-	}
-	at := specPath().Child("clusterIPs")
-	if s.Spec.ClusterIP != "" && len(s.Spec.ClusterIPs) > 0 && s.Spec.ClusterIPs[0] != s.Spec.ClusterIP {
-		f.addInvalid(at, s.Spec.ClusterIPs, "first value must match `clusterIP`")
-	}
-	for i, ip := range s.Spec.ClusterIPs {
-		if ip == corev1.ClusterIPNone && i == 0 {
-			if len(s.Spec.ClusterIPs) > 1 {
-				f.addInvalid(at.Index(i), ip, "'None' must be the first and only value")
-			}
-			continue
-		}
-		f.validateIP(at.Index(i), ip)
-	}
-}
-
 // validateIP checks that ip is a valid IP address.
 func (f *validator) validateIP(at *field.Path, ip string) {
 	if _, err := netip.ParseAddr(ip); err != nil {
@@ -142,6 +219,10 @@ func (f *validator) validateTrafficPolicies(s *corev1.Service) {
 }
 
 func (f *validator) validateServiceUpdate(s, old *corev1.Service) {
+	f.validateClusterIPs(s)
+	if len(f.errs) > 0 {
+		return
+	}
 	external := corev1.ServiceTypeExternalName
 	if old.Spec.Type != external && s.Spec.Type != external && old.Spec.ClusterIP != "" {
 		at := specPath().Child("clusterIPs").Index(0)
@@ -151,6 +232,10 @@ func (f *validator) validateServiceUpdate(s, old *corev1.Service) {
 		case s.Spec.ClusterIP != old.Spec.ClusterIP:
 			f.addInvalid(at, s.Spec.ClusterIPs, "may not change once set")
 		}
+	}
+	if old.Spec.Type == corev1.ServiceTypeLoadBalancer && s.Spec.Type == corev1.ServiceTypeLoadBalancer &&
+		!ptr.Equal(s.Spec.LoadBalancerClass, old.Spec.LoadBalancerClass) {
+		f.addInvalid(specPath().Child("loadBalancerClass"), s.Spec.LoadBalancerClass, "may not change once set")
 	}
 	f.validateService(s)
 }
@@ -177,35 +262,6 @@ func (f *validator) validateLease(s *coordinationv1.LeaseSpec) {
 	}
 	if n := s.LeaseTransitions; n != nil && *n < 0 {
 		f.addInvalid(specPath().Child("leaseTransitions"), n, "must be greater than or equal to 0")
-	}
-}
-
-func (f *validator) validateEndpointSlice(s *discoveryv1.EndpointSlice) {
-	validateEnum(f, field.NewPath("addressType"), s.AddressType,
-		discoveryv1.AddressTypeFQDN, discoveryv1.AddressTypeIPv4, discoveryv1.AddressTypeIPv6)
-	names := map[string]bool{}
-	for i, p := range s.Ports {
-		at := field.NewPath("ports").Index(i)
-		if p.Name != nil {
-			if *p.Name != "" {
-				f.validateDNSLabel(at.Child("name"), *p.Name)
-			}
-			f.validateUnique(at.Child("name"), names, *p.Name)
-		}
-		if p.Protocol == nil {
-			f.addRequired(at.Child("protocol"), "")
-		} else {
-			f.validateProtocol(at.Child("protocol"), *p.Protocol)
-		}
-	}
-	if len(s.Endpoints) > 1000 {
-		f.add(field.TooMany(field.NewPath("endpoints"), len(s.Endpoints), 1000))
-		return
-	}
-	for i := range s.Endpoints {
-		if len(s.Endpoints[i].Addresses) == 0 {
-			f.addRequired(field.NewPath("endpoints").Index(i).Child("addresses"), "must contain at least 1 address")
-		}
 	}
 }
 
@@ -268,6 +324,12 @@ func (f *validator) validateSecret(s *corev1.Secret) {
 		needed = []string{corev1.DockerConfigKey}
 	case corev1.SecretTypeDockerConfigJson:
 		needed = []string{corev1.DockerConfigJsonKey}
+	case corev1.SecretTypeBasicAuth:
+		_, hasUser := s.Data[corev1.BasicAuthUsernameKey]
+		_, hasPassword := s.Data[corev1.BasicAuthPasswordKey]
+		if !hasUser && !hasPassword { // either is enough
+			needed = []string{corev1.BasicAuthUsernameKey, corev1.BasicAuthPasswordKey}
+		}
 	case corev1.SecretTypeSSHAuth:
 		needed = []string{corev1.SSHAuthPrivateKey}
 	case corev1.SecretTypeTLS:
@@ -308,8 +370,23 @@ func (f *validator) validateEvent(e *corev1.Event) {
 	}
 }
 
+func (f *validator) validatePodCIDRs(cidrs []string) {
+	for i, cidr := range cidrs {
+		f.validateCIDR(specPath().Child("podCIDRs").Index(i), cidr)
+	}
+	if !hasOnePerFamily(cidrs) {
+		f.addInvalid(specPath().Child("podCIDRs"), cidrs, "may specify no more than one CIDR for each IP family")
+	}
+}
+
 func (f *validator) validateNodeUpdate(n, old *corev1.Node) {
 	f.validateTaints(n.Spec.Taints)
+	if !slices.Equal(n.Spec.PodCIDRs, old.Spec.PodCIDRs) {
+		f.validatePodCIDRs(n.Spec.PodCIDRs)
+	}
+	if n.Spec.DoNotUseExternalID != old.Spec.DoNotUseExternalID {
+		f.addForbidden(specPath().Child("externalID"), "may not be updated")
+	}
 	if len(old.Spec.PodCIDRs) > 0 && !slices.Equal(n.Spec.PodCIDRs, old.Spec.PodCIDRs) {
 		f.addForbidden(specPath().Child("podCIDRs"), `node updates may not change podCIDR except from "" to valid`)
 	}

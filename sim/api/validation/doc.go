@@ -1,7 +1,7 @@
 // Package validation validates API objects, using kube-apiserver's error messages (pkg/apis/*/validation, v1.36).
 //
-// It leaves out the fields of most volume types, security contexts and Windows, which no simulated component reads. For
-// rarely used kinds it validates only the metadata.
+// It leaves out the rules for Windows and for alpha features. For rarely used kinds it validates only the metadata.
+// test/conformance compares it with real API servers, and lists the known differences.
 //
 // Validation never modifies an object, errors are returned in upstream's order, and a valid object remains valid after
 // a round trip through storage.

@@ -190,6 +190,10 @@ func (f *validator) validateNetworkPolicy(s *networkingv1.NetworkPolicySpec, at 
 			f.validateNetworkPolicyPeer(&s.Egress[i].To[j], here.Child("to").Index(j))
 		}
 	}
+	if len(s.PolicyTypes) > 2 {
+		f.addInvalid(at.Child("policyTypes"), s.PolicyTypes, "may not specify more than two policyTypes")
+		return
+	}
 	for i, t := range s.PolicyTypes {
 		if t != networkingv1.PolicyTypeIngress && t != networkingv1.PolicyTypeEgress {
 			f.add(field.NotSupported(at.Child("policyTypes").Index(i), t,
@@ -206,7 +210,8 @@ func (f *validator) validateNetworkPolicyPeer(p *networkingv1.NetworkPolicyPeer,
 		f.addRequired(at, "must specify a peer")
 	case p.IPBlock != nil && (p.PodSelector != nil || p.NamespaceSelector != nil):
 		f.addForbidden(at, "may not specify both ipBlock and another peer")
-	case p.IPBlock != nil:
+	}
+	if p.IPBlock != nil {
 		f.validateIPBlock(p.IPBlock, at.Child("ipBlock"))
 	}
 }

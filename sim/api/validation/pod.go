@@ -99,6 +99,8 @@ func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod boo
 	volumes := f.validateVolumes(s.Volumes, at.Child("volumes"))
 	f.validateContainers(s, volumes, at.Child("containers"))
 	f.validateInitContainers(s, volumes, at.Child("initContainers"))
+	f.validateEphemeralContainerList(s, volumes, at)
+	f.validateResourceClaims(s, at)
 	if s.HostNetwork {
 		f.validateHostNetworkPorts(s, at.Child("containers"), isPod)
 	}
@@ -107,6 +109,8 @@ func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod boo
 	validateEnum(f, at.Child("dnsPolicy"), s.DNSPolicy,
 		corev1.DNSClusterFirstWithHostNet, corev1.DNSClusterFirst, corev1.DNSDefault, corev1.DNSNone)
 	f.validateLabels(at.Child("nodeSelector"), s.NodeSelector)
+	f.validatePodSecurityContext(s, at)
+	f.validateDNSConfig(s, at)
 	f.validateAffinity(s.Affinity, at.Child("affinity"))
 	for i, g := range s.ReadinessGates {
 		f.validateQualifiedName(at.Child("readinessGates").Index(i).Child("conditionType"), string(g.ConditionType))
@@ -126,6 +130,116 @@ func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod boo
 		f.validateDNSSubdomain(at.Child("priorityClassName"), s.PriorityClassName)
 	}
 	validateOptionalEnum(f, at.Child("preemptionPolicy"), s.PreemptionPolicy, corev1.PreemptLowerPriority, corev1.PreemptNever)
+	for i, alias := range s.HostAliases {
+		f.validateIP(at.Child("hostAliases").Index(i).Child("ip"), alias.IP)
+		for j, name := range alias.Hostnames {
+			f.validateDNSSubdomain(at.Child("hostAliases").Index(i).Child("hostnames").Index(j), name)
+		}
+	}
+	if s.RuntimeClassName != nil {
+		f.validateDNSSubdomain(at.Child("runtimeClassName"), *s.RuntimeClassName)
+	}
+	if s.Overhead != nil {
+		f.validateResources(&corev1.ResourceRequirements{Limits: s.Overhead}, at.Child("overhead"))
+	}
+	if s.Resources != nil {
+		if len(s.Resources.Claims) > 0 {
+			f.addForbidden(at.Child("resources", "claims"), "claims may not be set for Resources at pod-level")
+		}
+		f.validateResources(s.Resources, at.Child("resources"))
+	}
+	switch {
+	case s.OS == nil:
+	case s.OS.Name == "":
+		f.addRequired(at.Child("os", "name"), "")
+	default:
+		validateEnum(f, at.Child("os"), s.OS.Name, corev1.Linux, corev1.Windows)
+	}
+}
+
+// validateDNSConfig follows upstream's validatePodDNSConfig, except for the limits on search paths.
+func (f *validator) validateDNSConfig(s *corev1.PodSpec, specAt *field.Path) {
+	const maxNameservers = 3
+	config := s.DNSConfig
+	if config == nil {
+		if s.DNSPolicy == corev1.DNSNone {
+			f.addRequired(specAt.Child("dnsConfig"), "must provide `dnsConfig` when `dnsPolicy` is None")
+		}
+		return
+	}
+	at := specAt.Child("dnsConfig")
+	if s.DNSPolicy == corev1.DNSNone && len(config.Nameservers) == 0 {
+		f.addRequired(at.Child("nameservers"), "must provide at least one DNS nameserver when `dnsPolicy` is None")
+		return
+	}
+	if len(config.Nameservers) > maxNameservers {
+		f.addInvalid(at.Child("nameservers"), config.Nameservers, fmt.Sprintf("must not have more than %d nameservers", maxNameservers))
+	}
+	for i, ip := range config.Nameservers {
+		f.validateIP(at.Child("nameservers").Index(i), ip)
+	}
+	for i, search := range config.Searches {
+		name := strings.TrimSuffix(search, ".")
+		if f.before(33) { // feature gate RelaxedDNSSearchValidation
+			f.validateDNSSubdomain(at.Child("searches").Index(i), name)
+		} else if search != "." {
+			f.addInvalid(at.Child("searches").Index(i), name, validation.IsDNS1123SubdomainWithUnderscore(name)...)
+		}
+	}
+	for i, option := range config.Options {
+		if option.Name == "" {
+			f.addRequired(at.Child("options").Index(i), "must not be empty")
+		}
+	}
+}
+
+// validateResourceClaims validates a pod's claims for dynamic resource allocation, and the containers' references to them.
+func (f *validator) validateResourceClaims(s *corev1.PodSpec, at *field.Path) {
+	var names []string
+	for i, claim := range s.ResourceClaims {
+		here := at.Child("resourceClaims").Index(i)
+		switch {
+		case claim.Name == "":
+			f.addRequired(here.Child("name"), "")
+		case slices.Contains(names, claim.Name):
+			f.add(field.Duplicate(here.Child("name"), claim.Name))
+		default:
+			f.validateDNSLabel(here.Child("name"), claim.Name)
+			names = append(names, claim.Name)
+		}
+		switch {
+		case claim.ResourceClaimName != nil && claim.ResourceClaimTemplateName != nil:
+			f.addInvalid(here, claim, "at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified")
+		case claim.ResourceClaimName == nil && claim.ResourceClaimTemplateName == nil && f.since(31): // earlier, they were in `source`
+			f.addInvalid(here, claim, "must specify one of: `resourceClaimName`, `resourceClaimTemplateName`")
+		}
+	}
+	f.validateClaimReferences(s.Containers, names, at, "containers")
+	f.validateClaimReferences(s.InitContainers, names, at, "initContainers")
+}
+
+func (f *validator) validateClaimReferences(containers []corev1.Container, claims []string, specAt *field.Path, listName string) {
+	for i := range containers {
+		references := containers[i].Resources.Claims
+		for j, claim := range references {
+			at := specAt.Child(listName).Index(i).Child("resources", "claims").Index(j)
+			if claim.Name == "" {
+				f.addRequired(at, "")
+				continue
+			}
+			if slices.Contains(references[:j], claim) {
+				f.add(field.Duplicate(at, claim.Name))
+			}
+			if !slices.Contains(claims, claim.Name) {
+				missing := field.NotFound(at, claim.Name)
+				missing.Detail = "must be one of the names in pod.spec.resourceClaims: " + strings.Join(claims, ", ")
+				if len(claims) == 0 {
+					missing.Detail = "must be one of the names in pod.spec.resourceClaims which is empty"
+				}
+				f.add(missing)
+			}
+		}
+	}
 }
 
 // validatePodSpecNameFields validates the service account name, node name, hostname and subdomain of a pod spec.
@@ -154,61 +268,6 @@ func (f *validator) validateHostNetworkPorts(s *corev1.PodSpec, at *field.Path, 
 					"must match `containerPort` when `hostNetwork` is true")
 			}
 		}
-	}
-}
-
-// validateVolumes validates volume names and the sources of common volume types. It returns the names of the valid
-// volumes.
-func (f *validator) validateVolumes(volumes []corev1.Volume, at *field.Path) map[string]bool {
-	if len(volumes) == 0 {
-		return nil
-	}
-	names := make(map[string]bool, len(volumes))
-	for i := range volumes {
-		v, here := &volumes[i], at.Index(i)
-		before := len(f.errs)
-		f.validateVolumeSource(&v.VolumeSource, here)
-		if v.Name == "" {
-			f.addRequired(here.Child("name"), "")
-		} else {
-			f.validateDNSLabel(here.Child("name"), v.Name)
-		}
-		if names[v.Name] {
-			f.add(field.Duplicate(here.Child("name"), v.Name))
-		}
-		if len(f.errs) == before {
-			names[v.Name] = true
-		}
-	}
-	return names
-}
-
-func (f *validator) validateVolumeSource(s *corev1.VolumeSource, at *field.Path) {
-	if s.EmptyDir != nil && s.EmptyDir.SizeLimit != nil && s.EmptyDir.SizeLimit.Sign() < 0 {
-		f.addForbidden(at.Child("emptyDir").Child("sizeLimit"), "SizeLimit field must be a valid resource quantity")
-	}
-	if s.HostPath != nil && s.HostPath.Path == "" {
-		f.addRequired(at.Child("hostPath").Child("path"), "")
-	}
-	if s.Secret != nil && s.Secret.SecretName == "" {
-		f.addRequired(at.Child("secret").Child("secretName"), "")
-	}
-	if s.ConfigMap != nil && s.ConfigMap.Name == "" {
-		f.addRequired(at.Child("configMap").Child("name"), "")
-	}
-	if s.PersistentVolumeClaim != nil && s.PersistentVolumeClaim.ClaimName == "" {
-		f.addRequired(at.Child("persistentVolumeClaim").Child("claimName"), "")
-	}
-	if s.NFS != nil {
-		if s.NFS.Server == "" {
-			f.addRequired(at.Child("nfs").Child("server"), "")
-		}
-		if s.NFS.Path == "" {
-			f.addRequired(at.Child("nfs").Child("path"), "")
-		}
-	}
-	if s.CSI != nil && s.CSI.Driver == "" {
-		f.addRequired(at.Child("csi").Child("driver"), "")
 	}
 }
 

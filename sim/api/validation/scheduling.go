@@ -79,13 +79,7 @@ func (f *validator) validateAffinity(a *corev1.Affinity, at *field.Path) {
 	if n := a.NodeAffinity; n != nil {
 		here := at.Child("nodeAffinity")
 		if r := n.RequiredDuringSchedulingIgnoredDuringExecution; r != nil {
-			terms := here.Child("requiredDuringSchedulingIgnoredDuringExecution").Child("nodeSelectorTerms")
-			if len(r.NodeSelectorTerms) == 0 {
-				f.addRequired(terms, "must have at least one node selector term")
-			}
-			for i := range r.NodeSelectorTerms {
-				f.validateNodeSelectorTerm(&r.NodeSelectorTerms[i], terms.Index(i))
-			}
+			f.validateNodeSelector(r, here.Child("requiredDuringSchedulingIgnoredDuringExecution"))
 		}
 		for i := range n.PreferredDuringSchedulingIgnoredDuringExecution {
 			p := &n.PreferredDuringSchedulingIgnoredDuringExecution[i]
@@ -107,6 +101,27 @@ func (f *validator) validateAffinity(a *corev1.Affinity, at *field.Path) {
 func (f *validator) validateWeight(weight int32, at *field.Path) {
 	if weight <= 0 || weight > 100 {
 		f.addInvalid(at, weight, "must be in the range 1-100")
+	}
+}
+
+func (f *validator) validateNodeSelector(s *corev1.NodeSelector, at *field.Path) {
+	terms := at.Child("nodeSelectorTerms")
+	if len(s.NodeSelectorTerms) == 0 {
+		f.addRequired(terms, "must have at least one node selector term")
+	}
+	for i := range s.NodeSelectorTerms {
+		f.validateNodeSelectorTerm(&s.NodeSelectorTerms[i], terms.Index(i))
+	}
+}
+
+// validateLabelKeys validates the field matchLabelKeys or mismatchLabelKeys of parent, which adds to its selector.
+func (f *validator) validateLabelKeys(keys []string, selector *metav1.LabelSelector, parent *field.Path, name string) {
+	if len(keys) > 0 && selector == nil {
+		f.addForbidden(parent.Child(name), "must not be specified when labelSelector is not set")
+		return
+	}
+	for i, key := range keys {
+		f.validateLabelName(parent.Child(name).Index(i), key)
 	}
 }
 
@@ -162,6 +177,8 @@ func (f *validator) validatePodAffinityTerm(t *corev1.PodAffinityTerm, at *field
 	for _, name := range t.Namespaces {
 		f.validateDNSLabel(at.Child("namespace"), name)
 	}
+	f.validateLabelKeys(t.MatchLabelKeys, t.LabelSelector, at, "matchLabelKeys")
+	f.validateLabelKeys(t.MismatchLabelKeys, t.LabelSelector, at, "mismatchLabelKeys")
 	if t.TopologyKey == "" {
 		f.addRequired(at.Child("topologyKey"), "can not be empty")
 	}
@@ -205,6 +222,7 @@ func (f *validator) validateTopologySpread(list []corev1.TopologySpreadConstrain
 			corev1.NodeInclusionPolicyHonor, corev1.NodeInclusionPolicyIgnore)
 		validateOptionalEnum(f, here.Child("nodeTaintsPolicy"), c.NodeTaintsPolicy,
 			corev1.NodeInclusionPolicyHonor, corev1.NodeInclusionPolicyIgnore)
+		f.validateLabelKeys(c.MatchLabelKeys, c.LabelSelector, here, "matchLabelKeys")
 		f.validateSelector(c.LabelSelector, here.Child("labelSelector"))
 	}
 }

@@ -1,9 +1,6 @@
 package validation
 
 import (
-	"cmp"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -16,7 +13,6 @@ import (
 	nodev1 "k8s.io/api/node/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -26,9 +22,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the validation of RBAC, storage and other less common kinds (pkg/apis/*/validation/validation.go, v1.36):
-// required and immutable fields. Leaves out: the contents of PersistentVolume sources, resource names in LimitRanges
-// and ResourceQuotas, and rarely used kinds, for which only the metadata is validated.
+// Models the validation of RBAC and other less common kinds (pkg/apis/*/validation/validation.go, v1.36): required and
+// immutable fields. Leaves out: rarely used kinds, for which only the metadata is validated.
 
 // validateOtherKind validates everything but the metadata of a kind that Create and Update do not handle directly.
 func (f *validator) validateOtherKind(obj runtime.Object) {
@@ -37,6 +32,7 @@ func (f *validator) validateOtherKind(obj runtime.Object) {
 		f.validatePolicyRules(o.Rules, true)
 	case *rbacv1.ClusterRole:
 		f.validatePolicyRules(o.Rules, false)
+		f.validateAggregationRule(o.AggregationRule)
 	case *rbacv1.RoleBinding:
 		f.validateRoleRef(o.RoleRef, "Role", "ClusterRole")
 		f.validateSubjects(o.Subjects, true)
@@ -93,6 +89,8 @@ func (f *validator) validateMiscKind(obj runtime.Object) {
 		}
 	case *admissionv1.ValidatingWebhookConfiguration, *admissionv1.MutatingWebhookConfiguration:
 		f.validateWebhooks(o)
+	case *corev1.ResourceQuota:
+		f.validateQuota(&o.Spec, specPath())
 	case *corev1.LimitRange:
 		f.validateLimitRange(&o.Spec, specPath())
 	}
@@ -132,8 +130,22 @@ func (f *validator) validateRoleRef(ref rbacv1.RoleRef, kinds ...string) {
 	if !slices.Contains(kinds, ref.Kind) {
 		f.add(field.NotSupported(at.Child("kind"), ref.Kind, kinds))
 	}
-	if ref.Name == "" {
-		f.addRequired(at.Child("name"), "")
+	f.validatePathSegment(at.Child("name"), ref.Name)
+}
+
+func (f *validator) validateAggregationRule(rule *rbacv1.AggregationRule) {
+	if rule == nil {
+		return
+	}
+	at := field.NewPath("aggregationRule", "clusterRoleSelectors")
+	if len(rule.ClusterRoleSelectors) == 0 {
+		f.addRequired(at, "at least one clusterRoleSelector required if aggregationRule is non-nil")
+	}
+	for i := range rule.ClusterRoleSelectors {
+		f.validateSelector(&rule.ClusterRoleSelectors[i], at.Index(i))
+		if _, err := metav1.LabelSelectorAsSelector(&rule.ClusterRoleSelectors[i]); err != nil {
+			f.addInvalid(at.Index(i), nil, "invalid label selector.")
+		}
 	}
 }
 
@@ -163,112 +175,6 @@ func (f *validator) validateSubjects(subjects []rbacv1.Subject, namespaced bool)
 				[]string{rbacv1.ServiceAccountKind, rbacv1.UserKind, rbacv1.GroupKind}))
 		}
 	}
-}
-
-// supportedAccessModes returns the valid access modes of a volume.
-func supportedAccessModes() []corev1.PersistentVolumeAccessMode {
-	return []corev1.PersistentVolumeAccessMode{corev1.ReadOnlyMany, corev1.ReadWriteMany, corev1.ReadWriteOnce,
-		corev1.ReadWriteOncePod}
-}
-
-func (f *validator) validateAccessModes(modes []corev1.PersistentVolumeAccessMode, detail string, at *field.Path) {
-	if len(modes) == 0 {
-		f.addRequired(at, detail)
-	}
-	for _, mode := range modes {
-		if !slices.Contains(supportedAccessModes(), mode) {
-			f.add(field.NotSupported(at, mode, supportedAccessModes()))
-		}
-	}
-	if len(modes) > 1 && slices.Contains(modes, corev1.ReadWriteOncePod) {
-		f.addForbidden(at, "may not use ReadWriteOncePod with other access modes")
-	}
-}
-
-// validatePVCSpec follows ValidatePersistentVolumeClaimSpec in pkg/apis/core/validation.
-func (f *validator) validatePVCSpec(s *corev1.PersistentVolumeClaimSpec, at *field.Path) {
-	f.validateAccessModes(s.AccessModes, "at least 1 access mode is required", at.Child("accessModes"))
-	f.validateSelector(s.Selector, at.Child("selector"))
-	size := at.Child("resources").Key(string(corev1.ResourceStorage))
-	if storage, ok := s.Resources.Requests[corev1.ResourceStorage]; !ok {
-		f.addRequired(size, "")
-	} else if storage.Sign() <= 0 {
-		f.addInvalid(size, storage.String(), "must be greater than zero")
-	}
-	if c := s.StorageClassName; c != nil && *c != "" {
-		f.validateDNSSubdomain(at.Child("storageClassName"), *c)
-	}
-	validateOptionalEnum(f, at.Child("volumeMode"), s.VolumeMode, corev1.PersistentVolumeBlock, corev1.PersistentVolumeFilesystem)
-}
-
-// validatePVSpec follows ValidatePersistentVolumeSpec in pkg/apis/core/validation.
-func (f *validator) validatePVSpec(s *corev1.PersistentVolumeSpec, at *field.Path) {
-	f.validateAccessModes(s.AccessModes, "", at.Child("accessModes"))
-	if len(s.Capacity) == 0 {
-		f.addRequired(at.Child("capacity"), "")
-	}
-	if _, ok := s.Capacity[corev1.ResourceStorage]; !ok || len(s.Capacity) > 1 {
-		f.add(field.NotSupported(at.Child("capacity"), s.Capacity, []corev1.ResourceName{corev1.ResourceStorage}))
-	}
-	validateOptionalEnum(f, at.Child("persistentVolumeReclaimPolicy"), &s.PersistentVolumeReclaimPolicy,
-		corev1.PersistentVolumeReclaimDelete, corev1.PersistentVolumeReclaimRecycle, corev1.PersistentVolumeReclaimRetain)
-	if s.PersistentVolumeSource == (corev1.PersistentVolumeSource{}) {
-		f.addRequired(at, "must specify a volume type")
-	}
-	if s.Local != nil && s.NodeAffinity == nil {
-		f.addRequired(at.Child("nodeAffinity"), "Local volume requires node affinity")
-	}
-	validateOptionalEnum(f, at.Child("volumeMode"), s.VolumeMode, corev1.PersistentVolumeBlock, corev1.PersistentVolumeFilesystem)
-}
-
-// validateLimitRange follows ValidateLimitRange in pkg/apis/core/validation.
-func (f *validator) validateLimitRange(s *corev1.LimitRangeSpec, at *field.Path) {
-	seen := map[string]bool{}
-	for i := range s.Limits {
-		limit, here := &s.Limits[i], at.Child("limits").Index(i)
-		f.validateQualifiedName(here.Child("type"), string(limit.Type))
-		f.validateUnique(here.Child("type"), seen, string(limit.Type))
-		if limit.Type == corev1.LimitTypePod {
-			if len(limit.Default) > 0 {
-				f.addForbidden(here.Child("default"), "may not be specified when `type` is 'Pod'")
-			}
-			if len(limit.DefaultRequest) > 0 {
-				f.addForbidden(here.Child("defaultRequest"), "may not be specified when `type` is 'Pod'")
-			}
-		}
-		bounds := [...]struct {
-			low, high         corev1.ResourceList
-			field, what, than string
-		}{
-			{limit.Min, limit.Max, "min", "min", "max"},
-			{limit.Min, limit.DefaultRequest, "defaultRequest", "min", "default request"},
-			{limit.DefaultRequest, limit.Max, "defaultRequest", "default request", "max"},
-			{limit.DefaultRequest, limit.Default, "defaultRequest", "default request", "default limit"},
-			{limit.Min, limit.Default, "default", "min", "default"},
-			{limit.Default, limit.Max, "default", "default", "max"},
-		}
-		for _, b := range bounds {
-			for _, name := range slices.Sorted(maps.Keys(b.low)) {
-				low := b.low[name]
-				if high, ok := b.high[name]; ok && low.Cmp(high) > 0 {
-					f.addInvalid(here.Child(b.field).Key(string(name)), low.String(),
-						fmt.Sprintf("%s value %s is greater than %s value %s", b.what, &low, b.than, &high))
-				}
-			}
-		}
-	}
-}
-
-func (f *validator) validateStorageClass(c *storagev1.StorageClass) {
-	if c.Provisioner == "" {
-		f.addRequired(field.NewPath("provisioner"), "")
-	} else {
-		f.validateQualifiedName(field.NewPath("provisioner"), strings.ToLower(c.Provisioner))
-	}
-	validateOptionalEnum(f, field.NewPath("reclaimPolicy"), c.ReclaimPolicy, corev1.PersistentVolumeReclaimDelete,
-		corev1.PersistentVolumeReclaimRetain)
-	validateOptionalEnum(f, field.NewPath("volumeBindingMode"), c.VolumeBindingMode, storagev1.VolumeBindingImmediate,
-		storagev1.VolumeBindingWaitForFirstConsumer)
 }
 
 // validateReplicationController follows ValidateReplicationControllerSpec in pkg/apis/core/validation.
@@ -320,32 +226,11 @@ func (f *validator) validateOtherKindUpdate(obj, old runtime.Object) {
 	case *networkingv1.IngressClass:
 		f.validateImmutable(specPath().Child("controller"), o.Spec.Controller, old.(*networkingv1.IngressClass).Spec.Controller)
 	case *corev1.PersistentVolume:
-		if !equality.Semantic.DeepEqual(o.Spec.PersistentVolumeSource,
-			old.(*corev1.PersistentVolume).Spec.PersistentVolumeSource) {
-			f.addForbidden(specPath().Child("persistentvolumesource"),
-				"spec.persistentvolumesource is immutable after creation")
-		}
+		f.validatePVUpdate(&o.Spec, &old.(*corev1.PersistentVolume).Spec)
+	case *corev1.ResourceQuota:
+		f.validateQuotaUpdate(&o.Spec, &old.(*corev1.ResourceQuota).Spec)
 	case *corev1.PersistentVolumeClaim:
 		f.validatePVCUpdate(o, old.(*corev1.PersistentVolumeClaim))
-	}
-}
-
-func (f *validator) validatePVCUpdate(c, old *corev1.PersistentVolumeClaim) {
-	was := old.Spec.DeepCopy()
-	if was.VolumeName == "" { // binding an unbound claim may set its volume name
-		was.VolumeName = c.Spec.VolumeName
-	}
-	// the default StorageClass may be assigned retroactively
-	was.StorageClassName = cmp.Or(was.StorageClassName, c.Spec.StorageClassName)
-	was.Resources.Requests = c.Spec.Resources.Requests
-	was.VolumeAttributesClassName = c.Spec.VolumeAttributesClassName
-	if !equality.Semantic.DeepEqual(c.Spec, *was) {
-		f.addForbidden(specPath(), "spec is immutable after creation except resources.requests and "+
-			"volumeAttributesClassName for bound claims")
-	}
-	if size := c.Spec.Resources.Requests.Storage(); size.Cmp(*old.Spec.Resources.Requests.Storage()) < 0 &&
-		size.Cmp(*old.Status.Capacity.Storage()) <= 0 {
-		f.addForbidden(specPath().Child("resources", "requests", "storage"), "field can not be less than status.capacity")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -18,6 +19,7 @@ import (
 	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	"k8s.io/apimachinery/pkg/api/validation/path"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	metavalidation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -65,10 +67,14 @@ func sameOwner(a, b metav1.OwnerReference) bool {
 		ptr.Equal(a.Controller, b.Controller) && ptr.Equal(a.BlockOwnerDeletion, b.BlockOwnerDeletion)
 }
 
+// AnyRelease stands for an unknown release. The rules that only some releases have are then skipped.
+const AnyRelease = 0
+
 // Create validates a new object, which must already be defaulted and named. metaChecked is true if the kind has its own
-// naming rule, in which case the metadata was validated too. Otherwise the caller must call Meta.
-func Create(obj runtime.Object) (errs field.ErrorList, metaChecked bool) {
-	f := &validator{}
+// naming rule, in which case the metadata was validated too. Otherwise the caller must call Meta. minor is the release of the API
+// server, or AnyRelease.
+func Create(obj runtime.Object, minor int) (errs field.ErrorList, metaChecked bool) {
+	f := &validator{minor: minor}
 	switch o := obj.(type) {
 	case *corev1.Pod:
 		f.validatePodCreate(o)
@@ -81,6 +87,7 @@ func Create(obj runtime.Object) (errs field.ErrorList, metaChecked bool) {
 	case *appsv1.StatefulSet:
 		f.validateMeta(o, validateDNSLabelName)
 		f.validateStatefulSetSpec(&o.Spec)
+		f.validateStatefulSetIdentity(&o.Spec)
 	case *appsv1.DaemonSet:
 		f.validateMeta(o, validateSubdomainName)
 		f.validateDaemonSetSpec(&o.Spec)
@@ -89,12 +96,20 @@ func Create(obj runtime.Object) (errs field.ErrorList, metaChecked bool) {
 	case *policyv1.PodDisruptionBudget:
 		f.validatePDB(o)
 	case *corev1.Service:
-		// RelaxedServiceNameValidation is on since v1.36; earlier releases use NameIsDNS1035Label
-		f.validateMeta(o, validateDNSLabelName)
+		f.validateClusterIPs(o)
+		if len(f.errs) > 0 { // upstream checks these first, before it allocates addresses
+			break
+		}
+		if f.before(36) { // feature gate RelaxedServiceNameValidation
+			f.validateMeta(o, apivalidation.NameIsDNS1035Label)
+		} else {
+			f.validateMeta(o, validateDNSLabelName)
+		}
 		f.validateService(o)
 	case *corev1.Node:
 		f.validateMeta(o, validateSubdomainName)
 		f.validateTaints(o.Spec.Taints)
+		f.validatePodCIDRs(o.Spec.PodCIDRs)
 	case *coordinationv1.Lease:
 		f.validateMeta(o, validateSubdomainName)
 		f.validateLease(&o.Spec)
@@ -107,6 +122,7 @@ func Create(obj runtime.Object) (errs field.ErrorList, metaChecked bool) {
 	default:
 		f.validateOtherKindCreate(obj)
 	}
+	f.validateFinalizers(obj)
 	return f.errs, f.metaChecked
 }
 
@@ -116,6 +132,9 @@ func (f *validator) validateOtherKindCreate(obj runtime.Object) {
 	switch o := obj.(type) {
 	case *corev1.Namespace:
 		f.validateMeta(o, validateDNSLabelName)
+		for _, name := range o.Spec.Finalizers {
+			f.validateFinalizer(specPath().Child("finalizers"), string(name))
+		}
 	case *corev1.ConfigMap:
 		f.validateMeta(o, validateSubdomainName)
 		f.validateConfigMap(o)
@@ -126,6 +145,7 @@ func (f *validator) validateOtherKindCreate(obj runtime.Object) {
 		f.validateMeta(o, validateSubdomainName)
 	case *corev1.Endpoints:
 		f.validateMeta(o, validateSubdomainName)
+		f.validateEndpoints(o)
 	case *corev1.Event:
 		f.validateEvent(o)
 	case *appsv1.ControllerRevision:
@@ -148,8 +168,8 @@ func (f *validator) validateOtherKindCreate(obj runtime.Object) {
 
 // Update validates an update of old or of one of its subresources. The metadata is validated separately by Meta and
 // MetaUpdate.
-func Update(obj, old runtime.Object, subresource string) field.ErrorList {
-	f := &validator{}
+func Update(obj, old runtime.Object, subresource string, minor int) field.ErrorList {
+	f := &validator{minor: minor}
 	if subresource == "status" {
 		f.validateStatusUpdate(obj, old)
 		return f.errs
@@ -193,9 +213,18 @@ func Update(obj, old runtime.Object, subresource string) field.ErrorList {
 		f.validateSecretUpdate(o, old.(*corev1.Secret))
 	case *appsv1.ControllerRevision:
 		f.validateImmutable(field.NewPath("data"), o.Data.Raw, old.(*appsv1.ControllerRevision).Data.Raw)
+	case *corev1.Endpoints:
+		f.validateEndpoints(o)
+	case *corev1.Namespace:
+		if subresource == "finalize" {
+			for i, name := range o.Spec.Finalizers {
+				f.validateFinalizer(specPath().Child("finalizers").Index(i), string(name))
+			}
+		}
 	default:
 		f.validateOtherKindUpdate(obj, old)
 	}
+	f.validateFinalizers(obj)
 	return f.errs
 }
 
@@ -203,6 +232,40 @@ func Update(obj, old runtime.Object, subresource string) field.ErrorList {
 type validator struct {
 	errs        field.ErrorList
 	metaChecked bool // the object's metadata has been validated
+	minor       int  // the release of the API server, or AnyRelease
+}
+
+// since reports whether the API server is known to have the given minor release or a later one.
+func (f *validator) since(minor int) bool { return f.minor >= minor }
+
+// before reports whether the API server is known to be older than the given minor release.
+func (f *validator) before(minor int) bool { return f.minor != AnyRelease && f.minor < minor }
+
+// validateFinalizers checks that an object's finalizers are standard ones or have a domain. The kinds that are validated by
+// apimachinery's generic rules alone accept any name.
+func (f *validator) validateFinalizers(obj runtime.Object) {
+	switch obj.(type) {
+	case *coordinationv1.Lease, *corev1.Event, *policyv1.PodDisruptionBudget, *unstructured.Unstructured,
+		*admissionv1.ValidatingWebhookConfiguration, *admissionv1.MutatingWebhookConfiguration:
+		return
+	}
+	meta, ok := obj.(metav1.Object)
+	if !ok {
+		return
+	}
+	for i, name := range meta.GetFinalizers() {
+		if !strings.Contains(name, "/") {
+			f.validateFinalizer(field.NewPath("metadata", "finalizers").Index(i), name)
+		}
+	}
+}
+
+func (f *validator) validateFinalizer(at *field.Path, name string) {
+	standard := name == string(corev1.FinalizerKubernetes) || name == metav1.FinalizerOrphanDependents ||
+		name == metav1.FinalizerDeleteDependents
+	if !standard && !strings.Contains(name, "/") {
+		f.addInvalid(at, name, "name is neither a standard finalizer name nor is it fully qualified")
+	}
 }
 
 // validateDNSLabelName validates the names of kinds that must be DNS labels.
@@ -267,6 +330,12 @@ func (f *validator) addInvalid(at *field.Path, value any, messages ...string) {
 
 func (f *validator) addRequired(at *field.Path, detail string)  { f.add(field.Required(at, detail)) }
 func (f *validator) addForbidden(at *field.Path, detail string) { f.add(field.Forbidden(at, detail)) }
+
+func (f *validator) validateRequired(at *field.Path, value string) {
+	if value == "" {
+		f.addRequired(at, "")
+	}
+}
 
 func (f *validator) validateNonNegative(at *field.Path, value int64) {
 	if value < 0 {

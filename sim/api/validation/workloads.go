@@ -236,6 +236,20 @@ func (f *validator) validateStatefulSetSpec(s *appsv1.StatefulSetSpec) {
 	f.validateWorkloadTemplate(template, s.Selector, "StatefulSet")
 }
 
+// validateStatefulSetIdentity validates the immutable fields from which the pods get their DNS names and claims. Before v1.34, a mistake
+// in them showed only when the controller failed to create a pod or a claim.
+func (f *validator) validateStatefulSetIdentity(s *appsv1.StatefulSetSpec) {
+	if !f.since(34) {
+		return
+	}
+	if s.ServiceName != "" {
+		f.validateDNSLabel(specPath().Child("serviceName"), s.ServiceName)
+	}
+	for i := range s.VolumeClaimTemplates {
+		f.validatePVCSpec(&s.VolumeClaimTemplates[i].Spec, specPath().Child("volumeClaimTemplates").Index(i).Child("spec"))
+	}
+}
+
 func (f *validator) validateStatefulSetStrategy(s *appsv1.StatefulSetUpdateStrategy, at *field.Path) {
 	rolling := at.Child("rollingUpdate")
 	switch s.Type {
@@ -332,6 +346,9 @@ func (f *validator) validateJobSpec(s *batchv1.JobSpec, at *field.Path) {
 	f.validateNonNegative32(at.Child("backoffLimitPerIndex"), s.BackoffLimitPerIndex)
 	f.validateNonNegative32(at.Child("maxFailedIndexes"), s.MaxFailedIndexes)
 	validateOptionalEnum(f, at.Child("completionMode"), s.CompletionMode, batchv1.NonIndexedCompletion, batchv1.IndexedCompletion)
+	if s.ManagedBy != nil {
+		f.add(validation.IsDomainPrefixedPath(at.Child("managedBy"), *s.ManagedBy)...)
+	}
 	f.validateIndexedJob(s, at)
 	f.validatePodFailurePolicy(s, at.Child("podFailurePolicy").Child("rules"))
 	validateOptionalEnum(f, at.Child("podReplacementPolicy"), s.PodReplacementPolicy, batchv1.Failed, batchv1.TerminatingOrFailed)
@@ -400,7 +417,17 @@ func (f *validator) validateCronJob(c *batchv1.CronJob) {
 	if c.Spec.StartingDeadlineSeconds != nil {
 		f.validateNonNegative(specPath().Child("startingDeadlineSeconds"), *c.Spec.StartingDeadlineSeconds)
 	}
-	f.validateJobSpec(&c.Spec.JobTemplate.Spec, specPath().Child("jobTemplate").Child("spec"))
+	if zone := c.Spec.TimeZone; zone != nil {
+		f.addInvalid(specPath().Child("timeZone"), *zone, timeZoneErrors(*zone)...)
+	}
+	job, jobAt := &c.Spec.JobTemplate.Spec, specPath().Child("jobTemplate", "spec")
+	f.validateJobSpec(job, jobAt)
+	if job.Selector != nil {
+		f.addInvalid(jobAt.Child("selector"), job.Selector, "`selector` will be auto-generated")
+	}
+	if job.ManualSelector != nil && *job.ManualSelector {
+		f.add(field.NotSupported(jobAt.Child("manualSelector"), true, []string{"nil", "false"}))
+	}
 	f.validateNonNegative32(specPath().Child("successfulJobsHistoryLimit"), c.Spec.SuccessfulJobsHistoryLimit)
 	f.validateNonNegative32(specPath().Child("failedJobsHistoryLimit"), c.Spec.FailedJobsHistoryLimit)
 }

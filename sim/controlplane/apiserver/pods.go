@@ -17,6 +17,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	apivalidation "ksim/sim/api/validation"
 )
 
 // bindPod assigns a pod to a node (pkg/registry/core/pod/storage/storage.go BindingREST, v1.36).
@@ -27,6 +28,9 @@ func (q *request) bindPod(p *sim.Proc) (*api.Response, error) {
 	}
 	if binding.Name != q.Name {
 		return nil, apierrors.NewBadRequest("name in URL does not match name in Binding object")
+	}
+	if errs, _ := apivalidation.Create(binding, q.server.release.Minor); len(errs) > 0 {
+		return nil, unclassifiedError(errs.ToAggregate())
 	}
 	refuse := func(format string, args ...any) (updateAction, error) {
 		return updateAction{}, apierrors.NewConflict(schema.GroupResource{Resource: "pods/binding"}, q.Name,

@@ -3,6 +3,7 @@ package apiserver
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -68,7 +69,7 @@ func (q *request) createWithFieldOwnership(p *sim.Proc, o *fieldOwnership, obj a
 }
 
 func (q *request) tryCreate(p *sim.Proc, obj api.Object) (api.Object, error) {
-	api.SetDefaults(obj)
+	q.normalize(obj, nil)
 	if err := q.admitCreate(p, obj); err != nil {
 		return nil, err
 	}
@@ -89,6 +90,9 @@ func (q *request) tryCreate(p *sim.Proc, obj api.Object) (api.Object, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if q.Object != nil && q.Name == "" {
+		q.Object.SetName(obj.GetName()) // obj may be a copy, and the errors of the following plugins show the generated name
 	}
 	if pod, ok := obj.(*corev1.Pod); ok {
 		if !q.server.release.PodGeneration {
@@ -231,13 +235,16 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 		}
 		next.SetResourceVersion(existing.GetResourceVersion())
 	case version != existing.GetResourceVersion():
+		if _, err := strconv.ParseUint(version, 10, 64); err != nil {
+			return unclassifiedError(err)
+		}
 		return q.conflictError(optimisticLockMessage)
 	}
 	// for a patch, validation catches a changed UID instead
 	if q.Verb == api.Update && next.GetUID() != "" && next.GetUID() != existing.GetUID() {
 		return q.conflictError(uidMismatch(next.GetUID(), existing.GetUID()))
 	}
-	api.SetDefaults(next)
+	q.normalize(next, existing)
 	if q.Subresource == "" {
 		if err := q.admitUpdate(p, next, existing); err != nil {
 			return err
@@ -255,7 +262,10 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	if err := q.callMutatingWebhooks(p, review); err != nil {
 		return err
 	}
-	if err := api.BeforeUpdate(q.Resource, next, existing, q.Subresource); err != nil {
+	if err := api.BeforeUpdateInRelease(q.Resource, next, existing, q.Subresource, q.server.release.Minor); err != nil {
+		return err
+	}
+	if err := q.validateClientStatus(next, existing); err != nil {
 		return err
 	}
 	if err := q.validateForAPIVersion(next, existing); err != nil {

@@ -19,6 +19,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/validation"
 	"ksim/sim/raft"
 )
 
@@ -80,11 +81,14 @@ func (q *request) allocateServiceResources(p *sim.Proc, obj api.Object) (release
 		return noop, nil
 	}
 	address, err := q.allocateClusterIP(p, svc)
-	if err != nil || q.DryRun {
+	if err != nil {
 		return noop, err
 	}
 	svc.Spec.ClusterIP, svc.Spec.ClusterIPs = address, []string{address}
 	setIPFamilies(svc)
+	if q.DryRun {
+		return noop, nil
+	}
 	return func() { q.server.releaseClusterIP(address) }, nil
 }
 
@@ -239,7 +243,7 @@ func (q *request) allocateNodePorts(svc *corev1.Service, existing ...int32) erro
 		port := &svc.Spec.Ports[i]
 		switch at := field.NewPath("spec", "ports").Index(i).Child("nodePort"); {
 		case port.NodePort == 0:
-		case slices.Contains(existing, port.NodePort):
+		case slices.Contains(existing, port.NodePort), q.DryRun: // upstream does not consult its allocator in a dry run
 			continue
 		case port.NodePort < low || port.NodePort > high:
 			return q.invalidServiceField(svc, at, port.NodePort,
@@ -252,15 +256,25 @@ func (q *request) allocateNodePorts(svc *corev1.Service, existing ...int32) erro
 		if !ptr.Deref(svc.Spec.AllocateLoadBalancerNodePorts, true) && svc.Spec.Type == corev1.ServiceTypeLoadBalancer {
 			continue
 		}
-		for tries := 0; port.NodePort == 0 || used[port.NodePort]; tries++ {
-			if tries > int(high-low) {
-				return apierrors.NewInternalError(fmt.Errorf("failed to allocate a nodePort: range is full"))
-			}
-			port.NodePort = low + q.server.random.Int32N(high-low+1)
+		if port.NodePort, err = q.server.randomNodePort(low, high, used); err != nil {
+			return err
 		}
-		used[port.NodePort] = true
 	}
-	return nil
+	if api.NeedsHealthCheckNodePort(svc) && svc.Spec.HealthCheckNodePort == 0 {
+		svc.Spec.HealthCheckNodePort, err = q.server.randomNodePort(low, high, used)
+	}
+	return err
+}
+
+// randomNodePort returns a free port from low to high, and adds it to used.
+func (s *Server) randomNodePort(low, high int32, used map[int32]bool) (int32, error) {
+	for range high - low + 1 {
+		if port := low + s.random.Int32N(high-low+1); !used[port] {
+			used[port] = true
+			return port, nil
+		}
+	}
+	return 0, apierrors.NewInternalError(fmt.Errorf("failed to allocate a nodePort: range is full"))
 }
 
 // usedNodePorts returns the node ports of all other Services in the watch cache.
@@ -273,6 +287,7 @@ func (s *Server) usedNodePorts(namespace, name string) map[int32]bool {
 	c.orderedKeys().Scan(func(key string) bool {
 		svc := c.decodeObject(c.get(key)).(*corev1.Service)
 		if svc.Namespace != namespace || svc.Name != name {
+			used[svc.Spec.HealthCheckNodePort] = true
 			for i := range svc.Spec.Ports {
 				used[svc.Spec.Ports[i].NodePort] = true
 			}
@@ -323,8 +338,14 @@ func (q *request) updateServiceAllocations(p *sim.Proc, next, old *corev1.Servic
 		_, err := q.allocateServiceResources(p, next)
 		return err
 	}
+	if len(validation.ClusterIPs(next)) > 0 {
+		return nil // validation reports these errors
+	}
 	if err := q.checkIPFamilies(next); err != nil {
 		return err
+	}
+	if api.NeedsHealthCheckNodePort(next) && next.Spec.HealthCheckNodePort == 0 {
+		next.Spec.HealthCheckNodePort = old.Spec.HealthCheckNodePort
 	}
 	var had []int32
 	for _, port := range old.Spec.Ports {

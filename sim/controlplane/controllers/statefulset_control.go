@@ -219,14 +219,22 @@ func (s *statefulSetSync) createPod(p *sim.Proc, n int) (*corev1.Pod, error) {
 	if err != nil {
 		if !api.IsAlreadyExists(err) {
 			s.podControl.recordEvent(s.set, corev1.EventTypeWarning, "FailedCreate", fmt.Sprintf(
-				"Create Pod %s in StatefulSet %s failed error: %v", name, s.set.Name, err), nil)
+				"%s Pod %s in StatefulSet %s failed error: %v", s.eventVerb("Create"), name, s.set.Name, err), nil)
 		}
 		return nil, err
 	}
 	s.setTraceCause(created)
 	s.podControl.recordEvent(s.set, corev1.EventTypeNormal, "SuccessfulCreate", fmt.Sprintf(
-		"Create Pod %s in StatefulSet %s successful", name, s.set.Name), created)
+		"%s Pod %s in StatefulSet %s successful", s.eventVerb("Create"), name, s.set.Name), created)
 	return created, nil
+}
+
+// eventVerb returns the first word of an Event about a pod. It is in lower case in a recording of v1.34, and capitalized in v1.36.
+func (s *statefulSetSync) eventVerb(verb string) string {
+	if s.release.Minor <= 34 {
+		return strings.ToLower(verb)
+	}
+	return verb
 }
 
 // setIdentityLabels labels a pod with its name and ordinal.
@@ -248,11 +256,11 @@ func (s *statefulSetSync) deletePod(p *sim.Proc, pod *corev1.Pod) error {
 			return nil
 		}
 		s.podControl.recordEvent(s.set, corev1.EventTypeWarning, "FailedDelete", fmt.Sprintf(
-			"Delete Pod %s in StatefulSet %s failed error: %v", pod.Name, s.set.Name, err), pod)
+			"%s Pod %s in StatefulSet %s failed error: %v", s.eventVerb("Delete"), pod.Name, s.set.Name, err), pod)
 		return err
 	}
 	s.podControl.recordEvent(s.set, corev1.EventTypeNormal, "SuccessfulDelete", fmt.Sprintf(
-		"Delete Pod %s in StatefulSet %s successful", pod.Name, s.set.Name), pod)
+		"%s Pod %s in StatefulSet %s successful", s.eventVerb("Delete"), pod.Name, s.set.Name), pod)
 	return nil
 }
 

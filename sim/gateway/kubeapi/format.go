@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -161,16 +162,54 @@ func encodeProtobufEnvelope(kind metav1.TypeMeta, raw []byte) ([]byte, error) {
 
 // encodeJSONOrYAML encodes a value as YAML if the client requested it, and otherwise as JSON.
 func (x *httpExchange) encodeJSONOrYAML(value any) ([]byte, error) {
+	text, err := json.Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+	if m := x.resourceMapping; m != nil && m.Resource.Definition == nil && m.Resource != api.CustomResourceDefinitions &&
+		x.release.Minor < omitsZeroTimesMinor {
+		text = withNullCreationTimestamps(text)
+	}
 	if x.format.mediaType == mediaYAML {
-		return yaml.Marshal(value)
+		return yaml.JSONToYAML(text)
 	}
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	if x.wantsPretty() {
-		encoder.SetIndent("", "  ")
+	text = append(text, '\n')
+	if !x.wantsPretty() {
+		return text, nil
 	}
-	err := encoder.Encode(value)
-	return text.Bytes(), err
+	var indented bytes.Buffer
+	err = json.Indent(&indented, text, "", "  ")
+	return indented.Bytes(), err
+}
+
+// omitsZeroTimesMinor is the first minor release that omits an unset creationTimestamp (omitzero in apimachinery's ObjectMeta, v0.34).
+const omitsZeroTimesMinor = 34
+
+// templateMetadata matches compact JSON up to the inside of a template's metadata. It cannot match within a string, where quotes are
+// escaped.
+var templateMetadata = regexp.MustCompile(`(?:emplate":\{|"kind":"PersistentVolumeClaim","apiVersion":"v1",)"metadata":\{`)
+
+// withNullCreationTimestamps adds "creationTimestamp":null to the metadata of the pod, Job and claim templates in compact JSON.
+func withNullCreationTimestamps(text []byte) []byte {
+	if !bytes.Contains(text, []byte("emplate")) {
+		return text
+	}
+	var result []byte
+	copied := 0
+	for _, match := range templateMetadata.FindAllIndex(text, -1) {
+		inside := match[1]
+		var metadata map[string]json.RawMessage
+		if json.NewDecoder(bytes.NewReader(text[inside-1:])).Decode(&metadata) != nil || metadata["creationTimestamp"] != nil {
+			continue
+		}
+		result = append(result, text[copied:inside]...)
+		result = append(result, `"creationTimestamp":null`...)
+		if len(metadata) > 0 {
+			result = append(result, ',')
+		}
+		copied = inside
+	}
+	return append(result, text[copied:]...)
 }
 
 // wantsPretty reports whether to indent JSON, which happens if the client requests it or is curl, wget or a browser.

@@ -51,6 +51,7 @@ type httpExchange struct {
 	format          responseFormat   // the negotiated response format
 	warnings        []string         // warnings to send in the response header
 	headerSent      bool             // the response header has been sent
+	cascades        bool             // a delete request has orphanDependents=false
 }
 
 // Protocol returns the gateway protocol for the Kubernetes API. Responses include warnings about images that are not in

@@ -101,8 +101,19 @@ func (x *httpExchange) writeResponse(resp *api.Response) error {
 	if err != nil {
 		return apierrors.NewInternalError(err)
 	}
-	x.send(resp.Status, x.format.mediaType, body)
+	status := resp.Status
+	// Only this deprecated option makes upstream tell that an object is not gone yet (handlers/delete.go).
+	if x.cascades && x.request.Verb == api.Delete && resp.Object != nil && isStillTerminating(resp.Object) {
+		status = 202
+	}
+	x.send(status, x.format.mediaType, body)
 	return nil
+}
+
+// isStillTerminating reports whether finalizers or a grace period keep an object that was deleted.
+func isStillTerminating(obj api.Object) bool {
+	grace := obj.GetDeletionGracePeriodSeconds()
+	return obj.GetDeletionTimestamp() != nil && (grace == nil || *grace > 0 || len(obj.GetFinalizers()) > 0)
 }
 
 func (x *httpExchange) encodeResponse(resp *api.Response) ([]byte, error) {

@@ -188,7 +188,7 @@ func (f *fileSource) parse(file string) (*corev1.Pod, error) {
 	if rendered {
 		return pod, nil
 	}
-	if wrong, _ := validation.Create(pod); len(wrong) > 0 {
+	if wrong, _ := validation.Create(pod, f.kubelet.options.Release.Minor); len(wrong) > 0 {
 		return nil, fmt.Errorf("invalid pod: %v", wrong)
 	}
 	if needs := referencedAPIObjects(pod); needs != "" && f.kubelet.options.Release.Minor >= 34 {

@@ -1,0 +1,85 @@
+package api
+
+import (
+	"maps"
+
+	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"ksim/sim/api/defaults"
+	"ksim/sim/api/fields"
+)
+
+// Models how defaults and create strategies differ between releases (pkg/apis/*/v1/defaults.go, pkg/registry/*/strategy.go, as recorded
+// from v1.25.3 and v1.34.3). Leaves out: the defaults that came before v1.25, which older releases get too.
+
+// The first minor releases with a behavior.
+const (
+	manualSelectorDefaultMinor = 29 // a Job's manualSelector defaults to false
+	autoscalerGenerationMinor  = 37 // feature gate HPAGeneration
+	// VolumePhaseTimeMinor is the first minor release that records when the phase of a PersistentVolume changed (feature gate
+	// PersistentVolumeLastPhaseTransitionTime).
+	VolumePhaseTimeMinor = 29
+)
+
+// SetDefaults fills in the default values of obj, except for those that later releases introduced.
+func (r *Release) SetDefaults(obj Object) {
+	switch o := obj.(type) {
+	case *batchv1.Job:
+		replacementPolicy, manualSelector := o.Spec.PodReplacementPolicy, o.Spec.ManualSelector
+		defaults.Set(obj)
+		if !fields.IsEnabled("JobSpec", "podReplacementPolicy", r.Minor) {
+			o.Spec.PodReplacementPolicy = replacementPolicy
+		}
+		if r.Minor < manualSelectorDefaultMinor {
+			o.Spec.ManualSelector = manualSelector
+		}
+	case *appsv1.StatefulSet:
+		retentionPolicy := o.Spec.PersistentVolumeClaimRetentionPolicy
+		defaults.Set(obj)
+		if !fields.IsEnabled("StatefulSetSpec", "persistentVolumeClaimRetentionPolicy", r.Minor) {
+			o.Spec.PersistentVolumeClaimRetentionPolicy = retentionPolicy
+		}
+	case *corev1.Node:
+		podCIDRs := o.Spec.PodCIDRs
+		defaults.Set(obj)
+		if len(podCIDRs) == 0 && !fields.IsEnabled("NodeSpec", "podCIDRs", r.Minor) {
+			o.Spec.PodCIDRs = nil
+		}
+	default:
+		defaults.Set(obj)
+	}
+}
+
+// prepareForCreateInRelease completes PrepareForCreate with what depends on the release or on the creation time.
+func prepareForCreateInRelease(obj Object, minor int) {
+	created := obj.GetCreationTimestamp()
+	switch o := obj.(type) {
+	case *corev1.Pod:
+		for i := range o.Status.Conditions {
+			o.Status.Conditions[i].LastTransitionTime = created
+		}
+	case *batchv1.Job:
+		if minor < prefixedJobLabelsMinor {
+			useLegacyJobLabels(o)
+		}
+		if len(o.Labels) == 0 {
+			o.Labels = maps.Clone(o.Spec.Template.Labels)
+		}
+		if minor == 25 || minor == 26 { // the feature gate JobTrackingWithFinalizers was on, and older Jobs could still exist
+			annotations := map[string]string{"batch.kubernetes.io/job-tracking": ""}
+			maps.Copy(annotations, o.Annotations)
+			o.Annotations = annotations
+		}
+	case *autoscalingv2.HorizontalPodAutoscaler:
+		if minor < autoscalerGenerationMinor {
+			o.Generation = 0
+		}
+	case *corev1.PersistentVolume:
+		if minor >= VolumePhaseTimeMinor {
+			o.Status.LastPhaseTransitionTime = created.DeepCopy()
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package validation
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
+)
+
+// Models the validation of security contexts (pkg/apis/core/validation/validation.go, v1.34). Leaves out: Windows options, the syntax
+// of sysctls, the rules for user namespaces, and the agreement of profiles with their deprecated annotations.
+
+func isPrivileged(c *corev1.Container) bool {
+	return c.SecurityContext != nil && ptr.Deref(c.SecurityContext.Privileged, false)
+}
+
+func (f *validator) validatePodSecurityContext(spec *corev1.PodSpec, specAt *field.Path) {
+	if spec.HostPID && ptr.Deref(spec.ShareProcessNamespace, false) {
+		f.addInvalid(specAt.Child("securityContext", "shareProcessNamespace"), true, "ShareProcessNamespace and HostPID cannot both be enabled")
+	}
+	s := spec.SecurityContext
+	if s == nil || s.Size() == 0 { // most pods have an empty one
+		return
+	}
+	at := specAt.Child("securityContext")
+	f.validateUnixID(at.Child("fsGroup"), s.FSGroup)
+	f.validateUnixID(at.Child("runAsUser"), s.RunAsUser)
+	f.validateUnixID(at.Child("runAsGroup"), s.RunAsGroup)
+	for i := range s.SupplementalGroups {
+		f.validateUnixID(at.Child("supplementalGroups").Index(i), &s.SupplementalGroups[i])
+	}
+	sysctls := map[string]bool{}
+	for i, sysctl := range s.Sysctls {
+		here := at.Child("sysctls").Index(i).Child("name")
+		f.validateRequired(here, sysctl.Name)
+		f.validateUnique(here, sysctls, sysctl.Name)
+	}
+	validateOptionalEnum(f, at.Child("fsGroupChangePolicy"), s.FSGroupChangePolicy, corev1.FSGroupChangeAlways,
+		corev1.FSGroupChangeOnRootMismatch)
+	f.validateSeccompProfile(s.SeccompProfile, at.Child("seccompProfile"))
+	f.validateAppArmorProfile(s.AppArmorProfile, at.Child("appArmorProfile"))
+	validateOptionalEnum(f, at.Child("supplementalGroupsPolicy"), s.SupplementalGroupsPolicy, corev1.SupplementalGroupsPolicyMerge,
+		corev1.SupplementalGroupsPolicyStrict)
+	validateOptionalEnum(f, at.Child("seLinuxChangePolicy"), s.SELinuxChangePolicy, corev1.SELinuxChangePolicyMountOption,
+		corev1.SELinuxChangePolicyRecursive)
+}
+
+func (f *validator) validateSecurityContext(s *corev1.SecurityContext, at *field.Path) {
+	f.validateUnixID(at.Child("runAsUser"), s.RunAsUser)
+	f.validateUnixID(at.Child("runAsGroup"), s.RunAsGroup)
+	validateOptionalEnum(f, at.Child("procMount"), s.ProcMount, corev1.DefaultProcMount, corev1.UnmaskedProcMount)
+	f.validateSeccompProfile(s.SeccompProfile, at.Child("seccompProfile"))
+	if !ptr.Deref(s.AllowPrivilegeEscalation, true) {
+		if ptr.Deref(s.Privileged, false) {
+			f.addInvalid(at, s, "cannot set `allowPrivilegeEscalation` to false and `privileged` to true")
+		}
+		if s.Capabilities != nil && slices.Contains(s.Capabilities.Add, "CAP_SYS_ADMIN") {
+			f.addInvalid(at, s, "cannot set `allowPrivilegeEscalation` to false and `capabilities.Add` CAP_SYS_ADMIN")
+		}
+	}
+	f.validateAppArmorProfile(s.AppArmorProfile, at.Child("appArmorProfile"))
+}
+
+// validateUnixID validates an optional user or group ID.
+func (f *validator) validateUnixID(at *field.Path, id *int64) {
+	if id != nil {
+		f.addInvalid(at, *id, validation.IsValidUserID(*id)...)
+	}
+}
+
+func (f *validator) validateSeccompProfile(p *corev1.SeccompProfile, at *field.Path) {
+	if p == nil {
+		return
+	}
+	if p.Type == "" {
+		f.addRequired(at.Child("type"), "type is required when seccompProfile is set")
+	} else {
+		validateEnum(f, at.Child("type"), p.Type, corev1.SeccompProfileTypeLocalhost, corev1.SeccompProfileTypeRuntimeDefault,
+			corev1.SeccompProfileTypeUnconfined)
+	}
+	local, here := p.Type == corev1.SeccompProfileTypeLocalhost, at.Child("localhostProfile")
+	switch {
+	case local && p.LocalhostProfile == nil:
+		f.addRequired(here, "must be set when seccomp type is Localhost")
+	case local:
+		f.validateRelativePath(here, *p.LocalhostProfile)
+	case p.LocalhostProfile != nil:
+		f.addInvalid(here, p, "can only be set when seccomp type is Localhost")
+	}
+}
+
+func (f *validator) validateAppArmorProfile(p *corev1.AppArmorProfile, at *field.Path) {
+	if p == nil {
+		return
+	}
+	switch p.Type {
+	case corev1.AppArmorProfileTypeLocalhost:
+		if ptr.Deref(p.LocalhostProfile, "") == "" {
+			f.addRequired(at.Child("localhostProfile"), "must be set when AppArmor type is Localhost")
+		}
+	case corev1.AppArmorProfileTypeRuntimeDefault, corev1.AppArmorProfileTypeUnconfined:
+		if p.LocalhostProfile != nil {
+			f.addInvalid(at.Child("localhostProfile"), p.LocalhostProfile, "can only be set when AppArmor type is Localhost")
+		}
+	case "":
+		f.addRequired(at.Child("type"), "type is required when appArmorProfile is set")
+	default:
+		validateEnum(f, at.Child("type"), p.Type, corev1.AppArmorProfileTypeLocalhost, corev1.AppArmorProfileTypeRuntimeDefault,
+			corev1.AppArmorProfileTypeUnconfined)
+	}
+}

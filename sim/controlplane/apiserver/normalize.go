@@ -1,0 +1,118 @@
+package apiserver
+
+import (
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+	"ksim/sim/api/fields"
+	"ksim/sim/api/validation"
+)
+
+// Models what an API server changes in a written object before admission (apiserver pkg/endpoints/handlers, pkg/registry/*/strategy.go,
+// v1.34): disabled fields, defaults and duplicate owner references. Leaves out: disabled fields in a status.
+
+// dynamicKubeletConfigLastMinor is the last minor release with the feature gate DynamicKubeletConfig on by default.
+const dynamicKubeletConfigLastMinor = 21
+
+// normalize brings an object into the form that the server's release stores. old is nil for a create.
+func (q *request) normalize(obj, old api.Object) {
+	if q.isFromExternalClient() { // the simulated components write nothing that needs this
+		q.normalizeClientObject(obj, old)
+	}
+	q.server.release.SetDefaults(obj)
+	if volume, ok := obj.(*corev1.PersistentVolume); ok && q.Subresource == "status" {
+		q.setPhaseTransitionTime(&volume.Status, &old.(*corev1.PersistentVolume).Status)
+	}
+}
+
+func (q *request) normalizeClientObject(obj, old api.Object) {
+	minor := q.server.release.Minor
+	// The bodies of other requests lost these fields when they were decoded. An object that already has some keeps them.
+	if q.Verb == api.Patch && (old == nil || !hasDisabledFields(old, minor)) {
+		fields.DropDisabled(obj, minor)
+	}
+	if owners := obj.GetOwnerReferences(); len(owners) > 1 {
+		obj.SetOwnerReferences(uniqueOwners(owners))
+	}
+	switch o := obj.(type) {
+	case *corev1.Pod:
+		if q.Subresource == "status" {
+			mirrorPodIPs(&o.Status)
+		}
+	case *corev1.Node:
+		if minor > dynamicKubeletConfigLastMinor {
+			o.Spec.ConfigSource, o.Status.Config = nil, nil
+		}
+	case *discoveryv1.EndpointSlice:
+		if q.VersionView == nil { // only v1beta1 can write the topology
+			o.Endpoints = slices.Clone(o.Endpoints)
+			for i := range o.Endpoints {
+				o.Endpoints[i].DeprecatedTopology = nil
+			}
+		}
+	}
+}
+
+func hasDisabledFields(obj api.Object, minor int) bool {
+	return slices.ContainsFunc(fields.FindIneffective(obj, minor), func(f fields.Finding) bool {
+		return f.Kind == fields.KindUnknownField || f.Kind == fields.KindDroppedByGate
+	})
+}
+
+// uniqueOwners returns owner references without those that equal an earlier one.
+func uniqueOwners(owners []metav1.OwnerReference) []metav1.OwnerReference {
+	var unique []metav1.OwnerReference
+	for _, owner := range owners {
+		isSame := func(other metav1.OwnerReference) bool { return equality.Semantic.DeepEqual(owner, other) }
+		if !slices.ContainsFunc(unique, isSame) {
+			unique = append(unique, owner)
+		}
+	}
+	return unique
+}
+
+// mirrorPodIPs makes podIP the first of podIPs. If they disagree, podIP wins (pkg/apis/core/v1/conversion.go).
+func mirrorPodIPs(s *corev1.PodStatus) {
+	switch {
+	case s.PodIP != "" && (len(s.PodIPs) == 0 || s.PodIPs[0].IP != s.PodIP):
+		s.PodIPs = []corev1.PodIP{{IP: s.PodIP}}
+	case s.PodIP == "" && len(s.PodIPs) > 0:
+		s.PodIP = s.PodIPs[0].IP
+	}
+}
+
+// setPhaseTransitionTime records when a PersistentVolume's phase changes, unless the client does
+// (pkg/registry/core/persistentvolume/strategy.go).
+func (q *request) setPhaseTransitionTime(s, old *corev1.PersistentVolumeStatus) {
+	switch {
+	case q.server.release.Minor < api.VolumePhaseTimeMinor:
+		s.LastPhaseTransitionTime = nil
+	case s.Phase == old.Phase && s.LastPhaseTransitionTime == nil:
+		s.LastPhaseTransitionTime = old.LastPhaseTransitionTime
+	case s.Phase != old.Phase && (s.LastPhaseTransitionTime == nil || s.LastPhaseTransitionTime.Equal(old.LastPhaseTransitionTime)):
+		s.LastPhaseTransitionTime = ptr.To(q.server.now())
+	}
+}
+
+// validateClientStatus validates a status that a user or a real program writes.
+func (q *request) validateClientStatus(obj, old api.Object) error {
+	if q.Subresource != "status" || !q.isFromExternalClient() {
+		return nil
+	}
+	if errs := validation.ClientStatus(obj, old, q.server.release.Minor); len(errs) > 0 {
+		return api.NewInvalidError(q.Resource, obj.GetName(), errs)
+	}
+	return nil
+}
+
+// unclassifiedError returns the response to an error that upstream does not convert to an API error: code 500, without a reason.
+func unclassifiedError(err error) error {
+	return &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 500, Message: err.Error()}}
+}
