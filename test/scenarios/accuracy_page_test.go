@@ -40,6 +40,24 @@ Those below 0.1 s or 1 % are left out, because the measurements are not more pre
 |---|---|---|---|
 `
 
+// apiServerSection has figures that test/conformance checks.
+const apiServerSection = `
+## The API server
+
+4,030 generated requests, most of them invalid, were sent to real API servers: creates, updates, patches, deletes, lists and watches of
+thirty kinds. The tests in test/conformance replay them and compare status codes, reasons, the paths of invalid fields and the returned
+objects. They do not compare messages, warnings or managedFields. These are the cases in which ksim agrees:
+
+| release | without obsolete volume types | with obsolete volume types |
+|---|---|---|
+| v1.34.3 | 98.8% of 3938 | 100.0% of 92 |
+| v1.25.3 | 95.9% of 3938 | 98.9% of 92 |
+
+ksim's validation was written with these cases at hand, so other requests will agree less often. The other cases are listed in
+test/conformance/testdata. Only these two releases were recorded, and the project has no tool yet to generate or record cases. Where the two
+differ, the release in which the behavior changed was not checked against a real server.
+`
+
 const fewMeasurementsSectionHeader = `
 ## Where too little was measured
 
@@ -93,7 +111,7 @@ func (m *realClusterMeasurements) renderPage(t *testing.T, simulated map[string]
 		page.WriteString(d.markdown)
 	}
 	page.WriteString(m.renderFailedExpectations(simulated))
-	page.WriteString(m.renderOutputComparison(t) + fewMeasurementsSectionHeader + open.String() + unmeasuredSectionHeader)
+	page.WriteString(m.renderOutputComparison(t) + apiServerSection + fewMeasurementsSectionHeader + open.String() + unmeasuredSectionHeader)
 	for _, never := range m.Never {
 		fmt.Fprintf(&page, "- %s\n", never)
 	}
