@@ -1,7 +1,6 @@
 package validation
 
 import (
-	"net"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -73,7 +72,7 @@ func (f *validator) validateQuobyte(s *corev1.QuobyteVolumeSource, at *field.Pat
 		f.addRequired(at.Child("registry"), form)
 	} else {
 		for address := range strings.SplitSeq(s.Registry, ",") {
-			if _, _, err := net.SplitHostPort(address); err != nil {
+			if !strings.Contains(address, ":") {
 				f.addInvalid(at.Child("registry"), s.Registry, form)
 			}
 		}
