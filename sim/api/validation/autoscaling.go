@@ -29,7 +29,9 @@ func (f *validator) validateHPASpec(s *autoscalingv2.HorizontalPodAutoscalerSpec
 		f.addInvalid(at.Child("maxReplicas"), s.MaxReplicas, "must be greater than or equal to `minReplicas`")
 	}
 	f.validateScaleTarget(&s.ScaleTargetRef, at.Child("scaleTargetRef"))
-	if ref := s.ScaleTargetRef; f.since(34) && !strings.Contains(ref.APIVersion, "/") && ref.Kind != "ReplicationController" {
+	ref := s.ScaleTargetRef
+	hasGroup := strings.Index(ref.APIVersion, "/") > 0
+	if f.since(34) && !hasGroup && ref.Kind != "ReplicationController" {
 		f.addInvalid(at.Child("scaleTargetRef", "apiVersion"), ref.APIVersion, "apiVersion must specify API group")
 	}
 	worksWithoutPods := func(m autoscalingv2.MetricSpec) bool {

@@ -133,7 +133,9 @@ func (f *validator) validatePVSource(s *corev1.PersistentVolumeSpec, at *field.P
 		f.validateStorageOS(s.StorageOS.VolumeName, s.StorageOS.VolumeNamespace, at.Child("storageos"))
 	}
 	if s.CSI != nil && types.isFirst("csi") {
-		f.validateCSIDriverName(s.CSI.Driver, at.Child("csi", "driver"))
+		// The syntax is not checked: simulated provisioners make CSI volumes even if their name, such as rancher.io/local-path, is
+		// not one of a CSI driver.
+		f.validateRequired(at.Child("csi", "driver"), s.CSI.Driver)
 		f.validateRequired(at.Child("csi", "volumeHandle"), s.CSI.VolumeHandle)
 	}
 	if !types.found {

@@ -260,6 +260,9 @@ func (q *request) finalizeNamespace(p *sim.Proc) (*api.Response, error) {
 		}
 		next := existing.(*corev1.Namespace).DeepCopy()
 		next.Spec.Finalizers = body.Spec.Finalizers
+		if errs := api.ValidateUpdate(next, existing, "finalize"); len(errs) > 0 {
+			return updateAction{}, api.NewInvalidError(q.Resource, q.Name, errs)
+		}
 		return updateAction{object: next, remove: shouldDeleteDuringUpdate(existing, next)}, nil
 	})
 	if err != nil {
