@@ -231,7 +231,7 @@ func (s *Server) limitUnsentBytes() {
 // largestBacklog returns the call that has the most unsent bytes, or nil if no call has any.
 func (s *Server) largestBacklog() (*connection, *inFlightRequest) {
 	s.lock.Lock()
-	connections := slices.Collect(maps.Values(s.connections))
+	connections := slices.Collect(maps.Values(s.connections)) // any order: only the largest backlog matters
 	s.lock.Unlock()
 	var owner *connection
 	var largest *inFlightRequest
