@@ -50,8 +50,8 @@ objects. They do not compare messages, warnings or managedFields. These are the 
 
 | release | without obsolete volume types | with obsolete volume types |
 |---|---|---|
-| v1.34.3 | 98.9% of 3938 | 100.0% of 92 |
-| v1.25.3 | 95.9% of 3938 | 98.9% of 92 |
+| v1.34.3 | 99.0% of 3938 | 100.0% of 92 |
+| v1.25.3 | 96.0% of 3938 | 98.9% of 92 |
 
 ksim's validation was written with these cases at hand, so other requests will agree less often. The other cases are listed in
 test/conformance/testdata. Only these two releases were recorded, and the project has no tool yet to generate or record cases. Where the two
