@@ -66,7 +66,7 @@ func (m *manifestChecker) checkObject(raw map[string]any) {
 		*m.services = append(*m.services, service)
 	}
 	if u, ok := obj.(*unstructured.Unstructured); ok && crd.IsDefinition(u) {
-		m.registerCRD(u, kind)
+		m.registerCRD(u)
 	}
 }
 
@@ -85,22 +85,12 @@ func (m *manifestChecker) checkDecoding(raw map[string]any) {
 }
 
 // registerCRD records the kind that a CustomResourceDefinition defines, so that later manifests can use it.
-func (m *manifestChecker) registerCRD(u *unstructured.Unstructured, kind *source.Node) {
+func (m *manifestChecker) registerCRD(u *unstructured.Unstructured) {
 	d, _, err := crd.Parse(u)
 	if err != nil || d.PreferredVersion() == nil {
 		return
 	}
 	m.definedCustomResources = append(m.definedCustomResources, api.CustomResource(d, d.PreferredVersion()))
-	for i := range d.Spec.Versions {
-		v := &d.Spec.Versions[i]
-		if v.Schema == nil {
-			continue
-		}
-		if unchecked := v.Schema.OpenAPIV3Schema.UnenforcedKeywords(); len(unchecked) > 0 {
-			m.warn("schema of "+d.Name+" "+v.Name, kind, "the schema of %s in %s has keywords that are not enforced: %s", d.Spec.Names.Kind,
-				v.Name, strings.Join(unchecked, ", "))
-		}
-	}
 }
 
 func (m *manifestChecker) checkItems(raw map[string]any) {

@@ -129,19 +129,31 @@ func (r *Resource) prepareCustomResource(u, old *unstructured.Unstructured, subr
 			u.SetGeneration(old.GetGeneration() + 1)
 		}
 	}
-	u.SetAPIVersion(r.GVK.Group + "/" + r.Definition.StorageVersion())
-	schema := r.Version.Schema
-	if schema == nil {
-		return nil
-	}
 	r.DefaultAndPrune(u)
-	errs := schema.OpenAPIV3Schema.Validate(u.Object, nil)
+	errs := r.validateCustomResource(u, old, subresource)
+	u.SetAPIVersion(r.GVK.Group + "/" + r.Definition.StorageVersion())
 	for i := range r.Definition.Spec.Versions {
 		if v := &r.Definition.Spec.Versions[i]; v.Storage && v.Name != r.Version.Name {
 			(&Resource{Version: v}).DefaultAndPrune(u)
 		}
 	}
 	return errs
+}
+
+// validateCustomResource validates u in the version of the request. old is nil for a new object.
+func (r *Resource) validateCustomResource(u, old *unstructured.Unstructured, subresource string) field.ErrorList {
+	validator := r.Validator
+	if validator == nil {
+		validator = crd.NewValidator(r.Version, 0)
+	}
+	u.SetAPIVersion(r.GVK.GroupVersion().String())
+	if old == nil {
+		return validator.Validate(u.Object, nil, false)
+	}
+	old = old.DeepCopy() // a real server converts and defaults the stored object when it reads it
+	old.SetAPIVersion(u.GetAPIVersion())
+	r.DefaultAndPrune(old)
+	return validator.Validate(u.Object, old.Object, subresource == "status")
 }
 
 // DefaultAndPrune applies a custom resource's schema defaults and removes the fields that the schema does not define.

@@ -26,11 +26,13 @@ type Resource struct {
 	Subresources []string      // names such as status, scale, binding and eviction
 	Modeled      bool          // if false, objects are stored and listed, but no component acts on them
 	IsReviewKind bool          // a create request stores nothing and returns the object with the review result
-	NoWatchCache bool          // API servers keep no watch cache for the resource and create its etcd client on first use
+	NoWatchCache bool          // API servers create its etcd client on first use, and its watch cache only for a client
 
 	// Definition and Version are set for a custom resource: its CRD, and the version that this Resource represents.
 	Definition *crd.Definition
 	Version    *crd.Version
+	// Validator is set in an API server's own Resource for a custom resource. Without it, the newest release is assumed.
+	Validator *crd.Validator
 
 	emptyObject    Object // an empty object, used only for its type
 	specIndex      int    // index of the Spec field in the Go struct; 0 if there is none

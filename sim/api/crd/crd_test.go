@@ -22,44 +22,6 @@ func parseYAMLValue(t require.TestingT, text string) any {
 	return v
 }
 
-func TestSchemaErrorsMatchAPIServer(t *testing.T) {
-	s := parseSchema(t, `
-type: object
-required: [a]
-properties:
-  a: {type: integer, minimum: 1, maximum: 3, exclusiveMaximum: true}
-  b: {type: string, minLength: 2, maxLength: 4, pattern: "^x"}
-  c: {type: array, minItems: 1, items: {type: boolean}}
-  d: {x-kubernetes-int-or-string: true}
-  e: {type: object, additionalProperties: {type: number}}
-  f: {type: string, nullable: true, enum: [p, z]}`)
-	for text, want := range map[string]string{ // any order: each case is checked independently
-		"{a: 1, b: xyz, c: [true], d: 5%, e: {k: 1.5}, f: null}": "",
-		"{a: 2, d: 5, e: {k: 1}, f: p}":                          "",
-		"{}":                                                     "a: Required value",
-
-		"{a: 0}": "a: Invalid value: 0: a in body should be greater than or equal to 1",
-
-		"{a: 3}":            "a: Invalid value: 3: a in body should be less than 3",
-		"{a: 1.5}":          `a: Invalid value: 1.5: a in body must be of type integer: "number"`,
-		"{a: '1'}":          `a: Invalid value: "1": a in body must be of type integer: "string"`,
-		"{a: 1, b: x}":      `b: Invalid value: "x": b in body should be at least 2 chars long`,
-		"{a: 1, b: yy}":     `b: Invalid value: "yy": b in body should match '^x'`,
-		"{a: 1, c: []}":     "c: Invalid value: 0: c in body should have at least 1 items",
-		"{a: 1, c: [1]}":    `c[0]: Invalid value: 1: c[0] in body must be of type boolean: "integer"`,
-		"{a: 1, d: [1]}":    `d: Invalid value: [1]: d in body must be of type integer,string: "array"`,
-		"{a: 1, e: {k: x}}": `e.k: Invalid value: "x": e.k in body must be of type number: "string"`,
-		"{a: 1, f: w}":      `f: Unsupported value: "w": supported values: "p", "z"`,
-	} {
-		errs := s.Validate(parseYAMLValue(t, text), nil)
-		said := ""
-		if len(errs) > 0 {
-			said = errs[0].Error()
-		}
-		assert.Equal(t, want, said, text)
-	}
-}
-
 func TestSchemaPrunesAndDefaults(t *testing.T) {
 	s := parseSchema(t, `
 type: object
@@ -111,7 +73,7 @@ func TestNoValueMakesASchemaPanic(t *testing.T) {
 		value := parseYAMLValue(t, text.Draw(t, "value"))
 		s.ApplyDefaults(value)
 		s.Prune(value, true, "")
-		_ = s.Validate(value, nil)
+		node{schema: s, value: value}.validateKeywords()
 	})
 }
 

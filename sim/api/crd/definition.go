@@ -14,7 +14,7 @@ import (
 
 // Models CustomResourceDefinitions (apiextensions-apiserver pkg/apis/apiextensions,
 // pkg/registry/customresourcedefinition, v0.36): names, versions, subresources, printer columns and validation of the
-// CRD itself. Leaves out: conversion webhooks, structural schema rules other than types, and defaulting on read.
+// CRD itself. Leaves out: conversion webhooks, and defaulting on read.
 
 // The condition types of a CRD, and the finalizer that keeps a CRD until its custom resources are deleted.
 const (
@@ -254,48 +254,13 @@ func (n *Names) validate(at *field.Path) field.ErrorList {
 			errs = append(errs, field.Invalid(at.Child("shortNames").Index(i), short, strings.Join(wrong, ",")))
 		}
 	}
+	for i, category := range n.Categories {
+		if wrong := validation.IsDNS1035Label(category); len(wrong) > 0 {
+			errs = append(errs, field.Invalid(at.Child("categories").Index(i), category, strings.Join(wrong, ",")))
+		}
+	}
 	if n.Kind != "" && n.Kind == n.ListKind {
 		errs = append(errs, field.Invalid(at.Child("listKind"), n.ListKind, "kind and listKind may not be the same"))
-	}
-	return errs
-}
-
-func (s *Spec) validateVersions(at *field.Path) field.ErrorList {
-	var errs field.ErrorList
-	stored := 0
-	seen := map[string]bool{}
-	for i := range s.Versions {
-		v, here := &s.Versions[i], at.Index(i)
-		if v.Storage {
-			stored++
-		}
-		if wrong := validation.IsDNS1035Label(v.Name); len(wrong) > 0 {
-			errs = append(errs, field.Invalid(here.Child("name"), v.Name, strings.Join(wrong, ",")))
-		}
-		if seen[v.Name] {
-			errs = append(errs, field.Invalid(at, v.Name, "must contain unique version names"))
-		}
-		seen[v.Name] = true
-		schema := here.Child("schema").Child("openAPIV3Schema")
-		switch {
-		case v.Schema == nil || v.Schema.OpenAPIV3Schema == nil:
-			errs = append(errs, field.Required(schema, "schemas are required"))
-		case v.Schema.OpenAPIV3Schema.Type == "":
-			errs = append(errs, field.Required(schema.Child("type"), "must not be empty at the root"))
-		case v.Schema.OpenAPIV3Schema.Type != "object":
-			errs = append(errs, field.Invalid(schema.Child("type"), v.Schema.OpenAPIV3Schema.Type,
-				"must be object at the root"))
-		default:
-			errs = append(errs, v.Schema.OpenAPIV3Schema.validateStructural(schema)...)
-		}
-		for j, c := range v.Columns {
-			if c.JSONPath == "" {
-				errs = append(errs, field.Required(here.Child("additionalPrinterColumns").Index(j).Child("jsonPath"), ""))
-			}
-		}
-	}
-	if stored != 1 {
-		errs = append(errs, field.Invalid(at, len(s.Versions), "must have exactly one version marked as storage version"))
 	}
 	return errs
 }

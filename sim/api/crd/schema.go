@@ -4,18 +4,17 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"math/big"
 	"regexp"
 	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/validation/field"
+	kjson "sigs.k8s.io/json"
 )
 
-// Models schemas of custom resources (apiextensions-apiserver pkg/apiserver/schema: pruning, defaulting, objectmeta;
-// pkg/apiserver/validation and kube-openapi pkg/validation, v0.36).
+// Models the pruning and defaulting of custom resources (apiextensions-apiserver pkg/apiserver/schema: pruning, defaulting,
+// objectmeta, v0.36).
 
 // Schema is the OpenAPI v3 structural schema of a custom resource.
 type Schema struct {
@@ -43,7 +42,6 @@ type Schema struct {
 	EmbeddedResource      bool `json:"x-kubernetes-embedded-resource"`
 	IntOrString           bool `json:"x-kubernetes-int-or-string"`
 
-	// The following fields are parsed but not enforced.
 	CELRules     []any           `json:"x-kubernetes-validations"`
 	Title        string          `json:"title"`
 	Description  string          `json:"description"`
@@ -75,69 +73,7 @@ func (s *SchemaOrBool) UnmarshalJSON(text []byte) error {
 	}
 	s.Allows = true
 	s.Schema = &Schema{}
-	return json.Unmarshal(text, s.Schema)
-}
-
-// UnenforcedKeywords lists the keywords in the schema that ksim does not enforce: CEL rules, schema combinators and
-// string formats.
-func (s *Schema) UnenforcedKeywords() []string {
-	found := map[string]bool{}
-	s.walk(func(s *Schema) {
-		found["x-kubernetes-validations"] = found["x-kubernetes-validations"] || len(s.CELRules) > 0
-		found["allOf"] = found["allOf"] || len(s.AllOf) > 0
-		found["anyOf"] = found["anyOf"] || len(s.AnyOf) > 0 && !s.IntOrString
-		found["oneOf"] = found["oneOf"] || len(s.OneOf) > 0
-		found["not"] = found["not"] || s.Not != nil
-		found["format"] = found["format"] || s.Format != "" && s.Type == "string"
-	})
-	var list []string
-	for _, name := range [...]string{"x-kubernetes-validations", "allOf", "anyOf", "oneOf", "not", "format"} {
-		if found[name] {
-			list = append(list, name)
-		}
-	}
-	return list
-}
-
-func (s *Schema) walk(do func(*Schema)) {
-	if s == nil {
-		return
-	}
-	do(s)
-	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
-		s.Properties[name].walk(do)
-	}
-	s.Items.walk(do)
-	if s.AdditionalProperties != nil {
-		s.AdditionalProperties.Schema.walk(do)
-	}
-}
-
-// validateStructural checks that every node of the schema has a type and that all patterns compile.
-func (s *Schema) validateStructural(at *field.Path) field.ErrorList {
-	var errs field.ErrorList
-	if s.Type == "" && !s.IntOrString && !s.PreserveUnknownFields {
-		errs = append(errs, field.Required(at.Child("type"), "must not be empty for specified object fields"))
-	}
-	if s.Type == "array" && s.Items == nil {
-		errs = append(errs, field.Required(at.Child("items"), "must be specified"))
-	}
-	if _, err := regexp.Compile(s.Pattern); err != nil {
-		errs = append(errs, field.Invalid(at.Child("pattern"), s.Pattern,
-			fmt.Sprintf("must be a valid regular expression, but isn't: %v", err)))
-	}
-	for _, name := range slices.Sorted(maps.Keys(s.Properties)) {
-		if s.Properties[name] != nil {
-			errs = append(errs, s.Properties[name].validateStructural(at.Child("properties").Key(name))...)
-		}
-	}
-	if s.Items != nil {
-		errs = append(errs, s.Items.validateStructural(at.Child("items"))...)
-	}
-	if a := s.AdditionalProperties; a != nil && a.Schema != nil {
-		errs = append(errs, a.Schema.validateStructural(at.Child("additionalProperties"))...)
-	}
-	return errs
+	return kjson.UnmarshalCaseSensitivePreserveInts(text, s.Schema)
 }
 
 // propertySchema returns the schema of the named property. known is false if the property would be pruned.
@@ -228,160 +164,6 @@ func (s *Schema) ApplyDefaults(value any) {
 			s.Items.ApplyDefaults(item)
 		}
 	}
-}
-
-// Validate validates value against the schema and reports errors relative to the given field path.
-func (s *Schema) Validate(value any, at *field.Path) field.ErrorList {
-	if s == nil || value == nil && s.Nullable {
-		return nil
-	}
-	name := at.String()
-	if kind := jsonTypeOf(value); !s.acceptsType(kind) {
-		want := s.Type
-		if s.IntOrString {
-			want = "integer,string"
-		}
-		return field.ErrorList{field.TypeInvalid(at, value,
-			fmt.Sprintf("%s in body must be of type %s: %q", name, want, kind))}
-	}
-	var errs field.ErrorList
-	if len(s.Enum) > 0 && !slices.ContainsFunc(s.Enum, func(v any) bool { return fmt.Sprint(v) == fmt.Sprint(value) }) {
-		errs = append(errs, field.NotSupported(at, value, toStrings(s.Enum)))
-	}
-	switch v := value.(type) {
-	case string:
-		errs = append(errs, s.validateString(v, at)...)
-	case map[string]any:
-		errs = append(errs, s.validateMap(v, at)...)
-	case []any:
-		errs = append(errs, s.validateList(v, at)...)
-	case bool:
-	default:
-		errs = append(errs, s.validateNumber(v, at)...)
-	}
-	return errs
-}
-
-func toStrings(values []any) []string {
-	var texts []string
-	for _, v := range values {
-		texts = append(texts, fmt.Sprint(v))
-	}
-	return texts
-}
-
-func jsonTypeOf(value any) string {
-	switch value := value.(type) {
-	case nil:
-		return "null"
-	case string:
-		return "string"
-	case bool:
-		return "boolean"
-	case map[string]any:
-		return "object"
-	case []any:
-		return "array"
-	default:
-		if n, ok := parseRational(value); ok && n.IsInt() {
-			return "integer"
-		}
-		return "number"
-	}
-}
-
-func parseRational(value any) (*big.Rat, bool) { return new(big.Rat).SetString(fmt.Sprint(value)) }
-
-func (s *Schema) acceptsType(kind string) bool {
-	switch {
-	case s.IntOrString:
-		return kind == "integer" || kind == "string"
-	case s.Type == "" || s.Type == kind:
-		return true
-	}
-	return s.Type == "number" && kind == "integer"
-}
-
-func (s *Schema) validateString(v string, at *field.Path) field.ErrorList {
-	var errs field.ErrorList
-	length := len([]rune(v))
-	if s.MinLength != nil && length < *s.MinLength {
-		errs = append(errs, field.Invalid(at, v,
-			fmt.Sprintf("%s in body should be at least %d chars long", at, *s.MinLength)))
-	}
-	if s.MaxLength != nil && length > *s.MaxLength {
-		errs = append(errs, field.TooLong(at, v, *s.MaxLength))
-	}
-	if s.Pattern != "" {
-		if re, err := regexp.Compile(s.Pattern); err == nil && !re.MatchString(v) {
-			errs = append(errs, field.Invalid(at, v, fmt.Sprintf("%s in body should match '%s'", at, s.Pattern)))
-		}
-	}
-	return errs
-}
-
-func (s *Schema) validateNumber(v any, at *field.Path) field.ErrorList {
-	var errs field.ErrorList
-	n, ok := parseRational(v)
-	if !ok {
-		return nil
-	}
-	bound := func(limit *json.Number, exclusive bool, wrong int, words string) {
-		if limit == nil {
-			return
-		}
-		l, ok := parseRational(*limit)
-		if !ok {
-			return
-		}
-		c := n.Cmp(l)
-		if !exclusive {
-			words += " or equal to"
-		}
-		if c == wrong || c == 0 && exclusive {
-			errs = append(errs, field.Invalid(at, v, fmt.Sprintf("%s in body should be %s %s", at, words, *limit)))
-		}
-	}
-	bound(s.Minimum, s.ExclusiveMinimum, -1, "greater than")
-	bound(s.Maximum, s.ExclusiveMaximum, 1, "less than")
-	return errs
-}
-
-func (s *Schema) validateMap(v map[string]any, at *field.Path) field.ErrorList {
-	var errs field.ErrorList
-	for _, name := range s.Required {
-		if _, there := v[name]; !there {
-			errs = append(errs, field.Required(at.Child(name), ""))
-		}
-	}
-	if s.MinProperties != nil && len(v) < *s.MinProperties {
-		errs = append(errs, field.Invalid(at, len(v),
-			fmt.Sprintf("%s in body should have at least %d properties", at, *s.MinProperties)))
-	}
-	if s.MaxProperties != nil && len(v) > *s.MaxProperties {
-		errs = append(errs, field.TooMany(at, len(v), *s.MaxProperties))
-	}
-	for _, name := range slices.Sorted(maps.Keys(v)) {
-		if schema, _ := s.propertySchema(name); schema != nil {
-			errs = append(errs, schema.Validate(v[name], at.Child(name))...)
-		}
-	}
-	return errs
-}
-
-func (s *Schema) validateList(v []any, at *field.Path) field.ErrorList {
-	var errs field.ErrorList
-	if s.MinItems != nil && len(v) < *s.MinItems {
-		errs = append(errs, field.Invalid(at, len(v),
-			fmt.Sprintf("%s in body should have at least %d items", at, *s.MinItems)))
-	}
-	if s.MaxItems != nil && len(v) > *s.MaxItems {
-		errs = append(errs, field.TooMany(at, len(v), *s.MaxItems))
-	}
-	for i, item := range v {
-		errs = append(errs, s.Items.Validate(item, at.Index(i))...)
-	}
-	return errs
 }
 
 // compareVersions ranks API versions by client preference: v2, v1, v1beta2, v1beta1, v1alpha1, then all others by name.

@@ -19,8 +19,8 @@ import (
 
 // Models how an API server serves custom resources (apiextensions-apiserver pkg/apiserver/customresource_handler.go,
 // pkg/controller/status, establish, finalizer, v0.36): a CRD's names are accepted, it becomes established, and it is
-// deleted after its objects. Rarely used resources have no watch cache, and a custom resource gets one when a real
-// client first requests it. Leaves out: conversion webhooks, and the five-second delay that --apiserver-count causes.
+// deleted after its objects. A rarely used or custom resource gets its watch cache when a client other than the cluster's
+// components first watches it. Leaves out: conversion webhooks, and the five-second delay that --apiserver-count causes.
 
 // crdState holds an API server's state for CRDs and custom resources.
 type crdState struct {
@@ -127,6 +127,18 @@ func (q *request) writeCRD(p *sim.Proc) (resp *api.Response, err error) {
 	return resp, err
 }
 
+// validateCRDWrite makes the checks of a CRD that need the server's release or the stored CRD, which is nil for a new one.
+func (q *request) validateCRDWrite(obj, old api.Object) error {
+	if q.Resource != api.CustomResourceDefinitions || q.Subresource != "" {
+		return nil
+	}
+	stored, _ := old.(*unstructured.Unstructured)
+	if errs := crd.ValidateWrite(obj.(*unstructured.Unstructured), stored, q.server.release.Minor); len(errs) > 0 {
+		return api.NewInvalidError(q.Resource, obj.GetName(), errs)
+	}
+	return nil
+}
+
 // watchCRDs triggers the CRD controllers on every change to a CRD. The real controllers always watch. To save work,
 // ksim starts this watch only after a write has failed that etcd may still apply.
 func (s *Server) watchCRDs() {
@@ -169,7 +181,9 @@ func (s *Server) parseEstablishedCRD(name string, kv *raft.KeyValue) *establishe
 	known := &establishedCRD{revision: kv.ModRevision, definition: d, resources: map[string]*api.Resource{}}
 	for i := range d.Spec.Versions {
 		if v := &d.Spec.Versions[i]; v.Served {
-			known.resources[v.Name] = api.CustomResource(d, v)
+			r := api.CustomResource(d, v)
+			r.Validator = crd.NewValidator(v, s.release.Minor)
+			known.resources[v.Name] = r
 		}
 	}
 	if s.crdState.established == nil {

@@ -105,18 +105,33 @@ func (q *request) requiresResourceVersion() bool {
 	return q.Resource.Definition != nil || q.Resource == api.CustomResourceDefinitions || q.Resource == api.APIServices
 }
 
-// whenWatchCacheSynced starts a custom resource's watch cache if necessary, and calls next once the cache has synced or timed
+// needsWatchCacheOnDemand reports whether a request needs the watch cache of a rarely used or custom resource. The cluster's own
+// components watch etcd through the server instead, so that a cluster without such clients does not pay for the caches.
+func needsWatchCacheOnDemand(r *api.Request) bool {
+	if r.FromRealClient && r.Resource.Definition != nil {
+		return true
+	}
+	if r.Verb != api.Watch || !r.Resource.NoWatchCache {
+		return false
+	}
+	isComponent := slices.ContainsFunc(clusterUserAgents, func(prefix string) bool { return strings.HasPrefix(r.UserAgent, prefix) })
+	return r.FromRealClient || !isComponent
+}
+
+// whenWatchCacheSynced starts the watch cache for a request if necessary, and calls next once the cache has synced or timed
 // out.
-func (s *Server) whenWatchCacheSynced(r *api.Resource, next func()) {
-	g := s.registryOf(r)
-	if g.cache != nil && g.cache.resource.Namespaced != r.Namespaced { // the CRD was deleted and recreated with another scope
-		g.cache = nil
-	}
-	fresh := g.cache == nil
-	s.whenInformerSynced(&g.cache, r, next)
-	if fresh {
+func (s *Server) whenWatchCacheSynced(r *api.Request, next func()) {
+	g := s.registryOf(r.Resource)
+	// The scope differs if the CRD was deleted and recreated.
+	if g.cache == nil || g.cache.resource.Namespaced != r.Resource.Namespaced {
+		g.cache = newWatchCache(s, r.Resource, s.newEtcdClient())
+		if r.Verb == api.Watch {
+			g.cache.firstListRevision, _ = parseRevision(r.ResourceVersion) // the watch itself reports a malformed one
+		}
 		s.caches = append(s.caches, g.cache)
+		g.cache.run()
 	}
+	s.whenInformerSynced(&g.cache, r.Resource, next)
 }
 
 // onCRDChanged closes the watches of a custom resource whose CRD was deleted or has a new spec.

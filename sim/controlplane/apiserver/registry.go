@@ -88,6 +88,9 @@ func (q *request) tryCreate(p *sim.Proc, obj api.Object) (api.Object, error) {
 	if err == nil {
 		err = q.validateForAPIVersion(obj, nil)
 	}
+	if err == nil {
+		err = q.validateCRDWrite(obj, nil)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -269,6 +272,9 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 		return err
 	}
 	if err := q.validateForAPIVersion(next, existing); err != nil {
+		return err
+	}
+	if err := q.validateCRDWrite(next, existing); err != nil {
 		return err
 	}
 	if q.Resource == api.PersistentVolumeClaims && q.Subresource == "" && existing.GetDeletionTimestamp() == nil {

@@ -119,8 +119,8 @@ func (s *Server) dispatch(call *hardware.Call, r *api.Request) {
 		call.Fail(apierrors.NewGenericServerResponse(404, string(r.Verb), r.Resource.GroupResource(), r.Name, "", 0, true))
 		return
 	}
-	if r.FromRealClient && r.Resource.Definition != nil && s.options.watchCache {
-		s.whenWatchCacheSynced(r.Resource, func() { s.serveResource(call, r) })
+	if s.options.watchCache && needsWatchCacheOnDemand(r) {
+		s.whenWatchCacheSynced(r, func() { s.serveResource(call, r) })
 		return
 	}
 	s.serveResource(call, r)

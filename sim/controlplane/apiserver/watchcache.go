@@ -43,6 +43,10 @@ const (
 
 // watchCache is an API server's in-memory copy of one resource, from which it serves reads and watches.
 type watchCache struct {
+	// firstListRevision is set in a cache that a watch has started. A real cache would already be running, so this one
+	// begins at the watch's revision.
+	firstListRevision int64
+
 	server   *Server
 	resource *api.Resource
 	client   etcdClient
@@ -96,12 +100,21 @@ func (c *watchCache) run() {
 
 func (c *watchCache) listAndWatch(p *sim.Proc) {
 	prefix := c.resource.EtcdPrefix
-	resp, err := c.client.Range(p, &raft.RangeRequest{Key: []byte(prefix), RangeEnd: prefixEnd(prefix)}, sim.NoTimeout)
+	revision := c.firstListRevision
+	c.firstListRevision = 0
+	resp, err := c.client.Range(p, &raft.RangeRequest{Key: []byte(prefix), RangeEnd: prefixEnd(prefix), Revision: revision}, sim.NoTimeout)
+	if err != nil && revision != 0 { // the revision may be compacted
+		c.listAndWatch(p)
+		return
+	}
 	if err != nil {
 		c.restart()
 		return
 	}
-	c.replace(resp.Kvs, resp.Header.Revision)
+	if revision == 0 {
+		revision = resp.Header.Revision
+	}
+	c.replace(resp.Kvs, revision)
 	c.watch()
 }
 

@@ -1,0 +1,168 @@
+package crd
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"cel.dev/cel-go/common/cost"
+	"cel.dev/cel-go/common/types"
+)
+
+// Models the cost limits of CEL rules (apiserver pkg/apis/cel/config.go, pkg/cel/library/cost.go; apiextensions-apiserver
+// pkg/apis/apiextensions/validation, v0.37): a definition is refused if the largest possible object would make a rule too
+// expensive, and evaluation stops at a limit. Leaves out: the exact cost of library functions, for which ksim counts less,
+// the estimated cost of a messageExpression, and the list of the rules that contribute most to a schema's total.
+
+const (
+	maxRequestBytes        = 3 * 1024 * 1024
+	runtimeCostPerRule     = 1_000_000
+	runtimeCostPerObject   = 10_000_000
+	estimatedCostPerRule   = 10_000_000
+	estimatedCostPerSchema = 100_000_000
+)
+
+// minJSONSize returns the length of the shortest JSON text that s accepts.
+func (s *Schema) minJSONSize() uint64 {
+	switch {
+	case s == nil || s.IntOrString || s.Type == "integer" || s.Type == "number":
+		return 1
+	case s.Type == "boolean":
+		return uint64(len("true"))
+	case s.Format == "duration":
+		return uint64(len(`"0"`))
+	case s.Format == "date":
+		return uint64(len(`"2006-01-02"`))
+	case s.Format == "date-time":
+		return uint64(len(`"2006-01-02T15:04:05"`))
+	}
+	size := uint64(len("{}"))
+	for _, name := range s.Required {
+		if p := s.Properties[name]; p != nil && p.Default == nil {
+			size += uint64(len(name)+len(`"":,`)) + p.minJSONSize()
+		}
+	}
+	return size
+}
+
+// declaredMaxSize returns the maxItems of a list or the maxProperties of a map, or nil.
+func (s *Schema) declaredMaxSize() *int {
+	if s.Type == "array" {
+		return s.MaxItems
+	}
+	return s.MaxProperties
+}
+
+// maxSize returns the largest number of items, entries or bytes in a value of s.
+func (s *Schema) maxSize() uint64 {
+	const content = maxRequestBytes - 2 // without the brackets or quotes
+	switch {
+	case (s.Type == "array" || s.valueSchema() != nil) && s.declaredMaxSize() != nil:
+		return uint64(max(0, *s.declaredMaxSize()))
+	case s.Type == "array":
+		return content / (s.Items.minJSONSize() + 1)
+	case s.valueSchema() != nil:
+		return content / (s.valueSchema().minJSONSize() + 6)
+	case s.Type != "string" && !s.IntOrString:
+		return 0
+	case slices.Contains([]string{"duration", "date", "date-time"}, s.Format):
+		return 32
+	case s.MaxLength != nil && s.Format == "byte":
+		return uint64(max(0, *s.MaxLength))
+	case s.MaxLength != nil:
+		return multiplyCosts(uint64(max(0, *s.MaxLength)), 4) // the longest encoding of a character
+	case len(s.Enum) > 0:
+		longest := 0
+		for _, value := range s.Enum {
+			longest = max(longest, len(fmt.Sprint(value)))
+		}
+		return uint64(longest)
+	}
+	return content
+}
+
+// multiplyCosts multiplies without overflow.
+func multiplyCosts(a, b uint64) uint64 {
+	if a != 0 && b > math.MaxUint64/a {
+		return math.MaxUint64
+	}
+	return a * b
+}
+
+// costEstimator tells cel-go how large the values in a schema can be.
+type costEstimator struct{ self *Schema }
+
+func (e costEstimator) schemaAt(path []string) *Schema {
+	if len(path) == 0 {
+		return nil
+	}
+	s := e.self
+	for _, step := range path[1:] {
+		switch {
+		case s == nil:
+			return nil
+		case step == "@keys":
+			s = &Schema{} // upstream counts the keys of a map as empty
+		case step == "@items":
+			s = s.Items
+		case step == "@values":
+			s = s.valueSchema()
+		default:
+			s = s.celField(step)
+		}
+	}
+	return s
+}
+
+// EstimateSize implements cost.Estimator.
+func (e costEstimator) EstimateSize(node cost.AstNode) *cost.SizeEstimate {
+	if s := e.schemaAt(node.Path()); s != nil {
+		return &cost.SizeEstimate{Max: s.maxSize()}
+	}
+	if node.Type().Kind() == types.OpaqueKind { // such as a quantity
+		return &cost.SizeEstimate{Min: 1, Max: 1}
+	}
+	return nil
+}
+
+// EstimateCallCost implements cost.Estimator. A library function costs as much as reading its first operand once.
+func (e costEstimator) EstimateCallCost(function, _ string, target *cost.AstNode, args []cost.AstNode) *cost.CallEstimate {
+	switch function {
+	case "isSorted", "sum", "min", "max", "indexOf", "lastIndexOf", "includes", "lowerAscii", "upperAscii", "substring", "trim",
+		"replace", "split", "join", "find", "findAll", "url", "quantity", "isQuantity", "semver", "isSemver", "validate":
+	default:
+		return nil
+	}
+	if target != nil && function != "validate" {
+		args = []cost.AstNode{*target}
+	}
+	size := args[0].ComputedSize()
+	if size == nil {
+		size = e.EstimateSize(args[0])
+	}
+	if size == nil {
+		return nil
+	}
+	work := size.Max
+	if args[0].Type().Kind() != types.ListKind {
+		work = size.Max / 10 // ten bytes of a string cost as much as one item
+	}
+	if function == "validate" {
+		work *= 32 // a format counts as a regular expression of 128 bytes
+	}
+	return &cost.CallEstimate{CostEstimate: cost.CostEstimate{Max: work}, ResultSize: &cost.SizeEstimate{Max: size.Max}}
+}
+
+// costMessage explains that an estimated cost exceeds its limit.
+func costMessage(what string, estimate, limit uint64) string {
+	ratio := float64(estimate) / float64(limit) // float: only for the message
+	factor := fmt.Sprintf("%.1fx", ratio)
+	switch {
+	case estimate > 100*limit:
+		factor = "more than 100x"
+	case 2*estimate < 3*limit:
+		factor = fmt.Sprintf("%fx", ratio)
+	}
+	return what + " exceeds budget by factor of " + factor +
+		" (try simplifying the rule, or adding maxItems, maxProperties, and maxLength where arrays, maps, and strings are declared)"
+}
