@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
@@ -59,6 +60,44 @@ func tokenSignature(key hardware.KeyID, signed string) string {
 	return base64.RawURLEncoding.EncodeToString(signature)
 }
 
+// sealLength is the number of characters at the beginning of a signature that the simulation ignores, so that a seal can replace them.
+const sealLength = 32
+
+// splitAtSeal returns the parts of a token before and after the place of its seal. ok is false if the text is no signed token.
+func splitAtSeal(token string) (before, after string, ok bool) {
+	start := strings.LastIndexByte(token, '.') + 1
+	if start == 0 || len(token) <= start+sealLength {
+		return token, "", false
+	}
+	return token[:start], token[start+sealLength:], true
+}
+
+// SealToken returns the token with a message authentication code in its signature. The simulated signature follows from the seed,
+// but only somebody who knows the key can make the seal. Sealing makes no difference to the simulation, so a replay needs no key.
+// A text that is no signed token is returned unchanged.
+func SealToken(token string, key []byte) string {
+	before, after, ok := splitAtSeal(token)
+	if !ok {
+		return token
+	}
+	mac := hmac.New(sha256.New, key)
+	mac.Write([]byte(before + after))
+	return before + base64.RawURLEncoding.EncodeToString(mac.Sum(nil))[:sealLength] + after
+}
+
+// IsSealed reports whether a token was sealed with the key.
+func IsSealed(token string, key []byte) bool {
+	_, _, ok := splitAtSeal(token)
+	return ok && hmac.Equal([]byte(token), []byte(SealToken(token, key)))
+}
+
+// SameToken reports whether two tokens are equal, except for their seals.
+func SameToken(a, b string) bool {
+	beforeA, afterA, _ := splitAtSeal(a)
+	beforeB, afterB, _ := splitAtSeal(b)
+	return beforeA == beforeB && afterA == afterB
+}
+
 // ParseToken decodes a token's claims without verifying them, and reports whether it is a JSON Web Token.
 func ParseToken(token string, claims any) bool {
 	parts := strings.Split(token, ".")
@@ -76,7 +115,7 @@ const goJoseForkFirstMinor = 33
 func VerifyToken(keys []hardware.KeyID, token string, minor int) error {
 	if i := strings.LastIndexByte(token, '.'); i >= 0 {
 		for _, key := range keys {
-			if token[i+1:] == tokenSignature(key, token[:i]) {
+			if SameToken(token, token[:i+1]+tokenSignature(key, token[:i])) {
 				return nil
 			}
 		}

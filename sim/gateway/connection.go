@@ -47,8 +47,8 @@ func (cs *Clients) connect(m *ClientMessage) {
 	c.ClientProcess.Scope().OnKill(func() { c.NotifyLost(hardware.ErrReset) })
 }
 
-// ExternalRootCA returns Clients.ExternalRootCA.
-func (c *Connection) ExternalRootCA() []byte { return c.clients.ExternalRootCA }
+// PortKeys returns Clients.PortKeys.
+func (c *Connection) PortKeys() *PortKeys { return c.clients.PortKeys }
 
 func (c *Connection) notifyConnected(err error) {
 	if peer := c.clients.Transport; peer != nil {

@@ -117,6 +117,12 @@ type Handler func(p *sim.Proc, call *Call) error
 // Connection.NotifyLost when the simulated connection ends.
 type ProtocolFunc func(c *Connection) Handler
 
+// PortKeys holds what real clients need to use the real ports. It is random at each start, so it may be used only in responses.
+type PortKeys struct {
+	RootCA    []byte // the PEM-encoded certificate that verifies the ports; no real program can parse the simulated one
+	TokenSeal []byte // the key for controlplane.SealToken
+}
+
 // Clients tracks the real clients that are connected to one run.
 type Clients struct {
 	// Transport receives the responses. It is nil if they are discarded, as in a replay.
@@ -124,9 +130,8 @@ type Clients struct {
 	UserActions []UserAction // the user actions so far, oldest first
 	// ToExternalURL, if not nil, translates a simulated URL to one that real clients can reach. It is used only in responses.
 	ToExternalURL func(simulated string) string
-	// ExternalRootCA, if not nil, is the PEM-encoded certificate that verifies the real ports. It is used only in responses, in
-	// place of the simulated one, which no real program can parse.
-	ExternalRootCA []byte
+	// PortKeys is nil if there are no real ports.
+	PortKeys *PortKeys
 
 	machine         *hardware.Machine
 	protocols       map[string]ProtocolFunc

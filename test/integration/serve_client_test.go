@@ -19,6 +19,7 @@ import (
 type testAPIClient struct {
 	url       string
 	transport *http.Transport
+	token     string // a bearer token to send, if not ""
 }
 
 // clientForKubeconfigContext returns a client for the named kubeconfig context. The client uses a single connection, which it opens on
@@ -50,7 +51,7 @@ func clientForKubeconfigContext(t *testing.T, kubeconfig, name string) *testAPIC
 			transport := &http.Transport{ForceAttemptHTTP2: true,
 				TLSClientConfig: &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{own}}}
 			t.Cleanup(transport.CloseIdleConnections)
-			return &testAPIClient{c.Cluster.Server, transport}
+			return &testAPIClient{url: c.Cluster.Server, transport: transport}
 		}
 	}
 	require.FailNow(t, "no such cluster in the kubeconfig", name)
@@ -65,6 +66,9 @@ func (c *testAPIClient) openResponseStream(ctx context.Context, method, path, bo
 	}
 	request.Header.Set("User-Agent", "tester/1")
 	request.Header.Set("Content-Type", "application/json")
+	if c.token != "" {
+		request.Header.Set("Authorization", "Bearer "+c.token)
+	}
 	if method == http.MethodPatch {
 		request.Header.Set("Content-Type", "application/merge-patch+json")
 	}

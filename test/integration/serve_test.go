@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -25,6 +26,7 @@ import (
 	"ksim/internal/scenario/runner"
 	"ksim/internal/thorough"
 	"ksim/internal/ui/cli"
+	"ksim/sim/controlplane"
 	"ksim/simtest"
 )
 
@@ -68,7 +70,7 @@ func TestConnectionToPoweredOffMachineHangs(t *testing.T) {
 	assert.Greater(t, l.session.Now(), 2*time.Minute, "nothing comes until the simulated kernel gives the dial up")
 }
 
-func TestClientCertificateIsRequired(t *testing.T) {
+func TestClientWithoutCredentialsIsRefused(t *testing.T) {
 	c := simtest.Start(t, simtest.Options{Scenario: "playground", Speed: simtest.OnDemand})
 	browser := clientForKubeconfigContext(t, c.Kubeconfig, "ksim")
 	assert.True(t, strings.HasPrefix(browser.url, "https://127.0.0.1:"))
@@ -79,6 +81,41 @@ func TestClientCertificateIsRequired(t *testing.T) {
 	_, err = browser.do(t.Context(), "POST", configMapsPath, configMap("intruder", ""))
 	assert.Error(t, err)
 	assert.NotContains(t, c.Run("kubectl get configmaps"), "intruder")
+}
+
+func TestTokenAloneConnectsOnlyIfThesePortsIssuedIt(t *testing.T) {
+	start := func() (cluster *simtest.Cluster, requested, fromSecret string) {
+		cluster = simtest.Start(t, simtest.Options{Scenario: "playground", Speed: simtest.OnDemand})
+		admin := clientForKubeconfigContext(t, cluster.Kubeconfig, "ksim")
+		admin.mustDo(t, "POST", "/api/v1/namespaces/default/secrets", `{"type": "kubernetes.io/service-account-token",
+			"metadata": {"name": "token", "annotations": {"kubernetes.io/service-account.name": "default"}}}`)
+		cluster.Run("kubectl create rolebinding view --clusterrole view --serviceaccount default:default; sleep 5")
+		var secret corev1.Secret
+		require.NoError(t, json.Unmarshal([]byte(admin.mustDo(t, "GET", "/api/v1/namespaces/default/secrets/token", "")), &secret))
+		var request authenticationv1.TokenRequest
+		response := admin.mustDo(t, "POST", "/api/v1/namespaces/default/serviceaccounts/default/token", "{}")
+		require.NoError(t, json.Unmarshal([]byte(response), &request))
+		return cluster, request.Status.Token, string(secret.Data["token"])
+	}
+	cluster, requested, fromSecret := start()
+	get := func(token, path string) error {
+		c := clientForKubeconfigContext(t, cluster.Kubeconfig, "ksim")
+		c.transport.TLSClientConfig.Certificates = nil
+		c.token = token
+		_, err := c.do(t.Context(), "GET", path, "")
+		return err
+	}
+	for _, token := range []string{requested, fromSecret} {
+		assert.NoError(t, get(token, configMapsPath))
+		assert.ErrorContains(t, get(token, "/api/v1/nodes"), "system:serviceaccount:default:default")
+	}
+
+	_, _, ofSameSeed := start()
+	require.True(t, controlplane.SameToken(fromSecret, ofSameSeed), "the simulation cannot tell them apart")
+	unsealed := cluster.Run("kubectl get secret token -o jsonpath={.data.token} | base64 -d")
+	for _, token := range []string{ofSameSeed, unsealed, "admin"} {
+		assert.ErrorContains(t, get(token, configMapsPath), "ksim needs the client certificate")
+	}
 }
 
 // servedSession is a session with open ports whose time advances only when the test asks for it.

@@ -43,7 +43,12 @@ func serveHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	x := &httpExchange{connection: ctx.Value(connectionContextKey{}).(*connection), responseWriter: w, cancel: cancel,
 		isGRPC: strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")}
-	if err := x.connection.server.rewinds.checkRequest(r); err != nil {
+	server := x.connection.server
+	if err := server.checkCredentials(r); err != nil {
+		writeStatus(w, err)
+		return
+	}
+	if err := server.rewinds.checkRequest(r); err != nil {
 		writeStatus(w, err)
 		return
 	}

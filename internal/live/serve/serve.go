@@ -1,8 +1,8 @@
 // Package serve exposes a session's cluster on real TCP ports, so that real programs such as kubectl, etcdctl or an
 // operator can use it.
 //
-// Each API server, the load balancer and each etcd member gets a port on 127.0.0.1 that requires TLS and a client
-// certificate. Incoming traffic is converted to gateway.ClientMessage values, which the session records as actions.
+// Each API server, the load balancer and each etcd member gets a port on 127.0.0.1 that requires TLS, and a client
+// certificate or a token. Incoming traffic is converted to gateway.ClientMessage values, which the session records as actions.
 // This package handles only HTTP; the Kubernetes and etcd APIs are implemented in sim/gateway.
 //
 // Only the goroutine that calls Run or DeliverClientMessages accesses the session. Network goroutines communicate with
@@ -12,6 +12,7 @@
 package serve
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"io"
 	"log"
@@ -36,8 +37,8 @@ type Server struct {
 
 	session        *session.Session
 	currentRun     *session.InteractiveRun // the run that the current connections belong to
-	tls            *tls.Config
-	rootCA         []byte // the PEM-encoded certificate that verifies the ports
+	tls            map[string]*tls.Config  // by API
+	portKeys       *gateway.PortKeys
 	http           *http.Server
 	listener       *queueListener
 	inbox          *mailbox[func()] // functions to run on the session's goroutine
@@ -65,8 +66,9 @@ func Listen(f *session.Session, folder string) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.tls = keys.server
-	s.rootCA = keys.caCert
+	s.tls = map[string]*tls.Config{gateway.EtcdAPI: keys.server, gateway.KubernetesAPI: keys.server.Clone()}
+	s.tls[gateway.KubernetesAPI].ClientAuth = tls.VerifyClientCertIfGiven // checkCredentials requires a token otherwise
+	s.portKeys = &gateway.PortKeys{RootCA: keys.caCert, TokenSeal: []byte(rand.Text())}
 	s.http = &http.Server{Handler: http.HandlerFunc(serveHTTP), ConnContext: contextWithConnection,
 		ErrorLog: log.New(io.Discard, "", 0)} // broken connections are expected, so do not log them
 	go func() { _ = s.http.Serve(s.listener) }() // Serve returns when Close is called
@@ -134,7 +136,7 @@ func (s *Server) switchToCurrentRun() {
 	clients := s.session.ConnectedClients()
 	clients.Transport = (*simulationCallbacks)(s)
 	clients.ToExternalURL = s.toRealURL
-	clients.ExternalRootCA = s.rootCA
+	clients.PortKeys = s.portKeys
 	if first {
 		return
 	}

@@ -358,7 +358,8 @@ func (s *Server) validateTokenClaims(p *sim.Proc, claims *tokenClaims, token str
 		if err != nil || object == nil || bound.to.UID != "" && object.GetUID() != bound.to.UID {
 			return errors.New("service account token has been invalidated")
 		}
-		if secret, ok := object.(*corev1.Secret); ok && bound.to.UID == "" && string(secret.Data[corev1.ServiceAccountTokenKey]) != token {
+		secret, isSecret := object.(*corev1.Secret)
+		if isSecret && bound.to.UID == "" && !controlplane.SameToken(string(secret.Data[corev1.ServiceAccountTokenKey]), token) {
 			return errors.New("Token does not match server's copy")
 		}
 	}

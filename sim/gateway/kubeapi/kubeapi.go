@@ -36,6 +36,7 @@ import (
 type connection struct {
 	*gateway.Connection
 	imageRegistry *containerd.ImageRegistry
+	events        *eventCache // shared by all connections
 	transport     *hardware.Transport
 	release       *api.Release // the API server's release; nil until its first discovery response
 }
@@ -57,12 +58,13 @@ type httpExchange struct {
 // Protocol returns the gateway protocol for the Kubernetes API. Responses include warnings about images that are not in
 // registry.
 func Protocol(registry *containerd.ImageRegistry) gateway.ProtocolFunc {
-	return func(c *gateway.Connection) gateway.Handler { return newHandler(c, registry) }
+	events := &eventCache{}
+	return func(c *gateway.Connection) gateway.Handler { return newHandler(c, registry, events) }
 }
 
 // newHandler returns a handler that serves the Kubernetes API on one connection.
-func newHandler(c *gateway.Connection, registry *containerd.ImageRegistry) gateway.Handler {
-	conn := &connection{Connection: c, imageRegistry: registry,
+func newHandler(c *gateway.Connection, registry *containerd.ImageRegistry, events *eventCache) gateway.Handler {
+	conn := &connection{Connection: c, imageRegistry: registry, events: events,
 		transport: hardware.NewTransport(c.ClientProcess, hardware.TransportConfig{OnConnectionLost: c.NotifyLost})}
 	conn.transport.AdoptConn(c.Address, c.SimulatedConn)
 	return func(p *sim.Proc, call *gateway.Call) error {

@@ -203,6 +203,9 @@ func (x *httpExchange) encodeList(resp *api.Response) ([]byte, error) {
 		return x.encode(t)
 	case x.format.convertToKind == kindPartialMetadataList:
 		l.TypeMeta = x.format.typeMeta(kindPartialMetadataList)
+		if len(l.Items) == 0 {
+			l.Items = nil // upstream writes null for this kind
+		}
 	case d != nil:
 		l.Kind = d.Spec.Names.ListKind
 	}

@@ -65,7 +65,7 @@ func (w *watch) receive(message any) {
 		if !w.call.HasRealClient() {
 			return
 		}
-		data, err := w.encodeEvent(m)
+		data, err := w.encodeEventOnce(m)
 		if err != nil {
 			data, _ = w.encodeEvent(&api.WatchEvent{Type: api.Error, Err: err}) // cannot fail: the event holds a Status
 		}
@@ -75,7 +75,8 @@ func (w *watch) receive(message any) {
 		case text:
 			w.call.Write(data)
 		default:
-			w.call.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(data))), data...))
+			w.call.Write(binary.BigEndian.AppendUint32(nil, uint32(len(data))))
+			w.call.Write(data)
 		}
 	}
 }
@@ -90,6 +91,22 @@ func (w *watch) waitKind() gateway.ClientWaitKind {
 		return gateway.WaitForObjectChange
 	}
 	return gateway.NotWaiting
+}
+
+// encodeEventOnce is like encodeEvent, but shares the result with other watchers. Tables are made for each watcher.
+func (w *watch) encodeEventOnce(e *api.WatchEvent) ([]byte, error) {
+	if e.Type == api.Error || e.Table != nil {
+		return w.encodeEvent(e)
+	}
+	key := eventKey{e.Type, e.Object, w.resourceMapping.GVK, w.format, w.release}
+	if data := w.events.encoded[key]; data != nil {
+		return data, nil
+	}
+	data, err := w.encodeEvent(e)
+	if err == nil {
+		w.events.add(key, data)
+	}
+	return data, err
 }
 
 // encodeEvent encodes one watch event as a line of JSON or a protobuf message.
