@@ -130,9 +130,6 @@ func keepOnlySecretNames(account *corev1.ServiceAccount) {
 // dataSource and dataSourceRef mirror each other (pkg/api/persistentvolumeclaim/util.go, v1.34).
 func normalizeDataSources(s, old *corev1.PersistentVolumeClaimSpec) {
 	if old.DataSource == nil && old.DataSourceRef == nil {
-		if s.DataSourceRef != nil && ptr.Deref(s.DataSourceRef.Namespace, "") != "" { // CrossNamespaceVolumeDataSource is alpha
-			s.DataSourceRef = nil
-		}
 		if source := s.DataSource; source != nil && s.DataSourceRef == nil {
 			group := ptr.Deref(source.APIGroup, "")
 			isClaim := group == "" && source.Kind == "PersistentVolumeClaim"
@@ -267,14 +264,7 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 	}
 	switch o := obj.(type) {
 	case *corev1.Pod:
-		// this subresource can change only the ephemeral containers
-		if was := old.(*corev1.Pod); subresource == "ephemeralcontainers" {
-			list := o.Spec.EphemeralContainers
-			o.Spec = was.Spec
-			o.Labels = was.Labels
-			o.Annotations = was.Annotations
-			o.Spec.EphemeralContainers = list
-		}
+		preparePodUpdate(o, old.(*corev1.Pod), subresource)
 	case *appsv1.Deployment:
 		if !equality.Semantic.DeepEqual(o.Annotations, old.GetAnnotations()) {
 			// Annotations are copied to the ReplicaSets, so the controller must see that they changed.
@@ -320,6 +310,40 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 	if spec.IsValid() && tracksGeneration(obj) {
 		bumpGeneration(obj, spec.Addr().Interface(), wasSpec.Addr().Interface())
 	}
+}
+
+// preparePodUpdate undoes the changes to a pod that its subresource cannot make.
+func preparePodUpdate(p, old *corev1.Pod, subresource string) {
+	if subresource == "" {
+		return
+	}
+	requested := p.Spec
+	p.Spec = old.Spec
+	metav1.ResetObjectMetaForStatus(p, old)
+	switch subresource {
+	case "ephemeralcontainers":
+		p.Spec.EphemeralContainers = requested.EphemeralContainers
+	case "resize":
+		p.Spec.Containers = withResourcesOf(old.Spec.Containers, requested.Containers)
+		p.Spec.InitContainers = withResourcesOf(old.Spec.InitContainers, requested.InitContainers)
+		if old.Status.QOSClass != "" {
+			p.Status.QOSClass = QOSOf(p) // validation refuses a change
+		}
+	}
+}
+
+// withResourcesOf returns a copy of the containers with the requested resources. If the request has other containers, it returns those,
+// which validation refuses.
+func withResourcesOf(containers, requested []corev1.Container) []corev1.Container {
+	if !slices.EqualFunc(containers, requested, func(a, b corev1.Container) bool { return a.Name == b.Name }) {
+		return requested
+	}
+	containers = slices.Clone(containers)
+	for i := range containers {
+		containers[i].Resources = requested[i].Resources
+		containers[i].ResizePolicy = requested[i].ResizePolicy
+	}
+	return containers
 }
 
 // bumpGeneration increments obj's generation if its spec has changed. Objects with generation 0, such as pods in older

@@ -13,7 +13,7 @@ import (
 )
 
 // Models how defaults and create strategies differ between releases (pkg/apis/*/v1/defaults.go, pkg/registry/*/strategy.go, as recorded
-// from v1.25.3 and v1.34.3). Leaves out: the defaults that came before v1.25, which older releases get too.
+// from v1.25.3 and v1.34.3). Leaves out: a Service has clusterIPs and IP families also before v1.20.
 
 // The first minor releases with a behavior.
 const (
@@ -28,24 +28,36 @@ const (
 func (r *Release) SetDefaults(obj Object) {
 	switch o := obj.(type) {
 	case *batchv1.Job:
-		replacementPolicy, manualSelector := o.Spec.PodReplacementPolicy, o.Spec.ManualSelector
+		written := o.Spec
 		defaults.Set(obj)
-		if !fields.IsEnabled("JobSpec", "podReplacementPolicy", r.Minor) {
-			o.Spec.PodReplacementPolicy = replacementPolicy
+		if !fields.IsEnabled[batchv1.JobSpec]("podReplacementPolicy", r.Minor) {
+			o.Spec.PodReplacementPolicy = written.PodReplacementPolicy
+		}
+		if !fields.IsEnabled[batchv1.JobSpec]("completionMode", r.Minor) {
+			o.Spec.CompletionMode = written.CompletionMode
+		}
+		if !fields.IsEnabled[batchv1.JobSpec]("suspend", r.Minor) {
+			o.Spec.Suspend = written.Suspend
 		}
 		if r.Minor < manualSelectorDefaultMinor {
-			o.Spec.ManualSelector = manualSelector
+			o.Spec.ManualSelector = written.ManualSelector
+		}
+	case *corev1.Service:
+		trafficPolicy := o.Spec.InternalTrafficPolicy
+		defaults.Set(obj)
+		if !fields.IsEnabled[corev1.ServiceSpec]("internalTrafficPolicy", r.Minor) {
+			o.Spec.InternalTrafficPolicy = trafficPolicy
 		}
 	case *appsv1.StatefulSet:
 		retentionPolicy := o.Spec.PersistentVolumeClaimRetentionPolicy
 		defaults.Set(obj)
-		if !fields.IsEnabled("StatefulSetSpec", "persistentVolumeClaimRetentionPolicy", r.Minor) {
+		if !fields.IsEnabled[appsv1.StatefulSetSpec]("persistentVolumeClaimRetentionPolicy", r.Minor) {
 			o.Spec.PersistentVolumeClaimRetentionPolicy = retentionPolicy
 		}
 	case *corev1.Node:
 		podCIDRs := o.Spec.PodCIDRs
 		defaults.Set(obj)
-		if len(podCIDRs) == 0 && !fields.IsEnabled("NodeSpec", "podCIDRs", r.Minor) {
+		if len(podCIDRs) == 0 && !fields.IsEnabled[corev1.NodeSpec]("podCIDRs", r.Minor) {
 			o.Spec.PodCIDRs = nil
 		}
 	default:

@@ -1,11 +1,10 @@
 package conformance
 
 import (
-	"compress/gzip"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,26 +13,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/knowndiff"
+	"ksim/internal/thorough"
 )
 
-var update = flag.Bool("update", false, "rewrite the lists of known differences")
+var (
+	update   = flag.Bool("update", false, "rewrite the lists of known differences")
+	otherSet = flag.String("set", "", "a folder with other cases and recordings, to be compared instead of those in testdata")
+)
 
-const listHeader = `# The cases in which ksim differs from a real API server: line of api.cases.jsonl.gz, kind, request, field and kind of difference.
+const listHeader = `# The cases in which ksim differs from a real API server: line of cases.jsonl.gz, kind, request, field and kind of difference.
 # This list may only shrink. go test ./test/conformance -v shows the differences, and -update rewrites the list.
 `
 
 // obsoleteVolumeType matches the in-tree volume plugins that are deprecated or were removed.
 var obsoleteVolumeType = regexp.MustCompile(`\b(awsElasticBlockStore|azureDisk|azureFile|cephfs|cinder|flexVolume|flocker|` +
 	`gcePersistentDisk|gitRepo|glusterfs|photonPersistentDisk|portworxVolume|quobyte|rbd|scaleIO|storageos|vsphereVolume)\b`)
-
-// testCase is a sequence of requests. Field and Value describe how its object differs from the valid one.
-type testCase struct {
-	Kind     string
-	Family   string `json:"fam"` // such as create, patch:merge or subresource:status
-	Field    string
-	Value    json.RawMessage
-	Requests []request `json:"rs"`
-}
 
 // agreement counts the cases in which ksim responds as the real server does.
 type agreement struct{ same, total int }
@@ -43,62 +37,71 @@ func (a agreement) String() string {
 }
 
 func TestAPIServerRespondsAsRecorded(t *testing.T) {
-	cases := readLines[testCase](t, "testdata/api.cases.jsonl.gz")
-	for _, version := range []string{"v1.34.3", "v1.25.3"} {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			recorded := readLines[[]response](t, "testdata/api."+version+".jsonl.gz")
-			require.Len(t, recorded, len(cases))
-			simulated := startAPIServer(t, version).replay(cases)
-
-			var differences []string
-			var current, obsolete agreement
-			for i, c := range cases {
-				if len(recorded[i]) == 0 {
-					continue
-				}
-				count := &current
-				if obsoleteVolumeType.MatchString(c.Field + " " + string(c.Value)) {
-					count = &obsolete
-				}
-				count.total++
-				kind, detail := firstDifference(recorded[i], simulated[i])
-				if kind == "" {
-					count.same++
-					continue
-				}
-				entry := fmt.Sprintf("%d %s %s %s: %s", i+1, c.Kind, c.Family, c.Field, kind)
-				differences = append(differences, entry)
-				t.Logf("%s\n\tvalue: %.200s\n\t%.600s", entry, c.Value, detail)
-			}
-
-			list := "testdata/differences." + version + ".txt"
-			if *update {
-				require.NoError(t, os.WriteFile(list, []byte(listHeader+strings.Join(differences, "\n")+"\n"), 0o644))
-			}
-			knowndiff.Check(t, list, differences)
-
-			page, err := os.ReadFile("../../docs/accuracy.md")
-			require.NoError(t, err)
-			row := fmt.Sprintf("| %s | %s | %s |", version, current, obsolete)
-			assert.True(t, strings.Contains(string(page), row), "docs/accuracy.md lacks the row %s", row)
-		})
+	sets := []string{"testdata/first"}
+	if thorough.FullSuiteEnabled() {
+		sets = append(sets, "testdata/second")
+	}
+	if *otherSet != "" {
+		sets = []string{*otherSet}
+	}
+	for _, set := range sets {
+		recordings, err := filepath.Glob(filepath.Join(set, "v1.*.jsonl.gz"))
+		require.NoError(t, err)
+		require.NotEmpty(t, recordings, "%s has no recordings", set)
+		for _, recording := range recordings {
+			version := strings.TrimSuffix(filepath.Base(recording), ".jsonl.gz")
+			t.Run(filepath.Base(set)+"/"+version, func(t *testing.T) {
+				t.Parallel()
+				checkRecording(t, set, version)
+			})
+		}
 	}
 }
 
-// readLines decodes a compressed file that has one JSON value per line.
-func readLines[T any](t *testing.T, path string) []T {
-	t.Helper()
-	file, err := os.Open(path)
-	require.NoError(t, err)
-	defer file.Close()
-	text, err := gzip.NewReader(file)
-	require.NoError(t, err)
-	var values []T
-	for decoder := json.NewDecoder(text); decoder.More(); {
-		var value T
-		require.NoError(t, decoder.Decode(&value))
-		values = append(values, value)
+func checkRecording(t *testing.T, set, version string) {
+	differences, current, obsolete := compareWithRecording(t, set, version)
+	row := fmt.Sprintf("| %s | %s | %s | %s |", version, filepath.Base(set), current, obsolete)
+	t.Log(row)
+	if *otherSet != "" {
+		return
 	}
-	return values
+	list := filepath.Join(set, version+".differences.txt")
+	if *update {
+		require.NoError(t, os.WriteFile(list, []byte(listHeader+strings.Join(differences, "\n")+"\n"), 0o644))
+	}
+	knowndiff.Check(t, list, differences)
+	page, err := os.ReadFile("../../docs/accuracy.md")
+	require.NoError(t, err)
+	assert.True(t, strings.Contains(string(page), row), "docs/accuracy.md lacks the row %s", row)
+}
+
+// compareWithRecording replays a set of cases. It counts those with obsolete volume types separately.
+func compareWithRecording(t *testing.T, set, version string) (differences []string, current, obsolete agreement) {
+	cases, err := ReadLines[Case](filepath.Join(set, "cases.jsonl.gz"))
+	require.NoError(t, err)
+	recorded, err := ReadLines[[]Response](filepath.Join(set, version+".jsonl.gz"))
+	require.NoError(t, err)
+	require.Len(t, recorded, len(cases))
+	simulated, err := startAPIServer(t, version).Replay(cases)
+	require.NoError(t, err)
+
+	for i, c := range cases {
+		if len(recorded[i]) == 0 {
+			continue
+		}
+		count := &current
+		if obsoleteVolumeType.MatchString(c.Field + " " + string(c.Value)) {
+			count = &obsolete
+		}
+		count.total++
+		kind, detail := FirstDifference(recorded[i], simulated[i])
+		if kind == "" {
+			count.same++
+			continue
+		}
+		entry := fmt.Sprintf("%d %s %s %s: %s", i+1, c.Kind, c.Family, c.Field, kind)
+		differences = append(differences, entry)
+		t.Logf("%s\n\tvalue: %.200s\n\t%.600s", entry, c.Value, detail)
+	}
+	return differences, current, obsolete
 }

@@ -32,7 +32,7 @@ var reviewAdvice = []struct{ category, advice string }{
 var manualUpdateChecklist = []string{
 	releaseGoSourceFile + ": NewestMinor, and a row of bundled (cmd/kubeadm/app/constants/constants.go)",
 	"sim/api/release*.go: facts that follow the gates of pkg/features/kube_features.go, defaults, flags of components",
-	"sim/api/fields/table.txt: fields with on=never whose gate is now on",
+	"tools/apifields: add the release, check the rows of supplement.txt that say never, and run it",
 	"sim/controlplane/apiserver/roles, sim/shell/kubeadm/addons: default roles, manifests of add-ons",
 	releaseGoSourceFile + ": ConfirmedMinor, after you have checked all of this and the upstream files below",
 }

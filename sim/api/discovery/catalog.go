@@ -90,6 +90,9 @@ const (
 // subresourceFirstMinor maps each subresource that older releases lack to the minor release that introduced it.
 var subresourceFirstMinor = map[string]int{"token": 12, "ephemeralcontainers": 23, "resize": 33}
 
+// HasSubresource reports whether a minor release serves the subresources with the given name.
+func HasSubresource(name string, minor int) bool { return subresourceFirstMinor[name] <= minor }
+
 // BuiltinCatalog returns the catalog of a release without any CustomResourceDefinitions or APIServices.
 func BuiltinCatalog(release *api.Release) *Catalog {
 	c := &Catalog{Release: release}
@@ -138,7 +141,7 @@ func builtinResource(release *api.Release, gv schema.GroupVersion, stored *api.R
 	}
 	r.StorageVersionHash = storageVersionHash(release, schema.FromAPIVersionAndKind(release.DisplayAPIVersion(stored), r.Kind))
 	for _, name := range slices.Sorted(slices.Values(stored.Subresources)) {
-		if release.Minor >= subresourceFirstMinor[name] {
+		if HasSubresource(name, release.Minor) {
 			r.Subresources = append(r.Subresources, subresourceEntry(release, gv, stored, name))
 		}
 	}

@@ -45,30 +45,18 @@ func (f *Finding) Notice(kind string) string {
 const unmodeledPrefix = "is not modelled: "
 
 // FindIneffective returns a finding for each field set in obj that has no effect in the given minor release, in struct field
-// order. obj must be as the user wrote it, before defaulting.
+// order. It ignores the status. obj must be as the user wrote it, before defaulting.
 func FindIneffective(obj runtime.Object, minor int) []Finding {
 	c := &checker{releaseMinor: minor}
-	c.checkObject(obj)
+	c.checkChildren(reflect.ValueOf(obj), "", true)
 	return c.findings
 }
 
 // DropDisabled clears the fields that the given release does not have, or whose feature gate is off by default, as its API
-// server does (pkg/registry/*/strategy.go dropDisabledFields).
+// server does (pkg/registry/*/strategy.go dropDisabledFields). It includes the status.
 func DropDisabled(obj runtime.Object, minor int) {
 	c := &checker{releaseMinor: minor, dropDisabled: true}
-	c.checkObject(obj)
-}
-
-// ExistsInRelease reports whether a release's API has the field with the given JSON name. t is the struct that declares the
-// field.
-func ExistsInRelease(t reflect.Type, name string, minor int) bool {
-	return supportTable[t.Name()][name].addedMinor <= minor
-}
-
-// IsEnabled reports whether a release has the field with the given JSON name in the named type, and its feature is on by default.
-func IsEnabled(typeName, name string, minor int) bool {
-	row := supportTable[typeName][name]
-	return max(row.addedMinor, row.enabledMinor) <= minor
+	c.checkChildren(reflect.ValueOf(obj), "", false)
 }
 
 type checker struct {
@@ -77,27 +65,32 @@ type checker struct {
 	findings     []Finding
 }
 
-func (c *checker) checkObject(obj runtime.Object) {
-	v := reflect.ValueOf(obj)
-	if v.Kind() == reflect.Pointer && v.Elem().Kind() == reflect.Struct && supportTable[v.Elem().Type().Name()] != nil {
-		c.checkStruct(v.Elem(), "")
+// checkStruct checks the fields of the struct v at the given path. Unless ksim acts on v, only their releases are checked.
+func (c *checker) checkStruct(v reflect.Value, path string, actedOn bool) {
+	t, isAPIType := apiTypeOf(v.Type())
+	if !isAPIType {
+		return
 	}
-}
-
-// checkStruct checks the fields of the struct v at the given path.
-func (c *checker) checkStruct(v reflect.Value, path string) {
-	rows := supportTable[v.Type().Name()]
+	if c.dropDisabled {
+		dropDisabledParents(v.Addr().Interface(), c.releaseMinor)
+	}
+	var support map[string]fieldSupport
+	if actedOn {
+		support = supportTable[t.name]
+	}
+	histories := historyTable[t]
 	for i := range v.NumField() {
+		if isUnset(v.Field(i)) {
+			continue
+		}
 		name, inline, skip := jsonName(v.Type().Field(i))
 		switch {
-		case skip:
+		case skip, name == "status" && !c.dropDisabled:
 		case inline:
-			c.checkStruct(v.Field(i), path)
+			c.checkStruct(v.Field(i), path, actedOn)
+		case name == "runAsNonRoot" && isNonRootUser(v.FieldByName("RunAsUser")): // the image's user is then irrelevant
 		default:
-			if name == "runAsNonRoot" && isNonRootUser(v.FieldByName("RunAsUser")) {
-				continue // with a non-root runAsUser, the image's user is irrelevant
-			}
-			c.checkField(v.Field(i), rows[name], joinPath(path, name))
+			c.checkField(v.Field(i), support[name], histories[name], joinPath(path, name))
 		}
 	}
 }
@@ -106,11 +99,11 @@ func (c *checker) checkStruct(v reflect.Value, path string) {
 func isNonRootUser(v reflect.Value) bool { return v.IsValid() && !v.IsNil() && v.Elem().Int() != 0 }
 
 // jsonName returns the JSON name of a struct field. inline is true for an embedded struct, and skip is true for
-// TypeMeta, status and fields that are not serialized.
+// TypeMeta and fields that are not serialized.
 func jsonName(f reflect.StructField) (name string, inline, skip bool) {
 	name, _, _ = strings.Cut(f.Tag.Get("json"), ",")
 	switch {
-	case !f.IsExported(), name == "-", name == "status", f.Name == "TypeMeta":
+	case !f.IsExported(), name == "-", f.Name == "TypeMeta":
 		return "", false, true
 	case name == "" && f.Type.Kind() == reflect.Struct:
 		return "", true, false
@@ -125,31 +118,29 @@ func joinPath(path, name string) string {
 	return path + "." + name
 }
 
-func (c *checker) checkField(v reflect.Value, r fieldSupport, path string) {
-	if isUnset(v) {
-		return
+func (c *checker) checkField(v reflect.Value, support fieldSupport, history fieldHistory, path string) {
+	if isContainerRestartPolicy(v, path) {
+		support = fieldSupport{level: supportUnmodeled, unmodeledReason: "the restart policy of the pod decides"}
+		if c.releaseMinor == restartRulesAlphaMinor { // earlier releases refuse the field
+			history.enabledMinor = restartRulesAlphaMinor + 1
+		}
 	}
-	r = supportForPathAndValue(r, v, path)
 	switch {
-	case c.dropDisabled && c.releaseMinor < max(r.addedMinor, r.enabledMinor):
+	case c.dropDisabled && c.releaseMinor < history.enabledMinor:
 		v.SetZero()
 	case c.dropDisabled:
-		c.checkChildren(v, path)
-	case c.releaseMinor < r.addedMinor:
-		c.report(path, KindUnknownField, "is unknown in %s: it came with %s", versionString(c.releaseMinor), versionString(r.addedMinor))
-		return
-	case c.releaseMinor < r.enabledMinor && r.enabledMinor == neverEnabledMinor:
+		c.checkChildren(v, path, false)
+	case c.releaseMinor < history.addedMinor:
+		c.report(path, KindUnknownField, "is unknown in %s: it came with %s", versionString(c.releaseMinor), versionString(history.addedMinor))
+	case history.enabledMinor == neverEnabledMinor:
 		c.report(path, KindDroppedByGate, "has no effect: no release has its feature on, and the API server drops it")
-		return
-	case c.releaseMinor < r.enabledMinor:
+	case c.releaseMinor < history.enabledMinor:
 		c.report(path, KindDroppedByGate, "has no effect: its feature is on from %s, and the API server of %s drops it",
-			versionString(r.enabledMinor), versionString(c.releaseMinor))
-		return
-	case r.level == supportUnmodeled && !isNoOpValue(v, r.noOpValues):
-		c.report(path, KindUnmodeled, unmodeledPrefix+"%s", r.unmodeledReason)
-		return
-	case r.level == supportModeled:
-		c.checkChildren(v, path)
+			versionString(history.enabledMinor), versionString(c.releaseMinor))
+	case support.level == supportUnmodeled && !isNoOpValue(v, support.noOpValues):
+		c.report(path, KindUnmodeled, unmodeledPrefix+"%s", support.unmodeledReason)
+	default:
+		c.checkChildren(v, path, support.level == supportModeled)
 	}
 }
 
@@ -159,19 +150,20 @@ func (c *checker) report(path string, kind FindingKind, format string, args ...a
 
 func versionString(minor int) string { return "v1." + strconv.Itoa(minor) }
 
-// checkChildren descends into the structs within v whose types are in the field table.
-func (c *checker) checkChildren(v reflect.Value, path string) {
+// checkChildren descends into the structs within v.
+func (c *checker) checkChildren(v reflect.Value, path string, actedOn bool) {
 	switch v.Kind() {
 	case reflect.Pointer:
-		c.checkChildren(v.Elem(), path)
+		c.checkChildren(v.Elem(), path, actedOn)
 	case reflect.Slice:
+		if v.Type().Elem().Kind() != reflect.Struct {
+			return
+		}
 		for i := range v.Len() {
-			c.checkChildren(v.Index(i), path+"["+strconv.Itoa(i)+"]")
+			c.checkStruct(v.Index(i), path+"["+strconv.Itoa(i)+"]", actedOn)
 		}
 	case reflect.Struct:
-		if supportTable[v.Type().Name()] != nil {
-			c.checkStruct(v, path)
-		}
+		c.checkStruct(v, path, actedOn)
 	}
 }
 
@@ -180,8 +172,6 @@ func isUnset(v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Slice, reflect.Map:
 		return v.Len() == 0
-	case reflect.Struct:
-		return v.IsZero()
 	}
 	return v.IsZero()
 }
@@ -210,13 +200,13 @@ func isNoOpValue(v reflect.Value, values []string) bool {
 	return slices.Contains(values, text)
 }
 
-// supportForPathAndValue returns the row that applies to a field whose classification depends on its path and value.
-func supportForPathAndValue(r fieldSupport, v reflect.Value, path string) fieldSupport {
-	if strings.HasSuffix(path, "].restartPolicy") {
-		always := v.Kind() == reflect.Pointer && v.Elem().String() == "Always"
-		if !always || !strings.Contains(path, "initContainers[") { // only the sidecar form of restartPolicy is modeled
-			return fieldSupport{level: supportUnmodeled, addedMinor: 28, enabledMinor: 35, unmodeledReason: "the restart policy of the pod decides"}
-		}
+// restartRulesAlphaMinor is the only minor release in which the feature gate ContainerRestartRules is off.
+const restartRulesAlphaMinor = 34
+
+// isContainerRestartPolicy reports whether a field is a container's restartPolicy, other than the one that makes a sidecar.
+func isContainerRestartPolicy(v reflect.Value, path string) bool {
+	if !strings.HasSuffix(path, "].restartPolicy") || v.Kind() != reflect.Pointer {
+		return false
 	}
-	return r
+	return v.Elem().String() != "Always" || !strings.Contains(path, "initContainers[")
 }

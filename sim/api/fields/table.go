@@ -2,7 +2,6 @@ package fields
 
 import (
 	_ "embed"
-	"strconv"
 	"strings"
 )
 
@@ -16,15 +15,9 @@ const (
 	supportUnmodeled // ksim ignores the field and warns, because a real cluster would behave differently
 )
 
-// neverEnabledMinor is the placeholder release for a feature that no release enables by default.
-const neverEnabledMinor = 1 << 30
-
 // fieldSupport is the field table's entry for one field.
 type fieldSupport struct {
-	level      supportLevel
-	addedMinor int // first minor release whose API has the field; 0 means all
-	// first minor release that accepts the field without a feature gate; 0 means the same as addedMinor
-	enabledMinor    int
+	level           supportLevel
 	noOpValues      []string // values that match what ksim does anyway and need no warning
 	unmodeledReason string   // user-facing explanation of the behavior that is missing
 }
@@ -63,10 +56,6 @@ func parseSupportRow(words []string) fieldSupport {
 			r.level = supportIrrelevant
 		case "warns":
 			r.level = supportUnmodeled
-		case "known":
-			r.addedMinor = parseMinor(value)
-		case "on":
-			r.enabledMinor = parseMinor(value)
 		case "unless":
 			r.noOpValues = strings.Split(value, ",")
 		default:
@@ -75,15 +64,4 @@ func parseSupportRow(words []string) fieldSupport {
 		}
 	}
 	return r
-}
-
-func parseMinor(text string) int {
-	if text == "never" {
-		return neverEnabledMinor
-	}
-	n, err := strconv.Atoi(text)
-	if err != nil {
-		panic(err) // cannot fail: the table is embedded and parsed by the tests
-	}
-	return n
 }

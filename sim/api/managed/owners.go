@@ -201,6 +201,14 @@ func resetFieldsFilter(r *api.Resource, subresource string) fieldpath.Filter {
 	switch {
 	case subresource == "ephemeralcontainers":
 		return fieldpath.NewIncludeMatcherFilter(fieldpath.MakePrefixMatcherOrDie("spec", "ephemeralContainers"))
+	case subresource == "resize":
+		var matchers []*fieldpath.SetMatcher
+		for _, list := range []string{"containers", "initContainers"} {
+			for _, name := range []string{"resources", "resizePolicy"} {
+				matchers = append(matchers, fieldpath.MakePrefixMatcherOrDie("spec", list, fieldpath.MatchAnyPathElement(), name))
+			}
+		}
+		return fieldpath.NewIncludeMatcherFilter(matchers...)
 	case subresource == "approval":
 		reset = []string{"spec", "status.certificate"}
 	case subresource != "status" && r.HasSubresource("status"):

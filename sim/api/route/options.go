@@ -75,6 +75,9 @@ func (r *Route) parseListOptions(q *api.Request, release *api.Release) error {
 	q.Limit, q.Continue = max(o.Limit, 0), o.Continue
 	if o.Watch {
 		q.AllowWatchBookmarks, q.SendInitialEvents = o.AllowWatchBookmarks, ptr.Deref(o.SendInitialEvents, false)
+		if o.AllowWatchBookmarks { // by default, the initial events then end with a bookmark
+			q.SendInitialEvents = ptr.Deref(defaulted.SendInitialEvents, false)
+		}
 		q.SkipInitialEvents = !ptr.Deref(o.SendInitialEvents, true)
 		q.TimeoutSeconds = ptr.Deref(o.TimeoutSeconds, 0)
 		q.Limit = 0

@@ -27,6 +27,7 @@ func ClientStatus(obj, old runtime.Object, minor int) field.ErrorList {
 	switch o := obj.(type) {
 	case *corev1.Pod:
 		f.validatePodStatus(&o.Status, &old.(*corev1.Pod).Status, at)
+		f.validateResourceClaimStatuses(o, at.Child("resourceClaimStatuses"))
 	case *corev1.Service:
 		f.validateLoadBalancerStatus(o, at.Child("loadBalancer", "ingress"))
 	case *corev1.Namespace:
@@ -37,11 +38,12 @@ func ClientStatus(obj, old runtime.Object, minor int) field.ErrorList {
 		f.validateQuotaResources(o.Status.Hard, at.Child("hard"))
 		f.validateQuotaResources(o.Status.Used, at.Child("used"))
 	case *corev1.PersistentVolumeClaim:
-		for _, name := range slices.Sorted(maps.Keys(o.Status.AllocatedResources)) {
-			if f.since(32) && name != corev1.ResourceStorage && !isExtendedResource(name) { // RecoverVolumeExpansionFailure
-				f.add(field.NotSupported(at.Child("allocatedResources"), name, []corev1.ResourceName{corev1.ResourceStorage}))
-			}
-		}
+		f.validateStorageResourceNames(slices.Sorted(maps.Keys(o.Status.AllocatedResources)), at.Child("allocatedResources"))
+		f.validateStorageResourceNames(slices.Sorted(maps.Keys(o.Status.AllocatedResourceStatuses)), at.Child("allocatedResourceStatuses"))
+	case *appsv1.Deployment:
+		f.validateNonNegative32(at.Child("collisionCount"), o.Status.CollisionCount)
+	case *appsv1.StatefulSet:
+		f.validateNonNegative32(at.Child("collisionCount"), o.Status.CollisionCount)
 	case *policyv1.PodDisruptionBudget:
 		f.add(metavalidation.ValidateConditions(o.Status.Conditions, at.Child("conditions"))...)
 		f.validateNonNegative(at.Child("disruptionsAllowed"), int64(o.Status.DisruptionsAllowed))
@@ -75,6 +77,24 @@ func (f *validator) validatePodStatus(s, old *corev1.PodStatus, at *field.Path) 
 		f.addInvalid(at.Child("hostIPs").Index(0).Child("ip"), hostIPs[0], "must be equal to `hostIP`")
 	}
 	f.validateDualStackIPs(at.Child("hostIPs"), hostIPs)
+}
+
+func (f *validator) validateResourceClaimStatuses(p *corev1.Pod, at *field.Path) {
+	seen := map[string]bool{}
+	for i, status := range p.Status.ResourceClaimStatuses {
+		if !slices.ContainsFunc(p.Spec.ResourceClaims, func(c corev1.PodResourceClaim) bool { return c.Name == status.Name }) {
+			f.addInvalid(at.Index(i).Child("name"), status.Name, "must match the name of an entry in `spec.resourceClaims`")
+		}
+		f.validateUnique(at.Index(i).Child("name"), seen, status.Name)
+	}
+}
+
+func (f *validator) validateStorageResourceNames(names []corev1.ResourceName, at *field.Path) {
+	for _, name := range names {
+		if name != corev1.ResourceStorage && !isExtendedResource(name) {
+			f.add(field.NotSupported(at, name, []corev1.ResourceName{corev1.ResourceStorage}))
+		}
+	}
 }
 
 func (f *validator) validateDualStackIPs(at *field.Path, ips []string) {
@@ -127,6 +147,15 @@ func (f *validator) validateJobStatus(j *batchv1.Job, at *field.Path) {
 	f.validateNonNegative(at.Child("failed"), int64(s.Failed))
 	f.validateNonNegative32(at.Child("ready"), s.Ready)
 	f.validateNonNegative32(at.Child("terminating"), s.Terminating)
+	if uncounted := s.UncountedTerminatedPods; uncounted != nil {
+		seen := map[string]bool{}
+		for i, uid := range uncounted.Succeeded {
+			f.validateUnique(at.Child("uncountedTerminatedPods", "succeeded").Index(i), seen, string(uid))
+		}
+		for i, uid := range uncounted.Failed {
+			f.validateUnique(at.Child("uncountedTerminatedPods", "failed").Index(i), seen, string(uid))
+		}
+	}
 	if !f.since(32) { // the other rules came with the feature gate JobManagedBy
 		return
 	}

@@ -28,7 +28,11 @@ func (f *validator) validateContainers(spec *corev1.PodSpec, volumes volumesByNa
 		f.validateContainer(c, volumes, here)
 		f.validateUnique(here.Child("name"), names, c.Name)
 		f.validateLifecycleAndProbes(c, spec.TerminationGracePeriodSeconds, here)
-		f.validateContainerRestartPolicy(c, here)
+		if c.RestartPolicy != nil && f.before(containerRestartRulesMinor) {
+			f.addForbidden(here.Child("restartPolicy"), "may not be set for non-init containers")
+		} else {
+			f.validateContainerRestartPolicy(c, here)
+		}
 	}
 	f.validateHostPorts(spec.Containers, at)
 }
@@ -155,7 +159,14 @@ func (f *validator) validateResizePolicy(policies []corev1.ContainerResizePolicy
 	}
 }
 
+// containerRestartRulesMinor is the first minor release in which any container may have its own restart policy.
+const containerRestartRulesMinor = 35
+
 func (f *validator) validateContainerRestartPolicy(c *corev1.Container, at *field.Path) {
+	if f.before(containerRestartRulesMinor) {
+		validateOptionalEnum(f, at.Child("restartPolicy"), c.RestartPolicy, corev1.ContainerRestartPolicyAlways)
+		return
+	}
 	if c.RestartPolicy == nil {
 		if len(c.RestartPolicyRules) > 0 {
 			f.addRequired(at.Child("restartPolicy"), "must specify restartPolicy when restart rules are used")

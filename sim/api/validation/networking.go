@@ -111,9 +111,12 @@ func (f *validator) validateIngressBackend(b *networkingv1.IngressBackend, at *f
 		f.addInvalid(at, "", "resource or service backend is required")
 	default:
 		port := b.Service.Port
-		if b.Service.Name == "" {
+		switch {
+		case b.Service.Name == "":
 			f.addRequired(at.Child("service").Child("name"), "")
-		} else {
+		case f.before(36): // feature gate RelaxedServiceNameValidation
+			f.addInvalid(at.Child("service").Child("name"), b.Service.Name, validation.IsDNS1035Label(b.Service.Name)...)
+		default:
 			f.validateDNSLabel(at.Child("service").Child("name"), b.Service.Name)
 		}
 		switch here := at.Child("service").Child("port"); {

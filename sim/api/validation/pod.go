@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/diff"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -143,10 +144,7 @@ func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod boo
 		f.validateResources(&corev1.ResourceRequirements{Limits: s.Overhead}, at.Child("overhead"))
 	}
 	if s.Resources != nil {
-		if len(s.Resources.Claims) > 0 {
-			f.addForbidden(at.Child("resources", "claims"), "claims may not be set for Resources at pod-level")
-		}
-		f.validateResources(s.Resources, at.Child("resources"))
+		f.validatePodLevelResources(s, at.Child("resources"))
 	}
 	switch {
 	case s.OS == nil:
@@ -154,6 +152,30 @@ func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod boo
 		f.addRequired(at.Child("os", "name"), "")
 	default:
 		validateEnum(f, at.Child("os"), s.OS.Name, corev1.Linux, corev1.Windows)
+	}
+}
+
+// validatePodLevelResources checks that the containers fit into the CPU and memory of their pod. Unlike upstream's
+// validatePodResourceConsistency, it leaves out init containers and huge pages.
+func (f *validator) validatePodLevelResources(s *corev1.PodSpec, at *field.Path) {
+	if len(s.Resources.Claims) > 0 {
+		f.addForbidden(at.Child("claims"), "claims may not be set for Resources at pod-level")
+	}
+	f.validateResources(s.Resources, at)
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		var requested resource.Quantity
+		podLimit, limited := s.Resources.Limits[name]
+		for i := range s.Containers {
+			requested.Add(s.Containers[i].Resources.Requests[name])
+			if limit := s.Containers[i].Resources.Limits[name]; limited && limit.Cmp(podLimit) > 0 {
+				f.addInvalid(at.Child("containers").Index(i).Key(string(name)).Child("limits"), limit.String(),
+					"must be less than or equal to pod limits of "+podLimit.String())
+			}
+		}
+		if podRequest, set := s.Resources.Requests[name]; set && requested.Cmp(podRequest) > 0 {
+			f.addInvalid(at.Child("requests").Key(string(name)), podRequest.String(),
+				"must be greater than or equal to aggregate container requests of "+requested.String())
+		}
 	}
 }
 

@@ -111,6 +111,18 @@ func (f *validator) validateNodeSelector(s *corev1.NodeSelector, at *field.Path)
 	}
 	for i := range s.NodeSelectorTerms {
 		f.validateNodeSelectorTerm(&s.NodeSelectorTerms[i], terms.Index(i))
+		if f.since(33) {
+			f.validateRequiredLabelValues(s.NodeSelectorTerms[i].MatchExpressions, terms.Index(i).Child("matchExpressions"))
+		}
+	}
+}
+
+// validateRequiredLabelValues checks the values of a required node affinity. Those of a preferred one may be any text.
+func (f *validator) validateRequiredLabelValues(expressions []corev1.NodeSelectorRequirement, at *field.Path) {
+	for i, expression := range expressions {
+		for j, value := range expression.Values {
+			f.addInvalid(at.Index(i).Child("values").Index(j), value, validation.IsValidLabelValue(value)...)
+		}
 	}
 }
 

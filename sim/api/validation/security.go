@@ -10,7 +10,7 @@ import (
 )
 
 // Models the validation of security contexts (pkg/apis/core/validation/validation.go, v1.34). Leaves out: Windows options, the syntax
-// of sysctls, the rules for user namespaces, and the agreement of profiles with their deprecated annotations.
+// of sysctls, the other rules for user namespaces, and the agreement of profiles with their deprecated annotations.
 
 func isPrivileged(c *corev1.Container) bool {
 	return c.SecurityContext != nil && ptr.Deref(c.SecurityContext.Privileged, false)
@@ -19,6 +19,10 @@ func isPrivileged(c *corev1.Container) bool {
 func (f *validator) validatePodSecurityContext(spec *corev1.PodSpec, specAt *field.Path) {
 	if spec.HostPID && ptr.Deref(spec.ShareProcessNamespace, false) {
 		f.addInvalid(specAt.Child("securityContext", "shareProcessNamespace"), true, "ShareProcessNamespace and HostPID cannot both be enabled")
+	}
+	if f.since(33) && ptr.Deref(spec.HostUsers, true) { // feature gate ProcMountType
+		f.validateMaskedProcMount(spec.Containers, specAt, "containers")
+		f.validateMaskedProcMount(spec.InitContainers, specAt, "initContainers")
 	}
 	s := spec.SecurityContext
 	if s == nil || s.Size() == 0 { // most pods have an empty one
@@ -45,6 +49,16 @@ func (f *validator) validatePodSecurityContext(spec *corev1.PodSpec, specAt *fie
 		corev1.SupplementalGroupsPolicyStrict)
 	validateOptionalEnum(f, at.Child("seLinuxChangePolicy"), s.SELinuxChangePolicy, corev1.SELinuxChangePolicyMountOption,
 		corev1.SELinuxChangePolicyRecursive)
+}
+
+// validateMaskedProcMount checks the containers of a pod that has no user namespace of its own.
+func (f *validator) validateMaskedProcMount(containers []corev1.Container, specAt *field.Path, listName string) {
+	for i := range containers {
+		if s := containers[i].SecurityContext; s != nil && ptr.Deref(s.ProcMount, "") == corev1.UnmaskedProcMount {
+			f.addInvalid(specAt.Child(listName).Index(i).Child("securityContext", "procMount"), *s.ProcMount,
+				"`hostUsers` must be false to use `Unmasked`")
+		}
+	}
 }
 
 func (f *validator) validateSecurityContext(s *corev1.SecurityContext, at *field.Path) {

@@ -96,6 +96,10 @@ func (f *validator) validatePVSource(s *corev1.PersistentVolumeSpec, at *field.P
 	}
 	if s.Cinder != nil && types.isFirst("cinder") {
 		f.validateRequired(at.Child("cinder", "volumeID"), s.Cinder.VolumeID)
+		if secret := s.Cinder.SecretRef; secret != nil {
+			f.validateRequired(at.Child("cinder", "secretRef", "name"), secret.Name)
+			f.validateRequired(at.Child("cinder", "secretRef", "namespace"), secret.Namespace)
+		}
 	}
 	if s.FC != nil && types.isFirst("fc") {
 		f.validateFibreChannel(s.FC, at.Child("fc"))
@@ -221,9 +225,12 @@ func (f *validator) validateAllowedTopologies(terms []corev1.TopologySelectorTer
 }
 
 // supportedAccessModes returns the valid access modes of a volume.
-func supportedAccessModes() []corev1.PersistentVolumeAccessMode {
-	return []corev1.PersistentVolumeAccessMode{corev1.ReadOnlyMany, corev1.ReadWriteMany, corev1.ReadWriteOnce,
-		corev1.ReadWriteOncePod}
+func (f *validator) supportedAccessModes() []corev1.PersistentVolumeAccessMode {
+	modes := []corev1.PersistentVolumeAccessMode{corev1.ReadOnlyMany, corev1.ReadWriteMany, corev1.ReadWriteOnce}
+	if f.before(27) { // feature gate ReadWriteOncePod
+		return modes
+	}
+	return append(modes, corev1.ReadWriteOncePod)
 }
 
 func (f *validator) validateAccessModes(modes []corev1.PersistentVolumeAccessMode, detail string, at *field.Path) {
@@ -231,8 +238,8 @@ func (f *validator) validateAccessModes(modes []corev1.PersistentVolumeAccessMod
 		f.addRequired(at, detail)
 	}
 	for _, mode := range modes {
-		if !slices.Contains(supportedAccessModes(), mode) {
-			f.add(field.NotSupported(at, mode, supportedAccessModes()))
+		if !slices.Contains(f.supportedAccessModes(), mode) {
+			f.add(field.NotSupported(at, mode, f.supportedAccessModes()))
 		}
 	}
 	if len(modes) > 1 && slices.Contains(modes, corev1.ReadWriteOncePod) {

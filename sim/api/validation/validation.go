@@ -167,8 +167,20 @@ func (f *validator) validateOtherKindCreate(obj runtime.Object) {
 }
 
 // Update validates an update of old or of one of its subresources. The metadata is validated separately by Meta and
-// MetaUpdate.
+// MetaUpdate. An error that old already has is not reported: it was stored before the rule came. Upstream has an option for each such
+// rule, such as AllowInvalidLabelValueInRequiredNodeAffinity.
 func Update(obj, old runtime.Object, subresource string, minor int) field.ErrorList {
+	errs := updateErrors(obj, old, subresource, minor)
+	if len(errs) == 0 {
+		return nil
+	}
+	stored := updateErrors(old, old, subresource, minor)
+	return slices.DeleteFunc(errs, func(err *field.Error) bool {
+		return slices.ContainsFunc(stored, func(known *field.Error) bool { return known.Error() == err.Error() })
+	})
+}
+
+func updateErrors(obj, old runtime.Object, subresource string, minor int) field.ErrorList {
 	f := &validator{minor: minor}
 	if subresource == "status" {
 		f.validateStatusUpdate(obj, old)
@@ -176,9 +188,12 @@ func Update(obj, old runtime.Object, subresource string, minor int) field.ErrorL
 	}
 	switch o := obj.(type) {
 	case *corev1.Pod:
-		if subresource == "ephemeralcontainers" {
+		switch subresource {
+		case "ephemeralcontainers":
 			f.validateEphemeralContainers(&o.Spec, &old.(*corev1.Pod).Spec)
-		} else {
+		case "resize":
+			f.validatePodResize(o, old.(*corev1.Pod))
+		default:
 			f.validatePodUpdate(o, old.(*corev1.Pod))
 		}
 	case *appsv1.Deployment:

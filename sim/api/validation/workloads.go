@@ -319,7 +319,7 @@ func (f *validator) validateGeneratedSelector(j *batchv1.Job) {
 	for _, l := range [...][2]string{{"controller-uid", string(j.UID)}, {"job-name", j.Name},
 		{batchv1.ControllerUidLabel, string(j.UID)}, {batchv1.JobNameLabel, j.Name}} {
 		value, has := j.Spec.Template.Labels[l[0]]
-		if prefixed := strings.Contains(l[0], "/"); !has && !prefixed { // Jobs created before v1.27 lack the prefixed labels
+		if prefixed := strings.Contains(l[0], "/"); !has && (!prefixed || f.since(27)) { // older Jobs lack the prefixed labels
 			f.addRequired(at.Child("labels").Key(l[0]), fmt.Sprintf("must be '%s'", l[1]))
 		} else if has && value != l[1] {
 			f.addInvalid(at.Child("labels").Key(l[0]), j.Spec.Template.Labels, fmt.Sprintf("must be '%s'", l[1]))

@@ -247,7 +247,9 @@ func serviceWarnings(release *api.Release, s *corev1.Service) (all []string) {
 		if index >= 0 {
 			at = at.Index(index)
 		}
-		all = append(all, validation.GetWarningsForIP(at, value)...)
+		if len(validation.IsValidIPForLegacyField(at, value, false, nil)) == 0 { // the library logs any other value to standard error
+			all = append(all, validation.GetWarningsForIP(at, value)...)
+		}
 	}
 	if _, there := s.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]; there && minor >= 27 {
 		warn("annotation %s is deprecated, please use %s instead", corev1.DeprecatedAnnotationTopologyAwareHints,

@@ -72,7 +72,6 @@ func (q *request) admitCreate(p *sim.Proc, obj api.Object) error {
 			o.Labels = map[string]string{}
 		}
 		o.Labels[corev1.LabelMetadataName] = o.Name // as in SetDefaults_Namespace (pkg/apis/core/v1/defaults.go)
-		return q.admitPodSecurityLabels(o, nil)
 	}
 	return nil
 }
@@ -85,17 +84,27 @@ func (q *request) addProtectionFinalizer(obj api.Object, finalizer string) {
 	}
 }
 
-// admitUpdate runs the admission plugins for an update of old to obj.
+// admitValidUpdate runs the admission plugins that see an update only after it has passed validation.
+func (q *request) admitValidUpdate(obj, old api.Object) error {
+	switch o := obj.(type) {
+	case *corev1.Namespace:
+		return q.admitPodSecurityLabels(o, old.(*corev1.Namespace))
+	case *corev1.PersistentVolumeClaim:
+		if err := q.admitResize(o, old.(*corev1.PersistentVolumeClaim)); err != nil || old.GetDeletionTimestamp() != nil {
+			return err
+		}
+		return q.enforceLimits(o)
+	}
+	return nil
+}
+
+// admitUpdate runs the admission plugins that see an update of old to obj before it is validated.
 func (q *request) admitUpdate(p *sim.Proc, obj, old api.Object) error {
 	switch o := obj.(type) {
 	case *corev1.Service:
 		return q.updateServiceAllocations(p, o, old.(*corev1.Service))
 	case *schedulingv1.PriorityClass:
 		return q.checkSingleDefaultClass(o)
-	case *corev1.Namespace:
-		return q.admitPodSecurityLabels(o, old.(*corev1.Namespace))
-	case *corev1.PersistentVolumeClaim:
-		return q.admitResize(o, old.(*corev1.PersistentVolumeClaim))
 	}
 	pod, ok := obj.(*corev1.Pod)
 	if !ok {

@@ -57,7 +57,7 @@ func (q *request) deleteOrMarkTerminating(p *sim.Proc) (api.Object, error) {
 		marked = zero
 		return c, err
 	})
-	if err != nil || !marked {
+	if err != nil || !marked || q.DryRun {
 		return obj, err
 	}
 	version := obj.GetResourceVersion()

@@ -9,11 +9,13 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	metavalidation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/route"
 )
 
 // Models the eviction subresource (pkg/registry/core/pod/storage/eviction.go, v1.36): a pod deletion that a
@@ -45,6 +47,9 @@ func (q *request) evict(p *sim.Proc) (*api.Response, error) {
 	options := metav1.DeleteOptions{}
 	if eviction.DeleteOptions != nil {
 		options = *eviction.DeleteOptions
+	}
+	if err := route.InvalidOptions("DeleteOptions", metavalidation.ValidateDeleteOptions(&options)); err != nil {
+		return nil, err
 	}
 	q.DryRun = q.DryRun || len(options.DryRun) > 0 // kubectl drain sets dry run in the body (upstream's propagateDryRun)
 	e := &evictionRequest{request: q, options: options}

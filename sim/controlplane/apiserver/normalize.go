@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -16,28 +17,53 @@ import (
 )
 
 // Models what an API server changes in a written object before admission (apiserver pkg/endpoints/handlers, pkg/registry/*/strategy.go,
-// v1.34): disabled fields, defaults and duplicate owner references. Leaves out: disabled fields in a status.
+// v1.34): disabled fields, defaults and duplicate owner references.
 
 // dynamicKubeletConfigLastMinor is the last minor release with the feature gate DynamicKubeletConfig on by default.
 const dynamicKubeletConfigLastMinor = 21
 
 // normalize brings an object into the form that the server's release stores. old is nil for a create.
-func (q *request) normalize(obj, old api.Object) {
+func (q *request) normalize(obj, old api.Object) error {
 	if q.isFromExternalClient() { // the simulated components write nothing that needs this
-		q.normalizeClientObject(obj, old)
+		if err := q.dropDisabledFromPatched(obj, old); err != nil {
+			return err
+		}
+		q.normalizeClientObject(obj)
 	}
 	q.server.release.SetDefaults(obj)
 	if volume, ok := obj.(*corev1.PersistentVolume); ok && q.Subresource == "status" {
 		q.setPhaseTransitionTime(&volume.Status, &old.(*corev1.PersistentVolume).Status)
 	}
+	return nil
 }
 
-func (q *request) normalizeClientObject(obj, old api.Object) {
+// dropDisabledFromPatched removes from a patched object the fields that the release does not keep, and treats those that it does not
+// know as any unknown field. The bodies of other requests lost them when they were decoded. An object that already has some keeps them.
+func (q *request) dropDisabledFromPatched(obj, old api.Object) error {
 	minor := q.server.release.Minor
-	// The bodies of other requests lost these fields when they were decoded. An object that already has some keeps them.
-	if q.Verb == api.Patch && (old == nil || !hasDisabledFields(old, minor)) {
-		fields.DropDisabled(obj, minor)
+	if q.Verb != api.Patch || old != nil && hasDisabledFields(old, minor) {
+		return nil
 	}
+	var unknown []error
+	for _, f := range fields.FindIneffective(obj, minor) {
+		switch {
+		case f.Kind != fields.KindUnknownField:
+		case q.isApply():
+			return unclassifiedError(fmt.Errorf("failed to create typed patch object (%s/%s; %s): .%s: field not declared in schema",
+				q.Namespace, q.Name, q.Resource.GVK, f.Path))
+		case q.validatesFields():
+			unknown = append(unknown, fmt.Errorf("unknown field %q", f.Path))
+		}
+	}
+	if err := q.handleStrictDecodingErrors(unknown, nil); err != nil {
+		return invalidPatch(string(q.Patch), err)
+	}
+	fields.DropDisabled(obj, minor)
+	return nil
+}
+
+func (q *request) normalizeClientObject(obj api.Object) {
+	minor := q.server.release.Minor
 	if owners := obj.GetOwnerReferences(); len(owners) > 1 {
 		obj.SetOwnerReferences(uniqueOwners(owners))
 	}

@@ -40,6 +40,12 @@ func (q *request) reportUnmodeled(what, realEffect string) {
 // reportUnmodeledParts gives notices for the kind or the fields of a stored object that ksim does not act on. old is nil
 // for a new object.
 func (q *request) reportUnmodeledParts(stored, old api.Object) {
+	if q.Subresource == "resize" && !q.DryRun && stored != old {
+		const what = "resizing a pod changes only its spec"
+		const realEffect = "its quotas and LimitRanges are checked, and its kubelet resizes the containers or defers that"
+		q.reportUnmodeled(what, realEffect)
+		q.warnings = append(q.warnings, "in ksim, "+what+"; in a real cluster, "+realEffect)
+	}
 	if q.Subresource != "" || q.DryRun || !q.isWrittenByUser(stored) {
 		return
 	}

@@ -171,6 +171,9 @@ func (q *request) updateScale(p *sim.Proc) (*api.Response, error) {
 		if v := wanted.GetResourceVersion(); v != "" && v != existing.GetResourceVersion() {
 			return updateAction{}, q.conflictError(optimisticLockMessage)
 		}
+		if uid := wanted.GetUID(); q.Verb == api.Update && uid != "" && uid != existing.GetUID() {
+			return updateAction{}, q.conflictError(uidMismatch(uid, existing.GetUID()))
+		}
 		next, replicas := existing.DeepCopyObject().(api.Object), wanted.(*autoscalingv1.Scale).Spec.Replicas
 		if replicas < 0 {
 			return updateAction{}, api.NewInvalidError(api.ScaleSubresource(), q.Name,

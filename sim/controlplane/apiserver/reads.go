@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -413,8 +414,8 @@ func parseContinue(token string) (key string, revision int64, err error) {
 func (q *request) watch(call *hardware.Call) {
 	c := q.cache
 	wanted, err := parseRevision(q.ResourceVersion)
-	if err != nil {
-		call.Fail(err)
+	if err != nil { // upstream converts this error to a 400 only for a list
+		call.Fail(unclassifiedError(errors.New(strings.TrimPrefix(err.Error(), "invalid resource version: "))))
 		return
 	}
 	f, scope, err := newFilter(q.Request)

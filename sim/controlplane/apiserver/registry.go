@@ -69,7 +69,9 @@ func (q *request) createWithFieldOwnership(p *sim.Proc, o *fieldOwnership, obj a
 }
 
 func (q *request) tryCreate(p *sim.Proc, obj api.Object) (api.Object, error) {
-	q.normalize(obj, nil)
+	if err := q.normalize(obj, nil); err != nil {
+		return nil, err
+	}
 	if err := q.admitCreate(p, obj); err != nil {
 		return nil, err
 	}
@@ -102,6 +104,11 @@ func (q *request) tryCreate(p *sim.Proc, obj api.Object) (api.Object, error) {
 			obj.SetGeneration(0)
 		}
 		if err := q.enforcePodSecurity(p, pod); err != nil {
+			return nil, err
+		}
+	}
+	if namespace, ok := obj.(*corev1.Namespace); ok {
+		if err := q.admitPodSecurityLabels(namespace, nil); err != nil {
 			return nil, err
 		}
 	}
@@ -247,7 +254,9 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	if q.Verb == api.Update && next.GetUID() != "" && next.GetUID() != existing.GetUID() {
 		return q.conflictError(uidMismatch(next.GetUID(), existing.GetUID()))
 	}
-	q.normalize(next, existing)
+	if err := q.normalize(next, existing); err != nil {
+		return err
+	}
 	if q.Subresource == "" {
 		if err := q.admitUpdate(p, next, existing); err != nil {
 			return err
@@ -277,8 +286,8 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	if err := q.validateCRDWrite(next, existing); err != nil {
 		return err
 	}
-	if q.Resource == api.PersistentVolumeClaims && q.Subresource == "" && existing.GetDeletionTimestamp() == nil {
-		if err := q.enforceLimits(next); err != nil {
+	if q.Subresource == "" {
+		if err := q.admitValidUpdate(next, existing); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/discovery"
 	"ksim/sim/api/warnings"
 	"ksim/sim/hardware"
 )
@@ -217,8 +218,8 @@ func (q *request) respond(verb func(*sim.Proc) (*api.Response, error), p *sim.Pr
 func (q *request) validateRequest() error {
 	switch {
 	case !q.Resource.HasSubresource(q.Subresource), q.Subresource != "" && !servedSubresources[q.Subresource],
-		q.Subresource == "ephemeralcontainers" && q.server.release.Minor < 23: // the EphemeralContainers feature gate is off before v1.23
-		return apierrors.NewGenericServerResponse(404, string(q.Verb), q.Resource.GroupResource(), q.Name, "", 0, true)
+		q.Subresource != "" && !discovery.HasSubresource(q.Subresource, q.server.release.Minor):
+		return apierrors.NewGenericServerResponse(404, string(q.Verb), q.Resource.GroupResource(), q.Name, "", 0, false)
 	case !q.Resource.Namespaced:
 		q.Namespace = ""
 	case q.Namespace == "" && (q.Name != "" || q.Verb == api.Create):

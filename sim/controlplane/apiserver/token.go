@@ -28,6 +28,7 @@ const (
 	// tokenIDFirstMinor and tokenNodeClaimFirstMinor are the first minor releases whose tokens include an ID and their pod's node
 	// (pkg/features, beta).
 	tokenIDFirstMinor, tokenNodeClaimFirstMinor = 30, 30
+	tokenRequestUIDFirstMinor                   = 34 // the response has the UID of the ServiceAccount
 )
 
 // tokenClaims holds the JWT claims of a ServiceAccount token.
@@ -71,8 +72,11 @@ func (q *request) createToken(p *sim.Proc) (*api.Response, error) {
 	}
 	account, now := obj.(*corev1.ServiceAccount), q.server.process.Machine().Clock().Now()
 	answer := asked.DeepCopy()
-	answer.ObjectMeta = metav1.ObjectMeta{Name: account.Name, Namespace: account.Namespace, UID: account.UID,
+	answer.ObjectMeta = metav1.ObjectMeta{Name: account.Name, Namespace: account.Namespace,
 		CreationTimestamp: metav1.NewTime(now.Truncate(time.Second))}
+	if q.server.release.Minor >= tokenRequestUIDFirstMinor {
+		answer.UID = account.UID
+	}
 	if len(answer.Spec.Audiences) == 0 {
 		answer.Spec.Audiences = q.server.options.serviceAccountIssuers
 	}

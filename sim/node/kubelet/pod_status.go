@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"ksim/sim/api/fields"
 	"ksim/sim/node/containerd"
 )
 
@@ -95,7 +96,10 @@ func (c *podStatusBuilder) preserveTerminalPhase(s *corev1.PodStatus) {
 
 func (c *podStatusBuilder) setAddresses(s *corev1.PodStatus) {
 	ip := c.kubelet.hostIPs[0].IP
-	s.HostIP, s.HostIPs = ip, c.kubelet.hostIPs
+	s.HostIP = ip
+	if fields.IsEnabled[corev1.PodStatus]("hostIPs", c.kubelet.options.Release.Minor) {
+		s.HostIPs = c.kubelet.hostIPs
+	}
 	switch {
 	case c.pod.Spec.HostNetwork:
 		s.PodIP = ip
@@ -187,7 +191,9 @@ func (c *podStatusBuilder) setRuntimeDetails(s *corev1.ContainerStatus, spec *co
 		s.Resources, s.AllocatedResources = old.Resources, old.AllocatedResources
 		return
 	}
-	s.User = &corev1.ContainerUser{Linux: &corev1.LinuxContainerUser{SupplementalGroups: []int64{0}}}
+	if fields.IsEnabled[corev1.ContainerStatus]("user", minor) {
+		s.User = &corev1.ContainerUser{Linux: &corev1.LinuxContainerUser{SupplementalGroups: []int64{0}}}
+	}
 	for _, m := range spec.VolumeMounts {
 		mount := corev1.VolumeMountStatus{Name: m.Name, MountPath: m.MountPath, ReadOnly: m.ReadOnly}
 		if m.ReadOnly {
