@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/cost"
 	"cel.dev/cel-go/common/types"
 )
@@ -116,10 +117,13 @@ func (e costEstimator) schemaAt(path []string) *Schema {
 
 // EstimateSize implements cost.Estimator.
 func (e costEstimator) EstimateSize(node cost.AstNode) *cost.SizeEstimate {
-	if s := e.schemaAt(node.Path()); s != nil {
+	expr := node.Expr()
+	switch s := e.schemaAt(node.Path()); {
+	case expr != nil && expr.Kind() == ast.SelectKind && expr.AsSelect().IsTestOnly(): // has(self.field) has the path of the field
+		return &cost.SizeEstimate{Min: 1, Max: 1}
+	case s != nil:
 		return &cost.SizeEstimate{Max: s.maxSize()}
-	}
-	if node.Type().Kind() == types.OpaqueKind { // such as a quantity
+	case node.Type().Kind() == types.OpaqueKind: // such as a quantity
 		return &cost.SizeEstimate{Min: 1, Max: 1}
 	}
 	return nil
@@ -133,24 +137,43 @@ func (e costEstimator) EstimateCallCost(function, _ string, target *cost.AstNode
 	default:
 		return nil
 	}
+	var operand cost.AstNode
 	if target != nil && function != "validate" {
-		args = []cost.AstNode{*target}
+		operand = *target
+	} else {
+		operand = args[0]
 	}
-	size := args[0].ComputedSize()
+	size := operand.ComputedSize()
 	if size == nil {
-		size = e.EstimateSize(args[0])
+		size = e.EstimateSize(operand)
 	}
 	if size == nil {
 		return nil
 	}
 	work := size.Max
-	if args[0].Type().Kind() != types.ListKind {
+	if operand.Type().Kind() != types.ListKind {
 		work = size.Max / 10 // ten bytes of a string cost as much as one item
 	}
 	if function == "validate" {
 		work *= 32 // a format counts as a regular expression of 128 bytes
 	}
-	return &cost.CallEstimate{CostEstimate: cost.CostEstimate{Max: work}, ResultSize: &cost.SizeEstimate{Max: size.Max}}
+	result := &cost.SizeEstimate{Max: size.Max}
+	if function == "split" || function == "findAll" { // a part is at most as long as the whole
+		result.Elem = &cost.SizeEstimate{Max: size.Max}
+	}
+	if limit, isLimited := splitLimit(function, args); isLimited {
+		result.Max = limit
+	}
+	return &cost.CallEstimate{CostEstimate: cost.CostEstimate{Max: work}, ResultSize: result}
+}
+
+// splitLimit returns the literal limit in a call such as self.split('/', 2).
+func splitLimit(function string, args []cost.AstNode) (limit uint64, ok bool) {
+	if function != "split" || len(args) != 2 {
+		return 0, false
+	}
+	literal, ok := args[1].Expr().AsLiteral().(types.Int)
+	return uint64(literal), ok && literal >= 0
 }
 
 // costMessage explains that an estimated cost exceeds its limit.

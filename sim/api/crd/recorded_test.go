@@ -136,3 +136,17 @@ func TestAnEstablishedDefinitionKeepsItsScopeAndStoredVersions(t *testing.T) {
 	assert.Equal(t, "spec.scope", errs[0].Field)
 	assert.Equal(t, "status.storedVersions[0]", errs[1].Field)
 }
+
+// Each rule stands for some in published CRDs, which kube-apiserver v1.34.3 accepts.
+func TestCommonRulesFitTheCostBudget(t *testing.T) {
+	const listOfStrings = "type: array, maxItems: 50, items: {type: string, maxLength: 256, x-kubernetes-validations: "
+	for _, schema := range []string{
+		`{type: array, maxItems: 50, items: {type: object, properties: {a: {type: string}, b: {type: string}}},
+  x-kubernetes-validations: [{rule: "self.all(x, has(x.a) == has(x.b))"}]}`,
+		`{` + listOfStrings + `[{rule: "self.split('@')[1].matches('^sha256:[a-f0-9]{64}$')"}]}}`,
+		`{` + listOfStrings + `[{rule: "self.split('.', 4).all(part, part.matches('^[a-z]+$'))"}]}}`,
+	} {
+		definition := (&recordedCase{Schema: parseYAMLValue(t, schema)}).definition()
+		assert.Empty(t, Validate(definition), schema)
+	}
+}
