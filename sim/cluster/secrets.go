@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"io"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -17,7 +19,8 @@ import (
 
 // Models Secrets created by programs that ksim does not run: many operators, Jobs and init containers create a Secret
 // that pods in their namespace mount. If such a program's ServiceAccount may create Secrets there, ksim creates the
-// ones that pods are waiting for. Leaves out: their contents, other than the keys that pods refer to.
+// ones that pods are waiting for. The hook Jobs of many charts run kube-webhook-certgen before any pod waits; its arguments name
+// its Secret (ingress-nginx, images/kube-webhook-certgen). Leaves out: their contents, other than the keys that pods refer to.
 
 // secretCreationDelays are the times after a container starts at which its stand-in creates missing Secrets. A
 // heuristic: early enough to happen before a simulated Job finishes.
@@ -66,7 +69,7 @@ func (c *Cluster) createMissingSecrets(proc *sim.Proc, p *hardware.Process, cont
 	if err != nil {
 		return // best effort: a later attempt may succeed
 	}
-	for _, wanted := range requiredSecrets(pods) {
+	for _, wanted := range slices.Concat(certgenSecrets(container), requiredSecrets(pods)) {
 		_, err := api.GetObject[*corev1.Secret](proc, reader, container.Namespace, wanted.Name)
 		if !api.IsNotFound(err) {
 			continue
@@ -77,6 +80,23 @@ func (c *Cluster) createMissingSecrets(proc *sim.Proc, p *hardware.Process, cont
 			return // the ServiceAccount is not authorized to create Secrets
 		}
 	}
+}
+
+// certgenSecrets returns the Secret that a container makes if it runs kube-webhook-certgen create.
+func certgenSecrets(container *containerd.Container) []*corev1.Secret {
+	if !strings.Contains(container.Image, "kube-webhook-certgen") || !slices.Contains(container.Argv, "create") {
+		return nil
+	}
+	flags := pflag.NewFlagSet("create", pflag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.ParseErrorsAllowlist.UnknownFlags = true
+	name := flags.String("secret-name", "", "")
+	certKey, keyKey := flags.String("cert-name", "cert", ""), flags.String("key-name", "key", "")
+	if flags.Parse(container.Argv) != nil || *name == "" {
+		return nil
+	}
+	madeUp := []byte("ksim")
+	return []*corev1.Secret{{ObjectMeta: metav1.ObjectMeta{Name: *name}, Data: map[string][]byte{"ca": madeUp, *certKey: madeUp, *keyKey: madeUp}}}
 }
 
 // containerAPIClients returns an administrator client for reads, and a client that impersonates the container's ServiceAccount
