@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
@@ -14,6 +15,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -86,7 +88,7 @@ func tracksGeneration(obj Object) bool {
 		*policyv1.PodDisruptionBudget, *discoveryv1.EndpointSlice, *schedulingv1.PriorityClass, *batchv1.CronJob,
 		*corev1.ReplicationController, *autoscalingv2.HorizontalPodAutoscaler, *networkingv1.Ingress,
 		*networkingv1.NetworkPolicy, *networkingv1.IngressClass, *flowcontrolv1.FlowSchema,
-		*flowcontrolv1.PriorityLevelConfiguration:
+		*flowcontrolv1.PriorityLevelConfiguration, *admissionv1.ValidatingWebhookConfiguration, *admissionv1.MutatingWebhookConfiguration:
 		return true
 	case *unstructured.Unstructured:
 		return crd.IsDefinition(o)
@@ -288,6 +290,14 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 		normalizeDataSources(&o.Spec, &old.(*corev1.PersistentVolumeClaim).Spec)
 	case *corev1.ServiceAccount:
 		keepOnlySecretNames(o)
+	case *admissionv1.ValidatingWebhookConfiguration:
+		bumpGeneration(o, o.Webhooks, old.(*admissionv1.ValidatingWebhookConfiguration).Webhooks)
+	case *admissionv1.MutatingWebhookConfiguration:
+		bumpGeneration(o, o.Webhooks, old.(*admissionv1.MutatingWebhookConfiguration).Webhooks)
+	case *storagev1.CSIDriver: // a new one has no generation
+		if !equality.Semantic.DeepEqual(o.Spec, old.(*storagev1.CSIDriver).Spec) {
+			o.Generation++
+		}
 	case *corev1.Secret:
 		if o.Type == "" {
 			o.Type = old.(*corev1.Secret).Type

@@ -7,6 +7,7 @@ import (
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
 
 	"ksim/sim/api/defaults"
 	"ksim/sim/api/fields"
@@ -60,6 +61,9 @@ func (r *Release) SetDefaults(obj Object) {
 		if len(podCIDRs) == 0 && !fields.IsEnabled[corev1.NodeSpec]("podCIDRs", r.Minor) {
 			o.Spec.PodCIDRs = nil
 		}
+	case *storagev1.CSIDriver:
+		defaults.Set(obj)
+		fields.DropDisabled(obj, r.Minor)
 	default:
 		defaults.Set(obj)
 	}

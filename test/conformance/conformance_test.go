@@ -39,7 +39,7 @@ func (a agreement) String() string {
 func TestAPIServerRespondsAsRecorded(t *testing.T) {
 	sets := []string{"testdata/first"}
 	if thorough.FullSuiteEnabled() {
-		sets = append(sets, "testdata/second")
+		sets = append(sets, "testdata/second", "testdata/other")
 	}
 	if *otherSet != "" {
 		sets = []string{*otherSet}

@@ -44,23 +44,26 @@ Those below 0.1 s or 1 % are left out, because the measurements are not more pre
 const apiServerSection = `
 ## The API server
 
-Generated requests, most of them invalid, were sent to real API servers: creates, updates, patches, deletes, lists and watches of thirty
-kinds. The tests in test/conformance replay them and compare status codes, reasons, the paths of invalid fields and the returned objects.
-They do not compare messages, warnings or managedFields. These are the cases in which ksim agrees:
+Generated requests, most of them invalid, were sent to real API servers: creates, updates, patches, deletes, lists and watches. Two sets
+cover thirty common kinds; the set "other" has six more kinds, and other forms of seven. The tests in test/conformance replay them and
+compare status codes, reasons, the paths of invalid fields and the returned objects. They do not compare messages, warnings or
+managedFields. These are the cases in which ksim agrees:
 
 | release | set of cases | without obsolete volume types | with obsolete volume types |
 |---|---|---|---|
 | v1.34.3 | first | 99.8% of 3938 | 100.0% of 92 |
 | v1.34.3 | second | 99.6% of 3941 | 98.9% of 89 |
+| v1.34.3 | other | 99.0% of 2902 | 100.0% of 111 |
 | v1.30.3 | first | 98.8% of 3938 | 100.0% of 92 |
 | v1.30.3 | second | 98.3% of 3941 | 98.9% of 89 |
 | v1.25.3 | first | 97.3% of 3938 | 98.9% of 92 |
 | v1.25.3 | second | 96.8% of 3941 | 98.9% of 89 |
 
-ksim's validation was written with these cases at hand. On 4,030 others that nobody had looked at, it agreed with v1.34.3 in 99.7%,
-with v1.30.3 in 98.2% and with v1.25.3 in 97.0%. tools/realapi makes and records more. The cases that differ are listed in
-test/conformance/testdata. The largest group is deliberate: old releases accept a StatefulSet with an invalid pod template, and ksim
-refuses it. Where the recorded releases differ, the release in which the behavior changed was not checked against a real server.
+ksim's validation was written with these cases at hand. On 4,030 new cases of the common kinds, which nobody had looked at, it agreed with
+v1.34.3 in 99.7%, with v1.30.3 in 98.2% and with v1.25.3 in 97.0%. Expect less for kinds that no set covers, such as FlowSchemas: for many
+of them only the metadata is validated. The set "other" began at 89.4%. tools/realapi makes and records more cases. Those that differ are
+listed in test/conformance/testdata. Many are deliberate: old releases accept a StatefulSet with an invalid pod template, and ksim refuses
+it. Where the recorded releases differ, the release in which the behavior changed was not checked against a real server.
 
 The real kube-controller-manager and kube-scheduler run unchanged against ksim serve. Where they are installed, a test in test/integration
 lets them create, update and delete a Deployment with a Service on simulated nodes.

@@ -1,11 +1,11 @@
 package main
 
 import (
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 
@@ -15,9 +15,6 @@ import (
 
 	"ksim/test/conformance"
 )
-
-//go:embed objects.yaml
-var validObjects string
 
 // object is a decoded JSON object.
 type object = map[string]any
@@ -89,20 +86,28 @@ func (s *schema) resolve(all map[string]*schema) *schema {
 }
 
 // loadKinds reads the valid objects, and asks the server for their resources and schemas.
-func loadKinds(client *conformance.Client) ([]*kind, error) {
+func loadKinds(client *conformance.Client, file string) ([]*kind, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
 	var kinds []*kind
-	for _, document := range strings.Split(validObjects, "\n---\n")[1:] {
+	for _, document := range strings.Split(string(text), "\n---\n") {
 		k := &kind{}
 		if err := yaml.Unmarshal([]byte(document), &k.valid); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%s: %w", file, err)
 		}
-		k.name = k.valid["kind"].(string)
+		if k.valid == nil { // only comments
+			continue
+		}
+		k.name = fmt.Sprint(k.valid["kind"])
 		if err := k.discover(client); err != nil {
 			return nil, fmt.Errorf("%s: %w", k.name, err)
 		}
 		labels := object{"app": "web"}
 		if metadata, ok := k.valid["metadata"].(object); ok {
-			maps.Copy(labels, metadata["labels"].(object))
+			own, _ := metadata["labels"].(object)
+			maps.Copy(labels, own)
 		}
 		k.valid["metadata"] = object{"name": "seed", "labels": labels, "annotations": object{"note": "a"}}
 		kinds = append(kinds, k)

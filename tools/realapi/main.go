@@ -1,11 +1,12 @@
 // Command realapi generates API requests and records how a real API server answers them, for test/conformance.
 //
-//	realapi generate [-seed N] [-cases N] FOLDER
+//	realapi generate [-seed N] [-cases N] [-objects FILE] FOLDER
 //	realapi record FOLDER
 //
-// Both start the etcd and the kube-apiserver that are on the PATH. "generate" reads the server's OpenAPI, and writes
-// FOLDER/cases.jsonl.gz. "record" writes the server's responses to these cases to FOLDER/VERSION.jsonl.gz. The programs listen on
-// loopback. To be sure that they reach nothing else, give them a network namespace of their own:
+// Run it in the root of the repository. Both commands start the etcd and the kube-apiserver that are on the PATH.
+// "generate" reads the server's OpenAPI, and writes FOLDER/cases.jsonl.gz. "record" writes the server's responses to these cases to
+// FOLDER/VERSION.jsonl.gz. The programs listen on loopback. To be sure that they reach nothing else, give them a network
+// namespace of their own:
 //
 //	go build -o /tmp/realapi ./tools/realapi
 //	sudo PATH=$PATH unshare -n sh -c 'ip link set lo up && /tmp/realapi generate -seed 7 /tmp/set && /tmp/realapi record /tmp/set'
@@ -33,16 +34,18 @@ func main() {
 }
 
 func run(args []string) error {
-	usage := errors.New("usage: realapi generate [-seed N] [-cases N] FOLDER, or realapi record FOLDER")
+	usage := errors.New("usage: realapi generate [-seed N] [-cases N] [-objects FILE] FOLDER, or realapi record FOLDER")
 	if len(args) == 0 || args[0] != "generate" && args[0] != "record" {
 		return usage
 	}
 	flags := flag.NewFlagSet(args[0], flag.ExitOnError)
 	var seed uint64
 	var count int
+	var objectsFile string
 	if args[0] == "generate" {
 		flags.Uint64Var(&seed, "seed", 1, "the seed of the random choices")
 		flags.IntVar(&count, "cases", 4000, "how many cases to generate")
+		flags.StringVar(&objectsFile, "objects", "tools/realapi/objects.yaml", "the valid objects to change, one of each kind")
 	}
 	if err := flags.Parse(args[1:]); err != nil || flags.NArg() != 1 {
 		return usage
@@ -53,13 +56,13 @@ func run(args []string) error {
 	}
 	defer server.stop()
 	if args[0] == "generate" {
-		return generate(server, flags.Arg(0), seed, count)
+		return generate(server, flags.Arg(0), objectsFile, seed, count)
 	}
 	return record(server, flags.Arg(0))
 }
 
-func generate(s *server, folder string, seed uint64, count int) error {
-	kinds, err := loadKinds(s.client)
+func generate(s *server, folder, objectsFile string, seed uint64, count int) error {
+	kinds, err := loadKinds(s.client, objectsFile)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
@@ -191,6 +193,31 @@ func defaultWebhook(failure **admissionv1.FailurePolicyType, match **admissionv1
 	setIfNil(failure, admissionv1.Fail)
 	setIfNil(match, admissionv1.Equivalent)
 	setIfNil(timeout, 10)
+}
+
+// defaultWebhookTargets fills in where a webhook is called, and for which requests.
+func defaultWebhookTargets(client *admissionv1.WebhookClientConfig, rules []admissionv1.RuleWithOperations,
+	namespaces, objects **metav1.LabelSelector) {
+	if client.Service != nil {
+		setIfNil(&client.Service.Port, 443)
+	}
+	for i := range rules {
+		setIfNil(&rules[i].Scope, admissionv1.AllScopes)
+	}
+	setIfNil(namespaces, metav1.LabelSelector{})
+	setIfNil(objects, metav1.LabelSelector{})
+}
+
+func defaultCSIDriver(s *storagev1.CSIDriverSpec) {
+	setIfNil(&s.AttachRequired, true)
+	setIfNil(&s.PodInfoOnMount, false)
+	setIfNil(&s.StorageCapacity, false)
+	setIfNil(&s.FSGroupPolicy, storagev1.ReadWriteOnceWithFSTypeFSGroupPolicy)
+	setIfNil(&s.RequiresRepublish, false)
+	setIfNil(&s.SELinuxMount, false)
+	if len(s.VolumeLifecycleModes) == 0 {
+		s.VolumeLifecycleModes = []storagev1.VolumeLifecycleMode{storagev1.VolumeLifecyclePersistent}
+	}
 }
 
 func defaultClaimSpec(s *corev1.PersistentVolumeClaimSpec) {

@@ -97,12 +97,20 @@ func defaultNonWorkloadKinds(obj runtime.Object) {
 		for i := range o.Webhooks {
 			w := &o.Webhooks[i]
 			defaultWebhook(&w.FailurePolicy, &w.MatchPolicy, &w.TimeoutSeconds)
+			defaultWebhookTargets(&w.ClientConfig, w.Rules, &w.NamespaceSelector, &w.ObjectSelector)
 		}
 	case *admissionv1.MutatingWebhookConfiguration:
 		for i := range o.Webhooks {
 			w := &o.Webhooks[i]
 			defaultWebhook(&w.FailurePolicy, &w.MatchPolicy, &w.TimeoutSeconds)
+			defaultWebhookTargets(&w.ClientConfig, w.Rules, &w.NamespaceSelector, &w.ObjectSelector)
 			setIfNil(&w.ReinvocationPolicy, admissionv1.NeverReinvocationPolicy)
+		}
+	case *storagev1.CSIDriver:
+		defaultCSIDriver(&o.Spec)
+	case *networkingv1.IngressClass:
+		if o.Spec.Parameters != nil {
+			setIfNil(&o.Spec.Parameters.Scope, networkingv1.IngressClassParametersReferenceScopeCluster)
 		}
 	case *storagev1.StorageClass:
 		setIfNil(&o.ReclaimPolicy, corev1.PersistentVolumeReclaimDelete)

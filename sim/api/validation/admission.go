@@ -2,17 +2,20 @@ package validation
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
+	"strings"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
 )
 
 // Models the validation of webhook configurations (pkg/apis/admissionregistration/validation/validation.go, v1.36).
-// Leaves out: webhook URLs and paths, overlapping resources and match conditions.
+// Leaves out: overlapping resources and match conditions.
 
 // webhook holds the fields common to mutating and validating webhooks.
 type webhook struct {
@@ -29,29 +32,32 @@ type webhook struct {
 
 func (f *validator) validateWebhooks(obj runtime.Object) {
 	at := field.NewPath("webhooks")
+	names := map[string]bool{}
 	switch o := obj.(type) {
 	case *admissionv1.ValidatingWebhookConfiguration:
 		for i := range o.Webhooks {
 			w := &o.Webhooks[i]
 			f.validateWebhook(webhook{w.Name, &w.ClientConfig, w.Rules, w.FailurePolicy, w.MatchPolicy, w.SideEffects, w.TimeoutSeconds,
-				w.AdmissionReviewVersions, [2]*metav1.LabelSelector{w.NamespaceSelector, w.ObjectSelector}}, at.Index(i))
+				w.AdmissionReviewVersions, [2]*metav1.LabelSelector{w.NamespaceSelector, w.ObjectSelector}}, names, at.Index(i))
 		}
 	case *admissionv1.MutatingWebhookConfiguration:
 		for i := range o.Webhooks {
 			w := &o.Webhooks[i]
 			f.validateWebhook(webhook{w.Name, &w.ClientConfig, w.Rules, w.FailurePolicy, w.MatchPolicy, w.SideEffects, w.TimeoutSeconds,
-				w.AdmissionReviewVersions, [2]*metav1.LabelSelector{w.NamespaceSelector, w.ObjectSelector}}, at.Index(i))
+				w.AdmissionReviewVersions, [2]*metav1.LabelSelector{w.NamespaceSelector, w.ObjectSelector}}, names, at.Index(i))
 			validateOptionalEnum(f, at.Index(i).Child("reinvocationPolicy"), w.ReinvocationPolicy, admissionv1.IfNeededReinvocationPolicy,
 				admissionv1.NeverReinvocationPolicy)
 		}
 	}
 }
 
-func (f *validator) validateWebhook(w webhook, at *field.Path) {
+// validateWebhook validates a webhook, and adds its name to those of the earlier ones.
+func (f *validator) validateWebhook(w webhook, names map[string]bool, at *field.Path) {
 	f.add(validation.IsFullyQualifiedName(at.Child("name"), w.name)...)
-	if len(w.admissionReviewVersions) == 0 {
-		f.addRequired(at.Child("admissionReviewVersions"), "must specify one of v1, v1beta1")
+	if f.since(22) { // v1beta1 allowed duplicates
+		f.validateUnique(at.Child("name"), names, w.name)
 	}
+	f.validateReviewVersions(w.admissionReviewVersions, at.Child("admissionReviewVersions"))
 	for i := range w.rules {
 		f.validateWebhookRule(&w.rules[i], at.Child("rules").Index(i))
 	}
@@ -70,8 +76,74 @@ func (f *validator) validateWebhook(w webhook, at *field.Path) {
 	}
 	f.validateSelector(w.selectors[0], at.Child("namespaceSelector"))
 	f.validateSelector(w.selectors[1], at.Child("objectSelector"))
-	if (w.client.URL == nil) == (w.client.Service == nil) {
-		f.addRequired(at.Child("clientConfig"), "exactly one of url or service is required")
+	switch client := at.Child("clientConfig"); {
+	case (w.client.URL == nil) == (w.client.Service == nil):
+		f.addRequired(client, "exactly one of url or service is required")
+	case w.client.URL != nil:
+		f.validateWebhookURL(*w.client.URL, client.Child("url"))
+	default:
+		f.validateWebhookService(w.client.Service, client.Child("service"))
+	}
+}
+
+func (f *validator) validateReviewVersions(versions []string, at *field.Path) {
+	for i, version := range versions {
+		if slices.Contains(versions[:i], version) {
+			f.addInvalid(at.Index(i), version, "duplicate version")
+		} else {
+			f.addInvalid(at.Index(i), version, validation.IsDNS1035Label(version)...)
+		}
+	}
+	if len(versions) == 0 {
+		f.addRequired(at, "must specify one of v1, v1beta1")
+	} else if !slices.Contains(versions, "v1") && !slices.Contains(versions, "v1beta1") {
+		f.addInvalid(at, versions, "must include at least one of v1, v1beta1")
+	}
+}
+
+func (f *validator) validateWebhookURL(text string, at *field.Path) {
+	const desired = "; desired format: https://host[/path]"
+	u, err := url.Parse(text)
+	if err != nil {
+		f.addRequired(at, "url must be a valid URL: "+err.Error()+desired)
+		return
+	}
+	refuseIf := func(wrong bool, part, message string) {
+		if wrong {
+			f.addInvalid(at, part, message)
+		}
+	}
+	refuseIf(u.Scheme != "https", u.Scheme, "'https' is the only allowed URL scheme"+desired)
+	refuseIf(u.Host == "", u.Host, "host must be specified"+desired)
+	refuseIf(u.User != nil, u.User.String(), "user information is not permitted in the URL")
+	refuseIf(u.Fragment != "", u.Fragment, "fragments are not permitted in the URL")
+	refuseIf(u.RawQuery != "", u.RawQuery, "query parameters are not permitted in the URL")
+}
+
+func (f *validator) validateWebhookService(s *admissionv1.ServiceReference, at *field.Path) {
+	f.validateRequired(at.Child("name"), s.Name)
+	f.validateRequired(at.Child("namespace"), s.Namespace)
+	if s.Port != nil {
+		for _, message := range validation.IsValidPortNum(int(*s.Port)) {
+			f.addInvalid(at.Child("port"), *s.Port, "port is not valid: "+message)
+		}
+	}
+	path := ptr.Deref(s.Path, "")
+	if path == "" || path == "/" {
+		return
+	}
+	segments, isAbsolute := strings.CutPrefix(path, "/")
+	if !isAbsolute {
+		f.addInvalid(at.Child("path"), path, "must start with a '/'")
+	}
+	for i, segment := range strings.Split(strings.TrimSuffix(segments, "/"), "/") {
+		if segment == "" {
+			f.addInvalid(at.Child("path"), path, fmt.Sprintf("segment[%d] may not be empty", i))
+			continue
+		}
+		for _, message := range validation.IsDNS1123Subdomain(segment) {
+			f.addInvalid(at.Child("path"), path, fmt.Sprintf("segment[%d]: %s", i, message))
+		}
 	}
 }
 

@@ -40,6 +40,12 @@ func ClientStatus(obj, old runtime.Object, minor int) field.ErrorList {
 	case *corev1.PersistentVolumeClaim:
 		f.validateStorageResourceNames(slices.Sorted(maps.Keys(o.Status.AllocatedResources)), at.Child("allocatedResources"))
 		f.validateStorageResourceNames(slices.Sorted(maps.Keys(o.Status.AllocatedResourceStatuses)), at.Child("allocatedResourceStatuses"))
+	case *corev1.ReplicationController:
+		f.validateNonNegative(at.Child("replicas"), int64(o.Status.Replicas))
+		f.validateReplicaCount(at.Child("fullyLabeledReplicas"), o.Status.FullyLabeledReplicas, o.Status.Replicas)
+		f.validateReplicaCount(at.Child("readyReplicas"), o.Status.ReadyReplicas, o.Status.Replicas)
+		f.validateReplicaCount(at.Child("availableReplicas"), o.Status.AvailableReplicas, o.Status.Replicas)
+		f.validateAvailableReplicas(o.Status.AvailableReplicas, o.Status.ReadyReplicas)
 	case *appsv1.Deployment:
 		f.validateNonNegative32(at.Child("collisionCount"), o.Status.CollisionCount)
 	case *appsv1.StatefulSet:
@@ -119,6 +125,9 @@ func (f *validator) validateLoadBalancerStatus(s *corev1.Service, at *field.Path
 	for i, ingress := range s.Status.LoadBalancer.Ingress {
 		if ingress.IP != "" {
 			f.validateIP(at.Index(i).Child("ip"), ingress.IP)
+			validateOptionalEnum(f, at.Index(i).Child("ipMode"), ingress.IPMode, corev1.LoadBalancerIPModeProxy, corev1.LoadBalancerIPModeVIP)
+		} else if ingress.IPMode != nil {
+			f.addForbidden(at.Index(i).Child("ipMode"), "may not be specified when `ip` is not set")
 		}
 		if _, err := netip.ParseAddr(ingress.Hostname); err == nil {
 			f.addInvalid(at.Index(i).Child("hostname"), ingress.Hostname, "must be a DNS name, not an IP address")

@@ -2,6 +2,7 @@ package validation
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -336,8 +337,14 @@ func (f *validator) validateSecret(s *corev1.Secret) {
 		needed = []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey}
 	}
 	for _, key := range needed {
-		if _, has := s.Data[key]; !has {
+		value, has := s.Data[key]
+		isDockerConfig := key == corev1.DockerConfigKey || key == corev1.DockerConfigJsonKey
+		if !has {
 			f.addRequired(at.Key(key), "")
+		} else if isDockerConfig && f.minor != AnyRelease { // a dump may have had its Secrets blanked
+			if err := json.Unmarshal(value, &map[string]any{}); err != nil {
+				f.addInvalid(at.Key(key), "<secret contents redacted>", err.Error())
+			}
 		}
 	}
 }

@@ -167,6 +167,10 @@ func (f *validator) validateNodeSelectorTerm(t *corev1.NodeSelectorTerm, at *fie
 		}
 		if r.Key != metav1.ObjectNameField {
 			f.addInvalid(here.Child("key"), r.Key, "not a valid field selector key")
+			continue
+		}
+		for j, name := range r.Values {
+			f.validateDNSSubdomain(here.Child("values").Index(j), name)
 		}
 	}
 }

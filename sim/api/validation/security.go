@@ -1,6 +1,8 @@
 package validation
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -9,8 +11,12 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// Models the validation of security contexts (pkg/apis/core/validation/validation.go, v1.34). Leaves out: Windows options, the syntax
-// of sysctls, the other rules for user namespaces, and the agreement of profiles with their deprecated annotations.
+// Models the validation of security contexts (pkg/apis/core/validation/validation.go, v1.34). Leaves out: Windows options,
+// the other rules for user namespaces, and the agreement of profiles with their deprecated annotations.
+
+const maxSysctlLength = 253
+
+var sysctlName = regexp.MustCompile(`^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$`)
 
 func isPrivileged(c *corev1.Container) bool {
 	return c.SecurityContext != nil && ptr.Deref(c.SecurityContext.Privileged, false)
@@ -39,6 +45,9 @@ func (f *validator) validatePodSecurityContext(spec *corev1.PodSpec, specAt *fie
 	for i, sysctl := range s.Sysctls {
 		here := at.Child("sysctls").Index(i).Child("name")
 		f.validateRequired(here, sysctl.Name)
+		if sysctl.Name != "" && (len(sysctl.Name) > maxSysctlLength || !sysctlName.MatchString(sysctl.Name)) {
+			f.addInvalid(here, sysctl.Name, fmt.Sprintf("must have at most %d characters and match regex %s", maxSysctlLength, sysctlName))
+		}
 		f.validateUnique(here, sysctls, sysctl.Name)
 	}
 	validateOptionalEnum(f, at.Child("fsGroupChangePolicy"), s.FSGroupChangePolicy, corev1.FSGroupChangeAlways,

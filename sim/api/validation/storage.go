@@ -96,10 +96,7 @@ func (f *validator) validatePVSource(s *corev1.PersistentVolumeSpec, at *field.P
 	}
 	if s.Cinder != nil && types.isFirst("cinder") {
 		f.validateRequired(at.Child("cinder", "volumeID"), s.Cinder.VolumeID)
-		if secret := s.Cinder.SecretRef; secret != nil {
-			f.validateRequired(at.Child("cinder", "secretRef", "name"), secret.Name)
-			f.validateRequired(at.Child("cinder", "secretRef", "namespace"), secret.Namespace)
-		}
+		f.validateSecretReference(s.Cinder.SecretRef, at.Child("cinder", "secretRef"))
 	}
 	if s.FC != nil && types.isFirst("fc") {
 		f.validateFibreChannel(s.FC, at.Child("fc"))
@@ -141,9 +138,39 @@ func (f *validator) validatePVSource(s *corev1.PersistentVolumeSpec, at *field.P
 		// not one of a CSI driver.
 		f.validateRequired(at.Child("csi", "driver"), s.CSI.Driver)
 		f.validateRequired(at.Child("csi", "volumeHandle"), s.CSI.VolumeHandle)
+		f.validateSecretReference(s.CSI.ControllerPublishSecretRef, at.Child("csi", "controllerPublishSecretRef"))
+		f.validateSecretReference(s.CSI.ControllerExpandSecretRef, at.Child("csi", "controllerExpandSecretRef"))
+		f.validateSecretReference(s.CSI.NodePublishSecretRef, at.Child("csi", "nodePublishSecretRef"))
+		f.validateSecretReference(s.CSI.NodeExpandSecretRef, at.Child("csi", "nodeExpandSecretRef"))
 	}
 	if !types.found {
 		f.addRequired(at, "must specify a volume type")
+	}
+}
+
+// validateSecretReference validates an optional reference to a Secret in any namespace.
+func (f *validator) validateSecretReference(secret *corev1.SecretReference, at *field.Path) {
+	if secret != nil {
+		f.validateRequired(at.Child("name"), secret.Name)
+		f.validateRequired(at.Child("namespace"), secret.Namespace)
+	}
+}
+
+// validateCSIDriver follows validateCSIDriverSpec in pkg/apis/storage/validation.
+func (f *validator) validateCSIDriver(s *storagev1.CSIDriverSpec, at *field.Path) {
+	validateOptionalEnum(f, at.Child("fsGroupPolicy"), s.FSGroupPolicy, storagev1.FileFSGroupPolicy, storagev1.NoneFSGroupPolicy,
+		storagev1.ReadWriteOnceWithFSTypeFSGroupPolicy)
+	for _, mode := range s.VolumeLifecycleModes {
+		validateOptionalEnum(f, at.Child("volumeLifecycleModes"), &mode, storagev1.VolumeLifecyclePersistent, storagev1.VolumeLifecycleEphemeral)
+	}
+	const minTokenSeconds = 10 * 60
+	audiences := map[string]bool{}
+	for i, request := range s.TokenRequests {
+		here := at.Child("tokenRequests").Index(i)
+		f.validateUnique(here.Child("audience"), audiences, request.Audience)
+		if seconds := request.ExpirationSeconds; seconds != nil && *seconds < minTokenSeconds {
+			f.addInvalid(here.Child("expirationSeconds"), *seconds, "may not specify a duration less than 10 minutes")
+		}
 	}
 }
 

@@ -71,11 +71,9 @@ func (f *validator) validateMiscKind(obj runtime.Object) {
 			f.add(crd.Validate(o)...)
 		}
 	case *nodev1.RuntimeClass:
-		if o.Handler == "" {
-			f.addRequired(field.NewPath("handler"), "")
-		} else {
-			f.validateDNSLabel(field.NewPath("handler"), o.Handler)
-		}
+		f.validateRuntimeClass(o)
+	case *storagev1.CSIDriver:
+		f.validateCSIDriver(&o.Spec, specPath())
 	case *certificatesv1.CertificateSigningRequest:
 		if _, err := hardware.ParseCertificateRequest(o.Spec.Request); err != nil {
 			f.addInvalid(specPath().Child("request"), o.Spec.Request, err.Error())
@@ -93,6 +91,29 @@ func (f *validator) validateMiscKind(obj runtime.Object) {
 		f.validateQuota(&o.Spec, specPath())
 	case *corev1.LimitRange:
 		f.validateLimitRange(&o.Spec, specPath())
+	}
+}
+
+// validateRuntimeClass follows ValidateRuntimeClass in pkg/apis/node/validation.
+func (f *validator) validateRuntimeClass(c *nodev1.RuntimeClass) {
+	if c.Handler == "" {
+		f.addRequired(field.NewPath("handler"), "")
+	} else {
+		f.validateDNSLabel(field.NewPath("handler"), c.Handler)
+	}
+	if c.Overhead != nil {
+		f.validateResources(&corev1.ResourceRequirements{Limits: c.Overhead.PodFixed}, field.NewPath("overhead"))
+	}
+	if c.Scheduling == nil {
+		return
+	}
+	at, tolerations := field.NewPath("scheduling"), c.Scheduling.Tolerations
+	f.validateLabels(at.Child("nodeSelector"), c.Scheduling.NodeSelector)
+	f.validateTolerations(tolerations, at.Child("tolerations", "tolerations")) // upstream repeats the name, too
+	for i := range tolerations {
+		if slices.ContainsFunc(tolerations[:i], func(t corev1.Toleration) bool { return t.MatchToleration(&tolerations[i]) }) {
+			f.add(field.Duplicate(at.Child("tolerations").Index(i), tolerations[i]))
+		}
 	}
 }
 
@@ -197,6 +218,9 @@ func (f *validator) validateReplicationController(s *corev1.ReplicationControlle
 		}
 	}
 	f.validatePodTemplate(s.Template, template)
+	if s.Template.Spec.ActiveDeadlineSeconds != nil {
+		f.addForbidden(template.Child("spec", "activeDeadlineSeconds"), "activeDeadlineSeconds in ReplicationController is not Supported")
+	}
 	if p := s.Template.Spec.RestartPolicy; p != corev1.RestartPolicyAlways {
 		f.add(field.NotSupported(template.Child("spec").Child("restartPolicy"), p,
 			[]corev1.RestartPolicy{corev1.RestartPolicyAlways}))
@@ -221,6 +245,10 @@ func (f *validator) validateOtherKindUpdate(obj, old runtime.Object) {
 		f.validateImmutable(field.NewPath("provisioner"), o.Provisioner, was.Provisioner)
 		f.validateImmutable(field.NewPath("reclaimPolicy"), o.ReclaimPolicy, was.ReclaimPolicy)
 		f.validateImmutable(field.NewPath("volumeBindingMode"), o.VolumeBindingMode, was.VolumeBindingMode)
+	case *storagev1.CSIDriver:
+		was := &old.(*storagev1.CSIDriver).Spec
+		f.validateImmutable(specPath().Child("attachedRequired"), o.Spec.AttachRequired, was.AttachRequired) // upstream's spelling
+		f.validateImmutable(specPath().Child("volumeLifecycleModes"), o.Spec.VolumeLifecycleModes, was.VolumeLifecycleModes)
 	case *nodev1.RuntimeClass:
 		f.validateImmutable(field.NewPath("handler"), o.Handler, old.(*nodev1.RuntimeClass).Handler)
 	case *networkingv1.IngressClass:

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	nodev1 "k8s.io/api/node/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -261,7 +262,7 @@ func (f *validator) before(minor int) bool { return f.minor != AnyRelease && f.m
 func (f *validator) validateFinalizers(obj runtime.Object) {
 	switch obj.(type) {
 	case *coordinationv1.Lease, *corev1.Event, *policyv1.PodDisruptionBudget, *unstructured.Unstructured,
-		*admissionv1.ValidatingWebhookConfiguration, *admissionv1.MutatingWebhookConfiguration:
+		*admissionv1.ValidatingWebhookConfiguration, *admissionv1.MutatingWebhookConfiguration, *nodev1.RuntimeClass:
 		return
 	}
 	meta, ok := obj.(metav1.Object)
