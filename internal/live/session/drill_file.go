@@ -32,6 +32,7 @@ type DrillFile struct {
 	drill, student string
 	seed           uint64
 	settings       string
+	isPrivate      bool                // only the owner may read a new file
 	saved          *drill.SavedSession // what Path holds
 	text           []byte              // the same, as it is on the disk
 	unlock         func()              // releases the lock on Path; nil if none is held
@@ -379,12 +380,16 @@ func (f *DrillFile) createIn(folder string, text []byte, isFinished bool) (strin
 		}
 		number = others[0].number + 1
 	}
+	writeNew := files.WriteNew
+	if f.isPrivate {
+		writeNew = files.WriteNewPrivate
+	}
 	for ; ; number++ {
 		path := filepath.Join(folder, f.stem()+".yaml")
 		if number > 1 {
 			path = filepath.Join(folder, fmt.Sprintf("%s-%d.yaml", f.stem(), number))
 		}
-		err := files.WriteNew(path, text)
+		err := writeNew(path, text)
 		if err == nil {
 			return path, nil
 		}

@@ -171,6 +171,7 @@ func (s *Session) SaveAfterFailure() string {
 	}
 	file := NewDrillFile(s.Scenario.Name, "", s.options.Seed) // The file is named like that of a drill.
 	copiedFrom, _ := s.clusterDumpReferences(file.stem())
+	file.isPrivate = s.mayHoldSecrets()
 	file.create(s.Save(copiedFrom...), true)
 	return file.Path
 }
