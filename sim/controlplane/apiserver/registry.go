@@ -20,7 +20,7 @@ import (
 )
 
 // Models the generic registry (apiserver pkg/registry/generic/registry/store.go, pkg/registry/rest, v0.36): the steps
-// of a create or update before and after storage. Leaves out: create-on-update, except for real clients.
+// of a create or update before and after storage. Leaves out: create-on-update, except for kubectl and real clients.
 
 // optimisticLockMessage is the conflict message for an update with a stale resourceVersion (registry/store.go
 // OptimisticLockErrorMsg).
@@ -239,7 +239,7 @@ func (q *request) desiredObject(existing api.Object) (api.Object, error) {
 func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	switch version := next.GetResourceVersion(); {
 	case version == "" || version == "0":
-		if q.Verb == api.Update && (!allowUnconditionalUpdate(q.Resource) || q.FromRealClient && q.requiresResourceVersion()) {
+		if q.Verb == api.Update && (!allowUnconditionalUpdate(q.Resource) || q.isFromExternalClient() && q.requiresResourceVersion()) {
 			kind := schema.GroupKind{Group: q.Resource.GVK.Group, Kind: q.Resource.Plural}
 			return apierrors.NewInvalid(kind, q.Name, missingResourceVersionError())
 		}

@@ -283,7 +283,7 @@ func (q *request) dispatchVerb(p *sim.Proc) (*api.Response, error) {
 		if q.isApply() && q.Subresource == "" {
 			return q.applyPatch(p)
 		}
-		if q.Verb == api.Update && q.Subresource == "" && q.FromRealClient {
+		if q.Verb == api.Update && q.Subresource == "" && q.isFromExternalClient() {
 			return q.updateOrCreate(p)
 		}
 		return q.updateObject(p)

@@ -37,6 +37,7 @@ func runReplace(k *kubectl, _ []string) error {
 		if dry == dryRunClient {
 			return k.printResult(d.object, "replaced", dry)
 		}
+		k.useCurrentVersionIfUnset(d)
 		resp, err := k.sendRequest(&api.Request{Verb: api.Update, Resource: d.mapping.Resource, Subresource: k.stringFlag("subresource"),
 			Namespace: d.object.GetNamespace(), Name: d.object.GetName(), Object: d.object, DryRun: dry == dryRunServer,
 			FieldManager: k.fieldManager()})
@@ -45,6 +46,19 @@ func runReplace(k *kubectl, _ []string) error {
 		}
 		return k.printResult(resp.Object, "replaced", dry)
 	})
+}
+
+// useCurrentVersionIfUnset gives a manifest without a resourceVersion that of the stored object, because some kinds cannot be updated
+// without one (cli-runtime pkg/resource/helper.go Replace, v0.36).
+func (k *kubectl) useCurrentVersionIfUnset(d *manifestDocument) {
+	if d.object.GetResourceVersion() != "" {
+		return
+	}
+	stored, err := k.sendRequest(&api.Request{Verb: api.Get, Resource: d.mapping.Resource, Subresource: k.stringFlag("subresource"),
+		Namespace: d.object.GetNamespace(), Name: d.object.GetName()})
+	if err == nil { // otherwise the update creates the object, or reports the error
+		d.object.SetResourceVersion(stored.Object.GetResourceVersion())
+	}
 }
 
 // replaceByForce deletes all objects, waits until they are gone, and recreates them.
