@@ -238,7 +238,7 @@ var architectureLayers = []string{
 	"scenarios", "docs", "internal/scenario", "internal/teach", "internal/plan", "internal/host", "internal/load",
 	rootPackageDir, "internal/report", "internal/plan/change", "internal/plan/matrix", "internal/plan/review", "internal/live",
 	"internal/ui/cli", "internal/teach/grading", "internal/ui",
-	"simtest", "cmd",
+	"simtest", "cmd", "test/conformance", "tools/realapi",
 }
 
 // forbiddenImports lists imports that the layers would allow but that are still banned. Each entry holds the importing

@@ -37,6 +37,7 @@ func TestTheEngineHasAtMost21MB(t *testing.T) {
 	_, err = io.Copy(w, wasm)
 	require.NoError(t, err)
 	require.NoError(t, w.Close())
+	t.Logf("the engine has %d bytes", packed.Len())
 	assert.LessOrEqual(t, packed.Len(), 21_000_000)
 }
 

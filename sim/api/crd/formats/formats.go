@@ -7,8 +7,8 @@ package formats
 import (
 	"encoding/base64"
 	"fmt"
-	"net"
 	"net/mail"
+	"net/netip"
 	"net/url"
 	"regexp"
 	"slices"
@@ -37,13 +37,13 @@ func IsValid(format, text string) bool {
 	case "ipv4":
 		return netutils.ParseIPSloppy(text) != nil && strings.Contains(text, ".")
 	case "ipv6":
-		return net.ParseIP(text) != nil && strings.Contains(text, ":")
+		address, err := netip.ParseAddr(text)
+		return err == nil && address.Is6() && address.Zone() == ""
 	case "cidr":
 		_, _, err := netutils.ParseCIDRSloppy(text)
 		return err == nil
 	case "mac":
-		_, err := net.ParseMAC(text)
-		return err == nil
+		return isMAC(text)
 	case "byte":
 		_, err := base64.StdEncoding.DecodeString(text)
 		return err == nil && text != "" && !strings.ContainsAny(text, "\r\n")
@@ -90,6 +90,13 @@ func matches(pattern, text string) bool {
 
 func isUUID(text, version, variant string) bool {
 	return matches(`[[:xdigit:]]{8}-?[[:xdigit:]]{4}-?`+version+`[[:xdigit:]]{3}-?`+variant+`[[:xdigit:]]{3}-?[[:xdigit:]]{12}`, text)
+}
+
+// isMAC reports whether text is a hardware address of 6, 8 or 20 bytes, as package net parses them.
+func isMAC(text string) bool {
+	const pair, quad = `[[:xdigit:]]{2}`, `[[:xdigit:]]{4}`
+	digits := strings.NewReplacer(":", "", "-", "", ".", "").Replace(text)
+	return slices.Contains([]int{6, 8, 20}, len(digits)/2) && matches(pair+`((:`+pair+`)+|(-`+pair+`)+)|`+quad+`(\.`+quad+`)+`, text)
 }
 
 // isHostname follows strfmt, in which a name without dots can have a hyphen only as its second character.
