@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -302,6 +303,23 @@ func TestPublishedRootCAVerifiesTheRealPort(t *testing.T) {
 	other.transport.TLSClientConfig.RootCAs = x509.NewCertPool()
 	require.True(t, other.transport.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(published.Data["ca.crt"])))
 	assert.Equal(t, "ok", other.mustDo(t, "GET", "/readyz", ""))
+}
+
+func TestWebhookOnTheHostGivesAWarning(t *testing.T) {
+	cluster := simtest.Start(t, simtest.Options{Scenario: "playground", Speed: simtest.OnDemand})
+	c := clientForKubeconfigContext(t, cluster.Kubeconfig, "ksim")
+	warningsFor := func(host string) string {
+		response, err := (&http.Client{Transport: c.transport}).Post(
+			c.url+"/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations", "application/json",
+			strings.NewReader(`{"metadata": {"name": "`+host+`"}, "webhooks": [{"name": "check.example.com", "sideEffects": "None",
+				"admissionReviewVersions": ["v1"], "clientConfig": {"url": "https://`+host+`:9443/check"}}]}`))
+		require.NoError(t, err)
+		defer response.Body.Close()
+		require.Equal(t, http.StatusCreated, response.StatusCode)
+		return strings.Join(response.Header["Warning"], "\n")
+	}
+	assert.Contains(t, warningsFor("127.0.0.1"), "does not call webhooks on your computer")
+	assert.NotContains(t, warningsFor("hook.example.com"), "your computer")
 }
 
 func TestRecordingOfClientsIsAPrivateFile(t *testing.T) {

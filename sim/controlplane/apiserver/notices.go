@@ -2,6 +2,8 @@ package apiserver
 
 import (
 	"cmp"
+	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -57,6 +59,11 @@ func (q *request) reportUnmodeledParts(stored, old api.Object) {
 	case old == nil || q.notSimulatedWarning(old) != warning || q.server.hasOnlyOrphanedWebhooks(old):
 		q.reportUnmodeled(warning, "")
 	}
+	if q.FromRealClient && hasLoopbackWebhook(stored) && !hasLoopbackWebhook(old) {
+		const what = "ksim does not call webhooks on your computer: in the simulation, a loopback address is the API server's own machine"
+		q.reportUnmodeled(what, "")
+		q.warnings = append(q.warnings, what)
+	}
 	for _, what := range ignoredAddonSettings(stored) {
 		if !slices.Contains(ignoredAddonSettings(old), what) {
 			q.reportUnmodeled(what+" has no effect", "a real one may lack the permissions that it needs to work")
@@ -74,6 +81,19 @@ func (q *request) reportUnmodeledParts(stored, old api.Object) {
 			q.reportUnmodeled(f.Notice(q.Resource.GVK.Kind), "")
 		}
 	}
+}
+
+// hasLoopbackWebhook reports whether an object is a webhook configuration with a URL such as https://127.0.0.1:9443, as envtest
+// writes it. obj may be nil.
+func hasLoopbackWebhook(obj api.Object) bool {
+	return slices.ContainsFunc(webhooksOf(obj), func(w webhook) bool {
+		target, err := url.Parse(ptr.Deref(w.ClientConfig.URL, ""))
+		if err != nil {
+			return false
+		}
+		address, _ := netip.ParseAddr(target.Hostname()) // a name gives the zero value
+		return address.IsLoopback() || target.Hostname() == "localhost"
+	})
 }
 
 // hasOnlyOrphanedWebhooks reports whether an object is a webhook configuration, and each of its webhooks is called
