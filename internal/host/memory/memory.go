@@ -150,6 +150,7 @@ func (k *GCTuner) collectNow() (before, after uint64) {
 }
 
 func (k *GCTuner) collectLocked() {
+	hugePages.extendBeforeCollection(heapSize(), k.ceiling.Load())
 	runtime.GC()
 	k.setLimit(heapSize())
 	k.exhausted.Store(k.limit > k.ceiling.Load())

@@ -87,3 +87,25 @@ func TestUserGOGCDisablesTuning(t *testing.T) {
 func TestHugePagesCoverTheBudget(t *testing.T) {
 	assert.Equal(t, DefaultHeapBudget, huge.HugePageHeapBytes)
 }
+
+func TestHugePagesGrowAheadOfTheHeap(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	const mb = 1 << 20
+	for name, c := range map[string]struct {
+		heap, ceiling uint64
+		extensions    []int
+	}{
+		"a small heap":                       {heap: 200 * mb, ceiling: 20000 * mb},
+		"a heap that fills the range":        {heap: 400 * mb, ceiling: 20000 * mb, extensions: []int{400 * mb}},
+		"at most half of the limit":          {heap: 600 * mb, ceiling: 2000 * mb, extensions: []int{600 * mb}},
+		"a heap above half of the limit":     {heap: 1100 * mb, ceiling: 2000 * mb},
+		"a limit that leaves no room at all": {heap: 300 * mb, ceiling: 800 * mb},
+	} {
+		var extensions []int
+		pages := hugePageRange{size: 400 * mb, extend: func(bytes int) { extensions = append(extensions, bytes) }}
+		pages.extendBeforeCollection(c.heap, c.ceiling)
+		pages.extendBeforeCollection(c.heap, c.ceiling)
+		assert.Equal(t, c.extensions, extensions, name)
+	}
+}

@@ -10,5 +10,5 @@
 // Start reading at init in huge_linux.go.
 package huge
 
-// HugePageHeapBytes is the number of heap bytes that are backed by huge pages.
+// HugePageHeapBytes is the number of heap bytes that are backed by huge pages from the start. Extend adds more.
 const HugePageHeapBytes = 424 << 20

@@ -28,15 +28,31 @@ func init() {
 	}
 	// Disable the garbage collector, which an allocation this large would otherwise trigger.
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
-	var piece strings.Builder // unlike make, a Builder does not zero previously used memory
-	piece.Grow(HugePageHeapBytes)
-	start := unsafe.StringData(piece.String())
-	// huge pages are only an optimization, so errors are ignored
-	_ = syscall.Madvise(unsafe.Slice(start, HugePageHeapBytes), madvHugePage)
-	before := int(-uintptr(unsafe.Pointer(start)) % hugePageSize)
-	piece.Reset()
+	start := markNewBlock(HugePageHeapBytes)
 	runtime.GC()
-	alignmentPadding.Grow(before)
+	alignmentPadding.Grow(int(-start % hugePageSize))
+	inUse = true
+}
+
+// inUse is set if init has asked for huge pages.
+var inUse bool
+
+// Extend asks for huge pages for the given number of bytes by which the heap may grow later. It allocates a block of that
+// size without touching it, so the caller must collect garbage next. It does nothing if the heap does not use huge pages.
+func Extend(bytes int) {
+	if inUse {
+		markNewBlock(bytes)
+	}
+}
+
+// markNewBlock allocates a block, asks for huge pages for it, and returns its address. The block is garbage at once.
+func markNewBlock(bytes int) uintptr {
+	var block strings.Builder // unlike make, a Builder does not zero previously used memory
+	block.Grow(bytes)
+	start := unsafe.StringData(block.String())
+	// huge pages are only an optimization, so errors are ignored
+	_ = syscall.Madvise(unsafe.Slice(start, bytes), madvHugePage)
+	return uintptr(unsafe.Pointer(start))
 }
 
 // hugePagesNeedMadvise reports whether Linux gives huge pages only to programs that request them with madvise.

@@ -6,7 +6,10 @@ package tuned
 
 import (
 	"ksim/internal/host/memory"
-	_ "ksim/internal/host/memory/huge" // its init asks for the huge pages
+	"ksim/internal/host/memory/huge" // its init asks for the first huge pages
 )
 
-func init() { memory.EnableGCTuning() }
+func init() {
+	memory.EnableGCTuning()
+	memory.UseHugePages(huge.HugePageHeapBytes, huge.Extend)
+}

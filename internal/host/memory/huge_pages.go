@@ -1,0 +1,46 @@
+package memory
+
+import (
+	"math"
+	"runtime/debug"
+	"sync"
+)
+
+// hugePageRange is the part of the heap's address space that is backed by huge pages. It grows ahead of the heap, because the
+// kernel chooses the size of a page when it is first touched.
+type hugePageRange struct {
+	lock   sync.Mutex
+	size   uint64          // in bytes
+	extend func(bytes int) // nil if the program does not use huge pages
+}
+
+// hugePages is the range of this process.
+var hugePages hugePageRange
+
+// UseHugePages says that the first size bytes of the heap are backed by huge pages. A GCTuner calls extend just before a
+// collection, to ask for more bytes. UseHugePages must be called during initialization.
+func UseHugePages(size int, extend func(bytes int)) {
+	hugePages.size, hugePages.extend = uint64(size), extend
+}
+
+// extendBeforeCollection makes the range large enough for a heap that doubles until the next collection. heap is the heap's
+// present size, and ceiling the largest that fits into the process's limit, both in bytes. The caller must then collect
+// garbage, and set the runtime's limits again.
+func (r *hugePageRange) extendBeforeCollection(heap, ceiling uint64) {
+	r.lock.Lock()
+	defer r.lock.Unlock()
+	// The range uses no memory until it is touched, but it counts toward the limit that the kernel enforces.
+	wanted := min(2*heap, ceiling/2)
+	if r.extend == nil || wanted < r.size+minHugePageExtension || heap > wanted {
+		return
+	}
+	// The runtime would answer an allocation of this size with a collection of its own.
+	debug.SetGCPercent(-1)
+	debug.SetMemoryLimit(math.MaxInt64)
+	r.extend(int(wanted - r.size))
+	r.size = wanted
+}
+
+// minHugePageExtension is the smallest step by which the range grows, in bytes. The runtime could put a much smaller block
+// into a gap of the existing heap.
+const minHugePageExtension = 256 << 20
