@@ -27,7 +27,7 @@ type Observer interface {
 	ProcessExited(*Process)
 	// TimerSet is called when a process starts, resets or stops one of the timers that it reports.
 	TimerSet(*Process, Countdown)
-	// Noted passes on a value whose meaning the component's package defines; see Process.Note.
+	// Noted is called with the value that a process passes to Process.Note. The package of the component defines its type and meaning.
 	Noted(p *Process, note any)
 
 	// ChecksSkipped is called when a checker quiesces. Its schedule holds until ChecksResumed is called.
@@ -65,11 +65,12 @@ type Message struct {
 	// SkippedArrival is set for a message that the simulator does not deliver, because it has no effect. It is when the
 	// message would arrive. MessageArrived is not called for it.
 	SkippedArrival sim.Time
-	// ObserverState is for the observer to remember the message by until it arrives.
+	// ObserverState is for the observer's own use: a value that it stores here in MessageSent is still there in MessageArrived.
 	ObserverState any
 }
 
-// observeSend reports a frame to the observer, and returns what the frame carries along to report its arrival.
+// observeSend reports an outgoing frame to the observer. It returns the Message that must travel with the frame, so that its
+// arrival can be reported, too.
 func (c *Conn) observeSend(out frame) *Message {
 	m := &Message{From: c, Kind: MessageKind(out.kind), Stream: out.id, Payload: out.payload, Err: out.err}
 	c.net.observer.MessageSent(m)
@@ -122,8 +123,9 @@ func (p *Process) ReportTimerStopped(setting, subject string) { p.ReportTimer(se
 // Note tells the observer something that no message shows. It may be called only if Observed is true.
 func (p *Process) Note(note any) { p.machine.datacenter.net.observer.Noted(p, note) }
 
-// Schedule declares what a checker would do if it had not quiesced, so that an observer can reconstruct it. Each skipped
-// round repeats the checker's latest real exchanges, with the same delays. The zero Schedule declares nothing.
+// Schedule describes the rounds of a periodic check, such as a heartbeat, that are skipped while the cluster is idle (quiesced), so
+// that an observer can reconstruct them. Each skipped round repeats the latest real requests and responses of the check, with the same
+// delays. The zero Schedule describes nothing.
 type Schedule struct {
 	Process *Process
 	Last    sim.Time      // when the last real round began

@@ -10,8 +10,8 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// This file contains the accessors that observers (the UI, expectations and reports) use. A Server is the published
-// view of its process.
+// This file contains the accessors that observers (the UI, expectations and reports) use. They get a member's *Server from the
+// ObservableState method of its process.
 
 // DatabaseInUse reports whether a member running on m has locked the database file at path.
 func DatabaseInUse(m *hardware.Machine, path string) bool {

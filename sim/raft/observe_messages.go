@@ -56,10 +56,11 @@ func ProposalID(e *pb.Entry) uint64 {
 	return d.uint()
 }
 
-// Proposed is the note by which a member says that it has made a proposal, usually for the request that has just arrived.
+// Proposed is passed to the observer (see hardware.Process.Note) when a member has made a Raft proposal, usually for the
+// request that has just arrived.
 type Proposed struct{ ID uint64 }
 
-// Applying is the note by which a member says that it is about to apply a proposal.
+// Applying is passed to the observer (see hardware.Process.Note) when a member is about to apply a committed proposal.
 type Applying struct {
 	ID       uint64
 	Index    uint64
@@ -72,8 +73,9 @@ const (
 	HeartbeatIntervalSetting = "heartbeat-interval"
 )
 
-// IsPeriodicHeartbeat reports whether a message that the member is sending is the heartbeat of a tick. Other heartbeats confirm
-// the leader for linearizable reads. They have a context, but so has a periodic one while a read is waiting.
+// IsPeriodicHeartbeat reports whether a message that the member is sending is a regular heartbeat, sent on a tick. A leader also sends
+// heartbeats to confirm its leadership for linearizable reads. Those have a Context, but so does a regular heartbeat while a read is
+// waiting, so the time of the last tick is checked as well.
 func (s *Server) IsPeriodicHeartbeat(m *pb.Message) bool {
 	return m.GetType() == pb.MsgHeartbeat && (len(m.Context) == 0 || s.lastTickAt == s.kernel.Now())
 }

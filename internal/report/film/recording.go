@@ -16,11 +16,12 @@ type Recording struct {
 	Omissions []Omission `json:"omissions,omitempty"`
 }
 
-// Omission is an interval for which the messages of a lens were left out, because nothing significant happened near it. A
-// timer of that lens that was reset there counts as stopped. For LensRaft, the indexes in RaftState are not kept up to date.
-// For the background, connections that were opened and closed within the interval are left out, too.
+// Omission is an interval for which the messages of one lens were left out of the recording, because no significant event happened near
+// it. If a timer of that lens was reset within the interval, it is recorded as stopped. If the lens is LensRaft, the log indexes in
+// RaftState are not kept up to date. For background messages, which belong to no lens, connections that were opened and closed within
+// the interval are left out, too.
 type Omission struct {
-	Lens Lens    `json:"lens"` // "" for the background
+	Lens Lens    `json:"lens"` // "" for background messages, such as health checks
 	From float64 `json:"from"`
 	To   float64 `json:"to"`
 }
@@ -120,7 +121,7 @@ type ComponentState struct {
 // RaftState is the state of an etcd member. While the member is down, Role is "" and the numbers keep their last values.
 type RaftState struct {
 	Role      string `json:"role,omitempty"`    // leader, follower, pre-candidate, candidate or learner
-	Outside   bool   `json:"outside,omitempty"` // the cluster's member list does not include it: not yet added, or removed
+	Outside   bool   `json:"outside,omitempty"` // the member is not in etcd's member list: not yet added, or removed
 	ClusterID string `json:"clusterID,omitempty"`
 	Term      uint64 `json:"term"`
 	Last      uint64 `json:"last"`   // index of the last entry in its log
@@ -168,7 +169,8 @@ type Connection struct {
 	Broken float64 `json:"broken,omitempty"`
 }
 
-// Lens is one subject of a run. The stage shows one at a time, because a run has too many messages to show them all.
+// Lens is a topic by which the messages and timers of a run are filtered, such as Raft or user traffic. The moving picture shows one
+// lens at a time, because a run has too many messages to show them all.
 type Lens string
 
 // The lenses.
@@ -216,7 +218,7 @@ const (
 // Message is one message from its sender to its final receiver.
 type Message struct {
 	Kind MessageKind `json:"kind"`
-	Lens Lens        `json:"lens,omitempty"` // the lens whose subject it is; "" for background, such as health checks
+	Lens Lens        `json:"lens,omitempty"` // the lens that shows it; "" for background messages, such as health checks
 	// Path lists the sender, any proxies, and the receiver. It has only the sender if the message had nowhere to go, like
 	// a request to a Service without endpoints.
 	Path    []Endpoint `json:"path"`

@@ -10,15 +10,15 @@ type Step struct {
 	Reason   string `json:"reason,omitempty"` // why, in another
 	// Action marks what a person did, such as pulling a plug. Such a step belongs to every lens.
 	Action bool `json:"action,omitempty"`
-	// Aside marks a step that is shown only when its lens is chosen, such as normal operation in a lens that is not the
-	// run's main subject. The default sequence consists of all other steps, each shown in its own lens.
+	// Aside marks a step that is left out of the default playback and shown only when the viewer selects its lens. An example is normal
+	// operation in a lens that is not the run's main topic. The default playback shows all other steps, each in its own lens.
 	Aside   bool     `json:"aside,omitempty"`
 	Command *Command `json:"command,omitempty"`
 	Shots   []Shot   `json:"shots"` // at least one, in order of time
-	// Still is the moment whose picture best shows the sentence. It is shown when nothing may move.
+	// Still is the time of the run that best illustrates the sentence. The picture at that time is shown when animation is turned off.
 	Still float64 `json:"still"`
-	// Focus lists what the sentence is about: machines by name, components as endpoints, and pods as
-	// "pod/NAMESPACE/NAME". The stage never folds, hides or dims them.
+	// Focus lists what the sentence is about: machines by name, components as endpoints, and pods as "pod/NAMESPACE/NAME". The picture
+	// does not dim them, and draws them individually rather than as part of a group, as far as it has room.
 	Focus []string `json:"focus,omitempty"`
 }
 
@@ -31,8 +31,9 @@ type Command struct {
 
 // Shot is a stretch of a run that is played at one pace.
 //
-// In a hop, the listed messages travel together and take the same time on the screen, however long they really took. In
-// a wait, the clock runs evenly, timers drain, and the periodic messages of the lens pass in the background.
+// There are two kinds of shots. In a "hop", the listed messages travel together and take the same time on the screen,
+// however long they really took. In a "wait", the clock runs evenly, timers count down, and the periodic messages of the
+// step's lens pass in the background.
 type Shot struct {
 	From     float64 `json:"from"`
 	To       float64 `json:"to"`

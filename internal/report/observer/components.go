@@ -75,8 +75,8 @@ func isEtcd(name string) bool {
 
 func (c *component) isRunning() bool { return c.process != nil && c.process.Alive() }
 
-// etcdComponentName returns the name of the component that an etcd process is, and assigns the process to it. It returns
-// film.Etcd without doing so for a second process that does not know its member's name yet.
+// etcdComponentName finds or creates the component for an etcd process, assigns the process to it, and returns the component's name. If
+// another etcd already runs on the machine and p does not know its member name yet, it assigns nothing and returns film.Etcd.
 func (s *clusterState) etcdComponentName(p *hardware.Process) string {
 	m := s.machinesByName[p.Machine().Name]
 	if m == nil {
@@ -142,8 +142,8 @@ func (s *clusterState) stateOf(c *component) film.ComponentState {
 	return state
 }
 
-// noteResignation notes an event by which a leader says that it has stopped leading. Its process can live on for some seconds,
-// while it tries in vain to release the Lease.
+// noteResignation handles the trace event in which a controller manager or scheduler reports that it has stopped leading. The process
+// counts as inactive from then on, although it can live for some more seconds while it tries in vain to release the Lease.
 func (s *clusterState) noteResignation(e sim.Event) {
 	m := s.machinesByName[e.Machine]
 	if m == nil || e.Reason != "LeaderElection" || e.How != "NotRenewed" && e.How != "Overtaken" {
@@ -208,8 +208,8 @@ func (s *clusterState) isListed(c *component) bool {
 	})
 }
 
-// keptRaftStates returns the states that are in effect at some time in the kept windows, and those that change more than the
-// numbers of the log.
+// keptRaftStates thins out the history of an etcd member. It keeps the first and last state, the states that are in effect at some time
+// in the kept windows, and those in which something other than the last index or the commit index changes.
 func keptRaftStates(all []change[film.RaftState], kept windows) []change[film.RaftState] {
 	var result []change[film.RaftState]
 	for i, c := range all {

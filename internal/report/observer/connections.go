@@ -13,7 +13,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// connection is a client's connection, together with those over which proxies carry it on.
+// connection is a client's connection to a server. If proxies forward it, it also stands for the proxies' onward connections.
 type connection struct {
 	path, returnPath []film.Endpoint
 	client           *hardware.Conn // the client's end; nil once it is closed
@@ -21,7 +21,7 @@ type connection struct {
 	dialed, opened   sim.Time
 	closed           sim.Time    // when the client's end closed
 	broken           sim.Time    // when the first of the other ends closed
-	continues        *connection // for a proxy's connection to a server: the connection that it carries on
+	continues        *connection // for a proxy's connection to a server: the client connection that it forwards
 }
 
 // connectionEnd is what the observer remembers about one end of a connection.
@@ -37,8 +37,9 @@ type listenerAddress struct {
 	port    int
 }
 
-// noticeDelay is how long after the server's end a client's end may close and still count as having noticed at once. A
-// heuristic: longer than a reset takes on a slow link, and shorter than any timeout that detects a dead connection.
+// noticeDelay is the longest time between the closing of the server's end of a connection and that of the client's end for which the
+// client counts as having noticed at once. A heuristic: longer than a reset takes on a slow link, and shorter than any timeout that
+// detects a dead connection.
 const noticeDelay = time.Second
 
 // ConnOpened implements hardware.Observer.
@@ -58,13 +59,14 @@ func (o *Observer) ConnOpened(client, server *hardware.Conn, dialed sim.Time) {
 	o.tracks[background].size++
 }
 
-// shows reports whether the recording includes what a process asks of others. It leaves out the machine that stands for a
-// cloud's health checkers, and the short-lived processes of check scripts.
+// shows reports whether the recording includes the connections that a process opens, and its timers. It is false on the machine that
+// represents a cloud's health checkers, and for the short-lived processes of health check scripts.
 func (o *Observer) shows(machine *hardware.Machine, p *hardware.Process) bool {
 	return o.state.machinesByName[shownName(machine)] != nil && !p.IsPeriodicCheck()
 }
 
-// shownName returns the name under which a machine appears. A drill's hidden examiner stands in for the administrator.
+// shownName returns the name under which a machine appears in the recording. The hidden machine that runs the grading commands of a
+// drill (an exercise) appears as the administrator's machine.
 func shownName(m *hardware.Machine) string {
 	if m.Name == spec.GradingMachineName {
 		return spec.AdminMachineName
@@ -177,7 +179,7 @@ func (o *Observer) recordedConnections(kept windows) []film.Connection {
 // secondsNotZero is like seconds, for a field in which 0 means never.
 func (o *Observer) secondsNotZero(t sim.Time) float64 { return notZero(o.seconds(t)) }
 
-// notZero moves time zero to the next time that a recording can express.
+// notZero replaces time 0 by one microsecond, the smallest positive time in a recording. It is for fields in which 0 means "never".
 func notZero(seconds float64) float64 {
 	if seconds == 0 {
 		return 1e-6

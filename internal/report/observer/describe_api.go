@@ -108,7 +108,7 @@ func (o *Observer) labelOfAPIRequest(r *api.Request, ref objectRef) string {
 	return r.Subresource + " of " + ref.String()
 }
 
-// verbOfLockWrite says what a candidate tries to do by writing a lock.
+// verbOfLockWrite returns "take", "renew" or "release": what a leader election candidate tries to do by writing the given lock object.
 func (o *Observer) verbOfLockWrite(ref objectRef, lock api.Object) string {
 	switch controlplane.LockHolder(lock) {
 	case "":
@@ -178,7 +178,7 @@ func (o *Observer) describeAPISuccess(m, request *message, response *api.Respons
 	if !changesObjects(request.Verb) {
 		return
 	}
-	// An API server answers with the write as the cause, unless there was nothing to write.
+	// If the request changed anything, the cause of the API server's response is the trace event of that write.
 	if o.delivering != nil {
 		o.writes.findEvent(o.delivering.write, o.kernel.Trace())
 	}
@@ -195,7 +195,7 @@ func (o *Observer) describeAPISuccess(m, request *message, response *api.Respons
 	m.write = w
 }
 
-// describeWatchEvent describes an event that an API server sends to a client in answer to the request watch.
+// describeWatchEvent fills in m for an event that an API server sends to a client. watch is the request that opened the watch.
 func (o *Observer) describeWatchEvent(m, watch *message, event *api.WatchEvent) {
 	m.Kind = film.WatchEvent
 	m.Verb = string(event.Type)

@@ -176,7 +176,7 @@ func describeEtcdResponse(m *message, response any, err error) {
 	}
 }
 
-// describeEtcdWatchEvent describes the changes that a member sends to a watcher, by the first of them.
+// describeEtcdWatchEvent fills in m for a batch of events that an etcd member sends to a watcher. Only the first event is described.
 func (o *Observer) describeEtcdWatchEvent(m *message, events []raft.Event) {
 	first := &events[0]
 	change := api.Modified

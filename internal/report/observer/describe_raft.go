@@ -95,8 +95,8 @@ func (p *processState) receiveRaftRequest(m *message) {
 	p.unansweredRaft[m.raftRequest] = append(waiting, m)
 }
 
-// answerRaftRequests makes m the response to the latest waiting request that covers accepts. The earlier ones that it accepts
-// get no response of their own.
+// answerRaftRequests records m as the response to the latest unanswered request for which covers returns true. Earlier requests for
+// which it returns true are forgotten, and get no response of their own.
 func (p *processState) answerRaftRequests(m *message, key raftRequestKey, covers func(request *message) bool) {
 	waiting := p.unansweredRaft[key]
 	for _, request := range slices.Backward(waiting) {
@@ -121,7 +121,8 @@ func (o *Observer) describeHeartbeat(m *message, r *pb.Message, member *hardware
 	o.beginExchange(m)
 }
 
-// describeHeartbeatResponse describes the answer to the oldest heartbeat that has none. A member answers each, in order.
+// describeHeartbeatResponse fills in m as the response to the oldest unanswered heartbeat of the same term. That is the right one,
+// because a member answers every heartbeat, in order.
 func describeHeartbeatResponse(m *message, r *pb.Message, sender *processState) {
 	m.Kind = film.RaftHeartbeatResponse
 	m.Label = "OK"

@@ -88,7 +88,8 @@ func (s *clusterState) inspectChangedMachines() {
 	}
 }
 
-// sortFaults returns the links that a machine's faults cut, and the labels of those that are neither cuts nor power states.
+// sortFaults splits a machine's faults into the network links that they cut and labels for the other faults, such as a slow disk. A
+// paused machine gets no label, because that is recorded as its power state.
 func (s *clusterState) sortFaults(m *machine, faults hardware.Faults) (labels []string, cutOff []link) {
 	for _, f := range faults {
 		switch {

@@ -13,7 +13,7 @@ import (
 	"ksim/sim/raft"
 )
 
-// background is the lens of messages that are the subject of none.
+// background is the lens value for messages that belong to no lens, such as health checks.
 const background film.Lens = ""
 
 // message is a message while it is being recorded. Its path, its times and what is known of its write are filled in last.
@@ -56,7 +56,7 @@ func (o *Observer) MessageSent(sent *hardware.Message) {
 	o.add(m)
 }
 
-// describe says what a message is, and reports whether the observer has any use for it.
+// describe fills in the kind, label and related fields of m from the sent message. It returns false if the message is to be ignored.
 func (o *Observer) describe(m *message, sent *hardware.Message, end *connectionEnd) bool {
 	switch sent.Kind {
 	case hardware.MessagePlain:
@@ -114,7 +114,7 @@ func (e *connectionEnd) answer(m *message) *message {
 	return request
 }
 
-// answer makes m the response to a request, and gives it the request's subject.
+// answer records m as the response to a request, and copies the fields that say what the request is about.
 func (m *message) answer(request *message) {
 	request.response = m
 	m.Exchange = request.Exchange
@@ -182,7 +182,7 @@ func (o *Observer) DialFailed(dial hardware.FailedDial) {
 	o.add(m)
 }
 
-// endpointAt returns who was last known to be at the address of a failed dial, or "" if nobody was.
+// endpointAt returns the endpoint that was last seen at the address of a failed dial, or "" if there was none.
 func (o *Observer) endpointAt(dial hardware.FailedDial) film.Endpoint {
 	if pod := o.state.podsByIP[dial.PodIP]; pod != "" {
 		return film.NewEndpoint(dial.Machine.Name, sanitized(pod))
@@ -193,7 +193,7 @@ func (o *Observer) endpointAt(dial hardware.FailedDial) film.Endpoint {
 	return o.listeners[listenerAddress{dial.Machine, dial.Port}]
 }
 
-// lensOfClient returns the lens in which it matters that a program cannot connect.
+// lensOfClient returns the lens that shows a program's failed attempts to connect.
 func lensOfClient(program string) film.Lens {
 	switch program {
 	case film.Kubelet:
@@ -252,7 +252,8 @@ func (o *Observer) add(m *message) {
 // heuristic: longer than the latency of a slow link.
 const maxFlightTime = time.Second
 
-// isUnderWay reports whether nothing suggests that a message will be lost, although it has not arrived by the end.
+// isUnderWay reports whether a message is still in flight at the end of the recording: it has not arrived, but was sent only recently
+// and over a working connection.
 func (m *message) isUnderWay(end sim.Time) bool {
 	c := m.connection
 	if c == nil || m.hasArrived() || end.Sub(m.sent) > maxFlightTime {

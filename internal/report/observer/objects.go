@@ -59,7 +59,7 @@ func (r objectRef) lockNoun() string {
 	return "lock"
 }
 
-// lens returns the lens whose subject the changes that components make to the object are.
+// lens returns the lens that shows the cluster components' requests for the object, such as LensHeartbeats for a Node.
 func (r objectRef) lens() film.Lens {
 	switch {
 	case r.name == "":
@@ -79,7 +79,7 @@ func (r objectRef) lens() film.Lens {
 // objectNames finds the API objects behind etcd's keys.
 type objectNames struct {
 	resourcesByPrefix map[string]*api.Resource
-	// by object: the lens of the latest request to change it, which the messages that follow from it share
+	// lenses has, for each object, the lens of the latest request to change it. The resulting etcd and watch messages get the same lens.
 	lenses recent[string, film.Lens]
 }
 

@@ -43,7 +43,7 @@ type Observer struct {
 	delivering    *message // the message that the current event has delivered, if any
 	writes        writeIndex
 	objects       *objectNames
-	lockHolders   map[string]string     // by object: the holder that the last response named
+	lockHolders   map[string]string     // by leader election lock: its holder in the latest API response
 	userRequests  map[string][]*message // by probe: the requests whose outcome is not known yet
 	services      map[string]string     // by probe: the name of the Service that it asks
 
@@ -105,7 +105,7 @@ func newObserver(cluster shell.Cluster) *Observer {
 	}
 }
 
-// Start begins the recording at the run's present time zero. From then on, call Sample after every event.
+// Start begins the recording, with run.Start as its time zero. From then on, call Sample after every event.
 func (o *Observer) Start(run *runner.ScenarioRun, wording Wording) {
 	o.started = true
 	o.start = run.Start
@@ -152,7 +152,7 @@ func (o *Observer) Recording(length time.Duration) *film.Recording {
 	return r
 }
 
-// seconds converts a time to that of the recording.
+// seconds converts a simulated time to seconds since the start of the recording, rounded to a microsecond.
 func (o *Observer) seconds(t sim.Time) float64 {
 	return float64(t.Sub(o.start).Round(time.Microsecond)/time.Microsecond) / 1e6
 }

@@ -100,8 +100,8 @@ func (s *clusterState) recordContainers(m *machine) {
 	m.runningPods = running
 }
 
-// podThatStarted returns the name in the trace of the pod whose program a process simulates, as for CoreDNS. It returns "" for
-// a component, and for a process that belongs to no pod.
+// podThatStarted returns the trace name of the pod whose container runs the process, such as a CoreDNS pod. It returns "" for a cluster
+// component, and for a process that belongs to no pod.
 func (s *clusterState) podThatStarted(p *hardware.Process) string {
 	m := s.machinesByName[p.Machine().Name]
 	if m == nil || m.runtime == nil || s.isComponent(m, p.Name) {

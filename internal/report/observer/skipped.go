@@ -13,10 +13,10 @@ import (
 	"ksim/sim/raft"
 )
 
-// In an idle cluster the simulator skips periodic checks, such as Raft heartbeats, polls of a Lease and health checks. A checker
-// that stops declares a hardware.Schedule: when its rounds are due, which requests each round sends, and which timers it resets.
-// The observer keeps only that declaration and the checker's last real exchanges. When the recording is made, it repeats them
-// for each round that would have been over before the checker resumed.
+// In an idle cluster, the simulator skips periodic checks, such as Raft heartbeats, polls of a Lease and health checks. This is called
+// quiescing. A checker (the code that runs such a check) that quiesces declares a hardware.Schedule: when its rounds of checks are due,
+// which requests each round sends, and which timers it resets. The observer keeps only that schedule and the checker's last real
+// requests and responses. When the recording is made, it copies them for each round that would have ended before the checker resumed.
 
 // topic tells apart the periodic requests of one process.
 type topic struct {
@@ -134,13 +134,13 @@ func (s *skippedChecks) longestPeriod() time.Duration {
 	return s.period
 }
 
-// matters reports whether the checks can affect what a recording says about the windows. Their timers are next reset one round
-// after the checker has resumed.
+// matters reports whether the skipped checks can affect the recording within the kept windows. Their effect lasts beyond the time when
+// the checker resumes, because its timers are not reset again until its next real round.
 func (s *skippedChecks) matters(kept windows) bool {
 	return s.resumed == 0 || kept.overlap(s.last, s.resumed.Add(2*s.longestPeriod()))
 }
 
-// sizeWithin returns at least as many messages and timer resets as reconstruction yields for the windows.
+// sizeWithin returns an upper bound on the number of messages and timer resets that will be reconstructed within the kept windows.
 func (s *skippedChecks) sizeWithin(kept windows, end sim.Time) int {
 	shortest := s.period
 	if s.jitter != nil {
@@ -221,7 +221,8 @@ func (o *Observer) reconstruct(kept map[film.Lens]windows, end sim.Time) *recons
 	return r
 }
 
-// addRounds adds the rounds of s that are over before until, and that lie in a window or decide the timers at its beginning.
+// addRounds reconstructs the skipped rounds of s that end before the time until. It adds only those that lie in a kept window, or so
+// shortly before one that they determine the state of the timers at its beginning.
 func (r *reconstruction) addRounds(s *skippedChecks, kept windows, until sim.Time) {
 	requests, took := s.exchanges()
 	lookBack := s.longestPeriod() + took
@@ -252,7 +253,7 @@ func (r *reconstruction) addResets(s *skippedChecks, round sim.Time) {
 	}
 }
 
-// stopTimers makes the timers count as stopped from a round on that is left out, so that they do not seem to run out.
+// stopTimers records the timers of s as stopped at a round that is not reconstructed. Otherwise they would seem to expire.
 func (r *reconstruction) stopTimers(s *skippedChecks, round sim.Time) {
 	for _, reset := range s.resets {
 		r.resets[reset.timer] = append(r.resets[reset.timer], change[countdown]{at: round.Add(reset.after)})

@@ -68,7 +68,7 @@ func (s *clusterState) start(wording Wording) {
 	}
 }
 
-// markChanged has a machine inspected at the next sample.
+// markChanged queues a machine to be inspected at the next sample.
 func (s *clusterState) markChanged(name string) {
 	if m := s.machinesByName[name]; m != nil && !m.isChanged {
 		m.isChanged = true
@@ -149,7 +149,7 @@ func setValue[T comparable](series *film.Series[T], t float64, value T) {
 	setValueFunc(series, t, value, func(a, b T) bool { return a == b })
 }
 
-// setValueFunc is like setValue, with a function that compares values. A value that did not last leaves no sample.
+// setValueFunc is like setValue, with a function that compares values. A value that is replaced at the same time t leaves no sample.
 func setValueFunc[T any](series *film.Series[T], t float64, value T, equal func(a, b T) bool) {
 	samples := *series
 	if n := len(samples); n > 0 && samples[n-1].T == t {

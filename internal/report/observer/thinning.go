@@ -10,9 +10,10 @@ import (
 	"ksim/sim"
 )
 
-// Each lens has a budget of messages and changes of timers. While a run stays within it, everything is kept. Beyond it, the lens
-// keeps only what lies within a margin of a significant event, of the start or of the present, and the margin is halved until
-// that fits. The margin never grows, so what was dropped earlier lies outside the final windows, too.
+// Each lens has a budget: the number of messages and timer changes that it may record. As long as a lens is within its budget,
+// everything is kept. Otherwise it is thinned: it keeps only the windows of time within some margin around the start, each significant
+// event and the current time. The margin is halved until the rest fits the budget. The margin never grows, so whatever was dropped
+// earlier also lies outside the windows of the final recording.
 
 // The budgets. A heuristic: three etcd members send about 5,000 messages a minute, and a message takes about 500 bytes.
 const (
@@ -25,9 +26,11 @@ type track struct {
 	messages []*message
 	skipped  []*skippedChecks
 	budget   int
-	size     int // counts the above, the changes of the lens's timers, Raft states, and for the background connections
-	thinAt   int // the size at which the track is thinned next
-	margin   time.Duration
+	// size counts the messages, the skipped checks and the changes of the lens's timers. For LensRaft it also counts the members'
+	// states, and for the background it also counts the connections.
+	size   int
+	thinAt int // the size at which the track is thinned next
+	margin time.Duration
 }
 
 // allLenses returns the lenses, and the background.
@@ -102,7 +105,7 @@ func (o *Observer) thinIfTooLarge(now sim.Time) {
 	}
 }
 
-// thinningInterval is the number of events between two looks at the budgets. The value is arbitrary.
+// thinningInterval is the number of events between two checks of the budgets. The value is arbitrary.
 const thinningInterval = 1024
 
 // dropOutside drops what a lens has recorded outside the windows.

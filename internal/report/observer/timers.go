@@ -68,7 +68,7 @@ func describeTimer(program, setting string) (lens film.Lens, label string, shown
 	return background, "", true
 }
 
-// settingOf returns the name under which a program's users know a setting of a library that it uses.
+// settingOf returns the name that a program's own configuration has for a setting of a library, such as client-go's lease duration.
 func settingOf(program, setting string) string {
 	switch {
 	case program == "kube-vip" && setting == controlplane.LeaseDurationSetting:
@@ -136,8 +136,8 @@ func (o *Observer) setTimer(t *timer, value countdown) {
 	t.changes = append(t.changes, change[countdown]{at, value})
 }
 
-// keptCountdowns returns the countdowns that are in effect at some time in the kept windows, and the last one. The timer
-// counts as stopped in place of the others.
+// keptCountdowns returns a timer's history with only the last countdown and those that are in effect at some time in the kept windows.
+// Each other countdown is replaced by the stopped state.
 func keptCountdowns(all []change[countdown], kept windows) []change[countdown] {
 	var result []change[countdown]
 	for i, c := range all {

@@ -46,7 +46,8 @@ func (o *Observer) recordProbeOutcome(outcome runner.ProbeOutcome) {
 	}
 	request.Failed = outcome.Failure != ""
 	request.Failure = outcome.Failure
-	// The probe decides what counts as an answer. A pod's 404 does, for example, and a page of the wrong application does not.
+	// The traffic probe decides whether the response is a success. For example, a 404 from a pod is one, but a page of the
+	// wrong application is not.
 	if response := request.response; response != nil && response.arrived == o.kernel.Now() {
 		response.Failed = request.Failed
 		if !response.Failed {

@@ -8,8 +8,8 @@ import (
 	"ksim/sim/raft"
 )
 
-// write is one write to etcd. On its way it is known by a proposal's ID, an index in the log, a revision and at last a trace
-// event. All of its messages point to it, so the early ones learn what is found out later.
+// write is one write to etcd. As it proceeds, it is identified first by a Raft proposal ID, then by a log index and a revision, and
+// finally by a trace event. All of its messages point to the same write, so that early messages also get the later identifiers.
 type write struct {
 	object    string
 	lens      film.Lens
@@ -21,7 +21,7 @@ type write struct {
 	event     sim.EventID
 }
 
-// writeIndex finds recent writes by each of their names.
+// writeIndex finds recent writes by proposal ID, log index, revision or trace event.
 type writeIndex struct {
 	byProposal recent[uint64, *write]
 	byIndex    recent[uint64, *write]
@@ -64,8 +64,8 @@ func (x *writeIndex) applying(note raft.Applying) {
 	x.byRevision.put(note.Revision, w)
 }
 
-// inEntries returns the write that stands for a batch of entries: the first that belongs to the lens of writes, or else the
-// last. It returns nil if they hold no known write.
+// inEntries returns the write that represents a batch of log entries: the first one in film.LensWrite, or otherwise the last one. It
+// returns nil if the entries hold no known write.
 func (x *writeIndex) inEntries(entries []*pb.Entry) *write {
 	var last *write
 	for _, e := range entries {
@@ -81,8 +81,9 @@ func (x *writeIndex) inEntries(entries []*pb.Entry) *write {
 	return last
 }
 
-// findEvent looks up the trace event of a write, if w is not nil. An API server emits it when it first hears that the write
-// has succeeded. An event older than the write belongs to the same revision before etcd was restored.
+// findEvent sets w.event to the trace event of the write, if w is not nil. An API server emits that event when it first learns
+// that the write has succeeded. An event that is older than the write is ignored: it is from before a restore of etcd, when
+// another write had the same revision.
 func (x *writeIndex) findEvent(w *write, trace *sim.Trace) {
 	if w == nil || !w.succeeded || w.event != 0 {
 		return

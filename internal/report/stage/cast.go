@@ -12,14 +12,14 @@ import (
 type partKind int
 
 const (
-	framePart    partKind = iota // the outline and heading of a card
+	framePart    partKind = iota // the outline and heading of a card, which is the box of a machine
 	troubledWire                 // a wire while it is cut, or carries only dead connections
-	healthyWire                  // a wire at other times; it covers a troubled one where both take the same way
-	trayPart                     // the place of the pods that have no node
+	healthyWire                  // a wire at other times; it is drawn over a troubled wire on the same route
+	trayPart                     // the box around the pods that have no node
 	pillPart                     // a load balancer, the administrator's machine, users or a Service
 	chipPart                     // a main component
 	badgePart                    // a minor component, or a pod of kube-system
-	podPart                      // a place for pods
+	podPart                      // a slot that shows one pod, or a count of several
 	memberPart                   // an etcd member
 	logPart                      // the end of a member's log
 	timerPart                    // a timer as a bar next to its owner
@@ -30,7 +30,7 @@ const (
 // part is one thing in the picture, without its coordinates.
 type part struct {
 	kind  partKind
-	id    int    // index in cast.parts, and so in Scene.Elements
+	id    int    // index in cast.parts, which is also its index in Scene.Elements
 	name  string // parts of one kind and name get the same height
 	card  *card  // nil if it belongs to no machine
 	lit   []film.Lens
@@ -43,13 +43,13 @@ type part struct {
 	ends       [2]*part     // of a wire
 }
 
-// face is what a part says at one time. The zero value means that it is not drawn.
+// face is the text and style of a part at one time. The zero value means that the part is not drawn.
 type face struct {
 	style string // CSS classes
 	title string
 	lines []line
 	zone  string // of a frame
-	notes []line // of a frame: the lines under its title, whereas lines stand opposite it
+	notes []line // of a frame: text under its title; the field lines goes to the right of the title
 	log   logWindow
 }
 
@@ -78,7 +78,7 @@ const (
 	etcdTier
 )
 
-// card is one machine, or several similar workers that are folded into one.
+// card is the box that shows one machine. A "folded" card shows several similar workers together.
 type card struct {
 	name     string
 	tier     tier
@@ -94,12 +94,12 @@ type card struct {
 
 func (c *card) isFolded() bool { return len(c.machines) > 1 }
 
-// cast is the set of parts that show a run.
+// cast holds all parts of the picture of a run, such as machines, components, pods and wires, without their coordinates.
 type cast struct {
 	recording *film.Recording
 	steps     []film.Step
 	network   *network
-	focus     map[string]bool // what any step is about
+	focus     map[string]bool // the entries of Step.Focus of all steps
 
 	parts      []*part
 	cards      []*card
@@ -214,9 +214,10 @@ func (c *cast) partsNamed(name string) []*part {
 
 func isPod(name string) bool { return strings.HasPrefix(name, "pod/") }
 
-// detailedIntervals returns when the stage can show each change of something that changes all the time, such as a log. These
-// are the stills, and the shots with few changes, of the steps that can be seen through one of the lenses. Keeping all
-// changes of a run would make its scene many times larger.
+// detailedIntervals returns the intervals in which the picture shows every change of a frequently changing value, such as an
+// etcd log. sortedChanges has the times of those changes. The intervals come from the steps that are visible in one of the
+// lenses: the moment of each step's still picture, and each of its shots that has few changes. Keeping all changes of a run
+// would make its scene many times larger.
 func (c *cast) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) intervals {
 	const mostChanges = 40 // A heuristic: more in one shot pass too quickly to be read.
 	var detailed intervals

@@ -67,7 +67,8 @@ func (c *cast) addServiceUsers(m *film.Machine) *part {
 	}, changeTimes(m.Power))})
 }
 
-// programsOn returns the program on a machine whose messages the steps follow at each time. Without any, it is kubectl.
+// programsOn returns, over time, the name of the program on a machine whose messages the steps show. If they show none,
+// the name is always kubectl.
 func (c *cast) programsOn(m *film.Machine) film.Series[string] {
 	var programs film.Series[string]
 	for _, step := range c.steps {
@@ -123,8 +124,8 @@ func (c *cast) showVisitor(p *part, visits intervals) {
 	}, visits.edges(), p.card.powerChanges())
 }
 
-// stopsOf returns the parts that a message passes, or nil if the picture lacks its sender or receiver. For a lost message,
-// the last is the first one that it cannot reach.
+// stopsOf returns the parts that a message passes, in order, or nil if the picture lacks its sender or receiver. For a lost message,
+// the list ends with the first part that the message cannot reach.
 func (c *cast) stopsOf(message *film.Message) []*part {
 	var stops []*part
 	for i, endpoint := range message.Path {

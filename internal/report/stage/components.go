@@ -82,8 +82,8 @@ func (c *cast) addComponents() {
 	}
 }
 
-// isWorthShowing leaves out the container runtime and the process of kube-proxy, which every node has, unless something
-// happens to them.
+// isWorthShowing reports whether a component is drawn. Every node has containerd and kube-proxy, so these two are drawn only if a step
+// is about them, or if they stop or freeze while their machine is on.
 func (c *cast) isWorthShowing(m *film.Machine, component *film.Component) bool {
 	const bootSeconds = 60 // longer than any machine takes from power to its first programs
 	if component.Name == kubeProxy && slices.ContainsFunc(c.recording.Pods, func(p film.Pod) bool { return p.Workload == kubeProxy }) {
@@ -169,7 +169,7 @@ func componentFace(p *part, state film.ComponentState, power film.Power, version
 		f.style = "chip active"
 		status = line{text: "active · no Lease"}
 	case state.HoldsLease:
-		// The Lease still names an earlier instance on this machine, or this one before it stopped leading.
+		// The Lease still names this machine: it was held by an earlier process there, or by this process before it stopped leading.
 		f.style = "chip standby"
 		status = line{"waits · old Lease", apiSays}
 	case isManager(p.name):
@@ -193,7 +193,8 @@ func componentFace(p *part, state film.ComponentState, power film.Power, version
 	return f
 }
 
-// line returns a version of Kubernetes as a line. If the run has several, they stand out, and the newest most of all.
+// line returns the line of text for a Kubernetes version. If the run has several versions, the line is highlighted, and the newest
+// version has a style of its own.
 func (v versions) line(version string) line {
 	switch {
 	case len(v.kubernetes) < 2:

@@ -14,7 +14,7 @@ type point struct {
 
 func (p point) distance(q point) float64 { return math.Hypot(p.x-q.x, p.y-q.y) }
 
-// towards returns the point at a share of the way to another.
+// towards returns the point that lies the fraction share of the way from p to q.
 func (p point) towards(q point, share float64) point {
 	return point{p.x + (q.x-p.x)*share, p.y + (q.y-p.y)*share}
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// stubLength is how far a wire of the grid leaves a part before it may turn, in pixels.
+// stubLength is how far, in pixels, a wire that is routed on the grid runs straight out of a part before it may turn.
 const stubLength = wireGap / 2
 
 // The two directions in which a wire of the grid runs.
@@ -15,7 +15,8 @@ const (
 	vertical
 )
 
-// grid has lines that pass each obstacle on all sides and through the middle of each part. Wires run along them.
+// grid is a set of horizontal and vertical lines along which wires are routed. There are lines just outside each side of a
+// part, and through its middle.
 type grid struct {
 	xs, ys []float64
 	// costs has, for each direction and crossing, the cost per pixel of the edge to the next crossing on the right or below.
@@ -99,7 +100,7 @@ type position struct {
 
 func (p position) index() int { return 2*p.crossing + p.direction }
 
-// port is where a wire may leave a box: the middle of a side, and the position in front of it.
+// port is a place where a wire may leave a box: the middle of one side, and the grid position just outside it.
 type port struct {
 	edge point
 	position

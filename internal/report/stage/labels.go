@@ -8,8 +8,8 @@ import (
 	"ksim/internal/report/film"
 )
 
-// placeLabels returns the shapes of labels that are on the screen together. Each is as close to the first part of its
-// message's way as it can be without covering anything. A label for which the picture has no room has no shapes.
+// placeLabels returns the shapes of each label in a set that is on the screen together. Each label is placed beside its message's path,
+// preferably near the sender, where it covers nothing. A label for which the picture has no room gets no shapes.
 func (c *canvas) placeLabels(set labelSet, paths []path) [][]shape {
 	if len(set.labels) == 0 {
 		return nil
@@ -52,7 +52,8 @@ func (m misleadingPlace) touches(box rect) bool {
 	return m.box.overlaps(near) && slices.ContainsFunc(m.points, func(p pathPoint) bool { return near.contains(p.point) })
 }
 
-// misleadingPlaces returns the cards without power, and the cards and wires that have no part in a message with some stops.
+// misleadingPlaces returns the places that a message's label should avoid: the cards of machines without power, and the cards and wires
+// that the message does not use. stops lists the parts that the message passes.
 func (c *canvas) misleadingPlaces(stops []*part, during interval) []misleadingPlace {
 	const costOfOffCard, costOfOtherCard, costOfOtherWire, costOfClientsWire = 160, 70, 15, 90
 	var places []misleadingPlace
@@ -76,7 +77,7 @@ func (c *canvas) misleadingPlaces(stops []*part, during interval) []misleadingPl
 	return places
 }
 
-// coveredDuring returns the boxes that are covered at some time in an interval, through one of some lenses.
+// coveredDuring returns the boxes that parts occupy at any time in an interval, counting only parts that one of the lenses shows.
 func (c *canvas) coveredDuring(during interval, lenses []film.Lens) []rect {
 	var boxes []rect
 	for _, p := range c.cast.parts {
@@ -99,7 +100,7 @@ const labelPadding = 3.5
 type labelSearch struct {
 	bounds rect
 	taken  []rect
-	ways   []pathPoint // of all messages on the screen; a label covers them only if it would otherwise be far away
+	ways   []pathPoint // the paths of all visible messages; a label covers them only to avoid being far from its own
 
 	misleading []misleadingPlace // for the label that is being placed
 
@@ -132,9 +133,9 @@ func (s *labelSearch) place(text string, way []pathPoint) (rect, []line) {
 	return s.best, bestLines
 }
 
-// tryAlong tries the four sides of points along a way, at growing distances.
+// tryAlong tries to place a label above, below, left and right of each point of a message's path, at growing distances.
 func (s *labelSearch) tryAlong(way []pathPoint, size rect, cost float64) {
-	const bestShare = 0.2 // of the way; near the sender, a label tells a request from its response
+	const bestShare = 0.2 // fraction of the path; a label near the sender shows which direction it belongs to
 	for _, distance := range []float64{10, 18, 28, 42, 60, 85} {
 		for i, p := range way {
 			cost := cost + distance*1.5 + 60*math.Abs(float64(i)/float64(len(way))-bestShare)

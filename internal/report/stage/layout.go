@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// format is the room that a picture has.
+// format is the space that is available for a picture: that of a wide screen or of a phone.
 type format struct {
 	width   float64
 	columns int // the most cards in a row
@@ -18,7 +18,7 @@ var (
 
 // Distances in a layout, in pixels.
 const (
-	margin    = 6  // around the picture; it has room for the wall around a card that is cut off
+	margin    = 6  // around the picture; it has room for the extra outline of a card that is cut off from the network
 	rowGap    = 54 // between rows of cards; it has room for wires and labels
 	hubGap    = 28 // above and below the row of the load balancer
 	partGap   = 5
@@ -35,9 +35,9 @@ type layout struct {
 	height    float64
 	skippedTo float64 // the height at which the last gap ends
 	boxes     map[*part]rect
-	flanked   *card     // the card that has the clients beside it, if any
+	flanked   *card     // the only control plane card, if the API's clients are drawn beside it; otherwise nil
 	lanes     []float64 // heights between rows, along which wires should run
-	// heights has the height of each kind and name of part at each width, as far as it has been computed.
+	// heights caches the results of heightOf.
 	heights map[heightKey]float64
 }
 
@@ -69,7 +69,8 @@ func newLayout(c *cast, f format) *layout {
 	return l
 }
 
-// placeLoneControlPlane places the only control plane node, with what otherwise needs a row on both its sides.
+// placeLoneControlPlane places the card of the only control plane node, with the API's clients on its left and the unscheduled pods on
+// its right. That saves the row which those would otherwise need.
 func (l *layout) placeLoneControlPlane(c *card) {
 	l.skip(rowGap)
 	top := l.height
@@ -181,7 +182,8 @@ func (l *layout) alignMiddles(parts []*part) {
 	}
 }
 
-// placeHub places the row with the administrator on the left, the load balancers in the middle and the tray on the right.
+// placeHub places the row between the workers and the control plane. It has the API's clients on the left, the load balancers in the
+// middle, and the unscheduled pods on the right.
 func (l *layout) placeHub() {
 	l.skip(hubGap)
 	const gap = 16
@@ -271,7 +273,7 @@ func (l *layout) placeRows(cards []*card, sections []section) {
 	}
 	most := l.columns
 	if cards[0].tier == etcdTier {
-		most = max(most, 4) // They have no long names in them.
+		most = max(most, 4) // The cards of etcd machines contain no long names, so they can be narrower.
 	}
 	rows := (len(cards) + most - 1) / most
 	columns := (len(cards) + rows - 1) / rows

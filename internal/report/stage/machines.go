@@ -8,7 +8,7 @@ import (
 	"ksim/internal/report/film"
 )
 
-// addCards gives each machine a card, or a share in one.
+// addCards creates the cards that show the machines. Each machine gets its own, except that similar workers may share one.
 func (c *cast) addCards() {
 	var workers []*film.Machine
 	for i := range c.recording.Machines {
@@ -86,9 +86,10 @@ func (c *cast) hasZones() bool {
 	return len(zones) > 1
 }
 
-// foldWorkers returns the workers of each card. In a large cluster, those that no step is about share a card if they fare alike.
+// foldWorkers divides the workers into groups, one for each card. In a small cluster, each worker has its own card. In a large one,
+// only a few do, preferably those that a step is about. The others are grouped by their history of power, Node status and network cuts.
 func (c *cast) foldWorkers(workers []*film.Machine) [][]*film.Machine {
-	// Heuristics: a row has room for six cards, three single workers show the pattern, and more than two rows are not read.
+	// Heuristics: a row has room for six cards, three individual workers are enough as examples, and nobody reads more than two rows.
 	const mostUnfolded, leastSingle, mostSingle, mostFolds = 6, 3, 10, 3
 	if len(workers) <= mostUnfolded {
 		return slices.Collect(slices.Chunk(workers, 1))
@@ -125,7 +126,7 @@ func (c *cast) isInFocus(m *film.Machine) bool {
 	})
 }
 
-// fateOf returns a text that is equal for machines to which the same happens.
+// fateOf returns a key that is equal for machines with the same sequence of power states, Node states and network cuts.
 func (c *cast) fateOf(m *film.Machine) string {
 	var fate strings.Builder
 	for _, power := range m.Power {
@@ -140,7 +141,8 @@ func (c *cast) fateOf(m *film.Machine) string {
 	return fate.String()
 }
 
-// groupName returns the title of a card. It is a range only if the card has all workers from its first to its last.
+// groupName returns the title of the card for a group of workers. It is a range, as in "worker-4 … worker-9", only if
+// the workers are consecutive.
 func groupName(group, workers []*film.Machine) string {
 	first, last := group[0], group[len(group)-1]
 	if len(group) == 1 {
@@ -213,7 +215,7 @@ func (c *cast) frameFace(card *card, zoned bool, t float64) face {
 	return f
 }
 
-// tally merges equal lines, and says how many of all machines each applies to.
+// tally merges the equal lines of several machines. A line that applies to fewer than all machines gets a count, as in "2 × frozen".
 func tally(lines []line, all int) []line {
 	var merged []line
 	for _, same := range groupBy(lines, func(l line) string { return l.text }) {
@@ -236,7 +238,8 @@ func powerLines(m *film.Machine, t float64) []line {
 	return nil
 }
 
-// nodeLines returns the status of a machine's Node. It is marked as the API's view unless it is plainly true.
+// nodeLines returns the line that gives the status of a machine's Node. The line begins with "API:" if the Node is deleted or not
+// Ready, or if it is Ready although the machine or its kubelet is down or cut off.
 func (c *cast) nodeLines(m *film.Machine, t float64) []line {
 	ready := m.Node.At(t).Ready
 	isNode := ever(m.Node, func(n film.Node) bool { return n.Ready != "" })

@@ -42,7 +42,7 @@ func (c *cast) inOtherCluster(component *film.Component, t float64) bool {
 	})
 }
 
-// allRoleChanges returns the times at which more than the log of any member changes.
+// allRoleChanges returns the times at which the role, term, membership or cluster ID of any etcd member changes.
 func (c *cast) allRoleChanges() []float64 {
 	var times []float64
 	for _, m := range c.members() {
@@ -66,7 +66,7 @@ func memberTitle(component *film.Component) string {
 	return strings.TrimPrefix(component.Name, film.Etcd+":")
 }
 
-// roleChanges returns the times at which more than the log of a member changes.
+// roleChanges returns the times at which an etcd member's role, term, membership or cluster ID changes. Changes of its log are ignored.
 func roleChanges(states film.Series[film.RaftState]) []float64 {
 	var times []float64
 	var previous film.RaftState
@@ -164,7 +164,7 @@ func (c *cast) addLogs() {
 	}
 }
 
-// longestLog returns the last index of any log in the cluster of a member with the given state.
+// longestLog returns the highest last log index among the members that are in the same etcd cluster as the member whose state is own.
 func longestLog(members []member, own film.RaftState, t float64) uint64 {
 	var longest uint64
 	for _, m := range members {

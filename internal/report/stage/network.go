@@ -16,10 +16,10 @@ type network struct {
 // links describes the cuts at one time.
 type links struct {
 	cut map[[2]string]bool // by sender and receiver
-	// notes marks the machines that are seen as cut off. Each cut has one at its end: those with the most cuts come first,
-	// so of a partition it is the smaller side.
+	// notes has a short text, such as "cut off", for each machine that is drawn as cut off. Every cut link has such a machine at one
+	// end at least. Machines with the most cut links are chosen first, so in a partition the smaller side gets the notes.
 	notes     map[string]string
-	sentences []string // one for each group with notes
+	sentences []string // for the caption: one for each group of machines that have the same cut links and a note
 }
 
 func newNetwork(recording *film.Recording) *network {
@@ -38,7 +38,7 @@ func (n *network) isCutEitherWay(a, b string, t float64) bool {
 	return n.isCut(a, b, t) || n.isCut(b, a, t)
 }
 
-// side is a machine with those to which it cannot send, and those from which it cannot receive.
+// side is a machine with the machines that it cannot send to (mute) and those that it cannot receive from (deaf).
 type side struct {
 	name       string
 	mute, deaf []string
@@ -80,7 +80,8 @@ func linksAt(recording *film.Recording, t float64) links {
 	return l
 }
 
-// describe words the cuts of machines that have the same ones.
+// describe adds the notes and the caption sentence for a group of machines whose links to the same peers are cut. machines is the
+// total number of machines.
 func (l *links) describe(group []side, machines int) {
 	s := group[0]
 	list := func(names []string) string {

@@ -29,7 +29,8 @@ func newCanvas(l *layout) *canvas {
 
 func (p *part) isWire() bool { return p.kind == troubledWire || p.kind == healthyWire }
 
-// covered returns the boxes that one face of a part covers. Only the text counts of a part that is mostly empty.
+// covered returns the boxes that a part occupies while it has the face with the given index. For a part that is mostly empty, such as a
+// card's frame, only its text counts.
 func (c *canvas) covered(p *part, face int) []rect {
 	box := c.boxes[p]
 	if p.isWire() || len(c.shapes[p][face]) == 0 {
@@ -50,8 +51,8 @@ func (c *canvas) covered(p *part, face int) []rect {
 	return boxes
 }
 
-// wireObstacles returns what wires must avoid: all that is ever covered. The exception is the timers of managers, which are
-// opaque, and stand where the wires of other lenses need to pass.
+// wireObstacles returns the boxes that wires must avoid: every box that a part occupies at any time. Timer bars are the exception. They
+// are opaque, so a wire can pass behind them, and they lie where the wires of other lenses need to pass.
 func (c *canvas) wireObstacles() []rect {
 	var obstacles []rect
 	for _, p := range c.cast.parts {
@@ -122,13 +123,14 @@ func (c *canvas) look(p *part, face int) string {
 	return group(style, shapes)
 }
 
-// isDrawn leaves out the wires between members in different rows, which would hide more than they show.
+// isDrawn reports whether a wire is drawn. Wires between etcd members in different rows are not, because they would clutter the picture.
 func (c *canvas) isDrawn(wire *part) bool {
 	a, b := wire.ends[0], wire.ends[1]
 	return a.kind != memberPart || b.kind != memberPart || c.boxes[a].y == c.boxes[b].y
 }
 
-// cutPoint returns where to mark a wire as cut: near its middle, away from text, and where no wire passes that is never cut.
+// cutPoint returns where to draw the cross on a wire that is cut: near its middle, away from text, and away from wires that are never
+// cut. It returns false if there is no such point.
 func (c *canvas) cutPoint(way path) (point, bool) {
 	const clearance = 9
 	var others []pathPoint
@@ -185,7 +187,8 @@ func (c *canvas) pathOf(j journey) path {
 	return way
 }
 
-// cutShort ends a leg in front of the receiver's machine, or in front of the receiver if it has no card of its own.
+// cutShort shortens the last leg of a lost message, so that it ends just outside the receiver's card. If the receiver has no card, or
+// is on the sender's card, the leg ends just outside the receiver itself.
 func (c *canvas) cutShort(leg path, from, to *part) path {
 	goal := c.boxes[to].grown(12)
 	if to.card != nil && to.card != from.card && to.card.frame.kind == framePart {

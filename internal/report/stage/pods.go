@@ -10,22 +10,23 @@ import (
 	"ksim/internal/report/film"
 )
 
-// How many pods are shown side by side before they are counted by workload. Heuristics: more take too much room.
+// The number of pods that are shown individually in one area. Beyond it, pods are shown as a count for each workload. The numbers are
+// heuristics: more pods take too much room.
 const (
 	podsPerMachine   = 6
 	podsPerSmallCard = 4
 	podsInTray       = 2
-	mostPodsInFocus  = 2 // of one card: those that keep their own place when the others are counted
+	mostPodsInFocus  = 2 // per card: how many pods that a step is about are still shown individually when the others are counted
 )
 
-// podState is how a pod appears in one place. The zero value means that it is not there.
+// podState is how a pod appears on one card, or in the tray of unscheduled pods. The zero value means that it does not appear there.
 type podState struct {
 	runs  bool
 	truth string
 	api   string // what the API says, if that is something else
 }
 
-// stay is the time that a pod spends on one card, or in the tray.
+// stay is the history of one pod on one machine's card, or in the tray of unscheduled pods.
 type stay struct {
 	pod    *film.Pod
 	states film.Series[podState]
@@ -33,7 +34,7 @@ type stay struct {
 
 func (s stay) name() string { return "pod/" + s.pod.Namespace + "/" + s.pod.Name }
 
-// occupant is what takes up a place for a while: one pod, or several that are counted together.
+// occupant is what a pod slot in the picture shows for a period of time: either one pod, or a count of several pods.
 type occupant struct {
 	stays  []stay
 	faces  film.Series[face]
@@ -125,12 +126,14 @@ func (c *cast) podStateAt(pod *film.Pod, place *card, t float64) podState {
 	return podState{truth: api.Status}
 }
 
-// isModest reports whether a pod needs no more than a badge: it is an add-on, such as CoreDNS, that no step is about.
+// isModest reports whether a pod is drawn only as a small badge. That is so for pods of kube-system, such as CoreDNS,
+// unless a step is about them.
 func (c *cast) isModest(s stay, card *card) bool {
 	return s.pod.Namespace == "kube-system" && !c.focus[s.name()] && card.frame.kind == framePart
 }
 
-// occupantsOf returns one occupant for each pod if they fit into a number of places, and else one for each workload.
+// occupantsOf decides how to show the pods of one card or of the tray, which has capacity slots. If the pods fit, each is shown
+// individually. Otherwise they are counted by workload, except for a few that a step is about.
 func (c *cast) occupantsOf(stays []stay, capacity int) []occupant {
 	var occupants []occupant
 	for _, s := range stays {
@@ -236,8 +239,8 @@ func (c *cast) newCountingOccupant(workload string, stays []stay) occupant {
 	}, c.thinned(times)))
 }
 
-// thinned returns the times at which a count is updated. If thousands of pods change, that is at the stills, at the ends
-// of shots, and a few hundred times in between.
+// thinned reduces the times at which a displayed count of pods is updated. A few hundred times are all kept. If there are more, it
+// keeps a few hundred of them, the end of each burst of changes, and each step's still picture and end.
 func (c *cast) thinned(times []float64) []float64 {
 	const most = 300
 	slices.Sort(times)
@@ -298,7 +301,8 @@ func (s podState) countedLine(count int) line {
 	return line{fmt.Sprintf("%d × %s · %s", count, s.truth, s.api), apiSays}
 }
 
-// assignPlaces gives each occupant the first place that is free when it comes. It returns the occupants of each place.
+// assignPlaces distributes occupants over slots. Each gets the first slot that is free when it appears. It returns the occupants of
+// each slot, in order of time.
 func assignPlaces(occupants []occupant) [][]occupant {
 	occupants = slices.Clone(occupants)
 	slices.SortStableFunc(occupants, func(a, b occupant) int { return cmp.Compare(a.during.from, b.during.from) })
@@ -314,7 +318,7 @@ func assignPlaces(occupants []occupant) [][]occupant {
 	return places
 }
 
-// addPlaces adds a part for each place that the occupants need. A nil card is the tray.
+// addPlaces adds a part for each slot that the occupants need on a card. A nil card means the tray of unscheduled pods.
 func (c *cast) addPlaces(kind partKind, card *card, occupants []occupant) []*part {
 	var parts []*part
 	for _, place := range assignPlaces(occupants) {

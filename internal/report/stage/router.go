@@ -87,7 +87,7 @@ func (r *router) curves(from, to *part) []path {
 	return ways
 }
 
-// descent goes down from one box to another, and moves sideways between two heights.
+// descent returns a path from the bottom of one box down to the top of another. It curves sideways between the heights top and bottom.
 func descent(upper, lower rect, top, bottom float64) path {
 	from, to := upper.center().x, lower.center().x
 	middle := (top + bottom) / 2
@@ -98,8 +98,9 @@ func descent(upper, lower rect, top, bottom float64) path {
 	}
 }
 
-// descentsIntoCard returns the ways down to a box in a card, which turn sideways from a height on. They pass the card's
-// heading above the box, or through its free middle, or to the right of its text.
+// descentsIntoCard returns three candidate paths from the box upper down to the box lower, which is inside a card. Each begins to
+// curve sideways at the height top. They cross the card's heading directly above lower, in the heading's empty middle, and at the
+// right end of lower, in this order.
 func descentsIntoCard(upper, lower rect, top float64, card rect) []path {
 	gate := rect{card.center().x, card.y, 0, 0}
 	rightEnd := rect{lower.right() - 9, lower.y, 0, 0}
@@ -135,7 +136,8 @@ func bridge(a, b rect) path {
 	}
 }
 
-// isFree reports whether a way avoids all obstacles but its ends. Unless it joins members, it must also avoid other cards.
+// isFree reports whether a path avoids all obstacles other than the two parts that it connects. Unless both are etcd members, it must
+// also avoid the cards of all other machines.
 func (r *router) isFree(way path, from, to *part) bool {
 	var avoided []rect
 	for _, obstacle := range r.obstacles {

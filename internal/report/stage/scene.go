@@ -73,7 +73,7 @@ type Shot struct {
 	From    float64 `json:"from"`
 	To      float64 `json:"to"`
 	Seconds float64 `json:"seconds"` // how long it takes on the screen
-	// Moving is the share of Seconds in which the clock runs. For the rest, the picture stands at To.
+	// Moving is the fraction of Seconds during which the run's clock advances. For the rest, the picture stands still at the time To.
 	Moving   float64  `json:"moving"`
 	Pace     string   `json:"pace,omitempty"`     // such as "50× faster"
 	Decimals int      `json:"decimals,omitempty"` // of the clock's seconds
@@ -104,8 +104,8 @@ type Element struct {
 	Machine string      `json:"machine,omitempty"` // the name of the card that it belongs to
 	Button  bool        `json:"button,omitempty"`  // it is the outline of a single machine, which a reader may click
 	Behind  bool        `json:"behind,omitempty"`  // flights pass in front of it
-	Lit     []film.Lens `json:"lit,omitempty"`     // other lenses dim it; empty if it is never dimmed
-	Only    []film.Lens `json:"only,omitempty"`    // other lenses hide it; empty if it is never hidden
+	Lit     []film.Lens `json:"lit,omitempty"`     // the lenses in which it is not dimmed; empty means all
+	Only    []film.Lens `json:"only,omitempty"`    // the lenses in which it is visible; empty means all
 	// Changes has the times from which each of its looks holds. The first is 0.
 	Changes []float64 `json:"changes"`
 	// Countdowns is set for a timer. Each has the time from which it is shown, its start and its deadline.

@@ -28,8 +28,8 @@ func (l *layout) hasBadgesBesideMain(c *card) bool {
 	return l.isRoomy(c) && c != l.flanked && c.main != nil
 }
 
-// interior returns the area for a card's parts from a height on. Where a control plane node's components are stacked, they
-// leave a channel for their wires on the left.
+// interior returns the area inside a card, from the height y down, that is available for its parts. In a narrow control plane card,
+// whose components are stacked vertically, it leaves a channel for their wires on the left.
 func (l *layout) interior(c *card, y float64) rect {
 	box := l.boxes[c.frame]
 	switch {
@@ -106,8 +106,8 @@ func placeMinorTimers(l *layout, c *card, area rect) float64 {
 	return bottom
 }
 
-// placeTimers places a component's timers under a height, and returns their bottom. They share one box, because each
-// belongs to another lens.
+// placeTimers places a component's timers below the height y, and returns their bottom edge. They all get the same position, because
+// each belongs to a different lens and only one lens is shown at a time.
 func (l *layout) placeTimers(owner *part, column rect, y float64) float64 {
 	bottom := y
 	for _, timer := range owner.timers {
@@ -132,7 +132,8 @@ func placeManagers(l *layout, c *card, area rect) float64 {
 
 // placeMembers places etcd's members, each with its timer around it and its log under it.
 func placeMembers(l *layout, c *card, area rect) float64 {
-	// The wires between members that are not neighbors pass above them, where other lenses have the managers' timers.
+	// The wires between members that are not neighbors pass above the members. Other lenses use that space for the timers of the
+	// controller manager and the scheduler.
 	const headroom = 26
 	if len(c.members) == 0 {
 		return area.y

@@ -179,7 +179,8 @@ func drawLabelledBox(kind partKind, f face, box rect) []shape {
 	return append(shapes, textColumn(lines, smallFont, top, centered)...)
 }
 
-// drawFrame draws a card with its heading. A roomy heading leaves its middle free for wires, and another its left edge.
+// drawFrame draws the outline and heading of a card. To let wires pass, the heading of a wide card leaves its middle free, and that of
+// a narrow card leaves its left edge free.
 func drawFrame(f face, box rect, folded bool) []shape {
 	const inset, top, channel = 13, 8, 20
 	var shapes []shape
@@ -270,7 +271,7 @@ func drawLog(log logWindow, w float64) []shape {
 // remainingWidth is the room for the seconds that remain of a timer, such as "300 s".
 const remainingWidth = 35
 
-// drawTimer draws what stands still of a timer: its setting and subject, and the track of its bar.
+// drawTimer draws the static parts of a timer: its setting and subject, and the track of its bar.
 func drawTimer(f face, box rect) []shape {
 	const inset = 6
 	shapes := []shape{boxShape("body", box, 8), pathShape("track", timerGauge(box).Path)}
@@ -297,7 +298,7 @@ func timerGauge(box rect) *Gauge {
 	return &Gauge{Path: "M" + point{8, box.h - 6}.String() + "H" + number(box.w-8), X: box.w - 6, Y: 10, Class: "remaining end"}
 }
 
-// drawElectionTimer draws what stands still of a member's timer. The member is in the middle of the width, at the top.
+// drawElectionTimer draws the static parts of an etcd member's timer, in a box of width w that has the member at its top center.
 func drawElectionTimer(f face, w float64) []shape {
 	gauge := electionGauge(w)
 	width := w
@@ -308,7 +309,8 @@ func drawElectionTimer(f face, w float64) []shape {
 	return append([]shape{pathShape("track", gauge.Path)}, textColumn(setting, smallFont, point{gauge.X, gauge.Y + 8}, centered)...)
 }
 
-// electionGauge has its text beside the member if there is room, below the wires to other members, and else under it.
+// electionGauge returns the ring around an etcd member that shows its timer, in a box of width w. If the box is wide, the remaining
+// time is written beside the member, below the wires to other members. Otherwise it is written under the member.
 func electionGauge(w float64) *Gauge {
 	const radius = memberSize/2 + ringDistance
 	gauge := &Gauge{

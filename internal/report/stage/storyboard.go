@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	hopMovingShare = 0.7  // of a hop's time on the screen; then the result stands still, so that it can be seen
+	hopMovingShare = 0.7  // the fraction of a shot in which its messages move; then the picture pauses on the result
 	flightSeconds  = 0.9  // how long a periodic message travels on the screen
 	lingerSeconds  = 0.25 // how long its arrowhead or cross stays
 	loopSeconds    = 4.0
@@ -101,8 +101,8 @@ func (b *storyboard) addStep(step film.Step) {
 	b.steps = append(b.steps, played)
 }
 
-// messagesAroundStill returns the messages of a step's hops, those of the hop closest to its still first. Where a still has
-// no room for all, it keeps the first.
+// messagesAroundStill returns the messages of a step's shots, beginning with the shot that is closest in time to the step's still
+// picture. The order matters because a still picture without room for all messages shows only the first ones.
 func messagesAroundStill(step film.Step) []int {
 	shots := slices.Clone(step.Shots)
 	slices.SortStableFunc(shots, func(a, b film.Shot) int { return cmp.Compare(math.Abs(a.To-step.Still), math.Abs(b.To-step.Still)) })
@@ -113,8 +113,8 @@ func messagesAroundStill(step film.Step) []int {
 	return messages
 }
 
-// withoutPlainAnswers leaves out the API's successful responses to requests among the messages. In a still, both would share
-// one line, and each label would stand at the other's arrowhead.
+// withoutPlainAnswers removes each successful API response whose request is also among the messages. In a still picture, the two arrows
+// would lie on the same line, and the label of each would be next to the arrowhead of the other.
 func (b *storyboard) withoutPlainAnswers(messages []int) []int {
 	all := b.cast.recording.Messages
 	return slices.DeleteFunc(slices.Clone(messages), func(i int) bool {
@@ -128,7 +128,8 @@ func (b *storyboard) withoutPlainAnswers(messages []int) []int {
 	})
 }
 
-// paceOf words how many seconds of the run pass in one on the screen, and returns how many decimals the clock needs.
+// paceOf returns a text such as "50× faster" for a playback speed, and the number of decimals that the clock needs at that speed. speed
+// is in simulated seconds per second on the screen.
 func paceOf(speed float64) (string, int) {
 	switch {
 	case speed <= 0 || math.IsNaN(speed) || math.IsInf(speed, 0):
@@ -183,7 +184,8 @@ func (b *storyboard) flightOf(message *film.Message) (Flight, bool) {
 	return Flight{Route: id, Style: styleOf(message)}, true
 }
 
-// labelOf returns the text beside one of some messages that are on the screen together. It says if the message fails.
+// labelOf returns the label of a message, which also says if the message failed or was lost. all lists the messages that
+// are on the screen with it.
 func labelOf(message *film.Message, all []*film.Message) string {
 	text := withShortPodNames(message.Label)
 	switch {
@@ -268,7 +270,8 @@ func (b *storyboard) isPeriodic(message *film.Message, lens film.Lens) bool {
 	return false
 }
 
-// passingFlights returns a sample of the periodic messages of a wait. Each departs at its true time.
+// passingFlights returns flights for some of the periodic messages of a lens, to be shown while a shot waits. Each departs when the
+// shot's clock shows the time at which it was really sent.
 func (b *storyboard) passingFlights(shot film.Shot, lens film.Lens) []Flight {
 	const mostAtOnce = 4
 	if shot.To <= shot.From || shot.Seconds <= 0 {
@@ -300,7 +303,8 @@ func (b *storyboard) passingFlights(shot film.Shot, lens film.Lens) []Flight {
 	return flights
 }
 
-// isOvertaken reports whether a message would still be on the screen at a time at which a fault has made it impossible.
+// isOvertaken reports whether a fault blocks a message's path at time t. A message travels for longer on the screen than it really did,
+// and must not be drawn crossing a link or machine that has failed in the meantime.
 func (b *storyboard) isOvertaken(message *film.Message, t float64) bool {
 	previous := message.Path[0].Machine()
 	for i, endpoint := range message.Path {

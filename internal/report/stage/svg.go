@@ -63,7 +63,8 @@ func WriteSVG(w io.Writer, scene *Scene, title string) error {
 	return err
 }
 
-// posterStep returns the step whose still stands for the animation: the first after an action that has messages, if any.
+// posterStep returns the step whose still picture is shown in place of the animation. It is the first step with messages, counting from
+// the first action, or that action itself if there is none.
 func posterStep(steps []Step) Step {
 	action := max(slices.IndexFunc(steps, func(s Step) bool { return s.Action }), 0)
 	for _, step := range steps[action:] {
@@ -79,7 +80,7 @@ type cue struct {
 	Shot
 	step  Step
 	begin float64
-	hold  float64 // how long its last picture stands in addition
+	hold  float64 // how much longer its last picture stays on the screen
 }
 
 func (c cue) end() float64 { return c.begin + c.Seconds + c.hold }
@@ -100,8 +101,8 @@ func (c cue) runTime(screen float64) float64 {
 	return c.From + (c.To-c.From)*(screen-c.begin)/(c.Seconds*c.Moving)
 }
 
-// periods calls a function for each part of the cue in which none of the sorted times passes. It passes the index of the last
-// time that has passed, and the period on the screen.
+// periods splits the cue at the given sorted times of the run, and calls each for every piece. The arguments are the index of the
+// latest time that has been reached, and the interval in which the piece is on the screen.
 func (c cue) periods(times []float64, each func(index int, onScreen interval)) {
 	for i := indexAt(times, c.From); i < len(times) && times[i] <= c.To; i++ {
 		onScreen := interval{c.screenTime(times[i]), c.end()}
@@ -173,12 +174,12 @@ func (a *animation) look(element, change int, step Step) string {
 	return `<g class="dim">` + markup + "</g>"
 }
 
-// seenThrough reports whether a list of lenses has one. An empty list stands for all.
+// seenThrough reports whether lenses contains lens. An empty list means all lenses.
 func seenThrough(lenses []film.Lens, lens film.Lens) bool {
 	return len(lenses) == 0 || slices.Contains(lenses, lens)
 }
 
-// layers returns the markup of all elements, with that of the flights between those behind and those in front.
+// layers returns the markup of all elements and flights in drawing order: the elements marked Behind, the flights, and the other elements.
 func (a *animation) layers(flights string, draw func(element int) string) string {
 	var behind, front strings.Builder
 	for i, e := range a.scene.Elements {
@@ -273,7 +274,7 @@ func countdownTimes(e Element) []float64 {
 	return times
 }
 
-// drained returns the share of a countdown that has passed at a time.
+// drained returns the fraction of a countdown that has passed at time t, formatted for SVG.
 func drained(countdown [3]float64, t float64) string {
 	start, deadline := countdown[1], countdown[2]
 	return strconv.FormatFloat(min(max((t-start)/(deadline-start), 0), 1), 'f', 3, 64)

@@ -106,8 +106,8 @@ func (f font) shorten(name string, width float64) string {
 // syllablePattern matches the parts of a setting's name, after each of which a line may end.
 var syllablePattern = regexp.MustCompile(`[A-Z0-9]*[^A-Z_-]*[_-]?`)
 
-// wrap breaks a text into lines that fit into a width. A status with a middle dot first loses its article, and then
-// is broken at the dot.
+// wrap breaks a text into lines that fit into a width. For a status with a middle dot, such as "active · has the Lease", it first tries
+// to drop the word "the", and otherwise breaks the text at the dot.
 func (f font) wrap(text string, width float64) []string {
 	if f.width(text) <= width {
 		return []string{text}
@@ -172,5 +172,5 @@ func listNames(names []string) string {
 	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
 
-// hasClass reports whether a list of CSS classes has one.
+// hasClass reports whether class is among the space-separated CSS classes.
 func hasClass(classes, class string) bool { return slices.Contains(strings.Fields(classes), class) }

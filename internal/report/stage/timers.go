@@ -13,14 +13,14 @@ import (
 // messages instead.
 var periodSettings = []string{"heartbeat-interval", "nodeLeaseDurationSeconds"}
 
-// timer is a recorded timer with the intervals in which it is overdue: what normally resets it fails to come.
+// timer is a recorded timer with the intervals in which it is overdue, meaning that the message which normally resets it is late.
 type timer struct {
 	*film.Timer
 	overdue intervals
 }
 
 func newTimer(recorded *film.Timer, length float64) timer {
-	// A heuristic: in a healthy cluster, each timer is reset before this share of it has passed.
+	// A heuristic: in a healthy cluster, each timer is reset before this fraction of its length has passed.
 	const overdueShare = 0.45
 	t := timer{Timer: recorded}
 	for i, s := range recorded.Countdowns {
@@ -45,7 +45,8 @@ func (c *cast) addTimers() {
 		}
 	}
 	for _, group := range groupBy(timers, func(t timer) string { return string(t.Owner) + " " + string(t.Lens) }) {
-		// Only the managers and etcd have room for a timer anyway. For another owner, the picture grows if a step is about it.
+		// The layout always has room for the timers of etcd members, controller managers and schedulers. The timer of any other
+		// component makes the picture larger, so it is shown only if a step is about that component.
 		owner := c.endpoints[group[0].Owner]
 		if owner != nil && (owner.kind == memberPart || isManager(owner.name) || c.focus[string(group[0].Owner)]) {
 			c.addTimer(owner, group)
@@ -55,7 +56,7 @@ func (c *cast) addTimers() {
 
 func (c *cast) addTimer(owner *part, timers []timer) {
 	lens := timers[0].Lens
-	// While all is well, one timer stands for all: if possible, one that will run out later.
+	// While no timer is overdue, one of them is shown as an example: if possible, one that becomes overdue at some time in the run.
 	routine := timers[max(slices.IndexFunc(timers, func(t timer) bool { return len(t.overdue) > 0 }), 0)]
 	var detailed intervals
 	if owner.kind == memberPart || isManager(owner.name) {
@@ -107,8 +108,9 @@ func (c *cast) addTimer(owner *part, timers []timer) {
 
 func roundToMillis(seconds float64) float64 { return math.Round(seconds*1000) / 1000 }
 
-// mostUrgent returns the overdue timer whose subject the current step is about, or else the one that runs out first, or nil.
-// Add-ons come last. It also returns how many others with the same setting are overdue.
+// mostUrgent returns the timer to show among those that are overdue at time t, or nil if none is. It prefers a timer whose subject the
+// current step is about, and ranks those for pods of kube-system last. Within a rank, the earliest deadline wins. It also returns how
+// many other timers with the same setting are overdue.
 func (c *cast) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
 	var overdue []*film.Timer
 	for _, candidate := range timers {
@@ -141,7 +143,8 @@ func (c *cast) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
 	return chosen, len(alike) - 1
 }
 
-// timerFace has the setting as its first line. A second one counts the other pods or nodes that are overdue.
+// timerFace returns the text of a timer. The first line is its setting. If others is positive and the timer is about a pod or node, a
+// second line says how many more are overdue.
 func timerFace(t *film.Timer, others int) face {
 	f := face{style: "timer", title: withShortPodNames(lastSegment(t.Subject)), lines: []line{{text: t.Setting}}}
 	if strings.HasPrefix(t.Subject, "lease/") {

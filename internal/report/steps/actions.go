@@ -59,7 +59,8 @@ func (n *narrator) explainActions() {
 	n.explainWrites()
 }
 
-// stepsOfOrigin returns, by event ID, the Step event at which the event's chain of causes begins, or 0.
+// stepsOfOrigin returns a slice indexed by event ID. Each element is the ID of the "Step" event (a step of the scenario) that directly
+// or indirectly caused that event, or 0 if none did.
 func (n *narrator) stepsOfOrigin() []sim.EventID {
 	origins := make([]sim.EventID, len(n.trace)+1)
 	for i := range n.trace {
@@ -99,7 +100,7 @@ func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEf
 			d.sentence = describeFaults(faults)
 		} else if machines := faultyMachines(faults); len(machines) == 1 && !strings.Contains(step.Name, machines[0]) &&
 			faultPredicates[faults[0].Reason] != "" {
-			d.sentence += " (" + machines[0] + ")" // a name such as "the leader loses power" leaves that open
+			d.sentence += " (" + machines[0] + ")" // a name such as "the leader loses power" does not say which machine
 		}
 		return d
 	}
@@ -117,8 +118,9 @@ func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEf
 	return d
 }
 
-// delayedEffect returns when a component starts or stops shortly after a step has ended, as a static pod does whose manifest was
-// moved, or 0. Only machines count on which the step has run a command, and only the time until the next step.
+// delayedEffect returns the time at which a component starts or stops shortly after a scenario step has ended, or 0 if none does. That
+// happens, for example, when the step has moved a static pod's manifest. It considers only machines on which the step ran a command,
+// and only the time before the next step.
 func (n *narrator) delayedEffect(step *runner.StepResult) float64 {
 	const longestDelay = 25.0 // seconds; a kubelet reads its manifests at least every 20
 	begin, end := toSeconds(step.T), n.endOf(step)
@@ -191,7 +193,8 @@ func (n *narrator) newLaterFault(faults []*sim.Event) *draft {
 	return d
 }
 
-// nameActions gives the steps of the scenario their final IDs early, because the author's patterns are looked up by them.
+// nameActions gives the drafts of the scenario's steps their final IDs before the other drafts exist. attachCommands needs the IDs to
+// look up the "deciding" patterns in the scenario's "stage" section.
 func (n *narrator) nameActions() {
 	slices.SortStableFunc(n.drafts, func(a, b *draft) int { return cmp.Compare(a.at, b.at) })
 	n.nameDrafts()
@@ -257,7 +260,7 @@ var faultPredicates = map[string]string{
 	"ProcessResumed":   "wakes up",
 }
 
-// describeFaults words the first kind of fault among the given ones.
+// describeFaults returns a sentence about the first of the faults and all others of the same kind.
 func describeFaults(faults []*sim.Event) string {
 	first := faults[0]
 	same := filter(faults, func(e *sim.Event) bool { return e.Reason == first.Reason })

@@ -12,7 +12,7 @@ import (
 	"ksim/internal/teach/learn"
 )
 
-// An answer ties a question to the steps of its run.
+// An answer links one of the scenario's quiz questions to the steps of the run: where it is asked, and where its answer is shown.
 type answer struct {
 	question scenario.Question
 	asked    *draft  // the action before which it is asked
@@ -36,7 +36,8 @@ func (n *narrator) findAnswers() {
 	}
 }
 
-// followUserRequest lets a step that answers a question about a Service's users follow one of their requests, unless it does.
+// followUserRequest adds a user request and its response to the messages that d shows, if the expectation e refers to a traffic probe
+// of a Service. It does nothing if d already shows a user request.
 func (n *narrator) followUserRequest(d *draft, e *scenario.Expectation) {
 	if len(n.where(slices.Concat(d.hops...), ofKind(film.UserRequest))) > 0 {
 		return
@@ -110,8 +111,8 @@ func (n *narrator) stepThatShows(a *answer, e *scenario.Expectation, result *run
 	return n.latestStepBy(a)
 }
 
-// stepAtMoment returns the step that is about what happened at time t, or nil. If roughly is set, only the time matters, and a step
-// shortly before or after will do.
+// stepAtMoment returns the step that is closest in time to t, or nil if none is close enough. It must be within 0.05 seconds, or within
+// 1.5 seconds if roughly is set.
 func (n *narrator) stepAtMoment(a *answer, t float64, roughly bool) *draft {
 	var best *draft
 	shortest := 0.05 // seconds; the trace and the recording note a change a little apart
@@ -165,8 +166,9 @@ func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
 	return best
 }
 
-// isAboutLastingEffect reports whether an observation is the last word on an action whose effect is expected to last: it is made
-// before the next action, although the question is about a time after that.
+// isAboutLastingEffect reports whether a read-only command (the observation) can answer a question about a later time. That is so if
+// the question's expectation is an "always" condition, and the command runs before the next action that changes something, while the
+// question is about a time after that action.
 func (n *narrator) isAboutLastingEffect(a *answer, e *scenario.Expectation, observation *draft) bool {
 	next := n.nextChange(a.asked.at + shortDelay)
 	if e == nil || e.Always == "" || a.moment < next || observation.at > next || n.isAskedAbout(observation) {
@@ -175,8 +177,8 @@ func (n *narrator) isAboutLastingEffect(a *answer, e *scenario.Expectation, obse
 	return !strings.Contains(conditionOf(e), "traffic[") && (e.Between == nil || observation.at >= toSeconds(e.Between.From))
 }
 
-// changesBetween reports whether an action or a major event lies between the moment of a question and an observation. One that
-// comes at that very moment counts as later.
+// changesBetween reports whether an action or a major event happens between the time that a question is about and a read-only command
+// (the observation). An action or event at exactly one of those times counts as happening just after it.
 func (n *narrator) changesBetween(a *answer, observation *draft) bool {
 	from := min(a.moment, observation.at) - actionLead
 	to := max(a.moment, observation.at) - actionLead
@@ -194,7 +196,8 @@ func conditionOf(e *scenario.Expectation) string {
 	return string(cmp.Or(e.Eventually, e.Always, e.Never, e.Finally, e.HoldsAtTime))
 }
 
-// lastingState returns the step about a state that the expectation refers to and that lasts until the question's moment, or nil.
+// lastingState returns a step that describes a lasting state, such as a lost quorum, if the expectation's condition mentions that state
+// and it still holds at the time that the question is about. Otherwise it returns nil.
 func (n *narrator) lastingState(a *answer, e *scenario.Expectation) *draft {
 	condition := conditionOf(e)
 	for _, d := range n.drafts {
@@ -260,7 +263,8 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 	return d
 }
 
-// latestStepBy returns the last major step that is not after the moment of a question, or else the question's own action.
+// latestStepBy returns the last major step up to the time that a question is about. If there is none after the question is asked, it
+// returns the action before which the question is asked.
 func (n *narrator) latestStepBy(a *answer) *draft {
 	latest := a.asked
 	for _, d := range n.drafts {

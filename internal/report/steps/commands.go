@@ -12,7 +12,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// attachCommands gives each step of the scenario its command and output, and marks the deciding lines.
+// attachCommands gives the draft of each scenario step its command and output, and chooses the output lines to highlight.
 func (n *narrator) attachCommands() {
 	earlier := map[string][]string{} // the latest output of each command
 	for _, d := range n.scenarioActions() {
@@ -48,7 +48,8 @@ func (n *narrator) timeOfLine(step *runner.StepResult, line int) float64 {
 	return n.endOf(step)
 }
 
-// commandAt returns the command of a step, or nil. A note sets off the output that comes after the step's still picture.
+// commandAt returns the command of a step with its output, or nil if it has none. If some output was printed well after still, the time
+// of the step's still picture, a note such as "[printed later, at 1:30:]" is inserted before it.
 func commandAt(d *draft, still float64) *film.Command {
 	if len(d.printed) == 0 || last(d.printed) < still+defaultHold {
 		return d.command
@@ -80,7 +81,8 @@ func pick(lines []string, indexes []int) []string {
 	return picked
 }
 
-// withoutRepetitions leaves out the lines that repeat an earlier one after other output, as those of a retry do.
+// withoutRepetitions removes the indexes of lines that repeat an earlier chosen line, as the output of a retry does. A repeated line is
+// kept if the line directly above it is also chosen.
 func withoutRepetitions(indexes []int, lines []string) []int {
 	seen := map[string]bool{}
 	return filter(indexes, func(i int) bool {
@@ -103,7 +105,8 @@ func outputLines(step *runner.StepResult) []string {
 	return lines
 }
 
-// decidingLines returns the indexes of the lines that show the point of a step. It returns none rather than guess.
+// decidingLines returns the indexes of the output lines to highlight, because they show the point of a step. earlier is the previous
+// output of the same command, or nil. It returns no lines rather than guess.
 func (n *narrator) decidingLines(d *draft, step *runner.StepResult, lines, earlier []string) []int {
 	if n.original != nil {
 		return decidingLinesOfChangedRun(lines, n.original.actionOnLine(step.Line))
@@ -149,8 +152,8 @@ func (n *narrator) expectedOutput(step *runner.StepResult) string {
 	return ""
 }
 
-// linesMatching returns the lines that the matches of a pattern cover. Of a match that spans many lines, only the first and
-// the last are what the pattern asks for.
+// linesMatching returns the indexes of the lines that the matches of a pattern cover. If a match spans more than three lines, only its
+// first and last line are returned, because the pattern presumably just skips those in between.
 func linesMatching(lines []string, pattern string) []int {
 	const longestMatch = 3
 	re, err := regexp.Compile("(?m)" + pattern)
@@ -194,7 +197,7 @@ func isTableHeader(line string) bool {
 	return line == strings.ToUpper(line) && strings.Contains(line, "  ")
 }
 
-// isSelective reports whether marking the chosen lines draws the eye to a few of them.
+// isSelective reports whether the chosen lines are worth highlighting: there are one to four of them, and they are not all lines.
 func isSelective(chosen []int, lines []string) bool {
 	const most = 4
 	return len(chosen) > 0 && len(chosen) <= most && len(chosen) < len(lines)
@@ -210,7 +213,7 @@ func linesWhere(lines []string, fits func(string) bool) []int {
 	return indexes
 }
 
-// wordsOf splits a line of output into words, of which the names of machines and pods are one each.
+// wordsOf splits a line of output into words. It does not split at hyphens or dots, so the name of a machine or pod stays one word.
 func wordsOf(line string) []string {
 	return strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(` ,:/"=|`, r) })
 }

@@ -31,8 +31,9 @@ func essences(lines []string) []string {
 	return all
 }
 
-// decidingLinesOfChangedRun returns the few lines that the original step did not print. If it printed the same, they are those
-// that it has marked. old may be nil.
+// decidingLinesOfChangedRun returns the output lines to highlight for a command in a run with a changed setting. old is the same
+// command in the original run, and may be nil. If both printed the same, the same lines are highlighted. Otherwise the new lines are,
+// provided that there are only a few.
 func decidingLinesOfChangedRun(lines []string, old *draft) []int {
 	if old == nil {
 		return nil
@@ -99,8 +100,9 @@ func (n *narrator) changedResults() []*draft {
 	})
 }
 
-// stepsWithNews returns the steps that the changed run must show: the first commands with another result, the first event of a
-// kind that the original run lacks, and for each probe of which many more requests fail, its longest outage.
+// stepsWithNews returns the steps that show how the run with the changed setting differs from the original: the first two commands that
+// end differently, the first major event of a kind that the original run lacks, and the longest outage of each traffic probe that has
+// many more failed requests.
 func (n *narrator) stepsWithNews() []*draft {
 	const mostCommands = 2
 	news := n.changedResults()
@@ -125,7 +127,7 @@ func (n *narrator) stepsWithNews() []*draft {
 	return news
 }
 
-// compareResults words the changed results of the commands among the told steps.
+// compareResults returns a sentence for each command among the given steps that ends differently than in the original run.
 func (n *narrator) compareResults(told []*draft) []string {
 	var texts []string
 	for _, d := range filter(n.changedResults(), func(d *draft) bool { return slices.Contains(told, d) }) {
@@ -163,7 +165,7 @@ func failuresDiffer(a, b *runner.TrafficResult) bool {
 	return math.Abs(float64(a.Failed-b.Failed)) > max(0.25*float64(max(a.Failed, b.Failed)), 1)
 }
 
-// compareProbes words the large differences in the downtime of probes, or else in their failed requests.
+// compareProbes returns a sentence for each traffic probe whose downtime or number of failed requests differs much from the original run.
 func (n *narrator) compareProbes() []string {
 	var texts []string
 	for i := range n.run.Traffic {

@@ -11,8 +11,9 @@ import (
 	"ksim/sim"
 )
 
-// A simpleEvent says how to explain events that need no other data. word gets the first event, and the names of the objects or
-// pods of all events that share the step, with their number.
+// A simpleEvent says how to explain trace events with a given reason, for which the events themselves have all necessary data. word
+// returns the step's sentence and reason. Its arguments are the first event of the step, a phrase that names the objects or pods of all
+// its events, and the number of those objects.
 type simpleEvent struct {
 	reason     string
 	kind       string // the first part of the step's ID
@@ -111,7 +112,8 @@ func (n *narrator) explainSimpleEvents() {
 	}
 }
 
-// timeAndWorkload returns the time of an event, and the workload of its pod or else its variant.
+// timeAndWorkload returns the time of an event and a key for grouping it. The key is the event's How field, preceded by the pod's
+// workload if the event is about a pod.
 func (n *narrator) timeAndWorkload(e *sim.Event) (float64, string) {
 	if pods := n.podsOf([]*sim.Event{e}); len(pods) > 0 {
 		return n.timeOf(e), pods[0].TopLevelWorkload() + "/" + e.How

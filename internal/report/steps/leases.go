@@ -55,7 +55,7 @@ func instanceList(events []*sim.Event) string {
 	return list(parts)
 }
 
-// leaseChange returns the predicate for an event of leader election that happened to count components.
+// leaseChange returns the verb phrase for a leader election event, such as "takes over". It is in the plural if count is more than 1.
 func leaseChange(e *sim.Event, count int) string {
 	switch {
 	case e.How == "NotRenewed" || e.How == "Overtaken":

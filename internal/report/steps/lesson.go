@@ -9,7 +9,8 @@ import (
 	"ksim/internal/scenario"
 )
 
-// The number of steps in a lesson. It has fewer only if the run has, and more only if its questions and its author require them.
+// The usual number of steps in a lesson. A lesson has fewer only if the run has too few steps, and more only if its questions and the
+// scenario's author require more.
 const (
 	MinLessonSteps = 4
 	MaxLessonSteps = 7
@@ -27,8 +28,9 @@ type Placement struct {
 	Answer int // this step shows the answer; it is never less than Before
 }
 
-// NewLesson chooses the steps that teach a run: the actions, what answers each question, and what leads there. The questions
-// must be those of the run's scenario. One whose step did not run is placed at the first step.
+// NewLesson chooses the few steps that best explain a run: the actions, the step that answers each question, and the steps that lead up
+// to those answers. The questions must be those of the run's scenario. A question that is to be asked before a scenario step which did
+// not run is placed at the first step of the lesson.
 func NewLesson(run *story.RunRecord, questions ...*scenario.Question) *Lesson {
 	n := narrate(run, nil)
 	chosen := n.chooseLesson(nil)
@@ -45,7 +47,7 @@ func NewLesson(run *story.RunRecord, questions ...*scenario.Question) *Lesson {
 	return lesson
 }
 
-// chooseLesson returns the drafts of the lesson, in order. bonus, which may be nil, adds to the worth of a step.
+// chooseLesson returns the drafts that make up the lesson, in order. If bonus is not nil, its result is added to the score of each draft.
 func (n *narrator) chooseLesson(bonus func(*draft) int) []*draft {
 	chosen := map[*draft]bool{}
 	for _, d := range n.drafts {
@@ -84,7 +86,7 @@ func (n *narrator) chooseLesson(bonus func(*draft) int) []*draft {
 	return filter(n.drafts, func(d *draft) bool { return chosen[d] })
 }
 
-// worthShowing is the least worth of a step that a lesson has although it has enough steps.
+// worthShowing is the score that a step needs to be added to a lesson that already has MinLessonSteps steps.
 const worthShowing = 50
 
 // worthInLesson rates the steps that a lesson may have. The numbers are heuristics, from reading the lessons of the course.
@@ -99,14 +101,14 @@ func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
 	for _, d := range candidates {
 		switch {
 		case d.action && !d.observes && d.at < end:
-			worth[d] = 100 // what the answers follow from
+			worth[d] = 100 // the answers are consequences of these actions
 		case d.observes && len(d.command.Deciding) > 0:
 			worth[d] = 72
 		case d.action:
 			worth[d] = 62
 		case !d.detail || d.lens != n.lens:
 		case d.lens == film.LensWrite && !isAboutWritePath:
-			worth[d] = 10 * int(d.importance) // every lesson has writes, and few are about their way
+			worth[d] = 10 * int(d.importance) // every lesson has writes, but few are about the path that a write takes
 		case d.opening:
 			worth[d] = 64
 		default:
@@ -119,7 +121,8 @@ func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
 	return worth
 }
 
-// changeBefore returns the latest action before a step that changes something, or nil.
+// changeBefore returns the latest action before d that changes the cluster. It returns nil if there is none, or if d
+// itself is such an action.
 func (n *narrator) changeBefore(d *draft) *draft {
 	var latest *draft
 	for _, other := range n.drafts {

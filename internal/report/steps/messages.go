@@ -69,7 +69,7 @@ func (n *narrator) firstPerLink(h hop) hop {
 	})
 }
 
-// rounds splits messages into those that were sent at the same moment, such as a leader's heartbeats to all followers.
+// rounds splits messages into groups that were sent at the same moment, such as a leader's heartbeats to all followers.
 func (n *narrator) rounds(h hop) []hop {
 	const sameMoment = 0.005
 	var all []hop
@@ -139,7 +139,8 @@ func (n *narrator) endsOf(hops ...hop) []string {
 	})
 }
 
-// addHops adds a draft whose sentence is about its last hop. It adds nothing if that hop was not recorded.
+// addHops adds a draft that shows the given groups of messages in order, and whose sentence describes the last group. It adds nothing
+// if the messages of that group were not recorded.
 func (n *narrator) addHops(d *draft, hops ...hop) {
 	if len(last(hops)) == 0 {
 		return

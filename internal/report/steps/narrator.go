@@ -14,7 +14,7 @@ import (
 // A narrator collects the drafts of one run. Its times are those of package film: seconds since the scenario started.
 type narrator struct {
 	run       *story.RunRecord
-	original  *narrator // of the unchanged run, if this one has a changed setting
+	original  *narrator // if this run has a changed setting: the narrator of the unchanged run
 	recording *film.Recording
 	machines  map[string]*film.Machine
 	members   []*member
@@ -112,7 +112,7 @@ func (n *narrator) event(id sim.EventID) *sim.Event {
 	return &n.trace[id-1]
 }
 
-// writeNear returns the write to an object that fits and was made within a second of t, or nil.
+// writeNear returns the first write to an object that was made within a second of t and for which fits returns true, or nil.
 func (n *narrator) writeNear(object string, t float64, fits func(*sim.Event) bool) *sim.Event {
 	for _, e := range n.writes[object] {
 		if math.Abs(n.timeOf(e)-t) < 1 && fits(e) {
@@ -122,7 +122,7 @@ func (n *narrator) writeNear(object string, t float64, fits func(*sim.Event) boo
 	return nil
 }
 
-// seconds converts a time of the trace. A time that never came becomes one after the end of the run.
+// seconds converts a time of the trace to seconds since the scenario started. The value for "never" becomes a time after the run's end.
 func (n *narrator) seconds(t sim.Time) float64 { return toSeconds(t.Sub(n.run.Start)) }
 
 func (n *narrator) timeOf(e *sim.Event) float64 { return n.seconds(e.T) }
@@ -146,7 +146,8 @@ func (n *narrator) nextChange(t float64) float64 {
 	return n.recording.Length
 }
 
-// addWait adds a draft whose sentence is true throughout a wait. It is placed early in the wait, and before the next action.
+// addWait adds a draft whose sentence is true throughout the interval between from and to. The draft's moment is the middle of the
+// interval, or earlier if that is needed to come before the next action.
 func (n *narrator) addWait(d *draft, from, to float64) {
 	to = min(to, n.recording.Length)
 	d.at = from + (to-from)/2
@@ -162,8 +163,8 @@ func (n *narrator) addWait(d *draft, from, to float64) {
 	n.add(d)
 }
 
-// group splits items that are in order of time into those that one step can tell: they have the same key, follow each other
-// within the window, and no action comes between them.
+// group splits items, which must be in order of time, into groups that one step can describe. The items of a group have the same key,
+// each is at most window seconds after the previous one, and no action that changes the cluster comes between them.
 func group[T any](n *narrator, items []T, window float64, timeAndKey func(T) (float64, string)) [][]T {
 	return splitIntoGroups(items, timeAndKey, func(previous, t float64) bool { return t-previous <= window && t <= n.nextChange(previous) })
 }
@@ -190,7 +191,8 @@ func splitIntoGroups[T any](items []T, timeAndKey func(T) (float64, string), fol
 	return groups
 }
 
-// groupEvents groups events with the same reason and variant.
+// groupEvents groups events that have the same Reason and How, are at most window seconds apart, and have no change
+// by an action between them.
 func (n *narrator) groupEvents(events []*sim.Event, window float64) [][]*sim.Event {
 	return group(n, events, window, func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Reason + "/" + e.How })
 }

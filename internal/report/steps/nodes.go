@@ -106,7 +106,7 @@ func (n *narrator) activeSince(machine, component string, t float64) float64 {
 	return 0
 }
 
-// addSilence adds the step in which the grace period of silent nodes runs.
+// addSilence adds the step in which nodes send no heartbeats but are still Ready, because their grace period has not run out.
 func (n *narrator) addSilence(nodes []string, level importance, from, to float64) {
 	const shortest = 10.0 // seconds
 	if to-from < shortest || level == minor {

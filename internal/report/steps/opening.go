@@ -12,7 +12,7 @@ import (
 func (n *narrator) explainNormalOperation() {
 	end := n.nextChange(-1)
 	for _, d := range n.drafts {
-		if d.action && d.at > end/4 { // the opening comes before a command that only looks, too, if there is time
+		if d.action && d.at > end/4 { // if there is time, normal operation is shown even before a read-only command
 			end = min(end, d.at)
 		}
 	}
@@ -24,7 +24,7 @@ func (n *narrator) explainNormalOperation() {
 	n.explainStoredHeartbeat(end)
 }
 
-// addOpening adds a draft that shows a few periods, and then follows the given hops.
+// addOpening adds a draft about normal operation. It plays up to lead seconds of the run, and then shows the given messages.
 func (n *narrator) addOpening(d *draft, lead float64, hops ...hop) {
 	d.id = "normal/" + string(d.lens)
 	d.detail = true
@@ -116,7 +116,8 @@ func (n *narrator) explainNodeHeartbeats(end float64) {
 	}
 }
 
-// explainStoredHeartbeat shows the way of a write by that of a heartbeat, which every cluster has.
+// explainStoredHeartbeat adds a step that shows the path of a write through an API server to etcd. Its example is a kubelet's renewal
+// of its Lease, because every cluster has those.
 func (n *narrator) explainStoredHeartbeat(end float64) {
 	for _, d := range n.drafts {
 		if d.kind() == "write" {

@@ -87,7 +87,7 @@ type podChange struct {
 	pod   *story.PodLifecycle
 	write *sim.Event
 	at    float64
-	how   string // the variant; only changes of the same variant share a step
+	how   string // how it happened, such as deletedByTaint or startPending; only changes with the same value share a step
 }
 
 // groupChanges returns the changes that share a step. The cluster's own pods get steps of their own.
@@ -167,7 +167,7 @@ func (n *narrator) explainDeletions() {
 			d.sentence = "the controller manager deletes " + podList(pods, "")
 			d.reason = n.whyControllerDeletes(all[0])
 		default:
-			d.importance = minor // the action says the same
+			d.importance = minor // the step for the user's command already says this
 			d.sentence = inflect(len(pods), "%s {is|are} deleted", podList(pods, ""))
 		}
 		n.add(d)
@@ -222,7 +222,8 @@ func (n *narrator) becomesReadySoon(p *story.PodLifecycle, t float64) bool {
 	})
 }
 
-// fateOfEvicted says which of some evicted pods nothing will replace, or returns "".
+// fateOfEvicted returns a sentence about the evicted pods that will not be replaced because they have no controller,
+// or "" if there are none.
 func fateOfEvicted(pods []*story.PodLifecycle) string {
 	bare := filter(pods, func(p *story.PodLifecycle) bool { return p.Owner == "" })
 	if len(bare) == 0 {
@@ -264,7 +265,7 @@ func (n *narrator) addStuckStatefulPods(deleted []*story.PodLifecycle, t float64
 	n.addWait(d, t, n.seconds(stuck[0].RemovedAt))
 }
 
-// The ways in which a new pod's start goes.
+// The possible outcomes of a new pod's start.
 const (
 	startRuns     = "runs"
 	startNotReady = "not ready"
@@ -289,7 +290,7 @@ func (n *narrator) explainCreations() {
 			c.how = startPending
 		}
 		if c.how == startNotReady && end-c.at < longestBinding {
-			c.how = startRuns // it is one of too many, which addStarted counts
+			c.how = startRuns // a surplus pod that is deleted again at once; addStarted counts it with the others
 		}
 		created = append(created, c)
 	}
@@ -417,7 +418,7 @@ func (n *narrator) describeStart(p *story.PodLifecycle) string {
 	return ""
 }
 
-// describeReplacement adapts the step in which a pod runs to a pod that replaces the one with the given name.
+// describeReplacement rewords d, the step in which the new pod p runs, to say that p replaces the pod named oldName.
 func (n *narrator) describeReplacement(d *draft, p *story.PodLifecycle, oldName string) {
 	d.id = "replaced/" + p.TopLevelWorkload()
 	for _, old := range n.pods {
@@ -452,7 +453,8 @@ func (n *narrator) explainStart(all []podChange) {
 	if len(hops[1]) > 0 {
 		requested = n.sentAt(hops[1])
 	}
-	// A step about several deletions comes after the last one. A lesson does not show the effects of the first one before it.
+	// A step about several deletions is placed at the last of them. If this pod replaces an earlier one, its creation would come before
+	// that step, so it is left out of lessons.
 	precedesCause := slices.ContainsFunc(n.drafts, func(d *draft) bool { return d.since > 0 && d.since <= c.at && requested < d.at })
 	if c.write.Component == film.ControllerManager {
 		n.addHops(&draft{id: "create/" + workload, lens: film.LensWrite, detail: true, importance: major, excluded: precedesCause,
@@ -499,7 +501,7 @@ func (n *narrator) explainRestarts() {
 	for _, events := range ofOwnPods(n.events("ContainerDied")) {
 		e, pods := events[0], n.podsOf(events)
 		if cause := n.event(e.Cause); cause != nil && cause.Reason == "ContainerKilled" {
-			n.markExplained(events...) // the action says it
+			n.markExplained(events...) // the step for the fault already says this
 			continue
 		}
 		d := newPodStep("exited", pods, notable, n.timeOf(last(events)))
@@ -524,7 +526,7 @@ func (n *narrator) explainRestarts() {
 	}
 }
 
-// removalReasons says why a pod stayed in the API for long, by the variants of story's PodRemoved event.
+// removalReasons explains the late removal of a pod from the API. The keys are the values of How in the PodRemoved events of package story.
 var removalReasons = map[string]string{
 	"Confirmed": "the kubelet has confirmed that {it does|they do} not run",
 	"Stopped":   "{it|they} kept running until the kubelet learned of the deletion",

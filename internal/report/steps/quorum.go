@@ -51,8 +51,8 @@ func (n *narrator) memberNamed(name string) *member {
 	return nil
 }
 
-// votes reports whether a member counts for the quorum at time t. A learner does not, even while it is down. A member that was
-// left out of a restore does, because the others list its name.
+// votes reports whether an etcd member counts for the quorum at time t. A learner does not, even while it is down. A member that was
+// not restored along with the others, and so has another cluster ID, does count, because their member list still has its name.
 func (n *narrator) votes(m *member, t float64) bool {
 	state := m.roles.At(t)
 	leftOut := state.Role != "" && slices.ContainsFunc(n.members, func(other *member) bool {
@@ -79,7 +79,7 @@ func (n *narrator) isUp(m *member, t float64) bool {
 type etcdStatus struct {
 	voters    int     // members that count for the quorum
 	up        int     // those of them that run
-	connected int     // the most of those that one of them can reach, including itself
+	connected int     // the largest number of running voters that any one of them can reach, including itself
 	leader    *member // the leader, if it can reach a quorum
 }
 
@@ -127,7 +127,8 @@ type interval struct{ from, to float64 }
 
 func (i interval) length() float64 { return i.to - i.from }
 
-// intervalsWhere returns when the value of a series fits. An interval that does not end lasts until the given end.
+// intervalsWhere returns the intervals in which fits is true for the value of a series. If it is true for the last value, the last
+// interval lasts until end.
 func intervalsWhere[T any](series film.Series[T], end float64, fits func(T) bool) []interval {
 	var all []interval
 	inside := false
@@ -209,7 +210,7 @@ func (n *narrator) describeLostQuorum(d *draft, status etcdStatus) {
 	}
 }
 
-// explainMembers adds steps for members that are added, removed, left alone or back.
+// explainMembers adds steps for etcd members that are added or removed, step down, lose their leader, serve clients again, or stop.
 func (n *narrator) explainMembers() {
 	for _, m := range n.members {
 		n.explainMembership(m)

@@ -102,8 +102,8 @@ func unwrap(words []string, machine string) []call {
 
 func isFlag(word string) bool { return strings.HasPrefix(word, "-") }
 
-// mainCall returns the first command that changes the cluster through one of its own tools, or else the first that is not
-// about installing software. There must be a call.
+// mainCall returns the command that best represents a script, which must have at least one. In order of preference, that is the first
+// call of kubeadm, kubectl, etcdctl or etcdutl that is not a query; any other command; a query (get, list or ps); and apt-get.
 func mainCall(calls []call) call {
 	rank := func(c call) int {
 		switch {

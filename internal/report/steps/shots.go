@@ -10,7 +10,7 @@ import (
 
 // Lengths in the time of the run, in seconds.
 const (
-	shortestStep = 4e-6 // leaves room for a shot with a moment inside it
+	shortestStep = 4e-6 // the least time between two steps: enough for a shot with a still picture inside it
 	defaultHold  = 0.4  // how long a step goes on after its last change
 	shortestWait = 0.2  // a shorter gap between two hops is jumped over
 	// lostFlight is how long a message that never arrives is followed. It is the default latency of the network.
@@ -27,7 +27,8 @@ const (
 	shortestReading = 2.5
 )
 
-// shoot turns drafts that are in order of time into steps. The shots of two steps overlap only if no sequence has both.
+// shoot turns drafts, which must be in order of time, into steps by giving each its shots. Two steps show overlapping times of the run
+// only if they are never played in the same sequence.
 func (n *narrator) shoot(drafts []*draft) []film.Step {
 	steps := []film.Step{}
 	for i, d := range drafts {
@@ -52,7 +53,7 @@ func (n *narrator) shoot(drafts []*draft) []film.Step {
 	return steps
 }
 
-// shareSequence reports whether the default sequence or that of a lens has both steps.
+// shareSequence reports whether two steps can be played in the same sequence: either the default one, or that of a single lens.
 func shareSequence(a, b *draft) bool {
 	return !a.aside && !b.aside || a.action || b.action || a.lens == b.lens
 }
@@ -73,8 +74,8 @@ func (f *timeFrame) exclude(earlier *film.Step) {
 	}
 }
 
-// latestStart returns when a step must begin at the latest, given an earlier one: with its first own message after that step's
-// moment, or else just before its own moment.
+// latestStart returns the latest time at which the step d may begin, which is also when the step earlier must end. That is when d's
+// first message after earlier.at is sent, not counting messages that both steps show. Without such a message, it is just before d.at.
 func (n *narrator) latestStart(d, earlier *draft) float64 {
 	room := d.at - earlier.at
 	start := d.at - min(room/2, shortestStep)
@@ -158,7 +159,7 @@ func (n *narrator) hopShots(d *draft, frame timeFrame) []film.Shot {
 		from, to := n.flightOf(h)
 		from = max(from, now)
 		to = min(to, frame.to)
-		// A hop ends when its first arrival sets off the next one.
+		// A hop ends early if the messages of a later hop are sent before all of its own have arrived.
 		for _, next := range d.hops[i+1:] {
 			if sent, _ := n.flightOf(next); len(next) > 0 && sent > from {
 				to = min(to, sent)
@@ -192,7 +193,8 @@ func endOfFlight(m *film.Message) float64 {
 	return m.Arrived
 }
 
-// momentInFlight returns the middle of a hop if one of its messages travels then, and otherwise that of its first flight.
+// momentInFlight returns a time at which a message of the shot is under way: the middle of the shot if possible, and otherwise the
+// middle of the first message's flight.
 func (n *narrator) momentInFlight(shot film.Shot) float64 {
 	middle := roundTime((shot.From + shot.To) / 2)
 	if n.isInFlight(shot, middle) {

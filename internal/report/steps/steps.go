@@ -76,11 +76,11 @@ const (
 	major                         // the run cannot be understood without it
 )
 
-// A draft is a step before it has shots.
+// A draft is a step of the explanation that is still being prepared: it has its text and its time, but no shots (see film.Shot) yet.
 type draft struct {
 	id       string // made unique by nameDrafts
 	lens     film.Lens
-	sentence string // until punctuate, without a capital letter and a full stop
+	sentence string // lacks its capital letter and full stop until punctuate adds them
 	reason   string
 	focus    []string
 	event    sim.EventID // the first trace event that it accounts for, or 0
@@ -96,27 +96,31 @@ type draft struct {
 	command    *film.Command      // of the scenario's step
 	printed    []float64          // when each line of the command's output was printed
 	required   bool               // the author wants it in the lesson
-	excluded   bool               // the author does not
+	excluded   bool               // the author does not want it in the lesson, or it would come before its cause
 	conclusion bool               // it states an expectation of the scenario
 
 	// at is the moment at which the sentence is true. Drafts are sorted by it.
 	at float64
-	// lead is how long before at the wait begins that leads to it.
+	// lead is the length in seconds of the wait that ends at the moment at, such as a timeout. The step shows that wait first.
 	lead float64
 	// hops are the messages to follow, in causal order. Those that an earlier step shows are skipped.
 	hops []hop
-	// hold is how long the step goes on after at or its last hop, unless the next step begins. 0 means a moment.
+	// hold is for how many seconds the step continues after the moment at or after its last hop, unless the next step begins
+	// sooner. 0 means defaultHold.
 	hold float64
-	// settle is how long after at the picture shows the sentence. It is not used if inFlight is set.
+	// settle is how many seconds after the moment at the picture matches the sentence. The still picture is taken no earlier. It is
+	// not used if inFlight is set.
 	settle float64
-	// effect is when a component starts or stops that the picture must show if the step lasts that long, or 0.
+	// effect is the time at which a component starts or stops as a delayed result of the action, or 0. If the step lasts until then,
+	// its still picture is taken afterward.
 	effect float64
-	// since is when the first of several deletions happened that the step tells together, or 0.
+	// since is set for a step about the deletion of pods: it is the time of the first deletion. It is 0 for other steps.
 	since float64
 	// inFlight is set if the still picture is the last hop, rather than the state after it.
 	inFlight bool
 
-	// A step about a lasting state answers questions about its subjects until that state ends.
+	// subjects and until are set for a step about a lasting state, such as an outage. The step can answer a question whose condition
+	// contains one of the subjects, and that is about a time no later than until.
 	subjects []string // words by which a condition refers to the state, such as traffic["users"]
 	until    float64
 }
@@ -127,7 +131,7 @@ func (d *draft) kind() string {
 	return kind
 }
 
-// narrate writes all drafts of a run. For a run with a changed setting, original tells the unchanged one; otherwise it is nil.
+// narrate writes all drafts of a run. For a run with a changed setting, original is the narrator of the unchanged run; otherwise it is nil.
 func narrate(run *story.RunRecord, original *narrator) *narrator {
 	if run.Recording == nil || run.Duration == 0 {
 		return &narrator{run: run}
@@ -250,8 +254,8 @@ func (n *narrator) mainLens() film.Lens {
 	return slices.MaxFunc(film.Lenses(), func(a, b film.Lens) int { return cmp.Compare(weights[a], weights[b]) })
 }
 
-// assignLenses gives a lens to the steps that have none of their own: to an action that changes something the lens of its
-// effects, and to all others the main lens.
+// assignLenses gives a lens to each step that has none. An action that changes the cluster gets the lens of the steps that follow from
+// it. Any other step gets the main lens.
 func (n *narrator) assignLenses() {
 	for i, d := range n.drafts {
 		if d.lens == "" && d.action && !d.observes {
@@ -261,7 +265,9 @@ func (n *narrator) assignLenses() {
 	}
 }
 
-// lensOfEffects returns the main lens if a step before the next change has it, and otherwise the lens of the first such step.
+// lensOfEffects returns the lens for an action, given the drafts after it. Only those before the next action that changes the cluster
+// count. If one of them has the main lens, that is the result. Otherwise it is the lens of the first that is shown by default, or the
+// main lens if there is none.
 func (n *narrator) lensOfEffects(later []*draft) film.Lens {
 	var first film.Lens
 	for _, d := range later {
@@ -278,7 +284,7 @@ func (n *narrator) lensOfEffects(later []*draft) film.Lens {
 	return cmp.Or(first, n.lens)
 }
 
-// isShownByDefault reports whether a step belongs to the default sequence of a run that has room for it.
+// isShownByDefault reports whether a step is played when no lens is selected, unless setAside drops it because the run has too many steps.
 func (n *narrator) isShownByDefault(d *draft) bool {
 	if d.action || d.required || n.isAnswer(d) {
 		return true
@@ -332,7 +338,8 @@ func (n *narrator) worthOfSteps(drafts []*draft) map[*draft]int {
 	return worth
 }
 
-// applyAuthorsChanges applies the scenario's "stage" section, except for the marked lines, which newCommand has chosen.
+// applyAuthorsChanges applies the scenario's "stage" section, in which its author rewords steps and includes them in the lesson or
+// excludes them. The section's "deciding" patterns, which select output lines to highlight, are applied earlier by decidingLines.
 func (n *narrator) applyAuthorsChanges() {
 	for _, change := range n.run.Scenario.Stage.Steps {
 		d := n.draftWithID(change.ID)

@@ -13,7 +13,8 @@ import (
 	"ksim/sim"
 )
 
-// explainTraffic adds steps for the beginning and end of each outage of a probe. Each number says which period it counts.
+// explainTraffic adds steps for the beginning and end of each outage that a traffic probe saw. A sentence that counts failed requests
+// also says which period it covers.
 func (n *narrator) explainTraffic() {
 	for i := range n.run.Traffic {
 		probe := &n.run.Traffic[i]
@@ -37,7 +38,7 @@ func requestsOf(probe *runner.TrafficResult) string {
 	return "checks of the probe " + probe.Name
 }
 
-// lensOfProbe returns the lens for the requests of a probe. Those to the API take the way of a write.
+// lensOfProbe returns the lens for the requests of a traffic probe: LensTraffic if they go to a Service, and LensWrite otherwise.
 func lensOfProbe(probe *runner.TrafficResult) film.Lens {
 	if probe.Service == "" {
 		return film.LensWrite
@@ -124,7 +125,7 @@ func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outag
 
 func isFailedRequest(m *film.Message) bool { return m.Kind == film.UserRequest && m.Failed }
 
-// share words how many of some requests fail, as in "all 20 API writes" or "50 of 150 API writes".
+// share returns a phrase for how many of the sent requests failed, such as "all 20 API writes" or "50 of 150 API writes".
 func share(failed, sent int, requests string) string {
 	if failed == sent {
 		return fmt.Sprintf("all %s %s", humanize.Comma(int64(sent)), requests)
@@ -170,8 +171,9 @@ func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t fl
 	return "the error is: " + request.Failure
 }
 
-// clearestFailure returns the first of some failed requests, unless the picture shows the cause better for one that follows soon:
-// its API server is not ready, that or its etcd has stopped, or the Service no longer leads to a pod that is gone.
+// clearestFailure chooses which of some failed requests to show. It is the first one, unless the cause is easier to see in the picture
+// for one that is sent soon after. That is so if, by then, the API server is not ready, the API server or the etcd member on its
+// machine has stopped, or the Service has dropped a deleted pod and has no endpoints left.
 func (n *narrator) clearestFailure(failed hop) hop {
 	first := firstOf(failed)
 	if len(first) == 0 {

@@ -12,7 +12,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// Variation is the end of a lesson: the same run with one setting changed, and what differs.
+// Variation is the last part of a lesson: a second run of the scenario with one setting changed, and how it differs from the first.
 type Variation struct {
 	Setting     string           // as --set takes it, such as tolerationSeconds=60
 	Run         *story.RunRecord // the changed run, with its recording
@@ -46,7 +46,7 @@ func NewVariation(original *story.RunRecord) (*Variation, error) {
 	after.reuseSentences()
 	news := after.stepsWithNews()
 	lesson := before.chooseLesson(nil)
-	// The changed run is told as the lesson was, so that the two can be compared.
+	// Prefer the steps that show a difference, and then those that the original lesson has, so that the two runs can be compared.
 	chosen := after.chooseLesson(func(d *draft) int {
 		if slices.Contains(news, d) {
 			return 200
@@ -74,7 +74,7 @@ func (d *draft) correspondsTo(other *draft) bool {
 	return d.kind() == other.kind()
 }
 
-// isEvent reports whether a step tells something important that the cluster does.
+// isEvent reports whether a step describes something major that the cluster does by itself, as opposed to an action or an explanation.
 func (d *draft) isEvent() bool {
 	return d.importance == major && !d.action && !d.detail && !d.conclusion && d.kind() != "undisturbed"
 }
@@ -120,7 +120,8 @@ func compareMetrics(changed *story.RunRecord) ([]string, error) {
 	return texts, nil
 }
 
-// compareSteps names the first major step that only one of two runs has, or else the last one that comes at another time.
+// compareSteps returns sentences about the first major step that each of two runs has and the other lacks. If there is none, it
+// describes the last major step that happens much sooner or later. toldBefore and toldAfter are the steps of the runs' lessons.
 func compareSteps(before, after *narrator, toldBefore, toldAfter []*draft) []string {
 	onlyIn := func(told []*draft, other *narrator) []*draft {
 		return filter(told, func(d *draft) bool { return d.isEvent() && !slices.ContainsFunc(other.drafts, d.correspondsTo) })

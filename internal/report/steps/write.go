@@ -58,8 +58,9 @@ func isWriteVerb(verb string) bool {
 	return slices.Contains([]string{"create", "update", "patch", "delete", "deletecollection", "put", "del"}, verb)
 }
 
-// decidingRequest returns the request to show for a step of the scenario: the program's first write, or else its last request.
-// It returns none for a step that mainly runs something else, such as a script that only begins with a query.
+// decidingRequest returns the request to show for a step of the scenario: the first write that the given program sent, or its
+// last request if the step changes nothing. It returns none if the step changes something by other means, as a script does that
+// only begins with a query.
 func (n *narrator) decidingRequest(d *draft, program string, kind film.MessageKind) hop {
 	requests := n.sentBetween(d.at, n.endOf(d.step), ofKind(kind), func(m *film.Message) bool {
 		return m.Path[0].Name() == program && n.isCausedBy(sim.EventID(m.Cause), d.step.Event)
