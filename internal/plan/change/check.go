@@ -1,8 +1,8 @@
 // Package change reports what a change to a cluster's manifests makes worse.
 //
-// The caller simulates losses and drains of the changed cluster with package whatif. Check simulates the same cases without
-// the change, as far as that is needed, and compares the worst result for each workload and kind of case. Weaknesses reports a
-// cluster without a change in the same form. A Result can be written as text, Markdown or SARIF.
+// The caller simulates losses and drains ("cases") of the changed cluster with package whatif. Check simulates the same cases without
+// the change, as far as that is needed, and compares the worst result for each workload and kind of case. If there is no change,
+// Weaknesses reports the cluster's existing problems in the same form. A Result can be written as text, Markdown or SARIF.
 //
 // As with kubectl apply, a change deletes nothing. Start reading at Check.
 package change
@@ -19,7 +19,8 @@ import (
 // Options says how cases are run and reported.
 type Options struct {
 	ObserveFor time.Duration // how long each run continues after its loss or drain
-	// RequireAll makes every workload that is neither examined nor waived fail the check, even if the change does not touch it.
+	// RequireAll makes the check fail for every workload that could not be examined, even if the change does not touch it. Workloads
+	// that were excluded with --ignore are exempt.
 	RequireAll bool
 	// Skipped lists the cases that are not in the report because they cannot harm the changed cluster.
 	Skipped []whatif.Disruption
@@ -29,7 +30,7 @@ type Options struct {
 	Simulator Simulator
 }
 
-// Simulator makes the runs that a check needs, possibly in parallel. Its methods correspond to whatif.RunBaseline,
+// Simulator runs the simulations that a check needs, possibly in parallel. Its methods correspond to whatif.RunBaseline,
 // whatif.FindWeakNodes and whatif.Simulate.
 type Simulator interface {
 	Baselines(clusters ...Cluster) ([]*whatif.Baseline, error)
@@ -37,16 +38,16 @@ type Simulator interface {
 	Cases(c Cluster, b *whatif.Baseline, cases []whatif.Disruption) ([]*whatif.DisruptionResult, error)
 }
 
-// Cluster is one version of the cluster.
+// Cluster is one version of the simulated cluster, such as the one before or the one after the change.
 type Cluster struct {
 	Copy    *scenario.Copy
-	Version string // tells the clusters of one check apart
+	Version string // a label that is unique within one check, such as "before the change"
 }
 
-// Examined returns the version that the report is about: the one with the change, if there is a change.
+// Examined labels c as the version of the cluster that the report is about. If there is a change, c must include it.
 func Examined(c *scenario.Copy) Cluster { return Cluster{Copy: c, Version: "as given"} }
 
-// variant is a cluster on which cases are run.
+// variant is one version of the cluster, before or after the change, together with the results of the disruptions simulated on it.
 type variant struct {
 	cluster  Cluster
 	baseline *whatif.Baseline
@@ -65,14 +66,14 @@ type checker struct {
 	cases     []whatif.Disruption // the cases of the report, and the skipped ones
 
 	changed, original *variant
-	// before holds the variants whose weaknesses are not the change's fault. If the change replaces pods, the first one is the
-	// original cluster after a restart of the same workloads, because that could have put the pods in the same bad places. The
-	// last one is the original cluster.
+	// before holds the versions of the cluster without the change. A weakness that any of them has is not blamed on the change. The
+	// last one is the original cluster. If the change replaces pods, it is preceded by the original cluster after a rollout restart of
+	// the same workloads, because a mere restart could have placed the pods just as badly.
 	before []*variant
 }
 
-// Check returns what became worse from original to changed, which is the result of original.WithChange. report has the cases of
-// changed. Workloads that report.Ignored names have no findings.
+// Check returns what became worse from original to changed. changed must be the result of original.WithChange, and report must hold the
+// simulated losses and drains of changed. No findings are returned for the workloads in report.Ignored.
 func Check(original, changed *scenario.Copy, report *whatif.Report, o Options) (*Result, error) {
 	c := newChecker(changed, report, o)
 	if err := c.runBaselines(original); err != nil {
@@ -88,8 +89,7 @@ func Check(original, changed *scenario.Copy, report *whatif.Report, o Options) (
 	return c.result(found), nil
 }
 
-// Weaknesses returns what Check would find if all workloads of a cluster were new. Only o.ObserveFor, o.RequireAll and
-// o.RunWithoutLoss are used.
+// Weaknesses returns what Check would find if all workloads of a cluster were new. It does not use o.Simulator.
 func Weaknesses(cluster *scenario.Copy, report *whatif.Report, o Options) *Result {
 	c := newChecker(cluster, report, o)
 	return c.result(c.regressions())
@@ -108,7 +108,7 @@ func newChecker(cluster *scenario.Copy, report *whatif.Report, o Options) *check
 // isChange reports whether there is a cluster from before a change to compare with.
 func (c *checker) isChange() bool { return c.original != nil }
 
-// runBaselines builds the variants from before the change, and runs each without a loss.
+// runBaselines builds the versions of the cluster from before the change, and simulates each without any disruption.
 func (c *checker) runBaselines(original *scenario.Copy) error {
 	restarts, err := c.manifests.restarts()
 	if err != nil {
@@ -138,8 +138,9 @@ func (c *checker) runBaselines(original *scenario.Copy) error {
 	return nil
 }
 
-// runCasesBefore runs as few cases before the change as it takes to be sure of each regression. Most weaknesses existed before
-// in the very case that is now their worst, so those cases come first. Only a regression that remains needs more cases.
+// runCasesBefore simulates disruptions of the cluster without the change, but only as many as it takes to confirm or rule out each
+// regression. It starts with the worst disruption of each suspected regression, because that usually shows that the weakness already
+// existed. Further disruptions are simulated only for the regressions that remain.
 func (c *checker) runCasesBefore() error {
 	for i, v := range c.before {
 		var likely []whatif.Disruption
@@ -159,7 +160,8 @@ func (c *checker) runCasesBefore() error {
 	return nil
 }
 
-// runRemainingCases runs the cases in which a variant could have the weaknesses that still count as regressions.
+// runRemainingCases simulates on v, a cluster from before the change, every disruption that could show that one of the remaining
+// regressions already existed there.
 func (c *checker) runRemainingCases(v *variant) error {
 	existing := v.baseline.WorkloadNames()
 	remaining := filter(c.regressions(), func(r regression) bool { return slices.Contains(existing, r.workload) })
@@ -185,7 +187,7 @@ func (c *checker) firstCaseOfEachKind() []whatif.Disruption {
 	return filter(c.cases, func(e whatif.Disruption) bool { return e == c.casesOfKind(kindOf(e))[0] })
 }
 
-// run simulates the cases for which a variant has no result yet.
+// run simulates those of the given disruptions for which v has no result yet.
 func (c *checker) run(v *variant, cases []whatif.Disruption) error {
 	var missing []whatif.Disruption
 	for _, e := range cases {
@@ -203,7 +205,8 @@ func (c *checker) run(v *variant, cases []whatif.Disruption) error {
 	return nil
 }
 
-// exposuresIn returns what the given cases do in any of the variants, as far as they have been run.
+// exposuresIn collects the outages and blocked drains that the given disruptions cause in any of the given versions of the cluster.
+// Disruptions that have not been simulated yet are skipped.
 func exposuresIn(cases []whatif.Disruption, variants ...*variant) exposures {
 	var results []*whatif.DisruptionResult
 	for _, v := range variants {
@@ -234,9 +237,9 @@ func containsWorkload(list []whatif.NotExamined, workload string) bool {
 	return slices.ContainsFunc(list, func(w whatif.NotExamined) bool { return w.Name == workload })
 }
 
-// withoutEffectsOfEvictionOrder removes the outages that only seem to have grown. When several nodes are lost, Kubernetes
-// evicts the pods of one node every 10 s, in no particular order. So such an outage counts only if it also grows when the pods of all
-// nodes are evicted at once.
+// withoutEffectsOfEvictionOrder removes the regressions in which an outage is longer only by chance. When several nodes are lost,
+// Kubernetes evicts the pods of one node every 10 s, in no particular order. So such an outage counts only if it also grows when the
+// pods of all nodes are evicted at once.
 func (c *checker) withoutEffectsOfEvictionOrder(found []regression) ([]regression, error) {
 	isDoubtful := func(r regression) bool { return r.rule == LongerOutage && r.kind != nodeLoss && r.kind != drain }
 	var cases []whatif.Disruption

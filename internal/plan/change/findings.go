@@ -152,13 +152,13 @@ func (c *checker) caseFindings(found []regression) []Finding {
 	return all
 }
 
-// culprit is the object that a finding points to.
+// culprit is the object in the manifests that a finding names as its likely cause.
 type culprit struct {
 	location Location
-	hint     string // the end of the finding's sentence, if it would not be clear why it points there
+	hint     string // appended to the finding's message if it is not obvious why this object is blamed
 }
 
-// blameRegression returns the culprit of one of the regressions in all.
+// blameRegression returns the object that most likely caused r. all lists every regression that was found, including r.
 func (c *checker) blameRegression(r regression, all []regression) culprit {
 	if r.rule == BlockedDrain {
 		return c.blameBlockedDrain(r)
@@ -173,7 +173,8 @@ func (c *checker) blameRegression(r regression, all []regression) culprit {
 	return c.blame(r.workload, worseNeeds, worst.whyNotBack())
 }
 
-// blameBlockedDrain points to the PodDisruptionBudget, unless only the workload is part of the change.
+// blameBlockedDrain returns the object to blame for a blocked drain: the PodDisruptionBudget, or the workload if the change alters it
+// and does not include the PodDisruptionBudget.
 func (c *checker) blameBlockedDrain(r regression) culprit {
 	pdb := c.manifests.pdbNamed(r.blocks[0].PDBName)
 	var pdbInChange *manifest
@@ -186,7 +187,7 @@ func (c *checker) blameBlockedDrain(r regression) culprit {
 	return c.blame(r.workload, nil, "")
 }
 
-// withChangedPDBFirst puts a PodDisruptionBudget of the change before others that block the same workload.
+// withChangedPDBFirst reorders blocked evictions so that those whose PodDisruptionBudget the change creates or alters come first.
 func (c *checker) withChangedPDBFirst(blocks []block) []block {
 	isChanged := func(b block) bool {
 		pdb := c.manifests.pdbNamed(b.PDBName)
@@ -260,8 +261,8 @@ func (c *checker) unusedPDBNote() []string {
 	return note("No pod is selected by the PodDisruptionBudget %s; check its selector and namespace.", names)
 }
 
-// leftOutNote names the workloads and PodDisruptionBudgets that only the manifests from before the change have. A pull request may
-// have deleted them.
+// leftOutNote names the workloads and PodDisruptionBudgets that are in the old manifests but not in the change. A pull request may have
+// deleted them, but the check keeps them.
 func (c *checker) leftOutNote() []string {
 	var names []string
 	for _, m := range c.manifests.all {
@@ -272,7 +273,7 @@ func (c *checker) leftOutNote() []string {
 	return note("Like kubectl apply, the check deletes nothing, so what the change leaves out stays as it is: %s.", names)
 }
 
-// note returns a sentence with a list of names in place of the verb in format, or nothing if there are no names.
+// note returns one sentence, made by substituting a list of the names for the %s in format. It returns nil if there are no names.
 func note(format string, names []string) []string {
 	if len(names) == 0 {
 		return nil

@@ -20,7 +20,7 @@ import (
 	"ksim/sim/api"
 )
 
-// manifest is an object of the manifests.
+// manifest is one Kubernetes object from the user's manifest files.
 type manifest struct {
 	scenario.ManifestObject
 	name    string // kind/namespace/name, like the name of a workload
@@ -85,7 +85,7 @@ func effectiveFields(object api.Object) (map[string]any, error) {
 	if err != nil {
 		return nil, err
 	}
-	fields = maps.Clone(fields) // the map of a custom resource is the object's own
+	fields = maps.Clone(fields) // for a custom resource, ToUnstructured returns the object's own map
 	for _, key := range []string{"apiVersion", "kind", "status"} {
 		delete(fields, key)
 	}
@@ -201,8 +201,8 @@ func totalRequests(object api.Object, nodes int) float64 {
 // restartAnnotation is the annotation that kubectl rollout restart sets in a pod template.
 const restartAnnotation = "kubectl.kubernetes.io/restartedAt"
 
-// restarts returns a manifest for each Deployment and StatefulSet whose pods the change replaces, or nil if there is none. They
-// replace the pods as well, but keep the spec from before the change.
+// restarts returns manifests that perform a rollout restart of each Deployment and StatefulSet whose pod template the change alters, or
+// nil if there is none. Like the change, they replace the pods, but they keep the spec from before the change.
 func (all *manifests) restarts() ([]byte, error) {
 	var text []byte
 	for _, m := range all.all {

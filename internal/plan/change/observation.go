@@ -13,15 +13,16 @@ const (
 	// defaultToleration is how long a pod stays on a lost node unless it says otherwise: the default of the API server's
 	// --default-unreachable-toleration-seconds.
 	defaultToleration = 5 * time.Minute
-	// recoveryMargin is what a run needs beyond a pod's own delays to show that an outage has grown. A heuristic: a minute to notice the
-	// loss, the evictions of a few nodes, the start of a pod, and toleratedGrowth.
+	// recoveryMargin is how much longer than a pod's replacementDelay a run must last to show that an outage has grown. A heuristic: it
+	// covers a minute to notice the loss, the evictions of a few nodes, the start of a pod, and toleratedGrowth.
 	recoveryMargin = 4 * time.Minute
 	// forever is the delay of a pod that is never evicted.
 	forever = scenario.MaxDuration
 )
 
-// ObservationTime returns how long the runs of a change must continue after a loss, which is at least atLeast. Two outages that both
-// outlast their runs look alike. So if the change delays the replacement of a pod, the runs must see the end of the old outage.
+// ObservationTime returns how long each simulation of a change must continue after a loss; the result is never below atLeast. Two
+// outages cannot be compared if both last beyond the end of the simulation. So if the change delays the replacement of a pod, the time
+// is extended to cover the whole outage as it was before the change.
 func ObservationTime(changed *scenario.Copy, atLeast time.Duration) time.Duration {
 	const longest = scenario.MaxDuration - time.Hour
 	needed := atLeast
@@ -38,8 +39,8 @@ func ObservationTime(changed *scenario.Copy, atLeast time.Duration) time.Duratio
 	return needed
 }
 
-// replacementDelay returns how long a pod's own settings make it take to replace it after its node is found to be lost: its
-// toleration, and the initial delays of its probes.
+// replacementDelay returns how long a pod's own settings delay its replacement once its node is found to be lost: its toleration of the
+// unreachable taint, plus the longest initial delay of its startup and readiness probes.
 func replacementDelay(pod *corev1.PodSpec) time.Duration {
 	tolerated := defaultToleration
 	lost := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}

@@ -9,12 +9,13 @@ import (
 	"ksim/internal/plan/whatif"
 )
 
-// toleratedGrowth is the number of seconds by which an outage may grow. It is more than the phases of heartbeats and of the
-// node lifecycle controller can add.
+// toleratedGrowth is the number of seconds by which an outage may grow without counting as a regression. It exceeds the variation that
+// comes from when a loss happens relative to the periodic heartbeats and checks of the node lifecycle controller.
 const toleratedGrowth = 30
 
-// caseKind is a set of cases that are compared by their worst result, because it is luck which of them hits a workload. A
-// loss of anything but one node or one zone is a kind of its own, named after what is lost.
+// caseKind is a category of disruptions: the loss of one node, the loss of one zone, or a drain. Only the worst results of a category
+// are compared, because it is a matter of chance which node or zone hosts a workload's pods. Any other loss, such as that of two nodes,
+// is a category of its own, named after what is lost.
 type caseKind string
 
 const (
@@ -44,31 +45,31 @@ func disruptionOf(c *whatif.DisruptionResult) whatif.Disruption {
 	return whatif.Disruption{Action: "lose", Target: c.Lost}
 }
 
-// exposureKey identifies what one kind of case does to one workload.
+// exposureKey is a pair of a workload and a category of disruptions.
 type exposureKey struct {
 	workload string
 	kind     caseKind
 }
 
-// exposure is what one kind of case does to one workload. The zero value means that it does no harm.
+// exposure lists the outages and blocked drains of one workload in one category of disruptions. The zero value means no harm.
 type exposure struct {
 	outages []outage
 	blocks  []block
 }
 
-// outage is a case in which a workload is down.
+// outage is a workload that is down, together with the disruption in which that happens.
 type outage struct {
 	whatif.DegradedWorkload
 	in *whatif.DisruptionResult
 }
 
-// block is a drain that a workload blocks.
+// block is an eviction that a PodDisruptionBudget prevents, together with the drain in which that happens.
 type block struct {
 	whatif.BlockedEviction
 	in *whatif.DisruptionResult
 }
 
-// exposures is what a set of cases does to all workloads.
+// exposures holds the outages and blocked drains found in a set of disruptions, by workload and category of disruption.
 type exposures map[exposureKey]exposure
 
 func exposuresOf(cases []*whatif.DisruptionResult) exposures {
@@ -99,7 +100,7 @@ func (all exposures) sortedKeys() []exposureKey {
 	})
 }
 
-// ruleOfState has the rule for a workload that newly reaches a state.
+// ruleOfState maps a workload's state to the rule that is reported if the workload reaches that state only after the change.
 var ruleOfState = map[whatif.State]Rule{
 	whatif.StateDependencyDown: DependencyDown,
 	whatif.StateBelowQuorum:    BelowQuorum,
@@ -124,7 +125,7 @@ func (e exposure) longest() float64 {
 	return seconds
 }
 
-// regression is one way in which one kind of case harms a workload more than before.
+// regression is one way in which a category of disruptions harms a workload more after the change than before it.
 type regression struct {
 	exposureKey
 	rule     Rule
@@ -144,8 +145,8 @@ func (r regression) worstOutage() outage {
 	return slices.MaxFunc(r.outages, func(a, b outage) int { return cmp.Compare(a.Down, b.Down) })
 }
 
-// regressions compares the worst results of each workload and kind of case. More cases in before can only lead to fewer
-// regressions.
+// regressions compares the worst results before and after a change, for each workload and category of disruptions. Adding results to
+// before can only remove regressions, so a caller may start with few simulations and add more as needed.
 func regressions(before, after exposures) []regression {
 	var all []regression
 	for _, key := range after.sortedKeys() {
@@ -158,7 +159,7 @@ func regressions(before, after exposures) []regression {
 		case key.kind == drain && len(was.blocks) > 0:
 			// A drain that was blocked had no outage to compare with.
 		case key.kind != drain && is.severity() > was.severity():
-			// The few seconds for which a drain takes down a single replica are no finding.
+			// Drains are excluded here: a drain always takes down a single-replica workload for a few seconds, which is not reported.
 			worst := whatif.States()[is.severity()]
 			r.rule = ruleOfState[worst]
 			r.outages = filter(is.outages, func(o outage) bool { return o.State == worst })

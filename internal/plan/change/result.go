@@ -21,7 +21,8 @@ type Result struct {
 	NotExamined       []NotExamined
 	UnmetRequirements []UnmetRequirement
 
-	// Notes has one sentence each on what is no finding: improvements, waivers, and workloads that are scaled to zero or left out.
+	// Notes holds remarks that do not count as findings, one sentence each: improvements, findings waived with --ignore, and workloads
+	// that the change scales to zero or omits.
 	Notes                          []string
 	Automation, Assumed, Unmodeled []string // as in whatif.Report
 }

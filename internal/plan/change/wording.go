@@ -35,8 +35,8 @@ func (c *checker) describe(r regression) string {
 // maxReasons is how many different reasons the sentence of a finding gives.
 const maxReasons = 3
 
-// describeCasesWithReasons is like describeCases, but each reason for an outage follows the cases of which it is true. Of too
-// many reasons it gives only that of the worst case.
+// describeCasesWithReasons is like describeCases, but groups the disruptions by the reason for the outage, and puts each reason in
+// parentheses after its group. If there are more than maxReasons reasons, it gives only that of the worst disruption.
 func (c *checker) describeCasesWithReasons(r regression) string {
 	var reasons []string
 	for _, o := range r.outages {
@@ -87,8 +87,8 @@ func (c *checker) describeBlockedDrain(name string, r regression) string {
 	return fmt.Sprintf("%s the drain of %s (PodDisruptionBudget %s: %s)", subject, alternatives("node", nodes), first.PDBName, first.Why)
 }
 
-// describeState says in what way a workload is down. The length of an outage includes all ways, so the text ends in "down" if there
-// may be several.
+// describeState returns a phrase that says how a workload is down, such as "without a ready pod". The reported duration covers every
+// way of being down, so ", and down" is appended if the workload may have been down in other ways for part of that time.
 func describeState(o outage) string {
 	var needs []string
 	for _, name := range o.Needs {

@@ -48,7 +48,7 @@ type eventSeries struct {
 type performedStep struct {
 	at         time.Time
 	machines   []string
-	sourceFile string // the log file or flag that the mark came from
+	sourceFile string // the log file that recorded the step
 }
 
 // probeSample is the result of one probe request.

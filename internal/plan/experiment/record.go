@@ -129,8 +129,8 @@ func (r *RecordedRun) recordWorkloads(world truth.ActualClusterState) {
 	r.workloads = slices.Compact(r.workloads)
 }
 
-// recordCommands extracts the steps' commands from the trace and marks steps and faults as the script's log does. A
-// "fault start" is marked at the end of the first boot, because ksim cannot know how long a real machine takes to boot.
+// recordCommands extracts the steps' commands from the trace, and records the time of each step and fault as the script's log does. A
+// "fault start" is recorded at the end of the first boot, because ksim cannot know how long a real machine takes to boot.
 func (r *RecordedRun) recordCommands(k *sim.Kernel, boots map[string][]time.Time) {
 	from, faults := map[sim.EventID]*executedCommand{}, 0
 	for i, step := range r.result.Steps {

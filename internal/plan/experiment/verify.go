@@ -51,7 +51,7 @@ type ReportRow struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-// Possible values of Row.Verdict.
+// Possible values of ReportRow.Verdict.
 const (
 	VerdictAsExpected     = "as expected"
 	VerdictNotChecked     = "not checked"

@@ -57,7 +57,7 @@ func (s *Study) notExamined() []NotExamined {
 	return all
 }
 
-// cell returns the worst that the cases of a row do to the study's topology.
+// cell returns the matrix cell for one row: the worst impact that any of the row's failures has on the study's topology.
 func (s *Study) cell(row rowKind) Cell {
 	cases, whyNone := s.structure.casesOf(row)
 	if len(cases) == 0 {
@@ -96,7 +96,8 @@ func (s *Study) cell(row rowKind) Cell {
 	return cell
 }
 
-// severity returns keys that sort runs from best to worst: the outcomes of all subjects, worst first, and then the seconds.
+// severity returns a key that sorts runs from best to worst. It consists of the ranks of the outcomes for the API, pod replacement and
+// the application, worst first, followed by the total seconds of interruption.
 func severity(o *Observation) []float64 {
 	var ranks []float64
 	seconds := 0.0
@@ -109,7 +110,7 @@ func severity(o *Observation) []float64 {
 	return append(ranks, seconds)
 }
 
-// worstEffect returns the worst impact of the runs on a subject. Among equal ones, it prefers that of the given run.
+// worstEffect returns the worst impact that any of the runs has on a subject. If several are equally bad, it uses preferred.
 func worstEffect(subject Subject, runs []Run, preferred Run) Effect {
 	run := slices.MaxFunc(append([]Run{preferred}, runs...), func(a, b Run) int {
 		x := a.observation().Impacts[subject]
@@ -121,7 +122,7 @@ func worstEffect(subject Subject, runs []Run, preferred Run) Effect {
 		Text: impact.text(), Case: run.failure.description, Run: run.command}
 }
 
-// text returns the impact in at most six characters.
+// text returns a short label for the impact, such as "ok", "52 s" or "DOWN", that fits in a field of the matrix.
 func (i Impact) text() string {
 	switch i.Outcome {
 	case NotApplicable:
@@ -136,7 +137,8 @@ func (i Impact) text() string {
 	return "DOWN"
 }
 
-// noteSlowerWrites adds the slowest writes after a failure to a cell, if they are much slower than they were before.
+// noteSlowerWrites records in a cell the highest median write latency after any of the failures, if it is much higher than before that
+// failure.
 func (s *Study) noteSlowerWrites(cell *Cell, runs []Run) {
 	for _, run := range runs {
 		o := run.observation()

@@ -1,8 +1,10 @@
-// Package matrix compares topologies by what survives each kind of failure, and for how long the rest is gone.
+// Package matrix compares cluster topologies by what keeps working after each kind of failure, and how long the outages last. The
+// result is a matrix with a row for each kind of failure and a column for each topology.
 //
-// A Study lists the cases of one topology: for each row of the matrix, the machines or zones whose failure could differ.
-// Each case is one run of the built-in scenario "worst-case". Compare turns the results of several studies into a Comparison,
-// which is plain data with all of its wording. Nothing here depends on failure rates; package outage adds those.
+// A case is one concrete failure, such as the loss of zone a. A Study lists the cases of one topology: for each row of the matrix, the
+// machines or zones whose failures could have different outcomes. Each case is one run of the built-in scenario "worst-case". Compare
+// turns the results of several studies into a Comparison, which is plain data and includes all the text of the report. Nothing here
+// depends on failure rates; package outage adds those.
 //
 // The package does not run simulations in parallel: the caller executes the runs that Study.FirstRuns and
 // Study.RemainingRuns return.
@@ -14,7 +16,7 @@ import "slices"
 
 // Comparison is the failure matrix of one or more topologies. Its fields are in the order in which a report shows them.
 type Comparison struct {
-	Verdict []string `json:"verdict"` // a few sentences that answer the comparison
+	Verdict []string `json:"verdict"` // the conclusion, in a few sentences
 	// Preconditions are sentences about what must be true in the real world for the verdict to hold.
 	Preconditions []string `json:"preconditions"`
 	// Application is a sentence that says which workloads the cells are about.
@@ -31,8 +33,8 @@ type Comparison struct {
 type Column struct {
 	Name     string `json:"name"`
 	Title    string `json:"title"`
-	Machines int    `json:"machines"` // not counting those of a provider
-	// Run is the part that all commands of this topology begin with.
+	Machines int    `json:"machines"` // number of machines, excluding those that a cloud provider manages
+	// Run is the common prefix of the commands that replay this topology's runs.
 	Run string `json:"runPrefix"`
 	// WriteSeconds is the median latency of an API write while nothing has failed.
 	WriteSeconds float64 `json:"writeSeconds"`
@@ -52,12 +54,12 @@ type NotExamined struct {
 	Why  string `json:"why"`
 }
 
-// CutSets lists the smallest sets of lost machines and zones that break one thing.
+// CutSets lists the minimal cut sets of the API or of the application: the smallest sets of machines and zones whose loss breaks it.
 type CutSets struct {
 	Sets []CutSet `json:"sets"` // smallest first
 	// Scope says how complete the list is, as in "complete up to 3 machines or zones".
 	Scope string `json:"scope"`
-	// Complete is true if all sets within the scope that are not listed are known to be survived.
+	// Complete is true if the list has every minimal cut set up to the size given in Scope.
 	Complete bool `json:"complete"`
 }
 
@@ -66,12 +68,12 @@ type CutSet struct {
 	Text    string   `json:"text"`    // such as "any 2 of cp-1, cp-2, cp-3", "lb-1" or "zone a"
 	Size    int      `json:"size"`    // the number of machines and zones in each set
 	Outcome Outcome  `json:"outcome"` // Degraded or Down
-	Choices []Choice `json:"choices"` // each set has one choice from each of these
+	Choices []Choice `json:"choices"` // a set is formed by picking Count targets from each Choice
 	Example []string `json:"example"` // the set that Run simulates, as fault targets such as cp-1 and zone/a
 	Run     string   `json:"run"`
 }
 
-// Choice stands for any Count of some machines or zones, which are named as fault targets.
+// Choice means "any Count of the machines or zones in Of". They are named as in the fault command, such as cp-1 or zone/a.
 type Choice struct {
 	Count int      `json:"count"`
 	Of    []string `json:"of"`
@@ -84,14 +86,14 @@ type Row struct {
 	Cells   []Cell `json:"cells"`   // in the order of Comparison.Columns
 }
 
-// Cell is the worst that one kind of failure does to one topology.
+// Cell describes the worst impact of one kind of failure on one topology.
 type Cell struct {
 	// Outcome is the worst outcome among the effects, or NotApplicable.
 	Outcome Outcome `json:"outcome"`
 	// Lines is the cell in a few short lines, such as "API down" and "app 50 s". It is never empty: it may be "ok", or say
 	// why the row does not apply.
 	Lines []string `json:"lines"`
-	// Notes repeats those of the lines that the effects do not account for, such as "writes take 90 ms".
+	// Notes holds the entries of Lines that do not come from Effects, such as "writes: 90 ms".
 	Notes []string `json:"notes,omitempty"`
 	Case  string   `json:"case,omitempty"` // the worst case, such as "zone a and cp-2"
 	Run   string   `json:"run,omitempty"`  // the command that replays Case
@@ -102,8 +104,8 @@ type Cell struct {
 	SlowerWriteRun     string  `json:"slowerWriteRun,omitempty"`
 }
 
-// Effect is the worst that one kind of failure does to one subject. Its case is that of the cell, unless another one is
-// worse for this subject.
+// Effect is the worst impact of one kind of failure on one Subject. Its Case is the same as Cell.Case, unless another failure of the
+// same kind is worse for this subject.
 type Effect struct {
 	Subject Subject `json:"subject"`
 	Outcome Outcome `json:"outcome"`
@@ -116,7 +118,7 @@ type Effect struct {
 	Run       string   `json:"run"`
 }
 
-// Subject is something that users expect of a cluster.
+// Subject is a function of the cluster whose availability is measured: API writes, pod replacement or the application.
 type Subject string
 
 // The subjects of a cell.
@@ -147,7 +149,7 @@ func (o Outcome) rank() int {
 	return slices.Index([]Outcome{NotApplicable, Unaffected, Interrupted, Degraded, Down, NeedsRestore}, o)
 }
 
-// lasting returns what remains of the outcome until a repair: Unaffected, Degraded or Down.
+// lasting returns the state that persists until a repair: Unaffected, Degraded or Down. A temporary interruption counts as Unaffected.
 func (o Outcome) lasting() Outcome {
 	switch o {
 	case Degraded:

@@ -9,9 +9,10 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// cutSetSearch finds the minimal cut sets of one subject. It lists all sets of machines and zones up to a size. Unless the
-// structure decides a set's outcome, one run of its class does. The minimal sets are then grouped, and a run of one example
-// confirms each group.
+// cutSetSearch finds the minimal cut sets of the API or of the application: the smallest sets of machines and zones whose loss breaks
+// it. It lists all sets up to a certain size, and sorts them into classes of equivalent losses (see structure). One set of each class
+// is simulated, unless the outcome follows from the topology alone. The minimal sets are then grouped, and one example of each group is
+// simulated to confirm it.
 type cutSetSearch struct {
 	*structure
 	subject Subject
@@ -32,8 +33,8 @@ func (c *candidate) zones() []string {
 	return slices.DeleteFunc(slices.Clone(c.targets), func(target string) bool { return !isZone(target) })
 }
 
-// Limits of a search. Heuristics: more than three simultaneous failures interest nobody, unless it takes that many to break
-// etcd's quorum. The other two limits keep a topology with many different machines to about ten seconds.
+// Limits of a search. Heuristics: more than three simultaneous failures are rarely of interest, unless it takes that many to break
+// etcd's quorum. The other two limits keep the search to about ten seconds for a topology with many different machines.
 const (
 	usualCutSetSize = 3
 	maxClasses      = 48
@@ -58,8 +59,8 @@ func newCutSetSearch(s *structure, subject Subject) *cutSetSearch {
 	return search
 }
 
-// grow adds the sets of the next size, and reports whether the search is still within its limits. Sets with a zone have at
-// most two parts.
+// grow adds the sets of the next size, and reports whether the search is still within its limits. A set that contains a zone has at
+// most two elements.
 func (c *cutSetSearch) grow() bool {
 	c.size++
 	machines := c.sample(c.subject, max(usualCutSetSize, len(c.members)))
@@ -120,7 +121,8 @@ func (c *cutSetSearch) scope() string {
 	return fmt.Sprintf("complete up to %d machines", c.size)
 }
 
-// outcomesByClass returns the lasting outcome of each class. observed returns that of a run.
+// outcomesByClass returns, for each class of equivalent losses, the outcome that persists until a repair. observed must return that
+// outcome for the simulated loss of the given targets.
 func (c *cutSetSearch) outcomesByClass(observed func(targets []string) Outcome) map[string]Outcome {
 	outcomes := map[string]Outcome{classHarmless: Unaffected, classStopped: Down}
 	for _, set := range c.representatives {
@@ -129,8 +131,8 @@ func (c *cutSetSearch) outcomesByClass(observed func(targets []string) Outcome) 
 	return outcomes
 }
 
-// cutSets returns the groups of minimal cut sets, without their commands. A set that makes all requests fail is listed even if
-// a part of it makes some fail.
+// cutSets returns the groups of minimal cut sets, with their Run fields left empty. A set whose loss makes all requests fail is listed
+// even if the loss of a subset already makes some requests fail.
 func (c *cutSetSearch) cutSets(outcomes map[string]Outcome) []CutSet {
 	var all []CutSet
 	for _, outcome := range []Outcome{Down, Degraded} {
@@ -149,8 +151,8 @@ func (c *cutSetSearch) cutSets(outcomes map[string]Outcome) []CutSet {
 	return all
 }
 
-// followsFrom reports whether the set says nothing new once an earlier one is known to be a cut set. A zone alone is always
-// worth naming, and a set of machines does not follow from a zone that happens to consist of some of them.
+// followsFrom reports whether c is not worth listing because it includes all machines of earlier, a known cut set. There are two
+// exceptions: a single zone is always listed, and a set of individual machines is never omitted because of a set with a zone.
 func (c *candidate) followsFrom(earlier candidate) bool {
 	hasZone := isZone(c.targets[0])
 	if hasZone && len(c.targets) == 1 || !hasZone && isZone(earlier.targets[0]) {
@@ -159,8 +161,8 @@ func (c *candidate) followsFrom(earlier candidate) bool {
 	return len(without(earlier.lost, c.lost)) == 0
 }
 
-// splitIntoFamilies separates sets that should not share a phrase: those of different sizes, and those with different zones,
-// unless they are pairs of zones.
+// splitIntoFamilies partitions cut sets into families, whose members the report may describe in a single phrase. The sets of a family
+// have the same size and contain the same zones, except that all pairs of zones form one family.
 func splitIntoFamilies(sets []candidate) [][][]string {
 	var families [][][]string
 	indexByKey := map[string]int{}
@@ -178,7 +180,8 @@ func splitIntoFamilies(sets []candidate) [][][]string {
 	return families
 }
 
-// group merges the sets of a family that differ only in interchangeable targets. The groups stand for exactly the family.
+// group merges the cut sets of a family (see splitIntoFamilies) that differ only in interchangeable machines or zones. Together, the
+// returned groups cover the sets of the family and no others.
 func (c *cutSetSearch) group(family [][]string, outcome Outcome) []CutSet {
 	classes := c.interchangeableTargets(family)
 	var groups []CutSet
@@ -199,8 +202,8 @@ func (c *cutSetSearch) group(family [][]string, outcome Outcome) []CutSet {
 	return groups
 }
 
-// interchangeableTargets sorts the targets of a family into classes. Two targets are in one class if they have the same roles,
-// and exchanging them in every set gives the same family.
+// interchangeableTargets partitions the machines and zones that occur in a family of cut sets into classes. Two of them are in one
+// class if they have the same roles, and swapping them in every set gives the same family.
 func (c *cutSetSearch) interchangeableTargets(family [][]string) [][]string {
 	key := func(set []string) string { return strings.Join(slices.Sorted(slices.Values(set)), " ") }
 	inFamily := map[string]bool{}
@@ -255,7 +258,8 @@ func exchange(set []string, a, b string) []string {
 	return exchanged
 }
 
-// withWholePools adds to a class the machines that its members have stood for.
+// withWholePools adds to the given machines all others that are interchangeable with them. The search uses only a sample of each pool
+// of interchangeable machines, but the report must name them all.
 func (c *cutSetSearch) withWholePools(class []string) []string {
 	if isZone(class[0]) {
 		return class
@@ -269,7 +273,8 @@ func (c *cutSetSearch) withWholePools(class []string) []string {
 	return spec.Names(c.machinesOf(names...))
 }
 
-// maxNamesInChoice is the number of machines after which a phrase counts the rest. It is the size of the largest etcd cluster.
+// maxNamesInChoice is the largest number of machines that a phrase lists in full; longer lists are truncated. It is the size of the
+// largest etcd cluster.
 const maxNamesInChoice = 7
 
 // describeChoices returns a phrase such as "lb-1 with any 2 of cp-1, cp-2, cp-3".

@@ -12,7 +12,7 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Observation is the result of one run. Result folders keep it as JSON.
+// Observation is the result of one run. It is encoded as JSON when results are saved to disk.
 type Observation struct {
 	Impacts map[Subject]Impact `json:"impacts"`
 	// WriteSecondsBefore and WriteSecondsAfter are the median latencies of a write before the fault and at the end.
@@ -27,7 +27,7 @@ type Observation struct {
 	Examined    int           `json:"examined,omitempty"`
 	NotExamined []NotExamined `json:"notExamined,omitempty"`
 	CrowdedOut  bool          `json:"crowdedOut,omitempty"`
-	Assumed     []string      `json:"assumed,omitempty"` // what the files of the workloads do not say
+	Assumed     []string      `json:"assumed,omitempty"` // what ksim assumed because the user's files did not specify it
 	Notices     []string      `json:"notices,omitempty"` // what the run needed, but ksim does not model
 }
 
@@ -118,7 +118,8 @@ func (r Run) scenario() (*scenario.Scenario, error) {
 	return scenario.Parse(from, params...)
 }
 
-// observeLeaders records who has the virtual IP, and whether the leaders are where the run wants them.
+// observeLeaders records which machine has the virtual IP, and whether the etcd leader and the active controller manager have been
+// moved to a machine that is about to fail.
 func (r Run) observeLeaders(world truth.ActualClusterState, o *Observation) {
 	for _, m := range r.study.structure.entrances {
 		if len(world.InspectMachine(m.Name).Addresses) > 0 {
@@ -166,8 +167,8 @@ func (o *Observation) readResult(run *runner.ScenarioRun, faultTime time.Duratio
 	return nil
 }
 
-// settledTime is the last part of a run, which shows what lasts until a repair. A heuristic: it has six requests of the slowest
-// probe, and begins after evicted pods have been replaced.
+// settledTime is the length of the final part of a run. Requests that still fail in that part are taken to fail until a repair. A
+// heuristic: it covers six requests of the slowest probe, and begins after evicted pods have been replaced.
 const settledTime = time.Minute
 
 // probeImpact classifies the failures of a probe's requests between the fault and the end of the run.
@@ -188,7 +189,7 @@ func probeImpact(probe *runner.TrafficResult, faultTime, end time.Duration) Impa
 			return Impact{Outcome: Down}
 		case outage.Ongoing && failed > 0:
 			return Impact{Outcome: Degraded}
-		case outage.Ongoing: // too few requests have succeeded since for the probe to be sure
+		case outage.Ongoing: // the outage has ended, but too few requests have succeeded for the probe to have closed it
 			outage.To = lastFailure(probe) + probe.RequestInterval
 		}
 		total += max(outage.To-max(outage.From, faultTime), 0)

@@ -113,7 +113,7 @@ func describeApplication(s *Study) string {
 	return "The application is three pods without data, spread over the workers."
 }
 
-// legend explains the words of the cells. It leaves out those that no cell has.
+// legend explains the words that appear in the cells of the matrix. The rarer words are included only if some cell uses them.
 func legend(c *Comparison, s *Study) []Term {
 	application := "the application responds"
 	ok := "no request fails"

@@ -8,14 +8,14 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// failure is one case of a row, or of a cut set.
+// failure is one concrete failure to simulate, either for a row of the matrix or to test a cut set.
 type failure struct {
 	description string   // such as "zone a and cp-2"
 	fault       string   // the arguments of the fault command
 	targets     []string // the machines and zones that it strikes, to which leaders and pods are moved first
 	maintained  string   // a machine that is drained and shut down before the fault, or ""
-	class       string   // the same for failures of a row of which one stands for all
-	// losesPods is true if the targets have power, but their pods serve nobody, whatever the API says about them.
+	class       string   // equal for equivalent failures within a row; only one of them is simulated
+	// losesPods is true if the pods on the targets count as lost, whatever their status in the API, although the machines have power.
 	losesPods bool
 }
 
@@ -27,11 +27,12 @@ func (f *failure) isPowerLoss() bool {
 // rowKind defines a row of the matrix.
 type rowKind struct {
 	id, label string
-	// cases returns the row's failures in a topology, or else why there are none.
+	// cases returns the row's failures in a topology. If there are none, whyNone gives the reason.
 	cases func(*structure) (cases []failure, whyNone string)
 	// singleLoss is true if the row is about the loss of one machine or one zone.
 	singleLoss bool
-	// otherSingleFault names the fault for a verdict, if the row is about a single one of another kind.
+	// otherSingleFault is set if the row is about a single fault other than the loss of a machine or zone. It is the phrase with which
+	// the verdict names that fault, such as "a lost disk".
 	otherSingleFault string
 }
 
@@ -62,13 +63,14 @@ const (
 	hasOneZone    = "has one site"
 )
 
-// Descriptions of the failures of a topology without zones as a whole.
+// Descriptions of the failures that hit all machines of a topology that has no zones.
 const (
 	onlySite       = "the only site"
 	onlySiteCutOff = onlySite + " is cut off"
 )
 
-// casesOf returns one failure of each class of a row, or else why the row does not apply.
+// casesOf returns a row's failures, keeping only one from each class of equivalent failures. If there are none, whyNone says why the
+// row does not apply.
 func (s *structure) casesOf(row rowKind) (cases []failure, whyNone string) {
 	all, whyNone := row.cases(s)
 	seen := map[string]bool{}
@@ -189,7 +191,7 @@ func (s *structure) isolationOfZone() ([]failure, string) {
 	return all, ""
 }
 
-// lossOfLink tries each link with the leaders on either side.
+// lossOfLink returns two failures for the link between each pair of zones: one with the leaders in each of the two zones.
 func (s *structure) lossOfLink() ([]failure, string) {
 	var all []failure
 	for _, near := range s.zones {
@@ -212,7 +214,8 @@ func partition(a, b []string) string {
 	return "partition " + strings.Join(a, ",") + " " + strings.Join(b, ",")
 }
 
-// lossDuringMaintenance leaves out machines that are only load balancers: the row of a single one already shows what they do.
+// lossDuringMaintenance returns the failures in which one machine is lost while another is down for maintenance. It leaves out
+// dedicated load balancers, which the row "one load balancer" already covers.
 func (s *structure) lossDuringMaintenance() ([]failure, string) {
 	machines := filter(s.sample(Application, 2), func(m spec.Machine) bool { return m.MainRole() != spec.RoleLoadBalancer })
 	var all []failure

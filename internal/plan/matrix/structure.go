@@ -13,8 +13,8 @@ const zonePrefix = "zone/"
 
 func isZone(target string) bool { return strings.HasPrefix(target, zonePrefix) }
 
-// structure holds what follows from a topology without a simulation: what can fail, which losses must stop the API, and
-// which losses are so alike that one run stands for all of them. Such losses have the same class.
+// structure holds what can be derived from a topology without a simulation: what can fail, which losses must stop the API, and which
+// losses are equivalent, so that simulating one of them is enough. Equivalent losses share a key, which is called their class.
 type structure struct {
 	spec      *spec.ClusterSpec
 	workloads *Workloads     // nil for the built-in application
@@ -22,9 +22,10 @@ type structure struct {
 	zones     []string       // their zones, as fault targets
 	members   []spec.Machine // all etcd members, including a provider's
 	planes    []spec.Machine // all control plane machines, including a provider's
-	// entrances are the machines of which clients need one to reach the API. There are none if DNS or a provider stands in.
+	// entrances are the machines that can hold the API's address. Clients need at least one of them to reach the API. The list is empty
+	// if clients connect through DNS round robin or a provider's load balancer.
 	entrances []spec.Machine
-	// addressHolder is the entrance that has the API's address before any failure.
+	// addressHolder is the machine that holds the API's address before any failure.
 	addressHolder string
 }
 
@@ -110,7 +111,8 @@ func (s *structure) hostsApplication(m spec.Machine) bool {
 	return m.HasRole(spec.RoleWorker) || s.spec.IsNode(m) && s.workloads != nil && s.workloads.toleratesControlPlane
 }
 
-// apiKind is the same for machines that mean the same to the API. It is "" for those that mean nothing to it.
+// apiKind returns a key that is equal for machines whose loss has the same effect on the API. It returns "" for a machine on which the
+// API does not depend.
 func (s *structure) apiKind(m spec.Machine) string {
 	if !s.servesAPI(m) {
 		return ""
@@ -126,7 +128,8 @@ func (s *structure) apiKind(m spec.Machine) string {
 	return kind
 }
 
-// nodeKind is the same for machines of a zone that mean the same to the application. It is "" for those without its pods.
+// nodeKind returns a key that is equal for machines of one zone whose loss has the same effect on the application. It returns "" for a
+// machine that cannot run the application's pods.
 func (s *structure) nodeKind(m spec.Machine) string {
 	switch {
 	case !s.hostsApplication(m):
@@ -137,7 +140,7 @@ func (s *structure) nodeKind(m spec.Machine) string {
 	return fmt.Sprint(m.HasRole(spec.RoleWorker), m.HasRole(spec.RoleControlPlane), m.Node)
 }
 
-// kindsOf returns the kinds of the machines in a canonical order, or "" if none of them has a kind.
+// kindsOf calls kindOf for each machine, and returns the non-empty results, sorted and joined into one string.
 func kindsOf(machines []spec.Machine, kindOf func(spec.Machine) string) string {
 	var kinds []string
 	for _, m := range machines {
@@ -149,13 +152,13 @@ func kindsOf(machines []spec.Machine, kindOf func(spec.Machine) string) string {
 	return strings.Join(kinds, ";")
 }
 
-// Classes of losses whose outcome needs no run.
+// The classes of losses whose outcome is known without a simulation.
 const (
 	classHarmless = ""
 	classStopped  = "stopped"
 )
 
-// apiClass is the same for losses that have the same effect on API writes.
+// apiClass returns a key that is equal for sets of lost machines that have the same effect on API writes.
 func (s *structure) apiClass(lost []spec.Machine) string {
 	if s.stopsAPI(lost) {
 		return classStopped
@@ -163,9 +166,9 @@ func (s *structure) apiClass(lost []spec.Machine) string {
 	return kindsOf(lost, s.apiKind)
 }
 
-// applicationClass is the same for losses that have the same lasting effect on the application. That depends on the nodes that
-// are lost, and on whether the cluster can still react. The built-in application cannot tell zones with the same nodes apart,
-// but the user's workloads may name zones or have volumes in them.
+// applicationClass returns a key that is equal for sets of lost machines that have the same lasting effect on the application. That
+// depends on the nodes that are lost, and on whether the remaining nodes can still reach the API. Zones with identical nodes are
+// interchangeable for the built-in application, but not for the user's workloads, which may name zones or have volumes in them.
 func (s *structure) applicationClass(lost []spec.Machine) string {
 	if !slices.ContainsFunc(lost, s.hostsApplication) {
 		return classHarmless
@@ -194,18 +197,19 @@ func slowsEvictions(nodes, left int) bool {
 	return left > 0 && lost > 2 && 100*lost >= 55*nodes
 }
 
-// lossClass is the same for losses of power that have the same effect on everything.
+// lossClass returns a key that is equal for sets of machines whose power loss has the same effect on both the API and the application.
 func (s *structure) lossClass(lost []spec.Machine) string {
 	return s.apiClass(lost) + "|" + s.applicationClass(lost)
 }
 
-// placeClass is like lossClass, but also tells apart machines whose loss stops the API. Other faults need not stop it.
+// placeClass is like lossClass, but for faults other than a power loss. lossClass treats all losses that stop the API as equal;
+// placeClass keeps them apart, because a partition or a hung process on the same machines may not stop the API.
 func (s *structure) placeClass(machines []spec.Machine) string {
 	return kindsOf(machines, s.apiKind) + "|" + s.applicationClass(machines)
 }
 
-// pools groups the machines that are interchangeable for a subject: those of one kind in one zone. For the API, it leaves
-// out the machines that mean nothing to it.
+// pools groups the machines that are interchangeable for a subject: those in the same zone that have the same roles and whose loss has
+// the same effect. If the subject is the API, it leaves out the machines on which the API does not depend.
 func (s *structure) pools(subject Subject) [][]string {
 	var pools [][]string
 	indexByKind := map[string]int{}
@@ -226,7 +230,8 @@ func (s *structure) pools(subject Subject) [][]string {
 	return pools
 }
 
-// sample returns the first n machines of each pool, in the order of the topology. They can stand for any n machines.
+// sample returns the first n machines of each pool of interchangeable machines, in the order of the topology. Any loss of up to n
+// machines is equivalent to a loss of machines from this sample.
 func (s *structure) sample(subject Subject, n int) []spec.Machine {
 	var names []string
 	for _, pool := range s.pools(subject) {

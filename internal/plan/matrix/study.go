@@ -25,13 +25,14 @@ type Study struct {
 func NewStudy(t *scenario.Topology, workloads *Workloads) *Study {
 	s := &Study{topology: t, structure: newStructure(t.Spec, workloads), observations: map[string]*Observation{}}
 	for _, subject := range []Subject{API, Application} {
-		// The search gets a structure of its own, because its classes must not change when the address holder is known.
+		// Each search gets its own structure, because RemainingRuns later updates s.structure.addressHolder, and that must not change
+		// which losses the search treats as equivalent.
 		s.searches = append(s.searches, newCutSetSearch(newStructure(t.Spec, workloads), subject))
 	}
 	return s
 }
 
-// FirstRuns returns the run without a failure, and those that decide the cut sets.
+// FirstRuns returns the run without a failure, and the runs that are needed to find the minimal cut sets.
 func (s *Study) FirstRuns() []Run {
 	failures := []failure{s.noFailure()}
 	for _, search := range s.searches {
@@ -42,7 +43,8 @@ func (s *Study) FirstRuns() []Run {
 	return s.plan(failures)
 }
 
-// RemainingRuns returns the other cases of the rows, and the runs that confirm the cut sets.
+// RemainingRuns returns the runs for the rows of the matrix, and those that confirm the cut sets, unless FirstRuns has already returned
+// them. The results of FirstRuns must have been recorded.
 func (s *Study) RemainingRuns() []Run {
 	s.structure.addressHolder = cmp.Or(s.baseline().AddressHolder, s.structure.addressHolder)
 	failures := casesOfAllRows(s.structure)
@@ -54,7 +56,8 @@ func (s *Study) RemainingRuns() []Run {
 	return s.plan(failures)
 }
 
-// RunsKnownInAdvance returns FirstRuns, and those of RemainingRuns that no result decides. Call it instead of them.
+// RunsKnownInAdvance returns the runs that are needed whatever the results of other runs are, so that they can be split among several
+// processes. Call it instead of FirstRuns and RemainingRuns.
 func (s *Study) RunsKnownInAdvance() []Run {
 	failures := casesOfAllRows(s.structure)
 	for _, entrance := range s.structure.entrances { // Only a run shows which of them has the API's address.
@@ -100,7 +103,8 @@ func (s *Study) outcomesByClass(search *cutSetSearch) map[string]Outcome {
 	})
 }
 
-// cutSets returns the confirmed cut sets of a search. Its scope names a run that contradicts the search, if there is one.
+// cutSets returns the cut sets of a search that a simulation has confirmed. If some run had a different outcome than the search
+// predicted, the result is marked as incomplete, and its Scope names that run.
 func (s *Study) cutSets(search *cutSetSearch) CutSets {
 	found := CutSets{Sets: []CutSet{}, Scope: search.scope()}
 	switch outcome := s.baseline().Impacts[search.subject].Outcome; {
@@ -150,7 +154,7 @@ func (r Run) Record(o *Observation) { r.study.observations[r.command] = o }
 
 func (r Run) observation() *Observation { return r.study.observations[r.command] }
 
-// runOf returns the run in which a failure strikes the leaders, and as many pods as possible.
+// runOf returns the worst-case run for a failure: the leaders and as many pods as possible are put on the failing machines first.
 func (s *Study) runOf(f failure) Run {
 	run := Run{study: s, failure: f}
 	set := func(name, value string) { run.params = append(run.params, scenario.Param{Name: name, Value: value}) }
@@ -173,7 +177,8 @@ func (s *Study) runOf(f failure) Run {
 	if slices.ContainsFunc(struck, s.structure.hostsApplication) {
 		set("crowd", "["+strings.Join(f.targets, ",")+"]")
 	}
-	if s.topology.Spec.LoadBalancerKind() == spec.BalancerPerNode { // the cluster works on even if clients cannot see it
+	// with a proxy on each node, the cluster may work although outside clients cannot reach the API
+	if s.topology.Spec.LoadBalancerKind() == spec.BalancerPerNode {
 		spared := without(s.structure.machines, slices.Concat(struck, s.structure.machinesOf(f.maintained)))
 		if workers := withRole(spared, spec.RoleWorker); len(workers) > 0 {
 			set("from", workers[len(workers)-1].Name)
@@ -183,7 +188,8 @@ func (s *Study) runOf(f failure) Run {
 	return run
 }
 
-// newLeader returns the struck machine that is to lead the peers, or "" if it makes no difference which of them leads.
+// newLeader returns the failing machine (one of struck) that should be made the leader among peers before the fault. It returns "" if
+// none or all of the peers fail, because it then makes no difference which one leads.
 func newLeader(struck, peers []spec.Machine) string {
 	candidates := filter(struck, func(m spec.Machine) bool { return includes(peers, m) })
 	if len(candidates) == 0 || len(candidates) == len(peers) {
@@ -192,7 +198,8 @@ func newLeader(struck, peers []spec.Machine) string {
 	return candidates[0].Name
 }
 
-// handoverTime returns how long the other instances must be suspended if a flag sets the duration of a Lease, and otherwise 0.
+// handoverTime returns how long the other controller managers and schedulers must be paused so that the chosen instance acquires the
+// Lease. It returns 0, which keeps the scenario's default, unless the topology sets --leader-elect-lease-duration.
 func (s *Study) handoverTime() time.Duration {
 	const margin = 10 * time.Second // A heuristic: time for a restart and a few attempts to take the Lease.
 	var longest time.Duration
@@ -220,8 +227,8 @@ func (s *Study) commandPrefix() string {
 	return command + formatSettings(slices.Concat(t.Overrides, s.commonParams()))
 }
 
-// How long a failure is observed. The first is the scenario's default. The user's workloads get longer, because a volume is
-// detached from a dead node only six minutes after its pod was evicted.
+// How long a failure is observed. builtInObservationTime is the scenario's default. The user's workloads are observed for longer,
+// because a volume is not detached from a dead node until six minutes after its pod was evicted.
 const (
 	builtInObservationTime   = 8 * time.Minute
 	workloadsObservationTime = 15 * time.Minute

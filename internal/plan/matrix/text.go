@@ -152,10 +152,10 @@ func wrapName(name string, width int) []string {
 	return append(lines, string(rest))
 }
 
-// maxWorkloadsInLine is the number of workloads after which a line counts the rest. JSON names all of them.
+// maxWorkloadsInLine is how many workloads a line names before it only counts the rest. The JSON output names all of them.
 const maxWorkloadsInLine = 3
 
-// printWorkloads names the user's workloads that are behind the cells.
+// printWorkloads lists, for each topology and row of the matrix, the user's workloads that are hit hardest.
 func (c *Comparison) printWorkloads(page layout.Page) {
 	for i, column := range c.Columns {
 		var numbers, sentences []string
@@ -176,7 +176,7 @@ func (c *Comparison) printWorkloads(page layout.Page) {
 	}
 }
 
-// printCutSets writes the cut sets of a topology. Their numbers continue those of the rows.
+// printCutSets writes the cut sets of a topology as numbered lines. The numbering continues after the last row of the matrix.
 func (c *Comparison) printCutSets(page layout.Page, column *Column) {
 	noun := "machines"
 	if column.Machines == 1 {
@@ -201,7 +201,8 @@ func (c *Comparison) printCutSets(page layout.Page, column *Column) {
 	printSets(Application, column.Application)
 }
 
-// printCommands writes the settings of each run of a topology once, after the numbers of the lines that it is behind.
+// printCommands writes the commands that replay a topology's runs: first their common prefix, then the --set flags of each run, labeled
+// with the numbers of the matrix rows and cut sets whose results come from that run.
 func (c *Comparison) printCommands(page layout.Page, index int) {
 	column := &c.Columns[index]
 	var labels, commands []string

@@ -12,15 +12,16 @@ import (
 // statement is a candidate for a sentence of the verdict.
 type statement struct {
 	text      string
-	differs   bool // it tells the topologies apart
-	essential bool // it is said even if it does not
-	explains  bool // it gives the reason for another one, and does not count towards the length of the verdict
+	differs   bool // true if the sentence describes a difference between the topologies
+	essential bool // true if the sentence is included even when it describes no difference
+	explains  bool // true if the sentence explains another one; it does not count towards usualVerdictLength
 }
 
-// usualVerdictLength is the number of sentences beyond which a verdict keeps only what differs or is essential.
+// usualVerdictLength is the number of sentences that a verdict aims for. From a longer one, sentences are dropped unless they describe
+// a difference, are essential, or explain another sentence.
 const usualVerdictLength = 3
 
-// verdict returns the sentences that answer a comparison. Those that tell the topologies apart come first.
+// verdict returns the conclusion of a comparison as a few sentences. Those that describe differences between the topologies come first.
 func verdict(c *Comparison, studies []*Study) []string {
 	statements := []statement{
 		toleranceStatement(c, studies),
@@ -60,7 +61,7 @@ type clauseGroup struct {
 	names  []string
 }
 
-// groupClauses groups the topologies by their clauses, which are in the order of the names. It skips empty clauses.
+// groupClauses groups together the names that have the same clause, where clauses[i] belongs to names[i]. It skips empty clauses.
 func groupClauses(names, clauses []string) []clauseGroup {
 	var groups []clauseGroup
 	for i, clause := range clauses {
@@ -77,7 +78,8 @@ func groupClauses(names, clauses []string) []clauseGroup {
 	return groups
 }
 
-// nameSome names some of a number of topologies, as in "stacked-3 and stacked-5" or "both".
+// nameSome returns a phrase for the given topologies out of total, such as "stacked-3 and stacked-5". If the list has all of several
+// topologies, the phrase is "both" or "all of them".
 func nameSome(names []string, total int) string {
 	switch {
 	case len(names) < total || total == 1:
@@ -145,7 +147,7 @@ func toleranceStatement(c *Comparison, studies []*Study) statement {
 	return statement{text: text + ".", differs: len(namesByTolerance) > 1}
 }
 
-// tolerance returns the largest number of control plane nodes and etcd members that are known to be in no cut set.
+// tolerance returns how many control plane nodes and etcd members, in any combination, API writes are known to survive losing.
 func (s *Study) tolerance(cuts CutSets) int {
 	for _, set := range cuts.Sets {
 		lost := filter(s.structure.machinesOf(set.Example...), isControlPlaneOrMember)
@@ -189,7 +191,8 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 	return result
 }
 
-// quorumStatement names the machines and zones whose loss alone ends the quorum of several etcd members.
+// quorumStatement explains why a single loss breaks etcd's quorum, in topologies that have exactly two members, or too many members in
+// one zone.
 func quorumStatement(c *Comparison, studies []*Study) statement {
 	var clauses []string
 	for _, s := range studies {
@@ -252,8 +255,9 @@ func (s *Study) survivalClause(subject Subject) string {
 	return clause + " the loss of any one machine or zone"
 }
 
-// describeErrors says for how long requests fail in topologies that survive any single loss, and whether that differs by more
-// than chance. A heuristic: heartbeats are 10 s apart, and health checks add a few seconds.
+// describeErrors returns a phrase that says how long requests fail in the given topologies, which all survive any single loss. differs
+// is true if the durations differ by more than chance, which is taken to be 15 s. A heuristic: heartbeats are 10 s apart, and health
+// checks add a few seconds.
 func describeErrors(c *Comparison, columns []int, subject Subject) (text string, differs bool) {
 	const chance = 15
 	seconds := func(column int) float64 { return worstSingleFailure(c, column, subject).Seconds }
@@ -278,7 +282,8 @@ func describeErrors(c *Comparison, columns []int, subject Subject) (text string,
 	return qualify(", with errors for up to ", ", and ", names, lengths)
 }
 
-// describeExceptions names the other single faults that break a subject in topologies that survive any single loss.
+// describeExceptions returns a phrase that names the faults, such as a hung process, that break a subject in the given topologies,
+// although these survive the loss of any one machine or zone.
 func describeExceptions(c *Comparison, columns []int, subject Subject) (text string, differs bool) {
 	var names, exceptions []string
 	for _, column := range columns {
@@ -300,7 +305,8 @@ func describeExceptions(c *Comparison, columns []int, subject Subject) (text str
 	return qualify(", but not ", ", nor ", names, exceptions)
 }
 
-// qualify joins one phrase for each topology. It names the topologies unless all have the same phrase, and reports whether it has.
+// qualify joins one phrase for each topology into a text that begins with introduction. If the phrases differ, each is followed by the
+// names of its topologies, and differs is true.
 func qualify(introduction, separator string, names, phrases []string) (text string, differs bool) {
 	groups := groupClauses(names, phrases)
 	switch {
@@ -423,7 +429,7 @@ func latencyStatement(c *Comparison) statement {
 	return result
 }
 
-// rowStatement names the rows in which the topologies differ in what lasts until a repair, or says that there are none.
+// rowStatement names the rows of the matrix in which the topologies suffer different lasting damage, or says that there are none.
 func rowStatement(c *Comparison) statement {
 	if len(c.Columns) == 1 {
 		return statement{}

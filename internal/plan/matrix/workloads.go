@@ -18,9 +18,9 @@ import (
 
 // Workloads are the user's workloads, which replace the built-in application. They are immutable, and shared by all studies.
 type Workloads struct {
-	files   []string        // as a command names them
+	files   []string        // the file names, as given on the command line
 	source  scenario.Source // the scenario that runs them
-	omitted []NotExamined   // what the files have, but the scenario lacks
+	omitted []NotExamined   // workloads that are in the files but were left out of the scenario
 	text    string          // all objects as JSON
 	// systemObjects names the objects that the files have in kube-system.
 	systemObjects []string
@@ -90,8 +90,8 @@ func (w *Workloads) belongsToCluster(workload string) bool {
 // workloadImpacts is what a run has done to the user's workloads.
 type workloadImpacts struct {
 	atEnd Impact
-	// ifFrozen is the impact if the API is lost for good. No pod is replaced then, and kube-proxy keeps the endpoints that it had,
-	// whatever a controller manager that no longer hears from the nodes writes into the status of their pods.
+	// ifFrozen is the impact that applies if the API stays down. In that case no pod is replaced, and kube-proxy keeps its old
+	// endpoints, even if a controller manager that no longer hears from the nodes marks their pods as not ready.
 	ifFrozen Impact
 }
 
@@ -175,7 +175,7 @@ func impactSoFar(tracker *whatif.Tracker, baseline *whatif.Baseline, ifPodsAreMi
 	return worst
 }
 
-// asSentence capitalizes a note of package whatif, and ends it with a period.
+// asSentence capitalizes a phrase and ends it with a period.
 func asSentence(note string) string {
 	return fmt.Sprintf("%s%s.", strings.ToUpper(note[:1]), strings.TrimSuffix(note[1:], "."))
 }

@@ -12,10 +12,9 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// latencyAndRestoreUnits returns the runs that do not count toward downtime. Latency is measured with the etcd leader in each zone,
-// since its location determines how far requests travel, and again with each of those zones down. In a single-zone
-// cluster, the leader's machine is taken down instead. The last trial is the etcd restore. A managed control plane is only
-// measured while it is healthy.
+// latencyAndRestoreUnits returns the runs that do not count toward downtime. Latency is measured with the etcd leader in each zone, since
+// its location determines how far requests travel, and again with each of those zones down. In a single-zone cluster, the leader's machine
+// is taken down instead. The last entry is the etcd restore. A managed control plane is only measured while it is healthy.
 func latencyAndRestoreUnits(s *spec.ClusterSpec) []FailureUnit {
 	var members []string
 	var leaders []spec.Machine // one etcd member per zone
@@ -53,7 +52,7 @@ func latencyAndRestoreUnits(s *spec.ClusterSpec) []FailureUnit {
 	return slices.Concat(healthy, reduced, []FailureUnit{restore})
 }
 
-// latencyOrRestoreRun returns the run for the ith trial.
+// latencyOrRestoreRun returns the run for s.latencyAndRestoreUnits[i].
 func (s *Study) latencyOrRestoreRun(i int) StudyRun {
 	return StudyRun{s, failureSequence{len(s.FailureUnits) + len(s.maintenanceUnits) + i}, 1}
 }

@@ -19,17 +19,17 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// Observation holds the measurements from one simulation run. Result folders keep it as JSON.
+// Observation holds the measurements from one simulation run. It is encoded as JSON when results are saved to disk.
 type Observation struct {
-	// ImpactAfterFailure holds the losses after each failure, and ImpactAfterRecovery the losses after each recovery. Units recover
-	// in the reverse order of their failure.
+	// ImpactAfterFailure holds the impact on each SLO after each failure, and ImpactAfterRecovery the impact after each recovery. Units
+	// recover in the reverse order of their failure.
 	ImpactAfterFailure  []map[SLO]PhaseImpact `json:"down"`
 	ImpactAfterRecovery []map[SLO]PhaseImpact `json:"back"`
 	// MachineRoles holds each machine's role before the first failure (index 0) and after the cluster has settled from that
 	// failure (index 1).
 	MachineRoles [2]map[string]MachineRole `json:"roles"`
-	// MaintenanceOrRestoreSeconds is how long planned maintenance or a restore took. For such runs, AfterFailure has a single entry
-	// with the total loss.
+	// MaintenanceOrRestoreSeconds is how long planned maintenance or a restore took. For such runs, ImpactAfterFailure has a single
+	// entry with the total downtime.
 	MaintenanceOrRestoreSeconds float64 `json:"took,omitempty"`
 	// EventCount is the number of simulation events in the run, used as a measure of its cost.
 	EventCount uint64 `json:"events"`
@@ -143,7 +143,8 @@ func parseBuiltinScenario(name string, t *scenario.Topology, params []scenario.P
 // WithOverrides returns a copy of topology t with the given cluster fields or flags overridden, and warnings about
 // settings that ksim ignores.
 func WithOverrides(t *scenario.Topology, set []scenario.Param) (*scenario.Topology, []source.Problem, error) {
-	// The defaults name a machine that t may not have, and a field that its release may not have.
+	// Override two defaults of the scenario: it fails a machine that t may not have, and its application uses
+	// topologySpreadConstraints, which t's Kubernetes release may not support.
 	nothingFails := []scenario.Param{{Name: "fail", Value: ""}, scenario.WithoutSpreadConstraints()}
 	usual, err := parseBuiltinScenario("lose", t, nothingFails)
 	if err != nil {
@@ -256,7 +257,7 @@ func meetsAllSLOs(down map[SLO]PhaseImpact) bool {
 	return true
 }
 
-// phaseImpacts splits a step into the given number of equal intervals and returns the losses in each.
+// phaseImpacts splits a step into the given number of equal intervals and returns the impact on each SLO in each interval.
 func (w *workerNodeMonitor) phaseImpacts(result *runner.Result, step, parts int) []map[SLO]PhaseImpact {
 	began := result.Steps[step].T
 	each := (result.Steps[step].Ended - began) / time.Duration(parts)

@@ -99,7 +99,7 @@ type WorstOutage struct {
 	Outage string   `json:"outage"` // the length of the outage, or "until repaired"
 }
 
-// FailureSet holds the losses observed when a set of units failed one after another.
+// FailureSet holds the impact on each SLO that was observed when a set of units failed one after another.
 type FailureSet struct {
 	Failed []string `json:"failed"` // names of the failed units, in order of failure
 	// true if another failure order has a different impact and is listed as a separate FailureSet

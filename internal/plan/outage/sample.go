@@ -15,7 +15,8 @@ type correlatedUnitGroup struct {
 	unitIndexes []int  // unit indexes, numbered as in failureSequence
 }
 
-// buildCorrelatedUnitGroups returns the sample groups: machines by role, zones, common causes, and each kind of planned maintenance.
+// buildCorrelatedUnitGroups groups the units that are simulated with several seeds. There is one group for the machines of each role,
+// one for zones, one for common causes, and one for each kind of planned maintenance.
 func (s *Study) buildCorrelatedUnitGroups() []correlatedUnitGroup {
 	roles := map[string]spec.Role{}
 	for _, m := range s.Spec.Machines() {
@@ -95,7 +96,7 @@ func interimResults(studies []*Study, rates *availability.Rates) []*Result {
 	return results
 }
 
-// estimateTotalDowntime returns the annual downtime estimate for SLO p, summed over all sample groups.
+// estimateTotalDowntime returns the annual downtime estimate for SLO p, summed over all correlated unit groups.
 func (s *Study) estimateTotalDowntime(p SLO, rates *availability.Rates) availability.Estimate {
 	var sum availability.Estimate
 	for _, g := range s.correlatedUnitGroups {
@@ -116,7 +117,8 @@ type ExtraRunBudget struct {
 const (
 	maxInterimAnalyses  = 4
 	maxSeedGrowthFactor = 4
-	// A heuristic: a margin, because sample sizes are computed for 30 degrees of freedom and there are fewer.
+	// seedCountMargin is added to each computed number of seeds. A heuristic: the computation assumes 30 degrees of freedom, but the
+	// actual samples have fewer.
 	seedCountMargin = 4
 )
 

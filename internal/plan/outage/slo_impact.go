@@ -7,7 +7,7 @@ import (
 	"ksim/internal/scenario/availability"
 )
 
-// sloImpact exposes a study's measured losses for one SLO to the annual downtime calculation in package availability.
+// sloImpact exposes a study's measurements for one SLO to the annual downtime calculation in package availability.
 type sloImpact struct {
 	*Study
 	slo SLO
@@ -75,7 +75,7 @@ func (l sloImpact) TransientDowntime(down availability.ComponentSet, part int) (
 	return loss.FailoverSeconds, loss.FailbackSeconds
 }
 
-// meanImpact returns the loss when the units in last fail after those in first, averaged over all orderings of first.
+// meanImpact returns the impact on SLO p when the units in last fail after those in first, averaged over all orderings of first.
 func (s *Study) meanImpact(first, last failureSequence, p SLO) FailureImpact {
 	// 0xff is a safe separator: it never occurs in UTF-8
 	key := strings.Join([]string{first.key(), last.key(), string(p)}, "\xff")

@@ -144,7 +144,8 @@ func (s *Study) NextRuns() []StudyRun {
 	return nil
 }
 
-// RunsKnownInAdvance returns those runs of NextRuns that no result decides. Call it instead of NextRuns.
+// RunsKnownInAdvance returns the runs that are needed whatever the results of other runs are, so that they can be split among several
+// processes. Call it instead of NextRuns.
 func (s *Study) RunsKnownInAdvance() []StudyRun {
 	runs := s.NextRuns()
 	if s.simulateEquivalentSequences {
@@ -164,7 +165,7 @@ func (s *Study) RunsKnownInAdvance() []StudyRun {
 	return runs
 }
 
-// remainingFailureRuns returns the failure runs that are needed in addition to those of the sample groups.
+// remainingFailureRuns returns the failure runs that are needed in addition to the first batch of NextRuns.
 func (s *Study) remainingFailureRuns() []StudyRun {
 	var wanted []failureSequence
 	for _, set := range s.failureSets() {
@@ -266,8 +267,8 @@ func (s *Study) machineRoleKey(i int, roles map[string]MachineRole) string {
 	return kind + " " + strings.Join(each, ", ")
 }
 
-// observationsFor returns the observations of sequence q or its equivalent, and the sequence that was actually
-// simulated. The observations are nil if the loss must be derived from shorter sequences.
+// observationsFor returns the observations of sequence q or its equivalent, and the sequence that was actually simulated. The
+// observations are nil if the impact must be derived from shorter sequences.
 func (s *Study) observationsFor(q failureSequence) ([]*Observation, failureSequence) {
 	if same, found := s.equivalentSequences[q.key()]; found {
 		q = same
@@ -303,7 +304,7 @@ func (s *Study) impactOfSequence(q failureSequence, p SLO) FailureImpact {
 	return loss
 }
 
-// impactFromSubsequences returns the loss of a sequence that was not simulated: the worst loss among its subsequences.
+// impactFromSubsequences estimates the impact of a sequence that was not simulated as the worst impact among its subsequences.
 func (s *Study) impactFromSubsequences(q failureSequence, p SLO) FailureImpact {
 	last := len(q) - 1
 	worst := s.impactOfSequence(q[:last], p)

@@ -19,7 +19,7 @@ import (
 //go:embed availability.html
 var availabilityTemplates string
 
-// availabilityFuncs returns the functions of availabilityTemplates, for rendering the document once.
+// availabilityFuncs returns the functions that availabilityTemplates calls. They keep state, so each rendering needs a new set.
 func (d *Document) availabilityFuncs() template.FuncMap {
 	var cited []string // commands, in the order in which the appendix first cites them
 	functions := template.FuncMap{

@@ -75,7 +75,8 @@ func questionOrDefault(d *Document) string {
 	return "Which of these topologies should we run?"
 }
 
-// describeNotExamined lists the workloads that were not examined. It names the topologies unless that is so in all of them.
+// describeNotExamined lists the workloads that were not examined. Each entry names the topologies that it applies to, unless it applies
+// to all of them.
 func describeNotExamined(columns []matrix.Column) []string {
 	var seen []matrix.NotExamined
 	topologies := map[matrix.NotExamined][]string{}
@@ -172,7 +173,7 @@ func severityOfOutcome(outcome matrix.Outcome) severity {
 	return severityNotApplicable
 }
 
-// replaysOfCell returns the runs behind a cell, each with the effects for which it is the worst case.
+// replaysOfCell returns the runs from which a cell's results come. Each run lists the effects for which it is the worst case.
 func replaysOfCell(c *matrix.Cell) []replay {
 	var runs []replay
 	add := func(name, command, result string) {

@@ -43,7 +43,7 @@ type machineBox struct {
 	Note  string // its load balancer programs, and its disk if it has its own
 }
 
-// zoneLink is a line below the zones.
+// zoneLink is a line in the drawing that connects two zones and is labeled with the latency between them.
 type zoneLink struct {
 	from, to int // indexes of zones
 	Text     string
@@ -100,7 +100,7 @@ func providedServices(cluster *spec.ClusterSpec) []machineBox {
 	return boxes
 }
 
-// machineBoxes returns a box for each machine. More than two plain workers that are alike share one.
+// machineBoxes returns a box for each machine. Three or more identical machines that are only workers share a single box.
 func machineBoxes(cluster *spec.ClusterSpec, machines []spec.Machine) []machineBox {
 	var boxes []machineBox
 	workersByNote := map[string][]machineBox{}

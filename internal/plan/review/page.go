@@ -35,7 +35,7 @@ func render(w io.Writer, markup, name string, more template.FuncMap, data any) e
 	return pages.Render(w, sharedTemplates+markup+`{{template "`+name+`" .}}`, functions, data)
 }
 
-// answer is the beginning of a document.
+// answer is the opening section of a document: its title, the verdict and the caveats.
 type answer struct {
 	Kind    string // what kind of document it is
 	Title   string
@@ -63,8 +63,8 @@ func (a *answer) addCaveat(c caveat) {
 // maxCaveatItems is how much of a long list is shown with the verdict. A heuristic: the answer should fit on one screen.
 const maxCaveatItems = 4
 
-// addLongCaveat adds a caveat with the first items of a list. If there are more, it links to a section, and returns the items
-// that this section must show. Otherwise it returns nil.
+// addLongCaveat adds a caveat that shows at most maxCaveatItems items. If there are more, the caveat links to the section with the
+// given ID, and the full list is returned for that section to show. Otherwise it returns nil.
 func (a *answer) addLongCaveat(topic string, items []string, sectionID string) []string {
 	if len(items) <= maxCaveatItems {
 		a.addCaveat(caveat{Topic: topic, Items: items})
@@ -93,7 +93,7 @@ func (s severity) rank() int {
 	return slices.Index([]severity{severityUnaffected, severityMinor, severityMajor, severityDown, severityWorst}, s)
 }
 
-// grid is a matrix of results, each of which opens to its details.
+// grid is a table of results. A reader can open a cell to see its details.
 type grid struct {
 	Corner  string // the heading of the first column
 	Columns []heading
@@ -102,14 +102,14 @@ type grid struct {
 	Details []*detail
 	// SideBySide puts the lines of a cell next to each other where there is room.
 	SideBySide bool
-	// PrintDetails makes the details an appendix on paper, to which the cells refer by number.
+	// PrintDetails adds the details as an appendix when the page is printed. The cells then refer to them by number.
 	PrintDetails bool
 }
 
 // heading names a row or a column.
 type heading struct{ Name, Note string }
 
-// rowGroup is a run of rows, with an optional title.
+// rowGroup is a group of consecutive rows, with an optional title.
 type rowGroup struct {
 	Title string
 	Rows  []gridRow
@@ -133,7 +133,7 @@ type symbol struct {
 	Meaning  string
 }
 
-// detail is what a cell opens to. Several cells may share one.
+// detail is the content that is shown when a reader opens a cell. Several cells may share one.
 type detail struct {
 	Number int
 	Title  string
@@ -155,7 +155,7 @@ func (g *grid) addDetail(d detail) *detail {
 	return &d
 }
 
-// explainSymbols sets the legend to those of the given symbols that some cell has.
+// explainSymbols adds to the legend each of the given symbols that at least one cell uses.
 func (g *grid) explainSymbols(all []symbol) {
 	used := map[severity]bool{}
 	for _, group := range g.Groups {

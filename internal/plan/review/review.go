@@ -3,9 +3,9 @@
 //
 // It draws no conclusions of its own: verdicts and numbers come from the packages matrix, whatif, change and outage.
 //
-// All HTML documents have one design. They give the answer and its caveats, then a matrix whose cells open to the command that
-// replays them, then drawings and assumptions. Each is a single file with no scripts or external resources. Rendering is
-// deterministic, and whatever a color or a symbol says is also there as text.
+// All HTML documents have the same layout: the answer and its caveats, then a matrix in which each cell can be opened to show the
+// command that replays it, then drawings and assumptions. Each is a single file with no scripts or external resources. Rendering is
+// deterministic, and everything that a color or a symbol conveys is also given as text.
 //
 // Start reading at Document.HTML and comparison.html. page.go and page.html have what the documents share.
 package review
@@ -23,7 +23,7 @@ import (
 
 // Document is a comparison of topologies together with the information needed to reproduce it.
 type Document struct {
-	*outage.Review // the minutes per year; nil without --availability
+	*outage.Review // the estimate of annual downtime; nil without --availability
 
 	Matrix   *matrix.Comparison
 	Designs  []*scenario.Topology // the compared topologies, in the same order as in the review

@@ -15,9 +15,9 @@ import (
 //go:embed review.txt
 var textTemplate string
 
-// Text writes the document as plain text: the failure matrix and, if there is a review, the minutes per year as an appendix.
+// Text writes the document as plain text: the failure matrix and, if d.Review is set, an appendix on the annual downtime.
 func (d *Document) Text(page layout.Page) error {
-	if d.Review != nil && len(d.Missed) > 0 { // this sets the exit status, so it must not hide in the appendix
+	if d.Review != nil && len(d.Missed) > 0 { // a policy violation sets the exit status, so it is shown first
 		page.Print("%s See the appendix.\n", d.Missed[0].Text)
 	}
 	d.Matrix.Text(page)

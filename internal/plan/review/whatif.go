@@ -17,10 +17,10 @@ import (
 //go:embed whatif.html
 var whatifTemplates string
 
-// WhatifDocument is what `ksim whatif` has found, together with what it was asked.
+// WhatifDocument holds the results of `ksim whatif`, together with the inputs that produced them.
 type WhatifDocument struct {
 	Report   *whatif.Report
-	Cluster  *spec.ClusterSpec // the machines of the copy
+	Cluster  *spec.ClusterSpec // the machines of the simulated cluster
 	Files    []string          // the files of the cluster, and of the change
 	Observed time.Duration     // how long each run continued after its loss or drain
 	Failures []string          // why --require fails, if it does
@@ -100,7 +100,8 @@ func (p *whatifPage) addCluster() {
 	}
 }
 
-// addLimits puts next to the verdict what it does not cover. Only the lists that are too long for that keep a section.
+// addLimits adds caveats next to the verdict that say what it does not cover. A list keeps its own section further down the page only
+// if it is too long to be shown in full there.
 func (p *whatifPage) addLimits(automation []string) {
 	p.NotExamined = p.addLongCaveat("Not examined", p.NotExamined, "not-examined")
 	p.addCaveat(caveat{Topic: "At work, but not simulated", Items: automation})
@@ -150,13 +151,13 @@ func (p *whatifPage) addMatrixOfCluster() {
 	p.Grid = g.finish()
 }
 
-// rankedWorkload is a workload with the worst that any case does to it.
+// rankedWorkload is a workload together with the worst impact that any loss or drain has on it.
 type rankedWorkload struct {
 	whatif.Workload
 	worst impact
 }
 
-// workloadsWorstFirst returns the examined workloads, ordered by the worst that any case does to them.
+// workloadsWorstFirst returns the examined workloads, ordered by the worst impact that any loss or drain has on them.
 func workloadsWorstFirst(r *whatif.Report) []rankedWorkload {
 	var all []rankedWorkload
 	for _, w := range r.Workloads {

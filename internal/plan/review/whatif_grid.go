@@ -15,8 +15,8 @@ import (
 // Heuristics for what stays readable, on a phone and on paper.
 const (
 	maxColumnsOfCases = 5  // with more cases, a column stands for all cases of one kind
-	maxRunsInDetail   = 4  // the cases to which a cell opens
-	maxNoteLength     = 24 // the names of cases in a cell; longer ones are counted instead
+	maxRunsInDetail   = 4  // the most runs that are listed when a cell is opened
+	maxNoteLength     = 24 // if a cell's list of case names is longer, the cell shows their number instead
 )
 
 // caseKinds lists the kinds of cases in the order of the columns.
@@ -58,7 +58,7 @@ func describeCase(c *whatif.DisruptionResult) string {
 	return "Loss of " + c.Name()
 }
 
-// shortCaseName names a case among others of its kind.
+// shortCaseName names a loss or drain without the prefix "node/" or "control-plane/", for use where its kind is already clear.
 func shortCaseName(c *whatif.DisruptionResult) string {
 	name := cmp.Or(c.DrainedNode, c.Name())
 	return strings.TrimPrefix(strings.TrimPrefix(name, "node/"), "control-plane/")
@@ -68,7 +68,7 @@ func shortCaseName(c *whatif.DisruptionResult) string {
 type caseColumn struct {
 	heading
 	cases      []*whatif.DisruptionResult
-	unaffected *detail // what all cells of the column share in which nothing happens
+	unaffected *detail // the detail shared by all cells of the column that show no impact
 }
 
 // columnsOfCases returns a column for each case if there are few, and otherwise one for each kind of case.
@@ -186,7 +186,7 @@ func formatSeconds(seconds float64) string {
 	return layout.WithNonBreakingSpaces(story.FormatDuration(time.Duration(seconds * float64(time.Second))))
 }
 
-// impactsOf returns the impacts of those cases that have one, worst first.
+// impactsOf applies impactOf to each case, and returns the impacts worst first. It omits the cases that have no effect.
 func impactsOf(cases []*whatif.DisruptionResult, impactOf impactFunc) []impact {
 	var all []impact
 	for _, c := range cases {

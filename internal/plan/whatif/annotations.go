@@ -85,7 +85,8 @@ func (v *inventory) annotationError(a annotation, problem string) error {
 	return &AnnotationError{Place: v.placeOf(a), Object: a.object, Key: a.key, Value: a.value, Problem: problem}
 }
 
-// placeOf returns the file and line of the manifest that has an annotation, or else the file of the dump that contains it.
+// placeOf returns the file and line of the manifest that has an annotation. If no manifest has it, placeOf returns the name of the dump
+// file that contains it, or "" if there is none.
 func (v *inventory) placeOf(a annotation) string {
 	for _, obj := range v.manifests {
 		if workloadName(obj.Kind, obj.Namespace, obj.Name) == a.object {

@@ -23,23 +23,23 @@ import (
 type Baseline struct {
 	Examined    int           `json:"examined"`    // the length of Workloads
 	NotExamined []NotExamined `json:"notExamined"` // workloads whose availability is unknown
-	// Idle lists what has nothing to keep available, such as Jobs and workloads that are scaled to zero.
+	// Idle lists the workloads that need not stay available, such as Jobs and workloads that are scaled to zero.
 	Idle         []NotExamined `json:"idle"`
 	SkippedFiles []NotExamined `json:"skippedFiles"` // files that could not be read, and may contain further workloads
-	Ignored      []string      `json:"ignored"`      // the workloads and files that count in no requirement
+	Ignored      []string      `json:"ignored"`      // the workloads and files that the user has excluded with --ignore
 	Assumed      []string      `json:"assumed"`      // what the input did not say and ksim chose, one sentence each
 	Workloads    []Workload    `json:"examinedWorkloads"`
-	Pods         int           `json:"pods"` // number of pods in the dump, or in the copy if manifests are applied to it
+	Pods         int           `json:"pods"` // number of pods in the dump or, if manifests are applied to it, in the simulated cluster
 	HasPDBs      bool          `json:"-"`    // whether the input contains a PodDisruptionBudget
-	// NotReadyPods lists the pods that are Ready in the real cluster but not in the copy.
+	// NotReadyPods lists the pods that are Ready in the real cluster but not in the simulated one.
 	NotReadyPods []MissingPod `json:"-"`
-	// Notices says where the run without a loss may differ from the real cluster.
+	// Notices lists the ways in which the simulation without any fault may differ from the real cluster.
 	Notices []runner.Notice `json:"-"`
 	// UnusedPDBs lists the PodDisruptionBudgets that select no pod, as kind/namespace/name.
 	UnusedPDBs []string `json:"-"`
 
-	workloadByPart map[string]string // the name of each part's workload, whether or not it is examined
-	// the controllers that create pods for which there is no node even without a loss; a Job is named by its CronJob
+	workloadByPart map[string]string // maps each controller or standalone pod to the name of its workload, examined or not
+	// the controllers whose new pods are unschedulable even when nothing is lost; a CronJob's Jobs are listed under the CronJob's name
 	createsUnschedulablePods map[string]bool
 }
 
@@ -100,7 +100,8 @@ func (b *Baseline) WorkloadNames() []string {
 	return names
 }
 
-// Ignore waives the workloads and skipped files that the words name. It returns an error if a word matches none or several.
+// Ignore adds the workloads and skipped files with the given names to b.Ignored. A workload's name may be in any form that IsNameOf
+// accepts. Ignore returns an error if a name matches nothing or is ambiguous.
 func (b *Baseline) Ignore(words []string) error {
 	names := b.WorkloadNames()
 	for _, word := range words {
@@ -122,8 +123,8 @@ func (b *Baseline) Ignore(words []string) error {
 	return nil
 }
 
-// Unwaived returns the workloads that are not examined and the skipped files, without the ignored ones. No requirement is met while
-// there are any.
+// Unwaived returns the unexamined workloads and the skipped files, except those in b.Ignored. While this list is not empty, no
+// --require condition counts as met.
 func (b *Baseline) Unwaived() []NotExamined {
 	return slices.DeleteFunc(slices.Concat(b.NotExamined, b.SkippedFiles), func(n NotExamined) bool { return slices.Contains(b.Ignored, n.Name) })
 }
@@ -131,15 +132,16 @@ func (b *Baseline) Unwaived() []NotExamined {
 // workloadOf returns the name of the workload to which a controller or standalone pod belongs.
 func (b *Baseline) workloadOf(part string) string { return cmp.Or(b.workloadByPart[part], part) }
 
-// isIdle reports whether a workload has nothing to keep available.
+// isIdle reports whether a workload need not stay available, for example because it is a Job or is scaled to zero.
 func (b *Baseline) isIdle(workload string) bool {
 	return slices.ContainsFunc(b.Idle, func(n NotExamined) bool { return n.Name == workload })
 }
 
-// inventory works out a Baseline. Its Tracker follows all candidates.
+// inventory holds the state from which a Baseline is built. Its Tracker counts the ready pods of every workload that was found,
+// including those that later turn out not to be examinable.
 type inventory struct {
 	*Tracker
-	copy              *scenario.Copy // nil if the run is not that of a copy
+	copy              *scenario.Copy // the user's dump and manifests; nil if the scenario is not built from such files
 	dump              *dump.Dump     // nil if the cluster does not come from a dump
 	manifests         []scenario.ManifestObject
 	candidates        []*candidate
@@ -222,7 +224,7 @@ func (v *inventory) conclude() (*Baseline, error) {
 	return b, nil
 }
 
-// describe reads a workload's quorum and needs.
+// describe determines a workload's quorum and its dependencies, and checks its annotations.
 func (v *inventory) describe(c *candidate) error {
 	if err := v.checkAnnotationKeys(c); err != nil {
 		return err
@@ -242,7 +244,7 @@ func (v *inventory) describe(c *candidate) error {
 	return v.findNeeds(c)
 }
 
-// countPods returns the number of pods in the dump or, if manifests have changed it, in the copy.
+// countPods returns the number of pods in the dump or, if manifests have been applied, in the simulated cluster.
 func (v *inventory) countPods() int {
 	if len(v.manifests) == 0 && v.dump != nil && v.dump.Pods > 0 {
 		return v.dump.Pods

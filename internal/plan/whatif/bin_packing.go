@@ -83,7 +83,7 @@ func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
 		}
 	}
 	if len(p.added) > 0 {
-		for _, pod := range earlier { // pods that were already pending would claim the new nodes first
+		for _, pod := range earlier { // pods that were already pending would be the first to fill the new nodes
 			p.place(pod)
 		}
 	}

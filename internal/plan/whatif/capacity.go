@@ -20,12 +20,12 @@ type Capacity struct {
 	ExtendedResources []ResourceUsage `json:"extended"`  // extended resources, such as GPUs, that pods request
 	PreemptedPods     int             `json:"preempted"` // number of pods preempted from surviving nodes
 	NoRoom            int             `json:"noRoom"`    // number of pods that can run only if nodes are added
-	// the pods counted in NoRoom, and what the surviving nodes lack for them
+	// for the pods counted in NoRoom, why the surviving nodes cannot take them
 	NoRoomReasons    []SchedulingObstacle `json:"waiting"`
 	ExtraNodesNeeded int                  `json:"moreNodes"`
 	NodesToAdd       []NodeAddition       `json:"add"`
-	// NodesToAddAreMinimal is true if simulation confirmed that the nodes in Add are sufficient, and that one node fewer in any pool
-	// is not.
+	// NodesToAddAreMinimal is true if simulation confirmed that the nodes in NodesToAdd are sufficient, and that one node fewer in any
+	// pool is not.
 	NodesToAddAreMinimal bool                 `json:"least"`
 	StuckPods            int                  `json:"stuck"` // number of pods that do not run even with the added nodes
 	Obstacles            []SchedulingObstacle `json:"obstacles"`

@@ -225,7 +225,8 @@ func (s *nodeLossRun) obstacleForPod(pod *corev1.Pod, rule, why string) Scheduli
 	return SchedulingObstacle{Rule: rule, Workload: s.workloadOf(pod), Pods: 1, Why: why}
 }
 
-// markPodStuck records a pod that would not run even with more nodes, unless it does not run without the loss either.
+// markPodStuck records a pod that would not run even with more nodes. It skips a pod that was not serving before the loss either, or
+// whose workload need not stay available. A Job's pod is always recorded.
 func (a *capacityResult) markPodStuck(pod *corev1.Pod, rule, why string) {
 	if !ownedBy(pod, "Job") {
 		before := a.podsAtStart[pod.UID]

@@ -18,10 +18,10 @@ import (
 // cores for clusters of up to 100 nodes, and a few minutes for larger ones.
 const maxTotalSimulatedNodes = 20000
 
-// Disruptions lists what can be lost or drained in a cluster: each node, each control plane machine, each zone, and
-// pairs of nodes that host an entire workload. Of nodes that are interchangeable it lists one in each zone. For a large cluster it
-// lists only the nodes whose loss matters most; left is the number of nodes omitted for that reason. Choosing them may take a
-// run, whose error is returned.
+// Disruptions lists what can be lost or drained in a cluster: each node, each control plane machine, each zone, and pairs of nodes that
+// host an entire workload. If the nodes are interchangeable, it lists only one per zone. For a large cluster it lists only the nodes
+// whose loss matters most; left is the number of nodes omitted for that reason. Choosing those nodes may require a simulation; err is
+// the error of that simulation.
 func Disruptions(c *scenario.Copy) (all []Disruption, left int, err error) {
 	d := c.Dump
 	nodes, left := criticalWorkers(d)
@@ -65,10 +65,11 @@ func criticalWorkers(d *dump.Dump) (nodes []string, left int) {
 	return nodes, len(d.MostCriticalWorkers(d.Nodes())) - len(nodes)
 }
 
-// hasInterchangeableNodes reports whether the loss of one node in a zone has the same worst outcome as that of any other. This is
-// so if the nodes are made up, and so alike and empty, and no manifest names one.
+// hasInterchangeableNodes reports whether all nodes of a zone have the same worst outcome when they are lost. That is the case if ksim
+// generated the nodes instead of reading them from a dump, so that they are identical and start empty, and no manifest refers to a node
+// by name.
 func hasInterchangeableNodes(c *scenario.Copy) bool {
-	if c.Nodes == "" || len(c.Dump.Files) > 1 { // other files have objects from an API server, such as volumes
+	if c.Nodes == "" || len(c.Dump.Files) > 1 { // any further file holds objects of a real cluster, such as volumes
 		return false
 	}
 	manifests, err := json.Marshal(c.Objects())
@@ -100,8 +101,9 @@ func oneNodePerZone(d *dump.Dump) []string {
 	return nodes
 }
 
-// workersChosenForNewPods returns the workers that have the best score for a pod that the dump has not placed, each as node/NAME.
-// In a large cluster these are usually the emptiest ones, whose loss would not be tried otherwise. anyWorker wins the ties.
+// workersChosenForNewPods returns the workers on which the scheduler places the pods that have no node in the dump, each as node/NAME.
+// In a large cluster these are usually the emptiest workers, whose loss would not be simulated otherwise. If several workers have the
+// same scheduler score, anyWorker is preferred.
 func workersChosenForNewPods(c *scenario.Copy, anyWorker string) ([]string, error) {
 	s, err := c.Scenario(scenario.Param{Name: "lose", Value: anyWorker})
 	if err != nil {

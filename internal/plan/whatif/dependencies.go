@@ -13,7 +13,8 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// findNeeds sets what a workload depends on, from its own annotation and from needs= in those of its containers.
+// findNeeds records the workloads and Services that a workload depends on. They come from its ksim.dev/needs annotation, and from
+// "needs=" in the annotations that describe the behavior of its containers.
 func (v *inventory) findNeeds(c *candidate) error {
 	for _, a := range v.annotations(c, needsAnnotation) {
 		words := strings.Fields(strings.ReplaceAll(a.value, ",", " "))
@@ -44,8 +45,8 @@ func (v *inventory) findNeeds(c *candidate) error {
 	return nil
 }
 
-// addNamedNeed adds the workload or, failing that, the Service with the given name. A name without a namespace is looked up in
-// the namespace of the workload that needs it.
+// addNamedNeed makes c depend on the workload with the given name or, if there is none, on the Service with that name. A name without a
+// namespace is looked up in c's namespace.
 func (v *inventory) addNamedNeed(c *candidate, word string) error {
 	matches := func(full string) bool {
 		kind, namespace, name := splitWorkloadName(full)
@@ -134,7 +135,7 @@ func (v *inventory) addServiceNeed(c *candidate, service *corev1.Service) {
 	c.addNeed(need)
 }
 
-// addNeed adds a need, unless the workload has it already or provides it itself.
+// addNeed adds a dependency to the workload, unless it is already listed or the workload is itself one of its providers.
 func (c *candidate) addNeed(need Need) {
 	known := slices.ContainsFunc(c.Needs, func(other Need) bool { return other.Name == need.Name })
 	if !known && !slices.Contains(need.AnyOf, c.Name) {
@@ -142,8 +143,8 @@ func (c *candidate) addNeed(need Need) {
 	}
 }
 
-// excludeDependents marks the workloads as not examined that need something that no examined workload provides. It then
-// removes the other providers from the remaining needs.
+// excludeDependents marks a workload as not examined if it has a dependency that no examined workload provides. It then removes the
+// unexamined workloads from the providers (Need.AnyOf) of every dependency.
 func (v *inventory) excludeDependents() {
 	examined := map[string]bool{}
 	for _, c := range v.candidates {

@@ -1,13 +1,14 @@
 // Package whatif predicts what happens to a real cluster when part of it is lost or drained, by simulating a copy of
 // the cluster once for each disruption.
 //
-// RunBaseline first runs the copy without a fault. That determines the workloads, their quorums and their needs, and which
-// of them cannot be examined. Only differences from this Baseline count.
+// RunBaseline first simulates the cluster without a fault. That determines the workloads, their quorums and their dependencies
+// ("needs"), and which workloads can be examined, that is, run well enough in the simulation for their availability to be measured.
+// Only differences from this Baseline count as effects of a disruption.
 //
-// A DisruptionResult is the outcome of one disruption: which workloads drop below their desired replica count and for
-// how long, which pods cannot be scheduled, and which PodDisruptionBudgets block a drain. Each DisruptionResult
-// includes the command that reproduces it. MeasureCapacity adds a Capacity: the remaining resources, how many more
-// nodes would be enough, and the problems that more nodes would not fix.
+// A DisruptionResult is the outcome of one disruption, also called a case: which workloads drop below their desired replica count and
+// for how long, which pods cannot be scheduled, and which PodDisruptionBudgets block a drain. Each DisruptionResult includes the
+// command that reproduces it. MeasureCapacity adds a Capacity: the remaining resources, how many more nodes would be enough, and the
+// problems that more nodes would not fix.
 //
 // Reading the cluster state is left to package dump, and running simulations in parallel is left to the caller.
 //
@@ -37,10 +38,10 @@ type DisruptionResult struct {
 	// the examined workloads that lost pods or were down, worst first
 	Workloads     []DegradedWorkload `json:"workloads"`
 	BlockedDrains []BlockedEviction  `json:"blockedDrains"`
-	// pods that are Ready in the real cluster but were not Ready in the copy before the disruption
+	// pods that are Ready in the real cluster but were not Ready in the simulated one before the disruption
 	UnexpectedlyNotReadyPods []MissingPod `json:"notReady,omitempty"`
 	Capacity                 *Capacity    `json:"capacity,omitempty"` // set only by MeasureCapacity
-	// Unmodeled holds the notices of this run, except those that Dump.NotModelled has for all runs.
+	// Unmodeled lists what this run needed but ksim does not model. Entries of Dump.NotModelled are omitted, since they apply to every run.
 	Unmodeled []runner.Notice `json:"unmodelled,omitempty"`
 	Run       string          `json:"run"` // the command that reproduces the case
 	Reruns    []Rerun         `json:"reruns,omitempty"`
@@ -131,7 +132,7 @@ func Simulate(c *scenario.Copy, b *Baseline, e Disruption, observeFor time.Durat
 	return result, e.rerunCrowdedOut(c, b, result, observeFor, progress)
 }
 
-// simulateOnce makes one run of a disruption.
+// simulateOnce simulates a disruption a single time, without any Rerun.
 func (e Disruption) simulateOnce(c *scenario.Copy, b *Baseline, observeFor time.Duration, progress func(time.Duration) bool) (*DisruptionResult, error) {
 	t, err := e.runUntilStart(c, b, observeFor, progress)
 	if err != nil {
@@ -184,8 +185,8 @@ func runUntilDisruption(s *scenario.Scenario, progress func(time.Duration) bool)
 // quietPeriod is how long no pod must have changed before a run can end early. A heuristic: twice the scheduler's maximum backoff.
 const quietPeriod = 20 * time.Second
 
-// observe runs the disruption until observeFor has elapsed. Whenever the pods have been quiet for a while, it asks isFinal whether
-// the present state lasts, and then skips the remaining time.
+// observe runs the disruption until observeFor has elapsed. Whenever no pod has changed for quietPeriod, it calls isFinal. If that
+// returns true, the simulation stops early and the present state is counted for the remaining time.
 func (t *Tracker) observe(observeFor time.Duration, isFinal func() bool) error {
 	end := scenario.DumpScenarioFaultTime + observeFor
 	lastAsked := t.now
@@ -206,7 +207,8 @@ func (t *Tracker) observe(observeFor time.Duration, isFinal func() bool) error {
 	return nil
 }
 
-// isOutcomeFinal reports whether the counts can no longer change, given that lost machines stay off.
+// isOutcomeFinal reports whether the numbers of ready pods and the state of the control plane can no longer change, given that lost
+// machines stay off.
 func (t *Tracker) isOutcomeFinal() bool {
 	switch {
 	case t.controlPlane.quorumLost || t.controlPlane.runningAPIServers == 0: // no object can change any more

@@ -126,13 +126,13 @@ func listParts(state truth.ActualClusterState, d *dump.Dump) []*workloadPart {
 	return slices.SortedFunc(maps.Values(parts), func(a, b *workloadPart) int { return strings.Compare(a.name, b.name) })
 }
 
-// candidate is a workload of which it is not known yet whether it can be examined.
+// candidate is a workload found in the cluster, together with the decision whether it can be examined.
 type candidate struct {
 	Workload
 	parts    []*workloadPart
 	operator string // the name of the custom resource that is its top owner; "" if there is none
 	why      string // why it is not examined; "" if it is
-	idle     bool   // true if it is not examined because it has nothing to keep available
+	idle     bool   // true if it is not examined because it need not stay available, as when it is scaled to zero
 }
 
 func (c *candidate) namespace() string { return c.parts[0].object.GetNamespace() }
@@ -145,8 +145,8 @@ func (c *candidate) pods() []*corev1.Pod {
 	return pods
 }
 
-// groupParts combines the parts that have the same custom resource as their top owner and provide the same service.
-// Every other part is a workload of its own. d may be nil. The result is sorted by name.
+// groupParts groups controllers and standalone pods into workloads. They form one workload if they have the same custom resource as
+// their top owner and the same serviceFingerprint. Any other one is a workload of its own. d may be nil. The result is sorted by name.
 func groupParts(parts []*workloadPart, d *dump.Dump) []*candidate {
 	var all []*candidate
 	byService := map[string]*candidate{}
@@ -188,8 +188,8 @@ func operatorOf(part *workloadPart, d *dump.Dump) string {
 	return workloadName(owner.Kind, pod.Namespace, owner.Name)
 }
 
-// serviceFingerprint returns a text that is the same for parts whose pods can stand in for each other. A heuristic: such
-// pods run the same programs, in any version, and have the same labels for their purpose.
+// serviceFingerprint returns a string that is equal for controllers or standalone pods whose pods are interchangeable. A heuristic:
+// such pods run the same programs, in any version, and agree in the labels that describe their purpose.
 func serviceFingerprint(part *workloadPart) string {
 	var words []string
 	for _, container := range part.template.Spec.Containers {

@@ -30,7 +30,7 @@ type MaintenancePlan struct {
 // MaintenanceStage is the part of a maintenance plan that handles one node.
 type MaintenanceStage struct {
 	Node           string          `json:"node"`
-	Budgets        []string        `json:"budgets"` // PodDisruptionBudgets that block the drain unless Plan.First is run
+	Budgets        []string        `json:"budgets"` // PodDisruptionBudgets that block the drain unless MaintenancePlan.First is run
 	Begins         float64         `json:"begins"`  // start time, in seconds since the plan started
 	Took           float64         `json:"took"`    // seconds until the next stage may start
 	Failed         string          `json:"failed,omitempty"`

@@ -65,7 +65,8 @@ func whyUnschedulable(pod *corev1.Pod) string {
 	return ""
 }
 
-// WithoutSchedulerAttempts removes from a message of the scheduler its last part, which says what else it has tried.
+// WithoutSchedulerAttempts shortens the scheduler's message about an unschedulable pod. It removes the final part, which reports the
+// attempts to deallocate ResourceClaims and to preempt other pods.
 func WithoutSchedulerAttempts(why string) string {
 	why, _, _ = strings.Cut(why, " no new claims")
 	why, _, _ = strings.Cut(why, " preemption:")
@@ -144,7 +145,8 @@ func usesDefaultScheduler(pod *corev1.Pod) bool {
 	return pod.Spec.SchedulerName == "" || pod.Spec.SchedulerName == corev1.DefaultSchedulerName
 }
 
-// isStandalone reports whether no controller in the copy would replace a pod. That includes the pods of an operator.
+// isStandalone reports whether no simulated controller would replace a pod. That includes pods that an operator creates directly,
+// because operators do not run in the simulation.
 func (t *Tracker) isStandalone(pod *corev1.Pod) bool { return hasKind(t.controllerOf(pod), "pod") }
 
 // whyNotEvicted explains why a pod is still bound to its lost node.
@@ -165,7 +167,7 @@ func (t *Tracker) whyNotEvicted(pod *corev1.Pod) string {
 // admission plugin.
 const defaultTolerationSeconds = 300
 
-// whyNotReplaced explains why a pod of the given workload is not replaced, if no controller in the copy owns it.
+// whyNotReplaced explains why a pod of the given workload is not replaced, for a pod that no simulated controller owns.
 func whyNotReplaced(workload string) string {
 	if !hasKind(workload, "pod") {
 		return "an operator would replace it, and none runs in the copy"

@@ -14,7 +14,7 @@ import (
 	"ksim/sim/api"
 )
 
-// The reasons why a workload has nothing to keep available.
+// The reasons why a workload need not stay available.
 const (
 	idleRunsToCompletion = "it runs to completion"
 	idleScaledToZero     = "it is scaled to zero"
@@ -40,8 +40,9 @@ func (v *inventory) classify(c *candidate) {
 	}
 }
 
-// whyRolloutIsStuck explains why a workload still runs an old template, or returns "" if it does not. Results for the old pods
-// would say nothing about the new template. A rollout that the dump shows half done is the cluster's state, and is examined.
+// whyRolloutIsStuck explains why a workload still runs an old pod template, or returns "" if it does not. Such a workload is not
+// examined, because results for the old pods would say nothing about the new template. A rollout that was half done in the dump, with
+// some new pods ready, does not count as stuck: it is the real state of the cluster.
 func (v *inventory) whyRolloutIsStuck(c *candidate) string {
 	for _, stuck := range v.run.StuckRollouts() {
 		if slices.Contains(c.Parts, workloadName(stuck.Kind, stuck.Namespace, stuck.Name)) {
@@ -85,8 +86,8 @@ func (v *inventory) latestVersionOf(pod *corev1.Pod) *corev1.Pod {
 	return cmp.Or(v.podsAtEnd[pod.UID], pod)
 }
 
-// whyNoReplicas explains why a workload should have no pods. idle is false if that may be a mistake: a DaemonSet that
-// selects no node is known to be harmless only if it does so in the real cluster.
+// whyNoReplicas explains why a workload's desired number of pods is zero. idle is false if that may be a mistake: a DaemonSet that
+// matches no node is known to be harmless only if it matches none in the real cluster either.
 func (v *inventory) whyNoReplicas(c *candidate) (why string, idle bool) {
 	switch first := c.parts[0].name; {
 	case hasKind(first, "pod"):
@@ -115,8 +116,8 @@ func (v *inventory) whyPodsAreMissing(c *candidate) string {
 	return cmp.Or(v.whyCreationFails(c), "its controller has not created all pods")
 }
 
-// whyNotReady explains why the first of the given pods is not ready, at the start of the run or at its end. It prefers what the
-// dump shows, and returns "" if all pods are ready.
+// whyNotReady finds the first of the given pods that is not ready at the start or at the end of the run, and explains why. A failure
+// that is visible in the dump takes precedence. It returns "" if all pods are ready.
 func (v *inventory) whyNotReady(pods []*corev1.Pod) string {
 	if v.dump != nil {
 		for _, pod := range pods {
@@ -193,7 +194,7 @@ func revisionOf(pod *corev1.Pod) string {
 	return cmp.Or(pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey], pod.Labels[appsv1.ControllerRevisionHashLabelKey])
 }
 
-// newestRevision returns what revisionOf returns for the pods of a controller's present template, or "" if that is unknown.
+// newestRevision returns the revision hash that the pods of a controller's current template have as a label, or "" if it is unknown.
 func (v *inventory) newestRevision(part *workloadPart) string {
 	switch controller := part.object.(type) {
 	case *appsv1.StatefulSet:
@@ -228,7 +229,8 @@ func (v *inventory) jobs() []NotExamined {
 	return all
 }
 
-// findAbsentWorkloads lists the workloads of the input that do not run as it describes them, or do not exist in the copy at all.
+// findAbsentWorkloads marks workloads from the dump or the manifests as not examined if they cannot be simulated as specified, or are
+// missing from the simulated cluster.
 func (v *inventory) findAbsentWorkloads() {
 	const podIsRemoved = "it is evicted, preempted or deleted in the copy even without a loss"
 	if v.copy == nil {
@@ -264,7 +266,7 @@ func (v *inventory) findAbsentWorkloads() {
 	}
 }
 
-// markAbsent records why a workload is not examined, also if older pods of the same name are running.
+// markAbsent records why a workload is not examined. That applies even if an older version of the workload is running.
 func (v *inventory) markAbsent(name, why string) {
 	for _, c := range v.candidates {
 		if c.Name == name {

@@ -12,10 +12,11 @@ import (
 	"ksim/sim/controlplane/scheduler"
 )
 
-// Rerun is a further run of a disruption, for workloads whose worst placement did not fit beside that of the others.
+// Rerun is an additional simulation of a disruption, for workloads that did not get their worst-case pod placement in the first one.
 //
-// The run of a disruption gives every workload the worst placement that it can have by itself (see scheduler.WorstPlacement), so
-// new pods gather on the nodes that will fail. Once those are full, the remaining workloads would get away unharmed.
+// A simulation gives every workload the worst placement that the scheduler could produce for it (see scheduler.WorstPlacement), so new
+// pods gather on the nodes that will fail. Once those nodes are full, the remaining workloads are "crowded out" to safe nodes, and
+// would wrongly appear to be unaffected.
 type Rerun struct {
 	Workloads []string `json:"workloads"` // the workloads whose results come from this run
 	PlaceOnly string   `json:"placeOnly"` // the value of the scenario parameter placeOnly
@@ -32,7 +33,8 @@ func (c *DisruptionResult) RunOf(workload string) string {
 	return c.Run
 }
 
-// crowdedOutController is a controller whose pods did not get their worst placement, because other new pods were in the way.
+// crowdedOutController is a controller whose pods did not get their worst-case placement, because other new pods had already filled the
+// nodes that will fail.
 type crowdedOutController struct {
 	name     string // as returned by scheduler.ControllerName
 	workload string
@@ -68,11 +70,11 @@ func (e Disruption) rerunCrowdedOut(c *scenario.Copy, b *Baseline, result *Disru
 			return err
 		}
 		placed := withoutControllers(batch, again.crowdedOut)
-		if len(placed) == 0 && len(batch) > 1 { // they are all in each other's way
+		if len(placed) == 0 && len(batch) > 1 { // the controllers all crowd each other out, so try one alone
 			batch = batch[:1]
 			continue
 		}
-		if len(placed) == 0 { // other pods fit nowhere else, so there is no more room than this
+		if len(placed) == 0 { // the pods in the way fit on no other node, so no worse placement is possible
 			placed = batch
 		}
 		result.merge(again, placed, e.PlaceOnly)
@@ -94,8 +96,9 @@ func withoutControllers(all, others []crowdedOutController) []crowdedOutControll
 	return slices.DeleteFunc(slices.Clone(all), func(c crowdedOutController) bool { return slices.Contains(others, c) })
 }
 
-// merge takes from another run of the same disruption the results of the workloads that were placed worst there, and of those
-// that are down for longer there because they need one of them.
+// merge replaces the results of some workloads in c with those from again, a rerun of the same disruption. These are the workloads of
+// the controllers in placed, which got their worst-case placement in the rerun, and the workloads that lost a dependency in the rerun
+// and were down for longer than in c.
 func (c *DisruptionResult) merge(again *DisruptionResult, placed []crowdedOutController, placeOnly string) {
 	var taken []string
 	for _, controller := range placed {
@@ -127,7 +130,8 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []crowdedOutCon
 	c.Reruns = append(c.Reruns, Rerun{Workloads: taken, PlaceOnly: placeOnly})
 }
 
-// assumedPlacement describes how the pods that the input has not placed get their nodes. It returns nil if there are none.
+// assumedPlacement returns sentences for the report that explain how the new pods from the manifests are assigned to nodes. It returns
+// nil if no manifests are applied.
 func assumedPlacement(c *scenario.Copy) []string {
 	if len(c.Stages()) == 0 {
 		return nil

@@ -51,9 +51,9 @@ func parseQuorum(value string, replicas int) (quorum int, valid bool) {
 	return quorum, err == nil && quorum > 0
 }
 
-// inferQuorum gives a workload the quorum of a majority if it has the PodDisruptionBudget that kubernetes.io recommends for
-// quorum-based applications ("Specifying a Disruption Budget for your Application"): maxUnavailable 1, or minAvailable set
-// to the quorum. Stateless Deployments often have maxUnavailable 1 as well, so for them only the second form counts.
+// inferQuorum sets a workload's quorum to a majority of its pods if it has the PodDisruptionBudget that kubernetes.io recommends for
+// quorum-based applications ("Specifying a Disruption Budget for your Application"): maxUnavailable 1, or minAvailable set to the
+// quorum. Stateless Deployments often have maxUnavailable 1 as well, so for them only the second form counts.
 //
 // A StatefulSet does not lose its need for a majority when a change scales it down to two, so it is judged by its previous size.
 func (v *inventory) inferQuorum(c *candidate) {
@@ -86,7 +86,8 @@ func (v *inventory) inferQuorum(c *candidate) {
 	}
 }
 
-// statefulSetReplicasBeforeChange returns the previous size of a workload if it is a StatefulSet of a change, and 0 otherwise.
+// statefulSetReplicasBeforeChange returns the replica count that a StatefulSet had before the manifests were applied. It returns 0 if
+// the workload is not a StatefulSet that the manifests update.
 func (v *inventory) statefulSetReplicasBeforeChange(c *candidate) int {
 	for _, obj := range v.manifests {
 		if set, isSet := obj.Previous.(*appsv1.StatefulSet); isSet && nameOfObject(set) == c.Name {
@@ -96,8 +97,8 @@ func (v *inventory) statefulSetReplicasBeforeChange(c *candidate) int {
 	return 0
 }
 
-// AdoptInferredQuorums gives a majority to each workload without a quorum for which one was inferred in the other baseline. A new
-// PodDisruptionBudget reveals that a workload needs a quorum, but it needed that before, too.
+// AdoptInferredQuorums sets the quorum of a workload in b to a majority if it has no quorum in b, but one was inferred for it in other.
+// If a change adds a PodDisruptionBudget that reveals a quorum, the workload needed that quorum before the change, too.
 func (b *Baseline) AdoptInferredQuorums(other *Baseline) {
 	for i := range b.Workloads {
 		w := &b.Workloads[i]
@@ -116,8 +117,8 @@ func (c *candidate) isCoveredBy(budget *policyv1.PodDisruptionBudget) bool {
 	return len(pods) > 0 && !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return !pdbSelects(budget, pod) })
 }
 
-// replicasCoveredBy returns the number of replicas of all workloads that a PodDisruptionBudget covers. Its status is of no use
-// here, because the disruption controller cannot count the replicas of a custom resource in the copy.
+// replicasCoveredBy returns the number of replicas of all workloads that a PodDisruptionBudget covers. The PDB's status cannot be used
+// for this, because the simulated disruption controller cannot count the replicas of a custom resource.
 func (v *inventory) replicasCoveredBy(budget *policyv1.PodDisruptionBudget) int {
 	replicas := 0
 	for _, c := range v.candidates {
@@ -128,8 +129,8 @@ func (v *inventory) replicasCoveredBy(budget *policyv1.PodDisruptionBudget) int 
 	return replicas
 }
 
-// disruptionsAllowed returns how many of the given number of healthy pods a PodDisruptionBudget lets go. Percentages are rounded
-// up, as in the disruption controller.
+// disruptionsAllowed returns how many of the given number of healthy pods a PodDisruptionBudget allows to be evicted. Percentages are
+// rounded up, as in the disruption controller.
 func disruptionsAllowed(budget *policyv1.PodDisruptionBudget, replicas int) int {
 	if unavailable, err := intstr.GetScaledValueFromIntOrPercent(budget.Spec.MaxUnavailable, replicas, true); err == nil {
 		return unavailable

@@ -52,7 +52,7 @@ func newRedundancyGapTracker(t *Tracker) *redundancyGapTracker {
 	return w
 }
 
-// update refreshes the pod counts and the etcd state, and opens or closes exposure intervals accordingly.
+// update refreshes the pod counts and the etcd state, and starts or ends each RedundancyGap accordingly.
 func (w *redundancyGapTracker) update(now time.Duration) {
 	w.Update(now)
 	for _, g := range w.workloads {
@@ -72,8 +72,8 @@ func (w *redundancyGapTracker) update(now time.Duration) {
 	}
 }
 
-// setGapOpen records whether the named workload currently has no spare capacity, opening or closing its exposure
-// interval on a change.
+// setGapOpen records whether the named workload currently has no spare pod (tight). When that changes, it starts or ends the workload's
+// RedundancyGap.
 func (w *redundancyGapTracker) setGapOpen(name string, tight bool, now time.Duration) {
 	from, was := w.gapStartTimes[name]
 	switch {
@@ -85,7 +85,7 @@ func (w *redundancyGapTracker) setGapOpen(name string, tight bool, now time.Dura
 	}
 }
 
-// closeIntervals closes all exposure intervals that are still open.
+// closeIntervals ends every RedundancyGap that is still in progress.
 func (w *redundancyGapTracker) closeIntervals() {
 	for _, g := range w.workloads {
 		w.setGapOpen(g.Name, false, w.now)
@@ -93,8 +93,8 @@ func (w *redundancyGapTracker) closeIntervals() {
 	w.setGapOpen(etcdWorkloadName, false, w.now)
 }
 
-// recordResults fills in each stage's start time, duration and failure from the step results. An exposure interval is
-// assigned to the stage in which it started.
+// recordResults fills in each stage's start time, duration and failure from the step results. Each RedundancyGap is assigned to the
+// stage in which it started.
 func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []RedundancyGap) {
 	begun := map[string]*MaintenanceStage{}
 	for i := range p.Stages {

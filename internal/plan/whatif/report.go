@@ -10,7 +10,7 @@ import (
 type Report struct {
 	Verdict string `json:"verdict"` // the answer, in a few sentences
 	Baseline
-	// Automation names what is at work in the real cluster but not in the copy, such as autoscalers. One sentence each.
+	// Automation describes what acts on the real cluster but is not simulated, such as autoscalers, in one sentence each.
 	Automation         []string            `json:"automation"`
 	FailedRequirements []FailedRequirement `json:"failedRequirements"`
 	Objects            int                 `json:"objects"` // number of objects in the cluster's files
@@ -43,8 +43,8 @@ func (c *DisruptionResult) Without(workloads []string) *DisruptionResult {
 	return &rest
 }
 
-// without returns a copy of the capacity without the missing pods of the given workloads. If other pods lack room, too, the
-// number of nodes stays as it is, because it was measured for all pods together.
+// without returns a copy of k that omits the missing pods of the given workloads. If pods of other workloads still lack room,
+// ExtraNodesNeeded is left unchanged, because it was measured for all pods together.
 func (k *Capacity) without(workloads []string) *Capacity {
 	filter := func(all []SchedulingObstacle) (kept []SchedulingObstacle, pods int) {
 		for _, o := range all {

@@ -6,7 +6,8 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// StoredBaseline is a Baseline in a form that survives encoding/json. The JSON of a Baseline has only what reports show.
+// StoredBaseline is a Baseline in a form that can be encoded as JSON and decoded again without loss. The JSON of a Baseline itself
+// omits the fields that reports do not show.
 type StoredBaseline struct {
 	Shown                    Baseline
 	HasPDBs                  bool

@@ -25,7 +25,7 @@ type Tracker struct {
 	machinePoweredOn     map[string]bool
 	cutOff               []string // machines that count as powered off
 	controlPlane         controlPlaneStats
-	crowdedOut           []crowdedOutController // at the start
+	crowdedOut           []crowdedOutController // the controllers that did not have their worst-case placement when tracking began
 
 	podChangeCursor uint64               // position in the history of pod changes up to which they were processed
 	seen            truth.ChangeCounters // the change counters at the last update that found a change
@@ -38,8 +38,8 @@ type Tracker struct {
 type workloadStats struct {
 	*Workload
 	ready, lowest int
-	// wantedAtStart and expected are the numbers of ready pods below which the workload is degraded, at the start of the
-	// run and now. They differ by the pods that need no replacement: a DaemonSet's on lost nodes, and completed ones.
+	// wantedAtStart and expected are the numbers of ready pods below which the workload is degraded, at the start of the run and now.
+	// expected drops for each pod that needs no replacement: a DaemonSet pod on a lost node, or a completed pod.
 	wantedAtStart, expected int
 	downAtStart             bool
 	daemonNodes             []string // the nodes of a DaemonSet's ready pods, as long as they have not been lost
@@ -73,7 +73,7 @@ func NewTracker(r *runner.ScenarioRun, b *Baseline) *Tracker {
 	for _, w := range t.workloads {
 		w.wantedAtStart = w.Wanted
 		w.downAtStart = w.ready < max(w.Quorum, 1)
-		// With another placement than the baseline's, fewer pods may fit. That is no effect of the fault.
+		// Pods may be placed differently than in the baseline run, so that fewer fit. Do not attribute that to the fault.
 		if !w.downAtStart {
 			w.wantedAtStart = min(w.Wanted, w.ready)
 		}
@@ -199,7 +199,8 @@ func (t *Tracker) add(pod *corev1.Pod) {
 const staleConnection = "healthy nodes become NotReady, because their kubelets wait for the lost API server for longer than " +
 	"--node-monitor-grace-period allows; their pods keep running, but Services send them no traffic"
 
-// noteSideEffect records if a pod that was serving has been marked as not ready along with its node, although that is running.
+// noteSideEffect records a side effect of a lost API server: a pod has stopped serving because its node was marked NotReady, although
+// the node is still running.
 func (t *Tracker) noteSideEffect(w *workloadStats, changed api.Object) {
 	pod, exists := changed.(*corev1.Pod)
 	if !exists || t.controlPlane.stoppedAPIServers == 0 || isServing(pod) || !t.machinePoweredOn[pod.Spec.NodeName] {
@@ -218,8 +219,8 @@ func hasStoppedReporting(node *corev1.Node) bool {
 	})
 }
 
-// noteCompletion stops expecting a standalone pod that has completed by itself. The baseline shows that only for pods that
-// complete during the observation time, and a maintenance plan takes much longer.
+// noteCompletion lowers a workload's expected pod count when one of its standalone pods completes on its own. The baseline run accounts
+// only for pods that complete within its observation time, and a maintenance plan takes much longer.
 func (t *Tracker) noteCompletion(old api.Object, pod *corev1.Pod) {
 	before, existed := old.(*corev1.Pod)
 	if !existed || hasCompleted(before) || !hasCompleted(pod) || pod.DeletionTimestamp != nil {
@@ -254,7 +255,8 @@ func (t *Tracker) updateStates() {
 		w.lowest = min(w.lowest, w.ready)
 		w.state = w.ownState()
 	}
-	// A workload is down only if that goes back to missing pods, so a cycle of needs cannot keep itself down.
+	// Propagate outages along dependencies, starting from the workloads that lack pods. Workloads that depend on each other in a cycle
+	// therefore cannot keep each other down once their pods are back.
 	for spreading := true; spreading; {
 		spreading = false
 		for _, w := range t.workloads {
@@ -291,7 +293,7 @@ func (w *workloadStats) ownState() State {
 	return ""
 }
 
-// isUnmet reports whether all workloads that provide a need are down.
+// isUnmet reports whether all workloads that provide a dependency are down.
 func (t *Tracker) isUnmet(need Need) bool {
 	return !slices.ContainsFunc(need.AnyOf, func(name string) bool { return !t.IsDown(name) })
 }

@@ -23,11 +23,13 @@ type WeakNodes struct {
 	atRisk map[string][]string
 }
 
-// WorkloadsAtRisk is the result of one run of FindWeakNodes: the workloads that each node puts at risk.
+// WorkloadsAtRisk maps each node to the workloads that its loss or drain puts at risk. It is the result of one of the simulations in
+// FindWeakNodes.
 type WorkloadsAtRisk map[string][]string
 
-// FindWeakNodes starts the cluster once for each zone, with the worst placement for that zone, and looks at where the pods are. It
-// injects no fault. runAll returns the result of place for every index below n, and may call it in parallel.
+// FindWeakNodes starts the cluster once for each zone, with the worst-case pod placement for that zone, and inspects where the pods
+// are. It injects no fault. The caller supplies runAll, which must call place for every index below n, possibly in parallel, and return
+// the results.
 func FindWeakNodes(c *scenario.Copy, b *Baseline, addNodes string, progress func(time.Duration) bool,
 	runAll func(n int, place func(i int) (*WorkloadsAtRisk, error)) ([]*WorkloadsAtRisk, error)) (*WeakNodes, error) {
 	weak := &WeakNodes{baseline: b, atRisk: map[string][]string{}}
@@ -89,8 +91,8 @@ func (w *WeakNodes) CanHarm(e Disruption, workload string) bool {
 	return !known || slices.Contains(workloads, workload)
 }
 
-// workloadsAtRisk returns, for each of the given nodes, the workloads that cannot spare their pods on it. It leaves out the nodes
-// whose pods may preempt others, because those can harm any workload.
+// workloadsAtRisk returns, for each of the given nodes, the workloads that could go down without their pods on that node, or could
+// block its drain. It omits the nodes whose pods may preempt others when they are replaced, because preemption can harm any workload.
 func (t *Tracker) workloadsAtRisk(nodes []string) map[string][]string {
 	podsByNode := map[string][]*corev1.Pod{}
 	var priorities []int32

@@ -20,13 +20,13 @@ type Workload struct {
 	QuorumIsInferred bool `json:"-"`
 }
 
-// Need is a workload or a Service without which a workload is down.
+// Need is a dependency of a workload: another workload or a Service. While the dependency is down, the workload counts as down, too.
 type Need struct {
 	Name  string   `json:"name"`  // kind/namespace/name
 	AnyOf []string `json:"anyOf"` // the workloads that provide it; one of them is enough
 }
 
-// NotExamined is something in the input about which the results say nothing, together with the reason.
+// NotExamined is a workload or an input file that the results do not cover, together with the reason.
 type NotExamined struct {
 	Name string `json:"name"` // kind/namespace/name of a workload, or the name of a file
 	Why  string `json:"why"`
