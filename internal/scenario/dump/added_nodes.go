@@ -21,9 +21,8 @@ import (
 // cluster.
 const maxAddedNodes = 5000
 
-// WithAddedNodes returns a copy of the dump with additional nodes. words is a comma-separated list of
-// NODE[@ZONE][:COUNT], each adding COUNT copies of NODE in ZONE. The copies are named added-1, added-2 and so on, and
-// initially run only DaemonSet pods.
+// WithAddedNodes returns a new Dump with additional nodes. words is a comma-separated list of NODE[@ZONE][:COUNT], each adding
+// COUNT copies of NODE in ZONE. The new nodes are named added-1, added-2 and so on, and initially run only DaemonSet pods.
 func (d *Dump) WithAddedNodes(words string) (*Dump, error) {
 	if words == "" {
 		return d, nil

@@ -11,8 +11,8 @@ import (
 	"ksim/sim/api"
 )
 
-// automationKind is something that adds, replaces or restarts nodes or pods in a real cluster, and that the copy lacks.
-// Any one of its traces shows that it is at work.
+// automationKind is a tool that adds, replaces or restarts nodes or pods in a real cluster, but does not run in the
+// simulation. The tool counts as installed if the dump has any one of the listed images, kinds or node keys.
 type automationKind struct {
 	sentence string
 	images   []string // the last element of an image's name, without its tag
@@ -20,7 +20,7 @@ type automationKind struct {
 	nodeKeys []string // prefixes of the keys of a Node's labels, annotations or taints
 }
 
-// automationKinds lists the automation that a dump can reveal. The traces are those of each project's manifests.
+// automationKinds lists the tools that can be detected in a dump. The images, kinds and keys come from each project's manifests.
 var automationKinds = []automationKind{
 	{sentence: "The cluster autoscaler adds nodes for pending pods, which the copy does not",
 		images:   []string{"cluster-autoscaler", "cluster-autoscaler-amd64", "cluster-autoscaler-arm64"},
@@ -66,7 +66,7 @@ var automationKinds = []automationKind{
 		nodeKeys: []string{"plan.upgrade.cattle.io/"}},
 }
 
-// findAutomation returns one sentence for each kind of automation of which the objects have a trace.
+// findAutomation returns one sentence for each of the automationKinds that is detected in the dump.
 func (d *Dump) findAutomation() []string {
 	var (
 		images   = map[string]bool{}
@@ -87,7 +87,7 @@ func (d *Dump) findAutomation() []string {
 			}
 		}
 	}
-	// A provider runs the autoscaler out of sight, but it still reports its status in the cluster.
+	// On a managed cluster, the autoscaler's pod is not visible, but the autoscaler still writes its status to a ConfigMap.
 	if d.objectStore.find(api.ConfigMaps, "kube-system", "cluster-autoscaler-status") != nil {
 		images["cluster-autoscaler"] = true
 	}

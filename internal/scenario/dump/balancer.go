@@ -13,7 +13,7 @@ type Balancer struct {
 	Kind  spec.BalancerKind // empty if all nodes connect to one API server
 	Proxy string            // for spec.BalancerPerNode: nginx, haproxy or k3s
 
-	endpointNode string // without a Kind, the node of that API server
+	endpointNode string // if Kind is empty, the node of the API server that all nodes connect to
 }
 
 // Balancer returns the load balancer that the dump shows, or nil if it shows none.
@@ -21,7 +21,8 @@ func (d *Dump) Balancer() *Balancer { return d.balancer }
 
 // findBalancer determines how the nodes reach the API servers, and records what it has to assume.
 func (d *Dump) findBalancer(in *installation, notes *caveatSet) *Balancer {
-	// Clients without a load balancer connect to a control plane node by its name. With this one they would reach themselves.
+	// Without a load balancer, clients connect to a control plane node by its name. If that name is a loopback name such as
+	// localhost, each client would connect to itself, so a load balancer is needed.
 	if i := slices.IndexFunc(d.layout.apiServers, isLoopback); i >= 0 {
 		notes.assume("a load balancer that never fails is in front of the API, as other machines cannot reach a node by the name %s",
 			d.layout.apiServers[i])

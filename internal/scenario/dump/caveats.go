@@ -10,11 +10,11 @@ import (
 
 // caveatSet collects messages about how the simulated copy may differ from the real cluster.
 type caveatSet struct {
-	unmodeled caveatList // what the files say and the copy does not reproduce
+	unmodeled caveatList // what the files say and the simulation does not reproduce
 	assumed   caveatList // what the files do not say and ksim has chosen
 }
 
-// add records that a message about something that is not modeled applies to the named object.
+// add records that something about the named object is not modeled. what is the message, with a %s for the names of the objects.
 func (n *caveatSet) add(what, name string) { n.unmodeled.add(what, name) }
 
 // assume records that an assumption applies to the named object.
@@ -73,8 +73,7 @@ func (n *caveatList) sentences() []string {
 	return list
 }
 
-// addUnmodeledKind records a caveat if the object's kind affects pods in the real cluster but behaves differently in
-// the copy.
+// addUnmodeledKind records a caveat if the object's kind affects pods in the real cluster but behaves differently in the simulation.
 func (n *caveatSet) addUnmodeledKind(resource *api.Resource, obj api.Object) {
 	why := ""
 	switch resource {

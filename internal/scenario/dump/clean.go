@@ -108,7 +108,7 @@ func isRecreatedByCluster(obj api.Object, notes *caveatSet) bool {
 	return false
 }
 
-// standardStaticPods lists the static pods for which the copy has its own counterpart. They are matched by suffix.
+// standardStaticPods lists the static pods for which the simulated cluster has its own counterpart. They are matched by suffix.
 var standardStaticPods = []string{etcd, apiServer, controllerManager, scheduler, "kube-proxy", "cloud-controller-manager",
 	"kube-vip", "keepalived", "haproxy", "nginx-proxy"}
 
@@ -180,7 +180,8 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	}
 	*status = corev1.PodStatus{Phase: corev1.PodPending, QOSClass: status.QOSClass, Conditions: []corev1.PodCondition{{
 		Type: corev1.PodScheduled, Status: corev1.ConditionTrue, LastTransitionTime: pod.CreationTimestamp}}}
-	// The controllers that open readiness gates, such as those of cloud load balancers, do not run in the copy.
+	// The controllers that satisfy readiness gates, such as those of cloud load balancers, are not simulated, so their
+	// conditions are set here.
 	for _, gate := range pod.Spec.ReadinessGates {
 		if gate.ConditionType != failureGate {
 			status.Conditions = append(status.Conditions, corev1.PodCondition{Type: gate.ConditionType, Status: corev1.ConditionTrue})

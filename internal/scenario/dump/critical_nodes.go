@@ -71,9 +71,9 @@ func (d *Dump) unevictablePods() []*corev1.Pod {
 	return pods
 }
 
-// PairsHostingWholeWorkload returns the pairs of nodes, as "node/a,node/b", that together host all pods of a workload. Losing
-// only one node of a pair would not reveal this risk. Pairs of control plane nodes are left out: their loss is
-// about the quorum, which a cluster of three is not meant to keep.
+// PairsHostingWholeWorkload returns the pairs of nodes, as "node/a,node/b", that together host all pods of a workload.
+// Losing only one node of a pair would not reveal this risk. Pairs of control plane nodes are left out: losing two of
+// three breaks etcd's quorum, and such a cluster is not meant to survive that.
 func (d *Dump) PairsHostingWholeWorkload() []string {
 	var pairs []string
 	for _, pods := range d.podsByWorkload() {

@@ -15,8 +15,8 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// addCustomResources keeps the custom resources whose definitions are in the dump. They are stored as plain data and
-// own no objects in the copy. Objects of other unknown kinds are dropped.
+// addCustomResources keeps the custom resources whose definitions are in the dump. They are stored as plain data and own
+// no objects in the simulated cluster. Objects of other unknown kinds are not stored in the simulated etcd.
 func (d *Dump) addCustomResources(unknown []*rawObject, noted *caveatSet) error {
 	defined := map[schema.GroupKind]*api.Resource{}
 	for _, u := range objectsOfType[*unstructured.Unstructured](d.objectStore) {
@@ -58,8 +58,8 @@ func (d *Dump) addCustomResources(unknown []*rawObject, noted *caveatSet) error 
 	return nil
 }
 
-// CustomResources returns the objects in the files whose kinds are not built in, also those whose definitions are
-// missing. The caller must not modify them.
+// CustomResources returns the objects in the files whose kinds are not built in, including those whose
+// CustomResourceDefinitions are missing. The caller must not modify them.
 func (d *Dump) CustomResources() []*unstructured.Unstructured { return d.unknownObjects }
 
 // customResource is a custom resource object together with its etcd key.

@@ -2,8 +2,8 @@
 // cluster that can be simulated. Nodes become machines, and all other objects are placed in etcd before the first
 // machine boots, as if a backup had been restored. Pods therefore keep their names, owners and nodes.
 //
-// The copy cannot reproduce what containers do, how busy they are, or what operators and webhooks decide.
-// Dump.NotModelled lists these gaps and how they affect the results.
+// The simulated cluster, which this package also calls "the copy", cannot reproduce what containers do, how busy they are,
+// or what operators and webhooks decide. Dump.NotModelled lists these gaps and how they affect the results.
 //
 // The same files always yield the same cluster, and Secret values are never kept. Objects that others depend on but
 // that the files lack are synthesized, with a note in Assumed where that matters.
@@ -37,12 +37,12 @@ type Dump struct {
 	OmittedObjectNotes []string // notes on objects that could not be copied; they also appear in NotModelled
 	// OmittedWorkloads lists the workloads among the objects that could not be copied.
 	OmittedWorkloads []OmittedWorkload
-	// Assumed says what the files leave open and ksim has chosen, in one sentence each.
+	// Assumed lists the assumptions that ksim made where the files lack information, in one sentence each.
 	Assumed []string
 	// Automation names the autoscalers, node replacement and upgrade tools that are at work in the real cluster, in one
-	// sentence each. None of them acts in the copy.
+	// sentence each. None of them is simulated.
 	Automation []string
-	// SkippedFiles lists the damaged files of directories and archives. None of their objects is in the copy.
+	// SkippedFiles lists the damaged files of directories and archives. None of their objects is in the simulated cluster.
 	SkippedFiles []SkippedFile
 	// Webhooks is a JSON List of the webhook configurations, or nil if there are none. They must be created only after
 	// the pods are running, because the real cluster never had to start while its webhooks were down.
@@ -55,9 +55,9 @@ type Dump struct {
 	lostNodes       map[string]bool // the nodes whose machines stay off
 	layout          *controlPlaneLayout
 	balancer        *Balancer
-	flags           map[string][]spec.Flag // the flags that the copy takes over, by program
+	flags           map[string][]spec.Flag // the real cluster's flags that the simulation uses, by program
 	objectStore     *objectStore
-	keysInFiles     map[storeKey]int             // the objects that are not made up; only the keys matter
+	keysInFiles     map[storeKey]int             // the objects that come from the files; the values are unused
 	takenAt         time.Time                    // the latest timestamp in the objects
 	unknownObjects  []*unstructured.Unstructured // all objects of kinds that are not built in
 	owners          map[ownedObject]Owner        // the owner of each object in the files; the zero Owner if it has none
@@ -67,7 +67,7 @@ type Dump struct {
 	restoredState   *spec.RestoredState
 }
 
-// OmittedWorkload is a workload that is in the files but not in the copy.
+// OmittedWorkload is a workload that is in the files but was left out of the simulated cluster.
 type OmittedWorkload struct {
 	Name string // such as deployment/NAMESPACE/NAME
 	Why  string

@@ -12,7 +12,7 @@ import (
 const (
 	// failureAnnotation says why the dump shows a pod failing.
 	failureAnnotation = "dump.ksim.dev/failing"
-	// failureGate is a readiness gate that nothing opens. It keeps a failing pod unready, whatever its containers do.
+	// failureGate is a readiness gate whose condition never becomes true. It keeps a failing pod unready, whatever its containers do.
 	failureGate corev1.PodConditionType = "dump.ksim.dev/ready-in-the-dump"
 	// containerAnnotationPrefix is followed by a container's name. The annotation says how that container behaves.
 	containerAnnotationPrefix = "container.ksim.dev/"
@@ -32,11 +32,12 @@ var (
 	startErrors = []string{"CreateContainerConfigError", "CreateContainerError", "RunContainerError", "PostStartHookError"}
 )
 
-// PodFailure returns why the dump shows a pod failing, such as "container web is in CrashLoopBackOff", or "" if it
-// does not. The pod may be one of the running copy, where it never becomes ready.
+// PodFailure returns why the dump shows a pod failing, such as "container web is in CrashLoopBackOff", or "" if it does
+// not. The pod may also come from the running simulation, in which a failing pod never becomes ready.
 func (d *Dump) PodFailure(pod *corev1.Pod) string { return pod.Annotations[failureAnnotation] }
 
-// keepFailing makes an unready pod stay unready in the copy, unless it is merely starting. It reports whether it did.
+// keepFailing makes a pod that is unready in the dump stay unready in the simulation, unless the pod is merely starting.
+// It reports whether the pod will stay unready.
 func (d *Dump) keepFailing(pod *corev1.Pod) bool {
 	why := d.unreadyFailure(pod)
 	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
@@ -87,7 +88,8 @@ func containerFailure(status *corev1.ContainerStatus) (failure, behavior string)
 	return "", ""
 }
 
-// unreadyFailure says why an unready pod is not merely starting, apart from errors of its containers, or returns "".
+// unreadyFailure returns why an unready pod counts as failing, or "" if it may just be starting. It does not look at
+// errors of the pod's containers; containerFailure does that.
 func (d *Dump) unreadyFailure(pod *corev1.Pod) string {
 	ready := podCondition(pod, corev1.PodReady)
 	switch {

@@ -20,8 +20,8 @@ import (
 	"ksim/sim/raft"
 )
 
-// valueRange holds the lowest and highest value of a flag with which the copy is sure to start. The unit of a duration
-// is the second. The limits are ksim's own. The zero value allows everything that the program accepts.
+// valueRange holds the lowest and highest value of a flag with which the simulated cluster is sure to start. Durations are
+// in seconds. The limits are ksim's own. The zero value allows everything that the program accepts.
 type valueRange struct{ lowest, highest float64 }
 
 // copiedFlags lists, by program, the flags that decide how a cluster reacts to a failure and that ksim models.
@@ -60,11 +60,11 @@ var irrelevantFlags = regexp.MustCompile(`(file|dir|path|kubeconfig|address|addr
 var irrelevantElements = regexp.MustCompile(`^(\*|-?(bootstrapsigner|tokencleaner|ttl|service|route|cloud-node-lifecycle)|` +
 	`NodeRestriction|(RotateKubeletServerCertificate|InitialCorruptCheck)=true|)$`)
 
-// shortestGracePeriod is the lowest --node-monitor-grace-period of a copy. Its kubelets renew their Leases every 10 s,
-// so that healthy nodes would be marked as lost with a much shorter one.
+// shortestGracePeriod is the lowest --node-monitor-grace-period that is taken from a dump. Simulated kubelets renew their
+// Leases every 10 s, so a much shorter period would mark healthy nodes as lost.
 const shortestGracePeriod = 12 * time.Second
 
-// copyFlags returns the flags that the copy takes over, by program. It names those that it ignores.
+// copyFlags returns the real cluster's flags that the simulation uses, by program. It adds caveats for the relevant flags that it ignores.
 func (d *Dump) copyFlags(in *installation, notes *caveatSet) map[string][]spec.Flag {
 	var allNodes []string
 	for _, node := range d.nodes {
@@ -87,8 +87,9 @@ func (d *Dump) copyFlags(in *installation, notes *caveatSet) map[string][]spec.F
 	return copied
 }
 
-// commonFlags returns the flags of a program that are in copiedFlags, as the first of the nodes has them, and whether
-// the files show the program's flags at all. It names other relevant flags, and those that differ between nodes.
+// commonFlags returns those flags of a program that are listed in copiedFlags, with their values on the first node for
+// which the files show flags. known reports whether the files show the program's flags at all. It adds caveats for
+// relevant flags that are not copied, and for flags that differ between nodes.
 func (in *installation) commonFlags(program string, nodes []string, notes *caveatSet) (flags []spec.Flag, known bool) {
 	var first map[string]string
 	var firstNode string
@@ -130,7 +131,7 @@ func isRelevantFlag(name, value string) bool {
 	return !irrelevantFlags.MatchString(name)
 }
 
-// usableFlags returns the flags with which the program starts in the copy, and names the others.
+// usableFlags returns those of the flags with which the simulated program can start, and adds caveats for the others.
 func (d *Dump) usableFlags(program string, flags []spec.Flag, notes *caveatSet) []spec.Flag {
 	drop := func(names []string, why error) {
 		flags = slices.DeleteFunc(flags, func(f spec.Flag) bool {
@@ -161,7 +162,7 @@ func (d *Dump) usableFlags(program string, flags []spec.Flag, notes *caveatSet) 
 	return flags
 }
 
-// checkFlag returns an error if the copy's release lacks a flag, or if its value is invalid or out of range.
+// checkFlag returns an error if the simulated Kubernetes release lacks a flag, or if its value is invalid or out of range.
 func (d *Dump) checkFlag(program string, f spec.Flag) error {
 	if program != etcd && !d.release.HasFlag(program, f.Name) {
 		return errors.New(d.release.MinorVersion() + " has no such flag")
@@ -181,7 +182,7 @@ func (d *Dump) checkFlag(program string, f spec.Flag) error {
 	return nil
 }
 
-// flagSet returns a new flag set of a program in the copy's release.
+// flagSet returns a new flag set with the flags that a program has in the simulated Kubernetes release.
 func (d *Dump) flagSet(program string) *controlplane.Flags {
 	switch program {
 	case apiServer:

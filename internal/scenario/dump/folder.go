@@ -28,8 +28,8 @@ func (f *FileConcatenator) AcceptsFileName(name string) bool {
 	return slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name))
 }
 
-// Add appends a file to the folder's text. Of a file without Kubernetes objects, it keeps only the name, and whether
-// it is so damaged that it may have had some.
+// Add appends a file to the concatenated text. If the file has no Kubernetes objects, only its name is recorded. If it is
+// neither valid YAML nor JSON, it is also marked as unreadable, because it may have had objects before it was damaged.
 func (f *FileConcatenator) Add(name string, data []byte) {
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	switch {
@@ -65,15 +65,15 @@ func isGarbled(name string, data []byte) bool {
 	return err != nil
 }
 
-// FileHeader returns the line that precedes a file in the text of a folder.
+// FileHeader returns the line that precedes a file in the text that a FileConcatenator produces.
 func FileHeader(name string) string {
 	return fileHeaderPrefix + strings.NewReplacer("\n", " ", "\r", " ").Replace(name) + "\n"
 }
 
-// IsFolder reports whether data is the text of a folder or archive.
+// IsFolder reports whether data is the text that a FileConcatenator has produced from a folder or archive.
 func IsFolder(data []byte) bool { return bytes.HasPrefix(data, []byte(fileHeaderPrefix)) }
 
-// FilesOfFolder returns the files in the text of a folder, with names relative to it.
+// FilesOfFolder splits the text of a FileConcatenator into its files. Their names are relative to the folder or archive.
 func FilesOfFolder(data []byte) []File {
 	var files []File
 	for len(data) > 0 {

@@ -12,8 +12,8 @@ import (
 
 // A handwritten or anonymized dump lacks fields that an API server always sets. This file fills in those that change the results.
 
-// linkOwnersByName completes the owner references for which the files give no UID, in the reference or in the owner. lacksUID is
-// true for the objects whose UID is made up.
+// linkOwnersByName sets the UID in an owner reference if the files give none, either in the reference or in the owner. It
+// finds the owner by kind and name. lacksUID is true for the objects whose UID ksim has generated.
 func (s *objectStore) linkOwnersByName(lacksUID map[storeKey]bool) {
 	for _, obj := range s.all {
 		refs := obj.GetOwnerReferences()
@@ -55,7 +55,7 @@ func (d *Dump) addDefaultTolerations(notes *caveatSet) {
 	}
 }
 
-// defaultToleration returns the toleration for a taint, whose length the given flag of the API server sets.
+// defaultToleration returns the default toleration for a taint. flagName is the API server's flag that sets its tolerationSeconds.
 func (d *Dump) defaultToleration(taint, flagName string) corev1.Toleration {
 	seconds := int64(defaultTolerationSeconds)
 	for _, flag := range d.flags[apiServer] {

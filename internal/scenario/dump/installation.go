@@ -25,8 +25,8 @@ const (
 	kubelet           = "kubelet"
 )
 
-// installation is what the objects reveal about how a cluster was installed. It is read before the copy drops static
-// pods and kubeadm's ConfigMaps.
+// installation is what the objects reveal about how a cluster was installed. It is collected before static pods and
+// kubeadm's ConfigMaps are removed from the dump.
 type installation struct {
 	staticPods map[string][]*corev1.Pod     // by the program that they run
 	kubeadm    *config.ClusterConfiguration // nil without the ConfigMap kubeadm-config
@@ -67,8 +67,8 @@ func isStaticPod(pod *corev1.Pod) bool {
 	return mirror || pod.Annotations["kubernetes.io/config.source"] == "file" || managerOf(pod).Kind == "Node"
 }
 
-// staticPodProgram returns the name of a static pod without that of its node. The names that distributions give to the
-// control plane's pods are translated to the programs' own.
+// staticPodProgram returns the name of a static pod without the suffix that names its node. For a control plane pod, it
+// returns the program's standard name, such as etcd, whatever the distribution calls the pod.
 func staticPodProgram(pod *corev1.Pod) string {
 	name := strings.TrimSuffix(pod.Name, "-"+pod.Spec.NodeName)
 	if name == "etcd-manager-main" || name == "etcd-member" { // kOps, and OpenShift before 4.4
@@ -139,7 +139,7 @@ func kubeadmExtraArgs(c *config.ClusterConfiguration, program string) []spec.Fla
 	return nil
 }
 
-// staticPodFlags returns the flags of the program in a static pod, which may also be part of a shell script.
+// staticPodFlags returns the flags of the program in a static pod. It also finds them if the pod starts the program from a shell script.
 func staticPodFlags(pod *corev1.Pod, program string) []spec.Flag {
 	if len(pod.Spec.Containers) == 0 {
 		return nil

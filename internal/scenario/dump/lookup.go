@@ -2,8 +2,8 @@ package dump
 
 import "ksim/sim/api"
 
-// Find returns an object of a built-in kind, or nil if there is none. isMadeUp is true if it is not in the files. The caller
-// must not modify it.
+// Find returns an object of a built-in kind, or nil if there is none. isMadeUp is true if ksim has synthesized the object
+// because the files lack it. The caller must not modify the object.
 func (d *Dump) Find(resource *api.Resource, namespace, name string) (obj api.Object, isMadeUp bool) {
 	obj = d.objectStore.find(resource, namespace, name)
 	if obj == nil {

@@ -143,8 +143,8 @@ func (d *Dump) FillClusterSpec(s *spec.ClusterSpec) error {
 	return nil
 }
 
-// nodeMachines returns a machine for each node. Clients without a load balancer connect to the first control plane
-// machine, so the one that they use in the real cluster comes first, and those that are already lost come last.
+// nodeMachines returns a machine for each node. Simulated clients without a load balancer connect to the first control plane
+// machine, so the node that the real cluster's clients connect to comes first. Nodes that were already down in the dump come last.
 func (d *Dump) nodeMachines() []spec.Machine {
 	var first, others, lost []spec.Machine
 	for _, node := range d.nodes {

@@ -40,8 +40,8 @@ func (d *Dump) ownerOfName(name string) string {
 	return ""
 }
 
-// isMachineAddress reports whether a name is an IP address that hardware.Datacenter may give to a machine of the copy. It
-// numbers them from 10.0.0.11, with 200 in each /24. Nodes are named by their addresses on OKE and IKS.
+// isMachineAddress reports whether a name is an IP address that hardware.Datacenter may give to a simulated machine.
+// Addresses start at 10.0.0.11, with 200 in each /24. This matters because OKE and IKS name nodes by their addresses.
 func (d *Dump) isMachineAddress(name string) bool {
 	const firstHost, hostsPerSubnet = 11, 200
 	const otherMachines = 3 // the load balancer, the workstation and the machine that grades exams

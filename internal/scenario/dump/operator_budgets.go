@@ -49,7 +49,7 @@ func (d *Dump) keepOperatorBudgetsWorking(notes *caveatSet) {
 		}
 		for _, pod := range pods {
 			scale := podsByOwner[OwningCustomResource(pod)]
-			if int(scale) == len(pods) { // the PDB covers this owner alone, so it knows about missing pods
+			if int(scale) == len(pods) { // the PDB selects only this owner's pods, so ExpectedPods includes its missing ones
 				scale = max(scale, budget.Status.ExpectedPods)
 			}
 			setControllerScale(pod, scale)
@@ -80,7 +80,7 @@ func selectedBy(budget *policyv1.PodDisruptionBudget, pods []*corev1.Pod) []*cor
 	})
 }
 
-// setControllerScale tells the copy's disruption controller the replica count of a pod's custom resource.
+// setControllerScale annotates a pod with the replica count of its custom resource, for the simulated disruption controller to read.
 func setControllerScale(pod *corev1.Pod, scale int32) {
 	pod.Annotations[controllers.ControllerScaleAnnotation] = fmt.Sprintf("%s=%d", OwningCustomResource(pod), scale)
 }

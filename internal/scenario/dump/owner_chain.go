@@ -26,7 +26,7 @@ type ownedObject struct {
 	namespace string
 }
 
-// recordOwners remembers the owner of each object, because the copy loses its references to objects that it lacks.
+// recordOwners remembers the owner of each object, because owner references to objects that are not in the files are removed later.
 func (d *Dump) recordOwners() {
 	d.owners = map[ownedObject]Owner{}
 	record := func(kind schema.GroupKind, obj api.Object) {
@@ -64,8 +64,8 @@ func isCustomKind(ref metav1.OwnerReference) bool {
 	return strings.Contains(kind.Group, ".") && api.ResourceByGVK(kind) == nil
 }
 
-// OwnerChain returns the owners of a pod, from its controller up to the object that nothing owns, such as StrimziPodSet
-// and Kafka. It is empty for a standalone pod. The pod may be one of the running copy, also a new one.
+// OwnerChain returns the owners of a pod, from its controller up to the object that nothing owns, such as StrimziPodSet and
+// Kafka. It is empty for a standalone pod. The pod may also come from the running simulation, even if it was created there.
 func (d *Dump) OwnerChain(pod *corev1.Pod) []Owner {
 	owner := managerOf(pod)
 	if owner == (Owner{}) {

@@ -58,9 +58,9 @@ type fileChunk struct {
 	err           error
 }
 
-// readAll returns the objects of all files, in order. Chunks are parsed independently through each, which may run them
-// in parallel. All parse errors are returned in one *source.Problems. In a directory or archive, unrelated files are
-// ignored instead, and damaged ones are skipped.
+// readAll returns the objects of all files, in order. The function each runs the parsing of the chunks, possibly in
+// parallel. All parse errors are returned in one *source.Problems. In a directory or archive, unrelated files are ignored
+// instead, and damaged ones are skipped.
 func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []SkippedFile, error) {
 	var parts []*fileChunk
 	for _, f := range files {

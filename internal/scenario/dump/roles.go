@@ -137,7 +137,7 @@ func hasAddress(node *corev1.Node, host string) bool {
 		slices.ContainsFunc(node.Status.Addresses, func(a corev1.NodeAddress) bool { return a.Address == host })
 }
 
-// assumedExternalEtcd is the number of members of a datastore of which the files show nothing. It is the usual size.
+// assumedExternalEtcd is the number of etcd members to simulate if the files do not show the cluster's datastore. It is the usual size.
 const assumedExternalEtcd = 3
 
 // assumeDatastore chooses where the cluster's data is kept if no node is known to run etcd.
@@ -171,9 +171,9 @@ func (in *installation) assumeEtcdOnUnknownNodes(l *controlPlaneLayout, notes *c
 	}
 }
 
-// findLostNodes returns the nodes whose kubelets have stopped reporting, which the copy leaves powered off. If the
-// cluster could not work without those of the control plane, it could not have been dumped either. Then only their
-// kubelets are down, and they are not returned.
+// findLostNodes returns the nodes whose kubelets have stopped reporting. Their machines stay powered off in the
+// simulation. Control plane nodes are not returned if losing them would leave no etcd quorum or no API server: the API
+// worked when the dump was taken, so only their kubelets can have been down.
 func (d *Dump) findLostNodes() map[string]bool {
 	lost := map[string]bool{}
 	for _, node := range d.nodes {
@@ -198,7 +198,7 @@ func (d *Dump) findLostNodes() map[string]bool {
 	return lost
 }
 
-// IsAlreadyLost reports whether the dump shows that a node has stopped reporting. Its machine is off in the copy.
+// IsAlreadyLost reports whether the dump shows that a node has stopped reporting. Its machine is off in the simulation.
 func (d *Dump) IsAlreadyLost(node string) bool { return d.lostNodes[node] }
 
 // IsReservedForControlPlane reports whether a node is labeled as a control plane or etcd node, and has a taint that

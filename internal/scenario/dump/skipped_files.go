@@ -22,7 +22,7 @@ func (f *FileConcatenator) AddUnreadable(name, why string) {
 	f.text.WriteString(FileHeader(name) + unreadablePrefix + strings.Join(strings.Fields(why), " ") + "\n")
 }
 
-// unreadKindPrefix starts a comment at the beginning of a file. A kind that is missing from the file follows it.
+// unreadKindPrefix starts a comment line at the beginning of a file. The rest of the line names a kind that kubectl could not read.
 const unreadKindPrefix = "# kubectl could not read: "
 
 // UnreadKindComment returns a line for the beginning of a file, which says that the objects of a kind could not be read.

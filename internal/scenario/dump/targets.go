@@ -28,7 +28,7 @@ func (d *Dump) Workloads() []api.Object {
 	return list
 }
 
-// StandalonePods returns the pods that have no controller in the copy, except those that have ended or are being deleted.
+// StandalonePods returns the pods that have no controller in the simulated cluster, except those that have ended or are being deleted.
 func (d *Dump) StandalonePods() []*corev1.Pod {
 	return slices.DeleteFunc(objectsOfType[*corev1.Pod](d.objectStore), func(pod *corev1.Pod) bool {
 		return metav1.GetControllerOfNoCopy(pod) != nil || isTerminated(pod) || pod.DeletionTimestamp != nil
@@ -154,7 +154,7 @@ func (d *Dump) nodesWithLabel(label string) ([]string, error) {
 	return nil, fmt.Errorf("no node has the label %s; its values are %s", label, strings.Join(slices.Compact(values), ", "))
 }
 
-// HasLabelOfTarget reports whether a node has one of the labels that a comma-separated list of fault targets names as LABEL=VALUE.
+// HasLabelOfTarget reports whether a node matches a LABEL=VALUE entry in words, which is a comma-separated list of fault targets.
 func HasLabelOfTarget(node *corev1.Node, words string) bool {
 	for word := range strings.SplitSeq(words, ",") {
 		key, wanted, isLabel := strings.Cut(word, "=")

@@ -12,7 +12,8 @@ import (
 	"ksim/sim/api/provisioner"
 )
 
-// placeVolumes decides which nodes can use the volumes that the files lack, and those that the copy will provision.
+// placeVolumes decides which nodes can use each PersistentVolume that the files lack, and the volumes that the simulated
+// cluster will provision later.
 func (d *Dump) placeVolumes(notes *caveatSet) {
 	for _, class := range objectsOfType[*storagev1.StorageClass](d.objectStore) {
 		if class.Provisioner != provisioner.StandIn && provisioner.ReachOf(class, nil) != provisioner.Unknown {
@@ -31,7 +32,7 @@ func (d *Dump) placeVolumes(notes *caveatSet) {
 	}
 }
 
-// observedReach returns the reach that the volumes or claims of a StorageClass reveal.
+// observedReach infers which nodes can use the volumes of a StorageClass, from the class's existing PersistentVolumes or PVCs.
 func (d *Dump) observedReach(class string) provisioner.Reach {
 	for _, volume := range objectsOfType[*corev1.PersistentVolume](d.objectStore) {
 		if api.StorageClassOfVolume(volume) == class && volume.Annotations[synthesizedAnnotation] == "" {
@@ -48,7 +49,7 @@ func (d *Dump) observedReach(class string) provisioner.Reach {
 	return provisioner.Unknown
 }
 
-// reachOfVolume returns the reach that corresponds to a volume's node affinity.
+// reachOfVolume returns whether a volume's node affinity limits it to one node, to one or two zones, or not at all.
 func reachOfVolume(volume *corev1.PersistentVolume) provisioner.Reach {
 	if volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
 		return provisioner.Anywhere

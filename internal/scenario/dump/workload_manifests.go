@@ -42,8 +42,8 @@ func (d *Dump) WorkloadManifests() ([]byte, error) {
 // objectName names a pod, or one of its owners.
 type objectName struct{ kind, namespace, name string }
 
-// customOwners returns a reference to the top owner of each pod and controller that belongs to a custom resource. With it, an
-// operator's pods still count as one workload.
+// customOwners maps each pod and controller whose topmost owner is a custom resource to an owner reference to that
+// resource. These references let an operator's pods still count as one workload in the exported manifests.
 func (d *Dump) customOwners() map[objectName][]metav1.OwnerReference {
 	references := map[objectName][]metav1.OwnerReference{}
 	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
@@ -64,7 +64,8 @@ func (d *Dump) customOwners() map[objectName][]metav1.OwnerReference {
 	return references
 }
 
-// isPortable reports whether an object is a workload or serves one, and no built-in controller would create it again.
+// isPortable reports whether WorkloadManifests exports an object: it is a workload or something that workloads use, such
+// as a Service or PVC, and no built-in controller would recreate it.
 func isPortable(obj api.Object) bool {
 	builtInOwners := []string{"Deployment", "ReplicaSet", "ReplicationController", "StatefulSet", "DaemonSet", "Job", "Pod"}
 	if owner := metav1.GetControllerOfNoCopy(obj); owner != nil && slices.Contains(builtInOwners, owner.Kind) {

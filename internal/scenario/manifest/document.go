@@ -35,8 +35,8 @@ type Object struct {
 // Location returns the object's file and line, as in chart.yaml:12.
 func (o *Object) Location() string { return o.File + ":" + strconv.Itoa(o.Line) }
 
-// Syntax parses the object again, with the positions that error messages need. These refer to text, which is preceded
-// by linesBefore lines in the file. root is nil if the positions are unknown.
+// Syntax parses the object again, with the positions that error messages need. The positions are relative to text, the
+// object's YAML document, which begins after linesBefore lines of the file. root is nil if the positions are unknown.
 func (o *Object) Syntax() (root *source.Node, text string, linesBefore int) {
 	d := o.document
 	root = source.ParseManifest(d.text, &source.Problems{})
@@ -84,7 +84,7 @@ type document struct {
 	err       error
 	errorLine int
 
-	isAllState               bool // true for the output of kubectl get that is not parsed here
+	isAllState               bool // the document is output of kubectl get, which package dump parses instead
 	hasNodes, hasRunningPods bool
 	hasPlacedPodsWithoutUID  bool
 }
@@ -118,7 +118,8 @@ func isBlankOrComment(line []byte) bool {
 	return len(line) == 0 || line[0] == '#'
 }
 
-// preamble returns the first line of the file that has content of the document, and the template that Helm names before it.
+// preamble returns the line number in the file at which the document's content begins, after blank lines and comments. It
+// also returns the template named in Helm's "# Source:" comment, if there is one.
 func (d *document) preamble() (firstLine int, helmSource string) {
 	firstLine = d.linesBefore + 1
 	for line := range bytes.Lines(d.text) {

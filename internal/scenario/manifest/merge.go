@@ -24,8 +24,8 @@ import (
 
 // Models client-side kubectl apply (pkg/cmd/apply/patcher.go, v0.36), and the API server's validation of the result.
 
-// apply returns the write that applies a manifest, and the object as the cluster then stores it. The write is nil if the
-// object is refused or stays as it is. live is the existing object and autoscaler what scales it; both may be nil.
+// apply returns the write that applies a manifest, and the object as the cluster then stores it. The write is nil if the object is
+// refused or stays as it is. live is the existing object, and autoscaler is the HorizontalPodAutoscaler that targets it. Both may be nil.
 func (p *planner) apply(o *decodedObject, live *existingObject, autoscaler *autoscalingv2.HorizontalPodAutoscaler) (*Write, api.Object) {
 	if live != nil && isRecreatedEachTime(o) {
 		return nil, live.Object
@@ -55,16 +55,16 @@ func (p *planner) apply(o *decodedObject, live *existingObject, autoscaler *auto
 	return write, merged
 }
 
-// isRecreatedEachTime reports whether an object is a Job or pod that is deleted before its next version is applied. It
-// has run once in the copy, which is enough.
+// isRecreatedEachTime reports whether an object is a Job or pod that is deleted before its next version is applied: a
+// hook, or a Job with a TTL. If such an object already exists, it is not run a second time in the simulation.
 func isRecreatedEachTime(o *decodedObject) bool {
 	_, expires, _ := unstructured.NestedFieldNoCopy(decodeJSON(o.content), "spec", "ttlSecondsAfterFinished")
 	resource := o.mapping.Resource
 	return resource == api.Jobs && expires || (resource == api.Jobs || resource == api.Pods) && isHook(o.manifest)
 }
 
-// isGuess reports whether the real object may differ from the copy's, so that a refused update proves nothing: ksim has
-// made it up, or it is an immutable Secret of a dump, whose values are erased.
+// isGuess reports whether the real object may differ from the simulated one, because ksim has made it up or because it is an immutable
+// Secret from a dump, whose values are erased. If an update of such an object is refused, the real cluster might still accept it.
 func isGuess(live *existingObject) bool {
 	secret, isSecret := live.Object.(*corev1.Secret)
 	return live.isMadeUp || isSecret && live.lastApplied == nil && ptr.Deref(secret.Immutable, false)
@@ -82,7 +82,8 @@ func (p *planner) refuseWithError(o *decodedObject, err error) {
 	}
 }
 
-// noteNamesakes notes if a workload without a namespace is created although another namespace has one of that name.
+// noteNamesakes adds a note if a manifest without a namespace creates a new workload, although another namespace has a
+// workload of the same kind and name. The user may have meant to update that one.
 func (p *planner) noteNamesakes(o *decodedObject) {
 	if o.manifest.Namespace != "" || o.mapping.Resource != api.Deployments && o.mapping.Resource != api.StatefulSets {
 		return
@@ -121,8 +122,8 @@ func (p *planner) create(o *decodedObject, autoscaler *autoscalingv2.HorizontalP
 	return &Write{Action: Create, Object: obj, Patch: o.content, PatchType: patchTypeOf(obj)}, stored, nil
 }
 
-// leaveAddressesToCluster removes the addresses that a new Service asks for. The copy has one IPv4 range of its own, so it
-// would refuse what the real cluster accepts.
+// leaveAddressesToCluster removes the addresses that a new Service asks for. The simulated cluster has a single IPv4 range
+// of its own, so it would refuse addresses that the real cluster accepts.
 func (p *planner) leaveAddressesToCluster(service *corev1.Service) {
 	spec := &service.Spec
 	hasFixedIP := spec.ClusterIP != corev1.ClusterIPNone && (spec.ClusterIP != "" || len(spec.ClusterIPs) > 0)
@@ -141,7 +142,8 @@ func (p *planner) leaveAddressesToCluster(service *corev1.Service) {
 	}
 }
 
-// replace plans the creation of an object in the place of one that ksim has guessed.
+// replace plans to delete an existing object and create it again from its manifest. It is used when an update fails and
+// ksim had only guessed the existing object's content (see isGuess).
 func (p *planner) replace(o *decodedObject, live *existingObject, autoscaler *autoscalingv2.HorizontalPodAutoscaler) (*Write, api.Object, error) {
 	if replicas := replicasField(o.object); replicas != nil && *replicas == nil {
 		*replicas = *replicasField(live.Object)
@@ -157,8 +159,8 @@ func (p *planner) replace(o *decodedObject, live *existingObject, autoscaler *au
 	return write, stored, nil
 }
 
-// maxLastAppliedBytes is the size up to which a manifest is kept in the annotation, for a kubectl apply at the prompt. A
-// heuristic: larger ones are definitions and dashboards, which would only slow down each run.
+// maxLastAppliedBytes is the size up to which a manifest is kept in the last-applied-configuration annotation, in case the user later
+// runs kubectl apply in the simulated shell. A heuristic: larger manifests are CRDs and dashboards, which would only slow down each run.
 const maxLastAppliedBytes = 16 << 10
 
 // update plans the patch of an existing object.
@@ -196,7 +198,7 @@ func (p *planner) update(o *decodedObject, live *existingObject, autoscaler *aut
 	if err := api.BeforeUpdate(o.mapping.Resource, merged, old, ""); err != nil {
 		return nil, nil, err
 	}
-	if o.mapping.Resource.Definition != nil { // the copy lacks a custom resource of the dump if the dump lacks its definition
+	if o.mapping.Resource.Definition != nil { // a dump's custom resource is not stored in etcd if the dump lacks its CRD
 		return &Write{Action: Create, Object: o.object, Patch: patch, PatchType: patchType}, merged, nil
 	}
 	return &Write{Action: Update, Object: merged, Patch: patch, PatchType: patchType}, merged, nil
@@ -254,8 +256,9 @@ func mergeStrategically(original, modified, current []byte, schema api.Object) (
 	return patch, result, err
 }
 
-// lastAppliedOf returns the previous manifest of an object: a field that it has and the new one lacks is removed. It is
-// nil if it is unknown, so that nothing is removed. If it is guessed, the patch replaces lists instead of merging them.
+// lastAppliedOf returns the previously applied manifest of an object, and the type of patch to use. The patch removes the
+// fields that the previous manifest has and the new one lacks. original is nil if the previous manifest is unknown, so
+// that nothing is removed. If original is a guess, the patch replaces lists instead of merging them.
 func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject) (original []byte, patchType types.PatchType) {
 	if live.lastApplied != nil {
 		return live.lastApplied, patchTypeOf(live.Object)
@@ -294,12 +297,13 @@ func releaseToolOf(obj api.Object) string {
 	return ""
 }
 
-// kindsWithGuessedManifest lists the kinds that matter for availability, and whose spec has nothing that a server allocates.
+// kindsWithGuessedManifest lists the kinds whose previous manifest may be guessed from the live object. They matter for
+// availability, and their spec has no field that the API server allocates.
 var kindsWithGuessedManifest = []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets, api.CronJobs,
 	api.PodDisruptionBudgets, api.HorizontalPodAutoscalers}
 
-// guessLastApplied returns the manifest that would explain a live object: its spec, without what autoscalers and
-// kubectl rollout restart have set, and its annotations for ksim.
+// guessLastApplied guesses the manifest from which a live object was created. The guess has the object's ksim.dev/
+// annotations and its spec, without the fields that autoscalers and kubectl rollout restart set.
 func guessLastApplied(live api.Object) []byte {
 	spec, _ := decodeJSON(encodeJSON(live))["spec"].(map[string]any)
 	delete(spec, "replicas")

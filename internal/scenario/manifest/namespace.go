@@ -9,9 +9,9 @@ import (
 	"ksim/sim/api"
 )
 
-// chooseNamespace returns the namespace for the manifests that name none. kubectl and Helm take it from their command line, and
-// helm template does not print it. So if the dump has workloads of these names in just one namespace, that one is meant. In
-// default, a change would create second copies and leave the real workloads unexamined.
+// chooseNamespace returns the namespace for the manifests that name none. kubectl and Helm take it from their command line, and helm
+// template does not print it. So if the dump has workloads with the manifests' names in exactly one namespace, that namespace is chosen.
+// Applying the manifests to "default" instead would create duplicates, and the change to the real workloads would not be tested.
 func (p *planner) chooseNamespace(inputs []*Input) string {
 	if p.dump == nil {
 		return corev1.NamespaceDefault

@@ -50,8 +50,8 @@ func joinNames(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
 }
 
-// noteUnmodelled notes the kind or the fields of a manifest on which nothing acts in the copy. It leaves out what only
-// concerns the processes in a container, since these do not run.
+// noteUnmodelled adds a note if a manifest's kind or one of its fields has no effect in the simulation. It skips fields
+// that concern only the processes in a container, since those processes do not run.
 func (p *planner) noteUnmodelled(key objectKey, resource *api.Resource, read *api.DecodeResult) {
 	if resource.Definition != nil {
 		p.unmodelled.add("no operator acts on custom resources: %s", key.Kind)

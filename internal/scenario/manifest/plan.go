@@ -20,11 +20,11 @@ import (
 type Plan struct {
 	// Stages are applied in order, each after the rollouts of the one before have ended.
 	Stages []Stage
-	// Results has an entry for each object of the manifests. An object that occurs several times has that of the last.
+	// Results has an entry for each object of the manifests. If an object occurs several times, its entry describes the last occurrence.
 	Results []Result
 	// Assumed says what the manifests did not say and ksim chose, one sentence each.
 	Assumed []string
-	// NotModelled lists the kinds and fields of the manifests that have no effect in the copy.
+	// NotModelled lists the kinds and fields of the manifests that have no effect in the simulation.
 	NotModelled []string
 	// Refusals lists the objects that an API server would refuse. A plan that has any must not be applied.
 	Refusals []Refusal
@@ -33,7 +33,7 @@ type Plan struct {
 // Stage is a list of requests to an API server, in the order in which they are sent.
 type Stage []Write
 
-// Action says how a Write reaches its object.
+// Action says which API requests carry out a Write.
 type Action int
 
 // The actions of a Write.
@@ -63,7 +63,7 @@ type Result struct {
 	Merged api.Object
 	// Previous is the object before the change, or nil if it is new or not in the change.
 	Previous api.Object
-	// NotSimulated is set for a custom resource for which an operator would create pods, and says why there are none.
+	// NotSimulated is set for a custom resource for which an operator would create pods. It says why the simulation has no such pods.
 	NotSimulated string
 }
 
@@ -97,7 +97,7 @@ type existingObject struct {
 	api.Object
 	lastApplied []byte // the manifest that was applied last, if it is among the inputs
 	isMadeUp    bool
-	// hasMadeUpKeys is true for a ConfigMap or Secret that was empty, and has got the keys that pods use.
+	// hasMadeUpKeys is true for a ConfigMap or Secret that was empty, and to which ksim has added the keys that pods refer to.
 	hasMadeUpKeys bool
 }
 
@@ -115,7 +115,7 @@ type planner struct {
 	Plan
 	release     *api.Release
 	dump        *dump.Dump // nil for a new cluster
-	namespace   string     // of the manifests that name none
+	namespace   string     // the namespace for manifests that name none
 	written     map[objectKey]*existingObject
 	writeOrder  []objectKey
 	resultIndex map[objectKey]int
@@ -242,14 +242,15 @@ func (p *planner) addResult(key objectKey, o *Object, live *existingObject, merg
 	p.Results[i] = result
 }
 
-// runsInDump reports whether the dump has a custom resource with the same spec, so that it also shows its pods.
+// runsInDump reports whether the dump has this custom resource with the same spec. If so, its pods are in the dump too.
 func (p *planner) runsInDump(key objectKey, merged api.Object) bool {
 	inDump := p.customResourceOfDump(key)
 	u, isUnstructured := merged.(*unstructured.Unstructured)
 	return inDump != nil && isUnstructured && equality.Semantic.DeepEqual(inDump.Object["spec"], u.Object["spec"])
 }
 
-// keepAside records a custom resource whose definition is unknown, merged with its previous version.
+// keepAside handles a custom resource whose definition is unknown. The resource is merged with its previous version and
+// listed in the Results, but is not sent to the API server.
 func (p *planner) keepAside(key objectKey, o *Object) {
 	p.notes.add("custom resources whose definitions are not in the files are neither checked nor applied: %s", o.Kind)
 	content := o.Content()
@@ -332,7 +333,7 @@ func cleanMetadata(content map[string]any, key objectKey, isHook bool) (name str
 		delete(metadata, field)
 	}
 	unstructured.RemoveNestedField(metadata, "annotations", corev1.LastAppliedConfigAnnotation)
-	if metadata["annotations"] == nil { // a template that printed none; kubectl adds its own, so it removes no others
+	if metadata["annotations"] == nil { // null must not delete the live annotations; kubectl avoids that by adding its own
 		delete(metadata, "annotations")
 	}
 	if key.Namespace != "" {
@@ -369,8 +370,8 @@ func (p *planner) defineCustomKind(obj api.Object) {
 	}
 }
 
-// dropLargeSchemas lets a large CustomResourceDefinition accept any fields. The custom resources of the manifests are
-// checked against its schemas once, and every run would spend most of its time on them.
+// dropLargeSchemas replaces the schemas of a large CustomResourceDefinition with one that accepts any fields. Otherwise every run would
+// spend most of its time on the schemas. The manifests' custom resources are still checked against the full schemas once, during planning.
 func dropLargeSchemas(o *decodedObject) {
 	if o.mapping.Resource != api.CustomResourceDefinitions || len(o.content) <= maxLastAppliedBytes {
 		return

@@ -197,8 +197,9 @@ func (n *prerequisites) secret(namespace, name string, optional *bool, items []c
 	n.addKeys(n.find(api.Secrets, namespace, name), items, note)
 }
 
-// addKeys adds empty values to a ConfigMap or Secret that is made up, or that is empty because a program fills it. If any
-// other lacks a key, that is a mistake, and the pod does not start.
+// addKeys adds the keys that a pod refers to, with empty values, to a ConfigMap or Secret that ksim has made up, or that
+// is empty because a program would fill it. Other ConfigMaps and Secrets are left alone: a key missing there is a real
+// mistake, which keeps the pod from starting.
 func (n *prerequisites) addKeys(obj *existingObject, items []corev1.KeyToPath, note string) {
 	present := dataKeysOf(obj.Object)
 	if len(items) == 0 || len(present) > 0 && !obj.isMadeUp && !obj.hasMadeUpKeys {
@@ -347,7 +348,7 @@ func (n *prerequisites) storageClass(name *string) {
 		}
 		return
 	}
-	class := zonalStorageClass("made-up-default") // the files have a class with the installed one's name
+	class := zonalStorageClass("made-up-default") // the files have a non-default class called installedClassName
 	class.Annotations = map[string]string{api.DefaultClassAnnotation: "true"}
 	n.ensure(class, note)
 }

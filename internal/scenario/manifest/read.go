@@ -1,7 +1,7 @@
-// Package manifest prepares Kubernetes manifests, such as the output of helm template or kustomize, for a copy of a
-// cluster. It separates them from the cluster's state, merges them with the existing objects as kubectl apply does, and
-// makes up what they expect to exist. The result is a Plan: requests to an API server that every run repeats without
-// parsing anything.
+// Package manifest prepares Kubernetes manifests, such as the output of helm template or kustomize, to be applied to a
+// simulated cluster. It separates them from objects that were exported from a running cluster (the "state"), merges them
+// with the existing objects as kubectl apply does, and makes up missing objects that they refer to. The result is a Plan:
+// requests to an API server that every run repeats without parsing anything.
 //
 // It leaves out pruning, the order of Helm's hooks, and the field managers of server-side apply.
 //
@@ -97,7 +97,8 @@ func ReadManifests(name string, data []byte) (*Input, error) {
 	return in, in.separate(files, dump.IsFolder(data))
 }
 
-// FolderHasObjects reports whether the text of a folder has a file that may hold objects, or from which a tool renders them.
+// FolderHasObjects reports whether a folder has a file that may hold Kubernetes objects, or is the source of a Helm chart
+// or a kustomization. data is the folder's text from a dump.FileConcatenator.
 func FolderHasObjects(data []byte) bool {
 	return slices.ContainsFunc(dump.FilesOfFolder(data), func(f dump.File) bool {
 		return len(f.Data) > 0 || checkRendered(f.Name) != nil
@@ -119,7 +120,8 @@ func splitFolder(name string, data []byte) []*file {
 
 var byteOrderMark = []byte("\ufeff")
 
-// keepOnlyState reads a support bundle or a similar folder. Its manifests are copies of files on the nodes, not changes.
+// keepOnlyState reads a support bundle or a similar folder, and ignores the files that have only manifests. In such a
+// folder, those are files collected from the nodes, not changes to apply.
 func (in *Input) keepOnlyState(files []*file) {
 	var left []string
 	for _, f := range files {
@@ -269,12 +271,13 @@ func (d *document) hasState() bool {
 	return d.isAllState || slices.ContainsFunc(d.objects, func(o *Object) bool { return o.isState })
 }
 
-// concernsKubernetes reports whether a document has objects, or is a failed attempt at one.
+// concernsKubernetes reports whether a document has Kubernetes objects, or has an error that suggests it was meant to have some.
 func (d *document) concernsKubernetes() bool {
 	return len(d.objects) > 0 || d.err != nil && !errors.Is(d.err, errUnrelated)
 }
 
-// appendState appends the document without its manifests, in as many lines as the whole document has.
+// appendState appends those of the document's objects that were exported from a cluster, and leaves out its manifests. It
+// pads the text with blank lines, so that later documents keep their line numbers.
 func (d *document) appendState(text []byte) []byte {
 	var state [][]byte
 	for _, o := range d.objects {

@@ -20,7 +20,8 @@ import (
 	"ksim/sim/shell"
 )
 
-// How long Prepare waits for the cluster to become ready, and how long at least for pods that do not start.
+// clusterReadyTimeout is how long Prepare waits for the cluster to become ready. podsReadyTimeout is the minimum time that
+// it normally waits before it gives up on pods that do not start.
 const (
 	clusterReadyTimeout = 15 * time.Minute
 	podsReadyTimeout    = 5 * time.Minute

@@ -19,7 +19,8 @@ import (
 	"ksim/sim/shell"
 )
 
-// applyCopyManifests applies the manifests of a copied cluster, and waits until their rollouts have ended or are stuck.
+// applyCopyManifests applies the user's manifests to a cluster that was built from a dump or from made-up nodes, and waits
+// until their rollouts have ended or are stuck.
 func (r *ScenarioRun) applyCopyManifests() error {
 	if r.Scenario.Copy == nil {
 		return nil
@@ -108,7 +109,7 @@ func (r *ScenarioRun) sendWrites(process *hardware.Process, p *sim.Proc, writes 
 func sendWrite(p *sim.Proc, client api.Client, w manifest.Write) error {
 	send := func(request api.Request) error {
 		request.Resource = w.Resource
-		request.FieldManager = apiserver.InstallerFieldManager // the copy has its own notices about the manifests
+		request.FieldManager = apiserver.InstallerFieldManager // suppresses notices; package manifest already reports them
 		request.Namespace = w.Object.GetNamespace()
 		if request.Verb != api.Create {
 			request.Name = w.Object.GetName()

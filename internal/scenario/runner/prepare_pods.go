@@ -29,7 +29,7 @@ type awaitedWorkload struct {
 	pods           []*corev1.Pod
 }
 
-// awaitedObjects names the objects whose pods should be up at time zero. Some of them are no workloads.
+// awaitedObjects names the objects whose pods should be up at time zero. It may include objects that have no pods, such as Services.
 type awaitedObjects struct {
 	refs           []scenario.ObjectRef
 	needsReadyPods map[scenario.ObjectRef]bool // has an entry for each of refs
@@ -87,8 +87,9 @@ func (r *ScenarioRun) currentObjects(refs []scenario.ObjectRef) []api.Object {
 	return all
 }
 
-// waitForPods runs the simulation until pending returns an empty list. It gives up without an error if podsReadyTimeout has
-// passed and the awaited workloads have made no progress for progressTimeout. A settling cluster gives up on failed pods sooner.
+// waitForPods runs the simulation until pending returns an empty list. It gives up without an error if podsReadyTimeout
+// has passed and the awaited workloads have made no progress for progressTimeout. During the fast start of a large
+// cluster, it gives up sooner if all remaining pods have failed.
 func (r *ScenarioRun) waitForPods(pending func() []string) error {
 	begin := r.Kernel.Now()
 	progressAt := begin

@@ -53,7 +53,7 @@ func (r *ScenarioRun) restoreWebhooks() error {
 	if err := r.Cluster.Machine(spec.AdminMachineName).Disk().WriteFileSync(file, r.Scenario.Dump.Webhooks); err != nil {
 		return err
 	}
-	// The dump has its own notices about these webhooks.
+	// This field manager suppresses notices about unmodeled input. Package dump already reports its own for these webhooks.
 	create := "kubectl create --field-manager " + apiserver.InstallerFieldManager + " -f " + file
 	return r.runSetupScript(shell.NewSession(r.Cluster, spec.AdminMachineName), create, 0)
 }

@@ -8,14 +8,14 @@ import (
 	"ksim/sim/node/kubelet"
 )
 
-// The size from which a cluster starts settled; see controlplane.Settling. A heuristic: the ordinary start of a smaller one
-// takes about a second, and learners like to read its Events.
+// The size from which a cluster uses the fast start, called settling (see controlplane.Settling). A heuristic: the ordinary
+// start of a smaller cluster takes about a second, and learners like to read the Events that the fast start omits.
 const (
 	largeClusterNodes = 100
 	largeClusterPods  = 500
 )
 
-// settleIfLarge switches the settled start on if the cluster's nodes, or the pods that are known so far, make it large.
+// settleIfLarge turns on the fast start if the cluster has many nodes, or many pods among those that are known so far.
 func (r *ScenarioRun) settleIfLarge() {
 	if r.neverSettles || r.isSettling() {
 		return
@@ -33,7 +33,7 @@ func (r *ScenarioRun) settleIfLarge() {
 
 func (r *ScenarioRun) isSettling() bool { return controlplane.SettlingOf(r.Kernel).On }
 
-// finishSettling ends a settled start, after all components have caught up with the pods. Otherwise it does nothing.
+// finishSettling turns off the fast start, after all components have caught up with the pods. It does nothing if the fast start is off.
 func (r *ScenarioRun) finishSettling() error {
 	if !r.isSettling() {
 		return nil
@@ -49,7 +49,8 @@ func (r *ScenarioRun) finishSettling() error {
 // maxCatchUpRounds bounds awaitBatchedUpdates. A heuristic: crashing pods and Jobs can keep a cluster busy forever.
 const maxCatchUpRounds = 5
 
-// awaitBatchedUpdates runs a settling cluster until its workloads and endpoints have not changed for a batch period.
+// awaitBatchedUpdates runs the cluster until its workloads and endpoints have not changed for controlplane.SettlingBatchPeriod.
+// It does nothing outside the fast start, because only then do controllers batch their updates.
 func (r *ScenarioRun) awaitBatchedUpdates() error {
 	if !r.isSettling() {
 		return nil
@@ -66,7 +67,7 @@ func (r *ScenarioRun) awaitBatchedUpdates() error {
 	return nil
 }
 
-// countWorkloadChanges returns how often pods, and the objects that follow them, have changed so far.
+// countWorkloadChanges returns how often pods, their controllers, endpoints and PodDisruptionBudgets have changed so far.
 func (r *ScenarioRun) countWorkloadChanges() uint64 {
 	var count uint64
 	for _, category := range []truth.StateCategory{truth.CategoryPods, truth.CategoryDeployments, truth.CategoryReplicaSets,
@@ -76,11 +77,12 @@ func (r *ScenarioRun) countWorkloadChanges() uint64 {
 	return count
 }
 
-// failedPodsTimeout replaces progressTimeout in a settling cluster if all remaining pods have failed, because waiting is
-// expensive there. A heuristic: it covers the first three attempts of a kubelet's backoff.
+// failedPodsTimeout replaces progressTimeout during the fast start if all remaining pods have failed, because waiting is
+// expensive in a large cluster. A heuristic: it covers the first three attempts of a kubelet's backoff.
 const failedPodsTimeout = 45 * time.Second
 
-// onlyFailedPodsRemain reports whether an error is known for every pod that the workloads lack unintentionally.
+// onlyFailedPodsRemain reports whether every pod that the workloads are still waiting for has a known error. Pods that are
+// meant to fail do not count.
 func (r *ScenarioRun) onlyFailedPodsRemain(workloads []awaitedWorkload) bool {
 	warnings := r.latestWarnings()
 	for _, w := range workloads {

@@ -1,12 +1,13 @@
-// Package batch lets a command keep the results of its runs in a folder, and share the runs among several processes. It
-// implements the flags --results, --shard and --kubernetes-job.
+// Package batch lets a command keep the results of its simulation runs in a folder, and divide the runs among several
+// processes, called shards. It implements the flags --results, --shard and --kubernetes-job.
 //
 // The folder has one file per finished run, named by a hash of the build, the input and the run. Processes never talk to
 // each other and take no locks: a file is either complete or absent, and a run always has the same result. Starting and
 // retrying the processes is left to a batch system, such as a Kubernetes Job or GNU parallel.
 //
-// A shard passes the runs that are known in advance to MakeShare, and ends without a report. Any other process calls Results,
-// which makes what is missing. Start reading at Options.Start.
+// A shard passes all runs that are known in advance to MakeShare, which simulates those assigned to that shard. The shard
+// then exits without a report. A process that is not a shard calls Results, which simulates the runs that have no stored
+// result. Start reading at Options.Start.
 package batch
 
 import (
@@ -23,16 +24,16 @@ import (
 // Options holds the flags that concern result folders.
 type Options struct {
 	ResultFolder string // "" to keep no results
-	Shard        string // "I/N"; "" to make all runs
+	Shard        string // "I/N"; "" to execute all runs
 	JobShards    int    // if not 0, print a Job with this many shards, and run nothing
 	Image        string // the container image of the Job
 	Claim        string // the name of the Job's PersistentVolumeClaim; "" for the default
 }
 
-// InUse reports whether results are kept, now or by a Job.
+// InUse reports whether the options ask for stored results, either in this process or in the Kubernetes Job that it prints.
 func (o *Options) InUse() bool { return o.ResultFolder != "" || o.Shard != "" || o.JobShards > 0 }
 
-// maxShards is the largest allowed number of shards. A heuristic: more than any command has runs.
+// maxShards is the largest allowed number of shards. A heuristic: no command has that many runs.
 const maxShards = 10000
 
 // ErrNoReport ends a command successfully before its report, because it is a shard or has printed a Job.
@@ -96,7 +97,7 @@ func parseShard(text string) (shard, shards int, err error) {
 // Run identifies a run. With one build of ksim, equal Runs must have equal results.
 type Run struct {
 	Name  string // for people; usually the command that repeats the run
-	Input string // the Digest of everything that decides the result, and that Name does not contain
+	Input string // the Digest of everything that affects the result and is not part of Name
 }
 
 // Store keeps the JSON of results. Its methods may be called concurrently.
@@ -106,13 +107,13 @@ type Store interface {
 	Save(run Run, result []byte) error
 }
 
-// Batch makes the runs of one command. Only Save may be called concurrently.
+// Batch executes the simulation runs of one command. Only Save may be called concurrently.
 type Batch struct {
 	*cli.Executor
 	store  Store   // nil if no results are kept
 	folder *folder // the store, if that is a folder
 
-	shard, shards int // this process is shard I of N; both are 0 if it is no shard
+	shard, shards int // this process is number shard out of shards; both are 0 if it is not a shard
 	// owners holds the shard that each run belongs to. Runs are dealt out in the order in which the command names them, which is
 	// the same in all shards.
 	owners map[Run]int
@@ -121,7 +122,7 @@ type Batch struct {
 	saveError   atomic.Pointer[error] // the first error of Store.Save
 }
 
-// New returns a batch that makes all runs, except those that are in the store. store may be nil.
+// New returns a batch that simulates every run whose result is not in the store. store may be nil.
 func New(work *cli.Executor, store Store) *Batch {
 	return &Batch{Executor: work, store: store, owners: map[Run]int{}}
 }
@@ -129,10 +130,12 @@ func New(work *cli.Executor, store Store) *Batch {
 // KeepsResults reports whether there is a store. If there is none, Run.Input is not needed.
 func (b *Batch) KeepsResults() bool { return b.store != nil }
 
-// IsShard reports whether the command is to make only its share of the runs, and then return EndShard.
+// IsShard reports whether --shard was given. If so, the command must simulate only the runs assigned to this shard, and
+// then return the result of EndShard.
 func (b *Batch) IsShard() bool { return b.shards > 0 }
 
-// claim assigns a run to the next shard, unless it has one. It reports whether the run is new and belongs to this process.
+// claim assigns a run to a shard, round robin, unless the run is already assigned. It reports whether the run was newly
+// assigned to this process.
 func (b *Batch) claim(run Run) bool {
 	if _, known := b.owners[run]; known {
 		return false
@@ -143,7 +146,7 @@ func (b *Batch) claim(run Run) bool {
 
 func (b *Batch) owns(run Run) bool { return !b.IsShard() || b.owners[run] == b.shard }
 
-// EndShard says what the shard has made and what to do next, and returns ErrNoReport.
+// EndShard prints how many runs the shard has simulated and what the user should do next, and returns ErrNoReport.
 func (b *Batch) EndShard() error {
 	b.PrintNote("shard %d/%d: made %s and found %d in %s; all shards together have %d", b.shard, b.shards,
 		story.FormatCountWithNoun(int(b.made.Load()), "run"), b.found.Load(), b.folder.path, len(b.owners))
@@ -151,7 +154,8 @@ func (b *Batch) EndShard() error {
 	return ErrNoReport
 }
 
-// PrintSummary says how many runs were missing from the folder, if any were. It prints nothing in a shard.
+// PrintSummary prints how many runs were simulated and how many were found in the folder. It prints nothing if all were
+// found, or in a shard.
 func (b *Batch) PrintSummary() {
 	if made := int(b.made.Load()); made > 0 && b.folder != nil && !b.IsShard() {
 		b.PrintNote("made %s and found %d in %s", story.FormatCountWithNoun(made, "run"), b.found.Load(), b.folder.path)

@@ -15,8 +15,9 @@ import (
 // thisBuild returns a name for the running program, such as "ksim v1.2.0 (source 3f9a…)". Programs with the same name have the same
 // results.
 //
-// A program that was built from a commit without local changes is named after its source, so that one release shares its results
-// between operating systems and processors. Any other is named after its own file.
+// A program that was built from a commit without local changes is identified by a hash of that commit and its build
+// settings, so that the binaries of one release can share results across operating systems and processors. Any other
+// program is identified by a hash of its executable.
 var thisBuild = sync.OnceValues(func() (string, error) {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		if digest := sourceDigest(info); digest != "" {

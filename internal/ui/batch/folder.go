@@ -24,7 +24,7 @@ type folder struct {
 	build string // see thisBuild
 }
 
-// fileHeader says whose result a file has.
+// fileHeader is the first line of a result file. It identifies the run and the build of ksim that produced the result.
 type fileHeader struct {
 	Run    string `json:"run"`
 	Build  string `json:"build"`
@@ -128,7 +128,8 @@ func (f *folder) checkWritable() error {
 	return nil
 }
 
-// onlyOtherBuild returns a build whose results the folder has, unless it also has some of this build. Otherwise it returns "".
+// onlyOtherBuild returns the name of another build of ksim if the folder has results of that build and none of the running
+// one. Otherwise it returns "".
 func (f *folder) onlyOtherBuild() string {
 	entries, _ := os.ReadDir(f.path) // This is only for a warning.
 	other := ""

@@ -90,8 +90,8 @@ func commandWithoutBatchFlags(c *cobra.Command) []string {
 	return slices.Concat(strings.Fields(c.CommandPath())[1:], c.Flags().Args(), flags)
 }
 
-// newJob returns an Indexed Job whose pods each run one shard of a command. Its name differs from that of any other such Job,
-// because a Job cannot be changed.
+// newJob returns an Indexed Job whose pods each run one shard of a command. Its name contains a hash of the arguments,
+// because the pod template of an existing Job cannot be changed.
 func newJob(args []string, shards int32, image, claim string) *batchv1.Job {
 	name := "ksim-" + Digest(append([]string{fmt.Sprint(shards), image, claim}, args...)...)[:8]
 	return &batchv1.Job{

@@ -23,9 +23,9 @@ func Digest(parts ...string) string {
 // each result as soon as it has it. A result must survive encoding/json. simulate must return nil for a run that
 // was stopped before its end. what names the runs in the progress line.
 //
-// A shard may call Results for runs that all shards need. Each of them then makes these runs, but only one saves them.
+// A shard may call Results for runs whose results all shards need. Every shard then simulates these runs, but only one saves them.
 //
-// The error joins those of simulate, and the results of these runs are nil.
+// The returned error joins the errors of simulate. The result of a run that failed is nil.
 func Results[T any](b *Batch, what string, runs []Run, simulate func(i int) (*T, error)) ([]*T, error) {
 	results, missing, err := Load[T](b, runs)
 	if err != nil {
@@ -37,7 +37,8 @@ func Results[T any](b *Batch, what string, runs []Run, simulate func(i int) (*T,
 	})
 }
 
-// MakeShare is like Results, but for a shard's share of the runs. All shards must make the same calls with the same runs.
+// MakeShare simulates and saves those of the runs that are assigned to this shard and have no stored result. Its arguments are the
+// same as those of Results. All shards must call it in the same order with the same runs, so that they agree on the assignment.
 func MakeShare[T any](b *Batch, what string, runs []Run, simulate func(i int) (*T, error)) error {
 	missing, err := MissingShare(b, runs)
 	if err != nil {
@@ -46,7 +47,7 @@ func MakeShare[T any](b *Batch, what string, runs []Run, simulate func(i int) (*
 	return simulateAndSave(b, what, runs, missing, simulate)
 }
 
-// simulateAndSave makes the runs with the given indexes.
+// simulateAndSave simulates the runs with the given indexes in parallel, and saves their results.
 func simulateAndSave[T any](b *Batch, what string, runs []Run, indexes []int, simulate func(i int) (*T, error)) error {
 	err := b.ForEachParallel(len(indexes), what, func(n int) error {
 		if b.saveError.Load() != nil { // Further runs would be wasted.
@@ -65,8 +66,9 @@ func simulateAndSave[T any](b *Batch, what string, runs []Run, indexes []int, si
 	return err
 }
 
-// Load is the first half of Results, for a caller that schedules the runs itself and passes their results to Save. It returns the
-// stored results, and the indexes of the missing ones. An error means that these could not be saved.
+// Load returns the stored results of the runs, and the indexes of the runs that have none. It simulates nothing: it is for
+// a caller that schedules the missing runs itself and passes their results to Save. It returns an error if runs are
+// missing and the result folder is not writable.
 func Load[T any](b *Batch, runs []Run) (results []*T, missing []int, err error) {
 	results = make([]*T, len(runs))
 	for i, run := range runs {
@@ -82,8 +84,8 @@ func Load[T any](b *Batch, runs []Run) (results []*T, missing []int, err error) 
 	return results, missing, b.checkWritable(missing)
 }
 
-// MissingShare is the first half of MakeShare. It returns the indexes of the runs that this shard still has to make. An error
-// means that these could not be saved.
+// MissingShare assigns the runs to shards, and returns the indexes of those that belong to this shard and have no stored
+// result. It returns an error if there are such runs and the result folder is not writable.
 func MissingShare(b *Batch, runs []Run) (missing []int, err error) {
 	for i, run := range runs {
 		if b.claim(run) && !b.load(run, new(json.RawMessage)) {
@@ -115,7 +117,7 @@ func (b *Batch) load(run Run, result any) bool {
 	return true
 }
 
-// checkWritable returns an error if runs are missing and the folder takes no files. A complete folder may be read-only.
+// checkWritable returns an error if runs are missing and the folder is not writable. A folder that has all results may be read-only.
 func (b *Batch) checkWritable(missing []int) error {
 	if len(missing) == 0 || b.folder == nil {
 		return nil

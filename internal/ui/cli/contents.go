@@ -27,8 +27,8 @@ func readEachFileOnce(read func(name string) ([]byte, error)) func(name string) 
 	}
 }
 
-// Contents returns all texts that decide a run of the input with a seed: its argument, its settings, and the names and contents
-// of its files. The input must have been loaded with LoadOptions.PinFiles.
+// Contents returns every text that affects the result of running the scenario with a seed: its command-line argument, its
+// settings, and the names and contents of its files. The input must have been loaded with LoadOptions.PinFiles.
 func (in *ScenarioInput) Contents(seed uint64) []string {
 	texts := []string{in.Word, in.Source, fmt.Sprint(in.ChecksExpectations(), len(in.Overrides()), len(in.parsed.Overrides()), len(in.sources))}
 	for _, p := range in.parsed.Overrides() { // The value of "topology" is already the content of its file.
@@ -53,7 +53,7 @@ func (in *ScenarioInput) Contents(seed uint64) []string {
 	return texts
 }
 
-// AllFiles returns Files, and the file of a topology that a setting names.
+// AllFiles returns in.Files, plus the topology file if one is named with topology=FILE.
 func (in *ScenarioInput) AllFiles() []string {
 	all := slices.Clone(in.Files)
 	for _, setting := range slices.Concat(in.Moment.ParamOverrides, in.setFlagValues) {

@@ -20,7 +20,8 @@ import (
 	"ksim/internal/teach/incident"
 )
 
-// ExamFile is an exam file whose drills and causes have been loaded. Open draws one student's exam from it.
+// ExamFile is an exam file, together with the drills that it names and the root causes for its generated incidents. Open
+// creates one student's exam from it.
 type ExamFile struct {
 	*exam.Plan
 	Path string
@@ -92,7 +93,7 @@ func ParseExam(path string, data []byte, learner bool) (*ExamFile, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
-	// This finds unknown topics and levels, and entries that leave nothing for each other.
+	// A trial draw finds unknown topics and levels, and entries that together need more distinct drills or root causes than there are.
 	if _, err := f.Slots(f.SeedFor(""), f.catalog); err != nil {
 		return nil, err
 	}
@@ -122,7 +123,8 @@ func (f *ExamFile) loadLibrary() (err error) {
 	return err
 }
 
-// loadDrill loads a drill that the exam names. sealed is its text in a learner's copy, and "" in the instructor's file.
+// loadDrill loads a drill that the exam names. If the exam was sealed for learners, sealed is the drill's embedded text.
+// For the instructor's file, sealed is "".
 func (f *ExamFile) loadDrill(name, sealed string) error {
 	in, err := loadDrillInput(name, sealed, f.Path)
 	if err != nil {
@@ -211,14 +213,14 @@ func (f *ExamFile) AsScenario() *scenario.Scenario {
 	return whole
 }
 
-// Warnings returns what makes it easy for students to learn or share their answers.
+// Warnings returns the weaknesses of the exam that would let students find out the answers or copy them from each other.
 func (f *ExamFile) Warnings() ([]source.Problem, error) {
 	variety, err := f.VarietyWarnings(f.catalog)
 	return append(f.SecretWarnings(), variety...), err
 }
 
-// Open draws a student's exam. If seed is nil, it is the student's. A copy that was drawn in advance fits only its own
-// student and seed.
+// Open draws the drills of a student's exam. If seed is nil, it is derived from the student's ID. If the file was sealed
+// for a particular student or seed, Open returns an error for any other.
 func (f *ExamFile) Open(student string, seed *uint64) (*Exam, error) {
 	if err := CheckStudentID(student); err != nil {
 		return nil, fmt.Errorf("--student: %w", err)
@@ -241,7 +243,7 @@ func (f *ExamFile) Open(student string, seed *uint64) (*Exam, error) {
 // DrawSlots draws the drills for a seed. This takes seconds if the exam has incidents.
 func (f *ExamFile) DrawSlots(seed uint64) ([]exam.Slot, error) { return f.Draw(seed, f.catalog) }
 
-// Assemble returns a student's exam from the slots that were drawn for a seed.
+// Assemble builds a student's exam from slots, the drills that DrawSlots has chosen for the seed.
 func (f *ExamFile) Assemble(student string, seed uint64, slots []exam.Slot) (*Exam, error) {
 	e := &Exam{Exam: &drill.Exam{Name: f.Name, Minutes: f.Minutes, Pass: f.Pass, Student: student, Seed: seed}}
 	entries := f.AsScenario().Grade
@@ -272,7 +274,7 @@ func (f *ExamFile) Seal(student string) ([]byte, error) {
 	return e.SealForLearners(sources, student == "" && !f.NeedsInstructor())
 }
 
-// SealForClass returns the copy of each student, in the same order.
+// SealForClass returns a sealed exam file for each student, in the order of students.
 func (f *ExamFile) SealForClass(work *Executor, students []string) ([][]byte, error) {
 	copies := make([][]byte, len(students))
 	err := work.ForEachParallel(len(students), "students", func(i int) (err error) {
@@ -284,8 +286,8 @@ func (f *ExamFile) SealForClass(work *Executor, students []string) ([][]byte, er
 	return copies, err
 }
 
-// WarnAboutCopies warns if the copies that are about to be made protect the exam less than an instructor would expect.
-// personal says that each student gets their own.
+// WarnAboutCopies warns if the sealed exam files that are about to be made protect against cheating less than an
+// instructor would expect. personal is true if each student gets a file of their own.
 func (f *ExamFile) WarnAboutCopies(s *Streams, personal bool) {
 	Warn(s.Err, f.SecretWarnings())
 	if !personal && f.NeedsInstructor() {

@@ -14,7 +14,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// Executor runs simulations on all cores within the memory that there is, and shows their progress on a terminal.
+// Executor runs simulations on all cores without exceeding the available memory, and shows their progress on a terminal.
 //
 // Ctrl-C or a lack of memory ends the process at once, so that nothing is concluded from runs that were cut short. A command
 // that can report such runs calls StopGracefully.
@@ -71,8 +71,8 @@ func NewExecutor(s *Streams) *Executor {
 	return &Executor{Streams: s, gcTuner: memory.NewGCTuner(memory.DefaultHeapBudget)}
 }
 
-// StopGracefully has Ctrl-C and a lack of memory stop the runs instead of the process, until release is called. The caller must
-// then check StopReason. As long as no run has reached time zero, there is nothing to report, and the process still ends.
+// StopGracefully makes Ctrl-C or a lack of memory stop only the runs, not the whole process, until release is called. The caller
+// must then check StopReason. If no run has reached time zero yet, there is nothing to report, and the process still exits.
 func (w *Executor) StopGracefully() (release func()) {
 	w.graceful.Store(true)
 	releaseInterrupts := w.Interrupts.OnFirst(func() bool {
@@ -89,7 +89,8 @@ func (w *Executor) StopGracefully() (release func()) {
 	}
 }
 
-// stop makes all runs stop, and returns true, if the command can report what they have reached.
+// stop tells all runs to stop and returns true if the command can report partial results: StopGracefully is in effect, and
+// a run has reached time zero. Otherwise it does nothing and returns false.
 func (w *Executor) stop(reason *StatusError) bool {
 	if !w.graceful.Load() || !w.hasResults.Load() {
 		return false

@@ -16,7 +16,7 @@ const repeatDelay = 100 * time.Millisecond
 
 // InterruptRouter delivers Ctrl-C to the command that has claimed it, if any.
 type InterruptRouter struct {
-	// IgnoreRepeats keeps a second Ctrl-C from ending the process, because another process sees to that.
+	// IgnoreRepeats keeps a second Ctrl-C from ending the process. It is set in a child process, whose parent handles the second Ctrl-C.
 	IgnoreRepeats bool
 
 	captured, interruptPending atomic.Bool
@@ -57,8 +57,8 @@ func (k *InterruptRouter) deliver(now time.Time) bool {
 	return true
 }
 
-// OnFirst has the first Ctrl-C call stop, from another goroutine, until release is called. If stop returns true, the command
-// ends by itself, and only a second Ctrl-C ends the process.
+// OnFirst registers stop to be called on the first Ctrl-C, from another goroutine, until release is called. If stop
+// returns true, the command is left to finish by itself, and only a second Ctrl-C ends the process.
 func (k *InterruptRouter) OnFirst(stop func() bool) (release func()) {
 	if k == nil { // signals are not watched, as in tests
 		return func() {}

@@ -62,8 +62,8 @@ func (in *ScenarioInput) IsFromKubernetesObjects() bool { return in.holdsKuberne
 func (in *ScenarioInput) File() string { return slices.Concat(in.Files, []string{""})[0] }
 
 // LoadScenarioArgs finds and parses all named scenarios before anything runs. The error lists every problem. Files with
-// Kubernetes objects are combined into one scenario at the position of the first, or with a worst-case before them.
-// set holds param=value pairs.
+// Kubernetes objects are combined into one scenario, at the position of the first such file. If they follow the built-in
+// scenario "worst-case", they become its workloads instead. set holds param=value pairs.
 func LoadScenarioArgs(words []string, set ...string) ([]ScenarioInput, error) {
 	return (&LoadOptions{Set: set, KeepAllSections: true}).loadAll(words)
 }
@@ -154,7 +154,7 @@ func (in *ScenarioInput) parse(r *LoadOptions) error {
 		in.Warnings = append(in.Warnings, in.ProblemAtYAMLPath("savedBy", "%s", session.VersionMismatchWarning(in.SavedByVersion)))
 	}
 	for _, from := range in.sources {
-		if from.ReadFile != nil { // only sources on disk have an Open function
+		if from.ReadFile != nil { // only sources on disk have a ReadFile function
 			in.Files = append(in.Files, from.Name)
 		}
 	}
@@ -167,7 +167,7 @@ func (in *ScenarioInput) parse(r *LoadOptions) error {
 	return nil
 }
 
-// parseWorstCase builds the scenario worst-case with the workloads of the files.
+// parseWorstCase builds the built-in scenario "worst-case", with the workloads of the files in place of its own application.
 func parseWorstCase(files []scenario.Source, mode scenario.OverrideMode, params []scenario.Param) (*scenario.Scenario, error) {
 	from, _, err := scenario.WorstCaseWith(files)
 	if err != nil {
@@ -220,7 +220,7 @@ func (s *Streams) WarnAboutSettings(scenario *scenario.Scenario) {
 	}
 }
 
-// NoteAssumptions prints what was assumed in order to copy a cluster, and which of its files were skipped.
+// NoteAssumptions prints what ksim assumed when it built a cluster from the user's dump or manifests, and which files it skipped.
 func (s *Streams) NoteAssumptions(scenario *scenario.Scenario) {
 	if scenario.Copy == nil {
 		return
@@ -235,7 +235,7 @@ func (s *Streams) NoteAssumptions(scenario *scenario.Scenario) {
 	}
 }
 
-// WarnAboutOmittedObjects warns about what was assumed for the copy of a real cluster, and about objects that were omitted.
+// WarnAboutOmittedObjects prints the notes of NoteAssumptions, and a warning for each object of a dump that could not be simulated.
 func (s *Streams) WarnAboutOmittedObjects(scenario *scenario.Scenario) {
 	s.NoteAssumptions(scenario)
 	if scenario.Dump != nil {
@@ -348,8 +348,8 @@ type LoadOptions struct {
 	PinFiles bool `text:"-"`
 }
 
-// Load reads and parses all scenarios, so that mistakes are reported before anything runs. Commands encoded in a link
-// remain in the Moment.
+// Load reads and parses all scenarios, so that mistakes are reported before anything runs. If an argument is a link that
+// contains typed commands, they stay in ScenarioInput.Moment and are not added to the scenario's steps.
 func (r *LoadOptions) Load(words ...string) ([]ScenarioInput, error) {
 	loaded, err := r.loadAll(words)
 	if err != nil {
@@ -369,7 +369,7 @@ func (r *LoadOptions) Load(words ...string) ([]ScenarioInput, error) {
 	return loaded, nil
 }
 
-// LoadOne is Load for a single scenario, together with MoreFiles.
+// LoadOne loads the scenario that word names, combined with the files in MoreFiles. It is an error if they form more than one scenario.
 func (r *LoadOptions) LoadOne(word string) (ScenarioInput, error) {
 	loaded, err := r.Load(append([]string{word}, r.MoreFiles...)...)
 	if err != nil {
@@ -382,8 +382,8 @@ func (r *LoadOptions) LoadOne(word string) (ScenarioInput, error) {
 	return loaded[0], nil
 }
 
-// LoadUpToTime is like Load for commands that run a scenario up to the time in its argument. Commands encoded in a link
-// become steps.
+// LoadUpToTime loads scenarios for commands that run them up to the time in their argument, such as quorum-loss@7:12.
+// Unlike Load, it adds the typed commands that a link contains to the scenario as steps.
 func (r *LoadOptions) LoadUpToTime(words ...string) ([]ScenarioInput, error) {
 	loaded, err := r.Load(words...)
 	if err != nil {
@@ -421,7 +421,7 @@ func (r *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioI
 	return loaded, nil
 }
 
-// ReadCause returns the file that an argument names if that is a root cause for generated incidents.
+// ReadCause reads the file that an argument names, and reports whether it defines a root cause for generated incidents.
 func ReadCause(word string) (file scenario.Source, isCause bool) {
 	if !IsFile(word) {
 		return scenario.Source{}, false

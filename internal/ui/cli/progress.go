@@ -19,7 +19,7 @@ func (s *Streams) canRedraw() bool {
 	return s.ErrIsTerminal && (s.Getenv == nil || s.Getenv("TERM") != "dumb")
 }
 
-// EraseProgress erases the line in which progress is shown, also if a child process has drawn it.
+// EraseProgress erases the progress line, even if a child process has drawn it.
 func (s *Streams) EraseProgress() {
 	if s.canRedraw() {
 		fmt.Fprint(RawWriter(s.Err, false), eraseLine) // unsanitized, so that the control sequence passes through
@@ -33,7 +33,7 @@ func (s *Streams) ShowProgress(line func() string) (stop func()) {
 		return func() {}
 	}
 	outer := s.progress.Swap(&line)
-	if !s.canRedraw() || outer != nil { // The outer work goes on drawing, with the new text.
+	if !s.canRedraw() || outer != nil { // An enclosing ShowProgress keeps drawing, now with this text.
 		return func() { s.progress.Store(outer) }
 	}
 	began := time.Now()
@@ -61,7 +61,7 @@ func (s *Streams) ShowProgress(line func() string) (stop func()) {
 	}
 }
 
-// describeProgress returns the text of the progress line, also if there is no terminal, or "" if no work is in progress.
+// describeProgress returns the text of the progress line, even if there is no terminal, or "" if no work is in progress.
 func (s *Streams) describeProgress() string {
 	if s.progress == nil {
 		return ""
@@ -81,7 +81,7 @@ func (s *Streams) drawProgress(elapsed time.Duration) {
 	fmt.Fprint(RawWriter(s.Err, false), eraseLine+text)
 }
 
-// ShowLoading is ShowProgress for the time in which the named scenarios or files are read.
+// ShowLoading shows a progress line while the named scenarios or files are read. stop erases the line.
 func (s *Streams) ShowLoading(words []string) (stop func()) {
 	if s.InIsTerminal && slices.Contains(words, "-") { // The user is typing the file.
 		return func() {}

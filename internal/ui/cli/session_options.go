@@ -61,7 +61,7 @@ func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
 	}
 	if o.Seed != nil { // a saved session may have set the seed after the scenario was loaded
 		options.Seed = *o.Seed
-	} else if o.Student != "" && in.SimulationSeed() == nil { // a copy with one variant keeps the seed that it was made for
+	} else if o.Student != "" && in.SimulationSeed() == nil { // a drill that was sealed for one seed keeps that seed
 		options.Seed = drill.SeedForStudent(o.Student, cmp.Or(o.Exam, in.Name))
 	}
 	options.OnProgress = memory.NewGCTuner(memory.InteractiveHeapBudget).CollectIfNeeded
@@ -100,7 +100,7 @@ func (o *SessionOptions) LoadForRealClients(word string, realTime bool) (Scenari
 		return ScenarioInput{}, fmt.Errorf("%s is sealed for learners: real clients cannot use its cluster", in.Word)
 	}
 	if realTime && in.Cluster.StartTime.IsZero() && in.Messages == nil {
-		// setting only the clock does not make the scenario a variant
+		// A built-in scenario loses its expectations if its settings are changed. Setting only the clock must not have that effect.
 		o.KeepAllSections = o.KeepAllSections || len(in.Overrides()) == 0
 		o.Set = append(slices.Clip(o.Set), "clock="+time.Now().Add(-in.Moment.StartAt).UTC().Format(time.RFC3339))
 		return o.LoadOne(word)

@@ -2,7 +2,7 @@ package cli
 
 import "ksim/internal/scenario/runner"
 
-// StrictOption holds the flag --strict, which makes a notice about an input that is not modelled a failure.
+// StrictOption holds the flag --strict, which makes a command fail if its input uses something that ksim does not model.
 type StrictOption struct{ Strict bool }
 
 // CheckNotices returns an error with the status ExitFailed if --strict is given and there are notices. The caller must

@@ -41,8 +41,8 @@ func ownCourse(entries []*scenarioEntry) []*chapter {
 	return []*chapter{only}
 }
 
-// guideCourse returns the chapters of the guide that have a lesson among the entries. A chapter has its text only if all its
-// lessons are there, because the text discusses them.
+// guideCourse returns those chapters of docs/guide that have at least one of their lessons among the entries. A chapter's
+// text is included only if all its lessons are among the entries, because the text discusses them.
 func guideCourse(entries []*scenarioEntry) ([]*chapter, error) {
 	texts, err := loadGuide()
 	if err != nil {

@@ -67,7 +67,8 @@ func readDocument(file, folder string) (*document, error) {
 	return d, nil
 }
 
-// firstScenarioArg returns the moment that the terminal on a chapter's page opens: that of its first "ksim shell" example.
+// firstScenarioArg returns the scenario and time, as NAME[@TIME], that the terminal on a chapter's page opens. They come
+// from the chapter's first "ksim shell" example.
 func (d *document) firstScenarioArg() string {
 	shell := shellCommandPattern.FindString(d.markdown)
 	if shell == "" {
@@ -165,7 +166,7 @@ func (w *siteWriter) sitePathOf(file string) string {
 	return ""
 }
 
-// shellScenarioArg returns the moment that "ksim shell" opens for a scenario and an --at time.
+// shellScenarioArg converts the scenario and the --at time of a "ksim shell" command to NAME[@TIME].
 func shellScenarioArg(scenario, at string) string {
 	return cmp.Or(scenario, "sandbox") + strings.TrimSuffix("@"+at, "@")
 }

@@ -40,8 +40,8 @@ type examSheetDrill struct {
 	sealed      *scenarioEntry // nil if it is among the site's public drills
 }
 
-// prepareExam makes the sheets of the site's exam. It returns the exam's drills if they are public, which they are
-// in an instructor's file that has no secret and draws nothing. Every other exam is sealed first.
+// prepareExam prepares the data for the exam's pages. If the exam is an instructor's file with no secret and no randomly drawn drills, its
+// drills are public, and prepareExam returns their names so that they get ordinary pages. Any other exam is published only in sealed form.
 func (o *SiteOptions) prepareExam(work *cli.Executor) (publicDrills []string, err error) {
 	file := o.examFile
 	switch {
@@ -96,7 +96,7 @@ func (o *SiteOptions) prepareClassExam(work *cli.Executor) error {
 	return nil
 }
 
-// newExamSheet returns the sheet of an exam whose entries are all single drills. path is the folder of its page.
+// newExamSheet returns the data for an exam's page. Each entry of the exam must name exactly one drill. path is the folder of the page.
 func newExamSheet(file *cli.ExamFile, path string) *examSheet {
 	sheet := &examSheet{Name: file.Name, Minutes: file.Minutes, Student: file.Student, Path: path}
 	for i, entry := range file.Entries {
@@ -155,7 +155,8 @@ func (o *SiteOptions) writeExamLinks(w io.Writer) error {
 	return csv.NewWriter(w).WriteAll(rows)
 }
 
-// removePersonalPages removes the students' pages of an older site, which its list of files does not have.
+// removePersonalPages removes the students' pages that an earlier build left in the folder. They need separate handling
+// because their addresses are secret, and so are not in the site's list of files.
 func removePersonalPages(folder string) error {
 	entries, _ := os.ReadDir(filepath.Join(folder, examFolder)) // the folder is missing if there is no older exam
 	for _, entry := range entries {

@@ -31,7 +31,7 @@ func homeFailures() [][]string {
 // homeFailureTime is when the machines lose power in the runs of the home page. Until then, the cluster is healthy.
 const homeFailureTime = "0:10"
 
-// writeHome writes the home page, the scene of the healthy cluster, and a scene for each failure.
+// writeHome writes the home page and the data for its animations: one of the healthy cluster, and one for each failure.
 func (w *siteWriter) writeHome() error {
 	failures := homeFailures()
 	scripts := make([][]byte, len(failures))
@@ -61,7 +61,8 @@ func (w *siteWriter) writeHome() error {
 		About: "Pull the plug of a machine, and watch every heartbeat, vote and timer of a simulated Kubernetes cluster."})
 }
 
-// healthyScene returns the scene in which the home page waits for the first click. Its only step invites that click.
+// healthyScene returns the animation of a healthy cluster that the home page shows at first. Its only caption asks the
+// visitor to click a machine.
 func (w *siteWriter) healthyScene() (*stage.Scene, error) {
 	run, err := w.recordPlayground("@" + homeFailureTime)
 	if err != nil {
@@ -79,7 +80,7 @@ func (w *siteWriter) healthyScene() (*stage.Scene, error) {
 	return stage.NewScene(run.Recording, []film.Step{invitation}), nil
 }
 
-// recordPlayground runs the playground with what may follow a scenario's name in an argument, such as a time.
+// recordPlayground runs and records the playground scenario. suffix is appended to the scenario's name, as in "@0:10".
 func (w *siteWriter) recordPlayground(suffix string) (*story.RunRecord, error) {
 	loaded, err := (&cli.LoadOptions{}).LoadUpToTime(defaultScenario + suffix)
 	if err != nil {

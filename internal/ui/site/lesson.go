@@ -11,7 +11,7 @@ import (
 	"ksim/internal/teach/learn"
 )
 
-// lesson is a run told in a few steps, with questions that the learner answers before watching.
+// lesson explains a run in a few animated steps, with questions that the learner answers before watching.
 type lesson struct {
 	Scene     string // path of the script with the scene
 	Steps     []lessonStep
@@ -19,7 +19,7 @@ type lesson struct {
 	Variation *variation // nil if the scenario suggests no setting to change
 }
 
-// lessonStep is a step with the questions whose answers it shows.
+// lessonStep is one step of a lesson's animation, with the questions that this step answers.
 type lessonStep struct {
 	film.Step
 	Answers []*lessonQuestion
@@ -41,7 +41,7 @@ type variation struct {
 	Differences []string
 }
 
-// prepareLesson sets e.Guided, and adds its scenes to the entry.
+// prepareLesson builds the scenario's lesson, stores it in e.Guided, and adds the data for its animations to the entry.
 func (e *scenarioEntry) prepareLesson(questions []session.Question) error {
 	var asked []*scenario.Question
 	for _, q := range questions {

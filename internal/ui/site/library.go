@@ -63,7 +63,7 @@ func runScenarios(work *cli.Executor, loaded []cli.ScenarioInput) ([]*scenarioEn
 	return entries, err
 }
 
-// recordRun runs a scenario with everything that the stage needs.
+// recordRun runs a scenario, and records the messages and timers that are needed to animate it.
 func recordRun(work *cli.Executor, in *cli.ScenarioInput) (*story.RunRecord, error) {
 	run, err := work.RunOne(in, runner.Options{Record: true, OmitEvents: true})
 	if err != nil {
@@ -122,7 +122,7 @@ func (e *scenarioEntry) prepareScenes() error {
 	return e.prepareLesson(questions)
 }
 
-// addScene adds a script with a scene to the entry's files, and returns its path in the site.
+// addScene adds a script with the data of an animation to the entry's files, and returns the script's path in the site.
 func (e *scenarioEntry) addScene(name string, scene any) (string, error) {
 	path := "data/scenes/" + e.Name + "/" + name + ".js"
 	script, err := dataScript(scene)

@@ -50,7 +50,8 @@ func renderInlineText(sentence string) template.HTML {
 // tagOrNamePattern matches an HTML tag, or a name such as worker-1.
 var tagOrNamePattern = regexp.MustCompile(`<[^>]*>|\b[a-z]+-\d\w*`)
 
-// keepNamesTogether marks the names in safe HTML, so that no line ends at their hyphens.
+// keepNamesTogether wraps names such as worker-1 in a span, so that browsers do not break lines at their hyphens. html
+// must already be safe.
 func keepNamesTogether(html string) template.HTML {
 	return template.HTML(tagOrNamePattern.ReplaceAllStringFunc(html, func(match string) string {
 		if strings.HasPrefix(match, "<") {

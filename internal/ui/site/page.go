@@ -34,7 +34,7 @@ type pageData struct {
 	Design     *story.Topology            // the topology that the page is about
 	Topologies []*story.Topology          // the topologies that the page lists
 	Decisions  []studies.TopologyDecision // the topology comparisons that the page links to
-	First      string                     // the moment that the terminal opens, if the page is not about a scenario
+	First      string                     // the scenario argument that the terminal opens, unless the page is about a scenario
 
 	// What writePage adds to every page.
 	BaseURL  string      // the site's public URL; "" if unknown
@@ -119,7 +119,7 @@ func (w *siteWriter) writePage(name string, p pageData) error {
 	p.BaseURL = w.BaseURL
 	p.Card = "cards/" + cmp.Or(p.Path, "home") + ".png"
 	isPersonal := personalPagePattern.MatchString(p.Path + "/")
-	if isPersonal { // a card of its own would give the address away
+	if isPersonal { // a preview image of its own would reveal the page's secret address
 		p.Card = "cards/" + examFolder + ".png"
 	}
 	p.Exam = cmp.Or(p.Exam, w.exam)

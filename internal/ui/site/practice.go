@@ -8,7 +8,7 @@ import (
 	"ksim/internal/teach/incident"
 )
 
-// practice is what the pages with generated incidents offer.
+// practice is the data for the pages with generated incidents: the levels and topics that a visitor can choose, and the mock exam.
 type practice struct {
 	Levels   []string
 	Topics   []practiceTopic
@@ -26,7 +26,7 @@ func mockExamItem() pathItem {
 	return pathItem{Key: "drill " + exam.MockName, Href: exam.MockName + "/index.html", Title: "Mock exam", IsDrill: true}
 }
 
-// newPractice returns the choices that the built-in library of causes allows.
+// newPractice returns the levels and topics for which incidents can be generated from the built-in root causes, and the mock exam.
 func newPractice() (*practice, error) {
 	library, err := incident.Builtin()
 	if err != nil {
@@ -48,8 +48,8 @@ func newPractice() (*practice, error) {
 	return p, err
 }
 
-// writePractice writes the page of generated incidents and that of the mock exam. The first has the name that incidents
-// have, so that the end of its address is the name of an incident.
+// writePractice writes the page of generated incidents and the page of the mock exam. The folder of the first page is
+// called scenario.IncidentName, so that the end of the page's URL is also the name of an incident.
 func (w *siteWriter) writePractice() error {
 	if w.practice == nil {
 		return nil

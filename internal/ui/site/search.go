@@ -30,7 +30,8 @@ func (w *siteWriter) writeSearchIndex(list string, groups []*scenarioGroup, pass
 	return err
 }
 
-// passageFunc returns the texts by which a scenario can be found. claims has the text of each claim by its number.
+// passageFunc returns the texts by which a scenario can be found. claims holds the numbered statements about Kubernetes
+// from docs/claims.md, by number.
 type passageFunc func(e *scenarioEntry, claims map[string]string) []string
 
 // drillPassages returns only a drill's task, because anything else could give the solution away.
@@ -76,7 +77,7 @@ var (
 	claimPattern = regexp.MustCompile(`(?m)^\| (C\d+) \| (.*?) \|`)
 )
 
-// loadClaims returns the text of each claim by its number.
+// loadClaims returns the statements about Kubernetes that docs/claims.md lists, keyed by their numbers, such as C12.
 func loadClaims() (map[string]string, error) {
 	table, err := docs.Files.ReadFile("claims.md")
 	if err != nil {

@@ -119,8 +119,8 @@ func (o *SiteOptions) printSummary(s *cli.Streams, folder string, scenarios int)
 	return nil
 }
 
-// writeSite writes a site to a folder. It removes the files of an older site, because they may show what an exam hides,
-// and leaves all other files alone.
+// writeSite writes a site to a folder. It removes the files left over from an earlier build, because they may reveal the
+// solutions of an exam. It leaves all other files alone.
 func writeSite(folder string, site map[string][]byte) error {
 	var older []string
 	script, _ := os.ReadFile(filepath.Join(folder, serviceWorkerFile)) // the file is missing if there is no older site

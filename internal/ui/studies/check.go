@@ -33,7 +33,7 @@ type checkResult struct {
 	Scenario string `json:"scenario"`
 	File     string `json:"file,omitempty"` // empty for a built-in scenario
 	Seeds    int    `json:"seeds"`
-	// VariantSeeds are the further seeds that were run, for the values under "vary" that the first ones do not select.
+	// VariantSeeds are the additional seeds that were run so that every value in the scenario's "vary" section is tested.
 	VariantSeeds       []uint64        `json:"variantSeeds,omitempty"`
 	Verdict            string          `json:"verdict"`
 	Expectations       int             `json:"expectations"`
@@ -116,9 +116,10 @@ func (o *CheckOptions) loadScenarios(s *cli.Streams, words []string) ([]cli.Scen
 	return loaded, nil
 }
 
-// checkScenarios checks each scenario with at least count seeds. A shard checks only its share, and its results are incomplete.
+// checkScenarios checks each scenario with at least count seeds. With --shard, it checks only the scenarios assigned to
+// this shard, and the results of the others are nil.
 //
-// The findings compare the runs of a scenario in detail, so a result folder has one result for all of them.
+// A check compares the runs of a scenario with each other, so the result folder stores one result per scenario, not one per seed.
 func checkScenarios(b *batch.Batch, loaded []cli.ScenarioInput, count int) ([]*checkResult, error) {
 	var identities []batch.Run
 	for i := range loaded {
@@ -171,7 +172,7 @@ func (o *CheckOptions) writeResults(s *cli.Streams, all []*checkResult) error {
 	return nil
 }
 
-// seedsToCheck returns count consecutive seeds, followed by those that the scenario's other variants need.
+// seedsToCheck returns count consecutive seeds, followed by the seeds that select the remaining values of the scenario's "vary" section.
 func seedsToCheck(s *scenario.Scenario, count int) []uint64 {
 	var seeds []uint64
 	for n := range count {
@@ -199,7 +200,7 @@ func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier, co
 	return work.ForEachParallel(len(jobs), "runs", func(i int) (err error) {
 		c, seed := &cases[jobs[i].caseIndex], jobs[i].seed
 		c.Runs[jobs[i].runIndex], err = proof.RunSeed(c.Scenario, seed, work.OnProgress)
-		// the last run of a scenario starts its control runs and tricks
+		// After a scenario's last run, repeat it without its steps as a control, and try to earn its drill's points by cheating.
 		if ended[jobs[i].caseIndex].Add(1) == int64(len(c.Runs)) && err == nil && !slices.Contains(c.Runs, nil) {
 			if err = c.RunWithoutSteps(work.OnProgress); err == nil {
 				err = c.TryCheats(work.OnProgress)

@@ -20,7 +20,8 @@ type trialResult struct {
 	Failure string `json:"failure"` // empty if the cause works
 }
 
-// checkCause tests the file of a root cause in at least count incidents. A shard makes only its share, and returns nil.
+// checkCause tests the file of a root cause in at least count generated incidents. With --shard, it runs only the
+// incidents assigned to this shard, and returns nil.
 func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, error) {
 	trials, err := load.CauseTrials(file, count)
 	if err != nil {
@@ -30,7 +31,7 @@ func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, 
 	for _, trial := range trials {
 		identity := batch.Run{Name: formatCommand([]string{"check", file.Name}) + ": " + trial.Description}
 		if b.KeepsResults() {
-			drill, invalid := trial.Drill() // It also has the cause's complaint, which comes from another file.
+			drill, invalid := trial.Drill() // The drill also contains the symptom, which is defined in another file.
 			identity.Input = batch.Digest(string(file.Data), string(drill.Data), fmt.Sprint(invalid))
 		}
 		identities = append(identities, identity)

@@ -53,7 +53,8 @@ var topologyDecisionSpecs = []struct{ name, question, topologies, settingOverrid
 	{"dns-or-cloud", "Is DNS round robin or a cloud's load balancer as good?", baselineTopology + " stacked-3-dns stacked-3-aws", ""},
 }
 
-// availabilityExample is the only decision that also has minutes per year, because they take several times as long to record.
+// availabilityExample is the only decision that also reports minutes of downtime per year, because the runs for that
+// estimate take several times as long to record.
 const availabilityExample = "one-or-three"
 
 // ComputeTopologyDecisions computes the decisions. It simulates only the runs that the recording lacks, and also returns a new
@@ -82,8 +83,8 @@ func ComputeTopologyDecisions(s *cli.Streams, recording []byte) (all []TopologyD
 	return all, needed, err
 }
 
-// recordedRuns is a batch.Store for a recording. It knows a run by its command alone, because the decisions read no files, and
-// the recording is meant to outlast a build.
+// recordedRuns is a batch.Store for results in the format of RecordedComparisonRuns. It identifies a run only by its
+// command line, because these comparisons read no files, and the results must stay usable when ksim is rebuilt.
 type recordedRuns struct {
 	mu          sync.Mutex
 	known, used map[string]json.RawMessage

@@ -165,8 +165,8 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	return o.CheckNotices(story.NoticesOf(slices.Concat(groups...)))
 }
 
-// runsBeforeInterruption returns the runs of a scenario up to the first one that has no result, and marks them if there is such a
-// run. Later ones are left out, because they would favor the seeds whose runs end sooner.
+// runsBeforeInterruption returns the runs of a scenario that precede the first one without a result. If there is such a run, it sets
+// Interruption in the returned runs. Later runs are left out, because they would bias the statistics toward seeds that finish sooner.
 func runsBeforeInterruption(runs []*story.RunRecord) []*story.RunRecord {
 	finished := slices.Index(runs, nil)
 	if finished < 0 {
@@ -183,7 +183,7 @@ func (o *RunOptions) needsRecording() bool {
 	return o.Output == "film" || o.HTML.Path != "" || o.SVG.Path != ""
 }
 
-// hasBaseline reports whether the runs of a scenario are compared with those of the unchanged one.
+// hasBaseline reports whether the user has changed a scenario's settings, so that its runs are compared with runs of the original scenario.
 func hasBaseline(in *cli.ScenarioInput) bool {
 	return len(in.Overrides()) > 0 && !in.IsFromKubernetesObjects()
 }
@@ -248,7 +248,8 @@ func (o *RunOptions) writeAnimation(run *story.RunRecord) error {
 	return o.SVG.Write(image.Bytes())
 }
 
-// writeFiles writes the files of --html, --svg and --junit. JUnit also lists the missing runs, so that it does not look complete.
+// writeFiles writes the files of --html, --svg and --junit. missing stands for the scenarios that were stopped before they
+// had a result. The JUnit report lists them too, so that it does not look complete.
 func (o *RunOptions) writeFiles(groups [][]*story.RunRecord, missing []*story.RunRecord) error {
 	if o.HTML.Path != "" {
 		var page bytes.Buffer
@@ -329,7 +330,7 @@ type multiRunDocument struct {
 	Seed        uint64            `json:"seed"`
 	Runs        int               `json:"runs"`
 	Verdict     string            `json:"verdict"`
-	Interrupted bool              `json:"interrupted,omitempty"` // fewer runs were made than requested
+	Interrupted bool              `json:"interrupted,omitempty"` // fewer runs finished than requested
 	Passed      int               `json:"passed"`
 	Statistics  []story.Statistic `json:"figures"`
 	Unmodeled   []runner.Notice   `json:"unmodelled"` // the notices of all runs

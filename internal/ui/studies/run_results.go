@@ -14,20 +14,20 @@ import (
 // storedRun is the result of one run of ksim run, in a result folder.
 type storedRun struct {
 	*story.RunSummary
-	// Story is the text report of the run, and ColoredStory the same in color. Both are StoryWidth columns wide. They are empty for
-	// one of several seeds.
+	// Story is the text report of the run, and ColoredStory the same in color. Both are StoryWidth columns wide. They are
+	// empty if --runs is greater than 1.
 	Story, ColoredStory string
 	StoryWidth          int
 }
 
-// scenarioRuns makes the runs of ksim run, or takes them from the result folder.
+// scenarioRuns simulates the runs for ksim run, or loads their results from the folder of --results.
 type scenarioRuns struct {
 	*batch.Batch
 	options *RunOptions
 	stored  map[*story.RunRecord]*storedRun // for each record that is only a summary
 }
 
-// identify returns the identity of each run. allEvents is as in runner.Options.
+// identify returns the key under which each run's result is stored. allEvents is true if the runs report all events (--verbose).
 func (r *scenarioRuns) identify(inputs []cli.ScenarioInput, allEvents bool) []batch.Run {
 	var runs []batch.Run
 	for i := range inputs {
@@ -47,8 +47,8 @@ func (r *scenarioRuns) identify(inputs []cli.ScenarioInput, allEvents bool) []ba
 	return runs
 }
 
-// simulate makes a run and returns its stored form, too. That has the events, whatever output is wanted now. A run that
-// was interrupted has no stored form.
+// simulate runs a scenario, and returns its record and the form in which it is stored. The stored form always includes the
+// events, because a later command may need them. It is nil if the run was interrupted.
 func (r *scenarioRuns) simulate(in *cli.ScenarioInput, o runner.Options) (*story.RunRecord, *storedRun, error) {
 	o.OmitEvents = false
 	run, err := r.RunOne(in, o)
@@ -69,7 +69,8 @@ func (r *scenarioRuns) simulate(in *cli.ScenarioInput, o runner.Options) (*story
 	return run, stored, nil
 }
 
-// runAll is like cli.Executor.RunAll. The records of the runs that were in the result folder are only summaries.
+// runAll runs the scenarios in parallel, like cli.Executor.RunAll, but skips those whose results are in the result folder.
+// The records that it returns for those hold only a summary.
 func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*story.RunRecord, error) {
 	if !r.KeepsResults() {
 		return r.RunAll(inputs, o)
@@ -91,7 +92,8 @@ func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*
 	return runs, err
 }
 
-// makeShare makes a shard's share of the runs, and of the runs with the same seeds that they are compared with.
+// makeShare simulates and stores the runs that are assigned to this shard, and returns batch.ErrNoReport. If a scenario's settings
+// were changed, the runs of the original scenario with the same seeds are divided among the shards too, for the comparison.
 func (r *scenarioRuns) makeShare(inputs []cli.ScenarioInput) error {
 	var unchanged []cli.ScenarioInput
 	for first := 0; first < len(inputs); first += r.options.Runs {
@@ -122,7 +124,8 @@ func (r *scenarioRuns) makeShare(inputs []cli.ScenarioInput) error {
 	return r.EndShard()
 }
 
-// storedStory returns the text report of a run that is only a summary, or "" if the stored one is not the one to print.
+// storedStory returns the text report that was stored with a run's result. It returns "" if there is none, if the report
+// must include a comparison with the original scenario, or if the stored text has the wrong width.
 func (r *scenarioRuns) storedStory(run *story.RunRecord) string {
 	stored, style := r.stored[run], r.Style(r.options.Color)
 	if stored == nil || run.Diff != nil {
@@ -139,8 +142,8 @@ func (r *scenarioRuns) storedStory(run *story.RunRecord) string {
 	return stored.Story
 }
 
-// completeShownRun repeats the run of a scenario that will be shown, if its record lacks what the output needs. Recordings of all
-// seeds would take too much memory, and a result folder has no traces.
+// completeShownRun simulates the run that will be displayed once more, if its record lacks data that the output needs. That
+// data can be missing because recording every seed would take too much memory, or because stored results have no traces.
 func (r *scenarioRuns) completeShownRun(in cli.ScenarioInput, group []*story.RunRecord) error {
 	o := r.options
 	shown := representativeRuns([][]*story.RunRecord{group})[0]
@@ -151,7 +154,7 @@ func (r *scenarioRuns) completeShownRun(in cli.ScenarioInput, group []*story.Run
 	}
 	in.Moment.Seed = shown.Seed
 	again, err := r.RunAll([]cli.ScenarioInput{in}, runner.Options{AllEvents: o.Verbose, OmitEvents: true, Record: o.needsRecording()})
-	if r.StopReason() != nil && !shown.IsSummary() { // The run is shown without its stage.
+	if r.StopReason() != nil && !shown.IsSummary() { // The run is shown without its animation.
 		shown.Recording = &film.Recording{}
 		return nil
 	}

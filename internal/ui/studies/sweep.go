@@ -133,7 +133,8 @@ type sweepMetric struct {
 	MeasuredWithoutFaults bool `json:"cost,omitempty"` // the metric was measured while nothing fails
 }
 
-// runSweepCombination runs a scenario, and then measures the cost of its settings without its steps.
+// runSweepCombination runs a scenario with one combination of settings. It then runs the cluster without the scenario's
+// steps, to measure what these settings cost in normal operation.
 func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*sweepResult, error) {
 	s, err := s.ForSeed(seed)
 	if err != nil {

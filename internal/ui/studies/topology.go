@@ -23,7 +23,7 @@ import (
 type TopologyCompareOptions struct {
 	WorkloadFiles []string // the user's workloads, which replace the built-in application
 
-	// Availability adds the minutes of downtime per year. The other fields of this block concern only these.
+	// Availability adds an estimate of the minutes of downtime per year. The other fields of this block affect only that estimate.
 	Availability     bool
 	MaxFailures      int
 	AllCombinations  bool
@@ -35,7 +35,7 @@ type TopologyCompareOptions struct {
 	Output   cli.EnumFlagValue
 	Batch    batch.Options
 
-	workloadsDigest string // of the files of -f, as they were read
+	workloadsDigest string // a hash of the files of -f, as they were read
 }
 
 // The defaults of --failures and --budget.
@@ -56,7 +56,7 @@ const eventsPerBudgetSecond = 1_000_000
 // a minute.
 const maxFailureCombinations = 1_000_000
 
-// availabilityFlags returns the flags that concern only the minutes per year. Each of them implies --availability.
+// availabilityFlags returns the flags that affect only the estimate of downtime per year. Each of them implies --availability.
 func availabilityFlags() []string { return []string{"rates", "budget", "failures", "every"} }
 
 // Do simulates the failures of each topology, and compares what users lose.
@@ -94,8 +94,9 @@ func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 	return nil
 }
 
-// compare simulates the runs whose results are not known yet. Before the first one, it calls start with the files that it has
-// read. A shard makes only its share, and returns batch.ErrNoReport.
+// compare compares the named topologies, and simulates the runs that have no stored result. Before the first run, it calls
+// start with the names of the input files to obtain the batch. With --shard, it simulates only the runs assigned to this
+// shard, and returns batch.ErrNoReport.
 func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 	start func(work *cli.Executor, files []string) (*batch.Batch, error)) (*review.Document, error) {
 	rates, err := readFailureRates(o.FailureRatesFile)
@@ -183,7 +184,8 @@ func (o *TopologyCompareOptions) readWorkloads() (*matrix.Workloads, error) {
 	return matrix.NewWorkloads(files)
 }
 
-// makeShare makes a shard's share of the runs that are known in advance, and returns batch.ErrNoReport.
+// makeShare simulates and stores the runs that are assigned to this shard, and returns batch.ErrNoReport. Runs that depend
+// on the results of other runs are not divided among shards.
 func (o *TopologyCompareOptions) makeShare(b *batch.Batch, matrixStudies []*matrix.Study, outageStudies []*outage.Study) error {
 	var matrixRuns []matrix.Run
 	for _, study := range matrixStudies {
@@ -202,7 +204,7 @@ func (o *TopologyCompareOptions) makeShare(b *batch.Batch, matrixStudies []*matr
 	return b.EndShard()
 }
 
-// runMatrix executes the runs of the failure matrix. The first of them determine the others.
+// runMatrix executes the runs of the failure matrix in two rounds. The results of the first round determine the runs of the second.
 func (o *TopologyCompareOptions) runMatrix(b *batch.Batch, studies []*matrix.Study) (*matrix.Comparison, error) {
 	var first, remaining []matrix.Run
 	for _, study := range studies {
@@ -220,7 +222,8 @@ func (o *TopologyCompareOptions) runMatrix(b *batch.Batch, studies []*matrix.Stu
 	return matrix.Compare(studies), nil
 }
 
-// identifyMatrixRuns returns the identity of each run. Its command has everything but the contents of files.
+// identifyMatrixRuns returns the key under which each run's result is stored: the run's command line, and a hash of the
+// topology and the workload files.
 func (o *TopologyCompareOptions) identifyMatrixRuns(runs []matrix.Run) (all []batch.Run) {
 	for _, run := range runs {
 		all = append(all, batch.Run{Name: run.Command(), Input: batch.Digest(run.Topology().Value, o.workloadsDigest)})
@@ -228,7 +231,8 @@ func (o *TopologyCompareOptions) identifyMatrixRuns(runs []matrix.Run) (all []ba
 	return all
 }
 
-// identifyOutageRuns returns the identity of each run. These never have the user's workloads.
+// identifyOutageRuns returns the key under which each run's result is stored. The runs that estimate downtime always use
+// the built-in application, so the key omits the user's workload files.
 func identifyOutageRuns(runs []outage.StudyRun) (all []batch.Run) {
 	for _, run := range runs {
 		all = append(all, batch.Run{Name: run.Command(), Input: batch.Digest(run.Topology.Value)})
@@ -276,8 +280,8 @@ func readFailureRates(file string) (availability.Rates, error) {
 	return availability.ReadRates(file, from.Data)
 }
 
-// topologyVariants returns each topology with each combination of the --set values. A variant is named after the values that
-// differ.
+// topologyVariants returns each topology with each combination of the --set values applied. The name of each result
+// includes the settings whose values differ between the combinations.
 func (o *TopologyCompareOptions) topologyVariants(s *cli.Streams, topologies []*scenario.Topology) ([]*scenario.Topology, error) {
 	sets, err := settingCombinations(o.Settings)
 	if err != nil {
@@ -333,7 +337,8 @@ func (o *TopologyCompareOptions) loadTopologies(s *cli.Streams, words []string) 
 	return variants, nil
 }
 
-// newOutageStudies returns a study of each topology's minutes per year, or nil if neither a flag nor a policy asks for them.
+// newOutageStudies returns a study for each topology that estimates its minutes of downtime per year. It returns nil
+// unless --availability is set or a topology has an availability policy.
 func (o *TopologyCompareOptions) newOutageStudies(topologies []*scenario.Topology, reboot time.Duration) ([]*outage.Study, error) {
 	hasPolicy := func(t *scenario.Topology) bool { return t.AvailabilityPolicy != nil }
 	if !o.Availability && !slices.ContainsFunc(topologies, hasPolicy) {
@@ -370,7 +375,7 @@ func (o *TopologyCompareOptions) runStudies(b *batch.Batch, studies []*outage.St
 	return runAndRecord(b, last, identifyOutageRuns(last))
 }
 
-// comparisonRun is a run of the failure matrix or of the minutes per year. Its result is of type T.
+// comparisonRun is a run for the failure matrix or for the estimate of downtime per year. Its result is of type T.
 type comparisonRun[T any] interface {
 	Command() string
 	Simulate(progress func(time.Duration) bool) (*T, error)

@@ -34,13 +34,13 @@ type WhatifOptions struct {
 	Batch                                       batch.Options `text:"-"`
 	cli.StrictOption
 
-	filesDigest, changeDigest string // of the files of -f and --change, as they were read
+	filesDigest, changeDigest string // hashes of the files of -f and --change, as they were read
 }
 
 // DefaultObservationTime is how long a run continues after a loss, unless --for is given.
 const DefaultObservationTime = 10 * time.Minute
 
-// Do fails parts of a copy of the cluster, each in a separate run, and reports the impact.
+// Do simulates the user's cluster, takes down or drains parts of it, each in a separate run, and reports the impact.
 func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	nameStandardInput(o.Filename)
 	nameStandardInput(o.Change)
@@ -122,7 +122,8 @@ func nameStandardInput(files []string) {
 	}
 }
 
-// baselineError returns the mistake in the user's files that has ended a run without a loss, or else an internal error.
+// baselineError classifies the error of a baseline run, which is a run without any failure. A mistake in the user's files
+// is returned as it is, and anything else as an internal error.
 func baselineError(err error) error {
 	var badAnnotation *whatif.AnnotationError
 	var rejected *runner.ManifestsRejectedError
@@ -135,8 +136,8 @@ func baselineError(err error) error {
 	return cli.InternalError(err)
 }
 
-// examine simulates the disruptions and, with --maintenance, the whole plan. files are the arguments of the commands that
-// reproduce the runs.
+// examine simulates the disruptions and, with --maintenance, the upgrade of the nodes one after another. files names the
+// input files, for the commands in the report that reproduce the runs.
 func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Baseline, files []string,
 	events []whatif.Disruption) (*whatif.Report, error) {
 	d := c.Dump
@@ -304,8 +305,8 @@ func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.Copy) (list 
 	return whatif.Disruptions(c)
 }
 
-// runDisruptions runs a copy of the cluster for each event, and returns the results, worst first. A shard makes only its share, and
-// returns batch.ErrNoReport.
+// runDisruptions simulates each loss or drain in a separate run, and returns the results, worst first. With --shard, it
+// simulates only the runs assigned to this shard, and returns batch.ErrNoReport.
 func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy, b *whatif.Baseline, files []string,
 	events []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
 	measured := o.Lose
@@ -382,7 +383,7 @@ func whatifCommand(c *scenario.Copy, files []string, e whatif.Disruption, durati
 	return formatRunCommand(files, set)
 }
 
-// notReadyNotes describes the pods that are Ready in the real cluster but not in its copy.
+// notReadyNotes describes the pods that are Ready in the real cluster but not in the simulation.
 func notReadyNotes(b *whatif.Baseline) []string {
 	if len(b.NotReadyPods) == 0 {
 		return nil

@@ -27,7 +27,7 @@ func (o *WhatifOptions) measuresCapacity() bool {
 	return !o.reportsFindings() || slices.ContainsFunc(o.Require, func(text string) bool { return strings.Contains(text, "capacity") })
 }
 
-// validateChange checks --change, and the flags that do not go with findings.
+// validateChange checks that --change and the output formats that list findings are not combined with incompatible flags.
 func (o *WhatifOptions) validateChange() error {
 	pipes := 0
 	for _, file := range slices.Concat(o.Filename, o.Change) {
@@ -65,8 +65,8 @@ func (o *WhatifOptions) applyChange(c *scenario.Copy) (*scenario.Copy, error) {
 	return c.WithChange(files)
 }
 
-// singleDisruptions returns the losses and drains of single nodes and zones that matter before or after a change. left is the
-// number of nodes that are skipped after it.
+// singleDisruptions returns the losses and drains of single nodes and zones that are worth simulating in the original or
+// the changed cluster. left is the number of nodes of the changed cluster that are not tried.
 func singleDisruptions(original, changed *scenario.Copy) (all []whatif.Disruption, left int, err error) {
 	relevant, left, err := whatif.Disruptions(changed)
 	if err != nil {
@@ -87,8 +87,8 @@ func singleDisruptions(original, changed *scenario.Copy) (all []whatif.Disruptio
 	return all, left, nil
 }
 
-// withoutHarmlessCases sets aside the losses and drains that cannot lead to a finding of --change. It keeps all cases if the
-// user has named them, or if a requirement has to see them.
+// withoutHarmlessCases splits the losses and drains into those to simulate and those to skip, because they cannot reveal a
+// problem caused by --change. It skips nothing if the user has given --lose, --drain or --require.
 func (o *WhatifOptions) withoutHarmlessCases(runs *whatifRuns, c *scenario.Copy, b *whatif.Baseline,
 	events []whatif.Disruption) (kept, skipped []whatif.Disruption, err error) {
 	if len(o.Change) == 0 || len(o.Require)+len(o.Lose)+len(o.Drain) > 0 {
@@ -108,8 +108,8 @@ func (o *WhatifOptions) withoutHarmlessCases(runs *whatifRuns, c *scenario.Copy,
 	return kept, skipped, nil
 }
 
-// findings returns what the change has made worse or, without --change, the weaknesses of the cluster. report is about changed,
-// and files are the arguments of the commands that reproduce its runs.
+// findings returns what the change has made worse or, without --change, the weaknesses of the cluster. report holds the
+// results for the changed cluster. files names the input files, for the commands that reproduce the runs.
 func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.Copy, files []string, report *whatif.Report,
 	skipped []whatif.Disruption) (*change.Result, error) {
 	added := strings.Join(o.Add, ",")

@@ -41,7 +41,7 @@ func (o *WhatifOptions) writeChangeHTML(w io.Writer, changed *scenario.Copy, res
 	return d.ChangeHTML(w, result)
 }
 
-// newDocument returns the document of a report on a copy, without tables.
+// newDocument returns the HTML document for a report on the cluster c. The caller adds the tables.
 func (o *WhatifOptions) newDocument(c *scenario.Copy, report *whatif.Report) (*review.WhatifDocument, error) {
 	s, err := c.Scenario(scenario.Param{Name: "add", Value: strings.Join(o.Add, ",")})
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// disruptionRequirement is a condition that every case has to meet.
+// disruptionRequirement is a condition from --require that the result of every simulated loss or drain has to meet.
 type disruptionRequirement = condition.StructCondition[whatif.DisruptionResult]
 
 // requirements parses the conditions of --require, and reports all their errors.
@@ -46,7 +46,8 @@ func checkRequiredNames(required []*disruptionRequirement, b *whatif.Baseline, e
 	return errors.Join(wrong...)
 }
 
-// findUnknownName says why no value of a field can pass a test. It returns "" if one can, or if the field's values are not known.
+// findUnknownName checks a string comparison in a --require condition. It returns a message if the comparison matches none of the
+// values that the field can have, as with a misspelled workload name. It returns "" if a value matches, or if the values are not known.
 func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whatif.Disruption) string {
 	switch test.Field {
 	case "whatif.DegradedWorkload.name", "whatif.DegradedWorkload.needs", "whatif.BlockedEviction.workload", "whatif.SchedulingObstacle.workload":
@@ -82,7 +83,8 @@ func findUnknownWorkload(test condition.TextTest, names []string) string {
 	return fmt.Sprintf("no workload has the name %q%s; %s", test.Literal, hint, form)
 }
 
-// findUnknownTarget checks a comparison of lost or drained. Tests for a kind of case, such as startsWith("zone/"), are not checked.
+// findUnknownTarget returns a message if a --require condition compares the field "lost" or "drained" with a target that
+// is not simulated. Otherwise it returns "". Function calls, such as startsWith("zone/"), are not checked.
 func findUnknownTarget(test condition.TextTest, action string, events []whatif.Disruption) string {
 	var targets []string
 	for _, e := range events {
@@ -134,7 +136,8 @@ func describeFailedRequirements(report *whatif.Report) []string {
 	return sentences
 }
 
-// describeUnwaived returns the sentence with which requirements fail because something was not examined, or "" if everything was.
+// describeUnwaived returns a sentence that names the workloads and files that could not be examined and are not listed in
+// --ignore. They make --require fail. It returns "" if there are none.
 func describeUnwaived(b *whatif.Baseline) string {
 	var names []string
 	for _, n := range b.Unwaived() {

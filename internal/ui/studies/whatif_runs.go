@@ -12,7 +12,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// whatifRuns makes the runs of ksim whatif, or takes them from the result folder. It implements change.Simulator.
+// whatifRuns simulates the runs for ksim whatif, or loads their results from the folder of --results. It implements change.Simulator.
 type whatifRuns struct {
 	*batch.Batch
 	input      string // the digest of the files, the made-up nodes and the added nodes
@@ -20,7 +20,8 @@ type whatifRuns struct {
 	observeFor time.Duration
 }
 
-// startRuns applies the flags of result folders. It must be called after all files have been read.
+// startRuns applies --results, --shard and --kubernetes-job, and returns the whatifRuns for this command. It must be
+// called after all files have been read.
 func (o *WhatifOptions) startRuns(s *cli.Streams, files []string) (*whatifRuns, error) {
 	b, err := o.Batch.Start(cli.NewExecutor(s), files)
 	if err != nil {
@@ -31,12 +32,13 @@ func (o *WhatifOptions) startRuns(s *cli.Streams, files []string) (*whatifRuns, 
 	return r, nil
 }
 
-// identify returns the identity of a run of one version of the cluster.
+// identify returns the key under which the result of a run is stored. c is the cluster before or after a change, and what
+// describes the run.
 func (r *whatifRuns) identify(c change.Cluster, what string) batch.Run {
 	return batch.Run{Name: fmt.Sprintf("ksim whatif --for %s, %s: %s", scenario.FormatDuration(r.observeFor), c.Version, what), Input: r.input}
 }
 
-// identifyCase returns the identity of a loss or a drain.
+// identifyCase returns the key under which the result of a simulated loss or drain is stored.
 func (r *whatifRuns) identifyCase(c change.Cluster, e whatif.Disruption, purpose string) batch.Run {
 	what := e.Action + " " + e.Target
 	if e.EvictAtOnce {
@@ -80,7 +82,7 @@ func (r *whatifRuns) WeakNodes(c change.Cluster, b *whatif.Baseline) (*whatif.We
 		})
 }
 
-// Cases simulates losses and drains to compare with.
+// Cases simulates the given losses and drains on a cluster, so that package change can compare the results before and after a change.
 func (r *whatifRuns) Cases(c change.Cluster, b *whatif.Baseline, cases []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
 	var runs []batch.Run
 	for _, e := range cases {

@@ -33,8 +33,9 @@ type whatifText struct {
 	*WhatifOptions
 	*whatif.Report
 	VerdictLines []string
-	WorkloadNoun string // what a statement about all workloads covers
-	// The workloads and files that are not examined, that are examined in part, and that have nothing to keep available.
+	WorkloadNoun string // "workload", or "examined workload" if some could not be examined
+	// Grouped by reason: the workloads and files that were not examined, the workloads that were examined with only some of
+	// their pods, and the workloads that have nothing to keep available.
 	Unexamined, Partial, IdleGroups []*problemsByCause
 	DownWithPods                    []*problemsByCause // why workloads are down although some of their pods are ready
 	SideEffects                     []*problemsByCause // why pods on nodes that were not lost stopped serving
@@ -105,7 +106,8 @@ func (t *whatifText) addCoverage() {
 	}
 }
 
-// addIndirectOutages records the workloads that are hit in a case because of their quorum, of what they need, or of a side effect.
+// addIndirectOutages records the workloads that a loss or drain affects indirectly: they fall below their own quorum, a
+// workload that they depend on is down, or their pods on other nodes stop serving.
 func (t *whatifText) addIndirectOutages(c *whatif.DisruptionResult) {
 	for _, w := range c.Workloads {
 		if w.SideEffect != "" {

@@ -38,7 +38,8 @@ func describeCoverage(b *whatif.Baseline) string {
 	return fmt.Sprintf("Examined %d of %s.", b.Examined, story.FormatCountWithNoun(total, "workload"))
 }
 
-// workloadNoun returns the word for what a statement about all workloads covers.
+// workloadNoun returns the noun for sentences such as "Every workload survives": "examined workload" if some workloads or
+// files could not be examined, and otherwise "workload".
 func workloadNoun(b *whatif.Baseline) string {
 	if len(b.NotExamined)+len(b.SkippedFiles) > 0 {
 		return "examined workload"
@@ -46,8 +47,8 @@ func workloadNoun(b *whatif.Baseline) string {
 	return "workload"
 }
 
-// describeLosses says which losses cause an outage. Several things that are lost together are counted apart, because most
-// clusters are not meant to survive that.
+// describeLosses says which losses cause an outage. Simultaneous losses of several nodes or zones are counted separately
+// from single ones, because most clusters are not meant to survive them.
 func describeLosses(r *whatif.Report) []string {
 	var single, combined []*whatif.DisruptionResult
 	for _, c := range r.Cases {
@@ -65,8 +66,8 @@ func describeLosses(r *whatif.Report) []string {
 	return slices.Concat(describeOutages(&r.Baseline, single, "losses"), describeOutages(&r.Baseline, combined, "combined losses"))
 }
 
-// withoutEffectsOfSingleLosses returns a combined loss without the workloads that one of its parts alone, as far as it is among
-// the cases, takes down for about as long.
+// withoutEffectsOfSingleLosses returns the result of losing several nodes or zones at once, without the workloads that are
+// down for about as long when only one of these is lost. The results of the single losses are looked up in cases.
 func withoutEffectsOfSingleLosses(combined *whatif.DisruptionResult, cases []*whatif.DisruptionResult) *whatif.DisruptionResult {
 	const tolerance = 30 // seconds; the pods of several lost nodes are evicted one node after the other
 	downAlone := map[string]float64{}

@@ -214,8 +214,8 @@ func resourceOf(gvk schema.GroupVersionKind) *api.Resource {
 	return nil
 }
 
-// unsupportedBetaKinds lists beta versions whose protobuf fields differ from the version that ksim stores, and whose Go
-// types are not worth the binary size. The simulated controllers recreate EndpointSlices, and the copy has no devices.
+// unsupportedBetaKinds lists beta versions whose protobuf fields differ from the version that ksim stores, and whose Go types
+// are not worth the binary size. The simulated controllers recreate EndpointSlices, and simulated nodes have no devices.
 var unsupportedBetaKinds = []string{"autoscaling/v2beta1 HorizontalPodAutoscaler", "discovery.k8s.io/v1beta1 EndpointSlice",
 	"resource.k8s.io/v1beta1 ResourceClaim", "resource.k8s.io/v1beta1 ResourceClaimTemplate",
 	"resource.k8s.io/v1beta1 ResourceSlice"}

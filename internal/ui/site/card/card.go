@@ -90,7 +90,7 @@ const (
 // shades is how many steps the palette has from the background to each ink, for smooth edges.
 const shades = 16
 
-// canvas is an image whose palette has the shades of each ink in turn.
+// canvas is a paletted image. The palette has all shades of the first ink, then all shades of the second, and so on.
 type canvas struct{ *image.Paletted }
 
 func newCanvas() canvas {
@@ -175,7 +175,7 @@ func wrap(face font.Face, text string, width int) []string {
 
 type point struct{ x, y float64 }
 
-// drawElection draws three etcd members as the stage does. One is down, and one asks the third for its vote.
+// drawElection draws three etcd members in the style of the site's animations. One is down, and one asks the third for its vote.
 func (c canvas) drawElection() {
 	const radius = 56
 	candidate := point{975, 180}
