@@ -150,6 +150,13 @@ func TestManyCasesShareAColumnThatShowsTheWorst(t *testing.T) {
 		"ksim run --set lose=node/shop-99", "shop/web Loss of node/shop-50")
 }
 
+func TestCellGivesTheRunThatItsResultComesFrom(t *testing.T) {
+	d := exampleWhatif("shop", 2)
+	d.Report.Cases[1].Reruns = []whatif.Rerun{{Workloads: []string{"statefulset/shop/single-1"}, Run: "ksim run --set placeOnly=single-1"}}
+	assertTextInOrder(t, renderPage(t, d), "shop/single-1 Loss of node/shop-1", "ksim run --set placeOnly=single-1",
+		"shop/web Loss of", "ksim run --set lose=node/shop-1")
+}
+
 func TestChangeShowsOnlyWhatBecameWorse(t *testing.T) {
 	page := renderPage(t, exampleChange("shop"))
 	assertTextInOrder(t, page, "Failed", "The finding on shop shop.yaml:12", "shop/single-1")

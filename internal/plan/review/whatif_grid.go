@@ -90,6 +90,7 @@ func columnsOfCases(cases []*whatif.DisruptionResult) []*caseColumn {
 // impact is what one case does to a workload or to the API.
 type impact struct {
 	of          *whatif.DisruptionResult
+	command     string // repeats the run that this impact comes from
 	severity    severity
 	down, below float64  // seconds without service, and with fewer pods
 	lines       []string // for the cell
@@ -105,7 +106,7 @@ func compareImpacts(a, b impact) int {
 type impactFunc func(*whatif.DisruptionResult) impact
 
 func impactOnAPI(c *whatif.DisruptionResult) impact {
-	found := impact{of: c, severity: severityUnaffected, down: c.API}
+	found := impact{of: c, command: c.Run, severity: severityUnaffected, down: c.API}
 	if c.API > 0 {
 		found.severity = severityDown
 		found.lines = append(found.lines, "down", "for "+formatSeconds(c.API))
@@ -133,7 +134,7 @@ func impactOnWorkload(name string) impactFunc {
 			found.lines = append(found.lines, "blocks the drain")
 			found.results = append(found.results, fmt.Sprintf("The PodDisruptionBudget %s blocks the drain: %s.", blocked.PDBName, blocked.Why))
 		}
-		found.of = c
+		found.of, found.command = c, c.RunOf(name)
 		return found
 	}
 }
@@ -275,7 +276,7 @@ func detailOfImpacts(subject string, impacts []impact) detail {
 	var others []string
 	for i, found := range impacts {
 		if i < maxRunsInDetail {
-			d.Runs = append(d.Runs, replay{Case: describeCase(found.of), Results: found.results, Command: found.of.Run})
+			d.Runs = append(d.Runs, replay{Case: describeCase(found.of), Results: found.results, Command: found.command})
 		} else {
 			others = append(others, shortCaseName(found.of))
 		}
