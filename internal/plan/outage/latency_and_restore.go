@@ -197,9 +197,6 @@ func (s *Study) restoreCost(rates *availability.Rates) *RestoreCost {
 	r := &RestoreCost{After: "the disks of all etcd members", PerYear: float64(rates.Disk.PerYear) * float64(rates.CommonCauseFraction),
 		Takes: o.MaintenanceOrRestoreSeconds, RecoveryPoint: rates.Backup.Every.Seconds(), WritesLost: o.WritesLost, AppDowntimeSeconds: o.ImpactAfterFailure[0][SLOApp].TransientDowntimeSeconds,
 		Run: play.Command()}
-	if s.Spec.HasManagedControlPlane() { // a provider's disks are assumed never to fail
-		r.PerYear = 0
-	}
 	if o.MaintenanceOrRestoreSeconds > 0 {
 		r.RecoveryTime = rates.Disk.RepairTime.Seconds() + o.MaintenanceOrRestoreSeconds
 	}
