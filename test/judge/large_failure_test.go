@@ -16,6 +16,7 @@ import (
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/controlplane"
@@ -185,4 +186,20 @@ func TestReportOfASmallFailureHasNoCounts(t *testing.T) {
 	run, err := story.Simulate(largeFailureScenario(t, "", `{at: 10s, run: fault crash worker-1}`), 1, runner.Options{OmitEvents: true})
 	require.NoError(t, err)
 	assert.Nil(t, story.DescribeLargeFailure(run))
+}
+
+func TestRunThatEndsDuringEvictionsCountsOnlyWrittenDeletionsAsMarked(t *testing.T) {
+	s := largeFailureScenario(t, "kube-api-qps: 1, kube-api-burst: 1", `{at: 10s, run: fault crash zone/a}`)
+	whole, err := story.Simulate(s, 1, runner.Options{OmitEvents: true})
+	require.NoError(t, err)
+	first := slices.IndexFunc(whole.Trace, func(e sim.Event) bool { return e.Reason == "TaintManagerEviction" })
+	require.GreaterOrEqual(t, first, 0)
+
+	run, err := story.Simulate(s, 1, runner.Options{OmitEvents: true, StopAt: whole.Trace[first].T.Sub(whole.Start) + time.Millisecond})
+	require.NoError(t, err)
+	require.Zero(t, story.DescribeLargeFailure(run).Peak.PodsEvicted)
+	var text bytes.Buffer
+	story.WriteText(&text, run, story.Style{Width: 1000})
+	assert.Contains(t, text.String(), "the controller's request has not gone through yet")
+	assert.NotContains(t, text.String(), "marked for deletion")
 }

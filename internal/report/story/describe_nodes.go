@@ -196,6 +196,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	var marked []string
 	isMarked := map[string]bool{}
 	var tolerated time.Duration
+	waiting := 0 // pods that the controller has decided to delete, but whose deletion is not written when the run ends
 	for _, e := range s.events {
 		name, p := objectBaseName(e.Object), m.pods[e.Object]
 		// the pod was already marked for deletion much earlier
@@ -204,6 +205,9 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 			isMarked[e.Object] = true
 			tolerated = max(tolerated, e.Wait)
 			marked = append(marked, name)
+			if p := m.podAt(e.Object, e.T); p != nil && min(p.MarkedForDeletionAt, p.RemovedAt) == neverHappenedTime {
+				waiting++
+			}
 		}
 	}
 	n := len(marked)
@@ -211,6 +215,12 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 		return nil
 	}
 	lines := []Line{{ToneFailure, fmt.Sprintf("%s marked for deletion: %s", FormatCountWithNoun(n, "pod"), joinTruncatedList(marked, 6))}}
+	if waiting > 0 {
+		lines = []Line{
+			{ToneFailure, fmt.Sprintf("%s to be deleted: %s", FormatCountWithNoun(n, "pod"), joinTruncatedList(marked, 6))},
+			{ToneDetail, InflectForCount(waiting, "the controller's request has not gone through yet for {n} {pod|pods}")},
+		}
+	}
 	byNode := s.events[0].Reason == "NodeControllerEviction" // up to v1.12, eviction does not use taints and tolerations
 	if i := slices.IndexFunc(s.events, func(e *sim.Event) bool { return e.Setting != "" }); i >= 0 {
 		lines = append(lines, m.describeEvictionWait(s.events[i], n)...)

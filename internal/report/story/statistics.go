@@ -160,7 +160,7 @@ func (s Style) render(w io.Writer, name string, data any) {
 		"line": printable.EscapeLine, "list": joinTruncatedList,
 		"draw":        func(t *Topology) string { return layout.WithNonBreakingSpaces(t.draw(s)) },
 		"ownMachines": (*Topology).OwnMachines, "latency": Latency.String,
-		"outcome": describeSimulationSpeed, "broken": (*RunRecord).firstFailedExpectation,
+		"outcome": describeSimulationSpeed, "leftOpen": describeOpenExpectations, "broken": (*RunRecord).firstFailedExpectation,
 		"mark": func(verdict string) string {
 			signs := map[string]string{runner.VerdictUndecided: s.Colorize(ToneDetail, "·"), runner.VerdictPass: s.Colorize(ToneRecovery, "✓")}
 			return cmp.Or(signs[verdict], s.Colorize(ToneFailure, "✗"))

@@ -129,6 +129,17 @@ func describeSimulationSpeed(run *RunRecord) string {
 	return text
 }
 
+// describeOpenExpectations qualifies the verdict of a run that passed without deciding all its expectations, as after --until. It
+// returns "" for any other run.
+func describeOpenExpectations(run *RunRecord) string {
+	open := filter(run.Expectations, func(e runner.ExpectationResult) bool { return e.Verdict == runner.VerdictUndecided })
+	if !run.Passed || run.Unjudged || len(open) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("only so far: %d of %s %s still open", len(open), FormatCountWithNoun(len(run.Expectations), "expectation"),
+		InflectForCount(len(open), "{is|are}"))
+}
+
 func (r *RunRecord) firstFailedExpectation() *runner.ExpectationResult {
 	return findFirst(r.Expectations, func(e *runner.ExpectationResult) bool { return e.Verdict == runner.VerdictFail })
 }
