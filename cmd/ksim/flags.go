@@ -1,7 +1,10 @@
 package main
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
@@ -49,4 +52,15 @@ func addBatchFlags(cmd *cobra.Command, o *batch.Options) {
 	cli.CountVar(flags, &o.JobShards, "kubernetes-job", 0, "print the manifest of a Job that runs this `number` of shards")
 	flags.StringVar(&o.Image, "image", "", "the container image of ksim, for --kubernetes-job")
 	flags.StringVar(&o.Claim, "claim", "", "the PersistentVolumeClaim for --kubernetes-job (default: "+batch.DefaultClaim+")")
+}
+
+// refuseEmptyFlags returns an error if a flag that takes a text was given an empty one, as by an unset shell variable. The
+// command could not tell it from a flag that is left out, and would ignore it.
+func refuseEmptyFlags(cmd *cobra.Command) (err error) {
+	cmd.Flags().Visit(func(flag *pflag.Flag) {
+		if err == nil && flag.Value.Type() == "string" && flag.Value.String() == "" {
+			err = fmt.Errorf("--%s: the value is empty; give one, or leave the flag out", flag.Name)
+		}
+	})
+	return err
 }

@@ -72,6 +72,9 @@ To begin, type "ksim learn".`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
+			if err := refuseEmptyFlags(cmd); err != nil {
+				return err
+			}
 			return limits.RunInLimitedProcess(s, cmd, args)
 		},
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -145,6 +146,31 @@ func TestJUnitReportIsTheSameFromAResultFolder(t *testing.T) {
 	assert.Equal(t, reports[0], reports[1])
 }
 
+func TestSeriesWithARunThatCannotBeSavedIsReportedAsPartial(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so that no later run has begun when the second one ends
+	enterStudyFolder(t)
+	command := strings.Fields("run mine.yaml --until 1s --results runs")
+	runStudy(t, append(command, "--seed", "2")...)
+	saved, err := filepath.Glob("runs/*")
+	require.NoError(t, err)
+	require.Len(t, saved, 1)
+	require.NoError(t, os.Remove(saved[0]))
+	require.NoError(t, os.Mkdir(saved[0], 0o755))
+
+	printed := runKsim(t, cli.ExitInternal, append(command, "--runs", "4", "--junit", "report.xml")...)
+	assert.Contains(t, printed, "after 2 of 4 runs; this is a partial result")
+	assert.Contains(t, printed, "the result of this run is not saved: ksim run mine.yaml --seed 2")
+	assert.NotContains(t, printed, "ksim failed")
+	report, err := os.ReadFile("report.xml")
+	require.NoError(t, err)
+	assert.Contains(t, string(report), "interrupted after 2 of 4 runs")
+}
+
+func TestRunThatIsStoppedEarlySaysThatExpectationsAreOpen(t *testing.T) {
+	enterStudyFolder(t)
+	assert.Contains(t, runStudy(t, "run", "mine.yaml", "--until", "1s").stdout, "only so far: 2 of 2 expectations are still open")
+}
+
 func TestResultIsNotUsedAfterAnInputHasChanged(t *testing.T) {
 	for _, c := range []struct{ command, file, old, new string }{
 		{"run mine.yaml --until 1s", "web.yaml", "replicas: 2", "replicas: 1"},
@@ -197,6 +223,9 @@ func TestMistakesWithResultFoldersAreExplained(t *testing.T) {
 		"run mine.yaml --kubernetes-job 2 --image x --shard 1/2":  "runs all shards",
 		"run mine.yaml --kubernetes-job 2 --image x --results ..": "want a relative path",
 		"run mine.yaml --experiment shell --results runs":         "cannot be combined with --results",
+		"run mine.yaml --results=":                                "--results: the value is empty",
+		"run mine.yaml --results runs --shard=":                   "--shard: the value is empty",
+		"topology compare single --question why":                  "requires -o html",
 		"whatif --context production --results runs":              "--context: not with --results",
 	} {
 		assert.Contains(t, runKsim(t, cli.ExitUsage, strings.Fields(command)...), want, command)

@@ -33,6 +33,9 @@ type Options struct {
 // InUse reports whether the options ask for stored results, either in this process or in the Kubernetes Job that it prints.
 func (o *Options) InUse() bool { return o.ResultFolder != "" || o.Shard != "" || o.JobShards > 0 }
 
+// SkipsReport reports whether the command ends without its report, because it is a shard or prints a Job.
+func (o *Options) SkipsReport() bool { return o.Shard != "" || o.JobShards > 0 }
+
 // maxShards is the largest allowed number of shards. A heuristic: no command has that many runs.
 const maxShards = 10000
 
@@ -74,6 +77,7 @@ func (o *Options) Start(work *cli.Executor, inputs []string) (*Batch, error) {
 		return nil, err
 	}
 	b.store = b.folder
+	work.SetAbortNote(b.describeKeptRuns)
 	if other := b.folder.onlyOtherBuild(); other != "" {
 		work.PrintNote("warning: the results in %s cannot be used: they were made by %s, and this is %s", o.ResultFolder, other, build)
 	}
@@ -146,11 +150,17 @@ func (b *Batch) claim(run Run) bool {
 
 func (b *Batch) owns(run Run) bool { return !b.IsShard() || b.owners[run] == b.shard }
 
+// describeKeptRuns tells the user of a command that ends early which of its work is not lost.
+func (b *Batch) describeKeptRuns() string {
+	kept := int(b.made.Load() + b.found.Load())
+	return story.InflectForCount(kept, "{n} finished {run is|runs are} kept in ") + b.folder.path + "; the same command continues from there"
+}
+
 // EndShard prints how many runs the shard has simulated and what the user should do next, and returns ErrNoReport.
 func (b *Batch) EndShard() error {
 	b.PrintNote("shard %d/%d: made %s and found %d in %s; all shards together have %d", b.shard, b.shards,
 		story.FormatCountWithNoun(int(b.made.Load()), "run"), b.found.Load(), b.folder.path, len(b.owners))
-	b.PrintNote("When the results of all shards are in one folder, the same command without --shard prints the report.")
+	b.PrintNote("When the results of all shards are in one folder, the same command without --shard prints the report and writes any other files.")
 	return ErrNoReport
 }
 

@@ -127,7 +127,7 @@ func TestEveryCallFailsOnceAResultCouldNotBeSaved(t *testing.T) {
 	p.store = fullStore{}
 	for range 2 {
 		_, err := Results(p.Batch, "runs", numberedRuns(1), p.square)
-		assert.EqualError(t, err, "no space left")
+		assert.EqualError(t, err, "no space left; the result of this run is not saved: run 0")
 	}
 	assert.EqualValues(t, 1, p.simulated.Load())
 }

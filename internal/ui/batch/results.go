@@ -123,7 +123,7 @@ func (b *Batch) checkWritable(missing []int) error {
 		return nil
 	}
 	if err := b.folder.checkWritable(); err != nil {
-		return cli.StatusErrorf(cli.ExitUsage, "%v", err)
+		return cli.StatusErrorf(cli.ExitUsage, "%v; want a folder that can be written, because runs are missing in it", err)
 	}
 	return nil
 }
@@ -139,6 +139,8 @@ func (b *Batch) Save(run Run, result any) error {
 		return fmt.Errorf("the result of %s: %w", run.Name, err)
 	}
 	if err := b.store.Save(run, data); err != nil {
+		// This is not ExitUsage, because a batch system should try again: the disk may have been full only for a while.
+		err = cli.StatusErrorf(cli.ExitInternal, "%v; the result of this run is not saved: %s", err, run.Name)
 		b.saveError.CompareAndSwap(nil, &err)
 		return err
 	}

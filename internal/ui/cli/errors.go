@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"slices"
 )
 
 // The exit statuses of ksim, as `ksim help exit-codes` lists them.
@@ -35,15 +36,24 @@ func ExitStatus(status int) error {
 }
 
 // InternalError marks err as a failure of ksim itself, which leads to ExitInternal. It returns nil if err is nil, and
-// err if that is a StatusError.
+// err if that is a StatusError or joins only StatusErrors.
 func InternalError(err error) error {
 	if err == nil {
 		return nil
 	}
-	if _, hasStatus := err.(*StatusError); hasStatus {
+	if hasStatus(err) {
 		return err
 	}
 	return StatusErrorf(ExitInternal, "ksim failed: %v", err)
+}
+
+// hasStatus reports whether err is a StatusError, or the result of errors.Join for nothing but such errors.
+func hasStatus(err error) bool {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		return !slices.ContainsFunc(joined.Unwrap(), func(err error) bool { return !hasStatus(err) })
+	}
+	_, ok := err.(*StatusError)
+	return ok
 }
 
 // ExitStatusOf returns the exit status for the error that a command returned.

@@ -86,5 +86,18 @@ func (s *Streams) Abort(err *StatusError) {
 	}
 	s.EraseProgress()
 	s.PrintNote("%s", message)
+	if s.abortNote != nil {
+		if note := s.abortNote.Load(); note != nil {
+			s.PrintNote("%s", (*note)())
+		}
+	}
 	os.Exit(err.Status)
+}
+
+// SetAbortNote sets a function whose result Abort prints last, to say what has become of the work so far. It may be called
+// from any goroutine.
+func (s *Streams) SetAbortNote(note func() string) {
+	if s.abortNote != nil {
+		s.abortNote.Store(&note)
+	}
 }

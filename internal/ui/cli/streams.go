@@ -38,6 +38,8 @@ type Streams struct {
 	errWidth int // the width of Err in columns; 0 if it is unknown
 	// progress holds the function that describes the work in progress. It is nil except in the SystemStreams.
 	progress *atomic.Pointer[func() string]
+	// abortNote holds the function that was passed to SetAbortNote. It is nil except in the SystemStreams.
+	abortNote *atomic.Pointer[func() string]
 }
 
 // errorTrackingWriter wraps standard output and records the first write error.
@@ -62,6 +64,7 @@ func SystemStreams() *Streams {
 	s.ErrIsTerminal = term.IsTerminal(int(os.Stderr.Fd()))
 	s.Width, _, _ = term.GetSize(int(os.Stdout.Fd()))
 	s.progress = &atomic.Pointer[func() string]{}
+	s.abortNote = &atomic.Pointer[func() string]{}
 	s.errWidth, _, _ = term.GetSize(int(os.Stderr.Fd()))
 	return s
 }

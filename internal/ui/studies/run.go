@@ -122,19 +122,15 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		failed = nil
 	}
 	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed
-	var missing []*story.RunRecord  // stand-ins for the scenarios that were stopped before they had a result
+	var missing []*story.RunRecord  // stand-ins for the scenarios that have no result
 	for i, in := range loaded {
-		group := runs[i*o.Runs : (i+1)*o.Runs]
-		if work.StopReason() != nil {
-			group = runsBeforeInterruption(group)
-			if len(group) == 0 {
-				s.PrintNote("%s: stopped before it had a result", in.Word)
-				missing = append(missing, &story.RunRecord{Name: in.Name, File: in.File(), Seed: in.Moment.Seed,
-					Interruption: "before there was a result"})
-			}
-		}
-		group = slices.DeleteFunc(group, func(r *story.RunRecord) bool { return r == nil })
+		group := source.runsToReport(runs[i*o.Runs : (i+1)*o.Runs])
 		if len(group) == 0 {
+			if work.StopReason() != nil {
+				s.PrintNote("%s: stopped before it had a result", in.Word)
+			}
+			missing = append(missing, &story.RunRecord{Name: in.Name, File: in.File(), Seed: in.Moment.Seed,
+				Interruption: "before there was a result"})
 			continue
 		}
 		if err := in.CheckOverridesAllowedStartup(group...); err != nil {
@@ -163,19 +159,6 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return o.CheckNotices(story.NoticesOf(slices.Concat(groups...)))
-}
-
-// runsBeforeInterruption returns the runs of a scenario that precede the first one without a result. If there is such a run, it sets
-// Interruption in the returned runs. Later runs are left out, because they would bias the statistics toward seeds that finish sooner.
-func runsBeforeInterruption(runs []*story.RunRecord) []*story.RunRecord {
-	finished := slices.Index(runs, nil)
-	if finished < 0 {
-		return runs
-	}
-	for _, run := range runs[:finished] {
-		run.Interruption = fmt.Sprintf("after %d of %d runs", finished, len(runs))
-	}
-	return runs[:finished]
 }
 
 // needsRecording reports whether the output shows the messages and timers of a run.
@@ -248,8 +231,8 @@ func (o *RunOptions) writeAnimation(run *story.RunRecord) error {
 	return o.SVG.Write(image.Bytes())
 }
 
-// writeFiles writes the files of --html, --svg and --junit. missing stands for the scenarios that were stopped before they
-// had a result. The JUnit report lists them too, so that it does not look complete.
+// writeFiles writes the files of --html, --svg and --junit. missing stands for the scenarios that have no result, for
+// example after Ctrl-C. The JUnit report lists them too, so that it does not look complete.
 func (o *RunOptions) writeFiles(groups [][]*story.RunRecord, missing []*story.RunRecord) error {
 	if o.HTML.Path != "" {
 		var page bytes.Buffer

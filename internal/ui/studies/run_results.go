@@ -2,6 +2,7 @@ package studies
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"ksim/internal/report/film"
@@ -90,6 +91,28 @@ func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*
 		}
 	}
 	return runs, err
+}
+
+// runsToReport takes the runs of one scenario, with nil for each that has no result, and returns those that the report covers. If
+// that is not all of them, it sets their Interruption, so that no report presents them as the whole series.
+//
+// After Ctrl-C, the runs that this process has finished beyond the first gap are left out, because they would bias the statistics
+// toward seeds that finish sooner.
+func (r *scenarioRuns) runsToReport(runs []*story.RunRecord) []*story.RunRecord {
+	firstGap := slices.Index(runs, nil)
+	if firstGap < 0 {
+		return runs
+	}
+	var finished []*story.RunRecord
+	for i, run := range runs {
+		if run != nil && (i < firstGap || r.StopReason() == nil || r.stored[run] != nil) {
+			finished = append(finished, run)
+		}
+	}
+	for _, run := range finished {
+		run.Interruption = fmt.Sprintf("after %d of %d runs", len(finished), len(runs))
+	}
+	return finished
 }
 
 // makeShare simulates and stores the runs that are assigned to this shard, and returns batch.ErrNoReport. If a scenario's settings
