@@ -119,8 +119,8 @@ func (m *Machine) LimitPodMemory(bytes int64) {
 	m.scheduleOOMKiller(0)
 }
 
-// MemoryCause returns the trace event that last claimed a large part of the memory.
-func (m *Machine) MemoryCause() sim.EventID { return m.memory.cause }
+// MemoryUsageCause returns the trace event that last claimed a large part of the memory.
+func (m *Machine) MemoryUsageCause() sim.EventID { return m.memory.cause }
 
 func (m *Machine) isOutOfMemory() bool {
 	return m.SystemMemory()+m.memory.demand() > m.MemoryCapacity()

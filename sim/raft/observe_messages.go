@@ -118,7 +118,8 @@ func (s *Server) reportResumedElectionTimer() {
 	s.reportTimers(false)
 }
 
-// Schedule declares the skipped heartbeats of a leader, or the resets of the election timer that they cause in a follower.
+// Schedule implements hardware.ScheduledChecker. It tells an observer what the member skips while it is quiesced: a leader's
+// heartbeats, or the resets of the election timer that they would cause in a follower.
 func (r *quiescence) Schedule() hardware.Schedule {
 	s := r.server
 	period := s.config.HeartbeatInterval

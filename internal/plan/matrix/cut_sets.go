@@ -138,7 +138,7 @@ func (c *cutSetSearch) cutSets(outcomes map[string]Outcome) []CutSet {
 	for _, outcome := range []Outcome{Down, Degraded} {
 		var minimal []candidate
 		for _, set := range c.candidates {
-			if outcomes[set.class].rank() >= outcome.rank() && !slices.ContainsFunc(minimal, set.followsFrom) {
+			if outcomes[set.class].rank() >= outcome.rank() && !slices.ContainsFunc(minimal, set.isRedundantWith) {
 				minimal = append(minimal, set)
 			}
 		}
@@ -151,9 +151,9 @@ func (c *cutSetSearch) cutSets(outcomes map[string]Outcome) []CutSet {
 	return all
 }
 
-// followsFrom reports whether c is not worth listing because it includes all machines of earlier, a known cut set. There are two
+// isRedundantWith reports whether c is not worth listing because it includes all machines of earlier, a known cut set. There are two
 // exceptions: a single zone is always listed, and a set of individual machines is never omitted because of a set with a zone.
-func (c *candidate) followsFrom(earlier candidate) bool {
+func (c *candidate) isRedundantWith(earlier candidate) bool {
 	hasZone := isZone(c.targets[0])
 	if hasZone && len(c.targets) == 1 || !hasZone && isZone(earlier.targets[0]) {
 		return false

@@ -97,7 +97,7 @@ func (r Run) Simulate(progress func(time.Duration) bool) (*Observation, error) {
 	switch {
 	case workloads == nil:
 	case o.Impacts[API].Outcome.lasting() == Down && o.Impacts[Pods].Outcome == Down:
-		o.Impacts[Application] = workloads.ifFrozen
+		o.Impacts[Application] = workloads.ifAPIStaysDown
 	default:
 		o.Impacts[Application] = workloads.atEnd
 	}
@@ -121,7 +121,7 @@ func (r Run) scenario() (*scenario.Scenario, error) {
 // observeLeaders records which machine has the virtual IP, and whether the etcd leader and the active controller manager have been
 // moved to a machine that is about to fail.
 func (r Run) observeLeaders(world truth.ActualClusterState, o *Observation) {
-	for _, m := range r.study.structure.entrances {
+	for _, m := range r.study.structure.apiAddressCandidates {
 		if len(world.InspectMachine(m.Name).Addresses) > 0 {
 			o.AddressHolder = m.Name
 		}

@@ -185,7 +185,7 @@ func (s *structure) isolationOfZone() ([]failure, string) {
 			fault:       partition([]string{zone}, slices.Concat(s.zones[:i], s.zones[i+1:], inNoZone)),
 			targets:     []string{zone},
 			losesPods:   true,
-			class:       s.placeClass(s.machinesOf(zone)),
+			class:       s.nonPowerFaultClass(s.machinesOf(zone)),
 		})
 	}
 	return all, ""
@@ -203,7 +203,7 @@ func (s *structure) lossOfLink() ([]failure, string) {
 				description: fmt.Sprintf("the link between %s and %s", describeTarget(near), describeTarget(far)),
 				fault:       partition([]string{near}, []string{far}),
 				targets:     []string{near},
-				class:       s.placeClass(s.machinesOf(near)) + " to " + s.placeClass(s.machinesOf(far)),
+				class:       s.nonPowerFaultClass(s.machinesOf(near)) + " to " + s.nonPowerFaultClass(s.machinesOf(far)),
 			})
 		}
 	}
@@ -262,7 +262,7 @@ func (s *structure) hangs(processesOf func(spec.Machine) []string) []failure {
 				description: process + " hangs on " + m.Name,
 				fault:       "pause " + process + "@" + m.Name + " --for 1h",
 				targets:     []string{m.Name},
-				class:       process + " " + s.placeClass([]spec.Machine{m}),
+				class:       process + " " + s.nonPowerFaultClass([]spec.Machine{m}),
 			})
 		}
 	}

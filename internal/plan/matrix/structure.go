@@ -22,9 +22,9 @@ type structure struct {
 	zones     []string       // their zones, as fault targets
 	members   []spec.Machine // all etcd members, including a provider's
 	planes    []spec.Machine // all control plane machines, including a provider's
-	// entrances are the machines that can hold the API's address. Clients need at least one of them to reach the API. The list is empty
-	// if clients connect through DNS round robin or a provider's load balancer.
-	entrances []spec.Machine
+	// apiAddressCandidates are the machines that can hold the API's address. Clients need at least one of them to reach the API. The list
+	// is empty if clients connect through DNS round robin or a provider's load balancer.
+	apiAddressCandidates []spec.Machine
 	// addressHolder is the machine that holds the API's address before any failure.
 	addressHolder string
 }
@@ -40,11 +40,11 @@ func newStructure(cluster *spec.ClusterSpec, workloads *Workloads) *structure {
 			s.zones = append(s.zones, zonePrefix+m.Zone)
 		}
 		if cluster.CanOwnAPIAddress(m) || m.Name == cluster.APIHost() {
-			s.entrances = append(s.entrances, m)
+			s.apiAddressCandidates = append(s.apiAddressCandidates, m)
 		}
 	}
-	if len(s.entrances) > 0 {
-		s.addressHolder = s.entrances[0].Name
+	if len(s.apiAddressCandidates) > 0 {
+		s.addressHolder = s.apiAddressCandidates[0].Name
 	}
 	return s
 }
@@ -90,7 +90,7 @@ func (s *structure) stopsControlPlane(lost []spec.Machine) bool {
 
 // stopsAPI reports whether the loss must stop all writes of clients outside the cluster.
 func (s *structure) stopsAPI(lost []spec.Machine) bool {
-	return s.stopsControlPlane(lost) || len(s.entrances) > 0 && len(without(s.entrances, lost)) == 0
+	return s.stopsControlPlane(lost) || len(s.apiAddressCandidates) > 0 && len(without(s.apiAddressCandidates, lost)) == 0
 }
 
 // stopsAPIForNodes is like stopsAPI for kubelets and kube-proxy, which may have proxies of their own.
@@ -103,7 +103,7 @@ func (s *structure) stopsAPIForNodes(lost []spec.Machine) bool {
 
 // servesAPI reports whether a write can depend on the machine.
 func (s *structure) servesAPI(m spec.Machine) bool {
-	return isControlPlaneOrMember(m) || includes(s.entrances, m)
+	return isControlPlaneOrMember(m) || includes(s.apiAddressCandidates, m)
 }
 
 // hostsApplication reports whether pods of the application can run on the machine.
@@ -202,9 +202,9 @@ func (s *structure) lossClass(lost []spec.Machine) string {
 	return s.apiClass(lost) + "|" + s.applicationClass(lost)
 }
 
-// placeClass is like lossClass, but for faults other than a power loss. lossClass treats all losses that stop the API as equal;
-// placeClass keeps them apart, because a partition or a hung process on the same machines may not stop the API.
-func (s *structure) placeClass(machines []spec.Machine) string {
+// nonPowerFaultClass is like lossClass, but for faults other than a power loss. lossClass treats all losses that stop the API as equal;
+// nonPowerFaultClass keeps them apart, because a partition or a hung process on the same machines may not stop the API.
+func (s *structure) nonPowerFaultClass(machines []spec.Machine) string {
 	return kindsOf(machines, s.apiKind) + "|" + s.applicationClass(machines)
 }
 

@@ -60,7 +60,7 @@ func (s *Study) RemainingRuns() []Run {
 // processes. Call it instead of FirstRuns and RemainingRuns.
 func (s *Study) RunsKnownInAdvance() []Run {
 	failures := casesOfAllRows(s.structure)
-	for _, entrance := range s.structure.entrances { // Only a run shows which of them has the API's address.
+	for _, entrance := range s.structure.apiAddressCandidates { // Only a run shows which of them has the API's address.
 		other := newStructure(s.topology.Spec, s.structure.workloads)
 		other.addressHolder = entrance.Name
 		needed := map[string]bool{}

@@ -279,7 +279,7 @@ func describeErrors(c *Comparison, columns []int, subject Subject) (text string,
 		names = append(names, c.Columns[column].Name)
 		lengths = append(lengths, length)
 	}
-	return qualify(", with errors for up to ", ", and ", names, lengths)
+	return joinPhrasesByTopology(", with errors for up to ", ", and ", names, lengths)
 }
 
 // describeExceptions returns a phrase that names the faults, such as a hung process, that break a subject in the given topologies,
@@ -302,12 +302,12 @@ func describeExceptions(c *Comparison, columns []int, subject Subject) (text str
 		names = append(names, c.Columns[column].Name)
 		exceptions = append(exceptions, joinWords(faults, "or"))
 	}
-	return qualify(", but not ", ", nor ", names, exceptions)
+	return joinPhrasesByTopology(", but not ", ", nor ", names, exceptions)
 }
 
-// qualify joins one phrase for each topology into a text that begins with introduction. If the phrases differ, each is followed by the
-// names of its topologies, and differs is true.
-func qualify(introduction, separator string, names, phrases []string) (text string, differs bool) {
+// joinPhrasesByTopology joins one phrase for each topology into a text that begins with introduction. If the phrases differ, each is
+// followed by the names of its topologies, and differs is true.
+func joinPhrasesByTopology(introduction, separator string, names, phrases []string) (text string, differs bool) {
 	groups := groupClauses(names, phrases)
 	switch {
 	case len(groups) == 0:
@@ -375,11 +375,11 @@ func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) 
 
 // describeCulprit names a cut set of size one.
 func (s *Study) describeCulprit(set CutSet) string {
-	entrances := s.structure.entrances
-	if len(entrances) == 1 && set.Text == entrances[0].Name && entrances[0].HasRole(spec.RoleLoadBalancer) {
+	apiAddressCandidates := s.structure.apiAddressCandidates
+	if len(apiAddressCandidates) == 1 && set.Text == apiAddressCandidates[0].Name && apiAddressCandidates[0].HasRole(spec.RoleLoadBalancer) {
 		return "the only load balancer (" + set.Text + ")"
 	}
-	if len(entrances) == 1 && set.Text == entrances[0].Name && !s.structure.stopsControlPlane(entrances) {
+	if len(apiAddressCandidates) == 1 && set.Text == apiAddressCandidates[0].Name && !s.structure.stopsControlPlane(apiAddressCandidates) {
 		if s.topology.Spec.LoadBalancerKind() == spec.BalancerPerNode {
 			return "the only API server that clients outside the cluster use (" + set.Text + ")"
 		}

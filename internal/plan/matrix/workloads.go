@@ -90,9 +90,9 @@ func (w *Workloads) belongsToCluster(workload string) bool {
 // workloadImpacts is what a run has done to the user's workloads.
 type workloadImpacts struct {
 	atEnd Impact
-	// ifFrozen is the impact that applies if the API stays down. In that case no pod is replaced, and kube-proxy keeps its old
+	// ifAPIStaysDown is the impact that applies if the API stays down. In that case no pod is replaced, and kube-proxy keeps its old
 	// endpoints, even if a controller manager that no longer hears from the nodes marks their pods as not ready.
-	ifFrozen Impact
+	ifAPIStaysDown Impact
 }
 
 // observeWorkloads runs the fault and follows the workloads until the run ends. The run must be just before its fault.
@@ -137,7 +137,7 @@ func (r Run) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*workloa
 	if err := follow(func() bool { return run.Now() >= justAfterFault }); err != nil {
 		return nil, err
 	}
-	impacts := &workloadImpacts{ifFrozen: impactSoFar(tracker, baseline, Degraded)}
+	impacts := &workloadImpacts{ifAPIStaysDown: impactSoFar(tracker, baseline, Degraded)}
 	if err := follow(func() bool { return false }); err != nil {
 		return nil, err
 	}

@@ -152,7 +152,7 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 		}
 	}
 	if len(others) > 0 && others[LessDowntime] == nil && others[verdictDependsOnCommonCauses] == nil {
-		f.Text = r.describeTie(p, others[Inconclusive] != nil)
+		f.Text = r.describeDowntimeWithoutWinner(p, others[Inconclusive] != nil)
 	}
 	if turns != "" {
 		f.Text += turns + "."
@@ -171,15 +171,15 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 	return f
 }
 
-// describeTie lists the annual downtime of each topology when none is clearly better. It keeps the input order so that
+// describeDowntimeWithoutWinner lists the annual downtime of each topology when none is clearly better. It keeps the input order so that
 // no topology appears to win.
-func (r *Review) describeTie(p SLO, open bool) string {
+func (r *Review) describeDowntimeWithoutWinner(p SLO, inconclusive bool) string {
 	var each []string
 	for _, t := range r.Topologies {
 		each = append(each, t.Promises[p].AnnualDowntime.FormatConfidenceInterval()+" in "+t.Name)
 	}
 	said := "Their downtime is about the same."
-	if open {
+	if inconclusive {
 		said = "These runs cannot tell them apart."
 	}
 	return said + " Downtime in minutes a year is " + joinWords(each, "and") + "."

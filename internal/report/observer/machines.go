@@ -70,7 +70,7 @@ func (s *clusterState) inspectChangedMachines() {
 		actual := s.world.InspectMachine(m.Name)
 		setValue(&m.Power, s.now, m.power())
 		setValueFunc(&m.VirtualIPs, s.now, actual.Addresses, slices.Equal)
-		labels, cutOff := s.sortFaults(m, actual.Faults)
+		labels, cutOff := s.splitFaults(m, actual.Faults)
 		setValueFunc(&m.Faults, s.now, labels, slices.Equal)
 		if !slices.Equal(cutOff, m.cutOff) {
 			m.cutOff = cutOff
@@ -88,9 +88,9 @@ func (s *clusterState) inspectChangedMachines() {
 	}
 }
 
-// sortFaults splits a machine's faults into the network links that they cut and labels for the other faults, such as a slow disk. A
+// splitFaults splits a machine's faults into the network links that they cut and labels for the other faults, such as a slow disk. A
 // paused machine gets no label, because that is recorded as its power state.
-func (s *clusterState) sortFaults(m *machine, faults hardware.Faults) (labels []string, cutOff []link) {
+func (s *clusterState) splitFaults(m *machine, faults hardware.Faults) (labels []string, cutOff []link) {
 	for _, f := range faults {
 		switch {
 		case f.Kind == hardware.FaultMachinePaused, f.Kind == hardware.FaultInboundCut: // the peer reports that cut as outbound

@@ -231,7 +231,7 @@ func (r *reconstruction) addRounds(s *skippedChecks, kept windows, until sim.Tim
 	// The resets of the last round hold until the resumed checker has finished a round of its own.
 	for _, w := range kept.between(s.next, until.Add(lookBack)) {
 		if from := min(w.from, until).Add(-lookBack); rounds.next < from {
-			r.stopTimers(s, rounds.next) // for the time that is left out
+			r.recordTimersAsStopped(s, rounds.next) // for the time that is left out
 			rounds.skipTo(from)
 		}
 		for ; rounds.next <= w.to && isSkipped(rounds.next); rounds.advance() {
@@ -242,7 +242,7 @@ func (r *reconstruction) addRounds(s *skippedChecks, kept windows, until sim.Tim
 		}
 	}
 	if isSkipped(rounds.next) {
-		r.stopTimers(s, rounds.next)
+		r.recordTimersAsStopped(s, rounds.next)
 	}
 }
 
@@ -253,8 +253,8 @@ func (r *reconstruction) addResets(s *skippedChecks, round sim.Time) {
 	}
 }
 
-// stopTimers records the timers of s as stopped at a round that is not reconstructed. Otherwise they would seem to expire.
-func (r *reconstruction) stopTimers(s *skippedChecks, round sim.Time) {
+// recordTimersAsStopped records the timers of s as stopped at a round that is not reconstructed. Otherwise they would seem to expire.
+func (r *reconstruction) recordTimersAsStopped(s *skippedChecks, round sim.Time) {
 	for _, reset := range s.resets {
 		r.resets[reset.timer] = append(r.resets[reset.timer], change[countdown]{at: round.Add(reset.after)})
 	}

@@ -32,11 +32,11 @@ const (
 type layout struct {
 	cast *cast
 	format
-	height    float64
-	skippedTo float64 // the height at which the last gap ends
-	boxes     map[*part]rect
-	flanked   *card     // the only control plane card, if the API's clients are drawn beside it; otherwise nil
-	lanes     []float64 // heights between rows, along which wires should run
+	height            float64
+	skippedTo         float64 // the height at which the last gap ends
+	boxes             map[*part]rect
+	cardBesideClients *card     // the only control plane card, if the API's clients are drawn beside it; otherwise nil
+	lanes             []float64 // heights between rows, along which wires should run
 	// heights caches the results of heightOf.
 	heights map[heightKey]float64
 }
@@ -74,7 +74,7 @@ func newLayout(c *cast, f format) *layout {
 func (l *layout) placeLoneControlPlane(c *card) {
 	l.skip(rowGap)
 	top := l.height
-	l.flanked = c
+	l.cardBesideClients = c
 	l.placeRow([]*card{c}, 1, controlPlaneSections)
 	side := l.boxes[c.frame].x - margin - 24
 	clients := rect{margin, top, side, 0}

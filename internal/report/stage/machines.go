@@ -112,7 +112,7 @@ func (c *cast) foldWorkers(workers []*film.Machine) [][]*film.Machine {
 			others = append(others, m)
 		}
 	}
-	folds := groupBy(others, c.fateOf)
+	folds := groupBy(others, c.historyKey)
 	if len(folds) > mostFolds {
 		folds = append(folds[:mostFolds-1], slices.Concat(folds[mostFolds-1:]...))
 	}
@@ -126,8 +126,8 @@ func (c *cast) isInFocus(m *film.Machine) bool {
 	})
 }
 
-// fateOf returns a key that is equal for machines with the same sequence of power states, Node states and network cuts.
-func (c *cast) fateOf(m *film.Machine) string {
+// historyKey returns a key that is equal for machines with the same sequence of power states, Node states and network cuts.
+func (c *cast) historyKey(m *film.Machine) string {
 	var fate strings.Builder
 	for _, power := range m.Power {
 		fmt.Fprint(&fate, power.Value, " ")

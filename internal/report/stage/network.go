@@ -38,13 +38,13 @@ func (n *network) isCutEitherWay(a, b string, t float64) bool {
 	return n.isCut(a, b, t) || n.isCut(b, a, t)
 }
 
-// side is a machine with the machines that it cannot send to (mute) and those that it cannot receive from (deaf).
+// side is a machine with its cut network links.
 type side struct {
-	name       string
-	mute, deaf []string
+	name                            string
+	cannotSendTo, cannotReceiveFrom []string
 }
 
-func (s side) peers() []string { return slices.Concat(s.mute, s.deaf) }
+func (s side) peers() []string { return slices.Concat(s.cannotSendTo, s.cannotReceiveFrom) }
 
 func linksAt(recording *film.Recording, t float64) links {
 	l := links{cut: map[[2]string]bool{}, notes: map[string]string{}}
@@ -61,15 +61,15 @@ func linksAt(recording *film.Recording, t float64) links {
 		s := side{name: m.Name}
 		for _, other := range recording.Machines {
 			if l.cut[[2]string{m.Name, other.Name}] {
-				s.mute = append(s.mute, other.Name)
+				s.cannotSendTo = append(s.cannotSendTo, other.Name)
 			}
 			if l.cut[[2]string{other.Name, m.Name}] {
-				s.deaf = append(s.deaf, other.Name)
+				s.cannotReceiveFrom = append(s.cannotReceiveFrom, other.Name)
 			}
 		}
 		sides = append(sides, s)
 	}
-	groups := groupBy(sides, func(s side) string { return fmt.Sprint(s.mute, s.deaf) })
+	groups := groupBy(sides, func(s side) string { return fmt.Sprint(s.cannotSendTo, s.cannotReceiveFrom) })
 	slices.Reverse(groups) // Of two equal sides, the one without the first control plane node is called cut off.
 	slices.SortStableFunc(groups, func(a, b []side) int { return len(b[0].peers()) - len(a[0].peers()) })
 	for _, group := range groups {
@@ -96,24 +96,24 @@ func (l *links) describe(group []side, machines int) {
 	}
 	var note, sentence string
 	switch {
-	case slices.Equal(s.mute, s.deaf):
-		note = "cut off from " + listNames(s.mute)
-		if len(s.mute) > 2 {
+	case slices.Equal(s.cannotSendTo, s.cannotReceiveFrom):
+		note = "cut off from " + listNames(s.cannotSendTo)
+		if len(s.cannotSendTo) > 2 {
 			note = "cut off"
 		}
-		sentence = listNames(names) + " is cut off from " + list(s.mute)
+		sentence = listNames(names) + " is cut off from " + list(s.cannotSendTo)
 		if len(names) > 1 {
-			sentence = listNames(names) + " are cut off from " + list(s.mute)
+			sentence = listNames(names) + " are cut off from " + list(s.cannotSendTo)
 		}
-	case len(s.deaf) == 0:
+	case len(s.cannotReceiveFrom) == 0:
 		note = "cut when sending"
-		sentence = "packets from " + listNames(names) + " to " + list(s.mute) + " are lost"
-	case len(s.mute) == 0:
+		sentence = "packets from " + listNames(names) + " to " + list(s.cannotSendTo) + " are lost"
+	case len(s.cannotSendTo) == 0:
 		note = "cut when receiving"
-		sentence = "packets from " + list(s.deaf) + " to " + listNames(names) + " are lost"
+		sentence = "packets from " + list(s.cannotReceiveFrom) + " to " + listNames(names) + " are lost"
 	default:
 		note = "partly cut off"
-		sentence = listNames(names) + " cannot send to " + list(s.mute) + ", nor hear from " + list(s.deaf)
+		sentence = listNames(names) + " cannot send to " + list(s.cannotSendTo) + ", nor hear from " + list(s.cannotReceiveFrom)
 	}
 	l.sentences = append(l.sentences, sentence)
 	for _, name := range names {

@@ -34,8 +34,8 @@ type stay struct {
 
 func (s stay) name() string { return "pod/" + s.pod.Namespace + "/" + s.pod.Name }
 
-// occupant is what a pod slot in the picture shows for a period of time: either one pod, or a count of several pods.
-type occupant struct {
+// slotContent is what a pod slot in the picture shows for a period of time: either one pod, or a count of several pods.
+type slotContent struct {
 	stays  []stay
 	faces  film.Series[face]
 	during interval
@@ -60,10 +60,10 @@ func (c *cast) addPods() {
 	}
 	for _, card := range c.cards {
 		var ordinary []stay
-		var modest []occupant
+		var modest []slotContent
 		for _, s := range stays[card] {
-			if !card.isFolded() && c.isModest(s, card) {
-				modest = append(modest, newBadgeOccupant(s))
+			if !card.isFolded() && c.isShownAsBadge(s, card) {
+				modest = append(modest, newBadgeContent(s))
 			} else {
 				ordinary = append(ordinary, s)
 			}
@@ -72,10 +72,10 @@ func (c *cast) addPods() {
 		if len(c.cardsOf(card.tier)) > 3 || card.isFolded() {
 			capacity = podsPerSmallCard
 		}
-		card.pods = c.addPlaces(podPart, card, c.occupantsOf(ordinary, capacity))
-		card.badges = append(card.badges, c.addPlaces(badgePart, card, modest)...)
+		card.pods = c.addSlots(podPart, card, c.slotContentsOf(ordinary, capacity))
+		card.badges = append(card.badges, c.addSlots(badgePart, card, modest)...)
 	}
-	c.pending = c.addPlaces(podPart, nil, c.occupantsOf(stays[nil], podsInTray))
+	c.pending = c.addSlots(podPart, nil, c.slotContentsOf(stays[nil], podsInTray))
 	c.addTray()
 }
 
@@ -126,48 +126,48 @@ func (c *cast) podStateAt(pod *film.Pod, place *card, t float64) podState {
 	return podState{truth: api.Status}
 }
 
-// isModest reports whether a pod is drawn only as a small badge. That is so for pods of kube-system, such as CoreDNS,
+// isShownAsBadge reports whether a pod is drawn only as a small badge. That is so for pods of kube-system, such as CoreDNS,
 // unless a step is about them.
-func (c *cast) isModest(s stay, card *card) bool {
+func (c *cast) isShownAsBadge(s stay, card *card) bool {
 	return s.pod.Namespace == "kube-system" && !c.focus[s.name()] && card.frame.kind == framePart
 }
 
-// occupantsOf decides how to show the pods of one card or of the tray, which has capacity slots. If the pods fit, each is shown
+// slotContentsOf decides how to show the pods of one card or of the tray, which has capacity slots. If the pods fit, each is shown
 // individually. Otherwise they are counted by workload, except for a few that a step is about.
-func (c *cast) occupantsOf(stays []stay, capacity int) []occupant {
-	var occupants []occupant
+func (c *cast) slotContentsOf(stays []stay, capacity int) []slotContent {
+	var contents []slotContent
 	for _, s := range stays {
-		occupants = append(occupants, newPodOccupant(s))
+		contents = append(contents, newPodContent(s))
 	}
-	if len(assignPlaces(occupants)) <= capacity {
-		return occupants
+	if len(assignSlots(contents)) <= capacity {
+		return contents
 	}
-	occupants = nil
+	contents = nil
 	var counted []stay
 	for _, s := range stays {
-		if c.focus[s.name()] && len(occupants) < mostPodsInFocus {
-			occupants = append(occupants, newPodOccupant(s))
+		if c.focus[s.name()] && len(contents) < mostPodsInFocus {
+			contents = append(contents, newPodContent(s))
 		} else {
 			counted = append(counted, s)
 		}
 	}
 	workloads := groupBy(counted, func(s stay) string { return s.pod.Namespace + "/" + s.pod.Workload })
-	room := max(capacity-len(assignPlaces(occupants)), 1)
+	room := max(capacity-len(assignSlots(contents)), 1)
 	for i, workload := range workloads {
 		if i == room-1 && len(workloads) > room {
-			return append(occupants, c.newCountingOccupant("other", slices.Concat(workloads[i:]...)))
+			return append(contents, c.newCountContent("other", slices.Concat(workloads[i:]...)))
 		}
 		if len(workload) == 1 {
-			occupants = append(occupants, newPodOccupant(workload[0]))
+			contents = append(contents, newPodContent(workload[0]))
 		} else {
-			occupants = append(occupants, c.newCountingOccupant(workload[0].pod.Workload, workload))
+			contents = append(contents, c.newCountContent(workload[0].pod.Workload, workload))
 		}
 	}
-	return occupants
+	return contents
 }
 
-func newOccupant(stays []stay, faces film.Series[face]) occupant {
-	o := occupant{stays: stays, faces: faces, during: interval{math.Inf(1), math.Inf(1)}}
+func newSlotContent(stays []stay, faces film.Series[face]) slotContent {
+	o := slotContent{stays: stays, faces: faces, during: interval{math.Inf(1), math.Inf(1)}}
 	for _, f := range faces {
 		if f.Value.style != "" {
 			o.during.from = min(o.during.from, f.T)
@@ -186,8 +186,8 @@ func (s podState) style() string {
 	return "pod"
 }
 
-func newPodOccupant(s stay) occupant {
-	return newOccupant([]stay{s}, sample(func(t float64) face {
+func newPodContent(s stay) slotContent {
+	return newSlotContent([]stay{s}, sample(func(t float64) face {
 		state := s.states.At(t)
 		if state == (podState{}) {
 			return face{}
@@ -200,9 +200,9 @@ func newPodOccupant(s stay) occupant {
 	}, changeTimes(s.states)))
 }
 
-// newBadgeOccupant shows only a pod's workload, and whether it runs.
-func newBadgeOccupant(s stay) occupant {
-	return newOccupant([]stay{s}, sample(func(t float64) face {
+// newBadgeContent shows only a pod's workload, and whether it runs.
+func newBadgeContent(s stay) slotContent {
+	return newSlotContent([]stay{s}, sample(func(t float64) face {
 		state := s.states.At(t)
 		if state == (podState{}) {
 			return face{}
@@ -211,8 +211,8 @@ func newBadgeOccupant(s stay) occupant {
 	}, changeTimes(s.states)))
 }
 
-// newCountingOccupant shows how many of some pods are in each state.
-func (c *cast) newCountingOccupant(workload string, stays []stay) occupant {
+// newCountContent shows how many of some pods are in each state.
+func (c *cast) newCountContent(workload string, stays []stay) slotContent {
 	type change struct {
 		t        float64
 		from, to podState
@@ -229,7 +229,7 @@ func (c *cast) newCountingOccupant(workload string, stays []stay) occupant {
 	}
 	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(a.t, b.t) })
 	counts := map[podState]int{}
-	return newOccupant(stays, sample(func(t float64) face { // It is called in order of time.
+	return newSlotContent(stays, sample(func(t float64) face { // It is called in order of time.
 		for len(changes) > 0 && changes[0].t <= t {
 			counts[changes[0].from]--
 			counts[changes[0].to]++
@@ -301,14 +301,14 @@ func (s podState) countedLine(count int) line {
 	return line{fmt.Sprintf("%d × %s · %s", count, s.truth, s.api), apiSays}
 }
 
-// assignPlaces distributes occupants over slots. Each gets the first slot that is free when it appears. It returns the occupants of
+// assignSlots distributes contents over slots. Each gets the first slot that is free when it appears. It returns the contents of
 // each slot, in order of time.
-func assignPlaces(occupants []occupant) [][]occupant {
-	occupants = slices.Clone(occupants)
-	slices.SortStableFunc(occupants, func(a, b occupant) int { return cmp.Compare(a.during.from, b.during.from) })
-	var places [][]occupant
-	for _, o := range occupants {
-		free := slices.IndexFunc(places, func(place []occupant) bool { return place[len(place)-1].during.to <= o.during.from })
+func assignSlots(contents []slotContent) [][]slotContent {
+	contents = slices.Clone(contents)
+	slices.SortStableFunc(contents, func(a, b slotContent) int { return cmp.Compare(a.during.from, b.during.from) })
+	var places [][]slotContent
+	for _, o := range contents {
+		free := slices.IndexFunc(places, func(place []slotContent) bool { return place[len(place)-1].during.to <= o.during.from })
 		if free < 0 {
 			free = len(places)
 			places = append(places, nil)
@@ -318,10 +318,10 @@ func assignPlaces(occupants []occupant) [][]occupant {
 	return places
 }
 
-// addPlaces adds a part for each slot that the occupants need on a card. A nil card means the tray of unscheduled pods.
-func (c *cast) addPlaces(kind partKind, card *card, occupants []occupant) []*part {
+// addSlots adds a part for each slot that the contents need on a card. A nil card means the tray of unscheduled pods.
+func (c *cast) addSlots(kind partKind, card *card, contents []slotContent) []*part {
 	var parts []*part
-	for _, place := range assignPlaces(occupants) {
+	for _, place := range assignSlots(contents) {
 		p := c.add(&part{kind: kind, card: card, lit: []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}})
 		var times [][]float64
 		if card == nil {
@@ -344,7 +344,7 @@ func (c *cast) addPlaces(kind partKind, card *card, occupants []occupant) []*par
 	return parts
 }
 
-func occupiedFace(place []occupant, card *card, t float64) face {
+func occupiedFace(place []slotContent, card *card, t float64) face {
 	for _, o := range place {
 		if f := o.faces.At(t); f.style != "" {
 			if card != nil {

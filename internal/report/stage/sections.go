@@ -25,7 +25,7 @@ const memberCellWidth = 98
 func (l *layout) isRoomy(c *card) bool { return l.boxes[c.frame].w >= roomyWidth }
 
 func (l *layout) hasBadgesBesideMain(c *card) bool {
-	return l.isRoomy(c) && c != l.flanked && c.main != nil
+	return l.isRoomy(c) && c != l.cardBesideClients && c.main != nil
 }
 
 // interior returns the area inside a card, from the height y down, that is available for its parts. In a narrow control plane card,

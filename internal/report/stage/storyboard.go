@@ -291,7 +291,7 @@ func (b *storyboard) passingFlights(shot film.Shot, lens film.Lens) []Flight {
 			continue
 		}
 		flying := slices.DeleteFunc(slices.Clone(flights), func(f Flight) bool { return f.Arrives <= departs })
-		if len(flying) >= mostAtOnce && lens != film.LensRaft || b.isOvertaken(message, message.Sent+travel*speed) {
+		if len(flying) >= mostAtOnce && lens != film.LensRaft || b.isPathBlockedAt(message, message.Sent+travel*speed) {
 			continue
 		}
 		flight, ok := b.flightOf(message)
@@ -303,9 +303,9 @@ func (b *storyboard) passingFlights(shot film.Shot, lens film.Lens) []Flight {
 	return flights
 }
 
-// isOvertaken reports whether a fault blocks a message's path at time t. A message travels for longer on the screen than it really did,
+// isPathBlockedAt reports whether a fault blocks a message's path at time t. A message travels for longer on the screen than it really did,
 // and must not be drawn crossing a link or machine that has failed in the meantime.
-func (b *storyboard) isOvertaken(message *film.Message, t float64) bool {
+func (b *storyboard) isPathBlockedAt(message *film.Message, t float64) bool {
 	previous := message.Path[0].Machine()
 	for i, endpoint := range message.Path {
 		if (i == 0 || !message.Lost()) && !b.cast.canDeliver(previous, endpoint.Machine(), t) {

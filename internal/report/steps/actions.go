@@ -49,7 +49,7 @@ func (n *narrator) explainActions() {
 	}
 
 	for _, d := range n.drafts {
-		if d.action && !d.observes {
+		if d.action && !d.isReadOnly {
 			n.changes = append(n.changes, d.at)
 		}
 	}
@@ -92,8 +92,8 @@ func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEf
 		at: toSeconds(step.T), lead: actionLead, sentence: step.Headline()}
 	if len(faults) > 0 {
 		happened := n.timeOf(last(faults))
-		d.settle = happened - d.at + defaultHold/4
-		d.hold = d.settle + defaultHold/4
+		d.stillDelay = happened - d.at + defaultHold/4
+		d.hold = d.stillDelay + defaultHold/4
 		d.focus = faultFocus(faults)
 		d.reason = n.consequenceOfFault(faults, happened)
 		if d.sentence == "" {
@@ -105,15 +105,15 @@ func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEf
 		return d
 	}
 
-	d.observes = !hasEffects && strings.TrimSpace(step.Stdout+step.Stderr) != ""
+	d.isReadOnly = !hasEffects && strings.TrimSpace(step.Stdout+step.Stderr) != ""
 	if d.sentence == "" {
 		d.sentence = describeCommand(step)
 	}
-	if !d.observes {
+	if !d.isReadOnly {
 		d.effect = n.delayedEffect(step)
-		d.settle = max(n.endOf(step), d.effect) - d.at + defaultHold/2
-		d.hold = d.settle + defaultHold/2
-		d.focus = n.startedOrStopped(d.at, d.at+d.settle)
+		d.stillDelay = max(n.endOf(step), d.effect) - d.at + defaultHold/2
+		d.hold = d.stillDelay + defaultHold/2
+		d.focus = n.startedOrStopped(d.at, d.at+d.stillDelay)
 	}
 	return d
 }

@@ -149,10 +149,10 @@ func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
 	slack := max(a.moment-a.asked.at, longestStart) + shortDelay
 	var best *draft
 	for _, d := range n.drafts {
-		if d.observes && d.at >= a.asked.at && n.isAboutLastingEffect(a, e, d) {
+		if d.isReadOnly && d.at >= a.asked.at && n.isAboutLastingEffect(a, e, d) {
 			return d
 		}
-		if !d.observes || d.at < a.asked.at || math.Abs(d.at-a.moment) > slack || d != a.asked && n.isAskedAbout(d) {
+		if !d.isReadOnly || d.at < a.asked.at || math.Abs(d.at-a.moment) > slack || d != a.asked && n.isAskedAbout(d) {
 			continue
 		}
 		// What happens to a probe's requests shows in a command only if that fails, too.
@@ -184,7 +184,7 @@ func (n *narrator) changesBetween(a *answer, observation *draft) bool {
 	to := max(a.moment, observation.at) - actionLead
 	return slices.ContainsFunc(n.drafts, func(d *draft) bool {
 		isWait := d.hold > 0 && !d.action
-		return d.at > from && d.at < to && d != a.asked && d.importance == major && !d.observes && !isWait && !d.conclusion
+		return d.at > from && d.at < to && d != a.asked && d.importance == major && !d.isReadOnly && !isWait && !d.conclusion
 	})
 }
 

@@ -27,7 +27,7 @@ func (n *narrator) attachCommands() {
 		for _, line := range origins {
 			d.printed = append(d.printed, n.timeOfLine(step, line))
 		}
-		if !d.observes {
+		if !d.isReadOnly {
 			continue
 		}
 		if len(deciding) > 0 {
@@ -119,7 +119,7 @@ func (n *narrator) decidingLines(d *draft, step *runner.StepResult, lines, earli
 	if pattern := n.expectedOutput(step); pattern != "" {
 		return linesMatching(lines, pattern)
 	}
-	if !d.observes {
+	if !d.isReadOnly {
 		return nil
 	}
 	if earlier != nil {

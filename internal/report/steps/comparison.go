@@ -17,15 +17,15 @@ import (
 // incidental matches what differs between any two runs: the generated parts of pods' names, addresses, IDs and times.
 var incidental = regexp.MustCompile(`(-[a-z0-9]{8,10})?-[bcdfghj-np-tv-z0-9]{5}\b|\b\d+(\.\d+){3}\b|\b[0-9a-f]{12,}\b|\d\d:\d\d[:.\d]*`)
 
-// essence returns a line of output without ages, spacing and incidental parts.
-func essence(line string) string {
+// normalizeLine returns a line of output without ages, spacing and incidental parts.
+func normalizeLine(line string) string {
 	return strings.Join(strings.Fields(agePattern.ReplaceAllString(incidental.ReplaceAllString(line, ""), "")), " ")
 }
 
 func essences(lines []string) []string {
 	var all []string
 	for _, line := range lines {
-		all = append(all, essence(line))
+		all = append(all, normalizeLine(line))
 	}
 	slices.Sort(all)
 	return all
@@ -41,11 +41,11 @@ func decidingLinesOfChangedRun(lines []string, old *draft) []int {
 	known := essences(outputLines(old.step))
 	if slices.Equal(known, essences(lines)) {
 		marked := essences(pick(old.command.Output, old.command.Deciding))
-		return linesWhere(lines, func(line string) bool { return slices.Contains(marked, essence(line)) })
+		return linesWhere(lines, func(line string) bool { return slices.Contains(marked, normalizeLine(line)) })
 	}
 	added := linesWhere(lines, func(line string) bool {
 		isLog := strings.HasPrefix(line, `{"level"`)
-		return line != "" && !isLog && !isTableHeader(line) && !slices.Contains(known, essence(line))
+		return line != "" && !isLog && !isTableHeader(line) && !slices.Contains(known, normalizeLine(line))
 	})
 	if isSelective(added, lines) {
 		return added
@@ -76,7 +76,7 @@ func (n *narrator) reuseSentences() {
 // kindsDuring returns the kinds of the major steps from an action until shortly after its end, in alphabetical order.
 func (n *narrator) kindsDuring(action *draft) []string {
 	during := filter(n.drafts, func(d *draft) bool {
-		return d.isEvent() && d.at >= action.at && d.at <= n.endOf(action.step)+shortDelay
+		return d.isMajorClusterEvent() && d.at >= action.at && d.at <= n.endOf(action.step)+shortDelay
 	})
 	return slices.Sorted(slices.Values(distinct(during, (*draft).kind)))
 }
@@ -100,15 +100,15 @@ func (n *narrator) changedResults() []*draft {
 	})
 }
 
-// stepsWithNews returns the steps that show how the run with the changed setting differs from the original: the first two commands that
+// stepsThatDiffer returns the steps that show how the run with the changed setting differs from the original: the first two commands that
 // end differently, the first major event of a kind that the original run lacks, and the longest outage of each traffic probe that has
 // many more failed requests.
-func (n *narrator) stepsWithNews() []*draft {
+func (n *narrator) stepsThatDiffer() []*draft {
 	const mostCommands = 2
 	news := n.changedResults()
 	news = news[:min(len(news), mostCommands)]
 	if i := slices.IndexFunc(n.drafts, func(d *draft) bool {
-		return d.isEvent() && d.kind() != "failing" && !slices.ContainsFunc(n.original.drafts, d.correspondsTo)
+		return d.isMajorClusterEvent() && d.kind() != "failing" && !slices.ContainsFunc(n.original.drafts, d.correspondsTo)
 	}); i >= 0 {
 		news = append(news, n.drafts[i])
 	}

@@ -34,7 +34,7 @@ type Placement struct {
 func NewLesson(run *story.RunRecord, questions ...*scenario.Question) *Lesson {
 	n := narrate(run, nil)
 	chosen := n.chooseLesson(nil)
-	lesson := &Lesson{Steps: n.shoot(chosen)}
+	lesson := &Lesson{Steps: n.buildSteps(chosen)}
 	for _, q := range questions {
 		var place Placement
 		for _, a := range n.answers {
@@ -100,9 +100,9 @@ func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
 	worth := n.worthOfSteps(filter(n.drafts, func(d *draft) bool { return !d.action && !d.detail && d.importance > minor }))
 	for _, d := range candidates {
 		switch {
-		case d.action && !d.observes && d.at < end:
+		case d.action && !d.isReadOnly && d.at < end:
 			worth[d] = 100 // the answers are consequences of these actions
-		case d.observes && len(d.command.Deciding) > 0:
+		case d.isReadOnly && len(d.command.Deciding) > 0:
 			worth[d] = 72
 		case d.action:
 			worth[d] = 62
@@ -114,7 +114,7 @@ func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
 		default:
 			worth[d] = 20*int(d.importance) + 14
 		}
-		if d.at > n.nextChange(end) || d.at >= end && d.action && !d.observes {
+		if d.at > n.nextChange(end) || d.at >= end && d.action && !d.isReadOnly {
 			worth[d] -= 15 // it follows the last answer
 		}
 	}
@@ -126,7 +126,7 @@ func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
 func (n *narrator) changeBefore(d *draft) *draft {
 	var latest *draft
 	for _, other := range n.drafts {
-		if other.at < d.at && other.action && !other.observes && (!d.action || d.observes) {
+		if other.at < d.at && other.action && !other.isReadOnly && (!d.action || d.isReadOnly) {
 			latest = other
 		}
 	}

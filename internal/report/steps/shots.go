@@ -27,9 +27,9 @@ const (
 	shortestReading = 2.5
 )
 
-// shoot turns drafts, which must be in order of time, into steps by giving each its shots. Two steps show overlapping times of the run
+// buildSteps turns drafts, which must be in order of time, into steps by giving each its shots. Two steps show overlapping times of the run
 // only if they are never played in the same sequence.
-func (n *narrator) shoot(drafts []*draft) []film.Step {
+func (n *narrator) buildSteps(drafts []*draft) []film.Step {
 	steps := []film.Step{}
 	for i, d := range drafts {
 		frame := timeFrame{to: max(n.recording.Length, d.at+shortestStep), shown: map[int]bool{}}
@@ -126,7 +126,7 @@ func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still 
 	if to <= from && len(hops) > 0 {
 		return shots, n.momentInFlight(last(hops))
 	}
-	still = max(d.at+d.settle, changed+shortestStep/4)
+	still = max(d.at+d.stillDelay, changed+shortestStep/4)
 	if d.hold == 0 { // what follows at once belongs in the picture
 		still = max(still, changed+defaultHold/2)
 	}

@@ -31,7 +31,7 @@ import (
 func Derive(run *story.RunRecord) []film.Step {
 	n := narrate(run, nil)
 	n.setAside()
-	return n.shoot(n.drafts)
+	return n.buildSteps(n.drafts)
 }
 
 // Check returns an error with a position for each entry of the scenario's "stage" section that does not fit the run: it names
@@ -92,7 +92,7 @@ type draft struct {
 
 	action     bool               // a person did it
 	step       *runner.StepResult // the step of the scenario that it shows, if any
-	observes   bool               // it is an action that changes nothing
+	isReadOnly bool               // it is an action that changes nothing
 	command    *film.Command      // of the scenario's step
 	printed    []float64          // when each line of the command's output was printed
 	required   bool               // the author wants it in the lesson
@@ -108,9 +108,9 @@ type draft struct {
 	// hold is for how many seconds the step continues after the moment at or after its last hop, unless the next step begins
 	// sooner. 0 means defaultHold.
 	hold float64
-	// settle is how many seconds after the moment at the picture matches the sentence. The still picture is taken no earlier. It is
+	// stillDelay is how many seconds after the moment at the picture matches the sentence. The still picture is taken no earlier. It is
 	// not used if inFlight is set.
-	settle float64
+	stillDelay float64
 	// effect is the time at which a component starts or stops as a delayed result of the action, or 0. If the step lasts until then,
 	// its still picture is taken afterward.
 	effect float64
@@ -163,7 +163,7 @@ func narrate(run *story.RunRecord, original *narrator) *narrator {
 	}
 	n.assignLenses()
 	n.punctuate()
-	n.applyAuthorsChanges()
+	n.applyStageSection()
 	return n
 }
 
@@ -258,7 +258,7 @@ func (n *narrator) mainLens() film.Lens {
 // it. Any other step gets the main lens.
 func (n *narrator) assignLenses() {
 	for i, d := range n.drafts {
-		if d.lens == "" && d.action && !d.observes {
+		if d.lens == "" && d.action && !d.isReadOnly {
 			d.lens = n.lensOfEffects(n.drafts[i+1:])
 		}
 		d.lens = cmp.Or(d.lens, n.lens)
@@ -271,7 +271,7 @@ func (n *narrator) assignLenses() {
 func (n *narrator) lensOfEffects(later []*draft) film.Lens {
 	var first film.Lens
 	for _, d := range later {
-		if d.action && !d.observes {
+		if d.action && !d.isReadOnly {
 			break
 		}
 		if d.lens == n.lens {
@@ -338,9 +338,9 @@ func (n *narrator) worthOfSteps(drafts []*draft) map[*draft]int {
 	return worth
 }
 
-// applyAuthorsChanges applies the scenario's "stage" section, in which its author rewords steps and includes them in the lesson or
+// applyStageSection applies the scenario's "stage" section, in which its author rewords steps and includes them in the lesson or
 // excludes them. The section's "deciding" patterns, which select output lines to highlight, are applied earlier by decidingLines.
-func (n *narrator) applyAuthorsChanges() {
+func (n *narrator) applyStageSection() {
 	for _, change := range n.run.Scenario.Stage.Steps {
 		d := n.draftWithID(change.ID)
 		if d == nil {

@@ -44,7 +44,7 @@ func NewVariation(original *story.RunRecord) (*Variation, error) {
 	before := narrate(original, nil)
 	after := narrate(run, before)
 	after.reuseSentences()
-	news := after.stepsWithNews()
+	news := after.stepsThatDiffer()
 	lesson := before.chooseLesson(nil)
 	// Prefer the steps that show a difference, and then those that the original lesson has, so that the two runs can be compared.
 	chosen := after.chooseLesson(func(d *draft) int {
@@ -60,7 +60,7 @@ func NewVariation(original *story.RunRecord) (*Variation, error) {
 	if err != nil {
 		return nil, fmt.Errorf("try: %s: %w", setting, err)
 	}
-	return &Variation{Setting: setting, Run: run, Steps: after.shoot(chosen), Differences: differences}, nil
+	return &Variation{Setting: setting, Run: run, Steps: after.buildSteps(chosen), Differences: differences}, nil
 }
 
 // correspondsTo reports whether a step of another run of the scenario is about the same thing. Machines may differ.
@@ -74,16 +74,18 @@ func (d *draft) correspondsTo(other *draft) bool {
 	return d.kind() == other.kind()
 }
 
-// isEvent reports whether a step describes something major that the cluster does by itself, as opposed to an action or an explanation.
-func (d *draft) isEvent() bool {
+// isMajorClusterEvent reports whether a step describes something major that the cluster does by itself, as opposed to an action or an
+// explanation.
+func (d *draft) isMajorClusterEvent() bool {
 	return d.importance == major && !d.action && !d.detail && !d.conclusion && d.kind() != "undisturbed"
 }
 
 // describeDifferences compares two runs by their steps, the requests of their probes and the results of their commands. If those
 // are alike, it compares their metrics.
-func describeDifferences(before, after *narrator, toldBefore, toldAfter []*draft) ([]string, error) {
+func describeDifferences(before, after *narrator, originalLesson, changedLesson []*draft) ([]string, error) {
 	const most = 3
-	texts := slices.Concat(compareSteps(before, after, toldBefore, toldAfter), after.compareProbes(), after.compareResults(toldAfter))
+	texts := slices.Concat(compareSteps(before, after, originalLesson, changedLesson), after.compareProbes(),
+		after.compareResults(changedLesson))
 	if len(texts) == 0 {
 		var err error
 		if texts, err = compareMetrics(after.run); err != nil {
@@ -121,24 +123,26 @@ func compareMetrics(changed *story.RunRecord) ([]string, error) {
 }
 
 // compareSteps returns sentences about the first major step that each of two runs has and the other lacks. If there is none, it
-// describes the last major step that happens much sooner or later. toldBefore and toldAfter are the steps of the runs' lessons.
-func compareSteps(before, after *narrator, toldBefore, toldAfter []*draft) []string {
+// describes the last major step that happens much sooner or later. originalLesson and changedLesson are the steps of the runs' lessons.
+func compareSteps(before, after *narrator, originalLesson, changedLesson []*draft) []string {
 	onlyIn := func(told []*draft, other *narrator) []*draft {
-		return filter(told, func(d *draft) bool { return d.isEvent() && !slices.ContainsFunc(other.drafts, d.correspondsTo) })
+		return filter(told, func(d *draft) bool {
+			return d.isMajorClusterEvent() && !slices.ContainsFunc(other.drafts, d.correspondsTo)
+		})
 	}
 	var sentences []string
-	if gone := onlyIn(toldBefore, after); len(gone) > 0 {
+	if gone := onlyIn(originalLesson, after); len(gone) > 0 {
 		sentences = append(sentences, "This no longer happens: “"+gone[0].sentence+"”")
 	}
-	if added := onlyIn(toldAfter, before); len(added) > 0 {
+	if added := onlyIn(changedLesson, before); len(added) > 0 {
 		sentences = append(sentences, "This is new: “"+added[0].sentence+"”")
 	}
 	if len(sentences) > 0 {
 		return sentences
 	}
-	for _, old := range slices.Backward(toldBefore) {
+	for _, old := range slices.Backward(originalLesson) {
 		now := after.draftWithID(old.id)
-		if now == nil || !old.isEvent() || old.hold > 0 {
+		if now == nil || !old.isMajorClusterEvent() || old.hold > 0 {
 			continue
 		}
 		was, is := old.at-before.lastChange(old.at), now.at-after.lastChange(now.at)

@@ -40,7 +40,7 @@ func (n *narrator) explainWrites() {
 		d.hops = []hop{request, n.responseTo(request)}
 		write := n.event(sim.EventID(n.message(request[0]).Event))
 		if write == nil || !isWriteVerb(n.message(request[0]).Verb) || d.reason != "" {
-			d.inFlight = d.observes && len(d.hops[1]) == 0
+			d.inFlight = d.isReadOnly && len(d.hops[1]) == 0
 			continue
 		}
 		d.reason = n.consequenceOfWrite(d, write)
@@ -69,7 +69,7 @@ func (n *narrator) decidingRequest(d *draft, program string, kind film.MessageKi
 	if len(writes) > 0 {
 		return firstOf(writes)
 	}
-	if d.observes {
+	if d.isReadOnly {
 		return lastOf(requests)
 	}
 	return nil

@@ -34,7 +34,7 @@ func (p *planner) apply(o *decodedObject, live *existingObject, autoscaler *auto
 	var merged api.Object
 	var err error
 	if live == nil {
-		p.noteNamesakes(o)
+		p.noteSameNameInOtherNamespace(o)
 		write, merged, err = p.create(o, autoscaler)
 	} else {
 		write, merged, err = p.update(o, live, autoscaler)
@@ -82,9 +82,9 @@ func (p *planner) refuseWithError(o *decodedObject, err error) {
 	}
 }
 
-// noteNamesakes adds a note if a manifest without a namespace creates a new workload, although another namespace has a
+// noteSameNameInOtherNamespace adds a note if a manifest without a namespace creates a new workload, although another namespace has a
 // workload of the same kind and name. The user may have meant to update that one.
-func (p *planner) noteNamesakes(o *decodedObject) {
+func (p *planner) noteSameNameInOtherNamespace(o *decodedObject) {
 	if o.manifest.Namespace != "" || o.mapping.Resource != api.Deployments && o.mapping.Resource != api.StatefulSets {
 		return
 	}

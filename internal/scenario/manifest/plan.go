@@ -249,9 +249,9 @@ func (p *planner) runsInDump(key objectKey, merged api.Object) bool {
 	return inDump != nil && isUnstructured && equality.Semantic.DeepEqual(inDump.Object["spec"], u.Object["spec"])
 }
 
-// keepAside handles a custom resource whose definition is unknown. The resource is merged with its previous version and
+// recordUndefinedCustomResource handles a custom resource whose definition is unknown. The resource is merged with its previous version and
 // listed in the Results, but is not sent to the API server.
-func (p *planner) keepAside(key objectKey, o *Object) {
+func (p *planner) recordUndefinedCustomResource(key objectKey, o *Object) {
 	p.notes.add("custom resources whose definitions are not in the files are neither checked nor applied: %s", o.Kind)
 	content := o.Content()
 	cleanMetadata(content, key, false)
@@ -288,7 +288,7 @@ func (p *planner) decode(o *Object) *decodedObject {
 		p.addResult(key, o, nil, nil)
 		return nil
 	case mapping == nil && !IsBuiltIn(o.gvk()):
-		p.keepAside(key, o)
+		p.recordUndefinedCustomResource(key, o)
 		return nil
 	case mapping == nil:
 		message := fmt.Sprintf("no kind %q in version %q in %s", o.Kind, o.APIVersion, p.release.MinorVersion())

@@ -79,7 +79,7 @@ func (r *ScenarioRun) Prepare() error {
 	if err := r.awaitRestoredPods(); err != nil {
 		return err
 	}
-	if err := r.applyCopyManifests(); err != nil {
+	if err := r.applyManifestPlan(); err != nil {
 		return err
 	}
 	if objects := r.Scenario.ManifestObjects(); len(objects) > 0 {

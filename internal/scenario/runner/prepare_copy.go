@@ -19,9 +19,9 @@ import (
 	"ksim/sim/shell"
 )
 
-// applyCopyManifests applies the user's manifests to a cluster that was built from a dump or from made-up nodes, and waits
+// applyManifestPlan applies the user's manifests to a cluster that was built from a dump or from made-up nodes, and waits
 // until their rollouts have ended or are stuck.
-func (r *ScenarioRun) applyCopyManifests() error {
+func (r *ScenarioRun) applyManifestPlan() error {
 	if r.Scenario.Copy == nil {
 		return nil
 	}

@@ -5,7 +5,7 @@
 // each other and take no locks: a file is either complete or absent, and a run always has the same result. Starting and
 // retrying the processes is left to a batch system, such as a Kubernetes Job or GNU parallel.
 //
-// A shard passes all runs that are known in advance to MakeShare, which simulates those assigned to that shard. The shard
+// A shard passes all runs that are known in advance to SimulateShardRuns, which simulates those assigned to that shard. The shard
 // then exits without a report. A process that is not a shard calls Results, which simulates the runs that have no stored
 // result. Start reading at Options.Start.
 package batch
@@ -138,9 +138,9 @@ func (b *Batch) KeepsResults() bool { return b.store != nil }
 // then return the result of EndShard.
 func (b *Batch) IsShard() bool { return b.shards > 0 }
 
-// claim assigns a run to a shard, round robin, unless the run is already assigned. It reports whether the run was newly
+// assignToShard assigns a run to a shard, round robin, unless the run is already assigned. It reports whether the run was newly
 // assigned to this process.
-func (b *Batch) claim(run Run) bool {
+func (b *Batch) assignToShard(run Run) bool {
 	if _, known := b.owners[run]; known {
 		return false
 	}

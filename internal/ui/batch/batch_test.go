@@ -51,8 +51,8 @@ func TestShardsMakeEachRunOnce(t *testing.T) {
 	for _, shard := range []int{1, 2, 3, 2} {
 		p := newProcess(t, path, "a")
 		p.shard, p.shards = shard, 3
-		require.NoError(t, MakeShare(p.Batch, "runs", runs[:5], p.square))
-		require.NoError(t, MakeShare(p.Batch, "runs", runs, p.square)) // names the first five again
+		require.NoError(t, SimulateShardRuns(p.Batch, "runs", runs[:5], p.square))
+		require.NoError(t, SimulateShardRuns(p.Batch, "runs", runs, p.square)) // names the first five again
 		made = append(made, p.simulated.Load())
 	}
 	assert.Equal(t, []int64{4, 3, 3, 0}, made)

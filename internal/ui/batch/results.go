@@ -37,10 +37,10 @@ func Results[T any](b *Batch, what string, runs []Run, simulate func(i int) (*T,
 	})
 }
 
-// MakeShare simulates and saves those of the runs that are assigned to this shard and have no stored result. Its arguments are the
+// SimulateShardRuns simulates and saves those of the runs that are assigned to this shard and have no stored result. Its arguments are the
 // same as those of Results. All shards must call it in the same order with the same runs, so that they agree on the assignment.
-func MakeShare[T any](b *Batch, what string, runs []Run, simulate func(i int) (*T, error)) error {
-	missing, err := MissingShare(b, runs)
+func SimulateShardRuns[T any](b *Batch, what string, runs []Run, simulate func(i int) (*T, error)) error {
+	missing, err := MissingShardRuns(b, runs)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func Load[T any](b *Batch, runs []Run) (results []*T, missing []int, err error) 
 	results = make([]*T, len(runs))
 	for i, run := range runs {
 		if b.IsShard() {
-			b.claim(run)
+			b.assignToShard(run)
 		}
 		if result := new(T); b.load(run, result) {
 			results[i] = result
@@ -84,11 +84,11 @@ func Load[T any](b *Batch, runs []Run) (results []*T, missing []int, err error) 
 	return results, missing, b.checkWritable(missing)
 }
 
-// MissingShare assigns the runs to shards, and returns the indexes of those that belong to this shard and have no stored
+// MissingShardRuns assigns the runs to shards, and returns the indexes of those that belong to this shard and have no stored
 // result. It returns an error if there are such runs and the result folder is not writable.
-func MissingShare(b *Batch, runs []Run) (missing []int, err error) {
+func MissingShardRuns(b *Batch, runs []Run) (missing []int, err error) {
 	for i, run := range runs {
-		if b.claim(run) && !b.load(run, new(json.RawMessage)) {
+		if b.assignToShard(run) && !b.load(run, new(json.RawMessage)) {
 			missing = append(missing, i)
 		}
 	}

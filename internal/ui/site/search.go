@@ -11,7 +11,7 @@ import (
 
 // writeSearchIndex writes the data that assets/search.js searches on a list page: for each scenario's name, passages of
 // plain text, the most important first.
-func (w *siteWriter) writeSearchIndex(list string, groups []*scenarioGroup, passagesOf passageFunc) error {
+func (w *siteWriter) writeSearchIndex(list string, groups []*scenarioGroup, passagesOf searchableTextsFunc) error {
 	claims, err := loadClaims()
 	if err != nil {
 		return err
@@ -30,9 +30,9 @@ func (w *siteWriter) writeSearchIndex(list string, groups []*scenarioGroup, pass
 	return err
 }
 
-// passageFunc returns the texts by which a scenario can be found. claims holds the numbered statements about Kubernetes
+// searchableTextsFunc returns the texts by which a scenario can be found. claims holds the numbered statements about Kubernetes
 // from docs/claims.md, by number.
-type passageFunc func(e *scenarioEntry, claims map[string]string) []string
+type searchableTextsFunc func(e *scenarioEntry, claims map[string]string) []string
 
 // drillPassages returns only a drill's task, because anything else could give the solution away.
 func drillPassages(e *scenarioEntry, _ map[string]string) []string {

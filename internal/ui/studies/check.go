@@ -134,7 +134,7 @@ func checkScenarios(b *batch.Batch, loaded []cli.ScenarioInput, count int) ([]*c
 	var missing []int
 	var err error
 	if b.IsShard() {
-		missing, err = batch.MissingShare(b, identities)
+		missing, err = batch.MissingShardRuns(b, identities)
 	} else {
 		results, missing, err = batch.Load[checkResult](b, identities)
 	}

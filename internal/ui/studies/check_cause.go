@@ -43,7 +43,7 @@ func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, 
 		return &trialResult{}, nil
 	}
 	if b.IsShard() {
-		return nil, cli.InternalError(batch.MakeShare(b, "incidents", identities, simulate))
+		return nil, cli.InternalError(batch.SimulateShardRuns(b, "incidents", identities, simulate))
 	}
 	outcomes, err := batch.Results(b, "incidents", identities, simulate)
 	if err != nil {

@@ -108,7 +108,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	defer b.PrintSummary()
 	source := &scenarioRuns{Batch: b, options: o, stored: map[*story.RunRecord]*storedRun{}}
 	if b.IsShard() {
-		return source.makeShare(all)
+		return source.simulateShardRuns(all)
 	}
 	began := time.Now()
 	// Omit traces unless they are needed: text output does not use them, and hundreds in one document are not useful.

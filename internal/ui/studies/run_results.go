@@ -115,9 +115,9 @@ func (r *scenarioRuns) runsToReport(runs []*story.RunRecord) []*story.RunRecord 
 	return finished
 }
 
-// makeShare simulates and stores the runs that are assigned to this shard, and returns batch.ErrNoReport. If a scenario's settings
+// simulateShardRuns simulates and stores the runs that are assigned to this shard, and returns batch.ErrNoReport. If a scenario's settings
 // were changed, the runs of the original scenario with the same seeds are divided among the shards too, for the comparison.
-func (r *scenarioRuns) makeShare(inputs []cli.ScenarioInput) error {
+func (r *scenarioRuns) simulateShardRuns(inputs []cli.ScenarioInput) error {
 	var unchanged []cli.ScenarioInput
 	for first := 0; first < len(inputs); first += r.options.Runs {
 		if !hasBaseline(&inputs[first]) {
@@ -133,7 +133,7 @@ func (r *scenarioRuns) makeShare(inputs []cli.ScenarioInput) error {
 		}
 	}
 	share := func(inputs []cli.ScenarioInput, allEvents bool) error {
-		return batch.MakeShare(r.Batch, "runs", r.identify(inputs, allEvents), func(i int) (*storedRun, error) {
+		return batch.SimulateShardRuns(r.Batch, "runs", r.identify(inputs, allEvents), func(i int) (*storedRun, error) {
 			_, stored, err := r.simulate(&inputs[i], runner.Options{AllEvents: allEvents})
 			return stored, err
 		})

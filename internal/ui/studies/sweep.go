@@ -101,7 +101,7 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 		return column, nil
 	}
 	if b.IsShard() {
-		if err := batch.MakeShare(b, "runs", identities, simulate); err != nil {
+		if err := batch.SimulateShardRuns(b, "runs", identities, simulate); err != nil {
 			return cli.InternalError(err)
 		}
 		return b.EndShard()

@@ -136,7 +136,7 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 		matrixStudies = append(matrixStudies, study)
 	}
 	if b.IsShard() {
-		return nil, o.makeShare(b, matrixStudies, outageStudies)
+		return nil, o.simulateShardRuns(b, matrixStudies, outageStudies)
 	}
 	d := &review.Document{Designs: topologies, Question: o.Question, Command: o.commandLine(words), Version: session.Version()}
 	if d.Matrix, err = o.runMatrix(b, matrixStudies); err != nil {
@@ -188,9 +188,9 @@ func (o *TopologyCompareOptions) readWorkloads() (*matrix.Workloads, error) {
 	return matrix.NewWorkloads(files)
 }
 
-// makeShare simulates and stores the runs that are assigned to this shard, and returns batch.ErrNoReport. Runs that depend
+// simulateShardRuns simulates and stores the runs that are assigned to this shard, and returns batch.ErrNoReport. Runs that depend
 // on the results of other runs are not divided among shards.
-func (o *TopologyCompareOptions) makeShare(b *batch.Batch, matrixStudies []*matrix.Study, outageStudies []*outage.Study) error {
+func (o *TopologyCompareOptions) simulateShardRuns(b *batch.Batch, matrixStudies []*matrix.Study, outageStudies []*outage.Study) error {
 	var matrixRuns []matrix.Run
 	for _, study := range matrixStudies {
 		matrixRuns = append(matrixRuns, study.RunsKnownInAdvance()...)
@@ -199,10 +199,10 @@ func (o *TopologyCompareOptions) makeShare(b *batch.Batch, matrixStudies []*matr
 	for _, study := range outageStudies {
 		outageRuns = append(outageRuns, study.RunsKnownInAdvance()...)
 	}
-	if err := batch.MakeShare(b, "runs", o.identifyMatrixRuns(matrixRuns), simulator(b, matrixRuns)); err != nil {
+	if err := batch.SimulateShardRuns(b, "runs", o.identifyMatrixRuns(matrixRuns), simulator(b, matrixRuns)); err != nil {
 		return cli.InternalError(err)
 	}
-	if err := batch.MakeShare(b, "runs", identifyOutageRuns(outageRuns), simulator(b, outageRuns)); err != nil {
+	if err := batch.SimulateShardRuns(b, "runs", identifyOutageRuns(outageRuns), simulator(b, outageRuns)); err != nil {
 		return cli.InternalError(err)
 	}
 	return b.EndShard()

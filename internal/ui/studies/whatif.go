@@ -169,7 +169,7 @@ func (o *WhatifOptions) writeResults(s *cli.Streams, c *scenario.Copy, report *w
 		unsaved = o.Save.Write([]byte(report.Plan.Scenario))
 	}
 	failures := describeFailedRequirements(report)
-	if unwaived := describeUnwaived(&report.Baseline); unwaived != "" && len(o.Require) > 0 {
+	if unwaived := describeUnexaminedWorkloads(&report.Baseline); unwaived != "" && len(o.Require) > 0 {
 		failures = append(failures, unwaived)
 	}
 	var err error
@@ -349,7 +349,7 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy,
 		return c, nil
 	}
 	if runs.IsShard() {
-		if err := batch.MakeShare(runs.Batch, "runs", identities, simulate); err != nil {
+		if err := batch.SimulateShardRuns(runs.Batch, "runs", identities, simulate); err != nil {
 			return nil, cli.InternalError(err)
 		}
 		return nil, runs.EndShard()

@@ -136,9 +136,9 @@ func describeFailedRequirements(report *whatif.Report) []string {
 	return sentences
 }
 
-// describeUnwaived returns a sentence that names the workloads and files that could not be examined and are not listed in
+// describeUnexaminedWorkloads returns a sentence that names the workloads and files that could not be examined and are not listed in
 // --ignore. They make --require fail. It returns "" if there are none.
-func describeUnwaived(b *whatif.Baseline) string {
+func describeUnexaminedWorkloads(b *whatif.Baseline) string {
 	var names []string
 	for _, n := range b.Unwaived() {
 		names = append(names, n.Name)

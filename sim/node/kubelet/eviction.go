@@ -165,7 +165,7 @@ func (m *evictionManager) observe() (anyMet bool, due *evictionThreshold) {
 			t.met, t.firstMetAt = met, now
 			m.changeEvent = machine.Disk().SpaceCause()
 			if t.resource == corev1.ResourceMemory {
-				m.changeEvent = machine.MemoryCause()
+				m.changeEvent = machine.MemoryUsageCause()
 			}
 		}
 		if !t.met {
