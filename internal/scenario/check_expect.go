@@ -273,7 +273,8 @@ func (c *validator) checkDrill() {
 	}
 }
 
-// checkGradedSteps validates the names of examination steps in the grade and harm entries.
+// checkGradedSteps checks that each step named in the "grade" section exists in the "then" section, whose steps run when the
+// learner has finished. Entries of the "harm" section may not name steps.
 func (c *validator) checkGradedSteps() {
 	names := namesOf(c.PostDrillSteps, func(s *Step) string { return s.Name })
 	for i := range c.Grade {

@@ -29,8 +29,8 @@ type Source struct {
 	Copy *Copy
 	// HiddenFromLearner is true for a learner's copy of a drill, whose contents must not be revealed.
 	HiddenFromLearner bool
-	// SimulationSeed, if set, seeds the simulation in place of the run's seed. A learner's copy that holds one variant of a
-	// drill has it, so that the seed on the learner's screen does not lead to the original.
+	// SimulationSeed, if set, seeds the simulation in place of the run's seed. It is set in a drill that was sealed for one
+	// student, so that the seed on the student's screen does not reveal how the drill was drawn from the instructor's file.
 	SimulationSeed *uint64
 	// DefaultKubernetesRelease is the Kubernetes release to use if the file specifies none. Empty means ksim's default.
 	DefaultKubernetesRelease string

@@ -25,7 +25,7 @@ func (d *WhatifDocument) ChangeHTML(w io.Writer, c *change.Result) error {
 	p.Notes = c.Notes
 	p.Assumed = c.Assumed
 	p.NotModelled = c.Unmodeled
-	p.addLimits(c.Automation)
+	p.addCoverageCaveats(c.Automation)
 	worse := slices.DeleteFunc(workloadsWorstFirst(p.Report), func(w rankedWorkload) bool {
 		return !slices.ContainsFunc(c.Findings, func(f change.Finding) bool { return f.Workload == w.Name })
 	})

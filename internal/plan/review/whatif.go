@@ -93,16 +93,16 @@ func (p *whatifPage) addCluster() {
 	for _, notice := range r.Unmodeled {
 		p.NotModelled = append(p.NotModelled, notice.String())
 	}
-	p.addLimits(r.Automation)
+	p.addCoverageCaveats(r.Automation)
 	p.addMatrixOfCluster()
 	for _, c := range r.Cases {
 		p.Runs = append(p.Runs, replay{Case: describeCase(c), Results: summarizeCase(c), Command: c.Run})
 	}
 }
 
-// addLimits adds caveats next to the verdict that say what it does not cover. A list keeps its own section further down the page only
-// if it is too long to be shown in full there.
-func (p *whatifPage) addLimits(automation []string) {
+// addCoverageCaveats says next to the verdict what was not examined, not simulated, or assumed. If there are too many unexamined
+// workloads or assumptions for that place, they get a section of their own further down the page.
+func (p *whatifPage) addCoverageCaveats(automation []string) {
 	p.NotExamined = p.addLongCaveat("Not examined", p.NotExamined, "not-examined")
 	p.addCaveat(caveat{Topic: "At work, but not simulated", Items: automation})
 	p.Assumed = p.addLongCaveat("Assumed", p.Assumed, "assumed")

@@ -193,7 +193,7 @@ func (o *Observer) endpointAt(dial hardware.FailedDial) film.Endpoint {
 	return o.listeners[listenerAddress{dial.Machine, dial.Port}]
 }
 
-// lensOfClient returns the lens that shows a program's failed attempts to connect.
+// lensOfClient returns the topic, such as heartbeats or Leases, under which a program's failed attempts to connect are shown.
 func lensOfClient(program string) film.Lens {
 	switch program {
 	case film.Kubelet:

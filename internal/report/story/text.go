@@ -197,13 +197,26 @@ func FollowUpHints(run *RunRecord) []Hint {
 	return hints
 }
 
-// whyCommandSuggestions lists {question, event reason, variant} entries, most informative first. An empty reason or variant
-// matches any.
-var whyCommandSuggestions = [][3]string{{"why was it evicted?", "TaintManagerEviction"}, {"why NotReady?", "NodeNotReady"},
-	{"why is it not evicted?", "EvictionRefused"}, {"why no etcd leader?", "QuorumLost"},
-	{"why Pending?", "FailedScheduling"}, {"why a new leader?", "LeaderElection", "Expired"},
-	{"why did it stop?", "LeaderElection", "NotRenewed"}, {"why did requests fail?", "RequestsFail"},
-	{"why was it created?", "SuccessfulCreate"}, {"why did that happen?"}}
+// whySuggestion says for which kind of event a report suggests a "ksim why" command.
+type whySuggestion struct {
+	question string // is printed in front of the command
+	reason   string // the event's Reason; "" matches any event that has a cause
+	wording  string // the event's eventWordingVariant; "" matches any
+}
+
+// whyCommandSuggestions lists the events for which a report suggests "ksim why", most informative first.
+var whyCommandSuggestions = []whySuggestion{
+	{question: "why was it evicted?", reason: "TaintManagerEviction"},
+	{question: "why NotReady?", reason: "NodeNotReady"},
+	{question: "why is it not evicted?", reason: "EvictionRefused"},
+	{question: "why no etcd leader?", reason: "QuorumLost"},
+	{question: "why Pending?", reason: "FailedScheduling"},
+	{question: "why a new leader?", reason: "LeaderElection", wording: "Expired"},
+	{question: "why did it stop?", reason: "LeaderElection", wording: "NotRenewed"},
+	{question: "why did requests fail?", reason: "RequestsFail"},
+	{question: "why was it created?", reason: "SuccessfulCreate"},
+	{question: "why did that happen?"},
+}
 
 // suggestWhyCommands suggests a "ksim why" command for a notable event of the run.
 func suggestWhyCommands(run *RunRecord, seed string) []Hint {
@@ -212,9 +225,9 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 	}
 	for _, ask := range whyCommandSuggestions {
 		e := findFirst(run.Trace, func(e *sim.Event) bool {
-			any := ask[1] == "" && e.Cause != 0 && e.Reason != "Upgrading"
-			return e.T >= run.Start && e.Level == sim.LevelSignificant && (any || e.Reason == ask[1]) && e.How != evictionCanceled &&
-				(ask[2] == "" || eventWordingVariant(e) == ask[2]) && !isHealthCheckEvent(e) &&
+			any := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading"
+			return e.T >= run.Start && e.Level == sim.LevelSignificant && (any || e.Reason == ask.reason) && e.How != evictionCanceled &&
+				(ask.wording == "" || eventWordingVariant(e) == ask.wording) && !isHealthCheckEvent(e) &&
 				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) &&
 				(objectKind(e.Object) != "pod" || objectNamespace(e.Object) != "kube-system")
 		})
@@ -225,7 +238,7 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 		if e.Reason == "SuccessfulCreate" {
 			object = e.Related
 		}
-		return []Hint{{ask[0], fmt.Sprintf("ksim why %s %s%s", run.scenarioArgForEvent(e, object), object, seed)}}
+		return []Hint{{ask.question, fmt.Sprintf("ksim why %s %s%s", run.scenarioArgForEvent(e, object), object, seed)}}
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func (r *ScenarioRun) writeFiles() error {
 func (r *ScenarioRun) Prepare() error {
 	r.Start = sim.Time(1 << 62) // placeholder until time zero is known, so that all earlier times are negative
 	r.awaited = awaitedObjects{}
-	r.settleIfLarge()
+	r.useFastStartIfClusterIsLarge()
 	if err := r.waitUntilReady(clusterReadyTimeout, r.unmetReadinessChecks); err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (r *ScenarioRun) Prepare() error {
 			return err
 		}
 		r.awaited.add(false, objects...)
-		r.settleIfLarge()
+		r.useFastStartIfClusterIsLarge()
 		if err := r.waitUntilPodsRun(objects); err != nil {
 			return err
 		}

@@ -38,7 +38,7 @@ func (r *ScenarioRun) applyManifestPlan() error {
 				r.awaited.add(true, ref)
 			}
 		}
-		r.settleIfLarge()
+		r.useFastStartIfClusterIsLarge()
 		if err := r.awaitRollouts(began); err != nil {
 			return err
 		}

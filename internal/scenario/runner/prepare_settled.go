@@ -15,8 +15,8 @@ const (
 	largeClusterPods  = 500
 )
 
-// settleIfLarge turns on the fast start if the cluster has many nodes, or many pods among those that are known so far.
-func (r *ScenarioRun) settleIfLarge() {
+// useFastStartIfClusterIsLarge turns on the fast start if the cluster has many nodes, or many pods among those that are known so far.
+func (r *ScenarioRun) useFastStartIfClusterIsLarge() {
 	if r.neverSettles || r.isSettling() {
 		return
 	}

@@ -188,7 +188,7 @@ func (n *Node) substitute(p *ParamResolver) {
 		if value, ok := p.Lookup(name); !ok && p.OnUnknownName != nil {
 			p.OnUnknownName(n, at, name)
 		} else if ok {
-			if !n.countSubstitutedBytes(value, p) {
+			if !n.tryAddSubstitutedBytes(value, p) {
 				return
 			}
 			if at == 0 && next == len(text) {
@@ -208,9 +208,9 @@ func (n *Node) substitute(p *ParamResolver) {
 	n.substitutions = made
 }
 
-// countSubstitutedBytes adds a value's size to the document's substitution total. It returns false if that exceeds the
+// tryAddSubstitutedBytes adds a value's size to the document's substitution total. It returns false if that exceeds the
 // limit.
-func (n *Node) countSubstitutedBytes(value ParamValue, p *ParamResolver) bool {
+func (n *Node) tryAddSubstitutedBytes(value ParamValue, p *ParamResolver) bool {
 	before := n.document.substitutedBytes
 	n.document.substitutedBytes += len(value.Text)
 	if value.Structured != nil {

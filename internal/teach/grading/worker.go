@@ -265,7 +265,8 @@ type replayer struct {
 	options drill.Options
 }
 
-// worstResult replays the session count times, with different randomness after "done", and returns the worst result.
+// worstResult grades the session as often as count says, and returns the worst result. The replays differ only in their randomness
+// after the learner has typed "done".
 func (r *replayer) worstResult(count int) (worst *drill.Result, err error) {
 	for n := range uint64(count) {
 		o := r.options

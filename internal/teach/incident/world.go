@@ -171,7 +171,8 @@ func (w *world) variablesFor(c *cause, n int) variables {
 		values[other] = order[len(order)-1]
 	}
 	choose("worker", "otherWorker", "workers", w.workers)
-	// Both roles are shuffled alike, so that in a stacked cluster both variables name the same machine.
+	// Control plane nodes and etcd members are shuffled with the same key, so that ${controlPlane} and ${etcd} name the same
+	// machine in a stacked cluster.
 	choose("controlPlane", "otherControlPlane", "servers", w.controlPlanes)
 	choose("etcd", "otherEtcd", "servers", w.etcds)
 	for _, param := range c.Vary {

@@ -52,7 +52,7 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 		default:
 			loaded, err = cli.LoadScenarioArgs([]string{file}, o.ParamOverrides...)
 		}
-		err = l.record(loaded, err, together)
+		err = l.recordLoadResult(loaded, err, together)
 		l.Valid = err == nil
 		all = append(all, l)
 		if o.Output == "json" {
@@ -76,11 +76,10 @@ func (o *LintOptions) Do(s *cli.Streams, files []string) error {
 	return nil
 }
 
-// record stores the problems and warnings from loading the file, and returns the part of err that concerns it. together
-// says that the file was loaded together with others.
-func (l *lintResult) record(loaded []cli.ScenarioInput, err error, together bool) error {
+// recordLoadResult stores the problems and warnings from loading the file, and returns the part of err that concerns it.
+func (l *lintResult) recordLoadResult(loaded []cli.ScenarioInput, err error, withOtherFiles bool) error {
 	var problems *source.Problems
-	if errors.As(err, &problems) && together {
+	if errors.As(err, &problems) && withOtherFiles {
 		err = problems.ErrForFile(l.File)
 	}
 	switch {
@@ -92,7 +91,7 @@ func (l *lintResult) record(loaded []cli.ScenarioInput, err error, together bool
 	default:
 		for _, in := range loaded {
 			l.Warnings = append(l.Warnings, slices.DeleteFunc(in.Warnings, func(w source.Problem) bool {
-				return together && w.File != l.File
+				return withOtherFiles && w.File != l.File
 			})...)
 		}
 	}

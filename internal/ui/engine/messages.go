@@ -27,8 +27,8 @@ type OpenRequest struct {
 	Link    string            `json:"link"`    // a scenario or a moment, such as quorum-loss@7:12?seed=3
 	Files   map[string]string `json:"files"`   // the files that the scenario needs, by name
 	History []string          `json:"history"` // the commands of earlier sessions, oldest first
-	// Drill is set by a page that shows the task of the scenario's drill. Other pages get the scenario's cluster, unless
-	// the link continues a drill.
+	// Drill starts the scenario as a graded exercise, like ksim drill. Otherwise a plain shell is opened on the scenario's
+	// cluster, unless Link holds the commands of an exercise that was begun earlier.
 	Drill   bool   `json:"drill"`
 	Student string `json:"student"` // the ID of the student who does the drill
 	Exam    string `json:"exam"`    // the name of the exam that the drill belongs to

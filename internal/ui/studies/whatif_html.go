@@ -32,7 +32,7 @@ func (o *WhatifOptions) writeHTML(w io.Writer, c *scenario.Copy, report *whatif.
 	return d.HTML(w)
 }
 
-// writeChangeHTML writes what a change makes worse as a page. report is about the changed cluster.
+// writeChangeHTML writes an HTML report of the regressions that a change causes. report is about the changed cluster.
 func (o *WhatifOptions) writeChangeHTML(w io.Writer, changed *scenario.Copy, result *change.Result, report *whatif.Report) error {
 	d, err := o.newDocument(changed, report)
 	if err != nil {

@@ -67,8 +67,8 @@ func method(name string, result *cel.Type, body func(...ref.Val) ref.Val, argume
 	return cel.Function(name, cel.MemberOverload(fmt.Sprint(name, arguments), arguments, result, cel.FunctionBinding(body)))
 }
 
-// succeeds returns a function that reports whether parse accepts its arguments.
-func succeeds(parse func(...ref.Val) ref.Val) func(...ref.Val) ref.Val {
+// asValidityCheck returns a function that reports whether parse accepts its arguments.
+func asValidityCheck(parse func(...ref.Val) ref.Val) func(...ref.Val) ref.Val {
 	return func(args ...ref.Val) ref.Val { return types.Bool(!types.IsError(parse(args...))) }
 }
 

@@ -54,10 +54,10 @@ func quantityLibrary() []cel.EnvOption {
 	}
 	return append(comparisons(t, func(a, b ref.Val) int { return quantityOf(a).Cmp(*quantityOf(b)) }),
 		function("quantity", t, parse, cel.StringType),
-		function("isQuantity", cel.BoolType, succeeds(parse), cel.StringType),
+		function("isQuantity", cel.BoolType, asValidityCheck(parse), cel.StringType),
 		function("sign", cel.IntType, func(args ...ref.Val) ref.Val { return types.Int(quantityOf(args[0]).Sign()) }, t),
 		method("asInteger", cel.IntType, asInteger, t),
-		method("isInteger", cel.BoolType, succeeds(asInteger), t),
+		method("isInteger", cel.BoolType, asValidityCheck(asInteger), t),
 		method("asApproximateFloat", cel.DoubleType, asFloat, t),
 		method("add", t, add, t, t),
 		method("add", t, add, t, cel.IntType),
@@ -105,8 +105,8 @@ func semverLibrary() []cel.EnvOption {
 	options := append(comparisons(t, func(a, b ref.Val) int { return semver.Compare(a.(opaque).key, b.(opaque).key) }),
 		function("semver", t, parse, cel.StringType),
 		function("semver", t, parse, cel.StringType, cel.BoolType),
-		function("isSemver", cel.BoolType, succeeds(parse), cel.StringType),
-		function("isSemver", cel.BoolType, succeeds(parse), cel.StringType, cel.BoolType))
+		function("isSemver", cel.BoolType, asValidityCheck(parse), cel.StringType),
+		function("isSemver", cel.BoolType, asValidityCheck(parse), cel.StringType, cel.BoolType))
 	for i, name := range []string{"major", "minor", "patch"} {
 		options = append(options, method(name, cel.IntType, func(args ...ref.Val) ref.Val {
 			numbers, _ := splitVersion(args[0].Value().(string))

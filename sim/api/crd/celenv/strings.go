@@ -85,7 +85,7 @@ func urlLibrary() []cel.EnvOption {
 	}
 	return []cel.EnvOption{
 		function("url", urlType, parse, cel.StringType),
-		function("isURL", cel.BoolType, succeeds(parse), cel.StringType),
+		function("isURL", cel.BoolType, asValidityCheck(parse), cel.StringType),
 		getter("getScheme", func(u *url.URL) string { return u.Scheme }),
 		getter("getHost", func(u *url.URL) string { return u.Host }),
 		getter("getHostname", (*url.URL).Hostname),

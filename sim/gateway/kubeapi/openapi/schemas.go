@@ -210,13 +210,14 @@ func (w *documentBuilder) addGVKExtension(name string, gvk schema.GroupVersionKi
 	}
 }
 
-// withTypeAndObjectMeta adds the apiVersion, kind and metadata properties to a schema, copying them from the type like.
-func (w *documentBuilder) withTypeAndObjectMeta(s jsonObject, like reflect.Type) jsonObject {
+// withTypeAndObjectMeta adds the apiVersion, kind and metadata properties to a schema. It copies them from the Go type
+// given as template.
+func (w *documentBuilder) withTypeAndObjectMeta(s jsonObject, template reflect.Type) jsonObject {
 	properties, _ := s["properties"].(jsonObject)
 	if properties == nil {
 		properties = jsonObject{}
 	}
-	for _, f := range w.typeDefinitions.Fields(like, w.minorVersion) {
+	for _, f := range w.typeDefinitions.Fields(template, w.minorVersion) {
 		if f.Name != "items" {
 			properties[f.Name] = w.withDescription(w.schemaFor(f.Type), f.Description)
 		}
