@@ -153,6 +153,9 @@ func (b *Batch) owns(run Run) bool { return !b.IsShard() || b.owners[run] == b.s
 // describeKeptRuns tells the user of a command that ends early which of its work is not lost.
 func (b *Batch) describeKeptRuns() string {
 	kept := int(b.made.Load() + b.found.Load())
+	if kept == 0 {
+		return "no run has finished, so nothing was added to " + b.folder.path
+	}
 	return story.InflectForCount(kept, "{n} finished {run is|runs are} kept in ") + b.folder.path + "; the same command continues from there"
 }
 

@@ -124,7 +124,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	var groups [][]*story.RunRecord // one group per scenario, with a run for each seed
 	var missing []*story.RunRecord  // stand-ins for the scenarios that have no result
 	for i, in := range loaded {
-		group := source.runsToReport(runs[i*o.Runs : (i+1)*o.Runs])
+		group := source.runsToReport(runs[i*o.Runs:(i+1)*o.Runs], work.StopReason() != nil)
 		if len(group) == 0 {
 			if work.StopReason() != nil {
 				s.PrintNote("%s: stopped before it had a result", in.Word)

@@ -96,16 +96,16 @@ func (r *scenarioRuns) runAll(inputs []cli.ScenarioInput, o runner.Options) ([]*
 // runsToReport takes the runs of one scenario, with nil for each that has no result, and returns those that the report covers. If
 // that is not all of them, it sets their Interruption, so that no report presents them as the whole series.
 //
-// After Ctrl-C, the runs that this process has finished beyond the first gap are left out, because they would bias the statistics
-// toward seeds that finish sooner.
-func (r *scenarioRuns) runsToReport(runs []*story.RunRecord) []*story.RunRecord {
+// If the runs were stopped, as by Ctrl-C, those that this process has finished beyond the first gap are left out, because they
+// would bias the statistics toward seeds that finish sooner.
+func (r *scenarioRuns) runsToReport(runs []*story.RunRecord, stopped bool) []*story.RunRecord {
 	firstGap := slices.Index(runs, nil)
 	if firstGap < 0 {
 		return runs
 	}
 	var finished []*story.RunRecord
 	for i, run := range runs {
-		if run != nil && (i < firstGap || r.StopReason() == nil || r.stored[run] != nil) {
+		if run != nil && (i < firstGap || !stopped || r.stored[run] != nil) {
 			finished = append(finished, run)
 		}
 	}
