@@ -30,7 +30,7 @@ func (r *hugePageRange) extendBeforeCollection(heap, ceiling uint64) {
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	// The range uses no memory until it is touched, but it counts toward the limit that the kernel enforces.
-	wanted := min(2*heap, ceiling/2)
+	wanted := min(2*heap, ceiling/2, maxHugePageBytes)
 	if r.extend == nil || wanted < r.size+minHugePageExtension || heap > wanted {
 		return
 	}
@@ -44,3 +44,7 @@ func (r *hugePageRange) extendBeforeCollection(heap, ceiling uint64) {
 // minHugePageExtension is the smallest step by which the range grows, in bytes. The runtime could put a much smaller block
 // into a gap of the existing heap.
 const minHugePageExtension = 256 << 20
+
+// maxHugePageBytes is the largest size of the range. Memory in huge pages returns to the kernel less readily, and the largest
+// supported cluster must stay below 8 GB.
+const maxHugePageBytes = 4 << 30

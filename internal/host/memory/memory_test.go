@@ -99,6 +99,7 @@ func TestHugePagesGrowAheadOfTheHeap(t *testing.T) {
 		"a small heap":                       {heap: 200 * mb, ceiling: 20000 * mb},
 		"a heap that fills the range":        {heap: 400 * mb, ceiling: 20000 * mb, extensions: []int{400 * mb}},
 		"at most half of the limit":          {heap: 600 * mb, ceiling: 2000 * mb, extensions: []int{600 * mb}},
+		"at most 4 GiB":                      {heap: 3000 * mb, ceiling: 20000 * mb, extensions: []int{3696 * mb}},
 		"a heap above half of the limit":     {heap: 1100 * mb, ceiling: 2000 * mb},
 		"a limit that leaves no room at all": {heap: 300 * mb, ceiling: 800 * mb},
 	} {
