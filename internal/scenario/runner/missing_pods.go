@@ -81,7 +81,7 @@ func (r *ScenarioRun) countMissingPods(w awaitedWorkload) (missing int, example 
 	for _, pod := range w.pods {
 		isIntended := isUnschedulable(pod) || r.isMeantToFail(pod)
 		switch {
-		case w.isUp(pod):
+		case w.isUp(pod) && describeCrash(pod) == "":
 			missing--
 		case isIntended && startsPodsInOrder(w.object):
 			return 0, nil // the later pods wait for this one
@@ -106,6 +106,17 @@ func (w awaitedWorkload) isUp(pod *corev1.Pod) bool {
 		return isPodReady(pod)
 	}
 	return pod.Status.Phase == corev1.PodRunning && containerFailure(pod) == ""
+}
+
+// describeCrash says which container of a running pod has just failed, or returns "". A container that keeps crashing is in this
+// state for a while before it shows CrashLoopBackOff.
+func describeCrash(pod *corev1.Pod) string {
+	for _, c := range pod.Status.ContainerStatuses {
+		if ended := c.State.Terminated; ended != nil && ended.ExitCode != 0 && pod.Status.Phase == corev1.PodRunning {
+			return fmt.Sprintf("%s: container %s exited with status %d", ended.Reason, c.Name, ended.ExitCode)
+		}
+	}
+	return ""
 }
 
 // isMeantToFail reports whether the dump shows a pod failing, or an annotation tells one of its containers to fail.
@@ -152,7 +163,7 @@ func (w awaitedWorkload) failure(pod *corev1.Pod, warnings map[types.UID]*corev1
 		}
 		return ""
 	}
-	if failure := containerFailure(pod); failure != "" {
+	if failure := cmp.Or(containerFailure(pod), describeCrash(pod)); failure != "" {
 		return failure
 	}
 	if hasEnded(pod) {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 
 	"ksim/internal/scenario"
 )
@@ -60,6 +62,16 @@ func TestPodsThatAreMissingAtTheStartAreReportedWithTheReason(t *testing.T) {
 	for i, pattern := range want {
 		assert.Regexp(t, pattern, lines[i])
 	}
+}
+
+func TestAPodWhoseContainerHasJustCrashedCountsAsMissing(t *testing.T) {
+	crashed := &corev1.Pod{Status: corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{
+		{Name: "app", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{Reason: "Error", ExitCode: 1}}},
+	}}}
+	w := awaitedWorkload{object: &appsv1.Deployment{}, desired: 1, pods: []*corev1.Pod{crashed}}
+	missing, example := (&ScenarioRun{Scenario: &scenario.Scenario{}}).countMissingPods(w)
+	assert.Equal(t, 1, missing)
+	assert.Equal(t, "Error: container app exited with status 1", w.failure(example, nil))
 }
 
 func TestASlowStatefulSetIsAwaitedEvenBeyondTheLongestLeadTime(t *testing.T) {
