@@ -203,3 +203,63 @@ func TestRunThatEndsDuringEvictionsCountsOnlyWrittenDeletionsAsMarked(t *testing
 	assert.Contains(t, text.String(), "the controller's request has not gone through yet")
 	assert.NotContains(t, text.String(), "marked for deletion")
 }
+
+func TestFailureIsCalledUnfinishedOnlyIfALongerRunEndsWithOtherCounts(t *testing.T) {
+	const (
+		loseZone = `{at: 10s, run: fault crash zone/a}`
+		budget   = `{at: 1s, run: kubectl create pdb web --selector app=web --max-unavailable %d}, `
+		drain    = `{at: 10s, run: "for i in $(seq 12); do kubectl drain worker-$i --ignore-daemonsets >/dev/null 2>&1 & done"}`
+	)
+	for _, c := range []struct {
+		name, flags, steps string
+		end                time.Duration
+		unfinished         bool
+	}{
+		{"the nodes are not noticed yet", "", loseZone, 40 * time.Second, true},
+		{"pods still tolerate the taints", "node-eviction-rate: 100", loseZone, 85 * time.Second, true},
+		{"all pods have just been replaced", "node-eviction-rate: 100", loseZone, 110 * time.Second, false},
+		{"evictions are switched off", "node-eviction-rate: 0", loseZone, 2 * time.Minute, false},
+		{"no controller manager is left", "", `{at: 10s, run: fault crash zone/a zone/b}`, time.Minute, false},
+		{"a drain makes progress", "", fmt.Sprintf(budget, 1) + drain, 29 * time.Second, true},
+		{"a drain is blocked", "", fmt.Sprintf(budget, 0) + drain, 140 * time.Second, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			failureAt := func(end time.Duration) *story.LargeFailure {
+				s := largeFailureScenario(t, c.flags, c.steps)
+				s.Duration = &end
+				run, err := story.Simulate(s, 1, runner.Options{OmitEvents: true})
+				require.NoError(t, err)
+				failure := story.DescribeLargeFailure(run)
+				require.NotNil(t, failure)
+				return failure
+			}
+			short, long := failureAt(c.end), failureAt(c.end+90*time.Second)
+			require.Equal(t, c.unfinished, short.Rows[len(short.Rows)-1].FailureCounts != long.Rows[len(long.Rows)-1].FailureCounts)
+			assert.Equal(t, c.unfinished, short.Unfinished != "")
+		})
+	}
+}
+
+func TestReportNamesWhatEndsOrPreventsTheWorkOfALostZone(t *testing.T) {
+	const (
+		loseZone = `{at: 20s, run: fault crash zone/a}`
+		crowd    = `{at: 1s, run: "for n in $(seq 9); do for w in 1 4 7; do kubectl run p-$w-$n --image nginx ` +
+			`--overrides '{\"spec\": {\"nodeName\": \"worker-'$w'\"}}'; done; done"}, `
+		job = `{at: 1s, run: "kubectl create job batch --image busybox --dry-run=client -o json -- sleep 9999 | ` +
+			`jq '.spec.parallelism = 36 | .spec.backoffLimit = 0 | .spec.template.spec.tolerations = ` +
+			`[{key: \"node.kubernetes.io/unreachable\", operator: \"Exists\", effect: \"NoExecute\", tolerationSeconds: 5}]' | ` +
+			`kubectl create -f -"}, `
+	)
+	for _, c := range []struct{ flags, steps, says, doesNotSay string }{
+		{"node-eviction-rate: 0", loseZone, "no pod is evicted, because node-eviction-rate is 0", "evictions go on"},
+		{"", job + loseZone, "fails: Job has reached the specified backoff limit", "the first pod was marked at"},
+		{"kube-api-qps: 1, kube-api-burst: 1", crowd + loseZone, "the first pod was marked at", "backoff limit"},
+	} {
+		run, err := story.Simulate(largeFailureScenario(t, c.flags, c.steps), 1, runner.Options{OmitEvents: true})
+		require.NoError(t, err)
+		var text bytes.Buffer
+		story.WriteText(&text, run, story.Style{Width: 1000})
+		assert.Contains(t, text.String(), c.says)
+		assert.NotContains(t, text.String(), c.doesNotSay)
+	}
+}

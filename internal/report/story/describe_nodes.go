@@ -40,6 +40,9 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 				text += fmt.Sprintf(" after being rate limited for %s (%s)", FormatDuration(e.Wait), e.Setting)
 			}
 			taints = append(taints, Line{ToneDetail, text + m.evictionDeadline(e, its, m.podsOn(s.subjects(), e.T), "")})
+			if strings.HasSuffix(e.Name, ":NoExecute") && m.areEvictionsSuspendedAt(e) {
+				taints = append(taints, Line{ToneDetail, "the taint was already on its way when evictions were suspended"})
+			}
 		}
 	}
 	if unready > 0 {
@@ -49,8 +52,51 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 		}
 		m.stalePodStatusReported = true
 		lines = append(lines, Line{ToneDetail, text})
+		// The controller reports a node when it has marked all its pods, which takes long if its requests are throttled.
+		if first := m.sinceScenarioStart(m.firstPodMarkedNotReadyAt(s)); s.T-first >= noticeableMarkingTime {
+			lines = append(lines, Line{ToneDetail, "the first pod was marked at " + FormatClock(first)})
+		}
 	}
 	return append(lines, taints...)
+}
+
+// noticeableMarkingTime is how much earlier than its timeline entry a pod must have been marked not ready for the report to
+// say so. A heuristic: one pass of the node lifecycle controller.
+const noticeableMarkingTime = 5 * time.Second
+
+// firstPodMarkedNotReadyAt returns the earliest time at which a pod of the entry's PodsMarkedNotReady events stopped being
+// ready. The result is no later than the entry's last event.
+func (m *runIndex) firstPodMarkedNotReadyAt(s *TimelineEntry) sim.Time {
+	first := s.lastEventTime()
+	for _, e := range s.events {
+		if e.Reason != "PodsMarkedNotReady" {
+			continue
+		}
+		node := nodeNameOfEvent(m, e)
+		lost := m.At(NodeChange, node, e.T)
+		if lost.State == NodeReady {
+			continue
+		}
+		for _, i := range m.podsByNode[node] {
+			changes := m.run.Pods[i].StatusChanges
+			for n := 1; n < len(changes); n++ {
+				if changes[n-1].Ready && !changes[n].Ready && changes[n].Time >= lost.Time {
+					first = min(first, changes[n].Time)
+				}
+			}
+		}
+	}
+	return first
+}
+
+// areEvictionsSuspendedAt reports whether the controller manager that emitted e had just stopped all evictions, because no node was Ready.
+func (m *runIndex) areEvictionsSuspendedAt(e *sim.Event) bool {
+	for _, zone := range slices.Backward(m.zoneEvents) {
+		if zone.T <= e.T {
+			return zone.Reason == "FullDisruption" && zone.Machine == e.Machine && e.T.Sub(zone.T) < time.Minute
+		}
+	}
+	return false
 }
 
 // notReadyCause says why nodes are NotReady: what their kubelets reported, or how long heartbeats were missing.

@@ -181,7 +181,11 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 	for _, w := range known {
 		isKnown[workloadKey{w.Namespace, w.Name}] = true
 	}
-	isThere := func(p *PodLifecycle) bool { return p.CreatedAt <= run.Start }
+	isThere := func(p *PodLifecycle) bool {
+		// A dump often has evicted pods that their controller has long replaced.
+		isLeftover := objectKind(p.Owner) == "replicaset" && p.TerminatedAt != 0 && p.TerminatedAt <= run.Start
+		return p.CreatedAt <= run.Start && !isLeftover
+	}
 	for _, p := range filter(run.Pods, isThere) {
 		if key := (workloadKey{objectNamespace(p.Name), p.Workload}); !isSystemPod(p) && !isKnown[key] {
 			isKnown[key] = true

@@ -6,10 +6,8 @@ import (
 	"sort"
 	"time"
 
-	"ksim/internal/report/layout"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
-	"ksim/sim/controlplane"
 )
 
 // This file counts nodes and pods over time, for failures that are too large to follow node by node.
@@ -112,32 +110,10 @@ func DescribeLargeFailure(run *RunRecord) *LargeFailure {
 	perSecond, peak := counter.sum(began)
 	l := &LargeFailure{Nodes: len(hit), Rows: selectRows(perSecond), Peak: peak, RateLimits: run.rateLimitDelays(began),
 		Caveat: overloadCaveat}
-	if !run.Paused && run.Interruption == "" && l.isUnfoldingAt(run.Duration) {
+	if !run.Paused && run.Interruption == "" && l.isUnfolding(counter.runIndex, hit) {
 		l.Unfinished = describeUnfinishedFailure(run)
 	}
 	return l
-}
-
-// isUnfoldingAt reports whether, at the given end of the run, the counts had just changed or work was waiting for its turn.
-func (l *LargeFailure) isUnfoldingAt(end time.Duration) bool {
-	const recent = 15 * time.Second // A heuristic: longer than the default time between the evictions of two nodes.
-	if n := len(l.Rows); n > 0 && end-time.Duration(l.Rows[n-1].T) < recent {
-		return true
-	}
-	return slices.ContainsFunc(l.RateLimits, func(d RateLimitDelay) bool {
-		// These two stop evictions for as long as the nodes are lost, so a longer run would show nothing new.
-		isSuspension := d.Kind == controlplane.LimitSmallUnhealthyZone || d.Kind == controlplane.LimitAllNodesNotReady
-		return d.Ongoing && !isSuspension
-	})
-}
-
-func describeUnfinishedFailure(run *RunRecord) string {
-	setting := "duration"
-	if run.Scenario != nil && run.Scenario.HasParam("for") {
-		setting = "for"
-	}
-	return "The failure was still unfolding when the run ended at " + FormatClock(run.Duration) + ", so the last counts are not " +
-		"its final state. To see that, run for longer with --set" + layout.NBSP + setting + "=DURATION."
 }
 
 // nodeColumn returns the column that a change is about, or -1, and whether its node counts in that column afterward.

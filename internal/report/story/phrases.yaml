@@ -73,6 +73,7 @@ WebhookFails:
 WebhookSkipped: {tone: loss, said: "the webhook $name is not responding; its failurePolicy lets requests through unchecked"}
 WebhookAnswers: {tone: repair, rank: applications, next: "{admits|admit} requests again"}
 Evicted: {tone: loss, rank: applications, next: "is evicted by {its kubelet|their kubelets}"}
+JobFailing: {tone: loss}
 BackoffLimitExceeded: {tone: loss, rank: applications, next: fails permanently}
 DetachWaits: {said: "stays attached to $related, which is not healthy and so cannot unmount it"}
 ForceDetach:

@@ -219,6 +219,16 @@ func TestPodReadyBeforeFirstStepOmitsWaitReason(t *testing.T) {
 	}
 }
 
+func TestEvictedPodThatWasReplacedBeforeTheStartIsNotCounted(t *testing.T) {
+	const start = sim.Time(time.Minute)
+	running := &PodLifecycle{Name: "pod/default/web-2", Owner: "replicaset/default/web-7c9d", Workload: "web", Node: "worker-1"}
+	evicted := &PodLifecycle{Name: "pod/default/web-1", Owner: running.Owner, Workload: "web", Node: "worker-2",
+		ReadyAt: neverHappenedTime, TerminatedAt: start}
+	lines := DescribeInitialState(&RunRecord{Start: start, Duration: time.Hour, Pods: []*PodLifecycle{evicted, running},
+		Before: &Snapshot{Workloads: []Workload{{Name: "web", Namespace: "default", Wanted: 1}}}})
+	assert.Equal(t, "web 1/1 on worker-1", lines[len(lines)-1])
+}
+
 func TestStatefulSetPodReplacesPodWithSameName(t *testing.T) {
 	life := func(name string, created, marked time.Duration) *PodLifecycle {
 		return &PodLifecycle{Name: "pod/default/" + name, Owner: "statefulset/default/db",

@@ -143,6 +143,10 @@ func (s *jobSync) addInterimCondition() bool {
 	case batchv1.JobFailureTarget:
 		s.job.Status.Conditions = append(s.job.Status.Conditions, *c)
 		s.finishedCondition = s.newCondition(batchv1.JobFailed, c.Reason, c.Message)
+		if s.release.JobAwaitsPodTermination && s.terminating > 0 { // The Event comes with Failed, which a lost node delays forever.
+			s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "JobFailing", Object: api.TraceObjectName(s.job),
+				Message: "fails: " + c.Message + "; it is marked Failed when all its pods have stopped"})
+		}
 		return true
 	case batchv1.JobSuccessCriteriaMet:
 		announced := hasJobCondition(s.job, batchv1.JobSuccessCriteriaMet)

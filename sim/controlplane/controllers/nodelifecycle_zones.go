@@ -156,7 +156,7 @@ func (nc *nodeLifecycleController) currentZoneState(z *zone) zoneState {
 func (nc *nodeLifecycleController) enterMasterDisruption(p *sim.Proc) {
 	message := "all nodes are NotReady: pod eviction is suspended"
 	if !nc.evictByTimeout {
-		message += ", and no node keeps a NoExecute taint"
+		message += ", and NoExecute taints are removed"
 	}
 	nc.emitTraceEvent(sim.Event{Level: sim.LevelSignificant, Reason: "FullDisruption", Object: "controller/node-lifecycle-controller",
 		Message: message})
@@ -269,23 +269,33 @@ func (nc *nodeLifecycleController) emitZoneState(z *zone, state zoneState) {
 	if z.state == zoneStateInitial && state == zoneStateNormal {
 		return
 	}
-	what := map[zoneState]string{
-		zoneStateNormal:         "taints and evictions go on as usual",
-		zoneStateFullDisruption: "evictions go on, since other zones have Ready nodes",
-		zoneStatePartialDisruption: fmt.Sprintf("too many for a zone of up to %d, so no further node is tainted NoExecute",
-			nc.options.LargeClusterSizeThreshold),
-	}[state]
-	if state == zoneStatePartialDisruption && z.ready+z.notReady > int(nc.options.LargeClusterSizeThreshold) {
-		what = fmt.Sprintf("further nodes are tainted at %s/s (secondary-node-eviction-rate)",
-			controlplane.TrimDecimal(nc.options.SecondaryNodeEvictionRate.String()))
-	}
 	level := sim.LevelSignificant
 	if z.state == zoneStateFullDisruption && state == zoneStateNormal { // both states have the same eviction rate
 		level = sim.LevelDetail
 	}
 	nc.scope.Emit(sim.Event{Level: level, Reason: "ZoneStateChanged", Object: "controller/node-lifecycle-controller",
-		Setting: "unhealthy-zone-threshold", Message: z.describeNotReady() + ": " + what,
+		Setting: "unhealthy-zone-threshold", Message: z.describeNotReady() + ": " + nc.describeEvictionsIn(z, state),
 		Details: sim.Details{How: string(state), Name: z.name(), Count: int64(z.notReady), Total: int64(z.ready + z.notReady)}})
+}
+
+// describeEvictionsIn says what a state of the zone means for the eviction of pods from its lost nodes.
+func (nc *nodeLifecycleController) describeEvictionsIn(z *zone, state zoneState) string {
+	treated, usual := "tainted NoExecute", "taints and evictions go on as usual"
+	if nc.evictByTimeout {
+		treated, usual = "cleared of pods", "evictions go on as usual"
+	}
+	switch large := z.ready+z.notReady > int(nc.options.LargeClusterSizeThreshold); {
+	case state == zoneStatePartialDisruption && large:
+		return fmt.Sprintf("further nodes are %s at %s/s (secondary-node-eviction-rate)", treated,
+			controlplane.TrimDecimal(nc.options.SecondaryNodeEvictionRate.String()))
+	case state == zoneStatePartialDisruption:
+		return fmt.Sprintf("too many for a zone of up to %d, so no further node is %s", nc.options.LargeClusterSizeThreshold, treated)
+	case nc.options.NodeEvictionRate <= 0:
+		return "no pod is evicted, because node-eviction-rate is 0"
+	case state == zoneStateFullDisruption:
+		return "evictions go on, since other zones have Ready nodes"
+	}
+	return usual
 }
 
 // describeNotReady describes how many of the zone's nodes are NotReady.
