@@ -225,7 +225,6 @@ func TestMistakesWithResultFoldersAreExplained(t *testing.T) {
 		"run mine.yaml --experiment shell --results runs":         "cannot be combined with --results",
 		"run mine.yaml --results=":                                "--results: the value is empty",
 		"run mine.yaml --results runs --shard=":                   "--shard: the value is empty",
-		"topology compare single --question why":                  "requires -o html",
 		"whatif --context production --results runs":              "--context: not with --results",
 	} {
 		assert.Contains(t, runKsim(t, cli.ExitUsage, strings.Fields(command)...), want, command)

@@ -33,9 +33,6 @@ type Options struct {
 // InUse reports whether the options ask for stored results, either in this process or in the Kubernetes Job that it prints.
 func (o *Options) InUse() bool { return o.ResultFolder != "" || o.Shard != "" || o.JobShards > 0 }
 
-// SkipsReport reports whether the command ends without its report, because it is a shard or prints a Job.
-func (o *Options) SkipsReport() bool { return o.Shard != "" || o.JobShards > 0 }
-
 // maxShards is the largest allowed number of shards. A heuristic: no command has that many runs.
 const maxShards = 10000
 

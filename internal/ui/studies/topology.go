@@ -3,7 +3,6 @@ package studies
 import (
 	"bytes"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -67,9 +66,6 @@ func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 	}
 	if o.TimeBudget < 0 || o.TimeBudget > 24*time.Hour {
 		return fmt.Errorf("--budget: %s, want 0s to 24h", o.TimeBudget)
-	}
-	if o.Question != "" && o.Output != "html" && !o.Batch.SkipsReport() {
-		return errors.New("--question: requires -o html, the only output that has a heading")
 	}
 	if slices.ContainsFunc(availabilityFlags(), s.Command.Flags().Changed) {
 		o.Availability = true
