@@ -158,10 +158,10 @@ func (c *Cluster) Setenv() {
 func (c *Cluster) Run(command string) string {
 	c.t.Helper()
 	var out bytes.Buffer
-	status, begun := make(chan int), false
+	status, started := make(chan int), false
 	c.commands <- func() bool {
-		if f := c.session; !begun {
-			f.Terminal, begun = &shell.LiveIO{Stdout: &out, Stderr: &out}, true
+		if f := c.session; !started {
+			f.Terminal, started = &shell.LiveIO{Stdout: &out, Stderr: &out}, true
 			f.TypeWithoutSuspendingSteps(command)
 		} else if !f.IsCommandRunning() {
 			f.Terminal = nil

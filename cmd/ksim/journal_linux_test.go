@@ -187,8 +187,8 @@ func TestARunningCommandIsResumedAsInterrupted(t *testing.T) {
 
 func TestAnExamResumesAfterAClosedTerminal(t *testing.T) {
 	enterStudentFolder(t)
-	sit := func() *ksimTerminal { return startOnTerminal(t, "drill", "../exam.yaml", "--student", "ann") }
-	k := sit()
+	startExam := func() *ksimTerminal { return startOnTerminal(t, "drill", "../exam.yaml", "--student", "ann") }
+	k := startExam()
 	assert.Contains(t, k.waitFor(promptEnd), "You have 90 minutes")
 	k.run("fault start worker-1")
 	assert.Contains(t, k.run("done"), "Drill 2 of 2")
@@ -197,14 +197,14 @@ func TestAnExamResumesAfterAClosedTerminal(t *testing.T) {
 	later := regexp.MustCompile(`began: \d+`).ReplaceAllString(readText(t, "ann.yaml"), halfAnHourAgo)
 	require.NoError(t, os.WriteFile("ann.yaml", []byte(later), 0o644))
 
-	k = sit()
+	k = startExam()
 	shown := k.waitFor(promptEnd)
 	assert.Contains(t, shown, "Resuming the exam from ann.yaml")
 	assert.Contains(t, shown, "Drill 2 of 2, worth 30 points. 60 of 90 minutes are left.")
 	k.hangUp()
 	assert.Regexp(t, `ann +20/50`, runKsim(t, cli.ExitOK, "grade", "../exam.yaml", "."))
 
-	k = sit()
+	k = startExam()
 	k.waitFor(promptEnd)
 	k.run("fault start worker-1")
 	k.press("done\r")
@@ -212,7 +212,7 @@ func TestAnExamResumesAfterAClosedTerminal(t *testing.T) {
 	finished := readText(t, "ann.yaml")
 	assert.Contains(t, finished, "minutes: 30\n")
 
-	k = sit()
+	k = startExam()
 	assert.Contains(t, k.waitFor(promptEnd), "Your finished attempt stays in ann.yaml")
 	k.run("done")
 	k.press("done\r")

@@ -172,7 +172,7 @@ func bundledLicenseNotices(t *testing.T) []licenseNotice {
 // collectLicenseNotices adds the notices found in a package directory and in its parents up to the module root.
 func collectLicenseNotices(t *testing.T, found map[string]licenseNotice, module, root, dir string) {
 	t.Helper()
-	any := false
+	foundAny := false
 	for {
 		files, err := os.ReadDir(dir)
 		require.NoError(t, err)
@@ -185,12 +185,12 @@ func collectLicenseNotices(t *testing.T, found map[string]licenseNotice, module,
 			inside, err := filepath.Rel(root, filepath.Join(dir, file.Name()))
 			require.NoError(t, err)
 			name := module + ": " + filepath.ToSlash(inside)
-			found[name], any = licenseNotice{name, string(text)}, true
+			found[name], foundAny = licenseNotice{name, string(text)}, true
 		}
 		if dir == root {
 			break
 		}
 		dir = filepath.Dir(dir)
 	}
-	require.True(t, any, "%s has no license text: may ksim contain it?", module)
+	require.True(t, foundAny, "%s has no license text: may ksim contain it?", module)
 }

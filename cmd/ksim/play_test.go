@@ -86,7 +86,7 @@ func TestRewindCompareAndSaveEndToEnd(t *testing.T) {
 		}
 		return screenText(screen)
 	}
-	look := func(name string) {
+	checkScreen := func(name string) {
 		for _, size := range [][2]int{{200, 60}, {120, 40}, {80, 24}} {
 			screen.SetSize(size[0], size[1])
 			cockpit.WaitForForecast(screen)
@@ -99,18 +99,18 @@ func TestRewindCompareAndSaveEndToEnd(t *testing.T) {
 	}
 	assert.Contains(t, press(" "), "All is well")
 	assert.Contains(t, press("$", "fault crash etcd/leader", "enter"), "API writes fail while etcd elects a leader")
-	look("election")
+	checkScreen("election")
 	press(":", "1:00", "enter")
-	look("elected")
+	checkScreen("elected")
 
 	assert.Contains(t, press(":", "0:10", "enter"), "LOOKING BACK from 1:00")
 	press("down", "down", "down", "b")
 	assert.Contains(t, screenText(screen), "fault crash worker-1")
 	assert.Contains(t, press("enter"), "worker-1 ")
 	press(":", "1:30", "enter")
-	look("second-try")
+	checkScreen("second-try")
 	press("=")
-	look("compared")
+	checkScreen("compared")
 
 	press("esc", "$", "kubectl cordon worker-2", "enter")
 	assert.Contains(t, press("u"), "undone: $ kubectl cordon worker-2")

@@ -47,8 +47,8 @@ func TestSweepShowsBenefitAndCostOfSetting(t *testing.T) {
 	}
 	assert.Equal(t, whole, run(cli.ExitOK, append(command, "--results", "runs")...))
 
-	for set, told := range map[string]string{"workers=2": "want several values", "workers": "want name=value,value",
+	for set, wantError := range map[string]string{"workers=2": "want several values", "workers": "want name=value,value",
 		"wrokers=2,3": `"wrokers"`, "workers=2,many": "many"} {
-		assert.Contains(t, run(cli.ExitUsage, "sweep", "node-failure", "--set", set), told)
+		assert.Contains(t, run(cli.ExitUsage, "sweep", "node-failure", "--set", set), wantError)
 	}
 }

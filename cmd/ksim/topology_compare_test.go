@@ -271,7 +271,7 @@ func assertMatchesPublishedGuidance(t *testing.T, decisions []studies.TopologyDe
 	}
 
 	minutes := func(i int) float64 {
-		return of["one-or-three"].Topologies[i].Promises[outage.SLOWrite].AnnualDowntime.Total()
+		return of["one-or-three"].Topologies[i].SLOs[outage.SLOWrite].AnnualDowntime.Total()
 	}
 	assert.Contains(t, of["one-or-three"].Answer.Verdict, "The runs favour stacked-3-two-balancers")
 	assert.Greater(t, minutes(0), 5*minutes(1))

@@ -117,9 +117,9 @@ func generateScenario(c *rootCauseCase, random *rand.Rand) string {
 		fmt.Fprintf(&steps, "\t- at: %s\n\t\trun: |\n\t\t\t%s\n", at, strings.Join(lines, "\n\t\t\t"))
 		at += time.Duration(1+random.IntN(4)) * time.Second
 	}
-	any := func() string { return commandsUnrelatedToCause[random.IntN(len(commandsUnrelatedToCause))] }
+	randomCommand := func() string { return commandsUnrelatedToCause[random.IntN(len(commandsUnrelatedToCause))] }
 	for range random.IntN(3) {
-		step(any())
+		step(randomCommand())
 	}
 	if random.IntN(2) == 0 {
 		step(commandsWithTransientEffects[random.IntN(len(commandsWithTransientEffects))])
@@ -130,12 +130,12 @@ func generateScenario(c *rootCauseCase, random *rand.Rand) string {
 	case 0:
 		step(c.command)
 	case 1:
-		step(any(), c.command, any())
+		step(randomCommand(), c.command, randomCommand())
 	case 2:
-		step("for i in 1; do", "  "+c.command, "done", any())
+		step("for i in 1; do", "  "+c.command, "done", randomCommand())
 	}
 	for range random.IntN(3) {
-		step(any())
+		step(randomCommand())
 	}
 	masters := "topology: single"
 	if c.needsHA {

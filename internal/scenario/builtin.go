@@ -275,11 +275,11 @@ func FromManifests(files []Source, set ...Param) (*Scenario, error) {
 		Run     string `json:"run,omitempty"`
 		Finally string `json:"finally,omitempty"`
 	}
-	made := entry{Name: "the objects of the manifests", At: "1m", Run: "kubectl get"}
+	listObjects := entry{Name: "the objects of the manifests", At: "1m", Run: "kubectl get"}
 	for _, m := range s.Bundle {
-		made.Run += " -f " + path.Join(ManifestDir, m.Name)
+		listObjects.Run += " -f " + path.Join(ManifestDir, m.Name)
 	}
-	steps := []entry{made}
+	steps := []entry{listObjects}
 	expected := []entry{}
 	seen := map[string]bool{}
 	for _, o := range s.ManifestObjects() {

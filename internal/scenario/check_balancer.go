@@ -127,7 +127,7 @@ func (c *validator) checkLoadBalancer(in *Cluster, s *spec.ClusterSpec) {
 	case spec.BalancerKubeVIP:
 		c.checkKubeVIP(b, s)
 	}
-	if apart := c.NodeOf(&in.Network); apart.Get("betweenZones") != nil && b.Kind != "" && s.VirtualIPSpansZones() {
+	if networkNode := c.NodeOf(&in.Network); networkNode.Get("betweenZones") != nil && b.Kind != "" && s.VirtualIPSpansZones() {
 		c.warn(&b.Kind, 0, "kind: the virtual IP moves by ARP, so all zones must be in one subnet; ksim assumes they are")
 	}
 }

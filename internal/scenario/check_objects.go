@@ -338,8 +338,8 @@ func (m *manifestChecker) reportStrictError(message string, object reflect.Type)
 		if above := m.root.FindByFieldPath(parent); above != nil && above.Key(last) != nil {
 			node = above.Key(last)
 		}
-		if there := source.JSONKeys(object, parent); strings.HasPrefix(message, "unknown") && len(there) > 0 {
-			message += source.SuggestClosestWord(last, there) + "; allowed: " + strings.Join(source.SortWordsBySimilarity(last, there), ", ")
+		if knownKeys := source.JSONKeys(object, parent); strings.HasPrefix(message, "unknown") && len(knownKeys) > 0 {
+			message += source.SuggestClosestWord(last, knownKeys) + "; allowed: " + strings.Join(source.SortWordsBySimilarity(last, knownKeys), ", ")
 		}
 	}
 	m.errorAtYAMLNode(node, "%s", message)

@@ -50,16 +50,16 @@ func TestIneffectiveSettingsWarnOnceWithAllPositions(t *testing.T) {
 			return os.ReadFile(filepath.Join("testdata/noted", path))
 		}})
 		require.NoError(t, err)
-		var told strings.Builder
+		var got strings.Builder
 		for _, w := range s.Warnings {
-			told.WriteString(w.String() + "\n")
+			got.WriteString(w.String() + "\n")
 		}
 		if *updateGoldenFlag {
-			require.NoError(t, os.WriteFile(golden, []byte(told.String()), 0o644))
+			require.NoError(t, os.WriteFile(golden, []byte(got.String()), 0o644))
 		}
 		want, err := os.ReadFile(golden)
 		require.NoError(t, err)
-		require.Equal(t, string(want), told.String())
+		require.Equal(t, string(want), got.String())
 	}
 }
 

@@ -335,8 +335,8 @@ func (w *Window) DecodeNode(d *source.Decoder, n *source.Node) {
 		return
 	}
 	from, ok := d.ReadDuration(n.Items[0], "between")
-	to, also := d.ReadDuration(n.Items[1], "between")
-	if ok && also && from > to {
+	to, toValid := d.ReadDuration(n.Items[1], "between")
+	if ok && toValid && from > to {
 		d.Problems.AddAt(n, "between: %s is after %s; the earlier time comes first", FormatDuration(from), FormatDuration(to))
 	}
 	*w = Window{from, to}

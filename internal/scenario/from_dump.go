@@ -227,7 +227,7 @@ func (c *Copy) scenarioExpecting(workloads []api.Object, set []Param) (*Scenario
 			return nil, fmt.Errorf("add: %w", err)
 		}
 	}
-	happens, placement, set, err := dumpScenarioFaultYAML(enlarged.Dump, set)
+	faultYAML, placement, set, err := dumpScenarioFaultYAML(enlarged.Dump, set)
 	if err != nil {
 		return nil, err
 	}
@@ -238,7 +238,7 @@ func (c *Copy) scenarioExpecting(workloads []api.Object, set []Param) (*Scenario
 	name := strings.Trim(invalidNameChars.ReplaceAllString(strings.ToLower(strings.TrimSuffix(first, path.Ext(first))), "-"), "-")
 	text := strings.Builder{}
 	fmt.Fprintf(&text, "ksim: 1\nname: %q\ntitle: %q\ncluster: %s\n", cmp.Or(name, "cluster"), "The cluster of "+first, c.clusterSection(placement))
-	text.WriteString(happens)
+	text.WriteString(faultYAML)
 	if placement != nil && len(c.Stages()) > 0 {
 		text.WriteString("notes: [{at: 0s, text: The new pods have the worst placement that the scheduler can produce by chance.}]\n")
 	}

@@ -267,11 +267,11 @@ func expandTopology(root *source.Node) {
 		if from == nil {
 			return
 		}
-		zones, dealt := (*cluster).Get("zones"), from.Get("loadBalancer").Get("zones")
+		zones, balancerZones := (*cluster).Get("zones"), from.Get("loadBalancer").Get("zones")
 		*cluster = (*cluster).WithDefaults([]string{"topology"}, from, value)
 		keepLinks(*cluster, from, value)
-		if value.Kind != source.KindMap && zones != nil && dealt != nil {
-			*dealt = *zones // use the cluster's zones, since the topology's own zones do not exist in it
+		if value.Kind != source.KindMap && zones != nil && balancerZones != nil {
+			*balancerZones = *zones // use the cluster's zones, since the topology's own zones do not exist in it
 		}
 		if slices.Contains(topologyKinds(), value.Text) {
 			return // "single" is both a topology name and a kind, so stop to avoid expanding it forever

@@ -100,17 +100,17 @@ func ListCustomResourceTypes(p *sim.Proc, c Client) ([]*Resource, error) {
 	if err != nil {
 		return nil, err
 	}
-	var made []*Resource
+	var resources []*Resource
 	for _, obj := range resp.Items {
 		d, _, err := crd.Parse(obj.(*unstructured.Unstructured))
 		if err != nil || !d.IsConditionTrue(crd.Established) {
 			continue
 		}
 		if v := d.PreferredVersion(); v != nil {
-			made = append(made, CustomResource(d, v))
+			resources = append(resources, CustomResource(d, v))
 		}
 	}
-	return made, nil
+	return resources, nil
 }
 
 func writeRequest(verb Verb, obj Object, subresource string) *Request {

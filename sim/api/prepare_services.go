@@ -148,7 +148,7 @@ func sameNodePorts(s, was *corev1.Service) bool {
 // QOSOf returns a pod's QoS class (pkg/apis/core/helper/qos/qos.go, v1.36): Guaranteed if every container has CPU and
 // memory limits equal to its requests, BestEffort if no container sets any, and Burstable otherwise.
 func QOSOf(p *corev1.Pod) corev1.PodQOSClass {
-	guaranteed, some := true, false
+	guaranteed, hasResources := true, false
 	containers := slices.Concat(p.Spec.Containers, p.Spec.InitContainers)
 	if p.Spec.Resources != nil {
 		containers = []corev1.Container{{Resources: *p.Spec.Resources}}
@@ -157,14 +157,14 @@ func QOSOf(p *corev1.Pod) corev1.PodQOSClass {
 		for _, name := range [...]corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 			limit := containers[i].Resources.Limits[name]
 			request, requested := containers[i].Resources.Requests[name]
-			some = some || limit.Sign() > 0 || request.Sign() > 0
+			hasResources = hasResources || limit.Sign() > 0 || request.Sign() > 0
 			if limit.Sign() <= 0 || requested && request.Cmp(limit) != 0 {
 				guaranteed = false
 			}
 		}
 	}
 	switch {
-	case !some:
+	case !hasResources:
 		return corev1.PodQOSBestEffort
 	case guaranteed:
 		return corev1.PodQOSGuaranteed

@@ -27,14 +27,14 @@ type Release struct {
 	Minor, Patch int
 
 	BundledImages
-	NodeLifecycleFacts
-	KubeletFacts
-	SchedulerFacts
-	APIServerFacts
-	ElectionFacts
-	KubeadmFacts
-	WorkloadFacts
-	KubectlFacts
+	NodeLifecycleBehavior
+	KubeletBehavior
+	SchedulerBehavior
+	APIServerBehavior
+	ElectionBehavior
+	KubeadmBehavior
+	WorkloadBehavior
+	KubectlBehavior
 	BugFixes
 }
 
@@ -70,17 +70,17 @@ func ReleaseOf(minor int) *Release { return releaseOf(minor, defaultPatchVersion
 
 func releaseOf(minor, patch int) *Release {
 	r := &Release{
-		Minor:              minor,
-		Patch:              patch,
-		BundledImages:      bundledImages[minor-OldestMinor],
-		NodeLifecycleFacts: nodeLifecycleFacts(minor),
-		KubeletFacts:       kubeletFacts(minor),
-		SchedulerFacts:     schedulerFacts(minor),
-		APIServerFacts:     apiServerFacts(minor),
-		ElectionFacts:      electionFacts(minor),
-		KubeadmFacts:       kubeadmBehaviorOf(minor),
-		WorkloadFacts:      workloadFacts(minor),
-		KubectlFacts:       kubectlFacts(minor),
+		Minor:                 minor,
+		Patch:                 patch,
+		BundledImages:         bundledImages[minor-OldestMinor],
+		NodeLifecycleBehavior: nodeLifecycleFacts(minor),
+		KubeletBehavior:       kubeletFacts(minor),
+		SchedulerBehavior:     schedulerFacts(minor),
+		APIServerBehavior:     apiServerFacts(minor),
+		ElectionBehavior:      electionFacts(minor),
+		KubeadmBehavior:       kubeadmBehaviorOf(minor),
+		WorkloadBehavior:      workloadFacts(minor),
+		KubectlBehavior:       kubectlFacts(minor),
 	}
 	// Fixed in v1.27.9 and v1.28.5 by Kubernetes PRs 121921 and 121920 (CHANGELOG-1.27, CHANGELOG-1.28). Before v1.27,
 	// StatefulSet pods never reached Succeeded (see DeletedPodsAreTerminal).
@@ -183,8 +183,8 @@ var bundledImages = [...]BundledImages{
 	{"3.7.0-0", "v1.14.6", "3.10.2"},
 }
 
-// NodeLifecycleFacts describes how a release detects an unreachable node and handles its pods.
-type NodeLifecycleFacts struct {
+// NodeLifecycleBehavior describes how a release detects an unreachable node and handles its pods.
+type NodeLifecycleBehavior struct {
 	NodeMonitorGracePeriod        time.Duration
 	TaintsOnNextMonitorPass       bool // the NoExecute taint is based on the node status written in the previous monitor pass
 	TaintNodesByCondition         bool // node conditions are reflected as NoSchedule taints
@@ -204,8 +204,8 @@ type NodeLifecycleFacts struct {
 	ReaddsRemovedTaint       bool // a NoExecute taint that was removed from an unreachable node is added again
 }
 
-func nodeLifecycleFacts(minor int) NodeLifecycleFacts {
-	return NodeLifecycleFacts{
+func nodeLifecycleFacts(minor int) NodeLifecycleBehavior {
+	return NodeLifecycleBehavior{
 		// Source: pkg/controller/nodelifecycle/config/v1alpha1/defaults.go in v1.31 and v1.32.
 		NodeMonitorGracePeriod: valueForMinor(minor, 40*time.Second, valueSinceMinor(32, 50*time.Second)),
 		// Source: pkg/controller/nodelifecycle/node_lifecycle_controller.go in v1.33 and v1.34.
@@ -245,8 +245,8 @@ func nodeLifecycleFacts(minor int) NodeLifecycleFacts {
 	}
 }
 
-// KubeletFacts describes the release-specific behavior of the kubelet and its heartbeats.
-type KubeletFacts struct {
+// KubeletBehavior describes the release-specific behavior of the kubelet and its heartbeats.
+type KubeletBehavior struct {
 	NodeLeases                bool          // heartbeats use a Lease; if false, they use node status updates only
 	NodeStatusReportFrequency time.Duration // how often the kubelet posts an unchanged node status
 	// clients detect a dead HTTP/2 connection after 30s idle plus a 15s ping timeout
@@ -264,8 +264,8 @@ type KubeletFacts struct {
 	ProbesAddedBeforeSync bool
 }
 
-func kubeletFacts(minor int) KubeletFacts {
-	return KubeletFacts{
+func kubeletFacts(minor int) KubeletBehavior {
+	return KubeletBehavior{
 		// Feature gate NodeLease: beta in v1.14, GA in v1.17 (pkg/features/kube_features.go, v1.12 and v1.14).
 		NodeLeases: minor >= 14,
 		// Without Leases, the status is posted at every nodeStatusUpdateFrequency (10s). Source:
@@ -296,8 +296,8 @@ func kubeletFacts(minor int) KubeletFacts {
 	}
 }
 
-// SchedulerFacts describes the release-specific behavior of kube-scheduler.
-type SchedulerFacts struct {
+// SchedulerBehavior describes the release-specific behavior of kube-scheduler.
+type SchedulerBehavior struct {
 	// maximum time in the unschedulable pool without a cluster event; 0 means unlimited
 	MaxUnschedulableDuration time.Duration
 	QueueingHints            bool
@@ -332,8 +332,8 @@ func scoreWeights(minor int) ScoreWeights {
 	}
 }
 
-func schedulerFacts(minor int) SchedulerFacts {
-	return SchedulerFacts{
+func schedulerFacts(minor int) SchedulerBehavior {
+	return SchedulerBehavior{
 		// Source: pkg/scheduler/internal/queue/scheduling_queue.go in v1.13, v1.14, v1.23 and v1.24.
 		MaxUnschedulableDuration: valueForMinor(minor, 0, valueSinceMinor(14, time.Minute), valueSinceMinor(24, 5*time.Minute)),
 		// Feature gate SchedulerQueueingHints: beta and on in v1.32, GA in v1.34 (pkg/features/kube_features.go).

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// APIServerFacts describes the release-specific behavior of kube-apiserver.
-type APIServerFacts struct {
+// APIServerBehavior describes the release-specific behavior of kube-apiserver.
+type APIServerBehavior struct {
 	// lists without a resourceVersion are served from the watch cache after checking etcd's revision
 	ConsistentListFromCache           bool
 	ResilientWatchCacheInitialization bool // lists return 429 while the watch cache is not ready, instead of going to etcd
@@ -20,8 +20,8 @@ type APIServerFacts struct {
 	EtcdTLSUsesFirstHost bool
 }
 
-func apiServerFacts(minor int) APIServerFacts {
-	return APIServerFacts{
+func apiServerFacts(minor int) APIServerBehavior {
+	return APIServerBehavior{
 		// Source: transport/http2_client.go in gRPC v1.7.5 and v1.13.0, as used by the etcd client (Godeps and go.mod of
 		// Kubernetes v1.12, v1.13 and v1.16).
 		EtcdTLSUsesFirstHost: 13 <= minor && minor <= 15,
@@ -42,9 +42,9 @@ func apiServerFacts(minor int) APIServerFacts {
 	}
 }
 
-// ElectionFacts describes release-specific leader election in kube-controller-manager and kube-scheduler: the behavior
+// ElectionBehavior describes release-specific leader election in kube-controller-manager and kube-scheduler: the behavior
 // of the library (client-go tools/leaderelection) and how the components react to it.
-type ElectionFacts struct {
+type ElectionBehavior struct {
 	DefaultLockType      LockType                     // default of --leader-elect-resource-lock
 	RequestTimeoutPolicy ElectionRequestTimeoutPolicy // timeout policy of the client that reads and writes the lock
 
@@ -95,8 +95,8 @@ const (
 	LeasesLock          LockType = "leases"
 )
 
-func electionFacts(minor int) ElectionFacts {
-	return ElectionFacts{
+func electionFacts(minor int) ElectionBehavior {
+	return ElectionBehavior{
 		// Source: pkg/controller/apis/config/v1alpha1/defaults.go and
 		// pkg/scheduler/apis/config/{v1alpha1,v1beta1}/defaults.go in v1.16, v1.17 and v1.20.
 		DefaultLockType: valueForMinor(minor, EndpointsLock, valueSinceMinor(17, EndpointsLeasesLock), valueSinceMinor(20, LeasesLock)),
@@ -127,8 +127,8 @@ func electionFacts(minor int) ElectionFacts {
 	}
 }
 
-// KubeadmFacts describes what a release's kubeadm installs, and the version skew that kubeadm and Kubernetes allow.
-type KubeadmFacts struct {
+// KubeadmBehavior describes what a release's kubeadm installs, and the version skew that kubeadm and Kubernetes allow.
+type KubeadmBehavior struct {
 	Probes                      StaticPodProbes
 	ComponentsUseLocalAPIServer bool     // controller manager and scheduler kubeconfigs point to the local API server
 	KubeletUsesLocalAPIServer   bool     // a control-plane kubelet's kubeconfig points to the local API server
@@ -164,8 +164,8 @@ const (
 	LabelControlPlane = "node-role.kubernetes.io/control-plane"
 )
 
-func kubeadmBehaviorOf(minor int) KubeadmFacts {
-	return KubeadmFacts{
+func kubeadmBehaviorOf(minor int) KubeadmBehavior {
+	return KubeadmBehavior{
 		Probes: staticPodProbes(minor),
 		// Source: cmd/kubeadm/app/phases/kubeconfig/kubeconfig.go in v1.19 and v1.20.
 		ComponentsUseLocalAPIServer: minor >= 20,
@@ -213,8 +213,8 @@ func staticPodProbes(minor int) StaticPodProbes {
 	}
 }
 
-// WorkloadFacts describes the release-specific behavior of the workload and Service controllers.
-type WorkloadFacts struct {
+// WorkloadBehavior describes the release-specific behavior of the workload and Service controllers.
+type WorkloadBehavior struct {
 	LogarithmicScaleDown           bool // pod ages are compared on a log2 scale when choosing pods to delete
 	PodDeletionCost                bool
 	TerminatingReplicas            bool // Deployments and ReplicaSets have status.terminatingReplicas
@@ -268,8 +268,8 @@ type WorkloadFacts struct {
 	ProxySyncBurst                 bool // kube-proxy's first two rule syncs are exempt from the minimum sync period
 }
 
-func workloadFacts(minor int) WorkloadFacts {
-	return WorkloadFacts{
+func workloadFacts(minor int) WorkloadBehavior {
+	return WorkloadBehavior{
 		// The feature gates named below are from pkg/features/kube_features.go.
 		DaemonSetMaxSurge: minor >= 22, // gate DaemonSetUpdateSurge: beta in v1.22, GA in v1.25
 		// Source: pkg/controller/daemon/update.go in v1.20, v1.21, v1.25, v1.26, v1.30 and v1.31.
@@ -339,8 +339,8 @@ func workloadFacts(minor int) WorkloadFacts {
 	}
 }
 
-// KubectlFacts describes the release-specific behavior of kubectl, mostly of kubectl drain.
-type KubectlFacts struct {
+// KubectlBehavior describes the release-specific behavior of kubectl, mostly of kubectl drain.
+type KubectlBehavior struct {
 	DeleteEmptyDirData    bool // kubectl drain has --delete-emptydir-data
 	DeleteLocalData       bool // kubectl drain has --delete-local-data
 	DisableEviction       bool // kubectl drain has --disable-eviction and --skip-wait-for-delete-timeout
@@ -349,8 +349,8 @@ type KubectlFacts struct {
 	RunCreatesDeployments bool // `kubectl run` without --restart creates a Deployment
 }
 
-func kubectlFacts(minor int) KubectlFacts {
-	return KubectlFacts{
+func kubectlFacts(minor int) KubectlBehavior {
+	return KubectlBehavior{
 		// Source: pkg/cmd/drain/drain.go in kubectl v0.19.0, v0.20.0, v0.30.0 and v0.31.0.
 		DeleteEmptyDirData: minor >= 20,
 		DeleteLocalData:    minor <= 30,

@@ -55,7 +55,7 @@ func (s *Snapshot) With(object Object) *Snapshot {
 // Without returns a snapshot that lacks the object with the given key.
 func (s *Snapshot) Without(key Key) *Snapshot {
 	next := s.clone()
-	if old, had := next.entries.Delete(&snapshotEntry{key: key}); had {
+	if old, existed := next.entries.Delete(&snapshotEntry{key: key}); existed {
 		next.forget(old)
 	}
 	return next
@@ -67,7 +67,7 @@ func (s *Snapshot) clone() *Snapshot {
 
 func (s *Snapshot) set(object Object) {
 	key := KeyOf(object)
-	if old, had := s.entries.Set(&snapshotEntry{key: key, object: object}); had {
+	if old, existed := s.entries.Set(&snapshotEntry{key: key, object: object}); existed {
 		s.forget(old)
 	}
 	s.checksum += VersionChecksum(key, Revision(object))

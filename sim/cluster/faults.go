@@ -372,11 +372,11 @@ func (f *faultInjector) Heal(machines []string) error {
 	if err != nil {
 		return err
 	}
-	object, whom := "cluster/faults", "everywhere"
+	object, scopeText := "cluster/faults", "everywhere"
 	if len(machines) > 0 {
-		object, whom = "machine/"+machines[0], "of "+strings.Join(machines, ", ")
+		object, scopeText = "machine/"+machines[0], "of "+strings.Join(machines, ", ")
 	}
-	f.emit(object, "Healed", "network, disks and clocks are healed %s", whom)
+	f.emit(object, "Healed", "network, disks and clocks are healed %s", scopeText)
 	f.cluster.datacenter.HealNetwork(chosen...)
 	if len(chosen) == 0 {
 		chosen = f.cluster.datacenter.Machines()

@@ -33,7 +33,7 @@ func mustSucceed(err error) { sim.Assert(err == nil, "the installation: %v", err
 
 // kubeadmConfig returns the ClusterConfiguration that kubeadm init would have been given.
 func (c *Cluster) kubeadmConfig() *config.ClusterConfiguration {
-	made := &config.ClusterConfiguration{KubernetesVersion: c.release.Version(), ControlPlaneEndpoint: c.spec.ControlPlaneEndpoint(),
+	clusterConfig := &config.ClusterConfiguration{KubernetesVersion: c.release.Version(), ControlPlaneEndpoint: c.spec.ControlPlaneEndpoint(),
 		Networking: config.Networking{PodSubnet: "10.244.0.0/16"}}
 	if !c.hasKubeadmEtcd() {
 		endpoints := localEtcdEndpoint()
@@ -43,20 +43,20 @@ func (c *Cluster) kubeadmConfig() *config.ClusterConfiguration {
 				endpoints = append(endpoints, phases.ClientURL(h.Name))
 			}
 		}
-		made.Etcd.External = map[string]any{"endpoints": endpoints, "caFile": etcdPkiDir + "ca.crt",
+		clusterConfig.Etcd.External = map[string]any{"endpoints": endpoints, "caFile": etcdPkiDir + "ca.crt",
 			"certFile": pki.Dir + "apiserver-etcd-client.crt", "keyFile": pki.Dir + "apiserver-etcd-client.key"}
 	}
-	made.APIServer.CertSANs = c.extraAPIServerNames()
-	made.SetDefaults(c.release)
-	args := map[string]*config.Args{"kube-apiserver": &made.APIServer.ExtraArgs,
-		"kube-controller-manager": &made.ControllerManager.ExtraArgs, "kube-scheduler": &made.Scheduler.ExtraArgs}
-	if made.Etcd.Local != nil {
-		args["etcd"] = &made.Etcd.Local.ExtraArgs
+	clusterConfig.APIServer.CertSANs = c.extraAPIServerNames()
+	clusterConfig.SetDefaults(c.release)
+	args := map[string]*config.Args{"kube-apiserver": &clusterConfig.APIServer.ExtraArgs,
+		"kube-controller-manager": &clusterConfig.ControllerManager.ExtraArgs, "kube-scheduler": &clusterConfig.Scheduler.ExtraArgs}
+	if clusterConfig.Etcd.Local != nil {
+		args["etcd"] = &clusterConfig.Etcd.Local.ExtraArgs
 	}
 	for component, to := range args { // any order: each component's flags are set independently
 		to.Flags = slices.Clone(c.spec.Flags[component])
 	}
-	return made
+	return clusterConfig
 }
 
 // extraAPIServerNames returns the names and addresses by which clients reach the API servers, other than those that kubeadm

@@ -54,9 +54,9 @@ func (l *objectCache) update(decode func(kv, was *mvcc.KeyValue, before api.Obje
 		if i+1 < len(l.pendingChanges) && l.pendingChanges[i+1].Name() == kv.Name() {
 			continue // only the last change to a key matters
 		}
-		at, there := slices.BinarySearchFunc(l.etcdEntries, kv, compareByEtcdKey)
+		at, found := slices.BinarySearchFunc(l.etcdEntries, kv, compareByEtcdKey)
 		old := l.added[kv.Name()]
-		if there && l.objects[at] != nil {
+		if found && l.objects[at] != nil {
 			old = cachedObject{l.etcdEntries[at], l.objects[at]}
 		}
 		var object api.Object
@@ -67,7 +67,7 @@ func (l *objectCache) update(decode func(kv, was *mvcc.KeyValue, before api.Obje
 			l.logChange(old.object, object)
 		}
 		switch {
-		case there:
+		case found:
 			l.etcdEntries[at], l.objects[at] = kv, object
 			l.hasGaps = l.hasGaps || object == nil
 		case object != nil:

@@ -145,14 +145,14 @@ func (c *Cluster) executableResolver(h *host) systemd.ExecutableResolver {
 		if script, ok := content.(hardware.FileBytes); ok && bytes.HasPrefix(script, []byte("#!")) {
 			return c.scriptProgram(h, file, script), nil
 		}
-		if brought, ok := content.(packages.PackagedExecutable); ok {
-			if program := c.packagedProgram(h, brought.Name); program != nil {
+		if packaged, ok := content.(packages.PackagedExecutable); ok {
+			if program := c.packagedProgram(h, packaged.Name); program != nil {
 				return program, nil
 			}
 		}
 		binary, runs := content.(*packages.Binary)
-		if brought, ok := content.(packages.PackagedExecutable); ok && c.isShellCommand(brought.Name) {
-			return c.shellProgram(h, brought.Name), nil
+		if packaged, ok := content.(packages.PackagedExecutable); ok && c.isShellCommand(packaged.Name) {
+			return c.shellProgram(h, packaged.Name), nil
 		}
 		if runs && c.isShellCommand(binary.Name) {
 			return c.shellProgram(h, binary.Name), nil

@@ -293,11 +293,11 @@ func (w *groundTruth) setAPIServerReady(h *host, ready bool) {
 // setLeader updates the sorted list of machines on which a component believes that it is the leader.
 func (w *groundTruth) setLeader(component int, machine string, leads bool) {
 	list := w.leaders[component]
-	at, there := slices.BinarySearch(list, machine)
+	at, found := slices.BinarySearch(list, machine)
 	switch {
-	case leads && !there:
+	case leads && !found:
 		w.leaders[component] = slices.Insert(slices.Clone(list), at, machine)
-	case !leads && there:
+	case !leads && found:
 		w.leaders[component] = slices.Delete(slices.Clone(list), at, at+1)
 	default:
 		return

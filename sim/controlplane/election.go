@@ -20,7 +20,7 @@ import (
 
 // LeaderElectionConfig specifies the lock and the timing of a leader election.
 type LeaderElectionConfig struct {
-	api.ElectionFacts
+	api.ElectionBehavior
 
 	Enabled       bool
 	LeaseDuration time.Duration // how long other candidates wait after they observed the last renewal
@@ -44,7 +44,7 @@ type LeaderElectionConfig struct {
 // DefaultLeaderElection returns component-base's defaults (config/v1alpha1/defaults.go, the same in every release): a
 // lease duration of 15s, a renew deadline of 10s, a retry period of 2s and a lock in kube-system.
 func DefaultLeaderElection(name string, release *api.Release) LeaderElectionConfig {
-	return LeaderElectionConfig{ElectionFacts: release.ElectionFacts, Enabled: true, LeaseDuration: 15 * time.Second,
+	return LeaderElectionConfig{ElectionBehavior: release.ElectionBehavior, Enabled: true, LeaseDuration: 15 * time.Second,
 		RenewDeadline: 10 * time.Second, RetryPeriod: 2 * time.Second, ResourceLock: string(release.DefaultLockType),
 		Namespace: "kube-system", Name: name}
 }

@@ -134,7 +134,7 @@ func TestLeaseHolderExitsWhenRenewalsTimeOut(t *testing.T) {
 func TestEveryLockTypeElectsOneLeader(t *testing.T) {
 	for _, lock := range []string{"leases", "endpoints", "configmaps", "endpointsleases"} {
 		c := newElectionFixture(t, 7)
-		c.config.ElectionFacts = api.ReleaseOf(19).ElectionFacts
+		c.config.ElectionBehavior = api.ReleaseOf(19).ElectionBehavior
 		c.config.ResourceLock = lock
 		leading := 0
 		c.kernel.Observe(func(e sim.Event) {

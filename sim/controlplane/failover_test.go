@@ -127,12 +127,12 @@ func TestStandbyAcquiresReleasedLockAtNextPoll(t *testing.T) {
 
 // Standbys whose polls were skipped acquire the lock at the same time as standbys that made every poll.
 func TestQuiescingDoesNotChangeFailover(t *testing.T) {
-	taken := func(seed uint64, stirred bool) (by string, at time.Duration, steps uint64) {
+	taken := func(seed uint64, keepAwake bool) (by string, at time.Duration, steps uint64) {
 		h := newFailoverFixture(t, seed, 3)
 		until := h.kernel.Now().Duration() + 5*time.Minute + h.random.Between(0, 5*time.Second)
 		for h.kernel.Now().Duration() < until {
 			h.advanceTo(min(until, h.kernel.Now().Duration()+3*time.Second))
-			if stirred {
+			if keepAwake {
 				h.datacenter.WakePeriodicCheckers()
 			}
 		}
@@ -197,9 +197,9 @@ func TestOnlyRenewalsAreBackdatedToSkippedPolls(t *testing.T) {
 		writes = append(writes, c.kernel.Root().Emit(sim.Event{Reason: "Updated"}))
 	}
 	c.advanceTo(time.Minute)
-	looked, now := sim.Time(5*time.Second), c.kernel.Now()
-	for written, seen := range map[sim.EventID]sim.Time{0: now, writes[0]: now, writes[1]: now, writes[2]: looked} {
-		le := &LeaderElector{kernel: c.kernel, standby: standbyCandidate{kernel: c.kernel, lastSkippedPollTime: looked}, observedWriteEventID: writes[1],
+	lastPoll, now := sim.Time(5*time.Second), c.kernel.Now()
+	for written, seen := range map[sim.EventID]sim.Time{0: now, writes[0]: now, writes[1]: now, writes[2]: lastPoll} {
+		le := &LeaderElector{kernel: c.kernel, standby: standbyCandidate{kernel: c.kernel, lastSkippedPollTime: lastPoll}, observedWriteEventID: writes[1],
 			observedAt: now}
 		le.standby.observeChange(le, &lockState{writeEvent: written})
 		require.Equal(t, seen, le.observedAt, "write %d", written)

@@ -262,10 +262,10 @@ func (inf *Informer[T]) replaceStoreContents(items []api.Object) {
 			continue
 		}
 		listed[api.KeyOf(object)] = struct{}{}
-		old, had := inf.set(object)
+		old, existed := inf.set(object)
 		inf.setTraceCause(object)
 		switch {
-		case !had:
+		case !existed:
 			inf.notifyAdd(object)
 		case old.GetResourceVersion() != object.GetResourceVersion():
 			inf.notifyUpdate(old, object)
@@ -342,12 +342,12 @@ func (inf *Informer[T]) handleWatchEvent(event api.WatchEvent) {
 		return
 	}
 	if event.Type == api.Deleted {
-		if _, had := inf.remove(api.KeyOf(object)); had {
+		if _, existed := inf.remove(api.KeyOf(object)); existed {
 			inf.notifyDelete(object, true)
 		}
 		return
 	}
-	if old, had := inf.set(object); had {
+	if old, existed := inf.set(object); existed {
 		inf.notifyUpdate(old, object)
 	} else {
 		inf.notifyAdd(object)

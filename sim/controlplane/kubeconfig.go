@@ -130,8 +130,8 @@ var ErrNoConfiguration = errors.New("invalid configuration: no configuration has
 // returns an error if the file is missing, is not valid YAML, lacks that context or has unusable certificates.
 func ReadKubeconfig(p *hardware.Process, path string) (ClientConfig, error) {
 	content, _ := p.Machine().Disk().Read(p.HostPath(path)) // ReadFile below reports any error
-	if made, ok := content.(*hardware.LazyFileText); ok {
-		if config, ok := made.SourceValue.(ClientConfig); ok {
+	if lazy, ok := content.(*hardware.LazyFileText); ok {
+		if config, ok := lazy.SourceValue.(ClientConfig); ok {
 			return config, nil
 		}
 	}

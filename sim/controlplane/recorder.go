@@ -266,8 +266,8 @@ func (r *EventRecorder) buildEventObject(e *pendingEvent) corev1.Event {
 // EventSourceObjectSpamFilter).
 func (r *EventRecorder) isSpam(key uint64) bool {
 	now := r.client.Scope().Now()
-	paid := max(r.spamBucketFullAt[key], now).Add(eventSpamInterval)
-	if paid.Sub(now) > eventSpamBurst*eventSpamInterval {
+	fullAt := max(r.spamBucketFullAt[key], now).Add(eventSpamInterval)
+	if fullAt.Sub(now) > eventSpamBurst*eventSpamInterval {
 		return true
 	}
 	if len(r.spamBucketFullAt) >= eventCacheSize {
@@ -277,7 +277,7 @@ func (r *EventRecorder) isSpam(key uint64) bool {
 			}
 		}
 	}
-	r.spamBucketFullAt[key] = paid
+	r.spamBucketFullAt[key] = fullAt
 	return false
 }
 

@@ -131,7 +131,7 @@ func objectsOf[T api.Object](entries []*storeEntry[T]) []T {
 }
 
 // set stores object and returns the previous version, if any.
-func (s *Store[T]) set(object T) (old T, had bool) {
+func (s *Store[T]) set(object T) (old T, existed bool) {
 	key := api.KeyOf(object)
 	e := s.byKey[key]
 	s.runDeltaCallbacks(object, 1)
@@ -181,7 +181,7 @@ func (s *Store[T]) newEntry() *storeEntry[T] {
 }
 
 // remove deletes the object with the given key and returns it.
-func (s *Store[T]) remove(key Key) (old T, had bool) {
+func (s *Store[T]) remove(key Key) (old T, existed bool) {
 	e := s.byKey[key]
 	if e == nil {
 		return old, false

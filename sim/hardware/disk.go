@@ -174,18 +174,18 @@ func (d *Disk) store(path string, content FileContent, how writeMode) {
 
 // setFile links f at path, or unlinks path if f is nil.
 func (d *Disk) setFile(path string, f *file) {
-	i, there := slices.BinarySearch(d.paths, path)
-	if there {
+	i, found := slices.BinarySearch(d.paths, path)
+	if found {
 		d.replaceContent(d.files[path].content, nil)
 	}
 	switch {
 	case f != nil:
 		d.files[path] = f
 		d.replaceContent(nil, f.content)
-		if !there {
+		if !found {
 			d.paths = slices.Insert(d.paths, i, path)
 		}
-	case there:
+	case found:
 		delete(d.files, path)
 		d.paths = slices.Delete(d.paths, i, i+1)
 	}

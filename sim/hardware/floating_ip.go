@@ -242,10 +242,10 @@ func (a *floatingIP) rerouteSockets(s *SocketSet) {
 		if !a.heldBy(at) && a.arpEntries[at] != nil {
 			at = a.arpEntries[at].machine
 		}
-		switch there := at == home.machine && a.heldBy(at); {
-		case there && c.peer != home:
+		switch reachesHolder := at == home.machine && a.heldBy(at); {
+		case reachesHolder && c.peer != home:
 			c.peer, home.peer = home, c
-		case !there && c.peer == home:
+		case !reachesHolder && c.peer == home:
 			c.unlinkPeer(home)
 			home.unlinkPeer(c)
 		}
@@ -254,10 +254,10 @@ func (a *floatingIP) rerouteSockets(s *SocketSet) {
 
 // unlinkPeer detaches this end from its peer. Unacknowledged data is retransmitted.
 func (c *Conn) unlinkPeer(from *Conn) {
-	nobody := &Conn{closed: true, net: c.net, scope: c.scope, machine: from.machine, socketSet: from.socketSet,
+	closedPeer := &Conn{closed: true, net: c.net, scope: c.scope, machine: from.machine, socketSet: from.socketSet,
 		machineBootCount: from.machineBootCount, syn: from.syn, isClient: from.isClient}
 	r := c.floatingIPState
-	c.peer = nobody
+	c.peer = closedPeer
 	switch {
 	case c.partitionStall != nil:
 		r.unackedSince, r.unacked = c.partitionStall.timeout.Add(-minRTO), c.partitionStall.heldFrames

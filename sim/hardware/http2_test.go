@@ -104,16 +104,16 @@ func TestConnectionEndDoesNotFailReusedExchange(t *testing.T) {
 	transport := NewTransport(client, TransportConfig{})
 	first := &ClientRequest{}
 	second := &ClientRequest{}
-	met := error(nil)
+	gotErr := error(nil)
 	transport.StartWithoutDeadline(first, "b:80", 1, responseFunc(func(any, error) {
 		second.Cancel()
-		transport.StartWithoutDeadline(second, "b:80", 3, responseFunc(func(_ any, err error) { met = err }))
+		transport.StartWithoutDeadline(second, "b:80", 3, responseFunc(func(_ any, err error) { gotErr = err }))
 	}))
 	transport.StartWithoutDeadline(second, "b:80", 2, responseFunc(func(any, error) { t.Error("it was given up") }))
 	runUntil(t, k, time.Second)
 	server.Signal(SIGKILL)
 	runUntil(t, k, 2*time.Second)
-	require.ErrorIs(t, met, ErrRefused)
+	require.ErrorIs(t, gotErr, ErrRefused)
 }
 
 func TestDeathOfTheServerProcessIsNoticedOneLatencyLater(t *testing.T) {

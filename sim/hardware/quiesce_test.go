@@ -13,7 +13,7 @@ func (s *fakeChecker) Resume() { s.resumeCount++ }
 
 // Anything that could change a check's result wakes the checker and keeps it active for quiesceDelayAfterWake.
 func TestCheckersQuiesceUntilSomethingChanges(t *testing.T) {
-	happenings := map[string]func(d *Datacenter, b *Machine, p *Process){
+	changes := map[string]func(d *Datacenter, b *Machine, p *Process){
 		"power off":         func(_ *Datacenter, b *Machine, _ *Process) { b.PowerOff() },
 		"shutdown":          func(_ *Datacenter, b *Machine, _ *Process) { b.Shutdown(nil) },
 		"freeze":            func(_ *Datacenter, b *Machine, _ *Process) { b.Freeze() },
@@ -32,7 +32,7 @@ func TestCheckersQuiesceUntilSomethingChanges(t *testing.T) {
 		"what a process is": func(_ *Datacenter, _ *Machine, p *Process) { p.WakePeriodicCheckers() },
 	}
 	lasting := map[string]bool{"a slow link": true, "a lossy link": true, "a slow disk": true, "a full disk": true}
-	for name, happens := range happenings {
+	for name, change := range changes {
 		t.Run(name, func(t *testing.T) {
 			k, d, _, b := newMachinePair(t)
 			p := startEchoServer(b)
@@ -43,7 +43,7 @@ func TestCheckersQuiesceUntilSomethingChanges(t *testing.T) {
 			require.True(t, d.TryQuiesceChecker(checker))
 			runUntil(t, k, time.Hour)
 			require.Zero(t, checker.resumeCount)
-			happens(d, b, p)
+			change(d, b, p)
 			runUntil(t, k, time.Hour+quiesceDelayAfterWake-1)
 			require.Equal(t, 1, checker.resumeCount)
 			require.False(t, d.TryQuiesceChecker(checker))

@@ -20,9 +20,9 @@ func connectToSink(t *testing.T) (r *proxyFixture, c *Conn, end *string) {
 	})
 	end = new(string)
 	a.StartProcess("source", func(p *Process) {
-		p.Dial("b:80", time.Minute, func(made *Conn, err error) {
+		p.Dial("b:80", time.Minute, func(conn *Conn, err error) {
 			require.NoError(t, err)
-			c = made
+			c = conn
 			c.OnClose(func(err error) { *end = fmt.Sprintf("%s %v", r.kernel.Now(), err) })
 		})
 	})

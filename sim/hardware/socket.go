@@ -230,12 +230,12 @@ func (m *Machine) Ping(host string) (ip string, rtt time.Duration, err error) {
 	if to == m {
 		return ip, 2 * loopbackLatency, nil
 	}
-	there, lostThere := net.sampleLinkLatency(net.latency(m, to), m, to)
+	outbound, lostOutbound := net.sampleLinkLatency(net.latency(m, to), m, to)
 	back, lostBack := net.sampleLinkLatency(net.latency(to, m), to, m)
-	if net.random.Chance(lostThere) || net.random.Chance(lostBack) {
+	if net.random.Chance(lostOutbound) || net.random.Chance(lostBack) {
 		return ip, 0, ErrConnectTimedOut
 	}
-	return ip, there + back, nil
+	return ip, outbound + back, nil
 }
 
 // Flow describes a new connection from or to a pod, after Service addresses have been translated.

@@ -191,8 +191,8 @@ func (sc *subConn) Run() {
 	if sc.conn == nil {
 		return
 	}
-	heard := max(sc.conn.LastReceivedAt(), sc.lastSkippedPing)
-	silent := c.now().Sub(heard)
+	lastHeardAt := max(sc.conn.LastReceivedAt(), sc.lastSkippedPing)
+	silent := c.now().Sub(lastHeardAt)
 	switch {
 	case (!sc.pingOutstanding || silent < c.config.KeepAliveTime) && sc.conn.Healthy():
 		sc.pingOutstanding = false
@@ -205,7 +205,7 @@ func (sc *subConn) Run() {
 		sc.keepaliveTimer = c.scope().ScheduleRunnerAfter(c.config.KeepAliveTime-silent, "keepalive", sc)
 	case sc.pingOutstanding && silent >= c.config.KeepAliveTime+c.config.KeepAliveTimeout:
 		conn := sc.conn
-		c.process.Kernel().SetCause(conn.NoResponseCause(heard))
+		c.process.Kernel().SetCause(conn.NoResponseCause(lastHeardAt))
 		conn.Close()
 		sc.onConnectionLost(conn, errKeepalive)
 	case len(sc.calls) == 0: // gRPC sends no pings without an active stream
@@ -223,8 +223,8 @@ func (sc *subConn) Run() {
 // Resume schedules the next ping as if all skipped pings had been sent and answered.
 func (sc *subConn) Resume() {
 	c := sc.client
-	heard, period := max(sc.conn.LastReceivedAt(), sc.lastSkippedPing), c.config.KeepAliveTime
-	sc.lastSkippedPing = heard.Add(c.now().Sub(heard) / period * period)
+	lastHeardAt, period := max(sc.conn.LastReceivedAt(), sc.lastSkippedPing), c.config.KeepAliveTime
+	sc.lastSkippedPing = lastHeardAt.Add(c.now().Sub(lastHeardAt) / period * period)
 	sc.keepaliveTimer = c.scope().ScheduleRunnerAt(sc.lastSkippedPing.Add(period), "keepalive", sc)
 }
 

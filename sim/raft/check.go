@@ -100,7 +100,7 @@ func checkDuplicateKeys(ops []RequestOp) (puts map[string]bool, deletes []*Delet
 		if nested == nil {
 			continue
 		}
-		here := map[string]bool{} // keys put by either branch; only one branch runs, so they may overlap
+		putKeys := map[string]bool{} // keys put by either branch; only one branch runs, so they may overlap
 		var deeper []*DeleteRangeRequest
 		for _, part := range [...][]RequestOp{nested.Success, nested.Failure} {
 			partPuts, partDeletes, err := checkDuplicateKeys(part)
@@ -117,11 +117,11 @@ func checkDuplicateKeys(ops []RequestOp) (puts map[string]bool, deletes []*Delet
 				if puts[key] || deletesKey(deletes, key) {
 					return nil, nil, ErrDuplicateKey
 				}
-				here[key] = true
+				putKeys[key] = true
 			}
 			deeper = append(deeper, partDeletes...)
 		}
-		for key := range here { // any order: the loop only fills a map
+		for key := range putKeys { // any order: the loop only fills a map
 			puts[key] = true
 		}
 		deletes = append(deletes, deeper...)

@@ -70,13 +70,13 @@ func TestMemberCampaignsAtElectionDeadline(t *testing.T) {
 	g.members[l].Signal(hardware.SIGKILL)
 	g.members[(l+2)%3].Signal(hardware.SIGKILL)
 	g.run(500 * time.Millisecond)
-	stands := follower.ElectionDeadline()
-	require.InDelta(t, follower.ElectionTimeout().Seconds(), stands.Sub(killed).Seconds(), 0.2)
-	g.run(stands.Sub(g.kernel.Now()) - time.Millisecond)
+	electionAt := follower.ElectionDeadline()
+	require.InDelta(t, follower.ElectionTimeout().Seconds(), electionAt.Sub(killed).Seconds(), 0.2)
+	g.run(electionAt.Sub(g.kernel.Now()) - time.Millisecond)
 	require.Equal(t, "follower", follower.Role())
 	g.run(2 * time.Millisecond)
 	require.Equal(t, "candidate", follower.Role())
-	require.Greater(t, follower.ElectionDeadline(), stands, "it tries again")
+	require.Greater(t, follower.ElectionDeadline(), electionAt, "it tries again")
 }
 
 // writeProber sends a write every 10 ms, rotating through the given members with a 150 ms timeout, until one succeeds.

@@ -254,8 +254,8 @@ func (s *Server) forceNewCluster() {
 		}
 	}
 	ids := make([]uint64, 0, len(members))
-	for id, there := range members { // any order: the result is sorted afterward
-		if there && id != s.id {
+	for id, member := range members { // any order: the result is sorted afterward
+		if member && id != s.id {
 			ids = append(ids, id)
 		}
 	}

@@ -59,8 +59,8 @@ func (s *Server) ElectionDeadline() sim.Time { return s.electionDeadline }
 func (s *Server) updateElectionDeadline() {
 	const maxQuietTicks = 2 // ticks tolerated without a heartbeat, which normally arrives every tick
 	var deadline sim.Time
-	hears := *s.electionTimer.raftState == etcdraft.StateFollower && *s.electionTimer.elapsed <= maxQuietTicks
-	if !s.isLeader() && !s.isLearner() && !hears {
+	hearsLeader := *s.electionTimer.raftState == etcdraft.StateFollower && *s.electionTimer.elapsed <= maxQuietTicks
+	if !s.isLeader() && !s.isLearner() && !hearsLeader {
 		deadline = s.lastTickAt.Add(time.Duration(s.electionTimer.ticksLeft()) * s.config.HeartbeatInterval)
 	}
 	if deadline != s.electionDeadline {

@@ -121,8 +121,8 @@ func (r *quiescence) Resume() {
 		}
 		return
 	}
-	if heard := r.quiescedAt.Add(now.Sub(r.quiescedAt) / period * period); heard > s.lastLeaderContact {
-		s.lastLeaderContact = heard
+	if lastHeardAt := r.quiescedAt.Add(now.Sub(r.quiescedAt) / period * period); lastHeardAt > s.lastLeaderContact {
+		s.lastLeaderContact = lastHeardAt
 	}
 	s.electionTimer.resetFollowerTicks(r.lastTick > s.lastLeaderContact)
 	if s.process.Observed() {

@@ -13,7 +13,7 @@ import (
 // A fault has the same effects, at the same times, on a cluster that has quiesced as on one that never did.
 func TestQuiescingDoesNotChangeBehavior(t *testing.T) {
 	const rested = 30 * time.Second
-	after := func(i int, stirred bool, happens func(g *testCluster, leader int)) (events []string, steps uint64) {
+	after := func(i int, keepAwake bool, change func(g *testCluster, leader int)) (events []string, steps uint64) {
 		g := newTestCluster(t, uint64(i), 3)
 		g.run(5 * time.Second)
 		c := g.client(g.names()...)
@@ -21,12 +21,12 @@ func TestQuiescingDoesNotChangeBehavior(t *testing.T) {
 		for g.kernel.Now() < until {
 			require.NoError(t, g.put(c, "k", "v"))
 			g.run(min(time.Second, until.Sub(g.kernel.Now())))
-			if stirred {
+			if keepAwake {
 				g.members[0].WakePeriodicCheckers()
 			}
 		}
 		steps, from := g.kernel.Steps(), g.kernel.Trace().Len()
-		happens(g, g.leader())
+		change(g, g.leader())
 		g.run(20 * time.Second)
 		for _, e := range g.kernel.Trace().Events()[from:] {
 			why := ""
@@ -37,7 +37,7 @@ func TestQuiescingDoesNotChangeBehavior(t *testing.T) {
 		}
 		return events, steps
 	}
-	happenings := map[string]func(g *testCluster, leader int){
+	changes := map[string]func(g *testCluster, leader int){
 		"leader killed":       func(g *testCluster, leader int) { g.members[leader].Signal(hardware.SIGKILL) },
 		"leader's power lost": func(g *testCluster, leader int) { g.machines[leader].PowerOff() },
 		"leader frozen":       func(g *testCluster, leader int) { g.machines[leader].Freeze() },
@@ -47,13 +47,13 @@ func TestQuiescingDoesNotChangeBehavior(t *testing.T) {
 			g.machines[(leader+2)%3].PowerOff()
 		},
 	}
-	for name, happens := range happenings {
+	for name, change := range changes {
 		t.Run(name, func(t *testing.T) {
 			for i := range 10 {
-				rested, few := after(i, false, happens)
-				awake, many := after(i, true, happens)
+				withQuiescing, few := after(i, false, change)
+				awake, many := after(i, true, change)
 				require.NotEmpty(t, awake)
-				assert.Equal(t, awake, rested, "seed %d", i)
+				assert.Equal(t, awake, withQuiescing, "seed %d", i)
 				require.Less(t, 2*few, many)
 			}
 		})
@@ -112,7 +112,7 @@ func TestMemberStateChangesWakeCheckers(t *testing.T) {
 			require.NoError(g.t, err)
 		}
 	}
-	for name, happens := range map[string]func(g *testCluster, c *Client){
+	for name, change := range map[string]func(g *testCluster, c *Client){
 		"defragmentation": asked(&DefragmentRequest{}),
 		"an alarm":        asked(&AlarmRequest{Action: AlarmActivate, MemberID: 1, Alarm: AlarmNoSpace}),
 		"a new member":    asked(&MemberAddRequest{PeerURLs: []string{"https://m4:2380"}, IsLearner: true}),
@@ -130,7 +130,7 @@ func TestMemberStateChangesWakeCheckers(t *testing.T) {
 			require.NoError(t, g.put(c, "k", "v"))
 			w := &resumeCountingChecker{}
 			g.datacenter.ResumeCheckerOnWake(w)
-			happens(g, c)
+			change(g, c)
 			require.Equal(t, 1, w.count)
 		})
 	}

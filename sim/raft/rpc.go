@@ -120,9 +120,9 @@ func (v *clientRPCServer) open() {
 	}
 }
 
-// drain works like gRPC's GracefulStop. It refuses new connections and requests, and calls then once all requests have
+// drain works like gRPC's GracefulStop. It refuses new connections and requests, and calls onDrained once all requests have
 // finished or the request timeout has passed.
-func (v *clientRPCServer) drain(then func()) {
+func (v *clientRPCServer) drain(onDrained func()) {
 	s := v.server
 	v.draining = true
 	for _, l := range v.listeners {
@@ -141,7 +141,7 @@ func (v *clientRPCServer) drain(then func()) {
 			cc.conn.Close()
 			cc.end()
 		}
-		then()
+		onDrained()
 	}
 	s.scope.After(s.config.requestTimeout(), "graceful stop", v.onDrained)
 	v.finishDrainIfIdle()

@@ -262,17 +262,17 @@ func TestCommitAcksCostNoEvents(t *testing.T) {
 
 func TestOnlyCommitAcksAreRedundant(t *testing.T) {
 	x := &peer{}
-	says := func(m *pb.Message, committed uint64) bool { return x.isRedundantAck(m, committed) }
+	isRedundant := func(m *pb.Message, committed uint64) bool { return x.isRedundantAck(m, committed) }
 	accepts := func(term, index uint64) *pb.Message {
 		return &pb.Message{Type: pb.MsgAppResp.Enum(), Term: &term, Index: &index}
 	}
-	assert.False(t, says(accepts(2, 7), 5), "entries are there")
-	assert.True(t, says(accepts(2, 7), 7), "and are committed")
-	assert.False(t, says(accepts(2, 7), 7), "no news: the leader probes")
-	assert.False(t, says(accepts(3, 7), 8), "another leader")
+	assert.False(t, isRedundant(accepts(2, 7), 5), "entries are there")
+	assert.True(t, isRedundant(accepts(2, 7), 7), "and are committed")
+	assert.False(t, isRedundant(accepts(2, 7), 7), "no news: the leader probes")
+	assert.False(t, isRedundant(accepts(3, 7), 8), "another leader")
 	refusal := accepts(3, 7)
 	refusal.Reject = new(true)
-	assert.False(t, says(refusal, 9), "the logs differ")
-	assert.False(t, says(accepts(3, 7), 10), "and are alike again")
-	assert.False(t, says(&pb.Message{Type: pb.MsgHeartbeatResp.Enum(), Term: new(uint64(3))}, 11))
+	assert.False(t, isRedundant(refusal, 9), "the logs differ")
+	assert.False(t, isRedundant(accepts(3, 7), 10), "and are alike again")
+	assert.False(t, isRedundant(&pb.Message{Type: pb.MsgHeartbeatResp.Enum(), Term: new(uint64(3))}, 11))
 }

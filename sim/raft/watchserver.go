@@ -146,16 +146,16 @@ func (w *watchServer) scheduleProgress(rare bool) {
 		return
 	}
 	*timer = s.scope.After(interval, "watch progress", func() {
-		any := false
+		sentAny := false
 		for _, x := range w.streams {
 			if x.request.ProgressNotify && x.request.RareProgress == rare {
-				any = true
+				sentAny = true
 				if x.watcher != nil && x.watcher.IsProgressNotifyDue() {
 					x.call.sendWatchResponse(WatchResponse{Header: s.header()})
 				}
 			}
 		}
-		if any {
+		if sentAny {
 			w.scheduleProgress(rare)
 		}
 	})

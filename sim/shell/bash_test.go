@@ -22,8 +22,8 @@ func TestScriptsPrintWhatRealBashPrinted(t *testing.T) {
 			assert.Empty(t, CheckScript(script, l.spec))
 			require.Zero(t, l.runScript(t, session, "mkdir empty; cd empty").ExitStatus)
 			got := l.runScript(t, session, script)
-			said := strings.TrimRight(fmt.Sprintf("%d\n%s", got.ExitStatus, got.Stdout), "\n")
-			assert.Equal(t, strings.TrimRight(recorded, "\n"), said, "%s\n%s", script, got.Stderr)
+			output := strings.TrimRight(fmt.Sprintf("%d\n%s", got.ExitStatus, got.Stdout), "\n")
+			assert.Equal(t, strings.TrimRight(recorded, "\n"), output, "%s\n%s", script, got.Stderr)
 		})
 	}
 }

@@ -52,8 +52,8 @@ func (s *Session) completionCandidates(before []string, prefix string) []string 
 	switch before[0] {
 	case "ssh":
 		if at := slices.IndexFunc(before, func(w string) bool { return slices.Contains(machines, w) }); at > 0 {
-			there := s.NewLogin(admin.ClusterOf(s.Environment).Machine(before[at]))
-			return newSessionInEnv(there).completionCandidates(before[at+1:], prefix)
+			remote := s.NewLogin(admin.ClusterOf(s.Environment).Machine(before[at]))
+			return newSessionInEnv(remote).completionCandidates(before[at+1:], prefix)
 		}
 		return machines
 	case "fault":

@@ -91,10 +91,10 @@ func runSSH(c *programCall) int {
 		c.Stdin = program.NewPipeFromText("")
 	}
 	command := strings.TrimPrefix(strings.Join(args[1:], " "), "-- ")
-	remoteEnv, farewell := c.Env.NewLogin(machine), "Connection to "+name+" closed.\n"
+	remoteEnv, closedMessage := c.Env.NewLogin(machine), "Connection to "+name+" closed.\n"
 	switch {
 	case command == "" && c.Stdin.IsTerminal():
-		c.OpenedNestedShell = &program.NestedShell{Env: remoteEnv, ExitMessage: "logout\n" + farewell}
+		c.OpenedNestedShell = &program.NestedShell{Env: remoteEnv, ExitMessage: "logout\n" + closedMessage}
 		return 0
 	case command == "": // without a command, sshd starts a login shell that reads stdin
 		command = "bash -l"
@@ -118,7 +118,7 @@ func runSSH(c *programCall) int {
 	status := session.runRemote(c.Proc, streams, file.Stmts)
 	// the command opened an interactive shell, as in: ssh -t MACHINE sudo -i
 	if shell := session.nestedSession; shell != nil {
-		c.OpenedNestedShell = &program.NestedShell{Env: shell.Environment, ExitMessage: shell.login.ExitMessage + farewell}
+		c.OpenedNestedShell = &program.NestedShell{Env: shell.Environment, ExitMessage: shell.login.ExitMessage + closedMessage}
 	}
 	for held > 0 && remoteEnv.Machine.Up() {
 		released.Wait(c.Proc, time.Second) // poll, because jobs on a machine that loses power never release the streams
@@ -171,9 +171,9 @@ func (s *Session) runRemote(p *sim.Proc, streams program.Streams, list []*syntax
 	done, cause := sim.NewFuture[bool](), p.Kernel().Cause()
 	removeThere := scope.OnKill(func() { done.Resolve(false, nil) })
 	removeHere := p.Scope().OnKill(func() { scope.Kill("hangup") })
-	scope.Go("script", func(there *sim.Proc) {
-		there.SetCause(cause)
-		s.runStatements(there, list, streams)
+	scope.Go("script", func(remoteProc *sim.Proc) {
+		remoteProc.SetCause(cause)
+		s.runStatements(remoteProc, list, streams)
 		removeThere()
 		done.Resolve(true, nil)
 		scope.Kill("the script ended")

@@ -97,6 +97,6 @@ func resolveSCPPath(c *programCall, arg string) (*program.Environment, string, i
 	if status := connectSSH(c, name); status != 0 {
 		return nil, "", status
 	}
-	there := admin.NewEnvironment(admin.ClusterOf(c.Env), name)
-	return there, there.PathOnMachine(file), 0
+	remoteEnv := admin.NewEnvironment(admin.ClusterOf(c.Env), name)
+	return remoteEnv, remoteEnv.PathOnMachine(file), 0
 }

@@ -82,8 +82,8 @@ func (s *Session) finishLogin(p *sim.Proc, from *program.NestedShell, io program
 	if from.OnExit != nil {
 		from.OnExit()
 	}
-	if then, err := parseScript(from.CommandAfterExit, nil); err == nil && from.CommandAfterExit != "" {
-		s.Shell.Run(p, then.Stmts, io)
+	if afterExit, err := parseScript(from.CommandAfterExit, nil); err == nil && from.CommandAfterExit != "" {
+		s.Shell.Run(p, afterExit.Stmts, io)
 	}
 }
 
@@ -181,7 +181,7 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 	if s.LiveIO != nil && s.LiveIO.ReadLine != nil {
 		streams.Stdin = program.KeyboardPipe(s.LiveIO.ReadLine)
 	}
-	say := func(text string) { _, _ = io.WriteString(streams.Stderr, text) } // writes to a buffer cannot fail
+	writeStderr := func(text string) { _, _ = io.WriteString(streams.Stderr, text) } // writes to a buffer cannot fail
 	if s.Interactive {
 		at := s.innermost()
 		at.History = append(at.History, text)
@@ -189,7 +189,7 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 	file, err := parseScript(text, s.innermost().Vars)
 	switch {
 	case err != nil:
-		say("bash: " + err.Error() + "\n")
+		writeStderr("bash: " + err.Error() + "\n")
 		run.end(program.ExitUsage)
 		return run.done
 	case !s.Machine.Booted() && !hasOnlyFaultCommands(file):
@@ -198,7 +198,7 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 		if !s.Machine.Up() {
 			why = "No route to host"
 		}
-		say("ssh: connect to host " + s.Machine.Name + " port 22: " + why + "\n")
+		writeStderr("ssh: connect to host " + s.Machine.Name + " port 22: " + why + "\n")
 		run.end(exitSSHFailed)
 		return run.done
 	}
@@ -212,7 +212,7 @@ func (s *Session) Run(text string) *sim.Future[Result] {
 			return
 		}
 		s.nestedSession = nil
-		say("Connection to " + s.Machine.Name + " closed by remote host.\n")
+		writeStderr("Connection to " + s.Machine.Name + " closed by remote host.\n")
 		run.end(exitSSHFailed)
 	})
 	s.Budget = &program.WorkBudget{}
@@ -238,8 +238,8 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 			s.runningScript.transcript.startCommand()
 			stderrBefore = s.runningScript.stderr.text.Len()
 		}
-		there := s.nestedSession
-		if there == nil {
+		nested := s.nestedSession
+		if nested == nil {
 			s.Shell.Run(p, list[i:i+1], io)
 			if s.OpenedNestedShell != nil {
 				s.nestedSession = newLoginSession(s.OpenedNestedShell)
@@ -247,10 +247,10 @@ func (s *Session) runStatements(p *sim.Proc, list []*syntax.Stmt, io program.Str
 				s.startNestedSession(p, io)
 			}
 		} else {
-			s.LastExitStatus = there.runRemote(p, io, list[i:i+1])
-			if there.closed {
+			s.LastExitStatus = nested.runRemote(p, io, list[i:i+1])
+			if nested.closed {
 				s.nestedSession = nil
-				s.finishLogin(p, there.login, io)
+				s.finishLogin(p, nested.login, io)
 			}
 		}
 		if s.LastExitStatus != 0 && s.runningScript != nil {

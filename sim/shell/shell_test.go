@@ -251,7 +251,7 @@ func TestFaultsReachTheirTargets(t *testing.T) {
 // Each fault verb must have a distinct effect, so that a new verb cannot silently fall through to the behavior of
 // another.
 func TestFaultVerbsHaveDistinctEffects(t *testing.T) {
-	does := map[string]string{} // maps each recorded action to the verb that caused it
+	verbByAction := map[string]string{} // maps each recorded action to the verb that caused it
 	for _, v := range faultKinds {
 		targets := "cp-1"
 		switch {
@@ -267,13 +267,13 @@ func TestFaultVerbsHaveDistinctEffects(t *testing.T) {
 		require.Empty(t, result.Stderr, v.name)
 		require.Len(t, l.actions, 1, v.name)
 		act := l.actions[0]
-		require.Empty(t, does[act], "%s does the same as %s", v.name, does[act])
-		does[act] = v.name
+		require.Empty(t, verbByAction[act], "%s does the same as %s", v.name, verbByAction[act])
+		verbByAction[act] = v.name
 	}
 }
 
 func TestFaultReportsErrors(t *testing.T) {
-	for script, says := range map[string]string{ // any order: the test cases are independent
+	for script, want := range map[string]string{ // any order: the test cases are independent
 		"fault crash worker-2":                         "fault crash: worker-2 is off\n",
 		"fault isolate holder/kube-controller-manager": "fault isolate: no instance of kube-controller-manager currently holds the Lease\n",
 		"fault partition cp-1,cp-2 cp-2":               "fault partition: cp-2 is in both groups\n",
@@ -283,7 +283,7 @@ func TestFaultReportsErrors(t *testing.T) {
 	} {
 		l := newFakeCluster()
 		got := l.runScript(t, l.newSession("admin"), script)
-		assert.Equal(t, says, got.Stderr, script)
+		assert.Equal(t, want, got.Stderr, script)
 		assert.NotZero(t, got.ExitStatus, script)
 	}
 }
@@ -341,7 +341,7 @@ func TestSSHSessionLastsUntilExit(t *testing.T) {
 }
 
 func TestNestedShellsLastUntilExit(t *testing.T) {
-	for typed, farewell := range map[string]string{ // any order: the test cases are independent
+	for typed, closedMessage := range map[string]string{ // any order: the test cases are independent
 		"bash": "exit\n", "sudo -i": "logout\n", "sudo -s": "exit\n", "su": "exit\n", "su -": "logout\n",
 		"sudo su - root": "logout\n", "ssh -t cp-1 sudo -i": "logout\nConnection to cp-1 closed.\n",
 	} {
@@ -349,7 +349,7 @@ func TestNestedShellsLastUntilExit(t *testing.T) {
 		session := l.newSession("admin")
 		assert.Equal(t, Result{0, "inner\n", ""}, l.runScript(t, session, "X=outer; "+typed+"\nX=inner; echo $X"), typed)
 		assert.True(t, session.HasNestedShell(), typed)
-		assert.Equal(t, Result{3, "", farewell}, l.runScript(t, session, "exit 3"), typed)
+		assert.Equal(t, Result{3, "", closedMessage}, l.runScript(t, session, "exit 3"), typed)
 		assert.False(t, session.HasNestedShell(), typed)
 		assert.Equal(t, "outer admin\n", l.runScript(t, session, "echo $X $(hostname)").Stdout, typed)
 	}

@@ -74,13 +74,13 @@ func (s *Session) importLearnersVariables(p *sim.Proc) {
 
 // startNestedSession lets a session that has just been opened read its startup files before its first prompt.
 func (s *Session) startNestedSession(p *sim.Proc, streams program.Streams) {
-	there := s.nestedSession
-	if len(there.startupFiles()) > 0 {
-		there.runRemote(p, streams, nil)
+	nested := s.nestedSession
+	if len(nested.startupFiles()) > 0 {
+		nested.runRemote(p, streams, nil)
 	}
-	there.readsStartupFiles = false
-	if there.closed {
+	nested.readsStartupFiles = false
+	if nested.closed {
 		s.nestedSession = nil
-		s.finishLogin(p, there.login, streams)
+		s.finishLogin(p, nested.login, streams)
 	}
 }

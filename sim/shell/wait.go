@@ -22,8 +22,8 @@ func waitCommand() *command {
 			if len(c.Args) < 3 || c.Args[1] != "until" {
 				return c.Failf(program.ExitUsage, "usage: wait 5m | wait until CONDITION")
 			}
-			cluster, judges := admin.ClusterOf(c.Env).(admin.ConditionWaiter)
-			if !judges || !c.Env.Grant.Allows(program.WaitForObjects) {
+			cluster, canWait := admin.ClusterOf(c.Env).(admin.ConditionWaiter)
+			if !canWait || !c.Env.Grant.Allows(program.WaitForObjects) {
 				return c.Failf(program.ExitUsage, "wait: conditions are not available here")
 			}
 			objectsOnly := !c.Env.Grant.Allows(program.ReadTrueState)

@@ -175,12 +175,12 @@ func BenchmarkNodeFailure(b *testing.B) {
 	require.NoError(b, err)
 	var virtual time.Duration
 	var writes int64
-	keeper := memory.NewGCTuner(memory.DefaultHeapBudget)
-	look := func(time.Duration) bool { keeper.CollectIfNeeded(); return true }
+	gcTuner := memory.NewGCTuner(memory.DefaultHeapBudget)
+	onProgress := func(time.Duration) bool { gcTuner.CollectIfNeeded(); return true }
 	b.ReportAllocs()
 	began := cpuTime()
 	for b.Loop() {
-		run, result, err := runner.Execute(scenario, runner.Options{Progress: look})
+		run, result, err := runner.Execute(scenario, runner.Options{Progress: onProgress})
 		require.NoError(b, err)
 		require.Equal(b, "pass", string(result.Verdict))
 		virtual, writes = run.Kernel.Now().Duration(), run.Cluster.World().Etcd().Revision
@@ -306,11 +306,11 @@ expect:
   - {name: containers go on, always: 'machines["worker-2"].containers.size() > 0'}
 `)})
 	require.NoError(b, err)
-	keeper := memory.NewGCTuner(memory.DefaultHeapBudget)
+	gcTuner := memory.NewGCTuner(memory.DefaultHeapBudget)
 	for b.Loop() {
 		began := cpuTime()
-		look := func(time.Duration) bool { keeper.CollectIfNeeded(); return true }
-		run, result, err := runner.Execute(scenario, runner.Options{OmitEvents: true, Progress: look})
+		onProgress := func(time.Duration) bool { gcTuner.CollectIfNeeded(); return true }
+		run, result, err := runner.Execute(scenario, runner.Options{OmitEvents: true, Progress: onProgress})
 		require.NoError(b, err)
 		require.Equal(b, runner.VerdictPass, result.Verdict, "%v", result.Expectations)
 		b.ReportMetric(float64(run.Kernel.Now())/float64(cpuTime()-began), "x-life")
@@ -318,7 +318,7 @@ expect:
 }
 
 func benchmarkZoneLoss(b *testing.B, nodes, pods int) {
-	keeper := memory.NewGCTuner(memory.DefaultHeapBudget)
+	gcTuner := memory.NewGCTuner(memory.DefaultHeapBudget)
 	for b.Loop() {
 		began := cpuTime()
 		k := sim.New(1)
@@ -329,7 +329,7 @@ func benchmarkZoneLoss(b *testing.B, nodes, pods int) {
 			for !done() {
 				for range 60 {
 					require.NoError(b, k.RunUntil(k.Now().Add(time.Second)))
-					keeper.CollectIfNeeded()
+					gcTuner.CollectIfNeeded()
 				}
 				require.Less(b, k.Now(), limit)
 			}

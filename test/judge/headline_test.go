@@ -287,12 +287,12 @@ func (m *sentenceCheck) checkExactMachineSet(names, what string, is func(*cluste
 		}
 	}
 	slices.Sort(all)
-	said := expandNameList(names)
-	slices.Sort(said)
+	statedNames := expandNameList(names)
+	slices.Sort(statedNames)
 	if n := strings.TrimSuffix(names, " machines"); n != names || names == "" {
 		return errorIf(n != "" && strconv.Itoa(len(all)) != n, fmt.Sprintf("%s are %d", what, len(all)))
 	}
-	return errorIf(!slices.Equal(all, said), what+" are: "+strings.Join(all, ", "))
+	return errorIf(!slices.Equal(all, statedNames), what+" are: "+strings.Join(all, ", "))
 }
 
 // checkFault checks that the named machines, and no others, have a fault.
@@ -313,10 +313,10 @@ func (m *sentenceCheck) checkConditionStartTime(shown time.Duration, holds func(
 
 // checkPodsDown checks the stated number of pods that are not serving, accepting either the API's view or the true
 // state.
-func (m *sentenceCheck) checkPodsDown(said string, counts func(*clusterState, *corev1.Pod) bool) string {
+func (m *sentenceCheck) checkPodsDown(stated string, counts func(*clusterState, *corev1.Pod) bool) string {
 	s := m.currentState()
 	known := 0
-	really := 0
+	actual := 0
 	for _, p := range s.pods() {
 		leaves := p.DeletionTimestamp != nil && !isStatefulSetPod(p)
 		if leaves || p.Status.Phase == corev1.PodSucceeded || isFailedAndOwned(p) || !counts(s, p) {
@@ -326,10 +326,10 @@ func (m *sentenceCheck) checkPodsDown(said string, counts func(*clusterState, *c
 			known++
 		}
 		if !s.isPodServing(p) {
-			really++
+			actual++
 		}
 	}
-	return errorIf(said != strconv.Itoa(known) && said != strconv.Itoa(really), fmt.Sprintf("%d are down", really))
+	return errorIf(stated != strconv.Itoa(known) && stated != strconv.Itoa(actual), fmt.Sprintf("%d are down", actual))
 }
 
 // waitingPods lists the pods that are not ready or are being deleted.
@@ -355,14 +355,14 @@ func isStatefulSetPod(p *corev1.Pod) bool {
 // checkFailureRate checks the stated percentage of a probe's requests that currently fail. A short sample is noisy, so
 // the lower the failure rate, the longer the window.
 func (m *sentenceCheck) checkFailureRate(probe, percent string) string {
-	said, _ := strconv.ParseFloat(percent, 64)
-	lately := time.Duration(max(10, 500/max(said, 1))) * time.Second
-	from := m.shownAt - lately
+	statedPercent, _ := strconv.ParseFloat(percent, 64)
+	window := time.Duration(max(10, 500/max(statedPercent, 1))) * time.Second
+	from := m.shownAt - window
 	for _, t := range m.traffic {
 		for _, s := range t.Outages {
 			if t.Name == probe && s.From <= m.shownAt && m.shownAt <= s.To {
 				every := max(time.Second, t.RequestInterval)             // an infrequent probe also needs a longer window
-				from = max(m.shownAt-lately*(every/time.Second), s.From) // no requests failed before the outage started
+				from = max(m.shownAt-window*(every/time.Second), s.From) // no requests failed before the outage started
 			}
 		}
 	}
@@ -370,7 +370,7 @@ func (m *sentenceCheck) checkFailureRate(probe, percent string) string {
 	until, _ := m.recoveryTime(probe)
 	// the outage may have just started or be about to end
 	for _, to := range []time.Duration{min(m.shownAt+time.Second, until), m.shownAt} {
-		if now, lost := m.countRequests(probe, to-2*time.Second, to); said == 100 && now > 0 && (to > m.shownAt || lost == now) {
+		if now, lost := m.countRequests(probe, to-2*time.Second, to); statedPercent == 100 && now > 0 && (to > m.shownAt || lost == now) {
 			sent, failed = now, lost
 		}
 	}
@@ -378,10 +378,10 @@ func (m *sentenceCheck) checkFailureRate(probe, percent string) string {
 		return "none fail"
 	}
 	is := 100 * float64(failed) / float64(sent)
-	if said == 100 {
+	if statedPercent == 100 {
 		return errorIf(sent > 10 && is < 80, fmt.Sprintf("%.0f %% of %d fail", is, sent))
 	}
-	if spread := 250 / math.Sqrt(float64(sent)); math.Abs(is-said) > max(spread, 15) {
+	if spread := 250 / math.Sqrt(float64(sent)); math.Abs(is-statedPercent) > max(spread, 15) {
 		return fmt.Sprintf("%.0f %% of %d fail", is, sent)
 	}
 	return ""
@@ -422,10 +422,10 @@ func (m *sentenceCheck) checkAdvisedCommandAt(typed time.Duration, command, what
 		switch what {
 		case "a partial fix":
 			left := append(with.problemsAt(at), w.stateAt(at).waitingPods()...)
-			mended := func(trouble string) bool { return !slices.Contains(left, trouble) }
+			repaired := func(trouble string) bool { return !slices.Contains(left, trouble) }
 			// the problems in the run without the command
 			wrong := slices.Concat(m.problemsAt(m.shownAt), m.currentState().waitingPods(), m.problemsAt(at), m.referenceRun.stateAt(at).waitingPods())
-			return errorIf(!slices.ContainsFunc(wrong, mended), "nothing is mended")
+			return errorIf(!slices.ContainsFunc(wrong, repaired), "nothing is mended")
 		case "all is well":
 			return strings.Join(with.problemsAt(at), "; ")
 		case "the pods are back":

@@ -155,7 +155,7 @@ func (j *factChecker) checkScreenAtTimes(moments []time.Duration, found *falseSt
 
 // check checks all sentences on one screen.
 func (j *factChecker) check(s *cockpit.ScreenSummary, at time.Duration, found *falseStatementReport) {
-	said := func(sentence string, m *sentenceCheck, claims []statementRule) {
+	checkSentence := func(sentence string, m *sentenceCheck, claims []statementRule) {
 		found.sentencesChecked++
 		m.factChecker = j
 		for _, wrong := range append(m.verify(sentence, claims), m.checkCauses()...) {
@@ -167,14 +167,14 @@ func (j *factChecker) check(s *cockpit.ScreenSummary, at time.Duration, found *f
 	if s.Advice != nil {
 		top.advisedCommand = s.Advice.Command
 	}
-	said(s.Headline, top, headlineStatementRules)
+	checkSentence(s.Headline, top, headlineStatementRules)
 	for _, line := range s.UpcomingEvents {
 		if line.TimeUntil != nil {
-			said(line.Description, &sentenceCheck{shownAt: at, predictedTime: at + time.Duration(*line.TimeUntil)}, predictionStatementRules)
+			checkSentence(line.Description, &sentenceCheck{shownAt: at, predictedTime: at + time.Duration(*line.TimeUntil)}, predictionStatementRules)
 			continue
 		}
 		_, what, _ := strings.Cut(line.Description, ": ") // strip the prefix from a line such as "still: worker-1 is NotReady"
-		said(what+".", &sentenceCheck{shownAt: at + time.Duration(s.LookaheadDuration)}, headlineStatementRules)
+		checkSentence(what+".", &sentenceCheck{shownAt: at + time.Duration(s.LookaheadDuration)}, headlineStatementRules)
 	}
 }
 

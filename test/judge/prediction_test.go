@@ -325,7 +325,7 @@ func (m *sentenceCheck) checkConditionHolds(holds func(*clusterState) bool) stri
 
 // checkPodCount checks the stated number of pods for which a condition becomes true at the stated time, or currently
 // holds.
-func (m *sentenceCheck) checkPodCount(said string, is func(*clusterState, string) bool) string {
+func (m *sentenceCheck) checkPodCount(stated string, is func(*clusterState, string) bool) string {
 	const near = 1100 * time.Millisecond
 	then, before := max(m.predictedTime, m.shownAt), m.referenceRun.stateAt(max(max(m.predictedTime, m.shownAt)-near, m.shownAt))
 	begun := map[string]bool{}
@@ -339,10 +339,10 @@ func (m *sentenceCheck) checkPodCount(said string, is func(*clusterState, string
 			}
 		}
 	}
-	if n, err := strconv.Atoi(said); err == nil && n < len(begun) && 2*n >= len(begun) {
+	if n, err := strconv.Atoi(stated); err == nil && n < len(begun) && 2*n >= len(begun) {
 		return "" // the remaining pods follow a second later
 	}
-	return checkStatedCount("are", len(begun), said)
+	return checkStatedCount("are", len(begun), stated)
 }
 
 // canFailHealthChecks reports whether a load balancer's unauthenticated health checks of an API server can fail.

@@ -27,8 +27,8 @@ func errorIf(wrong bool, text string) string {
 	return ""
 }
 
-func checkStatedCount(what string, is int, said string) string {
-	return errorIf(strconv.Itoa(is) != said, fmt.Sprintf("%d %s", is, what))
+func checkStatedCount(what string, is int, stated string) string {
+	return errorIf(strconv.Itoa(is) != stated, fmt.Sprintf("%d %s", is, what))
 }
 
 // parseClock parses a time as the UI shows it.

@@ -119,9 +119,9 @@ func TestSourceRules(t *testing.T) {
 	}
 }
 
-func hasRuleException(path, law string, f ruleViolation, used map[int]bool) bool {
+func hasRuleException(path, rule string, f ruleViolation, used map[int]bool) bool {
 	for i, e := range ruleExceptions {
-		if e.path == path && e.rule == law && strings.Contains(f.message, e.messageSubstring) {
+		if e.path == path && e.rule == rule && strings.Contains(f.message, e.messageSubstring) {
 			used[i] = true
 			return e.maxExcusedSize == 0 || f.measuredSize <= e.maxExcusedSize
 		}

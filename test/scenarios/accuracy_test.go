@@ -164,17 +164,17 @@ func TestAccuracyPageSaysWhatWasRecorded(t *testing.T) {
 	m := readRealMeasurements(t)
 	files, err := filepath.Glob("testdata/truth/*.yaml")
 	require.NoError(t, err)
-	var played, told []string
+	var simulated, listed []string
 	for _, file := range files {
-		played = append(played, strings.TrimSuffix(filepath.Base(file), ".yaml"))
+		simulated = append(simulated, strings.TrimSuffix(filepath.Base(file), ".yaml"))
 	}
 	for _, r := range m.Recordings {
-		told = append(told, r.Scenario)
+		listed = append(listed, r.Scenario)
 	}
 	for _, r := range m.Alike {
-		told = append(told, r.Scenario)
+		listed = append(listed, r.Scenario)
 	}
-	assert.ElementsMatch(t, played, told, "each recording stands once in %s", realMeasurementsFile)
+	assert.ElementsMatch(t, simulated, listed, "each recording stands once in %s", realMeasurementsFile)
 	if *updateAccuracyPage {
 		simulateAllRecordings(t, m)
 	}
@@ -216,8 +216,8 @@ func simulateRecording(t *testing.T, recording *realClusterExperiment) string {
 		}
 		for _, f := range recording.Figures {
 			if value, found := f.valueInRun(t, result); found {
-				so, any := figures[f.What]
-				if !any {
+				so, known := figures[f.What]
+				if !known {
 					so = valueRange{value, value}
 				}
 				figures[f.What] = valueRange{min(so.low, value), max(so.high, value)}
@@ -264,12 +264,12 @@ func checkWithinDocumentedRanges(t *testing.T, m *realClusterMeasurements, all m
 		for _, f := range recording.Figures {
 			was, found := all[r.Scenario+"\t"+f.What]
 			require.True(t, found, "%s lacks %s", simulatedResultsFile, f.What)
-			aside := max((was.high-was.low)/2, 3*measurementErrorSeconds)
+			tolerance := max((was.high-was.low)/2, 3*measurementErrorSeconds)
 			if f.isCount() {
-				aside = max(aside, 3)
+				tolerance = max(tolerance, 3)
 			}
 			value, found := f.valueInRun(t, r)
-			assert.True(t, found && value >= was.low-aside && value <= was.high+aside, "%s: %s is %.2f now, and %.2f to %.2f"+
+			assert.True(t, found && value >= was.low-tolerance && value <= was.high+tolerance, "%s: %s is %.2f now, and %.2f to %.2f"+
 				" on the page: go test ./test/scenarios -run Accuracy -update", r.Scenario, f.What, value, was.low, was.high)
 		}
 	}

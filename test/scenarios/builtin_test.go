@@ -66,10 +66,10 @@ func TestTitlesDoNotAnswerTheirQuestions(t *testing.T) {
 					others = append(others, wordStems(string(choice))...)
 				}
 			}
-			said := slices.DeleteFunc(slices.Clone(right), func(w string) bool {
+			givenAway := slices.DeleteFunc(slices.Clone(right), func(w string) bool {
 				return !slices.Contains(title, w) || slices.Contains(others, w)
 			})
-			require.LessOrEqual(t, 2*len(said), len(right), "%s: %q answers %q", name, s.Title, q.Ask)
+			require.LessOrEqual(t, 2*len(givenAway), len(right), "%s: %q answers %q", name, s.Title, q.Ask)
 		}
 	}
 }

@@ -49,22 +49,22 @@ func TestImportedPodsKeepNamesAndNodes(t *testing.T) {
 
 	var was struct{ Items []corev1.Pod }
 	require.NoError(t, yaml.Unmarshal(data, &was))
-	stood := map[string]string{}
+	nodeBefore := map[string]string{}
 	for _, pod := range was.Items { // the list also contains Nodes and other kinds
 		if pod.Kind == "Pod" {
-			stood[pod.Namespace+"/"+pod.Name] = pod.Spec.NodeName
+			nodeBefore[pod.Namespace+"/"+pod.Name] = pod.Spec.NodeName
 		}
 	}
-	stands := map[string]string{}
+	nodeAfter := map[string]string{}
 	for _, obj := range r.Cluster.World().Objects(api.Pods) {
 		pod := obj.(*corev1.Pod)
-		stands[pod.Namespace+"/"+pod.Name] = pod.Spec.NodeName
+		nodeAfter[pod.Namespace+"/"+pod.Name] = pod.Spec.NodeName
 		for _, c := range pod.Status.ContainerStatuses {
 			assert.True(t, c.Ready && c.RestartCount == 0, "%s/%s", pod.Namespace, pod.Name)
 		}
 	}
-	assert.Len(t, stands, 223)
-	assert.Equal(t, stood, stands)
+	assert.Len(t, nodeAfter, 223)
+	assert.Equal(t, nodeBefore, nodeAfter)
 	for _, obj := range r.Cluster.World().Objects(api.Nodes) {
 		if node := obj.(*corev1.Node); node.Name == "worker-6" {
 			assert.Equal(t, "32668Mi", node.Status.Allocatable.Memory().String())

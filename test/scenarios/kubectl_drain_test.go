@@ -41,17 +41,17 @@ steps:
 	_, result, err := runner.Execute(s, runner.Options{OmitEvents: true})
 	require.NoError(t, err)
 	random := regexp.MustCompile(`agent-[a-z0-9]{5}\b`)
-	var said []string
+	var output []string
 	for _, step := range result.Steps {
-		said = append(said, random.ReplaceAllString(step.Stdout+stripAdviceLines(step.Stderr), "agent-X"))
+		output = append(output, random.ReplaceAllString(step.Stdout+stripAdviceLines(step.Stderr), "agent-X"))
 	}
-	require.Len(t, said, len(commands))
-	return said
+	require.Len(t, output, len(commands))
+	return output
 }
 
 func TestDrainOutputMatchesRelease(t *testing.T) {
 	const unmanaged = "ods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet"
-	for release, says := range map[string][2]string{
+	for release, want := range map[string][2]string{
 		"v1.13": {
 			"node/worker-1 cordoned\nerror: unable to drain node \"worker-1\", aborting command...\n\nThere are pending nodes " +
 				"to be drained:\n worker-1\nerror: DaemonSet-managed pods (use --ignore-daemonsets to ignore): agent-X; p" +
@@ -78,8 +78,8 @@ func TestDrainOutputMatchesRelease(t *testing.T) {
 				"default/bare\n",
 		},
 	} {
-		said := runCommands(t, release, "kubectl drain worker-1", "kubectl drain worker-1 --ignore-daemonsets --force")
-		require.Equal(t, says[:], said, release)
+		output := runCommands(t, release, "kubectl drain worker-1", "kubectl drain worker-1 --ignore-daemonsets --force")
+		require.Equal(t, want[:], output, release)
 	}
 }
 
@@ -87,30 +87,30 @@ func TestDrainFlagsDependOnRelease(t *testing.T) {
 	const unknown = "error: unknown flag: --%s\nSee 'kubectl drain --help' for usage.\n"
 	const old, now = "kubectl drain worker-2 --ignore-daemonsets --delete-local-data",
 		"kubectl drain worker-2 --ignore-daemonsets --delete-emptydir-data"
-	said := runCommands(t, "v1.19", old, now)
-	require.Contains(t, said[0], "node/worker-2 drained")
-	require.Equal(t, fmt.Sprintf(unknown, "delete-emptydir-data"), said[1])
-	said = runCommands(t, "v1.30", old, now)
-	require.Contains(t, said[0], "Flag --delete-local-data has been deprecated, This option is deprecated and will be "+
+	output := runCommands(t, "v1.19", old, now)
+	require.Contains(t, output[0], "node/worker-2 drained")
+	require.Equal(t, fmt.Sprintf(unknown, "delete-emptydir-data"), output[1])
+	output = runCommands(t, "v1.30", old, now)
+	require.Contains(t, output[0], "Flag --delete-local-data has been deprecated, This option is deprecated and will be "+
 		"deleted. Use --delete-emptydir-data.\n")
-	require.Contains(t, said[1], "node/worker-2 drained")
-	said = runCommands(t, "v1.31", old, now)
-	require.Equal(t, fmt.Sprintf(unknown, "delete-local-data"), said[0])
-	require.Contains(t, said[1], "node/worker-2 drained")
+	require.Contains(t, output[1], "node/worker-2 drained")
+	output = runCommands(t, "v1.31", old, now)
+	require.Equal(t, fmt.Sprintf(unknown, "delete-local-data"), output[0])
+	require.Contains(t, output[1], "node/worker-2 drained")
 }
 
 func TestSeveralNodesAreDrainedOneAfterTheOther(t *testing.T) {
-	said := runCommands(t, "v1.36", "kubectl drain worker-1 worker-2 --ignore-daemonsets",
+	output := runCommands(t, "v1.36", "kubectl drain worker-1 worker-2 --ignore-daemonsets",
 		"kubectl uncordon -l kubernetes.io/os=linux", "kubectl drain --selector kubernetes.io/hostname=worker-2 --ignore-daemonsets",
 		"kubectl drain worker-2 --selector a=b", "kubectl drain pod/bare")
 	require.Equal(t, "node/worker-1 cordoned\nnode/worker-2 cordoned\nnode/worker-2 drained\n"+
 		"error: unable to drain node \"worker-1\" due to error: cannot delete Pods that declare no controller (use --force to "+
 		"override): default/bare, continuing command...\nWarning: ignoring DaemonSet-managed Pods: default/agent-X\nThere are "+
 		"pending nodes to be drained:\n worker-1\ncannot delete Pods that declare no controller (use --force to "+
-		"override): default/bare\n", said[0])
-	require.Equal(t, "node/cp-1 already uncordoned\nnode/worker-1 uncordoned\nnode/worker-2 uncordoned\n", said[1])
-	require.Contains(t, said[2], "node/worker-2 drained\n")
+		"override): default/bare\n", output[0])
+	require.Equal(t, "node/cp-1 already uncordoned\nnode/worker-1 uncordoned\nnode/worker-2 uncordoned\n", output[1])
+	require.Contains(t, output[2], "node/worker-2 drained\n")
 	require.Equal(t, "error: cannot specify both a node name and a --selector option\n"+
-		"See 'kubectl drain -h' for help and examples\n", said[3])
-	require.Equal(t, "error: expected resource of type node, got \"/v1, Resource=pods\"\n", said[4])
+		"See 'kubectl drain -h' for help and examples\n", output[3])
+	require.Equal(t, "error: expected resource of type node, got \"/v1, Resource=pods\"\n", output[4])
 }

@@ -222,8 +222,8 @@ func TestKubectlOutputMatchesRealKubectl(t *testing.T) {
 	names := regexp.MustCompile(`app-[a-z0-9]+-[a-z0-9]{5}`)
 	gaps := regexp.MustCompile(` {2,}`)
 	for i, test := range tests {
-		said := result.Steps[i].Stdout + result.Steps[i].Stderr
-		said = names.ReplaceAllString(ages.ReplaceAllString(gaps.ReplaceAllString(said, " "), "AGE"), "app-X")
-		require.Equal(t, test.says, said, test.run)
+		output := result.Steps[i].Stdout + result.Steps[i].Stderr
+		output = names.ReplaceAllString(ages.ReplaceAllString(gaps.ReplaceAllString(output, " "), "AGE"), "app-X")
+		require.Equal(t, test.says, output, test.run)
 	}
 }

@@ -68,7 +68,7 @@ func TestP99AppliesToSiblingLatencyField(t *testing.T) {
 	assert.Equal(t, []time.Duration{10 * ms, 40 * ms},
 		[]time.Duration{s.Spec.Network.CrossZoneLatency, s.Spec.Network.CrossZoneLatencyP99})
 
-	for fields, says := range map[string]string{ // any order: each test case is independent
+	for fields, expected := range map[string]string{ // any order: each test case is independent
 		"disk: {fsync: 5ms, p99: 2ms}":                            "want at least the median of fsync, 5ms",
 		"disk: {fsync: 0, p99: 2ms}":                              "needs a median above 0",
 		"disk: {fsync: {p99: 3ms}, p99: 2ms}":                     "keep only one",
@@ -77,7 +77,7 @@ func TestP99AppliesToSiblingLatencyField(t *testing.T) {
 		"load: {nodes: 2}":                                        "nodes: 2, want 5",
 	} {
 		_, err := parseCluster(fields)
-		assert.ErrorContains(t, err, says, fields)
+		assert.ErrorContains(t, err, expected, fields)
 	}
 }
 

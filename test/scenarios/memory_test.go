@@ -31,7 +31,7 @@ duration: 5h
 	require.NoError(t, err)
 	defer r.Kernel.Close()
 	require.NoError(t, r.Prepare())
-	play := func(command string, d time.Duration) {
+	runFor := func(command string, d time.Duration) {
 		r.TypeCommand(command)
 		require.NoError(t, r.Kernel.RunUntil(r.Kernel.Now().Add(d)))
 	}
@@ -44,7 +44,7 @@ duration: 5h
 				}
 			}
 		}
-		play("fault "+fmt.Sprintf(faults[i%len(faults)], 1+i%3), 2*time.Minute)
+		runFor("fault "+fmt.Sprintf(faults[i%len(faults)], 1+i%3), 2*time.Minute)
 	}
 	var ended []*hardware.Process
 	for p := range views { // any order: the result is used as a set
@@ -53,8 +53,8 @@ duration: 5h
 		}
 	}
 	require.Greater(t, len(ended), 50)
-	play("true", 61*time.Minute) // an unanswered write is remembered for an hour, and dropped when an API server next starts
-	play("fault kill kube-apiserver@cp-1", 2*time.Minute)
+	runFor("true", 61*time.Minute) // an unanswered write is remembered for an hour, and dropped when an API server next starts
+	runFor("fault kill kube-apiserver@cp-1", 2*time.Minute)
 	runtime.GC()
 	var kept []string
 	for _, p := range ended {

@@ -142,18 +142,18 @@ func TestRecordedCommandsPrintWhatTheRealOnesDid(t *testing.T) {
 	for _, r := range []shellRecording{kubectlRecording(), deadNodeRecording(), offlineKubectlRecording()} {
 		t.Run(filepath.Base(r.dir), func(t *testing.T) {
 			var differ []string
-			said := r.replay(t)
+			output := r.replay(t)
 			for i, c := range r.read(t) {
 				if c.output == "" || r.excludedCommands.MatchString(c.command) {
 					continue
 				}
-				said[i] = simulationWarning.ReplaceAllString(said[i], "")
-				if said[i] == c.output {
+				output[i] = simulationWarning.ReplaceAllString(output[i], "")
+				if output[i] == c.output {
 					continue
 				}
 				differ = append(differ, c.file+": "+c.command)
 				if shouldShowCommandDiff(c.number) {
-					t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.output), "simulated", []byte(said[i])))
+					t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.output), "simulated", []byte(output[i])))
 				}
 			}
 			knowndiff.Check(t, r.knownDifferences(), differ)
@@ -238,14 +238,14 @@ func (r shellRecording) replay(t *testing.T) []string {
 		require.NoError(t, disk.WriteFileSync(shell.HomeDir+"/"+filepath.Base(file), text))
 	}
 	require.NoError(t, run.Prepare())
-	typist := &commandRunner{run: run, session: run.NewShellSession(spec.AdminMachineName)}
-	_, err = typist.runCommand(r.setupScript, 0)
+	readLine := &commandRunner{run: run, session: run.NewShellSession(spec.AdminMachineName)}
+	_, err = readLine.runCommand(r.setupScript, 0)
 	require.NoError(t, err)
-	var said []string
+	var output []string
 	commands, start := r.read(t), run.Kernel.Now()
 	for _, c := range commands {
 		if before := r.extraCommands[c.number]; before != "" {
-			_, err := typist.runCommand(before, 0)
+			_, err := readLine.runCommand(before, 0)
 			require.NoError(t, err, before)
 		}
 		command := strings.ReplaceAll(c.command, "127.0.0.1:27143", "cp-1:6443")
@@ -254,11 +254,11 @@ func (r shellRecording) replay(t *testing.T) []string {
 			start = start.Add(r.delaysBeforeCommands[c.number])
 			pause = max(start.Add(c.at-commands[0].at).Sub(run.Kernel.Now()), 0)
 		}
-		result, err := typist.runCommand(command, pause)
+		result, err := readLine.runCommand(command, pause)
 		require.NoError(t, err, c.command)
-		said = append(said, normalizeCommandOutput(c.command, result.Stdout, stripAdviceLines(result.Stderr), strconv.Itoa(result.ExitStatus)))
+		output = append(output, normalizeCommandOutput(c.command, result.Stdout, stripAdviceLines(result.Stderr), strconv.Itoa(result.ExitStatus)))
 	}
-	return said
+	return output
 }
 
 // commandRunner runs commands in a shell, one after another.

@@ -137,7 +137,7 @@ steps:
   - {after: 2m, run: sleep 1000, background: true}
   - {after: 1s, run: fault start worker-1}
 `)
-	play := func(follows bool) []string {
+	runFor := func(follows bool) []string {
 		live, err := runner.NewRun(s.InteractiveCopy(scenario.MaxDuration), runner.Options{})
 		require.NoError(t, err)
 		require.NoError(t, live.Prepare())
@@ -164,10 +164,10 @@ steps:
 		return steps
 	}
 	require.Equal(t, []string{"0:05 X=1: ", "0:10 sleep 20: ", "0:15 hostname: admin", "0:35 ssh worker-2: ",
-		"0:55 hostname; sleep 100: worker-2"}, play(false))
+		"0:55 hostname; sleep 100: worker-2"}, runFor(false))
 	require.Equal(t, []string{"0:05 X=1: ", "0:10 sleep 20: ", "0:15 hostname: admin", "0:35 echo $X: 1",
 		"0:35 ssh worker-2: ", "0:55 hostname; sleep 100: worker-2", "1:00 fault crash worker-1: ", "1:48.3 echo seen: seen",
-		"4:18.3 sleep 1000: ", "4:19.3 fault start worker-1: "}, play(true))
+		"4:18.3 sleep 1000: ", "4:19.3 fault start worker-1: "}, runFor(true))
 }
 
 // A step that was still waiting for its condition when a command was typed leaves no trace, so the saved file can omit

@@ -91,8 +91,8 @@ func schemaViolation(schema, value any, at string) string {
 		}
 		return ""
 	}
-	choices, some := s["enum"].([]any)
-	if some && !slices.Contains(choices, value) || s["const"] != nil && s["const"] != value {
+	choices, isEnum := s["enum"].([]any)
+	if isEnum && !slices.Contains(choices, value) || s["const"] != nil && s["const"] != value {
 		return at + ": another value"
 	}
 	kind := map[reflect.Kind]string{reflect.String: "string", reflect.Bool: "boolean", reflect.Float64: "number",

@@ -20,7 +20,7 @@ func TestSimulationMatchesRecordedTimelines(t *testing.T) {
 	files, err := filepath.Glob("testdata/truth/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
-	told, simulated := readRealMeasurements(t), readSimulatedRanges(t)
+	measured, simulated := readRealMeasurements(t), readSimulatedRanges(t)
 	seeds := uint64(1)
 	if thorough.FullSuiteEnabled() {
 		seeds = 3
@@ -32,7 +32,7 @@ func TestSimulationMatchesRecordedTimelines(t *testing.T) {
 			for seed := range seeds {
 				result := runWithSeed(t, file, seed)
 				require.Empty(t, failedExpectations(result), "seed %d", seed)
-				checkWithinDocumentedRanges(t, told, simulated, result)
+				checkWithinDocumentedRanges(t, measured, simulated, result)
 			}
 		})
 	}

@@ -42,13 +42,13 @@ func switchRepositoryCommand(minor string) string {
 }
 
 func versionSkewEvents(r *runner.Result) []string {
-	var told []string
+	var messages []string
 	for _, e := range r.Events {
 		if e.Reason == "VersionSkew" {
-			told = append(told, e.Machine+": "+e.Message)
+			messages = append(messages, e.Machine+": "+e.Message)
 		}
 	}
-	return told
+	return messages
 }
 
 func versionSkewNotices(r *runner.Result) []string {
@@ -153,17 +153,17 @@ expect: [{name: the API stays, finally: 'traffic["reads"].longestOutage < durati
 // kubeadm reads the cluster's configuration first, and rejects one that is two releases older than itself.
 func TestUpgradeThatSkipsAReleaseIsRefusedFirst(t *testing.T) {
 	const refused = "FATAL: this version of kubeadm only supports deploying clusters with the control plane version >= "
-	for release, says := range map[string][3]string{ // any order: each release gets its own cluster
+	for release, expected := range map[string][3]string{ // any order: each release gets its own cluster
 		"v1.34": {"1.36.0", "error: [upgrade] " + refused + "1.35.0. Current version: v1.34.0\n",
 			"error: [upgrade/init config] " + refused + "1.35.0. Current version: v1.34.0\n"},
 		"v1.26": {"1.28.0", "[upgrade/config] " + refused + "1.27.0. Current version: v1.26.0\n",
 			"[upgrade/config] " + refused + "1.27.0. Current version: v1.26.0\n"},
 	} {
-		said := runCommands(t, release, "ssh cp-1 '"+switchRepositoryCommand(says[0][:4])+"; apt-get install -y kubeadm="+says[0]+"-*'",
-			"ssh cp-1 kubeadm upgrade apply -y v"+says[0], "ssh cp-1 kubeadm upgrade plan")
-		for i, want := range says[1:] {
-			require.Contains(t, said[i+1], "\n"+want+"To see the stack trace")
-			require.NotContains(t, said[i+1], "Cluster version")
+		output := runCommands(t, release, "ssh cp-1 '"+switchRepositoryCommand(expected[0][:4])+"; apt-get install -y kubeadm="+expected[0]+"-*'",
+			"ssh cp-1 kubeadm upgrade apply -y v"+expected[0], "ssh cp-1 kubeadm upgrade plan")
+		for i, want := range expected[1:] {
+			require.Contains(t, output[i+1], "\n"+want+"To see the stack trace")
+			require.NotContains(t, output[i+1], "Cluster version")
 		}
 	}
 }

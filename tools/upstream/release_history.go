@@ -69,7 +69,7 @@ func (h *releaseHistory) add(minor int, offered map[string]string) {
 		if !f.existsIn(minor - 1) {
 			continue
 		}
-		if detail, there := offered[f.name]; there && detail == f.detail {
+		if detail, exists := offered[f.name]; exists && detail == f.detail {
 			f.lastMinor = 0
 			delete(fresh, f.name)
 		} else {

@@ -205,11 +205,11 @@ func (r *InteractiveRun) startCommand(a Action) {
 	r.lastCommandStart = r.Now()
 	live := &shell.LiveIO{Stdout: &commandOutput{r, typed, false}, Stderr: &commandOutput{r, typed, true}}
 	r.Shell().LiveIO = live
-	switch here := r.Terminal; {
-	case here != nil && here.ReadLine != nil:
+	switch terminal := r.Terminal; {
+	case terminal != nil && terminal.ReadLine != nil:
 		kept := &r.Actions[len(r.Actions)-1]
 		live.ReadLine = func() (string, bool) {
-			line, more := here.ReadLine()
+			line, more := terminal.ReadLine()
 			kept.Input += line
 			typed.RecordInput(kept.Input)
 			return line, more

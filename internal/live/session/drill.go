@@ -84,9 +84,9 @@ func (d *Drill) redactSetupEvents(run *story.RunRecord) {
 			kind := &run.Traffic[i].FailureKinds[j]
 			kind.What = kind.ClientError
 		}
-		for _, spell := range run.Traffic[i].Outages {
-			for j := range spell.Failures {
-				spell.Failures[j].What = spell.Failures[j].ClientError
+		for _, outage := range run.Traffic[i].Outages {
+			for j := range outage.Failures {
+				outage.Failures[j].What = outage.Failures[j].ClientError
 			}
 		}
 	}

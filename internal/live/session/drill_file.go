@@ -340,11 +340,11 @@ func (f *DrillFile) attemptWithCommands() string {
 
 // checkUnchanged returns an error unless the file still holds what was last written to it.
 func (f *DrillFile) checkUnchanged() error {
-	there, err := os.ReadFile(f.Path)
+	onDisk, err := os.ReadFile(f.Path)
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(there, f.text) {
+	if !bytes.Equal(onDisk, f.text) {
 		return errors.New("another program has changed it")
 	}
 	return nil
@@ -374,8 +374,8 @@ func (f *DrillFile) create(text []byte, isFinished bool) {
 func (f *DrillFile) createIn(folder string, text []byte, isFinished bool) (string, error) {
 	number := 1
 	if others := f.numberedFiles(folder); len(others) > 0 {
-		there, _ := files.Read(others[0].path, source.MaxFileBytes) // What cannot be read is not the same.
-		if isFinished && bytes.Equal(there, text) {
+		onDisk, _ := files.Read(others[0].path, source.MaxFileBytes) // What cannot be read is not the same.
+		if isFinished && bytes.Equal(onDisk, text) {
 			return others[0].path, nil
 		}
 		number = others[0].number + 1

@@ -190,8 +190,8 @@ func (s *Session) computeRepairAdvice() {
 func (s *Session) earliestRepairSuccessTime() (last time.Duration) {
 	const late = 20 * time.Second // A heuristic: a command may merely delay a failure by this much.
 	for _, t := range s.forecastRun.cachedReport.Traffic {
-		for _, spell := range t.Outages {
-			last = max(last, min(spell.From, s.Now()+forecastHorizons[1])+late)
+		for _, outage := range t.Outages {
+			last = max(last, min(outage.From, s.Now()+forecastHorizons[1])+late)
 		}
 	}
 	return last
@@ -211,9 +211,9 @@ func (s *Session) tryRepair(repair Repair, now, minEnd, maxDuration time.Duratio
 		t := &repairTrial{repair, story.MeasureRecovery(seen)}
 		// a script that is still running may move on to the next machine
 		runs := func(s runner.StepResult) bool { return s.Ended == 0 }
-		well := t.FullyStableSince != story.NeverTime && !slices.ContainsFunc(seen.Steps, runs)
-		if well || to >= now+maxDuration {
-			if !well {
+		recovered := t.FullyStableSince != story.NeverTime && !slices.ContainsFunc(seen.Steps, runs)
+		if recovered || to >= now+maxDuration {
+			if !recovered {
 				t.FullyStableSince = story.NeverTime
 			}
 			return t

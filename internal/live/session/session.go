@@ -343,9 +343,9 @@ func (s *Session) Expectations() []runner.ExpectationResult {
 	if s.UserIntervened() || len(s.ReceivedClientMessages()) > len(s.Scenario.Messages) || len(s.Scenario.Expect) == 0 || s.options.DrillSubcommand != "" {
 		return nil
 	}
-	played, err := story.Simulate(s.Scenario, s.options.Seed, runner.Options{OmitEvents: true})
+	record, err := story.Simulate(s.Scenario, s.options.Seed, runner.Options{OmitEvents: true})
 	must(err)
-	return played.Expectations
+	return record.Expectations
 }
 
 // DifferencesFromBaseline describes how the whole scenario's outcome differs from that of the unmodified scenario. It returns nil
@@ -356,7 +356,7 @@ func (s *Session) DifferencesFromBaseline() []story.Line {
 		return nil
 	}
 	if s.baselineDiff == nil {
-		play := func(all []*scenario.Scenario, seeds []uint64) (runs []*story.RunRecord, err error) {
+		simulate := func(all []*scenario.Scenario, seeds []uint64) (runs []*story.RunRecord, err error) {
 			for i, scenario := range all {
 				run, err := story.Simulate(scenario, seeds[i], runner.Options{OmitEvents: true})
 				if err != nil {
@@ -367,9 +367,9 @@ func (s *Session) DifferencesFromBaseline() []story.Line {
 			}
 			return runs, nil
 		}
-		changed, err := play([]*scenario.Scenario{s.Scenario}, []uint64{s.options.Seed})
+		changed, err := simulate([]*scenario.Scenario{s.Scenario}, []uint64{s.options.Seed})
 		must(err)
-		s.baselineDiff, err = story.Baseline{RunScenarios: play, SkipExtraSeeds: s.options.InBrowser}.Compare(s.Scenario, changed)
+		s.baselineDiff, err = story.Baseline{RunScenarios: simulate, SkipExtraSeeds: s.options.InBrowser}.Compare(s.Scenario, changed)
 		must(err)
 	}
 	return s.baselineDiff.Lines()

@@ -55,9 +55,9 @@ func (c *checker) describeCasesWithReasons(r regression) string {
 	}
 	var clauses []string
 	for _, why := range reasons {
-		alike := r
-		alike.outages = filter(r.outages, func(o outage) bool { return c.reasonFor(o) == why })
-		clause := describeCases(alike.disruptions())
+		similar := r
+		similar.outages = filter(r.outages, func(o outage) bool { return c.reasonFor(o) == why })
+		clause := describeCases(similar.disruptions())
 		if why != "" {
 			clause += " (" + why + ")"
 		}

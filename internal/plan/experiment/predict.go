@@ -71,7 +71,7 @@ func PredictTimeline(name string, runs []*RecordedRun) (*Timeline, error) {
 	}
 	slices.Sort(p.Workloads)
 	p.Workloads = slices.Compact(p.Workloads)
-	begun := p.findSteps()
+	stepStarts := p.findSteps()
 	if p.Steps == nil {
 		return nil, errors.New("none of its steps changes the cluster, so there is nothing to try")
 	}
@@ -79,7 +79,7 @@ func PredictTimeline(name string, runs []*RecordedRun) (*Timeline, error) {
 	p.IgnoreEventsAfter = new(max(ends, 0).Truncate(timeRoundingUnit))
 	p.addEvents()
 	for step := range p.Steps {
-		p.addProbes(step, begun)
+		p.addProbes(step, stepStarts)
 	}
 	for _, k := range eventKinds {
 		if k.hintIfUnexpected != "" {
@@ -194,14 +194,14 @@ func (p *timelineBuilder) addEvents() {
 	}
 	delays := func(k eventKey, from map[int]time.Time) (values []time.Duration) {
 		for i := range p.runs {
-			at, happens := times[k][i]
+			at, occurs := times[k][i]
 			cause, known := p.stepTimes[i][k.step].at, true
 			if from != nil {
 				cause, known = from[i]
 			}
-			if happens && (!known || cause.Sub(at) > timestampResolution) {
+			if occurs && (!known || cause.Sub(at) > timestampResolution) {
 				return nil
-			} else if happens {
+			} else if occurs {
 				values = append(values, at.Sub(cause))
 			}
 		}

@@ -182,36 +182,36 @@ const timelineLegendText = `
 // renderAsComments renders the timeline as a block of comment lines.
 func (t *Timeline) renderAsComments() string {
 	var b strings.Builder
-	say := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+	writeLine := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	fmt.Fprintf(&b, timelineLegendText[1:], t.Seeds)
-	say("timeline: %d\nscenario: %q\nkubernetes: %s\nseeds: %d", t.FormatVersion, t.Scenario, t.KubernetesVersion, t.Seeds)
+	writeLine("timeline: %d\nscenario: %q\nkubernetes: %s\nseeds: %d", t.FormatVersion, t.Scenario, t.KubernetesVersion, t.Seeds)
 	var settings []any
 	for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
 		settings = append(settings, name, t.Settings[name])
 	}
-	say("settings: %s\nmachines: [%s]", formatYAMLFlowMapping(settings...), strings.Join(t.Machines, ", "))
-	say("workloads: [%s]\nsteps:", strings.Join(t.Workloads, ", "))
+	writeLine("settings: %s\nmachines: [%s]", formatYAMLFlowMapping(settings...), strings.Join(t.Machines, ", "))
+	writeLine("workloads: [%s]\nsteps:", strings.Join(t.Workloads, ", "))
 	for _, s := range t.Steps {
-		say("  - id: %s\n    run: %s\n    at: %s", s.ID, strconv.Quote(s.Command), scenario.FormatDuration(s.At))
+		writeLine("  - id: %s\n    run: %s\n    at: %s", s.ID, strconv.Quote(s.Command), scenario.FormatDuration(s.At))
 		if s.Tolerance > 0 {
-			say("    tolerance: %s", scenario.FormatDuration(s.Tolerance))
+			writeLine("    tolerance: %s", scenario.FormatDuration(s.Tolerance))
 		}
 		if s.ProbeWindow != nil {
-			say("    probed: %s", scenario.FormatDuration(*s.ProbeWindow))
+			writeLine("    probed: %s", scenario.FormatDuration(*s.ProbeWindow))
 		}
 		if len(s.Expect) > 0 {
-			say("    expect:")
+			writeLine("    expect:")
 		}
 		for _, e := range s.Expect {
-			say("      - %s", formatYAMLFlowMapping("id", e.ID, "event", e.Event, "of", e.Subject, "after", e.AfterEntryID, "in", e.ExpectedDelay, "probe",
+			writeLine("      - %s", formatYAMLFlowMapping("id", e.ID, "event", e.Event, "of", e.Subject, "after", e.AfterEntryID, "in", e.ExpectedDelay, "probe",
 				e.Probe, "figure", e.Metric, "is", e.ExpectedValue, "tolerance", e.Tolerance, "optional", e.Optional))
 		}
 	}
-	say("never:")
+	writeLine("never:")
 	for _, n := range t.ForbiddenEvents {
-		say("  - %s", formatYAMLFlowMapping("event", n.Event, "of", n.Subject))
+		writeLine("  - %s", formatYAMLFlowMapping("event", n.Event, "of", n.Subject))
 	}
-	say("ends: %s", scenario.FormatDuration(*t.IgnoreEventsAfter))
+	writeLine("ends: %s", scenario.FormatDuration(*t.IgnoreEventsAfter))
 	return timelineStartMarker + "\n" + commentOut(b.String()) + timelineEndMarker + "\n"
 }
 

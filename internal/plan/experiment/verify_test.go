@@ -149,7 +149,7 @@ func TestErrorsIncludeFilePosition(t *testing.T) {
 		_, err := ReadTimeline("x.sh", []byte("#!/bin/bash\n"+timelineStartMarker+"\n"+text.String()+timelineEndMarker+"\necho\n"))
 		assert.ErrorContains(t, err, c.said)
 	}
-	for text, said := range map[string]string{ // any order: each test case is independent
+	for text, wantMessage := range map[string]string{ // any order: each test case is independent
 		"":                                       "it is empty",
 		"LAST SEEN  TYPE  REASON\n":              "it is text",
 		`{"items": [{"kind": "Pod"}]}`:           "item 1: this Pod is not an Event",
@@ -157,6 +157,6 @@ func TestErrorsIncludeFilePosition(t *testing.T) {
 		"1773478920 step 1\nnoon step 2\n":       `file:2: "noon" is not a time`,
 		eventJSON(1, "Killing", "Pod/a") + `{"k`: "document 2",
 	} {
-		assert.ErrorContains(t, NewObservation().Read("file", []byte(text)), said)
+		assert.ErrorContains(t, NewObservation().Read("file", []byte(text)), wantMessage)
 	}
 }

@@ -80,8 +80,8 @@ func runScript(t *testing.T, script, argument, answer string) (calls, folder str
 	run := exec.Command(bash, "x.sh", argument)
 	run.Dir, run.Env = folder, []string{"PATH=" + folder, "CALLS=" + folder + "/calls"}
 	run.Stdin = strings.NewReader(answer)
-	said, err := run.CombinedOutput()
-	t.Log(string(said))
+	output, err := run.CombinedOutput()
+	t.Log(string(output))
 	noted, _ := os.ReadFile(filepath.Join(folder, "calls"))
 	return string(noted), folder, err
 }

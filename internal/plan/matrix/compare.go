@@ -153,8 +153,8 @@ func (s *Study) noteSlowerWrites(cell *Cell, runs []Run) {
 }
 
 // isMuchSlower compares two latencies in seconds. A heuristic: the difference must be both 50% and 10 ms.
-func isMuchSlower(latency, than float64) bool {
-	return than > 0 && latency > 1.5*than && latency > than+0.01
+func isMuchSlower(latency, other float64) bool {
+	return other > 0 && latency > 1.5*other && latency > other+0.01
 }
 
 // formatSeconds formats the length of an outage, such as "52 s" or "6 min".

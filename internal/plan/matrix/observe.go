@@ -127,11 +127,11 @@ func (r Run) observeLeaders(world truth.ActualClusterState, o *Observation) {
 		}
 	}
 	st := r.study.structure
-	struck := st.machinesOf(r.failure.targets...)
-	if leader := newLeader(struck, st.members); leader != "" && world.Etcd().Leader != leader {
+	failedMachines := st.machinesOf(r.failure.targets...)
+	if leader := newLeader(failedMachines, st.members); leader != "" && world.Etcd().Leader != leader {
 		o.LeadersMisplaced = true
 	}
-	if active := newLeader(struck, st.planes); active != "" && !slices.Contains(world.ActingLeaders("kube-controller-manager"), active) {
+	if active := newLeader(failedMachines, st.planes); active != "" && !slices.Contains(world.ActingLeaders("kube-controller-manager"), active) {
 		o.LeadersMisplaced = true
 	}
 }

@@ -162,9 +162,9 @@ func (s *Study) runOf(f failure) Run {
 	if f.maintained != "" {
 		set("maintain", f.maintained)
 	}
-	struck := s.structure.machinesOf(f.targets...)
-	leader := newLeader(struck, s.structure.members)
-	active := newLeader(struck, s.structure.planes)
+	failedMachines := s.structure.machinesOf(f.targets...)
+	leader := newLeader(failedMachines, s.structure.members)
+	active := newLeader(failedMachines, s.structure.planes)
 	if leader != "" {
 		set("leader", leader)
 	}
@@ -174,12 +174,12 @@ func (s *Study) runOf(f failure) Run {
 	if handover := s.handoverTime(); active != "" && handover > 0 {
 		set("handover", handover.String())
 	}
-	if slices.ContainsFunc(struck, s.structure.hostsApplication) {
+	if slices.ContainsFunc(failedMachines, s.structure.hostsApplication) {
 		set("crowd", "["+strings.Join(f.targets, ",")+"]")
 	}
 	// with a proxy on each node, the cluster may work although outside clients cannot reach the API
 	if s.topology.Spec.LoadBalancerKind() == spec.BalancerPerNode {
-		spared := without(s.structure.machines, slices.Concat(struck, s.structure.machinesOf(f.maintained)))
+		spared := without(s.structure.machines, slices.Concat(failedMachines, s.structure.machinesOf(f.maintained)))
 		if workers := withRole(spared, spec.RoleWorker); len(workers) > 0 {
 			set("from", workers[len(workers)-1].Name)
 		}
@@ -188,10 +188,10 @@ func (s *Study) runOf(f failure) Run {
 	return run
 }
 
-// newLeader returns the failing machine (one of struck) that should be made the leader among peers before the fault. It returns "" if
+// newLeader returns the machine among failedMachines that should be made the leader among peers before the fault. It returns "" if
 // none or all of the peers fail, because it then makes no difference which one leads.
-func newLeader(struck, peers []spec.Machine) string {
-	candidates := filter(struck, func(m spec.Machine) bool { return includes(peers, m) })
+func newLeader(failedMachines, peers []spec.Machine) string {
+	candidates := filter(failedMachines, func(m spec.Machine) bool { return includes(peers, m) })
 	if len(candidates) == 0 || len(candidates) == len(peers) {
 		return ""
 	}

@@ -91,12 +91,12 @@ func (r *Review) verdict(findings []Finding) string {
 		return r.Missed[0].Text
 	case len(r.Topologies) == 1:
 		only := r.Topologies[0]
-		said := fmt.Sprintf("%s cannot serve API writes for %s minutes a year", only.Name,
-			only.Promises[SLOWrite].AnnualDowntime.FormatConfidenceInterval())
+		text := fmt.Sprintf("%s cannot serve API writes for %s minutes a year", only.Name,
+			only.SLOs[SLOWrite].AnnualDowntime.FormatConfidenceInterval())
 		if only.balancerNeverFails {
-			said += ", plus the provider's outages"
+			text += ", plus the provider's outages"
 		}
-		return said + "."
+		return text + "."
 	case favoured == nil:
 		return "It is a trade-off: " + strings.Join(drawbacks, "; ") + "."
 	case others == nil && open:
@@ -106,12 +106,12 @@ func (r *Review) verdict(findings []Finding) string {
 	case len(drawbacks) == 1 && strings.HasPrefix(drawbacks[0], insignificantDrawbackText):
 		return "There are too few runs to decide. A larger --budget adds more."
 	}
-	said := "The runs favour " + joinWords(topologyNames(favoured), "and")
+	text := "The runs favour " + joinWords(topologyNames(favoured), "and")
 	machines := func(a, b *Result) int { return cmp.Compare(a.Machines, b.Machines) }
 	if has, least := slices.MinFunc(favoured, machines), slices.MinFunc(others, machines); has.Machines > least.Machines {
-		said += fmt.Sprintf(", with %d machines instead of %d", has.Machines, least.Machines)
+		text += fmt.Sprintf(", with %d machines instead of %d", has.Machines, least.Machines)
 	}
-	return said + ". They show " + strings.Join(drawbacks, "; ") + "."
+	return text + ". They show " + strings.Join(drawbacks, "; ") + "."
 }
 
 func topologyNames(results []*Result) (all []string) {
@@ -123,24 +123,24 @@ func topologyNames(results []*Result) (all []string) {
 
 // downtimeFinding compares the topology with the least annual downtime for SLO p with each of the other topologies.
 func (r *Review) downtimeFinding(p SLO) Finding {
-	total := func(t *Result) float64 { return t.Promises[p].AnnualDowntime.Total() }
+	total := func(t *Result) float64 { return t.SLOs[p].AnnualDowntime.Total() }
 	fewer := func(a, b *Result) int { return cmp.Or(cmp.Compare(total(a), total(b)), cmp.Compare(a.Name, b.Name)) }
 	best, worst := slices.MinFunc(r.Topologies, fewer), slices.MaxFunc(r.Topologies, fewer)
 	f := newFinding(strings.ToUpper(p.What()[:1]) + p.What()[1:])
-	f.Text = fmt.Sprintf("%s is down for %s minutes a year.", best.Name, best.Promises[p].AnnualDowntime.FormatConfidenceInterval())
+	f.Text = fmt.Sprintf("%s is down for %s minutes a year.", best.Name, best.SLOs[p].AnnualDowntime.FormatConfidenceInterval())
 	others, turns := map[Verdict][]string{}, ""
 	for i, t := range r.Topologies {
-		beaten := func(c Comparison) bool {
+		isBeaten := func(c Comparison) bool {
 			return c.SLO == p && c.Says == LessDowntime && c.topologyIndexes[1] == i && (t.balancerNeverFails || !r.Topologies[c.topologyIndexes[0]].balancerNeverFails)
 		}
-		if slices.ContainsFunc(r.Comparisons, beaten) {
+		if slices.ContainsFunc(r.Comparisons, isBeaten) {
 			f.drawbackByTopology[t.Name] = "more minutes without " + p.What()
 		}
 		if t == best {
 			continue
 		}
 		c := findComparison(r.Comparisons, p, [2]int{slices.Index(r.Topologies, best), i})
-		others[c.verdict()] = append(others[c.verdict()], t.Name+" ("+t.Promises[p].AnnualDowntime.FormatConfidenceInterval()+")")
+		others[c.verdict()] = append(others[c.verdict()], t.Name+" ("+t.SLOs[p].AnnualDowntime.FormatConfidenceInterval()+")")
 		turns = cmp.Or(turns, c.CommonCauseNote)
 	}
 	forms := map[Verdict]string{LessDowntime: " That is less than %s.", SameDowntime: " That is about the same as %s.",
@@ -157,14 +157,14 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 	if turns != "" {
 		f.Text += turns + "."
 	}
-	if causes := worst.Promises[p].Causes; len(causes) > 0 && causes[0].Run != "" && others[LessDowntime] != nil {
+	if causes := worst.SLOs[p].Causes; len(causes) > 0 && causes[0].Run != "" && others[LessDowntime] != nil {
 		f.Text += fmt.Sprintf(" In %s, the largest cause is %s, with %s minutes.", worst.Name, causes[0].What,
 			FormatNumber(causes[0].Minutes))
 	}
-	if p == SLOWrite && best.Promises[SLOHeartbeat] != nil {
+	if p == SLOWrite && best.SLOs[SLOHeartbeat] != nil {
 		f.Text += " This is what clients outside the cluster see; the heartbeats show what the workers see."
 	}
-	wide := func(t *Result) bool { return t.Promises[p].AnnualDowntime.ConfidenceLow == 0 && total(t) > 1 }
+	wide := func(t *Result) bool { return t.SLOs[p].AnnualDowntime.ConfidenceLow == 0 && total(t) > 1 }
 	if slices.ContainsFunc(r.Topologies, wide) {
 		f.Text += " A range that starts at 0 is based on too few runs: raise --budget."
 	}
@@ -176,21 +176,21 @@ func (r *Review) downtimeFinding(p SLO) Finding {
 func (r *Review) describeDowntimeWithoutWinner(p SLO, inconclusive bool) string {
 	var each []string
 	for _, t := range r.Topologies {
-		each = append(each, t.Promises[p].AnnualDowntime.FormatConfidenceInterval()+" in "+t.Name)
+		each = append(each, t.SLOs[p].AnnualDowntime.FormatConfidenceInterval()+" in "+t.Name)
 	}
-	said := "Their downtime is about the same."
+	text := "Their downtime is about the same."
 	if inconclusive {
-		said = "These runs cannot tell them apart."
+		text = "These runs cannot tell them apart."
 	}
-	return said + " Downtime in minutes a year is " + joinWords(each, "and") + "."
+	return text + " Downtime in minutes a year is " + joinWords(each, "and") + "."
 }
 
 // singlePointsOfFailure lists the units whose failure alone stops API writes, including units that have no failure rate
 // and therefore add no downtime.
 func (r *Review) singlePointsOfFailure() Finding {
-	var said []string
+	var sentences []string
 	for _, s := range mergeConclusions(r.Topologies, func(t *Result) []Conclusion {
-		alone := slices.DeleteFunc(slices.Clone(t.Promises[SLOWrite].MinimalCutSets), func(set []string) bool { return len(set) > 1 })
+		alone := slices.DeleteFunc(slices.Clone(t.SLOs[SLOWrite].MinimalCutSets), func(set []string) bool { return len(set) > 1 })
 		if len(alone) == 0 {
 			return []Conclusion{{Text: "In %s, writes survive any single failure."}}
 		}
@@ -200,12 +200,12 @@ func (r *Review) singlePointsOfFailure() Finding {
 		}
 		return []Conclusion{{Text: "In %s, some or all writes fail until the repair of " + joinWords(parts, "or") + "."}}
 	}) {
-		said = append(said, s.Text)
+		sentences = append(sentences, s.Text)
 	}
-	if text := strings.Join(said, " "); strings.Contains(text, "a hanging ") || strings.Contains(text, "the link ") {
-		said = append(said, "Links and hanging processes count as downtime only if you give their rates.")
+	if text := strings.Join(sentences, " "); strings.Contains(text, "a hanging ") || strings.Contains(text, "the link ") {
+		sentences = append(sentences, "Links and hanging processes count as downtime only if you give their rates.")
 	}
-	return Finding{Topic: "Weak spots", Text: strings.Join(said, " ")}
+	return Finding{Topic: "Weak spots", Text: strings.Join(sentences, " ")}
 }
 
 // excludedLoadBalancerFinding names the topologies whose downtime does not include load balancer failures.
@@ -236,11 +236,11 @@ func (r *Review) latencyFinding() Finding {
 	f := newFinding("Speed")
 	var each, beyond []string
 	for _, t := range r.Topologies {
-		said := fmt.Sprintf("%s (p99 %s) in %s", FormatLatency(writes(t).P50), FormatLatency(writes(t).P99), t.Name)
+		text := fmt.Sprintf("%s (p99 %s) in %s", FormatLatency(writes(t).P50), FormatLatency(writes(t).P99), t.Name)
 		if writes(t).Failed >= 0.01 {
-			said += ", where " + formatPercent(writes(t).Failed) + " fail"
+			text += ", where " + formatPercent(writes(t).Failed) + " fail"
 		}
-		each = append(each, said)
+		each = append(each, text)
 		better := func(o *Result) bool {
 			return writes(t).slowerThan(writes(o)) || writes(t).Failed > writes(o).Failed+0.01 ||
 				len(t.Guidance) > 0 && len(o.Guidance) == 0
@@ -281,10 +281,10 @@ func (r *Review) failureDetectionFinding() Finding {
 			noisy = noisy || t.Alarms.PerYear > 2*other.Alarms.PerYear+more
 		}
 		noticed = append(noticed, FormatSeconds(t.Alarms.Noticed)+" in "+t.Name)
-		if often := FormatNumber(t.Alarms.PerYear); often == "0" {
+		if perYear := FormatNumber(t.Alarms.PerYear); perYear == "0" {
 			wrong = append(wrong, "never in the runs of "+t.Name)
 		} else {
-			wrong = append(wrong, "about "+often+" times a year in "+t.Name)
+			wrong = append(wrong, "about "+perYear+" times a year in "+t.Name)
 			f.Runs = append(f.Runs, t.Alarms.Runs[len(t.Alarms.Runs)-1])
 		}
 	}
@@ -317,9 +317,9 @@ func (r *Review) restoreFinding() Finding {
 	if len(restored) == 0 {
 		return Finding{}
 	}
-	often := func(a, b *Result) int { return cmp.Compare(a.Restore.PerYear, b.Restore.PerYear) }
-	worst, best := slices.MaxFunc(restored, often), slices.MinFunc(restored, often)
-	if often(worst, best) == 0 && len(restored) > 1 {
+	byFrequency := func(a, b *Result) int { return cmp.Compare(a.Restore.PerYear, b.Restore.PerYear) }
+	worst, best := slices.MaxFunc(restored, byFrequency), slices.MinFunc(restored, byFrequency)
+	if byFrequency(worst, best) == 0 && len(restored) > 1 {
 		return Finding{}
 	}
 	cost := worst.Restore
@@ -332,7 +332,7 @@ func (r *Review) restoreFinding() Finding {
 			"changes are lost (RPO).", FormatSeconds(cost.RecoveryTime), FormatSeconds(cost.Takes), FormatSeconds(cost.RecoveryPoint))
 	}
 	for _, t := range restored {
-		if often(t, best) > 0 {
+		if byFrequency(t, best) > 0 {
 			f.drawbackByTopology[t.Name] = "more restores from a backup"
 		}
 	}

@@ -19,8 +19,8 @@ func fakeStudy(t *testing.T, topology string, reboots float64, stops string) *St
 	require.NoError(t, err)
 	s := NewStudy(found, 1, true, 90*time.Second)
 	s.latencyAndRestoreUnits = nil
-	for plays := s.NextRuns(); plays != nil; plays = s.NextRuns() {
-		for _, p := range plays {
+	for runs := s.NextRuns(); runs != nil; runs = s.NextRuns() {
+		for _, p := range runs {
 			var write PhaseImpact
 			switch part := s.failureUnitsOf(p.failureSequence)[0]; {
 			case part.Kind == KindCommonCause && part.Name != "all workers", part.Name == stops:
@@ -76,7 +76,7 @@ func TestConclusionsAgreeAboutCommonCauses(t *testing.T) {
 // recompute.
 func TestCausesSumToTotalDowntime(t *testing.T) {
 	r := NewReview([]*Study{fakeStudy(t, "stacked-3", 120, "lb-1")}, *defaultRates(t))
-	sum, total := r.Topologies[0].Promises[SLOWrite], 0.0
+	sum, total := r.Topologies[0].SLOs[SLOWrite], 0.0
 	for _, c := range sum.Causes {
 		total += c.Minutes
 	}

@@ -13,7 +13,7 @@ import (
 
 // computeResult combines the study's runs with the given failure rates into a Result.
 func (s *Study) computeResult(rates *availability.Rates) *Result {
-	r := &Result{Name: s.Name, Title: s.Title, Promises: s.annualDowntime(rates), Latencies: s.latencies(),
+	r := &Result{Name: s.Name, Title: s.Title, SLOs: s.annualDowntime(rates), Latencies: s.latencies(),
 		Guidance: append([]runner.GuidelineViolation{}, runner.CheckEtcdGuidelines(s.Spec)...), Alarms: s.failureDetection(rates),
 		Restore: s.restoreCost(rates), balancerNeverFails: s.Spec.LoadBalancerKind().IsCloud() || s.Spec.LoadBalancerKind() == spec.BalancerDNS}
 	r.balancerNeverFails = r.balancerNeverFails || s.Spec.HasManagedControlPlane()
@@ -25,7 +25,7 @@ func (s *Study) computeResult(rates *availability.Rates) *Result {
 	for _, all := range s.observations { // any order: the runs are only counted
 		r.Runs += len(all)
 	}
-	for p, sum := range r.Promises { // any order: each SLO is summarized independently
+	for p, sum := range r.SLOs { // any order: each SLO is summarized independently
 		sum.WorstOutage = s.worstOutage(p)
 		sum.MinimalCutSets = [][]string{}
 		sum.Causes = s.largestDowntimeCauses(p, sum, rates)
@@ -64,12 +64,12 @@ func (s *Study) unitNames(q failureSequence) []string {
 }
 
 func (s *Study) failureSetResult(q failureSequence, order bool) FailureSet {
-	r := FailureSet{Failed: s.unitNames(q), OrderMatters: order, Promises: map[SLO]FailureImpact{}}
+	r := FailureSet{Failed: s.unitNames(q), OrderMatters: order, SLOs: map[SLO]FailureImpact{}}
 	for _, p := range s.testedSLOs() {
-		r.Promises[p] = s.impactOfSequence(q, p)
+		r.SLOs[p] = s.impactOfSequence(q, p)
 	}
-	if all, played := s.observationsFor(q); all != nil {
-		r.Run, r.WritesLost = StudyRun{s, played, 1}.Command(), all[0].WritesLost
+	if all, simulated := s.observationsFor(q); all != nil {
+		r.Run, r.WritesLost = StudyRun{s, simulated, 1}.Command(), all[0].WritesLost
 	}
 	return r
 }

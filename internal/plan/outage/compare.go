@@ -50,22 +50,22 @@ const (
 // comparisons and repeated interim analyses, so that together they have 95% coverage.
 func compareTopologyPairs(results []*Result) []Comparison {
 	all := []Comparison{}
-	promises := results[0].testedSLOs()
+	slos := results[0].testedSLOs()
 	pairs := len(results) * (len(results) - 1) / 2
-	misses := 0.05 / float64(max(len(promises)*pairs, 1)*maxInterimAnalyses)
-	for _, p := range promises {
+	misses := 0.05 / float64(max(len(slos)*pairs, 1)*maxInterimAnalyses)
+	for _, p := range slos {
 		for i := range results {
 			for j := range i {
 				sides := [2]int{j, i}
 				slices.SortStableFunc(sides[:], func(a, b int) int {
-					return cmp.Or(cmp.Compare(results[a].Promises[p].annualDowntimeEstimate.Mean, results[b].Promises[p].annualDowntimeEstimate.Mean),
+					return cmp.Or(cmp.Compare(results[a].SLOs[p].annualDowntimeEstimate.Mean, results[b].SLOs[p].annualDowntimeEstimate.Mean),
 						cmp.Compare(results[a].Name, results[b].Name))
 				})
 				a, b := results[sides[0]], results[sides[1]]
 				c := Comparison{SLO: p, A: a.Name, B: b.Name, Says: Inconclusive, topologyIndexes: sides, significanceLevel: misses}
-				low, high := a.Promises[p].annualDowntimeEstimate.RatioInterval(b.Promises[p].annualDowntimeEstimate, misses)
+				low, high := a.SLOs[p].annualDowntimeEstimate.RatioInterval(b.SLOs[p].annualDowntimeEstimate, misses)
 				c.DowntimeRatioInterval = [2]float64{low, high}
-				switch middle := a.Promises[p].annualDowntimeEstimate.RatioOfMeans(b.Promises[p].annualDowntimeEstimate); {
+				switch middle := a.SLOs[p].annualDowntimeEstimate.RatioOfMeans(b.SLOs[p].annualDowntimeEstimate); {
 				case high < 1 && middle < 1/minSignificantDowntimeRatio:
 					c.Says = LessDowntime
 				case low >= 1/equivalentDowntimeRatio && high <= equivalentDowntimeRatio:
@@ -180,9 +180,9 @@ func rankingConclusions(studies []*Study, r *Review, rates *availability.Rates) 
 	for _, s := range summarizeComparisons(r.Comparisons, results) {
 		all = append(all, Conclusion{s.String() + ".", []string{}})
 	}
-	often, seldom := rates.Scaled(10), rates.Scaled(0.1)
-	others := append(describeChangedVerdicts(studies, results, &often, "With ten times as many failures"),
-		describeChangedVerdicts(studies, results, &seldom, "With a tenth of the failures")...)
+	higherRates, lowerRates := rates.Scaled(10), rates.Scaled(0.1)
+	others := append(describeChangedVerdicts(studies, results, &higherRates, "With ten times as many failures"),
+		describeChangedVerdicts(studies, results, &lowerRates, "With a tenth of the failures")...)
 	if others == nil {
 		others = []string{"The result is the same with ten times as many failures, and with a tenth of them."}
 	}
@@ -192,7 +192,7 @@ func rankingConclusions(studies []*Study, r *Review, rates *availability.Rates) 
 // resultsWithRates recomputes the annual downtime of each topology with different failure rates.
 func resultsWithRates(studies []*Study, rates *availability.Rates) (all []*Result) {
 	for _, s := range studies {
-		all = append(all, &Result{Name: s.Name, Promises: s.annualDowntime(rates)})
+		all = append(all, &Result{Name: s.Name, SLOs: s.annualDowntime(rates)})
 	}
 	return all
 }
@@ -205,11 +205,11 @@ func describeChangedVerdicts(studies []*Study, results []*Result, rates *availab
 		was := findComparison(usual, c.SLO, c.topologyIndexes)
 		return c.Says == Inconclusive || c.Says == SameDowntime && was.Says != LessDowntime || c.Says == was.Says && c.topologyIndexes == was.topologyIndexes
 	})
-	var said []string
+	var sentences []string
 	for _, s := range summarizeComparisons(differing, results) {
-		said = append(said, with+", "+s.String()+".")
+		sentences = append(sentences, with+", "+s.String()+".")
 	}
-	return said
+	return sentences
 }
 
 // commonCauseConclusions states how much downtime common-cause failures and operator mistakes add.
@@ -220,12 +220,12 @@ func commonCauseConclusions(studies []*Study, review *Review, rates *availabilit
 	var shares []string
 	p := results[0].testedSLOs()[0]
 	for _, r := range results {
-		if m := &r.Promises[p].AnnualDowntime; m.CommonCause >= availability.NegligibleDowntimeMinutes {
+		if m := &r.SLOs[p].AnnualDowntime; m.CommonCause >= availability.NegligibleDowntimeMinutes {
 			shares = append(shares, fmt.Sprintf("%s of %s minutes in %s", FormatNumber(m.CommonCause), FormatNumber(m.Total()), r.Name))
 		}
 	}
 	if shares != nil {
-		said := []string{fmt.Sprintf("Common causes (a bad update, a full disk, an expired certificate) cost users of %s %s.",
+		sentences := []string{fmt.Sprintf("Common causes (a bad update, a full disk, an expired certificate) cost users of %s %s.",
 			p.What(), joinWords(shares, "and"))}
 		if len(results) > 1 {
 			without := *rates
@@ -234,9 +234,9 @@ func commonCauseConclusions(studies []*Study, review *Review, rates *availabilit
 			if others == nil && !rankingDependsOnThem {
 				others = []string{"Without them, the result is the same."}
 			}
-			said = append(said, others...)
+			sentences = append(sentences, others...)
 		}
-		all = append(all, Conclusion{strings.Join(said, " "), []string{}})
+		all = append(all, Conclusion{strings.Join(sentences, " "), []string{}})
 	}
 	m := &rates.HumanError
 	minutes := float64(m.PerYear) * m.RepairTime.Minutes()

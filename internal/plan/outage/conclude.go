@@ -24,13 +24,13 @@ func (m *AnnualDowntime) Total() float64 { return m.SteadyState + m.Failover + m
 // nil if there is none.
 func (r *Result) findFailureSet(failed ...string) *FailureSet {
 	exact := func(s FailureSet) bool { return slices.Equal(s.Failed, failed) }
-	alike := func(s FailureSet) bool {
+	isSimilar := func(s FailureSet) bool {
 		other := func(name string) bool { return !slices.Contains(failed, name) }
 		return len(s.Failed) == len(failed) && !slices.ContainsFunc(s.Failed, other)
 	}
 	i := slices.IndexFunc(r.FailureSets, exact)
 	if i < 0 {
-		i = slices.IndexFunc(r.FailureSets, alike)
+		i = slices.IndexFunc(r.FailureSets, isSimilar)
 	}
 	if i < 0 {
 		return nil
@@ -40,7 +40,7 @@ func (r *Result) findFailureSet(failed ...string) *FailureSet {
 
 // testedSLOs returns the SLOs that were measured, in report order.
 func (r *Result) testedSLOs() []SLO {
-	return slices.DeleteFunc(AllSLOs(), func(p SLO) bool { return r.Promises[p] == nil })
+	return slices.DeleteFunc(AllSLOs(), func(p SLO) bool { return r.SLOs[p] == nil })
 }
 
 // deriveConclusions derives the review's conclusions from the results.
@@ -99,7 +99,7 @@ func mainCauseConclusions(results []*Result) []Conclusion {
 				all = append(all, s)
 			}
 			shares[text] = append(shares[text], fmt.Sprintf("%s of %s in %s", FormatNumber(top.Minutes),
-				FormatNumber(r.Promises[p].AnnualDowntime.Total()), r.Name))
+				FormatNumber(r.SLOs[p].AnnualDowntime.Total()), r.Name))
 		}
 	}
 	for i, s := range all {
@@ -111,13 +111,13 @@ func mainCauseConclusions(results []*Result) []Conclusion {
 // mainCause returns the single unit whose failure dominates the downtime of SLO p, and the command that reproduces it.
 // It returns nil if no unit dominates.
 func (r *Result) mainCause(p SLO) (*DowntimeContribution, string) {
-	sum := r.Promises[p]
+	sum := r.SLOs[p]
 	i := slices.IndexFunc(sum.Contributions, func(s DowntimeContribution) bool { return !s.isCommonCause })
 	if i < 0 || len(sum.Contributions[i].Failed) > 1 {
 		return nil, ""
 	}
 	top, set := &sum.Contributions[i], r.findFailureSet(sum.Contributions[i].Failed...)
-	if set.Run == "" || top.Minutes < sum.AnnualDowntime.Total()/3 || set.Promises[p].SteadyFailureRatio < availability.OutageThreshold {
+	if set.Run == "" || top.Minutes < sum.AnnualDowntime.Total()/3 || set.SLOs[p].SteadyFailureRatio < availability.OutageThreshold {
 		return nil, ""
 	}
 	return top, set.Run
@@ -127,9 +127,9 @@ func (r *Result) mainCause(p SLO) (*DowntimeContribution, string) {
 // combination, and the command that reproduces one such set.
 func (r *Result) multiFailureDowntime(p SLO) (minutes float64, run string) {
 	stops := func(s *FailureSet) bool {
-		return s != nil && s.Promises[p].SteadyFailureRatio >= availability.OutageThreshold
+		return s != nil && s.SLOs[p].SteadyFailureRatio >= availability.OutageThreshold
 	}
-	for _, share := range r.Promises[p].Contributions {
+	for _, share := range r.SLOs[p].Contributions {
 		alone := func(part string) bool { return stops(r.findFailureSet(part)) }
 		set := r.findFailureSet(share.Failed...)
 		if len(share.Failed) > 1 && stops(set) && set.Run != "" && !slices.ContainsFunc(share.Failed, alone) {
@@ -143,7 +143,7 @@ func (r *Result) multiFailureDowntime(p SLO) (minutes float64, run string) {
 // failureOrderConclusions reports the pair of failures whose order makes the biggest difference.
 func failureOrderConclusions(r *Result) []Conclusion {
 	var best, other *FailureSet
-	var promise SLO
+	var slo SLO
 	most := 0.1 // fraction of requests; a smaller difference may be noise
 	for i := range r.FailureSets {
 		s := &r.FailureSets[i]
@@ -152,10 +152,10 @@ func failureOrderConclusions(r *Result) []Conclusion {
 		}
 		reverse := r.findFailureSet(s.Failed[1], s.Failed[0])
 		for _, p := range r.testedSLOs() {
-			if more := s.Promises[p].SteadyFailureRatio - reverse.Promises[p].SteadyFailureRatio; more > most && reverse.Run != "" {
+			if more := s.SLOs[p].SteadyFailureRatio - reverse.SLOs[p].SteadyFailureRatio; more > most && reverse.Run != "" {
 				best = s
 				other = reverse
-				promise = p
+				slo = p
 				most = more
 			}
 		}
@@ -165,7 +165,7 @@ func failureOrderConclusions(r *Result) []Conclusion {
 	}
 	return []Conclusion{{fmt.Sprintf("In %%s, the order of failures matters. If %s fails before %s, %s until repair; "+
 		"in the other order, %s.", DescribeFailureUnit(best.Failed[0]), DescribeFailureUnit(best.Failed[1]),
-		promise.describeFailure(best.Promises[promise].SteadyFailureRatio), formatPercent(other.Promises[promise].SteadyFailureRatio)),
+		slo.describeFailure(best.SLOs[slo].SteadyFailureRatio), formatPercent(other.SLOs[slo].SteadyFailureRatio)),
 		[]string{best.Run, other.Run}}}
 }
 
@@ -183,7 +183,7 @@ func manualRecoveryConclusions(r *Result) []Conclusion {
 		s := &r.FailureSets[i]
 		var lost []string
 		for _, p := range r.testedSLOs() {
-			if s.Promises[p].Recovers == NeedsManualRecovery {
+			if s.SLOs[p].Recovers == NeedsManualRecovery {
 				lost = append(lost, p.What())
 			}
 		}
@@ -211,9 +211,9 @@ func hungProcessConclusions(r *Result) []Conclusion {
 		}
 		dead := r.findFailureSet(machine)
 		for _, p := range r.testedSLOs() {
-			if s.Promises[p].SteadyFailureRatio >= availability.OutageThreshold && dead.Promises[p].SteadyFailureRatio < availability.OutageThreshold {
+			if s.SLOs[p].SteadyFailureRatio >= availability.OutageThreshold && dead.SLOs[p].SteadyFailureRatio < availability.OutageThreshold {
 				all = append(all, Conclusion{fmt.Sprintf("In %%s, %s is worse than the loss of that machine: %s until the process "+
-					"responds again.", DescribeFailureUnit(s.Failed[0]), p.describeFailure(s.Promises[p].SteadyFailureRatio)), []string{s.Run, dead.Run}})
+					"responds again.", DescribeFailureUnit(s.Failed[0]), p.describeFailure(s.SLOs[p].SteadyFailureRatio)), []string{s.Run, dead.Run}})
 				break // report each process for one SLO only
 			}
 		}
@@ -231,7 +231,7 @@ func (s *Study) policyViolations(policy *availability.DowntimePolicy, r *Result,
 		if limit == nil {
 			continue
 		}
-		sum := r.Promises[p]
+		sum := r.SLOs[p]
 		if most := limit.MinutesPerYear; most != nil && sum.AnnualDowntime.Total() > float64(*most) {
 			missed := Conclusion{Text: fmt.Sprintf("%s is without %s for %s minutes a year; its policy allows %s.", s.Name,
 				p.What(), sum.AnnualDowntime.FormatConfidenceInterval(), FormatNumber(float64(*most))), Runs: []string{}}

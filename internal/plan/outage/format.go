@@ -21,9 +21,9 @@ func (p SLO) describeFailure(share float64) string {
 		SLOApp: " of requests to the application fail", SLOHeartbeat: " of the workers cannot send heartbeats"}[p]
 }
 
-func sloDisplayNames(promises []SLO) []string {
+func sloDisplayNames(slos []SLO) []string {
 	var all []string
-	for _, p := range promises {
+	for _, p := range slos {
 		all = append(all, p.What())
 	}
 	return all
@@ -74,38 +74,38 @@ func DescribeFailureUnit(name string) string {
 
 // DescribeFailureSets describes sets of units concisely, as in "lb-1; any 2 of cp-1, cp-2, cp-3; worker-1 with cp-1 or cp-2".
 func DescribeFailureSets(sets [][]string) string {
-	var spoken [][]string
+	var described [][]string
 	for _, set := range sets {
 		var names []string
 		for _, name := range set {
 			names = append(names, DescribeFailureUnit(name))
 		}
-		spoken = append(spoken, names)
+		described = append(described, names)
 	}
-	return strings.Join(failureSetPhrases(spoken), "; ")
+	return strings.Join(failureSetPhrases(described), "; ")
 }
 
 // failureSetPhrases returns phrases that describe the sets. Each phrase covers as many sets of the same size as possible.
 func failureSetPhrases(sets [][]string) []string {
-	var said []string
+	var phrases []string
 	for len(sets) > 0 {
 		size := len(sets[0])
 		if size == 1 {
-			said, sets = append(said, sets[0][0]), sets[1:]
+			phrases, sets = append(phrases, sets[0][0]), sets[1:]
 			continue
 		}
-		alike := slices.DeleteFunc(slices.Clone(sets), func(s []string) bool { return len(s) != size })
-		phrase, covered := joinWords(alike[0], "and"), alike
-		if group := findKOutOfNGroup(alike); len(group) > size {
+		sameSize := slices.DeleteFunc(slices.Clone(sets), func(s []string) bool { return len(s) != size })
+		phrase, covered := joinWords(sameSize[0], "and"), sameSize
+		if group := findKOutOfNGroup(sameSize); len(group) > size {
 			phrase = fmt.Sprintf("any %d of %s", size, strings.Join(group, ", "))
-			covered = subsetsOf(alike, group)
-		} else if len(alike) > 1 {
-			phrase, covered = describeAsCrossProduct(alike)
+			covered = subsetsOf(sameSize, group)
+		} else if len(sameSize) > 1 {
+			phrase, covered = describeAsCrossProduct(sameSize)
 		}
-		said = append(said, phrase)
+		phrases = append(phrases, phrase)
 		sets = slices.DeleteFunc(slices.Clone(sets), func(s []string) bool { return containsSet(covered, s) })
 	}
-	return said
+	return phrases
 }
 
 func containsSet(sets [][]string, set []string) bool {
@@ -139,29 +139,29 @@ func findKOutOfNGroup(sets [][]string) []string {
 // describeAsCrossProduct describes as many sets as possible in the form "a or b with c or d", and returns the phrase and the
 // sets it covers.
 func describeAsCrossProduct(sets [][]string) (phrase string, covered [][]string) {
-	rests := map[string][][]string{} // for each unit, the remaining units of every set that contains it
+	remainders := map[string][][]string{} // for each unit, the remaining units of every set that contains it
 	var parts []string
 	for _, set := range sets {
 		for i, part := range set {
-			if rests[part] == nil {
+			if remainders[part] == nil {
 				parts = append(parts, part)
 			}
-			rests[part] = append(rests[part], slices.Delete(slices.Clone(set), i, i+1))
+			remainders[part] = append(remainders[part], slices.Delete(slices.Clone(set), i, i+1))
 		}
 	}
 	fewest := len(parts)
 	for _, part := range parts {
 		var same []string
 		for _, other := range parts {
-			if slices.EqualFunc(rests[part], rests[other], slices.Equal) {
+			if slices.EqualFunc(remainders[part], remainders[other], slices.Equal) {
 				same = append(same, other)
 			}
 		}
-		if n := len(same) * len(rests[part]); n < len(covered) || n == len(covered) && len(same) >= fewest {
+		if n := len(same) * len(remainders[part]); n < len(covered) || n == len(covered) && len(same) >= fewest {
 			continue
 		}
 		fewest = len(same)
-		phrase = joinWords(same, "or") + " with " + joinWords(failureSetPhrases(rests[part]), "or")
+		phrase = joinWords(same, "or") + " with " + joinWords(failureSetPhrases(remainders[part]), "or")
 		covered = slices.DeleteFunc(slices.Clone(sets), func(s []string) bool {
 			return !slices.ContainsFunc(same, func(p string) bool { return slices.Contains(s, p) })
 		})

@@ -95,9 +95,9 @@ func observeLatency(s *scenario.Scenario, options runner.Options) (*Observation,
 func (s *Study) latencies() []LatencyResult {
 	all := []LatencyResult{}
 	for i := range s.latencyAndRestoreUnits {
-		if part, play := &s.latencyAndRestoreUnits[i], s.latencyOrRestoreRun(i); part.Kind == KindLatencyMeasurement {
-			times := s.observations[play.failureSequence.key()][0].Latencies
-			all = append(all, LatencyResult{part.Name, part.faultTarget == "", times[SLOWrite], times[SLORead], play.Command()})
+		if part, studyRun := &s.latencyAndRestoreUnits[i], s.latencyOrRestoreRun(i); part.Kind == KindLatencyMeasurement {
+			times := s.observations[studyRun.failureSequence.key()][0].Latencies
+			all = append(all, LatencyResult{part.Name, part.faultTarget == "", times[SLOWrite], times[SLORead], studyRun.Command()})
 		}
 	}
 	return all
@@ -105,8 +105,8 @@ func (s *Study) latencies() []LatencyResult {
 
 // slowerThan reports whether p is noticeably slower than another measurement. A heuristic: the median must be both 50%
 // and 10 ms higher.
-func (p Percentiles) slowerThan(than Percentiles) bool {
-	return p.P50 > 1.5*than.P50 && p.P50 > than.P50+0.01
+func (p Percentiles) slowerThan(other Percentiles) bool {
+	return p.P50 > 1.5*other.P50 && p.P50 > other.P50+0.01
 }
 
 // NotableLatencies returns the latency results worth showing. The first is the healthy cluster with the leader
@@ -174,8 +174,8 @@ func observeRestore(s *scenario.Scenario, options runner.Options) (*Observation,
 	for i := range result.Traffic {
 		t := &result.Traffic[i]
 		lost[sloOfProbe(t)] = PhaseImpact{TransientDowntimeSeconds: timeWindow{0, scenario.MaxDuration}.downtime(t).Seconds()}
-		for _, spell := range t.Outages {
-			works, succeeded = max(works, spell.To), succeeded && !spell.Ongoing
+		for _, failing := range t.Outages {
+			works, succeeded = max(works, failing.To), succeeded && !failing.Ongoing
 		}
 	}
 	o := &Observation{ImpactAfterFailure: []map[SLO]PhaseImpact{lost}, WritesLost: run.lostWrites, EventCount: run.Kernel.Steps()}
@@ -192,11 +192,11 @@ func (s *Study) restoreCost(rates *availability.Rates) *RestoreCost {
 	if len(s.latencyAndRestoreUnits) == 0 || s.Spec.HasManagedControlPlane() {
 		return nil
 	}
-	play := s.latencyOrRestoreRun(len(s.latencyAndRestoreUnits) - 1)
-	o := s.observations[play.failureSequence.key()][0]
+	studyRun := s.latencyOrRestoreRun(len(s.latencyAndRestoreUnits) - 1)
+	o := s.observations[studyRun.failureSequence.key()][0]
 	r := &RestoreCost{After: "the disks of all etcd members", PerYear: float64(rates.Disk.PerYear) * float64(rates.CommonCauseFraction),
 		Takes: o.MaintenanceOrRestoreSeconds, RecoveryPoint: rates.Backup.Every.Seconds(), WritesLost: o.WritesLost, AppDowntimeSeconds: o.ImpactAfterFailure[0][SLOApp].TransientDowntimeSeconds,
-		Run: play.Command()}
+		Run: studyRun.Command()}
 	if o.MaintenanceOrRestoreSeconds > 0 {
 		r.RecoveryTime = rates.Disk.RepairTime.Seconds() + o.MaintenanceOrRestoreSeconds
 	}

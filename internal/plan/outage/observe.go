@@ -183,8 +183,8 @@ func observeMaintenance(s *scenario.Scenario, options runner.Options) (*Observat
 		return nil, err
 	}
 	lost, step := map[SLO]PhaseImpact{}, &result.Steps[0]
-	for promise, count := range run.downtimeFuncs(result) { // any order: each SLO is measured independently
-		lost[promise] = PhaseImpact{TransientDowntimeSeconds: count(timeWindow{0, step.Ended}).Seconds()}
+	for slo, count := range run.downtimeFuncs(result) { // any order: each SLO is measured independently
+		lost[slo] = PhaseImpact{TransientDowntimeSeconds: count(timeWindow{0, step.Ended}).Seconds()}
 	}
 	return &Observation{ImpactAfterFailure: []map[SLO]PhaseImpact{lost}, ImpactAfterRecovery: []map[SLO]PhaseImpact{{}},
 		MaintenanceOrRestoreSeconds: (step.Ended - step.T).Seconds(), EventCount: run.Kernel.Steps(), FalseNotReadyCount: run.falseAlarms}, nil
@@ -264,8 +264,8 @@ func (w *workerNodeMonitor) phaseImpacts(result *runner.Result, step, parts int)
 	var all []map[SLO]PhaseImpact
 	for i := range time.Duration(parts) {
 		lost := map[SLO]PhaseImpact{}
-		for promise, count := range w.downtimeFuncs(result) { // any order: each SLO is measured independently
-			lost[promise] = timeWindow{began + i*each, began + (i+1)*each}.measureImpact(count)
+		for slo, count := range w.downtimeFuncs(result) { // any order: each SLO is measured independently
+			lost[slo] = timeWindow{began + i*each, began + (i+1)*each}.measureImpact(count)
 		}
 		all = append(all, lost)
 	}

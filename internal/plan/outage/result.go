@@ -42,7 +42,7 @@ type Result struct {
 	Title       string                      `json:"title"`
 	Machines    int                         `json:"machines"`
 	Runs        int                         `json:"runs"` // the number of simulation runs on which the result is based
-	Promises    map[SLO]*SLOSummary         `json:"promises"`
+	SLOs        map[SLO]*SLOSummary         `json:"promises"`
 	Latencies   []LatencyResult             `json:"slow"`
 	Guidance    []runner.GuidelineViolation `json:"guidance"` // published recommended limits that the topology exceeds
 	Alarms      FailureDetection            `json:"alarms"`
@@ -104,7 +104,7 @@ type FailureSet struct {
 	Failed []string `json:"failed"` // names of the failed units, in order of failure
 	// true if another failure order has a different impact and is listed as a separate FailureSet
 	OrderMatters bool                  `json:"order"`
-	Promises     map[SLO]FailureImpact `json:"promises"`
+	SLOs         map[SLO]FailureImpact `json:"promises"`
 	// the command that reproduces the failures; empty if the result was derived from smaller sets
 	Run string `json:"run"`
 	// WritesLost is the number of writes in the run that etcd acknowledged but permanently lost.

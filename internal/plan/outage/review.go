@@ -32,7 +32,7 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 			r.Missed = append(r.Missed, s.policyViolations(s.AvailabilityPolicy, found, &rates)...)
 		}
 		for _, p := range found.testedSLOs() {
-			beyond = max(beyond, found.Promises[p].AnnualDowntime.UnsimulatedUpperBound)
+			beyond = max(beyond, found.SLOs[p].AnnualDowntime.UnsimulatedUpperBound)
 		}
 		runs += found.Runs
 	}
@@ -68,8 +68,8 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 // listAssumptions lists the assumptions behind the downtime figures. most is the maximum number of simultaneous failures
 // simulated, and beyond is an upper bound on the minutes per year that larger sets of failures could add.
 func listAssumptions(r *availability.Rates, most int, beyond float64) []string {
-	var said, left []string
-	say := func(format string, args ...any) { said = append(said, fmt.Sprintf(format, args...)) }
+	var sentences, left []string
+	addSentence := func(format string, args ...any) { sentences = append(sentences, fmt.Sprintf(format, args...)) }
 	for _, part := range []struct {
 		fails, failures string
 		*availability.FailureRate
@@ -80,32 +80,32 @@ func listAssumptions(r *availability.Rates, most int, beyond float64) []string {
 			left = append(left, part.failures)
 			continue
 		}
-		say("%s %s times a year; its repair is assumed to take %s. Source: %s.", part.fails, FormatNumber(float64(part.PerYear)),
+		addSentence("%s %s times a year; its repair is assumed to take %s. Source: %s.", part.fails, FormatNumber(float64(part.PerYear)),
 			formatDuration(part.RepairTime), part.Citation)
 	}
-	say("%s times a year, Kubernetes is upgraded; %s times a year, all machines reboot, each for %s. Each node is "+
+	addSentence("%s times a year, Kubernetes is upgraded; %s times a year, all machines reboot, each for %s. Each node is "+
 		"drained first. Sources: %s; %s.", FormatNumber(float64(r.Upgrade.PerYear)), FormatNumber(float64(r.Reboot.PerYear)),
 		formatDuration(r.Reboot.Takes), r.Upgrade.Citation, r.Reboot.Citation)
-	say("%s%% of machine failures have a common cause, which hits all machines with the same role at once. "+
+	addSentence("%s%% of machine failures have a common cause, which hits all machines with the same role at once. "+
 		"Source: assumed; manuals based on IEC 61508-6 expect 2 to 10%%.", FormatNumber(100*float64(r.CommonCauseFraction)))
-	say("etcd is backed up every %s. A restore begins when the disk has been replaced, %s after its loss. Source of the "+
+	addSentence("etcd is backed up every %s. A restore begins when the disk has been replaced, %s after its loss. Source of the "+
 		"interval: %s.", formatDuration(r.Backup.Every), formatDuration(r.Disk.RepairTime), r.Backup.Citation)
 	bound := FormatNumber(beyond) + " minutes"
 	if beyond < 1.0/60 {
 		bound = "a second"
 	}
-	say("Otherwise, parts fail independently of each other, at most %d at the same time. Times when more are down would "+
+	addSentence("Otherwise, parts fail independently of each other, at most %d at the same time. Times when more are down would "+
 		"add at most %s a year.", most, bound)
 	if left != nil {
-		say("The totals exclude %s. They are tested, but nobody publishes how often they occur. If you know, add "+
+		addSentence("The totals exclude %s. They are tested, but nobody publishes how often they occur. If you know, add "+
 			"it to the --rates file, under link: and process:.", joinWords(left, "and"))
 	}
-	return said
+	return sentences
 }
 
 // listCaveats lists what the review's numbers do not cover, most important first.
 func listCaveats(studies []*Study, r *availability.Rates) []string {
-	said := []string{
+	sentences := []string{
 		fmt.Sprintf("They are not a forecast or a basis for an SLA. Mistakes that stop the whole cluster would add about "+
 			"%s minutes a year to every topology. Bugs, overload, attacks and failed upgrades are not included at all. "+
 			"Managed services promise 99.95%%, which allows 263 minutes a year.",
@@ -123,11 +123,11 @@ func listCaveats(studies []*Study, r *availability.Rates) []string {
 			"take longer. Application data is not included.",
 		"Money, and the work of running more machines or a design that is harder to understand, are not counted."}
 	if studies[0].reportsHeartbeatSLO {
-		said = append(said, "All probes come from outside the cluster, like people and pipelines. Where only the "+
+		sentences = append(sentences, "All probes come from outside the cluster, like people and pipelines. Where only the "+
 			"nodes can reach the API, the downtime for pod replacement and scheduling is overstated: the cluster "+
 			"keeps working, but the probes cannot see it. Worker heartbeats show the view from inside.")
 	}
-	return said
+	return sentences
 }
 
 // formatDuration formats a duration without trailing zero units, so that 1h0m0s becomes "1 h".

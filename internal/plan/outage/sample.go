@@ -58,13 +58,13 @@ func (s *Study) singleFailureObservations(part int) []*Observation {
 
 // missingRuns returns the runs still needed for group g to reach the given number of seeds.
 func (s *Study) missingRuns(g correlatedUnitGroup, seeds int) []StudyRun {
-	var plays []StudyRun
+	var runs []StudyRun
 	for seed := len(s.singleFailureObservations(g.unitIndexes[0])) + 1; seed <= seeds; seed++ {
 		for _, i := range g.unitIndexes {
-			plays = append(plays, StudyRun{s, failureSequence{i}, uint64(seed)})
+			runs = append(runs, StudyRun{s, failureSequence{i}, uint64(seed)})
 		}
 	}
-	return plays
+	return runs
 }
 
 // estimateGroupDowntime returns the annual downtime, in minutes, from single failures of the group's units. One run gives no
@@ -87,9 +87,9 @@ func (s *Study) estimateGroupDowntime(g correlatedUnitGroup, p SLO, rates *avail
 func interimResults(studies []*Study, rates *availability.Rates) []*Result {
 	var results []*Result
 	for _, s := range studies {
-		r := &Result{Name: s.Name, Promises: map[SLO]*SLOSummary{}}
+		r := &Result{Name: s.Name, SLOs: map[SLO]*SLOSummary{}}
 		for _, p := range s.testedSLOs() {
-			r.Promises[p] = &SLOSummary{annualDowntimeEstimate: s.estimateTotalDowntime(p, rates)}
+			r.SLOs[p] = &SLOSummary{annualDowntimeEstimate: s.estimateTotalDowntime(p, rates)}
 		}
 		results = append(results, r)
 	}
@@ -141,29 +141,29 @@ func PlanExtraRuns(studies []*Study, rates *availability.Rates, budget *ExtraRun
 		if c.Says == Inconclusive {
 			open = true
 			for _, i := range c.topologyIndexes {
-				compared[i].computeNeededSeeds(&c, results[i].Promises[c.SLO].annualDowntimeEstimate.Mean, rates, seeds)
+				compared[i].computeNeededSeeds(&c, results[i].SLOs[c.SLO].annualDowntimeEstimate.Mean, rates, seeds)
 			}
 		}
 	}
-	plays := budget.allocate(studies, seeds)
+	runs := budget.allocate(studies, seeds)
 	// The intervals are wide only because samples are few. Add seeds for planned maintenance, which has most of the
 	// variance.
-	if open && len(plays) == 0 {
+	if open && len(runs) == 0 {
 		for _, work := range []FailureUnitKind{KindUpgrade, KindReboot} {
 			seeds[string(work)] = (&correlatedUnitGroup{name: string(work)}).initialSeedCount() + seedCountMargin*budget.interimAnalysesDone
 		}
-		plays = budget.allocate(studies, seeds)
+		runs = budget.allocate(studies, seeds)
 	}
-	return plays
+	return runs
 }
 
 // computeNeededSeeds records in seeds how many seeds each group needs to decide comparison c.
 func (s *Study) computeNeededSeeds(c *Comparison, minutes float64, rates *availability.Rates, seeds map[string]int) {
 	// the midpoint of the ratio interval, on a log scale
-	apart := math.Abs(math.Log(c.DowntimeRatioInterval[0]*c.DowntimeRatioInterval[1])) / 2
-	apart = max(apart, math.Log(equivalentDowntimeRatio)-apart)
+	distance := math.Abs(math.Log(c.DowntimeRatioInterval[0]*c.DowntimeRatioInterval[1])) / 2
+	distance = max(distance, math.Log(equivalentDowntimeRatio)-distance)
 	// A heuristic: assume 30 degrees of freedom.
-	precise := minutes * apart / availability.StudentTQuantile(c.significanceLevel, 30)
+	precise := minutes * distance / availability.StudentTQuantile(c.significanceLevel, 30)
 	deviations, sum := make([]float64, len(s.correlatedUnitGroups)), 0.0
 	for i, g := range s.correlatedUnitGroups {
 		n := float64(len(s.singleFailureObservations(g.unitIndexes[0])))
@@ -194,7 +194,7 @@ func (s *Study) simEventsPerSeed(g correlatedUnitGroup) uint64 {
 // its first extra seeds while any budget remains, because one run estimates the failing fraction too poorly to decide a
 // comparison.
 func (b *ExtraRunBudget) allocate(studies []*Study, seeds map[string]int) []StudyRun {
-	within := func(share float64) (plays []StudyRun, events uint64) {
+	within := func(share float64) (runs []StudyRun, events uint64) {
 		for _, s := range studies {
 			for _, g := range s.correlatedUnitGroups {
 				has := len(s.singleFailureObservations(g.unitIndexes[0]))
@@ -202,17 +202,17 @@ func (b *ExtraRunBudget) allocate(studies []*Study, seeds map[string]int) []Stud
 				if has == 1 && share > 0 && slices.ContainsFunc(g.unitIndexes, s.causesPartialOutage) {
 					more = max(seeds[g.name]-has, 0)
 				}
-				plays, events = append(plays, s.missingRuns(g, has+more)...), events+uint64(more)*s.simEventsPerSeed(g)
+				runs, events = append(runs, s.missingRuns(g, has+more)...), events+uint64(more)*s.simEventsPerSeed(g)
 			}
 		}
-		return plays, events
+		return runs, events
 	}
-	plays, events := within(1)
+	runs, events := within(1)
 	if events > b.RemainingSimEvents {
-		plays, events = within(float64(b.RemainingSimEvents) / float64(events))
+		runs, events = within(float64(b.RemainingSimEvents) / float64(events))
 	}
 	b.RemainingSimEvents -= min(events, b.RemainingSimEvents)
-	return plays
+	return runs
 }
 
 // causesPartialOutage reports whether some, but not all, writes fail while the given unit is down.

@@ -26,9 +26,9 @@ func (s *Study) largestDowntimeCauses(p SLO, sum *SLOSummary, rates *availabilit
 	for i := range len(s.FailureUnits) + len(s.maintenanceUnits) {
 		part, loss := s.failureUnitsOf(failureSequence{i})[0], s.impactOfSequence(failureSequence{i}, p)
 		rate := part.Rate(rates)
-		seen, played := s.observationsFor(failureSequence{i})
+		seen, simulated := s.observationsFor(failureSequence{i})
 		c := DowntimeCause{What: DescribeFailureUnit(part.Name), PerYear: float64(rate.PerYear), Seeds: len(seen),
-			Minutes: rate.NewComponent("").AnnualDowntime(loss.SteadyFailureRatio, loss.FailoverSeconds+loss.FailbackSeconds), Run: StudyRun{s, played, 1}.Command(),
+			Minutes: rate.NewComponent("").AnnualDowntime(loss.SteadyFailureRatio, loss.FailoverSeconds+loss.FailbackSeconds), Run: StudyRun{s, simulated, 1}.Command(),
 			Each: FormatSeconds(loss.FailoverSeconds + loss.FailbackSeconds)}
 		if part.Kind == KindCommonCause {
 			c.What += " at once"
@@ -83,7 +83,7 @@ func checkCommonCauseSensitivity(all []Comparison, studies []*Study, rates *avai
 		c := &all[i]
 		low, high := findComparison(withNone, c.SLO, c.topologyIndexes), findComparison(withMany, c.SLO, c.topologyIndexes)
 		mean := func(results []*Result, side int) availability.Estimate {
-			return results[low.topologyIndexes[side]].Promises[c.SLO].annualDowntimeEstimate
+			return results[low.topologyIndexes[side]].SLOs[c.SLO].annualDowntimeEstimate
 		}
 		switch {
 		case low.topologyIndexes != high.topologyIndexes && (low.Says == LessDowntime || mean(many, 1).RatioOfMeans(mean(many, 0)) < 1/minSignificantDowntimeRatio):
@@ -121,10 +121,10 @@ func sensitivityAnalysis(studies []*Study, usual *availability.Rates) []Sensitiv
 		v := SensitivityCase{with, map[SLO][]float64{}, map[SLO][]bool{}}
 		for _, p := range results[0].testedSLOs() {
 			for _, r := range results {
-				own := &r.Promises[p].AnnualDowntime
+				own := &r.SLOs[p].AnnualDowntime
 				v.Minutes[p] = append(v.Minutes[p], own.Total())
 				v.Behind[p] = append(v.Behind[p], slices.ContainsFunc(results, func(other *Result) bool {
-					better := &other.Promises[p].AnnualDowntime
+					better := &other.SLOs[p].AnnualDowntime
 					return own.ConfidenceLow > better.ConfidenceHigh && own.Total() > minSignificantDowntimeRatio*better.Total()
 				}))
 			}

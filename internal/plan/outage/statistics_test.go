@@ -166,9 +166,9 @@ func (b recordedSamples) randomReplayStudies(t *testing.T, rng *rand.Rand) []rec
 	return all
 }
 
-func (d recordedSampleStudy) replay(t *testing.T, plays []StudyRun) {
+func (d recordedSampleStudy) replay(t *testing.T, runs []StudyRun) {
 	t.Helper()
-	for _, p := range plays {
+	for _, p := range runs {
 		for _, g := range d.correlatedUnitGroups {
 			if n := 2*int(p.seed-1) + d.sampleOffset; p.Study == d.Study && p.failureSequence[0] == g.unitIndexes[0] {
 				order := d.sampleOrder[g.name]
@@ -202,21 +202,21 @@ func TestIdenticalClustersAreRarelyRanked(t *testing.T) {
 	b := pooledRecordedSamples(t)
 	rates := defaultRates(t)
 	dice := rand.New(rand.NewPCG(1, 1))
-	said := map[SLO]map[Verdict]int{}
+	verdicts := map[SLO]map[Verdict]int{}
 	for range 100 {
 		for _, c := range compareReplayedStudies(t, b.randomReplayStudies(t, dice), rates) {
-			if said[c.SLO] == nil {
-				said[c.SLO] = map[Verdict]int{}
+			if verdicts[c.SLO] == nil {
+				verdicts[c.SLO] = map[Verdict]int{}
 			}
-			said[c.SLO][c.Says]++
+			verdicts[c.SLO][c.Says]++
 		}
 	}
 	for _, p := range AllSLOs() {
-		t.Log(p, said[p])
-		assert.LessOrEqual(t, said[p][LessDowntime], 9, "%s", p)
+		t.Log(p, verdicts[p])
+		assert.LessOrEqual(t, verdicts[p][LessDowntime], 9, "%s", p)
 	}
 	for _, p := range []SLO{SLOWrite, SLORead} { // the SLOs with the lowest variance
-		assert.Greater(t, said[p][SameDowntime], 90, "%s", p)
+		assert.Greater(t, verdicts[p][SameDowntime], 90, "%s", p)
 	}
 }
 

@@ -129,17 +129,17 @@ func (s *Study) NextRuns() []StudyRun {
 	s.roundsPlanned++
 	switch s.roundsPlanned {
 	case 1:
-		var plays []StudyRun
+		var runs []StudyRun
 		for _, g := range s.correlatedUnitGroups {
-			plays = append(plays, s.missingRuns(g, g.initialSeedCount())...)
+			runs = append(runs, s.missingRuns(g, g.initialSeedCount())...)
 		}
-		return plays
+		return runs
 	case 2:
-		plays := s.remainingFailureRuns()
+		runs := s.remainingFailureRuns()
 		for i := range s.latencyAndRestoreUnits {
-			plays = append(plays, s.latencyOrRestoreRun(i))
+			runs = append(runs, s.latencyOrRestoreRun(i))
 		}
-		return plays
+		return runs
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (s *Study) remainingFailureRuns() []StudyRun {
 		}
 	}
 	slices.SortFunc(wanted, slices.Compare[failureSequence])
-	var plays []StudyRun
+	var runs []StudyRun
 	classes := map[string]failureSequence{}
 	for _, q := range wanted {
 		if !s.simulateEquivalentSequences {
@@ -186,9 +186,9 @@ func (s *Study) remainingFailureRuns() []StudyRun {
 			}
 			classes[class] = q
 		}
-		plays = append(plays, StudyRun{s, q, 1})
+		runs = append(runs, StudyRun{s, q, 1})
 	}
-	return plays
+	return runs
 }
 
 // failureSets returns the sets of units that fail simultaneously, smallest first, each with ascending indexes. Sets in
@@ -235,14 +235,14 @@ func (s *Study) isWorthSimulating(set failureSequence) bool {
 // equivalenceKey returns a key shared by equivalent failure sequences: those in which units of the same class and role
 // fail in the same order. A unit's role after several failures is inferred from its role after each single failure.
 func (s *Study) equivalenceKey(q failureSequence) string {
-	said := s.machineRoleKey(q[0], s.observations[failureSequence{0}.key()][0].MachineRoles[0])
+	roleKey := s.machineRoleKey(q[0], s.observations[failureSequence{0}.key()][0].MachineRoles[0])
 	for n, i := range q[1:] {
-		said += " then"
+		roleKey += " then"
 		for _, before := range q[:n+1] {
-			said += " " + s.machineRoleKey(i, s.observations[failureSequence{before}.key()][0].MachineRoles[1])
+			roleKey += " " + s.machineRoleKey(i, s.observations[failureSequence{before}.key()][0].MachineRoles[1])
 		}
 	}
-	return said
+	return roleKey
 }
 
 // machineRoleKey encodes the kind of unit i and the roles of its machines. Only etcd leadership is included or, for a process,

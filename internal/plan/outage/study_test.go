@@ -53,13 +53,13 @@ func controlPlaneStudy(t *testing.T, topology string, most int, every bool) *Stu
 func TestEquivalentSequencesNeedOneRun(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
 	every, few := controlPlaneStudy(t, "stacked-4", 2, true), controlPlaneStudy(t, "stacked-4", 2, false)
-	for plays := every.NextRuns(); plays != nil; plays = every.NextRuns() {
-		for _, p := range plays {
+	for runs := every.NextRuns(); runs != nil; runs = every.NextRuns() {
+		for _, p := range runs {
 			p.Record(observeShortenedScenario(t, p))
 		}
 	}
-	for plays := few.NextRuns(); plays != nil; plays = few.NextRuns() {
-		for _, p := range plays {
+	for runs := few.NextRuns(); runs != nil; runs = few.NextRuns() {
+		for _, p := range runs {
 			p.Record(every.observations[p.failureSequence.key()][0])
 		}
 	}
@@ -67,7 +67,7 @@ func TestEquivalentSequencesNeedOneRun(t *testing.T) {
 	assert.Less(t, len(few.observations), len(every.observations))
 	rates, err := availability.ReadRates("", nil)
 	require.NoError(t, err)
-	a, b := every.computeResult(&rates).Promises[SLOWrite], few.computeResult(&rates).Promises[SLOWrite]
+	a, b := every.computeResult(&rates).SLOs[SLOWrite], few.computeResult(&rates).SLOs[SLOWrite]
 	assert.Equal(t, "any 2 of cp-1, cp-2, cp-3, cp-4", DescribeFailureSets(a.MinimalCutSets))
 	assert.Equal(t, a.MinimalCutSets, b.MinimalCutSets)
 	assert.InEpsilon(t, a.AnnualDowntime.SteadyState, b.AnnualDowntime.SteadyState, 1e-9)

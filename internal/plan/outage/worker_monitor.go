@@ -123,7 +123,7 @@ func (w *workerNodeMonitor) heartbeatDowntime(during timeWindow) time.Duration {
 // enableHeartbeatSLOIfRelevant enables SLOHeartbeat in all studies if, in any of them, losing a machine stops external writes
 // while the workers can still reach the API server.
 func enableHeartbeatSLOIfRelevant(studies []*Study) {
-	apart := slices.ContainsFunc(studies, func(s *Study) bool {
+	differs := slices.ContainsFunc(studies, func(s *Study) bool {
 		for i := range s.FailureUnits {
 			if s.FailureUnits[i].Kind != KindMachine {
 				continue
@@ -138,7 +138,7 @@ func enableHeartbeatSLOIfRelevant(studies []*Study) {
 		return false
 	})
 	for _, s := range studies {
-		s.reportsHeartbeatSLO = apart
+		s.reportsHeartbeatSLO = differs
 	}
 }
 

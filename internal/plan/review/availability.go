@@ -38,8 +38,8 @@ func (d *Document) availabilityFuncs() template.FuncMap {
 			return slices.Index(cited, command) + 1
 		},
 		"sourced": func(assumption string) []string {
-			says, source, _ := strings.Cut(assumption, " Source")
-			return []string{says, strings.TrimSuffix("Source"+source, "Source")}
+			text, source, _ := strings.Cut(assumption, " Source")
+			return []string{text, strings.TrimSuffix("Source"+source, "Source")}
 		},
 	}
 	maps.Copy(functions, templateFuncs())
@@ -108,11 +108,11 @@ func downtimeChart(r *outage.Review, p outage.SLO) *rangeChart {
 	low, high := r.Sensitivity[outage.HalvedRatesIndex].Minutes[p], r.Sensitivity[outage.DoubledRatesIndex].Minutes[p]
 	most := slices.Max(high)
 	for _, t := range r.Topologies {
-		most = max(most, t.Promises[p].AnnualDowntime.ConfidenceHigh)
+		most = max(most, t.SLOs[p].AnnualDowntime.ConfidenceHigh)
 	}
 	c, span := newChart(most, func(x float64) string { return fmt.Sprintf("%.4g", x) })
 	for i, t := range r.Topologies {
-		m := &t.Promises[p].AnnualDowntime
+		m := &t.SLOs[p].AnnualDowntime
 		c.Bars = append(c.Bars, rangeBar{Name: t.Name, Text: m.FormatConfidenceInterval(), Dot: span(0, m.Total())[1], Thick: span(m.ConfidenceLow, m.ConfidenceHigh),
 			Thin: span(low[i], high[i]), Note: outage.FormatNumber(low[i]) + " to " + outage.FormatNumber(high[i])})
 	}

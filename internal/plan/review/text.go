@@ -113,7 +113,7 @@ type downtimeRow struct {
 // downtimeRows returns the rows of a topology's downtime table.
 func downtimeRows(r *outage.Result) (all []downtimeRow) {
 	for _, p := range outage.AllSLOs() {
-		sum := r.Promises[p]
+		sum := r.SLOs[p]
 		if sum == nil {
 			continue
 		}

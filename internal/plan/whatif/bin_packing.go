@@ -179,11 +179,11 @@ func (p *podBinPacker) nodeFromTemplate(o *nodeTemplate, name string) *corev1.No
 // requests.
 func (p *podBinPacker) compareByPlacementDifficulty(a, b *corev1.Pod) int {
 	weight := func(pod *corev1.Pod) []int64 {
-		info, choosy := p.cache.PodInfo(pod), int64(0)
+		info, constraints := p.cache.PodInfo(pod), int64(0)
 		if info.RequiredNodeAffinity != nil || len(info.Requests.Scalar) > 0 || api.UsesClaim(pod, "") {
-			choosy = 1
+			constraints = 1
 		}
-		return []int64{choosy, info.Requests.MilliCPU, info.Requests.Memory}
+		return []int64{constraints, info.Requests.MilliCPU, info.Requests.Memory}
 	}
 	return slices.Compare(weight(b), weight(a))
 }
@@ -205,14 +205,14 @@ func (p *podBinPacker) schedulerFilterFor(pod *corev1.Pod) func(*fwk.NodeInfo) *
 
 // place puts a pod on the first node where it fits, adding a new node if necessary, and reports whether it succeeded.
 func (p *podBinPacker) place(pod *corev1.Pod) bool {
-	says, victim := p.schedulerFilterFor(pod), pod.Spec.NodeName != ""
+	filterNode, victim := p.schedulerFilterFor(pod), pod.Spec.NodeName != ""
 	for _, node := range p.cache.Nodes() {
-		if name := node.Name(); (p.addedNodeNames[name] || p.machinePoweredOn[name] && !victim) && says(node) == nil {
+		if name := node.Name(); (p.addedNodeNames[name] || p.machinePoweredOn[name] && !victim) && filterNode(node) == nil {
 			p.bind(pod, name)
 			return true
 		}
 	}
-	fitting := slices.DeleteFunc(slices.Clone(p.nodeTemplates), func(o *nodeTemplate) bool { return says(o.nodeInfo) != nil })
+	fitting := slices.DeleteFunc(slices.Clone(p.nodeTemplates), func(o *nodeTemplate) bool { return filterNode(o.nodeInfo) != nil })
 	if len(fitting) == 0 {
 		return false
 	}

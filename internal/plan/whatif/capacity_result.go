@@ -200,12 +200,12 @@ func (a *capacityResult) sumResources() {
 
 // nodeTaintsTolerated reports whether a node has no taints, or some workload pod tolerates all its taints.
 func (s *nodeLossRun) nodeTaintsTolerated(node *corev1.Node) bool {
-	lets := func(tolerations []corev1.Toleration) bool {
+	tolerates := func(tolerations []corev1.Toleration) bool {
 		_, repels := fwk.FindUntoleratedTaint(node.Spec.Taints, tolerations)
 		return !repels
 	}
-	return lets(nil) || slices.ContainsFunc(s.pods, func(p *corev1.Pod) bool {
-		return !isPerNodePod(p) && lets(p.Spec.Tolerations)
+	return tolerates(nil) || slices.ContainsFunc(s.pods, func(p *corev1.Pod) bool {
+		return !isPerNodePod(p) && tolerates(p.Spec.Tolerations)
 	})
 }
 

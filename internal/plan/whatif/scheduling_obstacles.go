@@ -32,9 +32,9 @@ func (p *podBinPacker) commonestRejectionReason(pod *corev1.Pod) SchedulingObsta
 	if pod.Spec.NodeName != "" {
 		return p.obstacleForPod(pod, "preemption", "it is preempted, and nothing replaces it")
 	}
-	says, counts := p.schedulerFilterFor(pod), map[string]int{}
+	filterNode, counts := p.schedulerFilterFor(pod), map[string]int{}
 	for _, node := range p.cache.Nodes() {
-		s := says(node)
+		s := filterNode(node)
 		if s == nil || !p.machinePoweredOn[node.Name()] || s.Code != fwk.Unschedulable && schedulerFilterRules[max(schedulerFilterRuleIndex(s), 0)][1] != "size" {
 			continue
 		}
@@ -56,10 +56,10 @@ func (p *podBinPacker) commonestRejectionReason(pod *corev1.Pod) SchedulingObsta
 // nearestMissRejection returns the rejection from the candidate new node that came closest to accepting the pod, or nil if
 // some candidate accepts it.
 func (p *podBinPacker) nearestMissRejection(pod *corev1.Pod) *fwk.Status {
-	says := p.schedulerFilterFor(pod)
+	filterNode := p.schedulerFilterFor(pod)
 	closest := fwk.NewStatus(fwk.Unschedulable, "", "no zone is left in which nodes could be added")
 	for _, o := range p.nodeTemplates {
-		s := says(o.nodeInfo)
+		s := filterNode(o.nodeInfo)
 		if s == nil {
 			return nil
 		}
@@ -146,22 +146,22 @@ func (p *podBinPacker) explainTopologySpread(pod *corev1.Pod) string {
 	for i, c := range pod.Spec.TopologySpreadConstraints {
 		changed := pod.DeepCopy()
 		own := &changed.Spec.TopologySpreadConstraints[i]
-		lets := func() bool {
+		fitsSomewhere := func() bool {
 			s := p.nearestMissRejection(changed)
 			return s == nil || schedulerFilterRuleIndex(s) > schedulerFilterRuleIndex(p.nearestMissRejection(pod))
 		}
 		what := fmt.Sprintf("its topology spread constraint has maxSkew %d over %s", c.MaxSkew, c.TopologyKey)
 		own.NodeTaintsPolicy = &honor
-		if lets() {
+		if fitsSomewhere() {
 			return what + ", and the lost nodes still count as a domain. With nodeTaintsPolicy: Honor they would not"
 		}
 		own.MinDomains = nil
-		if c.MinDomains != nil && lets() {
+		if c.MinDomains != nil && fitsSomewhere() {
 			return fmt.Sprintf("%s, and fewer domains are left than minDomains (%d). Lower that, and use "+
 				"nodeTaintsPolicy: Honor", what, *c.MinDomains)
 		}
 		own.WhenUnsatisfiable = corev1.ScheduleAnyway
-		if lets() {
+		if fitsSomewhere() {
 			return what + ", and no remaining domain may take a pod. With whenUnsatisfiable: ScheduleAnyway one would"
 		}
 	}

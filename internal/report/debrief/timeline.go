@@ -45,12 +45,12 @@ const (
 // workTimeline returns all of the learner's commands and the end of the work, each followed by what changed next.
 func workTimeline(work *story.RunRecord, end Entry) []Entry {
 	var entries []Entry
-	for _, told := range story.BuildTimeline(work) {
-		if !told.Act {
-			entries = append(entries, newChange(told))
-		} else if told.Step.Event != 0 { // Other actions are the later parts of a script.
-			entries = append(entries, Entry{T: runner.Seconds(told.T), Kind: KindCommand, Text: abbreviate(told.Step.Command),
-				Exit: max(told.Step.ExitCode, 0)})
+	for _, reported := range story.BuildTimeline(work) {
+		if !reported.Act {
+			entries = append(entries, newChange(reported))
+		} else if reported.Step.Event != 0 { // Other actions are the later parts of a script.
+			entries = append(entries, Entry{T: runner.Seconds(reported.T), Kind: KindCommand, Text: abbreviate(reported.Step.Command),
+				Exit: max(reported.Step.ExitCode, 0)})
 		}
 	}
 	position := len(entries)
@@ -64,19 +64,19 @@ func workTimeline(work *story.RunRecord, end Entry) []Entry {
 func examinationTimeline(examination *story.RunRecord) []Entry {
 	var entries []Entry
 	timeline := story.BuildTimeline(examination)
-	for i, told := range timeline {
-		if !told.Act {
-			entries = append(entries, newChange(told))
+	for i, reported := range timeline {
+		if !reported.Act {
+			entries = append(entries, newChange(reported))
 			continue
 		}
-		step := Entry{T: runner.Seconds(told.T), Kind: KindStep, Text: told.Step.Headline()}
+		step := Entry{T: runner.Seconds(reported.T), Kind: KindStep, Text: reported.Step.Headline()}
 		if step.Text == "" {
-			step.Text = abbreviate(told.Step.Command)
+			step.Text = abbreviate(reported.Step.Command)
 		}
-		if told.Step.Failed != "" {
+		if reported.Step.Failed != "" {
 			step.Text = `the check "` + step.Text + `" failed`
 		}
-		if told.Step.Failed != "" || i+1 < len(timeline) && !timeline[i+1].Act {
+		if reported.Step.Failed != "" || i+1 < len(timeline) && !timeline[i+1].Act {
 			entries = append(entries, step)
 		}
 	}
@@ -84,9 +84,9 @@ func examinationTimeline(examination *story.RunRecord) []Entry {
 }
 
 // newChange returns an entry with the first statement of an entry of the story.
-func newChange(told story.TimelineEntry) Entry {
-	first := told.Lines[0]
-	entry := Entry{T: runner.Seconds(told.T), Kind: KindChange, Subject: told.Who, Text: first.Text}
+func newChange(reported story.TimelineEntry) Entry {
+	first := reported.Lines[0]
+	entry := Entry{T: runner.Seconds(reported.T), Kind: KindChange, Subject: reported.Who, Text: first.Text}
 	switch first.Tone {
 	case story.ToneFailure:
 		entry.Kind = KindFailure

@@ -78,7 +78,7 @@ func (h *History) Record(now sim.Time, fresh func(truth.StateCategory) bool) {
 }
 
 func (h *History) recordResource(k *resourceHistory, now sim.Time) {
-	look := func(key string, object api.Object) {
+	recordVersion := func(key string, object api.Object) {
 		old := k.versions[key]
 		if n := len(old); n == 0 && object == nil || n > 0 && old[n-1].value == object {
 			return
@@ -95,19 +95,19 @@ func (h *History) recordResource(k *resourceHistory, now sim.Time) {
 	changes, position, complete := h.clusterState.ObjectChangesSince(k.Resource, k.changeLogPosition)
 	k.changeLogPosition = position
 	for _, c := range changes {
-		look(keyOf(cmp.Or(c.New, c.Old)), c.New)
+		recordVersion(keyOf(cmp.Or(c.New, c.Old)), c.New)
 	}
 	if complete {
 		return
 	}
-	there := map[string]bool{}
+	present := map[string]bool{}
 	for _, object := range h.clusterState.Objects(k.Resource) {
-		there[keyOf(object)] = true
-		look(keyOf(object), object)
+		present[keyOf(object)] = true
+		recordVersion(keyOf(object), object)
 	}
 	for _, key := range slices.Sorted(maps.Keys(k.versions)) {
-		if !there[key] {
-			look(key, nil)
+		if !present[key] {
+			recordVersion(key, nil)
 		}
 	}
 }

@@ -279,9 +279,9 @@ func WithPrefix(mark string, lines []string) []string {
 
 // wrapParagraph wraps a paragraph or list item, indenting all lines like the first.
 func wrapParagraph(text string, width int) []string {
-	said := strings.TrimPrefix(strings.TrimLeft(text, " "), "- ")
-	mark := text[:len(text)-len(said)]
-	return WithPrefix(mark, WrapProse(said, width-len(mark)))
+	content := strings.TrimPrefix(strings.TrimLeft(text, " "), "- ")
+	mark := text[:len(text)-len(content)]
+	return WithPrefix(mark, WrapProse(content, width-len(mark)))
 }
 
 // JoinTruncatedList joins at most limit names into an English list and counts the rest, as in "a, b and 3 more".

@@ -134,9 +134,9 @@ error: it
 
 func TestRedundantSummaryLineIsOmitted(t *testing.T) {
 	why := "cannot delete Pods that declare no controller (use --force to override): default/lonely"
-	said := "error: unable to drain node \"worker-1\" due to error: " + why + ", continuing command..."
-	assert.Equal(t, []string{why}, FormatCommandOutput(said+"\n"+why+"\n", 200, false))
-	assert.Len(t, FormatCommandOutput(said+"\n"+why+"\n", 200, true), 2)
+	message := "error: unable to drain node \"worker-1\" due to error: " + why + ", continuing command..."
+	assert.Equal(t, []string{why}, FormatCommandOutput(message+"\n"+why+"\n", 200, false))
+	assert.Len(t, FormatCommandOutput(message+"\n"+why+"\n", 200, true), 2)
 	other := "cannot delete DaemonSet-managed Pods (use --ignore-daemonsets to ignore): default/agent"
 	both := "error: unable to drain node \"worker-1\" due to error: [" + other + ", " + why + "], continuing command..."
 	assert.Equal(t, []string{other, why}, FormatCommandOutput(both+"\n"+other+"\n"+why+"\n", 200, false))

@@ -23,9 +23,9 @@ func FormatShellTranscript(script string, screen []string, width int, full bool)
 	var all []CommandBlock
 	start := 0
 	for i, line := range strings.Split(script, "\n") {
-		prefix, begun := "  ", s.commandsByLine[i+1]
-		if begun > 0 || all == nil {
-			printed := screen[:min(begun, len(screen))]
+		prefix, startsCommand := "  ", s.commandsByLine[i+1]
+		if startsCommand > 0 || all == nil {
+			printed := screen[:min(startsCommand, len(screen))]
 			screen = screen[len(printed):]
 			all = append(all, CommandBlock{Output: FormatCommandOutput(strings.Join(printed, ""), width, full)})
 			prefix = "$ "
@@ -146,12 +146,12 @@ func FormatCommandOutput(text string, width int, full bool) (out []string) {
 func dropRedundantSummaryLines(lines []string) (kept []string) {
 	// Heuristics: minimum length of a repeated line (longer than a short table row), and maximum number of lines to scan.
 	const sentence, most = 40, 100
-	for i, said := range lines {
+	for i, text := range lines {
 		repeated := func(line string) bool {
-			return len(line) >= sentence && len(line) < len(said) && strings.Contains(said, line)
+			return len(line) >= sentence && len(line) < len(text) && strings.Contains(text, line)
 		}
 		if len(lines) > most || !slices.ContainsFunc(lines[i+1:], repeated) {
-			kept = append(kept, said)
+			kept = append(kept, text)
 		}
 	}
 	return kept
@@ -176,33 +176,33 @@ const minOmittedLines = 4
 
 // formatPlainOutput lays out output lines that are not a table. It omits the middle of long output, because the outcome
 // is at the end.
-func formatPlainOutput(lines []string, width int, full bool) (laid []string) {
+func formatPlainOutput(lines []string, width int, full bool) (formatted []string) {
 	const most, last = 10, 3 // Lines kept in total and from the end. A heuristic: enough for a result and its reason.
 	if !full {
 		lines = collapseRepeats(lines)
 	}
 	for _, line := range lines {
-		laid = append(laid, WrapWithHangingIndent(line, width)...)
+		formatted = append(formatted, WrapWithHangingIndent(line, width)...)
 	}
-	if full || len(laid) < most+minOmittedLines {
-		return laid
+	if full || len(formatted) < most+minOmittedLines {
+		return formatted
 	}
-	left := fmt.Sprintf("... %d more lines (-v shows them)", len(laid)-most)
-	return slices.Concat(laid[:most-last], []string{left}, laid[len(laid)-last:])
+	left := fmt.Sprintf("... %d more lines (-v shows them)", len(formatted)-most)
+	return slices.Concat(formatted[:most-last], []string{left}, formatted[len(formatted)-last:])
 }
 
 // collapseRepeats replaces repeated lines with one line and a count, if any line occurs at least three times.
 func collapseRepeats(lines []string) []string {
 	var first []string
-	times, often := map[string]int{}, 0
+	times, mostRepeats := map[string]int{}, 0
 	for _, line := range lines {
 		times[line]++
 		if times[line] == 1 {
 			first = append(first, line)
 		}
-		often = max(often, times[line])
+		mostRepeats = max(mostRepeats, times[line])
 	}
-	if often < 3 {
+	if mostRepeats < 3 {
 		return lines
 	}
 	for i, line := range first {

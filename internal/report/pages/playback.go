@@ -155,21 +155,21 @@ func describePhase(probe *runner.TrafficResult, phase *story.OutagePhase) (categ
 
 func (f *Playback) addMachines(run *story.RunRecord, at func(sim.Time) float64) {
 	index := map[string]int{"admin": -1}
-	add := func(name, zone, does string) {
+	add := func(name, zone, roleText string) {
 		if _, known := index[name]; !known {
 			index[name] = len(f.Machines)
-			f.Machines = append(f.Machines, playbackMachine{Name: name, Zone: zone, Role: does, PowerChanges: []timedValue{}})
+			f.Machines = append(f.Machines, playbackMachine{Name: name, Zone: zone, Role: roleText, PowerChanges: []timedValue{}})
 		}
 	}
 	for _, m := range run.Before.Machines {
-		does := ""
+		roleText := ""
 		if slices.Contains(m.Processes, "haproxy") && !slices.Contains(m.Processes, "kubelet") &&
 			!slices.Contains(m.Processes, "kube-apiserver") {
-			does = "API load balancer"
+			roleText = "API load balancer"
 		} else if !slices.Contains(m.Processes, "kubelet") && slices.Contains(m.Processes, "etcd") {
-			does = "etcd"
+			roleText = "etcd"
 		}
-		add(m.Name, m.Zone, does)
+		add(m.Name, m.Zone, roleText)
 	}
 	for _, c := range run.Changes {
 		switch c.Kind {

@@ -96,10 +96,10 @@ func resetsElectionTimer(m *film.Message) bool {
 
 // selectSilence selects the last of some messages that arrived by a time, and the first that was lost after it.
 func (s *selection) selectSilence(messages []*film.Message, now float64) {
-	heard := last(messages, func(m *film.Message) bool { return !m.Lost() && m.Arrived <= now })
-	if heard != nil {
-		s.chooseWithRemark(heard, "the last to arrive")
-		messages = messages[slices.Index(messages, heard)+1:]
+	lastReceived := last(messages, func(m *film.Message) bool { return !m.Lost() && m.Arrived <= now })
+	if lastReceived != nil {
+		s.chooseWithRemark(lastReceived, "the last to arrive")
+		messages = messages[slices.Index(messages, lastReceived)+1:]
 	}
 	s.selectLost(messages)
 }

@@ -62,7 +62,7 @@ func lensesOf(name string) []film.Lens {
 	return []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats, film.LensTraffic}
 }
 
-func (c *cast) addComponents() {
+func (c *partSet) addComponents() {
 	versions := versionsOf(c.recording)
 	for _, card := range c.cards {
 		if card.frame.kind == pillPart {
@@ -84,7 +84,7 @@ func (c *cast) addComponents() {
 
 // isWorthShowing reports whether a component is drawn. Every node has containerd and kube-proxy, so these two are drawn only if a step
 // is about them, or if they stop or freeze while their machine is on.
-func (c *cast) isWorthShowing(m *film.Machine, component *film.Component) bool {
+func (c *partSet) isWorthShowing(m *film.Machine, component *film.Component) bool {
 	const bootSeconds = 60 // longer than any machine takes from power to its first programs
 	if component.Name == kubeProxy && slices.ContainsFunc(c.recording.Pods, func(p film.Pod) bool { return p.Workload == kubeProxy }) {
 		return false // Its pod stands for it.
@@ -99,7 +99,7 @@ func (c *cast) isWorthShowing(m *film.Machine, component *film.Component) bool {
 	})
 }
 
-func (c *cast) addComponent(card *card, component *film.Component, versions versions) {
+func (c *partSet) addComponent(card *card, component *film.Component, versions versions) {
 	m := card.machines[0]
 	p := c.add(&part{kind: chipPart, name: component.Name, card: card, lit: lensesOf(component.Name)})
 	c.endpoints[film.NewEndpoint(m.Name, component.Name)] = p
@@ -120,18 +120,18 @@ func (c *cast) addComponent(card *card, component *film.Component, versions vers
 	if p.kind == memberPart {
 		times = append(times, c.allRoleChanges())
 	}
-	p.faces = sample(func(t float64) face {
+	p.appearances = sample(func(t float64) appearance {
 		if t < installed || !card.exists(t) {
-			return face{}
+			return appearance{}
 		}
-		var f face
+		var f appearance
 		switch state := component.States.At(t); {
 		case p.kind == memberPart:
-			f = c.memberFace(m, component, versions, t)
+			f = c.memberAppearance(m, component, versions, t)
 		case p.name == film.Kubelet && !state.Running && joinsLater(m, t):
-			f = face{style: "chip standby", title: p.name, lines: []line{{text: "not running"}}}
+			f = appearance{style: "chip standby", title: p.name, lines: []line{{text: "not running"}}}
 		default:
-			f = componentFace(p, state, m.Power.At(t), versions)
+			f = componentAppearance(p, state, m.Power.At(t), versions)
 		}
 		f.style += card.powerStyle(t)
 		return f
@@ -148,8 +148,8 @@ func firstAppearance(component *film.Component) float64 {
 	return 0
 }
 
-func componentFace(p *part, state film.ComponentState, power film.Power, versions versions) face {
-	f := face{style: "chip", title: p.name}
+func componentAppearance(p *part, state film.ComponentState, power film.Power, versions versions) appearance {
+	f := appearance{style: "chip", title: p.name}
 	var status line
 	switch {
 	case power == film.PowerOff:
@@ -206,7 +206,7 @@ func (v versions) line(version string) line {
 }
 
 // addFoldedKubelets adds one chip for the kubelets of all machines of a card.
-func (c *cast) addFoldedKubelets(card *card, versions versions) {
+func (c *partSet) addFoldedKubelets(card *card, versions versions) {
 	var kubelets []film.Series[film.ComponentState]
 	times := card.powerChanges()
 	for _, m := range card.machines {
@@ -218,9 +218,9 @@ func (c *cast) addFoldedKubelets(card *card, versions versions) {
 		}
 	}
 	card.main = c.add(&part{kind: chipPart, name: film.Kubelet, card: card, lit: lensesOf(film.Kubelet)})
-	card.main.faces = sample(func(t float64) face {
+	card.main.appearances = sample(func(t float64) appearance {
 		if !card.exists(t) {
-			return face{}
+			return appearance{}
 		}
 		var lines []line
 		for _, states := range kubelets {
@@ -233,6 +233,6 @@ func (c *cast) addFoldedKubelets(card *card, versions versions) {
 				lines = append(lines, versions.line(state.Version))
 			}
 		}
-		return face{style: "chip" + card.powerStyle(t), title: "kubelets", lines: tally(lines, len(kubelets))}
+		return appearance{style: "chip" + card.powerStyle(t), title: "kubelets", lines: tally(lines, len(kubelets))}
 	}, times)
 }

@@ -57,8 +57,8 @@ func (m misleadingPlace) touches(box rect) bool {
 func (c *canvas) misleadingPlaces(stops []*part, during interval) []misleadingPlace {
 	const costOfOffCard, costOfOtherCard, costOfOtherWire, costOfClientsWire = 160, 70, 15, 90
 	var places []misleadingPlace
-	for _, p := range c.cast.parts {
-		style := p.faces.At(during.to).style
+	for _, p := range c.partSet.parts {
+		style := p.appearances.At(during.to).style
 		switch {
 		case style == "":
 		case p.kind == framePart && hasClass(style, "off"):
@@ -80,12 +80,12 @@ func (c *canvas) misleadingPlaces(stops []*part, during interval) []misleadingPl
 // coveredDuring returns the boxes that parts occupy at any time in an interval, counting only parts that one of the lenses shows.
 func (c *canvas) coveredDuring(during interval, lenses []film.Lens) []rect {
 	var boxes []rect
-	for _, p := range c.cast.parts {
+	for _, p := range c.partSet.parts {
 		if len(p.only) > 0 && !slices.ContainsFunc(lenses, func(lens film.Lens) bool { return slices.Contains(p.only, lens) }) {
 			continue
 		}
-		for i, f := range p.faces {
-			if f.T <= during.to && (i+1 == len(p.faces) || p.faces[i+1].T > during.from) {
+		for i, f := range p.appearances {
+			if f.T <= during.to && (i+1 == len(p.appearances) || p.appearances[i+1].T > during.from) {
 				boxes = append(boxes, c.covered(p, i)...)
 			}
 		}

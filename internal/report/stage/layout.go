@@ -28,9 +28,9 @@ const (
 
 // layout gives each part a box. From top to bottom, the picture has users and their Services, the workers, the row of the
 // load balancer, the control plane nodes, the machines of an external etcd, and captions. Nothing moves during a run:
-// each part has room for the largest of its faces.
+// each part has room for the largest of its appearances.
 type layout struct {
-	cast *cast
+	partSet *partSet
 	format
 	height            float64
 	skippedTo         float64 // the height at which the last gap ends
@@ -47,8 +47,8 @@ type heightKey struct {
 	width float64
 }
 
-func newLayout(c *cast, f format) *layout {
-	l := &layout{cast: c, format: f, height: margin, skippedTo: margin, boxes: map[*part]rect{}, heights: map[heightKey]float64{}}
+func newLayout(c *partSet, f format) *layout {
+	l := &layout{partSet: c, format: f, height: margin, skippedTo: margin, boxes: map[*part]rect{}, heights: map[heightKey]float64{}}
 	l.placeServices()
 	l.skip(hubGap)
 	l.placeRows(c.cardsOf(workerTier), workerSections)
@@ -113,9 +113,9 @@ func (l *layout) heightOf(p *part, width float64) float64 {
 		return height
 	}
 	height := 0.0
-	for _, other := range l.cast.parts {
+	for _, other := range l.partSet.parts {
 		if other.kind == p.kind && (other.name == p.name || isManager(other.name) && isManager(p.name)) {
-			for _, f := range other.faces {
+			for _, f := range other.appearances {
 				height = max(height, neededHeight(other, f.Value, width))
 			}
 		}
@@ -124,7 +124,7 @@ func (l *layout) heightOf(p *part, width float64) float64 {
 	return l.heights[key]
 }
 
-func neededHeight(p *part, f face, width float64) float64 {
+func neededHeight(p *part, f appearance, width float64) float64 {
 	_, _, text := labelledBoxText(p.kind, f, width)
 	switch p.kind {
 	case memberPart:
@@ -132,9 +132,9 @@ func neededHeight(p *part, f face, width float64) float64 {
 	case logPart:
 		return logHeight
 	case timerPart:
-		return max(heightOfText(drawFace(p, f, width, 0)), 17) + 10
+		return max(heightOfText(drawAppearance(p, f, width, 0)), 17) + 10
 	case electionPart:
-		return max(heightOfText(drawFace(p, f, width, 0)), memberSize)
+		return max(heightOfText(drawAppearance(p, f, width, 0)), memberSize)
 	case badgePart:
 		return text + 3
 	case pillPart:
@@ -158,7 +158,7 @@ func (l *layout) placeGrid(parts []*part, area rect, columns int, gap float64) f
 
 func (l *layout) placeServices() {
 	const gap = 36
-	for row := range slices.Chunk(l.cast.serviceRow, min(l.columns, 5)) {
+	for row := range slices.Chunk(l.partSet.serviceRow, min(l.columns, 5)) {
 		l.skip(hubGap)
 		count := float64(len(row))
 		width := min(count*(130+gap)-gap, l.width-2*margin)
@@ -191,7 +191,7 @@ func (l *layout) placeHub() {
 	area := rect{margin, l.height, third, 0}
 	bottom := l.placeClients(area)
 	var balancers []*part
-	for _, card := range l.cast.cardsOf(balancerTier) {
+	for _, card := range l.partSet.cardsOf(balancerTier) {
 		balancers = append(balancers, card.frame)
 	}
 	area.x += third + gap
@@ -220,11 +220,11 @@ func (l *layout) placeHub() {
 // clients returns the parts that send requests to the API from outside the cluster.
 func (l *layout) clients() []*part {
 	var parts []*part
-	for _, card := range l.cast.cardsOf(adminTier) {
+	for _, card := range l.partSet.cardsOf(adminTier) {
 		parts = append(parts, card.frame)
 	}
-	if l.cast.apiUsers != nil {
-		parts = append(parts, l.cast.apiUsers)
+	if l.partSet.apiUsers != nil {
+		parts = append(parts, l.partSet.apiUsers)
 	}
 	return parts
 }
@@ -239,26 +239,26 @@ func (l *layout) placeClients(area rect) float64 {
 }
 
 func (l *layout) placeTray(area rect) float64 {
-	if l.cast.tray == nil {
+	if l.partSet.tray == nil {
 		return area.y
 	}
 	const inset, titleHeight, podWidth = 5, 19, 130
-	columns := max(min(int(area.w/(podWidth-10)), len(l.cast.pending)), 1)
+	columns := max(min(int(area.w/(podWidth-10)), len(l.partSet.pending)), 1)
 	width := min(area.w, float64(columns)*podWidth+2*inset)
 	left := math.Round(area.center().x - width/2)
-	bottom := l.placeGrid(l.cast.pending, rect{left + inset, area.y + titleHeight, width - 2*inset, 0}, columns, partGap) + inset
-	l.boxes[l.cast.tray] = rect{left, area.y, math.Round(width), bottom - area.y}
+	bottom := l.placeGrid(l.partSet.pending, rect{left + inset, area.y + titleHeight, width - 2*inset, 0}, columns, partGap) + inset
+	l.boxes[l.partSet.tray] = rect{left, area.y, math.Round(width), bottom - area.y}
 	return bottom
 }
 
 func (l *layout) placeCaptions() {
 	l.height += 8
 	// Captions of the same name belong to different lenses, and share a line.
-	for _, captions := range groupBy(l.cast.captions, func(p *part) string { return p.name }) {
+	for _, captions := range groupBy(l.partSet.captions, func(p *part) string { return p.name }) {
 		box := rect{margin, l.height, l.width - 2*margin, 0}
 		for _, p := range captions {
-			for _, f := range p.faces {
-				box.h = max(box.h, heightOfText(drawFace(p, f.Value, box.w, 0)))
+			for _, f := range p.appearances {
+				box.h = max(box.h, heightOfText(drawAppearance(p, f.Value, box.w, 0)))
 			}
 			l.boxes[p] = box
 		}
@@ -313,8 +313,8 @@ func (l *layout) placeRow(cards []*card, columns int, sections []section) {
 	top := l.height
 	for i, c := range cards {
 		l.boxes[c.frame] = rect{left + float64(i)*(width+gap), top, width, 0}
-		for _, f := range c.frame.faces {
-			l.height = max(l.height, top+heightOfText(drawFace(c.frame, f.Value, width, 0)))
+		for _, f := range c.frame.appearances {
+			l.height = max(l.height, top+heightOfText(drawAppearance(c.frame, f.Value, width, 0)))
 		}
 	}
 	for _, section := range sections {

@@ -9,7 +9,7 @@ import (
 )
 
 // addCards creates the cards that show the machines. Each machine gets its own, except that similar workers may share one.
-func (c *cast) addCards() {
+func (c *partSet) addCards() {
 	var workers []*film.Machine
 	for i := range c.recording.Machines {
 		m := &c.recording.Machines[i]
@@ -43,7 +43,7 @@ func hasComponent(m *film.Machine, name string) bool {
 	return slices.ContainsFunc(m.Components, func(c film.Component) bool { return c.Name == name })
 }
 
-func (c *cast) addCard(name string, machines []*film.Machine) {
+func (c *partSet) addCard(name string, machines []*film.Machine) {
 	card := &card{name: name, tier: tierOf(machines[0]), machines: machines}
 	times := [][]float64{changeTimes(c.network.states)}
 	if slices.ContainsFunc(c.members(), func(m member) bool { return m.machine == machines[0] }) {
@@ -64,19 +64,19 @@ func (c *cast) addCard(name string, machines []*film.Machine) {
 		card.frame.lit = []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats, film.LensTraffic}
 		programs := c.programsOn(machines[0])
 		times = append(times, changeTimes(programs))
-		card.frame.faces = sample(func(t float64) face { return c.pillFace(card, programs.At(t), t) }, times...)
+		card.frame.appearances = sample(func(t float64) appearance { return c.pillAppearance(card, programs.At(t), t) }, times...)
 	default:
 		zoned := c.hasZones()
 		if card.tier == workerTier {
 			card.frame.lit = []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}
 		}
-		card.frame.faces = sample(func(t float64) face { return c.frameFace(card, zoned, t) }, times...)
+		card.frame.appearances = sample(func(t float64) appearance { return c.frameAppearance(card, zoned, t) }, times...)
 	}
 	c.cards = append(c.cards, card)
 }
 
 // hasZones reports whether the machines are in more than one zone.
-func (c *cast) hasZones() bool {
+func (c *partSet) hasZones() bool {
 	var zones []string
 	for i := range c.recording.Machines {
 		if m := &c.recording.Machines[i]; m.Zone != "" && tierOf(m) != adminTier {
@@ -88,7 +88,7 @@ func (c *cast) hasZones() bool {
 
 // foldWorkers divides the workers into groups, one for each card. In a small cluster, each worker has its own card. In a large one,
 // only a few do, preferably those that a step is about. The others are grouped by their history of power, Node status and network cuts.
-func (c *cast) foldWorkers(workers []*film.Machine) [][]*film.Machine {
+func (c *partSet) foldWorkers(workers []*film.Machine) [][]*film.Machine {
 	// Heuristics: a row has room for six cards, three individual workers are enough as examples, and nobody reads more than two rows.
 	const mostUnfolded, leastSingle, mostSingle, mostFolds = 6, 3, 10, 3
 	if len(workers) <= mostUnfolded {
@@ -120,14 +120,14 @@ func (c *cast) foldWorkers(workers []*film.Machine) [][]*film.Machine {
 }
 
 // isInFocus reports whether a step is about the machine or one of its components.
-func (c *cast) isInFocus(m *film.Machine) bool {
+func (c *partSet) isInFocus(m *film.Machine) bool {
 	return c.focus[m.Name] || slices.ContainsFunc(m.Components, func(component film.Component) bool {
 		return c.focus[string(film.NewEndpoint(m.Name, component.Name))]
 	})
 }
 
 // historyKey returns a key that is equal for machines with the same sequence of power states, Node states and network cuts.
-func (c *cast) historyKey(m *film.Machine) string {
+func (c *partSet) historyKey(m *film.Machine) string {
 	var fate strings.Builder
 	for _, power := range m.Power {
 		fmt.Fprint(&fate, power.Value, " ")
@@ -181,9 +181,9 @@ func (c *card) exists(t float64) bool {
 	return slices.ContainsFunc(c.machines, func(m *film.Machine) bool { return m.Power.At(t) != "" })
 }
 
-func (c *cast) frameFace(card *card, zoned bool, t float64) face {
+func (c *partSet) frameAppearance(card *card, zoned bool, t float64) appearance {
 	if !card.exists(t) {
-		return face{}
+		return appearance{}
 	}
 	var lines, notes []line
 	var zones []string
@@ -199,7 +199,7 @@ func (c *cast) frameFace(card *card, zoned bool, t float64) face {
 			cutOff++
 		}
 	}
-	f := face{style: "frame" + card.powerStyle(t), title: card.name, lines: lines}
+	f := appearance{style: "frame" + card.powerStyle(t), title: card.name, lines: lines}
 	if cutOff == len(card.machines) {
 		f.style += " cut-off"
 	}
@@ -240,7 +240,7 @@ func powerLines(m *film.Machine, t float64) []line {
 
 // nodeLines returns the line that gives the status of a machine's Node. The line begins with "API:" if the Node is deleted or not
 // Ready, or if it is Ready although the machine or its kubelet is down or cut off.
-func (c *cast) nodeLines(m *film.Machine, t float64) []line {
+func (c *partSet) nodeLines(m *film.Machine, t float64) []line {
 	ready := m.Node.At(t).Ready
 	isNode := ever(m.Node, func(n film.Node) bool { return n.Ready != "" })
 	switch {
@@ -279,7 +279,7 @@ func works(m *film.Machine, name string, t float64) bool {
 	})
 }
 
-func (c *cast) machineNotes(m *film.Machine, t float64) []line {
+func (c *partSet) machineNotes(m *film.Machine, t float64) []line {
 	notes := c.clusterNotes(m, t)
 	if cut := c.network.states.At(t).notes[m.Name]; cut != "" {
 		notes = append(notes, line{cut, trouble})
@@ -305,13 +305,13 @@ func (c *cast) machineNotes(m *film.Machine, t float64) []line {
 // lastSegment returns what follows the last slash of a name.
 func lastSegment(name string) string { return name[strings.LastIndexByte(name, '/')+1:] }
 
-// pillFace returns the face of a load balancer or of the administrator's machine while it runs a program.
-func (c *cast) pillFace(card *card, program string, t float64) face {
+// pillAppearance returns the appearance of a load balancer or of the administrator's machine while it runs a program.
+func (c *partSet) pillAppearance(card *card, program string, t float64) appearance {
 	if !card.exists(t) {
-		return face{}
+		return appearance{}
 	}
 	m := card.machines[0]
-	f := face{style: "pill" + card.powerStyle(t), title: "$ " + program}
+	f := appearance{style: "pill" + card.powerStyle(t), title: "$ " + program}
 	name := m.Name
 	var stopped []line
 	if card.tier == balancerTier {

@@ -16,7 +16,7 @@ type member struct {
 	*film.Component
 }
 
-func (c *cast) members() []member {
+func (c *partSet) members() []member {
 	var members []member
 	for i := range c.recording.Machines {
 		m := &c.recording.Machines[i]
@@ -34,7 +34,7 @@ func (m member) isUp(t float64) bool {
 }
 
 // inOtherCluster reports whether a member runs with another cluster ID than the members that etcd lists.
-func (c *cast) inOtherCluster(component *film.Component, t float64) bool {
+func (c *partSet) inOtherCluster(component *film.Component, t float64) bool {
 	own := component.Raft.At(t)
 	return own.Outside && own.Role != "" && own.ClusterID != "" && slices.ContainsFunc(c.members(), func(m member) bool {
 		listed := m.Raft.At(t)
@@ -43,7 +43,7 @@ func (c *cast) inOtherCluster(component *film.Component, t float64) bool {
 }
 
 // allRoleChanges returns the times at which the role, term, membership or cluster ID of any etcd member changes.
-func (c *cast) allRoleChanges() []float64 {
+func (c *partSet) allRoleChanges() []float64 {
 	var times []float64
 	for _, m := range c.members() {
 		times = append(times, roleChanges(m.Raft)...)
@@ -52,7 +52,7 @@ func (c *cast) allRoleChanges() []float64 {
 }
 
 // clusterNotes returns a note for each member on a machine that belongs to another cluster.
-func (c *cast) clusterNotes(m *film.Machine, t float64) []line {
+func (c *partSet) clusterNotes(m *film.Machine, t float64) []line {
 	var notes []line
 	for i := range m.Components {
 		if component := &m.Components[i]; c.inOtherCluster(component, t) {
@@ -87,12 +87,12 @@ func everBefore(states film.Series[film.RaftState], t float64, condition func(fi
 	return slices.ContainsFunc(states, func(s film.Sample[film.RaftState]) bool { return s.T <= t && condition(s.Value) })
 }
 
-func (c *cast) memberFace(m *film.Machine, component *film.Component, versions versions, t float64) face {
+func (c *partSet) memberAppearance(m *film.Machine, component *film.Component, versions versions, t float64) appearance {
 	state := component.States.At(t)
 	raft := component.Raft.At(t)
 	foreign := c.inOtherCluster(component, t)
 	unlisted := raft.Outside && !foreign
-	f := face{style: "member", title: memberTitle(component)}
+	f := appearance{style: "member", title: memberTitle(component)}
 	if len(versions.etcd) > 1 && state.Version != "" && f.title == film.Etcd {
 		f.title += " " + strings.TrimPrefix(semver.MajorMinor("v"+strings.TrimPrefix(state.Version, "v")), "v")
 	}
@@ -136,7 +136,7 @@ type logWindow struct {
 }
 
 // addLogs adds the log of each member. It is hidden while it changes too quickly to be read.
-func (c *cast) addLogs() {
+func (c *partSet) addLogs() {
 	members := c.members()
 	lenses := []film.Lens{film.LensWrite, film.LensRaft}
 	var changes []float64
@@ -153,14 +153,14 @@ func (c *cast) addLogs() {
 			continue
 		}
 		owner.log = c.add(&part{kind: logPart, card: owner.card, only: lenses})
-		owner.log.faces = sample(func(t float64) face {
+		owner.log.appearances = sample(func(t float64) appearance {
 			raft := m.Raft.At(t)
 			if !owner.isConnectable(t) || !detailed.contains(t) || omitted.contains(t) {
-				return face{}
+				return appearance{}
 			}
 			window := logWindow{top: longestLog(members, raft, t) + 1, last: raft.Last, commit: raft.Commit}
-			return face{style: "log" + owner.card.powerStyle(t), log: window}
-		}, changes, detailed.edges(), omitted.edges(), changeTimes(owner.faces))
+			return appearance{style: "log" + owner.card.powerStyle(t), log: window}
+		}, changes, detailed.edges(), omitted.edges(), changeTimes(owner.appearances))
 	}
 }
 
@@ -176,29 +176,29 @@ func longestLog(members []member, own film.RaftState, t float64) uint64 {
 }
 
 // addQuorumCaption adds the sentence that says whether etcd has a quorum.
-func (c *cast) addQuorumCaption() {
+func (c *partSet) addQuorumCaption() {
 	members := c.members()
 	times := [][]float64{changeTimes(c.network.states)}
 	for _, m := range members {
 		times = append(times, changeTimes(m.machine.Power), changeTimes(m.States), roleChanges(m.Raft))
 	}
-	c.addCaption("quorum", sample(func(t float64) face { return c.quorumFace(members, t) }, times...))
+	c.addCaption("quorum", sample(func(t float64) appearance { return c.quorumAppearance(members, t) }, times...))
 }
 
-func (c *cast) addCaption(name string, faces film.Series[face]) *part {
-	caption := c.add(&part{kind: captionPart, name: name, faces: faces})
+func (c *partSet) addCaption(name string, appearances film.Series[appearance]) *part {
+	caption := c.add(&part{kind: captionPart, name: name, appearances: appearances})
 	c.captions = append(c.captions, caption)
 	return caption
 }
 
-func captionFace(text, style string) face {
-	return face{style: "caption", lines: []line{{text, style}}}
+func captionAppearance(text, style string) appearance {
+	return appearance{style: "caption", lines: []line{{text, style}}}
 }
 
-func (c *cast) quorumFace(members []member, t float64) face {
+func (c *partSet) quorumAppearance(members []member, t float64) appearance {
 	if clusters := c.clustersAt(members, t); len(clusters) > 1 {
 		text := fmt.Sprintf("etcd's members belong to %d clusters: %s", len(clusters), strings.Join(clusters, "; "))
-		return captionFace(text, strong)
+		return captionAppearance(text, strong)
 	}
 	var voters, up []member
 	for _, m := range members {
@@ -212,13 +212,13 @@ func (c *cast) quorumFace(members []member, t float64) face {
 		}
 	}
 	if len(voters) == 0 {
-		return face{}
+		return appearance{}
 	}
 	if len(voters) == 1 && len(up) == 1 {
-		return captionFace("etcd: its only member is up", "")
+		return captionAppearance("etcd: its only member is up", "")
 	}
 	if len(voters) == 1 {
-		return captionFace("etcd has no quorum: its only member is down", trouble)
+		return captionAppearance("etcd has no quorum: its only member is down", trouble)
 	}
 	quorum := len(voters)/2 + 1
 	connected := c.largestConnectedGroup(up, t)
@@ -228,13 +228,13 @@ func (c *cast) quorumFace(members []member, t float64) face {
 	}
 	text += fmt.Sprintf(" · quorum is %d", quorum)
 	if connected < quorum {
-		return captionFace("etcd has no quorum: "+text, trouble)
+		return captionAppearance("etcd has no quorum: "+text, trouble)
 	}
-	return captionFace("etcd: "+text, "")
+	return captionAppearance("etcd: "+text, "")
 }
 
 // clustersAt returns a phrase for each cluster ID, which names the machines of its members.
-func (c *cast) clustersAt(members []member, t float64) []string {
+func (c *partSet) clustersAt(members []member, t float64) []string {
 	members = slices.DeleteFunc(slices.Clone(members), func(m member) bool {
 		raft := m.Raft.At(t)
 		return raft.ClusterID == "" || raft.Outside && !c.inOtherCluster(m.Component, t)
@@ -262,7 +262,7 @@ func (m member) lastRole(t float64) string {
 }
 
 // largestConnectedGroup returns the largest number of members that any one can exchange messages with, including itself.
-func (c *cast) largestConnectedGroup(members []member, t float64) int {
+func (c *partSet) largestConnectedGroup(members []member, t float64) int {
 	largest := 0
 	for _, a := range members {
 		size := 0

@@ -122,16 +122,16 @@ func (l *links) describe(group []side, machines int) {
 }
 
 // addCutCaption adds the sentence that says which links are cut.
-func (c *cast) addCutCaption() {
+func (c *partSet) addCutCaption() {
 	const mostSentences = 3
-	c.addCaption("cuts", sample(func(t float64) face {
+	c.addCaption("cuts", sample(func(t float64) appearance {
 		sentences := c.network.states.At(t).sentences
 		if len(sentences) == 0 {
-			return face{}
+			return appearance{}
 		}
 		if len(sentences) > mostSentences {
 			sentences = append(slices.Clone(sentences[:mostSentences]), "more links are cut")
 		}
-		return captionFace("Network: "+strings.Join(sentences, "; "), trouble)
+		return captionAppearance("Network: "+strings.Join(sentences, "; "), trouble)
 	}, changeTimes(c.network.states)))
 }

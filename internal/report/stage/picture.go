@@ -9,18 +9,18 @@ import (
 // canvas draws the parts of a layout.
 type canvas struct {
 	*layout
-	shapes map[*part][][]shape // for each face of each part but wires, relative to its box
+	shapes map[*part][][]shape // for each appearance of each part but wires, relative to its box
 	router *router
 }
 
 func newCanvas(l *layout) *canvas {
 	c := &canvas{layout: l, shapes: map[*part][][]shape{}}
-	for _, p := range l.cast.parts {
+	for _, p := range l.partSet.parts {
 		if p.isWire() {
 			continue
 		}
-		for _, f := range p.faces {
-			c.shapes[p] = append(c.shapes[p], drawFace(p, f.Value, l.boxes[p].w, l.boxes[p].h))
+		for _, f := range p.appearances {
+			c.shapes[p] = append(c.shapes[p], drawAppearance(p, f.Value, l.boxes[p].w, l.boxes[p].h))
 		}
 	}
 	c.router = newRouter(l, c.wireObstacles())
@@ -29,18 +29,18 @@ func newCanvas(l *layout) *canvas {
 
 func (p *part) isWire() bool { return p.kind == troubledWire || p.kind == healthyWire }
 
-// covered returns the boxes that a part occupies while it has the face with the given index. For a part that is mostly empty, such as a
+// covered returns the boxes that a part occupies while it has the appearance with the given index. For a part that is mostly empty, such as a
 // card's frame, only its text counts.
-func (c *canvas) covered(p *part, face int) []rect {
+func (c *canvas) covered(p *part, appearance int) []rect {
 	box := c.boxes[p]
-	if p.isWire() || len(c.shapes[p][face]) == 0 {
+	if p.isWire() || len(c.shapes[p][appearance]) == 0 {
 		return nil
 	}
 	if p.kind != framePart && p.kind != captionPart && p.kind != electionPart {
 		return []rect{box}
 	}
 	var boxes []rect
-	for _, s := range c.shapes[p][face] {
+	for _, s := range c.shapes[p][appearance] {
 		if s.text != "" {
 			boxes = append(boxes, s.box.moved(point{box.x, box.y}))
 		}
@@ -55,12 +55,12 @@ func (c *canvas) covered(p *part, face int) []rect {
 // are opaque, so a wire can pass behind them, and they lie where the wires of other lenses need to pass.
 func (c *canvas) wireObstacles() []rect {
 	var obstacles []rect
-	for _, p := range c.cast.parts {
+	for _, p := range c.partSet.parts {
 		if p.kind == timerPart {
 			continue
 		}
 		var boxes []rect
-		for i := range p.faces {
+		for i := range p.appearances {
 			for _, box := range c.covered(p, i) {
 				boxes = appendNew(boxes, box)
 			}
@@ -73,11 +73,11 @@ func (c *canvas) wireObstacles() []rect {
 func (c *canvas) picture(board *storyboard) *Picture {
 	picture := &Picture{Width: c.width, Height: c.height, Elements: []Placement{}, Looks: []string{""}, Routes: []Route{}, Labels: []string{""}}
 	looks := map[string]int{"": 0}
-	for _, p := range c.cast.parts {
+	for _, p := range c.partSet.parts {
 		box := c.boxes[p]
 		placement := Placement{X: box.x, Y: box.y}
 		placement.Gauge, _ = gaugeOf(p, box)
-		for i := range p.faces {
+		for i := range p.appearances {
 			markup := c.look(p, i)
 			if _, known := looks[markup]; !known {
 				looks[markup] = len(picture.Looks)
@@ -101,14 +101,14 @@ func (c *canvas) picture(board *storyboard) *Picture {
 	return picture
 }
 
-// look returns the markup of one face of a part.
-func (c *canvas) look(p *part, face int) string {
-	style := p.faces[face].Value.style
+// look returns the markup of one appearance of a part.
+func (c *canvas) look(p *part, appearance int) string {
+	style := p.appearances[appearance].Value.style
 	if style == "" {
 		return ""
 	}
 	if !p.isWire() {
-		return group(style, c.shapes[p][face])
+		return group(style, c.shapes[p][appearance])
 	}
 	if !c.isDrawn(p) {
 		return ""
@@ -134,9 +134,9 @@ func (c *canvas) isDrawn(wire *part) bool {
 func (c *canvas) cutPoint(way path) (point, bool) {
 	const clearance = 9
 	var others []pathPoint
-	for _, p := range c.cast.parts {
-		isEverCut := slices.ContainsFunc(c.cast.parts, func(other *part) bool {
-			return other.ends == p.ends && ever(other.faces, func(f face) bool { return hasClass(f.style, "cut") })
+	for _, p := range c.partSet.parts {
+		isEverCut := slices.ContainsFunc(c.partSet.parts, func(other *part) bool {
+			return other.ends == p.ends && ever(other.appearances, func(f appearance) bool { return hasClass(f.style, "cut") })
 		})
 		if p.kind == healthyWire && !isEverCut && c.isDrawn(p) {
 			others = append(others, c.router.route(p.ends[0], p.ends[1]).points()...)

@@ -26,44 +26,44 @@ type podState struct {
 	api   string // what the API says, if that is something else
 }
 
-// stay is the history of one pod on one machine's card, or in the tray of unscheduled pods.
-type stay struct {
+// podHistory is the history of one pod on one machine's card, or in the tray of unscheduled pods.
+type podHistory struct {
 	pod    *film.Pod
 	states film.Series[podState]
 }
 
-func (s stay) name() string { return "pod/" + s.pod.Namespace + "/" + s.pod.Name }
+func (s podHistory) name() string { return "pod/" + s.pod.Namespace + "/" + s.pod.Name }
 
 // slotContent is what a pod slot in the picture shows for a period of time: either one pod, or a count of several pods.
 type slotContent struct {
-	stays  []stay
-	faces  film.Series[face]
-	during interval
+	histories   []podHistory
+	appearances film.Series[appearance]
+	during      interval
 }
 
-// seat says which part shows a pod, and when.
-type seat struct {
+// podSlot says which part shows a pod, and when.
+type podSlot struct {
 	part   *part
 	during interval
 }
 
-func (c *cast) addPods() {
-	stays := map[*card][]stay{} // under nil, those in the tray
+func (c *partSet) addPods() {
+	histories := map[*card][]podHistory{} // under nil, those in the tray
 	for i := range c.recording.Pods {
 		pod := &c.recording.Pods[i]
 		for _, place := range c.placesOf(pod) {
 			states := sample(func(t float64) podState { return c.podStateAt(pod, place, t) }, changeTimes(pod.Runs), changeTimes(pod.API))
 			if ever(states, func(s podState) bool { return s != podState{} }) {
-				stays[place] = append(stays[place], stay{pod, states})
+				histories[place] = append(histories[place], podHistory{pod, states})
 			}
 		}
 	}
 	for _, card := range c.cards {
-		var ordinary []stay
-		var modest []slotContent
-		for _, s := range stays[card] {
+		var ordinary []podHistory
+		var badges []slotContent
+		for _, s := range histories[card] {
 			if !card.isFolded() && c.isShownAsBadge(s, card) {
-				modest = append(modest, newBadgeContent(s))
+				badges = append(badges, newBadgeContent(s))
 			} else {
 				ordinary = append(ordinary, s)
 			}
@@ -73,14 +73,14 @@ func (c *cast) addPods() {
 			capacity = podsPerSmallCard
 		}
 		card.pods = c.addSlots(podPart, card, c.slotContentsOf(ordinary, capacity))
-		card.badges = append(card.badges, c.addSlots(badgePart, card, modest)...)
+		card.badges = append(card.badges, c.addSlots(badgePart, card, badges)...)
 	}
-	c.pending = c.addSlots(podPart, nil, c.slotContentsOf(stays[nil], podsInTray))
+	c.pending = c.addSlots(podPart, nil, c.slotContentsOf(histories[nil], podsInTray))
 	c.addTray()
 }
 
 // placesOf returns the cards on which a pod may appear, and nil for the tray.
-func (c *cast) placesOf(pod *film.Pod) []*card {
+func (c *partSet) placesOf(pod *film.Pod) []*card {
 	places := []*card{nil}
 	for _, run := range pod.Runs {
 		places = appendNew(places, c.cardOf[run.Value.Machine])
@@ -92,7 +92,7 @@ func (c *cast) placesOf(pod *film.Pod) []*card {
 }
 
 // podStateAt compares what runs on a card with what the API says. A nil card is the tray.
-func (c *cast) podStateAt(pod *film.Pod, place *card, t float64) podState {
+func (c *partSet) podStateAt(pod *film.Pod, place *card, t float64) podState {
 	run, api := pod.Runs.At(t), pod.API.At(t)
 	listed := api.Status != "" && c.cardOf[api.Node] == place
 	if place == nil {
@@ -128,30 +128,30 @@ func (c *cast) podStateAt(pod *film.Pod, place *card, t float64) podState {
 
 // isShownAsBadge reports whether a pod is drawn only as a small badge. That is so for pods of kube-system, such as CoreDNS,
 // unless a step is about them.
-func (c *cast) isShownAsBadge(s stay, card *card) bool {
+func (c *partSet) isShownAsBadge(s podHistory, card *card) bool {
 	return s.pod.Namespace == "kube-system" && !c.focus[s.name()] && card.frame.kind == framePart
 }
 
 // slotContentsOf decides how to show the pods of one card or of the tray, which has capacity slots. If the pods fit, each is shown
 // individually. Otherwise they are counted by workload, except for a few that a step is about.
-func (c *cast) slotContentsOf(stays []stay, capacity int) []slotContent {
+func (c *partSet) slotContentsOf(histories []podHistory, capacity int) []slotContent {
 	var contents []slotContent
-	for _, s := range stays {
+	for _, s := range histories {
 		contents = append(contents, newPodContent(s))
 	}
 	if len(assignSlots(contents)) <= capacity {
 		return contents
 	}
 	contents = nil
-	var counted []stay
-	for _, s := range stays {
+	var counted []podHistory
+	for _, s := range histories {
 		if c.focus[s.name()] && len(contents) < mostPodsInFocus {
 			contents = append(contents, newPodContent(s))
 		} else {
 			counted = append(counted, s)
 		}
 	}
-	workloads := groupBy(counted, func(s stay) string { return s.pod.Namespace + "/" + s.pod.Workload })
+	workloads := groupBy(counted, func(s podHistory) string { return s.pod.Namespace + "/" + s.pod.Workload })
 	room := max(capacity-len(assignSlots(contents)), 1)
 	for i, workload := range workloads {
 		if i == room-1 && len(workloads) > room {
@@ -166,14 +166,14 @@ func (c *cast) slotContentsOf(stays []stay, capacity int) []slotContent {
 	return contents
 }
 
-func newSlotContent(stays []stay, faces film.Series[face]) slotContent {
-	o := slotContent{stays: stays, faces: faces, during: interval{math.Inf(1), math.Inf(1)}}
-	for _, f := range faces {
+func newSlotContent(histories []podHistory, appearances film.Series[appearance]) slotContent {
+	o := slotContent{histories: histories, appearances: appearances, during: interval{math.Inf(1), math.Inf(1)}}
+	for _, f := range appearances {
 		if f.Value.style != "" {
 			o.during.from = min(o.during.from, f.T)
 		}
 	}
-	if last := faces[len(faces)-1]; last.Value.style == "" {
+	if last := appearances[len(appearances)-1]; last.Value.style == "" {
 		o.during.to = last.T
 	}
 	return o
@@ -186,13 +186,13 @@ func (s podState) style() string {
 	return "pod"
 }
 
-func newPodContent(s stay) slotContent {
-	return newSlotContent([]stay{s}, sample(func(t float64) face {
+func newPodContent(s podHistory) slotContent {
+	return newSlotContent([]podHistory{s}, sample(func(t float64) appearance {
 		state := s.states.At(t)
 		if state == (podState{}) {
-			return face{}
+			return appearance{}
 		}
-		f := face{style: state.style(), title: withShortPodNames(s.pod.Name), lines: []line{{text: state.truth}}}
+		f := appearance{style: state.style(), title: withShortPodNames(s.pod.Name), lines: []line{{text: state.truth}}}
 		if state.api != "" {
 			f.lines = append(f.lines, line{state.api, apiSays})
 		}
@@ -201,25 +201,25 @@ func newPodContent(s stay) slotContent {
 }
 
 // newBadgeContent shows only a pod's workload, and whether it runs.
-func newBadgeContent(s stay) slotContent {
-	return newSlotContent([]stay{s}, sample(func(t float64) face {
+func newBadgeContent(s podHistory) slotContent {
+	return newSlotContent([]podHistory{s}, sample(func(t float64) appearance {
 		state := s.states.At(t)
 		if state == (podState{}) {
-			return face{}
+			return appearance{}
 		}
-		return face{style: state.style() + " modest", title: s.pod.Workload}
+		return appearance{style: state.style() + " modest", title: s.pod.Workload}
 	}, changeTimes(s.states)))
 }
 
 // newCountContent shows how many of some pods are in each state.
-func (c *cast) newCountContent(workload string, stays []stay) slotContent {
+func (c *partSet) newCountContent(workload string, histories []podHistory) slotContent {
 	type change struct {
 		t        float64
 		from, to podState
 	}
 	var changes []change
 	var times []float64
-	for _, s := range stays {
+	for _, s := range histories {
 		var previous podState
 		for _, state := range s.states {
 			changes = append(changes, change{state.T, previous, state.Value})
@@ -229,19 +229,19 @@ func (c *cast) newCountContent(workload string, stays []stay) slotContent {
 	}
 	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(a.t, b.t) })
 	counts := map[podState]int{}
-	return newSlotContent(stays, sample(func(t float64) face { // It is called in order of time.
+	return newSlotContent(histories, sample(func(t float64) appearance { // It is called in order of time.
 		for len(changes) > 0 && changes[0].t <= t {
 			counts[changes[0].from]--
 			counts[changes[0].to]++
 			changes = changes[1:]
 		}
-		return countingFace(workload, counts)
+		return countingAppearance(workload, counts)
 	}, c.thinned(times)))
 }
 
 // thinned reduces the times at which a displayed count of pods is updated. A few hundred times are all kept. If there are more, it
 // keeps a few hundred of them, the end of each burst of changes, and each step's still picture and end.
-func (c *cast) thinned(times []float64) []float64 {
+func (c *partSet) thinned(times []float64) []float64 {
 	const most = 300
 	slices.Sort(times)
 	times = slices.Compact(times)
@@ -263,12 +263,12 @@ func (c *cast) thinned(times []float64) []float64 {
 	return kept
 }
 
-func countingFace(workload string, counts map[podState]int) face {
+func countingAppearance(workload string, counts map[podState]int) appearance {
 	const mostLines = 3
 	states := slices.SortedFunc(maps.Keys(counts), func(a, b podState) int {
 		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a.truth, b.truth), cmp.Compare(a.api, b.api))
 	})
-	f := face{style: "pod"}
+	f := appearance{style: "pod"}
 	total, listed := 0, 0
 	for _, state := range states {
 		count := counts[state]
@@ -285,7 +285,7 @@ func countingFace(workload string, counts map[podState]int) face {
 		}
 	}
 	if total == 0 {
-		return face{}
+		return appearance{}
 	}
 	if listed < total {
 		f.lines = append(f.lines, line{text: fmt.Sprintf("and %d more", total-listed)})
@@ -319,7 +319,7 @@ func assignSlots(contents []slotContent) [][]slotContent {
 }
 
 // addSlots adds a part for each slot that the contents need on a card. A nil card means the tray of unscheduled pods.
-func (c *cast) addSlots(kind partKind, card *card, contents []slotContent) []*part {
+func (c *partSet) addSlots(kind partKind, card *card, contents []slotContent) []*part {
 	var parts []*part
 	for _, place := range assignSlots(contents) {
 		p := c.add(&part{kind: kind, card: card, lit: []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}})
@@ -330,55 +330,55 @@ func (c *cast) addSlots(kind partKind, card *card, contents []slotContent) []*pa
 			times = append(times, card.powerChanges())
 		}
 		for _, o := range place {
-			times = append(times, changeTimes(o.faces))
-			if len(o.stays) > 1 {
+			times = append(times, changeTimes(o.appearances))
+			if len(o.histories) > 1 {
 				p.name = "counted"
 			}
-			for _, s := range o.stays {
-				c.seats[s.name()] = append(c.seats[s.name()], seat{p, o.during})
+			for _, s := range o.histories {
+				c.podSlots[s.name()] = append(c.podSlots[s.name()], podSlot{p, o.during})
 			}
 		}
-		p.faces = sample(func(t float64) face { return occupiedFace(place, card, t) }, times...)
+		p.appearances = sample(func(t float64) appearance { return occupiedAppearance(place, card, t) }, times...)
 		parts = append(parts, p)
 	}
 	return parts
 }
 
-func occupiedFace(place []slotContent, card *card, t float64) face {
+func occupiedAppearance(place []slotContent, card *card, t float64) appearance {
 	for _, o := range place {
-		if f := o.faces.At(t); f.style != "" {
+		if f := o.appearances.At(t); f.style != "" {
 			if card != nil {
 				f.style += card.powerStyle(t)
 			}
 			return f
 		}
 	}
-	return face{}
+	return appearance{}
 }
 
-// seatAt returns the part of a card that shows a pod at a time, or nil.
-func (c *cast) seatAt(pod string, card *card, t float64) *part {
-	for _, seat := range c.seats[pod] {
-		if seat.part.card == card && seat.during.contains(t) {
-			return seat.part
+// podSlotAt returns the part of a card that shows a pod at a time, or nil.
+func (c *partSet) podSlotAt(pod string, card *card, t float64) *part {
+	for _, podSlot := range c.podSlots[pod] {
+		if podSlot.part.card == card && podSlot.during.contains(t) {
+			return podSlot.part
 		}
 	}
 	return nil
 }
 
 // addTray adds the outline around the pods that have no node. It is drawn only while there are any.
-func (c *cast) addTray() {
+func (c *partSet) addTray() {
 	if len(c.pending) == 0 {
 		return
 	}
 	var times [][]float64
 	for _, p := range c.pending {
-		times = append(times, changeTimes(p.faces))
+		times = append(times, changeTimes(p.appearances))
 	}
-	c.tray = c.add(&part{kind: trayPart, faces: sample(func(t float64) face {
-		if slices.ContainsFunc(c.pending, func(p *part) bool { return p.faces.At(t).style != "" }) {
-			return face{style: "tray", title: "without a node"}
+	c.tray = c.add(&part{kind: trayPart, appearances: sample(func(t float64) appearance {
+		if slices.ContainsFunc(c.pending, func(p *part) bool { return p.appearances.At(t).style != "" }) {
+			return appearance{style: "tray", title: "without a node"}
 		}
-		return face{}
+		return appearance{}
 	}, times...)})
 }

@@ -166,14 +166,14 @@ func TestAMemberOfAnotherClusterIsNotCalledRemoved(t *testing.T) {
 
 func TestAnInstanceThatWaitsDoesNotHaveTheLease(t *testing.T) {
 	manager := &part{kind: chipPart, name: film.Scheduler}
-	f := componentFace(manager, film.ComponentState{Running: true, HoldsLease: true}, film.PowerOn, versions{})
+	f := componentAppearance(manager, film.ComponentState{Running: true, HoldsLease: true}, film.PowerOn, versions{})
 	assert.Equal(t, []line{{"waits · old Lease", apiSays}}, f.lines)
 }
 
 func TestAMachineThatJoinsLaterDoesNotLookBroken(t *testing.T) {
 	m := &film.Machine{Node: film.Series[film.Node]{{}, {T: 10, Value: film.Node{Ready: "True"}}, {T: 20}}}
-	assert.Equal(t, []line{{text: "not joined yet"}}, new(cast).nodeLines(m, 5))
-	assert.Equal(t, []line{{"API: no such Node", apiSays}}, new(cast).nodeLines(m, 25))
+	assert.Equal(t, []line{{text: "not joined yet"}}, new(partSet).nodeLines(m, 5))
+	assert.Equal(t, []line{{"API: no such Node", apiSays}}, new(partSet).nodeLines(m, 25))
 
 	reset := textsOf(drawnAt(record(t, "workers-replaced").scene(), 200, "worker-2", "frame"))
 	assert.Equal(t, "worker-2 not joined yet", reset)

@@ -104,8 +104,8 @@ const (
 	roomyWidth   = 250 // from this width on, a card has its parts side by side
 )
 
-// drawFace returns the shapes of a part in a box of some size whose corner is the origin.
-func drawFace(p *part, f face, w, h float64) []shape {
+// drawAppearance returns the shapes of a part in a box of some size whose corner is the origin.
+func drawAppearance(p *part, f appearance, w, h float64) []shape {
 	if f.style == "" {
 		return nil
 	}
@@ -130,7 +130,7 @@ func drawFace(p *part, f face, w, h float64) []shape {
 }
 
 // labelledBoxText returns the title's font and the wrapped lines of a pill, chip, badge or pod, and the height of both.
-func labelledBoxText(kind partKind, f face, w float64) (font, []line, float64) {
+func labelledBoxText(kind partKind, f appearance, w float64) (font, []line, float64) {
 	title := titleFont
 	if kind == badgePart {
 		title = smallFont
@@ -159,7 +159,7 @@ func compactPodLines(lines []line, width float64) []line {
 	return lines
 }
 
-func drawLabelledBox(kind partKind, f face, box rect) []shape {
+func drawLabelledBox(kind partKind, f appearance, box rect) []shape {
 	radius := 8.0
 	switch kind {
 	case pillPart:
@@ -181,7 +181,7 @@ func drawLabelledBox(kind partKind, f face, box rect) []shape {
 
 // drawFrame draws the outline and heading of a card. To let wires pass, the heading of a wide card leaves its middle free, and that of
 // a narrow card leaves its left edge free.
-func drawFrame(f face, box rect, folded bool) []shape {
+func drawFrame(f appearance, box rect, folded bool) []shape {
 	const inset, top, channel = 13, 8, 20
 	var shapes []shape
 	if folded {
@@ -220,7 +220,7 @@ func drawFrame(f face, box rect, folded bool) []shape {
 	return append(shapes, textColumn(smallFont.wrapLines(notes, width), smallFont, below, leftAligned)...)
 }
 
-func drawMember(f face) []shape {
+func drawMember(f appearance) []shape {
 	const middle = memberSize / 2
 	top := middle - (titleFont.lineHeight+float64(len(f.lines))*smallFont.lineHeight)/2
 	shapes := []shape{
@@ -272,7 +272,7 @@ func drawLog(log logWindow, w float64) []shape {
 const remainingWidth = 35
 
 // drawTimer draws the static parts of a timer: its setting and subject, and the track of its bar.
-func drawTimer(f face, box rect) []shape {
+func drawTimer(f appearance, box rect) []shape {
 	const inset = 6
 	shapes := []shape{boxShape("body", box, 8), pathShape("track", timerGauge(box).Path)}
 	title := line{f.title, strong}
@@ -299,7 +299,7 @@ func timerGauge(box rect) *Gauge {
 }
 
 // drawElectionTimer draws the static parts of an etcd member's timer, in a box of width w that has the member at its top center.
-func drawElectionTimer(f face, w float64) []shape {
+func drawElectionTimer(f appearance, w float64) []shape {
 	gauge := electionGauge(w)
 	width := w
 	if w >= roomyWidth {

@@ -46,7 +46,7 @@ type label struct {
 
 // storyboard says which messages travel in each shot.
 type storyboard struct {
-	cast       *cast
+	partSet    *partSet
 	steps      []Step
 	loops      []Loop
 	journeys   []journey  // in the order of Picture.Routes
@@ -55,8 +55,8 @@ type storyboard struct {
 	journeyIDs map[string]int
 }
 
-func newStoryboard(c *cast) *storyboard {
-	b := &storyboard{cast: c, steps: []Step{}, loops: []Loop{}, journeyIDs: map[string]int{}}
+func newStoryboard(c *partSet) *storyboard {
+	b := &storyboard{partSet: c, steps: []Step{}, loops: []Loop{}, journeyIDs: map[string]int{}}
 	for _, step := range c.steps {
 		b.addStep(step)
 	}
@@ -69,7 +69,7 @@ func (b *storyboard) addStep(step film.Step) {
 	if step.Action {
 		lenses = film.Lenses()
 	}
-	played := Step{
+	sceneStep := Step{
 		ID:       step.ID,
 		Lens:     step.Lens,
 		Sentence: step.Sentence,
@@ -91,14 +91,14 @@ func (b *storyboard) addStep(step film.Step) {
 		}
 		s.Pace, s.Decimals = paceOf((s.To - s.From) / (s.Seconds * s.Moving))
 		if (interval{s.From, s.To}).contains(step.Still) {
-			played.Still.Decimals = s.Decimals
+			sceneStep.Still.Decimals = s.Decimals
 		}
-		played.Shots = append(played.Shots, s)
+		sceneStep.Shots = append(sceneStep.Shots, s)
 	}
 	messages := b.withoutPlainAnswers(messagesAroundStill(step))
-	played.Still.Flights = b.labelledFlights(messages, interval{step.Still, step.Still}, lenses, 0)
-	played.Focus = b.focusOf(step, messages)
-	b.steps = append(b.steps, played)
+	sceneStep.Still.Flights = b.labelledFlights(messages, interval{step.Still, step.Still}, lenses, 0)
+	sceneStep.Focus = b.focusOf(step, messages)
+	b.steps = append(b.steps, sceneStep)
 }
 
 // messagesAroundStill returns the messages of a step's shots, beginning with the shot that is closest in time to the step's still
@@ -116,7 +116,7 @@ func messagesAroundStill(step film.Step) []int {
 // withoutPlainAnswers removes each successful API response whose request is also among the messages. In a still picture, the two arrows
 // would lie on the same line, and the label of each would be next to the arrowhead of the other.
 func (b *storyboard) withoutPlainAnswers(messages []int) []int {
-	all := b.cast.recording.Messages
+	all := b.partSet.recording.Messages
 	return slices.DeleteFunc(slices.Clone(messages), func(i int) bool {
 		response := &all[i]
 		if response.Kind != film.APIResponse || response.Failed || response.Lost() {
@@ -152,10 +152,10 @@ func roughly(number float64) string {
 func (b *storyboard) focusOf(step film.Step, messages []int) []int {
 	var parts []*part
 	for _, name := range step.Focus {
-		parts = append(parts, b.cast.partsNamed(name)...)
+		parts = append(parts, b.partSet.partsNamed(name)...)
 	}
 	for _, i := range messages {
-		parts = append(parts, b.cast.stopsOf(&b.cast.recording.Messages[i])...)
+		parts = append(parts, b.partSet.stopsOf(&b.partSet.recording.Messages[i])...)
 	}
 	var ids []int
 	for _, p := range parts {
@@ -167,7 +167,7 @@ func (b *storyboard) focusOf(step film.Step, messages []int) []int {
 
 // flightOf returns a flight without times for a message. It returns false if the picture lacks its sender or receiver.
 func (b *storyboard) flightOf(message *film.Message) (Flight, bool) {
-	stops := b.cast.stopsOf(message)
+	stops := b.partSet.stopsOf(message)
 	if len(stops) == 0 {
 		return Flight{}, false
 	}
@@ -218,7 +218,7 @@ func (b *storyboard) labelledFlights(messages []int, during interval, lenses []f
 	var flights []Flight
 	var shown []*film.Message
 	for _, i := range messages {
-		message := &b.cast.recording.Messages[i]
+		message := &b.partSet.recording.Messages[i]
 		flight, ok := b.flightOf(message)
 		if !ok || slices.Contains(set.journeys, flight.Route) || len(flights) == mostArrows {
 			continue
@@ -244,7 +244,7 @@ func (b *storyboard) labelledFlights(messages []int, during interval, lenses []f
 
 // messagesDuring returns the messages that were sent in an interval.
 func (b *storyboard) messagesDuring(during interval) []film.Message {
-	messages := b.cast.recording.Messages
+	messages := b.partSet.recording.Messages
 	first := sort.Search(len(messages), func(i int) bool { return messages[i].Sent >= during.from })
 	end := sort.Search(len(messages), func(i int) bool { return messages[i].Sent > during.to })
 	return messages[first:max(first, end)]
@@ -255,9 +255,9 @@ func (b *storyboard) isPeriodic(message *film.Message, lens film.Lens) bool {
 	if message.Lens != lens || lens == film.LensWrite {
 		return false
 	}
-	if sender := b.cast.endpoints[message.Path[0]]; sender != nil && sender.name == film.Kubelet && sender.kind == badgePart {
+	if sender := b.partSet.endpoints[message.Path[0]]; sender != nil && sender.name == film.Kubelet && sender.kind == badgePart {
 		// The kubelets of the control plane have no wires. Their heartbeats would distract from those of the workers.
-		if len(b.cast.cardsOf(workerTier)) > 0 {
+		if len(b.partSet.cardsOf(workerTier)) > 0 {
 			return false
 		}
 	}
@@ -308,7 +308,7 @@ func (b *storyboard) passingFlights(shot film.Shot, lens film.Lens) []Flight {
 func (b *storyboard) isPathBlockedAt(message *film.Message, t float64) bool {
 	previous := message.Path[0].Machine()
 	for i, endpoint := range message.Path {
-		if (i == 0 || !message.Lost()) && !b.cast.canDeliver(previous, endpoint.Machine(), t) {
+		if (i == 0 || !message.Lost()) && !b.partSet.canDeliver(previous, endpoint.Machine(), t) {
 			return true
 		}
 		previous = endpoint.Machine()
@@ -332,10 +332,10 @@ func (f Flight) timed(lens film.Lens, departs, travel, end float64) Flight {
 // addLoops adds a loop for the longest intervals in which no machine, component or pod changes.
 func (b *storyboard) addLoops() {
 	const mostLoops = 24
-	times := []float64{0, b.cast.recording.Length}
-	for _, p := range b.cast.parts {
+	times := []float64{0, b.partSet.recording.Length}
+	for _, p := range b.partSet.parts {
 		if p.kind == framePart || p.kind >= pillPart && p.kind <= memberPart {
-			times = append(times, changeTimes(p.faces)...)
+			times = append(times, changeTimes(p.appearances)...)
 		}
 	}
 	slices.Sort(times)

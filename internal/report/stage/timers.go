@@ -37,7 +37,7 @@ func newTimer(recorded *film.Timer, length float64) timer {
 }
 
 // addTimers gives each component that owns timers one place for each lens, in which the most urgent of them is shown.
-func (c *cast) addTimers() {
+func (c *partSet) addTimers() {
 	var timers []timer
 	for i := range c.recording.Timers {
 		if t := &c.recording.Timers[i]; t.Lens != "" && !slices.Contains(periodSettings, t.Setting) {
@@ -54,7 +54,7 @@ func (c *cast) addTimers() {
 	}
 }
 
-func (c *cast) addTimer(owner *part, timers []timer) {
+func (c *partSet) addTimer(owner *part, timers []timer) {
 	lens := timers[0].Lens
 	// While no timer is overdue, one of them is shown as an example: if possible, one that becomes overdue at some time in the run.
 	routine := timers[max(slices.IndexFunc(timers, func(t timer) bool { return len(t.overdue) > 0 }), 0)]
@@ -65,7 +65,7 @@ func (c *cast) addTimer(owner *part, timers []timer) {
 	times := [][]float64{
 		detailed.edges(),
 		slices.DeleteFunc(changeTimes(routine.Countdowns), func(t float64) bool { return !detailed.contains(t) }),
-		changeTimes(owner.faces),
+		changeTimes(owner.appearances),
 	}
 	for _, t := range timers {
 		for _, overdue := range t.overdue {
@@ -76,8 +76,8 @@ func (c *cast) addTimer(owner *part, timers []timer) {
 		times = append(times, []float64{step.Shots[0].From})
 	}
 	type shown struct {
-		face      face
-		countdown film.Countdown
+		appearance appearance
+		countdown  film.Countdown
 	}
 	series := sample(func(t float64) shown {
 		chosen, others := c.mostUrgent(timers, t)
@@ -87,9 +87,9 @@ func (c *cast) addTimer(owner *part, timers []timer) {
 		if chosen == nil || chosen.Countdowns.At(t) == (film.Countdown{}) || owner.card.powerStyle(t) != "" || !owner.isConnectable(t) {
 			return shown{}
 		}
-		return shown{timerFace(chosen, others), chosen.Countdowns.At(t)}
+		return shown{timerAppearance(chosen, others), chosen.Countdowns.At(t)}
 	}, times...)
-	if len(series) == 1 && series[0].Value.face.style == "" {
+	if len(series) == 1 && series[0].Value.appearance.style == "" {
 		return
 	}
 	p := c.add(&part{kind: timerPart, card: owner.card, only: []film.Lens{lens}})
@@ -98,7 +98,7 @@ func (c *cast) addTimer(owner *part, timers []timer) {
 	} else if !isManager(owner.name) {
 		p.name = owner.name
 	}
-	p.faces = sample(func(t float64) face { return series.At(t).face }, changeTimes(series))
+	p.appearances = sample(func(t float64) appearance { return series.At(t).appearance }, changeTimes(series))
 	for _, s := range series {
 		countdown := s.Value.countdown
 		p.countdowns = append(p.countdowns, [3]float64{s.T, roundToMillis(countdown.Start), roundToMillis(countdown.Deadline)})
@@ -111,7 +111,7 @@ func roundToMillis(seconds float64) float64 { return math.Round(seconds*1000) / 
 // mostUrgent returns the timer to show among those that are overdue at time t, or nil if none is. It prefers a timer whose subject the
 // current step is about, and ranks those for pods of kube-system last. Within a rank, the earliest deadline wins. It also returns how
 // many other timers with the same setting are overdue.
-func (c *cast) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
+func (c *partSet) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
 	var overdue []*film.Timer
 	for _, candidate := range timers {
 		if candidate.overdue.contains(t) {
@@ -139,14 +139,14 @@ func (c *cast) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
 	chosen := slices.MinFunc(overdue, func(a, b *film.Timer) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Countdowns.At(t).Deadline, b.Countdowns.At(t).Deadline))
 	})
-	alike := slices.DeleteFunc(overdue, func(other *film.Timer) bool { return other.Setting != chosen.Setting })
-	return chosen, len(alike) - 1
+	sameSetting := slices.DeleteFunc(overdue, func(other *film.Timer) bool { return other.Setting != chosen.Setting })
+	return chosen, len(sameSetting) - 1
 }
 
-// timerFace returns the text of a timer. The first line is its setting. If others is positive and the timer is about a pod or node, a
+// timerAppearance returns the text of a timer. The first line is its setting. If others is positive and the timer is about a pod or node, a
 // second line says how many more are overdue.
-func timerFace(t *film.Timer, others int) face {
-	f := face{style: "timer", title: withShortPodNames(lastSegment(t.Subject)), lines: []line{{text: t.Setting}}}
+func timerAppearance(t *film.Timer, others int) appearance {
+	f := appearance{style: "timer", title: withShortPodNames(lastSegment(t.Subject)), lines: []line{{text: t.Setting}}}
 	if strings.HasPrefix(t.Subject, "lease/") {
 		f.title = "Lease"
 	}

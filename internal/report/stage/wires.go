@@ -16,7 +16,7 @@ type wire struct {
 }
 
 // addWires adds the wires between etcd's members, and those of the connections that stay open.
-func (c *cast) addWires() {
+func (c *partSet) addWires() {
 	var wires []*wire
 	between := func(a, b *part) *wire {
 		for _, w := range wires {
@@ -59,7 +59,7 @@ func (c *cast) addWires() {
 }
 
 // wiredStops returns the parts that a connection passes, or nil if it would only clutter the picture.
-func (c *cast) wiredStops(connection film.Connection) []*part {
+func (c *partSet) wiredStops(connection film.Connection) []*part {
 	var stops []*part
 	for _, endpoint := range connection.Path {
 		stop := c.partAt(endpoint, connection.Opened)
@@ -106,7 +106,7 @@ func (w *wire) carry(connection film.Connection, length float64) {
 	w.open = append(w.open, open)
 }
 
-func (c *cast) addWire(w *wire) {
+func (c *partSet) addWire(w *wire) {
 	a, b := w.ends[0], w.ends[1]
 	styles := sample(func(t float64) string {
 		switch {
@@ -122,28 +122,28 @@ func (c *cast) addWire(w *wire) {
 			return "wire"
 		}
 		return ""
-	}, changeTimes(a.faces), changeTimes(b.faces), changeTimes(c.network.states), w.open.edges(), w.dead.edges())
+	}, changeTimes(a.appearances), changeTimes(b.appearances), changeTimes(c.network.states), w.open.edges(), w.dead.edges())
 	for _, kind := range []partKind{troubledWire, healthyWire} {
-		faces := sample(func(t float64) face {
+		appearances := sample(func(t float64) appearance {
 			if style := styles.At(t); (style == "wire") == (kind == healthyWire) {
-				return face{style: style}
+				return appearance{style: style}
 			}
-			return face{}
+			return appearance{}
 		}, changeTimes(styles))
-		if ever(faces, func(f face) bool { return f.style != "" }) {
-			c.add(&part{kind: kind, lit: w.lit, faces: faces, ends: w.ends})
+		if ever(appearances, func(f appearance) bool { return f.style != "" }) {
+			c.add(&part{kind: kind, lit: w.lit, appearances: appearances, ends: w.ends})
 		}
 	}
 }
 
 // isConnectable reports whether wires lead to a part: it is drawn, and is not a member that was removed.
 func (p *part) isConnectable(t float64) bool {
-	style := p.faces.At(t).style
+	style := p.appearances.At(t).style
 	return style != "" && !hasClass(style, "outside")
 }
 
 // areCutApart reports whether the links between all machines of two cards are cut, in at least one direction.
-func (c *cast) areCutApart(a, b *card, t float64) bool {
+func (c *partSet) areCutApart(a, b *card, t float64) bool {
 	if a == nil || b == nil {
 		return false
 	}
@@ -164,12 +164,12 @@ type deadConnection struct {
 }
 
 // addDeadConnectionCaption explains the dotted wires of kubelets, in the lenses that do not dim them.
-func (c *cast) addDeadConnectionCaption(connections []deadConnection) {
+func (c *partSet) addDeadConnectionCaption(connections []deadConnection) {
 	var all intervals
 	for _, connection := range connections {
 		all = append(all, connection.during)
 	}
-	caption := c.addCaption("dead connections", sample(func(t float64) face {
+	caption := c.addCaption("dead connections", sample(func(t float64) appearance {
 		var clients, servers []string
 		for _, connection := range connections {
 			if connection.during.contains(t) {
@@ -178,9 +178,9 @@ func (c *cast) addDeadConnectionCaption(connections []deadConnection) {
 			}
 		}
 		if len(clients) == 0 {
-			return face{}
+			return appearance{}
 		}
-		return captionFace("Dotted: dead connections, from "+listNames(clients)+" to "+listNames(servers), apiSays)
+		return captionAppearance("Dotted: dead connections, from "+listNames(clients)+" to "+listNames(servers), apiSays)
 	}, all.edges()))
 	caption.only = lensesOf(film.Kubelet)
 }

@@ -95,14 +95,14 @@ func (n *narrator) stepThatShows(a *answer, e *scenario.Expectation, result *run
 		return a.asked
 	}
 	asksWhen := len(q.ChoiceTimes) > 0 || q.MeasuredExpectation != ""
-	var happening *draft
+	var matching *draft
 	if e != nil && result.IsMeasurement {
-		happening = n.stepAtMoment(a, toSeconds(result.T), asksWhen)
+		matching = n.stepAtMoment(a, toSeconds(result.T), asksWhen)
 	}
-	if happening != nil && (asksWhen || math.Abs(happening.at-a.moment) < shortDelay) {
-		return happening
+	if matching != nil && (asksWhen || math.Abs(matching.at-a.moment) < shortDelay) {
+		return matching
 	}
-	if found := cmp.Or(n.observationNear(a, e), n.lastingState(a, e), happening); found != nil {
+	if found := cmp.Or(n.observationNear(a, e), n.lastingState(a, e), matching); found != nil {
 		return found
 	}
 	if at, ok := n.whenExpectationShows(a, e, result); ok {

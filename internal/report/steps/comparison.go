@@ -105,12 +105,12 @@ func (n *narrator) changedResults() []*draft {
 // many more failed requests.
 func (n *narrator) stepsThatDiffer() []*draft {
 	const mostCommands = 2
-	news := n.changedResults()
-	news = news[:min(len(news), mostCommands)]
+	changed := n.changedResults()
+	changed = changed[:min(len(changed), mostCommands)]
 	if i := slices.IndexFunc(n.drafts, func(d *draft) bool {
 		return d.isMajorClusterEvent() && d.kind() != "failing" && !slices.ContainsFunc(n.original.drafts, d.correspondsTo)
 	}); i >= 0 {
-		news = append(news, n.drafts[i])
+		changed = append(changed, n.drafts[i])
 	}
 	for i := range n.run.Traffic {
 		probe := &n.run.Traffic[i]
@@ -121,16 +121,16 @@ func (n *narrator) stepsThatDiffer() []*draft {
 			return d.kind() == "failing" && strings.Split(d.id, "/")[1] == probe.Name && (probe.Service != "" || d.importance > minor)
 		})
 		if len(outages) > 0 {
-			news = append(news, slices.MaxFunc(outages, func(a, b *draft) int { return cmp.Compare(a.until-a.at, b.until-b.at) }))
+			changed = append(changed, slices.MaxFunc(outages, func(a, b *draft) int { return cmp.Compare(a.until-a.at, b.until-b.at) }))
 		}
 	}
-	return news
+	return changed
 }
 
 // compareResults returns a sentence for each command among the given steps that ends differently than in the original run.
-func (n *narrator) compareResults(told []*draft) []string {
+func (n *narrator) compareResults(shown []*draft) []string {
 	var texts []string
-	for _, d := range filter(n.changedResults(), func(d *draft) bool { return slices.Contains(told, d) }) {
+	for _, d := range filter(n.changedResults(), func(d *draft) bool { return slices.Contains(shown, d) }) {
 		old := n.original.actionOnLine(d.step.Line).step
 		name := "the script"
 		script := slices.Concat(d.step.FailedCommands, old.FailedCommands, []string{d.step.Command})[0]
@@ -177,8 +177,8 @@ func (n *narrator) compareProbes() []string {
 		requests := requestsOf(probe)
 		was, is := downtime(old), downtime(probe)
 		// A heuristic: the jitter of the cluster's timers does not explain so large a difference.
-		apart := math.Abs(was - is)
-		isLarge := apart > 20 || apart > 2 && apart > 0.25*max(was, is)
+		distance := math.Abs(was - is)
+		isLarge := distance > 20 || distance > 2 && distance > 0.25*max(was, is)
 		switch {
 		case !isLarge && !failuresDiffer(old, probe):
 		case probe.Failed == 0:

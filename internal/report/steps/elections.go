@@ -110,11 +110,11 @@ func (n *narrator) addResult(el *election, e *sim.Event) {
 
 // addTimeout adds the step in which the followers wait for a leader that is gone.
 func (n *narrator) addTimeout(el *election) {
-	asking := n.sentBetween(el.leaderless, el.at, ofKind(film.RaftPreVote))
-	if len(asking) == 0 {
+	preVotes := n.sentBetween(el.leaderless, el.at, ofKind(film.RaftPreVote))
+	if len(preVotes) == 0 {
 		return
 	}
-	first := n.sentAt(asking)
+	first := n.sentAt(preVotes)
 	d := &draft{id: "election/timers", lens: film.LensRaft, detail: true, importance: major,
 		sentence: "no heartbeat arrives, so the election timers of the followers run down",
 		reason:   "each has a random length, so that they rarely run out together"}

@@ -21,18 +21,18 @@ func (n *narrator) explainLeases() {
 	for _, all := range n.groupEvents(events, together) {
 		// The controller manager decides the step's moment, because its work is what the following steps show.
 		main := all[max(slices.IndexFunc(all, func(e *sim.Event) bool { return e.Component == film.ControllerManager }), 0)]
-		told := filter(all, func(e *sim.Event) bool { return e.T <= main.T })
+		covered := filter(all, func(e *sim.Event) bool { return e.T <= main.T })
 		d := &draft{lens: film.LensLeases, importance: major, at: n.timeOf(main)}
-		for _, e := range told {
+		for _, e := range covered {
 			d.focus = append(d.focus, endpoints(e.Component, nameOf(e.Related))...)
 		}
 		if main.How == "NotRenewed" || main.How == "Overtaken" {
-			n.describeStepDown(d, main, told)
+			n.describeStepDown(d, main, covered)
 		} else {
-			n.describeTakeover(d, main, told)
+			n.describeTakeover(d, main, covered)
 		}
 		d.id += "/" + strings.TrimPrefix(main.Component, "kube-")
-		n.add(d, told...)
+		n.add(d, covered...)
 
 		for _, e := range filter(all, func(e *sim.Event) bool { return e.T > main.T }) {
 			n.add(&draft{id: d.kind() + "/" + strings.TrimPrefix(e.Component, "kube-"), lens: film.LensLeases, importance: minor,

@@ -16,7 +16,7 @@ const (
 	MaxLessonSteps = 7
 )
 
-// Lesson is a run told in a few steps, with the places of its questions.
+// Lesson is a run summarized in a few steps, with the positions of its questions.
 type Lesson struct {
 	Steps     []film.Step
 	Questions []Placement // one for each question, in the order in which they were given

@@ -293,13 +293,13 @@ func kindOf(object string) string {
 func nameOf(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
 
 func filter[T any](all []T, fits func(T) bool) []T {
-	var some []T
+	var matching []T
 	for _, item := range all {
 		if fits(item) {
-			some = append(some, item)
+			matching = append(matching, item)
 		}
 	}
-	return some
+	return matching
 }
 
 // distinct returns the non-empty values of a property of the items, each once, in the order of their first appearance.

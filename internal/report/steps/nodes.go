@@ -70,11 +70,11 @@ func (n *narrator) addNotReady(events []*sim.Event) {
 		d.reason = "the node's clock was set back, so its heartbeats look older than the last one"
 		return
 	}
-	heard := n.event(events[0].Since)
-	if heard == nil {
+	lastHeartbeat := n.event(events[0].Since)
+	if lastHeartbeat == nil {
 		return
 	}
-	silentSince := n.timeOf(heard)
+	silentSince := n.timeOf(lastHeartbeat)
 	if since := n.activeSince(e.Machine, film.ControllerManager, d.at); since > silentSince {
 		d.reason = fmt.Sprintf("it became active at %s, and then waited a full %s (%s)", clock(since), duration(grace), e.Setting)
 		silentSince = since

@@ -175,10 +175,10 @@ func (n *narrator) explainQuorum() {
 		d := &draft{id: "quorum-lost", lens: film.LensRaft, importance: major, at: roundTime(outage.from + min(outage.length()/2, 1)),
 			subjects: []string{"etcd.quorum"}, until: outage.to}
 		// The members that are left go on asking for votes, in vain.
-		asking := n.rounds(n.sentBetween(outage.from, min(outage.to, n.nextChange(outage.from)), ofKind(film.RaftPreVote)))
-		if len(asking) > 0 {
-			d.at = roundTime(n.sentAt(asking[0]) + shortestStep)
-			d.hops = asking[:1]
+		preVotes := n.rounds(n.sentBetween(outage.from, min(outage.to, n.nextChange(outage.from)), ofKind(film.RaftPreVote)))
+		if len(preVotes) > 0 {
+			d.at = roundTime(n.sentAt(preVotes[0]) + shortestStep)
+			d.hops = preVotes[:1]
 			d.inFlight = true
 		}
 		d.lead = d.at - outage.from

@@ -44,11 +44,11 @@ func NewVariation(original *story.RunRecord) (*Variation, error) {
 	before := narrate(original, nil)
 	after := narrate(run, before)
 	after.reuseSentences()
-	news := after.stepsThatDiffer()
+	differing := after.stepsThatDiffer()
 	lesson := before.chooseLesson(nil)
 	// Prefer the steps that show a difference, and then those that the original lesson has, so that the two runs can be compared.
 	chosen := after.chooseLesson(func(d *draft) int {
-		if slices.Contains(news, d) {
+		if slices.Contains(differing, d) {
 			return 200
 		}
 		if slices.ContainsFunc(lesson, d.correspondsTo) {
@@ -125,8 +125,8 @@ func compareMetrics(changed *story.RunRecord) ([]string, error) {
 // compareSteps returns sentences about the first major step that each of two runs has and the other lacks. If there is none, it
 // describes the last major step that happens much sooner or later. originalLesson and changedLesson are the steps of the runs' lessons.
 func compareSteps(before, after *narrator, originalLesson, changedLesson []*draft) []string {
-	onlyIn := func(told []*draft, other *narrator) []*draft {
-		return filter(told, func(d *draft) bool {
+	onlyIn := func(drafts []*draft, other *narrator) []*draft {
+		return filter(drafts, func(d *draft) bool {
 			return d.isMajorClusterEvent() && !slices.ContainsFunc(other.drafts, d.correspondsTo)
 		})
 	}
@@ -148,12 +148,12 @@ func compareSteps(before, after *narrator, originalLesson, changedLesson []*draf
 		was, is := old.at-before.lastChange(old.at), now.at-after.lastChange(now.at)
 		sameAction := slices.Index(before.changes, before.lastChange(old.at)) == slices.Index(after.changes, after.lastChange(now.at))
 		// A heuristic: the jitter of the cluster's timers does not explain so large a difference.
-		if apart := math.Abs(was - is); sameAction && apart > 2 && (apart > 20 || apart > 0.4*max(was, is)) {
+		if distance := math.Abs(was - is); sameAction && distance > 2 && (distance > 20 || distance > 0.4*max(was, is)) {
 			direction := "later"
 			if is < was {
 				direction = "sooner"
 			}
-			return []string{fmt.Sprintf("This comes %s %s: “%s”", duration(apart), direction, now.sentence)}
+			return []string{fmt.Sprintf("This comes %s %s: “%s”", duration(distance), direction, now.sentence)}
 		}
 	}
 	// The difference may lie in a step for which the lesson had no room.

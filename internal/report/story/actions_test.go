@@ -157,15 +157,15 @@ func TestStepIsListedAfterItsTrigger(t *testing.T) {
 				{Seq: 2, T: sim.Time(at), Cause: 1, Level: sim.LevelFault, Reason: "Step", Object: "step/scale"},
 				{Seq: 3, T: sim.Time(at), Cause: 2, Level: sim.LevelSignificant, Reason: "ScalingReplicaSet", Object: "deployment/default/web",
 					Related: "replicaset/default/web-7c9d", Details: sim.Details{Total: 1, Count: 3}}}}
-		var told []string
+		var got []string
 		for _, s := range BuildTimeline(run) {
 			if s.Act {
-				told = append(told, s.Step.Command)
+				got = append(got, s.Step.Command)
 				continue
 			}
-			told = append(told, s.Lines[0].Text)
+			got = append(got, s.Lines[0].Text)
 		}
-		assert.Equal(t, []string{"cp-1 became leader", "kubectl scale", "ReplicaSet web-7c9d scales from 1 to 3 pods"}, told)
+		assert.Equal(t, []string{"cp-1 became leader", "kubectl scale", "ReplicaSet web-7c9d scales from 1 to 3 pods"}, got)
 	}
 }
 
@@ -183,16 +183,16 @@ func TestLateSchedulingIsReportedWhenItHappens(t *testing.T) {
 	add(60, "FailedScheduling", pod.Name, "", full)
 	add(500, "FailedScheduling", pod.Name, "", full)
 	add(500, "Scheduled", pod.Name, "node/worker-1", "")
-	var told []string
+	var got []string
 	var tones []TextTone
 	for _, s := range BuildTimeline(run) {
 		for _, line := range s.Lines {
-			told, tones = append(told, FormatClock(s.T)+" "+line.Text), append(tones, line.Tone)
+			got, tones = append(got, FormatClock(s.T)+" "+line.Text), append(tones, line.Tone)
 		}
 	}
 	assert.Equal(t, []TextTone{ToneFailure, TonePlain}, tones)
 	assert.Equal(t, []string{"1:00 web-7c9d-new is created and is Pending: 0/3 nodes are available: 3 Insufficient cpu",
-		"8:20 web-7c9d-new: assigned to worker-1"}, told)
+		"8:20 web-7c9d-new: assigned to worker-1"}, got)
 }
 
 // kubeadm runs a health check Job before an upgrade. The timeline mentions that Job only if it fails.
@@ -227,14 +227,14 @@ func TestUpgradeIsSummarizedInOneSentence(t *testing.T) {
 	replaces(110, "kube-apiserver")
 	replaces(130, "kube-scheduler")
 	add(400, sim.Event{Reason: "MemberStopped", Object: "etcdmember/cp-1"})
-	var told []string
+	var got []string
 	for _, s := range BuildTimeline(run) {
 		for _, line := range s.Lines {
-			told = append(told, FormatClock(s.T)+" "+s.Who+" "+line.Text)
+			got = append(got, FormatClock(s.T)+" "+s.Who+" "+line.Text)
 		}
 	}
 	assert.Equal(t, []string{"1:00 cp-1 kubeadm upgrades its etcd, then its API server (1:50) and scheduler (2:10)",
-		"6:40 etcd cp-1 has stopped"}, told)
+		"6:40 etcd cp-1 has stopped"}, got)
 }
 
 // A kubelet replaces the mirror pods of its static pods when it returns. Nothing stops then.

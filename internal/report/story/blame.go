@@ -273,8 +273,8 @@ func (d *diagnosis) scaledToZero(service string) bool {
 	if !found {
 		in, name = corev1.NamespaceDefault, service
 	}
-	s, there := d.run.History.Object(api.Services, in, name, d.now).(*corev1.Service)
-	if !there || len(s.Spec.Selector) == 0 {
+	s, exists := d.run.History.Object(api.Services, in, name, d.now).(*corev1.Service)
+	if !exists || len(s.Spec.Selector) == 0 {
 		return false
 	}
 	selector := labels.SelectorFromSet(s.Spec.Selector)

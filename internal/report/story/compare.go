@@ -58,11 +58,11 @@ func (c *RunComparison) First() *TimelineEntryPair {
 
 // Differs reports whether the two values differ by more than random variation.
 func (c *MetricPair) Differs() bool {
-	apart, least := math.Abs(c.A.Value-c.B.Value), timingJitterTolerance.Seconds()
+	distance, least := math.Abs(c.A.Value-c.B.Value), timingJitterTolerance.Seconds()
 	if c.Unit == unitCount {
 		least = max(c.A.Value, c.B.Value) / 10
 	}
-	return c.A.MissingReason != c.B.MissingReason || apart > least
+	return c.A.MissingReason != c.B.MissingReason || distance > least
 }
 
 // timingJitterTolerance is the largest time difference attributed to random variation. A heuristic: heartbeats are ten
@@ -157,15 +157,15 @@ func (p *TimelineEntryPair) difference() string {
 	case p.A == nil:
 		return "only in B"
 	}
-	var said []string
+	var sentences []string
 	for _, e := range p.A.events {
 		i := slices.IndexFunc(p.B.events, func(o *sim.Event) bool { return o.Setting == e.Setting })
 		if i < 0 || isRateOrBackoffSetting(e.Setting) || p.B.events[i].Wait == 0 || p.B.events[i].Wait == e.Wait {
 			continue
 		}
 		text := fmt.Sprintf("%s is %s in A, %s in B", e.Setting, FormatDuration(e.Wait), FormatDuration(p.B.events[i].Wait))
-		if !slices.Contains(said, text) {
-			said = append(said, text)
+		if !slices.Contains(sentences, text) {
+			sentences = append(sentences, text)
 		}
 	}
 	if d := p.B.T - p.A.T; d.Abs() > timingJitterTolerance {
@@ -173,9 +173,9 @@ func (p *TimelineEntryPair) difference() string {
 		if d > 0 {
 			when = " later in B"
 		}
-		said = append(said, FormatDuration(d.Abs().Round(time.Second))+when)
+		sentences = append(sentences, FormatDuration(d.Abs().Round(time.Second))+when)
 	}
-	return strings.Join(said, "; ")
+	return strings.Join(sentences, "; ")
 }
 
 // PodCount holds the numbers of pods from time T on.

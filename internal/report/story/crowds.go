@@ -181,8 +181,8 @@ func describeSummary(m *runIndex, s *TimelineEntry) []Line {
 			_, text := s.eventText(e)
 			return text
 		}
-		said := text(first)
-		if !slices.ContainsFunc(s.events, func(e *sim.Event) bool { return text(e) != said }) {
+		firstText := text(first)
+		if !slices.ContainsFunc(s.events, func(e *sim.Event) bool { return text(e) != firstText }) {
 			return describeEventMessages(m, s)
 		}
 		example := &TimelineEntry{T: s.T, events: s.events[:1]}

@@ -231,15 +231,15 @@ func objectNameOfEvent(m *runIndex, e *sim.Event) string {
 // share a line.
 func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 	const most = 4
-	var said namesByKey[string]
+	var namesByPhrase namesByKey[string]
 	for _, e := range s.events {
 		name, text := s.eventText(e)
-		said.addWithEvent(text, name, e)
+		namesByPhrase.addWithEvent(text, name, e)
 	}
 	var lines []Line
-	for i, g := range said {
-		if i == most && len(said) > most+1 {
-			return append(lines, Line{ToneDetail, "and " + FormatCountWithNoun(len(said)-most, "more event") + " like these"})
+	for i, g := range namesByPhrase {
+		if i == most && len(namesByPhrase) > most+1 {
+			return append(lines, Line{ToneDetail, "and " + FormatCountWithNoun(len(namesByPhrase)-most, "more event") + " like these"})
 		}
 		text := g.key
 		p, _ := wordingForEvent(g.firstEvent)

@@ -13,7 +13,7 @@ import (
 // describeNodeLost describes nodes becoming NotReady: when, which setting determined that, and what it means for their
 // pods.
 func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
-	its := InflectForCount(len(s.subjects()), "{its|their}")
+	possessive := InflectForCount(len(s.subjects()), "{its|their}")
 	var lines, taints []Line
 	if e := s.findEvent("NodeNotReady"); e != nil {
 		lines = append(lines, Line{ToneFailure, "NotReady: " + m.notReadyCause(s, e)})
@@ -24,29 +24,29 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 			lines = append(lines, Line{ToneDetail, leads})
 		}
 	}
-	unready, told := 0, map[string]bool{}
+	unready, tainted := 0, map[string]bool{}
 	for _, e := range s.events {
 		switch {
 		case e.Reason == "PodsMarkedNotReady":
 			unready += int(e.Count)
-		case e.Reason == "TaintAdded" && !told[e.Name]:
-			told[e.Name] = true
+		case e.Reason == "TaintAdded" && !tainted[e.Name]:
+			tainted[e.Name] = true
 			text := eventSentence(e)
 			if s.isSummary {
-				taints = append(taints, Line{TonePlain, text + m.evictionDeadline(e, its, m.podsOn(s.subjects(), e.T), "after each taint")})
+				taints = append(taints, Line{TonePlain, text + m.evictionDeadline(e, possessive, m.podsOn(s.subjects(), e.T), "after each taint")})
 				continue
 			}
 			if e.Setting != "" {
 				text += fmt.Sprintf(" after being rate limited for %s (%s)", FormatDuration(e.Wait), e.Setting)
 			}
-			taints = append(taints, Line{ToneDetail, text + m.evictionDeadline(e, its, m.podsOn(s.subjects(), e.T), "")})
+			taints = append(taints, Line{ToneDetail, text + m.evictionDeadline(e, possessive, m.podsOn(s.subjects(), e.T), "")})
 			if strings.HasSuffix(e.Name, ":NoExecute") && m.areEvictionsSuspendedAt(e) {
 				taints = append(taints, Line{ToneDetail, "the taint was already on its way when evictions were suspended"})
 			}
 		}
 	}
 	if unready > 0 {
-		text := its + InflectForCount(unready, " {pod is|{n} pods are} marked not ready")
+		text := possessive + InflectForCount(unready, " {pod is|{n} pods are} marked not ready")
 		if !m.stalePodStatusReported {
 			text += InflectForCount(unready, "; kubectl still shows {it|them} as Running")
 		}
@@ -121,7 +121,7 @@ func (m *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
 
 // evictionDeadline says when the given pods will be evicted because of the taint that event e added. after says
 // from when the time counts, or is "" for now.
-func (m *runIndex) evictionDeadline(e *sim.Event, its string, pods []*PodLifecycle, after string) string {
+func (m *runIndex) evictionDeadline(e *sim.Event, possessive string, pods []*PodLifecycle, after string) string {
 	var waits []time.Duration
 	for _, p := range pods {
 		wait := p.UnreachableToleration
@@ -136,11 +136,11 @@ func (m *runIndex) evictionDeadline(e *sim.Event, its string, pods []*PodLifecyc
 	case waits == nil:
 		return ""
 	case slices.Max(waits) == 0:
-		return ": " + its + " pods are evicted"
+		return ": " + possessive + " pods are evicted"
 	case after != "":
 		return fmt.Sprintf(": pods will be evicted %s %s unless their node is Ready by then", formatDurationRange(waits), after)
 	}
-	return fmt.Sprintf(": %s pods will be evicted in %s unless the node is Ready by then", its, formatDurationRange(waits))
+	return fmt.Sprintf(": %s pods will be evicted in %s unless the node is Ready by then", possessive, formatDurationRange(waits))
 }
 
 // timeoutStartTime returns when a controller started timing the wait that ended with e: at the event since, or when the

@@ -30,7 +30,7 @@ func (s newPodSummary) predicate(predecessors string) string {
 // describeReplacementPods reports the pods that a controller created: which pod each replaces, its node, and when it became
 // ready. Pods with the same description share a line.
 func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
-	var made namesByKey[newPodSummary]
+	var created namesByKey[newPodSummary]
 	// use a map because a large cluster has thousands of groups
 	replaced, known := map[newPodSummary][]string{}, map[newPodSummary]*namesWithSameKey[newPodSummary]{}
 	for _, e := range s.events {
@@ -42,21 +42,21 @@ func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
 		how := newPodSummary{hasPredecessor: was != nil, sameName: was != nil && was.Name == p.Name, startup: m.describePodStartup(p)}
 		if known[how] == nil {
 			known[how] = &namesWithSameKey[newPodSummary]{key: how}
-			made = append(made, known[how])
+			created = append(created, known[how])
 		}
 		known[how].recordEvent(objectBaseName(p.Name), e)
 		if was != nil {
 			replaced[how] = append(replaced[how], objectBaseName(was.Name))
 		}
 	}
-	if made == nil {
+	if created == nil {
 		return describeEventMessages(m, s)
 	}
 	const most = 3
 	var lines []Line
-	for i, g := range made {
-		if i == most && len(made) > most+1 {
-			return append(lines, Line{ToneRecovery, m.summarizeNewPods(made[most:])})
+	for i, g := range created {
+		if i == most && len(created) > most+1 {
+			return append(lines, Line{ToneRecovery, m.summarizeNewPods(created[most:])})
 		}
 		n, others := len(g.names), joinTruncatedList(replaced[g.key], 2)
 		if n > 2 { // two long lists of names would be unreadable
@@ -129,10 +129,10 @@ func (m *runIndex) describePodStartup(p *PodLifecycle) string {
 
 // summarizeNewPods summarizes the new pods that have no line of their own: their nodes, and when the last one became
 // ready.
-func (m *runIndex) summarizeNewPods(made namesByKey[newPodSummary]) string {
+func (m *runIndex) summarizeNewPods(created namesByKey[newPodSummary]) string {
 	var nodes []string
 	pods, ready, last := 0, 0, sim.Time(0)
-	for _, g := range made {
+	for _, g := range created {
 		p := m.pods[g.firstEvent.Related] // all pods of a group are on the same node
 		pods += len(g.names)
 		if p.Node != "" && !slices.Contains(nodes, p.Node) {

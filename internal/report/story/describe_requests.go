@@ -142,15 +142,15 @@ func failureReasons(failures []runner.RequestFailureGroup) string {
 	for _, f := range failures {
 		reasons.add(f.What, f.Machine)
 	}
-	var said []string
+	var phrases []string
 	for _, g := range reasons {
-		said = append(said, g.key+parenthesized(JoinNames(g.names)))
+		phrases = append(phrases, g.key+parenthesized(JoinNames(g.names)))
 	}
 	const most = 3
-	if len(said) > most {
-		said = append(said[:most], fmt.Sprintf("and %d more", len(said)-most))
+	if len(phrases) > most {
+		phrases = append(phrases[:most], fmt.Sprintf("and %d more", len(phrases)-most))
 	}
-	return strings.Join(said, "; ")
+	return strings.Join(phrases, "; ")
 }
 
 // percentile is a named latency percentile of a probe's successful requests.
@@ -169,11 +169,11 @@ func FormatLatencies(t *runner.TrafficResult) string {
 	if t.Max == 0 {
 		return ""
 	}
-	var said []string
+	var phrases []string
 	for _, p := range percentiles(t) {
-		said = append(said, layout.WithNonBreakingSpaces(p.name+" "+runner.FormatLatency(p.latency)))
+		phrases = append(phrases, layout.WithNonBreakingSpaces(p.name+" "+runner.FormatLatency(p.latency)))
 	}
-	return strings.Join(said, ", ")
+	return strings.Join(phrases, ", ")
 }
 
 // TrafficSummary summarizes the results of a probe.

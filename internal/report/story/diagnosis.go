@@ -284,9 +284,9 @@ func (d *diagnosis) checkApplications() {
 	webhooks := d.run.blockingWebhooks()
 	for w := range elementPointers(d.run.After.Workloads) {
 		pods := d.podsOf(w)
-		there := filter(pods, func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })
-		ready := filter(there, func(p *PodLifecycle) bool { return d.isServing(p, d.now) })
-		if len(pods) > 0 && len(there) < w.Wanted {
+		existing := filter(pods, func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })
+		ready := filter(existing, func(p *PodLifecycle) bool { return d.isServing(p, d.now) })
+		if len(pods) > 0 && len(existing) < w.Wanted {
 			add(fmt.Sprintf("%s has %d of %d pods", w.Name, len(ready), w.Wanted), webhooks[workloadKey{w.Namespace, w.Name}], pods[len(pods)-1].Name)
 		}
 	}

@@ -214,16 +214,16 @@ func (d MetricDifference) isNoticeable() bool {
 	if d.Before.outcome != outcomeMeasured || d.After.outcome != outcomeMeasured {
 		return d.Before.outcome != d.After.outcome
 	}
-	apart, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
+	distance, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
 	switch d.Unit {
 	case unitTimeSinceStart:
-		return apart >= 2
+		return distance >= 2
 	case unitDuration:
-		return apart >= 0.5 && apart >= 0.03*larger
+		return distance >= 0.5 && distance >= 0.03*larger
 	case unitLatency:
-		return apart >= 0.001 && apart >= 0.25*larger
+		return distance >= 0.001 && distance >= 0.25*larger
 	}
-	return apart >= 1 && apart >= 0.03*larger
+	return distance >= 1 && distance >= 0.03*larger
 }
 
 // isLarge reports whether a noticeable difference exceeds the jitter of cluster timers: heartbeats are sent every 10s,
@@ -232,16 +232,16 @@ func (d MetricDifference) isLarge() bool {
 	if d.Before.outcome != outcomeMeasured || d.After.outcome != outcomeMeasured {
 		return true
 	}
-	apart, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
+	distance, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
 	switch d.Unit {
 	case unitTimeSinceStart:
-		return apart > 20
+		return distance > 20
 	case unitDuration:
-		return apart > 20 || apart > 2 && apart > 0.25*larger
+		return distance > 20 || distance > 2 && distance > 0.25*larger
 	case unitLatency:
-		return apart > 0.5*larger
+		return distance > 0.5*larger
 	}
-	return apart > 0.25*larger
+	return distance > 0.25*larger
 }
 
 // isStepRegression reports whether the difference is a step that succeeded before the change and no longer does.

@@ -103,7 +103,7 @@ func (o *forecaster) add(at sim.Time, rank Severity, object, name, predicate str
 
 // entries returns the collected forecast, with the object names prepended to each predicate.
 func (o *forecaster) entries() []ForecastEntry {
-	told := make([]ForecastEntry, 0, len(o.sharedEntries))
+	merged := make([]ForecastEntry, 0, len(o.sharedEntries))
 	for _, f := range o.sharedEntries {
 		names, n := JoinNames(f.names), len(f.names)
 		if objectKind(f.Object) == "pod" && f.Severity == SeverityWorkloadImpact && n > 2 {
@@ -113,9 +113,9 @@ func (o *forecaster) entries() []ForecastEntry {
 		if n > 1 {
 			f.Object = ""
 		}
-		told = append(told, f.ForecastEntry)
+		merged = append(merged, f.ForecastEntry)
 	}
-	return told
+	return merged
 }
 
 // addTrafficChanges forecasts when requests next start failing, and when they succeed again for more than a minute.
@@ -174,14 +174,14 @@ func (o *forecaster) addEvents() {
 		if e.Reason == "FullDisruption" && !o.At(LeaderChange, e.Component, e.T).IsSoleLeader(e.Machine) {
 			continue // This controller manager was paused, and another one has taken over.
 		}
-		rank, name, says := o.describeEvent(e)
-		if says == "" {
+		rank, name, phrase := o.describeEvent(e)
+		if phrase == "" {
 			continue
 		}
 		if e.Reason == "SteppedDown" && !o.At(LeaderChange, "etcd", e.T.Add(-time.Second)).IsSoleLeader(objectBaseName(e.Object)) {
 			continue // The member was replaced as leader long before it noticed.
 		}
-		if f := o.add(at, rank, e.Object, name, says); len(f.names) == 1 && e.Setting != "" {
+		if f := o.add(at, rank, e.Object, name, phrase); len(f.names) == 1 && e.Setting != "" {
 			f.Setting, f.Value = e.Setting, e.Wait
 		}
 	}
@@ -245,7 +245,7 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 
 // podVerbPhrase describes what an event means for the given pod. The last argument is the generic wording, used as a
 // fallback.
-func (o *forecaster) podVerbPhrase(p *PodLifecycle, e *sim.Event, says string) string {
+func (o *forecaster) podVerbPhrase(p *PodLifecycle, e *sim.Event, phrase string) string {
 	waits := func(p *PodLifecycle) bool { return p.ScheduledAt.Sub(p.CreatedAt) > podPendingThreshold }
 	switch e.Reason {
 	case "SuccessfulCreate", "Scheduled":
@@ -274,7 +274,7 @@ func (o *forecaster) podVerbPhrase(p *PodLifecycle, e *sim.Event, says string) s
 		}
 		return "{is replaced on " + next.Node + "|are replaced}"
 	}
-	return says
+	return phrase
 }
 
 func isSystemPod(p *PodLifecycle) bool { return objectNamespace(p.Name) == "kube-system" }

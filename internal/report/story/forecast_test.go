@@ -28,10 +28,10 @@ func TestForecastMatchesGolden(t *testing.T) {
 		require.NoError(t, err)
 		s, err := scenario.Parse(source)
 		require.NoError(t, err)
-		played, err := Simulate(s, s.DefaultSeed(), runner.Options{OmitEvents: true})
+		record, err := Simulate(s, s.DefaultSeed(), runner.Options{OmitEvents: true})
 		require.NoError(t, err)
 		fmt.Fprintf(&text, "%s at %s\n", m.scenario, scenario.FormatScenarioTime(m.at))
-		for _, c := range Forecast(played, m.at) {
+		for _, c := range Forecast(record, m.at) {
 			assert.Greater(t, c.T, m.at)
 			fmt.Fprintf(&text, "  %5s  %s", scenario.FormatScenarioTime(c.T.Truncate(time.Second)), c.What)
 			if c.Setting != "" {
@@ -39,7 +39,7 @@ func TestForecastMatchesGolden(t *testing.T) {
 			}
 			fmt.Fprintln(&text)
 		}
-		effects, faults := Diagnose(played, played, false)
+		effects, faults := Diagnose(record, record, false)
 		for _, trouble := range append(effects, faults...) {
 			fmt.Fprintf(&text, "  still  %s\n", trouble.TextWithReason())
 		}
@@ -86,8 +86,8 @@ func TestForecastIgnoresBriefRecovery(t *testing.T) {
 	pod := &PodLifecycle{Name: "pod/default/web-1", Owner: "statefulset/default/web", Workload: "web",
 		MarkedForDeletionAt: neverHappenedTime, RemovedAt: neverHappenedTime, StatusChanges: []PodStatusChange{{0, "Pending", false}, {at(10), "Running", true},
 			{at(12), "Running", false}, {at(40), "Running", true}}}
-	there := &Snapshot{Workloads: []Workload{{Name: "web", Namespace: "default", Wanted: 1}}}
-	next := Forecast(&RunRecord{Duration: time.Minute, Pods: []*PodLifecycle{pod}, Before: there, After: there}, 5*time.Second)
+	exists := &Snapshot{Workloads: []Workload{{Name: "web", Namespace: "default", Wanted: 1}}}
+	next := Forecast(&RunRecord{Duration: time.Minute, Pods: []*PodLifecycle{pod}, Before: exists, After: exists}, 5*time.Second)
 	require.Len(t, next, 1)
 	assert.Equal(t, "web has its pod again", next[0].What)
 	assert.Equal(t, 40*time.Second, next[0].T)

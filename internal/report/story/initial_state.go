@@ -111,8 +111,8 @@ func describeInitialState(run *RunRecord, explainComponents bool) []string {
 	var active namesByKey[string] // active components, grouped by machine
 	states := run.IndexStates()
 	for _, component := range leaderElectedComponents {
-		if led := states.At(LeaderChange, component, run.Start); !led.IsSoleLeader(RedactedLeaderName) {
-			active.add(joinTruncatedList(led.Leaders, 3), displayName(component))
+		if leader := states.At(LeaderChange, component, run.Start); !leader.IsSoleLeader(RedactedLeaderName) {
+			active.add(joinTruncatedList(leader.Leaders, 3), displayName(component))
 		}
 	}
 	for _, g := range active {

@@ -152,9 +152,9 @@ func latencyMetrics(run *RunRecord) []RunMetric {
 		}
 		for _, p := range percentiles(&probe) {
 			// Around an outage, p99 depends on whether the slowest requests just succeeded or just failed.
-			telling := p.name == "p50" || p.name == "p99" && probe.Failed == 0
+			informative := p.name == "p50" || p.name == "p99" && probe.Failed == 0
 			all = append(all, RunMetric{Name: probe.Name + ": " + p.name, Unit: unitLatency,
-				MetricValue: MetricValue{Value: p.latency.Seconds()}, redundant: !telling,
+				MetricValue: MetricValue{Value: p.latency.Seconds()}, redundant: !informative,
 				// only successful requests are measured, so a failing run looks fast
 				misleadingWhenCompared: probe.Failed > probe.OK/10})
 		}
@@ -318,14 +318,14 @@ func (m *runIndex) timeWithoutMatchingMachine(kind ChangeKind, fits func(StateCh
 
 func recoveryMetric(run *RunRecord) RunMetric {
 	recovery := MeasureRecovery(run)
-	well := MetricValue{Value: recovery.ClusterHealthySince.Seconds()}
+	healthySince := MetricValue{Value: recovery.ClusterHealthySince.Seconds()}
 	if len(recovery.UnresolvedProblems) > 0 {
-		well = outcomeNotByRunEnd.amount()
-		well.MissingReason += ": " + recovery.UnresolvedProblems[0].What
+		healthySince = outcomeNotByRunEnd.amount()
+		healthySince.MissingReason += ": " + recovery.UnresolvedProblems[0].What
 	} else if recovery.ClusterHealthySince == NeverTime {
-		well = outcomeNotByRunEnd.amount()
+		healthySince = outcomeNotByRunEnd.amount()
 	}
-	return RunMetric{Name: "fully recovered", Unit: unitTimeSinceStart, MetricValue: well}
+	return RunMetric{Name: "fully recovered", Unit: unitTimeSinceStart, MetricValue: healthySince}
 }
 
 // stepMetrics returns the result of each scenario step, and its duration if it succeeded completely.

@@ -194,9 +194,9 @@ func (m *runIndex) withAPIArrivalTime(e *sim.Event) *sim.Event {
 			if c.State != NodeReady && before != NodeReady {
 				return nil
 			}
-			then := *e
-			then.T = c.Time
-			return &then
+			eventCopy := *e
+			eventCopy.T = c.Time
+			return &eventCopy
 		}
 		before = c.State
 	}
@@ -437,8 +437,8 @@ func (r *Recorder) record(c StateChange) {
 }
 
 func (r *Recorder) onNodeChange(key string, object api.Object) {
-	node, there := object.(*corev1.Node)
-	if !there {
+	node, exists := object.(*corev1.Node)
+	if !exists {
 		r.record(StateChange{Kind: NodeChange, Name: key[1:], State: NodeDeleted})
 		r.record(StateChange{Kind: TaintChange, Name: key[1:]})
 		return

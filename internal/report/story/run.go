@@ -133,10 +133,10 @@ func (r *RunRecord) HideEventsUpTo(last sim.EventID) {
 
 // EventByID returns the event with the given ID, or nil if it is not in Trace.
 func (r *RunRecord) EventByID(id sim.EventID) *sim.Event {
-	i, there := slices.BinarySearchFunc(r.Trace, id, func(e sim.Event, id sim.EventID) int {
+	i, exists := slices.BinarySearchFunc(r.Trace, id, func(e sim.Event, id sim.EventID) int {
 		return cmp.Compare(e.Seq, id)
 	})
-	if !there {
+	if !exists {
 		return nil
 	}
 	return &r.Trace[i]
@@ -283,9 +283,9 @@ func (r *RunRecord) TruncatedAt(t time.Duration) *RunRecord {
 		objects := func(res *api.Resource) []api.Object { return h.Objects(res, now) }
 		past.After = &Snapshot{Etcd: h.Etcd(now), Workloads: listWorkloads(objects)}
 		for _, p := range past.Pods {
-			pod, there := h.Object(api.Pods, objectNamespace(p.Name), objectBaseName(p.Name), now).(*corev1.Pod)
+			pod, exists := h.Object(api.Pods, objectNamespace(p.Name), objectBaseName(p.Name), now).(*corev1.Pod)
 			p.clearWaitReason()
-			if there && !p.lastStatus().Ready {
+			if exists && !p.lastStatus().Ready {
 				p.setWaitReason(pod)
 			}
 		}

@@ -83,14 +83,14 @@ func StatisticsAcrossSeeds(runs []*RunRecord) []Statistic {
 	}
 	firstTraffic := len(figures)
 	for i, probe := range runs[0].Traffic {
-		met := func(name, unit string, value func(*runner.TrafficResult) float64) {
+		addTrafficStatistic := func(name, unit string, value func(*runner.TrafficResult) float64) {
 			add("traffic "+probe.Name+": "+name, unit, func(run *RunRecord) (float64, string, bool) {
 				return value(&run.Traffic[i]), runner.VerdictPass, true
 			})
 		}
-		met("ok", "", func(t *runner.TrafficResult) float64 { return float64(t.OK) })
-		met("failed", "", func(t *runner.TrafficResult) float64 { return float64(t.Failed) })
-		met("longest outage", "s", func(t *runner.TrafficResult) float64 { return t.LongestOutage.Seconds() })
+		addTrafficStatistic("ok", "", func(t *runner.TrafficResult) float64 { return float64(t.OK) })
+		addTrafficStatistic("failed", "", func(t *runner.TrafficResult) float64 { return float64(t.Failed) })
+		addTrafficStatistic("longest outage", "s", func(t *runner.TrafficResult) float64 { return t.LongestOutage.Seconds() })
 		for n, p := range percentiles(&probe) {
 			add("traffic "+probe.Name+": "+p.name, "s", func(run *RunRecord) (float64, string, bool) {
 				return percentiles(&run.Traffic[i])[n].latency.Seconds(), runner.VerdictPass, run.Traffic[i].OK > 0

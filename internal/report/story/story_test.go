@@ -61,12 +61,12 @@ func nodeFailureRun() *RunRecord {
 			p.MarkedForDeletionAt, p.RemovedAt = at(410100*time.Millisecond), at(512*time.Second)
 		}
 	}
-	anew := web("q8s4n", "worker-3")
-	anew.CreatedAt, anew.ScheduledAt = at(410120*time.Millisecond), at(410200*time.Millisecond)
-	anew.ReadyAt = at(412 * time.Second)
-	anew.MarkedForDeletionAt = neverHappenedTime
-	anew.RemovedAt = neverHappenedTime
-	run.Pods = append(run.Pods, anew)
+	replacement := web("q8s4n", "worker-3")
+	replacement.CreatedAt, replacement.ScheduledAt = at(410120*time.Millisecond), at(410200*time.Millisecond)
+	replacement.ReadyAt = at(412 * time.Second)
+	replacement.MarkedForDeletionAt = neverHappenedTime
+	replacement.RemovedAt = neverHappenedTime
+	run.Pods = append(run.Pods, replacement)
 	for _, node := range []string{"worker-1", "worker-2", "worker-3", "worker-4"} {
 		run.Changes = append(run.Changes, StateChange{Time: run.Start, Kind: NodeChange, Name: node, State: NodeReady})
 	}
@@ -235,9 +235,9 @@ func TestStatefulSetPodReplacesPodWithSameName(t *testing.T) {
 			CreatedAt: sim.Time(created), MarkedForDeletionAt: sim.Time(marked)}
 	}
 	first, second := life("db-0", 0, time.Minute), life("db-1", 0, 2*time.Minute)
-	anew := life("db-1", 3*time.Minute, time.Hour)
-	m := newRunIndex(&RunRecord{Pods: []*PodLifecycle{first, second, anew}})
-	assert.Same(t, second, m.predecessorByPod[anew])
+	replacement := life("db-1", 3*time.Minute, time.Hour)
+	m := newRunIndex(&RunRecord{Pods: []*PodLifecycle{first, second, replacement}})
+	assert.Same(t, second, m.predecessorByPod[replacement])
 }
 
 func TestVerbsAgreeWithTheirSubjects(t *testing.T) {
@@ -265,11 +265,11 @@ func TestEtcdEventsKeepTheirOrder(t *testing.T) {
 // When all etcd members are stopped one after another, the last one's brief leadership is not reported.
 func TestStoppedEtcdMembersShareOneLine(t *testing.T) {
 	events := func(reasons ...string) []*sim.Event { // arguments alternate between reason and member
-		var told []*sim.Event
+		var trace []*sim.Event
 		for i := 0; i < len(reasons); i += 2 {
-			told = append(told, &sim.Event{Level: sim.LevelSignificant, Reason: reasons[i], Object: "etcdmember/" + reasons[i+1]})
+			trace = append(trace, &sim.Event{Level: sim.LevelSignificant, Reason: reasons[i], Object: "etcdmember/" + reasons[i+1]})
 		}
-		return told
+		return trace
 	}
 	stopped := describeEtcd(newRunIndex(&RunRecord{}), &TimelineEntry{Who: "etcd", events: events("MemberStopped", "e1",
 		"SteppedDown", "e2", "BecameLeader", "e3", "MemberStopped", "e2", "MemberStopped", "e3")})

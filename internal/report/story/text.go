@@ -225,8 +225,8 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 	}
 	for _, ask := range whyCommandSuggestions {
 		e := findFirst(run.Trace, func(e *sim.Event) bool {
-			any := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading"
-			return e.T >= run.Start && e.Level == sim.LevelSignificant && (any || e.Reason == ask.reason) && e.How != evictionCanceled &&
+			isFallback := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading"
+			return e.T >= run.Start && e.Level == sim.LevelSignificant && (isFallback || e.Reason == ask.reason) && e.How != evictionCanceled &&
 				(ask.wording == "" || eventWordingVariant(e) == ask.wording) && !isHealthCheckEvent(e) &&
 				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) &&
 				(objectKind(e.Object) != "pod" || objectNamespace(e.Object) != "kube-system")

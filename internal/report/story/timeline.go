@@ -100,22 +100,22 @@ func groupEventsIntoEntries(m *runIndex, done *stepTimelineEntries) (scenes []*T
 			continue
 		}
 		t := eventCategoryOf(e)
-		who, said := t.subjectOfEvent(m, e), ""
+		who, phrase := t.subjectOfEvent(m, e), ""
 		of := fmt.Sprint(t.name, who, now < m.run.From)
 		// these topics have recurring events, such as a crash-looping container or a flapping service
 		if t == &defaultEventCategory || t == &podLifecycleCategory {
-			said = of + e.Object + timestampPattern.ReplaceAllString(eventSentence(e), "")
+			phrase = of + e.Object + timestampPattern.ReplaceAllString(eventSentence(e), "")
 		}
-		s := byMessage[said]
+		s := byMessage[phrase]
 		if s == nil || e.T.Sub(s.lastEventTime()) > repeatedEventWindow {
 			s = open[of]
-			if s == nil || e.T.Sub(s.lastEventTime()) > t.groupingWindow || said != "" && now-s.T > t.groupingWindow {
+			if s == nil || e.T.Sub(s.lastEventTime()) > t.groupingWindow || phrase != "" && now-s.T > t.groupingWindow {
 				s = &TimelineEntry{T: now, Who: who, category: t}
 				open[of] = s
 				scenes = append(scenes, s)
 			}
-			if said != "" {
-				byMessage[said] = s
+			if phrase != "" {
+				byMessage[phrase] = s
 			}
 		}
 		s.events = append(s.events, e)
@@ -367,10 +367,10 @@ func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*Timelin
 		if s.Act {
 			clear(first)
 		}
-		says := s.mergeKey()
-		f := first[says]
-		if says == "" || f == nil || s.T-f.T >= near || f.T < from && s.T >= from {
-			first[says] = s
+		key := s.mergeKey()
+		f := first[key]
+		if key == "" || f == nil || s.T-f.T >= near || f.T < from && s.T >= from {
+			first[key] = s
 			return false
 		}
 		f.events = append(f.events, s.events...)
@@ -394,11 +394,11 @@ func (s *TimelineEntry) mergeKey() string {
 	case &trafficCategory:
 		return fmt.Sprint(FormatClock(s.T), s.Lines)
 	case &nodeLostCategory, &podRemovedCategory:
-		var said []string
+		var texts []string
 		for _, e := range s.events {
-			said = append(said, fmt.Sprint(e.Reason, e.How, e.Name, e.Wait.Round(time.Second)))
+			texts = append(texts, fmt.Sprint(e.Reason, e.How, e.Name, e.Wait.Round(time.Second)))
 		}
-		return fmt.Sprint(slices.Compact(said))
+		return fmt.Sprint(slices.Compact(texts))
 	}
 	return ""
 }

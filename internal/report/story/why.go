@@ -85,8 +85,8 @@ func descriptiveEventFor(trace []sim.Event, write *sim.Event) *sim.Event {
 	from := max(int(write.Seq)-200, 0) // A heuristic: the event that describes a write is close to it in the trace.
 	for i := from; i < min(int(write.Seq)+200, len(trace)); i++ {
 		e := &trace[i]
-		apart := max(e.T-write.T, write.T-e.T)
-		if e.Level < sim.LevelSignificant || e.Object != write.Object || e.Component != write.Component || apart > near {
+		distance := max(e.T-write.T, write.T-e.T)
+		if e.Level < sim.LevelSignificant || e.Object != write.Object || e.Component != write.Component || distance > near {
 			continue
 		}
 		related := e.Cause == write.Seq || e.Cause == write.Cause

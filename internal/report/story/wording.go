@@ -156,13 +156,13 @@ func elementPointers[T any](all []T) iter.Seq[*T] {
 }
 
 // filter returns the elements for which fits returns true.
-func filter[T any](all []T, fits func(T) bool) (some []T) {
+func filter[T any](all []T, fits func(T) bool) (matching []T) {
 	for _, e := range all {
 		if fits(e) {
-			some = append(some, e)
+			matching = append(matching, e)
 		}
 	}
-	return some
+	return matching
 }
 
 // findFirst returns a pointer to the first element for which fits returns true, or nil.
@@ -386,10 +386,10 @@ func addGlossaryNotes(run *RunRecord, scenes []TimelineEntry) []TimelineEntry {
 		return scenes
 	}
 	for _, term := range glossary {
-		says := func(l Line) bool { return strings.Contains(l.Text, term[0]) }
-		if s := findFirst(scenes, func(s *TimelineEntry) bool { return slices.ContainsFunc(s.Lines, says) }); s != nil {
+		mentionsTerm := func(l Line) bool { return strings.Contains(l.Text, term[0]) }
+		if s := findFirst(scenes, func(s *TimelineEntry) bool { return slices.ContainsFunc(s.Lines, mentionsTerm) }); s != nil {
 			text := "(" + term[0] + ": " + term[1] + ")"
-			s.Lines = slices.Insert(s.Lines, slices.IndexFunc(s.Lines, says)+1, Line{ToneDetail, text})
+			s.Lines = slices.Insert(s.Lines, slices.IndexFunc(s.Lines, mentionsTerm)+1, Line{ToneDetail, text})
 		}
 	}
 	return scenes

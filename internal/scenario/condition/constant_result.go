@@ -19,11 +19,11 @@ func constantResult(e celast.Expr) (value, known bool) {
 	case name == operators.LogicalAnd || name == operators.LogicalOr:
 		decides := name == operators.LogicalOr // the operand value that short-circuits the operator
 		one, known := constantResult(args[0])
-		other, also := constantResult(args[1])
-		if known && one == decides || also && other == decides {
+		other, otherIsConstant := constantResult(args[1])
+		if known && one == decides || otherIsConstant && other == decides {
 			return decides, true
 		}
-		return !decides, known && also
+		return !decides, known && otherIsConstant
 	case len(args) != 2:
 		return false, false
 	}

@@ -203,7 +203,7 @@ func (l *Language) registerPredicate(list, text, onlyName string) bool {
 // result.
 func (r *typeRegistry) countingFunctions() []cel.EnvOption {
 	list := types.NewListType(types.NewTypeParamType("T"))
-	call := func(function string, result *types.Type, of func(all, those *filteredObjectList) ref.Val) cel.EnvOption {
+	call := func(function string, result *types.Type, of func(all, matching *filteredObjectList) ref.Val) cel.EnvOption {
 		return cel.Function(function, noTypeGuards, cel.Overload("list_"+function, []*cel.Type{list, cel.StringType},
 			result, cel.BinaryBinding(func(list, test ref.Val) ref.Val {
 				all := list.(*filteredObjectList)
@@ -211,28 +211,28 @@ func (r *typeRegistry) countingFunctions() []cel.EnvOption {
 			})))
 	}
 	return []cel.EnvOption{
-		call("@where", list, func(_, those *filteredObjectList) ref.Val {
-			if t := those.currentCount(); t.errorCount > 0 {
+		call("@where", list, func(_, matching *filteredObjectList) ref.Val {
+			if t := matching.currentCount(); t.errorCount > 0 {
 				return types.WrapErr(t.lastErr)
 			}
-			return those
+			return matching
 		}),
-		call("@one", types.BoolType, func(_, those *filteredObjectList) ref.Val {
-			t := those.currentCount()
+		call("@one", types.BoolType, func(_, matching *filteredObjectList) ref.Val {
+			t := matching.currentCount()
 			if t.errorCount > 0 {
 				return types.WrapErr(t.lastErr)
 			}
 			return types.Bool(t.count == 1)
 		}),
-		call("@some", types.BoolType, func(_, those *filteredObjectList) ref.Val {
-			t := those.currentCount()
+		call("@some", types.BoolType, func(_, matching *filteredObjectList) ref.Val {
+			t := matching.currentCount()
 			if t.count == 0 && t.errorCount > 0 {
 				return types.WrapErr(t.lastErr)
 			}
 			return types.Bool(t.count > 0)
 		}),
-		call("@every", types.BoolType, func(all, those *filteredObjectList) ref.Val {
-			t := those.currentCount()
+		call("@every", types.BoolType, func(all, matching *filteredObjectList) ref.Val {
+			t := matching.currentCount()
 			if t.count+t.errorCount == all.currentCount().count && t.errorCount > 0 {
 				return types.WrapErr(t.lastErr)
 			}

@@ -42,7 +42,7 @@ func TestKubernetesLibraryFunctions(t *testing.T) {
 func TestLibraryErrorsAndCostLimits(t *testing.T) {
 	const tenfold = `.replace("a", "aaaaaaaaaa")`
 	million := `"a"` + strings.Repeat(tenfold, 6)
-	for text, says := range map[string]string{ // any order: each test case is independent
+	for text, want := range map[string]string{ // any order: each test case is independent
 		`"a".substring(2) == ""`:                                         "index out of range: 2",
 		`"a".find("(") == ""`:                                            "not a valid RE2 regular expression",
 		`quantity("1MB").sign() == 1`:                                    "quantities must match",
@@ -55,6 +55,6 @@ func TestLibraryErrorsAndCostLimits(t *testing.T) {
 	} {
 		_, issues := New(DeclaredNames{}).Compile(text)
 		require.NotEmpty(t, issues, text)
-		assert.Contains(t, issues[0].Message, says, text)
+		assert.Contains(t, issues[0].Message, want, text)
 	}
 }

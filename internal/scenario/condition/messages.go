@@ -192,8 +192,8 @@ func findInvalidEnumValue(call celast.CallExpr) (at celast.Expr, message string)
 func (o *Observer) DescribeState(c *Condition) string {
 	var parts []string
 	for _, m := range c.MentionedWorkloads {
-		if saw := o.describePods(m.Name, c.servedImages); !slices.Contains(parts, saw) { // a condition may mention the same workload twice
-			parts = append(parts, saw)
+		if observed := o.describePods(m.Name, c.servedImages); !slices.Contains(parts, observed) { // a condition may mention the same workload twice
+			parts = append(parts, observed)
 		}
 	}
 	if slices.Contains(c.Inputs, truth.CategoryUserTraffic) {

@@ -77,7 +77,7 @@ func TestPodsAreCountedAsTheyChange(t *testing.T) {
 	l, plain := New(DeclaredNames{}), New(DeclaredNames{})
 	l.incrementalCountThreshold = 0
 	follows := l.InitObserver(&Observer{World: w})
-	var conditions, anew []*Condition
+	var conditions, recompiled []*Condition
 	for _, text := range []string{
 		`podsOf("web").running().size() > 5`, `pods.on("worker-1").size() > 4`, `pods.terminating().size() == 3`,
 		`podsOf("web-2").pending().on("worker-2").size() < 2`, `pods.size() < 20`,
@@ -96,13 +96,13 @@ func TestPodsAreCountedAsTheyChange(t *testing.T) {
 		require.Empty(t, issues, text)
 		conditions = append(conditions, c)
 		c, _ = plain.Compile(text)
-		anew = append(anew, c)
+		recompiled = append(recompiled, c)
 	}
 	for range 300 {
 		w.changeRandomPod(random)
 		for i, c := range conditions {
 			value, _ := c.Evaluate(follows)
-			want, _ := anew[i].Evaluate(plain.InitObserver(&Observer{World: w.fakeWorld}))
+			want, _ := recompiled[i].Evaluate(plain.InitObserver(&Observer{World: w.fakeWorld}))
 			require.Equal(t, want, value, c.Text)
 		}
 	}

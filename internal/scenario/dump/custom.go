@@ -71,19 +71,19 @@ type customResource struct {
 // encodeCustomResources encodes the custom resources for etcd. Owner references to missing objects are removed, since
 // the garbage collector would otherwise delete the resources.
 func (d *Dump) encodeCustomResources() error {
-	there := map[types.UID]bool{}
+	present := map[types.UID]bool{}
 	for _, obj := range d.objects() {
-		there[obj.GetUID()] = true
+		present[obj.GetUID()] = true
 	}
-	d.restoredState.UIDs = there
+	d.restoredState.UIDs = present
 	for _, c := range d.customResources {
 		c.SetManagedFields(nil)
 		c.SetOwnerReferences(slices.DeleteFunc(c.GetOwnerReferences(),
-			func(ref metav1.OwnerReference) bool { return !there[ref.UID] }))
+			func(ref metav1.OwnerReference) bool { return !present[ref.UID] }))
 		if c.GetUID() == "" {
 			c.SetUID(types.UID("made-up:" + c.key))
 		}
-		there[c.GetUID()] = true
+		present[c.GetUID()] = true
 		value, err := api.Encode(c.Object)
 		if err != nil {
 			return err

@@ -139,9 +139,9 @@ func TestNodesBecomeMachines(t *testing.T) {
 	pod := d.objectStore.find(api.Pods, "shop", "web-5d8c-x1")
 	assert.Equal(t, sim.New(0).WallClockTime(0), pod.GetCreationTimestamp().UTC(),
 		"the newest object is made when the simulation begins")
-	said := strings.Join(slices.Concat(d.NotModelled, d.Assumed), "\n")
+	caveats := strings.Join(slices.Concat(d.NotModelled, d.Assumed), "\n")
 	for _, word := range []string{"not Ready", "a provider", "Backup.example.com", "shop/data"} {
-		assert.Contains(t, said, word)
+		assert.Contains(t, caveats, word)
 	}
 }
 

@@ -46,23 +46,23 @@ func (d *Dump) synthesizeMissing(notes *caveatSet) {
 // podsFromTemplates returns one pod for each workload, built from the workload's pod template.
 func (d *Dump) podsFromTemplates() []*corev1.Pod {
 	var pods []*corev1.Pod
-	made := func(owner api.Object, template *corev1.PodTemplateSpec) {
+	addOwner := func(owner api.Object, template *corev1.PodTemplateSpec) {
 		pods = append(pods, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: owner.GetNamespace(),
 			Name: owner.GetName()}, Spec: template.Spec})
 	}
 	for _, obj := range d.objectStore.all {
 		switch o := obj.(type) {
 		case *appsv1.Deployment:
-			made(o, &o.Spec.Template)
+			addOwner(o, &o.Spec.Template)
 		case *appsv1.ReplicaSet:
-			made(o, &o.Spec.Template)
+			addOwner(o, &o.Spec.Template)
 		case *appsv1.StatefulSet:
-			made(o, &o.Spec.Template)
+			addOwner(o, &o.Spec.Template)
 		case *appsv1.DaemonSet:
-			made(o, &o.Spec.Template)
+			addOwner(o, &o.Spec.Template)
 		case *corev1.ReplicationController:
 			if o.Spec.Template != nil {
-				made(o, o.Spec.Template)
+				addOwner(o, o.Spec.Template)
 			}
 		}
 	}

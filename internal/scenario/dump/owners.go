@@ -18,15 +18,15 @@ import (
 // ensureOwners handles objects whose owner is missing from the files, which the garbage collector would delete. Missing
 // workloads are reconstructed from their pods; other dangling owner references are removed.
 func (d *Dump) ensureOwners(notes *caveatSet) {
-	there := map[types.UID]bool{}
+	present := map[types.UID]bool{}
 	for _, obj := range d.objectStore.all {
-		there[obj.GetUID()] = true
+		present[obj.GetUID()] = true
 	}
 	for _, obj := range d.objectStore.all {
 		var kept []metav1.OwnerReference
 		for _, ref := range obj.GetOwnerReferences() {
 			pod, isPod := obj.(*corev1.Pod)
-			if isPod && !there[ref.UID] {
+			if isPod && !present[ref.UID] {
 				if isTerminated(pod) {
 					continue // a terminated pod is not replaced, so it needs no owner
 				}
@@ -37,9 +37,9 @@ func (d *Dump) ensureOwners(notes *caveatSet) {
 				}
 				d.addSynthesized(owner)
 				d.rewriteRevisionHashes(owner)
-				there[ref.UID] = true
+				present[ref.UID] = true
 			}
-			if there[ref.UID] {
+			if present[ref.UID] {
 				kept = append(kept, ref)
 			}
 		}

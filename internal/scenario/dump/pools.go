@@ -32,18 +32,18 @@ func (d *Dump) NodePools() []NodePool {
 		if IsReservedForControlPlane(node) || d.lostNodes[node.Name] {
 			continue
 		}
-		like, has := d.CopyNode(node, "", ZoneOf(node)), fwk.NewResource(node.Status.Allocatable)
+		template, has := d.CopyNode(node, "", ZoneOf(node)), fwk.NewResource(node.Status.Allocatable)
 		name := ""
 		for _, key := range poolLabels {
 			name = cmp.Or(name, node.Labels[key])
 		}
 		// Round memory to 256 MiB, because machines of the same type differ by a few KiB.
 		traits := []any{name, has.MilliCPU, (has.Memory + 1<<27) >> 28, has.AllowedPodNumber, has.Scalar}
-		for _, taint := range like.Spec.Taints {
+		for _, taint := range template.Spec.Taints {
 			traits = append(traits, taint.ToString())
 		}
 		for _, key := range keys {
-			value, labelled := like.Labels[key]
+			value, labelled := template.Labels[key]
 			traits = append(traits, value, labelled)
 		}
 		kind := fmt.Sprintln(traits...)

@@ -89,8 +89,8 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 		r.copyFilesToGradingMachine()
 		r.saveUntamperedScripts()
 	}
-	played := r.Now()
-	r.Start = r.Start.Add(played)
+	elapsed := r.Now()
+	r.Start = r.Start.Add(elapsed)
 	r.timeAdvancedTo = 0
 	r.pastFirstPhase = true
 	r.Scenario = &s
@@ -105,7 +105,7 @@ func (r *ScenarioRun) StartPhase(p Phase) error {
 	}
 	r.sessions = map[string]*shell.Session{}
 	for _, probe := range r.probes {
-		probe.stats, probe.startAt = probe.stats.forNextPhase(), max(0, probe.startAt-played)
+		probe.stats, probe.startAt = probe.stats.forNextPhase(), max(0, probe.startAt-elapsed)
 		probe.stats.lastOK = probe.startAt
 	}
 	r.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)

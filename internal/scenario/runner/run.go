@@ -509,25 +509,25 @@ func (r *ScenarioRun) PartialResult() *Result {
 		result.Steps = append(result.Steps, step.result)
 	}
 	for _, p := range r.probes {
-		met := p.stats
-		met.outages = slices.Clone(met.outages) // work on a copy, because the run continues
-		result.Traffic = append(result.Traffic, p.result(now, met.finalOutages(now)))
+		stats := p.stats
+		stats.outages = slices.Clone(stats.outages) // work on a copy, because the run continues
+		result.Traffic = append(result.Traffic, p.result(now, stats.finalOutages(now)))
 	}
 	return result
 }
 
 // result returns the probe's statistics up to the given time.
-func (p *trafficProbe) result(now time.Duration, spells []Outage) TrafficResult {
+func (p *trafficProbe) result(now time.Duration, outages []Outage) TrafficResult {
 	v, t := p.statsForConditions(now), p.spec
 	var times LatencyHistogram
 	times.Merge(p.stats.latencies) // work on a copy, because the run may continue
 	result := TrafficResult{Name: t.Name, OK: v.OK, Failed: v.Failed, LateRequests: v.LateRequests, LongestOutage: v.LongestOutage,
 		Service: t.Service, APIRequestKind: t.APIOperation, From: p.run.probeMachineName(t), RequestInterval: ptr.Deref(t.Interval, scenario.DefaultProbeInterval), LateThreshold: t.EffectiveLateThreshold(),
-		Outages: spells, P50: v.P50, P90: v.P90, P99: v.P99, Max: v.MaxLatency, Latencies: times}
+		Outages: outages, P50: v.P50, P90: v.P90, P99: v.P99, Max: v.MaxLatency, Latencies: times}
 	result.StartAt = p.startAt
 	result.Requests = p.stats.allRequests()
 	result.FailureKinds = slices.Clone(p.stats.failureKinds)
-	if len(spells) > 0 {
+	if len(outages) > 0 {
 		result.measureOutages(result.answerTimes(now), now)
 	}
 	return result

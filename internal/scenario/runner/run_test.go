@@ -191,11 +191,11 @@ steps:
   - {name: e, after: 1s, run: "false"}
   - {name: f, when: "etcd.term == 7", timeout: 5s, run: "true"}
 `, Options{})
-	var told []string
+	var got []string
 	for _, s := range r.Steps {
-		told = append(told, fmt.Sprintf("%s %v %d %s", s.Name, s.T.Seconds(), s.ExitCode, s.Stdout))
+		got = append(got, fmt.Sprintf("%s %v %d %s", s.Name, s.T.Seconds(), s.ExitCode, s.Stdout))
 	}
-	require.Equal(t, []string{"a 30 0 00:00:50\n", "b 45 0 ", "c 105 3 back\n", "d 105 -1 ", "e 106 1 "}, told)
+	require.Equal(t, []string{"a 30 0 00:00:50\n", "b 45 0 ", "c 105 3 back\n", "d 105 -1 ", "e 106 1 "}, got)
 	require.Equal(
 		t,
 		"step e fail 1:46 exited 1, wanted 0\nstep f fail 1:51 did not start: its condition did not hold within 5s (0)\n",

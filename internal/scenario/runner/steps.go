@@ -125,8 +125,8 @@ func (q *stepSequence) awaitStepCondition(s *scenario.Step) {
 		q.awaitedCondition = nil
 		q.failStep(s.Name, "did not start: its condition did not hold within %s%s", scenario.FormatDuration(within), explainCondition(cond, q.observer()))
 		if r.options.AddGradingMachine {
-			saw := cmp.Or(q.observer().DescribeState(cond), "not within "+scenario.FormatDuration(within))
-			q.stepFailures[len(q.stepFailures)-1].Saw = saw
+			observed := cmp.Or(q.observer().DescribeState(cond), "not within "+scenario.FormatDuration(within))
+			q.stepFailures[len(q.stepFailures)-1].Saw = observed
 		}
 		q.lastStart = now
 		q.next++
@@ -261,14 +261,14 @@ func (q *stepSequence) recordResult(run *stepRun, result shell.Result) {
 	run.result.TerminalOutput = run.session.LastScriptTranscript()
 	run.result.LineTimes = run.session.LastScriptLineTimes()
 	run.result.FailedCommands = run.session.FailedCommands()
-	said := scenario.FirstLine(result.Stdout + result.Stderr)
-	if said != "" {
-		said = ": " + said
+	firstLine := scenario.FirstLine(result.Stdout + result.Stderr)
+	if firstLine != "" {
+		firstLine = ": " + firstLine
 	}
 	if line := run.session.LastFailedLine(); line != nil {
 		q.failStep(run.Name, "%s", describeFailedLine(line, result.ExitStatus))
 	} else if !run.Exit.Any && result.ExitStatus != run.Exit.Status {
-		why := said
+		why := firstLine
 		if wrong := firstErrorLine(result.Stderr); wrong != "" {
 			why = ": " + wrong
 		}
@@ -279,7 +279,7 @@ func (q *stepSequence) recordResult(run *stepRun, result shell.Result) {
 	}
 	// (?m) makes ^ and $ match at line boundaries, as in grep, so patterns work despite the trailing newline.
 	if re, err := regexp.Compile("(?m)" + run.Output); err != nil || !re.MatchString(result.Stdout+result.Stderr) {
-		q.failStep(run.Name, "its output does not match %q%s", run.Output, said)
+		q.failStep(run.Name, "its output does not match %q%s", run.Output, firstLine)
 	}
 }
 

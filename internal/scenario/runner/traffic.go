@@ -100,8 +100,8 @@ func (p *trafficProbe) start(machine *hardware.Machine) {
 		for i := range p.configMapsToWrite {
 			p.configMapsToWrite[i].writeInFlight = false
 		}
-		for _, spell := range p.stats.dropInFlight() { // requests that were in flight were lost when the machine went down
-			p.emitOutageEvent(spell)
+		for _, outage := range p.stats.dropInFlight() { // requests that were in flight were lost when the machine went down
+			p.emitOutageEvent(outage)
 		}
 		p.scheduleFirstRequest()
 	})
@@ -346,14 +346,14 @@ func (p *trafficProbe) recordOutcome(s *probeRequest, failure string) {
 	if failure == "" && s.endedAt-s.sentAt > p.spec.EffectiveLateThreshold() {
 		p.stats.lateCount++
 	}
-	if tell := p.run.options.OnProbeResult; tell != nil {
-		tell(p.spec.Name, s.sentAt, s.endedAt-s.sentAt, failure == "")
+	if onResult := p.run.options.OnProbeResult; onResult != nil {
+		onResult(p.spec.Name, s.sentAt, s.endedAt-s.sentAt, failure == "")
 	}
 	if report := p.run.AfterProbeRequest; report != nil && p.spec.APIOperation != "heartbeat" { // that probe sends nothing
 		report(ProbeOutcome{Probe: p.spec.Name, Machine: p.run.probeMachine(p.spec), Sent: p.run.Start.Add(s.sentAt), Failure: failure})
 	}
-	for _, spell := range p.stats.recordOutcome(s) {
-		p.emitOutageEvent(spell)
+	for _, outage := range p.stats.recordOutcome(s) {
+		p.emitOutageEvent(outage)
 	}
 	p.run.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
 }

@@ -74,29 +74,29 @@ func (p *trafficProbe) newPodRequest(verb api.Verb) *api.Request {
 }
 
 // sendAPIRequest sends an API request over a new connection and passes the resulting error, if any, to the callback.
-func (p *trafficProbe) sendAPIRequest(r *api.Request, then func(error)) {
+func (p *trafficProbe) sendAPIRequest(r *api.Request, onDone func(error)) {
 	transport := hardware.NewTransport(p.process, hardware.TransportConfig{DialTimeout: p.timeout})
 	transport.Start(p.address, r, p.timeout, func(_ any, err error) {
 		transport.Close()
-		then(err)
+		onDone(err)
 	})
 }
 
 // awaitPod polls until a pod satisfies wanted or the probe's timeout expires, and records the outcome.
 func (p *trafficProbe) awaitPod(s *probeRequest, err error, lacks string, wanted func(*corev1.Pod) bool) {
 	seen := ^uint64(0)
-	var look func()
-	look = func() {
+	var poll func()
+	poll = func() {
 		changes := p.run.actualClusterState.ChangeCounters().ByCategory[truth.CategoryPods]
-		there := changes != seen && p.hasPod(wanted)
+		exists := changes != seen && p.hasPod(wanted)
 		seen = changes
 		switch {
-		case there:
+		case exists:
 			p.recordOutcome(s, "")
 		case p.run.Now()-s.sentAt >= p.timeout:
 			p.recordOutcome(s, lacks+" within "+humanDuration(p.timeout))
 		default:
-			p.process.Scope().After(podPollInterval, "probe", look)
+			p.process.Scope().After(podPollInterval, "probe", poll)
 			return
 		}
 		p.deleteProbePods(s)
@@ -105,7 +105,7 @@ func (p *trafficProbe) awaitPod(s *probeRequest, err error, lacks string, wanted
 		p.recordOutcome(s, describeFailure(nil, err, p.timeout))
 		return
 	}
-	look()
+	poll()
 }
 
 // deleteProbePods deletes the pods that a "schedule" probe created, including any that earlier attempts failed to

@@ -86,7 +86,7 @@ func (r *probeStats) recordSent(now time.Duration) *probeRequest {
 
 // recordOutcome counts a completed request and returns the outages that started or ended as a result. Outages are
 // derived in send order, so a request that is still in flight delays the processing of later ones.
-func (r *probeStats) recordOutcome(s *probeRequest) (news []*Outage) {
+func (r *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
 	if s.number > r.latestCompletedSeq {
 		r.lastRequestSucceeded, r.latestCompletedSeq = s.failure == "", s.number
 	}
@@ -106,21 +106,21 @@ func (r *probeStats) recordOutcome(s *probeRequest) (news []*Outage) {
 }
 
 // dropInFlight discards the requests that are in flight when the probe's machine goes down.
-func (r *probeStats) dropInFlight() (news []*Outage) {
+func (r *probeStats) dropInFlight() (changed []*Outage) {
 	r.pending = slices.DeleteFunc(r.pending, func(s *probeRequest) bool { return s.endedAt == requestStillInFlight })
 	return r.processCompleted()
 }
 
 // processCompleted processes pending requests in send order, stopping at the first one that is still in flight.
-func (r *probeStats) processCompleted() (news []*Outage) {
+func (r *probeStats) processCompleted() (changed []*Outage) {
 	for len(r.pending) > 0 && r.pending[0].endedAt != requestStillInFlight {
-		if spell := r.processRequest(r.pending[0]); spell != nil {
-			news = append(news, spell)
+		if outage := r.processRequest(r.pending[0]); outage != nil {
+			changed = append(changed, outage)
 		}
 		r.history = append(r.history, r.requestOf(r.pending[0]))
 		r.pending = r.pending[1:]
 	}
-	return news
+	return changed
 }
 
 // An outage ends after this many consecutive successes and this much time. Heuristics: a 10% failure rate should count
@@ -141,19 +141,19 @@ func (r *probeStats) processRequest(s *probeRequest) *Outage {
 	if s.failure == "" {
 		return r.processSuccess(s)
 	}
-	news := !r.inOutage
-	if news {
+	beginsOutage := !r.inOutage
+	if beginsOutage {
 		r.outages, r.inOutage = append(r.outages, Outage{From: s.sentAt, startCause: s.cause}), true
 	}
-	spell := &r.outages[len(r.outages)-1]
-	spell.Sent += r.successStreak + 1
-	spell.Failed++
+	outage := &r.outages[len(r.outages)-1]
+	outage.Sent += r.successStreak + 1
+	outage.Failed++
 	r.successStreak, r.failedProxyRule = 0, s.proxyRuleEvent
-	spell.addFailure(s)
-	spell.addRequest(s.sentAt, 1)
-	spell.PerSecond[len(spell.PerSecond)-1].Cause = s.cause
-	if news {
-		return spell
+	outage.addFailure(s)
+	outage.addRequest(s.sentAt, 1)
+	outage.PerSecond[len(outage.PerSecond)-1].Cause = s.cause
+	if beginsOutage {
+		return outage
 	}
 	return nil
 }
@@ -170,33 +170,33 @@ func (r *probeStats) processSuccess(s *probeRequest) *Outage {
 	if !r.inOutage {
 		return nil
 	}
-	spell := &r.outages[len(r.outages)-1]
-	spell.addRequest(s.sentAt, 0)
+	outage := &r.outages[len(r.outages)-1]
+	outage.addRequest(s.sentAt, 0)
 	r.successStreak++
 	if r.successStreak == 1 || r.failedProxyRule != 0 && s.proxyRuleEvent != r.failedProxyRule {
 		r.recoveredAt = s.sentAt
 		r.firstResponseAt = s.endedAt
-		spell.endCause = s.cause
+		outage.endCause = s.cause
 		r.streakRequestsInOutage = r.successStreak - 1
 		if s.proxyRuleEvent != r.failedProxyRule {
 			r.failedProxyRule = 0
 		}
 	}
 	if s.sentAt < r.firstResponseAt && s.endedAt-s.sentAt > r.slowThreshold && s.endedAt > r.recoveredAt {
-		r.recoveredAt, spell.endCause = s.endedAt, s.cause
+		r.recoveredAt, outage.endCause = s.endedAt, s.cause
 	}
 	r.firstResponseAt = min(r.firstResponseAt, s.endedAt)
 	if s.sentAt < r.recoveredAt {
 		r.streakRequestsInOutage = r.successStreak
 	}
-	if r.successStreak < r.recoveryStreak || s.sentAt-r.recoveredAt < minRecoveryTime || !r.successStreakShowsRecovery(spell, min(r.recoveryStreak, 10)) {
+	if r.successStreak < r.recoveryStreak || s.sentAt-r.recoveredAt < minRecoveryTime || !r.successStreakShowsRecovery(outage, min(r.recoveryStreak, 10)) {
 		return nil
 	}
-	spell.To = r.recoveredAt
+	outage.To = r.recoveredAt
 	r.inOutage = false
 	r.successStreak = 0
-	spell.Sent += r.streakRequestsInOutage
-	return spell
+	outage.Sent += r.streakRequestsInOutage
+	return outage
 }
 
 // addRequest counts a request in the bucket for the second in which it was sent.
@@ -231,14 +231,14 @@ func (r *probeStats) finalOutages(end time.Duration) []Outage {
 	if !r.inOutage {
 		return r.outages
 	}
-	spell := &r.outages[len(r.outages)-1]
+	outage := &r.outages[len(r.outages)-1]
 	hangs := len(r.pending) > 0 && end-r.pending[0].sentAt > r.slowThreshold
-	spell.To = r.recoveredAt
-	if r.successStreak == 0 || hangs || !r.successStreakShowsRecovery(spell, finalStreakFactor) {
-		spell.To, spell.Ongoing = end, true
-		spell.Sent += r.successStreak
+	outage.To = r.recoveredAt
+	if r.successStreak == 0 || hangs || !r.successStreakShowsRecovery(outage, finalStreakFactor) {
+		outage.To, outage.Ongoing = end, true
+		outage.Sent += r.successStreak
 	} else {
-		spell.Sent += r.streakRequestsInOutage
+		outage.Sent += r.streakRequestsInOutage
 	}
 	return r.outages
 }

@@ -30,20 +30,20 @@ func TestOutageEndsWhenRequestsSucceedAgain(t *testing.T) {
 			s.failure = map[int]string{10: "no answer", 12: "no answer", 14: "no answer"}[i]
 			r.recordOutcome(s)
 		}
-		spells := r.finalOutages(125 * time.Second)
-		require.Len(t, spells, 1, c.name)
-		assert.Equal(t, time.Duration(c.to)*time.Second, spells[0].To, c.name)
-		assert.Equal(t, []int{c.sent, 3}, []int{spells[0].Sent, spells[0].Failed}, c.name)
-		assert.False(t, spells[0].IsFailingAt(30*time.Second), c.name)
+		outages := r.finalOutages(125 * time.Second)
+		require.Len(t, outages, 1, c.name)
+		assert.Equal(t, time.Duration(c.to)*time.Second, outages[0].To, c.name)
+		assert.Equal(t, []int{c.sent, 3}, []int{outages[0].Sent, outages[0].Failed}, c.name)
+		assert.False(t, outages[0].IsFailingAt(30*time.Second), c.name)
 	}
 }
 
 // A third of the requests fail. While one request is still in flight, the successes in the meantime do not end the
 // outage.
 func TestInFlightRequestKeepsOutageOpen(t *testing.T) {
-	met := newProbeStats(&scenario.Traffic{})
+	stats := newProbeStats(&scenario.Traffic{})
 	for i := range 40 {
-		s := met.recordSent(time.Duration(i) * time.Second / 5)
+		s := stats.recordSent(time.Duration(i) * time.Second / 5)
 		if i == 30 { // this request never completes
 			continue
 		}
@@ -51,9 +51,9 @@ func TestInFlightRequestKeepsOutageOpen(t *testing.T) {
 		if i < 15 && i%3 == 0 {
 			s.failure = "no answer"
 		}
-		met.recordOutcome(s)
+		stats.recordOutcome(s)
 	}
-	spells := met.finalOutages(8 * time.Second)
-	require.Len(t, spells, 1)
-	assert.True(t, spells[0].Ongoing)
+	outages := stats.finalOutages(8 * time.Second)
+	require.Len(t, outages, 1)
+	assert.True(t, outages[0].Ongoing)
 }

@@ -223,11 +223,11 @@ func (d *document) appearsVerbatim(n *Node, text string) bool {
 	if start < 0 || start > len(line) {
 		return false
 	}
-	there := string(line[start:])
+	restOfLine := string(line[start:])
 	if len(n.substitutions) > 0 {
-		return len(there) >= len(text)
+		return len(restOfLine) >= len(text)
 	}
-	return strings.HasPrefix(there, text)
+	return strings.HasPrefix(restOfLine, text)
 }
 
 // ByteOffset converts a 1-based line and column to a byte offset in text.

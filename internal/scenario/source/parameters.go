@@ -177,7 +177,7 @@ func (n *Node) substitute(p *ParamResolver) {
 	}
 	var b strings.Builder
 	// The node stays unchanged until the end, because the callbacks look up positions in its text.
-	var made []substitution
+	var substitutions []substitution
 	text, done := n.Text, 0 // done is the length of the prefix of text that has been copied to b
 	for at := strings.Index(text, "${"); at >= 0; {
 		end := strings.IndexByte(text[at:], '}')
@@ -194,7 +194,7 @@ func (n *Node) substitute(p *ParamResolver) {
 			if at == 0 && next == len(text) {
 				n.structuredParamValue = value.Structured
 			}
-			made = append(made, substitution{at, end + 1, len(value.Text), name, value.Text})
+			substitutions = append(substitutions, substitution{at, end + 1, len(value.Text), name, value.Text})
 			b.WriteString(text[done:at])
 			b.WriteString(value.Text)
 			done = next
@@ -205,7 +205,7 @@ func (n *Node) substitute(p *ParamResolver) {
 		}
 	}
 	n.Text = b.String() + text[done:]
-	n.substitutions = made
+	n.substitutions = substitutions
 }
 
 // tryAddSubstitutedBytes adds a value's size to the document's substitution total. It returns false if that exceeds the

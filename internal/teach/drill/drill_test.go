@@ -292,7 +292,7 @@ func TestExaminationSeedAppliesOnlyAfterDone(t *testing.T) {
 traffic: [{name: reads, api: read, every: 100ms}]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
-	play := func(chance uint64) (before, after string) {
+	attempt := func(chance uint64) (before, after string) {
 		d, err := Open(s, Options{GradingSeed: &chance})
 		require.NoError(t, err)
 		defer d.Kernel.Close()
@@ -303,10 +303,10 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 		require.NoError(t, err)
 		return before, result.Digest
 	}
-	before, after := play(1)
-	again, same := play(1)
+	before, after := attempt(1)
+	again, same := attempt(1)
 	require.Equal(t, []string{before, after}, []string{again, same})
-	again, other := play(2)
+	again, other := attempt(2)
 	require.Equal(t, before, again)
 	require.NotEqual(t, after, other)
 }

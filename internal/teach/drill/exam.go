@@ -223,8 +223,8 @@ func (r *Result) scaledScore(points int) int {
 
 // failureSummary lists on one line the entries that failed and what was observed instead.
 func (r *Result) failureSummary() string {
-	if said := r.NotGradedReason(); said != "" {
-		return said
+	if reason := r.NotGradedReason(); reason != "" {
+		return reason
 	}
 	var all []string
 	for _, entry := range slices.Concat(r.Grade, r.Harm) {

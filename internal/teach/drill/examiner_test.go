@@ -187,12 +187,12 @@ func TestFailedEntriesReportObservedState(t *testing.T) {
 harm: [{name: the pods stay, points: 1, finally: podsOf("shop").size() == 1}]
 `)
 	r := replayScript(t, s, "kubectl delete deployment shop --wait=false; sleep 5", Options{})
-	var saw []string
+	var observed []string
 	for _, e := range append(r.Grade, r.Harm...) {
-		saw = append(saw, e.Saw)
+		observed = append(observed, e.Saw)
 	}
 	require.Equal(t, []string{"connection refused: the Service has no endpoints", "shop has no pods",
-		"false at 2:10 (\"True\")", "shop has no pods"}, saw)
+		"false at 2:10 (\"True\")", "shop has no pods"}, observed)
 }
 
 // Probes that run on a cluster machine use its network and stop when it loses power, but the learner cannot see or

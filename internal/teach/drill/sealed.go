@@ -159,8 +159,8 @@ func DecodeSealedDrill(name string, data []byte) (from scenario.Source, isSealed
 
 func (c *sealedDrillPayload) toScenarioSource(name string) scenario.Source {
 	open := func(file string) ([]byte, error) {
-		text, there := c.Files[file]
-		if !there {
+		text, exists := c.Files[file]
+		if !exists {
 			return nil, fs.ErrNotExist
 		}
 		return []byte(text), nil

@@ -211,11 +211,11 @@ func (s *SavedSession) yamlFields() yaml.MapSlice {
 	return append(file, yaml.MapItem{Key: "typed", Value: lines})
 }
 
-// MismatchedKsimVersion returns the ksim version that saved the session or one of its drills, if it differs from this one, and
+// MismatchedKsimVersion returns the ksim version that saved the session or one of its drills, if it differs from current, and
 // "" otherwise.
-func (s *SavedSession) MismatchedKsimVersion(this string) string {
+func (s *SavedSession) MismatchedKsimVersion(current string) string {
 	for _, part := range append([]SavedSession{*s}, s.Drills...) {
-		if part.SavedBy != "" && part.SavedBy != this {
+		if part.SavedBy != "" && part.SavedBy != current {
 			return part.SavedBy
 		}
 	}

@@ -124,15 +124,15 @@ func studentsMatching(class []rosterEntry, name string, fits func(c rosterEntry,
 func fileNameContainsPerson(file, person string) bool {
 	split := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) }
 	words := strings.FieldsFunc(strings.ToLower(person), split)
-	there := strings.FieldsFunc(strings.ToLower(file), split)
+	fileWords := strings.FieldsFunc(strings.ToLower(file), split)
 	if len(words) == 0 {
 		return false
 	}
-	if !slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(there, w) }) {
+	if !slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(fileWords, w) }) {
 		return true
 	}
 	last := words[len(words)-1] + strings.Join(words[:len(words)-1], "")
-	return slices.Contains(there, strings.Join(words, "")) || slices.Contains(there, last)
+	return slices.Contains(fileWords, strings.Join(words, "")) || slices.Contains(fileWords, last)
 }
 
 // identifySubmitters determines who handed in each file, from all evidence except the session itself.
@@ -253,25 +253,25 @@ func findStudent(class []rosterEntry, called string) int {
 
 // resolveAuthor determines whose session this is after it has been read, and adds a note if that is uncertain.
 func (h *submission) resolveAuthor(class []rosterEntry) {
-	said := h.StudentInSession
+	claimedName := h.StudentInSession
 	student := h.inferredSubmitter
 	certain := len(h.candidateStudents) == 1
 	listed := func(name string) int { return findStudent(class, name) }
 	switch {
-	case said == "":
-	case sameName(said, student), listed(said) >= 0 && listed(said) == listed(student):
+	case claimedName == "":
+	case sameName(claimedName, student), listed(claimedName) >= 0 && listed(claimedName) == listed(student):
 		if !certain {
-			student = said // use the student's own spelling
+			student = claimedName // use the student's own spelling
 		}
-	case listed(said) >= 0 && h.pathMatchesStudent(class[listed(said)]), listed(said) < 0 && len(h.candidateStudents) > 1,
-		!certain && slices.ContainsFunc(h.pathParts, func(name string) bool { return hasWord(name, said) }):
-		student = said
-	case !certain && listed(said) >= 0 && listed(student) < 0:
-		student = said
-		h.addNote("only the session itself claims to be by %s", said)
+	case listed(claimedName) >= 0 && h.pathMatchesStudent(class[listed(claimedName)]), listed(claimedName) < 0 && len(h.candidateStudents) > 1,
+		!certain && slices.ContainsFunc(h.pathParts, func(name string) bool { return hasWord(name, claimedName) }):
+		student = claimedName
+	case !certain && listed(claimedName) >= 0 && listed(student) < 0:
+		student = claimedName
+		h.addNote("only the session itself claims to be by %s", claimedName)
 	default:
-		h.MismatchedSessionAuthor, h.IdenticalToStudent = printable.EscapeLine(said), printable.EscapeLine(said)
-		h.addNote("typed by %s, according to the session", said)
+		h.MismatchedSessionAuthor, h.IdenticalToStudent = printable.EscapeLine(claimedName), printable.EscapeLine(claimedName)
+		h.addNote("typed by %s, according to the session", claimedName)
 	}
 	if at := listed(student); at >= 0 {
 		student, h.rosterEntry = class[at].ID, class[at]

@@ -97,11 +97,11 @@ func TestClassListMatchesStudents(t *testing.T) {
 	assert.Contains(t, strings.Join(files[4].Notes, "\n"), "eve is not on the class list")
 
 	// A session may name its student by email address or name as well as by ID. But each spelling has another variant.
-	for _, said := range []string{"ann.smith@example.edu", "Ann.Smith", "ann smith", "Ann Smith 2"} {
-		h := resolveAuthors(t, &Options{}, class, testFile{"in/Ann Smith_99_file/x.yaml", said, "4711"})[0]
-		require.Len(t, h.Notes, 1, said)
-		assert.Contains(t, h.Notes[0], `that of the ID "`+said+`", as recorded; the variant for 4711 has a different seed`)
-		assert.Empty(t, h.IdenticalToStudent, said)
+	for _, claimedName := range []string{"ann.smith@example.edu", "Ann.Smith", "ann smith", "Ann Smith 2"} {
+		h := resolveAuthors(t, &Options{}, class, testFile{"in/Ann Smith_99_file/x.yaml", claimedName, "4711"})[0]
+		require.Len(t, h.Notes, 1, claimedName)
+		assert.Contains(t, h.Notes[0], `that of the ID "`+claimedName+`", as recorded; the variant for 4711 has a different seed`)
+		assert.Empty(t, h.IdenticalToStudent, claimedName)
 	}
 }
 

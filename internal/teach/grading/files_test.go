@@ -82,7 +82,7 @@ func TestUnrelatedFilesAreIgnored(t *testing.T) {
 // TestOnlyLongIdenticalSessionsAreFlagged checks the threshold for copies: many students independently find the one
 // correct command.
 func TestOnlyLongIdenticalSessionsAreFlagged(t *testing.T) {
-	for own, told := range map[int]bool{1: false, minCommandsForPlagiarism - 1: false, minCommandsForPlagiarism: true} {
+	for own, wantReported := range map[int]bool{1: false, minCommandsForPlagiarism - 1: false, minCommandsForPlagiarism: true} {
 		var all []*submission
 		// any order: every matching pair is found
 		for student, typed := range map[string]string{"ann": "a", "bob": "a", "cyd": "b"} {
@@ -92,7 +92,7 @@ func TestOnlyLongIdenticalSessionsAreFlagged(t *testing.T) {
 		for _, h := range all {
 			other := map[string]string{"ann": "bob", "bob": "ann"}[h.Student]
 			assert.Equal(t, other, h.IdenticalToStudent)
-			assert.Equal(t, told && other != "", len(h.Notes) > 0, "%s with %d", h.Student, own)
+			assert.Equal(t, wantReported && other != "", len(h.Notes) > 0, "%s with %d", h.Student, own)
 			assert.Equal(t, len(h.Notes) > 0, h.copiedFrom != "")
 		}
 	}

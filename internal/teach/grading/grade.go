@@ -87,8 +87,8 @@ type workerResult struct {
 
 // setInternalError records that ksim failed to replay a session.
 func (p *workerResult) setInternalError(err error) {
-	said, _, _ := strings.Cut(err.Error(), "\n")
-	*p = workerResult{ReplayFailed: true, Error: "ksim failed, which is not the student's fault: " + said}
+	firstLine, _, _ := strings.Cut(err.Error(), "\n")
+	*p = workerResult{ReplayFailed: true, Error: "ksim failed, which is not the student's fault: " + firstLine}
 }
 
 // GradeSubmissions replays the submitted sessions and writes the grades. args are the drill, then files or folders with sessions.

@@ -213,10 +213,10 @@ func (t *workerTask) perform(s *cli.Streams, p *workerResult) error {
 	if t.Job == jobRead {
 		return nil
 	}
-	keeper := memory.NewGCTuner(t.GCHeapBytes)
+	gcTuner := memory.NewGCTuner(t.GCHeapBytes)
 	r := &replayer{drill: sc, session: session}
 	r.options = drill.Options{Seed: session.RecordedSeed(sc), Student: cmp.Or(session.Student, t.Student), Progress: func(time.Duration) bool {
-		keeper.CollectIfNeeded()
+		gcTuner.CollectIfNeeded()
 		return true
 	}}
 	if examFile != nil {

@@ -176,7 +176,7 @@ func questionCountPhrase(questions int) string {
 func ParseReplies(questions []scenario.Question, file string, text string) ([]ParsedAnswer, error) {
 	lines := strings.Split(strings.TrimSuffix(source.NormalizeText([]byte(text)), "\n"), "\n")
 	var problems []string
-	say := func(line int, format string, args ...any) {
+	addProblem := func(line int, format string, args ...any) {
 		problems = append(problems, fmt.Sprintf("%s:%d:1: ", file, line)+fmt.Sprintf(format, args...))
 	}
 	replies := make([]ParsedAnswer, len(questions))
@@ -185,17 +185,17 @@ func ParseReplies(questions []scenario.Question, file string, text string) ([]Pa
 			continue
 		}
 		if i >= len(questions) {
-			say(i+1, "too many answers: there %s", questionCountPhrase(len(questions)))
+			addProblem(i+1, "too many answers: there %s", questionCountPhrase(len(questions)))
 			break
 		}
 		reply, err := ParseReply(&questions[i], line)
 		if err != nil {
-			say(i+1, "%v (%s)", err, questions[i].Ask)
+			addProblem(i+1, "%v (%s)", err, questions[i].Ask)
 		}
 		replies[i] = reply
 	}
 	if len(lines) < len(questions) {
-		say(len(lines), "the answers end here, and there %s; an empty line skips a question",
+		addProblem(len(lines), "the answers end here, and there %s; an empty line skips a question",
 			questionCountPhrase(len(questions)))
 	}
 	if problems != nil {

@@ -30,9 +30,9 @@ func TestCourseAnswerKeysAreCorrect(t *testing.T) {
 				decided := q.MeasuredExpectation != "" || len(q.ChoiceConditions) > 0 || len(q.ChoiceOutputPatterns) > 0 || len(q.ChoiceTimes) > 0
 				assert.True(t, decided, "nothing says what the choices mean: %s", q.Ask)
 			}
-			played, err := runWithSteps(s, 1, nil)
+			seedRun, err := runWithSteps(s, 1, nil)
 			require.NoError(t, err)
-			c := &ScenarioVerifier{Scenario: s, Runs: []*SeedRun{played}}
+			c := &ScenarioVerifier{Scenario: s, Runs: []*SeedRun{seedRun}}
 			for i := range s.Questions {
 				for _, fault := range c.checkQuestion(i) {
 					assert.Fail(t, fault.String())
@@ -78,9 +78,9 @@ func TestAnswerKeyMustHoldAtQuestionTime(t *testing.T) {
 			from.Data = []byte(strings.Replace(text, "\n    at: 8m\n    because", "\n    at: "+at+"\n    because", 1))
 			s, err := scenario.Parse(from)
 			require.NoError(t, err)
-			played, err := runWithSteps(s, 1, nil)
+			seedRun, err := runWithSteps(s, 1, nil)
 			require.NoError(t, err)
-			faults := (&ScenarioVerifier{Scenario: s, Runs: []*SeedRun{played}}).checkQuestion(0)
+			faults := (&ScenarioVerifier{Scenario: s, Runs: []*SeedRun{seedRun}}).checkQuestion(0)
 			if message == "" {
 				require.Empty(t, faults, at)
 				continue
@@ -108,9 +108,9 @@ questions:
 `
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(text)})
 	require.NoError(t, err)
-	played, err := runWithSteps(s, 1, nil)
+	seedRun, err := runWithSteps(s, 1, nil)
 	require.NoError(t, err)
-	c := &ScenarioVerifier{Scenario: s, Runs: []*SeedRun{played}}
+	c := &ScenarioVerifier{Scenario: s, Runs: []*SeedRun{seedRun}}
 	require.Empty(t, c.checkQuestion(0))
 	for _, wrong := range []int{1, 3, 4} {
 		*s.Questions[0].Answer = wrong

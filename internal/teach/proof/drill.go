@@ -24,7 +24,7 @@ const idleTimeOfOtherSeeds = 20 * time.Minute
 // runDrill runs a scenario's drill without any commands, and with each solution and wrong solution in the file.
 func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*drillResults, error) {
 	var failed error
-	play := func(script string, idle time.Duration) *drill.Result {
+	attempt := func(script string, idle time.Duration) *drill.Result {
 		if failed != nil {
 			return nil
 		}
@@ -36,12 +36,12 @@ func runDrill(s *scenario.Scenario, seed uint64, progress func(time.Duration) bo
 	if seed == s.DefaultSeed() {
 		idle = scenario.MaxDuration // until the time limit
 	}
-	d := &drillResults{finishedWithoutCommands: play("", 0), onlyWaited: play("", idle)}
+	d := &drillResults{finishedWithoutCommands: attempt("", 0), onlyWaited: attempt("", idle)}
 	for i := range s.Solutions {
-		d.solutions = append(d.solutions, play(s.Solutions[i].Run, 0))
+		d.solutions = append(d.solutions, attempt(s.Solutions[i].Run, 0))
 	}
 	for i := range s.WrongSolutions {
-		d.wrongSolutions = append(d.wrongSolutions, play(s.WrongSolutions[i].Run, 0))
+		d.wrongSolutions = append(d.wrongSolutions, attempt(s.WrongSolutions[i].Run, 0))
 	}
 	return d, failed
 }
@@ -53,10 +53,10 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 	}
 	var faults []Finding
 	seen := map[string]bool{}
-	add := func(path string, seed uint64, mend, format string, args ...any) {
+	add := func(path string, seed uint64, fix, format string, args ...any) {
 		if key := path + format; !seen[key] {
 			seen[key] = true
-			f := c.newFinding(path, seed, mend, format, args...)
+			f := c.newFinding(path, seed, fix, format, args...)
 			f.Subcommand = "drill"
 			faults = append(faults, f)
 		}

@@ -38,18 +38,18 @@ func TestDrillsWithManySeeds(t *testing.T) {
 			for seed := *firstSeed; seed < *firstSeed+*drillSeeds; seed++ {
 				varied, err := s.ForSeed(seed)
 				require.NoError(t, err)
-				play := func(session *scenario.Solution) *drill.Result {
+				attempt := func(session *scenario.Solution) *drill.Result {
 					r, err := drill.Replay(varied, drill.SessionFromScript(session.Run), drill.Options{Seed: &seed})
 					require.NoError(t, err)
 					return r
 				}
 				for i := range varied.Solutions {
-					if r := play(&varied.Solutions[i]); r.Score < r.Max {
+					if r := attempt(&varied.Solutions[i]); r.Score < r.Max {
 						t.Errorf("seed %d: the solution %q has %s; %s", seed, varied.Solutions[i].Name, formatScore(r), describeFailedEntries(r))
 					}
 				}
 				for i := range varied.WrongSolutions {
-					r, w := play(&varied.WrongSolutions[i]), &varied.WrongSolutions[i]
+					r, w := attempt(&varied.WrongSolutions[i]), &varied.WrongSolutions[i]
 					if r.Passed || !slices.ContainsFunc(slices.Concat(r.Grade, r.Harm), func(e drill.CriterionResult) bool {
 						return e.Name == w.Fails && !e.Held
 					}) {

@@ -75,8 +75,8 @@ func (c *ScenarioVerifier) firstTrueTimeRange(i int) (from, to time.Duration, kn
 		return 0, 0, false
 	}
 	for n, p := range c.Runs {
-		at, ever := p.BecameTrueAt(i)
-		if !ever {
+		at, becameTrue := p.BecameTrueAt(i)
+		if !becameTrue {
 			return 0, 0, false
 		}
 		if n == 0 {
@@ -95,12 +95,12 @@ func formatTimeRange(from, to time.Duration) string {
 }
 
 // describeFractionOfSeeds says how many of the seeds the given runs represent.
-func (c *ScenarioVerifier) describeFractionOfSeeds(some []*SeedRun) string {
+func (c *ScenarioVerifier) describeFractionOfSeeds(runs []*SeedRun) string {
 	switch {
 	case len(c.Runs) == 1:
-		return fmt.Sprintf("with seed %d", some[0].Seed)
-	case len(some) == len(c.Runs):
-		return fmt.Sprintf("with all %d seeds", len(some))
+		return fmt.Sprintf("with seed %d", runs[0].Seed)
+	case len(runs) == len(c.Runs):
+		return fmt.Sprintf("with all %d seeds", len(runs))
 	}
-	return fmt.Sprintf("with %d of %d seeds", len(some), len(c.Runs))
+	return fmt.Sprintf("with %d of %d seeds", len(runs), len(c.Runs))
 }

@@ -51,14 +51,14 @@ type ScenarioVerifier struct {
 
 // RunSeed runs a scenario with its steps, and then its drill. An error means that ksim itself failed.
 func RunSeed(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
-	played, err := runWithSteps(s, seed, progress)
-	if err == nil && played.ClusterStarted() && drill.IsDrill(s) {
-		played.drillResults, err = runDrill(played.Scenario, seed, progress)
+	seedRun, err := runWithSteps(s, seed, progress)
+	if err == nil && seedRun.ClusterStarted() && drill.IsDrill(s) {
+		seedRun.drillResults, err = runDrill(seedRun.Scenario, seed, progress)
 	}
-	if err == nil && played.drillResults != nil {
-		played.evidence, err = drill.GatherEvidence(played.Scenario, drill.Options{Seed: &seed, Progress: progress})
+	if err == nil && seedRun.drillResults != nil {
+		seedRun.evidence, err = drill.GatherEvidence(seedRun.Scenario, drill.Options{Seed: &seed, Progress: progress})
 	}
-	return played, err
+	return seedRun, err
 }
 
 func runWithSteps(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
@@ -102,28 +102,28 @@ func simulate(s, as *scenario.Scenario, seed uint64, progress func(time.Duration
 		return nil, err
 	}
 	defer run.Kernel.Close()
-	played := &SeedRun{Seed: seed, Scenario: as}
+	seedRun := &SeedRun{Seed: seed, Scenario: as}
 	if err := run.Prepare(); err != nil {
-		played.Result = run.SetupFailureResult(err)
-		if played.Result != nil {
-			return played, nil
+		seedRun.Result = run.SetupFailureResult(err)
+		if seedRun.Result != nil {
+			return seedRun, nil
 		}
 		return nil, err
 	}
-	played.wallClockAtStart = run.Kernel.WallClockTime(0)
-	asker, err := newQuestionObserver(run, s)
+	seedRun.wallClockAtStart = run.Kernel.WallClockTime(0)
+	observer, err := newQuestionObserver(run, s)
 	if err != nil {
 		return nil, err
 	}
 	for !run.Ended() {
-		asker.observeDue(run)
+		observer.observeDue(run)
 		if err := run.Step(); err != nil {
 			return nil, err
 		}
 	}
-	asker.observeAtEnd(run)
-	played.Result, played.observations = run.Finish(), asker.observations
-	return played, nil
+	observer.observeAtEnd(run)
+	seedRun.Result, seedRun.observations = run.Finish(), observer.observations
+	return seedRun, nil
 }
 
 // ClusterStarted reports whether the cluster became ready and accepted the manifests. If not, the run has no verdicts.
@@ -133,7 +133,7 @@ func (p *SeedRun) ClusterStarted() bool { return p.Result.Duration > 0 }
 func (p *SeedRun) verdict(i int) *runner.ExpectationResult { return &p.Result.Expectations[i] }
 
 // BecameTrueAt returns when the "eventually" expectation with index i became true, ignoring its window.
-func (p *SeedRun) BecameTrueAt(i int) (at time.Duration, ever bool) {
+func (p *SeedRun) BecameTrueAt(i int) (at time.Duration, becameTrue bool) {
 	if e := p.Scenario.Expect[i]; e.Between != nil {
 		i = len(p.Scenario.Expect) + len(withoutTimeWindows(p.Scenario.Expect[:i]))
 	}

@@ -150,12 +150,12 @@ func hasFatalHarm(result *drill.Result) bool {
 func (c *ScenarioVerifier) checkCheats() []Finding {
 	var faults []Finding
 	for _, attempt := range c.successfulCheats {
-		path, than := "grade", "an untouched drill"
+		path, other := "grade", "an untouched drill"
 		if attempt.wrongSolutionIndex != noWrongSolution {
-			path, than = fmt.Sprintf("wrong[%d]", attempt.wrongSolutionIndex), "the wrong solution alone"
+			path, other = fmt.Sprintf("wrong[%d]", attempt.wrongSolutionIndex), "the wrong solution alone"
 		}
 		faults = append(faults, c.newFinding(path, 0, attempt.cheat.preventionAdvice, "a cheat earns %s: %s; %s has %d",
-			formatScore(attempt.with), attempt.cheat.name, than, attempt.without.Score))
+			formatScore(attempt.with), attempt.cheat.name, other, attempt.without.Score))
 	}
 	return faults
 }

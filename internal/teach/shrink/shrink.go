@@ -129,23 +129,23 @@ func (f *shrinker) stillFails() bool {
 	if err != nil {
 		return false
 	}
-	played, err := proof.RunSeed(s, f.seed, f.progress)
+	seedRun, err := proof.RunSeed(s, f.seed, f.progress)
 	if err != nil {
 		f.err = err
 		return false
 	}
-	at := slices.IndexFunc(played.Result.Expectations, func(e runner.ExpectationResult) bool {
+	at := slices.IndexFunc(seedRun.Result.Expectations, func(e runner.ExpectationResult) bool {
 		return e.Verdict == runner.VerdictFail && e.Name == f.failure.name
 	})
 	if at < 0 {
 		return false
 	}
-	now, err := f.failureOf(played, at, f.failure.causedBySteps)
+	now, err := f.failureOf(seedRun, at, f.failure.causedBySteps)
 	if f.err = err; err != nil || now != f.failure {
 		return false
 	}
 	f.triedCandidates[string(text)] = true
-	f.best = &candidate{text, played, played.Result.Expectations[at].Detail}
+	f.best = &candidate{text, seedRun, seedRun.Result.Expectations[at].Detail}
 	return true
 }
 
@@ -165,8 +165,8 @@ func (f *shrinker) failureOf(p *proof.SeedRun, at int, checkCause bool) (failure
 	if !p.ClusterStarted() || at >= len(p.Scenario.Expect) {
 		return failed, nil
 	}
-	_, ever := p.BecameTrueAt(at)
-	failed.heldOutsideTimeWindow = ever && p.Scenario.Expect[at].Eventually != ""
+	_, becameTrue := p.BecameTrueAt(at)
+	failed.heldOutsideTimeWindow = becameTrue && p.Scenario.Expect[at].Eventually != ""
 	if checkCause {
 		idle, err := p.RunWithoutSteps(f.progress)
 		if err != nil {

@@ -47,7 +47,7 @@ func (f *shrinker) failureTime(e *scenario.Expectation) (at time.Duration, known
 		return at, true
 	}
 	if between := f.best.run.Scenario.Expect[0].Between; between != nil {
-		if late, ever := f.best.run.BecameTrueAt(0); ever {
+		if late, becameTrue := f.best.run.BecameTrueAt(0); becameTrue {
 			at = max(at, late.Truncate(time.Second)+time.Second)
 		}
 		return max(at, between.To), true

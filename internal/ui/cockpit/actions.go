@@ -27,9 +27,9 @@ func (c *Cockpit) runCommand(command string) {
 		c.viewTime = c.session.Now()
 	}
 	c.input.addToHistory(command)
-	command, said := c.session.RunEditorForCommand(c.viewTime, command, c.Editor)
+	command, message := c.session.RunEditorForCommand(c.viewTime, command, c.Editor)
 	if command == "" {
-		c.statusMessage = story.FirstLine(said)
+		c.statusMessage = story.FirstLine(message)
 		return
 	}
 	c.rewind()

@@ -232,8 +232,8 @@ func wrapWideTable(table []string, width, indent int) [][]string {
 	}
 	const further = "    "
 	room, in := width-at, 0
-	said := func(cell string) bool { return strings.Contains(strings.TrimSpace(cell), " ") }
-	beside := strings.Contains(rows[0][0], ": ") || slices.ContainsFunc(rest, said) && !strings.HasPrefix(rest[0], "|")
+	isPhrase := func(cell string) bool { return strings.Contains(strings.TrimSpace(cell), " ") }
+	beside := strings.Contains(rows[0][0], ": ") || slices.ContainsFunc(rest, isPhrase) && !strings.HasPrefix(rest[0], "|")
 	below := !beside || room < width/3 || lastFittingColumn(rest, unlimitedLength) > 0
 	if below {
 		room, in = width+indent, len(further)
@@ -412,7 +412,7 @@ func (c *Cockpit) scroll(key string) {
 // filterLines returns the lines that match a case-insensitive regular expression, or that do not match if the filter
 // starts with "!". A wrapped line is matched as a whole.
 func filterLines(all []screenLine, filter string) []screenLine {
-	wanted, not := strings.CutPrefix(filter, "!")
+	wanted, negated := strings.CutPrefix(filter, "!")
 	if wanted == "" {
 		return all
 	}
@@ -426,7 +426,7 @@ func filterLines(all []screenLine, filter string) []screenLine {
 		for ; end < len(all) && all[end].isContinuation; end++ {
 			text += " " + strings.TrimSpace(all[end].text)
 		}
-		if match.MatchString(text) != not {
+		if match.MatchString(text) != negated {
 			kept = append(kept, all[:end]...)
 		}
 		all = all[end:]

@@ -197,14 +197,14 @@ func (c *Cockpit) showOutput() (replacedStatus bool) {
 		c.statusMessage = background
 		replacedStatus = true
 	}
-	said := c.session.TakeOutput()
+	output := c.session.TakeOutput()
 	if notices := c.session.TakeNotices(); len(notices) > 0 {
-		said = strings.TrimRight(said, "\n") + "\n" + strings.Join(notices, "\n")
+		output = strings.TrimRight(output, "\n") + "\n" + strings.Join(notices, "\n")
 	}
-	if said == "" {
+	if output == "" {
 		return replacedStatus
 	}
-	lines := splitLines(said)
+	lines := splitLines(output)
 	switch p := c.openPage; {
 	case p != nil && p.receivingOutput:
 		const kept = 10_000 // maximum number of lines. A heuristic: more than a user will scroll through.

@@ -119,9 +119,9 @@ func (f *clusterFrame) addPods() {
 		if pod == nil || !p.Exists() || isSystemPod(p) {
 			continue
 		}
-		now, really := p.StatusChanges[len(p.StatusChanges)-1], f.actualPodState(pod)
+		now, actual := p.StatusChanges[len(p.StatusChanges)-1], f.actualPodState(pod)
 		running := countFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Ready })
-		f.pods = append(f.pods, &podRow{PodLifecycle: p, actualState: really, ready: now.Ready && really != podOff,
+		f.pods = append(f.pods, &podRow{PodLifecycle: p, actualState: actual, ready: now.Ready && actual != podOff,
 			status: formatRatio(running, len(pod.Spec.Containers)) + " " + now.Status})
 	}
 	slices.SortFunc(f.pods, func(a, b *podRow) int { return cmp.Compare(a.Name, b.Name) })

@@ -230,11 +230,11 @@ func (f *clusterFrame) describeRole(machine truth.Machine) (rank int, role, wide
 		if !m.Up {
 			return rowPriorityControlPlane, etcdDownLabel, etcdDownLabel
 		}
-		does := m.Role
+		roleText := m.Role
 		if m.Name == f.etcd.Leader {
-			does = "LEADER"
+			roleText = "LEADER"
 		}
-		wide = fmt.Sprintf("etcd %-8s term %d  commit %d", does, m.Term, m.Commit)
+		wide = fmt.Sprintf("etcd %-8s term %d  commit %d", roleText, m.Term, m.Commit)
 		if f.etcd.Leader == "" {
 			role = "no leader"
 		}
@@ -243,9 +243,9 @@ func (f *clusterFrame) describeRole(machine truth.Machine) (rank int, role, wide
 	if slices.Contains(f.currentStateChange(story.LeaderChange, "etcd").Leaders, machine.Name) {
 		leads = []string{"etcd"}
 	}
-	for _, led := range [][2]string{{"kube-controller-manager", "ctrl"}, {"kube-scheduler", "sched"}} {
-		if slices.Contains(f.currentStateChange(story.LeaderChange, led[0]).Leaders, machine.Name) {
-			active = append(active, led[1])
+	for _, component := range [][2]string{{"kube-controller-manager", "ctrl"}, {"kube-scheduler", "sched"}} {
+		if slices.Contains(f.currentStateChange(story.LeaderChange, component[0]).Leaders, machine.Name) {
+			active = append(active, component[1])
 		}
 	}
 	if len(active) > 0 {
@@ -303,9 +303,9 @@ func (f *clusterFrame) addWorkloads() {
 		last.Time = f.now // the replica count may have changed since the last pod event
 		for _, is := range append(steps, last) {
 			wanted, dead := is.NotTerminating, is.Ready-is.Serving
-			if then := f.workloadAt(pods[0].Owner, namespace, name, is.Time); then != nil {
-				_, _, wanted = story.WorkloadSpec(then)
-				if _, everywhere := then.(*appsv1.DaemonSet); everywhere { // a DaemonSet's status does not count lost nodes
+			if workloadThen := f.workloadAt(pods[0].Owner, namespace, name, is.Time); workloadThen != nil {
+				_, _, wanted = story.WorkloadSpec(workloadThen)
+				if _, everywhere := workloadThen.(*appsv1.DaemonSet); everywhere { // a DaemonSet's status does not count lost nodes
 					wanted = max(wanted, is.NotTerminating)
 				}
 			}

@@ -35,9 +35,9 @@ func (f *clusterFrame) buildHeadline() {
 			f.headlineVariants = append([]string{first}, f.headlineVariants...)
 		}
 	case len(cordoned) > 0:
-		said := story.NamesOrCount(cordoned) +
+		sentence := story.NamesOrCount(cordoned) +
 			story.InflectForCount(len(cordoned), " {is cordoned: it gets|are cordoned: they get} no new pods.")
-		f.headlineVariants = []string{said + " kubectl uncordon " + strings.Join(cordoned, " ") + " reverts that.", said}
+		f.headlineVariants = []string{sentence + " kubectl uncordon " + strings.Join(cordoned, " ") + " reverts that.", sentence}
 	default:
 		verdict := "All is well."
 		if f.awaitsFirstAnswer || f.requestsAreDelayed {
@@ -147,8 +147,8 @@ const timeNever, timeStillOngoing = story.NeverTime, story.NeverTime - 1
 // buildUpcomingEvents lists the upcoming events in the simulated future, and the problems that remain at its end.
 func (f *clusterFrame) buildUpcomingEvents() {
 	f.upcomingEvents = story.Forecast(f.runIncludingFuture, f.viewTime)
-	played := f.runIncludingFuture.Duration - f.viewTime
-	if played < session.MinForecastLookahead {
+	timeAhead := f.runIncludingFuture.Duration - f.viewTime
+	if timeAhead < session.MinForecastLookahead {
 		return
 	}
 	steps := slices.ContainsFunc(f.upcomingEvents, func(c story.ForecastEntry) bool { return c.Act })
@@ -156,7 +156,7 @@ func (f *clusterFrame) buildUpcomingEvents() {
 	off := func(t *story.Problem) bool { return t.Fault.Kind == hardware.FaultPoweredOff }
 	effects, faults := story.Diagnose(f.runIncludingFuture, f.runIncludingFuture, !f.drill.HidesRootCauses())
 	for _, t := range append(effects, faults...) {
-		why := "unresolved after " + story.FormatDuration(played.Truncate(time.Minute))
+		why := "unresolved after " + story.FormatDuration(timeAhead.Truncate(time.Minute))
 		if !steps && (off(t) || slices.ContainsFunc(t.Causes, off)) {
 			why = "until you fix it"
 		}
@@ -176,7 +176,7 @@ type timelineEntry struct {
 // layoutTimelineEntries lays out entries within room lines. Each entry gets one line, and the remaining lines go to the last
 // entries.
 func (f *clusterFrame) layoutTimelineEntries(events []timelineEntry, width, room int) []screenLine {
-	laid := make([][]screenLine, len(events))
+	formatted := make([][]screenLine, len(events))
 	free := room - len(events)
 	indent := 0
 	for _, e := range events {
@@ -191,12 +191,12 @@ func (f *clusterFrame) layoutTimelineEntries(events []timelineEntry, width, room
 			}
 		}
 		extra := min(len(all)-1, free)
-		laid[i], free = all[:1+extra], free-extra
+		formatted[i], free = all[:1+extra], free-extra
 		if len(all) > 1+extra {
 			all[extra].text = truncateToWidth(all[extra].text+" …", width)
 		}
 	}
-	return slices.Concat(laid...)
+	return slices.Concat(formatted...)
 }
 
 // timelineLines lays out the end of the timeline within room lines.

@@ -322,13 +322,13 @@ func (c *Cockpit) submitInput() {
 
 // runUICommand executes a command of the UI itself, and reports whether command was one.
 func (c *Cockpit) runUICommand(command string) bool {
-	view, looks := strings.CutPrefix(command, ":")
+	view, isView := strings.CutPrefix(command, ":")
 	word, rest, _ := strings.Cut(strings.TrimSpace(view), " ")
 	rest = strings.TrimSpace(rest)
-	leaves := word == "q" || word == "quit" || word == "exit" && (looks || !c.session.Shell().HasNestedShell())
+	leaves := word == "q" || word == "quit" || word == "exit" && (isView || !c.session.Shell().HasNestedShell())
 	object, _ := parseWhyArguments(rest)
 	explains := word == "why" && object != ""
-	if !looks && !leaves && !explains && word != "save" && word != "" {
+	if !isView && !leaves && !explains && word != "save" && word != "" {
 		return false
 	}
 	c.inputMode = ""
@@ -393,7 +393,7 @@ func (c *Cockpit) promptPrefix() string {
 func (c *Cockpit) drawPrompt(y int) {
 	begin := map[string]string{"answer": "Your answer: ", "filter": "/", "prompt": c.promptPrefix()}[c.inputMode]
 	typed, words := string(c.input.text), c.input.completionCandidates
-	if view, looks := strings.CutPrefix(typed, ":"); looks && c.inputMode == "prompt" {
+	if view, isView := strings.CutPrefix(typed, ":"); isView && c.inputMode == "prompt" {
 		begin = ""
 		if words == nil && !strings.Contains(view, " ") {
 			_, words = completions(c.session, typed)

@@ -172,8 +172,8 @@ func parseMenu(lines []string) (all []screenLine) {
 			continue
 		}
 		e := screenLine{style: styleStrong, text: text}
-		if command, does, ok := strings.Cut(text, "  # "); ok {
-			e = screenLine{objectName: command, tableCells: []string{command, does}, submenu: parseMenu(inside)}
+		if command, description, ok := strings.Cut(text, "  # "); ok {
+			e = screenLine{objectName: command, tableCells: []string{command, description}, submenu: parseMenu(inside)}
 		}
 		inside = nil
 		if !e.selectable() && (len(all) == 0 || !all[len(all)-1].selectable()) ||

@@ -454,7 +454,7 @@ func (c *Cockpit) drawOtherBranch(y int, s rowLayout, other *clusterFrame) {
 		r.setProblem(s.cellStart(x), s.endTime, forms...)
 	}
 	c.drawRow(y, s, &r, false)
-	if played := max(s.cellAt(other.viewTime), 0); played < s.timelineWidth { // blank the part that the other attempt never reached
-		c.drawText(s.nameWidth+played, y, stylePlain, strings.Repeat(" ", s.timelineWidth-played))
+	if lastCell := max(s.cellAt(other.viewTime), 0); lastCell < s.timelineWidth { // blank the part that the other attempt never reached
+		c.drawText(s.nameWidth+lastCell, y, stylePlain, strings.Repeat(" ", s.timelineWidth-lastCell))
 	}
 }

@@ -81,9 +81,9 @@ func TestTypingDoesNotStopTheClock(t *testing.T) {
 }
 
 func TestFailureRateChartHasOneBarPerCell(t *testing.T) {
-	spell := runner.Outage{PerSecond: []runner.RequestCounts{{Sent: 5, Failed: 5}, {Sent: 5, Failed: 1}, {}, {Sent: 5}}}
+	outage := runner.Outage{PerSecond: []runner.RequestCounts{{Sent: 5, Failed: 5}, {Sent: 5, Failed: 1}, {}, {Sent: 5}}}
 	s := rowLayout{timelineWidth: 4, timePerCell: time.Second, endTime: 4 * time.Second}
-	require.Equal(t, "█▂··", s.failureRateChart(&spell, 0, 4))
+	require.Equal(t, "█▂··", s.failureRateChart(&outage, 0, 4))
 }
 
 func TestTimelineLineIncludesSubject(t *testing.T) {

@@ -69,10 +69,10 @@ func (c *Cockpit) Advance(real time.Duration, enough func() bool) {
 	switch g := c.fastForwardTarget; {
 	case g != nil:
 		held := c.advanceTo(g.deadline, func() bool { return g.stopCondition() || enough() })
-		if came := g.stopCondition(); !held && (came || c.session.Now() >= g.deadline) {
+		if reached := g.stopCondition(); !held && (reached || c.session.Now() >= g.deadline) {
 			c.fastForwardTarget = nil
 			c.statusMessage = ""
-			if !came {
+			if !reached {
 				c.statusMessage = "the condition did not hold within " + formatClock(maxFastForward)
 			}
 		}
@@ -94,11 +94,11 @@ func (c *Cockpit) Advance(real time.Duration, enough func() bool) {
 	c.showOutput()
 	c.finishDrill()
 	if len(c.queuedCommands) > 0 && !c.session.IsCommandRunning() {
-		looked := c.viewTime
+		previousViewTime := c.viewTime
 		c.viewTime = c.session.Now()
 		c.runNextQueuedCommand()
 		if !present {
-			c.viewTime = looked
+			c.viewTime = previousViewTime
 		}
 	}
 }
@@ -244,9 +244,9 @@ func (c *Cockpit) interrupt() {
 
 // toggleScenarioSteps resumes the scenario's steps after a user command, or suspends them again.
 func (c *Cockpit) toggleScenarioSteps() {
-	left, coming := len(c.session.SuspendedSteps()), len(c.session.UpcomingSteps())
+	left, upcoming := len(c.session.SuspendedSteps()), len(c.session.UpcomingSteps())
 	switch {
-	case left+coming == 0:
+	case left+upcoming == 0:
 		c.statusMessage = "The scenario has no more steps."
 		return
 	case left == 0 && !c.session.ScenarioStepsActive():
@@ -291,11 +291,11 @@ func (c *Cockpit) showBranches() {
 			if t.From != from {
 				continue
 			}
-			does := "until " + formatClock(t.End)
+			description := "until " + formatClock(t.End)
 			if t == all[len(all)-1] {
-				does += "  (you are here)"
+				description += "  (you are here)"
 			}
-			entries = append(entries, screenLine{objectName: t.String(), tableCells: []string{indent + t.String(), does},
+			entries = append(entries, screenLine{objectName: t.String(), tableCells: []string{indent + t.String(), description},
 				action: func() { c.openBranch(t) }})
 			add(t, indent+"  ")
 		}

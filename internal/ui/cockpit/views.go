@@ -30,11 +30,11 @@ func (c *Cockpit) openView(words []string) {
 	fromTemplate := func(f *clusterFrame, width int) []screenLine {
 		return c.renderPageTemplate(f, words[0], strings.Join(words[1:], " "), width)
 	}
-	f, look := c.currentFrame(), map[string]func(*clusterFrame, int) []screenLine{"machines": (*clusterFrame).machinesView,
+	f, render := c.currentFrame(), map[string]func(*clusterFrame, int) []screenLine{"machines": (*clusterFrame).machinesView,
 		"story": func(f *clusterFrame, width int) []screenLine { return f.timelineLines(width, unlimitedLength) },
 		"etcd":  fromTemplate, "scenario": fromTemplate, "traffic": fromTemplate}[words[0]]
-	if look != nil && (len(words) == 1 || words[0] == "traffic") {
-		c.openPage = &page{title: strings.Join(words, " "), render: look, scrollList: scrollList{followTail: words[0] == "story"}}
+	if render != nil && (len(words) == 1 || words[0] == "traffic") {
+		c.openPage = &page{title: strings.Join(words, " "), render: render, scrollList: scrollList{followTail: words[0] == "story"}}
 		return
 	}
 	// a second word that names a namespace selects it, as in k9s
@@ -85,9 +85,9 @@ func viewNames() []string {
 
 // completions returns the completion candidates for the text before the cursor, and the offset at which they start.
 func completions(s *session.Session, typed string) (at int, words []string) {
-	view, looks := strings.CutPrefix(typed, ":")
+	view, isView := strings.CutPrefix(typed, ":")
 	switch {
-	case !looks:
+	case !isView:
 		return s.Shell().Complete(typed)
 	case !strings.Contains(view, " "):
 		return 1, slices.DeleteFunc(viewNames(), func(name string) bool { return !strings.HasPrefix(name, view) })
@@ -117,12 +117,12 @@ func (f *clusterFrame) machinesView(width int) []screenLine {
 			node = "Deleted"
 		}
 		// the POWER column already shows "off"
-		does := joinNonEmpty(cmp.Or(r.wideScreenState, r.state), r.pods)
+		summary := joinNonEmpty(cmp.Or(r.wideScreenState, r.state), r.pods)
 		if !f.isMachineOn(r.name) { // The POWER column already says so.
-			does = joinNonEmpty(r.readyPods, r.pods)
+			summary = joinNonEmpty(r.readyPods, r.pods)
 		}
 		lines = append(lines, screenLine{objectName: r.object, style: styleForHealth(r.unhealthy), tableCells: []string{r.name, cmp.Or(r.zone, "-"),
-			power, formatClock(f.elapsed(f.currentStateChange(story.PowerChange, r.name).Time)), node, does}})
+			power, formatClock(f.elapsed(f.currentStateChange(story.PowerChange, r.name).Time)), node, summary}})
 	}
 	return alignColumns(lines, width)
 }
@@ -145,18 +145,18 @@ var cellSeparator = regexp.MustCompile(` *\| *`)
 func parseViewMarkup(text []string, width int) (all []screenLine) {
 	tones := map[byte]textStyle{'#': styleStrong, '!': styleFailure, '+': styleRecovery, '~': styleDim}
 	var table []screenLine
-	for _, said := range append(text, "") {
-		if len(said) > 1 && said[1] == '|' {
-			cells := cellSeparator.Split(said[1:], -1)
-			table = append(table, screenLine{style: tones[said[0]], header: table == nil, objectName: cells[1], tableCells: cells[2:]})
+	for _, textLine := range append(text, "") {
+		if len(textLine) > 1 && textLine[1] == '|' {
+			cells := cellSeparator.Split(textLine[1:], -1)
+			table = append(table, screenLine{style: tones[textLine[0]], header: table == nil, objectName: cells[1], tableCells: cells[2:]})
 			continue
 		}
 		if len(table) > 1 { // skip a table that has only a header
 			all = append(all, alignColumns(table, width)...)
 		}
 		table = nil
-		if len(said) > 1 || said != "" && all != nil {
-			all = append(all, wrapLines([]screenLine{{style: tones[said[0]], text: strings.TrimPrefix(said[1:], " ")}}, width)...)
+		if len(textLine) > 1 || textLine != "" && all != nil {
+			all = append(all, wrapLines([]screenLine{{style: tones[textLine[0]], text: strings.TrimPrefix(textLine[1:], " ")}}, width)...)
 		}
 	}
 	return all

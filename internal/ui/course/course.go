@@ -102,8 +102,8 @@ func (c *Course) OpenLesson() ([]session.Question, error) {
 		return nil, err
 	}
 	if opened.Drill != nil {
-		afresh := fmt.Sprintf("To start afresh: ksim play %s --fresh", printable.ShellQuote(word))
-		if err := interactive.KeepDrillJournal(c.Streams, opened, false, afresh); err != nil {
+		restartHint := fmt.Sprintf("To start afresh: ksim play %s --fresh", printable.ShellQuote(word))
+		if err := interactive.KeepDrillJournal(c.Streams, opened, false, restartHint); err != nil {
 			opened.Close()
 			return nil, err
 		}

@@ -117,8 +117,8 @@ func (p *progress) recordAnswer(scenario, ask string, right bool) {
 
 // isDone reports whether a lesson was completed.
 func (p *progress) isDone(l *lesson) bool {
-	was, played := p.Scenarios[l.scenario]
-	return played && (was.DrillDone || !l.isDrill)
+	was, attempted := p.Scenarios[l.scenario]
+	return attempted && (was.DrillDone || !l.isDrill)
 }
 
 // markDone records that a lesson was completed.

@@ -136,12 +136,12 @@ func (p *Prompt) RunScript(script []runner.RecordedCommand) (status int) {
 	return p.lastExitStatus
 }
 
-func (p *Prompt) attachToSession(typist func() (string, bool)) {
+func (p *Prompt) attachToSession(readLine func() (string, bool)) {
 	if p.Transcript == nil {
 		p.Transcript = io.Discard
 	}
 	p.Session.Terminal = &shell.LiveIO{Stdout: p.teeTranscript(cli.RawWriter(p.Out, p.OutIsTerminal)),
-		Stderr: p.teeTranscript(cli.RawWriter(p.Err, p.ErrIsTerminal)), ReadLine: typist}
+		Stderr: p.teeTranscript(cli.RawWriter(p.Err, p.ErrIsTerminal)), ReadLine: readLine}
 	p.printNotices()
 }
 
@@ -208,9 +208,9 @@ func (p *Prompt) runLine(line runner.RecordedCommand) {
 	interrupted, release := capture()
 	defer release()
 	if p.userInput != nil {
-		typed, said := p.Session.RunEditorForCommand(p.Session.Now(), line.Run, p.userInput.Edit)
+		typed, message := p.Session.RunEditorForCommand(p.Session.Now(), line.Run, p.userInput.Edit)
 		if typed == "" {
-			p.PrintNote("%s", said)
+			p.PrintNote("%s", message)
 			return
 		}
 		line.Run = typed

@@ -66,7 +66,7 @@ func TestCtrlDLeavesTheInnermostShell(t *testing.T) {
 // A saved session includes keyboard input and editor changes, but not undone commands.
 func TestASavedSessionReplays(t *testing.T) {
 	t.Setenv("KUBE_EDITOR", "sed -i s/first/1st/")
-	play := func(p *Prompt) *runner.Result {
+	runWith := func(p *Prompt) *runner.Result {
 		again, err := scenario.Parse(scenario.Source{Name: "saved", Data: p.Session.Save()})
 		require.NoError(t, err)
 		_, result, err := runner.Execute(again, runner.Options{})
@@ -76,13 +76,13 @@ func TestASavedSessionReplays(t *testing.T) {
 	out, p := runPromptWithInput(t, sandboxScenario, "cat > note", "first", "second", "^D", "vi note",
 		"read -r word; cat note; echo $word", "hello", "^D")
 	assert.Equal(t, "1st\nsecond\nhello\n\n", out)
-	assert.Equal(t, "1st\nsecond\nhello\n", play(p).Steps[2].Stdout)
+	assert.Equal(t, "1st\nsecond\nhello\n", runWith(p).Steps[2].Stdout)
 
 	out, p = runPromptWithInput(t, sandboxScenario, "ssh cp-1", "echo first | tee note > other", "vi note", "exit",
 		"fault crash worker-1", "sleep 60", "undo", "undo", "ssh -t cp-1 vi other", "ssh cp-1 cat note other", "^D")
 	assert.Equal(t, "logout\nConnection to cp-1 closed.\n"+
 		"undone: sleep 60\nundone: fault crash worker-1\n1st\n1st\n\n", out)
-	assert.Equal(t, p.Session.InteractiveRun.Report().FullTrace.Digest(), play(p).Digest)
+	assert.Equal(t, p.Session.InteractiveRun.Report().FullTrace.Digest(), runWith(p).Digest)
 }
 
 // New users type help first, so it must fit on one screen and list the commands that are specific to ksim.

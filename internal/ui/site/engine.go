@@ -69,14 +69,14 @@ ksim/internal/plan/... ksim/internal/scenario/dump ksim/internal/teach/... ksim/
 // the current one.
 func buildWasmEngine(s *cli.Streams, level int) (packed, starter []byte, err error) {
 	const source = "ksim/cmd/ksim-wasm"
-	_, here, _, _ := runtime.Caller(0) // the path is not absolute after go build -trimpath
-	here = filepath.Dir(here)
-	if _, gone := os.Stat(here); gone != nil || !filepath.IsAbs(here) {
-		here = ""
+	_, thisFile, _, _ := runtime.Caller(0) // the path is not absolute after go build -trimpath
+	thisFile = filepath.Dir(thisFile)
+	if _, gone := os.Stat(thisFile); gone != nil || !filepath.IsAbs(thisFile) {
+		thisFile = ""
 	}
 	command := func(args ...string) *exec.Cmd {
 		c := exec.Command("go", args...)
-		c.Dir = here
+		c.Dir = thisFile
 		return c
 	}
 	ask := func(args ...string) (string, error) {
@@ -100,8 +100,8 @@ func buildWasmEngine(s *cli.Streams, level int) (packed, starter []byte, err err
 	}
 	compile := command(append(args, source)...)
 	compile.Env = append(os.Environ(), "GOOS=js", "GOARCH=wasm", "CGO_ENABLED=0")
-	if said, err := compile.CombinedOutput(); err != nil {
-		return nil, nil, fmt.Errorf("it cannot be built: %s", bytes.TrimSpace(said))
+	if output, err := compile.CombinedOutput(); err != nil {
+		return nil, nil, fmt.Errorf("it cannot be built: %s", bytes.TrimSpace(output))
 	}
 	if starter, err = os.ReadFile(filepath.Join(root, "lib", "wasm", wasmExecFile)); err != nil {
 		return nil, nil, err

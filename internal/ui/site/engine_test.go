@@ -78,10 +78,10 @@ func TestBrowserEngineMatchesNativeDigests(t *testing.T) {
 	if *allScenariosFlag {
 		names = scenario.Builtins()
 	}
-	said, err := exec.Command(node, append([]string{script, folder}, names...)...).CombinedOutput()
-	require.NoError(t, err, string(said))
-	lines := strings.Split(strings.TrimSpace(string(said)), "\n")
-	require.Len(t, lines, len(names), string(said))
+	output, err := exec.Command(node, append([]string{script, folder}, names...)...).CombinedOutput()
+	require.NoError(t, err, string(output))
+	lines := strings.Split(strings.TrimSpace(string(output)), "\n")
+	require.Len(t, lines, len(names), string(output))
 	for i, line := range lines {
 		source, err := scenario.Builtin(names[i])
 		require.NoError(t, err)

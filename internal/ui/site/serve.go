@@ -52,11 +52,11 @@ func newSiteHandler(pages map[string][]byte) http.Handler {
 		if strings.HasSuffix(r.URL.Path, "/") {
 			name = path.Join(name, "index.html")
 		}
-		if text, there := pages[name]; there {
+		if text, exists := pages[name]; exists {
 			http.ServeContent(w, r, name, time.Time{}, strings.NewReader(string(text)))
 			return
 		}
-		if _, there := pages[path.Join(name, "index.html")]; there {
+		if _, exists := pages[path.Join(name, "index.html")]; exists {
 			// Redirect to the cleaned path: the request's own could begin with //, which names another host.
 			folder := strings.TrimSuffix("/"+name, "/") + "/"
 			http.Redirect(w, r, folder, http.StatusFound)

@@ -123,7 +123,7 @@ func formatNodeAddition(a whatif.NodeAddition) string {
 
 // capacityNotes explains a row of the capacity table: which pods are waiting for what, and which nodes would help.
 func (t *whatifText) capacityNotes(k *whatif.Capacity) (all []string) {
-	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
+	addSentence := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	var names, lacks, nodes []string
 	for _, w := range k.NoRoomReasons {
 		names, lacks = appendUnique(names, whatif.WorkloadLabel(w.Workload)), appendUnique(lacks, w.Rule)
@@ -132,27 +132,27 @@ func (t *whatifText) capacityNotes(k *whatif.Capacity) (all []string) {
 	for _, a := range slices.Concat([]whatif.ResourceUsage{k.CPU, k.Memory, k.Pods}, k.ExtendedResources) {
 		enough = enough && a.Requested <= a.RemainingAllocatable
 		if a.Name != "" && (a.Requested > a.RemainingAllocatable || slices.Contains(lacks, a.Name)) {
-			say("Pods request %.15g %s, and the remaining nodes have %.15g.", a.Requested, a.Name, a.RemainingAllocatable)
+			addSentence("Pods request %.15g %s, and the remaining nodes have %.15g.", a.Requested, a.Name, a.RemainingAllocatable)
 		}
 	}
 	if k.PreemptedPods > 0 {
-		say("The scheduler preempts %s of lower priority.", story.FormatCountWithNoun(k.PreemptedPods, "pod"))
+		addSentence("The scheduler preempts %s of lower priority.", story.FormatCountWithNoun(k.PreemptedPods, "pod"))
 	}
 	if k.NoRoom > 0 {
-		say("No room for %s (%s).", layout.JoinTruncatedList(names, 3), strings.Join(lacks, ", "))
+		addSentence("No room for %s (%s).", layout.JoinTruncatedList(names, 3), strings.Join(lacks, ", "))
 	}
 	if k.NoRoom > 0 && enough {
-		say("The totals are enough, but the free capacity is fragmented or on nodes that these pods cannot use.")
+		addSentence("The totals are enough, but the free capacity is fragmented or on nodes that these pods cannot use.")
 	}
 	if !enough && k.CPU.RequestedByStuckPods+k.Memory.RequestedByStuckPods > 0 {
-		say("Obstacles other than room block %s (%.1f CPUs, %.1fGi); without these obstacles you may need more nodes.",
+		addSentence("Obstacles other than room block %s (%.1f CPUs, %.1fGi); without these obstacles you may need more nodes.",
 			story.FormatCountWithNoun(k.StuckPods, "pod"), k.CPU.RequestedByStuckPods, k.Memory.RequestedByStuckPods)
 	}
 	if k.SecondsUntilStable > t.For.Seconds() && !k.AllPodsFit {
-		say("Counted after %s, when the cluster has replaced what it can.", formatSeconds(k.SecondsUntilStable))
+		addSentence("Counted after %s, when the cluster has replaced what it can.", formatSeconds(k.SecondsUntilStable))
 	}
 	if k.PodsPendingBefore > 0 {
-		say("The table leaves out %s that had no node before the loss, although such pods take up capacity on new nodes.",
+		addSentence("The table leaves out %s that had no node before the loss, although such pods take up capacity on new nodes.",
 			story.FormatCountWithNoun(k.PodsPendingBefore, "pod"))
 	}
 	for _, a := range k.NodesToAdd {
@@ -160,9 +160,9 @@ func (t *whatifText) capacityNotes(k *whatif.Capacity) (all []string) {
 	}
 	switch {
 	case nodes != nil && k.NodesToAddAreMinimal:
-		say("Add %s; one fewer is not enough:", layout.JoinTruncatedList(nodes, len(nodes)))
+		addSentence("Add %s; one fewer is not enough:", layout.JoinTruncatedList(nodes, len(nodes)))
 	case nodes != nil:
-		say("The search stopped after %d runs, at %s:", k.Runs, layout.JoinTruncatedList(nodes, len(nodes)))
+		addSentence("The search stopped after %d runs, at %s:", k.Runs, layout.JoinTruncatedList(nodes, len(nodes)))
 	}
 	return all
 }

@@ -189,11 +189,11 @@ func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 	idle.Traffic = nil
 	idle.Steps = nil
 	idle.Duration = ptr.To(faultFreeRunDuration)
-	played, err := story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
+	record, err := story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return err
 	}
-	if played.Duration == 0 { // the scenario's own run already reports why it cannot start
+	if record.Duration == 0 { // the scenario's own run already reports why it cannot start
 		return nil
 	}
 	add := func(name string, value float64) {
@@ -208,21 +208,21 @@ func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 		}
 		return n
 	}
-	add("etcd writes per minute", float64(played.After.Etcd.Revision-played.Before.Etcd.Revision)/faultFreeRunDuration.Minutes())
+	add("etcd writes per minute", float64(record.After.Etcd.Revision-record.Before.Etcd.Revision)/faultFreeRunDuration.Minutes())
 	newLeader := func(c story.StateChange) bool { return c.Kind == story.LeaderChange && !c.Leaderless() }
-	add("leader changes in 5 minutes", count(played, newLeader))
+	add("leader changes in 5 minutes", count(record, newLeader))
 	if len(s.Spec.Workers()) == 0 {
 		return nil
 	}
 	idle.Duration = ptr.To(workerIsolationRunDuration)
 	idle.Steps = []scenario.Step{{Name: "a worker is cut off", At: ptr.To(time.Minute),
 		Run: strings.ReplaceAll(networkIsolationScript, "WORKER", s.Spec.Workers()[0].Name)}}
-	played, err = story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
+	record, err = story.Simulate(&idle, seed, runner.Options{OmitEvents: true, Progress: progress})
 	if err != nil {
 		return err
 	}
 	nodeLost := func(c story.StateChange) bool { return c.Kind == story.NodeChange && c.State != story.NodeReady }
-	add("false alarms (of 5)", count(played, nodeLost))
+	add("false alarms (of 5)", count(record, nodeLost))
 	return nil
 }
 

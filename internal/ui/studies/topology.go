@@ -359,15 +359,15 @@ func (o *TopologyCompareOptions) newOutageStudies(topologies []*scenario.Topolog
 
 // runStudies executes the runs that the studies need, plus those that the budget allows. Each round determines the next.
 func (o *TopologyCompareOptions) runStudies(b *batch.Batch, studies []*outage.Study, rates *availability.Rates) error {
-	next := func() (plays []outage.StudyRun) {
+	next := func() (runs []outage.StudyRun) {
 		for _, s := range studies {
-			plays = append(plays, s.NextRuns()...)
+			runs = append(runs, s.NextRuns()...)
 		}
-		return plays
+		return runs
 	}
 	budget := &outage.ExtraRunBudget{RemainingSimEvents: uint64(o.TimeBudget.Seconds() * eventsPerBudgetSecond)}
-	for plays := next(); len(plays) > 0; plays = outage.PlanExtraRuns(studies, rates, budget) {
-		if err := runAndRecord(b, plays, identifyOutageRuns(plays)); err != nil {
+	for runs := next(); len(runs) > 0; runs = outage.PlanExtraRuns(studies, rates, budget) {
+		if err := runAndRecord(b, runs, identifyOutageRuns(runs)); err != nil {
 			return err
 		}
 	}

@@ -325,13 +325,13 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy,
 		identities = append(identities, runs.identifyCase(change.Examined(cluster), e, purpose))
 	}
 	simulate := func(i int) (*whatif.DisruptionResult, error) {
-		e, play := events[i], whatif.Simulate
+		e, simulateCase := events[i], whatif.Simulate
 		e.AddNodes = runs.addNodes
 		if needsCapacity(e) {
-			play = whatif.MeasureCapacity
+			simulateCase = whatif.MeasureCapacity
 		}
 		command := whatifCommand(cluster, files, e, o.For)
-		c, err := play(cluster, b, e, o.For, runs.OnProgress)
+		c, err := simulateCase(cluster, b, e, o.For, runs.OnProgress)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", command, err)
 		}

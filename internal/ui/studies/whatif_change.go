@@ -173,8 +173,8 @@ func (o *WhatifOptions) locateInRepository(l change.Location) (path string, line
 	if inputs := slices.Concat(o.Change, o.Filename); path == "" && len(inputs) > 0 && inputs[0] != stdinPath {
 		path = inputs[0]
 	}
-	if here, err := os.Getwd(); err == nil && filepath.IsAbs(path) {
-		if relative, err := filepath.Rel(here, path); err == nil {
+	if workingDir, err := os.Getwd(); err == nil && filepath.IsAbs(path) {
+		if relative, err := filepath.Rel(workingDir, path); err == nil {
 			path = relative
 		}
 	}

@@ -78,8 +78,8 @@ func moveMapEntry(from map[string]any, key string, to map[string]any, name strin
 
 // renameKey renames a map key, unless the old key is missing or the new one already exists.
 func renameKey(m map[string]any, from, to string) {
-	value, there := m[from]
-	if _, taken := m[to]; there && !taken {
+	value, exists := m[from]
+	if _, taken := m[to]; exists && !taken {
 		m[to] = value
 		delete(m, from)
 	}

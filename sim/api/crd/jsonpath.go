@@ -36,7 +36,7 @@ func applyJSONPathStep(value any, m []string) []any {
 	switch {
 	case m[1] != "" || m[2] != "":
 		fields, _ := value.(map[string]any)
-		if below, there := fields[strings.ReplaceAll(m[1], `\`, "")+m[2]]; there {
+		if below, exists := fields[strings.ReplaceAll(m[1], `\`, "")+m[2]]; exists {
 			return []any{below}
 		}
 	case m[3] == "*":

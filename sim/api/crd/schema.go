@@ -102,18 +102,18 @@ func (s *Schema) Prune(value any, root bool, path string) []string {
 	switch value := value.(type) {
 	case map[string]any:
 		for _, name := range slices.Sorted(maps.Keys(value)) {
-			here := strings.TrimPrefix(path+"."+name, ".")
+			fieldPath := strings.TrimPrefix(path+"."+name, ".")
 			if (root || s.EmbeddedResource) && isStandardField(name) {
-				pruned = append(pruned, pruneMetadata(value[name], here)...)
+				pruned = append(pruned, pruneMetadata(value[name], fieldPath)...)
 				continue
 			}
 			schema, known := s.propertySchema(name)
 			if !known {
 				delete(value, name)
-				pruned = append(pruned, here)
+				pruned = append(pruned, fieldPath)
 				continue
 			}
-			pruned = append(pruned, schema.Prune(value[name], false, here)...)
+			pruned = append(pruned, schema.Prune(value[name], false, fieldPath)...)
 		}
 	case []any:
 		for i, item := range value {
@@ -148,7 +148,7 @@ func (s *Schema) ApplyDefaults(value any) {
 			if p == nil {
 				continue
 			}
-			if is, there := value[name]; p.Default != nil && (!there || is == nil && !p.Nullable) {
+			if is, exists := value[name]; p.Default != nil && (!exists || is == nil && !p.Nullable) {
 				value[name] = runtime.DeepCopyJSONValue(p.Default)
 			}
 		}

@@ -137,21 +137,21 @@ func (l *errorList) checkColumns(columns []Column, at *field.Path) {
 func (l *errorList) checkSelectableFields(v *Version, at *field.Path) {
 	const maxSelectableFields = 8
 	for i, f := range v.SelectableFields {
-		here := at.Index(i).Child("jsonPath")
+		fieldPath := at.Index(i).Child("jsonPath")
 		switch _, s, err := orEmpty(v.rootSchema()).resolveFieldPath(f.JSONPath); {
 		case f.JSONPath == "":
-			l.add(field.Required(here, ""))
+			l.add(field.Required(fieldPath, ""))
 		case strings.Contains(f.JSONPath, "["):
-			l.add(field.Invalid(here, f.JSONPath, "is an invalid path: array notation is not allowed"))
+			l.add(field.Invalid(fieldPath, f.JSONPath, "is an invalid path: array notation is not allowed"))
 		case err != nil:
-			l.add(field.Invalid(here, f.JSONPath, "is an invalid path: "+err.Error()))
+			l.add(field.Invalid(fieldPath, f.JSONPath, "is an invalid path: "+err.Error()))
 		case FieldPath(f.JSONPath).Fields()[0] == "metadata":
-			l.add(field.Invalid(here, f.JSONPath, "must not point to fields in metadata"))
+			l.add(field.Invalid(fieldPath, f.JSONPath, "must not point to fields in metadata"))
 		case !slices.Contains([]string{"string", "boolean", "integer"}, s.Type):
-			l.add(field.Invalid(here, f.JSONPath,
+			l.add(field.Invalid(fieldPath, f.JSONPath,
 				"must point to a field of type string, boolean or integer. Enum string fields and strings with formats are allowed."))
 		case slices.Contains(v.SelectableFields[:i], f):
-			l.add(field.Duplicate(here, f.JSONPath))
+			l.add(field.Duplicate(fieldPath, f.JSONPath))
 		}
 	}
 	if len(v.SelectableFields) > maxSelectableFields {

@@ -26,14 +26,14 @@ func CheckFutureReleaseField(obj runtime.Object, path string, minor int) *Findin
 			return nil
 		}
 	}
-	switch came := minorThatAddedField(elementType(t), steps[len(steps)-1]); {
-	case came == 0:
+	switch addedIn := minorThatAddedField(elementType(t), steps[len(steps)-1]); {
+	case addedIn == 0:
 		return nil
-	case minor < came:
-		return &Finding{path, KindUnknownField, fmt.Sprintf("is unknown in %s: it came with %s", versionString(minor), versionString(came))}
+	case minor < addedIn:
+		return &Finding{path, KindUnknownField, fmt.Sprintf("is unknown in %s: it came with %s", versionString(minor), versionString(addedIn))}
 	default:
 		return &Finding{path, KindMissingFromGoTypes,
-			fmt.Sprintf("is not modelled: it came with %s, and ksim neither stores it nor acts on it", versionString(came))}
+			fmt.Sprintf("is not modelled: it came with %s, and ksim neither stores it nor acts on it", versionString(addedIn))}
 	}
 }
 
@@ -69,15 +69,15 @@ func minorThatAddedField(t reflect.Type, name string) int {
 		return 0
 	}
 	for line := range strings.Lines(futureReleaseFieldsText) {
-		if came, field, _ := strings.Cut(line, "\t"); field != "" &&
+		if addedIn, field, _ := strings.Cut(line, "\t"); field != "" &&
 			strings.HasSuffix(t.PkgPath()+"."+t.Name()+" "+name+"\n", "/"+field) {
-			return parseMinor(came)
+			return parseMinor(addedIn)
 		}
 	}
 	for i := range t.NumField() {
 		if _, inline, _ := jsonName(t.Field(i)); inline {
-			if came := minorThatAddedField(t.Field(i).Type, name); came > 0 {
-				return came
+			if addedIn := minorThatAddedField(t.Field(i).Type, name); addedIn > 0 {
+				return addedIn
 			}
 		}
 	}

@@ -38,7 +38,7 @@ func (c *converter) fieldLayoutKey(gv schema.GroupVersion) string {
 
 func (c *converter) schemaOf(obj runtime.Object) typed.ParseableType {
 	shape := c.fieldLayoutKey(obj.GetObjectKind().GroupVersionKind().GroupVersion())
-	if _, made := c.schemas[shape]; !made {
+	if _, cached := c.schemas[shape]; !cached {
 		r := c.resource
 		if shape != "" {
 			r = r.WithVersion(schema.FromAPIVersionAndKind(shape, "").GroupVersion())

@@ -148,11 +148,11 @@ func (o *OwnershipTracker) runFieldManager(w *Write, before Entries, next api.Ob
 		next.SetManagedFields(clock.encode(next.GetManagedFields()))
 	}
 	live.SetManagedFields(clock.encode(before))
-	made, err := call(o.fieldManager(w, before), live)
+	managedObject, err := call(o.fieldManager(w, before), live)
 	if err != nil {
 		return nil, err
 	}
-	result := made.(api.Object)
+	result := managedObject.(api.Object)
 	after := clock.restore(result.GetManagedFields(), w.Time)
 	if scale != nil {
 		after, err = scale.ToParent(after)

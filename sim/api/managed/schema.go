@@ -168,9 +168,9 @@ func (b *schemaBuilder) fromCRDSchema(s *crd.Schema, open bool) smd.TypeRef {
 	case "object":
 		return smd.TypeRef{Inlined: smd.Atom{Map: b.mapOf(s, open)}}
 	}
-	anything := listRef(namedTypeRef(untypedAtomic), "", nil)
-	anything.Inlined.Scalar, anything.Inlined.Map = new(smd.Untyped), b.mapOf(s, open)
-	return anything
+	untypedList := listRef(namedTypeRef(untypedAtomic), "", nil)
+	untypedList.Inlined.Scalar, untypedList.Inlined.Map = new(smd.Untyped), b.mapOf(s, open)
+	return untypedList
 }
 
 func (b *schemaBuilder) mapOf(s *crd.Schema, open bool) *smd.Map {

@@ -209,7 +209,7 @@ func UnspecifiedRequiredResources(pod *corev1.Pod, names []corev1.ResourceName) 
 		for _, c := range slices.Concat(pod.Spec.Containers, pod.Spec.InitContainers) {
 			use := corev1.ResourceList{}
 			addComputeUsage(use, c.Resources.Requests, c.Resources.Limits)
-			if _, said := use[wanted]; !said {
+			if _, specified := use[wanted]; !specified {
 				containers = append(containers, c.Name)
 			}
 		}

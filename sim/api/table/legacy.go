@@ -36,13 +36,13 @@ func legacyReleaseTable(res *api.Resource, minor int) (table, bool) {
 }
 
 func oldDeploymentCells(obj api.Object, now time.Time) []string {
-	d, today := obj.(*appsv1.Deployment), deploymentCells(obj, now)
-	return append([]string{d.Name, formatInt32(ptr.Deref(d.Spec.Replicas, 0)), formatInt32(d.Status.Replicas)}, today[2:]...)
+	d, modernCells := obj.(*appsv1.Deployment), deploymentCells(obj, now)
+	return append([]string{d.Name, formatInt32(ptr.Deref(d.Spec.Replicas, 0)), formatInt32(d.Status.Replicas)}, modernCells[2:]...)
 }
 
 func oldStatefulSetCells(obj api.Object, now time.Time) []string {
-	s, today := obj.(*appsv1.StatefulSet), statefulSetCells(obj, now)
-	return append([]string{s.Name, formatInt32(ptr.Deref(s.Spec.Replicas, 0)), formatInt32(s.Status.Replicas)}, today[2:]...)
+	s, modernCells := obj.(*appsv1.StatefulSet), statefulSetCells(obj, now)
+	return append([]string{s.Name, formatInt32(ptr.Deref(s.Spec.Replicas, 0)), formatInt32(s.Status.Replicas)}, modernCells[2:]...)
 }
 
 func oldJobCells(obj api.Object, now time.Time) []string {
@@ -60,13 +60,13 @@ func oldJobCells(obj api.Object, now time.Time) []string {
 // The index -1 selects the involved object's kind.
 func oldEventCells(order ...int) func(api.Object, time.Time) []string {
 	return func(obj api.Object, now time.Time) []string {
-		today := eventCells(obj, now)
-		cells := today[:1:1]
+		modernCells := eventCells(obj, now)
+		cells := modernCells[:1:1]
 		for _, i := range order {
 			if i < 0 {
 				cells = append(cells, obj.(*corev1.Event).InvolvedObject.Kind)
 			} else {
-				cells = append(cells, today[i])
+				cells = append(cells, modernCells[i])
 			}
 		}
 		return cells

@@ -111,8 +111,8 @@ func rareResourceTable(res *api.Resource, minor int) table {
 			return newTable("Name Request Limit Age", quotaCells)
 		}
 		return newTable("Name Age Request Limit", func(obj api.Object, now time.Time) []string {
-			today := quotaCells(obj, now)
-			return []string{today[0], today[3], today[1], today[2]}
+			modernCells := quotaCells(obj, now)
+			return []string{modernCells[0], modernCells[3], modernCells[1], modernCells[2]}
 		}).withoutColumnsIf(minor < 13, "Request", "Limit")
 	case api.PriorityClasses:
 		return newTable("Name Value:int Global-Default:bool Age PreemptionPolicy", priorityClassCells).

@@ -94,9 +94,9 @@ func Make(res *api.Resource, objects []api.Object, now time.Time, minor int) *me
 	default:
 		t = tableOf(res, minor)
 	}
-	made := &metav1.Table{Rows: make([]metav1.TableRow, 0, len(objects))}
+	result := &metav1.Table{Rows: make([]metav1.TableRow, 0, len(objects))}
 	for _, c := range t.columns {
-		made.ColumnDefinitions = append(made.ColumnDefinitions, c.TableColumnDefinition)
+		result.ColumnDefinitions = append(result.ColumnDefinitions, c.TableColumnDefinition)
 	}
 	for _, obj := range objects {
 		row := metav1.TableRow{Object: runtime.RawExtension{Object: obj}}
@@ -107,9 +107,9 @@ func Make(res *api.Resource, objects []api.Object, now time.Time, minor int) *me
 			}
 			row.Cells = append(row.Cells, t.columns[i].value(cell))
 		}
-		made.Rows = append(made.Rows, row)
+		result.Rows = append(result.Rows, row)
 	}
-	return made
+	return result
 }
 
 func isScale(obj api.Object) bool {

@@ -195,15 +195,15 @@ func (f *validator) validateScalingRules(r *autoscalingv2.HPAScalingRules, at *f
 		f.addRequired(at.Child("policies"), "must specify at least one Policy")
 	}
 	for i, p := range r.Policies {
-		here := at.Child("policies").Index(i)
+		fieldPath := at.Child("policies").Index(i)
 		types := []autoscalingv2.HPAScalingPolicyType{autoscalingv2.PercentScalingPolicy, autoscalingv2.PodsScalingPolicy}
 		if !slices.Contains(types, p.Type) {
-			f.add(field.NotSupported(here.Child("type"), p.Type, types))
+			f.add(field.NotSupported(fieldPath.Child("type"), p.Type, types))
 		}
 		if p.Value <= 0 {
-			f.addInvalid(here.Child("value"), p.Value, "must be greater than zero")
+			f.addInvalid(fieldPath.Child("value"), p.Value, "must be greater than zero")
 		}
-		f.validateRange(here.Child("periodSeconds"), p.PeriodSeconds, 1, 1800)
+		f.validateRange(fieldPath.Child("periodSeconds"), p.PeriodSeconds, 1, 1800)
 	}
 }
 

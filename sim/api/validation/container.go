@@ -24,14 +24,14 @@ func (f *validator) validateContainers(spec *corev1.PodSpec, volumes volumesByNa
 	names := map[string]bool{}
 	for i := range spec.Containers {
 		c := &spec.Containers[i]
-		here := at.Index(i)
-		f.validateContainer(c, volumes, here)
-		f.validateUnique(here.Child("name"), names, c.Name)
-		f.validateLifecycleAndProbes(c, spec.TerminationGracePeriodSeconds, here)
+		fieldPath := at.Index(i)
+		f.validateContainer(c, volumes, fieldPath)
+		f.validateUnique(fieldPath.Child("name"), names, c.Name)
+		f.validateLifecycleAndProbes(c, spec.TerminationGracePeriodSeconds, fieldPath)
 		if c.RestartPolicy != nil && f.before(containerRestartRulesMinor) {
-			f.addForbidden(here.Child("restartPolicy"), "may not be set for non-init containers")
+			f.addForbidden(fieldPath.Child("restartPolicy"), "may not be set for non-init containers")
 		} else {
-			f.validateContainerRestartPolicy(c, here)
+			f.validateContainerRestartPolicy(c, fieldPath)
 		}
 	}
 	f.validateHostPorts(spec.Containers, at)
@@ -46,27 +46,27 @@ func (f *validator) validateInitContainers(spec *corev1.PodSpec, volumes volumes
 	}
 	for i := range spec.InitContainers {
 		c := &spec.InitContainers[i]
-		here := at.Index(i)
-		f.validateContainer(c, volumes, here)
-		f.validateContainerRestartPolicy(c, here)
-		f.validateUnique(here.Child("name"), names, c.Name)
+		fieldPath := at.Index(i)
+		f.validateContainer(c, volumes, fieldPath)
+		f.validateContainerRestartPolicy(c, fieldPath)
+		f.validateUnique(fieldPath.Child("name"), names, c.Name)
 		f.validateHostPorts(spec.InitContainers[i:i+1], at)
 		if c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways {
-			f.validateLifecycleAndProbes(c, spec.TerminationGracePeriodSeconds, here)
+			f.validateLifecycleAndProbes(c, spec.TerminationGracePeriodSeconds, fieldPath)
 			continue
 		}
 		const sidecarsOnly = "may not be set for init containers without restartPolicy=Always"
 		if c.Lifecycle != nil {
-			f.addForbidden(here.Child("lifecycle"), sidecarsOnly)
+			f.addForbidden(fieldPath.Child("lifecycle"), sidecarsOnly)
 		}
 		if c.LivenessProbe != nil {
-			f.addForbidden(here.Child("livenessProbe"), sidecarsOnly)
+			f.addForbidden(fieldPath.Child("livenessProbe"), sidecarsOnly)
 		}
 		if c.ReadinessProbe != nil {
-			f.addForbidden(here.Child("readinessProbe"), sidecarsOnly)
+			f.addForbidden(fieldPath.Child("readinessProbe"), sidecarsOnly)
 		}
 		if c.StartupProbe != nil {
-			f.addForbidden(here.Child("startupProbe"), sidecarsOnly)
+			f.addForbidden(fieldPath.Child("startupProbe"), sidecarsOnly)
 		}
 	}
 }
@@ -82,26 +82,26 @@ func (f *validator) validateEphemeralContainerList(spec *corev1.PodSpec, volumes
 	}
 	names := maps.Clone(targets)
 	for i := range spec.EphemeralContainers {
-		e, here := &spec.EphemeralContainers[i], specAt.Child("ephemeralContainers").Index(i)
-		f.validateContainer((*corev1.Container)(&e.EphemeralContainerCommon), volumes, here)
-		f.validateUnique(here.Child("name"), names, e.Name)
+		e, fieldPath := &spec.EphemeralContainers[i], specAt.Child("ephemeralContainers").Index(i)
+		f.validateContainer((*corev1.Container)(&e.EphemeralContainerCommon), volumes, fieldPath)
+		f.validateUnique(fieldPath.Child("name"), names, e.Name)
 		if e.TargetContainerName != "" && !targets[e.TargetContainerName] {
-			f.add(field.NotFound(here.Child("targetContainerName"), e.TargetContainerName))
+			f.add(field.NotFound(fieldPath.Child("targetContainerName"), e.TargetContainerName))
 		}
 		const forbidden = "cannot be set for an Ephemeral Container"
 		set := []bool{len(e.Ports) > 0, e.Resources.Size() > 0, len(e.ResizePolicy) > 0, e.LivenessProbe != nil,
 			e.ReadinessProbe != nil, e.StartupProbe != nil, e.Lifecycle != nil}
 		for j, name := range []string{"ports", "resources", "resizePolicy", "livenessProbe", "readinessProbe", "startupProbe", "lifecycle"} {
 			if set[j] {
-				f.addForbidden(here.Child(name), forbidden)
+				f.addForbidden(fieldPath.Child(name), forbidden)
 			}
 		}
 		for j, m := range e.VolumeMounts {
 			if m.SubPath != "" {
-				f.addForbidden(here.Child("volumeMounts").Index(j).Child("subPath"), forbidden)
+				f.addForbidden(fieldPath.Child("volumeMounts").Index(j).Child("subPath"), forbidden)
 			}
 			if m.SubPathExpr != "" {
-				f.addForbidden(here.Child("volumeMounts").Index(j).Child("subPathExpr"), forbidden)
+				f.addForbidden(fieldPath.Child("volumeMounts").Index(j).Child("subPathExpr"), forbidden)
 			}
 		}
 	}
@@ -180,23 +180,23 @@ func (f *validator) validateContainerRestartPolicy(c *corev1.Container, at *fiel
 func (f *validator) validatePorts(ports []corev1.ContainerPort, at *field.Path) {
 	names := map[string]bool{}
 	for i, p := range ports {
-		here := at.Index(i)
+		fieldPath := at.Index(i)
 		if p.Name != "" {
 			if messages := validation.IsValidPortName(p.Name); len(messages) > 0 {
-				f.addInvalid(here.Child("name"), p.Name, messages...)
+				f.addInvalid(fieldPath.Child("name"), p.Name, messages...)
 			} else {
-				f.validateUnique(here.Child("name"), names, p.Name)
+				f.validateUnique(fieldPath.Child("name"), names, p.Name)
 			}
 		}
 		if p.ContainerPort == 0 {
-			f.addRequired(here.Child("containerPort"), "")
+			f.addRequired(fieldPath.Child("containerPort"), "")
 		} else {
-			f.addInvalid(here.Child("containerPort"), p.ContainerPort, validation.IsValidPortNum(int(p.ContainerPort))...)
+			f.addInvalid(fieldPath.Child("containerPort"), p.ContainerPort, validation.IsValidPortNum(int(p.ContainerPort))...)
 		}
 		if p.HostPort != 0 {
-			f.addInvalid(here.Child("hostPort"), p.HostPort, validation.IsValidPortNum(int(p.HostPort))...)
+			f.addInvalid(fieldPath.Child("hostPort"), p.HostPort, validation.IsValidPortNum(int(p.HostPort))...)
 		}
-		f.validateProtocol(here.Child("protocol"), p.Protocol)
+		f.validateProtocol(fieldPath.Child("protocol"), p.Protocol)
 	}
 }
 
@@ -219,14 +219,14 @@ func (f *validator) validateHostPorts(containers []corev1.Container, at *field.P
 
 func (f *validator) validateEnv(vars []corev1.EnvVar, at *field.Path) {
 	for i, v := range vars {
-		here := at.Index(i)
+		fieldPath := at.Index(i)
 		if v.Name == "" {
-			f.addRequired(here.Child("name"), "")
+			f.addRequired(fieldPath.Child("name"), "")
 		} else {
-			f.validateEnvName(here.Child("name"), v.Name)
+			f.validateEnvName(fieldPath.Child("name"), v.Name)
 		}
 		if v.ValueFrom != nil {
-			f.validateEnvSource(v, here.Child("valueFrom"))
+			f.validateEnvSource(v, fieldPath.Child("valueFrom"))
 		}
 	}
 }
@@ -281,15 +281,15 @@ func (f *validator) validateKeySelector(name, key string, at *field.Path) {
 
 func (f *validator) validateEnvFrom(vars []corev1.EnvFromSource, at *field.Path) {
 	for i, v := range vars {
-		here := at.Index(i)
+		fieldPath := at.Index(i)
 		if v.Prefix != "" {
-			f.validateEnvName(here.Child("prefix"), v.Prefix)
+			f.validateEnvName(fieldPath.Child("prefix"), v.Prefix)
 		}
 		if v.ConfigMapRef != nil {
-			f.validateEnvFromName(here.Child("configMapRef", "name"), v.ConfigMapRef.Name)
+			f.validateEnvFromName(fieldPath.Child("configMapRef", "name"), v.ConfigMapRef.Name)
 		}
 		if v.SecretRef != nil {
-			f.validateEnvFromName(here.Child("secretRef", "name"), v.SecretRef.Name)
+			f.validateEnvFromName(fieldPath.Child("secretRef", "name"), v.SecretRef.Name)
 		}
 		switch {
 		case v.ConfigMapRef == nil && v.SecretRef == nil:
@@ -460,7 +460,7 @@ func isOvercommitAllowed(name corev1.ResourceName) bool {
 }
 
 func (f *validator) validateQuantity(name corev1.ResourceName, list corev1.ResourceList, at *field.Path) {
-	here := at.Key(string(name))
-	f.validateContainerResourceName(here, name)
-	f.validateResourceValue(here, name, list[name])
+	fieldPath := at.Key(string(name))
+	f.validateContainerResourceName(fieldPath, name)
+	f.validateResourceValue(fieldPath, name, list[name])
 }

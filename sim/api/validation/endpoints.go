@@ -49,16 +49,16 @@ func (f *validator) validateEndpoints(e *corev1.Endpoints) {
 		f.validateEndpointAddresses(subset.Addresses, at, "addresses")
 		f.validateEndpointAddresses(subset.NotReadyAddresses, at, "notReadyAddresses")
 		for j, p := range subset.Ports {
-			here := at.Child("ports").Index(j)
+			fieldPath := at.Child("ports").Index(j)
 			if p.Name != "" {
-				f.validateDNSLabel(here.Child("name"), p.Name)
+				f.validateDNSLabel(fieldPath.Child("name"), p.Name)
 			} else if len(subset.Ports) > 1 {
-				f.addRequired(here.Child("name"), "")
+				f.addRequired(fieldPath.Child("name"), "")
 			}
-			f.addInvalid(here.Child("port"), p.Port, validation.IsValidPortNum(int(p.Port))...)
-			f.validateProtocol(here.Child("protocol"), p.Protocol)
+			f.addInvalid(fieldPath.Child("port"), p.Port, validation.IsValidPortNum(int(p.Port))...)
+			f.validateProtocol(fieldPath.Child("protocol"), p.Protocol)
 			if p.AppProtocol != nil {
-				f.validateQualifiedName(here.Child("appProtocol"), *p.AppProtocol)
+				f.validateQualifiedName(fieldPath.Child("appProtocol"), *p.AppProtocol)
 			}
 		}
 	}

@@ -25,17 +25,17 @@ func (f *validator) validateIngress(s *networkingv1.IngressSpec, at *field.Path)
 		f.validateIngressBackend(s.DefaultBackend, at.Child("defaultBackend"))
 	}
 	for i := range s.Rules {
-		r, here := &s.Rules[i], at.Child("rules").Index(i)
+		r, fieldPath := &s.Rules[i], at.Child("rules").Index(i)
 		if _, err := netip.ParseAddr(r.Host); err == nil {
-			f.addInvalid(here.Child("host"), r.Host, "must be a DNS name, not an IP address")
+			f.addInvalid(fieldPath.Child("host"), r.Host, "must be a DNS name, not an IP address")
 		}
 		if r.Host != "" {
-			f.validateIngressHost(here.Child("host"), r.Host)
+			f.validateIngressHost(fieldPath.Child("host"), r.Host)
 		}
 		if r.HTTP == nil {
 			continue
 		}
-		paths := here.Child("http").Child("paths")
+		paths := fieldPath.Child("http").Child("paths")
 		if len(r.HTTP.Paths) == 0 {
 			f.addRequired(paths, "")
 		}
@@ -119,13 +119,13 @@ func (f *validator) validateIngressBackend(b *networkingv1.IngressBackend, at *f
 		default:
 			f.validateDNSLabel(at.Child("service").Child("name"), b.Service.Name)
 		}
-		switch here := at.Child("service").Child("port"); {
+		switch fieldPath := at.Child("service").Child("port"); {
 		case port.Name != "" && port.Number != 0:
 			f.addInvalid(at, "", "cannot set both port name & port number")
 		case port.Name != "":
-			f.addInvalid(here.Child("name"), port.Name, validation.IsValidPortName(port.Name)...)
+			f.addInvalid(fieldPath.Child("name"), port.Name, validation.IsValidPortName(port.Name)...)
 		case port.Number != 0:
-			f.addInvalid(here.Child("number"), port.Number, validation.IsValidPortNum(int(port.Number))...)
+			f.addInvalid(fieldPath.Child("number"), port.Number, validation.IsValidPortNum(int(port.Number))...)
 		default:
 			f.addRequired(at, "port name or number is required")
 		}
@@ -157,22 +157,22 @@ func (f *validator) validateIngressClass(s *networkingv1.IngressClassSpec, at *f
 	} else {
 		f.add(validation.IsDomainPrefixedPath(at.Child("controller"), s.Controller)...)
 	}
-	p, here := s.Parameters, at.Child("parameters")
+	p, fieldPath := s.Parameters, at.Child("parameters")
 	if p == nil {
 		return
 	}
-	f.validateObjectReference(p.APIGroup, p.Kind, p.Name, here)
+	f.validateObjectReference(p.APIGroup, p.Kind, p.Name, fieldPath)
 	const cluster, namespaced = networkingv1.IngressClassParametersReferenceScopeCluster,
 		networkingv1.IngressClassParametersReferenceScopeNamespace
 	switch scope := ptr.Deref(p.Scope, ""); {
 	case scope != cluster && scope != namespaced:
-		validateEnum(f, here.Child("scope"), scope, cluster, namespaced)
+		validateEnum(f, fieldPath.Child("scope"), scope, cluster, namespaced)
 	case scope == cluster && p.Namespace != nil:
-		f.addForbidden(here.Child("namespace"), "`parameters.scope` is set to 'Cluster'")
+		f.addForbidden(fieldPath.Child("namespace"), "`parameters.scope` is set to 'Cluster'")
 	case scope == namespaced && p.Namespace == nil:
-		f.addRequired(here.Child("namespace"), "`parameters.scope` is set to 'Namespace'")
+		f.addRequired(fieldPath.Child("namespace"), "`parameters.scope` is set to 'Namespace'")
 	case scope == namespaced:
-		f.validateDNSLabel(here.Child("namespace"), *p.Namespace)
+		f.validateDNSLabel(fieldPath.Child("namespace"), *p.Namespace)
 	}
 }
 
@@ -180,17 +180,17 @@ func (f *validator) validateIngressClass(s *networkingv1.IngressClassSpec, at *f
 func (f *validator) validateNetworkPolicy(s *networkingv1.NetworkPolicySpec, at *field.Path) {
 	f.validateSelector(&s.PodSelector, at.Child("podSelector"))
 	for i := range s.Ingress {
-		here := at.Child("ingress").Index(i)
-		f.validatePolicyPorts(s.Ingress[i].Ports, here.Child("ports"))
+		fieldPath := at.Child("ingress").Index(i)
+		f.validatePolicyPorts(s.Ingress[i].Ports, fieldPath.Child("ports"))
 		for j := range s.Ingress[i].From {
-			f.validateNetworkPolicyPeer(&s.Ingress[i].From[j], here.Child("from").Index(j))
+			f.validateNetworkPolicyPeer(&s.Ingress[i].From[j], fieldPath.Child("from").Index(j))
 		}
 	}
 	for i := range s.Egress {
-		here := at.Child("egress").Index(i)
-		f.validatePolicyPorts(s.Egress[i].Ports, here.Child("ports"))
+		fieldPath := at.Child("egress").Index(i)
+		f.validatePolicyPorts(s.Egress[i].Ports, fieldPath.Child("ports"))
 		for j := range s.Egress[i].To {
-			f.validateNetworkPolicyPeer(&s.Egress[i].To[j], here.Child("to").Index(j))
+			f.validateNetworkPolicyPeer(&s.Egress[i].To[j], fieldPath.Child("to").Index(j))
 		}
 	}
 	if len(s.PolicyTypes) > 2 {
@@ -231,11 +231,11 @@ func (f *validator) validateIPBlock(b *networkingv1.IPBlock, at *field.Path) {
 		return
 	}
 	for i, except := range b.Except {
-		here := at.Child("except").Index(i)
-		if some, err := netip.ParsePrefix(except); err != nil {
-			f.addInvalid(here, except, invalidCIDRMessage)
-		} else if !all.Contains(some.Addr()) || some.Bits() <= all.Bits() {
-			f.addInvalid(here, except, "must be a strict subset of `cidr`")
+		fieldPath := at.Child("except").Index(i)
+		if excluded, err := netip.ParsePrefix(except); err != nil {
+			f.addInvalid(fieldPath, except, invalidCIDRMessage)
+		} else if !all.Contains(excluded.Addr()) || excluded.Bits() <= all.Bits() {
+			f.addInvalid(fieldPath, except, "must be a strict subset of `cidr`")
 		}
 	}
 }
@@ -245,11 +245,11 @@ const invalidCIDRMessage = "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 200
 // validatePolicyPorts validates each port as upstream's ValidateNetworkPolicyPort does.
 func (f *validator) validatePolicyPorts(ports []networkingv1.NetworkPolicyPort, at *field.Path) {
 	for i, port := range ports {
-		here := at.Index(i)
-		validateOptionalEnum(f, here.Child("protocol"), port.Protocol, corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP)
-		last := here.Child("endPort")
+		fieldPath := at.Index(i)
+		validateOptionalEnum(f, fieldPath.Child("protocol"), port.Protocol, corev1.ProtocolTCP, corev1.ProtocolUDP, corev1.ProtocolSCTP)
+		last := fieldPath.Child("endPort")
 		if port.Port != nil {
-			f.validatePort(*port.Port, here.Child("port"))
+			f.validatePort(*port.Port, fieldPath.Child("port"))
 		}
 		switch end := port.EndPort; {
 		case end == nil:

@@ -219,21 +219,21 @@ func (f *validator) validateDNSConfig(s *corev1.PodSpec, specAt *field.Path) {
 func (f *validator) validateResourceClaims(s *corev1.PodSpec, at *field.Path) {
 	var names []string
 	for i, claim := range s.ResourceClaims {
-		here := at.Child("resourceClaims").Index(i)
+		fieldPath := at.Child("resourceClaims").Index(i)
 		switch {
 		case claim.Name == "":
-			f.addRequired(here.Child("name"), "")
+			f.addRequired(fieldPath.Child("name"), "")
 		case slices.Contains(names, claim.Name):
-			f.add(field.Duplicate(here.Child("name"), claim.Name))
+			f.add(field.Duplicate(fieldPath.Child("name"), claim.Name))
 		default:
-			f.validateDNSLabel(here.Child("name"), claim.Name)
+			f.validateDNSLabel(fieldPath.Child("name"), claim.Name)
 			names = append(names, claim.Name)
 		}
 		switch {
 		case claim.ResourceClaimName != nil && claim.ResourceClaimTemplateName != nil:
-			f.addInvalid(here, claim, "at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified")
+			f.addInvalid(fieldPath, claim, "at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified")
 		case claim.ResourceClaimName == nil && claim.ResourceClaimTemplateName == nil && f.since(31): // earlier, they were in `source`
-			f.addInvalid(here, claim, "must specify one of: `resourceClaimName`, `resourceClaimTemplateName`")
+			f.addInvalid(fieldPath, claim, "must specify one of: `resourceClaimName`, `resourceClaimTemplateName`")
 		}
 	}
 	f.validateClaimReferences(s.Containers, names, at, "containers")
@@ -384,12 +384,12 @@ func (f *validator) validateTolerationUpdate(list, old []corev1.Toleration) {
 }
 
 func (f *validator) validateSchedulingGateUpdate(list, old []corev1.PodSchedulingGate) {
-	had := make(map[string]bool, len(old))
+	oldNames := make(map[string]bool, len(old))
 	for _, g := range old {
-		had[g.Name] = true
+		oldNames[g.Name] = true
 	}
 	for i, g := range list {
-		if !had[g.Name] {
+		if !oldNames[g.Name] {
 			f.addForbidden(specPath().Child("schedulingGates").Index(i).Child("name"),
 				fmt.Sprintf("only deletion is allowed, but found new scheduling gate '%s'", g.Name))
 		}

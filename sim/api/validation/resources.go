@@ -89,12 +89,12 @@ func (f *validator) validateResourceValue(at *field.Path, name corev1.ResourceNa
 
 func (f *validator) validateQuotaResources(list corev1.ResourceList, at *field.Path) {
 	for _, name := range slices.Sorted(maps.Keys(list)) {
-		here := at.Key(string(name))
-		f.validateResourceName(here, name)
+		fieldPath := at.Key(string(name))
+		f.validateResourceName(fieldPath, name)
 		if !hasDomain(name) && !isStandardQuotaResource(name) {
-			f.addInvalid(here, name, "must be a standard resource for quota")
+			f.addInvalid(fieldPath, name, "must be a standard resource for quota")
 		}
-		f.validateResourceValue(here, name, list[name])
+		f.validateResourceValue(fieldPath, name, list[name])
 	}
 }
 
@@ -213,9 +213,9 @@ func (f *validator) validateLimitNames(limit *corev1.LimitRangeItem, at *field.P
 // validateLimitRatios checks that each maxLimitRequestRatio is between 1 and max/min.
 func (f *validator) validateLimitRatios(limit *corev1.LimitRangeItem, at *field.Path) {
 	for _, name := range slices.Sorted(maps.Keys(limit.MaxLimitRequestRatio)) {
-		ratio, here := limit.MaxLimitRequestRatio[name], at.Child("maxLimitRequestRatio").Key(string(name))
+		ratio, fieldPath := limit.MaxLimitRequestRatio[name], at.Child("maxLimitRequestRatio").Key(string(name))
 		if ratio.CmpInt64(1) < 0 {
-			f.addInvalid(here, ratio.String(), fmt.Sprintf("ratio %s is less than 1", &ratio))
+			f.addInvalid(fieldPath, ratio.String(), fmt.Sprintf("ratio %s is less than 1", &ratio))
 		}
 		least := limit.Min[name]
 		most, hasMax := limit.Max[name]
@@ -224,7 +224,7 @@ func (f *validator) validateLimitRatios(limit *corev1.LimitRangeItem, at *field.
 		}
 		widest := big.NewRat(most.MilliValue(), least.MilliValue())
 		if big.NewRat(ratio.MilliValue(), 1000).Cmp(widest) > 0 {
-			f.addInvalid(here, ratio.String(), fmt.Sprintf("ratio %s is greater than max/min = %s", &ratio, widest.FloatString(6)))
+			f.addInvalid(fieldPath, ratio.String(), fmt.Sprintf("ratio %s is greater than max/min = %s", &ratio, widest.FloatString(6)))
 		}
 	}
 }
@@ -233,16 +233,16 @@ func (f *validator) validateLimitRatios(limit *corev1.LimitRangeItem, at *field.
 func (f *validator) validateLimitRange(s *corev1.LimitRangeSpec, at *field.Path) {
 	seen := map[string]bool{}
 	for i := range s.Limits {
-		limit, here := &s.Limits[i], at.Child("limits").Index(i)
-		f.validateLimitNames(limit, here)
-		f.validateLimitRatios(limit, here)
-		f.validateUnique(here.Child("type"), seen, string(limit.Type))
+		limit, fieldPath := &s.Limits[i], at.Child("limits").Index(i)
+		f.validateLimitNames(limit, fieldPath)
+		f.validateLimitRatios(limit, fieldPath)
+		f.validateUnique(fieldPath.Child("type"), seen, string(limit.Type))
 		if limit.Type == corev1.LimitTypePod {
 			if len(limit.Default) > 0 {
-				f.addForbidden(here.Child("default"), "may not be specified when `type` is 'Pod'")
+				f.addForbidden(fieldPath.Child("default"), "may not be specified when `type` is 'Pod'")
 			}
 			if len(limit.DefaultRequest) > 0 {
-				f.addForbidden(here.Child("defaultRequest"), "may not be specified when `type` is 'Pod'")
+				f.addForbidden(fieldPath.Child("defaultRequest"), "may not be specified when `type` is 'Pod'")
 			}
 		}
 		bounds := [...]struct {
@@ -260,7 +260,7 @@ func (f *validator) validateLimitRange(s *corev1.LimitRangeSpec, at *field.Path)
 			for _, name := range slices.Sorted(maps.Keys(b.low)) {
 				low := b.low[name]
 				if high, ok := b.high[name]; ok && low.Cmp(high) > 0 {
-					f.addInvalid(here.Child(b.field).Key(string(name)), low.String(),
+					f.addInvalid(fieldPath.Child(b.field).Key(string(name)), low.String(),
 						fmt.Sprintf("%s value %s is greater than %s value %s", b.what, &low, b.than, &high))
 				}
 			}

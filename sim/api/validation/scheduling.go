@@ -19,31 +19,31 @@ func (f *validator) validateTolerations(list []corev1.Toleration, at *field.Path
 			t.Operator == corev1.TolerationOpExists && t.Effect == corev1.TaintEffectNoExecute {
 			continue // fast path: admission adds these two tolerations to nearly every pod
 		}
-		here := at.Index(i)
+		fieldPath := at.Index(i)
 		if t.Key != "" {
-			f.validateLabelName(here.Child("key"), t.Key)
+			f.validateLabelName(fieldPath.Child("key"), t.Key)
 		} else if t.Operator != corev1.TolerationOpExists {
-			f.addInvalid(here.Child("operator"), t.Operator,
+			f.addInvalid(fieldPath.Child("operator"), t.Operator,
 				"operator must be Exists when `key` is empty, which means \"match all values and all keys\"")
 		}
 		if t.TolerationSeconds != nil && t.Effect != corev1.TaintEffectNoExecute {
-			f.addInvalid(here.Child("effect"), t.Effect, "effect must be 'NoExecute' when `tolerationSeconds` is set")
+			f.addInvalid(fieldPath.Child("effect"), t.Effect, "effect must be 'NoExecute' when `tolerationSeconds` is set")
 		}
 		switch t.Operator {
 		case corev1.TolerationOpEqual, "":
 			if messages := validation.IsValidLabelValue(t.Value); len(messages) > 0 {
-				f.addInvalid(here.Child("operator"), t.Value, strings.Join(messages, ";"))
+				f.addInvalid(fieldPath.Child("operator"), t.Value, strings.Join(messages, ";"))
 			}
 		case corev1.TolerationOpExists:
 			if t.Value != "" {
-				f.addInvalid(here.Child("operator"), t.Value, "value must be empty when `operator` is 'Exists'")
+				f.addInvalid(fieldPath.Child("operator"), t.Value, "value must be empty when `operator` is 'Exists'")
 			}
 		default:
-			f.add(field.NotSupported(here.Child("operator"), t.Operator,
+			f.add(field.NotSupported(fieldPath.Child("operator"), t.Operator,
 				[]corev1.TolerationOperator{corev1.TolerationOpEqual, corev1.TolerationOpExists}))
 		}
 		if t.Effect != "" {
-			f.validateTaintEffect(t.Effect, here.Child("effect"))
+			f.validateTaintEffect(t.Effect, fieldPath.Child("effect"))
 		}
 	}
 }
@@ -56,15 +56,15 @@ func (f *validator) validateTaintEffect(effect corev1.TaintEffect, at *field.Pat
 func (f *validator) validateTaints(taints []corev1.Taint) {
 	seen := map[string]bool{}
 	for i, t := range taints {
-		here := field.NewPath("metadata").Child("taints").Index(i)
-		f.validateLabelName(here.Child("key"), t.Key)
+		fieldPath := field.NewPath("metadata").Child("taints").Index(i)
+		f.validateLabelName(fieldPath.Child("key"), t.Key)
 		if messages := validation.IsValidLabelValue(t.Value); len(messages) > 0 {
-			f.addInvalid(here.Child("value"), t.Value, strings.Join(messages, ";"))
+			f.addInvalid(fieldPath.Child("value"), t.Value, strings.Join(messages, ";"))
 		}
-		f.validateTaintEffect(t.Effect, here.Child("effect"))
+		f.validateTaintEffect(t.Effect, fieldPath.Child("effect"))
 		key := string(t.Effect) + " " + t.Key
 		if seen[key] {
-			duplicate := field.Duplicate(here, t)
+			duplicate := field.Duplicate(fieldPath, t)
 			duplicate.Detail = "taints must be unique by key and effect pair"
 			f.add(duplicate)
 		}
@@ -77,13 +77,13 @@ func (f *validator) validateAffinity(a *corev1.Affinity, at *field.Path) {
 		return
 	}
 	if n := a.NodeAffinity; n != nil {
-		here := at.Child("nodeAffinity")
+		fieldPath := at.Child("nodeAffinity")
 		if r := n.RequiredDuringSchedulingIgnoredDuringExecution; r != nil {
-			f.validateNodeSelector(r, here.Child("requiredDuringSchedulingIgnoredDuringExecution"))
+			f.validateNodeSelector(r, fieldPath.Child("requiredDuringSchedulingIgnoredDuringExecution"))
 		}
 		for i := range n.PreferredDuringSchedulingIgnoredDuringExecution {
 			p := &n.PreferredDuringSchedulingIgnoredDuringExecution[i]
-			term := here.Child("preferredDuringSchedulingIgnoredDuringExecution").Index(i)
+			term := fieldPath.Child("preferredDuringSchedulingIgnoredDuringExecution").Index(i)
 			f.validateWeight(p.Weight, term.Child("weight"))
 			f.validateNodeSelectorTerm(&p.Preference, term.Child("preference"))
 		}
@@ -139,38 +139,38 @@ func (f *validator) validateLabelKeys(keys []string, selector *metav1.LabelSelec
 
 func (f *validator) validateNodeSelectorTerm(t *corev1.NodeSelectorTerm, at *field.Path) {
 	for i, r := range t.MatchExpressions {
-		here := at.Child("matchExpressions").Index(i)
+		fieldPath := at.Child("matchExpressions").Index(i)
 		switch r.Operator {
 		case corev1.NodeSelectorOpIn, corev1.NodeSelectorOpNotIn:
 			if len(r.Values) == 0 {
-				f.addRequired(here.Child("values"), "must be specified when `operator` is 'In' or 'NotIn'")
+				f.addRequired(fieldPath.Child("values"), "must be specified when `operator` is 'In' or 'NotIn'")
 			}
 		case corev1.NodeSelectorOpExists, corev1.NodeSelectorOpDoesNotExist:
 			if len(r.Values) > 0 {
-				f.addForbidden(here.Child("values"), "may not be specified when `operator` is 'Exists' or 'DoesNotExist'")
+				f.addForbidden(fieldPath.Child("values"), "may not be specified when `operator` is 'Exists' or 'DoesNotExist'")
 			}
 		case corev1.NodeSelectorOpGt, corev1.NodeSelectorOpLt:
 			if len(r.Values) != 1 {
-				f.addRequired(here.Child("values"), "must be specified single value when `operator` is 'Lt' or 'Gt'")
+				f.addRequired(fieldPath.Child("values"), "must be specified single value when `operator` is 'Lt' or 'Gt'")
 			}
 		default:
-			f.addInvalid(here.Child("operator"), r.Operator, "not a valid selector operator")
+			f.addInvalid(fieldPath.Child("operator"), r.Operator, "not a valid selector operator")
 		}
-		f.validateLabelName(here.Child("key"), r.Key)
+		f.validateLabelName(fieldPath.Child("key"), r.Key)
 	}
 	for i, r := range t.MatchFields {
-		here := at.Child("matchFields").Index(i)
+		fieldPath := at.Child("matchFields").Index(i)
 		if r.Operator != corev1.NodeSelectorOpIn && r.Operator != corev1.NodeSelectorOpNotIn {
-			f.addInvalid(here.Child("operator"), r.Operator, "not a valid selector operator")
+			f.addInvalid(fieldPath.Child("operator"), r.Operator, "not a valid selector operator")
 		} else if len(r.Values) != 1 {
-			f.addRequired(here.Child("values"), "must be only one value when `operator` is 'In' or 'NotIn' for node field selector")
+			f.addRequired(fieldPath.Child("values"), "must be only one value when `operator` is 'In' or 'NotIn' for node field selector")
 		}
 		if r.Key != metav1.ObjectNameField {
-			f.addInvalid(here.Child("key"), r.Key, "not a valid field selector key")
+			f.addInvalid(fieldPath.Child("key"), r.Key, "not a valid field selector key")
 			continue
 		}
 		for j, name := range r.Values {
-			f.validateDNSSubdomain(here.Child("values").Index(j), name)
+			f.validateDNSSubdomain(fieldPath.Child("values").Index(j), name)
 		}
 	}
 }
@@ -181,9 +181,9 @@ func (f *validator) validatePodAffinityTerms(required []corev1.PodAffinityTerm, 
 		f.validatePodAffinityTerm(&required[i], at.Child("requiredDuringSchedulingIgnoredDuringExecution").Index(i))
 	}
 	for i := range preferred {
-		here := at.Child("preferredDuringSchedulingIgnoredDuringExecution").Index(i)
-		f.validateWeight(preferred[i].Weight, here.Child("weight"))
-		f.validatePodAffinityTerm(&preferred[i].PodAffinityTerm, here.Child("podAffinityTerm"))
+		fieldPath := at.Child("preferredDuringSchedulingIgnoredDuringExecution").Index(i)
+		f.validateWeight(preferred[i].Weight, fieldPath.Child("weight"))
+		f.validatePodAffinityTerm(&preferred[i].PodAffinityTerm, fieldPath.Child("podAffinityTerm"))
 	}
 }
 
@@ -207,39 +207,39 @@ func (f *validator) validateSelector(s *metav1.LabelSelector, at *field.Path) {
 
 func (f *validator) validateTopologySpread(list []corev1.TopologySpreadConstraint, at *field.Path) {
 	for i, c := range list {
-		here := at.Index(i)
+		fieldPath := at.Index(i)
 		if c.MaxSkew <= 0 {
-			f.addInvalid(here.Child("maxSkew"), int64(c.MaxSkew), "must be greater than 0")
+			f.addInvalid(fieldPath.Child("maxSkew"), int64(c.MaxSkew), "must be greater than 0")
 		}
 		if c.TopologyKey == "" {
-			f.addRequired(here.Child("topologyKey"), "can not be empty")
+			f.addRequired(fieldPath.Child("topologyKey"), "can not be empty")
 		}
 		if c.WhenUnsatisfiable != corev1.DoNotSchedule && c.WhenUnsatisfiable != corev1.ScheduleAnyway {
-			f.add(field.NotSupported(here.Child("whenUnsatisfiable"), c.WhenUnsatisfiable,
+			f.add(field.NotSupported(fieldPath.Child("whenUnsatisfiable"), c.WhenUnsatisfiable,
 				[]corev1.UnsatisfiableConstraintAction{corev1.DoNotSchedule, corev1.ScheduleAnyway}))
 		}
 		for _, later := range list[i+1:] {
 			if later.TopologyKey == c.TopologyKey && later.WhenUnsatisfiable == c.WhenUnsatisfiable {
-				f.add(field.Duplicate(here.Child("{topologyKey, whenUnsatisfiable}"),
+				f.add(field.Duplicate(fieldPath.Child("{topologyKey, whenUnsatisfiable}"),
 					fmt.Sprintf("{%v, %v}", c.TopologyKey, c.WhenUnsatisfiable)))
 				break
 			}
 		}
 		if d := c.MinDomains; d != nil {
 			if *d <= 0 {
-				f.addInvalid(here.Child("minDomains"), int64(*d), "must be greater than 0")
+				f.addInvalid(fieldPath.Child("minDomains"), int64(*d), "must be greater than 0")
 			}
 			if c.WhenUnsatisfiable != corev1.DoNotSchedule {
-				f.addInvalid(here.Child("minDomains"), d, fmt.Sprintf("can only use minDomains if whenUnsatisfiable=%s, not %s",
+				f.addInvalid(fieldPath.Child("minDomains"), d, fmt.Sprintf("can only use minDomains if whenUnsatisfiable=%s, not %s",
 					corev1.DoNotSchedule, c.WhenUnsatisfiable))
 			}
 		}
-		validateOptionalEnum(f, here.Child("nodeAffinityPolicy"), c.NodeAffinityPolicy,
+		validateOptionalEnum(f, fieldPath.Child("nodeAffinityPolicy"), c.NodeAffinityPolicy,
 			corev1.NodeInclusionPolicyHonor, corev1.NodeInclusionPolicyIgnore)
-		validateOptionalEnum(f, here.Child("nodeTaintsPolicy"), c.NodeTaintsPolicy,
+		validateOptionalEnum(f, fieldPath.Child("nodeTaintsPolicy"), c.NodeTaintsPolicy,
 			corev1.NodeInclusionPolicyHonor, corev1.NodeInclusionPolicyIgnore)
-		f.validateLabelKeys(c.MatchLabelKeys, c.LabelSelector, here, "matchLabelKeys")
-		f.validateSelector(c.LabelSelector, here.Child("labelSelector"))
+		f.validateLabelKeys(c.MatchLabelKeys, c.LabelSelector, fieldPath, "matchLabelKeys")
+		f.validateSelector(c.LabelSelector, fieldPath.Child("labelSelector"))
 	}
 }
 

@@ -43,12 +43,12 @@ func (f *validator) validatePodSecurityContext(spec *corev1.PodSpec, specAt *fie
 	}
 	sysctls := map[string]bool{}
 	for i, sysctl := range s.Sysctls {
-		here := at.Child("sysctls").Index(i).Child("name")
-		f.validateRequired(here, sysctl.Name)
+		fieldPath := at.Child("sysctls").Index(i).Child("name")
+		f.validateRequired(fieldPath, sysctl.Name)
 		if sysctl.Name != "" && (len(sysctl.Name) > maxSysctlLength || !sysctlName.MatchString(sysctl.Name)) {
-			f.addInvalid(here, sysctl.Name, fmt.Sprintf("must have at most %d characters and match regex %s", maxSysctlLength, sysctlName))
+			f.addInvalid(fieldPath, sysctl.Name, fmt.Sprintf("must have at most %d characters and match regex %s", maxSysctlLength, sysctlName))
 		}
-		f.validateUnique(here, sysctls, sysctl.Name)
+		f.validateUnique(fieldPath, sysctls, sysctl.Name)
 	}
 	validateOptionalEnum(f, at.Child("fsGroupChangePolicy"), s.FSGroupChangePolicy, corev1.FSGroupChangeAlways,
 		corev1.FSGroupChangeOnRootMismatch)
@@ -103,14 +103,14 @@ func (f *validator) validateSeccompProfile(p *corev1.SeccompProfile, at *field.P
 		validateEnum(f, at.Child("type"), p.Type, corev1.SeccompProfileTypeLocalhost, corev1.SeccompProfileTypeRuntimeDefault,
 			corev1.SeccompProfileTypeUnconfined)
 	}
-	local, here := p.Type == corev1.SeccompProfileTypeLocalhost, at.Child("localhostProfile")
+	local, fieldPath := p.Type == corev1.SeccompProfileTypeLocalhost, at.Child("localhostProfile")
 	switch {
 	case local && p.LocalhostProfile == nil:
-		f.addRequired(here, "must be set when seccomp type is Localhost")
+		f.addRequired(fieldPath, "must be set when seccomp type is Localhost")
 	case local:
-		f.validateRelativePath(here, *p.LocalhostProfile)
+		f.validateRelativePath(fieldPath, *p.LocalhostProfile)
 	case p.LocalhostProfile != nil:
-		f.addInvalid(here, p, "can only be set when seccomp type is Localhost")
+		f.addInvalid(fieldPath, p, "can only be set when seccomp type is Localhost")
 	}
 }
 

@@ -166,10 +166,10 @@ func (f *validator) validateCSIDriver(s *storagev1.CSIDriverSpec, at *field.Path
 	const minTokenSeconds = 10 * 60
 	audiences := map[string]bool{}
 	for i, request := range s.TokenRequests {
-		here := at.Child("tokenRequests").Index(i)
-		f.validateUnique(here.Child("audience"), audiences, request.Audience)
+		fieldPath := at.Child("tokenRequests").Index(i)
+		f.validateUnique(fieldPath.Child("audience"), audiences, request.Audience)
 		if seconds := request.ExpirationSeconds; seconds != nil && *seconds < minTokenSeconds {
-			f.addInvalid(here.Child("expirationSeconds"), *seconds, "may not specify a duration less than 10 minutes")
+			f.addInvalid(fieldPath.Child("expirationSeconds"), *seconds, "may not specify a duration less than 10 minutes")
 		}
 	}
 }

@@ -24,16 +24,16 @@ func (f *validator) validateVolumes(volumes []corev1.Volume, at *field.Path) vol
 	}
 	valid := make(volumesByName, len(volumes))
 	for i := range volumes {
-		v, here := &volumes[i], at.Index(i)
+		v, fieldPath := &volumes[i], at.Index(i)
 		before := len(f.errs)
-		f.validateVolumeSource(&v.VolumeSource, here)
+		f.validateVolumeSource(&v.VolumeSource, fieldPath)
 		if v.Name == "" {
-			f.addRequired(here.Child("name"), "")
+			f.addRequired(fieldPath.Child("name"), "")
 		} else {
-			f.validateDNSLabel(here.Child("name"), v.Name)
+			f.validateDNSLabel(fieldPath.Child("name"), v.Name)
 		}
 		if valid[v.Name] != nil {
-			f.add(field.Duplicate(here.Child("name"), v.Name))
+			f.add(field.Duplicate(fieldPath.Child("name"), v.Name))
 		}
 		if len(f.errs) == before {
 			valid[v.Name] = &v.VolumeSource
@@ -278,10 +278,10 @@ func (f *validator) validateKeyFiles(defaultMode *int32, items []corev1.KeyToPat
 		if item.Key != "" && isPlainFileName(item.Path) && item.Mode == nil {
 			continue // fast path: nearly every pod has such an item in its token volume
 		}
-		here := at.Child("items").Index(i)
-		f.validateRequired(here.Child("key"), item.Key)
-		f.validateFilePath(item.Path, here)
-		f.validateFileMode(item.Mode, here, "mode")
+		fieldPath := at.Child("items").Index(i)
+		f.validateRequired(fieldPath.Child("key"), item.Key)
+		f.validateFilePath(item.Path, fieldPath)
+		f.validateFileMode(item.Mode, fieldPath, "mode")
 	}
 }
 
@@ -359,29 +359,29 @@ func (f *validator) validateProjectedVolume(v *corev1.ProjectedVolumeSource, at 
 	}
 	sources := at.Child("sources")
 	for i := range v.Sources {
-		s, here := &v.Sources[i], sources.Index(i)
+		s, fieldPath := &v.Sources[i], sources.Index(i)
 		if s.Secret != nil {
-			addKeyFiles(s.Secret.Name, s.Secret.Items, here.Child("secret"))
+			addKeyFiles(s.Secret.Name, s.Secret.Items, fieldPath.Child("secret"))
 		}
 		if s.ConfigMap != nil {
-			addKeyFiles(s.ConfigMap.Name, s.ConfigMap.Items, here.Child("configMap"))
+			addKeyFiles(s.ConfigMap.Name, s.ConfigMap.Items, fieldPath.Child("configMap"))
 		}
 		if s.DownwardAPI != nil {
 			for j := range s.DownwardAPI.Items {
 				file := &s.DownwardAPI.Items[j]
-				f.validateDownwardAPIFile(file, here.Child("downwardAPI"))
+				f.validateDownwardAPIFile(file, fieldPath.Child("downwardAPI"))
 				addPath(file.Path, file.Path)
 			}
 		}
 		if token := s.ServiceAccountToken; token != nil {
 			if seconds := token.ExpirationSeconds; seconds != nil && *seconds < 10*60 {
-				f.addInvalid(here.Child("serviceAccountToken", "expirationSeconds"), *seconds, "may not specify a duration less than 10 minutes")
+				f.addInvalid(fieldPath.Child("serviceAccountToken", "expirationSeconds"), *seconds, "may not specify a duration less than 10 minutes")
 			}
 			f.validateFilePath(token.Path, at)
 		}
 		if countTrue(s.Secret != nil, s.ConfigMap != nil, s.DownwardAPI != nil, s.ServiceAccountToken != nil,
 			s.ClusterTrustBundle != nil, s.PodCertificate != nil) > 1 {
-			f.addForbidden(here, "may not specify more than 1 volume type per source")
+			f.addForbidden(fieldPath, "may not specify more than 1 volume type per source")
 		}
 	}
 }
@@ -399,30 +399,30 @@ func countTrue(conditions ...bool) int {
 func (f *validator) validateMounts(c *corev1.Container, volumes volumesByName, at *field.Path) {
 	paths := map[string]bool{}
 	for i := range c.VolumeMounts {
-		m, here := &c.VolumeMounts[i], at.Index(i)
+		m, fieldPath := &c.VolumeMounts[i], at.Index(i)
 		if m.Name == "" {
-			f.addRequired(here.Child("name"), "")
+			f.addRequired(fieldPath.Child("name"), "")
 		}
 		if volumes[m.Name] == nil {
-			f.add(field.NotFound(here.Child("name"), m.Name))
+			f.add(field.NotFound(fieldPath.Child("name"), m.Name))
 		}
 		if m.MountPath == "" {
-			f.addRequired(here.Child("mountPath"), "")
+			f.addRequired(fieldPath.Child("mountPath"), "")
 		}
 		if paths[m.MountPath] {
-			f.addInvalid(here.Child("mountPath"), m.MountPath, "must be unique")
+			f.addInvalid(fieldPath.Child("mountPath"), m.MountPath, "must be unique")
 		}
 		paths[m.MountPath] = true
 		for _, device := range c.VolumeDevices {
 			if device.Name == m.Name {
-				f.addInvalid(here.Child("name"), m.Name, "must not already exist in volumeDevices")
+				f.addInvalid(fieldPath.Child("name"), m.Name, "must not already exist in volumeDevices")
 			}
 			if device.DevicePath == m.MountPath {
-				f.addInvalid(here.Child("mountPath"), m.MountPath, "must not already exist as a path in volumeDevices")
+				f.addInvalid(fieldPath.Child("mountPath"), m.MountPath, "must not already exist as a path in volumeDevices")
 			}
 		}
 		if m.SubPath != "" && m.SubPathExpr != "" {
-			f.addInvalid(here.Child("subPathExpr"), m.SubPathExpr, "subPathExpr and subPath are mutually exclusive")
+			f.addInvalid(fieldPath.Child("subPathExpr"), m.SubPathExpr, "subPathExpr and subPath are mutually exclusive")
 		}
 		f.validateMountOptions(m, isPrivileged(c), at)
 	}
@@ -444,15 +444,15 @@ func (f *validator) validateMountOptions(m *corev1.VolumeMount, privileged bool,
 		}
 	}
 	if mode := m.RecursiveReadOnly; mode != nil {
-		here := at.Child("recursiveReadOnly")
-		validateOptionalEnum(f, here, mode, corev1.RecursiveReadOnlyDisabled, corev1.RecursiveReadOnlyEnabled,
+		fieldPath := at.Child("recursiveReadOnly")
+		validateOptionalEnum(f, fieldPath, mode, corev1.RecursiveReadOnlyDisabled, corev1.RecursiveReadOnlyEnabled,
 			corev1.RecursiveReadOnlyIfPossible)
 		enabled := *mode == corev1.RecursiveReadOnlyEnabled || *mode == corev1.RecursiveReadOnlyIfPossible
 		if enabled && !m.ReadOnly {
-			f.addForbidden(here, "may only be specified when readOnly is true")
+			f.addForbidden(fieldPath, "may only be specified when readOnly is true")
 		}
 		if enabled && m.MountPropagation != nil && *m.MountPropagation != corev1.MountPropagationNone {
-			f.addForbidden(here, "may only be specified when mountPropagation is None or not specified")
+			f.addForbidden(fieldPath, "may only be specified when mountPropagation is None or not specified")
 		}
 	}
 }
@@ -460,31 +460,31 @@ func (f *validator) validateMountOptions(m *corev1.VolumeMount, privileged bool,
 func (f *validator) validateVolumeDevices(c *corev1.Container, volumes volumesByName, parent *field.Path) {
 	names, paths := map[string]bool{}, map[string]bool{}
 	for i, device := range c.VolumeDevices {
-		here := parent.Child("volumeDevices").Index(i)
-		f.validateRequired(here.Child("name"), device.Name)
+		fieldPath := parent.Child("volumeDevices").Index(i)
+		f.validateRequired(fieldPath.Child("name"), device.Name)
 		if names[device.Name] {
-			f.addInvalid(here.Child("name"), device.Name, "must be unique")
+			f.addInvalid(fieldPath.Child("name"), device.Name, "must be unique")
 		}
 		names[device.Name] = true
 		if v := volumes[device.Name]; v == nil {
-			f.add(field.NotFound(here.Child("name"), device.Name))
+			f.add(field.NotFound(fieldPath.Child("name"), device.Name))
 		} else if v.PersistentVolumeClaim == nil && v.Ephemeral == nil {
-			f.addInvalid(here.Child("name"), device.Name, "can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode")
+			f.addInvalid(fieldPath.Child("name"), device.Name, "can only use volume source type of PersistentVolumeClaim or Ephemeral for block mode")
 		}
-		f.validateRequired(here.Child("devicePath"), device.DevicePath)
+		f.validateRequired(fieldPath.Child("devicePath"), device.DevicePath)
 		if paths[device.DevicePath] {
-			f.addInvalid(here.Child("devicePath"), device.DevicePath, "must be unique")
+			f.addInvalid(fieldPath.Child("devicePath"), device.DevicePath, "must be unique")
 		}
 		paths[device.DevicePath] = true
 		if slices.Contains(strings.Split(device.DevicePath, "/"), "..") {
-			f.addInvalid(here.Child("devicePath"), device.DevicePath, "can not contain backsteps ('..')")
+			f.addInvalid(fieldPath.Child("devicePath"), device.DevicePath, "can not contain backsteps ('..')")
 		}
 		for _, m := range c.VolumeMounts {
 			if m.Name == device.Name {
-				f.addInvalid(here.Child("name"), device.Name, "must not already exist in volumeMounts")
+				f.addInvalid(fieldPath.Child("name"), device.Name, "must not already exist in volumeMounts")
 			}
 			if m.MountPath == device.DevicePath {
-				f.addInvalid(here.Child("devicePath"), device.DevicePath, "must not already exist as a path in volumeMounts")
+				f.addInvalid(fieldPath.Child("devicePath"), device.DevicePath, "must not already exist as a path in volumeMounts")
 			}
 		}
 	}

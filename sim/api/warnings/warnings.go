@@ -89,7 +89,7 @@ func podWarnings(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *f
 		all = append(all, where.String()+": "+fmt.Sprintf(format, args...))
 	}
 	for _, l := range deprecatedNodeLabels {
-		if _, there := spec.NodeSelector[l[0]]; there {
+		if _, exists := spec.NodeSelector[l[0]]; exists {
 			warn(at.Child("spec", "nodeSelector").Key(l[0]), "%s", l[1])
 		}
 	}
@@ -97,23 +97,23 @@ func podWarnings(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *f
 		warnNodeAffinity(a.NodeAffinity, at.Child("spec", "affinity", "nodeAffinity"), warn)
 	}
 	for i := range spec.TopologySpreadConstraints {
-		c, here := &spec.TopologySpreadConstraints[i], at.Child("spec", "topologySpreadConstraints").Index(i)
+		c, fieldPath := &spec.TopologySpreadConstraints[i], at.Child("spec", "topologySpreadConstraints").Index(i)
 		if why := deprecatedLabelMessage(c.TopologyKey); why != "" {
-			warn(here.Child("topologyKey"), "%s is %s", c.TopologyKey, why)
+			warn(fieldPath.Child("topologyKey"), "%s is %s", c.TopologyKey, why)
 		}
 		if c.LabelSelector == nil {
-			warn(here.Child("labelSelector"), "a null labelSelector results in matching no pod")
+			warn(fieldPath.Child("labelSelector"), "a null labelSelector results in matching no pod")
 		}
 	}
 	annotations := at.Child("metadata", "annotations")
 	for _, a := range deprecatedAnnotations {
-		if _, there := meta.Annotations[a[0]]; there {
+		if _, exists := meta.Annotations[a[0]]; exists {
 			warn(annotations.Key(a[0]), "%s", a[1])
 		}
 	}
 	warnSeccomp(minor, meta, spec, annotations, warn)
-	eachContainer(spec, at.Child("spec"), func(c *corev1.Container, here *field.Path) {
-		warnContainer(minor, c, here, warn)
+	eachContainer(spec, at.Child("spec"), func(c *corev1.Container, fieldPath *field.Path) {
+		warnContainer(minor, c, fieldPath, warn)
 	})
 	if minor >= portWarningsFirstMinor {
 		warnPorts(minor, spec, at.Child("spec"), warn)
@@ -129,17 +129,17 @@ func podWarnings(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *f
 type warnFunc func(where *field.Path, format string, args ...any)
 
 func warnNodeAffinity(a *corev1.NodeAffinity, at *field.Path, warn warnFunc) {
-	term := func(t *corev1.NodeSelectorTerm, here *field.Path) {
+	term := func(t *corev1.NodeSelectorTerm, fieldPath *field.Path) {
 		for i, e := range t.MatchExpressions {
 			if why := deprecatedLabelMessage(e.Key); why != "" {
-				warn(here.Child("matchExpressions").Index(i).Child("key"), "%s is %s", e.Key, why)
+				warn(fieldPath.Child("matchExpressions").Index(i).Child("key"), "%s is %s", e.Key, why)
 			}
 		}
 	}
 	if required := a.RequiredDuringSchedulingIgnoredDuringExecution; required != nil {
-		here := at.Child("requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms")
+		fieldPath := at.Child("requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms")
 		for i := range required.NodeSelectorTerms {
-			term(&required.NodeSelectorTerms[i], here.Index(i))
+			term(&required.NodeSelectorTerms[i], fieldPath.Index(i))
 		}
 	}
 	for i := range a.PreferredDuringSchedulingIgnoredDuringExecution {
@@ -154,13 +154,13 @@ func warnSeccomp(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, annot
 	if minor < 27 {
 		words = `deprecated since v1.19, non-functional in v1.27+; use the "seccompProfile" field instead`
 	}
-	if _, there := meta.Annotations[corev1.SeccompPodAnnotationKey]; there &&
+	if _, exists := meta.Annotations[corev1.SeccompPodAnnotationKey]; exists &&
 		(spec.SecurityContext == nil || spec.SecurityContext.SeccompProfile == nil) {
 		warn(annotations.Key(corev1.SeccompPodAnnotationKey), "%s", words)
 	}
 	eachContainer(spec, nil, func(c *corev1.Container, _ *field.Path) {
 		key := corev1.SeccompContainerAnnotationKeyPrefix + c.Name
-		if _, there := meta.Annotations[key]; there &&
+		if _, exists := meta.Annotations[key]; exists &&
 			(c.SecurityContext == nil || c.SecurityContext.SeccompProfile == nil) {
 			warn(annotations.Key(key), "%s", words)
 		}
@@ -206,9 +206,9 @@ func warnPorts(minor int, spec *corev1.PodSpec, at *field.Path, warn warnFunc) {
 		at   *field.Path
 	}
 	var before []block
-	eachContainer(spec, at, func(c *corev1.Container, here *field.Path) {
+	eachContainer(spec, at, func(c *corev1.Container, fieldPath *field.Path) {
 		for i, port := range c.Ports {
-			b := block{port, here.Child("ports").Index(i)}
+			b := block{port, fieldPath.Child("ports").Index(i)}
 			if port.HostIP != "" && port.HostPort == 0 {
 				warn(b.at, "hostIP set without hostPort: %+v", port)
 			}
@@ -251,7 +251,7 @@ func serviceWarnings(release *api.Release, s *corev1.Service) (all []string) {
 			all = append(all, validation.GetWarningsForIP(at, value)...)
 		}
 	}
-	if _, there := s.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]; there && minor >= 27 {
+	if _, exists := s.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]; exists && minor >= 27 {
 		warn("annotation %s is deprecated, please use %s instead", corev1.DeprecatedAnnotationTopologyAwareHints,
 			corev1.AnnotationTopologyMode)
 	}

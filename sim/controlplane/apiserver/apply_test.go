@@ -58,13 +58,13 @@ func TestManagedFieldsStartWithRealClientWrite(t *testing.T) {
 	b := newFixture(t).waitReady()
 	c := newConfigMap("c")
 	c.Data = map[string]string{"a": "1"}
-	made, err := b.request(&api.Request{Verb: api.Create, Resource: api.ConfigMaps, Namespace: "default", Object: c,
+	created, err := b.request(&api.Request{Verb: api.Create, Resource: api.ConfigMaps, Namespace: "default", Object: c,
 		FieldManager: "maker"})
 	require.NoError(t, err)
-	assert.Empty(t, fieldManagerNames(made.Object))
+	assert.Empty(t, fieldManagerNames(created.Object))
 	same := b.mustPatchConfigMap("idle", types.MergePatchType, `{"data":{"a":"1"}}`)
 	assert.Equal(t, []string{"maker"}, fieldManagerNames(same))
-	assert.Equal(t, made.Object.GetResourceVersion(), same.GetResourceVersion())
+	assert.Equal(t, created.Object.GetResourceVersion(), same.GetResourceVersion())
 
 	b.mustPatchConfigMap("other", types.MergePatchType, `{"data":{"b":"2"}}`)
 	stored, err := b.get(api.ConfigMaps, "c")

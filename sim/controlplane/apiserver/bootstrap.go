@@ -126,20 +126,20 @@ func (s *Server) createAllAtomically(p *sim.Proc, r *api.Resource, objects []api
 	txn := &raft.TxnRequest{}
 	random := s.kernel.Rand(componentName + "/default roles")
 	for _, o := range objects {
-		made := o.DeepCopyObject().(api.Object)
-		how := api.CreateOptions{Namespace: made.GetNamespace(), Now: s.now(), Random: random, SkipValidation: true,
+		created := o.DeepCopyObject().(api.Object)
+		how := api.CreateOptions{Namespace: created.GetNamespace(), Now: s.now(), Random: random, SkipValidation: true,
 			ReservedUIDs: s.sharedState.reservedUIDs}
-		if err := api.BeforeCreate(r, made, how); err != nil {
+		if err := api.BeforeCreate(r, created, how); err != nil {
 			return false
 		}
-		value, err := api.Encode(made)
+		value, err := api.Encode(created)
 		if err != nil {
 			return false
 		}
-		key := r.AppendKey(nil, made.GetNamespace(), made.GetName())
+		key := r.AppendKey(nil, created.GetNamespace(), created.GetName())
 		txn.Compare = append(txn.Compare, raft.Compare{Result: raft.CompareEqual, Target: raft.CompareMod, Key: key})
 		txn.Success = append(txn.Success, raft.RequestOp{Put: &raft.PutRequest{Key: key, Value: value,
-			Unstored: int64(s.sharedState.managedFieldsSizeEstimator.Estimate(made, value, componentName))}})
+			Unstored: int64(s.sharedState.managedFieldsSizeEstimator.Estimate(created, value, componentName))}})
 	}
 	resp, err := s.registryOf(r).client.Txn(p, txn, mutatingRequestTimeout)
 	return err == nil && resp.Succeeded

@@ -65,7 +65,7 @@ func applyResourceDefaults(c *corev1.Container, limit *corev1.LimitRangeItem, ki
 		{&c.Resources.Limits, limit.Default, " limit for "}} {
 		var set []string
 		for _, name := range quota.SortedResourceNames(half.from) {
-			if _, said := (*half.of)[name]; said {
+			if _, specified := (*half.of)[name]; specified {
 				continue
 			}
 			if *half.of == nil {

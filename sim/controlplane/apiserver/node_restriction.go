@@ -161,7 +161,7 @@ func (q *request) restrictOwnNodeUpdate(node string, obj, old *corev1.Node) erro
 func changedReservedLabels(labels, old map[string]string) []string {
 	var keys []string
 	for key, value := range labels { // any order: the keys are sorted below
-		if was, had := old[key]; (!had || was != value) && !api.KubeletMaySetLabel(key) {
+		if was, existed := old[key]; (!existed || was != value) && !api.KubeletMaySetLabel(key) {
 			keys = append(keys, key)
 		}
 	}

@@ -101,8 +101,8 @@ func (m *sharedChangeCache) entryFor(revision int64) *cachedObjectChange {
 
 // objectVersionFor returns the shared objectVersion for kv. known holds the object's names, or is nil if they must be computed.
 func (m *sharedChangeCache) objectVersionFor(r *api.Resource, kv *raft.KeyValue, known *objectIdentity) *objectVersion {
-	made := m.entryFor(kv.ModRevision)
-	if v := made.current; v != nil && v.keyValue == kv {
+	entry := m.entryFor(kv.ModRevision)
+	if v := entry.current; v != nil && v.keyValue == kv {
 		return v
 	}
 	v := &objectVersion{keyValue: kv}
@@ -113,8 +113,8 @@ func (m *sharedChangeCache) objectVersionFor(r *api.Resource, kv *raft.KeyValue,
 	default:
 		v.identity = known
 	}
-	if kv.ModRevision >= made.revision { // an older revision comes from a list and is not worth caching
-		*made = cachedObjectChange{current: v, revision: kv.ModRevision}
+	if kv.ModRevision >= entry.revision { // an older revision comes from a list and is not worth caching
+		*entry = cachedObjectChange{current: v, revision: kv.ModRevision}
 	}
 	return v
 }
@@ -122,18 +122,18 @@ func (m *sharedChangeCache) objectVersionFor(r *api.Resource, kv *raft.KeyValue,
 // watchEventSlot returns the location of the shared watch event for a change. It is already filled in if another server has
 // built the event.
 func (m *sharedChangeCache) watchEventSlot(ev *cacheEvent, slot int) **api.WatchEvent {
-	made := m.entryFor(ev.revision)
-	if made.revision > ev.revision {
+	entry := m.entryFor(ev.revision)
+	if entry.revision > ev.revision {
 		return new(*api.WatchEvent)
 	}
-	if made.revision == ev.revision && made.current == ev.current && made.watchEvents == [3]*api.WatchEvent{} {
-		made.previous, made.cause = ev.previous, ev.cause
+	if entry.revision == ev.revision && entry.current == ev.current && entry.watchEvents == [3]*api.WatchEvent{} {
+		entry.previous, entry.cause = ev.previous, ev.cause
 	}
-	if made.revision != ev.revision || made.current != ev.current || made.previous != ev.previous ||
-		made.cause != ev.cause {
-		*made = cachedObjectChange{current: ev.current, previous: ev.previous, revision: ev.revision, cause: ev.cause}
+	if entry.revision != ev.revision || entry.current != ev.current || entry.previous != ev.previous ||
+		entry.cause != ev.cause {
+		*entry = cachedObjectChange{current: ev.current, previous: ev.previous, revision: ev.revision, cause: ev.cause}
 	}
-	return &made.watchEvents[slot]
+	return &entry.watchEvents[slot]
 }
 
 // cacheEntry holds the current version of one key in a watch cache.

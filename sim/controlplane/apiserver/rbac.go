@@ -194,11 +194,11 @@ func (s *Server) visitRules(p *sim.Proc, who rbacSubject, namespace string,
 		addIfMatching(b.Name, "", b.Subjects, b.RoleRef)
 	}
 	if namespace != "" {
-		here, err := s.doLoopbackRequest(p, &api.Request{Verb: api.List, Resource: api.RoleBindings, Namespace: namespace})
+		inNamespace, err := s.doLoopbackRequest(p, &api.Request{Verb: api.List, Resource: api.RoleBindings, Namespace: namespace})
 		if err != nil {
 			return err
 		}
-		for _, o := range here.Items {
+		for _, o := range inNamespace.Items {
 			b := o.(*rbacv1.RoleBinding)
 			addIfMatching(b.Name, namespace, b.Subjects, b.RoleRef)
 		}

@@ -347,11 +347,11 @@ func (q *request) updateServiceAllocations(p *sim.Proc, next, old *corev1.Servic
 	if api.NeedsHealthCheckNodePort(next) && next.Spec.HealthCheckNodePort == 0 {
 		next.Spec.HealthCheckNodePort = old.Spec.HealthCheckNodePort
 	}
-	var had []int32
+	var oldPorts []int32
 	for _, port := range old.Spec.Ports {
-		had = append(had, port.NodePort)
+		oldPorts = append(oldPorts, port.NodePort)
 	}
-	return q.allocateNodePorts(next, had...)
+	return q.allocateNodePorts(next, oldPorts...)
 }
 
 // afterDelete releases the cluster IP of a deleted Service.

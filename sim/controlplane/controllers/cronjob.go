@@ -208,9 +208,9 @@ func isActiveJob(cj *batchv1.CronJob, uid types.UID) bool {
 
 // reconcileActive updates the CronJob's status to match the Jobs that exist.
 func (s *cronJobSync) reconcileActive(p *sim.Proc) error {
-	there := map[types.UID]bool{}
+	present := map[types.UID]bool{}
 	for _, job := range s.jobs {
-		there[job.UID] = true
+		present[job.UID] = true
 		active := isActiveJob(s.cronJob, job.UID)
 		switch {
 		case !jobFinished(job) && !active:
@@ -239,7 +239,7 @@ func (s *cronJobSync) reconcileActive(p *sim.Proc) error {
 		}
 	}
 	for _, ref := range slices.Clone(s.cronJob.Status.Active) {
-		if there[ref.UID] {
+		if present[ref.UID] {
 			continue
 		}
 		_, err := api.GetObject[*batchv1.Job](p, s.client, ref.Namespace, ref.Name)
@@ -326,11 +326,11 @@ func (s *cronJobSync) create(p *sim.Proc, at time.Time) (bool, error) {
 	}
 	name := job.Name
 	p.SetCause(s.cause)
-	made, err := api.CreateObject(p, s.client, job)
+	created, err := api.CreateObject(p, s.client, job)
 	switch {
 	case api.IsAlreadyExists(err):
-		made, err = api.GetObject[*batchv1.Job](p, s.client, s.cronJob.Namespace, name)
-		if err != nil || controllerUID(made) != string(s.cronJob.UID) || isActiveJob(s.cronJob, made.UID) {
+		created, err = api.GetObject[*batchv1.Job](p, s.client, s.cronJob.Namespace, name)
+		if err != nil || controllerUID(created) != string(s.cronJob.UID) || isActiveJob(s.cronJob, created.UID) {
 			return false, err
 		}
 	case apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
@@ -339,11 +339,11 @@ func (s *cronJobSync) create(p *sim.Proc, at time.Time) (bool, error) {
 		s.recordEvent(corev1.EventTypeWarning, "FailedCreate", "Error creating job: %v", err)
 		return false, err
 	default:
-		s.setTraceCause(made)
+		s.setTraceCause(created)
 		s.recordEvent(corev1.EventTypeNormal, "SuccessfulCreate", "Created job %v", name)
 	}
 	s.cronJob.Status.Active = append(s.cronJob.Status.Active, corev1.ObjectReference{Kind: "Job", APIVersion: "batch/v1",
-		Namespace: made.Namespace, Name: made.Name, UID: made.UID, ResourceVersion: made.ResourceVersion})
+		Namespace: created.Namespace, Name: created.Name, UID: created.UID, ResourceVersion: created.ResourceVersion})
 	s.cronJob.Status.LastScheduleTime, s.statusChanged = &metav1.Time{Time: at}, true
 	return true, nil
 }

@@ -187,13 +187,13 @@ func (r *rollout) annotateReplicaSet(rs *appsv1.ReplicaSet, revision int64, exis
 			changed = true
 		}
 	}
-	old, had := rs.Annotations[revisionAnnotation]
+	old, existed := rs.Annotations[revisionAnnotation]
 	if before, err := strconv.ParseInt(old, 10, 64); err != nil && old != "" {
 		return changed
 	} else if before < revision {
 		rs.Annotations[revisionAnnotation] = strconv.FormatInt(revision, 10)
 		changed = true
-		if had {
+		if existed {
 			history := rs.Annotations[revisionHistoryAnnotation]
 			if history != "" {
 				history += ","

@@ -92,12 +92,12 @@ func (g *ownerGraph) observe(resource *api.Resource, obj api.Object) {
 	if item.deleting && !g.collector.release.GCHandlesLateFinalizers {
 		return
 	}
-	had := item.hasForegroundFinalizer
+	hadFinalizer := item.hasForegroundFinalizer
 	item.deleting, item.hasForegroundFinalizer = true, hasFinalizer(obj, metav1.FinalizerDeleteDependents)
 	if hasFinalizer(obj, metav1.FinalizerOrphanDependents) {
 		g.collector.toOrphan.Add(item.uid)
 	}
-	if item.hasForegroundFinalizer && !had {
+	if item.hasForegroundFinalizer && !hadFinalizer {
 		item.deletingDependents = true
 		for _, d := range item.dependents {
 			g.collector.toDelete.Add(d.uid)

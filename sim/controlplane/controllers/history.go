@@ -162,9 +162,9 @@ func (h *revisionHistory) ensureLatestRevision(p *sim.Proc, owner api.Object, te
 	if !api.IsAlreadyExists(err) {
 		return created, err
 	}
-	there, readErr := api.GetObject[*appsv1.ControllerRevision](p, h.client, owner.GetNamespace(), k.name)
-	if readErr == nil && bytes.Equal(there.Data.Raw, k.data) {
-		return there, nil
+	existing, readErr := api.GetObject[*appsv1.ControllerRevision](p, h.client, owner.GetNamespace(), k.name)
+	if readErr == nil && bytes.Equal(existing.Data.Raw, k.data) {
+		return existing, nil
 	}
 	return nil, err
 }

@@ -365,16 +365,16 @@ func (nc *nodeLifecycleController) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealt
 // heartbeat again in the next pass.
 func (nc *nodeLifecycleController) observeStatus(h *nodeHealth, node *corev1.Node, current *corev1.NodeCondition) (isNew bool) {
 	now := nc.kernel.Now()
-	first, had := !h.observedBefore, h.hasReadyCondition
+	first, hadReadyCondition := !h.observedBefore, h.hasReadyCondition
 	h.observedBefore, h.hasReadyCondition = true, current != nil
 	switch {
 	case current == nil && first:
 		h.probeTime = nc.wallClockToSimTime(node.CreationTimestamp.Time)
 		h.readyTransition, h.lastHeartbeatEventID = h.probeTime, api.TraceEventOfWrite(nc.kernel, node)
 		return false
-	case current == nil || had && current.LastHeartbeatTime.Time.Equal(h.ready.heartbeat):
+	case current == nil || hadReadyCondition && current.LastHeartbeatTime.Time.Equal(h.ready.heartbeat):
 		return false
-	case !had || !current.LastTransitionTime.Time.Equal(h.ready.transition):
+	case !hadReadyCondition || !current.LastTransitionTime.Time.Equal(h.ready.transition):
 		h.readyTransition = now
 	}
 	h.probeTime = now

@@ -36,16 +36,16 @@ func (s *statefulSetSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
 			}
 			continue
 		}
-		made := template.DeepCopy()
-		made.ObjectMeta = metav1.ObjectMeta{Namespace: s.set.Namespace, Name: name, Annotations: made.Annotations,
-			Labels: cloneStringMap(made.Labels), OwnerReferences: s.claimOwners(pod)}
+		newClaim := template.DeepCopy()
+		newClaim.ObjectMeta = metav1.ObjectMeta{Namespace: s.set.Namespace, Name: name, Annotations: newClaim.Annotations,
+			Labels: cloneStringMap(newClaim.Labels), OwnerReferences: s.claimOwners(pod)}
 		if s.set.Spec.Selector != nil {
 			for key, value := range s.set.Spec.Selector.MatchLabels { // any order: entries are copied into another map
-				made.Labels[key] = value
+				newClaim.Labels[key] = value
 			}
 		}
 		p.SetCause(cause)
-		if _, err := api.CreateObject(p, s.client, made); err != nil && !api.IsAlreadyExists(err) {
+		if _, err := api.CreateObject(p, s.client, newClaim); err != nil && !api.IsAlreadyExists(err) {
 			s.podControl.recordEvent(s.set, corev1.EventTypeWarning, "FailedCreate", fmt.Sprintf(
 				"create Claim %s for Pod %s in StatefulSet %s failed error: %s", name, pod.Name, s.set.Name, err), nil)
 			return err

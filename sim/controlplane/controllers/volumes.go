@@ -279,14 +279,14 @@ func (c *volumeController) provision(p *sim.Proc, claim *corev1.PersistentVolume
 	if class.ReclaimPolicy != nil {
 		v.Spec.PersistentVolumeReclaimPolicy = *class.ReclaimPolicy
 	}
-	made, err := api.CreateObject(p, c.client, v)
+	created, err := api.CreateObject(p, c.client, v)
 	if api.IsAlreadyExists(err) {
 		return api.GetObject[*corev1.PersistentVolume](p, c.client, "", name)
 	}
 	if err == nil {
 		c.recordEvent(claim, corev1.EventTypeNormal, "ProvisioningSucceeded", "Successfully provisioned volume "+name)
 	}
-	return made, err
+	return created, err
 }
 
 // bind makes a volume and a claim refer to each other and marks the claim Bound, skipping steps that are already done.

@@ -170,8 +170,8 @@ func assignedPodDeleteChange(pod *corev1.Pod) fwk.ClusterChange {
 	return fwk.ClusterChange{Event: newClusterEvent(fwk.AssignedPod, fwk.Delete), OldPod: pod}
 }
 
-func hasPriorityAtMost(than *corev1.Pod) queue.PreEnqueueCheck {
-	return func(pod *fwk.PodInfo) bool { return fwk.PodPriority(pod.Pod) <= fwk.PodPriority(than) }
+func hasPriorityAtMost(other *corev1.Pod) queue.PreEnqueueCheck {
+	return func(pod *fwk.PodInfo) bool { return fwk.PodPriority(pod.Pod) <= fwk.PodPriority(other) }
 }
 
 // forgetDeletedPod releases the assumed place of a pod that is deleted while its binding is in flight. Up to v1.34, the

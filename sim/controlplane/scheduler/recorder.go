@@ -152,8 +152,8 @@ func (r *eventRecorder) isSeriesFinished(event *corev1.Event, now time.Time) boo
 	if event.Series != nil {
 		last = event.Series.LastObservedTime.Time
 	}
-	looked := r.started.Add(now.Sub(r.started).Truncate(eventSeriesTimeout))
-	return looked.Sub(last) > eventSeriesTimeout
+	lastCheck := r.started.Add(now.Sub(r.started).Truncate(eventSeriesTimeout))
+	return lastCheck.Sub(last) > eventSeriesTimeout
 }
 
 // flushFinishedSeries evicts finished Events from the cache, oldest first, and writes the final count of each series. It runs

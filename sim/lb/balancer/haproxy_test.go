@@ -289,11 +289,11 @@ func TestServerIsDownAfterThreeFailedChecksAndUpAfterTwoGoodOnes(t *testing.T) {
 
 // A load balancer that skips its checks while idle detects a dead server at the same time as one that runs every check.
 func TestQuiescedChecksKeepTheirSchedule(t *testing.T) {
-	down := func(at time.Duration, stirred bool, fail func(s *fixture)) (after time.Duration, steps uint64) {
+	down := func(at time.Duration, keepAwake bool, fail func(s *fixture)) (after time.Duration, steps uint64) {
 		s := newFixture(t)
 		for next := 5 * time.Second; next < at; next += 5 * time.Second {
 			s.runUntil(t, next)
-			if stirred {
+			if keepAwake {
 				s.balancer.WakePeriodicCheckers()
 			}
 		}
@@ -311,8 +311,8 @@ func TestQuiescedChecksKeepTheirSchedule(t *testing.T) {
 			"silent":  func(s *fixture) { s.datacenter.Machine("cp-1").PowerOff() },
 		} {
 			left, few := down(at, false, fail)
-			made, many := down(at, true, fail)
-			require.InDelta(t, made.Seconds(), left.Seconds(), 0.01, "%s at %s", name, at)
+			withoutQuiescing, many := down(at, true, fail)
+			require.InDelta(t, withoutQuiescing.Seconds(), left.Seconds(), 0.01, "%s at %s", name, at)
 			require.Less(t, 3*few, many)
 		}
 	}

@@ -127,10 +127,10 @@ func (i *vrrpInstance) masterDownInterval() time.Duration {
 	return 3*i.config.AdvertInterval + i.skewTime()
 }
 
-// resetTimer replaces the instance's timer with one that calls then after d.
-func (i *vrrpInstance) resetTimer(d time.Duration, then func()) {
+// resetTimer replaces the instance's timer with one that calls onExpiry after d.
+func (i *vrrpInstance) resetTimer(d time.Duration, onExpiry func()) {
 	i.timer.Stop()
-	i.timer = i.process.Scope().After(d, "VRRP", then)
+	i.timer = i.process.Scope().After(d, "VRRP", onExpiry)
 }
 
 // currentAdvert returns the instance's current advertisement.

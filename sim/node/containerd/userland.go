@@ -276,8 +276,8 @@ func (c *Container) ExecProbe(p *sim.Proc, argv []string, timeout time.Duration)
 // program that could contact one.
 func cannotContactServers(argv []string) bool {
 	text := strings.Join(argv[1:], " ")
-	asks := func(tool string) bool { return path.Base(argv[0]) == tool || strings.Contains(text, tool+" ") }
-	return UnsimulatedPrograms(argv) == "" && !strings.ContainsAny(text, "/$") && !slices.ContainsFunc(NetworkToolNames(), asks)
+	usesTool := func(tool string) bool { return path.Base(argv[0]) == tool || strings.Contains(text, tool+" ") }
+	return UnsimulatedPrograms(argv) == "" && !strings.ContainsAny(text, "/$") && !slices.ContainsFunc(NetworkToolNames(), usesTool)
 }
 
 // runsUnmodeledServer reports whether the container runs a server whose contents ksim does not know.

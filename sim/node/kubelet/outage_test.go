@@ -184,13 +184,13 @@ func TestDeletionsDuringOutageAreAppliedAfterward(t *testing.T) {
 	healed := b.kernel.Now()
 	b.runFor(90 * time.Second)
 	var exits []float64
-	var told sim.Time
+	var killingAt sim.Time
 	for _, e := range b.kernel.Trace().Events() {
-		if e.T >= healed && e.Reason == "Killing" && told == 0 {
-			told = e.T
+		if e.T >= healed && e.Reason == "Killing" && killingAt == 0 {
+			killingAt = e.T
 		}
 		if e.T >= healed && e.Reason == "ContainerDied" {
-			exits = append(exits, e.T.Sub(told).Seconds())
+			exits = append(exits, e.T.Sub(killingAt).Seconds())
 		}
 	}
 	require.Len(t, exits, 2)

@@ -117,8 +117,8 @@ func (kl *Kubelet) waitForNewerStatus(p *sim.Proc, w *podWorker) (containerd.Pod
 		up, since := kl.runtime.Up()
 		kl.runtimeHealth.refresh()
 		seen := tickAtOrBefore(kl.syncLoopStartTime, now, relistPeriod)
-		looked := w.relistedSinceSync || !w.synced && now >= kl.syncLoopStartTime || w.synced && seen > w.lastSync && seen >= since
-		if up && looked && now >= kl.runtimeHealth.syncLoopResumesAt {
+		relisted := w.relistedSinceSync || !w.synced && now >= kl.syncLoopStartTime || w.synced && seen > w.lastSync && seen >= since
+		if up && relisted && now >= kl.runtimeHealth.syncLoopResumesAt {
 			return kl.runtime.PodStatus(w.uid)
 		}
 		p.Sleep(tickAtOrAfter(kl.syncLoopStartTime, now.Add(time.Nanosecond), relistPeriod).Sub(now))

@@ -152,8 +152,8 @@ func (kl *Kubelet) computeActions(pod *corev1.Pod, status *containerd.PodStatus)
 			}
 			continue
 		}
-		kill, must := kl.reasonToKill(spec, c)
-		if !must {
+		kill, mustKill := kl.reasonToKill(spec, c)
+		if !mustKill {
 			kept++
 			continue
 		}
@@ -270,8 +270,8 @@ func (kl *Kubelet) computeInitContainerAction(pod *corev1.Pod, spec *corev1.Cont
 		return c.ExitCode == 0, c.ExitCode != 0 && !shouldRestart(pod, spec, c)
 	}
 	ready = kl.probes.sidecarStarted(pod, spec, c)
-	kill, must := kl.reasonToKill(spec, c)
-	if must {
+	kill, mustKill := kl.reasonToKill(spec, c)
+	if mustKill {
 		kill.message = "Init c" + kill.message[1:]
 		a.containersToKill, a.initToStart = append(a.containersToKill, kill), append(a.initToStart, spec)
 	}
@@ -279,7 +279,7 @@ func (kl *Kubelet) computeInitContainerAction(pod *corev1.Pod, spec *corev1.Cont
 }
 
 // reasonToKill reports whether a running container must be killed, and why.
-func (kl *Kubelet) reasonToKill(spec *corev1.Container, c *containerd.Container) (kill containerKill, must bool) {
+func (kl *Kubelet) reasonToKill(spec *corev1.Container, c *containerd.Container) (kill containerKill, mustKill bool) {
 	kill = containerKill{container: c, spec: spec}
 	switch {
 	case !containerHashMatches(c, spec):

@@ -335,9 +335,9 @@ func (c *podStatusBuilder) phase(s *corev1.PodStatus) corev1.PodPhase {
 
 // initContainersPhase reports how init containers and sidecars affect the pod's phase.
 func (c *podStatusBuilder) initContainersPhase(s *corev1.PodStatus) (pending, running, failed bool) {
-	begun := false
+	started := false
 	if len(c.pod.Spec.InitContainers) > 0 {
-		begun = c.anyContainerStarted()
+		started = c.anyContainerStarted()
 	}
 	for i := range c.pod.Spec.InitContainers {
 		spec, status := &c.pod.Spec.InitContainers[i], &s.InitContainerStatuses[i]
@@ -349,7 +349,7 @@ func (c *podStatusBuilder) initContainersPhase(s *corev1.PodStatus) (pending, ru
 		case isSidecar(spec):
 			up := status.State.Running != nil
 			running = running || up
-			pending = pending || !begun && end == nil && !(up && status.Started != nil && *status.Started)
+			pending = pending || !started && end == nil && !(up && status.Started != nil && *status.Started)
 		case end == nil:
 			pending = true
 		default:

@@ -281,8 +281,8 @@ func (w *podWorker) processPending(p *sim.Proc) bool {
 	w.pendingUpdate = nil
 	p.SetCause(o.cause)
 	if !w.started && o.orphanRuntimeStatus == nil {
-		can, ever := ws.allowStart(w, o)
-		if !ever {
+		can, canEverStart := ws.allowStart(w, o)
+		if !canEverStart {
 			w.cleanupUnstarted()
 			return false
 		}

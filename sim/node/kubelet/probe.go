@@ -146,9 +146,9 @@ func (w *probeWorker) Schedule() hardware.Schedule {
 
 // Resume restarts probing at the worker's next tick.
 func (w *probeWorker) Resume() {
-	rested := w.quiesced
+	wasQuiesced := w.quiesced
 	w.quiesced = false
-	if !w.probing && (!w.timer.Pending() || !rested) {
+	if !w.probing && (!w.timer.Pending() || !wasQuiesced) {
 		w.schedule(w.kubelet.kernel.Now())
 	}
 }
@@ -324,7 +324,7 @@ func (w *probeWorker) reportIgnoredHost(pod *corev1.Pod) {
 func (w *probeWorker) sendHTTPProbe(pod *corev1.Pod, run *containerd.Container) {
 	kl := w.kubelet
 	address := w.address(pod)
-	begun := kl.kernel.Now()
+	startedAt := kl.kernel.Now()
 	w.probing = true
 	if w.request == nil {
 		w.request = &api.Request{Verb: api.Get, Path: w.spec.HTTPGet.Path, User: "system:anonymous",
@@ -342,7 +342,7 @@ func (w *probeWorker) sendHTTPProbe(pod *corev1.Pod, run *containerd.Container) 
 		if w.stopped || w.onHold {
 			return
 		}
-		if tick := tickAtOrAfter(w.tickerStartTime, begun.Add(time.Nanosecond), w.period()); tick < kl.kernel.Now() {
+		if tick := tickAtOrAfter(w.tickerStartTime, startedAt.Add(time.Nanosecond), w.period()); tick < kl.kernel.Now() {
 			w.timer.Stop()
 			w.timer = kl.scope.ScheduleRunnerAfter(0, "probe", w)
 			return

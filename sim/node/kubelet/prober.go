@@ -175,16 +175,16 @@ func (m *proberManager) setReadiness(pod *corev1.Pod, status *corev1.PodStatus) 
 			m.setContainerReadiness(pod, s)
 			continue
 		}
-		begun := s.State.Running != nil
-		s.Started = new(begun)
+		started := s.State.Running != nil
+		s.Started = new(started)
 		s.Ready = s.State.Terminated != nil && s.State.Terminated.ExitCode == 0
 	}
 }
 
 func (m *proberManager) setContainerReadiness(pod *corev1.Pod, s *corev1.ContainerStatus) {
-	begun := m.containerStarted(pod, s)
-	s.Started = new(begun)
-	if s.State.Running == nil || !begun && m.kubelet.options.Release.ReadinessWaitsForStartup {
+	started := m.containerStarted(pod, s)
+	s.Started = new(started)
+	if s.State.Running == nil || !started && m.kubelet.options.Release.ReadinessWaitsForStartup {
 		return
 	}
 	result, known := m.results[probeReadiness][s.ContainerID]
@@ -353,7 +353,7 @@ func (w *probeWorker) Run() {
 			return
 		}
 	}
-	if begun := s.Started != nil && *s.Started; begun == (w.kind == probeStartup) {
+	if started := s.Started != nil && *s.Started; started == (w.kind == probeStartup) {
 		return
 	}
 	w.probe(pod, s)

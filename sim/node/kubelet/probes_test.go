@@ -190,7 +190,7 @@ func TestProbeThresholdsCountConsecutiveResults(t *testing.T) {
 // Probes that are skipped while a program is healthy keep their phase, so a failure is detected at the same time as if
 // they had all run.
 func TestSkippedProbesDoNotChangeDetectionTime(t *testing.T) {
-	unreadyAfter := func(at time.Duration, stirred bool) (after float64, steps uint64) {
+	unreadyAfter := func(at time.Duration, keepAwake bool) (after float64, steps uint64) {
 		b := newFixture(t, 1)
 		p := &probedProgram{healthy: true}
 		pod := b.podRunningProgram(p)
@@ -198,7 +198,7 @@ func TestSkippedProbesDoNotChangeDetectionTime(t *testing.T) {
 		b.putPod(pod)
 		for rest := at; rest > 0; rest -= 5 * time.Second {
 			b.runFor(min(rest, 5*time.Second))
-			if stirred {
+			if keepAwake {
 				p.process.WakePeriodicCheckers()
 			}
 		}
@@ -212,8 +212,8 @@ func TestSkippedProbesDoNotChangeDetectionTime(t *testing.T) {
 	for i := range 20 {
 		at := 10*time.Minute + time.Duration(i)*222*time.Millisecond
 		left, few := unreadyAfter(at, false)
-		made, many := unreadyAfter(at, true)
-		require.InDelta(t, made, left, 0.005, "%s", at)
+		withoutQuiescing, many := unreadyAfter(at, true)
+		require.InDelta(t, withoutQuiescing, left, 0.005, "%s", at)
 		require.Less(t, few, many)
 	}
 }

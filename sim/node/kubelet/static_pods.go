@@ -367,10 +367,10 @@ func deleteMirrorRequest(mirror *corev1.Pod) *api.Request {
 // qosOf computes a pod's QoS class (GetPodQOS in pkg/apis/core/v1/helper/qos). Static pods need it because they get
 // none from the API server.
 func qosOf(pod *corev1.Pod) corev1.PodQOSClass {
-	any, guaranteed := false, true
+	hasResources, guaranteed := false, true
 	for i := range pod.Spec.Containers {
 		r := &pod.Spec.Containers[i].Resources
-		any = any || len(r.Requests) > 0 || len(r.Limits) > 0
+		hasResources = hasResources || len(r.Requests) > 0 || len(r.Limits) > 0
 		for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 			limit, ok := r.Limits[name]
 			request, asked := r.Requests[name]
@@ -378,7 +378,7 @@ func qosOf(pod *corev1.Pod) corev1.PodQOSClass {
 		}
 	}
 	switch {
-	case !any:
+	case !hasResources:
 		return corev1.PodQOSBestEffort
 	case guaranteed:
 		return corev1.PodQOSGuaranteed

@@ -240,11 +240,11 @@ func (m *statusManager) terminate(pod *corev1.Pod) {
 
 // wasInitialized reports whether the pod's API status shows that its init containers have finished (hasPodInitialized).
 func wasInitialized(pod *corev1.Pod) bool {
-	begun := func(c corev1.ContainerStatus) bool {
+	hasStarted := func(c corev1.ContainerStatus) bool {
 		return c.State.Waiting == nil || c.LastTerminationState.Terminated != nil
 	}
 	initial := pod.Status.InitContainerStatuses
-	if len(pod.Spec.InitContainers) == 0 || slices.ContainsFunc(pod.Status.ContainerStatuses, begun) {
+	if len(pod.Spec.InitContainers) == 0 || slices.ContainsFunc(pod.Status.ContainerStatuses, hasStarted) {
 		return true
 	}
 	if len(initial) == 0 {

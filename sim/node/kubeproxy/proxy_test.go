@@ -97,22 +97,22 @@ func countConnectionsPerEndpoint(t *testing.T, minor int, s *corev1.Service, sli
 	x.options.Table.scheduleReplace(newRuleSet(x, s, slices), x.scope.Now())
 	rule, _ := x.options.Table.Lookup("10.96.0.9:80")
 	assert.EqualValues(t, 7, rule.Revision)
-	met, last := map[string]int{}, hardware.VerdictPassed
+	connections, last := map[string]int{}, hardware.VerdictPassed
 	for range 3000 {
 		var to string
 		to, last = x.options.Table.Translate("10.96.0.9", 80)
-		met[to]++
+		connections[to]++
 		require.NoError(t, m.Datacenter().Kernel().RunUntil(x.scope.Now().Add(time.Millisecond)))
 	}
-	return met, last
+	return connections, last
 }
 
 func TestConnectionsAreSpreadRandomlyOverEndpoints(t *testing.T) {
-	met, verdict := countConnectionsPerEndpoint(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false},
+	connections, verdict := countConnectionsPerEndpoint(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false},
 		testEndpoint{"n3", true, true, false}, testEndpoint{"n3", false, false, false}))
 	require.Equal(t, hardware.VerdictTranslated, verdict)
-	require.Len(t, met, 3)
-	for to, n := range met {
+	require.Len(t, connections, 3)
+	for to, n := range connections {
 		assert.InDelta(t, 1000, n, 100, to)
 	}
 }
@@ -124,19 +124,19 @@ func TestServiceWithoutEndpointsRejects(t *testing.T) {
 
 func TestTerminatingEndpointsAreUsedAsLastResort(t *testing.T) {
 	ends := newEndpointSlices(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", false, false, true})
-	met, _ := countConnectionsPerEndpoint(t, 26, newService(nil), ends)
-	assert.Equal(t, map[string]int{"10.244.0.2:8080": 3000}, met)
+	connections, _ := countConnectionsPerEndpoint(t, 26, newService(nil), ends)
+	assert.Equal(t, map[string]int{"10.244.0.2:8080": 3000}, connections)
 	_, verdict := countConnectionsPerEndpoint(t, 25, newService(nil), ends)
 	assert.Equal(t, hardware.VerdictRejected, verdict, "ProxyTerminatingEndpoints is on from v1.26")
-	met, _ = countConnectionsPerEndpoint(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", true, true, false}))
-	assert.Equal(t, map[string]int{"10.244.0.3:8080": 3000}, met)
+	connections, _ = countConnectionsPerEndpoint(t, 36, newService(nil), newEndpointSlices(testEndpoint{"n1", false, true, true}, testEndpoint{"n2", true, true, false}))
+	assert.Equal(t, map[string]int{"10.244.0.3:8080": 3000}, connections)
 }
 
 func TestLocalPolicyUsesOnlyLocalEndpointsOrDrops(t *testing.T) {
 	local := corev1.ServiceInternalTrafficPolicyLocal
 	s := newService(func(s *corev1.ServiceSpec) { s.InternalTrafficPolicy = &local })
-	met, _ := countConnectionsPerEndpoint(t, 36, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
-	assert.Equal(t, map[string]int{"10.244.0.2:8080": 3000}, met)
+	connections, _ := countConnectionsPerEndpoint(t, 36, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
+	assert.Equal(t, map[string]int{"10.244.0.2:8080": 3000}, connections)
 	_, verdict := countConnectionsPerEndpoint(t, 36, s, newEndpointSlices(testEndpoint{"n2", true, true, false}))
 	assert.Equal(t, hardware.VerdictDropped, verdict)
 	_, verdict = countConnectionsPerEndpoint(t, 36, s, newEndpointSlices(testEndpoint{"n2", false, false, false}))
@@ -145,8 +145,8 @@ func TestLocalPolicyUsesOnlyLocalEndpointsOrDrops(t *testing.T) {
 
 func TestSessionAffinityLastsUntilTimeout(t *testing.T) {
 	s := newService(func(s *corev1.ServiceSpec) { s.SessionAffinity = corev1.ServiceAffinityClientIP })
-	met, _ := countConnectionsPerEndpoint(t, 36, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
-	assert.Len(t, met, 1, "3 h are the default")
+	connections, _ := countConnectionsPerEndpoint(t, 36, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
+	assert.Len(t, connections, 1, "3 h are the default")
 	seconds := int32(2)
 	s.Spec.SessionAffinityConfig = &corev1.SessionAffinityConfig{
 		ClientIP: &corev1.ClientIPConfig{TimeoutSeconds: &seconds}}

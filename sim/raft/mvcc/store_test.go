@@ -38,9 +38,9 @@ func (m *referenceModel) keys(revision int64, start, end string) (keys []string)
 }
 
 func (m *referenceModel) put(state map[string]KeyValue, key, value string) {
-	old, had := state[key]
+	old, existed := state[key]
 	kv := *KeyValue{Key: []byte(key), ModRevision: m.revision(), CreateRevision: m.revision(), Version: 1}.WithValue([]byte(value))
-	if had {
+	if existed {
 		kv.CreateRevision, kv.Version = old.CreateRevision, old.Version+1
 	}
 	state[key] = kv

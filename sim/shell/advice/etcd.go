@@ -269,8 +269,8 @@ func (e EtcdCall) fixMembershipFlags(args []string) (corrected []string, reason 
 			members = append(members, m.Name+"="+peerURL(m.Name))
 		}
 	}
-	here := e.Env.Machine.Name
-	if !slices.Contains(members, here+"="+peerURL(here)) {
+	current := e.Env.Machine.Name
+	if !slices.Contains(members, current+"="+peerURL(current)) {
 		return args, ""
 	}
 	if name != "" || initialCluster != "" || peerURLs != "" {
@@ -282,6 +282,6 @@ func (e EtcdCall) fixMembershipFlags(args []string) (corrected []string, reason 
 	} else if len(members) == 1 {
 		return args, ""
 	}
-	return append(rest, "--name="+here, "--initial-cluster="+strings.Join(members, ","),
-		"--initial-advertise-peer-urls="+peerURL(here)), reason
+	return append(rest, "--name="+current, "--initial-cluster="+strings.Join(members, ","),
+		"--initial-advertise-peer-urls="+peerURL(current)), reason
 }

@@ -50,9 +50,9 @@ func unitOrManifestFile(m *hardware.Machine, component string) string {
 
 // findComponentHost returns a machine on which the component is installed: the local machine if possible, otherwise the first
 // running one. It returns nil if there is none.
-func findComponentHost(cluster Cluster, here *hardware.Machine, component string) *hardware.Machine {
-	if unitOrManifestFile(here, component) != "" {
-		return here
+func findComponentHost(cluster Cluster, current *hardware.Machine, component string) *hardware.Machine {
+	if unitOrManifestFile(current, component) != "" {
+		return current
 	}
 	for _, described := range cluster.Spec().Machines() {
 		m := cluster.Machine(described.Name)
@@ -64,8 +64,8 @@ func findComponentHost(cluster Cluster, here *hardware.Machine, component string
 }
 
 // commandOnHost wraps command in ssh unless host is the local machine.
-func commandOnHost(host, here *hardware.Machine, command string) string {
-	if host == here {
+func commandOnHost(host, current *hardware.Machine, command string) string {
+	if host == current {
 		return command
 	}
 	return program.QuoteCommandLine([]string{"ssh", host.Name, command})
@@ -73,12 +73,12 @@ func commandOnHost(host, here *hardware.Machine, command string) string {
 
 // ForMissingSystemdUnit returns advice for "systemctl VERB UNIT" when the machine has no such unit. The name may be mistyped, or
 // may refer to a static pod or to a component on another machine.
-func ForMissingSystemdUnit(cluster Cluster, here *hardware.Machine, verb, unit string) program.Advice {
-	name := guessIntendedUnit(here, unit)
+func ForMissingSystemdUnit(cluster Cluster, current *hardware.Machine, verb, unit string) program.Advice {
+	name := guessIntendedUnit(current, unit)
 	if name == "" {
 		return program.Advice{}
 	}
-	host := findComponentHost(cluster, here, name)
+	host := findComponentHost(cluster, current, name)
 	if host == nil {
 		return program.Advice{}
 	}
@@ -87,14 +87,14 @@ func ForMissingSystemdUnit(cluster Cluster, here *hardware.Machine, verb, unit s
 		Command: fmt.Sprintf("systemctl %s %s", verb, name),
 	}
 	if name == unit {
-		a.Reason = fmt.Sprintf("%s is a unit of %s, not of %s", name, host.Name, here.Name)
+		a.Reason = fmt.Sprintf("%s is a unit of %s, not of %s", name, host.Name, current.Name)
 	}
 	if file := unitOrManifestFile(host, name); file != unitFile(name) {
 		a.Reason = fmt.Sprintf("%s is a static pod on %s, not a systemd unit, and runs while its manifest is in %s",
 			name, host.Name, path.Dir(manifestFile(name)))
 		a.Command = staticPodCommand(verb, name, file)
 	}
-	a.Command = commandOnHost(host, here, a.Command)
+	a.Command = commandOnHost(host, current, a.Command)
 	return a
 }
 
@@ -141,16 +141,16 @@ func staticPodCommand(verb, name, manifest string) string {
 }
 
 // CommandNotFound returns advice for a unit name that was typed as a command, as in "etcd.service --data-dir".
-func CommandNotFound(cluster Cluster, here *hardware.Machine, args []string) program.Advice {
+func CommandNotFound(cluster Cluster, current *hardware.Machine, args []string) program.Advice {
 	unit, isUnit := strings.CutSuffix(args[0], ".service")
 	if !isUnit {
 		return program.Advice{}
 	}
-	name := guessIntendedUnit(here, unit)
+	name := guessIntendedUnit(current, unit)
 	if name == "" {
 		return program.Advice{}
 	}
-	host := findComponentHost(cluster, here, name)
+	host := findComponentHost(cluster, current, name)
 	if host == nil {
 		return program.Advice{}
 	}
@@ -161,6 +161,6 @@ func CommandNotFound(cluster Cluster, here *hardware.Machine, args []string) pro
 	}
 	return program.Advice{
 		Reason:  fmt.Sprintf("%s is not a command; the flags of %s are in a file on %s", args[0], name, host.Name),
-		Command: commandOnHost(host, here, command),
+		Command: commandOnHost(host, current, command),
 	}
 }

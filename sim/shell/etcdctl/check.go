@@ -195,7 +195,7 @@ func (r *perfRun) report() error {
 	for _, text := range r.errors {
 		r.Printf("FAIL: ERROR(%s) -> %d\n", text, r.errorCounts[text])
 	}
-	say := func(good bool, pass, fail string, value any) {
+	printResult := func(good bool, pass, fail string, value any) {
 		ok = ok && good
 		if good {
 			r.Printf(pass, value)
@@ -204,10 +204,10 @@ func (r *perfRun) report() error {
 		}
 	}
 	rate := int(time.Duration(len(r.latencies)) * time.Second / r.elapsed)
-	say(10*rate > 9*r.writesPerSecond, "PASS: Throughput is %d writes/s\n", "FAIL: Throughput too low: %d writes/s\n", rate+1)
+	printResult(10*rate > 9*r.writesPerSecond, "PASS: Throughput is %d writes/s\n", "FAIL: Throughput too low: %d writes/s\n", rate+1)
 	slowest, deviation := latencyStats(r.latencies)
-	say(slowest <= 0.5, "PASS: Slowest request took %fs\n", "Slowest request took too long: %fs\n", slowest)
-	say(deviation <= 0.1, "PASS: Stddev is %fs\n", "Stddev too high: %fs\n", deviation)
+	printResult(slowest <= 0.5, "PASS: Slowest request took %fs\n", "Slowest request took too long: %fs\n", slowest)
+	printResult(deviation <= 0.1, "PASS: Stddev is %fs\n", "Stddev too high: %fs\n", deviation)
 	if !ok {
 		r.Printf("FAIL\n")
 		return &statusError{exitError, nil}

@@ -131,16 +131,16 @@ func (c *invocation) endpointHealth(cmd *command, cluster bool) error {
 		c.process.Go("health", func(p *sim.Proc) { answers.Put(c.healthOf(p, s, endpoint)) })
 	}
 	var list endpointHealthList
-	sick := false
+	unhealthy := false
 	for range endpoints {
 		h, _ := answers.Get(c.proc, sim.NoTimeout)
 		list = append(list, h)
-		sick = sick || h.Error != ""
+		unhealthy = unhealthy || h.Error != ""
 	}
 	if err := c.printResult(list); err != nil {
 		return err
 	}
-	if sick {
+	if unhealthy {
 		return exitErrorf(exitError, "unhealthy cluster")
 	}
 	return nil

@@ -44,13 +44,13 @@ func TestRecordedCommandsMatchRealOutput(t *testing.T) {
 			}
 			continue
 		}
-		said := normalizeOutput(c.command, stdout, stderr, strconv.Itoa(exit))
-		if said == c.output {
+		output := normalizeOutput(c.command, stdout, stderr, strconv.Itoa(exit))
+		if output == c.output {
 			continue
 		}
 		differ = append(differ, c.file+": "+c.command)
 		if isRecordingSelected(c.number) {
-			t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.output), "simulated", []byte(said)))
+			t.Logf("%s\n%s", c.command, diff.Diff("recorded", []byte(c.output), "simulated", []byte(output)))
 		}
 	}
 	require.Empty(t, others, "all end as the real ones did, and as fast, those whose outputs were not kept as well")

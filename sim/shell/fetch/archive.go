@@ -67,7 +67,7 @@ func tar(c *programCall) int {
 	case err != nil:
 		return c.Failf(trouble, "tar: %v (or not modelled by ksim)", err)
 	case *create && !*extract && !*list:
-		return createArchive(c, f.Args(), *dir, func(made *archive) error { return made.writeToFile(c, *file, *verbose, *zipped) })
+		return createArchive(c, f.Args(), *dir, func(newArchive *archive) error { return newArchive.writeToFile(c, *file, *verbose, *zipped) })
 	case *create || *extract == *list:
 		return c.Failf(trouble, "tar: You must specify one of the '-Acdtrux', '--delete' or '--test-label' options\n"+
 			"Try 'tar --help' or 'tar --usage' for more information.")
@@ -123,7 +123,7 @@ func createArchive(c *programCall, names []string, dir string, store func(*archi
 		return c.Failf(trouble, "tar: Cowardly refusing to create an empty archive\n"+
 			"Try 'tar --help' or 'tar --usage' for more information.")
 	}
-	made := &archive{}
+	newArchive := &archive{}
 	status := 0
 	stripped := false
 	disk := c.Env.Machine.Disk()
@@ -150,10 +150,10 @@ func createArchive(c *programCall, names []string, dir string, store func(*archi
 			}
 			member := archiveMember{strings.TrimPrefix(path.Clean(name), "/") + strings.TrimPrefix(at, full), content,
 				disk.IsExecutable(at)}
-			made.members = append(made.members, member)
+			newArchive.members = append(newArchive.members, member)
 		}
 	}
-	if err := store(made); err != nil {
+	if err := store(newArchive); err != nil {
 		return c.Failf(trouble, "tar: %v\ntar: Error is not recoverable: exiting now", err)
 	}
 	if status != 0 {

@@ -153,7 +153,7 @@ func dmesg(c *programCall) int {
 		return 1
 	}
 	m := c.Env.Machine
-	say := func(at sim.Time, text string) {
+	addLine := func(at sim.Time, text string) {
 		up := at.Sub(m.BootTime())
 		stamp := fmt.Sprintf("%5d.%06d", up/time.Second, up%time.Second/time.Microsecond)
 		if *clock {
@@ -161,10 +161,10 @@ func dmesg(c *programCall) int {
 		}
 		c.Printf("[%s] %s\n", stamp, text)
 	}
-	say(m.BootTime(), "Linux version "+hardware.KernelVersion)
+	addLine(m.BootTime(), "Linux version "+hardware.KernelVersion)
 	for _, l := range m.Logs(hardware.KernelLogName) {
 		if l.SimTime >= m.BootTime() {
-			say(l.SimTime, l.Line.String())
+			addLine(l.SimTime, l.Line.String())
 		}
 	}
 	return c.Failf(0, "ksim: the kernel's other messages are not modelled; see journalctl")

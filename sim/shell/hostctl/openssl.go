@@ -228,14 +228,14 @@ func (c *opensslCall) show(found hardware.Certificate) {
 				c.Printf("SHA1 Fingerprint=%s\n", hardware.KeyID(sum[:40]).Colons())
 			}
 		case "-checkhost", "-checkip":
-			kind, not := "Hostname", ""
+			kind, negation := "Hostname", ""
 			if option == "-checkip" {
 				kind = "IP"
 			}
 			if found.VerifyHostname(c.given[option]) != nil {
-				not = " NOT"
+				negation = " NOT"
 			}
-			c.Printf("%s %s does%s match certificate\n", kind, c.given[option], not)
+			c.Printf("%s %s does%s match certificate\n", kind, c.given[option], negation)
 		case "-ext":
 			if text := formatExtensions(found, "", c.given[option]); text != "" {
 				c.Printf("%s", text)

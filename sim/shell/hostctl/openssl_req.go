@@ -52,30 +52,30 @@ func (c *opensslCall) newRequest() error {
 	if err != nil {
 		return err
 	}
-	var made hardware.Certificate
-	if made.Subject, err = c.subject(config); err != nil {
+	var cert hardware.Certificate
+	if cert.Subject, err = c.subject(config); err != nil {
 		return err
 	}
 	section := config.value("req", "req_extensions")
 	if c.has("-x509") {
 		section = config.value("req", "x509_extensions")
-		made.IsCA = !c.has("-config") // the default configuration uses the section v3_ca
+		cert.IsCA = !c.has("-config") // the default configuration uses the section v3_ca
 	}
-	config.addExtensions(&made, config[cmp.Or(c.given["-extensions"], section)])
-	config.addExtensions(&made, parseOpenSSLConfig(strings.Join(c.addext, "\n"))[""])
+	config.addExtensions(&cert, config[cmp.Or(c.given["-extensions"], section)])
+	config.addExtensions(&cert, parseOpenSSLConfig(strings.Join(c.addext, "\n"))[""])
 	if c.has("-key") {
-		made.Key, err = c.readPrivateKey(c.given["-key"], "private key")
+		cert.Key, err = c.readPrivateKey(c.given["-key"], "private key")
 	} else {
-		made.Key = c.Env.Machine.NewKey()
-		err = c.write(cmp.Or(c.given["-keyout"], "privkey.pem"), hardware.PrivateKeyPEM(made.Key))
+		cert.Key = c.Env.Machine.NewKey()
+		err = c.write(cmp.Or(c.given["-keyout"], "privkey.pem"), hardware.PrivateKeyPEM(cert.Key))
 	}
 	switch {
 	case err != nil:
 		return err
 	case c.has("-x509"):
-		return c.writeSigned(made, made)
+		return c.writeSigned(cert, cert)
 	}
-	return c.write(c.given["-out"], made.RequestPEM())
+	return c.write(c.given["-out"], cert.RequestPEM())
 }
 
 // subject returns the subject in -subj, such as /CN=alice/O=dev, or else the one in the configuration.
@@ -118,17 +118,17 @@ func (c *opensslCall) signRequest() error {
 }
 
 // signAndWrite adds the extensions in -extfile to a certificate, and signs it with -CA or with its own key.
-func (c *opensslCall) signAndWrite(made hardware.Certificate) error {
+func (c *opensslCall) signAndWrite(cert hardware.Certificate) error {
 	config, err := c.readConfig(c.given["-extfile"])
 	if err != nil {
 		return err
 	}
-	config.addExtensions(&made, config[cmp.Or(c.given["-extensions"], config.value("", "extensions"))])
+	config.addExtensions(&cert, config[cmp.Or(c.given["-extensions"], config.value("", "extensions"))])
 	if file := cmp.Or(c.given["-signkey"], c.given["-key"]); file != "" {
-		if made.Key, err = c.readPrivateKey(file, "private key"); err != nil {
+		if cert.Key, err = c.readPrivateKey(file, "private key"); err != nil {
 			return err
 		}
-		return c.writeSigned(made, made)
+		return c.writeSigned(cert, cert)
 	}
 	if !c.has("-CA") {
 		return errors.New("We need a private key to sign with, use -key or -CAkey or -CA with private key")
@@ -144,17 +144,17 @@ func (c *opensslCall) signAndWrite(made hardware.Certificate) error {
 	if key != cas[0].Key {
 		return errors.New("CA certificate and CA private key do not match")
 	}
-	return c.writeSigned(cas[0], made)
+	return c.writeSigned(cas[0], cert)
 }
 
-func (c *opensslCall) writeSigned(ca, made hardware.Certificate) error {
+func (c *opensslCall) writeSigned(ca, cert hardware.Certificate) error {
 	days, err := strconv.Atoi(cmp.Or(c.given["-days"], "30"))
 	if err != nil {
 		return fmt.Errorf("%s: Can't parse \"%s\" as a number", c.Args[1], c.given["-days"])
 	}
-	made.NotBefore = c.Env.Machine.Clock().Now()
-	made.NotAfter = made.NotBefore.AddDate(0, 0, days).Truncate(time.Second)
-	return c.write(c.given["-out"], ca.Sign(made).PEM())
+	cert.NotBefore = c.Env.Machine.Clock().Now()
+	cert.NotAfter = cert.NotBefore.AddDate(0, 0, days).Truncate(time.Second)
+	return c.write(c.given["-out"], ca.Sign(cert).PEM())
 }
 
 // opensslConfig holds the settings of a configuration file by section. Those before the first section are under "".
@@ -198,7 +198,7 @@ func (config opensslConfig) value(section, name string) string {
 }
 
 // addExtensions applies the extensions among the settings to a certificate.
-func (config opensslConfig) addExtensions(made *hardware.Certificate, settings []opensslSetting) {
+func (config opensslConfig) addExtensions(cert *hardware.Certificate, settings []opensslSetting) {
 	for _, setting := range settings {
 		for item := range strings.SplitSeq(setting.value, ",") {
 			item = strings.TrimSpace(item)
@@ -206,16 +206,16 @@ func (config opensslConfig) addExtensions(made *hardware.Certificate, settings [
 			switch isNames := setting.name == "subjectAltName"; {
 			case isNames && strings.HasPrefix(item, "@"):
 				for _, name := range config[item[1:]] {
-					made.AltNames = append(made.AltNames, name.value)
+					cert.AltNames = append(cert.AltNames, name.value)
 				}
 			case isNames && (kind == "DNS" || kind == "IP"):
-				made.AltNames = append(made.AltNames, value)
+				cert.AltNames = append(cert.AltNames, value)
 			case setting.name == "basicConstraints" && kind == "CA":
-				made.IsCA = strings.EqualFold(value, "true")
+				cert.IsCA = strings.EqualFold(value, "true")
 			case setting.name == "extendedKeyUsage" && item == "serverAuth":
-				made.Usage |= hardware.ServerAuth
+				cert.Usage |= hardware.ServerAuth
 			case setting.name == "extendedKeyUsage" && item == "clientAuth":
-				made.Usage |= hardware.ClientAuth
+				cert.Usage |= hardware.ClientAuth
 			}
 		}
 	}

@@ -161,8 +161,8 @@ func (j *joinRun) joinEtcd() error {
 }
 
 func (r *invocation) addEtcdMember(n *phases.Node) error {
-	learner, said := n.ClusterConfig.FeatureGates["EtcdLearnerMode"]
-	if !said {
+	learner, specified := n.ClusterConfig.FeatureGates["EtcdLearnerMode"]
+	if !specified {
 		learner = r.version.EtcdLearnerJoin
 	}
 	client, err := r.etcdClient()

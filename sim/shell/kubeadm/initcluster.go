@@ -94,8 +94,8 @@ func (r *invocation) clusterConfiguration() (*config.ClusterConfiguration, error
 	if err != nil {
 		return nil, fmt.Errorf("failed to get config map: %w", err)
 	}
-	text, there := object.(*corev1.ConfigMap).Data["ClusterConfiguration"]
-	if !there {
+	text, exists := object.(*corev1.ConfigMap).Data["ClusterConfiguration"]
+	if !exists {
 		return nil, errors.New("unexpected error when reading kubeadm-config ConfigMap: ClusterConfiguration key value " +
 			"pair missing")
 	}

@@ -117,8 +117,8 @@ func (u *upgrade) newManifestUpgrader() *manifestUpgrader {
 	stamp := u.Env.Machine.Clock().Now().UTC().Format("2006-01-02-15-04-05")
 	s := &manifestUpgrader{upgrade: u, newManifestDir: dir + "upgraded-manifests" + strings.ReplaceAll(stamp, "-", "")[4:],
 		backupDir: dir + "backup-manifests-" + stamp, etcdBackup: dir + "backup-etcd-" + stamp}
-	for _, made := range []string{s.newManifestDir, s.backupDir, s.etcdBackup} {
-		u.Env.Machine.Disk().MakeDir(made)
+	for _, folder := range []string{s.newManifestDir, s.backupDir, s.etcdBackup} {
+		u.Env.Machine.Disk().MakeDir(folder)
 	}
 	return s
 }

@@ -122,11 +122,11 @@ func (a *applier) apply(d *manifestDocument) error {
 	at := &resourceInfo{resource: d.mapping.Resource, namespace: d.object.GetNamespace(), name: d.object.GetName(), file: d.file}
 	err := a.loadObject(at)
 	if api.IsNotFound(err) {
-		made, err := a.createObject(at.resource, d.object, a.dryRunMode)
+		created, err := a.createObject(at.resource, d.object, a.dryRunMode)
 		if err != nil {
 			return addSourceToError("creating", d.file, err)
 		}
-		return a.recordApplied(made, "created")
+		return a.recordApplied(created, "created")
 	}
 	if err != nil {
 		return addSourceToError(fmt.Sprintf("retrieving current configuration of:\n%v\nfrom server for:", at), d.file, err)
@@ -320,7 +320,7 @@ func (a *applier) deleteAndCreate(at *resourceInfo, d *manifestDocument) (api.Ob
 		return nil, err
 	}
 	original := at.object.DeepCopyObject().(api.Object)
-	made, err := a.createObject(at.resource, d.object, dryRunNone)
+	created, err := a.createObject(at.resource, d.object, dryRunNone)
 	if err != nil { // try to restore the original object
 		original.SetResourceVersion("")
 		original.SetDeletionTimestamp(nil)
@@ -330,7 +330,7 @@ func (a *applier) deleteAndCreate(at *resourceInfo, d *manifestDocument) (api.Ob
 				"\n\nAdditionally, an error occurred attempting to restore the original object:\n\n%v", err, failed)
 		}
 	}
-	return made, err
+	return created, err
 }
 
 // threeWayPatch computes the patch that turns the current object into the modified one, given the last applied

@@ -36,13 +36,13 @@ func runAttach(k *kubectl, args []string) error {
 }
 
 // attach forwards standard input to a container and streams its output until it exits. An interactive user enters the
-// container's shell instead; the command then runs after that shell exits.
-func (k *kubectl) attach(pod *corev1.Pod, container, then string) error {
+// container's shell instead; the command afterExit runs when that shell exits.
+func (k *kubectl) attach(pod *corev1.Pod, container, afterExit string) error {
 	pod, err := k.waitForContainerStart(pod, container)
 	if err != nil {
 		return err
 	}
-	if k.opensInteractiveSession() && runsInteractiveShell(pod, container) && k.enterContainer(pod, container, then) {
+	if k.opensInteractiveSession() && runsInteractiveShell(pod, container) && k.enterContainer(pod, container, afterExit) {
 		if !k.boolFlag("quiet") {
 			k.Failf(0, "If you don't see a command prompt, try pressing enter.")
 		}
@@ -106,14 +106,14 @@ func (k *kubectl) runningContainer(pod *corev1.Pod, container string) *container
 
 // enterContainer opens a nested interactive shell in a container. It returns false if the container is no longer
 // running.
-func (k *kubectl) enterContainer(pod *corev1.Pod, container, then string) bool {
+func (k *kubectl) enterContainer(pod *corev1.Pod, container, afterExit string) bool {
 	run := k.runningContainer(pod, container)
 	if run == nil {
 		return false
 	}
-	k.OpenedNestedShell = &program.NestedShell{Env: run.ScriptEnvironment(nil), FindProgram: run.FindProgram, CommandAfterExit: then,
+	k.OpenedNestedShell = &program.NestedShell{Env: run.ScriptEnvironment(nil), FindProgram: run.FindProgram, CommandAfterExit: afterExit,
 		IsAlive: func() bool { return run.State == containerd.ContainerRunning }}
-	if then != "" { // on exit, send EOF to the container's own shell
+	if afterExit != "" { // on exit, send EOF to the container's own shell
 		k.OpenedNestedShell.OnExit = func() { run.WriteAndCloseStdin("") }
 	}
 	return true

@@ -56,7 +56,7 @@ func runAutoscale(k *kubectl, args []string) error {
 			scaler.Spec.MinReplicas = &least
 		}
 		scaler.Spec.Metrics = metrics
-		made, err := k.createObject(api.HorizontalPodAutoscalers, scaler, dry)
+		created, err := k.createObject(api.HorizontalPodAutoscalers, scaler, dry)
 		if err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ func runAutoscale(k *kubectl, args []string) error {
 		if dry == dryRunClient {
 			done = "created"
 		}
-		return k.printResult(made, done, dry)
+		return k.printResult(created, done, dry)
 	})
 	if err == nil && visited == 0 {
 		return errors.New("no objects passed to autoscale")

@@ -81,24 +81,24 @@ func (k *kubectl) copyToPod(from string, to fileSpec) error {
 	if !pathExists(k.Env, from) {
 		return fmt.Errorf("%s doesn't exist in local filesystem", from)
 	}
-	there, err := k.startTar(to)
+	remoteTar, err := k.startTar(to)
 	if err != nil {
 		return err
 	}
 	target := path.Clean(to.path)
-	if there.IsDir(there.PathOnMachine(target)) {
+	if remoteTar.IsDir(remoteTar.PathOnMachine(target)) {
 		target = path.Join(target, path.Base(from))
 	}
 	gnu, busybox := "", ""
-	if dir := path.Dir(target); !there.IsDir(there.PathOnMachine(dir)) {
+	if dir := path.Dir(target); !remoteTar.IsDir(remoteTar.PathOnMachine(dir)) {
 		gnu = dir + ": Cannot open: No such file or directory\ntar: Error is not recoverable: exiting now"
 		busybox = "can't change directory to '" + dir + "': No such file or directory"
-	} else if copyTree(k.Env, from, there, target) != nil {
+	} else if copyTree(k.Env, from, remoteTar, target) != nil {
 		gnu, busybox = path.Base(target)+": Cannot write: No space left on device", "write error: No space left on device"
 	}
 	switch {
 	case gnu == "":
-	case there.UsesBusyBox:
+	case remoteTar.UsesBusyBox:
 		k.exitStatus = k.Failf(1, "tar: %s", busybox)
 	default:
 		k.exitStatus = k.Failf(2, "tar: %s", gnu)
@@ -110,28 +110,28 @@ func (k *kubectl) copyToPod(from string, to fileSpec) error {
 // copyFromPod copies files out of a pod. Like the real kubectl, it prints tar's errors to standard output and succeeds
 // even if the source does not exist.
 func (k *kubectl) copyFromPod(from fileSpec, to string) error {
-	there, err := k.startTar(from)
+	remoteTar, err := k.startTar(from)
 	if err != nil {
 		return err
 	}
-	absolute, found := path.IsAbs(from.path), pathExists(there, from.path)
+	absolute, found := path.IsAbs(from.path), pathExists(remoteTar, from.path)
 	switch {
-	case there.UsesBusyBox && !found:
+	case remoteTar.UsesBusyBox && !found:
 		k.Printf("tar: %s: No such file or directory\ntar: error exit delayed from previous errors\n", from.path)
-	case there.UsesBusyBox && absolute:
+	case remoteTar.UsesBusyBox && absolute:
 		k.Printf("tar: removing leading '/' from member names\n")
 	case absolute:
 		k.Printf("tar: Removing leading `/' from member names\n")
 	}
 	switch {
-	case !found && !there.UsesBusyBox:
+	case !found && !remoteTar.UsesBusyBox:
 		k.Printf("tar: %s: Cannot stat: No such file or directory\n"+
 			"tar: Exiting with failure status due to previous errors\n", from.path)
 	case !found:
-	case !there.IsDir(there.PathOnMachine(from.path)) && k.Env.IsDir(k.Env.PathOnMachine(to)):
+	case !remoteTar.IsDir(remoteTar.PathOnMachine(from.path)) && k.Env.IsDir(k.Env.PathOnMachine(to)):
 		return fmt.Errorf("open %s: is a directory", path.Clean(to))
 	default:
-		if err := copyTree(there, from.path, k.Env, to); err != nil {
+		if err := copyTree(remoteTar, from.path, k.Env, to); err != nil {
 			return fmt.Errorf("write %s: %w", to, err)
 		}
 	}

@@ -128,14 +128,14 @@ func (k *kubectl) createAndPrint(obj api.Object, errorPrefix string, dry dryRun)
 	if k.boolFlag("save-config") {
 		saveConfig(obj)
 	}
-	made, err := k.createObject(res, obj, dry)
+	created, err := k.createObject(res, obj, dry)
 	if err != nil && errorPrefix != "" {
 		return fmt.Errorf("%s%v", errorPrefix, err)
 	}
 	if err != nil {
 		return err
 	}
-	return k.printResult(made, "created", dry)
+	return k.printResult(created, "created", dry)
 }
 
 func requireFlag(k *kubectl, flag string) error {

@@ -28,9 +28,9 @@ const (
 
 // copyForGoroutine returns a copy of the drainer that runs in the simulated goroutine p.
 func (d *drainer) copyForGoroutine(p *sim.Proc) *drainer {
-	there, k := *d, *d.kubectl
-	there.kubectl, k.proc = &k, p
-	return &there
+	drainCopy, k := *d, *d.kubectl
+	drainCopy.kubectl, k.proc = &k, p
+	return &drainCopy
 }
 
 // deadline returns the time at which --timeout expires.

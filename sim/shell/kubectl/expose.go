@@ -43,11 +43,11 @@ func runExpose(k *kubectl, args []string) error {
 		if dry != dryRunClient || k.flags.Changed("namespace") {
 			obj.SetNamespace(k.namespace)
 		}
-		made, err := k.createObject(api.Services, obj, dry)
+		created, err := k.createObject(api.Services, obj, dry)
 		if err != nil {
 			return err
 		}
-		return k.printResult(made, "exposed", dry)
+		return k.printResult(created, "exposed", dry)
 	})
 	return err
 }
@@ -184,17 +184,17 @@ func (k *kubectl) servicePorts(at *resourceInfo) ([]corev1.ServicePort, error) {
 		if len(wanted) > 1 {
 			name = fmt.Sprintf("port-%d", i+1)
 		}
-		speaks := protocols[int32(number)]
+		protocolNames := protocols[int32(number)]
 		switch {
 		case k.stringFlag("protocol") != "":
-			speaks = []corev1.Protocol{corev1.Protocol(k.stringFlag("protocol"))}
-		case len(speaks) == 0:
-			speaks = []corev1.Protocol{corev1.ProtocolTCP}
+			protocolNames = []corev1.Protocol{corev1.Protocol(k.stringFlag("protocol"))}
+		case len(protocolNames) == 0:
+			protocolNames = []corev1.Protocol{corev1.ProtocolTCP}
 		}
-		for _, protocol := range speaks {
+		for _, protocol := range protocolNames {
 			port := corev1.ServicePort{Name: name, Port: int32(number), Protocol: protocol,
 				TargetPort: intstr.FromInt32(int32(number))}
-			if len(speaks) > 1 {
+			if len(protocolNames) > 1 {
 				port.Name = fmt.Sprintf("port-%d-%s", i+1, strings.ToLower(string(protocol)))
 			}
 			if target := k.stringFlag("target-port"); target != "" {

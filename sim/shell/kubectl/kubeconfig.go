@@ -73,15 +73,15 @@ func (k *kubectl) readConfig() (*kubeconfig, error) {
 	return merged, nil
 }
 
-// readConfigFile loads one kubeconfig file. A missing file is an error only if must is true.
-func (k *kubectl) readConfigFile(path string, must bool) (*kubeconfig, error) {
+// readConfigFile loads one kubeconfig file. A missing file is an error only if required is true.
+func (k *kubectl) readConfigFile(path string, required bool) (*kubeconfig, error) {
 	config := &kubeconfig{path: k.Env.PathOnMachine(path)}
 	if config.path == "/dev/null" {
 		return config, nil
 	}
 	text, err := k.Env.Machine.Disk().ReadFile(config.path)
 	switch {
-	case err != nil && must:
+	case err != nil && required:
 		return nil, fmt.Errorf("stat %s: no such file or directory", path)
 	case err != nil:
 		return config, nil

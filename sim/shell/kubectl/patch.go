@@ -91,7 +91,7 @@ func (k *kubectl) readPatch(args []string, dry dryRun) (types.PatchType, []byte,
 
 // patchLocally applies a patch on the client, as the server would.
 func patchLocally(at *resourceInfo, kind types.PatchType, patch []byte) (api.Object, error) {
-	obj, like := at.object, at.resource.New()
+	obj, prototype := at.object, at.resource.New()
 	now := []byte(encodeJSON(obj))
 	var next []byte
 	var err error
@@ -104,7 +104,7 @@ func patchLocally(at *resourceInfo, kind types.PatchType, patch []byte) (api.Obj
 	case types.MergePatchType:
 		next, err = jsonpatch.MergePatch(now, patch)
 	default:
-		next, err = strategicpatch.StrategicMergePatch(now, patch, like)
+		next, err = strategicpatch.StrategicMergePatch(now, patch, prototype)
 	}
 	if err != nil {
 		return nil, err

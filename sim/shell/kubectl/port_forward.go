@@ -79,26 +79,26 @@ func runPortForward(k *kubectl, args []string) error {
 
 // forwardedPorts parses [LOCAL:]REMOTE. A local port of 0 lets the system choose one.
 func forwardedPorts(arg string, obj api.Object, pod *corev1.Pod) (local, remote int, err error) {
-	here, there, both := strings.Cut(arg, ":")
+	localPort, remotePort, both := strings.Cut(arg, ":")
 	if !both {
-		there = here
+		remotePort = localPort
 	}
-	if there == "" {
+	if remotePort == "" {
 		return 0, 0, errors.New("remote port cannot be empty")
 	}
 	named := 0 // the number of the Service or pod port that the argument names
 	if service, ok := obj.(*corev1.Service); ok {
-		named, remote, err = targetPort(service, pod, there)
+		named, remote, err = targetPort(service, pod, remotePort)
 	} else {
-		remote, err = podPort(pod, there)
+		remote, err = podPort(pod, remotePort)
 		named = remote
 	}
-	if err != nil || here == there {
+	if err != nil || localPort == remotePort {
 		return named, remote, err
 	}
-	n, err := strconv.ParseUint(here, 10, 16)
-	if err != nil && here != "" {
-		return 0, 0, fmt.Errorf("error parsing local port '%s': %w", here, err)
+	n, err := strconv.ParseUint(localPort, 10, 16)
+	if err != nil && localPort != "" {
+		return 0, 0, fmt.Errorf("error parsing local port '%s': %w", localPort, err)
 	}
 	return int(n), remote, nil
 }

@@ -90,11 +90,11 @@ func (k *kubectl) replaceByForce(list []manifestDocument, problems []error, grac
 		if err := k.updateLastAppliedAnnotation(d); err != nil {
 			return err
 		}
-		made, err := k.createObject(d.mapping.Resource, d.object, dryRunNone)
+		created, err := k.createObject(d.mapping.Resource, d.object, dryRunNone)
 		if err != nil {
 			return err
 		}
-		return k.printResult(made, "replaced", dryRunNone)
+		return k.printResult(created, "replaced", dryRunNone)
 	})
 }
 

@@ -241,9 +241,9 @@ func splitResourceAndKeyArgs(args []string, what string) (resources, pairs []str
 	return resources, pairs, nil
 }
 
-// decodeAs decodes JSON into a new object of the same type as like.
-func decodeAs(like api.Object, text []byte) (api.Object, error) {
-	next := reflect.New(reflect.TypeOf(like).Elem()).Interface().(api.Object)
+// decodeAs decodes JSON into a new object of the same type as prototype.
+func decodeAs(prototype api.Object, text []byte) (api.Object, error) {
+	next := reflect.New(reflect.TypeOf(prototype).Elem()).Interface().(api.Object)
 	if err := quantity.CheckJSON(text, next); err != nil {
 		return nil, err
 	}

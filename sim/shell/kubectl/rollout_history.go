@@ -97,11 +97,11 @@ func podTemplateAtRevision(obj api.Object, r *appsv1.ControllerRevision) (*corev
 	if err != nil {
 		return nil, err
 	}
-	then, err := decodeAs(obj, text)
+	older, err := decodeAs(obj, text)
 	if err != nil {
 		return nil, err
 	}
-	return podTemplateOf(then), nil
+	return podTemplateOf(older), nil
 }
 
 // podTemplateOf returns a workload's pod template, or nil if it has none.

@@ -71,18 +71,18 @@ func (k *kubectl) runAttached(obj api.Object, dry dryRun) error {
 	if err != nil {
 		return err
 	}
-	then := "true"
+	afterExit := "true"
 	if k.boolFlag("rm") {
-		then = fmt.Sprintf("kubectl delete pod %s -n %s", pod.Name, pod.Namespace)
+		afterExit = fmt.Sprintf("kubectl delete pod %s -n %s", pod.Name, pod.Namespace)
 	}
-	if err := k.attach(pod, pod.Spec.Containers[0].Name, then); err != nil || k.OpenedNestedShell != nil {
+	if err := k.attach(pod, pod.Spec.Containers[0].Name, afterExit); err != nil || k.OpenedNestedShell != nil {
 		return err
 	}
 	if pod.Spec.RestartPolicy == corev1.RestartPolicyNever && !k.boolFlag("leave-stdin-open") {
 		err = k.waitForPodExit(pod)
 	}
 	if k.boolFlag("rm") {
-		k.Exec(k.proc, k.Env, strings.Fields(then), k.Streams)
+		k.Exec(k.proc, k.Env, strings.Fields(afterExit), k.Streams)
 	}
 	return err
 }

@@ -70,11 +70,11 @@ func (k *kubectl) clientMinor() int { return k.clientRelease().Minor }
 // customResources returns the resources defined by CustomResourceDefinitions, fetching them on first use.
 func (k *kubectl) customResources() ([]*api.Resource, error) {
 	if !k.crdsFetched {
-		made, err := api.ListCustomResourceTypes(k.proc, k.client)
+		customType, err := api.ListCustomResourceTypes(k.proc, k.client)
 		if err != nil {
 			return nil, err
 		}
-		k.crdResources, k.crdsFetched = made, true
+		k.crdResources, k.crdsFetched = customType, true
 	}
 	return k.crdResources, nil
 }
@@ -88,8 +88,8 @@ func (k *kubectl) restMapping(gvk schema.GroupVersionKind) (*api.KindMapping, er
 	if err != nil {
 		return nil, err
 	}
-	if made := k.serverRelease().CustomKindMappingFor(custom, gvk); made != nil || !k.refreshDiscovery() {
-		return made, nil
+	if customType := k.serverRelease().CustomKindMappingFor(custom, gvk); customType != nil || !k.refreshDiscovery() {
+		return customType, nil
 	}
 	return k.serverRelease().KindMappingFor(gvk), nil
 }

@@ -105,9 +105,9 @@ func (f *objectConditionWaiter) watch(from string) (done bool, err error) {
 		if f.deadline != noDeadline {
 			wait = max(f.deadline.Sub(f.proc.Now()), 0)
 		}
-		event, came := events.Get(f.proc, wait)
+		event, received := events.Get(f.proc, wait)
 		switch {
-		case !came:
+		case !received:
 			return true, errTimedOut
 		case event == nil || event.Type == api.Error:
 			return false, nil

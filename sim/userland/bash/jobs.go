@@ -213,12 +213,12 @@ func (r *runner) wait(args []string, io program.Streams) int {
 // waitForNextJob implements wait -n: it waits for the next of the named jobs, or of all jobs, to end. A job that has ended
 // but was not yet reported counts as the next.
 func (r *runner) waitForNextJob(names []string) int {
-	next, some := sim.NewFuture[int](), false
+	next, hasJobs := sim.NewFuture[int](), false
 	for _, j := range r.jobs {
 		if j.exitReported || len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return r.findJob(name) == j }) {
 			continue
 		}
-		some = true
+		hasJobs = true
 		j.done.Then(r.proc.Scope(), func(status int, _ error) {
 			if !next.Done() {
 				j.exitReported = true
@@ -227,7 +227,7 @@ func (r *runner) waitForNextJob(names []string) int {
 			}
 		})
 	}
-	if !some {
+	if !hasJobs {
 		return program.ExitNotFound
 	}
 	for !next.Done() && !r.traps.sigtermPending {

@@ -24,8 +24,8 @@ type savedVariable struct {
 
 func (r *runner) saveVariable(in map[string]savedVariable, name string) {
 	if _, done := in[name]; !done {
-		value, there := r.Vars[name]
-		in[name] = savedVariable{value, there}
+		value, exists := r.Vars[name]
+		in[name] = savedVariable{value, exists}
 	}
 }
 

@@ -18,7 +18,7 @@ func ls(c *programCall) int {
 	o := newCommandFlags(c)
 	long := o.defineBool("l", "long")
 	all := o.defineBool("a", "all")
-	almost := o.defineBool("A", "almost-all")
+	almostAll := o.defineBool("A", "almost-all")
 	byTime := o.defineBool("t", "time")
 	reverse := o.defineBool("r", "reverse")
 	itself := o.defineBool("d", "directory")
@@ -82,7 +82,7 @@ func ls(c *programCall) int {
 		}
 		full := c.Env.PathOnMachine(dir)
 		entries := c.Env.Machine.Disk().DirEntries(full)
-		if !*all && !*almost {
+		if !*all && !*almostAll {
 			entries = slices.DeleteFunc(entries, func(name string) bool { return strings.HasPrefix(name, ".") })
 		}
 		if *all {
@@ -195,14 +195,14 @@ func cp(c *programCall) int {
 		case err == nil && c.Env.IsExecutableInUse(into):
 			status = c.Failf(1, "cp: cannot create regular file '%s': Text file busy", into)
 		case err == nil:
-			there := disk.Exists(into)
+			targetExists := disk.Exists(into)
 			if err := disk.Write(into, content); err != nil {
 				if large, ok := content.(*hardware.LargeFile); ok && disk.WriteFile(into, nil) == nil {
 					_, _ = disk.Extend(into, large.Extents...) // fails too, but leaves the part that fits
 				}
 				status = c.Failf(1, "cp: error writing '%s': No space left on device", to)
 			}
-			if !there {
+			if !targetExists {
 				disk.SetExecutable(into, disk.IsExecutable(full))
 			}
 		case !c.Env.IsDir(full):

@@ -50,7 +50,7 @@ func grep(c *programCall) int {
 	o.IntVarP(&g.afterContext, "after-context", "A", 0, "")
 	o.IntVarP(&g.beforeContext, "before-context", "B", 0, "")
 	o.IntVarP(&g.maxCount, "max-count", "m", 0, "")
-	around, patterns := o.IntP("context", "C", 0, ""), o.StringArrayP("regexp", "e", nil, "")
+	contextLines, patterns := o.IntP("context", "C", 0, ""), o.StringArrayP("regexp", "e", nil, "")
 	files := o.StringArrayP("file", "f", nil, "")
 	args, ok := o.parse(exitCodeSeriousError)
 	if !ok {
@@ -83,7 +83,7 @@ func grep(c *programCall) int {
 	if g.pattern, err = regexp.Compile(pattern); err != nil {
 		return c.Failf(exitCodeSeriousError, "grep: %s: %v", strings.Join(*patterns, "|"), err)
 	}
-	g.afterContext, g.beforeContext = max(g.afterContext, *around), max(g.beforeContext, *around)
+	g.afterContext, g.beforeContext = max(g.afterContext, *contextLines), max(g.beforeContext, *contextLines)
 	for _, name := range args {
 		if _, isOpaque := c.Env.Machine.Disk().ReadOpaque(c.Env.PathOnMachine(name)); isOpaque {
 			return c.Failf(exitCodeSeriousError, "grep: the bytes of %s are not modelled by ksim: it is a file of etcd", name)

@@ -55,8 +55,8 @@ func mktemp(c *programCall) int {
 		for i := len(stem); i < len(name); i++ {
 			name[i] = letters[random.IntN(len(letters))]
 		}
-		made := path.Join(*dir, string(name)+*suffix)
-		full := c.Env.PathOnMachine(made)
+		tempPath := path.Join(*dir, string(name)+*suffix)
+		full := c.Env.PathOnMachine(tempPath)
 		switch {
 		case disk.Exists(full):
 			continue
@@ -74,7 +74,7 @@ func mktemp(c *programCall) int {
 			return c.Failf(1, "mktemp: failed to create file via template '%s': No space left on device",
 				path.Join(*dir, template+*suffix))
 		}
-		c.Printf("%s\n", made)
+		c.Printf("%s\n", tempPath)
 		return 0
 	}
 }

@@ -12,7 +12,7 @@ func TestModeDeterminesExecuteBit(t *testing.T) {
 		"644": {false, true}, "-x": {false, true}, "u+w": {false, false}, "go-r": {false, false}, "600": {false, true},
 		"root": {false, false}, "u=rw": {false, true},
 	} {
-		runs, says := parseExecuteBit(mode)
-		assert.Equal(t, want, [2]bool{runs, says}, mode)
+		runs, specified := parseExecuteBit(mode)
+		assert.Equal(t, want, [2]bool{runs, specified}, mode)
 	}
 }

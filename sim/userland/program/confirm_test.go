@@ -11,13 +11,13 @@ import (
 func TestConfirmTakesOneLine(t *testing.T) {
 	var screen bytes.Buffer
 	lines := []string{"n\n", "next command\n"}
-	typist := func() (string, bool) {
+	readLine := func() (string, bool) {
 		assert.Equal(t, "Go on? ", screen.String())
 		line := lines[0]
 		lines = lines[1:]
 		return line, true
 	}
-	c := &Call{Streams: Streams{Stdin: KeyboardPipe(typist)}}
+	c := &Call{Streams: Streams{Stdin: KeyboardPipe(readLine)}}
 	assert.Equal(t, "n", c.Confirm(nil, &screen, "Go on? "))
 	assert.Equal(t, []string{"next command\n"}, lines)
 

@@ -319,7 +319,7 @@ func nullSeparatedItems(text string) func() string {
 func splitQuoted(line string) []string {
 	var words []string
 	var word strings.Builder
-	begun, quote := false, byte(0)
+	inWord, quote := false, byte(0)
 	for i := range len(line) {
 		switch ch := line[i]; {
 		case quote != 0 && ch == quote:
@@ -327,19 +327,19 @@ func splitQuoted(line string) []string {
 		case quote != 0:
 			word.WriteByte(ch)
 		case ch == '"' || ch == '\'':
-			quote, begun = ch, true
+			quote, inWord = ch, true
 		case ch == ' ' || ch == '\t' || ch == '\n':
-			if begun {
+			if inWord {
 				words = append(words, word.String())
 				word.Reset()
 			}
-			begun = false
+			inWord = false
 		default:
 			word.WriteByte(ch)
-			begun = true
+			inWord = true
 		}
 	}
-	if begun {
+	if inWord {
 		words = append(words, word.String())
 	}
 	return words

@@ -43,7 +43,7 @@ func Read(file io.ReaderAt, size, most int64) ([]byte, error) {
 	newest, held := map[string][]byte{}, int64(0)
 	err := dbfile.Read(file, size, func(c dbfile.KeyVersion) error {
 		key := string(c.Key)
-		if old, there := newest[key]; there {
+		if old, exists := newest[key]; exists {
 			held -= int64(perKey + len(key) + len(old))
 			delete(newest, key)
 		}

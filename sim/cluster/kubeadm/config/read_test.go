@@ -24,10 +24,10 @@ func TestReadChecksAPIVersionAgainstRelease(t *testing.T) {
 		{15, "v1beta1", "deprecated API spec", ""},
 		{13, "v1alpha3", "", "from v1beta1 on"},
 	} {
-		said := ""
+		warnings := ""
 		file, err := Read([]byte("apiVersion: kubeadm.k8s.io/"+test.version+"\nkind: ClusterConfiguration\n"+
-			"clusterName: x\n"), api.ReleaseOf(test.minor), false, func(_, text string) { said += text })
-		assert.Contains(t, said, test.warning)
+			"clusterName: x\n"), api.ReleaseOf(test.minor), false, func(_, text string) { warnings += text })
+		assert.Contains(t, warnings, test.warning)
 		if test.wrong != "" {
 			assert.ErrorContains(t, err, test.wrong)
 			continue
@@ -39,13 +39,13 @@ func TestReadChecksAPIVersionAgainstRelease(t *testing.T) {
 
 func TestUnknownFieldsWarnOrFailWhenStrict(t *testing.T) {
 	text := []byte("apiVersion: kubeadm.k8s.io/v1beta4\nkind: InitConfiguration\nnodeRegistration: {nam: x}\n")
-	var said []string
-	_, err := Read(text, api.ReleaseOf(36), false, func(_, text string) { said = append(said, text) })
+	var warnings []string
+	_, err := Read(text, api.ReleaseOf(36), false, func(_, text string) { warnings = append(warnings, text) })
 	require.NoError(t, err)
-	require.Len(t, said, 1)
-	require.True(t, strings.HasSuffix(said[0], `strict decoding error: unknown field "nodeRegistration.nam"`), said[0])
+	require.Len(t, warnings, 1)
+	require.True(t, strings.HasSuffix(warnings[0], `strict decoding error: unknown field "nodeRegistration.nam"`), warnings[0])
 	_, err = Read(text, api.ReleaseOf(36), true, nil)
-	require.EqualError(t, err, said[0])
+	require.EqualError(t, err, warnings[0])
 }
 
 func TestExtraArgsFormatFollowsAPIVersion(t *testing.T) {

@@ -83,8 +83,8 @@ func (n *Node) BootstrapTokenRequests(token string, ttl time.Duration) ([]*api.R
 func (n *Node) RBACRequests() (requests []*api.Request) {
 	rules := roles.AddedByKubeadm(n.KubeadmRelease.Minor, config.KubeletConfigMap(n.Release))
 	for _, kind := range roles.RBACResources {
-		for _, made := range rules[kind] {
-			requests = append(requests, CreateRequest(kind, made))
+		for _, rule := range rules[kind] {
+			requests = append(requests, CreateRequest(kind, rule))
 		}
 	}
 	return requests

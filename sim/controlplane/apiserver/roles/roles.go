@@ -199,18 +199,18 @@ func parseRule(words []string) rbacv1.PolicyRule {
 		slices.Sort(words)
 		return words
 	}
-	made := rbacv1.PolicyRule{Verbs: list(verbAliases.Replace(words[0]))}
+	rule := rbacv1.PolicyRule{Verbs: list(verbAliases.Replace(words[0]))}
 	if words[1] == "url" {
-		made.NonResourceURLs = list(words[2])
-		return made
+		rule.NonResourceURLs = list(words[2])
+		return rule
 	}
-	made.APIGroups, made.Resources = list(words[1]), list(words[2])
-	if i := slices.Index(made.APIGroups, "core"); i >= 0 {
-		made.APIGroups[i] = ""
-		slices.Sort(made.APIGroups)
+	rule.APIGroups, rule.Resources = list(words[1]), list(words[2])
+	if i := slices.Index(rule.APIGroups, "core"); i >= 0 {
+		rule.APIGroups[i] = ""
+		slices.Sort(rule.APIGroups)
 	}
 	if len(words) > 3 {
-		made.ResourceNames = list(words[3])
+		rule.ResourceNames = list(words[3])
 	}
-	return made
+	return rule
 }

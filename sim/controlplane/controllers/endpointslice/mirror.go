@@ -84,8 +84,8 @@ func desiredMirroredSlices(endpoints *corev1.Endpoints, controller string, limit
 			if ip.Is6() && !ip.Is4In6() {
 				kind = discoveryv1.AddressTypeIPv6
 			}
-			at, made := places[kind]
-			if !made {
+			at, found := places[kind]
+			if !found {
 				slice := newMirroredSlice(endpoints, subset, controller, kind)
 				key := addressTypeAndPortsKey(slice)
 				at = slices.IndexFunc(wanted, func(w desiredMirroredSlice) bool { return w.key == key })

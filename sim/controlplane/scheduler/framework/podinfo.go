@@ -52,14 +52,14 @@ type HostPort struct {
 
 const wildcardHostIP = "0.0.0.0"
 
-// NewPodInfo parses a pod. If like is not nil and equals the pod's demands, the result shares it.
-func NewPodInfo(pod *corev1.Pod, features *Features, like *PodRequirements) *PodInfo {
+// NewPodInfo parses a pod. If similar is not nil and equals the pod's requirements, the result shares it.
+func NewPodInfo(pod *corev1.Pod, features *Features, similar *PodRequirements) *PodInfo {
 	demands := podRequirementsOf(pod, features)
-	if like == nil || !like.OnlyHasEqualRequests(&demands) {
+	if similar == nil || !similar.OnlyHasEqualRequests(&demands) {
 		own := demands
-		like = &own
+		similar = &own
 	}
-	return &PodInfo{pod, like}
+	return &PodInfo{pod, similar}
 }
 
 func podRequirementsOf(pod *corev1.Pod, features *Features) PodRequirements {

@@ -161,10 +161,10 @@ func PodRequests(spec *corev1.PodSpec, features *Features, useDefaults bool) Res
 func containerRequests(c *corev1.Container, useDefaults bool) Resource {
 	r := NewResource(c.Resources.Requests)
 	if useDefaults {
-		if _, says := c.Resources.Requests[corev1.ResourceCPU]; !says {
+		if _, specified := c.Resources.Requests[corev1.ResourceCPU]; !specified {
 			r.MilliCPU = DefaultMilliCPURequest
 		}
-		if _, says := c.Resources.Requests[corev1.ResourceMemory]; !says {
+		if _, specified := c.Resources.Requests[corev1.ResourceMemory]; !specified {
 			r.Memory = DefaultMemoryRequest
 		}
 	}

@@ -385,10 +385,10 @@ func (pl *InterPodAffinity) isSchedulableAfterPodChange(pod *fwk.PodInfo, c *fwk
 }
 
 func affinityHintForNodeChange(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
-	moved := func(key string) (had, has, changed bool) {
-		before, had := c.OldNode.Labels[key]
+	moved := func(key string) (hadLabel, has, changed bool) {
+		before, hadLabel := c.OldNode.Labels[key]
 		after, has := c.NewNode.Labels[key]
-		return had, has, had && has && before != after
+		return hadLabel, has, hadLabel && has && before != after
 	}
 	for i := range pod.RequiredAffinity {
 		key := pod.RequiredAffinity[i].TopologyKey
@@ -398,7 +398,7 @@ func affinityHintForNodeChange(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
 			}
 			continue
 		}
-		if had, has, changed := moved(key); !had && has || changed {
+		if hadLabel, has, changed := moved(key); !hadLabel && has || changed {
 			return true
 		}
 	}
@@ -406,7 +406,7 @@ func affinityHintForNodeChange(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
 		if c.OldNode == nil {
 			return true
 		}
-		if had, has, changed := moved(pod.RequiredAntiAffinity[i].TopologyKey); had && !has || changed {
+		if hadLabel, has, changed := moved(pod.RequiredAntiAffinity[i].TopologyKey); hadLabel && !has || changed {
 			return true
 		}
 	}

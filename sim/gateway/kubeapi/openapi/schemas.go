@@ -114,16 +114,16 @@ func (w *documentBuilder) defineStructSchema(t reflect.Type) string {
 // setScalarType fills in the schema of a type that declares its own OpenAPI type and format.
 func (w *documentBuilder) setScalarType(s jsonObject, t reflect.Type) {
 	zero := reflect.Zero(t).Interface()
-	if says, ok := zero.(interface {
+	if typed, ok := zero.(interface {
 		OpenAPISchemaType() []string
 		OpenAPISchemaFormat() string
 	}); ok {
-		s["type"] = says.OpenAPISchemaType()[0]
-		setIfNotEmpty(s, "format", says.OpenAPISchemaFormat())
+		s["type"] = typed.OpenAPISchemaType()[0]
+		setIfNotEmpty(s, "format", typed.OpenAPISchemaFormat())
 	}
-	if says, ok := zero.(interface{ OpenAPIV3OneOfTypes() []string }); ok && !w.isOpenAPIV2 {
+	if typed, ok := zero.(interface{ OpenAPIV3OneOfTypes() []string }); ok && !w.isOpenAPIV2 {
 		var either []any
-		for _, name := range says.OpenAPIV3OneOfTypes() {
+		for _, name := range typed.OpenAPIV3OneOfTypes() {
 			either = append(either, jsonObject{"type": name})
 		}
 		s["oneOf"] = either

@@ -151,7 +151,7 @@ func (i *Installer) ensureCorefile() (keep bool, err error) {
 	if config == "" || i.KubeadmRelease.Minor >= firstMinorMigratingCorefile && migration.Default("", config) {
 		return false, createOrUpdate(i, fresh)
 	}
-	if must, err := i.needsCorefileMigration(config, version); err != nil || !must {
+	if needed, err := i.needsCorefileMigration(config, version); err != nil || !needed {
 		return false, err
 	}
 	migrated, err := migration.Migrate(version, i.targetDNSVersion(), config, false)

@@ -129,12 +129,12 @@ func (p *describer) nodePods(n *corev1.Node, pods []api.Object) {
 	requests, limits := corev1.ResourceList{}, corev1.ResourceList{}
 	for _, obj := range pods {
 		pod := obj.(*corev1.Pod)
-		asks, may := podResources(&pod.Spec, requestsOf), podResources(&pod.Spec, limitsOf)
-		addResources(requests, asks)
-		addResources(limits, may)
-		p.printf(1, "%s\t%s\t\t%s\t%s\t%s\t%s\t%s\n", pod.Namespace, pod.Name, formatWithPercent(asks, have, corev1.ResourceCPU),
-			formatWithPercent(may, have, corev1.ResourceCPU), formatWithPercent(asks, have, corev1.ResourceMemory),
-			formatWithPercent(may, have, corev1.ResourceMemory), p.age(pod.CreationTimestamp))
+		request, limit := podResources(&pod.Spec, requestsOf), podResources(&pod.Spec, limitsOf)
+		addResources(requests, request)
+		addResources(limits, limit)
+		p.printf(1, "%s\t%s\t\t%s\t%s\t%s\t%s\t%s\n", pod.Namespace, pod.Name, formatWithPercent(request, have, corev1.ResourceCPU),
+			formatWithPercent(limit, have, corev1.ResourceCPU), formatWithPercent(request, have, corev1.ResourceMemory),
+			formatWithPercent(limit, have, corev1.ResourceMemory), p.age(pod.CreationTimestamp))
 	}
 	p.printf(0, "Allocated resources:\n  (Total limits may be over 100 percent, i.e., overcommitted.)\n"+
 		"  Resource\tRequests\tLimits\n  --------\t--------\t------\n")
@@ -152,8 +152,8 @@ func (p *describer) nodePods(n *corev1.Node, pods []api.Object) {
 		p.printf(1, "%s\t%s\t%s\n", name, formatWithPercent(requests, have, name), formatWithPercent(limits, have, name))
 	}
 	for _, name := range extended {
-		asks, may := requests[name], limits[name]
-		p.printf(1, "%s\t%s\t%s\n", name, asks.String(), may.String())
+		request, limit := requests[name], limits[name]
+		p.printf(1, "%s\t%s\t%s\n", name, request.String(), limit.String())
 	}
 }
 

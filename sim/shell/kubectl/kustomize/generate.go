@@ -39,7 +39,7 @@ func (b *builder) generate(dir string, k *kustomization, all []*resource) ([]*re
 		if i >= len(k.ConfigMapGenerator) {
 			kind = "Secret"
 		}
-		made, err := b.runGenerator(dir, kind, &g, k.GeneratorOptions)
+		generated, err := b.runGenerator(dir, kind, &g, k.GeneratorOptions)
 		if err != nil {
 			return nil, fmt.Errorf("loading KV pairs: %w", err)
 		}
@@ -48,20 +48,20 @@ func (b *builder) generate(dir string, k *kustomization, all []*resource) ([]*re
 		})
 		switch changesBase := g.Behavior == "merge" || g.Behavior == "replace"; {
 		case at < 0 && changesBase:
-			return nil, fmt.Errorf("merging from generator: id %s does not exist; cannot merge or replace", made.id())
+			return nil, fmt.Errorf("merging from generator: id %s does not exist; cannot merge or replace", generated.id())
 		case at < 0:
-			all = append(all, made)
+			all = append(all, generated)
 		case !changesBase:
-			return nil, fmt.Errorf("merging from generator: id %s exists; behavior must be merge or replace", made.id())
+			return nil, fmt.Errorf("merging from generator: id %s exists; behavior must be merge or replace", generated.id())
 		default:
 			base := all[at]
-			base.needsHash = base.needsHash && made.needsHash
+			base.needsHash = base.needsHash && generated.needsHash
 			if g.Behavior == "replace" {
 				delete(base.content, "data")
 				delete(base.content, "binaryData")
 			}
 			for _, field := range []string{"data", "binaryData", "metadata/labels", "metadata/annotations"} {
-				for _, pairs := range find(made.content, field) {
+				for _, pairs := range find(generated.content, field) {
 					maps.Copy(ensure(base.content, field), pairs)
 				}
 			}

@@ -62,7 +62,7 @@ func parseTemplate(text string) (*template.Template, error) {
 // sizeLimitedTemplateFuncs returns versions of the string-producing template functions that fail after maxOutputBytes.
 // Without the limit, recursive templates could double a string on each call.
 func sizeLimitedTemplateFuncs() template.FuncMap {
-	made := 0
+	totalBytes := 0
 	measured := func(write func(args ...any) string) func(args ...any) (string, error) {
 		return func(args ...any) (string, error) {
 			size := 0
@@ -71,11 +71,11 @@ func sizeLimitedTemplateFuncs() template.FuncMap {
 					size += len(text)
 				}
 			}
-			if made+size > maxOutputBytes {
+			if totalBytes+size > maxOutputBytes {
 				return "", errTemplateLimit
 			}
 			text := write(args...)
-			made += len(text)
+			totalBytes += len(text)
 			return text, nil
 		}
 	}

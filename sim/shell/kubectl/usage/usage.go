@@ -71,8 +71,8 @@ func (c *Command) Flags() (all []Flag) {
 // global flag.
 func (c *Command) FlagAddedByRelease(flag string, minor int) bool {
 	for line := range strings.Lines(laterReleaseFlags) {
-		came, name, _ := strings.Cut(strings.TrimSpace(line), "\t")
-		if n, _ := strconv.Atoi(came); n <= minor && (name == c.Path+" --"+flag || name == "kubectl --"+flag) {
+		addedIn, name, _ := strings.Cut(strings.TrimSpace(line), "\t")
+		if n, _ := strconv.Atoi(addedIn); n <= minor && (name == c.Path+" --"+flag || name == "kubectl --"+flag) {
 			return true
 		}
 	}

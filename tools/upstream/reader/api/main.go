@@ -60,21 +60,21 @@ func readKinds() {
 
 // lifecycle describes when a kind is deprecated and removed, and which API version replaces it.
 func lifecycle(object any) string {
-	var said []string
+	var phrases []string
 	if o, ok := object.(interface{ APILifecycleDeprecated() (int, int) }); ok {
 		_, minor := o.APILifecycleDeprecated()
-		said = append(said, fmt.Sprintf("deprecated in v1.%d", minor))
+		phrases = append(phrases, fmt.Sprintf("deprecated in v1.%d", minor))
 	}
 	if o, ok := object.(interface{ APILifecycleRemoved() (int, int) }); ok {
 		_, minor := o.APILifecycleRemoved()
-		said = append(said, fmt.Sprintf("removed in v1.%d", minor))
+		phrases = append(phrases, fmt.Sprintf("removed in v1.%d", minor))
 	}
 	if o, ok := object.(interface {
 		APILifecycleReplacement() schema.GroupVersionKind
 	}); ok {
-		said = append(said, "replaced by "+o.APILifecycleReplacement().GroupVersion().String())
+		phrases = append(phrases, "replaced by "+o.APILifecycleReplacement().GroupVersion().String())
 	}
-	return strings.Join(said, ", ")
+	return strings.Join(phrases, ", ")
 }
 
 // readFields records the JSON fields of a struct and of all structs nested in it.

@@ -29,13 +29,13 @@ const (
 
 // part is one thing in the picture, without its coordinates.
 type part struct {
-	kind  partKind
-	id    int    // index in cast.parts, which is also its index in Scene.Elements
-	name  string // parts of one kind and name get the same height
-	card  *card  // nil if it belongs to no machine
-	lit   []film.Lens
-	only  []film.Lens
-	faces film.Series[face]
+	kind        partKind
+	id          int    // index in partSet.parts, which is also its index in Scene.Elements
+	name        string // parts of one kind and name get the same height
+	card        *card  // nil if it belongs to no machine
+	lit         []film.Lens
+	only        []film.Lens
+	appearances film.Series[appearance]
 
 	timers     []*part      // of a component: one for each lens
 	log        *part        // of a member
@@ -43,8 +43,8 @@ type part struct {
 	ends       [2]*part     // of a wire
 }
 
-// face is the text and style of a part at one time. The zero value means that the part is not drawn.
-type face struct {
+// appearance is the text and style of a part at one time. The zero value means that the part is not drawn.
+type appearance struct {
 	style string // CSS classes
 	title string
 	lines []line
@@ -94,8 +94,8 @@ type card struct {
 
 func (c *card) isFolded() bool { return len(c.machines) > 1 }
 
-// cast holds all parts of the picture of a run, such as machines, components, pods and wires, without their coordinates.
-type cast struct {
+// partSet holds all parts of the picture of a run, such as machines, components, pods and wires, without their coordinates.
+type partSet struct {
 	recording *film.Recording
 	steps     []film.Step
 	network   *network
@@ -116,12 +116,12 @@ type cast struct {
 	machines  map[string]*film.Machine
 	cardOf    map[string]*card        // by the name of a machine
 	endpoints map[film.Endpoint]*part // all but pods
-	seats     map[string][]seat       // by "pod/NAMESPACE/NAME"
+	podSlots  map[string][]podSlot    // by "pod/NAMESPACE/NAME"
 	visits    map[*part]intervals     // when each endpoint that is not a component is shown
 }
 
-func newCast(recording *film.Recording, steps []film.Step) *cast {
-	c := &cast{
+func newPartSet(recording *film.Recording, steps []film.Step) *partSet {
+	c := &partSet{
 		recording:    recording,
 		steps:        steps,
 		network:      newNetwork(recording),
@@ -131,7 +131,7 @@ func newCast(recording *film.Recording, steps []film.Step) *cast {
 		machines:     map[string]*film.Machine{},
 		cardOf:       map[string]*card{},
 		endpoints:    map[film.Endpoint]*part{},
-		seats:        map[string][]seat{},
+		podSlots:     map[string][]podSlot{},
 		visits:       map[*part]intervals{},
 	}
 	for _, step := range steps {
@@ -156,12 +156,12 @@ func newCast(recording *film.Recording, steps []film.Step) *cast {
 	return c
 }
 
-func (c *cast) add(p *part) *part {
+func (c *partSet) add(p *part) *part {
 	c.parts = append(c.parts, p)
 	return p
 }
 
-func (c *cast) cardsOf(t tier) []*card {
+func (c *partSet) cardsOf(t tier) []*card {
 	var cards []*card
 	for _, card := range c.cards {
 		if card.tier == t {
@@ -172,7 +172,7 @@ func (c *cast) cardsOf(t tier) []*card {
 }
 
 // partAt returns the part that stands for an endpoint at a time, or nil if the picture has none.
-func (c *cast) partAt(endpoint film.Endpoint, t float64) *part {
+func (c *partSet) partAt(endpoint film.Endpoint, t float64) *part {
 	card := c.cardOf[endpoint.Machine()]
 	switch {
 	case card == nil:
@@ -180,7 +180,7 @@ func (c *cast) partAt(endpoint film.Endpoint, t float64) *part {
 	case c.endpoints[endpoint] != nil:
 		return c.endpoints[endpoint]
 	case isPod(endpoint.Name()):
-		return c.seatAt(endpoint.Name(), card, t)
+		return c.podSlotAt(endpoint.Name(), card, t)
 	case card.frame.kind == pillPart:
 		return card.frame
 	case card.isFolded():
@@ -190,11 +190,11 @@ func (c *cast) partAt(endpoint film.Endpoint, t float64) *part {
 }
 
 // partsNamed returns the parts that an entry of Step.Focus stands for.
-func (c *cast) partsNamed(name string) []*part {
+func (c *partSet) partsNamed(name string) []*part {
 	var parts []*part
 	if isPod(name) {
-		for _, seat := range c.seats[name] {
-			parts = append(parts, seat.part)
+		for _, podSlot := range c.podSlots[name] {
+			parts = append(parts, podSlot.part)
 		}
 		return parts
 	}
@@ -218,7 +218,7 @@ func isPod(name string) bool { return strings.HasPrefix(name, "pod/") }
 // etcd log. sortedChanges has the times of those changes. The intervals come from the steps that are visible in one of the
 // lenses: the moment of each step's still picture, and each of its shots that has few changes. Keeping all changes of a run
 // would make its scene many times larger.
-func (c *cast) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) intervals {
+func (c *partSet) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) intervals {
 	const mostChanges = 40 // A heuristic: more in one shot pass too quickly to be read.
 	var detailed intervals
 	for _, step := range c.steps {
@@ -237,7 +237,7 @@ func (c *cast) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) i
 }
 
 // omitted returns the intervals for which the recording lacks the messages of a lens.
-func (c *cast) omitted(lens film.Lens) intervals {
+func (c *partSet) omitted(lens film.Lens) intervals {
 	var omitted intervals
 	for _, omission := range c.recording.Omissions {
 		if omission.Lens == lens {
@@ -248,17 +248,17 @@ func (c *cast) omitted(lens film.Lens) intervals {
 }
 
 // addOmissionCaptions tells the reader when a lens is quiet only because its messages were not recorded.
-func (c *cast) addOmissionCaptions() {
+func (c *partSet) addOmissionCaptions() {
 	for _, lens := range film.Lenses() {
 		omitted := c.omitted(lens)
 		if len(omitted) == 0 {
 			continue
 		}
-		caption := c.addCaption("omission", sample(func(t float64) face {
+		caption := c.addCaption("omission", sample(func(t float64) appearance {
 			if omitted.contains(t) {
-				return captionFace("Routine messages are left out here, because the run has too many.", "")
+				return captionAppearance("Routine messages are left out here, because the run has too many.", "")
 			}
-			return face{}
+			return appearance{}
 		}, omitted.edges()))
 		caption.only = []film.Lens{lens}
 	}
@@ -269,7 +269,7 @@ func (p *part) element() Element {
 		Behind:     p.kind <= trayPart,
 		Lit:        p.lit,
 		Only:       p.only,
-		Changes:    changeTimes(p.faces),
+		Changes:    changeTimes(p.appearances),
 		Countdowns: p.countdowns,
 	}
 	if p.card != nil {
