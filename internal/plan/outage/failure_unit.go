@@ -43,9 +43,26 @@ type FailureUnit struct {
 
 // Rate returns how often the unit fails or, for planned maintenance, how often it is performed.
 func (p *FailureUnit) Rate(r *availability.Rates) *availability.FailureRate {
-	return map[FailureUnitKind]*availability.FailureRate{KindMachine: &r.Machine, KindZone: &r.Zone, KindDisk: &r.Disk, KindZoneLink: &r.ZoneLink,
-		KindProcess: &r.Process, KindCommonCause: {PerYear: r.Machine.PerYear * availability.NonNegativeNumber(r.CommonCauseFraction), RepairTime: r.Machine.RepairTime},
-		KindUpgrade: {PerYear: r.Upgrade.PerYear}, KindReboot: {PerYear: r.Reboot.PerYear}}[p.Kind]
+	switch p.Kind {
+	case KindMachine:
+		return &r.Machine
+	case KindZone:
+		return &r.Zone
+	case KindDisk:
+		return &r.Disk
+	case KindZoneLink:
+		return &r.ZoneLink
+	case KindProcess:
+		return &r.Process
+	case KindCommonCause:
+		perYear := r.Machine.PerYear * availability.NonNegativeNumber(r.CommonCauseFraction)
+		return &availability.FailureRate{PerYear: perYear, RepairTime: r.Machine.RepairTime}
+	case KindUpgrade:
+		return &availability.FailureRate{PerYear: r.Upgrade.PerYear}
+	case KindReboot:
+		return &availability.FailureRate{PerYear: r.Reboot.PerYear}
+	}
+	return nil
 }
 
 // combinesWithOtherFailures reports whether the unit is also simulated in combination with other failures.

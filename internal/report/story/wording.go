@@ -311,7 +311,13 @@ func textToneForEvent(e *sim.Event) TextTone {
 	if e.Level == sim.LevelFault {
 		return ToneAction
 	}
-	return map[string]TextTone{"loss": ToneFailure, "repair": ToneRecovery}[eventWordingsByReason()[e.Reason].Tone]
+	switch eventWordingsByReason()[e.Reason].Tone {
+	case "loss":
+		return ToneFailure
+	case "repair":
+		return ToneRecovery
+	}
+	return TonePlain
 }
 
 // kubeletReadyReason returns the kubelet's own reason for its node's Ready status.

@@ -156,8 +156,15 @@ func (w *forgeryProofState) correctedObjects(c *verifiedObjectCache, res *api.Re
 // are reported as unknown.
 func (w *forgeryProofState) ObjectChangesSince(res *api.Resource, position uint64) (changes []truth.ObjectChange, now uint64, known bool) {
 	changes, now, known = w.ActualClusterState.ObjectChangesSince(res, position)
-	c := map[*api.Resource]*verifiedObjectCache{api.Pods: &w.pods, api.Nodes: &w.nodes,
-		api.EndpointSlices: &w.endpointSlices}[res]
+	var c *verifiedObjectCache
+	switch res {
+	case api.Pods:
+		c = &w.pods
+	case api.Nodes:
+		c = &w.nodes
+	case api.EndpointSlices:
+		c = &w.endpointSlices
+	}
 	if b := w.creationTrackerFor(res); b != nil {
 		c = &b.correctedObjects
 	}

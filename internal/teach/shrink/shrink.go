@@ -141,7 +141,8 @@ func (f *shrinker) stillFails() bool {
 		return false
 	}
 	now, err := f.failureOf(seedRun, at, f.failure.causedBySteps)
-	if f.err = err; err != nil || now != f.failure {
+	f.err = err
+	if err != nil || now != f.failure {
 		return false
 	}
 	f.triedCandidates[string(text)] = true

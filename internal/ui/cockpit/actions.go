@@ -44,8 +44,10 @@ func (c *Cockpit) runCommand(command string) {
 		p.scrollOffset = len(p.text)
 		p.text = append(p.text, "$ "+first)
 		p.followTail = true
-	} else if c.openPage = nil; c.queuedCommandsSharePage {
+	} else if c.queuedCommandsSharePage {
 		c.openPage = &page{title: "Several commands", text: []string{"$ " + first}, receivingOutput: true, scrollList: scrollList{followTail: true}}
+	} else {
+		c.openPage = nil
 	}
 	known, inside := len(c.session.SuspendedSteps()), c.session.Shell().HasNestedShell()
 	c.session.TypeCommand(command)
@@ -308,7 +310,7 @@ func (c *Cockpit) runDrillBuiltin(words string) bool {
 		return false
 	}
 	c.input.addToHistory(words)
-	c.inputMode = ""
+	c.inputMode = noKeyContext
 	lines := splitLines(strings.TrimSpace(text))
 	switch d := c.session.Drill; {
 	case d.Result != nil && words == "status":
@@ -351,12 +353,13 @@ func (c *Cockpit) showGrade() {
 	var text strings.Builder
 	c.session.SaveDrill()
 	c.session.PrintDrillResult(&text, story.Style{Width: c.width - 3})
-	c.session.Drill.GradeNotYetShown, c.statusMessage = false, "You can now look around freely (esc), or go back to before done (u)."
-	keyContext := ""
+	c.session.Drill.GradeNotYetShown = false
+	c.statusMessage = "You can now look around freely (esc), or go back to before done (u)."
+	keys := noKeyContext
 	if c.course != nil {
-		keyContext = "lesson"
+		keys = onLesson
 	}
-	c.openPage = &page{title: "Debrief", keyContext: keyContext,
+	c.openPage = &page{title: "Debrief", keyContext: keys,
 		text: splitLines(printable.EscapeText(text.String())), scrollList: scrollList{followTail: true}}
 }
 

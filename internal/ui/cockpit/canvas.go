@@ -405,8 +405,20 @@ func (c *Cockpit) focusedList() *scrollList {
 func (c *Cockpit) scroll(key string) {
 	l := c.focusedList()
 	half := max(l.visibleRows/2, 1)
-	l.move(map[string]int{"up": -1, "k": -1, "down": 1, "j": 1, "pageup": -half, "pagedown": half, " ": half,
-		"ctrl-u": -half, "ctrl-d": half, "g": -unlimitedLength, "G": unlimitedLength}[key])
+	switch key {
+	case "up", "k":
+		l.move(-1)
+	case "down", "j":
+		l.move(1)
+	case "pageup", "ctrl-u":
+		l.move(-half)
+	case "pagedown", "ctrl-d", " ":
+		l.move(half)
+	case "g":
+		l.move(-unlimitedLength)
+	case "G":
+		l.move(unlimitedLength)
+	}
 }
 
 // filterLines returns the lines that match a case-insensitive regular expression, or that do not match if the filter

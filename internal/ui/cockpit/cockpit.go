@@ -24,7 +24,7 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// Cockpit holds the state of the terminal UI. Keys are identified by names such as "esc"; see keyBindingsForContext.
+// Cockpit holds the state of the terminal UI. Keys are identified by names such as "esc"; see HandleKey.
 type Cockpit struct {
 	Editor   session.Editor // the editor that commands such as kubectl edit open; nil if there is none
 	session  *session.Session
@@ -60,8 +60,8 @@ type Cockpit struct {
 	focusedPane                  *scrollList    // the overview list that has the focus
 	panes                        []*scrollList  // the lists currently visible
 	partitionSides               map[string]int // partition side (1 or 2) of each marked machine
-	// active input mode as named in keys.txt ("prompt", "answer" or "filter"); "" for none
-	inputMode     string
+	// what is being typed: inPrompt, inAnswer, inFilter or noKeyContext
+	inputMode     keyContext
 	input         textInput         // the text being edited at the prompt
 	statusMessage string            // status message in response to the last key
 	nameShortener *strings.Replacer // abbreviates long machine names
@@ -211,7 +211,7 @@ func (c *Cockpit) showOutput() (replacedStatus bool) {
 		p.text = append(p.text, lines...)
 		p.text = p.text[max(len(p.text)-kept, 0):]
 		return replacedStatus
-	case len(lines) == 1 || c.outputDismissed || c.inputMode != "" || p != nil:
+	case len(lines) == 1 || c.outputDismissed || c.inputMode != noKeyContext || p != nil:
 		c.statusMessage = lines[len(lines)-1]
 	default:
 		c.statusMessage, c.openPage = "", &page{title: "$ " + c.currentCommand, text: lines, receivingOutput: true,
@@ -271,7 +271,13 @@ func Summarize(of *session.Session) *ScreenSummary {
 		s.Rows = append(s.Rows, SummaryRow{r.name, r.unhealthy, r.state})
 	}
 	for _, p := range frame.upcomingEvents {
-		lasts := map[time.Duration]string{timeNever: "never: ", timeStillOngoing: "still: "}[p.T]
+		var lasts string
+		switch p.T {
+		case timeNever:
+			lasts = "never: "
+		case timeStillOngoing:
+			lasts = "still: "
+		}
 		line := SummaryUpcomingEvent{Object: p.Object, Description: lasts + p.What, Setting: p.Setting}
 		if lasts == "" {
 			line.TimeUntil = ptr.To(runner.Seconds(p.T - frame.viewTime))

@@ -110,7 +110,7 @@ func (c *Cockpit) HasQuit() bool { return c.quitting }
 // footer are clickable.
 func (c *Cockpit) HandleMouse(x, y int, wheel string) {
 	switch {
-	case c.inputMode != "" && (y < c.height-1 || wheel != ""):
+	case c.inputMode != noKeyContext && (y < c.height-1 || wheel != ""):
 	case wheel != "":
 		c.HandleKey(wheel)
 		// plain text scrolls three lines per wheel step
@@ -154,7 +154,8 @@ func (c *Cockpit) TakeClipboard() (text string) {
 
 // TypeCommand runs a command, regardless of the current view.
 func (c *Cockpit) TypeCommand(command string) {
-	c.openPage, c.inputMode = nil, ""
+	c.openPage = nil
+	c.inputMode = noKeyContext
 	c.Paste(command)
 	c.HandleKey("enter")
 }

@@ -251,7 +251,8 @@ func (f *clusterFrame) describeRole(machine truth.Machine) (rank int, role, wide
 	if len(active) > 0 {
 		wide = joinNonEmpty(wide, "+ "+strings.Join(active, ", "))
 	}
-	if leads = append(leads, active...); len(leads) > 0 {
+	leads = append(leads, active...)
+	if len(leads) > 0 {
 		role = strings.Join(leads, "+") + " leader"
 	}
 	hasAddress := len(f.currentStateChange(story.VirtualIPChange, machine.Name).VirtualIPs) > 0
@@ -330,8 +331,16 @@ func (f *clusterFrame) addWorkloads() {
 // returns nil if the workload does not exist.
 func (f *clusterFrame) workloadAt(owner, namespace, name string, at sim.Time) api.Object {
 	kind, _, _ := strings.Cut(owner, "/")
-	for _, res := range map[string][]*api.Resource{"replicaset": {api.Deployments, api.ReplicaSets},
-		"statefulset": {api.StatefulSets}, "daemonset": {api.DaemonSets}}[kind] {
+	var resources []*api.Resource
+	switch kind {
+	case "replicaset":
+		resources = []*api.Resource{api.Deployments, api.ReplicaSets}
+	case "statefulset":
+		resources = []*api.Resource{api.StatefulSets}
+	case "daemonset":
+		resources = []*api.Resource{api.DaemonSets}
+	}
+	for _, res := range resources {
 		if o := f.history.Object(res, namespace, name, at); o != nil {
 			return o
 		}

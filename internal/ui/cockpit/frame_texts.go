@@ -233,7 +233,16 @@ func (f *clusterFrame) upcomingEventLines(width, room int) []screenLine {
 		return int(f.upcomingEvents[i].Severity)
 	}) {
 		n := &f.upcomingEvents[i]
-		when, why := map[time.Duration]string{timeNever: "never", timeStillOngoing: "ongoing", f.viewTime: "now"}[n.T], n.Setting
+		var when string
+		switch n.T {
+		case f.viewTime:
+			when = "now"
+		case timeStillOngoing:
+			when = "ongoing"
+		case timeNever:
+			when = "never"
+		}
+		why := n.Setting
 		if n.Value > 0 {
 			why += " " + story.FormatDuration(n.Value)
 		}

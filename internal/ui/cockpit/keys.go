@@ -2,8 +2,6 @@ package cockpit
 
 import (
 	"cmp"
-	_ "embed"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -15,54 +13,15 @@ import (
 	"ksim/sim/shell"
 )
 
-// keyBinding maps keys to an action. The help pages and the footer are generated from the bindings in keys.txt.
-type keyBinding struct{ contexts, keys, action, footerHint, help string }
-
-//go:embed keys.txt
-var keyBindingsText string
-
-var columnSeparator = regexp.MustCompile(`  +`)
-
-func keyBindingsForContext(on string) (all []keyBinding) {
-	for row := range strings.Lines(keyBindingsText) {
-		cells := columnSeparator.Split(strings.TrimSpace(row), -1)
-		if len(cells) != 5 || !slices.Contains(strings.Split(cells[0], ","), on) {
-			continue
-		}
-		for i, cell := range cells {
-			cells[i] = strings.TrimPrefix(cell, "-")
-		}
-		all = append(all, keyBinding{cells[0], cells[1], cells[2], cells[3], cells[4]})
-	}
-	return all
-}
-
-// keyHandlers returns the key handlers, keyed by their names in keys.txt.
-func (c *Cockpit) keyHandlers() map[string]func(key string) {
-	do := func(act func()) func(string) { return func(string) { act() } }
-	return map[string]func(key string){
-		"ask": c.openPrompt, "changeSpeed": c.changeSpeed, "edit": c.editInput, "flip": c.switchBranch, "inspect": c.inspectSelectedRow, "jump": c.jumpToEvent,
-		"keep": c.acceptFilter, "leave": c.handleEscapeKey, "lookAround": c.postponeQuestion, "pick": c.pickMenuEntry, "scroll": c.scroll,
-		"shift": c.scrubTime, "": func(string) {},
-		"answer": do(c.submitAnswer), "complete": do(c.tabComplete), "enter": do(c.submitInput), "event": do(c.stepOneEvent),
-		"filter": do(c.openFilter), "follow": do(c.toggleScenarioSteps), "goOn": do(c.continueLesson), "heal": do(c.healFaults), "help": do(c.showHelp),
-		"interrupt": do(c.interrupt), "mark": do(c.cyclePartitionSide), "mend": do(c.applySuggestedFix), "menu": do(c.openActionMenu),
-		"moment": do(c.copyShareLink), "nextPane": do(c.nextPane), "note": do(func() { c.openPrompt(":note ") }),
-		"openRow": do(c.openRow), "quit": do(c.quit), "redo": do(c.redo), "start": do(c.startMachine),
-		"stepwise": do(c.togglePauseAtEvents), "toggle": do(c.togglePause), "undo": do(c.undo), "why": do(c.explainSelected),
-		"sequence": do(func() { c.showSequence(c.openPage.explainedObject) }),
-	}
-}
-
 // keyOpensPrompt reports whether a key opens the prompt. In a drill, letters do, so that typing kubectl without the $
 // does not trigger undo or inject faults. The letters that remain shortcuts start no common command.
 func (c *Cockpit) keyOpensPrompt(name string) bool {
 	letter := []rune(name)
-	if len(letter) != 1 || !unicode.IsLetter(letter[0]) || strings.Contains("bnqru", name) || c.inputMode != "" {
+	if len(letter) != 1 || !unicode.IsLetter(letter[0]) || strings.Contains("bnqru", name) || c.inputMode != noKeyContext {
 		return false
 	}
 	d := c.session.Drill
-	return d != nil && !d.Ended && (c.openPage == nil || c.openPage.keyContext == "")
+	return d != nil && !d.Ended && (c.openPage == nil || c.openPage.keyContext == noKeyContext)
 }
 
 // shownBindings returns the key bindings that the screen lists.
@@ -72,41 +31,22 @@ func (c *Cockpit) shownBindings() []keyBinding {
 
 func (c *Cockpit) activeBindings() []keyBinding {
 	switch p := c.openPage; {
-	case c.inputMode != "":
-		return keyBindingsForContext(c.inputMode)
+	case c.inputMode != noKeyContext:
+		return c.bindingsFor(c.inputMode)
 	case p == nil:
-		return keyBindingsForContext("overview")
-	case p.keyContext != "":
-		return keyBindingsForContext(p.keyContext)
+		return c.bindingsFor(onOverview)
+	case p.keyContext != noKeyContext:
+		return c.bindingsFor(p.keyContext)
 	case p.selected() != nil:
-		return keyBindingsForContext("list")
+		return c.bindingsFor(onList)
 	case p.render != nil:
-		return keyBindingsForContext("view")
+		return c.bindingsFor(onView)
 	case p.explainedObject != "":
-		return append(keyBindingsForContext("why"), keyBindingsForContext("told")...)
+		return append(c.bindingsFor(onWhy), c.bindingsFor(onTimedOutput)...)
 	case p.generateText != nil:
-		return keyBindingsForContext("told")
+		return c.bindingsFor(onTimedOutput)
 	}
-	return keyBindingsForContext("text")
-}
-
-// keyNames returns the binding's keys under the names that Key accepts.
-func (b *keyBinding) keyNames() []string {
-	names := strings.FieldsFunc(b.keys, func(r rune) bool { return r == ' ' || r == '|' })
-	for i, shown := range names {
-		names[i] = cmp.Or(map[string]string{"space": " ", "↑": "up", "↓": "down", "←": "left", "→": "right", "pg↑": "pageup",
-			"pg↓": "pagedown"}[shown], shown)
-	}
-	return names
-}
-
-func findBinding(keys []keyBinding, name string) *keyBinding {
-	for i := range keys {
-		if slices.Contains(keys[i].keyNames(), name) {
-			return &keys[i]
-		}
-	}
-	return nil
+	return c.bindingsFor(onOutput)
 }
 
 // HandleKey handles a key: a character, or a name such as up, enter, esc or ctrl-c.
@@ -117,7 +57,7 @@ func (c *Cockpit) HandleKey(name string) {
 	if c.focusedList().lines == nil { // the list was just opened and has no lines yet
 		c.refresh()
 	}
-	if c.inputMode == "" {
+	if c.inputMode == noKeyContext {
 		c.statusMessage = ""
 	}
 	if c.keyOpensPrompt(name) {
@@ -127,10 +67,12 @@ func (c *Cockpit) HandleKey(name string) {
 	case b != nil && c.quiz.current != nil && c.openPage == nil && strings.Contains(" ]e", name):
 		c.continueLesson() // time cannot advance until the question is answered
 	case b != nil:
-		c.keyHandlers()[b.action](name)
-	case c.inputMode != "":
+		if b.handle != nil {
+			b.handle(name)
+		}
+	case c.inputMode != noKeyContext:
 		c.editInput(name)
-	case findBinding(keyBindingsForContext("overview"), name) != nil:
+	case findBinding(c.bindingsFor(onOverview), name) != nil:
 		c.statusMessage = name + " works only on the overview; press esc to go there"
 	case name != "":
 		c.statusMessage = name + " does nothing here; ? shows the keys"
@@ -139,14 +81,9 @@ func (c *Cockpit) HandleKey(name string) {
 
 // footerBindings returns the key hints for the footer. If not all fit, the last one is kept, because it opens the help.
 func (c *Cockpit) footerBindings() []keyBinding {
-	fits := map[string]func() bool{
-		"goOn":      func() bool { return c.quiz.inProgress() || c.course != nil && !c.session.Drill.HidesRootCauses() },
-		"interrupt": c.isCommandRunning, "start": func() bool { return c.startableMachine() != "" },
-		"why": func() bool { return !c.session.Drill.HidesRootCauses() },
-	}
 	width := -2
 	all := slices.DeleteFunc(c.shownBindings(), func(b keyBinding) bool {
-		return b.footerHint == "" || fits[b.action] != nil && !fits[b.action]()
+		return b.footerHint == "" || b.showHint != nil && !b.showHint()
 	})
 	for _, b := range all {
 		width += layout.Width(b.footerHint) + 2
@@ -160,16 +97,15 @@ func (c *Cockpit) footerBindings() []keyBinding {
 func (c *Cockpit) showHelp() {
 	title, keys := "Keys for this page; the overview (esc) has more", c.shownBindings()
 	if c.openPage == nil {
-		title, keys = "Keys for the overview", slices.Concat(keys, []keyBinding{{}, {help: "The rows"}}, keyBindingsForContext("rows"))
+		title, keys = "Keys for the overview", slices.Concat(keys, []keyBinding{{}, {help: "The rows"}}, rowLegend)
 	}
 	if c.session.Drill.HidesRootCauses() {
-		keys = append(keyBindingsForContext("drill"), keys...)
+		keys = slices.Concat(drillHelp, keys)
 	}
-	c.openPage = &page{title: title, parent: c.openPage, keyContext: "help", render: func(f *clusterFrame, width int) []screenLine {
+	c.openPage = &page{title: title, parent: c.openPage, keyContext: onHelp, render: func(f *clusterFrame, width int) []screenLine {
 		var all []timelineEntry
 		for _, b := range keys {
-			shown, _, _ := strings.Cut(b.keys, "|")
-			all = append(all, timelineEntry{shown, []story.Line{{Text: b.help}}})
+			all = append(all, timelineEntry{b.keys, []story.Line{{Text: b.help}}})
 		}
 		return f.layoutTimelineEntries(all, width, unlimitedLength)
 	}}
@@ -201,16 +137,22 @@ func (l *textInput) addToHistory(command string) {
 	}
 }
 
-// recallFromHistory moves backward (way 1) or forward (way -1) through the history to the next entry that contains part.
-func (l *textInput) recallFromHistory(way int, part string) {
+// recallFromHistory moves backward (step 1) or forward (step -1) through the history to the next entry that contains part.
+func (l *textInput) recallFromHistory(step int, part string) {
 	all := append(slices.Clone(l.history), l.draft)
-	for back := l.historyOffset + way; back >= 0 && back < len(all); back += way {
+	for back := l.historyOffset + step; back >= 0 && back < len(all); back += step {
 		if found := all[len(l.history)-back]; strings.Contains(found, part) && found != string(l.text) {
 			l.historyOffset = back
 			l.set(found)
 			return
 		}
 	}
+}
+
+// deleteRange deletes the runes from start up to end, and leaves the cursor in their place.
+func (l *textInput) deleteRange(start, end int) {
+	l.text = slices.Delete(l.text, start, end)
+	l.cursor = start
 }
 
 // wordStart returns the offset at which the word before the cursor starts.
@@ -225,21 +167,37 @@ func (l *textInput) handleKey(name string) {
 	if l.historyOffset == 0 {
 		l.draft = string(l.text)
 	}
-	name = cmp.Or(map[string]string{"ctrl-a": "home", "ctrl-b": "left", "ctrl-d": "delete", "ctrl-e": "end",
-		"ctrl-f": "right", "ctrl-n": "down", "ctrl-p": "up"}[name], name)
-	end := len(l.text)
 	before := max(l.cursor-1, 0)
 	after := min(l.cursor+1, len(l.text))
-	cuts := map[string][2]int{"backspace": {before, l.cursor}, "delete": {l.cursor, after}, "ctrl-u": {0, l.cursor},
-		"ctrl-k": {l.cursor, end}, "ctrl-w": {l.wordStart(), l.cursor},
-		// empty ranges only move the cursor
-		"left": {before, before}, "right": {after, after}, "home": {0, 0}, "end": {end, end}}
-	if part, cuts := cuts[name]; cuts {
-		l.text, l.cursor = slices.Delete(l.text, part[0], part[1]), part[0]
-	} else if way := map[string]int{"up": 1, "down": -1, "ctrl-r": 1}[name]; way != 0 {
-		l.recallFromHistory(way, map[string]string{"ctrl-r": l.draft}[name])
-	} else if !strings.HasPrefix(name, "ctrl-") && !strings.HasPrefix(name, "page") {
-		l.insert(name)
+	switch name {
+	case "left", "ctrl-b":
+		l.cursor = before
+	case "right", "ctrl-f":
+		l.cursor = after
+	case "home", "ctrl-a":
+		l.cursor = 0
+	case "end", "ctrl-e":
+		l.cursor = len(l.text)
+	case "backspace":
+		l.deleteRange(before, l.cursor)
+	case "delete", "ctrl-d":
+		l.deleteRange(l.cursor, after)
+	case "ctrl-u":
+		l.deleteRange(0, l.cursor)
+	case "ctrl-k":
+		l.deleteRange(l.cursor, len(l.text))
+	case "ctrl-w":
+		l.deleteRange(l.wordStart(), l.cursor)
+	case "up", "ctrl-p":
+		l.recallFromHistory(1, "")
+	case "down", "ctrl-n":
+		l.recallFromHistory(-1, "")
+	case "ctrl-r":
+		l.recallFromHistory(1, l.draft)
+	default:
+		if !strings.HasPrefix(name, "ctrl-") && !strings.HasPrefix(name, "page") {
+			l.insert(name)
+		}
 	}
 }
 
@@ -267,7 +225,7 @@ func (c *Cockpit) tabComplete() {
 }
 
 func (c *Cockpit) openPrompt(begin string) {
-	c.inputMode = "prompt"
+	c.inputMode = inPrompt
 	c.statusMessage = ""
 	c.input.historyOffset = 0
 	c.input.set(strings.TrimPrefix(begin, "$"))
@@ -275,13 +233,13 @@ func (c *Cockpit) openPrompt(begin string) {
 
 func (c *Cockpit) openFilter() {
 	c.openPrompt(*c.activeFilter())
-	c.inputMode = "filter"
+	c.inputMode = inFilter
 	c.input.completionCandidates = []string{"text or regular expression; prefix with ! to hide matches"}
 }
 
 // acceptFilter ends filter input. A navigation key also takes effect in the list.
 func (c *Cockpit) acceptFilter(key string) {
-	c.inputMode = ""
+	c.inputMode = noKeyContext
 	if key != "enter" {
 		c.HandleKey(key)
 	}
@@ -290,7 +248,7 @@ func (c *Cockpit) acceptFilter(key string) {
 // editInput applies a key to the text being typed. A filter takes effect immediately.
 func (c *Cockpit) editInput(key string) {
 	c.input.handleKey(key)
-	if c.inputMode == "filter" {
+	if c.inputMode == inFilter {
 		*c.activeFilter() = string(c.input.text)
 	}
 }
@@ -309,7 +267,7 @@ func (c *Cockpit) submitInput() {
 		c.input.insert("\n")
 		return
 	}
-	c.inputMode = ""
+	c.inputMode = noKeyContext
 	// While a question is open, commands run on a copy of the cluster so that the answer stays valid.
 	if c.quiz.current != nil || !c.session.Drill.HidesRootCauses() && session.IsReadOnly(text) {
 		c.input.addToHistory(text)
@@ -331,24 +289,37 @@ func (c *Cockpit) runUICommand(command string) bool {
 	if !isView && !leaves && !explains && word != "save" && word != "" {
 		return false
 	}
-	c.inputMode = ""
+	c.inputMode = noKeyContext
 	if c.openPage != nil && c.openPage.render == nil { // close a static page, which would show stale content
 		c.openPage = nil
 	}
 	c.input.addToHistory(command)
-	quit := func(string) { c.quit() }
-	takes := map[string]func(string){"until": c.runUntil, "note": c.setTimelineNote, "name": c.nameBranch, "save": c.save, "why": c.runWhyCommand,
-		"sequence": func(object string) { c.showSequence(cmp.Or(object, c.objectToExplain())) },
-		"tries":    func(string) { c.showBranches() }, "clients": func(string) { c.showClients() },
-		"q": quit, "quit": quit, "exit": quit}[word]
-	switch at, timed := scenario.ParseScenarioTime(word); {
-	case word == "":
-	case takes != nil:
-		takes(rest)
-	case timed && rest == "":
-		c.goTo(at)
+	switch word {
+	case "":
+	case "until":
+		c.runUntil(rest)
+	case "note":
+		c.setTimelineNote(rest)
+	case "name":
+		c.nameBranch(rest)
+	case "save":
+		c.save(rest)
+	case "why":
+		c.runWhyCommand(rest)
+	case "sequence":
+		c.showSequence(cmp.Or(rest, c.objectToExplain()))
+	case "tries":
+		c.showBranches()
+	case "clients":
+		c.showClients()
+	case "q", "quit", "exit":
+		c.quit()
 	default:
-		c.openView(strings.Fields(view))
+		if at, isTime := scenario.ParseScenarioTime(word); isTime && rest == "" {
+			c.goTo(at)
+		} else {
+			c.openView(strings.Fields(view))
+		}
 	}
 	return true
 }
@@ -364,13 +335,13 @@ func (c *Cockpit) runNextQueuedCommand() {
 
 // Paste inserts pasted text. If it consists of several complete lines, they run immediately.
 func (c *Cockpit) Paste(text string) {
-	if c.inputMode == "filter" {
+	if c.inputMode == inFilter {
 		c.editInput(story.FirstLine(text))
 		return
 	}
-	if c.inputMode == "" {
+	if c.inputMode == noKeyContext {
 		c.HandleKey("$")
-		if c.inputMode == "" { // the prompt cannot open here, and the status line says so
+		if c.inputMode == noKeyContext { // the prompt cannot open here, and the status line says so
 			return
 		}
 	}
@@ -391,9 +362,17 @@ func (c *Cockpit) promptPrefix() string {
 
 // drawPrompt draws the input with its last line at row y, and the completion candidates above it.
 func (c *Cockpit) drawPrompt(y int) {
-	begin := map[string]string{"answer": "Your answer: ", "filter": "/", "prompt": c.promptPrefix()}[c.inputMode]
+	var begin string
+	switch c.inputMode {
+	case inAnswer:
+		begin = "Your answer: "
+	case inFilter:
+		begin = "/"
+	case inPrompt:
+		begin = c.promptPrefix()
+	}
 	typed, words := string(c.input.text), c.input.completionCandidates
-	if view, isView := strings.CutPrefix(typed, ":"); isView && c.inputMode == "prompt" {
+	if view, isView := strings.CutPrefix(typed, ":"); isView && c.inputMode == inPrompt {
 		begin = ""
 		if words == nil && !strings.Contains(view, " ") {
 			_, words = completions(c.session, typed)

@@ -48,7 +48,7 @@ func (c *Cockpit) openActionMenu() {
 
 // openMenu shows a menu of commands with their descriptions.
 func (c *Cockpit) openMenu(title string, entries []screenLine) {
-	c.openPage = &page{title: title, parent: c.openPage, keyContext: "menu", render: func(_ *clusterFrame, width int) []screenLine {
+	c.openPage = &page{title: title, parent: c.openPage, keyContext: onMenu, render: func(_ *clusterFrame, width int) []screenLine {
 		return alignColumns(slices.Clone(entries), width)
 	}}
 }
@@ -93,9 +93,15 @@ func (c *Cockpit) cyclePartitionSide() {
 	}
 	side := (c.partitionSides[r.name] + 1) % 3
 	c.partitionSides[r.name] = side
-	c.statusMessage = r.name + []string{" is no longer marked",
-		" is on side 1 (x: side 2). b separates the sides or breaks them all.",
-		" is on side 2 (x: unmark). b separates the sides or breaks them all."}[side]
+	if side == 0 {
+		c.statusMessage = r.name + " is no longer marked"
+		return
+	}
+	next := "side 2"
+	if side == 2 {
+		next = "unmark"
+	}
+	c.statusMessage = fmt.Sprintf("%s is on side %d (x: %s). b separates the sides or breaks them all.", r.name, side, next)
 }
 
 // machinesByPartitionSide returns the marked machines of each side. If only one side has any, it is returned first.

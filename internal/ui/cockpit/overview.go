@@ -89,7 +89,7 @@ func firstTextThatFits(forms []string, width int) string {
 func (c *Cockpit) drawFooter() {
 	y, x := c.height-footerHeight, 1
 	switch filter := *c.activeFilter(); {
-	case c.inputMode != "":
+	case c.inputMode != noKeyContext:
 		c.drawPrompt(y)
 	case c.statusMessage != "":
 		lines := layout.Wrap(c.statusMessage, c.width-2)
@@ -234,9 +234,14 @@ func (c *Cockpit) drawSidePanes(f *clusterFrame, b box) {
 
 func (c *Cockpit) nextPane() {
 	c.focusedPane = c.panes[(slices.Index(c.panes, c.focusedPane)+1)%len(c.panes)]
-	c.statusMessage = map[*scrollList]string{c.overviewList: "The arrow keys select a machine, workload or probe.",
-		c.pods:     "The arrow keys select a pod: d describes it, l shows logs, w explains why.",
-		c.timeline: "The arrow keys scroll the story."}[c.focusedPane]
+	switch c.focusedPane {
+	case c.overviewList:
+		c.statusMessage = "The arrow keys select a machine, workload or probe."
+	case c.pods:
+		c.statusMessage = "The arrow keys select a pod: d describes it, l shows logs, w explains why."
+	case c.timeline:
+		c.statusMessage = "The arrow keys scroll the story."
+	}
 }
 
 type page struct {
@@ -255,8 +260,8 @@ type page struct {
 	// the object whose causes the page lists; "" for other pages
 	explainedObject string
 
-	detailLines int    // number of lines reserved at the bottom for the selected line's truncated text
-	keyContext  string // key binding context ("help", "menu" or "lesson"); if "", it is derived from the content
+	detailLines int        // number of lines reserved at the bottom for the selected line's truncated text
+	keyContext  keyContext // onHelp, onMenu or onLesson; with noKeyContext, the content decides which keys work
 }
 
 const pageHeaderHeight, footerHeight = 4, 2 // number of lines above a page's text, and at the bottom of the screen
@@ -288,10 +293,11 @@ func (c *Cockpit) refresh() *clusterFrame {
 // handleEscapeKey backs out one level: it cancels text input, a filter, a fast-forward or a command, or closes the page.
 func (c *Cockpit) handleEscapeKey(key string) {
 	switch filter := c.activeFilter(); {
-	case c.inputMode == "prompt":
-		c.inputMode = ""
-	case c.inputMode == "filter" || *filter != "":
-		c.inputMode, *filter = "", ""
+	case c.inputMode == inPrompt:
+		c.inputMode = noKeyContext
+	case c.inputMode == inFilter || *filter != "":
+		c.inputMode = noKeyContext
+		*filter = ""
 	case c.isTimeAdvancing() && c.fastForwardTarget != nil:
 		c.fastForwardTarget, c.statusMessage = nil, "stopped"
 	case key == "ctrl-c" && (c.openPage == nil || c.hasActiveCommand()):

@@ -67,7 +67,7 @@ func (c *Cockpit) advanceTo(to time.Duration, enough func() bool) (held bool) {
 	stop := min(to, max(c.nextQuizTime(), c.session.Now()))
 	c.session.Advance(stop, enough)
 	held = stop < to && c.session.Now() >= stop
-	if held && c.inputMode == "" {
+	if held && c.inputMode == noKeyContext {
 		c.showDueQuizItem()
 	}
 	return held
@@ -103,7 +103,7 @@ func (c *Cockpit) showDueQuizItem() bool {
 func (c *Cockpit) showQuestion() {
 	q := c.quiz.current
 	c.openPrompt("")
-	c.inputMode = "answer"
+	c.inputMode = inAnswer
 	title := fmt.Sprintf("Question %d of %d", c.quiz.answered+1, c.quiz.answered+1+len(c.quiz.remainingQuestions))
 	if c.course != nil {
 		title += "  " + c.course.Heading()
@@ -116,7 +116,7 @@ func (c *Cockpit) showQuestion() {
 
 // openLessonPage opens a lesson page with some leading lines and a longer text below. Enter continues the lesson.
 func (c *Cockpit) openLessonPage(title string, write func(io.Writer, story.Style), first ...screenLine) {
-	c.openPage = &page{title: title, keyContext: "lesson", render: func(_ *clusterFrame, width int) []screenLine {
+	c.openPage = &page{title: title, keyContext: onLesson, render: func(_ *clusterFrame, width int) []screenLine {
 		var out strings.Builder
 		write(&out, story.Style{Width: width})
 		lines := wrapLines(append(first, screenLine{}), width)
@@ -145,14 +145,15 @@ func (c *Cockpit) submitAnswer() {
 	if c.course != nil {
 		c.course.RecordAnswer(q.Ask, q.Answer.IsCorrect)
 	}
-	c.inputMode = ""
+	c.inputMode = noKeyContext
 	c.continueLesson()
 }
 
 // postponeQuestion closes the question unanswered so that the user can inspect the cluster. Ctrl-C cancels all
 // questions.
 func (c *Cockpit) postponeQuestion(key string) {
-	c.inputMode, c.openPage = "", nil
+	c.inputMode = noKeyContext
+	c.openPage = nil
 	c.statusMessage = "The clock is paused. Look around; n returns to the question."
 	if key == "ctrl-c" {
 		c.quiz, c.statusMessage = quiz{}, "No more questions. Press space to start the clock."

@@ -90,9 +90,12 @@ func (c *Cockpit) HandleEvent(screen tcell.Screen, event tcell.Event) {
 	case *tcell.EventKey:
 		switch name := keyName(e); {
 		case c.pasteBuffer != nil:
-			if char, ok := map[string]rune{"enter": '\n', "tab": '\t'}[name]; ok {
-				c.pasteBuffer = append(c.pasteBuffer, char)
-			} else if e.Key() == tcell.KeyRune {
+			switch {
+			case name == "enter":
+				c.pasteBuffer = append(c.pasteBuffer, '\n')
+			case name == "tab":
+				c.pasteBuffer = append(c.pasteBuffer, '\t')
+			case e.Key() == tcell.KeyRune:
 				c.pasteBuffer = append(c.pasteBuffer, e.Rune())
 			}
 		case name == "ctrl-z":
@@ -102,9 +105,13 @@ func (c *Cockpit) HandleEvent(screen tcell.Screen, event tcell.Event) {
 		}
 	case *tcell.EventMouse:
 		x, y := e.Position()
-		wheel := map[tcell.ButtonMask]string{tcell.WheelUp: "up", tcell.WheelDown: "down"}[e.Buttons()]
-		if wheel != "" || e.Buttons() == tcell.Button1 {
-			c.HandleMouse(x, y, wheel)
+		switch e.Buttons() {
+		case tcell.WheelUp:
+			c.HandleMouse(x, y, "up")
+		case tcell.WheelDown:
+			c.HandleMouse(x, y, "down")
+		case tcell.Button1:
+			c.HandleMouse(x, y, "")
 		}
 	}
 }
@@ -118,11 +125,20 @@ func suspendProcess(screen tcell.Screen) {
 	}
 }
 
-// keyName returns the name under which Key accepts a key event, or "" if it has none.
+// keyName returns the name under which HandleKey accepts a key event, or "" if it has none.
 func keyName(e *tcell.EventKey) string {
 	name := strings.ToLower(tcell.KeyNames[e.Key()])
-	name = cmp.Or(map[string]string{"backspace2": "backspace", "pgup": "pageup", "pgdn": "pagedown",
-		"ctrl-j": "enter"}[name], name) // Enter arrives as Ctrl-J if it was typed before the terminal entered raw mode
+	switch name {
+	case "backspace2":
+		name = "backspace"
+	case "pgup":
+		name = "pageup"
+	case "pgdn":
+		name = "pagedown"
+	case "ctrl-j":
+		// Enter arrives as Ctrl-J if it was typed before the terminal entered raw mode.
+		name = "enter"
+	}
 	others := strings.Fields("up down left right home end pageup pagedown enter esc tab backspace delete")
 	switch {
 	case e.Key() == tcell.KeyRune && e.Modifiers()&tcell.ModAlt == 0:

@@ -112,14 +112,20 @@ func (c *Cockpit) togglePause() {
 	c.playing, c.fastForwardTarget = !c.commandPaused, nil
 }
 
+// scrubStepsByKey is how far each key moves the time shown, in cells of the timeline.
+var scrubStepsByKey = map[string]int{"left": -2, "right": 2, "pageup": -20, "pagedown": 20, "home": -unlimitedLength, "end": unlimitedLength}
+
 func (c *Cockpit) scrubTime(key string) {
-	steps := map[string]int{"left": -2, "right": 2, "pageup": -20, "pagedown": 20, "home": -unlimitedLength,
-		"end": unlimitedLength}[key]
+	steps := scrubStepsByKey[key]
 	c.viewTime = min(max(c.viewTime+c.currentFrame().timelineCellDuration(40)*time.Duration(steps), 0), c.session.Now())
 }
 
 func (c *Cockpit) changeSpeed(key string) {
-	c.speedIndex = min(max(c.speedIndex+map[string]int{",": -1, ".": 1}[key], 0), len(playbackSpeeds)-1)
+	if key == "," {
+		c.speedIndex = max(c.speedIndex-1, 0)
+	} else {
+		c.speedIndex = min(c.speedIndex+1, len(playbackSpeeds)-1)
+	}
 	c.statusMessage = fmt.Sprintf("speed: %gx real time", playbackSpeeds[c.speedIndex])
 	if c.clients != nil && c.speedIndex > realTimeSpeedIndex {
 		c.statusMessage += ". " + FasterThanRealTimeWarning

@@ -27,12 +27,18 @@ import (
 func (c *Cockpit) openView(words []string) {
 	// cannot fail, because the cluster already runs this release
 	release, _ := api.ParseRelease(c.session.Report().Kubernetes)
-	fromTemplate := func(f *clusterFrame, width int) []screenLine {
-		return c.renderPageTemplate(f, words[0], strings.Join(words[1:], " "), width)
+	f := c.currentFrame()
+	var render func(f *clusterFrame, width int) []screenLine
+	switch words[0] {
+	case "machines":
+		render = (*clusterFrame).machinesView
+	case "story":
+		render = func(f *clusterFrame, width int) []screenLine { return f.timelineLines(width, unlimitedLength) }
+	case "etcd", "scenario", "traffic":
+		render = func(f *clusterFrame, width int) []screenLine {
+			return c.renderPageTemplate(f, words[0], strings.Join(words[1:], " "), width)
+		}
 	}
-	f, render := c.currentFrame(), map[string]func(*clusterFrame, int) []screenLine{"machines": (*clusterFrame).machinesView,
-		"story": func(f *clusterFrame, width int) []screenLine { return f.timelineLines(width, unlimitedLength) },
-		"etcd":  fromTemplate, "scenario": fromTemplate, "traffic": fromTemplate}[words[0]]
 	if render != nil && (len(words) == 1 || words[0] == "traffic") {
 		c.openPage = &page{title: strings.Join(words, " "), render: render, scrollList: scrollList{followTail: words[0] == "story"}}
 		return

@@ -22,7 +22,13 @@ func serve(s *cli.Streams, pages map[string][]byte) error {
 	}
 	address := "http://" + listener.Addr().String() + "/"
 	fmt.Fprintf(s.Out, "The site is at %s until you press Ctrl-C.\n", address)
-	open := map[string][]string{"darwin": {"open"}, "windows": {"rundll32", "url.dll,FileProtocolHandler"}}[runtime.GOOS]
+	var open []string
+	switch runtime.GOOS {
+	case "darwin":
+		open = []string{"open"}
+	case "windows":
+		open = []string{"rundll32", "url.dll,FileProtocolHandler"}
+	}
 	if open == nil {
 		open = []string{"xdg-open"}
 	}

@@ -1,7 +1,6 @@
 package convert
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -60,7 +59,11 @@ func forEachMetricSource(list any, do func(m map[string]any, source, selector st
 	forEachMap(list, func(metric map[string]any) {
 		for _, source := range [...]string{"resource", "containerResource", "pods", "object", "external"} {
 			if m, ok := metric[source].(map[string]any); ok {
-				do(m, source, cmp.Or(map[string]string{"external": "metricSelector"}[source], "selector"))
+				selector := "selector"
+				if source == "external" {
+					selector = "metricSelector"
+				}
+				do(m, source, selector)
 			}
 		}
 	})

@@ -200,22 +200,37 @@ func expandCommandAndArgs(spec *corev1.Container, variables func() map[string]st
 // podFieldValue returns the downward API value of a pod field (pkg/kubelet/kubelet_pods.go
 // podFieldSelectorRuntimeValue, pkg/fieldpath).
 func podFieldValue(pod *corev1.Pod, field string) (value string, known bool) {
-	if name, rest, found := strings.Cut(field, "['"); found {
-		from := map[string]map[string]string{"metadata.labels": pod.Labels, "metadata.annotations": pod.Annotations}[name]
-		return from[strings.TrimSuffix(rest, "']")], from != nil
-	}
-	if all, ok := map[string]map[string]string{"metadata.labels": pod.Labels,
-		"metadata.annotations": pod.Annotations}[field]; ok {
+	name, subscript, hasSubscript := strings.Cut(field, "['")
+	switch name {
+	case "metadata.labels", "metadata.annotations":
+		all := pod.Labels
+		if name == "metadata.annotations" {
+			all = pod.Annotations
+		}
+		if hasSubscript {
+			return all[strings.TrimSuffix(subscript, "']")], true
+		}
 		var lines []string
 		for _, key := range slices.Sorted(maps.Keys(all)) {
 			lines = append(lines, fmt.Sprintf("%s=%q", key, all[key]))
 		}
 		return strings.Join(lines, "\n"), true
+	case "metadata.name":
+		return pod.Name, true
+	case "metadata.namespace":
+		return pod.Namespace, true
+	case "metadata.uid":
+		return string(pod.UID), true
+	case "spec.nodeName":
+		return pod.Spec.NodeName, true
+	case "spec.serviceAccountName":
+		return pod.Spec.ServiceAccountName, true
+	case "status.podIP":
+		return pod.Status.PodIP, true
+	case "status.hostIP":
+		return pod.Status.HostIP, true
 	}
-	value, known = map[string]string{"metadata.name": pod.Name, "metadata.namespace": pod.Namespace,
-		"metadata.uid": string(pod.UID), "spec.nodeName": pod.Spec.NodeName, "status.podIP": pod.Status.PodIP,
-		"spec.serviceAccountName": pod.Spec.ServiceAccountName, "status.hostIP": pod.Status.HostIP}[field]
-	return value, known
+	return "", false
 }
 
 // resourceFieldValue returns the downward API value of a container resource (pkg/api/v1/resource/helpers.go). An unset

@@ -95,7 +95,13 @@ func (a *httpRequest) port() int {
 	if n, err := strconv.Atoi(a.url.Port()); err == nil {
 		return n
 	}
-	return map[string]int{"https": 443}[a.url.Scheme] + map[string]int{"http": 80}[a.url.Scheme]
+	switch a.url.Scheme {
+	case "https":
+		return 443
+	case "http":
+		return 80
+	}
+	return 0
 }
 
 // isTLSPort reports whether servers on the port expect TLS. This holds for the control plane's ports and the

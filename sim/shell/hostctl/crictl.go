@@ -50,9 +50,7 @@ func crictl(c *programCall) int {
 			"\"unix:///run/containerd/containerd.sock\": %v", k.runtime.UnavailableError())
 	}
 	verb := args[0]
-	do := map[string]func(*crictlRun) int{"ps": (*crictlRun).ps, "pods": (*crictlRun).pods, "logs": (*crictlRun).logs,
-		"inspect": (*crictlRun).inspect, "stop": (*crictlRun).stop, "rm": (*crictlRun).remove, "images": (*crictlRun).images, "exec": (*crictlRun).exec,
-		"version": (*crictlRun).version, "info": (*crictlRun).info, "rmp": (*crictlRun).removePod, "stopp": (*crictlRun).removePod}[verb]
+	do := crictlVerbs[verb]
 	if do == nil {
 		return c.Failf(1, "crictl: the verb %s is not modelled by ksim; there are ps, pods, logs, inspect, exec, stop, rm, "+
 			"stopp, rmp, images, info, version", verb)
@@ -413,4 +411,20 @@ func (k *crictlRun) formatAge(at time.Time) string {
 		return fmt.Sprintf("%d hours ago", hours)
 	}
 	return fmt.Sprintf("%d days ago", hours/24)
+}
+
+// crictlVerbs maps each modelled verb of crictl to its implementation, which returns the exit status.
+var crictlVerbs = map[string]func(*crictlRun) int{
+	"ps":      (*crictlRun).ps,
+	"pods":    (*crictlRun).pods,
+	"logs":    (*crictlRun).logs,
+	"inspect": (*crictlRun).inspect,
+	"stop":    (*crictlRun).stop,
+	"rm":      (*crictlRun).remove,
+	"images":  (*crictlRun).images,
+	"exec":    (*crictlRun).exec,
+	"version": (*crictlRun).version,
+	"info":    (*crictlRun).info,
+	"rmp":     (*crictlRun).removePod,
+	"stopp":   (*crictlRun).removePod,
 }

@@ -112,12 +112,7 @@ func systemctl(c *programCall) int {
 	case "poweroff", "halt":
 		return poweroff(c)
 	}
-	do := map[string]func(*systemdCommand) int{"start": (*systemdCommand).start, "stop": (*systemdCommand).stop,
-		"restart": (*systemdCommand).restart, "try-restart": (*systemdCommand).restart, "reload-or-restart": (*systemdCommand).restart,
-		"reload": (*systemdCommand).reload, "enable": (*systemdCommand).enable, "disable": (*systemdCommand).disable,
-		"reenable": (*systemdCommand).reenable, "mask": (*systemdCommand).mask, "unmask": (*systemdCommand).unmask,
-		"status": (*systemdCommand).status, "is-active": (*systemdCommand).isActive, "is-enabled": (*systemdCommand).isEnabled,
-		"is-failed": (*systemdCommand).isFailed, "cat": (*systemdCommand).cat, "show": (*systemdCommand).show}[verb]
+	do := unitVerbs[verb]
 	switch {
 	case do == nil:
 		return c.Failf(1, "Unknown command verb '%s' (or not modelled by ksim).", verb)
@@ -407,3 +402,24 @@ func poweroff(c *programCall) int {
 }
 
 func formatTimestamp(t time.Time) string { return t.UTC().Format("Mon 2006-01-02 15:04:05") + " UTC" }
+
+// unitVerbs maps each verb of systemctl that takes units to its implementation, which returns the exit status.
+var unitVerbs = map[string]func(*systemdCommand) int{
+	"start":             (*systemdCommand).start,
+	"stop":              (*systemdCommand).stop,
+	"restart":           (*systemdCommand).restart,
+	"try-restart":       (*systemdCommand).restart,
+	"reload-or-restart": (*systemdCommand).restart,
+	"reload":            (*systemdCommand).reload,
+	"enable":            (*systemdCommand).enable,
+	"disable":           (*systemdCommand).disable,
+	"reenable":          (*systemdCommand).reenable,
+	"mask":              (*systemdCommand).mask,
+	"unmask":            (*systemdCommand).unmask,
+	"status":            (*systemdCommand).status,
+	"is-active":         (*systemdCommand).isActive,
+	"is-enabled":        (*systemdCommand).isEnabled,
+	"is-failed":         (*systemdCommand).isFailed,
+	"cat":               (*systemdCommand).cat,
+	"show":              (*systemdCommand).show,
+}

@@ -289,8 +289,14 @@ func (c *kubeconfig) setByPath(property, value string, raw bool) error {
 		if context == nil {
 			context = c.addContext(name)
 		}
-		*map[string]*string{"namespace": &context.Context.Namespace, "cluster": &context.Context.Cluster,
-			"user": &context.Context.User}[field] = value
+		switch field {
+		case "namespace":
+			context.Context.Namespace = value
+		case "cluster":
+			context.Context.Cluster = value
+		case "user":
+			context.Context.User = value
+		}
 		return nil
 	}
 	fields := c.ensureUser

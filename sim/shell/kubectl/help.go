@@ -89,7 +89,15 @@ func didYouMeanText(all usage.Commands, typed string) string {
 
 // didYouMeanAliases returns the words for which a command is suggested (SuggestFor in pkg/cmd).
 func didYouMeanAliases(verb string) []string {
-	return map[string][]string{"delete": {"rm"}, "get": {"list", "ps"}, "scale": {"resize"}}[verb]
+	switch verb {
+	case "delete":
+		return []string{"rm"}
+	case "get":
+		return []string{"list", "ps"}
+	case "scale":
+		return []string{"resize"}
+	}
+	return nil
 }
 
 // editDistance returns the Levenshtein distance between a and b.
@@ -117,7 +125,8 @@ func editDistance(a, b string) int {
 
 // unmodeledCommandHint returns a hint on what to use instead of an unmodeled command, or "".
 func unmodeledCommandHint(path string) string {
-	return map[string]string{
-		"kubectl completion": ": the prompt already completes commands when you press Tab",
-	}[path]
+	if path == "kubectl completion" {
+		return ": the prompt already completes commands when you press Tab"
+	}
+	return ""
 }

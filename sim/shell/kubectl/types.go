@@ -58,7 +58,9 @@ func (k *kubectl) clientRelease() *api.Release {
 		version, _ := strings.CutPrefix(k.Args[0], "kubectl-")
 		if named, err := api.ParseRelease(version); err == nil {
 			k.memoizedClientRelease = named
-		} else if k.memoizedClientRelease = packages.InstalledRelease(k.Env.Machine, "kubectl"); k.memoizedClientRelease == nil {
+		} else if installed := packages.InstalledRelease(k.Env.Machine, "kubectl"); installed != nil {
+			k.memoizedClientRelease = installed
+		} else {
 			k.memoizedClientRelease = k.initialClusterRelease()
 		}
 	}

@@ -270,11 +270,17 @@ func (r *runner) resumeJob(args []string, io program.Streams) int {
 
 // ParseSignal converts a signal name or number to a modeled signal. ok is false for any other.
 func ParseSignal(name string) (sig hardware.Signal, ok bool) {
-	sig, ok = map[string]hardware.Signal{"15": hardware.SIGTERM, "TERM": hardware.SIGTERM, "9": hardware.SIGKILL,
-		"KILL": hardware.SIGKILL, "19": hardware.SIGSTOP, "STOP": hardware.SIGSTOP, "18": hardware.SIGCONT,
-		"CONT": hardware.SIGCONT, "2": hardware.SIGTERM, "INT": hardware.SIGTERM, "1": hardware.SIGTERM,
-		"HUP": hardware.SIGTERM}[strings.TrimPrefix(name, "SIG")]
-	return sig, ok
+	switch strings.TrimPrefix(name, "SIG") {
+	case "15", "TERM", "2", "INT", "1", "HUP":
+		return hardware.SIGTERM, true
+	case "9", "KILL":
+		return hardware.SIGKILL, true
+	case "19", "STOP":
+		return hardware.SIGSTOP, true
+	case "18", "CONT":
+		return hardware.SIGCONT, true
+	}
+	return sig, false
 }
 
 func (r *runner) kill(args []string, io program.Streams) int {

@@ -1,7 +1,6 @@
 package bash
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -222,7 +221,20 @@ func (r *runner) evalBinaryTest(left, op, right string) (holds bool, problem str
 			return false, text + ": integer expression expected"
 		}
 	}
-	order := cmp.Compare(numbers[0], numbers[1])
-	return slices.Contains(map[string][]int{"-eq": {0}, "-ne": {-1, 1}, "-lt": {-1}, "-le": {-1, 0}, "-gt": {1},
-		"-ge": {0, 1}}[op], order), ""
+	a, b := numbers[0], numbers[1]
+	switch op {
+	case "-eq":
+		return a == b, ""
+	case "-ne":
+		return a != b, ""
+	case "-lt":
+		return a < b, ""
+	case "-le":
+		return a <= b, ""
+	case "-gt":
+		return a > b, ""
+	case "-ge":
+		return a >= b, ""
+	}
+	return false, ""
 }

@@ -147,7 +147,9 @@ func (g *grepRun) run(files []string, named bool) int {
 				continue
 			}
 			from = program.NewPipeFromText(text)
-		} else if name = "(standard input)"; !named && !g.filesWithMatches {
+		} else if named || g.filesWithMatches {
+			name = "(standard input)"
+		} else {
 			name = ""
 		}
 		g.searchFile(name, named, from)

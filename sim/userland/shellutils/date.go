@@ -134,9 +134,15 @@ var dateSyntaxRules = []dateSyntaxRule{
 	{`^(?:([+-]?) ?(\d+)|(next|last|this|an?))? ?` +
 		`(sec|second|min|minute|hour|day|week|fortnight|month|year)s?\b( ago\b)?`, (*parsedDate).addRelativeOffset},
 	{`^(now|today|yesterday|tomorrow|noon|midnight)\b`, func(m *parsedDate, found []string) bool {
-		m.relativeDays += map[string]int{"yesterday": -1, "tomorrow": 1}[found[1]]
-		if found[1] == "noon" || found[1] == "midnight" {
-			m.hasTime, m.timeOfDay = true, map[string]time.Duration{"noon": 12 * time.Hour}[found[1]]
+		switch found[1] {
+		case "yesterday":
+			m.relativeDays--
+		case "tomorrow":
+			m.relativeDays++
+		case "noon":
+			m.hasTime, m.timeOfDay = true, 12*time.Hour
+		case "midnight":
+			m.hasTime, m.timeOfDay = true, 0
 		}
 		return true
 	}},
@@ -189,7 +195,12 @@ func (m *parsedDate) setTimeOfDay(found []string) bool {
 
 func (m *parsedDate) setWeekday(found []string) bool {
 	m.weekday = strings.Index("sunmontuewedthufrisat", found[2]) / 3
-	m.relativeDays += map[string]int{"last": -7, "next": 7}[found[1]]
+	switch found[1] {
+	case "last":
+		m.relativeDays -= 7
+	case "next":
+		m.relativeDays += 7
+	}
 	return true
 }
 

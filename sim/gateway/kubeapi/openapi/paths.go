@@ -192,7 +192,13 @@ func streamOperation(e *endpoint, verb api.Verb, what, specified string) *operat
 		return &operation{method: "get", action: "get", id: "read%s" + what, description: "read " + specified,
 			queryOptionsType: options}
 	}
-	method := cmp.Or(map[api.Verb]string{api.Create: "post", api.Update: "put"}[verb], string(verb))
+	method := string(verb)
+	switch verb {
+	case api.Create:
+		method = "post"
+	case api.Update:
+		method = "put"
+	}
 	return &operation{method: method, action: "connect", id: "connect%s" + camelCase(method) + what, queryOptionsType: options,
 		description: fmt.Sprintf("connect %s requests to %s of %s", strings.ToUpper(method), e.subresource, e.resource.Kind)}
 }

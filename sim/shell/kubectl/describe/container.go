@@ -251,8 +251,15 @@ func downwardAPIFieldValue(pod *corev1.Pod, path string) string {
 	if value, ok := in("metadata.annotations", pod.Annotations); ok {
 		return value
 	}
-	return map[string]string{"metadata.name": pod.Name, "metadata.namespace": pod.Namespace,
-		"metadata.uid": string(pod.UID)}[path]
+	switch path {
+	case "metadata.name":
+		return pod.Name
+	case "metadata.namespace":
+		return pod.Namespace
+	case "metadata.uid":
+		return string(pod.UID)
+	}
+	return ""
 }
 
 func resourceFieldValue(c *corev1.Container, ref *corev1.ResourceFieldSelector) string {

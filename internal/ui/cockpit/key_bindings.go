@@ -1,0 +1,216 @@
+package cockpit
+
+import (
+	"slices"
+	"strings"
+)
+
+// keyContext is a kind of page or text input, which has its own keys. Contexts can be combined with |.
+type keyContext uint
+
+const (
+	onOverview    keyContext = 1 << iota
+	onList                   // a page whose lines can be selected
+	onView                   // another view of the time shown, such as :etcd
+	onOutput                 // the output of a command
+	onTimedOutput            // output that is generated again when the time shown changes
+	onWhy                    // the answer to why, which also has the keys of onTimedOutput
+	onMenu
+	onLesson
+	onHelp
+	inPrompt // a command is being typed
+	inFilter // a filter is being typed
+	inAnswer // the answer to a question is being typed
+
+	// noKeyContext is the zero value.
+	noKeyContext keyContext = 0
+)
+
+// keyBinding maps keys to an action. The help pages and the footer are generated from the bindings.
+type keyBinding struct {
+	contexts   keyContext
+	keys       string           // as the help page shows them, separated by spaces
+	aliases    string           // more keys, which the help page leaves out
+	handle     func(key string) // nil if the keys do nothing, or if the binding is only a line of the help page
+	footerHint string
+	showHint   func() bool // reports whether footerHint is useful now; nil means always
+	help       string
+}
+
+// keyNamesBySymbol translates the keys of a binding into the names that HandleKey accepts.
+var keyNamesBySymbol = map[string]string{
+	"space": " ", "↑": "up", "↓": "down", "←": "left", "→": "right", "pg↑": "pageup", "pg↓": "pagedown",
+}
+
+// keyNames returns the binding's keys and aliases under the names that HandleKey accepts.
+func (b *keyBinding) keyNames() []string {
+	names := strings.Fields(b.keys + " " + b.aliases)
+	for i, symbol := range names {
+		if name, ok := keyNamesBySymbol[symbol]; ok {
+			names[i] = name
+		}
+	}
+	return names
+}
+
+// findBinding returns the first binding that has the key, or nil.
+func findBinding(bindings []keyBinding, key string) *keyBinding {
+	for i := range bindings {
+		if slices.Contains(bindings[i].keyNames(), key) {
+			return &bindings[i]
+		}
+	}
+	return nil
+}
+
+// ignoreKey adapts an action that does the same for each of its keys.
+func ignoreKey(action func()) func(key string) {
+	return func(string) { action() }
+}
+
+// bindingsFor returns the key bindings of a context, in the order of its help page.
+func (c *Cockpit) bindingsFor(context keyContext) []keyBinding {
+	return slices.DeleteFunc(c.allBindings(), func(b keyBinding) bool { return b.contexts&context == 0 })
+}
+
+func (c *Cockpit) allBindings() []keyBinding {
+	return []keyBinding{
+		{contexts: inFilter, keys: "enter", handle: c.acceptFilter, footerHint: "enter keep it"},
+		{contexts: inFilter, keys: "esc", aliases: "ctrl-c", handle: c.handleEscapeKey, footerHint: "esc show all"},
+		{contexts: inFilter, keys: "↑ ↓", aliases: "pg↑ pg↓ tab", handle: c.acceptFilter, footerHint: "↑ ↓ select"},
+		{contexts: inAnswer, keys: "enter", handle: ignoreKey(c.submitAnswer), footerHint: "enter answer"},
+		{contexts: inAnswer, keys: "esc", handle: c.postponeQuestion, footerHint: "esc look at the cluster first"},
+		{contexts: inAnswer, keys: "ctrl-c", handle: c.postponeQuestion, footerHint: "ctrl-c no more questions"},
+		{contexts: inAnswer, keys: "[ ] ↑ ↓ tab"},
+		{contexts: inPrompt, keys: "enter", handle: ignoreKey(c.submitInput), footerHint: "enter run"},
+		{contexts: inPrompt, keys: "tab", handle: ignoreKey(c.tabComplete), footerHint: "tab complete"},
+		{contexts: inPrompt, keys: "↑ ↓", handle: c.editInput, footerHint: "↑ ↓ earlier commands"},
+		{contexts: inPrompt, keys: "ctrl-r", handle: c.editInput, footerHint: "ctrl-r search"},
+		{contexts: inPrompt, keys: "esc", aliases: "ctrl-c", handle: c.handleEscapeKey, footerHint: "esc cancel"},
+
+		{contexts: onMenu, keys: "↑ ↓", aliases: "k j pg↑ pg↓ g G ctrl-u ctrl-d", handle: c.scroll,
+			footerHint: "↑ ↓ select", help: "select a command; page up/down: move faster; g: first; G: last"},
+		{contexts: onMenu, keys: "enter", handle: c.pickMenuEntry, footerHint: "enter run", help: "run the command"},
+		{contexts: onMenu, keys: "tab", handle: c.pickMenuEntry, footerHint: "tab edit it first", help: "edit it first"},
+		{contexts: onLesson, keys: "enter n space", handle: ignoreKey(c.continueLesson),
+			footerHint: "enter continue", showHint: c.canContinueLesson, help: "continue"},
+		{contexts: onLesson, keys: "esc q", aliases: "ctrl-c", handle: c.handleEscapeKey,
+			footerHint: "esc look at the cluster", help: "look at the cluster"},
+		{contexts: onList | onView | onOutput | onTimedOutput | onMenu | onHelp, keys: "esc q", aliases: "ctrl-c", handle: c.handleEscapeKey,
+			footerHint: "esc back", help: "go back to the previous page"},
+		{contexts: onList, keys: "↑ ↓", aliases: "k j pg↑ pg↓ g G ctrl-u ctrl-d", handle: c.scroll,
+			footerHint: "↑ ↓ select", help: "select a line; page up/down: move faster; g: first; G: last"},
+		{contexts: onOutput | onTimedOutput | onView | onLesson | onHelp, keys: "↑ ↓", aliases: "k j pg↑ pg↓ g G ctrl-u ctrl-d", handle: c.scroll,
+			footerHint: "↑ ↓ scroll", help: "scroll; page up/down: move faster; g: first; G: last"},
+		{contexts: onOutput | onTimedOutput, keys: "space", handle: c.scroll, help: "half a page down"},
+		{contexts: onOutput | onTimedOutput, keys: "enter", handle: c.handleEscapeKey, help: "the same as esc"},
+		{contexts: onList, keys: "d enter", handle: c.inspectSelectedRow,
+			footerHint: "d describe", help: "describe the selected object"},
+		{contexts: onList, keys: "y", handle: c.inspectSelectedRow, footerHint: "y yaml", help: "its YAML"},
+		{contexts: onList, keys: "l", handle: c.inspectSelectedRow,
+			footerHint: "l logs", help: "its logs; for a node, the machine's journal"},
+		{contexts: onList, keys: "b", handle: ignoreKey(c.openActionMenu),
+			footerHint: "b break", help: "break or maintain it: a menu of commands"},
+		{contexts: onList, keys: "w", handle: ignoreKey(c.explainSelected),
+			footerHint: "w why", showHint: c.canExplain, help: "why is it in this state?"},
+		{contexts: onList | onView | onOutput | onTimedOutput | onMenu | onHelp, keys: "/", handle: ignoreKey(c.openFilter),
+			footerHint: "/ filter", help: "filter: show only matching lines; esc shows all"},
+		{contexts: onWhy, keys: "s", handle: ignoreKey(c.showSequenceOfExplainedObject),
+			footerHint: "s sequence", help: "show the messages behind this as a sequence diagram"},
+		{contexts: onList | onView, keys: ":", handle: c.openPrompt, footerHint: ": views", help: "open another view"},
+
+		{contexts: onOverview | onList | onView | onOutput | onTimedOutput, keys: "n", handle: ignoreKey(c.continueLesson),
+			footerHint: "n continue", showHint: c.canContinueLesson, help: "continue the lesson: the next question, its answer, and what to remember"},
+		{contexts: onOverview, keys: "esc", aliases: "ctrl-c", handle: c.handleEscapeKey,
+			help: "go one step back: stop here, show all rows, unmark all machines"},
+		{contexts: onOverview | onOutput | onTimedOutput, keys: "ctrl-c", handle: ignoreKey(c.interrupt),
+			footerHint: "ctrl-c stop", showHint: c.isCommandRunning, help: "stop the command that is running"},
+		{contexts: onOverview, keys: "s", handle: ignoreKey(c.startMachine),
+			footerHint: "s start", showHint: c.canStartMachine, help: "start the selected machine, or another one that is off"},
+		{contexts: onOverview | onList | onView, keys: "space", handle: ignoreKey(c.togglePause),
+			footerHint: "space play", help: "play and pause"},
+		{contexts: onOverview | onList | onView | onTimedOutput, keys: "]", handle: c.jumpToEvent,
+			footerHint: "] next", help: "go to the next thing that happens"},
+		{contexts: onOverview | onList | onView | onTimedOutput, keys: "[", handle: c.jumpToEvent,
+			footerHint: "[ back", help: "go back to the previous thing that happened"},
+		{contexts: onOverview | onList | onView, keys: ", .", handle: c.changeSpeed,
+			help: "slower, faster: a hundredth to thousands of times real time"},
+		{contexts: onOverview, keys: "e", handle: ignoreKey(c.stepOneEvent), help: "step to the next event of any kind and show it"},
+		{contexts: onOverview, keys: "E", handle: ignoreKey(c.togglePauseAtEvents), help: "toggle pausing at each event of the story"},
+		{contexts: onOverview | onList | onView, keys: "← →", handle: c.scrubTime, help: "look a little earlier or later"},
+		{contexts: onOverview, keys: "pg↑ pg↓", handle: c.scrubTime, help: "look much earlier or later"},
+		{contexts: onOverview | onList | onView, keys: "home", handle: c.scrubTime, help: "go to the beginning; space replays it"},
+		{contexts: onOverview | onList | onView | onTimedOutput, keys: "end", handle: c.scrubTime, help: "return to the present"},
+		{contexts: onOverview, keys: "↑ ↓", aliases: "k j g G", handle: c.scroll,
+			help: "select a machine, workload or probe; g: first; G: last"},
+		{contexts: onOverview, keys: "b", handle: ignoreKey(c.openActionMenu),
+			footerHint: "b break", help: "break or maintain the selected row: a menu of commands"},
+		{contexts: onOverview, keys: "a", handle: ignoreKey(c.applySuggestedFix), help: "run the command suggested in the top line"},
+		{contexts: onOverview, keys: "h", handle: ignoreKey(c.healFaults), help: "heal all networks, disks and clocks"},
+		{contexts: onOverview, keys: "x", handle: ignoreKey(c.cyclePartitionSide),
+			help: "put a machine on side 1 or 2; b cuts the network between them"},
+		{contexts: onOverview | onList | onView | onOutput | onTimedOutput | onLesson, keys: "u", handle: ignoreKey(c.undo),
+			footerHint: "u undo", help: "undo the last command, and go back to before it"},
+		{contexts: onOverview, keys: "r", handle: ignoreKey(c.redo), help: "redo the last command that you undid"},
+		{contexts: onOverview | onOutput | onTimedOutput, keys: "f", handle: ignoreKey(c.toggleScenarioSteps),
+			help: "resume or pause the scenario's remaining steps"},
+		{contexts: onOverview, keys: "t", handle: c.switchBranch,
+			help: "switch between this attempt and the one you rewound; :tries lists all"},
+		{contexts: onOverview, keys: "=", handle: c.switchBranch, help: "compare this attempt with the other"},
+		{contexts: onOverview, keys: "w", handle: ignoreKey(c.explainSelected),
+			footerHint: "w why", showHint: c.canExplain, help: "why is the selected row in this state? Then s draws the messages behind it"},
+		{contexts: onOverview, keys: "d y l", handle: c.inspectSelectedRow,
+			help: "describe the selected row, show its YAML, show its logs, at the time shown"},
+		{contexts: onOverview | onList | onView | onOutput | onTimedOutput, keys: "$", handle: c.openPrompt,
+			footerHint: "$ type", help: "type a command: kubectl, ssh, etcdctl, fault ..."},
+		{contexts: onOverview | onOutput | onTimedOutput, keys: ":", handle: c.openPrompt,
+			footerHint: ": views", help: "look at pods, deploy -n shop, events, etcd, story ...; :save FILE"},
+		{contexts: onOverview, keys: ":7:12", help: "go to a time, past or future"},
+		{contexts: onOverview, keys: ":until", help: `run until a condition holds: :until nodes["worker-1"].ready == "Unknown"`},
+		{contexts: onOverview, keys: ":sequence",
+			help: "draw the messages behind the state of the selected row, or of the object that follows"},
+		{contexts: onOverview, keys: ":clients",
+			help: "with --listen: the commands that point your own kubectl and etcdctl at this cluster"},
+		{contexts: onOverview, keys: "enter", handle: ignoreKey(c.openRow),
+			footerHint: "enter open", help: "open the selected row: its pods, or its requests"},
+		{contexts: onOverview, keys: "tab", handle: ignoreKey(c.nextPane),
+			footerHint: "tab pane", help: "move the focus to the pods, to the story, and back"},
+		{contexts: onOverview, keys: "/", handle: ignoreKey(c.openFilter),
+			footerHint: "/ filter", help: "filter: show only matching lines; esc shows all"},
+		{contexts: onOverview, keys: "M", handle: ignoreKey(c.openNotePrompt),
+			help: "add a note at the time shown; ] and [ stop there, and :save keeps it"},
+		{contexts: onOverview, keys: "m", handle: ignoreKey(c.copyShareLink), help: "copy a link to this moment, for ksim play"},
+		{contexts: onOverview | onList | onView | onOutput | onTimedOutput | onMenu, keys: "?", handle: ignoreKey(c.showHelp),
+			footerHint: "? keys", help: "this page"},
+		{contexts: onHelp, keys: "?", handle: c.handleEscapeKey, footerHint: "? back", help: "go back to the previous page"},
+		{contexts: onOverview, keys: "q", handle: ignoreKey(c.quit), help: "quit"},
+	}
+}
+
+// drillHelp is the start of each help page during a drill.
+var drillHelp = []keyBinding{
+	{keys: "any letter", help: "begin a command, such as kubectl, ssh or hint; b, n, q, r and u work as listed below"},
+	{keys: "hint", help: "show the next hint; task and status work in the same way"},
+	{keys: "done", help: "end the drill and see the grade; u reopens it"},
+}
+
+// rowLegend is the end of the overview's help page. It explains the symbols in the rows.
+var rowLegend = []keyBinding{
+	{keys: "·", help: "healthy"},
+	{keys: "#", help: "a problem, too brief to label; look at that time with ← → or a click"},
+	{keys: "▁▄█", help: "the fraction of requests that failed"},
+	{keys: "*", help: "above the rows: a note"},
+	{keys: "!", help: "something is wrong now"},
+}
+
+func (c *Cockpit) canContinueLesson() bool {
+	return c.quiz.inProgress() || c.course != nil && !c.session.Drill.HidesRootCauses()
+}
+
+func (c *Cockpit) canStartMachine() bool { return c.startableMachine() != "" }
+
+func (c *Cockpit) canExplain() bool { return !c.session.Drill.HidesRootCauses() }
+
+func (c *Cockpit) openNotePrompt() { c.openPrompt(":note ") }
+
+func (c *Cockpit) showSequenceOfExplainedObject() { c.showSequence(c.openPage.explainedObject) }
