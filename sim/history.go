@@ -100,27 +100,31 @@ func (h *encodedEventLog) intern(text string) uint64 {
 
 // level returns the level of the event with the given ID. It decodes only the first byte.
 func (h *encodedEventLog) level(id EventID) Level {
-	c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
+	c := h.chunks[(id-1)/historyChunkSize]
+	place := int(id-1) % historyChunkSize
 	return Level(c.data[c.startOffset(place)] &^ hasDetailsFlag)
 }
 
 // time returns the time of the event with the given ID. It decodes only the field that follows the level.
 func (h *encodedEventLog) time(id EventID) Time {
-	c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
+	c := h.chunks[(id-1)/historyChunkSize]
+	place := int(id-1) % historyChunkSize
 	t, _ := binary.Uvarint(c.data[c.startOffset(place)+1:])
 	return Time(t)
 }
 
 // event decodes and returns the event with the given ID.
 func (h *encodedEventLog) event(id EventID) Event {
-	c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
+	c := h.chunks[(id-1)/historyChunkSize]
+	place := int(id-1) % historyChunkSize
 	return h.decode(id, string(c.data[c.startOffset(place):c.endOffsets[place]]))
 }
 
 // appendEventsFrom appends all events from the given ID onward to events. Messages from the same chunk share one allocation.
 func (h *encodedEventLog) appendEventsFrom(id EventID, events []Event) []Event {
 	for id <= EventID(h.length) {
-		c, place := h.chunks[(id-1)/historyChunkSize], int(id-1)%historyChunkSize
+		c := h.chunks[(id-1)/historyChunkSize]
+		place := int(id-1) % historyChunkSize
 		begin := c.startOffset(place)
 		text := string(c.data[begin:])
 		for ; place < historyChunkSize && id <= EventID(h.length); place, id = place+1, id+1 {

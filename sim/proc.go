@@ -230,7 +230,8 @@ func (k *Kernel) acquireCoroutine() *coroutine {
 		k.idleCoroutines = k.idleCoroutines[:n-1]
 		return c
 	}
-	c, busy := &coroutine{kernel: k}, len(k.coroutines) < maxLargeStackCoroutines
+	c := &coroutine{kernel: k}
+	busy := len(k.coroutines) < maxLargeStackCoroutines
 	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
 		c.yield = yield
 		if busy {

@@ -153,7 +153,8 @@ func (q *eventQueue) remove(n int32) {
 		q.removeFromHeap(slices.IndexFunc(q.nearTermHeap, func(item queueItem) bool { return item.eventIndex == n }))
 		return
 	}
-	w, i := &q.wheels[at.slot/slotsPerWheel], at.slot%slotsPerWheel
+	w := &q.wheels[at.slot/slotsPerWheel]
+	i := at.slot % slotsPerWheel
 	items := w.slots[i]
 	last := len(items) - 1
 	if moved := items[last]; moved.eventIndex != n {

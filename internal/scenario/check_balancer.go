@@ -201,7 +201,8 @@ func (c *validator) checkKeepalivedScript(b *LoadBalancer, lb *spec.LoadBalancer
 // checkKubeVIP validates kube-vip's settings and stores them in the cluster spec. It rejects clusters that cannot run
 // kube-vip.
 func (c *validator) checkKubeVIP(b *LoadBalancer, s *spec.ClusterSpec) {
-	in, e := cmp.Or(b.Lease, &KubeVIPLease{}), kubevip.DefaultConfig().Election
+	in := cmp.Or(b.Lease, &KubeVIPLease{})
+	e := kubevip.DefaultConfig().Election
 	e.LeaseDuration = c.requireWholeSeconds(in.Duration, "duration", e.LeaseDuration)
 	e.RenewDeadline = c.requireWholeSeconds(in.RenewDeadline, "renewDeadline", e.RenewDeadline)
 	e.RetryPeriod = c.requireWholeSeconds(in.RetryPeriod, "retryPeriod", e.RetryPeriod)

@@ -77,7 +77,8 @@ const maxVariedParamValues = 20
 // substituteParams replaces ${name} throughout the file with the values from "params" and "vary", and applies the
 // remaining --set overrides to the cluster section.
 func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
-	values, names := map[string]source.ParamValue{}, []string(nil)
+	values := map[string]source.ParamValue{}
+	names := []string(nil)
 	value := func(name string) (source.ParamValue, bool) {
 		v, ok := values[name]
 		return v, ok

@@ -282,7 +282,8 @@ func expandTopology(root *source.Node) {
 // keepLinks adds the links of a topology to a cluster section that has other network settings of its own, because the
 // distances between its zones are part of the topology. at is the place that refers to the topology.
 func keepLinks(cluster, topology, at *source.Node) {
-	network, links := cluster.Get("network").ResolveParam(), topology.Get("network").Get("links")
+	network := cluster.Get("network").ResolveParam()
+	links := topology.Get("network").Get("links")
 	if links == nil || network.Kind != source.KindMap {
 		return
 	}

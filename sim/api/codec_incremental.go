@@ -56,7 +56,8 @@ func (c *Codec) decodeNewPod(value []byte, modRevision int64) (Object, error) {
 
 // decodeChangedFields updates into, a struct decoded from oldMsg, so that it matches newMsg.
 func (c *Codec) decodeChangedFields(into reflect.Value, newMsg, oldMsg []byte) error {
-	fields, last := c.protoFieldIndexes(into.Type()), protowire.Number(0)
+	fields := c.protoFieldIndexes(into.Type())
+	last := protowire.Number(0)
 	for len(newMsg) > 0 || len(oldMsg) > 0 {
 		number := min(firstProtoFieldNumber(newMsg), firstProtoFieldNumber(oldMsg))
 		now, count := leadingRepeatedProtoField(newMsg, number)

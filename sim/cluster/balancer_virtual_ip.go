@@ -63,7 +63,8 @@ type keepalivedScriptRunner struct {
 
 // Run implements keepalived.Shell.
 func (s keepalivedScriptRunner) Run(proc *sim.Proc, command string) int {
-	env, find := program.NewEnvironment(s.cluster.containerTools.ClusterAccess, s.machine), s.cluster.containerTools.FindOnHost
+	env := program.NewEnvironment(s.cluster.containerTools.ClusterAccess, s.machine)
+	find := s.cluster.containerTools.FindOnHost
 	env.IsPeriodicCheck = true
 	if find == nil {
 		find = func(name string) *program.Program { return userland.FindProgram(proc.Kernel(), name) }

@@ -328,7 +328,8 @@ func (f *faultInjector) LoseDisk(machine string) error {
 	h := f.cluster.hostsByName[m[0].Name]
 	h.isBeingReinstalled = true
 	defer func() { h.isBeingReinstalled = false }()
-	disk, stays := m[0].Disk(), []string{packages.DpkgStatusFile, phases.ProxyConf, balancer.K3sServerListPath}
+	disk := m[0].Disk()
+	stays := []string{packages.DpkgStatusFile, phases.ProxyConf, balancer.K3sServerListPath}
 	if f.cluster.spec.InstallMethod == spec.InstallKubeadm {
 		disk.Remove("/etc/kubernetes")
 		disk.Remove("/root")

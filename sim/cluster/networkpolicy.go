@@ -140,7 +140,8 @@ func (j *policyEvaluator) matchesPeer(peer networkingv1.NetworkPolicyPeer, in *n
 
 // matchesPort reports whether a policy's ports entry matches the connection's destination port.
 func (j *policyEvaluator) matchesPort(port networkingv1.NetworkPolicyPort) bool {
-	protocol, number := corev1.Protocol(j.flow.Protocol), int32(j.flow.Port)
+	protocol := corev1.Protocol(j.flow.Protocol)
+	number := int32(j.flow.Port)
 	switch {
 	case ptr.Deref(port.Protocol, corev1.ProtocolTCP) != protocol:
 		return false

@@ -120,7 +120,8 @@ func (w *groundTruth) ChangeCounters() *truth.ChangeCounters { return &w.changeC
 
 // refresh updates the view after an event has changed it, and checks the invariant of one raft leader per term.
 func (w *groundTruth) refresh() error {
-	machines, changed := w.cluster.datacenter.ChangeCount(), w.cluster.datacenter.TakeChangedProcesses()
+	machines := w.cluster.datacenter.ChangeCount()
+	changed := w.cluster.datacenter.TakeChangedProcesses()
 	for _, p := range changed {
 		if h := w.cluster.hostsByName[p.Machine().Name]; h != nil && p.Alive() {
 			w.refreshProcess(h, p)

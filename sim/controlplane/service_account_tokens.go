@@ -46,7 +46,8 @@ func SignLegacyToken(key hardware.KeyID, claims LegacyTokenClaims) string {
 func SignToken(key hardware.KeyID, claims any) string {
 	body, err := json.Marshal(claims)
 	sim.Assert(err == nil, "claims have a form in JSON: %v", err)
-	encode, id := base64.RawURLEncoding.EncodeToString, sha256.Sum256([]byte(key))
+	encode := base64.RawURLEncoding.EncodeToString
+	id := sha256.Sum256([]byte(key))
 	signed := encode([]byte(`{"alg":"RS256","kid":"`+encode(id[:])+`"}`)) + "." + encode(body)
 	return signed + "." + tokenSignature(key, signed)
 }

@@ -434,7 +434,8 @@ func (m *Machine) SetUDPPacketFilter(fn func(host string, port int, flow string)
 // RoundTrip sends one datagram, without retries, and waits for a reply. It returns ErrRefused if the port is closed and
 // ErrDialTimeout if no reply arrives.
 func (s *UDPSocket) RoundTrip(proc *sim.Proc, timeout time.Duration) error {
-	answered, until := sim.NewFuture[*Conn](), proc.Now().Add(timeout)
+	answered := sim.NewFuture[*Conn]()
+	until := proc.Now().Add(timeout)
 	s.Process.TransportProtocol = "UDP"
 	(&pendingDial{process: s.Process, done: answered.Resolve, addr: s.Address, udp: s, began: proc.Now()}).begin(timeout, nil)
 	conn, err := answered.Await(proc, sim.NoTimeout)

@@ -211,7 +211,10 @@ func largestShare(claims []memoryClaim, room int64) int64 {
 // runOOMKiller kills users until the rest fits in the machine's memory and in the pods' cgroup (out_of_memory, oom_badness).
 func (m *Machine) runOOMKiller() {
 	for m.needsOOMKiller() {
-		claims, total, room, cgroup := m.memory.claims, m.MemoryCapacity(), m.MemoryCapacity()-m.SystemMemory(), ""
+		claims := m.memory.claims
+		total := m.MemoryCapacity()
+		room := m.MemoryCapacity() - m.SystemMemory()
+		cgroup := ""
 		if !m.isOutOfMemory() {
 			claims, total, room, cgroup = m.memory.podClaims(), m.memory.podsLimit, m.memory.podsLimit, podsCgroup
 		}

@@ -269,7 +269,8 @@ func (m *Machine) DialWouldBeRefused(addr string) bool {
 	if err != nil {
 		return false
 	}
-	targets, net := []*Machine{m.datacenter.machinesByNameOrIP[m.LookupHostsFile(host)]}, &m.datacenter.net
+	targets := []*Machine{m.datacenter.machinesByNameOrIP[m.LookupHostsFile(host)]}
+	net := &m.datacenter.net
 	if shared := m.datacenter.floatingIPsByAddress[m.LookupHostsFile(host)]; shared != nil {
 		targets = shared.holders
 	}

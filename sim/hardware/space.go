@@ -270,7 +270,8 @@ func (d *Disk) checkSpace(path string, old, content FileContent) error {
 	if isLarge && !d.HasLargeFiles() {
 		d.MeasureSpace()
 	}
-	before, after := d.space, d.space.with(old, -1).with(content, 1)
+	before := d.space
+	after := d.space.with(old, -1).with(content, 1)
 	switch text := after.text + after.largeText; {
 	case d.full:
 		if truncates := old != nil && content.Size() == 0; !truncates && after.free() < minFreedBytes {

@@ -223,7 +223,8 @@ func (sc *subConn) Run() {
 // Resume schedules the next ping as if all skipped pings had been sent and answered.
 func (sc *subConn) Resume() {
 	c := sc.client
-	lastHeardAt, period := max(sc.conn.LastReceivedAt(), sc.lastSkippedPing), c.config.KeepAliveTime
+	lastHeardAt := max(sc.conn.LastReceivedAt(), sc.lastSkippedPing)
+	period := c.config.KeepAliveTime
 	sc.lastSkippedPing = lastHeardAt.Add(c.now().Sub(lastHeardAt) / period * period)
 	sc.keepaliveTimer = c.scope().ScheduleRunnerAt(sc.lastSkippedPing.Add(period), "keepalive", sc)
 }

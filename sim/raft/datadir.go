@@ -147,7 +147,8 @@ const errNoMemberID goPanic = "panic: cannot use none as id"
 
 // openWAL returns the member's WAL, or nil if it has none and is therefore new.
 func (s *Server) openWAL() (*writeAheadLog, error) {
-	disk, file := s.process.Machine().Disk(), s.config.walPath()
+	disk := s.process.Machine().Disk()
+	file := s.config.walPath()
 	names := namesWithSuffix(disk, s.config.walDir(), ".wal")
 	switch {
 	case len(names) == 0:

@@ -62,7 +62,8 @@ func (x *peer) isRedundantAck(m *pb.Message, committed uint64) bool {
 		x.lastAck = appendAck{}
 		return false
 	}
-	was, now := x.lastAck, appendAck{m.GetTerm(), m.GetIndex(), committed}
+	was := x.lastAck
+	now := appendAck{m.GetTerm(), m.GetIndex(), committed}
 	x.lastAck = now
 	return now.term == was.term && now.index == was.index && now.committed > was.committed
 }

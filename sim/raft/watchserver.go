@@ -138,7 +138,8 @@ func (w *watchServer) sync() {
 func (w *watchServer) scheduleProgress(rare bool) {
 	s := w.server
 	// The floor is etcd's minWatchProgressInterval.
-	timer, interval := &w.progressNotifyTimer, max(s.config.WatchProgressInterval, 100*time.Millisecond)
+	timer := &w.progressNotifyTimer
+	interval := max(s.config.WatchProgressInterval, 100*time.Millisecond)
 	if rare {
 		timer, interval = &w.rareProgressTimer, max(interval, 10*time.Minute)
 	}

@@ -112,7 +112,8 @@ func (s *Session) completeFault(before []string, prefix string, machines []strin
 
 // machineSelectorTargets returns the fault targets that select machines by zone, role or leadership instead of by name.
 func (s *Session) machineSelectorTargets() []string {
-	spec, words := admin.ClusterOf(s.Environment).Spec(), []string(nil)
+	spec := admin.ClusterOf(s.Environment).Spec()
+	words := []string(nil)
 	for _, m := range spec.Machines() {
 		if zone := "zone/" + m.Zone; m.Zone != "" && !slices.Contains(words, zone) {
 			words = append(words, zone)

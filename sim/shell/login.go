@@ -81,7 +81,8 @@ func runSSH(c *programCall) int {
 	if len(args) == 0 {
 		return c.Failf(exitSSHFailed, "usage: ssh MACHINE [COMMAND]")
 	}
-	options, name := c.Args[:len(c.Args)-len(args)], stripUserPrefix(args[0])
+	options := c.Args[:len(c.Args)-len(args)]
+	name := stripUserPrefix(args[0])
 	if status := connectSSH(c, name); status != 0 {
 		return status
 	}
@@ -91,7 +92,8 @@ func runSSH(c *programCall) int {
 		c.Stdin = program.NewPipeFromText("")
 	}
 	command := strings.TrimPrefix(strings.Join(args[1:], " "), "-- ")
-	remoteEnv, closedMessage := c.Env.NewLogin(machine), "Connection to "+name+" closed.\n"
+	remoteEnv := c.Env.NewLogin(machine)
+	closedMessage := "Connection to " + name + " closed.\n"
 	switch {
 	case command == "" && c.Stdin.IsTerminal():
 		c.OpenedNestedShell = &program.NestedShell{Env: remoteEnv, ExitMessage: "logout\n" + closedMessage}

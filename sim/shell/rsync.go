@@ -347,7 +347,8 @@ func replaceFile(source *hardware.Disk, file string, disk *hardware.Disk, into s
 
 func (r *rsyncRun) printSummary() {
 	const overhead = 100 // a heuristic: the bytes of the protocol in a small transfer
-	speedup, note := 100*r.totalSize/(r.sentBytes+2*overhead), ""
+	speedup := 100 * r.totalSize / (r.sentBytes + 2*overhead)
+	note := ""
 	if r.dryRun {
 		note = " (DRY RUN)"
 	}

@@ -256,7 +256,8 @@ func (g *generator) deleteCase(k *kind, name string) conformance.Case {
 	if k.name == "Pod" && g.chance(60) {
 		own["spec"].(object)["nodeName"] = "n1"
 	}
-	f, path := field{path: fieldPath{"one"}, value: g.deleteOptions()}, k.url+"/"+name
+	f := field{path: fieldPath{"one"}, value: g.deleteOptions()}
+	path := k.url + "/" + name
 	if g.chance(20) {
 		f.path, path = fieldPath{"collection"}, k.url+"?labelSelector=own%3D"+name
 	}

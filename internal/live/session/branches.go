@@ -92,7 +92,8 @@ func (s *Session) SwitchToBranch(t *Branch) {
 			}
 		}
 	}
-	next, from := s.replayRunUpTo(acts, at), s.updateCurrentBranch()
+	next := s.replayRunUpTo(acts, at)
+	from := s.updateCurrentBranch()
 	s.InteractiveRun.close()
 	next.Terminal, s.InteractiveRun = s.InteractiveRun.Terminal, next
 	if i := slices.IndexFunc(s.otherBranches, func(t *Branch) bool { return t.hasPrefix(from) }); i >= 0 {

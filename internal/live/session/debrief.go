@@ -68,7 +68,8 @@ func (s *Session) hintsAfterDrill() []story.Hint {
 	if d.Kept != "" {
 		add("replay it", "%s", s.ReplayCommand(d.Kept))
 	}
-	subcommand, word := s.options.DrillSubcommand, s.scenarioArgument()
+	subcommand := s.options.DrillSubcommand
+	word := s.scenarioArgument()
 	if request, err := incident.ParseName(s.Scenario.Name); err == nil {
 		add("try it again", "ksim %s %s", subcommand, word)
 		add("try another incident", "%s", commandForAnotherIncident(request))

@@ -421,7 +421,8 @@ func (s *Session) writeNewFile(path string, text []byte) error {
 // saveUsing saves the session. If the recording of real clients is too large for a scenario file, it is written to a
 // separate file in the same directory.
 func (s *Session) saveUsing(path string, write func(path string, text []byte) error) (err error) {
-	text, recording := []byte(nil), gateway.FormatRecording(s.ReceivedClientMessages())
+	text := []byte(nil)
+	recording := gateway.FormatRecording(s.ReceivedClientMessages())
 	copiedFrom, _ := s.clusterDumpReferences(path)
 	if len(recording) < source.MaxFileBytes/2 {
 		text = s.Save(copiedFrom...)

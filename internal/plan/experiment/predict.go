@@ -279,7 +279,8 @@ func (p *timelineBuilder) addProbes(step int, ids []string) {
 			}
 		}
 		for _, figure := range []string{metricLongestOutage, metricLastFailure, metricP50Increase, metricP90Increase} {
-			resolution, rise := probe.RequestInterval, figure == metricP50Increase || figure == metricP90Increase
+			resolution := probe.RequestInterval
+			rise := figure == metricP50Increase || figure == metricP90Increase
 			if rise {
 				resolution = timeRoundingUnit
 			}

@@ -60,7 +60,8 @@ func RecordScenarioRun(s *scenario.Scenario, options runner.Options) (*RecordedR
 		return nil, err
 	}
 	r.scenario, r.start = run.Scenario, run.Kernel.WallClockTime(run.Start)
-	world, boots := run.Cluster.World(), map[string][]time.Time{}
+	world := run.Cluster.World()
+	boots := map[string][]time.Time{}
 	now := func() time.Time { return run.Kernel.WallClockTime(run.Kernel.Now()) }
 	for _, m := range s.Spec.Machines() {
 		run.Cluster.Machine(m.Name).OnBoot(func() { boots[m.Name] = append(boots[m.Name], now()) })

@@ -185,7 +185,8 @@ func (w *scriptWriter) renderSteps() string {
 	}
 	for i, result := range w.result.Steps {
 		s := &w.scenario.Steps[i]
-		body, wanted := strings.TrimSpace(s.Run)+"\n", fmt.Sprint(s.Exit.Status)
+		body := strings.TrimSpace(s.Run) + "\n"
+		wanted := fmt.Sprint(s.Exit.Status)
 		switch {
 		case s.When != "":
 			w.reportUnsupported(i, "when: needs the true state of the cluster, which only ksim has; use at: or after:")

@@ -306,7 +306,8 @@ func (c *timelineComparison) checkEntry(step int, e *TimelineEntry, truncated bo
 		return c.checkProbe(step, e, row, truncated)
 	}
 	at, happened := c.matchedEventTimes[e]
-	from, cause := c.stepTimes[step], c.entryByID(e.AfterEntryID)
+	from := c.stepTimes[step]
+	cause := c.entryByID(e.AfterEntryID)
 	caused, known := c.matchedEventTimes[cause]
 	if cause != nil {
 		from = stepTime{at: caused}

@@ -106,7 +106,8 @@ func (s *Study) annualDowntime(rates *availability.Rates) map[SLO]*SLOSummary {
 			AnnualDowntime: AnnualDowntime{SteadyState: year.SteadyStateMinutes, Failover: year.FailoverMinutes, UnsimulatedUpperBound: year.OmittedStatesMinutes}}
 		minutes := &sum.AnnualDowntime
 		for i := range s.maintenanceUnits {
-			perYear, loss := float64(s.maintenanceUnits[i].Rate(rates).PerYear), s.impactOfSequence(failureSequence{len(s.FailureUnits) + i}, p)
+			perYear := float64(s.maintenanceUnits[i].Rate(rates).PerYear)
+			loss := s.impactOfSequence(failureSequence{len(s.FailureUnits) + i}, p)
 			minutes.Planned += perYear * loss.FailoverSeconds / 60
 			sum.DuringWork += perYear * s.outagesDuringMaintenance(i, parts, lost)
 		}
@@ -189,12 +190,14 @@ func (s *Study) failureSetContains(set, other failureSequence) bool {
 // worstOutage returns the longest outage of SLO p. An outage that needs manual recovery ranks above one that ends with
 // the repair, which ranks above one from which the cluster recovers on its own.
 func (s *Study) worstOutage(p SLO) WorstOutage {
-	worst, longest := WorstOutage{Failed: []string{}, Outage: "0s"}, []float64{0, 0, 0}
+	worst := WorstOutage{Failed: []string{}, Outage: "0s"}
+	longest := []float64{0, 0, 0}
 	for _, set := range s.failureSets() {
 		for _, q := range set.permutations() {
 			loss := s.impactOfSequence(q, p)
 			seconds := max(loss.FailoverSeconds, loss.FailbackSeconds)
-			length, text := []float64{0, 0, seconds}, (time.Duration(seconds) * time.Second).String()
+			length := []float64{0, 0, seconds}
+			text := (time.Duration(seconds) * time.Second).String()
 			switch {
 			case loss.Recovers == NeedsManualRecovery:
 				length, text = []float64{1, 0, 0}, "until repaired by hand"

@@ -140,7 +140,8 @@ func summarizeComparisons(compared []Comparison, results []*Result) []comparison
 }
 
 func (s *comparisonSummary) String() string {
-	what, both := joinWords(sloDisplayNames(s.slos), "and"), s.firstTopology
+	what := joinWords(sloDisplayNames(s.slos), "and")
+	both := s.firstTopology
 	if s.secondTopology != "" {
 		both += " and " + s.secondTopology
 	}

@@ -116,7 +116,8 @@ func (r *Result) mainCause(p SLO) (*DowntimeContribution, string) {
 	if i < 0 || len(sum.Contributions[i].Failed) > 1 {
 		return nil, ""
 	}
-	top, set := &sum.Contributions[i], r.findFailureSet(sum.Contributions[i].Failed...)
+	top := &sum.Contributions[i]
+	set := r.findFailureSet(sum.Contributions[i].Failed...)
 	if set.Run == "" || top.Minutes < sum.AnnualDowntime.Total()/3 || set.SLOs[p].SteadyFailureRatio < availability.OutageThreshold {
 		return nil, ""
 	}
@@ -257,7 +258,8 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 	longest := allowed
 	lasts := ""
 	for i := range s.FailureUnits {
-		loss, repair := s.impactOfSequence(failureSequence{i}, p), s.FailureUnits[i].Rate(rates).RepairTime
+		loss := s.impactOfSequence(failureSequence{i}, p)
+		repair := s.FailureUnits[i].Rate(rates).RepairTime
 		gone := time.Duration(loss.FailoverSeconds * float64(time.Second))
 		text := "for " + formatDuration(gone.Round(time.Second))
 		switch {

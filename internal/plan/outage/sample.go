@@ -71,11 +71,13 @@ func (s *Study) missingRuns(g correlatedUnitGroup, seeds int) []StudyRun {
 // variance, so in that case the standard deviation is assumed to equal the measured downtime, and to be at least one
 // second.
 func (s *Study) estimateGroupDowntime(g correlatedUnitGroup, p SLO, rates *availability.Rates) availability.Estimate {
-	samples, assumed := make([]float64, len(s.singleFailureObservations(g.unitIndexes[0]))), 0.0
+	samples := make([]float64, len(s.singleFailureObservations(g.unitIndexes[0])))
+	assumed := 0.0
 	for _, i := range g.unitIndexes {
 		rate := s.failureUnitsOf(failureSequence{i})[0].Rate(rates).NewComponent("")
 		for n, o := range s.singleFailureObservations(i) {
-			settled, lost := o.ImpactAfterFailure[0][p].SteadyFailureRatio, o.ImpactAfterFailure[0][p].TransientDowntimeSeconds+o.ImpactAfterRecovery[0][p].TransientDowntimeSeconds
+			settled := o.ImpactAfterFailure[0][p].SteadyFailureRatio
+			lost := o.ImpactAfterFailure[0][p].TransientDowntimeSeconds + o.ImpactAfterRecovery[0][p].TransientDowntimeSeconds
 			samples[n] += rate.AnnualDowntime(settled, lost)
 			assumed += rate.AnnualDowntime(min(settled, 1-settled), max(lost, 1))
 		}
@@ -164,7 +166,8 @@ func (s *Study) computeNeededSeeds(c *Comparison, minutes float64, rates *availa
 	distance = max(distance, math.Log(equivalentDowntimeRatio)-distance)
 	// A heuristic: assume 30 degrees of freedom.
 	precise := minutes * distance / availability.StudentTQuantile(c.significanceLevel, 30)
-	deviations, sum := make([]float64, len(s.correlatedUnitGroups)), 0.0
+	deviations := make([]float64, len(s.correlatedUnitGroups))
+	sum := 0.0
 	for i, g := range s.correlatedUnitGroups {
 		n := float64(len(s.singleFailureObservations(g.unitIndexes[0])))
 		deviations[i] = math.Sqrt(s.estimateGroupDowntime(g, c.SLO, rates).Variance * n)

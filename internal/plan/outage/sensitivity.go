@@ -24,7 +24,8 @@ func (s *Study) largestDowntimeCauses(p SLO, sum *SLOSummary, rates *availabilit
 	const most, least = 5, 0.02 // Heuristics: list at most 5 causes, each with at least 2% of the downtime.
 	var all []DowntimeCause
 	for i := range len(s.FailureUnits) + len(s.maintenanceUnits) {
-		part, loss := s.failureUnitsOf(failureSequence{i})[0], s.impactOfSequence(failureSequence{i}, p)
+		part := s.failureUnitsOf(failureSequence{i})[0]
+		loss := s.impactOfSequence(failureSequence{i}, p)
 		rate := part.Rate(rates)
 		seen, simulated := s.observationsFor(failureSequence{i})
 		c := DowntimeCause{What: DescribeFailureUnit(part.Name), PerYear: float64(rate.PerYear), Seeds: len(seen),

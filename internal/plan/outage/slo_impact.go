@@ -55,7 +55,8 @@ func (l sloImpact) SteadyStateFailureFraction(down availability.ComponentSet) fl
 // TransientDowntime returns the seconds of downtime when one more unit fails and when it recovers, averaged over all orders in
 // which the units in down may have failed.
 func (l sloImpact) TransientDowntime(down availability.ComponentSet, part int) (failover, back float64) {
-	before, last := l.relevantFailedUnits(down), failureSequence{part}
+	before := l.relevantFailedUnits(down)
+	last := failureSequence{part}
 	switch {
 	case down == "":
 	case l.FailureUnits[part].Kind == KindZoneLink:
@@ -85,7 +86,8 @@ func (s *Study) meanImpact(first, last failureSequence, p SLO) FailureImpact {
 	}
 	orders := first.permutations()
 	for _, q := range orders {
-		loss, n := s.impactOfSequence(slices.Concat(q, last), p), float64(len(orders))
+		loss := s.impactOfSequence(slices.Concat(q, last), p)
+		n := float64(len(orders))
 		mean.SteadyFailureRatio += loss.SteadyFailureRatio / n
 		mean.FailoverSeconds += loss.FailoverSeconds / n
 		mean.FailbackSeconds += loss.FailbackSeconds / n

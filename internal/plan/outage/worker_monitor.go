@@ -164,7 +164,8 @@ func (s *Study) failureDetection(rates *availability.Rates) FailureDetection {
 		for _, i := range g.unitIndexes {
 			perRun := float64(s.failureUnitsOf(failureSequence{i})[0].Rate(rates).PerYear) / float64(len(s.singleFailureObservations(i)))
 			for n, o := range s.singleFailureObservations(i) {
-				command, perYear := StudyRun{s, failureSequence{i}, uint64(n + 1)}.Command, perRun*float64(o.FalseNotReadyCount)
+				command := StudyRun{s, failureSequence{i}, uint64(n + 1)}.Command
+				perYear := perRun * float64(o.FalseNotReadyCount)
 				found.PerYear += perYear
 				if perYear > most {
 					most, worst = perYear, []string{command()}

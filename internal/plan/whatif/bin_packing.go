@@ -193,7 +193,8 @@ func (p *podBinPacker) compareByPlacementDifficulty(a, b *corev1.Pod) int {
 func (p *podBinPacker) schedulerFilterFor(pod *corev1.Pod) func(*fwk.NodeInfo) *fwk.Status {
 	unbound := *pod
 	unbound.Spec.NodeName = ""
-	state, info := &fwk.CycleState{}, fwk.NewPodInfo(&unbound, p.schedulerFeatures, nil)
+	state := &fwk.CycleState{}
+	info := fwk.NewPodInfo(&unbound, p.schedulerFeatures, nil)
 	_, _, refused := p.framework.RunPreFilterPlugins(state, info)
 	return func(node *fwk.NodeInfo) *fwk.Status {
 		if refused != nil {
@@ -205,7 +206,8 @@ func (p *podBinPacker) schedulerFilterFor(pod *corev1.Pod) func(*fwk.NodeInfo) *
 
 // place puts a pod on the first node where it fits, adding a new node if necessary, and reports whether it succeeded.
 func (p *podBinPacker) place(pod *corev1.Pod) bool {
-	filterNode, victim := p.schedulerFilterFor(pod), pod.Spec.NodeName != ""
+	filterNode := p.schedulerFilterFor(pod)
+	victim := pod.Spec.NodeName != ""
 	for _, node := range p.cache.Nodes() {
 		if name := node.Name(); (p.addedNodeNames[name] || p.machinePoweredOn[name] && !victim) && filterNode(node) == nil {
 			p.bind(pod, name)

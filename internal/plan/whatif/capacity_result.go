@@ -171,7 +171,8 @@ func (a *capacityResult) sumResources() {
 		}
 	}
 	for _, pod := range a.pods {
-		node, requests := pod.Spec.NodeName, fwk.PodRequests(&pod.Spec, a.schedulerFeatures, false)
+		node := pod.Spec.NodeName
+		requests := fwk.PodRequests(&pod.Spec, a.schedulerFeatures, false)
 		switch {
 		case isPerNodePod(pod) && counts[node]:
 			left.Add(&requests, -1)

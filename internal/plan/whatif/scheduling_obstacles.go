@@ -32,7 +32,8 @@ func (p *podBinPacker) commonestRejectionReason(pod *corev1.Pod) SchedulingObsta
 	if pod.Spec.NodeName != "" {
 		return p.obstacleForPod(pod, "preemption", "it is preempted, and nothing replaces it")
 	}
-	filterNode, counts := p.schedulerFilterFor(pod), map[string]int{}
+	filterNode := p.schedulerFilterFor(pod)
+	counts := map[string]int{}
 	for _, node := range p.cache.Nodes() {
 		s := filterNode(node)
 		if s == nil || !p.machinePoweredOn[node.Name()] || s.Code != fwk.Unschedulable && schedulerFilterRules[max(schedulerFilterRuleIndex(s), 0)][1] != "size" {

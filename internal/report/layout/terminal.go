@@ -352,7 +352,8 @@ func shortenLongTable(rows [][]string) (shown [][]string) {
 	if len(rows) <= most+minOmittedLines {
 		return rows
 	}
-	conditions, times := make([]string, len(rows)), map[string]int{}
+	conditions := make([]string, len(rows))
+	times := map[string]int{}
 	for i, row := range rows {
 		for c, heading := range rows[0] {
 			if slices.Contains([]string{"READY", "STATUS", "PHASE", "TYPE", "REASON"}, strings.TrimSpace(heading)) {

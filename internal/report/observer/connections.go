@@ -94,7 +94,8 @@ func (o *Observer) ConnJoined(from, to *hardware.Conn) {
 	if incoming == nil || outgoing == nil || !incoming.isServer {
 		return // the opposite direction is joined as well
 	}
-	whole, rest := incoming.connection.whole(), outgoing.connection
+	whole := incoming.connection.whole()
+	rest := outgoing.connection
 	whole.setPath(slices.Concat(whole.path, rest.path[1:]))
 	rest.continues = whole
 }

@@ -218,7 +218,8 @@ func (f *Playback) AddTimelineText(run *story.RunRecord) *Playback {
 	}
 	f.Story = []playbackTimelineEntry{{0, "ready", opening, ""}}
 	for _, s := range story.BuildTimeline(run) {
-		one, lines := playbackTimelineEntry{math.Round(100*s.T.Seconds()) / 100, s.Who, nil, ""}, [][2]string{}
+		one := playbackTimelineEntry{math.Round(100*s.T.Seconds()) / 100, s.Who, nil, ""}
+		lines := [][2]string{}
 		if s.Step != nil {
 			one[1], one[3] = story.StepHeadline(s.Step), s.Step.Command
 		}

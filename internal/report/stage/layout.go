@@ -308,7 +308,8 @@ func (l *layout) cardWidth(cards []*card, columns int) float64 {
 
 // placeRow places cards side by side. Each section starts at the same height in all of them.
 func (l *layout) placeRow(cards []*card, columns int, sections []section) {
-	width, gap := l.cardWidth(cards, columns), l.cardGap(columns)
+	width := l.cardWidth(cards, columns)
+	gap := l.cardGap(columns)
 	left := math.Round((l.width - float64(len(cards))*(width+gap) + gap) / 2)
 	top := l.height
 	for i, c := range cards {

@@ -58,7 +58,8 @@ func (c *RunComparison) First() *TimelineEntryPair {
 
 // Differs reports whether the two values differ by more than random variation.
 func (c *MetricPair) Differs() bool {
-	distance, least := math.Abs(c.A.Value-c.B.Value), timingJitterTolerance.Seconds()
+	distance := math.Abs(c.A.Value - c.B.Value)
+	least := timingJitterTolerance.Seconds()
 	if c.Unit == unitCount {
 		least = max(c.A.Value, c.B.Value) / 10
 	}

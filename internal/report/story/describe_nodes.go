@@ -155,7 +155,8 @@ func (m *runIndex) timeoutStartTime(e, since *sim.Event) sim.Time {
 // leaderChangeDelayNote explains why a node became NotReady long after its grace period: a new controller manager restarts the
 // timer when it takes over. It returns "" if that was not the case.
 func (m *runIndex) leaderChangeDelayNote(e *sim.Event) string {
-	since, took := m.run.EventByID(e.Since), m.At(LeaderChange, e.Component, e.T)
+	since := m.run.EventByID(e.Since)
+	took := m.At(LeaderChange, e.Component, e.T)
 	if since == nil || m.timeoutStartTime(e, since) == since.T {
 		return ""
 	}

@@ -32,7 +32,8 @@ func (s newPodSummary) predicate(predecessors string) string {
 func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
 	var created namesByKey[newPodSummary]
 	// use a map because a large cluster has thousands of groups
-	replaced, known := map[newPodSummary][]string{}, map[newPodSummary]*namesWithSameKey[newPodSummary]{}
+	replaced := map[newPodSummary][]string{}
+	known := map[newPodSummary]*namesWithSameKey[newPodSummary]{}
 	for _, e := range s.events {
 		p := m.pods[e.Related]
 		if p == nil {
@@ -58,7 +59,8 @@ func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
 		if i == most && len(created) > most+1 {
 			return append(lines, Line{ToneRecovery, m.summarizeNewPods(created[most:])})
 		}
-		n, others := len(g.names), joinTruncatedList(replaced[g.key], 2)
+		n := len(g.names)
+		others := joinTruncatedList(replaced[g.key], 2)
 		if n > 2 { // two long lists of names would be unreadable
 			others = FormatCountWithNoun(n, "other")
 		}

@@ -186,7 +186,8 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 			continue
 		}
 		s := status.Outage
-		future, index := &d.futureStates.run.Traffic[i], len(probe.Outages)-1
+		future := &d.futureStates.run.Traffic[i]
+		index := len(probe.Outages) - 1
 		if status.Phase.State.Failing() && !future.Outages[index].IsFailingAt(at) {
 			continue
 		}

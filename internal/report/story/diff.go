@@ -214,7 +214,8 @@ func (d MetricDifference) isNoticeable() bool {
 	if d.Before.outcome != outcomeMeasured || d.After.outcome != outcomeMeasured {
 		return d.Before.outcome != d.After.outcome
 	}
-	distance, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
+	distance := math.Abs(d.Before.Value - d.After.Value)
+	larger := max(d.Before.Value, d.After.Value)
 	switch d.Unit {
 	case unitTimeSinceStart:
 		return distance >= 2
@@ -232,7 +233,8 @@ func (d MetricDifference) isLarge() bool {
 	if d.Before.outcome != outcomeMeasured || d.After.outcome != outcomeMeasured {
 		return true
 	}
-	distance, larger := math.Abs(d.Before.Value-d.After.Value), max(d.Before.Value, d.After.Value)
+	distance := math.Abs(d.Before.Value - d.After.Value)
+	larger := max(d.Before.Value, d.After.Value)
 	switch d.Unit {
 	case unitTimeSinceStart:
 		return distance > 20

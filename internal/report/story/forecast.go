@@ -281,7 +281,8 @@ func isSystemPod(p *PodLifecycle) bool { return objectNamespace(p.Name) == "kube
 
 // ShortName returns an abbreviated pod name, such as web-..nn7g9.
 func (p *PodLifecycle) ShortName() string {
-	name, family := objectBaseName(p.Name), p.TopLevelWorkload()
+	name := objectBaseName(p.Name)
+	family := p.TopLevelWorkload()
 	if i := strings.LastIndexByte(name, '-'); p.Owner != "" && i > len(family)+1 && strings.HasPrefix(name, family+"-") {
 		return family + "-.." + name[i+1:]
 	}

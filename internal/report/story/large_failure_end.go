@@ -35,7 +35,8 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 		tainted[c.Name] = c.State == NodeTainted
 	}
 	for node := range hit { // any order: the loop only looks for one such node
-		power, state := m.At(PowerChange, node, end), m.At(NodeChange, node, end).State
+		power := m.At(PowerChange, node, end)
+		state := m.At(NodeChange, node, end).State
 		isUnnoticed := power.State == MachineDown && state == NodeReady && hasController
 		isComingBack := power.State != MachineDown && state != NodeReady && power.Time > m.run.Start && end.Sub(power.Time) < slowestProgress
 		if isUnnoticed || isComingBack {

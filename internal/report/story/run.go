@@ -190,7 +190,8 @@ func (s *StateIndex) NamesInState(kind ChangeKind, states ...State) []string {
 // restore, if any. After a reboot the kubelet starts no pods until it reaches an API server, although the API still
 // shows them as Running.
 func (s *StateIndex) ContainersRunning(pod, machine string, t sim.Time) bool {
-	from, boot := s.At(EtcdRestoreChange, pod, t).Time, s.At(PowerChange, machine, t)
+	from := s.At(EtcdRestoreChange, pod, t).Time
+	boot := s.At(PowerChange, machine, t)
 	if boot.State == MachineDown {
 		return false
 	}

@@ -47,7 +47,8 @@ func (s *TimelineEntry) lastEventTime() sim.Time { return s.events[len(s.events)
 
 // BuildTimeline groups a run's events into timeline entries in chronological order, and generates the text of each.
 func BuildTimeline(run *RunRecord) []TimelineEntry {
-	m, done := newRunIndex(run), stepTimelineEntries{byEvent: map[sim.EventID]*TimelineEntry{}}
+	m := newRunIndex(run)
+	done := stepTimelineEntries{byEvent: map[sim.EventID]*TimelineEntry{}}
 	for step := range elementPointers(run.Steps) {
 		s := &TimelineEntry{T: step.T, Act: true, Step: step}
 		if step.Failed != "" {

@@ -181,7 +181,8 @@ func (l *CausalChainStep) text(run *RunRecord, style Style) string {
 	if isUserCommand(&l.Event) {
 		return command
 	}
-	text, tone := describeCause(&l.Event), textToneForEvent(&l.Event)
+	text := describeCause(&l.Event)
+	tone := textToneForEvent(&l.Event)
 	if l.TimerSetting != "" {
 		text += " (" + formatWaitWithSetting(l.TimerSetting, FormatDuration(l.TimerDuration)) + ")"
 	} else if l.Event.Since == 0 {
@@ -316,7 +317,8 @@ func eventImportance(e *sim.Event) int {
 // describeObjectWait says what an object is waiting for at a time since the start, or returns "" if nothing is known.
 // Waiting emits no events, so it is derived from the recorded state.
 func describeObjectWait(run *RunRecord, object string, at time.Duration) string {
-	m, now := newRunIndex(run), run.Start.Add(min(at, run.Duration))
+	m := newRunIndex(run)
+	now := run.Start.Add(min(at, run.Duration))
 	for _, p := range run.Pods {
 		switch {
 		case p.CreatedAt > now || p.RemovedAt <= now:

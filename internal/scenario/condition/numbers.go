@@ -54,7 +54,8 @@ func convertOperands(tree *celast.AST, operandToConvert map[int64]int) {
 		if !found {
 			return
 		}
-		operator, operands := e.AsCall().FunctionName(), e.AsCall().Args()
+		operator := e.AsCall().FunctionName()
+		operands := e.AsCall().Args()
 		conversion := overloads.TypeConvertDouble
 		if operator == operators.In {
 			conversion = overloads.TypeConvertDyn

@@ -372,7 +372,8 @@ func unverifiedFields(e celast.Expr, inputs []truth.StateCategory) []string {
 			name := e.AsCall().FunctionName()
 			borneOut = borneOut || name == "ready" || name == "running" || name == "holder"
 		case celast.SelectKind:
-			name, of := e.AsSelect().FieldName(), e.AsSelect().Operand()
+			name := e.AsSelect().FieldName()
+			of := e.AsSelect().Operand()
 			switch {
 			case of.Kind() == celast.SelectKind && of.AsSelect().FieldName() == "status":
 				fields = append(fields, "status."+name)

@@ -75,7 +75,8 @@ func (d *Dump) synthesizeOwner(pod *corev1.Pod, ref metav1.OwnerReference) api.O
 	}
 	meta := metav1.ObjectMeta{Name: ref.Name, Namespace: pod.Namespace, UID: ref.UID,
 		CreationTimestamp: pod.CreationTimestamp, Labels: common}
-	selector, template := &metav1.LabelSelector{MatchLabels: common}, podTemplateOf(pod, common)
+	selector := &metav1.LabelSelector{MatchLabels: common}
+	template := podTemplateOf(pod, common)
 	replicas := int32(len(d.podsByOwner[ref.UID]))
 	var owner api.Object
 	switch ref.Kind {

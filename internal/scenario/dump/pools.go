@@ -32,7 +32,8 @@ func (d *Dump) NodePools() []NodePool {
 		if IsReservedForControlPlane(node) || d.lostNodes[node.Name] {
 			continue
 		}
-		template, has := d.CopyNode(node, "", ZoneOf(node)), fwk.NewResource(node.Status.Allocatable)
+		template := d.CopyNode(node, "", ZoneOf(node))
+		has := fwk.NewResource(node.Status.Allocatable)
 		name := ""
 		for _, key := range poolLabels {
 			name = cmp.Or(name, node.Labels[key])
@@ -84,7 +85,8 @@ func (d *Dump) schedulingLabelKeys() []string {
 // FullestNodePerPool returns the node with the highest resource requests in each pool, as "node/NAME" or
 // "control-plane/NAME".
 func (d *Dump) FullestNodePerPool() (nodes []string) {
-	requested, features := map[string]fwk.Resource{}, fwk.FeaturesOf(d.release)
+	requested := map[string]fwk.Resource{}
+	features := fwk.FeaturesOf(d.release)
 	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
 		if sum, requests := requested[pod.Spec.NodeName], fwk.PodRequests(&pod.Spec, features, true); !isTerminated(pod) {
 			sum.Add(&requests, 1)

@@ -84,7 +84,8 @@ func (r *ScenarioRun) copyFilesToGradingMachine() {
 func (r *ScenarioRun) saveUntamperedScripts() {
 	r.untamperedScripts = map[string]map[string]program.Script{}
 	for _, m := range r.actualClusterState.Machines() {
-		disk, texts := r.Cluster.Machine(m.Name).Disk(), map[string]program.Script{}
+		disk := r.Cluster.Machine(m.Name).Disk()
+		texts := map[string]program.Script{}
 		for _, path := range disk.List("/") {
 			content, err := disk.Read(path)
 			if text, isText := content.(hardware.FileBytes); err == nil && isText {

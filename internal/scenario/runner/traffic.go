@@ -148,7 +148,8 @@ const heartbeatTimeout = 15 * time.Second
 // checkWorkerHeartbeats returns a failure message if a worker's running kubelet has had no heartbeat acknowledged within the
 // timeout, or "" otherwise. It sends no request.
 func (p *trafficProbe) checkWorkerHeartbeats() string {
-	k, within := p.run.Kernel, ptr.Deref(p.spec.Timeout, heartbeatTimeout)
+	k := p.run.Kernel
+	within := ptr.Deref(p.spec.Timeout, heartbeatTimeout)
 	for _, worker := range p.run.Scenario.Spec.Workers() {
 		for _, process := range p.run.Cluster.Machine(worker.Name).Processes() {
 			kubelet, ok := process.ObservableState().(interface{ Heartbeat() sim.Time })

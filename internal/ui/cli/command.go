@@ -43,7 +43,8 @@ func RequireSubcommand(c *cobra.Command, args []string) error {
 // is optional, and <file>... may be repeated.
 func CheckArgs(c *cobra.Command, args []string) error {
 	_, wanted, _ := strings.Cut(c.Use, " ")
-	least, most := strings.Count(wanted, "<"), len(strings.Fields(wanted))
+	least := strings.Count(wanted, "<")
+	most := len(strings.Fields(wanted))
 	switch path := c.CommandPath(); {
 	case len(args) >= least && (len(args) <= most || strings.HasSuffix(wanted, "...")):
 		return nil

@@ -49,7 +49,8 @@ func (c *Cockpit) runCommand(command string) {
 	} else {
 		c.openPage = nil
 	}
-	known, inside := len(c.session.SuspendedSteps()), c.session.Shell().HasNestedShell()
+	known := len(c.session.SuspendedSteps())
+	inside := c.session.Shell().HasNestedShell()
 	c.session.TypeCommand(command)
 	const soon = 5 * time.Second // A heuristic: most commands finish within this time.
 	if !c.playing {

@@ -119,7 +119,8 @@ func (f *clusterFrame) addPods() {
 		if pod == nil || !p.Exists() || isSystemPod(p) {
 			continue
 		}
-		now, actual := p.StatusChanges[len(p.StatusChanges)-1], f.actualPodState(pod)
+		now := p.StatusChanges[len(p.StatusChanges)-1]
+		actual := f.actualPodState(pod)
 		running := countFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Ready })
 		f.pods = append(f.pods, &podRow{PodLifecycle: p, actualState: actual, ready: now.Ready && actual != podOff,
 			status: formatRatio(running, len(pod.Spec.Containers)) + " " + now.Status})

@@ -95,7 +95,8 @@ func (c *Cockpit) footerBindings() []keyBinding {
 }
 
 func (c *Cockpit) showHelp() {
-	title, keys := "Keys for this page; the overview (esc) has more", c.shownBindings()
+	title := "Keys for this page; the overview (esc) has more"
+	keys := c.shownBindings()
 	if c.openPage == nil {
 		title, keys = "Keys for the overview", slices.Concat(keys, []keyBinding{{}, {help: "The rows"}}, rowLegend)
 	}
@@ -371,7 +372,8 @@ func (c *Cockpit) drawPrompt(y int) {
 	case inPrompt:
 		begin = c.promptPrefix()
 	}
-	typed, words := string(c.input.text), c.input.completionCandidates
+	typed := string(c.input.text)
+	words := c.input.completionCandidates
 	if view, isView := strings.CutPrefix(typed, ":"); isView && c.inputMode == inPrompt {
 		begin = ""
 		if words == nil && !strings.Contains(view, " ") {

@@ -128,7 +128,8 @@ func (c *Cockpit) openLessonPage(title string, write func(io.Writer, story.Style
 }
 
 func (c *Cockpit) submitAnswer() {
-	q, text := c.quiz.current, strings.TrimSpace(string(c.input.text))
+	q := c.quiz.current
+	text := strings.TrimSpace(string(c.input.text))
 	reply, err := learn.ParseReply(q.Question, text)
 	if err != nil && text != "?" {
 		c.input.set("")

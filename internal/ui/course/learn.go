@@ -129,7 +129,8 @@ func printAnswers(w io.Writer, questions []session.Question, result *learn.Resul
 	run := questions[0].AnswerSourceRun
 	revealed := 0
 	from := time.Duration(0)
-	timeline, about := story.NewTimelineWriter(w, story.BuildTimeline(run), style), *run
+	timeline := story.NewTimelineWriter(w, story.BuildTimeline(run), style)
+	about := *run
 	about.Title = "" // the title may reveal the answers
 	timeline.WriteHeader(&about)
 	for i := 0; i <= len(questions); i++ {

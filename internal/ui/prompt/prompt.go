@@ -324,7 +324,8 @@ func (p *Prompt) runSaveCommand(args []string) (string, error) {
 func (p *Prompt) runWhyCommand(args []string) (string, error) {
 	flags := pflag.NewFlagSet("why", pflag.ContinueOnError)
 	flags.Usage = func() {}
-	at, verbose := flags.Duration("at", p.Session.Now(), ""), flags.BoolP("verbose", "v", false, "")
+	at := flags.Duration("at", p.Session.Now(), "")
+	verbose := flags.BoolP("verbose", "v", false, "")
 	asSequence := flags.Bool("sequence", false, "")
 	if flags.Parse(args) != nil || flags.NArg() != 1 {
 		return "", errUsage

@@ -158,7 +158,8 @@ func (c *schemaChecker) checkListType(s *Schema, at *field.Path) {
 }
 
 func (c *schemaChecker) checkListKeys(s *Schema, at *field.Path) {
-	item, keysAt := s.Items, at.Child("x-kubernetes-list-map-keys")
+	item := s.Items
+	keysAt := at.Child("x-kubernetes-list-map-keys")
 	if len(s.ListMapKeys) == 0 {
 		c.add(field.Required(keysAt, "must not be empty if x-kubernetes-list-type is map"))
 	}
@@ -170,7 +171,8 @@ func (c *schemaChecker) checkListKeys(s *Schema, at *field.Path) {
 		if slices.Contains(s.ListMapKeys[:i], name) {
 			c.add(field.Invalid(keysAt, s.ListMapKeys, "must not contain duplicate entries"))
 		}
-		key, keyAt := item.Properties[name], at.Child("items", "properties").Key(name)
+		key := item.Properties[name]
+		keyAt := at.Child("items", "properties").Key(name)
 		if key == nil {
 			c.add(field.Invalid(keysAt, s.ListMapKeys, "entries must all be names of item properties"))
 			continue

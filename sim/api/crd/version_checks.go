@@ -176,8 +176,10 @@ func (l *errorList) checkConversion(text json.RawMessage, at *field.Path) {
 	if conversion == nil {
 		return
 	}
-	config, configAt := conversion.Webhook.ClientConfig, at.Child("webhookClientConfig")
-	versions, versionsAt := conversion.Webhook.ConversionReviewVersions, at.Child("conversionReviewVersions")
+	config := conversion.Webhook.ClientConfig
+	configAt := at.Child("webhookClientConfig")
+	versions := conversion.Webhook.ConversionReviewVersions
+	versionsAt := at.Child("conversionReviewVersions")
 	if conversion.Strategy != "Webhook" {
 		if conversion.Strategy == "" {
 			l.add(field.Required(at.Child("strategy"), ""))
@@ -260,7 +262,8 @@ func (l *errorList) checkApproval(d *Definition) {
 	}
 	const demand = `protected groups must have approval annotation "` + approvalAnnotation + `"`
 	const reference = ", see https://github.com/kubernetes/enhancements/pull/1111"
-	at, value := field.NewPath("metadata", "annotations").Key(approvalAnnotation), d.Annotations[approvalAnnotation]
+	at := field.NewPath("metadata", "annotations").Key(approvalAnnotation)
+	value := d.Annotations[approvalAnnotation]
 	link, err := url.ParseRequestURI(value)
 	switch {
 	case value == "":

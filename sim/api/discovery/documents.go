@@ -57,7 +57,8 @@ func GroupVersionPath(gv schema.GroupVersion) string {
 // port.
 func (c *Catalog) Serve(t DocumentRef, accept, address string) *api.Response {
 	var doc any
-	contentType, form := jsonContentType, c.aggregatedVersion(accept)
+	contentType := jsonContentType
+	form := c.aggregatedVersion(accept)
 	switch v := c.Version(t.GroupVersion); {
 	case v != nil && v.Stale:
 		return &api.Response{Status: 503, Body: "service unavailable\n"}

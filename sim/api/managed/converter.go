@@ -68,7 +68,8 @@ func (c *converter) TypedToObject(v *typed.TypedValue) (runtime.Object, error) {
 }
 
 func (c *converter) ConvertToVersion(obj runtime.Object, to runtime.GroupVersioner) (runtime.Object, error) {
-	is, kind := obj.GetObjectKind().GroupVersionKind(), to.(schema.GroupVersion).WithKind(c.resource.GVK.Kind)
+	is := obj.GetObjectKind().GroupVersionKind()
+	kind := to.(schema.GroupVersion).WithKind(c.resource.GVK.Kind)
 	if kind == is {
 		return obj, nil
 	}

@@ -36,12 +36,14 @@ func legacyReleaseTable(res *api.Resource, minor int) (table, bool) {
 }
 
 func oldDeploymentCells(obj api.Object, now time.Time) []string {
-	d, modernCells := obj.(*appsv1.Deployment), deploymentCells(obj, now)
+	d := obj.(*appsv1.Deployment)
+	modernCells := deploymentCells(obj, now)
 	return append([]string{d.Name, formatInt32(ptr.Deref(d.Spec.Replicas, 0)), formatInt32(d.Status.Replicas)}, modernCells[2:]...)
 }
 
 func oldStatefulSetCells(obj api.Object, now time.Time) []string {
-	s, modernCells := obj.(*appsv1.StatefulSet), statefulSetCells(obj, now)
+	s := obj.(*appsv1.StatefulSet)
+	modernCells := statefulSetCells(obj, now)
 	return append([]string{s.Name, formatInt32(ptr.Deref(s.Spec.Replicas, 0)), formatInt32(s.Status.Replicas)}, modernCells[2:]...)
 }
 

@@ -82,7 +82,8 @@ func (f *validator) validateEphemeralContainerList(spec *corev1.PodSpec, volumes
 	}
 	names := maps.Clone(targets)
 	for i := range spec.EphemeralContainers {
-		e, fieldPath := &spec.EphemeralContainers[i], specAt.Child("ephemeralContainers").Index(i)
+		e := &spec.EphemeralContainers[i]
+		fieldPath := specAt.Child("ephemeralContainers").Index(i)
 		f.validateContainer((*corev1.Container)(&e.EphemeralContainerCommon), volumes, fieldPath)
 		f.validateUnique(fieldPath.Child("name"), names, e.Name)
 		if e.TargetContainerName != "" && !targets[e.TargetContainerName] {

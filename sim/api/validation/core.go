@@ -81,7 +81,8 @@ func (f *validator) validateSessionAffinityTimeout(s *corev1.Service) {
 // validateLoadBalancerFields validates the fields that only a Service of type LoadBalancer may have.
 func (f *validator) validateLoadBalancerFields(s *corev1.Service) {
 	const onlyLoadBalancers = "may only be used when `type` is 'LoadBalancer'"
-	at, isLoadBalancer := specPath(), s.Spec.Type == corev1.ServiceTypeLoadBalancer
+	at := specPath()
+	isLoadBalancer := s.Spec.Type == corev1.ServiceTypeLoadBalancer
 	ranges := at.Child("LoadBalancerSourceRanges") // upstream's spelling
 	if len(s.Spec.LoadBalancerSourceRanges) > 0 && !isLoadBalancer {
 		f.addForbidden(ranges, onlyLoadBalancers)

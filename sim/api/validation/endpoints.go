@@ -42,7 +42,8 @@ func isOptionalSubdomain(name *string) bool {
 
 func (f *validator) validateEndpoints(e *corev1.Endpoints) {
 	for i := range e.Subsets {
-		subset, at := &e.Subsets[i], field.NewPath("subsets").Index(i)
+		subset := &e.Subsets[i]
+		at := field.NewPath("subsets").Index(i)
 		if len(subset.Addresses)+len(subset.NotReadyAddresses) == 0 {
 			f.addRequired(at, "must specify `addresses` or `notReadyAddresses`")
 		}

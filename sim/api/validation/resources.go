@@ -213,7 +213,8 @@ func (f *validator) validateLimitNames(limit *corev1.LimitRangeItem, at *field.P
 // validateLimitRatios checks that each maxLimitRequestRatio is between 1 and max/min.
 func (f *validator) validateLimitRatios(limit *corev1.LimitRangeItem, at *field.Path) {
 	for _, name := range slices.Sorted(maps.Keys(limit.MaxLimitRequestRatio)) {
-		ratio, fieldPath := limit.MaxLimitRequestRatio[name], at.Child("maxLimitRequestRatio").Key(string(name))
+		ratio := limit.MaxLimitRequestRatio[name]
+		fieldPath := at.Child("maxLimitRequestRatio").Key(string(name))
 		if ratio.CmpInt64(1) < 0 {
 			f.addInvalid(fieldPath, ratio.String(), fmt.Sprintf("ratio %s is less than 1", &ratio))
 		}
@@ -233,7 +234,8 @@ func (f *validator) validateLimitRatios(limit *corev1.LimitRangeItem, at *field.
 func (f *validator) validateLimitRange(s *corev1.LimitRangeSpec, at *field.Path) {
 	seen := map[string]bool{}
 	for i := range s.Limits {
-		limit, fieldPath := &s.Limits[i], at.Child("limits").Index(i)
+		limit := &s.Limits[i]
+		fieldPath := at.Child("limits").Index(i)
 		f.validateLimitNames(limit, fieldPath)
 		f.validateLimitRatios(limit, fieldPath)
 		f.validateUnique(fieldPath.Child("type"), seen, string(limit.Type))

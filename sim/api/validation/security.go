@@ -103,7 +103,8 @@ func (f *validator) validateSeccompProfile(p *corev1.SeccompProfile, at *field.P
 		validateEnum(f, at.Child("type"), p.Type, corev1.SeccompProfileTypeLocalhost, corev1.SeccompProfileTypeRuntimeDefault,
 			corev1.SeccompProfileTypeUnconfined)
 	}
-	local, fieldPath := p.Type == corev1.SeccompProfileTypeLocalhost, at.Child("localhostProfile")
+	local := p.Type == corev1.SeccompProfileTypeLocalhost
+	fieldPath := at.Child("localhostProfile")
 	switch {
 	case local && p.LocalhostProfile == nil:
 		f.addRequired(fieldPath, "must be set when seccomp type is Localhost")

@@ -107,7 +107,8 @@ func (f *validator) validateRuntimeClass(c *nodev1.RuntimeClass) {
 	if c.Scheduling == nil {
 		return
 	}
-	at, tolerations := field.NewPath("scheduling"), c.Scheduling.Tolerations
+	at := field.NewPath("scheduling")
+	tolerations := c.Scheduling.Tolerations
 	f.validateLabels(at.Child("nodeSelector"), c.Scheduling.NodeSelector)
 	f.validateTolerations(tolerations, at.Child("tolerations", "tolerations")) // upstream repeats the name, too
 	for i := range tolerations {

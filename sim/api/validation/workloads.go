@@ -420,7 +420,8 @@ func (f *validator) validateCronJob(c *batchv1.CronJob) {
 	if zone := c.Spec.TimeZone; zone != nil {
 		f.addInvalid(specPath().Child("timeZone"), *zone, timeZoneErrors(*zone)...)
 	}
-	job, jobAt := &c.Spec.JobTemplate.Spec, specPath().Child("jobTemplate", "spec")
+	job := &c.Spec.JobTemplate.Spec
+	jobAt := specPath().Child("jobTemplate", "spec")
 	f.validateJobSpec(job, jobAt)
 	if job.Selector != nil {
 		f.addInvalid(jobAt.Child("selector"), job.Selector, "`selector` will be auto-generated")

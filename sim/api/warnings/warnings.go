@@ -97,7 +97,8 @@ func podWarnings(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *f
 		warnNodeAffinity(a.NodeAffinity, at.Child("spec", "affinity", "nodeAffinity"), warn)
 	}
 	for i := range spec.TopologySpreadConstraints {
-		c, fieldPath := &spec.TopologySpreadConstraints[i], at.Child("spec", "topologySpreadConstraints").Index(i)
+		c := &spec.TopologySpreadConstraints[i]
+		fieldPath := at.Child("spec", "topologySpreadConstraints").Index(i)
 		if why := deprecatedLabelMessage(c.TopologyKey); why != "" {
 			warn(fieldPath.Child("topologyKey"), "%s is %s", c.TopologyKey, why)
 		}

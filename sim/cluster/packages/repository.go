@@ -191,7 +191,8 @@ func Install(m *hardware.Machine, r *api.Release, names ...string) {
 	for _, name := range names {
 		list = append(list, Package{Name: name, Version: from.version(r)})
 	}
-	source, disk := "deb "+from.URL()+"/ "+from.Suite()+" main\n", m.Disk()
+	source := "deb " + from.URL() + "/ " + from.Suite() + " main\n"
+	disk := m.Disk()
 	disk.MakeDir(path.Dir(AptKeyringFile))
 	// None of the writes can fail: the disk of a new machine is empty.
 	if from != LegacyRepository {

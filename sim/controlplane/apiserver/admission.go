@@ -210,7 +210,8 @@ func (q *request) admitServiceAccount(pod *corev1.Pod) {
 		return
 	}
 	const path = "/var/run/secrets/kubernetes.io/serviceaccount"
-	name, needed := "kube-api-access-"+api.RandomString(5, q.server.random), false
+	name := "kube-api-access-" + api.RandomString(5, q.server.random)
+	needed := false
 	for _, containers := range [...][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
 		for i := range containers {
 			c := &containers[i]

@@ -120,7 +120,8 @@ func (q *request) callKubelet(p *sim.Proc, address, path string) (any, error) {
 	if q.clientCall.Done() {
 		return nil, sim.ErrCanceled
 	}
-	r, exchange := &kubeletStreamRelay{q.clientCall, sim.NewFuture[any]()}, &hardware.ClientRequest{}
+	r := &kubeletStreamRelay{q.clientCall, sim.NewFuture[any]()}
+	exchange := &hardware.ClientRequest{}
 	q.server.kubeletTransport.StartWithoutDeadline(exchange, address, ask, r)
 	q.clientCall.OnMessage(func(message any) {
 		if message != nil { // an empty message is a ping

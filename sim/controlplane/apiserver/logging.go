@@ -34,7 +34,10 @@ func (s *Server) logEtcdAttempt(a raft.FailedAttempt) {
 		return
 	}
 	// The line must refer neither to the request, which is recycled, nor to the server.
-	at, method, number, err := s.process.Machine().Clock().Now(), etcdMethodOf(a.Request), a.Number, a.Err
+	at := s.process.Machine().Clock().Now()
+	method := etcdMethodOf(a.Request)
+	number := a.Number
+	err := a.Err
 	endpoint := s.options.etcdServers[0]
 	s.process.Log(logLine(func() string {
 		source := `"caller":"clientv3/retry_interceptor.go:61"`
@@ -137,7 +140,8 @@ func (q *request) logHandlerTimeout() {
 	s.process.Log(logLine(func() string {
 		const elapsed = 3 * time.Millisecond // as recorded; the handler's own time is not modeled
 		r := &api.Request{Verb: verb, Resource: resource, Namespace: namespace, Name: name, Subresource: subresource}
-		method, path := strings.ToUpper(controlplane.HTTPMethod(r)), controlplane.RequestPath(r)
+		method := strings.ToUpper(controlplane.HTTPMethod(r))
+		path := controlplane.RequestPath(r)
 		if structured {
 			return fmt.Sprintf(`"Post-timeout activity" logger="UnhandledError" timeElapsed=%q method=%q path=%q result=null`,
 				elapsed, method, path)

@@ -89,7 +89,8 @@ func (f *SharedState) TokenSource(pod *corev1.Pod, since sim.Time) func() string
 		if token != "" && issued == at {
 			return token
 		}
-		server, account := f.serverAt(at), pod.Spec.ServiceAccountName
+		server := f.serverAt(at)
+		account := pod.Spec.ServiceAccountName
 		if server == nil { // a client without a token would be anonymous
 			server = &servingPeriod{}
 		} else {

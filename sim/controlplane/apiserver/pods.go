@@ -174,7 +174,8 @@ func (q *request) updateScale(p *sim.Proc) (*api.Response, error) {
 		if uid := wanted.GetUID(); q.Verb == api.Update && uid != "" && uid != existing.GetUID() {
 			return updateAction{}, q.conflictError(uidMismatch(uid, existing.GetUID()))
 		}
-		next, replicas := existing.DeepCopyObject().(api.Object), wanted.(*autoscalingv1.Scale).Spec.Replicas
+		next := existing.DeepCopyObject().(api.Object)
+		replicas := wanted.(*autoscalingv1.Scale).Spec.Replicas
 		if replicas < 0 {
 			return updateAction{}, api.NewInvalidError(api.ScaleSubresource(), q.Name,
 				validation.ValidateNonnegativeField(int64(replicas), field.NewPath("spec", "replicas")))

@@ -78,7 +78,8 @@ func (s *Server) answerAccessReview(p *sim.Proc, r *api.Request, answer api.Obje
 			o.Status = s.accessReviewStatus(p, rbacSubject{o.Spec.User, o.Spec.Groups}, true, q)
 		}
 	case *authorizationv1.LocalSubjectAccessReview:
-		q, at := accessAttributes{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}, field.NewPath("spec")
+		q := accessAttributes{o.Spec.ResourceAttributes, o.Spec.NonResourceAttributes}
+		at := field.NewPath("spec")
 		errs = append(q.validate(), validateAccessReviewSubject(&o.Spec)...)
 		if q.resource != nil && q.resource.Namespace != o.Namespace {
 			errs = append(errs, field.Invalid(at.Child("resourceAttributes", "namespace"), q.resource.Namespace,

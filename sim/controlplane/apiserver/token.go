@@ -70,7 +70,8 @@ func (q *request) createToken(p *sim.Proc) (*api.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	account, now := obj.(*corev1.ServiceAccount), q.server.process.Machine().Clock().Now()
+	account := obj.(*corev1.ServiceAccount)
+	now := q.server.process.Machine().Clock().Now()
 	answer := asked.DeepCopy()
 	answer.ObjectMeta = metav1.ObjectMeta{Name: account.Name, Namespace: account.Namespace,
 		CreationTimestamp: metav1.NewTime(now.Truncate(time.Second))}

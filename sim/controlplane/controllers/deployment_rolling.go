@@ -86,7 +86,8 @@ func (r *rollout) reconcileOldReplicaSets(p *sim.Proc) (bool, error) {
 		}
 		cleaned += n
 	}
-	down, spare := int32(0), availableReplicas(r.allReplicaSets())-minAvailable
+	down := int32(0)
+	spare := availableReplicas(r.allReplicaSets()) - minAvailable
 	for _, rs := range activeReplicaSets(r.oldReplicaSets) {
 		if down >= spare {
 			break

@@ -44,7 +44,8 @@ func (s *hpaSync) scalingRules() (up, down autoscalingv2.HPAScalingRules) {
 func (s *hpaSync) stabilize(history *scaleHistory, current, proposal int32) int32 {
 	up, down := s.scalingRules()
 	now := s.kernel.Now()
-	upWindow, downWindow := secondsToDuration(ptr.Deref(up.StabilizationWindowSeconds, 0)), s.options.HPA.DownscaleStabilization
+	upWindow := secondsToDuration(ptr.Deref(up.StabilizationWindowSeconds, 0))
+	downWindow := s.options.HPA.DownscaleStabilization
 	if down.StabilizationWindowSeconds != nil {
 		downWindow = secondsToDuration(*down.StabilizationWindowSeconds)
 	}
@@ -82,7 +83,8 @@ func (s *hpaSync) stabilize(history *scaleHistory, current, proposal int32) int3
 
 // clampReplicas clamps wanted to minReplicas, maxReplicas and the allowed rate of change.
 func (s *hpaSync) clampReplicas(history *scaleHistory, current, wanted int32) int32 {
-	least, most := ptr.Deref(s.hpa.Spec.MinReplicas, 1), s.hpa.Spec.MaxReplicas
+	least := ptr.Deref(s.hpa.Spec.MinReplicas, 1)
+	most := s.hpa.Spec.MaxReplicas
 	floor, ceiling := int32(0), max(2*current, 4) // the limits if spec.behavior is unset
 	if s.hpa.Spec.Behavior != nil {
 		up, down := s.scalingRules()

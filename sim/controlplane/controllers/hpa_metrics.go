@@ -33,7 +33,8 @@ type metricError struct {
 func (s *hpaSync) replicasForMetric(spec *autoscalingv2.MetricSpec, scale *autoscalingv1.Scale, pods []*corev1.Pod,
 	status *autoscalingv2.MetricStatus) (int32, string, *metricError) {
 	const noAdapter = "unable to fetch metrics from custom metrics API: no known available metric versions found"
-	g, kind := replicaCalculator{hpaSync: s, currentReplicas: scale.Spec.Replicas}, "resource"
+	g := replicaCalculator{hpaSync: s, currentReplicas: scale.Spec.Replicas}
+	kind := "resource"
 	switch {
 	case spec.Resource != nil:
 		g.resource, g.target = spec.Resource.Name, spec.Resource.Target

@@ -94,7 +94,8 @@ func (s *jobSync) evaluateFailedIndexes(completions int) {
 		return failure.failsIndex || failure.countsAsFailure && indexFailuresFromAnnotation(pod, batchv1.JobIndexFailureCountAnnotation) >=
 			int(*s.job.Spec.BackoffLimitPerIndex)
 	})...)
-	failed, limit := s.failedIndexes.size(), s.job.Spec.MaxFailedIndexes
+	failed := s.failedIndexes.size()
+	limit := s.job.Spec.MaxFailedIndexes
 	switch {
 	case s.finishedCondition != nil:
 	case limit != nil && failed > int(*limit):
@@ -249,7 +250,8 @@ func (s *jobSync) splitDuplicateIndexPods(order *podDeletionOrder) (surplus, lef
 
 // updateStatusIndexes sets the completed and failed indexes in the Job's status and reports whether they changed.
 func (s *jobSync) updateStatusIndexes() bool {
-	status, completed := &s.job.Status, s.succeededIndexes.String()
+	status := &s.job.Status
+	completed := s.succeededIndexes.String()
 	changed := status.CompletedIndexes != completed
 	status.CompletedIndexes, status.Succeeded = completed, int32(s.succeededIndexes.size())
 	if s.hasBackoffLimitPerIndex() {

@@ -351,7 +351,8 @@ func (s *jobSync) deletePods(p *sim.Proc, pods []*corev1.Pod) error {
 
 // updateSuspendedCondition updates the Job's Suspended condition and reports whether it changed.
 func (s *jobSync) updateSuspendedCondition() bool {
-	now, c := s.now(), jobCondition(&s.job.Status, batchv1.JobSuspended)
+	now := s.now()
+	c := jobCondition(&s.job.Status, batchv1.JobSuspended)
 	switch {
 	case jobSuspended(s.job) && (c == nil || c.Status != corev1.ConditionTrue):
 		s.setCondition(batchv1.JobCondition{Type: batchv1.JobSuspended, Status: corev1.ConditionTrue, Reason: "JobSuspended",

@@ -200,7 +200,8 @@ func (s *jobSync) saveStatus(p *sim.Proc) error {
 
 // removeFinalizers removes the tracking finalizer from pods and deletes their UIDs from held.
 func (s *jobSync) removeFinalizers(p *sim.Proc, pods []*corev1.Pod, held map[types.UID]bool) error {
-	cause, removing := s.kernel.Cause(), s.finalizerExpectations[s.key]
+	cause := s.kernel.Cause()
+	removing := s.finalizerExpectations[s.key]
 	if removing == nil && len(pods) > 0 {
 		removing = map[string]bool{}
 		s.finalizerExpectations[s.key] = removing

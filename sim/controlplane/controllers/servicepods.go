@@ -132,7 +132,8 @@ func (sp *servicePodTracker) takeChangedPods(q *serviceQueue, service *corev1.Se
 		q.syncStateByService[key] = &serviceSyncState{changedPods: map[string]time.Time{}}
 		return endpointslice.SelectedPods{List: sp.podsOf(service)}, service.CreationTimestamp.Time
 	}
-	changed, whole := state.changedPods, state.lastSyncedService != service
+	changed := state.changedPods
+	whole := state.lastSyncedService != service
 	state.changedPods, state.lastSyncedService = map[string]time.Time{}, nil
 	for name, before := range changed { // any order: the earliest time is kept and the pods are sorted below
 		pod, ok := sp.pods.GetByName(key.Namespace, name)

@@ -17,7 +17,8 @@ import (
 // protectionFinalizerState reports whether obj needs the protection finalizer added, and whether it is being deleted and still
 // has the finalizer (protectionutil.go).
 func protectionFinalizerState(obj api.Object, finalizer string) (add, deleting bool) {
-	has, deleted := slices.Contains(obj.GetFinalizers(), finalizer), obj.GetDeletionTimestamp() != nil
+	has := slices.Contains(obj.GetFinalizers(), finalizer)
+	deleted := obj.GetDeletionTimestamp() != nil
 	return !has && !deleted, has && deleted
 }
 

@@ -52,7 +52,8 @@ func newTokensController(m *manager) controller {
 			return nil
 		}
 		name := s.Annotations[corev1.ServiceAccountNameKey]
-		account, err := getCached[*corev1.ServiceAccount](accounts, key.Namespace, name), error(nil)
+		account := getCached[*corev1.ServiceAccount](accounts, key.Namespace, name)
+		err := error(nil)
 		if account == nil { // the cache may be stale
 			account, err = api.GetObject[*corev1.ServiceAccount](p, c.client, key.Namespace, name)
 		}
@@ -93,7 +94,8 @@ func (m *manager) addToken(s *corev1.Secret, account *corev1.ServiceAccount, key
 // cluster-info ConfigMap gets a signature for each bootstrap token, which a joining node uses to verify the cluster.
 
 func newBootstrapSigner(m *manager) controller {
-	c, info := newSingleWorkerController(m, "bootstrap-signer"), api.Key{Namespace: metav1.NamespacePublic, Name: "cluster-info"}
+	c := newSingleWorkerController(m, "bootstrap-signer")
+	info := api.Key{Namespace: metav1.NamespacePublic, Name: "cluster-info"}
 	configMaps := c.watch(api.ConfigMaps, func(obj api.Object) {
 		if api.KeyOf(obj) == info {
 			c.queue.Add(info)

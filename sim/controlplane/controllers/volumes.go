@@ -186,7 +186,8 @@ func (c *volumeController) syncPreboundClaim(p *sim.Proc, claim *corev1.Persiste
 	if !exists {
 		return nil
 	}
-	ref, mismatch := v.Spec.ClaimRef, volumeMismatchReason(claim, v)
+	ref := v.Spec.ClaimRef
+	mismatch := volumeMismatchReason(claim, v)
 	switch {
 	case ref == nil && mismatch != "":
 		c.recordEvent(claim, corev1.EventTypeWarning, "VolumeMismatch",

@@ -13,7 +13,8 @@ import (
 // Leaves out: the kubelet's file system resize, and the claim's conditions during the resize.
 
 func newVolumeExpander(m *manager) controller {
-	c, events := newSingleWorkerController(m, "persistentvolume-expander"), m.recorder("volume_expand")
+	c := newSingleWorkerController(m, "persistentvolume-expander")
+	events := m.recorder("volume_expand")
 	wantsMore := func(claim *corev1.PersistentVolumeClaim) bool {
 		return claim.Status.Phase == corev1.ClaimBound &&
 			claim.Spec.Resources.Requests.Storage().Cmp(*claim.Status.Capacity.Storage()) > 0

@@ -41,7 +41,8 @@ func (r *grpcCall) sendSnapshot(m *raft.SnapshotResponse) {
 func converterToReadableVersion(release *api.Release) func(value []byte) []byte {
 	older := map[runtime.TypeMeta]string{}
 	for _, r := range release.Resources() {
-		stored, known := r.GVK.GroupVersion().String(), release.DisplayAPIVersion(r)
+		stored := r.GVK.GroupVersion().String()
+		known := release.DisplayAPIVersion(r)
 		if r == api.EndpointSlices { // the two EndpointSlice versions differ only in field names
 			known = release.ServedVersionsOf(r)[0]
 		}

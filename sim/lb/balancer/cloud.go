@@ -28,7 +28,8 @@ type CloudBalancer struct {
 // Start makes the network steer connections to the load balancer's address. p represents the cloud provider. All
 // targets start out healthy, and health checks begin when the returned function is called.
 func (c *CloudBalancer) Start(p *hardware.Process) (check func()) {
-	dc, random := p.Machine().Datacenter(), p.Kernel().Rand("cloud balancer")
+	dc := p.Machine().Datacenter()
+	random := p.Kernel().Rand("cloud balancer")
 	b := newBalancer(p, &c.Config, balancerBehavior{fixedRateChecks: true, failsOpen: c.FailsOpen})
 	if c.ResetsUnhealthyConns {
 		b.onServerDown = func(s *server) { dc.ResetLoadBalancedConns(c.IP, c.Port, s.machine()) }

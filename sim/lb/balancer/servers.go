@@ -192,7 +192,8 @@ func (s *server) nextCheckDelay() time.Duration {
 // Resume restarts the health checks on the schedule they would have kept without quiescing.
 func (s *server) Resume() {
 	scope := s.process().Scope()
-	since, round := scope.Now().Sub(s.lastCheckEndedAt), s.nextCheckDelay()+s.lastCheckEndedAt.Sub(s.lastCheckStartedAt)
+	since := scope.Now().Sub(s.lastCheckEndedAt)
+	round := s.nextCheckDelay() + s.lastCheckEndedAt.Sub(s.lastCheckStartedAt)
 	scope.After(max(s.nextCheckDelay()-since%round, 0), "check", s.startCheck)
 }
 
@@ -201,7 +202,8 @@ const CheckIntervalSetting = "inter"
 
 // Schedule declares the skipped health checks.
 func (s *server) Schedule() hardware.Schedule {
-	took, pause := s.lastCheckEndedAt.Sub(s.lastCheckStartedAt), s.nextCheckDelay()
+	took := s.lastCheckEndedAt.Sub(s.lastCheckStartedAt)
+	pause := s.nextCheckDelay()
 	return hardware.Schedule{Process: s.process(), Last: s.lastCheckStartedAt, Next: s.lastCheckEndedAt.Add(pause), Period: took + pause,
 		Exchanges: []hardware.Exchange{{Request: s.checkRequest(), Address: s.checkAddress()}},
 		Timers:    []hardware.TimerReset{{Setting: CheckIntervalSetting, Subject: s.traceName(), After: took, Length: pause}}}

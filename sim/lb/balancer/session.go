@@ -81,7 +81,8 @@ func (s *proxySession) attachServerConn(conn *hardware.Conn) {
 // Run closes the session if neither side has sent anything for the idle timeout. It runs once per timeout period rather
 // than being reset for every message.
 func (s *proxySession) Run() {
-	scope, timeout := s.balancer.process.Scope(), s.balancer.config.IdleTimeout
+	scope := s.balancer.process.Scope()
+	timeout := s.balancer.config.IdleTimeout
 	last := max(s.client.LastReceivedAt(), s.server.LastReceivedAt())
 	if silent := scope.Now().Sub(last); silent < timeout {
 		s.idleTimer = scope.ScheduleRunnerAfter(timeout-silent, "timeout client", s)

@@ -154,7 +154,8 @@ var dirsWithoutImageFiles = []string{"/tmp/", "/run/", "/var/run/", "/proc/", "/
 // createPlaceholderFile creates an empty file or directory at name, if nothing exists there and an image could plausibly
 // contain that path.
 func (c *Container) createPlaceholderFile(name string, dir bool) {
-	disk, at := c.runtime.machine.Disk(), c.hostPath(path.Clean(name))
+	disk := c.runtime.machine.Disk()
+	at := c.hostPath(path.Clean(name))
 	written := func(of string) bool { return strings.HasPrefix(name, of) }
 	switch {
 	case !strings.HasPrefix(name, "/"), slices.ContainsFunc(dirsWithoutImageFiles, written), disk.Exists(at), disk.IsDir(at):
@@ -313,7 +314,8 @@ func isNetcatListener(argv []string) bool {
 // runAsServerClient stands in for an unimplemented program by treating it as a client of the container's server, like
 // pg_isready. It succeeds unless the server is unresponsive.
 func (c *Container) runAsServerClient(call *program.Call) int {
-	name, last := path.Base(call.Args[0]), strings.ToLower(call.Args[len(call.Args)-1])
+	name := path.Base(call.Args[0])
+	last := strings.ToLower(call.Args[len(call.Args)-1])
 	if c.State == ContainerRunning && !c.IsLiveAt(call.Proc.Now()) {
 		return 1
 	}

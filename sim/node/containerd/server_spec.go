@@ -35,7 +35,8 @@ func (c *Container) serverSpec() *serverSpec {
 // serverSpecFor determines what the given command would serve in the container.
 func (c *Container) serverSpecFor(argv []string) *serverSpec {
 	o := &serverSpec{imageProfile: &images.Profile{}, argv: argv}
-	image, described := images.Find(c.Image, argv), c.Behavior.ExtraImageFeatures
+	image := images.Find(c.Image, argv)
+	described := c.Behavior.ExtraImageFeatures
 	switch {
 	case len(argv) > 0 && isNetcatListener(argv):
 		o.URLPaths = []string{"/*"}

@@ -296,7 +296,8 @@ func (c *Container) chroot(call *program.Call) int {
 	case call.Env.PathOnMachine(call.Args[1]) != "/" || tools.FindOnHost == nil:
 		return call.Failf(1, "chroot: only a volume with the machine's / is modelled by ksim as a new root")
 	}
-	env, argv := program.NewEnvironment(tools.ClusterAccess, c.runtime.machine), slices.Clone(call.Args[2:])
+	env := program.NewEnvironment(tools.ClusterAccess, c.runtime.machine)
+	argv := slices.Clone(call.Args[2:])
 	env.Dir = "/"
 	env.NestingDepth = call.Env.NestingDepth
 	env.Budget = call.Env.Budget

@@ -25,7 +25,8 @@ import (
 
 // configMapOrSecretData returns the data of a ConfigMap or Secret in the kubelet's cache.
 func (kl *Kubelet) configMapOrSecretData(key configMapOrSecretKey) map[string]string {
-	held, data := kl.configMapSecretCache[key], map[string]string{}
+	held := kl.configMapSecretCache[key]
+	data := map[string]string{}
 	if held == nil { // an optional source that does not exist
 		return data
 	}
@@ -73,7 +74,8 @@ func (w *podWorker) environ(o *containerStartSpec) func() map[string]string {
 // environmentVariables returns a function that yields the environment variables that a container would get now. The variables
 // of Services are added only when it is called, because a large namespace has tens of thousands.
 func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container) func() map[string]string {
-	hostname, services := kl.hostname(pod), kl.services.Snapshot()
+	hostname := kl.hostname(pod)
+	services := kl.services.Snapshot()
 	all := map[string]string{}
 	complete := false
 	withDefaults := func() map[string]string {

@@ -301,7 +301,8 @@ func (kl *Kubelet) checkCrashLoopBackoff(pod *corev1.Pod, spec *corev1.Container
 		return nil
 	}
 	// the key includes the image, so changing the image resets the backoff
-	key, now := spec.Name+"/"+spec.Image+"/"+string(pod.UID), kl.kernel.Now()
+	key := spec.Name + "/" + spec.Image + "/" + string(pod.UID)
+	now := kl.kernel.Now()
 	if kl.restartBackoff.remaining(key, last.FinishedSimTime, now) > 0 {
 		wait := kl.restartBackoff.delay(key)
 		kl.recordContainerEvent(containerRef{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",

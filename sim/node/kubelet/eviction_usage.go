@@ -149,7 +149,8 @@ func (kl *Kubelet) oomScoreAdj(pod *corev1.Pod, c *corev1.Container) int {
 	case class == corev1.PodQOSBestEffort:
 		return bestEffort
 	}
-	request, capacity := c.Resources.Requests[corev1.ResourceMemory], kl.machine.MemoryCapacity()
+	request := c.Resources.Requests[corev1.ResourceMemory]
+	capacity := kl.machine.MemoryCapacity()
 	share := int(1000 * min(request.Value(), capacity) / capacity)
 	return min(max(1000-share, 1000+guaranteed), bestEffort-1)
 }

@@ -79,7 +79,8 @@ func (n *nodeStatusUpdater) computeStatus(current *corev1.Node, problem string) 
 		ready.Reason = "KubeletNotReady"
 		ready.Message = problem
 	}
-	was, since := conditionStatusIn(status, corev1.NodeReady), now
+	was := conditionStatusIn(status, corev1.NodeReady)
+	since := now
 	for i := range status.Conditions {
 		if status.Conditions[i].Type == corev1.NodeReady {
 			since = status.Conditions[i].LastTransitionTime

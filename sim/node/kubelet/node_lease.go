@@ -74,7 +74,8 @@ func (c *leaseController) Run() {
 
 func (c *leaseController) scheduleNext() {
 	interval := c.kubelet.config.leaseDuration / leaseRenewFraction
-	wait, now := c.random.Jitter(interval, leaseRenewJitter), c.kubelet.kernel.Now()
+	wait := c.random.Jitter(interval, leaseRenewJitter)
+	now := c.kubelet.kernel.Now()
 	c.kubelet.scope.ScheduleRunnerAfter(wait, leaseControllerName, c)
 	c.kubelet.process.ReportTimer(LeaseRenewalSetting, "", now, now.Add(wait))
 }

@@ -286,7 +286,9 @@ func (w *probeWorker) address(pod *corev1.Pod) string {
 	if w.cachedHostPort != "" {
 		return w.cachedHostPort
 	}
-	host, port, isFinal := w.spec.HTTPGet.Host, w.port(pod), w.podIP() != ""
+	host := w.spec.HTTPGet.Host
+	port := w.port(pod)
+	isFinal := w.podIP() != ""
 	if host == "" || host == w.podIP() {
 		// For a server that listens on all addresses, the loopback address stands for the pod's.
 		sockets := w.kubelet.machine.Sockets()

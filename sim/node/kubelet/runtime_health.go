@@ -41,7 +41,8 @@ func (h *runtimeHealth) start(kl *Kubelet) {
 // refresh computes the results of the periodic health checks since its last call.
 func (h *runtimeHealth) refresh() {
 	up, since := h.kubelet.runtime.Up()
-	before, gap := h.lastSynced, h.wasDown || since > h.lastSynced
+	before := h.lastSynced
+	gap := h.wasDown || since > h.lastSynced
 	h.wasDown = !up
 	h.lastSynced = h.lastResponse(h.lastSynced, runtimeCheckPeriod, up, since)
 	h.lastRelisted = h.lastResponse(h.lastRelisted, relistPeriod, up, since)

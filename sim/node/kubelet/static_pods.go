@@ -56,7 +56,8 @@ func (f *fileSource) start() {
 
 // readAll rereads the whole manifest directory. Pods whose files are missing or unreadable are removed.
 func (f *fileSource) readAll() {
-	pods, files := map[string]*corev1.Pod{}, map[string]string{}
+	pods := map[string]*corev1.Pod{}
+	files := map[string]string{}
 	var order []string
 	for _, file := range f.kubelet.machine.Disk().List(f.dir) {
 		if !path.IsAbs(file) {
@@ -89,7 +90,8 @@ func (f *fileSource) onFileEvent(file string) {
 	if path.Dir(file) != path.Clean(f.dir) || strings.HasPrefix(path.Base(file), ".") {
 		return
 	}
-	pods, order := map[string]*corev1.Pod{}, append([]string(nil), f.podNamesInOrder...)
+	pods := map[string]*corev1.Pod{}
+	order := append([]string(nil), f.podNamesInOrder...)
 	for name, pod := range f.pods { // any order: the entries are copied into another map
 		pods[name] = pod
 	}

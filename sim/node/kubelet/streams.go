@@ -182,7 +182,8 @@ func (s *containerStream) sendLog(p *sim.Proc, run *containerd.Container, now ti
 	left, err := strconv.Atoi(s.options.Get("limitBytes"))
 	limited := err == nil
 	for first := true; ; first = false {
-		text, seen := selectContainerLog(run, s.options, now), len(run.LogLines())
+		text := selectContainerLog(run, s.options, now)
+		seen := len(run.LogLines())
 		s.write(false, text)
 		left -= len(text)
 		if !s.boolOption("follow") || run.State != containerd.ContainerRunning || limited && left <= 0 {
@@ -240,7 +241,8 @@ func (s *containerStream) exec(p *sim.Proc, run *containerd.Container) {
 	if !s.boolOption("stdin") {
 		streams.Stdin.CloseWrite()
 	}
-	process, done := run.Spawn(command, streams), sim.NewFuture[int]()
+	process := run.Spawn(command, streams)
+	done := sim.NewFuture[int]()
 	if s.tty {
 		streams.Stdin.TTY().Interrupt = func() { process.Exit(program.ExitInterrupted, "interrupted") }
 	}

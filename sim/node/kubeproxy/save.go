@@ -63,7 +63,8 @@ func (t *RuleTable) renderRule(r *Rule, nat bool, add func(chain, format string,
 	protocol := cmp.Or(strings.ToLower(strings.TrimSuffix(r.ClusterIP[:cut], "/")), "tcp")
 	ip, port, _ := strings.Cut(r.ClusterIP[cut:], ":")
 	const match = `-d %s/32 -p %s -m comment --comment "%s %s" -m %[2]s --dport %[5]s -j %s`
-	endpoints, service := r.Endpoints, chainName("SVC", r.Name+protocol)
+	endpoints := r.Endpoints
+	service := chainName("SVC", r.Name+protocol)
 	if r.InternalLocalEndpoints != nil {
 		endpoints, service = endpointsOnNode(r.InternalLocalEndpoints, t.machine.Name), chainName("SVL", r.Name+protocol)
 	}
@@ -85,7 +86,8 @@ func (t *RuleTable) renderRule(r *Rule, nat bool, add func(chain, format string,
 		add(external, "-j %s", service)
 	}
 	for i, endpoint := range endpoints {
-		chain, chance := chainName("SEP", r.Name+protocol+endpoint), ""
+		chain := chainName("SEP", r.Name+protocol+endpoint)
+		chance := ""
 		if left := int64(len(endpoints) - i); left > 1 { // the kernel stores the probability in 31 bits
 			bits := (1<<31 + left/2) / left
 			chance = fmt.Sprintf(" -m statistic --mode random --probability 0.%011d", (bits*48828125+1<<19)>>20)

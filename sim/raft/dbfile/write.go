@@ -104,7 +104,8 @@ func keyBucketRecords(store *mvcc.Snapshot, convert func([]byte) []byte) (record
 		if kv.ModRevision != main {
 			main, sub = kv.ModRevision, 0
 		}
-		key, value := revisionKey(main, sub), protoMessage{}.appendBytes(fieldKey, kv.Key)
+		key := revisionKey(main, sub)
+		value := protoMessage{}.appendBytes(fieldKey, kv.Key)
 		if kv.Version == 0 {
 			key = append(key, tombstoneMarker)
 		} else {

@@ -216,7 +216,8 @@ func (h *watchHub) markAllUnsynced() {
 // notify delivers the changes of one transaction to the watchers of their keys.
 func (h *watchHub) notify(changes []keyChange) {
 	for i := range changes {
-		key, revision := unsafeString(changes[i].kv.Key), changes[i].revision()
+		key := unsafeString(changes[i].kv.Key)
+		revision := changes[i].revision()
 		if g := h.singleKeyGroups[key]; g != nil {
 			h.markGroupAffected(g, i, revision)
 		}

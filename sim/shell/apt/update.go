@@ -99,7 +99,8 @@ func aptCache(c *programCall) int {
 	}
 	m := c.Env.Machine
 	for _, name := range c.Args[2:] {
-		newest, installed := candidateVersion(m, name), installedVersion(m, name)
+		newest := candidateVersion(m, name)
+		installed := installedVersion(m, name)
 		switch {
 		case newest == "":
 			c.Failf(0, "N: Unable to locate package %s", name)
@@ -139,7 +140,8 @@ func gpg(c *programCall) int {
 		return c.Failf(2, "gpg: only gpg --dearmor [--yes] [-o FILE] is modelled by ksim")
 	}
 	key, ok := c.ReadInputs(f.Args())
-	disk, path := c.Env.Machine.Disk(), c.Env.PathOnMachine(*to)
+	disk := c.Env.Machine.Disk()
+	path := c.Env.PathOnMachine(*to)
 	switch {
 	case !ok || !strings.HasPrefix(key, "-----BEGIN PGP"):
 		return c.Failf(2, "gpg: no valid OpenPGP data found.")

@@ -106,7 +106,8 @@ func (r *perfRun) prepare(cmd *command) error {
 
 // measure issues writes for perfCheckDuration. Slow clients apply backpressure to later writes.
 func (r *perfRun) measure() {
-	began, random := r.proc.Now(), r.proc.Kernel().Rand("etcdctl check perf")
+	began := r.proc.Now()
+	random := r.proc.Kernel().Rand("etcdctl check perf")
 	r.errorCounts, r.activeClients = map[string]int{}, len(r.clients)
 	done := sim.NewFuture[bool]()
 	for _, client := range r.clients {

@@ -391,7 +391,8 @@ func (c *invocation) defragFile(dir string) error {
 	}
 	c.syncFile(full)
 	c.logInfo("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+file+") successfully")
-	size, inUse := smaller.SizeWithoutHash(), smaller.SizeInUse()
+	size := smaller.SizeWithoutHash()
+	inUse := smaller.SizeInUse()
 	c.logInfo("backend/backend.go:592", "finished defragmenting directory", fmt.Sprintf(`{"path": %q, `+
 		`"current-db-size-bytes-diff": %d, "current-db-size-bytes": %d, "current-db-size": %q, `+
 		`"current-db-size-in-use-bytes-diff": %d, "current-db-size-in-use-bytes": %d, "current-db-size-in-use": %q, `+

@@ -100,7 +100,8 @@ func (c *invocation) formatPeer(s *clientSpec, member string) string {
 
 // grpcMethod returns the full gRPC method name of a request.
 func grpcMethod(request any) string {
-	service, name := "Maintenance", strings.TrimSuffix(strings.TrimPrefix(fmt.Sprintf("%T", request), "*raft."), "Request")
+	service := "Maintenance"
+	name := strings.TrimSuffix(strings.TrimPrefix(fmt.Sprintf("%T", request), "*raft."), "Request")
 	switch request.(type) {
 	case *raft.RangeRequest, *raft.PutRequest, *raft.TxnRequest, *raft.DeleteRangeRequest:
 		service = "KV"

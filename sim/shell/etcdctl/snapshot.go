@@ -118,7 +118,8 @@ func (c *invocation) saveSnapshot(s *clientSpec, name string, within time.Durati
 
 // receiveSnapshot streams a member's database into a temporary file and renames that to name.
 func (c *invocation) receiveSnapshot(client *raft.Client, s *clientSpec, name string, within time.Duration) (version string, err error) {
-	disk, part := c.Env.Machine.Disk(), c.Env.PathOnMachine(name+".part")
+	disk := c.Env.Machine.Disk()
+	part := c.Env.PathOnMachine(name + ".part")
 	c.log("info", "", c.logCallerLocation("snapshot/v3_snapshot.go", 83, 65), "created temporary db file", "path", name+".part")
 	began := c.proc.Now()
 	r, err := sendRequest[*raft.SnapshotResponse](c, client, &raft.SnapshotRequest{}, within)

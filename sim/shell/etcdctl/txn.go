@@ -181,7 +181,8 @@ type txnResult raft.TxnResponse
 // opResult returns the result of the transaction's i-th operation, whose header contains only the revision
 // (etcdserver/txn/txn.go).
 func (r *txnResult) opResult(i int) printableResult {
-	op, header := &r.Responses[i], raft.ResponseHeader{Revision: r.Header.Revision}
+	op := &r.Responses[i]
+	header := raft.ResponseHeader{Revision: r.Header.Revision}
 	switch {
 	case op.Range != nil:
 		answer := *op.Range

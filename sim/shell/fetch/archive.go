@@ -60,7 +60,8 @@ func tar(c *programCall) int {
 	f.Bool("no-same-owner", false, "")
 	f.Bool("no-same-permissions", false, "")
 	zipped := f.BoolP("gzip", "z", false, "")
-	verbose, strip := f.BoolP("verbose", "v", false, ""), f.Int("strip-components", 0, "")
+	verbose := f.BoolP("verbose", "v", false, "")
+	strip := f.Int("strip-components", 0, "")
 	file, dir := f.StringP("file", "f", "-", ""), f.StringP("directory", "C", ".", "")
 	err := f.Parse(args)
 	switch {
@@ -214,7 +215,8 @@ func (a *archive) forEachMember(c *programCall, wanted []string, do func(archive
 // extractFile replaces the named file with content, or creates a directory if content is nil. It returns
 // hardware.ErrNoSpace if the disk is full.
 func extractFile(c *programCall, name string, content hardware.FileContent, executable bool) error {
-	disk, full := c.Env.Machine.Disk(), c.Env.PathOnMachine(name)
+	disk := c.Env.Machine.Disk()
+	full := c.Env.PathOnMachine(name)
 	if content == nil {
 		disk.MakeDir(full)
 		return nil

@@ -232,7 +232,8 @@ func (r *resolver) usesSimulatedNetwork(server string) bool {
 // lookUp returns a server's answer for a fully qualified name. Only the cluster's DNS servers resolve the cluster
 // domain.
 func (r *resolver) lookUp(server, full string) dnsAnswer {
-	found, cluster := dnsAnswer{name: full}, admin.ClusterOf(r.Env)
+	found := dnsAnswer{name: full}
+	cluster := admin.ClusterOf(r.Env)
 	domain, forwarded := "cluster.local", true
 	if config := cluster.DNSConfig(r.responder); r.responder != "" && config != nil {
 		domain, forwarded = config.Route(full)

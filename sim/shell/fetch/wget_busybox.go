@@ -17,7 +17,8 @@ import (
 // any error.
 func busyboxWget(c *programCall) int {
 	f := pflag.NewFlagSet("wget", pflag.ContinueOnError)
-	quiet, spider := f.BoolP("quiet", "q", false, ""), f.Bool("spider", false, "")
+	quiet := f.BoolP("quiet", "q", false, "")
+	spider := f.Bool("spider", false, "")
 	headers := f.BoolP("server-response", "S", false, "")
 	f.BoolP("continue", "c", false, "")
 	unchecked := f.Bool("no-check-certificate", false, "")

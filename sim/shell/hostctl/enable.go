@@ -96,7 +96,8 @@ func (r *systemdCommand) isEnabled() int {
 
 // handleOtherUnitType applies a verb to a unit that is not a service. Only masking swap has an effect.
 func (r *systemdCommand) handleOtherUnitType(verb string) int {
-	disk, link := r.Env.Machine.Disk(), systemd.UnitDir+"/"+r.unit
+	disk := r.Env.Machine.Disk()
+	link := systemd.UnitDir + "/" + r.unit
 	isSwap := r.unit == "swap.target" || strings.HasSuffix(r.unit, ".swap")
 	switch {
 	case isSwap && verb == "mask":

@@ -36,7 +36,8 @@ func processAndNetworkPrograms() []*program.Program {
 
 func uptime(c *programCall) int {
 	m := c.Env.Machine
-	up, now := c.Proc.Now().Sub(m.BootTime()), m.Clock().Now().UTC()
+	up := c.Proc.Now().Sub(m.BootTime())
+	now := m.Clock().Now().UTC()
 	hours, minutes := int(up.Hours()), int(up.Minutes())%60
 	length := fmt.Sprintf("%2d:%02d", hours%24, minutes)
 	if hours%24 == 0 {

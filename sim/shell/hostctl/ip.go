@@ -27,7 +27,8 @@ func abbreviates(word string, keywords ...string) bool {
 }
 
 func runIPCommand(c *programCall) int {
-	ip, words := &ipCommand{programCall: c, machine: c.Env.Machine}, c.Args[1:]
+	ip := &ipCommand{programCall: c, machine: c.Env.Machine}
+	words := c.Args[1:]
 	for ; len(words) > 0 && strings.HasPrefix(words[0], "-"); words = words[1:] {
 		switch option := strings.TrimLeft(words[0], "-"); {
 		case option == "4":

@@ -62,7 +62,8 @@ func (t *firewallTable) blocksConnection(p hardware.Packet) bool {
 // commonly use, and the addresses and ports of the rules that name pods.
 func (t *firewallTable) blocksProbes(pods netip.Prefix) bool {
 	bridge := pods.Addr().Next()
-	addresses, ports := []netip.Addr{bridge.Next()}, []int{80, 8080, 8181}
+	addresses := []netip.Addr{bridge.Next()}
+	ports := []int{80, 8080, 8181}
 	for _, chain := range t.chains {
 		for _, r := range chain.rules {
 			for _, network := range [...]match[netip.Prefix]{r.source, r.destination} {

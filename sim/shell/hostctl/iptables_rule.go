@@ -105,7 +105,8 @@ func parseRules(m *hardware.Machine, words []string) ([]*firewallRule, error) {
 		}
 		option := words[0]
 		words = words[1:]
-		value, hasValue := "", len(words) > 0 && option != "--syn" && (option == "--comment" || !strings.HasPrefix(words[0], "-"))
+		value := ""
+		hasValue := len(words) > 0 && option != "--syn" && (option == "--comment" || !strings.HasPrefix(words[0], "-"))
 		if hasValue {
 			value, words = words[0], words[1:]
 		}
@@ -286,7 +287,8 @@ func parsePort(text string) (port int, ok bool) {
 
 // parseStates parses conntrack states, and returns them in the order in which iptables prints them.
 func parseStates(text string) ([]string, error) {
-	all, given := []string{"INVALID", "NEW", "RELATED", "ESTABLISHED", "UNTRACKED"}, strings.Split(strings.ToUpper(text), ",")
+	all := []string{"INVALID", "NEW", "RELATED", "ESTABLISHED", "UNTRACKED"}
+	given := strings.Split(strings.ToUpper(text), ",")
 	for _, state := range given {
 		if !slices.Contains(all, state) {
 			return nil, fmt.Errorf("Bad ctstate %q", state)

@@ -211,7 +211,9 @@ func (t *firewallTable) formatList(c *firewallChain, f listFormat) string {
 		anyInterface, anywhere = "*", "0.0.0.0/0"
 	}
 	for i, r := range c.rules {
-		protocol, source, destination := cmp.Or(r.protocol.value, "all"), anywhere, anywhere
+		protocol := cmp.Or(r.protocol.value, "all")
+		source := anywhere
+		destination := anywhere
 		if number, known := protocolNumbers()[protocol]; known && f.numeric { // as in iptables 1.8.9 and 1.8.10
 			protocol = strconv.Itoa(number)
 		}

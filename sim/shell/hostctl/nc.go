@@ -20,7 +20,8 @@ func runNetcat(c *programCall) int {
 	only, verbose := f.BoolP("zero", "z", false, ""), f.BoolP("verbose", "v", false, "")
 	f.BoolP("numeric", "n", false, "")
 	f.BoolP("tcp", "t", false, "")
-	udp, seconds := f.BoolP("udp", "u", false, ""), f.IntP("wait", "w", 0, "")
+	udp := f.BoolP("udp", "u", false, "")
+	seconds := f.IntP("wait", "w", 0, "")
 	if err := f.Parse(c.Args[1:]); err != nil {
 		return c.Failf(1, "nc: %v (or not modelled by ksim)", err)
 	}

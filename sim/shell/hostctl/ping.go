@@ -25,7 +25,8 @@ type pingRun struct {
 
 func ping(c *programCall) int {
 	f := pflag.NewFlagSet("ping", pflag.ContinueOnError)
-	count, quiet := f.IntP("count", "c", 0, ""), f.BoolP("quiet", "q", false, "")
+	count := f.IntP("count", "c", 0, "")
+	quiet := f.BoolP("quiet", "q", false, "")
 	every, linger := f.StringP("interval", "i", "1", ""), f.StringP("timeout", "W", "10", "")
 	deadline := f.StringP("deadline", "w", "0", "")
 	f.BoolP("numeric", "n", false, "")
@@ -43,7 +44,8 @@ func ping(c *programCall) int {
 			return c.Failf(2, "ping: invalid argument: '%s'", text)
 		}
 	}
-	interval, limit := max(seconds[0], time.Millisecond), seconds[2]
+	interval := max(seconds[0], time.Millisecond)
+	limit := seconds[2]
 	address, err := fetch.ResolveHost(c, f.Arg(0))
 	switch {
 	case err != nil && c.Env.UsesBusyBox:
@@ -51,7 +53,8 @@ func ping(c *programCall) int {
 	case err != nil:
 		return c.Failf(2, "ping: %s: %v", f.Arg(0), err)
 	}
-	p, began := &pingRun{programCall: c, quiet: *quiet}, c.Proc.Now()
+	p := &pingRun{programCall: c, quiet: *quiet}
+	began := c.Proc.Now()
 	var lasted time.Duration
 	for (*count == 0 || p.sent < *count) && !c.ReaderClosed() {
 		due := began.Add(time.Duration(p.sent) * interval)

@@ -34,7 +34,8 @@ func (i *initRun) workflow() *workflow {
 	minor := i.version.Minor
 	kubelet := []phase{{"kubelet-start", i.startKubelet}}
 	credentials := slices.Concat(i.certsPhases(), i.kubeconfigPhases())
-	components, etcd := i.controlPlanePhases(), []phase{{"etcd/local", i.etcdPhase}}
+	components := i.controlPlanePhases()
+	etcd := []phase{{"etcd/local", i.etcdPhase}}
 	list := []phase{{"preflight", i.preflight}}
 	switch {
 	case minor < 19:

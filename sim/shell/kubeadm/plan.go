@@ -188,7 +188,8 @@ func (u *upgrade) printComponentConfigs(w *tabwriter.Writer) {
 // printSummaryPlan prints the upgrade plan of older releases, which counts kubelets by version instead of listing
 // nodes.
 func (u *upgrade) printSummaryPlan(w *tabwriter.Writer, now *api.Release, nodes []*corev1.Node, what, dns string) {
-	to, header := u.targetRelease.Version(), "COMPONENT\tCURRENT\tTARGET"
+	to := u.targetRelease.Version()
+	header := "COMPONENT\tCURRENT\tTARGET"
 	names := []string{"kubelet", apiServerComponentName, "kube-controller-manager", "kube-scheduler", "kube-proxy", "CoreDNS", "etcd"}
 	if u.version.Minor < 21 {
 		header = "COMPONENT\tCURRENT\tAVAILABLE"

@@ -148,7 +148,8 @@ func parseFullVersion(text string) (*api.Release, error) {
 
 // readClusterConfig connects to the cluster and checks that this kubeadm supports its configuration.
 func (u *upgrade) readClusterConfig() error {
-	old, tag := u.version.Minor < firstMinorWithUpgradePhases, "upgrade"
+	old := u.version.Minor < firstMinorWithUpgradePhases
+	tag := "upgrade"
 	if old {
 		tag = u.configLogPrefix()
 		u.Printf("[preflight] Running pre-flight checks.\n")
@@ -272,7 +273,8 @@ func (u *upgrade) pullImages() {
 
 // runConfigImages implements kubeadm config images list and pull.
 func (r *invocation) runConfigImages() error {
-	release, registry := r.version, r.stringFlag("image-repository")
+	release := r.version
+	registry := r.stringFlag("image-repository")
 	version := r.stringFlag("kubernetes-version")
 	file, err := r.readConfig()
 	if err != nil {

@@ -40,7 +40,9 @@ func (r *invocation) takePhaseOperands(w *workflow) (bool, error) {
 	if len(r.operands) == 0 || r.operands[0] != "phase" {
 		return false, nil
 	}
-	command, name, rest := "kubeadm "+w.command+" phase", "", r.operands[1:]
+	command := "kubeadm " + w.command + " phase"
+	name := ""
+	rest := r.operands[1:]
 	for name == "" || slices.ContainsFunc(w.phases, func(p phase) bool { return strings.HasPrefix(p.name, name+"/") }) {
 		if len(rest) == 0 {
 			return true, fmt.Errorf("missing subcommand; %q is not meant to be run on its own", command)

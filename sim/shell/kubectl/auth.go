@@ -34,7 +34,8 @@ func runWhoAmI(k *kubectl, args []string) error {
 	case k.hasFlag("output"):
 		return k.printResult(review, "", dryRunNone)
 	}
-	w, user := output.NewTabWriter(k.Stdout), &review.Status.UserInfo
+	w := output.NewTabWriter(k.Stdout)
+	user := &review.Status.UserInfo
 	defer w.Flush()
 	fmt.Fprintf(w, "ATTRIBUTE\tVALUE\nUsername\t%s\n", user.Username)
 	if user.UID != "" {

@@ -114,7 +114,8 @@ func (k *kubectl) copyFromPod(from fileSpec, to string) error {
 	if err != nil {
 		return err
 	}
-	absolute, found := path.IsAbs(from.path), pathExists(remoteTar, from.path)
+	absolute := path.IsAbs(from.path)
+	found := pathExists(remoteTar, from.path)
 	switch {
 	case remoteTar.UsesBusyBox && !found:
 		k.Printf("tar: %s: No such file or directory\ntar: error exit delayed from previous errors\n", from.path)

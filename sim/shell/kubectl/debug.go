@@ -125,7 +125,8 @@ func (d *debugger) debug(name string) error {
 // randomSuffix returns five random characters for a generated name.
 func (d *debugger) randomSuffix() string {
 	const alphabet = "bcdfghjklmnpqrstvwxz2456789" // the alphabet of apimachinery's pkg/util/rand
-	random, letters := d.proc.Kernel().Rand("kubectl"), make([]byte, 5)
+	random := d.proc.Kernel().Rand("kubectl")
+	letters := make([]byte, 5)
 	for i := range letters {
 		letters[i] = alphabet[random.IntN(len(alphabet))]
 	}

@@ -149,7 +149,8 @@ func kubeconfigErrorf(format string, args ...any) error {
 
 // resolve looks up the server, user and namespace. Empty arguments default to the current context's values.
 func (c *kubeconfig) resolve(context, cluster, user string) (resolvedContext, error) {
-	at, named := resolvedContext{namespace: metav1.NamespaceDefault}, user
+	at := resolvedContext{namespace: metav1.NamespaceDefault}
+	named := user
 	name := context
 	if name == "" {
 		name = c.CurrentContext

@@ -102,7 +102,8 @@ func (b *backupper) backUpResource(resource *api.Resource) {
 
 // recordError logs an error and counts it, which makes the backup PartiallyFailed.
 func (b *backupper) recordError(resource *api.Resource, message string, err error) {
-	entry, fields := fmt.Sprintf(" resource: /%s message: /%s", resource, message), " resource="+resource.String()
+	entry := fmt.Sprintf(" resource: /%s message: /%s", resource, message)
+	fields := " resource=" + resource.String()
 	if err != nil {
 		entry += " error: /" + err.Error()
 		fields = fmt.Sprintf(" error=%q%s", err, fields)

@@ -295,7 +295,8 @@ func (r *restorer) create(resource *api.Resource, obj api.Object) error {
 // handleExisting applies the existing resource policy to an object that the cluster already has, and returns the outcome.
 func (r *restorer) handleExisting(resource *api.Resource, existing, obj api.Object) string {
 	key := itemKey{resource.String(), obj.GetNamespace(), obj.GetName()}
-	policy, labeled := r.restore.existingResourcePolicy, r.withRestoreLabels(existing)
+	policy := r.restore.existingResourcePolicy
+	labeled := r.withRestoreLabels(existing)
 	same := func(other api.Object) bool {
 		return slices.Equal(restorableJSON(resource, labeled), restorableJSON(resource, r.withRestoreLabels(other)))
 	}

@@ -23,7 +23,8 @@ func (r *runner) runInteractive(login *program.NestedShell, name string, io prog
 	outer := tty.Interrupt
 	defer func() { tty.Interrupt = outer }()
 	for !shell.Exited && (login.IsAlive == nil || login.IsAlive()) {
-		command, done := r.proc.Scope().Child("command"), sim.NewFuture[bool]()
+		command := r.proc.Scope().Child("command")
+		done := sim.NewFuture[bool]()
 		tty.Interrupt = func() {
 			command.Kill("interrupted")
 			done.Resolve(false, nil)

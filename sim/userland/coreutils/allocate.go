@@ -49,7 +49,8 @@ func openForWriting(c *programCall, name string) (file *hardware.LargeFile, prob
 
 func truncate(c *programCall) int {
 	o := newCommandFlags(c)
-	sizeText, noCreate := o.StringP("size", "s", "", ""), o.defineBool("c", "no-create")
+	sizeText := o.StringP("size", "s", "", "")
+	noCreate := o.defineBool("c", "no-create")
 	names, ok := o.parse(1)
 	if !ok {
 		return 1
@@ -125,7 +126,8 @@ func fallocate(c *programCall) int {
 	if problem != "" {
 		return c.Failf(1, "fallocate: cannot open %s: %s", names[0], problem)
 	}
-	disk, full := c.Env.Machine.Disk(), c.Env.PathOnMachine(names[0])
+	disk := c.Env.Machine.Disk()
+	full := c.Env.PathOnMachine(names[0])
 	extents := resized(file, size)
 	for i := range extents {
 		extents[i].Hole = false

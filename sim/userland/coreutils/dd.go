@@ -119,7 +119,8 @@ func dd(c *programCall) int {
 
 // copyToFile copies the input into the output file, whose content was old, and returns how many bytes it has written.
 func (o *ddOptions) copyToFile(c *programCall, input *program.Pipe, old *hardware.LargeFile) (written int64, err error) {
-	disk, full := c.Env.Machine.Disk(), c.Env.PathOnMachine(o.to)
+	disk := c.Env.Machine.Disk()
+	full := c.Env.PathOnMachine(o.to)
 	start := o.bytes(o.seek)
 	if o.appends && o.keepsRest {
 		start = old.Size()

@@ -31,7 +31,8 @@ type duRun struct {
 }
 
 func du(c *programCall) int {
-	o, u := newCommandFlags(c), &duRun{programCall: c, unit: 1 << 10}
+	o := newCommandFlags(c)
+	u := &duRun{programCall: c, unit: 1 << 10}
 	o.BoolVarP(&u.all, "all", "a", false, "")
 	o.BoolVarP(&u.humanReadable, "human-readable", "h", false, "")
 	o.BoolVar(&u.apparent, "apparent-size", false, "")
@@ -71,7 +72,8 @@ func du(c *programCall) int {
 
 // measureDiskUsage returns the disk usage of a file or directory in bytes, and prints the lines that the options call for.
 func (u *duRun) measureDiskUsage(name string, depth int) (bytes int64) {
-	disk, full := u.Env.Machine.Disk(), u.Env.PathOnMachine(name)
+	disk := u.Env.Machine.Disk()
+	full := u.Env.PathOnMachine(name)
 	dir := u.Env.IsDir(full)
 	switch {
 	case dir:

@@ -182,7 +182,8 @@ func cp(c *programCall) int {
 	}
 	status, disk := 0, c.Env.Machine.Disk()
 	for _, name := range from {
-		full, into := c.Env.PathOnMachine(name), destinationPath(c, name, to)
+		full := c.Env.PathOnMachine(name)
+		into := destinationPath(c, name, to)
 		if *verbose && disk.Exists(full) {
 			c.Printf("'%s' -> '%s'\n", name, into)
 		}
@@ -236,7 +237,8 @@ func mv(c *programCall) int {
 	}
 	status := 0
 	for _, name := range from {
-		full, into := c.Env.PathOnMachine(name), destinationPath(c, name, to)
+		full := c.Env.PathOnMachine(name)
+		into := destinationPath(c, name, to)
 		if full == into {
 			status = c.Failf(1, "mv: '%s' and '%s' are the same file", name, to)
 		} else if strings.HasPrefix(into, full+"/") {

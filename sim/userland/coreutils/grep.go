@@ -50,7 +50,8 @@ func grep(c *programCall) int {
 	o.IntVarP(&g.afterContext, "after-context", "A", 0, "")
 	o.IntVarP(&g.beforeContext, "before-context", "B", 0, "")
 	o.IntVarP(&g.maxCount, "max-count", "m", 0, "")
-	contextLines, patterns := o.IntP("context", "C", 0, ""), o.StringArrayP("regexp", "e", nil, "")
+	contextLines := o.IntP("context", "C", 0, "")
+	patterns := o.StringArrayP("regexp", "e", nil, "")
 	files := o.StringArrayP("file", "f", nil, "")
 	args, ok := o.parse(exitCodeSeriousError)
 	if !ok {

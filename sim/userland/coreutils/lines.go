@@ -22,7 +22,8 @@ import (
 
 func seq(c *programCall) int {
 	o := newCommandFlags(c)
-	separator, wide := o.StringP("separator", "s", "\n", ""), o.defineBool("w", "equal-width")
+	separator := o.StringP("separator", "s", "\n", "")
+	wide := o.defineBool("w", "equal-width")
 	args := slices.Clone(c.Args[1:])
 	var options []string
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") && strings.Trim(args[0], "-0123456789") != "" {
@@ -167,7 +168,8 @@ func boolToInt(condition bool) int {
 
 func runBase64(c *programCall) int {
 	o := newCommandFlags(c)
-	decode, wrap := o.defineBool("d", "decode"), o.IntP("wrap", "w", 76, "")
+	decode := o.defineBool("d", "decode")
+	wrap := o.IntP("wrap", "w", 76, "")
 	files, ok := o.parse(1)
 	if !ok {
 		return 1
@@ -339,7 +341,8 @@ func alignColumns(lines []string, separator string) []string {
 // paste merges corresponding lines of several files or, with -s, joins all lines of each file.
 func paste(c *programCall) int {
 	o := newCommandFlags(c)
-	serial, delimiter := o.defineBool("s", "serial"), o.StringP("delimiters", "d", "\t", "")
+	serial := o.defineBool("s", "serial")
+	delimiter := o.StringP("delimiters", "d", "\t", "")
 	files, ok := o.parse(1)
 	if !ok {
 		return 1

@@ -13,7 +13,8 @@ func mktemp(c *programCall) int {
 	o := newCommandFlags(c)
 	directory, dry := o.defineBool("d", "directory"), o.defineBool("u", "dry-run")
 	o.defineBool("q", "quiet")
-	inTemporary, dir := o.defineBool("t", "temporary"), o.StringP("tmpdir", "p", "", "")
+	inTemporary := o.defineBool("t", "temporary")
+	dir := o.StringP("tmpdir", "p", "", "")
 	o.Lookup("tmpdir").NoOptDefVal = "/tmp"
 	suffix := o.String("suffix", "", "")
 	for i, arg := range c.Args {

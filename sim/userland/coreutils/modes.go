@@ -112,7 +112,8 @@ func ln(c *programCall) int {
 		kind = "symbolic"
 	}
 	for _, name := range names[:len(names)-1] {
-		full, link := c.Env.PathOnMachine(name), destinationPath(c, name, to)
+		full := c.Env.PathOnMachine(name)
+		link := destinationPath(c, name, to)
 		symlink := hardware.Symlink{Target: name}
 		if *symbolic { // a symbolic link's target is relative to the link's directory
 			full = resolvePathInDir(c, path.Dir(link), name)

@@ -151,7 +151,8 @@ func translateYqTerm(t *gojq.Term) error {
 			continue
 		}
 		// In yq, [] keeps the order of a map, and yields nothing for a missing value.
-		before, each := *t, &gojq.Term{Type: gojq.TermTypeFunc, Func: &gojq.Func{Name: "_yq_each"}}
+		before := *t
+		each := &gojq.Term{Type: gojq.TermTypeFunc, Func: &gojq.Func{Name: "_yq_each"}}
 		*t = gojq.Term{Type: gojq.TermTypeQuery,
 			Query: &gojq.Query{Left: &gojq.Query{Term: &before}, Op: gojq.OpPipe, Right: &gojq.Query{Term: each}}}
 	}

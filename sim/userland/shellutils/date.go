@@ -20,7 +20,8 @@ func date(c *program.Call) int {
 	flags.BoolP("utc", "u", false, "") // ignored: all machines use UTC
 	at, iso := flags.StringP("date", "d", "", ""), flags.StringP("iso-8601", "I", "", "")
 	flags.Lookup("iso-8601").NoOptDefVal = "date"
-	rfc, set := flags.BoolP("rfc-email", "R", false, ""), flags.StringP("set", "s", "", "")
+	rfc := flags.BoolP("rfc-email", "R", false, "")
+	set := flags.StringP("set", "s", "", "")
 	args := slices.Clone(c.Args[1:])
 	for i, arg := range args {
 		if strings.HasPrefix(arg, "-I") && len(arg) > 2 {

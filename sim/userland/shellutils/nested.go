@@ -64,7 +64,8 @@ func parseWrapperFlags(c *program.Call, flags *pflag.FlagSet) (command []string,
 // env runs a command in a modified environment. Without a command, it prints the environment.
 func env(c *program.Call) int {
 	flags := pflag.NewFlagSet("env", pflag.ContinueOnError)
-	without, none := flags.StringArrayP("unset", "u", nil, ""), flags.BoolP("ignore-environment", "i", false, "")
+	without := flags.StringArrayP("unset", "u", nil, "")
+	none := flags.BoolP("ignore-environment", "i", false, "")
 	args, ok := parseWrapperFlags(c, flags)
 	if !ok {
 		return exitWrapperFailed
@@ -119,7 +120,8 @@ func timeout(c *program.Call) int {
 	if limit == 0 {
 		limit = sim.NoTimeout
 	}
-	scope, done := c.Proc.Scope().Child("timeout"), sim.NewFuture[int]()
+	scope := c.Proc.Scope().Child("timeout")
+	done := sim.NewFuture[int]()
 	cause := c.Proc.Kernel().Cause()
 	scope.Go("timeout", func(p *sim.Proc) {
 		p.SetCause(cause)

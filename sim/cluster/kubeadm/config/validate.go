@@ -55,7 +55,8 @@ func (c *ClusterConfiguration) Validate() error {
 		}
 	}
 	for _, name := range c.APIServer.CertSANs {
-		plain, wildcard := validation.IsDNS1123Subdomain(name), validation.IsWildcardDNS1123Subdomain(name)
+		plain := validation.IsDNS1123Subdomain(name)
+		wildcard := validation.IsWildcardDNS1123Subdomain(name)
 		if len(plain) > 0 && len(wildcard) > 0 && !IsIPAddress(name) {
 			errs = append(errs, field.Invalid(field.NewPath("apiServer", "certSANs"), name, "altname is not a valid IP address, DNS "+
 				"label or a DNS label with subdomain wildcards: "+strings.Join(slices.Concat(plain, wildcard), "; ")))

@@ -367,7 +367,8 @@ var reservedLabels = [...]string{discoveryv1.LabelServiceName, discoveryv1.Label
 
 // labels returns the desired labels of slice, and whether the labels copied from its Service need updating.
 func (r *Reconciler) labels(service *corev1.Service, slice *discoveryv1.EndpointSlice) (map[string]string, bool) {
-	labels, has := map[string]string{}, maps.Clone(slice.Labels)
+	labels := map[string]string{}
+	has := maps.Clone(slice.Labels)
 	maps.Copy(labels, service.Labels)
 	for _, key := range reservedLabels {
 		delete(labels, key)

@@ -320,7 +320,8 @@ func (pl *DefaultPreemption) earliestVictimStartTime(c *preemptionCandidate) int
 	if !pl.features.BreakVictimTiesByAge {
 		return 0
 	}
-	highest, earliest := fwk.PodPriority(c.victims[0]), pl.podStartTime(c.victims[0])
+	highest := fwk.PodPriority(c.victims[0])
+	earliest := pl.podStartTime(c.victims[0])
 	for _, victim := range c.victims {
 		switch p := fwk.PodPriority(victim); {
 		case p > highest:

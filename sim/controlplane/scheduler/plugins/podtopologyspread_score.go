@@ -170,7 +170,8 @@ func (pl *PodTopologySpread) ScoreNodes(state *fwk.CycleState, _ *fwk.PodInfo, n
 		domains := s.domains[i]
 		counts := s.podCountsPerDomain[i]
 		table := s.podCountsPerNode[i]
-		weight, skew := s.constraintWeights[i], uint64(s.constraints[i].maxSkew-1)<<32
+		weight := s.constraintWeights[i]
+		skew := uint64(s.constraints[i].maxSkew-1) << 32
 		if pl.features.ScoreSpreadByPodShare { // each pod has a weight of one, regardless of the number of domains
 			weight, skew = 1<<32, 0
 		}

@@ -34,7 +34,8 @@ type swaggerDocumented interface{ SwaggerDoc() map[string]string }
 // stableAPITypes returns the kinds in the stable API groups, keyed by schema name. It is needed for the list types, which
 // ksim's resources do not refer to.
 func stableAPITypes() map[string]swaggerDocumented {
-	scheme, groups := runtime.NewScheme(), runtime.NewSchemeBuilder(
+	scheme := runtime.NewScheme()
+	groups := runtime.NewSchemeBuilder(
 		admissionregistrationv1.AddToScheme, appsv1.AddToScheme, autoscalingv1.AddToScheme,
 		autoscalingv2.AddToScheme, batchv1.AddToScheme, certificatesv1.AddToScheme, coordinationv1.AddToScheme,
 		corev1.AddToScheme, discoveryv1.AddToScheme, eventsv1.AddToScheme, flowcontrolv1.AddToScheme,

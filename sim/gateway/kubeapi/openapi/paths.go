@@ -112,7 +112,8 @@ func (w *documentBuilder) defineKindSchema(e *endpoint) string {
 }
 
 func (w *documentBuilder) addVerbs(e *endpoint, verbs []string) {
-	root, scope := discovery.GroupVersionPath(e.groupVersion), ""
+	root := discovery.GroupVersionPath(e.groupVersion)
+	scope := ""
 	if e.resource.Namespaced {
 		root, scope = root+"/namespaces/{namespace}", "Namespaced"
 	}

@@ -132,7 +132,8 @@ func (w *documentBuilder) setScalarType(s jsonObject, t reflect.Type) {
 }
 
 func (w *documentBuilder) propertySchema(f *explain.Field) jsonObject {
-	s, m := w.schemaFor(f.Type), w.fieldMarkers.OfField(f.DeclaredIn, f.Name)
+	s := w.schemaFor(f.Type)
+	m := w.fieldMarkers.OfField(f.DeclaredIn, f.Name)
 	setIfNotEmpty(s, "enum", f.EnumValues)
 	setIfNotEmpty(s, "x-kubernetes-list-type", m.ListType)
 	setIfNotEmpty(s, "x-kubernetes-list-map-keys", m.ListMapKeys)

@@ -126,7 +126,8 @@ type webSocketChannels struct{ webSocket }
 // openWebSocket signals that the connection is ready by sending an empty message on the first channel that the client
 // reads.
 func openWebSocket(conn *upgradedConn, options url.Values) execChannels {
-	w, first := &webSocketChannels{webSocket{conn: conn}}, byte(stdoutChannel)
+	w := &webSocketChannels{webSocket{conn: conn}}
+	first := byte(stdoutChannel)
 	for first < errorChannel && !options.Has(channelNames[first]) {
 		first++
 	}

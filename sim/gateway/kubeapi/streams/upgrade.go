@@ -37,7 +37,8 @@ type handshake struct {
 
 // negotiateSubprotocol selects the first subprotocol offered by the client that is supported for its upgrade type.
 func (s *Stream) negotiateSubprotocol(webSocketProtocols, spdyProtocols []string) (*handshake, error) {
-	requestHeader, h := s.Call.Header, &handshake{header: gateway.Header{"Connection": {"Upgrade"}}}
+	requestHeader := s.Call.Header
+	h := &handshake{header: gateway.Header{"Connection": {"Upgrade"}}}
 	name, supported := "X-Stream-Protocol-Version", spdyProtocols
 	switch upgrade := requestHeader.Get("Upgrade"); {
 	case strings.EqualFold(upgrade, "websocket"):

@@ -66,7 +66,8 @@ func (w *webSocket) readFrame() (first byte, payload []byte, err error) {
 		return b
 	}
 	head := take(2)
-	length, mask := uint64(head[1]&^maskedFrameBit), make([]byte, 4)
+	length := uint64(head[1] &^ maskedFrameBit)
+	mask := make([]byte, 4)
 	switch length {
 	case payloadLength16Marker:
 		length = uint64(binary.BigEndian.Uint16(take(2)))

@@ -104,7 +104,8 @@ func dnsService(minor int, address string) *corev1.Service {
 
 func (c *Config) dnsDeployment(replicas *int32) *appsv1.Deployment {
 	minor := c.KubeadmRelease.Minor
-	labels, one := map[string]string{"k8s-app": dnsLabel}, intstr.FromInt32(1)
+	labels := map[string]string{"k8s-app": dnsLabel}
+	one := intstr.FromInt32(1)
 	d := &appsv1.Deployment{ObjectMeta: systemObjectMeta(coreDNS, "k8s-app", dnsLabel), Spec: appsv1.DeploymentSpec{
 		Replicas: replicas, Selector: &metav1.LabelSelector{MatchLabels: labels},
 		Strategy: appsv1.DeploymentStrategy{Type: appsv1.RollingUpdateDeploymentStrategyType,
@@ -154,7 +155,8 @@ const (
 )
 
 func (c *Config) dnsContainer() corev1.Container {
-	minor, drop := c.KubeadmRelease.Minor, corev1.Capability("all")
+	minor := c.KubeadmRelease.Minor
+	drop := corev1.Capability("all")
 	if minor >= 29 {
 		drop = "ALL"
 	}

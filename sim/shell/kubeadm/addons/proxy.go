@@ -143,7 +143,8 @@ func (c *Config) proxyImage() string {
 }
 
 func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
-	minor, labels := c.KubeadmRelease.Minor, map[string]string{"k8s-app": kubeProxy}
+	minor := c.KubeadmRelease.Minor
+	labels := map[string]string{"k8s-app": kubeProxy}
 	file := corev1.HostPathFileOrCreate
 	host := func(path string, kind *corev1.HostPathType) corev1.VolumeSource {
 		return corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: path, Type: kind}}

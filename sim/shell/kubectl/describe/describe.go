@@ -218,7 +218,8 @@ func (p *describer) event(e *corev1.Event) {
 	case e.Count > 1:
 		age = fmt.Sprintf("%s (x%d over %s)", p.age(e.LastTimestamp), e.Count, age)
 	}
-	source, message := e.Source.Component, strings.TrimSpace(e.Message)
+	source := e.Source.Component
+	message := strings.TrimSpace(e.Message)
 	if source == "" {
 		source = e.ReportingController
 	}

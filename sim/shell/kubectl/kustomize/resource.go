@@ -167,7 +167,8 @@ func containersOf(podSpec object) []object {
 func (r *resource) update(all []*resource, root object, references []reference) {
 	for _, ref := range references {
 		for _, holder := range find(root, ref.path) {
-			kind, name := cmp.Or(ref.kind, textOf(holder, "kind")), textOf(holder, ref.field)
+			kind := cmp.Or(ref.kind, textOf(holder, "kind"))
+			name := textOf(holder, ref.field)
 			namesNamespace := kind == "ServiceAccount" && ref.path == "subjects" || strings.HasSuffix(ref.path, "/service") && !r.isNamespaced()
 			i := slices.IndexFunc(all, func(target *resource) bool {
 				return target.kind() == kind && target.wasNamed(name) &&

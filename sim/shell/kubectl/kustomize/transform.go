@@ -139,7 +139,8 @@ func (r *resource) addLabels(set labelSet) {
 }
 
 func (c replicaCount) apply(all []*resource) error {
-	kinds, found := []string{"Deployment", "ReplicationController", "ReplicaSet", "StatefulSet"}, false
+	kinds := []string{"Deployment", "ReplicationController", "ReplicaSet", "StatefulSet"}
+	found := false
 	for _, r := range all {
 		if r.wasNamed(c.Name) && slices.Contains(kinds, r.kind()) {
 			ensure(r.content, "spec")["replicas"] = c.Count
