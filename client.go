@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -11,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/json"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -89,18 +92,37 @@ func (c *Client) sendWriteRequest(verb api.Verb, subresource string, obj Object)
 	if isNil(obj) {
 		return errNilObject
 	}
+	sent, err := copyForRequest(obj)
+	if err != nil {
+		return err
+	}
 	response, err := c.sendRequest(obj, &api.Request{
 		Verb:        verb,
 		Subresource: subresource,
 		Namespace:   obj.GetNamespace(),
 		Name:        obj.GetName(),
-		Object:      obj.DeepCopyObject().(api.Object), // copied because the API server retains the request object
+		Object:      sent,
 	})
 	if err != nil {
 		return err
 	}
 	deepCopyInto(obj, response.Object)
 	return nil
+}
+
+// copyForRequest copies an object, because the API server keeps what it is sent. An unstructured object is encoded and decoded
+// as with a real client, so that it may hold any value that has a JSON form, such as an int or a []string.
+func copyForRequest(obj Object) (api.Object, error) {
+	u, ok := obj.(*unstructured.Unstructured)
+	if !ok {
+		return obj.DeepCopyObject().(api.Object), nil
+	}
+	encoded, err := json.Marshal(u.Object)
+	if err != nil {
+		return nil, err
+	}
+	sent := &unstructured.Unstructured{}
+	return sent, json.Unmarshal(encoded, &sent.Object)
 }
 
 // sendRequest sends a request for the resource of obj.
@@ -141,12 +163,34 @@ func builtinResource(obj Object) (*api.Resource, error) {
 		return resource, nil
 	}
 	if _, ok := obj.(*unstructured.Unstructured); !ok {
-		return nil, fmt.Errorf("the type %T is unknown to ksim: use an *unstructured.Unstructured", obj)
+		if resource := api.ResourceByKind(reflect.Indirect(reflect.ValueOf(obj)).Type().Name()); resource != nil {
+			return nil, wrongVersionError(resource)
+		}
+		return nil, fmt.Errorf("the type %T is unknown to ksim: for a custom resource, use an *unstructured.Unstructured", obj)
 	}
-	if kind := obj.GetObjectKind().GroupVersionKind(); kind.Kind == "" || kind.Version == "" {
+	kind := obj.GetObjectKind().GroupVersionKind()
+	if kind.Kind == "" || kind.Version == "" {
 		return nil, errors.New("an unstructured object needs an apiVersion and a kind")
 	}
-	return nil, nil
+	if !isBuiltinGroup(kind.Group) {
+		return nil, nil
+	}
+	if resource := api.ResourceByKind(kind.Kind); resource != nil {
+		return nil, wrongVersionError(resource)
+	}
+	return nil, fmt.Errorf("ksim has no kind %q in the built-in version %q", kind.Kind, kind.GroupVersion())
+}
+
+func wrongVersionError(resource *api.Resource) error {
+	return fmt.Errorf("a Controller can use the kind %s only in the version %s, as a %T", resource.GVK.Kind,
+		resource.GVK.GroupVersion(), resource.New())
+}
+
+// isBuiltinGroup reports whether an API group belongs to Kubernetes itself, so that it has no custom resources.
+func isBuiltinGroup(group string) bool {
+	// The group of a CustomResourceDefinition must contain a dot.
+	return !strings.Contains(group, ".") || group == "events.k8s.io" ||
+		slices.ContainsFunc(api.Resources(), func(r *api.Resource) bool { return r.GVK.Group == group })
 }
 
 func isNil(obj Object) bool {

@@ -55,7 +55,7 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := startRunAndControllers(c.scenarioRun, o); err != nil {
+	if _, err := startRunAndControllers(c.scenarioRun, o); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -63,8 +63,9 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 }
 
 // Exec runs a shell command or script on the administrator's machine, and lets virtual time pass until it has ended.
-// The shell has kubectl, etcdctl, ssh, fault, wait and the other commands of "ksim shell". Variables and the working
-// directory carry over to the next call. Standard input is empty.
+// The shell has kubectl, etcdctl, ssh, fault, wait and the other commands of "ksim shell". All calls are typed into the
+// same shell, so its variables, its working directory and options such as "set -e" carry over. After "ssh cp-1" without a
+// command, later calls run on cp-1 until "exit". Standard input is empty.
 //
 // A command that fails is not an error: see [Output.ExitCode]. A command that still runs after [Options.ExecTimeout] is
 // interrupted as by Ctrl-C. Exec then returns its output so far and an error that wraps [ErrTimeout], and the cluster
@@ -206,7 +207,7 @@ func (c *Cluster) withExclusiveAccess(fn func() error) (err error) {
 	if errors.Is(err, runner.ErrInterrupted) {
 		return ErrClosed
 	}
-	return err
+	return withScenarioTime(err, c.scenarioRun)
 }
 
 func (c *Cluster) beginExclusiveCall() error {

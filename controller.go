@@ -33,7 +33,8 @@ type Controller struct {
 	// Machine is where the controller runs, such as "worker-1". The default is "admin", the administrator's machine.
 	Machine string
 	// For is an empty object of the kind to reconcile, such as &corev1.Pod{}. It is watched in all namespaces. For a
-	// custom resource, the controller waits until its CustomResourceDefinition is established.
+	// custom resource, the controller waits until its CustomResourceDefinition is established, and records an event with
+	// the reason "WatchError" every ten seconds until then. [Run] fails if it is still waiting at the end.
 	For Object
 	// Owns lists kinds of objects that the controller creates. When one of them changes, its controlling owner is
 	// reconciled, if that is of the kind For.
@@ -48,7 +49,7 @@ type Controller struct {
 	// in API objects: Go variables survive a simulated crash, which real memory would not.
 	//
 	// If the process dies during a request, that call does not return: a panic unwinds Reconcile, which must not recover
-	// it. Any other panic ends the simulation with an error.
+	// it. Any other panic ends the simulation with an error, and so does runtime.Goexit, which t.Fatal calls.
 	Reconcile func(c *Client, key types.NamespacedName) (requeueAfter time.Duration, err error)
 }
 
@@ -109,8 +110,38 @@ func (c Controller) findMachineInCluster(cluster *spec.ClusterSpec) (spec.Machin
 	return spec.Machine{}, false
 }
 
+// declareOperators tells the simulation which custom resources have a controller, so that it does not report them as only stored.
+func declareOperators(kernel *sim.Kernel, controllers []Controller) {
+	for _, c := range controllers {
+		controlplane.DeclareOperator(kernel, c.For.GetObjectKind().GroupVersionKind().GroupKind())
+	}
+}
+
+// controllerStatus is what is known about a Controller across its restarts.
+type controllerStatus struct {
+	name string
+	// missingKind is the error with which the controller last failed to find a custom resource; nil once it has found it.
+	missingKind error
+}
+
+// errNoMatches is the error for a kind that the API server does not serve.
+var errNoMatches = errors.New("no matches")
+
+// checkControllersStarted returns an error for each controller that is still waiting for a CustomResourceDefinition.
+func checkControllersStarted(statuses []*controllerStatus) error {
+	var errs []error
+	for _, status := range statuses {
+		if status.missingKind != nil {
+			errs = append(errs, fmt.Errorf("controller %q was still waiting for a CustomResourceDefinition when the run ended: %w",
+				status.name, status.missingKind))
+		}
+	}
+	return errors.Join(errs...)
+}
+
 // installController starts a validated controller, and restarts it whenever its machine boots or its process exits.
-func installController(cluster shell.Cluster, c Controller) {
+func installController(cluster shell.Cluster, c Controller) *controllerStatus {
+	status := &controllerStatus{name: c.Name}
 	machineSpec, _ := c.findMachineInCluster(cluster.Spec())
 	machine := cluster.Machine(machineSpec.Name)
 	config := controlplane.ClientConfig{
@@ -125,7 +156,7 @@ func installController(cluster shell.Cluster, c Controller) {
 			return
 		}
 		process := machine.StartProcess(c.Name, func(process *hardware.Process) {
-			running := &controllerProcess{Controller: c, process: process, api: cluster.Client(process, config)}
+			running := &controllerProcess{Controller: c, status: status, process: process, api: cluster.Client(process, config)}
 			process.Go("main", running.main)
 		})
 		boot := machine.Scope()
@@ -135,11 +166,13 @@ func installController(cluster shell.Cluster, c Controller) {
 	if machine.Booted() {
 		start()
 	}
+	return status
 }
 
 // controllerProcess holds the in-memory state of one process of a Controller. The state is lost when the process exits.
 type controllerProcess struct {
 	Controller
+	status          *controllerStatus
 	process         *hardware.Process
 	api             api.Client
 	customResources []*api.Resource // the custom resources that were served at the latest discovery
@@ -165,7 +198,11 @@ func (c *controllerProcess) awaitResource(p *sim.Proc, obj Object) *api.Resource
 	for {
 		resource, err := c.resourceOf(p, obj)
 		if err == nil {
+			c.status.missingKind = nil
 			return resource
+		}
+		if errors.Is(err, errNoMatches) {
+			c.status.missingKind = err
 		}
 		c.process.Scope().Emit(sim.Event{Level: sim.LevelSignificant, Reason: "WatchError", Message: err.Error()})
 		p.Sleep(discoveryInterval)
@@ -189,7 +226,7 @@ func (c *controllerProcess) resourceOf(p *sim.Proc, obj Object) (*api.Resource, 
 	}
 	i := slices.IndexFunc(c.customResources, matches)
 	if i < 0 {
-		return nil, fmt.Errorf("no matches for kind %q in version %q", kind.Kind, kind.GroupVersion())
+		return nil, fmt.Errorf("%w for kind %q in version %q", errNoMatches, kind.Kind, kind.GroupVersion())
 	}
 	return c.customResources[i], nil
 }

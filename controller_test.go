@@ -2,12 +2,15 @@ package ksim_test
 
 import (
 	"errors"
+	"runtime"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -84,9 +87,7 @@ func TestOwnedObjectChangeReconcilesOwner(t *testing.T) {
 }
 
 func TestAControllerReconcilesCustomResources(t *testing.T) {
-	newWidget := func() *unstructured.Unstructured {
-		return &unstructured.Unstructured{Object: map[string]any{"apiVersion": "example.com/v1", "kind": "Widget"}}
-	}
+	newWidget := func() *unstructured.Unstructured { return unstructuredOf("example.com/v1", "Widget") }
 	cluster := startTestCluster(t, ksim.Options{Controllers: []ksim.Controller{{
 		Name: "widgets",
 		For:  newWidget(),
@@ -95,7 +96,7 @@ func TestAControllerReconcilesCustomResources(t *testing.T) {
 			if err := c.Get(key, widget); err != nil {
 				return 0, err
 			}
-			widget.Object["status"] = map[string]any{"phase": "Done"}
+			widget.Object["status"] = map[string]any{"phase": "Done", "parts": 3, "colors": []string{"red"}}
 			return 0, c.UpdateStatus(widget)
 		},
 	}}})
@@ -119,6 +120,20 @@ echo '{"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "o
 sleep 1
 kubectl get widget one -o jsonpath='{.status.phase}'`)
 	assert.Equal(t, "Done", phase)
+	notices, err := cluster.Unmodeled()
+	require.NoError(t, err)
+	assert.Empty(t, notices, "Widgets have an operator")
+}
+
+func TestRunFailsIfAControllersKindIsNeverDefined(t *testing.T) {
+	controller := secretController()
+	controller.Owns = []ksim.Object{unstructuredOf("example.com/v1", "Widgit")}
+	_, err := ksim.Run(t.Context(), parse(t), ksim.Options{Controllers: []ksim.Controller{controller}})
+	assert.ErrorContains(t, err, `no matches for kind "Widgit"`)
+}
+
+func unstructuredOf(apiVersion, kind string) *unstructured.Unstructured {
+	return &unstructured.Unstructured{Object: map[string]any{"apiVersion": apiVersion, "kind": kind}}
 }
 
 func TestTheClientReadsAndWrites(t *testing.T) {
@@ -173,9 +188,22 @@ func TestReconcileIsRetriedAndRequeued(t *testing.T) {
 
 func TestAPanicInAControllerIsAnError(t *testing.T) {
 	cluster := startWithReconciler(t, func(*ksim.Client) (time.Duration, error) { panic("my bug") })
-	assert.ErrorContains(t, cluster.Advance(time.Second), "my bug")
-	_, err := cluster.Exec("true")
+	err := cluster.Advance(time.Second)
 	assert.ErrorContains(t, err, "my bug")
+	assert.ErrorContains(t, err, " at 0:00.")
+	_, err = cluster.Exec("true")
+	assert.ErrorContains(t, err, "my bug")
+}
+
+func TestGoexitInAControllerEndsTheSimulation(t *testing.T) {
+	cluster := startWithReconciler(t, func(*ksim.Client) (time.Duration, error) {
+		runtime.Goexit()
+		return 0, nil
+	})
+	var caller sync.WaitGroup
+	caller.Go(func() { _ = cluster.Advance(time.Second) }) // Goexit ends this goroutine, too.
+	caller.Wait()
+	assert.ErrorContains(t, cluster.Advance(time.Second), "runtime.Goexit")
 }
 
 func TestCloseInterruptsCallInProgress(t *testing.T) {
@@ -200,6 +228,9 @@ func TestInvalidControllersAreRefused(t *testing.T) {
 		{"no Reconcile", func(c *ksim.Controller) { c.Reconcile = nil }},
 		{"is nil", func(c *ksim.Controller) { c.For = nil }},
 		{"needs an apiVersion", func(c *ksim.Controller) { c.Owns = []ksim.Object{&unstructured.Unstructured{}} }},
+		{"only in the version autoscaling/v2", func(c *ksim.Controller) { c.For = &autoscalingv1.HorizontalPodAutoscaler{} }},
+		{"only in the version autoscaling/v2", func(c *ksim.Controller) { c.For = unstructuredOf("autoscaling/v1", "HorizontalPodAutoscaler") }},
+		{`no kind "Deploymnt"`, func(c *ksim.Controller) { c.For = unstructuredOf("apps/v1", "Deploymnt") }},
 		{"duplicate name", func(*ksim.Controller) {}},
 	} {
 		controller := secretController()

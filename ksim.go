@@ -22,6 +22,7 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/teach/drill"
+	"ksim/sim"
 )
 
 // Scenario describes a cluster, its workloads, the steps that happen to it and what is expected of it. It is immutable,
@@ -35,7 +36,8 @@ type scenarioHandle = load.ScenarioHandle
 //   - the name of a built-in scenario, as "ksim list --all" prints it;
 //   - "sandbox", an empty cluster of three control plane nodes and three workers, or "playground", which also has a web
 //     application and traffic;
-//   - the path of a scenario file, of Kubernetes manifests, or of a dump of a real cluster.
+//   - the path of a scenario file, of Kubernetes manifests, or of a dump of a real cluster. The path "-" means the
+//     standard input of the process.
 //
 // Each setting is NAME=VALUE as for the flag --set, such as "workers=5" or "tolerationSeconds=60"; see "ksim help
 // settings". A changed built-in scenario keeps its expectations, as with the flag --expect. They were written for the
@@ -122,16 +124,31 @@ func newScenarioRun(s *scenario.Scenario, o Options, stopped func() bool) (*runn
 }
 
 // startRunAndControllers brings a run to time zero, and starts the caller's controllers.
-func startRunAndControllers(run *runner.ScenarioRun, o Options) error {
+func startRunAndControllers(run *runner.ScenarioRun, o Options) ([]*controllerStatus, error) {
+	declareOperators(run.Kernel, o.Controllers)
 	if err := run.Prepare(); err != nil {
-		return err
+		return nil, err
 	}
+	declareOperators(run.Kernel, o.Controllers) // Prepare may have replaced the kernel.
+	var statuses []*controllerStatus
 	run.Kernel.RunExternalAction(func() {
 		for _, controller := range o.Controllers {
-			installController(run.Cluster, controller)
+			statuses = append(statuses, installController(run.Cluster, controller))
 		}
 	})
-	return nil
+	return statuses, nil
+}
+
+// withScenarioTime makes the time in the error of a panic count from time zero, like all other times of this package. The
+// kernel counts from the moment at which the machines are switched on.
+func withScenarioTime(err error, run *runner.ScenarioRun) error {
+	panicked, ok := err.(*sim.Panic)
+	if !ok || panicked.At < run.Start {
+		return err
+	}
+	shifted := *panicked
+	shifted.At -= run.Start
+	return &shifted
 }
 
 // catchPanic, when deferred, turns a panic into an error, so that a bug in ksim does not end the caller's program.

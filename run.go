@@ -81,7 +81,7 @@ type Event struct {
 //
 // A failed expectation is not an error: see [Result.Passed]. A cluster that never becomes ready, or that refuses the
 // scenario's manifests, counts as a failed expectation too. Run returns ctx.Err() if ctx ends first. Other errors mean
-// invalid arguments, a panic in a [Controller], or a bug in ksim.
+// invalid arguments, a [Controller] that panics or whose custom resource is never defined, or a bug in ksim.
 func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error) {
 	defer catchPanic(&err)
 	if ctx == nil {
@@ -100,11 +100,14 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 	}
 	defer func() { run.Kernel.Close() }() // prepare may replace run.Kernel, so read the field only on return
 
-	err = startRunAndControllers(run, o)
+	controllers, err := startRunAndControllers(run, o)
 	for err == nil && !run.Ended() {
 		err = run.Step()
 	}
 	if err == nil {
+		if err := checkControllersStarted(controllers); err != nil {
+			return nil, err
+		}
 		return newResult(run.Finish()), nil
 	}
 	if errors.Is(err, runner.ErrInterrupted) {
@@ -113,7 +116,7 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 	if neverBegan := run.SetupFailureResult(err); neverBegan != nil {
 		return newResult(neverBegan), nil
 	}
-	return nil, err
+	return nil, withScenarioTime(err, run)
 }
 
 func newResult(from *runner.Result) *Result {

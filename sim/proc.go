@@ -266,8 +266,13 @@ func growStack(i int) byte {
 // would reach Step without its stack trace.
 func (c *coroutine) runBody() {
 	p, k := c.proc, c.kernel
+	returned := false
 	defer func() {
-		if v := recover(); v != nil && !panicValueIs(v, errKilled) {
+		v := recover()
+		if v == nil && !returned {
+			v = "runtime.Goexit was called"
+		}
+		if v != nil && !panicValueIs(v, errKilled) {
 			k.fatalErr = &Panic{Value: v, Where: p.scope.Path() + " (process " + p.name + ")", At: k.now, Seed: k.seed,
 				Stack: debug.Stack()}
 		}
@@ -282,6 +287,7 @@ func (c *coroutine) runBody() {
 		k.idleCoroutines = append(k.idleCoroutines, c)
 	}()
 	p.task.Run(p)
+	returned = true
 }
 
 func panicValueIs(v any, target error) bool {

@@ -16,6 +16,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -27,6 +28,7 @@ import (
 	"ksim/internal/live/serve"
 	"ksim/internal/live/session"
 	"ksim/internal/load"
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/shell"
 )
@@ -34,19 +36,23 @@ import (
 // Options configure the cluster that Start starts.
 type Options struct {
 	// Scenario is a name or a path, as for [ksim.Load], and may end with a start time, as in "quorum-loss@2m". Its steps
-	// run during the test, and its expectations are checked when the test ends. The default is "sandbox", which has three
-	// control plane nodes and three workers.
+	// run during the test, and its expectations are checked when the test ends. The test fails if it ends before the
+	// scenario's steps or faults begin. The default is "sandbox": three control plane nodes, three workers and no steps.
 	Scenario string
 	Set      []string // settings as for [ksim.Load], such as "workers=6"
 	Seed     uint64   // as in [ksim.Options]; 0 means the scenario's own seed
-	// Speed is the number of virtual seconds per real second; 0 means 1. With OnDemand, time passes only while a client
-	// or a command is waiting, as with --speed 0.
+	// Speed is the number of virtual seconds per real second, at most 100000; 0 means 1. With OnDemand, time passes only
+	// while a client or a command is waiting, as with --speed 0.
 	Speed float64
 	Save  string // file to save the session to, for replay with ksim run; "" to not save it
+	// Strict fails the test if it needs something that ksim does not model. Otherwise such notices are only logged.
+	Strict bool
 }
 
 // OnDemand is the value of Options.Speed at which time passes only while a client or a command is waiting.
 const OnDemand = -1
+
+const maxSpeed = 100_000 // the same limit as for --speed
 
 // Cluster is a simulated cluster that is running for a test.
 type Cluster struct {
@@ -95,13 +101,16 @@ func Start(t testing.TB, o Options) *Cluster {
 	t.Cleanup(func() {
 		stop()
 		<-c.stopped
-		c.shutdown(o.Save)
+		c.shutdown(o)
 	})
 	return c
 }
 
 // openSession loads the scenario and runs it up to the start time in o.Scenario.
 func openSession(o Options) (*session.Session, error) {
+	if o.Speed != OnDemand && !(o.Speed >= 0 && o.Speed <= maxSpeed) { // NaN is refused too.
+		return nil, fmt.Errorf("simtest: Speed is %v, want OnDemand or a number from 0 to %d", o.Speed, maxSpeed)
+	}
 	moment, err := session.ParseLink(cmp.Or(o.Scenario, "sandbox"))
 	if err != nil {
 		return nil, err
@@ -129,18 +138,34 @@ func openSession(o Options) (*session.Session, error) {
 	return session.New(parsed, options)
 }
 
-func (c *Cluster) shutdown(save string) {
+// shutdown closes the ports, runs the rest of the scenario, and reports its outcome to the test.
+func (c *Cluster) shutdown(o Options) {
 	defer c.session.Close()
 	c.server.Close()
-	if save != "" {
-		if err := c.session.SaveOverwriting(save); err != nil {
+	if o.Save != "" {
+		if err := c.session.SaveOverwriting(o.Save); err != nil {
 			c.t.Error(err)
 		}
 	}
-	for _, e := range c.session.RunToEnd().Expectations {
+	result := c.session.FinishClientTest()
+	for _, notice := range result.Unmodeled {
+		if o.Strict {
+			c.t.Errorf("not modelled: %s", notice)
+		} else {
+			c.t.Logf("not modelled: %s", notice)
+		}
+	}
+	for _, e := range result.Expectations {
 		if e.Verdict == runner.VerdictFail {
 			c.t.Errorf("the scenario expects %q: %s", e.Name, e.Evidence())
 		}
+	}
+	endedAt := scenario.FormatScenarioTime(result.EndedAt)
+	if result.MissedFaults {
+		c.t.Errorf("the test ended at %s, before the scenario's steps or faults began, so it did not meet them. "+
+			"Let time pass, as with Run(\"wait 5m\"), or start later, as with the scenario NAME@2m.", endedAt)
+	} else if result.FirstMissedStep != "" {
+		c.t.Logf("the test ended at %s, before the step %q began", endedAt, result.FirstMissedStep)
 	}
 }
 
@@ -155,6 +180,8 @@ func (c *Cluster) Setenv() {
 
 // Run runs a shell command in the simulation, such as "fault crash cp-1" or "wait 5m", waits for it to finish, and
 // returns its output. The test fails if the exit status is not 0. The scenario's steps continue in the meantime.
+//
+// There is no time limit, so give a command that never ends one of its own, as in "timeout 30 kubectl get pods -w".
 func (c *Cluster) Run(command string) string {
 	c.t.Helper()
 	var out bytes.Buffer

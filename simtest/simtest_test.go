@@ -1,8 +1,11 @@
 package simtest
 
 import (
+	"fmt"
+	"math"
 	"os"
 	"runtime/metrics"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -24,4 +27,55 @@ func TestStartDoesNotChangeGCSettings(t *testing.T) {
 	assert.EqualValues(t, 100, readMetric("/gc/gogc:percent"))
 	assert.Equal(t, noLimit, readMetric("/gc/gomemlimit:bytes"))
 	assert.Zero(t, readMetric("/gc/cycles/forced:gc-cycles"))
+}
+
+// recordingTest collects what a cluster reports to its test.
+type recordingTest struct {
+	testing.TB
+	logs, errors []string
+}
+
+func (r *recordingTest) Logf(format string, args ...any) {
+	r.logs = append(r.logs, fmt.Sprintf(format, args...))
+}
+
+func (r *recordingTest) Errorf(format string, args ...any) {
+	r.errors = append(r.errors, fmt.Sprintf(format, args...))
+}
+
+// runRecorded runs one command in a new cluster, shuts it down, and returns what it has reported.
+func runRecorded(t *testing.T, o Options, command string) (logs, errors string) {
+	recorder := &recordingTest{}
+	t.Run("cluster", func(t *testing.T) {
+		recorder.TB = t
+		o.Speed = OnDemand
+		Start(recorder, o).Run(command)
+	})
+	return strings.Join(recorder.logs, "\n"), strings.Join(recorder.errors, "\n")
+}
+
+func TestNoticesAreLoggedAndFailAStrictTest(t *testing.T) {
+	o := Options{Set: []string{"audit-log-path=/x"}}
+	logs, errors := runRecorded(t, o, "true")
+	assert.Contains(t, logs, "audit-log-path")
+	assert.Empty(t, errors)
+
+	o.Strict = true
+	_, errors = runRecorded(t, o, "true")
+	assert.Contains(t, errors, "audit-log-path")
+}
+
+func TestATestThatEndsBeforeTheFaultsFails(t *testing.T) {
+	_, errors := runRecorded(t, Options{Scenario: "node-failure"}, "true")
+	assert.Contains(t, errors, "before the scenario's steps or faults began")
+
+	_, errors = runRecorded(t, Options{Scenario: "node-failure"}, "timeout 120 kubectl get pods -w; true")
+	assert.Empty(t, errors)
+}
+
+func TestInvalidSpeedIsRefused(t *testing.T) {
+	for _, speed := range []float64{-5, math.NaN(), math.Inf(1)} {
+		_, err := openSession(Options{Speed: speed})
+		assert.ErrorContains(t, err, "want OnDemand or a number")
+	}
 }

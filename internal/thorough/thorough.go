@@ -5,8 +5,10 @@
 package thorough
 
 import (
+	"flag"
 	"hash/fnv"
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -26,9 +28,13 @@ func SkipUnlessFullSuite(t *testing.T) {
 }
 
 // SkipUnlessSampled runs about one in n tests and skips the rest, unless the full test suite is enabled. The choice depends only on
-// the test's name, so adding a test does not affect the others.
+// the test's name, so adding a test does not affect the others. Subtests that are selected with -run, as in
+// -run TestX/name, are not skipped.
 func SkipUnlessSampled(n uint32, t *testing.T) {
 	t.Helper()
+	if selected := flag.Lookup("test.run"); selected != nil && strings.Contains(selected.Value.String(), "/") {
+		return
+	}
 	name := fnv.New32a()
 	_, _ = name.Write([]byte(t.Name()))
 	if name.Sum32()%n > 0 {

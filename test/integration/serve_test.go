@@ -51,7 +51,7 @@ func TestRealPortMirrorsSimulatedPort(t *testing.T) {
 // kubectl shows the body of a failed discovery request only if it is plain text. The cp-1 context exists even without a
 // load balancer.
 func TestAnExpiredServerCertificateIsExplainedInPlainText(t *testing.T) {
-	c := simtest.Start(t, simtest.Options{Scenario: "expired-certificates@6m", Speed: simtest.OnDemand})
+	c := simtest.Start(t, simtest.Options{Scenario: "expired-certificates@7m10s", Speed: simtest.OnDemand})
 	_, err := clientForKubeconfigContext(t, c.Kubeconfig, "cp-1").do(t.Context(), "GET", "/api", "")
 	assert.Regexp(t, `^502 Bad Gateway: [^{]*certificate has expired`, err)
 }

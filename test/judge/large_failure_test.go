@@ -219,6 +219,14 @@ func TestFailureIsCalledUnfinishedOnlyIfALongerRunEndsWithOtherCounts(t *testing
 		{"pods still tolerate the taints", "node-eviction-rate: 100", loseZone, 85 * time.Second, true},
 		{"all pods have just been replaced", "node-eviction-rate: 100", loseZone, 110 * time.Second, false},
 		{"evictions are switched off", "node-eviction-rate: 0", loseZone, 2 * time.Minute, false},
+		{"a negative rate switches evictions off, too", "node-eviction-rate: -1", loseZone, 2 * time.Minute, false},
+		{"the nodes are still rebooting", "node-eviction-rate: 0", `{at: 10s, run: fault reboot zone/a --for 150s}`, 2 * time.Minute, true},
+		{"a partition has just healed", "node-eviction-rate: 0", `{at: 10s, run: fault isolate zone/a}, {at: 119s, run: fault heal}`,
+			2 * time.Minute, true},
+		{"more nodes have just been cut off", "node-eviction-rate: 0", loseZone + `, {at: 110s, run: fault isolate worker-2}`,
+			2 * time.Minute, true},
+		{"the control plane has just come back", "", `{at: 10s, run: fault crash zone/a zone/b}, {at: 50s, run: fault start cp-1 cp-2}`,
+			time.Minute, true},
 		{"no controller manager is left", "", `{at: 10s, run: fault crash zone/a zone/b}`, time.Minute, false},
 		{"a drain makes progress", "", fmt.Sprintf(budget, 1) + drain, 29 * time.Second, true},
 		{"a drain is blocked", "", fmt.Sprintf(budget, 0) + drain, 140 * time.Second, false},
@@ -252,6 +260,8 @@ func TestReportNamesWhatEndsOrPreventsTheWorkOfALostZone(t *testing.T) {
 	)
 	for _, c := range []struct{ flags, steps, says, doesNotSay string }{
 		{"node-eviction-rate: 0", loseZone, "no pod is evicted, because node-eviction-rate is 0", "evictions go on"},
+		{"node-eviction-rate: -1", loseZone, "no pod is evicted, because node-eviction-rate is -1", "still unfolding"},
+		{"node-eviction-rate: 100, kube-api-qps: 1, kube-api-burst: 1", loseZone, "last request goes through only at", "backoff limit"},
 		{"", job + loseZone, "fails: Job has reached the specified backoff limit", "the first pod was marked at"},
 		{"kube-api-qps: 1, kube-api-burst: 1", crowd + loseZone, "the first pod was marked at", "backoff limit"},
 	} {

@@ -77,6 +77,32 @@ func (s *Session) RunToEnd() *runner.Result {
 	return result
 }
 
+// ClientTestResult is the outcome of a scenario against which a real client was tested.
+type ClientTestResult struct {
+	*runner.Result
+	EndedAt time.Duration // when the client's test ended
+	// MissedFaults is true if the test ended before the scenario's first step or its first fault. Its success then says
+	// nothing about them.
+	MissedFaults bool
+	// FirstMissedStep is the name of the first step that began after the test had ended, or "".
+	FirstMissedStep string
+}
+
+// FinishClientTest runs the rest of the scenario after the test of a real client has ended, and checks the expectations.
+func (s *Session) FinishClientTest() ClientTestResult {
+	result := ClientTestResult{EndedAt: s.Now()}
+	if missed := s.UpcomingSteps(); len(missed) > 0 {
+		result.FirstMissedStep = missed[0].Name
+		result.MissedFaults = len(s.StartedSteps(0)) == 0
+	}
+	metFault := s.HasInjectedFault()
+	result.Result = s.RunToEnd()
+	if !metFault && s.HasInjectedFault() {
+		result.MissedFaults = true
+	}
+	return result
+}
+
 // HasInjectedFault reports whether the fault command has been used since the start.
 func (r *InteractiveRun) HasInjectedFault() bool {
 	trace := r.run.Kernel.Trace()

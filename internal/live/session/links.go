@@ -61,6 +61,20 @@ func splitLink(link string) (name, at string, settings []string) {
 	return name, at, others
 }
 
+// LinkWithoutTime removes the time after the @ from a link, if it has one.
+func LinkWithoutTime(link string) string {
+	_, at, _ := splitLink(link)
+	if at == "" {
+		return link
+	}
+	name, query, hasQuery := strings.Cut(link, "?")
+	name = strings.TrimSuffix(name, at)
+	if hasQuery {
+		return name + "?" + query
+	}
+	return name
+}
+
 // ParseLink parses a link. It does not check that the scenario or its parameters exist.
 func ParseLink(link string) (ParsedLink, error) {
 	var m ParsedLink

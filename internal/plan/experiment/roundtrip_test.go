@@ -18,7 +18,7 @@ import (
 	"ksim/internal/thorough"
 )
 
-var scenariosFlag = flag.String("scenarios", "", "with -run FalseAlarms: the built-in scenarios to measure, with commas")
+var scenariosFlag = flag.String("scenarios", "", "with -run NoFalseVerificationFailures: the built-in scenarios to measure, with commas")
 
 func builtinScenario(t *testing.T, name string, params ...scenario.Param) *scenario.Scenario {
 	from, err := scenario.Builtin(name)

@@ -83,6 +83,10 @@ func rejectedReplicas(set *appsv1.ReplicaSet) (int, string) {
 // replaced. A heuristic: twice the default.
 const maxTolerationSeconds = 2 * defaultTolerationSeconds
 
+// defaultTolerationSeconds is how long a pod stays on a lost node by default, as set by the DefaultTolerationSeconds
+// admission plugin.
+const defaultTolerationSeconds = 300
+
 // maxSettleTime returns how long a cluster may take to replace pods after losing the given number of nodes. The node
 // controller taints one node per zone every 10s (--node-eviction-rate), and a ReplicaSet whose pods were rejected backs
 // off for up to 1000s.

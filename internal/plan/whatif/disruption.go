@@ -35,6 +35,9 @@ type DisruptionResult struct {
 	DrainedNode string  `json:"drained,omitempty"` // the drained node, such as node/a
 	API         float64 `json:"api"`               // seconds in which no write could succeed: etcd had no quorum, or clients reached no ready API server
 	Quorum      float64 `json:"quorum"`            // seconds in which etcd had no quorum
+	// APIStillDown and QuorumStillLost are true if that outage had not ended with the run, so that API or Quorum is a lower bound.
+	APIStillDown    bool `json:"apiStillDown,omitempty"`
+	QuorumStillLost bool `json:"quorumStillLost,omitempty"`
 	// the examined workloads that lost pods or were down, worst first
 	Workloads     []DegradedWorkload `json:"workloads"`
 	BlockedDrains []BlockedEviction  `json:"blockedDrains"`
@@ -61,6 +64,7 @@ type DegradedWorkload struct {
 	Down           float64      `json:"down"`
 	Needs          []string     `json:"needs"` // the workloads that it needs and that were down
 	Recovers       bool         `json:"recovers"`
+	StillDown      bool         `json:"stillDown,omitempty"` // it was down when the run ended, so Down is a lower bound
 	NotRescheduled []MissingPod `json:"notRescheduled"`
 	// SideEffect says why pods on nodes that were not lost stopped serving. It is empty if none did, or if the reason is unknown.
 	SideEffect string `json:"sideEffect,omitempty"`
@@ -238,6 +242,8 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 	c.crowdedOut = t.crowdedOut
 	c.API = roundedSeconds(t.controlPlane.withoutAPI)
 	c.Quorum = roundedSeconds(t.controlPlane.withoutQuorum)
+	c.APIStillDown = t.controlPlane.apiLost
+	c.QuorumStillLost = t.controlPlane.quorumLost
 	c.Unmodeled = slices.DeleteFunc(r.Notices(r.Start), func(n runner.Notice) bool { return slices.Contains(d.NotModelled, n.What) })
 	if e.Action != "drain" {
 		c.Lost = e.Target

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -12,7 +13,9 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"ksim/internal/scenario/dump"
+	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/controlplane"
 )
 
 // missingPods returns, for each workload, the pods that are not serving and the reason for each. It leaves out the pods
@@ -152,20 +155,74 @@ func (t *Tracker) isStandalone(pod *corev1.Pod) bool { return hasKind(t.controll
 // whyNotEvicted explains why a pod is still bound to its lost node.
 func (t *Tracker) whyNotEvicted(pod *corev1.Pod) string {
 	taint := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
-	tolerates := api.FindToleration(pod.Spec.Tolerations, taint)
-	switch {
-	case tolerates != nil && tolerates.TolerationSeconds == nil:
+	toleration := api.FindToleration(pod.Spec.Tolerations, taint)
+	if toleration != nil && toleration.TolerationSeconds == nil {
 		return "it tolerates the taint " + taint.Key + " without tolerationSeconds, so it is never evicted from a lost node"
-	case tolerates != nil && *tolerates.TolerationSeconds > defaultTolerationSeconds:
-		return fmt.Sprintf("it tolerates the taint %s for %d seconds, and is evicted only then", taint.Key,
-			*tolerates.TolerationSeconds)
 	}
-	return "no pods are evicted while most nodes of the cluster are lost"
+	nodes := listObjects[*corev1.Node](t.clusterState, api.Nodes)
+	i := slices.IndexFunc(nodes, func(node *corev1.Node) bool { return node.Name == pod.Spec.NodeName })
+	if i < 0 {
+		return "its Node was deleted, and the pod has not been removed yet"
+	}
+	if !hasStoppedReporting(nodes[i]) {
+		return "its node has not been marked NotReady yet"
+	}
+	isTainted := slices.ContainsFunc(nodes[i].Spec.Taints, func(on corev1.Taint) bool { return on.MatchTaint(taint) })
+	limit, isWaiting := t.lastEvictionLimit()
+	switch {
+	case !isTainted && isWaiting:
+		return describeEvictionLimit(limit)
+	case !isTainted || toleration == nil:
+		return "its node is NotReady, but it has not been evicted yet"
+	}
+	why := fmt.Sprintf("it tolerates the taint %s for %d seconds, and is evicted only then", taint.Key, *toleration.TolerationSeconds)
+	if wasTaintedLate(nodes[i], taint) && (limit == controlplane.LimitNodeEviction || limit == controlplane.LimitSecondaryNodeEviction) {
+		why += "; its node was tainted late, because " + describeEvictionLimit(limit)
+	}
+	return why
 }
 
-// defaultTolerationSeconds is how long a pod stays on a lost node by default, as set by the DefaultTolerationSeconds
-// admission plugin.
-const defaultTolerationSeconds = 300
+// lastEvictionLimit returns the limit that most recently kept lost nodes waiting for the eviction of their pods, and whether
+// it still does. The limit is "" if no node has waited.
+func (t *Tracker) lastEvictionLimit() (limit controlplane.LimitKind, isWaiting bool) {
+	var until sim.Time
+	for _, log := range controlplane.DelayLogs(t.run.Kernel) {
+		if last := log.Delays[len(log.Delays)-1]; log.Kind != controlplane.LimitAPIRequests && last.To > until {
+			limit = log.Kind
+			until = last.To
+		}
+	}
+	return limit, until > t.run.Kernel.Now()
+}
+
+// describeEvictionLimit says how a limit of the node lifecycle controller holds evictions back.
+func describeEvictionLimit(limit controlplane.LimitKind) string {
+	switch limit {
+	case controlplane.LimitAllNodesNotReady:
+		return "no pods are evicted while all nodes of the cluster are NotReady"
+	case controlplane.LimitSmallUnhealthyZone:
+		return "no pods are evicted while most nodes of a small zone or cluster are lost (unhealthy-zone-threshold)"
+	case controlplane.LimitSecondaryNodeEviction:
+		return "lost nodes wait in line for eviction (secondary-node-eviction-rate)"
+	}
+	return "lost nodes wait in line for eviction (node-eviction-rate)"
+}
+
+// wasTaintedLate reports whether a node got a taint noticeably later than it stopped being Ready.
+func wasTaintedLate(node *corev1.Node, taint *corev1.Taint) bool {
+	const usualDelay = 10 * time.Second // A heuristic: two passes of the node monitor.
+	for _, on := range node.Spec.Taints {
+		if !on.MatchTaint(taint) || on.TimeAdded == nil {
+			continue
+		}
+		for _, c := range node.Status.Conditions {
+			if c.Type == corev1.NodeReady {
+				return on.TimeAdded.Sub(c.LastTransitionTime.Time) > usualDelay
+			}
+		}
+	}
+	return false
+}
 
 // whyNotReplaced explains why a pod of the given workload is not replaced, for a pod that no simulated controller owns.
 func whyNotReplaced(workload string) string {

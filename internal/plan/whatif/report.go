@@ -1,6 +1,7 @@
 package whatif
 
 import (
+	"math"
 	"slices"
 
 	"ksim/internal/scenario/runner"
@@ -41,6 +42,29 @@ func (c *DisruptionResult) Without(workloads []string) *DisruptionResult {
 		rest.Capacity = c.Capacity.without(workloads)
 	}
 	return &rest
+}
+
+// IfOutagesNeverEnd returns a copy of c in which each outage that had not ended with the run lasts infinitely long.
+func (c *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
+	forever := math.Inf(1)
+	worst := *c
+	if c.APIStillDown {
+		worst.API = forever
+	}
+	if c.QuorumStillLost {
+		worst.Quorum = forever
+	}
+	worst.Workloads = slices.Clone(c.Workloads)
+	for i := range worst.Workloads {
+		w := &worst.Workloads[i]
+		if w.StillDown {
+			w.Down = forever
+		}
+		if !w.Recovers && w.Below > 0 {
+			w.Below = forever
+		}
+	}
+	return &worst
 }
 
 // without returns a copy of k that omits the missing pods of the given workloads. If pods of other workloads still lack room,

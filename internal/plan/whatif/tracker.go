@@ -315,7 +315,7 @@ func (t *Tracker) DegradedWorkloads() []DegradedWorkload {
 		}
 		result := DegradedWorkload{Name: w.Name, Wanted: w.wantedAtStart, Quorum: w.Quorum, Lowest: w.lowest, State: w.worstState,
 			Needs: append([]string{}, w.failedNeeds...), Below: roundedSeconds(w.below), Down: roundedSeconds(w.down),
-			Recovers: w.state == "", NotRescheduled: []MissingPod{}, SideEffect: w.sideEffect}
+			Recovers: w.state == "", StillDown: w.state.IsDown(), NotRescheduled: []MissingPod{}, SideEffect: w.sideEffect}
 		if w.ownState() != "" {
 			result.NotRescheduled = append(result.NotRescheduled, missing[w]...)
 		}

@@ -244,6 +244,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	isMarked := map[string]bool{}
 	var tolerated time.Duration
 	waiting := 0 // pods that the controller has decided to delete, but whose deletion is not written when the run ends
+	var lastWritten sim.Time
 	for _, e := range s.events {
 		name, p := objectBaseName(e.Object), m.pods[e.Object]
 		// the pod was already marked for deletion much earlier
@@ -252,8 +253,12 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 			isMarked[e.Object] = true
 			tolerated = max(tolerated, e.Wait)
 			marked = append(marked, name)
-			if p := m.podAt(e.Object, e.T); p != nil && min(p.MarkedForDeletionAt, p.RemovedAt) == neverHappenedTime {
-				waiting++
+			if p := m.podAt(e.Object, e.T); p != nil {
+				written := min(p.MarkedForDeletionAt, p.RemovedAt)
+				if written == neverHappenedTime {
+					waiting++
+				}
+				lastWritten = max(lastWritten, written)
 			}
 		}
 	}
@@ -261,11 +266,16 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	if n == 0 {
 		return nil
 	}
+	const noticeableDelay = 2 * time.Second // A heuristic: the timeline gives whole seconds.
 	lines := []Line{{ToneFailure, fmt.Sprintf("%s marked for deletion: %s", FormatCountWithNoun(n, "pod"), joinTruncatedList(marked, 6))}}
-	if waiting > 0 {
+	if lastWritten.Sub(s.lastEventTime()) > noticeableDelay {
+		delay := "the controller's last request goes through only at " + FormatClock(m.sinceScenarioStart(lastWritten))
+		if waiting > 0 {
+			delay = InflectForCount(waiting, "the controller's request has not gone through yet for {n} {pod|pods}")
+		}
 		lines = []Line{
 			{ToneFailure, fmt.Sprintf("%s to be deleted: %s", FormatCountWithNoun(n, "pod"), joinTruncatedList(marked, 6))},
-			{ToneDetail, InflectForCount(waiting, "the controller's request has not gone through yet for {n} {pod|pods}")},
+			{ToneDetail, delay},
 		}
 	}
 	byNode := s.events[0].Reason == "NodeControllerEviction" // up to v1.12, eviction does not use taints and tolerations

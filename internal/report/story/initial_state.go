@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
 )
@@ -197,11 +198,24 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 		pods := filter(states.podsOf(w), isThere)
 		if w.Wanted > 0 || len(pods) > 0 {
 			// shorter delays are not worth reporting
-			waits := func(p *PodLifecycle) bool { return p.ReadyAt.Sub(run.Start) > time.Second }
+			waits := func(p *PodLifecycle) bool {
+				return p.ReadyAt.Sub(run.Start) > time.Second && !p.hadCompletedAt(run.Start)
+			}
 			all = append(all, &workloadPods{*w, pods, filter(pods, waits)})
 		}
 	}
 	return all
+}
+
+// hadCompletedAt reports whether the pod had ended successfully by the given time.
+func (p *PodLifecycle) hadCompletedAt(t sim.Time) bool {
+	for _, status := range slices.Backward(p.StatusChanges) {
+		if status.Time <= t {
+			// A container that exits with status 0 also shows as Completed until it is restarted.
+			return status.Status == "Completed" && (p.finishedAt != 0 || objectKind(p.Owner) == "job")
+		}
+	}
+	return false
 }
 
 func (g *workloadPods) isReady() bool { return len(g.notReadyPods) == 0 && len(g.pods) >= g.Wanted }
@@ -218,6 +232,13 @@ func (run *RunRecord) describePlacement(g *workloadPods) string {
 	slices.Sort(nodes)
 	nodes = slices.Compact(nodes)
 	text := fmt.Sprintf("%s %d/%d", g.Name, len(g.pods)-len(g.notReadyPods), max(g.Wanted, len(g.pods)))
+	if completed := filter(g.pods, func(p *PodLifecycle) bool { return p.hadCompletedAt(run.Start) }); len(completed) > 0 {
+		text += " completed"
+		if len(completed) < len(g.pods) {
+			text = fmt.Sprintf("%s %d/%d and %d completed", g.Name, len(g.pods)-len(g.notReadyPods)-len(completed),
+				len(g.pods)-len(completed), len(completed))
+		}
+	}
 	if len(nodes) > 0 {
 		text += " on " + JoinNames(nodes)
 	}

@@ -28,7 +28,7 @@ type LargeFailure struct {
 	Rows       []CountsRow      `json:"counts"`
 	Peak       FailureCounts    `json:"peak"`       // the highest value of each count, also between the rows
 	RateLimits []RateLimitDelay `json:"rateLimits"` // the limits that delayed something after the first node was hit
-	// Unfinished says that the failure was still unfolding when the run ended, and how to see its end. Otherwise it is empty.
+	// Unfinished says that the last counts are not final, or may not be, and how to see the end. Otherwise it is empty.
 	Unfinished string `json:"unfinished,omitempty"`
 	Caveat     string `json:"caveat"`
 }
@@ -110,8 +110,8 @@ func DescribeLargeFailure(run *RunRecord) *LargeFailure {
 	perSecond, peak := counter.sum(began)
 	l := &LargeFailure{Nodes: len(hit), Rows: selectRows(perSecond), Peak: peak, RateLimits: run.rateLimitDelays(began),
 		Caveat: overloadCaveat}
-	if !run.Paused && run.Interruption == "" && l.isUnfolding(counter.runIndex, hit) {
-		l.Unfinished = describeUnfinishedFailure(run)
+	if !run.Paused && run.Interruption == "" {
+		l.Unfinished = l.describeUnfinished(counter.runIndex, hit, began)
 	}
 	return l
 }

@@ -1,6 +1,7 @@
 package story
 
 import (
+	"encoding/json"
 	"time"
 
 	"ksim/internal/report/layout"
@@ -72,11 +73,16 @@ func (d *RateLimitDelay) haltsEvictions() bool {
 	case controlplane.LimitSmallUnhealthyZone, controlplane.LimitAllNodesNotReady:
 		return true
 	case controlplane.LimitNodeEviction:
-		return d.Flags["node-eviction-rate"] == "0"
+		return !isPositive(d.Flags["node-eviction-rate"])
 	case controlplane.LimitSecondaryNodeEviction:
-		return d.Flags["secondary-node-eviction-rate"] == "0"
+		return !isPositive(d.Flags["secondary-node-eviction-rate"])
 	}
 	return false
+}
+
+func isPositive(number json.Number) bool {
+	value, err := number.Float64()
+	return err == nil && value > 0
 }
 
 // isEvictedFrom reports whether the pod is evicted sooner or later if its node stays NodeUnknown or NodeNotReady.
@@ -111,11 +117,78 @@ func (m *runIndex) isDrainWaitingAt(end sim.Time) bool {
 	return false
 }
 
-func describeUnfinishedFailure(run *RunRecord) string {
+// longestDetection is how long the API may take to show the effect of a fault or a repair. A heuristic: the default grace
+// period of a node, and a takeover by another controller manager.
+const longestDetection = time.Minute + longestTakeover
+
+// reasonForDoubt names something that was under way at the end of the run and may change the counts later, or returns "".
+// began is when the first node was hit.
+func (m *runIndex) reasonForDoubt(hit map[string]bool, began sim.Time) string {
+	end := m.run.Start.Add(m.run.Duration)
+	lastFault := began
+	dueBack := map[string]bool{} // whether a machine is in a reboot or a pause that ends by itself
+	for e := range elementPointers(m.run.Trace) {
+		if e.Level != sim.LevelFault || e.Reason == "Step" || e.Reason == "Command" || e.Reason == "ClientRequest" {
+			continue
+		}
+		lastFault = max(lastFault, e.T)
+		switch e.Reason {
+		case "MachineRebooting", "MachinePaused":
+			dueBack[e.Object] = true
+		case "MachineStarted", "MachineResumed", "MachineCrashed":
+			delete(dueBack, e.Object)
+		}
+	}
+	if len(dueBack) > 0 {
+		return InflectForCount(len(dueBack), "{n} {machine was|machines were} still due back from a reboot or a pause")
+	}
+	if lastFault > began && end.Sub(lastFault) < longestDetection {
+		return "the last fault or repair was only at " + FormatClock(m.sinceScenarioStart(lastFault))
+	}
+	terminating, unready := 0, 0
+	for _, p := range m.run.Pods {
+		if !p.Exists() || p.finishedAt != 0 || m.At(NodeChange, p.Node, end).State != NodeReady {
+			continue
+		}
+		if p.IsTerminating() && hit[p.Node] {
+			terminating++
+		} else if !p.IsTerminating() && m.predecessorByPod[p] != nil && !p.lastStatus().Ready {
+			unready++
+		}
+	}
+	switch {
+	case terminating > 0:
+		return InflectForCount(terminating, "{n} {pod was|pods were} still shutting down")
+	case unready > 0:
+		return InflectForCount(unready, "{n} {replacement had a node but was|replacements had a node but were} not ready")
+	}
+	return ""
+}
+
+// describeUnfinished returns the text of LargeFailure.Unfinished.
+func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, began sim.Time) string {
 	setting := "duration"
-	if run.Scenario != nil && run.Scenario.HasParam("for") {
+	if m.run.Scenario != nil && m.run.Scenario.HasParam("for") {
 		setting = "for"
 	}
-	return "The failure was still unfolding when the run ended at " + FormatClock(run.Duration) + ", so the last counts are not " +
-		"its final state. To see that, run for longer with --set" + layout.NBSP + setting + "=DURATION."
+	end := FormatClock(m.run.Duration)
+	advice := "run for longer with --set" + layout.NBSP + setting + "=DURATION."
+	if l.isUnfolding(m, hit) {
+		return "The failure was still unfolding when the run ended at " + end + ", so the last counts are not its final state. " +
+			"To see that, " + advice
+	}
+	if reason := m.reasonForDoubt(hit, began); reason != "" {
+		return "The last counts may not be final: when the run ended at " + end + ", " + reason + ". To be sure, " + advice
+	}
+	return ""
+}
+
+// firstWithUnfinishedFailure returns the first run whose large failure may not have played out, or nil.
+func firstWithUnfinishedFailure(runs []*RunRecord) *RunRecord {
+	for _, run := range runs {
+		if l := DescribeLargeFailure(run); l != nil && l.Unfinished != "" {
+			return run
+		}
+	}
+	return nil
 }

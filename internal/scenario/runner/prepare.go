@@ -76,6 +76,9 @@ func (r *ScenarioRun) Prepare() error {
 	if err := r.applyStartJitter(); err != nil {
 		return err
 	}
+	if err := r.waitUntilNodesAreUntainted(); err != nil {
+		return err
+	}
 	if err := r.awaitRestoredPods(); err != nil {
 		return err
 	}

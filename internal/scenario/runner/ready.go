@@ -3,6 +3,7 @@ package runner
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -63,6 +64,28 @@ func (r *ScenarioRun) unmetReadinessChecks() []string {
 		}
 	}
 	return lacks
+}
+
+// waitUntilNodesAreUntainted waits until the controller manager has removed the taint that a new node has before it is Ready.
+// With a low kube-api-qps that takes long, and pods would avoid those nodes in the meantime. It gives up when no more taints
+// are removed, because a scenario may have switched the controller off.
+func (r *ScenarioRun) waitUntilNodesAreUntainted() error {
+	tainted := func() (names []string) {
+		for _, obj := range r.actualClusterState.Objects(api.Nodes) {
+			isNotReady := func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeNotReady }
+			if !r.startsOff(obj.GetName()) && slices.ContainsFunc(obj.(*corev1.Node).Spec.Taints, isNotReady) {
+				names = append(names, obj.GetName())
+			}
+		}
+		return names
+	}
+	left := len(tainted())
+	_, err := r.pollUntilEmpty(tainted, time.Minute, func(sim.Time) bool {
+		before := left
+		left = len(tainted())
+		return left >= before
+	})
+	return err
 }
 
 // startsOff reports whether a machine is already lost when the simulation begins.

@@ -446,17 +446,21 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 	return result
 }
 
+// wasStoppedEarly reports whether the run ends before its scenario does, because of Options.StopAt or an interruption.
+func (r *ScenarioRun) wasStoppedEarly() bool {
+	end, known := r.steps.end()
+	return r.interrupted || r.options.StopAt > 0 && (!known || r.options.StopAt < end)
+}
+
 // Finish decides all pending expectations and returns the run's Result.
 func (r *ScenarioRun) Finish() *Result {
 	end, _ := r.End()
-	_, natural := r.steps.end()
-	early := r.options.StopAt > 0 && (!natural || func() bool { e, _ := r.steps.end(); return r.options.StopAt < e }())
 	result := r.newResult(end)
 	result.Steps = r.steps.results()
 	for _, t := range r.expectationTrackers {
 		switch {
 		case t.decided:
-		case early || r.interrupted:
+		case r.wasStoppedEarly():
 			t.decide(VerdictUndecided, end, "the run was stopped at %s", scenario.FormatScenarioTime(end))
 		default:
 			t.closeWindow(r.expectationObserver, end)

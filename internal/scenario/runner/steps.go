@@ -324,18 +324,18 @@ func (q *stepSequence) end() (time.Duration, bool) {
 	return q.endTime, q.done
 }
 
-// results returns the results of all started steps, and records a failure for steps that did not start or finish. A
-// step that is still running has exit status -1.
+// results returns the results of all started steps, and records a failure for steps that did not start or finish, unless
+// the run was stopped early. A step that is still running has exit status -1.
 func (q *stepSequence) results() []StepResult {
 	list := []StepResult{}
 	for _, run := range q.started {
-		if !run.ended && !run.Background && !q.run.interrupted {
+		if !run.ended && !run.Background && !q.run.wasStoppedEarly() {
 			q.failStep(run.Name, "was still running when the run ended")
 		}
 		list = append(list, run.result)
 	}
 	for _, s := range q.run.Scenario.Steps[q.next:] {
-		if q.run.options.StopAt == 0 && !q.run.interrupted {
+		if !q.run.wasStoppedEarly() {
 			q.failStep(s.Name, "had not started when the run ended")
 		}
 	}

@@ -33,6 +33,9 @@ type Options struct {
 // InUse reports whether the options ask for stored results, either in this process or in the Kubernetes Job that it prints.
 func (o *Options) InUse() bool { return o.ResultFolder != "" || o.Shard != "" || o.JobShards > 0 }
 
+// PrintsReport reports whether the command ends with its report. A shard does not, nor does a command that prints a Job.
+func (o *Options) PrintsReport() bool { return o.Shard == "" && o.JobShards == 0 }
+
 // maxShards is the largest allowed number of shards. A heuristic: no command has that many runs.
 const maxShards = 10000
 

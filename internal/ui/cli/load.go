@@ -413,12 +413,20 @@ func (r *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioI
 		return nil, err
 	}
 	for i := range loaded {
-		if m := &loaded[i].Moment; m.HasTime {
-			s.PrintNote("%s: the time after the @ has no effect here", loaded[i].Word)
-			m.StartAt = 0
+		if in := &loaded[i]; in.Moment.HasTime {
+			s.PrintNote("%s: the time after the @ has no effect here", in.Word)
+			in.DropTime()
 		}
 	}
 	return loaded, nil
+}
+
+// DropTime forgets the time after the @, so that the commands which a report suggests do not have it either.
+func (in *ScenarioInput) DropTime() {
+	in.Moment.StartAt = 0
+	in.Moment.HasTime = false
+	in.Word = session.LinkWithoutTime(in.Word)
+	in.Source = session.LinkWithoutTime(in.Source)
 }
 
 // ReadCause reads the file that an argument names, and reports whether it defines a root cause for generated incidents.

@@ -93,25 +93,22 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 // finishScenario runs the rest of the scenario after the command has succeeded, and checks the expectations. It fails if the
 // command has not met the scenario's faults, because its success then says nothing about them.
 func (o *ClientTestOptions) finishScenario(s *cli.Streams, f *session.Session) error {
-	endedAt := scenario.FormatScenarioTime(f.Now())
-	missedSteps := f.UpcomingSteps()
-	missedAllSteps := len(missedSteps) > 0 && len(f.StartedSteps(0)) == 0
-	metFault := f.HasInjectedFault()
 	if !f.Scenario.ChecksExpectations() {
 		s.PrintNote("note: the scenario's expectations are for its own settings; --expect checks them anyway")
 	}
-	result := f.RunToEnd()
+	result := f.FinishClientTest()
+	endedAt := scenario.FormatScenarioTime(result.EndedAt)
 	printNotices(s, f)
 	for _, e := range result.Expectations {
 		s.PrintNote("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
 	}
-	if missedAllSteps || !metFault && f.HasInjectedFault() {
+	if result.MissedFaults {
 		s.PrintNote("fail  the command ended at %s, before the scenario's faults began, so it was not tested against them. "+
 			"Let the steps begin earlier, or raise --speed.", endedAt)
 		return cli.ExitStatus(cli.ExitFailed)
 	}
-	if len(missedSteps) > 0 {
-		s.PrintNote("warning: the command ended at %s, before the step %q began", endedAt, missedSteps[0].Name)
+	if result.FirstMissedStep != "" {
+		s.PrintNote("warning: the command ended at %s, before the step %q began", endedAt, result.FirstMissedStep)
 	}
 	if result.Verdict == runner.VerdictFail {
 		return cli.ExitStatus(cli.ExitFailed)

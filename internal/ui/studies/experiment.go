@@ -19,7 +19,7 @@ import (
 // writeExperiment writes a scenario as an experiment for a real cluster, with the timeline that its runs predict.
 func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded []cli.ScenarioInput) error {
 	given := s.Command.Flags().Changed
-	for _, flag := range []string{"output", "html", "junit", "verbose", "results", "shard", "kubernetes-job", "image", "claim"} {
+	for _, flag := range []string{"output", "html", "svg", "junit", "verbose", "results", "shard", "kubernetes-job", "image", "claim"} {
 		if given(flag) {
 			return fmt.Errorf("--experiment writes its own document; it cannot be combined with --%s", flag)
 		}

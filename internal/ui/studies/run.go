@@ -75,8 +75,10 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	work := cli.NewExecutor(s)
 	o.SkipValidation = true
 	o.PinFiles = o.Batch.InUse()
-	for _, file := range []cli.OutputFile{o.HTML, o.SVG, o.JUnit} {
-		file.DiscardEarlierReport()
+	if o.Experiment == "" && o.Batch.PrintsReport() {
+		for _, file := range []cli.OutputFile{o.HTML, o.SVG, o.JUnit} {
+			file.DiscardEarlierReport()
+		}
 	}
 	stopProgress := s.ShowLoading(words)
 	loaded, err := o.LoadUpToTime(words...)
@@ -90,9 +92,18 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	if err := o.checkFiles(loaded); err != nil {
 		return err
 	}
+	if o.Verbose && o.Runs > 1 && o.Output == "text" && o.Batch.PrintsReport() {
+		s.PrintNote("note: --verbose adds nothing to the text report of several runs; choose one run with --seed, or use -o json")
+	}
 	var all []cli.ScenarioInput
 	for i := range loaded {
-		loaded[i].Moment.StartAt = ptr.Deref(o.Until, loaded[i].Moment.StartAt)
+		if o.Until != nil {
+			if loaded[i].Moment.HasTime {
+				s.PrintNote("%s: --until replaces the time after the @", loaded[i].Word)
+				loaded[i].DropTime()
+			}
+			loaded[i].Moment.StartAt = *o.Until
+		}
 		in := loaded[i]
 		cli.Warn(s.Err, in.Warnings)
 		s.NoteAssumptions(in.Scenario)

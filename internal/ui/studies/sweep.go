@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/utils/ptr"
 
+	"ksim/internal/live/session"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
@@ -77,7 +78,7 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 			return err
 		}
 		inputs = append(inputs, loaded[0])
-		run := formatRunCommand(words, set)
+		run := formatRunCommand(append([]string{session.LinkWithoutTime(words[0])}, words[1:]...), set)
 		if o.Seed != nil {
 			run += fmt.Sprintf(" --seed %d", *o.Seed)
 		}

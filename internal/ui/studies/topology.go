@@ -67,7 +67,14 @@ func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 	if o.TimeBudget < 0 || o.TimeBudget > 24*time.Hour {
 		return fmt.Errorf("--budget: %s, want 0s to 24h", o.TimeBudget)
 	}
-	if slices.ContainsFunc(availabilityFlags(), s.Command.Flags().Changed) {
+	flags := s.Command.Flags()
+	for _, name := range availabilityFlags() {
+		if !flags.Changed(name) || name == "every" && flags.Lookup(name).Value.String() == "false" {
+			continue
+		}
+		if flags.Changed("availability") && !o.Availability {
+			return fmt.Errorf("--%s affects only the estimate of downtime, so it cannot be combined with --availability=false", name)
+		}
 		o.Availability = true
 	}
 	d, err := o.compare(s, words, o.Batch.Start)

@@ -100,14 +100,16 @@ func findUnknownTarget(test condition.TextTest, action string, events []whatif.D
 }
 
 // failedRequirements returns the requirements that some case does not meet, disregarding the ignored workloads. A requirement on
-// capacity applies only to cases with a capacity analysis, of which there must be at least one.
+// capacity applies only to cases with a capacity analysis, of which there must be at least one. If an outage has not
+// ended with the run, a requirement must hold however long it lasts.
 func failedRequirements(required []*disruptionRequirement, report *whatif.Report) []whatif.FailedRequirement {
 	failed := []whatif.FailedRequirement{}
 	measured := slices.ContainsFunc(report.Cases, func(c *whatif.DisruptionResult) bool { return c.Capacity != nil })
 	for _, r := range required {
 		var broken []string
 		for _, c := range report.Cases {
-			value := r.Evaluate(c.Without(report.Ignored))
+			examined := c.Without(report.Ignored)
+			value := r.Evaluate(examined)
 			if value.Err != "" && c.Capacity == nil && strings.Contains(r.String(), "capacity") {
 				if measured {
 					continue
@@ -118,6 +120,8 @@ func failedRequirements(required []*disruptionRequirement, report *whatif.Report
 				broken = append(broken, c.Name()+" ("+value.Err+")")
 			} else if !value.Holds {
 				broken = append(broken, c.Name())
+			} else if worst := r.Evaluate(examined.IfOutagesNeverEnd()); worst.Err == "" && !worst.Holds {
+				broken = append(broken, c.Name()+" (the outage had not ended with the run; --for makes the run longer)")
 			}
 		}
 		if len(broken) > 0 {

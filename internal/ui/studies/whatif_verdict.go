@@ -139,7 +139,7 @@ func describeDownWorkloads(workloads []whatif.DegradedWorkload) string {
 		return ""
 	case len(names) == 1 || len(lengths) == 1:
 		return fmt.Sprintf("%s %s down for %s", subject, verbFor(len(names), "is", "are"), describeDowntime(longest))
-	case isStillDown(longest):
+	case longest.StillDown:
 		return fmt.Sprintf("%s are down, at least one of them for %s", subject, describeDowntime(longest))
 	}
 	return fmt.Sprintf("%s are down for up to %s", subject, describeDowntime(longest))
@@ -147,14 +147,11 @@ func describeDownWorkloads(workloads []whatif.DegradedWorkload) string {
 
 // describeDowntime says for how long a workload is down, as in "10 min or longer".
 func describeDowntime(w whatif.DegradedWorkload) string {
-	if isStillDown(w) {
+	if w.StillDown {
 		return formatSeconds(w.Down) + " or longer"
 	}
 	return formatSeconds(w.Down)
 }
-
-// isStillDown reports whether a workload's outage has not ended with the run.
-func isStillDown(w whatif.DegradedWorkload) bool { return !w.Recovers && w.Down >= w.Below }
 
 // describeDrains says how many drains are blocked, and which workloads a drain takes down.
 func describeDrains(r *whatif.Report) []string {

@@ -17,6 +17,7 @@ import (
 	"ksim/sim/api/metrics"
 	"ksim/sim/api/validation"
 	"ksim/sim/api/warnings"
+	"ksim/sim/controlplane"
 )
 
 // Models the generic registry (apiserver pkg/registry/generic/registry/store.go, pkg/registry/rest, v0.36): the steps
@@ -202,6 +203,9 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 func (q *request) notSimulatedWarning(stored api.Object) string {
 	if q.Resource == api.APIServices && stored.GetName() == metrics.APIService ||
 		q.FromRealClient && q.Resource.Definition != nil { // the operator may itself be an external client
+		return ""
+	}
+	if q.Resource.Definition != nil && controlplane.HasOperator(q.server.kernel, q.Resource.GVK.GroupKind()) {
 		return ""
 	}
 	return cmp.Or(q.Resource.UnmodeledWarningFor(stored), warnings.ForMissingController(stored))

@@ -181,9 +181,12 @@ func (nc *nodeLifecycleController) enterMasterDisruption(p *sim.Proc) {
 // leaveMasterDisruption gives every node a full new grace period, because no heartbeats could be received during the
 // disruption.
 func (nc *nodeLifecycleController) leaveMasterDisruption() {
+	message := "some nodes are Ready again: every node gets a fresh grace period"
+	if !nc.evictByTimeout {
+		message += ", but it does not delay the taint of a node that is already NotReady"
+	}
 	nc.emitTraceEvent(sim.Event{Level: sim.LevelSignificant, Reason: "FullDisruptionEnded", Object: "controller/node-lifecycle-controller",
-		Message: "some nodes are Ready again: every node gets a fresh grace period",
-		Wait:    nc.options.NodeMonitorGracePeriod, Setting: "node-monitor-grace-period"})
+		Message: message, Wait: nc.options.NodeMonitorGracePeriod, Setting: "node-monitor-grace-period"})
 	now := nc.kernel.Now()
 	for _, node := range nc.nodes.List() {
 		if h := nc.health[node.Name]; h != nil {
@@ -291,7 +294,7 @@ func (nc *nodeLifecycleController) describeEvictionsIn(z *zone, state zoneState)
 	case state == zoneStatePartialDisruption:
 		return fmt.Sprintf("too many for a zone of up to %d, so no further node is %s", nc.options.LargeClusterSizeThreshold, treated)
 	case nc.options.NodeEvictionRate <= 0:
-		return "no pod is evicted, because node-eviction-rate is 0"
+		return "no pod is evicted, because node-eviction-rate is " + controlplane.TrimDecimal(nc.options.NodeEvictionRate.String())
 	case state == zoneStateFullDisruption:
 		return "evictions go on, since other zones have Ready nodes"
 	}

@@ -11,6 +11,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/controlplane"
 	"ksim/sim/shell/kubectl/output"
 )
 
@@ -188,7 +189,8 @@ func (w *waiter) wait(at *resourceInfo) error {
 			obj, err = w.awaitState(at, check)
 		}
 		if errors.Is(err, errTimedOut) {
-			if at.resource.Definition != nil && at.object != nil && at.resource.UnmodeledWarningFor(at.object) != "" {
+			if at.resource.Definition != nil && at.object != nil && at.resource.UnmodeledWarningFor(at.object) != "" &&
+				!controlplane.HasOperator(w.proc.Kernel(), at.resource.GVK.GroupKind()) {
 				w.warn(at.resource.UnmodeledWarningFor(at.object))
 			}
 			return fmt.Errorf("%w on %s/%s", errTimedOut, at.resource.Plural, at.name)
