@@ -69,7 +69,7 @@ func (s *Server) peerSilenceCause(id uint64, since sim.Time) sim.EventID {
 
 // stallCause returns the trace event that may explain why the member has made no progress since the given time, or 0 if
 // unknown. It checks in order whether the leader was unreachable, whether a majority was unreachable (returning the
-// fault that broke the quorum), and whether the member's own disk was slow.
+// fault that broke the quorum), whether the member's own disk was slow, and whether it is still without a leader.
 func (s *Server) stallCause(since sim.Time) sim.EventID {
 	if s.cluster == nil { // the member is still starting
 		return 0
@@ -90,7 +90,13 @@ func (s *Server) stallCause(since sim.Time) sim.EventID {
 	if spare := (s.cluster.voters() - 1) / 2; len(lost) > spare {
 		return lost[spare]
 	}
-	return s.process.Machine().Disk().SlowdownCause(s.config.HeartbeatInterval, since)
+	if id := s.process.Machine().Disk().SlowdownCause(s.config.HeartbeatInterval, since); id != 0 {
+		return id
+	}
+	if s.quorumLost { // The member reaches a majority, but not the leader that this majority follows.
+		return s.leaderLostEvent
+	}
+	return 0
 }
 
 // peerMachine returns the machine that a peer's URL points to, nil if there is none.

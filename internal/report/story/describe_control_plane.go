@@ -81,7 +81,7 @@ func (m *runIndex) isRepeatedFailure(e *sim.Event) bool {
 // isTransientExit reports whether an exit can be left out of the timeline because a control plane component exited once
 // or twice and its supervisor restarted it. A heuristic: three exits indicate a lasting problem.
 func (m *runIndex) isTransientExit(e *sim.Event) bool {
-	p := m.pods[e.Object]
+	p := m.podAt(e.Object, e.T)
 	if !slices.Contains([]string{"ContainerDied", "Killing", "ServiceExited"}, e.Reason) ||
 		p != nil && objectKind(p.Owner) != "node" {
 		return false
@@ -175,7 +175,7 @@ func nodeNameOfEvent(m *runIndex, e *sim.Event) string {
 	if objectKind(e.Related) == "node" {
 		return objectBaseName(e.Related)
 	}
-	if p := m.pods[e.Object]; p != nil && p.Node != "" {
+	if p := m.podAt(e.Object, e.T); p != nil && p.Node != "" {
 		return p.Node
 	}
 	return objectBaseName(e.Object)
@@ -184,7 +184,7 @@ func nodeNameOfEvent(m *runIndex, e *sim.Event) string {
 // workloadNameOfEvent returns the user-facing name of the workload that an event is about, such as "web".
 func workloadNameOfEvent(m *runIndex, e *sim.Event) string {
 	if objectKind(e.Object) == "pod" {
-		if p := m.pods[e.Object]; p != nil {
+		if p := m.podAt(e.Object, e.T); p != nil {
 			return p.Workload
 		}
 		return objectBaseName(e.Object)

@@ -177,6 +177,7 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 	returned := false
 	evicted := 0
 	kept := 0
+	pinned := 0 // running pods that cannot move to another node
 	var orphans []string
 	returns := s.events[:1]
 	if s.isSummary {
@@ -193,8 +194,10 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 		for _, i := range m.podsByNode[node] {
 			p := m.run.Pods[i]
 			switch next := m.replacementByPod[p]; {
-			// these pods cannot run on another node
 			case objectKind(p.Owner) == "daemonset", objectKind(p.Owner) == "node":
+				if p.ScheduledAt <= at && p.MarkedForDeletionAt > at && p.RemovedAt > at {
+					pinned++
+				}
 			case p.CreatedAt > at:
 				returned = returned || p.CreatedAt.Sub(at) < time.Minute // pods created later are unrelated to the node's return
 			case p.MarkedForDeletionAt <= at && (p.RemovedAt > at || next != nil):
@@ -215,7 +218,7 @@ func describeNodeReady(m *runIndex, s *TimelineEntry) []Line {
 	case evicted == 0 && kept > 0 && len(seen) > 1:
 		lines = append(lines, Line{ToneDetail, "none of their pods was evicted"})
 	case evicted == 0 && kept > 0:
-		lines = append(lines, Line{ToneDetail, InflectForCount(kept, "{its pod was not|none of its {n} pods was} evicted")})
+		lines = append(lines, Line{ToneDetail, InflectForCount(kept+pinned, "{its pod was not|none of its {n} pods was} evicted")})
 	}
 	return lines
 }
@@ -246,14 +249,14 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	waiting := 0 // pods that the controller has decided to delete, but whose deletion is not written when the run ends
 	var lastWritten sim.Time
 	for _, e := range s.events {
-		name, p := objectBaseName(e.Object), m.pods[e.Object]
+		name, p := objectBaseName(e.Object), m.podAt(e.Object, e.T)
 		// the pod was already marked for deletion much earlier
 		again := p != nil && e.T.Sub(p.MarkedForDeletionAt) > evictionBatchWindow
 		if e.How != evictionCanceled && !again && !isMarked[e.Object] {
 			isMarked[e.Object] = true
 			tolerated = max(tolerated, e.Wait)
 			marked = append(marked, name)
-			if p := m.podAt(e.Object, e.T); p != nil {
+			if p != nil {
 				written := min(p.MarkedForDeletionAt, p.RemovedAt)
 				if written == neverHappenedTime {
 					waiting++

@@ -35,7 +35,7 @@ func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
 	replaced := map[newPodSummary][]string{}
 	known := map[newPodSummary]*namesWithSameKey[newPodSummary]{}
 	for _, e := range s.events {
-		p := m.pods[e.Related]
+		p := m.podAt(e.Related, e.T)
 		if p == nil {
 			continue
 		}
@@ -65,7 +65,7 @@ func describeReplacementPods(m *runIndex, s *TimelineEntry) []Line {
 			others = FormatCountWithNoun(n, "other")
 		}
 		text := joinTruncatedList(g.names, 4) + " " + InflectForCount(n, g.key.predicate(others))
-		tone, p := ToneRecovery, m.pods[g.firstEvent.Related] // the first pod is representative of its group
+		tone, p := ToneRecovery, m.podAt(g.firstEvent.Related, g.firstEvent.T) // the first pod is representative of its group
 		if min(p.ScheduledAt, p.MarkedForDeletionAt, p.RemovedAt).Sub(p.CreatedAt) > podPendingThreshold {
 			tone = ToneFailure
 		}
@@ -135,7 +135,7 @@ func (m *runIndex) summarizeNewPods(created namesByKey[newPodSummary]) string {
 	var nodes []string
 	pods, ready, last := 0, 0, sim.Time(0)
 	for _, g := range created {
-		p := m.pods[g.firstEvent.Related] // all pods of a group are on the same node
+		p := m.podAt(g.firstEvent.Related, g.firstEvent.T) // all pods of a group are on the same node
 		pods += len(g.names)
 		if p.Node != "" && !slices.Contains(nodes, p.Node) {
 			nodes = append(nodes, p.Node)
@@ -160,7 +160,7 @@ func (m *runIndex) summarizeNewPods(created namesByKey[newPodSummary]) string {
 // isStartupEvent reports whether an event is part of a new pod's normal startup, which describeReplacementPods summarizes.
 // Failures are reported separately, unless the next scheduling attempt succeeds.
 func (m *runIndex) isStartupEvent(e *sim.Event) bool {
-	p := m.pods[e.Object]
+	p := m.podAt(e.Object, e.T)
 	if p == nil || p.hasNoController() || p.CreatedAt <= m.run.Start {
 		return false
 	}

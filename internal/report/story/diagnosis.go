@@ -414,7 +414,7 @@ func (d *diagnosis) checkNodes() {
 // checkDrains reports the first pod whose PodDisruptionBudget blocks a drain that is still running.
 func (d *diagnosis) checkDrains() {
 	for e := range elementPointers(d.run.Trace) {
-		p := d.pods[e.Object]
+		p := d.podAt(e.Object, e.T)
 		running := func(s runner.StepResult) bool {
 			return s.T <= d.sinceScenarioStart(e.T) && (s.Ended == 0 || s.Ended > d.run.Duration)
 		}
@@ -559,11 +559,16 @@ func (s *StateIndex) podsOf(w *Workload) []*PodLifecycle {
 	return s.podsByWorkload[workloadKey{w.Namespace, w.Name}]
 }
 
-// stuckTerminating reports whether a pod is marked for deletion and its kubelet is not expected to confirm it.
+// stuckTerminating reports whether a pod is marked for deletion and is not expected to be removed soon.
 func (m *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
-	// A heuristic: most containers have a shorter grace period.
-	const slowShutdown = time.Minute
-	return p.MarkedForDeletionAt <= now && (m.isOnLostNode(p, now) || now.Sub(p.MarkedForDeletionAt) > slowShutdown)
+	const confirmationTime = 30 * time.Second // A heuristic: a working kubelet needs a few seconds.
+	if p.MarkedForDeletionAt > now {
+		return false
+	}
+	if len(p.blockingFinalizers(now)) > 0 {
+		return now.Sub(p.finalizerWaits[0].since) > confirmationTime
+	}
+	return m.isOnLostNode(p, now) || now.Sub(p.MarkedForDeletionAt) > p.gracePeriod+confirmationTime
 }
 
 // isOnLostNode reports whether a pod is bound to a node that is not Ready.
@@ -574,7 +579,10 @@ func (m *runIndex) isOnLostNode(p *PodLifecycle, now sim.Time) bool {
 // podWaitReason returns what a pod is waiting for at a given time, and since when. what is "" if that is unknown.
 func (m *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time, what string) {
 	node := m.At(NodeChange, p.Node, now)
-	switch {
+	switch finalizers := p.blockingFinalizers(now); {
+	case len(finalizers) > 0:
+		return p.MarkedForDeletionAt, "is Terminating: waiting for the removal of the " +
+			InflectForCount(len(finalizers), "{finalizer|finalizers} ") + JoinNames(finalizers)
 	case m.stuckTerminating(p, now):
 		return p.MarkedForDeletionAt, "is stuck Terminating: no kubelet has confirmed the deletion"
 	case p.MarkedForDeletionAt <= now:

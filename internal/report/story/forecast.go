@@ -161,10 +161,10 @@ func (o *forecaster) addEvents() {
 	byTime := func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) } // some events reach the API server late
 	for _, e := range slices.SortedStableFunc(o.runIndex.timelineEvents(), byTime) {
 		at, cause := e.T, o.run.EventByID(e.Cause)
-		if p := o.pods[e.Object]; p != nil && strings.HasSuffix(e.Reason, "Eviction") && p.CreatedAt <= e.T {
+		if p := o.podAt(e.Object, e.T); p != nil && strings.HasSuffix(e.Reason, "Eviction") && p.CreatedAt <= e.T {
 			at = p.becameInactiveAt() // With a slow etcd, the deletion is written well after the decision.
 		}
-		if p := o.pods[e.Related]; p != nil && e.Reason == "SuccessfulCreate" && p.ScheduledAt.Sub(p.CreatedAt) <= podPendingThreshold {
+		if p := o.podAt(e.Related, e.T); p != nil && e.Reason == "SuccessfulCreate" && p.ScheduledAt.Sub(p.CreatedAt) <= podPendingThreshold {
 			at = max(at, p.ScheduledAt) // The entry names the pod's node, so it cannot precede scheduling.
 		}
 		acted := e.Level == sim.LevelFault && (isUserCommand(e) || cause == nil || e.T.Sub(cause.T) < faultAttributionWindow)
@@ -218,7 +218,7 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 	name, predicate = objectBaseName(about), expandWordingPlaceholders(p.Next, e)
 	switch objectKind(about) {
 	case "pod":
-		pod := o.pods[about]
+		pod := o.podAt(about, e.T)
 		if pod == nil || isSystemPod(pod) || o.isStartupEvent(e) {
 			return 0, "", ""
 		}

@@ -10,6 +10,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"ksim/internal/report/film"
 	"ksim/internal/report/history"
@@ -26,7 +27,6 @@ import (
 // mention what never happened.
 type runIndex struct {
 	*StateIndex
-	pods                    map[string]*PodLifecycle   // pods by trace name; the latest one if a name was reused
 	podsByName              map[string][]*PodLifecycle // all pods that had a name, in creation order
 	zoneEvents              []*sim.Event               // changes of the zones' states, in order
 	evictionScheduledEvents map[string][]*sim.Event    // by pod; only in a trace that has all events
@@ -40,11 +40,10 @@ type runIndex struct {
 }
 
 func newRunIndex(run *RunRecord) *runIndex {
-	m := &runIndex{StateIndex: run.IndexStates(), pods: map[string]*PodLifecycle{}, podsByNode: map[string][]int{},
+	m := &runIndex{StateIndex: run.IndexStates(), podsByNode: map[string][]int{},
 		predecessorByPod: map[*PodLifecycle]*PodLifecycle{}, replacementByPod: map[*PodLifecycle]*PodLifecycle{}, workloadNames: map[string]string{},
 		eventsByObject: map[string][]*sim.Event{}, podsByName: map[string][]*PodLifecycle{}, evictionScheduledEvents: map[string][]*sim.Event{}}
 	for i, p := range run.Pods {
-		m.pods[p.Name] = p
 		m.podsByName[p.Name] = append(m.podsByName[p.Name], p)
 		m.podsByNode[p.Node] = append(m.podsByNode[p.Node], i)
 		m.workloadNames[p.Owner] = cmp.Or(m.workloadNames[p.Owner], p.Workload)
@@ -230,6 +229,35 @@ type PodLifecycle struct {
 
 	leftPendingAt sim.Time // when the phase was first not Pending; 0 if it still is
 	finishedAt    sim.Time // when the phase became Succeeded or Failed, also for a Job's pod; 0 if it has not
+
+	gracePeriod time.Duration // the time that its containers got to exit when it was marked for deletion
+	// finalizerWaits records which finalizers kept the pod after nothing else did, with an entry for each change.
+	finalizerWaits []finalizerWait
+}
+
+type finalizerWait struct {
+	since      sim.Time
+	finalizers []string
+}
+
+// recordDeletion records what the removal of a pod that is marked for deletion is waiting for.
+func (p *PodLifecycle) recordDeletion(pod *corev1.Pod, now sim.Time) {
+	// The kubelet confirms that the containers have exited by setting the grace period to zero.
+	if seconds := ptr.Deref(pod.DeletionGracePeriodSeconds, 0); seconds > 0 {
+		p.gracePeriod = time.Duration(seconds) * time.Second
+	} else if !slices.Equal(p.blockingFinalizers(now), pod.Finalizers) {
+		p.finalizerWaits = append(p.finalizerWaits, finalizerWait{now, slices.Clone(pod.Finalizers)})
+	}
+}
+
+// blockingFinalizers returns the pod's finalizers if, at the given time, they were all that kept it from being removed.
+func (p *PodLifecycle) blockingFinalizers(at sim.Time) []string {
+	for _, wait := range slices.Backward(p.finalizerWaits) {
+		if wait.since <= at {
+			return wait.finalizers
+		}
+	}
+	return nil
 }
 
 // podWaitKind classifies the not-ready reasons that reports treat specially.
@@ -501,6 +529,9 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 	setTimeOnce(&p.ScheduledAt, p.Node != "", now)
 	setTimeOnce(&p.ReadyAt, ready, now)
 	setTimeOnce(&p.MarkedForDeletionAt, pod.DeletionTimestamp != nil, now)
+	if pod.DeletionTimestamp != nil {
+		p.recordDeletion(pod, now)
+	}
 	if p.leftPendingAt == 0 && pod.Status.Phase != corev1.PodPending {
 		p.leftPendingAt = now
 	}

@@ -196,9 +196,7 @@ func (o *Observer) DescribeState(c *Condition) string {
 			parts = append(parts, observed)
 		}
 	}
-	if slices.Contains(c.Inputs, truth.CategoryUserTraffic) {
-		parts = append(parts, o.describeTraffic(c.Text)...)
-	}
+	parts = append(parts, o.describeTraffic(c)...)
 	if slices.Contains(c.Inputs, truth.CategoryNodes) && strings.Contains(c.Text, ".ready") {
 		for _, node := range o.World.Objects(api.Nodes) {
 			switch nodeReady(reflect.ValueOf(node).Elem()) {
@@ -270,13 +268,23 @@ func (o *Observer) describePods(workload string, images []string) string {
 	return text
 }
 
-// describeTraffic explains the request failures of each probe that the condition's text mentions.
-func (o *Observer) describeTraffic(text string) []string {
+// MentionsProbe reports whether the condition reads the statistics of a traffic probe by its name.
+func (c *Condition) MentionsProbe(name string) bool {
+	forms := []string{`"` + name + `"`, "'" + name + "'", "traffic." + name + "."}
+	return slices.Contains(c.Inputs, truth.CategoryUserTraffic) &&
+		slices.ContainsFunc(forms, func(form string) bool { return strings.Contains(c.Text, form) })
+}
+
+// describeTraffic explains the request failures of each probe that the condition mentions.
+func (o *Observer) describeTraffic(c *Condition) []string {
+	if !slices.Contains(c.Inputs, truth.CategoryUserTraffic) {
+		return nil
+	}
 	var parts []string
 	views := o.TrafficStats()
 	for _, name := range slices.Sorted(maps.Keys(views)) {
 		v := views[name]
-		if v.LastError == "" || !strings.Contains(text, `"`+name+`"`) && !strings.Contains(text, "'"+name+"'") {
+		if v.LastError == "" || !c.MentionsProbe(name) {
 			continue
 		}
 		why := strings.Replace(v.LastError, " (no endpoints)", ": the Service has no endpoints", 1)

@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"ksim/internal/scenario"
@@ -25,6 +26,8 @@ type expectationTracker struct {
 	lastHeld         bool             // whether the condition held at the last evaluation
 	trueSince        stateChange
 	describeState    func() string // describes the actual cluster state on failure; nil outside of drills
+	// describeSilentProbes returns a remark for each probe of the condition that cannot send requests at the moment.
+	describeSilentProbes func() []string
 }
 
 // conditionHistory tracks the earlier results of an "eventually" expectation with "again: true".
@@ -61,6 +64,9 @@ func (t *expectationTracker) decide(verdict string, at time.Duration, format str
 	t.result.Verdict = verdict
 	t.result.T = at
 	t.result.Detail = fmt.Sprintf(format, args...)
+	if verdict == VerdictFail && t.describeSilentProbes != nil {
+		t.result.Detail = strings.Join(append([]string{t.result.Detail}, t.describeSilentProbes()...), "; ")
+	}
 	if verdict == VerdictFail && t.describeState != nil {
 		t.result.Saw = t.describeState()
 	}

@@ -247,6 +247,7 @@ func (r *ScenarioRun) trackExpectation(e *scenario.Expectation) error {
 		return err
 	}
 	r.expectationsDependOnTime = r.expectationsDependOnTime || t.cond.DependsOnTime
+	t.describeSilentProbes = func() []string { return r.describeSilentProbes(t.cond) }
 	if r.options.AddGradingMachine {
 		t.describeState = func() string { return r.expectationObserver.DescribeState(t.cond) }
 	}
@@ -342,6 +343,7 @@ func (r *ScenarioRun) runNextEvent() error {
 	if r.AfterEvent != nil {
 		r.AfterEvent(r.Kernel.Now())
 	}
+	r.noteSilentProbes()
 	r.evaluateConditions()
 	return r.reportProgress()
 }

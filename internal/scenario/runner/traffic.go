@@ -37,6 +37,8 @@ type trafficProbe struct {
 	configMapsToWrite []probedConfigMap // the ConfigMaps that a write probe updates
 	startAt           time.Duration
 	stats             probeStats
+	nextRequestAt     sim.Time // when the next request is due
+	silenceNotedAt    sim.Time // when conditions were last evaluated because no request could be sent
 
 	target            scenario.ServiceRef // the Service that a Service probe targets
 	address           string              // the address to send requests to; if empty, noAddressReason explains why
@@ -81,6 +83,7 @@ func (r *ScenarioRun) startProbes() {
 		}
 		p.startAt = max(p.startAt, p.spec.StartAt)
 		p.stats.lastOK = p.startAt
+		p.nextRequestAt = r.Start.Add(p.startAt)
 		r.probes = append(r.probes, p)
 		machine := r.probeMachine(p.spec)
 		if r.gradingMachine != nil {
@@ -118,7 +121,8 @@ func (p *trafficProbe) scheduleFirstRequest() {
 
 // tick sends one request and schedules the next.
 func (p *trafficProbe) tick() {
-	p.timerScope.After(ptr.Deref(p.spec.Interval, scenario.DefaultProbeInterval), "probe", p.tick)
+	p.timerScope.After(p.interval(), "probe", p.tick)
+	p.nextRequestAt = p.run.Kernel.Now().Add(p.interval())
 	p.sentCount++
 	s := p.stats.recordSent(p.run.Now())
 	if why := p.cannotSendReason(); why != "" {
@@ -139,6 +143,48 @@ func (p *trafficProbe) tick() {
 		p.recordOutcome(s, p.checkWorkerHeartbeats())
 	default:
 		p.send(s, p.buildRequest(s))
+	}
+}
+
+func (p *trafficProbe) interval() time.Duration {
+	return ptr.Deref(p.spec.Interval, scenario.DefaultProbeInterval)
+}
+
+// silenceReason returns why a request that is due has not been sent, or "" if none is overdue.
+func (p *trafficProbe) silenceReason() string {
+	if p.run.Kernel.Now() <= p.nextRequestAt {
+		return ""
+	}
+	switch machine := p.run.probeMachine(p.spec); {
+	case !machine.Up():
+		return machine.Name + " is off"
+	case machine.Frozen():
+		return machine.Name + " is paused"
+	case p.process == nil || !p.process.Alive():
+		return "its process on " + machine.Name + " has ended"
+	}
+	return ""
+}
+
+// describeSilentProbes returns a remark for each probe that a condition names and that cannot send requests at the moment.
+func (r *ScenarioRun) describeSilentProbes(c *condition.Condition) (remarks []string) {
+	for _, p := range r.probes {
+		if reason := p.silenceReason(); reason != "" && c.MentionsProbe(p.spec.Name) {
+			remarks = append(remarks, fmt.Sprintf(`the probe %s sends nothing, because %s (its "from" can name another machine)`,
+				p.spec.Name, reason))
+		}
+	}
+	return remarks
+}
+
+// noteSilentProbes makes conditions see the time pass while a probe sends nothing, as they otherwise do with each request.
+func (r *ScenarioRun) noteSilentProbes() {
+	now := r.Kernel.Now()
+	for _, p := range r.probes {
+		if now > p.nextRequestAt && now.Sub(p.silenceNotedAt) >= p.interval() && p.silenceReason() != "" {
+			p.silenceNotedAt = now
+			r.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
+		}
 	}
 }
 
@@ -378,6 +424,7 @@ func (p *trafficProbe) emitOutageEvent(s *Outage) {
 }
 
 // statsForConditions returns the probe's statistics for use in conditions. An ongoing outage is counted up to now.
+// A probe that cannot send is not up, because nothing shows that its target works.
 func (p *trafficProbe) statsForConditions(now time.Duration) condition.TrafficView {
 	m := &p.stats
 	v := condition.TrafficView{OK: m.ok, Failed: m.failed, LateRequests: m.lateCount, Up: m.lastRequestSucceeded, LongestOutage: m.longestOutage,
@@ -388,6 +435,11 @@ func (p *trafficProbe) statsForConditions(now time.Duration) condition.TrafficVi
 	}
 	if n := len(m.outages); n > 0 && len(m.outages[n-1].Failures) > 0 {
 		v.LastError = m.outages[n-1].Failures[0].What
+	}
+	if p.silenceReason() != "" {
+		v.Up = false
+		v.Streak = 0
+		v.LongestOutage = max(v.LongestOutage, now-m.lastOK)
 	}
 	return v
 }

@@ -127,6 +127,8 @@ type sweepResult struct {
 	RunCommand          string                      `json:"run"`
 	Metrics             []sweepMetric               `json:"figures"`
 	GuidelineViolations []runner.GuidelineViolation `json:"guidance,omitempty"`
+	// ProbeGaps has a sentence for each probe whose figures are incomplete, because it could not send for some time.
+	ProbeGaps []string `json:"probeGaps,omitempty"`
 }
 
 type sweepMetric struct {
@@ -166,6 +168,13 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 	for _, f := range story.RunMetrics(o) {
 		c.Metrics = append(c.Metrics, sweepMetric{f, false})
 	}
+	for i := range o.Traffic {
+		probe := &o.Traffic[i]
+		if gaps := o.ProbeGaps(probe); len(gaps) > 0 {
+			c.ProbeGaps = append(c.ProbeGaps, fmt.Sprintf("The figures of %s are incomplete. From %s it sent nothing, because %s %s.",
+				probe.Name, story.FormatClock(gaps[0].From), probe.From, gaps[0].State))
+		}
+	}
 	if err := c.measureFaultFreeOverhead(s, seed, progress); err != nil {
 		return nil, err
 	}
@@ -181,6 +190,8 @@ const (
 		"fault isolate WORKER; sleep $length; fault heal WORKER; sleep $((180 - length))\ndone"
 	workerIsolationRunDuration = 16 * time.Minute
 )
+
+const falseAlarmsRow = "false alarms (of 5)"
 
 // measureFaultFreeOverhead measures what a cluster's settings cost while nothing fails.
 func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64, progress func(time.Duration) bool) error {
@@ -223,7 +234,7 @@ func (c *sweepResult) measureFaultFreeOverhead(s *scenario.Scenario, seed uint64
 		return err
 	}
 	nodeLost := func(c story.StateChange) bool { return c.Kind == story.NodeChange && c.State != story.NodeReady }
-	add("false alarms (of 5)", count(record, nodeLost))
+	add(falseAlarmsRow, count(record, nodeLost))
 	return nil
 }
 
@@ -271,8 +282,25 @@ func printSweep(page layout.Page, scenario string, columns []*sweepResult) {
 		page.Table(part)
 	}
 	printGuidelineViolations(page, columns)
-	page.Print("\nFalse alarms: a working node became NotReady because its network was interrupted for 10, 20, 30, 40, 50 "+
-		"seconds.\n\nTo see the first of the runs:\n  %s", layout.WithNonBreakingSpaces(columns[0].RunCommand))
+	if slices.ContainsFunc(rows, func(row []string) bool { return row[0] == falseAlarmsRow }) {
+		page.Print("\nTo count false alarms, a worker's network is interrupted five times: for 10, 20, 30, 40 and 50 seconds. " +
+			"Each time that a node becomes NotReady is one.")
+	}
+	printProbeGaps(page, columns)
+	page.Print("\nTo see the first of the runs:\n  %s", layout.WithNonBreakingSpaces(columns[0].RunCommand))
+}
+
+// printProbeGaps warns about probes that could not send. It names the settings unless a warning applies to all columns.
+func printProbeGaps(page layout.Page, columns []*sweepResult) {
+	for i, c := range columns {
+		for _, gap := range c.ProbeGaps {
+			if slices.ContainsFunc(columns, func(other *sweepResult) bool { return !slices.Contains(other.ProbeGaps, gap) }) {
+				page.Print("\nWith %s: %s", strings.Join(c.Settings, ", "), gap)
+			} else if i == 0 {
+				page.Print("\n%s", gap)
+			}
+		}
+	}
 }
 
 // firstGuidelineViolations returns the first violation of each published guidance topic, and the column in which it was found.
@@ -324,7 +352,7 @@ func (c *sweepResult) formatCell(row sweepMetric) string {
 	case i < 0:
 		return story.MetricValue{}.Text(row.Unit)
 	case c.Metrics[i].IsNotReached:
-		return "never"
+		return "not by the end"
 	case c.Metrics[i].MissingReason != "":
 		return "-"
 	}

@@ -51,6 +51,10 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	}
 	in := loaded[0]
 	s.WarnAboutSettings(in.Scenario)
+	if o.At != nil && in.Moment.HasTime {
+		s.PrintNote("%s: --at replaces the time after the @", in.Word)
+		in.DropTime()
+	}
 	at := story.NeverTime
 	if o.At != nil || in.Moment.HasTime {
 		at = ptr.Deref(o.At, in.Moment.StartAt)
