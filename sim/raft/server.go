@@ -82,6 +82,7 @@ type Server struct {
 	lastLeaderContact     sim.Time    // when the last message from the leader arrived
 	electionDeadline      sim.Time    // when the member will campaign; for observers
 	leaderLostEvent       sim.EventID // the trace event for losing the leader
+	silentLeader          uint64      // the leader whose silence made the member campaign; 0 once it has a leader again
 	quorumLost            bool
 	started               sim.Time
 	startEvent            sim.EventID        // the trace event for the member's start

@@ -16,6 +16,9 @@ import (
 // an election is attributed to whatever happened to the silent machine.
 func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64) {
 	name := s.config.Name
+	if s.lead != etcdraft.None {
+		s.silentLeader = etcdraft.None
+	}
 	switch {
 	case s.role == etcdraft.StateLeader && wasRole != etcdraft.StateLeader:
 		s.term = s.raftNode.BasicStatus().GetTerm()
@@ -43,6 +46,7 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 	case s.lead == etcdraft.None && wasLead != etcdraft.None:
 		event := sim.Event{Level: sim.LevelDetail, Reason: "LostLeader", Object: "etcdmember/" + s.config.Name}
 		if s.role == etcdraft.StatePreCandidate || s.role == etcdraft.StateCandidate {
+			s.silentLeader = wasLead
 			event.Cause = s.peerSilenceCause(wasLead, s.lastLeaderContact)
 			event.Setting, event.Wait = "election-timeout", s.kernel.Now().Sub(s.lastLeaderContact)
 			event.Message = fmt.Sprintf("%s has not heard from the leader for %s and starts an election", name,
@@ -69,7 +73,7 @@ func (s *Server) peerSilenceCause(id uint64, since sim.Time) sim.EventID {
 
 // stallCause returns the trace event that may explain why the member has made no progress since the given time, or 0 if
 // unknown. It checks in order whether the leader was unreachable, whether a majority was unreachable (returning the
-// fault that broke the quorum), whether the member's own disk was slow, and whether it is still without a leader.
+// fault that broke the quorum), whether the member's own disk was slow, and whether its last leader is still unreachable.
 func (s *Server) stallCause(since sim.Time) sim.EventID {
 	if s.cluster == nil { // the member is still starting
 		return 0
@@ -93,8 +97,8 @@ func (s *Server) stallCause(since sim.Time) sim.EventID {
 	if id := s.process.Machine().Disk().SlowdownCause(s.config.HeartbeatInterval, since); id != 0 {
 		return id
 	}
-	if s.quorumLost { // The member reaches a majority, but not the leader that this majority follows.
-		return s.leaderLostEvent
+	if s.silentLeader != etcdraft.None { // The other members may still follow that leader.
+		return s.peerSilenceCause(s.silentLeader, since)
 	}
 	return 0
 }
