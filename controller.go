@@ -49,7 +49,8 @@ type Controller struct {
 	// in API objects: Go variables survive a simulated crash, which real memory would not.
 	//
 	// If the process dies during a request, that call does not return: a panic unwinds Reconcile, which must not recover
-	// it. Any other panic ends the simulation with an error, and so does runtime.Goexit, which t.Fatal calls.
+	// it. Any other panic ends the simulation with an error. runtime.Goexit, which t.Fatal calls, ends the simulation and
+	// also the goroutine that is running it.
 	Reconcile func(c *Client, key types.NamespacedName) (requeueAfter time.Duration, err error)
 }
 

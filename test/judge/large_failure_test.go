@@ -221,6 +221,8 @@ func TestFailureIsCalledUnfinishedOnlyIfALongerRunEndsWithOtherCounts(t *testing
 		{"evictions are switched off", "node-eviction-rate: 0", loseZone, 2 * time.Minute, false},
 		{"a negative rate switches evictions off, too", "node-eviction-rate: -1", loseZone, 2 * time.Minute, false},
 		{"the nodes are still rebooting", "node-eviction-rate: 0", `{at: 10s, run: fault reboot zone/a --for 150s}`, 2 * time.Minute, true},
+		{"a crash has cancelled a reboot", "node-eviction-rate: 0",
+			`{at: 10s, run: fault reboot zone/a --for 50s}, {at: 50s, run: fault crash zone/a}`, 3 * time.Minute, false},
 		{"a partition has just healed", "node-eviction-rate: 0", `{at: 10s, run: fault isolate zone/a}, {at: 119s, run: fault heal}`,
 			2 * time.Minute, true},
 		{"more nodes have just been cut off", "node-eviction-rate: 0", loseZone + `, {at: 110s, run: fault isolate worker-2}`,

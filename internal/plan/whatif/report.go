@@ -1,7 +1,6 @@
 package whatif
 
 import (
-	"math"
 	"slices"
 
 	"ksim/internal/scenario/runner"
@@ -44,9 +43,9 @@ func (c *DisruptionResult) Without(workloads []string) *DisruptionResult {
 	return &rest
 }
 
-// IfOutagesNeverEnd returns a copy of c in which each outage that had not ended with the run lasts infinitely long.
+// IfOutagesNeverEnd returns a copy of c in which each outage that had not ended with the run lasts for decades.
 func (c *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
-	forever := math.Inf(1)
+	const forever = 1e9 // seconds; finite, so that a condition can convert it to an integer
 	worst := *c
 	if c.APIStillDown {
 		worst.API = forever

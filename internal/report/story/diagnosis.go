@@ -568,7 +568,15 @@ func (m *runIndex) stuckTerminating(p *PodLifecycle, now sim.Time) bool {
 	if len(p.blockingFinalizers(now)) > 0 {
 		return now.Sub(p.finalizerWaits[0].since) > confirmationTime
 	}
-	return m.isOnLostNode(p, now) || now.Sub(p.MarkedForDeletionAt) > p.gracePeriod+confirmationTime
+	if m.isOnLostNode(p, now) {
+		return true
+	}
+	// The Node of a failed machine stays Ready for some time, and for good if no controller manager is active.
+	faults := m.At(FaultChange, p.Node, now).Faults
+	if !m.isPoweredOn(p.Node, now) || faults.Has(hardware.FaultIsolated) || faults.PausesProcess("kubelet") {
+		return now.Sub(p.MarkedForDeletionAt) > confirmationTime
+	}
+	return now.Sub(p.MarkedForDeletionAt) > p.gracePeriod+confirmationTime
 }
 
 // isOnLostNode reports whether a pod is bound to a node that is not Ready.

@@ -61,6 +61,8 @@ type RunRecord struct {
 	// Reports then give no verdict. It is empty for a complete result.
 	Interruption string
 
+	LastFaultEnd time.Duration // when the last reboot or pause is scheduled to end, which may be after Duration
+
 	Trace  []sim.Event `text:"-"` // events in order: either all of them or only those the timeline needs
 	Start  sim.Time    // trace time at which the scenario started
 	Epoch  time.Time   // simulated wall-clock time at trace time 0
@@ -384,6 +386,11 @@ func (r *RunRecord) ProbeGaps(t *runner.TrafficResult) []ProbeGap {
 			all = append(all, ProbeGap{Period{p.From, p.To, "is paused"}, hardware.FaultMachinePaused})
 		}
 	}
+	// Before its start, the probe would not have sent anything anyway.
+	all = slices.DeleteFunc(all, func(gap ProbeGap) bool { return gap.To <= t.StartAt && gap.From < t.StartAt })
+	for i := range all {
+		all[i].From = max(all[i].From, t.StartAt)
+	}
 	slices.SortFunc(all, func(a, b ProbeGap) int { return cmp.Compare(a.From, b.From) })
 	return all
 }
@@ -489,6 +496,7 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 	// cloned because Sanitize modifies them
 	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations)
 	run.Unmodeled = slices.Clone(result.Unmodeled)
+	run.LastFaultEnd = result.LastFaultEnd
 	run.MissingPods = runner.DescribeMissingPods(result.MissingPods)
 	run.Scenario = s
 	run.DelayLogs = controlplane.DelayLogs(r.Kernel)

@@ -42,6 +42,8 @@ type Result struct {
 	MissingPods  []MissingPods        `json:"missingPods,omitempty"` // the workloads that lacked pods at time zero
 	Unmodeled    []Notice             `json:"unmodelled"`
 	Events       []TraceEventJSON     `json:"events"`
+	// LastFaultEnd is when the last reboot or pause is scheduled to end, which may be after the run.
+	LastFaultEnd time.Duration `json:"-"`
 	// SetupError is a *ClusterNotReadyError or *ManifestsRejectedError if the run could not start, and nil otherwise.
 	SetupError error `json:"-"`
 }

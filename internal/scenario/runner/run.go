@@ -441,6 +441,7 @@ func (r *ScenarioRun) newResult(end time.Duration) *Result {
 		Unmodeled:    r.Notices(r.Start),
 		Guidance:     CheckEtcdGuidelines(r.Scenario.Spec),
 		Digest:       r.Kernel.Trace().Digest(),
+		LastFaultEnd: r.Cluster.Faults().LastFaultEndTime().Sub(r.Start),
 	}
 	if !r.options.OmitEvents {
 		result.Events = TraceEventsToJSON(r.Kernel.Trace(), r.Start, r.options.AllEvents)

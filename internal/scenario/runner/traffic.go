@@ -27,18 +27,18 @@ import (
 
 // trafficProbe is a black-box prober: a process that sends requests at a fixed interval, each over a new connection.
 type trafficProbe struct {
-	run               *ScenarioRun
-	spec              *scenario.Traffic
-	timeout           time.Duration
-	process           *hardware.Process // the process that sends the requests
-	timerScope        *sim.Scope        // the scope that owns the timer for the next request
-	exitCause         sim.EventID       // the trace event that terminated the process
-	sentCount         int
-	configMapsToWrite []probedConfigMap // the ConfigMaps that a write probe updates
-	startAt           time.Duration
-	stats             probeStats
-	nextRequestAt     sim.Time // when the next request is due
-	silenceNotedAt    sim.Time // when conditions were last evaluated because no request could be sent
+	run                *ScenarioRun
+	spec               *scenario.Traffic
+	timeout            time.Duration
+	process            *hardware.Process // the process that sends the requests
+	timerScope         *sim.Scope        // the scope that owns the timer for the next request
+	exitCause          sim.EventID       // the trace event that terminated the process
+	sentCount          int
+	configMapsToWrite  []probedConfigMap // the ConfigMaps that a write probe updates
+	startAt            time.Duration
+	stats              probeStats
+	nextRequestAt      sim.Time // when the next request is due
+	nextSilenceCheckAt sim.Time // see noteSilentProbes
 
 	target            scenario.ServiceRef // the Service that a Service probe targets
 	address           string              // the address to send requests to; if empty, noAddressReason explains why
@@ -160,6 +160,8 @@ func (p *trafficProbe) silenceReason() string {
 		return machine.Name + " is off"
 	case machine.Frozen():
 		return machine.Name + " is paused"
+	case !machine.Booted():
+		return machine.Name + " is still booting"
 	case p.process == nil || !p.process.Alive():
 		return "its process on " + machine.Name + " has ended"
 	}
@@ -177,13 +179,21 @@ func (r *ScenarioRun) describeSilentProbes(c *condition.Condition) (remarks []st
 	return remarks
 }
 
-// noteSilentProbes makes conditions see the time pass while a probe sends nothing, as they otherwise do with each request.
+// noteSilentProbes records that a probe could not send a request. From then until its next success, it has the conditions
+// evaluated once per interval, because the outage grows without any response.
 func (r *ScenarioRun) noteSilentProbes() {
 	now := r.Kernel.Now()
 	for _, p := range r.probes {
-		if now > p.nextRequestAt && now.Sub(p.silenceNotedAt) >= p.interval() && p.silenceReason() != "" {
-			p.silenceNotedAt = now
+		if now <= p.nextRequestAt && !p.stats.silentSinceLastOK || now < p.nextSilenceCheckAt {
+			continue
+		}
+		if p.silenceReason() != "" {
+			p.stats.recordSilence()
+		}
+		if p.stats.silentSinceLastOK {
 			r.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
+			p.nextSilenceCheckAt = now.Add(p.interval())
+			r.Kernel.RunExternalAction(func() { r.scope.At(p.nextSilenceCheckAt, "clock", func() {}) })
 		}
 	}
 }
@@ -430,16 +440,11 @@ func (p *trafficProbe) statsForConditions(now time.Duration) condition.TrafficVi
 	v := condition.TrafficView{OK: m.ok, Failed: m.failed, LateRequests: m.lateCount, Up: m.lastRequestSucceeded, LongestOutage: m.longestOutage,
 		Streak: m.okSinceLastFailure,
 		P50:    m.latencies.Percentile(50), P90: m.latencies.Percentile(90), P99: m.latencies.Percentile(99), MaxLatency: m.latencies.Percentile(100)}
-	if !m.lastRequestSucceeded && m.failed > 0 {
+	if m.silentSinceLastOK || !m.lastRequestSucceeded && m.failed > 0 {
 		v.LongestOutage = max(v.LongestOutage, now-m.lastOK)
 	}
 	if n := len(m.outages); n > 0 && len(m.outages[n-1].Failures) > 0 {
 		v.LastError = m.outages[n-1].Failures[0].What
-	}
-	if p.silenceReason() != "" {
-		v.Up = false
-		v.Streak = 0
-		v.LongestOutage = max(v.LongestOutage, now-m.lastOK)
 	}
 	return v
 }

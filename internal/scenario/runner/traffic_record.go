@@ -37,6 +37,7 @@ type probeStats struct {
 	lateCount            int  // number of successful requests that were late
 	lastRequestSucceeded bool // whether the most recently sent of the completed requests succeeded
 	latestCompletedSeq   int  // sequence number of the most recently sent of the completed requests
+	silentSinceLastOK    bool // whether a request could not be sent since the last success
 	lastOK               time.Duration
 	longestOutage        time.Duration
 	latencies            LatencyHistogram // latencies of the successful requests
@@ -84,6 +85,14 @@ func (r *probeStats) recordSent(now time.Duration) *probeRequest {
 	return s
 }
 
+// recordSilence records that a request was due but could not be sent. Earlier requests then say nothing about the present.
+func (r *probeStats) recordSilence() {
+	r.silentSinceLastOK = true
+	r.lastRequestSucceeded = false
+	r.latestCompletedSeq = r.totalSent
+	r.okSinceLastFailure = 0
+}
+
 // recordOutcome counts a completed request and returns the outages that started or ended as a result. Outages are
 // derived in send order, so a request that is still in flight delays the processing of later ones.
 func (r *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
@@ -91,13 +100,14 @@ func (r *probeStats) recordOutcome(s *probeRequest) (changed []*Outage) {
 		r.lastRequestSucceeded, r.latestCompletedSeq = s.failure == "", s.number
 	}
 	if s.failure == "" {
-		if r.ok+r.failed > 0 {
+		if r.ok+r.failed > 0 || r.silentSinceLastOK {
 			r.longestOutage = max(r.longestOutage, s.endedAt-r.lastOK)
 		}
 		r.ok++
 		r.okSinceLastFailure++
 		r.latencies.Add(s.endedAt - s.sentAt)
 		r.lastOK = s.endedAt
+		r.silentSinceLastOK = false
 	} else {
 		r.failed++
 		r.okSinceLastFailure = 0

@@ -120,7 +120,7 @@ func failedRequirements(required []*disruptionRequirement, report *whatif.Report
 				broken = append(broken, c.Name()+" ("+value.Err+")")
 			} else if !value.Holds {
 				broken = append(broken, c.Name())
-			} else if worst := r.Evaluate(examined.IfOutagesNeverEnd()); worst.Err == "" && !worst.Holds {
+			} else if worst := r.Evaluate(examined.IfOutagesNeverEnd()); worst.Err != "" || !worst.Holds {
 				broken = append(broken, c.Name()+" (the outage had not ended with the run; --for makes the run longer)")
 			}
 		}
