@@ -80,18 +80,31 @@ func rejectedReplicas(set *appsv1.ReplicaSet) (int, string) {
 }
 
 // maxTolerationSeconds is the longest toleration for which the analysis still waits for a pod on a lost node to be
-// replaced. A heuristic: twice the default.
-const maxTolerationSeconds = 2 * defaultTolerationSeconds
+// replaced. A heuristic: a pod that stays for more than an hour is meant to wait for its node.
+const maxTolerationSeconds = 3600
 
 // defaultTolerationSeconds is how long a pod stays on a lost node by default, as set by the DefaultTolerationSeconds
 // admission plugin.
 const defaultTolerationSeconds = 300
 
-// maxSettleTime returns how long a cluster may take to replace pods after losing the given number of nodes. The node
-// controller taints one node per zone every 10s (--node-eviction-rate), and a ReplicaSet whose pods were rejected backs
-// off for up to 1000s.
-func maxSettleTime(nodes int) time.Duration {
-	return time.Duration(10*nodes+maxTolerationSeconds+1000) * time.Second
+// maxSettleTime returns how long a cluster may take to replace pods after losing the given number of nodes, if the pods
+// tolerate that for the given number of seconds. The node controller taints one node per zone every 10s
+// (--node-eviction-rate), and a ReplicaSet whose pods were rejected backs off for up to 1000s.
+func maxSettleTime(nodes int, tolerationSeconds int64) time.Duration {
+	return time.Duration(10*int64(nodes)+tolerationSeconds+1000) * time.Second
+}
+
+// awaitedToleration returns for how many seconds a pod stays on a lost node, and whether the analysis waits that long.
+func awaitedToleration(pod *corev1.Pod) (seconds int64, isAwaited bool) {
+	taint := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
+	switch t := api.FindToleration(pod.Spec.Tolerations, taint); {
+	case t == nil:
+		return 0, true
+	case t.TolerationSeconds == nil:
+		return 0, false
+	default:
+		return *t.TolerationSeconds, *t.TolerationSeconds <= maxTolerationSeconds
+	}
 }
 
 // runUntilStable continues the simulation until all evictions have finished and nothing has changed for a while, then counts
@@ -103,7 +116,13 @@ func (a *capacityResult) runUntilStable() error {
 			lost++
 		}
 	}
-	end := scenario.DumpScenarioFaultTime + maxSettleTime(lost)
+	longest := int64(2 * defaultTolerationSeconds) // A heuristic: it leaves a margin for the default.
+	for _, pod := range a.pods {
+		if seconds, isAwaited := awaitedToleration(pod); isAwaited {
+			longest = max(longest, seconds)
+		}
+	}
+	end := scenario.DumpScenarioFaultTime + maxSettleTime(lost, longest)
 	for was := (unsettledPods{}); !a.controlPlane.apiLost; {
 		is := a.countUnsettledPods()
 		if is != was || is.awaitingReplacement > 0 || a.SecondsUntilStable == 0 {
@@ -132,7 +151,6 @@ type unsettledPods struct {
 }
 
 func (s *nodeLossRun) countUnsettledPods() (n unsettledPods) {
-	taint := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
 	for _, pod := range s.livePods() {
 		node := pod.Spec.NodeName
 		switch {
@@ -142,8 +160,7 @@ func (s *nodeLossRun) countUnsettledPods() (n unsettledPods) {
 		case node == "":
 			n.pending++
 		case !s.machinePoweredOn[node]:
-			if t := api.FindToleration(pod.Spec.Tolerations, taint); t == nil ||
-				t.TolerationSeconds != nil && *t.TolerationSeconds <= maxTolerationSeconds {
+			if _, isAwaited := awaitedToleration(pod); isAwaited {
 				n.awaitingReplacement++
 			}
 		case !isServing(pod):

@@ -27,6 +27,11 @@ type MaintenancePlan struct {
 	Scenario   string             `json:"scenario"`   // the YAML of the scenario that simulates the plan
 }
 
+// AsCase returns the outcome of the whole plan in the form that a condition of --require examines.
+func (p *MaintenancePlan) AsCase() *DisruptionResult {
+	return &DisruptionResult{API: p.API, Quorum: p.Quorum, Workloads: p.Workloads}
+}
+
 // MaintenanceStage is the part of a maintenance plan that handles one node.
 type MaintenanceStage struct {
 	Node           string          `json:"node"`

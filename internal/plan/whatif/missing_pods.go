@@ -201,7 +201,8 @@ func describeEvictionLimit(limit controlplane.LimitKind) string {
 	case controlplane.LimitAllNodesNotReady:
 		return "no pods are evicted while all nodes of the cluster are NotReady"
 	case controlplane.LimitSmallUnhealthyZone:
-		return "no pods are evicted while most nodes of a small zone or cluster are lost (unhealthy-zone-threshold)"
+		return "no pods are evicted while most nodes of a small zone or cluster are lost (unhealthy-zone-threshold); " +
+			"with more nodes there, as with --add, the lost ones may be too few for that"
 	case controlplane.LimitSecondaryNodeEviction:
 		return "lost nodes wait in line for eviction (secondary-node-eviction-rate)"
 	}

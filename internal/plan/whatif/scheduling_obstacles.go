@@ -21,6 +21,17 @@ var schedulerFilterRules = [][2]string{{"taint", "taint"}, {"node selector", "no
 	{"Too many pods", "size"}, {"olume", "volume"}, {"topology spread", "spread"},
 	{"pod affinity rules", "pod affinity"}, {"anti-affinity rules", "anti-affinity"}}
 
+// ObstacleRules returns the values that SchedulingObstacle.Rule can have, apart from the names of extended resources and huge pages.
+func ObstacleRules() []string {
+	rules := []string{"StatefulSet", "admission", "control plane", "cpu", "ephemeral-storage", "memory", "no controller", "node pool",
+		"not evicted", "not ready", "pods", "preemption", "quota", "scheduler"}
+	for _, filter := range schedulerFilterRules {
+		rules = append(rules, filter[1])
+	}
+	slices.Sort(rules)
+	return slices.Compact(rules)
+}
+
 // schedulerFilterRuleIndex returns the index in schedulerFilterRules of the rule that rejected a pod, or -1 if no rule matches.
 func schedulerFilterRuleIndex(s *fwk.Status) int {
 	message := strings.Join(s.Reasons, ", ")

@@ -29,6 +29,8 @@ type Statistic struct {
 	Median        float64 `json:"median"`
 	Max           float64 `json:"max"`
 	Mean          float64 `json:"mean"`
+	// IsLowerBound is true if what was measured had not ended with some of the runs.
+	IsLowerBound bool `json:"atLeast,omitempty"`
 
 	isTraffic   bool // the statistic summarizes the results of a probe
 	isLatency   bool // the values are request latencies
@@ -91,6 +93,9 @@ func StatisticsAcrossSeeds(runs []*RunRecord) []Statistic {
 		addTrafficStatistic("ok", "", func(t *runner.TrafficResult) float64 { return float64(t.OK) })
 		addTrafficStatistic("failed", "", func(t *runner.TrafficResult) float64 { return float64(t.Failed) })
 		addTrafficStatistic("longest outage", "s", func(t *runner.TrafficResult) float64 { return t.LongestOutage.Seconds() })
+		figures[len(figures)-1].IsLowerBound = slices.ContainsFunc(runs, func(run *RunRecord) bool {
+			return run.Traffic[i].LongestOutageGoesOn
+		})
 		for n, p := range percentiles(&probe) {
 			add("traffic "+probe.Name+": "+p.name, "s", func(run *RunRecord) (float64, string, bool) {
 				return percentiles(&run.Traffic[i])[n].latency.Seconds(), runner.VerdictPass, run.Traffic[i].OK > 0
@@ -223,6 +228,7 @@ func runMetricStatistics(runs []*RunRecord) []Statistic {
 		var values []float64
 		for _, amount := range amounts {
 			values = append(values, amount.Value)
+			figure.IsLowerBound = figure.IsLowerBound || amount.IsLowerBound
 		}
 		figures = append(figures, figure.withValues(values))
 	}
@@ -254,6 +260,8 @@ func (f Statistic) Text(value float64) string {
 		return "-"
 	case f.isLatency:
 		return MetricValue{Value: value}.Text("latency")
+	case f.Unit == "s" && f.IsLowerBound:
+		return "≥" + formatClockTenths(time.Duration(value*float64(time.Second)))
 	case f.Unit == "s":
 		return formatClockTenths(time.Duration(value * float64(time.Second)))
 	}

@@ -208,6 +208,9 @@ type TrafficResult struct {
 	LateThreshold   time.Duration    `json:"-"`          // how long a request may take before it counts as late
 	Outages         []Outage         `json:"-"`          // the intervals during which requests failed
 
+	// LongestOutageGoesOn is true if the longest outage had not ended with the run.
+	LongestOutageGoesOn bool `json:"longestOutageGoesOn,omitempty"`
+
 	StartAt      time.Duration         `json:"-"`          // when the probe begins to send
 	Requests     []Request             `json:"-" text:"-"` // all requests in the order of sending; shared with the run
 	FailureKinds []RequestFailureGroup `json:"-"`          // the errors that Requests refer to, without counts

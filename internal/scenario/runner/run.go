@@ -532,6 +532,7 @@ func (p *trafficProbe) result(now time.Duration, outages []Outage) TrafficResult
 		Service: t.Service, APIRequestKind: t.APIOperation, From: p.run.probeMachineName(t), RequestInterval: ptr.Deref(t.Interval, scenario.DefaultProbeInterval), LateThreshold: t.EffectiveLateThreshold(),
 		Outages: outages, P50: v.P50, P90: v.P90, P99: v.P99, Max: v.MaxLatency, Latencies: times}
 	result.StartAt = p.startAt
+	result.LongestOutageGoesOn = v.LongestOutage > p.stats.longestOutage
 	result.Requests = p.stats.allRequests()
 	result.FailureKinds = slices.Clone(p.stats.failureKinds)
 	if len(outages) > 0 {

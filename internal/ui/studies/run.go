@@ -67,10 +67,16 @@ func representativeRuns(groups [][]*story.RunRecord) (runs []*story.RunRecord) {
 	return runs
 }
 
+// maxRuns is the largest value of --runs. A heuristic: the report needs a summary of each run in memory.
+const maxRuns = 100_000
+
 // Do runs the scenarios, and reports what happened.
 func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	if ptr.Deref(o.Until, 1) == 0 {
 		return errors.New("--until: 0, want 1ms or more")
+	}
+	if o.Runs > maxRuns {
+		return fmt.Errorf("--runs: %d, want at most %d", o.Runs, maxRuns)
 	}
 	work := cli.NewExecutor(s)
 	o.SkipValidation = true

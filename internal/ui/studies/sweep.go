@@ -15,6 +15,7 @@ import (
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	"ksim/internal/scenario/source"
 	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
 )
@@ -84,7 +85,8 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 		}
 		runs = append(runs, run)
 	}
-	cli.Warn(s.Err, inputs[0].Warnings)
+	cli.Warn(s.Err, distinctWarnings(inputs))
+	s.NoteAssumptions(inputs[0].Scenario)
 	b, err := o.Batch.Start(work, filesOf(inputs))
 	if err != nil {
 		return err
@@ -114,11 +116,31 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 	for i, c := range columns {
 		c.Settings, c.RunCommand = all[i], runs[i]
 	}
-	if o.Output == "json" {
-		return cli.WriteJSON(s.Out, columns)
+	if o.Output != "json" {
+		printSweep(layout.Page{Writer: s.Out, Width: s.Style("auto").Width}, words[0], columns)
+	} else if err := cli.WriteJSON(s.Out, columns); err != nil {
+		return err
 	}
-	printSweep(layout.Page{Writer: s.Out, Width: s.Style("auto").Width}, words[0], columns)
-	return nil
+	var notStarted []error
+	for _, c := range columns {
+		if c.SetupError != "" {
+			notStarted = append(notStarted, fmt.Errorf("%s cannot run with %s: %s", words[0], strings.Join(c.Settings, ", "), c.SetupError))
+		}
+	}
+	return errors.Join(notStarted...)
+}
+
+// distinctWarnings returns the warnings of all inputs, each once.
+func distinctWarnings(inputs []cli.ScenarioInput) []source.Problem {
+	var all []source.Problem
+	for i := range inputs {
+		for _, warning := range inputs[i].Warnings {
+			if !slices.ContainsFunc(all, func(known source.Problem) bool { return known.Message == warning.Message }) {
+				all = append(all, warning)
+			}
+		}
+	}
+	return all
 }
 
 // sweepResult holds the results of a scenario for one combination of values.
@@ -127,6 +149,8 @@ type sweepResult struct {
 	RunCommand          string                      `json:"run"`
 	Metrics             []sweepMetric               `json:"figures"`
 	GuidelineViolations []runner.GuidelineViolation `json:"guidance,omitempty"`
+	// SetupError says why the run could not begin with these settings. There are no metrics then.
+	SetupError string `json:"setupError,omitempty"`
 	// ProbeGaps has a sentence for each probe whose figures are incomplete, because it could not send for some time.
 	ProbeGaps []string `json:"probeGaps,omitempty"`
 }
@@ -155,7 +179,11 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 	if err != nil {
 		return nil, err
 	}
-	c := &sweepResult{GuidelineViolations: o.Guidance}
+	c := &sweepResult{GuidelineViolations: o.Guidance, Metrics: []sweepMetric{}}
+	if o.Result.SetupError != nil {
+		c.SetupError = o.Result.SetupError.Error()
+		return c, nil
+	}
 	for _, e := range o.Expectations {
 		until := story.MetricValue{Value: e.T.Seconds()}
 		if e.Verdict == runner.VerdictFail {
@@ -347,6 +375,8 @@ func printGuidelineViolations(page layout.Page, columns []*sweepResult) {
 func (c *sweepResult) formatCell(row sweepMetric) string {
 	i := slices.IndexFunc(c.Metrics, func(f sweepMetric) bool { return f.Name == row.Name })
 	switch {
+	case c.SetupError != "":
+		return "no run"
 	case i < 0 && (row.MeasuredWithoutFaults || row.Unit == "time"):
 		return "-"
 	case i < 0:

@@ -282,7 +282,10 @@ func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.Copy) (list 
 		}
 		list = append(list, whatif.Disruption{Action: "drain", Target: word})
 	}
-	for _, e := range list {
+	for i, e := range list {
+		if slices.Contains(list[:i], e) {
+			return nil, 0, fmt.Errorf("--%s: %s is given twice", e.Action, e.Target)
+		}
 		_, err := d.ResolveFaultTarget(e.Target)
 		if err != nil {
 			return nil, 0, fmt.Errorf("--%s: %v", e.Action, err)

@@ -32,8 +32,8 @@ func (o *WhatifOptions) requirements() (all []*disruptionRequirement, err error)
 	return all, nil
 }
 
-// checkRequiredNames returns an error if a requirement names a workload, a case or a state that does not exist. Such a
-// requirement would hold without testing anything.
+// checkRequiredNames returns an error if a requirement names a workload, a case, a state or a rule that does not exist.
+// Such a requirement would hold without testing anything.
 func checkRequiredNames(required []*disruptionRequirement, b *whatif.Baseline, events []whatif.Disruption) error {
 	var wrong []error
 	for _, r := range required {
@@ -59,6 +59,11 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 		}
 		if !slices.ContainsFunc(states, test.Passes) {
 			return fmt.Sprintf("state is never %q; it is one of: %s", test.Literal, strings.Join(states, ", "))
+		}
+	case "whatif.SchedulingObstacle.rule":
+		isResource := strings.Contains(test.Literal, "/") || strings.HasPrefix(test.Literal, "hugepages-")
+		if rules := whatif.ObstacleRules(); !isResource && !slices.ContainsFunc(rules, test.Passes) {
+			return fmt.Sprintf("rule is never %q; it is the name of an extended resource, or one of: %s", test.Literal, strings.Join(rules, ", "))
 		}
 	case "lost":
 		return findUnknownTarget(test, "lose", events)
@@ -104,24 +109,24 @@ func findUnknownTarget(test condition.TextTest, action string, events []whatif.D
 // ended with the run, a requirement must hold however long it lasts.
 func failedRequirements(required []*disruptionRequirement, report *whatif.Report) []whatif.FailedRequirement {
 	failed := []whatif.FailedRequirement{}
-	measured := slices.ContainsFunc(report.Cases, func(c *whatif.DisruptionResult) bool { return c.Capacity != nil })
+	hasCapacity := slices.ContainsFunc(report.Cases, func(c *whatif.DisruptionResult) bool { return c.Capacity != nil })
 	for _, r := range required {
 		var broken []string
-		for _, c := range report.Cases {
-			examined := c.Without(report.Ignored)
-			value := r.Evaluate(examined)
-			if value.Err != "" && c.Capacity == nil && strings.Contains(r.String(), "capacity") {
-				if measured {
-					continue
-				}
-				value.Err = "only a loss has a capacity"
+		check := func(name string, c *whatif.DisruptionResult) {
+			if met, remark := checkRequirement(r, c.Without(report.Ignored), hasCapacity); !met && remark != "" {
+				broken = append(broken, name+" ("+remark+")")
+			} else if !met {
+				broken = append(broken, name)
 			}
-			if value.Err != "" {
-				broken = append(broken, c.Name()+" ("+value.Err+")")
-			} else if !value.Holds {
-				broken = append(broken, c.Name())
-			} else if worst := r.Evaluate(examined.IfOutagesNeverEnd()); worst.Err != "" || !worst.Holds {
-				broken = append(broken, c.Name()+" (the outage had not ended with the run; --for makes the run longer)")
+		}
+		for _, c := range report.Cases {
+			check(c.Name(), c)
+		}
+		if plan := report.Plan; plan != nil {
+			if i := slices.IndexFunc(plan.Stages, func(s whatif.MaintenanceStage) bool { return s.Failed != "" }); i >= 0 {
+				broken = append(broken, "the upgrade (it fails at "+plan.Stages[i].Node+")")
+			} else {
+				check("the upgrade", plan.AsCase())
 			}
 		}
 		if len(broken) > 0 {
@@ -129,6 +134,25 @@ func failedRequirements(required []*disruptionRequirement, report *whatif.Report
 		}
 	}
 	return failed
+}
+
+// checkRequirement reports whether one case meets a requirement. remark explains a failure that the case's figures do not show.
+// othersHaveCapacity says whether any case of the report has a capacity analysis.
+func checkRequirement(r *disruptionRequirement, c *whatif.DisruptionResult, othersHaveCapacity bool) (met bool, remark string) {
+	value := r.Evaluate(c)
+	lacksCapacity := value.Err != "" && c.Capacity == nil && strings.Contains(r.String(), "capacity")
+	switch {
+	case lacksCapacity && !othersHaveCapacity:
+		return false, "only a loss has a capacity"
+	case lacksCapacity: // The rest of the condition may still be violated below.
+	case value.Err != "" || !value.Holds:
+		return false, value.Err
+	}
+	worst := r.Evaluate(c.IfOutagesNeverEnd())
+	if worst.Err == "" && worst.Holds || worst.Err != "" && lacksCapacity {
+		return true, ""
+	}
+	return false, "the outage had not ended with the run; --for makes the run longer"
 }
 
 // describeFailedRequirements returns one sentence for each requirement that a report does not meet.
