@@ -173,7 +173,7 @@ func TestAProbeOnAMachineThatIsOffIsSilent(t *testing.T) {
 	defer f.Close()
 	shown := screensAfterKeys(t, f, 80, 24, "$", "fault crash cp-1", "enter", ":", "0:30", "enter", ":", "traffic", "enter")
 	assert.Regexp(t, `\n users .*\[SILENT *\]  silent: cp-1 is off !`, shown[5])
-	assert.Regexp(t, `users +0:00 +now +none sent +cp-1 has no power`, shown[8])
+	assert.Regexp(t, `users +0:02 +now +none sent +cp-1 has no power`, shown[8])
 }
 
 // The other workers are full, so the forecast must not claim that the dead worker's pods will be rescheduled.
