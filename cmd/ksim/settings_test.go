@@ -71,7 +71,7 @@ func runWithSettings(name string, set ...string) (scenario *scenario.Scenario, r
 	if err != nil {
 		panic(err)
 	}
-	return in.Scenario, run, in.CheckOverridesAllowedStartup(run)
+	return in.Scenario, run, in.CheckClusterStarted(run)
 }
 
 func settingOverridesToTest(t *testing.T, s *scenario.Scenario, unchanged *story.RunRecord) []string {

@@ -16,7 +16,8 @@ type Settling struct{ On bool }
 
 type settlingKey struct{}
 
-// SettlingOf returns the switch that all components of a simulation share. It is off at first.
+// SettlingOf returns a simulation's switch for the fast start of a large cluster. All its components share it, and it is
+// off at first.
 func SettlingOf(k *sim.Kernel) *Settling {
 	return k.Memoize(settlingKey{}, func() any { return new(Settling) }).(*Settling)
 }

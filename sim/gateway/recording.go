@@ -55,7 +55,7 @@ func isUnprintable(r rune) bool {
 func ReadRecording(text string, ports []Port) (messages []*ClientMessage, err error) {
 	number := 0
 	last := time.Duration(0)
-	seen := openingMessagesByCall{}
+	seen := seenConnectionsAndCalls{}
 	for text := range strings.Lines(text) {
 		number++
 		if strings.TrimSpace(text) == "" {
@@ -76,13 +76,13 @@ func ReadRecording(text string, ports []Port) (messages []*ClientMessage, err er
 	return messages, nil
 }
 
-// openingMessagesByCall maps a (connection, call) number pair to the ActionConnect or ActionRequest message that opened
+// seenConnectionsAndCalls maps a (connection, call) number pair to the ActionConnect or ActionRequest message that opened
 // it. Entries are never removed, because a real client may send a final message after the end.
-type openingMessagesByCall map[[2]int]*ClientMessage
+type seenConnectionsAndCalls map[[2]int]*ClientMessage
 
 // add records m. It returns an error if m reuses a number or refers to a connection or call that no earlier line
 // opened.
-func (b openingMessagesByCall) add(m *ClientMessage) error {
+func (b seenConnectionsAndCalls) add(m *ClientMessage) error {
 	connection, call := b[[2]int{m.Connection, 0}], b[[2]int{m.Connection, m.Call}]
 	ofCall, begins := m.Action != ActionConnect && m.Action != ActionClose, m.Action == ActionConnect || m.Action == ActionRequest
 	switch {

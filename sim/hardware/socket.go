@@ -78,8 +78,9 @@ type ListeningSocket struct {
 	Accept func(*Conn)
 }
 
-// Subnet looks up the listener at an address in a machine's subnet. Address "" means the machine's own address, for
-// ports that no process listens on. known is false if the address is unassigned.
+// Subnet is a function that finds the socket listening on an address and port behind a machine, such as that of a pod. It is
+// also called with the address "" for a port of the machine itself on which no process listens. known is false if nothing
+// has the address.
 type Subnet func(address string, port int) (s ListeningSocket, known bool)
 
 // AddSubnetRoute routes an address range to the machine, like a node's pod CIDR.

@@ -48,14 +48,14 @@ func NewScenarioJournal(s *Session) *ScenarioJournal {
 	return j
 }
 
-// neighbors returns the files of all journals in the same folder. Those of one scenario are in chronological order.
-func (j *ScenarioJournal) neighbors() []os.DirEntry {
+// journalsInFolder returns the files of all journals in the same folder. Those of one scenario are in chronological order.
+func (j *ScenarioJournal) journalsInFolder() []os.DirEntry {
 	entries, _ := os.ReadDir(filepath.Dir(j.path)) // A folder that cannot be read has no journals.
 	return slices.DeleteFunc(entries, func(entry os.DirEntry) bool { return !journalNamePattern.MatchString(entry.Name()) })
 }
 
 func (j *ScenarioJournal) deleteExpired() {
-	for _, entry := range j.neighbors() {
+	for _, entry := range j.journalsInFolder() {
 		if info, err := entry.Info(); err == nil && time.Since(info.ModTime()) > JournalDays*24*time.Hour {
 			_ = os.Remove(filepath.Join(filepath.Dir(j.path), entry.Name())) // The next session tries again.
 		}
@@ -65,7 +65,7 @@ func (j *ScenarioJournal) deleteExpired() {
 // CutOffSession returns the command that continues the previous session of the same scenario, if that did not end in
 // order and is not running elsewhere. Otherwise it returns "".
 func (j *ScenarioJournal) CutOffSession() string {
-	for _, entry := range slices.Backward(j.neighbors()) {
+	for _, entry := range slices.Backward(j.journalsInFolder()) {
 		parts := journalNamePattern.FindStringSubmatch(entry.Name())
 		if parts[1] != scenario.FileStem(j.session.Scenario.Name) || parts[2] != ".yaml" {
 			continue

@@ -22,7 +22,7 @@ type Workloads struct {
 	source  scenario.Source // the scenario that runs them
 	omitted []NotExamined   // workloads that are in the files but were left out of the scenario
 	text    string          // all objects as JSON
-	// systemObjects names the objects that the files have in kube-system.
+	// systemObjects names the objects of the user's manifests or dump that are in the namespace kube-system.
 	systemObjects []string
 	// toleratesControlPlane is true if a workload other than a DaemonSet may run on a control plane node.
 	toleratesControlPlane bool

@@ -52,7 +52,7 @@ func latencyAndRestoreUnits(s *spec.ClusterSpec) []FailureUnit {
 	return slices.Concat(healthy, reduced, []FailureUnit{restore})
 }
 
-// latencyOrRestoreRun returns the run for s.latencyAndRestoreUnits[i].
+// latencyOrRestoreRun returns the i-th of the simulations that measure latency or the time to restore etcd.
 func (s *Study) latencyOrRestoreRun(i int) StudyRun {
 	return StudyRun{s, failureSequence{len(s.FailureUnits) + len(s.maintenanceUnits) + i}, 1}
 }

@@ -70,16 +70,16 @@ func (l messageLog) succeededBy(request *film.Message, t float64) bool {
 	return response != nil && !response.Failed && !response.Lost() && response.Arrived <= t
 }
 
-// first returns the first message for which matches returns true, or nil.
-func first(messages []*film.Message, matches func(*film.Message) bool) *film.Message {
+// firstMessage returns the first message for which matches returns true, or nil.
+func firstMessage(messages []*film.Message, matches func(*film.Message) bool) *film.Message {
 	if i := slices.IndexFunc(messages, matches); i >= 0 {
 		return messages[i]
 	}
 	return nil
 }
 
-// last returns the last message for which matches returns true, or nil.
-func last(messages []*film.Message, matches func(*film.Message) bool) *film.Message {
+// lastMessage returns the last message for which matches returns true, or nil.
+func lastMessage(messages []*film.Message, matches func(*film.Message) bool) *film.Message {
 	for _, m := range slices.Backward(messages) {
 		if matches(m) {
 			return m

@@ -167,11 +167,11 @@ func (s *selection) selectTrigger(e *sim.Event, earlier sim.EventID) {
 	arrivals := s.log.between(s.timeOf(cause)-moment, now).where(func(m *film.Message) bool {
 		return receiverOf(m) == owner && !m.Lost() && m.Arrived <= now
 	})
-	if watch := first(arrivals, func(m *film.Message) bool { return m.Kind == film.WatchEvent && m.Event == uint64(earlier) }); watch != nil {
+	if watch := firstMessage(arrivals, func(m *film.Message) bool { return m.Kind == film.WatchEvent && m.Event == uint64(earlier) }); watch != nil {
 		s.choose(watch)
 		return
 	}
-	request := last(arrivals, func(m *film.Message) bool {
+	request := lastMessage(arrivals, func(m *film.Message) bool {
 		return m.Kind == film.APIRequest && m.Cause == uint64(earlier) && isAbout(m, e) && now-m.Arrived < briefly
 	})
 	s.choose(request, s.log.responseTo(request))
@@ -225,7 +225,7 @@ func (s *selection) selectFailedAttempts(e *sim.Event) {
 	}
 	attempts := s.log.between(from, s.timeOf(e)).where(isAttempt)
 	// A program may pass one kind of health check while it fails another.
-	check := last(attempts, func(m *film.Message) bool { return !s.log.succeededBy(m, s.timeOf(e)+briefly) })
+	check := lastMessage(attempts, func(m *film.Message) bool { return !s.log.succeededBy(m, s.timeOf(e)+briefly) })
 	if check != nil && check.Kind == film.HealthCheck {
 		attempts = slices.DeleteFunc(attempts, func(m *film.Message) bool { return m.Label != check.Label })
 	}
@@ -286,7 +286,7 @@ func (s *selection) selectUserRequest(e *sim.Event) {
 	if began < 0 {
 		return
 	}
-	request := first(s.log.between(began, now).all(), func(m *film.Message) bool { return m.Kind == film.UserRequest && m.Object == name })
+	request := firstMessage(s.log.between(began, now).all(), func(m *film.Message) bool { return m.Kind == film.UserRequest && m.Object == name })
 	switch {
 	case request == nil:
 	case e.Reason == "RequestsSucceed" && !request.Failed:

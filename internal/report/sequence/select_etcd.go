@@ -16,18 +16,18 @@ const longestWrite = 60
 func (s *selection) selectWrite(event uint64, follow bool) {
 	written := s.timeOf(s.run.EventByID(sim.EventID(event)))
 	carriers := s.log.between(written-longestWrite, written+longestWrite).where(func(m *film.Message) bool { return m.Event == event })
-	request := first(carriers, hasKind(film.APIRequest))
+	request := firstMessage(carriers, hasKind(film.APIRequest))
 	if _, chosen := s.remarks[request]; request == nil || chosen {
 		return
 	}
-	store := first(carriers, hasKind(film.EtcdRequest))
-	stored := first(carriers, hasKind(film.EtcdResponse))
+	store := firstMessage(carriers, hasKind(film.EtcdRequest))
+	stored := firstMessage(carriers, hasKind(film.EtcdResponse))
 	if store == nil || stored == nil || !s.verbose && (s.followed || !follow) {
 		s.chooseWithRemark(request, "stored in etcd")
 		return
 	}
 	s.followed = true
-	s.choose(request, store, first(carriers, hasKind(film.RaftProposal)), stored, first(carriers, hasKind(film.APIResponse)))
+	s.choose(request, store, firstMessage(carriers, hasKind(film.RaftProposal)), stored, firstMessage(carriers, hasKind(film.APIResponse)))
 	s.selectReplication(store, stored)
 }
 
@@ -57,7 +57,7 @@ func (s *selection) selectDescribedWrite(e *sim.Event) {
 		return // The event reports its cause.
 	}
 	now := s.timeOf(e)
-	request := first(s.log.between(now-briefly, now+briefly).all(), func(m *film.Message) bool {
+	request := firstMessage(s.log.between(now-briefly, now+briefly).all(), func(m *film.Message) bool {
 		related := m.Cause == uint64(e.Cause) || m.Cause == uint64(e.Seq)
 		return m.Kind == film.APIRequest && senderOf(m) == ownerOf(e) && m.Event != 0 && related && isAbout(m, e)
 	})
@@ -80,7 +80,7 @@ func (s *selection) selectRaftMessages(e *sim.Event) {
 	case "SteppedDown":
 		s.selectLostFollowers(recent, member, now)
 	case "QuorumRegained", "MemberReady":
-		s.choose(last(recent.all(), func(m *film.Message) bool {
+		s.choose(lastMessage(recent.all(), func(m *film.Message) bool {
 			return receiverOf(m) == member && resetsElectionTimer(m) && m.Arrived <= now && m.Arrived > now-moment
 		}))
 	case "BecameLeader", "QuorumLost":
@@ -96,16 +96,16 @@ func resetsElectionTimer(m *film.Message) bool {
 
 // selectSilence selects the last of some messages that arrived by a time, and the first that was lost after it.
 func (s *selection) selectSilence(messages []*film.Message, now float64) {
-	lastReceived := last(messages, func(m *film.Message) bool { return !m.Lost() && m.Arrived <= now })
+	lastReceived := lastMessage(messages, func(m *film.Message) bool { return !m.Lost() && m.Arrived <= now })
 	if lastReceived != nil {
 		s.chooseWithRemark(lastReceived, "the last to arrive")
 		messages = messages[slices.Index(messages, lastReceived)+1:]
 	}
-	s.selectLost(messages)
+	s.selectFirstLostMessage(messages)
 }
 
-// selectLost selects the first of some messages that was lost.
-func (s *selection) selectLost(messages []*film.Message) {
+// selectFirstLostMessage selects the first of some messages that was lost.
+func (s *selection) selectFirstLostMessage(messages []*film.Message) {
 	lost := slices.DeleteFunc(slices.Clone(messages), func(m *film.Message) bool { return !s.isLost(m) })
 	if len(lost) == 0 {
 		return
@@ -130,9 +130,9 @@ func (s *selection) selectLostFollowers(recent messageLog, leader film.Endpoint,
 			return m.Kind == film.RaftHeartbeat && senderOf(m) == leader && receiverOf(m) == follower ||
 				m.Kind == film.RaftHeartbeatResponse && senderOf(m) == follower && receiverOf(m) == leader
 		})
-		answer := last(exchanged, func(m *film.Message) bool { return senderOf(m) == follower && !m.Lost() && m.Arrived <= now })
+		answer := lastMessage(exchanged, func(m *film.Message) bool { return senderOf(m) == follower && !m.Lost() && m.Arrived <= now })
 		s.choose(s.log.requestOf(answer), answer)
-		s.selectLost(exchanged[slices.Index(exchanged, answer)+1:])
+		s.selectFirstLostMessage(exchanged[slices.Index(exchanged, answer)+1:])
 	}
 }
 

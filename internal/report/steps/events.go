@@ -80,7 +80,7 @@ var simpleEvents = []simpleEvent{
 func (n *narrator) explainSimpleEvents() {
 	const recurring = 330.0 // seconds; a little more than the longest backoff of a kubelet
 	for _, simple := range simpleEvents {
-		for _, all := range groupAcrossActions(n.events(simple.reason), recurring, n.timeAndWorkload) {
+		for _, all := range groupByTimeWindow(n.events(simple.reason), recurring, n.timeAndWorkload) {
 			first := all[0]
 			events := filter(all, func(e *sim.Event) bool { return n.timeOf(e)-n.timeOf(first) < podWindow })
 			d := &draft{id: simple.kind, lens: simple.lens, importance: simple.importance, at: n.timeOf(last(events))}

@@ -13,7 +13,7 @@ import (
 func (n *narrator) explainUpgrades() {
 	const longestUpgrade = 180.0 // seconds between two components of a machine
 	byMachine := func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Machine }
-	for _, events := range groupAcrossActions(n.events("Upgrading"), longestUpgrade, byMachine) {
+	for _, events := range groupByTimeWindow(n.events("Upgrading"), longestUpgrade, byMachine) {
 		first := events[0]
 		n.add(&draft{id: "upgrading/" + first.Machine, lens: film.LensWrite, importance: notable, at: n.timeOf(first),
 			focus:    []string{first.Machine},
@@ -39,8 +39,8 @@ func (n *narrator) explainUpgrades() {
 	}
 }
 
-// groupAcrossActions is like group, for work that goes on while a person does something else.
-func groupAcrossActions[T any](items []T, window float64, timeAndKey func(T) (float64, string)) [][]T {
+// groupByTimeWindow is like group, for work that goes on while a person does something else.
+func groupByTimeWindow[T any](items []T, window float64, timeAndKey func(T) (float64, string)) [][]T {
 	return splitIntoGroups(items, timeAndKey, func(previous, t float64) bool { return t-previous <= window })
 }
 

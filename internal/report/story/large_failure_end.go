@@ -183,8 +183,8 @@ func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, bega
 	return ""
 }
 
-// firstWithUnfinishedFailure returns the first run whose large failure may not have played out, or nil.
-func firstWithUnfinishedFailure(runs []*RunRecord) *RunRecord {
+// firstRunStillUnfolding returns the first run whose large failure may not have played out, or nil.
+func firstRunStillUnfolding(runs []*RunRecord) *RunRecord {
 	for _, run := range runs {
 		if l := DescribeLargeFailure(run); l != nil && l.Unfinished != "" {
 			return run

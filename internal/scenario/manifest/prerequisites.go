@@ -234,7 +234,8 @@ func dataKeysOf(obj api.Object) []string {
 	return nil
 }
 
-// claim makes up a PersistentVolumeClaim. It is a zonal disk, unless several pods of the objects mount it.
+// claim invents a PersistentVolumeClaim that the manifests use but do not define. It is a zonal disk, or a ReadWriteMany
+// volume if the workloads in objects mount it in several pods.
 func (n *prerequisites) claim(namespace, name string, objects []api.Object) {
 	if n.find(api.PersistentVolumeClaims, namespace, name) != nil {
 		return

@@ -36,7 +36,7 @@ type Input struct {
 	Notes []string
 }
 
-// file is a file of a folder, or the only file of an input.
+// file is one manifest file, which the user has named directly or through its folder.
 type file struct {
 	name      string
 	header    []byte // the line that precedes the file in a folder's text

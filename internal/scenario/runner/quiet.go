@@ -17,7 +17,7 @@ const quietPollInterval = time.Second
 func (r *ScenarioRun) EndWhenQuiet(period, limit time.Duration) {
 	quietSince := r.Now()
 	r.EndAfter(limit)
-	// Actions after the earlier end of the phase have been dropped.
+	// The run now goes on past its planned end, where its scheduled actions were dropped, so schedule them again.
 	r.scheduledActions = nil
 	for _, t := range r.expectationTrackers {
 		for _, action := range t.windowOpenCloseActions(r.expectationObserver) {

@@ -45,7 +45,7 @@ func showSettings(s *cli.Streams, word string) error {
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	if err := in.CheckOverridesAllowedStartup(runs...); err != nil {
+	if err := in.CheckClusterStarted(runs...); err != nil {
 		return err
 	}
 	story.WriteSettings(s.Out, runs[0], in.Settings(runs[0].SettingsAffectingTimeline()), s.Style("auto"))

@@ -194,9 +194,9 @@ func (in *ScenarioInput) suggestSettingChange(run *story.RunRecord) string {
 	return command
 }
 
-// CheckOverridesAllowedStartup returns a *scenario.OverrideError if the input is a built-in scenario whose changed settings kept one of
+// CheckClusterStarted returns a *scenario.OverrideError if the input is a built-in scenario whose changed settings kept one of
 // the runs from starting, because the cluster never became ready or rejected the manifests.
-func (in *ScenarioInput) CheckOverridesAllowedStartup(runs ...*story.RunRecord) error {
+func (in *ScenarioInput) CheckClusterStarted(runs ...*story.RunRecord) error {
 	for _, run := range runs {
 		if run.Unjudged && run.Result.SetupError != nil {
 			return in.StartupError(run.Result.SetupError)

@@ -42,7 +42,7 @@ type Cockpit struct {
 	cachedEventTimes             []time.Duration // cached result of navigableEventTimes
 	eventTimesCacheKey           *story.RunRecord
 
-	// Command state.
+	// The state of the shell commands that the user types.
 	currentCommand          string   // the most recent command
 	outputDismissed         bool     // the user closed the command's output page
 	queuedCommands          []string // pasted commands that have not started yet

@@ -150,7 +150,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 				Interruption: "before there was a result"})
 			continue
 		}
-		if err := in.CheckOverridesAllowedStartup(group...); err != nil {
+		if err := in.CheckClusterStarted(group...); err != nil {
 			return err
 		}
 		if len(group) == o.Runs && work.StopReason() == nil {

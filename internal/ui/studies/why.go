@@ -64,7 +64,7 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return cli.InternalError(err)
 	}
-	if err := in.CheckOverridesAllowedStartup(runs...); err != nil {
+	if err := in.CheckClusterStarted(runs...); err != nil {
 		return err
 	}
 	run := runs[0]
