@@ -157,7 +157,7 @@ var TemplateFuncs = template.FuncMap{
 	"lines": (*BaselineDiff).Lines, "notice": formatNotice, "noticesOf": NoticesOf,
 	"listed": (*RunRecord).listExpectations, "largeFailure": DescribeLargeFailure, "countsTable": (*LargeFailure).Table,
 	"rateLimits": (*LargeFailure).RateLimitLines, "firstWithMissingPods": firstWithMissingPods,
-	"firstRunStillUnfolding": firstRunStillUnfolding,
+	"firstRunStillUnfolding": firstRunStillUnfolding, "rateLimitsOfRun": (*RunRecord).rateLimitLines,
 }
 
 // render writes a report from the named template. Each tone is available as a template function.

@@ -27,6 +27,8 @@ type RunSummary struct {
 	MissingPods  []string
 	Unmodeled    []runner.Notice
 	LargeFailure *LargeFailure // as JSON output shows it
+	// RateLimitLines are the sentences about LargeFailure.RateLimits, which cannot be rebuilt from their JSON form.
+	RateLimitLines []string
 
 	TraceLength     int             // the number of all events
 	Metrics         []metricSummary // of measureRun
@@ -52,6 +54,7 @@ type trafficSummary struct {
 	Name                              string
 	OK, Failed                        int
 	LongestOutage, P50, P90, P99, Max time.Duration
+	LongestOutageGoesOn               bool
 }
 
 // metricSummary is a RunMetric with its unexported fields.
@@ -70,6 +73,9 @@ func Summarize(run *RunRecord) *RunSummary {
 		Guidance: run.Guidance, Unmodeled: run.Unmodeled, TraceLength: run.traceLength(),
 		Metrics: summarizeMetrics(measureRun(run)), ComparedMetrics: summarizeMetrics(comparedMetrics(run))}
 	s.LargeFailure = DescribeLargeFailure(run)
+	if s.LargeFailure != nil {
+		s.RateLimitLines = s.LargeFailure.RateLimitLines()
+	}
 	if run.Result.SetupError != nil {
 		s.SetupError = run.Result.SetupError.Error()
 	}
@@ -83,9 +89,20 @@ func Summarize(run *RunRecord) *RunSummary {
 	}
 	for _, t := range run.Traffic {
 		s.Traffic = append(s.Traffic, trafficSummary{Name: t.Name, OK: t.OK, Failed: t.Failed, LongestOutage: t.LongestOutage,
-			P50: t.P50, P90: t.P90, P99: t.P99, Max: t.Max})
+			P50: t.P50, P90: t.P90, P99: t.P99, Max: t.Max, LongestOutageGoesOn: t.LongestOutageGoesOn})
 	}
 	return s
+}
+
+// rateLimitLines returns the sentences about the rate limits of a run's large failure, also if only its summary is left.
+func (r *RunRecord) rateLimitLines() []string {
+	if r.IsSummary() {
+		return r.summary.RateLimitLines
+	}
+	if l := DescribeLargeFailure(r); l != nil {
+		return l.RateLimitLines()
+	}
+	return nil
 }
 
 // Record returns a record without a trace. It is enough for WriteSeedStatistics, StatisticsAcrossSeeds, Baseline.Compare, JUnit and
@@ -107,7 +124,7 @@ func (s *RunSummary) Record() *RunRecord {
 	}
 	for _, t := range s.Traffic {
 		run.Traffic = append(run.Traffic, runner.TrafficResult{Name: t.Name, OK: t.OK, Failed: t.Failed, LongestOutage: t.LongestOutage,
-			P50: t.P50, P90: t.P90, P99: t.P99, Max: t.Max})
+			P50: t.P50, P90: t.P90, P99: t.P99, Max: t.Max, LongestOutageGoesOn: t.LongestOutageGoesOn})
 	}
 	return run
 }
