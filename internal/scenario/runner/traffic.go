@@ -162,7 +162,7 @@ func (p *trafficProbe) silenceReason() string {
 		return machine.Name + " is paused"
 	case !machine.Booted():
 		return machine.Name + " is still booting"
-	case p.process == nil || !p.process.Alive():
+	case p.process != nil && !p.process.Alive(): // It is nil while it starts for the first time.
 		return "its process on " + machine.Name + " has ended"
 	}
 	return ""
