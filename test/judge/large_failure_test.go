@@ -275,3 +275,23 @@ func TestReportNamesWhatEndsOrPreventsTheWorkOfALostZone(t *testing.T) {
 		assert.NotContains(t, text.String(), c.doesNotSay)
 	}
 }
+
+func TestReportOfAnUnhealthyZoneMentionsTaintsOnlyIfTheReleaseEvictsByThem(t *testing.T) {
+	for release, says := range map[string]string{
+		"v1.12": "no further node is cleared of pods",
+		"v1.34": "no further node is tainted NoExecute",
+	} {
+		j, err := newFactChecker(`ksim: 1
+name: unhealthy
+duration: 100s
+cluster: {kubernetes: `+release+`, controlPlanes: 1, workers: 4}
+steps: [{at: 10s, run: fault crash worker-1 worker-2 worker-3}]
+`, 1)
+		require.NoError(t, err)
+		run, err := story.Simulate(j.scenario, 1, runner.Options{OmitEvents: true})
+		require.NoError(t, err)
+		var text bytes.Buffer
+		story.WriteText(&text, run, story.Style{Width: 1000})
+		assert.Contains(t, text.String(), says, release)
+	}
+}

@@ -29,6 +29,9 @@ type RecordedRun struct {
 	eventVersions []*corev1.Event // every version of every Event written during the run
 }
 
+// Notices returns the inputs of the run that ksim does not model.
+func (r *RecordedRun) Notices() []runner.Notice { return r.result.Unmodeled }
+
 // executedCommand is a shell command that a scenario step executed, after word expansion.
 type executedCommand struct {
 	step    int // zero-based step index

@@ -60,7 +60,15 @@ func runScenarios(work *cli.Executor, loaded []cli.ScenarioInput) ([]*scenarioEn
 		entries[i], err = newScenarioEntry(work, &loaded[i])
 		return err
 	})
-	return entries, err
+	if err != nil {
+		return nil, err
+	}
+	for i, e := range entries {
+		if loaded[i].File() != "" { // The author of a file can act on a notice. Those of built-in scenarios are intended.
+			work.PrintNotices(e.Name, e.Unmodeled)
+		}
+	}
+	return entries, nil
 }
 
 // recordRun runs a scenario, and records the messages and timers that are needed to animate it.

@@ -41,8 +41,9 @@ type checkResult struct {
 	SolutionCount      int             `json:"solutions"`
 	WrongSolutionCount int             `json:"wrong"`
 	Findings           []proof.Finding `json:"faults"`
-	// Warnings do not fail the check.
-	Warnings []source.Problem `json:"warnings"`
+	// Warnings and notices do not fail the check.
+	Warnings  []source.Problem `json:"warnings"`
+	Unmodeled []runner.Notice  `json:"unmodelled,omitempty"` // the notices of the runs with the scenario's steps
 }
 
 // Do runs the scenarios to test whether they teach what they claim, and reports where they do not.
@@ -162,6 +163,9 @@ func (o *CheckOptions) writeResults(s *cli.Streams, all []*checkResult) error {
 			return err
 		}
 	} else {
+		for _, result := range all {
+			s.PrintNotices(result.Scenario, result.Unmodeled)
+		}
 		if err := writeReport(layout.Page{Writer: s.Out, Width: math.MaxInt}, "check", all); err != nil {
 			return err
 		}
@@ -220,6 +224,9 @@ func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput, seeds int)
 	r := &checkResult{Scenario: in.Name, File: in.File(), Seeds: seeds, Verdict: runner.VerdictPass,
 		Expectations: len(in.Expect), Questions: len(in.Questions), SolutionCount: len(in.Solutions),
 		WrongSolutionCount: len(in.Scenario.WrongSolutions), Findings: []proof.Finding{}, Warnings: in.Warnings}
+	for _, run := range c.Runs {
+		r.Unmodeled = runner.MergeNotices(r.Unmodeled, run.Result.Unmodeled)
+	}
 	for _, run := range c.Runs[seeds:] {
 		r.VariantSeeds = append(r.VariantSeeds, run.Seed)
 	}

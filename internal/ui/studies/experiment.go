@@ -19,7 +19,7 @@ import (
 // writeExperiment writes a scenario as an experiment for a real cluster, with the timeline that its runs predict.
 func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded []cli.ScenarioInput) error {
 	given := s.Command.Flags().Changed
-	for _, flag := range []string{"output", "html", "svg", "junit", "verbose", "results", "shard", "kubernetes-job", "image", "claim"} {
+	for _, flag := range []string{"output", "html", "svg", "junit", "verbose", "expect", "results", "shard", "kubernetes-job", "image", "claim"} {
 		if given(flag) {
 			return fmt.Errorf("--experiment writes its own document; it cannot be combined with --%s", flag)
 		}
@@ -28,7 +28,7 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 		return fmt.Errorf("--experiment: want one scenario, but got %d", len(loaded))
 	}
 	in := loaded[0]
-	cli.Warn(s.Err, in.Warnings)
+	cli.Warn(s.Err, in.WarningsBesidesNotices())
 	runs := make([]*experiment.RecordedRun, experiment.DefaultSeedCount)
 	if given("runs") {
 		if o.Runs < 2 {
@@ -69,8 +69,15 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(cli.RawWriter(s.Out, s.OutIsTerminal), document)
-	return err
+	if _, err := io.WriteString(cli.RawWriter(s.Out, s.OutIsTerminal), document); err != nil {
+		return err
+	}
+	var notices []runner.Notice
+	for _, run := range runs {
+		notices = runner.MergeNotices(notices, run.Notices())
+	}
+	s.PrintNotices(in.Name, notices)
+	return o.CheckNotices(notices)
 }
 
 // VerifyOptions holds the options of `ksim verify`.

@@ -12,6 +12,7 @@ import (
 
 	"ksim/internal/live/session"
 	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -152,7 +153,8 @@ type sweepResult struct {
 	// SetupError says why the run could not begin with these settings. There are no metrics then.
 	SetupError string `json:"setupError,omitempty"`
 	// ProbeGaps has a sentence for each probe whose figures are incomplete, because it could not send for some time.
-	ProbeGaps []string `json:"probeGaps,omitempty"`
+	ProbeGaps []string        `json:"probeGaps,omitempty"`
+	Unmodeled []runner.Notice `json:"unmodelled"`
 }
 
 type sweepMetric struct {
@@ -179,7 +181,7 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 	if err != nil {
 		return nil, err
 	}
-	c := &sweepResult{GuidelineViolations: o.Guidance, Metrics: []sweepMetric{}}
+	c := &sweepResult{GuidelineViolations: o.Guidance, Metrics: []sweepMetric{}, Unmodeled: runner.MergeNotices(o.Unmodeled)}
 	if o.Result.SetupError != nil {
 		c.SetupError = o.Result.SetupError.Error()
 		return c, nil
@@ -314,18 +316,29 @@ func printSweep(page layout.Page, scenario string, columns []*sweepResult) {
 		page.Print("\nTo count false alarms, a worker's network is interrupted five times: for 10, 20, 30, 40 and 50 seconds. " +
 			"Each time that a node becomes NotReady is one.")
 	}
-	printProbeGaps(page, columns)
+	printCaveats(page, columns)
 	page.Print("\nTo see the first of the runs:\n  %s", layout.WithNonBreakingSpaces(columns[0].RunCommand))
 }
 
-// printProbeGaps warns about probes that could not send. It names the settings unless a warning applies to all columns.
-func printProbeGaps(page layout.Page, columns []*sweepResult) {
+// caveats returns a sentence for each reason to doubt the column's figures.
+func (c *sweepResult) caveats() []string {
+	all := slices.Clone(c.ProbeGaps)
+	for _, n := range c.Unmodeled {
+		// The machine on which an input is first met can differ from column to column.
+		n.Machine = ""
+		all = append(all, "Not modelled: "+printable.EscapeLine(n.String())+".")
+	}
+	return all
+}
+
+// printCaveats prints the caveats of all columns. It names the settings unless a caveat applies to all of them.
+func printCaveats(page layout.Page, columns []*sweepResult) {
 	for i, c := range columns {
-		for _, gap := range c.ProbeGaps {
-			if slices.ContainsFunc(columns, func(other *sweepResult) bool { return !slices.Contains(other.ProbeGaps, gap) }) {
-				page.Print("\nWith %s: %s", strings.Join(c.Settings, ", "), gap)
+		for _, caveat := range c.caveats() {
+			if slices.ContainsFunc(columns, func(other *sweepResult) bool { return !slices.Contains(other.caveats(), caveat) }) {
+				page.Print("\nWith %s: %s", strings.Join(c.Settings, ", "), caveat)
 			} else if i == 0 {
-				page.Print("\n%s", gap)
+				page.Print("\n%s", caveat)
 			}
 		}
 	}

@@ -77,6 +77,9 @@ func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 		}
 		o.Availability = true
 	}
+	if o.Question != "" && o.Output != "html" {
+		s.PrintNote("note: --question has no effect without -o html")
+	}
 	d, err := o.compare(s, words, o.Batch.Start)
 	if err != nil {
 		return err

@@ -28,6 +28,7 @@ type whyCommandOutput struct {
 	WaitingFor          string            `json:"waits,omitempty"` // what the object is waiting for at that time
 	CauseChain          []causeChainEntry `json:"chain"`
 	EarlierFailureChain []causeChainEntry `json:"before,omitempty"` // the earlier failure, if CauseChain explains a recovery
+	Unmodeled           []runner.Notice   `json:"unmodelled"`       // the notices up to that time
 
 	// The diagrams of the two chains, with --sequence.
 	Sequence               *sequence.Diagram `json:"sequence,omitempty"`
@@ -72,15 +73,30 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return err
 	}
-	switch {
-	case o.Output == "json":
-		return cli.WriteJSON(s.Out, o.jsonOutput(run, a))
-	case o.Sequence:
+	notices := noticesUntil(run, at)
+	if o.Output == "json" {
+		output := o.jsonOutput(run, a)
+		output.Unmodeled = notices
+		return cli.WriteJSON(s.Out, output)
+	}
+	if o.Sequence {
 		sequence.Write(s.Out, run, a, o.Verbose, s.Style(o.Color))
-	default:
+	} else {
 		a.Write(s.Out, run, s.Style(o.Color))
 	}
+	s.PrintNotices(in.Name, notices)
 	return nil
+}
+
+// noticesUntil returns the notices that a run had given by the scenario time at. It never returns nil.
+func noticesUntil(run *story.RunRecord, at time.Duration) []runner.Notice {
+	notices := []runner.Notice{}
+	for _, n := range run.Unmodeled {
+		if time.Duration(n.T) <= at {
+			notices = append(notices, n)
+		}
+	}
+	return notices
 }
 
 func (o *WhyOptions) jsonOutput(run *story.RunRecord, a *story.Explanation) whyCommandOutput {

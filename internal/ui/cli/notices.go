@@ -1,6 +1,17 @@
 package cli
 
-import "ksim/internal/scenario/runner"
+import (
+	"ksim/internal/report/printable"
+	"ksim/internal/scenario/runner"
+)
+
+// PrintNotices writes a line for each notice to standard error. It is for commands whose output has no place for them.
+// scenario names the scenario whose runs gave the notices.
+func (s *Streams) PrintNotices(scenario string, notices []runner.Notice) {
+	for _, n := range notices {
+		s.PrintNote("%s", printable.EscapeLine(scenario+": not modelled: "+n.String()))
+	}
+}
 
 // StrictOption holds the flag --strict, which makes a command fail if its input uses something that ksim does not model.
 type StrictOption struct{ Strict bool }
