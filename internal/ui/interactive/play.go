@@ -54,10 +54,11 @@ func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 	defer f.Close()
 	s.WarnAboutOmittedObjects(f.Scenario)
 	s.WarnAboutSettings(f.Scenario)
-	if o.PrintOneScreen && o.Output == "json" {
-		return cli.WriteJSON(s.Out, cockpit.Summarize(f))
-	}
 	if o.PrintOneScreen {
+		s.PrintNotices(f.Scenario.Name, f.Notices())
+		if o.Output == "json" {
+			return cli.WriteJSON(s.Out, cockpit.Summarize(f))
+		}
 		fmt.Fprint(s.Out, cockpit.RenderPlainText(f, width, height))
 		return nil
 	}

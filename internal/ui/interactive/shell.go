@@ -40,6 +40,9 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 		return err
 	}
 	in.Moment.NonInteractive = typed != nil
+	if o.StartTime != nil && in.Moment.HasTime {
+		s.PrintNote("%s: --at replaces the time after the @", in.Word)
+	}
 	in.Moment.StartAt = ptr.Deref(o.StartTime, in.Moment.StartAt)
 	f, err := o.open(in, typed)
 	if err != nil {

@@ -43,7 +43,7 @@ type checkResult struct {
 	Findings           []proof.Finding `json:"faults"`
 	// Warnings and notices do not fail the check.
 	Warnings  []source.Problem `json:"warnings"`
-	Unmodeled []runner.Notice  `json:"unmodelled,omitempty"` // the notices of the runs with the scenario's steps
+	Unmodeled []runner.Notice  `json:"unmodelled"` // the notices of the runs with the scenario's steps
 }
 
 // Do runs the scenarios to test whether they teach what they claim, and reports where they do not.
@@ -159,6 +159,11 @@ func checkScenarios(b *batch.Batch, loaded []cli.ScenarioInput, count int) ([]*c
 // writeResults prints the results, and returns an exit status if any check has failed.
 func (o *CheckOptions) writeResults(s *cli.Streams, all []*checkResult) error {
 	if o.Output == "json" {
+		for _, result := range all {
+			if result.Unmodeled == nil { // The check of an exam or a cause has no run with steps.
+				result.Unmodeled = []runner.Notice{}
+			}
+		}
 		if err := cli.WriteDocuments(s.Out, "json", all); err != nil {
 			return err
 		}
