@@ -282,6 +282,7 @@ func (o *RunOptions) printReport(s *cli.Streams, source *scenarioRuns, groups []
 		var films []*pages.FilmDocument
 		for _, run := range representativeRuns(groups) {
 			films = append(films, pages.NewFilmDocument(run))
+			s.PrintNotices(run.Name, run.Unmodeled)
 		}
 		return cli.WriteDocuments(s.Out, "json", films)
 	}
