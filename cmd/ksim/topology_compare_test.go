@@ -159,9 +159,9 @@ func TestDecisionReportIsReproducible(t *testing.T) {
 	file := "title: <b>Mine</b>\ncluster: {topology: single, workers: 1, network: {latency: 5ms}}\n"
 	require.NoError(t, os.WriteFile("mine.yaml", []byte(file), 0o644))
 	command := "topology compare mine.yaml --set disk.fsync=1ms,100ms --failures 1 --budget 0s"
-	stored := append(strings.Fields(command), "--question", "Is <this> disk enough?", "--results", "runs")
+	stored := append(strings.Fields(command), "--results", "runs")
 	runKsim(t, cli.ExitOK, stored...)
-	page := runKsim(t, cli.ExitOK, append(stored, "-o", "html")...)
+	page := runKsim(t, cli.ExitOK, append(stored, "--question", "Is <this> disk enough?", "-o", "html")...)
 	data := runKsim(t, cli.ExitOK, append(stored, "-o", "json")...)
 	for _, want := range []string{"<h1>Is &lt;this&gt; disk enough?</h1>", "&lt;b&gt;Mine", "etcd recommends less than 10 ms",
 		`The runs favour <i class="name">fsync=1ms</i>.`, fmt.Sprintf("%x", sha256.Sum256([]byte(data))), "Signature"} {
