@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"ksim/internal/live/session"
 	"ksim/internal/load"
@@ -415,14 +416,27 @@ func (r *LoadOptions) LoadIgnoringTime(s *Streams, words ...string) ([]ScenarioI
 	for i := range loaded {
 		if in := &loaded[i]; in.Moment.HasTime {
 			s.PrintNote("%s: the time after the @ has no effect here", in.Word)
-			in.DropTime()
+			in.dropTime()
 		}
 	}
 	return loaded, nil
 }
 
-// DropTime forgets the time after the @, so that the commands which a report suggests do not have it either.
-func (in *ScenarioInput) DropTime() {
+// ReplaceTime sets the input's time to the value of a flag, such as --until, if at is not nil. It prints a note if the
+// argument had its own time after an @.
+func (in *ScenarioInput) ReplaceTime(s *Streams, flag string, at *time.Duration) {
+	if at == nil {
+		return
+	}
+	if in.Moment.HasTime {
+		s.PrintNote("%s: %s replaces the time after the @", in.Word, flag)
+		in.dropTime()
+	}
+	in.Moment.StartAt = *at
+}
+
+// dropTime forgets the time after the @, so that the commands which a report suggests do not have it either.
+func (in *ScenarioInput) dropTime() {
 	in.Moment.StartAt = 0
 	in.Moment.HasTime = false
 	in.Word = session.LinkWithoutTime(in.Word)

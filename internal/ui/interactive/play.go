@@ -29,7 +29,7 @@ const DefaultScreenSize = "80x24"
 // Do shows the cluster in the terminal UI, or prints one screen of it.
 func (o *PlayOptions) Do(s *cli.Streams, args []string) error {
 	// --size and --output both imply --print.
-	o.PrintOneScreen = o.PrintOneScreen || o.ScreenSize != DefaultScreenSize || o.Output != "text"
+	o.PrintOneScreen = o.PrintOneScreen || s.Command.Flags().Changed("size") || o.Output != "text"
 	// A heuristic: a smaller screen has no room for the status line, and no terminal is larger.
 	const minWidth, minHeight, maxWidth, maxHeight = 40, 10, 500, 200
 	var width, height int
@@ -106,6 +106,9 @@ func ShowOnTerminal(s *cli.Streams, f *session.Session, reader *cockpit.Options)
 // showWithRealClients shows a session on the screen while real clients use it.
 func (o *PlayOptions) showWithRealClients(s *cli.Streams, word string) error {
 	if o.PrintOneScreen || o.Student != "" {
+		if !o.Listen {
+			return errors.New("--dir implies --listen, which cannot be combined with --print or --student")
+		}
 		return errors.New("--listen cannot be combined with --print or --student")
 	}
 	in, err := o.LoadForRealClients(word, true)

@@ -5,8 +5,6 @@ import (
 	"os"
 	"time"
 
-	"k8s.io/utils/ptr"
-
 	"ksim/internal/report/story"
 	"ksim/internal/ui/cli"
 	"ksim/internal/ui/prompt"
@@ -40,10 +38,7 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 		return err
 	}
 	in.Moment.NonInteractive = typed != nil
-	if o.StartTime != nil && in.Moment.HasTime {
-		s.PrintNote("%s: --at replaces the time after the @", in.Word)
-	}
-	in.Moment.StartAt = ptr.Deref(o.StartTime, in.Moment.StartAt)
+	in.ReplaceTime(s, "--at", o.StartTime)
 	f, err := o.open(in, typed)
 	if err != nil {
 		return err

@@ -38,7 +38,7 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	}
 	record := func(i int) (err error) {
 		runs[i], err = experiment.RecordScenarioRun(in.Scenario, runner.Options{Seed: new(in.Moment.Seed + uint64(i)),
-			StopAt: *cmp.Or(o.Until, &in.Moment.StartAt), Progress: work.OnProgress})
+			StopAt: in.Moment.StartAt, Progress: work.OnProgress})
 		return err
 	}
 	write := func(runs []*experiment.RecordedRun) (string, error) {

@@ -92,6 +92,9 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	if err != nil {
 		return err
 	}
+	for i := range loaded {
+		loaded[i].ReplaceTime(s, "--until", o.Until)
+	}
 	if o.Experiment != "" {
 		return o.writeExperiment(s, work, loaded)
 	}
@@ -103,13 +106,6 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 	}
 	var all []cli.ScenarioInput
 	for i := range loaded {
-		if o.Until != nil {
-			if loaded[i].Moment.HasTime {
-				s.PrintNote("%s: --until replaces the time after the @", loaded[i].Word)
-				loaded[i].DropTime()
-			}
-			loaded[i].Moment.StartAt = *o.Until
-		}
 		in := loaded[i]
 		cli.Warn(s.Err, in.Warnings)
 		s.NoteAssumptions(in.Scenario)
@@ -282,7 +278,9 @@ func (o *RunOptions) printReport(s *cli.Streams, source *scenarioRuns, groups []
 		var films []*pages.FilmDocument
 		for _, run := range representativeRuns(groups) {
 			films = append(films, pages.NewFilmDocument(run))
-			s.PrintNotices(run.Name, run.Unmodeled)
+		}
+		for _, runs := range groups { // A film shows one run, but --strict counts the notices of all.
+			s.PrintNotices(runs[0].Name, story.NoticesOf(runs))
 		}
 		return cli.WriteDocuments(s.Out, "json", films)
 	}

@@ -3,8 +3,6 @@ package studies
 import (
 	"time"
 
-	"k8s.io/utils/ptr"
-
 	"ksim/internal/report/sequence"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
@@ -28,7 +26,7 @@ type whyCommandOutput struct {
 	WaitingFor          string            `json:"waits,omitempty"` // what the object is waiting for at that time
 	CauseChain          []causeChainEntry `json:"chain"`
 	EarlierFailureChain []causeChainEntry `json:"before,omitempty"` // the earlier failure, if CauseChain explains a recovery
-	Unmodeled           []runner.Notice   `json:"unmodelled"`       // the notices up to that time
+	Unmodeled           []runner.Notice   `json:"unmodelled"`       // the notices up to the time of --at, or of the whole run
 
 	// The diagrams of the two chains, with --sequence.
 	Sequence               *sequence.Diagram `json:"sequence,omitempty"`
@@ -52,13 +50,10 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	}
 	in := loaded[0]
 	s.WarnAboutSettings(in.Scenario)
-	if o.At != nil && in.Moment.HasTime {
-		s.PrintNote("%s: --at replaces the time after the @", in.Word)
-		in.DropTime()
-	}
+	in.ReplaceTime(s, "--at", o.At)
 	at := story.NeverTime
 	if o.At != nil || in.Moment.HasTime {
-		at = ptr.Deref(o.At, in.Moment.StartAt)
+		at = in.Moment.StartAt
 	}
 	in.Moment.StartAt = 0 // Run to the end, because later events may help to explain it.
 	runs, err := work.RunAll([]cli.ScenarioInput{in}, runner.Options{OmitEvents: true, AllEvents: true, Record: o.Sequence})
