@@ -149,7 +149,8 @@ func (s *capacitySearch) simulate(nodes []extraNode) (*DisruptionResult, *capaci
 	e := s.disruption
 	e.AddNodes = FormatNodeAdditions(e.AddNodes, groupNodeAdditions(nodes))
 	d := s.copy.Dump
-	t, err := e.runUntilStart(s.copy, s.baseline, min(s.observationDuration+maxSettleTime(d.Nodes(), maxTolerationSeconds), scenario.MaxDuration-time.Hour), s.progress)
+	duration := min(s.observationDuration+maxSettleTime(d.Nodes(), maxTolerationSeconds), scenario.MaxDuration-time.Hour)
+	t, err := e.runUntilStart(s.copy, s.baseline, duration, s.progress)
 	if err != nil {
 		return nil, nil, err
 	}

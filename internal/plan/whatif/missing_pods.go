@@ -202,7 +202,7 @@ func describeEvictionLimit(limit controlplane.LimitKind) string {
 		return "no pods are evicted while all nodes of the cluster are NotReady"
 	case controlplane.LimitSmallUnhealthyZone:
 		return "no pods are evicted while most nodes of a small zone or cluster are lost (unhealthy-zone-threshold); " +
-			"with more nodes there, as with --add, the lost ones may be too few for that"
+			"more nodes (--add) could keep the share of lost nodes below that threshold"
 	case controlplane.LimitSecondaryNodeEviction:
 		return "lost nodes wait in line for eviction (secondary-node-eviction-rate)"
 	}

@@ -139,7 +139,7 @@ func (m *runIndex) reasonForDoubt(hit map[string]bool, began sim.Time) string {
 			delete(dueBack, e.Object)
 		}
 	}
-	if len(dueBack) > 0 && m.run.LastFaultEnd > m.run.Duration { // A crash cancels a reboot without an event.
+	if len(dueBack) > 0 && m.run.Result.LastFaultEnd > m.run.Duration { // A crash cancels a reboot without an event.
 		return InflectForCount(len(dueBack), "{n} {machine was|machines were} still due back from a reboot or a pause")
 	}
 	if lastFault > began && end.Sub(lastFault) < longestDetection {

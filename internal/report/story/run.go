@@ -61,8 +61,6 @@ type RunRecord struct {
 	// Reports then give no verdict. It is empty for a complete result.
 	Interruption string
 
-	LastFaultEnd time.Duration // when the last reboot or pause is scheduled to end, which may be after Duration
-
 	Trace  []sim.Event `text:"-"` // events in order: either all of them or only those the timeline needs
 	Start  sim.Time    // trace time at which the scenario started
 	Epoch  time.Time   // simulated wall-clock time at trace time 0
@@ -496,7 +494,6 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 	// cloned because Sanitize modifies them
 	run.Steps, run.Expectations = slices.Clone(result.Steps), slices.Clone(result.Expectations)
 	run.Unmodeled = slices.Clone(result.Unmodeled)
-	run.LastFaultEnd = result.LastFaultEnd
 	run.MissingPods = runner.DescribeMissingPods(result.MissingPods)
 	run.Scenario = s
 	run.DelayLogs = controlplane.DelayLogs(r.Kernel)

@@ -38,7 +38,7 @@ type trafficProbe struct {
 	startAt            time.Duration
 	stats              probeStats
 	nextRequestAt      sim.Time // when the next request is due
-	nextSilenceCheckAt sim.Time // see noteSilentProbes
+	nextSilenceCheckAt sim.Time // when to check again whether the probe is unable to send
 
 	target            scenario.ServiceRef // the Service that a Service probe targets
 	address           string              // the address to send requests to; if empty, noAddressReason explains why
@@ -162,7 +162,7 @@ func (p *trafficProbe) silenceReason() string {
 		return machine.Name + " is paused"
 	case !machine.Booted():
 		return machine.Name + " is still booting"
-	case p.process != nil && !p.process.Alive(): // It is nil while it starts for the first time.
+	case p.process != nil && !p.process.Alive(): // There is no process yet while the probe starts.
 		return "its process on " + machine.Name + " has ended"
 	}
 	return ""

@@ -320,7 +320,7 @@ func printSweep(page layout.Page, scenario string, columns []*sweepResult) {
 	page.Print("\nTo see the first of the runs:\n  %s", layout.WithNonBreakingSpaces(columns[0].RunCommand))
 }
 
-// caveats returns a sentence for each reason to doubt the column's figures.
+// caveats returns a sentence for each gap in the run's probes and for each input that is not modelled.
 func (c *sweepResult) caveats() []string {
 	all := slices.Clone(c.ProbeGaps)
 	for _, n := range c.Unmodeled {

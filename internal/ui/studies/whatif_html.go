@@ -27,7 +27,7 @@ func (o *WhatifOptions) writeHTML(w io.Writer, c *scenario.Copy, report *whatif.
 		causesTable("Why pods are not back after "+formatSeconds(o.For.Seconds()), text.Missing),
 		blockedDrainsTable(text.Budgets),
 		capacityTable(text.Capacity.Rows),
-		causesTable("Where more nodes do not help", text.Capacity.Obstacles),
+		causesTable("Blocked by something other than room", text.Capacity.Obstacles),
 	}
 	return d.HTML(w)
 }
