@@ -172,7 +172,11 @@ func (e *OverrideError) Error() string {
 // StartupError returns a *OverrideError for a variant whose cluster fails to start. obstacle is the error from the
 // runner's Prepare method.
 func (s *Scenario) StartupError(obstacle error) error {
-	reason := strings.TrimPrefix(obstacle.Error(), "stuck: ")
+	reason := obstacle.Error()
+	var notReady interface{ Reason() string }
+	if errors.As(obstacle, &notReady) {
+		reason = notReady.Reason()
+	}
 	return &OverrideError{Scenario: s.Name, Overrides: s.FormatOverrides(), Reasons: []string{reason}}
 }
 

@@ -318,9 +318,8 @@ func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 	if slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, plain) }) {
 		return "", true
 	}
-	hint = source.SuggestClosestWord(strings.TrimPrefix(name, "default/"), near)
-	if hint != "" {
-		hint = "; did you mean " + strings.Trim(strings.TrimPrefix(hint, " (did you mean "), `"?)`) + "?"
+	if word := source.ClosestWord(strings.TrimPrefix(name, "default/"), near); word != "" {
+		hint = "; did you mean " + word + "?"
 	}
 	return hint, false
 }

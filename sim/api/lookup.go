@@ -128,6 +128,9 @@ func resourceOfGoType(obj Object) *Resource {
 	return nil
 }
 
+// StatusWriteMessage is the message of the trace event for a write to an object's status subresource.
+const StatusWriteMessage = "Its status."
+
 // TraceObjectName returns the name of obj in trace events, such as node/worker-1 or pod/default/web-1.
 func TraceObjectName(obj Object) string {
 	singular := "object"

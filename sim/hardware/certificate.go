@@ -374,14 +374,15 @@ func (c Certificate) Expired(now time.Time) bool {
 
 // CheckValidityPeriod returns crypto/x509's error if the certificate is not valid at the given time, and nil otherwise.
 func (c Certificate) CheckValidityPeriod(now time.Time) error {
-	side, limit := "before", c.NotBefore
-	if c.Expired(now) {
-		side, limit = "after", c.NotAfter
-	} else if !now.Before(c.NotBefore) {
-		return nil
+	switch {
+	case c.Expired(now):
+		return fmt.Errorf("%w: current time %s is after %s", ErrCertificateExpired, now.UTC().Format(time.RFC3339),
+			c.NotAfter.UTC().Format(time.RFC3339))
+	case now.Before(c.NotBefore):
+		return fmt.Errorf("%w: current time %s is before %s", ErrCertificateNotYetValid, now.UTC().Format(time.RFC3339),
+			c.NotBefore.UTC().Format(time.RFC3339))
 	}
-	return fmt.Errorf("%w: current time %s is %s %s", ErrCertificateExpired,
-		now.UTC().Format(time.RFC3339), side, limit.UTC().Format(time.RFC3339))
+	return nil
 }
 
 // CertificateSubject returns the certificate subject for a user name and organizations, which Kubernetes treats as the user's

@@ -126,6 +126,9 @@ var (
 	ErrCertificateExpired = errors.New("x509: certificate has expired or is not yet valid")
 	ErrUnknownAuthority   = errors.New("x509: certificate signed by unknown authority")
 	ErrIncompatibleUsage  = errors.New("x509: certificate specifies an incompatible key usage")
+
+	// ErrCertificateNotYetValid wraps ErrCertificateExpired and has the same text, because crypto/x509 has one error for both.
+	ErrCertificateNotYetValid = fmt.Errorf("%w", ErrCertificateExpired)
 )
 
 // Verify checks a certificate and its intermediate CAs in the order of x509's Certificate.Verify. The error wraps

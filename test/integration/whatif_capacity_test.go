@@ -78,7 +78,7 @@ func TestFragmentedCapacityNeedsNewNodes(t *testing.T) {
 	k := o.loseZoneA(t)
 	assert.Equal(t, whatif.ResourceUsage{Requested: 12, RemainingAllocatable: 12}, k.CPU)
 	assert.Equal(t, whatif.ResourceUsage{Requested: 6, RemainingAllocatable: 76}, k.Pods)
-	assert.Equal(t, []whatif.SchedulingObstacle{{Rule: "cpu", Workload: "replicaset/web/web", Pods: 2, Why: "Insufficient cpu"}},
+	assert.Equal(t, []whatif.NoRoomReason{{Rule: "cpu", Workload: "replicaset/web/web", Pods: 2, Why: "Insufficient cpu"}},
 		k.NoRoomReasons)
 	assert.Equal(t, 2, k.ExtraNodesNeeded)
 	assert.True(t, k.NodesToAddAreMinimal)
@@ -89,6 +89,21 @@ func TestFragmentedCapacityNeedsNewNodes(t *testing.T) {
 		c, err := whatif.Simulate(cluster.Copy, cluster.Baseline, whatif.Disruption{Action: "lose", Target: "zone/a", AddNodes: add}, 10*time.Minute, nil)
 		require.NoError(t, err)
 		assert.Equal(t, enough, c.Workloads[0].Recovers, add)
+	}
+}
+
+// TestRuleDoesNotDependOnTheSchedulersWording uses releases whose schedulers word a conflict of anti-affinity differently.
+func TestRuleDoesNotDependOnTheSchedulersWording(t *testing.T) {
+	for _, version := range []string{"v1.20.0", "v1.36.0"} {
+		var o dumpBuilder
+		o.addNodes("a1 b1", "", "")
+		o.addPods("ReplicaSet", "web", "a1 b1", "", `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+  {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]}}`)
+		var ofRelease dumpBuilder
+		ofRelease.WriteString(strings.ReplaceAll(o.String(), "v1.36.0", version))
+		reasons := ofRelease.loseZoneA(t).NoRoomReasons
+		require.Len(t, reasons, 1, version)
+		assert.Equal(t, whatif.RuleAntiAffinity, reasons[0].Rule, version)
 	}
 }
 
@@ -149,7 +164,7 @@ func TestObstaclesThatMoreNodesCannotFix(t *testing.T) {
 	k := o.loseZoneA(t)
 	found := map[string]string{}
 	for _, obstacle := range k.Obstacles {
-		found[obstacle.Workload[strings.LastIndex(obstacle.Workload, "/")+1:]+", "+obstacle.Rule] = obstacle.Why
+		found[obstacle.Workload[strings.LastIndex(obstacle.Workload, "/")+1:]+", "+string(obstacle.Rule)] = obstacle.Why
 	}
 	want := map[string]string{"spread, spread": "With nodeTaintsPolicy: Honor",
 		"domains, spread":      "minDomains (3)",

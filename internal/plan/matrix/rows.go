@@ -21,8 +21,10 @@ type failure struct {
 
 // isPowerLoss reports whether the targets lose power, and nothing else happens.
 func (f *failure) isPowerLoss() bool {
-	return strings.HasPrefix(f.fault, "crash ") && f.maintained == ""
+	return f.fault == crashFault(f.targets) && f.maintained == ""
 }
+
+func crashFault(targets []string) string { return "crash " + strings.Join(targets, " ") }
 
 // rowKind defines a row of the matrix.
 type rowKind struct {
@@ -87,7 +89,7 @@ func (s *structure) casesOf(row rowKind) (cases []failure, whyNone string) {
 func (s *structure) powerLoss(targets ...string) failure {
 	return failure{
 		description: joinWords(describeTargets(targets), "and"),
-		fault:       "crash " + strings.Join(targets, " "),
+		fault:       crashFault(targets),
 		targets:     targets,
 		class:       s.lossClass(s.machinesOf(targets...)),
 	}

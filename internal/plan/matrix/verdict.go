@@ -376,10 +376,11 @@ func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) 
 // describeCulprit names a cut set of size one.
 func (s *Study) describeCulprit(set CutSet) string {
 	apiAddressCandidates := s.structure.apiAddressCandidates
-	if len(apiAddressCandidates) == 1 && set.Text == apiAddressCandidates[0].Name && apiAddressCandidates[0].HasRole(spec.RoleLoadBalancer) {
+	isOnlyAPIAddress := len(apiAddressCandidates) == 1 && slices.Equal(set.Choices[0].Of, spec.Names(apiAddressCandidates))
+	if isOnlyAPIAddress && apiAddressCandidates[0].HasRole(spec.RoleLoadBalancer) {
 		return "the only load balancer (" + set.Text + ")"
 	}
-	if len(apiAddressCandidates) == 1 && set.Text == apiAddressCandidates[0].Name && !s.structure.stopsControlPlane(apiAddressCandidates) {
+	if isOnlyAPIAddress && !s.structure.stopsControlPlane(apiAddressCandidates) {
 		if s.topology.Spec.LoadBalancerKind() == spec.BalancerPerNode {
 			return "the only API server that clients outside the cluster use (" + set.Text + ")"
 		}

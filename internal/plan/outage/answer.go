@@ -189,6 +189,7 @@ func (r *Review) describeDowntimeWithoutWinner(p SLO, inconclusive bool) string 
 // and therefore add no downtime.
 func (r *Review) singlePointsOfFailure() Finding {
 	var sentences []string
+	listsLinkOrProcess := false
 	for _, s := range mergeConclusions(r.Topologies, func(t *Result) []Conclusion {
 		alone := slices.DeleteFunc(slices.Clone(t.SLOs[SLOWrite].MinimalCutSets), func(set []string) bool { return len(set) > 1 })
 		if len(alone) == 0 {
@@ -197,12 +198,13 @@ func (r *Review) singlePointsOfFailure() Finding {
 		var parts []string
 		for _, set := range alone {
 			parts = append(parts, DescribeFailureUnit(set[0]))
+			listsLinkOrProcess = listsLinkOrProcess || isLinkOrProcess(set[0])
 		}
 		return []Conclusion{{Text: "In %s, some or all writes fail until the repair of " + joinWords(parts, "or") + "."}}
 	}) {
 		sentences = append(sentences, s.Text)
 	}
-	if text := strings.Join(sentences, " "); strings.Contains(text, "a hanging ") || strings.Contains(text, "the link ") {
+	if listsLinkOrProcess {
 		sentences = append(sentences, "Links and hanging processes count as downtime only if you give their rates.")
 	}
 	return Finding{Topic: "Weak spots", Text: strings.Join(sentences, " ")}

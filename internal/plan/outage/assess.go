@@ -198,14 +198,18 @@ func (s *Study) worstOutage(p SLO) WorstOutage {
 			seconds := max(loss.FailoverSeconds, loss.FailbackSeconds)
 			length := []float64{0, 0, seconds}
 			text := (time.Duration(seconds) * time.Second).String()
+			needsRepair := true
 			switch {
 			case loss.Recovers == NeedsManualRecovery:
 				length, text = []float64{1, 0, 0}, "until repaired by hand"
 			case loss.SteadyFailureRatio >= availability.OutageThreshold:
 				length, text = []float64{0, loss.SteadyFailureRatio, 0}, "until repaired"
+			default:
+				needsRepair = false
 			}
 			if slices.Compare(length, longest) > 0 {
-				longest, worst = length, WorstOutage{s.unitNames(q), text}
+				longest = length
+				worst = WorstOutage{Failed: s.unitNames(q), Outage: text, NeedsRepair: needsRepair}
 			}
 		}
 	}

@@ -55,6 +55,11 @@ func formatThousands(n int) string {
 	return fmt.Sprintf("%s,%03d", formatThousands(n/1000), n%1000)
 }
 
+// isLinkOrProcess reports whether a unit's name is that of a link, such as "link/a-b", or of a process, such as "etcd@cp-1".
+func isLinkOrProcess(name string) bool {
+	return strings.HasPrefix(name, "link/") || strings.Contains(name, "@")
+}
+
 // DescribeFailureUnit turns a unit name into a phrase, such as "zone a", "the disk of cp-1" or "a hanging etcd on cp-1".
 func DescribeFailureUnit(name string) string {
 	if process, machine, is := strings.Cut(name, "@"); is {

@@ -97,6 +97,8 @@ type AnnualDowntime struct {
 type WorstOutage struct {
 	Failed []string `json:"failed"`
 	Outage string   `json:"outage"` // the length of the outage, or "until repaired"
+	// NeedsRepair is true if the cluster does not recover on its own.
+	NeedsRepair bool `json:"-"`
 }
 
 // FailureSet holds the impact on each SLO that was observed when a set of units failed one after another.

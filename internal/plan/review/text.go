@@ -122,7 +122,7 @@ func downtimeRows(r *outage.Result) (all []downtimeRow) {
 			failed = append(failed, outage.DescribeFailureUnit(name))
 		}
 		stopped := outage.DescribeFailureSets(sum.MinimalCutSets)
-		if stopped == "" && strings.HasPrefix(sum.WorstOutage.Outage, "until ") { // minimal cut sets exclude common-cause failures
+		if stopped == "" && sum.WorstOutage.NeedsRepair { // minimal cut sets exclude common-cause failures
 			stopped = strings.Join(failed, " and ") + " at once"
 		}
 		one := downtimeRow{p.What(), sum.AnnualDowntime.FormatConfidenceInterval(), sum.WorstOutage.Outage, strings.Join(failed, ", then "),

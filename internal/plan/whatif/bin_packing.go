@@ -47,7 +47,7 @@ type podBinPacker struct {
 // lists pods that were already pending before the loss, and held lists StatefulSet pods that are stuck on lost nodes.
 func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
 	p := newPodBinPacker(a.nodeLossRun)
-	lacks := map[*corev1.Pod]SchedulingObstacle{}
+	lacks := map[*corev1.Pod]NoRoomReason{}
 	for _, pod := range waiting {
 		lacks[pod] = p.commonestRejectionReason(pod)
 	}
@@ -68,7 +68,7 @@ func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
 	}
 	for _, pod := range placed {
 		if len(p.added) == 0 { // the pod passes the filters, but the scheduler has not bound it
-			a.markPodStuck(pod, "scheduler", a.whyNotServing(pod))
+			a.markPodStuck(pod, RuleScheduler, a.whyNotServing(pod))
 			continue
 		}
 		a.NoRoom++

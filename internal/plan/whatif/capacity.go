@@ -21,9 +21,9 @@ type Capacity struct {
 	PreemptedPods     int             `json:"preempted"` // number of pods preempted from surviving nodes
 	NoRoom            int             `json:"noRoom"`    // number of pods that can run only if nodes are added
 	// for the pods counted in NoRoom, why the surviving nodes cannot take them
-	NoRoomReasons    []SchedulingObstacle `json:"waiting"`
-	ExtraNodesNeeded int                  `json:"moreNodes"`
-	NodesToAdd       []NodeAddition       `json:"add"`
+	NoRoomReasons    []NoRoomReason `json:"waiting"`
+	ExtraNodesNeeded int            `json:"moreNodes"`
+	NodesToAdd       []NodeAddition `json:"add"`
 	// NodesToAddAreMinimal is true if simulation confirmed that the nodes in NodesToAdd are sufficient, and that one node fewer in any
 	// pool is not.
 	NodesToAddAreMinimal bool                 `json:"least"`
@@ -56,9 +56,12 @@ type NodeAddition struct {
 	Zone         string `json:"zone"`
 }
 
-// SchedulingObstacle explains why some pods of a workload are not running.
+// NoRoomReason explains why the surviving nodes cannot take some pods of a workload, which would run on additional nodes.
+type NoRoomReason SchedulingObstacle
+
+// SchedulingObstacle explains why some pods of a workload would not run even on additional nodes.
 type SchedulingObstacle struct {
-	Rule     string `json:"rule"` // the constraint involved, such as "spread", "anti-affinity", "volume" or "quota"
+	Rule     Rule   `json:"rule"`
 	Workload string `json:"workload"`
 	Pods     int    `json:"pods"`
 	Why      string `json:"why"`

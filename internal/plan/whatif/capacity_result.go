@@ -51,7 +51,7 @@ func newCapacityResult(t *Tracker, d *dump.Dump, e Disruption) *capacityResult {
 	for _, budget := range listObjects[*policyv1.PodDisruptionBudget](t.clusterState, api.PodDisruptionBudgets) {
 		s.pdbsBlockedBeforeLoss[budget.UID] = budget.Status.DisruptionsAllowed == 0
 	}
-	return &capacityResult{nodeLossRun: s, Capacity: Capacity{ExtendedResources: []ResourceUsage{}, NoRoomReasons: []SchedulingObstacle{}, Obstacles: []SchedulingObstacle{},
+	return &capacityResult{nodeLossRun: s, Capacity: Capacity{ExtendedResources: []ResourceUsage{}, NoRoomReasons: []NoRoomReason{}, Obstacles: []SchedulingObstacle{},
 		Budgets: []BlockingPDB{}}}
 }
 
@@ -233,23 +233,26 @@ func (s *nodeLossRun) nodeTaintsTolerated(node *corev1.Node) bool {
 
 // addObstacle appends an obstacle to a list, or adds its pod count to the existing entry with the same rule and
 // workload.
-func addObstacle(all *[]SchedulingObstacle, o SchedulingObstacle) {
-	i := slices.IndexFunc(*all, func(is SchedulingObstacle) bool { return is.Rule == o.Rule && is.Workload == o.Workload })
-	if i < 0 {
-		*all = append(*all, o)
-	} else {
-		(*all)[i].Pods += o.Pods
+func addObstacle[T SchedulingObstacle | NoRoomReason](all *[]T, entry T) {
+	added := SchedulingObstacle(entry)
+	for i := range *all {
+		if existing := SchedulingObstacle((*all)[i]); existing.Rule == added.Rule && existing.Workload == added.Workload {
+			existing.Pods += added.Pods
+			(*all)[i] = T(existing)
+			return
+		}
 	}
+	*all = append(*all, entry)
 }
 
 // obstacleForPod returns a SchedulingObstacle for a single pod. The pod may be a Job's, which also needs capacity.
-func (s *nodeLossRun) obstacleForPod(pod *corev1.Pod, rule, why string) SchedulingObstacle {
+func (s *nodeLossRun) obstacleForPod(pod *corev1.Pod, rule Rule, why string) SchedulingObstacle {
 	return SchedulingObstacle{Rule: rule, Workload: s.workloadOf(pod), Pods: 1, Why: why}
 }
 
 // markPodStuck records a pod that would not run even with more nodes. It skips a pod that was not serving before the loss either, or
 // whose workload need not stay available. A Job's pod is always recorded.
-func (a *capacityResult) markPodStuck(pod *corev1.Pod, rule, why string) {
+func (a *capacityResult) markPodStuck(pod *corev1.Pod, rule Rule, why string) {
 	if !ownedBy(pod, "Job") {
 		before := a.podsAtStart[pod.UID]
 		if before != nil && !isServing(before) || a.baseline.isIdle(a.workloadOf(pod)) {
@@ -297,24 +300,24 @@ func (a *capacityResult) findMissingPods() {
 		case node == "" && (old != nil || a.baseline.createsUnschedulablePods[a.topControllerOf(pod)]):
 			earlier = append(earlier, pod)
 		case node == "" && !usesDefaultScheduler(pod):
-			a.markPodStuck(pod, "scheduler", a.whyNotServing(pod))
+			a.markPodStuck(pod, RuleScheduler, a.whyNotServing(pod))
 		case node == "":
 			waiting = append(waiting, pod)
 		case lost && a.controlPlane.apiLost:
-			a.markPodStuck(pod, "control plane", a.controlPlane.whyDown()+", so no pod is replaced")
+			a.markPodStuck(pod, RuleControlPlane, a.controlPlane.whyDown()+", so no pod is replaced")
 		case lost && a.isStandalone(pod):
-			a.markPodStuck(pod, "no controller", a.whyNotServing(pod))
+			a.markPodStuck(pod, RuleNoController, a.whyNotServing(pod))
 		case lost && pod.DeletionTimestamp == nil:
-			a.markPodStuck(pod, "not evicted", a.whyNotEvicted(pod))
+			a.markPodStuck(pod, RuleNotEvicted, a.whyNotEvicted(pod))
 		case lost && ownedBy(pod, "StatefulSet"):
-			a.markPodStuck(pod, "StatefulSet", "its pod stays Terminating until the node is deleted or has the taint "+
+			a.markPodStuck(pod, RuleStatefulSet, "its pod stays Terminating until the node is deleted or has the taint "+
 				corev1.TaintNodeOutOfService)
 			held = append(held, pod)
 		case lost || old != nil || isServing(pod) || pod.DeletionTimestamp != nil:
 		case api.UsesClaim(pod, "") && pod.Status.Phase == corev1.PodPending:
-			a.markPodStuck(pod, "volume", "its new pod has a node, but does not start while its volume is attached to a lost one")
+			a.markPodStuck(pod, RuleVolume, "its new pod has a node, but does not start while its volume is attached to a lost one")
 		case a.isReadyInBaseline(pod):
-			a.markPodStuck(pod, "not ready", a.whyNotServing(pod))
+			a.markPodStuck(pod, RuleNotReady, a.whyNotServing(pod))
 		}
 	}
 	for _, pod := range a.preemptedPods() {
@@ -326,7 +329,7 @@ func (a *capacityResult) findMissingPods() {
 	}
 	for _, pod := range a.pods {
 		if node := pod.Spec.NodeName; node != "" && !a.machinePoweredOn[node] && !now[pod.UID] && a.isStandalone(pod) {
-			a.markPodStuck(pod, "no controller", whyNotReplaced(a.workloadOf(pod)))
+			a.markPodStuck(pod, RuleNoController, whyNotReplaced(a.workloadOf(pod)))
 		}
 	}
 	if len(waiting)+len(held) > 0 {
@@ -342,9 +345,9 @@ func (a *capacityResult) findRejectedPods() {
 		if missing <= 0 {
 			continue
 		}
-		rule := "admission"
+		rule := RuleAdmission
 		if _, quota, is := strings.Cut(why, "exceeded quota"); is {
-			rule, why = "quota", "exceeded quota"+quota
+			rule, why = RuleQuota, "exceeded quota"+quota
 		}
 		a.addStuckPod(&set.Spec.Template.Spec, SchedulingObstacle{Rule: rule, Pods: missing, Why: why,
 			Workload: a.baseline.workloadOf(controllerOfReplicaSet(set))})

@@ -69,18 +69,9 @@ func (c *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
 // without returns a copy of k that omits the missing pods of the given workloads. If pods of other workloads still lack room,
 // ExtraNodesNeeded is left unchanged, because it was measured for all pods together.
 func (k *Capacity) without(workloads []string) *Capacity {
-	filter := func(all []SchedulingObstacle) (kept []SchedulingObstacle, pods int) {
-		for _, o := range all {
-			if !slices.Contains(workloads, o.Workload) {
-				kept = append(kept, o)
-				pods += o.Pods
-			}
-		}
-		return kept, pods
-	}
 	rest := *k
-	rest.NoRoomReasons, rest.NoRoom = filter(k.NoRoomReasons)
-	rest.Obstacles, rest.StuckPods = filter(k.Obstacles)
+	rest.NoRoomReasons, rest.NoRoom = obstaclesWithout(k.NoRoomReasons, workloads)
+	rest.Obstacles, rest.StuckPods = obstaclesWithout(k.Obstacles, workloads)
 	rest.StuckPods = min(rest.StuckPods, k.StuckPods) // a pod can have two obstacles
 	rest.AllPodsFit = rest.NoRoom+rest.StuckPods == 0
 	if rest.NoRoom == 0 {
@@ -88,4 +79,15 @@ func (k *Capacity) without(workloads []string) *Capacity {
 		rest.NodesToAdd = nil
 	}
 	return &rest
+}
+
+// obstaclesWithout returns the entries that are not about the given workloads, and the number of their pods.
+func obstaclesWithout[T SchedulingObstacle | NoRoomReason](all []T, workloads []string) (kept []T, pods int) {
+	for _, entry := range all {
+		if o := SchedulingObstacle(entry); !slices.Contains(workloads, o.Workload) {
+			kept = append(kept, entry)
+			pods += o.Pods
+		}
+	}
+	return kept, pods
 }

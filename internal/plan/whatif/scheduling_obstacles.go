@@ -12,57 +12,100 @@ import (
 	"ksim/internal/scenario/dump"
 	"ksim/sim/api"
 	fwk "ksim/sim/controlplane/scheduler/framework"
+	"ksim/sim/controlplane/scheduler/plugins"
 )
 
-// schedulerFilterRules maps substrings of scheduler filter messages to SchedulingObstacle rule names. A node that fails
-// a later rule was closer to accepting the pod.
-var schedulerFilterRules = [][2]string{{"taint", "taint"}, {"node selector", "node affinity"},
-	{"Pod's node affinity", "node affinity"}, {"free ports", "host port"}, {"Insufficient", "size"},
-	{"Too many pods", "size"}, {"olume", "volume"}, {"topology spread", "spread"},
-	{"pod affinity rules", "pod affinity"}, {"anti-affinity rules", "anti-affinity"}}
+// Rule names what keeps a pod from running. Besides the constants, a NoRoomReason can have the name of a resource, such as "cpu".
+type Rule string
 
-// ObstacleRules returns the values that SchedulingObstacle.Rule can have, apart from the names of extended resources and huge pages.
-func ObstacleRules() []string {
-	rules := []string{"StatefulSet", "admission", "control plane", "cpu", "ephemeral-storage", "memory", "no controller", "node pool",
-		"not evicted", "not ready", "pods", "preemption", "quota", "scheduler"}
-	for _, filter := range schedulerFilterRules {
-		rules = append(rules, filter[1])
-	}
-	slices.Sort(rules)
-	return slices.Compact(rules)
+// The rules that a scheduler's filter plugin enforces.
+const (
+	RuleTaint        Rule = "taint"
+	RuleNodeAffinity Rule = "node affinity"
+	RuleHostPort     Rule = "host port"
+	RuleSize         Rule = "size" // the pod is too large even for an empty node
+	RuleVolume       Rule = "volume"
+	RuleSpread       Rule = "spread"
+	RulePodAffinity  Rule = "pod affinity"
+	RuleAntiAffinity Rule = "anti-affinity"
+)
+
+// The other rules.
+const (
+	RuleQuota        Rule = "quota"         // a ResourceQuota forbids the replacement pod
+	RuleAdmission    Rule = "admission"     // another admission plugin or a webhook rejects the replacement pod
+	RuleStatefulSet  Rule = "StatefulSet"   // the pod on the lost node must be gone before it is replaced
+	RuleNoController Rule = "no controller" // nothing creates a replacement
+	RuleNotEvicted   Rule = "not evicted"   // the pod stays on the lost node
+	RuleNotReady     Rule = "not ready"     // the replacement has a node, but does not become ready
+	RuleScheduler    Rule = "scheduler"     // the pod is not scheduled, for a reason that no other rule covers
+	RuleControlPlane Rule = "control plane" // the API is down
+	RuleNodePool     Rule = "node pool"     // no surviving node is of the kind that the pod needs
+	RulePreemption   Rule = "preemption"    // a pod without a controller was preempted
+)
+
+var ruleOfConstraint = map[plugins.Constraint]Rule{
+	plugins.OtherConstraint:           RuleScheduler,
+	plugins.TaintConstraint:           RuleTaint,
+	plugins.NodeAffinityConstraint:    RuleNodeAffinity,
+	plugins.HostPortConstraint:        RuleHostPort,
+	plugins.ResourceConstraint:        RuleSize,
+	plugins.VolumeConstraint:          RuleVolume,
+	plugins.TopologySpreadConstraint:  RuleSpread,
+	plugins.PodAffinityConstraint:     RulePodAffinity,
+	plugins.PodAntiAffinityConstraint: RuleAntiAffinity,
 }
 
-// schedulerFilterRuleIndex returns the index in schedulerFilterRules of the rule that rejected a pod, or -1 if no rule matches.
-func schedulerFilterRuleIndex(s *fwk.Status) int {
-	message := strings.Join(s.Reasons, ", ")
-	return slices.IndexFunc(schedulerFilterRules, func(r [2]string) bool { return strings.Contains(message, r[0]) })
+// ObstacleRules returns the rules that a SchedulingObstacle can have.
+func ObstacleRules() []Rule {
+	return []Rule{RuleSpread, RuleAntiAffinity, RulePodAffinity, RuleNodeAffinity, RuleTaint, RuleHostPort, RuleSize, RuleVolume,
+		RuleQuota, RuleAdmission, RuleStatefulSet, RuleNoController, RuleNotEvicted, RuleNotReady, RuleScheduler, RuleControlPlane}
+}
+
+// NoRoomRules returns the rules that a NoRoomReason can have, apart from the names of extended resources and huge pages.
+func NoRoomRules() []Rule {
+	return []Rule{Rule(corev1.ResourceCPU), Rule(corev1.ResourceMemory), Rule(corev1.ResourcePods), Rule(corev1.ResourceEphemeralStorage),
+		RuleHostPort, RuleSpread, RuleAntiAffinity, RulePodAffinity, RuleNodePool, RulePreemption}
+}
+
+// firstViolatedConstraint returns the constraint in a filter's status that the scheduler checks first.
+func firstViolatedConstraint(s *fwk.Status) plugins.Constraint {
+	rejections := plugins.Rejections(s)
+	if len(rejections) == 0 {
+		return plugins.OtherConstraint
+	}
+	return slices.MinFunc(rejections, func(a, b plugins.Rejection) int { return cmp.Compare(a.Constraint, b.Constraint) }).Constraint
 }
 
 // commonestRejectionReason returns the most common reason why the nodes that are eligible for a pod reject it.
-func (p *podBinPacker) commonestRejectionReason(pod *corev1.Pod) SchedulingObstacle {
+func (p *podBinPacker) commonestRejectionReason(pod *corev1.Pod) NoRoomReason {
 	if pod.Spec.NodeName != "" {
-		return p.obstacleForPod(pod, "preemption", "it is preempted, and nothing replaces it")
+		return NoRoomReason(p.obstacleForPod(pod, RulePreemption, "it is preempted, and nothing replaces it"))
 	}
 	filterNode := p.schedulerFilterFor(pod)
-	counts := map[string]int{}
+	counts := map[plugins.Rejection]int{}
 	for _, node := range p.cache.Nodes() {
 		s := filterNode(node)
-		if s == nil || !p.machinePoweredOn[node.Name()] || s.Code != fwk.Unschedulable && schedulerFilterRules[max(schedulerFilterRuleIndex(s), 0)][1] != "size" {
+		if s == nil || !p.machinePoweredOn[node.Name()] {
 			continue
 		}
-		for _, reason := range s.Reasons {
-			counts[reason]++
+		// A node is eligible if it would take the pod without its other pods, or if it is only too small.
+		if s.Code == fwk.Unschedulable || firstViolatedConstraint(s) == plugins.ResourceConstraint {
+			for _, r := range plugins.Rejections(s) {
+				counts[r]++
+			}
 		}
 	}
 	if len(counts) == 0 {
-		return p.obstacleForPod(pod, "node pool", "no node of the required kind is left")
+		return NoRoomReason(p.obstacleForPod(pod, RuleNodePool, "no node of the required kind is left"))
 	}
-	why := slices.MaxFunc(slices.Sorted(maps.Keys(counts)), func(a, b string) int { return counts[a] - counts[b] })
-	if resource, is := strings.CutPrefix(strings.Replace(why, "Too many", "Insufficient", 1), "Insufficient "); is {
-		return p.obstacleForPod(pod, resource, why)
+	byReason := slices.SortedFunc(maps.Keys(counts), func(a, b plugins.Rejection) int { return strings.Compare(a.Reason, b.Reason) })
+	commonest := slices.MaxFunc(byReason, func(a, b plugins.Rejection) int { return counts[a] - counts[b] })
+	if commonest.Constraint == plugins.ResourceConstraint {
+		return NoRoomReason(p.obstacleForPod(pod, Rule(commonest.Resource), commonest.Reason))
 	}
-	return p.obstacleForPod(pod, schedulerFilterRules[max(schedulerFilterRuleIndex(&fwk.Status{Reasons: []string{why}}), 0)][1], "the nodes that have room "+
-		strings.TrimPrefix(why, "node(s) "))
+	why := "the nodes that have room " + strings.TrimPrefix(commonest.Reason, "node(s) ")
+	return NoRoomReason(p.obstacleForPod(pod, ruleOfConstraint[commonest.Constraint], why))
 }
 
 // nearestMissRejection returns the rejection from the candidate new node that came closest to accepting the pod, or nil if
@@ -75,7 +118,7 @@ func (p *podBinPacker) nearestMissRejection(pod *corev1.Pod) *fwk.Status {
 		if s == nil {
 			return nil
 		}
-		if schedulerFilterRuleIndex(s) >= schedulerFilterRuleIndex(closest) {
+		if firstViolatedConstraint(s) >= firstViolatedConstraint(closest) {
 			closest = s
 		}
 	}
@@ -89,18 +132,18 @@ func (p *podBinPacker) newNodeObstacle(pod *corev1.Pod) SchedulingObstacle {
 	if s == nil {
 		return SchedulingObstacle{}
 	}
-	if schedulerFilterRuleIndex(s) < 0 {
-		return p.obstacleForPod(pod, "scheduler", strings.Join(s.Reasons, ", "))
-	}
-	o := p.obstacleForPod(pod, schedulerFilterRules[schedulerFilterRuleIndex(s)][1], "even on a new node: "+strings.Join(s.Reasons, ", "))
+	reasons := strings.Join(s.Reasons, ", ")
+	o := p.obstacleForPod(pod, ruleOfConstraint[firstViolatedConstraint(s)], "even on a new node: "+reasons)
 	switch o.Rule {
-	case "node affinity":
+	case RuleScheduler:
+		o.Why = reasons
+	case RuleNodeAffinity:
 		o.Why = "no new node in a remaining zone matches " + describeNodeSelector(pod)
-	case "volume":
+	case RuleVolume:
 		p.explainVolumeConflict(pod, &o)
-	case "spread":
+	case RuleSpread:
 		o.Why = cmp.Or(p.explainTopologySpread(pod), o.Why)
-	case "anti-affinity":
+	case RuleAntiAffinity:
 		for _, t := range fwk.RequiredAntiAffinityOf(pod) {
 			if t.TopologyKey != corev1.LabelHostname {
 				o.Why = "each " + t.TopologyKey + " that is left has a pod that it must avoid, running or Terminating"
@@ -160,7 +203,7 @@ func (p *podBinPacker) explainTopologySpread(pod *corev1.Pod) string {
 		own := &changed.Spec.TopologySpreadConstraints[i]
 		fitsSomewhere := func() bool {
 			s := p.nearestMissRejection(changed)
-			return s == nil || schedulerFilterRuleIndex(s) > schedulerFilterRuleIndex(p.nearestMissRejection(pod))
+			return s == nil || firstViolatedConstraint(s) > firstViolatedConstraint(p.nearestMissRejection(pod))
 		}
 		what := fmt.Sprintf("its topology spread constraint has maxSkew %d over %s", c.MaxSkew, c.TopologyKey)
 		own.NodeTaintsPolicy = &honor

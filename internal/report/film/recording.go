@@ -237,13 +237,14 @@ type Message struct {
 	Cause uint64 `json:"cause,omitempty"` // the trace event that led to it
 	// Event is the trace event of the write that the message carries or reports, from the client's request through etcd's log
 	// to the watch events. It is 0 if there is no write, or if it failed. An append with several writes names one of them.
-	Event    uint64 `json:"event,omitempty"`
-	Exchange int    `json:"exchange,omitempty"` // shared by a request and its response; 0 for other messages
-	Verb     string `json:"verb,omitempty"`     // of a request, response or watch event, such as update or ADDED
-	Object   string `json:"object,omitempty"`   // kind/name or kind/namespace/name, as in the trace; or a traffic probe's name
-	Service  string `json:"service,omitempty"`  // of a user request or its response: the name of the Service that it goes through
-	Term     uint64 `json:"term,omitempty"`     // of a Raft message
-	Index    uint64 `json:"index,omitempty"`    // the Raft log entry that it carries, acknowledges, commits or results in
+	Event     uint64 `json:"event,omitempty"`
+	Exchange  int    `json:"exchange,omitempty"`  // shared by a request and its response; 0 for other messages
+	Verb      string `json:"verb,omitempty"`      // of a request, response or watch event, such as update or ADDED
+	Object    string `json:"object,omitempty"`    // kind/name or kind/namespace/name, as in the trace; or a traffic probe's name
+	APIObject string `json:"apiObject,omitempty"` // of a user request to the Kubernetes API: the object that it reads or writes
+	Service   string `json:"service,omitempty"`   // of a user request or its response: the name of the Service that it goes through
+	Term      uint64 `json:"term,omitempty"`      // of a Raft message
+	Index     uint64 `json:"index,omitempty"`     // the Raft log entry that it carries, acknowledges, commits or results in
 }
 
 // Lost reports whether the message never reached its receiver.

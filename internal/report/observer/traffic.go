@@ -15,6 +15,7 @@ func (o *Observer) markUserRequest(m *message, probe string) {
 	}
 	m.Kind = film.UserRequest
 	m.Lens = film.LensTraffic
+	m.APIObject = m.Object
 	m.Object = probe
 	m.Service = o.services[probe]
 	o.userRequests[probe] = append(o.userRequests[probe], m)

@@ -321,10 +321,10 @@ func (s *selection) selectFailure(request *film.Message, until float64) {
 	}
 }
 
-// sharesSubject reports whether a message is about the object of a request. A probe writes objects that are named after it.
+// sharesSubject reports whether a message is about the object of a request.
 func sharesSubject(request, m *film.Message) bool {
 	if request.Kind == film.UserRequest {
-		return strings.HasSuffix(request.Label, m.Object[strings.LastIndexByte(m.Object, '/')+1:]) && m.Object != ""
+		return m.Object != "" && m.Object == request.APIObject
 	}
 	return m.Object != "" && m.Object == request.Object
 }

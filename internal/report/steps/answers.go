@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strings"
 
 	"ksim/internal/report/film"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/condition"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/teach/learn"
 )
@@ -43,7 +43,7 @@ func (n *narrator) followUserRequest(d *draft, e *scenario.Expectation) {
 		return
 	}
 	for _, probe := range n.run.Traffic {
-		if probe.Service == "" || !strings.Contains(conditionOf(e), `traffic["`+probe.Name+`"]`) {
+		if probe.Service == "" || !referencesOf(e).HasProbe(probe.Name) {
 			continue
 		}
 		from := d.at
@@ -156,7 +156,7 @@ func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
 			continue
 		}
 		// What happens to a probe's requests shows in a command only if that fails, too.
-		if strings.Contains(conditionOf(e), "traffic[") && d.step.ExitCode == 0 {
+		if referencesOf(e).HasTraffic() && d.step.ExitCode == 0 {
 			continue
 		}
 		if !n.changesBetween(a, d) && (best == nil || math.Abs(d.at-a.moment) < math.Abs(best.at-a.moment)) {
@@ -174,7 +174,7 @@ func (n *narrator) isAboutLastingEffect(a *answer, e *scenario.Expectation, obse
 	if e == nil || e.Always == "" || a.moment < next || observation.at > next || n.isAskedAbout(observation) {
 		return false
 	}
-	return !strings.Contains(conditionOf(e), "traffic[") && (e.Between == nil || observation.at >= toSeconds(e.Between.From))
+	return !referencesOf(e).HasTraffic() && (e.Between == nil || observation.at >= toSeconds(e.Between.From))
 }
 
 // changesBetween reports whether an action or a major event happens between the time that a question is about and a read-only command
@@ -196,12 +196,15 @@ func conditionOf(e *scenario.Expectation) string {
 	return string(cmp.Or(e.Eventually, e.Always, e.Never, e.Finally, e.HoldsAtTime))
 }
 
+func referencesOf(e *scenario.Expectation) condition.References {
+	return condition.ReferencesOf(conditionOf(e))
+}
+
 // lastingState returns a step that describes a lasting state, such as a lost quorum, if the expectation's condition mentions that state
 // and it still holds at the time that the question is about. Otherwise it returns nil.
 func (n *narrator) lastingState(a *answer, e *scenario.Expectation) *draft {
-	condition := conditionOf(e)
 	for _, d := range n.drafts {
-		refers := slices.ContainsFunc(d.subjects, func(subject string) bool { return strings.Contains(condition, subject) })
+		refers := d.isSubjectOf != nil && d.isSubjectOf(referencesOf(e))
 		if refers && d.at >= a.asked.at && d.at-d.lead <= a.moment && a.moment <= d.until {
 			return d
 		}
@@ -249,12 +252,11 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 	}
 	for i := range n.run.Traffic {
 		probe := &n.run.Traffic[i]
-		_, field, refers := strings.Cut(conditionOf(e), `traffic["`+probe.Name+`"].`)
-		if !refers {
+		if !referencesOf(e).HasProbe(probe.Name) {
 			continue
 		}
 		d.lens = lensOfProbe(probe)
-		if slices.ContainsFunc([]string{"up", "failed", "longestOutage"}, func(name string) bool { return strings.HasPrefix(field, name) }) {
+		if referencesOf(e).HasProbeField(probe.Name, "up", "failed", "longestOutage") {
 			d.reason = requestsSoFar(probe, at)
 		}
 		break

@@ -8,6 +8,7 @@ import (
 
 	"ksim/internal/report/film"
 	"ksim/internal/report/story"
+	"ksim/internal/scenario/condition"
 	"ksim/sim"
 )
 
@@ -259,7 +260,9 @@ func (n *narrator) addStuckStatefulPods(deleted []*story.PodLifecycle, t float64
 	}
 	d := newPodStep("not-replaced", stuck, major, 0)
 	d.lens = film.LensHeartbeats
-	d.subjects = []string{nameOf(stuck[0].Name), `podsOf("` + stuck[0].Workload + `")`}
+	d.isSubjectOf = func(r condition.References) bool {
+		return r.HasObjectName(nameOf(stuck[0].Name)) || r.HasWorkload(stuck[0].Workload)
+	}
 	d.sentence = "nothing replaces " + podList(stuck, "")
 	d.reason = "a StatefulSet never runs two pods with one name, and the old one might still be running"
 	n.addWait(d, t, n.seconds(stuck[0].RemovedAt))
@@ -474,7 +477,7 @@ func (n *narrator) addPending(all []podChange) {
 	pods := podsIn(all)
 	d := newPodStep("pending", pods, major, last(all).at)
 	d.hops = n.reaction(all[0].write)
-	d.subjects = []string{`podsOf("` + pods[0].Workload + `")`}
+	d.isSubjectOf = func(r condition.References) bool { return r.HasWorkload(pods[0].Workload) }
 	d.until = n.seconds(min(pods[0].ScheduledAt, pods[0].RemovedAt))
 	d.sentence = inflect(len(pods), "%s {stays|stay} Pending", podList(pods, "new "))
 	if len(n.active(film.Scheduler, d.at)) == 0 {

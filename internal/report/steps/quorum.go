@@ -8,6 +8,7 @@ import (
 
 	"ksim/internal/report/film"
 	"ksim/internal/report/story"
+	"ksim/internal/scenario/condition"
 	"ksim/sim"
 )
 
@@ -173,7 +174,7 @@ func (n *narrator) explainQuorum() {
 			continue
 		}
 		d := &draft{id: "quorum-lost", lens: film.LensRaft, importance: major, at: roundTime(outage.from + min(outage.length()/2, 1)),
-			subjects: []string{"etcd.quorum"}, until: outage.to}
+			isSubjectOf: func(r condition.References) bool { return r.HasField("quorum") }, until: outage.to}
 		// The members that are left go on asking for votes, in vain.
 		preVotes := n.rounds(n.sentBetween(outage.from, min(outage.to, n.nextChange(outage.from)), ofKind(film.RaftPreVote)))
 		if len(preVotes) > 0 {

@@ -21,6 +21,7 @@ import (
 	"ksim/internal/report/film"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
+	"ksim/internal/scenario/condition"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 	"ksim/sim"
@@ -119,10 +120,10 @@ type draft struct {
 	// inFlight is set if the still picture is the last hop, rather than the state after it.
 	inFlight bool
 
-	// subjects and until are set for a step about a lasting state, such as an outage. The step can answer a question whose condition
-	// contains one of the subjects, and that is about a time no later than until.
-	subjects []string // words by which a condition refers to the state, such as traffic["users"]
-	until    float64
+	// isSubjectOf and until are set for a step about a lasting state, such as an outage. The step can answer a question whose
+	// condition refers to that state, as reported by isSubjectOf, and that is about a time no later than until.
+	isSubjectOf func(condition.References) bool
+	until       float64
 }
 
 // kind returns what sort of step it is: the first part of its ID.

@@ -9,6 +9,7 @@ import (
 
 	"ksim/internal/report/film"
 	"ksim/internal/report/story"
+	"ksim/internal/scenario/condition"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 )
@@ -105,7 +106,7 @@ func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outag
 		begin = change
 	}
 	d := n.newTrafficStep("failing", probe, roundTime(begin+defaultHold))
-	d.subjects = []string{`traffic["` + probe.Name + `"]`}
+	d.isSubjectOf = func(r condition.References) bool { return r.HasProbe(probe.Name) }
 	d.until = during.to
 	all := n.sentBetween(begin+shortestWait, min(during.to, begin+2*longestBinding), about(probe.Name), isFailedRequest)
 	failed := n.clearestFailure(all)

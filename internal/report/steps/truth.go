@@ -7,6 +7,7 @@ import (
 
 	"ksim/internal/report/film"
 	"ksim/internal/report/story"
+	"ksim/internal/scenario/condition"
 )
 
 // A disagreement is a time in which the API is wrong about a pod, although the pod's machine is on.
@@ -109,8 +110,9 @@ func (n *narrator) addDisagreement(all []disagreement, during interval, restored
 	}
 	running, listed := workloads(true), workloads(false)
 	machines := distinct(all, func(d disagreement) string { return d.machine })
-	d := &draft{id: "api-wrong/" + machines[0], lens: film.LensWrite, importance: major, subjects: []string{".containers"},
-		focus: append(distinct(all, func(d disagreement) string { return podObject(d.pod) }), machines...)}
+	d := &draft{id: "api-wrong/" + machines[0], lens: film.LensWrite, importance: major,
+		isSubjectOf: func(r condition.References) bool { return r.HasField("containers") },
+		focus:       append(distinct(all, func(d disagreement) string { return podObject(d.pod) }), machines...)}
 	where := nodeList(machines)
 	n.addWait(d, during.from, during.to)
 	booted := !n.isOn(machines[0], all[0].from-shortestStep)

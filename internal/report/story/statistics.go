@@ -120,7 +120,7 @@ func expectationNames(runs []*RunRecord) []string {
 	var names []string
 	for _, run := range runs {
 		for _, e := range run.Expectations {
-			if !e.IsStepFailure && !slices.Contains(names, e.Name) {
+			if e.FailedStep == "" && !slices.Contains(names, e.Name) {
 				names = append(names, e.Name)
 			}
 		}
@@ -311,7 +311,7 @@ func JUnit(w io.Writer, runs []*RunRecord) error {
 		for _, run := range runs {
 			for _, e := range run.Expectations {
 				c := junitCase{Name: e.Name, T: e.T, Output: e.Evidence(), Skipped: e.Verdict == runner.VerdictUndecided}
-				if !e.IsStepFailure {
+				if e.FailedStep == "" {
 					if e.Verdict == runner.VerdictFail {
 						c.Failure = c.Output
 					}

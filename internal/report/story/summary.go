@@ -46,7 +46,8 @@ type stepSummary struct {
 type expectationSummary struct {
 	Name, Verdict, Detail, PassDetailSuffix string
 	T                                       time.Duration
-	IsMeasurement, IsStepFailure            bool
+	IsMeasurement                           bool
+	FailedStep                              string
 }
 
 // trafficSummary holds fields of a runner.TrafficResult.
@@ -85,7 +86,7 @@ func Summarize(run *RunRecord) *RunSummary {
 	}
 	for _, e := range run.Expectations {
 		s.Expectations = append(s.Expectations, expectationSummary{Name: e.Name, Verdict: e.Verdict, Detail: e.Detail,
-			PassDetailSuffix: e.PassDetailSuffix, T: e.T, IsMeasurement: e.IsMeasurement, IsStepFailure: e.IsStepFailure})
+			PassDetailSuffix: e.PassDetailSuffix, T: e.T, IsMeasurement: e.IsMeasurement, FailedStep: e.FailedStep})
 	}
 	for _, t := range run.Traffic {
 		s.Traffic = append(s.Traffic, trafficSummary{Name: t.Name, OK: t.OK, Failed: t.Failed, LongestOutage: t.LongestOutage,
@@ -120,7 +121,7 @@ func (s *RunSummary) Record() *RunRecord {
 	}
 	for _, e := range s.Expectations {
 		run.Expectations = append(run.Expectations, runner.ExpectationResult{Name: e.Name, Verdict: e.Verdict, Detail: e.Detail,
-			PassDetailSuffix: e.PassDetailSuffix, T: e.T, IsMeasurement: e.IsMeasurement, IsStepFailure: e.IsStepFailure})
+			PassDetailSuffix: e.PassDetailSuffix, T: e.T, IsMeasurement: e.IsMeasurement, FailedStep: e.FailedStep})
 	}
 	for _, t := range s.Traffic {
 		run.Traffic = append(run.Traffic, runner.TrafficResult{Name: t.Name, OK: t.OK, Failed: t.Failed, LongestOutage: t.LongestOutage,

@@ -29,6 +29,8 @@ type Condition struct {
 	TimeThresholds []time.Duration
 	// MentionedWorkloads lists the workload names that the expression passes to podsOf.
 	MentionedWorkloads []NameOccurrence
+	// References lists the variables, fields and traffic probes that the expression reads.
+	References References
 	// servedImages lists the image names that the expression passes to serving.
 	servedImages []string
 	// IsConstant is true if the result can never change. ConstantValue then holds that result.
@@ -117,6 +119,7 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 		return nil, wrong
 	}
 	slices.Sort(c.Inputs)
+	c.References = findReferences(checked)
 	c.UnverifiedFields = unverifiedFields(checked.Expr(), c.Inputs)
 	if c.DependsOnTime {
 		moments, all := l.findTimeThresholds(checked)

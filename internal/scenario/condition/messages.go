@@ -197,7 +197,7 @@ func (o *Observer) DescribeState(c *Condition) string {
 		}
 	}
 	parts = append(parts, o.describeTraffic(c)...)
-	if slices.Contains(c.Inputs, truth.CategoryNodes) && strings.Contains(c.Text, ".ready") {
+	if slices.Contains(c.Inputs, truth.CategoryNodes) && c.References.HasField("ready") {
 		for _, node := range o.World.Objects(api.Nodes) {
 			switch nodeReady(reflect.ValueOf(node).Elem()) {
 			case string(corev1.ConditionFalse):
@@ -268,12 +268,8 @@ func (o *Observer) describePods(workload string, images []string) string {
 	return text
 }
 
-// MentionsProbe reports whether the condition reads the statistics of a traffic probe by its name.
-func (c *Condition) MentionsProbe(name string) bool {
-	forms := []string{`"` + name + `"`, "'" + name + "'", "traffic." + name + "."}
-	return slices.Contains(c.Inputs, truth.CategoryUserTraffic) &&
-		slices.ContainsFunc(forms, func(form string) bool { return strings.Contains(c.Text, form) })
-}
+// NoEndpointsSuffix ends the description of a failed request to a Service that has no endpoints.
+const NoEndpointsSuffix = " (no endpoints)"
 
 // describeTraffic explains the request failures of each probe that the condition mentions.
 func (o *Observer) describeTraffic(c *Condition) []string {
@@ -284,10 +280,10 @@ func (o *Observer) describeTraffic(c *Condition) []string {
 	views := o.TrafficStats()
 	for _, name := range slices.Sorted(maps.Keys(views)) {
 		v := views[name]
-		if v.LastError == "" || !c.MentionsProbe(name) {
+		if v.LastError == "" || !c.References.HasProbe(name) {
 			continue
 		}
-		why := strings.Replace(v.LastError, " (no endpoints)", ": the Service has no endpoints", 1)
+		why := strings.Replace(v.LastError, NoEndpointsSuffix, ": the Service has no endpoints", 1)
 		if v.Up {
 			longest := v.LongestOutage.Round(time.Second / 10)
 			why = fmt.Sprintf("%d requests failed, for up to %s at a time: %s", v.Failed, longest, why)

@@ -172,8 +172,9 @@ type ExpectationResult struct {
 	// Event is the trace event that made the condition true, if Options.TraceCauses is set. It is 0 if the condition held
 	// from the start or does not hold.
 	Event sim.EventID `json:"-"`
-	// IsStepFailure is true if this result reports a failed step. The same text is then in that step's Failed field.
-	IsStepFailure bool `json:"-"`
+	// FailedStep is the name of the step whose failure this result reports, or "" if the result is an expectation's. Detail is
+	// also in that step's Failed field.
+	FailedStep string `json:"-"`
 }
 
 // MarshalJSON encodes the expectation result with its time in seconds.
@@ -334,8 +335,11 @@ type ClusterNotReadyError struct {
 	UnmetChecks []string // the readiness checks that were still unmet
 }
 
-func (e *ClusterNotReadyError) Error() string {
-	return fmt.Sprintf("stuck: the cluster is not ready after %s: %s", scenario.FormatDuration(e.Waited), strings.Join(e.UnmetChecks, "; "))
+func (e *ClusterNotReadyError) Error() string { return "stuck: " + e.Reason() }
+
+// Reason says how long ksim has waited, and for what.
+func (e *ClusterNotReadyError) Reason() string {
+	return fmt.Sprintf("the cluster is not ready after %s: %s", scenario.FormatDuration(e.Waited), strings.Join(e.UnmetChecks, "; "))
 }
 
 // ManifestsRejectedError reports that the cluster rejected the scenario's manifests.

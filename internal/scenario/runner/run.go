@@ -477,8 +477,8 @@ func (r *ScenarioRun) Finish() *Result {
 	}
 	for _, p := range r.steps.stepFailures {
 		for i := range result.Steps {
-			if step := &result.Steps[i]; p.Name == "step "+step.Name {
-				step.Failed, p.IsStepFailure = p.Detail, true
+			if step := &result.Steps[i]; step.Name == p.FailedStep {
+				step.Failed = p.Detail
 			}
 		}
 		result.Expectations = append(result.Expectations, p)

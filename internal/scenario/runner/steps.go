@@ -307,7 +307,7 @@ func firstErrorLine(text string) string {
 
 func (q *stepSequence) failStep(step, format string, args ...any) {
 	now := q.run.Now()
-	q.stepFailures = append(q.stepFailures, ExpectationResult{Name: "step " + step, Verdict: VerdictFail, T: now,
+	q.stepFailures = append(q.stepFailures, ExpectationResult{Name: "step " + step, FailedStep: step, Verdict: VerdictFail, T: now,
 		Detail: scenario.FormatScenarioTime(now) + " " + fmt.Sprintf(format, args...)})
 }
 

@@ -171,7 +171,7 @@ func (p *trafficProbe) silenceReason() string {
 // describeSilentProbes returns a remark for each probe that a condition names and that cannot send requests at the moment.
 func (r *ScenarioRun) describeSilentProbes(c *condition.Condition) (remarks []string) {
 	for _, p := range r.probes {
-		if reason := p.silenceReason(); reason != "" && c.MentionsProbe(p.spec.Name) {
+		if reason := p.silenceReason(); reason != "" && c.References.HasProbe(p.spec.Name) {
 			remarks = append(remarks, fmt.Sprintf(`the probe %s sends nothing, because %s (its "from" can name another machine)`,
 				p.spec.Name, reason))
 		}
@@ -292,7 +292,7 @@ func (p *trafficProbe) send(s *probeRequest, r *api.Request) {
 		case p.spec.Service == "":
 			s.targetMachine = "" // the target is usually just the load balancer, which only relayed the failure
 		case s.targetMachine == "" && errors.Is(err, hardware.ErrRefused):
-			what += " (no endpoints)"
+			what += condition.NoEndpointsSuffix
 		case s.targetMachine == "" && isTimeout(err):
 			what += " (no rule"
 			if p.process.Machine() != p.run.gradingMachine {

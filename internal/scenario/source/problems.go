@@ -127,16 +127,24 @@ func (p *Problems) Error() string {
 
 // SuggestClosestWord returns ` (did you mean "x"?)` with the allowed word most similar to got, or "" if none is similar.
 func SuggestClosestWord(got string, allowed []string) string {
+	if word := ClosestWord(got, allowed); word != "" {
+		return fmt.Sprintf(" (did you mean %q?)", word)
+	}
+	return ""
+}
+
+// ClosestWord returns the allowed word most similar to got, or "" if none is similar.
+func ClosestWord(got string, allowed []string) string {
 	best, distance := "", max(2, len(got)/3)+1
 	for _, word := range allowed {
 		if d := editDistance(strings.ToLower(got), strings.ToLower(word), distance); d < distance {
 			best, distance = word, d
 		}
 	}
-	if best == "" || len(got) > 60 {
+	if len(got) > 60 {
 		return ""
 	}
-	return fmt.Sprintf(" (did you mean %q?)", best)
+	return best
 }
 
 // SortWordsBySimilarity orders the allowed words for an error message about got. Similar words come first, the rest keep their order,

@@ -9,15 +9,10 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// failedStepName returns the name of the step that a failure is about.
-func failedStepName(failure runner.ExpectationResult) string {
-	return strings.TrimPrefix(failure.Name, "step ")
-}
-
 // firstFailedStep returns the index of the first failure that is about one of the entry's steps, or -1.
 func firstFailedStep(entry scenario.GradeCriterion, stepFailures []runner.ExpectationResult) int {
 	return slices.IndexFunc(stepFailures, func(failure runner.ExpectationResult) bool {
-		return slices.Contains(entry.Steps, failedStepName(failure))
+		return slices.Contains(entry.Steps, failure.FailedStep)
 	})
 }
 
@@ -55,7 +50,7 @@ func (r *Result) applyGradedSteps(entries []scenario.GradeCriterion, stepFailure
 			result.FailedWithEarlier = true
 		} else {
 			result.Saw = describeStepFailure(failure)
-			if step := failedStepName(failure); step != entry.Name {
+			if step := failure.FailedStep; step != entry.Name {
 				result.Saw = fmt.Sprintf("the check %q failed: %s", step, result.Saw)
 			}
 			firstEntryOfFailure[first] = entry.Name
@@ -63,7 +58,7 @@ func (r *Result) applyGradedSteps(entries []scenario.GradeCriterion, stepFailure
 		result.Detail = result.Saw
 	}
 	return slices.DeleteFunc(slices.Clone(stepFailures), func(failure runner.ExpectationResult) bool {
-		return slices.Contains(graded, failedStepName(failure))
+		return slices.Contains(graded, failure.FailedStep)
 	})
 }
 

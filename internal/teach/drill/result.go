@@ -107,7 +107,7 @@ func criterionResults(list []scenario.GradeCriterion, result *runner.Result, typ
 // did not.
 func (r *Result) checkGradingSteps(then []scenario.Step, problems []runner.ExpectationResult) {
 	r.FailedStep = slices.IndexFunc(then, func(s scenario.Step) bool {
-		return slices.ContainsFunc(problems, func(p runner.ExpectationResult) bool { return p.Name == "step "+s.Name })
+		return slices.ContainsFunc(problems, func(p runner.ExpectationResult) bool { return p.FailedStep == s.Name })
 	})
 	r.Examined = r.FailedStep < 0
 	if r.Examined {
@@ -115,7 +115,7 @@ func (r *Result) checkGradingSteps(then []scenario.Step, problems []runner.Expec
 	}
 	name := then[r.FailedStep].Name
 	for _, p := range problems {
-		if p.Name == "step "+name {
+		if p.FailedStep == name {
 			r.Reason = fmt.Sprintf("the step %q after done: %s", name, p.Detail)
 			break
 		}

@@ -3,11 +3,9 @@ package proof
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ksim/internal/scenario"
-	"ksim/internal/scenario/runner"
 )
 
 // checkSteps returns one finding for each step that did not end as the file specifies.
@@ -15,10 +13,10 @@ func (c *ScenarioVerifier) checkSteps() []Finding {
 	var faults []Finding
 	seen := map[string]int{}
 	for _, p := range c.Runs {
-		for _, e := range p.Result.Expectations[len(p.Scenario.Expect)+len(withoutTimeWindows(p.Scenario.Expect)):] {
-			name, ofStep := strings.CutPrefix(e.Name, "step ")
+		for _, e := range p.Result.Expectations {
+			name := e.FailedStep
 			i := slices.IndexFunc(p.Scenario.Steps, func(s scenario.Step) bool { return s.Name == name })
-			if !ofStep || i < 0 || e.Verdict != runner.VerdictFail {
+			if name == "" || i < 0 {
 				continue
 			}
 			seen[name]++

@@ -43,7 +43,8 @@ func (t *whatifText) addCapacities() {
 			if o.PVCName != "" {
 				name += " with the claim " + o.PVCName
 			}
-			addToProblemGroup(&each, o.Rule+o.Why+name, o.Rule+": "+o.Why, name, c.Name())
+			why := string(o.Rule) + ": " + o.Why
+			addToProblemGroup(&each, why+name, why, name, c.Name())
 		}
 	}
 	for _, c := range cases {
@@ -84,7 +85,7 @@ func formatNodesNeeded(k *whatif.Capacity) string {
 	}
 	text := fmt.Sprint(k.ExtraNodesNeeded)
 	switch {
-	case slices.ContainsFunc(k.Obstacles, func(o whatif.SchedulingObstacle) bool { return o.Rule == "control plane" }):
+	case slices.ContainsFunc(k.Obstacles, func(o whatif.SchedulingObstacle) bool { return o.Rule == whatif.RuleControlPlane }):
 		return "unknown"
 	case !k.NodesToAddAreMinimal:
 		text = "about " + text
@@ -100,7 +101,7 @@ func formatNodesNeeded(k *whatif.Capacity) string {
 func formatSchedulingObstacles(k *whatif.Capacity) string {
 	var rules []string
 	for _, o := range k.Obstacles {
-		rules = appendUnique(rules, layout.WithNonBreakingSpaces(o.Rule))
+		rules = appendUnique(rules, layout.WithNonBreakingSpaces(string(o.Rule)))
 	}
 	slices.Sort(rules)
 	if len(k.Budgets) > 0 {
@@ -126,7 +127,8 @@ func (t *whatifText) capacityNotes(k *whatif.Capacity) (all []string) {
 	addSentence := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	var names, lacks, nodes []string
 	for _, w := range k.NoRoomReasons {
-		names, lacks = appendUnique(names, whatif.WorkloadLabel(w.Workload)), appendUnique(lacks, w.Rule)
+		names = appendUnique(names, whatif.WorkloadLabel(w.Workload))
+		lacks = appendUnique(lacks, string(w.Rule))
 	}
 	enough := true
 	for _, a := range slices.Concat([]whatif.ResourceUsage{k.CPU, k.Memory, k.Pods}, k.ExtendedResources) {

@@ -14,6 +14,7 @@ import (
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/condition"
 	"ksim/internal/ui/cli"
 )
 
@@ -24,7 +25,8 @@ func (o *WhatifOptions) reportsFindings() bool {
 
 // measuresCapacity reports whether the output or a requirement needs the capacity analysis, which takes further runs.
 func (o *WhatifOptions) measuresCapacity() bool {
-	return !o.reportsFindings() || slices.ContainsFunc(o.Require, func(text string) bool { return strings.Contains(text, "capacity") })
+	readsCapacity := func(text string) bool { return condition.ReferencesOf(text).HasVariable("capacity") }
+	return !o.reportsFindings() || slices.ContainsFunc(o.Require, readsCapacity)
 }
 
 // validateChange checks that --change and the output formats that list findings are not combined with incompatible flags.

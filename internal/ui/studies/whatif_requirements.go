@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
@@ -50,7 +52,8 @@ func checkRequiredNames(required []*disruptionRequirement, b *whatif.Baseline, e
 // values that the field can have, as with a misspelled workload name. It returns "" if a value matches, or if the values are not known.
 func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whatif.Disruption) string {
 	switch test.Field {
-	case "whatif.DegradedWorkload.name", "whatif.DegradedWorkload.needs", "whatif.BlockedEviction.workload", "whatif.SchedulingObstacle.workload":
+	case "whatif.DegradedWorkload.name", "whatif.DegradedWorkload.needs", "whatif.BlockedEviction.workload",
+		"whatif.SchedulingObstacle.workload", "whatif.NoRoomReason.workload":
 		return findUnknownWorkload(test, b.WorkloadNames())
 	case "whatif.DegradedWorkload.state":
 		var states []string
@@ -61,9 +64,21 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 			return fmt.Sprintf("state is never %q; it is one of: %s", test.Literal, strings.Join(states, ", "))
 		}
 	case "whatif.SchedulingObstacle.rule":
-		isResource := strings.Contains(test.Literal, "/") || strings.HasPrefix(test.Literal, "hugepages-")
-		if rules := whatif.ObstacleRules(); !isResource && !slices.ContainsFunc(rules, test.Passes) {
-			return fmt.Sprintf("rule is never %q; it is the name of an extended resource, or one of: %s", test.Literal, strings.Join(rules, ", "))
+		if !isObstacleRule(test) {
+			problem := fmt.Sprintf("in capacity.obstacles, rule is never %q; it is one of: %s", test.Literal, joinRules(whatif.ObstacleRules()))
+			if isNoRoomRule(test) {
+				problem += ". Pods that lack room are in capacity.waiting"
+			}
+			return problem
+		}
+	case "whatif.NoRoomReason.rule":
+		if !isNoRoomRule(test) {
+			problem := fmt.Sprintf("in capacity.waiting, rule is never %q; it is the name of an extended resource, or one of: %s", test.Literal,
+				joinRules(whatif.NoRoomRules()))
+			if isObstacleRule(test) {
+				problem += ". Pods that more nodes would not help are in capacity.obstacles"
+			}
+			return problem
 		}
 	case "lost":
 		return findUnknownTarget(test, "lose", events)
@@ -71,6 +86,27 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 		return findUnknownTarget(test, "drain", events)
 	}
 	return ""
+}
+
+// isObstacleRule reports whether a rule in capacity.obstacles can pass the test.
+func isObstacleRule(test condition.TextTest) bool {
+	return slices.ContainsFunc(whatif.ObstacleRules(), func(rule whatif.Rule) bool { return test.Passes(string(rule)) })
+}
+
+// isNoRoomRule reports whether a rule in capacity.waiting can pass the test.
+func isNoRoomRule(test condition.TextTest) bool {
+	if strings.Contains(test.Literal, "/") || strings.HasPrefix(test.Literal, corev1.ResourceHugePagesPrefix) {
+		return true
+	}
+	return slices.ContainsFunc(whatif.NoRoomRules(), func(rule whatif.Rule) bool { return test.Passes(string(rule)) })
+}
+
+func joinRules(rules []whatif.Rule) string {
+	var names []string
+	for _, rule := range rules {
+		names = append(names, string(rule))
+	}
+	return strings.Join(names, ", ")
 }
 
 func findUnknownWorkload(test condition.TextTest, names []string) string {
@@ -139,20 +175,33 @@ func failedRequirements(required []*disruptionRequirement, report *whatif.Report
 // checkRequirement reports whether one case meets a requirement. remark explains a failure that the case's figures do not show.
 // othersHaveCapacity says whether any case of the report has a capacity analysis.
 func checkRequirement(r *disruptionRequirement, c *whatif.DisruptionResult, othersHaveCapacity bool) (met bool, remark string) {
-	value := r.Evaluate(c)
-	lacksCapacity := value.Err != "" && c.Capacity == nil && strings.Contains(r.String(), "capacity")
+	value, lacksCapacity := evaluateRequirement(r, c)
 	switch {
 	case lacksCapacity && !othersHaveCapacity:
 		return false, "only a loss has a capacity"
-	case lacksCapacity: // The rest of the condition may still be violated below.
-	case value.Err != "" || !value.Holds:
+	case !value.Holds:
 		return false, value.Err
 	}
-	worst := r.Evaluate(c.IfOutagesNeverEnd())
-	if worst.Err == "" && worst.Holds || worst.Err != "" && lacksCapacity {
-		return true, ""
+	if worst, _ := evaluateRequirement(r, c.IfOutagesNeverEnd()); !worst.Holds {
+		return false, "the outage had not ended with the run; --for makes the run longer"
 	}
-	return false, "the outage had not ended with the run; --for makes the run longer"
+	return true, ""
+}
+
+// evaluateRequirement evaluates a requirement for one case. If the result depends on a capacity analysis that the case does not have,
+// the requirement counts as met and lacksCapacity is true. Any other evaluation error is returned in the result.
+func evaluateRequirement(r *disruptionRequirement, c *whatif.DisruptionResult) (result condition.Result, lacksCapacity bool) {
+	result = r.Evaluate(c)
+	if result.Err == "" || c.Capacity != nil {
+		return result, false
+	}
+	// The missing analysis has caused the error if a placeholder removes it.
+	withPlaceholder := *c
+	withPlaceholder.Capacity = &whatif.Capacity{AllPodsFit: true}
+	if result = r.Evaluate(&withPlaceholder); result.Err != "" {
+		return result, false
+	}
+	return condition.Result{Holds: true}, true
 }
 
 // describeFailedRequirements returns one sentence for each requirement that a report does not meet.

@@ -128,7 +128,7 @@ func subresourceTraceNote(subresource string) string {
 	case "":
 		return ""
 	case "status":
-		return "Its status."
+		return api.StatusWriteMessage
 	case "binding":
 		return "Bound to a node."
 	case "eviction":

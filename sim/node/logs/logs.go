@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/hardware"
 )
 
@@ -56,7 +57,7 @@ func ForComponent(m *hardware.Machine, component string, from, to sim.Time) []Li
 		switch message {
 		case "":
 			message = e.Reason + " " + kind
-		case "Its status.": // the trace message of a status write
+		case api.StatusWriteMessage:
 			message = e.Reason + " status of " + kind
 		}
 		lines = append(lines, Line{At: m.Clock().At(e.T), SimTime: e.T, Text: fmt.Sprintf("%q %s=%q", message, kind, name)})

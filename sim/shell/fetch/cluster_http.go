@@ -242,7 +242,7 @@ func (a *httpRequest) certificateError(err error) error {
 	switch {
 	case errors.Is(err, hardware.ErrUnknownAuthority):
 		return errUnknownCA
-	case errors.Is(err, hardware.ErrCertificateExpired) && strings.Contains(err.Error(), " is before "):
+	case errors.Is(err, hardware.ErrCertificateNotYetValid):
 		return certificateProblem("SSL certificate problem: certificate is not yet valid")
 	case errors.Is(err, hardware.ErrCertificateExpired):
 		return certificateProblem("SSL certificate problem: certificate has expired")

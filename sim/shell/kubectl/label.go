@@ -149,6 +149,9 @@ func (t *labelOrAnnotationEditor) update(at *resourceInfo) error {
 	return t.sendPatch(at, next, t.resultVerb(added, gone))
 }
 
+// verbNotLabeled is the result of a label command that changes nothing, and therefore sends no request.
+const verbNotLabeled = "not labeled"
+
 // resultVerb returns the word to print for an updated object, such as "labeled".
 func (t *labelOrAnnotationEditor) resultVerb(added, gone bool) string {
 	switch {
@@ -161,11 +164,11 @@ func (t *labelOrAnnotationEditor) resultVerb(added, gone bool) string {
 	case gone:
 		return "unlabeled"
 	}
-	return "not labeled"
+	return verbNotLabeled
 }
 
 func (t *labelOrAnnotationEditor) sendPatch(at *resourceInfo, next api.Object, done string) error {
-	if t.dryRunMode == dryRunClient || t.boolFlag("local") || done == "not labeled" {
+	if t.dryRunMode == dryRunClient || t.boolFlag("local") || done == verbNotLabeled {
 		return t.printResult(next, done, t.dryRunMode)
 	}
 	if version := t.stringFlag("resource-version"); version != "" {

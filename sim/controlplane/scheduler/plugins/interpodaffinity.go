@@ -25,6 +25,8 @@ type InterPodAffinity struct {
 // hardPodAffinityWeight is the scoring weight of an existing pod's required affinity (apis/config/v1/defaults.go).
 const hardPodAffinityWeight = 1
 
+const reasonAffinityMismatch = "node(s) didn't match pod affinity rules"
+
 func newInterPodAffinity(fw *fwk.Framework, f *fwk.Features) *InterPodAffinity {
 	status := func(code fwk.Code, reason string) *fwk.Status {
 		switch { // up to v1.21.0 there are two reasons, and the wording of the first varies
@@ -42,7 +44,7 @@ func newInterPodAffinity(fw *fwk.Framework, f *fwk.Features) *InterPodAffinity {
 		unresolvable = fwk.Unschedulable
 	}
 	return &InterPodAffinity{Handle: fw.Handle, listers: fw.Listers, features: f,
-		affinityMismatch:             status(unresolvable, "node(s) didn't match pod affinity rules"),
+		affinityMismatch:             status(unresolvable, reasonAffinityMismatch),
 		antiAffinityMismatch:         status(fwk.Unschedulable, "node(s) didn't match pod anti-affinity rules"),
 		existingAntiAffinityMismatch: status(fwk.Unschedulable, "node(s) didn't satisfy existing pods anti-affinity rules")}
 }

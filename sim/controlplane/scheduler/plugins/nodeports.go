@@ -11,9 +11,10 @@ import (
 // Models kube-scheduler's NodePorts plugin (pkg/scheduler/framework/plugins/nodeports, v1.36).
 type NodePorts struct{}
 
+const reasonPortsInUse = "node(s) didn't have free ports for the requested pod ports"
+
 var (
-	statusPortsInUse = fwk.NewStatus(fwk.Unschedulable, nodePortsPluginName,
-		"node(s) didn't have free ports for the requested pod ports")
+	statusPortsInUse    = fwk.NewStatus(fwk.Unschedulable, nodePortsPluginName, reasonPortsInUse)
 	statusSkipNodePorts = fwk.NewStatus(fwk.Skip, nodePortsPluginName)
 )
 

@@ -54,19 +54,28 @@ func (pl *Fit) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *
 	return s
 }
 
+const (
+	reasonTooManyPods        = "Too many pods"
+	reasonInsufficientPrefix = "Insufficient " // followed by the name of a resource
+)
+
 func (pl *Fit) statusForShortage(missing resourceShortageSet, scalars []string) *fwk.Status {
 	var reasons []string
 	for _, r := range [...]struct {
 		bit    resourceShortageSet
 		reason string
-	}{{insufficientPods, "Too many pods"}, {insufficientCPU, "Insufficient cpu"}, {insufficientMemory, "Insufficient memory"},
-		{insufficientStorage, "Insufficient ephemeral-storage"}} {
+	}{
+		{insufficientPods, reasonTooManyPods},
+		{insufficientCPU, reasonInsufficientPrefix + "cpu"},
+		{insufficientMemory, reasonInsufficientPrefix + "memory"},
+		{insufficientStorage, reasonInsufficientPrefix + "ephemeral-storage"},
+	} {
 		if missing&r.bit != 0 {
 			reasons = append(reasons, r.reason)
 		}
 	}
 	for _, name := range scalars {
-		reasons = append(reasons, "Insufficient "+name)
+		reasons = append(reasons, reasonInsufficientPrefix+name)
 	}
 	code := fwk.Unschedulable
 	if missing&exceedsNodeAllocatable != 0 {

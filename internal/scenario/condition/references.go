@@ -1,0 +1,125 @@
+package condition
+
+import (
+	"path"
+	"slices"
+
+	"cel.dev/cel-go/common"
+	celast "cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/parser"
+)
+
+// trafficVariable is the variable that maps the names of traffic probes to their statistics.
+const trafficVariable = "traffic"
+
+// References lists what the text of a condition refers to, in whichever syntax: traffic.web.up and traffic['web'].up give the same
+// references. A word in a comment or a string is not taken for a variable or a field.
+type References struct {
+	variables   []string
+	fields      []string
+	strings     []string            // all string literals
+	workloads   []string            // the names passed to podsOf
+	probeFields map[string][]string // by the probe's name
+}
+
+// ReferencesOf parses a condition and returns its references. It returns none if the text has a syntax error.
+func ReferencesOf(text string) References {
+	p, err := parser.NewParser(parser.EnablePrattParser(true), parser.EnableOptionalSyntax(true), parser.Macros(parser.AllMacros...))
+	if err != nil {
+		panic(err) // cannot fail: the options are constant
+	}
+	tree, issues := p.Parse(common.NewTextSource(text))
+	if len(issues.GetErrors()) > 0 {
+		return References{}
+	}
+	return findReferences(tree)
+}
+
+func findReferences(tree *celast.AST) References {
+	r := References{probeFields: map[string][]string{}}
+	var trafficUses []celast.NavigableExpr
+	celast.PostOrderVisit(celast.NavigateAST(tree), celast.NewExprVisitor(func(visited celast.Expr) {
+		e := visited.(celast.NavigableExpr)
+		if text, ok := stringLiteral(e); ok {
+			r.strings = append(r.strings, text)
+		}
+		if e.Kind() == celast.CallKind && e.AsCall().FunctionName() == "podsOf" {
+			for _, arg := range e.AsCall().Args() {
+				if name, ok := stringLiteral(arg); ok {
+					r.workloads = append(r.workloads, name)
+				}
+			}
+		}
+		if e.Kind() == celast.SelectKind {
+			r.fields = append(r.fields, e.AsSelect().FieldName())
+		}
+		if e.Kind() == celast.IdentKind && !isMacroBoundVariable(e) {
+			r.variables = append(r.variables, e.AsIdent())
+			if e.AsIdent() == trafficVariable {
+				trafficUses = append(trafficUses, e)
+			}
+		}
+	}))
+	for _, traffic := range trafficUses {
+		probe, name := memberAccess(traffic)
+		if probe == nil {
+			continue
+		}
+		names := []string{name}
+		if name == "" { // The name is computed, as in ["a", "b"].all(p, traffic[p].up).
+			names = r.strings
+		}
+		_, field := memberAccess(probe)
+		for _, name := range names {
+			r.probeFields[name] = append(r.probeFields[name], field)
+		}
+	}
+	return r
+}
+
+// memberAccess returns the expression of the form operand.name or operand["name"] that encloses operand, or nil if there is none.
+// name is "" if the index is not a string literal.
+func memberAccess(operand celast.NavigableExpr) (access celast.NavigableExpr, name string) {
+	parent, ok := operand.Parent()
+	switch {
+	case !ok:
+		return nil, ""
+	case parent.Kind() == celast.SelectKind:
+		return parent, parent.AsSelect().FieldName()
+	case parent.Kind() != celast.CallKind:
+		return nil, ""
+	}
+	call := parent.AsCall()
+	accessOperators := []string{operators.Index, operators.OptIndex, operators.OptSelect}
+	if !slices.Contains(accessOperators, call.FunctionName()) || call.Args()[0].ID() != operand.ID() {
+		return nil, ""
+	}
+	name, _ = stringLiteral(call.Args()[1])
+	return parent, name
+}
+
+// HasVariable reports whether the condition reads a variable, such as pods or capacity.
+func (r References) HasVariable(name string) bool { return slices.Contains(r.variables, name) }
+
+// HasTraffic reports whether the condition reads the statistics of any traffic probe.
+func (r References) HasTraffic() bool { return r.HasVariable(trafficVariable) }
+
+// HasField reports whether the condition selects a field with this name from any value.
+func (r References) HasField(name string) bool { return slices.Contains(r.fields, name) }
+
+// HasWorkload reports whether the condition passes this name to podsOf.
+func (r References) HasWorkload(name string) bool { return slices.Contains(r.workloads, name) }
+
+// HasObjectName reports whether the condition has a string literal of the form NAME or NAMESPACE/NAME.
+func (r References) HasObjectName(name string) bool {
+	return slices.ContainsFunc(r.strings, func(text string) bool { return path.Base(text) == name })
+}
+
+// HasProbe reports whether the condition names a traffic probe and reads its statistics.
+func (r References) HasProbe(name string) bool { return len(r.probeFields[name]) > 0 }
+
+// HasProbeField reports whether the condition reads one of the given fields of a traffic probe's statistics.
+func (r References) HasProbeField(probe string, fields ...string) bool {
+	return slices.ContainsFunc(r.probeFields[probe], func(field string) bool { return slices.Contains(fields, field) })
+}
