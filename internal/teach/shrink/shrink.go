@@ -31,6 +31,8 @@ type Result struct {
 	FailingCheck, Detail string
 	// OriginalSize and MinimizedSize are the sizes of the original and the minimized scenario.
 	OriginalSize, MinimizedSize ScenarioSize
+	// Unmodeled lists the inputs of the minimized scenario that ksim does not model. They may be why it fails.
+	Unmodeled []runner.Notice
 }
 
 // ScenarioSize measures a scenario.
@@ -107,7 +109,7 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Res
 		f.shortenTimes(expected)
 	}
 	return &Result{Text: f.best.text, FailingCheck: f.failure.name, Detail: f.best.detail, OriginalSize: sizeOf(whole),
-		MinimizedSize: sizeOf(f.best.run)}, f.err
+		MinimizedSize: sizeOf(f.best.run), Unmodeled: f.best.run.Result.Unmodeled}, f.err
 }
 
 func sizeOf(p *proof.SeedRun) ScenarioSize {

@@ -49,5 +49,6 @@ func showSettings(s *cli.Streams, word string) error {
 		return err
 	}
 	story.WriteSettings(s.Out, runs[0], in.Settings(runs[0].SettingsAffectingTimeline()), s.Style("auto"))
+	s.PrintNotices(in.Name, runs[0].Unmodeled)
 	return nil
 }

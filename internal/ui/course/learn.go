@@ -102,6 +102,7 @@ func gradeAnswers(s *cli.Streams, o *LearnOptions, word string) error {
 			result.Score++
 		}
 	}
+	s.PrintNotices(f.Scenario.Name, questions[0].AnswerSourceRun.Unmodeled)
 	if o.Output == "json" {
 		return cli.WriteJSON(s.Out, result)
 	}

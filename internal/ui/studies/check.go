@@ -305,6 +305,7 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 	s.PrintNote("%q still fails: %s", small.FailingCheck, small.Detail)
 	s.PrintNote("left: %d of %s, %d of %s, %s of %s", after.Steps, story.FormatCountWithNoun(before.Steps, "step"), after.Machines,
 		story.FormatCountWithNoun(before.Machines, "machine"), scenario.FormatScenarioTime(after.Length), scenario.FormatScenarioTime(before.Length))
+	s.PrintNotices(in.Name, small.Unmodeled)
 	if o.Output.Path != "" {
 		return o.Output.Write(small.Text)
 	}
