@@ -14,12 +14,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
-	"sigs.k8s.io/yaml"
 
 	"ksim/internal/host/files"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/source"
+	"ksim/sim/api"
 )
 
 // Streams holds a command's input and output. Results go to Out, and progress and notes go to Err.
@@ -136,7 +136,7 @@ func WriteDocuments[T any](w io.Writer, format EnumFlagValue, documents []T) err
 		}
 		return nil
 	case "yaml":
-		text, err := yaml.Marshal(all)
+		text, err := api.MarshalYAML(all)
 		if err != nil {
 			return err
 		}

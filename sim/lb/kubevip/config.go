@@ -13,7 +13,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/yaml"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -78,7 +77,7 @@ func (c *Config) Manifest() []byte {
 		env = append(env, corev1.EnvVar{Name: "lb_enable", Value: "true"}, corev1.EnvVar{Name: "lb_port", Value: port},
 			corev1.EnvVar{Name: "lb_fwdmethod", Value: "masquerade"})
 	}
-	text, err := yaml.Marshal(&corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
+	text, err := api.MarshalYAML(&corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
 		ObjectMeta: metav1.ObjectMeta{Name: ProgramName, Namespace: metav1.NamespaceSystem},
 		Spec: corev1.PodSpec{HostNetwork: true,
 			HostAliases: []corev1.HostAlias{{IP: "127.0.0.1", Hostnames: []string{localAPIHost}}},

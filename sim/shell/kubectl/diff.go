@@ -58,7 +58,10 @@ func showDiff(k *kubectl, args []string) error {
 		if group := d.mapping.GVK.Group; group != "" {
 			name = group + "." + name
 		}
-		live[name], merged[name] = k.renderForDiff(before, after)
+		live[name], merged[name], err = k.renderForDiff(before, after)
+		if err != nil {
+			return err
+		}
 	}
 	return k.printDiff(live, merged)
 }
@@ -85,7 +88,7 @@ func (k *kubectl) dryRunApply(d *manifestDocument) (before, after api.Object, er
 }
 
 // renderForDiff returns both versions of an object as YAML, with the values of Secrets masked.
-func (k *kubectl) renderForDiff(before, after api.Object) (was, is string) {
+func (k *kubectl) renderForDiff(before, after api.Object) (was, is string, err error) {
 	now := k.toUnstructured(after).Object
 	var old map[string]any
 	if before != nil {
@@ -95,20 +98,21 @@ func (k *kubectl) renderForDiff(before, after api.Object) (was, is string) {
 		maskSecretData(old, now)
 	}
 	if old != nil {
-		was = asYAML(old)
+		if was, err = asYAML(old); err != nil {
+			return "", "", err
+		}
 	}
-	return was, asYAML(now)
+	is, err = asYAML(now)
+	return was, is, err
 }
 
-func asYAML(content map[string]any) string {
+// asYAML formats an object without its managed fields. The real kubectl's YAML library, used here too, rejects the character DEL.
+func asYAML(content map[string]any) (string, error) {
 	if meta, ok := content["metadata"].(map[string]any); ok {
 		delete(meta, "managedFields")
 	}
 	text, err := yaml.Marshal(content)
-	if err != nil {
-		panic(err) // cannot fail: the content was decoded from JSON
-	}
-	return string(text)
+	return string(text), err
 }
 
 func maskSecretData(old, now map[string]any) {

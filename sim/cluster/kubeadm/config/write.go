@@ -143,7 +143,7 @@ func (j *JoinConfiguration) SetDefaults(kubeadm *api.Release) {
 
 // FormatYAML formats a configuration document as kubeadm does, with its fields in alphabetical order.
 func FormatYAML(document any) string {
-	text, err := yaml.Marshal(document)
+	text, err := api.MarshalYAML(document)
 	sim.Assert(err == nil, "a configuration has a form in YAML: %v", err)
 	return string(text)
 }

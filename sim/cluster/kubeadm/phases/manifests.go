@@ -9,7 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/yaml"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -96,7 +95,7 @@ func (s *StaticPod) Manifest() *hardware.LazyFileText {
 	}
 	pod.Spec.Containers[0].Resources.Requests = requests
 	return &hardware.LazyFileText{SourceValue: pod, Generate: func() []byte {
-		text, err := yaml.Marshal(pod)
+		text, err := api.MarshalYAML(pod)
 		sim.Assert(err == nil, "a Pod has a form in YAML: %v", err)
 		return text
 	}}
