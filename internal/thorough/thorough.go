@@ -15,8 +15,8 @@ import (
 // FullSuiteEnabled reports whether the full test suite is enabled with KSIM_TESTS=all.
 func FullSuiteEnabled() bool { return os.Getenv("KSIM_TESTS") == "all" }
 
-// MechanismToDisable returns the name of the mechanism that a test should disable with sim.Kernel.Break to prove that the
-// test can fail, or "" if there is none. It is set by test/scenarios/mechanisms_test.go.
+// MechanismToDisable returns the name of the mechanism that a test should disable with sim.Kernel.DisableMechanism to prove
+// that the test can fail, or "" if there is none. It is set by test/scenarios/mechanisms_test.go.
 func MechanismToDisable() string { return os.Getenv("KSIM_WITHOUT") }
 
 // SkipUnlessFullSuite skips a slow test unless the full test suite is enabled.
