@@ -187,12 +187,13 @@ func (c *Cluster) Run(command string) string {
 	var out bytes.Buffer
 	status, started := make(chan int), false
 	c.commands <- func() bool {
-		if f := c.session; !started {
-			f.Terminal, started = &shell.LiveIO{Stdout: &out, Stderr: &out}, true
-			f.TypeWithoutSuspendingSteps(command)
-		} else if !f.IsCommandRunning() {
-			f.Terminal = nil
-			status <- f.ExitStatus()
+		if !started {
+			started = true
+			c.session.Terminal = &shell.LiveIO{Stdout: &out, Stderr: &out}
+			c.session.TypeWithoutSuspendingSteps(command)
+		} else if !c.session.IsCommandRunning() {
+			c.session.Terminal = nil
+			status <- c.session.ExitStatus()
 			return true
 		}
 		return false

@@ -43,7 +43,8 @@ func (c *validator) checkNetworkDiskAndLoad(in *Cluster, s *spec.ClusterSpec) {
 	c.checkLinks(net, s)
 	// network.p99 applies to latency, to betweenZones, or to both, whichever it is consistent with
 	near, far := net.P99, net.P99
-	if between := ptr.Deref(net.InterZoneLatency.P50, defaultZoneDelay); net.InterZoneLatency.P50 != nil && net.Latency.P50 == nil {
+	between := ptr.Deref(net.InterZoneLatency.P50, defaultZoneDelay)
+	if net.InterZoneLatency.P50 != nil && net.Latency.P50 == nil {
 		near = nil
 	} else if between == 0 || ptr.Deref(far, 0) < between { // a betweenZones of 0 means that latency also applies between zones
 		far = nil

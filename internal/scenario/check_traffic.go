@@ -167,7 +167,8 @@ func (c *validator) checkService(t *Traffic) {
 	if target.String() == "kube-system/kube-dns" && (c.Spec.Addons || slices.ContainsFunc(c.Steps, installsAddons)) {
 		return
 	}
-	if at := c.NodeOf(&t.Service); target.String() != "default/kubernetes" {
+	if target.String() != "default/kubernetes" {
+		at := c.NodeOf(&t.Service)
 		c.Warnings = append(c.Warnings, source.Problem{File: c.sourceFile.Name, Line: at.Line, Column: at.Column,
 			Message: fmt.Sprintf("service: no manifest defines %q%s: requests fail until it is created", t.Service,
 				source.SuggestClosestWord(t.Service, names))})

@@ -131,7 +131,8 @@ func (s *skewChecker) giveNotice(i *componentInstance, server *api.Release) {
 		return
 	}
 	relation, other := "newer", "the API server"
-	if distance := max(i.release.Minor-server.Minor, server.Minor-i.release.Minor); !newer {
+	distance := max(i.release.Minor-server.Minor, server.Minor-i.release.Minor)
+	if !newer {
 		relation = fmt.Sprintf("%d minor releases older", distance)
 	} else if i.component == apiServerProgram {
 		relation = fmt.Sprintf("%d minor releases newer", distance)

@@ -214,7 +214,8 @@ func TestTimelineMostNodesDown(t *testing.T) {
 			}
 		}
 		for _, pod := range r.podsOn("worker-4") {
-			if deleted := r.lastObservationTime("pod "+pod, "Running Terminating"); !strings.HasPrefix(pod, "ds-") {
+			if !strings.HasPrefix(pod, "ds-") {
+				deleted := r.lastObservationTime("pod "+pod, "Running Terminating")
 				f.set("deletionTimestamp after NoExecute", deleted-tainted)
 			}
 		}

@@ -50,7 +50,8 @@ func (r *testRig) startProbes() {
 	// Connect one at a time, so that each of the three persistent connections lands on a different server.
 	for _, name := range []string{"WK", "RK", "WB", "WI"} {
 		for i := range 3 {
-			if full := fmt.Sprintf("%s%d", name, i+1); strings.HasSuffix(name, "K") {
+			full := fmt.Sprintf("%s%d", name, i+1)
+			if strings.HasSuffix(name, "K") {
 				r.newProbe(full, server).runClosedLoop()
 			} else {
 				(&watchProber{testRig: r, name: full}).connect()

@@ -167,7 +167,9 @@ func (k *kubeconfig) clientConfig(p *hardware.Process, file string, cluster *nam
 		ReadFile: p.ReadFile}
 	for _, u := range k.Users {
 		if u.Name == user {
-			settings.UserTLS, config.Token, config.TokenFile = u.User.UserTLS, u.User.Token, u.User.TokenFile
+			settings.UserTLS = u.User.UserTLS
+			config.Token = u.User.Token
+			config.TokenFile = u.User.TokenFile
 		}
 	}
 	if config.TokenFile != "" { // the files of a pod's token volume are written only for commands that run in the pod

@@ -108,7 +108,9 @@ const AnonymousUser = "system:anonymous"
 // SetTLS sets the client's TLS configuration, and the user that its certificate names. Without a certificate the user is
 // AnonymousUser, unless the server accepts a token.
 func (c *ClientConfig) SetTLS(client *hardware.TLSClient) {
-	c.TLS, c.User, c.Groups = client, AnonymousUser, nil
+	c.TLS = client
+	c.User = AnonymousUser
+	c.Groups = nil
 	if len(client.Chain) > 0 {
 		c.User, c.Groups = client.Chain[0].NameAndOrganizations()
 	}

@@ -202,22 +202,21 @@ func electionRecordFromLease(object api.Object) LeaderElectionRecord {
 	lease, ok := object.(*coordinationv1.Lease)
 	sim.Assert(ok, "a lease lock holds a %T", object)
 	var record LeaderElectionRecord
-	if spec := &lease.Spec; true {
-		if spec.HolderIdentity != nil {
-			record.HolderIdentity = *spec.HolderIdentity
-		}
-		if spec.LeaseDurationSeconds != nil {
-			record.LeaseDuration = time.Duration(*spec.LeaseDurationSeconds) * time.Second
-		}
-		if spec.LeaseTransitions != nil {
-			record.Transitions = int(*spec.LeaseTransitions)
-		}
-		if spec.AcquireTime != nil {
-			record.AcquireTime = spec.AcquireTime.UTC()
-		}
-		if spec.RenewTime != nil {
-			record.RenewTime = spec.RenewTime.UTC()
-		}
+	spec := &lease.Spec
+	if spec.HolderIdentity != nil {
+		record.HolderIdentity = *spec.HolderIdentity
+	}
+	if spec.LeaseDurationSeconds != nil {
+		record.LeaseDuration = time.Duration(*spec.LeaseDurationSeconds) * time.Second
+	}
+	if spec.LeaseTransitions != nil {
+		record.Transitions = int(*spec.LeaseTransitions)
+	}
+	if spec.AcquireTime != nil {
+		record.AcquireTime = spec.AcquireTime.UTC()
+	}
+	if spec.RenewTime != nil {
+		record.RenewTime = spec.RenewTime.UTC()
 	}
 	return record
 }

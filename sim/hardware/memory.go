@@ -216,7 +216,10 @@ func (m *Machine) runOOMKiller() {
 		room := m.MemoryCapacity() - m.SystemMemory()
 		cgroup := ""
 		if !m.isOutOfMemory() {
-			claims, total, room, cgroup = m.memory.podClaims(), m.memory.podsLimit, m.memory.podsLimit, podsCgroup
+			claims = m.memory.podClaims()
+			total = m.memory.podsLimit
+			room = m.memory.podsLimit
+			cgroup = podsCgroup
 		}
 		limit := largestShare(claims, room)
 		badness := func(c memoryClaim) int64 {
@@ -252,9 +255,13 @@ func (m *Machine) logOOMKill(trigger OOMVictim, victim *OOMVictim, resident, lim
 	m.LogKernel(fmt.Sprintf("%.15s invoked oom-killer: gfp_mask=0xcc0(GFP_KERNEL), order=0, oom_score_adj=%d", trigger.Command,
 		trigger.OOMScoreAdj))
 	kib := resident >> 10
-	constraint, scope, title := "NONE", "global_oom", "Out of memory"
+	constraint := "NONE"
+	scope := "global_oom"
+	title := "Out of memory"
 	if victim.LimitedBy != "" {
-		constraint, scope, title = "MEMCG", "oom_memcg="+victim.LimitedBy, "Memory cgroup out of memory"
+		constraint = "MEMCG"
+		scope = "oom_memcg=" + victim.LimitedBy
+		title = "Memory cgroup out of memory"
 		m.LogKernel(fmt.Sprintf("memory: usage %dkB, limit %[1]dkB, failcnt 20", limit>>10))
 	}
 	m.LogKernel(fmt.Sprintf("oom-kill:constraint=CONSTRAINT_%s,nodemask=(null),cpuset=/,mems_allowed=0,%s,task_memcg=%s,"+

@@ -308,7 +308,9 @@ func (d *Disk) spaceChanged() {
 	d.reportedLargeBytes, d.spaceCause = d.space.large, k.Cause()
 	if full != d.full {
 		d.machine.datacenter.WakePeriodicCheckers()
-		d.full, d.fullSince, d.fullCause = full, k.Now(), k.Cause()
+		d.full = full
+		d.fullSince = k.Now()
+		d.fullCause = k.Cause()
 		d.machine.notifyChanged()
 	}
 	d.machine.notifyResourceWatchers(nil)

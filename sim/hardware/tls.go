@@ -253,7 +253,9 @@ func (f *KeyPairFiles) Load(p *Process) (Certificates, error) {
 		if err != nil {
 			return nil, err
 		}
-		f.certText, f.keyText, f.chain = certText, keyText, chain
+		f.certText = certText
+		f.keyText = keyText
+		f.chain = chain
 	}
 	return f.chain, nil
 }

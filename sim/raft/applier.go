@@ -121,7 +121,7 @@ func (s *Server) checkPut(r *PutRequest) error {
 }
 
 // executePut writes a key and returns its previous value if the request asks for it.
-func executePut(txn *mvcc.Txn, r *PutRequest) (prev *KeyValue) {
+func executePut(txn *mvcc.Txn, r *PutRequest) *KeyValue {
 	value, lease := r.Value, r.Lease
 	if r.IgnoreValue || r.IgnoreLease {
 		if was := txn.Get(r.Key); was != nil {
@@ -133,7 +133,8 @@ func executePut(txn *mvcc.Txn, r *PutRequest) (prev *KeyValue) {
 			}
 		}
 	}
-	if prev := txn.PutWithUnstoredBytes(r.Key, value, r.Unstored, lease); r.PrevKv {
+	prev := txn.PutWithUnstoredBytes(r.Key, value, r.Unstored, lease)
+	if r.PrevKv {
 		return prev
 	}
 	return nil

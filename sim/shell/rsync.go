@@ -73,7 +73,8 @@ func runRsync(c *programCall) int {
 		}
 		intoDir := len(sources) > 1 || len(files) > 1 || strings.HasSuffix(destination, "/") || r.relative
 		for _, file := range files {
-			if r.copySource(source, file, target, intoDir); r.status == rsyncExitFileIO || r.status == rsyncExitSelection {
+			r.copySource(source, file, target, intoDir)
+			if r.status == rsyncExitFileIO || r.status == rsyncExitSelection {
 				return r.status
 			}
 		}

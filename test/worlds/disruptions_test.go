@@ -236,7 +236,8 @@ done`)
 		lines = append(lines, "for machine in MEMBERS; do ssh $machine systemctl start etcd & done; wait")
 	}
 	lines = append(lines, "for machine in MASTERS; do ssh $machine '"+start+"'; done", "cp in-snapshot acknowledged")
-	if proxy := "systemctl restart kube-proxy"; bump == "" {
+	if bump == "" {
+		proxy := "systemctl restart kube-proxy"
 		if w.addons {
 			proxy = "crictl ps -q --name 'kube-proxy|coredns' | xargs -r crictl stop"
 		}

@@ -122,7 +122,8 @@ func (w *randomScenario) minimizeFailure(o scenarioOutcome) scenarioOutcome {
 	for before := -1; before != len(w.steps)+len(w.manifests); {
 		before = len(w.steps) + len(w.manifests)
 		for i := len(w.steps) - 1; i >= 0; i-- {
-			if smaller := *w; w.steps[i].isDisruption {
+			if w.steps[i].isDisruption {
+				smaller := *w
 				smaller.steps = slices.Delete(slices.Clone(w.steps), i, i+1)
 				smaller.steps[i].delay += w.steps[i].delay
 				try(smaller)

@@ -37,7 +37,8 @@ func (s shopReconciler) Reconcile(ctx context.Context, r reconcile.Request) (rec
 	}
 	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: r.Name}}
 	_, err := ctrl.CreateOrUpdate(ctx, s, d, func() error {
-		if labels := map[string]string{"shop": r.Name}; d.Spec.Selector == nil {
+		if d.Spec.Selector == nil {
+			labels := map[string]string{"shop": r.Name}
 			d.Spec.Selector, d.Spec.Template.Labels = &metav1.LabelSelector{MatchLabels: labels}, labels
 			d.Spec.Template.Spec.Containers = []corev1.Container{{Name: "web", Image: "nginx"}}
 		}

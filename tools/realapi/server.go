@@ -44,7 +44,9 @@ func (s *server) start() error {
 	if err != nil {
 		return err
 	}
-	etcdURL, peerURL, apiPort := "http://127.0.0.1:"+ports[0], "http://127.0.0.1:"+ports[1], ports[2]
+	etcdURL := "http://127.0.0.1:" + ports[0]
+	peerURL := "http://127.0.0.1:" + ports[1]
+	apiPort := ports[2]
 	s.client = &conformance.Client{URL: "https://127.0.0.1:" + apiPort, Token: rand.Text(),
 		HTTP: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}, // self-signed, on loopback
 		Wait: func() { time.Sleep(2 * time.Second) }}

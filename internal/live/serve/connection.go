@@ -241,7 +241,9 @@ func (s *Server) largestBacklog() (*connection, *inFlightRequest) {
 		c.lock.Lock()
 		for _, call := range c.calls { // any order: among equals, it does not matter which one is aborted
 			if bytes := call.unsentBytes.Load(); bytes > most {
-				owner, largest, most = c, call, bytes
+				owner = c
+				largest = call
+				most = bytes
 			}
 		}
 		c.lock.Unlock()

@@ -285,7 +285,9 @@ func (s *Session) linkWithActions(actions []Action, at time.Duration) string {
 	word := s.options.ScenarioName
 	query := ""
 	if _, isIncident := scenario.IncidentSeed(word); isIncident { // its name already has the seed
-		word, query, settings = scenario.IncidentName, strings.TrimPrefix(word, scenario.IncidentName), settings[1:]
+		query = strings.TrimPrefix(word, scenario.IncidentName)
+		word = scenario.IncidentName
+		settings = settings[1:]
 	}
 	if s.options.DrillSubcommand == "" { // a drill always opens at its prompt
 		word += "@" + scenario.FormatScenarioTime(at.Truncate(time.Second))

@@ -170,7 +170,8 @@ func (d recordedSampleStudy) replay(t *testing.T, runs []StudyRun) {
 	t.Helper()
 	for _, p := range runs {
 		for _, g := range d.correlatedUnitGroups {
-			if n := 2*int(p.seed-1) + d.sampleOffset; p.Study == d.Study && p.failureSequence[0] == g.unitIndexes[0] {
+			if p.Study == d.Study && p.failureSequence[0] == g.unitIndexes[0] {
+				n := 2*int(p.seed-1) + d.sampleOffset
 				order := d.sampleOrder[g.name]
 				require.Less(t, n, len(order), "more runs of %s are needed than were recorded", g.name)
 				d.recordSeed(g, d.samples[g.name][order[n]])

@@ -217,7 +217,8 @@ func FormatColumns(rows [][]string, width int) (lines []string) {
 			if i == len(columns) {
 				columns = append(columns, column{})
 			}
-			if c := &columns[i]; len(row) > 1 {
+			if len(row) > 1 {
+				c := &columns[i]
 				c.width = max(c.width, Width(cell))
 				c.gap = max(c.gap, min(Width(strings.TrimSpace(cell)), len(columnGap)))
 				for _, word := range wrapParagraph(cell, 0) {

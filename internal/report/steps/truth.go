@@ -95,7 +95,8 @@ func (n *narrator) disagreementsAbout(p *film.Pod) []disagreement {
 	})
 	var found []disagreement
 	for _, i := range intervalsWhere(states, n.recording.Length, func(d disagreement) bool { return d.pod != nil }) {
-		if d := states.At(i.from); i.length() > shortest {
+		if i.length() > shortest {
+			d := states.At(i.from)
 			d.interval = i
 			found = append(found, d)
 		}

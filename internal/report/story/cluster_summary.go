@@ -79,7 +79,9 @@ func describeMixedMachines(c *spec.ClusterSpec) string {
 // machineKind returns the noun for a machine's combination of roles, as a pattern for InflectForCount. It returns "" for
 // a load balancer and for the administrator's workstation.
 func machineKind(m spec.Machine) string {
-	plane, etcd, worker := m.HasRole(spec.RoleControlPlane), m.HasRole(spec.RoleEtcd), m.HasRole(spec.RoleWorker)
+	plane := m.HasRole(spec.RoleControlPlane)
+	etcd := m.HasRole(spec.RoleEtcd)
+	worker := m.HasRole(spec.RoleWorker)
 	switch {
 	case plane && etcd && worker:
 		return "all-in-one {node|nodes}"

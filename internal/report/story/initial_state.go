@@ -28,7 +28,8 @@ func listWorkloads(objects func(*api.Resource) []api.Object) []Workload {
 	var all []Workload
 	for _, resource := range []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets} {
 		for _, object := range objects(resource) {
-			if _, _, wanted := WorkloadSpec(object); object.GetNamespace() != "kube-system" {
+			if object.GetNamespace() != "kube-system" {
+				_, _, wanted := WorkloadSpec(object)
 				all = append(all, Workload{Name: object.GetName(), Namespace: object.GetNamespace(), Wanted: wanted})
 			}
 		}

@@ -161,7 +161,8 @@ func staticPodFlags(pod *corev1.Pod, program string) []spec.Flag {
 		if !isFlag || name == "" {
 			continue
 		}
-		if real, _ := flagtable.Lookup(program, name); !hasValue {
+		if !hasValue {
+			real, _ := flagtable.Lookup(program, name)
 			value = "true"
 			if !real.IsBool() && i+1 < len(words) && !strings.HasPrefix(words[i+1], "-") {
 				value = words[i+1]

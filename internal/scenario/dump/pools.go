@@ -88,7 +88,9 @@ func (d *Dump) FullestNodePerPool() (nodes []string) {
 	requested := map[string]fwk.Resource{}
 	features := fwk.FeaturesOf(d.release)
 	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
-		if sum, requests := requested[pod.Spec.NodeName], fwk.PodRequests(&pod.Spec, features, true); !isTerminated(pod) {
+		if !isTerminated(pod) {
+			requests := fwk.PodRequests(&pod.Spec, features, true)
+			sum := requested[pod.Spec.NodeName]
 			sum.Add(&requests, 1)
 			requested[pod.Spec.NodeName] = sum
 		}

@@ -47,7 +47,8 @@ func (d *Dump) extractWebhooks(notes *caveatSet) error {
 		default:
 			return false
 		}
-		if gvk := api.ResourceOf(obj).GVK; left > 0 {
+		if left > 0 {
+			gvk := api.ResourceOf(obj).GVK
 			if d.release.KindMappingFor(gvk) == nil {
 				gvk.Version = "v1beta1"
 			}

@@ -46,7 +46,8 @@ const noProgressYet = -1
 
 // describe returns the text of the progress line at the given wall-clock time.
 func (b *batch) describe(now time.Time) string {
-	if done := b.done.Load(); b.size > 1 {
+	if b.size > 1 {
+		done := b.done.Load()
 		text := fmt.Sprintf("%s: %d of %d done", b.what, done, b.size)
 		return text + describeTimeLeft(float64(done)/float64(b.size), now.Sub(b.began))
 	}

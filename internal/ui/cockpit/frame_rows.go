@@ -447,7 +447,8 @@ func (f *clusterFrame) collapseWorkers() {
 	}
 	f.collapsedRows = nil
 	for _, r := range f.rows {
-		if members := groups[r.workerGroup]; r.workerGroup == "" {
+		members := groups[r.workerGroup]
+		if r.workerGroup == "" {
 			f.collapsedRows = append(f.collapsedRows, r)
 		} else if members[0] == r {
 			f.collapsedRows = append(f.collapsedRows, f.workerGroupRow(members))

@@ -81,9 +81,10 @@ func (c *Cockpit) HandleEvent(screen tcell.Screen, event tcell.Event) {
 	case *tcell.EventResize:
 		screen.Sync()
 	case *tcell.EventPaste:
-		if pasted := string(c.pasteBuffer); e.Start() {
+		if e.Start() {
 			c.pasteBuffer = []rune{}
 		} else {
+			pasted := string(c.pasteBuffer)
 			c.pasteBuffer = nil
 			c.Paste(pasted)
 		}

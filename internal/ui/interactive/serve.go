@@ -166,7 +166,9 @@ func (t *transcript) Write(text []byte) (int, error) {
 // readCommands reads shell commands from standard input and sends them on typed, until the input ends.
 func readCommands(ctx context.Context, s *cli.Streams, typed chan<- string) {
 	cli.IgnoreSIGTTIN()
-	for lines, partial, more := bufio.NewReader(s.In), "", true; more && ctx.Err() == nil; {
+	lines := bufio.NewReader(s.In)
+	partial := ""
+	for more := true; more && ctx.Err() == nil; {
 		line, err := lines.ReadString('\n')
 		if s.InIsTerminal && errors.Is(err, syscall.EIO) { // ksim is a background job; retry until the user types fg
 			time.Sleep(200 * time.Millisecond)

@@ -91,7 +91,8 @@ func newScenarioEntry(work *cli.Executor, in *cli.ScenarioInput) (*scenarioEntry
 	}
 	run.Title = cmp.Or(run.Title, run.Name)
 	e := &scenarioEntry{RunRecord: run, Params: in.Params, Task: in.Task, Sealed: in.IsHiddenFromLearner(), scenes: map[string][]byte{}}
-	if task := drill.TaskForEveryStudent(in.Scenario); e.Sealed {
+	task := drill.TaskForEveryStudent(in.Scenario)
+	if e.Sealed {
 		e.Task = task
 	} else if task != e.Task {
 		e.StudentTask = task

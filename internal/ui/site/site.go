@@ -143,7 +143,8 @@ func writeSite(folder string, site map[string][]byte) error {
 		}
 	}
 	for _, name := range older {
-		if path := filepath.Join(folder, filepath.FromSlash(name)); site[name] == nil && filepath.IsLocal(name) {
+		if site[name] == nil && filepath.IsLocal(name) {
+			path := filepath.Join(folder, filepath.FromSlash(name))
 			err := os.Remove(path)
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))

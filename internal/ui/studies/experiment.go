@@ -200,7 +200,8 @@ func printVerdictReasons(page layout.Page, heading string, rows []experiment.Rep
 	var reasons []string
 	entries := map[string][]string{}
 	for _, row := range rows {
-		if name := cmp.Or(row.ID, row.Probe, row.Event); row.Reason != "" && wanted(row) {
+		if row.Reason != "" && wanted(row) {
+			name := cmp.Or(row.ID, row.Probe, row.Event)
 			if entries[row.Reason] == nil {
 				reasons = append(reasons, row.Reason)
 			}

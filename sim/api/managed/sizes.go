@@ -57,7 +57,8 @@ func (c *SizeEstimator) compute(obj api.Object, writer string) int {
 	fields := c.typeOf(v.Type()).fields
 	for i := range fields {
 		f := &fields[i]
-		if n := c.fieldSize(f, v.Field(f.index)); f.name == "status" {
+		n := c.fieldSize(f, v.Field(f.index))
+		if f.name == "status" {
 			status = n
 		} else {
 			rest += n

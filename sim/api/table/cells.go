@@ -271,7 +271,8 @@ func quotaCells(obj api.Object, now time.Time) []string {
 	var requests, limits []string
 	for _, name := range slices.Sorted(maps.Keys(status.Hard)) {
 		used, hard := status.Used[name], status.Hard[name]
-		if text := fmt.Sprintf("%s: %s/%s", name, &used, &hard); strings.HasPrefix(string(name), "limits.") {
+		text := fmt.Sprintf("%s: %s/%s", name, &used, &hard)
+		if strings.HasPrefix(string(name), "limits.") {
 			limits = append(limits, text)
 		} else {
 			requests = append(requests, text)

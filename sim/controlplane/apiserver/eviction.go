@@ -213,7 +213,8 @@ func (e *evictionRequest) emitRefusal(pdb *policyv1.PodDisruptionBudget) {
 	if reported[e.pod.UID] != 0 {
 		event.Level, event.Since = sim.LevelDetail, reported[e.pod.UID]
 	}
-	if id := e.server.scope.Emit(event); reported[e.pod.UID] == 0 {
+	id := e.server.scope.Emit(event)
+	if reported[e.pod.UID] == 0 {
 		reported[e.pod.UID] = id
 	}
 }

@@ -319,7 +319,8 @@ func (s *Server) verifyToken(token string) (*tokenClaims, error) {
 	if err := controlplane.VerifyToken(s.tokenKeys, token, s.release.Minor); err != nil {
 		return nil, err
 	}
-	if legacy := claims.LegacyTokenClaims; claims.Issuer == controlplane.LegacyTokenIssuer {
+	if claims.Issuer == controlplane.LegacyTokenIssuer {
+		legacy := claims.LegacyTokenClaims
 		claims.Kubernetes = privateClaims{Namespace: legacy.Namespace, Account: tokenRef{legacy.AccountName, legacy.AccountUID}}
 		if legacy.SecretName != "" {
 			claims.Kubernetes.Secret = &tokenRef{Name: legacy.SecretName}

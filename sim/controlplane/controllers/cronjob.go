@@ -56,7 +56,8 @@ func newCronJobController(m *manager) *cronJobController {
 	}
 	jm.jobsByOwner = jm.jobs.AddIndex(owner)
 	queue := func(job *batchv1.Job) {
-		if ref := controllerOf(job); owner(job) != "" {
+		if owner(job) != "" {
+			ref := controllerOf(job)
 			if cj, ok := jm.cronJobs.GetByName(job.Namespace, ref.Name); ok && cj.UID == ref.UID {
 				jm.queue.Add(api.KeyOf(cj))
 			}

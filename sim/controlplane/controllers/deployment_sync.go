@@ -358,7 +358,8 @@ func (r *rollout) scale(p *sim.Proc) error {
 	}
 	sets := activeReplicaSets(r.allReplicaSets())
 	allowed := int32(0)
-	if surge, _ := r.resolveFenceposts(); r.replicas() > 0 {
+	if r.replicas() > 0 {
+		surge, _ := r.resolveFenceposts()
 		allowed = r.replicas() + surge
 	}
 	sizes := r.proportionalSizes(sets, allowed-sumSpecReplicas(sets))

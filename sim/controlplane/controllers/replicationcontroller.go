@@ -73,7 +73,8 @@ func (rm *replicationController) sync(p *sim.Proc, key api.Key) error {
 	}
 	active := filterActivePods(owned)
 	var manageErr error
-	if missing := int(replicasOf(rc.Spec.Replicas)) - len(active); satisfied && rc.DeletionTimestamp == nil {
+	if satisfied && rc.DeletionTimestamp == nil {
+		missing := int(replicasOf(rc.Spec.Replicas)) - len(active)
 		if missing > 0 {
 			manageErr = rm.createReplicas(p, missing, rc, rc.Spec.Template)
 		} else if missing < 0 {

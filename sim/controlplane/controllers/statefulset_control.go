@@ -243,7 +243,8 @@ func (s *statefulSetSync) setIdentityLabels(pod *corev1.Pod) {
 		pod.Labels = map[string]string{}
 	}
 	pod.Labels[appsv1.StatefulSetPodNameLabel] = pod.Name
-	if _, n := splitOrdinal(pod.Name); s.release.StatefulSetPodIndexLabel {
+	if s.release.StatefulSetPodIndexLabel {
+		_, n := splitOrdinal(pod.Name)
 		pod.Labels[appsv1.PodIndexLabel] = strconv.Itoa(n)
 	}
 }

@@ -133,7 +133,9 @@ func (h *haproxyParser) beginProxy(kind, name string) error {
 		}
 	}
 	section := h.defaults
-	section.kind, section.name, section.position = kind, name, h.position
+	section.kind = kind
+	section.name = name
+	section.position = h.position
 	h.current = &section
 	h.proxies = append(h.proxies, h.current)
 	return nil
@@ -367,7 +369,9 @@ func (h *haproxyParser) parseServer(words []string) error {
 		return fmt.Errorf("backend '%s', another server named '%s' was already defined, please use distinct names.", s.name, words[1])
 	}
 	line := s.defaultServer
-	line.Name, line.Address, line.position = words[1], words[2], h.position
+	line.Name = words[1]
+	line.Address = words[2]
+	line.position = h.position
 	host, _, err := splitHostPort(line.Address)
 	if host != line.Address && err != nil {
 		return fmt.Errorf("'server %s/%s' : %w", s.name, line.Name, err)
@@ -460,7 +464,9 @@ func (h *haproxyParser) frontends() (configs []*Config, err error) {
 			return nil, err
 		}
 		c := back.Config
-		c.binds, c.backend, c.httpMode = front.binds, back.name, front.httpMode || back.httpMode
+		c.binds = front.binds
+		c.backend = back.name
+		c.httpMode = front.httpMode || back.httpMode
 		c.frontend = strings.Replace(front.kind, "listen", "proxy", 1) + " " + front.name
 		c.Port, c.LoopbackOnly = c.binds[0].port, c.binds[0].host == loopbackIP
 		shorter := min(cmp.Or(front.clientTimeout, back.serverTimeout), cmp.Or(back.serverTimeout, front.clientTimeout))

@@ -77,7 +77,8 @@ func (c *Container) unpackImageFiles() {
 			disk.MakeDir(m.HostPath)
 		}
 		// create the mount point so that ls shows it
-		if at := containerRootDir + c.ID + path.Clean(m.Path); disk.IsDir(m.HostPath) {
+		at := containerRootDir + c.ID + path.Clean(m.Path)
+		if disk.IsDir(m.HostPath) {
 			disk.MakeDir(at)
 		} else {
 			_ = disk.WriteFile(at, nil) // on a full disk, the mount point is simply not listed

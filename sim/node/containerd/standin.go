@@ -49,7 +49,9 @@ func (c *Container) KeepVolumesUpdated() { c.unpackImageFiles() }
 // SetListeningPorts replaces the ports on which the container's server listens.
 func (c *Container) SetListeningPorts(tcp, udp []int) {
 	o := c.serverSpec()
-	o.TCPPorts, o.UDPPorts, o.listensOnAnyPort = tcp, udp, false
+	o.TCPPorts = tcp
+	o.UDPPorts = udp
+	o.listensOnAnyPort = false
 	c.resumeHealthCheckers()
 }
 

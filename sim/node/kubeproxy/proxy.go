@@ -67,7 +67,9 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	}
 	config.UserAgent = "kube-proxy/" + options.Release.Version()
 	if config.TokenFile != "" {
-		config.User, config.TLS, config.TokenSource = serviceAccountUser, options.PodTLS, options.PodToken
+		config.User = serviceAccountUser
+		config.TLS = options.PodTLS
+		config.TokenSource = options.PodToken
 	}
 	x := &proxy{options: options, scope: p.Scope(), minSyncPeriod: settings.minSyncPeriod}
 	health := controlplane.ListenHealth(p, "", healthPort, x.health)

@@ -164,7 +164,8 @@ func (r *perfRun) cleanUp(compact, defrag bool) error {
 	deleted, err := r.clients[0].DeleteRange(r.proc, &raft.DeleteRangeRequest{Key: key, RangeEnd: prefixEnd(key)}, within)
 	if err != nil {
 		r.Printf("FAIL: Cleanup failed during key deletion: ERROR(%v)\n", err)
-	} else if revision := deleted.Header.Revision; compact {
+	} else if compact {
+		revision := deleted.Header.Revision
 		r.Printf("Compacting with revision %d\n", revision)
 		_, err := r.clients[0].Compact(r.proc, &raft.CompactionRequest{Revision: revision, Physical: true}, within)
 		if err != nil {

@@ -196,7 +196,9 @@ func (g *gzipRun) convert(name string, content hardware.FileContent, target stri
 		g.ChargeBudget(program.WorkMemory, len(data))
 	}
 	outcome := ""
-	switch disk, from, to := g.Env.Machine.Disk(), g.Env.PathOnMachine(name), g.Env.PathOnMachine(target); {
+	disk := g.Env.Machine.Disk()
+	from, to := g.Env.PathOnMachine(name), g.Env.PathOnMachine(target)
+	switch {
 	case g.test:
 	case target == "":
 		g.WriteContent(result)

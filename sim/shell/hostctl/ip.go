@@ -44,7 +44,9 @@ func runIPCommand(c *programCall) int {
 	if len(words) == 0 {
 		return c.Failf(255, "Usage: ip [ OPTIONS ] OBJECT { COMMAND | help }")
 	}
-	object, verb, args := words[0], "show", words[1:]
+	object := words[0]
+	verb := "show"
+	args := words[1:]
 	if len(args) > 0 {
 		verb, args = args[0], args[1:]
 	}

@@ -33,7 +33,8 @@ func (u *upgrade) checkHealth() error {
 	var checks []checkResult
 	if u.version.Minor >= 25 {
 		// Up to v1.29 the result of deleting the Job overwrote the result of the check.
-		if err := u.runHealthCheckJob(nodes); u.version.Minor >= 30 {
+		err := u.runHealthCheckJob(nodes)
+		if u.version.Minor >= 30 {
 			checks = append(checks, checkResult{"CreateJob", err})
 		}
 	}

@@ -149,7 +149,8 @@ func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
 		fmt.Fprintln(w, "COMPONENT\tNODE\tCURRENT\tTARGET")
 		row := func(component, target string) {
 			for _, p := range pods {
-				if image := p.Spec.Containers[0].Image; p.Labels["component"] == component {
+				if p.Labels["component"] == component {
+					image := p.Spec.Containers[0].Image
 					fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", component, p.Spec.NodeName, image[strings.LastIndex(image, ":")+1:], target)
 				}
 			}

@@ -203,7 +203,9 @@ func (k *kubectl) loadTLS(s controlplane.TLSSettings) (*hardware.TLSClient, erro
 		return k.stringFlag(flag)
 	}
 	if ca, insecure := file("certificate-authority"), k.boolFlag("insecure-skip-tls-verify"); ca != "" || insecure {
-		s.CAFile, s.CAData, s.Insecure = ca, nil, insecure
+		s.CAFile = ca
+		s.CAData = nil
+		s.Insecure = insecure
 	}
 	if name := k.stringFlag("tls-server-name"); name != "" || k.stringFlag("server") != "" {
 		s.ServerName = name

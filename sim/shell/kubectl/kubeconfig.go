@@ -170,7 +170,9 @@ func (c *kubeconfig) resolve(context, cluster, user string) (resolvedContext, er
 			user = found.Context.User
 		}
 	}
-	at.tls.ClusterName, at.tls.UserName, at.tls.Dir = cluster, user, path.Dir(c.path)
+	at.tls.ClusterName = cluster
+	at.tls.UserName = user
+	at.tls.Dir = path.Dir(c.path)
 	for _, candidate := range c.Users {
 		if candidate.Name == user {
 			at.token, _ = candidate.User["token"].(string)

@@ -181,7 +181,8 @@ func (k *kubectl) topPods(name string) error {
 			fmt.Fprintf(w, "%s\t%dm\t%dMi\n", u.nameCells, u.milliCPU, u.memoryBytes>>20)
 		}
 	}
-	if indent := strings.Repeat("\t", strings.Count(head, "\t")+1); k.boolFlag("sum") {
+	if k.boolFlag("sum") {
+		indent := strings.Repeat("\t", strings.Count(head, "\t")+1)
 		fmt.Fprintf(w, "%s________\t________\n%[1]s%dm\t%dMi\n", indent, total.milliCPU, total.memoryBytes>>20)
 	}
 	return nil

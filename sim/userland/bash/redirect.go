@@ -114,7 +114,8 @@ func (r *runner) redirect(list []*syntax.Redirect, streams program.Streams) (pro
 			if f, isFile := to.(*outputFile); isFile {
 				files = append(files, f)
 			}
-			if all := redir.Op == syntax.RdrAll || redir.Op == syntax.AppAll; ok {
+			if ok {
+				all := redir.Op == syntax.RdrAll || redir.Op == syntax.AppAll
 				streams = redirectOutputs(streams, to, number != "2", number == "2" || all)
 			}
 		case syntax.DplOut:

@@ -233,8 +233,8 @@ func checksum(c *programCall) int {
 		for _, line := range program.SplitLines(list) {
 			want, name, _ := strings.Cut(line, "  ")
 			from, found := c.Open(name)
-			if result := "OK"; found && sum(name, from) == want {
-				c.Printf("%s: %s\n", name, result)
+			if found && sum(name, from) == want {
+				c.Printf("%s: OK\n", name)
 			} else {
 				c.Printf("%s: FAILED\n", name)
 				failed++

@@ -58,7 +58,8 @@ func runInstallCommand(c *programCall) int {
 	o.StringP("owner", "o", "", "") // owner and group are ignored, as with chown
 	o.StringP("group", "g", "", "")
 	o.defineBool("v", "verbose")
-	if directories := o.defineBool("d", "directory"); slices.Contains(c.Args, "-d") {
+	directories := o.defineBool("d", "directory")
+	if slices.Contains(c.Args, "-d") {
 		names, ok := o.parse(1)
 		for _, name := range names {
 			c.Env.Machine.Disk().MakeDir(c.Env.PathOnMachine(name))

@@ -189,7 +189,9 @@ func (y *yqRun) evaluate(document *yaml.Node, index int, hasMarker bool) error {
 		if y.format == "yaml" && !y.noSeparators && (separate || hasMarker && template == root) {
 			y.out.WriteString("---\n")
 		}
-		separate, hasMarker, y.printed = false, false, true
+		separate = false
+		hasMarker = false
+		y.printed = true
 		if template == root && y.format == "yaml" {
 			node = &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{node}, HeadComment: document.HeadComment,
 				FootComment: document.FootComment}

@@ -150,7 +150,9 @@ func (d *yqDocument) encode(value any, template *yaml.Node) *yaml.Node {
 	case []any:
 		node.Kind, node.Content = yaml.SequenceNode, d.encodeElements(value, template)
 	case string:
-		node.Kind, node.Tag, node.Value = yaml.ScalarNode, "!!str", value
+		node.Kind = yaml.ScalarNode
+		node.Tag = "!!str"
+		node.Value = value
 	default:
 		node.Kind, node.Value = yaml.ScalarNode, scalarText(value)
 		return node

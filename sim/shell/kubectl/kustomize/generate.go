@@ -95,7 +95,9 @@ func (b *builder) runGenerator(dir, kind string, g *generator, shared generatorO
 		}
 	}
 	for _, pair := range pairs {
-		field, key, value := "data", pair[0], pair[1]
+		field := "data"
+		key := pair[0]
+		value := pair[1]
 		if kind == "ConfigMap" && !utf8.ValidString(value) {
 			field = "binaryData"
 		}
@@ -119,7 +121,8 @@ func (b *builder) readPairs(dir string, g *generator) (pairs [][2]string, err er
 		}
 		for line := range strings.Lines(string(text)) {
 			line = strings.TrimRight(strings.TrimLeft(line, " \t"), "\r\n")
-			if key, value, _ := strings.Cut(line, "="); line != "" && line[0] != '#' {
+			if line != "" && line[0] != '#' {
+				key, value, _ := strings.Cut(line, "=")
 				pairs = append(pairs, [2]string{key, value})
 			}
 		}
