@@ -38,8 +38,8 @@ func grantedFaultVerbs(grant *program.Grant) []string {
 
 // CapabilityForFault returns the capability that a shell needs for a verb of the fault command.
 func CapabilityForFault(verb string) program.Capabilities {
-	if slices.Contains([]string{"crash", "start", "reboot"}, verb) {
-		return program.SwitchPower
+	if kind := findFaultKind(verb); kind != nil && kind.capability != 0 {
+		return kind.capability
 	}
 	return program.InjectFaults
 }
@@ -126,9 +126,10 @@ func (p *parsedFault) parse(args []string) error {
 
 // Fault is a parsed fault command, for callers that translate it into another format.
 type Fault struct {
-	Verb     string
-	Targets  []string
-	Duration time.Duration
+	Verb         string
+	Targets      []string
+	Duration     time.Duration
+	DestroysData bool // nothing can undo the fault
 }
 
 // ParseFault parses a fault command line, where args[0] is "fault". ok is false if the arguments are invalid.
@@ -137,7 +138,7 @@ func ParseFault(args []string) (f Fault, ok bool) {
 	if issue != nil {
 		return Fault{}, false
 	}
-	return Fault{Verb: p.kind.name, Targets: p.targets, Duration: p.options.duration}, true
+	return Fault{Verb: p.kind.name, Targets: p.targets, Duration: p.options.duration, DestroysData: p.kind.destroysData}, true
 }
 
 // escapeNegativeDurations prefixes negative durations with a marker so that the flag parser does not mistake them for flags.

@@ -10,6 +10,7 @@ import (
 
 	"ksim/sim/hardware"
 	"ksim/sim/raft"
+	"ksim/sim/userland/program"
 )
 
 // faultKind is one verb of the fault command. Help, completion, argument checks, the menus of the terminal UI and the
@@ -23,6 +24,10 @@ type faultKind struct {
 	valueSyntax          faultValueSyntax // the last positional argument, if there is one
 	canTargetWorkstation bool             // the administrator's workstation is a valid target
 	victimTracking       faultVictimTracking
+
+	capability   program.Capabilities // what a shell needs to use the verb; program.InjectFaults if not set
+	effectiveOn  faultPrecondition    // menus offer the fault only for targets in this state
+	destroysData bool                 // nothing can undo the fault, so experiments on real clusters refuse it
 
 	// flags declares the flags of the verb, and validate checks them after parsing. Both are optional.
 	flags    func(*pflag.FlagSet, *faultOptions)
@@ -68,6 +73,16 @@ const (
 	preferImpairedVictims                                // target the remembered machines, preferring impaired ones
 )
 
+// faultPrecondition is the state in which a machine must be for a fault to have an effect on it.
+type faultPrecondition int
+
+const (
+	runningMachine    faultPrecondition = iota // the machine is powered on
+	poweredOffMachine                          // the machine has no power
+	impairedMachine                            // the machine already has a fault, such as a slow disk
+	anyMachine                                 // the state does not matter
+)
+
 // faultTarget is a resolved target. The fault's faultTargetSyntax determines which fields are set.
 type faultTarget struct {
 	machine   string
@@ -98,6 +113,7 @@ var faultKinds = []faultKind{
 		usage:          "fault crash TARGET...",
 		help:           "cut the power; data not yet on disk is lost",
 		victimTracking: trackVictimUntilPoweredOn,
+		capability:     program.SwitchPower,
 		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.Crash(t.machine) },
 	},
 	{
@@ -105,6 +121,8 @@ var faultKinds = []faultKind{
 		usage:          "fault start TARGET...",
 		help:           "power the machine back on",
 		victimTracking: preferCrashedVictims,
+		capability:     program.SwitchPower,
+		effectiveOn:    poweredOffMachine,
 		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.PowerOn(t.machine) },
 	},
 	{
@@ -112,6 +130,7 @@ var faultKinds = []faultKind{
 		usage:          "fault reboot TARGET... [--for 90s]",
 		help:           "shut down cleanly, then start again",
 		victimTracking: victimNotTracked,
+		capability:     program.SwitchPower,
 		flags: func(flags *pflag.FlagSet, o *faultOptions) {
 			flags.DurationVar(&o.duration, "for", defaultRebootTime, "")
 		},
@@ -238,6 +257,8 @@ var faultKinds = []faultKind{
 		usage:          "fault lose-disk TARGET...",
 		help:           "erase the disk",
 		victimTracking: preferCrashedVictims,
+		effectiveOn:    anyMachine,
+		destroysData:   true,
 		inject:         func(f Faults, t faultTarget, _ faultOptions) error { return f.LoseDisk(t.machine) },
 	},
 	{
@@ -246,6 +267,7 @@ var faultKinds = []faultKind{
 		help:           "damage the member's database file",
 		targetSyntax:   targetEtcdMembers,
 		victimTracking: victimNotTracked,
+		destroysData:   true,
 		inject: func(f Faults, t faultTarget, _ faultOptions) error {
 			return f.Inject(t.machine, hardware.FaultInjection{
 				Reason:  "DatabaseCorrupted",
@@ -268,6 +290,7 @@ var faultKinds = []faultKind{
 		targetSyntax:         targetOptionalMachines,
 		canTargetWorkstation: true,
 		victimTracking:       preferImpairedVictims,
+		effectiveOn:          impairedMachine,
 		inject:               func(f Faults, t faultTarget, _ faultOptions) error { return f.Heal(t.machines) },
 	},
 }

@@ -89,7 +89,7 @@ func (w *scriptWriter) checkReproducible(r *RecordedRun) {
 			w.reportUnsupported(c.step, "%s is not a valid fault", c.text)
 		case c.machine != spec.AdminMachineName:
 			w.reportUnsupported(c.step, "a fault can only be typed on admin, not on %s", c.machine)
-		case f.Verb == "lose-disk" || f.Verb == "corrupt":
+		case f.DestroysData:
 			w.reportUnsupported(c.step, "fault %s destroys data, and no cleanup could undo that", f.Verb)
 		case !strings.Contains(scriptTemplate, "\n  "+f.Verb+")"): // the script has one case for each verb that it supports
 			w.reportUnsupported(c.step, "fault %s is not supported on real clusters", f.Verb)
