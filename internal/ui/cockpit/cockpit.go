@@ -5,7 +5,7 @@
 //
 //   - frame.go and frame_*.go build an immutable snapshot of the cluster at one time.
 //   - overview.go draws a frame on a canvas: the rows on top, and the forecast (NEXT) and timeline below. views.go and
-//     menu.go supply pages, which cover the overview.
+//     menu.go supply pages, which cover the overview. menu_items.go decides which commands the menus offer.
 //   - screen.go displays a canvas on the terminal and reads input. No other file depends on the terminal.
 //
 // All state is in Cockpit. The arrow keys move within a list of rows, pods or page lines. keys.go maps keys to actions.

@@ -139,9 +139,12 @@ func (c *Cockpit) renderPageTemplate(f *clusterFrame, name, about string, width 
 		return drillTaskLines(d, width)
 	}
 	up, all := f.stateHistory.CountEtcdVoters(&f.etcd)
-	return parseViewMarkup(f.renderTemplate(name, templateData{"Run": f.runSoFar, "At": f.viewTime, "Next": f.upcomingEvents, "Named": about, "Session": c.session,
-		"Asks": c.quizSpoilerCutoff() != timeNever, "Etcd": f.etcd, "Up": up, "All": all, "Needed": story.QuorumSize(all),
-		"Spare": up - story.QuorumSize(all)}), width)
+	data := templateData{
+		"Run": f.runSoFar, "At": f.viewTime, "Next": f.upcomingEvents, "Session": c.session, "Asks": c.quizSpoilerCutoff() != timeNever,
+		"Named": about, "Probes": f.probesNamed(about),
+		"Etcd": f.etcd, "Up": up, "All": all, "Needed": story.QuorumSize(all), "Spare": up - story.QuorumSize(all),
+	}
+	return parseViewMarkup(f.renderTemplate(name, data), width)
 }
 
 var cellSeparator = regexp.MustCompile(` *\| *`)
