@@ -151,7 +151,7 @@ var templateFS embed.FS // read-only
 var TemplateFuncs = template.FuncMap{
 	"amount": MetricValue.Text, "differs": (*MetricPair).Differs, "evidence": (*runner.ExpectationResult).Evidence,
 	"enough": Quorum.MinSizeWithSameTolerance, "figure": Statistic.Text, "first": (*RunComparison).First, "held": (*RunRecord).Held,
-	"ofTraffic": Statistic.IsMeasurement, "seconds": time.Duration.Seconds,
+	"seconds":  time.Duration.Seconds,
 	"silences": (*RunRecord).ProbeGaps, "totals": (*RunRecord).TrafficSummary,
 	"verdict": Statistic.Verdict, "word": (*RunRecord).Word, "took": FormatLatencies,
 	"lines": (*BaselineDiff).Lines, "notice": formatNotice, "noticesOf": NoticesOf,
@@ -181,10 +181,15 @@ func (s Style) render(w io.Writer, name string, data any) {
 			return filter(runs, func(r *RunRecord) bool { return !r.Passed })
 		},
 		"painted": func(l Line) string { return s.Colorize(l.Tone, l.Text) },
+		"strongIf": func(emphasize bool, text string) string {
+			if emphasize {
+				return s.Colorize(ToneStrong, text)
+			}
+			return text
+		},
 	}
 	tones := map[string]TextTone{"plain": TonePlain, "loss": ToneFailure, "repair": ToneRecovery, "explain": ToneDetail, "act": ToneAction,
 		"strong": ToneStrong}
-	words["paint"] = func(tone, text string) string { return s.Colorize(tones[tone], text) }
 	maps.Copy(words, TemplateFuncs)
 	for name, tone := range tones { // any order: each tone defines its own function
 		words[name] = func(text string) string { return s.Colorize(tone, text) }
@@ -201,14 +206,18 @@ func (s Style) render(w io.Writer, name string, data any) {
 // WriteSeedStatistics writes a summary of several runs of a scenario and the variation between them.
 func WriteSeedStatistics(w io.Writer, runs []*RunRecord, wall time.Duration, style Style) {
 	figures := StatisticsAcrossSeeds(runs)
+	checks := filter(figures, func(f Statistic) bool { return !f.IsMeasurement() })
+	measurements := filter(figures, Statistic.IsMeasurement)
 	if runs[0].Unjudged { // without expectations, show the metrics instead
-		figures = append(runMetricStatistics(runs), filter(figures, Statistic.IsMeasurement)...)
+		checks = nil
+		measurements = append(runMetricStatistics(runs), measurements...)
 	}
 	style.render(w, "spread", struct {
-		Runs    []*RunRecord
-		Figures []Statistic
-		Wall    time.Duration
-	}{runs, figures, wall})
+		Runs         []*RunRecord
+		Checks       []Statistic // expectations and steps
+		Measurements []Statistic
+		Wall         time.Duration
+	}{runs, checks, measurements, wall})
 }
 
 // runMetricStatistics returns statistics for each time, duration and count that all of the runs have.
