@@ -149,8 +149,39 @@ func (c *classReport) writeTable(s *cli.Streams) error {
 	if s.OutIsTerminal {
 		page.Width = s.Style("never").Width
 	}
-	return page.Render(tableTemplate, template.FuncMap{"clock": story.FormatClock, "judged": (*submission).EntriesForLMS,
-		"length": (*submission).VirtualDuration}, c)
+	return page.Render(tableTemplate, template.FuncMap{"clock": story.FormatClock, "length": (*submission).VirtualDuration,
+		"shortfall": (*submission).describeShortfall, "hasNotes": (*classReport).hasNotes}, c)
+}
+
+// hasNotes reports whether any submission has a remark for the instructor.
+func (c *classReport) hasNotes() bool {
+	return slices.ContainsFunc(c.Students, func(h *submission) bool { return len(h.Notes) > 0 })
+}
+
+// describeShortfall says what cost the student points: why the session was not graded, or else each entry that did not hold
+// and what was observed instead. It returns "" if everything held.
+func (h *submission) describeShortfall() string {
+	if h.Error != "" {
+		return "not graded: " + h.Error
+	}
+	if !h.Examined {
+		return "not examined: " + h.Reason
+	}
+	var failed []string
+	for _, e := range h.gradeEntries() {
+		if e.Held {
+			continue
+		}
+		text := e.Name
+		if e.Fatal {
+			text += " (fatal)"
+		}
+		if e.Saw != "" {
+			text += ": " + e.Saw
+		}
+		failed = append(failed, text)
+	}
+	return strings.Join(failed, "; ")
 }
 
 // writeCSV writes a row for each student, with a column for each grade and harm entry.
