@@ -1,6 +1,7 @@
 package studies
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -179,6 +180,24 @@ func (o *CheckOptions) writeResults(s *cli.Streams, all []*checkResult) error {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return nil
+}
+
+// withoutRepeatedAdvice returns a copy of the findings in which a Fix or See is empty if it repeats the last one shown.
+func withoutRepeatedAdvice(findings []proof.Finding) []proof.Finding {
+	var shown []proof.Finding
+	var lastFix, lastSee string
+	for _, f := range findings {
+		if f.Fix == lastFix {
+			f.Fix = ""
+		}
+		if f.See == lastSee {
+			f.See = ""
+		}
+		lastFix = cmp.Or(f.Fix, lastFix)
+		lastSee = cmp.Or(f.See, lastSee)
+		shown = append(shown, f)
+	}
+	return shown
 }
 
 // seedsToCheck returns count consecutive seeds, followed by the seeds that select the remaining values of the scenario's "vary" section.

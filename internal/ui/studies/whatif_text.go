@@ -22,8 +22,8 @@ import (
 // templateFuncs holds the functions available to all report templates.
 var templateFuncs = template.FuncMap{"count": story.FormatCountWithNoun, "span": formatSeconds, "short": whatif.WorkloadLabel, "node": shortenNodeName, "exposed": formatWorkloadsAtRisk,
 	"some": layout.JoinTruncatedList, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.ShellQuote, "whole": layout.WithNonBreakingSpaces,
-	"notice": runner.Notice.String,
-	"hit":    formatDegradedWorkloads, "seconds": time.Duration.Seconds, "called": (*whatif.DisruptionResult).Name, "trim": strings.TrimPrefix,
+	"notice": runner.Notice.String, "withoutRepeatedAdvice": withoutRepeatedAdvice,
+	"hit": formatDegradedWorkloads, "seconds": time.Duration.Seconds, "called": (*whatif.DisruptionResult).Name, "trim": strings.TrimPrefix,
 	"away": func(all []whatif.DegradedWorkload) int { // counts the workloads that never fully recover
 		return len(slices.DeleteFunc(slices.Clone(all), func(w whatif.DegradedWorkload) bool { return w.Recovers }))
 	}}
