@@ -24,6 +24,8 @@ type Options struct {
 	RequireAll bool
 	// Skipped lists the cases that are not in the report because they cannot harm the changed cluster.
 	Skipped []whatif.Disruption
+	// OnlyForRequirements lists the cases of the report that were simulated only for --require. They cause no findings.
+	OnlyForRequirements []*whatif.DisruptionResult
 	// RunWithoutLoss is the command that shows the cluster without any loss.
 	RunWithoutLoss string
 
@@ -62,8 +64,9 @@ func newVariant(cluster Cluster) *variant {
 type checker struct {
 	Options
 	manifests *manifests
-	report    *whatif.Report      // of the changed cluster
-	cases     []whatif.Disruption // the cases of the report, and the skipped ones
+	report    *whatif.Report             // of the changed cluster
+	compared  []*whatif.DisruptionResult // the cases of the report that can cause findings
+	cases     []whatif.Disruption        // the compared cases, and the skipped ones
 
 	changed, original *variant
 	// before holds the versions of the cluster without the change. A weakness that any of them has is not blamed on the change. The
@@ -98,7 +101,8 @@ func Weaknesses(cluster *scenario.Copy, report *whatif.Report, o Options) *Resul
 func newChecker(cluster *scenario.Copy, report *whatif.Report, o Options) *checker {
 	c := &checker{Options: o, manifests: newManifests(cluster), report: report, changed: newVariant(Examined(cluster))}
 	c.changed.baseline = &report.Baseline
-	for _, result := range report.Cases {
+	c.compared = filter(report.Cases, func(result *whatif.DisruptionResult) bool { return !slices.Contains(o.OnlyForRequirements, result) })
+	for _, result := range c.compared {
 		c.cases = append(c.cases, disruptionOf(result))
 	}
 	c.cases = append(c.cases, o.Skipped...)
@@ -221,7 +225,7 @@ func exposuresIn(cases []whatif.Disruption, variants ...*variant) exposures {
 
 // regressions returns the regressions that the runs so far have not ruled out.
 func (c *checker) regressions() []regression {
-	all := regressions(exposuresIn(c.cases, c.before...), exposuresOf(c.report.Cases))
+	all := regressions(exposuresIn(c.cases, c.before...), exposuresOf(c.compared))
 	return filter(all, func(r regression) bool {
 		// A workload that did not run before the change cannot have a worse outage now.
 		return r.rule == BlockedDrain || !c.wasNotExamined(r.workload)

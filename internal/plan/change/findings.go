@@ -220,7 +220,7 @@ func (c *checker) blame(workload string, worseNeeds []string, why string) culpri
 // without the change.
 func (c *checker) improvementNote() []string {
 	var better []string
-	for _, r := range regressions(exposuresOf(c.report.Cases), exposuresIn(c.cases, c.before...)) {
+	for _, r := range regressions(exposuresOf(c.compared), exposuresIn(c.cases, c.before...)) {
 		if r.rule != LongerOutage && c.report.Find(r.workload) != nil && c.manifests.touches(r.workload) {
 			better = appendMissing(better, whatif.WorkloadLabel(r.workload))
 		}

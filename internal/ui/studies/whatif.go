@@ -303,7 +303,7 @@ func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.Copy) (list 
 		return list, left, nil
 	}
 	if o.reportsFindings() {
-		return singleDisruptions(original, c)
+		return o.disruptionsForFindings(original, c)
 	}
 	return whatif.Disruptions(c)
 }

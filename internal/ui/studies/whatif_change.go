@@ -67,9 +67,9 @@ func (o *WhatifOptions) applyChange(c *scenario.Copy) (*scenario.Copy, error) {
 	return c.WithChange(files)
 }
 
-// singleDisruptions returns the losses and drains of single nodes and zones that are worth simulating in the original or
-// the changed cluster. left is the number of nodes of the changed cluster that are not tried.
-func singleDisruptions(original, changed *scenario.Copy) (all []whatif.Disruption, left int, err error) {
+// disruptionsForFindings returns the losses and drains that are worth simulating in the original or the changed cluster. It leaves
+// out pairs of nodes unless --require needs them. left is the number of nodes of the changed cluster that are not tried.
+func (o *WhatifOptions) disruptionsForFindings(original, changed *scenario.Copy) (all []whatif.Disruption, left int, err error) {
 	relevant, left, err := whatif.Disruptions(changed)
 	if err != nil {
 		return nil, 0, err
@@ -82,11 +82,17 @@ func singleDisruptions(original, changed *scenario.Copy) (all []whatif.Disruptio
 		relevant = append(relevant, before...)
 	}
 	for _, e := range relevant {
-		if !strings.Contains(e.Target, ",") && !slices.Contains(all, e) {
+		if (len(o.Require) > 0 || o.canBeFinding(e.Target)) && !slices.Contains(all, e) {
 			all = append(all, e)
 		}
 	}
 	return all, left, nil
+}
+
+// canBeFinding reports whether an outage after the loss of a target is a finding. The loss of several nodes at once is one only if
+// --lose names it.
+func (o *WhatifOptions) canBeFinding(target string) bool {
+	return !strings.Contains(target, ",") || slices.Contains(o.Lose, target)
 }
 
 // withoutHarmlessCases splits the losses and drains into those to simulate and those to skip, because they cannot reveal a
@@ -121,6 +127,11 @@ func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.C
 		RequireAll:     len(o.Require) > 0,
 		RunWithoutLoss: whatifCommand(changed, files, whatif.Disruption{AddNodes: added}, DefaultObservationTime),
 		Simulator:      runs,
+	}
+	for _, c := range report.Cases {
+		if !o.canBeFinding(c.Lost) {
+			options.OnlyForRequirements = append(options.OnlyForRequirements, c)
+		}
 	}
 	if len(o.Change) == 0 {
 		return change.Weaknesses(changed, report, options), nil
