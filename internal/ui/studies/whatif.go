@@ -141,12 +141,12 @@ func baselineError(err error) error {
 func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Baseline, files []string,
 	events []whatif.Disruption) (*whatif.Report, error) {
 	d := c.Dump
-	enlarged, err := d.WithAddedNodes(strings.Join(o.Add, ","))
+	enlarged, err := o.withAddedNodes(c)
 	if err != nil {
 		return nil, err
 	}
 	report := &whatif.Report{Baseline: *b, Automation: append([]string{}, d.Automation...), FailedRequirements: []whatif.FailedRequirement{},
-		Objects: d.Objects, Nodes: d.Nodes(), AddedNodes: enlarged.Nodes() - d.Nodes()}
+		Objects: d.Objects, Nodes: d.Nodes(), AddedNodes: enlarged.Dump.Nodes() - d.Nodes()}
 	report.Cases, err = o.runDisruptions(runs, c, b, files, events)
 	if err != nil {
 		return nil, err
@@ -272,7 +272,11 @@ func (o *WhatifOptions) readCopy() (*scenario.Copy, error) {
 // disruptionsToSimulate returns the losses and drains to simulate: those that the user names, or else all relevant ones. left is the
 // number of nodes that are skipped. original is the cluster c without --change.
 func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.Copy) (list []whatif.Disruption, left int, err error) {
-	d := c.Dump
+	enlarged, err := o.withAddedNodes(c)
+	if err != nil {
+		return nil, 0, err
+	}
+	d := enlarged.Dump
 	for _, word := range o.Lose {
 		list = append(list, whatif.Disruption{Action: "lose", Target: word})
 	}
@@ -291,10 +295,6 @@ func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.Copy) (list 
 			return nil, 0, fmt.Errorf("--%s: %v", e.Action, err)
 		}
 	}
-	_, err = d.WithAddedNodes(strings.Join(o.Add, ","))
-	if err != nil {
-		return nil, 0, fmt.Errorf("--add: %v", err)
-	}
 	switch {
 	case list != nil:
 		return list, 0, nil
@@ -305,7 +305,28 @@ func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.Copy) (list 
 	if o.reportsFindings() {
 		return o.disruptionsForFindings(original, c)
 	}
-	return whatif.Disruptions(c)
+	return o.relevantDisruptions(c)
+}
+
+// withAddedNodes returns a cluster together with the nodes of --add. It serves to choose and count nodes. Simulations take the cluster
+// as it was read, and get the added nodes as a parameter.
+func (o *WhatifOptions) withAddedNodes(c *scenario.Copy) (*scenario.Copy, error) {
+	d, err := c.Dump.WithAddedNodes(strings.Join(o.Add, ","))
+	if err != nil {
+		return nil, fmt.Errorf("--add: %w", err)
+	}
+	enlarged := *c
+	enlarged.Dump = d
+	return &enlarged, nil
+}
+
+// relevantDisruptions returns whatif.Disruptions of a cluster with the nodes of --add, which can host pods like any other.
+func (o *WhatifOptions) relevantDisruptions(c *scenario.Copy) (all []whatif.Disruption, left int, err error) {
+	enlarged, err := o.withAddedNodes(c)
+	if err != nil {
+		return nil, 0, err
+	}
+	return whatif.Disruptions(enlarged)
 }
 
 // runDisruptions simulates each loss or drain in a separate run, and returns the results, worst first. With --shard, it
@@ -314,7 +335,11 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy,
 	events []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
 	measured := o.Lose
 	if measured == nil {
-		measured = whatif.WorstCaseFailureTargets(cluster.Dump)
+		enlarged, err := o.withAddedNodes(cluster)
+		if err != nil {
+			return nil, err
+		}
+		measured = whatif.WorstCaseFailureTargets(enlarged.Dump)
 	}
 	needsCapacity := func(e whatif.Disruption) bool {
 		return e.Action == "lose" && slices.Contains(measured, e.Target) && o.measuresCapacity()

@@ -70,12 +70,12 @@ func (o *WhatifOptions) applyChange(c *scenario.Copy) (*scenario.Copy, error) {
 // disruptionsForFindings returns the losses and drains that are worth simulating in the original or the changed cluster. It leaves
 // out pairs of nodes unless --require needs them. left is the number of nodes of the changed cluster that are not tried.
 func (o *WhatifOptions) disruptionsForFindings(original, changed *scenario.Copy) (all []whatif.Disruption, left int, err error) {
-	relevant, left, err := whatif.Disruptions(changed)
+	relevant, left, err := o.relevantDisruptions(changed)
 	if err != nil {
 		return nil, 0, err
 	}
 	if original != changed {
-		before, _, err := whatif.Disruptions(original)
+		before, _, err := o.relevantDisruptions(original)
 		if err != nil {
 			return nil, 0, err
 		}
