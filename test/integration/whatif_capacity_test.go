@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/plan/whatif"
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/dump"
 	"ksim/internal/thorough"
 )
@@ -190,4 +191,26 @@ func TestWorstCaseFailureTargets(t *testing.T) {
 	assert.Equal(t, []string{"node/a2", "node/a3"}, whatif.WorstCaseFailureTargets(o.parse(t)))
 	o.addNodes("b1", "", "")
 	assert.Equal(t, []string{"zone/a", "zone/b"}, whatif.WorstCaseFailureTargets(o.parse(t)))
+}
+
+// measureLoss measures the capacity of a copy after a loss that is observed for ten seconds.
+func measureLoss(t *testing.T, c *scenario.Copy, target string) *whatif.Capacity {
+	t.Helper()
+	const observeFor = 10 * time.Second
+	b, err := whatif.RunBaseline(c, "", observeFor, nil)
+	require.NoError(t, err)
+	require.Empty(t, b.NotExamined)
+	result, err := whatif.MeasureCapacity(c, b, whatif.Disruption{Action: "lose", Target: target}, observeFor, nil)
+	require.NoError(t, err)
+	return result.Capacity
+}
+
+// TestCapacityCoversTheWorstPlacementOfEachWorkload uses two workloads of which only one fits on the node that fails. The Deployment
+// gets there first, and is replaced without trouble.
+func TestCapacityCoversTheWorstPlacementOfEachWorkload(t *testing.T) {
+	db := strings.Replace(deploymentManifest("db", 1, "20", ""), "Deployment", "StatefulSet", 1)
+	k := measureLoss(t, copyOfText(t, "3x1", deploymentManifest("app", 1, "20", "")+db), "zone/a")
+	assert.False(t, k.AllPodsFit)
+	require.Len(t, k.Obstacles, 1)
+	assert.Equal(t, "statefulset/default/db", k.Obstacles[0].Workload)
 }

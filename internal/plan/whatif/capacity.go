@@ -12,6 +12,7 @@ import (
 )
 
 // Capacity reports whether the nodes that survive a loss can run all pods and, if not, how many more nodes are needed.
+// If the loss has a Rerun, each figure is the worst of all runs, and the lists hold the entries of all runs.
 type Capacity struct {
 	AllPodsFit        bool            `json:"fits"` // true if every lost pod runs again without additional nodes
 	CPU               ResourceUsage   `json:"cpu"`  // measured in cores
@@ -106,10 +107,8 @@ func MeasureCapacity(cluster *scenario.Copy, b *Baseline, e Disruption, observeF
 	if err != nil {
 		return nil, err
 	}
-	if err := e.rerunCrowdedOut(cluster, b, c, observeFor, progress); err != nil {
-		return nil, err
-	}
 	s.results[""] = first
+	runsWithoutAddedNodes := s.runs
 	nodes, least, err := s.findMinimalNodes()
 	if err != nil {
 		return nil, err
@@ -122,7 +121,7 @@ func MeasureCapacity(cluster *scenario.Copy, b *Baseline, e Disruption, observeF
 	k.ExtraNodesNeeded = len(nodes)
 	k.NodesToAdd = add
 	k.NodesToAddAreMinimal = least
-	k.Runs = len(s.results) - 1
+	k.Runs = s.runs - runsWithoutAddedNodes
 	k.StuckPods = last.StuckPods
 	k.Obstacles = last.Obstacles
 	k.Budgets = last.Budgets
@@ -141,16 +140,35 @@ type capacitySearch struct {
 	observationDuration time.Duration
 	progress            func(time.Duration) bool
 	results             map[string]*capacityResult // keyed by the formatted list of added nodes
+	runs                int                        // number of simulations so far
 }
 
-// maxCapacitySearchRuns limits the number of runs in a capacity search. A heuristic: several times what a cluster with a few
-// node pools needs.
+// maxCapacitySearchRuns limits the number of runs in a capacity search, not counting any Rerun. A heuristic: several times what a
+// cluster with a few node pools needs.
 const maxCapacitySearchRuns = 30
 
-// simulate runs the loss with the given additional nodes until the cluster has settled.
+// simulate runs the loss with the given additional nodes until each workload has had its worst placement, and returns the worst outcome.
 func (s *capacitySearch) simulate(nodes []extraNode) (*DisruptionResult, *capacityResult, error) {
 	e := s.disruption
 	e.AddNodes = FormatNodeAdditions(e.AddNodes, groupNodeAdditions(nodes))
+	c, worst, err := s.simulateOnce(e, nodes)
+	if err != nil {
+		return nil, nil, err
+	}
+	err = e.rerunCrowdedOut(c, func(e Disruption) (*DisruptionResult, error) {
+		again, capacity, err := s.simulateOnce(e, nodes)
+		if err != nil {
+			return nil, err
+		}
+		worst.merge(capacity)
+		return again, nil
+	})
+	return c, worst, err
+}
+
+// simulateOnce runs a loss until the cluster has settled. nodes are those of e.AddNodes that the search has added.
+func (s *capacitySearch) simulateOnce(e Disruption, nodes []extraNode) (*DisruptionResult, *capacityResult, error) {
+	s.runs++
 	d := s.copy.Dump
 	duration := min(s.observationDuration+maxSettleTime(d.Nodes(), maxTolerationSeconds), scenario.MaxDuration-time.Hour)
 	t, err := e.runUntilStart(s.copy, s.baseline, duration, s.progress)

@@ -55,6 +55,50 @@ func newCapacityResult(t *Tracker, d *dump.Dump, e Disruption) *capacityResult {
 		Budgets: []BlockingPDB{}}}
 }
 
+// merge adds the findings of another run of the same loss, in which the pods were placed differently. The two placements exclude each
+// other, so the numbers are not added up; the greater one counts.
+func (a *capacityResult) merge(other *capacityResult) {
+	a.PreemptedPods = max(a.PreemptedPods, other.PreemptedPods)
+	a.NoRoom = max(a.NoRoom, other.NoRoom)
+	a.StuckPods = max(a.StuckPods, other.StuckPods)
+	a.SecondsUntilStable = max(a.SecondsUntilStable, other.SecondsUntilStable)
+	a.CPU.RequestedByStuckPods = max(a.CPU.RequestedByStuckPods, other.CPU.RequestedByStuckPods)
+	a.Memory.RequestedByStuckPods = max(a.Memory.RequestedByStuckPods, other.Memory.RequestedByStuckPods)
+	a.Pods.RequestedByStuckPods = max(a.Pods.RequestedByStuckPods, other.Pods.RequestedByStuckPods)
+	a.NoRoomReasons = mergeObstacles(a.NoRoomReasons, other.NoRoomReasons)
+	a.Obstacles = mergeObstacles(a.Obstacles, other.Obstacles)
+	for _, budget := range other.Budgets {
+		if !slices.ContainsFunc(a.Budgets, func(known BlockingPDB) bool { return known.Name == budget.Name }) {
+			a.Budgets = append(a.Budgets, budget)
+		}
+	}
+	if len(other.neededNodes) > len(a.neededNodes) {
+		a.neededNodes = other.neededNodes
+	}
+}
+
+// mergeObstacles returns the entries of both lists. Of two with the same rule and workload, it keeps the one with more pods.
+func mergeObstacles[T SchedulingObstacle | NoRoomReason](all, others []T) []T {
+	for _, entry := range others {
+		switch i := indexOfObstacle(all, entry); {
+		case i < 0:
+			all = append(all, entry)
+		case SchedulingObstacle(entry).Pods > SchedulingObstacle(all[i]).Pods:
+			all[i] = entry
+		}
+	}
+	return all
+}
+
+// indexOfObstacle returns the index of the entry with the same rule and workload as the given one, or -1 if there is none.
+func indexOfObstacle[T SchedulingObstacle | NoRoomReason](all []T, entry T) int {
+	wanted := SchedulingObstacle(entry)
+	return slices.IndexFunc(all, func(other T) bool {
+		existing := SchedulingObstacle(other)
+		return existing.Rule == wanted.Rule && existing.Workload == wanted.Workload
+	})
+}
+
 // livePods returns the pods that are not in a terminal phase.
 func (t *Tracker) livePods() []*corev1.Pod {
 	return slices.DeleteFunc(listObjects[*corev1.Pod](t.clusterState, api.Pods), hasEnded)
@@ -234,15 +278,14 @@ func (s *nodeLossRun) nodeTaintsTolerated(node *corev1.Node) bool {
 // addObstacle appends an obstacle to a list, or adds its pod count to the existing entry with the same rule and
 // workload.
 func addObstacle[T SchedulingObstacle | NoRoomReason](all *[]T, entry T) {
-	added := SchedulingObstacle(entry)
-	for i := range *all {
-		if existing := SchedulingObstacle((*all)[i]); existing.Rule == added.Rule && existing.Workload == added.Workload {
-			existing.Pods += added.Pods
-			(*all)[i] = T(existing)
-			return
-		}
+	i := indexOfObstacle(*all, entry)
+	if i < 0 {
+		*all = append(*all, entry)
+		return
 	}
-	*all = append(*all, entry)
+	existing := SchedulingObstacle((*all)[i])
+	existing.Pods += SchedulingObstacle(entry).Pods
+	(*all)[i] = T(existing)
 }
 
 // obstacleForPod returns a SchedulingObstacle for a single pod. The pod may be a Job's, which also needs capacity.

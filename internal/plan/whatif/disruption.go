@@ -129,11 +129,12 @@ type Disruption struct {
 // Simulate applies a disruption to a copy of the cluster and observes it for the given duration. progress is passed on
 // as runner.Options.Progress. An error means that the simulation could not be run.
 func Simulate(c *scenario.Copy, b *Baseline, e Disruption, observeFor time.Duration, progress func(time.Duration) bool) (*DisruptionResult, error) {
-	result, err := e.simulateOnce(c, b, observeFor, progress)
+	simulate := func(e Disruption) (*DisruptionResult, error) { return e.simulateOnce(c, b, observeFor, progress) }
+	result, err := simulate(e)
 	if err != nil {
 		return nil, err
 	}
-	return result, e.rerunCrowdedOut(c, b, result, observeFor, progress)
+	return result, e.rerunCrowdedOut(result, simulate)
 }
 
 // simulateOnce simulates a disruption a single time, without any Rerun.

@@ -3,7 +3,6 @@ package whatif
 import (
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -60,12 +59,12 @@ func (t *Tracker) findCrowdedOut() []crowdedOutController {
 }
 
 // rerunCrowdedOut repeats a disruption until each workload has had its worst placement, and merges the outcomes into result.
-func (e Disruption) rerunCrowdedOut(c *scenario.Copy, b *Baseline, result *DisruptionResult, observeFor time.Duration,
-	progress func(time.Duration) bool) error {
+// simulate performs one run.
+func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disruption) (*DisruptionResult, error)) error {
 	waiting := result.crowdedOut
 	for batch := waiting; len(batch) > 0; {
 		e.PlaceOnly = joinControllerNames(batch)
-		again, err := e.simulateOnce(c, b, observeFor, progress)
+		again, err := simulate(e)
 		if err != nil {
 			return err
 		}

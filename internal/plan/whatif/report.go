@@ -71,6 +71,7 @@ func (c *DisruptionResult) IfOutagesNeverEnd() *DisruptionResult {
 func (k *Capacity) without(workloads []string) *Capacity {
 	rest := *k
 	rest.NoRoomReasons, rest.NoRoom = obstaclesWithout(k.NoRoomReasons, workloads)
+	rest.NoRoom = min(rest.NoRoom, k.NoRoom) // the reasons can come from several runs
 	rest.Obstacles, rest.StuckPods = obstaclesWithout(k.Obstacles, workloads)
 	rest.StuckPods = min(rest.StuckPods, k.StuckPods) // a pod can have two obstacles
 	rest.AllPodsFit = rest.NoRoom+rest.StuckPods == 0
