@@ -214,3 +214,22 @@ func TestCapacityCoversTheWorstPlacementOfEachWorkload(t *testing.T) {
 	require.Len(t, k.Obstacles, 1)
 	assert.Equal(t, "statefulset/default/db", k.Obstacles[0].Workload)
 }
+
+// TestQuotaBlocksTheReplacementsOfEveryController uses a quota that still counts the pods on the lost node.
+func TestQuotaBlocksTheReplacementsOfEveryController(t *testing.T) {
+	k := measureLoss(t, copyOfText(t, "2x1", `
+{apiVersion: v1, kind: ResourceQuota, metadata: {name: two}, spec: {hard: {count/pods: "2"}}}
+---
+{apiVersion: v1, kind: ReplicationController, metadata: {name: web}, spec: {selector: {app: web},
+  template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, image: nginx}]}}}}
+---
+{apiVersion: batch/v1, kind: Job, metadata: {name: report}, spec: {template: {spec: {restartPolicy: Never,
+  containers: [{name: c, image: busybox, command: [sleep, "86400"]}]}}}}
+`), "zone/a")
+	rules := map[string]whatif.Rule{}
+	for _, obstacle := range k.Obstacles {
+		rules[obstacle.Workload] = obstacle.Rule
+	}
+	assert.Equal(t, map[string]whatif.Rule{"replicationcontroller/default/web": "quota", "job/default/report": "quota"}, rules)
+	assert.False(t, k.AllPodsFit)
+}

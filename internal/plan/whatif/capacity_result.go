@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -36,7 +35,7 @@ type nodeLossRun struct {
 	schedulerFeatures          *fwk.Features
 	nodes                      []*corev1.Node
 	pods                       []*corev1.Pod
-	failedPodCreatesBeforeLoss map[types.UID]int  // number of pods that each ReplicaSet had failed to create before the loss
+	failedPodCreatesBeforeLoss map[types.UID]int  // number of pods that each controller had failed to create before the loss
 	pdbsBlockedBeforeLoss      map[types.UID]bool // whether each PodDisruptionBudget already allowed no eviction before the loss
 }
 
@@ -45,8 +44,8 @@ func newCapacityResult(t *Tracker, d *dump.Dump, e Disruption) *capacityResult {
 	s := &nodeLossRun{Tracker: t, dump: d, disruption: e, schedulerFeatures: fwk.FeaturesOf(d.Release()), pods: t.livePods(),
 		nodes: listObjects[*corev1.Node](t.clusterState, api.Nodes), failedPodCreatesBeforeLoss: map[types.UID]int{},
 		pdbsBlockedBeforeLoss: map[types.UID]bool{}}
-	for _, set := range listObjects[*appsv1.ReplicaSet](t.clusterState, api.ReplicaSets) {
-		s.failedPodCreatesBeforeLoss[set.UID], _ = rejectedReplicas(set)
+	for _, r := range listRejectedPods(t.clusterState) {
+		s.failedPodCreatesBeforeLoss[r.controller] = r.count
 	}
 	for _, budget := range listObjects[*policyv1.PodDisruptionBudget](t.clusterState, api.PodDisruptionBudgets) {
 		s.pdbsBlockedBeforeLoss[budget.UID] = budget.Status.DisruptionsAllowed == 0
@@ -112,16 +111,6 @@ func ownedBy(pod *corev1.Pod, kinds ...string) bool {
 
 // isPerNodePod reports whether a pod is a DaemonSet or mirror pod, which exists only as long as its node does.
 func isPerNodePod(pod *corev1.Pod) bool { return ownedBy(pod, "DaemonSet", "Node") }
-
-// rejectedReplicas returns how many pods of a ReplicaSet the API server refuses to create, and the error message.
-func rejectedReplicas(set *appsv1.ReplicaSet) (int, string) {
-	for _, c := range set.Status.Conditions {
-		if c.Type == appsv1.ReplicaSetReplicaFailure && c.Status == corev1.ConditionTrue && set.Spec.Replicas != nil {
-			return int(*set.Spec.Replicas - set.Status.Replicas), c.Message
-		}
-	}
-	return 0, ""
-}
 
 // maxTolerationSeconds is the longest toleration for which the analysis still waits for a pod on a lost node to be
 // replaced. A heuristic: a pod that stays for more than an hour is meant to wait for its node.
@@ -211,11 +200,11 @@ func (s *nodeLossRun) countUnsettledPods() (n unsettledPods) {
 			n.starting++
 		}
 	}
-	for _, set := range listObjects[*appsv1.ReplicaSet](s.clusterState, api.ReplicaSets) {
+	for _, r := range s.podsRejectedSinceLoss() {
 		// Terminating pods stop counting against a quota after their grace period. Only a count/pods quota counts them
 		// indefinitely.
-		if missing, why := rejectedReplicas(set); !strings.Contains(why, "requested: count/pods") {
-			n.awaitingReplacement += max(missing-s.failedPodCreatesBeforeLoss[set.UID], 0)
+		if !strings.Contains(r.why, "requested: count/pods") {
+			n.awaitingReplacement += r.count
 		}
 	}
 	return n
@@ -380,21 +369,27 @@ func (a *capacityResult) findMissingPods() {
 	}
 }
 
-// findRejectedPods counts the ReplicaSet pods that the API server refuses to create, for example because of a quota.
+// findRejectedPods counts the pods that the API server has refused to create since the loss, for example because of a quota.
 func (a *capacityResult) findRejectedPods() {
-	for _, set := range listObjects[*appsv1.ReplicaSet](a.clusterState, api.ReplicaSets) {
-		missing, why := rejectedReplicas(set)
-		missing -= a.failedPodCreatesBeforeLoss[set.UID]
-		if missing <= 0 {
-			continue
-		}
-		rule := RuleAdmission
+	for _, r := range a.podsRejectedSinceLoss() {
+		rule, why := RuleAdmission, r.why
 		if _, quota, is := strings.Cut(why, "exceeded quota"); is {
 			rule, why = RuleQuota, "exceeded quota"+quota
 		}
-		a.addStuckPod(&set.Spec.Template.Spec, SchedulingObstacle{Rule: rule, Pods: missing, Why: why,
-			Workload: a.baseline.workloadOf(controllerOfReplicaSet(set))})
+		a.addStuckPod(r.spec, SchedulingObstacle{Rule: rule, Pods: r.count, Why: why, Workload: a.baseline.workloadOf(r.part)})
 	}
+}
+
+// podsRejectedSinceLoss is like listRejectedPods, but leaves out as many pods as were already refused before the loss.
+func (s *nodeLossRun) podsRejectedSinceLoss() []rejectedPods {
+	var all []rejectedPods
+	for _, r := range listRejectedPods(s.clusterState) {
+		r.count -= s.failedPodCreatesBeforeLoss[r.controller]
+		if r.count > 0 {
+			all = append(all, r)
+		}
+	}
+	return all
 }
 
 // findBlockingPDBs lists the PodDisruptionBudgets that have healthy pods and allow no eviction.
