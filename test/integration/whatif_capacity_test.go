@@ -233,3 +233,11 @@ func TestQuotaBlocksTheReplacementsOfEveryController(t *testing.T) {
 	assert.Equal(t, map[string]whatif.Rule{"replicationcontroller/default/web": "quota", "job/default/report": "quota"}, rules)
 	assert.False(t, k.AllPodsFit)
 }
+
+func TestPodThatStartsSlowlyIsNoObstacle(t *testing.T) {
+	web := strings.Replace(deploymentManifest("web", 1, "1", ""), "name: c,",
+		"name: c, readinessProbe: {httpGet: {port: 80}, initialDelaySeconds: 120},", 1)
+	k := measureLoss(t, copyOfText(t, "2x1", web), "zone/a")
+	assert.Empty(t, k.Obstacles)
+	assert.True(t, k.AllPodsFit)
+}

@@ -140,8 +140,23 @@ func awaitedToleration(pod *corev1.Pod) (seconds int64, isAwaited bool) {
 	}
 }
 
-// runUntilStable continues the simulation until all evictions have finished and nothing has changed for a while, then counts
-// the missing pods.
+// longestProbeDelay returns the longest initial delay of a startup or readiness probe in any of the pods.
+func longestProbeDelay(pods []*corev1.Pod) time.Duration {
+	var seconds int32
+	for _, pod := range pods {
+		for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+			for _, probe := range []*corev1.Probe{container.StartupProbe, container.ReadinessProbe} {
+				if probe != nil {
+					seconds = max(seconds, probe.InitialDelaySeconds)
+				}
+			}
+		}
+	}
+	return time.Duration(seconds) * time.Second
+}
+
+// runUntilStable continues the simulation until all evictions have finished, the replacements have started and nothing has changed for
+// a while, then counts the missing pods.
 func (a *capacityResult) runUntilStable() error {
 	lost := 0
 	for _, node := range a.nodes {
@@ -155,13 +170,13 @@ func (a *capacityResult) runUntilStable() error {
 			longest = max(longest, seconds)
 		}
 	}
-	end := scenario.DumpScenarioFaultTime + maxSettleTime(lost, longest)
+	end := scenario.DumpScenarioFaultTime + maxSettleTime(lost, longest) + longestProbeDelay(a.pods)
 	for was := (unsettledPods{}); !a.controlPlane.apiLost; {
 		is := a.countUnsettledPods()
 		if is != was || is.awaitingReplacement > 0 || a.SecondsUntilStable == 0 {
 			a.SecondsUntilStable = math.Floor((a.run.Now() - scenario.DumpScenarioFaultTime).Seconds())
 		}
-		if is == was && is.awaitingReplacement == 0 || a.run.Now() >= end || a.run.Ended() {
+		if is == was && is.awaitingReplacement+is.awaitingReadiness == 0 || a.run.Now() >= end || a.run.Ended() {
 			break
 		}
 		was = is
@@ -181,6 +196,7 @@ func (a *capacityResult) runUntilStable() error {
 type unsettledPods struct {
 	awaitingReplacement int // pods that are yet to be evicted or created, or that are waiting for a preemption to finish
 	pending, starting   int
+	awaitingReadiness   int // those of the starting pods that are replacements, and can be expected to become ready
 }
 
 func (s *nodeLossRun) countUnsettledPods() (n unsettledPods) {
@@ -198,6 +214,9 @@ func (s *nodeLossRun) countUnsettledPods() (n unsettledPods) {
 			}
 		case !isServing(pod):
 			n.starting++
+			if s.podsAtStart[pod.UID] == nil && s.isReadyInBaseline(pod) && !s.waitsForVolumeOfLostNode(pod) {
+				n.awaitingReadiness++
+			}
 		}
 	}
 	for _, r := range s.podsRejectedSinceLoss() {
