@@ -93,12 +93,15 @@ func TestFragmentedCapacityNeedsNewNodes(t *testing.T) {
 	}
 }
 
-// TestRuleDoesNotDependOnTheSchedulersWording uses releases whose schedulers word a conflict of anti-affinity differently.
+// TestRuleDoesNotDependOnTheSchedulersWording uses releases whose schedulers word a conflict of anti-affinity differently. The
+// older ones also check resources before taints, and so report that the tainted nodes are full.
 func TestRuleDoesNotDependOnTheSchedulersWording(t *testing.T) {
-	for _, version := range []string{"v1.20.0", "v1.36.0"} {
+	for _, version := range []string{"v1.16.0", "v1.20.0", "v1.36.0"} {
 		var o dumpBuilder
 		o.addNodes("a1 b1", "", "")
-		o.addPods("ReplicaSet", "web", "a1 b1", "", `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+		o.addNodes("b2 b3", "", "taints: [{key: db, effect: NoSchedule}]")
+		o.addPods("ReplicaSet", "db", "b2 b3", "cpu: 4", "tolerations: [{operator: Exists}]")
+		o.addPods("ReplicaSet", "web", "a1 b1", "cpu: 1", `affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
   {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}]}}`)
 		var ofRelease dumpBuilder
 		ofRelease.WriteString(strings.ReplaceAll(o.String(), "v1.36.0", version))
@@ -240,4 +243,17 @@ func TestPodThatStartsSlowlyIsNoObstacle(t *testing.T) {
 	k := measureLoss(t, copyOfText(t, "2x1", web), "zone/a")
 	assert.Empty(t, k.Obstacles)
 	assert.True(t, k.AllPodsFit)
+}
+
+// TestPodAffinityIsNamedIfItExcludesAllRemainingNodes loses the only node that a pod can use in the zone of the pod that it needs.
+func TestPodAffinityIsNamedIfItExcludesAllRemainingNodes(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a1 b1", "", "")
+	o.addNodes("a2", "", "taints: [{key: db, effect: NoSchedule}]")
+	o.addPods("ReplicaSet", "db", "a2", "", "tolerations: [{operator: Exists}]")
+	o.addPods("ReplicaSet", "web", "a1", "", `affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
+  {topologyKey: topology.kubernetes.io/zone, namespaces: [db], labelSelector: {matchLabels: {app: db}}}]}}`)
+	reasons := measureLoss(t, scenario.CopyOfDump(o.parse(t)), "node/a1").NoRoomReasons
+	require.Len(t, reasons, 1)
+	assert.Equal(t, whatif.RulePodAffinity, reasons[0].Rule)
 }

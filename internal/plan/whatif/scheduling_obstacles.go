@@ -77,24 +77,32 @@ func firstViolatedConstraint(s *fwk.Status) plugins.Constraint {
 	return slices.MinFunc(rejections, func(a, b plugins.Rejection) int { return cmp.Compare(a.Constraint, b.Constraint) }).Constraint
 }
 
-// commonestRejectionReason returns the most common reason why the nodes that are eligible for a pod reject it.
+// commonestRejectionReason returns the most common reason why the nodes that are eligible for a pod reject it. A node is eligible
+// if only its size or other pods are in the way, and not its taints, its labels or the pod's volumes.
 func (p *podBinPacker) commonestRejectionReason(pod *corev1.Pod) NoRoomReason {
 	if pod.Spec.NodeName != "" {
 		return NoRoomReason(p.obstacleForPod(pod, RulePreemption, "it is preempted, and nothing replaces it"))
 	}
 	filterNode := p.schedulerFilterFor(pod)
+	requests := fwk.PodRequests(&pod.Spec, p.schedulerFeatures, false)
 	counts := map[plugins.Rejection]int{}
+	withoutAffinity := map[plugins.Rejection]int{} // the nodes that would be eligible if the pods that this one needs were near
 	for _, node := range p.cache.Nodes() {
 		s := filterNode(node)
 		if s == nil || !p.machinePoweredOn[node.Name()] {
 			continue
 		}
-		// A node is eligible if it would take the pod without its other pods, or if it is only too small.
-		if s.Code == fwk.Unschedulable || firstViolatedConstraint(s) == plugins.ResourceConstraint {
-			for _, r := range plugins.Rejections(s) {
-				counts[r]++
-			}
+		// The scheduler reports only the first filter that fails, and their order varies between releases. So a lack of room can hide
+		// that the node is of the wrong kind.
+		switch withRoom := filterNode(emptyNodeWithRoom(node.Node(), requests)); {
+		case withRoom != nil && firstViolatedConstraint(withRoom) == plugins.PodAffinityConstraint:
+			countRejections(withoutAffinity, withRoom)
+		case withRoom == nil || withRoom.Code == fwk.Unschedulable && firstViolatedConstraint(withRoom) >= plugins.TopologySpreadConstraint:
+			countRejections(counts, s)
 		}
+	}
+	if len(counts) == 0 {
+		counts = withoutAffinity
 	}
 	if len(counts) == 0 {
 		return NoRoomReason(p.obstacleForPod(pod, RuleNodePool, "no node of the required kind is left"))
@@ -106,6 +114,21 @@ func (p *podBinPacker) commonestRejectionReason(pod *corev1.Pod) NoRoomReason {
 	}
 	why := "the nodes that have room " + strings.TrimPrefix(commonest.Reason, "node(s) ")
 	return NoRoomReason(p.obstacleForPod(pod, ruleOfConstraint[commonest.Constraint], why))
+}
+
+func countRejections(counts map[plugins.Rejection]int, s *fwk.Status) {
+	for _, r := range plugins.Rejections(s) {
+		counts[r]++
+	}
+}
+
+// emptyNodeWithRoom returns a node without its pods, and with just the resources for one pod with the given requests.
+func emptyNodeWithRoom(node *corev1.Node, requests fwk.Resource) *fwk.NodeInfo {
+	info := fwk.NewNodeInfo()
+	info.SetNode(node)
+	requests.AllowedPodNumber = info.Allocatable.AllowedPodNumber
+	info.Allocatable = requests
+	return info
 }
 
 // nearestMissRejection returns the rejection from the candidate new node that came closest to accepting the pod, or nil if
