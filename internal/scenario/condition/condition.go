@@ -88,7 +88,7 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 		switch e.Kind() {
 		case celast.IdentKind:
 			if !isMacroBoundVariable(e.(celast.NavigableExpr)) {
-				c.useVariable(e.AsIdent())
+				c.useVariable(variableName(e))
 			}
 		case celast.CallKind:
 			for _, input := range stateReadByFunction(e.AsCall().FunctionName()) {

@@ -2,15 +2,22 @@ package condition
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 
 	"cel.dev/cel-go/cel"
+	celast "cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 )
 
 // StructCondition is a compiled condition over the fields of a Go struct, which it refers to by their JSON names.
 type StructCondition[T any] struct {
-	TextTests []TextTest // the places where it tests a field against a string literal
+	TextTests  []TextTest // the places where it tests a field against a string literal
+	References References
+	// Conjuncts holds the parts that && joins at the top level of the condition, or the whole condition if there is no such operator.
+	// Of their exported fields, only References is set.
+	Conjuncts []*StructCondition[T]
 
 	text     string
 	registry *typeRegistry
@@ -44,11 +51,33 @@ func CompileForStruct[T any](text string) (*StructCondition[T], []CompileIssue) 
 	if issue := checkBoolean(ast); issue != nil {
 		return nil, issue
 	}
-	program, err := l.env.Program(ast, costLimitOptions(ast.NativeRep())...)
-	if err != nil {
-		return nil, []CompileIssue{{0, err.Error()}}
+	checked := ast.NativeRep()
+	var parts []*StructCondition[T] // the whole condition, and then its conjuncts
+	for _, e := range append([]celast.Expr{checked.Expr()}, conjunctsOf(checked.Expr())...) {
+		part := celast.NewCheckedAST(celast.NewAST(e, checked.SourceInfo()), checked.TypeMap(), checked.ReferenceMap())
+		program, err := l.env.PlanProgram(part, append(costLimitOptions(part), cel.EvalOptions(cel.OptPartialEval))...)
+		if err != nil {
+			return nil, []CompileIssue{{0, err.Error()}}
+		}
+		parts = append(parts, &StructCondition[T]{References: findReferences(part), registry: r, program: program})
 	}
-	return &StructCondition[T]{TextTests: findTextTests(ast.NativeRep()), text: text, registry: r, program: program}, nil
+	whole := parts[0]
+	whole.text = text
+	whole.TextTests = findTextTests(checked)
+	whole.Conjuncts = parts[1:]
+	return whole, nil
+}
+
+// conjunctsOf splits an expression at its top-level && operators.
+func conjunctsOf(e celast.Expr) []celast.Expr {
+	if e.Kind() != celast.CallKind || e.AsCall().FunctionName() != operators.LogicalAnd {
+		return []celast.Expr{e}
+	}
+	var all []celast.Expr
+	for _, operand := range e.AsCall().Args() {
+		all = append(all, conjunctsOf(operand)...)
+	}
+	return all
 }
 
 // String returns the condition's source text.
@@ -56,14 +85,43 @@ func (f *StructCondition[T]) String() string { return f.text }
 
 // Evaluate evaluates the condition against the fields of value.
 func (f *StructCondition[T]) Evaluate(value *T) Result {
+	result, _ := f.EvaluateWithUnknowns(value)
+	return result
+}
+
+// HoldsGivenOnly reports whether the named top-level fields of value make the condition hold, whatever its other fields are. It can
+// miss that if it takes more than the rules of &&, || and ?: to see it.
+func (f *StructCondition[T]) HoldsGivenOnly(value *T, known ...string) bool {
+	names := f.registry.structOf(reflect.TypeFor[T]()).fieldNames
+	unknown := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(known, name) })
+	result, _ := f.EvaluateWithUnknowns(value, unknown...)
+	return result.Holds
+}
+
+// EvaluateWithUnknowns is like Evaluate, but disregards the values of some fields, which are given as paths such as "capacity" or
+// "capacity.moreNodes". If the result depends on one of them, the condition does not hold and isUnknown is true.
+func (f *StructCondition[T]) EvaluateWithUnknowns(value *T, unknown ...string) (result Result, isUnknown bool) {
 	fields := map[string]any{}
 	of := f.registry.structOf(reflect.TypeFor[T]())
 	for _, name := range of.fieldNames {
 		fields[name] = f.registry.wrapValue(reflect.ValueOf(value).Elem().FieldByIndex(of.fields[name].index))
 	}
-	out, _, err := f.program.Eval(fields)
-	if err != nil {
-		return Result{Err: errorMessage(err)}
+	var patterns []*cel.AttributePatternType
+	for _, path := range unknown {
+		names := strings.Split(path, ".")
+		pattern := cel.AttributePattern(names[0])
+		for _, name := range names[1:] {
+			pattern = pattern.QualString(name)
+		}
+		patterns = append(patterns, pattern)
 	}
-	return Result{Holds: out == types.True}
+	variables, err := cel.PartialVars(fields, patterns...)
+	if err != nil {
+		panic(err) // cannot fail: fields is a map
+	}
+	out, _, err := f.program.Eval(variables)
+	if err != nil {
+		return Result{Err: errorMessage(err)}, false
+	}
+	return Result{Holds: out == types.True}, types.IsUnknown(out)
 }

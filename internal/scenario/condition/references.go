@@ -3,6 +3,7 @@ package condition
 import (
 	"path"
 	"slices"
+	"strings"
 
 	"cel.dev/cel-go/common"
 	celast "cel.dev/cel-go/common/ast"
@@ -55,8 +56,8 @@ func findReferences(tree *celast.AST) References {
 			r.fields = append(r.fields, e.AsSelect().FieldName())
 		}
 		if e.Kind() == celast.IdentKind && !isMacroBoundVariable(e) {
-			r.variables = append(r.variables, e.AsIdent())
-			if e.AsIdent() == trafficVariable {
+			r.variables = append(r.variables, variableName(e))
+			if variableName(e) == trafficVariable {
 				trafficUses = append(trafficUses, e)
 			}
 		}
@@ -77,6 +78,9 @@ func findReferences(tree *celast.AST) References {
 	}
 	return r
 }
+
+// variableName returns the name in an identifier, without the leading dot by which CEL can mark a name as global.
+func variableName(ident celast.Expr) string { return strings.TrimPrefix(ident.AsIdent(), ".") }
 
 // memberAccess returns the expression of the form operand.name or operand["name"] that encloses operand, or nil if there is none.
 // name is "" if the index is not a string literal.
@@ -101,6 +105,11 @@ func memberAccess(operand celast.NavigableExpr) (access celast.NavigableExpr, na
 
 // HasVariable reports whether the condition reads a variable, such as pods or capacity.
 func (r References) HasVariable(name string) bool { return slices.Contains(r.variables, name) }
+
+// HasOnlyVariables reports whether the condition reads no variables other than the given ones.
+func (r References) HasOnlyVariables(names ...string) bool {
+	return !slices.ContainsFunc(r.variables, func(name string) bool { return !slices.Contains(names, name) })
+}
 
 // HasTraffic reports whether the condition reads the statistics of any traffic probe.
 func (r References) HasTraffic() bool { return r.HasVariable(trafficVariable) }

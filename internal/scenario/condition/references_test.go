@@ -36,3 +36,9 @@ func TestWordsInStringsCommentsAndLoopVariablesAreNoReferences(t *testing.T) {
 	assert.False(t, condition.ReferencesOf(`workloads.all(capacity, capacity.down < 60)`).HasVariable("capacity"))
 	assert.True(t, condition.ReferencesOf(`workloads.all(w, capacity.fits)`).HasVariable("capacity"))
 }
+
+func TestLeadingDotDoesNotHideAVariable(t *testing.T) {
+	assert.True(t, condition.ReferencesOf(`.capacity.fits`).HasVariable("capacity"))
+	assert.True(t, condition.ReferencesOf(`workloads.all(capacity, .capacity.fits)`).HasVariable("capacity"))
+	assert.True(t, condition.ReferencesOf(`.traffic.web.up`).HasProbe("web"))
+}

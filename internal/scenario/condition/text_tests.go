@@ -85,7 +85,7 @@ func elementsOf(list celast.Expr) []celast.Expr {
 func fieldName(checked *celast.AST, e celast.Expr) string {
 	switch e.Kind() {
 	case celast.IdentKind:
-		return e.AsIdent()
+		return variableName(e)
 	case celast.SelectKind:
 		return checked.GetType(e.AsSelect().Operand().ID()).TypeName() + "." + e.AsSelect().FieldName()
 	}

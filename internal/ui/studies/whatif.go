@@ -94,7 +94,11 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if err != nil {
 		return err
 	}
-	report, err := o.examine(runs, c, b, files, events)
+	measured, err := o.lossesToMeasure(c, events, required)
+	if err != nil {
+		return err
+	}
+	report, err := o.examine(runs, c, b, files, events, measured)
 	if err != nil {
 		return err
 	}
@@ -137,9 +141,9 @@ func baselineError(err error) error {
 }
 
 // examine simulates the disruptions and, with --maintenance, the upgrade of the nodes one after another. files names the
-// input files, for the commands in the report that reproduce the runs.
+// input files, for the commands in the report that reproduce the runs. measured lists the losses that get a capacity analysis.
 func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Baseline, files []string,
-	events []whatif.Disruption) (*whatif.Report, error) {
+	events, measured []whatif.Disruption) (*whatif.Report, error) {
 	d := c.Dump
 	enlarged, err := o.withAddedNodes(c)
 	if err != nil {
@@ -147,7 +151,7 @@ func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Ba
 	}
 	report := &whatif.Report{Baseline: *b, Automation: append([]string{}, d.Automation...), FailedRequirements: []whatif.FailedRequirement{},
 		Objects: d.Objects, Nodes: d.Nodes(), AddedNodes: enlarged.Dump.Nodes() - d.Nodes()}
-	report.Cases, err = o.runDisruptions(runs, c, b, files, events)
+	report.Cases, err = o.runDisruptions(runs, c, b, files, events, measured)
 	if err != nil {
 		return nil, err
 	}
@@ -329,35 +333,48 @@ func (o *WhatifOptions) relevantDisruptions(c *scenario.Copy) (all []whatif.Disr
 	return whatif.Disruptions(enlarged)
 }
 
-// runDisruptions simulates each loss or drain in a separate run, and returns the results, worst first. With --shard, it
-// simulates only the runs assigned to this shard, and returns batch.ErrNoReport.
-func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy, b *whatif.Baseline, files []string,
-	events []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
-	measured := o.Lose
-	if measured == nil {
-		enlarged, err := o.withAddedNodes(cluster)
+// lossesToMeasure returns those of the events that get a capacity analysis, which takes further runs. These are the usual rows of the
+// capacity table if the output or a requirement needs it, and any other loss without whose capacity a requirement cannot be decided.
+func (o *WhatifOptions) lossesToMeasure(c *scenario.Copy, events []whatif.Disruption,
+	required []*disruptionRequirement) ([]whatif.Disruption, error) {
+	if o.reportsFindings() && !slices.ContainsFunc(required, readsCapacity) {
+		return nil, nil
+	}
+	rows := o.Lose
+	if rows == nil {
+		enlarged, err := o.withAddedNodes(c)
 		if err != nil {
 			return nil, err
 		}
-		measured = whatif.WorstCaseFailureTargets(enlarged.Dump)
+		rows = whatif.WorstCaseFailureTargets(enlarged.Dump)
 	}
-	needsCapacity := func(e whatif.Disruption) bool {
-		return e.Action == "lose" && slices.Contains(measured, e.Target) && o.measuresCapacity()
+	var measured []whatif.Disruption
+	for _, e := range events {
+		if e.Action == "lose" && (slices.Contains(rows, e.Target) || needCapacityOf(required, e)) {
+			measured = append(measured, e)
+		}
 	}
+	return measured, nil
+}
+
+// runDisruptions simulates each loss or drain in a separate run, and returns the results, worst first. With --shard, it
+// simulates only the runs assigned to this shard, and returns batch.ErrNoReport.
+func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy, b *whatif.Baseline, files []string,
+	events, measured []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
 	var identities []batch.Run
 	for _, e := range events {
 		purpose := "for the report"
-		if needsCapacity(e) {
+		if slices.Contains(measured, e) {
 			purpose = "with the capacity"
 		}
 		identities = append(identities, runs.identifyCase(change.Examined(cluster), e, purpose))
 	}
 	simulate := func(i int) (*whatif.DisruptionResult, error) {
 		e, simulateCase := events[i], whatif.Simulate
-		e.AddNodes = runs.addNodes
-		if needsCapacity(e) {
+		if slices.Contains(measured, e) {
 			simulateCase = whatif.MeasureCapacity
 		}
+		e.AddNodes = runs.addNodes
 		command := whatifCommand(cluster, files, e, o.For)
 		c, err := simulateCase(cluster, b, e, o.For, runs.OnProgress)
 		if err != nil {

@@ -14,19 +14,12 @@ import (
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
 	"ksim/internal/scenario"
-	"ksim/internal/scenario/condition"
 	"ksim/internal/ui/cli"
 )
 
 // reportsFindings reports whether the output is a list of findings instead of the tables of all cases.
 func (o *WhatifOptions) reportsFindings() bool {
 	return len(o.Change) > 0 || o.Output == "markdown" || o.Output == "sarif"
-}
-
-// measuresCapacity reports whether the output or a requirement needs the capacity analysis, which takes further runs.
-func (o *WhatifOptions) measuresCapacity() bool {
-	readsCapacity := func(text string) bool { return condition.ReferencesOf(text).HasVariable("capacity") }
-	return !o.reportsFindings() || slices.ContainsFunc(o.Require, readsCapacity)
 }
 
 // validateChange checks that --change and the output formats that list findings are not combined with incompatible flags.

@@ -1,6 +1,7 @@
 package studies
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -140,9 +141,39 @@ func findUnknownTarget(test condition.TextTest, action string, events []whatif.D
 		source.SuggestClosestWord(test.Literal, targets), action)
 }
 
+// readsCapacity reports whether a requirement, or a conjunct of one, needs a capacity analysis.
+func readsCapacity(r *disruptionRequirement) bool { return r.References.HasVariable("capacity") }
+
+// readsOnlyCapacity reports whether a conjunct of a requirement is about the capacity and nothing else. Such a conjunct applies only to
+// the rows of the capacity table. Every other one applies to all cases.
+func readsOnlyCapacity(conjunct *disruptionRequirement) bool {
+	return readsCapacity(conjunct) && conjunct.References.HasOnlyVariables("capacity")
+}
+
+// needCapacityOf reports whether the requirements need the capacity after a loss even if that is not a usual row of the capacity table.
+func needCapacityOf(required []*disruptionRequirement, loss whatif.Disruption) bool {
+	for _, r := range required {
+		for _, conjunct := range r.Conjuncts {
+			if readsCapacity(conjunct) && !readsOnlyCapacity(conjunct) && !holdsForAnyOutcome(conjunct, loss) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// holdsForAnyOutcome reports whether a condition holds in a case merely because of what is lost or drained.
+func holdsForAnyOutcome(r *disruptionRequirement, e whatif.Disruption) bool {
+	c := &whatif.DisruptionResult{Lost: e.Target}
+	if e.Action == "drain" {
+		c = &whatif.DisruptionResult{DrainedNode: e.Target}
+	}
+	return r.HoldsGivenOnly(c, "lost", "drained")
+}
+
 // failedRequirements returns the requirements that some case does not meet, disregarding the ignored workloads. A requirement on
-// capacity applies only to cases with a capacity analysis, of which there must be at least one. If an outage has not
-// ended with the run, a requirement must hold however long it lasts.
+// capacity needs at least one case with a capacity analysis. If an outage has not ended with the run, a requirement must hold however
+// long it lasts.
 func failedRequirements(required []*disruptionRequirement, report *whatif.Report) []whatif.FailedRequirement {
 	failed := []whatif.FailedRequirement{}
 	hasCapacity := slices.ContainsFunc(report.Cases, func(c *whatif.DisruptionResult) bool { return c.Capacity != nil })
@@ -175,33 +206,44 @@ func failedRequirements(required []*disruptionRequirement, report *whatif.Report
 // checkRequirement reports whether one case meets a requirement. remark explains a failure that the case's figures do not show.
 // othersHaveCapacity says whether any case of the report has a capacity analysis.
 func checkRequirement(r *disruptionRequirement, c *whatif.DisruptionResult, othersHaveCapacity bool) (met bool, remark string) {
-	value, lacksCapacity := evaluateRequirement(r, c)
-	switch {
-	case lacksCapacity && !othersHaveCapacity:
+	if readsCapacity(r) && !othersHaveCapacity {
 		return false, "only a loss has a capacity"
-	case !value.Holds:
-		return false, value.Err
 	}
-	if worst, _ := evaluateRequirement(r, c.IfOutagesNeverEnd()); !worst.Holds {
+	if met, remark := evaluateRequirement(r, c); !met {
+		return false, remark
+	}
+	if met, _ := evaluateRequirement(r, c.IfOutagesNeverEnd()); !met {
 		return false, "the outage had not ended with the run; --for makes the run longer"
 	}
 	return true, ""
 }
 
-// evaluateRequirement evaluates a requirement for one case. If the result depends on a capacity analysis that the case does not have,
-// the requirement counts as met and lacksCapacity is true. Any other evaluation error is returned in the result.
-func evaluateRequirement(r *disruptionRequirement, c *whatif.DisruptionResult) (result condition.Result, lacksCapacity bool) {
-	result = r.Evaluate(c)
-	if result.Err == "" || c.Capacity != nil {
-		return result, false
+// evaluateRequirement reports whether all conjuncts of a requirement hold for one case. If none is false but one cannot be evaluated,
+// problem says why.
+func evaluateRequirement(r *disruptionRequirement, c *whatif.DisruptionResult) (met bool, problem string) {
+	for _, conjunct := range r.Conjuncts {
+		result := evaluateConjunct(conjunct, c)
+		if !result.Holds && result.Err == "" {
+			return false, ""
+		}
+		problem = cmp.Or(problem, result.Err)
 	}
-	// The missing analysis has caused the error if a placeholder removes it.
-	withPlaceholder := *c
-	withPlaceholder.Capacity = &whatif.Capacity{AllPodsFit: true}
-	if result = r.Evaluate(&withPlaceholder); result.Err != "" {
-		return result, false
+	return problem == "", problem
+}
+
+// evaluateConjunct evaluates one conjunct of a requirement. It is an error if the result depends on a figure that the case lacks.
+func evaluateConjunct(conjunct *disruptionRequirement, c *whatif.DisruptionResult) condition.Result {
+	if c.Capacity != nil {
+		return conjunct.Evaluate(c)
 	}
-	return condition.Result{Holds: true}, true
+	if readsOnlyCapacity(conjunct) {
+		return condition.Result{Holds: true}
+	}
+	result := conjunct.Evaluate(c)
+	if _, isUnknown := conjunct.EvaluateWithUnknowns(c, "capacity"); result.Err != "" && isUnknown {
+		result.Err = "only a loss has a capacity; join the part on capacity to the rest with &&"
+	}
+	return result
 }
 
 // describeFailedRequirements returns one sentence for each requirement that a report does not meet.
