@@ -39,6 +39,12 @@ type Capacity struct {
 	Run                string  `json:"run"`  // the command that reproduces the loss with the added nodes
 }
 
+// ControlPlaneIsLost reports whether lost pods are not replaced because the API is down. The run then does not show whether they
+// would have room.
+func (k *Capacity) ControlPlaneIsLost() bool {
+	return slices.ContainsFunc(k.Obstacles, func(o SchedulingObstacle) bool { return o.Rule == RuleControlPlane })
+}
+
 // ResourceUsage compares the workloads' requests for one resource with what the surviving nodes can offer them. Both
 // figures exclude DaemonSet pods. Memory is in GiB.
 type ResourceUsage struct {

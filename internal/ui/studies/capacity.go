@@ -85,7 +85,7 @@ func formatNodesNeeded(k *whatif.Capacity) string {
 	}
 	text := fmt.Sprint(k.ExtraNodesNeeded)
 	switch {
-	case slices.ContainsFunc(k.Obstacles, func(o whatif.SchedulingObstacle) bool { return o.Rule == whatif.RuleControlPlane }):
+	case k.ControlPlaneIsLost():
 		return "unknown"
 	case !k.NodesToAddAreMinimal:
 		text = "about " + text

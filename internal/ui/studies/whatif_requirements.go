@@ -234,7 +234,12 @@ func evaluateRequirement(r *disruptionRequirement, c *whatif.DisruptionResult) (
 // evaluateConjunct evaluates one conjunct of a requirement. It is an error if the result depends on a figure that the case lacks.
 func evaluateConjunct(conjunct *disruptionRequirement, c *whatif.DisruptionResult) condition.Result {
 	if c.Capacity != nil {
-		return conjunct.Evaluate(c)
+		fields, why := unknownCapacityFields(c.Capacity)
+		result, isUnknown := conjunct.EvaluateWithUnknowns(c, fields...)
+		if isUnknown {
+			result.Err = why
+		}
+		return result
 	}
 	if readsOnlyCapacity(conjunct) {
 		return condition.Result{Holds: true}
@@ -244,6 +249,18 @@ func evaluateConjunct(conjunct *disruptionRequirement, c *whatif.DisruptionResul
 		result.Err = "only a loss has a capacity; join the part on capacity to the rest with &&"
 	}
 	return result
+}
+
+// unknownCapacityFields returns the fields that a capacity analysis could not determine, and the reason.
+func unknownCapacityFields(k *whatif.Capacity) (fields []string, why string) {
+	switch {
+	case k.ControlPlaneIsLost():
+		return []string{"capacity.moreNodes", "capacity.add", "capacity.least", "capacity.noRoom", "capacity.waiting", "capacity.preempted"},
+			"the control plane is lost, so it is unknown whether the lost pods have room"
+	case k.NoRoom > 0 && !k.NodesToAddAreMinimal:
+		return []string{"capacity.moreNodes", "capacity.add"}, "the search stopped early, so it is unknown how many more nodes are needed"
+	}
+	return nil, ""
 }
 
 // describeFailedRequirements returns one sentence for each requirement that a report does not meet.
