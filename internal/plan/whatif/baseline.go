@@ -30,7 +30,9 @@ type Baseline struct {
 	Assumed      []string      `json:"assumed"`      // what the input did not say and ksim chose, one sentence each
 	Workloads    []Workload    `json:"examinedWorkloads"`
 	Pods         int           `json:"pods"` // number of pods in the dump or, if manifests are applied to it, in the simulated cluster
-	HasPDBs      bool          `json:"-"`    // whether the input contains a PodDisruptionBudget
+	PDBs         []string      `json:"-"`    // the PodDisruptionBudgets, as namespace/name
+	// NodeResources lists the resources that any node offers, such as cpu or nvidia.com/gpu, in alphabetical order.
+	NodeResources []string `json:"-"`
 	// NotReadyPods lists the pods that are Ready in the real cluster but not in the simulated one.
 	NotReadyPods []MissingPod `json:"-"`
 	// Notices lists the ways in which the simulation without any fault may differ from the real cluster.
@@ -70,7 +72,15 @@ func RunBaseline(c *scenario.Copy, addNodes string, observeFor time.Duration, pr
 	if err != nil {
 		return nil, err
 	}
-	b.HasPDBs = len(v.clusterState.Objects(api.PodDisruptionBudgets)) > 0
+	for _, budget := range v.clusterState.Objects(api.PodDisruptionBudgets) {
+		b.PDBs = append(b.PDBs, api.KeyOf(budget).String())
+	}
+	for _, node := range listObjects[*corev1.Node](v.clusterState, api.Nodes) {
+		for name := range node.Status.Allocatable { // any order: the names are sorted below
+			b.NodeResources = appendMissing(b.NodeResources, string(name))
+		}
+	}
+	slices.Sort(b.NodeResources)
 	return b, nil
 }
 

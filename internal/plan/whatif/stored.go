@@ -10,7 +10,8 @@ import (
 // omits the fields that reports do not show.
 type StoredBaseline struct {
 	Shown                    Baseline
-	HasPDBs                  bool
+	PDBs                     []string
+	NodeResources            []string
 	NotReadyPods             []MissingPod
 	Notices                  []runner.Notice
 	UnusedPDBs               []string
@@ -21,8 +22,8 @@ type StoredBaseline struct {
 
 // Stored returns the baseline's stored form.
 func (b *Baseline) Stored() *StoredBaseline {
-	s := &StoredBaseline{Shown: *b, HasPDBs: b.HasPDBs, NotReadyPods: b.NotReadyPods, Notices: b.Notices, UnusedPDBs: b.UnusedPDBs,
-		WorkloadByPart: b.workloadByPart, CreatesUnschedulablePods: b.createsUnschedulablePods}
+	s := &StoredBaseline{Shown: *b, PDBs: b.PDBs, NodeResources: b.NodeResources, NotReadyPods: b.NotReadyPods, Notices: b.Notices,
+		UnusedPDBs: b.UnusedPDBs, WorkloadByPart: b.workloadByPart, CreatesUnschedulablePods: b.createsUnschedulablePods}
 	for _, w := range b.Workloads {
 		if w.QuorumIsInferred {
 			s.InferredQuorums = append(s.InferredQuorums, w.Name)
@@ -34,7 +35,8 @@ func (b *Baseline) Stored() *StoredBaseline {
 // Baseline is the inverse of Baseline.Stored.
 func (s *StoredBaseline) Baseline() *Baseline {
 	b := s.Shown
-	b.HasPDBs = s.HasPDBs
+	b.PDBs = s.PDBs
+	b.NodeResources = s.NodeResources
 	b.NotReadyPods = s.NotReadyPods
 	b.Notices = s.Notices
 	b.UnusedPDBs = s.UnusedPDBs

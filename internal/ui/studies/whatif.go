@@ -87,7 +87,7 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if err := b.Ignore(o.Ignore); err != nil {
 		return fmt.Errorf("--ignore: %w", err)
 	}
-	if err := checkRequiredNames(required, b, events); err != nil {
+	if err := o.checkRequirementsCanFail(required, b, events); err != nil {
 		return err
 	}
 	events, skipped, err := o.withoutHarmlessCases(runs, c, b, events)

@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
-
-	corev1 "k8s.io/api/core/v1"
 
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
@@ -35,18 +34,46 @@ func (o *WhatifOptions) requirements() (all []*disruptionRequirement, err error)
 	return all, nil
 }
 
-// checkRequiredNames returns an error if a requirement names a workload, a case, a state or a rule that does not exist.
-// Such a requirement would hold without testing anything.
-func checkRequiredNames(required []*disruptionRequirement, b *whatif.Baseline, events []whatif.Disruption) error {
+// checkRequirementsCanFail returns an error if a requirement would hold without testing anything. That is so if it names something that
+// does not exist, such as a workload, or is about cases that are not simulated.
+func (o *WhatifOptions) checkRequirementsCanFail(required []*disruptionRequirement, b *whatif.Baseline, events []whatif.Disruption) error {
 	var wrong []error
 	for _, r := range required {
+		var problems []string
 		for _, test := range r.TextTests {
 			if problem := findUnknownName(test, b, events); problem != "" {
-				wrong = append(wrong, fmt.Errorf("--require %s: %s", printable.ShellQuote(r.String()), problem))
+				problems = append(problems, problem)
 			}
+		}
+		if problem := o.findMissingCases(r, events); problem != "" && problems == nil {
+			problems = append(problems, problem)
+		}
+		for _, problem := range problems {
+			wrong = append(wrong, fmt.Errorf("--require %s: %s", printable.ShellQuote(r.String()), problem))
 		}
 	}
 	return errors.Join(wrong...)
+}
+
+// findMissingCases returns a message if a requirement, or a conjunct of it, is about none of the cases. Otherwise it returns "".
+func (o *WhatifOptions) findMissingCases(r *disruptionRequirement, events []whatif.Disruption) string {
+	if r.References.HasVariable("blockedDrains") && targetsOf("drain", events) == nil {
+		return "blockedDrains is always empty, because no node is drained; --drain names the cases"
+	}
+	if o.Maintenance {
+		events = append(slices.Clone(events), whatif.Disruption{}) // the whole upgrade
+	}
+	for _, conjunct := range r.Conjuncts {
+		readsOutcome := !conjunct.References.HasOnlyVariables("lost", "drained")
+		if readsOutcome && !slices.ContainsFunc(events, func(e whatif.Disruption) bool { return !holdsForAnyOutcome(conjunct, e) }) {
+			subject := "it"
+			if len(r.Conjuncts) > 1 {
+				subject = "a part of it"
+			}
+			return subject + " holds in all cases, whatever happens in them; --lose and --drain name the cases"
+		}
+	}
+	return ""
 }
 
 // findUnknownName checks a string comparison in a --require condition. It returns a message if the comparison matches none of the
@@ -56,6 +83,8 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 	case "whatif.DegradedWorkload.name", "whatif.DegradedWorkload.needs", "whatif.BlockedEviction.workload",
 		"whatif.SchedulingObstacle.workload", "whatif.NoRoomReason.workload":
 		return findUnknownWorkload(test, b.WorkloadNames())
+	case "whatif.BlockedEviction.budget", "whatif.BlockingPDB.name":
+		return findUnknownPDB(test, b.PDBs)
 	case "whatif.DegradedWorkload.state":
 		var states []string
 		for _, state := range whatif.States() {
@@ -67,15 +96,14 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 	case "whatif.SchedulingObstacle.rule":
 		if !isObstacleRule(test) {
 			problem := fmt.Sprintf("in capacity.obstacles, rule is never %q; it is one of: %s", test.Literal, joinRules(whatif.ObstacleRules()))
-			if isNoRoomRule(test) {
+			if slices.ContainsFunc(noRoomRules(b), test.Passes) {
 				problem += ". Pods that lack room are in capacity.waiting"
 			}
 			return problem
 		}
 	case "whatif.NoRoomReason.rule":
-		if !isNoRoomRule(test) {
-			problem := fmt.Sprintf("in capacity.waiting, rule is never %q; it is the name of an extended resource, or one of: %s", test.Literal,
-				joinRules(whatif.NoRoomRules()))
+		if rules := noRoomRules(b); !slices.ContainsFunc(rules, test.Passes) {
+			problem := fmt.Sprintf("in capacity.waiting, rule is never %q; it is one of: %s", test.Literal, strings.Join(rules, ", "))
 			if isObstacleRule(test) {
 				problem += ". Pods that more nodes would not help are in capacity.obstacles"
 			}
@@ -94,12 +122,13 @@ func isObstacleRule(test condition.TextTest) bool {
 	return slices.ContainsFunc(whatif.ObstacleRules(), func(rule whatif.Rule) bool { return test.Passes(string(rule)) })
 }
 
-// isNoRoomRule reports whether a rule in capacity.waiting can pass the test.
-func isNoRoomRule(test condition.TextTest) bool {
-	if strings.Contains(test.Literal, "/") || strings.HasPrefix(test.Literal, corev1.ResourceHugePagesPrefix) {
-		return true
+// noRoomRules returns the values that a rule in capacity.waiting can have in a cluster.
+func noRoomRules(b *whatif.Baseline) []string {
+	rules := slices.Clone(b.NodeResources)
+	for _, rule := range whatif.NoRoomRules() {
+		rules = appendUnique(rules, string(rule))
 	}
-	return slices.ContainsFunc(whatif.NoRoomRules(), func(rule whatif.Rule) bool { return test.Passes(string(rule)) })
+	return rules
 }
 
 func joinRules(rules []whatif.Rule) string {
@@ -125,20 +154,44 @@ func findUnknownWorkload(test condition.TextTest, names []string) string {
 	return fmt.Sprintf("no workload has the name %q%s; %s", test.Literal, hint, form)
 }
 
-// findUnknownTarget returns a message if a --require condition compares the field "lost" or "drained" with a target that
-// is not simulated. Otherwise it returns "". Function calls, such as startsWith("zone/"), are not checked.
+func findUnknownPDB(test condition.TextTest, names []string) string {
+	const form = "names have the form NAMESPACE/NAME"
+	if slices.ContainsFunc(names, test.Passes) {
+		return ""
+	}
+	if test.Function != "" {
+		return fmt.Sprintf("%s(%q) holds for no PDB's name; %s", test.Function, test.Literal, form)
+	}
+	hint := source.SuggestClosestWord(test.Literal, names)
+	if i := slices.IndexFunc(names, func(name string) bool { return path.Base(name) == path.Base(test.Literal) }); i >= 0 {
+		hint = fmt.Sprintf(" (did you mean %q?)", names[i])
+	}
+	return fmt.Sprintf("no PDB has the name %q%s; %s", test.Literal, hint, form)
+}
+
+// findUnknownTarget returns a message if a --require condition tests the field "lost" or "drained" for a target that
+// is not simulated. Otherwise it returns "".
 func findUnknownTarget(test condition.TextTest, action string, events []whatif.Disruption) string {
+	targets := targetsOf(action, events)
+	if test.Passes("") || slices.ContainsFunc(targets, test.Passes) {
+		return ""
+	}
+	if test.Function != "" {
+		return fmt.Sprintf("%s.%s(%q) holds in no case; --%s names the cases", test.Field, test.Function, test.Literal, action)
+	}
+	return fmt.Sprintf("%s is %q in no case%s; --%s names the cases", test.Field, test.Literal,
+		source.SuggestClosestWord(test.Literal, targets), action)
+}
+
+// targetsOf returns the targets of the events whose action is "lose" or "drain", as given.
+func targetsOf(action string, events []whatif.Disruption) []string {
 	var targets []string
 	for _, e := range events {
 		if e.Action == action {
 			targets = append(targets, e.Target)
 		}
 	}
-	if test.Function != "" || test.Literal == "" || slices.Contains(targets, test.Literal) {
-		return ""
-	}
-	return fmt.Sprintf("%s is %q in no case%s; --%s names the cases", test.Field, test.Literal,
-		source.SuggestClosestWord(test.Literal, targets), action)
+	return targets
 }
 
 // readsCapacity reports whether a requirement, or a conjunct of one, needs a capacity analysis.

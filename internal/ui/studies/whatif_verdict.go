@@ -174,7 +174,7 @@ func describeDrains(r *whatif.Report) []string {
 	switch {
 	case len(drains) == 0 || len(blocked) == 0 && r.Examined == 0:
 		return nil
-	case len(blocked) == 0 && !r.HasPDBs:
+	case len(blocked) == 0 && len(r.PDBs) == 0:
 		sentence = "The input contains no PDB that could block a drain."
 	case len(drains) == 1 && len(blocked) == 1:
 		sentence = "A PDB blocks " + drains[0] + "."
