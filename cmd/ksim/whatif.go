@@ -37,7 +37,8 @@ the whole plan in one run, and shows when one more failure would hurt.
 blockedDrains and capacity, with the fields that -o json prints for a case.
 workloads lists only those that the case hits. The exit status is 1 if a case
 violates the condition, or if a workload was not examined and --ignore does not
-name it.
+name it. A condition that reads only capacity applies to the rows of the
+CAPACITY table.
 
 --change applies manifests as kubectl would, and reports only what becomes
 worse: a workload that newly blocks a drain, that one lost node or zone newly
