@@ -237,6 +237,19 @@ func TestQuotaBlocksTheReplacementsOfEveryController(t *testing.T) {
 	assert.False(t, k.AllPodsFit)
 }
 
+func TestJobThatReplacesOnlyFailedPodsIsAnObstacle(t *testing.T) {
+	const job = `{apiVersion: batch/v1, kind: Job, metadata: {name: %s}, spec: {podReplacementPolicy: %s,
+  template: {spec: {restartPolicy: Never, containers: [{name: c, image: busybox, command: [sleep, "86400"]}]}}}}
+---
+`
+	manifests := fmt.Sprintf(job, "waits", "Failed") + fmt.Sprintf(job, "replaces", "TerminatingOrFailed")
+	k := measureLoss(t, copyOfText(t, "2x1", manifests), "zone/a")
+	require.Len(t, k.Obstacles, 1)
+	assert.Equal(t, "job/default/waits", k.Obstacles[0].Workload)
+	assert.Equal(t, whatif.RuleJob, k.Obstacles[0].Rule)
+	assert.False(t, k.AllPodsFit)
+}
+
 func TestPodThatStartsSlowlyIsNoObstacle(t *testing.T) {
 	web := strings.Replace(deploymentManifest("web", 1, "1", ""), "name: c,",
 		"name: c, readinessProbe: {httpGet: {port: 80}, initialDelaySeconds: 120},", 1)

@@ -44,7 +44,7 @@ type podBinPacker struct {
 }
 
 // packPendingPods splits the waiting pods into those that would fit on new nodes and those that would not. earlier
-// lists pods that were already pending before the loss, and held lists StatefulSet pods that are stuck on lost nodes.
+// lists pods that were already pending before the loss, and held lists pods that are not replaced while they are on lost nodes.
 func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
 	p := newPodBinPacker(a.nodeLossRun)
 	lacks := map[*corev1.Pod]NoRoomReason{}

@@ -6,10 +6,12 @@ import (
 	"strings"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/dump"
@@ -338,6 +340,20 @@ func (a *capacityResult) addStuckPod(pod *corev1.PodSpec, o SchedulingObstacle) 
 	addObstacle(&a.Obstacles, o)
 }
 
+const staysTerminating = "its pod stays Terminating until the node is deleted or has the taint " + corev1.TaintNodeOutOfService
+
+// belongsToJobThatAwaitsFailure reports whether a pod's Job does not replace terminating pods. That is so with podReplacementPolicy:
+// Failed, and with any podFailurePolicy.
+func (s *nodeLossRun) belongsToJobThatAwaitsFailure(pod *corev1.Pod) bool {
+	if !ownedBy(pod, "Job") {
+		return false
+	}
+	return slices.ContainsFunc(listObjects[*batchv1.Job](s.clusterState, api.Jobs), func(job *batchv1.Job) bool {
+		awaitsFailure := job.Spec.PodFailurePolicy != nil || ptr.Deref(job.Spec.PodReplacementPolicy, "") == batchv1.Failed
+		return awaitsFailure && metav1.IsControlledBy(pod, job) && wantedActivePods(job) > 0
+	})
+}
+
 // findMissingPods classifies the pods that ran before the loss and no longer do, as well as their replacements that are not
 // running.
 func (a *capacityResult) findMissingPods() {
@@ -361,8 +377,10 @@ func (a *capacityResult) findMissingPods() {
 		case lost && pod.DeletionTimestamp == nil:
 			a.markPodStuck(pod, RuleNotEvicted, a.whyNotEvicted(pod))
 		case lost && ownedBy(pod, "StatefulSet"):
-			a.markPodStuck(pod, RuleStatefulSet, "its pod stays Terminating until the node is deleted or has the taint "+
-				corev1.TaintNodeOutOfService)
+			a.markPodStuck(pod, RuleStatefulSet, staysTerminating)
+			held = append(held, pod)
+		case lost && a.belongsToJobThatAwaitsFailure(pod):
+			a.markPodStuck(pod, RuleJob, "it replaces a pod only when that has failed, but "+staysTerminating)
 			held = append(held, pod)
 		case lost || old != nil || isServing(pod) || pod.DeletionTimestamp != nil:
 		case api.UsesClaim(pod, "") && pod.Status.Phase == corev1.PodPending:

@@ -35,6 +35,7 @@ const (
 	RuleQuota        Rule = "quota"         // a ResourceQuota forbids the replacement pod
 	RuleAdmission    Rule = "admission"     // another admission plugin or a webhook rejects the replacement pod
 	RuleStatefulSet  Rule = "StatefulSet"   // the pod on the lost node must be gone before it is replaced
+	RuleJob          Rule = "Job"           // likewise, for a Job that replaces only failed pods
 	RuleNoController Rule = "no controller" // nothing creates a replacement
 	RuleNotEvicted   Rule = "not evicted"   // the pod stays on the lost node
 	RuleNotReady     Rule = "not ready"     // the replacement has a node, but does not become ready
@@ -59,7 +60,7 @@ var ruleOfConstraint = map[plugins.Constraint]Rule{
 // ObstacleRules returns the rules that a SchedulingObstacle can have.
 func ObstacleRules() []Rule {
 	return []Rule{RuleSpread, RuleAntiAffinity, RulePodAffinity, RuleNodeAffinity, RuleTaint, RuleHostPort, RuleSize, RuleVolume,
-		RuleQuota, RuleAdmission, RuleStatefulSet, RuleNoController, RuleNotEvicted, RuleNotReady, RuleScheduler, RuleControlPlane}
+		RuleQuota, RuleAdmission, RuleStatefulSet, RuleJob, RuleNoController, RuleNotEvicted, RuleNotReady, RuleScheduler, RuleControlPlane}
 }
 
 // NoRoomRules returns the rules that a NoRoomReason can have, apart from the names of extended resources and huge pages.
