@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/rogpeppe/go-internal/diff"
+	"github.com/pmezard/go-difflib/difflib"
 	"sigs.k8s.io/yaml"
 
 	"ksim/sim/api"
@@ -144,11 +144,17 @@ func (k *kubectl) printDiff(live, merged map[string]string) error {
 	now := k.Env.Machine.Clock().Now().UTC().Format("2006-01-02 15:04:05.000000000 -0700")
 	var status error
 	for _, name := range slices.Sorted(maps.Keys(merged)) {
-		text := string(diff.Diff("a", []byte(live[name]), "b", []byte(merged[name])))
-		if text == "" {
+		changes, err := difflib.GetUnifiedDiffString(difflib.UnifiedDiff{
+			A:       slices.Collect(strings.Lines(live[name])),
+			B:       slices.Collect(strings.Lines(merged[name])),
+			Context: 3,
+		})
+		if err != nil {
+			return err
+		}
+		if changes == "" {
 			continue
 		}
-		_, changes, _ := strings.Cut(text, "\n+++ b\n")
 		k.Printf("diff -u -N %[1]s%[3]s %[2]s%[3]s\n--- %[1]s%[3]s\t%[4]s\n+++ %[2]s%[3]s\t%[4]s\n%[5]s", from, to, name, now,
 			changes)
 		status = &exitError{status: 1}
