@@ -171,11 +171,11 @@ func TestHintsCannotBeUndone(t *testing.T) {
 	ann.typeLine("fault crash cp-1")
 	ann.typeLine("hint")
 	assert.Contains(t, ann.pressKeys("u"), "undone: $ fault crash cp-1")
-	assert.Equal(t, []string{"one", "two"}, ann.Drill.Played.GivenHints())
+	assert.Equal(t, []string{"one", "two"}, ann.Drill.Attempt.GivenHints())
 	ann.pressKeys(":", "1:00", "enter")
 	ann.typeLine("hint")
 	ann.Rewind(30 * time.Second)
-	assert.Equal(t, []string{"one", "two", "three"}, ann.Drill.Played.GivenHints())
+	assert.Equal(t, []string{"one", "two", "three"}, ann.Drill.Attempt.GivenHints())
 }
 
 // Fast-forwarding cannot exceed the drill's time limit, and replaying the saved session gives the same grade.

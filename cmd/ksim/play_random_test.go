@@ -86,7 +86,7 @@ func TestRandomInputSavesReplayableSession(t *testing.T) {
 			}
 		}
 		if options.DrillSubcommand != "" {
-			f.Advance(f.Drill.Played.TimeLimit()+time.Hour, func() bool { return f.Drill.Result != nil })
+			f.Advance(f.Drill.Attempt.TimeLimit()+time.Hour, func() bool { return f.Drill.Result != nil })
 			saved := f.Save()
 			typed, err := drill.ReadSession("saved.yaml", saved)
 			require.NoError(t, err)

@@ -84,7 +84,7 @@ func haproxyDefaults(kind spec.BalancerKind, on spec.BalancerPlacement) (lb *spe
 
 // checkLoadBalancer validates the load balancer settings and stores them in the cluster spec. By default, a cluster has
 // a load balancer only if it has several control plane nodes, or machines with the role load-balancer.
-func (c *validator) checkLoadBalancer(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkLoadBalancer(in *ClusterSection, s *spec.ClusterSpec) {
 	listed := s.MachinesWithRole(spec.RoleLoadBalancer)
 	b := cmp.Or(in.LoadBalancer, c.balancerOfDump(), &LoadBalancer{Off: len(s.ControlPlanes()) <= 1 && len(listed) == 0})
 	if b.Off {

@@ -108,7 +108,7 @@ func (c *validator) checkCluster() {
 }
 
 // checkAddons rejects settings that are incompatible with kubeadm's add-ons.
-func (c *validator) checkAddons(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkAddons(in *ClusterSection, s *spec.ClusterSpec) {
 	s.Addons = in.Addons
 	switch {
 	case !in.Addons:
@@ -123,7 +123,7 @@ func (c *validator) checkAddons(in *Cluster, s *spec.ClusterSpec) {
 }
 
 // checkFlags validates every component flag against the cluster's Kubernetes release.
-func (c *validator) checkFlags(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkFlags(in *ClusterSection, s *spec.ClusterSpec) {
 	node := c.NodeOf(&in.Flags)
 	release, err := api.ParseRelease(s.KubernetesVersion)
 	if node == nil || node.Kind != source.KindMap || err != nil {

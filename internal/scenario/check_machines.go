@@ -31,7 +31,7 @@ func keysReplacedByProvider() []string {
 func (c *validator) listsMachines() bool { return c.NodeOf(&c.Cluster.Machines) != nil }
 
 // checkMachines validates the machines of a cluster that is not a copy, and stores them in the cluster spec.
-func (c *validator) checkMachines(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkMachines(in *ClusterSection, s *spec.ClusterSpec) {
 	c.checkZones(in)
 	if in.Managed {
 		c.rejectClusterKeys(keysReplacedByProvider(), "the provider of a managed control plane decides that; leave it out, or leave out managed")
@@ -65,7 +65,7 @@ func (c *validator) rejectClusterKeys(keys []string, why string) {
 	}
 }
 
-func (c *validator) checkZones(in *Cluster) {
+func (c *validator) checkZones(in *ClusterSection) {
 	seen := map[string]bool{}
 	for i := range in.Zones {
 		zone := &in.Zones[i]
@@ -77,7 +77,7 @@ func (c *validator) checkZones(in *Cluster) {
 }
 
 // checkMachineList validates the list "machines" and appends its machines to the cluster spec.
-func (c *validator) checkMachineList(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkMachineList(in *ClusterSection, s *spec.ClusterSpec) {
 	seen := map[string]bool{}
 	spread := 0 // how many machines have been assigned to a zone round-robin
 	for i := range in.Machines {
@@ -177,7 +177,7 @@ func (c *validator) checkNodeSettings(in *NodeSettings) spec.NodeSettings {
 
 // checkTopology returns the machines that "topology", "controlPlanes" and "etcd" ask for: the control plane nodes, and
 // the machines of an external etcd.
-func (c *validator) checkTopology(in *Cluster) [][]spec.Machine {
+func (c *validator) checkTopology(in *ClusterSection) [][]spec.Machine {
 	topology := spec.EtcdTopology(in.Topology)
 	switch {
 	case topology != "":
@@ -229,7 +229,7 @@ func (c *validator) checkMachineGroup(in *Machines, key, prefix string, count in
 }
 
 // checkWorkers returns the machines of the key "workers".
-func (c *validator) checkWorkers(in *Cluster) []spec.Machine {
+func (c *validator) checkWorkers(in *ClusterSection) []spec.Machine {
 	switch list := in.Workers.List; {
 	case !in.Workers.IsSet:
 		return spec.NumberedMachines("worker", defaultWorkers, in.Zones, spec.RoleWorker)
@@ -251,7 +251,7 @@ func (c *validator) checkWorkers(in *Cluster) []spec.Machine {
 
 // mergeMachineGroups joins the control plane nodes, etcd machines and workers. A name that is in several groups is one machine with
 // the roles of all of them. Its zone is the one that an entry names, or else the one from its first group.
-func (c *validator) mergeMachineGroups(in *Cluster, groups [][]spec.Machine) []spec.Machine {
+func (c *validator) mergeMachineGroups(in *ClusterSection, groups [][]spec.Machine) []spec.Machine {
 	namedZones := map[string]string{}
 	for _, entry := range in.namedMachines() {
 		switch earlier := namedZones[*entry.name]; {
@@ -281,7 +281,7 @@ func (c *validator) mergeMachineGroups(in *Cluster, groups [][]spec.Machine) []s
 type namedMachine struct{ name, zone *string }
 
 // namedMachines returns the entries of all lists of machines.
-func (in *Cluster) namedMachines() []namedMachine {
+func (in *ClusterSection) namedMachines() []namedMachine {
 	var all []namedMachine
 	for _, list := range [][]MachineEntry{in.ControlPlanes.List, in.Etcd.List} {
 		for i := range list {
@@ -298,7 +298,7 @@ func (in *Cluster) namedMachines() []namedMachine {
 }
 
 // checkReservedNames rejects machines that are named like a machine or an address that ksim adds to the cluster.
-func (c *validator) checkReservedNames(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkReservedNames(in *ClusterSection, s *spec.ClusterSpec) {
 	owners := map[string]string{spec.AdminMachineName: "the administrator's workstation"}
 	if s.HasVirtualIP() || s.LoadBalancerKind() == spec.BalancerDNS || s.LoadBalancerKind().IsCloud() {
 		owners[spec.VirtualIPHostName] = "the address of the API"
@@ -320,7 +320,7 @@ func (c *validator) checkReservedNames(in *Cluster, s *spec.ClusterSpec) {
 
 // checkMachineDisks validates the disks of the entries of "machines" and stores them in the cluster spec. A disk that
 // gives only a p99 has the median of the cluster's disks.
-func (c *validator) checkMachineDisks(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkMachineDisks(in *ClusterSection, s *spec.ClusterSpec) {
 	for _, entry := range in.Machines {
 		i := slices.IndexFunc(s.Servers, func(m spec.Machine) bool { return m.Name == entry.Name })
 		if entry.Disk == nil || *entry.Disk == (Disk{}) || i < 0 {

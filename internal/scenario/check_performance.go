@@ -34,7 +34,7 @@ func (t *Delay) Schema() map[string]any {
 }
 
 // checkNetworkDiskAndLoad validates the network, disk and load settings and stores them in the cluster spec.
-func (c *validator) checkNetworkDiskAndLoad(in *Cluster, s *spec.ClusterSpec) {
+func (c *validator) checkNetworkDiskAndLoad(in *ClusterSection, s *spec.ClusterSpec) {
 	net, n := &in.Network, &s.Network
 	n.Jitter, n.LossPerMillion = ptr.Deref(net.Jitter, defaultJitter), int64(net.Loss)
 	disk := c.checkDisk(&in.Disk, defaultFsync)

@@ -26,7 +26,7 @@ type Scenario struct {
 	Params                Params           `yaml:"params" doc:"values that --set changes, used as ${name} anywhere: text, lists, maps"`
 	Vary                  VariedParams     `yaml:"vary" doc:"parameters for which the seed picks one value: {n: [1, 2]}"`
 	SuggestedOverrides    []string         `yaml:"try" doc:"changes for the report to suggest, as --set takes them: [workers=5]"`
-	Cluster               Cluster          `yaml:"cluster" doc:"the cluster to build"`
+	Cluster               ClusterSection   `yaml:"cluster" doc:"the cluster to build"`
 	Manifests             []string         `yaml:"manifests" doc:"ordinary Kubernetes YAML: text, or paths relative to the scenario"`
 	Files                 Files            `yaml:"files" doc:"files that are on machines at the start, by machine and name"`
 	Traffic               []Traffic        `yaml:"traffic" doc:"black-box probes"`
@@ -84,8 +84,8 @@ type Params []Param
 // Param is a scenario parameter or a --set override, as a name and a value.
 type Param struct{ Name, Value string }
 
-// Cluster is the "cluster" section as written in the file. Scenario.Spec holds the same settings with defaults applied.
-type Cluster struct {
+// ClusterSection is the "cluster" section as written in the file. Scenario.Spec holds the same settings with defaults applied.
+type ClusterSection struct {
 	KubernetesVersion Scalar         `yaml:"kubernetes" doc:"release, v1.11 ... v1.38, or a patch like v1.28.4; default v1.36"`
 	Dump              []string       `yaml:"dump" doc:"a copy of a cluster: the output of kubectl get ... -A -o yaml, and manifests"`
 	MadeUpNodes       string         `yaml:"nodes" doc:"for a dump without Nodes: ZONESxNODES to make up, such as 3x2"`

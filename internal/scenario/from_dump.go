@@ -23,7 +23,7 @@ import (
 // Nodes or scheduled Pods), or if the parameter nodes is set, the scenario runs their Copy and expects every workload to
 // be ready at the end. Otherwise all files are applied to a new cluster. each is passed on as CopyOptions.ParallelFor.
 func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Param) (*Scenario, error) {
-	var in Cluster
+	var in ClusterSection
 	for _, p := range set {
 		switch p.Name {
 		case "kubernetes":
@@ -55,12 +55,12 @@ func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Par
 }
 
 // startsFromDump reports whether the cluster is a Copy: it starts from a dump, an etcd snapshot or made-up nodes.
-func (in *Cluster) startsFromDump() bool {
+func (in *ClusterSection) startsFromDump() bool {
 	return in.EtcdSnapshotFile != "" || len(in.Dump) > 0 || in.MadeUpNodes != ""
 }
 
 // copyOptions returns the options for reading the copied cluster's files.
-func (in *Cluster) copyOptions() CopyOptions {
+func (in *ClusterSection) copyOptions() CopyOptions {
 	options := CopyOptions{Release: string(in.KubernetesVersion), Nodes: in.MadeUpNodes}
 	if !in.StartTime.IsZero() {
 		// timestamps must precede the time at which the machines are powered on
@@ -70,7 +70,7 @@ func (in *Cluster) copyOptions() CopyOptions {
 }
 
 // givenMachineKeys returns the keys of the cluster section that are set and describe machines.
-func (c *validator) givenMachineKeys(in *Cluster) []string {
+func (c *validator) givenMachineKeys(in *ClusterSection) []string {
 	given := map[string]bool{"install": in.InstallMethod != "", "topology": in.Topology != "",
 		"controlPlanes": in.ControlPlanes.IsSet, "etcd": in.Etcd.IsSet, "workers": in.Workers.IsSet,
 		"machines": c.listsMachines(), "managed": in.Managed, "zones": len(in.Zones) > 0, "addons": in.Addons}
@@ -79,7 +79,7 @@ func (c *validator) givenMachineKeys(in *Cluster) []string {
 
 // checkDump loads the copied cluster's objects as the initial state of the cluster. It reports whether the machines
 // also come from the copy.
-func (c *validator) checkDump(in *Cluster, s *spec.ClusterSpec) (machines bool) {
+func (c *validator) checkDump(in *ClusterSection, s *spec.ClusterSpec) (machines bool) {
 	place, key := c.NodeOf(&in.Dump), "dump"
 	if in.EtcdSnapshotFile != "" {
 		place, key = c.NodeOf(&in.EtcdSnapshotFile), "from"
@@ -126,7 +126,7 @@ func (c *validator) checkDump(in *Cluster, s *spec.ClusterSpec) (machines bool) 
 }
 
 // readCopy reads the files named by cluster.from and cluster.dump. On failure it reports the problem and returns nil.
-func (c *validator) readCopy(in *Cluster, place *source.Node, key string) *Copy {
+func (c *validator) readCopy(in *ClusterSection, place *source.Node, key string) *Copy {
 	var files []Source
 	complete := true
 	read := func(name *string) {
@@ -164,7 +164,7 @@ func (c *validator) readCopy(in *Cluster, place *source.Node, key string) *Copy 
 }
 
 // buildCopy builds the Copy of a cluster section. If the files have no Nodes and the section has machines, they are applied to those.
-func (c *validator) buildCopy(in *Cluster, files []Source) (*Copy, error) {
+func (c *validator) buildCopy(in *ClusterSection, files []Source) (*Copy, error) {
 	inputs, err := readInputs(files, manifest.Read)
 	if err != nil {
 		return nil, err

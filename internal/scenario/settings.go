@@ -362,7 +362,7 @@ func rewriteDurationAsP50(root *source.Node, path []string) {
 	}
 }
 
-func clusterFields() []string { return source.StructYAMLKeys(reflect.TypeFor[Cluster]()) }
+func clusterFields() []string { return source.StructYAMLKeys(reflect.TypeFor[ClusterSection]()) }
 
 // isClusterField reports whether name is a field of the cluster section or a path below one, such as kubernetes or
 // flags.kubelet.node-status-update-frequency.

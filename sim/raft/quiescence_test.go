@@ -12,12 +12,12 @@ import (
 
 // A fault has the same effects, at the same times, on a cluster that has quiesced as on one that never did.
 func TestQuiescingDoesNotChangeBehavior(t *testing.T) {
-	const rested = 30 * time.Second
+	const idleTime = 30 * time.Second
 	after := func(i int, keepAwake bool, change func(g *testCluster, leader int)) (events []string, steps uint64) {
 		g := newTestCluster(t, uint64(i), 3)
 		g.run(5 * time.Second)
 		c := g.client(g.names()...)
-		until := g.kernel.Now().Add(rested + time.Duration(i)*37*time.Millisecond)
+		until := g.kernel.Now().Add(idleTime + time.Duration(i)*37*time.Millisecond)
 		for g.kernel.Now() < until {
 			require.NoError(t, g.put(c, "k", "v"))
 			g.run(min(time.Second, until.Sub(g.kernel.Now())))

@@ -198,7 +198,7 @@ func (r *InteractiveRun) UserIntervened() bool {
 func (r *InteractiveRun) startCommand(a Action) {
 	enter := r.run.TypeCommand
 	if r.Drill.acceptsInput() {
-		enter = r.Drill.Played.Type
+		enter = r.Drill.Attempt.Type
 	}
 	typed := enter(a.Run)
 	r.commands = append(r.commands, typed)
@@ -308,7 +308,7 @@ func (r *InteractiveRun) PromptHostAndDir() string {
 // PromptClosed reports whether the prompt accepts no more input, because the shell has exited or the drill is over.
 func (r *InteractiveRun) PromptClosed() bool {
 	if r.Drill != nil {
-		return r.Drill.Ended || r.Drill.Played.IsOver()
+		return r.Drill.Ended || r.Drill.Attempt.IsOver()
 	}
 	return r.Shell().Closed() || r.run.Ended()
 }

@@ -17,7 +17,7 @@ import (
 // Drill holds the drill state of a run. Time zero is when the prompt opened. After "done", the hidden part of the
 // scenario runs and the drill is graded. From then on, any command is allowed and no causes are hidden.
 type Drill struct {
-	Played              *drill.Drill
+	Attempt             *drill.Drill
 	Ended               bool          // the user typed "done", or the time limit was reached
 	Done                time.Duration // the time at which the prompt closed
 	Result              *drill.Result // the grade; nil until the drill is graded
@@ -45,7 +45,7 @@ func (s *Session) openDrill(build runner.ClusterBuilder) (*InteractiveRun, error
 		return nil, err
 	}
 	r := newRecordedRun(d.ScenarioRun)
-	r.Drill = &Drill{Played: d, lastEventBeforePromptOpened: sim.EventID(d.Kernel.Trace().Len()),
+	r.Drill = &Drill{Attempt: d, lastEventBeforePromptOpened: sim.EventID(d.Kernel.Trace().Len()),
 		setupNoticeCount: len(d.Kernel.Notices()), setupDigest: d.Kernel.Trace().Digest(), debriefRecorder: debrief.NewRecorder(d, r.recorder)}
 	if n := len(d.SetupFailures); n > 0 {
 		r.Drill.InitialStateProblem = printable.EscapeLine(d.SetupFailures[n-1].Name + ": " + d.SetupFailures[n-1].Detail)
@@ -97,7 +97,7 @@ func (r *InteractiveRun) handleDrillCommand(command string) bool {
 	if !r.Drill.acceptsInput() {
 		return false
 	}
-	text, answered := r.Drill.Played.RunBuiltin(command)
+	text, answered := r.Drill.Attempt.RunBuiltin(command)
 	r.pendingOutput.WriteString(text)
 	return answered
 }
@@ -106,7 +106,7 @@ func (r *InteractiveRun) handleDrillCommand(command string) bool {
 func (r *InteractiveRun) advanceDrillPhase() {
 	d := r.Drill
 	// after "exit", wait for the shell to finish first
-	if d.acceptsInput() && d.Played.IsOver() && !(d.Played.Shell().Closed() && r.IsCommandRunning()) {
+	if d.acceptsInput() && d.Attempt.IsOver() && !(d.Attempt.Shell().Closed() && r.IsCommandRunning()) {
 		r.closeDrillPrompt()
 	}
 	if d != nil && d.Ended && !d.examinationBegun && r.run.Ended() {
@@ -122,10 +122,10 @@ func (r *InteractiveRun) advanceDrillPhase() {
 func (r *InteractiveRun) closeDrillPrompt() {
 	d := r.Drill
 	d.Done = r.Now()
-	if d.Played.Ended() {
-		d.Played.RunBuiltin("done") // "done" is implied when the time limit is reached
+	if d.Attempt.Ended() {
+		d.Attempt.RunBuiltin("done") // "done" is implied when the time limit is reached
 	}
-	must(d.Played.ClosePrompt(0))
+	must(d.Attempt.ClosePrompt(0))
 	d.Ended, r.commands = true, nil
 }
 
@@ -134,7 +134,7 @@ func (r *InteractiveRun) beginExamination() {
 	d := r.Drill
 	d.earlierPhases = r.resultSoFar()
 	d.examinationBegun = true
-	must(d.Played.BeginExamination())
+	must(d.Attempt.BeginExamination())
 }
 
 // unboundedPhaseDuration is the length of the phase after grading. A heuristic: longer than anyone would keep a session open.
@@ -144,7 +144,7 @@ const unboundedPhaseDuration = 100 * 365 * 24 * time.Hour
 func (r *InteractiveRun) gradeDrill() {
 	d := r.Drill
 	d.earlierPhases = r.resultSoFar()
-	result, err := d.Played.Finish()
+	result, err := d.Attempt.Finish()
 	must(err)
 	d.Result = result
 	d.debriefRecorder.RecordGrade(result)
@@ -202,6 +202,6 @@ func (r *InteractiveRun) AnswerDrillQuery(line string) (text string, answered bo
 	case d.Ended && line != "task", line == "hint", line == "done": // hint and done are recorded as actions
 		return "", false
 	default:
-		return d.Played.RunBuiltin(line)
+		return d.Attempt.RunBuiltin(line)
 	}
 }

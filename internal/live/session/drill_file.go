@@ -46,7 +46,7 @@ func NewDrillFile(name, student string, seed uint64) *DrillFile {
 // DrillFile returns the file in which SaveDrill saves the session.
 func (s *Session) DrillFile() *DrillFile {
 	if s.drillFile == nil {
-		s.drillFile = NewDrillFile(s.Scenario.Name, s.options.Student, s.Drill.Played.Seed)
+		s.drillFile = NewDrillFile(s.Scenario.Name, s.options.Student, s.Drill.Attempt.Seed)
 		s.drillFile.settings = s.settings()
 	}
 	return s.drillFile

@@ -181,7 +181,7 @@ func TestAResumedDrillRunsExactlyLikeOneThatWasNeverCutOff(t *testing.T) {
 	require.NoError(t, err)
 	assert.False(t, second.ResumeDrill(found.Session))
 	assert.Equal(t, 90*time.Second, second.Now())
-	assert.Equal(t, []string{"Look."}, second.Drill.Played.GivenHints())
+	assert.Equal(t, []string{"Look."}, second.Drill.Attempt.GivenHints())
 	for _, s := range []*Session{first, second} {
 		s.RunBlockingCommand(runner.RecordedCommand{Run: "kubectl delete pod web"}, nil)
 		s.FinishDrill()

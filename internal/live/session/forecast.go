@@ -66,7 +66,7 @@ func (s *Session) maxForecastLookahead() time.Duration {
 		return 0 // a sealed drill shows nothing after "done"
 	}
 	if s.Drill.acceptsInput() {
-		most = min(max(s.Drill.Played.TimeLimit()-s.Now()-time.Second, 0), most)
+		most = min(max(s.Drill.Attempt.TimeLimit()-s.Now()-time.Second, 0), most)
 	}
 	return most
 }

@@ -108,7 +108,7 @@ func (s *Session) TakeMessages() []string {
 // command that is still running is recorded as interrupted now. Otherwise a watch would use up the time limit when it
 // is replayed.
 func (s *Session) DrillProgress() *drill.SavedSession {
-	typed := s.Drill.Played.Transcript()
+	typed := s.Drill.Attempt.Transcript()
 	typed.SavedBy = SavedByVersionStamp()
 	if s.PromptClosed() {
 		return typed
@@ -169,7 +169,7 @@ func (s *Session) ResumeDrill(saved *drill.SavedSession) (drillChanged bool) {
 	}
 	s.waitForCommand(nil)
 	if saved.Unfinished != nil && !s.PromptClosed() {
-		s.advanceIfEarlier(min(saved.Unfinished.At, s.Drill.Played.TimeLimit()))
+		s.advanceIfEarlier(min(saved.Unfinished.At, s.Drill.Attempt.TimeLimit()))
 	}
 	s.TakeOutput()
 	s.TakeBackgroundOutput()

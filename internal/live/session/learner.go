@@ -165,7 +165,7 @@ func (s *Session) SaveAfterFailure() string {
 		s.journal.write()
 		return s.Drill.Kept
 	case s.Drill != nil:
-		typed := s.Drill.Played.Transcript() // The command that failed must run to its end when it is replayed.
+		typed := s.Drill.Attempt.Transcript() // The command that failed must run to its end when it is replayed.
 		typed.SavedBy = SavedByVersionStamp()
 		return s.saveDrillSession(typed)
 	}

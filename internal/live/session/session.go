@@ -595,7 +595,7 @@ func (r *InteractiveRun) SuspendedSteps() []scenario.Step { return r.run.Skipped
 func (r *InteractiveRun) Save(copiedFrom ...string) []byte {
 	save := func() ([]byte, error) { return r.run.Save(SavedByVersionStamp(), copiedFrom...) }
 	if r.Drill != nil {
-		typed := r.Drill.Played.Transcript()
+		typed := r.Drill.Attempt.Transcript()
 		typed.SavedBy = SavedByVersionStamp()
 		save = typed.Save
 	}

@@ -35,28 +35,28 @@ type Options struct {
 // Simulator runs the simulations that a check needs, possibly in parallel. Its methods correspond to whatif.RunBaseline,
 // whatif.FindWeakNodes and whatif.Simulate.
 type Simulator interface {
-	Baselines(clusters ...Cluster) ([]*whatif.Baseline, error)
-	WeakNodes(c Cluster, b *whatif.Baseline) (*whatif.WeakNodes, error)
-	Cases(c Cluster, b *whatif.Baseline, cases []whatif.Disruption) ([]*whatif.DisruptionResult, error)
+	Baselines(clusters ...ClusterVersion) ([]*whatif.Baseline, error)
+	WeakNodes(c ClusterVersion, b *whatif.Baseline) (*whatif.WeakNodes, error)
+	Cases(c ClusterVersion, b *whatif.Baseline, cases []whatif.Disruption) ([]*whatif.DisruptionResult, error)
 }
 
-// Cluster is one version of the simulated cluster, such as the one before or the one after the change.
-type Cluster struct {
+// ClusterVersion is one version of the simulated cluster, such as the one before or the one after the change.
+type ClusterVersion struct {
 	Copy    *scenario.Copy
 	Version string // a label that is unique within one check, such as "before the change"
 }
 
 // Examined labels c as the version of the cluster that the report is about. If there is a change, c must include it.
-func Examined(c *scenario.Copy) Cluster { return Cluster{Copy: c, Version: "as given"} }
+func Examined(c *scenario.Copy) ClusterVersion { return ClusterVersion{Copy: c, Version: "as given"} }
 
 // variant is one version of the cluster, before or after the change, together with the results of the disruptions simulated on it.
 type variant struct {
-	cluster  Cluster
+	cluster  ClusterVersion
 	baseline *whatif.Baseline
 	results  map[whatif.Disruption]*whatif.DisruptionResult
 }
 
-func newVariant(cluster Cluster) *variant {
+func newVariant(cluster ClusterVersion) *variant {
 	return &variant{cluster: cluster, results: map[whatif.Disruption]*whatif.DisruptionResult{}}
 }
 
@@ -123,11 +123,11 @@ func (c *checker) runBaselines(original *scenario.Copy) error {
 		if err != nil {
 			return fmt.Errorf("restarting the workloads as they were before the change: %w", err)
 		}
-		c.before = append(c.before, newVariant(Cluster{Copy: restarted, Version: "before the change, restarted"}))
+		c.before = append(c.before, newVariant(ClusterVersion{Copy: restarted, Version: "before the change, restarted"}))
 	}
-	c.original = newVariant(Cluster{Copy: original, Version: "before the change"})
+	c.original = newVariant(ClusterVersion{Copy: original, Version: "before the change"})
 	c.before = append(c.before, c.original)
-	var clusters []Cluster
+	var clusters []ClusterVersion
 	for _, v := range c.before {
 		clusters = append(clusters, v.cluster)
 	}

@@ -64,11 +64,11 @@ func (s *Study) cell(row rowKind) Cell {
 		note := []string{"n/a: " + whyNone}
 		return Cell{Outcome: NotApplicable, Lines: note, Notes: note}
 	}
-	var runs []Run
+	var runs []FailureRun
 	for _, f := range cases {
 		runs = append(runs, s.runOf(f))
 	}
-	worst := slices.MaxFunc(runs, func(a, b Run) int { return slices.Compare(severity(a.observation()), severity(b.observation())) })
+	worst := slices.MaxFunc(runs, func(a, b FailureRun) int { return slices.Compare(severity(a.observation()), severity(b.observation())) })
 	cell := Cell{Outcome: Unaffected, Case: worst.failure.description, Run: worst.command}
 	for _, subject := range Subjects() {
 		effect := worstEffect(subject, runs, worst)
@@ -111,8 +111,8 @@ func severity(o *Observation) []float64 {
 }
 
 // worstEffect returns the worst impact that any of the runs has on a subject. If several are equally bad, it uses preferred.
-func worstEffect(subject Subject, runs []Run, preferred Run) Effect {
-	run := slices.MaxFunc(append([]Run{preferred}, runs...), func(a, b Run) int {
+func worstEffect(subject Subject, runs []FailureRun, preferred FailureRun) Effect {
+	run := slices.MaxFunc(append([]FailureRun{preferred}, runs...), func(a, b FailureRun) int {
 		x := a.observation().Impacts[subject]
 		y := b.observation().Impacts[subject]
 		return cmp.Or(x.Outcome.rank()-y.Outcome.rank(), cmp.Compare(x.Seconds, y.Seconds), len(x.Workloads)-len(y.Workloads))
@@ -139,7 +139,7 @@ func (i Impact) text() string {
 
 // noteSlowerWrites records in a cell the highest median write latency after any of the failures, if it is much higher than before that
 // failure.
-func (s *Study) noteSlowerWrites(cell *Cell, runs []Run) {
+func (s *Study) noteSlowerWrites(cell *Cell, runs []FailureRun) {
 	for _, run := range runs {
 		o := run.observation()
 		if isMuchSlower(o.WriteSecondsAfter, o.WriteSecondsBefore) && o.WriteSecondsAfter > cell.SlowerWriteSeconds {

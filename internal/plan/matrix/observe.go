@@ -52,7 +52,7 @@ func (s *Study) CheckSetup(progress func(time.Duration) bool) error {
 }
 
 // prepare starts the cluster and its workloads. The caller must close the run's kernel.
-func (r Run) prepare(progress func(time.Duration) bool) (*runner.ScenarioRun, error) {
+func (r FailureRun) prepare(progress func(time.Duration) bool) (*runner.ScenarioRun, error) {
 	s, err := r.scenario()
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (r Run) prepare(progress func(time.Duration) bool) (*runner.ScenarioRun, er
 }
 
 // Simulate executes the run. progress is passed on as runner.Options.Progress.
-func (r Run) Simulate(progress func(time.Duration) bool) (*Observation, error) {
+func (r FailureRun) Simulate(progress func(time.Duration) bool) (*Observation, error) {
 	run, err := r.prepare(progress)
 	if err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func (r Run) Simulate(progress func(time.Duration) bool) (*Observation, error) {
 	return o, nil
 }
 
-func (r Run) scenario() (*scenario.Scenario, error) {
+func (r FailureRun) scenario() (*scenario.Scenario, error) {
 	t := r.study.topology
 	params := slices.Concat([]scenario.Param{{Name: "topology", Value: t.Value}}, t.Overrides, r.study.commonParams(), r.params)
 	from, err := scenario.Builtin(scenario.WorstCase)
@@ -120,7 +120,7 @@ func (r Run) scenario() (*scenario.Scenario, error) {
 
 // observeLeaders records which machine has the virtual IP, and whether the etcd leader and the active controller manager have been
 // moved to a machine that is about to fail.
-func (r Run) observeLeaders(world truth.ActualClusterState, o *Observation) {
+func (r FailureRun) observeLeaders(world truth.ActualClusterState, o *Observation) {
 	for _, m := range r.study.structure.apiAddressCandidates {
 		if len(world.InspectMachine(m.Name).Addresses) > 0 {
 			o.AddressHolder = m.Name

@@ -97,10 +97,10 @@ func (s *Study) runPreconditions() []string {
 	if s.structure.workloads != nil {
 		all = []string{"The nodes are as large as the topology says, and run nothing but these workloads."}
 	}
-	if slices.ContainsFunc(s.runs, func(r Run) bool { return r.observation().LeadersMisplaced }) {
+	if slices.ContainsFunc(s.runs, func(r FailureRun) bool { return r.observation().LeadersMisplaced }) {
 		all = append(all, "In some runs, the leaders could not be moved to what fails. A real failover may take longer.")
 	}
-	if slices.ContainsFunc(s.runs, func(r Run) bool { return r.observation().CrowdedOut }) {
+	if slices.ContainsFunc(s.runs, func(r FailureRun) bool { return r.observation().CrowdedOut }) {
 		all = append(all, "Not all workloads fit on the failing nodes at once, so some were spared by luck. ksim whatif tries each.")
 	}
 	return all

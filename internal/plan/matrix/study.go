@@ -17,7 +17,7 @@ type Study struct {
 	topology     *scenario.Topology
 	structure    *structure
 	searches     []*cutSetSearch // for the API and the application
-	runs         []Run           // all runs that have been planned
+	runs         []FailureRun    // all runs that have been planned
 	observations map[string]*Observation
 }
 
@@ -33,7 +33,7 @@ func NewStudy(t *scenario.Topology, workloads *Workloads) *Study {
 }
 
 // FirstRuns returns the run without a failure, and the runs that are needed to find the minimal cut sets.
-func (s *Study) FirstRuns() []Run {
+func (s *Study) FirstRuns() []FailureRun {
 	failures := []failure{s.noFailure()}
 	for _, search := range s.searches {
 		for _, set := range search.representatives {
@@ -45,7 +45,7 @@ func (s *Study) FirstRuns() []Run {
 
 // RemainingRuns returns the runs for the rows of the matrix, and those that confirm the cut sets, unless FirstRuns has already returned
 // them. The results of FirstRuns must have been recorded.
-func (s *Study) RemainingRuns() []Run {
+func (s *Study) RemainingRuns() []FailureRun {
 	s.structure.addressHolder = cmp.Or(s.baseline().AddressHolder, s.structure.addressHolder)
 	failures := casesOfAllRows(s.structure)
 	for _, search := range s.searches {
@@ -58,7 +58,7 @@ func (s *Study) RemainingRuns() []Run {
 
 // RunsKnownInAdvance returns the runs that are needed whatever the results of other runs are, so that they can be split among several
 // processes. Call it instead of FirstRuns and RemainingRuns.
-func (s *Study) RunsKnownInAdvance() []Run {
+func (s *Study) RunsKnownInAdvance() []FailureRun {
 	failures := casesOfAllRows(s.structure)
 	for _, entrance := range s.structure.apiAddressCandidates { // Only a run shows which of them has the API's address.
 		other := newStructure(s.topology.Spec, s.structure.workloads)
@@ -82,11 +82,11 @@ func casesOfAllRows(s *structure) []failure {
 }
 
 // plan returns the runs of those failures that have not been planned before.
-func (s *Study) plan(failures []failure) []Run {
+func (s *Study) plan(failures []failure) []FailureRun {
 	planned := len(s.runs)
 	for _, f := range failures {
 		run := s.runOf(f)
-		if !slices.ContainsFunc(s.runs, func(other Run) bool { return other.command == run.command }) {
+		if !slices.ContainsFunc(s.runs, func(other FailureRun) bool { return other.command == run.command }) {
 			s.runs = append(s.runs, run)
 		}
 	}
@@ -135,8 +135,8 @@ func (s *Study) cutSets(search *cutSetSearch) CutSets {
 	return found
 }
 
-// Run is one simulation that a Study needs.
-type Run struct {
+// FailureRun is one simulation that a Study needs.
+type FailureRun struct {
 	study   *Study
 	failure failure
 	params  []scenario.Param // the parameters of the scenario, except for the topology and its overrides
@@ -144,19 +144,19 @@ type Run struct {
 }
 
 // Command returns the ksim command line that replays the run.
-func (r Run) Command() string { return r.command }
+func (r FailureRun) Command() string { return r.command }
 
 // Topology returns the topology that the run simulates.
-func (r Run) Topology() *scenario.Topology { return r.study.topology }
+func (r FailureRun) Topology() *scenario.Topology { return r.study.topology }
 
 // Record stores the result of the run in its study.
-func (r Run) Record(o *Observation) { r.study.observations[r.command] = o }
+func (r FailureRun) Record(o *Observation) { r.study.observations[r.command] = o }
 
-func (r Run) observation() *Observation { return r.study.observations[r.command] }
+func (r FailureRun) observation() *Observation { return r.study.observations[r.command] }
 
 // runOf returns the worst-case run for a failure: the leaders and as many pods as possible are put on the failing machines first.
-func (s *Study) runOf(f failure) Run {
-	run := Run{study: s, failure: f}
+func (s *Study) runOf(f failure) FailureRun {
+	run := FailureRun{study: s, failure: f}
 	set := func(name, value string) { run.params = append(run.params, scenario.Param{Name: name, Value: value}) }
 	set("fault", f.fault)
 	if f.maintained != "" {

@@ -29,9 +29,9 @@ func loadTopology(t *testing.T, nameOrYAML string) *scenario.Topology {
 }
 
 // complete returns a study whose runs have all been answered by observe.
-func complete(topology *scenario.Topology, workloads *Workloads, observe func(Run) *Observation) *Study {
+func complete(topology *scenario.Topology, workloads *Workloads, observe func(FailureRun) *Observation) *Study {
 	study := NewStudy(topology, workloads)
-	for _, runs := range []func() []Run{study.FirstRuns, study.RemainingRuns} {
+	for _, runs := range []func() []FailureRun{study.FirstRuns, study.RemainingRuns} {
 		for _, run := range runs() {
 			run.Record(observe(run))
 		}
@@ -39,7 +39,7 @@ func complete(topology *scenario.Topology, workloads *Workloads, observe func(Ru
 	return study
 }
 
-func simulate(t *testing.T, run Run) *Observation {
+func simulate(t *testing.T, run FailureRun) *Observation {
 	t.Helper()
 	o, err := run.Simulate(nil)
 	require.NoError(t, err, run.Command())
@@ -48,7 +48,7 @@ func simulate(t *testing.T, run Run) *Observation {
 
 // idealOutcome stands in for the simulator where a test is about the search and the wording. The API follows the structure, and
 // the application has a pod on each worker.
-func idealOutcome(run Run) *Observation {
+func idealOutcome(run FailureRun) *Observation {
 	s := run.study.structure
 	lost := s.machinesOf(append([]string{run.failure.maintained}, run.failure.targets...)...)
 	o := &Observation{Impacts: map[Subject]Impact{API: {Outcome: Unaffected}, Pods: {Outcome: Unaffected}, Application: {Outcome: Unaffected}}}
@@ -118,7 +118,7 @@ func TestRowsSayWhyTheyDoNotApply(t *testing.T) {
 }
 
 func TestRunThatContradictsTheSearchIsReported(t *testing.T) {
-	study := complete(loadTopology(t, "stacked-3"), nil, func(run Run) *Observation {
+	study := complete(loadTopology(t, "stacked-3"), nil, func(run FailureRun) *Observation {
 		o := idealOutcome(run)
 		if run.failure.description == "lb-1" {
 			o.Impacts[API] = Impact{Outcome: Unaffected}
@@ -180,7 +180,7 @@ func predictedOutcome(s *structure, cuts CutSets, targets []string) Outcome {
 
 func TestCutSetsAgreeWithExhaustiveSimulation(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
-	study := complete(loadTopology(t, mixedTopology), nil, func(run Run) *Observation { return simulate(t, run) })
+	study := complete(loadTopology(t, mixedTopology), nil, func(run FailureRun) *Observation { return simulate(t, run) })
 	column := Compare([]*Study{study}).Columns[0]
 	require.Contains(t, column.API.Scope, "complete up to 3")
 	require.Contains(t, column.Application.Scope, "complete up to 3")
@@ -306,13 +306,14 @@ func TestVerdictOfOneSiteSaysWhatSurvives(t *testing.T) {
 }
 
 func TestVerdictSaysThatPodsAreNotReplaced(t *testing.T) {
-	study := complete(loadTopology(t, "cluster: {topology: external-2+3-two-balancers, kubernetes: v1.17}"), nil, func(run Run) *Observation {
-		o := idealOutcome(run)
-		if run.failure.description == "cp-1" {
-			o.Impacts[Pods] = Impact{Outcome: Down}
-		}
-		return o
-	})
+	study := complete(loadTopology(t, "cluster: {topology: external-2+3-two-balancers, kubernetes: v1.17}"), nil,
+		func(run FailureRun) *Observation {
+			o := idealOutcome(run)
+			if run.failure.description == "cp-1" {
+				o.Impacts[Pods] = Impact{Outcome: Down}
+			}
+			return o
+		})
 	c := Compare([]*Study{study})
 	assert.Contains(t, c.Verdict, "In mine.yaml, the API works without cp-1, but pods are no longer replaced.")
 	assert.Contains(t, c.Preconditions[0], "As in v1.17.0, the scheduler")

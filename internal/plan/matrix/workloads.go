@@ -96,7 +96,7 @@ type workloadImpacts struct {
 }
 
 // observeWorkloads runs the fault and follows the workloads until the run ends. The run must be just before its fault.
-func (r Run) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*workloadImpacts, error) {
+func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*workloadImpacts, error) {
 	w := r.study.structure.workloads
 	baseline, err := whatif.FindWorkloads(run)
 	if err != nil {

@@ -151,7 +151,7 @@ func WithOverrides(t *scenario.Topology, set []scenario.Param) (*scenario.Topolo
 		return nil, nil, err
 	}
 	for _, p := range set {
-		fields := source.StructYAMLKeys(reflect.TypeFor[scenario.Cluster]())
+		fields := source.StructYAMLKeys(reflect.TypeFor[scenario.ClusterSection]())
 		_, isSetting := usual.Setting(p.Name)
 		isField := slices.Contains(fields, strings.Split(p.Name, ".")[0])
 		if p.Name == "topology" || !isField && !isSetting {

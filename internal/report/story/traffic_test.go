@@ -122,7 +122,7 @@ func probeWithTwoPhases() *testProbe {
 	return p
 }
 
-func TestOutageIsToldInPhases(t *testing.T) {
+func TestOutageIsReportedInPhases(t *testing.T) {
 	assert.Equal(t, []string{
 		"0:10 33% of requests fail until 0:40 (50 of 150)",
 		"0:10 connection refused",

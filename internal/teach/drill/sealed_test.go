@@ -25,8 +25,8 @@ func TestEveryKeyOfADrillIsEitherCopiedOrWithheld(t *testing.T) {
 		slices.Concat(replaced, stagingKeys, briefingKeys, withheld))
 }
 
-// tellingDrillYAML has the word "tell" wherever a learner's copy must leave something out.
-const tellingDrillYAML = `ksim: 1
+// markedDrillYAML has the word "tell" wherever a learner's copy must leave something out.
+const markedDrillYAML = `ksim: 1
 name: tell-name
 title: tell title
 lesson: tell lesson
@@ -45,7 +45,7 @@ causes: [{name: tell-cause, title: tell}]
 solutions: [{name: tell solution, run: "fault start ${victim}"}]
 `
 
-func parseTellingDrill(t *testing.T, text string) (scenario.Source, *scenario.Scenario) {
+func parseMarkedDrill(t *testing.T, text string) (scenario.Source, *scenario.Scenario) {
 	t.Helper()
 	from := scenario.Source{Name: "mine.yaml", Data: []byte(text), ReadFile: func(name string) ([]byte, error) { return []byte("in " + name), nil }}
 	s, err := scenario.Parse(from)
@@ -73,7 +73,7 @@ func sealInExam(t *testing.T, from scenario.Source, s *scenario.Scenario, seed u
 }
 
 func TestAStudentsCopyHasOnlyTheirTaskAndItsStaging(t *testing.T) {
-	from, s := parseTellingDrill(t, tellingDrillYAML)
+	from, s := parseMarkedDrill(t, markedDrillYAML)
 	sealed := sealInExam(t, from, s, 2)
 	copyFrom, copied := unseal(t, sealed)
 	assert.NotContains(t, string(copyFrom.Data), "tell")
@@ -90,7 +90,7 @@ func TestAStudentsCopyHasOnlyTheirTaskAndItsStaging(t *testing.T) {
 }
 
 func TestACopyForEverybodyHasAllVariantsAndShowsNone(t *testing.T) {
-	from, s := parseTellingDrill(t, tellingDrillYAML)
+	from, s := parseMarkedDrill(t, markedDrillYAML)
 	sealed, err := SealForLearners(from, s)
 	require.NoError(t, err)
 	assert.Contains(t, string(sealed), "task: Your task is shown when you start the drill.")

@@ -10,27 +10,27 @@ import (
 
 // cause is the file of a root cause: how to break a cluster, and how to find and repair that.
 type cause struct {
-	Format      int                   `yaml:"ksim" must:"be there" doc:"format version: 1"`
-	Name        string                `yaml:"cause" must:"be there" doc:"its name: letters, digits, dashes"`
-	Title       string                `yaml:"title" must:"be there" doc:"what is wrong, in one line"`
-	Topics      []string              `yaml:"topics" must:"be there" doc:"the topics under which it is drawn"`
-	Level       string                `yaml:"level" must:"be there" oneof:"beginner|intermediate|advanced" doc:"how difficult it is"`
-	Source      string                `yaml:"source" doc:"the address of a report or document that describes it"`
-	Complaint   string                `yaml:"complaint" must:"be there" doc:"the name of the complaint that it leads to"`
-	Clusters    []string              `yaml:"clusters" doc:"the kinds of cluster in which it can occur; default: all"`
-	Touches     []string              `yaml:"touches" doc:"what it breaks; causes that touch the same thing never occur together"`
-	Disruptive  bool                  `yaml:"disruptive" doc:"true: even a good repair interrupts users"`
-	Vary        scenario.VariedParams `yaml:"vary" doc:"variables for which each incident draws one value"`
-	Cluster     scenario.Cluster      `yaml:"cluster" doc:"additions to the cluster section"`
-	Manifests   []string              `yaml:"manifests" doc:"further Kubernetes objects, as text"`
-	Files       scenario.Files        `yaml:"files" doc:"further files on machines"`
-	Steps       []scenario.Step       `yaml:"steps" must:"be there" doc:"the steps that cause it"`
-	Evidence    []scenario.Evidence   `yaml:"evidence" must:"be there" doc:"the commands that lead from the complaint to the cause"`
-	Hints       []string              `yaml:"hints" must:"be there" doc:"hints, from vague to exact"`
-	Repair      string                `yaml:"repair" must:"be there" doc:"the reference repair, as it is typed at the prompt"`
-	Fixed       scenario.Condition    `yaml:"fixed" doc:"a further condition that every real repair meets"`
-	Explanation string                `yaml:"explanation" must:"be there" doc:"the mechanism, in a few sentences of Markdown"`
-	Wrong       []wrongRepair         `yaml:"wrong" doc:"tempting sessions that must not pass"`
+	Format      int                     `yaml:"ksim" must:"be there" doc:"format version: 1"`
+	Name        string                  `yaml:"cause" must:"be there" doc:"its name: letters, digits, dashes"`
+	Title       string                  `yaml:"title" must:"be there" doc:"what is wrong, in one line"`
+	Topics      []string                `yaml:"topics" must:"be there" doc:"the topics under which it is drawn"`
+	Level       string                  `yaml:"level" must:"be there" oneof:"beginner|intermediate|advanced" doc:"how difficult it is"`
+	Source      string                  `yaml:"source" doc:"the address of a report or document that describes it"`
+	Complaint   string                  `yaml:"complaint" must:"be there" doc:"the name of the complaint that it leads to"`
+	Clusters    []string                `yaml:"clusters" doc:"the kinds of cluster in which it can occur; default: all"`
+	Touches     []string                `yaml:"touches" doc:"what it breaks; causes that touch the same thing never occur together"`
+	Disruptive  bool                    `yaml:"disruptive" doc:"true: even a good repair interrupts users"`
+	Vary        scenario.VariedParams   `yaml:"vary" doc:"variables for which each incident draws one value"`
+	Cluster     scenario.ClusterSection `yaml:"cluster" doc:"additions to the cluster section"`
+	Manifests   []string                `yaml:"manifests" doc:"further Kubernetes objects, as text"`
+	Files       scenario.Files          `yaml:"files" doc:"further files on machines"`
+	Steps       []scenario.Step         `yaml:"steps" must:"be there" doc:"the steps that cause it"`
+	Evidence    []scenario.Evidence     `yaml:"evidence" must:"be there" doc:"the commands that lead from the complaint to the cause"`
+	Hints       []string                `yaml:"hints" must:"be there" doc:"hints, from vague to exact"`
+	Repair      string                  `yaml:"repair" must:"be there" doc:"the reference repair, as it is typed at the prompt"`
+	Fixed       scenario.Condition      `yaml:"fixed" doc:"a further condition that every real repair meets"`
+	Explanation string                  `yaml:"explanation" must:"be there" doc:"the mechanism, in a few sentences of Markdown"`
+	Wrong       []wrongRepair           `yaml:"wrong" doc:"tempting sessions that must not pass"`
 
 	file libraryFile
 }

@@ -98,8 +98,8 @@ func parseShard(text string) (shard, shards int, err error) {
 	return shard, shards, nil
 }
 
-// Run identifies a run. With one build of ksim, equal Runs must have equal results.
-type Run struct {
+// RunIdentity identifies a run. With one build of ksim, equal Runs must have equal results.
+type RunIdentity struct {
 	Name  string // for people; usually the command that repeats the run
 	Input string // the Digest of everything that affects the result and is not part of Name
 }
@@ -107,8 +107,8 @@ type Run struct {
 // Store keeps the JSON of results. Its methods may be called concurrently.
 type Store interface {
 	// Load returns nil if there is no result, and an error if there is one that cannot be trusted.
-	Load(run Run) ([]byte, error)
-	Save(run Run, result []byte) error
+	Load(run RunIdentity) ([]byte, error)
+	Save(run RunIdentity, result []byte) error
 }
 
 // Batch executes the simulation runs of one command. Only Save may be called concurrently.
@@ -120,7 +120,7 @@ type Batch struct {
 	shard, shards int // this process is number shard out of shards; both are 0 if it is not a shard
 	// owners holds the shard that each run belongs to. Runs are dealt out in the order in which the command names them, which is
 	// the same in all shards.
-	owners map[Run]int
+	owners map[RunIdentity]int
 
 	found, made atomic.Int64          // the numbers of runs that were in the store, and that were added to it
 	saveError   atomic.Pointer[error] // the first error of Store.Save
@@ -128,7 +128,7 @@ type Batch struct {
 
 // New returns a batch that simulates every run whose result is not in the store. store may be nil.
 func New(work *cli.Executor, store Store) *Batch {
-	return &Batch{Executor: work, store: store, owners: map[Run]int{}}
+	return &Batch{Executor: work, store: store, owners: map[RunIdentity]int{}}
 }
 
 // KeepsResults reports whether there is a store. If there is none, Run.Input is not needed.
@@ -140,7 +140,7 @@ func (b *Batch) IsShard() bool { return b.shards > 0 }
 
 // assignToShard assigns a run to a shard, round robin, unless the run is already assigned. It reports whether the run was newly
 // assigned to this process.
-func (b *Batch) assignToShard(run Run) bool {
+func (b *Batch) assignToShard(run RunIdentity) bool {
 	if _, known := b.owners[run]; known {
 		return false
 	}
@@ -148,7 +148,7 @@ func (b *Batch) assignToShard(run Run) bool {
 	return b.owns(run)
 }
 
-func (b *Batch) owns(run Run) bool { return !b.IsShard() || b.owners[run] == b.shard }
+func (b *Batch) owns(run RunIdentity) bool { return !b.IsShard() || b.owners[run] == b.shard }
 
 // describeKeptRuns tells the user of a command that ends early which of its work is not lost.
 func (b *Batch) describeKeptRuns() string {

@@ -38,9 +38,9 @@ func (p *process) square(i int) (*int, error) {
 	return new(i * i), nil
 }
 
-func numberedRuns(n int) (runs []Run) {
+func numberedRuns(n int) (runs []RunIdentity) {
 	for i := range n {
-		runs = append(runs, Run{Name: fmt.Sprint("run ", i), Input: "input"})
+		runs = append(runs, RunIdentity{Name: fmt.Sprint("run ", i), Input: "input"})
 	}
 	return runs
 }
@@ -69,7 +69,7 @@ func TestResultsOfAnotherBuildOrInputAreNotUsed(t *testing.T) {
 	for _, c := range []struct{ build, input, otherBuild string }{{"a", "x", ""}, {"a", "y", ""}, {"b", "x", "a"}} {
 		p := newProcess(t, path, c.build)
 		assert.Equal(t, c.otherBuild, p.folder.onlyOtherBuild())
-		_, err := Results(p.Batch, "runs", []Run{{Name: "run", Input: c.input}}, p.square)
+		_, err := Results(p.Batch, "runs", []RunIdentity{{Name: "run", Input: c.input}}, p.square)
 		require.NoError(t, err)
 		assert.EqualValues(t, 1, p.simulated.Load(), "%v", c)
 	}
@@ -119,8 +119,8 @@ func TestRunThatFailsOrIsStoppedIsNotKept(t *testing.T) {
 // fullStore is a Store on a full disk.
 type fullStore struct{}
 
-func (fullStore) Load(Run) ([]byte, error) { return nil, nil }
-func (fullStore) Save(Run, []byte) error   { return errors.New("no space left") }
+func (fullStore) Load(RunIdentity) ([]byte, error) { return nil, nil }
+func (fullStore) Save(RunIdentity, []byte) error   { return errors.New("no space left") }
 
 func TestEveryCallFailsOnceAResultCouldNotBeSaved(t *testing.T) {
 	p := newProcess(t, t.TempDir(), "a")

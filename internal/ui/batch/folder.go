@@ -52,19 +52,19 @@ func (f *folder) describe(err error) error {
 }
 
 // fileOf returns the path of a run's file. Its name has 128 bits of the hash.
-func (f *folder) fileOf(run Run) string {
+func (f *folder) fileOf(run RunIdentity) string {
 	return filepath.Join(f.path, Digest(f.build, run.Input, run.Name)[:32]+resultExtension)
 }
 
 // headerLine returns the first line of the file for a result, without the newline.
-func (f *folder) headerLine(run Run, result []byte) []byte {
+func (f *folder) headerLine(run RunIdentity, result []byte) []byte {
 	// Strings can always be encoded.
 	line, _ := json.Marshal(fileHeader{Run: run.Name, Build: f.build, Input: run.Input, SHA256: fmt.Sprintf("%x", sha256.Sum256(result))})
 	return line
 }
 
 // Load implements Store.
-func (f *folder) Load(run Run) ([]byte, error) {
+func (f *folder) Load(run RunIdentity) ([]byte, error) {
 	path := f.fileOf(run)
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -85,7 +85,7 @@ func (f *folder) Load(run Run) ([]byte, error) {
 }
 
 // Save implements Store. The file gets its name only when it is complete and on the disk.
-func (f *folder) Save(run Run, result []byte) error {
+func (f *folder) Save(run RunIdentity, result []byte) error {
 	file, err := f.createTemporary()
 	if err != nil {
 		return err

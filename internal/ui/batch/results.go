@@ -26,7 +26,7 @@ func Digest(parts ...string) string {
 // A shard may call Results for runs whose results all shards need. Every shard then simulates these runs, but only one saves them.
 //
 // The returned error joins the errors of simulate. The result of a run that failed is nil.
-func Results[T any](b *Batch, what string, runs []Run, simulate func(i int) (*T, error)) ([]*T, error) {
+func Results[T any](b *Batch, what string, runs []RunIdentity, simulate func(i int) (*T, error)) ([]*T, error) {
 	results, missing, err := Load[T](b, runs)
 	if err != nil {
 		return results, err
@@ -39,7 +39,7 @@ func Results[T any](b *Batch, what string, runs []Run, simulate func(i int) (*T,
 
 // SimulateShardRuns simulates and saves those of the runs that are assigned to this shard and have no stored result. Its arguments are the
 // same as those of Results. All shards must call it in the same order with the same runs, so that they agree on the assignment.
-func SimulateShardRuns[T any](b *Batch, what string, runs []Run, simulate func(i int) (*T, error)) error {
+func SimulateShardRuns[T any](b *Batch, what string, runs []RunIdentity, simulate func(i int) (*T, error)) error {
 	missing, err := MissingShardRuns(b, runs)
 	if err != nil {
 		return err
@@ -48,7 +48,7 @@ func SimulateShardRuns[T any](b *Batch, what string, runs []Run, simulate func(i
 }
 
 // simulateAndSave simulates the runs with the given indexes in parallel, and saves their results.
-func simulateAndSave[T any](b *Batch, what string, runs []Run, indexes []int, simulate func(i int) (*T, error)) error {
+func simulateAndSave[T any](b *Batch, what string, runs []RunIdentity, indexes []int, simulate func(i int) (*T, error)) error {
 	err := b.ForEachParallel(len(indexes), what, func(n int) error {
 		if b.saveError.Load() != nil { // Further runs would be wasted.
 			return nil
@@ -69,7 +69,7 @@ func simulateAndSave[T any](b *Batch, what string, runs []Run, indexes []int, si
 // Load returns the stored results of the runs, and the indexes of the runs that have none. It simulates nothing: it is for
 // a caller that schedules the missing runs itself and passes their results to Save. It returns an error if runs are
 // missing and the result folder is not writable.
-func Load[T any](b *Batch, runs []Run) (results []*T, missing []int, err error) {
+func Load[T any](b *Batch, runs []RunIdentity) (results []*T, missing []int, err error) {
 	results = make([]*T, len(runs))
 	for i, run := range runs {
 		if b.IsShard() {
@@ -86,7 +86,7 @@ func Load[T any](b *Batch, runs []Run) (results []*T, missing []int, err error) 
 
 // MissingShardRuns assigns the runs to shards, and returns the indexes of those that belong to this shard and have no stored
 // result. It returns an error if there are such runs and the result folder is not writable.
-func MissingShardRuns(b *Batch, runs []Run) (missing []int, err error) {
+func MissingShardRuns(b *Batch, runs []RunIdentity) (missing []int, err error) {
 	for i, run := range runs {
 		if b.assignToShard(run) && !b.load(run, new(json.RawMessage)) {
 			missing = append(missing, i)
@@ -96,7 +96,7 @@ func MissingShardRuns(b *Batch, runs []Run) (missing []int, err error) {
 }
 
 // load decodes a run's stored result, and reports whether there is one. It warns about one that cannot be used.
-func (b *Batch) load(run Run, result any) bool {
+func (b *Batch) load(run RunIdentity, result any) bool {
 	if b.store == nil {
 		return false
 	}
@@ -130,7 +130,7 @@ func (b *Batch) checkWritable(missing []int) error {
 
 // Save stores the result of a run that has come to its end. It does nothing if there is no store, or if the run belongs to another
 // shard.
-func (b *Batch) Save(run Run, result any) error {
+func (b *Batch) Save(run RunIdentity, result any) error {
 	if b.store == nil || !b.owns(run) {
 		return nil
 	}

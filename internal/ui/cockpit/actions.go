@@ -366,10 +366,10 @@ func (c *Cockpit) showGrade() {
 
 func drillTaskLines(d *session.Drill, width int) []screenLine {
 	var lines []screenLine
-	for part := range strings.SplitSeq(d.Played.Task, "\n\n") {
+	for part := range strings.SplitSeq(d.Attempt.Task, "\n\n") {
 		lines = append(lines, screenLine{text: strings.TrimSpace(part)})
 	}
-	for i, hint := range slices.Backward(d.Played.GivenHints()) {
+	for i, hint := range slices.Backward(d.Attempt.GivenHints()) {
 		lines = append(lines, screenLine{style: styleAction, text: fmt.Sprintf("Hint %d: %s", i+1, strings.TrimSpace(hint))})
 	}
 	return wrapLines(lines, width)

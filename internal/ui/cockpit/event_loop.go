@@ -70,8 +70,8 @@ func RunEventLoop[Event any](c *Cockpit, events <-chan Event, signals <-chan os.
 		case prepared: // idle: the screen changes only after an input event
 		case c.viewTime < c.session.Now():
 			// A heuristic: longer than the gap between key presses while scrubbing through time.
-			const looking = 300 * time.Millisecond
-			next = time.After(looking - time.Since(pressed))
+			const scrubPause = 300 * time.Millisecond
+			next = time.After(scrubPause - time.Since(pressed))
 		default:
 			next = time.After(time.Millisecond) // yield briefly: a browser delivers no events while any goroutine is runnable
 		}

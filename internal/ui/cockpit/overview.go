@@ -54,7 +54,7 @@ func (c *Cockpit) drawHeader(f *clusterFrame) {
 		now += "  " + f.runSoFar.WallClockAt(f.viewTime).Format(time.TimeOnly)
 	}
 	if f.drill != nil && !f.drill.Ended {
-		now += " of " + scenario.FormatScenarioTime(f.drill.Played.TimeLimit())
+		now += " of " + scenario.FormatScenarioTime(f.drill.Attempt.TimeLimit())
 	}
 	x := c.drawText(1, 0, styleStrong, f.runSoFar.Name+"  "+now)
 	x = c.drawText(x+2, 0, styleAction, c.PlaybackStatus())

@@ -113,7 +113,7 @@ func (p *pageSession) greet(r *OpenRequest) {
 		p.streams.PrintNote("Time passes only while a command runs.\nType help for what to try first.")
 	} else {
 		if !r.Drill {
-			story.WriteDrillTask(p.streams.Out, s.Report(), s.Drill.Played.Task, p.streams.Style("auto"))
+			story.WriteDrillTask(p.streams.Out, s.Report(), s.Drill.Attempt.Task, p.streams.Style("auto"))
 		}
 		if problem := s.Drill.InitialStateProblem; problem != "" {
 			p.streams.PrintNote("warning: this drill does not start as it should: %s", problem)
@@ -229,9 +229,9 @@ func (p *pageSession) state(link string) *State {
 		panic(err) // Every session can be written as YAML.
 	}
 	return &State{Link: link, MockExam: p.mockExam, Drill: &DrillState{
-		Task:     d.Played.Task,
-		TimeLeft: scenario.FormatScenarioTime(max(d.Played.TimeLimit()-used.Truncate(time.Second), 0)),
-		Hints:    d.Played.GivenHints(),
+		Task:     d.Attempt.Task,
+		TimeLeft: scenario.FormatScenarioTime(max(d.Attempt.TimeLimit()-used.Truncate(time.Second), 0)),
+		Hints:    d.Attempt.GivenHints(),
 		Session:  string(text),
 		Empty:    typed.IsEmpty(),
 		Done:     s.PromptClosed(),

@@ -126,7 +126,7 @@ func (o *DrillOptions) takeCommands(s *cli.Streams, f *session.Session, typed *d
 
 // printTask prints the task of a drill that has just been opened.
 func printTask(s *cli.Streams, f *session.Session) {
-	story.WriteDrillTask(s.Out, f.Report(), f.Drill.Played.Task, s.Style("auto"))
+	story.WriteDrillTask(s.Out, f.Report(), f.Drill.Attempt.Task, s.Style("auto"))
 	if wrong := f.Drill.InitialStateProblem; wrong != "" {
 		s.PrintNote("warning: this drill does not start as it should: %s", wrong)
 	}

@@ -35,7 +35,7 @@ func findUnfinished(s *cli.Streams, file *session.DrillFile, fresh bool) (sessio
 // printTypedSoFar reminds a learner who resumes a drill of the last commands, and of the hints.
 func printTypedSoFar(s *cli.Streams, f *session.Session) {
 	const most = 10 // A heuristic: the task stays on the screen.
-	lines := f.Drill.Played.Transcript().RecordedCommands()
+	lines := f.Drill.Attempt.Transcript().RecordedCommands()
 	if len(lines) == 0 {
 		return
 	}
@@ -51,7 +51,7 @@ func printTypedSoFar(s *cli.Streams, f *session.Session) {
 		}
 		s.PrintNote("  %s", text)
 	}
-	for i, hint := range f.Drill.Played.GivenHints() {
+	for i, hint := range f.Drill.Attempt.GivenHints() {
 		s.PrintNote("Hint %d: %s", i+1, hint)
 	}
 }

@@ -159,7 +159,7 @@ func (p *Prompt) teeTranscript(w io.Writer) io.Writer { return io.MultiWriter(w,
 func (p *Prompt) promptText() string {
 	clock := scenario.FormatScenarioTime(p.Session.Now())
 	if d := p.Session.Drill; d != nil {
-		clock = scenario.FormatScenarioTime(p.Session.Now().Truncate(time.Second)) + " of " + scenario.FormatScenarioTime(d.Played.TimeLimit())
+		clock = scenario.FormatScenarioTime(p.Session.Now().Truncate(time.Second)) + " of " + scenario.FormatScenarioTime(d.Attempt.TimeLimit())
 	}
 	machine, dir := p.Session.Shell().CurrentMachineAndDir()
 	return printable.EscapeLine(fmt.Sprintf("%s root@%s:%s# ", clock, machine, dir))

@@ -123,14 +123,14 @@ func (o *CheckOptions) loadScenarios(s *cli.Streams, words []string) ([]cli.Scen
 //
 // A check compares the runs of a scenario with each other, so the result folder stores one result per scenario, not one per seed.
 func checkScenarios(b *batch.Batch, loaded []cli.ScenarioInput, count int) ([]*checkResult, error) {
-	var identities []batch.Run
+	var identities []batch.RunIdentity
 	for i := range loaded {
 		var digests []string
 		for _, seed := range seedsToCheck(loaded[i].Scenario, count) {
 			digests = append(digests, digestOfScenario(b, &loaded[i], seed))
 		}
 		name := fmt.Sprintf("%s --seeds %d", formatCommand([]string{"check", loaded[i].Word}), count)
-		identities = append(identities, batch.Run{Name: name, Input: batch.Digest(digests...)})
+		identities = append(identities, batch.RunIdentity{Name: name, Input: batch.Digest(digests...)})
 	}
 	results := make([]*checkResult, len(loaded))
 	var missing []int

@@ -27,9 +27,9 @@ func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, 
 	if err != nil {
 		return nil, err
 	}
-	var identities []batch.Run
+	var identities []batch.RunIdentity
 	for _, trial := range trials {
-		identity := batch.Run{Name: formatCommand([]string{"check", file.Name}) + ": " + trial.Description}
+		identity := batch.RunIdentity{Name: formatCommand([]string{"check", file.Name}) + ": " + trial.Description}
 		if b.KeepsResults() {
 			drill, invalid := trial.Drill() // The drill also contains the symptom, which is defined in another file.
 			identity.Input = batch.Digest(string(file.Data), string(drill.Data), fmt.Sprint(invalid))

@@ -121,7 +121,7 @@ func readRecordedRuns(recording []byte) (*recordedRuns, error) {
 }
 
 // Load implements batch.Store.
-func (r *recordedRuns) Load(run batch.Run) ([]byte, error) {
+func (r *recordedRuns) Load(run batch.RunIdentity) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	result, known := r.known[run.Name]
@@ -132,7 +132,7 @@ func (r *recordedRuns) Load(run batch.Run) ([]byte, error) {
 }
 
 // Save implements batch.Store.
-func (r *recordedRuns) Save(run batch.Run, result []byte) error {
+func (r *recordedRuns) Save(run batch.RunIdentity, result []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.known[run.Name] = result

@@ -29,8 +29,8 @@ type scenarioRuns struct {
 }
 
 // identify returns the key under which each run's result is stored. allEvents is true if the runs report all events (--verbose).
-func (r *scenarioRuns) identify(inputs []cli.ScenarioInput, allEvents bool) []batch.Run {
-	var runs []batch.Run
+func (r *scenarioRuns) identify(inputs []cli.ScenarioInput, allEvents bool) []batch.RunIdentity {
+	var runs []batch.RunIdentity
 	for i := range inputs {
 		in := &inputs[i]
 		name := fmt.Sprintf("%s --seed %d", formatCommand([]string{"run", in.Source}), in.Moment.Seed)
@@ -43,7 +43,7 @@ func (r *scenarioRuns) identify(inputs []cli.ScenarioInput, allEvents bool) []ba
 		if len(in.Overrides()) == 0 && in.Source != in.Word {
 			name += ", without the settings"
 		}
-		runs = append(runs, batch.Run{Name: name, Input: digestOfScenario(r.Batch, in, in.Moment.Seed)})
+		runs = append(runs, batch.RunIdentity{Name: name, Input: digestOfScenario(r.Batch, in, in.Moment.Seed)})
 	}
 	return runs
 }

@@ -93,9 +93,10 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 		return err
 	}
 	defer b.PrintSummary()
-	var identities []batch.Run
+	var identities []batch.RunIdentity
 	for i := range inputs {
-		identities = append(identities, batch.Run{Name: "ksim sweep: " + runs[i], Input: digestOfScenario(b, &inputs[i], inputs[i].Moment.Seed)})
+		identities = append(identities, batch.RunIdentity{Name: "ksim sweep: " + runs[i],
+			Input: digestOfScenario(b, &inputs[i], inputs[i].Moment.Seed)})
 	}
 	simulate := func(i int) (*sweepResult, error) {
 		column, err := runSweepCombination(inputs[i].Scenario, inputs[i].Moment.Seed, work.OnProgress)

@@ -197,7 +197,7 @@ func (o *TopologyCompareOptions) readWorkloads() (*matrix.Workloads, error) {
 // simulateShardRuns simulates and stores the runs that are assigned to this shard, and returns batch.ErrNoReport. Runs that depend
 // on the results of other runs are not divided among shards.
 func (o *TopologyCompareOptions) simulateShardRuns(b *batch.Batch, matrixStudies []*matrix.Study, outageStudies []*outage.Study) error {
-	var matrixRuns []matrix.Run
+	var matrixRuns []matrix.FailureRun
 	for _, study := range matrixStudies {
 		matrixRuns = append(matrixRuns, study.RunsKnownInAdvance()...)
 	}
@@ -216,7 +216,7 @@ func (o *TopologyCompareOptions) simulateShardRuns(b *batch.Batch, matrixStudies
 
 // runMatrix executes the runs of the failure matrix in two rounds. The results of the first round determine the runs of the second.
 func (o *TopologyCompareOptions) runMatrix(b *batch.Batch, studies []*matrix.Study) (*matrix.Comparison, error) {
-	var first, remaining []matrix.Run
+	var first, remaining []matrix.FailureRun
 	for _, study := range studies {
 		first = append(first, study.FirstRuns()...)
 	}
@@ -234,18 +234,18 @@ func (o *TopologyCompareOptions) runMatrix(b *batch.Batch, studies []*matrix.Stu
 
 // identifyMatrixRuns returns the key under which each run's result is stored: the run's command line, and a hash of the
 // topology and the workload files.
-func (o *TopologyCompareOptions) identifyMatrixRuns(runs []matrix.Run) (all []batch.Run) {
+func (o *TopologyCompareOptions) identifyMatrixRuns(runs []matrix.FailureRun) (all []batch.RunIdentity) {
 	for _, run := range runs {
-		all = append(all, batch.Run{Name: run.Command(), Input: batch.Digest(run.Topology().Value, o.workloadsDigest)})
+		all = append(all, batch.RunIdentity{Name: run.Command(), Input: batch.Digest(run.Topology().Value, o.workloadsDigest)})
 	}
 	return all
 }
 
 // identifyOutageRuns returns the key under which each run's result is stored. The runs that estimate downtime always use
 // the built-in application, so the key omits the user's workload files.
-func identifyOutageRuns(runs []outage.StudyRun) (all []batch.Run) {
+func identifyOutageRuns(runs []outage.StudyRun) (all []batch.RunIdentity) {
 	for _, run := range runs {
-		all = append(all, batch.Run{Name: run.Command(), Input: batch.Digest(run.Topology.Value)})
+		all = append(all, batch.RunIdentity{Name: run.Command(), Input: batch.Digest(run.Topology.Value)})
 	}
 	return all
 }
@@ -404,7 +404,7 @@ func simulator[T any, R comparisonRun[T]](b *batch.Batch, runs []R) func(i int) 
 }
 
 // runAndRecord gets the results of runs, and records them in their studies.
-func runAndRecord[T any, R comparisonRun[T]](b *batch.Batch, runs []R, identities []batch.Run) error {
+func runAndRecord[T any, R comparisonRun[T]](b *batch.Batch, runs []R, identities []batch.RunIdentity) error {
 	results, err := batch.Results(b, "runs", identities, simulator(b, runs))
 	if err != nil {
 		return cli.InternalError(err)

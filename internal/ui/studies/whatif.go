@@ -361,7 +361,7 @@ func (o *WhatifOptions) lossesToMeasure(c *scenario.Copy, events []whatif.Disrup
 // simulates only the runs assigned to this shard, and returns batch.ErrNoReport.
 func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy, b *whatif.Baseline, files []string,
 	events, measured []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
-	var identities []batch.Run
+	var identities []batch.RunIdentity
 	for _, e := range events {
 		purpose := "for the report"
 		if slices.Contains(measured, e) {

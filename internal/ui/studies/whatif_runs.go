@@ -34,12 +34,13 @@ func (o *WhatifOptions) startRuns(s *cli.Streams, files []string) (*whatifRuns, 
 
 // identify returns the key under which the result of a run is stored. c is the cluster before or after a change, and what
 // describes the run.
-func (r *whatifRuns) identify(c change.Cluster, what string) batch.Run {
-	return batch.Run{Name: fmt.Sprintf("ksim whatif --for %s, %s: %s", scenario.FormatDuration(r.observeFor), c.Version, what), Input: r.input}
+func (r *whatifRuns) identify(c change.ClusterVersion, what string) batch.RunIdentity {
+	return batch.RunIdentity{Name: fmt.Sprintf("ksim whatif --for %s, %s: %s", scenario.FormatDuration(r.observeFor), c.Version, what),
+		Input: r.input}
 }
 
 // identifyCase returns the key under which the result of a simulated loss or drain is stored.
-func (r *whatifRuns) identifyCase(c change.Cluster, e whatif.Disruption, purpose string) batch.Run {
+func (r *whatifRuns) identifyCase(c change.ClusterVersion, e whatif.Disruption, purpose string) batch.RunIdentity {
 	what := e.Action + " " + e.Target
 	if e.EvictAtOnce {
 		what += ", evicting at once"
@@ -48,8 +49,8 @@ func (r *whatifRuns) identifyCase(c change.Cluster, e whatif.Disruption, purpose
 }
 
 // Baselines runs each cluster without a loss.
-func (r *whatifRuns) Baselines(clusters ...change.Cluster) ([]*whatif.Baseline, error) {
-	var runs []batch.Run
+func (r *whatifRuns) Baselines(clusters ...change.ClusterVersion) ([]*whatif.Baseline, error) {
+	var runs []batch.RunIdentity
 	for _, c := range clusters {
 		runs = append(runs, r.identify(c, "no loss"))
 	}
@@ -71,10 +72,10 @@ func (r *whatifRuns) Baselines(clusters ...change.Cluster) ([]*whatif.Baseline, 
 }
 
 // WeakNodes finds the workers whose loss or drain can do harm.
-func (r *whatifRuns) WeakNodes(c change.Cluster, b *whatif.Baseline) (*whatif.WeakNodes, error) {
+func (r *whatifRuns) WeakNodes(c change.ClusterVersion, b *whatif.Baseline) (*whatif.WeakNodes, error) {
 	return whatif.FindWeakNodes(c.Copy, b, r.addNodes, r.OnProgress,
 		func(n int, place func(i int) (*whatif.WorkloadsAtRisk, error)) ([]*whatif.WorkloadsAtRisk, error) {
-			var runs []batch.Run
+			var runs []batch.RunIdentity
 			for i := range n {
 				runs = append(runs, r.identify(c, fmt.Sprintf("placement %d of %d", i+1, n)))
 			}
@@ -83,8 +84,8 @@ func (r *whatifRuns) WeakNodes(c change.Cluster, b *whatif.Baseline) (*whatif.We
 }
 
 // Cases simulates the given losses and drains on a cluster, so that package change can compare the results before and after a change.
-func (r *whatifRuns) Cases(c change.Cluster, b *whatif.Baseline, cases []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
-	var runs []batch.Run
+func (r *whatifRuns) Cases(c change.ClusterVersion, b *whatif.Baseline, cases []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
+	var runs []batch.RunIdentity
 	for _, e := range cases {
 		runs = append(runs, r.identifyCase(c, e, "to compare with"))
 	}
@@ -101,7 +102,7 @@ func (r *whatifRuns) maintenancePlan(c *scenario.Copy, b *whatif.Baseline, cases
 	for _, drain := range cases {
 		what += " " + drain.DrainedNode
 	}
-	runs := []batch.Run{r.identify(change.Examined(c), what)}
+	runs := []batch.RunIdentity{r.identify(change.Examined(c), what)}
 	plans, err := batch.Results(r.Batch, "simulating the whole plan", runs, func(int) (*whatif.MaintenancePlan, error) {
 		return whatif.PlanMaintenance(c, b, cases, r.observeFor, r.OnProgress)
 	})

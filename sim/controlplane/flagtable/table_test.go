@@ -30,7 +30,7 @@ func TestDefaultsAreInCanonicalForm(t *testing.T) {
 	}
 }
 
-func TestGatesAreJudgedByRelease(t *testing.T) {
+func TestGatesAreValidatedByRelease(t *testing.T) {
 	for _, tt := range []struct {
 		list    string
 		minor   int

@@ -185,5 +185,5 @@ func prefixEnd(prefix string) string {
 }
 
 // unsafeString returns b as a string without copying. This is safe because bytes in the store never change. Copying
-// instead costs about 8% more peak memory when 500 nodes lose a zone.
+// instead takes about 10% more time and 8% more peak memory when 500 nodes lose a zone.
 func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

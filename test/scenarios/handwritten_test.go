@@ -20,7 +20,7 @@ import (
 // These tests create hundreds of small clusters, and collecting garbage less often makes them about 20% faster.
 func init() { debug.SetGCPercent(400) }
 
-const scenarioDir = "testdata/played"
+const scenarioDir = "testdata/handwritten"
 
 func parseScenario(t *testing.T, name, text string, set ...scenario.Param) *scenario.Scenario {
 	t.Helper()
