@@ -186,6 +186,44 @@ func TestResultIsNotUsedAfterAnInputHasChanged(t *testing.T) {
 	}
 }
 
+func TestResultIsNotUsedForOtherCommandsInALaterArgument(t *testing.T) {
+	enterStudyFolder(t)
+	for _, command := range []string{"true", "false"} {
+		printed := runStudy(t, "run", "nodes.yaml", "web.yaml?do=0:01 "+command, "--until", "2s", "--results", "runs", "--shard", "1/1")
+		assert.Contains(t, printed.stderr, "found 0 in runs", command)
+	}
+}
+
+func TestFilmIsTheSameFromAResultFolder(t *testing.T) {
+	enterStudyFolder(t)
+	fresh := runStudy(t, "run", "node-failure", "-o", "film", "--results", "runs")
+	assert.Equal(t, fresh.stdout, runStudy(t, "run", "node-failure", "-o", "film", "--results", "runs").stdout)
+}
+
+func TestAdviceForAnUnfinishedFailureNamesWhatEndedTheRun(t *testing.T) {
+	enterStudyFolder(t)
+	// With fewer than 55% of the nodes lost, evictions go on.
+	require.NoError(t, os.WriteFile("large.yaml", []byte(strings.Replace(studyInputs["large.yaml"], "workers: 12", "workers: 24", 1)), 0o644))
+	assert.Regexp(t, `longer\s+with\s+--until`, runStudy(t, "run", "large.yaml", "--until", "70s").stdout)
+	assert.Regexp(t, `longer\s+with\s+--set\s+duration`, runStudy(t, "run", "large.yaml").stdout)
+}
+
+func TestJobListsTheFilesOfAllVariants(t *testing.T) {
+	enterStudyFolder(t)
+	const varied = "ksim: 1\nname: varied\nduration: 1s\nvary: {file: [web, budget]}\nmanifests: ['${file}.yaml']\n"
+	require.NoError(t, os.WriteFile("varied.yaml", []byte(varied), 0o644))
+	for _, command := range []string{"run varied.yaml --runs 2", "check varied.yaml"} {
+		printed := runStudy(t, strings.Fields(command+" --kubernetes-job 2 --image example.org/ksim:v1")...)
+		assert.Contains(t, printed.stderr, "with the same paths: budget.yaml varied.yaml web.yaml\n", command)
+	}
+}
+
+func TestShardNeedsNoFolderForAReportThatItDoesNotWrite(t *testing.T) {
+	enterStudyFolder(t)
+	printed := runStudy(t, strings.Fields("run mine.yaml --until 1s --junit elsewhere/report.xml --results runs --shard 1/1")...)
+	assert.Equal(t, cli.ExitOK, printed.status)
+}
+
 func TestJobCommandMakesAllRuns(t *testing.T) {
 	enterStudyFolder(t)
 	command := []string{"whatif", "-f", "nodes.yaml", "--for", "2m", "--require", "api == 0"}

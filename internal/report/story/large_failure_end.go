@@ -173,6 +173,9 @@ func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, bega
 	}
 	end := FormatClock(m.run.Duration)
 	advice := "run for longer with --set" + layout.NBSP + setting + "=DURATION."
+	if m.run.StoppedByUser {
+		advice = "run for longer with --until" + layout.NBSP + "TIME."
+	}
 	if l.isUnfolding(m, hit) {
 		return "The failure was still unfolding when the run ended at " + end + ", so the last counts are not its final state. " +
 			"To see that, " + advice

@@ -57,6 +57,8 @@ type RunRecord struct {
 	Passed      bool
 	Unjudged    bool // expectations were skipped because settings were changed; Passed is then true
 	Paused      bool // the run continues after Duration, so reports must not claim that something never happens
+	// StoppedByUser is true if the run ended at the time that --until or an @ gives, rather than at the scenario's own end.
+	StoppedByUser bool
 	// Interruption says when the run, or the series of runs that it belongs to, was interrupted, as in "after 3 of 50 runs".
 	// Reports then give no verdict. It is empty for a complete result.
 	Interruption string

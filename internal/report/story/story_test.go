@@ -193,6 +193,11 @@ func TestDurationsAndNamesAreHumanReadable(t *testing.T) {
 		12 * time.Minute: "12 min", 125 * time.Minute: "2 h 5 min"} {
 		assert.Equal(t, layout.WithNonBreakingSpaces(want), FormatDuration(d))
 	}
+	var nineRanges []string
+	for _, stem := range "abcdefghi" {
+		nineRanges = append(nineRanges, string(stem)+"1", string(stem)+"2", string(stem)+"3")
+	}
+	assert.Equal(t, "a1..3, b1..3, c1..3, d1..3, e1..3, f1..3, g1..3, h1..3 and 3 more", JoinNames(nineRanges))
 	assert.Equal(t, "worker-1..4", JoinNames([]string{"worker-1", "worker-2", "worker-3", "worker-4"}))
 	assert.Equal(t, "worker-1, worker-2 and worker-4", JoinNames([]string{"worker-1", "worker-2", "worker-4"}))
 	assert.Equal(t, "8,100", formatThousands(roundDownToTwoDigits(8123)))

@@ -377,7 +377,8 @@ func mergeSimilarEntries(scenes []*TimelineEntry, from time.Duration) []*Timelin
 		f.events = append(f.events, s.events...)
 		if !slices.Contains(f.subjects(), s.Who) {
 			f.mergedSubjects = append(f.subjects(), s.Who)
-			f.Who = strings.Join(collapseNameRanges(f.mergedSubjects), ", ")
+			subjects, _ := collapseNameRanges(f.mergedSubjects)
+			f.Who = strings.Join(subjects, ", ")
 		}
 		if n := len(f.mergedSubjects); n >= similarEntryCollapseThreshold {
 			f.Who = FormatCountWithNoun(n, f.category.subjectNoun)

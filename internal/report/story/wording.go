@@ -81,12 +81,24 @@ func splitNumericSuffix(name string) (stem string, n int, ok bool) {
 }
 
 // JoinNames sorts and joins names, abbreviating consecutive ones, as in "worker-1..4 and worker-6".
-func JoinNames(names []string) string { return joinTruncatedList(collapseNameRanges(names), 8) }
+// A long list ends with the number of names that it leaves out.
+func JoinNames(names []string) string {
+	const maxParts = 8
+	parts, sizes := collapseNameRanges(names)
+	if len(parts) > maxParts {
+		omitted := 0
+		for _, size := range sizes[maxParts:] {
+			omitted += size
+		}
+		parts = append(parts[:maxParts], fmt.Sprintf("%d more", omitted))
+	}
+	return joinTruncatedList(parts, len(parts))
+}
 
-// collapseNameRanges sorts names and replaces three or more consecutive ones with a range, such as worker-1..4.
-func collapseNameRanges(names []string) []string {
+// collapseNameRanges sorts names and replaces three or more consecutive ones with a range, such as worker-1..4. sizes says
+// how many names each part stands for.
+func collapseNameRanges(names []string) (parts []string, sizes []int) {
 	names = slices.SortedFunc(slices.Values(names), compareByNumericSuffix)
-	var parts []string
 	for n := 0; len(names) > 0; names = names[n:] {
 		stem, first, ok := splitNumericSuffix(names[0])
 		for n = 1; n < len(names); n++ {
@@ -96,11 +108,13 @@ func collapseNameRanges(names []string) []string {
 		}
 		if n > 2 {
 			parts = append(parts, names[0]+".."+strconv.Itoa(first+n-1))
+			sizes = append(sizes, n)
 		} else {
 			parts = append(parts, names[:n]...)
+			sizes = append(sizes, slices.Repeat([]int{1}, n)...)
 		}
 	}
-	return parts
+	return parts, sizes
 }
 
 // namesByKey groups names by a key, usually their description. Groups are kept in insertion order.

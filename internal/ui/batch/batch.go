@@ -42,12 +42,12 @@ const maxShards = 10000
 // ErrNoReport ends a command successfully before its report, because it is a shard or has printed a Job.
 var ErrNoReport = cli.ExitStatus(cli.ExitOK)
 
-// Start checks the options and returns the batch for a command's runs. inputs are the files that the command reads. With
-// --kubernetes-job, Start prints the Job and returns ErrNoReport.
-func (o *Options) Start(work *cli.Executor, inputs []string) (*Batch, error) {
+// Start checks the options and returns the batch for a command's runs. With --kubernetes-job, it prints the Job and
+// returns ErrNoReport. Only then does it call listInputs, for the files that the runs need.
+func (o *Options) Start(work *cli.Executor, listInputs func() []string) (*Batch, error) {
 	switch {
 	case o.JobShards > 0:
-		if err := o.printJob(work.Streams, inputs); err != nil {
+		if err := o.printJob(work.Streams, listInputs()); err != nil {
 			return nil, err
 		}
 		return nil, ErrNoReport

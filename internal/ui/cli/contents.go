@@ -2,9 +2,12 @@ package cli
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+
+	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
 )
@@ -28,9 +31,13 @@ func readEachFileOnce(read func(name string) ([]byte, error)) func(name string) 
 }
 
 // Contents returns every text that affects the result of running the scenario with a seed: its command-line argument, its
-// settings, and the names and contents of its files. The input must have been loaded with LoadOptions.PinFiles.
+// settings, the commands in its links, and the names and contents of its files. The input must have been loaded with LoadOptions.PinFiles.
 func (in *ScenarioInput) Contents(seed uint64) []string {
-	texts := []string{in.Word, in.Source, fmt.Sprint(in.ChecksExpectations(), len(in.Overrides()), len(in.parsed.Overrides()), len(in.sources))}
+	texts := []string{in.Word, in.Source,
+		fmt.Sprint(in.ChecksExpectations(), len(in.Overrides()), len(in.addedActions), len(in.parsed.Overrides()), len(in.sources))}
+	for _, action := range in.addedActions { // Word has only those of the first argument.
+		texts = append(texts, fmt.Sprint(action.At, action.Blocking, ptr.Deref(action.InterruptAfter, -1)), action.Run, action.Input)
+	}
 	for _, p := range in.parsed.Overrides() { // The value of "topology" is already the content of its file.
 		texts = append(texts, p.Name, p.Value)
 	}
@@ -53,9 +60,13 @@ func (in *ScenarioInput) Contents(seed uint64) []string {
 	return texts
 }
 
-// AllFiles returns in.Files, plus the topology file if one is named with topology=FILE.
-func (in *ScenarioInput) AllFiles() []string {
+// AllFiles returns the files that are needed to run the scenario with a seed: in.Files, those that the seed selects through "vary",
+// and the topology file if one is named with topology=FILE. A file can be listed twice.
+func (in *ScenarioInput) AllFiles(seed uint64) []string {
 	all := slices.Clone(in.Files)
+	if variant, err := in.ForSeed(seed); err == nil && len(in.Vary) > 0 && !in.IsHiddenFromLearner() {
+		all = append(all, in.pathsOfReferencedFiles(variant)...)
+	}
 	for _, setting := range slices.Concat(in.Moment.ParamOverrides, in.setFlagValues) {
 		value, isTopology := strings.CutPrefix(setting, "topology=")
 		if isTopology && !scenario.IsTopology(value) && !strings.HasPrefix(value, "{") && IsFile(value) {
@@ -63,4 +74,13 @@ func (in *ScenarioInput) AllFiles() []string {
 		}
 	}
 	return all
+}
+
+// pathsOfReferencedFiles returns the paths of the files that the scenario, or a variant of it, refers to.
+func (in *ScenarioInput) pathsOfReferencedFiles(s *scenario.Scenario) []string {
+	var paths []string
+	for _, name := range s.ReferencedFiles() {
+		paths = append(paths, filepath.Join(filepath.Dir(in.Moment.ScenarioName), filepath.FromSlash(name)))
+	}
+	return paths
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -54,6 +53,7 @@ type ScenarioInput struct {
 	holdsKubernetesObjects bool               // the sources hold Kubernetes objects instead of a scenario
 	setFlagValues          []string           // the values of --set
 	parsed                 *scenario.Scenario // Scenario as it was read, before any commands of a link were added
+	addedActions           []session.Action   // those commands, from all arguments
 }
 
 // IsFromKubernetesObjects reports whether the scenario was generated from files with Kubernetes objects.
@@ -162,9 +162,7 @@ func (in *ScenarioInput) parse(r *LoadOptions) error {
 	if in.IsHiddenFromLearner() { // a sealed drill embeds the files that it needs
 		return nil
 	}
-	for _, name := range in.ReferencedFiles() {
-		in.Files = append(in.Files, filepath.Join(filepath.Dir(in.Moment.ScenarioName), filepath.FromSlash(name)))
-	}
+	in.Files = append(in.Files, in.pathsOfReferencedFiles(in.Scenario)...)
 	return nil
 }
 
@@ -401,6 +399,7 @@ func (r *LoadOptions) LoadUpToTime(words ...string) ([]ScenarioInput, error) {
 			if err != nil {
 				return nil, err
 			}
+			in.addedActions = in.Moment.Actions
 			in.Moment.Actions = nil
 		}
 	}

@@ -74,7 +74,14 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 	if err != nil {
 		return err
 	}
-	b, err := o.Batch.Start(work, append(files, filesOf(loaded)...))
+	b, err := o.Batch.Start(work, func() []string {
+		for i := range loaded {
+			for _, seed := range seedsToCheck(loaded[i].Scenario, o.Seeds) {
+				files = append(files, loaded[i].AllFiles(seed)...)
+			}
+		}
+		return files
+	})
 	if err != nil {
 		return err
 	}

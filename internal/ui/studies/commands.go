@@ -45,10 +45,12 @@ func digestOfScenario(b *batch.Batch, in *cli.ScenarioInput, seed uint64) string
 	return batch.Digest(in.Contents(seed)...)
 }
 
-// filesOf returns the files from which scenarios were read.
-func filesOf(inputs []cli.ScenarioInput) (files []string) {
-	for i := range inputs {
-		files = append(files, inputs[i].AllFiles()...)
+// filesOf returns a function that lists the files that the scenarios need, each with its own seed.
+func filesOf(inputs []cli.ScenarioInput) func() []string {
+	return func() (files []string) {
+		for i := range inputs {
+			files = append(files, inputs[i].AllFiles(inputs[i].Moment.Seed)...)
+		}
+		return files
 	}
-	return files
 }

@@ -64,7 +64,7 @@ func ComputeTopologyDecisions(s *cli.Streams, recording []byte) (all []TopologyD
 	if err != nil {
 		return nil, nil, fmt.Errorf("the recorded runs: %w", err)
 	}
-	start := func(work *cli.Executor, _ []string) (*batch.Batch, error) { return batch.New(work, store), nil }
+	start := func(work *cli.Executor, _ func() []string) (*batch.Batch, error) { return batch.New(work, store), nil }
 	for _, a := range topologyDecisionSpecs {
 		o := &TopologyCompareOptions{MaxFailures: DefaultSimultaneousFailures, TimeBudget: DefaultTimeBudget,
 			Settings: strings.Fields(a.settingOverrides), Question: a.question}

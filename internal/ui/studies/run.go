@@ -114,7 +114,7 @@ func (o *RunOptions) Do(s *cli.Streams, words []string) error {
 			in.Moment.Seed++
 		}
 	}
-	b, err := o.Batch.Start(work, filesOf(loaded))
+	b, err := o.Batch.Start(work, filesOf(all))
 	if err != nil {
 		return err
 	}
@@ -214,6 +214,9 @@ func compareWithBaseline(source *scenarioRuns, in cli.ScenarioInput, runs []*sto
 
 // checkFiles checks that the files of --html, --svg and --junit can be written.
 func (o *RunOptions) checkFiles(loaded []cli.ScenarioInput) error {
+	if o.Batch.Shard != "" { // A shard writes none of them, and may run on another machine.
+		return nil
+	}
 	if o.SVG.Path != "" && len(loaded) > 1 {
 		return fmt.Errorf("--svg: %d scenarios, want one: an animation shows one run", len(loaded))
 	}

@@ -184,7 +184,7 @@ func (r *scenarioRuns) completeShownRun(in cli.ScenarioInput, group []*story.Run
 	if err != nil {
 		return err
 	}
-	again[0].Result = shown.Result
+	again[0].Result.Events = shown.Result.Events
 	again[0].Diff = shown.Diff
 	again[0].Interruption = shown.Interruption
 	*shown = *again[0]

@@ -108,7 +108,7 @@ func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 // start with the names of the input files to obtain the batch. With --shard, it simulates only the runs assigned to this
 // shard, and returns batch.ErrNoReport.
 func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
-	start func(work *cli.Executor, files []string) (*batch.Batch, error)) (*review.Document, error) {
+	start func(work *cli.Executor, listInputs func() []string) (*batch.Batch, error)) (*review.Document, error) {
 	rates, err := readFailureRates(o.FailureRatesFile)
 	if err != nil {
 		return nil, err
@@ -128,7 +128,7 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 	files := slices.DeleteFunc(slices.Concat(words, []string{o.FailureRatesFile}), func(word string) bool {
 		return word == "" || scenario.IsTopology(word)
 	})
-	b, err := start(cli.NewExecutor(s), append(files, o.WorkloadFiles...))
+	b, err := start(cli.NewExecutor(s), func() []string { return append(files, o.WorkloadFiles...) })
 	if err != nil {
 		return nil, err
 	}

@@ -44,8 +44,10 @@ const DefaultObservationTime = 10 * time.Minute
 func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	nameStandardInput(o.Filename)
 	nameStandardInput(o.Change)
-	if err := o.Save.Check([]cli.ScenarioInput{{Files: o.Filename}}); err != nil {
-		return err
+	if o.Batch.Shard == "" { // A shard does not write the file, and may run on another machine.
+		if err := o.Save.Check([]cli.ScenarioInput{{Files: o.Filename}}); err != nil {
+			return err
+		}
 	}
 	if err := o.validate(); err != nil {
 		return err

@@ -23,7 +23,7 @@ type whatifRuns struct {
 // startRuns applies --results, --shard and --kubernetes-job, and returns the whatifRuns for this command. It must be
 // called after all files have been read.
 func (o *WhatifOptions) startRuns(s *cli.Streams, files []string) (*whatifRuns, error) {
-	b, err := o.Batch.Start(cli.NewExecutor(s), files)
+	b, err := o.Batch.Start(cli.NewExecutor(s), func() []string { return files })
 	if err != nil {
 		return nil, err
 	}
