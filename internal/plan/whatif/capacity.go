@@ -126,10 +126,10 @@ func MeasureCapacity(cluster *scenario.Copy, b *Baseline, e Disruption, observeF
 	k.AllPodsFit = k.NoRoom+k.StuckPods == 0
 	k.ExtraNodesNeeded = len(nodes)
 	k.NodesToAdd = add
-	k.NodesToAddAreMinimal = least
 	k.Runs = s.runs - runsWithoutAddedNodes
 	k.StuckPods = last.StuckPods
 	k.Obstacles = last.Obstacles
+	k.NodesToAddAreMinimal = least && !k.ControlPlaneIsLost()
 	k.Budgets = last.Budgets
 	k.SecondsUntilStable = max(k.SecondsUntilStable, last.SecondsUntilStable)
 	k.CPU.RequestedByStuckPods = last.CPU.RequestedByStuckPods
