@@ -200,9 +200,7 @@ func TestWorstCaseFailureTargets(t *testing.T) {
 func measureLoss(t *testing.T, c *scenario.Copy, target string) *whatif.Capacity {
 	t.Helper()
 	const observeFor = 10 * time.Second
-	b, err := whatif.RunBaseline(c, "", observeFor, nil)
-	require.NoError(t, err)
-	require.Empty(t, b.NotExamined)
+	b := completeBaseline(t, c, observeFor)
 	result, err := whatif.MeasureCapacity(c, b, whatif.Disruption{Action: "lose", Target: target}, observeFor, nil)
 	require.NoError(t, err)
 	return result.Capacity

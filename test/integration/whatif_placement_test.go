@@ -48,12 +48,19 @@ func copyOfText(t *testing.T, nodes, text string) *scenario.Copy {
 	return c
 }
 
-// simulateLoss returns the result of a loss that is observed for half a minute, and the fewest ready pods of each workload that it hits.
-func simulateLoss(t *testing.T, c *scenario.Copy, target string) (*whatif.DisruptionResult, map[string]int) {
-	const observeFor = 30 * time.Second
+// completeBaseline runs a copy without any loss, and requires that all its workloads could be examined.
+func completeBaseline(t *testing.T, c *scenario.Copy, observeFor time.Duration) *whatif.Baseline {
+	t.Helper()
 	b, err := whatif.RunBaseline(c, "", observeFor, nil)
 	require.NoError(t, err)
 	require.Empty(t, b.NotExamined)
+	return b
+}
+
+// simulateLoss returns the result of a loss that is observed for half a minute, and the fewest ready pods of each workload that it hits.
+func simulateLoss(t *testing.T, c *scenario.Copy, target string) (*whatif.DisruptionResult, map[string]int) {
+	const observeFor = 30 * time.Second
+	b := completeBaseline(t, c, observeFor)
 	result, err := whatif.Simulate(c, b, whatif.Disruption{Action: "lose", Target: target}, observeFor, nil)
 	require.NoError(t, err)
 	lowest := map[string]int{}

@@ -35,7 +35,7 @@ const (
 	RuleQuota        Rule = "quota"         // a ResourceQuota forbids the replacement pod
 	RuleAdmission    Rule = "admission"     // another admission plugin or a webhook rejects the replacement pod
 	RuleStatefulSet  Rule = "StatefulSet"   // the pod on the lost node must be gone before it is replaced
-	RuleJob          Rule = "Job"           // likewise, for a Job that replaces only failed pods
+	RuleJob          Rule = "Job"           // the Job replaces only failed pods, and the lost pod stays Terminating
 	RuleNoController Rule = "no controller" // nothing creates a replacement
 	RuleNotEvicted   Rule = "not evicted"   // the pod stays on the lost node
 	RuleNotReady     Rule = "not ready"     // the replacement has a node, but does not become ready
@@ -87,7 +87,7 @@ func (p *podBinPacker) commonestRejectionReason(pod *corev1.Pod) NoRoomReason {
 	filterNode := p.schedulerFilterFor(pod)
 	requests := fwk.PodRequests(&pod.Spec, p.schedulerFeatures, false)
 	counts := map[plugins.Rejection]int{}
-	withoutAffinity := map[plugins.Rejection]int{} // the nodes that would be eligible if the pods that this one needs were near
+	affinityCounts := map[plugins.Rejection]int{} // rejections by required pod affinity; used only if no node is eligible
 	for _, node := range p.cache.Nodes() {
 		s := filterNode(node)
 		if s == nil || !p.machinePoweredOn[node.Name()] {
@@ -97,13 +97,13 @@ func (p *podBinPacker) commonestRejectionReason(pod *corev1.Pod) NoRoomReason {
 		// that the node is of the wrong kind.
 		switch withRoom := filterNode(emptyNodeWithRoom(node.Node(), requests)); {
 		case withRoom != nil && firstViolatedConstraint(withRoom) == plugins.PodAffinityConstraint:
-			countRejections(withoutAffinity, withRoom)
+			countRejections(affinityCounts, withRoom)
 		case withRoom == nil || withRoom.Code == fwk.Unschedulable && firstViolatedConstraint(withRoom) >= plugins.TopologySpreadConstraint:
 			countRejections(counts, s)
 		}
 	}
 	if len(counts) == 0 {
-		counts = withoutAffinity
+		counts = affinityCounts
 	}
 	if len(counts) == 0 {
 		return NoRoomReason(p.obstacleForPod(pod, RuleNodePool, "no node of the required kind is left"))
@@ -123,7 +123,7 @@ func countRejections(counts map[plugins.Rejection]int, s *fwk.Status) {
 	}
 }
 
-// emptyNodeWithRoom returns a node without its pods, and with just the resources for one pod with the given requests.
+// emptyNodeWithRoom returns a NodeInfo for the node that has no pods, and whose allocatable resources equal the given requests.
 func emptyNodeWithRoom(node *corev1.Node, requests fwk.Resource) *fwk.NodeInfo {
 	info := fwk.NewNodeInfo()
 	info.SetNode(node)

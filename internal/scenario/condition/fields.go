@@ -16,7 +16,7 @@ type StructCondition[T any] struct {
 	TextTests  []TextTest // the places where it tests a field against a string literal
 	References References
 	// Conjuncts holds the parts that && joins at the top level of the condition, or the whole condition if there is no such operator.
-	// Of their exported fields, only References is set.
+	// A conjunct has no TextTests or Conjuncts of its own.
 	Conjuncts []*StructCondition[T]
 
 	text     string
@@ -89,8 +89,8 @@ func (f *StructCondition[T]) Evaluate(value *T) Result {
 	return result
 }
 
-// HoldsGivenOnly reports whether the named top-level fields of value make the condition hold, whatever its other fields are. It can
-// miss that if it takes more than the rules of &&, || and ?: to see it.
+// HoldsGivenOnly reports whether the condition is true when only the named top-level fields of value are known. It uses CEL's partial
+// evaluation, in which true || unknown is true, but a tautology such as x || !x stays unknown.
 func (f *StructCondition[T]) HoldsGivenOnly(value *T, known ...string) bool {
 	names := f.registry.structOf(reflect.TypeFor[T]()).fieldNames
 	unknown := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(known, name) })

@@ -19,7 +19,7 @@ const trafficVariable = "traffic"
 type References struct {
 	variables   []string
 	fields      []string
-	strings     []string            // all string literals
+	literals    []string            // all string literals
 	workloads   []string            // the names passed to podsOf
 	probeFields map[string][]string // by the probe's name
 }
@@ -43,7 +43,7 @@ func findReferences(tree *celast.AST) References {
 	celast.PostOrderVisit(celast.NavigateAST(tree), celast.NewExprVisitor(func(visited celast.Expr) {
 		e := visited.(celast.NavigableExpr)
 		if text, ok := stringLiteral(e); ok {
-			r.strings = append(r.strings, text)
+			r.literals = append(r.literals, text)
 		}
 		if e.Kind() == celast.CallKind && e.AsCall().FunctionName() == "podsOf" {
 			for _, arg := range e.AsCall().Args() {
@@ -69,7 +69,7 @@ func findReferences(tree *celast.AST) References {
 		}
 		names := []string{name}
 		if name == "" { // The name is computed, as in ["a", "b"].all(p, traffic[p].up).
-			names = r.strings
+			names = r.literals
 		}
 		_, field := memberAccess(probe)
 		for _, name := range names {
@@ -122,7 +122,7 @@ func (r References) HasWorkload(name string) bool { return slices.Contains(r.wor
 
 // HasObjectName reports whether the condition has a string literal of the form NAME or NAMESPACE/NAME.
 func (r References) HasObjectName(name string) bool {
-	return slices.ContainsFunc(r.strings, func(text string) bool { return path.Base(text) == name })
+	return slices.ContainsFunc(r.literals, func(text string) bool { return path.Base(text) == name })
 }
 
 // HasProbe reports whether the condition names a traffic probe and reads its statistics.

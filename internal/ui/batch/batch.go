@@ -98,7 +98,7 @@ func parseShard(text string) (shard, shards int, err error) {
 	return shard, shards, nil
 }
 
-// RunIdentity identifies a run. With one build of ksim, equal Runs must have equal results.
+// RunIdentity identifies a run. With one build of ksim, runs with equal identities must have equal results.
 type RunIdentity struct {
 	Name  string // for people; usually the command that repeats the run
 	Input string // the Digest of everything that affects the result and is not part of Name

@@ -35,7 +35,7 @@ func readEachFileOnce(read func(name string) ([]byte, error)) func(name string) 
 func (in *ScenarioInput) Contents(seed uint64) []string {
 	texts := []string{in.Word, in.Source,
 		fmt.Sprint(in.ChecksExpectations(), len(in.Overrides()), len(in.addedActions), len(in.parsed.Overrides()), len(in.sources))}
-	for _, action := range in.addedActions { // Word has only those of the first argument.
+	for _, action := range in.addedActions { // in.Word contains only the first argument's commands.
 		texts = append(texts, fmt.Sprint(action.At, action.Blocking, ptr.Deref(action.InterruptAfter, -1)), action.Run, action.Input)
 	}
 	for _, p := range in.parsed.Overrides() { // The value of "topology" is already the content of its file.

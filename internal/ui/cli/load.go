@@ -53,7 +53,7 @@ type ScenarioInput struct {
 	holdsKubernetesObjects bool               // the sources hold Kubernetes objects instead of a scenario
 	setFlagValues          []string           // the values of --set
 	parsed                 *scenario.Scenario // Scenario as it was read, before any commands of a link were added
-	addedActions           []session.Action   // those commands, from all arguments
+	addedActions           []session.Action   // the ?do= commands of all arguments, which were added to Scenario as steps
 }
 
 // IsFromKubernetesObjects reports whether the scenario was generated from files with Kubernetes objects.

@@ -214,7 +214,7 @@ func compareWithBaseline(source *scenarioRuns, in cli.ScenarioInput, runs []*sto
 
 // checkFiles checks that the files of --html, --svg and --junit can be written.
 func (o *RunOptions) checkFiles(loaded []cli.ScenarioInput) error {
-	if o.Batch.Shard != "" { // A shard writes none of them, and may run on another machine.
+	if o.Batch.Shard != "" { // A shard writes no report files, and may run on another machine.
 		return nil
 	}
 	if o.SVG.Path != "" && len(loaded) > 1 {

@@ -352,7 +352,7 @@ func (o *WhatifOptions) lossesToMeasure(c *scenario.Copy, events []whatif.Disrup
 	}
 	var measured []whatif.Disruption
 	for _, e := range events {
-		if e.Action == "lose" && (slices.Contains(rows, e.Target) || needCapacityOf(required, e)) {
+		if e.Action == "lose" && (slices.Contains(rows, e.Target) || needCapacityAfter(required, e)) {
 			measured = append(measured, e)
 		}
 	}

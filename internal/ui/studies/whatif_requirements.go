@@ -82,9 +82,11 @@ func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whati
 	switch test.Field {
 	case "whatif.DegradedWorkload.name", "whatif.DegradedWorkload.needs", "whatif.BlockedEviction.workload",
 		"whatif.SchedulingObstacle.workload", "whatif.NoRoomReason.workload":
-		return findUnknownWorkload(test, b.WorkloadNames())
+		workloads := namedObjects{kind: "workload", nameForm: "KIND/NAMESPACE/NAME", names: b.WorkloadNames(), abbreviates: whatif.IsNameOf}
+		return workloads.findUnknownName(test)
 	case "whatif.BlockedEviction.budget", "whatif.BlockingPDB.name":
-		return findUnknownPDB(test, b.PDBs)
+		pdbs := namedObjects{kind: "PDB", nameForm: "NAMESPACE/NAME", names: b.PDBs, abbreviates: equalIgnoringNamespace}
+		return pdbs.findUnknownName(test)
 	case "whatif.DegradedWorkload.state":
 		var states []string
 		for _, state := range whatif.States() {
@@ -139,35 +141,31 @@ func joinRules(rules []whatif.Rule) string {
 	return strings.Join(names, ", ")
 }
 
-func findUnknownWorkload(test condition.TextTest, names []string) string {
-	const form = "names have the form KIND/NAMESPACE/NAME"
-	if slices.ContainsFunc(names, test.Passes) {
-		return ""
-	}
-	if test.Function != "" {
-		return fmt.Sprintf("%s(%q) holds for no workload's name; %s", test.Function, test.Literal, form)
-	}
-	hint := source.SuggestClosestWord(test.Literal, names)
-	if i := slices.IndexFunc(names, func(name string) bool { return whatif.IsNameOf(test.Literal, name) }); i >= 0 {
-		hint = fmt.Sprintf(" (did you mean %q?)", names[i])
-	}
-	return fmt.Sprintf("no workload has the name %q%s; %s", test.Literal, hint, form)
+// namedObjects lists the objects of one kind that a condition can name.
+type namedObjects struct {
+	kind     string // such as "workload"
+	nameForm string // such as "NAMESPACE/NAME"
+	names    []string
+	// abbreviates reports whether what the user typed is a short form of a name.
+	abbreviates func(typed, name string) bool
 }
 
-func findUnknownPDB(test condition.TextTest, names []string) string {
-	const form = "names have the form NAMESPACE/NAME"
-	if slices.ContainsFunc(names, test.Passes) {
+// findUnknownName returns a message if none of the names passes the test, and "" otherwise.
+func (o namedObjects) findUnknownName(test condition.TextTest) string {
+	if slices.ContainsFunc(o.names, test.Passes) {
 		return ""
 	}
 	if test.Function != "" {
-		return fmt.Sprintf("%s(%q) holds for no PDB's name; %s", test.Function, test.Literal, form)
+		return fmt.Sprintf("%s(%q) holds for no %s's name; names have the form %s", test.Function, test.Literal, o.kind, o.nameForm)
 	}
-	hint := source.SuggestClosestWord(test.Literal, names)
-	if i := slices.IndexFunc(names, func(name string) bool { return path.Base(name) == path.Base(test.Literal) }); i >= 0 {
-		hint = fmt.Sprintf(" (did you mean %q?)", names[i])
+	hint := source.SuggestClosestWord(test.Literal, o.names)
+	if i := slices.IndexFunc(o.names, func(name string) bool { return o.abbreviates(test.Literal, name) }); i >= 0 {
+		hint = fmt.Sprintf(" (did you mean %q?)", o.names[i])
 	}
-	return fmt.Sprintf("no PDB has the name %q%s; %s", test.Literal, hint, form)
+	return fmt.Sprintf("no %s has the name %q%s; names have the form %s", o.kind, test.Literal, hint, o.nameForm)
 }
+
+func equalIgnoringNamespace(a, b string) bool { return path.Base(a) == path.Base(b) }
 
 // findUnknownTarget returns a message if a --require condition tests the field "lost" or "drained" for a target that
 // is not simulated. Otherwise it returns "".
@@ -183,7 +181,7 @@ func findUnknownTarget(test condition.TextTest, action string, events []whatif.D
 		source.SuggestClosestWord(test.Literal, targets), action)
 }
 
-// targetsOf returns the targets of the events whose action is "lose" or "drain", as given.
+// targetsOf returns the targets of the events with the given action, which is "lose" or "drain".
 func targetsOf(action string, events []whatif.Disruption) []string {
 	var targets []string
 	for _, e := range events {
@@ -203,8 +201,8 @@ func readsOnlyCapacity(conjunct *disruptionRequirement) bool {
 	return readsCapacity(conjunct) && conjunct.References.HasOnlyVariables("capacity")
 }
 
-// needCapacityOf reports whether the requirements need the capacity after a loss even if that is not a usual row of the capacity table.
-func needCapacityOf(required []*disruptionRequirement, loss whatif.Disruption) bool {
+// needCapacityAfter reports whether the requirements need the capacity after a loss even if that is not a usual row of the capacity table.
+func needCapacityAfter(required []*disruptionRequirement, loss whatif.Disruption) bool {
 	for _, r := range required {
 		for _, conjunct := range r.Conjuncts {
 			if readsCapacity(conjunct) && !readsOnlyCapacity(conjunct) && !holdsForAnyOutcome(conjunct, loss) {

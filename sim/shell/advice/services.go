@@ -13,7 +13,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Machines is what advice needs to know about the other machines.
+// Machines gives access to the machines of a cluster, so that advice can say on which one a command would work.
 type Machines interface {
 	Spec() *spec.ClusterSpec
 	// Machine returns the named machine, or nil if it does not exist.
