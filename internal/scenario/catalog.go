@@ -38,7 +38,7 @@ func componentFlagSet(component string, release *api.Release) *controlplane.Flag
 		set.AddFlagSet(modelled)
 		return set
 	case apiServer:
-		return apiserver.FlagSet(release.Minor)
+		return apiserver.FlagSet(release)
 	case controllerManager:
 		return controllers.FlagSet(release)
 	case kubeScheduler:

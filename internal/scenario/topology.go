@@ -45,7 +45,7 @@ func WithoutSpreadConstraints() Param { return Param{Name: "constraints", Value:
 // ApplicationParams returns the parameters that the application of the scenarios lose, worst-case and planned-work needs to
 // run on the topology. An older release than v1.18 rejects or drops its topologySpreadConstraints.
 func (t *Topology) ApplicationParams() []Param {
-	if t.Release().Minor < 18 {
+	if !t.Release().TopologySpreadConstraints {
 		return []Param{WithoutSpreadConstraints()}
 	}
 	return nil

@@ -205,10 +205,6 @@ func generateSelector(j *batchv1.Job) {
 	}
 }
 
-// prefixedJobLabelsMinor is the first minor release in which a Job also gets generated labels with the
-// batch.kubernetes.io/ prefix and uses them in its selector (pkg/registry/batch/job/strategy.go, v1.27).
-const prefixedJobLabelsMinor = 27
-
 // useLegacyJobLabels rewrites the labels and selector added by generateSelector to the unprefixed form used before
 // v1.27.
 func useLegacyJobLabels(j *batchv1.Job) {

@@ -29,13 +29,19 @@ type Release struct {
 	BundledImages
 	NodeLifecycleBehavior
 	KubeletBehavior
-	SchedulerBehavior
 	APIServerBehavior
+	LibraryBehavior
 	ElectionBehavior
-	KubeadmBehavior
 	WorkloadBehavior
-	KubectlBehavior
 	BugFixes
+
+	Scheduler SchedulerBehavior
+	Printers  PrinterBehavior
+	Warnings  WarningBehavior
+	Kubeadm   KubeadmBehavior
+	Addons    AddonBehavior
+	Kubectl   KubectlBehavior
+	Drain     DrainBehavior
 }
 
 // ParseRelease parses a version such as v1.36, 1.36 or v1.36.2. The error lists the supported versions.
@@ -75,12 +81,17 @@ func releaseOf(minor, patch int) *Release {
 		BundledImages:         bundledImages[minor-OldestMinor],
 		NodeLifecycleBehavior: nodeLifecycleFacts(minor),
 		KubeletBehavior:       kubeletFacts(minor),
-		SchedulerBehavior:     schedulerFacts(minor),
 		APIServerBehavior:     apiServerFacts(minor),
+		LibraryBehavior:       libraryFacts(minor),
 		ElectionBehavior:      electionFacts(minor),
-		KubeadmBehavior:       kubeadmBehaviorOf(minor),
 		WorkloadBehavior:      workloadFacts(minor),
-		KubectlBehavior:       kubectlFacts(minor),
+		Scheduler:             schedulerFacts(minor),
+		Printers:              printerFacts(minor),
+		Warnings:              warningFacts(minor, patch),
+		Kubeadm:               kubeadmFacts(minor, patch),
+		Addons:                addonFacts(minor),
+		Kubectl:               kubectlFacts(minor),
+		Drain:                 drainFacts(minor),
 	}
 	// Fixed in v1.27.9 and v1.28.5 by Kubernetes PRs 121921 and 121920 (CHANGELOG-1.27, CHANGELOG-1.28). Before v1.27,
 	// StatefulSet pods never reached Succeeded (see DeletedPodsAreTerminal).
@@ -242,111 +253,6 @@ func nodeLifecycleFacts(minor int) NodeLifecycleBehavior {
 		DeletesTaintedPodsOnce: minor <= 32,
 		// Source: markNodeForTainting in pkg/controller/nodelifecycle/node_lifecycle_controller.go, v1.18 and v1.19.
 		ReaddsRemovedTaint: minor >= 19,
-	}
-}
-
-// KubeletBehavior describes the release-specific behavior of the kubelet and its heartbeats.
-type KubeletBehavior struct {
-	NodeLeases                bool          // heartbeats use a Lease; if false, they use node status updates only
-	NodeStatusReportFrequency time.Duration // how often the kubelet posts an unchanged node status
-	// clients detect a dead HTTP/2 connection after 30s idle plus a 15s ping timeout
-	HTTP2HealthCheck             bool
-	ReconnectsOnHeartbeatFailure bool // the kubelet closes its connections after two failed heartbeats
-	StartupProbes                bool
-	PodReadyToStartContainers    bool // the kubelet sets the PodReadyToStartContainers condition
-	GracefulNodeShutdown         bool // graceful node shutdown is available if configured
-	RestartAtBackoffExpiry       bool // a pod worker wakes when the restart backoff expires, not at its next resync
-	// a deleted pod becomes Succeeded or Failed before it is removed; if false, it stays Running
-	DeletedPodsAreTerminal      bool
-	TerminalAfterContainersStop bool // a pod becomes Succeeded or Failed only once none of its containers can run
-	KilledPodsKeepStatus        bool // a pod evicted by the kubelet keeps the rest of its status
-	// the first status after a kubelet restart already reflects probes: not ready until they pass
-	ProbesAddedBeforeSync bool
-}
-
-func kubeletFacts(minor int) KubeletBehavior {
-	return KubeletBehavior{
-		// Feature gate NodeLease: beta in v1.14, GA in v1.17 (pkg/features/kube_features.go, v1.12 and v1.14).
-		NodeLeases: minor >= 14,
-		// Without Leases, the status is posted at every nodeStatusUpdateFrequency (10s). Source:
-		// pkg/kubelet/apis/config/v1beta1/defaults.go in v1.14, v1.16 and v1.17.
-		NodeStatusReportFrequency: valueForMinor(minor, 10*time.Second, valueSinceMinor(14, time.Minute), valueSinceMinor(17, 5*time.Minute)),
-		// Source: pkg/util/net/http.go in apimachinery v0.19.0 and v0.20.0.
-		HTTP2HealthCheck: minor >= 20,
-		// Source: buildKubeletClientConfig in cmd/kubelet/app/server.go, v1.22 and v1.23.
-		ReconnectsOnHeartbeatFailure: minor <= 22,
-		// Feature gate StartupProbe: beta in v1.18, GA in v1.20 (pkg/features/kube_features.go, v1.17 and v1.18).
-		StartupProbes: minor >= 18,
-		// Feature gate PodReadyToStartContainersCondition: beta in v1.29 (pkg/features/kube_features.go).
-		PodReadyToStartContainers: minor >= 29,
-		// Feature gate GracefulNodeShutdown: beta in v1.21 (pkg/features/kube_features.go).
-		GracefulNodeShutdown: minor >= 21,
-		// Source: pkg/kubelet/pod_workers.go in v1.34 and v1.35.
-		RestartAtBackoffExpiry: minor >= 35,
-		// Source: getPhase in pkg/kubelet/kubelet_pods.go, and TerminatePod and canBeDeleted in status/status_manager.go,
-		// v1.26 and v1.27.
-		DeletedPodsAreTerminal: minor >= 27,
-		// Source: mergePodStatus in pkg/kubelet/status/status_manager.go, v1.23 and v1.24.
-		TerminalAfterContainersStop: minor >= 24,
-		// Source: killPodNow in pkg/kubelet/pod_workers.go, v1.21 and v1.22.
-		KilledPodsKeepStatus: minor >= 22,
-		// Depends on whether HandlePodAdditions or syncPod calls probeManager.AddPod (pkg/kubelet/kubelet.go, v1.24 and
-		// v1.25).
-		ProbesAddedBeforeSync: minor <= 24,
-	}
-}
-
-// SchedulerBehavior describes the release-specific behavior of kube-scheduler.
-type SchedulerBehavior struct {
-	// maximum time in the unschedulable pool without a cluster event; 0 means unlimited
-	MaxUnschedulableDuration time.Duration
-	QueueingHints            bool
-	PopFromBackoffQ          bool // an idle scheduler pops pods from the backoff queue early
-	AsyncPreemption          bool
-	DefaultSpreading         bool // default topology spread constraints apply: maxSkew 3 per hostname, 5 per zone
-	ScoreWeights             ScoreWeights
-	SchedulesDaemonSetPods   bool // if false, the DaemonSet controller sets nodeName itself
-}
-
-// ScoreWeights holds the weights of the scheduler's default score plugins. A weight of 0 means that the release lacks
-// the plugin.
-type ScoreWeights struct {
-	TaintToleration, NodeAffinity, PodTopologySpread, InterPodAffinity int64
-	NodeResourcesFit, NodeResourcesBalancedAllocation, ImageLocality   int64
-	SelectorSpread                                                     int64
-}
-
-// scoreWeights returns the score plugin weights of a minor release. Sources: pkg/scheduler/algorithmprovider/defaults
-// for v1.11 to v1.17, algorithmprovider/registry.go for v1.18 to v1.21, and apis/config/v1*/default_plugins.go after
-// that.
-func scoreWeights(minor int) ScoreWeights {
-	return ScoreWeights{
-		TaintToleration:                 valueForMinor[int64](minor, 1, valueSinceMinor[int64](23, 3)),
-		NodeAffinity:                    valueForMinor[int64](minor, 1, valueSinceMinor[int64](23, 2)),
-		PodTopologySpread:               valueForMinor[int64](minor, 0, valueSinceMinor[int64](18, 1), valueSinceMinor[int64](19, 2)),
-		InterPodAffinity:                valueForMinor[int64](minor, 1, valueSinceMinor[int64](23, 2)),
-		NodeResourcesFit:                1,
-		NodeResourcesBalancedAllocation: 1,
-		ImageLocality:                   1,
-		SelectorSpread:                  valueForMinor[int64](minor, 1, valueSinceMinor[int64](20, 0)),
-	}
-}
-
-func schedulerFacts(minor int) SchedulerBehavior {
-	return SchedulerBehavior{
-		// Source: pkg/scheduler/internal/queue/scheduling_queue.go in v1.13, v1.14, v1.23 and v1.24.
-		MaxUnschedulableDuration: valueForMinor(minor, 0, valueSinceMinor(14, time.Minute), valueSinceMinor(24, 5*time.Minute)),
-		// Feature gate SchedulerQueueingHints: beta and on in v1.32, GA in v1.34 (pkg/features/kube_features.go).
-		QueueingHints: minor >= 32,
-		// Feature gates SchedulerPopFromBackoffQ and SchedulerAsyncPreemption: beta and on in v1.33
-		// (pkg/features/kube_features.go).
-		PopFromBackoffQ: minor >= 33,
-		AsyncPreemption: minor >= 33,
-		// Feature gate DefaultPodTopologySpread: beta and on in v1.20, GA in v1.24 (pkg/features/kube_features.go).
-		DefaultSpreading: minor >= 20,
-		ScoreWeights:     scoreWeights(minor),
-		// Feature gate ScheduleDaemonSetPods: beta in v1.12, GA in v1.17 (pkg/features/kube_features.go, v1.11 and v1.12).
-		SchedulesDaemonSetPods: minor >= 12,
 	}
 }
 

@@ -18,6 +18,9 @@ import (
 
 // The first minor releases with a behavior.
 const (
+	// a Job also gets generated labels with the batch.kubernetes.io/ prefix and uses them in its selector
+	// (pkg/registry/batch/job/strategy.go, v1.27)
+	prefixedJobLabelsMinor     = 27
 	manualSelectorDefaultMinor = 29 // a Job's manualSelector defaults to false
 	autoscalerGenerationMinor  = 37 // feature gate HPAGeneration
 	// VolumePhaseTimeMinor is the first minor release that records when the phase of a PersistentVolume changed (feature gate

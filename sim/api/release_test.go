@@ -65,14 +65,14 @@ func TestBehaviorChangesInExpectedRelease(t *testing.T) {
 	assert.Equal(t, EndpointsLock, ReleaseOf(16).DefaultLockType)
 	assert.Equal(t, EndpointsLeasesLock, ReleaseOf(19).DefaultLockType)
 	assert.Equal(t, LeasesLock, ReleaseOf(20).DefaultLockType)
-	assert.Equal(t, time.Minute, ReleaseOf(23).MaxUnschedulableDuration)
-	assert.Equal(t, 5*time.Minute, ReleaseOf(24).MaxUnschedulableDuration)
+	assert.Equal(t, time.Minute, ReleaseOf(23).Scheduler.PodMaxInUnschedulablePods)
+	assert.Equal(t, 5*time.Minute, ReleaseOf(24).Scheduler.PodMaxInUnschedulablePods)
 	assert.Equal(t, 2, ReleaseOf(27).MaxKubeletVersionSkew)
 	assert.Equal(t, 3, ReleaseOf(28).MaxKubeletVersionSkew)
-	assert.Equal(t, []string{LabelMaster, LabelControlPlane}, ReleaseOf(24).ControlPlaneTaints)
-	assert.Equal(t, int64(3), ReleaseOf(23).ScoreWeights.TaintToleration)
-	assert.Equal(t, "/health", ReleaseOf(24).Probes.Etcd.Liveness)
-	assert.Equal(t, "/livez", ReleaseOf(31).Probes.Etcd.Liveness)
+	assert.Equal(t, []string{LabelMaster, LabelControlPlane}, ReleaseOf(24).Kubeadm.ControlPlaneTaints)
+	assert.Equal(t, int64(3), ReleaseOf(23).Scheduler.Weights.TaintToleration)
+	assert.Equal(t, "/health", ReleaseOf(24).Kubeadm.Probes.Etcd.Liveness)
+	assert.Equal(t, "/livez", ReleaseOf(31).Kubeadm.Probes.Etcd.Liveness)
 }
 
 func TestRemovedFlagsAreUnknown(t *testing.T) {

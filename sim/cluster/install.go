@@ -149,7 +149,7 @@ func (c *Cluster) roleTaints(h *host) []string {
 	switch {
 	case h.HasRole(spec.RoleWorker):
 	case h.HasRole(spec.RoleControlPlane):
-		for _, key := range c.release.ControlPlaneTaints {
+		for _, key := range c.release.Kubeadm.ControlPlaneTaints {
 			taints = append(taints, key+"=:NoSchedule")
 		}
 	case h.HasRole(spec.RoleEtcd):
@@ -293,7 +293,7 @@ func (c *Cluster) renewExaminerCredentials() {
 	}
 	const user = "kubernetes-admin"
 	first := c.hosts[0]
-	id, err := pki.ClientIdentity(first.machine, pki.Subject(user, c.release.Minor), pki.ValidityPeriods{})
+	id, err := pki.ClientIdentity(first.machine, pki.Subject(user, c.release), pki.ValidityPeriods{})
 	mustSucceed(err)
 	c.gradingHost.writeContent(rootKubeconfig, controlplane.KubeconfigWithCertificates(c.serverURL(first), user, id))
 }

@@ -227,9 +227,8 @@ func (e *inflightRequest) send() {
 // Since v1.21, a client pings on an upgraded connection every five seconds, so that load balancers do not find it idle
 // (transport/spdy/spdy.go). A WebSocket client gives up after a minute without a response (tools/remotecommand/websocket.go).
 const (
-	streamPingFirstMinor = 21
-	streamPingPeriod     = 5 * time.Second
-	streamPingTimeout    = time.Minute
+	streamPingPeriod  = 5 * time.Second
+	streamPingTimeout = time.Minute
 )
 
 // transportFor returns the transport that carries a request.
@@ -239,7 +238,7 @@ func (c *restClient) transportFor(r *api.Request) *hardware.Transport {
 	}
 	if c.upgradedTransport == nil {
 		c.upgradedTransport = hardware.NewTransport(c.process, hardware.TransportConfig{ReadIdleTimeout: streamPingPeriod,
-			PingTimeout: streamPingTimeout, NoPings: c.release != nil && c.release.Minor < streamPingFirstMinor})
+			PingTimeout: streamPingTimeout, NoPings: c.release != nil && !c.release.StreamPings})
 	}
 	return c.upgradedTransport
 }

@@ -89,7 +89,7 @@ func NewInformer[T api.Object](client api.Client, config InformerConfig) *Inform
 // features/known_features.go, WatchListClient).
 func usesWatchList(client api.Client) bool {
 	c, ok := client.(*restClient)
-	return ok && c.release != nil && c.release.Minor >= 35
+	return ok && c.release != nil && c.release.WatchListClient
 }
 
 // AddHandler adds a handler and immediately calls its OnAdd for every object already in the cache.

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/hardware"
 )
 
@@ -109,11 +110,8 @@ func ParseToken(token string, claims any) bool {
 	return err == nil && json.Unmarshal(body, claims) == nil
 }
 
-// goJoseForkFirstMinor is the first release that uses the go-jose organization's fork of the library, which names itself in errors.
-const goJoseForkFirstMinor = 33
-
 // VerifyToken returns the error of an API server of the given release unless one of the keys has signed the token.
-func VerifyToken(keys []hardware.KeyID, token string, minor int) error {
+func VerifyToken(keys []hardware.KeyID, token string, release *api.Release) error {
 	if i := strings.LastIndexByte(token, '.'); i >= 0 {
 		for _, key := range keys {
 			if SameToken(token, token[:i+1]+tokenSignature(key, token[:i])) {
@@ -121,7 +119,7 @@ func VerifyToken(keys []hardware.KeyID, token string, minor int) error {
 			}
 		}
 	}
-	if minor < goJoseForkFirstMinor {
+	if !release.GoJoseFork {
 		return errors.New("square/go-jose: error in cryptographic primitive")
 	}
 	return errors.New("go-jose/go-jose: error in cryptographic primitive")

@@ -16,14 +16,6 @@ import (
 // (plugin/pkg/admission/serviceaccount, v1.20): the one that the account had when the pod was created. To save requests, the
 // Secrets are created only once the signing key has changed; until then, only the key that would have signed them is kept.
 
-const (
-	// LastMinorWithTokenSecrets is the last release that gave each ServiceAccount a Secret with a token.
-	LastMinorWithTokenSecrets = 23
-	// LastMinorMountingTokenSecrets is the last release whose pods mounted that Secret (BoundServiceAccountTokenVolume is on
-	// by default from v1.21).
-	LastMinorMountingTokenSecrets = 20
-)
-
 // TokenHistory records the tokens that the ServiceAccounts of a simulation have had.
 type TokenHistory struct {
 	firstKey   hardware.KeyID

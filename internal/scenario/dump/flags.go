@@ -186,7 +186,7 @@ func (d *Dump) checkFlag(program string, f spec.Flag) error {
 func (d *Dump) flagSet(program string) *controlplane.Flags {
 	switch program {
 	case apiServer:
-		return apiserver.FlagSet(d.release.Minor)
+		return apiserver.FlagSet(d.release)
 	case controllerManager:
 		return controllers.FlagSet(d.release)
 	case scheduler:

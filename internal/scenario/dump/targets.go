@@ -50,7 +50,7 @@ func IsWorkload(obj api.Object) bool {
 // "--timeout=", to which the caller appends a duration.
 func (d *Dump) DrainFlags() string {
 	volumes := "--delete-emptydir-data"
-	if d.release.Minor < 20 {
+	if !d.release.Drain.DeleteEmptyDirData {
 		volumes = "--delete-local-data"
 	}
 	return " --ignore-daemonsets " + volumes + " --force --timeout="

@@ -133,7 +133,7 @@ func (r *ScenarioRun) installAddons() error {
 			Machine: first, Component: "shell", Message: "kubeadm installs CoreDNS and kube-proxy"})
 	})
 	command := "kubeadm init phase addon all"
-	if release, err := api.ParseRelease(r.Scenario.Spec.KubernetesVersion); err == nil && release.Minor < 13 {
+	if release, err := api.ParseRelease(r.Scenario.Spec.KubernetesVersion); err == nil && !release.Kubeadm.InitPhases {
 		command = "kubeadm alpha phase addon all"
 	}
 	command += " --control-plane-endpoint " + r.Scenario.Spec.KubeProxyAPIEndpoint() + " --pod-network-cidr 10.244.0.0/16"

@@ -173,14 +173,14 @@ func parseViewMarkup(text []string, width int) (all []screenLine) {
 
 // kubectlGetQuery is a "kubectl get" that is answered from the recorded history, for any time.
 type kubectlGetQuery struct {
-	command                string
-	resource               *api.Resource
-	namespace              string // "" for all namespaces
-	name                   string
-	selector               labels.Selector
-	node                   string // only pods on this node; "" for any node
-	wide                   bool
-	kubernetesMinorVersion int
+	command   string
+	resource  *api.Resource
+	namespace string // "" for all namespaces
+	name      string
+	selector  labels.Selector
+	node      string // only pods on this node; "" for any node
+	wide      bool
+	release   *api.Release
 }
 
 // nodeFieldSelector is the prefix of the field selector for the pods of a node.
@@ -189,7 +189,7 @@ const nodeFieldSelector = "spec.nodeName="
 // parseKubectlGet parses the words after a colon, such as "deploy -n shop". It returns nil if the query needs the full
 // kubectl.
 func parseKubectlGet(words []string, release *api.Release) *kubectlGetQuery {
-	q := &kubectlGetQuery{resource: release.ResourceFor(words[0]), kubernetesMinorVersion: release.Minor}
+	q := &kubectlGetQuery{resource: release.ResourceFor(words[0]), release: release}
 	flags := pflag.NewFlagSet("get", pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.StringVarP(&q.namespace, "namespace", "n", "", "")
@@ -244,7 +244,7 @@ func (q *kubectlGetQuery) render(f *clusterFrame, width int) []screenLine {
 	if q.resource.Namespaced && q.namespace == "" && (width >= 110 || q.resource != api.Events) {
 		add("namespace", func(i int) string { return objects[i].GetNamespace() })
 	}
-	t := table.Make(q.resource, objects, f.runSoFar.WallClockAt(f.viewTime), q.kubernetesMinorVersion)
+	t := table.Make(q.resource, objects, f.runSoFar.WallClockAt(f.viewTime), q.release)
 	for column, c := range t.ColumnDefinitions {
 		spare := width < 70 && (strings.EqualFold(c.Name, "age") || strings.EqualFold(c.Name, "restarts"))
 		if (c.Priority == 0 || q.wide) && !spare {

@@ -23,19 +23,6 @@ import (
 // CEL rules since v1.25. Since v1.30, ratcheting lets an update keep an invalid value that it does not change. Errors are
 // ordered by field name, where a real server's order is random. Leaves out: the feature gates for rules and ratcheting.
 
-// The first releases in which a feature is on by default (apiextensions-apiserver pkg/features/kube_features.go).
-const (
-	firstMinorWithRules      = 25
-	firstMinorWithRatcheting = 30
-	latestMinor              = math.MaxInt
-)
-
-// The first releases with a behavior (pkg/apiserver/schema/cel/validation.go and pkg/apiserver/validation/formats.go, v0.35 to v0.37).
-const (
-	firstMinorWithValuesInRuleErrors = 35 // before, the error of a failed rule shows the type in place of the value
-	firstMinorWithIntegerFormats     = 36 // an integer must fit its format
-)
-
 // Validator validates the objects of one version of a CRD. It keeps compiled rules, and is not safe for concurrent use.
 type Validator struct {
 	version  *Version

@@ -225,8 +225,7 @@ func ValidateWrite(definition, stored *unstructured.Unstructured, minor int) fie
 			}
 		}
 	}
-	const firstMinorWithoutV1beta1 = 22 // the following checks do not apply to apiextensions.k8s.io/v1beta1
-	if minor < firstMinorWithoutV1beta1 {
+	if minor < firstMinorWithoutV1beta1 { // the following checks do not apply to apiextensions.k8s.io/v1beta1
 		return l.errs
 	}
 	if stored == nil || d.Annotations[approvalAnnotation] != old.Annotations[approvalAnnotation] {

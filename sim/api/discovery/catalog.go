@@ -79,14 +79,6 @@ var groupPriorities = map[string]int{
 	"resource.k8s.io": 16200, "flowcontrol.apiserver.k8s.io": 16100, "storagemigration.k8s.io": 15800,
 }
 
-// The first minor releases with each discovery feature.
-const (
-	storageHashFirstMinor        = 15 // discovery includes storageVersionHash
-	evictionV1Minor              = 22
-	serviceDeleteCollectionMinor = 23 // Services support the deletecollection verb
-	singularNameMinor            = 27 // built-in resources have a singularName
-)
-
 // subresourceFirstMinor maps each subresource that older releases lack to the minor release that introduced it.
 var subresourceFirstMinor = map[string]int{"token": 12, "ephemeralcontainers": 23, "resize": 33}
 
@@ -120,7 +112,7 @@ func (c *Catalog) addBuiltin(gv schema.GroupVersion, r Resource) {
 		v = &Version{GroupVersion: gv, groupPriority: groupPriorities[gv.Group], priority: builtinVersionPriority}
 		c.Versions = append(c.Versions, v)
 	}
-	if c.Release.Minor >= singularNameMinor {
+	if c.Release.SingularNames {
 		r.SingularName = strings.ToLower(r.Kind)
 	}
 	v.Resources = append(v.Resources, r)
@@ -136,7 +128,7 @@ func builtinResource(release *api.Release, gv schema.GroupVersion, stored *api.R
 		return r
 	}
 	r.Verbs = []string{"create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"}
-	if stored == api.Namespaces || stored == api.Services && release.Minor < serviceDeleteCollectionMinor {
+	if stored == api.Namespaces || stored == api.Services && !release.ServiceDeleteCollection {
 		r.Verbs = slices.Delete(r.Verbs, 2, 3)
 	}
 	r.StorageVersionHash = storageVersionHash(release, schema.FromAPIVersionAndKind(release.DisplayAPIVersion(stored), r.Kind))
@@ -183,7 +175,7 @@ func subresourceEntry(release *api.Release, gv schema.GroupVersion, parent *api.
 	case "binding":
 		s.Kind = "Binding"
 	case "eviction":
-		if release.Minor < evictionV1Minor {
+		if !release.EvictionV1 {
 			s.Version = "v1beta1"
 		}
 	case "attach", "exec", "portforward":
@@ -209,7 +201,7 @@ func subresourceEntry(release *api.Release, gv schema.GroupVersion, parent *api.
 // storageVersionHash returns the hash that identifies a kind's storage version (apiserver
 // pkg/endpoints/discovery/storageversionhash.go).
 func storageVersionHash(release *api.Release, gvk schema.GroupVersionKind) string {
-	if release.Minor < storageHashFirstMinor {
+	if !release.StorageVersionHashes {
 		return ""
 	}
 	sum := sha256.Sum256([]byte(gvk.Group + "/" + gvk.Version + "/" + gvk.Kind))

@@ -16,12 +16,6 @@ import (
 // kube-aggregator pkg/apiserver/handler_apis.go, v0.36). Leaves out: YAML, protobuf, ETags, and merging in the
 // resources served by the cluster's other API servers.
 
-// The minor releases that serve aggregated discovery by default (KEP-3352).
-const (
-	aggregatedBetaFirstMinor, aggregatedBetaLastMinor = 27, 32
-	aggregatedGAMinor                                 = 30
-)
-
 const jsonContentType = "application/json"
 
 // DocumentRef identifies a discovery document.
@@ -91,14 +85,13 @@ func (c *Catalog) Serve(t DocumentRef, accept, address string) *api.Response {
 // aggregatedVersion returns the first version of aggregated discovery that the client accepts and the release serves,
 // or "" if there is none.
 func (c *Catalog) aggregatedVersion(accept string) string {
-	minor := c.Release.Minor
 	for clause := range strings.SplitSeq(strings.ReplaceAll(accept, " ", ""), ",") {
 		params := strings.Split(clause, ";")
 		switch {
 		case !slices.Contains(params, "g=apidiscovery.k8s.io") || !slices.Contains(params, "as=APIGroupDiscoveryList"):
-		case slices.Contains(params, "v=v2") && minor >= aggregatedGAMinor:
+		case slices.Contains(params, "v=v2") && c.Release.AggregatedDiscoveryV2:
 			return "v2"
-		case slices.Contains(params, "v=v2beta1") && aggregatedBetaFirstMinor <= minor && minor <= aggregatedBetaLastMinor:
+		case slices.Contains(params, "v=v2beta1") && c.Release.AggregatedDiscoveryV2Beta1:
 			return "v2beta1"
 		}
 	}

@@ -200,9 +200,6 @@ func isNoOpValue(v reflect.Value, values []string) bool {
 	return slices.Contains(values, text)
 }
 
-// restartRulesAlphaMinor is the only minor release in which the feature gate ContainerRestartRules is off.
-const restartRulesAlphaMinor = 34
-
 // isContainerRestartPolicy reports whether a field is a container's restartPolicy, other than the one that makes a sidecar.
 func isContainerRestartPolicy(v reflect.Value, path string) bool {
 	if !strings.HasSuffix(path, "].restartPolicy") || v.Kind() != reflect.Pointer {

@@ -10,6 +10,9 @@ import (
 // neverEnabledMinor is the placeholder release for a feature that no release enables by default.
 const neverEnabledMinor = 1 << 30
 
+// restartRulesAlphaMinor is the only minor release in which the feature gate ContainerRestartRules is off.
+const restartRulesAlphaMinor = 34
+
 // fieldHistory says which releases have a field. The zero value means all.
 type fieldHistory struct {
 	addedMinor   int // the first minor release whose API has the field

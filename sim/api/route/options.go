@@ -36,7 +36,7 @@ func (r *Route) parseOptions(q *api.Request, release *api.Release) (err error) {
 		q.FieldValidation = o.FieldValidation
 		q.Force = r.BoolParam("force")
 		switch {
-		case release.Minor < 25, o.FieldValidation == metav1.FieldValidationIgnore: // feature gate ServerSideFieldValidation
+		case !release.FieldValidation, o.FieldValidation == metav1.FieldValidationIgnore:
 			q.FieldValidation = ""
 		case o.FieldValidation == "":
 			q.FieldValidation = metav1.FieldValidationWarn
@@ -58,8 +58,8 @@ func (r *Route) parseListOptions(q *api.Request, release *api.Release) error {
 		return apierrors.NewBadRequest(err.Error())
 	}
 	o.Watch = r.Verb == api.Watch
-	watchList := release.Minor == 32 || release.Minor >= 34 // feature gate WatchList (apiserver pkg/features)
-	if release.Minor < 27 {                                 // the parameter is unknown, and so ignored
+	watchList := release.WatchList
+	if !release.SendInitialEvents {
 		o.SendInitialEvents = nil
 	}
 	defaulted := o

@@ -90,14 +90,14 @@ func storageClassCells(obj api.Object, now time.Time) []string {
 		age(c, now)}
 }
 
-func autoscalerCells(obj api.Object, now time.Time, minor int) []string {
+func autoscalerCells(obj api.Object, now time.Time, release *api.Release) []string {
 	h := obj.(*autoscalingv2.HorizontalPodAutoscaler)
 	var targets []string
 	for i, m := range h.Spec.Metrics {
 		name, average := "", ""
-		if m.Resource != nil && minor >= 30 {
+		if m.Resource != nil && release.Printers.HPAResourceNames {
 			name = string(m.Resource.Name) + ": "
-		} else if m.ContainerResource != nil && minor >= 30 {
+		} else if m.ContainerResource != nil && release.Printers.HPAResourceNames {
 			name = string(m.ContainerResource.Name) + ": "
 		}
 		if m.Object != nil && m.Object.Target.AverageValue != nil ||

@@ -17,18 +17,18 @@ import (
 
 // legacyReleaseTable returns the table of a resource in releases up to v1.13. It reports false if the release uses the current
 // table.
-func legacyReleaseTable(res *api.Resource, minor int) (table, bool) {
+func legacyReleaseTable(res *api.Resource, release *api.Release) (table, bool) {
 	switch {
-	case res == api.Deployments && minor < 13:
+	case res == api.Deployments && !release.Printers.WorkloadReady:
 		return newTable("Name Desired# Current# Up-to-date# Available# Age"+workloadWideColumns, oldDeploymentCells), true
-	case res == api.StatefulSets && minor < 13:
+	case res == api.StatefulSets && !release.Printers.WorkloadReady:
 		return newTable("Name Desired# Current# Age|Containers Images", oldStatefulSetCells), true
-	case res == api.Jobs && minor < 12:
+	case res == api.Jobs && !release.Printers.JobCompletions:
 		return newTable("Name Desired Successful:int Age"+workloadWideColumns, oldJobCells), true
-	case res == api.Events && minor < 12:
+	case res == api.Events && !release.Printers.ShortEvents:
 		return newTable("Last_Seen First_Seen Count# Name Kind Subobject Type Reason Source Message",
 			oldEventCells(7, 8, 9, -1, 4, 1, 2, 5, 6)), true
-	case res == api.Events && minor < 14:
+	case res == api.Events && !release.Printers.EventObject:
 		return newTable("Last_Seen Type Reason Kind|Source|Message|Subobject First_Seen Count# Name",
 			oldEventCells(1, 2, -1, 5, 6, 4, 7, 8, 9)), true
 	}

@@ -52,23 +52,23 @@ func (t table) withoutColumnsIf(absent bool, names ...string) table {
 }
 
 // lessCommonResourceTable returns the table of a resource that tableOf does not handle itself.
-func lessCommonResourceTable(res *api.Resource, minor int) table {
+func lessCommonResourceTable(res *api.Resource, release *api.Release) table {
 	const bindings = "Name Role Age|Users Groups ServiceAccounts"
 	switch res {
 	case api.ComponentStatuses:
 		return newTable("Name Status Message Error", componentStatusCells)
 	case api.Jobs:
 		return newTable("Name Status Completions Duration Age|Containers Images Selector", jobCells).
-			withoutColumnsIf(minor < 30, "Status")
+			withoutColumnsIf(!release.Printers.JobStatus, "Status")
 	case api.CronJobs:
 		return newTable("Name Schedule Timezone Suspend:bool Active:int Last_Schedule Age"+workloadWideColumns, cronJobCells).
-			withoutColumnsIf(minor < 30, "Timezone")
+			withoutColumnsIf(!release.Printers.CronJobTimezone, "Timezone")
 	case api.PodDisruptionBudgets:
 		return newTable("Name Min_Available Max_Unavailable Allowed_Disruptions:int Age", pdbCells)
 	case api.ReplicationControllers:
 		return newTable("Name Desired:int Current:int Ready:int Age|Containers Images Selector", replicationControllerCells)
 	case api.Ingresses:
-		return newTable("Name Class Hosts Address Ports Age", ingressCells).withoutColumnsIf(minor < 18, "Class")
+		return newTable("Name Class Hosts Address Ports Age", ingressCells).withoutColumnsIf(!release.Printers.IngressClass, "Class")
 	case api.IngressClasses:
 		return newTable("Name Controller Parameters Age", ingressClassCells)
 	case api.NetworkPolicies:
@@ -79,16 +79,18 @@ func lessCommonResourceTable(res *api.Resource, minor int) table {
 		return newTable("Name AddressType Ports Endpoints Age", endpointSliceCells)
 	case api.PersistentVolumeClaims:
 		return newTable("Name Status Volume Capacity Access_Modes StorageClass VolumeAttributesClass Age|VolumeMode",
-			claimCells).withoutColumnsIf(minor < 30, "VolumeAttributesClass").withoutColumnsIf(minor < 15, "VolumeMode")
+			claimCells).withoutColumnsIf(!release.Printers.VolumeAttributesClass, "VolumeAttributesClass").
+			withoutColumnsIf(!release.Printers.VolumeMode, "VolumeMode")
 	case api.PersistentVolumes:
 		return newTable("Name Capacity Access_Modes Reclaim_Policy Status Claim StorageClass VolumeAttributesClass Reason "+
-			"Age|VolumeMode", volumeCells).withoutColumnsIf(minor < 30, "VolumeAttributesClass").withoutColumnsIf(minor < 15, "VolumeMode")
+			"Age|VolumeMode", volumeCells).withoutColumnsIf(!release.Printers.VolumeAttributesClass, "VolumeAttributesClass").
+			withoutColumnsIf(!release.Printers.VolumeMode, "VolumeMode")
 	case api.StorageClasses:
 		return newTable("Name Provisioner ReclaimPolicy VolumeBindingMode AllowVolumeExpansion# Age", storageClassCells).
-			withoutColumnsIf(minor < 17, "ReclaimPolicy", "VolumeBindingMode", "AllowVolumeExpansion")
+			withoutColumnsIf(!release.Printers.StorageClassPolicies, "ReclaimPolicy", "VolumeBindingMode", "AllowVolumeExpansion")
 	case api.HorizontalPodAutoscalers:
 		return newTable("Name Reference Targets MinPods MaxPods# Replicas# Age",
-			func(obj api.Object, now time.Time) []string { return autoscalerCells(obj, now, minor) })
+			func(obj api.Object, now time.Time) []string { return autoscalerCells(obj, now, release) })
 	case api.RoleBindings, api.ClusterRoleBindings:
 		return newTable(bindings, roleBindingCells)
 	case api.Secrets:
@@ -99,29 +101,31 @@ func lessCommonResourceTable(res *api.Resource, minor int) table {
 	case api.ServiceAccounts:
 		return newTable("Name Secrets# Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), strconv.Itoa(len(obj.(*corev1.ServiceAccount).Secrets)), age(obj, now)}
-		}).withoutColumnsIf(minor >= 35, "Secrets")
+		}).withoutColumnsIf(!release.Printers.ServiceAccountSecrets, "Secrets")
 	}
-	return rareResourceTable(res, minor)
+	return rareResourceTable(res, release)
 }
 
-func rareResourceTable(res *api.Resource, minor int) table {
+func rareResourceTable(res *api.Resource, release *api.Release) table {
 	switch res {
 	case api.ResourceQuotas:
-		if minor >= 33 {
+		if release.Printers.QuotaAgeLast {
 			return newTable("Name Request Limit Age", quotaCells)
 		}
 		return newTable("Name Age Request Limit", func(obj api.Object, now time.Time) []string {
 			modernCells := quotaCells(obj, now)
 			return []string{modernCells[0], modernCells[3], modernCells[1], modernCells[2]}
-		}).withoutColumnsIf(minor < 13, "Request", "Limit")
+		}).withoutColumnsIf(!release.Printers.QuotaUsage, "Request", "Limit")
 	case api.PriorityClasses:
 		return newTable("Name Value:int Global-Default:bool Age PreemptionPolicy", priorityClassCells).
-			withoutColumnsIf(minor < 32, "PreemptionPolicy").withoutColumnsIf(minor < 13, "Value", "Global-Default")
+			withoutColumnsIf(!release.Printers.PreemptionPolicy, "PreemptionPolicy").
+			withoutColumnsIf(!release.Printers.PriorityValue, "Value", "Global-Default")
 	case api.IPAddresses:
 		return newTable("Name ParentRef Age", ipAddressCells)
 	case api.CertificateSigningRequests:
 		return newTable("Name Age SignerName Requestor RequestedDuration Condition", signingRequestCells).
-			withoutColumnsIf(minor < 18, "SignerName").withoutColumnsIf(minor < 22, "RequestedDuration")
+			withoutColumnsIf(!release.Printers.CSRSignerName, "SignerName").
+			withoutColumnsIf(!release.Printers.CSRDuration, "RequestedDuration")
 	case api.RuntimeClasses:
 		return newTable("Name Handler Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), obj.(*nodev1.RuntimeClass).Handler, age(obj, now)}
@@ -139,13 +143,13 @@ func rareResourceTable(res *api.Resource, minor int) table {
 			return []string{obj.GetName(), strconv.Itoa(n), age(obj, now)}
 		})
 	case api.Roles, api.ClusterRoles, api.LimitRanges, api.CustomResourceDefinitions, api.CSIStorageCapacities:
-		if minor >= 18 {
+		if release.Printers.CreatedAt {
 			return newTable("Name Created_At:date", func(obj api.Object, _ time.Time) []string {
 				return []string{obj.GetName(), obj.GetCreationTimestamp().UTC().Format(time.RFC3339)}
 			})
 		}
 	}
-	return adminResourceTable(res, minor)
+	return adminResourceTable(res, release)
 }
 
 func hasJobCondition(job *batchv1.Job, kind batchv1.JobConditionType) bool {

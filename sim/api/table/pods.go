@@ -21,10 +21,10 @@ type podRowSummary struct {
 	lastRestart       metav1.Time
 }
 
-func podCells(pod *corev1.Pod, now time.Time, minor int) []string {
-	s := podRowSummaryOf(pod, minor)
+func podCells(pod *corev1.Pod, now time.Time, release *api.Release) []string {
+	s := podRowSummaryOf(pod, release)
 	restarts := strconv.Itoa(int(s.restarts))
-	if s.restarts != 0 && !s.lastRestart.IsZero() && minor >= 22 {
+	if s.restarts != 0 && !s.lastRestart.IsZero() && release.Printers.LastRestartAge {
 		restarts = fmt.Sprintf("%d (%s ago)", s.restarts, formatAgeSince(s.lastRestart, now))
 	}
 	gates := "<none>"
@@ -41,8 +41,10 @@ func podCells(pod *corev1.Pod, now time.Time, minor int) []string {
 		orNoneCell(pod.Status.PodIP), orNoneCell(pod.Spec.NodeName), orNoneCell(pod.Status.NominatedNodeName), gates}
 }
 
+var newestRelease = api.ReleaseOf(api.NewestMinor)
+
 // PodStatus returns the STATUS column that kubectl shows for a pod in the newest release.
-func PodStatus(pod *corev1.Pod) string { return podRowSummaryOf(pod, api.NewestMinor).reason }
+func PodStatus(pod *corev1.Pod) string { return podRowSummaryOf(pod, newestRelease).reason }
 
 func hasCondition(pod *corev1.Pod, kind corev1.PodConditionType) bool {
 	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
@@ -50,7 +52,7 @@ func hasCondition(pod *corev1.Pod, kind corev1.PodConditionType) bool {
 	})
 }
 
-func podRowSummaryOf(pod *corev1.Pod, minor int) *podRowSummary {
+func podRowSummaryOf(pod *corev1.Pod, release *api.Release) *podRowSummary {
 	s := &podRowSummary{pod: pod, reason: string(pod.Status.Phase), containers: len(pod.Spec.Containers)}
 	if pod.Status.Reason != "" {
 		s.reason = pod.Status.Reason
@@ -81,7 +83,7 @@ func podRowSummaryOf(pod *corev1.Pod, minor int) *podRowSummary {
 	switch {
 	case pod.DeletionTimestamp != nil && pod.Status.Reason == "NodeLost":
 		s.reason = "Unknown"
-	case pod.DeletionTimestamp != nil && (!ended || minor < 31):
+	case pod.DeletionTimestamp != nil && (!ended || !release.Printers.TerminalPodStatus):
 		s.reason = "Terminating"
 	}
 	return s

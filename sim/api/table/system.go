@@ -20,12 +20,12 @@ import (
 )
 
 // adminResourceTable returns the tables of administrative resources: storage drivers, policies, flow control and devices.
-func adminResourceTable(res *api.Resource, minor int) table {
+func adminResourceTable(res *api.Resource, release *api.Release) table {
 	switch res {
 	case api.PodTemplates:
 		return newTable("Name Containers Images Pod_Labels", podTemplateCells)
 	case api.VolumeAttachments:
-		if minor >= 15 {
+		if release.Printers.VolumeAttachmentDetails {
 			return newTable("Name Attacher PV Node Attached:bool Age", attachmentCells)
 		}
 	case api.VolumeAttributesClasses:
@@ -35,12 +35,13 @@ func adminResourceTable(res *api.Resource, minor int) table {
 	case api.CSINodes:
 		return newTable("Name Drivers:int Age", func(obj api.Object, now time.Time) []string {
 			return []string{obj.GetName(), strconv.Itoa(len(obj.(*storagev1.CSINode).Spec.Drivers)), age(obj, now)}
-		}).withoutColumnsIf(minor < 17, "Drivers")
+		}).withoutColumnsIf(!release.Printers.CSINodeDrivers, "Drivers")
 	case api.CSIDrivers:
 		return newTable("Name AttachRequired:bool PodInfoOnMount:bool StorageCapacity:bool TokenRequests "+
 			"RequiresRepublish:bool Modes Age",
-			csiDriverCells).withoutColumnsIf(minor < 19, "StorageCapacity").withoutColumnsIf(minor < 20, "TokenRequests", "RequiresRepublish").
-			withoutColumnsIf(minor < 17, "AttachRequired", "PodInfoOnMount", "Modes")
+			csiDriverCells).withoutColumnsIf(!release.Printers.CSIDriverCapacity, "StorageCapacity").
+			withoutColumnsIf(!release.Printers.CSIDriverTokens, "TokenRequests", "RequiresRepublish").
+			withoutColumnsIf(!release.Printers.CSIDriverModes, "AttachRequired", "PodInfoOnMount", "Modes")
 	}
 	return policyTable(res)
 }

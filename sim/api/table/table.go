@@ -82,9 +82,9 @@ func (c *column) value(cell string) any {
 	return cell
 }
 
-// Make returns the table that an API server of the given minor release builds for objects of one resource or of its
+// Make returns the table that an API server of the given release builds for objects of one resource or of its
 // scale subresource. Each row includes its full object.
-func Make(res *api.Resource, objects []api.Object, now time.Time, minor int) *metav1.Table {
+func Make(res *api.Resource, objects []api.Object, now time.Time, release *api.Release) *metav1.Table {
 	var t table
 	switch {
 	case len(objects) == 1 && isScale(objects[0]):
@@ -92,7 +92,7 @@ func Make(res *api.Resource, objects []api.Object, now time.Time, minor int) *me
 	case res.Version != nil:
 		return customTable(res.Version.Columns, objects, now)
 	default:
-		t = tableOf(res, minor)
+		t = tableOf(res, release)
 	}
 	result := &metav1.Table{Rows: make([]metav1.TableRow, 0, len(objects))}
 	for _, c := range t.columns {
@@ -101,8 +101,7 @@ func Make(res *api.Resource, objects []api.Object, now time.Time, minor int) *me
 	for _, obj := range objects {
 		row := metav1.TableRow{Object: runtime.RawExtension{Object: obj}}
 		for i, cell := range t.cells(obj, now) {
-			if created := obj.GetCreationTimestamp(); t.columns[i].Name == "Age" && minor < 12 && !created.IsZero() {
-				// before v1.12, ages show a single unit (translateTimestamp)
+			if created := obj.GetCreationTimestamp(); t.columns[i].Name == "Age" && !release.Printers.PreciseAges && !created.IsZero() {
 				cell = duration.ShortHumanDuration(now.Sub(created.Time))
 			}
 			row.Cells = append(row.Cells, t.columns[i].value(cell))
@@ -124,19 +123,19 @@ func scaleCells(obj api.Object, now time.Time) []string {
 
 const workloadWideColumns = "|Containers Images Selector"
 
-func tableOf(res *api.Resource, minor int) table {
-	if old, has := legacyReleaseTable(res, minor); has {
+func tableOf(res *api.Resource, release *api.Release) table {
+	if old, has := legacyReleaseTable(res, release); has {
 		return old
 	}
 	switch res {
 	case api.Pods:
 		return newTable("Name Ready Status Restarts Age|IP Node Nominated_Node Readiness_Gates",
 			func(obj api.Object, now time.Time) []string {
-				return podCells(obj.(*corev1.Pod), now, minor)
-			}).withoutColumnsIf(minor < 13, "Readiness Gates")
+				return podCells(obj.(*corev1.Pod), now, release)
+			}).withoutColumnsIf(!release.Printers.PodReadinessGates, "Readiness Gates")
 	case api.Nodes:
 		return newTable("Name Status Roles Age Version|Internal-IP External-IP OS-Image Kernel-Version Container-Runtime",
-			func(obj api.Object, now time.Time) []string { return nodeCells(obj, now, minor) })
+			func(obj api.Object, now time.Time) []string { return nodeCells(obj, now, release) })
 	case api.Deployments:
 		return newTable("Name Ready Up-to-date# Available# Age"+workloadWideColumns, deploymentCells)
 	case api.ReplicaSets:
@@ -162,7 +161,7 @@ func tableOf(res *api.Resource, minor int) table {
 	case api.Events:
 		return newTable("Last_Seen Type Reason Object|Subobject Source|Message|First_Seen Count# Name", eventCells)
 	}
-	return lessCommonResourceTable(res, minor)
+	return lessCommonResourceTable(res, release)
 }
 
 func age(obj api.Object, now time.Time) string {
@@ -183,7 +182,7 @@ func orNoneCell(text string) string {
 	return text
 }
 
-func nodeCells(obj api.Object, now time.Time, minor int) []string {
+func nodeCells(obj api.Object, now time.Time, release *api.Release) []string {
 	node := obj.(*corev1.Node)
 	status := "Unknown"
 	for _, c := range node.Status.Conditions {
@@ -215,7 +214,7 @@ func nodeCells(obj api.Object, now time.Time, minor int) []string {
 	if kernel == "" {
 		kernel = "<unknown>"
 	}
-	if info.Architecture != "" && minor >= 36 {
+	if info.Architecture != "" && release.Printers.KernelArchitecture {
 		kernel += " (" + info.Architecture + ")"
 	}
 	return []string{node.Name, status, orNoneCell(strings.Join(roles, ",")), age(node, now), info.KubeletVersion,

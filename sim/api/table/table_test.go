@@ -38,7 +38,7 @@ func TestColumnsMatchRelease(t *testing.T) {
 	} {
 		for minor := tt.minor; minor <= tt.until; minor++ {
 			var names []string
-			for _, c := range Make(tt.res, nil, time.Time{}, minor).ColumnDefinitions {
+			for _, c := range Make(tt.res, nil, time.Time{}, api.ReleaseOf(minor)).ColumnDefinitions {
 				c.Name = strings.ToUpper(c.Name)
 				heading := c.Name
 				if c.Priority > 0 {
@@ -75,7 +75,7 @@ func TestOldReleaseCellsMatchColumns(t *testing.T) {
 		{api.Events, event, 11, []any{"0s", "2m10s", "5", "x", "Pod", "f", "Normal", "Pulled", "kubelet", "m"}},
 		{api.Events, event, 12, []any{"0s", "Normal", "Pulled", "Pod", "kubelet", "m", "f", "2m10s", "5", "x"}},
 	} {
-		cells := Make(tt.res, []api.Object{tt.obj}, now, tt.minor).Rows[0].Cells
+		cells := Make(tt.res, []api.Object{tt.obj}, now, api.ReleaseOf(tt.minor)).Rows[0].Cells
 		assert.Equal(t, fmt.Sprintln(tt.want...), fmt.Sprintln(cells...), "v1.%d", tt.minor)
 	}
 }
@@ -93,7 +93,7 @@ func TestDeletedTerminalPodsShowTerminatingBeforeV131(t *testing.T) {
 		{corev1.PodRunning, 31, "Terminating"}, {corev1.PodSucceeded, 31, "Succeeded"},
 	} {
 		pod.Status.Phase = tt.phase
-		cells := Make(api.Pods, []api.Object{pod}, gone.Time, tt.minor).Rows[0].Cells
+		cells := Make(api.Pods, []api.Object{pod}, gone.Time, api.ReleaseOf(tt.minor)).Rows[0].Cells
 		assert.Equal(t, tt.want, cells[2], "%s, v1.%d", tt.phase, tt.minor)
 	}
 }

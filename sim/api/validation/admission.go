@@ -54,7 +54,7 @@ func (f *validator) validateWebhooks(obj runtime.Object) {
 // validateWebhook validates a webhook, and adds its name to those of the earlier ones.
 func (f *validator) validateWebhook(w webhook, names map[string]bool, at *field.Path) {
 	f.add(validation.IsFullyQualifiedName(at.Child("name"), w.name)...)
-	if f.since(22) { // v1beta1 allowed duplicates
+	if f.since(webhookNamesUniqueMinor) {
 		f.validateUnique(at.Child("name"), names, w.name)
 	}
 	f.validateReviewVersions(w.admissionReviewVersions, at.Child("admissionReviewVersions"))

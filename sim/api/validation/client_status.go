@@ -68,7 +68,7 @@ func (f *validator) validatePodStatus(s, old *corev1.PodStatus, at *field.Path) 
 	if s.NominatedNodeName != "" && s.NominatedNodeName != old.NominatedNodeName {
 		f.validateDNSSubdomain(at.Child("nominatedNodeName"), s.NominatedNodeName)
 	}
-	if f.since(32) && old.QOSClass != "" {
+	if f.since(immutableQOSClassMinor) && old.QOSClass != "" {
 		f.validateImmutable(at.Child("qosClass"), s.QOSClass, old.QOSClass)
 	}
 	var podIPs, hostIPs []string
@@ -118,7 +118,7 @@ func hasOnePerFamily(list []string) bool {
 }
 
 func (f *validator) validateLoadBalancerStatus(s *corev1.Service, at *field.Path) {
-	if f.since(29) && s.Spec.Type != corev1.ServiceTypeLoadBalancer && len(s.Status.LoadBalancer.Ingress) > 0 {
+	if f.since(loadBalancerStatusMinor) && s.Spec.Type != corev1.ServiceTypeLoadBalancer && len(s.Status.LoadBalancer.Ingress) > 0 {
 		f.addForbidden(at, "may only be used when `spec.type` is 'LoadBalancer'")
 		return
 	}
@@ -165,7 +165,7 @@ func (f *validator) validateJobStatus(j *batchv1.Job, at *field.Path) {
 			f.validateUnique(at.Child("uncountedTerminatedPods", "failed").Index(i), seen, string(uid))
 		}
 	}
-	if !f.since(32) { // the other rules came with the feature gate JobManagedBy
+	if !f.since(jobStatusRulesMinor) {
 		return
 	}
 	complete := slices.ContainsFunc(s.Conditions, func(c batchv1.JobCondition) bool {

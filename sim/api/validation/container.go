@@ -160,9 +160,6 @@ func (f *validator) validateResizePolicy(policies []corev1.ContainerResizePolicy
 	}
 }
 
-// containerRestartRulesMinor is the first minor release in which any container may have its own restart policy.
-const containerRestartRulesMinor = 35
-
 func (f *validator) validateContainerRestartPolicy(c *corev1.Container, at *field.Path) {
 	if f.before(containerRestartRulesMinor) {
 		validateOptionalEnum(f, at.Child("restartPolicy"), c.RestartPolicy, corev1.ContainerRestartPolicyAlways)
@@ -233,7 +230,7 @@ func (f *validator) validateEnv(vars []corev1.EnvVar, at *field.Path) {
 }
 
 func (f *validator) validateEnvName(at *field.Path, name string) {
-	if f.before(32) { // feature gate RelaxedEnvironmentVariableValidation
+	if f.before(relaxedEnvNamesMinor) {
 		f.addInvalid(at, name, validation.IsEnvVarName(name)...)
 	} else {
 		f.addInvalid(at, name, validation.IsRelaxedEnvVarName(name)...)

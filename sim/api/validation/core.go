@@ -60,7 +60,7 @@ func (f *validator) validateService(s *corev1.Service) {
 }
 
 func (f *validator) trafficDistributions() []string {
-	if f.before(34) { // feature gate PreferSameTrafficDistribution
+	if f.before(preferSameTrafficMinor) {
 		return []string{"PreferClose"}
 	}
 	return []string{"PreferClose", "PreferSameZone", "PreferSameNode"}

@@ -9,9 +9,6 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// memoryDecreaseMinor is the first minor release in which a memory limit can be lowered without a restart.
-const memoryDecreaseMinor = 34
-
 // validatePodResize validates a write to the resize subresource (ValidatePodResize in pkg/apis/core/validation/validation.go, v1.33 and
 // v1.34). The QoS class in p's status must be that of its new resources.
 func (f *validator) validatePodResize(p, old *corev1.Pod) {

@@ -111,7 +111,7 @@ func (f *validator) validateNodeSelector(s *corev1.NodeSelector, at *field.Path)
 	}
 	for i := range s.NodeSelectorTerms {
 		f.validateNodeSelectorTerm(&s.NodeSelectorTerms[i], terms.Index(i))
-		if f.since(33) {
+		if f.since(nodeSelectorValuesMinor) {
 			f.validateRequiredLabelValues(s.NodeSelectorTerms[i].MatchExpressions, terms.Index(i).Child("matchExpressions"))
 		}
 	}

@@ -26,7 +26,7 @@ func (f *validator) validatePodSecurityContext(spec *corev1.PodSpec, specAt *fie
 	if spec.HostPID && ptr.Deref(spec.ShareProcessNamespace, false) {
 		f.addInvalid(specAt.Child("securityContext", "shareProcessNamespace"), true, "ShareProcessNamespace and HostPID cannot both be enabled")
 	}
-	if f.since(33) && ptr.Deref(spec.HostUsers, true) { // feature gate ProcMountType
+	if f.since(procMountMinor) && ptr.Deref(spec.HostUsers, true) {
 		f.validateMaskedProcMount(spec.Containers, specAt, "containers")
 		f.validateMaskedProcMount(spec.InitContainers, specAt, "initContainers")
 	}

@@ -254,7 +254,7 @@ func (f *validator) validateAllowedTopologies(terms []corev1.TopologySelectorTer
 // supportedAccessModes returns the valid access modes of a volume.
 func (f *validator) supportedAccessModes() []corev1.PersistentVolumeAccessMode {
 	modes := []corev1.PersistentVolumeAccessMode{corev1.ReadOnlyMany, corev1.ReadWriteMany, corev1.ReadWriteOnce}
-	if f.before(27) { // feature gate ReadWriteOncePod
+	if f.before(readWriteOncePodMinor) {
 		return modes
 	}
 	return append(modes, corev1.ReadWriteOncePod)

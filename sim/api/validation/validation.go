@@ -101,7 +101,7 @@ func Create(obj runtime.Object, minor int) (errs field.ErrorList, metaChecked bo
 		if len(f.errs) > 0 { // upstream checks these first, before it allocates addresses
 			break
 		}
-		if f.before(36) { // feature gate RelaxedServiceNameValidation
+		if f.before(relaxedServiceNamesMinor) {
 			f.validateMeta(o, apivalidation.NameIsDNS1035Label)
 		} else {
 			f.validateMeta(o, validateDNSLabelName)

@@ -3,6 +3,8 @@ package warnings
 import (
 	"fmt"
 	"strings"
+
+	"ksim/sim/api"
 )
 
 // deprecatedVersions lists the API versions that are or were served with a deprecation warning (APILifecycleDeprecated,
@@ -39,15 +41,12 @@ var deprecatedVersions = [...]struct {
 	{"flowcontrol.apiserver.k8s.io/v1beta3", "", 29, 32, "flowcontrol.apiserver.k8s.io/v1"},
 }
 
-// deprecationWarningsMinor is the first minor release that warns about deprecated API versions.
-const deprecationWarningsMinor = 19
-
-// ForVersion returns the warning that a server of the given minor release adds to every request for a deprecated
+// ForVersion returns the warning that a server of the given release adds to every request for a deprecated
 // version of a kind, or "" if the version is not deprecated.
-func ForVersion(minor int, apiVersion, kind string) string {
+func ForVersion(release *api.Release, apiVersion, kind string) string {
 	for _, v := range deprecatedVersions {
 		if v.apiVersion != apiVersion || v.kinds != "" && !strings.Contains(" "+v.kinds+" ", " "+kind+" ") ||
-			minor < max(v.deprecatedMinor, deprecationWarningsMinor) {
+			release.Minor < v.deprecatedMinor || !release.Warnings.DeprecatedAPIs {
 			continue
 		}
 		text := fmt.Sprintf("%s %s is deprecated in v1.%d+", apiVersion, kind, v.deprecatedMinor)

@@ -16,25 +16,17 @@ import (
 	"ksim/sim/api"
 )
 
-// The first minor releases with each group of warnings about pods and pod templates.
-const (
-	podWarningsFirstMinor  = 22
-	portWarningsFirstMinor = 29 // warns about duplicate ports and rewords the duplicate env var warning
-	portNameWarningsMinor  = 31 // warns about duplicate port names
-)
-
 // ForObject returns the warnings that an API server of the given release sends when obj is created or its spec changes.
 func ForObject(release *api.Release, obj runtime.Object) []string {
-	minor := release.Minor
 	template := func(t *corev1.PodTemplateSpec, at ...string) []string {
 		path := field.NewPath(at[0], at[1:]...)
-		return podWarnings(minor, &t.ObjectMeta, &t.Spec, path)
+		return podWarnings(release, &t.ObjectMeta, &t.Spec, path)
 	}
 	switch o := obj.(type) {
 	case *corev1.Service:
 		return serviceWarnings(release, o)
 	case *corev1.Pod:
-		return podWarnings(minor, &o.ObjectMeta, &o.Spec, nil)
+		return podWarnings(release, &o.ObjectMeta, &o.Spec, nil)
 	case *appsv1.Deployment:
 		return template(&o.Spec.Template, "spec", "template")
 	case *appsv1.ReplicaSet:
@@ -81,8 +73,8 @@ var deprecatedAnnotations = [...][2]string{
 	{"security.alpha.kubernetes.io/unsafe-sysctls", `non-functional in v1.11+; use the "sysctls" field instead`},
 }
 
-func podWarnings(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *field.Path) (all []string) {
-	if minor < podWarningsFirstMinor {
+func podWarnings(release *api.Release, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *field.Path) (all []string) {
+	if !release.Warnings.Pods {
 		return nil
 	}
 	warn := func(where *field.Path, format string, args ...any) {
@@ -112,12 +104,12 @@ func podWarnings(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, at *f
 			warn(annotations.Key(a[0]), "%s", a[1])
 		}
 	}
-	warnSeccomp(minor, meta, spec, annotations, warn)
+	warnSeccomp(release, meta, spec, annotations, warn)
 	eachContainer(spec, at.Child("spec"), func(c *corev1.Container, fieldPath *field.Path) {
-		warnContainer(minor, c, fieldPath, warn)
+		warnContainer(release, c, fieldPath, warn)
 	})
-	if minor >= portWarningsFirstMinor {
-		warnPorts(minor, spec, at.Child("spec"), warn)
+	if release.Warnings.DuplicatePorts {
+		warnPorts(release, spec, at.Child("spec"), warn)
 	}
 	if g := spec.TerminationGracePeriodSeconds; g != nil && *g < 0 {
 		warn(at.Child("spec", "terminationGracePeriodSeconds"),
@@ -150,9 +142,9 @@ func warnNodeAffinity(a *corev1.NodeAffinity, at *field.Path, warn warnFunc) {
 }
 
 // warnSeccomp warns about the seccomp annotations that the seccompProfile field replaced.
-func warnSeccomp(minor int, meta *metav1.ObjectMeta, spec *corev1.PodSpec, annotations *field.Path, warn warnFunc) {
+func warnSeccomp(release *api.Release, meta *metav1.ObjectMeta, spec *corev1.PodSpec, annotations *field.Path, warn warnFunc) {
 	words := `non-functional in v1.27+; use the "seccompProfile" field instead`
-	if minor < 27 {
+	if !release.Warnings.SeccompNonFunctional {
 		words = `deprecated since v1.19, non-functional in v1.27+; use the "seccompProfile" field instead`
 	}
 	if _, exists := meta.Annotations[corev1.SeccompPodAnnotationKey]; exists &&
@@ -177,7 +169,7 @@ func eachContainer(spec *corev1.PodSpec, at *field.Path, do func(*corev1.Contain
 	}
 }
 
-func warnContainer(minor int, c *corev1.Container, at *field.Path, warn warnFunc) {
+func warnContainer(release *api.Release, c *corev1.Container, at *field.Path, warn warnFunc) {
 	for _, list := range []struct {
 		name   string
 		values corev1.ResourceList
@@ -188,7 +180,7 @@ func warnContainer(minor int, c *corev1.Container, at *field.Path, warn warnFunc
 		}
 	}
 	hides := "hides previous definition of %q"
-	if minor >= portWarningsFirstMinor {
+	if release.Warnings.DuplicatePorts {
 		hides += ", which may be dropped when using apply"
 	}
 	for i, e := range c.Env {
@@ -201,7 +193,7 @@ func warnContainer(minor int, c *corev1.Container, at *field.Path, warn warnFunc
 }
 
 // warnPorts warns about conflicting container ports within a pod.
-func warnPorts(minor int, spec *corev1.PodSpec, at *field.Path, warn warnFunc) {
+func warnPorts(release *api.Release, spec *corev1.PodSpec, at *field.Path, warn warnFunc) {
 	type block struct {
 		port corev1.ContainerPort
 		at   *field.Path
@@ -228,7 +220,7 @@ func warnPorts(minor int, spec *corev1.PodSpec, at *field.Path, warn warnFunc) {
 			before = append(before, b)
 		}
 	})
-	if minor < portNameWarningsMinor {
+	if !release.Warnings.DuplicatePortNames {
 		return
 	}
 	for i, b := range before {
@@ -241,7 +233,6 @@ func warnPorts(minor int, spec *corev1.PodSpec, at *field.Path, warn warnFunc) {
 }
 
 func serviceWarnings(release *api.Release, s *corev1.Service) (all []string) {
-	minor := release.Minor
 	warn := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	address := func(name string, index int, value string) {
 		at := field.NewPath("spec", name)
@@ -252,33 +243,33 @@ func serviceWarnings(release *api.Release, s *corev1.Service) (all []string) {
 			all = append(all, validation.GetWarningsForIP(at, value)...)
 		}
 	}
-	if _, exists := s.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]; exists && minor >= 27 {
+	if _, exists := s.Annotations[corev1.DeprecatedAnnotationTopologyAwareHints]; exists && release.Warnings.TopologyHints {
 		warn("annotation %s is deprecated, please use %s instead", corev1.DeprecatedAnnotationTopologyAwareHints,
 			corev1.AnnotationTopologyMode)
 	}
-	if minor >= 34 && s.Spec.Type == corev1.ServiceTypeClusterIP && s.Spec.ClusterIP == corev1.ClusterIPNone {
+	if release.Warnings.HeadlessServices && s.Spec.Type == corev1.ServiceTypeClusterIP && s.Spec.ClusterIP == corev1.ClusterIPNone {
 		if s.Spec.LoadBalancerIP != "" {
 			warn("spec.loadBalancerIP is ignored for headless services")
 		}
 		if len(s.Spec.ExternalIPs) > 0 {
 			warn("spec.externalIPs is ignored for headless services")
 		}
-		if s.Spec.SessionAffinity == corev1.ServiceAffinityClientIP || minor == 34 && release.Patch < 2 {
+		if s.Spec.SessionAffinity == corev1.ServiceAffinityClientIP || release.Warnings.HeadlessAnyAffinity {
 			warn("spec.SessionAffinity is ignored for headless services")
 		}
 	}
-	if minor >= 27 {
+	if release.Warnings.ServiceIPs {
 		for i, ip := range s.Spec.ExternalIPs {
 			address("externalIPs", i, ip)
 		}
-		if minor >= 36 && len(s.Spec.ExternalIPs) > 0 {
+		if release.Warnings.ExternalIPsDeprecated && len(s.Spec.ExternalIPs) > 0 {
 			warn("spec.externalIPs is deprecated and may no longer be implemented in some clusters")
 		}
 		if s.Spec.LoadBalancerIP != "" {
 			address("loadBalancerIP", -1, s.Spec.LoadBalancerIP)
 		}
 	}
-	if minor >= 29 {
+	if release.Warnings.ExternalName {
 		if s.Spec.Type == corev1.ServiceTypeExternalName && len(s.Spec.ExternalIPs) > 0 {
 			warn("spec.externalIPs is ignored when spec.type is %q", corev1.ServiceTypeExternalName)
 		}

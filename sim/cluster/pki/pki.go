@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/sim/api"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
 )
@@ -126,25 +127,22 @@ func LoadCA(m *hardware.Machine, path string) (hardware.Certificate, error) {
 
 // Options holds what kubeadm's version and configuration contribute to a new certificate.
 type Options struct {
-	KubeadmMinor int
-	Validity     ValidityPeriods
-	AltNames     []string // the DNS names and IP addresses of a serving certificate
+	KubeadmRelease *api.Release
+	Validity       ValidityPeriods
+	AltNames       []string // the DNS names and IP addresses of a serving certificate
 }
 
-// adminsGroupFirstMinor is the first release of kubeadm that keeps its certificates out of the group system:masters.
-const adminsGroupFirstMinor = 29
-
 // Subject returns the subject of a client certificate that the given release of kubeadm makes for a user.
-func Subject(user string, kubeadmMinor int) string {
+func Subject(user string, release *api.Release) string {
 	var groups []string
 	switch user {
 	case "kubernetes-admin", "kube-apiserver-kubelet-client":
 		groups = []string{"system:masters"}
-		if kubeadmMinor >= adminsGroupFirstMinor {
+		if release.Kubeadm.SuperAdminKubeconfig {
 			groups = []string{"kubeadm:cluster-admins"}
 		}
 	case "kube-apiserver-etcd-client", "kube-etcd-healthcheck-client":
-		if kubeadmMinor < adminsGroupFirstMinor {
+		if !release.Kubeadm.SuperAdminKubeconfig {
 			groups = []string{"system:masters"}
 		}
 	case "kubernetes-super-admin":
@@ -162,7 +160,7 @@ func (c *Certificate) Create(m *hardware.Machine, o Options) error {
 	if c.IsCA() {
 		return WriteKeyPair(m, Dir+c.File, NewCA(m, c.Subject, o.Validity))
 	}
-	return c.issue(m, Dir, hardware.Certificate{Subject: Subject(cmp.Or(c.Subject, m.Name), o.KubeadmMinor), Usage: c.Usage,
+	return c.issue(m, Dir, hardware.Certificate{Subject: Subject(cmp.Or(c.Subject, m.Name), o.KubeadmRelease), Usage: c.Usage,
 		AltNames: o.AltNames}, o.Validity)
 }
 

@@ -248,19 +248,11 @@ func (s *Server) serviceAccountTokenProjection() *corev1.ProjectedVolumeSource {
 	return s.cachedTokenProjection
 }
 
-const (
-	// In this range of minor releases, the system PriorityClasses can be used only in kube-system (priority/admission.go
-	// in v1.11, v1.12, v1.16 and v1.17).
-	kubeSystemPriorityFirstMinor, kubeSystemPriorityLastMinor = 12, 16
-	// preemptionPolicyFirstMinor is the first minor release with the NonPreemptingPriority feature gate on by default.
-	preemptionPolicyFirstMinor = 19
-)
-
 // admitPriority resolves a pod's PriorityClass name to its priority and preemption policy (priority/admission.go).
 func (q *request) admitPriority(pod *corev1.Pod) error {
 	value, policy := int32(0), corev1.PreemptLowerPriority
-	name, minor := pod.Spec.PriorityClassName, q.server.release.Minor
-	if kubeSystemPriorityFirstMinor <= minor && minor <= kubeSystemPriorityLastMinor && q.Namespace != metav1.NamespaceSystem &&
+	name := pod.Spec.PriorityClassName
+	if q.server.release.RestrictsSystemPriority && q.Namespace != metav1.NamespaceSystem &&
 		(name == systemNodeCritical || name == systemClusterCritical) {
 		return q.forbidden("pods with %v priorityClass is not permitted in %v namespace", name, q.Namespace)
 	}
@@ -279,7 +271,7 @@ func (q *request) admitPriority(pod *corev1.Pod) error {
 			"controller computed %d from the given PriorityClass name", *pod.Spec.Priority, value)
 	}
 	pod.Spec.Priority = &value
-	if minor < preemptionPolicyFirstMinor {
+	if !q.server.release.PreemptionPolicy {
 		return nil
 	}
 	if own := pod.Spec.PreemptionPolicy; own != nil && *own != policy {
@@ -392,15 +384,11 @@ func taintNotReady(node *corev1.Node) {
 	}
 }
 
-// podTopologyLabelsFirstMinor is the first minor release with PodTopologyLabelsAdmission on by default (pkg/features: alpha
-// in v1.33, beta in v1.35).
-const podTopologyLabelsFirstMinor = 35
-
 // withNodeTopologyLabels returns labels plus the zone and region labels of the pod's node, without modifying the input
 // (podtopologylabels/admission.go).
 func (q *request) withNodeTopologyLabels(labels map[string]string, node string) map[string]string {
 	c := q.server.registryOf(api.Nodes).cache
-	if q.server.release.Minor < podTopologyLabelsFirstMinor || c == nil {
+	if !q.server.release.PodTopologyLabels || c == nil {
 		return labels
 	}
 	v := c.getByName("", node)

@@ -24,10 +24,6 @@ import (
 
 // This file connects the write path to package managed, whose documentation explains which objects are tracked.
 
-// serverSideApplyFirstMinor is the first minor release with server-side apply, and managedFieldsFirstMinor the first with managedFields on all
-// objects (pkg/features, ServerSideApply).
-const serverSideApplyFirstMinor, managedFieldsFirstMinor = 16, 18
-
 // fieldOwnership holds the effect of one write attempt on managedFields. It is nil for most writes by built-in components.
 type fieldOwnership struct {
 	managed.Write
@@ -39,7 +35,7 @@ type fieldOwnership struct {
 func (q *request) trackFieldOwnership(existing api.Object) *fieldOwnership {
 	tracked := q.isApply() || existing != nil && len(existing.GetManagedFields()) > 0
 	if !tracked {
-		if q.server.release.Minor < managedFieldsFirstMinor || !q.ManagedFields && !q.mustRecordFieldManager() {
+		if !q.server.release.ManagedFields || !q.ManagedFields && !q.mustRecordFieldManager() {
 			return nil
 		}
 		tracked = q.ManagedFields || bytes.Contains(q.Patch, []byte("managedFields")) ||
@@ -71,7 +67,7 @@ func (q *request) fieldManagerName() string {
 
 // withManagedFields returns a stored object with its managedFields filled in.
 func (q *request) withManagedFields(obj api.Object) api.Object {
-	if q.server.release.Minor < managedFieldsFirstMinor || len(obj.GetManagedFields()) > 0 {
+	if !q.server.release.ManagedFields || len(obj.GetManagedFields()) > 0 {
 		return obj
 	}
 	shown := api.ShallowCopy(obj)

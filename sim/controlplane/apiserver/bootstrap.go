@@ -36,9 +36,6 @@ const (
 	identityLeaseSeconds        = 3600
 	identityLeaseRenewInterval  = 10 * time.Second
 	identityLeaseJitterPermille = 40 // in thousandths of the interval (component-helpers apimachinery/lease/controller.go)
-	// identityLeaseFirstMinor is the first minor release with the APIServerIdentity feature gate on by default (pkg/features, beta
-	// in v1.26).
-	identityLeaseFirstMinor = 26
 )
 
 func targetPort(port int) intstr.IntOrString { return intstr.FromInt32(int32(port)) }
@@ -82,10 +79,8 @@ func (s *Server) bootstrap(p *sim.Proc) {
 		"requestheader-group-headers":        `["X-Remote-Group"]`,
 		"requestheader-username-headers":     `["X-Remote-User"]`,
 	}})
-	if s.release.Minor >= 11 { // scheduling.k8s.io is enabled by default in every release that ksim supports
-		for _, class := range systemPriorityClasses() {
-			s.ensureObjectExists(p, api.PriorityClasses, class)
-		}
+	for _, class := range systemPriorityClasses() {
+		s.ensureObjectExists(p, api.PriorityClasses, class)
 	}
 	if s.rbacEnabled {
 		s.ensureRoles(p)
@@ -178,7 +173,7 @@ func (s *Server) runNamespaceController(p *sim.Proc) {
 
 // runIdentityLease periodically renews the Lease that identifies this API server to its peers.
 func (s *Server) runIdentityLease(p *sim.Proc) {
-	if s.release.Minor < identityLeaseFirstMinor {
+	if !s.release.IdentityLease {
 		return
 	}
 	hash := sha256.Sum256([]byte(s.machineName))

@@ -20,11 +20,7 @@ import (
 // not stored, but computed by probing the controller manager and scheduler on the API server's own machine, and its
 // etcd servers. Leaves out: the plain HTTP ports that were probed up to v1.19.
 
-const (
-	componentProbeTimeout = 20 * time.Second // probeTimeOut in upstream's validator.go
-	// etcdOKMessageFirstMinor is the first minor release that reports a healthy etcd as plain "ok" (storage_core.go, v1.28).
-	etcdOKMessageFirstMinor = 28
-)
+const componentProbeTimeout = 20 * time.Second // probeTimeOut in upstream's validator.go
 
 func (s *Server) serveComponentStatuses(p *sim.Proc, call *hardware.Call, r *api.Request) {
 	if r.Verb != api.Get && r.Verb != api.List {
@@ -47,7 +43,7 @@ func (s *Server) serveComponentStatuses(p *sim.Proc, call *hardware.Call, r *api
 		}
 		resp.Object, resp.Items = resp.Items[0], nil
 	}
-	if deprecated := warnings.ForVersion(s.release.Minor, "v1", "ComponentStatus"); deprecated != "" {
+	if deprecated := warnings.ForVersion(s.release, "v1", "ComponentStatus"); deprecated != "" {
 		resp.Warnings = []string{deprecated}
 	}
 	s.addTableIfRequested(r, resp)
@@ -76,7 +72,7 @@ func (s *Server) componentStatuses(p *sim.Proc) (list []api.Object) {
 		add(c.name, resp.Status < 400, resp.Body, "")
 	}
 	healthy := "ok"
-	if s.release.Minor < etcdOKMessageFirstMinor {
+	if !s.release.EtcdStatusSaysOK {
 		healthy = `{"health":"true"}`
 	}
 	for i, endpoint := range s.options.etcdServers {

@@ -22,9 +22,6 @@ import (
 // them at startup, verifying clients, and its own client certificates for etcd, kubelets and aggregated servers. Leaves out:
 // the kubelet's authorization of the API server.
 
-// dynamicCertificatesFirstMinor is the first release that reloads its serving certificate and client CAs.
-const dynamicCertificatesFirstMinor = 17
-
 // credentialFiles holds the flags that name the server's client certificates and the keys of tokens.
 type credentialFiles struct {
 	etcdTLS           raft.TLSFiles
@@ -62,7 +59,7 @@ type credentials struct {
 // loadCredentials returns false.
 func (s *Server) loadCredentials() bool {
 	o, p := &s.options, s.process
-	o.serving.Reloads = s.release.Minor >= dynamicCertificatesFirstMinor
+	o.serving.Reloads = s.release.ReloadsCertificates
 	err := cmp.Or(s.loadSigningKey(), o.serving.Load(p), s.loadTokenKeys())
 	if err == nil && o.tokenAuthFile != "" {
 		_, err = p.ReadFile(o.tokenAuthFile)
@@ -94,9 +91,6 @@ func (s *Server) loadCredentials() bool {
 	return true
 }
 
-// tokenIssuerRequiredFirstMinor is the first release that does not start without the flags for issuing tokens.
-const tokenIssuerRequiredFirstMinor = 20
-
 func (s *Server) loadSigningKey() (err error) {
 	o := &s.options
 	if o.signingKeyFile != "" {
@@ -104,7 +98,7 @@ func (s *Server) loadSigningKey() (err error) {
 			return fmt.Errorf("failed to parse service-account-issuer-key-file: %w", err)
 		}
 	}
-	required := s.release.Minor >= tokenIssuerRequiredFirstMinor
+	required := s.release.RequiresTokenIssuer
 	switch {
 	case (o.signingKeyFile != "") != (len(o.serviceAccountIssuers) > 0):
 		return errors.New("--service-account-signing-key-file, --service-account-issuer, and --api-audiences should be specified together")

@@ -66,7 +66,7 @@ func (e *endpointReconciler) syncOnce(p *sim.Proc) {
 // runPeerLease periodically renews the etcd key through which other API servers find this one
 // (reconcilers/peer_endpoint_lease.go).
 func (s *Server) runPeerLease(p *sim.Proc) {
-	for s.release.Minor >= peerDiscoveryFirstMinor && !s.terminating {
+	for s.release.PeerDiscovery && !s.terminating {
 		_ = s.renewLeaseKey(p, peerLeasePrefix+s.machineName) // a failure is retried in the next interval
 		p.Sleep(endpointReconcileInterval)
 	}

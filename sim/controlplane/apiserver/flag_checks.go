@@ -11,6 +11,7 @@ import (
 
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
+	"ksim/sim/api"
 	"ksim/sim/controlplane"
 )
 
@@ -21,7 +22,7 @@ import (
 type settings = controlplane.Settings
 
 // addFlagChecks declares which values the real program refuses, and with which values the model is right.
-func addFlagChecks(f *controlplane.Flags, minor int) {
+func addFlagChecks(f *controlplane.Flags, release *api.Release) {
 	f.AddServerRules()
 	f.AddRules(flagRules...)
 	f.AddFiles(configurationFiles...)
@@ -41,7 +42,7 @@ func addFlagChecks(f *controlplane.Flags, minor int) {
 	f.ModelOnly("request-timeout", func(timeout string) bool { return timeout != "0s" })
 	f.ModelOnly("event-ttl", func(ttl string) bool { return ttl != "0s" })
 	f.ModelOnly("service-cluster-ip-range", func(cidr string) bool { return !strings.Contains(cidr, ":") })
-	if minor < 33 { // MultiCIDRServiceAllocator lifted the limit
+	if !release.IPAddressObjects {
 		f.AddRules(controlplane.Each("service-cluster-ip-range",
 			"specified --service-cluster-ip-range is too large; for 32-bit addresses, the mask must be >= 12", func(cidr string) bool {
 				prefix, err := netip.ParsePrefix(cidr)

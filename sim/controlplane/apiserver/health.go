@@ -258,7 +258,7 @@ func (s *Server) checkPostStartHook(hook string) error {
 // versionJSON returns the document served at /version.
 func (s *Server) versionJSON() string {
 	text := fmt.Sprintf("{\n  \"major\": \"1\",\n  \"minor\": \"%d\",\n", s.release.Minor)
-	if s.release.Minor >= 33 { // KEP-4330: compatibility versions are reported since v1.33
+	if s.release.EmulationVersions {
 		text += fmt.Sprintf("  \"emulationMajor\": \"1\",\n  \"emulationMinor\": \"%d\",\n"+
 			"  \"minCompatibilityMajor\": \"1\",\n  \"minCompatibilityMinor\": \"%d\",\n", s.release.Minor, s.release.Minor-1)
 	}

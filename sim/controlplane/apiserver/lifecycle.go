@@ -173,10 +173,6 @@ func (s *Server) terminate() {
 	})
 }
 
-// peerDiscoveryFirstMinor is the first minor release whose API servers discover each other through etcd leases (pkg/features,
-// UnknownVersionInteroperabilityProxy; its hook is enabled in v1.36).
-const peerDiscoveryFirstMinor = 36
-
 // preShutdown runs the pre-shutdown hooks. Without etcd, each one runs until its timeout, so together they exceed the
 // 30s after which the container is killed.
 func (s *Server) preShutdown(p *sim.Proc) {
@@ -184,7 +180,7 @@ func (s *Server) preShutdown(p *sim.Proc) {
 		return
 	}
 	s.endpointReconciler.removeSelf(p)
-	if s.release.Minor >= peerDiscoveryFirstMinor {
+	if s.release.PeerDiscovery {
 		// Mirrors RemoveLease in pkg/controlplane/reconcilers/peer_endpoint_lease.go.
 		s.runShutdownHook(p, "leave peers", func(p *sim.Proc) { _ = s.deleteLeaseKey(p, peerLeasePrefix+s.machineName) })
 	}

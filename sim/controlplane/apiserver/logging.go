@@ -14,14 +14,6 @@ import (
 // and the end of watches. Lines are formatted only when the log is read.
 // Leaves out: klog's line header, traces of slow requests, and the messages of the server's own controllers.
 
-// The first minor releases with a form of log line.
-const (
-	etcdRetryLogFirstMinor   = 16 // the etcd client, v3.3.15, logs failed attempts
-	etcdLoggerNameFirstMinor = 22 // the etcd client, v3.5, names its logger
-	unhandledErrorFirstMinor = 31 // apimachinery's HandleError logs in a structured form
-	etcdMethodLogFirstMinor  = 34 // the etcd client, v3.6, names the method
-)
-
 // logLine is a line that is formatted when the log is read.
 type logLine func() string
 
@@ -29,8 +21,8 @@ func (l logLine) String() string { return l() }
 
 // logEtcdAttempt logs a failed attempt of an etcd request (client/v3/retry_interceptor.go).
 func (s *Server) logEtcdAttempt(a raft.FailedAttempt) {
-	minor := s.release.Minor
-	if minor < etcdRetryLogFirstMinor {
+	release := s.release
+	if !release.LogsEtcdRetries {
 		return
 	}
 	// The line must refer neither to the request, which is recycled, nor to the server.
@@ -42,12 +34,12 @@ func (s *Server) logEtcdAttempt(a raft.FailedAttempt) {
 	s.process.Log(logLine(func() string {
 		source := `"caller":"clientv3/retry_interceptor.go:61"`
 		target := "endpoint://client/" + withoutScheme(endpoint)
-		if minor >= etcdLoggerNameFirstMinor {
+		if release.LogsEtcdLoggerName {
 			source = `"logger":"etcd-client","caller":"v3/retry_interceptor.go:65"`
 			target = "etcd-endpoints://0xc00085c780/" + withoutScheme(endpoint)
 		}
 		methodField := ""
-		if minor >= etcdMethodLogFirstMinor {
+		if release.LogsEtcdMethod {
 			methodField = `"method":"/etcdserverpb.` + method + `",`
 		}
 		return fmt.Sprintf(`{"level":"warn","ts":%q,%s,"msg":"retrying of unary invoker failed","target":%q,%s"attempt":%d,"error":%q}`,
@@ -77,7 +69,7 @@ func withoutScheme(url string) string {
 
 // logUnhandledError logs an error as apimachinery's HandleError does.
 func (s *Server) logUnhandledError(text func() string) {
-	structured := s.release.Minor >= unhandledErrorFirstMinor
+	structured := s.release.StructuredUnhandledErrors
 	s.process.Log(logLine(func() string {
 		if structured {
 			return fmt.Sprintf(`"Unhandled Error" err=%q logger="UnhandledError"`, text())
@@ -136,7 +128,7 @@ func (q *request) logHandlerTimeout() {
 		return fmt.Sprintf("%s&errors.errorString{s:%q}: %[2]s", notAStatusMessage, handlerTimeout)
 	})
 	verb, resource, namespace, name, subresource := q.Verb, q.Resource, q.Namespace, q.Name, q.Subresource
-	structured := s.release.Minor >= unhandledErrorFirstMinor
+	structured := s.release.StructuredUnhandledErrors
 	s.process.Log(logLine(func() string {
 		const elapsed = 3 * time.Millisecond // as recorded; the handler's own time is not modeled
 		r := &api.Request{Verb: verb, Resource: resource, Namespace: namespace, Name: name, Subresource: subresource}

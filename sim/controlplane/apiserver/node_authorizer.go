@@ -22,12 +22,6 @@ import (
 const (
 	nodeUserPrefix = "system:node:"
 	nodesGroup     = "system:nodes"
-	// nodeSelectorsFirstMinor is the first minor release in which a node can read only its own Node and pods (the feature
-	// gate AuthorizeNodeWithSelectors).
-	nodeSelectorsFirstMinor = 32
-	// nodeReadsAccountsFirstMinor is the first minor release in which a node can read the ServiceAccounts of its pods (the
-	// feature gate KubeletServiceAccountTokenForCredentialProviders).
-	nodeReadsAccountsFirstMinor = 34
 )
 
 // nodeName returns the name of the node that the subject is, if it is one (pkg/auth/nodeidentifier).
@@ -82,11 +76,11 @@ func (s *Server) authorizeNode(p *sim.Proc, node string, a rbacAction) (allowed 
 	case groupResource{coordinationv1.GroupName, "leases"}:
 		return n.authorizeLease()
 	case groupResource{"", "nodes"}:
-		if s.release.Minor >= nodeSelectorsFirstMinor && n.isRead() && n.subresource == "" {
+		if s.release.NodesReadOnlyOwnObjects && n.isRead() && n.subresource == "" {
 			return n.authorizeNodeRead()
 		}
 	case groupResource{"", "pods"}:
-		if s.release.Minor >= nodeSelectorsFirstMinor && n.isRead() && n.subresource == "" {
+		if s.release.NodesReadOnlyOwnObjects && n.isRead() && n.subresource == "" {
 			return n.authorizePodRead()
 		}
 	case groupResource{"", "secrets"}, groupResource{"", "configmaps"}:
@@ -202,7 +196,7 @@ func (n *nodeAccess) authorizeStatusUpdate() (bool, string) {
 
 func (n *nodeAccess) authorizeServiceAccount() (bool, string) {
 	switch {
-	case n.verb == "get" && n.subresource == "" && n.server.release.Minor >= nodeReadsAccountsFirstMinor:
+	case n.verb == "get" && n.subresource == "" && n.server.release.NodesReadServiceAccounts:
 	case n.verb != "create" || n.name == "":
 		return false, "can only create tokens for individual service accounts"
 	case n.subresource != "token":

@@ -19,14 +19,6 @@ import (
 // write only its own Node, Lease and pods. Leaves out: the status of PersistentVolumeClaims, resource claims, certificate
 // requests and the audiences of tokens.
 
-// The first minor releases in which NodeRestriction has a rule.
-const (
-	restrictedLabelsFirstMinor    = 13 // a node cannot change reserved labels, or register with those of node-restriction.kubernetes.io
-	restrictedNewLabelsFirstMinor = 19 // a node cannot register with any reserved label
-	mirrorPodOwnerFirstMinor      = 19 // a mirror pod must be owned by its Node
-	restrictedOwnersFirstMinor    = 34 // a node cannot change its owner references
-)
-
 // restrictedNode returns the name of the node that makes the request, if NodeRestriction applies to it.
 func (q *request) restrictedNode() (string, bool) {
 	node, ok := requestingNode(q.Request)
@@ -124,21 +116,19 @@ func (q *request) restrictRegistration(node string, obj *corev1.Node) error {
 	if obj.Name != node {
 		return q.forbidden("node %q is not allowed to modify node %q", node, obj.Name)
 	}
-	minor := q.server.release.Minor
 	reserved := changedReservedLabels(obj.Labels, nil)
-	if minor < restrictedNewLabelsFirstMinor {
+	if !q.server.release.RestrictsNewNodeLabels {
 		reserved = slices.DeleteFunc(reserved, func(key string) bool {
 			return !api.LabelIsInDomain(key, corev1.LabelNamespaceNodeRestriction)
 		})
 	}
-	if len(reserved) > 0 && minor >= restrictedLabelsFirstMinor {
+	if len(reserved) > 0 && q.server.release.RestrictsNodeLabels {
 		return q.forbidden("node %q is not allowed to set the following labels: %s", node, strings.Join(reserved, ", "))
 	}
 	return nil
 }
 
 func (q *request) restrictOwnNodeUpdate(node string, obj, old *corev1.Node) error {
-	minor := q.server.release.Minor
 	sameTaint := func(a, b corev1.Taint) bool {
 		return a.MatchTaint(&b) && a.Value == b.Value && a.TimeAdded.Equal(b.TimeAdded)
 	}
@@ -147,11 +137,11 @@ func (q *request) restrictOwnNodeUpdate(node string, obj, old *corev1.Node) erro
 		return q.forbidden("node %q is not allowed to modify node %q", node, old.Name)
 	case !slices.EqualFunc(obj.Spec.Taints, old.Spec.Taints, sameTaint):
 		return q.forbidden("node %q is not allowed to modify taints", node)
-	case minor >= restrictedOwnersFirstMinor && len(obj.OwnerReferences)+len(old.OwnerReferences) > 0 &&
+	case q.server.release.RestrictsNodeOwners && len(obj.OwnerReferences)+len(old.OwnerReferences) > 0 &&
 		!equality.Semantic.DeepEqual(obj.OwnerReferences, old.OwnerReferences):
 		return q.forbidden("node %q is not allowed to modify ownerReferences", node)
 	}
-	if reserved := changedReservedLabels(obj.Labels, old.Labels); len(reserved) > 0 && minor >= restrictedLabelsFirstMinor {
+	if reserved := changedReservedLabels(obj.Labels, old.Labels); len(reserved) > 0 && q.server.release.RestrictsNodeLabels {
 		return q.forbidden("is not allowed to modify labels: %s", strings.Join(reserved, ", "))
 	}
 	return nil
@@ -196,7 +186,7 @@ func (q *request) restrictMirrorPod(p *sim.Proc, node string, pod *corev1.Pod) e
 	if pod.Spec.NodeName != node {
 		return q.forbidden("node %q can only create pods with spec.nodeName set to itself", node)
 	}
-	if q.server.release.Minor >= mirrorPodOwnerFirstMinor {
+	if q.server.release.RequiresMirrorPodOwner {
 		if err := q.checkMirrorPodOwner(p, node, pod); err != nil {
 			return err
 		}

@@ -19,9 +19,6 @@ import (
 // Models what an API server changes in a written object before admission (apiserver pkg/endpoints/handlers, pkg/registry/*/strategy.go,
 // v1.34): disabled fields, defaults and duplicate owner references.
 
-// dynamicKubeletConfigLastMinor is the last minor release with the feature gate DynamicKubeletConfig on by default.
-const dynamicKubeletConfigLastMinor = 21
-
 // normalize brings an object into the form that the server's release stores. old is nil for a create.
 func (q *request) normalize(obj, old api.Object) error {
 	if q.isFromExternalClient() { // the simulated components write nothing that needs this
@@ -63,7 +60,6 @@ func (q *request) dropDisabledFromPatched(obj, old api.Object) error {
 }
 
 func (q *request) normalizeClientObject(obj api.Object) {
-	minor := q.server.release.Minor
 	if owners := obj.GetOwnerReferences(); len(owners) > 1 {
 		obj.SetOwnerReferences(uniqueOwners(owners))
 	}
@@ -73,7 +69,7 @@ func (q *request) normalizeClientObject(obj api.Object) {
 			mirrorPodIPs(&o.Status)
 		}
 	case *corev1.Node:
-		if minor > dynamicKubeletConfigLastMinor {
+		if !q.server.release.DynamicKubeletConfig {
 			o.Spec.ConfigSource, o.Status.Config = nil, nil
 		}
 	case *discoveryv1.EndpointSlice:

@@ -3,6 +3,7 @@ package apiserver
 import (
 	"time"
 
+	"ksim/sim/api"
 	"ksim/sim/controlplane"
 )
 
@@ -40,8 +41,8 @@ type options struct {
 }
 
 // newFlags declares kube-apiserver's flags. Parsing them fills in o.
-func newFlags(o *options, minor int) *controlplane.Flags {
-	f := controlplane.NewFlags("kube-apiserver", minor)
+func newFlags(o *options, release *api.Release) *controlplane.Flags {
+	f := controlplane.NewFlags("kube-apiserver", release.Minor)
 	f.StringSliceVar(&o.etcdServers, "etcd-servers", nil, "")
 	o.credentialFiles.addFlags(f.FlagSet)
 	o.serving.AddFlags(f.FlagSet)
@@ -67,11 +68,11 @@ func newFlags(o *options, minor int) *controlplane.Flags {
 	f.StringVar(&o.endpointReconciler, "endpoint-reconciler-type", "lease", "")
 	f.Var(pluginList{&o.enabledPlugins}, "enable-admission-plugins", "")
 	f.Var(pluginList{&o.disabledPlugins}, "disable-admission-plugins", "")
-	o.addPluginChecks(f, minor)
+	o.addPluginChecks(f, release.Minor)
 	f.BoolVar(&o.enableGC, "enable-garbage-collector", true, "")
 	f.BoolVar(&o.aggregatorRouting, "enable-aggregator-routing", false, "")
 	f.StringArrayVar(&o.serviceAccountIssuers, "service-account-issuer", nil, "")
-	addFlagChecks(f, minor)
+	addFlagChecks(f, release)
 	return f
 }
 
@@ -88,5 +89,5 @@ func (o *options) complete() {
 	}
 }
 
-// FlagSet returns kube-apiserver's flags in a minor release, for validating flag values before a run.
-func FlagSet(minor int) *controlplane.Flags { return newFlags(&options{}, minor) }
+// FlagSet returns kube-apiserver's flags in a release, for validating flag values before a run.
+func FlagSet(release *api.Release) *controlplane.Flags { return newFlags(&options{}, release) }

@@ -40,7 +40,7 @@ func (q *request) checkPatch() error {
 	if q.Resource.Definition == nil {
 		accepted = append(accepted, string(types.StrategicMergePatchType))
 	}
-	if q.server.release.Minor >= serverSideApplyFirstMinor {
+	if q.server.release.ServerSideApply {
 		accepted = append(accepted, string(types.ApplyYAMLPatchType))
 	}
 	if !slices.Contains(accepted, string(q.PatchType)) {

@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
 )
@@ -19,7 +20,7 @@ import (
 // servingPeriod records the credentials of an API server and when it served requests.
 type servingPeriod struct {
 	from, until     sim.Time // until is 0 while the server runs
-	minor           int
+	release         *api.Release
 	signingKey      hardware.KeyID
 	tokenKeys       []hardware.KeyID
 	issuer          string // "" if the server issues no tokens itself
@@ -30,7 +31,7 @@ type servingPeriod struct {
 // publishCredentials records the credentials of a server that begins to serve.
 func (s *Server) publishCredentials() {
 	own := &servingPeriod{from: s.kernel.Now(), signingKey: s.signingKey, requestHeaderCA: s.options.serving.RequestHeaderCA.Loaded(),
-		allowedProxies: s.options.allowedProxyNames, minor: s.release.Minor, tokenKeys: s.tokenKeys}
+		allowedProxies: s.options.allowedProxyNames, release: s.release, tokenKeys: s.tokenKeys}
 	if len(s.options.serviceAccountIssuers) > 0 {
 		own.issuer = s.options.serviceAccountIssuers[0]
 	}
@@ -56,7 +57,7 @@ func (f *SharedState) KeyChanged() bool {
 // RejectsSignature reports whether the newest API server lacks the key that has signed a token.
 func (f *SharedState) RejectsSignature(token string) bool {
 	server := f.serverAt(f.kernel.Now())
-	return server != nil && controlplane.VerifyToken(server.tokenKeys, token, server.minor) != nil
+	return server != nil && controlplane.VerifyToken(server.tokenKeys, token, server.release) != nil
 }
 
 // serverAt returns the newest server that was serving at a time, or else the next or the last one. It returns nil if none has served.
@@ -114,7 +115,7 @@ func (f *SharedState) TokenSource(pod *corev1.Pod, since sim.Time) func() string
 // mountsTokenSecrets reports whether pods that start at a time get their tokens from Secrets.
 func (f *SharedState) mountsTokenSecrets(t sim.Time) bool {
 	server := f.serverAt(t)
-	return server != nil && server.minor <= controlplane.LastMinorMountingTokenSecrets
+	return server != nil && server.release.MountsTokenSecrets
 }
 
 // AuthenticateFrontProxy returns the error with which an aggregated server on machine m rejects an API server's certificate

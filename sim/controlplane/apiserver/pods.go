@@ -51,8 +51,7 @@ func (q *request) bindPod(p *sim.Proc) (*api.Response, error) {
 		next := *old // a shallow copy: nested fields are shared and must be replaced, not modified
 		pod := &next
 		pod.Spec.NodeName = binding.Target.Name
-		// feature gate ClearingNominatedNodeNameAfterBinding: beta in v1.35
-		if q.server.release.Minor >= podTopologyLabelsFirstMinor {
+		if q.server.release.BindingClearsNomination {
 			pod.Status.NominatedNodeName = ""
 		}
 		if len(binding.Annotations) > 0 {

@@ -21,12 +21,6 @@ import (
 // PodSecurity (plugin/pkg/admission/{serviceaccount,runtimeclass}; the checks come from the
 // k8s.io/pod-security-admission library). Leaves out: exemptions, audit annotations and RuntimeClass overhead.
 
-// The first minor releases that enable the RuntimeClass and PodSecurity plugins by default.
-const (
-	runtimeClassFirstMinor = 18
-	podSecurityFirstMinor  = 23
-)
-
 // checkPodReferencesExist rejects a pod whose ServiceAccount or RuntimeClass does not exist.
 func (q *request) checkPodReferencesExist(p *sim.Proc, pod *corev1.Pod) error {
 	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror {
@@ -42,7 +36,7 @@ func (q *request) checkPodReferencesExist(p *sim.Proc, pod *corev1.Pod) error {
 			return err
 		}
 	}
-	if name := pod.Spec.RuntimeClassName; name != nil && q.server.release.Minor >= runtimeClassFirstMinor {
+	if name := pod.Spec.RuntimeClassName; name != nil && q.server.release.RuntimeClassAdmission {
 		exists, err := q.objectExists(p, api.RuntimeClasses, "", *name)
 		if err == nil && !exists {
 			err = q.forbidden("pod rejected: RuntimeClass %q not found", *name)
@@ -70,7 +64,7 @@ func (q *request) objectExists(p *sim.Proc, res *api.Resource, namespace, name s
 // podSecurityPolicy returns the Pod Security policy set by the labels of the request's namespace. ok is false if they
 // impose no restrictions.
 func (q *request) podSecurityPolicy(p *sim.Proc) (nsPolicy security.Policy, ok bool) {
-	if q.server.release.Minor < podSecurityFirstMinor || !q.pluginEnabled("PodSecurity") || q.Namespace == "" {
+	if !q.server.release.PodSecurityAdmission || !q.pluginEnabled("PodSecurity") || q.Namespace == "" {
 		return nsPolicy, false
 	}
 	ns, err := q.getNamespace(p)
@@ -160,7 +154,7 @@ func podSpecOf(obj api.Object) (*metav1.ObjectMeta, *corev1.PodSpec) {
 // admitPodSecurityLabels rejects invalid Pod Security labels on a Namespace, and warns about existing pods that violate
 // a stricter level. old is nil for a create.
 func (q *request) admitPodSecurityLabels(ns, old *corev1.Namespace) error {
-	if q.server.release.Minor < podSecurityFirstMinor || !q.pluginEnabled("PodSecurity") {
+	if !q.server.release.PodSecurityAdmission || !q.pluginEnabled("PodSecurity") {
 		return nil
 	}
 	now, errs := parsePodSecurityLabels(ns.Labels)

@@ -63,7 +63,7 @@ func groupsOfCredentials(r *api.Request) []string {
 // ClusterRoleBinding. Since v1.29, that file grants no permissions until then (cmd/kubeadm/app/phases/kubeconfig
 // EnsureAdminClusterRoleBinding). ksim enforces this only for kube-vip.
 func (s *Server) isAdminAwaitingRoleBinding(r *api.Request) bool {
-	if r.UserAgent != "kube-vip" || r.User != "kubernetes-admin" || s.release.Minor < 29 || r.Resource == nil ||
+	if r.UserAgent != "kube-vip" || r.User != "kubernetes-admin" || !s.release.Kubeadm.SuperAdminKubeconfig || r.Resource == nil ||
 		s.kernel.Broken("admin.conf needs a binding") {
 		return false
 	}

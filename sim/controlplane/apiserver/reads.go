@@ -52,7 +52,7 @@ func (s *Server) addTableIfRequested(r *api.Request, resp *api.Response) {
 
 // renderTable renders objects with the columns of this server's release and with ages based on its clock.
 func (s *Server) renderTable(r *api.Resource, objects []api.Object) *metav1.Table {
-	return table.Make(r, objects, s.process.Machine().Clock().Now(), s.release.Minor)
+	return table.Make(r, objects, s.process.Machine().Clock().Now(), s.release)
 }
 
 func (q *request) getObject(p *sim.Proc) (api.Object, error) {

@@ -200,7 +200,7 @@ func (q *request) respond(verb func(*sim.Proc) (*api.Response, error), p *sim.Pr
 		q.clientCall.Fail(err)
 	} else {
 		if q.Resource == api.Endpoints {
-			if deprecated := warnings.ForVersion(q.server.release.Minor, "v1", "Endpoints"); deprecated != "" {
+			if deprecated := warnings.ForVersion(q.server.release, "v1", "Endpoints"); deprecated != "" {
 				q.warnings = append([]string{deprecated}, q.warnings...)
 			}
 		}

@@ -189,7 +189,7 @@ func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
 	info := authenticationv1.UserInfo{Username: r.User, Groups: []string{authenticatedGroup}}
 	switch {
 	// admin.conf left system:masters in v1.29 (cmd/kubeadm/app/phases/kubeconfig)
-	case r.User == "kubernetes-admin" && release.Minor >= 29:
+	case r.User == "kubernetes-admin" && release.Kubeadm.SuperAdminKubeconfig:
 		info.Groups = []string{adminsGroup, authenticatedGroup}
 	case strings.HasPrefix(r.User, "kubernetes-"):
 		info.Groups = []string{mastersGroup, authenticatedGroup}
@@ -316,7 +316,7 @@ func (s *Server) verifyToken(token string) (*tokenClaims, error) {
 		claims.Issuer != controlplane.LegacyTokenIssuer && !slices.Contains(s.options.serviceAccountIssuers, claims.Issuer) {
 		return nil, nil
 	}
-	if err := controlplane.VerifyToken(s.tokenKeys, token, s.release.Minor); err != nil {
+	if err := controlplane.VerifyToken(s.tokenKeys, token, s.release); err != nil {
 		return nil, err
 	}
 	if claims.Issuer == controlplane.LegacyTokenIssuer {

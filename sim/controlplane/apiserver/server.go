@@ -135,7 +135,7 @@ func (f *SharedState) startServer(p *hardware.Process, release *api.Release, arg
 	s := &Server{process: p, kernel: p.Kernel(), scope: p.Scope(), sharedState: f, release: release,
 		machineName: p.Machine().Name, registries: map[*api.Resource]*registry{}, finishedPostStartHooks: map[string]bool{}}
 	s.random = s.kernel.Rand(componentName + "/" + s.machineName)
-	flags := newFlags(&s.options, release.Minor)
+	flags := newFlags(&s.options, release)
 	if !flags.ParseOrExit(p, argv) {
 		return
 	}

@@ -27,13 +27,9 @@ import (
 // etcd key, which since v1.33 is an IPAddress object. Leaves out: the allocation bitmap of earlier releases,
 // ServiceCIDR objects, IPv6 and dual-stack clusters, and the repair loops.
 
-// ipAddressObjectsFirstMinor is the first minor release that stores allocated cluster IPs as IPAddress objects (pkg/features
-// MultiCIDRServiceAllocator: GA in v1.33).
-const ipAddressObjectsFirstMinor = 33
-
 // clusterIPEtcdKey returns the etcd key that marks a cluster IP as allocated.
 func (s *Server) clusterIPEtcdKey(address string) []byte {
-	if s.release.Minor < ipAddressObjectsFirstMinor {
+	if !s.release.IPAddressObjects {
 		return []byte("/registry/ranges/serviceips/" + address)
 	}
 	return []byte(api.IPAddresses.Key("", address))
@@ -130,7 +126,7 @@ func (s *Server) ipOutOfRangeReason(address string) string {
 	switch {
 	case err != nil, prefix.Contains(ip) && ip != prefix.Masked().Addr() && prefix.Contains(ip.Next()):
 		return ""
-	case s.release.Minor >= ipAddressObjectsFirstMinor:
+	case s.release.IPAddressObjects:
 		return "the provided network does not match the current range"
 	}
 	return fmt.Sprintf("the provided IP (%s) is not in the valid range. The range of valid IPs is %s", address, prefix)

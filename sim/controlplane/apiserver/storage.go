@@ -321,7 +321,7 @@ func (q *request) tryWrite(p *sim.Proc, reason string, v *objectVersion,
 
 // estimateManagedFieldsSize estimates the size of the managedFields that ksim omits from the stored value.
 func (q *request) estimateManagedFieldsSize(obj api.Object, value []byte) int64 {
-	if q.server.release.Minor < managedFieldsFirstMinor {
+	if !q.server.release.ManagedFields {
 		return 0
 	}
 	return int64(q.server.sharedState.managedFieldsSizeEstimator.Estimate(obj, value, q.fieldManagerName()))

@@ -25,10 +25,6 @@ const (
 	defaultTokenSeconds = 3600    // from pkg/apis/authentication/v1/defaults.go
 	minTokenSeconds     = 10 * 60 // from pkg/apis/authentication/validation
 	maxTokenSeconds     = 1 << 32
-	// tokenIDFirstMinor and tokenNodeClaimFirstMinor are the first minor releases whose tokens include an ID and their pod's node
-	// (pkg/features, beta).
-	tokenIDFirstMinor, tokenNodeClaimFirstMinor = 30, 30
-	tokenRequestUIDFirstMinor                   = 34 // the response has the UID of the ServiceAccount
 )
 
 // tokenClaims holds the JWT claims of a ServiceAccount token.
@@ -75,7 +71,7 @@ func (q *request) createToken(p *sim.Proc) (*api.Response, error) {
 	answer := asked.DeepCopy()
 	answer.ObjectMeta = metav1.ObjectMeta{Name: account.Name, Namespace: account.Namespace,
 		CreationTimestamp: metav1.NewTime(now.Truncate(time.Second))}
-	if q.server.release.Minor >= tokenRequestUIDFirstMinor {
+	if q.server.release.TokenRequestUID {
 		answer.UID = account.UID
 	}
 	if len(answer.Spec.Audiences) == 0 {
@@ -157,7 +153,7 @@ func (q *request) bindToken(p *sim.Proc, claims *privateClaims, ref *authenticat
 				"serviceaccount name.", q.Name))
 		}
 		claims.Pod = named
-		if bound.Spec.NodeName != "" && q.server.release.Minor >= tokenNodeClaimFirstMinor {
+		if bound.Spec.NodeName != "" && q.server.release.TokenNodeClaims {
 			node := q.server.newRequest(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: bound.Spec.NodeName})
 			claims.Node = &tokenRef{Name: bound.Spec.NodeName}
 			if obj, err := node.getObject(p); err == nil {
@@ -171,7 +167,7 @@ func (q *request) bindToken(p *sim.Proc, claims *privateClaims, ref *authenticat
 // signToken encodes claims as a JWT signed with the server's key.
 func (q *request) signToken(claims tokenClaims) string {
 	random := q.server.scope.Rand("tokens of " + q.server.machineName)
-	if q.server.release.Minor >= tokenIDFirstMinor {
+	if q.server.release.TokenIDs {
 		claims.ID = api.NewUUID(random)
 	}
 	return controlplane.SignToken(q.server.signingKey, claims)

@@ -93,15 +93,7 @@ func (s *Server) webhookCallError(w *webhook, within time.Duration, err error) e
 		err = errDeadlineExceeded
 	}
 	to := fmt.Sprintf("%s?timeout=%s", w.url(), (within + time.Second - 1).Truncate(time.Second))
-	switch minor := s.release.Minor; {
-	case minor < 14:
-		return fmt.Errorf("failed calling admission webhook %q: Post %s: %w", w.Name, to, err)
-	case minor < 19: // Go quotes the URL in HTTP errors since Go 1.14
-		return fmt.Errorf("failed calling webhook %q: Post %s: %w", w.Name, to, err)
-	case minor < 23:
-		return fmt.Errorf("failed calling webhook %q: Post %q: %w", w.Name, to, err)
-	}
-	return fmt.Errorf("failed calling webhook %q: failed to call webhook: Post %q: %w", w.Name, to, err)
+	return fmt.Errorf(s.release.WebhookErrorFormat, w.Name, to, err)
 }
 
 // postAdmissionReview sends an admission review to a webhook and waits for the response.

@@ -24,11 +24,10 @@ var signerNames = []string{certificatesv1.KubeAPIServerClientSignerName,
 	"kubernetes.io/legacy-unknown"}
 
 const (
-	minCertDuration         = 10 * time.Minute // minimum validity of a certificate (signer.go duration)
-	csrExpirationFirstMinor = 22               // first minor release with spec.expirationSeconds (CSRDuration, beta in v1.22)
-	csrCleanupInterval      = time.Hour        // interval between cleanups (cleaner.go pollingInterval)
-	decidedCSRExpiration    = time.Hour        // retention of approved or denied CSRs (approvedExpiration, deniedExpiration)
-	pendingCSRExpiration    = 24 * time.Hour   // retention of pending CSRs (pendingExpiration)
+	minCertDuration      = 10 * time.Minute // minimum validity of a certificate (signer.go duration)
+	csrCleanupInterval   = time.Hour        // interval between cleanups (cleaner.go pollingInterval)
+	decidedCSRExpiration = time.Hour        // retention of approved or denied CSRs (approvedExpiration, deniedExpiration)
+	pendingCSRExpiration = 24 * time.Hour   // retention of pending CSRs (pendingExpiration)
 )
 
 // certificateSigner is the csrsigning controller, which issues certificates for approved CertificateSigningRequests.
@@ -97,7 +96,7 @@ func (c *certificateSigner) sync(p *sim.Proc, name string) error {
 // certDuration returns the validity of the certificate for r: the requested duration, but at least minCertDuration and
 // at most the configured signing duration.
 func (c *certificateSigner) certDuration(r *certificatesv1.CertificateSigningRequest) time.Duration {
-	if r.Spec.ExpirationSeconds == nil || c.release.Minor < csrExpirationFirstMinor {
+	if r.Spec.ExpirationSeconds == nil || !c.release.CSRDuration {
 		return c.options.SigningDuration
 	}
 	return min(max(time.Duration(*r.Spec.ExpirationSeconds)*time.Second, minCertDuration), c.options.SigningDuration)

@@ -208,8 +208,7 @@ func runWithLeaderElection(p *sim.Proc, m *manager, view *ObservableState) {
 func newManager(p *hardware.Process, client api.Client, release *api.Release, options *Options) *manager {
 	m := &manager{process: p, kernel: p.Kernel(), scope: client.Scope(), client: client, release: release,
 		options: options, sharedInformers: &sharedInformers{client: client, byType: map[*api.Resource]any{}}}
-	// since v1.35, lists are watches and are not throttled (client-go features/known_features.go WatchListClient)
-	if release.Minor < 35 {
+	if !release.WatchListClient {
 		m.sharedInformers.client = controlplane.WithRateLimit(client, options.RateLimit)
 	}
 	m.pods = informerFor[*corev1.Pod](m, api.Pods)

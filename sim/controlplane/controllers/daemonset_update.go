@@ -133,7 +133,7 @@ func (dsc *daemonSetController) rollingUpdate(p *sim.Proc, ds *appsv1.DaemonSet,
 	nodes, desired := dsc.collectNodeStates(ds, hash)
 	surge, unavailable := dsc.rollingUpdateLimits(ds, desired)
 	switch {
-	case surge == 0 && dsc.release.Minor <= 20:
+	case surge == 0 && dsc.release.DaemonSetLegacyUpdate:
 		return dsc.syncNodes(p, ds, dsc.oldPodsToDeleteLegacy(ds, nodes, unavailable), nil, hash)
 	case surge == 0:
 		return dsc.syncNodes(p, ds, dsc.oldPodsToDelete(ds, nodes, unavailable), nil, hash)

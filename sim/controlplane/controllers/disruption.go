@@ -320,7 +320,7 @@ func (dc *disruptionController) scaleOf(pod *corev1.Pod, ref *metav1.OwnerRefere
 		}
 		return "", 0, none
 	}
-	if r := api.ResourceByGVK(schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind)); r != nil && dc.release.Minor >= 15 {
+	if r := api.ResourceByGVK(schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind)); r != nil && dc.release.PDBsUseScaleSubresource {
 		return "", 0, fmt.Errorf("%s does not implement the scale subresource", r.GroupResource())
 	}
 	return "", 0, none

@@ -15,12 +15,8 @@ import (
 // Models kube-controller-manager's ephemeral volume controller (pkg/controller/volume/ephemeral/controller.go, v1.36):
 // a volume with a claim template gets a claim that is owned by the pod and deleted with it.
 
-const (
-	// ephemeralVolumesFirstMinor is the first minor release that enables the GenericEphemeralVolume feature gate by default.
-	ephemeralVolumesFirstMinor = 21
-	// concurrentEphemeralVolumeSyncs is the number of pods synced concurrently (--concurrent-ephemeralvolume-syncs).
-	concurrentEphemeralVolumeSyncs = 5
-)
+// concurrentEphemeralVolumeSyncs is the number of pods synced concurrently (--concurrent-ephemeralvolume-syncs).
+const concurrentEphemeralVolumeSyncs = 5
 
 // ephemeralVolumeController creates the PersistentVolumeClaims of generic ephemeral volumes.
 type ephemeralVolumeController struct {

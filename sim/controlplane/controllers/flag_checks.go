@@ -20,7 +20,7 @@ func (o *Options) addFlagChecks(f *controlplane.Flags, release *api.Release) {
 	f.AddRules(flagRules...)
 	f.AddRules(controlplane.Rule{Names: []string{"controllers"},
 		Check: func(controlplane.Settings) error { return o.checkControllers(release) }})
-	if release.Minor >= 31 {
+	if release.OnlyExternalCloudProviders {
 		f.AddRules(
 			controlplane.OneOf("cloud-provider", "external", `cloud provider "{}" was specified, but built-in cloud providers are `+
 				"disabled. Please set --cloud-provider=external and migrate to an external cloud provider"),

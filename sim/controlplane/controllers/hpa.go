@@ -152,7 +152,7 @@ func (s *hpaSync) getScale() (*api.Resource, *autoscalingv1.Scale, error) {
 	group := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Group
 	target := api.ResourceByKind(ref.Kind)
 	if target == nil || target.GVK.Kind != ref.Kind ||
-		target.GVK.Group != group && (group != "extensions" || s.release.Minor >= 16) {
+		target.GVK.Group != group && (group != "extensions" || !s.release.HPAScalesExtensions) {
 		return nil, nil, fmt.Errorf("no matches for kind %q in group %q", ref.Kind, group)
 	}
 	resp, err := s.client.Do(s.process, &api.Request{Verb: api.Get, Resource: target, Subresource: "scale",
@@ -226,9 +226,6 @@ func (s *hpaSync) computeReplicasForMetrics(scale *autoscalingv1.Scale) (replica
 	return replicas, metric, nil
 }
 
-// hpaOverlapCheckFirstMinor is the first minor release that refuses to scale pods selected by more than one HPA.
-const hpaOverlapCheckFirstMinor = 26
-
 // podsOf returns the pods of the HPA's target, or an error if another HPA selects any of them
 // (validateAndParseSelector).
 func (s *hpaSync) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
@@ -248,7 +245,7 @@ func (s *hpaSync) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
 			rivals = append(rivals, api.KeyOf(other).String())
 		}
 	})
-	if len(rivals) < 2 || s.release.Minor < hpaOverlapCheckFirstMinor {
+	if len(rivals) < 2 || !s.release.HPARefusesOverlap {
 		return pods, nil
 	}
 	err = fmt.Errorf("pods by selector %s are controlled by multiple HPAs: [%s]", selector, strings.Join(rivals, " "))

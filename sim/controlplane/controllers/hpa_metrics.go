@@ -66,7 +66,7 @@ func (s *hpaSync) replicasForMetric(spec *autoscalingv2.MetricSpec, scale *autos
 	}
 	replicas, now, err := g.desiredReplicasAndUsage(scale.Status.Selector, pods)
 	if err != nil {
-		if s.release.Minor >= 20 { // this error prefix was added along with container resource metrics
+		if s.release.HPAErrorNamesResource {
 			err = fmt.Errorf("failed to get %s %s: %w", g.resource, measure, err)
 		}
 		return 0, "", &metricError{"FailedGet" + string(spec.Type) + "Metric", string(g.resource) + " " + kind, err}
@@ -235,14 +235,13 @@ func (g *replicaCalculator) sumRequests(pod *corev1.Pod) (sum int64, err error) 
 	return sum, nil
 }
 
-// missingResourceRequestError returns the release's error for a container without a resource request. The version boundaries are
-// inferred from the dates of public bug reports and from kubernetes/kubernetes#112544.
+// missingResourceRequestError returns the release's error for a container without a resource request.
 func (g *replicaCalculator) missingResourceRequestError(pod *corev1.Pod, container string) error {
-	switch {
-	case g.release.Minor <= 11:
+	switch g.release.HPAMissingRequest {
+	case api.MissingRequestOnContainer:
 		return fmt.Errorf("missing request for %s on container %s in pod %s/%s", g.resource, container, pod.Namespace,
 			pod.Name)
-	case g.release.Minor <= 25:
+	case api.MissingRequestOnly:
 		return fmt.Errorf("missing request for %s", g.resource)
 	}
 	return fmt.Errorf("missing request for %s in container %s of Pod %s", g.resource, container, pod.Name)

@@ -218,13 +218,10 @@ func (jm *jobController) syncOrphan(p *sim.Proc, key api.Key) error {
 	return jm.removeFinalizer(p, pod)
 }
 
-// jobManagedByFirstMinor is the first minor release that enables the JobManagedBy feature gate by default.
-const jobManagedByFirstMinor = 32
-
 // isManagedExternally reports whether spec.managedBy names another controller (managedByExternalController).
 func (jm *jobController) isManagedExternally(job *batchv1.Job) bool {
 	manager := job.Spec.ManagedBy
-	return jm.release.Minor >= jobManagedByFirstMinor && manager != nil && *manager != batchv1.JobControllerName
+	return jm.release.JobManagedBy && manager != nil && *manager != batchv1.JobControllerName
 }
 
 func hasJobFinalizer(pod *corev1.Pod) bool {

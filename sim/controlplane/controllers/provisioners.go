@@ -39,7 +39,7 @@ func (c *volumeController) isProvisionerRunning(name string) bool {
 // externalProvisioningMessage returns the Event message for a claim that is waiting for a provisioner (pv_controller.go
 // provisionClaimOperationExternal, v1.27 and v1.28).
 func externalProvisioningMessage(provisioner string, release *api.Release) string {
-	if release.Minor < 28 {
+	if !release.ProvisioningEventHasAdvice {
 		return fmt.Sprintf("waiting for a volume to be created, either by external provisioner %q or manually "+
 			"created by system administrator", provisioner)
 	}

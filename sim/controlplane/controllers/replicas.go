@@ -167,8 +167,7 @@ func (r *replicaManager) podsToDelete(active, related []*corev1.Pod, excess int)
 	}
 	onNode := map[string]int{}
 	for _, pod := range related {
-		// ranking by node was added in v1.17 (v1.16, v1.17 pkg/controller/controller_utils.go)
-		if isPodActive(pod) && r.release.Minor >= 17 {
+		if isPodActive(pod) && r.release.ScaleDownRanksByNode {
 			onNode[pod.Spec.NodeName]++
 		}
 	}

@@ -17,8 +17,6 @@ const (
 	rootCADescription = "Contains a CA bundle that can be used to verify the kube-apiserver when using internal " +
 		"endpoints such as the internal service IP or kubernetes.default.svc. No other usage is guaranteed across " +
 		"distributions of Kubernetes clusters."
-	// rootCAPublisherFirstMinor is the first minor release that enables the RootCAConfigMap feature gate by default.
-	rootCAPublisherFirstMinor = 20
 )
 
 // rootCAPublisher creates the kube-root-ca.crt ConfigMap in every namespace.

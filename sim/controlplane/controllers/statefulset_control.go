@@ -229,9 +229,9 @@ func (s *statefulSetSync) createPod(p *sim.Proc, n int) (*corev1.Pod, error) {
 	return created, nil
 }
 
-// eventVerb returns the first word of an Event about a pod. It is in lower case in a recording of v1.34, and capitalized in v1.36.
+// eventVerb returns the first word of an Event about a pod.
 func (s *statefulSetSync) eventVerb(verb string) string {
-	if s.release.Minor <= 34 {
+	if s.release.StatefulSetLowercaseEvents {
 		return strings.ToLower(verb)
 	}
 	return verb

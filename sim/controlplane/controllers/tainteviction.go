@@ -309,7 +309,7 @@ func (m *manager) markDisrupted(p *sim.Proc, pod *corev1.Pod, reason, message st
 		if reason != "" {
 			condition := corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: reason,
 				Message: message, LastTransitionTime: m.now()}
-			if m.release.Minor >= 34 { // PodObservedGenerationTracking is beta and on by default since v1.34
+			if m.release.PodObservedGeneration {
 				condition.ObservedGeneration = pod.Generation
 			}
 			changed = setPodCondition(copied, condition)

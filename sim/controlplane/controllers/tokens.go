@@ -29,7 +29,7 @@ func newTokensController(m *manager) controller {
 		}
 	})
 	var history *controlplane.TokenHistory
-	if m.release.Minor <= controlplane.LastMinorWithTokenSecrets && m.tokenKey != "" {
+	if m.release.TokenSecrets && m.tokenKey != "" {
 		history = controlplane.TokenHistoryOf(m.kernel)
 		history.UseKey(m.tokenKey)
 	}

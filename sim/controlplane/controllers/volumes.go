@@ -147,7 +147,7 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	if v != nil && (!waits || v.Spec.ClaimRef != nil) {
 		return c.bind(p, claim, v)
 	}
-	if !api.HasStorageClass(claim) && c.release.Minor >= 26 { // RetroactiveDefaultStorageClass is on by default since v1.26
+	if !api.HasStorageClass(claim) && c.release.RetroactiveDefaultClass {
 		if name := c.defaultClass(); name != "" {
 			copied := claim.DeepCopy()
 			copied.Spec.StorageClassName = &name

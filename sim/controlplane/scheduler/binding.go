@@ -52,12 +52,12 @@ func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node stri
 	s.requeueOnChange(assignedPodDeleteChange(freed))
 	f := schedulingFailure{reason: corev1.PodReasonSchedulerError, nominatedNode: new(string),
 		message: fmt.Sprintf("running Bind plugin %q: %s", "DefaultBinder", err)}
-	switch { // messages as of v1.13.0, v1.19.0 and v1.25.0
-	case s.features.MinorVersion < 14:
+	switch s.features.BindingError {
+	case api.BindingRejectedReason:
 		f.reason, f.message = "BindingRejected", "Binding rejected: "+err.Error()
-	case s.features.MinorVersion < 20:
+	case api.BindingRejected:
 		f.message = "Binding rejected: " + err.Error()
-	case s.features.MinorVersion < 26:
+	case api.BindingRejectedByPlugin:
 		f.message = "binding rejected: " + f.message
 	}
 	s.scope.Go("binding failure", func(p *sim.Proc) { s.handleSchedulingFailure(p, info, f) })
@@ -206,7 +206,7 @@ func (s *Scheduler) updatePodStatus(p *sim.Proc, pod *corev1.Pod, f schedulingFa
 // condition.
 func (s *Scheduler) setConditionTimes(pod *corev1.Pod, c *podConditionPatch) bool {
 	c.LastTransitionTime = metav1.NewTime(s.now().Truncate(time.Second))
-	if s.features.MinorVersion >= 34 { // PodObservedGenerationTracking is beta and on by default since v1.34
+	if s.release.PodObservedGeneration {
 		c.ObservedGeneration = pod.Generation
 	}
 	for i := range pod.Status.Conditions {

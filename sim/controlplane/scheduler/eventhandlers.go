@@ -135,13 +135,9 @@ func (s *Scheduler) updatePod(old, pod *corev1.Pod) {
 // as an update. Since v1.35, the scheduler mistakes this for a pod that changed nodes, and exits. Earlier releases exit
 // only if both pods have a node, except for v1.19 to v1.23, which compare UIDs.
 func (s *Scheduler) replacePod(old, pod *corev1.Pod) {
-	minor := s.features.MinorVersion
 	if isAssigned(old) && old.Spec.NodeName != pod.Spec.NodeName &&
-		(minor >= 35 || isAssigned(pod) && (minor < 19 || minor > 23)) {
-		status := 1
-		if minor < 19 { // the exit status of klog.Fatalf
-			status = 255
-		}
+		(s.features.ExitsOnUnassignedPod || isAssigned(pod) && !s.features.ComparesPodUIDs) {
+		status := s.features.CorruptCacheExitStatus
 		s.options.Exit(status, "Pod updated on a different node than previously added to. Scheduler cache is corrupted and "+
 			"can badly affect scheduling decisions")
 		return

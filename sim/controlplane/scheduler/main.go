@@ -76,7 +76,7 @@ func (f *flags) flagSet(release *api.Release) *controlplane.Flags {
 	}
 	set.Var(&f.RateLimit.QPS, "kube-api-qps", "")
 	set.IntVar(&f.RateLimit.Burst, "kube-api-burst", f.RateLimit.Burst, "")
-	if release.Minor >= 24 {
+	if release.Scheduler.MaxUnschedulableFlag {
 		set.DurationVar(&f.PodMaxInUnschedulablePods, "pod-max-in-unschedulable-pods-duration",
 			f.PodMaxInUnschedulablePods, "")
 	}

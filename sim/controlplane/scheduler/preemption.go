@@ -79,7 +79,7 @@ func (s *Scheduler) preemptPod(p *sim.Proc, pod, victim *corev1.Pod, node string
 		c := podConditionPatch{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue,
 			Reason:  corev1.PodReasonPreemptionByScheduler,
 			Message: defaultSchedulerName + ": preempting to accommodate a higher priority pod"}
-		if s.features.MinorVersion < 27 { // reason and message as of v1.26.0
+		if s.features.ConditionNamesPreemptor {
 			c.Reason = "PreemptionByKubeScheduler"
 			c.Message = fmt.Sprintf("Kube-scheduler: preempting to accommodate a higher priority pod: %s/%s",
 				pod.Namespace, pod.Name)
@@ -111,15 +111,14 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
-// preemptedMessage returns the message of the Preempted Event, as worded in v1.15.0, v1.26.0, v1.28.0, or v1.29.0 and
-// later.
+// preemptedMessage returns the message of the Preempted Event, as worded in this release.
 func (s *Scheduler) preemptedMessage(pod *corev1.Pod, node string) string {
-	switch {
-	case s.features.MinorVersion >= 29:
+	switch s.features.PreemptedEvent {
+	case api.PreemptedByPodUID:
 		return fmt.Sprintf("Preempted by pod %s on node %s", pod.UID, node)
-	case s.features.MinorVersion >= 27:
+	case api.PreemptedByAPod:
 		return fmt.Sprintf("Preempted by a pod on node %s", node)
-	case s.features.MinorVersion < 16:
+	case api.ByPodName:
 		return fmt.Sprintf("by %s/%s on node %s", pod.Namespace, pod.Name, node)
 	}
 	return fmt.Sprintf("Preempted by %s/%s on node %s", pod.Namespace, pod.Name, node)

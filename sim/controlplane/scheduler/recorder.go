@@ -64,7 +64,7 @@ func newEventRecorder(s *Scheduler, client api.Client) *eventRecorder {
 	r := &eventRecorder{client: client, kernel: s.kernel, random: s.scope.Rand(s.scope.Path() + "/events"),
 		reportingInstance: defaultSchedulerName + "-" + s.options.Host, now: s.now,
 		started: s.now(), cache: map[eventCacheKey]*corev1.Event{}}
-	if s.features.MinorVersion < 19 {
+	if s.features.LegacyEvents {
 		r.legacyRecorder = controlplane.NewEventRecorder(client, defaultSchedulerName).WithHost("", s.now)
 	}
 	return r

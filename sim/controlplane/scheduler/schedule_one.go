@@ -245,7 +245,7 @@ func (s *Scheduler) selectHostRoundRobin(nodes []*fwk.NodeInfo, scores []int64) 
 			ties = append(ties, nodes[i])
 		}
 	}
-	if s.features.MinorVersion < 12 { // v1.11 sorts tied nodes by name in descending order
+	if s.features.SortsTiesByName {
 		slices.SortFunc(ties, func(a, b *fwk.NodeInfo) int { return strings.Compare(b.Name(), a.Name()) })
 	}
 	s.tieBreakCounter++

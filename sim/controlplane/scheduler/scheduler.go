@@ -54,6 +54,7 @@ type Scheduler struct {
 	client   api.Client
 	scope    *sim.Scope
 	kernel   *sim.Kernel
+	release  *api.Release
 	features *fwk.Features
 	options  Options
 	random   *sim.RandomStream
@@ -100,7 +101,8 @@ func New(client api.Client, release *api.Release, options Options, now func() ti
 	scope := client.Scope()
 	delays := options.RateLimit.NewDelayLog(scope, "kube-scheduler", "")
 	s := &Scheduler{client: controlplane.WithLoggedRateLimit(client, options.RateLimit, delays), scope: scope, kernel: scope.Kernel(),
-		features: fwk.FeaturesOf(release), options: options, random: scope.Rand(scope.Path() + "/scheduling"), now: now,
+		release: release, features: fwk.FeaturesOf(release),
+		options: options, random: scope.Rand(scope.Path() + "/scheduling"), now: now,
 		preemptionsByPod: map[types.UID]*pendingPreemption{}, lastFailureMessage: map[types.UID]string{}}
 	s.recorder = newEventRecorder(s, controlplane.WithRateLimit(client, options.RateLimit))
 	s.cache = cache.New(s.features)
@@ -117,8 +119,7 @@ func New(client api.Client, release *api.Release, options Options, now func() ti
 }
 
 func (s *Scheduler) newInformers(client api.Client) {
-	// since v1.35, lists are watches and are not throttled (client-go features/known_features.go WatchListClient)
-	if s.features.MinorVersion < 35 {
+	if !s.release.WatchListClient {
 		client = s.client
 	}
 	inf := &s.informers

@@ -124,7 +124,7 @@ func (x *httpExchange) supportsFormat(f responseFormat) bool {
 		return false
 	case f.convertToKind == "":
 		return text || x.newProtoObject() != nil
-	case f.group != metav1.GroupName || f.version != "v1beta1" && (f.version != "v1" || x.release.Minor < 15):
+	case f.group != metav1.GroupName || f.version != "v1beta1" && (f.version != "v1" || !x.release.MetaV1Conversion):
 		return false
 	case f.convertToKind == kindTable:
 		return text && !x.resourceMapping.Resource.IsReviewKind && (x.kind() == x.resourceMapping.GVK || x.route.Subresource == "scale")
@@ -167,7 +167,7 @@ func (x *httpExchange) encodeJSONOrYAML(value any) ([]byte, error) {
 		return nil, err
 	}
 	if m := x.resourceMapping; m != nil && m.Resource.Definition == nil && m.Resource != api.CustomResourceDefinitions &&
-		x.release.Minor < omitsZeroTimesMinor {
+		!x.release.OmitsZeroTimestamps {
 		text = withNullCreationTimestamps(text)
 	}
 	if x.format.mediaType == mediaYAML {
@@ -181,9 +181,6 @@ func (x *httpExchange) encodeJSONOrYAML(value any) ([]byte, error) {
 	err = json.Indent(&indented, text, "", "  ")
 	return indented.Bytes(), err
 }
-
-// omitsZeroTimesMinor is the first minor release that omits an unset creationTimestamp (omitzero in apimachinery's ObjectMeta, v0.34).
-const omitsZeroTimesMinor = 34
 
 // templateMetadata matches compact JSON up to the inside of a template's metadata. It cannot match within a string, where quotes are
 // escaped.

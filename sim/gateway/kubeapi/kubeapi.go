@@ -254,7 +254,7 @@ func (x *httpExchange) warnIfDeprecated() {
 	gvk := x.resourceMapping.GVK
 	switch v := x.resourceMapping.Resource.Version; {
 	case v == nil:
-		x.addWarnings(warnings.ForVersion(x.release.Minor, gvk.GroupVersion().String(), gvk.Kind))
+		x.addWarnings(warnings.ForVersion(x.release, gvk.GroupVersion().String(), gvk.Kind))
 	case v.Deprecated && v.DeprecationWarning != nil:
 		x.addWarnings(*v.DeprecationWarning)
 	case v.Deprecated:

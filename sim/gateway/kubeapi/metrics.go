@@ -41,21 +41,20 @@ func (x *httpExchange) serveMetrics() error {
 		}
 	}
 	joined := func(resource string) string { return fmt.Sprintf("resource=%q", resource) }
-	minor := resp.Release.Minor
-	if minor >= 34 {
+	if resp.Release.ResourceObjectsMetric {
 		count("apiserver_resource_objects", func(resource string) string {
 			plural, group, _ := strings.Cut(resource, ".")
 			return fmt.Sprintf("group=%q,resource=%q", group, plural)
 		})
 	}
-	if minor >= 21 && minor < 37 { // a stable metric is hidden three releases after its deprecation
+	if resp.Release.StorageObjectsMetric {
 		count("apiserver_storage_objects", joined)
 	}
-	if minor < 23 {
+	if resp.Release.EtcdObjectCountsMetric {
 		count("etcd_object_counts", joined)
 	}
 	labels := "build_date=%q,compiler=%q,git_commit=%q,git_tree_state=%q,git_version=%q,go_version=%q"
-	if minor < 19 {
+	if resp.Release.CamelCaseBuildInfo {
 		labels = "buildDate=%q,compiler=%q,gitCommit=%q,gitTreeState=%q,gitVersion=%q,goVersion=%q"
 	}
 	gauge("kubernetes_build_info", "Always 1. The labels say which version this server has, and how it was built.")

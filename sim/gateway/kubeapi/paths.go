@@ -96,7 +96,7 @@ func (x *httpExchange) serveOpenAPI(path string) error {
 		return notAcceptableError("ksim serves OpenAPI as " + mediaJSON + ", and version 2 also as " + mediaOpenAPIProtobuf)
 	case path == "/openapi/v2":
 		body, err = documents.V2(served.CustomResources, media != mediaJSON)
-	case !v3 || x.release.Minor < openapi.FirstReleaseWithV3:
+	case !v3 || !x.release.OpenAPIV3:
 	case below == "":
 		body, err = documents.V3Index(served.CustomResources)
 	default:

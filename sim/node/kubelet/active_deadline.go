@@ -26,7 +26,7 @@ func (c *podStatusBuilder) failIfPastDeadline(s *corev1.PodStatus) bool {
 	if at, ok := activeDeadline(c.pod, c.oldStatus); ok && !c.kubelet.machine.Clock().Now().Before(at) {
 		const message = "Pod was active on the node longer than the specified deadline"
 		c.kubelet.recordPodEvent(c.pod, corev1.EventTypeNormal, "DeadlineExceeded", message, sim.Event{Level: traceLevelFor(c.pod)})
-		if c.kubelet.options.Release.Minor <= 12 {
+		if c.kubelet.options.Release.DeadlineClearsStatus {
 			*s = corev1.PodStatus{}
 		}
 		s.Phase = corev1.PodFailed

@@ -21,7 +21,7 @@ type admissionRejection struct{ reason, message string }
 // admit decides whether to admit a pod that is new to this kubelet. If rejected is nil, the pod may run once the
 // returned shortages have been resolved by preemption.
 func (kl *Kubelet) admit(pod *corev1.Pod) (rejected *admissionRejection, shortages []resourceShortage) {
-	if kl.shutdown.active && kl.options.Release.Minor < 22 {
+	if kl.shutdown.active && kl.options.Release.LegacyShutdownReason {
 		return &admissionRejection{"Shutdown", "Node is in progress of shutting down, not admitting any new pods"}, nil
 	}
 	if kl.shutdown.active {
@@ -30,7 +30,8 @@ func (kl *Kubelet) admit(pod *corev1.Pod) (rejected *admissionRejection, shortag
 	if rejected := kl.evictionManager.admit(pod); rejected != nil {
 		return rejected, nil
 	}
-	if os := pod.Labels[corev1.LabelOSStable]; os != "" && os != string(kl.operatingSystem()) && kl.options.Release.Minor >= 23 {
+	if os := pod.Labels[corev1.LabelOSStable]; os != "" && os != string(kl.operatingSystem()) &&
+		kl.options.Release.AdmissionChecksOSLabel {
 		return &admissionRejection{"PodOSSelectorNodeLabelDoesNotMatch",
 			"Failed to admit pod as the `kubernetes.io/os` label doesn't match node label"}, nil
 	}
@@ -55,12 +56,11 @@ func (kl *Kubelet) operatingSystem() corev1.OSName { return cmp.Or(kl.options.OS
 // predicateRejection builds the rejection for a failed predicate. Up to v1.30 it omits the description, and up to v1.17 it
 // uses the old scheduler predicate name (pkg/kubelet/lifecycle/predicate.go).
 func (kl *Kubelet) predicateRejection(name, old, description string) *admissionRejection {
-	minor := kl.options.Release.Minor
-	if minor <= 17 {
+	if kl.options.Release.LegacyPredicateNames {
 		name = old
 	}
 	message := "Predicate " + name + " failed"
-	if minor >= 31 {
+	if kl.options.Release.DescribesFailedPredicate {
 		message += ": " + description
 	}
 	return &admissionRejection{name, message}
@@ -76,7 +76,7 @@ func (kl *Kubelet) checkSchedulingConstraints(pod *corev1.Pod, others *activePod
 		return kl.predicateRejection("NodePorts", "PodFitsHostPorts",
 			"node(s) didn't have free ports for the requested pod ports")
 	}
-	if isStaticPod(pod) || kl.options.Release.Minor < 24 {
+	if isStaticPod(pod) || !kl.options.Release.AdmissionChecksTaints {
 		return nil // taints are not checked
 	}
 	for i := range node.Spec.Taints {

@@ -99,8 +99,8 @@ func defaultConfig(release *api.Release) config {
 		maxPods:               110,
 		clusterDNS:            []string{defaultClusterDNS},
 		maxCrashLoopBackoff:   5 * time.Minute, // MaxCrashLoopBackOff, pkg/kubelet/kubelet.go
-		apiRateLimit:          defaultClientRateLimit(release.Minor),
-		eventRateLimit:        defaultClientRateLimit(release.Minor),
+		apiRateLimit:          clientRateLimit{release.KubeletQPS, release.KubeletBurst},
+		eventRateLimit:        clientRateLimit{release.KubeletQPS, release.KubeletBurst},
 	}
 }
 
@@ -168,7 +168,7 @@ func loadConfig(p *hardware.Process, argv []string, release *api.Release) (confi
 	if err := c.checkPeriods(defaultConfig(release)); err != nil {
 		return c, err
 	}
-	if release.Minor < 14 { // without Leases, every status update is posted as the heartbeat
+	if !release.NodeLeases { // without Leases, every status update is posted as the heartbeat
 		c.statusReportFrequency = c.statusUpdateFrequency
 	}
 	text, _ := p.Machine().Disk().ReadFile(c.configFile) // cannot fail: load has just read the file

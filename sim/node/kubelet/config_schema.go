@@ -235,7 +235,7 @@ func (c *config) validate(flags *controlplane.Flags, minor int) error {
 }
 
 // checkLabels validates --node-labels (ValidateKubeletFlags).
-func (c *config) checkLabels(minor int) error {
+func (c *config) checkLabels(release *api.Release) error {
 	var reserved []string
 	for _, key := range slices.Sorted(maps.Keys(c.labels)) {
 		if !api.KubeletMaySetLabel(key) {
@@ -248,7 +248,7 @@ func (c *config) checkLabels(minor int) error {
 			return fmt.Errorf("failed to validate kubelet flags: invalid node labels: '%s' - %s", c.labels[key], strings.Join(errs, ", "))
 		}
 	}
-	if len(reserved) > 0 && minor >= 16 { // earlier releases only warn
+	if len(reserved) > 0 && release.RefusesReservedNodeLabels {
 		return fmt.Errorf("failed to validate kubelet flags: unknown 'kubernetes.io' or 'k8s.io' labels specified with --node-labels: %v\n"+
 			"--node-labels in the 'kubernetes.io' namespace must begin with an allowed prefix (%s) or be in the specifically allowed set (%s)",
 			reserved, strings.Join(api.KubeletLabelDomains, ", "), strings.Join(api.KubeletLabels, ", "))

@@ -121,15 +121,11 @@ func (kl *Kubelet) fetchOptionalConfigObject(p *sim.Proc, pod *corev1.Pod, key c
 	return has, err
 }
 
-// waitsForServicesFirstMinor is the first minor release whose kubelet starts no container, except those of static pods, before
-// it has listed the Services (pkg/kubelet/kubelet_pods.go makeEnvironmentVariables).
-const waitsForServicesFirstMinor = 19
-
 var errServicesNotRead = errors.New("services have not yet been read at least once, cannot construct envvars")
 
 // checkEnvSources checks that the Services, ConfigMaps and Secrets for a container's environment are available.
 func (kl *Kubelet) checkEnvSources(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container) error {
-	if kl.options.Release.Minor >= waitsForServicesFirstMinor && !kl.services.HasSynced() && !isStaticPod(pod) {
+	if kl.options.Release.WaitsForServices && !kl.services.HasSynced() && !isStaticPod(pod) {
 		return errServicesNotRead
 	}
 	for _, from := range spec.EnvFrom {

@@ -266,10 +266,10 @@ func (kl *Kubelet) recordContainerStarted(pod *corev1.Pod, spec *corev1.Containe
 
 // containerEventMessage returns the message of a Created or Started Event, as worded in the kubelet's release.
 func (kl *Kubelet) containerEventMessage(what, name string) string {
-	switch minor := kl.options.Release.Minor; {
-	case minor >= 35:
+	switch {
+	case kl.options.Release.EventsOmitContainerName:
 		return "Container " + what
-	case minor >= 32 && what == "created":
+	case kl.options.Release.CreatedEventHasColon && what == "created":
 		return "Created container: " + name
 	case what == "created":
 		return "Created container " + name
@@ -343,7 +343,7 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 	present := kl.runtime.HasImage(spec.Image, b)
 	if present && spec.ImagePullPolicy != corev1.PullAlways {
 		access := ""
-		if kl.options.Release.Minor >= 35 { // the KubeletEnsureSecretPulledImages feature
+		if kl.options.Release.PulledEventMentionsAccess {
 			access = " and can be accessed by the pod"
 		}
 		message := "Container image " + strconv.Quote(spec.Image) + " already present on machine" + access

@@ -13,9 +13,6 @@ import (
 // v1.17 and v1.21). Leaves out: the CSINode object itself.
 
 const (
-	// csiNodeRequiredFirstMinor is the first minor release whose kubelet needs a CSINode of storage.k8s.io/v1 (the feature gate
-	// CSIMigration).
-	csiNodeRequiredFirstMinor = 17
 	// The backoff between attempts, which take 23 seconds in all.
 	csiNodeAttempts       = 6
 	csiNodeBackoffInitial = 15 * time.Millisecond
@@ -40,7 +37,7 @@ func (n *nodeStatusUpdater) waitForCSINode(server *api.Release) {
 // checkCSINodeSupport reports whether an API server of the given release serves what the kubelet needs for its CSINode. If
 // not, the node stays NotReady while the kubelet retries.
 func (n *nodeStatusUpdater) checkCSINodeSupport(server *api.Release) bool {
-	if n.kubelet.options.Release.Minor < csiNodeRequiredFirstMinor || servesCSINodes(server) {
+	if !n.kubelet.options.Release.RequiresCSINode || servesCSINodes(server) {
 		return true
 	}
 	if n.storageError == "" {
@@ -57,7 +54,7 @@ func servesCSINodes(server *api.Release) bool {
 func (n *nodeStatusUpdater) retryCSINode(p *sim.Proc) {
 	kl := n.kubelet
 	failed := "Failed to initialize CSINode"
-	if kl.options.Release.Minor == csiNodeRequiredFirstMinor {
+	if kl.options.Release.ErrorSaysCSINodeInfo {
 		failed += "Info"
 	}
 	n.storageError = failed + ": error updating CSINode annotation: timed out waiting for the condition; caused by: " +

@@ -26,10 +26,6 @@ const (
 	evictedReason          = "Evicted"
 )
 
-// cgroupOOMParsingFirstMinor is the first release whose cAdvisor understands the OOM reports of Linux 5 and later. Earlier
-// ones take a kill at the limit of a cgroup for a system OOM (utils/oomparser, v0.39).
-const cgroupOOMParsingFirstMinor = 21
-
 // evictionThreshold is a limit below which an available resource must not fall, and whether it has.
 type evictionThreshold struct {
 	signal                          string
@@ -74,7 +70,7 @@ func (m *evictionManager) start() {
 
 func (m *evictionManager) onResourceChange(killed *hardware.OOMVictim) {
 	kl := m.kubelet
-	if killed != nil && (killed.LimitedBy == "" || kl.options.Release.Minor < cgroupOOMParsingFirstMinor) {
+	if killed != nil && (killed.LimitedBy == "" || !kl.options.Release.ParsesCgroupOOM) {
 		message := fmt.Sprintf("System OOM encountered, victim process: %s, pid: %d", killed.Command, killed.PID)
 		kl.scope.After(0, "oom watcher", func() {
 			kl.recordNodeEvent(corev1.EventTypeWarning, "SystemOOM", message, sim.Event{Level: sim.LevelDetail})
@@ -281,7 +277,7 @@ func (kl *Kubelet) disruptionStatusOverride(reason, message, why string) func(*c
 func (kl *Kubelet) isStatusFinal(status *corev1.PodStatus) bool {
 	runs := func(c corev1.ContainerStatus) bool { return c.State.Running != nil }
 	return !kl.options.Release.KilledPodsKeepStatus && isTerminalPhase(status.Phase) &&
-		(kl.options.Release.Minor < 17 || !slices.ContainsFunc(status.ContainerStatuses, runs))
+		(!kl.options.Release.FinalStatusAwaitsContainers || !slices.ContainsFunc(status.ContainerStatuses, runs))
 }
 
 // killPodNow kills a pod and waits for its containers to exit, for at most 1.5 times the grace period. If grace is nil,

@@ -140,7 +140,7 @@ func (c *resourceConfig) validate() error {
 func (c *resourceConfig) checkMachine(p *hardware.Process, options *Options) error {
 	if m := p.Machine(); c.failSwapOn && len(m.Swaps()) > 0 {
 		swaps := strings.Split(strings.TrimSpace(m.ProcSwaps()), "\n")
-		if options.Release.Minor < 30 {
+		if !options.Release.LogsSwapDevices {
 			return fmt.Errorf("running with swap on is not supported, please disable swap! or set --fail-swap-on flag to false. "+
 				"/proc/swaps contained: %v", swaps)
 		}

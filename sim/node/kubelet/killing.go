@@ -219,7 +219,7 @@ func (kl *Kubelet) runPreStopHook(p *sim.Proc, pod *corev1.Pod, kill *containerK
 // status.
 func (kl *Kubelet) recordHookFailure(pod *corev1.Pod, which string, hook *corev1.LifecycleHandler, status int, output string) {
 	message := which + "Hook failed"
-	if kl.options.Release.Minor < 26 {
+	if kl.options.Release.HookEventsHaveDetails {
 		message = hookError(pod, hook, status, output)
 	}
 	kl.recordPodEvent(pod, corev1.EventTypeWarning, "Failed"+which+"Hook", message, sim.Event{Level: sim.LevelDetail})

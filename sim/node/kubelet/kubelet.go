@@ -88,7 +88,7 @@ func Main(p *hardware.Process, argv []string, options Options) {
 		return
 	}
 	if err == nil {
-		err = config.checkLabels(options.Release.Minor)
+		err = config.checkLabels(options.Release)
 	}
 	controlplane.ReportUnmodeled(p, config.unmodeled)
 	if config.strictDecodeErr != nil {
@@ -192,7 +192,7 @@ func (kl *Kubelet) storeClientCertificate(own hardware.Certificate) {
 // crashBackoffResetPeriod returns how long a container must run for its restart backoff to reset: twice the maximum backoff
 // (client-go flowcontrol hasExpired), or a fixed 10 minutes from v1.32 on (pkg/kubelet/kubelet.go).
 func (kl *Kubelet) crashBackoffResetPeriod() time.Duration {
-	if kl.options.Release.Minor >= 32 {
+	if kl.options.Release.FixedBackoffReset {
 		return 10 * time.Minute
 	}
 	return 2 * kl.config.maxCrashLoopBackoff

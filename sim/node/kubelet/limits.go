@@ -14,15 +14,6 @@ import (
 // clientRateLimit is a client rate limit: --kube-api-qps and --kube-api-burst, or --event-qps and --event-burst.
 type clientRateLimit struct{ qps, burst int32 }
 
-// defaultClientRateLimit returns the default rate limit for both API requests and Events: 50 QPS with a burst of 100, or 5 and 10
-// before v1.27 (pkg/kubelet/apis/config/v1beta1/defaults.go, v1.36 and v1.26).
-func defaultClientRateLimit(minor int) clientRateLimit {
-	if minor < 27 {
-		return clientRateLimit{5, 10}
-	}
-	return clientRateLimit{50, 100}
-}
-
 // applyConfig applies the values from a configuration file. A nil qps or a zero burst means unset.
 func (l *clientRateLimit) applyConfig(qps *int32, burst int32) {
 	if qps != nil {

@@ -74,7 +74,7 @@ func (n *nodeStatusUpdater) init(kl *Kubelet) {
 	}
 	id := n.systemInfo.MachineID
 	n.systemInfo.SystemUUID = id[:8] + "-" + id[8:12] + "-" + id[12:16] + "-" + id[16:20] + "-" + id[20:]
-	if kl.options.Release.Minor < 33 { // kubeProxyVersion was removed in v1.33 (pkg/kubelet/nodestatus/setters.go)
+	if kl.options.Release.ReportsKubeProxyVersion {
 		n.systemInfo.KubeProxyVersion = n.systemInfo.KubeletVersion
 	}
 	n.addresses = [2]corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: kl.hostIP()},
@@ -129,7 +129,7 @@ func (n *nodeStatusUpdater) watch(nodes *controlplane.Informer[*corev1.Node]) {
 	nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 		OnAdd: func(node *corev1.Node) {
 			n.cachedNode = node
-			if !n.nodeSeen && n.kubelet.options.Release.Minor >= 33 {
+			if !n.nodeSeen && n.kubelet.options.Release.MirrorPodsOnRegistration {
 				n.nodeSeen = true
 				due := tickAtOrAfter(n.kubelet.syncLoopStartTime, n.kubelet.kernel.Now(), fastStatusPollInterval)
 				n.kubelet.scope.At(due, "static pods", func() { n.kubelet.scope.Go("static pods", n.kubelet.createMirrorPods) })
@@ -418,7 +418,7 @@ func (n *nodeStatusUpdater) initialNode() *corev1.Node {
 			corev1.ObjectTTLAnnotationKey: "0"}},
 		// Here the pod CIDR comes from the machine. In a real cluster that allocates node CIDRs, a controller writes it.
 		Spec: corev1.NodeSpec{PodCIDR: n.kubelet.runtime.PodCIDR(), Taints: append([]corev1.Taint(nil), n.kubelet.config.taints...)}}
-	if n.kubelet.options.Release.Minor >= 16 {
+	if n.kubelet.options.Release.NodePodCIDRs {
 		node.Spec.PodCIDRs = []string{node.Spec.PodCIDR}
 	}
 	// The first status is computed before the kubelet has created its CSINode.

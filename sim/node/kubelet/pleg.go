@@ -197,8 +197,7 @@ func (kl *Kubelet) removeTerminatedWorker(w *podWorker, orphan bool) bool {
 // killOrphanedPods kills the containers of pods that have no worker, with a one-second grace period. That includes running
 // pods that a restarted kubelet has rejected, except in v1.22 to v1.26, where their containers keep running.
 func (kl *Kubelet) killOrphanedPods() {
-	minor := kl.options.Release.Minor
-	keepsRejected := 22 <= minor && minor <= 26
+	keepsRejected := kl.options.Release.RejectedPodsKeepRunning
 	pods, err := kl.runtime.Pods()
 	if err != nil {
 		kl.scope.After(housekeepingPeriod, "housekeeping", kl.scheduleHousekeeping)

@@ -232,10 +232,7 @@ func (kl *Kubelet) mirrorPodChanged(mirror *corev1.Pod, gone bool) {
 // rejectPod marks a pod that failed admission as Failed (rejectPod).
 func (kl *Kubelet) rejectPod(pod *corev1.Pod, rejected *admissionRejection) {
 	kl.recordPodEvent(pod, corev1.EventTypeWarning, rejected.reason, rejected.message, sim.Event{Level: traceLevelFor(pod)})
-	message := "Pod was rejected: " + rejected.message
-	if kl.options.Release.Minor < 26 {
-		message = "Pod " + rejected.message
-	}
+	message := kl.options.Release.RejectedPodPrefix + rejected.message
 	status := corev1.PodStatus{Phase: corev1.PodFailed, Reason: rejected.reason, QOSClass: pod.Status.QOSClass,
 		Message: message, ObservedGeneration: pod.Generation}
 	kl.statusManager.set(pod, &status)

@@ -32,7 +32,7 @@ func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containe
 	if s.QOSClass == "" {
 		s.QOSClass = qosOf(pod)
 	}
-	if !isStaticPod(pod) && kl.options.Release.Minor >= 34 { // PodObservedGenerationTracking is beta since v1.34
+	if !isStaticPod(pod) && kl.options.Release.PodObservedGeneration {
 		s.ObservedGeneration = pod.Generation
 	}
 	c := podStatusBuilder{kubelet: kl, worker: w, pod: pod, runtimeStatus: &status, oldStatus: old, terminal: terminal}
@@ -77,13 +77,13 @@ type podStatusBuilder struct {
 // the kubelet terminated gets its phase from its exit codes, and is Succeeded if they are 0.
 func (c *podStatusBuilder) preserveTerminalPhase(s *corev1.PodStatus) {
 	switch {
-	case isTerminalPhase(s.Phase) && (c.kubelet.options.Release.Minor >= 27 || !isTerminalPhase(c.oldStatus.Phase)):
+	case isTerminalPhase(s.Phase) && (c.kubelet.options.Release.ExitCodesDecidePhase || !isTerminalPhase(c.oldStatus.Phase)):
 	case isTerminalPhase(c.oldStatus.Phase):
 		s.Phase = c.oldStatus.Phase
 	case isTerminalPhase(c.pod.Status.Phase):
 		s.Phase = c.pod.Status.Phase
 	}
-	if s.Phase == c.oldStatus.Phase && (c.kubelet.options.Release.Minor >= 22 || isTerminalPhase(s.Phase)) {
+	if s.Phase == c.oldStatus.Phase && (c.kubelet.options.Release.KeepsStatusReason || isTerminalPhase(s.Phase)) {
 		s.Reason, s.Message = c.oldStatus.Reason, c.oldStatus.Message
 		if s.Reason == "" {
 			s.Reason = c.pod.Status.Reason
@@ -182,8 +182,8 @@ func (c *podStatusBuilder) fillContainerStatus(s *corev1.ContainerStatus, spec *
 // setRuntimeDetails sets the container's user and volume mounts (from v1.31) and its resources (from v1.33). These are
 // the releases that enable the feature gates by default.
 func (c *podStatusBuilder) setRuntimeDetails(s *corev1.ContainerStatus, spec *corev1.Container, old *corev1.ContainerStatus) {
-	minor := c.kubelet.options.Release.Minor
-	if minor < 31 {
+	release := c.kubelet.options.Release
+	if !release.ContainerStatusMounts {
 		return
 	}
 	if old != nil && old.ContainerID == s.ContainerID && old.User != nil {
@@ -191,7 +191,7 @@ func (c *podStatusBuilder) setRuntimeDetails(s *corev1.ContainerStatus, spec *co
 		s.Resources, s.AllocatedResources = old.Resources, old.AllocatedResources
 		return
 	}
-	if fields.IsEnabled[corev1.ContainerStatus]("user", minor) {
+	if fields.IsEnabled[corev1.ContainerStatus]("user", release.Minor) {
 		s.User = &corev1.ContainerUser{Linux: &corev1.LinuxContainerUser{SupplementalGroups: []int64{0}}}
 	}
 	for _, m := range spec.VolumeMounts {
@@ -202,7 +202,7 @@ func (c *podStatusBuilder) setRuntimeDetails(s *corev1.ContainerStatus, spec *co
 		}
 		s.VolumeMounts = append(s.VolumeMounts, mount)
 	}
-	if minor >= 33 && len(spec.Resources.Requests)+len(spec.Resources.Limits) > 0 {
+	if release.ContainerStatusResources && len(spec.Resources.Requests)+len(spec.Resources.Limits) > 0 {
 		s.AllocatedResources = spec.Resources.Requests
 		s.Resources = &corev1.ResourceRequirements{Requests: spec.Resources.Requests, Limits: spec.Resources.Limits}
 	}
@@ -455,7 +455,7 @@ func (c *podStatusBuilder) wasInitialized(s *corev1.PodStatus) bool {
 			return true
 		}
 	}
-	return c.kubelet.options.Release.Minor >= 36 && slices.ContainsFunc(c.oldStatus.Conditions, func(c corev1.PodCondition) bool {
+	return c.kubelet.options.Release.PodsStayInitialized && slices.ContainsFunc(c.oldStatus.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodInitialized && c.Status == corev1.ConditionTrue
 	})
 }

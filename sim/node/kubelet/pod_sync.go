@@ -92,7 +92,7 @@ func (kl *Kubelet) syncTerminatingRuntimePod(p *sim.Proc, orphan *containerd.Pod
 	if err != nil {
 		return err
 	}
-	if len(status.Sandboxes) > 0 && kl.options.Release.Minor < 22 {
+	if len(status.Sandboxes) > 0 && kl.options.Release.OrphansKeepGracePeriod {
 		if own := status.Sandboxes[0].GracePeriod; own != nil {
 			grace = *own
 		}

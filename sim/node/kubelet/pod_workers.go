@@ -168,8 +168,8 @@ func (ws *podWorkers) update(o updatePodOptions) {
 // deletionCancelsSync reports whether deleting the pod cancels the worker's current sync. Releases before v1.22 did not
 // cancel it, but confirmed the deletion of a pod without containers without waiting for the worker.
 func (w *podWorker) deletionCancelsSync() bool {
-	if minor := w.kubelet.options.Release.Minor; minor >= 22 {
-		return minor >= 26
+	if release := w.kubelet.options.Release; release.PodWorkersTerminatePods {
+		return release.DeletionCancelsSync
 	}
 	status, err := w.kubelet.runtime.PodStatus(w.uid)
 	return err == nil && len(status.Containers) == 0

@@ -213,7 +213,7 @@ func hasReadinessProbe(pod *corev1.Pod, name string) bool {
 // keepReadyAfterRestart preserves the readiness that the API server shows for a container that predates this kubelet, until the
 // container has been probed (setReadyStateOnKubeletRestart, from v1.35).
 func (m *proberManager) keepReadyAfterRestart(pod *corev1.Pod, s *corev1.ContainerStatus, known, probed bool) {
-	if m.kubelet.options.Release.Minor < 35 || !m.startedBeforeKubelet(s) {
+	if !m.kubelet.options.Release.KeepsProbeResultsOnRestart || !m.startedBeforeKubelet(s) {
 		return
 	}
 	if !known {
@@ -245,7 +245,7 @@ func (m *proberManager) containerStarted(pod *corev1.Pod, s *corev1.ContainerSta
 	if result, ok := m.results[probeStartup][s.ContainerID]; ok {
 		return result == probeSuccess
 	}
-	if m.kubelet.options.Release.Minor >= 35 && s.Started != nil && *s.Started {
+	if m.kubelet.options.Release.KeepsProbeResultsOnRestart && s.Started != nil && *s.Started {
 		return true
 	}
 	return m.worker(pod.UID, s.Name, probeStartup) == nil
@@ -374,7 +374,7 @@ func (w *probeWorker) switchToNewContainer(s *corev1.ContainerStatus) (withdrawn
 		delete(m.results[w.kind], w.containerID)
 	}
 	w.containerID, w.onHold = s.ContainerID, false
-	if m.kubelet.options.Release.Minor >= 35 && m.startedBeforeKubelet(s) {
+	if m.kubelet.options.Release.KeepsProbeResultsOnRestart && m.startedBeforeKubelet(s) {
 		if w.isInitContainer && w.kind == probeStartup && s.Started != nil && *s.Started {
 			m.results[w.kind][w.containerID] = probeSuccess // the containers after a sidecar depend on this result
 		}

@@ -43,7 +43,7 @@ func (kl *Kubelet) Shutdown(done func()) {
 // like the upstream method of the same name.
 func (s *nodeShutdown) killPods(p *sim.Proc, critical bool, gracePeriod time.Duration) {
 	reason, message := "Terminated", "Pod was terminated in response to imminent node shutdown."
-	if s.kubelet.options.Release.Minor < 22 {
+	if s.kubelet.options.Release.LegacyShutdownReason {
 		reason, message = "Shutdown", "Node is shutting, evicting pods"
 	}
 	var waiting []*podWorker

@@ -193,7 +193,7 @@ func (f *fileSource) parse(file string) (*corev1.Pod, error) {
 	if wrong, _ := validation.Create(pod, f.kubelet.options.Release.Minor); len(wrong) > 0 {
 		return nil, fmt.Errorf("invalid pod: %v", wrong)
 	}
-	if needs := referencedAPIObjects(pod); needs != "" && f.kubelet.options.Release.Minor >= 34 {
+	if needs := referencedAPIObjects(pod); needs != "" && f.kubelet.options.Release.StaticPodsRefuseReferences {
 		return nil, errors.New("static pods may not reference " + needs)
 	}
 	return pod, nil

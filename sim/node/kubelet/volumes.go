@@ -110,15 +110,11 @@ func (kl *Kubelet) containerMounts(pod *corev1.Pod, spec *corev1.Container) (mou
 	return mounts
 }
 
-// sizedMemoryVolumesFirstMinor is the first release with the feature gate SizeMemoryBackedVolumes on by default. Earlier
-// ones let a pod exceed the sizeLimit and then evict it.
-const sizedMemoryVolumesFirstMinor = 22
-
 // sizeMemoryVolume gives an emptyDir with medium Memory the size of its sizeLimit (calculateEmptyDirMemorySize in
 // pkg/volume/emptydir, v1.36). v is nil for other volumes.
 func (kl *Kubelet) sizeMemoryVolume(v *corev1.EmptyDirVolumeSource, dir string) {
 	if v != nil && v.Medium == corev1.StorageMediumMemory && v.SizeLimit != nil && v.SizeLimit.Sign() > 0 &&
-		kl.options.Release.Minor >= sizedMemoryVolumesFirstMinor {
+		kl.options.Release.SizedMemoryVolumes {
 		kl.machine.SetTmpfsSize(dir, min(v.SizeLimit.Value(), kl.machine.MemoryCapacity()))
 	}
 }

@@ -23,7 +23,7 @@ import (
 
 // alphaPhase implements kubeadm alpha phase, the predecessor of init phase up to v1.12.
 func (r *invocation) alphaPhase() error {
-	if len(r.operands) == 0 || r.operands[0] != "addon" || r.version.Minor > 12 {
+	if len(r.operands) == 0 || r.operands[0] != "addon" || r.version.Kubeadm.InitPhases {
 		return errors.New("ksim models only  kubeadm alpha phase addon  up to v1.12; later it is  kubeadm init phase addon")
 	}
 	return r.runSinglePhase()
@@ -83,15 +83,15 @@ func (u *upgrade) upgradeAddons(names ...string) error {
 	for i, name := range names {
 		_, err := u.getObject(api.ConfigMaps, metav1.NamespaceSystem, name)
 		missing := api.IsNotFound(err)
-		if missing && u.version.Minor > firstMinorWithUpgradePhases {
+		if missing && u.version.Kubeadm.SkipsDisabledAddons {
 			u.Printf("[upgrade/addon] Skipping the addon/%s phase. The addon is disabled.\n", name)
 			continue
 		}
-		if u.version.AddonsAfterControlPlane && (i == 0 || u.version.Minor >= firstMinorWithUpgradePhases) {
+		if u.version.Kubeadm.AddonsAfterControlPlane && (i == 0 || u.version.Kubeadm.UpgradePhases) {
 			switch others, err := u.unupgradedControlPlanes(); {
 			case err != nil:
 				return fmt.Errorf("failed to determine whether all the control plane instances have been upgraded: %w", err)
-			case len(others) > 0 && u.version.Minor >= firstMinorWithUpgradePhases:
+			case len(others) > 0 && u.version.Kubeadm.UpgradePhases:
 				u.Printf("[upgrade/addon] Skipping upgrade of addons because control plane instances %v have not been upgraded\n",
 					others)
 				continue
@@ -118,7 +118,7 @@ func (u *upgrade) reportMissingAddon(name string) {
 	const then = "deployed for this cluster. Note that once 'kubeadm upgrade apply' supports phases you will have to " +
 		"skip the %s upgrade manually"
 	switch {
-	case u.version.Minor < 19 || u.version.Minor == firstMinorWithUpgradePhases:
+	case u.version.Kubeadm.InstallsMissingAddons:
 		u.Failf(0, "ksim: kubeadm %s would install %s now; here a cluster without add-ons stays without them until "+
 			"somebody installs them", u.version.MinorVersion(), name)
 	case name == "kube-proxy":
@@ -126,7 +126,7 @@ func (u *upgrade) reportMissingAddon(name string) {
 			"Assuming that kube-proxy was not "+then, "kube-proxy")
 	default:
 		names := `"coredns"`
-		if u.version.Minor < 21 {
+		if u.version.Kubeadm.WarningNamesKubeDNS {
 			names += `/"kube-dns"`
 		}
 		u.warn("postupgrade.go/dns", "the ConfigMaps %s in the namespace \"kube-system\" were not found. "+

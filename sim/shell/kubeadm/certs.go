@@ -19,9 +19,6 @@ import (
 // Models kubeadm certs (cmd/kubeadm/app/cmd/certs.go, phases/certs/renewal, v1.13 to v1.36; up to v1.19 it is kubeadm
 // alpha certs): check-expiration, renew, certificate-key. Leaves out: generate-csr, -o json.
 
-// renewalManagerFirstMinor is the first release that also renews the certificates in kubeconfig files, and says what it has renewed.
-const renewalManagerFirstMinor = 15
-
 // renewableCert is a renewable certificate, stored either in its own file or embedded in a kubeconfig file.
 type renewableCert struct {
 	name, longName, signer string
@@ -36,10 +33,10 @@ func (r *invocation) renewableCerts(localEtcd bool) []renewableCert {
 	list := []renewableCert{{"admin.conf", admin, "ca", nil},
 		{"controller-manager.conf", inside + "controller manager to use", "ca", nil},
 		{"scheduler.conf", inside + "scheduler manager to use", "ca", nil}}
-	if r.version.Minor < renewalManagerFirstMinor {
+	if !r.version.Kubeadm.RenewalManager {
 		list = nil
 	}
-	if r.version.Minor >= 29 {
+	if r.version.Kubeadm.SuperAdminKubeconfig {
 		list = append(list, renewableCert{"super-admin.conf", inside + "super-admin", "ca", nil})
 	}
 	for _, c := range pki.Certificates(localEtcd) {
@@ -78,28 +75,14 @@ func (r *invocation) hasExternalCA(file string) bool {
 	return disk.Exists(r.certDir+file+".crt") && !disk.Exists(r.certDir+file+".key")
 }
 
-// chooseCertDir applies --cert-dir, once the configuration has been read. It overrides the cluster's configuration in v1.29
-// (getInternalCfg); the first release in which it does is unverified.
+// chooseCertDir applies --cert-dir, once the configuration has been read.
 func (r *invocation) chooseCertDir() {
 	dir := strings.TrimSuffix(r.Env.PathOnMachine(r.stringFlag("cert-dir")), "/") + "/"
-	if dir != pki.Dir && (r.stringFlag("config") != "" || r.storedConfig != nil && r.version.Minor < 29) {
+	if dir != pki.Dir && (r.stringFlag("config") != "" || r.storedConfig != nil && !r.version.Kubeadm.CertDirOverridesConfig) {
 		r.process.ReportUnmodeled("kubeadm certs --cert-dir overrides the configuration",
 			"the real kubeadm may use the configuration's certificatesDir instead")
 	}
 	r.certDir = dir
-}
-
-// embeddedCAFirstMinor is the first release that replaces the CA in a kubeconfig file when it renews the client certificate
-// (kubernetes/kubernetes#88052).
-const embeddedCAFirstMinor = 18
-
-// needsCAKeyToReadKubeconfig reports whether this release loads ca.key whenever it reads a kubeconfig file's certificate.
-// kubernetes/kubernetes#106854 ended that; the patch releases are inferred from the date of its backports.
-func (r *invocation) needsCAKeyToReadKubeconfig() bool {
-	if fixedPatch, ok := map[int]int{20: 14, 21: 8, 22: 5, 23: 1}[r.version.Minor]; ok {
-		return r.version.Patch < fixedPatch
-	}
-	return r.version.Minor >= embeddedCAFirstMinor && r.version.Minor < 20
 }
 
 func yesOrNo(yes bool) string {
@@ -123,7 +106,7 @@ func (c *renewableCert) renew(r *invocation) error {
 	if err != nil {
 		return err
 	}
-	if r.version.Minor < embeddedCAFirstMinor && config.TLS != nil {
+	if !r.version.Kubeadm.RenewalReplacesCA && config.TLS != nil {
 		id.RootCAs = config.TLS.RootCAs
 	}
 	return r.Env.Machine.Disk().Write(path, controlplane.KubeconfigWithCertificates(config.Server, config.User, id))
@@ -131,7 +114,7 @@ func (c *renewableCert) renew(r *invocation) error {
 
 // runCertsCommand implements kubeadm certs, which older releases call kubeadm alpha certs.
 func (r *invocation) runCertsCommand() error {
-	if r.version.Minor < 20 && r.command == "certs" {
+	if !r.version.Kubeadm.CertsCommand && r.command == "certs" {
 		return errors.New("unknown command \"certs\" for \"kubeadm\"")
 	}
 	if len(r.operands) == 0 {
@@ -165,10 +148,10 @@ func (r *invocation) runCertsCommand() error {
 
 // runAlphaCertsCommand implements kubeadm alpha certs, the name of kubeadm certs up to v1.19.
 func (r *invocation) runAlphaCertsCommand() error {
-	if r.version.Minor < 13 || r.version.Minor > 19 {
+	if !r.version.Kubeadm.AlphaCertsCommand {
 		return errors.New("ksim has kubeadm alpha certs from v1.13 to v1.19; since then it is  kubeadm certs")
 	}
-	if r.version.Minor < renewalManagerFirstMinor && len(r.operands) > 0 && r.operands[0] != "renew" {
+	if !r.version.Kubeadm.RenewalManager && len(r.operands) > 0 && r.operands[0] != "renew" {
 		return fmt.Errorf("kubeadm %s has only  kubeadm alpha certs renew; the other commands came with v1.15", r.version.MinorVersion())
 	}
 	return r.runCertsCommand()
@@ -176,7 +159,7 @@ func (r *invocation) runAlphaCertsCommand() error {
 
 // logReadingConfig prints the message that the cluster's configuration is being read (util/config/cluster.go).
 func (r *invocation) logReadingConfig(tag string) {
-	if r.version.Minor >= 32 {
+	if r.version.Kubeadm.ReuploadConfigHint {
 		r.Printf("[%s] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \"kube-system\"...\n[%[1]s] "+
 			"Use 'kubeadm init phase upload-config kubeadm --config your-config-file' to re-upload it.\n", tag)
 		return
@@ -188,7 +171,7 @@ func (r *invocation) logReadingConfig(tag string) {
 // loadConfigOrDefaults reads the cluster's configuration and logs that it does so. If the API server is unreachable, it
 // falls back to the defaults (getInternalCfg).
 func (r *invocation) loadConfigOrDefaults(tag string) {
-	if r.version.Minor < 17 || r.stringFlag("config") != "" {
+	if !r.version.Kubeadm.CertsReadClusterConfig || r.stringFlag("config") != "" {
 		return
 	}
 	err := r.connect(adminConf)
@@ -209,21 +192,21 @@ func (r *invocation) hasLocalEtcd() bool {
 }
 
 func (r *invocation) checkCertExpiration() error {
-	if r.needsCAKeyToReadKubeconfig() && r.hasExternalCA("ca") && r.Env.Machine.Disk().Exists(adminConf) {
+	if r.version.Kubeadm.KubeconfigNeedsCAKey && r.hasExternalCA("ca") && r.Env.Machine.Disk().Exists(adminConf) {
 		_, err := pki.LoadCA(r.Env.Machine, r.certDir+"ca")
 		return err
 	}
 	now := r.Env.Machine.Clock().Now()
 	left := func(c hardware.Certificate) string {
 		until := c.NotAfter.Sub(now)
-		if r.version.Minor >= 31 {
+		if r.version.Kubeadm.PreciseResidualTime {
 			return duration.HumanDuration(until)
 		}
 		return duration.ShortHumanDuration(until)
 	}
 	const date = "Jan 02, 2006 15:04 MST"
 	w := tabwriter.NewWriter(r.Stdout, 10, 4, 3, ' ', 0)
-	authorities := r.version.Minor >= 17
+	authorities := r.version.Kubeadm.ExpirationListsCAs
 	if authorities {
 		fmt.Fprintln(w, "CERTIFICATE\tEXPIRES\tRESIDUAL TIME\tCERTIFICATE AUTHORITY\tEXTERNALLY MANAGED")
 	} else {
@@ -279,7 +262,7 @@ func (r *invocation) renewCertificate(name string) error {
 		list = managed
 	}
 	for _, c := range list {
-		if r.version.Minor < renewalManagerFirstMinor {
+		if !r.version.Kubeadm.RenewalManager {
 			if err := c.renew(r); err != nil {
 				return fmt.Errorf("failed to renew certificate %s: %w", c.name, err)
 			}
@@ -299,7 +282,7 @@ func (r *invocation) renewCertificate(name string) error {
 		}
 		r.Printf("%s renewed\n", c.longName)
 	}
-	if name == "all" && r.version.Minor >= 20 {
+	if name == "all" && r.version.Kubeadm.RenewalRestartHint {
 		r.Printf("\nDone renewing certificates. You must restart the kube-apiserver, kube-controller-manager, " +
 			"kube-scheduler and etcd, so that they can use the new certificates.\n")
 	}

@@ -198,7 +198,7 @@ func (r *invocation) configureUpgrade(command string) error {
 	if err != nil || file == nil {
 		return err
 	}
-	if file.Upgrade == nil && file.Cluster != nil && command == "apply" && r.version.Minor < 31 {
+	if file.Upgrade == nil && file.Cluster != nil && command == "apply" && r.version.Kubeadm.UpgradeTakesClusterConfig {
 		r.configOverride = file.Cluster
 		if len(r.operands) == 0 && r.configOverride.KubernetesVersion != "" {
 			r.operands = []string{r.configOverride.KubernetesVersion}
@@ -236,7 +236,7 @@ func (r *invocation) printDefaultConfig() error {
 	if len(r.operands) != 1 {
 		return errors.New("missing subcommand; \"kubeadm config print\" is not meant to be run on its own")
 	}
-	if strings.HasPrefix(config.APIVersionFor(r.version), "v1alpha") {
+	if strings.HasPrefix(r.version.Kubeadm.ConfigAPIVersion, "v1alpha") {
 		return errors.New("ksim models kubeadm's configuration from v1beta1 on, which kubeadm v1.13 brought")
 	}
 	switch r.operands[0] {

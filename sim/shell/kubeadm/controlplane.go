@@ -163,7 +163,7 @@ func (j *joinRun) joinEtcd() error {
 func (r *invocation) addEtcdMember(n *phases.Node) error {
 	learner, specified := n.ClusterConfig.FeatureGates["EtcdLearnerMode"]
 	if !specified {
-		learner = r.version.EtcdLearnerJoin
+		learner = r.version.Kubeadm.EtcdLearnerJoin
 	}
 	client, err := r.etcdClient()
 	if err != nil {
@@ -236,20 +236,20 @@ func (r *invocation) logControlPlaneMarking() {
 	tag := "mark-control-plane"
 	role := "control-plane"
 	labels := r.localNode().Labels()
-	if r.version.Minor < firstMinorWithInitPhases {
+	if !r.version.Kubeadm.InitPhases {
 		tag, role = "markmaster", "master"
 	}
 	var labelText string
-	switch {
-	case r.version.Minor < 20:
+	switch r.version.Kubeadm.RoleLabelsMessage {
+	case api.OneRoleLabel:
 		labelText = fmt.Sprintf(" \"%s=''\"", labels[0])
-	case r.version.Minor == 20:
+	case api.TwoRoleLabels:
 		labelText = "s \"node-role.kubernetes.io/master=''\" and \"node-role.kubernetes.io/control-plane='' (deprecated)\""
 	default:
 		labelText = fmt.Sprintf("s: %v", labels)
 	}
 	var taints []string
-	for _, key := range r.version.ControlPlaneTaints {
+	for _, key := range r.version.Kubeadm.ControlPlaneTaints {
 		taints = append(taints, key+":NoSchedule")
 	}
 	r.Printf("[%s] Marking the node %s as %s by adding the label%s\n[%[1]s] Marking the node %[2]s as %[3]s by adding "+
@@ -264,7 +264,7 @@ func (r *invocation) leaveEtcd() error {
 		return err
 	}
 	members, err := client.Members()
-	if err != nil || len(members) == 1 && r.version.Minor >= 19 {
+	if err != nil || len(members) == 1 && r.version.Kubeadm.ResetKeepsLastEtcdMember {
 		return err
 	}
 	own := phases.PeerURL(r.installedNode(nil, r.version).AdvertiseAddress())

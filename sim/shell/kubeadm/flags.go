@@ -120,8 +120,7 @@ func (r *invocation) checkFlags(command string) error {
 			return fmt.Errorf("unknown flag: --%s", f.Name)
 		}
 	}
-	// --kubelet-version was deprecated in v1.18 and removed in v1.20
-	if r.flags.Changed("kubelet-version") && r.version.Minor >= 20 {
+	if r.flags.Changed("kubelet-version") && !r.version.Kubeadm.KubeletVersionFlag {
 		r.advice = upgradeNodeAdvice()
 		return errors.New("unknown flag: --kubelet-version")
 	}

@@ -31,16 +31,15 @@ func (u *upgrade) checkHealth() error {
 		err = fmt.Errorf("couldn't list control-planes in cluster: %w", err)
 	}
 	var checks []checkResult
-	if u.version.Minor >= 25 {
-		// Up to v1.29 the result of deleting the Job overwrote the result of the check.
+	if u.version.Kubeadm.HealthCheckJob {
 		err := u.runHealthCheckJob(nodes)
-		if u.version.Minor >= 30 {
+		if u.version.Kubeadm.HealthCheckJobCounts {
 			checks = append(checks, checkResult{"CreateJob", err})
 		}
 	}
 	var notReady []string
 	for _, n := range nodes {
-		if slices.ContainsFunc(u.version.ControlPlaneLabels, func(key string) bool { _, ok := n.Labels[key]; return ok }) &&
+		if slices.ContainsFunc(u.version.Kubeadm.ControlPlaneLabels, func(key string) bool { _, ok := n.Labels[key]; return ok }) &&
 			!isNodeReady(n) {
 			notReady = append(notReady, n.Name)
 		}
@@ -60,7 +59,7 @@ func (u *upgrade) checkHealth() error {
 		manifests.err = fmt.Errorf("manifest files not found: %v", missing)
 	}
 	err = u.reportChecks(append(checks, manifests))
-	if err != nil && u.version.Minor < firstMinorWithUpgradePhases {
+	if err != nil && !u.version.Kubeadm.UpgradePhases {
 		return fmt.Errorf("[upgrade/health] FATAL: %w", err)
 	}
 	return err
@@ -77,20 +76,13 @@ const healthCheckJobPrefix = "upgrade-health-check"
 
 // runHealthCheckJob verifies that a Job can run to completion in the cluster.
 func (u *upgrade) runHealthCheckJob(nodes []*corev1.Node) error {
-	jobWithin := 15 * time.Second
-	if u.version.Minor >= 36 { // upstream raised the timeout in kubernetes/kubernetes#136273
-		jobWithin = time.Minute
-	}
-	// upstream added this skip in kubernetes/kubernetes#124570
-	skips := u.version.Minor > 30 || u.version.Minor == 30 && u.version.Patch > 0
-	if skips && !slices.ContainsFunc(nodes, func(n *corev1.Node) bool { return !n.Spec.Unschedulable }) {
+	jobWithin := u.version.Kubeadm.HealthCheckJobTimeout
+	schedulable := slices.ContainsFunc(nodes, func(n *corev1.Node) bool { return !n.Spec.Unschedulable })
+	if u.version.Kubeadm.HealthCheckJobNeedsNode && !schedulable {
 		u.Failf(0, "The preflight check \"CreateJob\" was skipped because there are no schedulable Nodes in the cluster.")
 		return nil
 	}
-	role := api.LabelControlPlane
-	if u.version.Minor <= 25 {
-		role = api.LabelMaster
-	}
+	role := u.version.Kubeadm.HealthCheckJobToleration
 	name := fmt.Sprintf("%s-%d", healthCheckJobPrefix, u.Env.Machine.Clock().Now().UnixMilli())
 	none := int32(0)
 	seconds := int32(jobWithin/time.Second) + 5

@@ -31,37 +31,33 @@ type initRun struct {
 
 // workflow returns the phases of kubeadm init in this release's order.
 func (i *initRun) workflow() *workflow {
-	minor := i.version.Minor
 	kubelet := []phase{{"kubelet-start", i.startKubelet}}
 	credentials := slices.Concat(i.certsPhases(), i.kubeconfigPhases())
 	components := i.controlPlanePhases()
 	etcd := []phase{{"etcd/local", i.etcdPhase}}
 	list := []phase{{"preflight", i.preflight}}
-	switch {
-	case minor < 19:
+	switch i.version.Kubeadm.KubeletStart {
+	case api.KubeletBeforeCerts:
 		list = slices.Concat(list, kubelet, credentials, components, etcd)
-	case minor < 28:
+	case api.KubeletAfterCerts:
 		list = slices.Concat(list, credentials, kubelet, components, etcd)
 	default:
 		list = slices.Concat(list, credentials, etcd, components, kubelet)
 	}
 	list = append(list, phase{"wait-control-plane", i.waitControlPlanePhase},
 		i.apiPhase("upload-config/kubeadm", i.uploadKubeadmConfigPhase), i.apiPhase("upload-config/kubelet", i.uploadKubeletConfigPhase))
-	if minor >= 14 {
+	if i.version.Kubeadm.UploadCertsPhase {
 		list = append(list, i.apiPhase("upload-certs", i.uploadCertsPhase))
 	}
 	list = append(list, i.apiPhase("mark-control-plane", i.markControlPlanePhase), i.apiPhase("bootstrap-token", i.bootstrapTokenPhase))
-	switch {
-	case minor >= 31:
-		list = append(list, phase{"kubelet-finalize/enable-client-cert-rotation", i.finalizeKubelet})
-	case minor >= 17:
-		list = append(list, phase{"kubelet-finalize/experimental-cert-rotation", i.finalizeKubelet})
+	if name := i.version.Kubeadm.CertRotationPhase; name != "" {
+		list = append(list, phase{"kubelet-finalize/" + name, i.finalizeKubelet})
 	}
 	for _, name := range addonNames {
 		list = append(list, i.apiPhase("addon/"+name, func() error { return i.installAddon(name) }))
 	}
 	list = append(list, phase{"show-join-command", i.showJoinCommandPhase})
-	return &workflow{command: "init", phases: list, namedSinceMinor: firstMinorWithInitPhases}
+	return &workflow{command: "init", phases: list, namesPhases: i.version.Kubeadm.InitPhases}
 }
 
 // apiPhase returns a phase that needs a client, and creates one first if no earlier phase has.
@@ -103,7 +99,7 @@ func (r *invocation) runInit() error {
 
 // initPhase implements kubeadm init phase.
 func (r *invocation) initPhase() error {
-	if r.version.Minor < firstMinorWithInitPhases {
+	if !r.version.Kubeadm.InitPhases {
 		return fmt.Errorf("kubeadm %s has no init phases yet: it is  kubeadm alpha phase", r.version.MinorVersion())
 	}
 	return r.runSinglePhase()
@@ -175,7 +171,7 @@ func (i *initRun) chooseRelease() error {
 	given := i.clusterConfig.KubernetesVersion
 	if given == "" || strings.HasPrefix(given, "stable") {
 		i.release = i.version
-		if i.version.Minor < api.NewestMinor && i.version.Minor >= 13 && !slices.Contains(i.operands, "addon") {
+		if i.version.Minor < api.NewestMinor && i.version.Kubeadm.LogsVersionFallback && !slices.Contains(i.operands, "addon") {
 			i.klog('I', "version.go", "remote version is much newer: %s; falling back to: stable-1.%d",
 				api.ReleaseOf(api.NewestMinor).Version(), i.version.Minor)
 		}
@@ -206,15 +202,15 @@ func (i *initRun) waitControlPlanePhase() error {
 	began := i.proc.Now()
 	elapsed := func() time.Duration { return i.proc.Now().Sub(began).Round(time.Microsecond) }
 	switch {
-	case i.version.Minor < 13:
+	case !i.version.Kubeadm.InitPhases:
 		i.Printf("[init] waiting for the kubelet to boot up the control plane as Static Pods from directory %q \n"+
 			"[init] this might take a minute or longer if the control plane images have to be pulled\n", dir)
-	case i.version.Minor < 30:
+	case !i.version.Kubeadm.WaitsForKubeletFirst:
 		i.Printf("[wait-control-plane] Waiting for the kubelet to boot up the control plane as static Pods from directory "+
 			"%q. This can take up to 4m0s\n", dir)
 	default:
 		at := ""
-		if i.version.Minor >= 31 {
+		if i.version.Kubeadm.KubeletCheckNamesURL {
 			at = " at http://127.0.0.1:10248/healthz"
 		}
 		i.Printf("[wait-control-plane] Waiting for the kubelet to boot up the control plane as static Pods from directory "+
@@ -259,12 +255,12 @@ func (i *initRun) waitForComponents(elapsed func() time.Duration) error {
 		return err == nil
 	}
 	switch {
-	case i.version.Minor >= 33:
+	case i.version.Kubeadm.WaitsForAllComponents:
 		i.Printf("[control-plane-check] Waiting for healthy control plane components. This can take up to 4m0s\n"+
 			"[control-plane-check] Checking kube-apiserver at %s/livez\n[control-plane-check] Checking "+
 			"kube-controller-manager at https://127.0.0.1:10257/healthz\n[control-plane-check] Checking kube-scheduler at "+
 			"https://127.0.0.1:10259/livez\n", i.firstNode().LocalAPIServerURL())
-	case i.version.Minor >= 30:
+	case i.version.Kubeadm.WaitsForKubeletFirst:
 		i.Printf("[api-check] Waiting for a healthy API server. This can take up to 4m0s\n")
 	}
 	checks := []struct {
@@ -272,7 +268,7 @@ func (i *initRun) waitForComponents(elapsed func() time.Duration) error {
 		done func() bool
 	}{{"kube-controller-manager", func() bool { return i.isPortInUse(10257) }},
 		{"kube-scheduler", func() bool { return i.isPortInUse(10259) }}, {apiServerComponentName, healthy}}
-	if i.version.Minor < 33 {
+	if !i.version.Kubeadm.WaitsForAllComponents {
 		checks = checks[2:]
 	}
 	for _, check := range checks {
@@ -280,9 +276,9 @@ func (i *initRun) waitForComponents(elapsed func() time.Duration) error {
 			return i.reportUnhealthy(check.name, elapsed())
 		}
 		switch {
-		case i.version.Minor >= 33:
+		case i.version.Kubeadm.WaitsForAllComponents:
 			i.Printf("[control-plane-check] %s is healthy after %v\n", check.name, elapsed())
-		case i.version.Minor >= 30:
+		case i.version.Kubeadm.WaitsForKubeletFirst:
 			i.Printf("[api-check] The API server is healthy after %v\n", elapsed())
 		default:
 			i.Printf("[apiclient] All control plane components are healthy after %d.%06d seconds\n", elapsed()/time.Second,
@@ -295,14 +291,14 @@ func (i *initRun) waitForComponents(elapsed func() time.Duration) error {
 // reportUnhealthy prints troubleshooting hints and returns the error for a component that did not start
 // (apiclient.PrintControlPlaneErrorHelpScreen).
 func (i *initRun) reportUnhealthy(component string, after time.Duration) error {
-	if i.version.Minor >= 33 {
+	if i.version.Kubeadm.WaitsForAllComponents {
 		i.Printf("[control-plane-check] %s is not healthy after %v\n", component, after)
 	}
 	i.Printf("\nA control plane component may have crashed or exited when started by the container runtime.\nTo " +
 		"troubleshoot, list all containers using your preferred container runtimes CLI.\nHere is one example how you may " +
 		"list all running Kubernetes containers by using crictl:\n\t- 'crictl ps -a | grep kube | grep -v pause'\n\tOnce " +
 		"you have found the failing container, you can inspect its logs with:\n\t- 'crictl logs CONTAINERID'\n\n")
-	if i.version.Minor < 30 {
+	if !i.version.Kubeadm.WaitsForKubeletFirst {
 		return errors.New("couldn't initialize a Kubernetes cluster")
 	}
 	return errors.New("failed while waiting for the control plane to start: timed out waiting for the condition")

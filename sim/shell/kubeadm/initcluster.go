@@ -73,10 +73,10 @@ func (r *invocation) getObjectWithRetries(res *api.Resource, namespace, name str
 // logStoringConfig prints the message that the configuration is being stored.
 func (r *invocation) logStoringConfig() {
 	tag, storing := "upload-config", "Storing"
-	if r.version.Minor < 14 {
+	if !r.version.Kubeadm.HyphenatedTags {
 		tag = "uploadconfig"
 	}
-	if r.version.Minor < 15 {
+	if !r.version.Kubeadm.CapitalizedMessages {
 		storing = "storing"
 	}
 	r.Printf("[%s] %s the configuration used in ConfigMap \"kubeadm-config\" in the \"kube-system\" Namespace\n", tag,
@@ -115,7 +115,7 @@ func (r *invocation) clusterConfiguration() (*config.ClusterConfiguration, error
 func (i *initRun) uploadCertsPhase() error {
 	if !i.boolFlag("upload-certs") && !i.boolFlag("experimental-upload-certs") {
 		flag := "upload-certs"
-		if i.version.Minor < 16 {
+		if i.version.Kubeadm.ExperimentalHAFlags {
 			flag = "experimental-upload-certs"
 		}
 		i.Printf("[upload-certs] Skipping phase. Please see --%s\n", flag)
@@ -213,7 +213,7 @@ func (r *invocation) downloadCerts(cluster *config.ClusterConfiguration, key str
 	if err != nil {
 		return fmt.Errorf("error downloading certs: %w", err)
 	}
-	if r.version.Minor >= 20 {
+	if r.version.Kubeadm.DownloadCertsNamesFolder {
 		r.Printf("[download-certs] Saving the certificates to the folder: \"/etc/kubernetes/pki\"\n")
 	}
 	for _, file := range phases.SharedCertFiles(cluster) {
@@ -239,21 +239,21 @@ func (r *invocation) downloadCerts(cluster *config.ClusterConfiguration, key str
 // bootstrapTokenPhase implements the bootstrap-token phase.
 func (i *initRun) bootstrapTokenPhase() error {
 	tag, first := "bootstrap-token", "Configured"
-	if i.version.Minor < 14 {
+	if !i.version.Kubeadm.HyphenatedTags {
 		tag = "bootstraptoken"
 	}
-	if i.version.Minor < 24 {
+	if !i.version.Kubeadm.CapitalizedRBACMessages {
 		first = "configured"
 	}
 	i.printMessageForRelease("[bootstraptoken] using token: %s", "[bootstrap-token] Using token: %s", i.token)
-	if i.version.Minor >= firstMinorWithInitPhases {
+	if i.version.Kubeadm.InitPhases {
 		i.Printf("[bootstrap-token] Configuring bootstrap tokens, cluster-info ConfigMap, RBAC Roles\n")
 	}
-	if i.version.Minor >= 18 {
+	if i.version.Kubeadm.ReportsGetNodesRule {
 		i.Printf("[%s] %s RBAC rules to allow Node Bootstrap tokens to get nodes\n", tag, first)
 	}
 	creating := "Creating"
-	if i.version.Minor < 15 {
+	if !i.version.Kubeadm.CapitalizedMessages {
 		creating = "creating"
 	}
 	i.Printf("[%s] %s RBAC rules to allow Node Bootstrap tokens to post CSRs in order for nodes to get long term "+

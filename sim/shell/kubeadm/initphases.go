@@ -13,10 +13,7 @@ import (
 
 type simulatedConn = hardware.Conn
 
-// firstMinorWithInitPhases is the first minor release in which kubeadm init consists of phases.
-const firstMinorWithInitPhases = phases.InitPhasesFirstMinor
-
-// printMessageForRelease prints the message old in releases before firstMinorWithInitPhases, and the message now in later ones.
+// printMessageForRelease prints the message old in releases without init phases, and the message now in later ones.
 func (r *invocation) printMessageForRelease(old, now string, args ...any) {
 	r.localNode().Print(old, now, args...)
 }
@@ -34,7 +31,7 @@ func (i *initRun) firstNode() *phases.Node {
 // headingPhase returns the parent of some subphases, which only says where they write.
 func (i *initRun) headingPhase(name, what, dir string) phase {
 	return phase{name, func() error {
-		if i.version.Minor >= firstMinorWithInitPhases {
+		if i.version.Kubeadm.InitPhases {
 			i.Printf("[%s] Using %s folder %q\n", name, what, i.outputDir(dir))
 		}
 		return nil
@@ -78,7 +75,7 @@ func (i *initRun) etcdPhase() error {
 		return nil
 	}
 	file := ""
-	if i.version.Minor < firstMinorWithInitPhases {
+	if !i.version.Kubeadm.InitPhases {
 		file = "/etcd.yaml"
 	}
 	i.printMessageForRelease("[etcd] Wrote Static Pod manifest for a local etcd instance to %q", "[etcd] Creating static Pod manifest for "+
@@ -111,7 +108,7 @@ func (i *initRun) startKubelet() error {
 	}
 	i.recordKubeletConfigured()
 	now := "[kubelet-start] Starting the kubelet"
-	if i.version.Minor < 17 {
+	if !i.version.Kubeadm.SaysStartingKubelet {
 		now = "[kubelet-start] Activating the kubelet service"
 	}
 	i.printMessageForRelease("[preflight] Activating the kubelet service", now)

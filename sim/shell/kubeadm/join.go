@@ -30,12 +30,6 @@ Run 'kubectl get nodes' on the control-plane to see this node join the cluster.
 
 `
 
-// The first minor releases in which kubeadm join and kubeadm reset consist of phases.
-const (
-	firstMinorWithJoinPhases  = 14
-	firstMinorWithResetPhases = 17
-)
-
 // joinRun is the state of one run of kubeadm join, or of one of its phases.
 type joinRun struct {
 	*invocation
@@ -202,21 +196,21 @@ func (j *joinRun) workflow() *workflow {
 	}
 	// A kubelet that uses its local API server cannot register until the local etcd member has joined
 	// (ControlPlaneKubeletLocalMode).
-	if j.version.KubeletUsesLocalAPIServer {
+	if j.version.Kubeadm.KubeletUsesLocalAPIServer {
 		list = append(list, controlPlane("etcd-join", j.joinEtcd), anyNode("kubelet-wait-bootstrap", j.waitForNode))
 	}
 	list = append(list, controlPlane("control-plane-join/etcd", func() error {
-		if j.version.KubeletUsesLocalAPIServer && j.chosenPhase == "" {
+		if j.version.Kubeadm.KubeletUsesLocalAPIServer && j.chosenPhase == "" {
 			return nil
 		}
 		return j.joinEtcd()
 	}))
-	if j.version.Minor <= 29 {
+	if j.version.Kubeadm.JoinUpdateStatusPhase {
 		list = append(list, phase{"control-plane-join/update-status", skipPhase})
 	}
 	list = append(list, controlPlane("control-plane-join/mark-control-plane", j.markControlPlanePhase),
 		phase{"wait-control-plane", skipPhase})
-	return &workflow{command: "join", phases: list, namedSinceMinor: firstMinorWithJoinPhases}
+	return &workflow{command: "join", phases: list, namesPhases: j.version.Kubeadm.JoinPhases}
 }
 
 // discover finds the cluster and reads its configuration, unless an earlier phase has done so.
@@ -294,7 +288,7 @@ func (j *joinRun) preflight() error {
 func (j *joinRun) startKubelet() error {
 	// an error means that there is no such Node, or shows up again when the kubelet is awaited
 	existing, _ := j.getObject(api.Nodes, "", j.nodeName)
-	if node, ok := existing.(*corev1.Node); ok && isNodeReady(node) && j.version.Minor >= 18 {
+	if node, ok := existing.(*corev1.Node); ok && isNodeReady(node) && j.version.Kubeadm.JoinRefusesReadyNode {
 		return fmt.Errorf("a Node with name %q and status \"Ready\" already exists in the cluster. You must delete the existing Node "+
 			"or change the name of this new joining Node", j.nodeName)
 	}
@@ -307,7 +301,8 @@ func (j *joinRun) startKubelet() error {
 	}
 	j.Printf("[kubelet-start] Writing kubelet configuration to file %q\n[kubelet-start] Starting the "+
 		"kubelet\n", kubeletConfigFile)
-	if err := admin.ClusterOf(j.Env).Systemd(j.nodeName).Restart("kubelet", nil); err != nil || j.version.KubeletUsesLocalAPIServer {
+	if err := admin.ClusterOf(j.Env).Systemd(j.nodeName).Restart("kubelet", nil); err != nil ||
+		j.version.Kubeadm.KubeletUsesLocalAPIServer {
 		return err
 	}
 	return j.waitForNode()

@@ -71,19 +71,19 @@ func (i *initRun) showJoinCommandPhase() error {
 		key = "<value withheld>"
 	}
 	server, pin := strings.TrimPrefix(admin.Server, "https://"), caHash(admin.CA())
-	if i.version.Minor < 14 {
+	if i.version.Kubeadm.SuccessSaysMaster {
 		i.Printf(initSuccessMessage+podNetworkMessage, "master")
 		i.Printf("You can now join any number of machines by running the following on each node\nas root:\n\n  kubeadm join "+
 			"%s --token %s --discovery-token-ca-cert-hash %s\n\n", server, token, pin)
 		return nil
 	}
 	i.Printf(initSuccessMessage, "control-plane")
-	if i.version.Minor >= 20 {
+	if i.version.Kubeadm.RootKubeconfigHint {
 		i.Printf(rootUserKubeconfigHint)
 	}
 	i.Printf(podNetworkMessage)
 	experimental := ""
-	if i.version.Minor < 16 {
+	if i.version.Kubeadm.ExperimentalHAFlags {
 		experimental = "experimental-"
 	}
 	join := fmt.Sprintf("kubeadm join %s --token %s \\\n\t--discovery-token-ca-cert-hash %s ", server, token, pin)
@@ -92,7 +92,7 @@ func (i *initRun) showJoinCommandPhase() error {
 	case i.clusterConfig.ControlPlaneEndpoint == "":
 	case key != "":
 		text := joinWithCertKeyMessage
-		if i.version.Minor >= 34 {
+		if i.version.Kubeadm.JoinHintSaysNodes {
 			text = strings.Replace(text, "the control-plane node", "control-plane nodes", 1)
 		}
 		i.Printf(text, control+"--certificate-key "+key, experimental)

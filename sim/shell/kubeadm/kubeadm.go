@@ -148,10 +148,10 @@ func (r *invocation) reportError(err error) int {
 	if errors.As(err, &known) {
 		status = known.status
 	}
-	if r.version.Minor >= 34 {
+	if r.version.Kubeadm.UniformErrors {
 		status, prefix = exitCodeError, "error: "
 	}
-	if r.version.Minor >= 16 {
+	if r.version.Kubeadm.StackTraceHint {
 		hint = "\nTo see the stack trace of this error execute with --v=5 or higher"
 	}
 	return r.Failf(status, "%s%v%s", prefix, err, hint)

@@ -15,12 +15,9 @@ import (
 // Models kubeadm kubeconfig user (cmd/kubeadm/app/cmd/kubeconfig.go, v1.34; up to v1.21 it is kubeadm alpha kubeconfig
 // user). Leaves out: that v1.20 to v1.25 require --config.
 
-// firstMinorWithKubeconfigCommand is the first minor release in which kubeadm kubeconfig is not an alpha command.
-const firstMinorWithKubeconfigCommand = 22
-
 // printAlphaUserKubeconfig implements kubeadm alpha kubeconfig user.
 func (r *invocation) printAlphaUserKubeconfig() error {
-	if r.version.Minor > firstMinorWithKubeconfigCommand || len(r.operands) == 0 || r.operands[0] != "user" {
+	if !r.version.Kubeadm.AlphaKubeconfigCommand || len(r.operands) == 0 || r.operands[0] != "user" {
 		return errors.New(`unknown command "kubeconfig" for "kubeadm alpha"`)
 	}
 	r.operands = r.operands[1:]
@@ -32,7 +29,7 @@ func (r *invocation) printAlphaUserKubeconfig() error {
 func (r *invocation) printUserKubeconfig() error {
 	user := r.stringFlag("client-name")
 	switch {
-	case r.command == "kubeconfig user" && r.version.Minor < firstMinorWithKubeconfigCommand:
+	case r.command == "kubeconfig user" && !r.version.Kubeadm.KubeconfigCommand:
 		return errors.New(`unknown command "kubeconfig" for "kubeadm"`)
 	case len(r.operands) > 0:
 		return fmt.Errorf("unknown command %q for \"kubeadm kubeconfig user\"", r.operands[0])

@@ -29,7 +29,7 @@ func (r *invocation) upgradeNode() error {
 	if len(r.operands) > 0 && r.operands[0] == "config" {
 		return r.upgradeNodeConfig()
 	}
-	if len(r.operands) > 0 && r.operands[0] == "experimental-control-plane" && r.version.Minor <= 15 {
+	if len(r.operands) > 0 && r.operands[0] == "experimental-control-plane" && r.version.Kubeadm.UpgradeControlPlaneCommand {
 		return r.upgradeControlPlane()
 	}
 	u := &upgrade{invocation: r}
@@ -41,7 +41,7 @@ func (r *invocation) upgradeNode() error {
 	switch {
 	case len(r.operands) > 0:
 		return fmt.Errorf("unknown command %q for \"kubeadm upgrade node\"", r.operands[0])
-	case r.version.Minor < 15:
+	case !r.version.Kubeadm.UpgradeNodeCommand:
 		r.advice = program.Advice{
 			Reason:  "before v1.15 a worker is upgraded with a subcommand",
 			Command: "kubeadm upgrade node config --kubelet-version " + r.version.Version(),
@@ -59,7 +59,7 @@ func (r *invocation) upgradeNode() error {
 		return err
 	}
 	tag := "upgrade/config"
-	if r.version.Minor >= firstMinorWithUpgradePhases {
+	if r.version.Kubeadm.UpgradePhases {
 		tag = "upgrade"
 	}
 	r.Printf("[%s] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \"kube-system\"...\n", tag)
@@ -73,18 +73,18 @@ func (r *invocation) upgradeNode() error {
 
 // nodeWorkflow returns the phases of kubeadm upgrade node on a control plane node or a worker.
 func (u *upgrade) nodeWorkflow(control bool) *workflow {
-	old := u.version.Minor < firstMinorWithUpgradePhases
+	old := !u.version.Kubeadm.UpgradePhases
 	preflightTag, controlPlaneTag := "upgrade/preflight", "upgrade/control-plane"
 	if old {
 		preflightTag, controlPlaneTag = "preflight", "upgrade"
 	}
 	list := []phase{{"preflight", func() error {
-		if u.version.Minor >= 19 { // upgrade node has a preflight phase since v1.19 (cmd/phases/upgrade/node/preflight.go)
+		if u.version.Kubeadm.UpgradeNodePreflight {
 			u.Printf("[%s] Running pre-flight checks\n", preflightTag)
 		}
 		if control {
 			u.pullImages()
-		} else if u.version.Minor >= 19 {
+		} else if u.version.Kubeadm.UpgradeNodePreflight {
 			u.Printf("[%s] Skipping prepull. Not a control plane node.\n", preflightTag)
 		}
 		return nil
@@ -116,7 +116,7 @@ func (u *upgrade) nodeWorkflow(control bool) *workflow {
 		}
 		list = append(list, phase{"post-upgrade", u.postUpgrade})
 	}
-	return &workflow{command: "upgrade node", phases: list, namedSinceMinor: 15}
+	return &workflow{command: "upgrade node", phases: list, namesPhases: u.version.Kubeadm.UpgradeNodeCommand}
 }
 
 // upgradeControlPlane upgrades the static pods of an additional control plane node (cmd/upgrade/node.go, up to v1.15).
@@ -138,15 +138,15 @@ func (u *upgrade) upgradeControlPlaneInstance() error {
 	if u.boolFlag("dry-run") {
 		return u.dryRunStaticPods()
 	}
-	if u.version.Minor < firstMinorWithUpgradePhases {
+	if !u.version.Kubeadm.UpgradePhases {
 		u.Printf("[upgrade] Upgrading your Static Pod-hosted control plane instance to version %q...\n", u.targetRelease.Version())
 	}
 	if err := u.upgradeStaticPods(); err != nil {
 		return fmt.Errorf("couldn't complete the static pod upgrade: %w", err)
-	} else if u.version.Minor >= firstMinorWithUpgradePhases {
+	} else if u.version.Kubeadm.UpgradePhases {
 		return nil
 	}
-	if u.version.AddonsAfterControlPlane {
+	if u.version.Kubeadm.AddonsAfterControlPlane {
 		if err := u.upgradeAddons(addonNames[:]...); err != nil {
 			return fmt.Errorf("failed to perform addons upgrade: %w", err)
 		}
@@ -176,7 +176,7 @@ func upgradeNodeAdvice() program.Advice {
 // upgradeNodeConfig implements kubeadm upgrade node config, which writes the configuration for a given kubelet version
 // (cmd/upgrade/node.go, v1.13).
 func (r *invocation) upgradeNodeConfig() error {
-	if !r.version.UpgradeNodeConfigCommand {
+	if !r.version.Kubeadm.UpgradeNodeConfigCommand {
 		if r.flags.Changed("kubelet-version") {
 			r.Failf(0, "Flag --kubelet-version has been deprecated, This flag is deprecated and will be removed in a "+
 				"future version.")
@@ -239,7 +239,7 @@ func (u *upgrade) writeKubeletConfig() error {
 			strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n\t"))
 		return nil
 	}
-	if u.version.Minor >= 26 {
+	if u.version.Kubeadm.BacksUpKubeletConfig {
 		stamp := u.Env.Machine.Clock().Now().UTC().Format("2006-01-02-15-04-05")
 		u.Printf("[upgrade] Backing up kubelet config file to "+
 			"/etc/kubernetes/tmp/kubeadm-kubelet-config-%s/config.yaml\n", stamp)
@@ -249,7 +249,7 @@ func (u *upgrade) writeKubeletConfig() error {
 			}
 		}
 	}
-	if u.version.Minor >= 34 && u.version.Minor <= 36 {
+	if u.version.Kubeadm.MovesCRIEndpoint {
 		// kubeadm moves the endpoint to instance-config.yaml (WriteKubeletConfigFiles in phases/upgrade/postupgrade.go, v1.34).
 		// ksim has no such file, so it removes only the kubelet's default.
 		if err := u.removeKubeletFlags(func(name, value string) bool {
@@ -263,7 +263,7 @@ func (u *upgrade) writeKubeletConfig() error {
 	}
 	u.recordKubeletConfigured()
 	u.Printf("[kubelet-start] Writing kubelet configuration to file %q\n", kubeletConfigFile)
-	if u.version.Minor >= firstMinorWithUpgradePhases {
+	if u.version.Kubeadm.UpgradePhases {
 		u.Printf("[upgrade/kubelet-config] The kubelet configuration for this node was successfully upgraded!\n")
 	}
 	return nil
@@ -272,7 +272,7 @@ func (u *upgrade) writeKubeletConfig() error {
 // postUpgrade implements the post-upgrade phase. That of v1.35 removes a flag that its kubelet no longer knows; no release
 // updates the flag's value (cmd/phases/upgrade/postupgrade.go, v1.35 and v1.36). Leaves out: the backup of the file.
 func (u *upgrade) postUpgrade() error {
-	if u.version.Minor != 35 || u.boolFlag("dry-run") {
+	if !u.version.Kubeadm.RemovesPauseImageFlag || u.boolFlag("dry-run") {
 		return nil
 	}
 	return u.removeKubeletFlags(func(name, _ string) bool { return name == "--pod-infra-container-image" })
@@ -311,17 +311,17 @@ func (u *upgrade) migrateRoleLabels() error {
 	master, plane := api.LabelMaster, api.LabelControlPlane
 	selected := master
 	var change func(*corev1.Node)
-	switch minor := u.version.Minor; {
-	case minor < 20 || minor > 25:
+	switch u.version.Kubeadm.RoleMigration {
+	case api.NoRoleMigration:
 		return nil
-	case minor <= 23:
+	case api.AddControlPlaneLabel:
 		u.Printf("[upgrade/postupgrade] Applying label %s='' to Nodes with label %s='' (deprecated)\n", plane, master)
 		change = func(n *corev1.Node) { n.Labels[plane] = "" }
-		if minor == 21 {
+		if u.version.Kubeadm.AddsLoadBalancerLabel {
 			u.Printf("[upgrade/postupgrade] Applying label %s='' to control plane Nodes\n", corev1.LabelNodeExcludeBalancers)
 			change = func(n *corev1.Node) { n.Labels[plane], n.Labels[corev1.LabelNodeExcludeBalancers] = "", "" }
 		}
-	case minor == 24:
+	case api.AddControlPlaneTaint:
 		u.Printf("[upgrade/postupgrade] Removing the deprecated label %s='' from all control plane Nodes. After this step "+
 			"only the label %s='' will be present on control plane Nodes.\n", master, plane)
 		if err := u.patchNodes(master, func(n *corev1.Node) { delete(n.Labels, master) }); err != nil {

@@ -25,7 +25,7 @@ func (r *invocation) upgradePlan() error {
 	if r.stringFlag("config") != "" || !r.boolFlag("etcd-upgrade") {
 		r.process.ReportUnmodeled("kubeadm upgrade plan ignores --config and --etcd-upgrade", "the real plan takes them into account")
 	}
-	if r.version.Minor < firstMinorWithUpgradePhases {
+	if !r.version.Kubeadm.UpgradePhases {
 		r.Printf("[preflight] Running pre-flight checks.\n[upgrade] Making sure the cluster is healthy:\n")
 	} else {
 		r.Printf("[preflight] Running pre-flight checks.\n[upgrade/config] Reading configuration from the " +
@@ -34,10 +34,10 @@ func (r *invocation) upgradePlan() error {
 	if err := r.connect(adminConf); err != nil {
 		return err
 	}
-	if err := r.checkClusterSupported(r.configLogPrefix()); err != nil {
+	if err := r.checkClusterSupported(r.version.Kubeadm.UpgradeConfigTag); err != nil {
 		return err
 	}
-	if r.version.Minor >= firstMinorWithUpgradePhases {
+	if r.version.Kubeadm.UpgradePhases {
 		r.Printf("[upgrade] Running cluster health checks\n")
 	}
 	if err := u.checkHealth(); err != nil {
@@ -52,7 +52,7 @@ func (r *invocation) upgradePlan() error {
 		"version: %s\n", shown, r.version.Version(), u.targetRelease.Version())
 	if now.Version() == u.targetRelease.Version() {
 		r.Printf("\n")
-		if r.version.Minor < 19 { // later releases print this only with -v=1
+		if r.version.Kubeadm.PlanSaysUpToDate {
 			r.Printf("Awesome, you're up-to-date! Enjoy!\n")
 		}
 		return nil
@@ -64,7 +64,7 @@ func (r *invocation) upgradePlan() error {
 // API server. Since then it is the newest among all API servers, with a warning if they differ
 // (phases/upgrade/compute.go).
 func (u *upgrade) currentVersion() (now *api.Release, shown string, err error) {
-	if u.version.Minor < 30 {
+	if !u.version.Kubeadm.PlanChecksAllAPIServers {
 		if now, err = u.clusterVersion(); err != nil {
 			return nil, "", err
 		}
@@ -111,10 +111,6 @@ func (u *upgrade) currentVersion() (now *api.Release, shown string, err error) {
 	return now, strings.TrimPrefix(now.Version(), "v"), nil
 }
 
-// firstMinorPlanListsNodes is the first minor release whose upgrade plan lists each node. Earlier ones print one line per
-// version.
-const firstMinorPlanListsNodes = 31
-
 // printAvailableUpgrade prints each component's current and target version.
 func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
 	nodes, err := u.listNodes()
@@ -133,7 +129,7 @@ func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
 	if now.Minor == u.targetRelease.Minor {
 		what = fmt.Sprintf("version in the v1.%d series", now.Minor)
 	}
-	if u.version.Minor < firstMinorPlanListsNodes {
+	if !u.version.Kubeadm.PlanListsNodes {
 		u.printSummaryPlan(w, now, nodes, what, dns)
 	} else {
 		fmt.Fprintln(w, "COMPONENT\tNODE\tCURRENT\tTARGET")
@@ -165,7 +161,7 @@ func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
 	_ = w.Flush() // write errors on the shell's streams can be ignored
 	u.Printf("\nYou can now apply the upgrade by executing the following command:\n\n\tkubeadm upgrade apply "+
 		"%s\n\n%s\n\n", to, planSeparatorLine)
-	if u.version.Minor >= 19 {
+	if u.version.Kubeadm.PlanListsComponentConfigs {
 		u.printComponentConfigs(w)
 	}
 	return nil
@@ -192,10 +188,10 @@ func (u *upgrade) printSummaryPlan(w *tabwriter.Writer, now *api.Release, nodes 
 	to := u.targetRelease.Version()
 	header := "COMPONENT\tCURRENT\tTARGET"
 	names := []string{"kubelet", apiServerComponentName, "kube-controller-manager", "kube-scheduler", "kube-proxy", "CoreDNS", "etcd"}
-	if u.version.Minor < 21 {
+	if !u.version.Kubeadm.PlanSaysTarget {
 		header = "COMPONENT\tCURRENT\tAVAILABLE"
 	}
-	if u.version.Minor < 20 {
+	if !u.version.Kubeadm.PlanUsesProgramNames {
 		names = []string{"Kubelet", "API Server", "Controller Manager", "Scheduler", "Kube Proxy", "CoreDNS", "Etcd"}
 	}
 	count := map[string]int{}

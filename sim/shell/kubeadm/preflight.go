@@ -28,7 +28,7 @@ func (i *initRun) preflight() error {
 		return err
 	}
 	tag := "preflight"
-	if i.version.Minor < firstMinorWithInitPhases {
+	if !i.version.Kubeadm.InitPhases {
 		tag = "preflight/images"
 	}
 	if i.dryRun {
@@ -36,7 +36,7 @@ func (i *initRun) preflight() error {
 		return nil
 	}
 	preposition := ""
-	if i.version.Minor < 31 {
+	if i.version.Kubeadm.SaysInBeforehand {
 		preposition = "in "
 	}
 	i.Printf("[%s] Pulling images required for setting up a Kubernetes cluster\n[%[1]s] This might take a minute or two, "+
@@ -51,7 +51,7 @@ func (i *initRun) preflight() error {
 func (r *invocation) controlPlaneChecks(n *phases.Node) []checkResult {
 	disk := r.Env.Machine.Disk()
 	list := []checkResult{r.checkPort(int(n.APIServerPort())), r.checkPort(10259), r.checkPort(10257)}
-	if r.version.InsecureManagerPorts {
+	if r.version.Kubeadm.InsecureManagerPorts {
 		list[1], list[2] = r.checkPort(10251), r.checkPort(10252)
 	}
 	for _, component := range []string{apiServerComponentName, "kube-controller-manager", "kube-scheduler", "etcd"} {
@@ -92,9 +92,9 @@ func (r *invocation) checkSwap() checkResult {
 	c := checkResult{name: "Swap"}
 	switch {
 	case len(r.Env.Machine.Swaps()) == 0:
-	case r.version.Minor < 23:
+	case !r.version.Kubeadm.SwapOnlyWarns:
 		c.err = errors.New("running with swap on is not supported. Please disable swap")
-	case r.version.Minor < 30:
+	case !r.version.Kubeadm.SwapWarningNamesCgroupV2:
 		c.err = errors.New("swap is enabled; production deployments should disable swap unless testing the NodeSwap feature gate of " +
 			"the kubelet")
 	default:
@@ -136,7 +136,7 @@ func (r *invocation) reportChecks(checks []checkResult) error {
 		if c.err == nil {
 			continue
 		}
-		excused := c.name == "Swap" && r.version.Minor >= 23
+		excused := c.name == "Swap" && r.version.Kubeadm.SwapOnlyWarns
 		for _, name := range ignored {
 			excused = excused || strings.EqualFold(name, c.name) || strings.EqualFold(name, "all")
 		}
@@ -151,7 +151,7 @@ func (r *invocation) reportChecks(checks []checkResult) error {
 	}
 	message := fmt.Sprintf("[preflight] Some fatal errors occurred:\n%s[preflight] If you know what you are doing, you can "+
 		"make a check non-fatal with `--ignore-preflight-errors=...`", fatal.String())
-	if r.version.Minor >= 34 { // since v1.34, the failures are printed separately from the final error
+	if r.version.Kubeadm.UniformErrors {
 		r.Failf(0, "%s", message)
 		return &statusError{exitCodeError, errPreflight}
 	}

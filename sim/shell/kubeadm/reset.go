@@ -24,12 +24,12 @@ For information on how to perform this cleanup manually, please see:
 // reset implements kubeadm reset, which reverts init or join on this machine. It does not delete the Node object.
 func (r *invocation) reset() error {
 	var cluster *config.ClusterConfiguration
-	w := &workflow{command: "reset", namedSinceMinor: firstMinorWithResetPhases, phases: []phase{
+	w := &workflow{command: "reset", namesPhases: r.version.Kubeadm.ResetPhases, phases: []phase{
 		{"preflight", r.confirmReset},
 		{"remove-etcd-member", func() error { r.resetEtcd(cluster); return nil }},
 		{"cleanup-node", r.cleanUpNode},
 	}}
-	if r.version.Minor <= 21 {
+	if r.version.Kubeadm.ResetUpdateStatusPhase {
 		w.phases = append(w.phases, phase{"update-cluster-status", skipPhase})
 	}
 	single, err := r.takePhaseOperands(w)
@@ -54,7 +54,7 @@ func (r *invocation) reset() error {
 func (r *invocation) confirmReset() error {
 	if !r.boolFlag("force") && !r.boolFlag("dry-run") {
 		const warning = "[reset] WARNING: Changes made to this host by 'kubeadm init' or 'kubeadm join' will be reverted."
-		if r.version.Minor < 24 {
+		if !r.version.Kubeadm.ResetWarningUsesKlog {
 			r.Printf("%s\n", warning)
 		} else {
 			r.warn("preflight.go:56", warning)

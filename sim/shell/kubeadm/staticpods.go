@@ -34,7 +34,7 @@ var controlPlaneComponents = []string{apiServerComponentName, "kube-controller-m
 // manifests are restored.
 func (u *upgrade) upgradeStaticPods() error {
 	to := u.targetRelease.Version()
-	if u.version.Minor >= firstMinorWithUpgradePhases {
+	if u.version.Kubeadm.UpgradePhases {
 		u.Printf("[upgrade/control-plane] Upgrading your static Pod-hosted control plane to version %q (timeout: "+
 			"5m0s)...\n", to)
 	}
@@ -69,7 +69,7 @@ func (u *upgrade) upgradeStaticPods() error {
 	}
 	for _, pod := range pods {
 		if pod.Component == apiServerComponentName {
-			s.apiServerManifestChanges = u.version.Minor >= firstMinorRestartingEtcd && !s.isManifestUnchanged(pod)
+			s.apiServerManifestChanges = u.version.Kubeadm.UpgradeRestartsEtcd && !s.isManifestUnchanged(pod)
 		}
 	}
 	for _, pod := range pods {
@@ -87,15 +87,11 @@ func (u *upgrade) upgradeStaticPods() error {
 		return s.rollback("", err)
 	}
 	u.Env.Machine.Disk().Remove(s.newManifestDir) // the backup directories are kept
-	if u.version.Minor >= firstMinorWithUpgradePhases {
+	if u.version.Kubeadm.UpgradePhases {
 		u.Printf("[upgrade/control-plane] The control plane instance for this node was successfully upgraded!\n")
 	}
 	return nil
 }
-
-// firstMinorRestartingEtcd is the first minor release that restarts etcd even if its manifest is unchanged, because its
-// certificates are renewed along with the API server's.
-const firstMinorRestartingEtcd = 31
 
 // manifestUpgrader replaces the static pod manifests during an upgrade and can roll them back.
 type manifestUpgrader struct {
@@ -147,7 +143,7 @@ func (s *manifestUpgrader) upgradeComponent(pod *phases.StaticPod) error {
 	switch movingMessage := "[upgrade/staticpods] Moving new manifest to %q and backing up old manifest to %q\n"; {
 	case equal:
 		s.Printf("[upgrade/staticpods] Restarting the %s static pod and backing up its manifest to %q\n", name, old)
-	case s.version.Minor < firstMinorPlanListsNodes:
+	case !s.version.Kubeadm.SaysMovingManifest:
 		s.Printf("[upgrade/staticpods] Moved new manifest to %q and backed up old manifest to %q\n", path, old)
 	default:
 		s.Printf(movingMessage, path, old)
@@ -166,7 +162,7 @@ func (s *manifestUpgrader) upgradeComponent(pod *phases.StaticPod) error {
 		return s.rollback(name, err)
 	}
 	wait := "This can take up to 5m0s"
-	if s.version.Minor < firstMinorPlanListsNodes {
+	if !s.version.Kubeadm.SaysMovingManifest {
 		wait = "This might take a minute or longer depending on the component/version gap (timeout 5m0s)"
 	}
 	s.Printf("[upgrade/staticpods] Waiting for the kubelet to restart the component\n[upgrade/staticpods] %s\n", wait)
@@ -199,7 +195,7 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 		s.Printf("[upgrade/etcd] Non fatal issue encountered during upgrade: the desired etcd version %q is older than the "+
 			"currently installed %q. Skipping etcd upgrade\n", pod.ImageTag(), installed)
 		return nil
-	case order == 0 && s.version.Minor < firstMinorComparingEtcdManifests:
+	case order == 0 && !s.version.Kubeadm.UpgradeComparesEtcdManifest:
 		return nil
 	}
 	hashes, err := s.waitForMirrorPodHashes(etcdComponentName)
@@ -240,9 +236,6 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 
 const (
 	etcdComponentName = "etcd"
-	// firstMinorComparingEtcdManifests is the first minor release that upgrades etcd when its manifest changes but its version
-	// does not.
-	firstMinorComparingEtcdManifests = 20
 	// The number of etcd health checks after an upgrade and the delay between them (retries and retryInterval upstream).
 	etcdHealthRetries       = 10
 	etcdHealthRetryInterval = 15 * time.Second
@@ -295,7 +288,7 @@ func (s *manifestUpgrader) etcdRollbackError(err error) error {
 
 // renewCertificates renews the certificates of a component as part of its upgrade.
 func (s *manifestUpgrader) renewCertificates(component string) error {
-	if s.version.Minor < 15 || !s.boolFlag("certificate-renewal") {
+	if !s.version.Kubeadm.UpgradeRenewsCerts || !s.boolFlag("certificate-renewal") {
 		return nil
 	}
 	all := s.renewableCerts(true)
@@ -319,7 +312,7 @@ func (s *manifestUpgrader) renewCertificates(component string) error {
 // renewAdminCertificates renews the certificates in admin.conf and super-admin.conf, without a message, as at the end of
 // StaticPodControlPlane. Copies of these files keep their old certificates.
 func (s *manifestUpgrader) renewAdminCertificates() error {
-	if s.version.Minor < 15 || !s.boolFlag("certificate-renewal") {
+	if !s.version.Kubeadm.UpgradeRenewsCerts || !s.boolFlag("certificate-renewal") {
 		return nil
 	}
 	for _, c := range s.renewableCerts(true) {

@@ -71,7 +71,7 @@ func (r *invocation) isInstalledForAnEarlierCluster(path string) bool {
 // (UpdateOrCreateTokens in phases/bootstraptoken/node/token.go, v1.29 and v1.30). Leaves out: the exponential backoff.
 func (r *invocation) storeToken(secret *corev1.Secret) error {
 	timeout, interval := time.Minute, apiRetryInterval
-	if r.version.Minor < 30 {
+	if r.version.Kubeadm.TokenWritesBackOff {
 		timeout, interval = 75*time.Second, 15*time.Second
 	}
 	var err error
@@ -84,7 +84,7 @@ func (r *invocation) storeToken(secret *corev1.Secret) error {
 		return nil
 	case apierrors.IsAlreadyExists(err):
 		return fmt.Errorf("a token with id %q already exists", secret.Data["token-id"])
-	case r.version.Minor < 30:
+	case r.version.Kubeadm.TokenWritesBackOff:
 		return errors.New("timed out waiting for the condition")
 	}
 	return fmt.Errorf("failed to create or update bootstrap token with name %s: %w", secret.Name, err)

@@ -23,10 +23,6 @@ import (
 // v1.36; the wording changes with v1.32): checks, the version policy, upgrading etcd and then each static pod in turn,
 // and rollback. Leaves out: patches.
 
-// firstMinorWithUpgradePhases is the first minor release whose upgrade commands consist of phases, which also changed their
-// messages.
-const firstMinorWithUpgradePhases = 32
-
 // upgrade is an upgrade of this machine's control plane or node to a target release.
 type upgrade struct {
 	*invocation
@@ -36,7 +32,7 @@ type upgrade struct {
 func (r *invocation) upgradeApply() error {
 	u := &upgrade{invocation: r}
 	w := u.applyWorkflow()
-	if r.version.Minor >= firstMinorWithUpgradePhases {
+	if r.version.Kubeadm.UpgradePhases {
 		if _, err := r.takePhaseOperands(w); err != nil {
 			return err
 		}
@@ -60,7 +56,7 @@ func (r *invocation) upgradeApply() error {
 		return nil
 	}
 	target := u.targetRelease
-	if r.version.Minor < firstMinorWithUpgradePhases {
+	if !r.version.Kubeadm.UpgradePhases {
 		r.Printf("\n[upgrade/successful] SUCCESS! Your cluster was upgraded to %q. Enjoy!\n\n[upgrade/kubelet] Now that "+
 			"your "+
 			"control plane is upgraded, please proceed with upgrading your kubelets if you haven't already done so.\n",
@@ -81,7 +77,7 @@ func (u *upgrade) applyWorkflow() *workflow {
 				return nil
 			}
 			err := run()
-			if err != nil && u.version.Minor < firstMinorWithUpgradePhases {
+			if err != nil && !u.version.Kubeadm.UpgradePhases {
 				return fmt.Errorf("[upgrade/postupgrade] FATAL post-upgrade error: %w", err)
 			}
 			return err
@@ -91,7 +87,7 @@ func (u *upgrade) applyWorkflow() *workflow {
 		write("upload-config/kubeadm", u.uploadKubeadmConfig), write("upload-config/kubelet", u.carryOverKubeletConfig),
 		write("kubeconfig", u.logKubeconfigPhase), write("kubelet-config", u.writeKubeletConfig),
 		write("bootstrap-token", u.bootstrapTokenPhase)}
-	if u.version.Minor < firstMinorWithUpgradePhases {
+	if !u.version.Kubeadm.UpgradePhases {
 		list = append(list, write("addon", func() error { return u.upgradeAddons(addonNames[:]...) }))
 	} else {
 		for _, name := range addonNames {
@@ -99,7 +95,7 @@ func (u *upgrade) applyWorkflow() *workflow {
 		}
 	}
 	return &workflow{command: "upgrade apply", phases: append(list, phase{"post-upgrade", u.postUpgrade}),
-		namedSinceMinor: firstMinorWithUpgradePhases}
+		namesPhases: u.version.Kubeadm.UpgradePhases}
 }
 
 // chooseTarget determines the target release and reads the cluster's configuration. A single phase needs no version: it
@@ -122,7 +118,7 @@ func (u *upgrade) chooseTarget() (err error) {
 
 // applyControlPlane implements the control-plane phase of kubeadm upgrade apply.
 func (u *upgrade) applyControlPlane() error {
-	old := u.version.Minor < firstMinorWithUpgradePhases
+	old := !u.version.Kubeadm.UpgradePhases
 	if old {
 		u.Printf("[upgrade/apply] Upgrading your Static Pod-hosted control plane to version %q...\n", u.targetRelease.Version())
 	}
@@ -148,10 +144,10 @@ func parseFullVersion(text string) (*api.Release, error) {
 
 // readClusterConfig connects to the cluster and checks that this kubeadm supports its configuration.
 func (u *upgrade) readClusterConfig() error {
-	old := u.version.Minor < firstMinorWithUpgradePhases
+	old := !u.version.Kubeadm.UpgradePhases
 	tag := "upgrade"
 	if old {
-		tag = u.configLogPrefix()
+		tag = u.version.Kubeadm.UpgradeConfigTag
 		u.Printf("[preflight] Running pre-flight checks.\n")
 		u.Printf("[upgrade] Making sure the cluster is healthy:\n")
 	}
@@ -172,7 +168,7 @@ func (u *upgrade) readClusterConfig() error {
 // preflight performs the steps before the first change: checking health and version policy, asking for confirmation and
 // pulling images.
 func (u *upgrade) preflight() error {
-	old := u.version.Minor < firstMinorWithUpgradePhases
+	old := !u.version.Kubeadm.UpgradePhases
 	if !old {
 		u.Printf("[upgrade/preflight] Running preflight checks\n[upgrade] Running cluster health checks\n")
 	}
@@ -235,14 +231,6 @@ func (r *invocation) checkNodeRegistration() error {
 	return nil
 }
 
-// configLogPrefix returns the tag that prefixes configuration errors (enforceRequirements in cmd/upgrade/common.go).
-func (r *invocation) configLogPrefix() string {
-	if r.version.Minor < 30 {
-		return "upgrade/config"
-	}
-	return "upgrade/init config"
-}
-
 const viewConfigCommand = "kubectl -n kube-system get cm kubeadm-config -o yaml"
 
 // imagePullDuration is how long it takes to pull the control plane images. An estimate for about 150 MB over a fast connection;
@@ -254,11 +242,11 @@ func (u *upgrade) pullImages() {
 		u.Printf("[upgrade/preflight] Would pull the required images (like 'kubeadm config images pull')\n")
 		return
 	}
-	if u.version.Minor < 15 {
+	if u.version.Kubeadm.PrepullsByComponent {
 		u.Printf("[upgrade/prepull] Will prepull images for components %v\n", slices.Concat(controlPlaneComponents, []string{"etcd"}))
 	} else {
 		tag := "upgrade/preflight"
-		if u.version.Minor < firstMinorWithUpgradePhases {
+		if !u.version.Kubeadm.UpgradePhases {
 			tag = "upgrade/prepull"
 		}
 		u.Printf("[%s] Pulling images required for setting up a Kubernetes cluster\n[%s] This might take a minute or two, "+
@@ -266,7 +254,7 @@ func (u *upgrade) pullImages() {
 			"'kubeadm config images pull'\n", tag, tag, tag)
 	}
 	u.proc.Sleep(imagePullDuration)
-	if u.version.Minor < 15 {
+	if u.version.Kubeadm.PrepullsByComponent {
 		u.Printf("[upgrade/prepull] Successfully prepulled the images for all the control plane components\n")
 	}
 }
@@ -291,7 +279,7 @@ func (r *invocation) runConfigImages() error {
 	if len(r.operands) != 1 || r.operands[0] != "list" && r.operands[0] != "pull" {
 		return errors.New("missing subcommand; \"kubeadm config images\" is not meant to be run on its own")
 	}
-	registry = cmp.Or(registry, addons.DefaultImageRegistry(release))
+	registry = cmp.Or(registry, release.Kubeadm.ImageRegistry)
 	for _, image := range []string{registry + "/kube-apiserver:" + release.Version(),
 		registry + "/kube-controller-manager:" + release.Version(), registry + "/kube-scheduler:" + release.Version(),
 		registry + "/kube-proxy:" + release.Version(), addons.DNSImage(registry, release),
@@ -329,7 +317,7 @@ func (r *invocation) clusterVersion() (*api.Release, error) {
 // enforceVersionSkewPolicy checks the version skew policy, like EnforceVersionPolicies (phases/upgrade/policy.go).
 func (u *upgrade) enforceVersionSkewPolicy() error {
 	what := "[upgrade/preflight] You have chosen to upgrade"
-	if u.version.Minor < firstMinorWithUpgradePhases {
+	if !u.version.Kubeadm.UpgradePhases {
 		what = "[upgrade/version] You have chosen to change"
 	}
 	to := u.targetRelease.Version()
@@ -385,7 +373,7 @@ func (u *upgrade) enforceVersionSkewPolicy() error {
 // reportPolicyViolations returns an error for mandatory violations, and for skippable ones unless --force is set.
 func (u *upgrade) reportPolicyViolations(mandatory, skippable []string) error {
 	argument, prefix := "the version argument", ""
-	if u.version.Minor < firstMinorWithUpgradePhases {
+	if !u.version.Kubeadm.UpgradePhases {
 		argument, prefix = "the --version argument", "[upgrade/version] FATAL: "
 	}
 	list := func(errs []string) string { return "\t- " + strings.Join(errs, "\n\t- ") + "\n" }
@@ -414,7 +402,7 @@ func (u *upgrade) tooOldKubelets() []string {
 	for _, n := range nodes {
 		version := n.Status.NodeInfo.KubeletVersion
 		r, err := api.ParseRelease(version)
-		if err == nil && u.targetRelease.Minor > r.Minor+u.version.MaxPreflightKubeletSkew && !slices.Contains(old, version) {
+		if err == nil && u.targetRelease.Minor > r.Minor+u.version.Kubeadm.MaxPreflightKubeletSkew && !slices.Contains(old, version) {
 			old = append(old, version)
 		}
 	}
@@ -462,7 +450,7 @@ func (u *upgrade) carryOverKubeletConfig() error {
 
 // logKubeconfigPhase implements the kubeconfig phase of an upgrade.
 func (u *upgrade) logKubeconfigPhase() error {
-	if u.version.Minor >= firstMinorWithUpgradePhases {
+	if u.version.Kubeadm.UpgradePhases {
 		u.Printf("[upgrade/kubeconfig] The kubeconfig files for this node were successfully upgraded!\n")
 	}
 	return nil
@@ -470,7 +458,7 @@ func (u *upgrade) logKubeconfigPhase() error {
 
 // bootstrapTokenPhase implements the bootstrap-token phase of an upgrade, which restores kubeadm's RBAC rules.
 func (u *upgrade) bootstrapTokenPhase() (err error) {
-	if u.version.Minor >= firstMinorWithUpgradePhases {
+	if u.version.Kubeadm.UpgradePhases {
 		u.Printf("[upgrade/bootstrap-token] Configuring bootstrap token and cluster-info RBAC rules\n")
 	}
 	u.pollUntil(time.Minute, apiRetryInterval, func() bool {

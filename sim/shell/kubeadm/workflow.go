@@ -20,10 +20,9 @@ type phase struct {
 
 // workflow is the list of a command's phases, in order.
 type workflow struct {
-	command string // such as "upgrade node"
-	phases  []phase
-	// the first minor release whose errors name the phase that failed
-	namedSinceMinor int
+	command     string // such as "upgrade node"
+	phases      []phase
+	namesPhases bool // an error names the phase that failed
 }
 
 // covers reports whether name is the given phase or its parent.
@@ -84,7 +83,7 @@ func (r *invocation) runWorkflow(w *workflow) error {
 	for _, p := range selected {
 		switch err := p.run(); {
 		case err == nil:
-		case r.version.Minor < w.namedSinceMinor:
+		case !w.namesPhases:
 			return err
 		default:
 			return wrapPhaseError(p.name, err)

@@ -161,7 +161,7 @@ func (a *applier) applyOnServer(d *manifestDocument) error {
 	if err != nil {
 		return err
 	}
-	if obj.GetAnnotations()[lastAppliedAnnotation] != "" && a.clientMinor() >= 26 {
+	if obj.GetAnnotations()[lastAppliedAnnotation] != "" && a.clientRelease().Kubectl.ApplyMigratesFields {
 		if migrated, err := a.migrateToServerSide(d, obj); err != nil {
 			a.Failf(0, "Warning: server rejected managed fields migration to Server-Side Apply. This is non-fatal and "+
 				"will be retried next time you apply. Error: %v", err)

@@ -89,7 +89,7 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 		return err
 	}
 	content := toJSONMap(c.toManifest())
-	if k.clientMinor() < firstMinorOmittingNullTimestamps { // older releases also print the empty preferences
+	if k.clientRelease().Kubectl.PrintsEmptyPreferences {
 		content["preferences"] = map[string]any{}
 	}
 	return printer.PrintObj(&unstructured.Unstructured{Object: content}, k.Stdout)

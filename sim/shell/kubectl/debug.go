@@ -29,14 +29,14 @@ type debugger struct {
 }
 
 func runDebug(k *kubectl, args []string) error {
-	if k.clientMinor() < 20 {
+	if !k.clientRelease().Kubectl.DebugCommand {
 		return errors.New(`unknown command "debug" for "kubectl"`)
 	}
 	d := &debugger{kubectl: k, profile: k.stringFlag("profile")}
 	if dash := k.flags.ArgsLenAtDash(); dash >= 0 {
 		args, d.command = args[:dash], args[dash:]
 	}
-	if k.clientMinor() < 36 && !k.flags.Changed("profile") {
+	if k.clientRelease().Kubectl.DebugDefaultsToLegacy && !k.flags.Changed("profile") {
 		d.profile = "legacy"
 	}
 	d.images, _ = k.flags.GetStringToString("set-image") // cannot fail: the command defines this flag
@@ -197,7 +197,7 @@ func (d *debugger) addEphemeralContainer(pod *corev1.Pod) (string, error) {
 		"$setElementOrder/ephemeralContainers": order}})
 	_, err := d.sendRequest(&api.Request{Verb: api.Patch, Resource: api.Pods, Subresource: "ephemeralcontainers",
 		Namespace: pod.Namespace, Name: pod.Name, Patch: patch, PatchType: types.StrategicMergePatchType})
-	if served := d.serverRelease(); api.IsNotFound(err) && served != nil && served.Minor < 23 {
+	if served := d.serverRelease(); api.IsNotFound(err) && served != nil && !served.EphemeralContainers {
 		err = errors.New(`ephemeral containers are disabled for this cluster (error from server: "the server could not ` +
 			`find the requested resource").`)
 	}

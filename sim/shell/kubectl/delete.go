@@ -117,11 +117,7 @@ func (d *deleter) warnIfClusterScoped(found []*resourceInfo) {
 }
 
 func (d *deleter) warn(text string) {
-	prefix := "Warning: "
-	if d.clientMinor() < 19 {
-		prefix = "warning: "
-	}
-	d.Failf(0, "%s%s", prefix, text)
+	d.Failf(0, "%s: %s", d.clientRelease().Kubectl.DeleteWarningPrefix, text)
 }
 
 // propagationPolicy parses --cascade, which was a boolean up to v1.19.
@@ -170,7 +166,7 @@ func (d *deleter) printDeleted(at *resourceInfo) {
 	if d.gracePeriodSeconds == 0 {
 		done = "force deleted"
 	}
-	if at.resource.Namespaced && d.clientRelease().DeletePrintsNamespace {
+	if at.resource.Namespaced && d.clientRelease().Kubectl.DeletePrintsNamespace {
 		done += " from " + at.namespace + " namespace"
 	}
 	d.Printf("%s %q %s%s\n", typeName(at.resource), at.name, done, d.dryRunMode.messageSuffix())

@@ -102,7 +102,7 @@ func (k *kubectl) describeMatching(t resourceTarget, missing error) error {
 func (k *kubectl) describeAll(objects []api.Object, events bool) error {
 	for i, obj := range objects {
 		text, err := describe.Object(obj, describeReader{k},
-			describe.Options{Now: k.Env.Machine.Clock().Now(), KubectlMinorVersion: k.clientMinor(), ShowEvents: events})
+			describe.Options{Now: k.Env.Machine.Clock().Now(), Release: k.clientRelease(), ShowEvents: events})
 		if err != nil {
 			return err
 		}

@@ -71,10 +71,9 @@ func (k *kubectl) aggregatedAPIServices(known *discovery.Catalog) (services []di
 
 // incompleteDiscoveryError returns kubectl's error for unavailable APIServices, or nil if all are available.
 func (k *kubectl) incompleteDiscoveryError(c *discovery.Catalog) error {
-	const aggregatedFrom = 27
 	var reasons []string
 	for _, v := range c.Versions {
-		if v.Stale && k.serverRelease().Minor >= aggregatedFrom {
+		if v.Stale && k.serverRelease().AggregatedDiscovery {
 			reasons = append(reasons, v.String()+": stale GroupVersion discovery: "+v.String())
 		} else if v.Stale {
 			reasons = append(reasons, v.String()+": the server is currently unable to handle the request")

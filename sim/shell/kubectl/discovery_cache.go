@@ -15,11 +15,7 @@ import (
 // against a server that has never been reached is attempted five times, and each failure is logged. Leaves out: cache
 // expiry.
 
-const (
-	discoveryTries = 5
-	// Discovery failures are logged since v1.26, and as "Unhandled Error" since v1.31.
-	firstMinorLoggingDiscoveryErrors, firstMinorLoggingUnhandledError = 26, 31
-)
+const discoveryTries = 5
 
 // discoveryCacheFile returns the path of the discovery cache file for the current server.
 func (k *kubectl) discoveryCacheFile() string {
@@ -46,10 +42,10 @@ func (k *kubectl) simulateDiscovery(err error) {
 	case known:
 	case err == nil:
 		k.writeDiscoveryCache(k.serverRelease())
-	case errors.Is(err, hardware.ErrRefused) && k.clientMinor() >= firstMinorLoggingDiscoveryErrors:
+	case errors.Is(err, hardware.ErrRefused) && k.clientRelease().Kubectl.LogsDiscoveryErrors:
 		_, why, _ := strings.Cut(err.Error(), "\": ")
 		message := "couldn't get current server API group list: Get \"" + k.server + "/api?timeout=32s\": " + why
-		if k.clientMinor() >= firstMinorLoggingUnhandledError {
+		if k.clientRelease().StructuredUnhandledErrors {
 			message = "\"Unhandled Error\" err=\"" + strings.ReplaceAll(message, "\"", "\\\"") + "\""
 		}
 		for range discoveryTries {

@@ -99,14 +99,13 @@ func (d *drainer) drain(nodes []*corev1.Node) error {
 		err := d.drainNode(node.Name)
 		if err == nil {
 			done := "drained"
-			// up to v1.22, kubectl reuses the pod printer and so repeats its last operation
-			if d.Minor <= 22 && *d.lastPrintedRemovalVerb != "" {
+			if d.Drain.RepeatsPodVerb && *d.lastPrintedRemovalVerb != "" {
 				done = *d.lastPrintedRemovalVerb
 			}
 			d.Printf("node/%s %s%s\n", node.Name, done, d.dryRunMode.messageSuffix())
 			continue
 		}
-		if !d.DrainContinuesOnError {
+		if !d.Drain.ContinuesOnError {
 			if d.boolFlag("ignore-errors") && len(nodes) > 1 {
 				d.Failf(1, "error: unable to drain node %q due to error:%v, continuing command...", node.Name, err)
 				continue
@@ -114,7 +113,7 @@ func (d *drainer) drain(nodes []*corev1.Node) error {
 			return d.abort(nodes[i:], err)
 		}
 		space := " "
-		if d.Minor < 31 {
+		if !d.Drain.SpaceBeforeError {
 			space = ""
 		}
 		d.Failf(1, "error: unable to drain node %q due to error:%s%v, continuing command...", node.Name, space, err)
@@ -126,7 +125,7 @@ func (d *drainer) drain(nodes []*corev1.Node) error {
 
 // abort reports the failed node and all remaining ones as pending, as kubectl did up to v1.22.
 func (d *drainer) abort(left []*corev1.Node, err error) error {
-	if d.Minor == 22 {
+	if d.Drain.AbortWarning {
 		d.Failf(1, "DEPRECATED WARNING: Aborting the drain command in a list of nodes will be deprecated in v1.23.\n"+
 			"The new behavior will make the drain command go through all nodes even if one or more nodes failed during the "+
 			"drain.\nFor now, users can try such experience via: --ignore-errors")
@@ -148,7 +147,7 @@ func (d *drainer) printPendingNodes(names []string) {
 
 // drainNode removes the pods of a node. If any pod is refused, it removes none (deleteOrEvictPodsSimple).
 func (d *drainer) drainNode(node string) error {
-	if d.dryRunMode == dryRunClient && d.Minor < firstMinorWithDryRunModes {
+	if d.dryRunMode == dryRunClient && !d.Kubectl.DryRunModes {
 		return nil
 	}
 	found, err := d.classifyPods(node)
@@ -156,11 +155,7 @@ func (d *drainer) drainNode(node string) error {
 		return err
 	}
 	if warnings := strings.Join(found.warnings(), "; "); warnings != "" {
-		prefix := "Warning"
-		if d.Minor < 25 {
-			prefix = "WARNING"
-		}
-		d.Failf(0, "%s: %s", prefix, warnings)
+		d.Failf(0, "%s: %s", d.Drain.WarningPrefix, warnings)
 	}
 	pods := found.podsToRemove()
 	if d.dryRunMode == dryRunClient {
@@ -209,7 +204,7 @@ func (d *drainer) classifyPods(node string) (podDrainVerdicts, error) {
 		found = append(found, d.applyFilters(item.(*corev1.Pod)))
 	}
 	refusals := found.refusals()
-	if len(refusals) > 0 && d.Minor < 14 {
+	if len(refusals) > 0 && d.Drain.LegacyFilterMessages {
 		return found, errors.New(strings.Join(refusals, "; "))
 	}
 	var problems []error

@@ -74,12 +74,12 @@ func (list podDrainVerdicts) groupByMessage(messagesOf func(*podDrainVerdict) []
 // retained.
 func (d *drainer) applyFilters(pod *corev1.Pod) podDrainVerdict {
 	j := podDrainVerdict{pod: pod, podDisplayName: pod.Namespace + "/" + pod.Name, remove: true}
-	if d.Minor < 14 {
+	if d.Drain.LegacyFilterMessages {
 		j.podDisplayName = pod.Name
 	}
 	filters := [...]func(*corev1.Pod, *podDrainVerdict){d.skipDeletedFilter, d.daemonSetFilter, mirrorPodFilter, d.localStorageFilter, d.unreplicatedFilter}
 	for _, filter := range filters {
-		if d.Minor >= 14 {
+		if d.Drain.KeepsLastWarningOnly {
 			j.warnings = nil
 		}
 		filter(pod, &j)
@@ -111,7 +111,8 @@ func (d *drainer) shouldSkip(pod *corev1.Pod) bool {
 
 func (d *drainer) daemonSetFilter(pod *corev1.Pod, j *podDrainVerdict) {
 	owner := metav1.GetControllerOf(pod)
-	if owner == nil || owner.Kind != "DaemonSet" || d.Minor >= 24 && owner.APIVersion != "apps/v1" || isPodFinished(pod) {
+	if owner == nil || owner.Kind != "DaemonSet" || d.Drain.ChecksDaemonSetAPIVersion && owner.APIVersion != "apps/v1" ||
+		isPodFinished(pod) {
 		return
 	}
 	_, err := d.sendRequest(&api.Request{Verb: api.Get, Resource: api.DaemonSets, Namespace: pod.Namespace, Name: owner.Name})
@@ -140,7 +141,7 @@ func (d *drainer) localStorageFilter(pod *corev1.Pod, j *podDrainVerdict) {
 	case !local || isPodFinished(pod):
 	case d.deleteLocalData:
 		j.warn(d.useLegacyCapitalization("deleting Pods with local storage"))
-	case d.DeleteEmptyDirData:
+	case d.Drain.DeleteEmptyDirData:
 		d.refuseForMissingFlag("--delete-emptydir-data", j, "Pods with local storage", "override")
 	default:
 		d.refuseForMissingFlag("--delete-local-data", j, d.useLegacyCapitalization("Pods with local storage"), "override")
@@ -153,24 +154,13 @@ func (d *drainer) unreplicatedFilter(pod *corev1.Pod, j *podDrainVerdict) {
 	}
 	if d.boolFlag("force") {
 		text := "deleting Pods that declare no controller"
-		if d.Minor < 24 {
+		if d.Drain.WarningListsControllers {
 			text = d.useLegacyCapitalization("deleting Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet")
 		}
 		j.warn(text)
 		return
 	}
-	var text string
-	switch {
-	case d.Minor >= 36:
-		text = "Pods that declare no controller"
-	case d.Minor >= 30:
-		text = "cannot delete Pods that declare no controller"
-	case d.Minor >= 24:
-		text = "Pods declare no controller"
-	default:
-		text = d.useLegacyCapitalization("Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet")
-	}
-	d.refuseForMissingFlag("--force", j, text, "override")
+	d.refuseForMissingFlag("--force", j, d.useLegacyCapitalization(d.Drain.UnmanagedPods), "override")
 }
 
 // refuseForMissingFlag refuses a pod because a flag is missing, and records the flag for the advice.
@@ -184,7 +174,7 @@ func (d *drainer) refuseForMissingFlag(flag string, j *podDrainVerdict, pods, ve
 // useLegacyCapitalization rewrites a message with the capitalization that kubectl used up to v1.13, if this release is that
 // old.
 func (d *drainer) useLegacyCapitalization(text string) string {
-	if d.Minor >= 14 {
+	if !d.Drain.LegacyFilterMessages {
 		return text
 	}
 	text = strings.Replace(text, "Pods", "pods", 1)

@@ -19,15 +19,11 @@ const (
 // dryRunBareFlagValue is the value that --dry-run takes when it is given without one.
 const dryRunBareFlagValue = "unchanged"
 
-// firstMinorWithDryRunModes is the first minor release in which --dry-run takes client, server or none (see kubectl v0.17 and
-// v0.18).
-const firstMinorWithDryRunModes = 18
-
 // dryRun parses the --dry-run flag.
 func (k *kubectl) dryRun() (dryRun, error) {
 	value := k.stringFlag("dry-run")
 	yes, err := strconv.ParseBool(value)
-	old := k.clientMinor() < firstMinorWithDryRunModes
+	old := !k.clientRelease().Kubectl.DryRunModes
 	switch {
 	case value == "none" && !k.flags.Changed("dry-run"), err == nil && !yes && old:
 		return dryRunNone, nil

@@ -53,7 +53,7 @@ func (d *drainer) evictPods(pods []*corev1.Pod) error {
 		start(pod)
 	}
 	within := sim.NoTimeout
-	if d.Minor < 17 { // before v1.17, the timeout was enforced here and not in the goroutines
+	if !d.Drain.TimeoutPerEviction {
 		within = deadline.Sub(d.proc.Now())
 	}
 	var problems []error
@@ -65,7 +65,7 @@ func (d *drainer) evictPods(pods []*corev1.Pod) error {
 		if err != nil {
 			problems = append(problems, err)
 		}
-		if d.Minor < 17 {
+		if !d.Drain.TimeoutPerEviction {
 			within = deadline.Sub(d.proc.Now())
 		}
 	}
@@ -76,12 +76,12 @@ func (d *drainer) evictPods(pods []*corev1.Pod) error {
 func (d *drainer) evictPod(pod *corev1.Pod, deadline sim.Time) error {
 	for {
 		d.printEvicting(pod)
-		if d.Minor >= 17 && d.proc.Now() >= deadline {
+		if d.Drain.TimeoutPerEviction && d.proc.Now() >= deadline {
 			return fmt.Errorf("error when evicting %s: global timeout reached: %v", d.podReference(pod), d.timeout)
 		}
 		err := d.sendEviction(pod)
 		terminating := apierrors.IsForbidden(err) && apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) &&
-			d.Minor >= 20
+			d.Drain.RetriesInTerminatingNamespace
 		switch {
 		case err == nil, terminating && pod.DeletionTimestamp != nil:
 			if d.dryRunMode == dryRunServer {
@@ -91,10 +91,10 @@ func (d *drainer) evictPod(pod *corev1.Pod, deadline sim.Time) error {
 		case apierrors.IsNotFound(err):
 			return nil
 		case apierrors.IsTooManyRequests(err):
-			if d.Minor >= 13 {
+			if d.Drain.ReportsRetries {
 				d.Failf(1, "error when evicting %s (will retry after %v): %v", d.podReference(pod), evictRetryDelay, err)
 			}
-		case terminating && d.Minor >= 27:
+		case terminating && d.Drain.RetryNamesTerminatingNamespace:
 			d.Failf(1, "error when evicting pod %q from terminating namespace %q (will retry after %v): %v", pod.Name,
 				pod.Namespace, evictRetryDelay, err)
 		case terminating:
@@ -103,7 +103,7 @@ func (d *drainer) evictPod(pod *corev1.Pod, deadline sim.Time) error {
 			return fmt.Errorf("error when evicting %s: %v", d.podReference(pod), err)
 		}
 		d.proc.Sleep(evictRetryDelay)
-		if fresh, err := d.getPod(pod); err == nil && d.Minor >= 20 {
+		if fresh, err := d.getPod(pod); err == nil && d.Drain.RereadsPod {
 			pod = fresh
 		}
 	}
@@ -111,16 +111,16 @@ func (d *drainer) evictPod(pod *corev1.Pod, deadline sim.Time) error {
 
 func (d *drainer) printEvicting(pod *corev1.Pod) {
 	switch {
-	case d.Minor >= 18:
+	case d.Drain.EvictionStartNamesNamespace:
 		d.Printf("evicting pod %s/%s%s\n", pod.Namespace, pod.Name, d.dryRunMode.messageSuffix())
-	case d.Minor >= 14:
+	case d.Drain.ReportsEvictionStart:
 		d.Printf("evicting pod %q\n", pod.Name)
 	}
 }
 
 // podReference formats a pod's name as this release's error messages do.
 func (d *drainer) podReference(pod *corev1.Pod) string {
-	if d.Minor >= 20 {
+	if d.Drain.ErrorsNameNamespace {
 		return fmt.Sprintf("pods/%q -n %q", pod.Name, pod.Namespace)
 	}
 	return fmt.Sprintf("pod %q", pod.Name)
@@ -148,7 +148,7 @@ func (d *drainer) waitForEviction(pod *corev1.Pod, deadline sim.Time) error {
 	switch {
 	case err == nil:
 		return nil
-	case d.Minor >= 27:
+	case d.Drain.WaitErrorNamesNamespace:
 		return fmt.Errorf("error when waiting for pod %q in namespace %q to terminate: %v", pod.Name, pod.Namespace, err)
 	}
 	return fmt.Errorf("error when waiting for pod %q terminating: %v", pod.Name, err)
@@ -177,7 +177,7 @@ func (d *drainer) waitForPodsGone(pods []*corev1.Pod, deadline sim.Time, done, f
 				d.Printf("pod/%s %s%s\n", pod.Name, done, d.dryRunMode.messageSuffix())
 				*d.lastPrintedRemovalVerb = done
 			case err != nil:
-				if d.Minor >= 29 {
+				if d.Drain.ReportsFailedRemoval {
 					d.Printf("pod/%s %s%s\n", pod.Name, failed, d.dryRunMode.messageSuffix())
 				}
 				return err
@@ -196,8 +196,8 @@ func (d *drainer) waitForPodsGone(pods []*corev1.Pod, deadline sim.Time, done, f
 		for next <= now {
 			next = next.Add(podPollInterval)
 		}
-		switch exact := done == "deleted" || d.Minor >= 32; {
-		case !exact && (d.Minor < 17 || now < deadline): // these releases notice the timeout only after a poll
+		switch exact := done == "deleted" || d.Drain.ExactWaitTimeout; {
+		case !exact && (!d.Drain.TimeoutPerEviction || now < deadline): // the timeout is noticed only after a poll
 		case !exact:
 			return fmt.Errorf("global timeout reached: %v", d.timeout)
 		case next > deadline:
@@ -210,7 +210,7 @@ func (d *drainer) waitForPodsGone(pods []*corev1.Pod, deadline sim.Time, done, f
 
 // timeoutError returns this release's error for a wait that exceeds --timeout.
 func (d *drainer) timeoutError() error {
-	if d.Minor >= 32 {
+	if d.Drain.ExactWaitTimeout {
 		return errors.New("context deadline exceeded")
 	}
 	return errors.New("timed out waiting for the condition")

@@ -24,13 +24,13 @@ func runExec(k *kubectl, args []string) error {
 		return usageErrorf("pod, type/name or --filename must be specified")
 	case len(command) == 0:
 		return usageErrorf("you must specify at least one command for the container")
-	case dash < 0 && k.clientMinor() >= 31:
+	case dash < 0 && k.clientRelease().Kubectl.ExecRequiresDash:
 		return usageErrorf("exec [POD] [COMMAND] is not supported anymore. Use exec [POD] -- [COMMAND] instead\n" +
 			"See 'kubectl exec -h' for help and examples")
-	case dash < 0 && k.clientMinor() >= 18 && !k.boolFlag("quiet"):
+	case dash < 0 && k.clientRelease().Kubectl.ExecDashWarning && !k.boolFlag("quiet"):
 		again := ""
-		if k.clientMinor() == 18 {
-			again = "kubectl " // v1.18 prints "kubectl" twice in this warning
+		if k.clientRelease().Kubectl.ExecWarningRepeatsKubectl {
+			again = "kubectl "
 		}
 		k.Failf(0, "kubectl exec [POD] [COMMAND] is DEPRECATED and will be removed in a future version. Use %skubectl exec "+
 			"[POD] -- [COMMAND] instead.", again)
@@ -100,7 +100,7 @@ func isConnectionClosed(err error) bool {
 // closedStreamError returns the result of exec or attach after the connection was closed. With SPDY, which they used until
 // v1.29, that looks like success (kubernetes/kubeadm#1685).
 func (k *kubectl) closedStreamError() error {
-	if k.clientMinor() < 30 {
+	if !k.clientRelease().Kubectl.ExecUsesWebSockets {
 		return nil
 	}
 	return errors.New("error reading from error stream: next reader: websocket: close 1006 (abnormal closure): unexpected EOF")

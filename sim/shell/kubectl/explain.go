@@ -65,7 +65,7 @@ func runExplain(k *kubectl, args []string) error {
 	if gvk == autoscalingv1.SchemeGroupVersion.WithKind("HorizontalPodAutoscaler") {
 		object = &autoscalingv1.HorizontalPodAutoscaler{}
 	}
-	e := explain.Explanation{Out: k.Stdout, GVK: gvk, Recursive: k.boolFlag("recursive"), ServerMinorVersion: k.serverRelease().Minor}
+	e := explain.Explanation{Out: k.Stdout, GVK: gvk, Recursive: k.boolFlag("recursive"), ServerRelease: k.serverRelease()}
 	return e.ExplainField(object, path)
 }
 

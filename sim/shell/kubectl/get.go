@@ -18,7 +18,7 @@ import (
 
 // outputFormat returns the output format selected by the flags.
 func (k *kubectl) outputFormat() *output.Format {
-	return &output.Format{Name: k.stringFlag("output"), Template: k.stringFlag("template"), KubectlMinorVersion: k.clientMinor(),
+	return &output.Format{Name: k.stringFlag("output"), Template: k.stringFlag("template"), Release: k.clientRelease(),
 		AllowMissingKeys: k.boolFlag("allow-missing-template-keys"), ShowManagedFields: k.boolFlag("show-managed-fields"),
 		ReadFile: func(path string) ([]byte, error) {
 			data, err := k.Env.Machine.Disk().ReadFile(k.Env.PathOnMachine(path))

@@ -31,7 +31,7 @@ func runVersion(k *kubectl, args []string) error {
 	case format != "" && format != "yaml" && format != "json":
 		return usageErrorf("--output must be 'yaml' or 'json'")
 	}
-	all := versionReport{ClientVersion: k.clientVersion(), KustomizeVersion: kustomizeVersion(k.clientMinor())}
+	all := versionReport{ClientVersion: k.clientVersion(), KustomizeVersion: k.clientRelease().Kubectl.KustomizeVersion}
 	var failure error
 	if !k.boolFlag("client") {
 		all.ServerVersion, failure = k.serverVersion()
@@ -62,12 +62,12 @@ func runVersion(k *kubectl, args []string) error {
 // given.
 func (k *kubectl) printVersions(all *versionReport) {
 	line := func(v *version.Info) string {
-		if k.clientMinor() >= 28 || k.boolFlag("short") {
+		if k.clientRelease().Kubectl.ShortVersion || k.boolFlag("short") {
 			return v.GitVersion
 		}
 		return fmt.Sprintf("%#v", *v)
 	}
-	if k.clientMinor() >= 24 && k.clientMinor() < 28 && !k.boolFlag("short") {
+	if k.clientRelease().Kubectl.LongVersionWarning && !k.boolFlag("short") {
 		k.Failf(0, "WARNING: This version information is deprecated and will be replaced with the output from kubectl "+
 			"version --short.  Use --output=yaml|json to get the full version.")
 	}
@@ -95,22 +95,6 @@ func (k *kubectl) serverVersion() (*version.Info, error) {
 	return info, json.Unmarshal([]byte(resp.Body), info)
 }
 
-// kustomizeVersion returns the version of the kustomize library in a kubectl release (go.mod of k8s.io/kubectl).
-// kubectl reports it since v1.24.
-func kustomizeVersion(minor int) string {
-	known := [...]struct {
-		minor   int
-		version string
-	}{{36, "v5.8.1"}, {34, "v5.7.1"}, {33, "v5.6.0"}, {32, "v5.5.0"}, {31, "v5.4.2"},
-		{28, "v5.0.4-0.20230601165947-6ce0bf390ce3"}, {27, "v5.0.1"}, {25, "v4.5.7"}, {24, "v4.5.4"}}
-	for _, k := range known {
-		if minor >= k.minor {
-			return k.version
-		}
-	}
-	return ""
-}
-
 // warnOfSkew prints a warning if client and server are more than one minor release apart
 // (pkg/cmd/version/skew_warning.go).
 func (k *kubectl) warnOfSkew(server string) {
@@ -119,10 +103,7 @@ func (k *kubectl) warnOfSkew(server string) {
 	if err != nil || max(minor-k.clientMinor(), k.clientMinor()-minor) < 2 {
 		return
 	}
-	title := "Warning"
-	if k.clientMinor() < 34 {
-		title = "WARNING"
-	}
+	title := k.clientRelease().Kubectl.SkewWarningPrefix
 	k.Failf(0, "%s: version difference between client (1.%d) and server (1.%d) exceeds the supported minor version skew "+
 		"of +/-1", title, k.clientMinor(), minor)
 }
@@ -135,11 +116,7 @@ func runClusterInfo(k *kubectl, _ []string) error {
 	resp, err := k.sendRequest(&api.Request{Verb: api.List, Resource: api.Services, Namespace: namespace,
 		LabelSelector: labels.SelectorFromSet(labels.Set{"kubernetes.io/cluster-service": "true"})})
 	if err == nil {
-		title := "Kubernetes control plane"
-		if k.clientMinor() < 20 {
-			title = "Kubernetes master"
-		}
-		k.Printf("%s is running at %s\n", title, k.server)
+		k.Printf("%s is running at %s\n", k.clientRelease().Kubectl.ControlPlaneTitle, k.server)
 		for _, obj := range resp.Items {
 			k.Printf("%s\n", k.clusterInfoServiceLine(obj.(*corev1.Service)))
 		}

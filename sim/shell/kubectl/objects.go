@@ -157,9 +157,6 @@ func (k *kubectl) withServedVersion(obj api.Object) api.Object {
 	return shown
 }
 
-// firstMinorOmittingNullTimestamps is the first minor release that omits an unset creationTimestamp instead of printing null.
-const firstMinorOmittingNullTimestamps = 34
-
 // toUnstructured converts an object to the form that the server returns, in the version that the user named or else the
 // release's default.
 func (k *kubectl) toUnstructured(obj api.Object) *unstructured.Unstructured {
@@ -167,7 +164,7 @@ func (k *kubectl) toUnstructured(obj api.Object) *unstructured.Unstructured {
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(mustMarshal(k.withServedVersion(obj)), &content.Object); err != nil {
 		panic(err) // cannot fail: the input was just encoded as JSON
 	}
-	if _, written := obj.(*unstructured.Unstructured); !written && k.clientMinor() < firstMinorOmittingNullTimestamps {
+	if _, written := obj.(*unstructured.Unstructured); !written && !k.clientRelease().OmitsZeroTimestamps {
 		setMissingTimestampsNull(content.Object)
 	}
 	if m := k.requestedVersionOf(api.ResourceOf(obj)); m != nil && m.VersionView() != nil {

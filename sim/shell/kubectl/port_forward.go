@@ -70,7 +70,7 @@ func runPortForward(k *kubectl, args []string) error {
 	k.client.Start(&api.Request{Verb: api.Get, Resource: api.Pods, Subresource: "portforward", Namespace: f.pod.Namespace,
 		Name: f.pod.Name, Path: "?hold"}, func(*api.Response, error) { f.connectionLost.Resolve(struct{}{}, nil) })
 	_, _ = f.connectionLost.Await(k.proc, sim.NoTimeout) // cannot fail: there is no deadline
-	if k.clientMinor() < 23 {
+	if !k.clientRelease().Kubectl.PortForwardExitsOnError {
 		k.klog("E", "portforward.go:233", "lost connection to pod")
 		return nil
 	}
@@ -207,12 +207,12 @@ func (f *portForwarder) forward(p *sim.Proc, conn *hardware.Conn, call *hardware
 	}
 	text := fmt.Sprintf("an error occurred forwarding %d -> %d: error forwarding port %[2]d to pod %s, uid : %v", ports[0],
 		ports[1], f.sandbox, err)
-	if f.clientMinor() >= 31 {
+	if f.clientRelease().StructuredUnhandledErrors {
 		text = fmt.Sprintf(`"Unhandled Error" err=%q`, text)
 	}
 	f.Failf(0, "E%s %7d portforward.go:424] %s", f.Env.Machine.Clock().Now().UTC().Format("0102 15:04:05.000000"),
 		f.process.PID, text)
-	if f.clientMinor() >= 23 {
+	if f.clientRelease().Kubectl.PortForwardExitsOnError {
 		f.connectionLost.Resolve(struct{}{}, nil)
 	}
 }

@@ -141,7 +141,7 @@ func rolloutHistory(k *kubectl, args []string) error {
 			return k.printRevisions(all, number)
 		case number > 0:
 			return k.printResult(at.object, fmt.Sprintf("with revision #%d\n%s", number,
-				describe.PodTemplate(all[chosen].templateForHistory(), k.clientMinor())), dryRunNone)
+				describe.PodTemplate(all[chosen].templateForHistory(), k.clientRelease())), dryRunNone)
 		}
 		return k.printResult(at.object, "\n"+revisionTable(all), dryRunNone)
 	})
@@ -195,7 +195,7 @@ func rolloutUndo(k *kubectl, args []string) error {
 	}
 	to, _ := k.flags.GetInt64("to-revision") // cannot fail: the command defines this flag
 	_, err = k.visitSelectedObjects(args, true, func(at *resourceInfo) error {
-		if _, applied := at.object.GetAnnotations()[lastAppliedAnnotation]; applied && k.clientMinor() >= 36 {
+		if _, applied := at.object.GetAnnotations()[lastAppliedAnnotation]; applied && k.clientRelease().Kubectl.UndoWarnsAboutApply {
 			k.Failf(0, "Warning: resource %s/%s was previously managed with 'kubectl apply'. Rolling back will not update the "+
 				"%s annotation, which may cause unexpected behavior on future 'kubectl apply' operations. Consider using 'kubectl "+
 				"apply' with your previous configuration file instead.", at.resource.Plural, at.name, lastAppliedAnnotation)
@@ -233,9 +233,9 @@ func (k *kubectl) rollBack(at *resourceInfo, to int64, dry dryRun) (done string,
 	r := &all[i]
 	switch {
 	case dry == dryRunClient && isDeployment:
-		return describe.PodTemplate(r.template, k.clientMinor()), nil
+		return describe.PodTemplate(r.template, k.clientRelease()), nil
 	case dry == dryRunClient:
-		return "will roll back to " + describe.PodTemplate(r.template, k.clientMinor()), nil
+		return "will roll back to " + describe.PodTemplate(r.template, k.clientRelease()), nil
 	case isDeployment && d.Spec.Paused:
 		return "", errors.New("you cannot rollback a paused deployment; resume it first with 'kubectl rollout resume' and " +
 			"try again")

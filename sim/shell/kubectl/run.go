@@ -35,7 +35,7 @@ func runRun(k *kubectl, args []string) error {
 		return err
 	}
 	var obj api.Object = pod
-	if k.clientRelease().RunCreatesDeployments {
+	if k.clientRelease().Kubectl.RunCreatesDeployments {
 		obj = k.legacyRunWorkload(pod)
 	}
 	if obj, err = k.applyOverrides(obj); err != nil {
@@ -133,7 +133,7 @@ func (k *kubectl) validateRunFlags(args []string) error {
 		return usageErrorWithHelpf("run", "invalid restart policy: %s", restart)
 	case k.boolFlag("rm") && !k.boolFlag("attach") && !k.boolFlag("stdin"):
 		return usageErrorWithHelpf("run", "--rm should only be used for attached containers")
-	case k.clientRelease().RunCreatesDeployments && k.hasFlag("generator") && k.stringFlag("generator") != "run-pod/v1":
+	case k.clientRelease().Kubectl.RunCreatesDeployments && k.hasFlag("generator") && k.stringFlag("generator") != "run-pod/v1":
 		return fmt.Errorf("--generator=%s is not modelled by ksim: leave it out, or say run-pod/v1", k.stringFlag("generator"))
 	case pull != "" && pull != corev1.PullAlways && pull != corev1.PullIfNotPresent && pull != corev1.PullNever:
 		return usageErrorWithHelpf("run", "invalid image pull policy: %s", pull)
@@ -215,7 +215,7 @@ func (k *kubectl) legacyRunWorkload(pod *corev1.Pod) api.Object {
 		obj = &appsv1.Deployment{ObjectMeta: meta, Spec: appsv1.DeploymentSpec{Replicas: &replicas, Template: template,
 			Selector: &metav1.LabelSelector{MatchLabels: pod.Labels}}}
 	}
-	if k.clientMinor() >= 12 {
+	if k.clientRelease().Kubectl.RunGeneratorWarning {
 		k.Failf(0, "kubectl run --generator=%s is DEPRECATED and will be removed in a future version. Use kubectl run "+
 			"--generator=run-pod/v1 or kubectl create instead.", generator)
 	}

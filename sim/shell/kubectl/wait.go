@@ -20,9 +20,6 @@ import (
 // maxWaitTime is the timeout that kubectl uses for an unlimited wait: one week.
 const maxWaitTime = 7 * 24 * time.Hour
 
-// firstMinorWithMultipleConditions is the first minor release in which --for may be repeated.
-const firstMinorWithMultipleConditions = 36
-
 // waiter is the state of one kubectl wait.
 type waiter struct {
 	*kubectl
@@ -98,7 +95,7 @@ func (w *waiter) parseConditions() error {
 		}
 		w.checks = append(w.checks, check)
 	}
-	if len(w.checks) == 0 && w.clientMinor() < firstMinorWithMultipleConditions {
+	if len(w.checks) == 0 && !w.clientRelease().Kubectl.WaitForMultiple {
 		return errors.New("unrecognized condition: \"\"")
 	}
 	if len(w.checks) == 0 {

@@ -22,7 +22,7 @@ func (k *kubectl) warn(list ...string) {
 func (k *kubectl) warnIfDeprecatedAPI(d *manifestDocument) {
 	gvk := d.mapping.GVK
 	if release := k.serverRelease(); release != nil && gvk.Version != "v1" {
-		if deprecated := warnings.ForVersion(release.Minor, gvk.GroupVersion().String(), gvk.Kind); deprecated != "" {
+		if deprecated := warnings.ForVersion(release, gvk.GroupVersion().String(), gvk.Kind); deprecated != "" {
 			k.warn(deprecated)
 		}
 	}

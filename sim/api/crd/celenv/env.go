@@ -9,53 +9,13 @@ import (
 	"reflect"
 
 	"cel.dev/cel-go/cel"
-	"cel.dev/cel-go/common/cost"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
-	"cel.dev/cel-go/ext"
 )
 
 // Models the CEL environment of an API server (apiserver pkg/cel/environment and pkg/cel/library, v0.37): the libraries for
 // lists, regular expressions, URLs, quantities, IP addresses, formats and semantic versions, each from the release that added
 // it. Leaves out: the exact wording of errors in IP addresses and semantic versions.
-
-// New returns an environment with the libraries that were introduced up to a minor release.
-func New(minor int) (*cel.Env, error) {
-	options := []cel.EnvOption{cel.HomogeneousAggregateLiterals(), cel.DefaultUTCTimeZone(true), cel.CostModelVersion(0),
-		cel.CostEstimatorOptions(cost.PresenceTestHasCost(false))}
-	options = append(options, urlLibrary()...)
-	options = append(options, regexLibrary()...)
-	options = append(options, listLibrary()...)
-	if minor >= 28 {
-		options = append(options, cel.CrossTypeNumericComparisons(true), cel.OptionalTypes())
-		options = append(options, quantityLibrary()...)
-	}
-	if minor >= 29 {
-		options = append(options, ext.Strings(ext.StringsVersion(2)), ext.Sets(),
-			cel.ASTValidators(cel.ValidateDurationLiterals(), cel.ValidateTimestampLiterals(), cel.ValidateRegexLiterals()))
-	} else {
-		options = append(options, ext.Strings(ext.StringsVersion(0)))
-	}
-	if minor >= 30 {
-		options = append(options, ext.Network())
-	}
-	if minor >= 31 {
-		options = append(options, formatLibrary()...)
-	}
-	if minor >= 32 {
-		options = append(options, ext.TwoVarComprehensions())
-	}
-	if minor >= 33 {
-		options = append(options, semverLibrary()...)
-	}
-	if minor >= 34 {
-		options = append(options, ext.Lists(ext.ListsVersion(3)))
-	}
-	if minor >= 37 {
-		options = append(options, method("includes", cel.BoolType, includes, cel.DynType, cel.DynType))
-	}
-	return cel.NewEnv(options...)
-}
 
 // function declares one overload of a global function. cel-go checks the types of the arguments before it calls body.
 func function(name string, result *cel.Type, body func(...ref.Val) ref.Val, arguments ...*cel.Type) cel.EnvOption {

@@ -36,34 +36,6 @@ type File struct {
 // WarnFunc reports a non-fatal kubeadm warning, given the kubeadm source file that logs it and the message.
 type WarnFunc func(place, text string)
 
-// APIVersionFor returns the configuration API version that a kubeadm release writes.
-func APIVersionFor(r *api.Release) string {
-	for _, v := range []struct {
-		minor int
-		name  string
-	}{{31, "v1beta4"}, {22, "v1beta3"}, {15, "v1beta2"}, {13, "v1beta1"}, {12, "v1alpha3"}} {
-		if r.Minor >= v.minor {
-			return v.name
-		}
-	}
-	return "v1alpha2"
-}
-
-// deprecatedAPIVersionFor returns the older API version that a kubeadm release still reads, or "" if there is none.
-func deprecatedAPIVersionFor(r *api.Release) string {
-	switch {
-	case r.Minor >= 31:
-		return "v1beta3"
-	case r.Minor >= 27:
-		return ""
-	case r.Minor >= 22:
-		return "v1beta2"
-	case r.Minor >= 15:
-		return "v1beta1"
-	}
-	return "v1alpha3"
-}
-
 // lastSupportingRelease maps each old API version to the kubeadm release that users are told to migrate it with.
 var lastSupportingRelease = map[string]string{"v1alpha1": "v1.11", "v1alpha2": "v1.12", "v1alpha3": "v1.14", "v1beta1": "v1.15",
 	"v1beta2": "v1.22"}
@@ -121,24 +93,24 @@ func (r readOptions) checkVersion(meta Meta) error {
 	const migrate = "run 'kubeadm config migrate --old-config old.yaml --new-config new.yaml', which will write the " +
 		"new, similar spec using a newer API version."
 	kind := ""
-	if r.kubeadmRelease.Minor >= 31 {
+	if r.kubeadmRelease.Kubeadm.VersionErrorNamesKind {
 		kind = fmt.Sprintf(" (kind: %q)", meta.Kind)
 	}
 	names := strings.NewReplacer()
-	if r.kubeadmRelease.Minor >= 34 {
+	if r.kubeadmRelease.Kubeadm.LongMigrateFileNames {
 		names = strings.NewReplacer("old.yaml", "old-config-file", "new.yaml", "new-config-file")
 	}
 	switch {
-	case strings.HasPrefix(APIVersionFor(r.kubeadmRelease), "v1alpha") || strings.HasPrefix(version, "v1alpha") &&
-		deprecatedAPIVersionFor(r.kubeadmRelease) == version:
+	case strings.HasPrefix(r.kubeadmRelease.Kubeadm.ConfigAPIVersion, "v1alpha") || strings.HasPrefix(version, "v1alpha") &&
+		r.kubeadmRelease.Kubeadm.DeprecatedConfigAPIVersion == version:
 		return fmt.Errorf("ksim models kubeadm's configuration from v1beta1 on, which kubeadm v1.13 brought")
-	case version == APIVersionFor(r.kubeadmRelease):
+	case version == r.kubeadmRelease.Kubeadm.ConfigAPIVersion:
 		return nil
-	case version == deprecatedAPIVersionFor(r.kubeadmRelease):
+	case version == r.kubeadmRelease.Kubeadm.DeprecatedConfigAPIVersion:
 		r.warn("common.go", fmt.Sprintf("your configuration file uses a deprecated API spec: %q%s. Please use %s",
 			meta.APIVersion, kind, names.Replace(strings.TrimPrefix(migrate, "run "))))
 		return nil
-	case lastSupportingRelease[version] != "" && version < APIVersionFor(r.kubeadmRelease):
+	case lastSupportingRelease[version] != "" && version < r.kubeadmRelease.Kubeadm.ConfigAPIVersion:
 		return fmt.Errorf("your configuration file uses an old API spec: %q%s. Please use kubeadm %s instead and %s",
 			meta.APIVersion, kind, lastSupportingRelease[version], names.Replace(migrate))
 	}

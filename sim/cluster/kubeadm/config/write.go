@@ -26,7 +26,7 @@ func DefaultClusterConfiguration(kubeadm, kubernetes *api.Release) *ClusterConfi
 
 // SetDefaults fills in the defaults and sets the API version that the given kubeadm release writes.
 func (c *ClusterConfiguration) SetDefaults(kubeadm *api.Release) {
-	version := APIVersionFor(kubeadm)
+	version := kubeadm.Kubeadm.ConfigAPIVersion
 	c.APIVersion, c.Kind = apiGroupPrefix+version, "ClusterConfiguration"
 	fill := func(field *string, value string) {
 		if *field == "" {
@@ -35,11 +35,7 @@ func (c *ClusterConfiguration) SetDefaults(kubeadm *api.Release) {
 	}
 	fill(&c.CertificatesDir, "/etc/kubernetes/pki")
 	fill(&c.ClusterName, "kubernetes")
-	registry := "k8s.gcr.io"
-	if kubeadm.Minor >= 25 {
-		registry = "registry.k8s.io"
-	}
-	fill(&c.ImageRepository, registry)
+	fill(&c.ImageRepository, kubeadm.Kubeadm.ImageRegistry)
 	fill(&c.Networking.DNSDomain, "cluster.local")
 	fill(&c.Networking.ServiceSubnet, "10.96.0.0/12")
 	if c.Etcd.External == nil {
@@ -96,7 +92,7 @@ func defaultTimeouts(version string) map[string]any {
 
 // SetDefaults fills in the defaults of an InitConfiguration.
 func (i *InitConfiguration) SetDefaults(kubeadm *api.Release) {
-	version := APIVersionFor(kubeadm)
+	version := kubeadm.Kubeadm.ConfigAPIVersion
 	i.APIVersion, i.Kind = apiGroupPrefix+version, "InitConfiguration"
 	if len(i.BootstrapTokens) == 0 {
 		i.BootstrapTokens = []Token{{Token: PlaceholderToken}}
@@ -124,7 +120,7 @@ func (i *InitConfiguration) SetDefaults(kubeadm *api.Release) {
 
 // SetDefaults fills in the defaults of a JoinConfiguration.
 func (j *JoinConfiguration) SetDefaults(kubeadm *api.Release) {
-	version := APIVersionFor(kubeadm)
+	version := kubeadm.Kubeadm.ConfigAPIVersion
 	j.APIVersion, j.Kind = apiGroupPrefix+version, "JoinConfiguration"
 	if j.CACertPath == "" {
 		j.CACertPath = "/etc/kubernetes/pki/ca.crt"
@@ -157,7 +153,7 @@ func ParseClusterConfiguration(text string) (*ClusterConfiguration, error) {
 // KubeletConfigMap returns the name of the ConfigMap that holds the kubelet configuration. Up to v1.23, each minor
 // release has its own.
 func KubeletConfigMap(r *api.Release) string {
-	if r.Minor <= 23 {
+	if r.Kubeadm.VersionedKubeletConfigMap {
 		return fmt.Sprintf("kubelet-config-1.%d", r.Minor)
 	}
 	return "kubelet-config"

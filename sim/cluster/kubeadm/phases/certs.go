@@ -174,7 +174,7 @@ func (n *Node) WriteServiceAccountKeys() error {
 
 // CertOptions returns what kubeadm's version and configuration contribute to a certificate.
 func (n *Node) CertOptions(c *pki.Certificate) pki.Options {
-	return pki.Options{KubeadmMinor: n.KubeadmRelease.Minor, Validity: CertValidity(n.ClusterConfig), AltNames: n.altNames(c)}
+	return pki.Options{KubeadmRelease: n.KubeadmRelease, Validity: CertValidity(n.ClusterConfig), AltNames: n.altNames(c)}
 }
 
 // altNames returns the sorted DNS names and then the IP addresses of a serving certificate (util/pkiutil

@@ -63,12 +63,12 @@ func (n *Node) EtcdPod(members []string, state string) *StaticPod {
 	member := EtcdMember{Name: n.Machine.Name, Host: n.AdvertiseAddress(), DataDir: EtcdDataDirOf(n.ClusterConfig), InitialCluster: members,
 		State: state, CAFile: certs + "ca.crt", ServerCert: certs + "server", PeerCert: certs + "peer"}
 	flags := member.Flags(n.Release)
-	switch minor := n.Release.Minor; {
-	case minor >= 34: // etcd v3.6 has renamed both flags
+	switch {
+	case n.Release.Kubeadm.EtcdStableFlagNames:
 		flags = append(flags, "feature-gates=InitialCorruptCheck=true", "watch-progress-notify-interval=5s")
-	case minor >= 25:
+	case n.Release.Kubeadm.EtcdProgressNotify:
 		flags = append(flags, "experimental-initial-corrupt-check=true", "experimental-watch-progress-notify-interval=5s")
-	case minor == 24:
+	case n.Release.Kubeadm.EtcdCorruptCheck:
 		flags = append(flags, "experimental-initial-corrupt-check=true")
 	}
 	sortFlags(flags)
@@ -77,8 +77,8 @@ func (n *Node) EtcdPod(members []string, state string) *StaticPod {
 		image = local.ImageRepository + image[strings.LastIndex(image, "/"):]
 	}
 	return &StaticPod{Component: "etcd", image: image, Command: CommandLine("etcd", local.ExtraArgs.Flags, flags...), port: 2381,
-		scheme: corev1.URISchemeHTTP, host: "127.0.0.1", probes: n.Release.Probes.Etcd, cpu: "100m", memory: "100Mi",
-		kubeadmMinor: n.KubeadmRelease.Minor, env: local.ExtraEnvs,
+		scheme: corev1.URISchemeHTTP, host: "127.0.0.1", probes: n.Release.Kubeadm.Probes.Etcd, cpu: "100m", memory: "100Mi",
+		kubeadmRelease: n.KubeadmRelease, env: local.ExtraEnvs,
 		annotations: map[string]string{EtcdClientURLsAnnotation: ClientURL(member.Host)},
 		volumes: []config.HostPathMount{
 			{Name: "etcd-data", HostPath: member.DataDir, MountPath: member.DataDir, PathType: corev1.HostPathDirectoryOrCreate},
@@ -106,7 +106,7 @@ type EtcdMember struct {
 // Flags returns the member's flags for the etcd of a Kubernetes release, in the form that CommandLine takes.
 func (m EtcdMember) Flags(release *api.Release) []string {
 	metrics := "http://127.0.0.1:2381"
-	if release.Minor < 14 { // etcd v3.2 lacks the flag
+	if !release.Kubeadm.EtcdMetricsURL {
 		metrics = ""
 	}
 	client, peer := ClientURL(m.Host), PeerURL(m.Host)
@@ -162,7 +162,7 @@ func (n *Node) componentPod(name string, settings *config.Component, flags []str
 	sortFlags(flags)
 	return &StaticPod{Component: name, image: n.image(name, n.Release.Version()), scheme: corev1.URISchemeHTTPS, host: "127.0.0.1",
 		Command: CommandLine(name, settings.ExtraArgs.Flags, flags...), volumes: volumes, env: settings.ExtraEnvs,
-		kubeadmMinor: n.KubeadmRelease.Minor}
+		kubeadmRelease: n.KubeadmRelease}
 }
 
 // apiServerPod returns the static pod of an API server (cmd/kubeadm/app/phases/controlplane/manifests.go, v1.36). It
@@ -217,16 +217,16 @@ func (n *Node) apiServerPod() *StaticPod {
 		"tls-cert-file=" + pki.Dir + "apiserver.crt",
 		"tls-private-key-file=" + pki.Dir + "apiserver.key",
 	}
-	if n.Release.Minor >= 20 {
+	if n.Release.Kubeadm.ServiceAccountIssuerFlags {
 		flags = append(flags, "service-account-issuer=https://kubernetes.default.svc."+c.Networking.DNSDomain,
 			"service-account-signing-key-file="+pki.Dir+"sa.key")
 	}
-	if n.Release.Minor <= 21 {
+	if n.Release.Kubeadm.InsecurePortFlag {
 		flags = append(flags, "insecure-port=0")
 	}
 	s := n.componentPod("kube-apiserver", &c.APIServer.Component, flags, volumes...)
 	s.host, s.port = n.AdvertiseAddress(), n.APIServerPort()
-	s.probes = n.Release.Probes.APIServer
+	s.probes = n.Release.Kubeadm.Probes.APIServer
 	s.cpu = "250m"
 	s.annotations = map[string]string{APIServerEndpointAnnotation: fmt.Sprintf("%s:%d", s.host, s.port)}
 	return s
@@ -254,9 +254,9 @@ func (n *Node) controllerManagerPod() *StaticPod {
 	s := n.componentPod("kube-controller-manager", &c.ControllerManager, flags,
 		append(n.certificateVolumes(), flexVolumes, kubeconfigVolume(kubeconfig))...)
 	s.port = 10257
-	s.probes = n.Release.Probes.ControllerManager
+	s.probes = n.Release.Kubeadm.Probes.ControllerManager
 	s.cpu = "200m"
-	if n.Release.InsecureManagerPorts {
+	if n.Release.Kubeadm.InsecureManagerPorts {
 		s.port, s.scheme = 10252, corev1.URISchemeHTTP
 	}
 	return s
@@ -272,9 +272,9 @@ func (n *Node) schedulerPod() *StaticPod {
 	const kubeconfig = KubernetesDir + "scheduler.conf"
 	s := n.componentPod("kube-scheduler", &n.ClusterConfig.Scheduler, managerFlags(kubeconfig), kubeconfigVolume(kubeconfig))
 	s.port = 10259
-	s.probes = n.Release.Probes.Scheduler
+	s.probes = n.Release.Kubeadm.Probes.Scheduler
 	s.cpu = "100m"
-	if n.Release.InsecureManagerPorts {
+	if n.Release.Kubeadm.InsecureManagerPorts {
 		s.port, s.scheme = 10251, corev1.URISchemeHTTP
 	}
 	return s

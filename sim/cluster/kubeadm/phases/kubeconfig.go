@@ -17,7 +17,7 @@ type kubeconfigFile struct{ name, server, user string }
 
 func (n *Node) kubeconfigFiles() []kubeconfigFile {
 	files := []kubeconfigFile{{"admin", n.APIServerURL, "kubernetes-admin"}}
-	if n.IsInit && n.KubeadmRelease.Minor >= 29 {
+	if n.IsInit && n.KubeadmRelease.Kubeadm.SuperAdminKubeconfig {
 		files = append(files, kubeconfigFile{"super-admin", n.APIServerURL, "kubernetes-super-admin"})
 	}
 	if n.IsInit { // kubelets on joining nodes use TLS bootstrapping instead
@@ -59,7 +59,7 @@ func (n *Node) writeKubeconfig(f kubeconfigFile) error {
 	var id controlplane.KubeconfigCredentials
 	if !n.DryRun {
 		var err error
-		if id, err = pki.ClientIdentity(n.Machine, pki.Subject(f.user, n.KubeadmRelease.Minor), CertValidity(n.ClusterConfig)); err != nil {
+		if id, err = pki.ClientIdentity(n.Machine, pki.Subject(f.user, n.KubeadmRelease), CertValidity(n.ClusterConfig)); err != nil {
 			return err
 		}
 		if exists && n.Process != nil {
@@ -82,13 +82,13 @@ func (n *Node) useExistingKubeconfig(path, server string, ca hardware.Certificat
 		trusted = existing.TLS.RootCAs
 	}
 	fits := slices.ContainsFunc(trusted, func(c hardware.Certificate) bool { return c.Key == ca.Key })
-	switch minor := n.KubeadmRelease.Minor; {
-	case !fits && minor >= 32:
+	switch {
+	case !fits && n.KubeadmRelease.Kubeadm.CAErrorCountsCerts:
 		return fmt.Errorf("a kubeconfig file %q exists but does not contain a trusted CA in its current context's cluster. Total CA "+
 			"certificates found: %d", path, len(trusted))
 	case !fits:
 		return fmt.Errorf("a kubeconfig file %q exists already but has got the wrong CA cert", path)
-	case existing.Server != server && minor < 20:
+	case existing.Server != server && !n.KubeadmRelease.Kubeadm.ToleratesKubeconfigServer:
 		return fmt.Errorf("a kubeconfig file %q exists already but has got the wrong API Server URL", path)
 	case existing.Server != server:
 		n.Warn("kubeconfig.go:291", "a kubeconfig file %q exists already but has an unexpected API Server URL: expected: %s, got: %s",

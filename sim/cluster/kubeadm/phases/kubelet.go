@@ -46,18 +46,13 @@ func mergeFields(into, from map[string]any) {
 func (n *Node) kubeletConfig() string { return cmp.Or(n.KubeletConfig, packages.KubeletConfig) }
 
 // kubeletFlags returns the flags that kubeadm gives the kubelet of a node with containerd (phases/kubelet/flags.go, v1.13 and
-// v1.29 to v1.37; the pause image since kubernetes/kubernetes#99476, v1.21). Leaves out: --container-runtime=remote of old
-// releases, and the cluster's imageRepository on a worker.
+// v1.29 to v1.37). Leaves out: --container-runtime=remote of old releases, and the cluster's imageRepository on a worker.
 func (n *Node) kubeletFlags() []string {
-	minor := n.KubeadmRelease.Minor
 	var flags []string
-	switch {
-	case minor < 24:
-		flags = append(flags, "container-runtime-endpoint=/run/containerd/containerd.sock")
-	case minor < 34: // later, the feature gate NodeLocalCRISocket is on by default
-		flags = append(flags, "container-runtime-endpoint=unix:///var/run/containerd/containerd.sock")
+	if endpoint := n.KubeadmRelease.Kubeadm.KubeletCRIEndpoint; endpoint != "" {
+		flags = append(flags, "container-runtime-endpoint="+endpoint)
 	}
-	if minor >= 21 && minor < 35 {
+	if n.KubeadmRelease.Kubeadm.KubeletPauseImageFlag {
 		cluster := n.ClusterConfig
 		if cluster == nil {
 			cluster = config.DefaultClusterConfiguration(n.KubeadmRelease, n.KubeadmRelease)

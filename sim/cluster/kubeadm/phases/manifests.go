@@ -23,19 +23,19 @@ import (
 
 // StaticPod holds the parts of a manifest that differ between control plane components.
 type StaticPod struct {
-	Component    string
-	image        string
-	Command      []string
-	port         int32
-	scheme       corev1.URIScheme
-	host         string // the host that probes connect to
-	probes       api.ProbeSet
-	cpu          string
-	memory       string
-	volumes      []config.HostPathMount
-	env          []corev1.EnvVar
-	annotations  map[string]string
-	kubeadmMinor int
+	Component      string
+	image          string
+	Command        []string
+	port           int32
+	scheme         corev1.URIScheme
+	host           string // the host that probes connect to
+	probes         api.ProbeSet
+	cpu            string
+	memory         string
+	volumes        []config.HostPathMount
+	env            []corev1.EnvVar
+	annotations    map[string]string
+	kubeadmRelease *api.Release
 }
 
 // probePortName is the name by which probes refer to their port since v1.34.
@@ -69,17 +69,17 @@ func (s *StaticPod) Manifest() *hardware.LazyFileText {
 			}},
 		},
 	}
-	if s.kubeadmMinor >= 18 {
+	if s.kubeadmRelease.Kubeadm.StaticPodAnnotations {
 		pod.Annotations = s.annotations
 	}
-	if s.kubeadmMinor >= 22 {
+	if s.kubeadmRelease.Kubeadm.StaticPodSeccomp {
 		pod.Spec.SecurityContext = &corev1.PodSecurityContext{
 			SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}}
 	}
-	if s.kubeadmMinor >= 27 {
+	if s.kubeadmRelease.Kubeadm.StaticPodPriority {
 		pod.Spec.Priority = ptr.To[int32](2000001000) // the value of system-node-critical
 	}
-	if s.kubeadmMinor >= 34 {
+	if s.kubeadmRelease.Kubeadm.NamedProbePort {
 		pod.Spec.Containers[0].Ports = []corev1.ContainerPort{{Name: probePortName, ContainerPort: s.port, Protocol: corev1.ProtocolTCP}}
 	}
 	for _, v := range s.volumes {
@@ -117,7 +117,7 @@ func (s *StaticPod) probe(path string, period, failures, delay int32) *corev1.Pr
 		return probe
 	}
 	probe.HTTPGet = &corev1.HTTPGetAction{Host: s.host, Path: path, Port: intstr.FromInt32(s.port), Scheme: s.scheme}
-	if s.kubeadmMinor >= 34 {
+	if s.kubeadmRelease.Kubeadm.NamedProbePort {
 		probe.HTTPGet.Port = intstr.FromString(probePortName)
 	}
 	return probe

@@ -53,12 +53,9 @@ type Node struct {
 	Out            io.Writer                               // receives kubeadm's messages; nil discards them
 }
 
-// InitPhasesFirstMinor is the first minor release whose kubeadm init is organized in phases and names them in its output.
-const InitPhasesFirstMinor = 13
-
-// Print prints a kubeadm message, using oldFormat for releases before InitPhasesFirstMinor and format otherwise.
+// Print prints a kubeadm message, using oldFormat for releases without init phases and format otherwise.
 func (n *Node) Print(oldFormat, format string, args ...any) {
-	if n.KubeadmRelease.Minor < InitPhasesFirstMinor {
+	if !n.KubeadmRelease.Kubeadm.InitPhases {
 		format = oldFormat
 	}
 	if n.Out != nil {
@@ -97,7 +94,7 @@ func (n *Node) LocalAPIServerURL() string {
 
 // ControllerManagerServerURL returns the API server URL used by this machine's controller manager and scheduler.
 func (n *Node) ControllerManagerServerURL() string {
-	if n.KubeadmRelease.ComponentsUseLocalAPIServer {
+	if n.KubeadmRelease.Kubeadm.ComponentsUseLocalAPIServer {
 		return n.LocalAPIServerURL()
 	}
 	return n.APIServerURL
@@ -105,7 +102,8 @@ func (n *Node) ControllerManagerServerURL() string {
 
 // kubeletAPIServerURL returns the API server URL used by this machine's kubelet.
 func (n *Node) kubeletAPIServerURL() string {
-	if n.ClusterConfig != nil && n.KubeadmRelease.KubeletUsesLocalAPIServer && !n.Machine.Datacenter().Kernel().Broken("local API server") {
+	if n.ClusterConfig != nil && n.KubeadmRelease.Kubeadm.KubeletUsesLocalAPIServer &&
+		!n.Machine.Datacenter().Kernel().Broken("local API server") {
 		return n.LocalAPIServerURL()
 	}
 	return n.APIServerURL
@@ -159,7 +157,7 @@ func (n *Node) WriteKubeletCredentials(authority hardware.Certificate) error {
 	name, now := n.Machine.Name, n.Machine.Clock().Now().UTC()
 	kernel := n.Machine.Datacenter().Kernel()
 	signed := kernel.WallClockTime(kernel.Now()) // the controller manager signs, so this machine's clock does not count
-	own := authority.Sign(hardware.Certificate{Subject: pki.Subject(nodeUserPrefix+name, n.KubeadmRelease.Minor), Key: n.Machine.NewKey(),
+	own := authority.Sign(hardware.Certificate{Subject: pki.Subject(nodeUserPrefix+name, n.KubeadmRelease), Key: n.Machine.NewKey(),
 		Usage: hardware.ClientAuth, NotBefore: signed.Add(-pki.CABackdateDuration), NotAfter: signed.Add(pki.DefaultValidity)})
 	serving := pki.Issue(n.Machine, pki.NewCA(n.Machine, name+"-ca", pki.ValidityPeriods{}),
 		hardware.Certificate{Subject: name, Usage: hardware.ServerAuth, AltNames: []string{name}}, pki.ValidityPeriods{})

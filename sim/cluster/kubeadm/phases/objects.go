@@ -37,8 +37,8 @@ func (n *Node) ConfigMaps() (kubeadm, kubelet *corev1.ConfigMap) {
 
 // Labels returns the label keys of control plane nodes.
 func (n *Node) Labels() []string {
-	labels := slices.Clone(n.KubeadmRelease.ControlPlaneLabels)
-	if n.KubeadmRelease.Minor >= 21 {
+	labels := slices.Clone(n.KubeadmRelease.Kubeadm.ControlPlaneLabels)
+	if n.KubeadmRelease.Kubeadm.ExcludesFromLoadBalancers {
 		labels = append(labels, corev1.LabelNodeExcludeBalancers)
 	}
 	return labels

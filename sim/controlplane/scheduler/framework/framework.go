@@ -288,18 +288,17 @@ func (d *Diagnosis) AddPluginStatus(s *Status) {
 func (d *Diagnosis) FitErrorMessage(nodes int, f *Features) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "0/%d nodes are available:", nodes)
-	if f.MinorVersion >= 26 && d.PreFilterMsg != "" {
+	if f.FitErrorHasPreFilter && d.PreFilterMsg != "" {
 		b.WriteString(" " + d.PreFilterMsg + ".")
 	}
-	if f.MinorVersion < 29 || d.PreFilterMsg == "" {
-		if reasons := d.reasons(nodes); len(reasons) > 0 || f.MinorVersion < 26 {
+	if !f.PreFilterHidesReasons || d.PreFilterMsg == "" {
+		if reasons := d.reasons(nodes); len(reasons) > 0 || !f.FitErrorHasPreFilter {
 			b.WriteString(" " + strings.Join(reasons, ", ") + ".")
 		}
 	}
 	if d.PostFilterMsg != "" && f.ExplainFailedPreemption {
 		b.WriteString(" " + d.PostFilterMsg)
-		// these releases add a period even if the message already ends with one
-		if 26 <= f.MinorVersion && f.MinorVersion < 29 {
+		if f.FitErrorExtraPeriod {
 			b.WriteString(".")
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 )
 
-// MaxNodeScore is the highest score that a plugin can give since v1.17. See ScoreFeatures for older releases.
+// MaxNodeScore is the highest score that a plugin can give since v1.17. See api.ScoreFeatures for older releases.
 const MaxNodeScore int64 = 100
 
 // Plugin is the interface that all scheduler plugins implement. Name returns the plugin's upstream name.

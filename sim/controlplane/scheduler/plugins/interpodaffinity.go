@@ -29,18 +29,13 @@ const reasonAffinityMismatch = "node(s) didn't match pod affinity rules"
 
 func newInterPodAffinity(fw *fwk.Framework, f *fwk.Features) *InterPodAffinity {
 	status := func(code fwk.Code, reason string) *fwk.Status {
-		switch { // up to v1.21.0 there are two reasons, and the wording of the first varies
-		case f.MinorVersion < 21:
-			return fwk.NewStatus(code, podAffinityPluginName, "node(s) didn't match pod affinity/anti-affinity", reason)
-		case f.MinorVersion < 22:
-			return fwk.NewStatus(code, podAffinityPluginName, "node(s) didn't match pod affinity/anti-affinity rules", reason)
+		if f.PodAffinityReason != "" {
+			return fwk.NewStatus(code, podAffinityPluginName, f.PodAffinityReason, reason)
 		}
 		return fwk.NewStatus(code, podAffinityPluginName, reason)
 	}
 	unresolvable := fwk.UnschedulableAndUnresolvable
-	// before v1.12, preemption still tried such nodes (v1.11, v1.12 pkg/scheduler/core/generic_scheduler.go
-	// nodesWherePreemptionMightHelp)
-	if f.MinorVersion < 12 {
+	if f.PreemptsDespiteAffinity {
 		unresolvable = fwk.Unschedulable
 	}
 	return &InterPodAffinity{Handle: fw.Handle, listers: fw.Listers, features: f,
@@ -197,8 +192,7 @@ func (pl *InterPodAffinity) RemovePod(state *fwk.CycleState, pod, removed *fwk.P
 func (pl *InterPodAffinity) Filter(state *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
 	s := state.Read(fwk.PodAffinityFilterStateKey).(*affinityFilterState)
 	switch {
-	// up to v1.18, existing pods' anti-affinity is checked first
-	case pl.features.MinorVersion < 19 && s.violatesExistingAntiAffinity(node):
+	case pl.features.ExistingAntiAffinityFirst && s.violatesExistingAntiAffinity(node):
 		return pl.existingAntiAffinityMismatch
 	case !s.satisfiesAffinity(pod, node):
 		return pl.affinityMismatch

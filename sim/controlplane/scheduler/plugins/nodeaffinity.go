@@ -15,13 +15,7 @@ type NodeAffinity struct {
 var statusSkipNodeAffinity = fwk.NewStatus(fwk.Skip, nodeAffinityPluginName)
 
 func newNodeAffinity(f *fwk.Features) *NodeAffinity {
-	reason := "node(s) didn't match Pod's node affinity/selector"
-	switch { // messages as of v1.19.0, v1.20.0 and v1.21.0
-	case f.MinorVersion < 20:
-		reason = "node(s) didn't match node selector"
-	case f.MinorVersion < 21:
-		reason = "node(s) didn't match Pod's node affinity"
-	}
+	reason := f.NodeAffinityReason
 	return &NodeAffinity{features: f,
 		mismatchStatus:         fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeAffinityPluginName, reason),
 		conflictingTermsStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, nodeAffinityPluginName, "pod affinity terms conflict"),

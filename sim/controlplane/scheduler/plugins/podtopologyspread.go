@@ -45,7 +45,7 @@ func newPodTopologySpread(fw *fwk.Framework, f *fwk.Features) *PodTopologySpread
 		skewExceededStatus: fwk.NewStatus(fwk.Unschedulable, topologySpreadPluginName, reason),
 		missingLabelStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, topologySpreadPluginName,
 			reason+" (missing required label)")}
-	if f.MinorVersion < 19 { // up to v1.18, a missing label has no separate reason
+	if !f.MissingLabelReason {
 		pl.missingLabelStatus = pl.skewExceededStatus
 	}
 	return pl
@@ -65,7 +65,7 @@ func (pl *PodTopologySpread) parseConstraints(
 			continue
 		}
 		selector := fwk.SelectorOf(c.LabelSelector)
-		if pl.features.MinorVersion >= 27 { // MatchLabelKeysInPodTopologySpread is beta and on by default since v1.27
+		if pl.features.SpreadMatchLabelKeys {
 			selector = withMatchLabelKeys(selector, c.MatchLabelKeys, pod.Labels)
 		}
 		s := spreadConstraint{maxSkew: int64(c.MaxSkew), topologyKey: c.TopologyKey, selector: toFrameworkSelector(selector),

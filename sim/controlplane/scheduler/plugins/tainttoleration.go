@@ -19,12 +19,12 @@ type TaintToleration struct {
 
 func newTaintToleration(f *fwk.Features) *TaintToleration {
 	pl := &TaintToleration{features: f, statusCache: map[string]*fwk.Status{}}
-	switch { // messages as of v1.17.0, v1.18.0, v1.24.0 and v1.35.0
-	case f.MinorVersion >= 35:
+	switch f.TaintReason {
+	case api.UntoleratedTaints:
 		pl.formatReason = func(*corev1.Taint) string { return "node(s) had untolerated taint(s)" }
-	case f.MinorVersion >= 24:
+	case api.UntoleratedNamedTaint:
 		pl.formatReason = func(t *corev1.Taint) string { return "node(s) had untolerated taint {" + t.Key + ": " + t.Value + "}" }
-	case f.MinorVersion < 18:
+	case api.TaintsNotTolerated:
 		pl.formatReason = func(*corev1.Taint) string { return "node(s) had taints that the pod didn't tolerate" }
 	default:
 		pl.formatReason = func(t *corev1.Taint) string {

@@ -22,10 +22,7 @@ type VolumeBinding struct {
 }
 
 func newVolumeBinding(listers *fwk.Listers, f *fwk.Features) VolumeBinding {
-	reason := "node(s) didn't match PersistentVolume's node affinity"
-	if f.MinorVersion < 33 {
-		reason = "node(s) had volume node affinity conflict"
-	}
+	reason := f.VolumeAffinityReason
 	return VolumeBinding{listers: listers,
 		nodeConflictStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBindingPluginName, reason),
 		noVolumeStatus: fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBindingPluginName,

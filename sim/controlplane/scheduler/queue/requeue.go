@@ -17,8 +17,7 @@ type PreEnqueueCheck func(pod *fwk.PodInfo) bool
 // once their backoff expires. check may be nil.
 func (q *PriorityQueue) MoveAllToActiveOrBackoffQueue(change fwk.ClusterChange, check PreEnqueueCheck) {
 	interest := q.isEventOfInterest(change.Event)
-	// before v1.30, even unregistered events are recorded (v1.29, v1.30 internal/queue/scheduling_queue.go)
-	if interest || q.config.Features.MinorVersion < 30 {
+	if interest || q.config.Features.RecordsAllEvents {
 		q.recordChangesDuringScheduling(change)
 	}
 	if len(q.unschedulable) > 0 && interest {

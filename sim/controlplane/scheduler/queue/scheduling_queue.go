@@ -136,7 +136,7 @@ func (q *PriorityQueue) registerPluginEvents(pl fwk.EnqueueExtensions) {
 	added, taints := false, false
 	for _, e := range pl.EventsToRegister() {
 		if e.Event.Resource == fwk.Node {
-			if e.Event.Action&fwk.Add != 0 && !q.config.Features.QueueingHints && q.config.Features.MinorVersion >= 24 {
+			if e.Event.Action&fwk.Add != 0 && !q.config.Features.QueueingHints && q.config.Features.NodeAddImpliesUpdates {
 				e.Event.Action |= fwk.UpdateNodeTaint | fwk.UpdateNodeLabel
 			}
 			added = added || e.Event.Action&fwk.Add != 0

@@ -29,9 +29,6 @@ import (
 // Models /openapi/v2 and /openapi/v3 (kube-openapi pkg/builder, pkg/builder3, pkg/handler3, v0.36). Leaves out:
 // documents for aggregated API servers and non-resource paths, OpenAPI v3 as protobuf, and ETags.
 
-// FirstReleaseWithV3 is the first Kubernetes minor release that serves OpenAPI v3 by default (feature gate OpenAPIV3).
-const FirstReleaseWithV3 = 24
-
 // jsonObject is a JSON object.
 type jsonObject = map[string]any
 

@@ -28,9 +28,6 @@ var firstReleaseByParameter = map[string]int{"dryRun": 13, "fieldManager": 14, "
 	"resourceVersionMatch": 19, "fieldValidation": 25, "sendInitialEvents": 27,
 	"ignoreStoreReadErrorWithClusterBreakingPotential": 32, "stream": 32, "shardSelector": 36}
 
-// firstReleaseWithApply is the first minor release with server-side apply.
-const firstReleaseWithApply = 16
-
 // endpoint is a resource or a subresource.
 type endpoint struct {
 	groupVersion schema.GroupVersion
@@ -256,9 +253,9 @@ func (w *documentBuilder) queryParameters(o *operation) []any {
 	if o.queryOptionsType == nil {
 		return nil
 	}
-	list := w.typeDefinitions.Fields(o.queryOptionsType, w.minorVersion)
+	list := w.typeDefinitions.Fields(o.queryOptionsType, w.builtinCatalog.Release)
 	if o.action == "deletecollection" {
-		list = append(list, w.typeDefinitions.Fields(reflect.TypeFor[metav1.ListOptions](), w.minorVersion)...)
+		list = append(list, w.typeDefinitions.Fields(reflect.TypeFor[metav1.ListOptions](), w.builtinCatalog.Release)...)
 	}
 	var parameters []any
 	for _, f := range list {
@@ -289,7 +286,7 @@ func (w *documentBuilder) mediaTypes(e *endpoint, o *operation) (consumes, produ
 		if !e.lacksGoType && e.resource.Definition.Definition == nil {
 			consumes = append(consumes, string(types.StrategicMergePatchType))
 		}
-		if w.minorVersion >= firstReleaseWithApply {
+		if w.builtinCatalog.Release.ServerSideApply {
 			consumes = append(consumes, string(types.ApplyYAMLPatchType))
 		}
 	}

@@ -94,7 +94,7 @@ func (w *documentBuilder) defineStructSchema(t reflect.Type) string {
 	}
 	properties := jsonObject{}
 	var required []string
-	for _, f := range w.typeDefinitions.Fields(t, w.minorVersion) {
+	for _, f := range w.typeDefinitions.Fields(t, w.builtinCatalog.Release) {
 		if !fields.ExistsInRelease(f.DeclaredIn, f.Name, w.minorVersion) {
 			continue
 		}
@@ -218,7 +218,7 @@ func (w *documentBuilder) withTypeAndObjectMeta(s jsonObject, template reflect.T
 	if properties == nil {
 		properties = jsonObject{}
 	}
-	for _, f := range w.typeDefinitions.Fields(template, w.minorVersion) {
+	for _, f := range w.typeDefinitions.Fields(template, w.builtinCatalog.Release) {
 		if f.Name != "items" {
 			properties[f.Name] = w.withDescription(w.schemaFor(f.Type), f.Description)
 		}

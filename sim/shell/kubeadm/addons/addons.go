@@ -15,25 +15,16 @@ import (
 type Config struct {
 	KubeadmRelease    *api.Release // the kubeadm release, which determines the manifests
 	KubernetesRelease *api.Release // the cluster's release, which determines the kube-proxy image
-	Registry          string       // the image registry, such as k8s.gcr.io; defaults to DefaultImageRegistry(Kubeadm)
+	Registry          string       // the image registry, such as k8s.gcr.io; defaults to that of kubeadm's release
 	Endpoint          string       // the API server URL for kube-proxy, such as https://lb-1:6443
 	PodSubnet         string       // the pod CIDR, such as 10.244.0.0/16; "" if unknown
 	ServiceSubnet     string       // the Service CIDR, such as 10.96.0.0/12
 	DNSDomain         string       // the cluster domain, such as cluster.local
 }
 
-// DefaultImageRegistry returns the default image registry of a release (cmd/kubeadm/app/apis/kubeadm/*/defaults.go, v1.24 and
-// v1.25).
-func DefaultImageRegistry(r *api.Release) string {
-	if r.Minor < 25 {
-		return "k8s.gcr.io"
-	}
-	return "registry.k8s.io"
-}
-
-// DNSImage returns the image of CoreDNS that a release installs (images.go GetDNSImage, v1.20 and v1.21).
+// DNSImage returns the image of CoreDNS that a release installs.
 func DNSImage(registry string, r *api.Release) string {
-	if r.Minor >= 21 {
+	if r.Addons.DNSImageSubdirectory {
 		registry += "/coredns"
 	}
 	return registry + "/coredns:" + r.CoreDNS
@@ -43,7 +34,7 @@ func (c *Config) registryOrDefault() string {
 	if c.Registry != "" {
 		return c.Registry
 	}
-	return DefaultImageRegistry(c.KubeadmRelease)
+	return c.KubeadmRelease.Kubeadm.ImageRegistry
 }
 
 // dnsServiceIPOffset is the offset of the DNS Service's address within the Service CIDR (GetDNSIP in constants.go).
@@ -76,15 +67,14 @@ type Installer struct {
 // Timeout and interval for retrying writes since v1.30 (cmd/kubeadm/app/util/apiclient/idempotency.go). Older releases
 // try only once.
 const (
-	writeTimeout             = time.Minute
-	writeRetryInterval       = 500 * time.Millisecond
-	firstMinorRetryingWrites = 30 // the first minor release that retries writes
+	writeTimeout       = time.Minute
+	writeRetryInterval = 500 * time.Millisecond
 )
 
 // createOrUpdate creates an object or replaces the existing one (apiclient.CreateOrUpdate).
 func createOrUpdate[T api.Object](i *Installer, object T) error {
 	deadline := i.Proc.Now()
-	if i.KubeadmRelease.Minor >= firstMinorRetryingWrites {
+	if i.KubeadmRelease.Kubeadm.RetriesAPIWrites {
 		deadline = deadline.Add(writeTimeout)
 	}
 	for {
@@ -113,13 +103,10 @@ func systemObjectMeta(name string, labels ...string) metav1.ObjectMeta {
 	return m
 }
 
-// osNodeSelector returns the operating system node selector of a release's manifests, or nil for releases before from.
-func osNodeSelector(minor, from int) map[string]string {
-	switch {
-	case minor >= 18:
-		return map[string]string{"kubernetes.io/os": "linux"}
-	case minor >= from:
-		return map[string]string{"beta.kubernetes.io/os": "linux"}
+// osNodeSelector returns a node selector for Linux by the given label, or nil if that is "".
+func osNodeSelector(label string) map[string]string {
+	if label == "" {
+		return nil
 	}
-	return nil
+	return map[string]string{label: "linux"}
 }

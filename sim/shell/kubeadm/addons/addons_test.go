@@ -16,9 +16,9 @@ import (
 func TestCorefilesMatchKubeadmDefaults(t *testing.T) {
 	for minor := api.OldestMinor; minor <= api.NewestMinor; minor++ {
 		known := minor != 14 && minor < 32
-		assert.Equal(t, known, migration.Default("", Corefile(minor, "cluster.local")), "v1.%d", minor)
+		assert.Equal(t, known, migration.Default("", Corefile(api.ReleaseOf(minor), "cluster.local")), "v1.%d", minor)
 	}
-	assert.False(t, migration.Default("", Corefile(31, "cluster.local")+"example.org {\n    errors\n}\n"))
+	assert.False(t, migration.Default("", Corefile(api.ReleaseOf(31), "cluster.local")+"example.org {\n    errors\n}\n"))
 }
 
 func testConfigForMinor(minor int) *Config {

@@ -24,8 +24,8 @@ const (
 	corefileConfigMapKey = "Corefile"
 )
 
-// Corefile returns the CoreDNS configuration that the given kubeadm minor release writes.
-func Corefile(minor int, domain string) string {
+// Corefile returns the CoreDNS configuration that the given kubeadm release writes.
+func Corefile(release *api.Release, domain string) string {
 	var lines []string
 	add := func(when bool, more ...string) {
 		if when {
@@ -33,36 +33,37 @@ func Corefile(minor int, domain string) string {
 		}
 	}
 	add(true, ".:53 {", "    errors")
-	add(minor < 17, "    health")
-	add(minor >= 17, "    health {", "       lameduck 5s", "    }")
-	add(minor >= 16, "    ready")
+	add(!release.Addons.CorefileLameduck, "    health")
+	add(release.Addons.CorefileLameduck, "    health {", "       lameduck 5s", "    }")
+	add(release.Addons.CorefileReady, "    ready")
 	add(true, "    kubernetes "+domain+" in-addr.arpa ip6.arpa {", "       pods insecure")
-	add(minor < 16, "       upstream")
+	add(release.Addons.CorefileUpstream, "       upstream")
 	add(true, "       fallthrough in-addr.arpa ip6.arpa")
-	add(minor >= 15, "       ttl 30")
+	add(release.Addons.CorefileTTL, "       ttl 30")
 	add(true, "    }", "    prometheus :9153")
-	add(minor < 14, "    proxy . /etc/resolv.conf")
-	add(minor >= 14 && minor < 19, "    forward . /etc/resolv.conf")
-	add(minor >= 19, "    forward . /etc/resolv.conf {", "       max_concurrent 1000", "    }")
-	add(minor < 32, "    cache 30")
-	add(minor >= 32, "    cache 30 {", "       disable success "+domain, "       disable denial "+domain, "    }")
-	add(minor >= 12, "    loop")
+	add(!release.Addons.CorefileForward, "    proxy . /etc/resolv.conf")
+	add(release.Addons.CorefileForward && !release.Addons.CorefileMaxConcurrent, "    forward . /etc/resolv.conf")
+	add(release.Addons.CorefileMaxConcurrent, "    forward . /etc/resolv.conf {", "       max_concurrent 1000", "    }")
+	add(!release.Addons.CorefileSkipsClusterCache, "    cache 30")
+	add(release.Addons.CorefileSkipsClusterCache, "    cache 30 {",
+		"       disable success "+domain, "       disable denial "+domain, "    }")
+	add(release.Addons.CorefileLoop, "    loop")
 	add(true, "    reload")
-	add(minor >= 12, "    loadbalance")
+	add(release.Addons.CorefileLoadBalance, "    loadbalance")
 	add(true, "}", "")
 	return strings.Join(lines, "\n")
 }
 
 // dnsRole returns the ClusterRole of CoreDNS.
-func dnsRole(minor int) *rbacv1.ClusterRole {
+func dnsRole(release *api.Release) *rbacv1.ClusterRole {
 	read := []string{"list", "watch"}
 	role := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "system:coredns"}, Rules: []rbacv1.PolicyRule{
 		{APIGroups: []string{""}, Resources: []string{"endpoints", "services", "pods", "namespaces"}, Verbs: read}}}
-	if minor >= 13 && minor < 28 {
+	if release.Addons.DNSGetsNodes {
 		role.Rules = append(role.Rules, rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"nodes"},
 			Verbs: []string{"get"}})
 	}
-	if minor >= 22 {
+	if release.Addons.DNSWatchesEndpointSlices {
 		role.Rules = append(role.Rules, rbacv1.PolicyRule{APIGroups: []string{"discovery.k8s.io"},
 			Resources: []string{"endpointslices"}, Verbs: read})
 	}
@@ -80,22 +81,18 @@ func newClusterRoleBinding(name, role, to string) *rbacv1.ClusterRoleBinding {
 }
 
 // dnsService returns the DNS Service, whose address every pod has in its resolv.conf.
-func dnsService(minor int, address string) *corev1.Service {
-	name := "KubeDNS"
-	if minor >= 21 {
-		name = "CoreDNS"
-	}
+func dnsService(release *api.Release, address string) *corev1.Service {
 	s := &corev1.Service{ObjectMeta: systemObjectMeta(dnsLabel, "k8s-app", dnsLabel, "kubernetes.io/cluster-service", "true",
-		"kubernetes.io/name", name)}
+		"kubernetes.io/name", release.Addons.DNSServiceName)}
 	s.Annotations = map[string]string{"prometheus.io/scrape": "true"}
 	s.Spec = corev1.ServiceSpec{ClusterIP: address, Selector: map[string]string{"k8s-app": dnsLabel},
 		Ports: []corev1.ServicePort{
 			{Name: "dns", Port: 53, Protocol: corev1.ProtocolUDP, TargetPort: intstr.FromInt32(53)},
 			{Name: "dns-tcp", Port: 53, Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromInt32(53)}}}
-	if minor >= 12 {
+	if release.Addons.DNSPrometheusPort {
 		s.Annotations["prometheus.io/port"] = "9153"
 	}
-	if minor >= 14 {
+	if release.Addons.DNSMetricsPort {
 		s.Spec.Ports = append(s.Spec.Ports, corev1.ServicePort{Name: "metrics", Port: 9153, Protocol: corev1.ProtocolTCP,
 			TargetPort: intstr.FromInt32(9153)})
 	}
@@ -103,7 +100,7 @@ func dnsService(minor int, address string) *corev1.Service {
 }
 
 func (c *Config) dnsDeployment(replicas *int32) *appsv1.Deployment {
-	minor := c.KubeadmRelease.Minor
+	release := c.KubeadmRelease
 	labels := map[string]string{"k8s-app": dnsLabel}
 	one := intstr.FromInt32(1)
 	d := &appsv1.Deployment{ObjectMeta: systemObjectMeta(coreDNS, "k8s-app", dnsLabel), Spec: appsv1.DeploymentSpec{
@@ -111,18 +108,18 @@ func (c *Config) dnsDeployment(replicas *int32) *appsv1.Deployment {
 		Strategy: appsv1.DeploymentStrategy{Type: appsv1.RollingUpdateDeploymentStrategyType,
 			RollingUpdate: &appsv1.RollingUpdateDeployment{MaxUnavailable: &one}},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{
-			ServiceAccountName: coreDNS, Tolerations: dnsTolerations(minor), NodeSelector: osNodeSelector(minor, 14),
+			ServiceAccountName: coreDNS, Tolerations: dnsTolerations(release), NodeSelector: osNodeSelector(release.Addons.DNSOSLabel),
 			DNSPolicy: corev1.DNSDefault, Containers: []corev1.Container{c.dnsContainer()},
 			Volumes: []corev1.Volume{{Name: "config-volume", VolumeSource: corev1.VolumeSource{
 				ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: coreDNS},
 					Items: []corev1.KeyToPath{{Key: corefileConfigMapKey, Path: corefileConfigMapKey}}}}}}}}}}
-	if minor >= 14 {
+	if release.Addons.DNSPriorityClass {
 		d.Spec.Template.Spec.PriorityClassName = "system-cluster-critical"
 	}
-	if minor >= 17 { // the Corefile's lameduck setting keeps CoreDNS serving for 5s after SIGTERM
+	if release.Addons.CorefileLameduck { // the Corefile's lameduck setting keeps CoreDNS serving for 5s after SIGTERM
 		d.Spec.Template.Annotations = map[string]string{containerd.AnnotationPrefix + coreDNS: "stops=5s"}
 	}
-	if minor >= 25 {
+	if release.Addons.DNSAntiAffinity {
 		d.Spec.Template.Spec.Affinity = preferredAntiAffinity("k8s-app", dnsLabel)
 	}
 	return d
@@ -137,12 +134,12 @@ func preferredAntiAffinity(key, value string) *corev1.Affinity {
 					Values: []string{value}}}}}}}}}
 }
 
-func dnsTolerations(minor int) []corev1.Toleration {
+func dnsTolerations(release *api.Release) []corev1.Toleration {
 	list := []corev1.Toleration{{Key: "CriticalAddonsOnly", Operator: corev1.TolerationOpExists}}
-	if minor < 26 {
+	if release.Addons.DNSToleratesMaster {
 		list = append(list, corev1.Toleration{Key: api.LabelMaster, Effect: corev1.TaintEffectNoSchedule})
 	}
-	if minor >= 20 {
+	if release.Addons.DNSToleratesControlPlane {
 		list = append(list, corev1.Toleration{Key: api.LabelControlPlane, Effect: corev1.TaintEffectNoSchedule})
 	}
 	return list
@@ -155,11 +152,8 @@ const (
 )
 
 func (c *Config) dnsContainer() corev1.Container {
-	minor := c.KubeadmRelease.Minor
-	drop := corev1.Capability("all")
-	if minor >= 29 {
-		drop = "ALL"
-	}
+	release := c.KubeadmRelease
+	drop := corev1.Capability(release.Addons.DNSDroppedCapability)
 	get := func(path string, port intstr.IntOrString) corev1.ProbeHandler {
 		return corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: path, Port: port, Scheme: corev1.URISchemeHTTP}}
 	}
@@ -177,7 +171,7 @@ func (c *Config) dnsContainer() corev1.Container {
 		SecurityContext: &corev1.SecurityContext{AllowPrivilegeEscalation: ptr.To(false),
 			ReadOnlyRootFilesystem: ptr.To(true), Capabilities: &corev1.Capabilities{
 				Add: []corev1.Capability{"NET_BIND_SERVICE"}, Drop: []corev1.Capability{drop}}}}
-	if minor >= 34 {
+	if release.Addons.DNSNamedProbePorts {
 		health, ready = intstr.FromString("liveness-probe"), intstr.FromString("readiness-probe")
 		container.Ports = append(container.Ports,
 			corev1.ContainerPort{Name: health.StrVal, ContainerPort: coreDNSHealthPort, Protocol: corev1.ProtocolTCP},
@@ -186,9 +180,9 @@ func (c *Config) dnsContainer() corev1.Container {
 	container.LivenessProbe = &corev1.Probe{ProbeHandler: get("/health", health), InitialDelaySeconds: 60,
 		TimeoutSeconds: 5, SuccessThreshold: 1, FailureThreshold: 5}
 	switch {
-	case minor >= 16:
+	case release.Addons.CorefileReady:
 		container.ReadinessProbe = &corev1.Probe{ProbeHandler: get("/ready", ready)}
-	case minor >= 14:
+	case release.Addons.DNSReadinessProbe:
 		container.ReadinessProbe = &corev1.Probe{ProbeHandler: get("/health", health)}
 	}
 	return container

@@ -25,9 +25,6 @@ import (
 // dnsReplicas is the default number of CoreDNS replicas.
 const dnsReplicas = 2
 
-// firstMinorMigratingCorefile is the first minor release that migrates the Corefile. Older ones leave it unchanged.
-const firstMinorMigratingCorefile = 16
-
 // DeployedDNSDeployment returns the cluster's DNS Deployment, or nil if there is none.
 func (i *Installer) DeployedDNSDeployment() (*appsv1.Deployment, error) {
 	list, _, err := api.ListObjects[*appsv1.Deployment](i.Proc, i.Client, metav1.NamespaceSystem,
@@ -73,7 +70,7 @@ func (i *Installer) targetDNSVersion() string { return strings.TrimLeft(i.Kubead
 // CheckCorefileMigration runs the upgrade preflight checks CoreDNSUnsupportedPlugins and CoreDNSMigration on the installed
 // Corefile and returns their errors.
 func (i *Installer) CheckCorefileMigration() (unsupported, migrate error) {
-	if i.KubeadmRelease.Minor < firstMinorMigratingCorefile {
+	if !i.KubeadmRelease.Addons.MigratesCorefile {
 		return nil, nil
 	}
 	config, version, err := i.coreDNSInfo()
@@ -110,7 +107,7 @@ func (i *Installer) EnsureDNS() error {
 	if err != nil {
 		return err
 	}
-	if now != nil && i.KubeadmRelease.Minor >= 18 {
+	if now != nil && i.KubeadmRelease.Addons.KeepsDNSReplicas {
 		replicas = now.Spec.Replicas
 	}
 	keep, err := i.ensureCorefile()
@@ -118,7 +115,7 @@ func (i *Installer) EnsureDNS() error {
 		return err
 	}
 	for _, step := range []func() error{
-		func() error { return createOrUpdate(i, dnsRole(i.KubeadmRelease.Minor)) },
+		func() error { return createOrUpdate(i, dnsRole(i.KubeadmRelease)) },
 		func() error {
 			return createOrUpdate(i, newClusterRoleBinding("system:coredns", "system:coredns", coreDNS))
 		},
@@ -147,8 +144,8 @@ func (i *Installer) ensureCorefile() (keep bool, err error) {
 		return false, fmt.Errorf("unable to fetch CoreDNS current installed version and ConfigMap.: %w", err)
 	}
 	fresh := &corev1.ConfigMap{ObjectMeta: systemObjectMeta(coreDNS),
-		Data: map[string]string{corefileConfigMapKey: Corefile(i.KubeadmRelease.Minor, i.DNSDomain)}}
-	if config == "" || i.KubeadmRelease.Minor >= firstMinorMigratingCorefile && migration.Default("", config) {
+		Data: map[string]string{corefileConfigMapKey: Corefile(i.KubeadmRelease, i.DNSDomain)}}
+	if config == "" || i.KubeadmRelease.Addons.MigratesCorefile && migration.Default("", config) {
 		return false, createOrUpdate(i, fresh)
 	}
 	if needed, err := i.needsCorefileMigration(config, version); err != nil || !needed {
@@ -171,7 +168,7 @@ func (i *Installer) ensureCorefile() (keep bool, err error) {
 // needsCorefileMigration reports whether the new CoreDNS version removes something that the Corefile uses, or adds a new default
 // (isCoreDNSConfigMapMigrationRequired).
 func (i *Installer) needsCorefileMigration(config, version string) (bool, error) {
-	if i.KubeadmRelease.Minor < firstMinorMigratingCorefile || version == "" {
+	if !i.KubeadmRelease.Addons.MigratesCorefile || version == "" {
 		return false, nil
 	}
 	notices, err := migration.Deprecated(version, i.targetDNSVersion(), config)
@@ -198,7 +195,7 @@ func (i *Installer) useBackupCorefile() error {
 
 // ensureDNSService creates the DNS Service, or updates the existing one (createDNSService).
 func (i *Installer) ensureDNSService(address string) error {
-	service := dnsService(i.KubeadmRelease.Minor, address)
+	service := dnsService(i.KubeadmRelease, address)
 	_, err := api.CreateObject(i.Proc, i.Client, service.DeepCopy())
 	if err == nil {
 		return nil

@@ -123,7 +123,7 @@ func (c *Config) proxyConfigMap() *corev1.ConfigMap {
 	}
 	cm := &corev1.ConfigMap{ObjectMeta: systemObjectMeta(kubeProxy, "app", kubeProxy), Data: map[string]string{
 		proxyConfigKey: fmt.Sprintf(proxyConfig, subnet), kubeconfigKey: fmt.Sprintf(proxyKubeconfig, c.Endpoint)}}
-	if c.KubeadmRelease.Minor >= 19 {
+	if c.KubeadmRelease.Addons.ProxyConfigHash {
 		cm.Annotations = map[string]string{configHashAnnotation: configMapChecksum(cm)}
 	}
 	return cm
@@ -136,14 +136,14 @@ func configMapChecksum(cm *corev1.ConfigMap) string {
 
 func (c *Config) proxyImage() string {
 	name := kubeProxy
-	if c.KubeadmRelease.Minor < 12 {
+	if c.KubeadmRelease.Addons.ProxyPerArchitecture {
 		name += "-amd64"
 	}
 	return c.registryOrDefault() + "/" + name + ":" + c.KubernetesRelease.Version()
 }
 
 func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
-	minor := c.KubeadmRelease.Minor
+	release := c.KubeadmRelease
 	labels := map[string]string{"k8s-app": kubeProxy}
 	file := corev1.HostPathFileOrCreate
 	host := func(path string, kind *corev1.HostPathType) corev1.VolumeSource {
@@ -155,7 +155,7 @@ func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
 		VolumeMounts: []corev1.VolumeMount{{Name: kubeProxy, MountPath: kubeProxyConfigDir},
 			{Name: "xtables-lock", MountPath: "/run/xtables.lock"},
 			{Name: "lib-modules", MountPath: "/lib/modules", ReadOnly: true}}}
-	if minor >= 13 {
+	if release.Addons.ProxyHostnameOverride {
 		container.Command = append(container.Command, "--hostname-override=$(NODE_NAME)")
 		container.Env = []corev1.EnvVar{{Name: "NODE_NAME", ValueFrom: &corev1.EnvVarSource{
 			FieldRef: &corev1.ObjectFieldSelector{FieldPath: "spec.nodeName"}}}}
@@ -165,17 +165,18 @@ func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
 		UpdateStrategy: appsv1.DaemonSetUpdateStrategy{Type: appsv1.RollingUpdateDaemonSetStrategyType},
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: corev1.PodSpec{
 			HostNetwork: true, ServiceAccountName: kubeProxy, Containers: []corev1.Container{container},
-			Tolerations: proxyTolerations(minor), NodeSelector: osNodeSelector(minor, 15),
+			Tolerations: proxyTolerations(release), NodeSelector: osNodeSelector(release.Addons.ProxyOSLabel),
 			Volumes: []corev1.Volume{{Name: kubeProxy, VolumeSource: corev1.VolumeSource{
 				ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: kubeProxy}}}},
 				{Name: "xtables-lock", VolumeSource: host("/run/xtables.lock", &file)},
 				{Name: "lib-modules", VolumeSource: host("/lib/modules", nil)}}}}}}
-	if minor >= 12 {
+	if release.Addons.ProxyPriorityClass {
 		set.Spec.Template.Spec.PriorityClassName = "system-node-critical"
-	} else {
+	}
+	if release.Addons.ProxyPerArchitecture {
 		set.Spec.Template.Spec.NodeSelector = map[string]string{"beta.kubernetes.io/arch": "amd64"}
 	}
-	if minor == 12 || minor == 13 {
+	if release.Addons.ProxyCriticalAnnotation {
 		set.Spec.Template.Annotations = map[string]string{"scheduler.alpha.kubernetes.io/critical-pod": ""}
 	}
 	return set
@@ -183,11 +184,11 @@ func (c *Config) proxyDaemonSet() *appsv1.DaemonSet {
 
 // proxyTolerations returns tolerations that allow kube-proxy on every node. Up to v1.11, only the CriticalAddonsOnly
 // and master taints are tolerated.
-func proxyTolerations(minor int) (list []corev1.Toleration) {
-	if minor < 22 {
+func proxyTolerations(release *api.Release) (list []corev1.Toleration) {
+	if release.Addons.ProxyCriticalToleration {
 		list = append(list, corev1.Toleration{Key: "CriticalAddonsOnly", Operator: corev1.TolerationOpExists})
 	}
-	if minor < 12 {
+	if !release.Addons.ProxyToleratesAll {
 		return append(list, corev1.Toleration{Key: api.LabelMaster, Effect: corev1.TaintEffectNoSchedule})
 	}
 	return append(list, corev1.Toleration{Operator: corev1.TolerationOpExists})

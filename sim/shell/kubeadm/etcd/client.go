@@ -19,7 +19,7 @@ import (
 func (c *Client) timeouts(request any) (dial, call time.Duration) {
 	_, status := request.(*raft.StatusRequest)
 	switch {
-	case c.kubeadmRelease.Minor >= firstMinorWithRetryBackoff:
+	case c.kubeadmRelease.Kubeadm.EtcdRetries != api.NoEtcdRetries:
 		return 2 * time.Second, 2 * time.Second
 	case status:
 		return 5 * time.Second, 5 * time.Second
@@ -49,14 +49,9 @@ func New(p *hardware.Process, proc *sim.Proc, release *api.Release, endpoints []
 	return &Client{Endpoints: endpoints, process: p, proc: proc, kubeadmRelease: release, credentials: files.Credentials()}, nil
 }
 
-// The minor releases in which kubeadm's retry behavior changed.
-const (
-	firstMinorWithRetryBackoff = 17 // before v1.17, requests are not retried
-	firstMinorWithFixedRetries = 30 // since v1.30, requests are retried every 500ms for two minutes
-)
-
 // retry calls attempt until it succeeds or this release's retry limit is reached. It returns the last error.
 func (c *Client) retry(attempt func() error) error {
+	policy := c.kubeadmRelease.Kubeadm.EtcdRetries
 	began := c.proc.Now()
 	wait, steps := 100*time.Millisecond, 18 // kubeadm's etcdBackoff, about 200s in total
 	for n := 1; ; n++ {
@@ -64,9 +59,9 @@ func (c *Client) retry(attempt func() error) error {
 		switch {
 		case err == nil:
 			return nil
-		case c.kubeadmRelease.Minor < firstMinorWithRetryBackoff, c.kubeadmRelease.Minor < firstMinorWithFixedRetries && n == steps:
+		case policy == api.NoEtcdRetries, policy == api.EtcdRetriesWithBackoff && n == steps:
 			return err
-		case c.kubeadmRelease.Minor >= firstMinorWithFixedRetries:
+		case policy == api.EtcdRetriesAtFixedInterval:
 			// kubeadm's Timeouts.EtcdAPICall and EtcdAPICallRetryInterval
 			const within, every = 2 * time.Minute, 500 * time.Millisecond
 			if c.proc.Now().Sub(began) >= within {
@@ -108,7 +103,7 @@ func (c *Client) SyncEndpoints() error {
 
 // memberListRequest returns a member list request. It is linearizable in the releases that use the etcd v3.5 client.
 func (c *Client) memberListRequest() *raft.MemberListRequest {
-	return &raft.MemberListRequest{Linearizable: c.kubeadmRelease.Minor >= 22}
+	return &raft.MemberListRequest{Linearizable: c.kubeadmRelease.Kubeadm.LinearizableMemberList}
 }
 
 // Members returns the members of the cluster.
@@ -194,7 +189,7 @@ func (c *Client) PromoteLearner(peerURL string) error {
 		return nil
 	}
 	id := members[i].ID
-	if c.kubeadmRelease.Minor >= firstMinorAwaitingLearner {
+	if c.kubeadmRelease.Kubeadm.AwaitsLearnerStart {
 		if err := c.retry(func() error { return c.checkMemberStarted(id) }); err != nil {
 			return err
 		}
@@ -204,9 +199,6 @@ func (c *Client) PromoteLearner(peerURL string) error {
 		return err
 	})
 }
-
-// firstMinorAwaitingLearner is the first minor release that waits for a learner to start before promoting it.
-const firstMinorAwaitingLearner = 36
 
 func (c *Client) checkMemberStarted(id uint64) error {
 	answer, err := c.send(c.Endpoints, c.memberListRequest())

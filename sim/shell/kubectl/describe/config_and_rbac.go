@@ -148,7 +148,7 @@ func (p *describer) serviceAccount(s *corev1.ServiceAccount) {
 		own = append(own, r.Name)
 	}
 	p.writeMultilineField("Image pull secrets", pull)
-	if p.KubectlMinorVersion < 35 {
+	if p.Release.Kubectl.DescribesTokenSecrets {
 		p.writeMultilineField("Mountable secrets", own)
 		p.writeMultilineField("Tokens", own)
 	}

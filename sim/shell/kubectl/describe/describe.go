@@ -31,9 +31,9 @@ type Reader interface {
 
 // Options control the output of a description.
 type Options struct {
-	Now                 time.Time
-	KubectlMinorVersion int // kubectl's minor version
-	ShowEvents          bool
+	Now        time.Time
+	Release    *api.Release // kubectl's release
+	ShowEvents bool
 }
 
 // Object returns the description of obj. It returns an error only if the Reader fails to fetch something that the
@@ -48,9 +48,9 @@ func Object(obj api.Object, from Reader, o Options) (string, error) {
 }
 
 // PodTemplate describes a pod template as rollout history does, leaving tabs unexpanded.
-func PodTemplate(t *corev1.PodTemplateSpec, minor int) string {
+func PodTemplate(t *corev1.PodTemplateSpec, release *api.Release) string {
 	var text bytes.Buffer
-	p := &describer{Options: Options{KubectlMinorVersion: minor}, out: &text}
+	p := &describer{Options: Options{Release: release}, out: &text}
 	p.podTemplate(t)
 	return text.String()
 }
@@ -223,7 +223,7 @@ func (p *describer) event(e *corev1.Event) {
 	if source == "" {
 		source = e.ReportingController
 	}
-	if e.InvolvedObject.FieldPath != "" && p.KubectlMinorVersion >= 35 {
+	if e.InvolvedObject.FieldPath != "" && p.Release.Kubectl.DescribesEventFieldPath {
 		message = e.InvolvedObject.FieldPath + ": " + message
 	}
 	p.printf(1, "%s\t%s\t%s\t%s\t%s\n", e.Type, e.Reason, age, source, message)

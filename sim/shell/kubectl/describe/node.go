@@ -37,7 +37,7 @@ func (p *describer) node(n *corev1.Node) error {
 	}
 	p.writeMultilineField("Taints", lines)
 	p.field(0, "Unschedulable", n.Spec.Unschedulable)
-	if p.KubectlMinorVersion >= 19 {
+	if p.Release.Kubectl.DescribesNodeLease {
 		p.lease(n)
 	}
 	p.nodeStatus(n)
@@ -105,7 +105,7 @@ func (p *describer) nodeStatus(n *corev1.Node) {
 	p.field(1, "Architecture", info.Architecture)
 	p.field(1, "Container Runtime Version", info.ContainerRuntimeVersion)
 	p.field(1, "Kubelet Version", info.KubeletVersion)
-	if p.KubectlMinorVersion < 36 {
+	if p.Release.Kubectl.DescribesProxyVersion {
 		p.field(1, "Kube-Proxy Version", info.KubeProxyVersion)
 	}
 	if n.Spec.PodCIDR != "" {

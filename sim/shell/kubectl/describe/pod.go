@@ -59,7 +59,7 @@ func (p *describer) pod(pod *corev1.Pod) {
 
 func (p *describer) podStatus(pod *corev1.Pod) {
 	ended := pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
-	if pod.DeletionTimestamp != nil && (!ended || p.KubectlMinorVersion < 31) {
+	if pod.DeletionTimestamp != nil && (!ended || !p.Release.Kubectl.DescribesTerminalPhase) {
 		p.field(0, "Status", "Terminating (lasts "+p.age(*pod.DeletionTimestamp)+")")
 		p.printf(0, "Termination Grace Period:\t%ds\n", *pod.DeletionGracePeriodSeconds)
 	} else {
@@ -196,7 +196,7 @@ func (p *describer) podTemplate(t *corev1.PodTemplateSpec) {
 	if t.Spec.PriorityClassName != "" {
 		p.field(1, "Priority Class Name", t.Spec.PriorityClassName)
 	}
-	if p.KubectlMinorVersion >= 30 {
+	if p.Release.Kubectl.DescribesTemplatePlacement {
 		p.writeSchedulingConstraints(&t.Spec, "  ")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ksim/sim"
+	"ksim/sim/api"
 )
 
 // Models the content of the API server's OpenAPI definitions, apart from the documentation of the types
@@ -46,12 +47,8 @@ func (d Definitions) lookup(t reflect.Type) (def openAPIDefinition, known bool) 
 	return d["k8sio_api_"+strings.ReplaceAll(path, "/", "_")+"_"+t.Name()], ours
 }
 
-// firstMinorWithEnums is the first minor release whose API server publishes enum values (OpenAPIEnums, beta).
-const firstMinorWithEnums = 24
-
-// Fields returns the fields of struct type t, sorted by name and documented as by an API server of the given minor
-// release.
-func (d Definitions) Fields(t reflect.Type, minor int) []Field {
+// Fields returns the fields of struct type t, sorted by name and documented as by an API server of the given release.
+func (d Definitions) Fields(t reflect.Type, release *api.Release) []Field {
 	list, docs := fieldsOf(t), fieldDocsOf(t)
 	def, known := d.lookup(t)
 	for i := range list {
@@ -60,7 +57,7 @@ func (d Definitions) Fields(t reflect.Type, minor int) []Field {
 		if known {
 			f.Required = slices.Contains(def.Required, f.Name)
 		}
-		if a, found := def.EnumsByField[f.Name]; found && minor >= firstMinorWithEnums {
+		if a, found := def.EnumsByField[f.Name]; found && release.OpenAPIEnums {
 			f.EnumValues = a.Values
 			f.Description = strings.TrimSpace(f.Description + "\n\n" + a.Description)
 		}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/mitchellh/go-wordwrap"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"ksim/sim/api"
 )
 
 // swaggerDocProvider is implemented by API types that carry documentation for their fields.
@@ -22,10 +24,10 @@ type swaggerDocProvider interface{ SwaggerDoc() map[string]string }
 
 // Explanation holds the options of one kubectl explain invocation.
 type Explanation struct {
-	Out                io.Writer
-	GVK                schema.GroupVersionKind
-	Recursive          bool // list nested fields recursively, without descriptions
-	ServerMinorVersion int  // the API server's minor version
+	Out           io.Writer
+	GVK           schema.GroupVersionKind
+	Recursive     bool // list nested fields recursively, without descriptions
+	ServerRelease *api.Release
 }
 
 // ExplainField explains the type of object, or its field at path. It returns an error if the field does not exist.
@@ -35,7 +37,7 @@ func (e *Explanation) ExplainField(object any, path []string) error {
 	t := reflect.TypeOf(object).Elem()
 	description := fieldDocsOf(t)[""] + "\n"
 	for i, name := range path {
-		list := all.Fields(elementType(t), e.ServerMinorVersion)
+		list := all.Fields(elementType(t), e.ServerRelease)
 		at := slices.IndexFunc(list, func(f Field) bool { return f.Name == name })
 		if at < 0 {
 			return fmt.Errorf("field %q does not exist", path[len(path)-1])
@@ -199,7 +201,7 @@ func (e *Explanation) writeFields(all Definitions, t reflect.Type, level int, ab
 	if slices.Contains(above, t) {
 		return
 	}
-	for _, f := range all.Fields(t, e.ServerMinorVersion) {
+	for _, f := range all.Fields(t, e.ServerRelease) {
 		writeFieldListEntry(e.Out, level, f, typeName(f.Type))
 		if e.Recursive {
 			e.writeFields(all, elementType(f.Type), level+1, append(slices.Clone(above), t))

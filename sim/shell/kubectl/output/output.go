@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"ksim/sim/api"
 )
 
 // Models the output formats of -o and --template (cli-runtime pkg/genericclioptions, kubectl pkg/cmd/get/get_flags.go,
@@ -11,15 +13,15 @@ import (
 
 // Format holds the output flags of a kubectl command.
 type Format struct {
-	Name                string // the value of -o
-	Template            string // the value of --template
-	AllowMissingKeys    bool
-	ShowManagedFields   bool
-	NoHeaders           bool
-	IsGetCommand        bool   // the command is kubectl get, which also supports wide and custom-columns
-	KubectlMinorVersion int    // kubectl's minor version
-	ResultVerb          string // the word printed after an object's name, such as "created"
-	ReadFile            func(path string) ([]byte, error)
+	Name              string // the value of -o
+	Template          string // the value of --template
+	AllowMissingKeys  bool
+	ShowManagedFields bool
+	NoHeaders         bool
+	IsGetCommand      bool         // the command is kubectl get, which also supports wide and custom-columns
+	Release           *api.Release // kubectl's release
+	ResultVerb        string       // the word printed after an object's name, such as "created"
+	ReadFile          func(path string) ([]byte, error)
 }
 
 // IsTable reports whether the format is the default or wide human-readable output.
@@ -31,7 +33,7 @@ func (f *Format) IsTable() bool {
 func (f *Format) SupportedNames() []string {
 	names := []string{"go-template", "go-template-file", "json", "jsonpath", "jsonpath-as-json", "jsonpath-file", "name",
 		"template", "templatefile", "yaml"}
-	if f.KubectlMinorVersion >= 35 {
+	if f.Release.Kubectl.KYAMLOutput {
 		names = append(names, "kyaml")
 	}
 	if f.IsGetCommand {

@@ -1,0 +1,166 @@
+package api
+
+// KubectlBehavior describes the release-specific behavior of kubectl, except for kubectl drain.
+type KubectlBehavior struct {
+	// Commands and flags.
+
+	RunCreatesDeployments   bool   // kubectl run without --restart creates a Deployment
+	DryRunModes             bool   // --dry-run takes client, server or none
+	DebugCommand            bool   // kubectl debug exists
+	DebugDefaultsToLegacy   bool   // the default --profile of kubectl debug is legacy
+	ApplyMigratesFields     bool   // a server-side apply takes over the fields of an earlier client-side apply
+	ExecRequiresDash        bool   // kubectl exec refuses a command that does not follow --
+	ExecUsesWebSockets      bool   // exec and attach use WebSockets; with SPDY, a closed connection looks like success
+	PortForwardExitsOnError bool   // kubectl port-forward fails when it cannot forward a connection or loses the pod
+	WaitForMultiple         bool   // the --for of kubectl wait may be repeated
+	KYAMLOutput             bool   // --output=kyaml exists
+	KustomizeVersion        string // the version of the kustomize library; "" if kubectl does not report it
+
+	// The wording of messages.
+
+	DeletePrintsNamespace     bool   // kubectl delete prints the namespace: pod "x" deleted from default namespace
+	DeleteWarningPrefix       string // the first word of the warnings of kubectl delete
+	SkewWarningPrefix         string // the first word of the warning about version skew
+	ControlPlaneTitle         string // what kubectl cluster-info calls the API server
+	PrintsEmptyPreferences    bool   // kubectl config view prints preferences: {}
+	ShortVersion              bool   // kubectl version prints version numbers; if false, it prints structs unless --short is given
+	LongVersionWarning        bool   // kubectl version warns that its output without --short is deprecated
+	RunGeneratorWarning       bool   // kubectl run warns that creating anything but a pod is deprecated
+	ExecDashWarning           bool   // kubectl exec warns about a command that does not follow --
+	ExecWarningRepeatsKubectl bool   // the warning about a missing -- says "kubectl kubectl exec"
+	UndoWarnsAboutApply       bool   // kubectl rollout undo warns if the object is managed with kubectl apply
+	LogsDiscoveryErrors       bool   // each failed attempt at discovery is logged
+
+	// kubectl describe.
+
+	DescribesNodeLease         bool // a Node's Lease is shown
+	DescribesProxyVersion      bool // a Node's kube-proxy version is shown
+	DescribesTemplatePlacement bool // the node selector and tolerations of a pod template are shown
+	DescribesTerminalPhase     bool // a Succeeded or Failed pod that is being deleted shows its phase, not Terminating
+	DescribesTokenSecrets      bool // the mountable Secrets and tokens of a ServiceAccount are shown
+	DescribesEventFieldPath    bool // the message of an Event begins with the field that it is about
+}
+
+func kubectlFacts(minor int) KubectlBehavior {
+	return KubectlBehavior{
+		// Since v1.18, kubectl run creates only pods (CHANGELOG-1.18).
+		RunCreatesDeployments: minor <= 17,
+		// Source: kubectl v0.17 and v0.18.
+		DryRunModes:           minor >= 18,
+		DebugCommand:          minor >= 20,
+		DebugDefaultsToLegacy: minor <= 35,
+		ApplyMigratesFields:   minor >= 26,
+		ExecRequiresDash:      minor >= 31,
+		// Source: kubernetes/kubeadm#1685.
+		ExecUsesWebSockets:      minor >= 30,
+		PortForwardExitsOnError: minor >= 23,
+		WaitForMultiple:         minor >= 36,
+		KYAMLOutput:             minor >= 35,
+		// Source: go.mod of k8s.io/kubectl.
+		KustomizeVersion: valueForMinor(minor, "",
+			valueSinceMinor(24, "v4.5.4"),
+			valueSinceMinor(25, "v4.5.7"),
+			valueSinceMinor(27, "v5.0.1"),
+			valueSinceMinor(28, "v5.0.4-0.20230601165947-6ce0bf390ce3"),
+			valueSinceMinor(31, "v5.4.2"),
+			valueSinceMinor(32, "v5.5.0"),
+			valueSinceMinor(33, "v5.6.0"),
+			valueSinceMinor(34, "v5.7.1"),
+			valueSinceMinor(36, "v5.8.1")),
+
+		// Source: pkg/cmd/delete/delete.go in kubectl v0.33.0 and v0.34.0.
+		DeletePrintsNamespace:     minor >= 34,
+		DeleteWarningPrefix:       valueForMinor(minor, "warning", valueSinceMinor(19, "Warning")),
+		SkewWarningPrefix:         valueForMinor(minor, "WARNING", valueSinceMinor(34, "Warning")),
+		ControlPlaneTitle:         valueForMinor(minor, "Kubernetes master", valueSinceMinor(20, "Kubernetes control plane")),
+		PrintsEmptyPreferences:    minor <= 33,
+		ShortVersion:              minor >= 28,
+		LongVersionWarning:        24 <= minor && minor <= 27,
+		RunGeneratorWarning:       minor >= 12,
+		ExecDashWarning:           minor >= 18,
+		ExecWarningRepeatsKubectl: minor == 18,
+		UndoWarnsAboutApply:       minor >= 36,
+		LogsDiscoveryErrors:       minor >= 26,
+
+		DescribesNodeLease:         minor >= 19,
+		DescribesProxyVersion:      minor <= 35,
+		DescribesTemplatePlacement: minor >= 30,
+		DescribesTerminalPhase:     minor >= 31,
+		DescribesTokenSecrets:      minor <= 34,
+		DescribesEventFieldPath:    minor >= 35,
+	}
+}
+
+// DrainBehavior describes the release-specific behavior of kubectl drain.
+type DrainBehavior struct {
+	// Flags.
+
+	DeleteEmptyDirData bool // --delete-emptydir-data exists
+	DeleteLocalData    bool // --delete-local-data exists
+	DisableEviction    bool // --disable-eviction and --skip-wait-for-delete-timeout exist
+
+	// Filters, retries and timeouts.
+
+	ContinuesOnError              bool // drain continues with the next node after a failure
+	ChecksDaemonSetAPIVersion     bool // only an owner of apps/v1 counts as a DaemonSet
+	TimeoutPerEviction            bool // each eviction enforces --timeout itself; if false, the loop that collects the results does
+	ExactWaitTimeout              bool // the wait for pods ends at --timeout with "context deadline exceeded", not after the next poll
+	RetriesInTerminatingNamespace bool // an eviction that is forbidden because the namespace is terminating is retried
+	RereadsPod                    bool // the pod is read again before an eviction is retried
+
+	// The wording of messages.
+
+	// refusals and warnings have the old capitalization, omit namespaces, and refusals are joined into one error
+	LegacyFilterMessages           bool
+	KeepsLastWarningOnly           bool   // only the last filter's warning about a pod is retained
+	UnmanagedPods                  string // what the refusal calls pods without a controller
+	WarningListsControllers        bool   // the warning about pods without a controller lists the kinds of controllers
+	WarningPrefix                  string // the first word of warnings
+	ReportsEvictionStart           bool   // "evicting pod" is printed before each attempt
+	EvictionStartNamesNamespace    bool   // "evicting pod" is followed by the namespace and the name
+	ReportsRetries                 bool   // an eviction that gets status 429 is reported before it is retried
+	ErrorsNameNamespace            bool   // an eviction error names the pod's namespace
+	RetryNamesTerminatingNamespace bool   // the message about a retry in a terminating namespace names that namespace
+	WaitErrorNamesNamespace        bool   // an error in the wait for a pod names its namespace
+	ReportsFailedRemoval           bool   // a pod whose removal cannot be confirmed is printed as failed
+	RepeatsPodVerb                 bool   // a drained node is reported with the verb of the last pod, because the printer is reused
+	AbortWarning                   bool   // drain warns that aborting at the first failed node is deprecated
+	SpaceBeforeError               bool   // "due to error:" is followed by a space
+}
+
+func drainFacts(minor int) DrainBehavior {
+	return DrainBehavior{
+		// Source: pkg/cmd/drain/drain.go in kubectl v0.19.0, v0.20.0, v0.30.0 and v0.31.0.
+		DeleteEmptyDirData: minor >= 20,
+		DeleteLocalData:    minor <= 30,
+		// Source: pkg/cmd/drain/drain.go in kubectl v0.17.0 and v0.18.0.
+		DisableEviction: minor >= 18,
+
+		// Source: pkg/cmd/drain/drain.go in kubectl v0.22.0 and v0.23.0.
+		ContinuesOnError:              minor >= 23,
+		ChecksDaemonSetAPIVersion:     minor >= 24,
+		TimeoutPerEviction:            minor >= 17,
+		ExactWaitTimeout:              minor >= 32,
+		RetriesInTerminatingNamespace: minor >= 20,
+		RereadsPod:                    minor >= 20,
+
+		LegacyFilterMessages: minor <= 13,
+		KeepsLastWarningOnly: minor >= 14,
+		UnmanagedPods: valueForMinor(minor, "Pods not managed by ReplicationController, ReplicaSet, Job, DaemonSet or StatefulSet",
+			valueSinceMinor(24, "Pods declare no controller"),
+			valueSinceMinor(30, "cannot delete Pods that declare no controller"),
+			valueSinceMinor(36, "Pods that declare no controller")),
+		WarningListsControllers:        minor <= 23,
+		WarningPrefix:                  valueForMinor(minor, "WARNING", valueSinceMinor(25, "Warning")),
+		ReportsEvictionStart:           minor >= 14,
+		EvictionStartNamesNamespace:    minor >= 18,
+		ReportsRetries:                 minor >= 13,
+		ErrorsNameNamespace:            minor >= 20,
+		RetryNamesTerminatingNamespace: minor >= 27,
+		WaitErrorNamesNamespace:        minor >= 27,
+		ReportsFailedRemoval:           minor >= 29,
+		RepeatsPodVerb:                 minor <= 22,
+		AbortWarning:                   minor == 22,
+		SpaceBeforeError:               minor >= 31,
+	}
+}

@@ -1,0 +1,22 @@
+package validation
+
+// The first minor releases with each rule. They are not in api.Release, because package api imports this one.
+const (
+	webhookNamesUniqueMinor    = 22 // the names of webhooks are unique; v1beta1 allowed duplicates
+	prefixedJobLabelsMinor     = 27 // a Job must have the generated labels with a prefix
+	readWriteOncePodMinor      = 27 // feature gate ReadWriteOncePod
+	loadBalancerStatusMinor    = 29 // only a Service of type LoadBalancer may have ingress points in its status
+	claimSourceInlineMinor     = 31 // a pod's resource claim names its source itself; earlier, that was in `source`
+	jobStatusRulesMinor        = 32 // most rules for a Job's status, which came with the feature gate JobManagedBy
+	immutableQOSClassMinor     = 32 // a pod's status.qosClass is immutable
+	relaxedEnvNamesMinor       = 32 // feature gate RelaxedEnvironmentVariableValidation
+	relaxedDNSSearchMinor      = 33 // feature gate RelaxedDNSSearchValidation
+	nodeSelectorValuesMinor    = 33 // the values in a required node selector must be label values
+	procMountMinor             = 33 // feature gate ProcMountType
+	hpaTargetGroupMinor        = 34 // an HPA's target must name its API group
+	preferSameTrafficMinor     = 34 // feature gate PreferSameTrafficDistribution
+	statefulSetIdentityMinor   = 34 // a StatefulSet's fields for DNS names and claims are validated
+	memoryDecreaseMinor        = 34 // a memory limit can be lowered without a restart
+	containerRestartRulesMinor = 35 // any container may have its own restart policy
+	relaxedServiceNamesMinor   = 36 // feature gate RelaxedServiceNameValidation
+)
