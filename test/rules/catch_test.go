@@ -53,6 +53,14 @@ func TestRulesCatchViolations(t *testing.T) {
 			func f(e *Event) bool { return strings.Contains(e.Message, "taint") }`,
 			`import "strings"; type Event struct{ Message, Name string }
 			func f(e *Event) string { return strings.TrimSpace(e.Message) + strings.ToLower(e.Name) }`},
+		{"release-table", "sim/a.go", `func f(r struct{ Minor int }) bool { return r.Minor >= 29 }`,
+			`func f(a, b struct{ Minor int }) bool { return a.Minor > b.Minor+1 }`},
+		{"release-table", "sim/a.go", `func clientMinor() int; var _ = 22 <= clientMinor()`, `var etcdMinor int; var _ = 4 <= etcdMinor`},
+		{"release-table", "sim/a.go", `const since = 29; func f(minor int) bool { return minor < since }`,
+			`func f(minor, since int) bool { return minor < since }`},
+		{"release-table", "sim/a.go", `func f(minor int) { switch minor { case 24: } }`,
+			`func f(lastMinor int) { switch lastMinor { case 0: } }`},
+		{"release-table", "sim/a.go", `func since(minor int) bool; var _ = since(32)`, `func since(days int) bool; var _ = since(32)`},
 	} {
 		caught[c.law] = true
 		t.Run(c.law, func(t *testing.T) {
@@ -72,6 +80,14 @@ func TestRulesApplyOnlyInTheirScope(t *testing.T) {
 	assert.NotEmpty(t, applyRule(t, "virtual-time", "internal/scenario/a.go", clock))
 	assert.Empty(t, applyRule(t, "virtual-time", "cmd/ksim/a.go", clock))
 	assert.Empty(t, applyRule(t, "no-concurrency", "sim/a_test.go", `func f() { go f() }`))
+}
+
+// TestOnlyReleaseTablesCompareMinors checks that the same comparison is allowed in a table of releases and in code about etcd.
+func TestOnlyReleaseTablesCompareMinors(t *testing.T) {
+	comparison := `func f(minor int) bool { return minor >= 29 }`
+	assert.NotEmpty(t, applyRule(t, "release-table", "sim/node/kubelet/release.go", comparison))
+	assert.Empty(t, applyRule(t, "release-table", "sim/api/release_kubelet.go", comparison))
+	assert.Empty(t, applyRule(t, "release-table", "sim/raft/a.go", comparison))
 }
 
 // TestExceptionsCanOnlyShrink checks that an exception covers only what it names, and only up to its limit.

@@ -5,6 +5,7 @@ package rules_test
 import (
 	"fmt"
 	"go/ast"
+	"go/constant"
 	"go/token"
 	"go/types"
 	"path/filepath"
@@ -248,6 +249,83 @@ func checkMapIterationOrder(s *sourceFile) (found []ruleViolation) {
 		return true
 	})
 	return found
+}
+
+// checkReleaseComparisons finds a Kubernetes minor version that is compared with a number outside the tables of releases, and
+// a number that is passed as a minor version. It recognizes a minor version by its name.
+func checkReleaseComparisons(s *sourceFile) (found []ruleViolation) {
+	if isReleaseTable(s.path) || slices.ContainsFunc(etcdVersionDirs, func(dir string) bool { return strings.HasPrefix(s.path, dir+"/") }) {
+		return nil
+	}
+	check := func(name string, value ast.Expr) {
+		name = strings.ToLower(name)
+		if strings.Contains(name, "minor") && !strings.Contains(name, "etcd") && s.isNumberOutsideTables(value) {
+			found = append(found, ruleViolation{s.line(value), 0,
+				"a difference between releases is a named field of api.Release: add one to sim/api/release*.go"})
+		}
+	}
+	ast.Inspect(s.file, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.BinaryExpr:
+			if slices.Contains([]token.Token{token.EQL, token.NEQ, token.LSS, token.LEQ, token.GTR, token.GEQ}, n.Op) {
+				check(s.variableName(n.X), n.Y)
+				check(s.variableName(n.Y), n.X)
+			}
+		case *ast.SwitchStmt:
+			for _, clause := range n.Body.List {
+				for _, value := range clause.(*ast.CaseClause).List {
+					check(s.variableName(n.Tag), value)
+				}
+			}
+		case *ast.CallExpr:
+			if signature, ok := s.info.TypeOf(n.Fun).(*types.Signature); ok && signature.Params().Len() == 1 && len(n.Args) == 1 {
+				check(signature.Params().At(0).Name(), n.Args[0])
+			}
+		}
+		return true
+	})
+	return found
+}
+
+// isReleaseTable reports whether a path, absolute or relative to the repository root, is one of releaseTables.
+func isReleaseTable(path string) bool {
+	parts := strings.Split(filepath.ToSlash(path), "/")
+	return slices.ContainsFunc(releaseTables, func(pattern string) bool {
+		tail := parts[max(0, len(parts)-strings.Count(pattern, "/")-1):]
+		matches, _ := filepath.Match(pattern, strings.Join(tail, "/")) // cannot fail: the patterns are valid
+		return matches
+	})
+}
+
+// variableName returns the name of the variable or field that an expression reads, or of the function that it calls. It returns
+// "" for a constant and for any other expression.
+func (s *sourceFile) variableName(e ast.Expr) string {
+	if s.info.Types[e].Value != nil {
+		return ""
+	}
+	switch e := ast.Unparen(e).(type) {
+	case *ast.Ident:
+		return e.Name
+	case *ast.SelectorExpr:
+		return e.Sel.Name
+	case *ast.CallExpr:
+		return s.variableName(e.Fun)
+	}
+	return ""
+}
+
+// isNumberOutsideTables reports whether an expression is an integer constant that no table of releases declares. 0 does not
+// count, because it stands for an unknown release or an open range.
+func (s *sourceFile) isNumberOutsideTables(e ast.Expr) bool {
+	value := s.info.Types[e].Value
+	if value == nil || value.Kind() != constant.Int || constant.Sign(value) == 0 {
+		return false
+	}
+	if selector, ok := e.(*ast.SelectorExpr); ok {
+		e = selector.Sel
+	}
+	name, ok := e.(*ast.Ident)
+	return !ok || !isReleaseTable(s.fset.Position(s.info.Uses[name].Pos()).Filename)
 }
 
 // checkLeftoverNotes finds text that must not be merged: work notes without an owner, and paths on a developer's machine.

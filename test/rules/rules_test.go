@@ -37,6 +37,7 @@ var ruleExceptions = []ruleException{
 	{kubeletConfigTypesFile, "floats", "", 0, "the file has a field for the ratio of traces that are kept"},
 	{"sim/shell/etcdctl/usage.go", "imports", "cobra", 0, "what etcdctl says of its command line is cobra's"},
 	{"internal/ui/cockpit/screen.go", "imports", "tcell", 0, "it shows the screen on a terminal, and reads its keys"},
+	{"sim/cluster/packages/repository.go", "release-table", "", 0, "which package repository had a release is history, and cannot change"},
 }
 
 type ruleException struct {
@@ -74,6 +75,14 @@ var virtualTimeDirs = []string{"sim", "internal/scenario", "internal/teach/drill
 	"internal/teach/proof", "internal/teach/shrink", "internal/plan/experiment", "internal/plan/outage",
 	"internal/plan/whatif"}
 
+// releaseTables matches the files that may compare a Kubernetes minor version with a number. Package api imports the other
+// packages, so they cannot use api.Release.
+var releaseTables = []string{"sim/api/release*.go", "sim/api/crd/release.go", "sim/api/crd/celenv/release.go",
+	"sim/api/fields/releases.go", "sim/api/validation/release.go"}
+
+// etcdVersionDirs lists the directory trees in which a minor version is etcd's.
+var etcdVersionDirs = []string{"sim/raft", "sim/shell/etcdctl", "sim/gateway/etcdapi"}
+
 var sourceRules = []sourceRule{
 	{"imports", nil, false, checkImports},
 	{"virtual-time", virtualTimeDirs, false, checkBannedCalls},
@@ -83,6 +92,7 @@ var sourceRules = []sourceRule{
 	{"map-order", nil, false, checkMapIterationOrder},
 	{"leftovers", nil, true, checkLeftoverNotes},
 	{"messages", []string{"cmd", "internal/report", "internal/live", "internal/ui"}, false, checkTraceMessageParsing},
+	{"release-table", []string{"sim", "internal", "cmd", "simtest"}, false, checkReleaseComparisons},
 }
 
 func TestSourceRules(t *testing.T) {
