@@ -251,7 +251,9 @@ func (c *Codec) DecodeIncremental(r *Resource, value []byte, modRevision int64, 
 // cannot support it. A real etcd accepts any value, after which API servers fail to list that kind or controllers
 // crash; ksim models neither.
 func (c *Codec) ValidateDirectWrite(key string, value []byte) error {
-	const unreadable = "ksim does not show API servers with an object that they cannot read: "
+	unreadable := func(why error) error {
+		return sim.Refusalf("ksim does not show API servers with an object that they cannot read: %w", why)
+	}
 	all := Resources()
 	if group, _, _ := strings.Cut(strings.TrimPrefix(key, "/registry/"), "/"); strings.Contains(group, ".") {
 		all = append(slices.Clone(all), &Resource{EtcdPrefix: "/registry/" + group + "/",
@@ -264,18 +266,18 @@ func (c *Codec) ValidateDirectWrite(key string, value []byte) error {
 	r := all[i]
 	read, err := Decode(r, value, 1)
 	if err != nil {
-		return fmt.Errorf(unreadable+"%w", err)
+		return unreadable(err)
 	}
 	if r.Plural == "" { // custom resources need no further validation
 		return nil
 	}
 	if own := r.Key(read.GetNamespace(), read.GetName()); own != key {
-		return fmt.Errorf(unreadable+"this one belongs at %s", own)
+		return unreadable(fmt.Errorf("this one belongs at %s", own))
 	}
 	obj := read.DeepCopyObject().(Object)
 	defaults.Set(obj)
 	if errs := ValidateStored(r, obj); len(errs) > 0 {
-		return fmt.Errorf("ksim does not model a cluster with an object that API servers would refuse: %w",
+		return sim.Refusalf("ksim does not model a cluster with an object that API servers would refuse: %w",
 			NewInvalidError(r, obj.GetName(), errs))
 	}
 	c.needsDefaulting = c.needsDefaulting || !reflect.DeepEqual(obj, read)

@@ -1,5 +1,7 @@
 package raft
 
+import "errors"
+
 // Code is the name of a gRPC status code.
 type Code string
 
@@ -35,12 +37,12 @@ func (e *Error) Error() string {
 	return "rpc error: code = " + string(e.Code) + " desc = " + e.Text
 }
 
-// CodeOf returns the gRPC code of err. It returns Unknown if err is not an *Error, and "" if it is nil.
+// CodeOf returns the gRPC code of err. It returns Unknown if err neither is nor wraps an *Error, and "" if it is nil.
 func CodeOf(err error) Code {
 	if err == nil {
 		return ""
 	}
-	if e, ok := err.(*Error); ok {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Code
 	}
 	return CodeUnknown

@@ -88,7 +88,7 @@ func (s *Server) checkDowngrade(r *DowngradeRequest) error {
 	case major != 3 || minor != current-1:
 		return etcdError(CodeInvalidArgument, "invalid downgrade target version")
 	case r.Action == DowngradeEnable:
-		return &Error{CodeUnimplemented, "ksim does not model enabling a downgrade", false}
+		return sim.Refusalf("%w", &Error{CodeUnimplemented, "ksim does not model enabling a downgrade", false})
 	}
 	return nil
 }

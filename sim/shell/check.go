@@ -47,8 +47,8 @@ func CheckScript(text string, s *spec.ClusterSpec, before ...string) []ScriptIss
 		}
 		switch node := node.(type) {
 		case *syntax.Stmt:
-			if what := bash.UnsupportedFeatureMessage(node); what != "" {
-				issues = append(issues, ScriptIssue{int(node.Pos().Offset()), what})
+			if err := bash.CheckSupported(node); err != nil {
+				issues = append(issues, ScriptIssue{int(node.Pos().Offset()), err.Error()})
 				return false
 			}
 		case *syntax.ForClause:

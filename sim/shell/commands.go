@@ -82,9 +82,7 @@ func unsupportedCommands() []*command {
 		{"man", "there are no man pages; use help, or COMMAND --help"},
 	} {
 		list = append(list, &command{Name: r[0], Usage: r[0], Help: "not here: " + r[1], Run: func(c *programCall) int {
-			if !strings.Contains(r[1], "modelled by ksim") { // such a message is reported when it is printed
-				c.Env.ReportRefusal("the command " + r[0] + " is not modelled by ksim")
-			}
+			c.Env.ReportRefusal("the command " + r[0] + " is not modelled by ksim")
 			return c.Failf(1, "%s: %s", r[0], r[1])
 		}})
 	}

@@ -4,7 +4,7 @@
 // shell language is implemented in sim/userland/bash, and most programs (kubectl, coreutils and others) have packages of
 // their own. The `fault` command injects faults from outside the simulated world.
 //
-// Shell syntax that the interpreter does not support (see bash.UnsupportedFeatureMessage) is reported as an error.
+// Shell syntax that the interpreter does not support (see bash.CheckSupported) is reported as an error.
 //
 // A command sees only the files and network of its own machine, takes virtual time, and produces the exit status and
 // messages of the real program. Only `fault` reaches beyond its machine.

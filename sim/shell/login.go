@@ -76,7 +76,7 @@ func checkSSH(args []string, s *spec.ClusterSpec) []program.ArgumentIssue {
 func runSSH(c *programCall) int {
 	args, unsupported := skipSSHOptions(c.Args[1:])
 	if unsupported != "" {
-		return c.Failf(exitSSHFailed, "ssh: %s is not modelled by ksim; usage: ssh MACHINE [COMMAND]", unsupported)
+		return c.Refusef(exitSSHFailed, "ssh: %s is not modelled by ksim; usage: ssh MACHINE [COMMAND]", unsupported)
 	}
 	if len(args) == 0 {
 		return c.Failf(exitSSHFailed, "usage: ssh MACHINE [COMMAND]")

@@ -116,24 +116,23 @@ func (r *rsyncRun) parseFlags() (operands []string, ok bool) {
 	r.links = r.links || *archive
 	r.verbose = (r.verbose || *progress) && !*quiet
 	shell := strings.Fields(*remoteShell)
-	problem := ""
 	switch {
 	case len(shell) == 0 || shell[0] != "ssh" || !onlyModeledSSHOptions(shell[1:]):
-		problem = "rsync: the remote shell " + *remoteShell + " is not modelled by ksim"
+		r.Refusef(rsyncExitUsage, "rsync: the remote shell %s is not modelled by ksim", *remoteShell)
 	case path.Base(strings.TrimPrefix(*remoteProgram, "sudo ")) != "rsync":
-		problem = "rsync: --rsync-path=" + *remoteProgram + " is not modelled by ksim"
+		r.Refusef(rsyncExitUsage, "rsync: --rsync-path=%s is not modelled by ksim", *remoteProgram)
 	case slices.ContainsFunc(f.Args(), func(arg string) bool { return strings.Contains(arg, "::") || strings.HasPrefix(arg, "rsync://") }):
-		problem = "rsync: the rsync daemon is not modelled by ksim"
+		r.Refusef(rsyncExitUsage, "rsync: the rsync daemon is not modelled by ksim")
 	case slices.ContainsFunc(r.excludes, func(pattern string) bool { return strings.Contains(pattern, "**") }):
-		problem = "rsync: ** in a pattern is not modelled by ksim"
+		r.Refusef(rsyncExitUsage, "rsync: ** in a pattern is not modelled by ksim")
 	case f.NArg() < 2:
-		problem = "rsync: listing files is not modelled by ksim; usage: rsync [OPTION]... SRC [SRC]... DEST"
+		r.Refusef(rsyncExitUsage, "rsync: listing files is not modelled by ksim; usage: rsync [OPTION]... SRC [SRC]... DEST")
 	case r.deleteExtra && !r.recursive:
-		problem = "rsync: --delete does not work without --recursive (-r) or --dirs (-d).\nrsync error: syntax or usage error (code 1)"
+		r.Failf(rsyncExitUsage, "rsync: --delete does not work without --recursive (-r) or --dirs (-d).\n"+
+			"rsync error: syntax or usage error (code 1)")
 	default:
 		return f.Args(), true
 	}
-	r.Failf(rsyncExitUsage, "%s", problem)
 	return nil, false
 }
 

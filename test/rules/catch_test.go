@@ -61,6 +61,8 @@ func TestRulesCatchViolations(t *testing.T) {
 		{"release-table", "sim/a.go", `func f(minor int) { switch minor { case 24: } }`,
 			`func f(lastMinor int) { switch lastMinor { case 0: } }`},
 		{"release-table", "sim/a.go", `func since(minor int) bool; var _ = since(32)`, `func since(days int) bool; var _ = since(32)`},
+		{"refusals", "sim/shell/a.go", `import "errors"; var _ = errors.New("ksim cannot do that")`,
+			`import "ksim/sim"; var _ = sim.Refusalf("ksim cannot do that")`},
 	} {
 		caught[c.law] = true
 		t.Run(c.law, func(t *testing.T) {

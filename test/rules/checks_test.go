@@ -9,6 +9,7 @@ import (
 	"go/token"
 	"go/types"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -139,6 +140,33 @@ func checkTraceMessageParsing(s *sourceFile) (found []ruleViolation) {
 				}
 				return true
 			})
+		}
+		return true
+	})
+	return found
+}
+
+// blamesKsim matches text that names ksim as a word, unlike the annotation "ksim.dev/made-for", or that calls something not modelled.
+var blamesKsim = regexp.MustCompile(`(^|[ (])ksim[ :']|by ksim|not modell?ed`)
+
+// reportingFunctions are the functions that make a refusal or a notice of their arguments.
+var reportingFunctions = []string{"Refusalf", "Refusef", "refuse", "ReportRefusal", "ReportUnmodeled", "reportUnmodeled"}
+
+// checkUntypedRefusals finds strings that blame ksim outside the arguments of a refusal or a notice. A learner who meets such a
+// message would be graded without a review.
+func checkUntypedRefusals(s *sourceFile) (found []ruleViolation) {
+	if strings.HasPrefix(s.path, "sim/gateway/") { // it answers real clients, which no drill's supervisor sees
+		return nil
+	}
+	ast.Inspect(s.file, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.CallExpr:
+			name := types.ExprString(n.Fun)
+			return !slices.Contains(reportingFunctions, name[strings.LastIndex(name, ".")+1:])
+		case *ast.BasicLit:
+			if text, _ := strconv.Unquote(n.Value); blamesKsim.MatchString(text) {
+				found = append(found, ruleViolation{s.line(n), 0, n.Value + " must be in sim.Refusalf, Call.Refusef or a notice"})
+			}
 		}
 		return true
 	})

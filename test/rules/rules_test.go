@@ -38,6 +38,29 @@ var ruleExceptions = []ruleException{
 	{"sim/shell/etcdctl/usage.go", "imports", "cobra", 0, "what etcdctl says of its command line is cobra's"},
 	{"internal/ui/cockpit/screen.go", "imports", "tcell", 0, "it shows the screen on a terminal, and reads its keys"},
 	{"sim/cluster/packages/repository.go", "release-table", "", 0, "which package repository had a release is history, and cannot change"},
+	{"sim/api/resource.go", "refusals", "", 0, "the API server makes a notice of this warning"},
+	{"sim/api/warnings/missing_controller.go", "refusals", "", 0, "the API server makes a notice of this warning"},
+	{"sim/api/fields/fields.go", "refusals", "", 0, "the API server makes a notice of this finding"},
+	{"sim/api/fields/newer.go", "refusals", "", 0, "a warning about an object that is accepted"},
+	{"sim/api/quantity/quantity.go", "refusals", "exponent", 0, "a limit against absurd input, which no repair needs"},
+	{"sim/api/validation/workloads.go", "refusals", "at most", 0, "a limit against absurd input, which no repair needs"},
+	{"sim/cluster/metrics.go", "refusals", "the load", 0, "only a copy of a real cluster answers so, also to its own autoscalers"},
+	{"sim/cluster/programs.go", "refusals", "runs no", 0, "it goes to a unit's journal, not to a shell"},
+	{"sim/cluster/secrets.go", "refusals", "does not run", 0, "the text of an annotation"},
+	{"sim/controlplane/apiserver/notices.go", "refusals", "webhooks", 0, "a constant for a notice"},
+	{"sim/controlplane/controllers/controller_descriptors.go", "refusals", "does not model", 0, "a line in the controller manager's log"},
+	{"sim/lb/kubevip/config.go", "refusals", "vip_arp", 0, "the caller gives a notice about the variable"},
+	{"sim/node/containerd/contents.go", "refusals", "does not run", 0, "a remark on a command that succeeds"},
+	{"sim/node/containerd/unsimulated.go", "refusals", "", 0, "warnings about objects that are accepted"},
+	{"sim/node/kubelet/streams.go", "refusals", "protocol", 0, "only real clients ask for this check"},
+	{"sim/shell/check.go", "refusals", "ksim help", 0, "a finding about a script that has not run"},
+	{"sim/shell/commands.go", "refusals", "modelled by ksim", 0, "unsupportedCommands reports each of these commands"},
+	{"sim/shell/fetch/cluster_http.go", "refusals", "empty page", 0, "a remark on a command that succeeds"},
+	{"sim/shell/hostctl/information.go", "refusals", "other messages", 0, "a remark on a command that succeeds"},
+	{"sim/shell/hostctl/nc.go", "refusals", "only connects", 0, "a remark on a command that succeeds"},
+	{"sim/shell/kubeadm/addon.go", "refusals", "would install", 0, "a remark on a command that succeeds"},
+	{"sim/shell/kubectl/kubectl.go", "refusals", "there are", 0, "a finding about a script that has not run"},
+	{"sim/userland/program/advice.go", "refusals", "", 0, "the prefix of advice"},
 }
 
 type ruleException struct {
@@ -93,6 +116,7 @@ var sourceRules = []sourceRule{
 	{"leftovers", nil, true, checkLeftoverNotes},
 	{"messages", []string{"cmd", "internal/report", "internal/live", "internal/ui"}, false, checkTraceMessageParsing},
 	{"release-table", []string{"sim", "internal", "cmd", "simtest"}, false, checkReleaseComparisons},
+	{"refusals", []string{"sim"}, false, checkUntypedRefusals},
 }
 
 func TestSourceRules(t *testing.T) {

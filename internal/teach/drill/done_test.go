@@ -1,11 +1,14 @@
 package drill
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario"
 )
 
 const workerIsOn = `
@@ -168,4 +171,49 @@ func TestWhatKsimLacksMarksASessionForReviewWithTheLine(t *testing.T) {
 	}
 	assert.ElementsMatch(t, lacking, lines)
 	assert.Equal(t, 1, r.Score)
+}
+
+func TestRefusalsAreRecordedByTheirTypeAndNotByTheirWords(t *testing.T) {
+	const words = "'this is not modelled by ksim'"
+	const etcdctl = "etcdctl --endpoints=https://127.0.0.1:2379 --cacert=/etc/kubernetes/pki/etcd/ca.crt " +
+		"--cert=/etc/kubernetes/pki/etcd/server.crt --key=/etc/kubernetes/pki/etcd/server.key "
+	const curl = "curl -sk https://127.0.0.1:6443"
+	cases := []struct{ family, refused, recorded, ordinary string }{
+		{"bash", "echo > >(cat)", "bash: >(...) is not modelled by ksim", "cd " + words},
+		{"coreutils", "sed 'b end' /etc/hosts", "sed: -e expression #1, char 1: the command `b' is not modelled by ksim", "cat " + words},
+		{"hostctl", "uptime -x", "uptime: -x is not modelled by ksim", "systemctl start " + words},
+		{"kubectl", "kubectl create --edit", "error: kubectl create --edit is not modelled by ksim", "kubectl get pod " + words},
+		{"kubectl, in an aggregate", "kubectl apply -k github.com/a/b", "error: a remote kustomization is not modelled by ksim",
+			"kubectl apply -f " + words},
+		{"kubectl, with its own exit status", "kubectl diff --prune -f -", "error: kubectl diff --prune is not modelled by ksim",
+			"kubectl diff -f " + words},
+		{"kubeadm", "kubeadm config print reset-defaults", "ksim prints init-defaults and join-defaults, not reset-defaults",
+			"kubeadm config validate --config " + words},
+		{"etcdctl", "etcdctl make-mirror there", "Error: etcdctl make-mirror is not modelled by ksim", "etcdctl member remove " + words},
+		{"curl", curl + "/api/v1/pods?watch=1", "a watch by its URL is not modelled by ksim: use kubectl get --watch",
+			curl + " --cacert " + words + " -S"},
+		{"apt", "apt-get install htop", "E: Unable to locate package htop (ksim has only kubeadm, kubelet and kubectl)",
+			"gpg --dearmor -o /nowhere/" + words + " < " + words},
+		{"velero", "velero plugin", "An error occurred: velero plugin is not modelled by ksim", "velero " + words},
+		{"API server", curl + "/apis/apps/v1beta2/namespaces/default/deployments/web/scale -X PUT",
+			"the Scale of apps/v1beta2 is not modelled by ksim: use apps/v1", "kubectl create namespace " + words},
+		{"etcd", "echo -e '\\nput /registry/pods/default/web x\\n\\n' | " + etcdctl + "txn",
+			"Error: ksim does not show API servers with an object that they cannot read: ", etcdctl + "lease revoke " + words},
+	}
+	// v1.15 is the last release that serves apps/v1beta2.
+	text := strings.Replace(smallScenario, "workers: 1", "workers: 1, kubernetes: v1.15", 1) + workerIsOn
+	s, err := scenario.Parse(scenario.Source{Name: "old.yaml", Data: []byte(text)})
+	require.NoError(t, err)
+	script := "ssh cp-1\nexport KUBECONFIG=/etc/kubernetes/admin.conf ETCDCTL_API=3\n"
+	for _, c := range cases {
+		script += c.refused + "\n" + c.ordinary + "\n"
+	}
+	recorded := map[string]string{}
+	for _, notice := range replayScript(t, s, script, Options{}).Unmodeled {
+		recorded[notice.Line] += notice.What
+	}
+	for _, c := range cases {
+		assert.Contains(t, recorded[c.refused], c.recorded, c.family)
+		assert.Empty(t, recorded[c.ordinary], c.family)
+	}
 }

@@ -10,6 +10,7 @@
 package etcdapi
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -202,7 +203,7 @@ func grpcTrailerForError(err error) gateway.Header {
 		return gateway.Header{"Grpc-Status": {"0"}}
 	}
 	text := err.Error()
-	if e, ok := err.(*raft.Error); ok {
+	if e, ok := errors.AsType[*raft.Error](err); ok {
 		text = e.Text
 	}
 	var escaped strings.Builder

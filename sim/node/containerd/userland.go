@@ -294,7 +294,7 @@ func (c *Container) chroot(call *program.Call) int {
 	case !call.Env.IsDir(call.Env.PathOnMachine(call.Args[1])):
 		return call.Failf(1, "chroot: cannot change root directory to '%s': No such file or directory", call.Args[1])
 	case call.Env.PathOnMachine(call.Args[1]) != "/" || tools.FindOnHost == nil:
-		return call.Failf(1, "chroot: only a volume with the machine's / is modelled by ksim as a new root")
+		return call.Refusef(1, "chroot: only a volume with the machine's / is modelled by ksim as a new root")
 	}
 	env := program.NewEnvironment(tools.ClusterAccess, c.runtime.machine)
 	argv := slices.Clone(call.Args[2:])

@@ -58,7 +58,7 @@ func aptGet(c *programCall) int {
 			reinstall = true
 		case arg == "-q" || arg == "-qq" || arg == "--no-install-recommends" || arg == "--only-upgrade":
 		case strings.HasPrefix(arg, "-"):
-			return c.Failf(exitFailed, "E: Command line option %s is not understood (or not modelled by ksim)", arg)
+			return c.Refusef(exitFailed, "E: Command line option %s is not understood (or not modelled by ksim)", arg)
 		default:
 			words = append(words, arg)
 		}
@@ -78,7 +78,7 @@ func aptGet(c *programCall) int {
 		}
 		return 0
 	}
-	return c.Failf(exitFailed, "E: Invalid operation %s (or not modelled by ksim)", words[0])
+	return c.Refusef(exitFailed, "E: Invalid operation %s (or not modelled by ksim)", words[0])
 }
 
 // transaction is one run of apt-get install or apt-get upgrade.
@@ -218,7 +218,7 @@ func (g *transaction) addPackageRequest(request string) int {
 	case name == packages.EtcdClientPackage:
 		found = packages.EtcdClientVersion
 	case !slices.Contains(packages.KubernetesPackageNames(), name):
-		return g.Failf(exitFailed, "E: Unable to locate package %s (ksim has only kubeadm, kubelet and kubectl)", name)
+		return g.Refusef(exitFailed, "E: Unable to locate package %s (ksim has only kubeadm, kubelet and kubectl)", name)
 	case found == "":
 		return g.Failf(exitFailed, "E: Unable to locate package %s", name)
 	case given:
@@ -334,7 +334,7 @@ func aptMark(c *programCall) int {
 // dpkg implements dpkg -l, which lists installed packages (dpkg-query 1.22).
 func dpkg(c *programCall) int {
 	if len(c.Args) < 2 || c.Args[1] != "-l" && c.Args[1] != "--list" {
-		return c.Failf(2, "dpkg: ksim has dpkg -l alone; packages are installed by apt-get")
+		return c.Refusef(2, "dpkg: ksim has dpkg -l alone; packages are installed by apt-get")
 	}
 	c.Printf("Desired=Unknown/Install/Remove/Purge/Hold\n" +
 		"| Status=Not/Inst/Conf-files/Unpacked/halF-conf/Half-inst/trig-aWait/Trig-pend\n" +

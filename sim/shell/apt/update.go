@@ -19,7 +19,7 @@ func aptGetUpdate(c *programCall) int {
 	var named, failed []string
 	for i, s := range packages.AptSources(c.Env.Machine) {
 		if !s.IsKubernetesRepo {
-			c.Failf(0, "W: The repository '%s' is not modelled by ksim, which has only those of Kubernetes", s.Address)
+			c.Refusef(0, "W: The repository '%s' is not modelled by ksim, which has only those of Kubernetes", s.Address)
 			continue
 		}
 		named = append(named, s.ListFile())
@@ -137,7 +137,7 @@ func gpg(c *programCall) int {
 	to := f.StringP("output", "o", "", "")
 	f.Bool("batch", false, "")
 	if err := f.Parse(c.Args[1:]); err != nil || !*dearmor {
-		return c.Failf(2, "gpg: only gpg --dearmor [--yes] [-o FILE] is modelled by ksim")
+		return c.Refusef(2, "gpg: only gpg --dearmor [--yes] [-o FILE] is modelled by ksim")
 	}
 	key, ok := c.ReadInputs(f.Args())
 	disk := c.Env.Machine.Disk()

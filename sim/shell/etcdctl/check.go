@@ -51,7 +51,7 @@ func (c *invocation) checkCommand() *command {
 		Short: "Check the memory usage of holding data for different workloads on a given server endpoint.",
 		Long: "If no endpoint is provided, localhost will be used. If multiple endpoints are provided, first endpoint " +
 			"will be used.", Run: c.wrapCobraRun(func(cmd *command, _ []string) error {
-			return exitErrorf(exitError, "%s is not modelled by ksim: members here have no memory that could be measured",
+			return sim.Refusalf("%s is not modelled by ksim: members here have no memory that could be measured",
 				cmd.CommandPath())
 		})}
 	scale.Flags().String("load", "s",

@@ -124,11 +124,11 @@ func (c *invocation) buildClientSpec(cmd *command) (*clientSpec, error) {
 	}
 	switch {
 	case g.discovery != "":
-		return nil, exitErrorf(exitError, "--discovery-srv is not modelled by ksim")
+		return nil, sim.Refusalf("--discovery-srv is not modelled by ksim")
 	case g.user != "":
-		return nil, exitErrorf(exitError, "--user is not modelled by ksim: use only --cacert, --cert and --key")
+		return nil, sim.Refusalf("--user is not modelled by ksim: use only --cacert, --cert and --key")
 	case g.password != "":
-		return nil, exitErrorf(exitError, "--password is not modelled by ksim: use only --cacert, --cert and --key")
+		return nil, sim.Refusalf("--password is not modelled by ksim: use only --cacert, --cert and --key")
 	case !slices.Contains([]string{"simple", "fields", "json", "protobuf", "table"}, g.output):
 		return nil, exitErrorf(exitBadFeature, "unsupported output format")
 	}

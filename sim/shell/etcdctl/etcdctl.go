@@ -54,6 +54,7 @@ type statusError struct {
 }
 
 func (e *statusError) Error() string { return fmt.Sprint(e.err) }
+func (e *statusError) Unwrap() error { return e.err }
 
 func exitErrorf(status int, format string, args ...any) error {
 	return &statusError{status, fmt.Errorf(format, args...)}
@@ -166,7 +167,7 @@ func (c *invocation) runV2API() int {
 			break
 		}
 	}
-	return c.Failf(exitError, "etcdctl %s uses etcd's v2 API unless ETCDCTL_API=3 is set; ksim models only the v3 "+
+	return c.Refusef(exitError, "etcdctl %s uses etcd's v2 API unless ETCDCTL_API=3 is set; ksim models only the v3 "+
 		"API, in which Kubernetes stores everything", c.version)
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/pflag"
 
+	"ksim/sim"
 	"ksim/sim/raft"
 )
 
@@ -48,7 +49,7 @@ func (c *invocation) runEtcdutl() int {
 // fail when run.
 func (c *invocation) addUnmodeledEtcdutlCommands(root *command) {
 	refuse := c.wrapCobraRun(func(cmd *command, _ []string) error {
-		return exitErrorf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
+		return sim.Refusalf("%s is not modelled by ksim", cmd.CommandPath())
 	})
 	root.AddCommand(&command{Use: "completion [bash|zsh|fish|powershell]", Short: "Generate completion script",
 		DisableFlagsInUseLine: true, Run: refuse})

@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"ksim/sim"
 )
 
 // Models the help of etcdctl (pkg/cobrautl/help.go, v3.6).
@@ -108,7 +110,7 @@ func (c *invocation) addUnmodeledCommands(root *command) {
 			// report that the command is not modeled, rather than an unknown flag
 			FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
 			Run: c.wrapCobraRun(func(cmd *command, _ []string) error {
-				return exitErrorf(exitError, "%s is not modelled by ksim", cmd.CommandPath())
+				return sim.Refusalf("%s is not modelled by ksim", cmd.CommandPath())
 			})})
 	}
 	group := func(use, short string, commands ...*command) *command {

@@ -32,7 +32,7 @@ func (c *invocation) watchCommand() *command {
 	f.BoolVar(&w.ProgressNotify, "progress-notify", false, "get periodic watch progress notification from server")
 	cmd.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		if *interactive {
-			return exitErrorf(exitError, "etcdctl watch --interactive is not modelled by ksim")
+			return sim.Refusalf("etcdctl watch --interactive is not modelled by ksim")
 		}
 		if err := c.setWatchKeyRange(w, args); err != nil {
 			return &statusError{exitBadArgs, err}

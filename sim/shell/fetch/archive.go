@@ -66,7 +66,7 @@ func tar(c *programCall) int {
 	err := f.Parse(args)
 	switch {
 	case err != nil:
-		return c.Failf(trouble, "tar: %v (or not modelled by ksim)", err)
+		return c.Refusef(trouble, "tar: %v (or not modelled by ksim)", err)
 	case *create && !*extract && !*list:
 		return createArchive(c, f.Args(), *dir, func(newArchive *archive) error { return newArchive.writeToFile(c, *file, *verbose, *zipped) })
 	case *create || *extract == *list:

@@ -10,11 +10,12 @@ import (
 	"path"
 	"time"
 
+	"ksim/sim"
 	"ksim/sim/hardware"
 )
 
 // errNotModeled is returned for content that ksim cannot convert to or from the real tar format.
-var errNotModeled = errors.New("not modelled by ksim")
+var errNotModeled = sim.Refusalf("not modelled by ksim")
 
 // maxArchiveSize limits the unpacked size of an archive, in bytes. A heuristic: the whole content is kept in memory.
 const maxArchiveSize = 256 << 20

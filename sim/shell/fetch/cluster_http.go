@@ -147,6 +147,7 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 		r.status, r.body = 400, "Client sent an HTTP request to an HTTPS server.\n"
 		return r, nil
 	case refused != nil:
+		a.Env.ReportIfRefusal(err, "")
 		status := refused.Status()
 		status.Kind, status.APIVersion = "Status", "v1"
 		text, _ := json.MarshalIndent(status, "", "  ") // cannot fail: a Status is always serializable

@@ -57,7 +57,7 @@ func curl(c *programCall) int {
 	f.StringP("user-agent", "A", "", "")
 	f.Int("retry", 0, "")
 	if err := f.Parse(c.Args[1:]); err != nil {
-		return c.Failf(2, "curl: %v (or not modelled by ksim)", err)
+		return c.Refusef(2, "curl: %v (or not modelled by ksim)", err)
 	}
 	if f.NArg() == 0 {
 		return c.Failf(2, "curl: (2) no URL specified\ncurl: try 'curl --help' or 'curl --manual' for more information")
@@ -87,7 +87,7 @@ func curl(c *programCall) int {
 }
 
 func (x *curlRun) refuseMethod() int {
-	return x.Failf(2, "curl: the method %s is not modelled for this URL: %v", x.body.method, kubectl.ErrWriteNotModeled)
+	return x.Refusef(2, "curl: the method %s is not modelled for this URL: %v", x.body.method, kubectl.ErrWriteNotModeled)
 }
 
 // reportError prints a curl error message for a URL and sets the exit status to code.
@@ -133,6 +133,7 @@ func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
 		x.exitStatus = x.refuseMethod()
 		return
 	}
+	x.Env.ReportIfRefusal(err, "")
 	took := x.Proc.Now().Sub(began)
 	if *x.verbose && err == nil {
 		x.Failf(0, "* Connected to %s (%s) port %d\n> %s %s HTTP/1.1\n> Host: %s\n> User-Agent: %s\n> Accept: */*\n> \n"+

@@ -60,7 +60,7 @@ func nslookup(c *programCall) int {
 			r.tcp = true
 		case lower == "-type=a" || lower == "-query=a" || lower == "-q=a":
 		case strings.HasPrefix(word, "-"):
-			return c.Failf(1, "nslookup: %s is not modelled by ksim", word)
+			return c.Refusef(1, "nslookup: %s is not modelled by ksim", word)
 		default:
 			words = append(words, word)
 		}
@@ -171,7 +171,7 @@ func dig(c *programCall) int {
 	d := &digRun{resolver: newResolver(c), tries: 3}
 	d.tcp = false
 	if wrong := d.parse(c.Args[1:]); wrong != "" {
-		return c.Failf(1, "dig: %s is not valid (or not modelled by ksim)", wrong)
+		return c.Refusef(1, "dig: %s is not valid (or not modelled by ksim)", wrong)
 	} else if d.name == "" {
 		return c.Failf(1, "usage: dig [@SERVER] NAME [+short] [+search] [+tcp] [+time=SECONDS] [+tries=N]")
 	}

@@ -17,7 +17,7 @@ func getent(c *programCall) int {
 	}
 	database, keys := c.Args[1], c.Args[2:]
 	if database != "hosts" && database != "ahosts" && database != "ahostsv4" {
-		return c.Failf(1, "getent %s is not modelled by ksim; there are hosts, ahosts and ahostsv4", database)
+		return c.Refusef(1, "getent %s is not modelled by ksim; there are hosts, ahosts and ahostsv4", database)
 	}
 	if len(keys) == 0 {
 		for _, entry := range hostsFileEntries(c) {
@@ -27,7 +27,7 @@ func getent(c *programCall) int {
 	status := 0
 	for _, key := range keys {
 		if strings.HasPrefix(key, "-") {
-			return c.Failf(1, "getent: the option %s is not modelled by ksim", key)
+			return c.Refusef(1, "getent: the option %s is not modelled by ksim", key)
 		}
 		address, name := lookUpAddress(c, key), key
 		if address == key && database == "hosts" {

@@ -24,7 +24,7 @@ type pendingDNSUpdate struct {
 
 func nsupdate(c *programCall) int {
 	if len(c.Args) > 2 || len(c.Args) == 2 && strings.HasPrefix(c.Args[1], "-") {
-		return c.Failf(1, "nsupdate: options are not modelled by ksim; usage: nsupdate [FILE]")
+		return c.Refusef(1, "nsupdate: options are not modelled by ksim; usage: nsupdate [FILE]")
 	}
 	text, ok := c.ReadInputs(c.Args[1:])
 	if !ok {
@@ -49,7 +49,7 @@ func nsupdate(c *programCall) int {
 
 // stageChange parses and stages "add NAME TTL [IN] A ADDRESS" or "delete NAME [TTL] [IN] [A [ADDRESS]]".
 func (u *pendingDNSUpdate) stageChange(words []string) error {
-	usage := fmt.Errorf("ksim knows only: update add NAME TTL A ADDRESS, update delete NAME [A [ADDRESS]], send")
+	usage := sim.Refusalf("ksim knows only: update add NAME TTL A ADDRESS, update delete NAME [A [ADDRESS]], send")
 	adds := words[0] == "add"
 	if len(words) < 2 || !adds && words[0] != "delete" && words[0] != "del" {
 		return usage
@@ -57,7 +57,7 @@ func (u *pendingDNSUpdate) stageChange(words []string) error {
 	if name := strings.TrimSuffix(words[1], "."); name != u.name {
 		record, known := u.Env.Machine.Datacenter().DNSRecord(name)
 		if !known {
-			return fmt.Errorf("only the name of the load balancer can be changed, with loadBalancer: {kind: dns}")
+			return sim.Refusalf("only the name of the load balancer can be changed, with loadBalancer: {kind: dns}")
 		}
 		u.name, u.record = name, record
 	}

@@ -25,7 +25,7 @@ func wget(c *programCall) int {
 	tries := f.IntP("tries", "t", 20, "")
 	spider := f.Bool("spider", false, "")
 	if err := f.Parse(c.Args[1:]); err != nil {
-		return c.Failf(2, "wget: %v (or not modelled by ksim)", err)
+		return c.Refusef(2, "wget: %v (or not modelled by ksim)", err)
 	}
 	if f.NArg() == 0 {
 		return c.Failf(1, "wget: missing URL\nUsage: wget [OPTION]... [URL]...")
@@ -100,6 +100,7 @@ func (w *wgetRequest) run() int {
 	where := fmt.Sprintf("%s:%d", w.url.Hostname(), w.port())
 	for n := 1; ; n++ {
 		r, err := w.do()
+		w.Env.ReportIfRefusal(err, "")
 		failed := ""
 		switch {
 		case err == nil:

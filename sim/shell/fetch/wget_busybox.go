@@ -50,6 +50,7 @@ func busyboxWget(c *programCall) int {
 		logf("wget: note: TLS certificate validation not implemented")
 	}
 	r, err := a.do()
+	c.Env.ReportIfRefusal(err, "")
 	if err == nil && *headers {
 		head := strings.TrimSuffix(r.header(c.Env.Machine.Clock().Now()), "\r\n")
 		c.Failf(0, "  %s", strings.ReplaceAll(head, "\r\n", "\n  "))

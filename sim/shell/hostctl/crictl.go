@@ -52,7 +52,7 @@ func crictl(c *programCall) int {
 	verb := args[0]
 	do := crictlVerbs[verb]
 	if do == nil {
-		return c.Failf(1, "crictl: the verb %s is not modelled by ksim; there are ps, pods, logs, inspect, exec, stop, rm, "+
+		return c.Refusef(1, "crictl: the verb %s is not modelled by ksim; there are ps, pods, logs, inspect, exec, stop, rm, "+
 			"stopp, rmp, images, info, version", verb)
 	}
 	k.flags.BoolP("all", "a", false, "")
@@ -79,7 +79,7 @@ func crictl(c *programCall) int {
 		}
 	}
 	if err := k.flags.Parse(args[1:]); err != nil {
-		return c.Failf(1, "crictl: %v (or not modelled by ksim)", err)
+		return c.Refusef(1, "crictl: %v (or not modelled by ksim)", err)
 	}
 	return do(k)
 }
@@ -330,7 +330,7 @@ func runContainerdCommand(c *programCall) int {
 	case "--version", "-v":
 		c.Printf("containerd github.com/containerd/containerd/v2 v%s\n", containerd.Version)
 	default:
-		return c.Failf(1, "containerd %s is not modelled by ksim; there are containerd config default and systemctl start containerd",
+		return c.Refusef(1, "containerd %s is not modelled by ksim; there are containerd config default and systemctl start containerd",
 			words)
 	}
 	return 0

@@ -16,7 +16,7 @@ func runKubeletCommand(c *programCall) int {
 		return c.Failf(program.ExitNotFound, "bash: kubelet: command not found")
 	}
 	if !slices.Equal(c.Args[1:], []string{"--version"}) {
-		return c.Failf(1, "ksim runs the kubelet only as a service; there are kubelet --version and systemctl start kubelet")
+		return c.Refusef(1, "ksim runs the kubelet only as a service; there are kubelet --version and systemctl start kubelet")
 	}
 	c.Printf("Kubernetes %s\n", release.Version())
 	return 0
@@ -29,7 +29,7 @@ func runHAProxyCommand(c *programCall) int {
 	}
 	err := balancer.CheckHAProxy(c.Env.Machine, c.Args[1:], c.Env.PathOnMachine)
 	if errors.Is(err, balancer.ErrNotACheck) {
-		return c.Failf(1, "ksim runs HAProxy only as a service; there are haproxy -c -f FILE and systemctl start haproxy")
+		return c.Refusef(1, "ksim runs HAProxy only as a service; there are haproxy -c -f FILE and systemctl start haproxy")
 	}
 	if err != nil {
 		return c.Failf(1, "%v", err)

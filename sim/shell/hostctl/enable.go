@@ -111,7 +111,7 @@ func (r *systemdCommand) handleOtherUnitType(verb string) int {
 	}
 	r.systemd.ReportUnmodeledUnit(r.unit)
 	if r.systemd.UnitPath(r.unit) == "" || verb == "status" || verb == "show" || verb == "cat" || strings.HasPrefix(verb, "is-") {
-		return r.Failf(1, "systemctl: %s %s is not modelled by ksim; there are only services", verb, r.unit)
+		return r.Refusef(1, "systemctl: %s %s is not modelled by ksim; there are only services", verb, r.unit)
 	}
 	return 0
 }

@@ -63,7 +63,7 @@ func uptime(c *programCall) int {
 		}
 		c.Printf("up %s\n", strings.Join(parts, ", "))
 	default:
-		return c.Failf(1, "uptime: %s is not modelled by ksim", args)
+		return c.Refusef(1, "uptime: %s is not modelled by ksim", args)
 	}
 	return 0
 }
@@ -106,7 +106,7 @@ func ps(c *programCall) int {
 		layout = "%-8s %7d       1  0 %s ?        00:00:00 %s\n"
 		c.Printf("UID          PID    PPID  C STIME TTY          TIME CMD\n")
 	default:
-		return c.Failf(1, "ps %s is not modelled by ksim; there are ps aux and ps -ef", program.JoinArgs(c.Args[1:]))
+		return c.Refusef(1, "ps %s is not modelled by ksim; there are ps aux and ps -ef", program.JoinArgs(c.Args[1:]))
 	}
 	for _, p := range c.Env.Machine.Processes() {
 		argv, since := argvOf(c, p)

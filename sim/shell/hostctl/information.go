@@ -44,7 +44,7 @@ func MachineInfoPrograms() []*program.Program {
 func parseFlags(c *programCall, f *pflag.FlagSet) bool {
 	err := f.Parse(c.Args[1:])
 	if err != nil {
-		c.Failf(1, "%s: %v (or not modelled by ksim)", c.Args[0], err)
+		c.Refusef(1, "%s: %v (or not modelled by ksim)", c.Args[0], err)
 	}
 	return err == nil
 }
@@ -139,7 +139,7 @@ func runFreeCommand(c *programCall) int {
 
 func nproc(c *programCall) int {
 	if len(c.Args) > 1 && c.Args[1] != "--all" {
-		return c.Failf(1, "nproc: %s is not modelled by ksim", c.Args[1])
+		return c.Refusef(1, "nproc: %s is not modelled by ksim", c.Args[1])
 	}
 	capacity := admin.ClusterOf(c.Env).Capacity(c.Env.Machine.Name)
 	c.Printf("%d\n", capacity.Cpu().Value())
@@ -178,7 +178,7 @@ func hostnamectl(c *programCall) int {
 		return 0
 	case "", "status":
 	default:
-		return c.Failf(1, "hostnamectl %s is not modelled by ksim: machines keep their names", words)
+		return c.Refusef(1, "hostnamectl %s is not modelled by ksim: machines keep their names", words)
 	}
 	id, _ := m.Disk().ReadFile("/etc/machine-id") // a missing file results in an empty field
 	release, _ := m.Disk().ReadFile("/etc/os-release")
@@ -196,5 +196,5 @@ func crontab(c *programCall) int {
 	if words := program.JoinArgs(c.Args[1:]); words == "-l" || words == "-r" {
 		return c.Failf(1, "no crontab for root")
 	}
-	return c.Failf(1, "crontab: cron is not modelled by ksim; use a CronJob, or a loop with sleep in the background")
+	return c.Refusef(1, "crontab: cron is not modelled by ksim; use a CronJob, or a loop with sleep in the background")
 }

@@ -64,7 +64,7 @@ func runIPCommand(c *programCall) int {
 }
 
 func (ip *ipCommand) refuse() int {
-	return ip.Failf(1, "ip %s is not modelled by ksim; there are ip address show|add|del|flush, ip link show|set and ip route show",
+	return ip.Refusef(1, "ip %s is not modelled by ksim; there are ip address show|add|del|flush, ip link show|set and ip route show",
 		program.JoinArgs(ip.Args[1:]))
 }
 
@@ -76,7 +76,7 @@ func (ip *ipCommand) checkDevice(device string) int {
 	case "":
 		return ip.Failf(1, `Not enough information: "dev" argument is required.`)
 	case "lo":
-		return ip.Failf(1, "ip: changes to lo are not modelled by ksim; use eth0")
+		return ip.Refusef(1, "ip: changes to lo are not modelled by ksim; use eth0")
 	}
 	return ip.Failf(1, "Cannot find device %q", device)
 }
@@ -303,7 +303,7 @@ func (ip *ipCommand) route(verb string, args []string) int {
 func runNetplan(c *programCall) int {
 	verb := program.JoinArgs(withoutKeyword(c.Args[1:], "--debug"))
 	if verb != "apply" && verb != "generate" {
-		return c.Failf(1, "netplan %s is not modelled by ksim; there are netplan apply and netplan generate", verb)
+		return c.Refusef(1, "netplan %s is not modelled by ksim; there are netplan apply and netplan generate", verb)
 	}
 	addresses, err := netplan.Addresses(c.Env.Machine)
 	if err != nil {

@@ -116,7 +116,7 @@ func journalctl(c *programCall) int {
 	if err := flags.Parse(c.Args[1:]); err != nil {
 		var unknown *pflag.NotExistError
 		if errors.As(err, &unknown) {
-			return c.Failf(1, "journalctl: the option %s is not modelled by ksim", unknown.GetSpecifiedName())
+			return c.Refusef(1, "journalctl: the option %s is not modelled by ksim", unknown.GetSpecifiedName())
 		}
 		return c.Failf(1, "journalctl: %v", err)
 	}
@@ -131,7 +131,7 @@ func journalctl(c *programCall) int {
 	case !okTo:
 		return c.Failf(1, "Failed to parse timestamp: %s", *until)
 	case *output != "short" && *output != "cat":
-		return c.Failf(1, "journalctl: the output format %s is not modelled by ksim; there are short and cat", *output)
+		return c.Refusef(1, "journalctl: the output format %s is not modelled by ksim; there are short and cat", *output)
 	}
 	for i, unit := range *units {
 		(*units)[i] = strings.TrimSuffix(unit, ".service")

@@ -35,7 +35,7 @@ func mkswap(c *programCall) int {
 	case err != nil:
 		return c.Failf(1, "mkswap: cannot open %s: No such file or directory", name)
 	case strings.HasPrefix(file, "/dev/"):
-		return c.Failf(1, "mkswap: swap partitions are not modelled by ksim; use a file")
+		return c.Refusef(1, "mkswap: swap partitions are not modelled by ksim; use a file")
 	case m.IsSwapOn(file):
 		return c.Failf(1, "mkswap: error: %s is mounted; will not make swapspace", name)
 	case content.Size() < 10*hardware.BlockSize:

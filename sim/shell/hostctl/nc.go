@@ -23,7 +23,7 @@ func runNetcat(c *programCall) int {
 	udp := f.BoolP("udp", "u", false, "")
 	seconds := f.IntP("wait", "w", 0, "")
 	if err := f.Parse(c.Args[1:]); err != nil {
-		return c.Failf(1, "nc: %v (or not modelled by ksim)", err)
+		return c.Refusef(1, "nc: %v (or not modelled by ksim)", err)
 	}
 	if f.NArg() < 2 {
 		return c.Failf(1, "usage: nc -z [-u] [-v] [-w SECONDS] HOST PORT...")

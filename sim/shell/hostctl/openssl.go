@@ -73,7 +73,7 @@ func openssl(c *programCall) int {
 			case slices.Contains(strings.Fields(command.boolOptions), option):
 				call.given[option] = "yes"
 			default:
-				return c.Failf(1, "openssl %s: %s is not modelled by ksim; there are %s", command.name, option,
+				return c.Refusef(1, "openssl %s: %s is not modelled by ksim; there are %s", command.name, option,
 					strings.TrimSpace(command.valueOptions+" "+command.boolOptions))
 			}
 			call.options = append(call.options, option)
@@ -83,7 +83,7 @@ func openssl(c *programCall) int {
 		}
 		return command.run(call)
 	}
-	return c.Failf(1, "openssl: ksim has openssl %s", strings.Join(names, ", "))
+	return c.Refusef(1, "openssl: ksim has openssl %s", strings.Join(names, ", "))
 }
 
 func (c *opensslCall) has(option string) bool { return c.given[option] != "" }

@@ -31,7 +31,7 @@ func (c *opensslCall) connect() int {
 	case hardware.IsConnectionError(err):
 		return c.Failf(1, "BIO_connect: %v", err)
 	default:
-		return c.Failf(1, "openssl s_client: ksim does not model the certificate of the server at %s", address)
+		return c.Refusef(1, "openssl s_client: ksim does not model the certificate of the server at %s", address)
 	}
 	c.Printf("CONNECTED(00000003)\n---\nCertificate chain\n")
 	for i, link := range chain {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/sim"
 	"ksim/sim/hardware"
 )
 
@@ -89,7 +90,7 @@ func (c *opensslCall) subject(config opensslConfig) (string, error) {
 		fields = parseOpenSSLConfig(strings.ReplaceAll(text, "/", "\n"))[""]
 	}
 	if len(fields) == 0 {
-		return "", errors.New("openssl req: ksim asks no questions; name the subject with -subj, as in -subj \"/CN=alice/O=dev\"")
+		return "", sim.Refusalf("openssl req: ksim asks no questions; name the subject with -subj, as in -subj \"/CN=alice/O=dev\"")
 	}
 	name := ""
 	var groups []string

@@ -162,7 +162,7 @@ func signalSender(c *programCall, name string) func(*hardware.Process) {
 	}
 	signal, known := bash.ParseSignal(strings.ToUpper(name))
 	if !known {
-		c.Failf(1, "%s: %s: the signal is not modelled by ksim; there are TERM, KILL, INT, HUP, STOP and CONT", c.Args[0], name)
+		c.Refusef(1, "%s: %s: the signal is not modelled by ksim; there are TERM, KILL, INT, HUP, STOP and CONT", c.Args[0], name)
 		return nil
 	}
 	return func(p *hardware.Process) { p.Signal(signal) }

@@ -81,7 +81,7 @@ func systemctl(c *programCall) int {
 		case arg == "--no-pager" || arg == "-l" || arg == "--full" || arg == "-q" || arg == "--quiet" || arg == "--all" ||
 			strings.HasPrefix(arg, "--type=service") || strings.HasPrefix(arg, "--state="):
 		case strings.HasPrefix(arg, "-"):
-			return c.Failf(1, "systemctl: the option %s is not modelled by ksim", arg)
+			return c.Refusef(1, "systemctl: the option %s is not modelled by ksim", arg)
 		default:
 			words = append(words, strings.TrimSuffix(arg, ".service"))
 		}
@@ -115,7 +115,7 @@ func systemctl(c *programCall) int {
 	do := unitVerbs[verb]
 	switch {
 	case do == nil:
-		return c.Failf(1, "Unknown command verb '%s' (or not modelled by ksim).", verb)
+		return c.Refusef(1, "Unknown command verb '%s' (or not modelled by ksim).", verb)
 	case len(units) == 0:
 		return c.Failf(1, "Too few arguments.")
 	}

@@ -2,13 +2,13 @@ package kubeadm
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/shell/admin"
@@ -24,7 +24,7 @@ import (
 // alphaPhase implements kubeadm alpha phase, the predecessor of init phase up to v1.12.
 func (r *invocation) alphaPhase() error {
 	if len(r.operands) == 0 || r.operands[0] != "addon" || r.version.Kubeadm.InitPhases {
-		return errors.New("ksim models only  kubeadm alpha phase addon  up to v1.12; later it is  kubeadm init phase addon")
+		return sim.Refusalf("ksim models only  kubeadm alpha phase addon  up to v1.12; later it is  kubeadm init phase addon")
 	}
 	return r.runSinglePhase()
 }

@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"ksim/sim"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/pki"
 	"ksim/sim/controlplane"
@@ -142,14 +143,14 @@ func (r *invocation) runCertsCommand() error {
 		}
 		return errors.New("missing subcommand; \"kubeadm certs renew\" is not meant to be run on its own")
 	}
-	return fmt.Errorf("kubeadm certs %s is not modelled by ksim; there are check-expiration, renew, certificate-key",
+	return sim.Refusalf("kubeadm certs %s is not modelled by ksim; there are check-expiration, renew, certificate-key",
 		r.operands[0])
 }
 
 // runAlphaCertsCommand implements kubeadm alpha certs, the name of kubeadm certs up to v1.19.
 func (r *invocation) runAlphaCertsCommand() error {
 	if !r.version.Kubeadm.AlphaCertsCommand {
-		return errors.New("ksim has kubeadm alpha certs from v1.13 to v1.19; since then it is  kubeadm certs")
+		return sim.Refusalf("ksim has kubeadm alpha certs from v1.13 to v1.19; since then it is  kubeadm certs")
 	}
 	if !r.version.Kubeadm.RenewalManager && len(r.operands) > 0 && r.operands[0] != "renew" {
 		return fmt.Errorf("kubeadm %s has only  kubeadm alpha certs renew; the other commands came with v1.15", r.version.MinorVersion())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/config"
 )
@@ -237,7 +238,7 @@ func (r *invocation) printDefaultConfig() error {
 		return errors.New("missing subcommand; \"kubeadm config print\" is not meant to be run on its own")
 	}
 	if strings.HasPrefix(r.version.Kubeadm.ConfigAPIVersion, "v1alpha") {
-		return errors.New("ksim models kubeadm's configuration from v1beta1 on, which kubeadm v1.13 brought")
+		return sim.Refusalf("ksim models kubeadm's configuration from v1beta1 on, which kubeadm v1.13 brought")
 	}
 	switch r.operands[0] {
 	case "init-defaults":
@@ -253,7 +254,7 @@ func (r *invocation) printDefaultConfig() error {
 		j.SetDefaults(r.version)
 		r.Printf("%s", config.FormatYAML(j))
 	default:
-		return fmt.Errorf("ksim prints init-defaults and join-defaults, not %s", r.operands[0])
+		return sim.Refusalf("ksim prints init-defaults and join-defaults, not %s", r.operands[0])
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"ksim/sim"
 	"ksim/sim/cluster/kubeadm/config"
 	"ksim/sim/cluster/pki"
 )
@@ -125,7 +126,7 @@ func (r *invocation) checkFlags(command string) error {
 		return errors.New("unknown flag: --kubelet-version")
 	}
 	if r.boolFlag("print-manifest") {
-		return errors.New("ksim does not model --print-manifest")
+		return sim.Refusalf("ksim does not model --print-manifest")
 	}
 	for _, f := range given {
 		if effect := unmodeledFlags[f.Name]; effect != "" && !r.isHarmless(command, f) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/config"
 	"ksim/sim/controlplane"
@@ -72,7 +73,7 @@ func (i *initRun) apiPhase(name string, run func() error) phase {
 	}}
 }
 
-var errNoControlPlaneMachine = errors.New("ksim runs control planes only on the control-plane machines of a cluster made with kubeadm")
+var errNoControlPlaneMachine = sim.Refusalf("ksim runs control planes only on the control-plane machines of a cluster made with kubeadm")
 
 // runInit implements kubeadm init.
 func (r *invocation) runInit() error {
@@ -80,7 +81,7 @@ func (r *invocation) runInit() error {
 		return fmt.Errorf("unknown command %q for \"kubeadm init\"", r.operands[0])
 	}
 	if !r.mayBeControlPlane() {
-		return errors.New("ksim runs kubeadm init only on the control-plane machines of a cluster made with kubeadm")
+		return sim.Refusalf("ksim runs kubeadm init only on the control-plane machines of a cluster made with kubeadm")
 	}
 	i, err := r.newInitRun()
 	if err != nil {

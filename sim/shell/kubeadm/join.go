@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/pki"
@@ -47,7 +48,7 @@ func (r *invocation) checkDiscovery() error {
 	switch token := r.discoveryToken(); {
 	case r.stringFlag("discovery-file") != "":
 		r.process.ReportUnmodeled("kubeadm join cannot discover the cluster from a file", "the real kubeadm can")
-		return errors.New("ksim models only discovery with a token")
+		return sim.Refusalf("ksim models only discovery with a token")
 	case len(r.operands) != 1 || token == "":
 		return &statusError{exitCodeValidation, errors.New("discovery: Invalid value: \"\": bootstrapToken or " +
 			"file must be set")}

@@ -86,6 +86,8 @@ type statusError struct {
 	error
 }
 
+func (e *statusError) Unwrap() error { return e.error }
+
 // Exit statuses for general, preflight and validation errors. Since v1.34, all errors exit with 1.
 const (
 	exitCodeError      = 1
@@ -128,7 +130,7 @@ func (r *invocation) main() int {
 	if len(words) == 0 || words[0] == "help" {
 		return r.Failf(0, "kubeadm: %s", commandList)
 	}
-	return r.Failf(exitCodeError, "kubeadm %s is not modelled by ksim; there are: %s", strings.Join(words[:min(2,
+	return r.Refusef(exitCodeError, "kubeadm %s is not modelled by ksim; there are: %s", strings.Join(words[:min(2,
 		len(words))], " "), commandList)
 }
 

@@ -11,6 +11,7 @@ import (
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 	"sigs.k8s.io/yaml"
 
+	"ksim/sim"
 	"ksim/sim/api"
 )
 
@@ -122,7 +123,7 @@ func runEditLastApplied(k *kubectl, args []string) error {
 		return err
 	}
 	if k.hasFlag("output") {
-		return errors.New("kubectl apply edit-last-applied -o is not modelled by ksim")
+		return sim.Refusalf("kubectl apply edit-last-applied -o is not modelled by ksim")
 	}
 	var applied []api.Object
 	for _, at := range found {

@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/yaml"
 
+	"ksim/sim"
 	"ksim/sim/api"
 )
 
@@ -20,7 +21,7 @@ func runCreate(k *kubectl, args []string) error {
 	case len(args) > 0:
 		return usageErrorWithHelpf("create", "Unexpected args: %v", args)
 	case k.hasFlag("edit"):
-		return errors.New("kubectl create --edit is not modelled by ksim")
+		return sim.Refusalf("kubectl create --edit is not modelled by ksim")
 	}
 	dry, err := k.dryRun()
 	switch {

@@ -10,6 +10,7 @@ import (
 	"github.com/pmezard/go-difflib/difflib"
 	"sigs.k8s.io/yaml"
 
+	"ksim/sim"
 	"ksim/sim/api"
 )
 
@@ -22,7 +23,7 @@ func runDiff(k *kubectl, args []string) error {
 	if err == nil || errors.As(err, &exit) {
 		return err
 	}
-	return &exitError{2, fatalErrorMessage(err)} // errors exit with 2, because 1 means that there are differences
+	return &exitError{2, k.fatalErrorMessage(err)} // errors exit with 2, because 1 means that there are differences
 }
 
 func showDiff(k *kubectl, args []string) error {
@@ -33,7 +34,7 @@ func showDiff(k *kubectl, args []string) error {
 		return errors.New("must specify one of -f and -k")
 	}
 	if k.boolFlag("prune") {
-		return errors.New("kubectl diff --prune is not modelled by ksim")
+		return sim.Refusalf("kubectl diff --prune is not modelled by ksim")
 	}
 	if k.boolFlag("force-conflicts") && !k.boolFlag("server-side") {
 		return errors.New("--force-conflicts only works with --server-side")

@@ -50,7 +50,7 @@ func (k *kubectl) inputFiles() ([]string, error) {
 		switch {
 		case strings.HasPrefix(name, "http://"), strings.HasPrefix(name, "https://"):
 			if _, known := internet.Manifest(name); !known {
-				return nil, fmt.Errorf("unable to read URL %q: ksim has no Internet%s", name, internet.SuggestAlternative(name))
+				return nil, sim.Refusalf("unable to read URL %q: ksim has no Internet%s", name, internet.SuggestAlternative(name))
 			}
 			files = append(files, name)
 		case name != "-" && disk.IsDir(at):

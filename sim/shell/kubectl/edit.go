@@ -8,6 +8,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"ksim/sim"
 	"ksim/sim/api"
 )
 
@@ -26,7 +27,7 @@ func runEdit(k *kubectl, args []string) error {
 		return err
 	}
 	if k.hasFlag("output") {
-		return errors.New("kubectl edit -o is not modelled by ksim")
+		return sim.Refusalf("kubectl edit -o is not modelled by ksim")
 	}
 	objects := make([]api.Object, len(found))
 	for i, at := range found { // the editor does not show managedFields
@@ -62,7 +63,7 @@ func (k *kubectl) editObjects(header string, shown map[string]any, save func(tex
 		k.Failf(0, "Edit cancelled, saved file was empty.")
 	default:
 		if err := save(string(text)); err != nil {
-			k.Failf(1, "%s\nA copy of your changes has been stored to %q", strings.TrimSuffix(fatalErrorMessage(err), "\n"), file)
+			k.Failf(1, "%s\nA copy of your changes has been stored to %q", strings.TrimSuffix(k.fatalErrorMessage(err), "\n"), file)
 			return errors.New("Edit cancelled, no valid changes were saved.")
 		}
 	}

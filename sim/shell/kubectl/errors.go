@@ -57,11 +57,22 @@ func (k *kubectl) reportError(err error) int {
 		}
 		return exit.status
 	}
-	return k.Failf(1, "%s", strings.TrimSuffix(fatalErrorMessage(err), "\n"))
+	return k.Failf(1, "%s", strings.TrimSuffix(k.fatalErrorMessage(err), "\n"))
 }
 
-// fatalErrorMessage formats a fatal error as kubectl prints it.
-func fatalErrorMessage(err error) string {
+// fatalErrorMessage formats an error that kubectl is about to print. Since the text loses the error's type, it first reports the
+// refusals in err.
+func (k *kubectl) fatalErrorMessage(err error) string {
+	message := formatFatalError(err)
+	// errors.As does not look into an aggregate.
+	for _, part := range utilerrors.Flatten(utilerrors.NewAggregate([]error{err})).Errors() {
+		k.Env.ReportIfRefusal(part, message)
+	}
+	return message
+}
+
+// formatFatalError formats a fatal error as kubectl prints it.
+func formatFatalError(err error) string {
 	aggregate, several := err.(utilerrors.Aggregate)
 	if several && len(aggregate.Errors()) == 1 {
 		err = aggregate.Errors()[0]

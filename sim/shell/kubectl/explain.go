@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/shell/kubectl/explain"
 )
@@ -22,7 +23,7 @@ func runExplain(k *kubectl, args []string) error {
 		return usageErrorf("We accept only this format: explain RESOURCE\n")
 	}
 	if k.stringFlag("output") == "plaintext-openapiv2" {
-		return usageErrorf("kubectl explain -o plaintext-openapiv2 is not modelled by ksim: there is plaintext")
+		return sim.Refusalf("kubectl explain -o plaintext-openapiv2 is not modelled by ksim: there is plaintext")
 	}
 	if _, err := k.sendRequest(&api.Request{Verb: api.Get, Path: "/version"}); err != nil {
 		return err
@@ -53,7 +54,7 @@ func runExplain(k *kubectl, args []string) error {
 	}
 	object := res.New()
 	if _, untyped := object.(*unstructured.Unstructured); untyped {
-		return usageErrorf("kubectl explain %s is not modelled by ksim", res.Plural)
+		return sim.Refusalf("kubectl explain %s is not modelled by ksim", res.Plural)
 	}
 	gvk := schema.FromAPIVersionAndKind(k.serverRelease().DisplayAPIVersion(res), res.GVK.Kind)
 	if version := k.stringFlag("api-version"); version != "" {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"ksim/sim"
 	"ksim/sim/shell/kubectl/usage"
 )
 
@@ -33,7 +34,7 @@ func (k *kubectl) runUnmodeled(all usage.Commands, args []string) int {
 	case k.command.Path == "kubectl help":
 		k.command, _ = all.Find(args)
 	case k.command.Path != "kubectl options" && !asked:
-		return k.Failf(1, "error: %s is not modelled by ksim%s", k.command.Path, unmodeledCommandHint(k.command.Path))
+		return k.Refusef(1, "error: %s is not modelled by ksim%s", k.command.Path, unmodeledCommandHint(k.command.Path))
 	}
 	k.printHelp()
 	return 0
@@ -46,10 +47,10 @@ func (k *kubectl) reportFlagError(err error) int {
 	if errors.As(err, &missing) {
 		flag := k.command.Flag(missing.GetSpecifiedName())
 		if _, differs := findVersionedFlag(k.verb, missing.GetSpecifiedName()); flag != nil && !differs {
-			return k.Failf(1, "error: --%s of %s is not modelled by ksim", flag.Name, k.command.Path)
+			return k.Refusef(1, "error: --%s of %s is not modelled by ksim", flag.Name, k.command.Path)
 		}
 		if name := missing.GetSpecifiedName(); k.command.FlagAddedByRelease(name, k.clientMinor()) {
-			return k.Failf(1, "error: --%s of %s is not modelled by ksim", name, k.command.Path)
+			return k.Refusef(1, "error: --%s of %s is not modelled by ksim", name, k.command.Path)
 		}
 	}
 	return k.Failf(1, "error: %v\nSee '%s --help' for usage.", adaptFlagError(err), k.command.Path)
@@ -59,7 +60,7 @@ func (k *kubectl) reportFlagError(err error) int {
 func runParentCommand(k *kubectl, args []string) error {
 	switch typed := strings.Join(args, " "); {
 	case typed != "" && strings.HasSuffix(k.verb, " "+args[0]):
-		return usageErrorf("%s is not modelled by ksim", k.command.Path)
+		return sim.Refusalf("%s is not modelled by ksim", k.command.Path)
 	case typed != "":
 		return usageErrorWithHelpf(k.verb, "unknown command %q", typed)
 	}

@@ -99,7 +99,7 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 	}
 	for _, name := range []string{"v", "vmodule"} {
 		if k.flags.Changed(name) {
-			return k.Failf(1, "error: --%s of kubectl is not modelled by ksim: there is no verbose log", name)
+			return k.Refusef(1, "error: --%s of kubectl is not modelled by ksim: there is no verbose log", name)
 		}
 	}
 	err := k.treatKustomizationAsFile()

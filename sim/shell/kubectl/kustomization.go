@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ksim/sim"
 	"ksim/sim/shell/kubectl/kustomize"
 )
 
@@ -24,7 +25,7 @@ func runKustomize(k *kubectl, args []string) error {
 		_, err = k.Stdout.Write(manifests)
 		return err
 	case k.Env.IsDir(k.Env.PathOnMachine(file)):
-		return errors.New("--output with a directory is not modelled by ksim")
+		return sim.Refusalf("--output with a directory is not modelled by ksim")
 	default:
 		return k.Env.Machine.Disk().WriteFile(k.Env.PathOnMachine(file), manifests)
 	}
@@ -47,7 +48,7 @@ func (k *kubectl) treatKustomizationAsFile() error {
 // buildKustomization returns the manifests of the kustomization in a directory, and prints its warnings.
 func (k *kubectl) buildKustomization(dir string) ([]byte, error) {
 	if strings.Contains(dir, "://") || strings.HasPrefix(dir, "github.com/") {
-		return nil, errors.New("a remote kustomization is not modelled by ksim")
+		return nil, sim.Refusalf("a remote kustomization is not modelled by ksim")
 	}
 	manifests, warnings, err := kustomize.Build(kustomize.Files{
 		Read:  func(path string) ([]byte, error) { return k.Env.Machine.Disk().ReadFile(k.Env.PathOnMachine(path)) },

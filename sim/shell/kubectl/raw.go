@@ -1,12 +1,12 @@
 package kubectl
 
 import (
-	"errors"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/api/route"
 	"ksim/sim/userland/program"
@@ -18,7 +18,7 @@ import (
 func (k *kubectl) getRaw(path string) error {
 	for _, absent := range [...]string{"/metrics", "/openapi", "/debug", "/logs"} {
 		if strings.HasPrefix(path, absent) {
-			return usageErrorf("%s is not modelled by ksim", absent)
+			return sim.Refusalf("%s is not modelled by ksim", absent)
 		}
 	}
 	r, err := k.requestForPath("GET", path)
@@ -103,7 +103,7 @@ func (k *kubectl) requestForPath(method, path string) (*api.Request, error) {
 	case m == nil:
 		return &api.Request{Verb: api.Get, Path: path}, nil
 	case asked.Verb == api.Watch:
-		return nil, errors.New("a watch by its URL is not modelled by ksim: use kubectl get --watch")
+		return nil, sim.Refusalf("a watch by its URL is not modelled by ksim: use kubectl get --watch")
 	}
 	r, err := asked.Request(k.serverRelease(), m.Resource)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"ksim/sim"
 	"ksim/sim/api"
 )
 
@@ -59,7 +60,7 @@ func runRun(k *kubectl, args []string) error {
 func (k *kubectl) runAttached(obj api.Object, dry dryRun) error {
 	pod, ok := obj.(*corev1.Pod)
 	if !ok {
-		return errors.New("ksim attaches only to pods: say --restart=Never")
+		return sim.Refusalf("ksim attaches only to pods: say --restart=Never")
 	}
 	if pod.Namespace == "" {
 		pod.Namespace = k.namespace
@@ -134,7 +135,7 @@ func (k *kubectl) validateRunFlags(args []string) error {
 	case k.boolFlag("rm") && !k.boolFlag("attach") && !k.boolFlag("stdin"):
 		return usageErrorWithHelpf("run", "--rm should only be used for attached containers")
 	case k.clientRelease().Kubectl.RunCreatesDeployments && k.hasFlag("generator") && k.stringFlag("generator") != "run-pod/v1":
-		return fmt.Errorf("--generator=%s is not modelled by ksim: leave it out, or say run-pod/v1", k.stringFlag("generator"))
+		return sim.Refusalf("--generator=%s is not modelled by ksim: leave it out, or say run-pod/v1", k.stringFlag("generator"))
 	case pull != "" && pull != corev1.PullAlways && pull != corev1.PullIfNotPresent && pull != corev1.PullNever:
 		return usageErrorWithHelpf("run", "invalid image pull policy: %s", pull)
 	case dry != dryRunNone && (k.boolFlag("attach") || k.boolFlag("stdin")):

@@ -3,7 +3,6 @@ package kubectl
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/yaml"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/api/discovery"
 	"ksim/sim/api/route"
@@ -19,7 +19,7 @@ import (
 )
 
 // ErrWriteNotModeled is returned by NewWriteRequest for a path that is not that of a built-in resource.
-var ErrWriteNotModeled = errors.New("ksim sends methods other than GET and HEAD only to the built-in resources of the Kubernetes API")
+var ErrWriteNotModeled = sim.Refusalf("ksim sends methods other than GET and HEAD only to the built-in resources of the Kubernetes API")
 
 // NewWriteRequest is like NewGetRequest for POST, PUT, PATCH and DELETE. If the API server would refuse the path or the
 // body, the error is the server's *errors.StatusError.

@@ -151,19 +151,19 @@ func (v *invocation) run() error {
 		v.Printf("\nUse \"velero [command] --help\" for more information about a command.\n")
 		return nil
 	case first == "install":
-		return errors.New("velero install is not modelled by ksim: Velero is already installed in every cluster, also in a rebuilt one")
+		return sim.Refusalf("velero install is not modelled by ksim: Velero is already installed in every cluster, also in a rebuilt one")
 	case first == "snapshot-location":
 		return volumeDataError("velero snapshot-location", "volume snapshots")
 	case slices.Contains(unmodeledCommands[:], first):
-		return fmt.Errorf("velero %s is not modelled by ksim", first)
+		return sim.Refusalf("velero %s is not modelled by ksim", first)
 	case slices.Contains(unmodeledCommands[:], name):
-		return fmt.Errorf("velero %s is not modelled by ksim", name)
+		return sim.Refusalf("velero %s is not modelled by ksim", name)
 	}
 	return fmt.Errorf("unknown command %q for \"velero\"", name)
 }
 
 func volumeDataError(what, feature string) error {
-	return fmt.Errorf("%s is not modelled by ksim: there are no %s, so a backup holds API objects but not the data in volumes",
+	return sim.Refusalf("%s is not modelled by ksim: there are no %s, so a backup holds API objects but not the data in volumes",
 		what, feature)
 }
 
@@ -185,7 +185,7 @@ func (v *invocation) parseFlags() error {
 			name = long
 		}
 		if slices.Contains(strings.Fields(v.command.unmodeledFlags+" colorized features v"), name) {
-			return fmt.Errorf("--%s of velero %s is not modelled by ksim", name, v.command.name)
+			return sim.Refusalf("--%s of velero %s is not modelled by ksim", name, v.command.name)
 		}
 	}
 	v.args = v.flags.Args()
@@ -208,7 +208,7 @@ func (v *invocation) requireArgs(least, most int) error {
 // subcommands works without the API.
 func (v *invocation) connect() error {
 	if v.namespace != installNamespace {
-		return fmt.Errorf("an installation of Velero in the namespace %q is not modelled by ksim; -n does not select what is "+
+		return sim.Refusalf("an installation of Velero in the namespace %q is not modelled by ksim; -n does not select what is "+
 			"backed up, --include-namespaces does", v.namespace)
 	}
 	client, err := kubectl.NewClient(v.Call, v.process, v.kubeconfig, v.context)

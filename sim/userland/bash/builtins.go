@@ -115,7 +115,7 @@ func Builtins() []*program.Program {
 }
 
 func (r *runner) reportInvalidOption(io program.Streams, name, option, usage string) int {
-	r.fail(io, program.ExitUsage, "%s: %s: invalid option, or one that is not modelled by ksim", name, option)
+	r.refuse(io, program.ExitUsage, "%s: %s: invalid option, or one that is not modelled by ksim", name, option)
 	fmt.Fprintf(io.Stderr, "%s: usage: %s\n", name, usage)
 	return program.ExitUsage
 }
@@ -182,7 +182,7 @@ func (r *runner) unset(args []string, io program.Streams) int {
 		case isElement && r.Vars[array].Kind == expand.Associative:
 			delete(r.Vars[array].Map, index)
 		case isElement:
-			r.fail(io, 1, "unset: elements of indexed arrays are not modelled by ksim")
+			r.refuse(io, 1, "unset: elements of indexed arrays are not modelled by ksim")
 			return 1
 		case args[1] != "-f" && r.Vars[name].Declared():
 			delete(r.Vars, name)
@@ -260,7 +260,7 @@ func (r *runner) history(args []string, io program.Streams) int {
 
 func (r *runner) exec(args []string, io program.Streams) int {
 	if len(args) < 2 {
-		r.fail(io, program.ExitUsage, "exec with redirections alone is not modelled by ksim; put the commands in { } > FILE")
+		r.refuse(io, program.ExitUsage, "exec with redirections alone is not modelled by ksim; put the commands in { } > FILE")
 		return program.ExitUsage
 	}
 	r.MainProcess = r.Shell.process
@@ -364,7 +364,7 @@ func (r *runner) trap(args []string, io program.Streams) int {
 			r.onError = text
 		default:
 			if !r.setSignalTrap(name, args[1]) {
-				r.fail(io, 1, "trap: %s: invalid signal specification, or one that is not modelled by ksim", name)
+				r.refuse(io, 1, "trap: %s: invalid signal specification, or one that is not modelled by ksim", name)
 				status = 1
 			}
 		}

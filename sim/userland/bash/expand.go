@@ -15,6 +15,7 @@ import (
 	"mvdan.cc/sh/v3/pattern"
 	"mvdan.cc/sh/v3/syntax"
 
+	"ksim/sim"
 	"ksim/sim/hardware"
 	"ksim/sim/userland/program"
 )
@@ -145,7 +146,7 @@ func (r *runner) wordExpansionConfig(streams program.Streams) *expand.Config {
 // execution and >(...) are not modeled.
 func (r *runner) runProcessSubstitution(sub *syntax.ProcSubst, streams program.Streams) (string, error) {
 	if sub.Op != syntax.CmdIn {
-		return "", fmt.Errorf("%s...) is not modelled by ksim", sub.Op)
+		return "", sim.Refusalf("%s...) is not modelled by ksim", sub.Op)
 	}
 	out := &program.Pipe{}
 	inner := r.subshell(r.proc)

@@ -63,14 +63,14 @@ func (r *runner) runBinaryFile(file program.Binary, args []string, io program.St
 			return false // run the built-in program, which inspects the installed file itself
 		}
 		if program.NameFromBinPath(r.PathOnMachine(args[0])) != file.Program() {
-			r.fail(io, program.ExitNotExecutable, "%s: ksim runs %s only from %s", args[0], file.Program(),
+			r.refuse(io, program.ExitNotExecutable, "%s: ksim runs %s only from %s", args[0], file.Program(),
 				program.LocalBinDir)
 			return true
 		}
 		r.runProgram(append([]string{file.Program()}, args[1:]...), io)
 		return true
 	}
-	r.fail(io, program.ExitNotExecutable,
+	r.refuse(io, program.ExitNotExecutable,
 		"%s: ksim runs %s as a service of its machine alone; typed, it knows --version", args[0], file.Program())
 	return true
 }

@@ -297,7 +297,7 @@ func (r *runner) kill(args []string, io program.Streams) int {
 		if name == "0" {
 			probe = true
 		} else if !known {
-			r.fail(io, 1, "kill: %s: the signal is not modelled by ksim; there are TERM, KILL, INT, HUP, STOP and CONT", name)
+			r.refuse(io, 1, "kill: %s: the signal is not modelled by ksim; there are TERM, KILL, INT, HUP, STOP and CONT", name)
 			return 1
 		}
 	}

@@ -177,7 +177,7 @@ func (r *runner) shopt(args []string, io program.Streams) int {
 		case option != nil:
 			*option = args[1] == "-s"
 		case name != "extglob" && name != "expand_aliases": // these two options are always enabled
-			r.fail(io, 1, "shopt: %s: invalid shell option name, or one that is not modelled by ksim", name)
+			r.refuse(io, 1, "shopt: %s: invalid shell option name, or one that is not modelled by ksim", name)
 			return 1
 		}
 	}

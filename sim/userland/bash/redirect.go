@@ -103,7 +103,7 @@ func (r *runner) redirect(list []*syntax.Redirect, streams program.Streams) (pro
 			number = redir.N.Value
 		}
 		if strings.Trim(number, "012") != "" {
-			r.fail(streams, program.ExitUsage, "%s%s: descriptors above 2 are not modelled by ksim", number, redir.Op)
+			r.refuse(streams, program.ExitUsage, "%s%s: descriptors above 2 are not modelled by ksim", number, redir.Op)
 			return streams, nil, false
 		}
 		var ok bool
@@ -194,7 +194,7 @@ func (r *runner) openInput(redir *syntax.Redirect, word string, streams program.
 	case syntax.WordHdoc:
 		return program.NewPipeFromText(word + "\n"), true
 	}
-	r.fail(streams, program.ExitUsage, "the redirection %s is not modelled by ksim", redir.Op)
+	r.refuse(streams, program.ExitUsage, "the redirection %s is not modelled by ksim", redir.Op)
 	return nil, false
 }
 

@@ -52,6 +52,11 @@ func (r *runner) fail(io program.Streams, status int, format string, args ...any
 	r.LastExitStatus = status
 }
 
+// refuse is like fail for something that ksim does not model; see program.Call.Refusef.
+func (r *runner) refuse(io program.Streams, status int, format string, args ...any) {
+	r.fail(io, status, "%v", sim.Refusalf(format, args...))
+}
+
 // maxCommandNesting limits the nesting of commands. Real bash has no limit and crashes with a stack overflow. A heuristic: the
 // value is far above what scripts need.
 const maxCommandNesting = 1000
@@ -89,8 +94,8 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 		r.exiting, r.abortCommandOnly = true, true
 		return
 	}
-	if what := UnsupportedFeatureMessage(stmt); what != "" {
-		r.fail(io, program.ExitUsage, "%s", what)
+	if err := CheckSupported(stmt); err != nil {
+		r.fail(io, program.ExitUsage, "%v", err)
 		return
 	}
 	if stmt.Background {
@@ -198,24 +203,24 @@ func (r *runner) runCommand(cmd syntax.Command, io program.Streams) {
 	}
 }
 
-// UnsupportedFeatureMessage returns an error message if a statement uses a shell feature that is not modeled, and "" otherwise.
-func UnsupportedFeatureMessage(stmt *syntax.Stmt) string {
+// CheckSupported returns a sim.Refusal if a statement uses a shell feature that is not modeled.
+func CheckSupported(stmt *syntax.Stmt) error {
 	if stmt.Coprocess || stmt.Disown {
-		return "coprocesses are not modelled by ksim"
+		return sim.Refusalf("coprocesses are not modelled by ksim")
 	}
 	switch cmd := stmt.Cmd.(type) {
 	case *syntax.ForClause:
 		if cmd.Select {
-			return "select is not modelled by ksim: nobody is there to choose"
+			return sim.Refusalf("select is not modelled by ksim: nobody is there to choose")
 		}
 	case *syntax.CoprocClause:
-		return "coprocesses are not modelled by ksim"
+		return sim.Refusalf("coprocesses are not modelled by ksim")
 	case *syntax.DeclClause:
 		if cmd.Variant.Value == "nameref" {
-			return "nameref is not modelled by ksim"
+			return sim.Refusalf("nameref is not modelled by ksim")
 		}
 	}
-	return ""
+	return nil
 }
 
 func (r *runner) runBinaryCmd(cmd *syntax.BinaryCmd, io program.Streams) {

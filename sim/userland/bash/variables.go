@@ -66,7 +66,7 @@ func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 					Value: &syntax.Word{Parts: []syntax.WordPart{&syntax.SglQuoted{Value: value}}}}, io, attr) || failed
 				shown++
 			} else if !attr.parseOptions(word) {
-				r.fail(io, program.ExitUsage, "%s: %s: invalid option, or one that is not modelled by ksim", variant, word)
+				r.refuse(io, program.ExitUsage, "%s: %s: invalid option, or one that is not modelled by ksim", variant, word)
 				return
 			}
 		}

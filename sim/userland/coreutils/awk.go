@@ -44,7 +44,7 @@ func awk(c *programCall) int {
 		unsupported = "FNR with several files"
 	}
 	if unsupported != "" {
-		return c.Failf(exitCodeSeriousError, "awk: %s is not modelled by ksim", unsupported)
+		return c.Refusef(exitCodeSeriousError, "awk: %s is not modelled by ksim", unsupported)
 	}
 	vars := []string{}
 	if *separator != "" {
@@ -69,11 +69,10 @@ func awk(c *programCall) int {
 		Error: c.Stderr, Argv0: "awk", Vars: vars, Environ: environment,
 		NoExec: true, NoFileWrites: true, NoFileReads: true})
 	if err != nil {
-		message := err.Error()
-		if _, why, limited := strings.Cut(message, "can't "); limited {
-			message = strings.Split(why, " due to ")[0] + ": not modelled by ksim"
+		if _, why, limited := strings.Cut(err.Error(), "can't "); limited {
+			return c.Refusef(exitCodeSeriousError, "awk: %s: not modelled by ksim", strings.Split(why, " due to ")[0])
 		}
-		return c.Failf(exitCodeSeriousError, "awk: %s", message)
+		return c.Failf(exitCodeSeriousError, "awk: %v", err)
 	}
 	if !ok {
 		return exitCodeSeriousError

@@ -75,7 +75,7 @@ func runStringsCommand(c *programCall) int {
 		switch content, _ := c.Env.Machine.Disk().Read(c.Env.PathOnMachine(name)); content.(type) {
 		case nil, hardware.FileBytes, *hardware.LazyFileText:
 		default:
-			return c.Failf(1, "strings: the bytes of %s are not modelled by ksim: it is a program or a database", name)
+			return c.Refusef(1, "strings: the bytes of %s are not modelled by ksim: it is a program or a database", name)
 		}
 	}
 	text, ok := c.ReadInputs(names)

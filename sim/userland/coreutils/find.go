@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/sim"
 	"ksim/sim/hardware"
 	"ksim/sim/userland/program"
 )
@@ -171,7 +172,7 @@ func (f *findRun) parseOperand() (findExpression, error) {
 	if !strings.HasPrefix(word, "-") {
 		return nil, fmt.Errorf("paths must precede expression: `%s'", word)
 	}
-	return nil, fmt.Errorf("the test %s is not modelled by ksim", word)
+	return nil, sim.Refusalf("the test %s is not modelled by ksim", word)
 }
 
 // parseTest parses a test or option that has a value. Like find, it rounds ages down and sizes up.

@@ -87,7 +87,7 @@ func grep(c *programCall) int {
 	g.afterContext, g.beforeContext = max(g.afterContext, *contextLines), max(g.beforeContext, *contextLines)
 	for _, name := range args {
 		if _, isOpaque := c.Env.Machine.Disk().ReadOpaque(c.Env.PathOnMachine(name)); isOpaque {
-			return c.Failf(exitCodeSeriousError, "grep: the bytes of %s are not modelled by ksim: it is a file of etcd", name)
+			return c.Refusef(exitCodeSeriousError, "grep: the bytes of %s are not modelled by ksim: it is a file of etcd", name)
 		}
 	}
 	if *recursive {

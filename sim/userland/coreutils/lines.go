@@ -43,7 +43,7 @@ func seq(c *programCall) int {
 		case i > 2:
 			return c.Failf(1, "seq: extra operand '%s'", arg)
 		case err != nil:
-			return c.Failf(1, "seq: '%s': only whole numbers are modelled by ksim", arg)
+			return c.Refusef(1, "seq: '%s': only whole numbers are modelled by ksim", arg)
 		}
 		args[i], numbers[i] = strconv.Itoa(n), n
 	}
@@ -122,7 +122,7 @@ func basename(c *programCall) int {
 func expr(c *programCall) int {
 	args := c.Args[1:]
 	if len(args) != 3 {
-		return c.Failf(exitCodeSeriousError, "expr: only  expr A + B  and its kin are modelled by ksim; use $((...))")
+		return c.Refusef(exitCodeSeriousError, "expr: only  expr A + B  and its kin are modelled by ksim; use $((...))")
 	}
 	a, errA := strconv.Atoi(args[0])
 	b, errB := strconv.Atoi(args[2])
@@ -297,7 +297,7 @@ func transformLines(c *programCall) int {
 		}
 	case "column":
 		if !*table {
-			return c.Failf(1, "column: only column -t is modelled by ksim")
+			return c.Refusef(1, "column: only column -t is modelled by ksim")
 		}
 		lines = alignColumns(lines, *separator)
 	}

@@ -174,7 +174,7 @@ func stat(c *programCall) int {
 		if (*format)[i] == '%' {
 			i++
 			if !strings.Contains("%nsFaugUGY", (*format)[i:i+1]) {
-				return c.Failf(1, "stat: the format %%%c is not modelled by ksim", (*format)[i])
+				return c.Refusef(1, "stat: the format %%%c is not modelled by ksim", (*format)[i])
 			}
 		}
 	}

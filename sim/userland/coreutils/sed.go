@@ -1,9 +1,11 @@
 package coreutils
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 
+	"ksim/sim"
 	"ksim/sim/hardware"
 	"ksim/sim/userland/program"
 )
@@ -21,8 +23,8 @@ type sedOptions struct {
 
 func sed(c *programCall) int {
 	o := sedOptions{}
-	if problem := o.parse(c.Args[1:]); problem != "" {
-		return c.Failf(1, "sed: %s", problem)
+	if err := o.parse(c.Args[1:]); err != nil {
+		return c.Failf(1, "sed: %v", err)
 	}
 	if o.scriptFiles != nil {
 		text, ok := c.ReadInputs(o.scriptFiles)
@@ -62,8 +64,8 @@ func sed(c *programCall) int {
 	return 0
 }
 
-// parse parses sed's arguments. It returns an error message, or "" on success.
-func (o *sedOptions) parse(args []string) string {
+// parse parses sed's arguments.
+func (o *sedOptions) parse(args []string) error {
 	var words []string
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
@@ -98,7 +100,7 @@ func (o *sedOptions) parse(args []string) string {
 					if letters == "" {
 						i++
 						if i == len(args) {
-							return "option requires an argument -- '" + string(letter) + "'"
+							return fmt.Errorf("option requires an argument -- '%c'", letter)
 						}
 						letters = args[i]
 					}
@@ -108,7 +110,7 @@ func (o *sedOptions) parse(args []string) string {
 						o.scripts, letters = append(o.scripts, letters), ""
 					}
 				default:
-					return "the option " + arg + " is not modelled by ksim"
+					return sim.Refusalf("the option %s is not modelled by ksim", arg)
 				}
 			}
 		}
@@ -117,7 +119,7 @@ func (o *sedOptions) parse(args []string) string {
 		o.scripts, words = words[:1], words[1:]
 	}
 	o.files = words
-	return ""
+	return nil
 }
 
 // editFilesInPlace implements sed -i: it applies edit to each file separately and rewrites the file.

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"ksim/sim"
 )
 
 func itoa(n int) string { return strconv.Itoa(n) }
@@ -127,7 +129,7 @@ func (p *sedParser) command() (*sedCommand, error) {
 		return c, nil
 	}
 	if strings.IndexByte("btTrRwWDPlezF:v", c.verb) >= 0 {
-		return nil, fmt.Errorf("the command `%c' is not modelled by ksim", c.verb)
+		return nil, sim.Refusalf("the command `%c' is not modelled by ksim", c.verb)
 	}
 	return nil, fmt.Errorf("unknown command: `%c'", c.verb)
 }

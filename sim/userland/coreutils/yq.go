@@ -12,6 +12,7 @@ import (
 	"github.com/itchyny/gojq"
 	"go.yaml.in/yaml/v3"
 
+	"ksim/sim"
 	"ksim/sim/userland/program"
 )
 
@@ -72,7 +73,7 @@ func yq(c *programCall) int {
 // takeExpression compiles the expression among the operands, and returns the names of the files.
 func (y *yqRun) takeExpression(args []string) (files []string, err error) {
 	if len(args) > 0 && (args[0] == "ea" || args[0] == "eval-all") {
-		return nil, errors.New("yq eval-all is not modelled by ksim")
+		return nil, sim.Refusalf("yq eval-all is not modelled by ksim")
 	}
 	if len(args) > 0 && (args[0] == "e" || args[0] == "eval") {
 		args = args[1:]
@@ -90,7 +91,7 @@ func (y *yqRun) takeExpression(args []string) (files []string, err error) {
 func (y *yqRun) chooseFormat(input string, files []string) error {
 	for _, format := range []string{input, y.format} {
 		if !slices.Contains([]string{"auto", "a", "yaml", "yml", "y", "json", "j"}, format) {
-			return fmt.Errorf("the format %s is not modelled by ksim", format)
+			return sim.Refusalf("the format %s is not modelled by ksim", format)
 		}
 	}
 	isJSONFile := input[0] == 'a' && len(files) > 0 && path.Ext(files[0]) == ".json"
@@ -101,7 +102,7 @@ func (y *yqRun) chooseFormat(input string, files []string) error {
 		y.format = "yaml"
 	}
 	if y.indent < 0 || y.indent > 9 {
-		return fmt.Errorf("an indent of %d is not modelled by ksim", y.indent)
+		return sim.Refusalf("an indent of %d is not modelled by ksim", y.indent)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/itchyny/gojq"
 	"go.yaml.in/yaml/v3"
 
+	"ksim/sim"
 	"ksim/sim/userland/program"
 )
 
@@ -48,9 +49,9 @@ func scalarText(value any) string {
 func (d *yqDocument) decode(node *yaml.Node, depth int) (value any, err error) {
 	switch {
 	case node.Kind == yaml.AliasNode:
-		return nil, errors.New("YAML aliases are not modelled by ksim's yq")
+		return nil, sim.Refusalf("YAML aliases are not modelled by ksim's yq")
 	case depth > maxYAMLDepth:
-		return nil, errors.New("a document that is nested so deeply is not modelled by ksim")
+		return nil, sim.Refusalf("a document that is nested so deeply is not modelled by ksim")
 	case node.Kind != yaml.ScalarNode:
 		d.collections = append(d.collections, node)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/itchyny/gojq"
 	"go.yaml.in/yaml/v3"
 
+	"ksim/sim"
 	"ksim/sim/userland/program"
 )
 
@@ -59,7 +60,7 @@ func compileYqExpression(expression string, env *program.Environment, keys func(
 	text := yqToken.ReplaceAllStringFunc(expression, func(token string) string {
 		switch {
 		case token[0] == '.' && strings.Contains(token, "*"):
-			refused = fmt.Errorf("wildcards in keys (%s) are not modelled by ksim", token)
+			refused = sim.Refusalf("wildcards in keys (%s) are not modelled by ksim", token)
 		case token[0] == '.' && strings.Trim(token[1:], "0123456789") == "":
 			return ".[" + token[1:] + "]"
 		case token[0] == '.': // yq allows - and / in a key
@@ -71,7 +72,7 @@ func compileYqExpression(expression string, env *program.Environment, keys func(
 	})
 	query, err := gojq.Parse(cmp.Or(text, "."))
 	if err != nil {
-		return nil, fmt.Errorf("bad expression, please check expression syntax (or it is not modelled by ksim): %w", err)
+		return nil, sim.Refusalf("bad expression, please check expression syntax (or it is not modelled by ksim): %w", err)
 	}
 	if err := errors.Join(refused, translateYqQuery(query)); err != nil {
 		return nil, err
@@ -130,7 +131,7 @@ func translateYqTerm(t *gojq.Term) error {
 	case gojq.TermTypeFunc:
 		f := t.Func
 		if f.Name[0] != '$' && !slices.Contains(yqFunctions[:], f.Name) {
-			return fmt.Errorf("the operator %s is not modelled by ksim", f.Name)
+			return sim.Refusalf("the operator %s is not modelled by ksim", f.Name)
 		}
 		switch f.Name {
 		case "has", "keys", "to_entries":

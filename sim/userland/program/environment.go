@@ -68,10 +68,15 @@ type Host interface {
 	CommandNotFound(m *hardware.Machine, args []string) Advice
 }
 
-// PrintError writes a program's error message and a newline, using BusyBox wording if the environment calls for it.
+// PrintError writes a program's error message and a newline, using BusyBox wording if the environment calls for it. An argument
+// that is or wraps a sim.Refusal is reported; see ReportIfRefusal.
 func (e *Environment) PrintError(to io.Writer, format string, args ...any) {
 	message := fmt.Sprintf(format, args...)
-	e.reportIfRefusal(message)
+	for _, arg := range args {
+		if err, ok := arg.(error); ok {
+			e.ReportIfRefusal(err, message)
+		}
+	}
 	fmt.Fprintln(to, e.rewordForBusyBox(message))
 }
 

@@ -16,9 +16,9 @@ func (c *Call) ParseFlags(flags *pflag.FlagSet, args []string) bool {
 	case err == nil:
 		return true
 	case isUnknown && unknown.GetSpecifiedShortnames() != "":
-		c.Failf(1, "%s: the option -%s is not modelled by ksim", c.Args[0], unknown.GetSpecifiedName())
+		c.Refusef(1, "%s: the option -%s is not modelled by ksim", c.Args[0], unknown.GetSpecifiedName())
 	case isUnknown:
-		c.Failf(1, "%s: the option --%s is not modelled by ksim", c.Args[0], unknown.GetSpecifiedName())
+		c.Refusef(1, "%s: the option --%s is not modelled by ksim", c.Args[0], unknown.GetSpecifiedName())
 	default:
 		c.Failf(1, "%s: %v", c.Args[0], err)
 	}

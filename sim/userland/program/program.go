@@ -89,6 +89,12 @@ func (c *Call) Failf(status int, format string, args ...any) int {
 	return status
 }
 
+// Refusef is like Failf for something that the real program may accept, but that ksim does not model. It also reports the message as
+// a sim.Refusal.
+func (c *Call) Refusef(status int, format string, args ...any) int {
+	return c.Failf(status, "%v", sim.Refusalf(format, args...))
+}
+
 // ChargeBudget charges work that takes no virtual time to the command's budget. If the budget is exceeded, the program is
 // terminated.
 func (c *Call) ChargeBudget(kind WorkKind, n int) {

@@ -1,7 +1,7 @@
 package program
 
 import (
-	"regexp"
+	"errors"
 	"slices"
 	"strings"
 
@@ -82,8 +82,8 @@ func (e *Environment) BlockIfSuspended(p *sim.Proc, name string) {
 // maxRefusals limits the refusals that are recorded, since a loop can produce any number. A heuristic: more than anyone reviews.
 const maxRefusals = 50
 
-// ReportRefusal records that ksim has refused something that a real machine would do. Error messages that say so themselves need no
-// such call; see refusalPattern.
+// ReportRefusal records that ksim has refused something that a real machine would do. Call.Refusef needs no such call, and neither
+// does a sim.Refusal that is passed to PrintError or Call.Failf.
 func (e *Environment) ReportRefusal(what string) {
 	if e.Host == nil {
 		return
@@ -105,21 +105,21 @@ func (e *Environment) ReportRefusal(what string) {
 	}
 }
 
-// refusalPattern matches the wordings with which simulated programs blame ksim for an error. The error messages of real programs
-// never name ksim.
-var refusalPattern = regexp.MustCompile(`modelled by ksim|\bksim (does not model|models|has|runs|knows|prints|attaches|sends|asks) `)
-
-// reportIfRefusal calls ReportRefusal with the first line of an error message that blames ksim, if there is one.
-func (e *Environment) reportIfRefusal(message string) {
-	if !strings.Contains(message, "ksim") {
+// ReportIfRefusal calls ReportRefusal if err is or wraps a sim.Refusal. message is what the program prints for err, or "" if it prints
+// nothing. The line of the message that shows the refusal is recorded, because it also names the program.
+func (e *Environment) ReportIfRefusal(err error, message string) {
+	refusal, ok := errors.AsType[*sim.Refusal](err)
+	if !ok {
 		return
 	}
+	what, _, _ := strings.Cut(refusal.Error(), "\n")
 	for line := range strings.Lines(message) {
-		if refusalPattern.MatchString(line) {
-			e.ReportRefusal(strings.TrimSuffix(strings.TrimSpace(line), "."))
-			return
+		if strings.Contains(line, what) {
+			what = line
+			break
 		}
 	}
+	e.ReportRefusal(strings.TrimSuffix(strings.TrimSpace(what), "."))
 }
 
 // missingCommands are programs that an Ubuntu server with Kubernetes has, or that its administrators commonly install.

@@ -96,7 +96,7 @@ func runIDCommand(c *program.Call) int {
 	case "-gn", "-g -n":
 		c.Printf("%s\n", list("root", "", user.GID))
 	default:
-		return c.Failf(1, "id: %s is not modelled by ksim", words)
+		return c.Refusef(1, "id: %s is not modelled by ksim", words)
 	}
 	return 0
 }
@@ -230,7 +230,7 @@ func formatPrintfConversion(options string, verb byte, next func() string) (stri
 		}
 		return fmt.Sprintf(options+string(verb), n), err
 	}
-	return "", fmt.Errorf("`%c': invalid format character, or one that is not modelled by ksim", verb)
+	return "", sim.Refusalf("`%c': invalid format character, or one that is not modelled by ksim", verb)
 }
 
 // expandEscapes interprets backslash escapes such as \n.
@@ -336,7 +336,7 @@ func hostname(c *program.Call) int {
 	case "-I", "--all-ip-addresses":
 		c.Printf("%s \n", strings.Join(addresses, " "))
 	default:
-		return c.Failf(1, "hostname %s is not modelled by ksim; there are -s, -f, -i and -I", args)
+		return c.Refusef(1, "hostname %s is not modelled by ksim; there are -s, -f, -i and -I", args)
 	}
 	return 0
 }

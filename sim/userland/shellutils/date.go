@@ -29,7 +29,7 @@ func date(c *program.Call) int {
 		}
 	}
 	if err := flags.Parse(args); err != nil {
-		return c.Failf(1, "date: %v (or it is not modelled by ksim)", err)
+		return c.Refusef(1, "date: %v (or it is not modelled by ksim)", err)
 	}
 	now := c.Env.Machine.Clock().Now().UTC()
 	if given := cmp.Or(*set, *at); given != "" {
@@ -49,7 +49,7 @@ func date(c *program.Call) int {
 	case flags.NArg() > 0 && strings.HasPrefix(flags.Arg(0), "+"):
 		layout = flags.Arg(0)[1:]
 	case flags.NArg() > 0:
-		return c.Failf(1, "date: %s is not modelled by ksim; to set the clock, use date -s TIME", flags.Arg(0))
+		return c.Refusef(1, "date: %s is not modelled by ksim; to set the clock, use date -s TIME", flags.Arg(0))
 	case *rfc:
 		layout = "%a, %d %b %Y %H:%M:%S +0000"
 	case strings.HasPrefix(*iso, "s"):

@@ -55,7 +55,7 @@ func isRunnable(c *program.Call, name string) bool {
 func parseWrapperFlags(c *program.Call, flags *pflag.FlagSet) (command []string, ok bool) {
 	flags.SetInterspersed(false)
 	if err := flags.Parse(c.Args[1:]); err != nil {
-		c.Failf(exitWrapperFailed, "%s: %v (or it is not modelled by ksim)", c.Args[0], err)
+		c.Refusef(exitWrapperFailed, "%s: %v (or it is not modelled by ksim)", c.Args[0], err)
 		return nil, false
 	}
 	return flags.Args(), true

@@ -88,7 +88,7 @@ func sudo(c *program.Call) int {
 		case option == "-u" && len(args) > 1 && args[1] == "root":
 			args = args[1:]
 		case option != "-E" && option != "-n" && option != "-H":
-			return c.Failf(1, "sudo: %s is not modelled by ksim", option)
+			return c.Refusef(1, "sudo: %s is not modelled by ksim", option)
 		}
 	}
 	args = applyAssignments(inner, args)
@@ -113,7 +113,7 @@ func su(c *program.Call) int {
 			args = args[1:]
 			shell = append(shell, "-c", args[0])
 		case strings.HasPrefix(arg, "-"):
-			return c.Failf(1, "su: %s is not modelled by ksim", arg)
+			return c.Refusef(1, "su: %s is not modelled by ksim", arg)
 		case arg != "root":
 			return c.Failf(1, "su: user %s does not exist or the user entry does not contain all the required fields", arg)
 		}

@@ -12,6 +12,7 @@ import (
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
+	"ksim/sim"
 	"ksim/sim/api"
 )
 
@@ -103,7 +104,7 @@ func (r readOptions) checkVersion(meta Meta) error {
 	switch {
 	case strings.HasPrefix(r.kubeadmRelease.Kubeadm.ConfigAPIVersion, "v1alpha") || strings.HasPrefix(version, "v1alpha") &&
 		r.kubeadmRelease.Kubeadm.DeprecatedConfigAPIVersion == version:
-		return fmt.Errorf("ksim models kubeadm's configuration from v1beta1 on, which kubeadm v1.13 brought")
+		return sim.Refusalf("ksim models kubeadm's configuration from v1beta1 on, which kubeadm v1.13 brought")
 	case version == r.kubeadmRelease.Kubeadm.ConfigAPIVersion:
 		return nil
 	case version == r.kubeadmRelease.Kubeadm.DeprecatedConfigAPIVersion:

@@ -22,6 +22,8 @@ import (
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
+
+	"ksim/sim"
 )
 
 // Models kustomize build (sigs.k8s.io/kustomize/api, v0.21) with the common fields of a kustomization. Leaves out: remote
@@ -107,7 +109,7 @@ func (b *builder) build(dir string, parents []string) ([]*resource, error) {
 	case slices.Contains(parents, dir):
 		return nil, fmt.Errorf("cycle detected: candidate root '%s' contains visited root '%s'", dir, parents[len(parents)-1])
 	case b.built > maxKustomizations:
-		return nil, fmt.Errorf("more than %d kustomizations are not modelled by ksim", maxKustomizations)
+		return nil, sim.Refusalf("more than %d kustomizations are not modelled by ksim", maxKustomizations)
 	}
 	k, err := b.readKustomization(dir)
 	if err != nil {
@@ -151,7 +153,7 @@ func (b *builder) parseKustomization(text []byte) (*kustomization, error) {
 	}
 	for _, field := range unmodeledFields {
 		if err != nil && strings.HasSuffix(err.Error(), `unknown field "`+field+`"`) {
-			return nil, fmt.Errorf("the field %s of a kustomization is not modelled by ksim", field)
+			return nil, sim.Refusalf("the field %s of a kustomization is not modelled by ksim", field)
 		}
 	}
 	switch {
@@ -160,7 +162,7 @@ func (b *builder) parseKustomization(text []byte) (*kustomization, error) {
 	case string(encoded) == "null":
 		return nil, errors.New("kustomization.yaml is empty")
 	case k.Kind != "" && k.Kind != "Kustomization":
-		return nil, fmt.Errorf("the kind %s of a kustomization is not modelled by ksim", k.Kind)
+		return nil, sim.Refusalf("the kind %s of a kustomization is not modelled by ksim", k.Kind)
 	}
 	b.warnIf(k.Bases != nil, "bases", "resources")
 	b.warnIf(k.CommonLabels != nil, "commonLabels", "labels")
@@ -187,7 +189,7 @@ func resolve(dir, name string) string {
 func (b *builder) load(dir, name string, parents []string) ([]*resource, error) {
 	switch {
 	case strings.Contains(name, "://"), strings.HasPrefix(name, "github.com/"), strings.HasPrefix(name, "git@"):
-		return nil, errors.New("remote resources are not modelled by ksim")
+		return nil, sim.Refusalf("remote resources are not modelled by ksim")
 	case b.IsDir(resolve(dir, name)):
 		return b.build(resolve(dir, name), append(slices.Clone(parents), dir))
 	}
