@@ -59,7 +59,7 @@ var fileUses = []fileUse{
 	{path: "/etc/machine-id", readBy: "the kubelet and hostnamectl"},
 	{path: "/etc/os-release", readBy: "the kubelet and hostnamectl"},
 
-	{path: "/etc/hostname", realEffect: "after a reboot, a real kubelet uses the new host name as the name of its Node"},
+	{path: "/etc/hostname", realEffect: "after a reboot, a real machine has the new name, and a kubelet on it registers a Node of that name"},
 	{path: "/etc/resolv.conf", realEffect: "a real machine, its image pulls and CoreDNS use the name servers in it"},
 	{path: "/etc/nsswitch.conf", realEffect: "it decides whether a real machine looks up names in /etc/hosts and in DNS"},
 	{path: "/etc/ssl/certs/", realEffect: "a real machine needs these certificates to pull images and packages"},
