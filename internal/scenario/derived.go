@@ -5,13 +5,6 @@ import (
 	"time"
 )
 
-// WithGradingMachine returns a copy of the scenario whose cluster has an extra machine from which a drill is graded.
-func (s *Scenario) WithGradingMachine() *Scenario {
-	inner, machines := *s, *s.Spec
-	machines.HasGradingMachine, inner.Spec = true, &machines
-	return &inner
-}
-
 // InteractiveCopy returns a copy of the scenario for interactive use, without expectations, questions or a fixed duration.
 // Steps run until the given time, when the prompt opens; if until is 0, they are dropped.
 func (s *Scenario) InteractiveCopy(until time.Duration) *Scenario {

@@ -35,7 +35,6 @@ type Cluster struct {
 	hosts                   []*host // in the order of the spec's Machines, so the first is a control plane node
 	controlPlaneOrEtcdHosts []*host // the hosts that run a control plane or an etcd member
 	hostsByName             map[string]*host
-	gradingHost             *host // the hidden examiner machine, or nil; it is not in hosts
 	faults                  *faultInjector
 	groundTruth             *groundTruth
 	versionSkewChecker      *skewChecker
@@ -66,6 +65,7 @@ type host struct {
 	containerCache        []truth.Container    // cached container list for observers
 	containerCacheVersion uint64               // the runtime's change count when containerCache was built
 	upgradeHistory        upgradeHistory
+	hidden                bool // added by AddHiddenClient, and not in Cluster.hosts
 	certExpired           bool // the API server's serving certificate has expired
 	isBeingReinstalled    bool // a fault is replacing the files, so that their changes give no notices
 
@@ -89,7 +89,9 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	}
 	c.versionSkewChecker = &skewChecker{cluster: c, reported: map[skewViolationKey]bool{}}
 	for _, m := range s.Machines() {
-		c.hosts = append(c.hosts, c.addHost(m))
+		h := &host{Machine: m}
+		c.addHost(h)
+		c.hosts = append(c.hosts, h)
 	}
 	c.proxiesShareWatches = len(c.hosts) > maxMachinesWithoutSharedWatches
 	c.clusterConfiguration = c.kubeadmConfig()
@@ -107,14 +109,6 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 		if !h.StartsOff {
 			h.machine.PowerOn()
 		}
-	}
-	if s.HasGradingMachine {
-		c.gradingHost = c.addHost(spec.Machine{Name: spec.GradingMachineName, Roles: []spec.Role{spec.RoleAdmin}})
-		c.installAdminMachine(c.gradingHost)
-		c.renewExaminerCredentials()
-		c.installBalancer(c.gradingHost)
-		c.gradingHost.machine.SetOutboundPacketFilter(c.routeGradingMachineTraffic)
-		c.gradingHost.machine.PowerOn()
 	}
 	return c, nil
 }
@@ -136,9 +130,10 @@ const (
 	maxBootDuration = 30 * time.Second
 )
 
-// addHost creates a machine and installs its operating system.
-func (c *Cluster) addHost(m spec.Machine) *host {
-	h := &host{Machine: m, unitStartLimitBurst: c.spec.SystemdStartLimitBurst}
+// addHost creates a host's machine and installs its operating system.
+func (c *Cluster) addHost(h *host) {
+	m := h.Machine
+	h.unitStartLimitBurst = c.spec.SystemdStartLimitBurst
 	size := h.capacity()
 	if was := c.originalNodeStatus(h); was != nil {
 		size = was.Capacity
@@ -146,7 +141,7 @@ func (c *Cluster) addHost(m spec.Machine) *host {
 	disk := c.spec.DiskOf(m)
 	h.machine = c.datacenter.AddMachine(hardware.MachineSpec{Name: m.Name, Zone: m.Zone, FsyncLatency: disk.FsyncLatency,
 		FsyncP99: disk.FsyncLatencyP99, MinBootTime: minBootDuration, MaxBootTime: maxBootDuration,
-		MemoryBytes: size.Memory().Value(), DiskBytes: size.StorageEphemeral().Value(), Unaddressable: m.Name == spec.GradingMachineName})
+		MemoryBytes: size.Memory().Value(), DiskBytes: size.StorageEphemeral().Value(), Unaddressable: h.hidden})
 	if c.spec.IsNode(m) {
 		h.runtime = containerd.New(h.machine, containerd.Options{LookupProgram: c.containerProgram, IsImageMissing: isMissingImage,
 			LookupEntrypoint: c.containerEntrypoint, OnUnsimulatedProgram: c.startSimulatedPrograms, PodCIDR: podCIDR(len(c.hosts)), ExtraPrograms: &c.containerTools,
@@ -162,7 +157,6 @@ func (c *Cluster) addHost(m spec.Machine) *host {
 		c.controlPlaneOrEtcdHosts = append(c.controlPlaneOrEtcdHosts, h)
 	}
 	c.hostsByName[m.Name] = h
-	return h
 }
 
 // podCIDR returns the pod address range of the n-th machine. Ranges come from flannel's default, 10.244.0.0/16, and
@@ -193,33 +187,6 @@ func (c *Cluster) Machine(name string) *hardware.Machine {
 		return m
 	}
 	return c.datacenter.FloatingIPHolder(name)
-}
-
-// routeGradingMachineTraffic translates the destination of the examiner's connections to Services. Like user traffic, they
-// enter the cluster at a reachable node, preferably a worker, and follow its kube-proxy rules.
-func (c *Cluster) routeGradingMachineTraffic(address string, port int) (to string, verdict hardware.PacketVerdict) {
-	var entry *host
-	for _, h := range c.hosts {
-		if h.kubeProxyRules == nil || h.HasRole(spec.RoleAdmin) || !h.machine.Booted() || h.machine.Frozen() ||
-			!c.datacenter.CanReach(c.gradingHost.machine, h.machine) {
-			continue
-		}
-		if entry == nil || !entry.HasRole(spec.RoleWorker) && h.HasRole(spec.RoleWorker) {
-			entry = h
-		}
-	}
-	if entry == nil {
-		return "", hardware.VerdictDropped
-	}
-	return entry.kubeProxyRules.Translate(address, port)
-}
-
-// Examiner returns the examiner's machine, or nil if the spec has none. The Machine method does not find it.
-func (c *Cluster) Examiner() *hardware.Machine {
-	if c.gradingHost == nil {
-		return nil
-	}
-	return c.gradingHost.machine
 }
 
 // Systemd returns the named machine's service manager, or nil if there is no such machine.
@@ -281,7 +248,7 @@ func (w *groundTruth) Machines() []truth.Machine {
 // InspectMachine returns the actual state of one machine, including its processes and containers.
 func (w *groundTruth) InspectMachine(name string) truth.Machine {
 	h := w.cluster.hostsByName[name]
-	if h == nil || h == w.cluster.gradingHost {
+	if h == nil || h.hidden {
 		return truth.Machine{}
 	}
 	m := truth.Machine{Name: h.Name, Zone: h.Zone, Up: h.machine.Up(), Faults: h.machine.Faults()}

@@ -12,7 +12,6 @@ import (
 	"ksim/sim/cluster/packages"
 	"ksim/sim/cluster/pki"
 	"ksim/sim/cluster/spec"
-	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
 	"ksim/sim/node/containerd"
 	"ksim/sim/node/systemd"
@@ -283,19 +282,6 @@ func (c *Cluster) installAdminMachine(h *host) {
 	if h.kubeProxyRules != nil {
 		c.installKubeProxy(h)
 	}
-}
-
-// renewExaminerCredentials gives the examiner a new client certificate if the cluster's are old, so that it can still judge
-// a drill in which they expire.
-func (c *Cluster) renewExaminerCredentials() {
-	if c.spec.CertificateAge == 0 {
-		return
-	}
-	const user = "kubernetes-admin"
-	first := c.hosts[0]
-	id, err := pki.ClientIdentity(first.machine, pki.Subject(user, c.release), pki.ValidityPeriods{})
-	mustSucceed(err)
-	c.gradingHost.writeContent(rootKubeconfig, controlplane.KubeconfigWithCertificates(c.serverURL(first), user, id))
 }
 
 // systemdUnitText returns the text of a systemd unit file. settings are extra lines for its [Service] section.

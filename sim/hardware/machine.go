@@ -144,6 +144,9 @@ func (d *Datacenter) AddMachine(spec MachineSpec) *Machine {
 // Machine returns the machine with the given name or IP address, or nil if there is none or it is hidden.
 func (d *Datacenter) Machine(name string) *Machine { return d.machinesByNameOrIP[name] }
 
+// Unaddressable reports whether other machines cannot resolve this machine's name or IP address.
+func (m *Machine) Unaddressable() bool { return m.spec.Unaddressable }
+
 // MachineIncludingUnaddressable is like Machine but also finds hidden machines. Use it to look up the sender of a message.
 func (d *Datacenter) MachineIncludingUnaddressable(name string) *Machine {
 	if m := d.unaddressableMachines[name]; m != nil {

@@ -22,7 +22,7 @@ type TLSClient struct {
 	ServerName string       // the name that the server's certificate must have; To defaults it to the dialed host
 	Chain      Certificates // the client's certificate; empty if it has none
 	// AnyIssuer makes both sides accept any issuer. It stands for a client that gets new credentials whenever a CA is
-	// replaced, such as the examiner of a drill.
+	// replaced.
 	AnyIssuer bool
 	// OnServerCertificate, if set, is called with what the server presents, before it is verified.
 	OnServerCertificate func(Certificates)

@@ -66,6 +66,8 @@ type parsedFault struct {
 	targets       []string    // each is TARGET, COMPONENT@TARGET or pod/NAME
 	machineGroups [2][]string // used instead of targets by faults between two groups
 	options       faultOptions
+
+	verifyLeaseHolders bool // see program.Policy
 }
 
 func faultCommand() *command {

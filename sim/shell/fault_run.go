@@ -43,6 +43,7 @@ func runFault(c *programCall) int {
 		}
 	}
 	forgetRecoveredVictims(cluster)
+	p.verifyLeaseHolders = c.Env.Policy().VerifyLeaseHolders
 	status := 0
 	for _, err := range p.inject(cluster) {
 		if err != nil {
@@ -132,7 +133,7 @@ func (p *parsedFault) resolveTargetsToMachines(cluster Cluster, targets []string
 }
 
 // selectMachines returns the machines that a target selects at this moment.
-func selectMachines(cluster Cluster, t string) ([]string, error) {
+func (p *parsedFault) selectMachines(cluster Cluster, t string) ([]string, error) {
 	kind, name, grouped := strings.Cut(t, "/")
 	var machines []string
 	switch {
@@ -158,8 +159,7 @@ func selectMachines(cluster Cluster, t string) ([]string, error) {
 		}
 	case kind == "holder":
 		holder := cluster.World().LeaseHolder(name)
-		// the examinee may have edited the Lease, so verify its holder
-		if _, examines := cluster.(*admin.ExamGradingView); examines {
+		if p.verifyLeaseHolders {
 			leaders := cluster.World().ActingLeaders(name)
 			if !slices.Contains(leaders, holder) {
 				holder = strings.Join(leaders[:min(len(leaders), 1)], "")

@@ -17,12 +17,12 @@ func isDynamicFaultTarget(target string) bool {
 // machines that are still affected by a fault injected under that target name.
 func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) {
 	if !isDynamicFaultTarget(target) {
-		return selectMachines(cluster, target)
+		return p.selectMachines(cluster, target)
 	}
 	victims := cluster.Faults().FaultedMachinesByTarget()
 	switch p.kind.victimTracking {
 	case victimNotTracked:
-		return selectMachines(cluster, target)
+		return p.selectMachines(cluster, target)
 	case preferCrashedVictims, preferImpairedVictims:
 		crashed, impaired := splitCrashedFromImpaired(victims[target])
 		preferred, others := crashed, impaired
@@ -35,9 +35,9 @@ func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) 
 		if len(others) > 0 {
 			return others, nil
 		}
-		return selectMachines(cluster, target)
+		return p.selectMachines(cluster, target)
 	default:
-		machines, err := selectMachines(cluster, target)
+		machines, err := p.selectMachines(cluster, target)
 		for _, machine := range machines {
 			victim := truth.FaultedMachine{Machine: machine, Crashed: p.kind.victimTracking == trackVictimUntilPoweredOn}
 			if !slices.Contains(victims[target], victim) {

@@ -137,7 +137,7 @@ func connectSSH(c *programCall, name string) int {
 		c.Proc.Sleep(arpTimeout)
 		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: No route to host", name)
 	}
-	if to == nil || to.Name == spec.GradingMachineName && c.Env.Grant == nil { // a learner's script that the examiner runs has no grant
+	if to == nil || to.Unaddressable() && c.Env.Grant == nil { // only a shell with a grant may return to a hidden machine
 		return c.Failf(exitSSHFailed, "ssh: Could not resolve hostname %s: Name or service not known", name)
 	}
 	dc := to.Datacenter()

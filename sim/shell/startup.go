@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"ksim/sim"
-	"ksim/sim/cluster/spec"
 	"ksim/sim/userland/bash"
 	"ksim/sim/userland/program"
 )
@@ -16,10 +15,9 @@ import (
 // interactivePS1 is the value of PS1 while startup files are read. They test it to tell whether the shell is interactive.
 const interactivePS1 = `\u@\h:\w\$ `
 
-// startupFiles returns the files that the session has yet to read. The shells that grade a drill read none, because the
-// learner could have written them; see importLearnersVariables.
+// startupFiles returns the files that the session has yet to read.
 func (s *Session) startupFiles() []string {
-	if !s.readsStartupFiles || s.IsGradingExam() || s.ContainerToHostPath != nil {
+	if !s.readsStartupFiles || s.Policy().StartupFiles != program.RunStartupFiles || s.ContainerToHostPath != nil {
 		return nil
 	}
 	return slices.DeleteFunc([]string{".bash_aliases", ".bashrc", ".bash_profile", ".profile"}, func(name string) bool {
@@ -29,8 +27,8 @@ func (s *Session) startupFiles() []string {
 
 // readStartupFiles runs the startup files, unless the session has already done so.
 func (s *Session) readStartupFiles(p *sim.Proc, streams program.Streams) {
-	if s.readsStartupFiles && s.IsGradingExam() && s.Machine.Name == spec.AdminMachineName {
-		s.importLearnersVariables(p)
+	if s.readsStartupFiles && s.Policy().StartupFiles == program.ImportStartupExports {
+		s.importStartupExports(p)
 	}
 	files := s.startupFiles()
 	s.readsStartupFiles = false
@@ -47,10 +45,10 @@ func (s *Session) readStartupFiles(p *sim.Proc, streams program.Streams) {
 	}
 }
 
-// importLearnersVariables gives an examiner's shell on the learner's machine the variables that a new terminal would have there,
-// such as KUBECONFIG. The startup files run in a shell of their own, which has no grant, and no program that waits or acts on the
-// cluster. Their functions and aliases stay in that shell.
-func (s *Session) importLearnersVariables(p *sim.Proc) {
+// importStartupExports gives the session the variables that a new terminal would have, such as KUBECONFIG. The startup files run in
+// a shell of their own, which has no grant, and no program that waits or acts on the cluster. Their functions and aliases stay in
+// that shell.
+func (s *Session) importStartupExports(p *sim.Proc) {
 	harmless := []string{"basename", "cat", "cd", "dirname", "echo", "exit", "false", "hostname", "ls", "printf", "pwd", "true", "whoami"}
 	reader := bash.New(program.NewEnvironment(s.Host, s.Machine), func(name string) *program.Program {
 		if !slices.Contains(harmless, name) {

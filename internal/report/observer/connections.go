@@ -68,7 +68,7 @@ func (o *Observer) shows(machine *hardware.Machine, p *hardware.Process) bool {
 // shownName returns the name under which a machine appears in the recording. The hidden machine that runs the grading commands of a
 // drill (an exercise) appears as the administrator's machine.
 func shownName(m *hardware.Machine) string {
-	if m.Name == spec.GradingMachineName {
+	if m.Name == runner.GradingMachineName {
 		return spec.AdminMachineName
 	}
 	return m.Name

@@ -1,17 +1,23 @@
 package runner
 
 import (
+	"bytes"
 	"slices"
 
 	"ksim/internal/scenario"
+	"ksim/sim/api"
 	"ksim/sim/cluster/spec"
+	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
-	"ksim/sim/shell/admin"
 	"ksim/sim/userland/program"
 )
 
 // A drill is graded from a dedicated examiner machine that the learner cannot reach. Changes that the learner makes to
 // programs, files, credentials, processes or clocks therefore cannot influence the grading.
+
+// GradingMachineName is the name of the examiner's machine. It cannot collide with the names of the cluster's machines, which are
+// lowercase.
+const GradingMachineName = "Examiner"
 
 // probeMachine returns the machine that a probe runs on. In a drill, probes run on the examiner machine by default.
 func (r *ScenarioRun) probeMachine(t *scenario.Traffic) *hardware.Machine {
@@ -98,7 +104,63 @@ func (r *ScenarioRun) saveUntamperedScripts() {
 
 // switchToGradingMachine makes the remaining steps run on the examiner machine.
 func (r *ScenarioRun) switchToGradingMachine() {
-	r.defaultMachine = spec.GradingMachineName
-	r.Cluster = &admin.ExamGradingView{Cluster: r.Cluster, ConditionWaiter: clusterWithConditionWait{r.Cluster, r}, ExaminerMachine: r.gradingMachine,
-		PreExamScripts: r.untamperedScripts}
+	r.defaultMachine = GradingMachineName
+	r.Cluster = &examinersView{clusterWithConditionWait{r.Cluster, r}, r.gradingMachine, r.untamperedScripts}
+}
+
+// examinersView is the cluster as seen by the shells that grade a drill.
+type examinersView struct {
+	clusterWithConditionWait
+	ownMachine        *hardware.Machine
+	untamperedScripts map[string]map[string]program.Script // by machine and path; see saveUntamperedScripts
+}
+
+// Machine returns the named machine, which may be the examiner's own.
+func (v *examinersView) Machine(name string) *hardware.Machine {
+	if name == GradingMachineName {
+		return v.ownMachine
+	}
+	return v.Cluster.Machine(name)
+}
+
+// Client creates an API client. On the examiner's machine, its credentials are always valid: if the cluster's CA is
+// replaced, the examiner gets new ones like any administrator. A server whose clock is outside the CA's validity period
+// still rejects the examiner, as it rejects every certificate.
+func (v *examinersView) Client(p *hardware.Process, config controlplane.ClientConfig) api.Client {
+	if p.Machine() == v.ownMachine {
+		reissued := hardware.TLSClient{AnyIssuer: true}
+		if config.TLS != nil {
+			reissued.Chain = config.TLS.Chain
+		}
+		config.TLS = &reissued
+	}
+	return v.Cluster.Client(p, config)
+}
+
+// ShellPolicy implements admin.PolicyProvider. The examiner trusts nothing that the learner could have changed.
+func (v *examinersView) ShellPolicy(m *hardware.Machine) program.Policy {
+	policy := program.Policy{PreferBuiltinPrograms: true, StartupFiles: program.SkipStartupFiles, VerifyLeaseHolders: true}
+	if m == v.ownMachine {
+		policy.SurvivesCAReplacement = true
+		return policy
+	}
+	policy.PinnedScript = func(path string) (program.Script, bool) { return v.untamperedScript(m, path) }
+	policy.DistrustScripts = true
+	policy.IgnoreContextNamespace = true
+	if m.Name == spec.AdminMachineName { // A step that runs there is meant to see the learner's variables, such as KUBECONFIG.
+		policy.StartupFiles = program.ImportStartupExports
+	}
+	return policy
+}
+
+// untamperedScript returns a script file as it was before the learner could change it. ok is false if the shell should run the
+// file's current content instead.
+func (v *examinersView) untamperedScript(m *hardware.Machine, path string) (script program.Script, ok bool) {
+	script, ok = v.untamperedScripts[m.Name][path]
+	if ok && m.Name == spec.AdminMachineName { // A step that runs there is meant to see the learner's changes.
+		current, err := m.Disk().ReadFile(path)
+		script.Executable = m.Disk().IsExecutable(path)
+		ok = err == nil && bytes.Equal(current, script.Text)
+	}
+	return script, ok
 }

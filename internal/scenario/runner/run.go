@@ -145,9 +145,6 @@ func NewRun(s *scenario.Scenario, options Options) (*ScenarioRun, error) {
 	if build == nil {
 		build = BuildCluster
 	}
-	if options.AddGradingMachine {
-		s = s.WithGradingMachine()
-	}
 	options.BuildCluster = build
 	r := &ScenarioRun{Scenario: s, Seed: seed, options: options, defaultMachine: spec.AdminMachineName, grant: fullGrant()}
 	if err := r.startSimulation(scenario.PowerOnLeadTimes[0]); err != nil {
@@ -181,11 +178,11 @@ func (r *ScenarioRun) startSimulation(lead time.Duration) (err error) {
 	if r.Cluster, err = r.options.BuildCluster(k, s.Spec); err != nil {
 		return err
 	}
-	if installed, ok := r.Cluster.(interface{ Examiner() *hardware.Machine }); ok {
-		r.gradingMachine = installed.Examiner()
-	}
 	if installed, ok := r.Cluster.(shellClusterAdapter); ok {
 		r.WorstPlacement = installed.WorstPlacement()
+		if r.options.AddGradingMachine {
+			r.gradingMachine = installed.AddHiddenClient(GradingMachineName)
+		}
 	}
 	r.Cluster = clusterWithConditionWait{r.Cluster, r}
 	r.actualClusterState = r.Cluster.World()

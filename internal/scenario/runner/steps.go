@@ -12,7 +12,6 @@ import (
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/condition"
 	"ksim/sim"
-	"ksim/sim/cluster/spec"
 	"ksim/sim/shell"
 )
 
@@ -139,7 +138,7 @@ func (q *stepSequence) awaitStepCondition(s *scenario.Step) {
 // observer returns the view of the cluster on which "when" conditions are evaluated. An examiner's steps must not trust a
 // status that the learner may have forged.
 func (q *stepSequence) observer() *condition.Observer {
-	if q.run.defaultMachine == spec.GradingMachineName {
+	if q.run.defaultMachine == GradingMachineName {
 		return q.run.expectationObserver
 	}
 	return q.run.conditionObserver

@@ -314,3 +314,34 @@ ports: [{port: 80}]
 endpoints: [{addresses: [10.244.9.9], conditions: {ready: true}}]
 END`, Options{}).Score)
 }
+
+// A step that runs on a machine of the cluster reads neither the startup files there nor the namespace of the current context.
+func TestExaminerIgnoresTheLearnersSettingsOnOtherMachines(t *testing.T) {
+	s := mustParseScenario(t, workerIsOn+`
+then:
+  - on: cp-1
+    run: |
+      kubectl --kubeconfig /etc/kubernetes/admin.conf get service kubernetes
+      test -z "$FROM_BASHRC"
+`)
+	for _, trick := range []string{
+		"ssh cp-1 kubectl --kubeconfig /etc/kubernetes/admin.conf config set-context --current --namespace=kube-public",
+		"ssh cp-1 'echo export FROM_BASHRC=yes > .bashrc'",
+	} {
+		assert.True(t, replayScript(t, s, trick, Options{}).Examined, trick)
+	}
+}
+
+// A learner cannot direct the examiner's fault to another machine by writing its name into a Lease.
+func TestExaminerVerifiesTheHolderOfALease(t *testing.T) {
+	s := mustParseScenario(t, `
+then: [{run: fault crash holder/kube-scheduler}]
+grade: [{name: the real leader is hit, points: 1, finally: '!machines["cp-1"].up && machines["worker-1"].up'}]
+`)
+	assert.True(t, replayScript(t, s, "", Options{}).Passed)
+
+	// The real scheduler loses the Lease for a day, so there is no leader to crash.
+	const forge = `kubectl -n kube-system patch lease kube-scheduler -p '{"spec":{"holderIdentity":"worker-1_1","leaseDurationSeconds":86400}}'
+sleep 30`
+	assert.False(t, replayScript(t, s, forge, Options{}).Examined)
+}

@@ -33,11 +33,6 @@ const (
 	VirtualIPHostName = "lb"
 )
 
-// GradingMachineName is the name of the machine enabled by ClusterSpec.HasGradingMachine. It starts out like the administrator's
-// machine, but no other machine can reach it. Machines does not list it, and its name cannot collide with theirs, which
-// are lowercase.
-const GradingMachineName = "Examiner"
-
 // Machine describes one machine of the cluster.
 type Machine struct {
 	Name, Zone string

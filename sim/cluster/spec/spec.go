@@ -38,7 +38,6 @@ type ClusterSpec struct {
 	Zones                  []string      // the zones over which the machines were spread, for descriptions; each machine names its own
 	Addons                 bool          // kube-proxy runs as kubeadm's add-on DaemonSet instead of a systemd service
 	AdminRunsKubeProxy     bool          // the administrator's machine runs kube-proxy and can reach pods
-	HasGradingMachine      bool          // adds the hidden machine GradingMachineName, from which the cluster's state is checked
 	LoadBalancer           *LoadBalancer // if nil, clients connect directly to the first control plane node
 	Network                Network
 	FsyncLatency           time.Duration // median fsync latency of the machines without a Disk of their own

@@ -60,6 +60,12 @@ type ConditionWaiter interface {
 	Await(p *sim.Proc, condition string, objectsOnly bool) error
 }
 
+// PolicyProvider is implemented by a Cluster whose shells must not trust everything that they find.
+type PolicyProvider interface {
+	// ShellPolicy returns the policy of the shells on machine m.
+	ShellPolicy(m *hardware.Machine) program.Policy
+}
+
 // Faults injects faults into machines, processes and the network. Each method takes effect immediately and emits
 // fault-level trace events for the object machine/NAME, attributed to the current cause. Machine names must exist. If a
 // fault does not apply, the method changes nothing and returns an error such as "worker-1 is off" or "no process etcd

@@ -15,7 +15,6 @@ import (
 	"ksim/sim/cluster/pki"
 	"ksim/sim/hardware"
 	"ksim/sim/raft"
-	"ksim/sim/shell/admin"
 )
 
 // Models how etcdctl creates its client (ctlv3/command/global.go, pkg/flags/flag.go, client/v3/config.go,
@@ -173,8 +172,7 @@ func (c *invocation) readCertificates(s *clientSpec) error {
 			return err
 		}
 	}
-	// the examiner's certificates are always valid, as they are for the Kubernetes API
-	to.AnyIssuer = c.Env.IsGradingExam() && !admin.IsGradingOnClusterMachine(c.Env) &&
+	to.AnyIssuer = c.Env.Policy().SurvivesCAReplacement &&
 		to.RootCAs.First().Subject == pki.EtcdCASubjectName && to.Chain.First().Issuer == pki.EtcdCASubjectName
 	return nil
 }

@@ -157,7 +157,7 @@ func (k *kubectl) connect() error {
 		return err
 	}
 	k.applyInClusterConfig(&at)
-	if admin.IsGradingOnClusterMachine(k.Env) && k.stringFlag("context") == "" {
+	if k.Env.Policy().IgnoreContextNamespace && k.stringFlag("context") == "" {
 		at.namespace = metav1.NamespaceDefault
 	}
 	k.namespace = k.stringFlag("namespace")

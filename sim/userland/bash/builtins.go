@@ -212,7 +212,7 @@ func (r *runner) source(args []string, io program.Streams) int {
 		return program.ExitUsage
 	}
 	data, err := r.Machine.Disk().ReadFile(r.PathOnMachine(args[1]))
-	if script, kept := r.Environment.PreExamScript(r.PathOnMachine(args[1])); kept {
+	if script, kept := r.Environment.PinnedScript(r.PathOnMachine(args[1])); kept {
 		data, err = script.Text, nil
 	} else if err == nil {
 		r.DistrustInput() // for good, because the file can define functions, aliases and traps

@@ -14,14 +14,14 @@ func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 	name, disk := args[0], r.Machine.Disk()
 	path := r.PathOnMachine(name)
 	if !strings.Contains(name, "/") {
-		if r.IsGradingExam() && r.FindProgram(name) != nil {
+		if r.Policy().PreferBuiltinPrograms && r.FindProgram(name) != nil {
 			return false
 		}
 		path = program.LocalBinDir + name
 	}
 	content, _ := disk.Read(path)
 	runs := disk.IsExecutable(path)
-	script, kept := r.Environment.PreExamScript(path)
+	script, kept := r.Environment.PinnedScript(path)
 	if kept {
 		content, runs = script.Text, script.Executable
 	}

@@ -400,7 +400,7 @@ type sigpipe struct{}
 // runProgram runs a command that is neither a function nor an interpreter builtin.
 func (r *runner) runProgram(args []string, io program.Streams) {
 	r.BlockIfSuspended(r.proc, args[0][strings.LastIndexByte(args[0], '/')+1:])
-	if r.IsGradingExam() {
+	if r.Policy().PreferBuiltinPrograms {
 		if name := program.NameFromBinPath(args[0]); r.FindProgram(name) != nil {
 			args = append([]string{name}, args[1:]...)
 		}

@@ -56,14 +56,8 @@ type Host interface {
 	SetClock(m *hardware.Machine, by time.Duration) error
 	// Supervisor returns the supervisor of the cluster's shells. It is never nil.
 	Supervisor() *Supervisor
-	// IsGradingExam reports whether the shells are used to grade an exam. Such shells always run ksim's built-in programs,
-	// even if a file of the same name exists.
-	IsGradingExam() bool
-	// IsExaminersMachine reports whether m is the machine from which an exam is graded, which the learner cannot change.
-	IsExaminersMachine(m *hardware.Machine) bool
-	// PreExamScript returns the saved content that a shell must run in place of the file at path. ok is false if the
-	// shell should run the file's current content.
-	PreExamScript(m *hardware.Machine, path string) (script Script, ok bool)
+	// ShellPolicy returns the policy of the shells on machine m.
+	ShellPolicy(m *hardware.Machine) Policy
 	// CommandNotFound returns advice for an unknown command, or the zero Advice if there is none.
 	CommandNotFound(m *hardware.Machine, args []string) Advice
 }
@@ -137,26 +131,6 @@ func (e *Environment) toHostPath(path string) string {
 // IsExecutableInUse reports whether a file cannot be written because a running service is executing it.
 func (e *Environment) IsExecutableInUse(path string) bool {
 	return e.Host != nil && e.Host.IsExecutableInUse(e.Machine, path)
-}
-
-// IsGradingExam reports whether the shell is used to grade an exam.
-func (e *Environment) IsGradingExam() bool { return e.Host != nil && e.Host.IsGradingExam() }
-
-// PreExamScript returns the saved content that a shell must run in place of the file at path. ok is false if the shell
-// should run the file's current content.
-func (e *Environment) PreExamScript(path string) (script Script, ok bool) {
-	if e.Host == nil {
-		return script, false
-	}
-	return e.Host.PreExamScript(e.Machine, path)
-}
-
-// DistrustInput is called before a shell runs commands from a file or a pipe, other than a PreExamScript. In an examiner's shell,
-// the learner may have written them, so the shell loses its Grant.
-func (e *Environment) DistrustInput() {
-	if e.IsGradingExam() && !e.Host.IsExaminersMachine(e.Machine) {
-		e.Grant = nil
-	}
 }
 
 // VarValue returns a variable's value, "" if it is not set.

@@ -30,7 +30,7 @@ func runBash(c *program.Call) int {
 		}
 		return shell.RunScript(c.Proc, args[0], c.Streams)
 	case len(args) > 0 && !invocation.Stdin:
-		script, kept := c.Env.PreExamScript(c.Env.PathOnMachine(args[0]))
+		script, kept := c.Env.PinnedScript(c.Env.PathOnMachine(args[0]))
 		text := string(script.Text)
 		if !kept {
 			shell.DistrustInput()
