@@ -235,6 +235,21 @@ func TestQuotaBlocksTheReplacementsOfEveryController(t *testing.T) {
 	assert.False(t, k.AllPodsFit)
 }
 
+// TestQuotaBlocksAPreemptedStatefulSetPod uses a quota that was lowered after the StatefulSet's pod had been created.
+func TestQuotaBlocksAPreemptedStatefulSetPod(t *testing.T) {
+	var o dumpBuilder
+	o.addNodes("a1 b1", "", "")
+	o.addPods("ReplicaSet", "shop", "a1", "cpu: 3", "priorityClassName: high, priority: 1000")
+	o.addPods("StatefulSet", "db", "b1", "cpu: 3", "")
+	o.add(`{apiVersion: v1, kind: ResourceQuota, metadata: {name: none, namespace: db}, spec: {hard: {pods: "0"}}}`)
+	k := o.loseZoneA(t)
+	assert.False(t, k.AllPodsFit)
+	assert.Equal(t, 1, k.PreemptedPods)
+	require.Len(t, k.Obstacles, 1)
+	assert.Equal(t, "statefulset/db/db", k.Obstacles[0].Workload)
+	assert.Equal(t, whatif.RuleQuota, k.Obstacles[0].Rule)
+}
+
 func TestJobThatReplacesOnlyFailedPodsIsAnObstacle(t *testing.T) {
 	const job = `{apiVersion: batch/v1, kind: Job, metadata: {name: %s}, spec: {podReplacementPolicy: %s,
   template: {spec: {restartPolicy: Never, containers: [{name: c, image: busybox, command: [sleep, "86400"]}]}}}}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
@@ -31,4 +32,17 @@ func TestAShortenedNodeNameStaysRecognizable(t *testing.T) {
 	} {
 		assert.Equal(t, want, shortenNodeName(name))
 	}
+}
+
+func TestAnUnconfirmedNumberOfNodesMeetsNoRequirement(t *testing.T) {
+	required, err := (&WhatifOptions{Require: []string{"capacity.moreNodes <= 5"}}).requirements()
+	require.NoError(t, err)
+	loss := &whatif.DisruptionResult{Capacity: &whatif.Capacity{NoRoom: 9, ExtraNodesNeeded: 3, NodesToAddAreMinimal: true}}
+	met, _ := checkRequirement(required[0], loss, true)
+	assert.True(t, met)
+
+	loss.Capacity.NodesToAddAreMinimal = false
+	met, remark := checkRequirement(required[0], loss, true)
+	assert.False(t, met)
+	assert.Contains(t, remark, "the search stopped early")
 }

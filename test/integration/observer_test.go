@@ -1,4 +1,4 @@
-package observer_test
+package integration_test
 
 import (
 	"encoding/json"
@@ -50,23 +50,23 @@ steps:
 // microsecond is the precision of a recording's times, with room for the rounding of floats.
 const microsecond = 1.01e-6
 
-func parse(t testing.TB, text string) *scenario.Scenario {
+func parseObservedScenario(t testing.TB, text string) *scenario.Scenario {
 	t.Helper()
 	s, err := scenario.Parse(scenario.Source{Name: "test", Data: []byte("ksim: 1\nname: test\n" + text)})
 	require.NoError(t, err)
 	return s
 }
 
-func simulate(t testing.TB, s *scenario.Scenario, record bool) *story.RunRecord {
+func simulateScenario(t testing.TB, s *scenario.Scenario, record bool) *story.RunRecord {
 	t.Helper()
 	run, err := story.Simulate(s, 1, runner.Options{Record: record, OmitEvents: true})
 	require.NoError(t, err)
 	return run
 }
 
-func record(t *testing.T, text string) *story.RunRecord {
+func recordRun(t *testing.T, text string) *story.RunRecord {
 	t.Helper()
-	return simulate(t, parse(t, text), true)
+	return simulateScenario(t, parseObservedScenario(t, text), true)
 }
 
 func messagesWhere(r *film.Recording, matches func(*film.Message) bool) []film.Message {
@@ -82,8 +82,8 @@ func messagesWhere(r *film.Recording, matches func(*film.Message) bool) []film.M
 func receiverOf(m *film.Message) film.Endpoint { return m.Path[len(m.Path)-1] }
 
 func TestRecordingDoesNotChangeTheRunAndIsRepeatable(t *testing.T) {
-	s := parse(t, tour)
-	plain, first, second := simulate(t, s, false), simulate(t, s, true), simulate(t, s, true)
+	s := parseObservedScenario(t, tour)
+	plain, first, second := simulateScenario(t, s, false), simulateScenario(t, s, true), simulateScenario(t, s, true)
 	assert.Nil(t, plain.Recording)
 	assert.Equal(t, plain.Result.Digest, first.Result.Digest)
 	firstJSON, err := json.Marshal(first.Recording)
@@ -94,7 +94,7 @@ func TestRecordingDoesNotChangeTheRunAndIsRepeatable(t *testing.T) {
 }
 
 func TestOneWriteCanBeFollowedFromKubectlToItsWatchers(t *testing.T) {
-	run := record(t, tour)
+	run := recordRun(t, tour)
 	requests := messagesWhere(run.Recording, func(m *film.Message) bool { return m.Label == "scale deployment web" })
 	require.Len(t, requests, 1)
 	request := requests[0]
@@ -140,7 +140,7 @@ steps:
 `
 
 func TestReconstructedMessagesContinueTheScheduleOfRealOnes(t *testing.T) {
-	r := record(t, idleWithWakes).Recording
+	r := recordRun(t, idleWithWakes).Recording
 	require.Empty(t, r.Omissions)
 	for _, c := range []struct {
 		name              string
@@ -182,7 +182,7 @@ func TestReconstructedMessagesContinueTheScheduleOfRealOnes(t *testing.T) {
 }
 
 func TestReconstructedMessagesAreAnsweredAndResetTimers(t *testing.T) {
-	r := record(t, idleWithWakes).Recording
+	r := recordRun(t, idleWithWakes).Recording
 	answered := map[int]bool{}
 	for _, m := range r.Messages {
 		if m.Kind == film.RaftHeartbeatResponse || m.Kind == film.APIResponse {
@@ -268,8 +268,8 @@ steps:
 `
 
 func TestTimersRunOutWhenTheirOwnersAct(t *testing.T) {
-	tourRun := record(t, tour)
-	volumeRun := simulate(t, parse(t, lostVolume), true)
+	tourRun := recordRun(t, tour)
+	volumeRun := simulateScenario(t, parseObservedScenario(t, lostVolume), true)
 	for _, c := range []struct {
 		run                  *story.RunRecord
 		reason, object       string
@@ -282,7 +282,7 @@ func TestTimersRunOutWhenTheirOwnersAct(t *testing.T) {
 		{tourRun, "LostLeader", "etcdmember/", 30, "election-timeout", false, 1.45, 0.55, 0},
 		{tourRun, "NodeNotReady", "node/worker-1", 120, "node-monitor-grace-period", true, 50, 0, 5.1},
 		{tourRun, "TaintManagerEviction", "pod/default/web", 120, "tolerationSeconds", true, 300, 0, 0},
-		{simulate(t, builtin(t, "leader-killed"), true), "LeaderElection", "lease/", 0, "leader-elect-lease-duration", true, 15, 0, 4.5},
+		{simulateScenario(t, parseBuiltin(t, "leader-killed"), true), "LeaderElection", "lease/", 0, "leader-elect-lease-duration", true, 15, 0, 4.5},
 		{volumeRun, "ForceDetach", "persistentvolume/", 0, "maxWaitForUnmountDuration", true, 360, 0, 0},
 	} {
 		t.Run(c.setting, func(t *testing.T) {
@@ -300,7 +300,7 @@ func TestTimersRunOutWhenTheirOwnersAct(t *testing.T) {
 	}
 }
 
-func builtin(t testing.TB, name string) *scenario.Scenario {
+func parseBuiltin(t testing.TB, name string) *scenario.Scenario {
 	t.Helper()
 	from, err := scenario.Builtin(name)
 	require.NoError(t, err)
@@ -310,7 +310,7 @@ func builtin(t testing.TB, name string) *scenario.Scenario {
 }
 
 func TestKubeletNoticesADeadConnectionByItsHealthCheck(t *testing.T) {
-	r := record(t, `
+	r := recordRun(t, `
 duration: 80s
 cluster: {controlPlanes: 3, workers: 6}
 steps: [{name: crash, at: 10s, run: fault crash cp-2}]
@@ -339,7 +339,7 @@ steps: [{name: crash, at: 10s, run: fault crash cp-2}]
 }
 
 func TestMessagesThatAPartitionHoldsUpArriveWhenItEnds(t *testing.T) {
-	r := record(t, `
+	r := recordRun(t, `
 duration: 40s
 cluster: {controlPlanes: 3, workers: 1}
 steps:
@@ -359,7 +359,7 @@ steps:
 
 // While a read waits for a quorum, Raft adds its context to the periodic heartbeats.
 func TestLeaderThatIsCutOffKeepsSendingHeartbeats(t *testing.T) {
-	r := record(t, `
+	r := recordRun(t, `
 duration: 12s
 cluster: {controlPlanes: 3, workers: 1}
 steps:
@@ -372,7 +372,7 @@ steps:
 }
 
 func TestPodThatIgnoresSIGTERMIsKilledWhenItsGracePeriodRunsOut(t *testing.T) {
-	r := record(t, `
+	r := recordRun(t, `
 duration: 30s
 cluster: {workers: 1}
 manifests:
@@ -392,7 +392,7 @@ steps: [{name: delete, at: 5s, run: kubectl delete pod slow}]
 }
 
 func TestUserRequestsHaveTheOutcomesThatTheReportCounts(t *testing.T) {
-	run := record(t, `
+	run := recordRun(t, `
 duration: 100.1s
 cluster: {workers: 3}
 traffic: [{name: visitors, service: web, every: 200ms, timeout: 1s, from: worker-2}]
@@ -424,7 +424,7 @@ steps:
 }
 
 func TestLongRunKeepsWhatIsNearEventsAndListsTheRest(t *testing.T) {
-	r := record(t, `
+	r := recordRun(t, `
 duration: 100m
 cluster: {controlPlanes: 3, workers: 2}
 steps: [{name: leader, at: 40m, run: fault crash etcd/leader}]
@@ -462,7 +462,7 @@ steps: [{name: leader, at: 40m, run: fault crash etcd/leader}]
 }
 
 func TestTextFromAScenarioIsSanitized(t *testing.T) {
-	r := record(t, `
+	r := recordRun(t, `
 duration: 10s
 cluster: {workers: 1}
 steps: [{name: get, at: 1s, run: "kubectl get clusterrole $'a\\e[31mb' || true"}]
@@ -472,13 +472,13 @@ steps: [{name: get, at: 1s, run: "kubectl get clusterrole $'a\\e[31mb' || true"}
 	assert.NotContains(t, requests[0].Label+requests[0].Object, "\x1b")
 }
 
-func BenchmarkRun(b *testing.B) {
-	s := parse(b, tour)
+func BenchmarkRecording(b *testing.B) {
+	s := parseObservedScenario(b, tour)
 	for _, observed := range []bool{false, true} {
 		b.Run(fmt.Sprintf("observer=%t", observed), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				simulate(b, s, observed)
+				simulateScenario(b, s, observed)
 			}
 		})
 	}

@@ -1,4 +1,4 @@
-package whatif_test
+package integration_test
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package kubelet_test
+package integration_test
 
 import (
 	"testing"

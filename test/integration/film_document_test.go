@@ -1,4 +1,4 @@
-package pages
+package integration_test
 
 import (
 	"encoding/json"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/report/film"
+	"ksim/internal/report/pages"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -21,7 +22,7 @@ func TestFilmSaysWhatRunsAndWhatTheAPIReports(t *testing.T) {
 	require.NoError(t, err)
 	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{Record: true, OmitEvents: true})
 	require.NoError(t, err)
-	text, err := json.Marshal(NewFilmDocument(run))
+	text, err := json.Marshal(pages.NewFilmDocument(run))
 	require.NoError(t, err)
 
 	var keys map[string]json.RawMessage
