@@ -1,6 +1,7 @@
 // Command ksim simulates Kubernetes clusters under failure.
 //
-// Each subcommand has a file here with its help text and flags. What the commands do is in internal/ui.
+// Each subcommand has a file here with its help text and flags. What the commands do is in internal/ui, except for
+// grade, which is in internal/teach/grading.
 package main
 
 import (

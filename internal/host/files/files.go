@@ -2,7 +2,8 @@
 // UTF-16. It extracts the Kubernetes objects from etcd snapshots. It also writes files safely.
 //
 // A small file is always cheap to read: every read has a size limit, and a compressed file that expands far more than
-// text would is rejected after a few MiB. A file is either written completely or keeps its previous content.
+// text would is rejected after a few MiB. A file is either written completely or keeps its previous content, unless
+// its directory is read-only.
 //
 // Start reading at Read and Replace.
 package files
@@ -33,7 +34,8 @@ import (
 )
 
 // Replace writes text to the file at path. If writing fails, for example because the disk is full, an existing file is
-// left unchanged. So it is if the process is killed or the power fails.
+// left unchanged. So it is if the process is killed or the power fails. A device, a pipe or a file in a read-only directory is
+// written in place, without that protection.
 func Replace(path string, text []byte) error { return replace(path, text, fs.ModePerm) }
 
 // ReplacePrivate is like Replace, but only the owner can access the file afterward.

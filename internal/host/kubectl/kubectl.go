@@ -1,5 +1,7 @@
 // Package kubectl reads the objects of a live cluster through the user's kubectl. It runs only kubectl get, with a fixed
-// list of kinds that does not include Secrets. Start reading at Dump.
+// list of kinds that does not include Secrets. Save keeps a dump in the user's cache directory for a week.
+//
+// Start reading at Dump.
 package kubectl
 
 import (

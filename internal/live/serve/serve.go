@@ -3,7 +3,8 @@
 //
 // Each API server, the load balancer and each etcd member gets a port on 127.0.0.1 that requires TLS, and a client
 // certificate or a token. Incoming traffic is converted to gateway.ClientMessage values, which the session records as actions.
-// This package handles only HTTP; the Kubernetes and etcd APIs are implemented in sim/gateway.
+// This package handles HTTP and credentials, writes the clients' kubeconfig, and expires watches after a rewind. The rest of
+// both APIs is in sim/gateway.
 //
 // Only the goroutine that calls Run or DeliverClientMessages accesses the session. Network goroutines communicate with
 // it through unbounded queues, so a slow client never blocks the simulation.

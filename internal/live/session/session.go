@@ -1,7 +1,8 @@
 // Package session implements an interactive simulation, driven from the ksim play UI, a prompt or a program.
 //
-// Every user input is an Action: a command with a timestamp. A scenario, a seed and a list of actions fully determine a
-// session. Rewinding therefore means rerunning the scenario with fewer actions, and a whole session fits in a link.
+// Every input is an Action with a timestamp: a typed command, or a message of a real client. A scenario, a seed and a list of
+// actions fully determine a session. Rewinding therefore means rerunning the scenario with fewer actions, and a session without real
+// clients fits in a link. The package also saves sessions as journals, runs drills, and suggests repairs.
 //
 // The future is simulated rather than predicted (forecast.go). Runs are deterministic, so a second run ahead of the
 // current time shows what happens next if the user does nothing. That run advances in short slices while the user is

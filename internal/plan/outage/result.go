@@ -1,9 +1,10 @@
-// Package outage measures the downtime that users see when parts of a cluster fail.
+// Package outage measures the downtime that users see during failures and planned maintenance.
 //
-// A FailureUnit is a machine, a zone, a disk, a link between zones or a process. In each run of the built-in "lose"
-// scenario, one or more units fail in sequence while probes test what still works. A Study selects the runs for one
-// topology, and a Result summarizes the downtime of each SLO. Additional runs measure request latency and the duration
-// of an etcd restore. A Review compares the results of several topologies.
+// A FailureUnit is a machine, a zone, a disk, a link between zones, a process, all machines of one role, or a rolling upgrade or
+// reboot. In each run of the built-in "lose" scenario, one or more units fail in sequence while probes test what still works.
+// Maintenance runs the scenario "planned-work" instead. A Study selects the runs for one topology, and a Result summarizes the
+// downtime of each SLO. Additional runs measure request latency and the duration of an etcd restore. A Review compares the results
+// of several topologies.
 //
 // The package neither prints anything nor runs simulations in parallel: the caller executes the runs that Study.NextRuns
 // returns.

@@ -8,7 +8,7 @@
 // A DisruptionResult is the outcome of one disruption, also called a case: which workloads drop below their desired replica count and
 // for how long, which pods cannot be scheduled, and which PodDisruptionBudgets block a drain. Each DisruptionResult includes the
 // command that reproduces it. MeasureCapacity adds a Capacity: the remaining resources, how many more nodes would be enough, and the
-// problems that more nodes would not fix.
+// problems that more nodes would not fix. PlanMaintenance finds an order in which to drain all nodes, and simulates it.
 //
 // Reading the cluster state is left to package dump, and running simulations in parallel is left to the caller.
 //

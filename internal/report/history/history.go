@@ -1,8 +1,8 @@
 // Package history records the state of a cluster over time, so that an earlier moment can be shown without rerunning
-// the simulation. It keeps every version of every API object, and the state of the etcd members.
+// the simulation. It either keeps every version of every API object and the state of the etcd members, or only the latest
+// version of the resources that its caller follows; see New.
 //
-// Custom resources are not recorded, and machines are recorded by the report's recorder. The history is append-only, so
-// the state of an earlier moment never changes. Start reading at History.Record.
+// Custom resources are not recorded, and story.Recorder records the machines. Start reading at History.Record.
 package history
 
 import (

@@ -4,7 +4,8 @@
 // Results contain no invisible characters and no control characters except newlines and tabs. Safe text is returned
 // unchanged. The wording is not checked: a lesson may still say "pass".
 //
-// All ksim output goes through a Writer. Reports are sanitized with SanitizeAllStrings before they are laid out.
+// Commands write standard output and standard error through a Writer, except for output that must arrive unchanged, such as a
+// file in a pipe. Reports are sanitized with SanitizeAllStrings before they are laid out.
 package printable
 
 import (

@@ -5,8 +5,8 @@
 // topic turns its timeline entries into lines of text; an event with an unknown reason uses its own message. The lines
 // are then laid out in columns.
 //
-// The package knows nothing about flags, and nothing about terminals except width and color support. Its only entry
-// point that runs a simulation is Simulate.
+// The package parses no flags, although its advice names some. It knows nothing about terminals except width and color
+// support. Its only entry point that runs a simulation is Simulate.
 //
 // The same run always gives the same text, apart from the reported wall time. A report states only what the trace and
 // the recorded cluster state show.

@@ -1,9 +1,9 @@
 // Package availability computes a cluster's expected downtime in minutes per year.
 //
-// Each Component fails at its own rate and is then repaired. Losses, which comes from simulations, gives the impact of
-// each failure state. ComputeYearlyDowntime sums over all states in which at most a few components are down, so no sampling is
-// involved. Components are assumed to fail independently; a common cause, such as a zone's power supply, is modeled as
-// a component of its own.
+// Each Component fails at its own rate and is then repaired. A DowntimeModel, which comes from simulations, gives the
+// impact of each failure state. ComputeYearlyDowntime sums over all states in which at most a few components are down,
+// so no sampling is involved. Components are assumed to fail independently; a common cause, such as a zone's power supply, is
+// modeled as a component of its own.
 //
 // Start reading at ComputeYearlyDowntime.
 package availability

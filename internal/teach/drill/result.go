@@ -1,5 +1,6 @@
 // Package drill runs and grades drills. A scenario sets up a fault, a learner repairs or prepares the cluster at a
-// prompt, and an examination afterward determines the grade.
+// prompt, and an examination afterward determines the grade. The package also seals drills for learners, and reads saved
+// sessions.
 //
 // Start reading at Open and Replay.
 package drill

@@ -1,7 +1,8 @@
 // Package proof verifies, by simulation, that a scenario teaches what it claims.
 //
 // A ScenarioVerifier collects runs of one scenario: one per seed with its steps, and some without them. Its Findings
-// list the claims that the runs do not support, with their positions in the file and how to fix them.
+// list the claims that the runs do not support, with their positions in the file and how to fix them. For a drill, it also
+// runs the solutions, and checks that known cheats earn no points.
 //
 // Static checks are left to package scenario, which does them while parsing. The caller decides which runs execute in
 // parallel. Start reading at ScenarioVerifier.

@@ -8,8 +8,8 @@
 //     menu.go supply pages, which cover the overview. menu_items.go decides which commands the menus offer.
 //   - screen.go displays a canvas on the terminal and reads input. No other file depends on the terminal.
 //
-// All state is in Cockpit. The arrow keys move within a list of rows, pods or page lines. keys.go maps keys to actions.
-// A key that changes the cluster runs a command that the user could also type.
+// All state is in Cockpit. The arrow keys move within a list of rows, pods or page lines. key_bindings.go maps keys to
+// actions. A key that changes the cluster runs a command that the user could also type.
 package cockpit
 
 import (

@@ -1,6 +1,6 @@
 // Package engine is ksim as a web page uses it. It runs the prompt of ksim shell and ksim drill, or the screen of ksim
 // play, on the page's terminal emulator, and sends the page what it shows beside the terminal: the state of a drill,
-// its grade, and the scene for the stage.
+// its grade, and the scene for the stage. It also simulates failures of a visitor's exported cluster, and grades the mock exam.
 //
 // The package knows nothing of browsers. cmd/ksim-wasm compiles it to WebAssembly, and passes its requests and replies
 // as JSON. One goroutine does all the work: whichever function waits for the user also handles the requests that
