@@ -102,7 +102,7 @@ var (
 
 // FormatStatus formats an error as gRPC does, including its code. This is the form that clients log.
 func FormatStatus(err error) string {
-	if e, ok := err.(*Error); ok {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return "rpc error: code = " + string(e.Code) + " desc = " + e.Text
 	}
 	return err.Error()

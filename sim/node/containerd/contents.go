@@ -286,12 +286,24 @@ func (c *Container) startServing(argv []string) {
 	c.runtime.notifySubscribers(c.PodUID)
 }
 
-// FindProgram returns the program for an exec or probe command, or nil if the container has no program with that name.
+// FindProgram returns the program for a command that a user runs in the container, as with kubectl exec, or nil if the container
+// has no program with that name. A program that ksim only pretends to run gives a notice.
 func (c *Container) FindProgram(name string) *program.Program {
+	return c.findProgram(name, func(call *program.Call) int {
+		if clientOutput(call.Args) == "" && !isPackageManager(call.Args[0]) {
+			c.runtime.machine.ReportUnmodeled(path.Base(call.Args[0])+" in a container has no effect",
+				"the real program may change its server's state, or fail")
+		}
+		return c.runAsServerClient(call)
+	})
+}
+
+// findHookProgram is like FindProgram for probes and lifecycle hooks, which give no notice.
+func (c *Container) findHookProgram(name string) *program.Program {
 	return c.findProgram(name, c.runAsServerClient)
 }
 
-// findMainCommandProgram is like Find, but for programs started by the container's main command.
+// findMainCommandProgram is like FindProgram, but for programs started by the container's main command.
 func (c *Container) findMainCommandProgram(name string) *program.Program {
 	found := c.findProgram(name, c.runUnsimulated)
 	if name != "nc" || found == nil {
@@ -316,11 +328,10 @@ func isNetcatListener(argv []string) bool {
 // pg_isready. It succeeds unless the server is unresponsive.
 func (c *Container) runAsServerClient(call *program.Call) int {
 	name := path.Base(call.Args[0])
-	last := strings.ToLower(call.Args[len(call.Args)-1])
 	if c.State == ContainerRunning && !c.IsLiveAt(call.Proc.Now()) {
 		return 1
 	}
-	if text := images.EmbeddedText("$ "+name+" "+last) + images.EmbeddedText("$ "+name); text != "" {
+	if text := clientOutput(call.Args); text != "" {
 		call.Printf("%s", c.expandPagePlaceholders(text, ""))
 		return 0
 	}
@@ -330,11 +341,20 @@ func (c *Container) runAsServerClient(call *program.Call) int {
 	return call.Failf(0, "(ksim does not run %s: it prints nothing and succeeds)", name)
 }
 
+// clientOutput returns what a well-known command such as "redis-cli ping" prints, or "" for any other command.
+func clientOutput(argv []string) string {
+	name, last := path.Base(argv[0]), strings.ToLower(argv[len(argv)-1])
+	return images.EmbeddedText("$ "+name+" "+last) + images.EmbeddedText("$ "+name)
+}
+
+func isPackageManager(command string) bool {
+	return slices.Contains([]string{"apt", "apt-get", "apk", "yum", "dnf", "microdnf"}, path.Base(command))
+}
+
 // recordPackageInstall reports whether a command installs packages. If so, the container is assumed to have every
 // program from then on.
 func (c *Container) recordPackageInstall(argv []string) bool {
-	manager := slices.Contains([]string{"apt", "apt-get", "apk", "yum", "dnf", "microdnf"}, path.Base(argv[0]))
-	installs := manager && (slices.Contains(argv, "install") || slices.Contains(argv, "add"))
+	installs := isPackageManager(argv[0]) && (slices.Contains(argv, "install") || slices.Contains(argv, "add"))
 	c.installedPackages = c.installedPackages || installs
 	return installs
 }

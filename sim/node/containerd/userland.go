@@ -214,11 +214,15 @@ type ExecResult struct {
 	Status         int
 }
 
-// Spawn starts an additional process in the container. The process is killed when the container exits.
+// Spawn starts a user's command as an additional process in the container. The process is killed when the container exits.
 func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Process {
+	return c.spawn(argv, streams, c.FindProgram)
+}
+
+func (c *Container) spawn(argv []string, streams program.Streams, find func(string) *program.Program) *hardware.Process {
 	process := c.runtime.machine.StartProcess(path.Base(argv[0]), func(process *hardware.Process) {
 		process.Go(process.Name, func(proc *sim.Proc) {
-			shell := c.newShell(process, argv, c.FindProgram)
+			shell := c.newShell(process, argv, find)
 			c.trackScriptCPU(process, shell.Budget)
 			process.Exit(c.run(proc, shell, argv, streams), "")
 		})
@@ -226,12 +230,6 @@ func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Proc
 	process.SetContainerRoot(containerRootDir+c.ID, c.Mounts)
 	process.Scope().OnKill(c.scope.OnKill(func() { process.Signal(hardware.SIGKILL) }))
 	return process
-}
-
-// Exec runs an additional command in the container, on behalf of process p on the same machine. If the command has not
-// exited after timeout, it is killed and ok is false.
-func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, timeout time.Duration) (e ExecResult, ok bool) {
-	return c.ExecObserved(p, argv, stdin, timeout, func() {})
 }
 
 // observedBuffer is a buffer that calls a function after each write.
@@ -245,23 +243,38 @@ func (b *observedBuffer) Write(data []byte) (int, error) {
 	return b.text.Write(data)
 }
 
-// ExecObserved is like Exec, and calls onOutput whenever the command writes.
-func (c *Container) ExecObserved(p *sim.Proc, argv []string, stdin string, timeout time.Duration, onOutput func()) (e ExecResult, ok bool) {
+// Exec runs a user's command in the container until it exits, on behalf of process p on the same machine. It calls onOutput whenever
+// the command writes.
+func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, onOutput func()) ExecResult {
 	out, errs := observedBuffer{onWrite: onOutput}, observedBuffer{onWrite: onOutput}
-	done := sim.NewFuture[int]()
 	process := c.Spawn(argv, program.Streams{Stdin: program.NewPipeFromText(stdin), Stdout: &out, Stderr: &errs})
-	process.Wait(p.Scope(), func(status hardware.ExitStatus) { done.Resolve(status.Code, nil) })
+	status, _ := awaitExit(p, process, sim.NoTimeout)
+	return ExecResult{out.text.String(), errs.text.String(), status}
+}
+
+// ExecHook is like Exec for a lifecycle hook. If the command has not exited after timeout, it is killed and ok is false.
+func (c *Container) ExecHook(p *sim.Proc, argv []string, timeout time.Duration) (e ExecResult, ok bool) {
+	var out, errs bytes.Buffer
+	process := c.spawn(argv, program.Streams{Stdin: program.NewPipeFromText(""), Stdout: &out, Stderr: &errs}, c.findHookProgram)
+	status, ok := awaitExit(p, process, timeout)
+	return ExecResult{out.String(), errs.String(), status}, ok
+}
+
+// awaitExit blocks p until a process exits, and returns its exit status. After timeout, it kills the process and ok is false.
+func awaitExit(p *sim.Proc, process *hardware.Process, timeout time.Duration) (status int, ok bool) {
+	done := sim.NewFuture[int]()
+	process.Wait(p.Scope(), func(exit hardware.ExitStatus) { done.Resolve(exit.Code, nil) })
 	status, err := done.Await(p, timeout)
 	if err != nil {
 		process.Signal(hardware.SIGKILL)
 	}
-	return ExecResult{out.text.String(), errs.text.String(), status}, err == nil
+	return status, err == nil
 }
 
-// ExecProbe is like Exec, but for probes. An unsimulated server would create the files that its probes check, so until
+// ExecProbe is like ExecHook, but for probes. An unsimulated server would create the files that its probes check, so until
 // a probe has really succeeded once, it is assumed to succeed while the server is live.
 func (c *Container) ExecProbe(p *sim.Proc, argv []string, timeout time.Duration) (e ExecResult, ok bool) {
-	e, ok = c.Exec(p, argv, "", timeout)
+	e, ok = c.ExecHook(p, argv, timeout)
 	switch command := strings.Join(argv, " "); {
 	case !ok || !c.runsUnmodeledServer() || cannotContactServers(argv):
 	case e.Status == 0:

@@ -257,7 +257,7 @@ func runHook(p *sim.Proc, hook *corev1.LifecycleHandler, c *containerd.Container
 	case hook.Exec != nil && c.Behavior.AssumedToWork:
 		sleepAtMost(p, containerd.SleepDuration(hook.Exec.Command), timeout)
 	case hook.Exec != nil:
-		e, _ := c.Exec(p, hook.Exec.Command, "", timeout) // a hook that times out is abandoned and does not count as failed
+		e, _ := c.ExecHook(p, hook.Exec.Command, timeout) // a hook that times out is abandoned and does not count as failed
 		return e.Status, e.Stdout + e.Stderr
 	}
 	return 0, ""

@@ -232,7 +232,7 @@ func (kl *Kubelet) exec(call *hardware.Call, target, command []string, stdin str
 	kl.process.Go("exec", func(p *sim.Proc) {
 		// The output comes with the response. Empty messages stand for it on the connection, which is then not idle.
 		var lastOutput sim.Time
-		e, _ := run.ExecObserved(p, command, stdin, sim.NoTimeout, func() {
+		e := run.Exec(p, command, stdin, func() {
 			if now := kl.kernel.Now(); now != lastOutput && kl.process.Alive() {
 				lastOutput = now
 				call.Send(StreamOutput{})

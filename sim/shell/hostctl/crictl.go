@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"ksim/sim"
 	"ksim/sim/node/containerd"
 	"ksim/sim/shell/admin"
 )
@@ -286,7 +285,7 @@ func (k *crictlRun) exec() int {
 	if k.boolFlag("interactive") && !k.Stdin.IsTerminal() {
 		stdin = k.Stdin.ReadAll(k.Proc)
 	}
-	e, _ := list[at].Exec(k.Proc, args[1:], stdin, sim.NoTimeout)
+	e := list[at].Exec(k.Proc, args[1:], stdin, func() {})
 	k.Printf("%s", e.Stdout)
 	fmt.Fprint(k.Stderr, e.Stderr)
 	if e.Status != 0 {
