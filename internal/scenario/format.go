@@ -47,7 +47,7 @@ type Scenario struct {
 	WrongSolutions        []Solution       `yaml:"wrong" doc:"for ksim check: tempting sessions that must not pass"`
 	Causes                []RootCause      `yaml:"causes" doc:"for ksim drill: what was wrong, for the debrief"`
 
-	// Spec is the cluster with all defaults applied. LoadedManifests holds the text of each entry of Manifests, with file
+	// Spec is the cluster with all defaults applied. Bundle holds the text of each entry of Manifests, with file
 	// paths replaced by their contents.
 	Spec   *spec.ClusterSpec
 	Bundle []Manifest

@@ -1,11 +1,13 @@
 // Package cluster builds a running cluster from a spec: the machines with their files and services, the faults that can
 // be injected into them, and the ground truth that observers read.
 //
-// The components themselves live elsewhere: in sim/controlplane, sim/raft and separate packages for the kubelet,
-// containerd, kube-proxy, systemd, load balancers and kubeadm.
+// Most components live elsewhere: in sim/controlplane, sim/raft and separate packages for the kubelet, containerd,
+// kube-proxy, systemd, load balancers and kubeadm. This package itself enforces NetworkPolicies, creates the Secrets of
+// operators and Jobs that ksim does not run, and generates background load on etcd.
 //
-// Invariants: components interact only through the network and their machine's files; only World sees the ground truth,
-// and it is read-only; and everything an installer would write is in the file where an administrator expects it.
+// Invariants: components interact through the network and their machine's files, except that NetworkPolicies and DNS records
+// are read from the ground truth; the ground truth is read-only; and everything an installer would write is in the file
+// where an administrator expects it.
 //
 // The cluster is event-driven: New powers the machines on, and the caller steps the kernel.
 //

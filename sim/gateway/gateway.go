@@ -1,9 +1,9 @@
 // Package gateway lets real programs such as kubectl, etcdctl or an operator use the simulated cluster.
 //
 // Everything such a client does arrives as a ClientMessage: connecting, sending an HTTP request, sending more data,
-// canceling the request, or closing the connection. Messages are plain data, so a run can record them and replay them
-// without a network. Each real connection is backed by a simulated one from the administrator's machine, so it goes
-// through the same load balancer and is subject to the same faults as any simulated client.
+// ending or canceling the request, or closing the connection. Messages are plain data, so a run can record them and
+// replay them without a network. Each real connection is backed by a simulated one from the administrator's machine, so
+// it goes through the same load balancer and is subject to the same faults as any simulated client.
 //
 // A ProtocolFunc translates real requests into simulated ones and encodes the responses: kubeapi for the Kubernetes
 // API, etcdapi for etcd's gRPC API. Sockets, TLS and the wall clock are handled in internal/live/serve.

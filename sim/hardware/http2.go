@@ -206,7 +206,7 @@ func (c *Call) Done() bool { return c.done }
 // sent.
 func (c *Call) OnCancel(fn func()) { c.onCancel = fn }
 
-// OnMessage sets the callback for subsequent messages that the client sends with Exchange.Send.
+// OnMessage sets the callback for subsequent messages that the client sends with ClientRequest.Send.
 func (c *Call) OnMessage(fn func(msg any)) { c.onMessage = fn }
 
 // RemoteMachineName returns the name of the machine that the request came from, which may be a load balancer.

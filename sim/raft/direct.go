@@ -31,7 +31,7 @@ type ResponseFunc func(response any, err error, more bool)
 // only to end the stream, either because it is a learner or because the client requires a leader and there is none.
 type StreamRequest struct{}
 
-// WatchStateRequest queries the progress of watches, identified by the IDs that DirectConn.Start returned.
+// WatchStateRequest queries the progress of watches, identified by the IDs that SingleMemberConn.Start returned.
 type WatchStateRequest struct{ Watches []uint64 }
 
 // WatchStateResponse is the response to a WatchStateRequest. It arrives after all events that were sent before it.

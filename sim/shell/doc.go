@@ -6,8 +6,9 @@
 //
 // Shell syntax that the interpreter does not support (see bash.CheckSupported) is reported as an error.
 //
-// A command sees only the files and network of its own machine, takes virtual time, and produces the exit status and
-// messages of the real program. Only `fault` reaches beyond its machine.
+// A command reaches the cluster through the files and network of its own machine, takes virtual time, and produces the exit
+// status and messages of the real program. The exceptions use the simulator's state directly: `fault`, `wait until`, nsupdate,
+// the contents of DNS answers, tab completion and ksim's advice.
 //
 // Each script runs as a simulated process that ends when its machine goes down. Start reading at Session.Run, then at
 // the function commands.

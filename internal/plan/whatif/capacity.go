@@ -103,7 +103,7 @@ func WorstCaseFailureTargets(d *dump.Dump) []string {
 	return nodes[:min(len(nodes), mostPools)]
 }
 
-// MeasureCapacity simulates a loss like Simulate and also fills in Case.Capacity. If some pods do not fit, it repeats
+// MeasureCapacity simulates a loss like Simulate and also fills in DisruptionResult.Capacity. If some pods do not fit, it repeats
 // the simulation with more nodes until it finds how many are enough.
 func MeasureCapacity(cluster *scenario.Copy, b *Baseline, e Disruption, observeFor time.Duration,
 	progress func(time.Duration) bool) (*DisruptionResult, error) {

@@ -10,7 +10,7 @@ import (
 // ChangeKind identifies the property that a StateChange is about.
 type ChangeKind int
 
-// The kinds of changes. Each comment gives what Change.Name refers to, and which field holds the new value.
+// The kinds of changes. Each comment gives what StateChange.Name refers to, and which field holds the new value.
 const (
 	PowerChange     ChangeKind = iota + 1 // Name is a machine; the value is in State
 	FaultChange                           // Name is a machine; the value is in Faults

@@ -8,5 +8,5 @@
 // Invariants: an object whose version has the same fields and defaults as the storage version is left unchanged, and
 // defaults that the storage version would also apply are not applied here.
 //
-// Start reading at the three entry points: ToStorage, ApplyLegacyDefaults and FromStorage.
+// Start reading at ToStorage, ApplyLegacyDefaults and FromStorage.
 package convert

@@ -7,7 +7,7 @@
 // A machine takes the VIP when it receives no advertisements of equal or higher priority. Both machines therefore hold
 // the VIP while the network between them is partitioned.
 //
-// The package is driven by callbacks in its process's scope.
+// Check scripts run in coroutines; everything else is driven by callbacks in the process's scope.
 //
 // Start reading at Main, then vrrpInstance.onAdvert.
 package keepalived

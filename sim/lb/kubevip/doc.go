@@ -8,7 +8,8 @@
 // Each instance runs its leader election against the API server on its own node, so no node holds the VIP while etcd
 // has no quorum.
 //
-// Leader election runs in a coroutine; everything else is driven by callbacks in the process's scope.
+// Leader election and the health checks of backends run in coroutines; everything else is driven by callbacks in the
+// process's scope.
 //
 // Start reading at Main.
 package kubevip

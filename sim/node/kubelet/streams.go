@@ -252,7 +252,7 @@ func (s *containerStream) exec(p *sim.Proc, run *containerd.Container) {
 	s.send(StreamExit{Status: status})
 }
 
-// servePortForward serves ForwardRequests until the client disconnects.
+// servePortForward serves PortForwardRequests until the client disconnects.
 func (s *containerStream) servePortForward(p *sim.Proc, kl *Kubelet, target []string, id string) {
 	s.call.OnMessage(func(message any) {
 		asked, _ := message.(PortForwardRequest)

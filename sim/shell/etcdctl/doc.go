@@ -1,4 +1,5 @@
-// Package etcdctl implements etcdctl and etcdutl as processes of the machine on which they are run.
+// Package etcdctl implements etcdctl and etcdutl as processes of the machine on which they are run, and the etcd
+// command, which runs a member in the foreground.
 //
 // It models their commands, flags, environment variables, requests, messages, delays and exit statuses for the etcd
 // version of the cluster's release; each file names its upstream source. It leaves out the v2 API, which old releases
