@@ -71,19 +71,19 @@ func (c *canvas) wireObstacles() []rect {
 }
 
 func (c *canvas) picture(board *storyboard) *Picture {
-	picture := &Picture{Width: c.width, Height: c.height, Elements: []Placement{}, Looks: []string{""}, Routes: []Route{}, Labels: []string{""}}
-	looks := map[string]int{"": 0}
+	picture := &Picture{Width: c.width, Height: c.height, Elements: []Placement{}, Drawings: []string{""}, Routes: []Route{}, Labels: []string{""}}
+	drawings := map[string]int{"": 0}
 	for _, p := range c.partSet.parts {
 		box := c.boxes[p]
 		placement := Placement{X: box.x, Y: box.y}
 		placement.Gauge, _ = gaugeOf(p, box)
 		for i := range p.appearances {
-			markup := c.look(p, i)
-			if _, known := looks[markup]; !known {
-				looks[markup] = len(picture.Looks)
-				picture.Looks = append(picture.Looks, markup)
+			markup := c.drawing(p, i)
+			if _, known := drawings[markup]; !known {
+				drawings[markup] = len(picture.Drawings)
+				picture.Drawings = append(picture.Drawings, markup)
 			}
-			placement.Looks = append(placement.Looks, looks[markup])
+			placement.Drawings = append(placement.Drawings, drawings[markup])
 		}
 		picture.Elements = append(picture.Elements, placement)
 	}
@@ -101,8 +101,8 @@ func (c *canvas) picture(board *storyboard) *Picture {
 	return picture
 }
 
-// look returns the markup of one appearance of a part.
-func (c *canvas) look(p *part, appearance int) string {
+// drawing returns the markup of one appearance of a part.
+func (c *canvas) drawing(p *part, appearance int) string {
 	style := p.appearances[appearance].Value.style
 	if style == "" {
 		return ""

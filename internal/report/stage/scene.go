@@ -99,14 +99,14 @@ type Flight struct {
 	Fades   float64   `json:"fades"`
 }
 
-// Element is a thing in the picture, whose look changes over time.
+// Element is a thing in the picture, whose appearance changes over time.
 type Element struct {
 	Machine string      `json:"machine,omitempty"` // the name of the card that it belongs to
 	Button  bool        `json:"button,omitempty"`  // it is the outline of a single machine, which a reader may click
 	Behind  bool        `json:"behind,omitempty"`  // flights pass in front of it
 	Lit     []film.Lens `json:"lit,omitempty"`     // the lenses in which it is not dimmed; empty means all
 	Only    []film.Lens `json:"only,omitempty"`    // the lenses in which it is visible; empty means all
-	// Changes has the times from which each of its looks holds. The first is 0.
+	// Changes has the times from which each of its drawings holds. The first is 0.
 	Changes []float64 `json:"changes"`
 	// Countdowns is set for a timer. Each has the time from which it is shown, its start and its deadline.
 	Countdowns [][3]float64 `json:"countdowns,omitempty"`
@@ -117,17 +117,17 @@ type Picture struct {
 	Width    float64     `json:"width"`
 	Height   float64     `json:"height"`
 	Elements []Placement `json:"elements"` // one for each of Scene.Elements
-	Looks    []string    `json:"looks"`    // SVG markup; the first is empty
+	Drawings []string    `json:"drawings"` // SVG markup; the first is empty
 	Routes   []Route     `json:"routes"`
 	Labels   []string    `json:"labels"` // SVG markup
 }
 
-// Placement says where an element is, and how it looks.
+// Placement says where an element is, and how it is drawn.
 type Placement struct {
-	X     float64 `json:"x,omitempty"`
-	Y     float64 `json:"y,omitempty"`
-	Looks []int   `json:"looks"` // indexes into Picture.Looks, one for each of Element.Changes
-	Gauge *Gauge  `json:"gauge,omitempty"`
+	X        float64 `json:"x,omitempty"`
+	Y        float64 `json:"y,omitempty"`
+	Drawings []int   `json:"drawings"` // indexes into Picture.Drawings, one for each of Element.Changes
+	Gauge    *Gauge  `json:"gauge,omitempty"`
 }
 
 // Gauge is the moving part of a timer, relative to its element: a line that drains, and the seconds that remain.

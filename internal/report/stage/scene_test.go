@@ -31,7 +31,7 @@ type drawn struct {
 func drawnAt(scene *Scene, t float64, card, class string) []drawn {
 	var all []drawn
 	for i, element := range scene.Elements {
-		markup := scene.Wide.Looks[scene.Wide.Elements[i].Looks[indexAt(element.Changes, t)]]
+		markup := scene.Wide.Drawings[scene.Wide.Elements[i].Drawings[indexAt(element.Changes, t)]]
 		if markup == "" || card != "*" && element.Machine != card {
 			continue
 		}

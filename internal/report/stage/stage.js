@@ -100,7 +100,7 @@
 
     createNode(layer, placement) {
       const group = appendMarkup(layer, `<g aria-hidden="true" transform="translate(${placement.x ?? 0} ${placement.y ?? 0})"></g>`);
-      return {group, look: 0, dimmed: false};
+      return {group, drawing: 0, dimmed: false};
     }
 
     makeMachinesClickable(onMachineClick) {
@@ -148,11 +148,11 @@
       const node = this.nodes[i];
       const placement = this.picture.elements[i];
       const hidden = (element.only && !element.only.includes(frame.lens)) || (placement.gauge && frame.withoutTimers);
-      const look = hidden ? 0 : placement.looks[indexAt(element.changes, frame.time, time => time)];
-      if (look !== node.look) {
-        node.look = look;
-        node.group.innerHTML = this.picture.looks[look];
-        if (look && placement.gauge) {
+      const drawing = hidden ? 0 : placement.drawings[indexAt(element.changes, frame.time, time => time)];
+      if (drawing !== node.drawing) {
+        node.drawing = drawing;
+        node.group.innerHTML = this.picture.drawings[drawing];
+        if (drawing && placement.gauge) {
           const {path, x, y} = placement.gauge;
           node.line = appendMarkup(node.group, `<path class="gauge" d="${path}" pathLength="1"/>`);
           node.remaining = appendMarkup(node.group, `<text class="${placement.gauge.class}" x="${x}" y="${y}"></text>`);
@@ -163,7 +163,7 @@
         node.dimmed = dimmed;
         node.group.classList.toggle('dim', dimmed);
       }
-      if (look && placement.gauge) {
+      if (drawing && placement.gauge) {
         const [, start, deadline] = element.countdowns[indexAt(element.countdowns, frame.time, countdown => countdown[0])];
         const remaining = clamp(deadline - frame.time, 0, deadline - start);
         node.line.setAttribute('stroke-dashoffset', 1 - remaining / (deadline - start));

@@ -161,10 +161,10 @@ func formatClock(t float64, decimals int) string {
 	return text
 }
 
-// look returns the markup of an element's look during a step, or "" if it is not drawn.
-func (a *animation) look(element, change int, step Step) string {
+// drawing returns the markup of an element during a step, or "" if it is not drawn.
+func (a *animation) drawing(element, change int, step Step) string {
 	e := a.scene.Elements[element]
-	markup := a.picture.Looks[a.picture.Elements[element].Looks[change]]
+	markup := a.picture.Drawings[a.picture.Elements[element].Drawings[change]]
 	switch {
 	case markup == "" || !seenThrough(e.Only, step.Lens):
 		return ""
@@ -208,7 +208,7 @@ func (a *animation) still(step Step, headerHeight float64) string {
 	}
 	picture := a.layers(flights.String(), func(i int) string {
 		e := a.scene.Elements[i]
-		markup := a.look(i, indexAt(e.Changes, t), step)
+		markup := a.drawing(i, indexAt(e.Changes, t), step)
 		if gauge := a.picture.Elements[i].Gauge; gauge != nil && markup != "" {
 			countdown := e.Countdowns[indexAt(countdownTimes(e), t)]
 			markup += gaugeLine(gauge, countdown, t, "") + gaugeText(gauge, countdown, t)
@@ -249,13 +249,13 @@ func textPeriods(whole interval) intervals {
 	return periods
 }
 
-// element returns all looks of an element, each shown at its times.
+// element returns all drawings of an element, each shown at its times.
 func (a *animation) element(i int) string {
 	e := a.scene.Elements[i]
-	var looks, gauges schedule
+	var drawings, gauges schedule
 	for _, c := range a.cues {
 		c.periods(e.Changes, func(change int, onScreen interval) {
-			looks.add(a.look(i, change, c.step), onScreen)
+			drawings.add(a.drawing(i, change, c.step), onScreen)
 		})
 		if gauge := a.picture.Elements[i].Gauge; gauge != nil && seenThrough(e.Only, c.step.Lens) {
 			c.periods(countdownTimes(e), func(index int, onScreen interval) {
@@ -263,7 +263,7 @@ func (a *animation) element(i int) string {
 			})
 		}
 	}
-	return looks.markup() + gauges.markup()
+	return drawings.markup() + gauges.markup()
 }
 
 func countdownTimes(e Element) []float64 {

@@ -34,8 +34,8 @@ type classReport struct {
 	Drill, Title, Task string
 	Max, Passed        int // maximum points, and number of students who passed
 	Students           []*submission
-	Played             []*submission
-	Doubts             []*submission // submissions that the instructor should review
+	Graded             []*submission // submissions that could be replayed
+	ToReview           []*submission // submissions that the instructor should review
 	Absent             []*submission // students who submitted nothing
 	Scores             []scoreHistogramBar
 	Missed             []failedCriterion // failed entries, most frequently failed first
@@ -78,12 +78,12 @@ func newClassReport(scenario *scenario.Scenario, all []*submission) *classReport
 		if h.Error == noSubmissionError {
 			c.Absent = append(c.Absent, h)
 		} else if len(h.Notes) > 0 || h.Error != "" {
-			c.Doubts = append(c.Doubts, h)
+			c.ToReview = append(c.ToReview, h)
 		}
 		if h.Error != "" {
 			continue
 		}
-		c.Played = append(c.Played, h)
+		c.Graded = append(c.Graded, h)
 		c.Scores[min(h.Score, c.Max)/points].Students++
 		for i, e := range h.gradeEntries() {
 			if !e.Held {
