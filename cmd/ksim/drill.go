@@ -64,7 +64,7 @@ you type is saved in one file.`,
 	flags := cmd.Flags()
 	flags.BoolVar(&o.Fresh, "fresh", false, "begin a new attempt instead of resuming an unfinished one, whose file stays")
 	flags.StringVar(&o.ReplayFile, "session", "", "read commands from this `file` (a saved session or a script) instead of the prompt")
-	flags.StringVar(&o.Student, "student", "", "student `ID`, which determines the seed")
+	flags.StringVar(&o.Student, "student", "", "student `ID`, which determines the seed unless --seed is given")
 	flags.BoolVar(&o.Random, "random", false, "draw a new incident; with --seed, always the same one")
 	flags.StringVar(&o.Level, "level", "", "for --random: the `level`, one of beginner, intermediate and advanced (default: any)")
 	flags.StringVar(&o.Topic, "topic", "", "for --random: draw only causes of this `topic` (default: any)")

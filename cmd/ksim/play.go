@@ -57,7 +57,7 @@ prints the screen's contents as data.`,
 	flags.BoolVar(&o.Listen, "listen", false, "open ports for real clients")
 	flags.BoolVar(&o.PrintOneScreen, "print", false, "print one screen as text and exit; no terminal is needed")
 	flags.StringVar(&o.ScreenSize, "size", interactive.DefaultScreenSize, "`COLUMNSxLINES` of the screen for --print")
-	flags.StringVar(&o.Student, "student", "", "student `ID`, which determines the seed of a drill")
+	flags.StringVar(&o.Student, "student", "", "student `ID`, which determines the seed of a drill unless --seed is given")
 	addOutputFlag(cmd, &o.Output, "text", "json")
 	addSeedFlag(cmd, &o.Seed)
 	addSetFlag(cmd, &o.Set)

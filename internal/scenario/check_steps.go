@@ -69,6 +69,7 @@ func (c *validator) checkSteps() {
 	if c.Duration == nil && c.allStepsTimed() {
 		c.runEndTime = last + DefaultTimeAfterLastStep
 	}
+	c.checkProbesBeginBeforeEnd()
 	c.checkProbeRequestLimit(max(c.runEndTime, last))
 	for i := range c.Notes {
 		if n := &c.Notes[i]; c.runEndTime > 0 && n.At > c.runEndTime {

@@ -111,9 +111,19 @@ func (c *validator) checkTraffic() {
 		if t.Timeout != nil && *t.Timeout == 0 {
 			c.errorf(t.Timeout, "timeout: 0, want more than 0")
 		}
-		if length := c.Scenario.Duration; length != nil && t.StartAt > *length {
+	}
+}
+
+// checkProbesBeginBeforeEnd rejects a probe that would send nothing. A scenario without a duration or expectations may be meant for
+// a prompt, where it has no end.
+func (c *validator) checkProbesBeginBeforeEnd() {
+	if c.Duration == nil && (c.runEndTime == 0 || len(c.Expect) == 0 || len(c.Grade) > 0) {
+		return
+	}
+	for i := range c.Traffic {
+		if t := &c.Traffic[i]; t.StartAt > c.runEndTime {
 			c.errorf(&t.StartAt, "begins: %s, but the run ends at %s, so the probe would send nothing", FormatDuration(t.StartAt),
-				FormatDuration(*length))
+				FormatDuration(c.runEndTime))
 		}
 	}
 }

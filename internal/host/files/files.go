@@ -327,6 +327,9 @@ func readTar(text io.Reader) ([]byte, error) {
 		if err == nil && file.Typeflag == tar.TypeReg && all.AcceptsFileName(file.Name) {
 			err = all.add(file.Name, files)
 		}
+		if err == nil && file.Typeflag == tar.TypeSymlink && all.AcceptsFileName(file.Name) && leavesTree(file.Name, file.Linkname) {
+			all.AddUnreadable(file.Name, "it is a link to a file that is not in the archive")
+		}
 		if isDamagedArchive(err) && len(all.Text()) > 0 {
 			all.AddUnreadable("", "the rest of the archive cannot be read: "+err.Error())
 			return all.Text(), nil
@@ -343,28 +346,56 @@ func isDamagedArchive(err error) bool {
 	return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, tar.ErrHeader) || errors.Is(err, gzip.ErrChecksum) || errors.As(err, &corrupt)
 }
 
-// readDirectory reads the Kubernetes objects in the files of a directory tree.
+// readDirectory reads the Kubernetes objects in the files of a directory tree. Like kubectl, it follows symbolic links to files but
+// not to directories. A link to a directory outside the tree is recorded as unreadable.
 func readDirectory(from fs.FS) ([]byte, error) {
 	var all objectCollector
 	err := fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil && name != "." {
-			all.AddUnreadable(name, ErrorTextWithoutPath(err))
-			return nil
-		}
-		if err != nil || !entry.Type().IsRegular() || !all.AcceptsFileName(name) {
+		switch {
+		case err != nil && name == ".":
 			return err
-		}
-		// a sparse file can be huge while using almost no disk space
-		if info, err := entry.Info(); err == nil && info.Size() > SizeLimit() {
-			return fmt.Errorf("%s: %w", path.Clean(strings.ToValidUTF8(name, "?")), tooLargeError(info.Size(), SizeLimit()))
-		}
-		file, err := from.Open(name)
-		if err != nil {
+		case err != nil:
 			all.AddUnreadable(name, ErrorTextWithoutPath(err))
-			return nil
+		case entry.Type() == fs.ModeSymlink && isDirectory(from, name):
+			if target, err := fs.ReadLink(from, name); err != nil || leavesTree(name, filepath.ToSlash(target)) {
+				all.AddUnreadable(name, "it is a link to a folder, which is not followed; copy that folder here, or name the folders one by one")
+			}
+		case !entry.IsDir() && all.AcceptsFileName(name):
+			return all.addFile(from, name)
 		}
-		defer file.Close()
-		return all.add(name, file)
+		return nil
 	})
 	return all.Text(), err
+}
+
+func isDirectory(from fs.FS, name string) bool {
+	info, err := fs.Stat(from, name)
+	return err == nil && info.IsDir()
+}
+
+// leavesTree reports whether a symbolic link in a directory tree or an archive points out of it. name is the link's path in the tree.
+func leavesTree(name, target string) bool {
+	return path.IsAbs(target) || !filepath.IsLocal(path.Join(path.Dir(name), target))
+}
+
+// addFile is like add for a file of a directory tree.
+func (g *objectCollector) addFile(from fs.FS, name string) error {
+	info, err := fs.Stat(from, name)
+	switch {
+	case err != nil:
+		g.AddUnreadable(name, ErrorTextWithoutPath(err))
+		return nil
+	case !info.Mode().IsRegular():
+		g.AddUnreadable(name, "it is not an ordinary file")
+		return nil
+	case info.Size() > SizeLimit(): // a sparse file can be huge while using almost no disk space
+		return fmt.Errorf("%s: %w", path.Clean(strings.ToValidUTF8(name, "?")), tooLargeError(info.Size(), SizeLimit()))
+	}
+	file, err := from.Open(name)
+	if err != nil {
+		g.AddUnreadable(name, ErrorTextWithoutPath(err))
+		return nil
+	}
+	defer file.Close()
+	return g.add(name, file)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 )
@@ -79,6 +80,29 @@ func (v *inventory) checkAnnotationKeys(c *candidate) error {
 		}
 	}
 	return nil
+}
+
+// misplacedAnnotations returns a notice for each annotation on a Service, a PDB or a Namespace that no workload has as well. Tools
+// such as Helm may put the same annotation on all their objects.
+func (v *inventory) misplacedAnnotations() (notices []runner.Notice) {
+	for _, resource := range []*api.Resource{api.Services, api.PodDisruptionBudgets, api.Namespaces} {
+		for _, obj := range v.clusterState.Objects(resource) {
+			for _, key := range []string{quorumAnnotation, needsAnnotation} {
+				value, has := obj.GetAnnotations()[key]
+				if has && !v.anyWorkloadHasAnnotation(key, strings.TrimSpace(value)) {
+					notices = append(notices, runner.Notice{What: fmt.Sprintf("the annotation %s has no effect on the %s %s: put it on the workload",
+						key, resource.GVK.Kind, strings.TrimPrefix(obj.GetNamespace()+"/"+obj.GetName(), "/"))})
+				}
+			}
+		}
+	}
+	return notices
+}
+
+func (v *inventory) anyWorkloadHasAnnotation(key, value string) bool {
+	return slices.ContainsFunc(v.candidates, func(c *candidate) bool {
+		return slices.ContainsFunc(v.annotations(c, key), func(a annotation) bool { return a.value == value })
+	})
 }
 
 func (v *inventory) annotationError(a annotation, problem string) error {

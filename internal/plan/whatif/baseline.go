@@ -204,8 +204,8 @@ func (v *inventory) conclude() (*Baseline, error) {
 	}
 	v.excludeDependents()
 	b := &Baseline{NotExamined: append([]NotExamined{}, v.absent...), Idle: v.jobs(), SkippedFiles: []NotExamined{}, Ignored: []string{},
-		Assumed: []string{}, Workloads: []Workload{}, Pods: v.countPods(), Notices: v.run.Notices(v.run.Start),
-		NotReadyPods: v.notReadyPods, workloadByPart: map[string]string{}, createsUnschedulablePods: v.controllersOfNewUnschedulablePods()}
+		Assumed: []string{}, Workloads: []Workload{}, Pods: v.countPods(),
+		Notices: append(v.run.Notices(v.run.Start), v.misplacedAnnotations()...), NotReadyPods: v.notReadyPods, workloadByPart: map[string]string{}, createsUnschedulablePods: v.controllersOfNewUnschedulablePods()}
 	for _, c := range v.candidates {
 		for _, part := range c.Parts {
 			b.workloadByPart[part] = c.Name

@@ -23,6 +23,8 @@ type typeRegistry struct {
 	predicates map[string]predicate // predicates compiled from list macros, keyed by their source text
 	// maps each unknown field name to the struct in which it was looked up, for error hints
 	structByUnknownField map[string]*structType
+	// makes a boolean that JSON omits read as false; in Kubernetes objects it is an error, as in the API server's CEL
+	omittedFlagsAreFalse bool
 }
 
 // structType is the CEL view of a Go struct type.
@@ -36,11 +38,12 @@ type structType struct {
 }
 
 type structField struct {
-	name      string
-	index     []int
-	omitEmpty bool
-	celType   *types.FieldType
-	compute   func(v reflect.Value) any // if set, computes a field that does not exist in the Go type; index is then unused
+	name          string
+	index         []int
+	omitEmpty     bool
+	celType       *types.FieldType
+	compute       func(v reflect.Value) any // if set, computes a field that does not exist in the Go type; index is then unused
+	isOmittedFlag bool                      // the field is a boolean that JSON omits if it is false
 }
 
 var (
@@ -102,7 +105,8 @@ func (r *typeRegistry) addFields(s *structType, t reflect.Type, index []int) {
 			continue
 		}
 		omit := strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero")
-		r.addField(s, &structField{name: tag, index: at, omitEmpty: omit}, r.celType(f.Type, omit))
+		r.addField(s, &structField{name: tag, index: at, omitEmpty: omit, isOmittedFlag: omit && f.Type.Kind() == reflect.Bool},
+			r.celType(f.Type, omit))
 	}
 }
 
@@ -112,7 +116,13 @@ func (r *typeRegistry) addField(s *structType, f *structField, t *types.Type) {
 			_, err := r.readField(target, f)
 			return err == nil
 		},
-		GetFrom: func(target any) (any, error) { return r.readField(target, f) },
+		GetFrom: func(target any) (any, error) {
+			value, err := r.readField(target, f)
+			if err != nil && f.isOmittedFlag && r.omittedFlagsAreFalse {
+				return types.False, nil
+			}
+			return value, err
+		},
 	}
 	s.fields[f.name] = f
 	s.fieldNames = append(s.fieldNames, f.name)

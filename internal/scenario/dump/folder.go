@@ -25,7 +25,7 @@ var objectPattern = regexp.MustCompile(`(?m)apiVersion["']?\s*:|^["']?kind["']?\
 
 // AcceptsFileName reports whether a file name has an extension that may hold Kubernetes objects.
 func (f *FileConcatenator) AcceptsFileName(name string) bool {
-	return slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name))
+	return slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(path.Ext(name)))
 }
 
 // Add appends a file to the concatenated text. If the file has no Kubernetes objects, only its name is recorded. If it is

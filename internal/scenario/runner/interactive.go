@@ -328,7 +328,7 @@ func (t *TypedCommand) Recorded() RecordedCommand {
 // Interrupt sends Ctrl-C to the command, unless it finishes on its own at the current instant.
 func (t *TypedCommand) Interrupt() error {
 	r := t.run
-	for at, more := r.Kernel.NextEventTime(); more && at <= r.Kernel.Now(); at, more = r.Kernel.NextEventTime() {
+	for at, more := r.Kernel.NextEventTime(); more && at <= r.Start.Add(r.Now()); at, more = r.Kernel.NextEventTime() {
 		if t.Done() {
 			return nil
 		}
@@ -342,7 +342,7 @@ func (t *TypedCommand) Interrupt() error {
 	}
 	after := r.Now() - run.began
 	run.InterruptAfter = &after
-	r.steps.interrupt(run)
+	r.steps.interruptAt(run, r.Now())
 	return nil
 }
 

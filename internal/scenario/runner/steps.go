@@ -238,15 +238,19 @@ func (q *stepSequence) interruptIfDue(next time.Duration, more bool, end time.Du
 		}
 		due := run.began + *run.InterruptAfter
 		if (!more || next > due) && (!known || due <= end) {
-			q.interrupt(run)
+			q.interruptAt(run, due)
 			return true
 		}
 	}
 	return false
 }
 
-func (q *stepSequence) interrupt(run *stepRun) {
+// interruptAt sends Ctrl-C to a step at the given scenario time. No event may be pending until then.
+func (q *stepSequence) interruptAt(run *stepRun, at time.Duration) {
 	run.interrupted = true
+	if due := q.run.Start.Add(at); due > q.run.Kernel.Now() {
+		_ = q.run.Kernel.RunUntil(due) // This only moves the clock, so it cannot fail.
+	}
 	q.run.Kernel.RunExternalAction(run.session.Interrupt)
 }
 

@@ -179,7 +179,11 @@ func (f OutputFile) Check(read []ScenarioInput) error {
 		return fmt.Errorf("--%s: %s is a directory", f.Flag, f.Path)
 	}
 	for _, in := range read {
-		file := WouldOverwrite(f.Path, in.Files)
+		inputs := in.Files
+		if in.Scenario != nil {
+			inputs = in.AllFiles(in.DefaultSeed())
+		}
+		file := WouldOverwrite(f.Path, inputs)
 		if file != "" {
 			return fmt.Errorf("--%s: the scenario is read from %s, which must not be overwritten", f.Flag, file)
 		}

@@ -278,6 +278,9 @@ func (o *RunOptions) writeFiles(groups [][]*story.RunRecord, missing []*story.Ru
 // printReport prints the report. Each group has the runs of one scenario.
 func (o *RunOptions) printReport(s *cli.Streams, source *scenarioRuns, groups [][]*story.RunRecord, wall time.Duration) error {
 	if o.Output == "film" {
+		if o.Runs > 1 {
+			s.PrintNote("note: a film shows one of the runs: the first that failed, or else the first")
+		}
 		var films []*pages.FilmDocument
 		for _, run := range representativeRuns(groups) {
 			films = append(films, pages.NewFilmDocument(run))

@@ -34,11 +34,18 @@ const maxSweepCombinations = 100
 // settingCombinations returns each combination of the values, as lists of name=value.
 func settingCombinations(set []string) ([][]string, error) {
 	all := [][]string{nil}
+	listOf := map[string]string{}
 	for _, text := range set {
 		name, list, ok := strings.Cut(text, "=")
 		if !ok || name == "" {
 			return nil, fmt.Errorf("--set: %q, want name=value,value", text)
 		}
+		if earlier, isSet := listOf[name]; isSet && earlier == list {
+			continue
+		} else if isSet {
+			return nil, fmt.Errorf("--set: %s is set twice; give all its values at once, as in --set %[1]s=A,B", name)
+		}
+		listOf[name] = list
 		values := []string{""}
 		if list != "" {
 			read, err := csv.NewReader(strings.NewReader(list)).Read()
