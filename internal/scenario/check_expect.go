@@ -248,6 +248,8 @@ func (c *validator) checkDrill() {
 		c.checkStep(s, &last)
 	}
 	c.checkGradedSteps()
+	c.checkGradeTimes()
+	c.warnDrillSectionsWithoutGrade()
 	entries := append(namesOf(c.Grade, func(g *GradeCriterion) string { return g.Name }),
 		namesOf(c.Harm, func(g *GradeCriterion) string { return g.Name })...)
 	for _, list := range [][]Solution{c.Solutions, c.WrongSolutions} {
@@ -270,6 +272,32 @@ func (c *validator) checkDrill() {
 		if s := &c.WrongSolutions[i]; c.NodeOf(s).Kind == source.KindMap && s.Fails == "" {
 			c.errorf(s, "fails is missing: the grade or harm entry that must fail")
 		}
+	}
+}
+
+// checkGradeTimes rejects a grade entry whose time never comes. Without steps, the length of the examination is known.
+func (c *validator) checkGradeTimes() {
+	if len(c.PostDrillSteps) > 0 {
+		return
+	}
+	for i := range c.Grade {
+		if e := &c.Grade[i]; e.At != nil && *e.At > DefaultTimeAfterLastStep || e.Between != nil && e.Between.From > DefaultTimeAfterLastStep {
+			c.errorf(e, "%s is checked after the examination, which lasts %s; a step under then: makes it longer", e.Name,
+				FormatDuration(DefaultTimeAfterLastStep))
+		}
+	}
+}
+
+// warnDrillSectionsWithoutGrade warns about the sections that only a drill uses, if the scenario is none.
+func (c *validator) warnDrillSectionsWithoutGrade() {
+	if len(c.Grade) > 0 {
+		return
+	}
+	if len(c.Harm) > 0 {
+		c.warn(&c.Harm, 0, "harm: it has no effect without grade:, which makes the scenario a drill")
+	}
+	if len(c.PostDrillSteps) > 0 {
+		c.warn(&c.PostDrillSteps, 0, "then: it has no effect without grade:, which makes the scenario a drill")
 	}
 }
 

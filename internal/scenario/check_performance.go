@@ -53,6 +53,8 @@ func (c *validator) checkNetworkDiskAndLoad(in *ClusterSection, s *spec.ClusterS
 	n.CrossZoneLatency, n.CrossZoneLatencyP99 = c.checkDelay(&net.InterZoneLatency, "betweenZones", defaultZoneDelay, far)
 	if net.P99 != nil && (near == nil || net.Latency.P99 != nil) && (far == nil || net.InterZoneLatency.P99 != nil) {
 		c.errorf(net.P99, "p99: it is overridden by the p99 inside latency or betweenZones; keep only one")
+	} else if net.P99 != nil && net.Latency.P99 != nil && net.InterZoneLatency.P50 == nil {
+		c.warn(net.P99, 0, "p99: latency has its own, so this one applies only between zones; write it inside betweenZones")
 	}
 	c.warnIneffectiveLatency(net, s)
 	s.BackgroundEtcdLoad = spec.BackgroundEtcdLoad{NodeCount: ptr.Deref(in.BackgroundLoad.HeartbeatingNodes, 0), ExtraWritesPerSecond: ptr.Deref(in.BackgroundLoad.WritesPerSecond, 0)}

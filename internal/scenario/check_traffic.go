@@ -111,6 +111,12 @@ func (c *validator) checkTraffic() {
 		if t.Timeout != nil && *t.Timeout == 0 {
 			c.errorf(t.Timeout, "timeout: 0, want more than 0")
 		}
+		if t.LateThreshold != nil && *t.LateThreshold >= t.EffectiveTimeout() {
+			c.warn(t.LateThreshold, 0, "late: it has no effect, because a request fails after %s (timeout)", FormatDuration(t.EffectiveTimeout()))
+		}
+		if t.APIOperation == "heartbeat" && c.Spec != nil && len(c.Spec.Workers()) == 0 {
+			c.warn(&t.APIOperation, 0, "api: a heartbeat probe watches the workers, and this cluster has none")
+		}
 	}
 }
 

@@ -110,6 +110,9 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 	if node := root.Get("vary"); node != nil {
 		turn := effectiveSeed(root, seed) - 1 // consecutive seeds enumerate all combinations, starting with the first values
 		for _, p := range node.MapEntries {
+			if slices.Contains(names, p.Key.Text) {
+				c.Problems.AddAt(p.Key, "vary: %s is also in params, whose value would never be used; keep only one", p.Key.Text)
+			}
 			if n := uint64(len(p.Value.Items)); n > 0 {
 				given(p.Key, p.Value.Items[turn%n])
 				turn /= n

@@ -62,7 +62,21 @@ func Parse(from Source, set ...Param) (*Scenario, error) {
 	if err != nil || s.isPrevalidated() || s.overrideMode() != OverrideKeepAll {
 		return s, err
 	}
+	s.warnInvalidSuggestions()
 	return s, s.checkVariedParams()
+}
+
+// warnInvalidSuggestions warns about the entries of "try" that --set would refuse. Tests check those of built-in scenarios.
+func (s *Scenario) warnInvalidSuggestions() {
+	if s.sourceFile.Builtin || len(s.overrides) > 0 {
+		return
+	}
+	for _, suggestion := range s.SuggestedOverrides {
+		name, value, _ := strings.Cut(suggestion, "=")
+		if _, err := s.Variant(Param{Name: name, Value: value}); err != nil {
+			s.Warnings = append(s.Warnings, s.ProblemAtYAMLPath("try", "try: %s would be refused: %s", suggestion, FirstLine(err.Error())))
+		}
+	}
 }
 
 func (s *Scenario) isPrevalidated() bool {

@@ -49,6 +49,9 @@ func (e *clusterEditor) apply(params []string) error {
 			if s.Name == "zones" && !strings.HasPrefix(s.Value, "[") {
 				s.Value = "[" + s.Value + "]"
 			}
+			if i := slices.IndexFunc(fields, func(f Param) bool { return strings.HasPrefix(f.Name, s.Name+".") }); i >= 0 {
+				return fmt.Errorf("--set: %s would replace %s, which comes before it; give %[1]s first", s.Name, fields[i].Name)
+			}
 			e.userOverridesByPath[s.Name] = s
 			fields = append(fields, s)
 		default:

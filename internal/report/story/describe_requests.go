@@ -187,6 +187,8 @@ func (r *RunRecord) TrafficSummary(t *runner.TrafficResult) string {
 	})
 	if r.Paused && len(hanging) > 0 {
 		text += InflectForCount(len(hanging), "; {n} more {is|are} waiting for an answer")
+	} else if t.Failed == 0 && len(hanging) > 0 {
+		text += InflectForCount(len(hanging), "; {n} more {was|were} still waiting for an answer at the end")
 	}
 	for _, silent := range r.ProbeGaps(t) {
 		text += fmt.Sprintf("; none were sent from %s to %s: %s %s", FormatClock(silent.From), FormatClock(silent.To), t.From,

@@ -56,6 +56,8 @@ type Condition struct {
 type Result struct {
 	Holds bool
 	Err   string // the evaluation error, if any; Holds is then false
+	// IsAbsent is true if the error is only that an object, a field or an element of a list does not exist.
+	IsAbsent bool
 	// TooExpensive is true if evaluation exceeded the cost limit. The condition is then not evaluated again.
 	TooExpensive bool
 }
@@ -107,7 +109,7 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 			}
 			name, message := l.findUnknownName(e.AsCall())
 			if message == "" {
-				name, message = findInvalidEnumValue(e.AsCall())
+				name, message = findInvalidEnumValue(checked, e.AsCall())
 			}
 			if message != "" {
 				at := checked.SourceInfo().GetStartLocation(name.ID())
@@ -305,13 +307,21 @@ func (c *Condition) Evaluate(o *Observer) (value Result, changed bool) {
 	case isLimitExceeded(err) || c.totalCost > maxTotalCost:
 		c.lastResult = Result{Err: limitExceededMessage, TooExpensive: true}
 	case err != nil:
-		c.lastResult = Result{Err: err.Error()}
+		c.lastResult = Result{Err: err.Error(), IsAbsent: isAbsenceError(err)}
 	case out == types.True || out == types.False:
 		c.lastResult = Result{Holds: out == types.True}
 	default:
 		c.lastResult = Result{Err: fmt.Sprintf("the expression is %s, not true or false", formatValue(out))}
 	}
 	return c.lastResult, true
+}
+
+// isAbsenceError reports whether an evaluation failed because it looked up something that does not exist. CEL has no error types
+// for that, only these texts.
+func isAbsenceError(err error) bool {
+	text := err.Error()
+	return strings.HasPrefix(text, "no such key") || strings.HasPrefix(text, "no such attribute") ||
+		strings.HasPrefix(text, "index ") && strings.Contains(text, "out of ")
 }
 
 // Explain briefly explains the last result. It returns the evaluation error or the value of a comparison's left

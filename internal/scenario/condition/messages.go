@@ -12,6 +12,7 @@ import (
 	"cel.dev/cel-go/cel"
 	celast "cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/common/types"
 	corev1 "k8s.io/api/core/v1"
 
 	"ksim/internal/scenario/source"
@@ -165,11 +166,12 @@ var enumFieldValues = map[string][]string{
 	"ready": {"True", "False", "Unknown"},
 	"phase": {"Pending", "Running", "Succeeded", "Failed", "Unknown", "Active", "Terminating", "Available", "Bound",
 		"Released", "Lost"},
+	"role": {"leader", "follower", "candidate", "learner"},
 }
 
 // findInvalidEnumValue detects a comparison of an enum-like field with a value that it can never have. It returns the
 // literal and an error message, or "" if there is none.
-func findInvalidEnumValue(call celast.CallExpr) (at celast.Expr, message string) {
+func findInvalidEnumValue(checked *celast.AST, call celast.CallExpr) (at celast.Expr, message string) {
 	if name := call.FunctionName(); name != operators.Equals && name != operators.NotEquals {
 		return nil, ""
 	}
@@ -179,6 +181,11 @@ func findInvalidEnumValue(call celast.CallExpr) (at celast.Expr, message string)
 			continue
 		}
 		field := side.AsSelect().FieldName()
+		// A key of a map, such as a label, can have any value. So can the role of anything but an etcd member, which is "" while it is down.
+		owner := checked.GetType(side.AsSelect().Operand().ID()).Kind()
+		if owner == types.MapKind || field == "role" && (owner != types.StructKind || word == "") {
+			continue
+		}
 		if known := enumFieldValues[field]; known != nil && !slices.Contains(known, word) {
 			return call.Args()[1-i], fmt.Sprintf("%s is never %q%s; it is one of: %s", field, word,
 				source.SuggestClosestWord(word, known), strings.Join(known, ", "))

@@ -22,6 +22,7 @@ type expectationTracker struct {
 	decided          bool
 	result           ExpectationResult
 	everEvaluated    bool             // true if the condition was evaluated without error at least once
+	foundAbsent      bool             // true if an evaluation failed because an object or a field did not exist
 	history          conditionHistory // earlier results, for an expectation with "again: true"
 	lastHeld         bool             // whether the condition held at the last evaluation
 	trueSince        stateChange
@@ -77,6 +78,7 @@ func (t *expectationTracker) decide(verdict string, at time.Duration, format str
 func (t *expectationTracker) evaluate(o *condition.Observer) (holds, changed bool) {
 	value, changed := t.cond.Evaluate(o)
 	t.everEvaluated = t.everEvaluated || value.Err == ""
+	t.foundAbsent = t.foundAbsent || value.IsAbsent
 	if value.TooExpensive && !t.decided {
 		t.decide(VerdictFail, o.Now(), "%s", value.Err)
 		return false, false
@@ -269,7 +271,11 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 	case "always":
 		t.decide(VerdictPass, now, "from %s to %s%s", scenario.FormatScenarioTime(t.window.From), scenario.FormatScenarioTime(now), t.explainPass(o))
 	case "never":
-		unknown := "" // a condition that always errors counts as false, which the author may not have intended
+		if !t.everEvaluated && !t.foundAbsent {
+			t.decide(VerdictFail, now, "it could not be evaluated at any time%s", t.explain(o))
+			return
+		}
+		unknown := "" // a condition about something that never exists counts as false, which the author may not have intended
 		if !t.everEvaluated {
 			unknown = "; it could not be evaluated at any time" + t.explain(o)
 		}

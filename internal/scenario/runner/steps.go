@@ -335,6 +335,10 @@ func (q *stepSequence) results() []StepResult {
 		if !run.ended && !run.Background && !q.run.wasStoppedEarly() {
 			q.failStep(run.Name, "was still running when the run ended")
 		}
+		expectsResult := run.Output != "" || run.Exit.Status != 0
+		if !run.ended && run.Background && expectsResult && !q.run.wasStoppedEarly() {
+			q.failStep(run.Name, "was still running when the run ended, so its exit status and output are unknown; interrupt: can end it")
+		}
 		list = append(list, run.result)
 	}
 	for _, s := range q.run.Scenario.Steps[q.next:] {

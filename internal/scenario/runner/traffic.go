@@ -124,6 +124,9 @@ func (p *trafficProbe) tick() {
 	p.timerScope.After(p.interval(), "probe", p.tick)
 	p.nextRequestAt = p.run.Kernel.Now().Add(p.interval())
 	p.sentCount++
+	if p.stats.isHanging(p.run.Now()) { // The outage grows without any response.
+		p.run.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
+	}
 	s := p.stats.recordSent(p.run.Now())
 	if why := p.cannotSendReason(); why != "" {
 		p.recordOutcome(s, why)
@@ -440,7 +443,7 @@ func (p *trafficProbe) statsForConditions(now time.Duration) condition.TrafficVi
 	v := condition.TrafficView{OK: m.ok, Failed: m.failed, LateRequests: m.lateCount, Up: m.lastRequestSucceeded, LongestOutage: m.longestOutage,
 		Streak: m.okSinceLastFailure,
 		P50:    m.latencies.Percentile(50), P90: m.latencies.Percentile(90), P99: m.latencies.Percentile(99), MaxLatency: m.latencies.Percentile(100)}
-	if m.silentSinceLastOK || !m.lastRequestSucceeded && m.failed > 0 {
+	if m.silentSinceLastOK || !m.lastRequestSucceeded && m.failed > 0 || m.isHanging(now) {
 		v.LongestOutage = max(v.LongestOutage, now-m.lastOK)
 	}
 	if n := len(m.outages); n > 0 && len(m.outages[n-1].Failures) > 0 {

@@ -85,6 +85,13 @@ func (r *probeStats) recordSent(now time.Duration) *probeRequest {
 	return s
 }
 
+// isHanging reports whether a request that was sent after the last success has been waiting for longer than a healthy one takes.
+func (r *probeStats) isHanging(now time.Duration) bool {
+	return r.ok > 0 && slices.ContainsFunc(r.pending, func(s *probeRequest) bool {
+		return s.endedAt == requestStillInFlight && s.sentAt >= r.lastOK && now-s.sentAt > r.slowThreshold
+	})
+}
+
 // recordSilence records that a request was due but could not be sent. Earlier requests then say nothing about the present.
 func (r *probeStats) recordSilence() {
 	r.silentSinceLastOK = true
