@@ -96,8 +96,6 @@ type DrainBehavior struct {
 	// Flags.
 
 	DeleteEmptyDirData bool // --delete-emptydir-data exists
-	DeleteLocalData    bool // --delete-local-data exists
-	DisableEviction    bool // --disable-eviction and --skip-wait-for-delete-timeout exist
 
 	// Filters, retries and timeouts.
 
@@ -130,11 +128,8 @@ type DrainBehavior struct {
 
 func drainFacts(minor int) DrainBehavior {
 	return DrainBehavior{
-		// Source: pkg/cmd/drain/drain.go in kubectl v0.19.0, v0.20.0, v0.30.0 and v0.31.0.
+		// Source: pkg/cmd/drain/drain.go in kubectl v0.19.0 and v0.20.0.
 		DeleteEmptyDirData: minor >= 20,
-		DeleteLocalData:    minor <= 30,
-		// Source: pkg/cmd/drain/drain.go in kubectl v0.17.0 and v0.18.0.
-		DisableEviction: minor >= 18,
 
 		// Source: pkg/cmd/drain/drain.go in kubectl v0.22.0 and v0.23.0.
 		ContinuesOnError:              minor >= 23,

@@ -34,7 +34,7 @@ var manualUpdateChecklist = []string{
 	"sim/api/release*.go: facts that follow the gates of pkg/features/kube_features.go, defaults, flags of components",
 	"tools/apifields: add the release, check the rows of supplement.txt that say never, and run it",
 	"sim/controlplane/apiserver/roles, sim/shell/kubeadm/addons: default roles, manifests of add-ons",
-	releaseGoSourceFile + ": ConfirmedMinor, after you have checked all of this and the upstream files below",
+	releaseGoSourceFile + ": NewestVerifiedMinor, after you have checked all of this and the upstream files below",
 }
 
 func printSection(out io.Writer, title string, lines []string) {
