@@ -19,8 +19,10 @@ writing a drill to grading it.
 A session belongs to the student whose ID is in the name of the file or of its
 folder. With a class list (--class) an email address or a name also works, and
 students who have submitted nothing are listed, too. If a student has several
-files, the last one with commands counts: ann-2.yaml comes after ann.yaml. The
-part of a name that a learning platform has added outranks the rest.
+files, the last one with commands counts: ann-2.yaml comes after ann.yaml. A
+saved session counts before any script. The part of a name that a learning
+platform has added outranks the rest. A folder that is the only argument is not
+taken for a student's, but one among several may be.
 
 A session is reported if it has an unexpected seed, names another student, or
 shares most of its commands with another. A student can edit a file before
@@ -47,7 +49,7 @@ student's commands and a repair. The html output has these debriefs, too.
 
 The output formats are a table, csv, json, junit, a web page for the instructor
 (html), and the result files of three platforms: gradescope, prairielearn and
-classroom50.`,
+classroom50. These three are for one student's submission.`,
 		Example: `  # All files in a folder
   $ ksim grade drain-budget submissions/
   # A web page about the class

@@ -399,3 +399,15 @@ func (g *objectCollector) addFile(from fs.FS, name string) error {
 	defer file.Close()
 	return g.add(name, file)
 }
+
+// CanonicalPath returns the absolute path of a file, with the links among its folders resolved. The file need not exist.
+func CanonicalPath(path string) string {
+	folder := filepath.Dir(path)
+	if absolute, err := filepath.Abs(folder); err == nil {
+		folder = absolute
+	}
+	if resolved, err := filepath.EvalSymlinks(folder); err == nil {
+		folder = resolved
+	}
+	return filepath.Join(folder, filepath.Base(path))
+}

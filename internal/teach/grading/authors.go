@@ -175,8 +175,17 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 			h.identifyFolder(class, h.pathParts[shared:last])
 		}
 	}
+	for _, h := range all {
+		h.isAmongClassmates = len(h.folders()) <= shared || slices.ContainsFunc(all, func(other *submission) bool {
+			return len(h.candidateStudents) == 1 && len(other.candidateStudents) == 1 && !h.pathMatchesStudent(other.candidateStudents[0]) &&
+				slices.Equal(other.folders(), h.folders())
+		})
+	}
 	return nil
 }
+
+// folders returns the parts of a submission's path without the file name.
+func (h *submission) folders() []string { return h.pathParts[:len(h.pathParts)-1] }
 
 // identifyFolder records which of a submission's folders sets it apart, and whether the class list says whose that is.
 func (h *submission) identifyFolder(class []rosterEntry, folders []string) {
@@ -286,14 +295,11 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 // disownImpostors takes a student's name from a file that claims it, if the platform has put that file in a different folder
 // than the one that bears the name. The file is then listed under the name of its folder.
 func disownImpostors(all []*submission) {
-	isOwnFolder := func(h *submission) bool {
-		return strings.Contains(strings.ToLower(h.folder), strings.ToLower(h.Student)) || fileNameContainsPerson(h.folder, h.Name)
-	}
 	for _, h := range all {
 		isOwner := func(other *submission) bool {
-			return other != h && sameName(other.Student, h.Student) && (isOwnFolder(other) || other.isInListedFolder)
+			return other != h && sameName(other.Student, h.Student) && (other.isInOwnFolder() || other.isInListedFolder)
 		}
-		if h.folder == "" || isOwnFolder(h) || !slices.ContainsFunc(all, isOwner) {
+		if h.folder == "" || h.isInOwnFolder() || !slices.ContainsFunc(all, isOwner) {
 			continue
 		}
 		h.addNote("claims to be by %s, who has a folder of their own; it is listed under the name of its folder", h.Student)
@@ -301,6 +307,11 @@ func disownImpostors(all []*submission) {
 		h.Student = printable.EscapeLine(h.folder)
 		h.rosterEntry = rosterEntry{}
 	}
+}
+
+// isInOwnFolder reports whether the folder that sets a submission apart bears its student's name.
+func (h *submission) isInOwnFolder() bool {
+	return strings.Contains(strings.ToLower(h.folder), strings.ToLower(h.Student)) || fileNameContainsPerson(h.folder, h.Name)
 }
 
 // pathMatchesStudent reports whether the submission's path matches the given student.

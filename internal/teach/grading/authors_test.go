@@ -152,6 +152,8 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 			Name: "Ann Smith", Email: "a@example.edu", otherIDs: []string{"99"}},
 		"Student,ID,SIS User ID,SIS Login ID,Section,Quiz\n    Points Possible,,,,,10\n\"Smith, Ann\",12,4711,ann,A,9\n": {ID: "4711",
 			Name: "Smith, Ann", Section: "A", otherIDs: []string{"12", "ann"}},
+		"name\tsection\tid\temail\nAnn\t\t7\ta@example.edu\n": {ID: "7", Name: "Ann", Email: "a@example.edu"},
+		"id,name\r7,Ann\r":               {ID: "7", Name: "Ann"},
 		"id;name\n7;J\xf6rg M\xfcller\n": {ID: "7", Name: "J\u00f6rg M\u00fcller"},
 	} {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
@@ -162,7 +164,7 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 		assert.Equal(t, want, got[0], text)
 	}
 	for text, wrong := range map[string]string{"Matrikel,Name\n7,Ann\n": "The first line is: Matrikel,Name",
-		"id,name\n,Ann\n": "row 2: Ann has no id", "id\nann\nAnn\n": "appears twice", "": "is empty"} {
+		"id,name\n,Ann\n": "row 2: Ann has no id", "id\nann\nAnn\n": "appears twice", "": "is empty", "id,name\n": "has no students"} {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 		_, err := readClassList(file)
 		assert.ErrorContains(t, err, wrong, text)
@@ -222,8 +224,9 @@ func TestEveryFileOfAFolderIsListed(t *testing.T) {
 	}
 	class := filepath.Join(folder, "class.csv")
 	require.NoError(t, os.WriteFile(class, []byte("id\nann\n"), 0o644))
-	found, err := collectSubmissions([]string{folder}, "node-repair", class)
+	collected, err := collectSubmissions([]string{folder}, "node-repair", class)
 	require.NoError(t, err)
+	found := collected.submissions
 	require.Len(t, found, 4, "each student stands in the list")
 	assert.Empty(t, found[0].Error)
 	assert.Equal(t, []string{"Ann Smith_1_file", "ann"}, found[0].pathParts)

@@ -48,7 +48,8 @@ func normalizeHeader(heading string) string {
 	}, heading)
 }
 
-// readClassList reads a class list from a CSV file with a header row. It returns nil if the file name is empty.
+// readClassList reads a class list from a CSV file with a header row. It returns nil if the file name is empty, and
+// otherwise at least one student.
 func readClassList(file string) (class []rosterEntry, err error) {
 	if file == "" {
 		return nil, nil
@@ -97,6 +98,9 @@ func readClassList(file string) (class []rosterEntry, err error) {
 		}
 		class = append(class, c)
 	}
+	if len(class) == 0 {
+		return nil, fmt.Errorf("%s: the class list has no students; want a row for each below the headings", file)
+	}
 	return class, nil
 }
 
@@ -105,9 +109,6 @@ func ReadStudentIDs(file string) ([]string, error) {
 	class, err := readClassList(file)
 	if err != nil {
 		return nil, err
-	}
-	if len(class) == 0 {
-		return nil, fmt.Errorf("%s: the class list has no students; want a row for each below the headings", file)
 	}
 	var ids []string
 	for _, student := range class {
@@ -136,14 +137,17 @@ func readCSVRows(file string) ([][]string, error) {
 			return nil, err
 		}
 	}
+	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+	text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n")) // Excel's "CSV (Macintosh)"
 	table := csv.NewReader(bytes.NewReader(text))
-	table.FieldsPerRecord, table.TrimLeadingSpace = -1, true
+	table.FieldsPerRecord = -1
 	head, _, _ := bytes.Cut(text, []byte("\n"))
 	for _, separator := range ";\t" {
 		if bytes.ContainsRune(head, separator) && !bytes.ContainsRune(head, ',') {
 			table.Comma = separator
 		}
 	}
+	table.TrimLeadingSpace = table.Comma != '\t' // it would take the tab after an empty cell for a space
 	rows, err := table.ReadAll()
 	if err != nil {
 		return nil, fmt.Errorf("%s: %v", file, err)

@@ -1,6 +1,7 @@
 package grading
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -26,28 +27,87 @@ func splitAttemptNumbers(name string) (first string, numbers []int) {
 	}
 }
 
-// sortKey orders a student's files so that the one that counts comes last: gradable files sort after the others, and
-// those with commands after empty ones. The attempt number decides among equals.
-func (h *submission) sortKey() []int {
-	_, numbers := splitAttemptNumbers(strings.TrimSuffix(filepath.Base(h.File), filepath.Ext(h.File)))
-	if h.Error != "" {
-		return append([]int{0}, numbers...)
+// fileKind ranks a student's files. One of a later kind counts instead of one of an earlier kind, whatever they are called.
+type fileKind int
+
+const (
+	kindUngradable fileKind = iota
+	kindEmpty               // it has no command for the cluster
+	kindText                // some line is a command, as in a student's notes
+	kindScript
+	kindSession
+)
+
+func (h *submission) kind() fileKind {
+	switch {
+	case h.Error != "":
+		return kindUngradable
+	case h.IsEmpty:
+		return kindEmpty
+	case !h.IsScript:
+		return kindSession
+	case slices.Contains([]string{".sh", ".bash"}, strings.ToLower(filepath.Ext(h.File))):
+		return kindScript
 	}
-	if h.IsEmpty {
-		return append([]int{1}, numbers...)
+	return kindText
+}
+
+var digitsPattern = regexp.MustCompile(`\d+`)
+
+// compareNumbered compares two names that differ only in their numbers, such as attempt-9 and attempt-10. It returns 0 for others.
+func compareNumbered(a, b string) int {
+	if !slices.Equal(digitsPattern.Split(a, -1), digitsPattern.Split(b, -1)) {
+		return 0
 	}
-	return append([]int{2}, numbers...)
+	return slices.CompareFunc(digitsPattern.FindAllString(a, -1), digitsPattern.FindAllString(b, -1), func(x, y string) int {
+		x, y = strings.TrimLeft(x, "0"), strings.TrimLeft(y, "0")
+		return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(x, y))
+	})
+}
+
+// compareAttempts returns a positive number if a counts instead of b, a negative one for the opposite, and 0 if their kinds and
+// names do not tell. The numbers of folders outrank those of files.
+func compareAttempts(a, b *submission) int {
+	nameA := strings.TrimSuffix(filepath.Base(a.File), filepath.Ext(a.File))
+	nameB := strings.TrimSuffix(filepath.Base(b.File), filepath.Ext(b.File))
+	_, attemptsA := splitAttemptNumbers(nameA)
+	_, attemptsB := splitAttemptNumbers(nameB)
+	order := cmp.Compare(a.kind(), b.kind())
+	foldersA, foldersB := pathNames(filepath.Dir(a.File)), pathNames(filepath.Dir(b.File))
+	for i := range min(len(foldersA), len(foldersB)) {
+		order = cmp.Or(order, compareNumbered(foldersA[i], foldersB[i]))
+	}
+	return cmp.Or(order, slices.Compare(attemptsA, attemptsB), compareNumbered(nameA, nameB))
+}
+
+// lastAttempt returns the file that counts. Among equals, that is the last one.
+func lastAttempt(files []*submission) *submission {
+	last := files[0]
+	for _, h := range files[1:] {
+		if compareAttempts(h, last) >= 0 {
+			last = h
+		}
+	}
+	return last
 }
 
 // hasSameAuthor reports whether two files are by the same student. Files in different folders are not, unless the class
 // list identifies both. This keeps a student from replacing a classmate's submission with a file in their own folder.
 func (h *submission) hasSameAuthor(other *submission) bool {
-	return sameName(h.Student, other.Student) && h.ID == other.ID && h.folder == other.folder
+	return sameName(h.Student, other.Student) && h.ID == other.ID && h.folder == other.folder &&
+		(h.folder == "" || h.isInOwnFolder() || h.subfolder == other.subfolder)
 }
 
-// latestPerStudent returns each student's last submission, with a note that lists the others.
-func latestPerStudent(all []*submission) (last []*submission) {
-	var students [][]*submission
+// replacesAcrossFolders reports whether a file counts instead of one in another folder, as late/ann-2.yaml does instead of
+// ann.yaml. The folder "late" might be a classmate's, so the earlier file must show that students have no folders of their
+// own here: it lies among those of the class, which no impostor can arrange.
+func (h *submission) replacesAcrossFolders(earlier *submission) bool {
+	return h.ID != "" && h.ID == earlier.ID && h.pathMatchesStudent(h.rosterEntry) && h.MismatchedSessionAuthor == "" &&
+		!platformPartPattern.MatchString(h.folder) && earlier.isAmongClassmates && compareAttempts(h, earlier) > 0
+}
+
+// groupByAuthor returns the files of each student.
+func groupByAuthor(all []*submission) (students [][]*submission) {
 	for _, h := range all {
 		i := slices.IndexFunc(students, func(files []*submission) bool { return h.hasSameAuthor(files[0]) })
 		if i < 0 {
@@ -55,15 +115,29 @@ func latestPerStudent(all []*submission) (last []*submission) {
 		}
 		students[i] = append(students[i], h)
 	}
-	for _, files := range students {
-		slices.SortStableFunc(files, func(a, b *submission) int { return slices.Compare(a.sortKey(), b.sortKey()) })
-		h, others := files[len(files)-1], []string{}
-		for _, other := range files[:len(files)-1] {
-			result := other.Error
-			if result == "" {
-				result = fmt.Sprintf("%d of %d points", other.Score, other.Max)
+	for i, files := range students {
+		earlier := lastAttempt(files)
+		later := slices.IndexFunc(students, func(others []*submission) bool {
+			return others != nil && lastAttempt(others).replacesAcrossFolders(earlier)
+		})
+		if later >= 0 {
+			students[later] = slices.Concat(files, students[later])
+			students[i] = nil
+		}
+	}
+	return slices.DeleteFunc(students, func(files []*submission) bool { return files == nil })
+}
+
+// latestPerStudent returns each student's last submission, with a note that lists the others.
+func latestPerStudent(all []*submission) (last []*submission) {
+	for _, files := range groupByAuthor(all) {
+		h := lastAttempt(files)
+		var others []string
+		for _, other := range files {
+			if other != h {
+				result := cmp.Or(other.Error, fmt.Sprintf("%d of %d points", other.Score, other.Max))
+				others = append(others, fmt.Sprintf("%s (%s)", other.File, result))
 			}
-			others = append(others, fmt.Sprintf("%s (%s)", other.File, result))
 		}
 		if len(others) > 0 {
 			h.addNote("also submitted %s; only %s counts", layout.JoinTruncatedList(others, 5), h.File)

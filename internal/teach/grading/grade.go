@@ -12,8 +12,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -23,7 +21,6 @@ import (
 	"ksim/internal/host/files"
 	driven "ksim/internal/live/session"
 	"ksim/internal/report/debrief"
-	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -43,6 +40,11 @@ type Options struct {
 	Output        cli.EnumFlagValue
 }
 
+// isForPlatform reports whether the output is the results file of a learning platform.
+func (o *Options) isForPlatform() bool {
+	return o.Output == "gradescope" || o.Output == "prairielearn" || o.Output == "classroom50"
+}
+
 // submission is a session file that a student has submitted, with its grade.
 type submission struct {
 	workerResult
@@ -53,9 +55,11 @@ type submission struct {
 	Notes                   []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
 
 	copiedFrom string // the student with the same commands or nearly, if a coincidence is unlikely
-	// folder names below the path given on the command line, then the file name without extension
+	// folder names, except those of a folder argument that has all submissions, then the file name without extension
 	pathParts         []string
 	folder            string        // the outermost folder; "" if there is none or the class list identifies its owner
+	subfolder         string        // the outermost folder below the argument, if that is one of several folders
+	isAmongClassmates bool          // the file is in no subfolder, or in one with the files of several listed students
 	isInListedFolder  bool          // the class list identifies the owner of the outermost folder
 	inferredSubmitter string        // the submitter, according to all evidence except the session itself
 	candidateStudents []rosterEntry // class list entries that match the path; a single match is conclusive
@@ -75,6 +79,7 @@ type workerResult struct {
 	MismatchedKsimVersion string `json:"savedBy,omitempty"`
 	Typed                 string `json:"-" text:"lines"` // all commands that were typed
 	NotASession           bool   `json:"-"`              // the file is neither a session nor a script
+	IsScript              bool   `json:"-"`              // the file is plain text with commands, and was not saved by ksim
 	IsEmpty               bool   `json:"-"`              // the session has no command for the cluster
 	// the distinct commands in Typed that appear in no solution, normalized and sorted
 	OwnCommands []string           `json:"-"`
@@ -105,10 +110,14 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	if err != nil {
 		return err
 	}
-	all, err := collectSubmissions(args[1:], o.Drill, o.ClassListPath)
+	found, err := collectSubmissions(args[1:], o.Drill, o.ClassListPath)
 	if err != nil {
 		return err
 	}
+	if err := found.reportSkipped(s); err != nil {
+		return err
+	}
+	all := found.submissions
 	if err := o.identifySubmitters(s, class, all); err != nil {
 		return err
 	}
@@ -134,9 +143,7 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	}
 	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.ReplayFailed })
 	all, others := separateNonSubmissions(all)
-	if len(others) > 0 {
-		s.PrintNote("ignored, as these are not sessions: %s", printable.EscapeLine(layout.JoinTruncatedList(others, 10)))
-	}
+	noteIgnored(s, "not sessions", others)
 	all = latestPerStudent(all)
 	flagCopies(all)
 	if o.wantsDebriefs(exam != nil) {
@@ -144,7 +151,12 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 			return cli.InternalError(err)
 		}
 	}
-	all = append(all, missingSubmissions(class, all, scenario)...)
+	if o.isForPlatform() && len(all) > 1 {
+		s.PrintNote("warning: the output is a list of %d results, but %s reads only one; name one student's file", len(all), o.Output)
+	}
+	if !o.isForPlatform() || len(all) > 1 { // an autograder's result is about its submitter alone
+		all = append(all, missingSubmissions(class, all, scenario)...)
+	}
 	o.printNotes(s, all)
 	if err := newClassReport(scenario, all).write(s, o.Output); err != nil {
 		return err
@@ -182,53 +194,6 @@ func loadDrillOrExam(s *cli.Streams, word string) (*scenario.Scenario, *cli.Exam
 		return nil, nil, err
 	}
 	return loaded[0].Scenario, nil, nil
-}
-
-// collectSubmissions lists the session files in the given files and folders, sorted by name within each folder. It
-// skips the instructor's own files.
-func collectSubmissions(words []string, own ...string) (all []*submission, err error) {
-	for _, word := range words {
-		info, err := os.Stat(word)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %s", word, files.ErrorTextWithoutPath(err))
-		}
-		if !info.IsDir() {
-			all = append(all, &submission{File: word, pathParts: pathElements(word), Written: info.ModTime()})
-			continue
-		}
-		// the trailing separator makes WalkDir follow a symlink to a folder
-		found, folder := len(all), word+string(filepath.Separator)
-		err = filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
-			below, _ := filepath.Rel(folder, path) // cannot fail: path is inside folder
-			h := &submission{File: path, pathParts: pathElements(below)}
-			switch {
-			case err != nil && path == folder:
-				return err
-			case err != nil:
-				h.Error = files.ErrorTextWithoutPath(err)
-			case path != folder && e.IsDir() && strings.HasPrefix(e.Name(), "."): // skip hidden folders such as .git
-				return filepath.SkipDir
-			case e.IsDir() || strings.HasPrefix(e.Name(), "."): // skip hidden files such as .DS_Store
-				return nil
-			case !e.Type().IsRegular(): // a student could point a symlink at any file
-				h.Error = "not a regular file, but a link or a device"
-			case cli.WouldOverwrite(path, own) != "":
-				return nil
-			}
-			if info, err := e.Info(); err == nil {
-				h.Written = info.ModTime()
-			}
-			all = append(all, h)
-			return nil
-		})
-		if err != nil {
-			return nil, fmt.Errorf("%s: %s", word, files.ErrorTextWithoutPath(err))
-		}
-		if len(all) == found {
-			return nil, fmt.Errorf("%s: there is no file in this folder", word)
-		}
-	}
-	return all, nil
 }
 
 // platformPrefixPatterns match the names of files downloaded from learning platforms. The first group is what the platform
@@ -289,6 +254,7 @@ func (p *workerResult) readSession(file string, scenario *scenario.Scenario) (*d
 		return nil, errors.New("no line of this text is a command")
 	}
 	p.NotASession = false
+	p.IsScript = !drill.IsKsimYAML(text)
 	return session, nil
 }
 
@@ -297,7 +263,7 @@ func (o *Options) printNotes(s *cli.Streams, all []*submission) {
 	files := map[string]string{}
 	for _, h := range all {
 		if other := files[h.Student]; other != "" {
-			h.addNote("%s also submitted %s", h.Student, other)
+			h.addNote("%s also submitted %s, and ksim cannot tell which counts; remove one of the files", h.Student, other)
 		}
 		file := printable.EscapeLine(h.File)
 		files[h.Student] = file

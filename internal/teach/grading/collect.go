@@ -1,0 +1,175 @@
+package grading
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"ksim/internal/host/files"
+	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
+	"ksim/internal/ui/cli"
+)
+
+// collection holds what was found in the files and folders on the command line.
+type collection struct {
+	submissions []*submission // in the order of the arguments, and sorted by name within each folder
+	hidden      []string      // hidden files and folders that might hold a student's work
+	reports     []string      // pages that an earlier ksim grade has written
+	empty       []string      // arguments that are folders without submissions
+
+	words []string        // the arguments
+	own   []string        // the instructor's files
+	seen  map[string]bool // the canonical paths of the files so far
+}
+
+// collectSubmissions lists the session files in the given files and folders, each once. It skips the instructor's own files.
+func collectSubmissions(words []string, own ...string) (*collection, error) {
+	c := &collection{words: words, own: own, seen: map[string]bool{}}
+	infos := make([]fs.FileInfo, len(words))
+	for i, word := range words {
+		var err error
+		if infos[i], err = os.Stat(word); err != nil {
+			return nil, fmt.Errorf("%s: %s", word, files.ErrorTextWithoutPath(err))
+		}
+	}
+	// A folder that has all submissions belongs to no student, but one among several arguments may.
+	common := 0
+	if slices.ContainsFunc(infos, fs.FileInfo.IsDir) {
+		common = commonNameCount(words)
+	}
+	for i, word := range words {
+		path := filepath.Join(pathNames(word)[common:]...)
+		if !infos[i].IsDir() {
+			c.add(&submission{File: word, pathParts: pathElements(path), Written: infos[i].ModTime()})
+		} else if err := c.addFolder(word, path); err != nil {
+			return nil, fmt.Errorf("%s: %s", word, files.ErrorTextWithoutPath(err))
+		}
+	}
+	return c, nil
+}
+
+// pathNames returns the names of the folders and the file in a path, without "." and "..".
+func pathNames(path string) []string {
+	names := strings.Split(filepath.ToSlash(filepath.Clean(path)), "/")
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" || name == "." || name == ".." })
+}
+
+// commonNameCount returns how many leading names all paths have in common.
+func commonNameCount(paths []string) int {
+	common := pathNames(paths[0])
+	for _, path := range paths[1:] {
+		names := pathNames(path)
+		n := 0
+		for n < min(len(common), len(names)) && common[n] == names[n] {
+			n++
+		}
+		common = common[:n]
+	}
+	return len(common)
+}
+
+// addFolder adds the files in and below a folder. prefix is the part of its path that sets it apart from the other arguments.
+func (c *collection) addFolder(word, prefix string) error {
+	folder := word + string(filepath.Separator) // the separator makes WalkDir follow a symlink to a folder
+	isEmpty := true
+	hiddenBefore := len(c.hidden)
+	err := filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
+		if path == folder {
+			return err
+		}
+		below, _ := filepath.Rel(folder, path) // cannot fail: path is inside folder
+		h := &submission{File: path, pathParts: pathElements(filepath.Join(prefix, below))}
+		if parts := pathElements(below); prefix != "" && len(parts) > 1 {
+			h.subfolder = parts[0]
+		}
+		switch {
+		case err != nil:
+			h.Error = files.ErrorTextWithoutPath(err)
+		case strings.HasPrefix(e.Name(), "."):
+			if !isToolFile(e.Name()) && cli.WouldOverwrite(path, c.words) == "" {
+				c.hidden = append(c.hidden, path)
+			}
+			if e.IsDir() {
+				return filepath.SkipDir
+			}
+			return nil
+		case e.IsDir():
+			return nil
+		case !e.Type().IsRegular(): // a student could point a symlink at any file
+			h.Error = "not a regular file, but a link or a device"
+		case cli.WouldOverwrite(path, c.own) != "":
+			return nil
+		}
+		if info, err := e.Info(); err == nil {
+			h.Written = info.ModTime()
+		}
+		isEmpty = false
+		c.add(h)
+		return nil
+	})
+	if err == nil && isEmpty && len(c.hidden) == hiddenBefore {
+		c.empty = append(c.empty, word)
+	}
+	return err
+}
+
+// add adds a file, unless it was named before or is a report.
+func (c *collection) add(h *submission) {
+	path := files.CanonicalPath(h.File)
+	if c.seen[path] {
+		return
+	}
+	c.seen[path] = true
+	if h.Error == "" && isGradingReport(h.File) {
+		c.reports = append(c.reports, h.File)
+	} else {
+		c.submissions = append(c.submissions, h)
+	}
+}
+
+// isToolFile reports whether a hidden name is one that Git, macOS or ksim itself leaves in a folder.
+func isToolFile(name string) bool {
+	return name == ".git" || name == ".DS_Store" || strings.HasPrefix(name, "._") || strings.HasSuffix(name, ".part")
+}
+
+// isGradingReport reports whether a file is a page of --debriefs or -o html. These quote commands, so they would pass for scripts.
+func isGradingReport(path string) bool {
+	if !strings.EqualFold(filepath.Ext(path), ".html") {
+		return false
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return false // the worker reports this
+	}
+	defer file.Close()
+	head, _ := io.ReadAll(io.LimitReader(file, 1<<20)) // enough for the style sheet and its fonts
+	return bytes.HasPrefix(head, []byte("<!doctype html>")) &&
+		(bytes.Contains(head, []byte(`<main class="debriefs">`)) || bytes.Contains(head, []byte(`<main class="class">`)))
+}
+
+// reportSkipped prints what is not graded, and returns an error if that is everything.
+func (c *collection) reportSkipped(s *cli.Streams) error {
+	noteIgnored(s, "hidden", c.hidden)
+	noteIgnored(s, "reports of ksim grade", c.reports)
+	if len(c.submissions) > 0 {
+		noteIgnored(s, "folders without submissions", c.empty)
+		return nil
+	}
+	if len(c.empty) > 0 {
+		return fmt.Errorf("%s: there is no file in this folder", c.empty[0])
+	}
+	return fmt.Errorf("%s: there is no file to grade", layout.JoinTruncatedList(c.words, 5))
+}
+
+// noteIgnored prints that some paths, if there are any, are ignored because of what they are.
+func noteIgnored(s *cli.Streams, what string, paths []string) {
+	if len(paths) > 0 {
+		s.PrintNote("ignored, as these are %s: %s", what, printable.EscapeLine(layout.JoinTruncatedList(paths, 10)))
+	}
+}

@@ -1,0 +1,83 @@
+package grading
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/teach/drill"
+	"ksim/internal/ui/cli"
+)
+
+// enterFolderWith changes to a new folder with the given empty files.
+func enterFolderWith(t *testing.T, files ...string) {
+	t.Chdir(t.TempDir())
+	for _, file := range files {
+		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
+		require.NoError(t, os.WriteFile(file, nil, 0o644))
+	}
+}
+
+// TestEachRowHasTheFileThatCounts goes from the arguments to the rows. The files that end in .yaml are sessions that claim to
+// be Ann's, unless they are called bob.yaml. The others are scripts.
+func TestEachRowHasTheFileThatCounts(t *testing.T) {
+	class := []rosterEntry{{ID: "ann"}, {ID: "bob"}}
+	for _, test := range []struct {
+		name              string
+		class             []rosterEntry
+		files, args, want string
+	}{
+		{"folders as arguments", class, "m/ann/x.yaml m/bob/x.yaml", "m/ann m/bob", "ann=m/ann/x.yaml bob=m/bob/x.yaml"},
+		{"folders without a class list", nil, "m/ann/x.sh m/bob/x.sh", "m/ann m/bob/", "ann=m/ann/x.sh bob=m/bob/x.sh"},
+		{"a folder and a file", nil, "m/ann/x.sh m/bob/x.sh", "m/ann m/bob/x.sh", "ann=m/ann/x.sh bob=m/bob/x.sh"},
+		{"the name is further up", nil, "ann/w/x.sh bob/w/x.sh", "ann/w bob/w", "ann=ann/w/x.sh bob=bob/w/x.sh"},
+		{"the only folder is nobody's", class, "ann/bob.sh", "ann", "bob=ann/bob.sh"},
+		{"nor is a common one", class, "ann/a/bob.sh ann/b/ann.sh", "ann/a ann/b", "bob=ann/a/bob.sh ann=ann/b/ann.sh"},
+		{"named twice", class, "s/ann.yaml", "s s/ann.yaml ./s", "ann=s/ann.yaml"},
+		{"late", class, "l/ann.yaml l/late/ann-2.yaml", "l", "ann=l/late/ann-2.yaml"},
+		{"days", class, "mon/ann.yaml mon/bob.yaml fri/ann-2.yaml", "mon fri", "ann=fri/ann-2.yaml bob=mon/bob.yaml"},
+		{"unknown order", class, "ann.yaml old/ann.yaml", ".", "ann=ann.yaml ann=old/ann.yaml"},
+		{"impostor", class, "x/ann.yaml y/ann-2.yaml y/bob.yaml", ".", "ann=x/ann.yaml ann=y/ann-2.yaml bob=y/bob.yaml"},
+		{"impostor on a platform", class, "ann.yaml eve_1234/ann-2.yaml", ".", "ann=ann.yaml ann=eve_1234/ann-2.yaml"},
+		{"impostor in a section", nil, "s/x/ann.yaml s/y/ann-2.yaml t/bob.yaml", "s t",
+			"ann=s/x/ann.yaml ann=s/y/ann-2.yaml bob=t/bob.yaml"},
+		{"session before text", class, "ann/ann.yaml ann/notes.md ann/try-2.sh", ".", "ann=ann/ann.yaml"},
+		{"script before text", class, "ann/ann.sh ann/notes.md", ".", "ann=ann/ann.sh"},
+		{"numbered folders", class, "ann/9/ann-2.yaml ann/10/ann.yaml bob/bob.yaml", ".", "ann=ann/10/ann.yaml bob=bob/bob.yaml"},
+		{"numbered files", class, "ann/try9.yaml ann/try10.yaml", ".", "ann=ann/try10.yaml"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			enterFolderWith(t, strings.Fields(test.files)...)
+			found, err := collectSubmissions(strings.Fields(test.args))
+			require.NoError(t, err)
+			all := found.submissions
+			require.NoError(t, (&Options{}).identifySubmitters(&cli.Streams{Getenv: os.Getenv}, test.class, all))
+			for _, h := range all {
+				h.Result = &drill.Result{}
+				h.IsScript = filepath.Ext(h.File) != ".yaml"
+				if !h.IsScript && filepath.Base(h.File) != "bob.yaml" {
+					h.StudentInSession = "ann"
+				}
+				h.resolveAuthor(test.class)
+			}
+			disownImpostors(all)
+			var rows []string
+			for _, h := range latestPerStudent(all) {
+				rows = append(rows, h.Student+"="+filepath.ToSlash(h.File))
+			}
+			assert.ElementsMatch(t, strings.Fields(test.want), rows)
+		})
+	}
+}
+
+func TestHiddenFilesAreReportedUnlessToolsLeaveThem(t *testing.T) {
+	enterFolderWith(t, "ann.yaml", ".cyd.yaml", ".late/bob.yaml", ".git/HEAD", ".DS_Store", "._ann.yaml", ".ann.yaml.7.part")
+	found, err := collectSubmissions([]string{"."})
+	require.NoError(t, err)
+	assert.Len(t, found.submissions, 1)
+	assert.Equal(t, []string{".cyd.yaml", ".late"}, found.hidden)
+}
