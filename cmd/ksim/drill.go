@@ -46,7 +46,9 @@ again.
 
 An exam is a file with several drills, which may differ from student to student.
 You do them one after the other, and "done" takes you to the next. Everything
-you type is saved in one file.`,
+you type is saved in one file. An exam ends without a debrief, except for the
+mock exam of ksim learn. A sealed copy of a drill or an exam shows neither a
+debrief nor a grade. Your instructor gets both from ksim grade.`,
 		Example: `  # A first drill
   $ ksim drill node-repair
   # The same task with different machines

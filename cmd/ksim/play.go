@@ -10,7 +10,7 @@ import (
 func newPlayCommand(s *cli.Streams) *cobra.Command {
 	o := &interactive.PlayOptions{}
 	cmd := &cobra.Command{
-		Use:   "play [scenario] [manifests]...",
+		Use:   "play [scenario|manifests...]",
 		Short: "Watch a cluster on one screen, break it, and rewind",
 		Long: `Watch a whole cluster on one screen. Play and pause time, break something,
 rewind, and try something else. Each key that changes the cluster types a

@@ -10,7 +10,7 @@ import (
 func newShellCommand(s *cli.Streams) *cobra.Command {
 	o := &interactive.ShellOptions{}
 	cmd := &cobra.Command{
-		Use:   "shell [scenario] [manifests]...",
+		Use:   "shell [scenario|manifests...]",
 		Short: "Open a prompt on a running cluster",
 		Long: `Build a scenario's cluster, with its manifests and files but without its steps,
 and open a prompt on it. There you can type kubectl, ssh, systemctl, fault and

@@ -68,7 +68,7 @@ func complaintsIn(folder string) []scenario.Source {
 	var complaints []scenario.Source
 	for _, entry := range entries {
 		name := filepath.Join(folder, entry.Name())
-		if extension := filepath.Ext(name); entry.IsDir() || extension != ".yaml" && extension != ".yml" {
+		if entry.IsDir() || !incident.IsLibraryFileName(name) {
 			continue
 		}
 		if data, err := files.Read(name, source.MaxFileBytes); err == nil && incident.IsComplaint(data) {

@@ -131,7 +131,8 @@ func documentedCause(t *testing.T) string {
 }
 
 func TestAnInstructorsCauseIsDrawnAndGraded(t *testing.T) {
-	library, err := builtin(t).With(fstest.MapFS{"masked.yaml": {Data: []byte(documentedCause(t))}}, "ours")
+	// The case of the extension does not matter.
+	library, err := builtin(t).With(fstest.MapFS{"masked.YAML": {Data: []byte(documentedCause(t))}}, "ours")
 	require.NoError(t, err)
 	file, err := library.Draw(Request{Seed: 1, Causes: []string{"kubelet-masked"}})
 	require.NoError(t, err)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 
 	"ksim/internal/scenario"
@@ -58,11 +59,17 @@ func (l *Library) WithFiles(sources ...scenario.Source) (*Library, error) {
 	return l.withFiles(files)
 }
 
+// IsLibraryFileName reports whether a name ends in .yaml or .yml, in upper or lower case.
+func IsLibraryFileName(name string) bool {
+	extension := strings.ToLower(path.Ext(name))
+	return extension == ".yaml" || extension == ".yml"
+}
+
 // readLibraryFiles reads the YAML files at or below root. Their names in errors begin with label.
 func readLibraryFiles(folder fs.FS, root, label string) ([]libraryFile, error) {
 	var files []libraryFile
 	err := fs.WalkDir(folder, root, func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || path.Ext(name) != ".yaml" && path.Ext(name) != ".yml" {
+		if err != nil || entry.IsDir() || !IsLibraryFileName(name) {
 			return err
 		}
 		info, err := fs.Stat(folder, name)

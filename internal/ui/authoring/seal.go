@@ -58,6 +58,18 @@ func (o *SealOptions) writeCopies(s *cli.Streams, exam *cli.ExamFile) error {
 	if err != nil {
 		return err
 	}
+	inputs := []string{exam.Path, o.ClassListPath}
+	for _, in := range exam.NamedDrills {
+		inputs = append(inputs, in.AllFiles(in.DefaultSeed())...)
+	}
+	var paths []string
+	for _, student := range students {
+		path := filepath.Join(o.Folder, exam.Name+"-for-"+student+".yaml")
+		if input := cli.WouldOverwrite(path, inputs); input != "" {
+			return fmt.Errorf("--folder: the copy for %s would overwrite %s, from which it is made; want another folder", student, input)
+		}
+		paths = append(paths, path)
+	}
 	if err := os.MkdirAll(o.Folder, 0o755); err != nil {
 		return fmt.Errorf("--folder: %s: %s", o.Folder, files.ErrorTextWithoutPath(err))
 	}
@@ -65,8 +77,7 @@ func (o *SealOptions) writeCopies(s *cli.Streams, exam *cli.ExamFile) error {
 	if err != nil {
 		return err
 	}
-	for i, student := range students {
-		path := filepath.Join(o.Folder, exam.Name+"-for-"+student+".yaml")
+	for i, path := range paths {
 		if err := files.Replace(path, copies[i]); err != nil {
 			return fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))
 		}
@@ -87,6 +98,9 @@ func sealDrill(word string, isPersonal bool) ([]byte, error) {
 	}
 	if isPersonal {
 		return nil, fmt.Errorf("%s is a drill, and only an exam has a copy for each student; list the drill in an exam file", word)
+	}
+	if in.Moment.HasTime || in.Moment.ExplicitSeed != nil || len(in.Moment.Actions) > 0 {
+		return nil, fmt.Errorf("%s: a learner's copy cannot have a time, a seed or commands; want %s", word, in.Moment.ScenarioName)
 	}
 	from, err := cli.FindScenario(in.Moment.ScenarioName)
 	if err != nil {

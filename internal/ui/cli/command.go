@@ -40,13 +40,13 @@ func RequireSubcommand(c *cobra.Command, args []string) error {
 }
 
 // CheckArgs checks the number of arguments against the command's Use line, in which <scenario> is required, [scenario]
-// is optional, and <file>... may be repeated.
+// is optional, and <file>... may be repeated. In [scenario|files...], only the files may be repeated.
 func CheckArgs(c *cobra.Command, args []string) error {
 	_, wanted, _ := strings.Cut(c.Use, " ")
 	least := strings.Count(wanted, "<")
 	most := len(strings.Fields(wanted))
 	switch path := c.CommandPath(); {
-	case len(args) >= least && (len(args) <= most || strings.HasSuffix(wanted, "...")):
+	case len(args) >= least && (len(args) <= most || strings.Contains(wanted, "...")):
 		return nil
 	case wanted == "":
 		return fmt.Errorf("%s takes no arguments, but got %q", path, args)
@@ -59,13 +59,13 @@ func CheckArgs(c *cobra.Command, args []string) error {
 // offers the times of the scenario's steps, and after a ? its parameters. The shell adds file names.
 func CompleteArgs(c *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	wanted := strings.Fields(c.Use)[1:]
-	if len(wanted) == 0 || len(args) >= len(wanted) && !strings.HasSuffix(c.Use, "...") {
+	if len(wanted) == 0 || len(args) >= len(wanted) && !strings.Contains(c.Use, "...") {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	switch name := wanted[min(len(args), len(wanted)-1)]; {
 	case strings.Contains(name, "topology"):
 		return scenario.TopologyNames(), cobra.ShellCompDirectiveDefault
-	case !strings.Contains(name, "scenario"):
+	case !strings.Contains(name, "scenario"), len(args) >= len(wanted) && strings.HasSuffix(name, "...]"):
 		return nil, cobra.ShellCompDirectiveDefault
 	case strings.ContainsAny(prefix, "@?"):
 		return completeScenarioArg(prefix), cobra.ShellCompDirectiveNoSpace

@@ -191,6 +191,33 @@ func (f OutputFile) Check(read []ScenarioInput) error {
 	return nil
 }
 
+// IsSameAs reports whether both flags are given and name the same file, which need not exist yet.
+func (f OutputFile) IsSameAs(other OutputFile) bool {
+	if f.Path == "" || other.Path == "" {
+		return false
+	}
+	if info, err := os.Stat(f.Path); err == nil && info.Mode().IsRegular() && WouldOverwrite(f.Path, []string{other.Path}) != "" {
+		return true
+	}
+	return files.CanonicalPath(f.Path) == files.CanonicalPath(other.Path)
+}
+
+// CheckStdin returns an error if standard input is redirected from the file.
+func (f OutputFile) CheckStdin(s *Streams) error {
+	stdin, isFile := s.In.(*os.File)
+	if !isFile {
+		return nil
+	}
+	input, err := stdin.Stat()
+	if err != nil || !input.Mode().IsRegular() {
+		return nil
+	}
+	if output, err := os.Stat(f.Path); err == nil && os.SameFile(input, output) {
+		return fmt.Errorf("--%s: standard input is read from %s, which must not be overwritten", f.Flag, f.Path)
+	}
+	return nil
+}
+
 // Write replaces the file's content. It does nothing if the flag is not given.
 func (f OutputFile) Write(data []byte) error {
 	if f.Path == "" {

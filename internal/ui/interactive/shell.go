@@ -25,10 +25,7 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := o.SaveFile.Check([]cli.ScenarioInput{in}); err != nil {
-		return err
-	}
-	if err := o.Transcript.Check([]cli.ScenarioInput{in}); err != nil {
+	if err := o.checkFiles(s, in); err != nil {
 		return err
 	}
 	s.WarnAboutOmittedObjects(in.Scenario)
@@ -78,4 +75,20 @@ func (o *ShellOptions) Do(s *cli.Streams, args []string) error {
 		return cli.ExitStatus(status)
 	}
 	return o.CheckNotices(f.Notices())
+}
+
+// checkFiles checks that the files of --save and --transcript can be written, and overwrite neither an input nor each other.
+func (o *ShellOptions) checkFiles(s *cli.Streams, in cli.ScenarioInput) error {
+	for _, file := range []cli.OutputFile{o.SaveFile, o.Transcript} {
+		if err := file.Check([]cli.ScenarioInput{in}); err != nil {
+			return err
+		}
+		if err := file.CheckStdin(s); err != nil {
+			return err
+		}
+	}
+	if o.SaveFile.IsSameAs(o.Transcript) {
+		return fmt.Errorf("--save and --transcript: both write %s", o.SaveFile.Path)
+	}
+	return nil
 }

@@ -16,7 +16,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -226,7 +225,7 @@ func (o *RunOptions) checkFiles(loaded []cli.ScenarioInput) error {
 			return err
 		}
 		for _, earlier := range files[:i] {
-			if file.Path != "" && filepath.Clean(file.Path) == filepath.Clean(earlier.Path) {
+			if file.IsSameAs(earlier) {
 				return fmt.Errorf("--%s and --%s: both write %s", earlier.Flag, file.Flag, earlier.Path)
 			}
 		}
