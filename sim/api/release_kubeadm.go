@@ -125,7 +125,7 @@ type KubeadmBehavior struct {
 	RenewalRestartHint       bool // renewing all certificates ends with a reminder to restart the components
 	CAErrorCountsCerts       bool // the error for a kubeconfig file with the wrong CA says how many CAs it has
 	LogsVersionFallback      bool // kubeadm init logs that it falls back to the stable version of its own release
-	SaysInBeforehand         bool // kubeadm init says that images can be pulled "in beforehand"
+	OldImagePullHint         bool // kubeadm init says that images can be pulled "in beforehand"
 	SwapWarningNamesCgroupV2 bool // the warning about swap says that it needs cgroup v2
 	SaysStartingKubelet      bool // kubeadm init says "Starting the kubelet", not "Activating the kubelet service"
 	KubeletCheckNamesURL     bool // kubeadm init names the URL at which it checks the kubelet
@@ -322,7 +322,7 @@ func kubeadmFacts(minor, patch int) KubeadmBehavior {
 		RenewalRestartHint:       minor >= 20,
 		CAErrorCountsCerts:       minor >= 32,
 		LogsVersionFallback:      minor >= 13,
-		SaysInBeforehand:         minor <= 30,
+		OldImagePullHint:         minor <= 30,
 		SwapWarningNamesCgroupV2: minor >= 30,
 		SaysStartingKubelet:      minor >= 17,
 		KubeletCheckNamesURL:     minor >= 31,

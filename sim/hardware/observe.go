@@ -98,7 +98,7 @@ func (c *Conn) ServerPort() int { return c.syn.DestinationPort }
 
 // Countdown is one run of a timer that a process reports to the observer.
 type Countdown struct {
-	Setting         string   // the flag or field that decides its length
+	Setting         string   // the flag or field that sets how long the timer runs
 	Subject         string   // what the timer waits for, such as node/worker-1; "" if the process has only one such timer
 	Start, Deadline sim.Time // both are 0 if the timer is stopped
 }

@@ -337,7 +337,8 @@ func worstSingleFailure(c *Comparison, column int, subject Subject) Effect {
 	return worst
 }
 
-// lastingDamageClause names the machines and zones whose loss alone breaks a subject until the repair. It is "" if there are none.
+// lastingDamageClause names the machines and zones whose loss alone breaks the given subject, such as the API, until they are
+// repaired. It is "" if there are none.
 func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) string {
 	cuts := c.Columns[column].API
 	wording := map[Outcome]string{Down: "API writes fail", Degraded: "some API writes fail"}

@@ -68,7 +68,7 @@ func RunBaseline(c *scenario.Copy, addNodes string, observeFor time.Duration, pr
 		}
 		v.Update(r.Now())
 	}
-	b, err := v.conclude()
+	b, err := v.buildBaseline()
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func RunBaseline(c *scenario.Copy, addNodes string, observeFor time.Duration, pr
 
 // FindWorkloads returns a Baseline from the present state of a run. Unlike RunBaseline, it cannot know which pods will crash or
 // end later.
-func FindWorkloads(r *runner.ScenarioRun) (*Baseline, error) { return takeInventory(r).conclude() }
+func FindWorkloads(r *runner.ScenarioRun) (*Baseline, error) { return takeInventory(r).buildBaseline() }
 
 // Find returns the examined workload with the given full name, or nil if there is none.
 func (b *Baseline) Find(name string) *Workload {
@@ -124,7 +124,7 @@ func (b *Baseline) Ignore(words []string) error {
 		switch {
 		case len(found) == 0:
 			return fmt.Errorf("no workload %q%s; want NAME, NAMESPACE/NAME, KIND/NAME or KIND/NAMESPACE/NAME", word,
-				source.SuggestClosestWord(word, nameForms(names)))
+				source.SuggestClosestWord(word, spellingsOfNames(names)))
 		case len(found) > 1:
 			return fmt.Errorf("%q can mean %s; want one of these names", word, strings.Join(found, " or "))
 		}
@@ -189,8 +189,8 @@ func takeInventory(r *runner.ScenarioRun) *inventory {
 	return v
 }
 
-// conclude decides which workloads can be examined, from what the run has shown so far.
-func (v *inventory) conclude() (*Baseline, error) {
+// buildBaseline decides which workloads can be examined, from what the run has shown so far.
+func (v *inventory) buildBaseline() (*Baseline, error) {
 	v.podsAtEnd = map[types.UID]*corev1.Pod{}
 	for _, pod := range listObjects[*corev1.Pod](v.clusterState, api.Pods) {
 		v.podsAtEnd[pod.UID] = pod

@@ -119,7 +119,7 @@ func (c *DisruptionResult) Name() string {
 // Disruption describes what to simulate, as parameters of scenario.Copy.Scenario.
 type Disruption struct {
 	Action    string // the parameter to set: "lose" or "drain"
-	Target    string // its value
+	Target    string // what is lost or drained, such as zone/a
 	AddNodes  string // the value of "add": nodes that are added to the cluster beforehand
 	PlaceOnly string // the value of "placeOnly"; empty except in a Rerun
 	// EvictAtOnce lifts the limit on how many lost nodes are tainted per second, so that their order has no effect.

@@ -63,8 +63,8 @@ func IsNameOf(word, workload string) bool {
 	return slices.Contains([]string{workload, namespace + "/" + name, kind + "/" + name, name}, strings.ToLower(word))
 }
 
-// nameForms returns all ways to write the names of the given workloads, for suggestions.
-func nameForms(workloads []string) []string {
+// spellingsOfNames returns all ways to write the names of the given workloads, for suggestions.
+func spellingsOfNames(workloads []string) []string {
 	var forms []string
 	for _, workload := range workloads {
 		_, namespace, name := splitWorkloadName(workload)

@@ -135,7 +135,7 @@ func (n *narrator) compareResults(shown []*draft) []string {
 		name := "the script"
 		script := slices.Concat(d.step.FailedCommands, old.FailedCommands, []string{d.step.Command})[0]
 		if calls := callsOf(script, ""); len(calls) > 0 {
-			name = mainCall(calls).name()
+			name = representativeCommand(calls).name()
 		}
 		texts = append(texts, fmt.Sprintf("at %s, %s %s; before, it %s", clock(d.at), name, resultOf(d.step), resultOf(old)))
 	}

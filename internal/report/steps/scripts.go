@@ -21,9 +21,9 @@ func describeCommand(step *runner.StepResult) string {
 	if len(calls) == 0 {
 		return "you run a script"
 	}
-	text := "you run " + mainCall(calls).withFlags()
+	text := "you run " + representativeCommand(calls).withFlags()
 	if len(calls) > 1 {
-		text = "you run a script with " + mainCall(calls).withFlags()
+		text = "you run a script with " + representativeCommand(calls).withFlags()
 	}
 	switch {
 	case step.ExitCode <= 0:
@@ -102,9 +102,9 @@ func unwrap(words []string, machine string) []call {
 
 func isFlag(word string) bool { return strings.HasPrefix(word, "-") }
 
-// mainCall returns the command that best represents a script, which must have at least one. In order of preference, that is the first
+// representativeCommand returns the command that best represents a script, which must have at least one. In order of preference, that is the first
 // call of kubeadm, kubectl, etcdctl or etcdutl that is not a query; any other command; a query (get, list or ps); and apt-get.
-func mainCall(calls []call) call {
+func representativeCommand(calls []call) call {
 	rank := func(c call) int {
 		switch {
 		case slices.Contains(c.words, "get") || slices.Contains(c.words, "list") || slices.Contains(c.words, "ps"):

@@ -49,7 +49,7 @@ func (o *Observer) servingPods(pods, image ref.Val) ref.Val {
 	return types.NewRefValList(o.language.registry, kept)
 }
 
-// isServing reports whether a pod is ready, and one of its containers does the work of an image.
+// isServing reports whether a pod is ready, and one of its containers runs the server of the given image.
 func (o *Observer) isServing(pod *corev1.Pod, image string) bool {
 	return podReady(pod) && slices.ContainsFunc(o.containersOf(pod), func(c truth.Container) bool {
 		return c.Serving && runsImage(c, image)

@@ -44,8 +44,8 @@ type SeedRun struct {
 // ScenarioVerifier is a scenario together with the runs used to verify it.
 type ScenarioVerifier struct {
 	Scenario    *scenario.Scenario
-	Runs        []*SeedRun // runs with the steps, in seed order
-	ControlRuns []*SeedRun // control runs without the steps
+	Runs        []*SeedRun // one run of the whole scenario for each seed, in order
+	ControlRuns []*SeedRun // the runs in which the scenario's steps are left out
 
 	successfulCheats []*cheatAttempt
 }

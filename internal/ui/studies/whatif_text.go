@@ -37,7 +37,7 @@ type whatifText struct {
 	// Grouped by reason: the workloads and files that were not examined, the workloads that were examined with only some of
 	// their pods, and the workloads that have nothing to keep available.
 	Unexamined, Partial, IdleGroups []*problemsByCause
-	DownWithPods                    []*problemsByCause // why workloads are down although some of their pods are ready
+	DownDespiteReadyPods            []*problemsByCause // why workloads are down although some of their pods are ready
 	SideEffects                     []*problemsByCause // why pods on nodes that were not lost stopped serving
 	Missing                         []*problemsByCause // why pods are still missing at the end, with the affected workloads and cases
 
@@ -124,7 +124,7 @@ func (t *whatifText) addIndirectOutages(c *whatif.DisruptionResult) {
 			reasons = append(reasons, fmt.Sprintf("it needs %s, which %s down", layout.JoinTruncatedList(needs, 4), verbFor(len(needs), "is", "are")))
 		}
 		for _, why := range reasons {
-			addToProblemGroup(&t.DownWithPods, w.Name+why, why, whatif.WorkloadLabel(w.Name), c.Name())
+			addToProblemGroup(&t.DownDespiteReadyPods, w.Name+why, why, whatif.WorkloadLabel(w.Name), c.Name())
 		}
 	}
 }

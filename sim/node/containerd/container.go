@@ -103,13 +103,13 @@ type Container struct {
 	runtime *Runtime
 	process *hardware.Process // the simulated component, such as kube-apiserver; nil for other containers
 	// the process that runs the container's command in the simulated userland; nil if there is none
-	shellProcess   *hardware.Process
-	serving        bool   // the container's command has started a long-running server
-	hasDaemon      bool   // a server runs beside the script
-	unmetNeed      string // see UnmetNeed
-	unmetNeedCause sim.EventID
-	hasData        bool // the container's data file holds the application's data
-	imageUnpacked  bool // the image's files have been written to disk
+	shellProcess          *hardware.Process
+	serving               bool   // the container's command has started a long-running server
+	hasDaemon             bool   // a server runs beside the script
+	failedDependency      string // see FailedDependency
+	failedDependencyCause sim.EventID
+	hasData               bool // the container's data file holds the application's data
+	imageUnpacked         bool // the image's files have been written to disk
 	// exec probe commands that have already succeeded without depending on any external state
 	passedExecProbes []string
 	stdin            *program.Pipe // the stdin of the shell process

@@ -115,7 +115,7 @@ func (c *Container) ImageName() string { return path.Base(c.image.Repository) }
 // has its data, and reaches the Services that it needs.
 func (c *Container) isServing() bool {
 	switch {
-	case c.State != ContainerRunning || c.lacksData() || c.unmetNeed != "":
+	case c.State != ContainerRunning || c.lacksData() || c.failedDependency != "":
 		return false
 	case c.image.Profile == nil:
 		return c.IsServer()

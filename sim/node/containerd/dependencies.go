@@ -45,8 +45,8 @@ func parseNeeds(text string) ([]Need, error) {
 	return needs, nil
 }
 
-// UnmetNeed says which Service the container needs and cannot reach, and why. It returns "" if there is none.
-func (c *Container) UnmetNeed() string { return c.unmetNeed }
+// FailedDependency says which Service the container needs and cannot reach, and why. It returns "" if there is none.
+func (c *Container) FailedDependency() string { return c.failedDependency }
 
 // startDependencyChecks checks the Services that the container needs for as long as it runs.
 func (c *Container) startDependencyChecks() {
@@ -57,7 +57,7 @@ func (c *Container) startDependencyChecks() {
 		c.runtime.machine.ReportUnmodeled("needs= has no effect in a cluster without a shell", "")
 		return
 	}
-	c.unmetNeed = "not yet connected to " + c.Behavior.Needs[0].Address
+	c.failedDependency = "not yet connected to " + c.Behavior.Needs[0].Address
 	process := c.runtime.machine.StartPeriodicCheckProcess(c.Name, func(p *hardware.Process) {
 		p.Go("needs", func(proc *sim.Proc) {
 			call := &program.Call{Env: c.Environment(), Proc: proc, Streams: program.Streams{Stdout: io.Discard, Stderr: io.Discard}}
@@ -101,15 +101,15 @@ func (c *Container) checkDependencies(call *program.Call) {
 			break
 		}
 	}
-	was := c.unmetNeed
-	c.unmetNeed = unmet
+	was := c.failedDependency
+	c.failedDependency = unmet
 	switch {
 	case unmet == was:
 	case unmet == "":
 		c.Logf("connected to %s", strings.Join(addresses, ", "))
 	default:
 		c.Logf("error: %s", unmet)
-		c.unmetNeedCause = c.runtime.kernel.Cause()
+		c.failedDependencyCause = c.runtime.kernel.Cause()
 	}
 	if (unmet == "") != (was == "") {
 		c.cachedResponse = responseCache{}

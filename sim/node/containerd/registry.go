@@ -16,7 +16,7 @@ import (
 type ImageRegistry struct {
 	// behaviorsByImage maps an image name to the behavior annotations that the image has run with.
 	behaviorsByImage   map[string][]annotationUse
-	commands           map[string]bool // each image name, followed by a command that it has run with
+	commands           map[string]bool // the pairs of image name and command that containers have run, each joined into one string
 	behaviorsFrozen    bool
 	warnedRepositories map[string]bool     // the image repositories that the user has already been warned about
 	datasets           map[string]*dataset // the data of applications, by name

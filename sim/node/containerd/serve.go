@@ -119,9 +119,9 @@ func (c *Container) handleRequest(call *hardware.Call) {
 
 // responseFor returns the response to a request of any protocol.
 func (c *Container) responseFor(request any) *HTTPPage {
-	if c.unmetNeed != "" {
-		c.runtime.kernel.SetCause(c.unmetNeedCause)
-		return &HTTPPage{Status: 503, ContentType: contentTypePlainText, Body: c.unmetNeed + "\n"}
+	if c.failedDependency != "" {
+		c.runtime.kernel.SetCause(c.failedDependencyCause)
+		return &HTTPPage{Status: 503, ContentType: contentTypePlainText, Body: c.failedDependency + "\n"}
 	}
 	if c.lacksData() {
 		return &HTTPPage{Status: 503, ContentType: contentTypePlainText, Body: c.missingDataMessage() + "\n"}

@@ -51,7 +51,7 @@ func (w *probeWorker) probe(pod *corev1.Pod, s *corev1.ContainerStatus) {
 		w.schedule(kl.kernel.Now())
 		return
 	}
-	if message := run.UnmetNeed(); message != "" && w.kind == probeReadiness {
+	if message := run.FailedDependency(); message != "" && w.kind == probeReadiness {
 		if w.spec.HTTPGet != nil {
 			message = "HTTP probe failed with statuscode: 503"
 		}

@@ -194,7 +194,7 @@ func (m *proberManager) setContainerReadiness(pod *corev1.Pod, s *corev1.Contain
 	}
 	worker := m.worker(pod.UID, s.Name, probeReadiness)
 	// Without a probe, needs= in the annotation stands for one.
-	if run := m.kubelet.containerByStatusID(pod.UID, s.ContainerID); worker == nil && run != nil && run.UnmetNeed() != "" {
+	if run := m.kubelet.containerByStatusID(pod.UID, s.ContainerID); worker == nil && run != nil && run.FailedDependency() != "" {
 		s.Ready = false
 		return
 	}

@@ -111,6 +111,6 @@ func (w *podWorker) wake() {
 	if !w.inResyncQueue {
 		return
 	}
-	w.kubelet.randomAfterSkippedResyncs() // replay the skipped resyncs first
+	w.kubelet.randomAfterSkippedResyncs() // Resyncs that were skipped while the pods were idle must draw their jitter first.
 	w.timer = w.kubelet.scope.ScheduleRunnerAt(w.kubelet.podResyncQueue.remove(w), "pod sync", w)
 }

@@ -36,7 +36,7 @@ func (i *initRun) preflight() error {
 		return nil
 	}
 	preposition := ""
-	if i.version.Kubeadm.SaysInBeforehand {
+	if i.version.Kubeadm.OldImagePullHint {
 		preposition = "in "
 	}
 	i.Printf("[%s] Pulling images required for setting up a Kubernetes cluster\n[%[1]s] This might take a minute or two, "+
