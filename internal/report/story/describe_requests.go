@@ -182,13 +182,12 @@ func (r *RunRecord) TrafficSummary(t *runner.TrafficResult) string {
 	if t.LateRequests > 0 {
 		text += fmt.Sprintf("; %s took longer than %s", formatThousands(t.LateRequests), FormatDuration(t.LateThreshold))
 	}
-	hanging := filter(t.Requests, func(q runner.Request) bool {
-		return !q.Failed() && q.InFlightAt(r.Duration) && isLate(t, &q, r.Duration)
-	})
+	waiting := filter(t.Requests, func(q runner.Request) bool { return !q.Failed() && q.InFlightAt(r.Duration) })
+	hanging := filter(waiting, func(q runner.Request) bool { return isLate(t, &q, r.Duration) })
 	if r.Paused && len(hanging) > 0 {
 		text += InflectForCount(len(hanging), "; {n} more {is|are} waiting for an answer")
-	} else if t.Failed == 0 && len(hanging) > 0 {
-		text += InflectForCount(len(hanging), "; {n} more {was|were} still waiting for an answer at the end")
+	} else if !r.Paused && t.Failed == 0 && len(waiting) > 0 && (len(hanging) > 0 || t.LongestOutageGoesOn) {
+		text += InflectForCount(len(waiting), "; {n} more {was|were} still waiting for an answer at the end")
 	}
 	for _, silent := range r.ProbeGaps(t) {
 		text += fmt.Sprintf("; none were sent from %s to %s: %s %s", FormatClock(silent.From), FormatClock(silent.To), t.From,

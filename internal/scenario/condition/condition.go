@@ -109,7 +109,7 @@ func (l *Language) Compile(text string) (*Condition, []CompileIssue) {
 			}
 			name, message := l.findUnknownName(e.AsCall())
 			if message == "" {
-				name, message = findInvalidEnumValue(checked, e.AsCall())
+				name, message = l.findInvalidEnumValue(checked, e.AsCall())
 			}
 			if message != "" {
 				at := checked.SourceInfo().GetStartLocation(name.ID())
@@ -321,6 +321,7 @@ func (c *Condition) Evaluate(o *Observer) (value Result, changed bool) {
 func isAbsenceError(err error) bool {
 	text := err.Error()
 	return strings.HasPrefix(text, "no such key") || strings.HasPrefix(text, "no such attribute") ||
+		strings.HasPrefix(text, "optional.none()") ||
 		strings.HasPrefix(text, "index ") && strings.Contains(text, "out of ")
 }
 

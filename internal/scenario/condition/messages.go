@@ -171,7 +171,7 @@ var enumFieldValues = map[string][]string{
 
 // findInvalidEnumValue detects a comparison of an enum-like field with a value that it can never have. It returns the
 // literal and an error message, or "" if there is none.
-func findInvalidEnumValue(checked *celast.AST, call celast.CallExpr) (at celast.Expr, message string) {
+func (l *Language) findInvalidEnumValue(checked *celast.AST, call celast.CallExpr) (at celast.Expr, message string) {
 	if name := call.FunctionName(); name != operators.Equals && name != operators.NotEquals {
 		return nil, ""
 	}
@@ -182,8 +182,9 @@ func findInvalidEnumValue(checked *celast.AST, call celast.CallExpr) (at celast.
 		}
 		field := side.AsSelect().FieldName()
 		// A key of a map, such as a label, can have any value. So can the role of anything but an etcd member, which is "" while it is down.
-		owner := checked.GetType(side.AsSelect().Operand().ID()).Kind()
-		if owner == types.MapKind || field == "role" && (owner != types.StructKind || word == "") {
+		owner := checked.GetType(side.AsSelect().Operand().ID())
+		isMember := l.registry.structs[owner.TypeName()] == l.registry.structOf(reflect.TypeFor[memberView]())
+		if owner.Kind() == types.MapKind || field == "role" && (!isMember || word == "") {
 			continue
 		}
 		if known := enumFieldValues[field]; known != nil && !slices.Contains(known, word) {

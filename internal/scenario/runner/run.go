@@ -462,7 +462,7 @@ func (r *ScenarioRun) Finish() *Result {
 		case t.decided:
 		case r.wasStoppedEarly():
 			t.decide(VerdictUndecided, end, "the run was stopped at %s", scenario.FormatScenarioTime(end))
-		case !t.lastsUntilRunEnd && end < t.window.To && r.Scenario.Duration == nil && !r.options.AddGradingMachine:
+		case !t.lastsUntilRunEnd && end < t.window.To && !r.options.AddGradingMachine:
 			// Parse cannot know this end, because a step has no fixed time.
 			t.decide(VerdictFail, end, "the run ended at %s, before %s; set duration: to make it longer", scenario.FormatScenarioTime(end),
 				scenario.FormatScenarioTime(t.window.To))

@@ -229,20 +229,21 @@ func (run *stepRun) appendBackgroundOutput(text string, isError bool) {
 	}
 }
 
-// interruptIfDue sends Ctrl-C to a step whose interrupt time falls before the next event and not after the end of the
+// interruptIfDue sends Ctrl-C to the first step whose interrupt time falls before the next event and not after the end of the
 // run. It reports whether it interrupted a step.
 func (q *stepSequence) interruptIfDue(next time.Duration, more bool, end time.Duration, known bool) bool {
+	var first *stepRun
+	var due time.Duration
 	for _, run := range q.interruptibleSteps {
-		if run.ended || run.interrupted {
-			continue
-		}
-		due := run.began + *run.InterruptAfter
-		if (!more || next > due) && (!known || due <= end) {
-			q.interruptAt(run, due)
-			return true
+		if at := run.began + *run.InterruptAfter; !run.ended && !run.interrupted && (first == nil || at < due) {
+			first, due = run, at
 		}
 	}
-	return false
+	if first == nil || more && next <= due || known && due > end {
+		return false
+	}
+	q.interruptAt(first, due)
+	return true
 }
 
 // interruptAt sends Ctrl-C to a step at the given scenario time. No event may be pending until then.

@@ -135,8 +135,32 @@ func fileNameContainsPerson(file, person string) bool {
 	return slices.Contains(fileWords, strings.Join(words, "")) || slices.Contains(fileWords, last)
 }
 
+// argumentsNameStudents reports whether the folders on the command line are those of students, as in submissions/*, and not the
+// instructor's own, such as ontime and late.
+func argumentsNameStudents(class []rosterEntry, all []*submission) bool {
+	fileNames := map[string]bool{}
+	for _, h := range all {
+		for _, folder := range h.argumentParts {
+			listed := slices.DeleteFunc(matchStudents(class, []string{folder}), func(c rosterEntry) bool { return isOnlyShortNumberOf(folder, c) })
+			if len(listed) > 0 || platformPartPattern.MatchString(folder) {
+				return true
+			}
+		}
+		if slices.Contains(submissionExtensions, strings.ToLower(filepath.Ext(h.File))) {
+			name, _ := splitAttemptNumbers(h.pathParts[len(h.pathParts)-1])
+			fileNames[strings.ToLower(name)] = true
+		}
+	}
+	return class == nil && len(fileNames) == 1 // nothing else tells the students apart
+}
+
 // identifySubmitters determines who handed in each file, from all evidence except the session itself.
 func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []*submission) error {
+	if argumentsNameStudents(class, all) {
+		for _, h := range all {
+			h.pathParts = slices.Concat(h.argumentParts, h.pathParts)
+		}
+	}
 	shared := sharedFolderCount(all)
 	for _, h := range all {
 		h.inferredSubmitter = distinguishingPathName(h, all)
@@ -175,17 +199,8 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 			h.identifyFolder(class, h.pathParts[shared:last])
 		}
 	}
-	for _, h := range all {
-		h.isAmongClassmates = len(h.folders()) <= shared || slices.ContainsFunc(all, func(other *submission) bool {
-			return len(h.candidateStudents) == 1 && len(other.candidateStudents) == 1 && !h.pathMatchesStudent(other.candidateStudents[0]) &&
-				slices.Equal(other.folders(), h.folders())
-		})
-	}
 	return nil
 }
-
-// folders returns the parts of a submission's path without the file name.
-func (h *submission) folders() []string { return h.pathParts[:len(h.pathParts)-1] }
 
 // identifyFolder records which of a submission's folders sets it apart, and whether the class list says whose that is.
 func (h *submission) identifyFolder(class []rosterEntry, folders []string) {

@@ -25,7 +25,7 @@ type collection struct {
 
 	words []string        // the arguments
 	own   []string        // the instructor's files
-	seen  map[string]bool // the canonical paths of the files so far
+	seen  map[string]bool // the absolute paths of the files so far
 }
 
 // collectSubmissions lists the session files in the given files and folders, each once. It skips the instructor's own files.
@@ -44,10 +44,10 @@ func collectSubmissions(words []string, own ...string) (*collection, error) {
 		common = commonNameCount(words)
 	}
 	for i, word := range words {
-		path := filepath.Join(pathNames(word)[common:]...)
+		own := pathNames(word)[common:]
 		if !infos[i].IsDir() {
-			c.add(&submission{File: word, pathParts: pathElements(path), Written: infos[i].ModTime()})
-		} else if err := c.addFolder(word, path); err != nil {
+			c.add(&submission{File: word, pathParts: pathElements(filepath.Join(own...)), Written: infos[i].ModTime()})
+		} else if err := c.addFolder(word, own); err != nil {
 			return nil, fmt.Errorf("%s: %s", word, files.ErrorTextWithoutPath(err))
 		}
 	}
@@ -74,8 +74,8 @@ func commonNameCount(paths []string) int {
 	return len(common)
 }
 
-// addFolder adds the files in and below a folder. prefix is the part of its path that sets it apart from the other arguments.
-func (c *collection) addFolder(word, prefix string) error {
+// addFolder adds the files in and below a folder. argumentParts are the names in its path that set it apart from the other arguments.
+func (c *collection) addFolder(word string, argumentParts []string) error {
 	folder := word + string(filepath.Separator) // the separator makes WalkDir follow a symlink to a folder
 	isEmpty := true
 	hiddenBefore := len(c.hidden)
@@ -84,10 +84,7 @@ func (c *collection) addFolder(word, prefix string) error {
 			return err
 		}
 		below, _ := filepath.Rel(folder, path) // cannot fail: path is inside folder
-		h := &submission{File: path, pathParts: pathElements(filepath.Join(prefix, below))}
-		if parts := pathElements(below); prefix != "" && len(parts) > 1 {
-			h.subfolder = parts[0]
-		}
+		h := &submission{File: path, argumentParts: argumentParts, pathParts: pathElements(below)}
 		switch {
 		case err != nil:
 			h.Error = files.ErrorTextWithoutPath(err)
@@ -121,7 +118,11 @@ func (c *collection) addFolder(word, prefix string) error {
 
 // add adds a file, unless it was named before or is a report.
 func (c *collection) add(h *submission) {
-	path := files.CanonicalPath(h.File)
+	// Links are not resolved, or a student's link to a classmate's folder would hide that one.
+	path, err := filepath.Abs(h.File)
+	if err != nil {
+		path = h.File
+	}
 	if c.seen[path] {
 		return
 	}

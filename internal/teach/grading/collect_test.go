@@ -38,8 +38,14 @@ func TestEachRowHasTheFileThatCounts(t *testing.T) {
 		{"the only folder is nobody's", class, "ann/bob.sh", "ann", "bob=ann/bob.sh"},
 		{"nor is a common one", class, "ann/a/bob.sh ann/b/ann.sh", "ann/a ann/b", "bob=ann/a/bob.sh ann=ann/b/ann.sh"},
 		{"named twice", class, "s/ann.yaml", "s s/ann.yaml ./s", "ann=s/ann.yaml"},
-		{"late", class, "l/ann.yaml l/late/ann-2.yaml", "l", "ann=l/late/ann-2.yaml"},
+		{"late", class, "l/ann.yaml l/late/ann-2.yaml", "l", "ann=l/ann.yaml ann=l/late/ann-2.yaml"},
 		{"days", class, "mon/ann.yaml mon/bob.yaml fri/ann-2.yaml", "mon fri", "ann=fri/ann-2.yaml bob=mon/bob.yaml"},
+		{"days without a class list", nil, "mon/ann.sh mon/bob.sh fri/ann-2.sh", "mon fri", "ann=fri/ann-2.sh bob=mon/bob.sh"},
+		{"the later argument counts", class, "mon/ann.yaml fri/ann.yaml", "mon fri", "ann=fri/ann.yaml"},
+		{"impostor beside a note", class, "x/ann.yaml x/from-bob.txt y/ann-2.yaml", ".", "ann=x/ann.yaml ann=y/ann-2.yaml bob=x/from-bob.txt"},
+		{"an argument that contains a name", class, "planned/x/ann.yaml planned/y/ann-2.yaml t/bob.yaml", "planned t",
+			"ann=planned/x/ann.yaml ann=planned/y/ann-2.yaml bob=t/bob.yaml"},
+		{"an unlisted folder as an argument", class, "m/ann/x.yaml m/zed/x.yaml", "m/ann m/zed", "ann=m/ann/x.yaml zed=m/zed/x.yaml"},
 		{"unknown order", class, "ann.yaml old/ann.yaml", ".", "ann=ann.yaml ann=old/ann.yaml"},
 		{"impostor", class, "x/ann.yaml y/ann-2.yaml y/bob.yaml", ".", "ann=x/ann.yaml ann=y/ann-2.yaml bob=y/bob.yaml"},
 		{"impostor on a platform", class, "ann.yaml eve_1234/ann-2.yaml", ".", "ann=ann.yaml ann=eve_1234/ann-2.yaml"},
@@ -80,4 +86,14 @@ func TestHiddenFilesAreReportedUnlessToolsLeaveThem(t *testing.T) {
 	require.NoError(t, err)
 	assert.Len(t, found.submissions, 1)
 	assert.Equal(t, []string{".cyd.yaml", ".late"}, found.hidden)
+}
+
+func TestALinkDoesNotHideAClassmatesFile(t *testing.T) {
+	enterFolderWith(t, "bob/work/x.yaml", "ann/notes.txt")
+	if err := os.Symlink(filepath.Join("..", "bob", "work"), filepath.Join("ann", "work")); err != nil {
+		t.Skip("symbolic links are not available:", err)
+	}
+	found, err := collectSubmissions([]string{"ann/work/x.yaml", "bob/work/x.yaml"})
+	require.NoError(t, err)
+	assert.Len(t, found.submissions, 2)
 }

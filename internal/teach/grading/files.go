@@ -94,16 +94,7 @@ func lastAttempt(files []*submission) *submission {
 // hasSameAuthor reports whether two files are by the same student. Files in different folders are not, unless the class
 // list identifies both. This keeps a student from replacing a classmate's submission with a file in their own folder.
 func (h *submission) hasSameAuthor(other *submission) bool {
-	return sameName(h.Student, other.Student) && h.ID == other.ID && h.folder == other.folder &&
-		(h.folder == "" || h.isInOwnFolder() || h.subfolder == other.subfolder)
-}
-
-// replacesAcrossFolders reports whether a file counts instead of one in another folder, as late/ann-2.yaml does instead of
-// ann.yaml. The folder "late" might be a classmate's, so the earlier file must show that students have no folders of their
-// own here: it lies among those of the class, which no impostor can arrange.
-func (h *submission) replacesAcrossFolders(earlier *submission) bool {
-	return h.ID != "" && h.ID == earlier.ID && h.pathMatchesStudent(h.rosterEntry) && h.MismatchedSessionAuthor == "" &&
-		!platformPartPattern.MatchString(h.folder) && earlier.isAmongClassmates && compareAttempts(h, earlier) > 0
+	return sameName(h.Student, other.Student) && h.ID == other.ID && h.folder == other.folder
 }
 
 // groupByAuthor returns the files of each student.
@@ -115,17 +106,7 @@ func groupByAuthor(all []*submission) (students [][]*submission) {
 		}
 		students[i] = append(students[i], h)
 	}
-	for i, files := range students {
-		earlier := lastAttempt(files)
-		later := slices.IndexFunc(students, func(others []*submission) bool {
-			return others != nil && lastAttempt(others).replacesAcrossFolders(earlier)
-		})
-		if later >= 0 {
-			students[later] = slices.Concat(files, students[later])
-			students[i] = nil
-		}
-	}
-	return slices.DeleteFunc(students, func(files []*submission) bool { return files == nil })
+	return students
 }
 
 // latestPerStudent returns each student's last submission, with a note that lists the others.

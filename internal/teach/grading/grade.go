@@ -55,11 +55,11 @@ type submission struct {
 	Notes                   []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
 
 	copiedFrom string // the student with the same commands or nearly, if a coincidence is unlikely
-	// folder names, except those of a folder argument that has all submissions, then the file name without extension
+	// the folder names in the argument that the file was found in, except those that all arguments have in common
+	argumentParts []string
+	// folder names below the argument, then the file name without extension; argumentParts come first if they name students
 	pathParts         []string
 	folder            string        // the outermost folder; "" if there is none or the class list identifies its owner
-	subfolder         string        // the outermost folder below the argument, if that is one of several folders
-	isAmongClassmates bool          // the file is in no subfolder, or in one with the files of several listed students
 	isInListedFolder  bool          // the class list identifies the owner of the outermost folder
 	inferredSubmitter string        // the submitter, according to all evidence except the session itself
 	candidateStudents []rosterEntry // class list entries that match the path; a single match is conclusive

@@ -135,7 +135,7 @@ func (p *SeedRun) verdict(i int) *runner.ExpectationResult { return &p.Result.Ex
 
 // BecameTrueAt returns when the "eventually" expectation with index i became true, ignoring its window.
 func (p *SeedRun) BecameTrueAt(i int) (at time.Duration, becameTrue bool) {
-	if e := p.Scenario.Expect[i]; e.Between != nil {
+	if e := p.Scenario.Expect[i]; e.Eventually != "" && e.Between != nil {
 		i = len(p.Scenario.Expect) + len(withoutTimeWindows(p.Scenario.Expect[:i]))
 	}
 	v := p.verdict(i)
