@@ -89,11 +89,11 @@ func TestHiddenFilesAreReportedUnlessToolsLeaveThem(t *testing.T) {
 }
 
 func TestALinkDoesNotHideAClassmatesFile(t *testing.T) {
-	enterFolderWith(t, "bob/work/x.yaml", "ann/notes.txt")
-	if err := os.Symlink(filepath.Join("..", "bob", "work"), filepath.Join("ann", "work")); err != nil {
+	enterFolderWith(t, "bob/task/x.yaml", "ann/notes.txt")
+	if err := os.Symlink(filepath.Join("..", "bob", "task"), filepath.Join("ann", "task")); err != nil {
 		t.Skip("symbolic links are not available:", err)
 	}
-	found, err := collectSubmissions([]string{"ann/work/x.yaml", "bob/work/x.yaml"})
+	found, err := collectSubmissions([]string{"ann/task/x.yaml", "bob/task/x.yaml"})
 	require.NoError(t, err)
 	assert.Len(t, found.submissions, 2)
 }
