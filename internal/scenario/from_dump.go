@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -212,6 +213,9 @@ func (s *Scenario) RenameDumpFiles(document *source.Node, names []string) {
 // placeOnly=statefulset/default/db limits this to the pods of some controllers. The error is a *source.Problems or describes an invalid parameter.
 func (c *Copy) Scenario(set ...Param) (*Scenario, error) { return c.scenarioExpecting(nil, set) }
 
+// fileSettingPattern matches the names of the settings that choose the files of a Copy, which has already read its own.
+var fileSettingPattern = regexp.MustCompile(`^(cluster\.)?(from|dump)($|[.[])`)
+
 // scenarioExpecting is like Scenario, and expects the given workloads to be ready at the end.
 func (c *Copy) scenarioExpecting(workloads []api.Object, set []Param) (*Scenario, error) {
 	if c.Dump == nil {
@@ -219,6 +223,10 @@ func (c *Copy) scenarioExpecting(workloads []api.Object, set []Param) (*Scenario
 	}
 	enlarged := *c
 	for _, p := range set {
+		if fileSettingPattern.MatchString(p.Name) {
+			return nil, fmt.Errorf("%s: the cluster is copied from %s; leave out %s, and name other files as arguments",
+				p.Name, strings.Join(c.Files, ", "), p.Name)
+		}
 		if p.Name != "add" {
 			continue
 		}

@@ -49,7 +49,7 @@ func copyWorkloads(inputs []*manifest.Input) (*Copy, []dump.OmittedWorkload, err
 			state = append(state, dump.File{Name: in.Name, Data: in.State})
 			stateNames = append(stateNames, in.Name)
 		}
-		manifests = append(manifests, &manifest.Input{Name: in.Name, Manifests: in.Manifests, Notes: in.Notes})
+		manifests = append(manifests, &manifest.Input{Name: in.Name, Manifests: in.Manifests, Notes: in.Notes, UnreadFiles: in.UnreadFiles})
 	}
 	d, err := dump.Read(state, dump.Options{})
 	if err != nil {

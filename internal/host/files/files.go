@@ -9,11 +9,9 @@
 package files
 
 import (
-	"archive/tar"
 	"bufio"
 	"bytes"
 	"cmp"
-	"compress/flate"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -21,14 +19,12 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 
 	"golang.org/x/text/encoding/unicode"
 
-	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/source"
 	"ksim/sim/raft/dbfile"
 )
@@ -223,19 +219,14 @@ var unsupportedArchives = map[string]string{"PK\x03\x04": "zip", "\xfd7zXZ": "xz
 // ReadText reads at most maxBytes of text, decompressing gzip if necessary. For a tar archive it returns the files that
 // contain Kubernetes objects, and for an etcd snapshot it returns the stored objects.
 func ReadText(from io.Reader, maxBytes int64) ([]byte, error) {
-	text := bufio.NewReader(from)
-	if begin, _ := text.Peek(2); string(begin) == "\x1f\x8b" { // the gzip magic number
-		packed := &countingReader{Reader: text}
-		inside, err := gzip.NewReader(packed)
-		if err != nil {
-			return nil, err
-		}
-		text = bufio.NewReader(&countingReader{Reader: inside, compressedInput: packed})
+	text, err := decompress(from)
+	if err != nil {
+		return nil, err
 	}
-	begin, _ := text.Peek(262) // Peek returns fewer bytes if the input is shorter
-	if bytes.HasSuffix(begin, []byte("ustar")) {
+	if isTar(text) {
 		return readTar(text)
 	}
+	begin, _ := text.Peek(8)                       // Peek returns fewer bytes if the input is shorter
 	for magic, name := range unsupportedArchives { // any order: at most one magic number can match
 		if bytes.HasPrefix(begin, []byte(magic)) {
 			return nil, fmt.Errorf("packed with %s; unpack it first", name)
@@ -249,6 +240,26 @@ func ReadText(from io.Reader, maxBytes int64) ([]byte, error) {
 		return fromSnapshot(file, file.Size(), maxBytes)
 	}
 	return fromUTF16(data)
+}
+
+// decompress returns a reader of the input, which decompresses it if it is in the gzip format.
+func decompress(from io.Reader) (*bufio.Reader, error) {
+	text := bufio.NewReader(from)
+	if begin, _ := text.Peek(2); string(begin) != "\x1f\x8b" { // the gzip magic number
+		return text, nil
+	}
+	packed := &countingReader{Reader: text}
+	inside, err := gzip.NewReader(packed)
+	if err != nil {
+		return nil, err
+	}
+	return bufio.NewReader(&countingReader{Reader: inside, compressedInput: packed}), nil
+}
+
+// isTar reports whether a tar header comes next.
+func isTar(text *bufio.Reader) bool {
+	begin, _ := text.Peek(262) // Peek returns fewer bytes if the input is shorter
+	return bytes.HasSuffix(begin, []byte("ustar"))
 }
 
 // fromUTF16 converts text to UTF-8 if it starts with the byte order mark of UTF-16, in which PowerShell writes redirected
@@ -284,120 +295,6 @@ func (c *countingReader) Read(b []byte) (int, error) {
 		return 0, fmt.Errorf("it unpacks to more than %d times its size, as no text does", MaxCompressionRatio)
 	}
 	return n, err
-}
-
-// objectCollector collects the Kubernetes objects from several files.
-type objectCollector struct {
-	dump.FileConcatenator
-	bytesRead int64
-}
-
-// add reads one file. A damaged file is recorded as such. An error means that a size limit is exceeded, or that the
-// archive ends within the file.
-func (g *objectCollector) add(name string, from io.Reader) error {
-	data, err := readLimited(from, SizeLimit())
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	g.bytesRead += int64(len(data))
-	if data, err = fromUTF16(data); err != nil {
-		g.AddUnreadable(name, err.Error())
-	} else {
-		g.Add(name, data)
-	}
-	switch totalLimit := max(MaxTotalSize, SizeLimit()); {
-	case int64(len(g.Text())) > SizeLimit():
-		return fmt.Errorf("its objects have more than %d bytes, which is the limit", SizeLimit())
-	case g.bytesRead > totalLimit:
-		return fmt.Errorf("its files have more than %d bytes, which is the limit", totalLimit)
-	}
-	return nil
-}
-
-// readTar reads the Kubernetes objects in the files of a tar archive. If the archive breaks off, the files before that
-// point count, and the rest is recorded as unreadable.
-func readTar(text io.Reader) ([]byte, error) {
-	var all objectCollector
-	files := tar.NewReader(text)
-	for {
-		file, err := files.Next()
-		if errors.Is(err, io.EOF) {
-			return all.Text(), nil
-		}
-		if err == nil && file.Typeflag == tar.TypeReg && all.AcceptsFileName(file.Name) {
-			err = all.add(file.Name, files)
-		}
-		if err == nil && file.Typeflag == tar.TypeSymlink && all.AcceptsFileName(file.Name) && leavesTree(file.Name, file.Linkname) {
-			all.AddUnreadable(file.Name, "it is a link to a file that is not in the archive")
-		}
-		if isDamagedArchive(err) && len(all.Text()) > 0 {
-			all.AddUnreadable("", "the rest of the archive cannot be read: "+err.Error())
-			return all.Text(), nil
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-}
-
-// isDamagedArchive reports whether an error means that an archive is truncated or corrupt.
-func isDamagedArchive(err error) bool {
-	var corrupt flate.CorruptInputError
-	return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, tar.ErrHeader) || errors.Is(err, gzip.ErrChecksum) || errors.As(err, &corrupt)
-}
-
-// readDirectory reads the Kubernetes objects in the files of a directory tree. Like kubectl, it follows symbolic links to files but
-// not to directories. A link to a directory outside the tree is recorded as unreadable.
-func readDirectory(from fs.FS) ([]byte, error) {
-	var all objectCollector
-	err := fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil && name == ".":
-			return err
-		case err != nil:
-			all.AddUnreadable(name, ErrorTextWithoutPath(err))
-		case entry.Type() == fs.ModeSymlink && isDirectory(from, name):
-			if target, err := fs.ReadLink(from, name); err != nil || leavesTree(name, filepath.ToSlash(target)) {
-				all.AddUnreadable(name, "it is a link to a folder, which is not followed; copy that folder here, or name the folders one by one")
-			}
-		case !entry.IsDir() && all.AcceptsFileName(name):
-			return all.addFile(from, name)
-		}
-		return nil
-	})
-	return all.Text(), err
-}
-
-func isDirectory(from fs.FS, name string) bool {
-	info, err := fs.Stat(from, name)
-	return err == nil && info.IsDir()
-}
-
-// leavesTree reports whether a symbolic link in a directory tree or an archive points out of it. name is the link's path in the tree.
-func leavesTree(name, target string) bool {
-	return path.IsAbs(target) || !filepath.IsLocal(path.Join(path.Dir(name), target))
-}
-
-// addFile is like add for a file of a directory tree.
-func (g *objectCollector) addFile(from fs.FS, name string) error {
-	info, err := fs.Stat(from, name)
-	switch {
-	case err != nil:
-		g.AddUnreadable(name, ErrorTextWithoutPath(err))
-		return nil
-	case !info.Mode().IsRegular():
-		g.AddUnreadable(name, "it is not an ordinary file")
-		return nil
-	case info.Size() > SizeLimit(): // a sparse file can be huge while using almost no disk space
-		return fmt.Errorf("%s: %w", path.Clean(strings.ToValidUTF8(name, "?")), tooLargeError(info.Size(), SizeLimit()))
-	}
-	file, err := from.Open(name)
-	if err != nil {
-		g.AddUnreadable(name, ErrorTextWithoutPath(err))
-		return nil
-	}
-	defer file.Close()
-	return g.add(name, file)
 }
 
 // CanonicalPath returns the absolute path of a file, with the links among its folders resolved. The file need not exist.

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/utils/ptr"
+
 	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
@@ -82,21 +85,56 @@ func (v *inventory) checkAnnotationKeys(c *candidate) error {
 	return nil
 }
 
-// misplacedAnnotations returns a notice for each annotation on a Service, a PDB or a Namespace that no workload has as well. Tools
-// such as Helm may put the same annotation on all their objects.
+// misplacedAnnotations returns a notice for each annotation on a Service, a PDB, a Namespace or a Deployment's ReplicaSet that no
+// workload has as well. Tools such as Helm may put the same annotation on all their objects.
 func (v *inventory) misplacedAnnotations() (notices []runner.Notice) {
 	for _, resource := range []*api.Resource{api.Services, api.PodDisruptionBudgets, api.Namespaces} {
 		for _, obj := range v.clusterState.Objects(resource) {
 			for _, key := range []string{quorumAnnotation, needsAnnotation} {
 				value, has := obj.GetAnnotations()[key]
 				if has && !v.anyWorkloadHasAnnotation(key, strings.TrimSpace(value)) {
-					notices = append(notices, runner.Notice{What: fmt.Sprintf("the annotation %s has no effect on the %s %s: put it on the workload",
-						key, resource.GVK.Kind, strings.TrimPrefix(obj.GetNamespace()+"/"+obj.GetName(), "/"))})
+					notices = append(notices, misplacedNotice(key, obj))
 				}
 			}
 		}
 	}
+	return append(notices, v.annotationsOnlyOnReplicaSets()...)
+}
+
+// annotationsOnlyOnReplicaSets returns a notice for each annotation that an active ReplicaSet has in the dump, and its Deployment
+// has not. A ReplicaSet gets the annotations of its Deployment and keeps them, so another value there means nothing.
+func (v *inventory) annotationsOnlyOnReplicaSets() (notices []runner.Notice) {
+	if v.dump == nil {
+		return nil
+	}
+	for _, obj := range v.dump.List(api.ReplicaSets) {
+		set := obj.(*appsv1.ReplicaSet)
+		for _, key := range []string{quorumAnnotation, needsAnnotation} {
+			_, has := set.Annotations[key]
+			if has && ptr.Deref(set.Spec.Replicas, 1) > 0 && !v.controllerHasAnnotation(controllerOfReplicaSet(set), key) {
+				notices = append(notices, misplacedNotice(key, set))
+			}
+		}
+	}
 	return notices
+}
+
+// controllerHasAnnotation reports whether the workload of the named controller has an annotation, or had it before a manifest
+// removed it.
+func (v *inventory) controllerHasAnnotation(name, key string) bool {
+	for _, deployment := range v.dump.List(api.Deployments) {
+		if _, has := deployment.GetAnnotations()[key]; has && nameOfObject(deployment) == name {
+			return true
+		}
+	}
+	return slices.ContainsFunc(v.candidates, func(c *candidate) bool {
+		return slices.Contains(c.Parts, name) && len(v.annotations(c, key)) > 0
+	})
+}
+
+func misplacedNotice(key string, obj api.Object) runner.Notice {
+	return runner.Notice{What: fmt.Sprintf("the annotation %s has no effect on the %s %s: put it on the workload",
+		key, api.ResourceOf(obj).GVK.Kind, strings.TrimPrefix(obj.GetNamespace()+"/"+obj.GetName(), "/"))}
 }
 
 func (v *inventory) anyWorkloadHasAnnotation(key, value string) bool {

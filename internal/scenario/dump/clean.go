@@ -100,7 +100,7 @@ func isRecreatedByCluster(obj api.Object, notes *caveatSet) bool {
 			return false
 		}
 		program := staticPodProgram(pod)
-		if !slices.ContainsFunc(standardStaticPods, func(known string) bool { return strings.HasSuffix(program, known) }) {
+		if !slices.ContainsFunc(standardStaticPods, func(known string) bool { return isNamedLike(pod, program, known) }) {
 			notes.add("static pods (%s) do not run in the copy", program)
 		}
 		return true
@@ -108,7 +108,7 @@ func isRecreatedByCluster(obj api.Object, notes *caveatSet) bool {
 	return false
 }
 
-// standardStaticPods lists the static pods for which the simulated cluster has its own counterpart. They are matched by suffix.
+// standardStaticPods lists the static pods for which the simulated cluster has its own counterpart.
 var standardStaticPods = []string{etcd, apiServer, controllerManager, scheduler, "kube-proxy", "cloud-controller-manager",
 	"kube-vip", "keepalived", "haproxy", "nginx-proxy"}
 
@@ -119,10 +119,13 @@ func (d *Dump) cleanNode(node *corev1.Node, notes *caveatSet) {
 	node.Status.VolumesAttached = nil
 	node.Status.VolumesInUse = nil
 	node.Status.NodeInfo.BootID = ""
-	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, func(t corev1.Taint) bool {
-		return strings.HasPrefix(t.Key, "node.kubernetes.io/") && t.Key != corev1.TaintNodeUnschedulable ||
-			t.Key == "node.cloudprovider.kubernetes.io/uninitialized"
-	})
+	takesPods := readyStatus(node) == corev1.ConditionTrue && !node.Spec.Unschedulable
+	for _, taint := range node.Spec.Taints {
+		if takesPods && isConditionTaint(taint) {
+			notes.add("nodes with the taint "+taint.Key+" (%s) are healthy in the copy, and take new pods", node.Name)
+		}
+	}
+	node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, isConditionTaint)
 	switch {
 	case d.lostNodes[node.Name]:
 		for _, effect := range []corev1.TaintEffect{corev1.TaintEffectNoSchedule, corev1.TaintEffectNoExecute} {
@@ -137,6 +140,16 @@ func (d *Dump) cleanNode(node *corev1.Node, notes *caveatSet) {
 			notes.assume("the etcd members on nodes that are not Ready (%s) still work. If they do not, the quorum is lost sooner", node.Name)
 		}
 	}
+}
+
+// isConditionTaint reports whether Kubernetes itself sets and removes a taint, according to the state of the node.
+func isConditionTaint(taint corev1.Taint) bool {
+	switch taint.Key {
+	case corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable, corev1.TaintNodeMemoryPressure, corev1.TaintNodeDiskPressure,
+		corev1.TaintNodePIDPressure, corev1.TaintNodeNetworkUnavailable, "node.cloudprovider.kubernetes.io/uninitialized":
+		return true
+	}
+	return false
 }
 
 // readyStatus returns the status of a node's Ready condition. A node without that condition counts as Ready.

@@ -152,7 +152,6 @@ func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
 	}
 	d.objectStore = newObjectStore()
 	var unknown []*rawObject
-	lacksUID := map[storeKey]bool{}
 	for i, obj := range objects {
 		switch {
 		case isSkipped(d.SkippedFiles, found[i].file):
@@ -160,18 +159,34 @@ func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
 		case obj == nil:
 			unknown = append(unknown, &found[i])
 		default:
-			if !api.ResourceOf(obj).Namespaced {
-				obj.SetNamespace("") // as an API server does
-			} else if obj.GetNamespace() == "" {
-				obj.SetNamespace(corev1.NamespaceDefault)
+			setNamespace(obj, notes)
+			earlier := d.objectStore.find(api.ResourceOf(obj), obj.GetNamespace(), obj.GetName())
+			if earlier == nil || supersedes(obj, earlier, notes) {
+				d.objectStore.add(obj)
 			}
-			lacksUID[storeKeyOf(obj)] = obj.GetUID() == ""
-			ensureUID(obj)
-			d.objectStore.add(obj)
 		}
+	}
+	lacksUID := map[storeKey]bool{}
+	for _, obj := range d.objectStore.all {
+		lacksUID[storeKeyOf(obj)] = obj.GetUID() == ""
+		ensureUID(obj)
 	}
 	d.objectStore.linkOwnersByName(lacksUID)
 	return d.addCustomResources(unknown, notes)
+}
+
+// setNamespace gives an object the namespace that an API server would.
+func setNamespace(obj api.Object, notes *caveatSet) {
+	switch {
+	case !api.ResourceOf(obj).Namespaced:
+		obj.SetNamespace("")
+	case obj.GetNamespace() == "":
+		obj.SetNamespace(corev1.NamespaceDefault)
+		if obj.GetUID() != "" && obj.GetResourceVersion() != "" { // a handwritten object may have a UID too
+			notes.assume("exported objects that name no namespace (%s) are in the namespace default",
+				api.ResourceOf(obj).GVK.Kind+" "+obj.GetName())
+		}
+	}
 }
 
 // newestCreationTime returns the latest creationTimestamp among the objects, or the zero time if none has one.

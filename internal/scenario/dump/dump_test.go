@@ -204,8 +204,8 @@ func TestFileConcatenator(t *testing.T) {
 	assert.NotNil(t, d.objectStore.find(api.Nodes, "", "m"))
 	assert.NotNil(t, d.objectStore.find(api.Pods, "shop", "a"))
 	assert.Equal(t, []SkippedFile{{"bundle/broken.yaml", "line 6: did not find expected ',' or ']'"}}, d.SkippedFiles)
-	assert.True(t, f.AcceptsFileName("a/b.yml"))
-	assert.False(t, f.AcceptsFileName("a/logs.txt"))
+	assert.True(t, AcceptsFileName("a/b.yml"))
+	assert.False(t, AcceptsFileName("a/logs.txt"))
 }
 
 // TestInvalidDumpReportsError checks that errors name the file and use line numbers relative to the whole file.

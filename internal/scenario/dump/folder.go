@@ -23,9 +23,14 @@ type FileConcatenator struct{ text bytes.Buffer }
 // objectPattern matches content that Kubernetes objects have. The items of a support bundle's lists may lack their kind.
 var objectPattern = regexp.MustCompile(`(?m)apiVersion["']?\s*:|^["']?kind["']?\s*:|^\s*["']?uid["']?\s*:|podIP["']?\s*:`)
 
-// AcceptsFileName reports whether a file name has an extension that may hold Kubernetes objects.
-func (f *FileConcatenator) AcceptsFileName(name string) bool {
-	return slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(path.Ext(name)))
+// MayHaveObjects reports whether a text has anything that Kubernetes objects have.
+func MayHaveObjects(data []byte) bool { return objectPattern.Match(data) }
+
+// AcceptsFileName reports whether a file of a directory or archive is read: its name ends in .yaml, .yml or .json, or in one of
+// these and .gz. The lock files of Emacs, such as .#web.yaml, are not.
+func AcceptsFileName(name string) bool {
+	name = strings.TrimSuffix(strings.ToLower(path.Base(name)), ".gz")
+	return slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name)) && !strings.HasPrefix(name, ".#")
 }
 
 // Add appends a file to the concatenated text. If the file has no Kubernetes objects, only its name is recorded. If it is
@@ -33,7 +38,9 @@ func (f *FileConcatenator) AcceptsFileName(name string) bool {
 func (f *FileConcatenator) Add(name string, data []byte) {
 	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	switch {
-	case objectPattern.Match(data):
+	case isArrayOfObjects(data):
+		f.AddUnread(name)
+	case MayHaveObjects(data):
 		f.text.WriteString(FileHeader(name))
 		f.text.Write(data)
 		f.text.WriteString("\n")
@@ -103,7 +110,7 @@ func (f *FileConcatenator) Text() []byte { return f.text.Bytes() }
 var (
 	logsBeginMarker    = []byte("\n==== START logs for container ")
 	clusterInfoTrailer = []byte("\nCluster info dumped to ")
-	logsEndMarker      = []byte("\n==== END logs for container ")
+	logsEndMarker      = []byte("==== END logs for container ") // a log need not end with a newline
 )
 
 // IsClusterInfoDump reports whether data is the output of "kubectl cluster-info dump", which has other text among the objects.
@@ -111,12 +118,9 @@ func IsClusterInfoDump(data []byte) bool {
 	return bytes.Contains(data, logsBeginMarker) || bytes.Contains(data, clusterInfoTrailer)
 }
 
-// withoutLogs blanks out the container logs and the trailer that "kubectl cluster-info dump" prints around the objects.
-// Line numbers are preserved.
+// withoutLogs blanks out the container logs that "kubectl cluster-info dump" prints among the objects. A log without an END
+// line stays, because it may hide objects. Line numbers are preserved.
 func withoutLogs(data []byte) []byte {
-	if at := bytes.LastIndex(data, clusterInfoTrailer); at >= 0 {
-		data = data[:at+1]
-	}
 	if !bytes.Contains(data, logsBeginMarker) {
 		return data
 	}
@@ -127,14 +131,43 @@ func withoutLogs(data []byte) []byte {
 			return append(text, data...)
 		}
 		text, data = append(text, data[:begin]...), data[begin:]
-		end := len(data)
-		if last := bytes.Index(data, logsEndMarker); last >= 0 {
-			end = last + 1
-			if line := bytes.IndexByte(data[end:], '\n'); line >= 0 {
-				end += line
-			}
+		log := data
+		if next := bytes.Index(data[1:], logsBeginMarker); next >= 0 {
+			log = data[:next+1]
 		}
+		end := bytes.Index(log, logsEndMarker)
+		if end < 0 {
+			text, data = append(text, log...), data[len(log):]
+			continue
+		}
+		end = endOfLine(data, end)
 		text = append(text, bytes.Repeat([]byte("\n"), bytes.Count(data[:end], []byte("\n")))...)
 		data = data[end:]
 	}
+}
+
+// withoutTrailers blanks out the last line of each "kubectl cluster-info dump". What follows it is cut off if it has no objects.
+func withoutTrailers(data []byte) []byte {
+	if !bytes.Contains(data, clusterInfoTrailer) {
+		return data
+	}
+	var text []byte
+	for {
+		at := bytes.Index(data, clusterInfoTrailer)
+		if at < 0 {
+			return append(text, data...)
+		}
+		text, data = append(text, data[:at+1]...), data[endOfLine(data, at+1):]
+		if !MayHaveObjects(data) && !bytes.Contains(data, []byte(fileHeaderPrefix)) {
+			return text
+		}
+	}
+}
+
+// endOfLine returns the offset of the first newline from an offset on, or the length of data if there is none.
+func endOfLine(data []byte, from int) int {
+	if at := bytes.IndexByte(data[from:], '\n'); at >= 0 {
+		return from + at
+	}
+	return len(data)
 }

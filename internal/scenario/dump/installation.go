@@ -75,12 +75,22 @@ func staticPodProgram(pod *corev1.Pod) string {
 		return etcd
 	}
 	for _, program := range []string{etcd, apiServer, controllerManager, scheduler} {
-		// OpenShift has openshift-kube-scheduler
-		if strings.HasSuffix(name, program) || pod.Labels["component"] == program {
+		if isNamedLike(pod, name, program) || isSystemPod(pod) && pod.Labels["component"] == program {
 			return program
 		}
 	}
 	return name
+}
+
+// isNamedLike reports whether the name of a static pod, without its node, is that of a standard program. Distributions add
+// prefixes, as in openshift-kube-scheduler. Outside their namespaces, a name such as edge-haproxy is the user's own program.
+func isNamedLike(pod *corev1.Pod, name, program string) bool {
+	return name == program || isSystemPod(pod) && strings.HasSuffix(name, program)
+}
+
+// isSystemPod reports whether a pod is in a namespace that Kubernetes or OpenShift reserves.
+func isSystemPod(pod *corev1.Pod) bool {
+	return strings.HasPrefix(pod.Namespace, "kube-") || strings.HasPrefix(pod.Namespace, "openshift-")
 }
 
 // staticPodOn returns the static pod of a program on a node, or nil if the files have none.

@@ -115,11 +115,11 @@ var objectStartPattern = regexp.MustCompile(`^\s*(\{\s*)?"?apiVersion"?\s*:`)
 // brace.
 var jsonStartPattern = regexp.MustCompile(`^\s*\{\s*"`)
 
-var documentSeparator = regexp.MustCompile(`(?m)^---[ \t]*(#.*)?$`)
+var documentSeparator = regexp.MustCompile(`(?m)^---[ \t]*(#.*)?\r?$`)
 
 // splitFile splits a file into its YAML documents, and splits Lists in kubectl's format into their items.
 func splitFile(f File) []*fileChunk {
-	data := withoutLogs(bytes.TrimPrefix(f.Data, []byte("\ufeff")))
+	data := withoutTrailers(withoutLogs(bytes.TrimPrefix(f.Data, []byte("\ufeff"))))
 	if jsonStartPattern.Match(data) {
 		return []*fileChunk{{file: f.Name, text: data}}
 	}
@@ -177,6 +177,8 @@ func splitListItems(document []byte) []fileChunk {
 			}
 			end(at)
 			items, begin = append(items, fileChunk{line: line}), at
+		case startsWithMarker(text, "---") || bytes.HasPrefix(text, []byte("spec:")) || bytes.HasPrefix(text, logsBeginMarker[1:]):
+			return nil // the document has more than the List, which parseObjects reports
 		case text[0] != ' ' && text[0] != '\n' && text[0] != '#' && text[0] != '\r':
 			end(at)
 			key, value, _ := strings.Cut(strings.TrimSpace(string(text)), ":")
@@ -202,6 +204,10 @@ func (p *fileChunk) parseObjects() ([]rawObject, error) {
 	text := WithoutLeadingComments(p.text)
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, nil
+	}
+	if at := bytes.Index(text, logsBeginMarker); at >= 0 { // withoutLogs has removed all complete logs
+		return nil, fmt.Errorf("yaml: line %d: these logs have no END line; want the complete and unedited output of kubectl",
+			bytes.Count(text[:at+1], []byte("\n"))+1)
 	}
 	if !jsonStartPattern.Match(text) {
 		encoded, err := YAMLToJSON(text)

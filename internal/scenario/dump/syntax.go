@@ -3,8 +3,10 @@ package dump
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"regexp"
+	"unicode"
 
 	yamlv3 "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
@@ -22,11 +24,18 @@ func WithoutLeadingComments(text []byte) []byte {
 	return append(bytes.Repeat([]byte("\n"), bytes.Count(comments, []byte("\n"))), text[len(comments):]...)
 }
 
-// YAMLToJSON converts one YAML document. Unlike the library, it returns an error if something follows a document in braces.
+// YAMLToJSON converts one YAML document. Unlike the library, it returns an error if another document or object follows.
 func YAMLToJSON(text []byte) ([]byte, error) {
 	encoded, err := yaml.YAMLToJSON(text)
-	if err != nil || !bytes.HasPrefix(bytes.TrimSpace(WithoutLeadingComments(text)), []byte("{")) {
-		return encoded, err
+	if err != nil {
+		return nil, err
+	}
+	inBraces := bytes.HasPrefix(bytes.TrimSpace(WithoutLeadingComments(text)), []byte("{"))
+	if err := checkSingleDocument(text, inBraces); err != nil {
+		return nil, err
+	}
+	if !inBraces {
+		return encoded, nil
 	}
 	decoder := yamlv3.NewDecoder(bytes.NewReader(text))
 	for {
@@ -38,4 +47,44 @@ func YAMLToJSON(text []byte) ([]byte, error) {
 			return nil, err
 		}
 	}
+}
+
+// checkSingleDocument returns an error if the YAML library would drop a part of a text: a document that does not follow a plain
+// "---" line, or the first of two objects that nothing separates. The error has the library's format.
+func checkSingleDocument(text []byte, inBraces bool) error {
+	var number, apiVersions, kinds, secondObjectLine int
+	var hasContent, hasEnded bool
+	for line := range bytes.Lines(text) {
+		number++
+		content := bytes.TrimSpace(line)
+		switch {
+		case len(content) == 0 || content[0] == '#' || line[0] == '%':
+			continue
+		case startsWithMarker(line, "..."):
+			hasEnded = true
+		case hasContent && startsWithMarker(line, "---"):
+			return fmt.Errorf("yaml: line %d: invalid document separator; want only a comment after ---, and the document on the next line",
+				number)
+		case hasEnded:
+			return fmt.Errorf("yaml: line %d: text follows the end of the document; want a line with --- before it", number)
+		case bytes.HasPrefix(line, []byte("apiVersion:")):
+			apiVersions++
+		case bytes.HasPrefix(line, []byte("kind:")):
+			kinds++
+		}
+		hasContent = true
+		if secondObjectLine == 0 && max(apiVersions, kinds) > 1 {
+			secondObjectLine = number
+		}
+	}
+	if !inBraces && min(apiVersions, kinds) > 1 {
+		return fmt.Errorf("yaml: line %d: apiVersion and kind are given twice; want a line with --- between two objects", secondObjectLine)
+	}
+	return nil
+}
+
+// startsWithMarker reports whether a line starts with one of YAML's document markers, "---" or "...".
+func startsWithMarker(line []byte, marker string) bool {
+	rest, found := bytes.CutPrefix(line, []byte(marker))
+	return found && (len(rest) == 0 || unicode.IsSpace(rune(rest[0])))
 }

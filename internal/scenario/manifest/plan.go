@@ -131,6 +131,10 @@ func NewPlan(inputs []*Input, release *api.Release, d *dump.Dump) *Plan {
 		inChange: map[*Object]bool{}}
 	for _, in := range inputs {
 		p.Assumed = append(p.Assumed, in.Notes...)
+		for _, name := range in.UnreadFiles {
+			p.unmodelled.add("files with Kubernetes objects are not read (%s): in a folder or archive, only objects and Lists in "+
+				".yaml, .yml and .json files count", name)
+		}
 		for _, o := range in.Manifests {
 			p.inChange[o] = in.IsChange
 		}

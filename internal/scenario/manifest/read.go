@@ -34,6 +34,8 @@ type Input struct {
 	IsChange bool
 	// Notes lists the files of a folder that are not applied, in sentences.
 	Notes []string
+	// UnreadFiles lists the files of a folder that have objects, but a name or format that is not read.
+	UnreadFiles []string
 }
 
 // file is one manifest file, which the user has named directly or through its folder.
@@ -51,11 +53,13 @@ func (f *file) isDamaged() bool {
 // Read sorts the objects of an input into the state of a cluster and manifests. An object is state if it was read from
 // an API server. Mistakes in the manifests are returned as a *source.Problems.
 func Read(name string, data []byte) (*Input, error) {
+	files, unread := splitFolder(name, data)
+	in := &Input{Name: name, UnreadFiles: unread}
 	if dump.IsSnapshot(data) || dump.IsClusterInfoDump(data) {
-		return &Input{Name: name, State: data, DescribesCluster: true}, nil
+		in.State = data
+		in.DescribesCluster = true
+		return in, nil
 	}
-	in := &Input{Name: name}
-	files := splitFolder(name, data)
 	var hasPods, hasPodsWithoutUID bool
 	for _, f := range files {
 		f.documents = splitDocuments(f.name, f.data)
@@ -83,7 +87,7 @@ func ReadManifests(name string, data []byte) (*Input, error) {
 	if dump.IsSnapshot(data) {
 		return nil, fmt.Errorf("%s: an etcd snapshot cannot be applied; want manifests", name)
 	}
-	files := splitFolder(name, data)
+	files, unread := splitFolder(name, data)
 	for _, f := range files {
 		f.documents = splitDocuments(f.name, f.data)
 		for _, d := range f.documents {
@@ -93,7 +97,7 @@ func ReadManifests(name string, data []byte) (*Input, error) {
 			}
 		}
 	}
-	in := &Input{Name: name}
+	in := &Input{Name: name, UnreadFiles: unread}
 	return in, in.separate(files, dump.IsFolder(data))
 }
 
@@ -101,21 +105,25 @@ func ReadManifests(name string, data []byte) (*Input, error) {
 // or a kustomization. data is the folder's text from a dump.FileConcatenator.
 func FolderHasObjects(data []byte) bool {
 	return slices.ContainsFunc(dump.FilesOfFolder(data), func(f dump.File) bool {
-		return len(f.Data) > 0 || checkRendered(f.Name) != nil
+		return len(f.Data) > 0 && !dump.IsUnread(f.Data) || checkRendered(f.Name) != nil
 	})
 }
 
-// splitFolder returns the files of a folder's text, or the input itself if it is a single file.
-func splitFolder(name string, data []byte) []*file {
+// splitFolder returns the files of a folder's text, or the input itself if it is a single file. unread names the files
+// whose objects are not in the text.
+func splitFolder(name string, data []byte) (files []*file, unread []string) {
 	if !dump.IsFolder(data) {
-		return []*file{{name: name, data: bytes.TrimPrefix(data, byteOrderMark)}}
+		return []*file{{name: name, data: bytes.TrimPrefix(data, byteOrderMark)}}, nil
 	}
-	var files []*file
 	for _, f := range dump.FilesOfFolder(data) {
+		if dump.IsUnread(f.Data) {
+			unread = append(unread, path.Join(name, f.Name))
+			continue
+		}
 		files = append(files, &file{name: path.Join(name, f.Name), header: []byte(dump.FileHeader(f.Name)),
 			data: bytes.TrimPrefix(f.Data, byteOrderMark)})
 	}
-	return files
+	return files, unread
 }
 
 var byteOrderMark = []byte("\ufeff")
@@ -211,6 +219,8 @@ var (
 	resourceVersionPattern = regexp.MustCompile(`resourceVersion"?: ?"\d+"`)
 	nodePattern            = regexp.MustCompile(`kubeletVersion"?: ?"?v\d`)
 	scheduledPodPattern    = regexp.MustCompile(`hostIP"?: ?"?[0-9a-f]+[.:][0-9a-f:]`)
+	nodeNamePattern        = regexp.MustCompile(`nodeName"?: ?"?\w`)
+	containersPattern      = regexp.MustCompile(`containers"?:`)
 )
 
 // minUnparsedBytes is the size from which a document is taken for state if it matches these patterns. A heuristic: parsing
@@ -222,7 +232,8 @@ func (d *document) classify() {
 	if len(d.text) >= minUnparsedBytes && uidPattern.Match(d.text) && resourceVersionPattern.Match(d.text) {
 		d.isAllState = true
 		d.hasNodes = nodePattern.Match(d.text)
-		d.hasRunningPods = scheduledPodPattern.Match(d.text)
+		// An anonymized pod may lack its hostIP. Endpoints have a nodeName too, but no containers.
+		d.hasRunningPods = scheduledPodPattern.Match(d.text) || nodeNamePattern.Match(d.text) && containersPattern.Match(d.text)
 		return
 	}
 	d.parse()

@@ -163,8 +163,8 @@ func newJSONEncoder(w io.Writer) *json.Encoder {
 // OutputFile is the value of a flag that names an additional output file. Path is empty if the flag is not given.
 type OutputFile struct{ Flag, Path string }
 
-// Check returns an error if the file cannot be written, or would overwrite one of the inputs. Call it before anything
-// runs.
+// Check returns an error if the file cannot be written, or would overwrite one of the inputs or a file that is read
+// from an input folder. Call it before anything runs.
 func (f OutputFile) Check(read []ScenarioInput) error {
 	if f.Path == "" {
 		return nil
@@ -184,6 +184,9 @@ func (f OutputFile) Check(read []ScenarioInput) error {
 			inputs = in.AllFiles(in.DefaultSeed())
 		}
 		file := WouldOverwrite(f.Path, inputs)
+		for _, input := range inputs {
+			file = cmp.Or(file, WouldOverwrite(f.Path, files.InFolder(input)))
+		}
 		if file != "" {
 			return fmt.Errorf("--%s: the scenario is read from %s, which must not be overwritten", f.Flag, file)
 		}

@@ -45,7 +45,7 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	nameStandardInput(o.Filename)
 	nameStandardInput(o.Change)
 	if o.Batch.Shard == "" { // A shard does not write the file, and may run on another machine.
-		if err := o.Save.Check([]cli.ScenarioInput{{Files: o.Filename}}); err != nil {
+		if err := o.Save.Check([]cli.ScenarioInput{{Files: slices.Concat(o.Filename, o.Change)}}); err != nil {
 			return err
 		}
 	}
@@ -250,6 +250,9 @@ func (o *WhatifOptions) validate() error {
 	if o.Maintenance && (o.For < shortestUpgrade || o.For > longestUpgrade) {
 		return fmt.Errorf("--for: %s, want %s to %s with --maintenance", o.For, scenario.FormatDuration(shortestUpgrade),
 			scenario.FormatDuration(longestUpgrade))
+	}
+	if o.For < time.Second { // a shorter outage could be rounded to none
+		return fmt.Errorf("--for: %s, want at least 1s", o.For)
 	}
 	for _, file := range o.Filename {
 		if o.Save.Path != "" && filepath.Dir(file) != filepath.Dir(o.Save.Path) {

@@ -50,6 +50,7 @@ func (o *WhyOptions) Do(s *cli.Streams, args []string) error {
 	}
 	in := loaded[0]
 	s.WarnAboutSettings(in.Scenario)
+	s.NoteAssumptions(in.Scenario)
 	in.ReplaceTime(s, "--at", o.At)
 	at := story.NeverTime
 	if o.At != nil || in.Moment.HasTime {

@@ -1,0 +1,304 @@
+package files
+
+import (
+	"archive/tar"
+	"bufio"
+	"bytes"
+	"compress/flate"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"ksim/internal/scenario/dump"
+)
+
+// objectCollector collects the Kubernetes objects from several files.
+type objectCollector struct {
+	dump.FileConcatenator
+	bytesRead int64
+}
+
+// add reads one file. A damaged file is recorded as such. An error means that a size limit is exceeded, or that the
+// archive ends within the file.
+func (g *objectCollector) add(name string, from io.Reader) error {
+	if strings.EqualFold(path.Ext(name), ".gz") {
+		g.addCompressed(name, from)
+		return g.checkLimits()
+	}
+	data, err := readLimited(from, SizeLimit())
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	g.bytesRead += int64(len(data))
+	g.addText(name, data)
+	return g.checkLimits()
+}
+
+func (g *objectCollector) addText(name string, data []byte) {
+	if text, err := fromUTF16(data); err != nil {
+		g.AddUnreadable(name, err.Error())
+	} else {
+		g.Add(name, text)
+	}
+}
+
+// maxSearchedBytes is how far a compressed file or a nested archive is searched for a sign of objects. A heuristic: support
+// bundles have gigabytes of compressed logs and metrics, which must cost no time.
+const maxSearchedBytes = 64 << 10
+
+// addCompressed reads a gzip-compressed file, unless its beginning shows no sign of objects.
+func (g *objectCollector) addCompressed(name string, from io.Reader) {
+	inside, err := decompress(from)
+	if err != nil {
+		g.AddUnreadable(name, err.Error())
+		return
+	}
+	counted := &countingReader{Reader: inside}
+	data, err := io.ReadAll(io.LimitReader(counted, maxSearchedBytes))
+	begin, _ := fromUTF16(data) // addText reports an error
+	switch {
+	case err != nil:
+	case !dump.MayHaveObjects(begin):
+		data = nil
+	default:
+		data, err = readLimited(io.MultiReader(bytes.NewReader(data), counted), SizeLimit())
+	}
+	g.bytesRead += counted.bytesRead
+	if err != nil {
+		g.AddUnreadable(name, err.Error())
+		return
+	}
+	g.addText(name, data)
+}
+
+// isWorthSniffing reports whether a file that is not read may be meant as an input: it is neither hidden nor an editor's backup.
+func isWorthSniffing(name string) bool {
+	name = path.Clean(name)
+	return !strings.Contains("/"+name, "/.") && !strings.HasSuffix(name, "~") && !strings.HasSuffix(name, "#")
+}
+
+// startsWithObject reports whether a file, or one of the first files in it if it is a tar archive, starts as a Kubernetes object.
+func startsWithObject(from io.Reader) bool {
+	text, err := decompress(from)
+	if err != nil {
+		return false
+	}
+	if !isTar(text) {
+		return sniff(text)
+	}
+	archive := tar.NewReader(io.LimitReader(text, maxSearchedBytes))
+	for {
+		if _, err := archive.Next(); err != nil {
+			return false
+		}
+		if sniff(archive) {
+			return true
+		}
+	}
+}
+
+// sniff applies dump.StartsWithObject to the beginning of a text.
+func sniff(text io.Reader) bool {
+	begin, _ := io.ReadAll(io.LimitReader(text, dump.SniffedBytes)) // what precedes an error is enough
+	begin, err := fromUTF16(begin)
+	return err == nil && dump.StartsWithObject(begin)
+}
+
+// checkLimits returns an error if the files so far are too large.
+func (g *objectCollector) checkLimits() error {
+	switch totalLimit := max(MaxTotalSize, SizeLimit()); {
+	case int64(len(g.Text())) > SizeLimit():
+		return fmt.Errorf("its objects have more than %d bytes, which is the limit", SizeLimit())
+	case g.bytesRead > totalLimit:
+		return fmt.Errorf("its files have more than %d bytes, which is the limit", totalLimit)
+	}
+	return nil
+}
+
+// readTar reads the Kubernetes objects in the files of a tar archive. If the archive breaks off, the files before that
+// point count, and the rest is recorded as unreadable.
+func readTar(text *bufio.Reader) ([]byte, error) {
+	var all objectCollector
+	files := tar.NewReader(text)
+	for {
+		file, err := files.Next()
+		if errors.Is(err, io.EOF) {
+			if !skipToNextArchive(text) {
+				return all.Text(), nil
+			}
+			files = tar.NewReader(text)
+			continue
+		}
+		if err == nil {
+			err = all.addTarEntry(file, files)
+		}
+		if isDamagedArchive(err) && len(all.Text()) > 0 {
+			all.AddUnreadable("", "the rest of the archive cannot be read: "+err.Error())
+			return all.Text(), nil
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// addTarEntry is like add for an entry of a tar archive.
+func (g *objectCollector) addTarEntry(file *tar.Header, content io.Reader) error {
+	isAccepted := dump.AcceptsFileName(file.Name)
+	switch {
+	case file.Typeflag == tar.TypeSymlink && isAccepted && leavesTree(file.Name, file.Linkname):
+		g.AddUnreadable(file.Name, "it is a link to a file that is not in the archive")
+	case file.Typeflag != tar.TypeReg:
+	case isAccepted:
+		return g.add(file.Name, content)
+	case isWorthSniffing(file.Name) && startsWithObject(content):
+		g.AddUnread(file.Name)
+		return g.checkLimits()
+	}
+	return nil
+}
+
+// skipToNextArchive skips the padding at the end of a tar archive, and reports whether another archive follows, as after cat.
+func skipToNextArchive(text *bufio.Reader) bool {
+	const blockSize, maxPaddingBlocks = 512, 2048 // tar pads to 20 blocks by default
+	for range maxPaddingBlocks {
+		if isTar(text) {
+			return true
+		}
+		if _, err := text.Discard(blockSize); err != nil {
+			break
+		}
+	}
+	return false
+}
+
+// isDamagedArchive reports whether an error means that an archive is truncated or corrupt.
+func isDamagedArchive(err error) bool {
+	var corrupt flate.CorruptInputError
+	return errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, tar.ErrHeader) || errors.Is(err, gzip.ErrChecksum) ||
+		errors.As(err, &corrupt)
+}
+
+// readDirectory reads the Kubernetes objects in the files of a directory tree. Like kubectl, it follows symbolic links to files but
+// not to directories. A link to a directory outside the tree is recorded as unreadable. A link to a file that is read anyway,
+// as in a mounted ConfigMap, is skipped.
+func readDirectory(from fs.FS) ([]byte, error) {
+	var all objectCollector
+	covered := sync.OnceValue(func() *fileSet { return foldersAndAcceptedFiles(from) }) // only links need it
+	err := fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil && name == "." {
+			return err
+		}
+		if err != nil {
+			all.AddUnreadable(name, ErrorTextWithoutPath(err))
+			return nil
+		}
+		if entry.Type() == fs.ModeSymlink {
+			target, err := fs.Stat(from, name)
+			switch {
+			case err != nil: // addFile reports it
+			case covered().contains(target):
+				return nil
+			case target.IsDir():
+				all.AddUnreadable(name, "it is a link to a folder, which is not followed; "+
+					"copy that folder here, or name the folders one by one")
+				return nil
+			case dump.AcceptsFileName(name):
+				covered().add(target)
+			}
+		}
+		switch {
+		case entry.IsDir():
+		case dump.AcceptsFileName(name):
+			return all.addFile(from, name)
+		case isWorthSniffing(name) && fileStartsWithObject(from, name):
+			all.AddUnread(name)
+		}
+		return nil
+	})
+	return all.Text(), err
+}
+
+// fileSet is a set of files and directories, whatever names they are reached by.
+type fileSet struct{ bySize map[int64][]fs.FileInfo }
+
+func (s *fileSet) add(file fs.FileInfo) { s.bySize[file.Size()] = append(s.bySize[file.Size()], file) }
+
+func (s *fileSet) contains(file fs.FileInfo) bool {
+	return slices.ContainsFunc(s.bySize[file.Size()], func(other fs.FileInfo) bool { return os.SameFile(file, other) })
+}
+
+// foldersAndAcceptedFiles returns what readDirectory reads without following any link.
+func foldersAndAcceptedFiles(from fs.FS) *fileSet {
+	set := &fileSet{bySize: map[int64][]fs.FileInfo{}}
+	_ = fs.WalkDir(from, ".", func(name string, entry fs.DirEntry, err error) error { // readDirectory reports the errors
+		if err != nil || !entry.IsDir() && !dump.AcceptsFileName(name) {
+			return nil
+		}
+		if info, err := entry.Info(); err == nil {
+			set.add(info)
+		}
+		return nil
+	})
+	return set
+}
+
+// fileStartsWithObject is like startsWithObject for a file of a directory tree.
+func fileStartsWithObject(from fs.FS, name string) bool {
+	if info, err := fs.Stat(from, name); err != nil || !info.Mode().IsRegular() { // opening a pipe would block
+		return false
+	}
+	file, err := from.Open(name)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	return startsWithObject(file)
+}
+
+// InFolder returns the paths of the files that Read reads in a directory tree, or nil if folder is not a directory.
+func InFolder(folder string) []string {
+	var paths []string
+	_ = fs.WalkDir(os.DirFS(folder), ".", func(name string, entry fs.DirEntry, err error) error { // Read reports the errors
+		if err == nil && !entry.IsDir() && dump.AcceptsFileName(name) {
+			paths = append(paths, filepath.Join(folder, filepath.FromSlash(name)))
+		}
+		return nil
+	})
+	return paths
+}
+
+// leavesTree reports whether a symbolic link in an archive points out of it. name is the link's path in the archive.
+func leavesTree(name, target string) bool {
+	return path.IsAbs(target) || !filepath.IsLocal(path.Join(path.Dir(name), target))
+}
+
+// addFile is like add for a file of a directory tree.
+func (g *objectCollector) addFile(from fs.FS, name string) error {
+	info, err := fs.Stat(from, name)
+	switch {
+	case err != nil:
+		g.AddUnreadable(name, ErrorTextWithoutPath(err))
+		return nil
+	case !info.Mode().IsRegular():
+		g.AddUnreadable(name, "it is not an ordinary file")
+		return nil
+	case info.Size() > SizeLimit(): // a sparse file can be huge while using almost no disk space
+		return fmt.Errorf("%s: %w", path.Clean(strings.ToValidUTF8(name, "?")), tooLargeError(info.Size(), SizeLimit()))
+	}
+	file, err := from.Open(name)
+	if err != nil {
+		g.AddUnreadable(name, ErrorTextWithoutPath(err))
+		return nil
+	}
+	defer file.Close()
+	return g.add(name, file)
+}

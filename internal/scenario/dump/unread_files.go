@@ -1,0 +1,54 @@
+package dump
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+)
+
+// SniffedBytes is how much of a file StartsWithObject examines. A heuristic: an object's kind and metadata come early.
+const SniffedBytes = 4 << 10
+
+// unreadComment stands for a file in a FileConcatenator's text that has objects in a form that is not read.
+const unreadComment = "# This file has objects that are not read.\n"
+
+// AddUnread records that a file has Kubernetes objects, but a name or format that is not read.
+func (f *FileConcatenator) AddUnread(name string) {
+	f.text.WriteString(FileHeader(name) + unreadComment)
+}
+
+// IsUnread reports whether a file of a folder was recorded with AddUnread.
+func IsUnread(data []byte) bool { return string(data) == unreadComment }
+
+var (
+	// firstKeyPattern matches the first key of an object or List. Its group matches the start of an array around it.
+	firstKeyPattern   = regexp.MustCompile(`\A(?:\s*(?:#.*|---.*)\n)*\s*(\[|- )?\s*\{?\s*"?(?:apiVersion|kind|metadata|items)"?\s*:`)
+	kindPattern       = regexp.MustCompile(`\bkind"?\s*:\s*["']?(\w+)`)
+	apiVersionPattern = regexp.MustCompile(`\bapiVersion"?\s*:\s*["']?([\w./-]+)`)
+	metadataPattern   = regexp.MustCompile(`\bmetadata"?\s*:`)
+)
+
+// StartsWithObject reports whether a text plainly starts as a Kubernetes object, a List or an array of objects. It leaves out
+// what support bundles are full of: configuration files, which have no metadata, audit logs, and arrays of custom resources.
+func StartsWithObject(data []byte) bool {
+	data = bytes.TrimPrefix(data[:min(len(data), SniffedBytes)], []byte("\ufeff"))
+	start := firstKeyPattern.FindSubmatch(data)
+	if start == nil || !metadataPattern.Match(data) {
+		return false
+	}
+	kind := kindPattern.FindSubmatch(data)
+	apiVersion := apiVersionPattern.FindSubmatch(data)
+	if kind == nil || apiVersion == nil || string(kind[1]) == "Event" || string(kind[1]) == "Status" {
+		return false
+	}
+	group, _, _ := strings.Cut(string(apiVersion[1]), "/")
+	isBuiltIn := !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io") && strings.Count(group, ".") == 2
+	return start[1] == nil || isBuiltIn
+}
+
+// isArrayOfObjects reports whether a text is an array of objects instead of a List.
+func isArrayOfObjects(data []byte) bool {
+	start := firstKeyPattern.FindSubmatch(data[:min(len(data), SniffedBytes)])
+	// Further YAML documents may be objects, which must be read.
+	return start != nil && start[1] != nil && StartsWithObject(data) && !bytes.Contains(data[len(start[0]):], []byte("\n---"))
+}
