@@ -170,12 +170,3 @@ func TestMadeUpNodesRunAReleaseThatServesTheManifests(t *testing.T) {
 	assert.Equal(t, 24, c.Dump.Release().Minor)
 	assert.Contains(t, strings.Join(c.Assumed(), "\n"), "does not serve PodDisruptionBudget in policy/v1beta1 (old.yaml:1)")
 }
-
-func TestManifestsInTheFolderOfALargeDumpAreNotApplied(t *testing.T) {
-	const pod = `{apiVersion: v1, kind: Pod, metadata: {name: a, uid: 01234567-0123-4, resourceVersion: "1"},
-  spec: {nodeName: n-a, containers: [{name: c, image: a}]}}`
-	padding := "\n#" + strings.Repeat("a", 300<<10)
-	c, err := NewCopy(folderOf("nodes.yaml", oneNode, "pods.yaml", pod+padding, "web.yaml", webDeployment("", "", "")), CopyOptions{})
-	require.NoError(t, err)
-	assert.Empty(t, c.Objects())
-}

@@ -79,10 +79,13 @@ func (g *objectCollector) addCompressed(name string, from io.Reader) {
 	g.addText(name, data)
 }
 
-// isWorthSniffing reports whether a file that is not read may be meant as an input: it is neither hidden nor an editor's backup.
+// isWorthSniffing reports whether a file that is not read may be meant as an input: it is not hidden, a backup or an example.
 func isWorthSniffing(name string) bool {
 	name = path.Clean(name)
-	return !strings.Contains("/"+name, "/.") && !strings.HasSuffix(name, "~") && !strings.HasSuffix(name, "#")
+	isSideFile := slices.ContainsFunc([]string{"~", "#", ".bak", ".orig", ".old", ".example", ".sample"}, func(suffix string) bool {
+		return strings.HasSuffix(name, suffix)
+	})
+	return !strings.Contains("/"+name, "/.") && !isSideFile
 }
 
 // startsWithObject reports whether a file, or one of the first files in it if it is a tar archive, starts as a Kubernetes object.

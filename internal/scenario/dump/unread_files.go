@@ -3,7 +3,10 @@ package dump
 import (
 	"bytes"
 	"regexp"
+	"slices"
 	"strings"
+
+	"ksim/sim/api"
 )
 
 // SniffedBytes is how much of a file StartsWithObject examines. A heuristic: an object's kind and metadata come early.
@@ -42,7 +45,7 @@ func StartsWithObject(data []byte) bool {
 		return false
 	}
 	group, _, _ := strings.Cut(string(apiVersion[1]), "/")
-	isBuiltIn := !strings.Contains(group, ".") || strings.HasSuffix(group, ".k8s.io") && strings.Count(group, ".") == 2
+	isBuiltIn := group == "v1" || slices.ContainsFunc(api.Resources(), func(r *api.Resource) bool { return r.GVK.Group == group })
 	return start[1] == nil || isBuiltIn
 }
 

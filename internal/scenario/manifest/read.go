@@ -219,8 +219,6 @@ var (
 	resourceVersionPattern = regexp.MustCompile(`resourceVersion"?: ?"\d+"`)
 	nodePattern            = regexp.MustCompile(`kubeletVersion"?: ?"?v\d`)
 	scheduledPodPattern    = regexp.MustCompile(`hostIP"?: ?"?[0-9a-f]+[.:][0-9a-f:]`)
-	nodeNamePattern        = regexp.MustCompile(`nodeName"?: ?"?\w`)
-	containersPattern      = regexp.MustCompile(`containers"?:`)
 )
 
 // minUnparsedBytes is the size from which a document is taken for state if it matches these patterns. A heuristic: parsing
@@ -232,8 +230,7 @@ func (d *document) classify() {
 	if len(d.text) >= minUnparsedBytes && uidPattern.Match(d.text) && resourceVersionPattern.Match(d.text) {
 		d.isAllState = true
 		d.hasNodes = nodePattern.Match(d.text)
-		// An anonymized pod may lack its hostIP. Endpoints have a nodeName too, but no containers.
-		d.hasRunningPods = scheduledPodPattern.Match(d.text) || nodeNamePattern.Match(d.text) && containersPattern.Match(d.text)
+		d.hasRunningPods = scheduledPodPattern.Match(d.text)
 		return
 	}
 	d.parse()

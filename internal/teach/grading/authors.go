@@ -135,29 +135,44 @@ func fileNameContainsPerson(file, person string) bool {
 	return slices.Contains(fileWords, strings.Join(words, "")) || slices.Contains(fileWords, last)
 }
 
-// argumentsNameStudents reports whether the folders on the command line are those of students, as in submissions/*, and not the
-// instructor's own, such as ontime and late.
-func argumentsNameStudents(class []rosterEntry, all []*submission) bool {
-	fileNames := map[string]bool{}
+// platformFolderPattern matches the names that Moodle and Brightspace give the folders of students.
+var platformFolderPattern = regexp.MustCompile(`_\d+_assignsubmission_file_?$|^\d+-\d+ - `)
+
+// isStudentsFolder reports whether a folder on the command line is clearly a student's, as in submissions/*, and not the
+// instructor's own, such as late or tutor-max.
+func isStudentsFolder(class []rosterEntry, folder string) bool {
+	return platformFolderPattern.MatchString(folder) || slices.ContainsFunc(class, func(c rosterEntry) bool {
+		return containsName(c.aliases(), folder) && !shortNumberPattern.MatchString(folder) || sameName(c.ID, folder) ||
+			c.Name != "" && sameName(c.Name, folder)
+	})
+}
+
+// argumentsShareAFileName reports whether every folder on the command line has a file of the same name, such as solution.yaml, so
+// that only the folders tell the students apart. Of two folders, the second may hold a late attempt, so they must have no other files.
+func argumentsShareAFileName(all []*submission) bool {
+	arguments := map[string]bool{}
+	argumentsByName := map[string]map[string]bool{}
 	for _, h := range all {
-		for _, folder := range h.argumentParts {
-			listed := slices.DeleteFunc(matchStudents(class, []string{folder}), func(c rosterEntry) bool { return isOnlyShortNumberOf(folder, c) })
-			if len(listed) > 0 || platformPartPattern.MatchString(folder) {
-				return true
-			}
+		argument, name := filepath.Join(h.argumentParts...), filepath.Base(h.File)
+		arguments[argument] = true
+		if argumentsByName[name] == nil {
+			argumentsByName[name] = map[string]bool{}
 		}
-		if slices.Contains(submissionExtensions, strings.ToLower(filepath.Ext(h.File))) {
-			name, _ := splitAttemptNumbers(h.pathParts[len(h.pathParts)-1])
-			fileNames[strings.ToLower(name)] = true
+		argumentsByName[name][argument] = true
+	}
+	for _, having := range argumentsByName { // any order: one such name is enough
+		if len(having) == len(arguments) && (len(arguments) > 2 || len(argumentsByName) == 1) {
+			return true
 		}
 	}
-	return class == nil && len(fileNames) == 1 // nothing else tells the students apart
+	return false
 }
 
 // identifySubmitters determines who handed in each file, from all evidence except the session itself.
 func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []*submission) error {
-	if argumentsNameStudents(class, all) {
-		for _, h := range all {
+	onlyFoldersDiffer := class == nil && argumentsShareAFileName(all)
+	for _, h := range all {
+		if onlyFoldersDiffer || slices.ContainsFunc(h.argumentParts, func(folder string) bool { return isStudentsFolder(class, folder) }) {
 			h.pathParts = slices.Concat(h.argumentParts, h.pathParts)
 		}
 	}

@@ -73,9 +73,10 @@ func compareAttempts(a, b *submission) int {
 	_, attemptsA := splitAttemptNumbers(nameA)
 	_, attemptsB := splitAttemptNumbers(nameB)
 	order := cmp.Compare(a.kind(), b.kind())
-	foldersA, foldersB := pathNames(filepath.Dir(a.File)), pathNames(filepath.Dir(b.File))
-	for i := range min(len(foldersA), len(foldersB)) {
-		order = cmp.Or(order, compareNumbered(foldersA[i], foldersB[i]))
+	for i := range min(len(a.pathParts), len(b.pathParts)) - 1 {
+		if len(digitsPattern.FindAllString(a.pathParts[i], -1)) == 1 { // a date may have its numbers in any order
+			order = cmp.Or(order, compareNumbered(a.pathParts[i], b.pathParts[i]))
+		}
 	}
 	return cmp.Or(order, slices.Compare(attemptsA, attemptsB), compareNumbered(nameA, nameB))
 }
