@@ -3,6 +3,7 @@
 # Source: https://github.com/kubernetes/kubernetes/issues/74706
 ksim: 1
 name: oom-with-reserved-memory
+duration: 4m
 cluster: {kubernetes: v1.12.5, topology: single, workers: [{name: worker-1, memory: 8Gi}, {name: worker-2, memory: 8Gi}]}
 steps:
   - name: memory is reserved
