@@ -31,7 +31,7 @@ func CompileForStruct[T any](text string) (*StructCondition[T], []CompileIssue) 
 	if err != nil {
 		panic(err) // cannot fail: only CEL's built-in types are registered
 	}
-	r.omittedFlagsAreFalse = true
+	r.omittedBoolsAreFalse = true
 	of := r.structOf(reflect.TypeFor[T]())
 	r.loadFields(of)
 	options := []cel.EnvOption{cel.CustomTypeProvider(r), cel.CustomTypeAdapter(r), cel.CrossTypeNumericComparisons(true),

@@ -24,7 +24,7 @@ type typeRegistry struct {
 	// maps each unknown field name to the struct in which it was looked up, for error hints
 	structByUnknownField map[string]*structType
 	// makes a boolean that JSON omits read as false; in Kubernetes objects it is an error, as in the API server's CEL
-	omittedFlagsAreFalse bool
+	omittedBoolsAreFalse bool
 }
 
 // structType is the CEL view of a Go struct type.
@@ -38,12 +38,12 @@ type structType struct {
 }
 
 type structField struct {
-	name          string
-	index         []int
-	omitEmpty     bool
-	celType       *types.FieldType
-	compute       func(v reflect.Value) any // if set, computes a field that does not exist in the Go type; index is then unused
-	isOmittedFlag bool                      // the field is a boolean that JSON omits if it is false
+	name           string
+	index          []int
+	omitEmpty      bool
+	celType        *types.FieldType
+	compute        func(v reflect.Value) any // if set, computes a field that does not exist in the Go type; index is then unused
+	isOptionalBool bool                      // the field is a boolean that JSON omits if it is false
 }
 
 var (
@@ -105,7 +105,7 @@ func (r *typeRegistry) addFields(s *structType, t reflect.Type, index []int) {
 			continue
 		}
 		omit := strings.Contains(options, "omitempty") || strings.Contains(options, "omitzero")
-		r.addField(s, &structField{name: tag, index: at, omitEmpty: omit, isOmittedFlag: omit && f.Type.Kind() == reflect.Bool},
+		r.addField(s, &structField{name: tag, index: at, omitEmpty: omit, isOptionalBool: omit && f.Type.Kind() == reflect.Bool},
 			r.celType(f.Type, omit))
 	}
 }
@@ -118,7 +118,7 @@ func (r *typeRegistry) addField(s *structType, f *structField, t *types.Type) {
 		},
 		GetFrom: func(target any) (any, error) {
 			value, err := r.readField(target, f)
-			if err != nil && f.isOmittedFlag && r.omittedFlagsAreFalse {
+			if err != nil && f.isOptionalBool && r.omittedBoolsAreFalse {
 				return types.False, nil
 			}
 			return value, err

@@ -105,7 +105,11 @@ func (r *ScenarioRun) saveUntamperedScripts() {
 // switchToGradingMachine makes the remaining steps run on the examiner machine.
 func (r *ScenarioRun) switchToGradingMachine() {
 	r.defaultMachine = GradingMachineName
-	r.Cluster = &examinersView{clusterWithConditionWait{r.Cluster, r}, r.gradingMachine, r.untamperedScripts}
+	r.Cluster = &examinersView{
+		clusterWithConditionWait: clusterWithConditionWait{r.Cluster, r},
+		ownMachine:               r.gradingMachine,
+		untamperedScripts:        r.untamperedScripts,
+	}
 }
 
 // examinersView is the cluster as seen by the shells that grade a drill.

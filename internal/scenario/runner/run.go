@@ -463,7 +463,8 @@ func (r *ScenarioRun) Finish() *Result {
 		case r.wasStoppedEarly():
 			t.decide(VerdictUndecided, end, "the run was stopped at %s", scenario.FormatScenarioTime(end))
 		case !t.lastsUntilRunEnd && end < t.window.To && !r.options.AddGradingMachine:
-			// Parse cannot know this end, because a step has no fixed time.
+			// The expectation's time has not come. Validation catches that only if all steps have fixed times. In a drill, a window
+			// ends with its phase instead.
 			t.decide(VerdictFail, end, "the run ended at %s, before %s; set duration: to make it longer", scenario.FormatScenarioTime(end),
 				scenario.FormatScenarioTime(t.window.To))
 		default:

@@ -141,9 +141,15 @@ var platformFolderPattern = regexp.MustCompile(`_\d+_assignsubmission_file_?$|^\
 // isStudentsFolder reports whether a folder on the command line is clearly a student's, as in submissions/*, and not the
 // instructor's own, such as late or tutor-max.
 func isStudentsFolder(class []rosterEntry, folder string) bool {
-	return platformFolderPattern.MatchString(folder) || slices.ContainsFunc(class, func(c rosterEntry) bool {
-		return containsName(c.aliases(), folder) && !shortNumberPattern.MatchString(folder) || sameName(c.ID, folder) ||
-			c.Name != "" && sameName(c.Name, folder)
+	if platformFolderPattern.MatchString(folder) {
+		return true
+	}
+	return slices.ContainsFunc(class, func(c rosterEntry) bool {
+		if sameName(c.ID, folder) || c.Name != "" && sameName(c.Name, folder) {
+			return true
+		}
+		// A folder named 7 is more likely a week or a group than the student who has that number as an alias.
+		return containsName(c.aliases(), folder) && !shortNumberPattern.MatchString(folder)
 	})
 }
 

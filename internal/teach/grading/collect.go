@@ -44,10 +44,10 @@ func collectSubmissions(words []string, own ...string) (*collection, error) {
 		common = commonNameCount(words)
 	}
 	for i, word := range words {
-		own := pathNames(word)[common:]
+		argumentParts := pathNames(word)[common:]
 		if !infos[i].IsDir() {
-			c.add(&submission{File: word, pathParts: pathElements(filepath.Join(own...)), Written: infos[i].ModTime()})
-		} else if err := c.addFolder(word, own); err != nil {
+			c.add(&submission{File: word, pathParts: pathElements(filepath.Join(argumentParts...)), Written: infos[i].ModTime()})
+		} else if err := c.addFolder(word, argumentParts); err != nil {
 			return nil, fmt.Errorf("%s: %s", word, files.ErrorTextWithoutPath(err))
 		}
 	}

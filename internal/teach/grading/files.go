@@ -74,7 +74,7 @@ func compareAttempts(a, b *submission) int {
 	_, attemptsB := splitAttemptNumbers(nameB)
 	order := cmp.Compare(a.kind(), b.kind())
 	for i := range min(len(a.pathParts), len(b.pathParts)) - 1 {
-		if len(digitsPattern.FindAllString(a.pathParts[i], -1)) == 1 { // a date may have its numbers in any order
+		if len(digitsPattern.FindAllString(a.pathParts[i], -1)) == 1 { // Names with several numbers, such as 12-18-2026, have no certain order.
 			order = cmp.Or(order, compareNumbered(a.pathParts[i], b.pathParts[i]))
 		}
 	}
