@@ -48,11 +48,13 @@ func TestDocumentedPathsExist(t *testing.T) {
 
 var yamlBlockPattern = regexp.MustCompile("(?s)```yaml\n(.*?)```")
 
-// TestGuideExamplesParse checks that the YAML examples in the scenario guide are valid in a scenario file.
+// TestGuideExamplesParse checks that the YAML examples in the guides to scenarios and drills are valid in a scenario file.
 func TestGuideExamplesParse(t *testing.T) {
-	guide, err := os.ReadFile("scenarios.md")
+	scenarios, err := os.ReadFile("scenarios.md")
 	require.NoError(t, err)
-	for _, block := range yamlBlockPattern.FindAllStringSubmatch(string(guide), -1) {
+	drills, err := os.ReadFile("writing-drills.md")
+	require.NoError(t, err)
+	for _, block := range yamlBlockPattern.FindAllStringSubmatch(string(scenarios)+string(drills), -1) {
 		text := block[1]
 		if strings.HasPrefix(text, "metadata:") { // part of a Kubernetes manifest, not of a scenario
 			continue

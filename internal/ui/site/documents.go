@@ -27,8 +27,8 @@ type document struct {
 // loadManual returns the documents that are not part of the course.
 func loadManual() ([]*document, error) {
 	var all []*document
-	for _, file := range []string{"accuracy.md", "claims.md", "clients.md", "commands.md", "course-notes.md",
-		"decisions.md", "experiments.md", "instructors.md", "latency.md", "play.md", "scenarios.md", "whatif.md"} {
+	for _, file := range []string{"accuracy.md", "claims.md", "clients.md", "commands.md", "course-notes.md", "decisions.md",
+		"experiments.md", "instructors.md", "latency.md", "play.md", "scenarios.md", "whatif.md", "writing-drills.md"} {
 		d, err := readDocument(file, "docs/")
 		if err != nil {
 			return nil, err
