@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 
 	"ksim/sim"
 	"ksim/sim/raft"
@@ -86,7 +88,8 @@ func TestReadsFilesWrittenByBbolt(t *testing.T) {
 				bucket, err := tx.CreateBucketIfNotExists([]byte("key"))
 				require.NoError(t, err)
 				for _, c := range part {
-					value := protoMessage{}.appendBytes(fieldKey, c.Key).appendBytes(fieldValue, c.Value)
+					value, err := proto.Marshal(&mvccpb.KeyValue{Key: c.Key, Value: c.Value})
+					require.NoError(t, err)
 					require.NoError(t, bucket.Put(revisionKey(c.Revision, 0), value))
 				}
 				return nil

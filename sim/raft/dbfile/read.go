@@ -8,7 +8,8 @@ import (
 	"fmt"
 	"io"
 
-	"google.golang.org/protobuf/encoding/protowire"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // IsDatabase reports whether a file starts with bbolt's magic number.
@@ -43,14 +44,15 @@ func Read(file io.ReaderAt, size int64, fn func(KeyVersion) error) error {
 			return damagedError("its revisions are out of order")
 		}
 		before = r.key
-		c := KeyVersion{Revision: int64(binary.BigEndian.Uint64(r.key)), Deleted: deleted}
-		switch {
-		case len(r.value) == 0: // etcdutl snapshot restore --bump-revision writes an empty record
+		if len(r.value) == 0 { // etcdutl snapshot restore --bump-revision writes an empty record
 			return nil
-		case !c.decode(r.value):
-			return damagedError("revision %d cannot be read", c.Revision)
 		}
-		return fn(c)
+		revision := int64(binary.BigEndian.Uint64(r.key))
+		var stored mvccpb.KeyValue
+		if err := proto.Unmarshal(r.value, &stored); err != nil || len(stored.Key) == 0 {
+			return damagedError("revision %d cannot be read", revision)
+		}
+		return fn(KeyVersion{Key: stored.Key, Value: stored.Value, Revision: revision, Deleted: deleted})
 	})
 }
 
@@ -96,28 +98,4 @@ func checkHash(file io.ReaderAt, size int64) error {
 		return damagedError("its content does not match the SHA-256 at its end")
 	}
 	return nil
-}
-
-// decode sets the key and value from an encoded mvccpb.KeyValue and reports whether b was valid.
-func (c *KeyVersion) decode(b []byte) bool {
-	for len(b) > 0 {
-		field, kind, n := protowire.ConsumeTag(b)
-		if n < 0 || kind != protowire.BytesType && kind != protowire.VarintType {
-			return false
-		}
-		b = b[n:]
-		switch {
-		case kind == protowire.BytesType && field == fieldKey:
-			c.Key, n = protowire.ConsumeBytes(b)
-		case kind == protowire.BytesType && field == fieldValue:
-			c.Value, n = protowire.ConsumeBytes(b)
-		default:
-			n = protowire.ConsumeFieldValue(field, kind, b)
-		}
-		if n < 0 {
-			return false
-		}
-		b = b[n:]
-	}
-	return len(c.Key) > 0
 }

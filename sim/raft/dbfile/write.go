@@ -16,8 +16,10 @@ import (
 	"encoding/json"
 	"strconv"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	"ksim/sim"
 	"ksim/sim/raft"
@@ -46,13 +48,13 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 		buckets[bucket] = append(buckets[bucket], nodeEntry{key: key, value: value})
 	}
 	for _, a := range c.Alarms {
-		put("alarm", protoMessage{}.appendInt(1, int64(a.MemberID)).appendInt(2, int64(a.Alarm)), nil)
+		put("alarm", integerMessage(int64(a.MemberID), int64(a.Alarm)), nil)
 	}
 	if c.ClusterVersion != "" {
 		put("cluster", []byte("clusterVersion"), []byte(c.ClusterVersion))
 	}
 	for _, l := range c.Store.Leases() {
-		put("lease", bigEndian(uint64(l.ID)), protoMessage{}.appendInt(1, l.ID).appendInt(2, l.TTL))
+		put("lease", bigEndian(uint64(l.ID)), integerMessage(l.ID, l.TTL))
 	}
 	for _, m := range c.Members {
 		put("members", strconv.AppendUint(nil, m.ID, 16),
@@ -86,16 +88,6 @@ func revisionKey(main, sub int64) []byte {
 	return append(append(bigEndian(uint64(main)), '_'), bigEndian(uint64(sub))...)
 }
 
-// The protobuf field numbers of mvccpb.KeyValue.
-const (
-	fieldKey protowire.Number = iota + 1
-	fieldCreateRevision
-	fieldModRevision
-	fieldVersion
-	fieldValue
-	fieldLease
-)
-
 // keyBucketRecords returns the records of the "key" bucket.
 func keyBucketRecords(store *mvcc.Snapshot, convert func([]byte) []byte) (records []nodeEntry) {
 	var main, sub int64
@@ -105,13 +97,15 @@ func keyBucketRecords(store *mvcc.Snapshot, convert func([]byte) []byte) (record
 			main, sub = kv.ModRevision, 0
 		}
 		key := revisionKey(main, sub)
-		value := protoMessage{}.appendBytes(fieldKey, kv.Key)
+		stored := &mvccpb.KeyValue{Key: kv.Key}
 		if kv.Version == 0 {
 			key = append(key, tombstoneMarker)
 		} else {
-			value = value.appendInt(fieldCreateRevision, kv.CreateRevision).appendInt(fieldModRevision, kv.ModRevision).
-				appendInt(fieldVersion, kv.Version).appendBytes(fieldValue, convert(kv.Value)).appendInt(fieldLease, kv.Lease)
+			stored = &mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version,
+				Value: convert(kv.Value), Lease: kv.Lease}
 		}
+		value, err := proto.Marshal(stored)
+		sim.Assert(err == nil, "revision %d cannot be encoded: %v", kv.ModRevision, err)
 		records = append(records, nodeEntry{key: key, value: value})
 	})
 	return records
@@ -147,19 +141,15 @@ func asJSON(value any) []byte {
 	return text
 }
 
-// protoMessage is a protobuf message under construction. Empty and zero fields are omitted.
-type protoMessage []byte
-
-func (m protoMessage) appendInt(field protowire.Number, n int64) protoMessage {
-	if n == 0 {
-		return m
+// integerMessage encodes a protobuf message whose fields 1, 2 and so on are the given integers. It stands in for
+// etcdserverpb.AlarmMember and leasepb.Lease, whose packages would make the simulator depend on gRPC and on etcd's server.
+func integerMessage(fields ...int64) []byte {
+	var message []byte
+	for i, value := range fields {
+		if value != 0 {
+			message = protowire.AppendTag(message, protowire.Number(i+1), protowire.VarintType)
+			message = protowire.AppendVarint(message, uint64(value))
+		}
 	}
-	return protowire.AppendVarint(protowire.AppendTag(m, field, protowire.VarintType), uint64(n))
-}
-
-func (m protoMessage) appendBytes(field protowire.Number, b []byte) protoMessage {
-	if len(b) == 0 {
-		return m
-	}
-	return protowire.AppendBytes(protowire.AppendTag(m, field, protowire.BytesType), b)
+	return message
 }
