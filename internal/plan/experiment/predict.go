@@ -168,7 +168,7 @@ func (p *timelineBuilder) subjectMapperFor(r *RecordedRun) eventSubjectMapper {
 		}
 		if c.faultID != "" && (dynamicFaultTargetPattern.MatchString(c.text) || r.usesCommandSubstitution(c) || slices.ContainsFunc(p.runs, differs)) {
 			for _, machine := range r.stepRecords[c.faultID].machines {
-				n.nodes[machine] = "target of " + c.faultID
+				n.nodes[machine] = faultTargetPrefix + c.faultID
 			}
 		}
 	}

@@ -68,7 +68,11 @@ const (
 	timelineEndMarker   = "# ---- end of the expected timeline ----"
 )
 
-var subjectPattern = regexp.MustCompile(`^(node/[^/ ]+|lease/[^/ ]+|workload/[^/ ]+/[^/ ]+|target of fault \d+)$`)
+// faultTargetPrefix and a fault's ID, such as "fault 1", form the subject that stands for the machine which that fault hits. It is
+// part of the format of timeline files.
+const faultTargetPrefix = "target of "
+
+var subjectPattern = regexp.MustCompile(`^(node/[^/ ]+|lease/[^/ ]+|workload/[^/ ]+/[^/ ]+|` + faultTargetPrefix + `fault \d+)$`)
 
 // ReadTimeline parses a timeline that is either embedded in the comments of an experiment script or given as a
 // standalone YAML file.

@@ -181,7 +181,7 @@ func (c *timelineComparison) countFailures() (n int) {
 }
 
 func nodeSubject(name string) string {
-	if strings.HasPrefix(name, "target of ") {
+	if strings.HasPrefix(name, faultTargetPrefix) {
 		return name
 	}
 	return "node/" + name
@@ -211,7 +211,7 @@ func mapRealNodeNames(t *Timeline, o *Observation, hints VerifyOptions, zero tim
 		if workload, is := strings.CutPrefix(of, "workload/"); is {
 			n.workloads = append(n.workloads, workload)
 		}
-		if m := o.stepRecords[strings.TrimPrefix(of, "target of ")]; m != nil {
+		if m := o.stepRecords[strings.TrimPrefix(of, faultTargetPrefix)]; m != nil {
 			for _, real := range m.machines {
 				if !targets[real] {
 					n.nodes[real] = of
@@ -224,7 +224,7 @@ func mapRealNodeNames(t *Timeline, o *Observation, hints VerifyOptions, zero tim
 	events := slices.Clone(o.events)
 	slices.SortStableFunc(events, func(a, b *eventSeries) int { return a.times[0].Compare(b.times[0]) })
 	for _, e := range t.entries() {
-		target := strings.HasPrefix(e.Subject, "target of ")
+		target := strings.HasPrefix(e.Subject, faultTargetPrefix)
 		for _, s := range events {
 			real := s.object.Name
 			free := n.nodes[real] == "" && !slices.Contains(t.Machines, real) ||

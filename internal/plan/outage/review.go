@@ -15,10 +15,22 @@ type Review struct {
 	Comparisons []Comparison      `json:"compared"` // one comparison per pair of topologies and SLO
 	Sensitivity []SensitivityCase `json:"sensitivity"`
 	Conclusions []Conclusion      `json:"conclusions"`
-	Assumptions []string          `json:"assumptions"`
+	Assumptions []Assumption      `json:"assumptions"`
 	Missed      []Conclusion      `json:"missed"` // availability policy limits that a topology exceeds
 	Limits      []string          `json:"limits"` // caveats that explain what the numbers do not cover
 }
+
+// Assumption is something that the numbers of a review take for granted.
+type Assumption struct {
+	Text     string // one or more sentences
+	Citation string // a sentence that names the source, or ""
+}
+
+// String returns the text followed by the citation.
+func (a Assumption) String() string { return strings.TrimSpace(a.Text + " " + a.Citation) }
+
+// MarshalText makes an assumption a single string in JSON.
+func (a Assumption) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
 
 // NewReview builds a Review from completed studies, using the given failure rates.
 func NewReview(studies []*Study, rates availability.Rates) *Review {
@@ -41,10 +53,10 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 	r.Sensitivity = sensitivityAnalysis(studies, &rates)
 	r.Conclusions = deriveConclusions(studies, r, &rates)
 	r.Answer, r.Limits = r.buildSummary(), listCaveats(studies, &rates)
-	r.Assumptions = append([]string{fmt.Sprintf("These numbers come from %s runs. The minutes a year are 95%% confidence "+
+	r.Assumptions = []Assumption{{Text: fmt.Sprintf("These numbers come from %s runs. The minutes a year are 95%% confidence "+
 		"intervals for the mean; they do not reflect uncertainty in the rates below. --budget limits only the runs that narrow these "+
-		"intervals. The first run of each failure and the first four of planned work are always made.",
-		formatThousands(runs))}, listAssumptions(&rates, studies[0].maxFailures, beyond)...)
+		"intervals. The first run of each failure and the first four of planned work are always made.", formatThousands(runs))}}
+	r.Assumptions = append(r.Assumptions, listAssumptions(&rates, studies[0].maxFailures, beyond)...)
 	var stretched, managed []string
 	for _, s := range studies {
 		if s.Spec.HasManagedControlPlane() {
@@ -55,21 +67,21 @@ func NewReview(studies []*Study, rates availability.Rates) *Review {
 		}
 	}
 	if stretched != nil {
-		r.Assumptions = append(r.Assumptions, fmt.Sprintf("In %s, the API's address moves between zones. That needs one "+
-			"subnet across them, which most clouds do not offer.", joinWords(stretched, "and")))
+		r.Assumptions = append(r.Assumptions, Assumption{Text: fmt.Sprintf("In %s, the API's address moves between zones. That needs one "+
+			"subnet across them, which most clouds do not offer.", joinWords(stretched, "and"))})
 	}
 	if managed != nil {
-		r.Assumptions = append(r.Assumptions, fmt.Sprintf("In %s, the provider's control plane never fails, not even with a zone.",
-			joinWords(managed, "and")))
+		r.Assumptions = append(r.Assumptions, Assumption{Text: fmt.Sprintf("In %s, the provider's control plane never fails, "+
+			"not even with a zone.", joinWords(managed, "and"))})
 	}
 	return r
 }
 
 // listAssumptions lists the assumptions behind the downtime figures. most is the maximum number of simultaneous failures
 // simulated, and beyond is an upper bound on the minutes per year that larger sets of failures could add.
-func listAssumptions(r *availability.Rates, most int, beyond float64) []string {
-	var sentences, left []string
-	addSentence := func(format string, args ...any) { sentences = append(sentences, fmt.Sprintf(format, args...)) }
+func listAssumptions(r *availability.Rates, most int, beyond float64) []Assumption {
+	var all []Assumption
+	var left []string
 	for _, part := range []struct {
 		fails, failures string
 		*availability.FailureRate
@@ -80,27 +92,36 @@ func listAssumptions(r *availability.Rates, most int, beyond float64) []string {
 			left = append(left, part.failures)
 			continue
 		}
-		addSentence("%s %s times a year; its repair is assumed to take %s. Source: %s.", part.fails, FormatNumber(float64(part.PerYear)),
-			formatDuration(part.RepairTime), part.Citation)
+		all = append(all, Assumption{
+			Text: fmt.Sprintf("%s %s times a year; its repair is assumed to take %s.", part.fails, FormatNumber(float64(part.PerYear)),
+				formatDuration(part.RepairTime)),
+			Citation: fmt.Sprintf("Source: %s.", part.Citation),
+		})
 	}
-	addSentence("%s times a year, Kubernetes is upgraded; %s times a year, all machines reboot, each for %s. Each node is "+
-		"drained first. Sources: %s; %s.", FormatNumber(float64(r.Upgrade.PerYear)), FormatNumber(float64(r.Reboot.PerYear)),
-		formatDuration(r.Reboot.Takes), r.Upgrade.Citation, r.Reboot.Citation)
-	addSentence("%s%% of machine failures have a common cause, which hits all machines with the same role at once. "+
-		"Source: assumed; manuals based on IEC 61508-6 expect 2 to 10%%.", FormatNumber(100*float64(r.CommonCauseFraction)))
-	addSentence("etcd is backed up every %s. A restore begins when the disk has been replaced, %s after its loss. Source of the "+
-		"interval: %s.", formatDuration(r.Backup.Every), formatDuration(r.Disk.RepairTime), r.Backup.Citation)
+	all = append(all, Assumption{
+		Text: fmt.Sprintf("%s times a year, Kubernetes is upgraded; %s times a year, all machines reboot, each for %s. Each node is "+
+			"drained first.", FormatNumber(float64(r.Upgrade.PerYear)), FormatNumber(float64(r.Reboot.PerYear)), formatDuration(r.Reboot.Takes)),
+		Citation: fmt.Sprintf("Sources: %s; %s.", r.Upgrade.Citation, r.Reboot.Citation),
+	}, Assumption{
+		Text: fmt.Sprintf("%s%% of machine failures have a common cause, which hits all machines with the same role at once.",
+			FormatNumber(100*float64(r.CommonCauseFraction))),
+		Citation: "Source: assumed; manuals based on IEC 61508-6 expect 2 to 10%.",
+	}, Assumption{
+		Text: fmt.Sprintf("etcd is backed up every %s. A restore begins when the disk has been replaced, %s after its loss.",
+			formatDuration(r.Backup.Every), formatDuration(r.Disk.RepairTime)),
+		Citation: fmt.Sprintf("Source of the interval: %s.", r.Backup.Citation),
+	})
 	bound := FormatNumber(beyond) + " minutes"
 	if beyond < 1.0/60 {
 		bound = "a second"
 	}
-	addSentence("Otherwise, parts fail independently of each other, at most %d at the same time. Times when more are down would "+
-		"add at most %s a year.", most, bound)
+	all = append(all, Assumption{Text: fmt.Sprintf("Otherwise, parts fail independently of each other, at most %d at the same time. "+
+		"Times when more are down would add at most %s a year.", most, bound)})
 	if left != nil {
-		addSentence("The totals exclude %s. They are tested, but nobody publishes how often they occur. If you know, add "+
-			"it to the --rates file, under link: and process:.", joinWords(left, "and"))
+		all = append(all, Assumption{Text: fmt.Sprintf("The totals exclude %s. They are tested, but nobody publishes how often they "+
+			"occur. If you know, add it to the --rates file, under link: and process:.", joinWords(left, "and"))})
 	}
-	return sentences
+	return all
 }
 
 // listCaveats lists what the review's numbers do not cover, most important first.

@@ -37,10 +37,6 @@ func (d *Document) availabilityFuncs() template.FuncMap {
 			}
 			return slices.Index(cited, command) + 1
 		},
-		"sourced": func(assumption string) []string {
-			text, source, _ := strings.Cut(assumption, " Source")
-			return []string{text, strings.TrimSuffix("Source"+source, "Source")}
-		},
 	}
 	maps.Copy(functions, templateFuncs())
 	return functions

@@ -97,6 +97,9 @@ const (
 	Users             = "users"
 )
 
+// KubeletStopped is the entry of Machine.Faults for a kubelet whose service is stopped.
+const KubeletStopped = "stopped " + Kubelet
+
 // Component is the history of one long-running program of the cluster on one machine, across its restarts.
 type Component struct {
 	// Name is the endpoint's name. Further etcd members on the same machine are called "etcd:MEMBER".

@@ -249,13 +249,13 @@ func (c *partSet) nodeLines(m *film.Machine, t float64) []line {
 	case joinsLater(m, t):
 		return []line{{text: "not joined yet"}}
 	case ready == "":
-		return []line{{"API: no such Node", apiSays}}
+		return []line{{apiLabel + " no such Node", apiSays}}
 	case ready != "True":
-		return []line{{"API: NotReady", apiSays}}
+		return []line{{apiLabel + " NotReady", apiSays}}
 	case m.Power.At(t) != film.PowerOn || !works(m, film.Kubelet, t):
-		return []line{{"API: still Ready", apiSays}}
+		return []line{{apiLabel + " still Ready", apiSays}}
 	case c.network.states.At(t).notes[m.Name] != "":
-		return []line{{text: "API: Ready"}}
+		return []line{{text: apiLabel + " Ready"}}
 	}
 	return []line{{text: "Ready"}}
 }
@@ -285,7 +285,7 @@ func (c *partSet) machineNotes(m *film.Machine, t float64) []line {
 		notes = append(notes, line{cut, trouble})
 	}
 	for _, fault := range m.Faults.At(t) {
-		if fault != "stopped "+film.Kubelet || !joinsLater(m, t) {
+		if fault != film.KubeletStopped || !joinsLater(m, t) {
 			notes = append(notes, line{fault, trouble})
 		}
 	}

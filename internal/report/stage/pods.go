@@ -107,21 +107,21 @@ func (c *partSet) podStateAt(pod *film.Pod, place *card, t float64) podState {
 	runs := run.Containers > 0 && c.cardOf[run.Machine] == place
 	switch {
 	case runs && api.Status == "":
-		return podState{runs: true, truth: "runs", api: "API: no such pod"}
+		return podState{runs: true, truth: "runs", api: apiLabel + " no such pod"}
 	case runs && !listed:
-		return podState{runs: true, truth: "runs", api: "API: on " + cmp.Or(api.Node, "no node")}
+		return podState{runs: true, truth: "runs", api: apiLabel + " on " + cmp.Or(api.Node, "no node")}
 	case runs && api.Status != "Running":
-		return podState{runs: true, truth: "runs", api: "API: " + api.Status}
+		return podState{runs: true, truth: "runs", api: apiLabel + " " + api.Status}
 	case runs && !api.Ready:
-		return podState{runs: true, truth: "runs", api: "API: not ready"}
+		return podState{runs: true, truth: "runs", api: apiLabel + " not ready"}
 	case runs:
 		return podState{runs: true, truth: "Running"}
 	case !listed:
 		return podState{}
 	case api.Status == "Running":
-		return podState{truth: "does not run", api: "API: Running"}
+		return podState{truth: "does not run", api: apiLabel + " Running"}
 	case api.Status == "Terminating":
-		return podState{truth: "does not run", api: "API: Terminating"}
+		return podState{truth: "does not run", api: apiLabel + " Terminating"}
 	}
 	return podState{truth: api.Status}
 }

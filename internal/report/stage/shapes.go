@@ -143,14 +143,17 @@ func labelledBoxText(kind partKind, f appearance, w float64) (font, []line, floa
 	return title, lines, title.lineHeight + float64(len(lines))*smallFont.lineHeight
 }
 
+// apiLabel begins a line that says what the API reports about a pod or node.
+const apiLabel = "API:"
+
 // compactPodLines puts what a pod does and what the API says on as few lines as the width allows.
 func compactPodLines(lines []line, width float64) []line {
 	if len(lines) != 2 {
 		return lines
 	}
-	status, isAPI := strings.CutPrefix(lines[1].text, "API: ")
+	status, isAPI := strings.CutPrefix(lines[1].text, apiLabel+" ")
 	font := smallFont.styled(apiSays)
-	switch joined := lines[0].text + " · API:"; {
+	switch joined := lines[0].text + " · " + apiLabel; {
 	case isAPI && font.width(joined+" "+status) <= width:
 		return []line{{joined + " " + status, apiSays}}
 	case isAPI && font.width(lines[1].text) > width:

@@ -154,7 +154,8 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 		}
 		d.Review = outage.NewReview(outageStudies, rates)
 		if workloads != nil {
-			d.Assumptions = append(d.Assumptions, "The minutes a year are those of the built-in application, not of your workloads.")
+			d.Assumptions = append(d.Assumptions,
+				outage.Assumption{Text: "The minutes a year are those of the built-in application, not of your workloads."})
 		}
 	}
 	var data bytes.Buffer
