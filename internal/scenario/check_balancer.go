@@ -116,6 +116,11 @@ func (c *validator) checkLoadBalancer(in *ClusterSection, s *spec.ClusterSpec) {
 	if len(listed) > 0 {
 		c.placeBalancerOnListedMachines(b, lb, listed)
 	}
+	// With an explicit count, further zones are in reserve for a larger one.
+	if len(listed) == 0 && b.Count == nil && lb.Count > 0 && len(lb.Zones) > lb.Count {
+		c.warn(&b.Zones, 0, "zones: no load balancer is in zone %s, because their count is %d; it can be at most %d",
+			lb.Zones[lb.Count], lb.Count, maxBalancers)
+	}
 	if kind.IsCloud() && lb.Hairpin == spec.HairpinFails && len(s.ControlPlanes()) == 1 {
 		c.Problems.AddAt(cmp.Or(c.NodeOf(&b.Hairpin), c.NodeOf(b)), "the only control plane node would never reach its own "+
 			"API server through this load balancer, and kubeadm init would fail; set hairpin: works")

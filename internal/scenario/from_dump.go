@@ -110,6 +110,10 @@ func (c *validator) checkDump(in *ClusterSection, s *spec.ClusterSpec) (machines
 		for _, what := range c.givenMachineKeys(in) {
 			c.Problems.AddAt(place, "%s: the machines come from the Nodes of the copied cluster; leave out %s", key, what)
 		}
+		if c.NodeOf(&in.Managed) != nil && !in.Managed && d.HasManagedControlPlane() {
+			c.errorf(&in.Managed, "managed: false, but the copied cluster has no control plane nodes, so a provider runs its control plane; "+
+				"leave out managed")
+		}
 		if err := d.FillClusterSpec(s); err != nil {
 			c.Problems.AddAt(place, "%s: %v", key, err)
 			return true

@@ -163,11 +163,22 @@ func (q *stepSequence) checkAwaitedCondition(changed bool) {
 	q.schedule(q.run.Now())
 }
 
+// endWorstPlacement ends the scenario's worst placement, if it has one, and gives a notice for each controller that it names in vain.
+func (r *ScenarioRun) endWorstPlacement() {
+	if r.WorstPlacement == nil {
+		return
+	}
+	r.WorstPlacement.End()
+	for _, controller := range r.WorstPlacement.UnmatchedControllers() {
+		r.Kernel.ReportUnmodeled("", "the worst placement has no effect on "+controller+": no pod of it was scheduled before the first step", "")
+	}
+}
+
 // start runs the next step in its machine's shell session.
 func (q *stepSequence) start() {
 	r := q.run
-	if r.WorstPlacement != nil {
-		r.WorstPlacement.End()
+	if q.next == 0 {
+		r.endWorstPlacement()
 	}
 	s, number := &r.Scenario.Steps[q.next], q.next
 	q.next++

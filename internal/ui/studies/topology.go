@@ -36,6 +36,8 @@ type TopologyCompareOptions struct {
 	Batch    batch.Options
 
 	workloadsDigest string // a hash of the files of -f, as they were read
+
+	availabilityRefused bool // the command line has --availability=false
 }
 
 // The defaults of --failures and --budget.
@@ -68,11 +70,12 @@ func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 		return fmt.Errorf("--budget: %s, want 0s to 24h", o.TimeBudget)
 	}
 	flags := s.Command.Flags()
+	o.availabilityRefused = flags.Changed("availability") && !o.Availability
 	for _, name := range availabilityFlags() {
 		if !flags.Changed(name) || name == "every" && flags.Lookup(name).Value.String() == "false" {
 			continue
 		}
-		if flags.Changed("availability") && !o.Availability {
+		if o.availabilityRefused {
 			return fmt.Errorf("--%s affects only the estimate of downtime, so it cannot be combined with --availability=false", name)
 		}
 		o.Availability = true
@@ -116,6 +119,10 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 	topologies, err := o.loadTopologies(s, words)
 	if err != nil {
 		return nil, err
+	}
+	if i := slices.IndexFunc(topologies, hasAvailabilityPolicy); i >= 0 && o.availabilityRefused {
+		return nil, fmt.Errorf("%s has a policy, which needs the estimate of downtime, so it cannot be combined with --availability=false",
+			topologies[i].Name)
 	}
 	outageStudies, err := o.newOutageStudies(topologies, rates.Reboot.Takes)
 	if err != nil {
@@ -348,11 +355,12 @@ func (o *TopologyCompareOptions) loadTopologies(s *cli.Streams, words []string) 
 	return variants, nil
 }
 
+func hasAvailabilityPolicy(t *scenario.Topology) bool { return t.AvailabilityPolicy != nil }
+
 // newOutageStudies returns a study for each topology that estimates its minutes of downtime per year. It returns nil
 // unless --availability is set or a topology has an availability policy.
 func (o *TopologyCompareOptions) newOutageStudies(topologies []*scenario.Topology, reboot time.Duration) ([]*outage.Study, error) {
-	hasPolicy := func(t *scenario.Topology) bool { return t.AvailabilityPolicy != nil }
-	if !o.Availability && !slices.ContainsFunc(topologies, hasPolicy) {
+	if !o.Availability && !slices.ContainsFunc(topologies, hasAvailabilityPolicy) {
 		return nil, nil
 	}
 	var all []*outage.Study

@@ -51,6 +51,13 @@ func NewWorstPlacement(failingNodes, only []string) *WorstPlacement {
 // End makes the schedulers place all further pods as usual.
 func (w *WorstPlacement) End() { w.ended = true }
 
+// UnmatchedControllers returns the entries of only for which no pod has been scheduled under the worst placement.
+func (w *WorstPlacement) UnmatchedControllers() []string {
+	return slices.DeleteFunc(slices.Clone(w.only), func(controller string) bool {
+		return slices.ContainsFunc(w.newPods, func(pod newPod) bool { return pod.controller == controller })
+	})
+}
+
 // Keeps reports whether a scale-down should delete other pods before this one. The ages of new pods are a matter of luck as well, so
 // those on failing nodes stay. w may be nil.
 func (w *WorstPlacement) Keeps(pod *corev1.Pod) bool {
