@@ -163,5 +163,5 @@ func TestDetectionTimeAndFalseAlarms(t *testing.T) {
 func TestManagedControlPlaneIsAnAssumption(t *testing.T) {
 	r := NewReview([]*Study{fakeStudy(t, "managed", 0, "")}, *defaultRates(t))
 	assert.Contains(t, r.Answer.Verdict, "minutes a year, plus the provider's outages.")
-	assert.Contains(t, r.Assumptions, "In managed, the provider's control plane never fails, not even with a zone.")
+	assert.Contains(t, r.Assumptions, Assumption{Text: "In managed, the provider's control plane never fails, not even with a zone."})
 }
