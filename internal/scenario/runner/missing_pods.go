@@ -184,6 +184,8 @@ func (w awaitedWorkload) delay(pod *corev1.Pod) string {
 			return "pod " + w.pods[i].Name + " is not ready, and the next one waits for it"
 		}
 		return "its controller has not created all pods"
+	case pod.Spec.NodeName == "" && pod.Status.NominatedNodeName != "":
+		return "pod " + pod.Name + " waits for preempted pods to leave " + pod.Status.NominatedNodeName
 	case pod.Spec.NodeName == "":
 		return "the scheduler " + pod.Spec.SchedulerName + " has not scheduled pod " + pod.Name
 	case pod.Status.Phase == corev1.PodRunning:
@@ -251,6 +253,9 @@ func desiredPods(obj api.Object) int {
 	case *corev1.ReplicationController:
 		return int(ptr.Deref(obj.Spec.Replicas, 1))
 	case *appsv1.DaemonSet:
+		if obj.Status.ObservedGeneration == 0 && obj.Status.DesiredNumberScheduled == 0 {
+			return 1 // Its controller has never seen it, so the number is unknown.
+		}
 		return int(obj.Status.DesiredNumberScheduled)
 	case *batchv1.Job:
 		hasFinished := slices.ContainsFunc(obj.Status.Conditions, func(c batchv1.JobCondition) bool {

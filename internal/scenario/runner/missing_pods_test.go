@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"ksim/internal/scenario"
+	"ksim/sim/api"
 )
 
 // workloadManifest returns a workload on one line. spec and podSpec are further fields, each followed by a comma. behavior
@@ -62,6 +63,35 @@ func TestPodsThatAreMissingAtTheStartAreReportedWithTheReason(t *testing.T) {
 	for i, pattern := range want {
 		assert.Regexp(t, pattern, lines[i])
 	}
+}
+
+func TestADaemonSetThatNoControllerHandlesCountsAsMissing(t *testing.T) {
+	_, result, err := Execute(scenarioWithManifests(t,
+		"duration: 1s\ncluster: {topology: single, workers: 1, flags: {kube-controller-manager: {controllers: '*,-daemonset'}}}",
+		workloadManifest("DaemonSet", "agent", "", "", "")), Options{OmitEvents: true})
+	require.NoError(t, err)
+	assert.Equal(t, []string{"at 0:00, daemonset/default/agent is not up: its controller has not created all pods"},
+		DescribeMissingPods(result.MissingPods))
+}
+
+func TestPodsThatPreemptOthersAreAwaited(t *testing.T) {
+	const (
+		class = `{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 1000}`
+		large = "resources: {requests: {cpu: 1500m}},"
+	)
+	r, result, err := Execute(scenarioWithManifests(t,
+		"duration: 1s\ncluster: {topology: single, workers: [{name: w1, cpu: 2}, {name: w2, cpu: 2}, {name: w3, cpu: 2}]}", class,
+		workloadManifest("Deployment", "low", "replicas: 3,", large, "stops=20s"),
+		workloadManifest("StatefulSet", "high", "replicas: 3,", large+"priorityClassName: high,", "")), Options{OmitEvents: true})
+	require.NoError(t, err)
+	assert.Empty(t, result.MissingPods)
+	var running []string
+	for _, obj := range r.actualClusterState.Objects(api.Pods) {
+		if pod := obj.(*corev1.Pod); pod.Namespace == "default" && pod.Status.Phase == corev1.PodRunning {
+			running = append(running, pod.Name)
+		}
+	}
+	assert.ElementsMatch(t, []string{"high-0", "high-1", "high-2"}, running)
 }
 
 func TestAPodWhoseContainerHasJustCrashedCountsAsMissing(t *testing.T) {

@@ -172,8 +172,12 @@ func isStartedOrUnschedulable(pod *corev1.Pod) bool {
 	return pod.Status.Phase != corev1.PodPending && pod.Status.Phase != "" || isUnschedulable(pod)
 }
 
-// isUnschedulable reports whether the scheduler has rejected a pod or scheduling gates are blocking it.
+// isUnschedulable reports whether the scheduler has rejected a pod or scheduling gates are blocking it. A pod for which other
+// pods are being preempted does not count, because it is about to get their room.
 func isUnschedulable(pod *corev1.Pod) bool {
+	if pod.Status.NominatedNodeName != "" {
+		return false
+	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			return c.Reason == corev1.PodReasonUnschedulable || c.Reason == corev1.PodReasonSchedulingGated
