@@ -20,6 +20,7 @@ const (
 	LimitSecondaryNodeEviction LimitKind = "SecondaryNodeEviction" // --secondary-node-eviction-rate, in a large unhealthy zone
 	LimitSmallUnhealthyZone    LimitKind = "SmallUnhealthyZone"    // no evictions in a small unhealthy zone
 	LimitAllNodesNotReady      LimitKind = "AllNodesNotReady"      // no evictions while no node is Ready
+	LimitRateNotRestored       LimitKind = "RateNotRestored"       // no evictions, because a change from rate 0 to 1 is ignored
 )
 
 // Limit describes a rate limit.

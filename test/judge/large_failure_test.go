@@ -22,6 +22,9 @@ import (
 	"ksim/sim/controlplane"
 )
 
+// loseZoneInTwoSteps makes zone a of largeFailureScenario unhealthy, which suspends its evictions, and then loses all of it.
+const loseZoneInTwoSteps = `{at: 10s, run: 'fault crash $(for i in $(seq 1 3 28); do echo worker-$i; done)'}, {at: 80s, run: fault crash zone/a}`
+
 // largeFailureScenario returns a scenario with 36 workers in three zones, and 72 pods that tolerate a lost node for 30s.
 func largeFailureScenario(t *testing.T, managerFlags, steps string) *scenario.Scenario {
 	t.Helper()
@@ -206,9 +209,13 @@ func TestRunThatEndsDuringEvictionsCountsOnlyWrittenDeletionsAsMarked(t *testing
 
 func TestFailureIsCalledUnfinishedOnlyIfALongerRunEndsWithOtherCounts(t *testing.T) {
 	const (
-		loseZone = `{at: 10s, run: fault crash zone/a}`
-		budget   = `{at: 1s, run: kubectl create pdb web --selector app=web --max-unavailable %d}, `
-		drain    = `{at: 10s, run: "for i in $(seq 12); do kubectl drain worker-$i --ignore-daemonsets >/dev/null 2>&1 & done"}`
+		loseZone    = `{at: 10s, run: fault crash zone/a}`
+		deleteZone  = `, {at: 80s, run: kubectl delete node -l topology.kubernetes.io/zone=a}`
+		customTaint = `{at: 1s, run: 'kubectl get pods -o json | jq ''.items[].spec.tolerations += ` +
+			`[{key: "repair", operator: "Exists", effect: "NoExecute", tolerationSeconds: 60}]'' | kubectl replace -f -'}, ` +
+			`{at: 20s, run: kubectl cordon -l topology.kubernetes.io/zone=a; kubectl taint node -l topology.kubernetes.io/zone=a repair:NoExecute}`
+		budget = `{at: 1s, run: kubectl create pdb web --selector app=web --max-unavailable %d}, `
+		drain  = `{at: 10s, run: "for i in $(seq 12); do kubectl drain worker-$i --ignore-daemonsets >/dev/null 2>&1 & done"}`
 	)
 	for _, c := range []struct {
 		name, flags, steps string
@@ -230,6 +237,15 @@ func TestFailureIsCalledUnfinishedOnlyIfALongerRunEndsWithOtherCounts(t *testing
 		{"the control plane has just come back", "", `{at: 10s, run: fault crash zone/a zone/b}, {at: 50s, run: fault start cp-1 cp-2}`,
 			time.Minute, true},
 		{"no controller manager is left", "", `{at: 10s, run: fault crash zone/a zone/b}`, time.Minute, false},
+		{"a rate of 1 is not restored", "node-eviction-rate: 1", loseZoneInTwoSteps, 4 * time.Minute, false},
+		{"pods still tolerate a custom taint", "", customTaint, 40 * time.Second, true},
+		{"the lost nodes have just been deleted", "node-eviction-rate: 0", loseZone + deleteZone, 90 * time.Second, true},
+		{"deleted nodes are still in the eviction queue", "node-eviction-rate: 0.01", loseZone + deleteZone, 3 * time.Minute, false},
+		{"a command has just stopped a kubelet", "node-eviction-rate: 0", loseZone + `, {at: 110s, run: ssh worker-2 systemctl stop kubelet}`,
+			2 * time.Minute, true},
+		{"a long grace period is still running", "node-eviction-rate: 0, node-monitor-grace-period: 150s",
+			loseZone + `, {at: 3m, run: fault isolate worker-2}`, 5 * time.Minute, true},
+		{"no controller acts on taints", "node-eviction-rate: 100, controllers: '*,-taint-eviction-controller'", loseZone, 2 * time.Minute, false},
 		{"a drain makes progress", "", fmt.Sprintf(budget, 1) + drain, 29 * time.Second, true},
 		{"a drain is blocked", "", fmt.Sprintf(budget, 0) + drain, 140 * time.Second, false},
 	} {
@@ -262,6 +278,8 @@ func TestReportNamesWhatEndsOrPreventsTheWorkOfALostZone(t *testing.T) {
 	)
 	for _, c := range []struct{ flags, steps, says, doesNotSay string }{
 		{"node-eviction-rate: 0", loseZone, "no pod is evicted, because node-eviction-rate is 0", "evictions go on"},
+		{"node-eviction-rate: 1", loseZoneInTwoSteps, "does not resume suspended evictions at a rate of exactly 1", "evictions go on"},
+		{"node-eviction-rate: 0.9", loseZoneInTwoSteps, "evictions go on", "exactly 1"},
 		{"node-eviction-rate: -1", loseZone, "no pod is evicted, because node-eviction-rate is -1", "still unfolding"},
 		{"node-eviction-rate: 100, kube-api-qps: 1, kube-api-burst: 1", loseZone, "last request goes through only at", "backoff limit"},
 		{"", job + loseZone, "fails: Job has reached the specified backoff limit", "the first pod was marked at"},

@@ -203,6 +203,9 @@ func describeEvictionLimit(limit controlplane.LimitKind) string {
 	case controlplane.LimitSmallUnhealthyZone:
 		return "no pods are evicted while most nodes of a small zone or cluster are lost (unhealthy-zone-threshold); " +
 			"more nodes (--add) could keep the share of lost nodes below that threshold"
+	case controlplane.LimitRateNotRestored:
+		return "no pods are evicted, because Kubernetes does not resume suspended evictions at a rate of exactly 1; " +
+			"any other node-eviction-rate or secondary-node-eviction-rate works"
 	case controlplane.LimitSecondaryNodeEviction:
 		return "lost nodes wait in line for eviction (secondary-node-eviction-rate)"
 	}

@@ -45,7 +45,7 @@ const (
 	APIServerReady
 	APIServerNotReady
 
-	NodeTainted // the Node has a NoExecute taint whose key begins with node.kubernetes.io/
+	NodeTainted // the Node has a NoExecute taint, other than a custom one that it already had at time zero
 )
 
 // RedactedLeaderName replaces the name of a leader in a drill, where the learner has to find it out.

@@ -2,6 +2,7 @@ package story
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"sort"
 	"time"
@@ -43,7 +44,7 @@ type CountsRow struct {
 type FailureCounts struct {
 	NodesOff      int `json:"nodesOff"` // their machines have no power, whatever the API shows
 	NodesNotReady int `json:"nodesNotReady"`
-	NodesTainted  int `json:"nodesTainted"` // they have a NoExecute taint whose key begins with node.kubernetes.io/
+	NodesTainted  int `json:"nodesTainted"` // see NodeTainted
 	NodesCordoned int `json:"nodesCordoned"`
 	PodsNotReady  int `json:"podsNotReady"` // as the API shows them, without Terminating and finished pods
 	PodsEvicted   int `json:"podsEvicted"`  // so far, because of a lost or tainted node or through the Eviction API
@@ -195,16 +196,26 @@ func (f *failureCounter) countPods() {
 	}
 }
 
+// allEventsSinceStart returns the events of all levels from time zero on, or none if the run has no full trace.
+func (m *runIndex) allEventsSinceStart() iter.Seq[sim.Event] {
+	return func(yield func(sim.Event) bool) {
+		log := m.run.FullTrace
+		if log == nil {
+			return
+		}
+		before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= m.run.Start })
+		for id := before + 1; id <= log.Len(); id++ {
+			if !yield(log.Event(sim.EventID(id))) {
+				return
+			}
+		}
+	}
+}
+
 // countEvictions counts each evicted pod from the time at which the API showed it. A throttled controller decides earlier.
 func (f *failureCounter) countEvictions() {
-	log := f.run.FullTrace // A drain's evictions are not significant events.
-	if log == nil {
-		return
-	}
 	evicted := map[*PodLifecycle]bool{}
-	before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= f.run.Start })
-	for id := before + 1; id <= log.Len(); id++ {
-		e := log.Event(sim.EventID(id))
+	for e := range f.allEventsSinceStart() { // A drain's evictions are not significant events.
 		byController := eventCategoriesByReason[e.Reason] == &evictionCategory && e.Level >= sim.LevelSignificant && e.How != evictionCanceled
 		byAPI := (e.Reason == "MarkedForDeletion" || e.Reason == "Deleted") && e.Name == "eviction"
 		if !byController && !byAPI {

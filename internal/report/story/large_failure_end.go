@@ -31,9 +31,9 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 		}
 		evictionsHalted = evictionsHalted || limit.Ongoing
 	}
-	tainted := map[string]bool{}
+	taints := map[string]StateChange{} // the last change of each node
 	for _, c := range m.run.TaintChanges {
-		tainted[c.Name] = c.State == NodeTainted
+		taints[c.Name] = c
 	}
 	for node := range hit { // any order: the loop only looks for one such node
 		power := m.At(PowerChange, node, end)
@@ -44,13 +44,24 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 			return true
 		}
 	}
+	scheduled := m.podsWithScheduledEviction()
 	for _, p := range m.run.Pods {
+		node := m.At(NodeChange, p.Node, end)
+		if hasController && node.State == NodeDeleted && end.Sub(node.Time) < slowestProgress && p.awaitsGarbageCollection() {
+			return true
+		}
 		if min(p.MarkedForDeletionAt, p.RemovedAt) != neverHappenedTime || p.finishedAt != 0 {
 			continue
 		}
-		switch state := m.At(NodeChange, p.Node, end).State; {
-		case state == NodeUnknown || state == NodeNotReady:
-			if hasController && p.isEvictedFrom(state) && (tainted[p.Node] || !evictionsHalted) {
+		taint := taints[p.Node]
+		isTainted := taint.State == NodeTainted
+		switch {
+		case hasController && isTainted && scheduled[p]:
+			return true
+		case node.State == NodeUnknown || node.State == NodeNotReady:
+			// If the eviction has not been scheduled by now, no controller acts on taints.
+			isTaintIgnored := isTainted && end.Sub(max(taint.Time, node.Time, leader.Time)) > longestTakeover
+			if hasController && p.isEvictedFrom(node.State) && !isTaintIgnored && (isTainted || !evictionsHalted) {
 				return true
 			}
 		case hit[p.Node] || m.predecessorByPod[p] != nil:
@@ -62,6 +73,26 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 	return m.isDrainWaitingAt(end) && l.changedWithin(slowestProgress, m.run.Duration)
 }
 
+// podsWithScheduledEviction returns the pods for which the timer of a NoExecute taint has been started and not cancelled.
+func (m *runIndex) podsWithScheduledEviction() map[*PodLifecycle]bool {
+	scheduled := map[*PodLifecycle]bool{}
+	for e := range m.allEventsSinceStart() {
+		switch {
+		case e.Reason == "EvictionScheduled":
+			scheduled[m.podAt(e.Object, e.T)] = true
+		case e.Reason == "TaintManagerEviction" && e.How == evictionCanceled:
+			delete(scheduled, m.podAt(e.Object, e.T))
+		}
+	}
+	return scheduled
+}
+
+// awaitsGarbageCollection reports whether the counts change when the pod is removed because its Node has been deleted. A Terminating
+// pod no longer counts, but a StatefulSet replaces it only then.
+func (p *PodLifecycle) awaitsGarbageCollection() bool {
+	return p.Exists() && p.finishedAt == 0 && (!p.IsTerminating() || objectKind(p.Owner) == "statefulset")
+}
+
 // changedWithin reports whether the counts changed in the given time before the end of the run.
 func (l *LargeFailure) changedWithin(recent, end time.Duration) bool {
 	return len(l.Rows) > 0 && end-time.Duration(l.Rows[len(l.Rows)-1].T) < recent
@@ -70,7 +101,7 @@ func (l *LargeFailure) changedWithin(recent, end time.Duration) bool {
 // haltsEvictions reports whether the limit lets no eviction begin for as long as the nodes are lost.
 func (d *RateLimitDelay) haltsEvictions() bool {
 	switch d.Kind {
-	case controlplane.LimitSmallUnhealthyZone, controlplane.LimitAllNodesNotReady:
+	case controlplane.LimitSmallUnhealthyZone, controlplane.LimitAllNodesNotReady, controlplane.LimitRateNotRestored:
 		return true
 	case controlplane.LimitNodeEviction:
 		return !isPositive(d.Flags["node-eviction-rate"])
@@ -117,15 +148,29 @@ func (m *runIndex) isDrainWaitingAt(end sim.Time) bool {
 	return false
 }
 
-// longestDetection is how long the API may take to show the effect of a fault or a repair. A heuristic: the default grace
-// period of a node, and a takeover by another controller manager.
-const longestDetection = time.Minute + longestTakeover
+// longestDetection returns how long the API may take to show the effect of a fault or a repair. A heuristic: the grace period of a
+// node but at least the default, two passes of the node monitor, and a takeover by another controller manager.
+func (m *runIndex) longestDetection() time.Duration {
+	grace := 50 * time.Second
+	if m.run.Scenario != nil {
+		setting, _ := m.run.Scenario.Setting("node-monitor-grace-period")
+		if configured, err := time.ParseDuration(setting.Value); err == nil {
+			grace = max(grace, configured)
+		}
+	}
+	return grace + 10*time.Second + longestTakeover
+}
 
 // reasonForDoubt names something that was under way at the end of the run and may change the counts later, or returns "".
 // began is when the first node was hit.
 func (m *runIndex) reasonForDoubt(hit map[string]bool, began sim.Time) string {
 	end := m.run.Start.Add(m.run.Duration)
 	lastFault := began
+	for _, c := range m.run.Changes {
+		if c.Kind == FaultChange { // A command can cause a fault too, for example by stopping a kubelet.
+			lastFault = max(lastFault, c.Time)
+		}
+	}
 	dueBack := map[string]bool{} // whether a machine is in a reboot or a pause that ends by itself
 	for e := range elementPointers(m.run.Trace) {
 		if e.Level != sim.LevelFault || e.Reason == "Step" || e.Reason == "Command" || e.Reason == "ClientRequest" {
@@ -142,7 +187,7 @@ func (m *runIndex) reasonForDoubt(hit map[string]bool, began sim.Time) string {
 	if len(dueBack) > 0 && m.run.Result.LastFaultEnd > m.run.Duration { // A crash cancels a reboot without an event.
 		return InflectForCount(len(dueBack), "{n} {machine was|machines were} still due back from a reboot or a pause")
 	}
-	if lastFault > began && end.Sub(lastFault) < longestDetection {
+	if lastFault > began && end.Sub(lastFault) < m.longestDetection() {
 		return "the last fault or repair was only at " + FormatClock(m.sinceScenarioStart(lastFault))
 	}
 	terminating, unready := 0, 0

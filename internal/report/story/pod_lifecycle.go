@@ -325,13 +325,16 @@ type Recorder struct {
 	history            *history.History
 	keepHistory        bool               // keep every object version, for viewing earlier times
 	observer           *observer.Observer // nil unless the cluster was built with observer.Attach
+	initialTaints      map[nodeTaint]bool // custom NoExecute taints at time zero, which reserve a node and are no failure
 }
+
+type nodeTaint struct{ node, key string }
 
 // NewRecorder starts recording a run that has just begun. If keepHistory is set, it keeps every version of each object.
 func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	w := run.Cluster.World()
 	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
-		keepHistory: keepHistory}
+		keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{}}
 	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
 		return slices.Contains(m.Processes, "keepalived") || slices.Contains(m.Processes, "kube-vip")
 	})
@@ -479,7 +482,14 @@ func (r *Recorder) onNodeChange(key string, object api.Object) {
 	r.record(cordon)
 	taint := StateChange{Kind: TaintChange, Name: node.Name}
 	for _, t := range node.Spec.Taints {
-		if t.Effect == corev1.TaintEffectNoExecute && strings.HasPrefix(t.Key, "node.kubernetes.io/") {
+		if t.Effect != corev1.TaintEffectNoExecute {
+			continue
+		}
+		key := nodeTaint{node.Name, t.Key}
+		if !r.started && !strings.HasPrefix(t.Key, "node.kubernetes.io/") {
+			r.initialTaints[key] = true
+		}
+		if !r.initialTaints[key] {
 			taint.State = NodeTainted
 		}
 	}

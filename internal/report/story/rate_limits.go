@@ -118,6 +118,9 @@ func describeRateLimit(delays []RateLimitDelay) string {
 		rule = "In a small unhealthy zone, no further eviction begins"
 	case controlplane.LimitAllNodesNotReady:
 		rule = "While all nodes are NotReady, no eviction begins"
+	case controlplane.LimitRateNotRestored:
+		rule = "Kubernetes does not resume suspended evictions at a rate of exactly 1 until the controller manager restarts; " +
+			"any other rate works"
 	}
 	return rule + parenthesized(limit.flagsText) + ": " + strings.Join(waits, "; ") + "."
 }
@@ -131,6 +134,14 @@ func (d *RateLimitDelay) describeTimes() string {
 		return "from " + from + " to " + to
 	}
 	return "for " + FormatDuration(time.Duration(d.Total)) + " in all between " + from + " and " + to
+}
+
+// isEvictionRateStuckAt reports whether nodes were waiting for a zone whose eviction rate was not restored.
+func (m *runIndex) isEvictionRateStuckAt(t sim.Time) bool {
+	return slices.ContainsFunc(m.run.DelayLogs, func(l controlplane.DelayLog) bool {
+		return l.Kind == controlplane.LimitRateNotRestored &&
+			slices.ContainsFunc(l.Delays, func(d controlplane.Delay) bool { return d.From <= t && t < d.To })
+	})
 }
 
 // hasSecondaryEvictionRate reports whether a zone is so large that evictions go on slowly while it is unhealthy.

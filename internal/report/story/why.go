@@ -358,7 +358,20 @@ func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 				e.Name, e.Setting)
 		}
 	}
+	if m.isEvictionRateStuckAt(now) && !m.isTaintedAt(p.Node, now) {
+		return "is not evicted: Kubernetes does not resume suspended evictions at a rate of exactly 1"
+	}
 	return why
+}
+
+// isTaintedAt reports whether a node was in the state NodeTainted at a time.
+func (m *runIndex) isTaintedAt(node string, t sim.Time) bool {
+	for _, c := range slices.Backward(m.run.TaintChanges) {
+		if c.Name == node && c.Time <= t {
+			return c.State == NodeTainted
+		}
+	}
+	return false
 }
 
 // Explanation is the result of "ksim why" for one object.

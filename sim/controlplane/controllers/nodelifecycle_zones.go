@@ -200,21 +200,24 @@ func (nc *nodeLifecycleController) leaveMasterDisruption() {
 	}
 }
 
-func (nc *nodeLifecycleController) setLimiter(z *zone, state zoneState) {
-	now := nc.kernel.Now()
-	switch state {
-	case zoneStateNormal, zoneStateFullDisruption:
-		z.limiter.setRate(now, nc.options.NodeEvictionRate)
-		z.limitKind = controlplane.LimitNodeEviction
-	case zoneStatePartialDisruption:
-		rate := fixedPointDecimal(0)
-		z.limitKind = controlplane.LimitSmallUnhealthyZone
-		if z.ready+z.notReady > int(nc.options.LargeClusterSizeThreshold) {
-			rate = nc.options.SecondaryNodeEvictionRate
-			z.limitKind = controlplane.LimitSecondaryNodeEviction
-		}
-		z.limiter.setRate(now, rate)
+// evictionRateIn returns the rate at which a zone should evict in a state, and which limit that is.
+func (nc *nodeLifecycleController) evictionRateIn(z *zone, state zoneState) (fixedPointDecimal, controlplane.LimitKind) {
+	switch {
+	case state != zoneStatePartialDisruption:
+		return nc.options.NodeEvictionRate, controlplane.LimitNodeEviction
+	case z.ready+z.notReady > int(nc.options.LargeClusterSizeThreshold):
+		return nc.options.SecondaryNodeEvictionRate, controlplane.LimitSecondaryNodeEviction
 	}
+	return 0, controlplane.LimitSmallUnhealthyZone
+}
+
+func (nc *nodeLifecycleController) setLimiter(z *zone, state zoneState) {
+	rate, kind := nc.evictionRateIn(z, state)
+	z.limitKind = kind
+	if z.limiter.ignoresChangeTo(rate) {
+		z.limitKind = controlplane.LimitRateNotRestored
+	}
+	z.limiter.setRate(nc.kernel.Now(), rate)
 }
 
 // logDelay records whether the nodes in a zone's queue now wait for its limiter, and until when.
@@ -222,7 +225,12 @@ func (nc *nodeLifecycleController) logDelay(z *zone) {
 	now := nc.kernel.Now()
 	z.delays.EndAt(now)
 	z.lastTokenWaitEnd = min(z.lastTokenWaitEnd, now)
-	if len(z.queue.pendingNodes) == 0 {
+	// A deleted node stays in the queue and uses up a token, but nothing waits for it.
+	stillExists := func(n queuedNode) bool {
+		_, exists := nc.nodes.GetByName("", n.name)
+		return exists
+	}
+	if !slices.ContainsFunc(z.queue.pendingNodes, stillExists) {
 		return
 	}
 	if z.delays == nil || z.delays.Kind != z.limitKind {
@@ -252,6 +260,10 @@ func (nc *nodeLifecycleController) flagsOfLimit(kind controlplane.LimitKind) []c
 		return []controlplane.LimitFlag{decimal("secondary-node-eviction-rate", nc.options.SecondaryNodeEvictionRate), unhealthy, large}
 	case controlplane.LimitSmallUnhealthyZone:
 		return []controlplane.LimitFlag{unhealthy, large}
+	case controlplane.LimitRateNotRestored:
+		rates := []controlplane.LimitFlag{decimal("node-eviction-rate", nc.options.NodeEvictionRate),
+			decimal("secondary-node-eviction-rate", nc.options.SecondaryNodeEvictionRate)}
+		return slices.DeleteFunc(rates, func(rate controlplane.LimitFlag) bool { return rate.Value != "1" })
 	}
 	return nil
 }
@@ -287,8 +299,10 @@ func (nc *nodeLifecycleController) describeEvictionsIn(z *zone, state zoneState)
 	if nc.evictByTimeout {
 		treated, usual = "cleared of pods", "evictions go on as usual"
 	}
-	switch large := z.ready+z.notReady > int(nc.options.LargeClusterSizeThreshold); {
-	case state == zoneStatePartialDisruption && large:
+	switch rate, kind := nc.evictionRateIn(z, state); {
+	case z.limiter.ignoresChangeTo(rate):
+		return "evictions should resume but do not, because Kubernetes ignores a change of the eviction rate from 0 to exactly 1"
+	case kind == controlplane.LimitSecondaryNodeEviction:
 		return fmt.Sprintf("further nodes are %s at %s/s (secondary-node-eviction-rate)", treated,
 			controlplane.TrimDecimal(nc.options.SecondaryNodeEvictionRate.String()))
 	case state == zoneStatePartialDisruption:
@@ -399,9 +413,14 @@ func (l *evictionLimiter) tryAccept(now sim.Time) bool {
 // not restored after a disruption.
 const disabledLimiterReportedQPS fixedPointDecimal = 1_000_000
 
+// ignoresChangeTo reports whether the limiter would go on allowing nothing if it were set to the given positive rate.
+func (l *evictionLimiter) ignoresChangeTo(rate fixedPointDecimal) bool {
+	return l.rate <= 0 && rate == disabledLimiterReportedQPS
+}
+
 // setRate changes the limiter's rate. An empty bucket stays empty.
 func (l *evictionLimiter) setRate(now sim.Time, rate fixedPointDecimal) {
-	if l.rate == rate || l.rate <= 0 && rate == disabledLimiterReportedQPS {
+	if l.rate == rate || l.ignoresChangeTo(rate) {
 		return
 	}
 	empty := !l.tryAccept(now)
