@@ -104,7 +104,7 @@ func (n eventSubjectMapper) subjectOf(o objectRef) string {
 		}
 		return "node/" + o.Name
 	case "Lease", "Endpoints", "ConfigMap": // older releases use Endpoints or ConfigMaps as leader election locks
-		if o.Name == "kube-controller-manager" || o.Name == "kube-scheduler" {
+		if isComponentLease(o.Name) {
 			return "lease/" + o.Name
 		}
 	case "Pod", "ReplicaSet", "StatefulSet", "DaemonSet":
@@ -123,4 +123,14 @@ func (n eventSubjectMapper) subjectOf(o objectRef) string {
 		}
 	}
 	return ""
+}
+
+// isComponentLease reports whether timelines cover the leader election lock with the given name.
+func isComponentLease(name string) bool {
+	return name == "kube-controller-manager" || name == "kube-scheduler"
+}
+
+// concernsOnlyWorkloads reports whether the subject of a kind of event is always a workload, and never a node or a Lease.
+func concernsOnlyWorkloads(event string) bool {
+	return !slices.Contains([]string{reasonStarting, reasonLeaderElection, reasonNodeNotReady, reasonNodeReady}, event)
 }

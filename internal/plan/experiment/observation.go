@@ -286,18 +286,15 @@ const (
 
 // probeMetrics computes the metrics of a probe between from and to. Latency percentiles are relative to the median
 // latency before time zero, which cancels out the probe's own overhead. The percentiles are omitted if no request
-// succeeded, and the result is nil if no request was sent.
+// succeeded in either period, and the result is nil if no request was sent.
 func (o *Observation) probeMetrics(probe string, zero, from, to time.Time) map[string]time.Duration {
-	var before, during []time.Duration
+	var during []time.Duration
 	answers := []time.Time{from}
 	ends := from
 	failed := from
 	for _, s := range o.samplesByProbe[probe] {
 		answered := s.sent.Add(s.latency)
 		ends = maxTime(ends, s.sent)
-		if s.ok && answered.Before(zero) {
-			before = append(before, s.latency)
-		}
 		switch {
 		case s.ok && answered.After(from) && answered.Before(to):
 			during, answers = append(during, s.latency), append(answers, answered)
@@ -317,11 +314,22 @@ func (o *Observation) probeMetrics(probe string, zero, from, to time.Time) map[s
 	for i, at := range answers[1:] {
 		figures[metricLongestOutage] = max(figures[metricLongestOutage], at.Sub(answers[i]))
 	}
-	if during != nil {
+	if before := o.latenciesBefore(probe, zero); before != nil && during != nil {
 		usual := percentile(before, 50)
 		figures[metricP50Increase], figures[metricP90Increase] = max(percentile(during, 50)-usual, 0), max(percentile(during, 90)-usual, 0)
 	}
 	return figures
+}
+
+// latenciesBefore returns the latencies of a probe's requests that succeeded before a time.
+func (o *Observation) latenciesBefore(probe string, t time.Time) []time.Duration {
+	var latencies []time.Duration
+	for _, s := range o.samplesByProbe[probe] {
+		if s.ok && s.sent.Add(s.latency).Before(t) {
+			latencies = append(latencies, s.latency)
+		}
+	}
+	return latencies
 }
 
 func maxTime(a, b time.Time) time.Time {

@@ -128,6 +128,8 @@ func (t *Timeline) validate(d *source.Decoder) {
 			source.SuggestClosestWord(*event, eventKindNames()), strings.Join(eventKindNames(), ", "))
 		refuse(*of != "" && !subjectPattern.MatchString(*of), of,
 			"of: %q, want node/NAME, lease/NAME, workload/NAMESPACE/NAME or target of fault N", *of)
+		lease, isLease := strings.CutPrefix(*of, "lease/")
+		refuse(isLease && !isComponentLease(lease), of, "of: %q is not compared; allowed: lease/kube-controller-manager, lease/kube-scheduler", *of)
 	}
 	refuse(t.FormatVersion != 1, &t.FormatVersion, "timeline: %d, want 1", t.FormatVersion)
 	refuse(len(t.Steps) == 0, &t.Steps, "steps: none, want at least one")

@@ -91,6 +91,9 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 				strings.Join(t.Machines, ", "))
 		}
 	}
+	if err := checkMachineAliases(hints.MachineAliases); err != nil {
+		return nil, err
+	}
 	c, err := findTimeZero(t, o, hints)
 	if err != nil {
 		return nil, err
@@ -115,6 +118,19 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 			"time zero, and that the events were collected after the experiment.", scenario.FormatDuration(gap.Round(timestampResolution)))
 	}
 	return &c.Report, nil
+}
+
+// checkMachineAliases returns an error if two real nodes are said to be the same machine. A fault may have several targets.
+func checkMachineAliases(aliases map[string]string) error {
+	realByName := map[string]string{}
+	for _, real := range slices.Sorted(maps.Keys(aliases)) {
+		name := aliases[real]
+		if other := realByName[name]; other != "" && !strings.HasPrefix(name, faultTargetPrefix) {
+			return fmt.Errorf("--machine: %s is both %s and %s; want one node for each machine", name, other, real)
+		}
+		realByName[name] = real
+	}
+	return nil
 }
 
 // findTimeZero determines the time of the first step and returns the resulting comparison. The time comes from the user
@@ -192,10 +208,17 @@ func nodeSubject(name string) string {
 func mapRealNodeNames(t *Timeline, o *Observation, hints VerifyOptions, zero time.Time) (n eventSubjectMapper, notes []string) {
 	n = eventSubjectMapper{nodes: map[string]string{}, workloads: slices.Clone(t.Workloads)}
 	settled, targets := map[string]bool{}, map[string]bool{}
-	for _, given := range []map[string]string{o.machineAliases, hints.MachineAliases} {
-		for real, name := range given { // any order: the results are stored in maps
-			n.nodes[real], settled[nodeSubject(name)] = nodeSubject(name), true
+	namedByUser := slices.Sorted(maps.Values(hints.MachineAliases))
+	for _, real := range slices.Sorted(maps.Keys(o.machineAliases)) {
+		name := o.machineAliases[real]
+		if slices.Contains(namedByUser, name) && hints.MachineAliases[real] != name {
+			notes = append(notes, fmt.Sprintf("The log says that %s is %s, but --machine overrides that.", name, real))
+			continue
 		}
+		n.nodes[real], settled[nodeSubject(name)] = nodeSubject(name), true
+	}
+	for real, name := range hints.MachineAliases { // any order: the results are stored in maps
+		n.nodes[real], settled[nodeSubject(name)] = nodeSubject(name), true
 	}
 	for _, s := range o.events {
 		settled[n.subjectOf(s.object)] = true
@@ -397,6 +420,8 @@ func (c *timelineComparison) checkProbe(step int, e *TimelineEntry, row ReportRo
 		row.Reason = "it is measured until after --until"
 	case figures == nil:
 		row.Reason = "no log has probe requests after the step"
+	case !measured && len(c.observed.latenciesBefore(e.Probe, c.stepTimes[0].at)) == 0:
+		row.Reason = "no log has a successful request before the first step to compare with"
 	case !measured:
 		row.Verdict = verdictMissing
 		row.Failed = !e.Optional
@@ -431,6 +456,8 @@ func (c *timelineComparison) checkUnmatchedEvents() {
 			row.Verdict = verdictForbidden
 			row.Failed = true
 			row.Reason = eventKinds[eventKindIndex(n.Event)].hintIfUnexpected
+		} else if concernsOnlyWorkloads(n.Event) && len(c.subjectMapper.workloads) == 0 {
+			row.Verdict, row.Reason = VerdictNotChecked, "the timeline names no workload"
 		}
 		c.Entries = append(c.Entries, row)
 	}

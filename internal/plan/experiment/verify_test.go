@@ -160,3 +160,32 @@ func TestErrorsIncludeFilePosition(t *testing.T) {
 		assert.ErrorContains(t, NewObservation().Read("file", []byte(text)), wantMessage)
 	}
 }
+
+func TestEntriesThatCannotFailAreRefusedOrNotChecked(t *testing.T) {
+	const timeline = `timeline: 1
+steps:
+  - id: fault 1
+    expect:
+      - {event: NodeNotReady, of: node/worker-1}
+      - {probe: web, figure: p50Rise, is: 0s, tolerance: 100ms}
+never: [%s]
+`
+	_, err := ReadTimeline("x.yaml", fmt.Appendf(nil, timeline, "{event: LeaderElection, of: lease/my-operator}"))
+	assert.ErrorContains(t, err, `"lease/my-operator" is not compared`)
+
+	report := mustVerify(t, fmt.Sprintf(timeline, "{event: TaintManagerEviction}"), VerifyOptions{Start: baseTime},
+		eventJSON(47, "NodeNotReady", "Node/worker-1"), timestampAt(1)+" probe web ok 0.4\n"+timestampAt(2)+" probe web ok 0.4\n")
+	require.Len(t, report.Entries, 3)
+	assert.Equal(t, VerdictAsExpected, report.Entries[0].Verdict)
+	assert.Equal(t, VerdictNotChecked, report.Entries[1].Verdict, "there is no latency to compare with")
+	assert.Equal(t, VerdictNotChecked, report.Entries[2].Verdict, "no workload could be evicted")
+}
+
+func TestAMachineThatTheUserNamesReplacesThatOfTheLog(t *testing.T) {
+	const timeline = "timeline: 1\nsteps: [{id: fault 1, expect: [{event: NodeNotReady, of: node/worker-1}]}]\n"
+	hints := VerifyOptions{Start: baseTime, MachineAliases: map[string]string{"node-a": "worker-1"}}
+	report := mustVerify(t, timeline, hints, eventJSON(47, "NodeNotReady", "Node/node-b"), timestampAt(0)+" machine worker-1 node-b\n")
+	assert.Equal(t, verdictMissing, report.Entries[0].Verdict)
+	assert.Contains(t, report.Notes, "The log says that worker-1 is node-b, but --machine overrides that.")
+	assert.ErrorContains(t, checkMachineAliases(map[string]string{"node-a": "worker-1", "node-b": "worker-1"}), "both node-a and node-b")
+}

@@ -110,6 +110,9 @@ func (o *VerifyOptions) Do(s *cli.Streams, words []string) error {
 		if name == "" || real == "" {
 			return fmt.Errorf("--machine: %q, want NAME=NODE, such as worker-1=node-a", pair)
 		}
+		if other := hints.MachineAliases[real]; other != "" && other != name {
+			return fmt.Errorf("--machine: %s is both %s and %s; want one machine for each node", real, other, name)
+		}
 		hints.MachineAliases[real] = name
 	}
 	if o.Start != "" {
