@@ -49,6 +49,9 @@ func (c *Course) showLessons() error {
 		return err
 	}
 	reader := &cockpit.Options{Questions: questions, Course: c}
+	for _, note := range c.notes {
+		c.Session.AddMessage(note)
+	}
 	if err := interactive.ShowOnTerminal(c.Streams, c.Session, reader); err != nil {
 		return err
 	}
@@ -57,6 +60,11 @@ func (c *Course) showLessons() error {
 
 // run shows the lessons, and then prints how to continue the course.
 func (c *Course) run() error {
+	defer func() {
+		for _, note := range c.notes {
+			c.PrintNote("%s", note)
+		}
+	}()
 	if c.currentLesson != nil && !c.currentLesson.isMockExam() {
 		if err := c.showLessons(); err != nil {
 			return err
@@ -87,14 +95,28 @@ func (c *Course) takeMockExam() error {
 	if err := o.Do(c.Streams, []string{exam.MockName}); err != nil && cli.ExitStatusOf(err) != cli.ExitFailed {
 		return err
 	}
-	c.markDone(&lesson{scenario: exam.MockName, isDrill: true})
-	c.write(c.Streams)
+	c.update(func() { c.markDone(&lesson{scenario: exam.MockName, isDrill: true}) })
 	fmt.Fprintf(c.Out, "\nFor another one, with new incidents:  ksim learn %s\n", exam.MockName)
 	return nil
 }
 
-// OpenLesson starts the session of the current lesson, and returns the questions to ask.
+// OpenLesson starts the session of the current lesson, and returns the questions to ask. A review that cannot be opened is
+// dropped, because it would otherwise come first for ever.
 func (c *Course) OpenLesson() ([]session.Question, error) {
+	questions, err := c.openSession()
+	if err != nil && c.currentLesson.reviewQuestions != nil {
+		c.forgetMissedQuestions()
+		return nil, fmt.Errorf("%w\nIts questions were due for review, and have been dropped. To go on:  ksim learn", err)
+	}
+	return questions, err
+}
+
+// forgetMissedQuestions removes the current lesson's questions from the review schedule.
+func (c *Course) forgetMissedQuestions() {
+	c.update(func() { c.MissedQuestions = slices.DeleteFunc(c.MissedQuestions, c.currentLesson.ownsQuestion) })
+}
+
+func (c *Course) openSession() ([]session.Question, error) {
 	o := cli.SessionOptions{LoadOptions: c.firstLessonLoadOptions, WatchOnly: !c.currentLesson.isDrill}
 	word := cmp.Or(c.currentLesson.scenarioArg, c.currentLesson.scenario)
 	opened, err := o.OpenScenarioAtTime(word)
@@ -120,7 +142,7 @@ func (c *Course) OpenLesson() ([]session.Question, error) {
 	if slices.ContainsFunc(questions, missed) {
 		questions = slices.DeleteFunc(questions, func(q session.Question) bool { return !missed(q) })
 	} else if c.currentLesson.reviewQuestions != nil { // The missed questions have been reworded, so all are asked.
-		c.MissedQuestions = slices.DeleteFunc(c.MissedQuestions, c.currentLesson.ownsQuestion)
+		c.forgetMissedQuestions()
 	}
 	c.Session, c.unansweredCount = opened, len(questions)
 	return questions, nil
@@ -132,8 +154,7 @@ func (c *Course) CloseLesson(done bool) {
 		return
 	}
 	if done || c.unansweredCount == 0 && (!c.currentLesson.isDrill || c.Session.Drill.Result != nil) {
-		c.markDone(c.currentLesson)
-		c.write(c.Streams)
+		c.update(func() { c.markDone(c.currentLesson) })
 	}
 	interactive.SaveUnfinishedDrill(c.Streams, c.Session)
 	c.Session.Close()
@@ -146,8 +167,7 @@ func (c *Course) Heading() string { return c.currentLesson.chapter }
 // RecordAnswer records an answer in the progress file.
 func (c *Course) RecordAnswer(ask string, right bool) {
 	c.unansweredCount--
-	c.recordAnswer(c.currentLesson.scenario, ask, right)
-	c.write(c.Streams)
+	c.update(func() { c.recordAnswer(c.currentLesson.scenario, ask, right) })
 }
 
 // DescribeNext describes what follows the current lesson.

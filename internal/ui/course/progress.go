@@ -1,9 +1,12 @@
 package course
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,9 +21,11 @@ import (
 // progress is the state that ksim learn keeps between runs in a small JSON file. Problems with the file are reported as
 // notes and never stop the course.
 type progress struct {
-	path     string
-	today    time.Time
-	chapters []scenario.Chapter
+	path         string
+	today        time.Time
+	chapters     []scenario.Chapter
+	fileContents []byte   // what the file held when it was last read or written
+	notes        []string // problems with the file, each once
 	// Scenarios holds the completed scenarios, keyed by name, or by path for files.
 	Scenarios       map[string]scenarioCompletion `json:"scenarios"`
 	MissedQuestions []missedQuestion              `json:"missed"`
@@ -63,28 +68,71 @@ func readProgress(s *cli.Streams) *progress {
 	if given := s.Getenv("XDG_STATE_HOME"); filepath.IsAbs(given) { // the XDG specification says to ignore relative paths
 		dir, err = given, nil
 	}
-	if err == nil {
-		p.path = filepath.Join(dir, "ksim", "learn.json")
-		var data []byte
-		if data, err = os.ReadFile(p.path); err == nil {
-			err = json.Unmarshal(data, p)
-		}
+	if err != nil {
+		p.addNote("Your progress cannot be read or saved: %v", err)
+		return p
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.PrintNote("note: your progress cannot be read, so the course starts again: %s: %v", p.path, files.ErrorTextWithoutPath(err))
-	}
-	p.MissedQuestions = slices.DeleteFunc(p.MissedQuestions, func(m missedQuestion) bool {
-		_, err := cli.FindScenario(m.Scenario)
-		return err != nil
-	})
+	p.path = filepath.Join(dir, "ksim", "learn.json")
+	p.reload()
 	return p
 }
 
-func (p *progress) write(s *cli.Streams) {
-	data, _ := json.MarshalIndent(p, "", "  ")   // cannot fail: the data holds only strings, numbers and booleans
+// reload reads the file if it has changed, as it does if the learner has the course open in another terminal.
+func (p *progress) reload() {
+	data, err := os.ReadFile(p.path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && bytes.Equal(data, p.fileContents) {
+		return
+	}
+	var stored progress
+	if err == nil {
+		err = json.Unmarshal(data, &stored)
+	}
+	if err != nil {
+		p.setFileAside(err)
+		return
+	}
+	p.fileContents = data
+	maps.Copy(p.Scenarios, stored.Scenarios)
+	p.MissedQuestions = slices.DeleteFunc(stored.MissedQuestions, func(m missedQuestion) bool {
+		_, err := cli.FindScenario(m.Scenario)
+		return err != nil
+	})
+}
+
+// setFileAside renames a file that cannot be read, so that the learner can still repair it. If that fails, progress is no longer saved.
+func (p *progress) setFileAside(readErr error) {
+	why := files.ErrorTextWithoutPath(readErr)
+	aside := p.path + ".damaged-" + time.Now().Format("20060102-150405")
+	if err := os.Rename(p.path, aside); err != nil {
+		p.addNote("Your progress cannot be read or saved: %s: %s", p.path, why)
+		p.path = ""
+		return
+	}
+	p.addNote("Your progress cannot be read (%s). The file is kept as %s", why, aside)
+}
+
+// update applies a change to the latest progress, and saves the result.
+func (p *progress) update(change func()) {
+	if p.path != "" {
+		p.reload()
+	}
+	change()
+	if p.path == "" {
+		return
+	}
+	data, _ := json.MarshalIndent(p, "", "  ") // cannot fail: the data holds only strings, numbers and booleans
+	data = append(data, '\n')
 	_ = os.MkdirAll(filepath.Dir(p.path), 0o755) // a failure here is reported by the write below
-	if err := files.Replace(p.path, append(data, '\n')); err != nil {
-		s.PrintNote("note: your progress cannot be saved: %s: %s", p.path, files.ErrorTextWithoutPath(err))
+	if err := files.Replace(p.path, data); err != nil {
+		p.addNote("Your progress cannot be saved: %s: %s", p.path, files.ErrorTextWithoutPath(err))
+		return
+	}
+	p.fileContents = data
+}
+
+func (p *progress) addNote(format string, args ...any) {
+	if note := fmt.Sprintf(format, args...); !slices.Contains(p.notes, note) {
+		p.notes = append(p.notes, note)
 	}
 }
 

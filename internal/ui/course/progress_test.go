@@ -1,6 +1,7 @@
 package course
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,16 +35,48 @@ func TestMissedQuestionsReturnAfterDays(t *testing.T) {
 	require.Empty(t, p.MissedQuestions)
 }
 
-// A damaged progress file is reported, and the course starts over.
-func TestUnreadableProgressIsReported(t *testing.T) {
+// streamsWithProgress returns streams whose progress file has the given text, and the file's path.
+func streamsWithProgress(t *testing.T, text string) (*cli.Streams, string) {
+	t.Helper()
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
-	var notes strings.Builder
-	s := &cli.Streams{Getenv: os.Getenv, Err: &notes}
+	s := &cli.Streams{Getenv: os.Getenv, Err: io.Discard}
+	path := readProgress(s).path
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+	return s, path
+}
+
+func TestDamagedProgressIsReportedAndKept(t *testing.T) {
+	s, path := streamsWithProgress(t, "50\n2\n")
 	p := readProgress(s)
-	require.NoError(t, os.MkdirAll(filepath.Dir(p.path), 0o755))
-	require.NoError(t, os.WriteFile(p.path, []byte("50\n2\n"), 0o600))
+	require.Equal(t, "life-of-a-write", p.nextLesson(nil).scenario)
+	require.Len(t, p.notes, 1)
+	require.Contains(t, p.notes[0], "Your progress cannot be read")
+	p.update(func() { p.markDone(p.nextLesson(nil)) })
+	aside, err := filepath.Glob(path + ".damaged-*")
+	require.NoError(t, err)
+	require.Len(t, aside, 1)
+	kept, err := os.ReadFile(aside[0])
+	require.NoError(t, err)
+	require.Equal(t, "50\n2\n", string(kept))
+}
+
+func TestTwoCoursesAtOnceKeepTheProgressOfBoth(t *testing.T) {
+	s, _ := streamsWithProgress(t, `{"scenarios": null}`)
+	first, second := readProgress(s), readProgress(s)
+	first.update(func() { first.markDone(&lesson{scenario: "election"}) })
+	first.update(func() { first.recordAnswer("election", "Who?", false) })
+	second.update(func() { second.markDone(&lesson{scenario: "node-failure"}) })
+	later := readProgress(s)
+	require.Len(t, later.Scenarios, 2)
+	require.Len(t, later.MissedQuestions, 1)
+}
+
+func TestAReviewThatCannotBeOpenedDoesNotBlockTheCourse(t *testing.T) {
+	s, _ := streamsWithProgress(t, `{"missed": [{"scenario": "sandbox", "ask": "Who?", "due": "2020-01-01", "days": 1}]}`)
+	_, err := New(s, cli.LoadOptions{}).OpenLesson()
+	require.ErrorContains(t, err, "have been dropped")
 	require.Equal(t, "life-of-a-write", readProgress(s).nextLesson(nil).scenario)
-	require.Contains(t, notes.String(), "note: your progress cannot be read")
 }
 
 func TestTheMockExamFollowsTheLastChapterOfTheGuide(t *testing.T) {
