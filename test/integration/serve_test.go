@@ -250,14 +250,24 @@ func TestUserKubeconfigIsNotOverwritten(t *testing.T) {
 	for range 2 {
 		again, err := serve.Listen(l.session, folder)
 		require.NoError(t, err, "ksim replaces its own files")
+		if runtime.GOOS != "windows" { // It has no advisory locks.
+			_, err = serve.Listen(l.session, folder)
+			assert.ErrorContains(t, err, "is in use by another ksim")
+		}
 		again.Close()
 	}
 	for _, name := range []string{"etcd/ca.crt", "etcd/client.crt", "etcd/client.key"} {
 		assert.FileExists(t, filepath.Join(folder, name))
 	}
 	own := filepath.Join(folder, "kubeconfig")
+	generated, err := os.ReadFile(own)
+	require.NoError(t, err)
+	extended := strings.Replace(string(generated), "contexts:\n", "contexts:\n- {name: dev, context: {cluster: ksim, user: ksim-admin}}\n", 1)
+	require.NoError(t, os.WriteFile(own, []byte(extended), 0o600))
+	_, err = serve.Listen(l.session, folder)
+	assert.ErrorContains(t, err, "has additions")
 	require.NoError(t, os.WriteFile(own, []byte("users: [{name: me}]"), 0o600))
-	_, err := serve.Listen(l.session, folder)
+	_, err = serve.Listen(l.session, folder)
 	assert.ErrorContains(t, err, "is not from ksim")
 	kept, err := os.ReadFile(own)
 	require.NoError(t, err)

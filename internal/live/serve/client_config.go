@@ -19,6 +19,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"ksim/internal/host/files"
 	"ksim/internal/report/printable"
 	_ "ksim/internal/scenario/runner/etcdclients" // enables the etcd ports
 	"ksim/sim/gateway"
@@ -80,17 +81,32 @@ type ClientConfigDir struct {
 	KubectlEnv []string // environment variables for kubectl and client-go, as NAME=value
 	EtcdctlEnv []string // environment variables for etcdctl, as NAME=value
 	temporary  bool
+	unlock     func() // releases the kubeconfig for other servers
 }
 
 // kubeconfigUser is the name of the only user in the generated kubeconfig.
 const kubeconfigUser = "ksim-admin"
 
-// isGeneratedKubeconfig reports whether ksim wrote the kubeconfig at path and no user has been added since. Only such a
-// file may be overwritten.
+// isGeneratedKubeconfig reports whether ksim wrote the kubeconfig at path and no user, cluster or context has been added since.
+// Only such a file may be overwritten.
 func isGeneratedKubeconfig(path string) bool {
-	var config struct{ Users []struct{ Name string } }
+	var config struct {
+		Users, Clusters []struct{ Name string }
+		Contexts        []struct {
+			Name    string
+			Context struct{ Cluster, User string }
+		}
+	}
 	text, err := os.ReadFile(path)
-	return err == nil && yaml.Unmarshal(text, &config) == nil && len(config.Users) == 1 && config.Users[0].Name == kubeconfigUser
+	if err != nil || yaml.Unmarshal(text, &config) != nil {
+		return false
+	}
+	for _, c := range config.Contexts {
+		if c.Context.Cluster != c.Name || c.Context.User != kubeconfigUser {
+			return false
+		}
+	}
+	return len(config.Users) == 1 && config.Users[0].Name == kubeconfigUser && len(config.Clusters) <= len(config.Contexts)
 }
 
 func writeClientConfigDir(path string, ports []*Port, k *tlsCredentials) (f *ClientConfigDir, err error) {
@@ -114,22 +130,28 @@ func writeClientConfigDir(path string, ports []*Port, k *tlsCredentials) (f *Cli
 	etcd := func(name string) string { return filepath.Join(f.Path, "etcd", name) }
 	f.EtcdctlEnv = []string{"ETCDCTL_ENDPOINTS=" + strings.Join(members, ","), "ETCDCTL_CACERT=" + etcd("ca.crt"),
 		"ETCDCTL_CERT=" + etcd("client.crt"), "ETCDCTL_KEY=" + etcd("client.key")}
-	files := []struct {
+	contents := []struct {
 		path string
 		text []byte
 	}{{f.Kubeconfig, kubeconfig(ports, k)}, {etcd("ca.crt"), k.caCert}, {etcd("client.crt"), k.clientCert},
 		{etcd("client.key"), k.clientKey}, {etcd("env"), []byte(exportCommand(f.EtcdctlEnv) + "\n")}}
-	for _, file := range files {
+	for _, file := range contents {
 		if _, err := os.Lstat(file.path); err == nil && !isGeneratedKubeconfig(f.Kubeconfig) {
-			return nil, fmt.Errorf("%s exists and is not from ksim; name another folder", file.path)
+			return nil, fmt.Errorf("%s exists and is not from ksim, or the kubeconfig has additions; name another folder", file.path)
 		}
 	}
+	unlock, isFree := files.TryLock(f.Kubeconfig)
+	if !isFree {
+		return nil, fmt.Errorf("%s is in use by another ksim; end that one, or name another folder", f.Kubeconfig)
+	}
+	unlock() // The file may not exist yet, so the lock is taken again below.
 	err = os.MkdirAll(etcd(""), 0o700)
-	for _, file := range files {
+	for _, file := range contents {
 		if err == nil {
 			err = os.WriteFile(file.path, file.text, 0o600)
 		}
 	}
+	f.unlock, _ = files.TryLock(f.Kubeconfig)
 	return f, err
 }
 
@@ -160,9 +182,13 @@ func exportCommand(variables []string) string {
 	return line
 }
 
-// remove deletes the directory if it is temporary.
-func (f *ClientConfigDir) remove() {
-	if f != nil && f.temporary {
+// release lets other servers use the directory, or deletes it if it is temporary.
+func (f *ClientConfigDir) release() {
+	if f == nil {
+		return
+	}
+	f.unlock()
+	if f.temporary {
 		_ = os.RemoveAll(f.Path) // on failure, the system eventually cleans up its temporary directory
 	}
 }

@@ -96,7 +96,7 @@ func (s *Server) Close() {
 	}
 	s.resetAllConnections()
 	_ = s.http.Close() // errors during shutdown are not actionable
-	s.ClientConfig.remove()
+	s.ClientConfig.release()
 }
 
 // RunOnSessionGoroutine schedules fn to run on the session's goroutine, between two events. It may be called from any goroutine.

@@ -2,6 +2,8 @@ package interactive
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"ksim/internal/live/session"
 	"ksim/internal/report/printable"
@@ -120,7 +122,7 @@ func keepScenarioJournal(s *cli.Streams, f *session.Session, savePath string) *s
 
 func (j *scenarioJournal) write() {
 	j.file.Write()
-	if !session.CanRewrite(j.savePath) {
+	if !session.CanRewrite(j.savePath) || wouldReplaceCommandsWithNone(j.session, j.savePath) {
 		return
 	}
 	err := j.session.SaveOverwriting(j.savePath)
@@ -145,7 +147,7 @@ func saveAtEnd(s *cli.Streams, f *session.Session, path string) (saved bool, err
 	if path == "" {
 		return false, nil
 	}
-	if len(f.Actions) == 0 && session.HoldsCommands(path) {
+	if wouldReplaceCommandsWithNone(f, path) {
 		s.PrintNote("--save: this session has no commands, so the one in %s is kept", printable.ShellQuote(path))
 		return false, nil
 	}
@@ -153,4 +155,12 @@ func saveAtEnd(s *cli.Streams, f *session.Session, path string) (saved bool, err
 		return false, fmt.Errorf("--save: %v", err)
 	}
 	return true, nil
+}
+
+// wouldReplaceCommandsWithNone reports whether the session has at most been left again, while the file has one with commands.
+func wouldReplaceCommandsWithNone(f *session.Session, path string) bool {
+	doesSomething := func(a session.Action) bool {
+		return a.ClientMessage != nil || !slices.Contains([]string{"", "exit", "logout"}, strings.TrimSpace(a.Run))
+	}
+	return !slices.ContainsFunc(f.Actions, doesSomething) && session.HoldsCommands(path)
 }

@@ -115,6 +115,8 @@ func (o *PlayOptions) showWithRealClients(s *cli.Streams, word string) error {
 	if err != nil {
 		return err
 	}
+	s.WarnAboutOmittedObjects(in.Scenario)
+	s.WarnAboutSettings(in.Scenario)
 	f, err := o.Open(in)
 	if err != nil {
 		return err

@@ -39,6 +39,9 @@ func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 	if err := o.SaveFile.Check([]cli.ScenarioInput{in}); err != nil {
 		return nil, nil, err
 	}
+	if err := o.SaveFile.CheckStdin(s); err != nil {
+		return nil, nil, err
+	}
 	s.WarnAboutOmittedObjects(in.Scenario)
 	s.WarnAboutSettings(in.Scenario)
 	in.Moment.NonInteractive = true

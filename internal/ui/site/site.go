@@ -22,8 +22,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"ksim/internal/host/files"
+	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/ui/cli"
@@ -192,9 +194,12 @@ func (o *SiteOptions) expandArgs(work *cli.Executor, words []string) (names []st
 			names = append(names, word)
 			continue
 		}
-		found, err := filepath.Glob(filepath.Join(word, "*.y*ml"))
+		found, skipped, err := listYAMLFiles(word)
 		if err != nil {
 			return nil, err
+		}
+		if len(skipped) > 0 {
+			work.PrintNote("note: %s: only the .yaml and .yml files directly in it get a page, not %s", word, strings.Join(skipped, ", "))
 		}
 		if len(found) == 0 {
 			return nil, fmt.Errorf("%s: no scenario files (.yaml)", word)
@@ -203,4 +208,23 @@ func (o *SiteOptions) expandArgs(work *cli.Executor, words []string) (names []st
 	}
 	drills, err := o.prepareExam(work)
 	return append(names, drills...), err
+}
+
+// listYAMLFiles returns the paths of the YAML files in a folder, and the names of its JSON files and subfolders. It ignores hidden
+// entries.
+func listYAMLFiles(folder string) (found, skipped []string, err error) {
+	entries, err := os.ReadDir(folder)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, entry := range entries {
+		switch extension := strings.ToLower(filepath.Ext(entry.Name())); {
+		case strings.HasPrefix(entry.Name(), "."):
+		case entry.IsDir(), extension == ".json":
+			skipped = append(skipped, printable.EscapeLine(entry.Name()))
+		case extension == ".yaml", extension == ".yml":
+			found = append(found, filepath.Join(folder, entry.Name()))
+		}
+	}
+	return found, skipped, nil
 }
