@@ -49,9 +49,6 @@ func (c *Course) showLessons() error {
 		return err
 	}
 	reader := &cockpit.Options{Questions: questions, Course: c}
-	for _, note := range c.notes {
-		c.Session.AddMessage(note)
-	}
 	if err := interactive.ShowOnTerminal(c.Streams, c.Session, reader); err != nil {
 		return err
 	}
@@ -60,7 +57,7 @@ func (c *Course) showLessons() error {
 
 // run shows the lessons, and then prints how to continue the course.
 func (c *Course) run() error {
-	defer func() {
+	defer func() { // The terminal UI would cover notes that are printed earlier.
 		for _, note := range c.notes {
 			c.PrintNote("%s", note)
 		}
