@@ -32,6 +32,14 @@ type Limit struct {
 	Flags   []LimitFlag // the flags that determine the limit, the most direct one first
 }
 
+// ZoneSubject returns the Limit.Subject of the nodes with a zone label, which is "" for nodes that have none.
+func ZoneSubject(zone string) string {
+	if zone == "" {
+		return "the only zone"
+	}
+	return "zone " + zone
+}
+
 // LimitFlag is the name of a flag, without dashes, and its value as a decimal number.
 type LimitFlag struct{ Name, Value string }
 

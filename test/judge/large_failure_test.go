@@ -239,6 +239,8 @@ func TestFailureIsCalledUnfinishedOnlyIfALongerRunEndsWithOtherCounts(t *testing
 		{"no controller manager is left", "", `{at: 10s, run: fault crash zone/a zone/b}`, time.Minute, false},
 		{"a rate of 1 is not restored", "node-eviction-rate: 1", loseZoneInTwoSteps, 4 * time.Minute, false},
 		{"pods still tolerate a custom taint", "", customTaint, 40 * time.Second, true},
+		{"pods tolerate a custom taint, and evictions are switched off", "node-eviction-rate: 0",
+			strings.Replace(customTaint, ", tolerationSeconds: 60", "", 1) + `, {at: 30s, run: fault crash zone/a}`, 3 * time.Minute, false},
 		{"the lost nodes have just been deleted", "node-eviction-rate: 0", loseZone + deleteZone, 90 * time.Second, true},
 		{"deleted nodes are still in the eviction queue", "node-eviction-rate: 0.01", loseZone + deleteZone, 3 * time.Minute, false},
 		{"a command has just stopped a kubelet", "node-eviction-rate: 0", loseZone + `, {at: 110s, run: ssh worker-2 systemctl stop kubelet}`,
@@ -312,4 +314,41 @@ steps: [{at: 10s, run: fault crash worker-1 worker-2 worker-3}]
 		story.WriteText(&text, run, story.Style{Width: 1000})
 		assert.Contains(t, text.String(), says, release)
 	}
+}
+
+func TestEvictionByTimeoutIsStillDueOnNodesWithACustomTaint(t *testing.T) {
+	j, err := newFactChecker(`ksim: 1
+name: timeout
+duration: 4m
+cluster: {kubernetes: v1.12, controlPlanes: 3, workers: 30, zones: [a, b, c]}
+steps:
+  - {at: 1s, run: kubectl taint node worker-1 repair:NoExecute}
+  - run: |
+      kubectl run patient --image nginx --restart Never \
+        --overrides '{"apiVersion": "v1", "spec": {"nodeName": "worker-1", "tolerations": [{"key": "repair", "operator": "Exists"}]}}'
+  - {at: 20s, run: fault crash zone/a}
+`, 1)
+	require.NoError(t, err)
+	run, err := story.Simulate(j.scenario, 1, runner.Options{OmitEvents: true})
+	require.NoError(t, err)
+	assert.Contains(t, story.DescribeLargeFailure(run).Unfinished, "still unfolding")
+}
+
+func TestARateThatIsNotRestoredIsBlamedOnlyInItsZone(t *testing.T) {
+	steps := loseZoneInTwoSteps + `, {at: 200s, run: 'fault crash $(for i in $(seq 2 3 29); do echo worker-$i; done)'}`
+	run, err := story.Simulate(largeFailureScenario(t, "node-eviction-rate: 1", steps), 1, runner.Options{})
+	require.NoError(t, err)
+	blamed := map[string]bool{}
+	for _, p := range run.Pods {
+		if !p.Exists() || p.IsTerminating() || p.Workload != "web" {
+			continue
+		}
+		explanation, err := run.Explain(p.Name, run.Duration, false)
+		require.NoError(t, err)
+		if strings.Contains(fmt.Sprint(*explanation), "exactly 1") {
+			i := slices.IndexFunc(run.Before.Machines, func(m truth.Machine) bool { return m.Name == p.Node })
+			blamed[run.Before.Machines[i].Zone] = true
+		}
+	}
+	assert.Equal(t, map[string]bool{"a": true}, blamed)
 }

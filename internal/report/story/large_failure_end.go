@@ -2,6 +2,8 @@ package story
 
 import (
 	"encoding/json"
+	"slices"
+	"strings"
 	"time"
 
 	"ksim/internal/report/layout"
@@ -59,9 +61,15 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 		case hasController && isTainted && scheduled[p]:
 			return true
 		case node.State == NodeUnknown || node.State == NodeNotReady:
-			// If the eviction has not been scheduled by now, no controller acts on taints.
-			isTaintIgnored := isTainted && end.Sub(max(taint.Time, node.Time, leader.Time)) > longestTakeover
-			if hasController && p.isEvictedFrom(node.State) && !isTaintIgnored && (isTainted || !evictionsHalted) {
+			taintedAt, byController := m.lastLostNodeTaint(p.Node)
+			isDue := !evictionsHalted
+			switch {
+			case isTainted && taint.Time <= m.run.Start: // The eviction may have been scheduled before time zero.
+				isDue = true
+			case isTainted && byController: // If no eviction follows soon, no controller acts on taints.
+				isDue = end.Sub(max(taintedAt, node.Time, leader.Time)) <= longestTakeover
+			}
+			if hasController && isDue && p.isEvictedFrom(node.State) {
 				return true
 			}
 		case hit[p.Node] || m.predecessorByPod[p] != nil:
@@ -73,7 +81,18 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 	return m.isDrainWaitingAt(end) && l.changedWithin(slowestProgress, m.run.Duration)
 }
 
-// podsWithScheduledEviction returns the pods for which the timer of a NoExecute taint has been started and not cancelled.
+// lastLostNodeTaint returns when the node lifecycle controller last gave a node a NoExecute taint, and whether it ever did.
+func (m *runIndex) lastLostNodeTaint(node string) (at sim.Time, found bool) {
+	for _, e := range slices.Backward(m.eventsFor("TaintAdded", "node/"+node)) {
+		if strings.HasSuffix(e.Name, ":NoExecute") {
+			return e.T, true
+		}
+	}
+	return 0, false
+}
+
+// podsWithScheduledEviction returns the pods for which the timer of a NoExecute taint has been started since time zero, and not
+// cancelled.
 func (m *runIndex) podsWithScheduledEviction() map[*PodLifecycle]bool {
 	scheduled := map[*PodLifecycle]bool{}
 	for e := range m.allEventsSinceStart() {

@@ -136,10 +136,18 @@ func (d *RateLimitDelay) describeTimes() string {
 	return "for " + FormatDuration(time.Duration(d.Total)) + " in all between " + from + " and " + to
 }
 
-// isEvictionRateStuckAt reports whether nodes were waiting for a zone whose eviction rate was not restored.
-func (m *runIndex) isEvictionRateStuckAt(t sim.Time) bool {
+// isEvictionRateStuckAt reports whether nodes were waiting in a node's zone because its eviction rate was not restored.
+func (m *runIndex) isEvictionRateStuckAt(node string, t sim.Time) bool {
+	zone := ""
+	if m.run.Before != nil {
+		for _, machine := range m.run.Before.Machines {
+			if machine.Name == node {
+				zone = machine.Zone
+			}
+		}
+	}
 	return slices.ContainsFunc(m.run.DelayLogs, func(l controlplane.DelayLog) bool {
-		return l.Kind == controlplane.LimitRateNotRestored &&
+		return l.Kind == controlplane.LimitRateNotRestored && l.Subject == controlplane.ZoneSubject(zone) &&
 			slices.ContainsFunc(l.Delays, func(d controlplane.Delay) bool { return d.From <= t && t < d.To })
 	})
 }

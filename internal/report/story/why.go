@@ -358,7 +358,7 @@ func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 				e.Name, e.Setting)
 		}
 	}
-	if m.isEvictionRateStuckAt(now) && !m.isTaintedAt(p.Node, now) {
+	if m.isEvictionRateStuckAt(p.Node, now) && !m.isTaintedAt(p.Node, now) {
 		return "is not evicted: Kubernetes does not resume suspended evictions at a rate of exactly 1"
 	}
 	return why

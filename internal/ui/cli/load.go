@@ -362,9 +362,6 @@ func (r *LoadOptions) Load(words ...string) ([]ScenarioInput, error) {
 		in.Source = session.AppendSettingsToLink(in.Word, r.Set)
 		in.Moment.Seed = in.DefaultSeed()
 		if r.Seed != nil {
-			if named := in.Moment.ExplicitSeed; named != nil && *named != *r.Seed {
-				return nil, fmt.Errorf("--seed: %d, but %s has the seed %d in its name; leave out one of the two", *r.Seed, in.Word, *named)
-			}
 			in.Moment.Seed = *r.Seed
 		}
 	}

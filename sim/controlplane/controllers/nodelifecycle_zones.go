@@ -80,6 +80,9 @@ func computeZoneState(ready, notReady int, threshold fixedPointDecimal) zoneStat
 	return zoneStateNormal
 }
 
+// zoneKeySeparator stands between the region and the zone in the key of a zone.
+const zoneKeySeparator = ":\x00:"
+
 // zoneKey returns the key of a node's zone (component-helpers node/topology GetZoneKey).
 func zoneKey(node *corev1.Node) string {
 	first := func(keys ...string) string {
@@ -95,7 +98,7 @@ func zoneKey(node *corev1.Node) string {
 	if z == "" && region == "" {
 		return ""
 	}
-	return region + ":\x00:" + z
+	return region + zoneKeySeparator + z
 }
 
 func (nc *nodeLifecycleController) zoneNamed(key string) *zone {
@@ -336,10 +339,8 @@ func (z *zone) describeNotReady() string {
 }
 
 func (z *zone) name() string {
-	if z.key == "" {
-		return "the only zone"
-	}
-	return "zone " + z.key[slices.Index([]byte(z.key), 0)+2:]
+	_, label, _ := strings.Cut(z.key, zoneKeySeparator)
+	return controlplane.ZoneSubject(label)
 }
 
 // evictionQueue is the ordered queue of nodes waiting to be tainted. A processed node is remembered until it is
