@@ -32,6 +32,12 @@ func (a Assumption) String() string { return strings.TrimSpace(a.Text + " " + a.
 // MarshalText makes an assumption a single string in JSON.
 func (a Assumption) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
 
+// UnmarshalText reads what MarshalText has written. The citation becomes part of Text.
+func (a *Assumption) UnmarshalText(text []byte) error {
+	*a = Assumption{Text: string(text)}
+	return nil
+}
+
 // NewReview builds a Review from completed studies, using the given failure rates.
 func NewReview(studies []*Study, rates availability.Rates) *Review {
 	r := &Review{Missed: []Conclusion{}}
