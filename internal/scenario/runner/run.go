@@ -454,6 +454,9 @@ func (r *ScenarioRun) wasStoppedEarly() bool {
 
 // Finish decides all pending expectations and returns the run's Result.
 func (r *ScenarioRun) Finish() *Result {
+	if len(r.Scenario.Steps) == 0 { // Otherwise the first step ends it.
+		r.endWorstPlacement()
+	}
 	end, _ := r.End()
 	result := r.newResult(end)
 	result.Steps = r.steps.results()

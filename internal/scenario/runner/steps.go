@@ -163,7 +163,8 @@ func (q *stepSequence) checkAwaitedCondition(changed bool) {
 	q.schedule(q.run.Now())
 }
 
-// endWorstPlacement ends the scenario's worst placement, if it has one, and gives a notice for each controller that it names in vain.
+// endWorstPlacement ends the scenario's worst placement, if it has one. It gives a notice for each entry of worstPlacement.only that
+// has matched no pod.
 func (r *ScenarioRun) endWorstPlacement() {
 	if r.WorstPlacement == nil {
 		return

@@ -2,8 +2,8 @@ package interactive
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
-	"strings"
 
 	"ksim/internal/live/session"
 	"ksim/internal/report/printable"
@@ -157,10 +157,11 @@ func saveAtEnd(s *cli.Streams, f *session.Session, path string) (saved bool, err
 	return true, nil
 }
 
-// wouldReplaceCommandsWithNone reports whether the session has at most been left again, while the file has one with commands.
+// exitCommandPattern matches a line that is empty or only closes the shell.
+var exitCommandPattern = regexp.MustCompile(`^\s*((exit|logout)(\s+\d+)?\s*;?\s*)?$`)
+
+// wouldReplaceCommandsWithNone reports whether the file at path holds a session with commands, while f has none other than exit.
 func wouldReplaceCommandsWithNone(f *session.Session, path string) bool {
-	doesSomething := func(a session.Action) bool {
-		return a.ClientMessage != nil || !slices.Contains([]string{"", "exit", "logout"}, strings.TrimSpace(a.Run))
-	}
+	doesSomething := func(a session.Action) bool { return a.ClientMessage != nil || !exitCommandPattern.MatchString(a.Run) }
 	return !slices.ContainsFunc(f.Actions, doesSomething) && session.HoldsCommands(path)
 }
