@@ -116,9 +116,9 @@ func (c *validator) checkLoadBalancer(in *ClusterSection, s *spec.ClusterSpec) {
 	if len(listed) > 0 {
 		c.placeBalancerOnListedMachines(b, lb, listed)
 	}
-	// With an explicit count, further zones are in reserve for a larger one.
+	// A file that sets count may list more zones on purpose, so that --set can raise the count.
 	if len(listed) == 0 && b.Count == nil && lb.Count > 0 && len(lb.Zones) > lb.Count {
-		c.warn(&b.Zones, 0, "zones: no load balancer is in zone %s, because their count is %d; it can be at most %d",
+		c.warn(&b.Zones, 0, "zones: zone %s gets no load balancer, because count defaults to %d; count can be at most %d",
 			lb.Zones[lb.Count], lb.Count, maxBalancers)
 	}
 	if kind.IsCloud() && lb.Hairpin == spec.HairpinFails && len(s.ControlPlanes()) == 1 {

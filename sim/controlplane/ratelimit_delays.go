@@ -32,7 +32,7 @@ type Limit struct {
 	Flags   []LimitFlag // the flags that determine the limit, the most direct one first
 }
 
-// ZoneSubject returns the Limit.Subject of the nodes with a zone label, which is "" for nodes that have none.
+// ZoneSubject returns the Limit.Subject for a zone, such as "zone a". zone is the value of the nodes' zone label, or "" if they have none.
 func ZoneSubject(zone string) string {
 	if zone == "" {
 		return "the only zone"

@@ -265,7 +265,7 @@ func TestUserKubeconfigIsNotOverwritten(t *testing.T) {
 	extended := strings.Replace(string(generated), "contexts:\n", "contexts:\n- {name: dev, context: {cluster: ksim, user: ksim-admin}}\n", 1)
 	require.NoError(t, os.WriteFile(own, []byte(extended), 0o600))
 	_, err = serve.Listen(l.session, folder)
-	assert.ErrorContains(t, err, "has additions")
+	assert.ErrorContains(t, err, "has been edited")
 	require.NoError(t, os.WriteFile(own, []byte("users: [{name: me}]"), 0o600))
 	_, err = serve.Listen(l.session, folder)
 	assert.ErrorContains(t, err, "is not from ksim")

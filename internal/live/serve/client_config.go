@@ -137,7 +137,7 @@ func writeClientConfigDir(path string, ports []*Port, k *tlsCredentials) (f *Cli
 		{etcd("client.key"), k.clientKey}, {etcd("env"), []byte(exportCommand(f.EtcdctlEnv) + "\n")}}
 	for _, file := range contents {
 		if _, err := os.Lstat(file.path); err == nil && !isGeneratedKubeconfig(f.Kubeconfig) {
-			return nil, fmt.Errorf("%s exists and is not from ksim, or the kubeconfig has additions; name another folder", file.path)
+			return nil, fmt.Errorf("%s exists and is not from ksim, or the kubeconfig has been edited; name another folder", file.path)
 		}
 	}
 	unlock, isFree := files.TryLock(f.Kubeconfig)

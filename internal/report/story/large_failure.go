@@ -44,7 +44,7 @@ type CountsRow struct {
 type FailureCounts struct {
 	NodesOff      int `json:"nodesOff"` // their machines have no power, whatever the API shows
 	NodesNotReady int `json:"nodesNotReady"`
-	NodesTainted  int `json:"nodesTainted"` // see NodeTainted
+	NodesTainted  int `json:"nodesTainted"` // they have a NoExecute taint, other than a custom one from before time zero
 	NodesCordoned int `json:"nodesCordoned"`
 	PodsNotReady  int `json:"podsNotReady"` // as the API shows them, without Terminating and finished pods
 	PodsEvicted   int `json:"podsEvicted"`  // so far, because of a lost or tainted node or through the Eviction API

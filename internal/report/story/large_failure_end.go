@@ -56,20 +56,11 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 			continue
 		}
 		taint := taints[p.Node]
-		isTainted := taint.State == NodeTainted
 		switch {
-		case hasController && isTainted && scheduled[p]:
+		case hasController && taint.State == NodeTainted && scheduled[p]:
 			return true
 		case node.State == NodeUnknown || node.State == NodeNotReady:
-			taintedAt, byController := m.lastLostNodeTaint(p.Node)
-			isDue := !evictionsHalted
-			switch {
-			case isTainted && taint.Time <= m.run.Start: // The eviction may have been scheduled before time zero.
-				isDue = true
-			case isTainted && byController: // If no eviction follows soon, no controller acts on taints.
-				isDue = end.Sub(max(taintedAt, node.Time, leader.Time)) <= longestTakeover
-			}
-			if hasController && isDue && p.isEvictedFrom(node.State) {
+			if hasController && p.isEvictedFrom(node.State) && m.isEvictionStillToBegin(node, taint, leader, evictionsHalted) {
 				return true
 			}
 		case hit[p.Node] || m.predecessorByPod[p] != nil:
@@ -79,6 +70,25 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 		}
 	}
 	return m.isDrainWaitingAt(end) && l.changedWithin(slowestProgress, m.run.Duration)
+}
+
+// isEvictionStillToBegin reports whether pods on a lost node will be evicted after the end of the run, although the run has not
+// scheduled that. node, taint and leader are the last changes of the node's readiness, of its taints, and of the controller manager's
+// leader. evictionsHalted says whether a rate limit keeps further nodes from being tainted.
+func (m *runIndex) isEvictionStillToBegin(node, taint, leader StateChange, evictionsHalted bool) bool {
+	if taint.State != NodeTainted {
+		return !evictionsHalted
+	}
+	if taint.Time <= m.run.Start {
+		return true // The eviction may have been scheduled before time zero.
+	}
+	taintedAt, byController := m.lastLostNodeTaint(node.Name)
+	if !byController { // The node has only a custom taint, which the pod tolerates.
+		return !evictionsHalted
+	}
+	// The taint eviction controller reacts at once. If it has not, it is disabled.
+	lastChange := max(taintedAt, node.Time, leader.Time)
+	return m.run.Start.Add(m.run.Duration).Sub(lastChange) <= longestTakeover
 }
 
 // lastLostNodeTaint returns when the node lifecycle controller last gave a node a NoExecute taint, and whether it ever did.
@@ -106,8 +116,8 @@ func (m *runIndex) podsWithScheduledEviction() map[*PodLifecycle]bool {
 	return scheduled
 }
 
-// awaitsGarbageCollection reports whether the counts change when the pod is removed because its Node has been deleted. A Terminating
-// pod no longer counts, but a StatefulSet replaces it only then.
+// awaitsGarbageCollection reports, for a pod whose Node has been deleted, whether its removal by the pod garbage collector will change
+// the counts. Terminating pods are not counted, but a StatefulSet replaces its pod only after the removal.
 func (p *PodLifecycle) awaitsGarbageCollection() bool {
 	return p.Exists() && p.finishedAt == 0 && (!p.IsTerminating() || objectKind(p.Owner) == "statefulset")
 }
@@ -167,17 +177,19 @@ func (m *runIndex) isDrainWaitingAt(end sim.Time) bool {
 	return false
 }
 
-// longestDetection returns how long the API may take to show the effect of a fault or a repair. A heuristic: the grace period of a
-// node but at least the default, two passes of the node monitor, and a takeover by another controller manager.
+// longestDetection returns how long the API may take to show the effect of a fault or a repair. A heuristic: the sum of
+// node-monitor-grace-period (or its default, if that is longer), two passes of the node monitor, and a change of the controller
+// manager's leader.
 func (m *runIndex) longestDetection() time.Duration {
-	grace := 50 * time.Second
+	const defaultGracePeriod, nodeMonitorPeriod = 50 * time.Second, 5 * time.Second
+	grace := defaultGracePeriod
 	if m.run.Scenario != nil {
 		setting, _ := m.run.Scenario.Setting("node-monitor-grace-period")
 		if configured, err := time.ParseDuration(setting.Value); err == nil {
 			grace = max(grace, configured)
 		}
 	}
-	return grace + 10*time.Second + longestTakeover
+	return grace + 2*nodeMonitorPeriod + longestTakeover
 }
 
 // reasonForDoubt names something that was under way at the end of the run and may change the counts later, or returns "".

@@ -254,7 +254,7 @@ func desiredPods(obj api.Object) int {
 		return int(ptr.Deref(obj.Spec.Replicas, 1))
 	case *appsv1.DaemonSet:
 		if obj.Status.ObservedGeneration == 0 && obj.Status.DesiredNumberScheduled == 0 {
-			return 1 // Its controller has never seen it, so the number is unknown.
+			return 1 // Only its controller knows the number, and has not seen it yet. Assume at least one pod.
 		}
 		return int(obj.Status.DesiredNumberScheduled)
 	case *batchv1.Job:

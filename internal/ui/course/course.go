@@ -98,7 +98,7 @@ func (c *Course) takeMockExam() error {
 }
 
 // OpenLesson starts the session of the current lesson, and returns the questions to ask. A review that cannot be opened is
-// dropped, because it would otherwise come first for ever.
+// dropped, because reviews come first, and it would block all other lessons.
 func (c *Course) OpenLesson() ([]session.Question, error) {
 	questions, err := c.openSession()
 	if err != nil && c.currentLesson.reviewQuestions != nil {

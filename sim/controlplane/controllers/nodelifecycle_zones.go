@@ -339,7 +339,10 @@ func (z *zone) describeNotReady() string {
 }
 
 func (z *zone) name() string {
-	_, label, _ := strings.Cut(z.key, zoneKeySeparator)
+	region, label, _ := strings.Cut(z.key, zoneKeySeparator)
+	if label == "" && region != "" {
+		return "region " + region
+	}
 	return controlplane.ZoneSubject(label)
 }
 
