@@ -171,7 +171,7 @@ func (s *settings) readConfigFile(text []byte) error {
 			err = s.readTLSSection(key, file[key], "")
 		case key == "peer-transport-security":
 			err = s.readTLSSection(key, file[key], "peer-")
-		case tlsFileKeys[strings.TrimPrefix(key, "peer-")] == "": // certificates count only inside their sections
+		case tlsFileKeys[strings.TrimPrefix(key, "peer-")] == "": // etcd ignores TLS keys outside the two sections above
 			err = s.setFromFile(key, file[key])
 		}
 		if err != nil {

@@ -17,8 +17,8 @@ type hugePageRange struct {
 // hugePages is the range of this process.
 var hugePages hugePageRange
 
-// UseHugePages says that the first size bytes of the heap are backed by huge pages. A GCTuner calls extend just before a
-// collection, to ask for more bytes. UseHugePages must be called during initialization.
+// UseHugePages records that the first size bytes of the heap are backed by huge pages. When the heap is about to outgrow that
+// range, a GCTuner calls extend with the number of bytes to add to it. UseHugePages must be called during initialization.
 func UseHugePages(size int, extend func(bytes int)) {
 	hugePages.size, hugePages.extend = uint64(size), extend
 }

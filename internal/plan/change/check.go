@@ -65,7 +65,7 @@ type checker struct {
 	Options
 	manifests *manifests
 	report    *whatif.Report             // of the changed cluster
-	compared  []*whatif.DisruptionResult // the cases of the report that can cause findings
+	compared  []*whatif.DisruptionResult // the disruptions whose results are compared before and after the change
 	cases     []whatif.Disruption        // the compared cases, and the skipped ones
 
 	changed, original *variant

@@ -78,8 +78,8 @@ func Attach(build runner.ClusterBuilder) runner.ClusterBuilder {
 	}
 }
 
-// Of returns the observer that Attach has attached to a run's cluster, or nil if there is none.
-func Of(run *runner.ScenarioRun) *Observer {
+// ForRun returns the observer that Attach has attached to a run's cluster, or nil if there is none.
+func ForRun(run *runner.ScenarioRun) *Observer {
 	o, _ := datacenterOf(run.Cluster).Observer().(*Observer)
 	return o
 }

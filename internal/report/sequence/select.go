@@ -369,8 +369,8 @@ func (s *selection) isOmitted(lens film.Lens, from, to float64) bool {
 	})
 }
 
-// isIncomplete reports whether the recording has left out messages at the time of a row. Most runs lose some of their
-// background, so that counts only if the diagram has nothing else to show or shows a part of the background.
+// isIncomplete reports whether the recording has left out messages at the time of a row. Most recordings omit some
+// background messages, such as heartbeats. That matters only if the diagram shows such messages, or has no others.
 func (s *selection) isIncomplete() bool {
 	const background film.Lens = ""
 	lenses := film.Lenses()

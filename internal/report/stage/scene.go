@@ -59,7 +59,7 @@ type Step struct {
 	Sentence string        `json:"sentence"`
 	Reason   string        `json:"reason,omitempty"`
 	Action   bool          `json:"action,omitempty"`
-	Aside    bool          `json:"aside,omitempty"`
+	Aside    bool          `json:"aside,omitempty"` // the step is played only if the viewer selects its lens
 	Command  *film.Command `json:"command,omitempty"`
 	Shots    []Shot        `json:"shots"`
 	// Still is the step's picture without motion. It lasts no time, and its flights are drawn as arrows.

@@ -346,7 +346,7 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 		p.InitialWaitReason = p.WaitReason
 	}
 	run.AfterEvent = r.Sample
-	r.observer = observer.Of(run)
+	r.observer = observer.ForRun(run)
 	if r.observer != nil {
 		r.observer.Start(run, observer.Wording{
 			FaultLabel: func(f hardware.Fault) string { return ShortFaultLabel(f) },

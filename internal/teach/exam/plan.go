@@ -140,7 +140,7 @@ func (v *validator) checkEntry(e *Entry) {
 	case picks && v.has(&e.Drill):
 		v.check(false, e, "drill and pick: an entry is either {drill: NAME} or {pick: N, from: [NAME, ...]}")
 	case picks:
-		v.checkPick(e)
+		v.checkDrillChoice(e)
 	case !v.has(&e.Drill):
 		v.check(false, e, "drill is missing: a built-in drill, a file, or %s; or use {pick: N, from: [NAME, ...]}", RandomDrill)
 	case e.Drill != RandomDrill:
@@ -150,7 +150,7 @@ func (v *validator) checkEntry(e *Entry) {
 	}
 }
 
-func (v *validator) checkPick(e *Entry) {
+func (v *validator) checkDrillChoice(e *Entry) {
 	switch {
 	case !v.has(&e.Pick):
 		v.check(false, e, "pick is missing: how many of the drills in from each student gets")

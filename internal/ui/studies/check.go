@@ -168,7 +168,7 @@ func checkScenarios(b *batch.Batch, loaded []cli.ScenarioInput, count int) ([]*c
 func (o *CheckOptions) writeResults(s *cli.Streams, all []*checkResult) error {
 	if o.Output == "json" {
 		for _, result := range all {
-			if result.Unmodeled == nil { // The check of an exam or a cause has no run with steps.
+			if result.Unmodeled == nil { // It is unset for exams and root causes, but the JSON must have a list.
 				result.Unmodeled = []runner.Notice{}
 			}
 		}

@@ -124,7 +124,7 @@ func (r *scenarioRuns) simulateShardRuns(inputs []cli.ScenarioInput) error {
 			continue
 		}
 		original, err := story.UnchangedScenario(inputs[first].Scenario)
-		if err != nil || original == nil { // The command without --shard says why there is no comparison.
+		if err != nil || original == nil { // A shard prints no report, so the final run without --shard reports this error.
 			continue
 		}
 		for _, in := range inputs[first : first+r.options.Runs] {

@@ -75,11 +75,11 @@ func newFace(typeface *opentype.Font, pixels int) (font.Face, error) {
 	return opentype.NewFace(typeface, &opentype.FaceOptions{Size: float64(pixels), DPI: 72})
 }
 
-// ink is one of the colors of the theme's dark mode.
-type ink uint8
+// themeColor is one of the colors of the theme's dark mode.
+type themeColor uint8
 
 const (
-	white ink = iota
+	white themeColor = iota
 	gray
 	dim
 	blue
@@ -87,15 +87,15 @@ const (
 	amber
 )
 
-// shades is how many steps the palette has from the background to each ink, for smooth edges.
+// shades is how many steps the palette has from the background to each color, for smooth edges.
 const shades = 16
 
-// canvas is a paletted image. The palette has all shades of the first ink, then all shades of the second, and so on.
+// canvas is a paletted image. The palette has all shades of the first color, then all shades of the second, and so on.
 type canvas struct{ *image.Paletted }
 
 func newCanvas() canvas {
 	background := color.RGBA{R: 0x0f, G: 0x12, B: 0x18}
-	inks := []color.RGBA{
+	colors := []color.RGBA{
 		white:  {R: 0xee, G: 0xf1, B: 0xf7},
 		gray:   {R: 0xa2, G: 0xac, B: 0xc0},
 		dim:    {R: 0x33, G: 0x3c, B: 0x4e},
@@ -104,7 +104,7 @@ func newCanvas() canvas {
 		amber:  {R: 0xff, G: 0xb8, B: 0x4d},
 	}
 	var palette color.Palette
-	for _, full := range inks {
+	for _, full := range colors {
 		for shade := range shades {
 			mix := func(from, to uint8) uint8 { return uint8(int(from) + (int(to)-int(from))*shade/(shades-1)) }
 			palette = append(palette,
@@ -115,14 +115,14 @@ func newCanvas() canvas {
 }
 
 // paint colors a pixel. coverage says how much of the pixel the shape covers, from 0 to 1.
-func (c canvas) paint(x, y int, with ink, coverage float64) {
+func (c canvas) paint(x, y int, with themeColor, coverage float64) {
 	if shade := math.Round(min(coverage, 1) * (shades - 1)); shade > 0 {
 		c.SetColorIndex(x, y, uint8(with)*shades+uint8(shade))
 	}
 }
 
 // drawText draws one line. x and y are the left end of its baseline.
-func (c canvas) drawText(face font.Face, with ink, x, y int, text string) {
+func (c canvas) drawText(face font.Face, with themeColor, x, y int, text string) {
 	height := face.Metrics().Height.Ceil()
 	mask := image.NewAlpha(image.Rect(0, y-height, Width, y+height/2))
 	drawer := font.Drawer{Dst: mask, Src: image.Opaque, Face: face, Dot: fixed.P(x, y)}
@@ -194,7 +194,7 @@ func (c canvas) drawElection() {
 }
 
 // drawArc draws a part of a circle, clockwise from the top. share is 1 for the whole circle.
-func (c canvas) drawArc(center point, radius, thickness, share float64, with ink) {
+func (c canvas) drawArc(center point, radius, thickness, share float64, with themeColor) {
 	reach := radius + thickness
 	for y := center.y - reach; y <= center.y+reach; y++ {
 		for x := center.x - reach; x <= center.x+reach; x++ {
@@ -208,7 +208,7 @@ func (c canvas) drawArc(center point, radius, thickness, share float64, with ink
 }
 
 // drawLink draws a line between two points, leaving a gap at each end.
-func (c canvas) drawLink(from, to point, gap float64, with ink) {
+func (c canvas) drawLink(from, to point, gap float64, with themeColor) {
 	const thickness = 4
 	length := math.Hypot(to.x-from.x, to.y-from.y)
 	direction := point{(to.x - from.x) / length, (to.y - from.y) / length}
