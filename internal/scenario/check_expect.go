@@ -293,11 +293,23 @@ func (c *validator) warnDrillSectionsWithoutGrade() {
 	if len(c.Grade) > 0 {
 		return
 	}
-	if len(c.Harm) > 0 {
-		c.warn(&c.Harm, 0, "harm: it has no effect without grade:, which makes the scenario a drill")
-	}
-	if len(c.PostDrillSteps) > 0 {
-		c.warn(&c.PostDrillSteps, 0, "then: it has no effect without grade:, which makes the scenario a drill")
+	for _, section := range []struct {
+		key     string
+		field   any
+		present bool
+	}{
+		{"task", &c.Task, c.Task != ""},
+		{"hints", &c.Hints, len(c.Hints) > 0},
+		{"timeLimit", c.TimeLimit, c.TimeLimit != nil},
+		{"pass", c.PassThreshold, c.PassThreshold != nil},
+		{"harm", &c.Harm, len(c.Harm) > 0},
+		{"then", &c.PostDrillSteps, len(c.PostDrillSteps) > 0},
+		{"solutions", &c.Solutions, len(c.Solutions) > 0},
+		{"wrong", &c.WrongSolutions, len(c.WrongSolutions) > 0},
+	} {
+		if section.present {
+			c.warn(section.field, 0, "%s: it has no effect without grade:, which makes the scenario a drill", section.key)
+		}
 	}
 }
 

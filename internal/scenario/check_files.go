@@ -31,6 +31,7 @@ func (c *validator) checkFiles() {
 					continue
 				}
 				text.Text = string(data)
+				c.warnParamsInOtherFile(file.Value.Get("from"), text.Text)
 				c.Files[name][file.Key.Text] = text
 			}
 			c.warnAboutFile(file.Key.Text, file.Value, text)

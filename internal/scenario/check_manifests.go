@@ -51,6 +51,7 @@ func (c *validator) checkManifests() {
 		case text == "":
 		case isPath(text):
 			if data, ok := c.readTextFile(node, text); ok {
+				c.warnParamsInOtherFile(node, string(data))
 				check(text, text, string(data), nil)
 			}
 		default:

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"k8s.io/utils/ptr"
 
@@ -79,8 +80,10 @@ const maxVariedParamValues = 20
 func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 	values := map[string]source.ParamValue{}
 	names := []string(nil)
+	used := map[string]bool{}
 	value := func(name string) (source.ParamValue, bool) {
 		v, ok := values[name]
+		used[name] = used[name] || ok
 		return v, ok
 	}
 	tooLarge := func(n *source.Node, limit int) {
@@ -133,6 +136,7 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 			p.Value.Substitute(strict)
 		}
 	}
+	c.warnUnusedParams(root, used)
 	if len(c.overrides) == 0 {
 		return nil
 	}
@@ -143,6 +147,35 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 	}
 	c.Remarks = editor.adjustmentNotes
 	return nil
+}
+
+// warnUnusedParams warns about each entry of "params" and "vary" that the file never refers to. Such a parameter accepts any
+// value from --set, and hides a setting of the same name.
+func (c *validator) warnUnusedParams(root *source.Node, used map[string]bool) {
+	if c.IsHiddenFromLearner() { // A learner's copy lacks the grading, which may be the only user of a parameter.
+		return
+	}
+	for _, section := range []string{"params", "vary"} {
+		node := root.Get(section)
+		if node == nil {
+			continue
+		}
+		for _, entry := range node.MapEntries {
+			if name := entry.Key.Text; !used[name] {
+				c.warnAt(entry.Key, "%s: %s has no effect, because this file never uses ${%s}", section, name, name)
+			}
+		}
+	}
+}
+
+// warnParamsInOtherFile warns if the text of a file that the scenario refers to mentions a parameter, because parameters are
+// substituted only in the scenario's own file. path is the node that names the file.
+func (c *validator) warnParamsInOtherFile(path *source.Node, text string) {
+	for _, param := range c.Params {
+		if reference := "${" + param.Name + "}"; strings.Contains(text, reference) {
+			c.warnAt(path, "%s in %s is not replaced: parameters apply only to the scenario's own file", reference, path.Text)
+		}
+	}
 }
 
 // substituteParamsInSteps substitutes parameters in a list of steps. Unknown names are allowed in "run" scripts, where they may

@@ -294,6 +294,12 @@ func (c *validator) warn(field any, offset int, format string, args ...any) {
 		Message: fmt.Sprintf(format, args...)})
 }
 
+// warnAt is like warn for a node of the file, such as a key, that has no decoded field.
+func (c *validator) warnAt(n *source.Node, format string, args ...any) {
+	c.Warnings = append(c.Warnings, source.Problem{File: c.sourceFile.Name, Line: n.Line, Column: n.Column,
+		Message: fmt.Sprintf(format, args...)})
+}
+
 // lookupWorkload reports whether a manifest, a step or a file on a machine may create the named workload. If not, hint
 // suggests a similar name.
 func (c *validator) lookupWorkload(name string) (hint string, known bool) {
