@@ -11,6 +11,8 @@ import (
 	"strings"
 	"unicode"
 
+	"golang.org/x/text/unicode/norm"
+
 	"ksim/internal/host/files"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
@@ -28,6 +30,7 @@ func containsName(names []string, name string) bool {
 
 // hasWord reports whether name contains word as a whole word. Platforms add their own text around a student's name.
 func hasWord(name, word string) bool {
+	name, word = norm.NFC.String(name), norm.NFC.String(word) // macOS stores the accents of file names separately
 	found, err := regexp.MatchString(`(?i)(^|[^\pL\pN])`+regexp.QuoteMeta(word)+`($|[^\pL\pN])`, name)
 	return err == nil && found && word != ""
 }
@@ -111,10 +114,13 @@ func studentsMatching(class []rosterEntry, name string, fits func(c rosterEntry,
 			found = append(found, c)
 		}
 	}
-	// prefer the longer ID: a file named ann-b does not belong to ann
-	return slices.DeleteFunc(found, func(c rosterEntry) bool {
+	if i := slices.IndexFunc(found, func(c rosterEntry) bool { return sameName(c.ID, name) }); i >= 0 {
+		return found[i : i+1]
+	}
+	// prefer the longer ID: a file named ann-b-2 does not belong to ann
+	return slices.DeleteFunc(slices.Clone(found), func(c rosterEntry) bool {
 		return slices.ContainsFunc(found, func(other rosterEntry) bool {
-			return !sameName(other.ID, c.ID) && hasWord(other.ID, c.ID)
+			return !sameName(other.ID, c.ID) && hasWord(other.ID, c.ID) && hasWord(name, other.ID)
 		})
 	})
 }
@@ -123,8 +129,8 @@ func studentsMatching(class []rosterEntry, name string, fits func(c rosterEntry,
 // or "smithann_4711_0815_ann" (Canvas).
 func fileNameContainsPerson(file, person string) bool {
 	split := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) }
-	words := strings.FieldsFunc(strings.ToLower(person), split)
-	fileWords := strings.FieldsFunc(strings.ToLower(file), split)
+	words := strings.FieldsFunc(drill.NormalizeStudentID(person), split)
+	fileWords := strings.FieldsFunc(drill.NormalizeStudentID(file), split)
 	if len(words) == 0 {
 		return false
 	}
@@ -153,20 +159,30 @@ func isStudentsFolder(class []rosterEntry, folder string) bool {
 	})
 }
 
-// argumentsShareAFileName reports whether every folder on the command line has a file of the same name, such as solution.yaml, so
-// that only the folders tell the students apart. Of two folders, the second may hold a late attempt, so they must have no other files.
+// genericFileNames are names of files, without extension, that cannot be a student's ID.
+var genericFileNames = []string{"solution", "submission", "answer", "answers", "session", "commands"}
+
+// argumentsShareAFileName reports whether only the folders on the command line tell the students apart: two of them have a file
+// with the same generic name, such as solution.yaml, or all have a file of the same name. Of two folders, the second may hold a late
+// attempt, so they must then have no other submissions.
 func argumentsShareAFileName(all []*submission) bool {
 	arguments := map[string]bool{}
 	argumentsByName := map[string]map[string]bool{}
 	for _, h := range all {
 		argument, name := filepath.Join(h.argumentParts...), filepath.Base(h.File)
 		arguments[argument] = true
+		if !h.hasSubmissionExtension() {
+			continue
+		}
 		if argumentsByName[name] == nil {
 			argumentsByName[name] = map[string]bool{}
 		}
 		argumentsByName[name][argument] = true
 	}
-	for _, having := range argumentsByName { // any order: one such name is enough
+	for name, having := range argumentsByName { // any order: one such name is enough
+		if len(having) > 1 && containsName(genericFileNames, strings.TrimSuffix(name, filepath.Ext(name))) {
+			return true
+		}
 		if len(having) == len(arguments) && (len(arguments) > 2 || len(argumentsByName) == 1) {
 			return true
 		}
@@ -183,7 +199,12 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 		}
 	}
 	shared := sharedFolderCount(all)
+	contested := contestedStudents(class, all)
 	for _, h := range all {
+		// A word of a folder's name says nothing about a student if it is also in the name of somebody else's folder.
+		known := slices.DeleteFunc(slices.Clone(class), func(c rosterEntry) bool {
+			return contested[c.ID] && h.nameOnPlatform() != "" && !hasWord(h.pathParts[len(h.pathParts)-1], c.ID)
+		})
 		h.inferredSubmitter = distinguishingPathName(h, all)
 		first, _ := splitAttemptNumbers(h.inferredSubmitter)
 		if strings.HasSuffix(h.inferredSubmitter, ")") || slices.ContainsFunc(all, func(other *submission) bool {
@@ -211,16 +232,46 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 		if h.platformIDs != nil {
 			h.candidateStudents = matchStudents(class, h.pathParts)
 		} else {
-			h.candidateStudents = matchPath(class, h.pathParts, shared)
+			h.candidateStudents = matchPath(known, h.pathParts, shared)
 		}
 		if len(h.candidateStudents) == 1 {
 			h.inferredSubmitter = h.candidateStudents[0].ID
 		}
 		if last := len(h.pathParts) - 1; last > shared {
-			h.identifyFolder(class, h.pathParts[shared:last])
+			uncontested := slices.DeleteFunc(known, func(c rosterEntry) bool { return contested[c.ID] })
+			h.identifyFolder(uncontested, h.pathParts[shared:last])
 		}
 	}
 	return nil
+}
+
+// personInFolderPattern matches a folder that Moodle or Brightspace has named. One of its two groups is the person's full name.
+var personInFolderPattern = regexp.MustCompile(`^(.+?)_\d+_assignsubmission_file_?$|^\d+-\d+ - (.+?)(?: - .*)?$`)
+
+// nameOnPlatform returns the full name that Moodle or Brightspace has put into a submission's path, or "".
+func (h *submission) nameOnPlatform() string {
+	for _, part := range h.pathParts {
+		if groups := personInFolderPattern.FindStringSubmatch(part); groups != nil {
+			return groups[1] + groups[2]
+		}
+	}
+	return ""
+}
+
+// contestedStudents returns the IDs of the students who are listed without a name, and whose ID is a word in the names of several
+// people on the platform, as "martin" is in "Martin Weber" and "Paul Martin".
+func contestedStudents(class []rosterEntry, all []*submission) map[string]bool {
+	contested := map[string]bool{}
+	for _, c := range class {
+		var people []string
+		for _, h := range all {
+			if name := h.nameOnPlatform(); c.Name == "" && hasWord(name, c.ID) && !containsName(people, name) {
+				people = append(people, name)
+			}
+		}
+		contested[c.ID] = len(people) > 1
+	}
+	return contested
 }
 
 // identifyFolder records which of a submission's folders sets it apart, and whether the class list says whose that is.
@@ -309,7 +360,8 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 			student = claimedName // use the student's own spelling
 		}
 	case listed(claimedName) >= 0 && h.pathMatchesStudent(class[listed(claimedName)]), listed(claimedName) < 0 && len(h.candidateStudents) > 1,
-		!certain && slices.ContainsFunc(h.pathParts, func(name string) bool { return hasWord(name, claimedName) }):
+		!certain && slices.ContainsFunc(h.pathParts, func(name string) bool { return hasWord(name, claimedName) }),
+		!certain && containsName(h.argumentParts, claimedName):
 		student = claimedName
 	case !certain && listed(claimedName) >= 0 && listed(student) < 0:
 		student = claimedName
@@ -347,7 +399,8 @@ func disownImpostors(all []*submission) {
 
 // isInOwnFolder reports whether the folder that sets a submission apart bears its student's name.
 func (h *submission) isInOwnFolder() bool {
-	return strings.Contains(strings.ToLower(h.folder), strings.ToLower(h.Student)) || fileNameContainsPerson(h.folder, h.Name)
+	return strings.Contains(drill.NormalizeStudentID(h.folder), drill.NormalizeStudentID(h.Student)) ||
+		fileNameContainsPerson(h.folder, h.Name)
 }
 
 // pathMatchesStudent reports whether the submission's path matches the given student.

@@ -152,7 +152,11 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 			Name: "Ann Smith", Email: "a@example.edu", otherIDs: []string{"99"}},
 		"Student,ID,SIS User ID,SIS Login ID,Section,Quiz\n    Points Possible,,,,,10\n\"Smith, Ann\",12,4711,ann,A,9\n": {ID: "4711",
 			Name: "Smith, Ann", Section: "A", otherIDs: []string{"12", "ann"}},
-		"name\tsection\tid\temail\nAnn\t\t7\ta@example.edu\n": {ID: "7", Name: "Ann", Email: "a@example.edu"},
+		"name\tsection\tid\temail\nAnn\t\t7\ta@example.edu\n":         {ID: "7", Name: "Ann", Email: "a@example.edu"},
+		"OrgDefinedId,Username,End-of-Line Indicator\n#0815,#ann,#\n": {ID: "0815", otherIDs: []string{"ann"}},
+		"Student,ID,Quiz\n,,Manual Posting\nAnn,7,\n,,\n":             {ID: "7", Name: "Ann"},
+		"id;name;Punkte (max. 10,0)\n7;Ann;9,5\n":                     {ID: "7", Name: "Ann"},
+		"id;\n7;\n":                      {ID: "7"},
 		"id,name\r7,Ann\r":               {ID: "7", Name: "Ann"},
 		"id;name\n7;J\xf6rg M\xfcller\n": {ID: "7", Name: "J\u00f6rg M\u00fcller"},
 	} {
@@ -164,7 +168,9 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 		assert.Equal(t, want, got[0], text)
 	}
 	for text, wrong := range map[string]string{"Matrikel,Name\n7,Ann\n": "The first line is: Matrikel,Name",
-		"id,name\n,Ann\n": "row 2: Ann has no id", "id\nann\nAnn\n": "appears twice", "": "is empty", "id,name\n": "has no students"} {
+		"id,Vorname\n7,Ann\n,Bob\n": `row 3: ",Bob" has no id`, "name,id\nSmith, Ann,7\n": "row 2: 3 cells, but only 2 headings",
+		"id,name\n7,\"Ann\n8,Bob\"\n": "row 2: an id, name or email address has several lines",
+		"id,name\n,Ann\n":             "row 2: Ann has no id", "id\nann\nAnn\n": "appears twice", "": "is empty", "id,name\n": "has no students"} {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 		_, err := readClassList(file)
 		assert.ErrorContains(t, err, wrong, text)
@@ -190,6 +196,23 @@ func TestStudentsWithSameNameAreReported(t *testing.T) {
 	}
 	h = resolveAuthors(t, &Options{}, class, testFile{"in/Bob Lee_7_file/4711.yaml", "4711", "0815"})[0]
 	assert.Equal(t, "4711", h.MismatchedSessionAuthor, "a student chooses the name of the file, and the platform that of the folder")
+}
+
+func TestSimilarNamesDoNotSwapStudents(t *testing.T) {
+	namesakes := []rosterEntry{{ID: "ann.lee", Name: "Ann Lee"}, {ID: "ann.lee.2", Name: "Ann Lee"}}
+	resolveAuthors(t, &Options{}, namesakes, testFile{"ann.lee.sh", "", "ann.lee"}, testFile{"ann.lee.2.sh", "", "ann.lee.2"},
+		testFile{"ann.lee-3.sh", "", "ann.lee"}, testFile{"Ann Lee_7_assignsubmission_file/x.yaml", "ann.lee", "ann.lee"})
+
+	logins := []rosterEntry{{ID: "martin"}, {ID: "mweber"}}
+	paul := testFile{"Paul Martin_11_assignsubmission_file/martin.yaml", "martin", "martin"}
+	for _, name := range []string{"mweber", "solution"} {
+		resolveAuthors(t, &Options{}, logins, paul, testFile{"Martin Weber_12_assignsubmission_file/" + name + ".yaml", "mweber", "mweber"})
+	}
+	impostor := resolveAuthors(t, &Options{}, logins, paul, testFile{"Martin Weber_12_assignsubmission_file/martin-2.yaml", "martin", "martin"})
+	assert.Len(t, latestPerStudent(impostor), 2, "a classmate must not replace Paul's file")
+
+	accented := []rosterEntry{{ID: "martin", Name: "Paul Martin"}, {ID: "mm", Name: "Martin M\u00fcller"}}
+	resolveAuthors(t, &Options{}, accented, testFile{"Martin Mu\u0308ller_12_assignsubmission_file/x.sh", "", "mm"})
 }
 
 // TestPlatformMetadataIdentifiesSubmitter checks that the platform's metadata wins over a metadata file that the

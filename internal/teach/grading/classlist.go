@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -74,24 +75,38 @@ func readClassList(file string) (class []rosterEntry, err error) {
 			"%s:1:1: no column is called id. Give this heading to the column with the students' IDs. The first line is: %s",
 			file, strings.Join(rows[0], ","))
 	}
+	isBrightspace := len(cells(rows[0], "orgdefinedid", "endoflineindicator")) > 0
 	for i, row := range rows[1:] {
+		if len(row) > len(rows[0]) && !isBlank(row[len(rows[0]):]) {
+			return nil, fmt.Errorf("%s: row %d: %d cells, but only %d headings; put a name that has a comma in quotes", file, i+2,
+				len(row), len(rows[0]))
+		}
 		c := rosterEntry{Name: first(row, columnHeaders.name), Email: first(row, columnHeaders.email),
 			Section: first(row, columnHeaders.section)}
 		c.Name = cmp.Or(c.Name, strings.TrimSpace(first(row, columnHeaders.firstName)+" "+first(row, columnHeaders.lastName)))
 		found := cells(row, columnHeaders.id...)
+		if isBrightspace { // It writes # before IDs, so that spreadsheets keep their leading zeros.
+			for j := range found {
+				found[j] = strings.TrimPrefix(found[j], "#")
+			}
+			found = slices.DeleteFunc(found, func(id string) bool { return id == "" })
+		}
 		if len(found) == 0 && c.Email != "" {
 			found = []string{c.Email}
 		}
 		for _, number := range cells(row, inFolders) {
 			found = append(found, strings.TrimPrefix(number, "Participant "))
 		}
-		if len(found) == 0 && (c.Name == "" || c.Name == "Points Possible") { // Canvas exports include a "Points Possible" row
+		if len(found) == 0 && (isBlank(row) || isCanvasHeading(rows[0], c.Name)) {
 			continue
 		}
 		if len(found) == 0 {
-			return nil, fmt.Errorf("%s: row %d: %s has no id", file, i+2, c.Name)
+			return nil, fmt.Errorf("%s: row %d: %s has no id", file, i+2, cmp.Or(c.Name, strconv.Quote(strings.Join(row, ","))))
 		}
 		c.ID, c.otherIDs = found[0], found[1:]
+		if strings.Contains(c.ID+c.Name+c.Email, "\n") {
+			return nil, fmt.Errorf("%s: row %d: an id, name or email address has several lines; is a closing quote missing?", file, i+2)
+		}
 		twice := slices.ContainsFunc(class, func(other rosterEntry) bool { return sameName(other.ID, c.ID) })
 		if twice {
 			return nil, fmt.Errorf("%s: row %d: the id %q appears twice", file, i+2, c.ID)
@@ -102,6 +117,15 @@ func readClassList(file string) (class []rosterEntry, err error) {
 		return nil, fmt.Errorf("%s: the class list has no students; want a row for each below the headings", file)
 	}
 	return class, nil
+}
+
+func isBlank(cells []string) bool { return strings.TrimSpace(strings.Join(cells, "")) == "" }
+
+// isCanvasHeading reports whether a row without an ID is one in which a Canvas gradebook describes its assignments: it says
+// "Points Possible", or has no name and says how grades are posted.
+func isCanvasHeading(headings []string, name string) bool {
+	isCanvas := normalizeHeader(headings[0]) == "student"
+	return name == "Points Possible" || isCanvas && name == ""
 }
 
 // ReadStudentIDs returns the IDs in a class list, each of which is a valid file name. There is at least one.
@@ -142,11 +166,7 @@ func readCSVRows(file string) ([][]string, error) {
 	table := csv.NewReader(bytes.NewReader(text))
 	table.FieldsPerRecord = -1
 	head, _, _ := bytes.Cut(text, []byte("\n"))
-	for _, separator := range ";\t" {
-		if bytes.ContainsRune(head, separator) && !bytes.ContainsRune(head, ',') {
-			table.Comma = separator
-		}
-	}
+	table.Comma = guessSeparator(string(head))
 	table.TrimLeadingSpace = table.Comma != '\t' // it would take the tab after an empty cell for a space
 	rows, err := table.ReadAll()
 	if err != nil {
@@ -156,6 +176,25 @@ func readCSVRows(file string) ([][]string, error) {
 		return nil, fmt.Errorf("%s: the class list is empty", file)
 	}
 	return rows, nil
+}
+
+// guessSeparator returns the separator of a CSV file: the one that divides its first line into the most known headings.
+func guessSeparator(head string) rune {
+	h := columnHeaders
+	known := slices.Concat(h.id, h.name, h.firstName, h.lastName, h.email, h.section, []string{"identifier"})
+	best, most := ',', 0
+	for _, separator := range ",;\t" {
+		count := 0
+		for heading := range strings.SplitSeq(head, string(separator)) {
+			if slices.Contains(known, normalizeHeader(heading)) {
+				count++
+			}
+		}
+		if count > most || count == most && strings.ContainsRune(head, separator) && !strings.ContainsRune(head, best) {
+			best, most = separator, count
+		}
+	}
+	return best
 }
 
 // aliases returns the names that a session may use for the student: each ID, the email address, and its local part.

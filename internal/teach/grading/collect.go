@@ -47,7 +47,7 @@ func collectSubmissions(words []string, own ...string) (*collection, error) {
 		argumentParts := pathNames(word)[common:]
 		if !infos[i].IsDir() {
 			c.add(&submission{File: word, pathParts: pathElements(filepath.Join(argumentParts...)), Written: infos[i].ModTime()})
-		} else if err := c.addFolder(word, argumentParts); err != nil {
+		} else if err := c.addFolder(i, argumentParts); err != nil {
 			return nil, fmt.Errorf("%s: %s", word, files.ErrorTextWithoutPath(err))
 		}
 	}
@@ -74,8 +74,10 @@ func commonNameCount(paths []string) int {
 	return len(common)
 }
 
-// addFolder adds the files in and below a folder. argumentParts are the names in its path that set it apart from the other arguments.
-func (c *collection) addFolder(word string, argumentParts []string) error {
+// addFolder adds the files in and below the folder that is argument i. argumentParts are the names in its path that set it apart from
+// the other arguments.
+func (c *collection) addFolder(i int, argumentParts []string) error {
+	word := c.words[i]
 	folder := word + string(filepath.Separator) // the separator makes WalkDir follow a symlink to a folder
 	isEmpty := true
 	hiddenBefore := len(c.hidden)
@@ -84,7 +86,7 @@ func (c *collection) addFolder(word string, argumentParts []string) error {
 			return err
 		}
 		below, _ := filepath.Rel(folder, path) // cannot fail: path is inside folder
-		h := &submission{File: path, argumentParts: argumentParts, pathParts: pathElements(below)}
+		h := &submission{File: path, argumentParts: argumentParts, folderArgument: i + 1, pathParts: pathElements(below)}
 		switch {
 		case err != nil:
 			h.Error = files.ErrorTextWithoutPath(err)

@@ -58,6 +58,21 @@ func flagCopies(all []*submission) {
 	}
 }
 
+// flagCopiesOfEarlierAttempts adds a note to each file that counts and has the same lines as another student's file that does not.
+func flagCopiesOfEarlierAttempts(counting, attempts []*submission) {
+	for _, h := range counting {
+		if h.copiedFrom != "" || len(h.OwnCommands) < minCommandsForPlagiarism {
+			continue
+		}
+		i := slices.IndexFunc(attempts, func(other *submission) bool { return other.Typed == h.Typed && !sameName(other.Student, h.Student) })
+		if i >= 0 {
+			h.copiedFrom = attempts[i].Student
+			h.IdenticalToStudent = cmp.Or(h.IdenticalToStudent, h.copiedFrom)
+			h.addNote("the same lines as %s, an earlier attempt of %s", attempts[i].File, h.copiedFrom)
+		}
+	}
+}
+
 // rareCommands returns for each submission those of its own commands that few students typed: at most a quarter of the class,
 // or three.
 func rareCommands(all []*submission) [][]string {

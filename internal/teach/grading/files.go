@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"ksim/internal/report/layout"
 )
@@ -65,20 +66,76 @@ func compareNumbered(a, b string) int {
 	})
 }
 
+// The times of submission that Blackboard and Brightspace put into names, such as 2026-12-01-09-00-00 and Dec 1, 2026 900 AM.
+var (
+	blackboardTimePattern  = regexp.MustCompile(`_attempt_(\d{4}(?:-\d\d){5})`)
+	brightspaceTimePattern = regexp.MustCompile(`\d+-\d+ - .+? - (\w{3} \d{1,2}, \d{4} \d{1,2})(\d\d [AP]M)`)
+)
+
+// submissionTime returns when the platform received a file, according to its path. ok is false if the path does not say.
+func (h *submission) submissionTime() (t time.Time, ok bool) {
+	if groups := blackboardTimePattern.FindStringSubmatch(h.File); groups != nil {
+		t, err := time.Parse("2006-01-02-15-04-05", groups[1])
+		return t, err == nil
+	}
+	if groups := brightspaceTimePattern.FindStringSubmatch(h.File); groups != nil {
+		t, err := time.Parse("Jan 2, 2006 3:04 PM", groups[1]+":"+groups[2])
+		return t, err == nil
+	}
+	return time.Time{}, false
+}
+
 // compareAttempts returns a positive number if a counts instead of b, a negative one for the opposite, and 0 if their kinds and
-// names do not tell. The numbers of folders outrank those of files.
+// paths do not tell. Among files of one kind, the platform's time decides, then the folders, and then the file names.
 func compareAttempts(a, b *submission) int {
+	return cmp.Or(cmp.Compare(a.kind(), b.kind()), compareSubmissionTimes(a, b), compareFolders(a, b), compareFileNames(a, b))
+}
+
+func compareSubmissionTimes(a, b *submission) int {
+	timeA, hasA := a.submissionTime()
+	timeB, hasB := b.submissionTime()
+	if !hasA || !hasB {
+		return 0
+	}
+	return timeA.Compare(timeB)
+}
+
+// compareFolders orders two files by the numbers in the names of their folders, and then by the order of the folders on the command line.
+func compareFolders(a, b *submission) int {
+	foldersA := slices.Concat([]string{filepath.Join(a.argumentParts...)}, a.pathParts)
+	foldersB := slices.Concat([]string{filepath.Join(b.argumentParts...)}, b.pathParts)
+	for i := range min(len(foldersA), len(foldersB)) - 1 {
+		// Names with several numbers, such as 12-18-2026, have no certain order.
+		if order := compareNumbered(foldersA[i], foldersB[i]); order != 0 && len(digitsPattern.FindAllString(foldersA[i], -1)) == 1 {
+			return order
+		}
+	}
+	if a.folderArgument == 0 || b.folderArgument == 0 {
+		return 0
+	}
+	return cmp.Compare(a.folderArgument, b.folderArgument)
+}
+
+func compareFileNames(a, b *submission) int {
 	nameA := strings.TrimSuffix(filepath.Base(a.File), filepath.Ext(a.File))
 	nameB := strings.TrimSuffix(filepath.Base(b.File), filepath.Ext(b.File))
 	_, attemptsA := splitAttemptNumbers(nameA)
 	_, attemptsB := splitAttemptNumbers(nameB)
-	order := cmp.Compare(a.kind(), b.kind())
-	for i := range min(len(a.pathParts), len(b.pathParts)) - 1 {
-		if len(digitsPattern.FindAllString(a.pathParts[i], -1)) == 1 { // Names with several numbers, such as 12-18-2026, have no certain order.
-			order = cmp.Or(order, compareNumbered(a.pathParts[i], b.pathParts[i]))
+	return cmp.Or(slices.Compare(attemptsA, attemptsB), compareNumbered(nameA, nameB))
+}
+
+// orderCaveat returns the end of a sentence that says why it is uncertain that the file last is later than the others, or "".
+func orderCaveat(last *submission, files []*submission) string {
+	for _, other := range files {
+		switch {
+		case other == last || other.kind() != last.kind() || other.Score == last.Score || compareSubmissionTimes(last, other) != 0:
+		case compareAttempts(last, other) == 0:
+			return ", although the names do not show which is the last"
+		case last.folderArgument > other.folderArgument && compareFileNames(last, other) < 0:
+			return ", because its folder comes later"
 		}
 	}
-	return cmp.Or(order, slices.Compare(attemptsA, attemptsB), compareNumbered(nameA, nameB))
+	return ""
 }
 
 // lastAttempt returns the file that counts. Among equals, that is the last one.
@@ -118,11 +175,14 @@ func latestPerStudent(all []*submission) (last []*submission) {
 		for _, other := range files {
 			if other != h {
 				result := cmp.Or(other.Error, fmt.Sprintf("%d of %d points", other.Score, other.Max))
+				if other.MismatchedSessionAuthor != "" {
+					result += ", typed by " + other.MismatchedSessionAuthor
+				}
 				others = append(others, fmt.Sprintf("%s (%s)", other.File, result))
 			}
 		}
 		if len(others) > 0 {
-			h.addNote("also submitted %s; only %s counts", layout.JoinTruncatedList(others, 5), h.File)
+			h.addNote("also submitted %s; only %s counts%s", layout.JoinTruncatedList(others, 5), h.File, orderCaveat(h, files))
 		}
 		last = append(last, h)
 	}
@@ -133,13 +193,17 @@ func latestPerStudent(all []*submission) (last []*submission) {
 // mistake.
 var submissionExtensions = []string{"", ".yaml", ".yml", ".txt", ".sh", ".bash"}
 
+func (h *submission) hasSubmissionExtension() bool {
+	return slices.Contains(submissionExtensions, strings.ToLower(filepath.Ext(h.File)))
+}
+
 // separateNonSubmissions separates submissions from other files in the same folders, such as the instructor's drill or
 // class list, or files from the platform or operating system. If no submissions remain, it treats all files as
 // submissions.
 func separateNonSubmissions(all []*submission) (handedIn []*submission, others []string) {
 	for _, h := range all {
 		foreign := h.Error != "" && !h.ReplayFailed && len(h.candidateStudents) == 0 &&
-			(sameName(h.inferredSubmitter, h.Scenario) || !slices.Contains(submissionExtensions, strings.ToLower(filepath.Ext(h.File))))
+			(sameName(h.inferredSubmitter, h.Scenario) || !h.hasSubmissionExtension())
 		if foreign || h.NotASession && slices.ContainsFunc(all, func(o *submission) bool { return !o.NotASession && o.hasSameAuthor(h) }) {
 			others = append(others, h.File)
 		} else {

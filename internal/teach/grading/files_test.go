@@ -44,6 +44,10 @@ func TestTheLastFileOfAStudentCounts(t *testing.T) {
 		{class, []testFile{{"Ann_1/ann.yaml", "ann", "ann"}, {"x_2/ann-2.yaml", "ann", "x_2"}},
 			"Ann_1/ann.yaml x_2/ann-2.yaml"},
 		{class, []testFile{{"7.yaml", "7", "7"}, {"Bob Lee_1_file/x-1.yaml", "7", "7"}}, "Bob Lee_1_file/x-1.yaml"},
+		{class, []testFile{{"1-5 - Bob Lee - Dec 1, 2026 900 AM/x.sh", "", "7"}, {"1-5 - Bob Lee - Nov 30, 2026 1130 PM/x.sh", "", "7"}},
+			"1-5 - Bob Lee - Dec 1, 2026 900 AM/x.sh"},
+		{class, []testFile{{"A_ann_attempt_2026-12-01-09-00-00_x-2.sh", "", "ann"}, {"A_ann_attempt_2026-12-02-09-00-00_x.sh", "", "ann"}},
+			"A_ann_attempt_2026-12-02-09-00-00_x.sh"},
 		{nil, []testFile{{"ann-2.yaml", "ann", "ann"}, {"ann-3.yaml", "ann", "ann"}, {"ann.yaml", "ann", "ann"}},
 			"ann-2.yaml"},
 	} {
@@ -96,6 +100,17 @@ func TestOnlyLongIdenticalSessionsAreFlagged(t *testing.T) {
 			assert.Equal(t, len(h.Notes) > 0, h.copiedFrom != "")
 		}
 	}
+}
+
+func TestACopyOfAnEarlierAttemptIsFlagged(t *testing.T) {
+	attempts := resolveAuthors(t, &Options{}, nil, testFile{"ann.yaml", "ann", "ann"}, testFile{"ann-2.yaml", "ann", "ann"},
+		testFile{"bob.yaml", "bob", "bob"})
+	for i, typed := range []string{"first", "second", "first"} {
+		attempts[i].Typed, attempts[i].OwnCommands = typed, commandsOf(typed, minCommandsForPlagiarism)
+	}
+	flagCopiesOfEarlierAttempts(attempts[1:], attempts)
+	assert.Empty(t, attempts[1].Notes)
+	assert.Equal(t, []string{"the same lines as ann.yaml, an earlier attempt of ann"}, attempts[2].Notes)
 }
 
 // commandsOf returns count distinct commands that begin with a word, sorted.

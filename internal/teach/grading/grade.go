@@ -57,6 +57,8 @@ type submission struct {
 	copiedFrom string // the student with the same commands or nearly, if a coincidence is unlikely
 	// the folder names in the argument that the file was found in, except those that all arguments have in common
 	argumentParts []string
+	// the position of that argument, counting from 1; 0 if the argument is the file itself
+	folderArgument int
 	// folder names below the argument, then the file name without extension; argumentParts come first if they name students
 	pathParts         []string
 	folder            string        // the outermost folder; "" if there is none or the class list identifies its owner
@@ -144,8 +146,10 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.ReplayFailed })
 	all, others := separateNonSubmissions(all)
 	noteIgnored(s, "not sessions", others)
-	all = latestPerStudent(all)
+	attempts := all
+	all = latestPerStudent(attempts)
 	flagCopies(all)
+	flagCopiesOfEarlierAttempts(all, attempts)
 	if o.wantsDebriefs(exam != nil) {
 		if err := g.addDebriefs(all); err != nil {
 			return cli.InternalError(err)
