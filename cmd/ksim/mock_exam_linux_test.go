@@ -28,4 +28,13 @@ func TestTheMockExamResumesAndEndsWithDebriefs(t *testing.T) {
 	shown = k.waitFor("For another one")
 	assert.Regexp(t, "(?s)Debrief of drill 1 .*The cause.*echo my first command.*Debrief of drill 3 .*0 of 100 points", shown)
 	assert.Contains(t, readText(t, state+"/ksim/learn.json"), "mock-exam")
+
+	// The next exam is kept too, even before its first command.
+	k = startOnTerminal(t, "learn", "mock-exam", "--seed", "8")
+	k.waitFor(promptEnd)
+	k.run("done")
+	k.hangUp()
+	k = startOnTerminal(t, "learn", "mock-exam")
+	assert.Regexp(t, "(?s)Resuming the exam.*Drill 2 of 3", k.waitFor(promptEnd))
+	k.hangUp()
 }

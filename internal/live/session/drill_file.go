@@ -28,6 +28,8 @@ type DrillFile struct {
 	NotHere string // why the file is not in the current folder; "" if it is
 	// Earlier is the file of an attempt with commands, in favor of which an empty session was not saved; otherwise "".
 	Earlier string
+	// KeepEmpty saves a session without commands even if there is an earlier attempt, which then is no substitute for it.
+	KeepEmpty bool
 
 	drill, student string
 	seed           uint64
@@ -329,6 +331,9 @@ func (f *DrillFile) Write(typed *drill.SavedSession) (message string) {
 func (f *DrillFile) attemptWithCommands() string {
 	if f.Path != "" && !f.saved.IsEmpty() {
 		return f.Path
+	}
+	if f.KeepEmpty {
+		return ""
 	}
 	for _, a := range f.attempts(".") {
 		if f.isByLearner(a.session) && !a.session.IsEmpty() {

@@ -19,7 +19,8 @@ import (
 type Course struct {
 	*cli.Streams
 	*progress
-	firstLessonLoadOptions cli.LoadOptions // load options for the first lesson
+	firstLessonLoadOptions cli.LoadOptions   // load options for the first lesson
+	color                  cli.EnumFlagValue // for the text of the mock exam; "" means "auto"
 	currentLesson          *lesson
 	Session                *session.Session // session of the current lesson; nil if none is open
 	unansweredCount        int              // number of unanswered questions
@@ -86,7 +87,7 @@ func (c *Course) run() error {
 
 // takeMockExam runs the mock exam at a prompt. It counts as done whether it is passed or not.
 func (c *Course) takeMockExam() error {
-	o := &interactive.DrillOptions{}
+	o := &interactive.DrillOptions{Color: c.color}
 	o.LoadOptions = c.firstLessonLoadOptions
 	o.Output = "text"
 	if err := o.Do(c.Streams, []string{exam.MockName}); err != nil && cli.ExitStatusOf(err) != cli.ExitFailed {

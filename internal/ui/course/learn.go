@@ -38,12 +38,17 @@ func (o *LearnOptions) Do(s *cli.Streams, args []string) error {
 		if err != nil {
 			return err
 		}
+		if moment.ScenarioName == exam.MockName && (args[0] != exam.MockName || len(o.Set) > 0) {
+			return fmt.Errorf("ksim learn %s takes no settings and no time; to choose its incidents, use --seed", exam.MockName)
+		}
 		if o.overridesBuiltinScenario(moment) {
 			return o.reportChangedSettings(s, args[0])
 		}
 	}
 	if o.AnswersFile == "" && s.InIsTerminal && s.OutIsTerminal && o.Output == "text" {
-		return New(s, o.LoadOptions, args...).run()
+		c := New(s, o.LoadOptions, args...)
+		c.color = o.Color
+		return c.run()
 	}
 	if len(args) > 0 && args[0] == exam.MockName {
 		return fmt.Errorf("ksim learn %s needs a terminal; ksim drill %[1]s also takes commands from a file", exam.MockName)

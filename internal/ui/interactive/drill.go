@@ -19,6 +19,8 @@ type DrillOptions struct {
 	RandomOptions
 	ReplayFile string // a file to replay instead of prompting the user
 	Fresh      bool   // begin a new attempt even if an unfinished one could be resumed
+	// Color is the value of --color, for the debriefs of a mock exam; "" means "auto".
+	Color cli.EnumFlagValue
 }
 
 // Do runs a drill or an exam and grades it. The commands come from the terminal, a file or standard input.

@@ -40,6 +40,8 @@ func (o *DrillOptions) runExam(s *cli.Streams, file *cli.ExamFile) error {
 		began: time.Now(), file: session.NewDrillFile(exam.Name, exam.Student, exam.Seed), results: make([]*drill.Result, len(exam.Drills)),
 		isMock: file.IsMock, debriefs: make([]*debrief.Debrief, len(exam.Drills))}
 	defer at.file.Close()
+	// Each mock exam has other incidents, and only its file keeps them and its clock.
+	at.file.KeepEmpty = at.isMock && script == nil
 	if script == nil {
 		err = at.runAtTerminal()
 	} else {

@@ -15,13 +15,17 @@ import (
 )
 
 // serve serves the site on localhost and opens a browser. It runs until the program is interrupted.
-func serve(s *cli.Streams, pages map[string][]byte) error {
+func (o *SiteOptions) serve(s *cli.Streams, pages map[string][]byte) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("--open: %v", err)
 	}
 	address := "http://" + listener.Addr().String() + "/"
-	fmt.Fprintf(s.Out, "The site is at %s until you press Ctrl-C.\n", address)
+	out := s.Out
+	if o.personalExams != nil { // Standard output has only the students' links.
+		out = s.Err
+	}
+	fmt.Fprintf(out, "The site is at %s until you press Ctrl-C.\n", address)
 	var open []string
 	switch runtime.GOOS {
 	case "darwin":

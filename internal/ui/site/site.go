@@ -53,6 +53,9 @@ func (o *SiteOptions) Do(s *cli.Streams, args []string) error {
 			return fmt.Errorf(
 				"ksim site: %s is a scenario; the folder to write to comes first, as in: ksim site public %[1]s", folder)
 		}
+		if info, err := os.Stat(folder); err == nil && info.Mode().IsRegular() {
+			return fmt.Errorf("ksim site: %s is a file; the folder to write to comes first, as in: ksim site public %[1]s", folder)
+		}
 		if err := checkOutputFolder(folder); err != nil {
 			return err
 		}
@@ -101,7 +104,7 @@ func (o *SiteOptions) Do(s *cli.Streams, args []string) error {
 		}
 	}
 	if o.OpenBrowser {
-		return serve(s, site)
+		return o.serve(s, site)
 	}
 	return nil
 }
