@@ -8,6 +8,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario/dump"
@@ -316,6 +317,21 @@ func (c *Copy) NotModelled() []string {
 		return c.plan.NotModelled
 	}
 	return slices.Concat(c.Dump.NotModelled, c.plan.NotModelled)
+}
+
+// Automation names the autoscalers and similar tools of the dump and the manifests, one sentence each. They do not act in the copy.
+func (c *Copy) Automation() []string {
+	all := []string{}
+	if c.Dump != nil {
+		all = append(all, c.Dump.Automation...)
+	}
+	for _, r := range c.plan.Results {
+		kind := schema.FromAPIVersionAndKind(r.Manifest.APIVersion, r.Manifest.Kind).GroupKind()
+		if sentence := dump.AutomationOfKind(kind); sentence != "" && !slices.Contains(all, sentence) {
+			all = append(all, sentence)
+		}
+	}
+	return all
 }
 
 // Assumed returns what the files did not say and ksim chose, one sentence each.

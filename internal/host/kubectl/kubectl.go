@@ -5,11 +5,13 @@
 package kubectl
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -37,12 +39,13 @@ var (
 var systemConfigMaps = []string{"kubeadm-config", "cluster-autoscaler-status"}
 
 // Dump returns the objects of the cluster with the given kubeconfig context, as a text that dump.Read accepts. Kinds
-// that the user may not list are named in it.
-func Dump(context string) ([]byte, error) {
+// that the user may not list are named in it. kubectl's messages, such as a request to log in, are passed on to messages
+// at once, except for its errors.
+func Dump(context string, messages io.Writer) ([]byte, error) {
 	if _, err := exec.LookPath("kubectl"); err != nil {
 		return nil, errors.New("kubectl is not on the PATH; install it, or name a file with its output with -f")
 	}
-	r := &reader{context: context}
+	r := &reader{context: context, messages: messages}
 	// One call sees all kinds at nearly the same moment, but it fails if any of them is unavailable.
 	if err := r.get(strings.Join(slices.Concat(requiredKinds, optionalKinds), ","), "--all-namespaces"); err != nil {
 		if err := r.getEachKind(); err != nil {
@@ -61,12 +64,21 @@ type reader struct {
 	context string
 	header  string // comments that name what could not be read
 	outputs [][]byte
+
+	messages io.Writer
+	passedOn []string // the lines written to messages, which later calls often repeat
 }
 
 // Parts of kubectl's errors for a kind that the user may not list, and for one that the cluster does not have.
 var (
 	forbiddenPattern = regexp.MustCompile(`(?i)forbidden`)
 	absentPattern    = regexp.MustCompile(`doesn't have a resource type|could not find the requested resource`)
+)
+
+// How kubectl begins an error (pkg/cmd/util/helpers.go, v0.34), and the lines that klog writes for each failed attempt before it.
+var (
+	errorPattern   = regexp.MustCompile(`^(error:|Error (from server|in configuration)|Unable to connect|The connection to the server)`)
+	attemptPattern = regexp.MustCompile(`^E\d{4} `)
 )
 
 // getEachKind lists the kinds one by one. Optional kinds may be forbidden or absent.
@@ -85,20 +97,51 @@ func (r *reader) getEachKind() error {
 	return nil
 }
 
-// get runs kubectl get and keeps its output. If kubectl fails, the error is the last line of its messages.
+// get runs kubectl get and keeps its output. If kubectl fails, the error is kubectl's own.
 func (r *reader) get(args ...string) error {
 	command := exec.Command("kubectl", slices.Concat([]string{"get"}, args, []string{"--context", r.context, "-o", "json"})...)
-	var messages bytes.Buffer
-	command.Stderr = &messages
-	output, err := command.Output()
+	var stdout bytes.Buffer
+	command.Stdout = &stdout
+	stderr, err := command.StderrPipe()
 	if err != nil {
-		lines := strings.Split(strings.TrimSpace(messages.String()), "\n")
-		return errors.New(cmp.Or(lines[len(lines)-1], err.Error()))
+		return err
 	}
+	if err := command.Start(); err != nil {
+		return err
+	}
+	errorText := r.passOnMessages(stderr)
+	if err := command.Wait(); err != nil {
+		return errors.New(cmp.Or(errorText, err.Error()))
+	}
+	output := stdout.Bytes()
 	if !slices.ContainsFunc(r.outputs, func(earlier []byte) bool { return bytes.Equal(earlier, output) }) {
 		r.outputs = append(r.outputs, output)
 	}
 	return nil
+}
+
+// passOnMessages reads kubectl's standard error to its end, and passes on what precedes kubectl's error. It returns that error,
+// which may have several lines, or else the last line.
+func (r *reader) passOnMessages(stderr io.Reader) string {
+	var errorText, lastLine string
+	inAttempt := false
+	lines := bufio.NewReader(stderr)
+	for {
+		line, err := lines.ReadString('\n')
+		// klog indents the further lines of an entry.
+		inAttempt = attemptPattern.MatchString(line) || inAttempt && strings.TrimLeft(line, " \t") != line
+		switch {
+		case errorText != "" || errorPattern.MatchString(line):
+			errorText += line
+		case line != "" && !inAttempt && !slices.Contains(r.passedOn, line):
+			r.passedOn = append(r.passedOn, line)
+			fmt.Fprintln(r.messages, "kubectl:", strings.TrimRight(line, "\r\n"))
+		}
+		lastLine = cmp.Or(strings.TrimSpace(line), lastLine)
+		if err != nil {
+			return cmp.Or(strings.TrimSpace(errorText), lastLine)
+		}
+	}
 }
 
 // keepFor is how long Save keeps a dump. It is arbitrary.

@@ -3,6 +3,7 @@
 package kubectl
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -27,7 +28,7 @@ func installKubectl(t *testing.T, script string) string {
 
 func TestForbiddenKindsAreNamedAndSecretsAreNeverRead(t *testing.T) {
 	log := installKubectl(t, `case "$2" in *storageclasses*) echo 'Error from server (Forbidden): no' >&2; exit 1;; esac`)
-	text, err := Dump("prod")
+	text, err := Dump("prod", io.Discard)
 	require.NoError(t, err)
 	d, err := dump.Read([]dump.File{{Name: "prod", Data: text}}, dump.Options{})
 	require.NoError(t, err)
@@ -43,11 +44,30 @@ func TestForbiddenKindsAreNamedAndSecretsAreNeverRead(t *testing.T) {
 
 func TestErrorsOfKubectlAreReturned(t *testing.T) {
 	installKubectl(t, `echo 'error: context "prod" does not exist' >&2; exit 1`)
-	_, err := Dump("prod")
+	_, err := Dump("prod", io.Discard)
 	assert.EqualError(t, err, `kubectl get nodes: error: context "prod" does not exist`)
 	t.Setenv("PATH", t.TempDir())
-	_, err = Dump("prod")
+	_, err = Dump("prod", io.Discard)
 	assert.ErrorContains(t, err, "kubectl is not on the PATH")
+}
+
+func TestMessagesOfKubectlArePassedOnOnce(t *testing.T) {
+	installKubectl(t, `printf 'To sign in, enter ABC\nE1229 memcache.go:265] err=<\n\tno plugin\n >\n' >&2
+		printf 'Unable to connect to the server: no plugin\n\nSee the docs\n' >&2; exit 1`)
+	var messages strings.Builder
+	_, err := Dump("prod", &messages)
+	assert.EqualError(t, err, "kubectl get nodes: Unable to connect to the server: no plugin\n\nSee the docs")
+	assert.Equal(t, "kubectl: To sign in, enter ABC\n", messages.String())
+}
+
+func TestForbiddenPDBsCountAsASkippedFile(t *testing.T) {
+	installKubectl(t, `case "$2" in *poddisruptionbudgets*) echo 'Error from server (Forbidden): no' >&2; exit 1;; esac`)
+	text, err := Dump("prod", io.Discard)
+	require.NoError(t, err)
+	d, err := dump.Read([]dump.File{{Name: "prod", Data: text}}, dump.Options{})
+	require.NoError(t, err)
+	assert.Equal(t, []dump.SkippedFile{{Name: "poddisruptionbudgets", Why: "kubectl could not list them"}}, d.SkippedFiles)
+	assert.Contains(t, strings.Join(d.NotModelled, "\n"), "none of them blocks a drain")
 }
 
 func TestSavedDumpsArePrivate(t *testing.T) {

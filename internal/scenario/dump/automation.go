@@ -7,6 +7,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim/api"
 )
@@ -104,6 +105,16 @@ func (d *Dump) findAutomation() []string {
 		}
 	}
 	return found
+}
+
+// AutomationOfKind returns the sentence of Dump.Automation for the tool that acts on objects of a kind, or "" if there is none.
+func AutomationOfKind(kind schema.GroupKind) string {
+	for _, a := range automationKinds {
+		if slices.Contains(a.kinds, kind.String()) {
+			return a.sentence
+		}
+	}
+	return ""
 }
 
 // containersOf returns the containers of a pod, or of a Deployment or DaemonSet that is not scaled to zero.

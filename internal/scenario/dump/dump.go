@@ -102,7 +102,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	}
 	d := &Dump{Files: files, Objects: len(found), SkippedFiles: skipped, readyPods: map[string]bool{}}
 	for _, f := range files {
-		noteUnreadKinds(f.Data, notes)
+		d.noteUnreadKinds(f, notes)
 		if IsSnapshot(f.Data) {
 			d.fromSnapshot, d.OmittedObjectNotes = true, append(d.OmittedObjectNotes, snapshotCaveats(f.Data)...)
 		}

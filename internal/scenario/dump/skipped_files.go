@@ -28,13 +28,20 @@ const unreadKindPrefix = "# kubectl could not read: "
 // UnreadKindComment returns a line for the beginning of a file, which says that the objects of a kind could not be read.
 func UnreadKindComment(kind string) string { return unreadKindPrefix + kind + "\n" }
 
-// noteUnreadKinds records the kinds that a file's first lines name with UnreadKindComment.
-func noteUnreadKinds(data []byte, notes *caveatSet) {
+// noteUnreadKinds records the kinds that a file's first lines name with UnreadKindComment. Pods reveal most kinds, but not the
+// PodDisruptionBudgets, without which every drain would succeed. So these count as a skipped file.
+func (d *Dump) noteUnreadKinds(f File, notes *caveatSet) {
+	const budgets = "poddisruptionbudgets"
 	var kinds []string
-	for line := range bytes.Lines(data) {
+	for line := range bytes.Lines(f.Data) {
 		kind, ok := bytes.CutPrefix(bytes.TrimSpace(line), []byte(unreadKindPrefix))
 		if !ok {
 			break
+		}
+		if string(kind) == budgets {
+			d.SkippedFiles = addSkippedFile(d.SkippedFiles, budgets, "kubectl could not list them")
+			notes.add("kubectl could not list the %s, so none of them blocks a drain or implies a quorum", budgets)
+			continue
 		}
 		kinds = append(kinds, string(kind))
 	}

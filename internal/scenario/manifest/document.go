@@ -252,7 +252,11 @@ func (d *document) addObject(value any, at Object, root *source.Node) {
 	default:
 		metadata, _ := fields["metadata"].(map[string]any)
 		at.Name, _ = metadata["name"].(string)
-		at.Namespace, _ = metadata["namespace"].(string)
+		var isText bool
+		at.Namespace, isText = metadata["namespace"].(string)
+		if !isText && metadata["namespace"] != nil {
+			d.fail(at.Line, fmt.Errorf("metadata.namespace: %v is not a string; put the name in quotes", metadata["namespace"]))
+		}
 		at.annotations, _ = metadata["annotations"].(map[string]any)
 		at.File = d.file
 		at.JSON = encodeJSON(fields)

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -18,11 +19,26 @@ func IsBuiltIn(gvk schema.GroupVersionKind) bool {
 	if !strings.Contains(gvk.Group, ".") {
 		return true
 	}
+	if hasMistypedGroup(gvk) {
+		return true
+	}
 	if !slices.ContainsFunc(api.Resources(), func(r *api.Resource) bool { return r.GVK.Group == gvk.Group }) {
 		return false
 	}
 	_, _, isKnown := api.ServedMinorRange(gvk)
 	return isKnown || !strings.Contains(gvk.Version, "alpha") && !strings.Contains(gvk.Version, "beta")
+}
+
+// hasMistypedGroup reports whether a built-in kind has a group that merely resembles its own, such as policy.k8s.io for policy.
+// Groups that end in .k8s.io are reserved for the Kubernetes project.
+func hasMistypedGroup(gvk schema.GroupVersionKind) bool {
+	resource := api.ResourceByKind(gvk.Kind)
+	if resource == nil || resource.GVK.Group == gvk.Group || !strings.HasSuffix(gvk.Group, ".k8s.io") {
+		return false
+	}
+	given, _, _ := strings.Cut(gvk.Group, ".")
+	own, _, _ := strings.Cut(resource.GVK.Group, ".")
+	return given == cmp.Or(own, "core")
 }
 
 // firstUnknownField returns the error of kubectl's strict validation, if any.
@@ -90,6 +106,10 @@ var kindsWithPods = []string{"Alertmanager", "Cluster", "Elasticsearch", "Kafka"
 	"Prometheus", "PrometheusAgent", "RabbitmqCluster", "Redis", "RedisCluster", "RedisFailover", "Rollout", "ThanosRuler",
 	"VMAgent", "VMAlert", "VMCluster", "VMSingle"}
 
+// kindsWithManifests lists the custom kinds, as KIND.GROUP, for which a controller fetches and applies further manifests.
+var kindsWithManifests = []string{"HelmRelease.helm.toolkit.fluxcd.io", "Kustomization.kustomize.toolkit.fluxcd.io",
+	"Application.argoproj.io", "ApplicationSet.argoproj.io", "HelmChart.helm.cattle.io"}
+
 // kindsWithoutPods lists well-known custom kinds whose replicas are copies of data, or whose containers belong to others.
 var kindsWithoutPods = []string{"KafkaTopic", "Stream", "VerticalPodAutoscaler", "ScaledObject"}
 
@@ -99,7 +119,8 @@ func describesPods(o *Object) bool {
 	if slices.Contains(kindsWithoutPods, o.Kind) {
 		return false
 	}
-	return slices.Contains(kindsWithPods, o.Kind) || hasReplicasOrContainers(o.Content()["spec"], maxPodDescriptionDepth)
+	return slices.Contains(kindsWithPods, o.Kind) || slices.Contains(kindsWithManifests, o.gvk().GroupKind().String()) ||
+		hasReplicasOrContainers(o.Content()["spec"], maxPodDescriptionDepth)
 }
 
 // maxPodDescriptionDepth is how deep in a spec describesPods looks. A heuristic: it reaches spec.template.spec.containers

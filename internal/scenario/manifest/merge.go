@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -25,8 +24,8 @@ import (
 // Models client-side kubectl apply (pkg/cmd/apply/patcher.go, v0.36), and the API server's validation of the result.
 
 // apply returns the write that applies a manifest, and the object as the cluster then stores it. The write is nil if the object is
-// refused or stays as it is. live is the existing object, and autoscaler is the HorizontalPodAutoscaler that targets it. Both may be nil.
-func (p *planner) apply(o *decodedObject, live *existingObject, autoscaler *autoscalingv2.HorizontalPodAutoscaler) (*Write, api.Object) {
+// refused or stays as it is. live is the existing object, or nil.
+func (p *planner) apply(o *decodedObject, live *existingObject, scaling autoscaling) (*Write, api.Object) {
 	if live != nil && isRecreatedEachTime(o) {
 		return nil, live.Object
 	}
@@ -35,15 +34,15 @@ func (p *planner) apply(o *decodedObject, live *existingObject, autoscaler *auto
 	var err error
 	if live == nil {
 		p.noteSameNameInOtherNamespace(o)
-		write, merged, err = p.create(o, autoscaler)
+		write, merged, err = p.create(o, scaling)
 	} else {
-		write, merged, err = p.update(o, live, autoscaler)
+		write, merged, err = p.update(o, live, scaling)
 	}
 	if err != nil && live != nil && isGuess(live) {
 		if o.mapping.Resource == api.PersistentVolumeClaims { // its pods keep it from being deleted
 			return nil, live.Object
 		}
-		write, merged, err = p.replace(o, live, autoscaler)
+		write, merged, err = p.replace(o, live, scaling)
 	}
 	if err != nil {
 		p.refuseWithError(o, err)
@@ -97,10 +96,10 @@ func (p *planner) noteSameNameInOtherNamespace(o *decodedObject) {
 }
 
 // create plans the creation of an object.
-func (p *planner) create(o *decodedObject, autoscaler *autoscalingv2.HorizontalPodAutoscaler) (*Write, api.Object, error) {
+func (p *planner) create(o *decodedObject, scaling autoscaling) (*Write, api.Object, error) {
 	obj := o.object.DeepCopyObject().(api.Object)
 	if replicas := replicasField(obj); replicas != nil {
-		*replicas = ptr.To(p.autoscaledReplicas(o, ptr.Deref(*replicas, 1), autoscaler))
+		*replicas = ptr.To(p.autoscaledReplicas(o, ptr.Deref(*replicas, 1), scaling))
 	}
 	stored := obj.DeepCopyObject().(api.Object)
 	api.SetDefaults(stored)
@@ -144,11 +143,11 @@ func (p *planner) leaveAddressesToCluster(service *corev1.Service) {
 
 // replace plans to delete an existing object and create it again from its manifest. It is used when an update fails and
 // ksim had only guessed the existing object's content (see isGuess).
-func (p *planner) replace(o *decodedObject, live *existingObject, autoscaler *autoscalingv2.HorizontalPodAutoscaler) (*Write, api.Object, error) {
+func (p *planner) replace(o *decodedObject, live *existingObject, scaling autoscaling) (*Write, api.Object, error) {
 	if replicas := replicasField(o.object); replicas != nil && *replicas == nil {
 		*replicas = *replicasField(live.Object)
 	}
-	write, stored, err := p.create(o, autoscaler)
+	write, stored, err := p.create(o, scaling)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -164,7 +163,7 @@ func (p *planner) replace(o *decodedObject, live *existingObject, autoscaler *au
 const maxLastAppliedBytes = 16 << 10
 
 // update plans the patch of an existing object.
-func (p *planner) update(o *decodedObject, live *existingObject, autoscaler *autoscalingv2.HorizontalPodAutoscaler) (*Write, api.Object, error) {
+func (p *planner) update(o *decodedObject, live *existingObject, scaling autoscaling) (*Write, api.Object, error) {
 	modified := decodeJSON(o.content)
 	if len(o.content) <= maxLastAppliedBytes {
 		err := unstructured.SetNestedField(modified, string(o.content), "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
@@ -172,7 +171,7 @@ func (p *planner) update(o *decodedObject, live *existingObject, autoscaler *aut
 			return nil, nil, err
 		}
 	}
-	original, patchType := p.lastAppliedOf(o, live)
+	original, patchType := p.lastAppliedOf(o, live, scaling)
 	patch, merged, err := merge(o.mapping, patchType, original, encodeJSON(modified), live.Object)
 	if err != nil {
 		return nil, nil, err
@@ -181,7 +180,7 @@ func (p *planner) update(o *decodedObject, live *existingObject, autoscaler *aut
 		p.noteKeptFields(o, live, merged)
 	}
 	if replicas := replicasField(merged); replicas != nil {
-		wanted := p.autoscaledReplicas(o, **replicas, autoscaler)
+		wanted := p.autoscaledReplicas(o, **replicas, scaling)
 		if *replicasField(o.object) == nil && **replicas != ptr.Deref(*replicasField(live.Object), 1) {
 			p.notes.add("kubectl apply resets replicas to 1 if the last manifest had the field and this one has not: %s", o.key.String())
 		}
@@ -259,7 +258,7 @@ func mergeStrategically(original, modified, current []byte, schema api.Object) (
 // lastAppliedOf returns the previously applied manifest of an object, and the type of patch to use. The patch removes the
 // fields that the previous manifest has and the new one lacks. original is nil if the previous manifest is unknown, so
 // that nothing is removed. If original is a guess, the patch replaces lists instead of merging them.
-func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject) (original []byte, patchType types.PatchType) {
+func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject, scaling autoscaling) (original []byte, patchType types.PatchType) {
 	if live.lastApplied != nil {
 		return live.lastApplied, patchTypeOf(live.Object)
 	}
@@ -274,6 +273,14 @@ func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject) (origina
 	}
 	if !slices.Contains(kindsWithGuessedManifest, o.mapping.Resource) || tool == "" && !live.isMadeUp {
 		return nil, patchTypeOf(live.Object)
+	}
+	// A chart sets replicas until it gets an autoscaler. Helm then removes the field, and the workload drops to one pod.
+	if replicas := replicasField(o.object); !live.isMadeUp && scaling.isNew() && replicas != nil && *replicas == nil {
+		p.notes.add("the dump has no HorizontalPodAutoscaler for these workloads, so the manifests add one, and "+tool+
+			" removes replicas and all else that they lack; if there already is one, add hpa to the dump: %s", o.key.String())
+		guess := decodeJSON(guessLastApplied(live.Object))
+		_ = unstructured.SetNestedField(guess, int64(ptr.Deref(*replicasField(live.Object), 1)), "spec", "replicas") // the spec is a map
+		return encodeJSON(guess), types.MergePatchType
 	}
 	if !live.isMadeUp {
 		p.notes.add("the previous manifests of objects that "+tool+" manages are not in the files, so each field of the spec "+
@@ -348,38 +355,4 @@ func differingFields(a, b any) []string {
 	}
 	slices.Sort(names)
 	return names
-}
-
-// autoscalersByTarget returns the autoscalers that the cluster has after the objects are applied, by what they scale.
-func (p *planner) autoscalersByTarget(objects []*decodedObject) map[objectKey]*autoscalingv2.HorizontalPodAutoscaler {
-	all := p.list(api.HorizontalPodAutoscalers)
-	for _, o := range objects {
-		all = append(all, o.object)
-	}
-	byTarget := map[objectKey]*autoscalingv2.HorizontalPodAutoscaler{}
-	for _, obj := range all {
-		autoscaler, isAutoscaler := obj.(*autoscalingv2.HorizontalPodAutoscaler)
-		if !isAutoscaler {
-			continue
-		}
-		target := autoscaler.Spec.ScaleTargetRef
-		if resource := api.ResourceByKind(target.Kind); resource != nil {
-			byTarget[keyIn(resource, autoscaler.Namespace, target.Name)] = autoscaler
-		}
-	}
-	return byTarget
-}
-
-// autoscaledReplicas returns the number of replicas after an autoscaler has brought it into its range. An autoscaler
-// leaves a workload alone that is scaled to zero.
-func (p *planner) autoscaledReplicas(o *decodedObject, replicas int32, autoscaler *autoscalingv2.HorizontalPodAutoscaler) int32 {
-	if autoscaler == nil || replicas <= 0 {
-		return replicas
-	}
-	scaled := max(min(replicas, autoscaler.Spec.MaxReplicas), ptr.Deref(autoscaler.Spec.MinReplicas, 1), 1)
-	if scaled != replicas {
-		p.notes.add("workloads with a HorizontalPodAutoscaler start within its range, and are not scaled further: %s",
-			fmt.Sprintf("%s with %d", o.key, scaled))
-	}
-	return scaled
 }

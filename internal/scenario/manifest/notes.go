@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -58,12 +59,53 @@ func (p *planner) noteUnmodelled(key objectKey, resource *api.Resource, read *ap
 	} else if why := resource.UnmodeledWarningFor(read.Object); why != "" {
 		p.unmodelled.add(why+" (%s)", key.Key.String())
 	}
+	if resource == api.HorizontalPodAutoscalers && !p.isInDump(resource, key.Key) { // A dump has this notice for its own.
+		p.unmodelled.add("HorizontalPodAutoscaler (%s): workloads are not scaled by their load", key.Key.String())
+	}
 	for i := range read.IneffectiveFields {
 		f := &read.IneffectiveFields[i]
 		concernsProcesses := strings.Contains(f.Path, ".securityContext.") || strings.HasSuffix(f.Path, ".hostPID") ||
 			strings.HasSuffix(f.Path, ".shareProcessNamespace")
 		if f.Kind == fields.KindUnmodeled && !concernsProcesses {
 			p.unmodelled.add(f.Notice(key.Kind)+" (%s)", key.Key.String())
+		}
+	}
+}
+
+func (p *planner) isInDump(resource *api.Resource, key api.Key) bool {
+	if p.dump == nil {
+		return false
+	}
+	obj, _ := p.dump.Find(resource, key.Namespace, key.Name)
+	return obj != nil
+}
+
+// noteDuplicates notes the objects that a stage has twice with different content, such as those of two releases of a chart
+// that lack a namespace.
+func (p *planner) noteDuplicates(objects []*decodedObject) {
+	seen := map[objectKey]*decodedObject{}
+	for _, o := range objects {
+		if earlier := seen[o.key]; earlier != nil && !bytes.Equal(earlier.content, o.content) {
+			p.unmodelled.add("the manifests have some objects twice, with different content, and the last one counts: %s",
+				fmt.Sprintf("%s (%s and %s)", o.key, earlier.manifest.Location(), o.manifest.Location()))
+		}
+		seen[o.key] = o
+	}
+}
+
+// noteOverriddenState notes the objects that look exported from a cluster, and for which an earlier input has a manifest. The
+// user probably expects the later file to win, but the state of the cluster is loaded before all manifests.
+func (p *planner) noteOverriddenState(inputs []*Input) {
+	manifests := map[objectKey]*Object{}
+	for _, in := range inputs {
+		for _, o := range in.exported {
+			if earlier := manifests[keyOfManifest(o, p.namespace)]; earlier != nil {
+				p.unmodelled.add("an object with a uid, resourceVersion or status is taken as the cluster's state, and a manifest is "+
+					"applied over it even from an earlier file: %s", fmt.Sprintf("%s over %s", earlier.Location(), o.Location()))
+			}
+		}
+		for _, o := range in.Manifests {
+			manifests[keyOfManifest(o, p.namespace)] = o
 		}
 	}
 }

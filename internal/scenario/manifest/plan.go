@@ -89,6 +89,11 @@ func keyIn(resource *api.Resource, namespace, name string) objectKey {
 	return objectKey{resource.GVK.GroupKind(), api.Key{Namespace: namespace, Name: name}}
 }
 
+// keyOfManifest returns the key of an object whose scope is not known yet. namespace is used if it names none.
+func keyOfManifest(o *Object, namespace string) objectKey {
+	return objectKey{o.gvk().GroupKind(), api.Key{Namespace: cmp.Or(o.Namespace, namespace), Name: o.Name}}
+}
+
 // String returns a name such as "Secret shop/db".
 func (k objectKey) String() string { return k.Kind + " " + k.Key.String() }
 
@@ -140,6 +145,7 @@ func NewPlan(inputs []*Input, release *api.Release, d *dump.Dump) *Plan {
 		}
 	}
 	p.namespace = p.chooseNamespace(inputs)
+	p.noteOverriddenState(inputs)
 	stages := groupIntoStages(inputs, p.namespace)
 	if len(stages) > 0 {
 		for _, definition := range p.list(api.CustomResourceDefinitions) {
@@ -162,19 +168,16 @@ func NewPlan(inputs []*Input, release *api.Release, d *dump.Dump) *Plan {
 func groupIntoStages(inputs []*Input, namespace string) [][]*Object {
 	var stages [][]*Object
 	var inStage map[objectKey]bool
-	key := func(o *Object) objectKey {
-		return objectKey{o.gvk().GroupKind(), api.Key{Namespace: cmp.Or(o.Namespace, namespace), Name: o.Name}}
-	}
 	for _, in := range inputs {
 		if len(in.Manifests) == 0 {
 			continue
 		}
-		if stages == nil || slices.ContainsFunc(in.Manifests, func(o *Object) bool { return inStage[key(o)] }) {
+		if stages == nil || slices.ContainsFunc(in.Manifests, func(o *Object) bool { return inStage[keyOfManifest(o, namespace)] }) {
 			stages = append(stages, nil)
 			inStage = map[objectKey]bool{}
 		}
 		for _, o := range in.Manifests {
-			inStage[key(o)] = true
+			inStage[keyOfManifest(o, namespace)] = true
 		}
 		stages[len(stages)-1] = append(stages[len(stages)-1], in.Manifests...)
 	}
@@ -208,7 +211,8 @@ func (p *planner) planStage(manifests []*Object) {
 			objects = append(objects, decoded)
 		}
 	}
-	autoscalers := p.autoscalersByTarget(objects)
+	p.noteDuplicates(objects)
+	autoscalers := p.autoscalingByTarget(objects)
 	var stage Stage
 	var applied []api.Object
 	for _, o := range objects {
@@ -282,7 +286,7 @@ func (p *planner) refuse(o *Object, field, message string) {
 // decode decodes a manifest. It returns nil if the object is refused or is not applied.
 func (p *planner) decode(o *Object) *decodedObject {
 	mapping := cmp.Or(p.release.KindMappingFor(o.gvk()), p.release.CustomKindMappingFor(p.customKinds, o.gvk()))
-	key := objectKey{o.gvk().GroupKind(), api.Key{Namespace: cmp.Or(o.Namespace, p.namespace), Name: o.Name}}
+	key := keyOfManifest(o, p.namespace)
 	if mapping != nil {
 		key = keyIn(mapping.Resource, key.Namespace, o.Name)
 	}
@@ -317,6 +321,11 @@ func (p *planner) decode(o *Object) *decodedObject {
 	}
 	if why := whyNotInstalled(mapping.Resource); why != "" {
 		p.notes.add(why, o.Name)
+		p.addResult(key, o, nil, nil)
+		return nil
+	}
+	if mapping.Resource == api.Pods && o.annotation(helmHookAnnotation) != "" {
+		p.notes.add("pods that are Helm hooks are not applied, because Helm waits until they have ended: %s", key.Key.String())
 		p.addResult(key, o, nil, nil)
 		return nil
 	}

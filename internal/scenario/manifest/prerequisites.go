@@ -330,7 +330,8 @@ func (p *planner) addInstalledStorageClass() {
 
 // storageClass makes up the named StorageClass or, if name is nil, a default one.
 func (n *prerequisites) storageClass(name *string) {
-	const note = "StorageClasses that the files lack are made up, and their disks stay in the zone of the first pod that uses them: %s"
+	const note = "StorageClasses that the files lack are made up, and their disks stay in the zone of the first pod that uses them, " +
+		"unless they are ReadWriteMany: %s"
 	if name != nil {
 		if *name != "" {
 			n.ensure(zonalStorageClass(*name), note)

@@ -36,6 +36,8 @@ type Input struct {
 	Notes []string
 	// UnreadFiles lists the files of a folder that have objects, but a name or format that is not read.
 	UnreadFiles []string
+
+	exported []*Object // the objects of State, if the input does not describe a whole cluster
 }
 
 // file is one manifest file, which the user has named directly or through its folder.
@@ -179,6 +181,8 @@ func (in *Input) separate(files []*file, isFolder bool) error {
 			for _, o := range d.objects {
 				if !o.isState {
 					in.Manifests = append(in.Manifests, o)
+				} else if !in.DescribesCluster {
+					in.exported = append(in.exported, o)
 				}
 			}
 		}

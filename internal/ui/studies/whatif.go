@@ -151,7 +151,7 @@ func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Ba
 	if err != nil {
 		return nil, err
 	}
-	report := &whatif.Report{Baseline: *b, Automation: append([]string{}, d.Automation...), FailedRequirements: []whatif.FailedRequirement{},
+	report := &whatif.Report{Baseline: *b, Automation: c.Automation(), FailedRequirements: []whatif.FailedRequirement{},
 		Objects: d.Objects, Nodes: d.Nodes(), AddedNodes: enlarged.Dump.Nodes() - d.Nodes()}
 	report.Cases, err = o.runDisruptions(runs, c, b, files, events, measured)
 	if err != nil {

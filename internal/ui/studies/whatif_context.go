@@ -21,7 +21,7 @@ func (o *WhatifOptions) readLiveCluster(s *cli.Streams) error {
 		return errors.New("--context: not with --results, --shard, --kubernetes-job or --save, which need the same objects again later; " +
 			"want -f with " + dumpCommandHint)
 	}
-	text, err := kubectl.Dump(o.Context)
+	text, err := kubectl.Dump(o.Context, s.Err)
 	if err != nil {
 		return fmt.Errorf("--context %s: %w", o.Context, err)
 	}

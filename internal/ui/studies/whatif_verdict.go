@@ -185,6 +185,13 @@ func describeDrains(r *whatif.Report) []string {
 	default:
 		sentence = fmt.Sprintf("PDBs block %d of %d drains.", len(blocked), len(drains))
 	}
+	if len(blocked) == 0 && len(r.UnusedPDBs) > 0 { // A wrong label or namespace would otherwise look like good news.
+		var names []string
+		for _, name := range r.UnusedPDBs {
+			names = append(names, whatif.WorkloadLabel(name))
+		}
+		sentence += fmt.Sprintf(" No pod is selected by the PDB %s.", layout.JoinTruncatedList(names, 3))
+	}
 	whatif.SortWorkloadsWorstFirst(hit)
 	switch len(harmful) {
 	case 0:

@@ -1,0 +1,72 @@
+package manifest
+
+import (
+	"fmt"
+
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+)
+
+// autoscaling holds the HorizontalPodAutoscaler that targets a workload before and after a stage is applied. Either may be nil.
+type autoscaling struct {
+	before, after *autoscalingv2.HorizontalPodAutoscaler
+}
+
+// isNew reports whether the stage gives an autoscaler to a workload that had none.
+func (a autoscaling) isNew() bool { return a.before == nil && a.after != nil }
+
+func minReplicas(autoscaler *autoscalingv2.HorizontalPodAutoscaler) int32 {
+	return max(ptr.Deref(autoscaler.Spec.MinReplicas, 1), 1)
+}
+
+// autoscalingByTarget returns the autoscalers that the cluster has before and after the objects are applied, by what they scale.
+func (p *planner) autoscalingByTarget(objects []*decodedObject) map[objectKey]autoscaling {
+	byTarget := map[objectKey]autoscaling{}
+	for _, obj := range p.list(api.HorizontalPodAutoscalers) {
+		if autoscaler, target := autoscalerAndTarget(obj); autoscaler != nil {
+			byTarget[target] = autoscaling{before: autoscaler, after: autoscaler}
+		}
+	}
+	for _, o := range objects {
+		if autoscaler, target := autoscalerAndTarget(o.object); autoscaler != nil {
+			byTarget[target] = autoscaling{before: byTarget[target].before, after: autoscaler}
+		}
+	}
+	return byTarget
+}
+
+// autoscalerAndTarget returns nil unless obj is an autoscaler that scales a built-in kind.
+func autoscalerAndTarget(obj api.Object) (*autoscalingv2.HorizontalPodAutoscaler, objectKey) {
+	autoscaler, isAutoscaler := obj.(*autoscalingv2.HorizontalPodAutoscaler)
+	if !isAutoscaler {
+		return nil, objectKey{}
+	}
+	target := autoscaler.Spec.ScaleTargetRef
+	resource := api.ResourceByKind(target.Kind)
+	if resource == nil {
+		return nil, objectKey{}
+	}
+	return autoscaler, keyIn(resource, autoscaler.Namespace, target.Name)
+}
+
+// autoscaledReplicas returns the number of replicas after an autoscaler has brought it into its range. An autoscaler
+// leaves a workload alone that is scaled to zero.
+func (p *planner) autoscaledReplicas(o *decodedObject, replicas int32, scaling autoscaling) int32 {
+	if scaling.after == nil || replicas <= 0 {
+		return replicas
+	}
+	// Only the old minimum is known to have kept such a workload from shrinking.
+	if lowest := minReplicas(scaling.after); scaling.before != nil && replicas == minReplicas(scaling.before) && lowest < replicas {
+		p.notes.add("workloads that were at the minReplicas of their HorizontalPodAutoscaler follow it down: %s",
+			fmt.Sprintf("%s to %d", o.key, lowest))
+		return lowest
+	}
+	scaled := max(min(replicas, scaling.after.Spec.MaxReplicas), minReplicas(scaling.after))
+	if scaled != replicas {
+		p.notes.add("workloads with a HorizontalPodAutoscaler start within its range, and are not scaled further: %s",
+			fmt.Sprintf("%s with %d", o.key, scaled))
+	}
+	return scaled
+}
