@@ -44,6 +44,7 @@ type Dump struct {
 	Automation []string
 	// SkippedFiles lists the damaged files of directories and archives. None of their objects is in the simulated cluster.
 	SkippedFiles []SkippedFile
+	unreadKinds  []string // the resources that kubectl could not list, by their plural names
 	// Webhooks is a JSON List of the webhook configurations, or nil if there are none. They must be created only after
 	// the pods are running, because the real cluster never had to start while its webhooks were down.
 	Webhooks []byte

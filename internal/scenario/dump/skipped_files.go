@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+
+	"ksim/sim/api"
 )
 
 // SkippedFile is a damaged file in a directory or archive.
@@ -38,6 +40,7 @@ func (d *Dump) noteUnreadKinds(f File, notes *caveatSet) {
 		if !ok {
 			break
 		}
+		d.unreadKinds = append(d.unreadKinds, string(kind))
 		if string(kind) == budgets {
 			d.SkippedFiles = addSkippedFile(d.SkippedFiles, budgets, "kubectl could not list them")
 			notes.add("kubectl could not list the %s, so none of them blocks a drain or implies a quorum", budgets)
@@ -48,6 +51,11 @@ func (d *Dump) noteUnreadKinds(f File, notes *caveatSet) {
 	if kinds != nil {
 		notes.assume("what kubectl could not read (%s) does not exist, unless pods refer to it", strings.Join(kinds, ", "))
 	}
+}
+
+// IsUnread reports whether kubectl could not list a resource, so that the real cluster may have objects that the dump lacks.
+func (d *Dump) IsUnread(resource *api.Resource) bool {
+	return slices.Contains(d.unreadKinds, resource.Plural)
 }
 
 // addSkippedFile appends a file to a list, unless it is already there.

@@ -181,7 +181,8 @@ func (p *planner) update(o *decodedObject, live *existingObject, scaling autosca
 	}
 	if replicas := replicasField(merged); replicas != nil {
 		wanted := p.autoscaledReplicas(o, **replicas, scaling)
-		if *replicasField(o.object) == nil && **replicas != ptr.Deref(*replicasField(live.Object), 1) {
+		isGuessed := patchType == types.MergePatchType // lastAppliedOf has then said what becomes of replicas
+		if !isGuessed && *replicasField(o.object) == nil && **replicas != ptr.Deref(*replicasField(live.Object), 1) {
 			p.notes.add("kubectl apply resets replicas to 1 if the last manifest had the field and this one has not: %s", o.key.String())
 		}
 		if wanted != **replicas {
@@ -275,7 +276,8 @@ func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject, scaling 
 		return nil, patchTypeOf(live.Object)
 	}
 	// A chart sets replicas until it gets an autoscaler. Helm then removes the field, and the workload drops to one pod.
-	if replicas := replicasField(o.object); !live.isMadeUp && scaling.isNew() && replicas != nil && *replicas == nil {
+	getsAutoscaler := scaling.isNew() && !live.isMadeUp && !p.dump.IsUnread(api.HorizontalPodAutoscalers)
+	if replicas := replicasField(o.object); getsAutoscaler && replicas != nil && *replicas == nil {
 		p.notes.add("the dump has no HorizontalPodAutoscaler for these workloads, so the manifests add one, and "+tool+
 			" removes replicas and all else that they lack; if there already is one, add hpa to the dump: %s", o.key.String())
 		guess := decodeJSON(guessLastApplied(live.Object))

@@ -85,6 +85,9 @@ func (p *planner) isInDump(resource *api.Resource, key api.Key) bool {
 func (p *planner) noteDuplicates(objects []*decodedObject) {
 	seen := map[objectKey]*decodedObject{}
 	for _, o := range objects {
+		if isHook(o.manifest) { // A hook is deleted or renamed, so it may share its name.
+			continue
+		}
 		if earlier := seen[o.key]; earlier != nil && !bytes.Equal(earlier.content, o.content) {
 			p.unmodelled.add("the manifests have some objects twice, with different content, and the last one counts: %s",
 				fmt.Sprintf("%s (%s and %s)", o.key, earlier.manifest.Location(), o.manifest.Location()))

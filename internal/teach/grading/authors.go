@@ -162,9 +162,8 @@ func isStudentsFolder(class []rosterEntry, folder string) bool {
 // genericFileNames are names of files, without extension, that cannot be a student's ID.
 var genericFileNames = []string{"solution", "submission", "answer", "answers", "session", "commands"}
 
-// argumentsShareAFileName reports whether only the folders on the command line tell the students apart: two of them have a file
-// with the same generic name, such as solution.yaml, or all have a file of the same name. Of two folders, the second may hold a late
-// attempt, so they must then have no other submissions.
+// argumentsShareAFileName reports whether every folder on the command line has a file of the same name, so that only the folders
+// tell the students apart. Of two folders, the second may hold a late attempt, so they must have no other submissions.
 func argumentsShareAFileName(all []*submission) bool {
 	arguments := map[string]bool{}
 	argumentsByName := map[string]map[string]bool{}
@@ -179,10 +178,7 @@ func argumentsShareAFileName(all []*submission) bool {
 		}
 		argumentsByName[name][argument] = true
 	}
-	for name, having := range argumentsByName { // any order: one such name is enough
-		if len(having) > 1 && containsName(genericFileNames, strings.TrimSuffix(name, filepath.Ext(name))) {
-			return true
-		}
+	for _, having := range argumentsByName { // any order: one such name is enough
 		if len(having) == len(arguments) && (len(arguments) > 2 || len(argumentsByName) == 1) {
 			return true
 		}
@@ -190,9 +186,27 @@ func argumentsShareAFileName(all []*submission) bool {
 	return false
 }
 
+// argumentsHaveOnlyGenericNames reports whether at least two folders on the command line have only submissions with names such as
+// solution.yaml, so that only the folders tell those students apart.
+func argumentsHaveOnlyGenericNames(all []*submission) bool {
+	var generic, named []int
+	for _, h := range all {
+		name, _ := splitAttemptNumbers(h.pathParts[len(h.pathParts)-1])
+		switch {
+		case h.folderArgument == 0 || !h.hasSubmissionExtension():
+		case len(h.pathParts) == 1 && containsName(genericFileNames, name):
+			generic = append(generic, h.folderArgument)
+		default:
+			named = append(named, h.folderArgument)
+		}
+	}
+	generic = slices.DeleteFunc(generic, func(argument int) bool { return slices.Contains(named, argument) })
+	return len(slices.Compact(generic)) > 1
+}
+
 // identifySubmitters determines who handed in each file, from all evidence except the session itself.
 func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []*submission) error {
-	onlyFoldersDiffer := class == nil && argumentsShareAFileName(all)
+	onlyFoldersDiffer := class == nil && (argumentsShareAFileName(all) || argumentsHaveOnlyGenericNames(all))
 	for _, h := range all {
 		if onlyFoldersDiffer || slices.ContainsFunc(h.argumentParts, func(folder string) bool { return isStudentsFolder(class, folder) }) {
 			h.pathParts = slices.Concat(h.argumentParts, h.pathParts)
@@ -265,7 +279,11 @@ func contestedStudents(class []rosterEntry, all []*submission) map[string]bool {
 	for _, c := range class {
 		var people []string
 		for _, h := range all {
-			if name := h.nameOnPlatform(); c.Name == "" && hasWord(name, c.ID) && !containsName(people, name) {
+			name := h.nameOnPlatform()
+			if c.Name != "" || !hasWord(name, c.ID) || containsName(people, name) {
+				continue
+			}
+			if len(matchStudents(class, []string{name})) == 1 { // A name that fits another student too is ambiguous anyway.
 				people = append(people, name)
 			}
 		}
@@ -282,6 +300,9 @@ func (h *submission) identifyFolder(class []rosterEntry, folders []string) {
 	h.isInListedFolder = len(matchStudents(class, folders[:1])) == 1
 	if len(matchStudents(class, folders)) != 1 {
 		h.folder = folders[0]
+		if at := brightspaceTimePattern.FindStringSubmatchIndex(h.folder); at != nil { // Each attempt has a folder with its time.
+			h.folder = strings.TrimSuffix(h.folder[:at[2]], " - ")
+		}
 	}
 }
 
@@ -360,8 +381,7 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 			student = claimedName // use the student's own spelling
 		}
 	case listed(claimedName) >= 0 && h.pathMatchesStudent(class[listed(claimedName)]), listed(claimedName) < 0 && len(h.candidateStudents) > 1,
-		!certain && slices.ContainsFunc(h.pathParts, func(name string) bool { return hasWord(name, claimedName) }),
-		!certain && containsName(h.argumentParts, claimedName):
+		!certain && slices.ContainsFunc(h.pathParts, func(name string) bool { return hasWord(name, claimedName) }):
 		student = claimedName
 	case !certain && listed(claimedName) >= 0 && listed(student) < 0:
 		student = claimedName

@@ -152,10 +152,11 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 			Name: "Ann Smith", Email: "a@example.edu", otherIDs: []string{"99"}},
 		"Student,ID,SIS User ID,SIS Login ID,Section,Quiz\n    Points Possible,,,,,10\n\"Smith, Ann\",12,4711,ann,A,9\n": {ID: "4711",
 			Name: "Smith, Ann", Section: "A", otherIDs: []string{"12", "ann"}},
-		"name\tsection\tid\temail\nAnn\t\t7\ta@example.edu\n":         {ID: "7", Name: "Ann", Email: "a@example.edu"},
-		"OrgDefinedId,Username,End-of-Line Indicator\n#0815,#ann,#\n": {ID: "0815", otherIDs: []string{"ann"}},
-		"Student,ID,Quiz\n,,Manual Posting\nAnn,7,\n,,\n":             {ID: "7", Name: "Ann"},
-		"id;name;Punkte (max. 10,0)\n7;Ann;9,5\n":                     {ID: "7", Name: "Ann"},
+		"name\tsection\tid\temail\nAnn\t\t7\ta@example.edu\n":                     {ID: "7", Name: "Ann", Email: "a@example.edu"},
+		"OrgDefinedId,Username,End-of-Line Indicator\n#0815,#ann,#\n":             {ID: "0815", otherIDs: []string{"ann"}},
+		"Student,ID,Quiz\n,,Manual Posting\nAnn,7,\n,,\n":                         {ID: "7", Name: "Ann"},
+		"id;name;Punkte (max. 10,0)\n7;Ann;9,5\n":                                 {ID: "7", Name: "Ann"},
+		"LastName,FirstName,SIS Login ID,Quiz\n,,,Manual Posting\nLee,Ann,ann,\n": {ID: "ann", Name: "Ann Lee"},
 		"id;\n7;\n":                      {ID: "7"},
 		"id,name\r7,Ann\r":               {ID: "7", Name: "Ann"},
 		"id;name\n7;J\xf6rg M\xfcller\n": {ID: "7", Name: "J\u00f6rg M\u00fcller"},
@@ -210,6 +211,12 @@ func TestSimilarNamesDoNotSwapStudents(t *testing.T) {
 	}
 	impostor := resolveAuthors(t, &Options{}, logins, paul, testFile{"Martin Weber_12_assignsubmission_file/martin-2.yaml", "martin", "martin"})
 	assert.Len(t, latestPerStudent(impostor), 2, "a classmate must not replace Paul's file")
+
+	resolveAuthors(t, &Options{}, []rosterEntry{{ID: "ann"}, {ID: "jones"}}, testFile{"Ann Smith_1_assignsubmission_file/lab.sh", "", "ann"},
+		testFile{"Ann Jones_2_assignsubmission_file/jones.sh", "", "jones"})
+	attempts := resolveAuthors(t, &Options{}, logins, testFile{"1-5 - Martin Weber - Dec 1, 2026 900 AM/martin.sh", "", "martin"},
+		testFile{"1-5 - Martin Weber - Dec 2, 2026 900 AM/martin.sh", "", "martin"}, testFile{"2-5 - Paul Martin - Dec 1, 2026 900 AM/p.sh", "", "p"})
+	assert.Len(t, latestPerStudent(attempts), 2)
 
 	accented := []rosterEntry{{ID: "martin", Name: "Paul Martin"}, {ID: "mm", Name: "Martin M\u00fcller"}}
 	resolveAuthors(t, &Options{}, accented, testFile{"Martin Mu\u0308ller_12_assignsubmission_file/x.sh", "", "mm"})

@@ -124,7 +124,8 @@ func isBlank(cells []string) bool { return strings.TrimSpace(strings.Join(cells,
 // isCanvasHeading reports whether a row without an ID is one in which a Canvas gradebook describes its assignments: it says
 // "Points Possible", or has no name and says how grades are posted.
 func isCanvasHeading(headings []string, name string) bool {
-	isCanvas := normalizeHeader(headings[0]) == "student"
+	isCanvas := normalizeHeader(headings[0]) == "student" ||
+		slices.ContainsFunc(headings, func(heading string) bool { return normalizeHeader(heading) == "sisloginid" })
 	return name == "Points Possible" || isCanvas && name == ""
 }
 

@@ -100,20 +100,15 @@ func compareSubmissionTimes(a, b *submission) int {
 	return timeA.Compare(timeB)
 }
 
-// compareFolders orders two files by the numbers in the names of their folders, and then by the order of the folders on the command line.
+// compareFolders orders two files by the numbers in the names of their folders.
 func compareFolders(a, b *submission) int {
-	foldersA := slices.Concat([]string{filepath.Join(a.argumentParts...)}, a.pathParts)
-	foldersB := slices.Concat([]string{filepath.Join(b.argumentParts...)}, b.pathParts)
-	for i := range min(len(foldersA), len(foldersB)) - 1 {
+	for i := range min(len(a.pathParts), len(b.pathParts)) - 1 {
 		// Names with several numbers, such as 12-18-2026, have no certain order.
-		if order := compareNumbered(foldersA[i], foldersB[i]); order != 0 && len(digitsPattern.FindAllString(foldersA[i], -1)) == 1 {
+		if order := compareNumbered(a.pathParts[i], b.pathParts[i]); order != 0 && len(digitsPattern.FindAllString(a.pathParts[i], -1)) == 1 {
 			return order
 		}
 	}
-	if a.folderArgument == 0 || b.folderArgument == 0 {
-		return 0
-	}
-	return cmp.Compare(a.folderArgument, b.folderArgument)
+	return 0
 }
 
 func compareFileNames(a, b *submission) int {
@@ -129,10 +124,10 @@ func orderCaveat(last *submission, files []*submission) string {
 	for _, other := range files {
 		switch {
 		case other == last || other.kind() != last.kind() || other.Score == last.Score || compareSubmissionTimes(last, other) != 0:
-		case compareAttempts(last, other) == 0:
+		case other.folderArgument > last.folderArgument && last.folderArgument > 0:
+			return ", by its number, although another is in a later folder; remove the one that should not count"
+		case other.folderArgument == last.folderArgument && compareAttempts(last, other) == 0:
 			return ", although the names do not show which is the last"
-		case last.folderArgument > other.folderArgument && compareFileNames(last, other) < 0:
-			return ", because its folder comes later"
 		}
 	}
 	return ""

@@ -81,6 +81,7 @@ func (l *lintResult) recordLoadResult(loaded []cli.ScenarioInput, err error, wit
 	var problems *source.Problems
 	if errors.As(err, &problems) && withOtherFiles {
 		err = problems.ErrForFile(l.File)
+		loaded = nil // Nothing has been loaded, even if all mistakes are in other files.
 	}
 	switch {
 	case errors.As(err, &problems):

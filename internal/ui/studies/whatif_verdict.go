@@ -185,7 +185,8 @@ func describeDrains(r *whatif.Report) []string {
 	default:
 		sentence = fmt.Sprintf("PDBs block %d of %d drains.", len(blocked), len(drains))
 	}
-	if len(blocked) == 0 && len(r.UnusedPDBs) > 0 { // A wrong label or namespace would otherwise look like good news.
+	// A wrong label or namespace would otherwise look like good news. But a PDB may also be that of a workload without pods in the copy.
+	if len(blocked) == 0 && len(r.UnusedPDBs) > 0 && len(r.NotExamined) == 0 {
 		var names []string
 		for _, name := range r.UnusedPDBs {
 			names = append(names, whatif.WorkloadLabel(name))
