@@ -21,9 +21,9 @@ same cluster when nothing fails: how many writes etcd gets per minute, how often
 leaders change, and how often a working node becomes NotReady when its network
 is interrupted for 10, 20, 30, 40 and 50 seconds.
 
-Separate the values of --set with commas. Put a value that contains commas in
-quotes: --set 'name="a,b",c'. If several settings have a list, there is a column
-for each combination.`,
+Separate the values of --set with commas. Put a value that has commas outside of
+brackets in quotes: --set 'name="a,b",c'. If several settings have a list, there
+is a column for each combination.`,
 		Example: `  # Is it worth detecting a dead node sooner?
   $ ksim sweep node-failure --set node-monitor-grace-period=20s,40s,50s
   # How many control plane nodes?

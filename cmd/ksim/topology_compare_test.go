@@ -115,7 +115,12 @@ func TestTopologyCompareRefusesWhatItCannotCompare(t *testing.T) {
 	policy := []byte("cluster: {workers: 1}\npolicy: {writes: {recovery: 5m}}\n")
 	require.NoError(t, os.WriteFile("policy.yaml", policy, 0o644))
 	require.NoError(t, os.WriteFile("rates.yaml", []byte("machine: {perYear: often}\n"), 0o644))
+	require.NoError(t, os.WriteFile("scenario.yaml", []byte("ksim: 1\ncluster: {workers: 1}\npolcy: {}\n"), 0o644))
+	tainted := "cluster: {machines: [{name: cp, roles: [control-plane, etcd]}, {name: w, roles: [worker], taints: [a=b:NoSchedule]}]}\n"
+	require.NoError(t, os.WriteFile("tainted.yaml", []byte(tainted), 0o644))
 	for want, args := range map[string][]string{ // any order: each case is checked independently
+		`scenario.yaml:3:1: unknown key "polcy"`:          {"scenario.yaml"},
+		`is down even while nothing has failed`:           {"tainted.yaml", "--availability"},
 		`--failures: 5, want 1 to 4`:                      {"single", "--failures", "5"},
 		`unknown value "text"`:                            {"single", "-o", "text"},
 		`unknown topology "stacked-9"`:                    {"stacked-9"},
@@ -149,6 +154,14 @@ func TestPlannedMaintenanceAloneCanViolatePolicy(t *testing.T) {
 	args := []string{"topology", "compare", "one.yaml", "--failures", "1", "--budget", "0s", "--rates", "rates.yaml"}
 	assert.Equal(t, cli.ExitFailed, Main(args, s))
 	assert.Regexp(t, `one.yaml is without API writes for [\d to]+ minutes a year; its\s+policy\s+allows\s+1\.`, out.String())
+}
+
+// No design recovers by itself from the loss of all its control plane nodes, so a limit on recovery must not count that.
+func TestARecoveryPolicyIsAboutOnePart(t *testing.T) {
+	thorough.SkipUnlessFullSuite(t)
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("three.yaml", []byte("cluster: {topology: all-in-one-3}\npolicy: {write: {recovery: 5m}}\n"), 0o644))
+	runKsim(t, cli.ExitOK, "topology", "compare", "three.yaml", "--failures", "1", "--budget", "0s")
 }
 
 // The HTML report states its command and the checksum of that command's output. A cited run reproduces its number, and

@@ -329,6 +329,15 @@ func (c *validator) checkMachineDisks(in *ClusterSection, s *spec.ClusterSpec) {
 		disk := c.checkDisk(entry.Disk, s.FsyncLatency)
 		s.Servers[i].Disk = &disk
 	}
+	hasOwnFsync := func(m spec.Machine) bool {
+		return slices.ContainsFunc(in.Machines, func(entry Machine) bool {
+			return entry.Name == m.Name && entry.Disk != nil && entry.Disk.Fsync.P50 != nil
+		})
+	}
+	usesClusterDisk := slices.ContainsFunc(s.EtcdMembers(), func(m spec.Machine) bool { return !hasOwnFsync(m) })
+	if fsync := in.Disk.Fsync.P50; fsync != nil && !usesClusterDisk {
+		c.warn(fsync, 0, "fsync: it has no effect on etcd, because each member's machine has a disk: of its own")
+	}
 }
 
 // checkLinks validates network.links and stores them in the cluster spec.

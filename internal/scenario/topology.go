@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -27,6 +28,8 @@ type Topology struct {
 	Overrides []Param
 	// AvailabilityPolicy holds the availability limits that the topology must meet, or nil if there are none.
 	AvailabilityPolicy *availability.DowntimePolicy
+	// HasWorkloads is true if the topology is the cluster of a scenario that has manifests, which are not a part of it.
+	HasWorkloads bool
 }
 
 // Release returns the Kubernetes release of the topology.
@@ -207,11 +210,15 @@ func ParseTopology(from Source) (*Topology, error) {
 		c.Problems.AddAt(root, "missing the cluster: section, which defines the topology")
 		return nil, c.Problems.Err()
 	}
-	allowed := []string{"title", "params", "cluster", "policy"}
+	ownKeys := []string{"title", "params", "cluster", "policy"}
+	allowed := ownKeys
+	if root.Get("ksim") != nil {
+		allowed = append(source.StructYAMLKeys(reflect.TypeFor[Scenario]()), "policy")
+	}
 	for _, p := range root.MapEntries {
-		if root.Get("ksim") == nil && !slices.Contains(allowed, p.Key.Text) {
+		if !slices.Contains(allowed, p.Key.Text) {
 			c.Problems.AddAt(p.Key, "unknown key %q%s; a topology has: %s", p.Key.Text, source.SuggestClosestWord(p.Key.Text, allowed),
-				strings.Join(allowed, ", "))
+				strings.Join(ownKeys, ", "))
 		}
 	}
 	if err := c.substituteParams(root, nil); err != nil {
@@ -226,7 +233,7 @@ func (c *validator) checkTopologyFile(root *source.Node) (*Topology, error) {
 	if title := root.Get("title"); title != nil {
 		c.Decode(title, &c.Title)
 	}
-	t := &Topology{}
+	t := &Topology{HasWorkloads: root.Get("manifests") != nil}
 	if policy := root.Get("policy"); policy != nil {
 		c.Decode(policy, &t.AvailabilityPolicy)
 		c.rejectEmptyDowntimeLimits(policy)

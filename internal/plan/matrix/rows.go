@@ -13,6 +13,7 @@ type failure struct {
 	description string   // such as "zone a and cp-2"
 	fault       string   // the arguments of the fault command
 	targets     []string // the machines and zones that it strikes, to which leaders and pods are moved first
+	crowded     []string // where pods are moved instead, if that is not to the targets
 	maintained  string   // a machine that is drained and shut down before the fault, or ""
 	class       string   // equal for equivalent failures within a row; only one of them is simulated
 	// losesPods is true if the pods on the targets count as lost, whatever their status in the API, although the machines have power.
@@ -193,7 +194,8 @@ func (s *structure) isolationOfZone() ([]failure, string) {
 	return all, ""
 }
 
-// lossOfLink returns two failures for the link between each pair of zones: one with the leaders in each of the two zones.
+// lossOfLink returns two failures for the link between each pair of zones: one with the leaders in each of the two zones. The
+// nodes of the other zone may lose the API, so the user's workloads are also tried there.
 func (s *structure) lossOfLink() ([]failure, string) {
 	var all []failure
 	for _, near := range s.zones {
@@ -201,12 +203,18 @@ func (s *structure) lossOfLink() ([]failure, string) {
 			if near == far {
 				continue
 			}
-			all = append(all, failure{
+			f := failure{
 				description: fmt.Sprintf("the link between %s and %s", describeTarget(near), describeTarget(far)),
 				fault:       partition([]string{near}, []string{far}),
 				targets:     []string{near},
 				class:       s.nonPowerFaultClass(s.machinesOf(near)) + " to " + s.nonPowerFaultClass(s.machinesOf(far)),
-			})
+			}
+			all = append(all, f)
+			if s.workloads != nil && slices.ContainsFunc(s.machinesOf(far), s.hostsApplication) {
+				f.crowded = []string{far}
+				f.class += " with the pods"
+				all = append(all, f)
+			}
 		}
 	}
 	return all, hasOneZone

@@ -108,7 +108,11 @@ func (s *structure) servesAPI(m spec.Machine) bool {
 
 // hostsApplication reports whether pods of the application can run on the machine.
 func (s *structure) hostsApplication(m spec.Machine) bool {
-	return m.HasRole(spec.RoleWorker) || s.spec.IsNode(m) && s.workloads != nil && s.workloads.toleratesControlPlane
+	if m.HasRole(spec.RoleWorker) {
+		return true
+	}
+	// A DaemonSet or a pod with a nodeName can be tied to one control plane node.
+	return s.spec.IsNode(m) && s.workloads != nil && (s.workloads.toleratesControlPlane || s.workloads.mention(m.Name))
 }
 
 // apiKind returns a key that is equal for machines whose loss has the same effect on the API. It returns "" for a machine on which the

@@ -97,6 +97,14 @@ func (s *Study) noFailure() failure { return failure{description: "nothing fails
 
 func (s *Study) baseline() *Observation { return s.runOf(s.noFailure()).observation() }
 
+// CommandWithoutFailure returns the command line of the run in which nothing fails.
+func (s *Study) CommandWithoutFailure() string { return s.runOf(s.noFailure()).command }
+
+// IsDownWithoutFailure reports whether requests to a subject keep failing in the run in which nothing fails. That run must be recorded.
+func (s *Study) IsDownWithoutFailure(subject Subject) bool {
+	return s.baseline().Impacts[subject].Outcome.lasting() == Down
+}
+
 func (s *Study) outcomesByClass(search *cutSetSearch) map[string]Outcome {
 	return search.outcomesByClass(func(targets []string) Outcome {
 		return s.runOf(s.structure.powerLoss(targets...)).observation().Impacts[search.subject].Outcome.lasting()
@@ -174,8 +182,12 @@ func (s *Study) runOf(f failure) FailureRun {
 	if handover := s.handoverTime(); active != "" && handover > 0 {
 		set("handover", handover.String())
 	}
-	if slices.ContainsFunc(failedMachines, s.structure.hostsApplication) {
-		set("crowd", "["+strings.Join(f.targets, ",")+"]")
+	crowded := f.targets
+	if f.crowded != nil {
+		crowded = f.crowded
+	}
+	if slices.ContainsFunc(s.structure.machinesOf(crowded...), s.structure.hostsApplication) {
+		set("crowd", "["+strings.Join(crowded, ",")+"]")
 	}
 	// with a proxy on each node, the cluster may work although outside clients cannot reach the API
 	if s.topology.Spec.LoadBalancerKind() == spec.BalancerPerNode {

@@ -256,6 +256,33 @@ func TestUsersWorkloadsAreOnWhatFails(t *testing.T) {
 	assert.Equal(t, Unaffected, o.Impacts[Application].Outcome, "pods keep serving while their nodes cannot reach the API")
 }
 
+func TestWorkloadsAreAlsoTriedOnTheFarSideOfALink(t *testing.T) {
+	study := studyOfWorkloads(t, "all-in-one-3", usersWorkloads)
+	cases, _ := study.structure.lossOfLink()
+	assert.Equal(t, Unaffected, simulate(t, study.runOf(cases[0])).Impacts[Application].Outcome)
+	assert.NotEqual(t, Unaffected, simulate(t, study.runOf(cases[1])).Impacts[Application].Outcome)
+}
+
+func TestAControlPlaneNodeThatAPodNamesHostsTheApplication(t *testing.T) {
+	const pinned = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {nodeName: cp-3, containers: [{name: c, image: nginx}]}}"
+	s := studyOfWorkloads(t, "stacked-3", pinned).structure
+	assert.Equal(t, classHarmless, s.applicationClass(s.machinesOf("cp-1")))
+	assert.NotEqual(t, classHarmless, s.applicationClass(s.machinesOf("cp-3")))
+}
+
+func TestErrorsWithoutAFailureAreNotBlamedOnOne(t *testing.T) {
+	study := complete(loadTopology(t, "managed"), nil, func(run FailureRun) *Observation {
+		o := idealOutcome(run)
+		o.Impacts[API] = Impact{Outcome: Degraded}
+		if run.failure.targets == nil {
+			o.Impacts[API] = Impact{Outcome: Interrupted, Seconds: 2}
+		}
+		return o
+	})
+	verdict := strings.Join(Compare([]*Study{study}).Verdict, " ")
+	assert.Contains(t, verdict, "some API writes fail even while nothing has failed.")
+}
+
 func TestWorkloadsOfADumpMoveToTheTopology(t *testing.T) {
 	const pod = `---
 apiVersion: v1

@@ -173,6 +173,9 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 		clauses[i] = s.lastingDamageClause(c, i, subject)
 		if clauses[i] == "" {
 			clauses[i] = s.survivalClause(subject)
+			if !c.Columns[i].cutSetsOf(subject).Complete {
+				clauses[i] += " that was simulated"
+			}
 			survivors[clauses[i]] = append(survivors[clauses[i]], i)
 		}
 	}
@@ -239,6 +242,14 @@ func podsStatement(c *Comparison) statement {
 	result := sentenceOf(c, clauses)
 	result.essential = true
 	return result
+}
+
+// cutSetsOf returns the cut sets of the application if that is the subject, and otherwise those of the API.
+func (c *Column) cutSetsOf(subject Subject) CutSets {
+	if subject == Application {
+		return c.Application
+	}
+	return c.API
 }
 
 func (s *Study) survivalClause(subject Subject) string {
@@ -340,14 +351,12 @@ func worstSingleFailure(c *Comparison, column int, subject Subject) Effect {
 // lastingDamageClause names the machines and zones whose loss alone breaks the given subject, such as the API, until they are
 // repaired. It is "" if there are none.
 func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) string {
-	cuts := c.Columns[column].API
+	cuts := c.Columns[column].cutSetsOf(subject)
 	wording := map[Outcome]string{Down: "API writes fail", Degraded: "some API writes fail"}
 	switch {
 	case subject == Application && s.structure.workloads != nil:
-		cuts = c.Columns[column].Application
 		wording = map[Outcome]string{Down: "a workload is down", Degraded: "some requests to a workload fail"}
 	case subject == Application:
-		cuts = c.Columns[column].Application
 		wording = map[Outcome]string{Down: "the application is down", Degraded: "some requests to the application fail"}
 	}
 	switch baseline := s.baseline().Impacts[subject].Outcome; {
@@ -366,6 +375,10 @@ func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) 
 		culprits[worst.Outcome.lasting()] = []string{worst.Case}
 	}
 	var parts []string
+	if s.baseline().Impacts[subject].Outcome == Interrupted { // A few errors at the end of a run then prove nothing about its fault.
+		parts = append(parts, wording[Degraded]+" even while nothing has failed")
+		delete(culprits, Degraded)
+	}
 	for _, outcome := range []Outcome{Down, Degraded} {
 		if culprits[outcome] != nil {
 			parts = append(parts, wording[outcome]+" until the repair if "+joinWords(culprits[outcome], "or")+" is lost")

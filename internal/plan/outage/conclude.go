@@ -258,6 +258,10 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 	longest := allowed
 	lasts := ""
 	for i := range s.FailureUnits {
+		// The limit is for the failure of one part. No design recovers by itself from the loss of all its machines of a role.
+		if unit := &s.FailureUnits[i]; unit.Kind == KindCommonCause || unit.Name == wholeSiteName {
+			continue
+		}
 		loss := s.impactOfSequence(failureSequence{i}, p)
 		repair := s.FailureUnits[i].Rate(rates).RepairTime
 		gone := time.Duration(loss.FailoverSeconds * float64(time.Second))

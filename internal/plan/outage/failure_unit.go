@@ -106,7 +106,7 @@ func FailureUnits(s *spec.ClusterSpec) []FailureUnit {
 		}
 	}
 	if len(zones) < 2 { // with fewer than two zones, a power cut takes down the whole cluster
-		site := FailureUnit{Name: "the whole site", Kind: KindZone}
+		site := FailureUnit{Name: wholeSiteName, Kind: KindZone}
 		for _, m := range machines {
 			site.Machines = append(site.Machines, m.Name)
 		}
@@ -186,3 +186,6 @@ func nextRelease(kubernetes string) string {
 	}
 	return fmt.Sprintf("1.%d.0", release.Minor+1)
 }
+
+// wholeSiteName is the name of the unit that stands for all machines of a topology that has fewer than two zones.
+const wholeSiteName = "the whole site"

@@ -14,5 +14,5 @@ type DowntimePolicy struct {
 // DowntimeLimit is the maximum annual downtime and recovery time allowed for one SLO.
 type DowntimeLimit struct {
 	MinutesPerYear  *NonNegativeNumber `yaml:"minutesPerYear" doc:"minutes of downtime per year, including upgrades"`
-	MaxRecoveryTime *time.Duration     `yaml:"recovery" doc:"how long it may be down when any one part fails"`
+	MaxRecoveryTime *time.Duration     `yaml:"recovery" doc:"how long it may be down when any one part fails, other than the only site"`
 }

@@ -52,7 +52,7 @@ func settingCombinations(set []string) ([][]string, error) {
 			if err != nil {
 				return nil, fmt.Errorf("--set: %q: %v", text, err)
 			}
-			values = read
+			values = joinBracketed(read)
 		}
 		var next [][]string
 		for _, before := range all {
@@ -66,6 +66,22 @@ func settingCombinations(set []string) ([][]string, error) {
 		}
 	}
 	return slices.CompactFunc(all, slices.Equal[[]string]), nil
+}
+
+// joinBracketed joins the values that a comma inside brackets or braces has split, so that [a,b],[c] are two values.
+func joinBracketed(split []string) []string {
+	var values []string
+	depth := 0
+	for _, part := range split {
+		if depth > 0 {
+			values[len(values)-1] += "," + part
+		} else {
+			values = append(values, part)
+		}
+		depth += strings.Count(part, "[") + strings.Count(part, "{") - strings.Count(part, "]") - strings.Count(part, "}")
+		depth = max(depth, 0)
+	}
+	return values
 }
 
 // Do runs the scenario with each combination of values, and compares the outcomes.

@@ -156,6 +156,12 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 		return nil, err
 	}
 	if outageStudies != nil {
+		for i, study := range matrixStudies {
+			if study.IsDownWithoutFailure(matrix.API) || workloads == nil && study.IsDownWithoutFailure(matrix.Application) {
+				return nil, fmt.Errorf("%s: the API or the application is down even while nothing has failed, so there are no minutes of "+
+					"downtime per year to estimate. To see why: %s", topologies[i].Name, study.CommandWithoutFailure())
+			}
+		}
 		if err := o.runStudies(b, outageStudies, &rates); err != nil {
 			return nil, err
 		}
@@ -339,6 +345,11 @@ func (o *TopologyCompareOptions) loadTopologies(s *cli.Streams, words []string) 
 	topologies, err := cli.LoadTopologies(words)
 	if err != nil {
 		return nil, err
+	}
+	for _, t := range topologies {
+		if t.HasWorkloads {
+			s.PrintNote("note: of %s, only cluster: is used, not its manifests; to compare with your workloads, name them with -f", t.Name)
+		}
 	}
 	variants, err := o.topologyVariants(s, topologies)
 	if err != nil {
