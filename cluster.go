@@ -130,8 +130,8 @@ func (c *Cluster) Advance(d time.Duration) error {
 // a scenario's expectations; see "ksim help conditions". Eval works while the API is down, takes no virtual time, and
 // does not affect the simulation.
 //
-// It fails if the condition is invalid, is not boolean, or looks up something that does not exist, and with [ErrClosed]
-// after Close.
+// It fails if the condition is invalid, is not boolean, or looks up a key that does not exist, as in nodes["x"], and
+// with [ErrClosed] after Close. podsOf gives an empty list for a workload that does not exist.
 func (c *Cluster) Eval(condition string) (bool, error) {
 	var holds bool
 	err := c.withExclusiveAccess(func() (err error) {

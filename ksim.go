@@ -16,6 +16,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"ksim/internal/load"
@@ -44,7 +45,8 @@ type scenarioHandle = load.ScenarioHandle
 // original settings, so [Result.Passed] then tells whether they still hold.
 //
 // The error lists the mistakes in the file with line and column, or says which name or setting is wrong. For a missing
-// file it wraps [io/fs.ErrNotExist]. Exams and sealed drills are refused.
+// file it wraps [io/fs.ErrNotExist]. Exams and sealed drills are refused. What is accepted but doubtful is in
+// [Scenario.Warnings] and [Scenario.Assumptions].
 func Load(nameOrPath string, settings ...string) (s *Scenario, err error) {
 	defer catchPanic(&err)
 	file, err := load.FindScenario(nameOrPath)
@@ -89,6 +91,32 @@ func parse(file scenario.Source, settings []string) (*Scenario, error) {
 		return nil, err
 	}
 	return &Scenario{load.WrapScenario(parsed)}, nil
+}
+
+// Warnings returns what "ksim run" would warn about before it runs the scenario: likely mistakes, such as an expectation that
+// cannot fail, and files of a dump that were skipped. The inputs that ksim does not model are in [Result.Unmodeled] instead.
+func (s *Scenario) Warnings() []string {
+	parsed := load.UnwrapScenario(s)
+	var all []string
+	for _, warning := range parsed.WarningsBesidesNotices() {
+		all = append(all, warning.String())
+	}
+	if parsed.Dump != nil {
+		for _, file := range parsed.Dump.SkippedFiles {
+			all = append(all, file.String())
+		}
+	}
+	return all
+}
+
+// Assumptions returns what ksim has chosen because the input does not say it, one sentence each: objects that manifests need but
+// lack, the parts of a cluster that its dump does not show, and settings that had to follow a changed one.
+func (s *Scenario) Assumptions() []string {
+	parsed := load.UnwrapScenario(s)
+	if parsed.Copy == nil {
+		return slices.Clone(parsed.Remarks)
+	}
+	return slices.Concat(parsed.Copy.Assumed(), parsed.Remarks)
 }
 
 // Options configure a simulation. The zero value is ready to use.

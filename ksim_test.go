@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -236,4 +237,16 @@ func TestMisuseOfAClusterIsAnError(t *testing.T) {
 	assert.Error(t, new(ksim.Cluster).Advance(time.Second))
 	_, err = ksim.Start(parse(t), ksim.Options{ExecTimeout: -1})
 	assert.ErrorContains(t, err, "ExecTimeout")
+}
+
+func TestWarningsAndAssumptionsReachTheCaller(t *testing.T) {
+	s, err := ksim.Parse([]byte("ksim: 1\nname: doubtful\nparams: {unused: 1}\n"))
+	require.NoError(t, err)
+	assert.Equal(t, []string{"scenario.yaml:3:10: params: unused has no effect, because this file never uses ${unused}"}, s.Warnings())
+	assert.Empty(t, s.Assumptions())
+
+	s, err = ksim.Parse([]byte("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: shop}}"), "nodes=1x1")
+	require.NoError(t, err)
+	assert.Empty(t, s.Warnings())
+	assert.Contains(t, strings.Join(s.Assumptions(), "\n"), "the nodes are made up")
 }

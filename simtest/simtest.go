@@ -45,7 +45,8 @@ type Options struct {
 	// while a client or a command is waiting, as with --speed 0.
 	Speed float64
 	Save  string // file to save the session to, for replay with ksim run; "" to not save it
-	// Strict fails the test if it needs something that ksim does not model. Otherwise such notices are only logged.
+	// Strict fails the test if ksim has accepted an input whose effect it does not model. Otherwise such notices are only logged.
+	// A command that ksim refuses is no such input: it fails with an exit status, in either mode.
 	Strict bool
 }
 
@@ -71,7 +72,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, commands: make(chan func() bool, 1), stopped: make(chan struct{})}
 	var err error
-	c.session, err = openSession(o)
+	c.session, err = openSession(t, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,8 +107,9 @@ func Start(t testing.TB, o Options) *Cluster {
 	return c
 }
 
-// openSession loads the scenario and runs it up to the start time in o.Scenario.
-func openSession(o Options) (*session.Session, error) {
+// openSession loads the scenario, logs its warnings and assumptions, and runs it up to the start time in o.Scenario.
+func openSession(t testing.TB, o Options) (*session.Session, error) {
+	t.Helper()
 	if o.Speed != OnDemand && !(o.Speed >= 0 && o.Speed <= maxSpeed) { // NaN is refused too.
 		return nil, fmt.Errorf("simtest: Speed is %v, want OnDemand or a number from 0 to %d", o.Speed, maxSpeed)
 	}
@@ -129,6 +131,12 @@ func openSession(o Options) (*session.Session, error) {
 		if err != nil {
 			return nil, err
 		}
+	}
+	for _, warning := range loaded.Warnings() {
+		t.Logf("warning: %s", warning)
+	}
+	for _, assumption := range loaded.Assumptions() {
+		t.Logf("assumed: %s", assumption)
 	}
 	parsed := load.UnwrapScenario(loaded)
 	options.Seed = cmp.Or(o.Seed, ptr.Deref(moment.ExplicitSeed, parsed.DefaultSeed()))

@@ -75,7 +75,7 @@ func TestATestThatEndsBeforeTheFaultsFails(t *testing.T) {
 
 func TestInvalidSpeedIsRefused(t *testing.T) {
 	for _, speed := range []float64{-5, math.NaN(), math.Inf(1)} {
-		_, err := openSession(Options{Speed: speed})
+		_, err := openSession(t, Options{Speed: speed})
 		assert.ErrorContains(t, err, "want OnDemand or a number")
 	}
 }

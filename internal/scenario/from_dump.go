@@ -337,6 +337,9 @@ func dumpScenarioFaultYAML(d *dump.Dump, set []Param) (text string, placement *W
 	if len(steps) == 0 && len(placement.Only) > 0 {
 		return "", nil, nil, errors.New("placeOnly: requires lose or drain")
 	}
+	if len(steps) == 0 && slices.ContainsFunc(set, func(p Param) bool { return p.Name == "for" }) {
+		return "", nil, nil, errors.New("for: requires lose or drain")
+	}
 	text = "params: " + asJSON(values) + "\n"
 	if len(steps) == 0 {
 		return text + "duration: 1m\n", nil, left, nil

@@ -152,7 +152,9 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 // warnUnusedParams warns about each entry of "params" and "vary" that the file never refers to. Such a parameter accepts any
 // value from --set, and hides a setting of the same name.
 func (c *validator) warnUnusedParams(root *source.Node, used map[string]bool) {
-	if c.IsHiddenFromLearner() { // A learner's copy lacks the grading, which may be the only user of a parameter.
+	// Only the author of a file can act on this. A learner's copy lacks the grading, which may be the only user of a parameter, and
+	// a source with a Copy has been written or edited by ksim.
+	if c.IsHiddenFromLearner() || c.sourceFile.Copy != nil {
 		return
 	}
 	for _, section := range []string{"params", "vary"} {

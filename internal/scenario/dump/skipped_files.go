@@ -14,6 +14,9 @@ type SkippedFile struct {
 	Why  string
 }
 
+// String says that the file is skipped, and why.
+func (f SkippedFile) String() string { return f.Name + " is skipped: " + f.Why }
+
 // unreadablePrefix starts the comment that stands for an unreadable file in a FileConcatenator's text. The reason
 // follows it.
 const unreadablePrefix = "# This file cannot be read: "

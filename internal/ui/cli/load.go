@@ -229,7 +229,7 @@ func (s *Streams) NoteAssumptions(scenario *scenario.Scenario) {
 	}
 	if scenario.Dump != nil {
 		for _, file := range scenario.Dump.SkippedFiles {
-			s.PrintNote("warning: %s is skipped: %s", file.Name, file.Why)
+			s.PrintNote("warning: %s", file)
 		}
 	}
 }
