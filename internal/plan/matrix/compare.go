@@ -110,7 +110,8 @@ func severity(o *Observation) []float64 {
 	return append(ranks, seconds)
 }
 
-// worstEffect returns the worst impact that any of the runs has on a subject. If several are equally bad, it uses preferred.
+// worstEffect returns the worst impact that any of the runs has on a subject. If several are equally bad, it uses preferred. The
+// workloads are those of all runs that have the same outcome, whatever its length.
 func worstEffect(subject Subject, runs []FailureRun, preferred FailureRun) Effect {
 	run := slices.MaxFunc(append([]FailureRun{preferred}, runs...), func(a, b FailureRun) int {
 		x := a.observation().Impacts[subject]
@@ -118,7 +119,16 @@ func worstEffect(subject Subject, runs []FailureRun, preferred FailureRun) Effec
 		return cmp.Or(x.Outcome.rank()-y.Outcome.rank(), cmp.Compare(x.Seconds, y.Seconds), len(x.Workloads)-len(y.Workloads))
 	})
 	impact := run.observation().Impacts[subject]
-	return Effect{Subject: subject, Outcome: impact.Outcome, Seconds: impact.Seconds, Workloads: impact.Workloads,
+	workloads := slices.Clone(impact.Workloads)
+	for _, other := range runs {
+		otherImpact := other.observation().Impacts[subject]
+		for _, name := range otherImpact.Workloads {
+			if otherImpact.Outcome == impact.Outcome && !slices.Contains(workloads, name) {
+				workloads = append(workloads, name)
+			}
+		}
+	}
+	return Effect{Subject: subject, Outcome: impact.Outcome, Seconds: impact.Seconds, Workloads: workloads,
 		Text: impact.text(), Case: run.failure.description, Run: run.command}
 }
 

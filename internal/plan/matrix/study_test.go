@@ -270,7 +270,7 @@ func TestAControlPlaneNodeThatAPodNamesHostsTheApplication(t *testing.T) {
 	assert.NotEqual(t, classHarmless, s.applicationClass(s.machinesOf("cp-3")))
 }
 
-func TestErrorsWithoutAFailureAreNotBlamedOnOne(t *testing.T) {
+func TestVerdictNamesErrorsWithoutAFailure(t *testing.T) {
 	study := complete(loadTopology(t, "managed"), nil, func(run FailureRun) *Observation {
 		o := idealOutcome(run)
 		o.Impacts[API] = Impact{Outcome: Degraded}
@@ -280,7 +280,7 @@ func TestErrorsWithoutAFailureAreNotBlamedOnOne(t *testing.T) {
 		return o
 	})
 	verdict := strings.Join(Compare([]*Study{study}).Verdict, " ")
-	assert.Contains(t, verdict, "some API writes fail even while nothing has failed.")
+	assert.Contains(t, verdict, "is lost, although a few requests also fail while nothing has failed.")
 }
 
 func TestWorkloadsOfADumpMoveToTheTopology(t *testing.T) {

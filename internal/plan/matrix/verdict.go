@@ -188,6 +188,11 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 			clauses[i] += errors + exceptions
 		}
 	}
+	for i, s := range studies {
+		if s.baseline().Impacts[subject].Outcome == Interrupted { // The errors at the end of a run may then be of the same kind.
+			clauses[i] += ", although a few requests also fail while nothing has failed"
+		}
+	}
 	result := sentenceOf(c, clauses)
 	result.differs = result.differs || differs
 	result.essential = subject == API || studies[0].structure.workloads != nil
@@ -375,10 +380,6 @@ func (s *Study) lastingDamageClause(c *Comparison, column int, subject Subject) 
 		culprits[worst.Outcome.lasting()] = []string{worst.Case}
 	}
 	var parts []string
-	if s.baseline().Impacts[subject].Outcome == Interrupted { // A few errors at the end of a run then prove nothing about its fault.
-		parts = append(parts, wording[Degraded]+" even while nothing has failed")
-		delete(culprits, Degraded)
-	}
 	for _, outcome := range []Outcome{Down, Degraded} {
 		if culprits[outcome] != nil {
 			parts = append(parts, wording[outcome]+" until the repair if "+joinWords(culprits[outcome], "or")+" is lost")

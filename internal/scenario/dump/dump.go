@@ -43,8 +43,9 @@ type Dump struct {
 	// sentence each. None of them is simulated.
 	Automation []string
 	// SkippedFiles lists the damaged files of directories and archives. None of their objects is in the simulated cluster.
-	SkippedFiles []SkippedFile
-	unreadKinds  []string // the resources that kubectl could not list, by their plural names
+	SkippedFiles     []SkippedFile
+	unreadKinds      []string // the resources that kubectl could not list, by their plural names
+	showsAutoscalers bool
 	// Webhooks is a JSON List of the webhook configurations, or nil if there are none. They must be created only after
 	// the pods are running, because the real cluster never had to start while its webhooks were down.
 	Webhooks []byte
@@ -117,6 +118,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	d.Pods = len(objectsOfType[*corev1.Pod](d.objectStore))
 	d.takenAt = d.objectStore.latestTimestamp()
 	d.Automation = d.findAutomation()
+	d.showsAutoscalers = d.hasAutoscalersIfAny()
 	d.recordOwners()
 	installed := d.objectStore.readInstallation(notes)
 	d.objectStore.deleteFunc(func(obj api.Object) bool { return isRecreatedByCluster(obj, notes) || d.isInvalidWorkload(obj) })

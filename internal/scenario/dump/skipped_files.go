@@ -56,9 +56,19 @@ func (d *Dump) noteUnreadKinds(f File, notes *caveatSet) {
 	}
 }
 
-// IsUnread reports whether kubectl could not list a resource, so that the real cluster may have objects that the dump lacks.
-func (d *Dump) IsUnread(resource *api.Resource) bool {
-	return slices.Contains(d.unreadKinds, resource.Plural)
+// ShowsAutoscalers reports whether the files would have the cluster's HorizontalPodAutoscalers, if it has any.
+func (d *Dump) ShowsAutoscalers() bool { return d.showsAutoscalers }
+
+// hasAutoscalersIfAny decides ShowsAutoscalers, while the dump has only the objects of the files. A heuristic: every cluster has
+// PriorityClasses, and whoever lists those lists autoscalers too, as the documented command and --context do.
+func (d *Dump) hasAutoscalersIfAny() bool {
+	if slices.Contains(d.unreadKinds, api.HorizontalPodAutoscalers.Plural) {
+		return false
+	}
+	return slices.ContainsFunc(d.objectStore.all, func(obj api.Object) bool {
+		resource := api.ResourceOf(obj)
+		return resource == api.HorizontalPodAutoscalers || resource == api.PriorityClasses
+	})
 }
 
 // addSkippedFile appends a file to a list, unless it is already there.

@@ -276,10 +276,14 @@ func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject, scaling 
 		return nil, patchTypeOf(live.Object)
 	}
 	// A chart sets replicas until it gets an autoscaler. Helm then removes the field, and the workload drops to one pod.
-	getsAutoscaler := scaling.isNew() && !live.isMadeUp && !p.dump.IsUnread(api.HorizontalPodAutoscalers)
-	if replicas := replicasField(o.object); getsAutoscaler && replicas != nil && *replicas == nil {
+	replicas := replicasField(o.object)
+	mayLoseReplicas := scaling.isNew() && !live.isMadeUp && replicas != nil && *replicas == nil
+	if mayLoseReplicas && !p.dump.ShowsAutoscalers() {
+		p.unmodelled.add("the dump may lack autoscalers, so these workloads keep their replicas; if their HorizontalPodAutoscaler is "+
+			"new, "+tool+" resets them to its minimum: %s", o.key.String())
+	} else if mayLoseReplicas {
 		p.notes.add("the dump has no HorizontalPodAutoscaler for these workloads, so the manifests add one, and "+tool+
-			" removes replicas and all else that they lack; if there already is one, add hpa to the dump: %s", o.key.String())
+			" removes replicas and all else that they lack: %s", o.key.String())
 		guess := decodeJSON(guessLastApplied(live.Object))
 		_ = unstructured.SetNestedField(guess, int64(ptr.Deref(*replicasField(live.Object), 1)), "spec", "replicas") // the spec is a map
 		return encodeJSON(guess), types.MergePatchType

@@ -163,16 +163,13 @@ func isStudentsFolder(class []rosterEntry, folder string) bool {
 var genericFileNames = []string{"solution", "submission", "answer", "answers", "session", "commands"}
 
 // argumentsShareAFileName reports whether every folder on the command line has a file of the same name, so that only the folders
-// tell the students apart. Of two folders, the second may hold a late attempt, so they must have no other submissions.
+// tell the students apart. Of two folders, the second may hold a late attempt, so they must have no other files.
 func argumentsShareAFileName(all []*submission) bool {
 	arguments := map[string]bool{}
 	argumentsByName := map[string]map[string]bool{}
 	for _, h := range all {
 		argument, name := filepath.Join(h.argumentParts...), filepath.Base(h.File)
 		arguments[argument] = true
-		if !h.hasSubmissionExtension() {
-			continue
-		}
 		if argumentsByName[name] == nil {
 			argumentsByName[name] = map[string]bool{}
 		}

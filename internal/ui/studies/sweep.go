@@ -68,7 +68,8 @@ func settingCombinations(set []string) ([][]string, error) {
 	return slices.CompactFunc(all, slices.Equal[[]string]), nil
 }
 
-// joinBracketed joins the values that a comma inside brackets or braces has split, so that [a,b],[c] are two values.
+// joinBracketed joins the values that a comma inside brackets or braces has split, so that [a,b],[c] are two values. If a bracket
+// is never closed, it joins nothing.
 func joinBracketed(split []string) []string {
 	var values []string
 	depth := 0
@@ -80,6 +81,9 @@ func joinBracketed(split []string) []string {
 		}
 		depth += strings.Count(part, "[") + strings.Count(part, "{") - strings.Count(part, "]") - strings.Count(part, "}")
 		depth = max(depth, 0)
+	}
+	if depth > 0 {
+		return split
 	}
 	return values
 }

@@ -157,9 +157,15 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 	}
 	if outageStudies != nil {
 		for i, study := range matrixStudies {
-			if study.IsDownWithoutFailure(matrix.API) || workloads == nil && study.IsDownWithoutFailure(matrix.Application) {
-				return nil, fmt.Errorf("%s: the API or the application is down even while nothing has failed, so there are no minutes of "+
-					"downtime per year to estimate. To see why: %s", topologies[i].Name, study.CommandWithoutFailure())
+			down := ""
+			if study.IsDownWithoutFailure(matrix.API) {
+				down = "the API"
+			} else if workloads == nil && study.IsDownWithoutFailure(matrix.Application) {
+				down = "the application"
+			}
+			if down != "" {
+				return nil, fmt.Errorf("%s: %s is down even while nothing has failed, so its minutes of downtime per year cannot be "+
+					"estimated. To see why: %s", topologies[i].Name, down, study.CommandWithoutFailure())
 			}
 		}
 		if err := o.runStudies(b, outageStudies, &rates); err != nil {
