@@ -341,13 +341,13 @@ func dumpScenarioFaultYAML(d *dump.Dump, set []Param) (text string, placement *W
 	if isSet("for") && !isSet("lose") && !isSet("drain") { // A sweep may set lose to nothing, for comparison.
 		return "", nil, nil, errors.New("for: requires lose or drain")
 	}
-	text = "params: " + asJSON(values) + "\n"
-	if len(steps) == 0 {
-		return text + "duration: 1m\n", nil, left, nil
-	}
 	length, err := time.ParseDuration(values["for"])
 	if err != nil || length <= 0 {
 		return "", nil, nil, fmt.Errorf("for: %q, want a duration such as 10m", values["for"])
+	}
+	text = "params: " + asJSON(values) + "\n"
+	if len(steps) == 0 {
+		return text + "duration: 1m\n", nil, left, nil
 	}
 	return text + fmt.Sprintf("duration: %s\nsteps: %s\n", DumpScenarioFaultTime+length+drainTimeoutGracePeriod, asJSON(steps)), placement, left, nil
 }

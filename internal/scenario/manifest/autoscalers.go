@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"fmt"
+	"slices"
 
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	"k8s.io/utils/ptr"
@@ -69,4 +70,19 @@ func (p *planner) autoscaledReplicas(o *decodedObject, replicas int32, scaling a
 			fmt.Sprintf("%s with %d", o.key, scaled))
 	}
 	return scaled
+}
+
+// noteUnexaminedMinReplicas notes the autoscalers whose minReplicas a stage changes, although it has no manifest of their workload.
+// Replicas change only when that manifest is applied.
+func (p *planner) noteUnexaminedMinReplicas(objects []*decodedObject, byTarget map[objectKey]autoscaling) {
+	for _, o := range objects {
+		autoscaler, target := autoscalerAndTarget(o.object)
+		before := byTarget[target].before
+		if autoscaler == nil || before == nil || minReplicas(before) == minReplicas(autoscaler) {
+			continue
+		}
+		if !slices.ContainsFunc(objects, func(other *decodedObject) bool { return other.key == target }) {
+			p.unmodelled.add("a changed minReplicas is not examined unless the workload's manifest is applied with it: %s", o.key.String())
+		}
+	}
 }

@@ -213,6 +213,7 @@ func (p *planner) planStage(manifests []*Object) {
 	}
 	p.noteDuplicates(objects)
 	autoscalers := p.autoscalingByTarget(objects)
+	p.noteUnexaminedMinReplicas(objects, autoscalers)
 	var stage Stage
 	var applied []api.Object
 	for _, o := range objects {
