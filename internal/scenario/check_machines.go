@@ -336,7 +336,7 @@ func (c *validator) checkMachineDisks(in *ClusterSection, s *spec.ClusterSpec) {
 	}
 	usesClusterDisk := slices.ContainsFunc(s.EtcdMembers(), func(m spec.Machine) bool { return !hasOwnFsync(m) })
 	if fsync := in.Disk.Fsync.P50; fsync != nil && !usesClusterDisk {
-		c.warn(fsync, 0, "fsync: it has no effect on etcd, because each member's machine has a disk: of its own")
+		c.warn(fsync, 0, "fsync: it has no effect on etcd, because each member's machine sets its own disk.fsync")
 	}
 }
 

@@ -28,7 +28,7 @@ type DrillFile struct {
 	NotHere string // why the file is not in the current folder; "" if it is
 	// Earlier is the file of an attempt with commands, in favor of which an empty session was not saved; otherwise "".
 	Earlier string
-	// KeepEmpty saves a session without commands even if there is an earlier attempt, which then is no substitute for it.
+	// KeepEmpty saves a session without commands to a new file, even if an earlier attempt has commands.
 	KeepEmpty bool
 
 	drill, student string

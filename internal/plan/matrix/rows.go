@@ -13,7 +13,7 @@ type failure struct {
 	description string   // such as "zone a and cp-2"
 	fault       string   // the arguments of the fault command
 	targets     []string // the machines and zones that it strikes, to which leaders and pods are moved first
-	crowded     []string // where pods are moved instead, if that is not to the targets
+	podTargets  []string // the machines and zones on which pods are placed before the fault; nil means targets
 	maintained  string   // a machine that is drained and shut down before the fault, or ""
 	class       string   // equal for equivalent failures within a row; only one of them is simulated
 	// losesPods is true if the pods on the targets count as lost, whatever their status in the API, although the machines have power.
@@ -211,7 +211,7 @@ func (s *structure) lossOfLink() ([]failure, string) {
 			}
 			all = append(all, f)
 			if s.workloads != nil && slices.ContainsFunc(s.machinesOf(far), s.hostsApplication) {
-				f.crowded = []string{far}
+				f.podTargets = []string{far}
 				f.class += " with the pods"
 				all = append(all, f)
 			}

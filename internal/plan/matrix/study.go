@@ -182,12 +182,12 @@ func (s *Study) runOf(f failure) FailureRun {
 	if handover := s.handoverTime(); active != "" && handover > 0 {
 		set("handover", handover.String())
 	}
-	crowded := f.targets
-	if f.crowded != nil {
-		crowded = f.crowded
+	podTargets := f.targets
+	if f.podTargets != nil {
+		podTargets = f.podTargets
 	}
-	if slices.ContainsFunc(s.structure.machinesOf(crowded...), s.structure.hostsApplication) {
-		set("crowd", "["+strings.Join(crowded, ",")+"]")
+	if slices.ContainsFunc(s.structure.machinesOf(podTargets...), s.structure.hostsApplication) {
+		set("crowd", "["+strings.Join(podTargets, ",")+"]")
 	}
 	// with a proxy on each node, the cluster may work although outside clients cannot reach the API
 	if s.topology.Spec.LoadBalancerKind() == spec.BalancerPerNode {

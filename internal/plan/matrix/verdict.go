@@ -189,7 +189,7 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 		}
 	}
 	for i, s := range studies {
-		if s.baseline().Impacts[subject].Outcome == Interrupted { // The errors at the end of a run may then be of the same kind.
+		if s.baseline().Impacts[subject].Outcome == Interrupted { // Such errors may have been blamed on a loss.
 			clauses[i] += ", although a few requests also fail while nothing has failed"
 		}
 	}

@@ -43,6 +43,7 @@ type Dump struct {
 	// sentence each. None of them is simulated.
 	Automation []string
 	// SkippedFiles lists the damaged files of directories and archives. None of their objects is in the simulated cluster.
+	// It also has the entry "poddisruptionbudgets" if kubectl could not list those.
 	SkippedFiles     []SkippedFile
 	unreadKinds      []string // the resources that kubectl could not list, by their plural names
 	showsAutoscalers bool
@@ -118,7 +119,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	d.Pods = len(objectsOfType[*corev1.Pod](d.objectStore))
 	d.takenAt = d.objectStore.latestTimestamp()
 	d.Automation = d.findAutomation()
-	d.showsAutoscalers = d.hasAutoscalersIfAny()
+	d.showsAutoscalers = d.guessAutoscalersWereListed()
 	d.recordOwners()
 	installed := d.objectStore.readInstallation(notes)
 	d.objectStore.deleteFunc(func(obj api.Object) bool { return isRecreatedByCluster(obj, notes) || d.isInvalidWorkload(obj) })

@@ -56,12 +56,13 @@ func (d *Dump) noteUnreadKinds(f File, notes *caveatSet) {
 	}
 }
 
-// ShowsAutoscalers reports whether the files would have the cluster's HorizontalPodAutoscalers, if it has any.
+// ShowsAutoscalers reports whether the dump was made by a command that lists HorizontalPodAutoscalers. If so, an autoscaler that
+// the dump lacks does not exist in the cluster.
 func (d *Dump) ShowsAutoscalers() bool { return d.showsAutoscalers }
 
-// hasAutoscalersIfAny decides ShowsAutoscalers, while the dump has only the objects of the files. A heuristic: every cluster has
-// PriorityClasses, and whoever lists those lists autoscalers too, as the documented command and --context do.
-func (d *Dump) hasAutoscalersIfAny() bool {
+// guessAutoscalersWereListed computes ShowsAutoscalers. It must be called before objects are removed or made up. A heuristic: every
+// cluster has PriorityClasses, and a command that lists those also lists autoscalers, as the documented one and --context do.
+func (d *Dump) guessAutoscalersWereListed() bool {
 	if slices.Contains(d.unreadKinds, api.HorizontalPodAutoscalers.Plural) {
 		return false
 	}

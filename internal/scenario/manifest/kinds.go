@@ -19,7 +19,7 @@ func IsBuiltIn(gvk schema.GroupVersionKind) bool {
 	if !strings.Contains(gvk.Group, ".") {
 		return true
 	}
-	if hasMistypedGroup(gvk) {
+	if hasMistypedGroup(gvk) { // It is then refused like an unknown version.
 		return true
 	}
 	if !slices.ContainsFunc(api.Resources(), func(r *api.Resource) bool { return r.GVK.Group == gvk.Group }) {

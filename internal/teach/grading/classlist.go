@@ -121,8 +121,8 @@ func readClassList(file string) (class []rosterEntry, err error) {
 
 func isBlank(cells []string) bool { return strings.TrimSpace(strings.Join(cells, "")) == "" }
 
-// isCanvasHeading reports whether a row without an ID is one in which a Canvas gradebook describes its assignments: it says
-// "Points Possible", or has no name and says how grades are posted.
+// isCanvasHeading reports whether a row without an ID is one in which a Canvas gradebook describes its assignments. name is the
+// row's student name, which in such a row is "Points Possible" or empty.
 func isCanvasHeading(headings []string, name string) bool {
 	isCanvas := normalizeHeader(headings[0]) == "student" ||
 		slices.ContainsFunc(headings, func(heading string) bool { return normalizeHeader(heading) == "sisloginid" })
@@ -183,15 +183,18 @@ func readCSVRows(file string) ([][]string, error) {
 func guessSeparator(head string) rune {
 	h := columnHeaders
 	known := slices.Concat(h.id, h.name, h.firstName, h.lastName, h.email, h.section, []string{"identifier"})
-	best, most := ',', 0
+	best, most := ',', -1
 	for _, separator := range ",;\t" {
+		if !strings.ContainsRune(head, separator) {
+			continue
+		}
 		count := 0
 		for heading := range strings.SplitSeq(head, string(separator)) {
 			if slices.Contains(known, normalizeHeader(heading)) {
 				count++
 			}
 		}
-		if count > most || count == most && strings.ContainsRune(head, separator) && !strings.ContainsRune(head, best) {
+		if count > most {
 			best, most = separator, count
 		}
 	}
