@@ -29,6 +29,7 @@ import (
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/cdproto/storage"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/assert"
@@ -61,13 +62,6 @@ func Serve(t testing.TB, files map[string][]byte) string {
 		}
 		http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(content))
 	}))
-	t.Cleanup(server.Close)
-	return server.URL + "/"
-}
-
-// ServeFolder serves a folder until the test ends. It returns the address of the root, which ends in a slash.
-func ServeFolder(t testing.TB, folder string) string {
-	server := httptest.NewServer(http.FileServer(http.Dir(folder)))
 	t.Cleanup(server.Close)
 	return server.URL + "/"
 }
@@ -220,6 +214,14 @@ func (p *Page) Navigate(address string) {
 	p.requests = nil
 	p.mu.Unlock()
 	p.Do(chromedp.Navigate(address))
+}
+
+// LimitStorage sets how many bytes the current page's host may store in the browser, as a nearly full disk does.
+func (p *Page) LimitStorage(bytes float64) {
+	p.t.Helper()
+	var origin string
+	p.Evaluate("location.origin", &origin)
+	call(p, storage.OverrideQuotaForOrigin, storage.OverrideQuotaForOriginParams{Origin: origin, QuotaSize: &bytes})
 }
 
 // Requests returns the addresses that were requested since the last call of Navigate, except by workers.

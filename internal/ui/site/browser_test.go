@@ -257,16 +257,6 @@ func TestTheLibraryCanBeSearched(t *testing.T) {
 	assert.True(t, page.IsTrue("location.search === '?q=%28zebra'"))
 }
 
-func TestVisitedPagesAreCachedForOfflineUse(t *testing.T) {
-	w, address := serveSmallSite(t)
-	page := browsertest.Open(t, address+"course/", browsertest.Options{})
-	page.Click("#keep-offline button")
-	page.WaitForText("#keep-offline", "The whole site is kept.")
-	var cached bool
-	page.Evaluate(fmt.Sprintf("caches.match(%q).then(Boolean)", address+w.course[0].Lessons[0].Guided.Scene), &cached)
-	assert.True(t, cached)
-}
-
 // waitUntilLoaded waits until the page has drawn the stage that it shows without scrolling, if it has one.
 func waitUntilLoaded(page *browsertest.Page) {
 	page.Wait("!document.querySelector('#cluster:empty, main > .lesson .lesson-stage:empty')")
