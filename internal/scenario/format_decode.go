@@ -18,6 +18,8 @@ import (
 func Schema() map[string]any {
 	schema := source.Schema(reflect.TypeFor[Scenario]())
 	schema["$schema"] = "https://json-schema.org/draft/2020-12/schema"
+	schema["type"] = "object" // The whole file cannot be a parameter.
+	delete(schema, "pattern")
 	schema["title"] = "ksim scenario"
 	return schema
 }

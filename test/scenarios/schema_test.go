@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/scenario"
@@ -52,24 +53,41 @@ cluster:
 traffic: [{name: r, api: "${api}"}]
 steps: [{run: "true", background: "${yes}", exit: "${n}"}]
 `, "balancer": "ksim: 1\nname: balancer\nparams: {balanced: true}\ncluster: {loadBalancer: \"${balanced}\"}\n"}
-	for _, pattern := range []string{"*.yaml", scenarioDir + "/*.yaml"} {
-		files, err := filepath.Glob(pattern)
+	files, err := filepath.Glob(scenarioDir + "/*.yaml")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
 		require.NoError(t, err)
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			require.NoError(t, err)
-			if filepath.Base(file) != "dep.yaml" {
-				texts[file] = string(text)
-			}
+		if filepath.Base(file) != "dep.yaml" {
+			texts[file] = string(text)
 		}
 	}
 	schema := jsonRoundTrip(t, scenario.Schema())
 	for name, text := range texts { // any order: each file is checked independently
 		parseScenario(t, name, text)
-		var file any
-		require.NoError(t, yaml.Unmarshal([]byte(text), &file), name)
-		require.Empty(t, schemaViolation(schema, jsonRoundTrip(t, file), ""), name)
+		assert.Empty(t, schemaViolation(schema, yamlAsJSON(t, []byte(text)), ""), name)
 	}
+	for _, name := range scenario.Builtins() {
+		builtin, err := scenario.Builtin(name)
+		require.NoError(t, err)
+		assert.Empty(t, schemaViolation(schema, yamlAsJSON(t, builtin.Data), ""), name)
+	}
+}
+
+func TestSchemaRejectsValuesOfTheWrongType(t *testing.T) {
+	schema := jsonRoundTrip(t, scenario.Schema())
+	for _, line := range []string{"duration: 300", "steps: crash", "cluster: big", "files: none", "cluster: {workers: many}"} {
+		assert.NotEmpty(t, schemaViolation(schema, yamlAsJSON(t, []byte("ksim: 1\nname: wrong\n"+line)), ""), line)
+	}
+}
+
+// yamlAsJSON decodes YAML into the Go types that encoding/json uses.
+func yamlAsJSON(t *testing.T, text []byte) any {
+	t.Helper()
+	var value any
+	require.NoError(t, yaml.Unmarshal(text, &value))
+	return jsonRoundTrip(t, value)
 }
 
 func jsonRoundTrip(t *testing.T, value any) (plain any) {
@@ -96,7 +114,7 @@ func schemaViolation(schema, value any, at string) string {
 		return at + ": another value"
 	}
 	kind := map[reflect.Kind]string{reflect.String: "string", reflect.Bool: "boolean", reflect.Float64: "number",
-		reflect.Slice: "array", reflect.Map: "object"}[reflect.ValueOf(value).Kind()]
+		reflect.Slice: "array", reflect.Map: "object", reflect.Invalid: "null"}[reflect.ValueOf(value).Kind()]
 	kinds, several := s["type"].([]any)
 	if !several && s["type"] != nil {
 		kinds = []any{s["type"]}
@@ -106,6 +124,10 @@ func schemaViolation(schema, value any, at string) string {
 		return at + ": a " + kind
 	}
 	switch value := value.(type) {
+	case float64:
+		if most, limited := s["maximum"].(float64); limited && value > most {
+			return at + ": too large"
+		}
 	case string:
 		if pattern, ok := s["pattern"].(string); ok && !regexp.MustCompile(pattern).MatchString(value) {
 			return at + ": not as " + pattern

@@ -57,7 +57,7 @@ func (d *Decoder) decodeValue(n *Node, v reflect.Value, what string) {
 		d.decodeValue(n, v.Elem(), what)
 		return
 	}
-	if n.structuredParamValue != nil && slices.Contains([]reflect.Kind{reflect.Slice, reflect.Map, reflect.Struct}, v.Kind()) {
+	if n.structuredParamValue != nil && isStructured(v.Kind()) {
 		n = n.structuredParamValue
 	}
 	pointer := v.Addr().Interface()
@@ -81,6 +81,11 @@ func (d *Decoder) decodeValue(n *Node, v reflect.Value, what string) {
 	default:
 		d.decodeScalar(n, v, what)
 	}
+}
+
+// isStructured reports whether Go values of a kind are written as YAML lists or maps.
+func isStructured(kind reflect.Kind) bool {
+	return kind == reflect.Slice || kind == reflect.Map || kind == reflect.Struct
 }
 
 func (d *Decoder) decodeStruct(n *Node, v reflect.Value, what string) {

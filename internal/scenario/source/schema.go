@@ -5,20 +5,28 @@ import (
 	"strings"
 )
 
+// paramReference is a regular expression for a string with a ${name} parameter, which can stand for a value of any type. In
+// a schema that allows several types, a pattern restricts only strings.
+const paramReference = `\$\{`
+
 // Schema returns the JSON Schema of the YAML that Decode accepts for a Go type.
 func Schema(t reflect.Type) map[string]any {
 	if own, ok := reflect.New(t).Interface().(Decodable); ok {
+		if isStructured(t.Kind()) {
+			return SchemaOrParamReference(own.Schema())
+		}
 		return own.Schema()
 	}
 	switch {
 	case t == durationType:
 		return DurationSchema()
 	case t.Kind() == reflect.Pointer:
-		return Schema(t.Elem())
+		return orNull(Schema(t.Elem()))
 	case t.Kind() == reflect.Slice:
-		return map[string]any{"type": "array", "items": Schema(t.Elem())}
+		return map[string]any{"type": []string{"array", "null", "string"}, "pattern": paramReference, "items": Schema(t.Elem())}
 	case t.Kind() == reflect.Map:
-		return map[string]any{"type": "object", "additionalProperties": Schema(t.Elem())}
+		return map[string]any{"type": []string{"object", "null", "string"}, "pattern": paramReference,
+			"additionalProperties": Schema(t.Elem())}
 	case t.Kind() == reflect.Struct:
 		return structSchema(t)
 	case t.Kind() == reflect.Bool:
@@ -33,12 +41,22 @@ func Schema(t reflect.Type) map[string]any {
 
 // SchemaOrParamReference returns a schema that accepts any of the given schemas, or a string that contains a ${name} parameter.
 func SchemaOrParamReference(forms ...any) map[string]any {
-	return map[string]any{"anyOf": append(forms, map[string]any{"type": "string", "pattern": `\$\{`})}
+	return map[string]any{"anyOf": append(forms, map[string]any{"type": "string", "pattern": paramReference})}
+}
+
+// orNull returns a schema that accepts null as well as what the given one accepts.
+func orNull(schema map[string]any) map[string]any {
+	either := map[string]any{"anyOf": []any{schema, map[string]any{"type": "null"}}}
+	if description, found := schema["description"]; found {
+		either["description"] = description
+	}
+	return either
 }
 
 // DurationSchema returns the JSON Schema of a duration.
 func DurationSchema() map[string]any {
-	return map[string]any{"type": []string{"string", "integer"}, "pattern": `^([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$|\$\{`,
+	return map[string]any{"type": []string{"string", "integer"}, "pattern": `^([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$|` + paramReference,
+		"minimum": 0, "maximum": 0, // the only number that needs no unit
 		"description": "a duration such as 90s, 1m30s, 500ms"}
 }
 
@@ -62,7 +80,8 @@ func structSchema(t reflect.Type) map[string]any {
 		}
 		properties[key] = schema
 	}
-	schema := map[string]any{"type": "object", "properties": properties, "additionalProperties": false}
+	schema := map[string]any{"type": []string{"object", "string"}, "pattern": paramReference, "properties": properties,
+		"additionalProperties": false}
 	if required != nil {
 		schema["required"] = required
 	}
