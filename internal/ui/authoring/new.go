@@ -8,10 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strconv"
 	"strings"
 
 	"ksim/internal/host/files"
+	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/source"
 	"ksim/internal/ui/cli"
 )
 
@@ -40,19 +43,29 @@ func (o *NewScenarioOptions) Do(s *cli.Streams, args []string) error {
 		template, next = "my-drill", "drill"
 	}
 	data, _ := templates.ReadFile("templates/" + template + ".yaml") // reading an embedded file cannot fail
+	textFor := func(file string) string {
+		return strings.NewReplacer(template+".yaml", printable.ShellQuote(file), template, yamlText(name)).Replace(string(data))
+	}
 	if path == "-" {
-		fmt.Fprint(cli.RawWriter(s.Out, s.OutIsTerminal), strings.ReplaceAll(string(data), template, name))
+		fmt.Fprint(cli.RawWriter(s.Out, s.OutIsTerminal), textFor(name+".yaml"))
 		return nil
 	}
 	path = cmp.Or(path, name+".yaml")
-	text := strings.NewReplacer(template+".yaml", path, template, name).Replace(string(data))
-	err := files.WriteNew(path, []byte(text))
+	err := files.WriteNew(path, []byte(textFor(path)))
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s already exists; choose another name, or another file with -o", path)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %s", path, files.ErrorTextWithoutPath(err))
 	}
-	fmt.Fprintf(s.Out, "Created %s. Try it:  ksim %s %s\n", path, next, path)
+	fmt.Fprintf(s.Out, "Created %s. Try it:  ksim %s %s\n", path, next, printable.ShellQuote(path))
 	return nil
+}
+
+// yamlText returns a scenario's name as a YAML string: in quotes if YAML would take it for something else, such as a number.
+func yamlText(name string) string {
+	if node := source.Parse([]byte(name), &source.Problems{}); node != nil && node.Kind == source.KindScalar && node.IsText() {
+		return name
+	}
+	return strconv.Quote(name)
 }
