@@ -324,6 +324,19 @@ type Expectation struct {
 	Between             *Window        `yaml:"between" doc:"for eventually, always, never: [from, to]"`
 	MustBecomeTrueAgain bool           `yaml:"again" doc:"for eventually: must be true, then false, then true again within between"`
 	Steady              bool           `yaml:"steady" doc:"for ksim check: it holds without the scenario's steps, too"`
+
+	// DroppedWindow is the window that AsMeasurement has removed. With MustBecomeTrueAgain, it still selects the recovery that
+	// is meant.
+	DroppedWindow *Window
+}
+
+// AsMeasurement returns a copy of an "eventually" expectation without its window. Its result says when the condition becomes
+// true, however early or late that is.
+func (e *Expectation) AsMeasurement() Expectation {
+	measurement := *e
+	measurement.Between = nil
+	measurement.DroppedWindow = e.Between
+	return measurement
 }
 
 // GradeCriterion is a drill expectation that is worth points or, if Fatal is set, fails the whole drill when it does not hold.

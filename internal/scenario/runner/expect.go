@@ -34,6 +34,7 @@ type expectationTracker struct {
 // conditionHistory tracks the earlier results of an "eventually" expectation with "again: true".
 type conditionHistory struct {
 	wasTrue, becameFalse bool          // whether the condition has ever been true, and whether it has become false since
+	recovered            bool          // whether it has ever become true after it had become false
 	trueSince            time.Duration // the time at which the condition last became true
 }
 
@@ -155,17 +156,27 @@ func (t *expectationTracker) update(o *condition.Observer, now time.Duration) {
 // updateRecoveryExpectation handles an "again" expectation, whose condition must be true, then false, and then true again inside the
 // window.
 func (t *expectationTracker) updateRecoveryExpectation(holds bool, now time.Duration) {
+	window := cmp.Or(t.DroppedWindow, &t.window)
 	switch {
-	case holds && t.history.wasTrue && t.history.becameFalse && now >= t.window.From:
+	case now > window.To && t.hasOnlyEarlyRecovery():
+		t.becameTrue(t.history.trueSince)
+	case holds && t.history.wasTrue && t.history.becameFalse && now >= window.From:
 		t.becameTrue(now)
 	case holds:
 		if !t.history.wasTrue || t.history.becameFalse {
 			t.history.trueSince = now
 		}
+		t.history.recovered = t.history.recovered || t.history.becameFalse
 		t.history.wasTrue, t.history.becameFalse = true, false
 	default:
 		t.history.becameFalse = t.history.wasTrue
 	}
+}
+
+// hasOnlyEarlyRecovery reports whether the condition of a measurement recovered before its dropped window, and has held
+// since. Unless it becomes false within that window, this is the recovery to measure.
+func (t *expectationTracker) hasOnlyEarlyRecovery() bool {
+	return t.DroppedWindow != nil && t.history.recovered && !t.history.becameFalse
 }
 
 func (t *expectationTracker) becameTrue(now time.Duration) {
@@ -254,7 +265,11 @@ func (t *expectationTracker) closeWindow(o *condition.Observer, now time.Duratio
 	case "eventually":
 		if t.MustBecomeTrueAgain {
 			t.updateRecoveryExpectation(holds, now)
-			if !t.decided {
+			switch {
+			case t.decided:
+			case t.hasOnlyEarlyRecovery():
+				t.becameTrue(t.history.trueSince)
+			default:
 				t.decide(VerdictFail, now, "%s, wanted again %s", t.history.describe(), t.formatWindow())
 			}
 			return

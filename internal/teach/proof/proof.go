@@ -79,8 +79,7 @@ func withoutTimeWindows(list []scenario.Expectation) []scenario.Expectation {
 	var more []scenario.Expectation
 	for _, e := range list {
 		if e.Eventually != "" && e.Between != nil {
-			e.Between = nil
-			more = append(more, e)
+			more = append(more, e.AsMeasurement())
 		}
 	}
 	return more
@@ -95,6 +94,15 @@ func (p *SeedRun) RunWithoutSteps(progress func(time.Duration) bool) (*SeedRun, 
 	idle.Questions = nil
 	idle.Duration = &length
 	return simulate(&idle, &idle, p.Seed, progress)
+}
+
+// RunLonger runs the same scenario with the same seed, without its drill, and for extra simulated time after the end of p.
+func (p *SeedRun) RunLonger(extra time.Duration, progress func(time.Duration) bool) (*SeedRun, error) {
+	longer := *p.Scenario
+	length := time.Duration(p.Result.Duration) + extra
+	longer.Vary = nil
+	longer.Duration = &length
+	return runWithSteps(&longer, p.Seed, progress)
 }
 
 func simulate(s, as *scenario.Scenario, seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {

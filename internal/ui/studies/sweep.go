@@ -200,9 +200,8 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 	free := *s
 	free.Vary, free.Expect = nil, nil
 	for _, e := range s.Expect {
-		if e.Eventually != "" { // drop the time window: the sweep measures when the condition becomes true
-			e.Between = nil
-			free.Expect = append(free.Expect, e)
+		if e.Eventually != "" {
+			free.Expect = append(free.Expect, e.AsMeasurement())
 		}
 	}
 	o, err := story.Simulate(&free, seed, runner.Options{OmitEvents: true, Progress: progress})
