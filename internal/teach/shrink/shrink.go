@@ -4,7 +4,8 @@
 // the scenario, and keeps the change if the same expectation still fails for the same reason.
 //
 // The smaller scenario must not fail merely because the objects that it expects were removed. So an expectation that
-// holds without the steps must continue to do so; otherwise, everything that its condition names is kept.
+// holds without the steps, outside its window or in a longer run must continue to do so. Otherwise, everything that its
+// condition names is kept. The same goes for the condition that a failing step waits for.
 //
 // Start reading at Minimize.
 package shrink
@@ -24,11 +25,21 @@ import (
 // ErrScenarioPasses means that there is nothing to shrink, because every expectation holds.
 var ErrScenarioPasses = errors.New("it passes")
 
+// ErrCopiedCluster means that the scenario's cluster comes from a dump. Its machines and objects are not in the file, so they
+// cannot be removed from it.
+var ErrCopiedCluster = errors.New("its cluster is a copy")
+
+// extraTime is how much longer a scenario runs to find out whether it merely ended too early. A heuristic: it covers the
+// default toleration of five minutes and the longest back-offs.
+const extraTime = 15 * time.Minute
+
 // Result is a minimized scenario.
 type Result struct {
 	Text []byte
 	// FailingCheck names the expectation or step that still fails, and Detail says how.
 	FailingCheck, Detail string
+	// Explanation is a sentence about why the check fails or what the result is worth, or empty.
+	Explanation string
 	// OriginalSize and MinimizedSize are the sizes of the original and the minimized scenario.
 	OriginalSize, MinimizedSize ScenarioSize
 	// Unmodeled lists the inputs of the minimized scenario that ksim does not model. They may be why it fails.
@@ -47,6 +58,12 @@ type failureSignature struct {
 	detail                string // the verdict's detail, with times, numbers and pod names masked
 	heldOutsideTimeWindow bool   // an "eventually" expectation becomes true, but outside its window
 	causedBySteps         bool   // the expectation holds without the steps
+	holdsInLongerRun      bool   // the run ends before the condition becomes true or the step finishes
+}
+
+// isUnexplained reports whether no variation of the run was found in which the check holds.
+func (s failureSignature) isUnexplained() bool {
+	return !s.heldOutsideTimeWindow && !s.causedBySteps && !s.holdsInLongerRun
 }
 
 // shrinker holds the state of the search for a smaller scenario.
@@ -69,8 +86,11 @@ type candidate struct {
 }
 
 // Minimize shrinks a scenario that fails with the given seed. progress is called periodically with the number of
-// candidates tried. The error is ErrScenarioPasses or an internal error.
+// candidates tried. The error is ErrScenarioPasses, ErrCopiedCluster or an internal error.
 func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Result, error) {
+	if len(s.Cluster.Dump) > 0 {
+		return nil, ErrCopiedCluster
+	}
 	f := &shrinker{seed: seed, triedCandidates: map[string]bool{}}
 	f.progress = func(time.Duration) bool {
 		progress(len(f.triedCandidates))
@@ -86,15 +106,15 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Res
 	at := slices.IndexFunc(whole.Result.Expectations, func(e runner.ExpectationResult) bool {
 		return e.Verdict == runner.VerdictFail
 	})
-	if f.failure, err = f.failureOf(whole, at, true); err != nil {
+	if f.failure, err = f.failureOf(whole, at, failureSignature{causedBySteps: true, holdsInLongerRun: true}); err != nil {
 		return nil, err
 	}
 	var expected *scenario.Expectation // nil if a step fails or the cluster never became ready
 	if whole.ClusterStarted() && at < len(whole.Scenario.Expect) {
 		expected = &whole.Scenario.Expect[at]
 	}
-	if expected != nil && !f.failure.causedBySteps && !f.failure.heldOutsideTimeWindow {
-		f.requiredNames = conditionLiterals(expected)
+	if f.failure.isUnexplained() {
+		f.requiredNames = conditionLiterals(failingConditions(whole, expected, at))
 	}
 	f.buildInitialCandidate(whole, expected)
 	if !f.stillFails() {
@@ -108,8 +128,15 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Res
 		f.prune(f.candidateYAML)
 		f.shortenTimes(expected)
 	}
-	return &Result{Text: f.best.text, FailingCheck: f.failure.name, Detail: f.best.detail, OriginalSize: sizeOf(whole),
-		MinimizedSize: sizeOf(f.best.run), Unmodeled: f.best.run.Result.Unmodeled}, f.err
+	result := &Result{Text: f.best.text, FailingCheck: f.failure.name, Detail: f.best.detail, OriginalSize: sizeOf(whole),
+		MinimizedSize: sizeOf(f.best.run), Unmodeled: f.best.run.Result.Unmodeled}
+	switch {
+	case f.failure.holdsInLongerRun:
+		result.Explanation = "it fails only because the run ends too early"
+	case f.failure.isUnexplained() && expected != nil && result.MinimizedSize.Steps < result.OriginalSize.Steps:
+		result.Explanation = "it also fails without any steps, so the removed steps may be the ones that were meant to make it hold"
+	}
+	return result, f.err
 }
 
 func sizeOf(p *proof.SeedRun) ScenarioSize {
@@ -142,7 +169,7 @@ func (f *shrinker) stillFails() bool {
 	if at < 0 {
 		return false
 	}
-	now, err := f.failureOf(seedRun, at, f.failure.causedBySteps)
+	now, err := f.failureOf(seedRun, at, f.failure)
 	f.err = err
 	if err != nil || now != f.failure {
 		return false
@@ -158,35 +185,69 @@ var (
 	nonzeroNumberPattern = regexp.MustCompile(`\d*[1-9]\d*`) // excludes 0, because "none" differs from "some"
 )
 
-// failureOf describes the failed verdict with the given index. Finding out whether the steps cause the failure takes
-// another run, which is done only if checkCause is set.
-func (f *shrinker) failureOf(p *proof.SeedRun, at int, checkCause bool) (failureSignature, error) {
+// failureOf describes the failed verdict with the given index. The fields causedBySteps and holdsInLongerRun each take another
+// run, so they are determined only if they are set in wanted.
+func (f *shrinker) failureOf(p *proof.SeedRun, at int, wanted failureSignature) (failureSignature, error) {
 	verdict := &p.Result.Expectations[at]
 	how := clockTimePattern.ReplaceAllString(verdict.Detail, "T")
 	how = nonzeroNumberPattern.ReplaceAllString(podSuffixPattern.ReplaceAllString(how, "-*"), "#")
 	failed := failureSignature{name: verdict.Name, detail: how}
-	if !p.ClusterStarted() || at >= len(p.Scenario.Expect) {
+	if !p.ClusterStarted() {
 		return failed, nil
 	}
-	_, becameTrue := p.BecameTrueAt(at)
-	failed.heldOutsideTimeWindow = becameTrue && p.Scenario.Expect[at].Eventually != ""
-	if checkCause {
+	isExpectation := at < len(p.Scenario.Expect) // otherwise a step has failed
+	if isExpectation && p.Scenario.Expect[at].Eventually != "" {
+		_, failed.heldOutsideTimeWindow = p.BecameTrueAt(at)
+	}
+	if isExpectation && wanted.causedBySteps {
 		idle, err := p.RunWithoutSteps(f.progress)
 		if err != nil {
 			return failed, err
 		}
 		failed.causedBySteps = idle.ClusterStarted() && idle.Result.Expectations[at].Verdict == runner.VerdictPass
 	}
-	return failed, nil
+	var err error
+	if wanted.holdsInLongerRun && failed.isUnexplained() {
+		failed.holdsInLongerRun, err = f.holdsInLongerRun(p, at)
+	}
+	return failed, err
+}
+
+// holdsInLongerRun reports whether the failed verdict with the given index is only due to the end of the run.
+func (f *shrinker) holdsInLongerRun(p *proof.SeedRun, at int) (bool, error) {
+	longer, err := p.RunLonger(extraTime, f.progress)
+	if err != nil {
+		return false, err
+	}
+	if at < len(p.Scenario.Expect) && p.Scenario.Expect[at].Eventually != "" {
+		_, becameTrue := longer.BecameTrueAt(at)
+		return becameTrue, nil
+	}
+	return !slices.ContainsFunc(longer.Result.Expectations, func(e runner.ExpectationResult) bool {
+		return e.Verdict == runner.VerdictFail && e.Name == p.Result.Expectations[at].Name
+	}), nil
+}
+
+// failingConditions returns the conditions behind the failed verdict with the given index. expected is nil if that verdict
+// is about a step, or about the start of the cluster.
+func failingConditions(p *proof.SeedRun, expected *scenario.Expectation, at int) []scenario.Condition {
+	if expected != nil {
+		return []scenario.Condition{expected.Eventually, expected.Always, expected.Never, expected.Finally, expected.HoldsAtTime}
+	}
+	for _, step := range p.Scenario.Steps {
+		if step.Name == p.Result.Expectations[at].FailedStep {
+			return []scenario.Condition{step.When}
+		}
+	}
+	return nil
 }
 
 var stringLiteralPattern = regexp.MustCompile(`"([^"]+)"|'([^']+)'`)
 
-// conditionLiterals returns the string literals in an expectation's condition, such as names of machines, pods and
-// workloads.
-func conditionLiterals(e *scenario.Expectation) []string {
+// conditionLiterals returns the string literals in conditions, such as names of machines, pods and workloads.
+func conditionLiterals(conditions []scenario.Condition) []string {
 	var list []string
-	for _, c := range []scenario.Condition{e.Eventually, e.Always, e.Never, e.Finally, e.HoldsAtTime} {
+	for _, c := range conditions {
 		for _, match := range stringLiteralPattern.FindAllStringSubmatch(string(c), -1) {
 			list = append(list, match[1]+match[2])
 		}

@@ -324,11 +324,18 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 		return fmt.Errorf("%s passes with seed %d; shrink needs a scenario that fails (ksim run "+
 			"%s --runs 50 looks for a seed)", in.Word, seed, printable.ShellQuote(in.Word))
 	}
+	if errors.Is(err, shrink.ErrCopiedCluster) {
+		return fmt.Errorf("%s: cluster.dump: a copy of a cluster cannot be shrunk; want a scenario with its own machines and manifests",
+			in.Word)
+	}
 	if err != nil {
 		return cli.InternalError(err)
 	}
 	before, after := small.OriginalSize, small.MinimizedSize
 	s.PrintNote("%q still fails: %s", small.FailingCheck, small.Detail)
+	if small.Explanation != "" {
+		s.PrintNote("%s", small.Explanation)
+	}
 	s.PrintNote("left: %d of %s, %d of %s, %s of %s", after.Steps, story.FormatCountWithNoun(before.Steps, "step"), after.Machines,
 		story.FormatCountWithNoun(before.Machines, "machine"), scenario.FormatScenarioTime(after.Length), scenario.FormatScenarioTime(before.Length))
 	s.PrintNotices(in.Name, small.Unmodeled)
