@@ -159,3 +159,12 @@ spec: {maxUnavailable: 0, selector: {matchLabels: {app: strict}}}
 		assert.Equal(t, node != "node/n-a", weak.CanHarmAny(loss), node)
 	}
 }
+
+func TestTheMaintenanceOfALargeClusterIncludesTheNodesOfNewPods(t *testing.T) {
+	pinned := deploymentManifest("db", 1, "1", "nodeSelector: {kubernetes.io/hostname: worker-a99},")
+	drains, left, err := whatif.MaintenanceDrains(copyOfText(t, "1x105", pinned))
+	require.NoError(t, err)
+	assert.Contains(t, drains, whatif.Disruption{Action: "drain", Target: "node/worker-a99"})
+	assert.Positive(t, left)
+	assert.Len(t, drains, 105-left)
+}

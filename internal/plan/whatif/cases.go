@@ -24,18 +24,11 @@ const maxTotalSimulatedNodes = 20000
 // the error of that simulation.
 func Disruptions(c *scenario.Copy) (all []Disruption, left int, err error) {
 	d := c.Dump
-	nodes, left := criticalWorkers(d)
-	switch {
-	case hasInterchangeableNodes(c):
-		nodes, left = oneNodePerZone(d), 0
-	case left > 0 && len(c.Stages()) > 0:
-		chosen, err := workersChosenForNewPods(c, nodes[0])
-		if err != nil {
-			return nil, 0, err
-		}
-		before := len(nodes)
-		nodes = appendMissing(nodes, chosen...)
-		left -= len(nodes) - before
+	var nodes []string
+	if hasInterchangeableNodes(c) {
+		nodes = oneNodePerZone(d)
+	} else if nodes, left, err = workersToSimulate(c); err != nil {
+		return nil, 0, err
 	}
 	pairs := d.PairsHostingWholeWorkload()
 	pairs = pairs[:min(len(pairs), len(nodes))]
@@ -53,16 +46,25 @@ func drainsOf(nodes []string) []Disruption {
 	return drains
 }
 
-// criticalWorkers returns the workers, each as node/NAME. For a large cluster it returns only those whose loss matters most;
-// left is the number of the others.
-func criticalWorkers(d *dump.Dump) (nodes []string, left int) {
+// workersToSimulate returns the workers, each as node/NAME. For a large cluster it returns only those whose loss matters most,
+// and those that get the pods of the manifests; left is the number of the others. The error is that of a simulation.
+func workersToSimulate(c *scenario.Copy) (nodes []string, left int, err error) {
+	d := c.Dump
 	nodes = d.MostCriticalWorkers(max(20, maxTotalSimulatedNodes/2/d.Nodes()))
 	for _, thing := range WorstCaseFailureTargets(d) {
 		if strings.HasPrefix(thing, "node/") {
 			nodes = appendMissing(nodes, thing)
 		}
 	}
-	return nodes, len(d.MostCriticalWorkers(d.Nodes())) - len(nodes)
+	workers := len(d.MostCriticalWorkers(d.Nodes()))
+	if len(nodes) < workers && len(c.Stages()) > 0 {
+		chosen, err := workersChosenForNewPods(c, nodes[0])
+		if err != nil {
+			return nil, 0, err
+		}
+		nodes = appendMissing(nodes, chosen...)
+	}
+	return nodes, workers - len(nodes), nil
 }
 
 // hasInterchangeableNodes reports whether all nodes of a zone have the same worst outcome when they are lost. That is the case if ksim

@@ -51,13 +51,14 @@ type RedundancyGap struct {
 }
 
 // MaintenanceDrains lists the drains that make up a maintenance plan for the whole cluster. For a large cluster it
-// lists only the workers whose loss matters most; left is the number of nodes omitted.
-func MaintenanceDrains(d *dump.Dump) (all []Disruption, left int) {
-	for _, master := range d.ControlPlaneNodes() {
+// lists only the workers whose loss matters most; left is the number of nodes omitted. Choosing those workers may require a
+// simulation; err is the error of that simulation.
+func MaintenanceDrains(c *scenario.Copy) (all []Disruption, left int, err error) {
+	for _, master := range c.Dump.ControlPlaneNodes() {
 		all = append(all, Disruption{Action: "drain", Target: strings.Replace(master, "control-plane/", "node/", 1)})
 	}
-	workers, left := criticalWorkers(d)
-	return append(all, drainsOf(workers)...), left
+	workers, left, err := workersToSimulate(c)
+	return append(all, drainsOf(workers)...), left, err
 }
 
 // PlanMaintenance builds a maintenance plan for the nodes drained in cases, and simulates it. off is how long each node
@@ -230,13 +231,13 @@ params:
   recovered: >- # no other node is drained before this holds
     pods.ready().filter(p, has(p.metadata.ownerReferences) && p.metadata.ownerReferences.exists(o,
     o.kind in ["ReplicaSet", "StatefulSet"])).size() >= %d
-    && api.ready.all(m, api.ready[m]) && etcd.members.all(m, etcd.members[m].up)
+    && api.ready.all(m, %[4]sapi.ready[m]) && etcd.members.all(m, %[4]setcd.members[m].up)
 steps:
   - name: how a node is upgraded
     at: 1m
     run: |
       upgrade() {
-        if ! kubectl drain $1%s10m; then
+        if ! kubectl drain $1%[5]s10m; then
           kubectl uncordon $1
           return 1
         fi
@@ -251,12 +252,17 @@ steps:
 // each drain.
 func (p *MaintenancePlan) scenarioYAML(c *scenario.Copy, serving int, off time.Duration) string {
 	text := strings.Builder{}
-	fmt.Fprintf(&text, planScenarioHeader, c.ClusterSection(), strings.Replace(off.String(), "m0s", "m", 1), serving, c.Dump.DrainFlags())
+	unlessLost := "" // The plan does not wait for control plane machines that are already lost.
+	if lost := c.Dump.LostControlPlaneMachines(); len(lost) > 0 {
+		unlessLost = "m in " + asJSON(lost) + " || "
+	}
+	fmt.Fprintf(&text, planScenarioHeader, c.ClusterSection(), strings.Replace(off.String(), "m0s", "m", 1), serving, unlessLost,
+		c.Dump.DrainFlags())
 	step := func(name string, commands ...string) {
 		fmt.Fprintf(&text, "  - name: %s\n    when: ${recovered}\n    run: |\n      %s\n", asJSON(name),
 			strings.Join(commands, "\n      "))
 	}
-	prepared := false
+	prepared := len(p.First) == 0
 	for _, s := range p.Stages {
 		if len(s.Budgets) > 0 && !prepared {
 			prepared = true

@@ -98,7 +98,7 @@ func (w *redundancyGapTracker) closeIntervals() {
 func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []RedundancyGap) {
 	begun := map[string]*MaintenanceStage{}
 	for i := range p.Stages {
-		p.Stages[i].Failed = "not started: some pods had not recovered from the previous node's drain"
+		p.Stages[i].Failed = "not started: some pods, API servers or etcd members were still not ready"
 		begun[p.Stages[i].Node] = &p.Stages[i]
 	}
 	for i, step := range steps {

@@ -201,6 +201,17 @@ func (d *Dump) findLostNodes() map[string]bool {
 // IsAlreadyLost reports whether the dump shows that a node has stopped reporting. Its machine is off in the simulation.
 func (d *Dump) IsAlreadyLost(node string) bool { return d.lostNodes[node] }
 
+// LostControlPlaneMachines returns the names of the nodes with a part of the control plane that are already lost.
+func (d *Dump) LostControlPlaneMachines() []string {
+	var names []string
+	for _, node := range d.nodes {
+		if d.layout.includes(node.Name) && d.lostNodes[node.Name] {
+			names = append(names, node.Name)
+		}
+	}
+	return names
+}
+
 // IsReservedForControlPlane reports whether a node is labeled as a control plane or etcd node, and has a taint that
 // keeps workloads off it.
 func IsReservedForControlPlane(node *corev1.Node) bool {

@@ -104,7 +104,7 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if err != nil {
 		return err
 	}
-	report.Unmodeled = append(report.Unmodeled, untriedNodesNotices(left)...)
+	report.Unmodeled = append(report.Unmodeled, o.untriedNodesNotices(left)...)
 	report.FailedRequirements = failedRequirements(required, report)
 	if !o.reportsFindings() {
 		return o.writeResults(s, c, report)
@@ -213,10 +213,14 @@ func collectNotices(d *dump.Dump, b *whatif.Baseline, cases []*whatif.Disruption
 	return runner.MergeNotices(all)
 }
 
-// untriedNodesNotices returns a notice about the given number of nodes whose loss was not simulated, if there are any.
-func untriedNodesNotices(nodes int) []runner.Notice {
+// untriedNodesNotices returns a notice about the given number of nodes whose loss or upgrade was not simulated, if there are any.
+func (o *WhatifOptions) untriedNodesNotices(nodes int) []runner.Notice {
 	if nodes == 0 {
 		return nil
+	}
+	if o.Maintenance {
+		return []runner.Notice{{What: fmt.Sprintf("left out of the plan, as they have less to lose: %s; name them with --drain to plan them",
+			story.FormatCountWithNoun(nodes, "node"))}}
 	}
 	return []runner.Notice{{What: fmt.Sprintf("not tried, as they have less to lose: %s; name them with --lose or --drain to try them",
 		story.FormatCountWithNoun(nodes, "node"))}}
@@ -308,8 +312,7 @@ func (o *WhatifOptions) disruptionsToSimulate(original, c *scenario.Copy) (list 
 	case list != nil:
 		return list, 0, nil
 	case o.Maintenance:
-		list, left = whatif.MaintenanceDrains(d)
-		return list, left, nil
+		return whatif.MaintenanceDrains(enlarged)
 	}
 	if o.reportsFindings() {
 		return o.disruptionsForFindings(original, c)

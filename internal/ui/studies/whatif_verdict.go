@@ -211,6 +211,9 @@ func describeMaintenance(r *whatif.Report) []string {
 			failed = append(failed, stage.Node)
 		}
 	}
+	if planned := len(r.Plan.Stages); planned < r.Nodes {
+		sentences = append(sentences, fmt.Sprintf("The plan upgrades only %d of %d nodes.", planned, r.Nodes))
+	}
 	if failed != nil {
 		sentences = append(sentences, "The upgrade fails for "+layout.JoinTruncatedList(failed, 3)+".")
 	}
