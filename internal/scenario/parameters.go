@@ -150,12 +150,16 @@ func (c *validator) substituteParams(root *source.Node, seed *uint64) error {
 }
 
 // warnUnusedParams warns about each entry of "params" and "vary" that the file never refers to. Such a parameter accepts any
-// value from --set, and hides a setting of the same name.
+// value from --set, and hides a setting of the same name. In a topology file, which has no warnings, it is an error.
 func (c *validator) warnUnusedParams(root *source.Node, used map[string]bool) {
 	// Only the author of a file can act on this. A learner's copy lacks the grading, which may be the only user of a parameter, and
 	// a source with a Copy has been written or edited by ksim.
 	if c.IsHiddenFromLearner() || c.sourceFile.Copy != nil {
 		return
+	}
+	report := c.warnAt
+	if c.isTopologyFile {
+		report = c.Problems.AddAt
 	}
 	for _, section := range []string{"params", "vary"} {
 		node := root.Get(section)
@@ -164,7 +168,7 @@ func (c *validator) warnUnusedParams(root *source.Node, used map[string]bool) {
 		}
 		for _, entry := range node.MapEntries {
 			if name := entry.Key.Text; !used[name] {
-				c.warnAt(entry.Key, "%s: %s has no effect, because this file never uses ${%s}", section, name, name)
+				report(entry.Key, "%s: %s has no effect, because this file never uses ${%s}", section, name, name)
 			}
 		}
 	}

@@ -159,6 +159,7 @@ type validator struct {
 	servicesAppliedBySteps []*corev1.Service // Services defined in files that a step may apply
 	stepScripts            []string          // scripts of the steps checked so far, which may define shell functions
 	runEndTime             time.Duration     // end time of the run; 0 if unknown
+	isTopologyFile         bool              // the file is only a topology, not a whole scenario
 }
 
 func newValidator(from Source, set []Param) *validator {

@@ -212,7 +212,8 @@ func ParseTopology(from Source) (*Topology, error) {
 	}
 	ownKeys := []string{"title", "params", "cluster", "policy"}
 	allowed := ownKeys
-	if root.Get("ksim") != nil {
+	c.isTopologyFile = root.Get("ksim") == nil
+	if !c.isTopologyFile {
 		allowed = append(source.StructYAMLKeys(reflect.TypeFor[Scenario]()), "policy")
 	}
 	for _, p := range root.MapEntries {

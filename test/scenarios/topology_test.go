@@ -78,6 +78,7 @@ func TestTopologyErrorsIncludeLineAndColumn(t *testing.T) {
 		"titel: T\ncluster: {}\n": `t.yaml:1:1: unknown key "titel" (did you mean "title"?)`,
 		"cluster:\n  topology: stacked-3\n  etcd: 3\n": "t.yaml:3:9: etcd: topology stacked runs etcd on its control plane",
 		"cluster: {}\npolicy: {write: }\n":             "t.yaml:2:10: no limit is set; want one such as policy:",
+		"params: {n: 5}\ncluster: {}\n":                "t.yaml:1:10: params: n has no effect",
 		"cluster: {}\npolicy: {app: {}}\n":             "t.yaml:2:15: no limit",
 		"cluster: {topology: stackd-3}\n":              `t.yaml:1:21: topology: "stackd-3" (did you mean "stacked-3"?)`,
 	} {

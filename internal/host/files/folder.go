@@ -130,14 +130,18 @@ func (g *objectCollector) checkLimits() error {
 // point count, and the rest is recorded as unreadable.
 func readTar(text *bufio.Reader) ([]byte, error) {
 	var all objectCollector
-	files := tar.NewReader(text)
+	input := &endDetector{from: text}
+	files := tar.NewReader(input)
 	for {
 		file, err := files.Next()
 		if errors.Is(err, io.EOF) {
+			if input.ended && len(all.Text()) > 0 { // The reader of a complete archive stops at its end marker.
+				all.AddUnreadable("", "the archive lacks its end marker, so files may have been cut off")
+			}
 			if !skipToNextArchive(text) {
 				return all.Text(), nil
 			}
-			files = tar.NewReader(text)
+			files = tar.NewReader(input)
 			continue
 		}
 		if err == nil {
@@ -151,6 +155,18 @@ func readTar(text *bufio.Reader) ([]byte, error) {
 			return nil, err
 		}
 	}
+}
+
+// endDetector is a reader that records whether its caller has tried to read beyond the end.
+type endDetector struct {
+	from  io.Reader
+	ended bool
+}
+
+func (r *endDetector) Read(buffer []byte) (int, error) {
+	n, err := r.from.Read(buffer)
+	r.ended = n == 0 && errors.Is(err, io.EOF)
+	return n, err
 }
 
 // addTarEntry is like add for an entry of a tar archive.

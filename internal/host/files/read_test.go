@@ -123,4 +123,12 @@ func TestTheRestOfATruncatedArchiveIsNamed(t *testing.T) {
 	assert.Equal(t, 1, d.Nodes())
 	assert.Equal(t, []dump.SkippedFile{{Name: "bundle.tar", Why: "the rest of the archive cannot be read: second.yaml: unexpected EOF"}},
 		d.SkippedFiles)
+
+	const firstMember = 1024 // a header and one block of content
+	text, err = ReadText(bytes.NewReader(packed.Bytes()[:firstMember]), MaxFileSize)
+	require.NoError(t, err)
+	d, err = dump.Read([]dump.File{{Name: "bundle.tar", Data: text}}, dump.Options{})
+	require.NoError(t, err)
+	assert.Equal(t, []dump.SkippedFile{{Name: "bundle.tar", Why: "the archive lacks its end marker, so files may have been cut off"}},
+		d.SkippedFiles)
 }
