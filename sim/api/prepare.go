@@ -46,7 +46,7 @@ func PrepareForCreate(obj Object) {
 	if _, status := specAndStatus(obj); status.IsValid() && resourceOfGoType(obj) != Nodes {
 		status.SetZero()
 	}
-	if tracksGeneration(obj) {
+	if TracksGeneration(obj) {
 		obj.SetGeneration(1)
 	}
 	switch o := obj.(type) {
@@ -81,8 +81,8 @@ func PrepareForCreate(obj Object) {
 	}
 }
 
-// tracksGeneration reports whether a spec change increments the generation of objects of this kind.
-func tracksGeneration(obj Object) bool {
+// TracksGeneration reports whether a spec change increments the generation of objects of this kind.
+func TracksGeneration(obj Object) bool {
 	switch o := obj.(type) {
 	case *corev1.Pod, *appsv1.Deployment, *appsv1.ReplicaSet, *appsv1.StatefulSet, *appsv1.DaemonSet, *batchv1.Job,
 		*policyv1.PodDisruptionBudget, *discoveryv1.EndpointSlice, *schedulingv1.PriorityClass, *batchv1.CronJob,
@@ -313,7 +313,7 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 			bumpGeneration(o, o.Object["spec"], was.Object["spec"])
 		}
 	}
-	if spec.IsValid() && tracksGeneration(obj) {
+	if spec.IsValid() && TracksGeneration(obj) {
 		bumpGeneration(obj, spec.Addr().Interface(), wasSpec.Addr().Interface())
 	}
 }

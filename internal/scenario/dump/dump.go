@@ -174,6 +174,7 @@ func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
 	for _, obj := range d.objectStore.all {
 		lacksUID[storeKeyOf(obj)] = obj.GetUID() == ""
 		ensureUID(obj)
+		ensureGeneration(obj)
 	}
 	d.objectStore.linkOwnersByName(lacksUID)
 	return d.addCustomResources(unknown, notes)

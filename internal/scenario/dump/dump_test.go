@@ -97,6 +97,7 @@ func TestDeploymentKeepsItsPods(t *testing.T) {
 	assert.Equal(t, deployment.Spec.Template.Spec, set.Spec.Template.Spec)
 	assert.Equal(t, map[string]string{"app": "web"}, deployment.Spec.Selector.MatchLabels)
 	assert.Equal(t, []api.Object{deployment}, d.Workloads())
+	assert.EqualValues(t, 1, deployment.Generation, "without a generation, a new template would never be rolled out")
 }
 
 // TestMissingNodesAreInferredFromPods checks that an inferred node is large enough for its pods.

@@ -72,6 +72,7 @@ func (d *Dump) podsFromTemplates() []*corev1.Pod {
 // addSynthesized stores an object that was not in the files, assigning it a UID if needed.
 func (d *Dump) addSynthesized(obj api.Object) {
 	ensureUID(obj)
+	ensureGeneration(obj)
 	d.objectStore.add(obj)
 }
 
@@ -79,6 +80,15 @@ func (d *Dump) addSynthesized(obj api.Object) {
 func ensureUID(obj api.Object) {
 	if obj.GetUID() == "" {
 		obj.SetUID(types.UID("made-up:" + api.ResourceOf(obj).Key(obj.GetNamespace(), obj.GetName())))
+	}
+}
+
+// ensureGeneration gives an object the generation that an API server would, if a hand-written or cleaned dump omits it.
+// Without one, controllers would not notice a change of its spec. Pods and autoscalers have none in older releases.
+func ensureGeneration(obj api.Object) {
+	resource := api.ResourceOf(obj)
+	if obj.GetGeneration() == 0 && api.TracksGeneration(obj) && resource != api.Pods && resource != api.HorizontalPodAutoscalers {
+		obj.SetGeneration(1)
 	}
 }
 
