@@ -8,6 +8,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 
@@ -309,6 +310,28 @@ func (c *Copy) Replicas(name string) int {
 		}
 	}
 	return 1
+}
+
+// AutoscalerOf returns the HorizontalPodAutoscaler of a workload, named as KIND/NAMESPACE/NAME, as it is after the manifests
+// have been applied. It returns nil if there is none.
+func (c *Copy) AutoscalerOf(workload string) *autoscalingv2.HorizontalPodAutoscaler {
+	var all []*autoscalingv2.HorizontalPodAutoscaler
+	if c.Dump != nil {
+		all = c.Dump.Autoscalers()
+	}
+	for _, r := range c.plan.Results {
+		if applied, isAutoscaler := r.Merged.(*autoscalingv2.HorizontalPodAutoscaler); isAutoscaler {
+			all = slices.DeleteFunc(all, func(old *autoscalingv2.HorizontalPodAutoscaler) bool { return api.KeyOf(old) == r.Key })
+			all = append(all, applied)
+		}
+	}
+	for _, autoscaler := range all {
+		target := autoscaler.Spec.ScaleTargetRef
+		if workload == strings.ToLower(target.Kind)+"/"+autoscaler.Namespace+"/"+target.Name {
+			return autoscaler
+		}
+	}
+	return nil
 }
 
 // NotModelled returns how the copy differs from the real cluster, one sentence each.

@@ -3,12 +3,21 @@ package whatif
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/dump"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
 )
 
 // MaintenancePlan is an order in which to drain, upgrade and uncordon each node, together with the results of simulating it.
@@ -17,14 +26,30 @@ type MaintenancePlan struct {
 	// commands to run before the first stage that a PodDisruptionBudget would block
 	First []string `json:"first"`
 	// commands to run after all stages, which undo temporary changes made by First
-	Last       []string           `json:"last"`
-	Took       float64            `json:"took"`       // total duration of all stages, in seconds
-	API        float64            `json:"api"`        // seconds in which no write could succeed
-	Quorum     float64            `json:"quorum"`     // seconds in which etcd had no quorum
-	EtcdLeader string             `json:"etcdLeader"` // the machine that was the etcd leader at the start
-	NeverSpare []string           `json:"neverSpare"` // workloads that have no spare pod even without maintenance
-	Workloads  []DegradedWorkload `json:"workloads"`  // workloads that dropped below their desired replica count, worst first
-	Scenario   string             `json:"scenario"`   // the YAML of the scenario that simulates the plan
+	Last []string `json:"last"`
+	// the commands of First and Last that failed in the simulation
+	FailedCommands []FailedCommand    `json:"failedCommands"`
+	Took           float64            `json:"took"`       // total duration of all stages, in seconds
+	API            float64            `json:"api"`        // seconds in which no write could succeed
+	Quorum         float64            `json:"quorum"`     // seconds in which etcd had no quorum
+	EtcdLeader     string             `json:"etcdLeader"` // the machine that was the etcd leader at the start
+	NeverSpare     []string           `json:"neverSpare"` // workloads that have no spare pod even without maintenance
+	Workloads      []DegradedWorkload `json:"workloads"`  // workloads that dropped below their desired replica count, worst first
+	Scenario       string             `json:"scenario"`   // the YAML of the scenario that simulates the plan
+
+	scaledUp []scaledWorkload // the workloads to which First adds a replica
+}
+
+// FailedCommand is a command of a maintenance plan together with the last line of its error message.
+type FailedCommand struct {
+	Command string `json:"command"`
+	Error   string `json:"error"`
+}
+
+// scaledWorkload is a workload that has one more replica during the blocked drains.
+type scaledWorkload struct {
+	key      string // namespace/name
+	replicas int    // the usual number
 }
 
 // AsCase returns the outcome of the whole plan in the form that a condition of --require examines.
@@ -35,9 +60,11 @@ func (p *MaintenancePlan) AsCase() *DisruptionResult {
 // MaintenanceStage is the part of a maintenance plan that handles one node.
 type MaintenanceStage struct {
 	Node           string          `json:"node"`
-	Budgets        []string        `json:"budgets"` // PodDisruptionBudgets that block the drain unless MaintenancePlan.First is run
-	Begins         float64         `json:"begins"`  // start time, in seconds since the plan started
-	Took           float64         `json:"took"`    // seconds until the next stage may start
+	ControlPlane   bool            `json:"controlPlane"`  // the node runs a part of the control plane
+	StaysCordoned  bool            `json:"staysCordoned"` // the node was cordoned before the plan, which does not uncordon it
+	Budgets        []string        `json:"budgets"`       // PodDisruptionBudgets that block the drain unless MaintenancePlan.First is run
+	Begins         float64         `json:"begins"`        // start time, in seconds since the plan started
+	Took           float64         `json:"took"`          // seconds until the next stage may start
 	Failed         string          `json:"failed,omitempty"`
 	RedundancyGaps []RedundancyGap `json:"exposed"`
 }
@@ -75,10 +102,14 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 		return nil, err
 	}
 	defer before.Kernel.Close()
-	p := &MaintenancePlan{EtcdLeader: etcdLeaderMachine(before.Cluster.World())}
+	p := &MaintenancePlan{FailedCommands: []FailedCommand{}, EtcdLeader: etcdLeaderMachine(before.Cluster.World())}
 	p.Stages = orderStages(d, cases, p.EtcdLeader)
-	p.First, p.Last = drainUnblockCommands(c, cases, p.Stages)
-	p.Scenario = p.scenarioYAML(c, b.readyReplicas(), off)
+	p.addUnblockCommands(c, cases)
+	serving, err := fewestReadyPods(before, off)
+	if err != nil {
+		return nil, err
+	}
+	p.Scenario = p.scenarioYAML(c, serving, off)
 	s, err = scenario.Parse(scenario.Source{Name: "maintenance.yaml", Data: []byte(p.Scenario), Copy: c})
 	if err != nil {
 		return nil, err
@@ -103,15 +134,41 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 	return p, nil
 }
 
-// readyReplicas returns the number of pods of ReplicaSets and StatefulSets that stay ready when nothing is lost.
-func (b *Baseline) readyReplicas() int {
-	pods := 0
-	for _, w := range b.Workloads {
-		if hasKind(w.Parts[0], "deployment", "replicaset", "statefulset") {
-			pods += w.Wanted
+// awaitedControllers lists the controllers whose pods must be ready again before the next drain.
+var awaitedControllers = []*api.Resource{api.ReplicaSets, api.StatefulSets, api.DaemonSets, api.ReplicationControllers}
+
+// countAwaitedPods returns the number of ready pods that belong to one of awaitedControllers. A pod whose controller is not in
+// the copy does not count, because nothing would replace it.
+func countAwaitedPods(state truth.ActualClusterState) int {
+	controllers := map[types.UID]bool{}
+	for _, resource := range awaitedControllers {
+		for _, controller := range state.Objects(resource) {
+			controllers[controller.GetUID()] = true
 		}
 	}
-	return pods
+	ready := 0
+	for _, pod := range listObjects[*corev1.Pod](state, api.Pods) {
+		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && controllers[owner.UID] && isServing(pod) {
+			ready++
+		}
+	}
+	return ready
+}
+
+// fewestReadyPods continues a run without a failure for the given time, and returns the lowest result of countAwaitedPods. That
+// leaves out the pods that keep crashing.
+func fewestReadyPods(r *runner.ScenarioRun, length time.Duration) (int, error) {
+	const interval = 10 * time.Second // the shortest back-off of a crashing container
+	end := r.Now() + length
+	r.EndAfter(length + interval)
+	fewest := math.MaxInt
+	for at := r.Now(); at <= end; at += interval {
+		if err := r.RunUntil(at); err != nil {
+			return 0, err
+		}
+		fewest = min(fewest, countAwaitedPods(r.Cluster.World()))
+	}
+	return fewest, nil
 }
 
 // orderStages puts the control plane nodes first, with the etcd leader last among them, and puts nodes whose drain is
@@ -145,6 +202,8 @@ func orderStages(d *dump.Dump, cases []*DisruptionResult, leader string) []Maint
 	var stages []MaintenanceStage
 	for _, c := range append(first, held...) {
 		s := MaintenanceStage{Node: strings.TrimPrefix(c.DrainedNode, "node/"), Budgets: []string{}, RedundancyGaps: []RedundancyGap{}}
+		s.ControlPlane = slices.Contains(masters, "control-plane/"+s.Node)
+		s.StaysCordoned = d.IsCordoned(s.Node)
 		for _, b := range c.BlockedDrains {
 			if !slices.Contains(s.Budgets, b.PDBName) {
 				s.Budgets = append(s.Budgets, b.PDBName)
@@ -173,52 +232,66 @@ func countWorkloadsHitByBoth(a, b *DisruptionResult) (n int) {
 	return n
 }
 
-// drainUnblockCommands returns the commands that let blocked drains finish, and the commands that undo them. If other
-// workers exist, the blocked nodes are cordoned and each Deployment is restarted, which starts new pods elsewhere
-// before the old ones stop. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the
-// drains.
-func drainUnblockCommands(c *scenario.Copy, cases []*DisruptionResult, stages []MaintenanceStage) (first, last []string) {
+// addUnblockCommands sets First to the commands that let blocked drains finish, and Last to the commands that undo them. If
+// other nodes can take pods, the blocked nodes are cordoned and each Deployment is restarted, which starts new pods elsewhere
+// before the old ones stop. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the drains.
+// Pods of other kinds cannot be moved in these ways.
+func (p *MaintenancePlan) addUnblockCommands(c *scenario.Copy, cases []*DisruptionResult) {
 	d := c.Dump
-	first, last = []string{}, []string{}
-	var held, known []string
-	for _, s := range stages {
-		if len(s.Budgets) > 0 {
-			held = append(held, s.Node)
-		}
-	}
-	others := slices.ContainsFunc(slices.Concat(d.MostCriticalWorkers(d.Nodes()), d.ControlPlaneNodesWithWorkloads()), func(node string) bool {
-		return !slices.Contains(held, strings.TrimPrefix(node, "node/"))
-	})
-	for _, s := range stages {
-		if len(s.Budgets) == 0 {
-			continue
-		}
+	p.First, p.Last = []string{}, []string{}
+	var blockedNodes, workloads []string
+	for _, s := range p.Stages {
 		i := slices.IndexFunc(cases, func(c *DisruptionResult) bool { return c.DrainedNode == "node/"+s.Node })
 		for _, b := range cases[i].BlockedDrains {
-			if slices.Contains(known, b.Workload) {
-				continue
-			}
-			known = append(known, b.Workload)
-			kind, key, _ := strings.Cut(b.Workload, "/")
-			namespace, name, _ := strings.Cut(key, "/")
-			what := fmt.Sprintf("%s %s -n %s", kind, name, namespace)
-			switch {
-			case kind == "deployment" && others:
-				first = append(first, "kubectl rollout restart "+what)
-			case kind == "deployment" || kind == "statefulset":
-				n := c.Replicas(b.Workload)
-				first = append(first, fmt.Sprintf("kubectl scale %s --replicas %d", what, n+1))
-				last = append(last, fmt.Sprintf("kubectl scale %s --replicas %d", what, n))
-			default: // pods of other kinds cannot be moved this way
-				continue
-			}
-			first = append(first, "kubectl rollout status "+what+" --timeout 5m")
+			blockedNodes = appendMissing(blockedNodes, s.Node)
+			workloads = appendMissing(workloads, b.Workload)
 		}
 	}
-	if len(held) > 0 && others {
-		first = slices.Insert(first, 0, "kubectl cordon "+strings.Join(held, " "))
+	hasOtherNodes := slices.ContainsFunc(slices.Concat(d.MostCriticalWorkers(d.Nodes()), d.ControlPlaneNodesWithWorkloads()),
+		func(node string) bool {
+			name := strings.TrimPrefix(node, "node/")
+			return !slices.Contains(blockedNodes, name) && !d.IsCordoned(name)
+		})
+	if len(blockedNodes) > 0 && hasOtherNodes {
+		p.First = append(p.First, "kubectl cordon "+strings.Join(blockedNodes, " "))
 	}
-	return first, last
+	for _, workload := range workloads {
+		switch {
+		case hasKind(workload, "deployment") && hasOtherNodes:
+			what := kubectlArguments(workload)
+			p.First = append(p.First, "kubectl rollout restart "+what, "kubectl rollout status "+what+" --timeout 5m")
+		case hasKind(workload, "deployment", "statefulset"):
+			p.addScaleCommands(c, workload)
+		}
+	}
+}
+
+// addScaleCommands adds the commands that give a workload, named as KIND/NAMESPACE/NAME, one more replica and take it away again.
+func (p *MaintenancePlan) addScaleCommands(c *scenario.Copy, workload string) {
+	replicas := c.Replicas(workload)
+	if autoscaler := c.AutoscalerOf(workload); autoscaler != nil { // It would remove the additional replica.
+		setRange := func(least, most int) string {
+			return fmt.Sprintf(`kubectl patch hpa %s -n %s -p '{"spec":{"minReplicas":%d,"maxReplicas":%d}}'`,
+				autoscaler.Name, autoscaler.Namespace, least, most)
+		}
+		most := int(autoscaler.Spec.MaxReplicas)
+		p.First = append(p.First, setRange(replicas+1, max(most, replicas+1)))
+		p.Last = append(p.Last, setRange(int(ptr.Deref(autoscaler.Spec.MinReplicas, 1)), most))
+	}
+	what := kubectlArguments(workload)
+	p.First = append(p.First, fmt.Sprintf("kubectl scale %s --replicas %d", what, replicas+1),
+		// "kubectl rollout status" refuses a StatefulSet with the strategy OnDelete.
+		fmt.Sprintf("kubectl wait %s --for jsonpath='{.status.readyReplicas}'=%d --timeout 5m", what, replicas+1))
+	p.Last = append(p.Last, fmt.Sprintf("kubectl scale %s --replicas %d", what, replicas))
+	_, key, _ := strings.Cut(workload, "/")
+	p.scaledUp = append(p.scaledUp, scaledWorkload{key: key, replicas: replicas})
+}
+
+// kubectlArguments turns KIND/NAMESPACE/NAME into "KIND NAME -n NAMESPACE".
+func kubectlArguments(workload string) string {
+	kind, key, _ := strings.Cut(workload, "/")
+	namespace, name, _ := strings.Cut(key, "/")
+	return fmt.Sprintf("%s %s -n %s", kind, name, namespace)
 }
 
 // planScenarioHeader is the format string for the beginning of a maintenance plan's scenario.
@@ -229,22 +302,20 @@ cluster: %s
 params:
   off: %s # how long the upgrade of a node takes
   recovered: >- # no other node is drained before this holds
-    pods.ready().filter(p, has(p.metadata.ownerReferences) && p.metadata.ownerReferences.exists(o,
-    o.kind in ["ReplicaSet", "StatefulSet"])).size() >= %d
-    && api.ready.all(m, %[4]sapi.ready[m]) && etcd.members.all(m, %[4]setcd.members[m].up)
+    %s
 steps:
   - name: how a node is upgraded
     at: 1m
     run: |
-      upgrade() {
-        if ! kubectl drain $1%[5]s10m; then
-          kubectl uncordon $1
+      upgrade() { # the arguments are the node and, if it is to stay so, the word cordoned
+        if ! kubectl drain $1%s10m; then
+          [ "$2" = cordoned ] || kubectl uncordon $1
           return 1
         fi
         fault reboot $1 --for ${off}
         wait ${off}
         until kubectl wait --for=condition=Ready node/$1 --timeout=10m; do sleep 5; done
-        kubectl uncordon $1
+        [ "$2" = cordoned ] || kubectl uncordon $1
       }
 `
 
@@ -252,32 +323,58 @@ steps:
 // each drain.
 func (p *MaintenancePlan) scenarioYAML(c *scenario.Copy, serving int, off time.Duration) string {
 	text := strings.Builder{}
-	unlessLost := "" // The plan does not wait for control plane machines that are already lost.
-	if lost := c.Dump.LostControlPlaneMachines(); len(lost) > 0 {
-		unlessLost = "m in " + asJSON(lost) + " || "
+	fmt.Fprintf(&text, planScenarioHeader, c.ClusterSection(), strings.Replace(off.String(), "m0s", "m", 1),
+		strings.Join(p.recoveryCondition(c.Dump, serving), "\n    "), c.Dump.DrainFlags())
+	addStep := func(name, command string) {
+		fmt.Fprintf(&text, "  - name: %s\n    when: ${recovered}\n    run: %s\n", asJSON(name), asJSON(command))
 	}
-	fmt.Fprintf(&text, planScenarioHeader, c.ClusterSection(), strings.Replace(off.String(), "m0s", "m", 1), serving, unlessLost,
-		c.Dump.DrainFlags())
-	step := func(name string, commands ...string) {
-		fmt.Fprintf(&text, "  - name: %s\n    when: ${recovered}\n    run: |\n      %s\n", asJSON(name),
-			strings.Join(commands, "\n      "))
+	// Each of these commands is a step of its own, so that a failure of any of them shows.
+	addCommands := func(commands []string) {
+		for _, command := range commands {
+			fmt.Fprintf(&text, "  - run: |\n      %s\n", command)
+		}
 	}
 	prepared := len(p.First) == 0
 	for _, s := range p.Stages {
 		if len(s.Budgets) > 0 && !prepared {
 			prepared = true
-			step("unblock the remaining drains", p.First...)
+			addStep("unblock the remaining drains", "kubectl get pdb -A")
+			addCommands(p.First)
 		}
-		step(s.Node, "upgrade "+s.Node)
+		if s.StaysCordoned {
+			addStep(s.Node, "upgrade "+s.Node+" cordoned")
+		} else {
+			addStep(s.Node, "upgrade "+s.Node)
+		}
 	}
-	step("everything is back", append(slices.Clone(p.Last), "kubectl get nodes")...)
+	addStep("everything is back", "kubectl get nodes")
+	addCommands(p.Last)
 	return text.String()
+}
+
+// recoveryCondition returns the lines of a CEL condition that holds when the cluster has recovered from the upgrade of a node.
+// serving is the number of pods that are ready without maintenance.
+func (p *MaintenancePlan) recoveryCondition(d *dump.Dump, serving int) []string {
+	var kinds []string
+	for _, resource := range awaitedControllers {
+		kinds = append(kinds, resource.GVK.Kind)
+	}
+	lines := []string{"pods.ready().filter(p, has(p.metadata.ownerReferences) && p.metadata.ownerReferences.exists(o,",
+		fmt.Sprintf("o.kind in %s)).size() >= %d", asJSON(kinds), serving)}
+	for _, w := range p.scaledUp { // An additional replica must not make up for a missing pod of another workload.
+		lines = append(lines, fmt.Sprintf("+ (podsOf(%q).ready().size() > %d ? 1 : 0)", w.key, w.replicas))
+	}
+	unlessLost := ""
+	if lost := d.LostControlPlaneMachines(); len(lost) > 0 {
+		unlessLost = "m in " + asJSON(lost) + " || "
+	}
+	return append(lines, "&& api.ready.all(m, "+unlessLost+"api.ready[m]) && etcd.members.all(m, "+unlessLost+"etcd.members[m].up)")
 }
 
 func asJSON(value any) string {
 	text, err := json.Marshal(value)
 	if err != nil {
-		return "" // unreachable: only strings are marshaled
+		return "" // unreachable: only strings and lists of them are marshaled
 	}
 	return string(text)
 }

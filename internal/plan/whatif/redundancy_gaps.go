@@ -93,8 +93,8 @@ func (w *redundancyGapTracker) closeIntervals() {
 	w.setGapOpen(etcdWorkloadName, false, w.now)
 }
 
-// recordResults fills in each stage's start time, duration and failure from the step results. Each RedundancyGap is assigned to the
-// stage in which it started.
+// recordResults fills in each stage's start time, duration and failure from the step results, and lists the other commands
+// that failed. Each RedundancyGap is assigned to the stage in which it started.
 func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []RedundancyGap) {
 	begun := map[string]*MaintenanceStage{}
 	for i := range p.Stages {
@@ -104,6 +104,9 @@ func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []Red
 	for i, step := range steps {
 		s := begun[step.Name]
 		if s == nil {
+			if step.ExitCode != 0 {
+				p.FailedCommands = append(p.FailedCommands, FailedCommand{strings.TrimSpace(step.Command), lastLine(step.Stderr)})
+			}
 			continue
 		}
 		begins, ends := step.T, step.Ended

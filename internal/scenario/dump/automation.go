@@ -47,7 +47,7 @@ var automationKinds = []automationKind{
 	{sentence: "Node health checks fence or reboot lost nodes, which the copy does not",
 		kinds:  []string{"NodeHealthCheck.remediation.medik8s.io"},
 		images: []string{"node-healthcheck-operator", "self-node-remediation-operator"}},
-	{sentence: "HorizontalPodAutoscalers change replica counts, which stay fixed in the copy",
+	{sentence: "HorizontalPodAutoscalers scale by load; in the copy they only enforce their minimum and maximum",
 		kinds: []string{"HorizontalPodAutoscaler.autoscaling"}},
 	{sentence: "KEDA changes replica counts, which stay fixed in the copy",
 		kinds:  []string{"ScaledObject.keda.sh", "ScaledJob.keda.sh"},

@@ -78,7 +78,7 @@ func (n *caveatSet) addUnmodeledKind(resource *api.Resource, obj api.Object) {
 	why := ""
 	switch resource {
 	case api.HorizontalPodAutoscalers:
-		why = "workloads keep their replica counts"
+		why = "workloads are not scaled by their load"
 	case api.NetworkPolicies:
 		why = "machines and pods have different addresses in the copy, and API servers reach every pod"
 	case api.ResourceClaims:

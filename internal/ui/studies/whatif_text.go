@@ -51,8 +51,10 @@ type whatifText struct {
 	Capacity     capacityReport
 
 	// Results of upgrading all nodes.
-	Gone, Blocked []string // workloads that are down for a time; nodes whose drain a PDB blocks
-	LeaderLast    bool
+	Gone       []string // workloads that are down for a time
+	Blocked    []string // nodes whose drain a PDB blocks
+	Cordoned   []string // nodes that stay cordoned
+	LeaderLast bool     // a node comes after the other control plane nodes because it is the etcd leader
 }
 
 // problemsByCause is one cause of problems, with the names and cases that it affects.
@@ -199,8 +201,12 @@ func (t *whatifText) addUpgradePlan() {
 	for i, s := range t.Plan.Stages {
 		if len(s.Budgets) > 0 {
 			t.Blocked = append(t.Blocked, s.Node)
-		} else if s.Node == t.Plan.EtcdLeader {
-			t.LeaderLast = i > 0
+		}
+		if s.StaysCordoned {
+			t.Cordoned = append(t.Cordoned, s.Node)
+		}
+		if s.ControlPlane { // the last such stage decides
+			t.LeaderLast = i > 0 && s.Node == t.Plan.EtcdLeader && len(s.Budgets) == 0
 		}
 	}
 	for _, w := range t.Plan.Workloads {

@@ -217,6 +217,9 @@ func describeMaintenance(r *whatif.Report) []string {
 	if failed != nil {
 		sentences = append(sentences, "The upgrade fails for "+layout.JoinTruncatedList(failed, 3)+".")
 	}
+	if count := len(r.Plan.FailedCommands); count > 0 {
+		sentences = append(sentences, fmt.Sprintf("%d of the commands for blocked drains %s.", count, verbFor(count, "fails", "fail")))
+	}
 	if r.Plan.API > 0 {
 		sentences = append(sentences, "During the upgrade, the API is down for "+formatSeconds(r.Plan.API)+".")
 	}
