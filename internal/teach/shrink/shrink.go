@@ -131,6 +131,8 @@ func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Res
 	result := &Result{Text: f.best.text, FailingCheck: f.failure.name, Detail: f.best.detail, OriginalSize: sizeOf(whole),
 		MinimizedSize: sizeOf(f.best.run), Unmodeled: f.best.run.Result.Unmodeled}
 	switch {
+	case f.failure.holdsInLongerRun && expected != nil && expected.Between != nil:
+		result.Explanation = "the condition becomes true only after the end of the run"
 	case f.failure.holdsInLongerRun:
 		result.Explanation = "it fails only because the run ends too early"
 	case f.failure.isUnexplained() && expected != nil && result.MinimizedSize.Steps < result.OriginalSize.Steps:
