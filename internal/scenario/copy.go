@@ -7,10 +7,7 @@ import (
 	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
-	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/manifest"
@@ -293,45 +290,6 @@ func (c *Copy) Workloads() []api.Object {
 		}
 	}
 	return all
-}
-
-// Replicas returns the desired replica count of a Deployment or StatefulSet, named as KIND/NAMESPACE/NAME. It returns 1
-// if there is no such workload.
-func (c *Copy) Replicas(name string) int {
-	for _, workload := range c.Workloads() {
-		if name != api.ResourceOf(workload).Singular+"/"+api.KeyOf(workload).String() {
-			continue
-		}
-		switch workload := workload.(type) {
-		case *appsv1.Deployment:
-			return int(ptr.Deref(workload.Spec.Replicas, 1))
-		case *appsv1.StatefulSet:
-			return int(ptr.Deref(workload.Spec.Replicas, 1))
-		}
-	}
-	return 1
-}
-
-// AutoscalerOf returns the HorizontalPodAutoscaler of a workload, named as KIND/NAMESPACE/NAME, as it is after the manifests
-// have been applied. It returns nil if there is none.
-func (c *Copy) AutoscalerOf(workload string) *autoscalingv2.HorizontalPodAutoscaler {
-	var all []*autoscalingv2.HorizontalPodAutoscaler
-	if c.Dump != nil {
-		all = c.Dump.Autoscalers()
-	}
-	for _, r := range c.plan.Results {
-		if applied, isAutoscaler := r.Merged.(*autoscalingv2.HorizontalPodAutoscaler); isAutoscaler {
-			all = slices.DeleteFunc(all, func(old *autoscalingv2.HorizontalPodAutoscaler) bool { return api.KeyOf(old) == r.Key })
-			all = append(all, applied)
-		}
-	}
-	for _, autoscaler := range all {
-		target := autoscaler.Spec.ScaleTargetRef
-		if workload == strings.ToLower(target.Kind)+"/"+autoscaler.Namespace+"/"+target.Name {
-			return autoscaler
-		}
-	}
-	return nil
 }
 
 // NotModelled returns how the copy differs from the real cluster, one sentence each.

@@ -68,7 +68,7 @@ func TestAChangeRemovesOnlyWhatThePreviousManifestHad(t *testing.T) {
 			assert.Equal(t, test.keepsSelector, web.Spec.Template.Spec.NodeSelector != nil)
 			assert.Contains(t, strings.Join(changed.Assumed(), "\n"), test.assumed)
 			assert.EqualValues(t, 3, *changed.Objects()[0].Previous.(*appsv1.Deployment).Spec.Replicas)
-			assert.Equal(t, 3, base.Replicas("deployment/default/web"), "the base must not change")
+			assert.EqualValues(t, 3, *base.Workloads()[0].(*appsv1.Deployment).Spec.Replicas, "the base must not change")
 		})
 	}
 }

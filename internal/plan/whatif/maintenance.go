@@ -3,19 +3,15 @@ package whatif
 import (
 	"encoding/json"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/dump"
-	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
 )
@@ -36,20 +32,12 @@ type MaintenancePlan struct {
 	NeverSpare     []string           `json:"neverSpare"` // workloads that have no spare pod even without maintenance
 	Workloads      []DegradedWorkload `json:"workloads"`  // workloads that dropped below their desired replica count, worst first
 	Scenario       string             `json:"scenario"`   // the YAML of the scenario that simulates the plan
-
-	scaledUp []scaledWorkload // the workloads to which First adds a replica
 }
 
 // FailedCommand is a command of a maintenance plan together with the last line of its error message.
 type FailedCommand struct {
 	Command string `json:"command"`
 	Error   string `json:"error"`
-}
-
-// scaledWorkload is a workload that has one more replica during the blocked drains.
-type scaledWorkload struct {
-	key      string // namespace/name
-	replicas int    // the usual number
 }
 
 // AsCase returns the outcome of the whole plan in the form that a condition of --require examines.
@@ -104,12 +92,12 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 	defer before.Kernel.Close()
 	p := &MaintenancePlan{FailedCommands: []FailedCommand{}, EtcdLeader: etcdLeaderMachine(before.Cluster.World())}
 	p.Stages = orderStages(d, cases, p.EtcdLeader)
-	p.addUnblockCommands(c, cases)
-	serving, err := fewestReadyPods(before, off)
+	scaledUp := p.addUnblockCommands(d, before.Cluster.World(), cases)
+	recovered, err := recoveryCondition(d, before, scaledUp)
 	if err != nil {
 		return nil, err
 	}
-	p.Scenario = p.scenarioYAML(c, serving, off)
+	p.Scenario = p.scenarioYAML(c, recovered, off)
 	s, err = scenario.Parse(scenario.Source{Name: "maintenance.yaml", Data: []byte(p.Scenario), Copy: c})
 	if err != nil {
 		return nil, err
@@ -134,48 +122,11 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 	return p, nil
 }
 
-// awaitedControllers lists the controllers whose pods must be ready again before the next drain.
-var awaitedControllers = []*api.Resource{api.ReplicaSets, api.StatefulSets, api.DaemonSets, api.ReplicationControllers}
-
-// countAwaitedPods returns the number of ready pods that belong to one of awaitedControllers. A pod whose controller is not in
-// the copy does not count, because nothing would replace it.
-func countAwaitedPods(state truth.ActualClusterState) int {
-	controllers := map[types.UID]bool{}
-	for _, resource := range awaitedControllers {
-		for _, controller := range state.Objects(resource) {
-			controllers[controller.GetUID()] = true
-		}
-	}
-	ready := 0
-	for _, pod := range listObjects[*corev1.Pod](state, api.Pods) {
-		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && controllers[owner.UID] && isServing(pod) {
-			ready++
-		}
-	}
-	return ready
-}
-
-// fewestReadyPods continues a run without a failure for the given time, and returns the lowest result of countAwaitedPods. That
-// leaves out the pods that keep crashing.
-func fewestReadyPods(r *runner.ScenarioRun, length time.Duration) (int, error) {
-	const interval = 10 * time.Second // the shortest back-off of a crashing container
-	end := r.Now() + length
-	r.EndAfter(length + interval)
-	fewest := math.MaxInt
-	for at := r.Now(); at <= end; at += interval {
-		if err := r.RunUntil(at); err != nil {
-			return 0, err
-		}
-		fewest = min(fewest, countAwaitedPods(r.Cluster.World()))
-	}
-	return fewest, nil
-}
-
-// orderStages puts the control plane nodes first, with the etcd leader last among them, and puts nodes whose drain is
-// blocked by a PodDisruptionBudget at the end. The remaining nodes are ordered so that consecutive ones share as few
-// workloads as possible.
+// orderStages puts the control plane nodes first, with the etcd leader last among them. The workers follow, ordered so that
+// consecutive ones share as few workloads as possible, and then the nodes whose drain is blocked by a PodDisruptionBudget.
+// Cordoned workers come at the end, because a pod that fits nowhere else cannot return to them, and the plan would stop.
 func orderStages(d *dump.Dump, cases []*DisruptionResult, leader string) []MaintenanceStage {
-	var first, free, held []*DisruptionResult
+	var first, free, held, cordoned []*DisruptionResult
 	masters := d.ControlPlaneNodes()
 	for _, node := range slices.Concat(masters, d.MostCriticalWorkers(d.Nodes())) {
 		name := node[strings.Index(node, "/")+1:]
@@ -186,6 +137,8 @@ func orderStages(d *dump.Dump, cases []*DisruptionResult, leader string) []Maint
 			held = append(held, cases[i])
 		case slices.Contains(masters, node):
 			first = append(first, cases[i])
+		case d.IsCordoned(name):
+			cordoned = append(cordoned, cases[i])
 		default:
 			free = append(free, cases[i])
 		}
@@ -200,7 +153,7 @@ func orderStages(d *dump.Dump, cases []*DisruptionResult, leader string) []Maint
 		free = slices.DeleteFunc(free, func(c *DisruptionResult) bool { return c == last })
 	}
 	var stages []MaintenanceStage
-	for _, c := range append(first, held...) {
+	for _, c := range slices.Concat(first, held, cordoned) {
 		s := MaintenanceStage{Node: strings.TrimPrefix(c.DrainedNode, "node/"), Budgets: []string{}, RedundancyGaps: []RedundancyGap{}}
 		s.ControlPlane = slices.Contains(masters, "control-plane/"+s.Node)
 		s.StaysCordoned = d.IsCordoned(s.Node)
@@ -235,11 +188,10 @@ func countWorkloadsHitByBoth(a, b *DisruptionResult) (n int) {
 // addUnblockCommands sets First to the commands that let blocked drains finish, and Last to the commands that undo them. If
 // other nodes can take pods, the blocked nodes are cordoned and each Deployment is restarted, which starts new pods elsewhere
 // before the old ones stop. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the drains.
-// Pods of other kinds cannot be moved in these ways.
-func (p *MaintenancePlan) addUnblockCommands(c *scenario.Copy, cases []*DisruptionResult) {
-	d := c.Dump
+// Pods of other kinds cannot be moved in these ways. It returns the names of the workloads that are scaled up.
+func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClusterState, cases []*DisruptionResult) []string {
 	p.First, p.Last = []string{}, []string{}
-	var blockedNodes, workloads []string
+	var blockedNodes, workloads, scaledUp []string
 	for _, s := range p.Stages {
 		i := slices.IndexFunc(cases, func(c *DisruptionResult) bool { return c.DrainedNode == "node/"+s.Node })
 		for _, b := range cases[i].BlockedDrains {
@@ -261,15 +213,22 @@ func (p *MaintenancePlan) addUnblockCommands(c *scenario.Copy, cases []*Disrupti
 			what := kubectlArguments(workload)
 			p.First = append(p.First, "kubectl rollout restart "+what, "kubectl rollout status "+what+" --timeout 5m")
 		case hasKind(workload, "deployment", "statefulset"):
-			p.addScaleCommands(c, workload)
+			p.addScaleCommands(state, workload)
+			scaledUp = append(scaledUp, workload)
 		}
 	}
+	return scaledUp
 }
 
 // addScaleCommands adds the commands that give a workload, named as KIND/NAMESPACE/NAME, one more replica and take it away again.
-func (p *MaintenancePlan) addScaleCommands(c *scenario.Copy, workload string) {
-	replicas := c.Replicas(workload)
-	if autoscaler := c.AutoscalerOf(workload); autoscaler != nil { // It would remove the additional replica.
+func (p *MaintenancePlan) addScaleCommands(state truth.ActualClusterState, workload string) {
+	replicas := 1
+	for _, controller := range countReplicas(state) {
+		if controller.name() == workload {
+			replicas = controller.desired
+		}
+	}
+	if autoscaler := autoscalerOf(state, workload); autoscaler != nil { // It would remove the additional replica.
 		setRange := func(least, most int) string {
 			return fmt.Sprintf(`kubectl patch hpa %s -n %s -p '{"spec":{"minReplicas":%d,"maxReplicas":%d}}'`,
 				autoscaler.Name, autoscaler.Namespace, least, most)
@@ -283,14 +242,22 @@ func (p *MaintenancePlan) addScaleCommands(c *scenario.Copy, workload string) {
 		// "kubectl rollout status" refuses a StatefulSet with the strategy OnDelete.
 		fmt.Sprintf("kubectl wait %s --for jsonpath='{.status.readyReplicas}'=%d --timeout 5m", what, replicas+1))
 	p.Last = append(p.Last, fmt.Sprintf("kubectl scale %s --replicas %d", what, replicas))
-	_, key, _ := strings.Cut(workload, "/")
-	p.scaledUp = append(p.scaledUp, scaledWorkload{key: key, replicas: replicas})
+}
+
+// autoscalerOf returns the HorizontalPodAutoscaler of a workload, named as KIND/NAMESPACE/NAME, or nil if it has none.
+func autoscalerOf(state truth.ActualClusterState, workload string) *autoscalingv2.HorizontalPodAutoscaler {
+	for _, autoscaler := range listObjects[*autoscalingv2.HorizontalPodAutoscaler](state, api.HorizontalPodAutoscalers) {
+		target := autoscaler.Spec.ScaleTargetRef
+		if workload == strings.ToLower(target.Kind)+"/"+autoscaler.Namespace+"/"+target.Name {
+			return autoscaler
+		}
+	}
+	return nil
 }
 
 // kubectlArguments turns KIND/NAMESPACE/NAME into "KIND NAME -n NAMESPACE".
 func kubectlArguments(workload string) string {
-	kind, key, _ := strings.Cut(workload, "/")
-	namespace, name, _ := strings.Cut(key, "/")
+	kind, namespace, name := splitWorkloadName(workload)
 	return fmt.Sprintf("%s %s -n %s", kind, name, namespace)
 }
 
@@ -319,12 +286,12 @@ steps:
       }
 `
 
-// scenarioYAML returns the scenario that simulates the plan. serving is the number of pods that must be ready before
+// scenarioYAML returns the scenario that simulates the plan. recovered has the lines of the condition that must hold before
 // each drain.
-func (p *MaintenancePlan) scenarioYAML(c *scenario.Copy, serving int, off time.Duration) string {
+func (p *MaintenancePlan) scenarioYAML(c *scenario.Copy, recovered []string, off time.Duration) string {
 	text := strings.Builder{}
 	fmt.Fprintf(&text, planScenarioHeader, c.ClusterSection(), strings.Replace(off.String(), "m0s", "m", 1),
-		strings.Join(p.recoveryCondition(c.Dump, serving), "\n    "), c.Dump.DrainFlags())
+		strings.Join(recovered, "\n    "), c.Dump.DrainFlags())
 	addStep := func(name, command string) {
 		fmt.Fprintf(&text, "  - name: %s\n    when: ${recovered}\n    run: %s\n", asJSON(name), asJSON(command))
 	}
@@ -352,29 +319,10 @@ func (p *MaintenancePlan) scenarioYAML(c *scenario.Copy, serving int, off time.D
 	return text.String()
 }
 
-// recoveryCondition returns the lines of a CEL condition that holds when the cluster has recovered from the upgrade of a node.
-// serving is the number of pods that are ready without maintenance.
-func (p *MaintenancePlan) recoveryCondition(d *dump.Dump, serving int) []string {
-	var kinds []string
-	for _, resource := range awaitedControllers {
-		kinds = append(kinds, resource.GVK.Kind)
-	}
-	lines := []string{"pods.ready().filter(p, has(p.metadata.ownerReferences) && p.metadata.ownerReferences.exists(o,",
-		fmt.Sprintf("o.kind in %s)).size() >= %d", asJSON(kinds), serving)}
-	for _, w := range p.scaledUp { // An additional replica must not make up for a missing pod of another workload.
-		lines = append(lines, fmt.Sprintf("+ (podsOf(%q).ready().size() > %d ? 1 : 0)", w.key, w.replicas))
-	}
-	unlessLost := ""
-	if lost := d.LostControlPlaneMachines(); len(lost) > 0 {
-		unlessLost = "m in " + asJSON(lost) + " || "
-	}
-	return append(lines, "&& api.ready.all(m, "+unlessLost+"api.ready[m]) && etcd.members.all(m, "+unlessLost+"etcd.members[m].up)")
-}
-
 func asJSON(value any) string {
 	text, err := json.Marshal(value)
 	if err != nil {
-		return "" // unreachable: only strings and lists of them are marshaled
+		return "" // unreachable: only strings, and lists and maps of simple values, are marshaled
 	}
 	return string(text)
 }

@@ -119,6 +119,9 @@ func (d *Dump) cleanNode(node *corev1.Node, notes *caveatSet) {
 	node.Status.VolumesAttached = nil
 	node.Status.VolumesInUse = nil
 	node.Status.NodeInfo.BootID = ""
+	if node.Spec.Unschedulable {
+		d.cordonedNodes = append(d.cordonedNodes, node.Name)
+	}
 	takesPods := readyStatus(node) == corev1.ConditionTrue && !node.Spec.Unschedulable
 	for _, taint := range node.Spec.Taints {
 		if takesPods && isConditionTaint(taint) {

@@ -56,6 +56,7 @@ type Dump struct {
 	fromSnapshot    bool          // true if one of the files is an etcd snapshot
 	nodes           []*corev1.Node
 	lostNodes       map[string]bool // the nodes whose machines stay off
+	cordonedNodes   []string        // the nodes that are cordoned in the real cluster
 	layout          *controlPlaneLayout
 	balancer        *Balancer
 	flags           map[string][]spec.Flag // the real cluster's flags that the simulation uses, by program

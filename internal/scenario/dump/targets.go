@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
-	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -29,16 +28,8 @@ func (d *Dump) Workloads() []api.Object {
 	return list
 }
 
-// Autoscalers returns the HorizontalPodAutoscalers.
-func (d *Dump) Autoscalers() []*autoscalingv2.HorizontalPodAutoscaler {
-	return objectsOfType[*autoscalingv2.HorizontalPodAutoscaler](d.objectStore)
-}
-
-// IsCordoned reports whether the named node is unschedulable in the copy.
-func (d *Dump) IsCordoned(name string) bool {
-	node, found := d.objectStore.find(api.Nodes, "", name).(*corev1.Node)
-	return found && node.Spec.Unschedulable
-}
+// IsCordoned reports whether the named node is cordoned in the real cluster. The copy also cordons the nodes that are not Ready.
+func (d *Dump) IsCordoned(node string) bool { return slices.Contains(d.cordonedNodes, node) }
 
 // StandalonePods returns the pods that have no controller in the simulated cluster, except those that have ended or are being deleted.
 func (d *Dump) StandalonePods() []*corev1.Pod {
