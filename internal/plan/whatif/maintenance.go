@@ -93,11 +93,11 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 	p := &MaintenancePlan{FailedCommands: []FailedCommand{}, EtcdLeader: etcdLeaderMachine(before.Cluster.World())}
 	p.Stages = orderStages(d, cases, p.EtcdLeader)
 	scaledUp := p.addUnblockCommands(d, before.Cluster.World(), cases)
-	recovered, err := recoveryCondition(d, before, scaledUp)
+	recovery, err := newRecoveryRule(before, off, scaledUp)
 	if err != nil {
 		return nil, err
 	}
-	p.Scenario = p.scenarioYAML(c, recovered, off)
+	p.Scenario = p.scenarioYAML(c, recovery.condition(d.LostControlPlaneMachines()), off)
 	s, err = scenario.Parse(scenario.Source{Name: "maintenance.yaml", Data: []byte(p.Scenario), Copy: c})
 	if err != nil {
 		return nil, err
@@ -115,10 +115,12 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 		w.update(r.Now())
 	}
 	w.closeIntervals()
+	w.expectDaemonPodsBack()
 	p.NeverSpare, p.Workloads = w.neverRedundantWorkloads, w.DegradedWorkloads()
 	p.API = roundedSeconds(w.controlPlane.withoutAPI)
 	p.Quorum = roundedSeconds(w.controlPlane.withoutQuorum)
-	p.recordResults(r.Finish().Steps, w.gaps)
+	whyStopped := recovery.describeUnmet(r.Cluster.World())
+	p.recordResults(r.Finish().Steps, w.gaps, whyStopped)
 	return p, nil
 }
 

@@ -10,7 +10,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
@@ -53,11 +52,10 @@ func countReplicas(state truth.ActualClusterState) []replicaCount {
 	return counts
 }
 
-// fewestReadyPods continues a run without a failure for some time. It returns the lowest number of ready pods of each
+// fewestReadyPods continues a run without a failure for the given time. It returns the lowest number of ready pods of each
 // controller, by the controller's name.
-func fewestReadyPods(r *runner.ScenarioRun) (map[string]int, error) {
+func fewestReadyPods(r *runner.ScenarioRun, length time.Duration) (map[string]int, error) {
 	const interval = 10 * time.Second // the shortest back-off of a crashing container
-	const length = 10 * time.Minute   // twice the longest back-off
 	end := r.Now() + length
 	r.EndAfter(length + interval)
 	fewest := map[string]int{}
@@ -74,37 +72,60 @@ func fewestReadyPods(r *runner.ScenarioRun) (map[string]int, error) {
 	return fewest, nil
 }
 
-// recoveryCondition returns the lines of a CEL condition that holds when the cluster has recovered from the upgrade of a node:
-// the control plane works, and every controller has all its pods ready.
-//
-// Some controllers lack pods even without maintenance. To find them, it continues the run r, which has no failure. For those,
-// and for the workloads in scaledUp, the condition requires only as many pods as stay ready in that run.
-func recoveryCondition(d *dump.Dump, r *runner.ScenarioRun, scaledUp []string) ([]string, error) {
-	fewest, err := fewestReadyPods(r)
+// recoveryRule says when a cluster has recovered from the upgrade of a node: its control plane works, and every controller has
+// all its pods ready, with some exceptions.
+type recoveryRule struct {
+	resources []*api.Resource // the kinds of controllers that the cluster has
+	// exceptions has the number of ready pods that is enough for a controller, by its resource and its namespace/name.
+	exceptions map[*api.Resource]map[string]int
+}
+
+// newRecoveryRule continues the run r, which has no failure, for as long as the baseline is observed. The controllers that lack
+// pods in that time, and the workloads in scaledUp, need only as many pods as stay ready.
+func newRecoveryRule(r *runner.ScenarioRun, observeFor time.Duration, scaledUp []string) (*recoveryRule, error) {
+	fewest, err := fewestReadyPods(r, observeFor)
 	if err != nil {
 		return nil, err
 	}
-	var resources []*api.Resource
-	exceptions := map[*api.Resource]map[string]int{} // the required number of pods, by namespace/name
+	rule := &recoveryRule{exceptions: map[*api.Resource]map[string]int{}}
 	for _, count := range countReplicas(r.Cluster.World()) {
 		resource := api.ResourceOf(count.controller)
-		if exceptions[resource] == nil {
-			resources = append(resources, resource)
-			exceptions[resource] = map[string]int{}
+		if rule.exceptions[resource] == nil {
+			rule.resources = append(rule.resources, resource)
+			rule.exceptions[resource] = map[string]int{}
 		}
 		if required := fewest[count.name()]; required < count.desired || slices.Contains(scaledUp, count.name()) {
-			exceptions[resource][api.KeyOf(count.controller).String()] = required
+			rule.exceptions[resource][api.KeyOf(count.controller).String()] = required
 		}
 	}
+	return rule, nil
+}
+
+// condition returns the rule as the lines of a CEL condition. It does not wait for the control plane machines in lost.
+func (r *recoveryRule) condition(lost []string) []string {
 	unlessLost := ""
-	if lost := d.LostControlPlaneMachines(); len(lost) > 0 {
+	if len(lost) > 0 {
 		unlessLost = "m in " + asJSON(lost) + " || "
 	}
 	lines := []string{"api.ready.all(m, " + unlessLost + "api.ready[m]) && etcd.members.all(m, " + unlessLost + "etcd.members[m].up)"}
-	for _, resource := range resources {
-		lines = append(lines, "&& "+allPodsReadyCondition(resource, exceptions[resource]))
+	for _, resource := range r.resources {
+		lines = append(lines, "&& "+allPodsReadyCondition(resource, r.exceptions[resource]))
 	}
-	return lines, nil
+	return lines
+}
+
+// describeUnmet says what a plan that has stopped in the given state was waiting for. It names the first controller that lacks pods.
+func (r *recoveryRule) describeUnmet(state truth.ActualClusterState) string {
+	for _, count := range countReplicas(state) {
+		required := count.desired
+		if enough, isException := r.exceptions[api.ResourceOf(count.controller)][api.KeyOf(count.controller).String()]; isException {
+			required = min(required, enough)
+		}
+		if count.ready < required {
+			return fmt.Sprintf("%s had only %d of %d pods ready", WorkloadLabel(count.name()), count.ready, required)
+		}
+	}
+	return "some pods, API servers or etcd members were not ready in time"
 }
 
 // allPodsReadyCondition returns a CEL condition that holds if each controller of one kind has all its pods ready, or else the

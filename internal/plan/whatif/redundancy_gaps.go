@@ -94,11 +94,12 @@ func (w *redundancyGapTracker) closeIntervals() {
 }
 
 // recordResults fills in each stage's start time, duration and failure from the step results, and lists the other commands
-// that failed. Each RedundancyGap is assigned to the stage in which it started.
-func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []RedundancyGap) {
+// that failed. Each RedundancyGap is assigned to the stage in which it started. whyStopped is the reason for the stages that
+// never began.
+func (p *MaintenancePlan) recordResults(steps []runner.StepResult, exposed []RedundancyGap, whyStopped string) {
 	begun := map[string]*MaintenanceStage{}
 	for i := range p.Stages {
-		p.Stages[i].Failed = "not started: some pods, API servers or etcd members were still not ready"
+		p.Stages[i].Failed = "not started: " + whyStopped
 		begun[p.Stages[i].Node] = &p.Stages[i]
 	}
 	for i, step := range steps {

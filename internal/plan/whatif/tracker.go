@@ -43,6 +43,7 @@ type workloadStats struct {
 	wantedAtStart, expected int
 	downAtStart             bool
 	daemonNodes             []string // the nodes of a DaemonSet's ready pods, as long as they have not been lost
+	lostDaemonPods          int      // the number of nodes that have been removed from daemonNodes
 	state, worstState       State    // "" while the workload has all its pods
 	failedNeeds             []string // the needed workloads that have been down so far
 	below, down             time.Duration
@@ -152,12 +153,24 @@ func (t *Tracker) recountReadyPods() {
 		before := len(w.daemonNodes)
 		w.daemonNodes = slices.DeleteFunc(w.daemonNodes, func(node string) bool { return !t.machinePoweredOn[node] })
 		w.expected -= before - len(w.daemonNodes)
+		w.lostDaemonPods += before - len(w.daemonNodes)
 	}
 	t.workloadByServingPod = map[types.UID]*workloadStats{}
 	for _, obj := range t.clusterState.Objects(api.Pods) {
 		t.add(obj.(*corev1.Pod))
 	}
 	_, t.podChangeCursor, _ = t.clusterState.ObjectChangesSince(api.Pods, 0)
+}
+
+// expectDaemonPodsBack makes the DaemonSet pods of lost nodes count as missing unless they are ready again. Call it when all those
+// nodes have returned.
+func (t *Tracker) expectDaemonPodsBack() {
+	t.addUpDurations()
+	for _, w := range t.workloads {
+		w.expected += w.lostDaemonPods
+		w.lostDaemonPods = 0
+	}
+	t.updateStates()
 }
 
 // applyPodChanges updates the ready counts from the pod changes since the last call.
