@@ -300,7 +300,7 @@ func (c *Copy) NotModelled() []string {
 	return slices.Concat(c.Dump.NotModelled, c.plan.NotModelled)
 }
 
-// Automation names the autoscalers and similar tools of the dump and the manifests, one sentence each. They do not act in the copy.
+// Automation names the autoscalers and similar tools of the dump and the manifests, one sentence each, and what the copy lacks.
 func (c *Copy) Automation() []string {
 	all := []string{}
 	if c.Dump != nil {

@@ -43,7 +43,7 @@ type workloadStats struct {
 	wantedAtStart, expected int
 	downAtStart             bool
 	daemonNodes             []string // the nodes of a DaemonSet's ready pods, as long as they have not been lost
-	lostDaemonPods          int      // the number of nodes that have been removed from daemonNodes
+	lostDaemonPods          int      // the number of a DaemonSet's pods that are not expected because their nodes were lost
 	state, worstState       State    // "" while the workload has all its pods
 	failedNeeds             []string // the needed workloads that have been down so far
 	below, down             time.Duration

@@ -38,7 +38,7 @@ type Result struct {
 	Text []byte
 	// FailingCheck names the expectation or step that still fails, and Detail says how.
 	FailingCheck, Detail string
-	// Explanation is a sentence about why the check fails or what the result is worth, or empty.
+	// Explanation tells the user that the run ends too early, or that steps which matter may have been removed. It may be empty.
 	Explanation string
 	// OriginalSize and MinimizedSize are the sizes of the original and the minimized scenario.
 	OriginalSize, MinimizedSize ScenarioSize
@@ -61,7 +61,7 @@ type failureSignature struct {
 	holdsInLongerRun      bool   // the run ends before the condition becomes true or the step finishes
 }
 
-// isUnexplained reports whether no variation of the run was found in which the check holds.
+// isUnexplained reports whether the check still fails without the steps, without its window, and in a longer run.
 func (s failureSignature) isUnexplained() bool {
 	return !s.heldOutsideTimeWindow && !s.causedBySteps && !s.holdsInLongerRun
 }

@@ -205,7 +205,7 @@ func (t *whatifText) addUpgradePlan() {
 		if s.StaysCordoned {
 			t.Cordoned = append(t.Cordoned, s.Node)
 		}
-		if s.ControlPlane { // the last such stage decides
+		if s.ControlPlane { // Only the last control plane node counts.
 			t.LeaderLast = i > 0 && s.Node == t.Plan.EtcdLeader && len(s.Budgets) == 0
 		}
 	}
