@@ -398,8 +398,8 @@ type PreemptedEventFormat int
 
 // The wordings of the Event.
 const (
-	ByPodName          PreemptedEventFormat = iota // by namespace/name on node n
-	PreemptedByPodName                             // Preempted by namespace/name on node n
-	PreemptedByAPod                                // Preempted by a pod on node n
-	PreemptedByPodUID                              // Preempted by pod UID on node n
+	ByPodName          PreemptedEventFormat = iota // the message is "by namespace/name on node n"
+	PreemptedByPodName                             // the message is "Preempted by namespace/name on node n"
+	PreemptedByAPod                                // the message is "Preempted by a pod on node n"
+	PreemptedByPodUID                              // the message is "Preempted by pod UID on node n"
 )

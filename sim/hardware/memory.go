@@ -71,8 +71,8 @@ type resourceWatcher struct {
 	onChange func(killed *OOMVictim)
 }
 
-// WatchResources calls fn whenever more memory is claimed or a LargeFile changes, and with the victim when the machine
-// or the pods' cgroup has run out of memory, until scope s is killed. fn is called synchronously, also while s is frozen.
+// WatchResources calls fn whenever memory use grows, a LargeFile changes, or the OOM killer acts on the machine or the pods' cgroup.
+// killed is the OOM killer's victim, and otherwise nil. fn is called synchronously until scope s is killed, even while s is frozen.
 func (m *Machine) WatchResources(s *sim.Scope, fn func(killed *OOMVictim)) {
 	m.memory.watchers = slices.DeleteFunc(m.memory.watchers, func(w resourceWatcher) bool { return !w.scope.Alive() })
 	m.memory.watchers = append(m.memory.watchers, resourceWatcher{s, fn})

@@ -65,7 +65,7 @@ func (s *Server) applyEntry(e *pb.Entry) {
 			return
 		}
 		if s.process.Observed() {
-			s.process.Note(Applying{ID: id, Index: e.GetIndex(), Revision: s.store.Revision() + 1})
+			s.process.Note(ApplyNotification{ID: id, Index: e.GetIndex(), Revision: s.store.Revision() + 1})
 		}
 		result := s.applyUnlessCorrupt(request, needResponse)
 		if result.err == ErrNoSpace {

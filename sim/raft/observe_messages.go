@@ -56,12 +56,12 @@ func ProposalID(e *pb.Entry) uint64 {
 	return d.uint()
 }
 
-// Proposed is passed to the observer (see hardware.Process.Note) when a member has made a Raft proposal, usually for the
+// ProposalNotification is passed to the observer (see hardware.Process.Note) when a member has made a Raft proposal, usually for the
 // request that has just arrived.
-type Proposed struct{ ID uint64 }
+type ProposalNotification struct{ ID uint64 }
 
-// Applying is passed to the observer (see hardware.Process.Note) when a member is about to apply a committed proposal.
-type Applying struct {
+// ApplyNotification is passed to the observer (see hardware.Process.Note) when a member is about to apply a committed proposal.
+type ApplyNotification struct {
 	ID       uint64
 	Index    uint64
 	Revision int64 // the revision that results if the proposal changes a key

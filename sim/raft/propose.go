@@ -66,7 +66,7 @@ func (s *Server) propose(request any, to responder) {
 		return
 	}
 	if s.process.Observed() {
-		s.process.Note(Proposed{ID: id})
+		s.process.Note(ProposalNotification{ID: id})
 	}
 	var x *proposal
 	if call, ok := to.(*serverCall); ok {

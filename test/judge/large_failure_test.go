@@ -268,7 +268,7 @@ func TestFailureIsCalledUnfinishedOnlyIfALongerRunEndsWithOtherCounts(t *testing
 	}
 }
 
-func TestReportNamesWhatEndsOrPreventsTheWorkOfALostZone(t *testing.T) {
+func TestReportOfALostZoneSaysWhyEvictionsStopOrAreDelayed(t *testing.T) {
 	const (
 		loseZone = `{at: 20s, run: fault crash zone/a}`
 		crowd    = `{at: 1s, run: "for n in $(seq 9); do for w in 1 4 7; do kubectl run p-$w-$n --image nginx ` +

@@ -57,14 +57,14 @@ func newWorldWithLastingFaults(seed uint64, fault string) *randomScenario {
 	return w
 }
 
-// quiescingOutcome is the outcome of a world with lasting faults.
-type quiescingOutcome struct {
+// lastingFaultsOutcome is the outcome of a world with lasting faults.
+type lastingFaultsOutcome struct {
 	scenarioOutcome
 	steadyStates      []string // the state of the cluster at each steady step
 	eventsDuringFault uint64   // the number of events up to the first steady step
 }
 
-func runWithLastingFaults(w *randomScenario, quiesce bool) (o quiescingOutcome) {
+func runWithLastingFaults(w *randomScenario, quiesce bool) (o lastingFaultsOutcome) {
 	o.scenarioOutcome = runAdjustedScenario(w.String(), func(r *runner.ScenarioRun) {
 		if !quiesce {
 			datacenterOf(r).DisableQuiescing()

@@ -288,8 +288,8 @@ func (r *InteractiveRun) ExitStatus() int {
 // Shell returns the administrator's shell, in which typed commands run.
 func (r *InteractiveRun) Shell() *shell.Session { return r.run.ShellSession(spec.AdminMachineName) }
 
-// PlugCommand returns the command that pulls a machine's plug, or puts it back if the machine is off.
-func (r *InteractiveRun) PlugCommand(machine string) string {
+// TogglePowerCommand returns the command that pulls a machine's plug, or puts it back if the machine is off.
+func (r *InteractiveRun) TogglePowerCommand(machine string) string {
 	if m := r.run.Cluster.Machine(machine); m != nil && !m.Up() {
 		return "fault start " + printable.ShellQuote(machine)
 	}

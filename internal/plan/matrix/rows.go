@@ -10,19 +10,19 @@ import (
 
 // failure is one concrete failure to simulate, either for a row of the matrix or to test a cut set.
 type failure struct {
-	description string   // such as "zone a and cp-2"
-	fault       string   // the arguments of the fault command
-	targets     []string // the machines and zones that it strikes, to which leaders and pods are moved first
-	podTargets  []string // the machines and zones on which pods are placed before the fault; nil means targets
-	maintained  string   // a machine that is drained and shut down before the fault, or ""
-	class       string   // equal for equivalent failures within a row; only one of them is simulated
+	description   string   // such as "zone a and cp-2"
+	fault         string   // the arguments of the fault command
+	targets       []string // the machines and zones that it strikes, to which leaders and pods are moved first
+	podTargets    []string // the machines and zones on which pods are placed before the fault; nil means targets
+	inMaintenance string   // a machine that is drained and shut down before the fault, or ""
+	class         string   // equal for equivalent failures within a row; only one of them is simulated
 	// losesPods is true if the pods on the targets count as lost, whatever their status in the API, although the machines have power.
 	losesPods bool
 }
 
 // isPowerLoss reports whether the targets lose power, and nothing else happens.
 func (f *failure) isPowerLoss() bool {
-	return f.fault == crashFault(f.targets) && f.maintained == ""
+	return f.fault == crashFault(f.targets) && f.inMaintenance == ""
 }
 
 func crashFault(targets []string) string { return "crash " + strings.Join(targets, " ") }
@@ -233,7 +233,7 @@ func (s *structure) lossDuringMaintenance() ([]failure, string) {
 		for _, maintained := range without(machines, []spec.Machine{lost}) {
 			f := s.powerLoss(lost.Name)
 			f.description += ", while " + maintained.Name + " is in maintenance"
-			f.maintained = maintained.Name
+			f.inMaintenance = maintained.Name
 			f.class += " after " + s.lossClass([]spec.Machine{lost, maintained})
 			all = append(all, f)
 		}

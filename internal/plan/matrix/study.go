@@ -167,8 +167,8 @@ func (s *Study) runOf(f failure) FailureRun {
 	run := FailureRun{study: s, failure: f}
 	set := func(name, value string) { run.params = append(run.params, scenario.Param{Name: name, Value: value}) }
 	set("fault", f.fault)
-	if f.maintained != "" {
-		set("maintain", f.maintained)
+	if f.inMaintenance != "" {
+		set("maintain", f.inMaintenance)
 	}
 	failedMachines := s.structure.machinesOf(f.targets...)
 	leader := newLeader(failedMachines, s.structure.members)
@@ -191,7 +191,7 @@ func (s *Study) runOf(f failure) FailureRun {
 	}
 	// with a proxy on each node, the cluster may work although outside clients cannot reach the API
 	if s.topology.Spec.LoadBalancerKind() == spec.BalancerPerNode {
-		spared := without(s.structure.machines, slices.Concat(failedMachines, s.structure.machinesOf(f.maintained)))
+		spared := without(s.structure.machines, slices.Concat(failedMachines, s.structure.machinesOf(f.inMaintenance)))
 		if workers := withRole(spared, spec.RoleWorker); len(workers) > 0 {
 			set("from", workers[len(workers)-1].Name)
 		}

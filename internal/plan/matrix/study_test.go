@@ -50,7 +50,7 @@ func simulate(t *testing.T, run FailureRun) *Observation {
 // the application has a pod on each worker.
 func idealOutcome(run FailureRun) *Observation {
 	s := run.study.structure
-	lost := s.machinesOf(append([]string{run.failure.maintained}, run.failure.targets...)...)
+	lost := s.machinesOf(append([]string{run.failure.inMaintenance}, run.failure.targets...)...)
 	o := &Observation{Impacts: map[Subject]Impact{API: {Outcome: Unaffected}, Pods: {Outcome: Unaffected}, Application: {Outcome: Unaffected}}}
 	if s.stopsAPI(lost) {
 		o.Impacts[API] = Impact{Outcome: Down}

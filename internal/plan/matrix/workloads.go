@@ -127,7 +127,7 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 	if r.failure.losesPods {
 		tracker.CutOff(spec.Names(r.study.structure.machinesOf(r.failure.targets...)))
 	}
-	if r.failure.maintained != "" { // the fault comes after a drain of unknown length
+	if r.failure.inMaintenance != "" { // the fault comes after a drain of unknown length
 		lost := run.Cluster.Machine(r.failure.targets[0])
 		if err := follow(func() bool { return !lost.Up() }); err != nil {
 			return nil, err

@@ -8,8 +8,8 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// correlatedUnitGroup is a set of units that are simulated with the same seeds because their runs are not independent: for each
-// seed, exactly one control plane node is the etcd leader. The sum over the group's units forms one statistical sample.
+// correlatedUnitGroup is a set of failure units, such as the control plane nodes, whose downtimes are correlated: with a given seed,
+// exactly one node is the etcd leader, and losing it costs more. So all use the same seeds, and their sum is one statistical sample.
 type correlatedUnitGroup struct {
 	name        string // identifies the same group across topologies
 	unitIndexes []int  // unit indexes, numbered as in failureSequence

@@ -79,8 +79,8 @@ func listObjects[T api.Object](state truth.ActualClusterState, resource *api.Res
 	return all
 }
 
-// workloadPart is a controller with its pods, or a pod without a controller.
-type workloadPart struct {
+// controllerWithPods is one controller of a workload with its pods. A pod without a controller stands for itself.
+type controllerWithPods struct {
 	name     string
 	object   api.Object
 	replicas int
@@ -89,11 +89,11 @@ type workloadPart struct {
 }
 
 // listParts returns the controllers and standalone pods of a cluster, sorted by name. It leaves out Jobs.
-func listParts(state truth.ActualClusterState, d *dump.Dump) []*workloadPart {
-	parts := map[string]*workloadPart{}
+func listParts(state truth.ActualClusterState, d *dump.Dump) []*controllerWithPods {
+	parts := map[string]*controllerWithPods{}
 	add := func(obj api.Object, replicas *int32, template *corev1.PodTemplateSpec) {
 		name := nameOfObject(obj)
-		parts[name] = &workloadPart{name: name, object: obj, replicas: int(ptr.Deref(replicas, 1)), template: template}
+		parts[name] = &controllerWithPods{name: name, object: obj, replicas: int(ptr.Deref(replicas, 1)), template: template}
 	}
 	for _, deployment := range listObjects[*appsv1.Deployment](state, api.Deployments) {
 		add(deployment, deployment.Spec.Replicas, &deployment.Spec.Template)
@@ -123,13 +123,13 @@ func listParts(state truth.ActualClusterState, d *dump.Dump) []*workloadPart {
 			part.pods = append(part.pods, pod)
 		}
 	}
-	return slices.SortedFunc(maps.Values(parts), func(a, b *workloadPart) int { return strings.Compare(a.name, b.name) })
+	return slices.SortedFunc(maps.Values(parts), func(a, b *controllerWithPods) int { return strings.Compare(a.name, b.name) })
 }
 
 // candidate is a workload found in the cluster, together with the decision whether it can be examined.
 type candidate struct {
 	Workload
-	parts    []*workloadPart
+	parts    []*controllerWithPods
 	operator string // the name of the custom resource that is its top owner; "" if there is none
 	why      string // why it is not examined; "" if it is
 	idle     bool   // true if it is not examined because it need not stay available, as when it is scaled to zero
@@ -147,7 +147,7 @@ func (c *candidate) pods() []*corev1.Pod {
 
 // groupParts groups controllers and standalone pods into workloads. They form one workload if they have the same custom resource as
 // their top owner and the same serviceFingerprint. Any other one is a workload of its own. d may be nil. The result is sorted by name.
-func groupParts(parts []*workloadPart, d *dump.Dump) []*candidate {
+func groupParts(parts []*controllerWithPods, d *dump.Dump) []*candidate {
 	var all []*candidate
 	byService := map[string]*candidate{}
 	for _, part := range parts {
@@ -172,7 +172,7 @@ func groupParts(parts []*workloadPart, d *dump.Dump) []*candidate {
 }
 
 // operatorOf returns the name of the custom resource that is the top owner of a part's pods, or "" if there is none.
-func operatorOf(part *workloadPart, d *dump.Dump) string {
+func operatorOf(part *controllerWithPods, d *dump.Dump) string {
 	if len(part.pods) == 0 {
 		return ""
 	}
@@ -190,7 +190,7 @@ func operatorOf(part *workloadPart, d *dump.Dump) string {
 
 // serviceFingerprint returns a string that is equal for controllers or standalone pods whose pods are interchangeable. A heuristic:
 // such pods run the same programs, in any version, and agree in the labels that describe their purpose.
-func serviceFingerprint(part *workloadPart) string {
+func serviceFingerprint(part *controllerWithPods) string {
 	var words []string
 	for _, container := range part.template.Spec.Containers {
 		program := ""

@@ -40,7 +40,7 @@ type FailedCommand struct {
 	Error   string `json:"error"`
 }
 
-// AsCase returns the outcome of the whole plan in the form that a condition of --require examines.
+// AsCase summarizes the whole plan as a single DisruptionResult, so that --require can check it like a loss or a drain.
 func (p *MaintenancePlan) AsCase() *DisruptionResult {
 	return &DisruptionResult{API: p.API, Quorum: p.Quorum, Workloads: p.Workloads}
 }

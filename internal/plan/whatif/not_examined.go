@@ -195,7 +195,7 @@ func revisionOf(pod *corev1.Pod) string {
 }
 
 // newestRevision returns the revision hash that the pods of a controller's current template have as a label, or "" if it is unknown.
-func (v *inventory) newestRevision(part *workloadPart) string {
+func (v *inventory) newestRevision(part *controllerWithPods) string {
 	switch controller := part.object.(type) {
 	case *appsv1.StatefulSet:
 		return controller.Status.UpdateRevision

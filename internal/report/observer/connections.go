@@ -154,15 +154,15 @@ func (o *Observer) forgetClosedConnections() {
 	o.tracks[background].size = len(o.connections)
 }
 
-// isKept reports whether a connection belongs in a recording that covers the given windows.
-func (c *connection) isKept(kept windows) bool {
+// belongsInRecording reports whether a connection belongs in a recording that covers the given windows.
+func (c *connection) belongsInRecording(kept windows) bool {
 	return c.continues == nil && (c.client != nil || kept.overlap(c.opened, c.closed))
 }
 
 func (o *Observer) recordedConnections(kept windows) []film.Connection {
 	all := []film.Connection{}
 	for _, c := range o.connections {
-		if !c.isKept(kept) {
+		if !c.belongsInRecording(kept) {
 			continue
 		}
 		recorded := film.Connection{Path: c.path, Opened: o.seconds(c.opened)}

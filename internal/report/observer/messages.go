@@ -227,11 +227,11 @@ func describeDialError(err error) string {
 // Noted implements hardware.Observer.
 func (o *Observer) Noted(_ *hardware.Process, note any) {
 	switch n := note.(type) {
-	case raft.Proposed:
+	case raft.ProposalNotification:
 		if m := o.delivering; m != nil && m.Kind == film.EtcdRequest && m.arrived == o.kernel.Now() {
 			o.writes.proposed(m.write, n.ID)
 		}
-	case raft.Applying:
+	case raft.ApplyNotification:
 		o.writes.applying(n)
 	}
 }

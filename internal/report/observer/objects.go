@@ -80,7 +80,7 @@ func (r objectRef) lens() film.Lens {
 type objectNames struct {
 	resourcesByPrefix map[string]*api.Resource
 	// lenses has, for each object, the lens of the latest request to change it. The resulting etcd and watch messages get the same lens.
-	lenses recent[string, film.Lens]
+	lenses boundedMap[string, film.Lens]
 }
 
 func newObjectNames() *objectNames {
@@ -122,24 +122,24 @@ func (n *objectNames) lensOfChange(ref objectRef) film.Lens {
 	return ref.lens()
 }
 
-// recent is a map that forgets its oldest entries. The zero value is empty and ready to use.
-type recent[K comparable, V any] struct {
+// boundedMap is a map that forgets its oldest entries. The zero value is empty and ready to use.
+type boundedMap[K comparable, V any] struct {
 	newer, older map[K]V
 }
 
-// recentEntries is how many entries a recent map keeps at least. A heuristic: more than the writes that are under way at once
+// boundedMapEntries is how many entries a boundedMap keeps at least. A heuristic: more than the writes that are under way at once
 // in a large cluster.
-const recentEntries = 1 << 13
+const boundedMapEntries = 1 << 13
 
-func (r *recent[K, V]) put(key K, value V) {
-	if r.newer == nil || len(r.newer) >= recentEntries {
+func (r *boundedMap[K, V]) put(key K, value V) {
+	if r.newer == nil || len(r.newer) >= boundedMapEntries {
 		r.older = r.newer
 		r.newer = map[K]V{}
 	}
 	r.newer[key] = value
 }
 
-func (r *recent[K, V]) get(key K) (value V, found bool) {
+func (r *boundedMap[K, V]) get(key K) (value V, found bool) {
 	if value, found = r.newer[key]; found {
 		return value, true
 	}

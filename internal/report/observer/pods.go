@@ -115,7 +115,7 @@ func (s *clusterState) podThatStarted(p *hardware.Process) string {
 	return ""
 }
 
-// setRun records what a machine runs of the pod. If several machines run it, the one that started it last is recorded.
+// setRun records the state of the pod's containers on a machine. If several machines run the pod, the last to start it counts.
 func (p *pod) setRun(machine string, run film.PodRun, now float64) {
 	i := slices.IndexFunc(p.runs, func(r film.PodRun) bool { return r.Machine == machine })
 	switch {

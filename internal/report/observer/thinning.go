@@ -127,7 +127,7 @@ func (o *Observer) dropOutside(lens film.Lens, kept windows) {
 			t.size += len(member.raft)
 		}
 	case background:
-		o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return !c.isKept(kept) })
+		o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return !c.belongsInRecording(kept) })
 		t.size += len(o.connections)
 	}
 }

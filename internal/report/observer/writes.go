@@ -23,10 +23,10 @@ type write struct {
 
 // writeIndex finds recent writes by proposal ID, log index, revision or trace event.
 type writeIndex struct {
-	byProposal recent[uint64, *write]
-	byIndex    recent[uint64, *write]
-	byRevision recent[int64, *write]
-	byEvent    recent[sim.EventID, *write]
+	byProposal boundedMap[uint64, *write]
+	byIndex    boundedMap[uint64, *write]
+	byRevision boundedMap[int64, *write]
+	byEvent    boundedMap[sim.EventID, *write]
 }
 
 // carry marks m as a message that carries a write, if w is not nil. Its cause is the write's, whatever else the sender was
@@ -54,7 +54,7 @@ func (x *writeIndex) appended(entries []*pb.Entry) {
 }
 
 // applying notes that a write is committed, when the first member applies it.
-func (x *writeIndex) applying(note raft.Applying) {
+func (x *writeIndex) applying(note raft.ApplyNotification) {
 	w, found := x.byProposal.get(note.ID)
 	if !found || w.index != 0 {
 		return

@@ -8,7 +8,7 @@ import (
 )
 
 // addClients adds the senders and receivers of messages that are not components: users, their Services, and commands.
-func (c *partSet) addClients() {
+func (c *pictureParts) addClients() {
 	for i := range c.recording.Messages {
 		message := &c.recording.Messages[i]
 		if len(message.Path) > 0 && message.Path[0].Name() == film.Users {
@@ -27,7 +27,7 @@ func (c *partSet) addClients() {
 }
 
 // addUsers adds the sender of a user's request and its Service, unless the picture has them already.
-func (c *partSet) addUsers(request *film.Message) {
+func (c *pictureParts) addUsers(request *film.Message) {
 	sender := request.Path[0]
 	card := c.cardOf[sender.Machine()]
 	switch {
@@ -51,13 +51,13 @@ func (c *partSet) addUsers(request *film.Message) {
 	}
 }
 
-func (c *partSet) addPill(title, subtitle string) *part {
+func (c *pictureParts) addPill(title, subtitle string) *part {
 	f := appearance{style: "pill", title: title, lines: []line{{text: subtitle}}}
 	return c.add(&part{kind: pillPart, name: title, lit: lensesOf(film.Users), appearances: film.Series[appearance]{{Value: f}}})
 }
 
 // addServiceUsers adds the users who call Services from a machine. They are drawn beside the Services, and name the machine.
-func (c *partSet) addServiceUsers(m *film.Machine) *part {
+func (c *pictureParts) addServiceUsers(m *film.Machine) *part {
 	return c.add(&part{kind: pillPart, name: film.Users, lit: lensesOf(film.Users), appearances: sample(func(t float64) appearance {
 		f := appearance{style: "pill", title: film.Users, lines: []line{{text: "on " + m.Name}}}
 		if m.Power.At(t) == film.PowerOff {
@@ -69,7 +69,7 @@ func (c *partSet) addServiceUsers(m *film.Machine) *part {
 
 // programsOn returns, over time, the name of the program on a machine whose messages the steps show. If they show none,
 // the name is always kubectl.
-func (c *partSet) programsOn(m *film.Machine) film.Series[string] {
+func (c *pictureParts) programsOn(m *film.Machine) film.Series[string] {
 	var programs film.Series[string]
 	for _, step := range c.steps {
 		for _, shot := range step.Shots {
@@ -91,7 +91,7 @@ func (c *partSet) programsOn(m *film.Machine) film.Series[string] {
 }
 
 // addCommand shows a program that runs only briefly on a machine, such as etcdctl, while a step follows its messages.
-func (c *partSet) addCommand(endpoint film.Endpoint, step film.Step) {
+func (c *pictureParts) addCommand(endpoint film.Endpoint, step film.Step) {
 	card := c.cardOf[endpoint.Machine()]
 	if card == nil || card.isFolded() || card.frame.kind == pillPart || isPod(endpoint.Name()) || endpoint.Name() == film.Users {
 		return
@@ -106,7 +106,7 @@ func (c *partSet) addCommand(endpoint film.Endpoint, step film.Step) {
 }
 
 // addVisitor adds a badge for an endpoint that is not a component.
-func (c *partSet) addVisitor(card *card, endpoint film.Endpoint, during interval) *part {
+func (c *pictureParts) addVisitor(card *card, endpoint film.Endpoint, during interval) *part {
 	p := c.add(&part{kind: badgePart, name: endpoint.Name(), card: card})
 	card.badges = append(card.badges, p)
 	c.endpoints[endpoint] = p
@@ -114,7 +114,7 @@ func (c *partSet) addVisitor(card *card, endpoint film.Endpoint, during interval
 	return p
 }
 
-func (c *partSet) showVisitor(p *part, visits intervals) {
+func (c *pictureParts) showVisitor(p *part, visits intervals) {
 	c.visits[p] = visits
 	p.appearances = sample(func(t float64) appearance {
 		if !visits.contains(t) {
@@ -126,7 +126,7 @@ func (c *partSet) showVisitor(p *part, visits intervals) {
 
 // stopsOf returns the parts that a message passes, in order, or nil if the picture lacks its sender or receiver. For a lost message,
 // the list ends with the first part that the message cannot reach.
-func (c *partSet) stopsOf(message *film.Message) []*part {
+func (c *pictureParts) stopsOf(message *film.Message) []*part {
 	var stops []*part
 	for i, endpoint := range message.Path {
 		stop := c.stopAt(endpoint, message)
@@ -146,7 +146,7 @@ func (c *partSet) stopsOf(message *film.Message) []*part {
 	return slices.Compact(stops)
 }
 
-func (c *partSet) stopAt(endpoint film.Endpoint, message *film.Message) *part {
+func (c *pictureParts) stopAt(endpoint film.Endpoint, message *film.Message) *part {
 	if endpoint.Name() != film.Users {
 		return c.partAt(endpoint, message.Sent)
 	}
@@ -160,7 +160,7 @@ func (c *partSet) stopAt(endpoint film.Endpoint, message *film.Message) *part {
 }
 
 // canDeliver reports whether a packet from one machine reaches another that has power.
-func (c *partSet) canDeliver(from, to string, t float64) bool {
+func (c *pictureParts) canDeliver(from, to string, t float64) bool {
 	receiver := c.machines[to]
 	return receiver != nil && receiver.Power.At(t) == film.PowerOn && !c.network.isCut(from, to, t)
 }

@@ -62,7 +62,7 @@ func lensesOf(name string) []film.Lens {
 	return []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats, film.LensTraffic}
 }
 
-func (c *partSet) addComponents() {
+func (c *pictureParts) addComponents() {
 	versions := versionsOf(c.recording)
 	for _, card := range c.cards {
 		if card.frame.kind == pillPart {
@@ -84,7 +84,7 @@ func (c *partSet) addComponents() {
 
 // isWorthShowing reports whether a component is drawn. Every node has containerd and kube-proxy, so these two are drawn only if a step
 // is about them, or if they stop or freeze while their machine is on.
-func (c *partSet) isWorthShowing(m *film.Machine, component *film.Component) bool {
+func (c *pictureParts) isWorthShowing(m *film.Machine, component *film.Component) bool {
 	const bootSeconds = 60 // longer than any machine takes from power to its first programs
 	if component.Name == kubeProxy && slices.ContainsFunc(c.recording.Pods, func(p film.Pod) bool { return p.Workload == kubeProxy }) {
 		return false // Its pod stands for it.
@@ -99,7 +99,7 @@ func (c *partSet) isWorthShowing(m *film.Machine, component *film.Component) boo
 	})
 }
 
-func (c *partSet) addComponent(card *card, component *film.Component, versions versions) {
+func (c *pictureParts) addComponent(card *card, component *film.Component, versions versions) {
 	m := card.machines[0]
 	p := c.add(&part{kind: chipPart, name: component.Name, card: card, lit: lensesOf(component.Name)})
 	c.endpoints[film.NewEndpoint(m.Name, component.Name)] = p
@@ -206,7 +206,7 @@ func (v versions) line(version string) line {
 }
 
 // addFoldedKubelets adds one chip for the kubelets of all machines of a card.
-func (c *partSet) addFoldedKubelets(card *card, versions versions) {
+func (c *pictureParts) addFoldedKubelets(card *card, versions versions) {
 	var kubelets []film.Series[film.ComponentState]
 	times := card.powerChanges()
 	for _, m := range card.machines {

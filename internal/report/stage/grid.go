@@ -26,7 +26,7 @@ type grid struct {
 
 func newGrid(l *layout, obstacles []rect) *grid {
 	g := &grid{ys: slices.Clone(l.lanes)}
-	for _, p := range l.partSet.parts {
+	for _, p := range l.pictureParts.parts {
 		box := l.boxes[p]
 		if p.kind == framePart {
 			g.xs = append(g.xs, box.center().x)
@@ -44,7 +44,7 @@ func newGrid(l *layout, obstacles []rect) *grid {
 	for _, lane := range l.lanes {
 		g.scaleCosts(rect{0, lane - 0.25, l.width, 0.5}, 0.8, horizontal)
 	}
-	for _, card := range l.partSet.cards {
+	for _, card := range l.pictureParts.cards {
 		// A wire should stay out of cards, and above all not run along their edges.
 		box := l.boxes[card.frame]
 		g.scaleCosts(box, 1.5, horizontal, vertical)
@@ -53,7 +53,7 @@ func newGrid(l *layout, obstacles []rect) *grid {
 		g.scaleCosts(rect{box.x, box.y - 5, box.w, 10}, 3, horizontal)
 		g.scaleCosts(rect{box.x, box.bottom() - 5, box.w, 10}, 3, horizontal)
 	}
-	for _, p := range l.partSet.parts {
+	for _, p := range l.pictureParts.parts {
 		if p.kind == timerPart {
 			g.scaleCosts(l.boxes[p], 1.3, horizontal, vertical)
 		}

@@ -57,7 +57,7 @@ func (m misleadingPlace) touches(box rect) bool {
 func (c *canvas) misleadingPlaces(stops []*part, during interval) []misleadingPlace {
 	const costOfOffCard, costOfOtherCard, costOfOtherWire, costOfClientsWire = 160, 70, 15, 90
 	var places []misleadingPlace
-	for _, p := range c.partSet.parts {
+	for _, p := range c.pictureParts.parts {
 		style := p.appearances.At(during.to).style
 		switch {
 		case style == "":
@@ -80,7 +80,7 @@ func (c *canvas) misleadingPlaces(stops []*part, during interval) []misleadingPl
 // coveredDuring returns the boxes that parts occupy at any time in an interval, counting only parts that one of the lenses shows.
 func (c *canvas) coveredDuring(during interval, lenses []film.Lens) []rect {
 	var boxes []rect
-	for _, p := range c.partSet.parts {
+	for _, p := range c.pictureParts.parts {
 		if len(p.only) > 0 && !slices.ContainsFunc(lenses, func(lens film.Lens) bool { return slices.Contains(p.only, lens) }) {
 			continue
 		}

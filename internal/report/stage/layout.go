@@ -30,7 +30,7 @@ const (
 // load balancer, the control plane nodes, the machines of an external etcd, and captions. Nothing moves during a run:
 // each part has room for the largest of its appearances.
 type layout struct {
-	partSet *partSet
+	pictureParts *pictureParts
 	format
 	height            float64
 	skippedTo         float64 // the height at which the last gap ends
@@ -47,8 +47,8 @@ type heightKey struct {
 	width float64
 }
 
-func newLayout(c *partSet, f format) *layout {
-	l := &layout{partSet: c, format: f, height: margin, skippedTo: margin, boxes: map[*part]rect{}, heights: map[heightKey]float64{}}
+func newLayout(c *pictureParts, f format) *layout {
+	l := &layout{pictureParts: c, format: f, height: margin, skippedTo: margin, boxes: map[*part]rect{}, heights: map[heightKey]float64{}}
 	l.placeServices()
 	l.skip(hubGap)
 	l.placeRows(c.cardsOf(workerTier), workerSections)
@@ -113,7 +113,7 @@ func (l *layout) heightOf(p *part, width float64) float64 {
 		return height
 	}
 	height := 0.0
-	for _, other := range l.partSet.parts {
+	for _, other := range l.pictureParts.parts {
 		if other.kind == p.kind && (other.name == p.name || isManager(other.name) && isManager(p.name)) {
 			for _, f := range other.appearances {
 				height = max(height, neededHeight(other, f.Value, width))
@@ -158,7 +158,7 @@ func (l *layout) placeGrid(parts []*part, area rect, columns int, gap float64) f
 
 func (l *layout) placeServices() {
 	const gap = 36
-	for row := range slices.Chunk(l.partSet.serviceRow, min(l.columns, 5)) {
+	for row := range slices.Chunk(l.pictureParts.serviceRow, min(l.columns, 5)) {
 		l.skip(hubGap)
 		count := float64(len(row))
 		width := min(count*(130+gap)-gap, l.width-2*margin)
@@ -191,7 +191,7 @@ func (l *layout) placeHub() {
 	area := rect{margin, l.height, third, 0}
 	bottom := l.placeClients(area)
 	var balancers []*part
-	for _, card := range l.partSet.cardsOf(balancerTier) {
+	for _, card := range l.pictureParts.cardsOf(balancerTier) {
 		balancers = append(balancers, card.frame)
 	}
 	area.x += third + gap
@@ -220,11 +220,11 @@ func (l *layout) placeHub() {
 // clients returns the parts that send requests to the API from outside the cluster.
 func (l *layout) clients() []*part {
 	var parts []*part
-	for _, card := range l.partSet.cardsOf(adminTier) {
+	for _, card := range l.pictureParts.cardsOf(adminTier) {
 		parts = append(parts, card.frame)
 	}
-	if l.partSet.apiUsers != nil {
-		parts = append(parts, l.partSet.apiUsers)
+	if l.pictureParts.apiUsers != nil {
+		parts = append(parts, l.pictureParts.apiUsers)
 	}
 	return parts
 }
@@ -239,22 +239,22 @@ func (l *layout) placeClients(area rect) float64 {
 }
 
 func (l *layout) placeTray(area rect) float64 {
-	if l.partSet.tray == nil {
+	if l.pictureParts.tray == nil {
 		return area.y
 	}
 	const inset, titleHeight, podWidth = 5, 19, 130
-	columns := max(min(int(area.w/(podWidth-10)), len(l.partSet.pending)), 1)
+	columns := max(min(int(area.w/(podWidth-10)), len(l.pictureParts.pending)), 1)
 	width := min(area.w, float64(columns)*podWidth+2*inset)
 	left := math.Round(area.center().x - width/2)
-	bottom := l.placeGrid(l.partSet.pending, rect{left + inset, area.y + titleHeight, width - 2*inset, 0}, columns, partGap) + inset
-	l.boxes[l.partSet.tray] = rect{left, area.y, math.Round(width), bottom - area.y}
+	bottom := l.placeGrid(l.pictureParts.pending, rect{left + inset, area.y + titleHeight, width - 2*inset, 0}, columns, partGap) + inset
+	l.boxes[l.pictureParts.tray] = rect{left, area.y, math.Round(width), bottom - area.y}
 	return bottom
 }
 
 func (l *layout) placeCaptions() {
 	l.height += 8
 	// Captions of the same name belong to different lenses, and share a line.
-	for _, captions := range groupBy(l.partSet.captions, func(p *part) string { return p.name }) {
+	for _, captions := range groupBy(l.pictureParts.captions, func(p *part) string { return p.name }) {
 		box := rect{margin, l.height, l.width - 2*margin, 0}
 		for _, p := range captions {
 			for _, f := range p.appearances {

@@ -18,7 +18,7 @@ type placedText struct {
 // textsAt returns the texts that a lens shows at a time.
 func textsAt(c *canvas, t float64, lens film.Lens) []placedText {
 	var texts []placedText
-	for _, p := range c.partSet.parts {
+	for _, p := range c.pictureParts.parts {
 		if p.isWire() || !seenThrough(p.only, lens) {
 			continue
 		}
@@ -39,10 +39,10 @@ func textsAt(c *canvas, t float64, lens film.Lens) []placedText {
 
 func TestNothingCoversAnythingElse(t *testing.T) {
 	forEachRun(t, func(t *testing.T, run recordedRun) {
-		partSet := newPartSet(run.recording, run.steps)
-		board := newStoryboard(partSet)
+		pictureParts := newPartSet(run.recording, run.steps)
+		board := newStoryboard(pictureParts)
 		for _, format := range []format{wideFormat, narrowFormat} {
-			c := newCanvas(newLayout(partSet, format))
+			c := newCanvas(newLayout(pictureParts, format))
 			checkBoxes(t, c)
 			var paths []path
 			for _, j := range board.journeys {
@@ -61,7 +61,7 @@ func TestNothingCoversAnythingElse(t *testing.T) {
 // checkBoxes checks that parts are inside their cards, and that neither parts nor cards overlap.
 func checkBoxes(t *testing.T, c *canvas) {
 	var solid, frames []*part
-	for _, p := range c.partSet.parts {
+	for _, p := range c.pictureParts.parts {
 		switch {
 		case p.kind == framePart:
 			frames = append(frames, p)
@@ -106,13 +106,13 @@ func checkTexts(t *testing.T, c *canvas, texts []placedText, labels [][]shape) {
 
 // checkWires checks that no way that has been found between two parts runs through the text of another.
 func checkWires(t *testing.T, c *canvas) {
-	for _, p := range c.partSet.parts {
+	for _, p := range c.pictureParts.parts {
 		if p.isWire() && c.isDrawn(p) {
 			c.router.route(p.ends[0], p.ends[1])
 		}
 	}
 	var texts []placedText
-	for _, step := range c.partSet.steps {
+	for _, step := range c.pictureParts.steps {
 		texts = append(texts, textsAt(c, step.Still, step.Lens)...)
 	}
 	for ends, way := range c.router.routes {
@@ -129,16 +129,16 @@ func checkWires(t *testing.T, c *canvas) {
 
 func TestNoVoteIsLabelledOnAMachineWithoutPower(t *testing.T) {
 	run := record(t, "election")
-	partSet := newPartSet(run.recording, run.steps)
-	board := newStoryboard(partSet)
-	c := newCanvas(newLayout(partSet, wideFormat))
+	pictureParts := newPartSet(run.recording, run.steps)
+	board := newStoryboard(pictureParts)
+	c := newCanvas(newLayout(pictureParts, wideFormat))
 	var paths []path
 	for _, j := range board.journeys {
 		paths = append(paths, c.pathOf(j))
 	}
 	checked := 0
 	for _, set := range board.labelSets {
-		for _, card := range partSet.cards {
+		for _, card := range pictureParts.cards {
 			if card.powerStyle(set.during.to) != " off" {
 				continue
 			}

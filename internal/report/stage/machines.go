@@ -9,7 +9,7 @@ import (
 )
 
 // addCards creates the cards that show the machines. Each machine gets its own, except that similar workers may share one.
-func (c *partSet) addCards() {
+func (c *pictureParts) addCards() {
 	var workers []*film.Machine
 	for i := range c.recording.Machines {
 		m := &c.recording.Machines[i]
@@ -43,7 +43,7 @@ func hasComponent(m *film.Machine, name string) bool {
 	return slices.ContainsFunc(m.Components, func(c film.Component) bool { return c.Name == name })
 }
 
-func (c *partSet) addCard(name string, machines []*film.Machine) {
+func (c *pictureParts) addCard(name string, machines []*film.Machine) {
 	card := &card{name: name, tier: tierOf(machines[0]), machines: machines}
 	times := [][]float64{changeTimes(c.network.states)}
 	if slices.ContainsFunc(c.members(), func(m member) bool { return m.machine == machines[0] }) {
@@ -76,7 +76,7 @@ func (c *partSet) addCard(name string, machines []*film.Machine) {
 }
 
 // hasZones reports whether the machines are in more than one zone.
-func (c *partSet) hasZones() bool {
+func (c *pictureParts) hasZones() bool {
 	var zones []string
 	for i := range c.recording.Machines {
 		if m := &c.recording.Machines[i]; m.Zone != "" && tierOf(m) != adminTier {
@@ -88,7 +88,7 @@ func (c *partSet) hasZones() bool {
 
 // foldWorkers divides the workers into groups, one for each card. In a small cluster, each worker has its own card. In a large one,
 // only a few do, preferably those that a step is about. The others are grouped by their history of power, Node status and network cuts.
-func (c *partSet) foldWorkers(workers []*film.Machine) [][]*film.Machine {
+func (c *pictureParts) foldWorkers(workers []*film.Machine) [][]*film.Machine {
 	// Heuristics: a row has room for six cards, three individual workers are enough as examples, and nobody reads more than two rows.
 	const mostUnfolded, leastSingle, mostSingle, mostFolds = 6, 3, 10, 3
 	if len(workers) <= mostUnfolded {
@@ -120,14 +120,14 @@ func (c *partSet) foldWorkers(workers []*film.Machine) [][]*film.Machine {
 }
 
 // isInFocus reports whether a step is about the machine or one of its components.
-func (c *partSet) isInFocus(m *film.Machine) bool {
+func (c *pictureParts) isInFocus(m *film.Machine) bool {
 	return c.focus[m.Name] || slices.ContainsFunc(m.Components, func(component film.Component) bool {
 		return c.focus[string(film.NewEndpoint(m.Name, component.Name))]
 	})
 }
 
 // historyKey returns a key that is equal for machines with the same sequence of power states, Node states and network cuts.
-func (c *partSet) historyKey(m *film.Machine) string {
+func (c *pictureParts) historyKey(m *film.Machine) string {
 	var fate strings.Builder
 	for _, power := range m.Power {
 		fmt.Fprint(&fate, power.Value, " ")
@@ -181,7 +181,7 @@ func (c *card) exists(t float64) bool {
 	return slices.ContainsFunc(c.machines, func(m *film.Machine) bool { return m.Power.At(t) != "" })
 }
 
-func (c *partSet) frameAppearance(card *card, zoned bool, t float64) appearance {
+func (c *pictureParts) frameAppearance(card *card, zoned bool, t float64) appearance {
 	if !card.exists(t) {
 		return appearance{}
 	}
@@ -240,7 +240,7 @@ func powerLines(m *film.Machine, t float64) []line {
 
 // nodeLines returns the line that gives the status of a machine's Node. The line begins with "API:" if the Node is deleted or not
 // Ready, or if it is Ready although the machine or its kubelet is down or cut off.
-func (c *partSet) nodeLines(m *film.Machine, t float64) []line {
+func (c *pictureParts) nodeLines(m *film.Machine, t float64) []line {
 	ready := m.Node.At(t).Ready
 	isNode := ever(m.Node, func(n film.Node) bool { return n.Ready != "" })
 	switch {
@@ -279,7 +279,7 @@ func works(m *film.Machine, name string, t float64) bool {
 	})
 }
 
-func (c *partSet) machineNotes(m *film.Machine, t float64) []line {
+func (c *pictureParts) machineNotes(m *film.Machine, t float64) []line {
 	notes := c.clusterNotes(m, t)
 	if cut := c.network.states.At(t).notes[m.Name]; cut != "" {
 		notes = append(notes, line{cut, trouble})
@@ -306,7 +306,7 @@ func (c *partSet) machineNotes(m *film.Machine, t float64) []line {
 func lastSegment(name string) string { return name[strings.LastIndexByte(name, '/')+1:] }
 
 // pillAppearance returns the appearance of a load balancer or of the administrator's machine while it runs a program.
-func (c *partSet) pillAppearance(card *card, program string, t float64) appearance {
+func (c *pictureParts) pillAppearance(card *card, program string, t float64) appearance {
 	if !card.exists(t) {
 		return appearance{}
 	}

@@ -16,7 +16,7 @@ type member struct {
 	*film.Component
 }
 
-func (c *partSet) members() []member {
+func (c *pictureParts) members() []member {
 	var members []member
 	for i := range c.recording.Machines {
 		m := &c.recording.Machines[i]
@@ -34,7 +34,7 @@ func (m member) isUp(t float64) bool {
 }
 
 // inOtherCluster reports whether a member runs with another cluster ID than the members that etcd lists.
-func (c *partSet) inOtherCluster(component *film.Component, t float64) bool {
+func (c *pictureParts) inOtherCluster(component *film.Component, t float64) bool {
 	own := component.Raft.At(t)
 	return own.Outside && own.Role != "" && own.ClusterID != "" && slices.ContainsFunc(c.members(), func(m member) bool {
 		listed := m.Raft.At(t)
@@ -43,7 +43,7 @@ func (c *partSet) inOtherCluster(component *film.Component, t float64) bool {
 }
 
 // allRoleChanges returns the times at which the role, term, membership or cluster ID of any etcd member changes.
-func (c *partSet) allRoleChanges() []float64 {
+func (c *pictureParts) allRoleChanges() []float64 {
 	var times []float64
 	for _, m := range c.members() {
 		times = append(times, roleChanges(m.Raft)...)
@@ -52,7 +52,7 @@ func (c *partSet) allRoleChanges() []float64 {
 }
 
 // clusterNotes returns a note for each member on a machine that belongs to another cluster.
-func (c *partSet) clusterNotes(m *film.Machine, t float64) []line {
+func (c *pictureParts) clusterNotes(m *film.Machine, t float64) []line {
 	var notes []line
 	for i := range m.Components {
 		if component := &m.Components[i]; c.inOtherCluster(component, t) {
@@ -87,7 +87,7 @@ func everBefore(states film.Series[film.RaftState], t float64, condition func(fi
 	return slices.ContainsFunc(states, func(s film.Sample[film.RaftState]) bool { return s.T <= t && condition(s.Value) })
 }
 
-func (c *partSet) memberAppearance(m *film.Machine, component *film.Component, versions versions, t float64) appearance {
+func (c *pictureParts) memberAppearance(m *film.Machine, component *film.Component, versions versions, t float64) appearance {
 	state := component.States.At(t)
 	raft := component.Raft.At(t)
 	foreign := c.inOtherCluster(component, t)
@@ -130,13 +130,13 @@ func (c *partSet) memberAppearance(m *film.Machine, component *film.Component, v
 
 // logWindow is the end of a member's log.
 type logWindow struct {
-	top    uint64 // the index of the last cell; it is the same for all members, so that their logs can be compared
+	top    uint64 // the highest raft log index that is drawn; the same for all members, so that their logs line up
 	last   uint64
 	commit uint64
 }
 
 // addLogs adds the log of each member. It is hidden while it changes too quickly to be read.
-func (c *partSet) addLogs() {
+func (c *pictureParts) addLogs() {
 	members := c.members()
 	lenses := []film.Lens{film.LensWrite, film.LensRaft}
 	var changes []float64
@@ -176,7 +176,7 @@ func longestLog(members []member, own film.RaftState, t float64) uint64 {
 }
 
 // addQuorumCaption adds the sentence that says whether etcd has a quorum.
-func (c *partSet) addQuorumCaption() {
+func (c *pictureParts) addQuorumCaption() {
 	members := c.members()
 	times := [][]float64{changeTimes(c.network.states)}
 	for _, m := range members {
@@ -185,7 +185,7 @@ func (c *partSet) addQuorumCaption() {
 	c.addCaption("quorum", sample(func(t float64) appearance { return c.quorumAppearance(members, t) }, times...))
 }
 
-func (c *partSet) addCaption(name string, appearances film.Series[appearance]) *part {
+func (c *pictureParts) addCaption(name string, appearances film.Series[appearance]) *part {
 	caption := c.add(&part{kind: captionPart, name: name, appearances: appearances})
 	c.captions = append(c.captions, caption)
 	return caption
@@ -195,7 +195,7 @@ func captionAppearance(text, style string) appearance {
 	return appearance{style: "caption", lines: []line{{text, style}}}
 }
 
-func (c *partSet) quorumAppearance(members []member, t float64) appearance {
+func (c *pictureParts) quorumAppearance(members []member, t float64) appearance {
 	if clusters := c.clustersAt(members, t); len(clusters) > 1 {
 		text := fmt.Sprintf("etcd's members belong to %d clusters: %s", len(clusters), strings.Join(clusters, "; "))
 		return captionAppearance(text, strong)
@@ -234,7 +234,7 @@ func (c *partSet) quorumAppearance(members []member, t float64) appearance {
 }
 
 // clustersAt returns a phrase for each cluster ID, which names the machines of its members.
-func (c *partSet) clustersAt(members []member, t float64) []string {
+func (c *pictureParts) clustersAt(members []member, t float64) []string {
 	members = slices.DeleteFunc(slices.Clone(members), func(m member) bool {
 		raft := m.Raft.At(t)
 		return raft.ClusterID == "" || raft.Outside && !c.inOtherCluster(m.Component, t)
@@ -262,7 +262,7 @@ func (m member) lastRole(t float64) string {
 }
 
 // largestConnectedGroup returns the largest number of members that any one can exchange messages with, including itself.
-func (c *partSet) largestConnectedGroup(members []member, t float64) int {
+func (c *pictureParts) largestConnectedGroup(members []member, t float64) int {
 	largest := 0
 	for _, a := range members {
 		size := 0

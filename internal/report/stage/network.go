@@ -122,7 +122,7 @@ func (l *links) describe(group []side, machines int) {
 }
 
 // addCutCaption adds the sentence that says which links are cut.
-func (c *partSet) addCutCaption() {
+func (c *pictureParts) addCutCaption() {
 	const mostSentences = 3
 	c.addCaption("cuts", sample(func(t float64) appearance {
 		sentences := c.network.states.At(t).sentences

@@ -30,7 +30,7 @@ const (
 // part is one thing in the picture, without its coordinates.
 type part struct {
 	kind        partKind
-	id          int    // index in partSet.parts, which is also its index in Scene.Elements
+	id          int    // index in pictureParts.parts, which is also its index in Scene.Elements
 	name        string // parts of one kind and name get the same height
 	card        *card  // nil if it belongs to no machine
 	lit         []film.Lens
@@ -94,8 +94,8 @@ type card struct {
 
 func (c *card) isFolded() bool { return len(c.machines) > 1 }
 
-// partSet holds all parts of the picture of a run, such as machines, components, pods and wires, without their coordinates.
-type partSet struct {
+// pictureParts holds all parts of the picture of a run, such as machines, components, pods and wires, without their coordinates.
+type pictureParts struct {
 	recording *film.Recording
 	steps     []film.Step
 	network   *network
@@ -120,8 +120,8 @@ type partSet struct {
 	visits    map[*part]intervals     // when each endpoint that is not a component is shown
 }
 
-func newPartSet(recording *film.Recording, steps []film.Step) *partSet {
-	c := &partSet{
+func newPartSet(recording *film.Recording, steps []film.Step) *pictureParts {
+	c := &pictureParts{
 		recording:    recording,
 		steps:        steps,
 		network:      newNetwork(recording),
@@ -156,12 +156,12 @@ func newPartSet(recording *film.Recording, steps []film.Step) *partSet {
 	return c
 }
 
-func (c *partSet) add(p *part) *part {
+func (c *pictureParts) add(p *part) *part {
 	c.parts = append(c.parts, p)
 	return p
 }
 
-func (c *partSet) cardsOf(t tier) []*card {
+func (c *pictureParts) cardsOf(t tier) []*card {
 	var cards []*card
 	for _, card := range c.cards {
 		if card.tier == t {
@@ -172,7 +172,7 @@ func (c *partSet) cardsOf(t tier) []*card {
 }
 
 // partAt returns the part that stands for an endpoint at a time, or nil if the picture has none.
-func (c *partSet) partAt(endpoint film.Endpoint, t float64) *part {
+func (c *pictureParts) partAt(endpoint film.Endpoint, t float64) *part {
 	card := c.cardOf[endpoint.Machine()]
 	switch {
 	case card == nil:
@@ -190,7 +190,7 @@ func (c *partSet) partAt(endpoint film.Endpoint, t float64) *part {
 }
 
 // partsNamed returns the parts that an entry of Step.Focus stands for.
-func (c *partSet) partsNamed(name string) []*part {
+func (c *pictureParts) partsNamed(name string) []*part {
 	var parts []*part
 	if isPod(name) {
 		for _, podSlot := range c.podSlots[name] {
@@ -218,7 +218,7 @@ func isPod(name string) bool { return strings.HasPrefix(name, "pod/") }
 // etcd log. sortedChanges has the times of those changes. The intervals come from the steps that are visible in one of the
 // lenses: the moment of each step's still picture, and each of its shots that has few changes. Keeping all changes of a run
 // would make its scene many times larger.
-func (c *partSet) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) intervals {
+func (c *pictureParts) detailedIntervals(sortedChanges []float64, lenses ...film.Lens) intervals {
 	const mostChanges = 40 // A heuristic: more in one shot pass too quickly to be read.
 	var detailed intervals
 	for _, step := range c.steps {
@@ -237,7 +237,7 @@ func (c *partSet) detailedIntervals(sortedChanges []float64, lenses ...film.Lens
 }
 
 // omitted returns the intervals for which the recording lacks the messages of a lens.
-func (c *partSet) omitted(lens film.Lens) intervals {
+func (c *pictureParts) omitted(lens film.Lens) intervals {
 	var omitted intervals
 	for _, omission := range c.recording.Omissions {
 		if omission.Lens == lens {
@@ -248,7 +248,7 @@ func (c *partSet) omitted(lens film.Lens) intervals {
 }
 
 // addOmissionCaptions tells the reader when a lens is quiet only because its messages were not recorded.
-func (c *partSet) addOmissionCaptions() {
+func (c *pictureParts) addOmissionCaptions() {
 	for _, lens := range film.Lenses() {
 		omitted := c.omitted(lens)
 		if len(omitted) == 0 {

@@ -15,7 +15,7 @@ type canvas struct {
 
 func newCanvas(l *layout) *canvas {
 	c := &canvas{layout: l, shapes: map[*part][][]shape{}}
-	for _, p := range l.partSet.parts {
+	for _, p := range l.pictureParts.parts {
 		if p.isWire() {
 			continue
 		}
@@ -55,7 +55,7 @@ func (c *canvas) covered(p *part, appearance int) []rect {
 // are opaque, so a wire can pass behind them, and they lie where the wires of other lenses need to pass.
 func (c *canvas) wireObstacles() []rect {
 	var obstacles []rect
-	for _, p := range c.partSet.parts {
+	for _, p := range c.pictureParts.parts {
 		if p.kind == timerPart {
 			continue
 		}
@@ -73,7 +73,7 @@ func (c *canvas) wireObstacles() []rect {
 func (c *canvas) picture(board *storyboard) *Picture {
 	picture := &Picture{Width: c.width, Height: c.height, Elements: []Placement{}, Drawings: []string{""}, Routes: []Route{}, Labels: []string{""}}
 	drawings := map[string]int{"": 0}
-	for _, p := range c.partSet.parts {
+	for _, p := range c.pictureParts.parts {
 		box := c.boxes[p]
 		placement := Placement{X: box.x, Y: box.y}
 		placement.Gauge, _ = gaugeOf(p, box)
@@ -134,8 +134,8 @@ func (c *canvas) isDrawn(wire *part) bool {
 func (c *canvas) cutPoint(way path) (point, bool) {
 	const clearance = 9
 	var others []pathPoint
-	for _, p := range c.partSet.parts {
-		isEverCut := slices.ContainsFunc(c.partSet.parts, func(other *part) bool {
+	for _, p := range c.pictureParts.parts {
+		isEverCut := slices.ContainsFunc(c.pictureParts.parts, func(other *part) bool {
 			return other.ends == p.ends && ever(other.appearances, func(f appearance) bool { return hasClass(f.style, "cut") })
 		})
 		if p.kind == healthyWire && !isEverCut && c.isDrawn(p) {

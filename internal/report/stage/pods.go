@@ -47,7 +47,7 @@ type podSlot struct {
 	during interval
 }
 
-func (c *partSet) addPods() {
+func (c *pictureParts) addPods() {
 	histories := map[*card][]podHistory{} // under nil, those in the tray
 	for i := range c.recording.Pods {
 		pod := &c.recording.Pods[i]
@@ -80,7 +80,7 @@ func (c *partSet) addPods() {
 }
 
 // placesOf returns the cards on which a pod may appear, and nil for the tray.
-func (c *partSet) placesOf(pod *film.Pod) []*card {
+func (c *pictureParts) placesOf(pod *film.Pod) []*card {
 	places := []*card{nil}
 	for _, run := range pod.Runs {
 		places = appendNew(places, c.cardOf[run.Value.Machine])
@@ -92,7 +92,7 @@ func (c *partSet) placesOf(pod *film.Pod) []*card {
 }
 
 // podStateAt compares what runs on a card with what the API says. A nil card is the tray.
-func (c *partSet) podStateAt(pod *film.Pod, place *card, t float64) podState {
+func (c *pictureParts) podStateAt(pod *film.Pod, place *card, t float64) podState {
 	run, api := pod.Runs.At(t), pod.API.At(t)
 	listed := api.Status != "" && c.cardOf[api.Node] == place
 	if place == nil {
@@ -128,13 +128,13 @@ func (c *partSet) podStateAt(pod *film.Pod, place *card, t float64) podState {
 
 // isShownAsBadge reports whether a pod is drawn only as a small badge. That is so for pods of kube-system, such as CoreDNS,
 // unless a step is about them.
-func (c *partSet) isShownAsBadge(s podHistory, card *card) bool {
+func (c *pictureParts) isShownAsBadge(s podHistory, card *card) bool {
 	return s.pod.Namespace == "kube-system" && !c.focus[s.name()] && card.frame.kind == framePart
 }
 
 // slotContentsOf decides how to show the pods of one card or of the tray, which has capacity slots. If the pods fit, each is shown
 // individually. Otherwise they are counted by workload, except for a few that a step is about.
-func (c *partSet) slotContentsOf(histories []podHistory, capacity int) []slotContent {
+func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []slotContent {
 	var contents []slotContent
 	for _, s := range histories {
 		contents = append(contents, newPodContent(s))
@@ -212,7 +212,7 @@ func newBadgeContent(s podHistory) slotContent {
 }
 
 // newCountContent shows how many of some pods are in each state.
-func (c *partSet) newCountContent(workload string, histories []podHistory) slotContent {
+func (c *pictureParts) newCountContent(workload string, histories []podHistory) slotContent {
 	type change struct {
 		t        float64
 		from, to podState
@@ -241,7 +241,7 @@ func (c *partSet) newCountContent(workload string, histories []podHistory) slotC
 
 // thinned reduces the times at which a displayed count of pods is updated. A few hundred times are all kept. If there are more, it
 // keeps a few hundred of them, the end of each burst of changes, and each step's still picture and end.
-func (c *partSet) thinned(times []float64) []float64 {
+func (c *pictureParts) thinned(times []float64) []float64 {
 	const most = 300
 	slices.Sort(times)
 	times = slices.Compact(times)
@@ -319,7 +319,7 @@ func assignSlots(contents []slotContent) [][]slotContent {
 }
 
 // addSlots adds a part for each slot that the contents need on a card. A nil card means the tray of unscheduled pods.
-func (c *partSet) addSlots(kind partKind, card *card, contents []slotContent) []*part {
+func (c *pictureParts) addSlots(kind partKind, card *card, contents []slotContent) []*part {
 	var parts []*part
 	for _, place := range assignSlots(contents) {
 		p := c.add(&part{kind: kind, card: card, lit: []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}})
@@ -357,7 +357,7 @@ func occupiedAppearance(place []slotContent, card *card, t float64) appearance {
 }
 
 // podSlotAt returns the part of a card that shows a pod at a time, or nil.
-func (c *partSet) podSlotAt(pod string, card *card, t float64) *part {
+func (c *pictureParts) podSlotAt(pod string, card *card, t float64) *part {
 	for _, podSlot := range c.podSlots[pod] {
 		if podSlot.part.card == card && podSlot.during.contains(t) {
 			return podSlot.part
@@ -367,7 +367,7 @@ func (c *partSet) podSlotAt(pod string, card *card, t float64) *part {
 }
 
 // addTray adds the outline around the pods that have no node. It is drawn only while there are any.
-func (c *partSet) addTray() {
+func (c *pictureParts) addTray() {
 	if len(c.pending) == 0 {
 		return
 	}

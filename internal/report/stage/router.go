@@ -145,7 +145,7 @@ func (r *router) isFree(way path, from, to *part) bool {
 			avoided = append(avoided, obstacle.grown(wireClearance))
 		}
 	}
-	for _, card := range r.layout.partSet.cards {
+	for _, card := range r.layout.pictureParts.cards {
 		if card != from.card && card != to.card && (from.kind != memberPart || to.kind != memberPart) {
 			avoided = append(avoided, r.layout.boxes[card.frame])
 		}

@@ -6,7 +6,7 @@
 //
 // A scene is made in four stages:
 //
-//  1. The partSet (parts.go) decides which parts there are, and what each says at each time. It has no coordinates.
+//  1. The pictureParts (parts.go) decides which parts there are, and what each says at each time. It has no coordinates.
 //  2. The storyboard (storyboard.go) chooses the messages that travel in each shot.
 //  3. A layout (layout.go) gives each part a box, once for wide screens and once for phones.
 //  4. Drawing (picture.go) turns parts into shapes, routes wires around all text, and finds free room for labels.
@@ -146,8 +146,8 @@ type Route struct {
 
 // NewScene returns the scene that shows the steps of a recorded run. The same input always gives the same scene.
 func NewScene(recording *film.Recording, steps []film.Step) *Scene {
-	partSet := newPartSet(recording, steps)
-	board := newStoryboard(partSet)
+	pictureParts := newPartSet(recording, steps)
+	board := newStoryboard(pictureParts)
 	scene := &Scene{
 		Length: recording.Length,
 		Lenses: []LensChoice{
@@ -160,10 +160,10 @@ func NewScene(recording *film.Recording, steps []film.Step) *Scene {
 		Steps:    board.steps,
 		Loops:    board.loops,
 		Elements: []Element{},
-		Wide:     newCanvas(newLayout(partSet, wideFormat)).picture(board),
-		Narrow:   newCanvas(newLayout(partSet, narrowFormat)).picture(board),
+		Wide:     newCanvas(newLayout(pictureParts, wideFormat)).picture(board),
+		Narrow:   newCanvas(newLayout(pictureParts, narrowFormat)).picture(board),
 	}
-	for _, p := range partSet.parts {
+	for _, p := range pictureParts.parts {
 		scene.Elements = append(scene.Elements, p.element())
 	}
 	return scene

@@ -172,8 +172,8 @@ func TestAnInstanceThatWaitsDoesNotHaveTheLease(t *testing.T) {
 
 func TestAMachineThatJoinsLaterDoesNotLookBroken(t *testing.T) {
 	m := &film.Machine{Node: film.Series[film.Node]{{}, {T: 10, Value: film.Node{Ready: "True"}}, {T: 20}}}
-	assert.Equal(t, []line{{text: "not joined yet"}}, new(partSet).nodeLines(m, 5))
-	assert.Equal(t, []line{{"API: no such Node", apiSays}}, new(partSet).nodeLines(m, 25))
+	assert.Equal(t, []line{{text: "not joined yet"}}, new(pictureParts).nodeLines(m, 5))
+	assert.Equal(t, []line{{"API: no such Node", apiSays}}, new(pictureParts).nodeLines(m, 25))
 
 	reset := textsOf(drawnAt(record(t, "workers-replaced").scene(), 200, "worker-2", "frame"))
 	assert.Equal(t, "worker-2 not joined yet", reset)

@@ -48,7 +48,7 @@ func placePods(l *layout, c *card, area rect) float64 {
 		return area.y
 	}
 	area.y += 5
-	if len(l.partSet.services) > 0 {
+	if len(l.pictureParts.services) > 0 {
 		area.y += podApproach - 5
 	}
 	if l.isRoomy(c) {
@@ -161,7 +161,7 @@ func placeMembers(l *layout, c *card, area rect) float64 {
 
 // managersHaveTimers reports whether the row of a card has timers directly above its members.
 func (l *layout) managersHaveTimers(c *card) bool {
-	return slices.ContainsFunc(l.partSet.parts, func(p *part) bool {
+	return slices.ContainsFunc(l.pictureParts.parts, func(p *part) bool {
 		return len(p.timers) > 0 && (p.name == film.Scheduler || p.name == film.ControllerManager && l.isRoomy(c))
 	})
 }

@@ -46,17 +46,17 @@ type label struct {
 
 // storyboard says which messages travel in each shot.
 type storyboard struct {
-	partSet    *partSet
-	steps      []Step
-	loops      []Loop
-	journeys   []journey  // in the order of Picture.Routes
-	labelSets  []labelSet // their labels are in the order of Picture.Labels
-	labelCount int
-	journeyIDs map[string]int
+	pictureParts *pictureParts
+	steps        []Step
+	loops        []Loop
+	journeys     []journey  // in the order of Picture.Routes
+	labelSets    []labelSet // their labels are in the order of Picture.Labels
+	labelCount   int
+	journeyIDs   map[string]int
 }
 
-func newStoryboard(c *partSet) *storyboard {
-	b := &storyboard{partSet: c, steps: []Step{}, loops: []Loop{}, journeyIDs: map[string]int{}}
+func newStoryboard(c *pictureParts) *storyboard {
+	b := &storyboard{pictureParts: c, steps: []Step{}, loops: []Loop{}, journeyIDs: map[string]int{}}
 	for _, step := range c.steps {
 		b.addStep(step)
 	}
@@ -116,7 +116,7 @@ func messagesAroundStill(step film.Step) []int {
 // withoutPlainAnswers removes each successful API response whose request is also among the messages. In a still picture, the two arrows
 // would lie on the same line, and the label of each would be next to the arrowhead of the other.
 func (b *storyboard) withoutPlainAnswers(messages []int) []int {
-	all := b.partSet.recording.Messages
+	all := b.pictureParts.recording.Messages
 	return slices.DeleteFunc(slices.Clone(messages), func(i int) bool {
 		response := &all[i]
 		if response.Kind != film.APIResponse || response.Failed || response.Lost() {
@@ -152,10 +152,10 @@ func roughly(number float64) string {
 func (b *storyboard) focusOf(step film.Step, messages []int) []int {
 	var parts []*part
 	for _, name := range step.Focus {
-		parts = append(parts, b.partSet.partsNamed(name)...)
+		parts = append(parts, b.pictureParts.partsNamed(name)...)
 	}
 	for _, i := range messages {
-		parts = append(parts, b.partSet.stopsOf(&b.partSet.recording.Messages[i])...)
+		parts = append(parts, b.pictureParts.stopsOf(&b.pictureParts.recording.Messages[i])...)
 	}
 	var ids []int
 	for _, p := range parts {
@@ -167,7 +167,7 @@ func (b *storyboard) focusOf(step film.Step, messages []int) []int {
 
 // flightOf returns a flight without times for a message. It returns false if the picture lacks its sender or receiver.
 func (b *storyboard) flightOf(message *film.Message) (Flight, bool) {
-	stops := b.partSet.stopsOf(message)
+	stops := b.pictureParts.stopsOf(message)
 	if len(stops) == 0 {
 		return Flight{}, false
 	}
@@ -218,7 +218,7 @@ func (b *storyboard) labelledFlights(messages []int, during interval, lenses []f
 	var flights []Flight
 	var shown []*film.Message
 	for _, i := range messages {
-		message := &b.partSet.recording.Messages[i]
+		message := &b.pictureParts.recording.Messages[i]
 		flight, ok := b.flightOf(message)
 		if !ok || slices.Contains(set.journeys, flight.Route) || len(flights) == mostArrows {
 			continue
@@ -244,7 +244,7 @@ func (b *storyboard) labelledFlights(messages []int, during interval, lenses []f
 
 // messagesDuring returns the messages that were sent in an interval.
 func (b *storyboard) messagesDuring(during interval) []film.Message {
-	messages := b.partSet.recording.Messages
+	messages := b.pictureParts.recording.Messages
 	first := sort.Search(len(messages), func(i int) bool { return messages[i].Sent >= during.from })
 	end := sort.Search(len(messages), func(i int) bool { return messages[i].Sent > during.to })
 	return messages[first:max(first, end)]
@@ -255,9 +255,9 @@ func (b *storyboard) isPeriodic(message *film.Message, lens film.Lens) bool {
 	if message.Lens != lens || lens == film.LensWrite {
 		return false
 	}
-	if sender := b.partSet.endpoints[message.Path[0]]; sender != nil && sender.name == film.Kubelet && sender.kind == badgePart {
+	if sender := b.pictureParts.endpoints[message.Path[0]]; sender != nil && sender.name == film.Kubelet && sender.kind == badgePart {
 		// The kubelets of the control plane have no wires. Their heartbeats would distract from those of the workers.
-		if len(b.partSet.cardsOf(workerTier)) > 0 {
+		if len(b.pictureParts.cardsOf(workerTier)) > 0 {
 			return false
 		}
 	}
@@ -308,7 +308,7 @@ func (b *storyboard) passingFlights(shot film.Shot, lens film.Lens) []Flight {
 func (b *storyboard) isPathBlockedAt(message *film.Message, t float64) bool {
 	previous := message.Path[0].Machine()
 	for i, endpoint := range message.Path {
-		if (i == 0 || !message.Lost()) && !b.partSet.canDeliver(previous, endpoint.Machine(), t) {
+		if (i == 0 || !message.Lost()) && !b.pictureParts.canDeliver(previous, endpoint.Machine(), t) {
 			return true
 		}
 		previous = endpoint.Machine()
@@ -332,8 +332,8 @@ func (f Flight) timed(lens film.Lens, departs, travel, end float64) Flight {
 // addLoops adds a loop for the longest intervals in which no machine, component or pod changes.
 func (b *storyboard) addLoops() {
 	const mostLoops = 24
-	times := []float64{0, b.partSet.recording.Length}
-	for _, p := range b.partSet.parts {
+	times := []float64{0, b.pictureParts.recording.Length}
+	for _, p := range b.pictureParts.parts {
 		if p.kind == framePart || p.kind >= pillPart && p.kind <= memberPart {
 			times = append(times, changeTimes(p.appearances)...)
 		}

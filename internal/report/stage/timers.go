@@ -37,7 +37,7 @@ func newTimer(recorded *film.Timer, length float64) timer {
 }
 
 // addTimers gives each component that owns timers one place for each lens, in which the most urgent of them is shown.
-func (c *partSet) addTimers() {
+func (c *pictureParts) addTimers() {
 	var timers []timer
 	for i := range c.recording.Timers {
 		if t := &c.recording.Timers[i]; t.Lens != "" && !slices.Contains(periodSettings, t.Setting) {
@@ -54,7 +54,7 @@ func (c *partSet) addTimers() {
 	}
 }
 
-func (c *partSet) addTimer(owner *part, timers []timer) {
+func (c *pictureParts) addTimer(owner *part, timers []timer) {
 	lens := timers[0].Lens
 	// While no timer is overdue, one of them is shown as an example: if possible, one that becomes overdue at some time in the run.
 	routine := timers[max(slices.IndexFunc(timers, func(t timer) bool { return len(t.overdue) > 0 }), 0)]
@@ -111,7 +111,7 @@ func roundToMillis(seconds float64) float64 { return math.Round(seconds*1000) / 
 // mostUrgent returns the timer to show among those that are overdue at time t, or nil if none is. It prefers a timer whose subject the
 // current step is about, and ranks those for pods of kube-system last. Within a rank, the earliest deadline wins. It also returns how
 // many other timers with the same setting are overdue.
-func (c *partSet) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
+func (c *pictureParts) mostUrgent(timers []timer, t float64) (*film.Timer, int) {
 	var overdue []*film.Timer
 	for _, candidate := range timers {
 		if candidate.overdue.contains(t) {

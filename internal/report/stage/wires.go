@@ -16,7 +16,7 @@ type wire struct {
 }
 
 // addWires adds the wires between etcd's members, and those of the connections that stay open.
-func (c *partSet) addWires() {
+func (c *pictureParts) addWires() {
 	var wires []*wire
 	between := func(a, b *part) *wire {
 		for _, w := range wires {
@@ -59,7 +59,7 @@ func (c *partSet) addWires() {
 }
 
 // wiredStops returns the parts that a connection passes, or nil if it would only clutter the picture.
-func (c *partSet) wiredStops(connection film.Connection) []*part {
+func (c *pictureParts) wiredStops(connection film.Connection) []*part {
 	var stops []*part
 	for _, endpoint := range connection.Path {
 		stop := c.partAt(endpoint, connection.Opened)
@@ -106,7 +106,7 @@ func (w *wire) carry(connection film.Connection, length float64) {
 	w.open = append(w.open, open)
 }
 
-func (c *partSet) addWire(w *wire) {
+func (c *pictureParts) addWire(w *wire) {
 	a, b := w.ends[0], w.ends[1]
 	styles := sample(func(t float64) string {
 		switch {
@@ -143,7 +143,7 @@ func (p *part) isConnectable(t float64) bool {
 }
 
 // areCutApart reports whether the links between all machines of two cards are cut, in at least one direction.
-func (c *partSet) areCutApart(a, b *card, t float64) bool {
+func (c *pictureParts) areCutApart(a, b *card, t float64) bool {
 	if a == nil || b == nil {
 		return false
 	}
@@ -164,7 +164,7 @@ type deadConnection struct {
 }
 
 // addDeadConnectionCaption explains the dotted wires of kubelets, in the lenses that do not dim them.
-func (c *partSet) addDeadConnectionCaption(connections []deadConnection) {
+func (c *pictureParts) addDeadConnectionCaption(connections []deadConnection) {
 	var all intervals
 	for _, connection := range connections {
 		all = append(all, connection.during)

@@ -33,7 +33,7 @@ type MetricDifference struct {
 	ConsistentAcrossSeeds bool `json:"confirmed"`
 
 	ofProbe                                 bool
-	baselineRunDuration, changedRunDuration time.Duration // when the two runs ended
+	baselineRunDuration, changedRunDuration time.Duration // the length of each run, in virtual time
 }
 
 // Baseline runs a scenario without the settings that the user has changed, to compare both.

@@ -23,7 +23,7 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// engine holds what outlasts a session.
+// engine runs sessions for a web page, one after another. It keeps the terminal and the user's cluster between them.
 type engine struct {
 	requests <-chan Request
 	send     func(Reply)

@@ -262,7 +262,7 @@ func (p *pageSession) accept(r Request) {
 	case r.Command != "":
 		p.pendingCommands = append(p.pendingCommands, r.Command)
 	case r.Plug != "":
-		p.pendingCommands = append(p.pendingCommands, p.session.PlugCommand(r.Plug))
+		p.pendingCommands = append(p.pendingCommands, p.session.TogglePowerCommand(r.Plug))
 	default:
 		p.handle(r)
 		p.streams.Width = p.size.Columns

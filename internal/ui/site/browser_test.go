@@ -47,7 +47,7 @@ var sharedWholeSite = sync.OnceValues(func() (map[string][]byte, error) {
 	return w.files, errors.Join(w.writeHome(), w.writeTopologies(), w.writeServiceWorker())
 })
 
-// serveWholeSite returns the address of the shared whole site.
+// serveWholeSite serves the site with all its pages, which is built once for all tests, and returns its URL.
 func serveWholeSite(t *testing.T) string {
 	t.Helper()
 	thorough.SkipUnlessFullSuite(t)

@@ -76,7 +76,7 @@ func newFlags(o *options, release *api.Release) *controlplane.Flags {
 	return f
 }
 
-// complete replaces the values for which addFlagChecks gives a notice by their defaults.
+// complete sets a zero request timeout, a zero event TTL and an empty authorization mode to their defaults.
 func (o *options) complete() {
 	if o.requestTimeout == 0 {
 		o.requestTimeout = time.Minute

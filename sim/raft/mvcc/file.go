@@ -59,7 +59,7 @@ func (f *dbFileModel) clone() dbFileModel {
 
 func pagesFor(size int64) int64 { return (size + filePageSize - 1) / filePageSize }
 
-// add adds a version of the given element size, to be written by the next commit.
+// add records a new version of a key, which takes size bytes in a leaf page. The next commit writes it.
 func (f *dbFileModel) add(size int64) {
 	f.lastLeafElementSizes = append(f.lastLeafElementSizes, int32(size))
 	f.leafDirty, f.dirty = true, true

@@ -13,7 +13,7 @@ import (
 // It has no effect until OpenPrompt is called. The zero value is ready for use.
 type Supervisor struct {
 	phase        drillPhase
-	knownScripts map[string]bool // the scripts that machines started before the prompt opened
+	knownScripts map[string]bool // the scenario's own scripts: those that started before the learner could type
 	seenRefusals map[string]bool
 	refusals     []sim.Notice
 }
