@@ -19,6 +19,7 @@ import (
 	"slices"
 	"time"
 
+	"ksim/internal/host/version"
 	"ksim/internal/load"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -94,11 +95,16 @@ func parse(file scenario.Source, settings []string) (*Scenario, error) {
 }
 
 // Warnings returns what "ksim run" would warn about before it runs the scenario: likely mistakes, such as an expectation that
-// cannot fail, and files of a dump that were skipped. The inputs that ksim does not model are in [Result.Unmodeled] instead.
+// cannot fail, a session that another version of ksim has saved, and files of a dump that were skipped. The inputs that ksim does
+// not model are in [Result.Unmodeled] instead.
 func (s *Scenario) Warnings() []string {
 	parsed := load.UnwrapScenario(s)
 	var all []string
 	for _, warning := range parsed.WarningsBesidesNotices() {
+		all = append(all, warning.String())
+	}
+	if savedBy := parsed.SavedByVersion; savedBy != "" && savedBy != version.Stamp() {
+		warning := parsed.ProblemAtYAMLPath("savedBy", "saved by %q, but this is %s: times and results may differ", savedBy, version.Stamp())
 		all = append(all, warning.String())
 	}
 	if parsed.Dump != nil {

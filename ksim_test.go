@@ -250,3 +250,9 @@ func TestWarningsAndAssumptionsReachTheCaller(t *testing.T) {
 	assert.Empty(t, s.Warnings())
 	assert.Contains(t, strings.Join(s.Assumptions(), "\n"), "the nodes are made up")
 }
+
+func TestSessionOfAnotherVersionGivesAWarning(t *testing.T) {
+	s, err := ksim.Parse([]byte("ksim: 1\nname: saved\nsavedBy: ksim v0.0.1\nsteps: [{run: kubectl get nodes}]\n"))
+	require.NoError(t, err)
+	assert.Contains(t, strings.Join(s.Warnings(), "\n"), `scenario.yaml:3:10: saved by "ksim v0.0.1", but this is ksim `)
+}

@@ -15,7 +15,7 @@ import (
 	"ksim/internal/host/files"
 	_ "ksim/internal/host/memory/tuned" // tunes the garbage collector
 	"ksim/internal/host/rlimit"
-	"ksim/internal/live/session"
+	"ksim/internal/host/version"
 	"ksim/internal/ui/cli"
 	"ksim/internal/ui/limits"
 )
@@ -69,7 +69,7 @@ All times and durations are in virtual time. Ten virtual minutes take a fraction
 of a second.
 
 To begin, type "ksim learn".`,
-		Version:       session.Version(),
+		Version:       version.Current(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ksim/internal/live/session"
+	"ksim/internal/host/version"
 	"ksim/internal/ui/cli"
 )
 
@@ -37,7 +37,7 @@ program contains: Go itself and every library.`,
 			if showLicenses {
 				return printLicenses(s.Out)
 			}
-			fmt.Fprintf(s.Out, "ksim %s, %s %s/%s\n", session.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			fmt.Fprintf(s.Out, "ksim %s, %s %s/%s\n", version.Current(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 			return nil
 		},
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"ksim/internal/host/version"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario/source"
 	"ksim/internal/teach/drill"
@@ -109,7 +110,7 @@ func (s *Session) TakeMessages() []string {
 // is replayed.
 func (s *Session) DrillProgress() *drill.SavedSession {
 	typed := s.Drill.Attempt.Transcript()
-	typed.SavedBy = SavedByVersionStamp()
+	typed.SavedBy = version.Stamp()
 	if s.PromptClosed() {
 		return typed
 	}

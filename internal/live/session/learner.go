@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/internal/host/version"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
@@ -166,7 +167,7 @@ func (s *Session) SaveAfterFailure() string {
 		return s.Drill.Kept
 	case s.Drill != nil:
 		typed := s.Drill.Attempt.Transcript() // The command that failed must run to its end when it is replayed.
-		typed.SavedBy = SavedByVersionStamp()
+		typed.SavedBy = version.Stamp()
 		return s.saveDrillSession(typed)
 	}
 	file := NewDrillFile(s.Scenario.Name, "", s.options.Seed) // The file is named like that of a drill.

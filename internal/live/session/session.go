@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"ksim/internal/host/files"
+	"ksim/internal/host/version"
 	"ksim/internal/report/observer"
 	"ksim/internal/report/printable"
 	"ksim/internal/report/sequence"
@@ -434,7 +435,7 @@ func (s *Session) saveUsing(path string, write func(path string, text []byte) er
 		if err := write(beside, []byte(recording)); err != nil {
 			return fmt.Errorf("%s: %s", beside, files.ErrorTextWithoutPath(err))
 		}
-		text, err = s.run.SaveWithClients(SavedByVersionStamp(), filepath.Base(beside), copiedFrom...)
+		text, err = s.run.SaveWithClients(version.Stamp(), filepath.Base(beside), copiedFrom...)
 		must(err)
 	}
 	if err := write(path, text); err != nil {
@@ -594,10 +595,10 @@ func (r *InteractiveRun) SuspendedSteps() []scenario.Step { return r.run.Skipped
 
 // Save returns a scenario file that replays the run or, for a drill, the drill's session file.
 func (r *InteractiveRun) Save(copiedFrom ...string) []byte {
-	save := func() ([]byte, error) { return r.run.Save(SavedByVersionStamp(), copiedFrom...) }
+	save := func() ([]byte, error) { return r.run.Save(version.Stamp(), copiedFrom...) }
 	if r.Drill != nil {
 		typed := r.Drill.Attempt.Transcript()
-		typed.SavedBy = SavedByVersionStamp()
+		typed.SavedBy = version.Stamp()
 		save = typed.Save
 	}
 	text, err := save()

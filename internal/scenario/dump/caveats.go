@@ -1,9 +1,14 @@
 package dump
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	kjson "sigs.k8s.io/json"
 
 	"ksim/sim/api"
 )
@@ -53,19 +58,40 @@ func (n *caveatSet) addUnknownKind(apiVersion, kind string) {
 		kind+"."+strings.Split(apiVersion, "/")[0])
 }
 
+// listIndex matches an index in the path of a field, as in spec.containers[0].image.
+var listIndex = regexp.MustCompile(`\[\d+\]`)
+
+// addUnknownFields records a caveat for each field that the strict decoding of an object has dropped. Such a field is either newer
+// than ksim or misspelled. Fields of the status are left out, because the copy's controllers write their own.
+func (n *caveatSet) addUnknownFields(obj api.Object, strictErrors []error) {
+	for _, err := range strictErrors {
+		var unknown kjson.FieldError
+		if !errors.As(err, &unknown) || strings.HasPrefix(unknown.FieldPath(), "status.") {
+			continue
+		}
+		path := strconv.Quote(listIndex.ReplaceAllString(unknown.FieldPath(), "[]"))
+		n.add(api.ResourceOf(obj).GVK.Kind+" (%s): the unknown field "+strings.ReplaceAll(path, "%", "%%")+" has no effect",
+			api.KeyOf(obj).String())
+	}
+}
+
 // maxNamesPerCaveat limits how many objects a caveat lists by name. A heuristic: that many fit on two lines.
 const maxNamesPerCaveat = 4
+
+// joinNames lists names, and only counts those beyond maxNamesPerCaveat.
+func joinNames(names []string) string {
+	if len(names) <= maxNamesPerCaveat {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamesPerCaveat], ", "), len(names)-maxNamesPerCaveat)
+}
 
 // sentences returns the caveats as formatted sentences.
 func (n *caveatList) sentences() []string {
 	list := []string{}
 	for _, one := range n.all {
-		names := strings.Join(one.names[:min(maxNamesPerCaveat, len(one.names))], ", ")
-		if more := len(one.names) - maxNamesPerCaveat; more > 0 {
-			names += fmt.Sprintf(" and %d more", more)
-		}
 		if strings.Contains(one.format, "%s") {
-			list = append(list, fmt.Sprintf(one.format, names))
+			list = append(list, fmt.Sprintf(one.format, joinNames(one.names)))
 		} else {
 			list = append(list, one.format)
 		}

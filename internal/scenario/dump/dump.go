@@ -145,7 +145,8 @@ func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
 		d.timeShift = o.MaxCreationTime.Sub(latest)
 	}
 	objects, errs := make([]api.Object, len(found)), make([]error, len(found))
-	o.ParallelFor(len(found), func(i int) { objects[i], errs[i] = d.decodeOne(&found[i]) })
+	unknownFields := make([][]error, len(found))
+	o.ParallelFor(len(found), func(i int) { objects[i], unknownFields[i], errs[i] = d.decodeOne(&found[i]) })
 	for i, err := range errs {
 		if err == nil {
 			continue
@@ -165,6 +166,7 @@ func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
 			unknown = append(unknown, &found[i])
 		default:
 			setNamespace(obj, notes)
+			notes.addUnknownFields(obj, unknownFields[i])
 			earlier := d.objectStore.find(api.ResourceOf(obj), obj.GetNamespace(), obj.GetName())
 			if earlier == nil || supersedes(obj, earlier, notes) {
 				d.objectStore.add(obj)
@@ -207,32 +209,34 @@ func newestCreationTime(found []rawObject) time.Time {
 }
 
 // decodeOne decodes a single object. It returns nil if the Kubernetes release does not serve the object's kind.
-func (d *Dump) decodeOne(o *rawObject) (api.Object, error) {
+// unknownFields has an error for each field that was dropped.
+func (d *Dump) decodeOne(o *rawObject) (obj api.Object, unknownFields []error, err error) {
 	gvk := schema.FromAPIVersionAndKind(o.APIVersion, o.Kind)
 	raw := shiftTimestamps(o.raw, d.timeShift)
 	// the object is already in the version that ksim stores
 	if resource := api.ResourceByGVK(gvk); resource != nil && d.release.Serves(resource) {
-		obj := resource.New()
-		return obj, kjson.UnmarshalCaseSensitivePreserveInts(raw, obj)
+		obj = resource.New()
+		unknownFields, err = kjson.UnmarshalStrict(raw, obj, kjson.DisallowUnknownFields)
+		return obj, unknownFields, err
 	}
 	mapping := d.release.KindMappingFor(gvk)
 	if mapping == nil {
-		return nil, nil
+		return nil, nil, nil
 	}
 	var shape map[string]any
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(raw, &shape); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	mapping.Convert(shape)
 	text, err := json.Marshal(shape)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	read, err := mapping.Decode(text)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return read.Object, nil
+	return read.Object, read.StrictErrors, nil
 }
 
 // shiftTimestamps returns raw with d added to every quoted timestamp of the form "2026-11-22T11:36:20Z". It does not

@@ -122,8 +122,7 @@ func (d *Dump) ResolveFaultTarget(words string) (string, error) {
 			return "", fmt.Errorf("%s is already lost in the dump: its Ready condition is Unknown", word)
 		}
 		if !slices.Contains(all, word) {
-			return "", fmt.Errorf("the cluster has no %q%s; want node/NAME, zone/NAME, control-plane/NAME or LABEL=VALUE", word,
-				source.SuggestClosestWord(word, all))
+			return "", fmt.Errorf("the cluster has no %q%s; %s", word, source.SuggestClosestWord(word, all), describeValidTargets(word, all))
 		}
 		if !strings.HasPrefix(word, "zone/") {
 			word = word[strings.Index(word, "/")+1:]
@@ -131,6 +130,18 @@ func (d *Dump) ResolveFaultTarget(words string) (string, error) {
 		targets = append(targets, word)
 	}
 	return strings.Join(targets, " "), nil
+}
+
+// describeValidTargets says what could stand in place of an unknown target: those of all that are of its kind, such as "zone/", or
+// else the forms that a target can have.
+func describeValidTargets(unknown string, all []string) string {
+	kind, _, hasKind := strings.Cut(unknown, "/")
+	sameKind := slices.DeleteFunc(slices.Clone(all), func(target string) bool { return !strings.HasPrefix(target, kind+"/") })
+	if !hasKind || len(sameKind) == 0 {
+		return "want node/NAME, zone/NAME, control-plane/NAME or LABEL=VALUE"
+	}
+	slices.Sort(sameKind)
+	return "it has " + joinNames(slices.Compact(sameKind))
 }
 
 // nodesWithLabel returns the names of the nodes that have a label, which is given as LABEL=VALUE. It returns an error if there are none.

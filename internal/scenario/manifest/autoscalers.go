@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
@@ -83,6 +85,25 @@ func (p *planner) noteUnexaminedMinReplicas(objects []*decodedObject, byTarget m
 		}
 		if !slices.ContainsFunc(objects, func(other *decodedObject) bool { return other.key == target }) {
 			p.unmodelled.add("a changed minReplicas is not examined unless the workload's manifest is applied with it: %s", o.key.String())
+		}
+	}
+}
+
+// noteMissingScaleTargets notes the autoscalers of the manifests whose workload is in none of the files, as after a typing mistake.
+// Targets in other API groups than those of the built-in workloads are not checked.
+func (p *planner) noteMissingScaleTargets() {
+	for _, r := range p.Results {
+		autoscaler, isAutoscaler := r.Merged.(*autoscalingv2.HorizontalPodAutoscaler)
+		if !isAutoscaler {
+			continue
+		}
+		target := autoscaler.Spec.ScaleTargetRef
+		if group := schema.FromAPIVersionAndKind(target.APIVersion, target.Kind).Group; group != "" && group != appsv1.GroupName {
+			continue
+		}
+		if resource := api.ResourceByKind(target.Kind); resource == nil || p.find(resource, autoscaler.Namespace, target.Name) == nil {
+			p.notes.add("HorizontalPodAutoscalers whose target the files lack scale nothing: %s",
+				fmt.Sprintf("%s (%s %s)", r.Key, target.Kind, target.Name))
 		}
 	}
 }

@@ -157,6 +157,7 @@ func NewPlan(inputs []*Input, release *api.Release, d *dump.Dump) *Plan {
 		p.planStage(manifests)
 	}
 	p.noteLeftovers()
+	p.noteMissingScaleTargets()
 	p.Assumed = append(p.Assumed, p.notes.sentences()...)
 	p.NotModelled = p.unmodelled.sentences()
 	return &p.Plan

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"ksim/internal/host/files"
-	driven "ksim/internal/live/session"
+	"ksim/internal/host/version"
 	"ksim/internal/report/debrief"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
@@ -137,7 +137,7 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 		}
 		h.MismatchedKsimVersion = printable.EscapeLine(h.MismatchedKsimVersion)
 		if h.MismatchedKsimVersion != "" {
-			h.addNote("was saved by %s, which might grade it differently from this %s", h.MismatchedKsimVersion, driven.SavedByVersionStamp())
+			h.addNote("was saved by %s, which might grade it differently from this %s", h.MismatchedKsimVersion, version.Stamp())
 		}
 		if exam != nil && exam.Minutes > 0 && h.ExamDurationMinutes > exam.Minutes {
 			h.addNote("took %d minutes; the exam allows %d (as the file says; this does not change the score)", h.ExamDurationMinutes, exam.Minutes)

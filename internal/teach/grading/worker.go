@@ -16,7 +16,7 @@ import (
 
 	"ksim/internal/host/memory"
 	"ksim/internal/host/rlimit"
-	driven "ksim/internal/live/session"
+	"ksim/internal/host/version"
 	"ksim/internal/report/debrief"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario"
@@ -209,7 +209,7 @@ func (t *workerTask) perform(s *cli.Streams, p *workerResult) error {
 	p.HasSeed = session.Seed != nil
 	p.IsEmpty = session.IsEmpty()
 	p.ExamDurationMinutes = session.ExamDurationMinutes
-	p.MismatchedKsimVersion = session.MismatchedKsimVersion(driven.SavedByVersionStamp())
+	p.MismatchedKsimVersion = session.MismatchedKsimVersion(version.Stamp())
 	if t.Job == jobRead {
 		return nil
 	}

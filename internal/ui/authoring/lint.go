@@ -3,11 +3,13 @@ package authoring
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"ksim/internal/load"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/source"
 	"ksim/internal/ui/cli"
 )
@@ -94,9 +96,22 @@ func (l *lintResult) recordLoadResult(loaded []cli.ScenarioInput, err error, wit
 			l.Warnings = append(l.Warnings, slices.DeleteFunc(in.Warnings, func(w source.Problem) bool {
 				return withOtherFiles && w.File != l.File
 			})...)
+			if in.Dump != nil {
+				l.warnAboutSkippedFiles(in.Dump.SkippedFiles, withOtherFiles)
+			}
 		}
 	}
 	return err
+}
+
+// warnAboutSkippedFiles adds a warning for each damaged file of a dump. If the dump consists of several arguments, each gets only
+// the warnings about the files inside it.
+func (l *lintResult) warnAboutSkippedFiles(skipped []dump.SkippedFile, withOtherFiles bool) {
+	for _, file := range skipped {
+		if !withOtherFiles || strings.HasPrefix(filepath.Clean(file.Name), filepath.Clean(l.File)) || filepath.Clean(l.File) == "." {
+			l.Warnings = append(l.Warnings, source.Problem{File: file.Name, Line: 1, Column: 1, Message: "this file is skipped: " + file.Why})
+		}
+	}
 }
 
 // lintCause validates the file of a root cause, and the drills that it leads to.

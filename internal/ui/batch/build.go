@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"ksim/internal/live/session"
+	"ksim/internal/host/version"
 )
 
 // thisBuild returns a name for the running program, such as "ksim v1.2.0 (source 3f9a…)". Programs with the same name have the same
@@ -21,11 +21,11 @@ import (
 var thisBuild = sync.OnceValues(func() (string, error) {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		if digest := sourceDigest(info); digest != "" {
-			return fmt.Sprintf("ksim %s (source %.16s)", session.Version(), digest), nil
+			return fmt.Sprintf("ksim %s (source %.16s)", version.Current(), digest), nil
 		}
 	}
 	digest, err := executableDigest()
-	return fmt.Sprintf("ksim %s (program %.16s)", session.Version(), digest), err
+	return fmt.Sprintf("ksim %s (program %.16s)", version.Current(), digest), err
 })
 
 // sourceDigest returns a hash of the commit, the Go version and the build flags that select code. It returns "" if these do not

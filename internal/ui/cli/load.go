@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/internal/host/version"
 	"ksim/internal/live/session"
 	"ksim/internal/load"
 	"ksim/internal/report/layout"
@@ -151,7 +152,7 @@ func (in *ScenarioInput) parse(r *LoadOptions) error {
 	}
 	in.parsed = in.Scenario
 	in.Scenario.Seed = cmp.Or(in.Moment.ExplicitSeed, in.Scenario.Seed)
-	if in.SavedByVersion != "" && in.SavedByVersion != session.SavedByVersionStamp() {
+	if in.SavedByVersion != "" && in.SavedByVersion != version.Stamp() {
 		in.Warnings = append(in.Warnings, in.ProblemAtYAMLPath("savedBy", "%s", session.VersionMismatchWarning(in.SavedByVersion)))
 	}
 	for _, from := range in.sources {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"ksim/internal/host/version"
 	"ksim/internal/live/session"
 	"ksim/internal/report/debrief"
 	"ksim/internal/report/layout"
@@ -232,7 +233,7 @@ func (at *examAttempt) record(f *session.Session) {
 
 // save writes the exam's file, and returns what the student must be told about that, or "".
 func (at *examAttempt) save(isFinished bool) (message string) {
-	whole := &drill.SavedSession{Drill: at.Name, Seed: &at.Seed, Student: at.options.Student, SavedBy: session.SavedByVersionStamp(),
+	whole := &drill.SavedSession{Drill: at.Name, Seed: &at.Seed, Student: at.options.Student, SavedBy: version.Stamp(),
 		ExamDurationMinutes: at.usedMinutes(), Drills: slices.Clone(at.sessions)}
 	if !isFinished {
 		whole.Unfinished = &drill.Progress{Began: at.began.Unix()}

@@ -5,6 +5,7 @@ package interactive
 import (
 	"fmt"
 
+	"ksim/internal/host/version"
 	"ksim/internal/live/session"
 	"ksim/internal/teach/drill"
 	"ksim/internal/ui/cli"
@@ -60,7 +61,7 @@ func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.Scenari
 	if err != nil {
 		return nil, fmt.Errorf("%s: %v", name, err)
 	}
-	if other := typed.MismatchedKsimVersion(session.SavedByVersionStamp()); other != "" {
+	if other := typed.MismatchedKsimVersion(version.Stamp()); other != "" {
 		s.PrintNote("warning: %s was %s", name, session.VersionMismatchWarning(other))
 	}
 	if o.Seed == nil && in.Moment.ExplicitSeed == nil && o.Student == "" {

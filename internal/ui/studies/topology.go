@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"ksim/internal/live/session"
+	"ksim/internal/host/version"
 	"ksim/internal/plan/matrix"
 	"ksim/internal/plan/outage"
 	"ksim/internal/plan/review"
@@ -151,7 +151,7 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 	if b.IsShard() {
 		return nil, o.simulateShardRuns(b, matrixStudies, outageStudies)
 	}
-	d := &review.Document{Designs: topologies, Question: o.Question, Command: o.commandLine(words), Version: session.Version()}
+	d := &review.Document{Designs: topologies, Question: o.Question, Command: o.commandLine(words), Version: version.Current()}
 	if d.Matrix, err = o.runMatrix(b, matrixStudies); err != nil {
 		return nil, err
 	}

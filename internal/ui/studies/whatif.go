@@ -197,7 +197,13 @@ func (o *WhatifOptions) writeResults(s *cli.Streams, c *scenario.Copy, report *w
 	if len(failures) > 0 {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
-	return o.CheckNotices(report.Unmodeled)
+	notices := slices.Clone(report.Unmodeled)
+	for _, file := range report.SkippedFiles {
+		if !slices.Contains(report.Ignored, file.Name) {
+			notices = append(notices, runner.Notice{What: file.Name + " is skipped"})
+		}
+	}
+	return o.CheckNotices(notices)
 }
 
 // collectNotices lists where the results may differ from the real cluster.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"ksim/internal/live/session"
+	"ksim/internal/host/version"
 	"ksim/internal/plan/change"
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
@@ -150,7 +150,7 @@ func (o *WhatifOptions) writeFindings(s *cli.Streams, changed *scenario.Copy, re
 	case "markdown":
 		_, err = io.WriteString(s.Out, result.Markdown())
 	case "sarif":
-		err = cli.WriteJSON(s.Out, result.SARIF(session.Version(), o.locateInRepository))
+		err = cli.WriteJSON(s.Out, result.SARIF(version.Current(), o.locateInRepository))
 	default:
 		result.WriteText(layout.Page{Writer: s.Out, Width: max(s.Style("auto").Width, 60)})
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"ksim/internal/live/session"
+	"ksim/internal/host/version"
 	"ksim/internal/plan/change"
 	"ksim/internal/plan/review"
 	"ksim/internal/plan/whatif"
@@ -47,7 +47,7 @@ func (o *WhatifOptions) newDocument(c *scenario.Copy, report *whatif.Report) (*r
 	if err != nil {
 		return nil, err
 	}
-	return &review.WhatifDocument{Report: report, Cluster: s.Spec, Files: c.Files, Observed: o.For, Version: session.Version()}, nil
+	return &review.WhatifDocument{Report: report, Cluster: s.Spec, Files: c.Files, Observed: o.For, Version: version.Current()}, nil
 }
 
 func causesTable(title string, causes []*problemsByCause) review.Table {

@@ -1,0 +1,39 @@
+// Package version tells which version of ksim is running, as a program of its own or as a library of another one.
+package version
+
+import (
+	"reflect"
+	"runtime/debug"
+	"strings"
+)
+
+// Current returns the version of ksim's module from the Go build info, which identifies a release or a commit, or "devel".
+func Current() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return development
+	}
+	type inThisPackage struct{}
+	return ofModuleWith(reflect.TypeFor[inThisPackage]().PkgPath(), info)
+}
+
+// Stamp returns the program name and version that are recorded in saved files.
+func Stamp() string { return "ksim " + Current() }
+
+const development = "devel"
+
+// ofModuleWith returns the version of the module that contains a package.
+func ofModuleWith(packagePath string, info *debug.BuildInfo) string {
+	for _, module := range append([]*debug.Module{&info.Main}, info.Deps...) {
+		if !strings.HasPrefix(packagePath, module.Path+"/internal/") {
+			continue
+		}
+		if module.Replace != nil {
+			module = module.Replace
+		}
+		if strings.HasPrefix(module.Version, "v") {
+			return module.Version
+		}
+	}
+	return development
+}
