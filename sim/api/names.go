@@ -18,6 +18,7 @@ import (
 	"k8s.io/utils/dump"
 
 	"ksim/sim"
+	"ksim/sim/api/provisioner"
 )
 
 // alphanums is the alphabet of generated names. It omits vowels and the digits 0, 1 and 3 to avoid forming words
@@ -177,10 +178,19 @@ func UsesClaim(pod *corev1.Pod, claim string) bool {
 	return false
 }
 
+// SelectedNodeAnnotation on a claim names the node that the scheduler has chosen for its pod (pkg/volume/util AnnSelectedNode).
+const SelectedNodeAnnotation = "volume.kubernetes.io/selected-node"
+
+// ZoneSeparator separates the zones in the zone label of a regional PersistentVolume (cloud-provider LabelMultiZoneDelimiter).
+const ZoneSeparator = "__"
+
 // VolumeNeedsAttach reports whether a volume must be attached to a node before it is mounted. Disks must be; host directories
 // and network file systems need not.
 func VolumeNeedsAttach(volume *corev1.PersistentVolume) bool {
 	s := &volume.Spec.PersistentVolumeSource
+	if s.CSI != nil {
+		return !provisioner.SkipsAttach(s.CSI.Driver)
+	}
 	return s.HostPath == nil && s.Local == nil && s.NFS == nil && s.CephFS == nil && s.Glusterfs == nil &&
 		s.AzureFile == nil && s.Quobyte == nil
 }
@@ -247,6 +257,9 @@ func FindMatchingVolume(claim *corev1.PersistentVolumeClaim, volumes []*corev1.P
 	for _, v := range volumes {
 		if ref := v.Spec.ClaimRef; ref != nil {
 			if ref.Namespace == claim.Namespace && ref.Name == claim.Name && (ref.UID == "" || ref.UID == claim.UID) {
+				if usable != nil && !usable(v) { // the claim can have no other volume
+					return nil
+				}
 				return v
 			}
 			continue

@@ -18,7 +18,9 @@ type SchedulerBehavior struct {
 	ExistingAntiAffinityFirst bool // the anti-affinity of existing pods is checked before the pod's own rules
 	PreemptsDespiteAffinity   bool // preemption still tries nodes that fail the pod's affinity
 	SpreadMatchLabelKeys      bool // the matchLabelKeys of spread constraints are honored
-	SortsTiesByName           bool // nodes with the same score are sorted by name, in descending order
+	// a volume's failure-domain.beta label also matches the topology.kubernetes.io label of a node
+	VolumeZoneTranslatesLabels bool
+	SortsTiesByName            bool // nodes with the same score are sorted by name, in descending order
 
 	// A pod that was recreated with the same name while the watch was down.
 
@@ -32,6 +34,7 @@ type SchedulerBehavior struct {
 	NodeAffinityReason   string            // the reason for a node that fails the pod's node affinity
 	PodAffinityReason    string            // the general reason that precedes the one for a pod affinity rule; "" if there is none
 	VolumeAffinityReason string            // the reason for a node that fails a volume's node affinity
+	ClaimInUseReason     string            // the reason for a pod whose ReadWriteOncePod claim another pod uses
 	TaintReason          TaintReasonFormat // the reason for a node with a taint that the pod does not tolerate
 	MissingLabelReason   bool              // a node without the topology label of a spread constraint has a reason of its own
 	// the failure message has the reason of a PreFilter plugin, and omits an empty list of reasons
@@ -62,6 +65,8 @@ func schedulerFacts(minor int) SchedulerBehavior {
 		// Feature gate MatchLabelKeysInPodTopologySpread: beta and on in v1.27.
 		SpreadMatchLabelKeys: minor >= 27,
 		SortsTiesByName:      minor <= 11,
+		// Source: translateToGALabel in plugins/volumezone, v1.28.0 and v1.29.0.
+		VolumeZoneTranslatesLabels: minor >= 29,
 
 		ComparesPodUIDs:      19 <= minor && minor <= 23,
 		ExitsOnUnassignedPod: minor >= 35,
@@ -78,6 +83,9 @@ func schedulerFacts(minor int) SchedulerBehavior {
 			valueSinceMinor(22, "")),
 		VolumeAffinityReason: valueForMinor(minor, "node(s) had volume node affinity conflict",
 			valueSinceMinor(33, "node(s) didn't match PersistentVolume's node affinity")),
+		// Messages as of v1.33.0 and v1.34.0.
+		ClaimInUseReason: valueForMinor(minor, "node has pod using PersistentVolumeClaim with the same name and ReadWriteOncePod access mode",
+			valueSinceMinor(34, "node(s) unavailable due to PersistentVolumeClaim with ReadWriteOncePod access mode already in-use by another pod")),
 		// Messages as of v1.17.0, v1.18.0, v1.24.0 and v1.35.0.
 		TaintReason: valueForMinor(minor, TaintsNotTolerated,
 			valueSinceMinor(18, NamedTaintNotTolerated),

@@ -210,12 +210,35 @@ func (p *podBinPacker) explainVolumeConflict(pod *corev1.Pod, o *SchedulingObsta
 		if claim == nil {
 			continue
 		}
+		if slices.Contains(claim.Spec.AccessModes, corev1.ReadWriteOncePod) && p.isClaimInUse(pod, name) {
+			o.PVCName, o.Why = name, "another pod still uses its ReadWriteOncePod claim"
+			return
+		}
 		v := p.listers.PersistentVolume(claim.Spec.VolumeName)
-		if v != nil && !slices.ContainsFunc(p.nodeTemplates, func(n *nodeTemplate) bool { return fwk.CanAccessVolume(n.nodeInfo.Node(), v) }) {
+		if v == nil {
+			continue
+		}
+		zones := dump.ZonesOfVolume(v)
+		isInZones := func(n *nodeTemplate) bool { return slices.Contains(zones, n.Zone) }
+		if zones != nil && v.Spec.NodeAffinity == nil && !slices.ContainsFunc(p.nodeTemplates, isInZones) {
+			o.PVCName, o.Why = name, "its PersistentVolume is labeled with the zone "+strings.Join(zones, " or ")
+			return
+		}
+		if v.Spec.NodeAffinity != nil && v.Spec.NodeAffinity.Required != nil &&
+			!slices.ContainsFunc(p.nodeTemplates, func(n *nodeTemplate) bool { return fwk.CanAccessVolume(n.nodeInfo.Node(), v) }) {
 			o.PVCName, o.Why = name, "its PersistentVolume is tied to "+describeNodeSelectorTerms(v.Spec.NodeAffinity.Required.NodeSelectorTerms)
 			return
 		}
 	}
+}
+
+// isClaimInUse reports whether any pod on a node, other than the given one, uses a claim in that pod's namespace.
+func (p *podBinPacker) isClaimInUse(pod *corev1.Pod, claim string) bool {
+	return slices.ContainsFunc(p.cache.Nodes(), func(node *fwk.NodeInfo) bool {
+		return slices.ContainsFunc(node.Pods, func(other *fwk.PodInfo) bool {
+			return other.Pod.UID != pod.UID && other.Pod.Namespace == pod.Namespace && api.UsesClaim(other.Pod, claim)
+		})
+	})
 }
 
 // explainTopologySpread finds the topology spread constraint that keeps a pod off new nodes, and tests which change to it would

@@ -11,6 +11,7 @@ import (
 	kjson "sigs.k8s.io/json"
 
 	"ksim/sim/api"
+	"ksim/sim/api/fields"
 )
 
 // caveatSet collects messages about how the simulated copy may differ from the real cluster.
@@ -72,6 +73,22 @@ func (n *caveatSet) addUnknownFields(obj api.Object, strictErrors []error) {
 		path := strconv.Quote(listIndex.ReplaceAllString(unknown.FieldPath(), "[]"))
 		n.add(api.ResourceOf(obj).GVK.Kind+" (%s): the unknown field "+strings.ReplaceAll(path, "%", "%%")+" has no effect",
 			api.KeyOf(obj).String())
+	}
+}
+
+// addUnmodeledFields records a caveat for each field of a workload or Service on which only a real cluster acts. Objects that a
+// built-in controller has made from a template are left out, since the template has the same fields.
+func (n *caveatSet) addUnmodeledFields(obj api.Object, release *api.Release) {
+	resource := api.ResourceOf(obj)
+	checked := []*api.Resource{api.Deployments, api.ReplicaSets, api.ReplicationControllers, api.StatefulSets, api.DaemonSets,
+		api.Jobs, api.CronJobs, api.Services}
+	if !slices.Contains(checked, resource) || slices.Contains([]string{"Deployment", "CronJob"}, managerOf(obj).Kind) {
+		return
+	}
+	for _, f := range fields.FindIneffective(obj, release.Minor) {
+		if f.Kind == fields.KindUnmodeled && !f.ConcernsOnlyProcesses() {
+			n.add(f.Notice(resource.GVK.Kind)+" (%s)", api.KeyOf(obj).String())
+		}
 	}
 }
 

@@ -167,6 +167,7 @@ func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
 		default:
 			setNamespace(obj, notes)
 			notes.addUnknownFields(obj, unknownFields[i])
+			notes.addUnmodeledFields(obj, d.release)
 			earlier := d.objectStore.find(api.ResourceOf(obj), obj.GetNamespace(), obj.GetName())
 			if earlier == nil || supersedes(obj, earlier, notes) {
 				d.objectStore.add(obj)

@@ -33,6 +33,7 @@ func (d *Dump) synthesizeMissing(notes *caveatSet) {
 		}
 	}
 	d.placeVolumes(notes)
+	d.noteStorageCaveats(notes)
 	d.keepOperatorBudgetsWorking(notes)
 	for _, obj := range d.objects() {
 		if name := obj.GetNamespace(); name != "" && d.objectStore.find(api.Namespaces, "", name) == nil {
@@ -129,8 +130,11 @@ func (d *Dump) ensureVolumeSources(pod *corev1.Pod) {
 				}
 			}
 		}
-		if name, generated := api.ClaimName(pod, v); name != "" && !generated {
-			d.ensurePVC(pod, name)
+		switch name, isEphemeral := api.ClaimName(pod, v); {
+		case isEphemeral:
+			d.ensureEphemeralPVC(pod, name, v.Ephemeral.VolumeClaimTemplate)
+		case name != "":
+			d.ensurePVC(pod, name, d.claimTemplateOf(pod, name))
 		}
 	}
 }
@@ -199,20 +203,57 @@ func (d *Dump) ensureSecret(pod *corev1.Pod, name string, keys []string) {
 	}
 }
 
+// ensureEphemeralPVC is ensurePVC for a generic ephemeral volume. A pod that has no node yet needs only the StorageClass, because
+// the simulated cluster creates its claim.
+func (d *Dump) ensureEphemeralPVC(pod *corev1.Pod, name string, template *corev1.PersistentVolumeClaimTemplate) {
+	if template == nil {
+		return
+	}
+	d.ensureStorageClass(template.Spec.StorageClassName)
+	if pod.UID == "" || pod.Spec.NodeName == "" || isTerminated(pod) {
+		return
+	}
+	isMissing := d.objectStore.find(api.PersistentVolumeClaims, pod.Namespace, name) == nil
+	d.ensurePVC(pod, name, &template.Spec)
+	if isMissing {
+		owner := metav1.NewControllerRef(pod, api.Pods.GVK)
+		d.objectStore.find(api.PersistentVolumeClaims, pod.Namespace, name).SetOwnerReferences([]metav1.OwnerReference{*owner})
+	}
+}
+
+// claimTemplateOf returns the template from which a pod's StatefulSet creates the named claim, or nil if there is none.
+func (d *Dump) claimTemplateOf(pod *corev1.Pod, claim string) *corev1.PersistentVolumeClaimSpec {
+	set, isKnown := d.objectStore.find(api.StatefulSets, pod.Namespace, managerOf(pod).Name).(*appsv1.StatefulSet)
+	if !isKnown {
+		return nil
+	}
+	for i := range set.Spec.VolumeClaimTemplates {
+		if template := &set.Spec.VolumeClaimTemplates[i]; claim == template.Name+"-"+pod.Name {
+			return &template.Spec
+		}
+	}
+	return nil
+}
+
 // ensurePVC creates a pod's PersistentVolumeClaim, its PersistentVolume and its StorageClass, if they are missing
-// from the files.
-func (d *Dump) ensurePVC(pod *corev1.Pod, name string) {
+// from the files. A missing claim gets the class and access modes of template, which may be nil.
+func (d *Dump) ensurePVC(pod *corev1.Pod, name string, template *corev1.PersistentVolumeClaimSpec) {
 	claim, _ := d.objectStore.find(api.PersistentVolumeClaims, pod.Namespace, name).(*corev1.PersistentVolumeClaim)
 	if claim == nil {
-		mode := corev1.ReadWriteOnce
-		if d.isSharedClaim(pod.Namespace, name) {
-			mode = corev1.ReadWriteMany
+		spec := corev1.PersistentVolumeClaimSpec{VolumeName: "pv-of-" + pod.Namespace + "-" + name}
+		if template != nil {
+			spec.StorageClassName = template.StorageClassName
+			spec.AccessModes = slices.Clone(template.AccessModes)
+		}
+		if len(spec.AccessModes) == 0 {
+			spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
+			if d.isSharedClaim(pod.Namespace, name) {
+				spec.AccessModes[0] = corev1.ReadWriteMany
+			}
 		}
 		claim = &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
 			Annotations: map[string]string{"pv.kubernetes.io/bind-completed": "yes"}},
-			Spec: corev1.PersistentVolumeClaimSpec{AccessModes: []corev1.PersistentVolumeAccessMode{mode},
-				VolumeName: "pv-of-" + pod.Namespace + "-" + name},
-			Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimBound}}
+			Spec: spec, Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimBound}}
 		d.addSynthesized(claim)
 	}
 	d.ensureStorageClass(claim.Spec.StorageClassName)

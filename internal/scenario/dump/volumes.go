@@ -3,6 +3,7 @@ package dump
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -40,19 +41,24 @@ func (d *Dump) observedReach(class string) provisioner.Reach {
 		}
 	}
 	for _, claim := range objectsOfType[*corev1.PersistentVolumeClaim](d.objectStore) {
-		name := cmp.Or(claim.Annotations["volume.kubernetes.io/storage-provisioner"],
-			claim.Annotations["volume.beta.kubernetes.io/storage-provisioner"])
-		if api.StorageClassOfClaim(claim) == class && name != "" {
+		if name := provisionerOfClaim(claim); api.StorageClassOfClaim(claim) == class && name != "" {
 			return provisioner.ReachOf(&storagev1.StorageClass{Provisioner: name}, nil)
 		}
 	}
 	return provisioner.Unknown
 }
 
-// reachOfVolume returns whether a volume's node affinity limits it to one node, to one or two zones, or not at all.
+// provisionerOfClaim returns the provisioner that a claim's annotations name, or "".
+func provisionerOfClaim(claim *corev1.PersistentVolumeClaim) string {
+	return cmp.Or(claim.Annotations["volume.kubernetes.io/storage-provisioner"],
+		claim.Annotations["volume.beta.kubernetes.io/storage-provisioner"])
+}
+
+// reachOfVolume returns whether a volume's node affinity, or else its zone label, limits it to one node, to one or two zones, or
+// not at all.
 func reachOfVolume(volume *corev1.PersistentVolume) provisioner.Reach {
 	if volume.Spec.NodeAffinity == nil || volume.Spec.NodeAffinity.Required == nil {
-		return provisioner.Anywhere
+		return reachOfZones(len(ZonesOfVolume(volume)))
 	}
 	zones := 0
 	for _, term := range volume.Spec.NodeAffinity.Required.NodeSelectorTerms {
@@ -65,6 +71,20 @@ func reachOfVolume(volume *corev1.PersistentVolume) provisioner.Reach {
 			zones += len(term.MatchExpressions[i].Values)
 		}
 	}
+	return reachOfZones(zones)
+}
+
+// ZonesOfVolume returns the zones that a volume's labels name, or nil if it has no zone label.
+func ZonesOfVolume(volume *corev1.PersistentVolume) []string {
+	zones := cmp.Or(volume.Labels[corev1.LabelTopologyZone], volume.Labels[corev1.LabelFailureDomainBetaZone])
+	if zones == "" {
+		return nil
+	}
+	return strings.Split(zones, api.ZoneSeparator)
+}
+
+// reachOfZones returns the reach of a volume that is tied to the given number of zones.
+func reachOfZones(zones int) provisioner.Reach {
 	switch zones {
 	case 1:
 		return provisioner.OneZone
@@ -99,6 +119,9 @@ func (d *Dump) placeMissingVolume(volume *corev1.PersistentVolume, claim *corev1
 	if !ok {
 		class = &storagev1.StorageClass{Provisioner: provisioner.StandIn}
 	}
+	if driver := cmp.Or(provisionerOfClaim(claim), class.Provisioner); provisioner.SkipsAttach(driver) {
+		volume.Spec.CSI.Driver = driver
+	}
 	reach := provisioner.ReachOf(class, claim.Spec.AccessModes)
 	switch {
 	case len(users) != 1 || slices.Contains(claim.Spec.AccessModes, corev1.ReadWriteMany):
@@ -111,6 +134,8 @@ func (d *Dump) placeMissingVolume(volume *corev1.PersistentVolume, claim *corev1
 	volume.Spec.NodeAffinity = provisioner.NodeAffinity(reach, slices.Concat(users, d.nodes))
 	where := "stay in the zone of their pod"
 	switch {
+	case volume.Spec.NodeAffinity == nil && !api.VolumeNeedsAttach(volume):
+		where = "can be mounted on every node"
 	case volume.Spec.NodeAffinity == nil:
 		where = "can be attached to every node"
 	case reach == provisioner.OneNode:

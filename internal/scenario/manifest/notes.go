@@ -63,10 +63,7 @@ func (p *planner) noteUnmodelled(key objectKey, resource *api.Resource, read *ap
 		p.unmodelled.add("HorizontalPodAutoscaler (%s): workloads are not scaled by their load", key.Key.String())
 	}
 	for i := range read.IneffectiveFields {
-		f := &read.IneffectiveFields[i]
-		concernsProcesses := strings.Contains(f.Path, ".securityContext.") || strings.HasSuffix(f.Path, ".hostPID") ||
-			strings.HasSuffix(f.Path, ".shareProcessNamespace")
-		if f.Kind == fields.KindUnmodeled && !concernsProcesses {
+		if f := &read.IneffectiveFields[i]; f.Kind == fields.KindUnmodeled && !f.ConcernsOnlyProcesses() {
 			p.unmodelled.add(f.Notice(key.Kind)+" (%s)", key.Key.String())
 		}
 	}

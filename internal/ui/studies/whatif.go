@@ -157,6 +157,10 @@ func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Ba
 	if err != nil {
 		return nil, err
 	}
+	if slices.ContainsFunc(events, func(e whatif.Disruption) bool { return e.Action == "drain" }) {
+		report.Assumed = append(slices.Clip(report.Assumed), "a drain also removes pods that have emptyDir data or no controller, "+
+			"as with kubectl drain"+strings.TrimSuffix(d.DrainFlags(), " --timeout="))
+	}
 	report.Unmodeled = collectNotices(d, b, report.Cases)
 	if o.Maintenance {
 		if report.Plan, err = runs.maintenancePlan(c, b, report.Cases); err != nil {

@@ -41,6 +41,13 @@ func (f *Finding) Notice(kind string) string {
 	return kind + " " + strings.Join(parts, ".") + " has no effect: " + strings.TrimPrefix(f.Message, unmodeledPrefix)
 }
 
+// ConcernsOnlyProcesses reports whether the field affects nothing but the processes in a container. Such a field does not matter in
+// the copy of a real cluster, whose containers run no processes.
+func (f *Finding) ConcernsOnlyProcesses() bool {
+	return strings.Contains(f.Path, ".securityContext.") || strings.HasSuffix(f.Path, ".hostPID") ||
+		strings.HasSuffix(f.Path, ".shareProcessNamespace")
+}
+
 // unmodeledPrefix begins the message of a finding of KindUnmodeled.
 const unmodeledPrefix = "is not modelled: "
 

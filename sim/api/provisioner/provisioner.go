@@ -95,6 +95,21 @@ func ReachOf(class *storagev1.StorageClass, modes []corev1.PersistentVolumeAcces
 	return reaches[name]
 }
 
+// fileStorage lists the drivers whose CSIDriver object has attachRequired: false in their default deployment, and the provisioners
+// that create file systems without CSI.
+var fileStorage = []string{ // read-only
+	"efs.csi.aws.com", "fsx.csi.aws.com", "s3.csi.aws.com", "filestore.csi.storage.gke.io", "gcsfuse.csi.storage.gke.io",
+	"file.csi.azure.com", "blob.csi.azure.com", "smb.csi.k8s.io",
+	"kubernetes.io/azure-file", "kubernetes.io/glusterfs", "k8s.io/minikube-hostpath",
+}
+
+// SkipsAttach reports whether a driver or provisioner is known to have volumes that a node mounts without attaching them. Such a
+// volume cannot be stuck on a lost node, even if its access mode is ReadWriteOnce.
+func SkipsAttach(driver string) bool {
+	// NFS provisioners are named after their Helm release. Ceph's drivers attach all their volumes.
+	return slices.Contains(fileStorage, driver) || strings.Contains(driver, "nfs") && !strings.HasSuffix(driver, ".csi.ceph.com")
+}
+
 // ZoneLabel returns the key and value of the label that names a node's zone. The value is empty if it has none.
 func ZoneLabel(node *corev1.Node) (key, zone string) {
 	if zone := node.Labels[corev1.LabelTopologyZone]; zone != "" {

@@ -22,7 +22,6 @@ import (
 const (
 	// Annotations that record the scheduler's chosen node, a volume's provisioner, and the state of a binding
 	// (pkg/volume/util).
-	annSelectedNode      = "volume.kubernetes.io/selected-node"
 	annProvisionedBy     = "pv.kubernetes.io/provisioned-by"
 	annBoundByController = "pv.kubernetes.io/bound-by-controller"
 	annBindCompleted     = "pv.kubernetes.io/bind-completed"
@@ -140,7 +139,7 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 		return c.syncPreboundClaim(p, claim)
 	}
 	class := c.classOf(claim)
-	_, selected := claim.Annotations[annSelectedNode]
+	_, selected := claim.Annotations[api.SelectedNodeAnnotation]
 	v := api.FindMatchingVolume(claim, c.volumes.List(), nil)
 	waits := class != nil && class.VolumeBindingMode != nil &&
 		*class.VolumeBindingMode == storagev1.VolumeBindingWaitForFirstConsumer && !selected

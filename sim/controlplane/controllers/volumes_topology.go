@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 
+	"ksim/sim/api"
 	"ksim/sim/api/provisioner"
 )
 
@@ -30,7 +31,7 @@ func (c *volumeController) nodeAffinityFor(claim *corev1.PersistentVolumeClaim, 
 			"real ones may stay in their zone or on their node: if so, annotate the StorageClass with "+
 				provisioner.ReachAnnotation+"=zone or node")
 	}
-	if selected, ok := c.nodes.GetByName("", claim.Annotations[annSelectedNode]); ok {
+	if selected, ok := c.nodes.GetByName("", claim.Annotations[api.SelectedNodeAnnotation]); ok {
 		nodes = slices.Insert(nodes, 0, selected)
 	}
 	return provisioner.NodeAffinity(reach, nodes)

@@ -26,7 +26,7 @@ func (s *Scheduler) bind(info *queue.QueuedPodInfo, node string) {
 		Name: pod.Name, Object: &b.object}
 	s.client.Start(&b.request, func(_ *api.Response, err error) {
 		if err != nil {
-			s.handleBindingCycleError(info, node, err)
+			s.handleBindingCycleError(info, node, s.bindingFailure(err))
 			return
 		}
 		s.freeBindRequests.Put(b)
@@ -44,14 +44,19 @@ type bindRequest struct {
 	request api.Request
 }
 
-// handleBindingCycleError releases the pod's assumed place on node and requeues the pod.
-func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node string, err error) {
+// handleBindingCycleError releases the pod's assumed place on node, clears its nomination and requeues it.
+func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node string, f schedulingFailure) {
 	freed := info.Pod.DeepCopy()
 	freed.Spec.NodeName = node
 	s.cache.ForgetPod(info.Pod.UID)
 	s.requeueOnChange(assignedPodDeleteChange(freed))
-	f := schedulingFailure{reason: corev1.PodReasonSchedulerError, nominatedNode: new(string),
-		message: fmt.Sprintf("running Bind plugin %q: %s", "DefaultBinder", err)}
+	f.nominatedNode = new(string)
+	s.scope.Go("binding failure", func(p *sim.Proc) { s.handleSchedulingFailure(p, info, f) })
+}
+
+// bindingFailure describes the error of a request for a Binding, in the words of the scheduler's release.
+func (s *Scheduler) bindingFailure(err error) schedulingFailure {
+	f := schedulingFailure{reason: corev1.PodReasonSchedulerError, message: fmt.Sprintf("running Bind plugin %q: %s", "DefaultBinder", err)}
 	switch s.features.BindingError {
 	case api.BindingRejectedReason:
 		f.reason, f.message = "BindingRejected", "Binding rejected: "+err.Error()
@@ -60,7 +65,7 @@ func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node stri
 	case api.BindingRejectedByPlugin:
 		f.message = "binding rejected: " + f.message
 	}
-	s.scope.Go("binding failure", func(p *sim.Proc) { s.handleSchedulingFailure(p, info, f) })
+	return f
 }
 
 // schedulingFailure describes why a pod could not be scheduled and how to update its status.

@@ -2,7 +2,7 @@
 // the queue and the cache, and the scheduling cycle that assigns pods to nodes one at a time. The framework, plugins,
 // cache and queue are in subpackages.
 //
-// It leaves out extenders, profiles other than default-scheduler, pod groups, devices, most volume constraints and most
+// It leaves out extenders, profiles other than default-scheduler, pod groups, devices, volume limits and most
 // fields of the configuration file.
 //
 // Invariants: only the Lease holder schedules; a pod is bound only to a node that passes all filters at that instant; a

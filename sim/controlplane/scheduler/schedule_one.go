@@ -53,7 +53,7 @@ func (s *Scheduler) scheduleOne(p *sim.Proc, info *queue.QueuedPodInfo) {
 	default:
 		s.assume(info, node)
 		s.queue.Done(pod.UID)
-		s.preBind(info, node.Name())
+		s.preBind(info, node.Node())
 	}
 }
 

@@ -66,6 +66,9 @@ type Scheduler struct {
 	framework *fwk.Framework
 	informers informers
 
+	claimCache  *assumeCache[*corev1.PersistentVolumeClaim]
+	volumeCache *assumeCache[*corev1.PersistentVolume]
+
 	nextStartNodeIndex int
 	tieBreakCounter    int
 	lastFilterStatuses fwk.NodeToStatus // filter results of the last cycle
@@ -107,6 +110,8 @@ func New(client api.Client, release *api.Release, options Options, now func() ti
 	s.recorder = newEventRecorder(s, controlplane.WithRateLimit(client, options.RateLimit))
 	s.cache = cache.New(s.features)
 	s.newInformers(client)
+	s.claimCache = newAssumeCache(s.informers.claims)
+	s.volumeCache = newAssumeCache(s.informers.volumes)
 	s.framework = fwk.New(s.cache, s.listers())
 	s.framework.RegisterPlugins(slices.DeleteFunc(plugins.DefaultPlugins(s.framework, s.features), func(p fwk.WeightedPlugin) bool {
 		return s.kernel.Broken(p.Plugin.Name())
@@ -195,12 +200,9 @@ func (s *Scheduler) listers() *fwk.Listers {
 			return namespace
 		},
 		PodDisruptionBudgets:  inf.pdbs.List,
-		PersistentVolumeClaim: newInformerGetter(inf.claims),
-		PersistentVolumes:     inf.volumes.List,
-		PersistentVolume: func(name string) *corev1.PersistentVolume {
-			volume, _ := inf.volumes.GetByName("", name)
-			return volume
-		},
+		PersistentVolumeClaim: s.claimCache.get,
+		PersistentVolumes:     s.volumeCache.list,
+		PersistentVolume:      func(name string) *corev1.PersistentVolume { return s.volumeCache.get("", name) },
 		StorageClass: func(name string) *storagev1.StorageClass {
 			class, _ := inf.storageClasses.GetByName("", name)
 			return class

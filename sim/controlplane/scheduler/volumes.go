@@ -2,9 +2,11 @@ package scheduler
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -12,12 +14,10 @@ import (
 	"ksim/sim/controlplane/scheduler/queue"
 )
 
-// Models PreBind of kube-scheduler's VolumeBinding plugin (pkg/scheduler/framework/plugins/volumebinding/binder.go,
+// Models Reserve and PreBind of kube-scheduler's VolumeBinding plugin (pkg/scheduler/framework/plugins/volumebinding/binder.go,
 // v1.36): WaitForFirstConsumer claims are assigned the pod's node, and the pod is bound once its claims are.
 
 const (
-	// annSelectedNode is the claim annotation that names the node chosen for its pod (pkg/volume/util AnnSelectedNode).
-	annSelectedNode = "volume.kubernetes.io/selected-node"
 	// annBoundByController marks a volume whose binding was not set by a user (pkg/volume/util AnnBoundByController).
 	annBoundByController = "pv.kubernetes.io/bound-by-controller"
 	// Poll interval and timeout for volume binding (volumebinding BindPodVolumes; apis/config/v1 defaults.go
@@ -26,89 +26,123 @@ const (
 	volumeBindingTimeout      = 10 * time.Minute
 )
 
-// unboundClaims returns the claims of a pod that have no volume yet.
-func (s *Scheduler) unboundClaims(pod *corev1.Pod) []*corev1.PersistentVolumeClaim {
-	var unbound []*corev1.PersistentVolumeClaim
-	for i := range pod.Spec.Volumes {
-		if name, _ := api.ClaimName(pod, &pod.Spec.Volumes[i]); name != "" {
-			claim, ok := s.informers.claims.GetByName(pod.Namespace, name)
-			if ok && claim.Spec.VolumeName == "" {
-				unbound = append(unbound, claim)
-			}
-		}
-	}
-	return unbound
+// volumeBindings holds the changes with which the scheduler gives volumes to the unbound claims of a pod.
+type volumeBindings struct {
+	reserved    []*corev1.PersistentVolume      // existing volumes, each with a reference to one of the claims
+	toProvision []*corev1.PersistentVolumeClaim // the other claims, annotated with the pod's node
+	unbound     []*corev1.PersistentVolumeClaim // all of the claims
 }
 
 // preBind binds the pod's unbound claims, if any, and then the pod.
-func (s *Scheduler) preBind(info *queue.QueuedPodInfo, node string) {
-	claims := s.unboundClaims(info.Pod)
-	if len(claims) == 0 {
-		s.bind(info, node)
+func (s *Scheduler) preBind(info *queue.QueuedPodInfo, node *corev1.Node) {
+	bindings := s.assumePodVolumes(info.Pod, node)
+	if len(bindings.unbound) == 0 {
+		s.bind(info, node.Name)
 		return
 	}
 	s.scope.Go("pre-bind", func(p *sim.Proc) {
-		if err := s.bindVolumes(p, info.Pod, claims, node); err != nil {
-			s.handleBindingCycleError(info, node, err)
+		err := s.bindPodVolumes(p, bindings, node)
+		s.revertAssumedPodVolumes(bindings) // after a success, the informers have the changes
+		if err != nil {
+			s.handleBindingCycleError(info, node.Name, schedulingFailure{reason: corev1.PodReasonSchedulerError,
+				message: fmt.Sprintf("running PreBind plugin %q: %s", "VolumeBinding", err)})
 			return
 		}
-		s.bind(info, node)
+		s.bind(info, node.Name)
 	})
 }
 
-// reserveVolume reserves an available volume that node can reach for claim, and reports whether it found one. The
-// volume controller completes the binding (volume.GetBindVolumeToClaim).
-func (s *Scheduler) reserveVolume(p *sim.Proc, claim *corev1.PersistentVolumeClaim, node string) (bool, error) {
-	at, ok := s.informers.nodes.GetByName("", node)
-	if !ok {
-		return false, nil
-	}
-	free := api.FindMatchingVolume(claim, s.informers.volumes.List(), func(v *corev1.PersistentVolume) bool {
-		return fwk.CanAccessVolume(at, v)
-	})
-	if free == nil {
-		return false, nil
-	}
-	if free.Spec.ClaimRef != nil && free.Spec.ClaimRef.UID != "" {
-		return true, nil
-	}
-	reserved := free.DeepCopy()
-	reserved.Spec.ClaimRef = api.ClaimReference(claim)
-	if reserved.Annotations == nil {
-		reserved.Annotations = map[string]string{}
-	}
-	reserved.Annotations[annBoundByController] = "yes"
-	_, err := api.UpdateObject(p, s.client, reserved)
-	return true, err
-}
-
-// bindVolumes requests volumes on node for the given claims and waits until they are bound.
-func (s *Scheduler) bindVolumes(p *sim.Proc, pod *corev1.Pod, claims []*corev1.PersistentVolumeClaim,
-	node string) error {
-	cause, began := s.kernel.Cause(), p.Now()
-	for _, claim := range claims {
-		p.SetCause(cause)
-		if reserved, err := s.reserveVolume(p, claim, node); reserved || err != nil {
-			if err != nil {
-				return err
-			}
+// assumePodVolumes chooses an available volume that node can reach for each unbound claim of a pod, or else has one provisioned
+// there. Later scheduling cycles see these choices at once.
+func (s *Scheduler) assumePodVolumes(pod *corev1.Pod, node *corev1.Node) volumeBindings {
+	var b volumeBindings
+	for i := range pod.Spec.Volumes {
+		name, _ := api.ClaimName(pod, &pod.Spec.Volumes[i])
+		if name == "" {
 			continue
 		}
-		copied := claim.DeepCopy()
-		if copied.Annotations == nil {
-			copied.Annotations = map[string]string{}
+		claim := s.claimCache.get(pod.Namespace, name)
+		if claim == nil || claim.Spec.VolumeName != "" {
+			continue
 		}
-		copied.Annotations[annSelectedNode] = node
-		if _, err := api.UpdateObject(p, s.client, copied); err != nil {
+		b.unbound = append(b.unbound, claim)
+		if claim.Annotations[api.SelectedNodeAnnotation] != "" { // another pod has already asked for a volume on this node
+			continue
+		}
+		free := api.FindMatchingVolume(claim, s.volumeCache.list(), func(v *corev1.PersistentVolume) bool {
+			return fwk.CanAccessVolume(node, v)
+		})
+		switch {
+		case free == nil:
+			annotated := claim.DeepCopy()
+			metav1.SetMetaDataAnnotation(&annotated.ObjectMeta, api.SelectedNodeAnnotation, node.Name)
+			s.claimCache.assume(annotated)
+			b.toProvision = append(b.toProvision, annotated)
+		case free.Spec.ClaimRef == nil || free.Spec.ClaimRef.UID == "":
+			reserved := free.DeepCopy()
+			reserved.Spec.ClaimRef = api.ClaimReference(claim)
+			metav1.SetMetaDataAnnotation(&reserved.ObjectMeta, annBoundByController, "yes")
+			s.volumeCache.assume(reserved)
+			b.reserved = append(b.reserved, reserved)
+		}
+	}
+	return b
+}
+
+func (s *Scheduler) revertAssumedPodVolumes(b volumeBindings) {
+	for _, volume := range b.reserved {
+		s.volumeCache.restore(volume)
+	}
+	for _, claim := range b.toProvision {
+		s.claimCache.restore(claim)
+	}
+}
+
+// bindPodVolumes writes the assumed changes, and waits until the volume controller has bound the claims.
+func (s *Scheduler) bindPodVolumes(p *sim.Proc, b volumeBindings, node *corev1.Node) error {
+	cause, began := s.kernel.Cause(), p.Now()
+	for _, volume := range b.reserved {
+		p.SetCause(cause)
+		if _, err := api.UpdateObject(p, s.client, volume.DeepCopy()); err != nil {
 			return err
 		}
 	}
-	for len(s.unboundClaims(pod)) > 0 {
+	for _, claim := range b.toProvision {
+		p.SetCause(cause)
+		if _, err := api.UpdateObject(p, s.client, claim.DeepCopy()); err != nil {
+			return err
+		}
+	}
+	for {
+		allBound, err := s.checkBindings(b.unbound, node)
+		if err != nil {
+			return fmt.Errorf("binding volumes: %w", err)
+		}
+		if allBound {
+			p.SetCause(cause)
+			return nil
+		}
 		if p.Now().Sub(began) > volumeBindingTimeout {
 			return errors.New("binding volumes: timed out waiting for the condition")
 		}
 		p.Sleep(volumeBindingPollInterval)
 	}
-	p.SetCause(cause)
-	return nil
+}
+
+// checkBindings reports whether all claims are bound. It returns an error if one is gone, or has a volume that node cannot reach.
+func (s *Scheduler) checkBindings(claims []*corev1.PersistentVolumeClaim, node *corev1.Node) (bool, error) {
+	for _, earlier := range claims {
+		claim, exists := s.informers.claims.GetByName(earlier.Namespace, earlier.Name)
+		if !exists {
+			return false, fmt.Errorf("failed to check binding: could not find v1.PersistentVolumeClaim %q", api.KeyOf(earlier))
+		}
+		volume, isBound := s.informers.volumes.GetByName("", claim.Spec.VolumeName)
+		if !isBound {
+			return false, nil
+		}
+		if !fwk.CanAccessVolume(node, volume) {
+			return false, fmt.Errorf("pv %q node affinity doesn't match node %q: no matching NodeSelectorTerms", volume.Name, node.Name)
+		}
+	}
+	return true, nil
 }

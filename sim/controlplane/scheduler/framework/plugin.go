@@ -141,6 +141,8 @@ const (
 	PodAffinityFilterStateKey
 	PodAffinityScoreStateKey
 	SelectorSpreadStateKey
+	VolumeRestrictionsStateKey
+	VolumeZoneStateKey
 	numStateKeys
 )
 

@@ -1,6 +1,6 @@
 // Package plugins models kube-scheduler's default plugins, with upstream's names, messages and constants.
 //
-// It leaves out most volume plugins (VolumeRestrictions, NodeVolumeLimits, VolumeZone), devices (DynamicResources only
+// It leaves out the limit on the volumes of a node (NodeVolumeLimits), devices (DynamicResources only
 // contributes its message) and non-default plugin arguments.
 //
 // Invariants: a plugin's result depends only on the pod and the state of the cycle; plugins never block, and keep only

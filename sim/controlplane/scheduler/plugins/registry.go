@@ -11,7 +11,9 @@ const (
 	nodeAffinityPluginName       = "NodeAffinity"
 	nodePortsPluginName          = "NodePorts"
 	resourcesFitPluginName       = "NodeResourcesFit"
+	volumeRestrictionsPluginName = "VolumeRestrictions"
 	volumeBindingPluginName      = "VolumeBinding"
+	volumeZonePluginName         = "VolumeZone"
 	topologySpreadPluginName     = "PodTopologySpread"
 	selectorSpreadPluginName     = "SelectorSpread"
 	nodeConditionsPluginName     = "CheckNodeCondition" // this and the next are predicates, which preceded plugins
@@ -26,7 +28,8 @@ const (
 // DefaultPlugins returns a release's default plugins with their score weights. Filters are in execution order, which
 // determines the reason reported for a node that several would reject (pkg/scheduler/apis/config/v1/default_plugins.go,
 // v1.36; algorithmprovider/registry.go before v1.23; predicatesOrdering in algorithm/predicates/predicates.go before
-// v1.17). It omits NodePreferAvoidPods, whose annotation names controllers by UID.
+// v1.17). It omits NodePreferAvoidPods, whose annotation names controllers by UID, and VolumeRestrictions in the oldest releases,
+// which have no ReadWriteOncePod.
 func DefaultPlugins(fw *fwk.Framework, f *fwk.Features) []fwk.WeightedPlugin {
 	w := f.Weights
 	fit, affinity := newFit(f), newNodeAffinity(f)
@@ -36,6 +39,8 @@ func DefaultPlugins(fw *fwk.Framework, f *fwk.Features) []fwk.WeightedPlugin {
 	resources := fwk.WeightedPlugin{Plugin: fit, Weight: w.NodeResourcesFit}
 	taints := fwk.WeightedPlugin{Plugin: newTaintToleration(f), Weight: w.TaintToleration}
 	volumes := fwk.WeightedPlugin{Plugin: newVolumeBinding(fw.Listers, f)}
+	exclusive := fwk.WeightedPlugin{Plugin: newVolumeRestrictions(fw, f)}
+	zones := fwk.WeightedPlugin{Plugin: VolumeZone{fw.Listers, f}}
 	spread := fwk.WeightedPlugin{Plugin: newPodTopologySpread(fw, f), Weight: w.PodTopologySpread}
 	near := fwk.WeightedPlugin{Plugin: newInterPodAffinity(fw, f), Weight: w.InterPodAffinity}
 
@@ -52,15 +57,15 @@ func DefaultPlugins(fw *fwk.Framework, f *fwk.Features) []fwk.WeightedPlugin {
 		labels.SkipFilterRegistration = true
 		resources.SkipFilterRegistration = true
 		general := fwk.WeightedPlugin{Plugin: &GeneralPredicates{fit, affinity}}
-		plugins = append(plugins, general, resources, name, ports, labels, taints, volumes, near)
+		plugins = append(plugins, general, resources, name, ports, labels, taints, volumes, zones, near)
 	case w.PodTopologySpread == 0:
-		plugins = append(plugins, resources, name, ports, labels, taints, volumes, near)
+		plugins = append(plugins, resources, name, ports, labels, taints, volumes, zones, near)
 	case f.SpreadFilterRunsLast:
-		plugins = append(plugins, resources, name, ports, labels, taints, volumes, near, spread)
+		plugins = append(plugins, resources, name, ports, labels, taints, volumes, zones, near, spread)
 	case f.ResourceFilterRunsFirst:
-		plugins = append(plugins, resources, name, ports, labels, taints, volumes, spread, near)
+		plugins = append(plugins, resources, name, ports, labels, taints, volumes, zones, spread, near)
 	default:
-		plugins = append(plugins, name, taints, labels, ports, resources, volumes, spread, near)
+		plugins = append(plugins, name, taints, labels, ports, resources, exclusive, volumes, zones, spread, near)
 	}
 	if f.DynamicResources {
 		plugins = append(plugins, fwk.WeightedPlugin{Plugin: DynamicResources{}})

@@ -55,7 +55,7 @@ func classifyRejection(plugin, reason string) Rejection {
 		r.Constraint = NodeAffinityConstraint
 	case nodePortsPluginName:
 		r.Constraint = HostPortConstraint
-	case volumeBindingPluginName:
+	case volumeRestrictionsPluginName, volumeBindingPluginName, volumeZonePluginName:
 		r.Constraint = VolumeConstraint
 	case topologySpreadPluginName:
 		r.Constraint = TopologySpreadConstraint

@@ -15,7 +15,7 @@ import (
 // pod's volumes.
 //
 // Models kube-scheduler's VolumeBinding plugin (pkg/scheduler/framework/plugins/volumebinding, v1.36). Leaves out:
-// storage capacity, two claims of one pod that compete for the same volume.
+// storage capacity.
 type VolumeBinding struct {
 	listers                            *fwk.Listers
 	nodeConflictStatus, noVolumeStatus *fwk.Status
@@ -76,8 +76,10 @@ func (pl VolumeBinding) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string
 }
 
 // Filter implements fwk.FilterPlugin. The node must be able to access the pod's bound volumes, and needs a matching
-// volume for each unbound claim whose class cannot provision one there.
+// volume for each unbound claim whose class cannot provision one there. A claim whose volume is already being provisioned for
+// a node admits only that node.
 func (pl VolumeBinding) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.NodeInfo) *fwk.Status {
+	var matched map[*corev1.PersistentVolume]string // the volumes found so far, each with its claim
 	for i := range pod.Pod.Spec.Volumes {
 		name, _ := api.ClaimName(pod.Pod, &pod.Pod.Spec.Volumes[i])
 		if name == "" {
@@ -87,18 +89,29 @@ func (pl VolumeBinding) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.No
 		if claim == nil {
 			continue
 		}
-		reaches := func(v *corev1.PersistentVolume) bool { return fwk.CanAccessVolume(node.Node(), v) }
 		if claim.Spec.VolumeName != "" {
-			if v := pl.listers.PersistentVolume(claim.Spec.VolumeName); v != nil && !reaches(v) {
+			if v := pl.listers.PersistentVolume(claim.Spec.VolumeName); v != nil && !fwk.CanAccessVolume(node.Node(), v) {
 				return pl.nodeConflictStatus
 			}
 			continue
 		}
-		class := pl.listers.StorageClass(api.StorageClassOfClaim(claim))
-		if class != nil && (class.Provisioner == api.NoProvisioner || !provisioner.AllowsNode(class, node.Node())) &&
-			api.FindMatchingVolume(claim, pl.listers.PersistentVolumes(), reaches) == nil {
+		if selected := claim.Annotations[api.SelectedNodeAnnotation]; selected != "" && selected != node.Name() {
 			return pl.noVolumeStatus
 		}
+		class := pl.listers.StorageClass(api.StorageClassOfClaim(claim))
+		if class == nil || class.Provisioner != api.NoProvisioner && provisioner.AllowsNode(class, node.Node()) {
+			continue
+		}
+		free := api.FindMatchingVolume(claim, pl.listers.PersistentVolumes(), func(v *corev1.PersistentVolume) bool {
+			return (matched[v] == "" || matched[v] == name) && fwk.CanAccessVolume(node.Node(), v)
+		})
+		if free == nil {
+			return pl.noVolumeStatus
+		}
+		if matched == nil {
+			matched = map[*corev1.PersistentVolume]string{}
+		}
+		matched[free] = name
 	}
 	return nil
 }
@@ -117,12 +130,14 @@ func (pl VolumeBinding) EventsToRegister() []fwk.ClusterEventWithHint {
 	return []fwk.ClusterEventWithHint{
 		{Event: fwk.ClusterEvent{Resource: fwk.StorageClass, Action: fwk.Add | fwk.Update}},
 		{Event: fwk.ClusterEvent{Resource: fwk.PersistentVolume, Action: fwk.Add | fwk.Update}},
-		{Event: fwk.ClusterEvent{Resource: fwk.PersistentVolumeClaim, Action: fwk.Add | fwk.Update},
-			Hint: func(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
-				return c.NewPVC.Namespace == pod.Pod.Namespace && api.UsesClaim(pod.Pod, c.NewPVC.Name)
-			}},
+		{Event: fwk.ClusterEvent{Resource: fwk.PersistentVolumeClaim, Action: fwk.Add | fwk.Update}, Hint: isClaimOfPod},
 		{Event: fwk.ClusterEvent{Resource: fwk.Node, Action: fwk.Add | fwk.UpdateNodeLabel}},
 	}
+}
+
+// isClaimOfPod is the queueing hint for a new or changed claim. It reports whether the pod uses the claim.
+func isClaimOfPod(pod *fwk.PodInfo, c *fwk.ClusterChange) bool {
+	return c.NewPVC.Namespace == pod.Pod.Namespace && api.UsesClaim(pod.Pod, c.NewPVC.Name)
 }
 
 // DynamicResources is a stub of the upstream plugin. It only adds the reason "no new claims to deallocate" to

@@ -1,0 +1,104 @@
+package dump
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+	"ksim/sim/api/provisioner"
+)
+
+// noteStorageCaveats records where a pod with storage may move more or less easily in the real cluster than in the copy.
+func (d *Dump) noteStorageCaveats(notes *caveatSet) {
+	attachedByNode := map[string]int{}
+	users := d.nodesByClaim()
+	for _, claim := range objectsOfType[*corev1.PersistentVolumeClaim](d.objectStore) {
+		nodes := users[api.KeyOf(claim)]
+		volume, exists := d.objectStore.find(api.PersistentVolumes, "", claim.Spec.VolumeName).(*corev1.PersistentVolume)
+		if !exists || len(nodes) == 0 || reachOfVolume(volume) == provisioner.OneNode {
+			continue
+		}
+		if volume.Spec.HostPath != nil {
+			notes.add("hostPath volumes without node affinity (%s) let their pods move, but real data stays on the old node",
+				api.KeyOf(claim).String())
+		}
+		d.noteAttachment(volume, notes)
+		if api.VolumeNeedsAttach(volume) {
+			for _, node := range nodes {
+				attachedByNode[node.Name]++
+			}
+		}
+	}
+	d.noteVolumeLimit(attachedByNode, notes)
+	d.noteHostPaths(notes)
+}
+
+// noteAttachment records if ksim does not know whether the driver of a volume attaches it, or if the driver's CSIDriver object
+// contradicts ksim. That matters for a volume that only one node may have attached.
+func (d *Dump) noteAttachment(volume *corev1.PersistentVolume, notes *caveatSet) {
+	modes := volume.Spec.AccessModes
+	if volume.Spec.CSI == nil || slices.Contains(modes, corev1.ReadWriteMany) || slices.Contains(modes, corev1.ReadOnlyMany) {
+		return
+	}
+	name, attaches := volume.Spec.CSI.Driver, api.VolumeNeedsAttach(volume)
+	driver, isInFiles := d.objectStore.find(api.CSIDrivers, "", name).(*storagev1.CSIDriver)
+	switch {
+	case !isInFiles && attaches && provisioner.ReachOf(&storagev1.StorageClass{Provisioner: name}, nil) == provisioner.Unknown:
+		notes.assume("the volumes of unknown CSI drivers (%s) are disks, which stay attached to a lost node", name)
+	case !isInFiles || ptr.Deref(driver.Spec.AttachRequired, true) == attaches:
+	case attaches:
+		notes.add("attachRequired: false of CSIDrivers (%s) has no effect: their volumes stay attached to a lost node, unlike real ones", name)
+	default:
+		notes.add("attachRequired: true of CSIDrivers (%s) has no effect: real volumes may stay attached to a lost node", name)
+	}
+}
+
+// noteVolumeLimit records if the pods of one node could push another beyond the number of volumes that it can attach.
+func (d *Dump) noteVolumeLimit(attachedByNode map[string]int, notes *caveatSet) {
+	var limits []int
+	for _, node := range d.nodes {
+		for name, limit := range node.Status.Allocatable { // any order: only the minimum is used
+			if strings.HasPrefix(string(name), corev1.ResourceAttachableVolumesPrefix) {
+				limits = append(limits, int(limit.Value()))
+			}
+		}
+	}
+	for _, node := range objectsOfType[*storagev1.CSINode](d.objectStore) {
+		for _, driver := range node.Spec.Drivers {
+			if driver.Allocatable != nil && driver.Allocatable.Count != nil {
+				limits = append(limits, int(*driver.Allocatable.Count))
+			}
+		}
+	}
+	limits = slices.DeleteFunc(limits, func(limit int) bool { return limit <= 0 }) // kubelets report 0 for plugins that are not in use
+	counts := slices.SortedFunc(maps.Values(attachedByNode), func(a, b int) int { return cmp.Compare(b, a) })
+	onTwoFullestNodes := 0
+	for _, count := range counts[:min(2, len(counts))] {
+		onTwoFullestNodes += count
+	}
+	if len(limits) > 0 && onTwoFullestNodes > slices.Min(limits) {
+		notes.add(fmt.Sprintf("nodes can attach any number of volumes in the copy; a real one takes as few as %d, so a replacement "+
+			"may stay Pending", slices.Min(limits)), "")
+	}
+}
+
+// noteHostPaths records the host directories of the pods that can move to another node.
+func (d *Dump) noteHostPaths(notes *caveatSet) {
+	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
+		if kind := managerOf(pod).Kind; kind == "" || kind == "DaemonSet" || isTerminated(pod) {
+			continue
+		}
+		for i := range pod.Spec.Volumes {
+			if source := pod.Spec.Volumes[i].HostPath; source != nil {
+				notes.assume("every node has the host paths that pods mount (%s), and they need none of the data there", source.Path)
+			}
+		}
+	}
+}
