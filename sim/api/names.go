@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -176,6 +177,16 @@ func UsesClaim(pod *corev1.Pod, claim string) bool {
 		}
 	}
 	return false
+}
+
+// ForeignFinalizer returns the first of a pod's finalizers that no built-in controller removes, or "" if there is none.
+func ForeignFinalizer(finalizers []string) string {
+	for _, name := range finalizers {
+		if name != batchv1.JobTrackingFinalizer && name != metav1.FinalizerDeleteDependents && name != metav1.FinalizerOrphanDependents {
+			return name
+		}
+	}
+	return ""
 }
 
 // SelectedNodeAnnotation on a claim names the node that the scheduler has chosen for its pod (pkg/volume/util AnnSelectedNode).

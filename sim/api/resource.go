@@ -89,7 +89,7 @@ func (r *Resource) UnmodeledBehavior() string {
 	case IPAddresses, ServiceCIDRs:
 		return "API servers take the addresses of Services from --service-cluster-ip-range"
 	case RuntimeClasses:
-		return "it adds no overhead, and all containers run alike"
+		return "its handler has no effect, so all containers run alike"
 	case PodSecurityPolicies, MutatingAdmissionPolicies, MutatingAdmissionPolicyBindings, ValidatingAdmissionPolicies,
 		ValidatingAdmissionPolicyBindings:
 		return "API servers do not apply it, so it refuses and changes nothing"

@@ -17,6 +17,7 @@ import (
 // restoreFromSnapshot writes a restored data directory for every etcd member.
 func (c *Cluster) restoreFromSnapshot() error {
 	c.apiServers.ReserveUIDs(c.spec.RestoredState.UIDs)
+	c.apiServers.EditNewPods(c.spec.RestoredState.PodEdits)
 	backup := raft.NewDatabase(c.kernel, c.release.EtcdVersion(), func(yield func(string, []byte) bool) {
 		for _, key := range c.spec.RestoredState.Keys {
 			if !yield(key.Name, key.Value) {

@@ -98,6 +98,8 @@ func (t *Tracker) whyNotServing(pod *corev1.Pod) string {
 		return "a StatefulSet replaces a pod only after its node has confirmed that it terminated, which a lost node cannot do"
 	case dead && pod.DeletionTimestamp == nil:
 		return t.whyNotEvicted(pod)
+	case pod.DeletionTimestamp != nil && ownedBy(pod, "StatefulSet") && api.ForeignFinalizer(pod.Finalizers) != "":
+		return "it stays Terminating, because nothing in the copy removes its finalizer " + api.ForeignFinalizer(pod.Finalizers)
 	case dead || pod.DeletionTimestamp != nil:
 		return ""
 	}

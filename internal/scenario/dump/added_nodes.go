@@ -30,8 +30,10 @@ func (d *Dump) WithAddedNodes(words string) (*Dump, error) {
 	more := *d
 	more.nodes = slices.Clone(d.nodes)
 	more.objectStore = &objectStore{all: slices.Clone(d.objectStore.all), indexByKey: maps.Clone(d.objectStore.indexByKey)}
-	more.restoredState = &spec.RestoredState{Keys: slices.Clone(d.restoredState.Keys), Nodes: maps.Clone(d.restoredState.Nodes),
-		HasDefaultStorageClass: d.restoredState.HasDefaultStorageClass}
+	state := *d.restoredState
+	state.Keys = slices.Clone(state.Keys)
+	state.Nodes = maps.Clone(state.Nodes)
+	more.restoredState = &state
 	number := 0
 	for _, word := range strings.Split(words, ",") {
 		original, zone, count, err := d.parseAddedNodeSpec(word, maxAddedNodes-len(more.nodes)+len(d.nodes))

@@ -126,6 +126,8 @@ func (n *caveatSet) addUnmodeledKind(resource *api.Resource, obj api.Object) {
 		why = "machines and pods have different addresses in the copy, and API servers reach every pod"
 	case api.ResourceClaims:
 		why = "devices are not allocated: a replacement may find none in the real cluster"
+	case api.ValidatingAdmissionPolicies, api.MutatingAdmissionPolicies, api.PodSecurityPolicies:
+		why = "it is not applied, so a new pod that the real cluster would refuse is admitted"
 	default:
 		return
 	}

@@ -190,6 +190,10 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	case !d.keepFailing(pod):
 		notes.assume("pods that are not Ready yet and show no error (%s) are starting, and become Ready in the copy", name)
 	}
+	if finalizer := api.ForeignFinalizer(pod.Finalizers); finalizer != "" {
+		notes.add("nothing in the copy removes the finalizer "+strings.ReplaceAll(finalizer, "%", "%%")+
+			", so a deleted pod (%s) stays Terminating and a drain does not end", name)
+	}
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind == "Job" {
 		notes.add("running Jobs (%s) end within seconds in the copy, unless ksim can simulate their commands. Their "+
 			"resources then count as free", pod.Namespace+"/"+owner.Name)

@@ -132,9 +132,14 @@ func Read(files []File, o Options) (*Dump, error) {
 	if err := d.extractWebhooks(notes); err != nil {
 		return nil, err
 	}
+	podEdits := d.inferPodEdits(notes)
 	d.Assumed = notes.assumptions()
 	d.NotModelled = append(notes.list(), d.OmittedObjectNotes...)
-	return d, d.encodeForEtcd(o.ParallelFor)
+	if err := d.encodeForEtcd(o.ParallelFor); err != nil {
+		return nil, err
+	}
+	d.restoredState.PodEdits = podEdits
+	return d, nil
 }
 
 // decode converts the raw objects to API objects and shifts all their timestamps.

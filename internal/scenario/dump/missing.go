@@ -1,15 +1,18 @@
 package dump
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
 	"ksim/sim/api/provisioner"
@@ -21,6 +24,7 @@ func (d *Dump) synthesizeMissing(notes *caveatSet) {
 	d.ensureOwners(notes)
 	for _, pod := range slices.Concat(objectsOfType[*corev1.Pod](d.objectStore), d.podsFromTemplates()) {
 		d.ensurePriorityClass(pod, notes)
+		d.ensureRuntimeClass(pod, notes)
 		d.ensureVolumeSources(pod)
 		d.ensureEnvSources(pod)
 		if name := pod.Spec.ServiceAccountName; name != "" && d.objectStore.find(api.ServiceAccounts, pod.Namespace, name) == nil {
@@ -35,13 +39,48 @@ func (d *Dump) synthesizeMissing(notes *caveatSet) {
 	d.placeVolumes(notes)
 	d.noteStorageCaveats(notes)
 	d.keepOperatorBudgetsWorking(notes)
+	d.ensureNamespaces(notes)
+}
+
+// ensureNamespaces creates the missing namespaces of all objects, and gives every namespace the label with its name.
+func (d *Dump) ensureNamespaces(notes *caveatSet) {
+	labelsMatter := slices.ContainsFunc(objectsOfType[*corev1.Pod](d.objectStore), selectsNamespacesByOwnLabels)
 	for _, obj := range d.objects() {
-		if name := obj.GetNamespace(); name != "" && d.objectStore.find(api.Namespaces, "", name) == nil {
-			d.addSynthesized(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name},
-				Spec:   corev1.NamespaceSpec{Finalizers: []corev1.FinalizerName{corev1.FinalizerKubernetes}},
-				Status: corev1.NamespaceStatus{Phase: corev1.NamespaceActive}})
+		name := obj.GetNamespace()
+		if name == "" || d.objectStore.find(api.Namespaces, "", name) != nil {
+			continue
+		}
+		d.addSynthesized(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name},
+			Spec:   corev1.NamespaceSpec{Finalizers: []corev1.FinalizerName{corev1.FinalizerKubernetes}},
+			Status: corev1.NamespaceStatus{Phase: corev1.NamespaceActive}})
+		if labelsMatter {
+			notes.assume("namespaces that are not in the files (%s) lack the labels that the affinities of pods select; "+
+				"add the output of kubectl get namespaces -o yaml", name)
 		}
 	}
+	for _, namespace := range objectsOfType[*corev1.Namespace](d.objectStore) {
+		metav1.SetMetaDataLabel(&namespace.ObjectMeta, corev1.LabelMetadataName, namespace.Name)
+	}
+}
+
+// selectsNamespacesByOwnLabels reports whether a required affinity or anti-affinity of a pod selects namespaces by other labels
+// than the one with their name.
+func selectsNamespacesByOwnLabels(pod *corev1.Pod) bool {
+	affinity := ptr.Deref(pod.Spec.Affinity, corev1.Affinity{})
+	terms := slices.Concat(
+		ptr.Deref(affinity.PodAffinity, corev1.PodAffinity{}).RequiredDuringSchedulingIgnoredDuringExecution,
+		ptr.Deref(affinity.PodAntiAffinity, corev1.PodAntiAffinity{}).RequiredDuringSchedulingIgnoredDuringExecution)
+	for _, term := range terms {
+		selector := ptr.Deref(term.NamespaceSelector, metav1.LabelSelector{})
+		keys := slices.Sorted(maps.Keys(selector.MatchLabels))
+		for _, requirement := range selector.MatchExpressions {
+			keys = append(keys, requirement.Key)
+		}
+		if slices.ContainsFunc(keys, func(key string) bool { return key != corev1.LabelMetadataName }) {
+			return true
+		}
+	}
+	return false
 }
 
 // podsFromTemplates returns one pod for each workload, built from the workload's pod template.
@@ -108,6 +147,20 @@ func (d *Dump) ensurePriorityClass(pod *corev1.Pod, notes *caveatSet) {
 			"add the output of kubectl get priorityclasses -o yaml", name)
 	}
 	d.addSynthesized(class)
+}
+
+// ensureRuntimeClass creates a pod's RuntimeClass if it is missing. Without it, replacement pods would be rejected.
+func (d *Dump) ensureRuntimeClass(pod *corev1.Pod, notes *caveatSet) {
+	name := ptr.Deref(pod.Spec.RuntimeClassName, "")
+	if name == "" || !d.release.Serves(api.RuntimeClasses) || d.objectStore.find(api.RuntimeClasses, "", name) != nil {
+		return
+	}
+	class := &nodev1.RuntimeClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Handler: "runc"}
+	if len(pod.Spec.Overhead) > 0 {
+		class.Overhead = &nodev1.Overhead{PodFixed: pod.Spec.Overhead.DeepCopy()}
+	}
+	d.addSynthesized(class)
+	notes.assume("RuntimeClasses that are not in the files (%s) have the overhead that their pods show", name)
 }
 
 // ensureVolumeSources creates any missing ConfigMaps, Secrets and PersistentVolumeClaims that a pod mounts.

@@ -11,6 +11,7 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/api/fields"
+	"ksim/sim/node/containerd"
 )
 
 // noteSet collects sentences that each apply to one or more objects.
@@ -61,6 +62,10 @@ func (p *planner) noteUnmodelled(key objectKey, resource *api.Resource, read *ap
 	}
 	if resource == api.HorizontalPodAutoscalers && !p.isInDump(resource, key.Key) { // A dump has this notice for its own.
 		p.unmodelled.add("HorizontalPodAutoscaler (%s): workloads are not scaled by their load", key.Key.String())
+	}
+	if template := containerd.PodTemplateOf(read.Object); template != nil && api.ForeignFinalizer(template.Finalizers) != "" {
+		p.unmodelled.add("nothing removes the finalizers of pods, so a deleted pod stays Terminating and a drain does not end: %s",
+			api.ForeignFinalizer(template.Finalizers)+" of "+key.Key.String())
 	}
 	for i := range read.IneffectiveFields {
 		if f := &read.IneffectiveFields[i]; f.Kind == fields.KindUnmodeled && !f.ConcernsOnlyProcesses() {

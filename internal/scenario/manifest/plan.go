@@ -322,7 +322,7 @@ func (p *planner) decode(o *Object) *decodedObject {
 		return nil
 	}
 	if why := whyNotInstalled(mapping.Resource); why != "" {
-		p.notes.add(why, o.Name)
+		p.unmodelled.add(why, o.Name)
 		p.addResult(key, o, nil, nil)
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // Models the ResourceQuota evaluators (pkg/quota/v1/evaluator/core, apiserver pkg/quota/v1/generic, v1.36). Leaves out:
-// the VolumeAttributesClass scope, resource claims and the hugepages of pods.
+// the VolumeAttributesClass scope and resource claims.
 
 const (
 	countPrefix       = "count/"
@@ -45,7 +45,8 @@ func TracksResource(r *api.Resource, name corev1.ResourceName) bool {
 	switch r {
 	case api.Pods:
 		extended, request := strings.CutPrefix(text, requestPrefix)
-		return slices.Contains(podResourceNames, name) || request && strings.Contains(extended, "/")
+		return slices.Contains(podResourceNames, name) || request && strings.Contains(extended, "/") ||
+			strings.HasPrefix(extended, corev1.ResourceHugePagesPrefix)
 	case api.Services:
 		return name == corev1.ResourceServicesNodePorts || name == corev1.ResourceServicesLoadBalancers
 	case api.PersistentVolumeClaims:
@@ -136,7 +137,9 @@ func Usage(r *api.Resource, obj api.Object, now time.Time) corev1.ResourceList {
 	case *corev1.Pod:
 		if CountsTowardQuota(o, now) {
 			use[corev1.ResourcePods] = one
-			addComputeUsage(use, PodResourceTotal(&o.Spec, Requests), PodResourceTotal(&o.Spec, Limits))
+			requests, limits := PodResourceTotal(&o.Spec, Requests), PodResourceTotal(&o.Spec, Limits)
+			addOverhead(requests, limits, o.Spec.Overhead)
+			addComputeUsage(use, requests, limits)
 		}
 	case *corev1.Service:
 		ports := 0
@@ -176,11 +179,22 @@ func CountsTowardQuota(pod *corev1.Pod, now time.Time) bool {
 		!now.After(pod.DeletionTimestamp.Add(time.Duration(*grace)*time.Second))
 }
 
+// addOverhead adds the overhead of a pod's RuntimeClass to its requests, and to those limits that it has.
+func addOverhead(requests, limits, overhead corev1.ResourceList) {
+	AddResources(requests, overhead)
+	for name, amount := range overhead { // any order: each resource is updated independently
+		if limit := limits[name]; !limit.IsZero() {
+			AddResources(limits, corev1.ResourceList{name: amount})
+		}
+	}
+}
+
 // addComputeUsage adds requests and limits to use under their quota names, such as requests.cpu.
 func addComputeUsage(use, requests, limits corev1.ResourceList) {
 	for key, value := range requests { // any order: entries are copied into another map
 		switch {
-		case key == corev1.ResourceCPU || key == corev1.ResourceMemory || key == corev1.ResourceEphemeralStorage:
+		case key == corev1.ResourceCPU || key == corev1.ResourceMemory || key == corev1.ResourceEphemeralStorage,
+			strings.HasPrefix(string(key), corev1.ResourceHugePagesPrefix):
 			use[key], use[requestPrefix+key] = value, value
 		case strings.Contains(string(key), "/"):
 			use[requestPrefix+key] = value

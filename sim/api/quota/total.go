@@ -16,7 +16,7 @@ func Limits(r *corev1.ResourceRequirements) corev1.ResourceList { return r.Limit
 
 // PodResourceTotal returns a pod's effective requests or limits: the sum over its containers and sidecars, raised to the peak
 // needed by any init container, unless pod-level resources override it (component-helpers resource/helpers.go
-// PodRequests, PodLimits, v0.36). It omits pod overhead, which RuntimeClasses do not add in ksim.
+// PodRequests, PodLimits, v0.36). It omits pod overhead.
 func PodResourceTotal(spec *corev1.PodSpec, selectList func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
 	sum := corev1.ResourceList{}
 	sidecars := corev1.ResourceList{}

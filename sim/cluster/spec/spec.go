@@ -6,6 +6,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"ksim/sim/api"
 )
 
 // InstallMethod is the method used to install and run the control plane.
@@ -68,6 +70,8 @@ type RestoredState struct {
 	Nodes map[string]*corev1.NodeStatus
 	// HasDefaultStorageClass is true if Keys has one, so that the cluster does not create a second.
 	HasDefaultStorageClass bool
+	// PodEdits holds the changes that the API servers make to new pods, in place of programs that only the original cluster runs.
+	PodEdits map[api.WorkloadKey]*api.PodEdits
 }
 
 // KeyValue is an etcd key and its value. It must not be modified.

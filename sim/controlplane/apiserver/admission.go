@@ -41,6 +41,10 @@ func (q *request) admitCreate(p *sim.Proc, obj api.Object) error {
 		if err := q.runOptionalAdmissionPlugins(p, o); err != nil {
 			return err
 		}
+		if err := q.applyRuntimeClass(o); err != nil {
+			return err
+		}
+		q.server.sharedState.applyPodEdits(o)
 		if err := q.admitPriority(o); err != nil {
 			return err
 		}

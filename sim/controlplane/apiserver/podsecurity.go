@@ -19,7 +19,7 @@ import (
 
 // Models the admission plugins that check a pod's references and privileges: ServiceAccount, RuntimeClass and
 // PodSecurity (plugin/pkg/admission/{serviceaccount,runtimeclass}; the checks come from the
-// k8s.io/pod-security-admission library). Leaves out: exemptions, audit annotations and RuntimeClass overhead.
+// k8s.io/pod-security-admission library). Leaves out: exemptions and audit annotations.
 
 // checkPodReferencesExist rejects a pod whose ServiceAccount or RuntimeClass does not exist.
 func (q *request) checkPodReferencesExist(p *sim.Proc, pod *corev1.Pod) error {

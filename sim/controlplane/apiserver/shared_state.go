@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim"
@@ -18,8 +19,9 @@ type SharedState struct {
 	kernel                     *sim.Kernel
 	codec                      *api.Codec
 	managedFieldsSizeEstimator *managed.SizeEstimator
-	fieldOwners                *managed.OwnershipTracker // field ownership, which a real cluster stores in etcd
-	reservedUIDs               map[types.UID]bool        // set by ReserveUIDs
+	fieldOwners                *managed.OwnershipTracker         // field ownership, which a real cluster stores in etcd
+	reservedUIDs               map[types.UID]bool                // set by ReserveUIDs
+	podEdits                   map[api.WorkloadKey]*api.PodEdits // set by EditNewPods
 	recentObjectChanges        sharedChangeCache
 	// writes sent to etcd whose outcome is not yet known, by key, oldest first
 	pendingWrites    map[string]*pendingWrite
@@ -81,6 +83,21 @@ func (f *SharedState) putBuffer(value []byte) {
 // ReserveUIDs prevents new objects from getting the given UIDs. A cluster restored from a copy needs this, because if
 // ksim created the copied objects, the same seed would generate their UIDs again.
 func (f *SharedState) ReserveUIDs(uids map[types.UID]bool) { f.reservedUIDs = uids }
+
+// EditNewPods makes the API servers change each new pod of the given workloads, as a mutating admission webhook would. The caller
+// must not modify edits afterwards.
+func (f *SharedState) EditNewPods(edits map[api.WorkloadKey]*api.PodEdits) { f.podEdits = edits }
+
+// applyPodEdits changes a new pod as EditNewPods has asked.
+func (f *SharedState) applyPodEdits(pod *corev1.Pod) {
+	if len(f.podEdits) == 0 {
+		return
+	}
+	if workload, ok := api.WorkloadOf(pod); ok && f.podEdits[workload] != nil {
+		pod.Spec = *pod.Spec.DeepCopy() // parts of it may be shared with the template
+		f.podEdits[workload].ApplyTo(&pod.Spec)
+	}
+}
 
 // addPendingWrite registers a write before it is sent. Whichever server first learns the write's revision, from the response
 // or from its watch, records the write in the trace. Otherwise a watch event that overtakes the response would have no

@@ -1,0 +1,117 @@
+package api
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// WorkloadKey identifies a Deployment, a StatefulSet or another controller of pods.
+type WorkloadKey struct {
+	Kind string
+	Key
+}
+
+// WorkloadOf returns the workload to which a pod belongs: its controller, or the Deployment of that controller. The Deployment
+// follows from the ReplicaSet's name. ok is false for a pod without a controller.
+func WorkloadOf(pod *corev1.Pod) (key WorkloadKey, ok bool) {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	if owner == nil {
+		return key, false
+	}
+	key = WorkloadKey{Kind: owner.Kind, Key: Key{Namespace: pod.Namespace, Name: owner.Name}}
+	deployment, hasHash := strings.CutSuffix(owner.Name, "-"+pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey])
+	if owner.Kind == "ReplicaSet" && hasHash {
+		key.Kind = "Deployment"
+		key.Name = deployment
+	}
+	return key, true
+}
+
+// PodEdits are changes that the copy of a real cluster makes to each new pod of a workload. They stand in for programs that only the
+// real cluster runs: admission webhooks, other schedulers, and the controllers of gates. They never replace a resource, a label
+// selector or a container that the pod's template has.
+type PodEdits struct {
+	InitContainers, Containers []corev1.Container                     // injected containers, such as the sidecar of a service mesh
+	Resources                  map[string]corev1.ResourceRequirements // default requests and limits, by container name
+	NodeSelector               map[string]string
+	Tolerations                []corev1.Toleration
+
+	PassedReadinessGates  []corev1.PodReadinessGate  // these gates are removed
+	PassedSchedulingGates []corev1.PodSchedulingGate // these gates are removed
+	ReplacedScheduler     string                     // the default scheduler takes the pods of this one
+}
+
+// ApplyTo changes the spec of a new pod. The spec shares nothing with e afterwards.
+func (e *PodEdits) ApplyTo(spec *corev1.PodSpec) {
+	for _, containers := range [][]corev1.Container{spec.InitContainers, spec.Containers} {
+		for i := range containers {
+			own, defaults := &containers[i].Resources, e.Resources[containers[i].Name]
+			own.Requests = withDefaults(own.Requests, defaults.Requests.DeepCopy())
+			own.Limits = withDefaults(own.Limits, defaults.Limits.DeepCopy())
+		}
+	}
+	for i := range e.InitContainers {
+		if FindContainer(spec, e.InitContainers[i].Name) == nil {
+			spec.InitContainers = append(spec.InitContainers, *e.InitContainers[i].DeepCopy())
+		}
+	}
+	for i := range e.Containers {
+		if FindContainer(spec, e.Containers[i].Name) == nil {
+			spec.Containers = append(spec.Containers, *e.Containers[i].DeepCopy())
+		}
+	}
+	spec.NodeSelector = withDefaults(spec.NodeSelector, e.NodeSelector)
+	spec.Tolerations = AddTolerations(spec.Tolerations, e.Tolerations)
+
+	spec.ReadinessGates = slices.DeleteFunc(spec.ReadinessGates, func(gate corev1.PodReadinessGate) bool {
+		return slices.Contains(e.PassedReadinessGates, gate)
+	})
+	spec.SchedulingGates = slices.DeleteFunc(spec.SchedulingGates, func(gate corev1.PodSchedulingGate) bool {
+		return slices.Contains(e.PassedSchedulingGates, gate)
+	})
+	if e.ReplacedScheduler != "" && spec.SchedulerName == e.ReplacedScheduler {
+		spec.SchedulerName = corev1.DefaultSchedulerName
+	}
+}
+
+// withDefaults returns the entries of own together with those of defaults that own lacks. It modifies neither map.
+func withDefaults[M ~map[K]V, K comparable, V any](own, defaults M) M {
+	if len(defaults) == 0 {
+		return own
+	}
+	merged := maps.Clone(defaults)
+	maps.Copy(merged, own)
+	return merged
+}
+
+// FindContainer returns the container or init container with the given name, or nil if the pod has none.
+func FindContainer(spec *corev1.PodSpec, name string) *corev1.Container {
+	for _, containers := range [][]corev1.Container{spec.InitContainers, spec.Containers} {
+		for i := range containers {
+			if containers[i].Name == name {
+				return &containers[i]
+			}
+		}
+	}
+	return nil
+}
+
+// HasToleration reports whether one of the tolerations has the same key, operator, value and effect as t.
+func HasToleration(tolerations []corev1.Toleration, t corev1.Toleration) bool {
+	return slices.ContainsFunc(tolerations, func(other corev1.Toleration) bool { return other.MatchToleration(&t) })
+}
+
+// AddTolerations appends copies of those tolerations in more that own lacks, and returns the result.
+func AddTolerations(own, more []corev1.Toleration) []corev1.Toleration {
+	for _, t := range more {
+		if !HasToleration(own, t) {
+			own = append(own, *t.DeepCopy())
+		}
+	}
+	return own
+}
