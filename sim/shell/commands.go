@@ -52,14 +52,15 @@ func commands() []*command {
 }
 
 // editorStubs returns stubs for vi, vim and nano. The interactive prompt opens the user's own editor instead, so the stubs
-// only print the error that the real programs (vim 9, nano 7) print without a terminal.
+// only print the error that the real programs (vim 9, nano 7) print without a terminal, and say what works.
 func editorStubs() []*command {
 	const noTerminal = "Vim: Warning: Output is not to a terminal\nVim: Warning: Input is not from a terminal\n" +
 		"Vim: Error reading input, exiting...\nVim: Finished."
+	const hint = "ksim: an editor opens only at an interactive prompt, for a line with just vi FILE, nano FILE or kubectl edit"
 	var list []*command
 	for _, e := range [][2]string{{"vi", noTerminal}, {"vim", noTerminal}, {"nano", "Too many errors from stdin"}} {
 		list = append(list, &command{Name: e[0], Usage: e[0] + " FILE", Help: "edit a file in your own editor (interactive sessions only)",
-			Run: func(c *programCall) int { return c.Failf(1, "%s", e[1]) }})
+			Run: func(c *programCall) int { return c.Failf(1, "%s\n%s", e[1], hint) }})
 	}
 	return list
 }

@@ -207,7 +207,8 @@ func TestShellBehavesLikeBash(t *testing.T) {
 				"rm: use --no-preserve-root to override this failsafe\n" +
 				"rm: refusing to remove '.' or '..' directory: skipping '..'\n"},
 		{script: "touch a; rm -r --no-preserve-root /; ls"},
-		{script: "nano x", exit: 1, stderr: "Too many errors from stdin\n"},
+		{script: "nano x", exit: 1, stderr: "Too many errors from stdin\n" +
+			"ksim: an editor opens only at an interactive prompt, for a line with just vi FILE, nano FILE or kubectl edit\n"},
 		{script: "echo 'a", stderr: "bash: 1:6: reached EOF without closing quote `'`\n", exit: 2},
 		{script: "date -u +%T; sleep 1m30s; date +%T", stdout: "00:00:00\n00:01:30\n"},
 	} {

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -135,15 +136,31 @@ type editorCommand struct {
 	program, file string
 	// non-interactive equivalents: one prints the text, the other writes it from a here-document
 	readCommand, writeCommand string
+	// checkDirectory is a command that succeeds if the directory of a new file exists. It is "" for API objects.
+	checkDirectory string
 }
+
+// kubectlEditPattern matches kubectl with any flags that have values, and then the subcommand edit with its arguments.
+const kubectlEditPattern = `(?:kubectl|k) +(?:-\S+=[^|&;<>\s]+ +|-n[\w-]+ +|-[\w-]+ +[^|&;<>\s]+ +)*edit [^|&;<>]+`
 
 // editorCommands lists the commands that open an editor: one for API objects, and one for files, which may be on
 // another machine.
 var editorCommands = []editorCommand{
-	{regexp.MustCompile(`^(?:KUBE_EDITOR=['"]?(\w+)['"]? +)?((?:kubectl|k) +edit [^|&;<>]+)$`),
-		"$1", "kubectl-edit.yaml", "KUBE_EDITOR=cat $2", "KUBE_EDITOR='cat >' $2"},
-	{regexp.MustCompile(`^((?:sudo|ssh) (?:[^'"|&;<>]* )?)?(vi|vim|nano) +(?:[-+]\S* +)*([^-+|&;<>\s]\S*)$`),
-		"$2", "$3", "${1}cat $3", "${1}tee $3 > /dev/null"},
+	{
+		pattern:      regexp.MustCompile(`^(sudo +)?(?:(?:KUBE_)?EDITOR=['"]?(\w+)['"]? +)?(` + kubectlEditPattern + `)$`),
+		program:      "$2",
+		file:         "kubectl-edit.yaml",
+		readCommand:  "${1}KUBE_EDITOR=cat $3",
+		writeCommand: "${1}KUBE_EDITOR='cat >' $3",
+	},
+	{
+		pattern:        regexp.MustCompile(`^((?:sudo|ssh) (?:[^'"|&;<>]* )?)?(vi|vim|nano) +(?:[-+]\S* +)*([^-+|&;<>\s]\S*)$`),
+		program:        "$2",
+		file:           "$3",
+		readCommand:    "${1}cat $3",
+		writeCommand:   "${1}tee $3 > /dev/null",
+		checkDirectory: `${1}test -d "$$(dirname $3)"`,
+	},
 }
 
 // RunEditorForCommand opens the editor for a command that needs one, and returns an equivalent non-interactive command that can
@@ -162,9 +179,12 @@ func (s *Session) RunEditorForCommand(at time.Duration, command string, edit Edi
 	}
 	var out, errs strings.Builder
 	status := s.runInClusterCopy(at, part(e.readCommand), &shell.LiveIO{Stdout: &out, Stderr: &errs})
-	// a missing file is not an error: the editor creates it
-	if status != 0 && !strings.Contains(errs.String(), "No such file or directory") {
+	// A missing file is not an error, because the editor creates it. But the text would be lost if its directory is missing, too.
+	if status != 0 && (e.checkDirectory == "" || !strings.Contains(errs.String(), "No such file or directory")) {
 		return "", strings.TrimSpace(errs.String())
+	}
+	if status != 0 && s.runInClusterCopy(at, part(e.checkDirectory), &shell.LiveIO{Stdout: io.Discard, Stderr: io.Discard}) != 0 {
+		return "", part(e.file) + " could not be saved, because its directory does not exist. Create that first, with mkdir -p."
 	}
 	after, err := edit(program, part(e.file), out.String())
 	switch {

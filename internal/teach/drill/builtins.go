@@ -118,7 +118,7 @@ func (d *Drill) Status() string {
 		}
 	}
 	list("graded after done", d.scenario.Grade, nil)
-	list("watched until the cluster is quiet after done", d.scenario.Harm, d.Verdicts())
+	list("deducted if it fails before the cluster is quiet after done", d.scenario.Harm, d.Verdicts())
 	for _, g := range d.scenario.Grade {
 		most += criterionPoints(&g)
 	}

@@ -283,3 +283,40 @@ func TestABadLinkIsReportedAndTheEngineGoesOn(t *testing.T) {
 	assert.Contains(t, messages[0], "interrupt must follow a command")
 	assert.Contains(t, messages[1], "such as interrupt 12s")
 }
+
+func TestALongPastedLineIsNotCut(t *testing.T) {
+	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p.press("echo " + strings.Repeat("x", 5000) + " | wc -c\r")
+	p.waitForOutput("5001\n")
+}
+
+// edit types a command that opens the editor, and returns the text that the editor gets.
+func (p *testPage) edit(command string) string {
+	p.t.Helper()
+	p.press(command + keyEnter)
+	return p.waitFor(func(r Reply) bool { return r.Edit != nil }).Edit.Text
+}
+
+func TestKubectlEditOpensTheEditorInAllItsUsualForms(t *testing.T) {
+	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p.enter("kubectl -n kube-system create configmap notes --from-literal count=x" + keyEnter)
+	for _, start := range []string{"kubectl -n kube-system", "k --namespace=kube-system", "EDITOR=nano kubectl -nkube-system",
+		"sudo kubectl -n kube-system"} {
+		text := strings.Replace(p.edit(start+" edit cm notes"), "count: x", "count: xx", 1)
+		p.requests <- Request{Edited: &text}
+		p.waitForOutput("configmap/notes edited")
+	}
+}
+
+func TestTheEditorDoesNotOpenAFileThatCannotBeSaved(t *testing.T) {
+	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p.press("ssh worker-1 vi /etc/missing/file" + keyEnter)
+	p.waitForOutput("its directory does not exist")
+	assert.Empty(t, p.edit("ssh worker-1 vi /etc/new-file"))
+}
+
+func TestADrillSaysWhenItsTimeIsUsedUp(t *testing.T) {
+	p := openPage(t, smallDrill, OpenRequest{Link: "small.yaml", Drill: true})
+	p.press("sleep 1h" + keyEnter)
+	p.waitForOutput("The cluster's time of 20:00 is used up.")
+}

@@ -112,6 +112,10 @@ func translateKey(key string) []string {
 	if strings.HasPrefix(key, keyEscape) && len(key) <= 2 || strings.ContainsRune(key, utf8.RuneError) {
 		return nil
 	}
+	// The terminal silently drops typed characters beyond 4096 in a line, but takes any number of pasted ones.
+	if char, size := utf8.DecodeRuneInString(key); size == len(key) && unicode.IsPrint(char) {
+		return []string{pasteStart + key + pasteEnd}
+	}
 	return []string{key}
 }
 

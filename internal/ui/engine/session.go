@@ -156,6 +156,9 @@ func (p *pageSession) runPrompt() {
 func (p *pageSession) finishDrill(r *OpenRequest) error {
 	s := p.session
 	p.sendState() // The work is safe even if the page is closed during the examination.
+	if limit := s.Drill.Attempt.TimeLimit(); s.Now() >= limit {
+		p.streams.PrintNote("The cluster's time of %s is used up.", scenario.FormatScenarioTime(limit))
+	}
 	if p.mockExam != nil {
 		p.streams.PrintNote("This incident is done. You see your points at the end of the exam.")
 		return nil

@@ -205,16 +205,18 @@ func (p *Prompt) runLine(line runner.RecordedCommand) {
 	if p.userInput != nil {
 		capture = p.userInput.CaptureInterrupts
 	}
-	interrupted, release := capture()
-	defer release()
 	if p.userInput != nil {
+		_, release := capture() // Ctrl-C in the editor must not end ksim, nor the command that saves the text.
 		typed, message := p.Session.RunEditorForCommand(p.Session.Now(), line.Run, p.userInput.Edit)
+		release()
 		if typed == "" {
 			p.PrintNote("%s", message)
 			return
 		}
 		line.Run = typed
 	}
+	interrupted, release := capture()
+	defer release()
 	tooLong := p.throttleVirtualTime(line.Run)
 	p.Session.RunBlockingCommand(line, func() bool {
 		p.Session.UpdateJournal()

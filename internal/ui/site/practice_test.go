@@ -71,3 +71,24 @@ func TestTheMockExamKeepsItsClockAndEndsWithIt(t *testing.T) {
 	page.Navigate(page.root + "course/")
 	assert.Contains(t, page.Text(`[data-progress="drill mock-exam"]`), "0 of 100 points")
 }
+
+func TestTheMockExamKeepsWhatIsSavedInTheEditor(t *testing.T) {
+	page := openTerminalPage(t, sharedDrillSite, "mock-exam/")
+	page.Evaluate(`randomSeed = () => 7`, nil)
+	page.Click("#begin")
+	page.waitForPrompt()
+	page.run("save mine.yaml")
+	page.WaitForText(".console-downloads", "mine.yaml")
+
+	page.edit("nano note")
+	for _, button := range []string{"#done", "#finish", ".exam-incidents button"} {
+		page.Type("x") // This clears the editor's message.
+		page.Click(button)
+		page.WaitForText(".editor-message", "Save or discard this file first")
+	}
+	page.TypeWithControl("s")
+	page.WaitForText(".editor-message", "written")
+	page.Evaluate(`updateAttempt(attempt => attempt.began -= 60 * 60000)`, nil)
+	page.WaitForText("#verdict", "Not passed")
+	assert.True(t, page.IsTrue(`readAttempt().drills[0].session.includes('xxx')`))
+}

@@ -270,6 +270,9 @@ func TestADrillOutlastsItsTab(t *testing.T) {
 		page.Navigate(page.root + address)
 	}
 	page.start()
+	page.run("echo undone > note")
+	page.run("undo")
+	page.Wait(`!JSON.stringify(localStorage).includes('undone')`)
 	page.run("echo first > note")
 	page.Type("while true; do sleep 1; done" + browsertest.Enter)
 	page.Wait(`JSON.stringify(localStorage).includes('do=interrupt')`)

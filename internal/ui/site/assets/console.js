@@ -107,6 +107,7 @@ class ConsolePanel {
     this.isLoading = false
     this.isReady = false // the engine accepts requests
     this.waitingCommands = [] // commands to type as soon as it does
+    this.afterNextCommand = null // called when the next command has ended or the engine has failed
 
     this.startButton = createButton('Start the terminal', () => this.open(this.request), 'primary')
     this.status = site.element('p', 'console-status', `This loads ksim (${engine.megabytes} MB) and runs it in this page.`)
@@ -176,6 +177,9 @@ class ConsolePanel {
 
   // run types a command on the user's behalf.
   run(command) {
+    if (this.askToCloseEditor()) {
+      return
+    }
     if (this.isReady) {
       this.send({command})
       this.terminal.scrollToBottom()
@@ -185,9 +189,24 @@ class ConsolePanel {
     this.open(this.request)
   }
 
+  // askToCloseEditor reports whether the editor is open. If so, the editor asks the user to close it.
+  askToCloseEditor() {
+    this.editor?.askToClose()
+    return this.editor !== null
+  }
+
+  // closeEditor closes the editor, if it is open, and resolves once the engine has applied the text that was last saved.
+  async closeEditor() {
+    const editor = this.editor
+    editor?.close()
+    if (editor?.hasSavedChanges) {
+      await new Promise(resolve => this.afterNextCommand = resolve)
+    }
+  }
+
   // focus lets the user type, without opening the keyboard of a phone.
   focus() {
-    if (!this.touchControls.checkVisibility()) {
+    if (!this.editor && !this.touchControls.checkVisibility()) {
       this.terminal?.focus()
     }
   }
@@ -254,6 +273,7 @@ class ConsolePanel {
   }
 
   handleState(state) {
+    this.afterNextCommand?.()
     this.continueFrom(state.link)
     if (!this.cover.hidden) {
       this.cover.hidden = true
@@ -280,6 +300,7 @@ class ConsolePanel {
   }
 
   showFailure(message) {
+    this.afterNextCommand?.()
     this.showStatus(message)
     this.startButton.textContent = 'Try again'
     this.startButton.hidden = false

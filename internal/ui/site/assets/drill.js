@@ -78,6 +78,7 @@ class DrillPage {
     this.journal = this.exam ? new ExamJournal(this.exam, this.name) : new PracticeJournal(host.dataset.scenario, this.student)
     this.knownLink = '' // the journal's link when this tab last read or wrote it
     this.isSuperseded = false // another tab has continued the drill since this one opened it
+    this.hasStoredSession = false // the journal has the session that is open
     this.stage = null
     this.firstRequest = {
       link: host.dataset.scenario,
@@ -149,6 +150,7 @@ class DrillPage {
 
   handleOpen() {
     this.isSuperseded = false
+    this.hasStoredSession = false
     this.coverAgainButton.hidden = true
     this.hideResult()
   }
@@ -159,14 +161,16 @@ class DrillPage {
     }
   }
 
-  // store writes a state to the journal. One without commands does not replace another attempt.
+  // store writes a state to the journal. One without commands does not replace another attempt, but it does replace
+  // this one if all its commands were undone.
   store({link, drill}) {
     this.checkForOtherTab()
-    const continuesJournal = link.startsWith(this.knownLink)
+    const continuesJournal = this.hasStoredSession || link.startsWith(this.knownLink)
     if (this.isSuperseded || drill.empty && !continuesJournal) {
       return
     }
     this.journal.store(link, drill)
+    this.hasStoredSession = true
     this.knownLink = this.journal.link
     this.toolbarAgainButton.hidden = !this.journal.allowsNewAttempt
   }

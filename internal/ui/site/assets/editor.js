@@ -10,6 +10,7 @@ class Editor {
   // The constructor adds the editor to an element. onClose gets the text that was last saved.
   constructor(host, {program, name, text}, onClose) {
     this.name = name
+    this.originalText = text
     this.savedText = text
     this.onClose = onClose
     this.question = null // the answers that nano is waiting for, by key
@@ -63,6 +64,16 @@ class Editor {
 
   get isModified() {
     return this.view.state.doc.toString() !== this.savedText
+  }
+
+  get hasSavedChanges() {
+    return this.savedText !== this.originalText
+  }
+
+  // askToClose answers a click on something that has to wait until the editor is closed.
+  askToClose() {
+    this.message.textContent = 'Save or discard this file first, and then click again.'
+    this.view.focus()
   }
 
   save() {

@@ -59,19 +59,21 @@ class MockExamPage {
     const host = document.querySelector('.drill')
     this.duration = 60000 * Number(document.getElementById('attempt').dataset.minutes)
     this.isSuperseded = false // another tab has changed the attempt
+    this.isTimeUp = false
     this.tabs = [...document.querySelectorAll('.exam-incidents button')]
     this.console = new MockExamConsole({folder: host.dataset.engine, megabytes: host.dataset.size}, {}, {
       state: state => this.storeState(state),
       journal: state => this.storeState(state),
       mockExamResult: result => this.storeResult(result),
       error: () => this.offerNewExam(),
+      file: file => this.console.offerDownload(file),
     })
     host.append(this.console.element)
     this.newExamButton = createButton('Give up this attempt', () => this.confirmNewExam())
     this.newExamButton.hidden = true
     this.console.cover.append(this.newExamButton)
 
-    this.tabs.forEach((tab, index) => tab.addEventListener('click', () => this.openIncident(index)))
+    this.tabs.forEach((tab, index) => tab.addEventListener('click', () => this.console.askToCloseEditor() || this.openIncident(index)))
     document.getElementById('begin').addEventListener('click', () => this.begin())
     document.getElementById('done').addEventListener('click', () => this.console.run('done'))
     document.getElementById('finish').addEventListener('click', () => this.confirmFinish())
@@ -146,8 +148,9 @@ class MockExamPage {
     const clock = document.getElementById('clock')
     clock.textContent = formatMinutes(left)
     clock.classList.toggle('missed', left <= 5 * 60000)
-    if (left === 0 && !attempt.ended) {
-      this.finish()
+    if (left === 0 && !attempt.ended && !this.isTimeUp) {
+      this.isTimeUp = true
+      this.console.closeEditor().then(() => this.finish()) // What was saved in the editor still counts.
     }
   }
 
@@ -211,6 +214,9 @@ class MockExamPage {
   }
 
   confirmFinish() {
+    if (this.console.askToCloseEditor()) {
+      return
+    }
     if (this.nextOpenIncident() < 0 || confirm('Finish the exam now? Incidents that are not done are graded as they are.')) {
       this.finish()
     }
