@@ -8,6 +8,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 )
 
 // WorkloadKey identifies a Deployment, a StatefulSet or another controller of pods.
@@ -33,9 +34,12 @@ func WorkloadOf(pod *corev1.Pod) (key WorkloadKey, ok bool) {
 }
 
 // PodEdits are changes that the copy of a real cluster makes to each new pod of a workload. They stand in for programs that only the
-// real cluster runs: admission webhooks, other schedulers, and the controllers of gates. They never replace a resource, a label
+// real cluster runs: admission webhooks, other schedulers, and the controllers of gates. They never replace a resource, a node
 // selector or a container that the pod's template has.
 type PodEdits struct {
+	// Original is the template to whose pods the real cluster has made these changes. A later template may get only some of them.
+	Original *corev1.PodTemplateSpec
+
 	InitContainers, Containers []corev1.Container                     // injected containers, such as the sidecar of a service mesh
 	Resources                  map[string]corev1.ResourceRequirements // default requests and limits, by container name
 	NodeSelector               map[string]string
@@ -46,27 +50,22 @@ type PodEdits struct {
 	ReplacedScheduler     string                     // the default scheduler takes the pods of this one
 }
 
-// ApplyTo changes the spec of a new pod. The spec shares nothing with e afterwards.
-func (e *PodEdits) ApplyTo(spec *corev1.PodSpec) {
+// ApplyTo changes the spec of a new pod, which shares nothing with e afterwards.
+func (e *PodEdits) ApplyTo(pod *corev1.Pod) {
+	spec := &pod.Spec
 	for _, containers := range [][]corev1.Container{spec.InitContainers, spec.Containers} {
 		for i := range containers {
-			own, defaults := &containers[i].Resources, e.Resources[containers[i].Name]
-			own.Requests = withDefaults(own.Requests, defaults.Requests.DeepCopy())
-			own.Limits = withDefaults(own.Limits, defaults.Limits.DeepCopy())
+			addDefaultResources(&containers[i].Resources, e.Resources[containers[i].Name])
 		}
 	}
-	for i := range e.InitContainers {
-		if FindContainer(spec, e.InitContainers[i].Name) == nil {
-			spec.InitContainers = append(spec.InitContainers, *e.InitContainers[i].DeepCopy())
-		}
+	if !turnsInjectionOff(&e.Original.ObjectMeta, &pod.ObjectMeta) {
+		spec.InitContainers = append(spec.InitContainers, containersNotIn(spec, e.InitContainers)...)
+		spec.Containers = append(spec.Containers, containersNotIn(spec, e.Containers)...)
 	}
-	for i := range e.Containers {
-		if FindContainer(spec, e.Containers[i].Name) == nil {
-			spec.Containers = append(spec.Containers, *e.Containers[i].DeepCopy())
-		}
+	if ptr.Equal(spec.RuntimeClassName, e.Original.Spec.RuntimeClassName) { // the class may be what has added these
+		spec.NodeSelector = withDefaults(spec.NodeSelector, e.NodeSelector)
+		spec.Tolerations = AddTolerations(spec.Tolerations, e.Tolerations)
 	}
-	spec.NodeSelector = withDefaults(spec.NodeSelector, e.NodeSelector)
-	spec.Tolerations = AddTolerations(spec.Tolerations, e.Tolerations)
 
 	spec.ReadinessGates = slices.DeleteFunc(spec.ReadinessGates, func(gate corev1.PodReadinessGate) bool {
 		return slices.Contains(e.PassedReadinessGates, gate)
@@ -77,6 +76,43 @@ func (e *PodEdits) ApplyTo(spec *corev1.PodSpec) {
 	if e.ReplacedScheduler != "" && spec.SchedulerName == e.ReplacedScheduler {
 		spec.SchedulerName = corev1.DefaultSchedulerName
 	}
+}
+
+// addDefaultResources adds the requests and limits that a container lacks. An added limit is at least the request.
+func addDefaultResources(own *corev1.ResourceRequirements, defaults corev1.ResourceRequirements) {
+	own.Requests = withDefaults(own.Requests, defaults.Requests.DeepCopy())
+	limits := defaults.Limits.DeepCopy()
+	for name, limit := range limits { // any order: each resource is updated independently
+		if request := own.Requests[name]; request.Cmp(limit) > 0 {
+			limits[name] = request.DeepCopy()
+		}
+	}
+	own.Limits = withDefaults(own.Limits, limits)
+}
+
+// containersNotIn returns copies of those containers whose names a pod does not use yet.
+func containersNotIn(spec *corev1.PodSpec, containers []corev1.Container) []corev1.Container {
+	var missing []corev1.Container
+	for i := range containers {
+		if FindContainer(spec, containers[i].Name) == nil {
+			missing = append(missing, *containers[i].DeepCopy())
+		}
+	}
+	return missing
+}
+
+// turnsInjectionOff reports whether a pod has opted out of sidecar injection, or no longer opts in, unlike the original template.
+// A heuristic: Istio, Linkerd, Vault and Consul each read a label or annotation whose key ends in "inject".
+func turnsInjectionOff(original, changed *metav1.ObjectMeta) bool {
+	before := withDefaults(original.Labels, original.Annotations)
+	after := withDefaults(changed.Labels, changed.Annotations)
+	isOff := func(value string) bool { return value == "false" || value == "disabled" }
+	for key := range withDefaults(before, after) { // any order: one such key is enough
+		if strings.HasSuffix(key, "inject") && !isOff(before[key]) && (after[key] == "" || isOff(after[key])) {
+			return true
+		}
+	}
+	return false
 }
 
 // withDefaults returns the entries of own together with those of defaults that own lacks. It modifies neither map.

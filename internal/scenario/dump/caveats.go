@@ -76,12 +76,12 @@ func (n *caveatSet) addUnknownFields(obj api.Object, strictErrors []error) {
 	}
 }
 
-// addUnmodeledFields records a caveat for each field of a workload or Service on which only a real cluster acts. Objects that a
+// addUnmodeledFields records a caveat for each field of a workload on which only a real cluster acts. Objects that a
 // built-in controller has made from a template are left out, since the template has the same fields.
 func (n *caveatSet) addUnmodeledFields(obj api.Object, release *api.Release) {
 	resource := api.ResourceOf(obj)
 	checked := []*api.Resource{api.Deployments, api.ReplicaSets, api.ReplicationControllers, api.StatefulSets, api.DaemonSets,
-		api.Jobs, api.CronJobs, api.Services}
+		api.Jobs, api.CronJobs}
 	if !slices.Contains(checked, resource) || slices.Contains([]string{"Deployment", "CronJob"}, managerOf(obj).Kind) {
 		return
 	}

@@ -190,7 +190,7 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	case !d.keepFailing(pod):
 		notes.assume("pods that are not Ready yet and show no error (%s) are starting, and become Ready in the copy", name)
 	}
-	if finalizer := api.ForeignFinalizer(pod.Finalizers); finalizer != "" {
+	if finalizer := api.ForeignFinalizer(pod.Finalizers); finalizer != "" && managerOf(pod).Kind != "DaemonSet" {
 		notes.add("nothing in the copy removes the finalizer "+strings.ReplaceAll(finalizer, "%", "%%")+
 			", so a deleted pod (%s) stays Terminating and a drain does not end", name)
 	}

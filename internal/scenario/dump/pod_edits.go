@@ -8,52 +8,71 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
 )
 
-// inferPodEdits compares the newest pod of each workload with its template. What the real cluster has done to that pod, the copy
-// will do to the workload's new pods. Without that, a replacement would lack its sidecar, or wait for ever for a gate.
+// inferPodEdits compares the pods of each workload with their template. What the real cluster has done to them, the copy will do
+// to the workload's new pods. Without that, a replacement would lack its sidecar, or wait for ever for a gate.
 func (d *Dump) inferPodEdits(notes *caveatSet) map[api.WorkloadKey]*api.PodEdits {
 	var workloads []api.WorkloadKey
-	newest := map[api.WorkloadKey]*corev1.Pod{}
-	hasReadyPod := map[api.WorkloadKey]bool{}
+	podsOf := map[api.WorkloadKey][]*corev1.Pod{}
 	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
 		key, hasWorkload := api.WorkloadOf(pod)
 		if !hasWorkload || pod.Spec.NodeName == "" || isTerminated(pod) || d.templateOf(pod) == nil {
 			continue
 		}
-		hasReadyPod[key] = hasReadyPod[key] || d.PodWasReady(pod)
-		if newest[key] == nil {
+		if podsOf[key] == nil {
 			workloads = append(workloads, key)
 		}
-		if newest[key] == nil || newest[key].CreationTimestamp.Before(&pod.CreationTimestamp) {
-			newest[key] = pod
-		}
+		podsOf[key] = append(podsOf[key], pod)
 	}
 	all := map[api.WorkloadKey]*api.PodEdits{}
 	for _, key := range workloads {
-		pod, name := newest[key], key.Key.String()
-		template := d.templateOf(pod)
+		pods, name := podsOf[key], key.Key.String()
+		newest := slices.MaxFunc(pods, func(a, b *corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+		original := d.templateOf(newest)
+		template := &original.Spec
 		edits := &api.PodEdits{}
-		if key.Kind != "DaemonSet" { // Its controller changes pods itself, and does not replace them on other nodes.
-			inferAdmissionEdits(edits, template, &pod.Spec, name, notes)
+		switch {
+		case key.Kind == "DaemonSet": // Its controller changes pods itself, and does not replace them on other nodes.
+		case d.hasControllerInFiles(newest):
+			d.inferAdmissionEdits(edits, template, newest, pods, notes)
+		case key.Kind == "Deployment": // Without its ReplicaSet, a pod may be from an earlier template.
+			var differences api.PodEdits
+			d.inferAdmissionEdits(&differences, template, newest, pods, &caveatSet{})
+			if !reflect.ValueOf(differences).IsZero() {
+				notes.add("some pods have containers, requests or scheduling rules that their template lacks (%s); their replacements "+
+					"lack them too. Add the output of kubectl get replicasets -A -o yaml", name)
+			}
 		}
-		inferPassedGates(edits, template, hasReadyPod[key], name, notes)
+		inferPassedGates(edits, template, slices.ContainsFunc(pods, d.PodWasReady), name, notes)
 		if scheduler := template.SchedulerName; scheduler != "" && scheduler != corev1.DefaultSchedulerName {
 			edits.ReplacedScheduler = scheduler
 			notes.add("other schedulers do not run in the copy, so the default one places the new pods of %s", name+" ("+scheduler+")")
 		}
 		if !reflect.ValueOf(*edits).IsZero() {
+			edits.Original = original
 			all[key] = edits
 		}
 	}
 	return all
 }
 
-// templateOf returns the template from which a pod was made, or nil if its controller does not have that template any more.
-func (d *Dump) templateOf(pod *corev1.Pod) *corev1.PodSpec {
+// hasControllerInFiles reports whether a pod's controller, which must be of a built-in kind, is not made up.
+func (d *Dump) hasControllerInFiles(pod *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(pod)
+	_, isInFiles := d.keysInFiles[storeKeyOf(d.objectStore.find(api.ResourceByKind(owner.Kind), pod.Namespace, owner.Name))]
+	return isInFiles
+}
+
+// templateOf returns the template of a pod's controller. It returns nil if there is none, or if the pod is known to be from an
+// earlier one.
+func (d *Dump) templateOf(pod *corev1.Pod) *corev1.PodTemplateSpec {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	resource := api.ResourceByKind(owner.Kind)
 	if resource == nil {
@@ -61,26 +80,26 @@ func (d *Dump) templateOf(pod *corev1.Pod) *corev1.PodSpec {
 	}
 	switch controller := d.objectStore.find(resource, pod.Namespace, owner.Name).(type) {
 	case *appsv1.ReplicaSet:
-		return &controller.Spec.Template.Spec
+		return &controller.Spec.Template
 	case *appsv1.DaemonSet:
-		return &controller.Spec.Template.Spec
+		return &controller.Spec.Template
 	case *batchv1.Job:
-		return &controller.Spec.Template.Spec
+		return &controller.Spec.Template
 	case *appsv1.StatefulSet:
 		if pod.Labels[appsv1.ControllerRevisionHashLabelKey] == controller.Status.UpdateRevision {
-			return &controller.Spec.Template.Spec
+			return &controller.Spec.Template
 		}
 	case *corev1.ReplicationController:
-		if controller.Spec.Template != nil {
-			return &controller.Spec.Template.Spec
-		}
+		return controller.Spec.Template
 	}
 	return nil
 }
 
-// inferAdmissionEdits records in edits what a pod has beyond its template and what affects where it fits. It gives notices for the
-// differences that it cannot repeat. workload is the name for the notes.
-func inferAdmissionEdits(edits *api.PodEdits, template, pod *corev1.PodSpec, workload string, notes *caveatSet) {
+// inferAdmissionEdits records in edits what the newest of a workload's pods has beyond its template, as far as that affects where
+// it fits. It gives notices for the differences that it cannot repeat.
+func (d *Dump) inferAdmissionEdits(edits *api.PodEdits, template *corev1.PodSpec, newest *corev1.Pod, all []*corev1.Pod, notes *caveatSet) {
+	key, _ := api.WorkloadOf(newest)
+	workload, pod := key.Key.String(), &newest.Spec
 	edits.InitContainers = injectedContainers(template, pod.InitContainers)
 	edits.Containers = injectedContainers(template, pod.Containers)
 	if edits.InitContainers != nil || edits.Containers != nil {
@@ -105,7 +124,10 @@ func inferAdmissionEdits(edits *api.PodEdits, template, pod *corev1.PodSpec, wor
 			notes.add("some pods have other requests than their template (%s); their replacements get those of the template", workload)
 		}
 	}
-	inferAddedSchedulingRules(edits, template, pod)
+	d.inferAddedSchedulingRules(edits, template, pod)
+	if dropIndividualSelectors(edits, all) {
+		notes.add("some pods have node selectors of their own (%s); their replacements lack them", workload)
+	}
 	if edits.NodeSelector != nil || edits.Tolerations != nil {
 		notes.assume("new pods get the node selectors and tolerations that admission has added to the present ones (%s)", workload)
 	}
@@ -156,10 +178,16 @@ func hasOtherAmounts(list, other corev1.ResourceList) bool {
 	return false
 }
 
-// inferAddedSchedulingRules records in edits the node selectors and tolerations that a pod has and its template lacks.
-func inferAddedSchedulingRules(edits *api.PodEdits, template, pod *corev1.PodSpec) {
+// inferAddedSchedulingRules records in edits the node selectors and tolerations that a pod has, but neither its template nor its
+// RuntimeClass.
+func (d *Dump) inferAddedSchedulingRules(edits *api.PodEdits, template, pod *corev1.PodSpec) {
+	var ofClass nodev1.Scheduling
+	if class, exists := d.objectStore.find(api.RuntimeClasses, "", ptr.Deref(pod.RuntimeClassName, "")).(*nodev1.RuntimeClass); exists {
+		ofClass = ptr.Deref(class.Scheduling, ofClass)
+	}
+	planned := labels.Merge(template.NodeSelector, ofClass.NodeSelector)
 	for key, value := range pod.NodeSelector { // any order: entries are copied into another map
-		if _, isPlanned := template.NodeSelector[key]; isPlanned {
+		if planned.Has(key) {
 			continue
 		}
 		if edits.NodeSelector == nil {
@@ -169,10 +197,29 @@ func inferAddedSchedulingRules(edits *api.PodEdits, template, pod *corev1.PodSpe
 	}
 	for _, t := range pod.Tolerations {
 		isDefault := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable // the copy's API servers add these
-		if !isDefault && !api.HasToleration(template.Tolerations, t) {
+		if !isDefault && !api.HasToleration(template.Tolerations, t) && !api.HasToleration(ofClass.Tolerations, t) {
 			edits.Tolerations = append(edits.Tolerations, t)
 		}
 	}
+}
+
+// dropIndividualSelectors removes the node selectors from edits that name a single node, or for which another of the pods has a
+// different value. It reports whether there were any.
+func dropIndividualSelectors(edits *api.PodEdits, pods []*corev1.Pod) bool {
+	before := len(edits.NodeSelector)
+	for key, value := range edits.NodeSelector { // any order: the entries are only deleted
+		differs := func(pod *corev1.Pod) bool {
+			other, isSet := pod.Spec.NodeSelector[key]
+			return isSet && other != value
+		}
+		if key == corev1.LabelHostname || slices.ContainsFunc(pods, differs) {
+			delete(edits.NodeSelector, key)
+		}
+	}
+	if len(edits.NodeSelector) == 0 {
+		edits.NodeSelector = nil
+	}
+	return len(edits.NodeSelector) < before
 }
 
 // inferPassedGates records in edits the gates of a template that the real cluster opens. A pod on a node has passed its

@@ -63,7 +63,8 @@ func (p *planner) noteUnmodelled(key objectKey, resource *api.Resource, read *ap
 	if resource == api.HorizontalPodAutoscalers && !p.isInDump(resource, key.Key) { // A dump has this notice for its own.
 		p.unmodelled.add("HorizontalPodAutoscaler (%s): workloads are not scaled by their load", key.Key.String())
 	}
-	if template := containerd.PodTemplateOf(read.Object); template != nil && api.ForeignFinalizer(template.Finalizers) != "" {
+	template := containerd.PodTemplateOf(read.Object)
+	if template != nil && resource != api.DaemonSets && api.ForeignFinalizer(template.Finalizers) != "" { // drains skip DaemonSets
 		p.unmodelled.add("nothing removes the finalizers of pods, so a deleted pod stays Terminating and a drain does not end: %s",
 			api.ForeignFinalizer(template.Finalizers)+" of "+key.Key.String())
 	}

@@ -95,7 +95,7 @@ func (f *SharedState) applyPodEdits(pod *corev1.Pod) {
 	}
 	if workload, ok := api.WorkloadOf(pod); ok && f.podEdits[workload] != nil {
 		pod.Spec = *pod.Spec.DeepCopy() // parts of it may be shared with the template
-		f.podEdits[workload].ApplyTo(&pod.Spec)
+		f.podEdits[workload].ApplyTo(pod)
 	}
 }
 

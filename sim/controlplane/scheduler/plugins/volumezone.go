@@ -72,15 +72,15 @@ func (pl VolumeZone) Filter(state *fwk.CycleState, _ *fwk.PodInfo, node *fwk.Nod
 	}
 	for _, volume := range state.Read(fwk.VolumeZoneStateKey).(labeledVolumesState) {
 		for _, label := range topologyLabels {
-			allowed, isLimited := volume.Labels[label.key]
-			if !isLimited {
+			allowed := strings.Split(volume.Labels[label.key], api.ZoneSeparator)
+			if slices.Contains(allowed, "") { // the label is missing or malformed
 				continue
 			}
 			value, found := node.Node().Labels[label.key]
 			if !found && pl.features.VolumeZoneTranslatesLabels {
 				value, found = node.Node().Labels[label.successor]
 			}
-			if !found || !slices.Contains(strings.Split(allowed, api.ZoneSeparator), value) {
+			if !found || !slices.Contains(allowed, value) {
 				return statusNoVolumeZone
 			}
 		}

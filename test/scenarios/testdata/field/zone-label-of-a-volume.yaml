@@ -20,6 +20,6 @@ steps:
       }
       user beta 'failure-domain.beta.kubernetes.io/zone: c'
       user nowhere 'topology.kubernetes.io/zone: x'
-      user regional 'topology.kubernetes.io/zone: x__b'
+      user regional 'topology.kubernetes.io/zone: x__b, topology.kubernetes.io/region: ""'
   - {at: 30s, run: kubectl get pods -o wide, output: '(?s)beta +1/1 [^\n]*worker-3.*nowhere +0/1 +Pending.*regional +1/1 [^\n]*worker-2'}
   - {at: 31s, run: kubectl get events, output: '3 node.s. had no available volume zone'}
