@@ -2,6 +2,7 @@ package api
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -58,10 +59,9 @@ func (e *PodEdits) ApplyTo(pod *corev1.Pod) {
 			addDefaultResources(&containers[i].Resources, e.Resources[containers[i].Name])
 		}
 	}
-	if !turnsInjectionOff(&e.Original.ObjectMeta, &pod.ObjectMeta) {
-		spec.InitContainers = append(spec.InitContainers, containersNotIn(spec, e.InitContainers)...)
-		spec.Containers = append(spec.Containers, containersNotIn(spec, e.Containers)...)
-	}
+	disabled := disabledInjectors(&e.Original.ObjectMeta, &pod.ObjectMeta)
+	spec.InitContainers = append(spec.InitContainers, containersToInject(spec, e.InitContainers, disabled)...)
+	spec.Containers = append(spec.Containers, containersToInject(spec, e.Containers, disabled)...)
 	if ptr.Equal(spec.RuntimeClassName, e.Original.Spec.RuntimeClassName) { // the class may be what has added these
 		spec.NodeSelector = withDefaults(spec.NodeSelector, e.NodeSelector)
 		spec.Tolerations = AddTolerations(spec.Tolerations, e.Tolerations)
@@ -90,29 +90,41 @@ func addDefaultResources(own *corev1.ResourceRequirements, defaults corev1.Resou
 	own.Limits = withDefaults(own.Limits, limits)
 }
 
-// containersNotIn returns copies of those containers whose names a pod does not use yet.
-func containersNotIn(spec *corev1.PodSpec, containers []corev1.Container) []corev1.Container {
-	var missing []corev1.Container
+// containersToInject returns copies of the containers, except those that the pod already has and those whose name or image
+// mentions a disabled injector.
+func containersToInject(spec *corev1.PodSpec, containers []corev1.Container, disabledInjectors []string) []corev1.Container {
+	var injected []corev1.Container
 	for i := range containers {
-		if FindContainer(spec, containers[i].Name) == nil {
-			missing = append(missing, *containers[i].DeepCopy())
+		c := &containers[i]
+		isFrom := func(injector string) bool {
+			return strings.Contains(c.Name, injector) || strings.Contains(c.Image, injector)
+		}
+		if FindContainer(spec, c.Name) == nil && !slices.ContainsFunc(disabledInjectors, isFrom) {
+			injected = append(injected, *c.DeepCopy())
 		}
 	}
-	return missing
+	return injected
 }
 
-// turnsInjectionOff reports whether a pod has opted out of sidecar injection, or no longer opts in, unlike the original template.
-// A heuristic: Istio, Linkerd, Vault and Consul each read a label or annotation whose key ends in "inject".
-func turnsInjectionOff(original, changed *metav1.ObjectMeta) bool {
+// injectionSwitch matches the key of a label or annotation that turns the injection of sidecars on or off, and captures the
+// injector's name. A heuristic, from keys such as sidecar.istio.io/inject, vault.hashicorp.com/agent-inject, dapr.io/enabled and
+// instrumentation.opentelemetry.io/inject-java.
+var injectionSwitch = regexp.MustCompile(`^(?:sidecar\.|instrumentation\.)?([a-z0-9-]+)[^/]*/(?:.*inject|inject-.*|enabled)$`)
+
+// disabledInjectors returns the names of the injectors, such as "istio", from which a pod opts out or to which it no longer opts in,
+// unlike the original template.
+func disabledInjectors(original, changed *metav1.ObjectMeta) []string {
 	before := withDefaults(original.Labels, original.Annotations)
 	after := withDefaults(changed.Labels, changed.Annotations)
 	isOff := func(value string) bool { return value == "false" || value == "disabled" }
-	for key := range withDefaults(before, after) { // any order: one such key is enough
-		if strings.HasSuffix(key, "inject") && !isOff(before[key]) && (after[key] == "" || isOff(after[key])) {
-			return true
+	var names []string
+	for _, key := range slices.Sorted(maps.Keys(withDefaults(before, after))) {
+		turnedOff := after[key] != before[key] && !isOff(before[key]) && (after[key] == "" || isOff(after[key]))
+		if match := injectionSwitch.FindStringSubmatch(key); turnedOff && match != nil {
+			names = append(names, match[1])
 		}
 	}
-	return false
+	return names
 }
 
 // withDefaults returns the entries of own together with those of defaults that own lacks. It modifies neither map.

@@ -15,8 +15,9 @@ func TestPodEditsGiveWayToAChangedTemplate(t *testing.T) {
 	}
 	original := &corev1.PodTemplateSpec{Spec: corev1.PodSpec{RuntimeClassName: ptr.To("kata"), Containers: []corev1.Container{{Name: "app"}}}}
 	original.Annotations = map[string]string{"linkerd.io/inject": "enabled", "vault.hashicorp.com/agent-inject": "false"}
-	edits := &PodEdits{Original: original, Containers: []corev1.Container{{Name: "proxy"}}, NodeSelector: map[string]string{"pool": "x"},
-		Resources: map[string]corev1.ResourceRequirements{"app": {Limits: cpu("1")}}}
+	edits := &PodEdits{Original: original, NodeSelector: map[string]string{"pool": "x"},
+		Containers: []corev1.Container{{Name: "proxy", Image: "linkerd/proxy"}, {Name: "daprd"}},
+		Resources:  map[string]corev1.ResourceRequirements{"app": {Limits: cpu("1")}}}
 	edited := func(change func(*corev1.Pod)) corev1.PodSpec {
 		template := original.DeepCopy()
 		pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
@@ -26,12 +27,14 @@ func TestPodEditsGiveWayToAChangedTemplate(t *testing.T) {
 	}
 
 	unchanged := edited(func(*corev1.Pod) {})
-	assert.Len(t, unchanged.Containers, 2)
+	assert.Len(t, unchanged.Containers, 3)
 	assert.Equal(t, edits.NodeSelector, unchanged.NodeSelector)
 	assert.Equal(t, cpu("1"), unchanged.Containers[0].Resources.Limits)
 
-	assert.Len(t, edited(func(p *corev1.Pod) { p.Labels = map[string]string{"sidecar.istio.io/inject": "false"} }).Containers, 1)
-	assert.Len(t, edited(func(p *corev1.Pod) { delete(p.Annotations, "linkerd.io/inject") }).Containers, 1)
+	optedOut := edited(func(p *corev1.Pod) { p.Labels = map[string]string{"dapr.io/enabled": "false"} })
+	assert.Equal(t, edits.Containers[:1], optedOut.Containers[1:])
+	notOptedIn := edited(func(p *corev1.Pod) { delete(p.Annotations, "linkerd.io/inject") })
+	assert.Equal(t, edits.Containers[1:], notOptedIn.Containers[1:])
 	assert.Empty(t, edited(func(p *corev1.Pod) { p.Spec.RuntimeClassName = nil }).NodeSelector)
 	larger := edited(func(p *corev1.Pod) { p.Spec.Containers[0].Resources.Requests = cpu("2") })
 	assert.Equal(t, cpu("2"), larger.Containers[0].Resources.Limits)

@@ -89,7 +89,7 @@ func rulesOverTime(t *testing.T, seed uint64, share bool) (samples [][]string, e
 	const workers = 5
 	s := newClusterSpec(spec.TopologyStacked, spec.InstallSystemd, workers)
 	s.KubernetesVersion = []string{"v1.36", "v1.33", "v1.30", "v1.18"}[seed%4] // they differ in lists, rate limits and pings
-	// Without jitter, messages draw no random numbers, so both runs have the same luck. Elided events have no latency.
+	// Without jitter, messages draw no random numbers, so both runs get the same ones. Shared watches skip the latency, so it is tiny.
 	s.Network = spec.Network{Latency: time.Microsecond}
 	k := sim.New(seed)
 	defer k.Close()

@@ -69,8 +69,8 @@ func (f *Flags) ModelOnly(name string, isModeled func(element string) bool) {
 // AddRules registers checks that the real program makes of its flags, whether they are modeled or not.
 func (f *Flags) AddRules(rules ...Rule) { f.rules = append(f.rules, rules...) }
 
-// AddValidator registers a check of the given flags, which ReportValidationErrors runs when flags are validated before
-// a simulation. Unlike with a Rule, the component itself validates the values when it uses them.
+// AddValidator registers a check of the given flags, which only ReportValidationErrors runs, before a simulation.
+// During a simulation the check is not run, unlike a Rule: the component reports a bad value when it comes to use it.
 func (f *Flags) AddValidator(check func() error, flags ...string) {
 	f.validators = append(f.validators, flagValidator{check, flags})
 }

@@ -56,11 +56,13 @@ func commands() []*command {
 func editorStubs() []*command {
 	const noTerminal = "Vim: Warning: Output is not to a terminal\nVim: Warning: Input is not from a terminal\n" +
 		"Vim: Error reading input, exiting...\nVim: Finished."
-	const hint = "ksim: an editor opens only at an interactive prompt, for a line with just vi FILE, nano FILE or kubectl edit"
 	var list []*command
 	for _, e := range [][2]string{{"vi", noTerminal}, {"vim", noTerminal}, {"nano", "Too many errors from stdin"}} {
 		list = append(list, &command{Name: e[0], Usage: e[0] + " FILE", Help: "edit a file in your own editor (interactive sessions only)",
-			Run: func(c *programCall) int { return c.Failf(1, "%s\n%s", e[1], hint) }})
+			Run: func(c *programCall) int {
+				c.Failf(1, "%s", e[1])
+				return c.Refusef(1, "ksim opens an editor only for a typed line with just vi, nano or kubectl edit")
+			}})
 	}
 	return list
 }

@@ -208,7 +208,7 @@ func TestShellBehavesLikeBash(t *testing.T) {
 				"rm: refusing to remove '.' or '..' directory: skipping '..'\n"},
 		{script: "touch a; rm -r --no-preserve-root /; ls"},
 		{script: "nano x", exit: 1, stderr: "Too many errors from stdin\n" +
-			"ksim: an editor opens only at an interactive prompt, for a line with just vi FILE, nano FILE or kubectl edit\n"},
+			"ksim opens an editor only for a typed line with just vi, nano or kubectl edit\n"},
 		{script: "echo 'a", stderr: "bash: 1:6: reached EOF without closing quote `'`\n", exit: 2},
 		{script: "date -u +%T; sleep 1m30s; date +%T", stdout: "00:00:00\n00:01:30\n"},
 	} {

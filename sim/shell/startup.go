@@ -9,8 +9,8 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models the startup files of an interactive bash on Ubuntu 24.04: ~/.bashrc and ~/.bash_aliases. As there, they do not affect
-// scripts or ssh MACHINE COMMAND. Leaves out: the profiles of login shells, which give a notice.
+// Models the startup files of an interactive bash on Ubuntu 24.04: ~/.bashrc and ~/.bash_aliases. As on Ubuntu, they do not affect
+// scripts or ssh MACHINE COMMAND. Leaves out: the profiles of login shells; ksim prints a notice if one is changed.
 
 // interactivePS1 is the value of PS1 while startup files are read. They test it to tell whether the shell is interactive.
 const interactivePS1 = `\u@\h:\w\$ `

@@ -91,7 +91,7 @@ var predictionStatementRules = slices.Concat([]statementRule{
 				return strings.HasPrefix(short, words[0]+" ")
 			})
 		}
-		// first, by the readiness that the API reports
+		// Try the readiness that the API reports first, and then whether the pods really serve.
 		if m.checkBecomesTrue(func(s *clusterState) bool { return complete(s, isReady) }) == "" {
 			return ""
 		}

@@ -123,7 +123,8 @@ func EditInUserEditor(program, name, text string) (string, error) {
 		program = "vi"
 	}
 	program = cmp.Or(os.Getenv("KUBE_EDITOR"), os.Getenv("EDITOR"), program)
-	run := exec.Command("sh", "-c", program+` "$1"`, "sh", file.Name())
+	// The trap keeps the shell alive after a Ctrl-C that was meant for the editor.
+	run := exec.Command("sh", "-c", "trap : INT; "+program+` "$1"`, "sh", file.Name())
 	run.Stdin = os.Stdin
 	run.Stdout = os.Stdout
 	run.Stderr = os.Stderr

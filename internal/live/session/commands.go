@@ -136,7 +136,7 @@ type editorCommand struct {
 	program, file string
 	// non-interactive equivalents: one prints the text, the other writes it from a here-document
 	readCommand, writeCommand string
-	// checkDirectory is a command that succeeds if the directory of a new file exists. It is "" for API objects.
+	// checkDirectory is a command that reports it if the directory of a new file is missing. It is "" for API objects.
 	checkDirectory string
 }
 
@@ -159,7 +159,7 @@ var editorCommands = []editorCommand{
 		file:           "$3",
 		readCommand:    "${1}cat $3",
 		writeCommand:   "${1}tee $3 > /dev/null",
-		checkDirectory: `${1}test -d "$$(dirname $3)"`,
+		checkDirectory: `${1}ls -d "$$(dirname $3)"`,
 	},
 }
 
@@ -180,11 +180,16 @@ func (s *Session) RunEditorForCommand(at time.Duration, command string, edit Edi
 	var out, errs strings.Builder
 	status := s.runInClusterCopy(at, part(e.readCommand), &shell.LiveIO{Stdout: &out, Stderr: &errs})
 	// A missing file is not an error, because the editor creates it. But the text would be lost if its directory is missing, too.
-	if status != 0 && (e.checkDirectory == "" || !strings.Contains(errs.String(), "No such file or directory")) {
-		return "", strings.TrimSpace(errs.String())
-	}
-	if status != 0 && s.runInClusterCopy(at, part(e.checkDirectory), &shell.LiveIO{Stdout: io.Discard, Stderr: io.Discard}) != 0 {
-		return "", part(e.file) + " could not be saved, because its directory does not exist. Create that first, with mkdir -p."
+	const missing = "No such file or directory"
+	if status != 0 {
+		if e.checkDirectory == "" || !strings.Contains(errs.String(), missing) {
+			return "", strings.TrimSpace(errs.String())
+		}
+		errs.Reset()
+		s.runInClusterCopy(at, part(e.checkDirectory), &shell.LiveIO{Stdout: io.Discard, Stderr: &errs})
+		if strings.Contains(errs.String(), missing) {
+			return "", part(e.file) + " could not be saved, because its directory does not exist. Create that first, with mkdir -p."
+		}
 	}
 	after, err := edit(program, part(e.file), out.String())
 	switch {

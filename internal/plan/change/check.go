@@ -46,7 +46,7 @@ type ClusterVersion struct {
 	Version string // a label that is unique within one check, such as "before the change"
 }
 
-// Examined labels c as the version of the cluster that the report is about. If there is a change, c must include it.
+// Examined returns the ClusterVersion that the report is about. With --change, c is the cluster after the change.
 func Examined(c *scenario.Copy) ClusterVersion { return ClusterVersion{Copy: c, Version: "as given"} }
 
 // variant is one version of the cluster, before or after the change, together with the results of the disruptions simulated on it.

@@ -200,7 +200,7 @@ func closestWrongSolution(known []scenario.Solution, result *drill.Result, comma
 		typed = append(typed, strings.Fields(command.Command)...)
 	}
 	closest := ""
-	bestSimilarity := 0.6 // A heuristic: the minimum similarity, at which both scripts mostly consist of the same words.
+	bestSimilarity := 0.6 // A heuristic: above this, what was typed has mostly the same words as a known wrong solution.
 	for _, wrong := range known {
 		similarity := difflib.NewMatcher(strings.Fields(wrong.Run), typed).Ratio()
 		failsToo := func(c drill.CriterionResult) bool { return c.Name == wrong.Fails && !c.Held }

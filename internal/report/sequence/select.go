@@ -182,7 +182,7 @@ func isAbout(m *film.Message, e *sim.Event) bool {
 	return m.Object != "" && (m.Object == e.Object || m.Object == e.Related)
 }
 
-// selectPolls selects, for a standby that waits for a Lease to expire, the read that started it and the last one.
+// selectPolls selects two of a standby's reads of a Lease: the one that started its wait for the expiry, and the last one.
 func (s *selection) selectPolls(e *sim.Event) {
 	timer, waited := s.countdownBefore(e)
 	if !waited {

@@ -69,9 +69,9 @@ func (r *router) curves(from, to *part) []path {
 			ways = append(ways, way.reversed())
 		}
 	case outerA == outerB && a.bottom()+wireGap <= b.y:
-		ways = append(ways, descent(a, b, a.bottom(), b.y), descent(a, b, b.y-20, b.y))
+		ways = append(ways, downwardPath(a, b, a.bottom(), b.y), downwardPath(a, b, b.y-20, b.y))
 	case outerA == outerB && b.bottom()+wireGap <= a.y:
-		ways = append(ways, descent(b, a, b.bottom(), a.y).reversed(), descent(b, a, a.y-20, a.y).reversed())
+		ways = append(ways, downwardPath(b, a, b.bottom(), a.y).reversed(), downwardPath(b, a, a.y-20, a.y).reversed())
 	}
 	if math.Abs(a.center().y-b.center().y) < 60 {
 		switch {
@@ -87,8 +87,8 @@ func (r *router) curves(from, to *part) []path {
 	return ways
 }
 
-// descent returns a path from the bottom of one box down to the top of another. It curves sideways between the heights top and bottom.
-func descent(upper, lower rect, top, bottom float64) path {
+// downwardPath returns a path from the bottom of one box down to the top of another. It curves sideways between the heights top and bottom.
+func downwardPath(upper, lower rect, top, bottom float64) path {
 	from, to := upper.center().x, lower.center().x
 	middle := (top + bottom) / 2
 	return path{
@@ -105,9 +105,9 @@ func descentsIntoCard(upper, lower rect, top float64, card rect) []path {
 	gate := rect{card.center().x, card.y, 0, 0}
 	rightEnd := rect{lower.right() - 9, lower.y, 0, 0}
 	return []path{
-		descent(upper, lower, top, card.y),
-		append(descent(upper, gate, top, card.y), descent(gate, lower, lower.y-podApproach+2, lower.y)...),
-		descent(upper, rightEnd, top, card.y),
+		downwardPath(upper, lower, top, card.y),
+		append(downwardPath(upper, gate, top, card.y), downwardPath(gate, lower, lower.y-podApproach+2, lower.y)...),
+		downwardPath(upper, rightEnd, top, card.y),
 	}
 }
 

@@ -250,7 +250,7 @@ func (b *storyboard) messagesDuring(during interval) []film.Message {
 	return messages[first:max(first, end)]
 }
 
-// isPeriodic reports whether a message is one that a lens shows in the background.
+// isPeriodic reports whether a message is routine traffic, such as a heartbeat, of the mechanism that a lens (a view) shows.
 func (b *storyboard) isPeriodic(message *film.Message, lens film.Lens) bool {
 	if message.Lens != lens || lens == film.LensWrite {
 		return false

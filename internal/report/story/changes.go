@@ -21,7 +21,7 @@ const (
 	// Name is "etcd" or a component that uses leader election; the value is in Leaders
 	LeaderChange
 	LostWritesChange  // Name is "etcd"; the value is in LostWrites
-	EtcdRestoreChange // Name is a pod brought back by an etcd restore; the value is in ResourceVersion
+	EtcdRestoreChange // Name is a pod brought back by an etcd restore; ResourceVersion is that of the restored pod
 	TaintChange       // Name is a Node; the value is in State
 )
 

@@ -43,11 +43,11 @@ func (d *Dump) inferPodEdits(notes *caveatSet) map[api.WorkloadKey]*api.PodEdits
 		case d.hasControllerInFiles(newest):
 			d.inferAdmissionEdits(edits, template, newest, pods, notes)
 		case key.Kind == "Deployment": // Without its ReplicaSet, a pod may be from an earlier template.
-			var differences api.PodEdits
-			d.inferAdmissionEdits(&differences, template, newest, pods, &caveatSet{})
-			if !reflect.ValueOf(differences).IsZero() {
-				notes.add("some pods have containers, requests or scheduling rules that their template lacks (%s); their replacements "+
-					"lack them too. Add the output of kubectl get replicasets -A -o yaml", name)
+			differences := &caveatSet{}
+			d.inferAdmissionEdits(&api.PodEdits{}, template, newest, pods, differences)
+			if len(differences.list())+len(differences.assumptions()) > 0 {
+				notes.add("some pods have other containers, requests or scheduling rules than their template (%s); their replacements "+
+					"follow the template. Add the output of kubectl get replicasets -A -o yaml", name)
 			}
 		}
 		inferPassedGates(edits, template, slices.ContainsFunc(pods, d.PodWasReady), name, notes)

@@ -113,7 +113,7 @@ func TestASlowStatefulSetIsAwaitedEvenBeyondTheLongestLeadTime(t *testing.T) {
 	assert.Equal(t, "09:00:00", r.Kernel.WallClockTime(r.Start).UTC().Format(time.TimeOnly))
 }
 
-func TestWorkloadsThatWantFewerPodsThanTheyNameAreNotAwaited(t *testing.T) {
+func TestStartDoesNotWaitForPodsThatASuspendedOrPausedWorkloadNeverCreates(t *testing.T) {
 	const job = `{apiVersion: batch/v1, kind: Job, metadata: {name: %s}, spec: {%s, template: {spec: {restartPolicy: Never, ` +
 		`containers: [{name: c, image: busybox, command: [sleep, "9999"]}]}}}}`
 	r, result, err := Execute(scenarioWithManifests(t, smallCluster, fmt.Sprintf(job, "suspended", "suspend: true"),

@@ -59,7 +59,7 @@ type submission struct {
 	argumentParts []string
 	// the position of that argument, counting from 1; 0 if the argument is the file itself
 	folderArgument int
-	// folder names below the argument, then the file name without extension; argumentParts come first if they name students
+	// the path in which students are looked for: its folders and the file name without extension, after argumentParts if those name one
 	pathParts         []string
 	folder            string        // the outermost folder; "" if there is none or the class list identifies its owner
 	isInListedFolder  bool          // the class list identifies the owner of the outermost folder

@@ -310,9 +310,13 @@ func TestKubectlEditOpensTheEditorInAllItsUsualForms(t *testing.T) {
 
 func TestTheEditorDoesNotOpenAFileThatCannotBeSaved(t *testing.T) {
 	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
-	p.press("ssh worker-1 vi /etc/missing/file" + keyEnter)
-	p.waitForOutput("its directory does not exist")
-	assert.Empty(t, p.edit("ssh worker-1 vi /etc/new-file"))
+	for _, start := range []string{"vi", "sudo vi", "ssh worker-1 nano", "ssh worker-1 sudo vi"} {
+		p.press(start + " /etc/missing/file" + keyEnter)
+		p.waitForOutput("its directory does not exist")
+		text := p.edit(start + " /etc/new-file")
+		assert.Empty(t, text)
+		p.requests <- Request{Edited: &text}
+	}
 }
 
 func TestADrillSaysWhenItsTimeIsUsedUp(t *testing.T) {

@@ -284,7 +284,11 @@ func TestADrillOutlastsItsTab(t *testing.T) {
 
 	t.Log("a new attempt without a command replaces nothing")
 	page.Evaluate(`window.confirm = () => true`, nil)
+	page.waitForPrompt()
+	page.Type("echo wait$((1+1)); while true; do sleep 1; done" + browsertest.Enter)
+	page.WaitForText(terminalRows, "wait2")
 	page.Click(".console-tools button")
+	page.waitForPrompt()
 	page.Wait(`document.querySelector('.console-cover').hidden && document.getElementById('time-left').innerText.endsWith(':00')`)
 	reopen()
 	page.start()

@@ -54,7 +54,7 @@ const unmodeledPrefix = "is not modelled: "
 // FindIneffective returns a finding for each field set in obj that has no effect in the given minor release, in struct field
 // order. It ignores the status. obj must be as the user wrote it, before defaulting.
 func FindIneffective(obj runtime.Object, minor int) []Finding {
-	c := &checker{releaseMinor: minor}
+	c := &fieldWalker{releaseMinor: minor}
 	c.checkChildren(reflect.ValueOf(obj), "", true)
 	return c.findings
 }
@@ -62,18 +62,18 @@ func FindIneffective(obj runtime.Object, minor int) []Finding {
 // DropDisabled clears the fields that the given release does not have, or whose feature gate is off by default, as its API
 // server does (pkg/registry/*/strategy.go dropDisabledFields). It includes the status.
 func DropDisabled(obj runtime.Object, minor int) {
-	c := &checker{releaseMinor: minor, dropDisabled: true}
+	c := &fieldWalker{releaseMinor: minor, dropDisabled: true}
 	c.checkChildren(reflect.ValueOf(obj), "", false)
 }
 
-type checker struct {
+type fieldWalker struct {
 	releaseMinor int
 	dropDisabled bool
 	findings     []Finding
 }
 
 // checkStruct checks the fields of the struct v at the given path. Unless ksim acts on v, only their releases are checked.
-func (c *checker) checkStruct(v reflect.Value, path string, actedOn bool) {
+func (c *fieldWalker) checkStruct(v reflect.Value, path string, actedOn bool) {
 	t, isAPIType := apiTypeOf(v.Type())
 	if !isAPIType {
 		return
@@ -125,7 +125,7 @@ func joinPath(path, name string) string {
 	return path + "." + name
 }
 
-func (c *checker) checkField(v reflect.Value, support fieldSupport, history fieldHistory, path string) {
+func (c *fieldWalker) checkField(v reflect.Value, support fieldSupport, history fieldHistory, path string) {
 	if isContainerRestartPolicy(v, path) {
 		support = fieldSupport{level: supportUnmodeled, unmodeledReason: "the restart policy of the pod decides"}
 		if c.releaseMinor == restartRulesAlphaMinor { // earlier releases refuse the field
@@ -151,14 +151,14 @@ func (c *checker) checkField(v reflect.Value, support fieldSupport, history fiel
 	}
 }
 
-func (c *checker) report(path string, kind FindingKind, format string, args ...any) {
+func (c *fieldWalker) report(path string, kind FindingKind, format string, args ...any) {
 	c.findings = append(c.findings, Finding{path, kind, fmt.Sprintf(format, args...)})
 }
 
 func versionString(minor int) string { return "v1." + strconv.Itoa(minor) }
 
 // checkChildren descends into the structs within v.
-func (c *checker) checkChildren(v reflect.Value, path string, actedOn bool) {
+func (c *fieldWalker) checkChildren(v reflect.Value, path string, actedOn bool) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		c.checkChildren(v.Elem(), path, actedOn)

@@ -62,7 +62,7 @@ func (f *validator) validatePVSpec(s *corev1.PersistentVolumeSpec, at *field.Pat
 
 // validatePVSource is like validateVolumeSource for a PersistentVolume, whose types have another order.
 func (f *validator) validatePVSource(s *corev1.PersistentVolumeSpec, at *field.Path) {
-	types := volumeTypes{parent: f, at: at}
+	types := volumeTypes{parent: f, path: at}
 	if s.HostPath != nil && types.isFirst("hostPath") {
 		f.validateHostPath(s.HostPath, at.Child("hostPath"))
 	}

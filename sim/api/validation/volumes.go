@@ -45,14 +45,14 @@ func (f *validator) validateVolumes(volumes []corev1.Volume, at *field.Path) vol
 // volumeTypes checks that a volume has only one type.
 type volumeTypes struct {
 	parent *validator
-	at     *field.Path
+	path   *field.Path
 	found  bool
 }
 
 // isFirst reports whether a type is the volume's first, which is the only one whose fields are validated. Any other is an error.
 func (t *volumeTypes) isFirst(name string) bool {
 	if t.found {
-		t.parent.addForbidden(t.at.Child(name), "may not specify more than 1 volume type")
+		t.parent.addForbidden(t.path.Child(name), "may not specify more than 1 volume type")
 		return false
 	}
 	t.found = true
@@ -62,7 +62,7 @@ func (t *volumeTypes) isFirst(name string) bool {
 // validateVolumeSource visits the types in upstream's order, which decides which of two types is reported. The irregular field paths
 // are upstream's too.
 func (f *validator) validateVolumeSource(s *corev1.VolumeSource, at *field.Path) {
-	types := volumeTypes{parent: f, at: at}
+	types := volumeTypes{parent: f, path: at}
 	if s.EmptyDir != nil && types.isFirst("emptyDir") && s.EmptyDir.SizeLimit != nil && s.EmptyDir.SizeLimit.Sign() < 0 {
 		f.addForbidden(at.Child("emptyDir", "sizeLimit"), "SizeLimit field must be a valid resource quantity")
 	}

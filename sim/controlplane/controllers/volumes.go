@@ -47,8 +47,13 @@ func newVolumeController(m *manager) *volumeController {
 		queue:   controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events:  m.recorder("persistentvolume-controller")}
 	c.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{
-		OnAdd:    func(claim *corev1.PersistentVolumeClaim) { c.queue.Add(api.KeyOf(claim)) },
-		OnUpdate: func(_, claim *corev1.PersistentVolumeClaim) { c.queue.Add(api.KeyOf(claim)) },
+		OnAdd: func(claim *corev1.PersistentVolumeClaim) { c.queue.Add(api.KeyOf(claim)) },
+		OnUpdate: func(old, claim *corev1.PersistentVolumeClaim) {
+			c.queue.Add(api.KeyOf(claim))
+			if name := claim.Spec.VolumeName; name != "" && name != old.Spec.VolumeName { // the volume's phase can now become Bound
+				c.queue.Add(api.Key{Name: name})
+			}
+		},
 		OnDelete: func(claim *corev1.PersistentVolumeClaim, _ bool) {
 			if claim.Spec.VolumeName != "" {
 				c.queue.Add(api.Key{Name: claim.Spec.VolumeName})

@@ -20,7 +20,7 @@ var (
 	//go:embed flags.txt
 	flagsText string
 	//go:embed differences.txt
-	differencesText string
+	releaseDifferencesText string
 	//go:embed effects.txt
 	effectsText string
 )
@@ -60,7 +60,7 @@ func parseFlags() map[flagKey]Flag {
 		all[flagKey{row[0], row[1]}] = newFlag(row[1], row[2], strings.Join(row[3:], " "))
 	}
 	var programs []string
-	for _, row := range rows(differencesText) {
+	for _, row := range rows(releaseDifferencesText) {
 		if row[0] == "programs" {
 			programs = row[1:]
 			continue

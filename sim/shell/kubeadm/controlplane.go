@@ -280,7 +280,7 @@ func (r *invocation) leaveEtcd() error {
 var endpointAnnotation = regexp.MustCompile(regexp.QuoteMeta(phases.APIServerEndpointAnnotation) + `: *["']?([0-9.]+):(\d+)`)
 
 // installedNode returns this machine as a phases.Node with the address that its API server advertises. kubeadm reads that
-// from the annotation of the mirror pod, which is the manifest's (getAPIEndpoint in util/config/cluster.go, v1.34).
+// from an annotation of the mirror pod (getAPIEndpoint in util/config/cluster.go, v1.34); ksim reads it from the manifest.
 func (r *invocation) installedNode(cluster *config.ClusterConfiguration, release *api.Release) *phases.Node {
 	n := r.nodeForPhases(cluster, release)
 	text, _ := r.Env.Machine.Disk().ReadFile(manifestDir + apiServerComponentName + ".yaml") // a worker has none

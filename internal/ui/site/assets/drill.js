@@ -79,6 +79,7 @@ class DrillPage {
     this.knownLink = '' // the journal's link when this tab last read or wrote it
     this.isSuperseded = false // another tab has continued the drill since this one opened it
     this.hasStoredSession = false // the journal has the session that is open
+    this.awaitsNewAttempt = false // after Start again, until the new session's first state arrives
     this.stage = null
     this.firstRequest = {
       link: host.dataset.scenario,
@@ -157,6 +158,7 @@ class DrillPage {
 
   startAgain() {
     if (confirm('Start again? Your first command replaces what you have typed in an unfinished attempt.')) {
+      this.awaitsNewAttempt = true
       this.console.open(this.firstRequest)
     }
   }
@@ -165,12 +167,13 @@ class DrillPage {
   // this one if all its commands were undone.
   store({link, drill}) {
     this.checkForOtherTab()
+    this.awaitsNewAttempt &&= !drill.empty // The old session may still send a state, if a command was running.
     const continuesJournal = this.hasStoredSession || link.startsWith(this.knownLink)
     if (this.isSuperseded || drill.empty && !continuesJournal) {
       return
     }
     this.journal.store(link, drill)
-    this.hasStoredSession = true
+    this.hasStoredSession = !this.awaitsNewAttempt
     this.knownLink = this.journal.link
     this.toolbarAgainButton.hidden = !this.journal.allowsNewAttempt
   }

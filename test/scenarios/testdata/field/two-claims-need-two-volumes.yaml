@@ -28,3 +28,4 @@ steps:
         volumes: [{name: data, persistentVolumeClaim: {claimName: data}}, {name: log, persistentVolumeClaim: {claimName: log}}]}}
       END
   - {at: 30s, run: kubectl get pods -o wide, output: 'db +1/1 .*worker-2'}
+  - {at: 31s, run: kubectl get pv, output: '(?s)worker-1.a [^\n]*Available.*worker-2.a [^\n]*Bound.*worker-2.b [^\n]*Bound'}
