@@ -136,7 +136,7 @@ type editorCommand struct {
 	program, file string
 	// non-interactive equivalents: one prints the text, the other writes it from a here-document
 	readCommand, writeCommand string
-	// checkDirectory is a command that reports it if the directory of a new file is missing. It is "" for API objects.
+	// checkDirectory is a command that prints an error if a new file's directory is missing. It is "" for API objects.
 	checkDirectory string
 }
 

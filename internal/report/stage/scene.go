@@ -6,7 +6,7 @@
 //
 // A scene is made in four stages:
 //
-//  1. The pictureParts (parts.go) decides which parts there are, and what each says at each time. It has no coordinates.
+//  1. The type pictureParts (parts.go) decides which parts there are, and what each says at each time. It has no coordinates.
 //  2. The storyboard (storyboard.go) chooses the messages that travel in each shot.
 //  3. A layout (layout.go) gives each part a box, once for wide screens and once for phones.
 //  4. Drawing (picture.go) turns parts into shapes, routes wires around all text, and finds free room for labels.

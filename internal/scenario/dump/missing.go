@@ -63,8 +63,8 @@ func (d *Dump) ensureNamespaces(notes *caveatSet) {
 	}
 }
 
-// selectsNamespacesByOwnLabels reports whether a required affinity or anti-affinity of a pod selects namespaces by other labels
-// than the one with their name.
+// selectsNamespacesByOwnLabels reports whether a required affinity or anti-affinity of a pod selects namespaces by any label
+// other than kubernetes.io/metadata.name.
 func selectsNamespacesByOwnLabels(pod *corev1.Pod) bool {
 	affinity := ptr.Deref(pod.Spec.Affinity, corev1.Affinity{})
 	terms := slices.Concat(

@@ -178,8 +178,8 @@ func hasOtherAmounts(list, other corev1.ResourceList) bool {
 	return false
 }
 
-// inferAddedSchedulingRules records in edits the node selectors and tolerations that a pod has, but neither its template nor its
-// RuntimeClass.
+// inferAddedSchedulingRules records in edits those node selectors and tolerations of a pod that come neither from its template nor
+// from its RuntimeClass.
 func (d *Dump) inferAddedSchedulingRules(edits *api.PodEdits, template, pod *corev1.PodSpec) {
 	var ofClass nodev1.Scheduling
 	if class, exists := d.objectStore.find(api.RuntimeClasses, "", ptr.Deref(pod.RuntimeClassName, "")).(*nodev1.RuntimeClass); exists {

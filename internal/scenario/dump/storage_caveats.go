@@ -60,7 +60,7 @@ func (d *Dump) noteAttachment(volume *corev1.PersistentVolume, notes *caveatSet)
 	}
 }
 
-// noteVolumeLimit records if the pods of one node could push another beyond the number of volumes that it can attach.
+// noteVolumeLimit records a caveat if moving one node's pods to another node could exceed a limit on attached volumes.
 func (d *Dump) noteVolumeLimit(attachedByNode map[string]int, notes *caveatSet) {
 	var limits []int
 	for _, node := range d.nodes {

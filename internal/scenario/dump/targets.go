@@ -132,8 +132,8 @@ func (d *Dump) ResolveFaultTarget(words string) (string, error) {
 	return strings.Join(targets, " "), nil
 }
 
-// describeValidTargets says what could stand in place of an unknown target: those of all that are of its kind, such as "zone/", or
-// else the forms that a target can have.
+// describeValidTargets returns a hint for an unknown target: the valid targets with the same prefix, such as "zone/". If there
+// are none, it lists the forms that a target can have.
 func describeValidTargets(unknown string, all []string) string {
 	kind, _, hasKind := strings.Cut(unknown, "/")
 	sameKind := slices.DeleteFunc(slices.Clone(all), func(target string) bool { return !strings.HasPrefix(target, kind+"/") })

@@ -106,7 +106,7 @@ var fileStorage = []string{ // read-only
 // SkipsAttach reports whether a driver or provisioner is known to have volumes that a node mounts without attaching them. Such a
 // volume cannot be stuck on a lost node, even if its access mode is ReadWriteOnce.
 func SkipsAttach(driver string) bool {
-	// NFS provisioners are named after their Helm release. Ceph's drivers attach all their volumes.
+	// NFS provisioners are named after their Helm release. Ceph's drivers are assumed to attach all their volumes.
 	return slices.Contains(fileStorage, driver) || strings.Contains(driver, "nfs") && !strings.HasSuffix(driver, ".csi.ceph.com")
 }
 
