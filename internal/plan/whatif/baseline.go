@@ -159,6 +159,7 @@ type inventory struct {
 	customAnnotations map[string]map[string]string // the annotations of custom resources, by kind/namespace/name
 	podsAtEnd         map[types.UID]*corev1.Pod
 	assumed           []string
+	notices           []runner.Notice // what the dependencies of the workloads have that is not modeled
 	notReadyPods      []MissingPod
 }
 
@@ -205,7 +206,8 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	v.excludeDependents()
 	b := &Baseline{NotExamined: append([]NotExamined{}, v.absent...), Idle: v.jobs(), SkippedFiles: []NotExamined{}, Ignored: []string{},
 		Assumed: []string{}, Workloads: []Workload{}, Pods: v.countPods(),
-		Notices: append(v.run.Notices(v.run.Start), v.misplacedAnnotations()...), NotReadyPods: v.notReadyPods, workloadByPart: map[string]string{}, createsUnschedulablePods: v.controllersOfNewUnschedulablePods()}
+		Notices: slices.Concat(v.run.Notices(v.run.Start), v.misplacedAnnotations(), v.notices), NotReadyPods: v.notReadyPods,
+		workloadByPart: map[string]string{}, createsUnschedulablePods: v.controllersOfNewUnschedulablePods()}
 	for _, c := range v.candidates {
 		for _, part := range c.Parts {
 			b.workloadByPart[part] = c.Name

@@ -7,7 +7,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/ptr"
 
+	"ksim/internal/scenario/runner"
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
 	"ksim/sim/node/containerd"
@@ -117,6 +119,13 @@ func (v *inventory) addServiceNeed(c *candidate, service *corev1.Service) {
 	if len(service.Spec.Selector) == 0 {
 		v.assumed = appendMissing(v.assumed, fmt.Sprintf("the Service %s has no selector, so it counts as always available", api.KeyOf(service)))
 		return
+	}
+	if ptr.Deref(service.Spec.InternalTrafficPolicy, "") == corev1.ServiceInternalTrafficPolicyLocal {
+		notice := runner.Notice{What: fmt.Sprintf("internalTrafficPolicy: Local of the Service %s has no effect on the workloads that need it",
+			api.KeyOf(service)), RealEffect: "a pod cannot reach it from a node where none of its pods is ready"}
+		if !slices.Contains(v.notices, notice) {
+			v.notices = append(v.notices, notice)
+		}
 	}
 	selector := labels.SelectorFromSet(service.Spec.Selector)
 	need := Need{Name: nameOfObject(service)}

@@ -74,6 +74,31 @@ func (d *Dump) isInvalidWorkload(obj api.Object) bool {
 	return false
 }
 
+// noteInvalidValues records a caveat for each field of the defaulted objects whose value means nothing to the simulation: one that is
+// not among the allowed values, or an invalid spec of a PodDisruptionBudget. The value is either newer than ksim or handwritten.
+func (d *Dump) noteInvalidValues(notes *caveatSet, parallelFor func(n int, do func(i int))) {
+	objects := d.objectStore.all
+	invalid := make([]field.ErrorList, len(objects))
+	parallelFor(len(objects), func(i int) {
+		resource := api.ResourceOf(objects[i])
+		invalid[i] = slices.DeleteFunc(api.ValidateStored(resource, objects[i]), func(e *field.Error) bool {
+			isUnknownValue := e.Type == field.ErrorTypeNotSupported && fmt.Sprint(e.BadValue) != ""
+			isInvalidBudget := resource == api.PodDisruptionBudgets && strings.HasPrefix(e.Field, "spec")
+			return !isUnknownValue && !isInvalidBudget
+		})
+	})
+	for i, errs := range invalid {
+		for _, e := range errs {
+			what := listIndex.ReplaceAllString(e.Field, "[]") + ": " + e.Detail
+			if e.Type == field.ErrorTypeNotSupported {
+				what = listIndex.ReplaceAllString(e.Field, "[]") + ": " + e.ErrorBody()
+			}
+			notes.add(api.ResourceOf(objects[i]).GVK.Kind+" (%s) may behave differently, because the simulated API servers would refuse "+
+				strings.ReplaceAll(what, "%", "%%"), api.KeyOf(objects[i]).String())
+		}
+	}
+}
+
 // recordOmittedWorkload adds an object to OmittedWorkloads, unless it is an autoscaler or part of another workload.
 func (d *Dump) recordOmittedWorkload(obj api.Object, why string) {
 	if api.ResourceOf(obj) != api.HorizontalPodAutoscalers && managerOf(obj).Kind != "Deployment" {

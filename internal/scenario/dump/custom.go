@@ -41,7 +41,7 @@ func (d *Dump) addCustomResources(unknown []*rawObject, noted *caveatSet) error 
 		noted.addUnknownKind(o.APIVersion, o.Kind)
 		u := &unstructured.Unstructured{}
 		if err := kjson.UnmarshalCaseSensitivePreserveInts(shiftTimestamps(o.raw, d.timeShift), &u.Object); err != nil {
-			return o.wrapError(err)
+			return d.decodeError(o, err)
 		}
 		u.SetAPIVersion(o.APIVersion) // the items of a typed list may lack both
 		u.SetKind(o.Kind)

@@ -124,6 +124,7 @@ func Read(files []File, o Options) (*Dump, error) {
 	d.recordOwners()
 	installed := d.objectStore.readInstallation(notes)
 	d.objectStore.deleteFunc(func(obj api.Object) bool { return isRecreatedByCluster(obj, notes) || d.isInvalidWorkload(obj) })
+	d.noteInvalidValues(notes, o.ParallelFor)
 	d.findMachines(installed, notes)
 	d.stripRuntimeState(notes)
 	d.keysInFiles = maps.Clone(d.objectStore.indexByKey)
@@ -156,16 +157,16 @@ func (d *Dump) decode(found []rawObject, notes *caveatSet, o *Options) error {
 		if err == nil {
 			continue
 		}
-		if !found[i].inFolder {
-			return found[i].wrapError(err)
+		if !found[i].chunk.inFolder {
+			return d.decodeError(&found[i], err)
 		}
-		d.SkippedFiles = addSkippedFile(d.SkippedFiles, found[i].file, found[i].wrapError(err).Error())
+		d.SkippedFiles = addSkippedFile(d.SkippedFiles, found[i].chunk.file, found[i].wrapError(err).Error())
 	}
 	d.objectStore = newObjectStore()
 	var unknown []*rawObject
 	for i, obj := range objects {
 		switch {
-		case isSkipped(d.SkippedFiles, found[i].file):
+		case isSkipped(d.SkippedFiles, found[i].chunk.file):
 			d.Objects--
 		case obj == nil:
 			unknown = append(unknown, &found[i])

@@ -24,15 +24,36 @@ type File struct {
 // rawObject is a Kubernetes object from a file, converted to JSON but not yet decoded.
 type rawObject struct {
 	objectHeader
-	raw      []byte
-	file     string
-	inFolder bool // true if the file came from a directory or archive
+	raw   []byte
+	chunk *fileChunk // the piece of the file that contains the object
 }
 
 // wrapError prefixes an error with the object's kind and name.
 func (o *rawObject) wrapError(err error) error {
 	key := api.Key{Namespace: o.Metadata.Namespace, Name: o.Metadata.Name}
 	return fmt.Errorf("%s %s: %w", strings.ToLower(o.Kind), key, err)
+}
+
+// line returns the 1-based line of its file at which the object begins. For an item of a YAML List that does not have kubectl's
+// format, it is the first line of the List.
+func (o *rawObject) line() int {
+	text := WithoutLeadingComments(o.chunk.text)
+	offset := bytes.Index(text, o.raw) // JSON is not converted
+	if offset < 0 {
+		offset = len(text) - len(bytes.TrimLeft(text, " \t\r\n"))
+	}
+	return max(o.chunk.line+bytes.Count(text[:offset], []byte("\n"))+1, 1)
+}
+
+// decodeError returns the error for an object that cannot be decoded, with its file and line. The lines of a snapshot are left
+// out, because they are those of a text that the user has never seen.
+func (d *Dump) decodeError(o *rawObject, err error) error {
+	if d.fromSnapshot {
+		return o.wrapError(err)
+	}
+	problems := &source.Problems{File: o.chunk.file}
+	problems.Add(o.line(), 1, "%v", o.wrapError(err))
+	return problems
 }
 
 // objectHeader holds the fields that identify any Kubernetes object. Items is set only for a List.
@@ -91,8 +112,7 @@ func readAll(files []File, each func(n int, do func(i int))) ([]rawObject, []Ski
 			continue
 		}
 		for _, o := range p.parsedObjects {
-			o.file = p.file
-			o.inFolder = p.inFolder
+			o.chunk = p
 			all = append(all, o)
 		}
 	}
@@ -120,15 +140,16 @@ var documentSeparator = regexp.MustCompile(`(?m)^---[ \t]*(#.*)?\r?$`)
 // splitFile splits a file into its YAML documents, and splits Lists in kubectl's format into their items.
 func splitFile(f File) []*fileChunk {
 	data := withoutTrailers(withoutLogs(bytes.TrimPrefix(f.Data, []byte("\ufeff"))))
-	if jsonStartPattern.Match(data) {
+	// try the cheap substring test first, since files can be 60 MiB
+	hasSeparators := bytes.HasPrefix(data, []byte("---")) || bytes.Contains(data, []byte("\n---"))
+	if !hasSeparators && jsonStartPattern.Match(data) {
 		return []*fileChunk{{file: f.Name, text: data}}
 	}
 	var parts []*fileChunk
 	name, folder := f.Name, false
 	start, line := 0, 0
 	cuts := [][]int{}
-	// try the cheap substring test first, since files can be 60 MiB
-	if bytes.HasPrefix(data, []byte("---")) || bytes.Contains(data, []byte("\n---")) {
+	if hasSeparators {
 		cuts = documentSeparator.FindAllIndex(data, -1)
 	}
 	for _, cut := range append(cuts, []int{len(data), len(data)}) {

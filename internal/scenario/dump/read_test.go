@@ -76,6 +76,8 @@ func TestTheRestOfAFileIsReadOrRefused(t *testing.T) {
 	}
 	for _, text := range []string{
 		"--- " + a + "---\n" + b,
+		a + "---\n" + b,
+		a + "---\n" + strings.ReplaceAll(block, "name: a", "name: b"),
 		block + "...\n---\n" + b,
 		block + "---\r\n" + b,
 		a + start + "no newline" + end + b,
@@ -83,6 +85,36 @@ func TestTheRestOfAFileIsReadOrRefused(t *testing.T) {
 	} {
 		assert.Equal(t, 2, mustRead(t, text).Nodes(), text)
 	}
+}
+
+func TestAnObjectThatCannotBeDecodedIsLocated(t *testing.T) {
+	const (
+		good = `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "a"}}`
+		bad  = `{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "b"}, "status": {"capacity": {"cpu": "four"}}}`
+		yaml = "{apiVersion: v1, kind: Node, metadata: {name: b}, status: {capacity: {cpu: four}}}"
+	)
+	for text, want := range map[string]string{
+		good + "\n\n" + bad:                                                                  "f:3:1: node b: ",
+		good + "\n---\n# a comment\n" + yaml:                                                 "f:4:1: node b: ",
+		"apiVersion: v1\nkind: List\nitems:\n- " + good + "\n- " + yaml:                      "f:5:1: node b: ",
+		`{"apiVersion": "v1", "kind": "List", "items": [` + "\n" + good + ",\n" + bad + "]}": "f:3:1: node b: ",
+	} {
+		_, err := Read([]File{{"f", []byte(text)}}, Options{})
+		assert.ErrorContains(t, err, want, text)
+	}
+}
+
+func TestValuesThatAnAPIServerWouldRefuseAreNamed(t *testing.T) {
+	for object, want := range map[string]string{
+		`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: c}, spec: {accessModes: [ReadWriteOnse]}}`:            `"ReadWriteOnse"`,
+		`{apiVersion: v1, kind: Node, metadata: {name: b}, spec: {taints: [{key: k, effect: NoScheduler}]}}`:                  `"NoScheduler"`,
+		`{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: p}, spec: {minAvailable: "1"}}`:                  "spec.minAvailable",
+		`{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: p}, spec: {minAvailable: 1, maxUnavailable: 1}}`: "both set",
+	} {
+		assert.Contains(t, fmt.Sprint(mustRead(t, nodeYAML("a", ""), object).NotModelled), want, object)
+	}
+	incomplete := mustRead(t, nodeYAML("a", ""), `{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: c}}`)
+	assert.NotContains(t, fmt.Sprint(incomplete.NotModelled), "would refuse")
 }
 
 func TestOnlyPlainObjectsAreRecognizedByTheirBeginning(t *testing.T) {

@@ -146,6 +146,31 @@ func (p *planner) noteLeftovers() {
 	}
 }
 
+// namespaceSchedulingAnnotations are the annotations of a Namespace from which an optional admission plugin adds node selectors or
+// tolerations to pods: PodNodeSelector, PodTolerationRestriction, and OpenShift's OriginPodNodeEnvironment.
+var namespaceSchedulingAnnotations = []string{"scheduler.alpha.kubernetes.io/node-selector",
+	"scheduler.alpha.kubernetes.io/defaultTolerations", "openshift.io/node-selector"}
+
+// noteNamespaceSchedulingRules notes the new workloads whose namespace restricts where its pods run. A workload that the dump has
+// is left out, because its replacements get the selectors and tolerations of its pods.
+func (p *planner) noteNamespaceSchedulingRules() {
+	for _, r := range p.Results {
+		if r.Merged == nil || containerd.PodTemplateOf(r.Merged) == nil || p.isInDump(api.ResourceOf(r.Merged), r.Key) {
+			continue
+		}
+		namespace := p.find(api.Namespaces, "", r.Key.Namespace)
+		if namespace == nil {
+			continue
+		}
+		for _, key := range namespaceSchedulingAnnotations {
+			if namespace.GetAnnotations()[key] != "" {
+				p.unmodelled.add("the annotation "+key+" of a namespace has no effect on its new workloads (%s), because the "+
+					"admission plugin that reads it is off", r.Key.String())
+			}
+		}
+	}
+}
+
 // helmReleaseOf returns the namespace and name of the Helm release that an object belongs to, or "". obj may be nil.
 func helmReleaseOf(obj api.Object) string {
 	if obj == nil {

@@ -158,6 +158,7 @@ func NewPlan(inputs []*Input, release *api.Release, d *dump.Dump) *Plan {
 	}
 	p.noteLeftovers()
 	p.noteMissingScaleTargets()
+	p.noteNamespaceSchedulingRules()
 	p.Assumed = append(p.Assumed, p.notes.sentences()...)
 	p.NotModelled = p.unmodelled.sentences()
 	return &p.Plan
