@@ -55,7 +55,7 @@ func (m *manifestChecker) checkObject(raw map[string]any) {
 	} else if why := mapping.Resource.UnmodeledWarningFor(obj); why != "" && !m.appliedByStep {
 		m.warn(why, kind, "%s", why)
 	}
-	if t := containerd.PodTemplateOf(obj); t != nil {
+	if t := api.PodTemplateOf(obj); t != nil {
 		for _, image := range containerd.UnmodeledServerImages(t.Annotations, &t.Spec) {
 			m.warn("image "+images.Find(image, nil).Repository, kind, "%s", containerd.UnmodeledServerWarning(image))
 		}

@@ -17,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/dump"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim"
 	"ksim/sim/api/provisioner"
@@ -259,6 +260,11 @@ func ClaimReference(claim *corev1.PersistentVolumeClaim) *corev1.ObjectReference
 		Name: claim.Name, UID: claim.UID, ResourceVersion: claim.ResourceVersion}
 }
 
+// HasVolumeModeOf reports whether a volume and a claim are both block devices or both file systems.
+func HasVolumeModeOf(claim *corev1.PersistentVolumeClaim, v *corev1.PersistentVolume) bool {
+	return ptr.Deref(claim.Spec.VolumeMode, corev1.PersistentVolumeFilesystem) == ptr.Deref(v.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
+}
+
 // FindMatchingVolume returns the volume reserved for the claim, or else the smallest unbound volume that satisfies it, or nil
 // (pkg/volume FindMatchingVolume, v1.36). If usable is not nil, it filters the unbound volumes.
 func FindMatchingVolume(claim *corev1.PersistentVolumeClaim, volumes []*corev1.PersistentVolume,
@@ -280,7 +286,7 @@ func FindMatchingVolume(claim *corev1.PersistentVolumeClaim, volumes []*corev1.P
 			return !slices.Contains(v.Spec.AccessModes, mode)
 		})
 		if v.DeletionTimestamp != nil || !modes || StorageClassOfVolume(v) != StorageClassOfClaim(claim) || size.Cmp(wanted) < 0 ||
-			usable != nil && !usable(v) {
+			!HasVolumeModeOf(claim, v) || usable != nil && !usable(v) {
 			continue
 		}
 		if best == nil || cmp.Or(size.Cmp(best.Spec.Capacity[corev1.ResourceStorage]), strings.Compare(v.Name,

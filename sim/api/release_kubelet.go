@@ -27,6 +27,7 @@ type KubeletBehavior struct {
 	KubeletBurst              int32 // the default of --kube-api-burst and --event-burst
 	RefusesReservedNodeLabels bool  // the kubelet does not start with reserved labels in --node-labels; if false, it only warns
 	LogsSwapDevices           bool  // the kubelet logs /proc/swaps when it refuses swap; if false, its error includes them
+	RestoresPlatformLabels    bool  // the kubelet restores the labels kubernetes.io/os and kubernetes.io/arch of its Node
 	NodePodCIDRs              bool  // a Node has spec.podCIDRs
 	ReportsKubeProxyVersion   bool  // a Node's status has kubeProxyVersion
 	RequiresCSINode           bool  // the kubelet needs a CSINode of storage.k8s.io/v1
@@ -114,6 +115,7 @@ func kubeletFacts(minor int) KubeletBehavior {
 		KubeletBurst:              valueForMinor[int32](minor, 10, valueSinceMinor[int32](27, 100)),
 		RefusesReservedNodeLabels: minor >= 16,
 		LogsSwapDevices:           minor >= 30,
+		RestoresPlatformLabels:    minor >= 23,
 		NodePodCIDRs:              minor >= 16,
 		// Source: pkg/kubelet/nodestatus/setters.go.
 		ReportsKubeProxyVersion: minor <= 32,

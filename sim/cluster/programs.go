@@ -206,6 +206,7 @@ func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd
 			if was := c.originalNodeStatus(h); was != nil {
 				o.Capacity, o.Allocatable = was.Capacity, was.Allocatable
 				o.OS = corev1.OSName(was.NodeInfo.OperatingSystem)
+				o.IsCopyOfNode = true
 			}
 			kubelet.Main(p, argv, o)
 			if kl, ok := p.ObservableState().(*kubelet.Kubelet); ok {

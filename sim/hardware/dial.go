@@ -312,7 +312,7 @@ func (d *pendingDial) onSYNArrival() {
 	if d.floatingIP != nil && !d.floatingIP.heldBy(to) {
 		return
 	}
-	if d.podIP == "" && to.inboundNAT != nil && !d.forwardedByFirstHop && d.applyInboundRules() {
+	if d.podIP == "" && !d.forwardedByFirstHop && d.applyInboundRules() {
 		return
 	}
 	if d.isDroppedByFilter() || d.isBlockedByFirewall() {
@@ -377,7 +377,7 @@ func (d *pendingDial) isDroppedByFilter() bool {
 // machine.
 func (d *pendingDial) applyInboundRules() bool {
 	from := d.destinationMachine
-	to, verdict := from.inboundNAT(d.destinationPort)
+	to, verdict := from.translateInbound(d.destinationPort)
 	net := &from.datacenter.net
 	switch verdict {
 	case VerdictRejected:

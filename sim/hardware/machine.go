@@ -192,6 +192,7 @@ type Machine struct {
 	outboundNAT         func(host string, port int) (to string, verdict PacketVerdict)
 	udpNAT              func(host string, port int, flow string) (to string, verdict PacketVerdict)
 	inboundNAT          func(port int) (to string, verdict PacketVerdict)
+	hostPortMapper      func(port int) (to string)
 	// when the ARP lookup times out, for each unassigned address in the machine's subnet
 	arpDeadlines        map[string]sim.Time
 	pidCounter          int

@@ -284,7 +284,10 @@ func (p *Process) Signal(sig Signal) {
 }
 
 // Mount maps the file or directory HostPath on the machine to Path inside a container.
-type Mount struct{ Path, HostPath string }
+type Mount struct {
+	Path, HostPath string
+	ReadOnly       bool
+}
 
 // SetContainerRoot gives the process a container's file system: the given mounts, with all other paths under the host directory
 // root. It affects only code that resolves paths with HostPath.

@@ -157,6 +157,25 @@ func (m *Machine) SetInboundPacketFilter(fn func(port int) (to string, verdict P
 	m.inboundNAT = fn
 }
 
+// SetHostPortMapper sets the function that maps a TCP port of the machine's own address to "podIP:port", or to "" if no pod has that
+// host port. It runs after the inbound packet filter.
+func (m *Machine) SetHostPortMapper(fn func(port int) (to string)) { m.hostPortMapper = fn }
+
+// translateInbound applies the inbound packet filter, and then the host ports, to a connection to the machine's own address.
+func (m *Machine) translateInbound(port int) (to string, verdict PacketVerdict) {
+	if m.inboundNAT != nil {
+		if to, verdict := m.inboundNAT(port); verdict != VerdictPassed {
+			return to, verdict
+		}
+	}
+	if m.hostPortMapper != nil {
+		if to := m.hostPortMapper(port); to != "" {
+			return to, VerdictTranslated
+		}
+	}
+	return "", VerdictPassed
+}
+
 // hostsFile lists the names that a machine resolves before it queries DNS (hosts(5)).
 const hostsFile = "/etc/hosts"
 

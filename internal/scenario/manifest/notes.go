@@ -11,7 +11,6 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/api/fields"
-	"ksim/sim/node/containerd"
 )
 
 // noteSet collects sentences that each apply to one or more objects.
@@ -63,7 +62,7 @@ func (p *planner) noteUnmodelled(key objectKey, resource *api.Resource, read *ap
 	if resource == api.HorizontalPodAutoscalers && !p.isInDump(resource, key.Key) { // A dump has this notice for its own.
 		p.unmodelled.add("HorizontalPodAutoscaler (%s): workloads are not scaled by their load", key.Key.String())
 	}
-	template := containerd.PodTemplateOf(read.Object)
+	template := api.PodTemplateOf(read.Object)
 	if template != nil && resource != api.DaemonSets && api.ForeignFinalizer(template.Finalizers) != "" { // drains skip DaemonSets
 		p.unmodelled.add("nothing removes the finalizers of pods, so a deleted pod stays Terminating and a drain does not end: %s",
 			api.ForeignFinalizer(template.Finalizers)+" of "+key.Key.String())
@@ -155,7 +154,7 @@ var namespaceSchedulingAnnotations = []string{"scheduler.alpha.kubernetes.io/nod
 // is left out, because its replacements get the selectors and tolerations of its pods.
 func (p *planner) noteNamespaceSchedulingRules() {
 	for _, r := range p.Results {
-		if r.Merged == nil || containerd.PodTemplateOf(r.Merged) == nil || p.isInDump(api.ResourceOf(r.Merged), r.Key) {
+		if r.Merged == nil || api.PodTemplateOf(r.Merged) == nil || p.isInDump(api.ResourceOf(r.Merged), r.Key) {
 			continue
 		}
 		namespace := p.find(api.Namespaces, "", r.Key.Namespace)

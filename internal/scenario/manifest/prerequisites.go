@@ -18,7 +18,6 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/api/provisioner"
-	"ksim/sim/node/containerd"
 )
 
 // prerequisites makes up the objects that manifests expect to exist: an administrator, an operator or a hook would create
@@ -55,7 +54,7 @@ func podSpecOf(obj api.Object) *corev1.PodSpec {
 	if controller, isController := obj.(*corev1.ReplicationController); isController && controller.Spec.Template != nil {
 		return &controller.Spec.Template.Spec
 	}
-	if template := containerd.PodTemplateOf(obj); template != nil {
+	if template := api.PodTemplateOf(obj); template != nil {
 		return &template.Spec
 	}
 	return nil

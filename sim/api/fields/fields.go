@@ -45,7 +45,7 @@ func (f *Finding) Notice(kind string) string {
 // the copy of a real cluster, whose containers run no processes.
 func (f *Finding) ConcernsOnlyProcesses() bool {
 	return strings.Contains(f.Path, ".securityContext.") || strings.HasSuffix(f.Path, ".hostPID") ||
-		strings.HasSuffix(f.Path, ".shareProcessNamespace")
+		strings.HasSuffix(f.Path, ".shareProcessNamespace") || strings.HasSuffix(f.Path, ".volumeDevices") || strings.HasSuffix(f.Path, "].image")
 }
 
 // unmodeledPrefix begins the message of a finding of KindUnmodeled.
@@ -95,15 +95,12 @@ func (c *fieldWalker) checkStruct(v reflect.Value, path string, actedOn bool) {
 		case skip, name == "status" && !c.dropDisabled:
 		case inline:
 			c.checkStruct(v.Field(i), path, actedOn)
-		case name == "runAsNonRoot" && isNonRootUser(v.FieldByName("RunAsUser")): // the image's user is then irrelevant
+		case name == "runAsNonRoot" && !v.FieldByName("RunAsUser").IsNil(): // the image's user is then irrelevant
 		default:
 			c.checkField(v.Field(i), support[name], histories[name], joinPath(path, name))
 		}
 	}
 }
-
-// isNonRootUser reports whether a runAsUser field is set to a nonzero UID.
-func isNonRootUser(v reflect.Value) bool { return v.IsValid() && !v.IsNil() && v.Elem().Int() != 0 }
 
 // jsonName returns the JSON name of a struct field. inline is true for an embedded struct, and skip is true for
 // TypeMeta and fields that are not serialized.

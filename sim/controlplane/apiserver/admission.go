@@ -31,11 +31,13 @@ func (q *request) admitCreate(p *sim.Proc, obj api.Object) error {
 	switch o := obj.(type) {
 	case *corev1.Pod:
 		q.defaultResources(o)
-		q.admitServiceAccount(o)
+		if err := q.admitServiceAccount(p, o); err != nil {
+			return err
+		}
 		if err := q.checkMirrorPodCredentials(o); err != nil {
 			return err
 		}
-		if err := q.checkPodReferencesExist(p, o); err != nil {
+		if err := q.checkRuntimeClassExists(p, o); err != nil {
 			return err
 		}
 		if err := q.runOptionalAdmissionPlugins(p, o); err != nil {
@@ -201,18 +203,50 @@ func (q *request) getNamespace(p *sim.Proc) (*corev1.Namespace, error) {
 	return q.server.decode(api.Namespaces, kv).(*corev1.Namespace), nil
 }
 
-// admitServiceAccount defaults a pod's ServiceAccount and mounts its token (serviceaccount/admission.go).
-func (q *request) admitServiceAccount(pod *corev1.Pod) {
+// admitServiceAccount defaults a pod's ServiceAccount, and gives the pod its image pull secrets and its token
+// (serviceaccount/admission.go). It rejects a pod whose ServiceAccount does not exist.
+func (q *request) admitServiceAccount(p *sim.Proc, pod *corev1.Pod) error {
 	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror || !q.pluginEnabled("ServiceAccount") {
-		return
+		return nil
 	}
 	if pod.Spec.ServiceAccountName == "" {
 		pod.Spec.ServiceAccountName = "default"
 	}
 	pod.Spec.DeprecatedServiceAccount = pod.Spec.ServiceAccountName
-	if pod.Spec.AutomountServiceAccountToken != nil && !*pod.Spec.AutomountServiceAccountToken {
-		return
+	account, err := q.getServiceAccount(p, pod.Spec.ServiceAccountName)
+	if err != nil {
+		return err
 	}
+	if len(pod.Spec.ImagePullSecrets) == 0 {
+		pod.Spec.ImagePullSecrets = slices.Clone(account.ImagePullSecrets)
+	}
+	if ptr.Deref(pod.Spec.AutomountServiceAccountToken, ptr.Deref(account.AutomountServiceAccountToken, true)) {
+		q.mountServiceAccountToken(pod)
+	}
+	return nil
+}
+
+// getServiceAccount returns a ServiceAccount of the request's namespace. A missing default ServiceAccount counts as empty, because
+// upstream waits for a controller to create it with the namespace.
+func (q *request) getServiceAccount(p *sim.Proc, name string) (*corev1.ServiceAccount, error) {
+	if name == "default" {
+		if account := q.server.getCached(api.ServiceAccounts, q.Namespace, name); account != nil {
+			return account.(*corev1.ServiceAccount), nil
+		}
+		return &corev1.ServiceAccount{}, nil
+	}
+	account, err := q.findObject(p, api.ServiceAccounts, q.Namespace, name)
+	switch {
+	case err != nil:
+		return nil, err
+	case account == nil:
+		return nil, q.forbidden("error looking up service account %s/%s: serviceaccount %[2]q not found", q.Namespace, name)
+	}
+	return account.(*corev1.ServiceAccount), nil
+}
+
+// mountServiceAccountToken mounts the token in each container that has nothing else at its path.
+func (q *request) mountServiceAccountToken(pod *corev1.Pod) {
 	const path = "/var/run/secrets/kubernetes.io/serviceaccount"
 	name := "kube-api-access-" + api.RandomString(5, q.server.random)
 	needed := false

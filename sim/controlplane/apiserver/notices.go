@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/api/fields"
 )
@@ -69,6 +70,11 @@ func (q *request) reportUnmodeledParts(stored, old api.Object) {
 			q.reportUnmodeled(what+" has no effect", "a real one may lack the permissions that it needs to work")
 		}
 	}
+	for _, notice := range ignoredAnnotations(stored) {
+		if !slices.Contains(ignoredAnnotations(old), notice) {
+			q.reportUnmodeled(notice.What, notice.RealEffect)
+		}
+	}
 	minor := q.server.release.Minor
 	var known []fields.Finding
 	if old != nil {
@@ -81,6 +87,35 @@ func (q *request) reportUnmodeledParts(stored, old api.Object) {
 			q.reportUnmodeled(f.Notice(q.Resource.GVK.Kind), "")
 		}
 	}
+}
+
+// ignoredAnnotations returns a notice for each annotation of an object on which only a real cluster acts. obj may be nil.
+func ignoredAnnotations(obj api.Object) (notices []sim.Notice) {
+	add := func(key, realEffect string) {
+		notices = append(notices, sim.Notice{What: "the annotation " + key + " has no effect", RealEffect: realEffect})
+	}
+	switch o := obj.(type) {
+	case *corev1.Service:
+		for _, key := range []string{corev1.AnnotationTopologyMode, corev1.DeprecatedAnnotationTopologyAwareHints} {
+			if strings.EqualFold(o.Annotations[key], "auto") {
+				add(key, "a real kube-proxy prefers the endpoints in its own zone")
+			}
+		}
+	case *appsv1.Deployment:
+		if o.Annotations[appsv1.DeprecatedRollbackTo] != "" {
+			add(appsv1.DeprecatedRollbackTo, "a real controller rolls the Deployment back, as kubectl rollout undo does")
+		}
+	}
+	if template := api.PodTemplateOf(obj); template != nil {
+		const prefix = corev1.DeprecatedAppArmorBetaContainerAnnotationKeyPrefix
+		for key, profile := range template.Annotations { // any order: all entries give the same notice
+			if strings.HasPrefix(key, prefix) && strings.HasPrefix(profile, corev1.DeprecatedAppArmorBetaProfileNamePrefix) {
+				add(prefix+"CONTAINER", "a real container starts only if its node has that profile, which then restricts it")
+				break
+			}
+		}
+	}
+	return notices
 }
 
 // hasLoopbackWebhook reports whether an object is a webhook configuration with a URL such as https://127.0.0.1:9443, as envtest

@@ -21,44 +21,35 @@ import (
 // PodSecurity (plugin/pkg/admission/{serviceaccount,runtimeclass}; the checks come from the
 // k8s.io/pod-security-admission library). Leaves out: exemptions and audit annotations.
 
-// checkPodReferencesExist rejects a pod whose ServiceAccount or RuntimeClass does not exist.
-func (q *request) checkPodReferencesExist(p *sim.Proc, pod *corev1.Pod) error {
-	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror {
+// checkRuntimeClassExists rejects a pod whose RuntimeClass does not exist.
+func (q *request) checkRuntimeClassExists(p *sim.Proc, pod *corev1.Pod) error {
+	name := pod.Spec.RuntimeClassName
+	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; mirror || name == nil || !q.server.release.RuntimeClassAdmission {
 		return nil
 	}
-	// The default ServiceAccount is not checked: upstream waits for a controller to create it with the namespace.
-	if name := pod.Spec.ServiceAccountName; name != "" && name != "default" && q.pluginEnabled("ServiceAccount") {
-		exists, err := q.objectExists(p, api.ServiceAccounts, q.Namespace, name)
-		if err == nil && !exists {
-			err = q.forbidden("error looking up service account %s/%s: serviceaccount %[2]q not found", q.Namespace, name)
-		}
-		if err != nil {
-			return err
-		}
+	class, err := q.findObject(p, api.RuntimeClasses, "", *name)
+	if err == nil && class == nil {
+		return q.forbidden("pod rejected: RuntimeClass %q not found", *name)
 	}
-	if name := pod.Spec.RuntimeClassName; name != nil && q.server.release.RuntimeClassAdmission {
-		exists, err := q.objectExists(p, api.RuntimeClasses, "", *name)
-		if err == nil && !exists {
-			err = q.forbidden("pod rejected: RuntimeClass %q not found", *name)
-		}
-		return err
-	}
-	return nil
+	return err
 }
 
-// objectExists reports whether an object exists, checking the watch cache first and then etcd.
-func (q *request) objectExists(p *sim.Proc, res *api.Resource, namespace, name string) (bool, error) {
+// findObject returns an object from the watch cache or else from etcd, or nil if it does not exist.
+func (q *request) findObject(p *sim.Proc, res *api.Resource, namespace, name string) (api.Object, error) {
 	g := q.server.registryOf(res)
 	if g == nil {
-		return false, nil
+		return nil, nil
 	}
-	if g.cache != nil && g.cache.getByName(namespace, name) != nil {
-		return true, nil
+	if cached := q.server.getCached(res, namespace, name); cached != nil {
+		return cached, nil
 	}
 	live := *q
 	live.etcdClient = g.client
 	kv, err := live.readEtcdKey(p, res.AppendKey(nil, namespace, name))
-	return kv != nil, err
+	if err != nil || kv == nil {
+		return nil, err
+	}
+	return q.server.decode(res, kv), nil
 }
 
 // podSecurityPolicy returns the Pod Security policy set by the labels of the request's namespace. ok is false if they

@@ -1,6 +1,8 @@
 package controllers
 
 import (
+	"maps"
+
 	corev1 "k8s.io/api/core/v1"
 
 	"ksim/sim"
@@ -9,8 +11,8 @@ import (
 )
 
 // Models kube-controller-manager's root CA publisher (pkg/controller/certificates/rootcacertpublisher, v1.36): every
-// namespace gets a ConfigMap with the CA certificate that pods use to verify the API server. It is updated when a
-// controller manager starts with another CA. Leaves out: restoring a ConfigMap as soon as it is modified.
+// namespace gets a ConfigMap with the CA certificate that pods use to verify the API server. It is restored when
+// somebody changes it, and updated when a controller manager starts with another CA. Leaves out: restoring its description.
 
 const (
 	rootCAName        = "kube-root-ca.crt"
@@ -35,6 +37,11 @@ func newRootCAPublisher(m *manager) *rootCAPublisher {
 		OnAdd: func(ns *corev1.Namespace) { c.queue.Add(ns.Name) },
 	})
 	c.configMaps.AddHandler(controlplane.InformerHandler[*corev1.ConfigMap]{
+		OnUpdate: func(_, cm *corev1.ConfigMap) {
+			if cm.Name == rootCAName {
+				c.queue.Add(cm.Namespace)
+			}
+		},
 		OnDelete: func(cm *corev1.ConfigMap, _ bool) {
 			if cm.Name == rootCAName {
 				c.queue.Add(cm.Namespace)
@@ -57,7 +64,7 @@ func (c *rootCAPublisher) sync(p *sim.Proc, namespace string) error {
 	}
 	data := map[string]string{"ca.crt": string(c.rootCA)}
 	if old, has := c.configMaps.GetByName(namespace, rootCAName); has {
-		if old.Data["ca.crt"] == data["ca.crt"] {
+		if maps.Equal(old.Data, data) {
 			return nil
 		}
 		next := old.DeepCopy()

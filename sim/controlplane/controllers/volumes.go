@@ -208,9 +208,6 @@ func (c *volumeController) syncPreboundClaim(p *sim.Proc, claim *corev1.Persiste
 
 // volumeMismatchReason returns why v does not satisfy claim, or "" if it does (checkVolumeSatisfyClaim).
 func volumeMismatchReason(claim *corev1.PersistentVolumeClaim, v *corev1.PersistentVolume) string {
-	block := func(mode *corev1.PersistentVolumeMode) bool {
-		return mode != nil && *mode == corev1.PersistentVolumeBlock
-	}
 	missing := func(mode corev1.PersistentVolumeAccessMode) bool { return !slices.Contains(v.Spec.AccessModes, mode) }
 	switch {
 	case v.DeletionTimestamp != nil:
@@ -219,7 +216,7 @@ func volumeMismatchReason(claim *corev1.PersistentVolumeClaim, v *corev1.Persist
 		return "requested PV is too small"
 	case v.Spec.StorageClassName != api.StorageClassOfClaim(claim):
 		return "storageClassName does not match"
-	case block(v.Spec.VolumeMode) != block(claim.Spec.VolumeMode):
+	case !api.HasVolumeModeOf(claim, v):
 		return "incompatible volumeMode"
 	case slices.ContainsFunc(claim.Spec.AccessModes, missing):
 		return "incompatible accessMode"

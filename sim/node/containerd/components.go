@@ -2,7 +2,6 @@ package containerd
 
 import (
 	"path"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -30,7 +29,7 @@ func (c *Container) runComponent(p *hardware.Process, name string, main Program)
 	if name == "etcd" {
 		// etcd tests its directories by creating a file (client/pkg/fileutil IsDirWriteable, v3.6).
 		for _, dir := range [...]struct{ flag, title string }{{"data-dir", "data"}, {"wal-dir", "WAL"}} {
-			if at := c.flagValue(dir.flag); at != "" && c.isMountedReadOnly(at) {
+			if at := c.flagValue(dir.flag); at != "" && c.isReadOnly(path.Clean(at)) {
 				message := "cannot access " + dir.title + " directory: open " + path.Join(at, ".touch") + ": read-only file system"
 				p.Log(componentLogLine(message))
 				p.Exit(1, message)
@@ -39,17 +38,6 @@ func (c *Container) runComponent(p *hardware.Process, name string, main Program)
 		}
 	}
 	main(p, c.Argv[min(1, len(c.Argv)):])
-}
-
-// isMountedReadOnly reports whether the innermost mount that holds a directory of the container is read-only.
-func (c *Container) isMountedReadOnly(dir string) bool {
-	innermost := ""
-	for _, m := range c.Mounts {
-		if len(m.Path) > len(innermost) && strings.HasPrefix(path.Clean(dir)+"/", path.Clean(m.Path)+"/") {
-			innermost = m.Path
-		}
-	}
-	return slices.Contains(c.ReadOnlyMounts, innermost)
 }
 
 // flagValue returns the last value of a flag in the container's command, or "".

@@ -73,8 +73,8 @@ type ContainerConfig struct {
 	SharesProcessNamespace bool
 	// Mounts are the host directories that are mounted in the container.
 	Mounts []hardware.Mount
-	// ReadOnlyMounts holds the paths of the read-only mounts. Only a simulated etcd is kept from writing to them.
-	ReadOnlyMounts []string
+	// ReadOnlyRoot is set if the files outside of Mounts cannot be changed.
+	ReadOnlyRoot bool
 	// Limits are the container's CPU and memory limits.
 	Limits corev1.ResourceList
 	// QOSClass is the pod's class, which names its cgroup. OOMScoreAdj is the oom_score_adj of the container's processes.
@@ -144,6 +144,9 @@ type LogLine = logs.Line
 func (r *Runtime) HasImage(image string, b ContainerBehavior) bool {
 	return !b.failsToPull(image) && !r.imageMissing(image, b) && (b.PullDuration == 0 || r.images[image])
 }
+
+// HasPulledImage reports whether the machine has pulled an image, as opposed to having it by default.
+func (r *Runtime) HasPulledImage(image string) bool { return r.images[image] }
 
 func (r *Runtime) imageMissing(image string, b ContainerBehavior) bool {
 	return !b.AssumedToWork && r.options.IsImageMissing != nil && r.options.IsImageMissing(image)
@@ -276,6 +279,7 @@ func (r *Runtime) start(c *Container) {
 		c.listenOnAnnotatedPorts()
 	default:
 		c.reportUnsimulatedCNIInstaller()
+		c.reportUnwritableServerDirs()
 		if r.options.OnUnsimulatedProgram != nil {
 			r.options.OnUnsimulatedProgram(c)
 		}

@@ -163,6 +163,7 @@ func New(m *hardware.Machine, options Options) *Runtime {
 	sim.Assert(err == nil, "pod CIDR %q: %v", options.PodCIDR, err)
 	r.podCIDR = prefix.Masked()
 	m.AddSubnetRoute(prefix, r.socket)
+	m.SetHostPortMapper(r.mapHostPort)
 	return r
 }
 

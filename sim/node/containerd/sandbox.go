@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim"
@@ -21,6 +22,8 @@ type Sandbox struct {
 	IP          string // the pod's IP address; "" with the host network
 	HostNetwork bool
 	CreatedAt   time.Time
+	// HostPorts are the ports of the pod to which the machine forwards a port of its own. It is empty with the host network.
+	HostPorts []corev1.ContainerPort
 	// GracePeriod is the pod's terminationGracePeriodSeconds, which the kubelet stores in a label.
 	GracePeriod *int64
 	// ClusterDNS holds the cluster's name servers as the kubelet knew them when it created the sandbox.

@@ -1,15 +1,18 @@
 package containerd
 
 import (
+	"strconv"
 	"time"
+
+	corev1 "k8s.io/api/core/v1"
 
 	"ksim/sim"
 	"ksim/sim/hardware"
 )
 
-// Models a node's pod network (CNI plugins bridge and host-local, v1.5): each machine has an address range, and a
+// Models a node's pod network (CNI plugins bridge, host-local and portmap, v1.5): each machine has an address range, and a
 // packet to an address without a sandbox gets no response until the kernel gives up resolving it. Leaves out: host
-// ports and encapsulation.
+// ports for UDP, and encapsulation.
 
 // IsServer reports whether the container runs a server. A container that runs a simulated command does not listen,
 // unless it has started a server, or its behavior says what it serves or when it becomes ready or unhealthy.
@@ -98,6 +101,24 @@ func (r *Runtime) socket(address string, port int) (s hardware.ListeningSocket, 
 		}
 	}
 	return s, known
+}
+
+// mapHostPort returns the pod address and port to which a TCP port of the machine is forwarded, or "".
+func (r *Runtime) mapHostPort(port int) string {
+	if r.bootCount != r.machine.BootCount() { // pods from before the reboot no longer exist
+		return ""
+	}
+	for _, pod := range r.podsInCreationOrder {
+		for _, sandbox := range pod.sandboxes {
+			for _, p := range sandbox.HostPorts {
+				onThisAddress := p.HostIP == "" || p.HostIP == "0.0.0.0" || p.HostIP == r.machine.IP()
+				if sandbox.Ready && int(p.HostPort) == port && p.Protocol == corev1.ProtocolTCP && onThisAddress {
+					return sandbox.IP + ":" + strconv.Itoa(int(p.ContainerPort))
+				}
+			}
+		}
+	}
+	return ""
 }
 
 // socket returns the container's listening socket, creating it on first use.

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
-	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"mvdan.cc/sh/v3/syntax"
@@ -42,27 +40,6 @@ func UnsimulatedProgramWarnings(annotations map[string]string, spec *corev1.PodS
 	check("init container", spec.InitContainers, func(c *corev1.Container) bool { return !isSidecar(c) })
 	check("container", spec.Containers, func(c *corev1.Container) bool { return job || isOneShotScript(spec, c) })
 	return notes
-}
-
-// PodTemplateOf returns the pod template of a workload, or the equivalent for a Pod. It returns nil for other objects.
-func PodTemplateOf(obj any) *corev1.PodTemplateSpec {
-	switch o := obj.(type) {
-	case *corev1.Pod:
-		return &corev1.PodTemplateSpec{ObjectMeta: o.ObjectMeta, Spec: o.Spec}
-	case *appsv1.Deployment:
-		return &o.Spec.Template
-	case *appsv1.ReplicaSet:
-		return &o.Spec.Template
-	case *appsv1.StatefulSet:
-		return &o.Spec.Template
-	case *appsv1.DaemonSet:
-		return &o.Spec.Template
-	case *batchv1.Job:
-		return &o.Spec.Template
-	case *batchv1.CronJob:
-		return &o.Spec.JobTemplate.Spec.Template
-	}
-	return nil
 }
 
 // UnmodeledServerImages returns the images in a pod whose responses ksim has to assume: the pod declares or probes ports
@@ -187,7 +164,7 @@ func isInitOrJobContainer(pod *corev1.Pod, name string) bool {
 
 // SimulationWarningsFor returns warnings about the containers in a new object that ksim simulates only partially.
 func (r *ImageRegistry) SimulationWarningsFor(obj api.Object) []string {
-	t := PodTemplateOf(obj)
+	t := api.PodTemplateOf(obj)
 	if t == nil {
 		return nil
 	}

@@ -152,6 +152,7 @@ func (c *Container) Environment() *program.Environment {
 	c.unpackImageFiles()
 	env := program.NewEnvironment(c.runtime.extraPrograms().ClusterAccess, c.runtime.machine)
 	env.ContainerToHostPath = c.hostPath
+	env.CheckContainerWrite = c.checkWrite
 	env.Dir = path.Join("/", c.WorkingDir)
 	env.UsesBusyBox = c.image.UsesBusyBox()
 	env.PodIP, env.User = c.podIP(), c.User

@@ -33,6 +33,8 @@ type Options struct {
 	// Allocatable is the part of Capacity that is available to pods. Missing resources are derived from Capacity.
 	Allocatable corev1.ResourceList
 	OS          corev1.OSName // the machine's operating system; "" means linux
+	// IsCopyOfNode is set if the machine stands for a Node of a real cluster, whose labels may name another platform.
+	IsCopyOfNode bool
 	// TokenSource stands for the requests by which the kubelet has got tokens for a pod since the given time.
 	TokenSource func(pod *corev1.Pod, since sim.Time) func() string
 	// Client, if set, replaces the client built from the kubeconfig. It is used in tests.

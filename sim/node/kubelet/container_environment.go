@@ -254,23 +254,54 @@ func (kl *Kubelet) resourceFieldValue(pod *corev1.Pod, container string, ref *co
 	return strconv.FormatInt((value.MilliValue()+divisor-1)/divisor, 10)
 }
 
-// hostname returns the hostname that a pod sees.
+// hostname returns the hostname that a pod sees (pkg/kubelet/util GetNodenameForKernel).
 func (kl *Kubelet) hostname(pod *corev1.Pod) string {
 	if pod.Spec.HostNetwork {
 		return kl.machine.Name
 	}
-	return cmp.Or(pod.Spec.Hostname, pod.Name)
+	name, fqdn := podHostnames(pod)
+	if fqdn != "" && ptr.Deref(pod.Spec.SetHostnameAsFQDN, false) {
+		return fqdn
+	}
+	return name
+}
+
+// podHostnames returns a pod's short hostname, and its fully qualified name if it has one (GeneratePodHostNameAndDomain).
+func podHostnames(pod *corev1.Pod) (name, fqdn string) {
+	if override := pod.Spec.HostnameOverride; override != nil {
+		return *override, ""
+	}
+	name = cmp.Or(pod.Spec.Hostname, pod.Name)
+	if pod.Spec.Subdomain == "" {
+		return name, ""
+	}
+	return name, fmt.Sprintf("%s.%s.%s.svc.cluster.local", name, pod.Spec.Subdomain, pod.Namespace)
+}
+
+// maxKernelHostnameLength is the longest hostname that Linux accepts (HOST_NAME_MAX).
+const maxKernelHostnameLength = 64
+
+// checkFQDNLength returns an error if a pod asks for a fully qualified hostname that the kernel cannot hold.
+func checkFQDNLength(pod *corev1.Pod) error {
+	if pod.Spec.HostNetwork || !ptr.Deref(pod.Spec.SetHostnameAsFQDN, false) {
+		return nil
+	}
+	if _, fqdn := podHostnames(pod); len(fqdn) > maxKernelHostnameLength {
+		return fmt.Errorf("failed to construct FQDN from pod hostname and cluster domain, FQDN %s is too long "+
+			"(%d characters is the max, %d characters requested)", fqdn, maxKernelHostnameLength, len(fqdn))
+	}
+	return nil
 }
 
 // hostsFile returns the content of a pod's /etc/hosts (pkg/kubelet/kubelet_pods.go managedHostsFileContent).
 func (kl *Kubelet) hostsFile(pod *corev1.Pod, ip string) string {
 	text := "# Kubernetes-managed hosts file.\n127.0.0.1\tlocalhost\n"
-	switch name := kl.hostname(pod); {
+	switch name, fqdn := podHostnames(pod); {
 	case pod.Spec.HostNetwork:
 		own, _ := kl.machine.Disk().ReadFile("/etc/hosts") // the machine may have no hosts file
 		text = "# Kubernetes-managed hosts file (host network).\n" + string(own)
-	case pod.Spec.Subdomain != "":
-		text += fmt.Sprintf("%s\t%s.%s.%s.svc.cluster.local\t%[2]s\n", ip, name, pod.Spec.Subdomain, pod.Namespace)
+	case fqdn != "":
+		text += ip + "\t" + fqdn + "\t" + name + "\n"
 	default:
 		text += ip + "\t" + name + "\n"
 	}
@@ -336,6 +367,24 @@ func containerUserAndGroups(pod *corev1.Pod, spec *corev1.Container) (user progr
 		user.UID, user.GID = ptr.Deref(s.RunAsUser, user.UID), ptr.Deref(s.RunAsGroup, user.GID)
 	}
 	return user
+}
+
+// verifyRunAsNonRoot returns an error if a container must not run as root, but its runAsUser is 0 (kuberuntime/security_context_others.go).
+// Without a runAsUser, the user of the image decides, which ksim does not know.
+func verifyRunAsNonRoot(pod *corev1.Pod, spec *corev1.Container) error {
+	var nonRoot *bool
+	var user *int64
+	if s := pod.Spec.SecurityContext; s != nil {
+		nonRoot, user = s.RunAsNonRoot, s.RunAsUser
+	}
+	if s := spec.SecurityContext; s != nil {
+		nonRoot, user = cmp.Or(s.RunAsNonRoot, nonRoot), cmp.Or(s.RunAsUser, user)
+	}
+	if ptr.Deref(nonRoot, false) && user != nil && *user == 0 {
+		return fmt.Errorf("container's runAsUser breaks non-root policy (pod: \"%s_%s(%s)\", container: %s)",
+			pod.Name, pod.Namespace, pod.UID, spec.Name)
+	}
+	return nil
 }
 
 // sharesProcessNamespace reports whether a container can see the processes of other containers in its pod.

@@ -9,6 +9,7 @@ import (
 	imageref "github.com/distribution/reference"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim"
 	"ksim/sim/node/containerd"
@@ -135,9 +136,24 @@ func earliestBackoffError(a, b error) error {
 }
 
 func (kl *Kubelet) createSandbox(p *sim.Proc, pod *corev1.Pod, attempt int) (*containerd.Sandbox, error) {
+	if err := checkFQDNLength(pod); err != nil {
+		return nil, err
+	}
 	return kl.runtime.RunPodSandbox(p, containerd.Sandbox{PodUID: pod.UID, Namespace: pod.Namespace, Name: pod.Name,
 		Attempt: attempt, HostNetwork: pod.Spec.HostNetwork, GracePeriod: pod.Spec.TerminationGracePeriodSeconds,
-		ClusterDNS: kl.config.clusterDNS})
+		ClusterDNS: kl.config.clusterDNS, HostPorts: forwardedPorts(pod)})
+}
+
+// forwardedPorts returns the ports that have a hostPort (generatePodSandboxConfig). A pod with the host network needs no forwarding.
+func forwardedPorts(pod *corev1.Pod) (ports []corev1.ContainerPort) {
+	for i := range pod.Spec.Containers {
+		for _, port := range pod.Spec.Containers[i].Ports {
+			if port.HostPort != 0 && !pod.Spec.HostNetwork {
+				ports = append(ports, port)
+			}
+		}
+	}
+	return ports
 }
 
 // dropOldSandboxes removes all but the most recent dead sandbox, whose containers provide the last termination state.
@@ -197,7 +213,12 @@ func (kl *Kubelet) tryStartContainer(p *sim.Proc, w *podWorker, o *containerStar
 	if last != nil {
 		attempt = last.Attempt + 1
 	}
-	c, err := kl.runtime.CreateContainer(p, kl.generateContainerConfig(o, attempt, behavior))
+	config, err := kl.generateContainerConfig(o, attempt, behavior)
+	if err != nil {
+		kl.recordStartFailure(in, err)
+		return "CreateContainerConfigError", err
+	}
+	c, err := kl.runtime.CreateContainer(p, config)
 	if err != nil {
 		kl.recordStartFailure(in, err)
 		return "CreateContainerError", err
@@ -214,28 +235,34 @@ func (kl *Kubelet) tryStartContainer(p *sim.Proc, w *podWorker, o *containerStar
 }
 
 // generateContainerConfig builds the runtime configuration for a container (generateContainerConfig).
-func (kl *Kubelet) generateContainerConfig(o *containerStartSpec, attempt int, behavior containerd.ContainerBehavior) containerd.ContainerConfig {
+func (kl *Kubelet) generateContainerConfig(o *containerStartSpec, attempt int,
+	behavior containerd.ContainerBehavior) (containerd.ContainerConfig, error) {
 	pod := o.pod
 	spec := o.spec
 	sandbox := o.sandbox
 	worker := kl.workers.get(pod.UID) // capture the worker rather than the pod object, which soon goes stale
 	variables := worker.environ(o)
+	mounts, err := kl.containerMounts(pod, spec, variables)
+	if err != nil {
+		return containerd.ContainerConfig{}, err
+	}
+	if err := verifyRunAsNonRoot(pod, spec); err != nil {
+		return containerd.ContainerConfig{}, err
+	}
 	config := containerd.ContainerConfig{PodUID: pod.UID, Namespace: pod.Namespace, Pod: pod.Name, SandboxID: o.sandbox.ID,
 		Name: spec.Name, Attempt: attempt, Image: spec.Image, Argv: expandCommandAndArgs(spec, variables), ArgvOmitsCommand: len(spec.Command) == 0,
 		WorkingDir: spec.WorkingDir, Env: variables, Behavior: behavior,
 		Stdin: spec.Stdin, StdinOnce: spec.StdinOnce, TTY: spec.TTY,
 		RunsToCompletion: containerd.RunsToCompletion(pod, spec.Name), ServiceAccount: pod.Spec.ServiceAccountName, HostNetwork: pod.Spec.HostNetwork,
-		SpecHash: kl.containerHash(spec), Mounts: kl.containerMounts(pod, spec), Limits: spec.Resources.Limits,
+		SpecHash: kl.containerHash(spec), Mounts: mounts, Limits: spec.Resources.Limits,
 		QOSClass: podQOSClass(pod), OOMScoreAdj: kl.oomScoreAdj(pod, spec), PodCreated: pod.CreationTimestamp.Time,
 		TerminationMessagePath:    spec.TerminationMessagePath,
 		TerminationMessageFromLog: spec.TerminationMessagePolicy == corev1.TerminationMessageFallbackToLogsOnError,
 		User:                      containerUserAndGroups(pod, spec), SharesProcessNamespace: sharesProcessNamespace(pod, spec.Name),
 		ResolvConf:        func() string { return kl.resolvConf(worker.pod, sandbox) },
 		WriteKubeletFiles: func(hostPath func(string) string) { kl.writeContainerFiles(worker.pod, sandbox, hostPath) }}
-	for i := range spec.VolumeMounts {
-		if mount := &spec.VolumeMounts[i]; mount.ReadOnly && pod.Spec.HostNetwork {
-			config.ReadOnlyMounts = append(config.ReadOnlyMounts, mount.MountPath)
-		}
+	if s := spec.SecurityContext; s != nil {
+		config.ReadOnlyRoot = ptr.Deref(s.ReadOnlyRootFilesystem, false)
 	}
 	for i := range spec.Ports {
 		switch port := &spec.Ports[i]; port.Protocol {
@@ -250,7 +277,7 @@ func (kl *Kubelet) generateContainerConfig(o *containerStartSpec, attempt int, b
 			config.ProbedPorts = append(config.ProbedPorts, port)
 		}
 	}
-	return config
+	return config, nil
 }
 
 // recordContainerStarted records the Started Event. Only restarts are shown in the timeline.
@@ -341,6 +368,10 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 		return "InvalidImageName", err
 	}
 	present := kl.runtime.HasImage(spec.Image, b)
+	if present && spec.ImagePullPolicy == corev1.PullNever && !b.AssumedToWork && !kl.runtime.HasPulledImage(spec.Image) {
+		kl.machine.ReportUnmodeled("an image with imagePullPolicy: Never counts as present on every node",
+			"on a real node the pod gets ErrImageNeverPull, unless the image was loaded there")
+	}
 	if present && spec.ImagePullPolicy != corev1.PullAlways {
 		access := ""
 		if kl.options.Release.PulledEventMentionsAccess {

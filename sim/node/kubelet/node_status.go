@@ -3,6 +3,7 @@ package kubelet
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -317,17 +318,35 @@ func (n *nodeStatusUpdater) tryUpdate(current *corev1.Node, try int) {
 		return
 	}
 	status, changed := n.computeStatus(current, problem)
+	labels, relabeled := n.withPlatformLabels(current.Labels)
+	changed = changed || relabeled
 	if !changed && !due {
 		n.lastUpToDateNode, n.lastNotReadyMessage = current, problem
 		n.finishUpdate()
 		return
 	}
 	node := *current
+	node.Labels = labels
 	node.Status = *status
 	n.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
 		Object: &node, Timeout: heartbeatTimeout}, func(answer *api.Response, err error) {
 		n.onWriteResponse(&nodeStatusWrite{current, status, try, changed}, answer, err)
 	})
+}
+
+// withPlatformLabels returns a Node's labels with the machine's operating system and architecture, and whether that has changed
+// them (updateNode in kubelet_node_status.go). It does not modify labels.
+func (n *nodeStatusUpdater) withPlatformLabels(labels map[string]string) (result map[string]string, changed bool) {
+	options, info := &n.kubelet.options, &n.systemInfo
+	if !options.Release.RestoresPlatformLabels || options.IsCopyOfNode ||
+		labels[corev1.LabelOSStable] == info.OperatingSystem && labels[corev1.LabelArchStable] == info.Architecture {
+		return labels, false
+	}
+	result = map[string]string{}
+	maps.Copy(result, labels)
+	result[corev1.LabelOSStable] = info.OperatingSystem
+	result[corev1.LabelArchStable] = info.Architecture
+	return result, true
 }
 
 // nodeStatusWrite is an attempted status update, with the version of the Node that it was computed from.

@@ -20,8 +20,8 @@ import (
 )
 
 // Models the files in volumes (pkg/volume/configmap, secret, downwardapi and projected, v1.36): each pod sync updates
-// them, except for those mounted with subPath. Leaves out: file owners, modes other than the executable bit, read-only
-// mounts, the ..data symlinks, and the expiry of tokens.
+// them, except for those mounted with subPath. Leaves out: file owners, modes other than the executable bit,
+// the ..data symlinks, and the expiry of tokens.
 
 // podDir returns the host directory for a pod's files (pkg/kubelet/kubelet_getters.go).
 func podDir(pod *corev1.Pod) string { return "/var/lib/kubelet/pods/" + string(pod.UID) }
@@ -81,10 +81,15 @@ func isAPIBackedVolume(v *corev1.Volume) bool {
 }
 
 // containerMounts returns a container's host mounts (makeMounts). A subPath mount of an API volume gets a copy of the files,
-// so it does not see later updates.
-func (kl *Kubelet) containerMounts(pod *corev1.Pod, spec *corev1.Container) (mounts []hardware.Mount) {
+// so it does not see later updates. variables returns the container's environment. It fails if a subPathExpr is invalid.
+func (kl *Kubelet) containerMounts(pod *corev1.Pod, spec *corev1.Container, variables func() map[string]string) ([]hardware.Mount, error) {
+	var mounts []hardware.Mount
 	for i := range spec.VolumeMounts {
 		at := &spec.VolumeMounts[i]
+		subPath, err := expandSubPath(at, variables)
+		if err != nil {
+			return nil, err
+		}
 		for j := range pod.Spec.Volumes {
 			v := &pod.Spec.Volumes[j]
 			if v.Name != at.Name {
@@ -98,16 +103,42 @@ func (kl *Kubelet) containerMounts(pod *corev1.Pod, spec *corev1.Container) (mou
 			switch {
 			case host == "":
 				continue
-			case at.SubPath != "" && isAPIBackedVolume(v):
+			case subPath != "" && isAPIBackedVolume(v):
 				host = fmt.Sprintf("%s/volume-subpaths/%s/%s/%d", podDir(pod), v.Name, spec.Name, i)
-				_ = kl.writeVolume(pod, v, at.SubPath, host) // on a full disk, the file is simply missing
-			case at.SubPath != "" || v.HostPath != nil:
-				host = path.Join(host, at.SubPath)
+				_ = kl.writeVolume(pod, v, subPath, host) // on a full disk, the file is simply missing
+			case subPath != "" || v.HostPath != nil:
+				host = path.Join(host, subPath)
 			}
-			mounts = append(mounts, hardware.Mount{Path: at.MountPath, HostPath: host})
+			readOnly := at.ReadOnly || isAPIBackedVolume(v) || v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ReadOnly
+			mounts = append(mounts, hardware.Mount{Path: at.MountPath, HostPath: host, ReadOnly: readOnly})
 		}
 	}
-	return mounts
+	return mounts, nil
+}
+
+// expandSubPath returns a mount's subPath, or its subPathExpr with the variables expanded (container.ExpandContainerVolumeMounts).
+// It fails if a variable is unset or empty, or if the result leaves the volume.
+func expandSubPath(mount *corev1.VolumeMount, variables func() map[string]string) (string, error) {
+	if mount.SubPathExpr == "" {
+		return mount.SubPath, nil
+	}
+	var missing []string
+	for _, reference := range variableReference.FindAllString(mount.SubPathExpr, -1) {
+		if name := strings.Trim(reference, "$()"); reference != "$$" && variables()[name] == "" {
+			missing = append(missing, name)
+		}
+	}
+	slices.Sort(missing)
+	subPath := expandVariables(mount.SubPathExpr, variables)
+	switch {
+	case len(missing) > 0:
+		return "", fmt.Errorf("missing value for %s", strings.Join(slices.Compact(missing), ", "))
+	case path.IsAbs(subPath):
+		return "", fmt.Errorf("error SubPath `%s` must not be an absolute path", subPath)
+	case slices.Contains(strings.Split(subPath, "/"), ".."):
+		return "", fmt.Errorf("unable to provision SubPath `%s`: must not contain '..'", subPath)
+	}
+	return subPath, nil
 }
 
 // sizeMemoryVolume gives an emptyDir with medium Memory the size of its sizeLimit (calculateEmptyDirMemorySize in

@@ -1,6 +1,7 @@
 package kubeproxy
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -16,8 +18,8 @@ import (
 
 // Models how kube-proxy builds rules from a Service and its endpoints (pkg/proxy/topology.go, serviceport.go, v1.36):
 // it uses ready endpoints, or else terminating ones that still serve, and supports internalTrafficPolicy and session
-// affinity by client IP. Leaves out: topology hints and trafficDistribution, addresses other than the cluster IP and
-// node addresses, and the service.kubernetes.io/service-proxy-name label.
+// affinity by client IP. Leaves out: topology hints and trafficDistribution, and addresses other than the cluster IP and
+// node addresses.
 
 // Rule describes how traffic to one port of a Service is routed.
 type Rule struct {
@@ -73,7 +75,7 @@ func indexValues(object api.Object) []string {
 	var values []string
 	switch o := object.(type) {
 	case *corev1.Service:
-		if !hasClusterIP(o) {
+		if !isProxied(o) {
 			return nil
 		}
 		values = append(values, o.Spec.ClusterIP)
@@ -83,13 +85,22 @@ func indexValues(object api.Object) []string {
 			}
 		}
 	case *discoveryv1.EndpointSlice:
+		_, isHeadless := o.Labels[corev1.IsHeadlessService]
+		if isHeadless || o.AddressType == discoveryv1.AddressTypeFQDN || o.AddressType == discoveryv1.AddressTypeIPv6 {
+			return nil
+		}
 		values = append(values, o.Namespace+"/"+o.Labels[discoveryv1.LabelServiceName])
 	}
 	return values
 }
 
-func hasClusterIP(service *corev1.Service) bool {
-	return service.Spec.ClusterIP != "" && service.Spec.ClusterIP != corev1.ClusterIPNone
+// serviceProxyNameLabel hands a Service to another proxy (pkg/proxy/apis/well_known_labels.go).
+const serviceProxyNameLabel = "service.kubernetes.io/service-proxy-name"
+
+// isProxied reports whether kube-proxy writes rules for a Service.
+func isProxied(service *corev1.Service) bool {
+	_, hasOtherProxy := service.Labels[serviceProxyNameLabel]
+	return !hasOtherProxy && service.Spec.ClusterIP != "" && service.Spec.ClusterIP != corev1.ClusterIPNone
 }
 
 // exists reports whether kube-proxy has written the set.
@@ -137,7 +148,7 @@ func (r *ruleSet) all() []*Rule {
 	}
 	var rules []*Rule
 	for object := range r.services.All() {
-		if service := object.(*corev1.Service); hasClusterIP(service) {
+		if service := object.(*corev1.Service); isProxied(service) {
 			for i := range service.Spec.Ports {
 				rules = append(rules, r.forServicePort(service, &service.Spec.Ports[i]))
 			}
@@ -147,8 +158,11 @@ func (r *ruleSet) all() []*Rule {
 	return slices.CompactFunc(rules, func(a, b *Rule) bool { return a.ClusterIP == b.ClusterIP })
 }
 
-func isTCP(port *corev1.ServicePort) bool {
-	return port.Protocol == corev1.ProtocolTCP || port.Protocol == ""
+func isTCP(port *corev1.ServicePort) bool { return hasProtocol(port, corev1.ProtocolTCP) }
+
+// hasProtocol reports whether a Service port has the protocol. An empty protocol means TCP.
+func hasProtocol(port *corev1.ServicePort, protocol corev1.Protocol) bool {
+	return cmp.Or(port.Protocol, corev1.ProtocolTCP) == cmp.Or(protocol, corev1.ProtocolTCP)
 }
 
 // addressOf returns the ClusterIP field of the rule for a Service port.
@@ -172,13 +186,13 @@ func (r *ruleSet) forServicePort(service *corev1.Service, port *corev1.ServicePo
 		}
 	}
 	if !r.release.EndpointSliceProxying {
-		r.addBackendsFromEndpoints(rule, service, port.Name)
+		r.addBackendsFromEndpoints(rule, service, port)
 		return rule
 	}
 	policy := service.Spec.InternalTrafficPolicy
 	inside := policy != nil && *policy == corev1.ServiceInternalTrafficPolicyLocal
 	outside := rule.NodePort != 0 && service.Spec.ExternalTrafficPolicy == corev1.ServiceExternalTrafficPolicyLocal
-	local := r.addBackendsFromSlices(rule, service, port.Name, inside || outside)
+	local := r.addBackendsFromSlices(rule, service, port, inside || outside)
 	if inside {
 		rule.InternalLocalEndpoints = local
 	}
@@ -190,7 +204,7 @@ func (r *ruleSet) forServicePort(service *corev1.Service, port *corev1.ServicePo
 
 // addBackendsFromSlices adds a Service port's ready endpoints to the rule or, if none is ready, the terminating ones that still
 // serve. If wantLocal is set, it also returns the endpoints with their nodes.
-func (r *ruleSet) addBackendsFromSlices(rule *Rule, service *corev1.Service, port string, wantLocal bool) []LocalEndpoint {
+func (r *ruleSet) addBackendsFromSlices(rule *Rule, service *corev1.Service, port *corev1.ServicePort, wantLocal bool) []LocalEndpoint {
 	var leaving []string
 	local := []LocalEndpoint{}
 	for object := range r.endpoints.Find(service.Namespace + "/" + service.Name) {
@@ -230,9 +244,10 @@ func (r *ruleSet) addBackendsFromSlices(rule *Rule, service *corev1.Service, por
 	return local
 }
 
-func findEndpointPort(ports []discoveryv1.EndpointPort, name string) (number int32, ok bool) {
+// findEndpointPort returns the number of the slice's port that has the name and the protocol of a Service port.
+func findEndpointPort(ports []discoveryv1.EndpointPort, want *corev1.ServicePort) (number int32, ok bool) {
 	for _, p := range ports {
-		if p.Port != nil && (p.Name == nil && name == "" || p.Name != nil && *p.Name == name) {
+		if p.Port != nil && ptr.Deref(p.Name, "") == want.Name && hasProtocol(want, ptr.Deref(p.Protocol, "")) {
 			return *p.Port, true
 		}
 	}
@@ -240,7 +255,7 @@ func findEndpointPort(ports []discoveryv1.EndpointPort, name string) (number int
 }
 
 // addBackendsFromEndpoints adds endpoints from the Endpoints object, as releases before EndpointSlices do.
-func (r *ruleSet) addBackendsFromEndpoints(rule *Rule, service *corev1.Service, port string) {
+func (r *ruleSet) addBackendsFromEndpoints(rule *Rule, service *corev1.Service, port *corev1.ServicePort) {
 	endpoints, ok := r.endpoints.Get(api.KeyOf(service)).(*corev1.Endpoints)
 	if !ok {
 		return
@@ -248,7 +263,7 @@ func (r *ruleSet) addBackendsFromEndpoints(rule *Rule, service *corev1.Service, 
 	rule.Revision = max(rule.Revision, api.Revision(endpoints))
 	for _, subset := range endpoints.Subsets {
 		for _, p := range subset.Ports {
-			if !strings.EqualFold(p.Name, port) {
+			if !strings.EqualFold(p.Name, port.Name) || !hasProtocol(port, p.Protocol) {
 				continue
 			}
 			for _, address := range subset.Addresses {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"ksim/sim/hardware"
+	"ksim/sim/userland/program"
 )
 
 // archive is a tar archive.
@@ -110,6 +111,9 @@ func tar(c *programCall) int {
 		if m.content != nil && c.Env.IsDir(c.Env.PathOnMachine(name)) {
 			return errors.New("Cannot open: File exists")
 		}
+		if err := c.Env.CheckWrite(name); err != nil {
+			return fmt.Errorf("Cannot open: %w", err)
+		}
 		if extractFile(c, name, m.content, m.executable) != nil {
 			return errors.New("Cannot write: No space left on device")
 		}
@@ -174,6 +178,8 @@ func (a *archive) writeToFile(c *programCall, file string, verbose, zipped bool)
 		fmt.Fprintln(names, a.members[i].path)
 	}
 	switch {
+	case file != "-" && c.Env.CheckWrite(file) != nil:
+		return fmt.Errorf("%s: Cannot open: %w", file, program.ErrReadOnly)
 	case file != "-" && c.Env.Machine.Disk().Write(c.Env.PathOnMachine(file), a) != nil:
 		return fmt.Errorf("%s: Cannot write: No space left on device", file)
 	case file != "-":

@@ -235,7 +235,7 @@ func (x *curlRun) writeBody(content hardware.FileContent, to string, took time.D
 	case x.Env.IsExecutableInUse(full):
 		x.Failf(0, "Warning: Failed to open the file %s: Text file busy", to)
 		x.reportError(23, "Failure writing output to destination")
-	case !x.Env.IsDir(path.Dir(full)) || x.Env.Machine.Disk().Write(full, content) != nil:
+	case !x.Env.IsDir(path.Dir(full)) || x.Env.CheckWrite(to) != nil || x.Env.Machine.Disk().Write(full, content) != nil:
 		x.reportError(23, "Failure writing output to destination")
 	}
 }

@@ -202,6 +202,8 @@ func (g *gzipRun) convert(name string, content hardware.FileContent, target stri
 	case g.test:
 	case target == "":
 		g.WriteContent(result)
+	case g.Env.CheckWrite(target) != nil:
+		return g.Failf(gzipExitError, "gzip: %s: %v", target, program.ErrReadOnly)
 	case disk.Write(to, result) != nil:
 		return g.Failf(gzipExitError, "\ngzip: %s: No space left on device", target)
 	default:

@@ -78,6 +78,9 @@ func wget(c *programCall) int {
 		if c.Env.IsExecutableInUse(c.Env.PathOnMachine(to)) {
 			return c.Failf(3, "%s: Text file busy", to)
 		}
+		if err := c.Env.CheckWrite(to); err != nil {
+			return c.Failf(3, "%s: %v", to, err)
+		}
 		if c.Env.Machine.Disk().Write(c.Env.PathOnMachine(to), a.content) != nil {
 			return c.Failf(3, "%s: No space left on device", to)
 		}
@@ -166,6 +169,9 @@ func (w *wgetRequest) save(r httpResponse) int {
 		w.logf("\n%s - written to stdout [%d/%[2]d]\n", w.Env.Machine.Clock().Now().UTC().Format("2006-01-02 15:04:05"),
 			len(r.body))
 		return 0
+	}
+	if err := w.Env.CheckWrite(to); err != nil {
+		return w.Failf(3, "%s: %v", to, err)
 	}
 	w.logf("Saving to: ‘%s’\n", to)
 	if w.Env.Machine.Disk().WriteFile(w.Env.PathOnMachine(to), []byte(r.body)) != nil {

@@ -11,6 +11,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/hardware"
+	"ksim/sim/userland/program"
 )
 
 // busyboxWget implements BusyBox's wget (1.36, networking/wget.c), which makes one attempt and exits with status 1 on
@@ -90,6 +91,8 @@ func saveBusyboxWgetBody(c *programCall, text, named, to string, logf func(strin
 		c.Printf("%s", text)
 	case named == "" && disk.Exists(c.Env.PathOnMachine(to)):
 		return c.Failf(1, "wget: can't open '%s': File exists", to)
+	case c.Env.CheckWrite(to) != nil:
+		return c.Failf(1, "wget: can't open '%s': %v", to, program.ErrReadOnly)
 	case disk.WriteFile(c.Env.PathOnMachine(to), []byte(text)) != nil:
 		return c.Failf(1, "wget: write error: No space left on device")
 	default:

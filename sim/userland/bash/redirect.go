@@ -221,6 +221,10 @@ func (r *runner) openOutput(word string, appends bool, streams program.Streams) 
 		r.fail(streams, 1, "%s: No such file or directory", word)
 		return nil, false
 	}
+	if err := r.CheckWrite(word); err != nil {
+		r.fail(streams, 1, "%s: %v", word, err)
+		return nil, false
+	}
 	return &outputFile{machine: r.Machine, path: name, opened: appends && r.Machine.Disk().Exists(name),
 		appender: program.FileAppender{Disk: r.Machine.Disk(), Path: name}}, true
 }

@@ -42,6 +42,8 @@ func openForWriting(c *programCall, name string) (file *hardware.LargeFile, prob
 		return nil, "No such file or directory"
 	case c.Env.Machine.IsSwapOn(full) || c.Env.IsExecutableInUse(full):
 		return nil, "Text file busy"
+	case c.Env.CheckWrite(name) != nil:
+		return nil, program.ErrReadOnly.Error()
 	}
 	content, _ := c.Env.Machine.Disk().Read(full) // nil for a new file
 	return hardware.AsLargeFile(content), ""

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ksim/sim/hardware"
+	"ksim/sim/userland/program"
 )
 
 // exitCodeSeriousError is the exit status that ls, grep and others use for serious errors.
@@ -135,6 +136,14 @@ func destinationPath(c *programCall, from, to string) string {
 	return full
 }
 
+// destinationName is like destinationPath, but returns the name as the program sees it.
+func destinationName(c *programCall, from, to string) string {
+	if c.Env.IsDir(c.Env.PathOnMachine(to)) {
+		return path.Join(to, path.Base(from))
+	}
+	return to
+}
+
 // parseCopyArgs parses the arguments of cp and mv and validates the destination.
 func parseCopyArgs(c *programCall, o commandFlags) (from []string, to string, ok bool) {
 	args, ok := o.parse(1)
@@ -192,6 +201,13 @@ func cp(c *programCall) int {
 			*ask && disk.Exists(into) && !confirmOverwrite(c, into) {
 			continue
 		}
+		if err == nil || *recursive && c.Env.IsDir(full) {
+			target := destinationName(c, name, to)
+			if err := c.Env.CheckWrite(target); err != nil {
+				status = c.Failf(1, "cp: cannot create regular file '%s': %v", target, err)
+				continue
+			}
+		}
 		switch {
 		case err == nil && c.Env.IsExecutableInUse(into):
 			status = c.Failf(1, "cp: cannot create regular file '%s': Text file busy", into)
@@ -243,6 +259,8 @@ func mv(c *programCall) int {
 			status = c.Failf(1, "mv: '%s' and '%s' are the same file", name, to)
 		} else if strings.HasPrefix(into, full+"/") {
 			status = c.Failf(1, "mv: cannot move '%s' to a subdirectory of itself, '%s'", name, into)
+		} else if err := cmp.Or(c.Env.CheckWrite(name), c.Env.CheckWrite(destinationName(c, name, to))); err != nil {
+			status = c.Failf(1, "mv: cannot move '%s' to '%s': %v", name, to, err)
 		} else if c.Env.Machine.Disk().Rename(full, into) != nil {
 			status = c.Failf(1, "mv: cannot stat '%s': No such file or directory", name)
 		} else if *verbose {
@@ -289,6 +307,12 @@ func rm(c *programCall) int {
 				"rm: use --no-preserve-root to override this failsafe", name, same)
 			continue
 		}
+		if c.Env.Machine.Disk().Exists(full) || c.Env.IsDir(full) {
+			if err := c.Env.CheckWrite(name); err != nil {
+				status = c.Failf(1, "rm: cannot remove '%s': %v", name, err)
+				continue
+			}
+		}
 		if removed := c.Env.Machine.Disk().Remove(full); !removed && !*force {
 			status = c.Failf(1, "rm: cannot remove '%s': No such file or directory", name)
 		} else if removed && *verbose {
@@ -317,6 +341,8 @@ func mkdir(c *programCall) int {
 			status = c.Failf(1, "mkdir: cannot create directory '%s': File exists", name)
 		case !*parents && !c.Env.IsDir(path.Dir(full)):
 			status = c.Failf(1, "mkdir: cannot create directory '%s': No such file or directory", name)
+		case !c.Env.IsDir(full) && c.Env.CheckWrite(name) != nil:
+			status = c.Failf(1, "mkdir: cannot create directory '%s': %v", name, program.ErrReadOnly)
 		default:
 			disk.MakeDir(full)
 		}
@@ -335,6 +361,8 @@ func rmdir(c *programCall) int {
 		switch {
 		case !c.Env.IsDir(full):
 			status = c.Failf(1, "rmdir: failed to remove '%s': No such file or directory", name)
+		case c.Env.CheckWrite(name) != nil:
+			status = c.Failf(1, "rmdir: failed to remove '%s': %v", name, program.ErrReadOnly)
 		case len(disk.DirEntries(full)) > 0:
 			status = c.Failf(1, "rmdir: failed to remove '%s': Directory not empty", name)
 		default:
@@ -361,6 +389,8 @@ func touch(c *programCall) int {
 		}
 		if !c.Env.IsDir(path.Dir(full)) {
 			status = c.Failf(1, "touch: cannot touch '%s': No such file or directory", name)
+		} else if err := c.Env.CheckWrite(name); err != nil {
+			status = c.Failf(1, "touch: cannot touch '%s': %v", name, err)
 		} else if disk.Write(full, content) != nil {
 			status = c.Failf(1, "touch: cannot touch '%s': No space left on device", name)
 		}

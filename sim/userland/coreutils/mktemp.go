@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ksim/sim/hardware"
+	"ksim/sim/userland/program"
 )
 
 // mktemp creates a file or directory, replacing the Xs in the template with random characters (mktemp(1), coreutils
@@ -58,17 +59,19 @@ func mktemp(c *programCall) int {
 		}
 		tempPath := path.Join(*dir, string(name)+*suffix)
 		full := c.Env.PathOnMachine(tempPath)
+		what := "file"
+		if *directory {
+			what = "directory"
+		}
 		switch {
 		case disk.Exists(full):
 			continue
 		case !c.Env.IsDir(path.Dir(full)):
-			what := "file"
-			if *directory {
-				what = "directory"
-			}
 			return c.Failf(1, "mktemp: failed to create %s via template '%s': No such file or directory", what,
 				path.Join(*dir, template+*suffix))
 		case *dry:
+		case c.Env.CheckWrite(tempPath) != nil:
+			return c.Failf(1, "mktemp: failed to create %s via template '%s': %v", what, path.Join(*dir, template+*suffix), program.ErrReadOnly)
 		case *directory:
 			disk.MakeDir(full)
 		case disk.Write(full, hardware.FileBytes(nil)) != nil:

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ksim/sim/hardware"
+	"ksim/sim/userland/program"
 )
 
 // chmod implements chmod, chown and chgrp. All three check that the files exist, but only the execute permission is
@@ -25,6 +26,12 @@ func chmod(c *programCall) int {
 		full := c.Env.PathOnMachine(name)
 		if !disk.Exists(full) && !c.Env.IsDir(full) {
 			status = c.Failf(1, "%s: cannot access '%s': No such file or directory", c.Args[0], name)
+		} else if err := c.Env.CheckWrite(name); err != nil {
+			what := "ownership"
+			if c.Args[0] == "chmod" {
+				what = "permissions"
+			}
+			status = c.Failf(1, "%s: changing %s of '%s': %v", c.Args[0], what, name, err)
 		} else if c.Args[0] == "chmod" && specified {
 			disk.SetExecutable(full, isExecutable)
 		}
@@ -62,6 +69,9 @@ func runInstallCommand(c *programCall) int {
 	if slices.Contains(c.Args, "-d") {
 		names, ok := o.parse(1)
 		for _, name := range names {
+			if err := c.Env.CheckWrite(name); err != nil {
+				return c.Failf(1, "install: cannot create directory '%s': %v", name, err)
+			}
 			c.Env.Machine.Disk().MakeDir(c.Env.PathOnMachine(name))
 		}
 		if !ok || !*directories {
@@ -78,6 +88,9 @@ func runInstallCommand(c *programCall) int {
 		content, err := disk.Read(c.Env.PathOnMachine(name))
 		if err != nil {
 			return c.Failf(1, "install: cannot stat '%s': No such file or directory", name)
+		}
+		if err := c.Env.CheckWrite(destinationName(c, name, to)); err != nil {
+			return c.Failf(1, "install: cannot create regular file '%s': %v", to, err)
 		}
 		into := destinationPath(c, name, to)
 		disk.Remove(into)
@@ -135,6 +148,9 @@ func ln(c *programCall) int {
 			continue
 		case c.Env.IsDir(link):
 			status = c.Failf(1, "ln: %s: cannot overwrite directory", to)
+			continue
+		case c.Env.CheckWrite(destinationName(c, name, to)) != nil:
+			status = c.Failf(1, "ln: failed to create %s link '%s': %v", kind, to, program.ErrReadOnly)
 			continue
 		case !*symbolic:
 			c.Env.Machine.ReportUnmodeled("ln makes a copy instead of a hard link", "a real link shares later changes of the file")

@@ -136,6 +136,10 @@ func editFilesInPlace(c *programCall, files []string, suffix string, edit func(s
 			status = c.Failf(exitCodeSeriousError, "sed: can't read %s: No such file or directory", name)
 			continue
 		}
+		if err := c.Env.CheckWrite(name); err != nil {
+			status = c.Failf(4, "sed: couldn't open temporary file %s: %v", name, err)
+			continue
+		}
 		edited := edit(string(text))
 		if c.Env.Budget.OOMKilled() { // sed replaces the file only at the end, so the original is intact
 			return program.ExitKilled

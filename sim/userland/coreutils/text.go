@@ -377,6 +377,10 @@ func tee(c *programCall) int {
 			status = c.Failf(1, "tee: %s: No such file or directory", name)
 			continue
 		}
+		if err := c.Env.CheckWrite(name); err != nil {
+			status = c.Failf(1, "tee: %s: %v", name, err)
+			continue
+		}
 		outputs = append(outputs, &program.FileAppender{Disk: disk, Path: full})
 	}
 	for first := true; ; first = false {

@@ -132,6 +132,9 @@ func (y *yqRun) run(files []string) error {
 		return errors.New("no matches found")
 	}
 	if y.inPlace {
+		if err := y.Env.CheckWrite(files[0]); err != nil {
+			return err
+		}
 		return y.Env.Machine.Disk().WriteFile(y.Env.PathOnMachine(files[0]), y.out.Bytes())
 	}
 	return nil

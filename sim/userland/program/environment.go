@@ -1,6 +1,7 @@
 package program
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -40,6 +41,8 @@ type Environment struct {
 	PodIP string
 	// ContainerToHostPath maps a path inside a container to a path on the machine's disk. It is nil outside containers.
 	ContainerToHostPath func(path string) string
+	// CheckContainerWrite implements CheckWrite for a clean, absolute path inside a container. It is nil outside containers.
+	CheckContainerWrite func(path string) error
 }
 
 // User is the user that programs run as. It affects only the output of id and whoami. The zero value is root.
@@ -126,6 +129,18 @@ func (e *Environment) toHostPath(path string) string {
 		return path
 	}
 	return e.ContainerToHostPath(path)
+}
+
+// ErrReadOnly is EROFS, with the text that the C library gives it.
+var ErrReadOnly = errors.New("Read-only file system")
+
+// CheckWrite must be called before a program creates, changes or removes the named file. It returns ErrReadOnly if the file is on a
+// read-only file system, which only containers have.
+func (e *Environment) CheckWrite(name string) error {
+	if e.CheckContainerWrite == nil {
+		return nil
+	}
+	return e.CheckContainerWrite(e.Abs(name))
 }
 
 // IsExecutableInUse reports whether a file cannot be written because a running service is executing it.

@@ -115,6 +115,7 @@ type Profile struct {
 	HasShell, HasUserland, PortsDependOnArgs                bool
 	MissingPrograms, ServerPrograms, Protocols              []string
 	PortFlagsAndVars, DocumentRootFlagsAndVars, ConfigPaths []string
+	WrittenDirs                                             []string
 	DocumentRoot                                            string
 	IndexPage, NotFoundPage, ServerHeader, Version          string
 	UnhealthyAfter                                          time.Duration
@@ -241,6 +242,8 @@ func (e *Profile) applySetting(all map[string]*Profile, key, value string) bool 
 		e.DocumentRootFlagsAndVars = list
 	case "config":
 		e.ConfigPaths = list
+	case "writes":
+		e.WrittenDirs = list
 	case "root":
 		e.DocumentRoot = value
 	case "page":
