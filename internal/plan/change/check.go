@@ -26,7 +26,7 @@ type Options struct {
 	Skipped []whatif.Disruption
 	// OnlyForRequirements lists the cases of the report that were simulated only for --require. They cause no findings.
 	OnlyForRequirements []*whatif.DisruptionResult
-	// RunWithoutLoss is the command that shows the cluster without any loss.
+	// RunWithoutLoss is the ksim command line that simulates the cluster with no loss or drain. NotReady findings cite it.
 	RunWithoutLoss string
 
 	Simulator Simulator
@@ -46,7 +46,7 @@ type ClusterVersion struct {
 	Version string // a label that is unique within one check, such as "before the change"
 }
 
-// Examined returns the ClusterVersion that the report is about. With --change, c is the cluster after the change.
+// Examined wraps c as the version of the cluster that the whatif report describes. With --change, that is the changed cluster.
 func Examined(c *scenario.Copy) ClusterVersion { return ClusterVersion{Copy: c, Version: "as given"} }
 
 // variant is one version of the cluster, before or after the change, together with the results of the disruptions simulated on it.
@@ -149,7 +149,7 @@ func (c *checker) runCasesBefore() error {
 	for i, v := range c.before {
 		var likely []whatif.Disruption
 		if i == 0 {
-			likely = c.firstCaseOfEachKind() // these show most improvements
+			likely = c.firstCaseOfEachKind() // one case of each kind is enough for improvementNote to find most improvements
 		}
 		for _, r := range c.regressions() {
 			likely = append(likely, disruptionOf(r.worstCase()))
@@ -227,7 +227,7 @@ func exposuresIn(cases []whatif.Disruption, variants ...*variant) exposures {
 func (c *checker) regressions() []regression {
 	all := regressions(exposuresIn(c.cases, c.before...), exposuresOf(c.compared))
 	return filter(all, func(r regression) bool {
-		// A workload that did not run before the change cannot have a worse outage now.
+		// If a workload could not be examined before the change, there is no earlier outage to compare with.
 		return r.rule == BlockedDrain || !c.wasNotExamined(r.workload)
 	})
 }

@@ -53,12 +53,12 @@ func (c *checker) result(found []regression) *Result {
 	return r
 }
 
-// notExamined lists the workloads and files that were not examined. One that was not examined before the change either, and that
-// the change does not touch, does not fail the check.
+// notExamined lists the workloads and files that were not examined, and decides which of them fail the check. Unless RequireAll is set, a
+// workload does not fail it if it could not be examined before the change either and the change does not touch it.
 func (c *checker) notExamined() []NotExamined {
 	var all []NotExamined
 	for _, w := range c.report.NotExamined {
-		entry := NotExamined{Name: w.Name, Why: strings.TrimSuffix(w.Why, "."), Location: c.manifests.of(w.Name).location()}
+		entry := NotExamined{Name: w.Name, Why: strings.TrimSuffix(w.Why, "."), Location: c.manifests.definitionOf(w.Name).location()}
 		switch {
 		case slices.Contains(c.report.Ignored, w.Name):
 			entry.Excuse = "--ignore waives it"
@@ -78,7 +78,8 @@ func (c *checker) notExamined() []NotExamined {
 	return all
 }
 
-// notReadyFindings returns a finding for each workload that no longer runs or lacks more pods than before, although nothing is lost.
+// notReadyFindings returns a finding for each workload that, without any loss or drain, no longer runs or has more unready pods than
+// before the change.
 func (c *checker) notReadyFindings() []Finding {
 	var all []Finding
 	add := func(workload, problem, why string) {
@@ -92,7 +93,7 @@ func (c *checker) notReadyFindings() []Finding {
 			Location: culprit.location, Run: c.RunWithoutLoss})
 	}
 	for _, w := range c.report.NotExamined {
-		m := c.manifests.of(w.Name)
+		m := c.manifests.definitionOf(w.Name)
 		needsOperator := m != nil && m.NotSimulated != ""
 		if c.workloadBefore(w.Name) != nil && !needsOperator {
 			add(w.Name, "can no longer be examined", w.Why)
@@ -170,7 +171,7 @@ func (c *checker) blameRegression(r regression, all []regression) culprit {
 			worseNeeds = append(worseNeeds, other.workload)
 		}
 	}
-	return c.blame(r.workload, worseNeeds, worst.whyNotBack())
+	return c.blame(r.workload, worseNeeds, worst.whyNotRecovered())
 }
 
 // blameBlockedDrain returns the object to blame for a blocked drain: the PodDisruptionBudget, or the workload if the change alters it
@@ -196,8 +197,8 @@ func (c *checker) withChangedPDBFirst(blocks []block) []block {
 	return slices.Concat(filter(blocks, isChanged), slices.DeleteFunc(slices.Clone(blocks), isChanged))
 }
 
-// blame returns the object that has most likely made a workload worse. worseNeeds are the workloads that it needs and that
-// have become worse themselves. why says why its pods do not run, if that is known.
+// blame returns the object that most likely made a workload worse. worseNeeds lists those of its dependencies that have regressed too. why
+// is the reason that its pods do not run, or "" if that is unknown.
 func (c *checker) blame(workload string, worseNeeds []string, why string) culprit {
 	for _, name := range append(worseNeeds, workload) {
 		if m := cmp.Or(c.manifests.changedObject(name), c.manifests.changedPDB(name)); m != nil {
@@ -205,19 +206,19 @@ func (c *checker) blame(workload string, worseNeeds []string, why string) culpri
 		}
 	}
 	lacksRoom := strings.Contains(why, "Insufficient ") || strings.Contains(why, "Too many pods")
-	if m := c.manifests.greatestConsumer(); m != nil && lacksRoom {
+	if m := c.manifests.withLargestRequestIncrease(); m != nil && lacksRoom {
 		return culprit{location: m.location(), hint: fmt.Sprintf("; %s takes the most new room", whatif.WorkloadLabel(m.name))}
 	}
 	changed := filter(c.manifests.all, func(m *manifest) bool { return m.changed })
-	own := c.manifests.of(workload)
+	own := c.manifests.definitionOf(workload)
 	if len(changed) == 1 || len(changed) > 1 && own == nil {
 		return culprit{location: changed[0].location()}
 	}
 	return culprit{location: own.location()}
 }
 
-// improvementNote names the workloads that were worse before the change. It may miss some, because not every case is run
-// without the change.
+// improvementNote names the workloads that the change touches and makes more resilient. It may miss some, because not every case is
+// simulated on the cluster from before the change.
 func (c *checker) improvementNote() []string {
 	var better []string
 	for _, r := range regressions(exposuresOf(c.compared), exposuresIn(c.cases, c.before...)) {

@@ -7,7 +7,8 @@ import (
 	"ksim/internal/report/printable"
 )
 
-// maxMarkdownItems limits each list. A heuristic: it keeps the text below the 65,536 characters that a comment on GitHub may have.
+// maxMarkdownItems is the maximum number of items shown in each list. A heuristic: it keeps the text below GitHub's limit of 65,536
+// characters per comment.
 const maxMarkdownItems = 30
 
 // Markdown returns the result as GitHub Flavored Markdown, for a comment on a pull request or the summary of a job.
@@ -80,7 +81,8 @@ func markdownWithLocation(sentence string, l Location) string {
 	return text + " " + ticks + place + ticks
 }
 
-// backticksAround returns at least least backticks, and more than text has in a row, so that text cannot end its code span or block.
+// backticksAround returns a delimiter for a code span or block that holds text. The delimiter is a run of backticks that is longer than
+// any in text, so that text cannot close it, and never shorter than least.
 func backticksAround(text string, least int) string {
 	ticks := strings.Repeat("`", least)
 	for strings.Contains(text, ticks) {
@@ -89,7 +91,8 @@ func backticksAround(text string, least int) string {
 	return ticks
 }
 
-// escapeMarkdown makes text from a manifest or dump literal, so that it can add no link, image, formula or HTML to a comment.
+// escapeMarkdown escapes Markdown syntax, so that text from a manifest or cluster dump cannot inject links, images, formulas or HTML into
+// a pull request comment.
 func escapeMarkdown(text string) string {
 	var b strings.Builder
 	for _, r := range printable.EscapeLine(text) {

@@ -24,7 +24,7 @@ import (
 type manifest struct {
 	scenario.ManifestObject
 	name    string // kind/namespace/name, like the name of a workload
-	changed bool   // true if the change creates or alters it; a rendered chart also has many objects that stay as they are
+	changed bool   // true if the change creates or alters the object; a rendered Helm chart also contains unaltered objects
 }
 
 func (m *manifest) location() Location {
@@ -128,9 +128,9 @@ func (all *manifests) find(match func(*manifest) bool) *manifest {
 	return nil
 }
 
-// of returns the object that defines a workload, or nil if the manifests have none.
-func (all *manifests) of(workload string) *manifest {
-	resource, _, _ := strings.Cut(workload, ":") // the workloads of one custom resource have a suffix
+// definitionOf returns the object that defines a workload, or nil if the manifests have none.
+func (all *manifests) definitionOf(workload string) *manifest {
+	resource, _, _ := strings.Cut(workload, ":") // a custom resource can define several workloads, named RESOURCE:CONTAINER
 	return all.byName[resource]
 }
 
@@ -139,7 +139,7 @@ func (all *manifests) pdbNamed(key string) *manifest { return all.byName["poddis
 
 // changedObject returns the object that defines a workload if the change creates or alters it, and nil otherwise.
 func (all *manifests) changedObject(workload string) *manifest {
-	if m := all.of(workload); m != nil && m.changed {
+	if m := all.definitionOf(workload); m != nil && m.changed {
 		return m
 	}
 	return nil
@@ -166,8 +166,8 @@ func (all *manifests) touches(workload string) bool {
 	return all.changedObject(workload) != nil || all.changedPDB(workload) != nil
 }
 
-// greatestConsumer returns the object whose requests the change raises most, or nil if it raises none.
-func (all *manifests) greatestConsumer() *manifest {
+// withLargestRequestIncrease returns the object whose total resource requests the change raises the most, or nil if none rise.
+func (all *manifests) withLargestRequestIncrease() *manifest {
 	var greatest *manifest
 	most := 0.0
 	for _, m := range all.all {

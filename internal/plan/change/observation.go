@@ -16,7 +16,7 @@ const (
 	// recoveryMargin is how much longer than a pod's replacementDelay a run must last to show that an outage has grown. A heuristic: it
 	// covers a minute to notice the loss, the evictions of a few nodes, the start of a pod, and toleratedGrowth.
 	recoveryMargin = 4 * time.Minute
-	// forever is the delay of a pod that is never evicted.
+	// forever is the replacementDelay of a pod that is never evicted from a lost node.
 	forever = scenario.MaxDuration
 )
 

@@ -60,13 +60,13 @@ type exposure struct {
 // outage is a workload that is down, together with the disruption in which that happens.
 type outage struct {
 	whatif.DegradedWorkload
-	in *whatif.DisruptionResult
+	caseResult *whatif.DisruptionResult
 }
 
 // block is an eviction that a PodDisruptionBudget prevents, together with the drain in which that happens.
 type block struct {
 	whatif.BlockedEviction
-	in *whatif.DisruptionResult
+	caseResult *whatif.DisruptionResult
 }
 
 // exposures holds the outages and blocked drains found in a set of disruptions, by workload and category of disruption.
@@ -133,12 +133,12 @@ type regression struct {
 	before   float64 // the length of the longest outage before the change, in seconds
 }
 
-// worstCase returns the case that shows the regression best.
+// worstCase returns the case with the longest outage or, for a BlockedDrain regression, the first drain that is blocked.
 func (r regression) worstCase() *whatif.DisruptionResult {
 	if r.rule == BlockedDrain {
-		return r.blocks[0].in
+		return r.blocks[0].caseResult
 	}
-	return r.worstOutage().in
+	return r.worstOutage().caseResult
 }
 
 func (r regression) worstOutage() outage {

@@ -32,18 +32,18 @@ type Finding struct {
 	Rule     Rule     `json:"rule"`
 	Workload string   `json:"workload"` // kind/namespace/name
 	Message  string   `json:"message"`  // one sentence
-	Cases    []string `json:"cases"`    // the losses and drains in which it shows, such as lose=zone/a
+	Cases    []string `json:"cases"`    // the losses and drains in which the problem occurs, such as lose=zone/a
 	Location          // of the object that is most likely to blame
-	Run      string   `json:"run"` // the command that shows it
+	Run      string   `json:"run"` // the command that reproduces the problem
 }
 
-// NotExamined is a workload, or a damaged file of a dump, about which the check says nothing.
+// NotExamined is a workload that the check could not simulate, or a file of a cluster dump that it could not read.
 type NotExamined struct {
 	Name   string // kind/namespace/name, or the name of a file
 	IsFile bool
 	Why    string
 	Fails  bool   // whether it fails the check
-	Excuse string // why it does not fail the check, if one would expect it to
+	Excuse string // why the entry is exempt from failing the check, such as "--ignore waives it", or ""
 	Location
 }
 
@@ -87,7 +87,7 @@ const (
 	LongerOutage   Rule = "longer-outage"
 	BlockedDrain   Rule = "blocked-drain"
 
-	// These two occur only in SARIF, where everything that fails the check is a result.
+	// These two rules are used only in SARIF, where anything that fails the check must be reported as a result with a rule ID.
 	notExaminedRule      Rule = "not-examined"
 	unmetRequirementRule Rule = "unmet-requirement"
 )

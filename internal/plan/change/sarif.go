@@ -129,8 +129,8 @@ func newSARIFRule(id Rule, short, full, help string) sarifRule {
 
 // SARIF returns the result as a SARIF log. What fails the check has the level "error", and all else "warning".
 //
-// version is ksim's version. locate returns the path, relative and with slashes, and the line at which to show a location.
-// It is also called for the zero Location, because code scanning rejects a result that has none.
+// version is ksim's version. locate maps a Location to the slash-separated relative path and the line at which the alert is shown. It must
+// also handle the zero Location, because GitHub code scanning rejects results without a location.
 func (r *Result) SARIF(version string, locate func(Location) (path string, line int)) *SARIFLog {
 	results := []sarifResult{}
 	add := func(rule Rule, subject, text string, fails bool, l Location) {
@@ -148,7 +148,7 @@ func (r *Result) SARIF(version string, locate func(Location) (path string, line 
 				ArtifactLocation: sarifArtifactLocation{URI: (&url.URL{Path: path}).String()},
 				Region:           sarifRegion{StartLine: max(line, 1)},
 			}}},
-			// Lines, durations and nodes are left out, so that an alert stays the same one when they change.
+			// The fingerprint omits line numbers, durations and node names, so that an alert keeps its identity when they change.
 			PartialFingerprints: map[string]string{"ruleAndSubject/v1": fmt.Sprintf("%x", sha256.Sum256([]byte(string(rule)+" "+subject)))},
 		})
 	}

@@ -8,7 +8,7 @@ import (
 	"ksim/internal/report/printable"
 )
 
-// WriteText writes the result for a terminal: the verdict and what limits it, the findings, and then the caveats.
+// WriteText writes the result for a terminal: the verdict, what was not examined or simulated, the findings, and then the caveats.
 func (r *Result) WriteText(page layout.Page) {
 	var lines []string
 	add := func(indent, text string) {

@@ -45,11 +45,11 @@ func (c *checker) describeCasesWithReasons(r regression) string {
 	if len(reasons) > maxReasons {
 		text := describeCases(r.disruptions())
 		if worst := r.worstOutage(); c.reasonFor(worst) != "" {
-			text += fmt.Sprintf(" (with %s: %s)", worst.in.Name(), c.reasonFor(worst))
+			text += fmt.Sprintf(" (with %s: %s)", worst.caseResult.Name(), c.reasonFor(worst))
 		}
 		return text
 	}
-	// The cases without a reason come last, so that no reason seems to cover them.
+	// Put the cases without a reason last, so that a reason in parentheses is not misread as applying to them too.
 	if i := slices.Index(reasons, ""); i >= 0 {
 		reasons = append(slices.Delete(reasons, i, i+1), "")
 	}
@@ -68,7 +68,7 @@ func (c *checker) describeCasesWithReasons(r regression) string {
 
 // reasonFor says why an outage does not end, or why it affects nodes that were not lost. It returns "" for any other outage.
 func (c *checker) reasonFor(o outage) string {
-	if why := o.whyNotBack(); why != "" && c.lastsToTheEnd(o.Down) {
+	if why := o.whyNotRecovered(); why != "" && c.lastsWholeRun(o.Down) {
 		return strings.TrimSuffix(whatif.WithoutSchedulerAttempts(why), ".")
 	}
 	return o.SideEffect
@@ -84,7 +84,8 @@ func (c *checker) describeBlockedDrain(name string, r regression) string {
 		nodes = append(nodes, targetName(e))
 	}
 	first := r.blocks[0]
-	return fmt.Sprintf("%s the drain of %s (PodDisruptionBudget %s: %s)", subject, alternatives("node", nodes), first.PDBName, first.Why)
+	return fmt.Sprintf("%s the drain of %s (PodDisruptionBudget %s: %s)", subject, describeAlternatives("node", nodes),
+		first.PDBName, first.Why)
 }
 
 // describeState returns a phrase that says how a workload is down, such as "without a ready pod". The reported duration covers every
@@ -112,9 +113,9 @@ func (c *checker) describeLength(r regression) string {
 	longest := r.longest()
 	varies := slices.ContainsFunc(r.outages, func(o outage) bool { return o.Down < longest-toleratedGrowth })
 	switch {
-	case c.lastsToTheEnd(longest) && varies:
+	case c.lastsWholeRun(longest) && varies:
 		return "as long as " + formatSeconds(c.ObserveFor.Seconds()) + " or more"
-	case c.lastsToTheEnd(longest):
+	case c.lastsWholeRun(longest):
 		return "at least " + formatSeconds(c.ObserveFor.Seconds())
 	case varies:
 		return "as long as " + formatSeconds(longest)
@@ -122,11 +123,12 @@ func (c *checker) describeLength(r regression) string {
 	return formatSeconds(longest)
 }
 
-// lastsToTheEnd reports whether an outage takes up the whole run. A drain needs a moment to evict the first pod.
-func (c *checker) lastsToTheEnd(seconds float64) bool { return seconds >= c.ObserveFor.Seconds()-1 }
+// lastsWholeRun reports whether an outage of the given length lasts for the whole observation time. It allows one second of slack, because
+// a drain does not evict the first pod instantly.
+func (c *checker) lastsWholeRun(seconds float64) bool { return seconds >= c.ObserveFor.Seconds()-1 }
 
-// whyNotBack says why a pod of the workload is missing at the end of the run, or returns "" if none is.
-func (o outage) whyNotBack() string {
+// whyNotRecovered says why a pod of the workload is missing at the end of the run, or returns "" if none is.
+func (o outage) whyNotRecovered() string {
 	if len(o.NotRescheduled) == 0 {
 		return ""
 	}
@@ -137,10 +139,10 @@ func (o outage) whyNotBack() string {
 func (r regression) disruptions() []whatif.Disruption {
 	var all []whatif.Disruption
 	for _, o := range r.outages {
-		all = appendMissing(all, disruptionOf(o.in))
+		all = appendMissing(all, disruptionOf(o.caseResult))
 	}
 	for _, b := range r.blocks {
-		all = appendMissing(all, disruptionOf(b.in))
+		all = appendMissing(all, disruptionOf(b.caseResult))
 	}
 	slices.SortFunc(all, func(a, b whatif.Disruption) int {
 		return cmp.Or(strings.Compare(a.Action, b.Action), strings.Compare(a.Target, b.Target))
@@ -163,14 +165,14 @@ func describeCases(cases []whatif.Disruption) string {
 	var clauses []string
 	for _, kind := range []caseKind{zoneLoss, nodeLoss} {
 		if len(names[kind]) > 0 {
-			clauses = append(clauses, alternatives(string(kind), names[kind])+" fails")
+			clauses = append(clauses, describeAlternatives(string(kind), names[kind])+" fails")
 		}
 	}
 	if len(others) > 0 {
 		clauses = append(clauses, "all of "+strings.Join(others, " or ")+" fail")
 	}
 	if len(names[drain]) > 0 {
-		clauses = append(clauses, alternatives("node", names[drain])+" is drained")
+		clauses = append(clauses, describeAlternatives("node", names[drain])+" is drained")
 	}
 	return strings.Join(clauses, ", or when ")
 }
@@ -181,8 +183,8 @@ func targetName(e whatif.Disruption) string {
 	return name
 }
 
-// alternatives returns a phrase such as "zone a, b or c", or "node n-1 or one of 11 others".
-func alternatives(noun string, names []string) string {
+// describeAlternatives returns a phrase such as "zone a, b or c", or "node n-1 or one of 11 others".
+func describeAlternatives(noun string, names []string) string {
 	if len(names) > maxNames {
 		return fmt.Sprintf("%s %s or one of %d others", noun, names[0], len(names)-1)
 	}

@@ -34,8 +34,8 @@ const (
 	leaseDurationFlag = "leader-elect-lease-duration"
 )
 
-// readOnlyCommandPattern matches commands that do not change the cluster. Omitting a command here is harmless: it only adds a
-// step to the timeline.
+// readOnlyCommandPattern matches commands that do not change the cluster. If the pattern misses such a command, the only effect is an
+// unnecessary step in the timeline.
 var readOnlyCommandPattern = regexp.MustCompile(`^(ssh|sleep|wait|echo|printf|cat|ls|grep|awk|cut|head|tail|wc|sort|uniq|tr|jq|` +
 	`date|test|\[|true|false|\.|cd|export|curl|ip|journalctl|sed -n|crictl ps|systemctl status|` +
 	`etcdctl( \S+)* (get|list|status|health)|` +
@@ -222,7 +222,7 @@ func (p *timelineBuilder) addEvents() {
 				e.AfterEntryID, values = id(cause), since
 			}
 		}
-		// Starting gets no time: it depends on the real machine's boot time, which ksim cannot know
+		// A Starting event has no expected delay: it depends on the real machine's boot time, which ksim cannot know.
 		if k.event != reasonStarting {
 			e.ExpectedDelay, e.Tolerance = midpointAndTolerance(values, timestampResolution)
 		}

@@ -88,7 +88,7 @@ func RecordScenarioRun(s *scenario.Scenario, options runner.Options) (*RecordedR
 
 // recordEvents records the Events written since the given position in the change history, and returns the new position.
 func (r *RecordedRun) recordEvents(world truth.ActualClusterState, position uint64, now time.Time) uint64 {
-	// a history gap can be ignored: an etcd restore adds no new Events
+	// Ignore whether the change history has a gap: an etcd restore causes one, but adds no new Events.
 	changes, position, _ := world.ObjectChangesSince(api.Events, position)
 	for _, change := range changes {
 		e, is := change.New.(*corev1.Event)

@@ -68,8 +68,8 @@ const (
 	timelineEndMarker   = "# ---- end of the expected timeline ----"
 )
 
-// faultTargetPrefix and a fault's ID, such as "fault 1", form the subject that stands for the machine which that fault hits. It is
-// part of the format of timeline files.
+// faultTargetPrefix begins a subject such as "target of fault 1", which stands for whichever machine that fault hits. The prefix is part
+// of the timeline file format.
 const faultTargetPrefix = "target of "
 
 var subjectPattern = regexp.MustCompile(`^(node/[^/ ]+|lease/[^/ ]+|workload/[^/ ]+/[^/ ]+|` + faultTargetPrefix + `fault \d+)$`)

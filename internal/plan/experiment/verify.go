@@ -120,7 +120,8 @@ func Verify(t *Timeline, o *Observation, hints VerifyOptions) (*Report, error) {
 	return &c.Report, nil
 }
 
-// checkMachineAliases returns an error if two real nodes are said to be the same machine. A fault may have several targets.
+// checkMachineAliases returns an error if two real nodes are mapped to the same machine of the timeline. Several nodes may be mapped to
+// "target of fault N", because one fault can hit several machines.
 func checkMachineAliases(aliases map[string]string) error {
 	realByName := map[string]string{}
 	for _, real := range slices.Sorted(maps.Keys(aliases)) {

@@ -110,8 +110,8 @@ func severity(o *Observation) []float64 {
 	return append(ranks, seconds)
 }
 
-// worstEffect returns the worst impact that any of the runs has on a subject. If several are equally bad, it uses preferred. The
-// workloads are those of all runs that have the same outcome, whatever its length.
+// worstEffect returns the worst impact that any of the runs has on a subject. The preferred run wins ties. The result lists the workloads
+// of every run that has the same outcome, regardless of how long its outage lasts.
 func worstEffect(subject Subject, runs []FailureRun, preferred FailureRun) Effect {
 	run := slices.MaxFunc(append([]FailureRun{preferred}, runs...), func(a, b FailureRun) int {
 		x := a.observation().Impacts[subject]
@@ -162,7 +162,8 @@ func (s *Study) noteSlowerWrites(cell *Cell, runs []FailureRun) {
 	}
 }
 
-// isMuchSlower compares two latencies in seconds. A heuristic: the difference must be both 50% and 10 ms.
+// isMuchSlower reports whether latency is much higher than other; both are in seconds. A heuristic: it must be higher by more than 50% and
+// by more than 10 ms.
 func isMuchSlower(latency, other float64) bool {
 	return other > 0 && latency > 1.5*other && latency > other+0.01
 }

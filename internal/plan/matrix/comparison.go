@@ -42,13 +42,13 @@ type Column struct {
 	// until a repair.
 	API         CutSets `json:"api"`
 	Application CutSets `json:"application"`
-	// Examined is the number of the user's workloads that ran before any failure, and NotExamined lists the others. No
-	// cell says anything about those.
+	// Examined is the number of the user's workloads that were running before any failure. NotExamined lists the other workloads, which
+	// the matrix does not cover.
 	Examined    int           `json:"examined,omitempty"`
 	NotExamined []NotExamined `json:"notExamined,omitempty"`
 }
 
-// NotExamined is a workload about which the runs say nothing.
+// NotExamined is a workload that could not be simulated, so the results do not cover it.
 type NotExamined struct {
 	Name string `json:"name"` // kind/namespace/name
 	Why  string `json:"why"`
@@ -90,8 +90,8 @@ type Row struct {
 type Cell struct {
 	// Outcome is the worst outcome among the effects, or NotApplicable.
 	Outcome Outcome `json:"outcome"`
-	// Lines is the cell in a few short lines, such as "API down" and "app 50 s". It is never empty: it may be "ok", or say
-	// why the row does not apply.
+	// Lines is the text of the cell as a few short lines, such as "API DOWN" and "app 50 s". It is never empty: it may be "ok", or say why
+	// the row does not apply.
 	Lines []string `json:"lines"`
 	// Notes holds the entries of Lines that do not come from Effects, such as "writes: 90 ms".
 	Notes []string `json:"notes,omitempty"`
@@ -113,7 +113,7 @@ type Effect struct {
 	Seconds float64 `json:"seconds,omitempty"`
 	// Workloads names the user's workloads that have this outcome.
 	Workloads []string `json:"workloads,omitempty"`
-	Text      string   `json:"text"` // such as "ok", "12 s" or "down"
+	Text      string   `json:"text"` // such as "ok", "12 s" or "DOWN"
 	Case      string   `json:"case"`
 	Run       string   `json:"run"`
 }

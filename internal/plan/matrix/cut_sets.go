@@ -217,7 +217,7 @@ func (c *cutSetSearch) interchangeableTargets(family [][]string) [][]string {
 		}
 	}
 	interchangeable := func(a, b string) bool {
-		leavesFamily := func(set []string) bool { return !inFamily[key(exchange(set, a, b))] }
+		leavesFamily := func(set []string) bool { return !inFamily[key(swapTargets(set, a, b))] }
 		return slices.Equal(c.rolesOf(a), c.rolesOf(b)) && !slices.ContainsFunc(family, leavesFamily)
 	}
 	var classes [][]string
@@ -238,14 +238,14 @@ func (c *cutSetSearch) rolesOf(target string) []string {
 		return nil
 	}
 	m := c.machinesOf(target)[0]
-	if c.subject == API && m.HasRole(spec.RoleEtcd) { // a witness counts like any other member
+	if c.subject == API && m.HasRole(spec.RoleEtcd) { // group all etcd members together, whatever other roles they have
 		return []string{string(spec.RoleEtcd)}
 	}
 	return m.RoleNames()
 }
 
-// exchange returns the set with a in place of b, and b in place of a.
-func exchange(set []string, a, b string) []string {
+// swapTargets returns the set with a in place of b, and b in place of a.
+func swapTargets(set []string, a, b string) []string {
 	exchanged := slices.Clone(set)
 	for i, target := range set {
 		switch target {

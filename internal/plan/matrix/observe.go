@@ -22,13 +22,13 @@ type Observation struct {
 	AddressHolder string `json:"address,omitempty"`
 	// LeadersMisplaced is true if a leader could not be moved to the machine that fails.
 	LeadersMisplaced bool `json:"leadersMisplaced,omitempty"`
-	// Examined, NotExamined and CrowdedOut describe the user's workloads before the fault. CrowdedOut is true if the failing
-	// machines had no room for all pods that could have been there.
+	// Examined, NotExamined and CrowdedOut describe the user's workloads before the fault. For the worst case, as many pods as possible
+	// are placed on the machines that will fail; CrowdedOut is true if some pod did not fit there because other pods took the room.
 	Examined    int           `json:"examined,omitempty"`
 	NotExamined []NotExamined `json:"notExamined,omitempty"`
 	CrowdedOut  bool          `json:"crowdedOut,omitempty"`
 	Assumed     []string      `json:"assumed,omitempty"` // what ksim assumed because the user's files did not specify it
-	Notices     []string      `json:"notices,omitempty"` // what the run needed, but ksim does not model
+	Notices     []string      `json:"notices,omitempty"` // features that the run used but ksim does not model
 }
 
 // Impact is what one run did to one subject.
@@ -38,7 +38,7 @@ type Impact struct {
 	Workloads []string `json:"workloads,omitempty"` // those of the user's workloads that have this outcome
 }
 
-// CheckSetup returns an error if the topology does not come up with its workloads. The cause is in the user's input.
+// CheckSetup returns an error if the cluster or its workloads fail to start. Such an error is caused by the user's input.
 func (s *Study) CheckSetup(progress func(time.Duration) bool) error {
 	run, err := s.runOf(s.noFailure()).prepare(progress)
 	if err != nil {
@@ -46,7 +46,7 @@ func (s *Study) CheckSetup(progress func(time.Duration) bool) error {
 	}
 	defer run.Kernel.Close()
 	if s.structure.workloads != nil {
-		_, err = whatif.FindWorkloads(run) // it checks their annotations
+		_, err = whatif.FindWorkloads(run) // called only to validate the workloads' annotations
 	}
 	return err
 }
@@ -131,12 +131,13 @@ func (r FailureRun) observeLeaders(world truth.ActualClusterState, o *Observatio
 	if leader := newLeader(failedMachines, st.members); leader != "" && world.Etcd().Leader != leader {
 		o.LeadersMisplaced = true
 	}
-	if active := newLeader(failedMachines, st.planes); active != "" && !slices.Contains(world.ActingLeaders("kube-controller-manager"), active) {
+	active := newLeader(failedMachines, st.controlPlanes)
+	if active != "" && !slices.Contains(world.ActingLeaders("kube-controller-manager"), active) {
 		o.LeadersMisplaced = true
 	}
 }
 
-// readResult records what the probes of a run have seen, once it has ended.
+// readResult finishes a run that has reached its end, and records the results of its probes in o.
 func (o *Observation) readResult(run *runner.ScenarioRun, faultTime time.Duration) error {
 	lostWrites := run.Cluster.World().Etcd().LostWrites
 	end := run.Now()
@@ -154,7 +155,7 @@ func (o *Observation) readResult(run *runner.ScenarioRun, faultTime time.Duratio
 		case "write":
 			o.Impacts[API] = probeImpact(probe, faultTime, end)
 			o.WriteSecondsBefore = medianLatency(probe.RequestsBetween(0, faultTime))
-			o.WriteSecondsAfter = medianLatency(probe.RequestsBetween(end-settledTime, end))
+			o.WriteSecondsAfter = medianLatency(probe.RequestsBetween(end-steadyStateWindow, end))
 		case "repair":
 			o.Impacts[Pods] = probeImpact(probe, faultTime, end)
 		default:
@@ -167,15 +168,15 @@ func (o *Observation) readResult(run *runner.ScenarioRun, faultTime time.Duratio
 	return nil
 }
 
-// settledTime is the length of the final part of a run. Requests that still fail in that part are taken to fail until a repair. A
+// steadyStateWindow is the length of the final part of a run. Requests that still fail in that part are taken to fail until a repair. A
 // heuristic: it covers six requests of the slowest probe, and begins after evicted pods have been replaced.
-const settledTime = time.Minute
+const steadyStateWindow = time.Minute
 
 // probeImpact classifies the failures of a probe's requests between the fault and the end of the run.
 func probeImpact(probe *runner.TrafficResult, faultTime, end time.Duration) Impact {
 	failed := 0
 	succeeded := 0
-	for _, request := range probe.RequestsBetween(end-settledTime, end) {
+	for _, request := range probe.RequestsBetween(end-steadyStateWindow, end) {
 		if request.Failed() {
 			failed++
 		} else if !request.Undecided() {

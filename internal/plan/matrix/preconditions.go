@@ -32,7 +32,7 @@ func preconditions(studies []*Study) []string {
 
 func (s *Study) releasePreconditions() []string {
 	release := s.topology.Release()
-	if release.HTTP2HealthCheck || len(s.structure.planes) == 1 {
+	if release.HTTP2HealthCheck || len(s.structure.controlPlanes) == 1 {
 		return nil
 	}
 	return []string{"As in " + release.MinorVersion() + ".0, the scheduler, the controller manager and kube-proxy do not check " +
@@ -60,7 +60,7 @@ func (s *Study) balancerPreconditions() []string {
 		all = append(all, "keepalived has no script that checks haproxy, so a hung haproxy keeps the virtual IP.")
 	case kind == spec.BalancerPerNode:
 		all = append(all, "Clients outside the cluster connect to "+cluster.APIHost()+"; only the nodes have proxies.")
-	case cluster.LoadBalancer == nil && len(s.structure.planes) > 1:
+	case cluster.LoadBalancer == nil && len(s.structure.controlPlanes) > 1:
 		all = append(all, "There is no load balancer: clients and workers connect to "+cluster.APIHost()+", and nobody points them elsewhere.")
 	}
 	inNoZone := filter(s.structure.machines, func(m spec.Machine) bool { return m.Zone == "" })

@@ -12,11 +12,11 @@ import (
 type failure struct {
 	description   string   // such as "zone a and cp-2"
 	fault         string   // the arguments of the fault command
-	targets       []string // the machines and zones that it strikes, to which leaders and pods are moved first
+	targets       []string // the machines and zones that fail; leaders and pods are moved onto them before the fault
 	podTargets    []string // the machines and zones on which pods are placed before the fault; nil means targets
 	inMaintenance string   // a machine that is drained and shut down before the fault, or ""
 	class         string   // equal for equivalent failures within a row; only one of them is simulated
-	// losesPods is true if the pods on the targets count as lost, whatever their status in the API, although the machines have power.
+	// losesPods is true if the targets stay powered on, but their pods must count as lost regardless of their status in the API.
 	losesPods bool
 }
 
@@ -194,8 +194,8 @@ func (s *structure) isolationOfZone() ([]failure, string) {
 	return all, ""
 }
 
-// lossOfLink returns two failures for the link between each pair of zones: one with the leaders in each of the two zones. The
-// nodes of the other zone may lose the API, so the user's workloads are also tried there.
+// lossOfLink returns two failures for the link between each pair of zones: one with the leaders in each of the two zones. Nodes in the
+// zone without the leaders may lose access to the API, so the user's workloads get a further case with their pods in that zone.
 func (s *structure) lossOfLink() ([]failure, string) {
 	var all []failure
 	for _, near := range s.zones {
@@ -252,7 +252,7 @@ func (s *structure) lossOfDisk() ([]failure, string) {
 }
 
 func (s *structure) hungComponent() ([]failure, string) {
-	return s.hangs(func(m spec.Machine) []string {
+	return s.processHangs(func(m spec.Machine) []string {
 		return slices.DeleteFunc(s.spec.ServerProcessNames(m), func(process string) bool {
 			return slices.Contains(s.spec.BalancerProcesses(m), process)
 		})
@@ -260,11 +260,12 @@ func (s *structure) hungComponent() ([]failure, string) {
 }
 
 func (s *structure) hungBalancer() ([]failure, string) {
-	return s.hangs(s.spec.BalancerProcesses), s.whyNoBalancer()
+	return s.processHangs(s.spec.BalancerProcesses), s.whyNoBalancer()
 }
 
-// hangs returns the failures in which one of the given processes of a machine stops responding for good.
-func (s *structure) hangs(processesOf func(spec.Machine) []string) []failure {
+// processHangs returns the failures in which one process hangs for the rest of the run. processesOf lists the processes to try on a
+// machine.
+func (s *structure) processHangs(processesOf func(spec.Machine) []string) []failure {
 	var all []failure
 	for _, m := range s.sample(Application, 1) {
 		for _, process := range processesOf(m) {

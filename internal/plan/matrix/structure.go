@@ -16,12 +16,12 @@ func isZone(target string) bool { return strings.HasPrefix(target, zonePrefix) }
 // structure holds what can be derived from a topology without a simulation: what can fail, which losses must stop the API, and which
 // losses are equivalent, so that simulating one of them is enough. Equivalent losses share a key, which is called their class.
 type structure struct {
-	spec      *spec.ClusterSpec
-	workloads *Workloads     // nil for the built-in application
-	machines  []spec.Machine // the machines that can fail
-	zones     []string       // their zones, as fault targets
-	members   []spec.Machine // all etcd members, including a provider's
-	planes    []spec.Machine // all control plane machines, including a provider's
+	spec          *spec.ClusterSpec
+	workloads     *Workloads     // nil for the built-in application
+	machines      []spec.Machine // the machines that can fail
+	zones         []string       // their zones, as fault targets
+	members       []spec.Machine // all etcd members, including a provider's
+	controlPlanes []spec.Machine // all control plane machines, including a provider's
 	// apiAddressCandidates are the machines that can hold the API's address. Clients need at least one of them to reach the API. The list
 	// is empty if clients connect through DNS round robin or a provider's load balancer.
 	apiAddressCandidates []spec.Machine
@@ -30,7 +30,7 @@ type structure struct {
 }
 
 func newStructure(cluster *spec.ClusterSpec, workloads *Workloads) *structure {
-	s := &structure{spec: cluster, workloads: workloads, members: cluster.EtcdMembers(), planes: cluster.ControlPlanes()}
+	s := &structure{spec: cluster, workloads: workloads, members: cluster.EtcdMembers(), controlPlanes: cluster.ControlPlanes()}
 	for _, m := range cluster.Machines() {
 		if m.Managed || m.HasRole(spec.RoleAdmin) {
 			continue
@@ -83,9 +83,9 @@ func (s *structure) machinesOf(targets ...string) []spec.Machine {
 	})
 }
 
-// stopsControlPlane reports whether etcd has no quorum, or no API server is left.
+// stopsControlPlane reports whether losing the given machines leaves etcd without a quorum, or leaves no API server.
 func (s *structure) stopsControlPlane(lost []spec.Machine) bool {
-	return 2*len(without(s.members, lost)) <= len(s.members) || len(without(s.planes, lost)) == 0
+	return 2*len(without(s.members, lost)) <= len(s.members) || len(without(s.controlPlanes, lost)) == 0
 }
 
 // stopsAPI reports whether the loss must stop all writes of clients outside the cluster.
@@ -93,7 +93,7 @@ func (s *structure) stopsAPI(lost []spec.Machine) bool {
 	return s.stopsControlPlane(lost) || len(s.apiAddressCandidates) > 0 && len(without(s.apiAddressCandidates, lost)) == 0
 }
 
-// stopsAPIForNodes is like stopsAPI for kubelets and kube-proxy, which may have proxies of their own.
+// stopsAPIForNodes is like stopsAPI, but for kubelets and kube-proxy, which may reach the API servers through a proxy on their own node.
 func (s *structure) stopsAPIForNodes(lost []spec.Machine) bool {
 	if s.spec.LoadBalancerKind() == spec.BalancerPerNode {
 		return s.stopsControlPlane(lost)
@@ -112,7 +112,7 @@ func (s *structure) hostsApplication(m spec.Machine) bool {
 		return true
 	}
 	// A DaemonSet or a pod with a nodeName can be tied to one control plane node.
-	return s.spec.IsNode(m) && s.workloads != nil && (s.workloads.toleratesControlPlane || s.workloads.mention(m.Name))
+	return s.spec.IsNode(m) && s.workloads != nil && (s.workloads.toleratesControlPlane || s.workloads.mentionsMachine(m.Name))
 }
 
 // apiKind returns a key that is equal for machines whose loss has the same effect on the API. It returns "" for a machine on which the
@@ -122,7 +122,7 @@ func (s *structure) apiKind(m spec.Machine) string {
 		return ""
 	}
 	kind := fmt.Sprint(m.RoleNames(), m.Name == s.addressHolder)
-	if m.HasRole(spec.RoleEtcd) { // the speed of a quorum depends on disks and distances
+	if m.HasRole(spec.RoleEtcd) { // commit latency depends on the members' disks and on how many members share a zone
 		neighbors := filter(s.members, func(other spec.Machine) bool { return other.Zone == m.Zone })
 		kind += fmt.Sprint(s.spec.DiskOf(m), len(neighbors))
 	}
@@ -138,7 +138,7 @@ func (s *structure) nodeKind(m spec.Machine) string {
 	switch {
 	case !s.hostsApplication(m):
 		return ""
-	case s.workloads != nil && s.workloads.mention(m.Name):
+	case s.workloads != nil && s.workloads.mentionsMachine(m.Name):
 		return m.Name
 	}
 	return fmt.Sprint(m.HasRole(spec.RoleWorker), m.HasRole(spec.RoleControlPlane), m.Node)

@@ -11,8 +11,8 @@ import (
 	"ksim/sim/cluster/spec"
 )
 
-// Study holds the runs of one topology. The caller executes FirstRuns and then RemainingRuns, and passes each result to
-// Run.Record. Runs that have the same command have the same result, also in different studies.
+// Study holds the runs of one topology. The caller executes FirstRuns and then RemainingRuns, and passes each result to FailureRun.Record.
+// Runs that have the same command have the same result, even in different studies.
 type Study struct {
 	topology     *scenario.Topology
 	structure    *structure
@@ -56,11 +56,11 @@ func (s *Study) RemainingRuns() []FailureRun {
 	return s.plan(failures)
 }
 
-// RunsKnownInAdvance returns the runs that are needed whatever the results of other runs are, so that they can be split among several
+// RunsKnownInAdvance returns the runs that are needed regardless of the results of other runs, so that they can be split among several
 // processes. Call it instead of FirstRuns and RemainingRuns.
 func (s *Study) RunsKnownInAdvance() []FailureRun {
 	failures := casesOfAllRows(s.structure)
-	for _, entrance := range s.structure.apiAddressCandidates { // Only a run shows which of them has the API's address.
+	for _, entrance := range s.structure.apiAddressCandidates { // Which candidate holds the address is not known before a run.
 		other := newStructure(s.topology.Spec, s.structure.workloads)
 		other.addressHolder = entrance.Name
 		needed := map[string]bool{}
@@ -172,7 +172,7 @@ func (s *Study) runOf(f failure) FailureRun {
 	}
 	failedMachines := s.structure.machinesOf(f.targets...)
 	leader := newLeader(failedMachines, s.structure.members)
-	active := newLeader(failedMachines, s.structure.planes)
+	active := newLeader(failedMachines, s.structure.controlPlanes)
 	if leader != "" {
 		set("leader", leader)
 	}
@@ -189,7 +189,8 @@ func (s *Study) runOf(f failure) FailureRun {
 	if slices.ContainsFunc(s.structure.machinesOf(podTargets...), s.structure.hostsApplication) {
 		set("crowd", "["+strings.Join(podTargets, ",")+"]")
 	}
-	// with a proxy on each node, the cluster may work although outside clients cannot reach the API
+	// With a proxy on each node, the cluster may keep working while outside clients cannot reach the API. So the pod replacement probe
+	// runs on a surviving worker.
 	if s.topology.Spec.LoadBalancerKind() == spec.BalancerPerNode {
 		spared := without(s.structure.machines, slices.Concat(failedMachines, s.structure.machinesOf(f.inMaintenance)))
 		if workers := withRole(spared, spec.RoleWorker); len(workers) > 0 {

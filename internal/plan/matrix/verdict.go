@@ -55,7 +55,7 @@ func verdict(c *Comparison, studies []*Study) []string {
 	return slices.Concat(notExaminedSentence(c), first, rest)
 }
 
-// clauseGroup is a clause, and the topologies of which it is true.
+// clauseGroup is a piece of text together with the names, usually of topologies, to which it applies.
 type clauseGroup struct {
 	clause string
 	names  []string
@@ -78,9 +78,9 @@ func groupClauses(names, clauses []string) []clauseGroup {
 	return groups
 }
 
-// nameSome returns a phrase for the given topologies out of total, such as "stacked-3 and stacked-5". If the list has all of several
-// topologies, the phrase is "both" or "all of them".
-func nameSome(names []string, total int) string {
+// describeTopologies returns a phrase for the given topologies out of total, such as "stacked-3 and stacked-5". If the list has all of
+// several topologies, the phrase is "both" or "all of them".
+func describeTopologies(names []string, total int) string {
 	switch {
 	case len(names) < total || total == 1:
 		return joinWords(names, "and")
@@ -90,12 +90,12 @@ func nameSome(names []string, total int) string {
 	return "all of them"
 }
 
-// sentenceOf joins one clause for each topology into a sentence of the form "In a and b, ...; in c, ...".
-func sentenceOf(c *Comparison, clauses []string) statement {
+// joinClauses joins one clause for each topology into a sentence of the form "In a and b, ...; in c, ...".
+func joinClauses(c *Comparison, clauses []string) statement {
 	var parts []string
 	groups := groupClauses(c.names(), clauses)
 	for _, g := range groups {
-		parts = append(parts, nameSome(g.names, len(clauses))+", "+g.clause)
+		parts = append(parts, describeTopologies(g.names, len(clauses))+", "+g.clause)
 	}
 	if len(parts) == 0 {
 		return statement{}
@@ -123,7 +123,7 @@ func toleranceStatement(c *Comparison, studies []*Study) statement {
 		if !s.topology.Spec.HasStackedEtcd() {
 			one, several = "control plane node or etcd member", "control plane nodes or etcd members"
 		}
-		n := s.tolerance(c.Columns[i].API)
+		n := s.faultTolerance(c.Columns[i].API)
 		namesByTolerance[n] = append(namesByTolerance[n], s.topology.Name)
 		most = max(most, n)
 	}
@@ -135,7 +135,7 @@ func toleranceStatement(c *Comparison, studies []*Study) statement {
 		noun = one
 	}
 	text := fmt.Sprintf("API writes survive the loss of any %s %s in %s", numberWord(most), noun,
-		nameSome(namesByTolerance[most], len(studies)))
+		describeTopologies(namesByTolerance[most], len(studies)))
 	for n := most - 1; n > 0; n-- {
 		if names := namesByTolerance[n]; names != nil {
 			text += fmt.Sprintf(", and of any %s in %s", numberWord(n), joinWords(names, "and"))
@@ -147,8 +147,8 @@ func toleranceStatement(c *Comparison, studies []*Study) statement {
 	return statement{text: text + ".", differs: len(namesByTolerance) > 1}
 }
 
-// tolerance returns how many control plane nodes and etcd members, in any combination, API writes are known to survive losing.
-func (s *Study) tolerance(cuts CutSets) int {
+// faultTolerance returns how many control plane nodes and etcd members, in any combination, API writes are known to survive losing.
+func (s *Study) faultTolerance(cuts CutSets) int {
 	for _, set := range cuts.Sets {
 		lost := filter(s.structure.machinesOf(set.Example...), isControlPlaneOrMember)
 		if !isZone(set.Example[0]) && len(lost) == set.Size {
@@ -181,7 +181,7 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 	}
 	differs := false
 	for _, columns := range survivors { // any order: each column is in one list
-		errors, errorsDiffer := describeErrors(c, columns, subject)
+		errors, errorsDiffer := describeInterruptions(c, columns, subject)
 		exceptions, exceptionsDiffer := describeExceptions(c, columns, subject)
 		differs = differs || errorsDiffer || exceptionsDiffer
 		for _, i := range columns {
@@ -189,11 +189,11 @@ func singleFailureStatement(c *Comparison, studies []*Study, subject Subject) st
 		}
 	}
 	for i, s := range studies {
-		if s.baseline().Impacts[subject].Outcome == Interrupted { // Such errors may have been blamed on a loss.
+		if s.baseline().Impacts[subject].Outcome == Interrupted { // The errors reported above may not be due to the loss.
 			clauses[i] += ", although a few requests also fail while nothing has failed"
 		}
 	}
-	result := sentenceOf(c, clauses)
+	result := joinClauses(c, clauses)
 	result.differs = result.differs || differs
 	result.essential = subject == API || studies[0].structure.workloads != nil
 	return result
@@ -206,7 +206,7 @@ func quorumStatement(c *Comparison, studies []*Study) statement {
 	for _, s := range studies {
 		clauses = append(clauses, s.structure.quorumClause())
 	}
-	return statement{text: sentenceOf(c, clauses).text, explains: true}
+	return statement{text: joinClauses(c, clauses).text, explains: true}
 }
 
 func (s *structure) quorumClause() string {
@@ -244,7 +244,7 @@ func podsStatement(c *Comparison) statement {
 			clauses[column] = "the API works without " + pods.Case + ", but pods are no longer replaced"
 		}
 	}
-	result := sentenceOf(c, clauses)
+	result := joinClauses(c, clauses)
 	result.essential = true
 	return result
 }
@@ -271,10 +271,10 @@ func (s *Study) survivalClause(subject Subject) string {
 	return clause + " the loss of any one machine or zone"
 }
 
-// describeErrors returns a phrase that says how long requests fail in the given topologies, which all survive any single loss. differs
-// is true if the durations differ by more than chance, which is taken to be 15 s. A heuristic: heartbeats are 10 s apart, and health
-// checks add a few seconds.
-func describeErrors(c *Comparison, columns []int, subject Subject) (text string, differs bool) {
+// describeInterruptions returns a phrase that says how long requests fail in the given topologies, which all survive any single loss.
+// differs is true if the durations are more than 15 s apart. A heuristic: smaller differences can be due to timing, because heartbeats are
+// 10 s apart and health checks add a few seconds.
+func describeInterruptions(c *Comparison, columns []int, subject Subject) (text string, differs bool) {
 	const chance = 15
 	seconds := func(column int) float64 { return worstSingleFailure(c, column, subject).Seconds }
 	longestFirst := slices.Clone(columns)
@@ -338,8 +338,8 @@ func joinPhrasesByTopology(introduction, separator string, names, phrases []stri
 	return introduction + strings.Join(parts, separator), true
 }
 
-// worstSingleFailure returns the worst effect on a subject in the rows about one machine or one zone. It leaves out
-// the loss of the only site, which nothing survives.
+// worstSingleFailure returns the worst effect on a subject in the rows about the loss of one machine or one zone. For a topology without
+// zones it ignores the loss of the whole site, which nothing can survive.
 func worstSingleFailure(c *Comparison, column int, subject Subject) Effect {
 	var worst Effect
 	for i, kind := range rowKinds() {
@@ -440,7 +440,7 @@ func latencyStatement(c *Comparison) statement {
 	if !notable {
 		return statement{}
 	}
-	result := sentenceOf(c, clauses)
+	result := joinClauses(c, clauses)
 	result.essential = true
 	return result
 }
@@ -486,7 +486,7 @@ func notExaminedSentence(c *Comparison) []string {
 			clauses = append(clauses, fmt.Sprintf("%d workloads were not examined, and nothing here says that they survive", n))
 		}
 	}
-	if s := sentenceOf(c, clauses); s.text != "" {
+	if s := joinClauses(c, clauses); s.text != "" {
 		return []string{s.text}
 	}
 	return nil

@@ -18,10 +18,10 @@ import (
 
 // Workloads are the user's workloads, which replace the built-in application. They are immutable, and shared by all studies.
 type Workloads struct {
-	files   []string        // the file names, as given on the command line
-	source  scenario.Source // the scenario that runs them
-	omitted []NotExamined   // workloads that are in the files but were left out of the scenario
-	text    string          // all objects as JSON
+	files       []string        // the file names, as given on the command line
+	source      scenario.Source // the scenario that runs them
+	omitted     []NotExamined   // workloads that are in the files but were left out of the scenario
+	objectsJSON string          // all objects as JSON
 	// systemObjects names the objects of the user's manifests or dump that are in the namespace kube-system.
 	systemObjects []string
 	// toleratesControlPlane is true if a workload other than a DaemonSet may run on a control plane node.
@@ -55,7 +55,7 @@ func NewWorkloads(files []scenario.Source) (*Workloads, error) {
 			w.toleratesControlPlane = true
 		}
 	}
-	w.text = text.String()
+	w.objectsJSON = text.String()
 	return w, nil
 }
 
@@ -78,11 +78,14 @@ func toleratesControlPlane(data []byte) bool {
 	})
 }
 
-// mention reports whether the workloads name a machine, as a node selector does.
-func (w *Workloads) mention(machine string) bool { return strings.Contains(w.text, `"`+machine+`"`) }
+// mentionsMachine reports whether a machine's name occurs as a string in any of the objects, for example in a node selector.
+func (w *Workloads) mentionsMachine(machine string) bool {
+	return strings.Contains(w.objectsJSON, `"`+machine+`"`)
+}
 
-// belongsToCluster reports whether a workload is not the user's, but an add-on or the pod of a probe.
-func (w *Workloads) belongsToCluster(workload string) bool {
+// isSystemWorkload reports whether a workload is one that ksim added to kube-system, such as an add-on or a probe's pod, rather than one
+// of the user's.
+func (w *Workloads) isSystemWorkload(workload string) bool {
 	_, name, inSystemNamespace := strings.Cut(workload, "/"+metav1.NamespaceSystem+"/")
 	return inSystemNamespace && !slices.Contains(w.systemObjects, name)
 }
@@ -95,19 +98,20 @@ type workloadImpacts struct {
 	ifAPIStaysDown Impact
 }
 
-// observeWorkloads runs the fault and follows the workloads until the run ends. The run must be just before its fault.
+// observeWorkloads advances the run through the fault to its end while tracking the workloads. The run must be paused just before the
+// fault.
 func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*workloadImpacts, error) {
 	w := r.study.structure.workloads
 	baseline, err := whatif.FindWorkloads(run)
 	if err != nil {
 		return nil, err
 	}
-	baseline.Workloads = slices.DeleteFunc(baseline.Workloads, func(found whatif.Workload) bool { return w.belongsToCluster(found.Name) })
+	baseline.Workloads = slices.DeleteFunc(baseline.Workloads, func(found whatif.Workload) bool { return w.isSystemWorkload(found.Name) })
 	baseline.Examined = len(baseline.Workloads)
 	o.Examined = baseline.Examined
 	o.NotExamined = slices.Clone(w.omitted)
 	for _, n := range baseline.NotExamined {
-		if !w.belongsToCluster(n.Name) {
+		if !w.isSystemWorkload(n.Name) {
 			o.NotExamined = append(o.NotExamined, NotExamined{Name: n.Name, Why: n.Why})
 		}
 	}
@@ -145,8 +149,8 @@ func (r FailureRun) observeWorkloads(run *runner.ScenarioRun, o *Observation) (*
 	return impacts, nil
 }
 
-// impactSoFar returns the worst impact on any workload if things stay as they are. ifPodsAreMissing is the outcome of a workload
-// that works with fewer pods.
+// impactSoFar returns the worst impact on any workload, assuming that the current state persists. ifPodsAreMissing is the outcome to
+// assign to a workload that is up but still lacks some pods.
 func impactSoFar(tracker *whatif.Tracker, baseline *whatif.Baseline, ifPodsAreMissing Outcome) Impact {
 	if baseline.Examined == 0 {
 		return Impact{Outcome: NotApplicable}

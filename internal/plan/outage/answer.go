@@ -31,8 +31,8 @@ func newFinding(topic string) Finding {
 	return Finding{Topic: topic, drawbackByTopology: map[string]string{}}
 }
 
-// PrimarySLOs returns the SLOs on which the verdict is based. The remaining SLOs track API writes to within a few
-// seconds.
+// PrimarySLOs returns the SLOs on which the verdict is based. The other SLOs are left out because their downtime is within a few seconds
+// of that of API writes.
 func (r *Review) PrimarySLOs() []SLO {
 	return slices.DeleteFunc(r.Topologies[0].testedSLOs(), func(p SLO) bool {
 		return p != SLOWrite && p != SLOApp && p != SLOHeartbeat
@@ -53,7 +53,8 @@ func (r *Review) buildSummary() ReviewSummary {
 // difference is not statistically significant.
 const insignificantDrawbackText = "perhaps more minutes without API writes"
 
-// firstDrawbackOf returns the first drawback that the findings list for topology t, or "" if there is none.
+// firstDrawbackOf returns the first drawback that the findings list for topology t. If they list none, it returns
+// insignificantDrawbackText if that applies to t, and otherwise "".
 func (r *Review) firstDrawbackOf(findings []Finding, t *Result) string {
 	for _, f := range findings {
 		if f.drawbackByTopology[t.Name] != "" {
@@ -69,7 +70,8 @@ func (r *Review) firstDrawbackOf(findings []Finding, t *Result) string {
 	return ""
 }
 
-// verdict returns a sentence that names the topologies without drawbacks and lists the drawbacks of the others.
+// verdict returns the review's overall answer. That is the first policy violation if there is one, or the write downtime if there is only
+// one topology. Otherwise it names the topologies without drawbacks and lists the drawbacks of the others.
 func (r *Review) verdict(findings []Finding) string {
 	var favoured, others []*Result
 	var drawbacks []string
@@ -268,9 +270,9 @@ func (r *Review) latencyFinding() Finding {
 	return f
 }
 
-// failureDetectionFinding reports how quickly dead workers are detected and how many false NotReady alarms occur, if
-// the topologies differ in either. False alarms are too rare in the runs to count as a drawback on their own. A shorter
-// grace period does count, because the runs contain no brief network interruptions that would reveal its cost.
+// failureDetectionFinding reports how quickly dead workers are detected and how often healthy ones are wrongly marked NotReady, if the
+// topologies differ in either. Measured false alarms are too rare to count as a drawback. However, a topology that detects dead workers
+// faster is assumed to have more false alarms, because the runs lack the brief network interruptions that would cause them.
 func (r *Review) failureDetectionFinding() Finding {
 	const sooner, more = 15, 3 // Heuristics: heartbeats are 10s apart, and 3 alarms a year is one alarm in four reboot runs.
 	f, noisy := newFinding("Dead workers"), false

@@ -96,7 +96,7 @@ func findComparison(all []Comparison, p SLO, sides [2]int) *Comparison {
 // comparisonSummary is a comparison outcome together with all the SLOs for which it holds.
 type comparisonSummary struct {
 	outcome Verdict
-	// topology names; if b is empty, a lists several topologies and the outcome holds for every pair
+	// topology names; if secondTopology is empty, firstTopology lists all topologies and the outcome holds for every pair
 	firstTopology, secondTopology      string
 	slos                               []SLO
 	minDowntimeRatio, maxDowntimeRatio float64 // the range that covers all the downtime ratios

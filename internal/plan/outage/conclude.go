@@ -258,7 +258,7 @@ func (s *Study) recoveryViolations(p SLO, allowed time.Duration, r *Result, rate
 	longest := allowed
 	lasts := ""
 	for i := range s.FailureUnits {
-		// The limit is for the failure of one part. No design recovers by itself from losing all machines of a role, or its only site.
+		// The limit applies to single failures. No topology recovers on its own from losing all machines of a role, or its only site.
 		if unit := &s.FailureUnits[i]; unit.Kind == KindCommonCause || unit.Name == wholeSiteName {
 			continue
 		}

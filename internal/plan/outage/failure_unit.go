@@ -29,7 +29,8 @@ const (
 	KindRestore            FailureUnitKind = "restore" // a run that restores etcd from a backup; not counted as downtime
 )
 
-// FailureUnit is a piece of a topology that fails and is repaired as a whole, such as a machine, a zone or a disk.
+// FailureUnit is a piece of a topology that fails and is repaired as a whole, such as a machine, a zone or a disk. The type also
+// represents planned maintenance and the runs that measure latency or an etcd restore; see FailureUnitKind.
 type FailureUnit struct {
 	Name     string // for example cp-1, zone/a, disk/cp-1, link/a-b or etcd@cp-1
 	Kind     FailureUnitKind
@@ -41,7 +42,8 @@ type FailureUnit struct {
 	params                      []scenario.Param // scenario parameters, for kinds that have a dedicated scenario
 }
 
-// Rate returns how often the unit fails or, for planned maintenance, how often it is performed.
+// Rate returns how often the unit fails or, for planned maintenance, how often it is performed. It returns nil for latency measurements
+// and the restore.
 func (p *FailureUnit) Rate(r *availability.Rates) *availability.FailureRate {
 	switch p.Kind {
 	case KindMachine:

@@ -13,8 +13,9 @@ import (
 )
 
 // latencyAndRestoreUnits returns the runs that do not count toward downtime. Latency is measured with the etcd leader in each zone, since
-// its location determines how far requests travel, and again with each of those zones down. In a single-zone cluster, the leader's machine
-// is taken down instead. The last entry is the etcd restore. A managed control plane is only measured while it is healthy.
+// its location determines how far requests travel. If etcd has at least three members, it is measured again with each of those zones down
+// or, if all members are in one zone, with the leader's machine down. The last entry is the etcd restore. A managed control plane is
+// measured only while it is healthy, and has no restore.
 func latencyAndRestoreUnits(s *spec.ClusterSpec) []FailureUnit {
 	var members []string
 	var leaders []spec.Machine // one etcd member per zone

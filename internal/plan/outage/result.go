@@ -97,7 +97,7 @@ type AnnualDowntime struct {
 // WorstOutage describes the longest outage of an SLO.
 type WorstOutage struct {
 	Failed []string `json:"failed"`
-	Outage string   `json:"outage"` // the length of the outage, or "until repaired"
+	Outage string   `json:"outage"` // the length of the outage, "until repaired" or "until repaired by hand"
 	// NeedsRepair is true if the cluster does not recover on its own.
 	NeedsRepair bool `json:"-"`
 }

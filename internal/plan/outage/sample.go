@@ -67,9 +67,9 @@ func (s *Study) missingRuns(g correlatedUnitGroup, seeds int) []StudyRun {
 	return runs
 }
 
-// estimateGroupDowntime returns the annual downtime, in minutes, from single failures of the group's units. One run gives no
-// variance, so in that case the standard deviation is assumed to equal the measured downtime, and to be at least one
-// second.
+// estimateGroupDowntime returns the annual downtime, in minutes, from single failures of the group's units. One run gives no variance, so
+// in that case a standard deviation is assumed: the measured transient downtime (at least one second per failure), plus an allowance for
+// steady-state outages in which only some requests fail.
 func (s *Study) estimateGroupDowntime(g correlatedUnitGroup, p SLO, rates *availability.Rates) availability.Estimate {
 	samples := make([]float64, len(s.singleFailureObservations(g.unitIndexes[0])))
 	assumed := 0.0
@@ -124,9 +124,9 @@ const (
 	seedCountMargin = 4
 )
 
-// PlanExtraRuns returns the additional runs that best narrow the comparison of the studies. It uses Neyman allocation: a
-// group gets more seeds the more its downtime varies and the cheaper its runs are. All topologies get the same seeds.
-// The result is empty once every pair is decided or the budget is exhausted. A single topology is compared with itself.
+// PlanExtraRuns returns the additional runs that best narrow the comparison of the studies. It uses Neyman allocation: a group gets more
+// seeds the more its downtime varies and the cheaper its runs are. All topologies get the same seeds. The result is empty once every pair
+// is decided, the budget is exhausted, or maxInterimAnalyses is reached. A single topology is compared with itself.
 func PlanExtraRuns(studies []*Study, rates *availability.Rates, budget *ExtraRunBudget) []StudyRun {
 	budget.interimAnalysesDone++
 	if budget.interimAnalysesDone == maxInterimAnalyses {

@@ -13,9 +13,9 @@ type sloImpact struct {
 	slo SLO
 }
 
-// relevantFailedUnits returns the units that determine the impact when all units in down have failed. A disk or process
-// counts as its machine, because neither is simulated in combination with other failures. A machine inside a failed
-// zone is dropped.
+// relevantFailedUnits returns the units that determine the impact when all units in down have failed. A disk or process counts as its
+// machine, because neither is simulated in combination with other failures. Links between zones are dropped, and so is any unit whose
+// machines all belong to another failed unit, such as a machine inside a failed zone.
 func (l sloImpact) relevantFailedUnits(down availability.ComponentSet) failureSequence {
 	var parts failureSequence
 	for _, i := range down.Indexes() {

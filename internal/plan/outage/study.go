@@ -33,7 +33,8 @@ type Study struct {
 	meanImpactCache           map[string]FailureImpact   // memoized results of meanImpact
 }
 
-// failureSequence lists unit indexes in order of failure. Each unit fails while the earlier ones are still down.
+// failureSequence lists unit indexes in order of failure. Each unit fails while the earlier ones are still down. The indexes refer to the
+// concatenation of Study.FailureUnits, Study.maintenanceUnits and Study.latencyAndRestoreUnits.
 type failureSequence []int
 
 // key encodes the sequence as a string so that it can be used as a map key.
@@ -144,7 +145,7 @@ func (s *Study) NextRuns() []StudyRun {
 	return nil
 }
 
-// RunsKnownInAdvance returns the runs that are needed whatever the results of other runs are, so that they can be split among several
+// RunsKnownInAdvance returns the runs that are needed regardless of the results of other runs, so that they can be split among several
 // processes. Call it instead of NextRuns.
 func (s *Study) RunsKnownInAdvance() []StudyRun {
 	runs := s.NextRuns()
@@ -245,9 +246,9 @@ func (s *Study) equivalenceKey(q failureSequence) string {
 	return roleKey
 }
 
-// machineRoleKey encodes the kind of unit i and the roles of its machines. Only etcd leadership is included or, for a process,
-// the leadership of that process. Other leader changes cost a few seconds, which is negligible when several failures
-// must coincide.
+// machineRoleKey encodes the kind of unit i and the roles of its machines. The only leadership that it considers is etcd's or, if the unit
+// is a process, that process's own. A change of any other leader costs a few seconds, which is negligible for something as rare as several
+// simultaneous failures.
 func (s *Study) machineRoleKey(i int, roles map[string]MachineRole) string {
 	p := &s.FailureUnits[i]
 	if p.Kind == KindZoneLink {

@@ -7,8 +7,7 @@ import (
 	"ksim/internal/plan/change"
 )
 
-// ChangeHTML writes a standalone HTML page with only what a change makes worse. The document's report must be about the
-// cluster with the change.
+// ChangeHTML writes a standalone HTML page that shows only what a change makes worse. d.Report must describe the changed cluster.
 func (d *WhatifDocument) ChangeHTML(w io.Writer, c *change.Result) error {
 	p := d.newPage()
 	p.IsChange = true

@@ -20,7 +20,7 @@ type comparisonPage struct {
 	answer
 	Grid        *grid
 	CutSets     []cutSetRow
-	Choices     []choice
+	Choices     []comparedTopology
 	NotExamined []string
 }
 
@@ -35,8 +35,8 @@ type cutSetList struct {
 	Scope string // how complete the list is
 }
 
-// choice is one of the compared topologies.
-type choice struct {
+// comparedTopology holds the name, title and drawing that the page shows for one topology.
+type comparedTopology struct {
 	Name, Title string
 	Drawing     *drawing
 }
@@ -59,7 +59,7 @@ func newComparisonPage(d *Document) *comparisonPage {
 			API:         p.listCutSets(column.Name, column.API, matrix.API),
 			Application: p.listCutSets(column.Name, column.Application, matrix.Application),
 		})
-		p.Choices = append(p.Choices, choice{Name: column.Name, Title: column.Title, Drawing: newDrawing(d.Designs[i].Spec)})
+		p.Choices = append(p.Choices, comparedTopology{Name: column.Name, Title: column.Title, Drawing: newDrawing(d.Designs[i].Spec)})
 	}
 	p.NotExamined = p.addLongCaveat("Not examined", describeNotExamined(d.Matrix.Columns), "not-examined")
 	return p
@@ -138,7 +138,7 @@ func comparisonGrid(c *matrix.Comparison) *grid {
 		rows = append(rows, row)
 	}
 	g.Groups = []rowGroup{{Rows: rows}}
-	g.explainSymbols([]symbol{
+	g.explainSymbols([]legendEntry{
 		{severityUnaffected, "unaffected"},
 		{severityMinor, "recovers by itself"},
 		{severityMajor, "partly down until the repair"},
@@ -148,7 +148,7 @@ func comparisonGrid(c *matrix.Comparison) *grid {
 	return g
 }
 
-// summarizeCell returns a cell with a line for each subject, so that it also shows what survives.
+// summarizeCell converts a matrix cell for display. It has a line for every subject, even an unaffected one, to show what survives.
 func summarizeCell(c *matrix.Cell) cell {
 	shown := cell{Severity: severityOfOutcome(c.Outcome), Note: strings.Join(c.Notes, "; ")}
 	for _, effect := range c.Effects {

@@ -23,15 +23,15 @@ const maxZonesInRow = 4
 
 // drawing is the picture of a cluster: its zones with their machines, and the links between the zones.
 type drawing struct {
-	Outside    []place // what is in no zone
-	Zones      []place
+	Outside    []machineGroup // machines without a zone, and services that a provider runs
+	Zones      []machineGroup
 	ZonesInRow int
 	Links      []zoneLink
 	Settings   []string
 }
 
-// place is a zone, or another group of machines.
-type place struct {
+// machineGroup is a zone, or another group of machines.
+type machineGroup struct {
 	Name     string
 	Machines []machineBox
 }
@@ -40,7 +40,7 @@ type place struct {
 type machineBox struct {
 	Name  string
 	Roles string
-	Note  string // its load balancer programs, and its disk if it has its own
+	Note  string // the machine's load balancer processes, and its fsync latency if it overrides the default disk
 }
 
 // zoneLink is a line in the drawing that connects two zones and is labeled with the latency between them.
@@ -49,7 +49,8 @@ type zoneLink struct {
 	Text     string
 }
 
-// gridColumns returns the lines of the CSS grid between which a link runs. Each zone has two columns, and lines count from 1.
+// gridColumns returns the CSS grid-column value that draws a link from the center of one zone to the center of the other. Each zone spans
+// two grid columns, and grid lines are numbered from 1.
 func (l zoneLink) gridColumns() template.CSS {
 	return template.CSS(fmt.Sprintf("%d / %d", 2*l.from+2, 2*l.to+2))
 }
@@ -70,15 +71,15 @@ func newDrawing(cluster *spec.ClusterSpec) *drawing {
 		}
 	}
 	if services := providedServices(cluster); services != nil {
-		d.Outside = append(d.Outside, place{Name: "assumed never to fail", Machines: services})
+		d.Outside = append(d.Outside, machineGroup{Name: "assumed never to fail", Machines: services})
 	}
 	if machines := byZone[""]; machines != nil {
-		d.Outside = append(d.Outside, place{Name: "in no zone", Machines: machineBoxes(cluster, machines)})
+		d.Outside = append(d.Outside, machineGroup{Name: "in no zone", Machines: machineBoxes(cluster, machines)})
 		delete(byZone, "")
 	}
 	zones := slices.Sorted(maps.Keys(byZone))
 	for _, zone := range zones {
-		d.Zones = append(d.Zones, place{Name: "zone " + zone, Machines: machineBoxes(cluster, byZone[zone])})
+		d.Zones = append(d.Zones, machineGroup{Name: "zone " + zone, Machines: machineBoxes(cluster, byZone[zone])})
 	}
 	d.ZonesInRow = min(len(zones), maxZonesInRow)
 	d.addLinks(&cluster.Network, zones)
@@ -127,7 +128,7 @@ func describeRoles(m spec.Machine) string {
 	return strings.ReplaceAll(strings.Join(m.RoleNames(), ", "), "-", " ")
 }
 
-// describeMachine lists what a machine's roles do not say: its load balancer programs, and its own disk.
+// describeMachine returns a machine's load balancer processes and, if it overrides the default disk, its fsync latency.
 func describeMachine(cluster *spec.ClusterSpec, m spec.Machine) string {
 	notes := cluster.BalancerProcesses(m)
 	if m.Disk != nil {
@@ -144,7 +145,7 @@ func describeDisk(disk spec.Disk) string {
 	return text
 }
 
-// addLinks adds the latency between each pair of zones. If all pairs have the same, one line stands for them.
+// addLinks adds the latency between each pair of zones to the drawing. If all pairs have the same latency, it is shown only once.
 func (d *drawing) addLinks(network *spec.Network, zones []string) {
 	var links []zoneLink
 	for distance := 1; distance < len(zones); distance++ { // neighbors come first, so that they share a row

@@ -24,7 +24,7 @@ var sharedTemplates string
 //go:embed review.css
 var DocumentCSS string
 
-// render executes the named template, which is one of sharedTemplates or of markup.
+// render executes the named template, which must be defined in sharedTemplates or in markup. more holds additional template functions.
 func render(w io.Writer, markup, name string, more template.FuncMap, data any) error {
 	functions := template.FuncMap{
 		"sheet":       func() template.CSS { return template.CSS(theme.StandaloneStyleSheet() + DocumentCSS + DrawingCSS) },
@@ -39,7 +39,7 @@ func render(w io.Writer, markup, name string, more template.FuncMap, data any) e
 type answer struct {
 	Kind    string // what kind of document it is
 	Title   string
-	Verdict []string // the first sentence stands out
+	Verdict []string // one paragraph per entry; the first is emphasized
 	Caveats []caveat
 }
 
@@ -47,7 +47,7 @@ type answer struct {
 type caveat struct {
 	Topic string
 	Items []string
-	More  link // to the rest of the list, if Items is only its beginning
+	More  link // links to the full list if Items is truncated
 }
 
 // link leads to a section of the document.
@@ -98,7 +98,7 @@ type grid struct {
 	Corner  string // the heading of the first column
 	Columns []heading
 	Groups  []rowGroup
-	Symbols []symbol
+	Symbols []legendEntry
 	Details []*detail
 	// SideBySide puts the lines of a cell next to each other where there is room.
 	SideBySide bool
@@ -127,8 +127,8 @@ type cell struct {
 	Detail   *detail // nil if nothing was run
 }
 
-// symbol explains the symbol of one severity.
-type symbol struct {
+// legendEntry explains the symbol that marks the cells of one severity.
+type legendEntry struct {
 	Severity severity
 	Meaning  string
 }
@@ -156,7 +156,7 @@ func (g *grid) addDetail(d detail) *detail {
 }
 
 // explainSymbols adds to the legend each of the given symbols that at least one cell uses.
-func (g *grid) explainSymbols(all []symbol) {
+func (g *grid) explainSymbols(all []legendEntry) {
 	used := map[severity]bool{}
 	for _, group := range g.Groups {
 		for _, row := range group.Rows {

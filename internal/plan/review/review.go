@@ -26,7 +26,7 @@ type Document struct {
 	*outage.Review // the estimate of annual downtime; nil without --availability
 
 	Matrix   *matrix.Comparison
-	Designs  []*scenario.Topology // the compared topologies, in the same order as in the review
+	Designs  []*scenario.Topology // the compared topologies, in the order of Matrix.Columns
 	Question string               // the question that the review answers; empty selects a generic one
 	Command  string               // the command that reproduces the numbers
 	Version  string               // the ksim version

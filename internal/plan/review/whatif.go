@@ -36,7 +36,7 @@ type Table struct {
 	Notes   []Note
 }
 
-// Note is a remark below a table, with the command that shows it, if there is one.
+// Note is a remark below a table, with an optional command that reproduces it.
 type Note struct{ Text, Command string }
 
 // HTML writes the document as a standalone HTML page.
@@ -72,7 +72,7 @@ type finding struct{ Message, Location, Command string }
 
 func (p *whatifPage) write(w io.Writer) error { return render(w, whatifTemplates, "whatif", nil, p) }
 
-// addCluster fills in the page for a cluster as it is.
+// addCluster fills in the page for a report on the whole cluster, as opposed to a report on a change.
 func (p *whatifPage) addCluster() {
 	r := p.Report
 	p.Title = "What does this cluster lose when a node or a zone fails?"
@@ -125,7 +125,7 @@ func describeOmissions(all []whatif.NotExamined) []string {
 	return texts
 }
 
-// addMatrixOfCluster adds the matrix of the API and of all workloads that some case affects.
+// addMatrixOfCluster adds the results matrix, with a row for the API and for each workload that at least one loss or drain affects.
 func (p *whatifPage) addMatrixOfCluster() {
 	if len(p.Report.Cases) == 0 {
 		return

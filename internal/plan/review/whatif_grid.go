@@ -12,14 +12,14 @@ import (
 	"ksim/internal/report/story"
 )
 
-// Heuristics for what stays readable, on a phone and on paper.
+// Heuristic limits that keep the matrix readable on a phone and in print.
 const (
 	maxColumnsOfCases = 5  // with more cases, a column stands for all cases of one kind
 	maxRunsInDetail   = 4  // the most runs that are listed when a cell is opened
 	maxNoteLength     = 24 // if a cell's list of case names is longer, the cell shows their number instead
 )
 
-// caseKinds lists the kinds of cases in the order of the columns.
+// caseKinds lists the kinds of cases in column order. A case is one simulated loss or drain.
 func caseKinds() []string {
 	return []string{kindNode, kindControlPlane, kindSeveralNodes, kindZone, kindLabel, kindDrain}
 }
@@ -89,12 +89,12 @@ func columnsOfCases(cases []*whatif.DisruptionResult) []*caseColumn {
 
 // impact is what one case does to a workload or to the API.
 type impact struct {
-	of          *whatif.DisruptionResult
+	caseResult  *whatif.DisruptionResult
 	command     string // repeats the run that this impact comes from
 	severity    severity
-	down, below float64  // seconds without service, and with fewer pods
-	lines       []string // for the cell
-	results     []string // sentences for its details
+	down, below float64  // seconds of downtime, and seconds with fewer ready pods than usual
+	lines       []string // the short lines shown in the cell
+	results     []string // the sentences shown when the cell is opened
 }
 
 // compareImpacts orders impacts from worst to best.
@@ -106,7 +106,7 @@ func compareImpacts(a, b impact) int {
 type impactFunc func(*whatif.DisruptionResult) impact
 
 func impactOnAPI(c *whatif.DisruptionResult) impact {
-	found := impact{of: c, command: c.Run, severity: severityUnaffected, down: c.API}
+	found := impact{caseResult: c, command: c.Run, severity: severityUnaffected, down: c.API}
 	if c.API > 0 {
 		found.severity = severityDown
 		found.lines = append(found.lines, "down", "for "+formatSeconds(c.API))
@@ -134,7 +134,7 @@ func impactOnWorkload(name string) impactFunc {
 			found.lines = append(found.lines, "blocks the drain")
 			found.results = append(found.results, fmt.Sprintf("The PodDisruptionBudget %s blocks the drain: %s.", blocked.PDBName, blocked.Why))
 		}
-		found.of, found.command = c, c.RunOf(name)
+		found.caseResult, found.command = c, c.RunOf(name)
 		return found
 	}
 }
@@ -258,7 +258,7 @@ func (g *whatifGrid) newRow(name heading, impactOf impactFunc) gridRow {
 	return row
 }
 
-// unaffectedDetail returns the detail for the cells of a column in which nothing happens.
+// unaffectedDetail returns the detail that all unaffected cells of a column share, creating it on first use.
 func (g *whatifGrid) unaffectedDetail(column *caseColumn) *detail {
 	if column.unaffected == nil {
 		first := column.cases[0]
@@ -276,9 +276,9 @@ func detailOfImpacts(subject string, impacts []impact) detail {
 	var others []string
 	for i, found := range impacts {
 		if i < maxRunsInDetail {
-			d.Runs = append(d.Runs, replay{Case: describeCase(found.of), Results: found.results, Command: found.command})
+			d.Runs = append(d.Runs, replay{Case: describeCase(found.caseResult), Results: found.results, Command: found.command})
 		} else {
-			others = append(others, shortCaseName(found.of))
+			others = append(others, shortCaseName(found.caseResult))
 		}
 	}
 	if others != nil {
@@ -292,7 +292,7 @@ func nameWorstCases(impacts []impact, cases int) string {
 	var names []string
 	for _, found := range impacts {
 		if found.severity == impacts[0].severity {
-			names = append(names, shortCaseName(found.of))
+			names = append(names, shortCaseName(found.caseResult))
 		}
 	}
 	slices.Sort(names)
@@ -304,7 +304,7 @@ func nameWorstCases(impacts []impact, cases int) string {
 
 // finish adds the legend and returns the grid.
 func (g *whatifGrid) finish() *grid {
-	g.explainSymbols([]symbol{
+	g.explainSymbols([]legendEntry{
 		{severityUnaffected, "unaffected"},
 		{severityMinor, "fewer pods for a while"},
 		{severityMajor, "fewer pods to the end, or blocks a drain"},
