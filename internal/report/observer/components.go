@@ -29,7 +29,7 @@ type component struct {
 
 const kubeProxy = "kube-proxy"
 
-// isKubernetesComponent reports whether a program is one of those that have the version of a Kubernetes release.
+// isKubernetesComponent reports whether a program is released as a part of Kubernetes, and so has a Kubernetes version.
 func isKubernetesComponent(program string) bool {
 	switch program {
 	case film.APIServer, film.ControllerManager, film.Scheduler, film.Kubelet, kubeProxy:
@@ -66,11 +66,11 @@ func (s *clusterState) component(m *machine, name string) *component {
 	return c
 }
 
-// furtherMemberPrefix begins the names of a machine's etcd members other than the first.
-const furtherMemberPrefix = film.Etcd + ":"
+// extraMemberPrefix is the prefix of the component name of each additional etcd member on a machine. The first is named "etcd".
+const extraMemberPrefix = film.Etcd + ":"
 
 func isEtcd(name string) bool {
-	return name == film.Etcd || strings.HasPrefix(name, furtherMemberPrefix)
+	return name == film.Etcd || strings.HasPrefix(name, extraMemberPrefix)
 }
 
 func (c *component) isRunning() bool { return c.process != nil && c.process.Alive() }
@@ -93,7 +93,7 @@ func (s *clusterState) etcdComponentName(p *hardware.Process) string {
 		if !hasStarted {
 			return film.Etcd
 		}
-		c = s.component(m, furtherMemberPrefix+sanitized(server.Name()))
+		c = s.component(m, extraMemberPrefix+sanitized(server.Name()))
 	}
 	c.process = p
 	s.markChanged(m.Name)
@@ -157,8 +157,8 @@ func (s *clusterState) noteResignation(e sim.Event) {
 	}
 }
 
-// sampleRaft records the states of the etcd members, and returns how many have changed. No counter says when a log grows,
-// so the members are read after every event.
+// sampleRaft records the Raft state of each etcd member, and returns how many have changed. It must be called after every event, because
+// no change counter covers the growth of a Raft log.
 func (s *clusterState) sampleRaft(now sim.Time) (changes int) {
 	for _, c := range s.members {
 		last := c.raft[len(c.raft)-1].value

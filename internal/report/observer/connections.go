@@ -21,7 +21,7 @@ type connection struct {
 	dialed, opened   sim.Time
 	closed           sim.Time    // when the client's end closed
 	broken           sim.Time    // when the first of the other ends closed
-	continues        *connection // for a proxy's connection to a server: the client connection that it forwards
+	forwardsFor      *connection // for a proxy's connection to a server: the client connection that it forwards
 }
 
 // connectionEnd is what the observer remembers about one end of a connection.
@@ -37,8 +37,8 @@ type listenerAddress struct {
 	port    int
 }
 
-// noticeDelay is the longest time between the closing of the server's end of a connection and that of the client's end for which the
-// client counts as having noticed at once. A heuristic: longer than a reset takes on a slow link, and shorter than any timeout that
+// noticeDelay is how long a client may take to close its end of a connection after the server's end has closed. If it takes longer, the
+// connection is recorded as broken in between. A heuristic: longer than a reset takes on a slow link, and shorter than any timeout that
 // detects a dead connection.
 const noticeDelay = time.Second
 
@@ -50,7 +50,7 @@ func (o *Observer) ConnOpened(client, server *hardware.Conn, dialed sim.Time) {
 	if serverMachine, listener, _ := server.Owner(); listener != nil {
 		o.listeners[listenerAddress{serverMachine, server.ServerPort()}] = c.path[1]
 	}
-	if !o.shows(machine, process) {
+	if !o.isRecorded(machine, process) {
 		return
 	}
 	o.ends[client] = &connectionEnd{connection: c}
@@ -59,9 +59,9 @@ func (o *Observer) ConnOpened(client, server *hardware.Conn, dialed sim.Time) {
 	o.tracks[background].size++
 }
 
-// shows reports whether the recording includes the connections that a process opens, and its timers. It is false on the machine that
+// isRecorded reports whether the recording includes the connections that a process opens, and its timers. It is false on the machine that
 // represents a cloud's health checkers, and for the short-lived processes of health check scripts.
-func (o *Observer) shows(machine *hardware.Machine, p *hardware.Process) bool {
+func (o *Observer) isRecorded(machine *hardware.Machine, p *hardware.Process) bool {
 	return o.state.machinesByName[shownName(machine)] != nil && !p.IsPeriodicCheck()
 }
 
@@ -92,18 +92,18 @@ func (c *connection) setPath(path []film.Endpoint) {
 func (o *Observer) ConnJoined(from, to *hardware.Conn) {
 	incoming, outgoing := o.ends[from], o.ends[to]
 	if incoming == nil || outgoing == nil || !incoming.isServer {
-		return // the opposite direction is joined as well
+		return // ConnJoined is called for both directions; only the one from client to server matters
 	}
-	whole := incoming.connection.whole()
+	whole := incoming.connection.clientConnection()
 	rest := outgoing.connection
 	whole.setPath(slices.Concat(whole.path, rest.path[1:]))
-	rest.continues = whole
+	rest.forwardsFor = whole
 }
 
-// whole returns the client's connection of which c is a part.
-func (c *connection) whole() *connection {
-	for c.continues != nil {
-		c = c.continues
+// clientConnection returns the client's connection of which c is a part.
+func (c *connection) clientConnection() *connection {
+	for c.forwardsFor != nil {
+		c = c.forwardsFor
 	}
 	return c
 }
@@ -120,7 +120,7 @@ func (o *Observer) ConnClosed(conn *hardware.Conn) {
 		c.client = nil
 		c.closed = now
 	}
-	if c := end.connection.whole(); c.client != nil && c.broken == 0 {
+	if c := end.connection.clientConnection(); c.client != nil && c.broken == 0 {
 		c.broken = now
 	}
 }
@@ -150,13 +150,13 @@ func (o *Observer) endpointOf(p *hardware.Process) film.Endpoint {
 
 // forgetClosedConnections drops the connections that ended before the recording starts.
 func (o *Observer) forgetClosedConnections() {
-	o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return c.continues != nil || c.client == nil })
+	o.connections = slices.DeleteFunc(o.connections, func(c *connection) bool { return c.forwardsFor != nil || c.client == nil })
 	o.tracks[background].size = len(o.connections)
 }
 
 // belongsInRecording reports whether a connection belongs in a recording that covers the given windows.
 func (c *connection) belongsInRecording(kept windows) bool {
-	return c.continues == nil && (c.client != nil || kept.overlap(c.opened, c.closed))
+	return c.forwardsFor == nil && (c.client != nil || kept.overlap(c.opened, c.closed))
 }
 
 func (o *Observer) recordedConnections(kept windows) []film.Connection {

@@ -28,7 +28,7 @@ func (o *Observer) describeHTTPRequest(m *message, payload any) {
 		m.Kind = film.APIRequest
 		m.Verb = string(api.Get)
 		m.Label = "discover the API"
-		if isTypedCommand(m.connection.path[0].Name()) {
+		if isCommandLineClient(m.connection.path[0].Name()) {
 			m.Lens = film.LensWrite
 		}
 	case isGet:
@@ -65,7 +65,7 @@ func (o *Observer) describeAPIRequest(m *message, r *api.Request) {
 	m.Label = o.labelOfAPIRequest(r, ref)
 	m.Lens = ref.lens()
 	m.target = ref
-	if isTypedCommand(m.connection.path[0].Name()) {
+	if isCommandLineClient(m.connection.path[0].Name()) {
 		m.Lens = film.LensWrite
 	} else if r.Verb == api.Watch {
 		m.Lens = background
@@ -215,7 +215,7 @@ func (o *Observer) describeWatchEvent(m, watch *message, event *api.WatchEvent) 
 	if w := o.writes.ofRevision(api.Revision(event.Object), o.kernel.Trace()); w != nil && w.event == event.Cause {
 		m.write = w
 		m.Lens = w.lens
-	} else if event.Cause != 0 { // otherwise the event only repeats what exists, at the start of a watch
+	} else if event.Cause != 0 { // an event without a cause only lists an existing object at the start of a watch
 		m.Lens = o.objects.lensOfChange(ref)
 	}
 }

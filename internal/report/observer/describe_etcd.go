@@ -12,7 +12,7 @@ import (
 // describeEtcdMessage describes a message to, from or between etcd members, and reports whether it is one.
 func (o *Observer) describeEtcdMessage(m *message, sent *hardware.Message, end *connectionEnd) bool {
 	wire := raft.Unwrap(sent.Payload)
-	m.call = wire.CallID
+	m.callID = wire.CallID
 	switch {
 	case wire.Raft != nil:
 		_, member, _ := sent.From.Owner()
@@ -55,7 +55,7 @@ func (o *Observer) describeEtcdRequest(m *message, request any) {
 	m.Kind = film.EtcdRequest
 	verb, key := operationOf(request)
 	m.Verb = verb
-	typed := isTypedCommand(m.connection.path[0].Name())
+	typed := isCommandLineClient(m.connection.path[0].Name())
 	if key == nil {
 		m.Label = labelOfEtcdCall(request)
 		if typed {

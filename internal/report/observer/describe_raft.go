@@ -11,7 +11,7 @@ import (
 	"ksim/sim/raft"
 )
 
-// raftRequestKey identifies the Raft requests that a member receives of one kind from one peer.
+// raftRequestKey groups the Raft requests that an etcd member receives by their sender and kind.
 type raftRequestKey struct {
 	from uint64
 	kind film.MessageKind
@@ -80,8 +80,8 @@ func (o *Observer) beginRaftExchange(m *message, r *pb.Message, kind film.Messag
 	o.beginExchange(m)
 }
 
-// maxUnanswered limits the requests of one kind that are remembered for a member that does not answer them. A heuristic: more
-// than arrive during one sync of its log.
+// maxUnanswered limits how many unanswered Raft requests of one kind and sender are remembered for an etcd member. A heuristic: more than
+// arrive during one fsync of the member's log.
 const maxUnanswered = 256
 
 func (p *processState) receiveRaftRequest(m *message) {
@@ -175,7 +175,8 @@ func describeAppendResponse(m *message, r *pb.Message, sender *processState) {
 	m.carry(m.write)
 }
 
-// describeRedundantAck describes a follower's answer to a commit, which tells the leader nothing new.
+// describeRedundantAck describes a follower's response to a message that only advances the commit index. That response tells the leader
+// nothing new.
 func describeRedundantAck(m *message) {
 	m.Kind = film.RaftOther
 	m.Lens = background

@@ -45,7 +45,8 @@ func newMachine(cluster shell.Cluster, described spec.Machine) *machine {
 	return m
 }
 
-// mayHaveChanged reports whether the machine must be inspected although its power and its processes are the same.
+// mayHaveChanged reports whether the machine must be inspected even if its power and processes are unchanged: its containers or virtual
+// IPs have changed, or the version of a component is still unknown.
 func (m *machine) mayHaveChanged() bool {
 	if m.lacksVersion || m.runtime != nil && m.runtime.ChangeCount() != m.seenRuntimeCount {
 		return true
@@ -118,7 +119,8 @@ func (s *clusterState) splitFaults(m *machine, faults hardware.Faults) (labels [
 	return labels, cutOff
 }
 
-// recordCuts begins the cuts that the machines now report, and ends the others.
+// recordCuts updates the history of cut network links. It starts a film.Cut for each link that is newly cut, and ends those whose links
+// work again.
 func (s *clusterState) recordCuts() {
 	stillOpen := map[link]int{}
 	for _, m := range s.machines {

@@ -13,10 +13,11 @@ import (
 	"ksim/sim/raft"
 )
 
-// background is the lens value for messages that belong to no lens, such as health checks.
+// background is the film.Lens of messages that belong to none of the topics that a viewer can select, such as health checks.
 const background film.Lens = ""
 
-// message is a message while it is being recorded. Its path, its times and what is known of its write are filled in last.
+// message is a film.Message under construction. recordedMessage fills in its path, its times, and the log index and trace event of its
+// etcd write.
 type message struct {
 	film.Message
 	number        int // counts messages in the order in which they were sent
@@ -24,7 +25,7 @@ type message struct {
 	connection    *connection // nil if there was none; Path is then set
 	fromServer    bool
 	hopsOnArrival int            // the length of the connection's path when the message arrived
-	call          uint64         // the ID of its request on the connection
+	callID        uint64         // the ID of its request on the connection
 	awaitsReply   bool           // it is a request that the server will answer on the same connection
 	cancels       bool           // it only tells the server that the client has given up a call, and is not recorded
 	raftRequest   raftRequestKey // set if an etcd member will answer it
@@ -39,7 +40,8 @@ func (o *Observer) MessageSent(sent *hardware.Message) {
 	if end == nil {
 		return
 	}
-	m := &message{sent: o.kernel.Now(), connection: end.connection.whole(), fromServer: end.isServer, call: uint64(sent.Stream)}
+	m := &message{sent: o.kernel.Now(), connection: end.connection.clientConnection(), fromServer: end.isServer,
+		callID: uint64(sent.Stream)}
 	m.Cause = uint64(o.kernel.Cause())
 	if !o.describe(m, sent, end) {
 		return
@@ -73,7 +75,7 @@ func (o *Observer) describe(m *message, sent *hardware.Message, end *connectionE
 		o.describeHTTPResponse(m, request, sent.Payload, sent.Err)
 	case hardware.MessageStream:
 		event, isWatchEvent := sent.Payload.(*api.WatchEvent)
-		if watch := end.requests[m.call]; isWatchEvent && watch != nil && watch.target.resource != nil {
+		if watch := end.requests[m.callID]; isWatchEvent && watch != nil && watch.target.resource != nil {
 			o.describeWatchEvent(m, watch, event)
 		} else {
 			m.Kind = film.OtherMessage
@@ -106,9 +108,9 @@ func (o *Observer) beginExchange(request *message) {
 
 // answer makes m the response to the request with the same ID, and returns that request, or nil if there is none.
 func (e *connectionEnd) answer(m *message) *message {
-	request := e.requests[m.call]
+	request := e.requests[m.callID]
 	if request != nil {
-		delete(e.requests, m.call)
+		delete(e.requests, m.callID)
 		m.answer(request)
 	}
 	return request
@@ -136,12 +138,12 @@ func (o *Observer) MessageArrived(sent *hardware.Message, at *hardware.Conn) {
 	o.delivering = m
 	switch {
 	case m.cancels:
-		delete(end.requests, m.call)
+		delete(end.requests, m.callID)
 	case m.awaitsReply:
 		if end.requests == nil {
 			end.requests = map[uint64]*message{}
 		}
-		end.requests[m.call] = m
+		end.requests[m.callID] = m
 	case m.raftRequest != raftRequestKey{}:
 		_, member, _ := at.Owner()
 		o.process(member).receiveRaftRequest(m)
@@ -153,15 +155,15 @@ func (m *message) arrive(at sim.Time) {
 	m.hopsOnArrival = len(m.connection.path)
 }
 
-// hasArrived reports whether the message has reached its final receiver. One that only waited at a proxy, until the proxy had
-// a connection to a server, has not.
+// hasArrived reports whether the message has reached its final receiver. It is false for a message that has only reached a proxy, if the
+// proxy has since extended the connection to a server.
 func (m *message) hasArrived() bool {
 	return m.arrived != 0 && m.hopsOnArrival == len(m.connection.path)
 }
 
 // DialFailed implements hardware.Observer. The attempt is recorded as a message that never arrived.
 func (o *Observer) DialFailed(dial hardware.FailedDial) {
-	if !o.started || !o.shows(dial.Process.Machine(), dial.Process) {
+	if !o.started || !o.isRecorded(dial.Process.Machine(), dial.Process) {
 		return
 	}
 	client := o.process(dial.Process).endpoint
@@ -201,14 +203,14 @@ func lensOfClient(program string) film.Lens {
 	case film.ControllerManager, film.Scheduler:
 		return film.LensLeases
 	}
-	if isTypedCommand(program) {
+	if isCommandLineClient(program) {
 		return film.LensWrite
 	}
 	return background
 }
 
-// isTypedCommand reports whether a program is a client that people run.
-func isTypedCommand(program string) bool {
+// isCommandLineClient reports whether a program is a command-line client, such as kubectl.
+func isCommandLineClient(program string) bool {
 	return program == "kubectl" || program == "etcdctl" || program == "kubeadm"
 }
 

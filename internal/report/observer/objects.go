@@ -30,7 +30,7 @@ func (r objectRef) String() string {
 	if r.name == "" {
 		return r.resource.Plural
 	}
-	if r.resource == api.Events { // their names say nothing
+	if r.resource == api.Events { // the name of an Event is generated and uninformative
 		return r.resource.Singular
 	}
 	return r.resource.Singular + " " + r.name
@@ -51,7 +51,7 @@ func (r objectRef) isLock() bool {
 	return false
 }
 
-// lockNoun returns what labels call a lock.
+// lockNoun returns the word that message labels use for a leader election lock.
 func (r objectRef) lockNoun() string {
 	if r.resource == api.Leases {
 		return "Lease"
@@ -91,7 +91,7 @@ func newObjectNames() *objectNames {
 	return n
 }
 
-// learn makes the keys of a resource known. Custom resources are not known from the start.
+// learn registers the etcd key prefix of a custom resource. Those of built-in resources are registered from the start.
 func (n *objectNames) learn(r *api.Resource) {
 	if r.Definition != nil {
 		n.resourcesByPrefix[r.EtcdPrefix] = r

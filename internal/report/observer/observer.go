@@ -36,16 +36,16 @@ type Observer struct {
 	ends        map[*hardware.Conn]*connectionEnd
 	listeners   map[listenerAddress]film.Endpoint // who last accepted a connection at each address
 
-	tracks        map[film.Lens]*track
-	moments       []sim.Time // the times of significant events since the start, in order
-	messageCount  int
-	exchangeCount int
-	delivering    *message // the message that the current event has delivered, if any
-	writes        writeIndex
-	objects       *objectNames
-	lockHolders   map[string]string     // by leader election lock: its holder in the latest API response
-	userRequests  map[string][]*message // by probe: the requests whose outcome is not known yet
-	services      map[string]string     // by probe: the name of the Service that it asks
+	tracks           map[film.Lens]*track
+	significantTimes []sim.Time // the times of significant events since the start, in order
+	messageCount     int
+	exchangeCount    int
+	delivering       *message // the message that the current event has delivered, if any
+	writes           writeIndex
+	objects          *objectNames
+	lockHolders      map[string]string     // by leader election lock: its holder in the latest API response
+	userRequests     map[string][]*message // by probe: the requests whose outcome is not known yet
+	services         map[string]string     // by probe: the name of the Service that it sends requests to
 
 	timers      []*timer // in the order in which they were first set
 	timersByKey map[timerKey]*timer
@@ -109,7 +109,7 @@ func newObserver(cluster shell.Cluster) *Observer {
 func (o *Observer) Start(run *runner.ScenarioRun, wording Wording) {
 	o.started = true
 	o.start = run.Start
-	o.moments = []sim.Time{o.start}
+	o.significantTimes = []sim.Time{o.start}
 	o.kernel.Observe(o.noteSignificantEvent)
 	o.kernel.Observe(o.state.noteResignation)
 	run.AfterProbeRequest = o.recordProbeOutcome

@@ -15,7 +15,7 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// pod is the history of one pod. The API and the machines know it by the same UID.
+// pod is the history of one pod, both in the API and in the machines' container runtimes. The two are matched by the pod's UID.
 type pod struct {
 	film.Pod
 	// where its containers run now. After etcd was restored, a second machine can run the same pod.
@@ -41,7 +41,7 @@ func (s *clusterState) isComponentPod(m *machine, namespace, name string) bool {
 	return isStatic && s.isComponent(m, program)
 }
 
-// recordPodObject records what the API says about the pod with a key. object is nil if the API no longer has one.
+// recordPodObject records the state of a pod's API object. key is its namespace/name, and object is nil if it was deleted.
 func (s *clusterState) recordPodObject(key string, object api.Object) {
 	was := s.podsInAPI[key]
 	delete(s.podsInAPI, key)

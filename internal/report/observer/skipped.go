@@ -18,34 +18,34 @@ import (
 // which requests each round sends, and which timers it resets. The observer keeps only that schedule and the checker's last real
 // requests and responses. When the recording is made, it copies them for each round that would have ended before the checker resumed.
 
-// topic tells apart the periodic requests of one process.
-type topic struct {
+// requestTarget identifies what a periodic request is about, to distinguish the periodic requests of one process.
+type requestTarget struct {
 	object objectRef
 	path   string
 	member uint64 // the receiver of a Raft heartbeat
 }
 
-// topicOf returns the topic of a request. isPeriodic is false for a request that no checker repeats, such as a write.
-func topicOf(payload any) (t topic, isPeriodic bool) {
+// requestTargetOf returns what a request is about. isPeriodic is false for a request that no checker repeats, such as a write.
+func requestTargetOf(payload any) (t requestTarget, isPeriodic bool) {
 	if r, isAPIRequest := payload.(*api.Request); isAPIRequest {
-		t = topic{object: objectRef{r.Resource, r.Namespace, r.Name}, path: r.Path}
+		t = requestTarget{object: objectRef{r.Resource, r.Namespace, r.Name}, path: r.Path}
 		return t, r.Verb == api.Get && (r.Resource == nil || t.object.isLock())
 	}
 	if m := raft.Unwrap(payload).Raft; m != nil {
-		return topic{member: m.GetTo()}, m.GetType() == pb.MsgHeartbeat
+		return requestTarget{member: m.GetTo()}, m.GetType() == pb.MsgHeartbeat
 	}
-	return topic{}, false
+	return requestTarget{}, false
 }
 
-// periodicRequest is the latest request of a process on a topic to an address.
+// periodicRequest is the latest request that a process has sent to one address about one requestTarget.
 type periodicRequest struct {
-	topic   topic
+	target  requestTarget
 	address string
 	message *message
 }
 
 func (o *Observer) rememberIfPeriodic(m *message, sent *hardware.Message) {
-	t, isPeriodic := topicOf(sent.Payload)
+	t, isPeriodic := requestTargetOf(sent.Payload)
 	_, process, _ := sent.From.Owner()
 	if !isPeriodic || m.Kind == film.UserRequest || m.Kind == film.RaftOther {
 		return
@@ -53,16 +53,16 @@ func (o *Observer) rememberIfPeriodic(m *message, sent *hardware.Message) {
 	p := o.process(process)
 	latest := periodicRequest{t, sent.From.RemoteName(), m}
 	p.periodicRequests = slices.DeleteFunc(p.periodicRequests, func(r periodicRequest) bool {
-		return r.topic == t && r.address == latest.address
+		return r.target == t && r.address == latest.address
 	})
 	p.periodicRequests = append(p.periodicRequests, latest)
 }
 
-// latestRequest returns the latest real request of a declared exchange, or nil if there is none.
+// latestRequest returns the last request that the process really sent for an exchange in its hardware.Schedule, or nil if there is none.
 func (p *processState) latestRequest(exchange hardware.Exchange) *message {
-	t, _ := topicOf(exchange.Request)
+	t, _ := requestTargetOf(exchange.Request)
 	for _, r := range slices.Backward(p.periodicRequests) {
-		if r.topic == t && (exchange.Address == "" || exchange.Address == r.address) {
+		if r.target == t && (exchange.Address == "" || exchange.Address == r.address) {
 			return r.message
 		}
 	}
@@ -134,9 +134,9 @@ func (s *skippedChecks) longestPeriod() time.Duration {
 	return s.period
 }
 
-// matters reports whether the skipped checks can affect the recording within the kept windows. Their effect lasts beyond the time when
-// the checker resumes, because its timers are not reset again until its next real round.
-func (s *skippedChecks) matters(kept windows) bool {
+// affectsWindows reports whether the skipped checks can affect the recording within the kept windows. Their effect lasts beyond the time
+// when the checker resumes, because its timers are not reset again until its next real round.
+func (s *skippedChecks) affectsWindows(kept windows) bool {
 	return s.resumed == 0 || kept.overlap(s.last, s.resumed.Add(2*s.longestPeriod()))
 }
 
@@ -167,7 +167,7 @@ func (s *skippedChecks) exchanges() (answered []*message, took time.Duration) {
 	return answered, took
 }
 
-// beginningOfRound returns when the real round began in which a request was sent.
+// beginningOfRound returns the start time of the round of checks that really sent the request.
 func (s *skippedChecks) beginningOfRound(request *message) sim.Time { return min(s.last, request.sent) }
 
 // rounds steps through the times at which skipped rounds begin.
@@ -260,7 +260,7 @@ func (r *reconstruction) recordTimersAsStopped(s *skippedChecks, round sim.Time)
 	}
 }
 
-// addExchange repeats a request and its response after a delay.
+// addExchange adds copies of a request and its response that are later by delay. A copy outside the kept windows is left out.
 func (r *reconstruction) addExchange(request *message, delay time.Duration, kept windows) {
 	r.exchangeCount++
 	for _, original := range []*message{request, request.response} {

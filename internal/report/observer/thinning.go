@@ -66,8 +66,8 @@ func (ws windows) overlap(from, to sim.Time) bool { return len(ws.between(from, 
 func (ws windows) contain(t sim.Time) bool { return ws.overlap(t, t) }
 
 func (o *Observer) noteSignificantEvent(e sim.Event) {
-	if e.Level >= sim.LevelSignificant && e.T > o.moments[len(o.moments)-1] {
-		o.moments = append(o.moments, e.T)
+	if e.Level >= sim.LevelSignificant && e.T > o.significantTimes[len(o.significantTimes)-1] {
+		o.significantTimes = append(o.significantTimes, e.T)
 	}
 }
 
@@ -75,7 +75,7 @@ func (o *Observer) noteSignificantEvent(e sim.Event) {
 func (o *Observer) windowsAround(margin time.Duration, now sim.Time) windows {
 	margin = min(margin, now.Sub(o.start))
 	var all windows
-	for _, moment := range append(slices.Clip(o.moments), now) {
+	for _, moment := range append(slices.Clip(o.significantTimes), now) {
 		w := window{max(moment.Add(-margin), o.start), min(moment.Add(margin), now)}
 		if n := len(all); n > 0 && w.from <= all[n-1].to {
 			all[n-1].to = w.to
@@ -112,7 +112,7 @@ const thinningInterval = 1024
 func (o *Observer) dropOutside(lens film.Lens, kept windows) {
 	t := o.tracks[lens]
 	t.messages = slices.DeleteFunc(t.messages, func(m *message) bool { return !kept.contain(m.sent) })
-	t.skipped = slices.DeleteFunc(t.skipped, func(s *skippedChecks) bool { return !s.matters(kept) })
+	t.skipped = slices.DeleteFunc(t.skipped, func(s *skippedChecks) bool { return !s.affectsWindows(kept) })
 	t.size = len(t.messages) + len(t.skipped)
 	for _, timer := range o.timers {
 		if timer.Lens == lens {

@@ -26,7 +26,7 @@ type timerKey struct {
 	setting, subject string
 }
 
-// countdown is one run of a timer. The zero value means that it is stopped.
+// countdown is the time from when a timer is started or reset to its deadline. The zero value means that the timer is stopped.
 type countdown struct{ start, deadline sim.Time }
 
 // change is a value and the time from which it holds.
@@ -100,7 +100,7 @@ func (o *Observer) timerOf(p *hardware.Process, setting, subject string) *timer 
 	t := o.timersByKey[key]
 	if t == nil {
 		lens, label, shown := describeTimer(p.Name, setting)
-		if !shown || !o.shows(p.Machine(), p) {
+		if !shown || !o.isRecorded(p.Machine(), p) {
 			return nil
 		}
 		t = &timer{Timer: film.Timer{Owner: owner.endpoint, Setting: settingOf(p.Name, setting), Subject: sanitized(subject),

@@ -21,8 +21,8 @@ func (o *Observer) markUserRequest(m *message, probe string) {
 	o.userRequests[probe] = append(o.userRequests[probe], m)
 }
 
-// maxOutcomeDelay is how long a user's request is remembered. Some get no outcome, such as those with which a probe cleans up.
-// A heuristic: longer than any probe waits.
+// maxOutcomeDelay is how long a user's request waits for its probe to report an outcome. Some requests never get one, such as a probe's
+// cleanup requests. A heuristic: longer than any probe's timeout.
 const maxOutcomeDelay = time.Hour
 
 // recordProbeOutcome marks a user's request that has failed. If the request was never sent, it is recorded now.

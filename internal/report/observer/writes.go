@@ -29,8 +29,8 @@ type writeIndex struct {
 	byEvent    boundedMap[sim.EventID, *write]
 }
 
-// carry marks m as a message that carries a write, if w is not nil. Its cause is the write's, whatever else the sender was
-// doing at the time.
+// carry marks m as a message that carries the etcd write w, unless w is nil. The message takes over the write's cause, regardless of what
+// else its sender was doing at the time.
 func (m *message) carry(w *write) {
 	if w != nil {
 		m.write = w
@@ -45,7 +45,8 @@ func (x *writeIndex) proposed(w *write, id uint64) {
 	}
 }
 
-// appended notes the places of writes in the leader's log. An entry replaces what an earlier leader had at its index.
+// appended records the log index of each write among entries that the leader replicates. An entry replaces whatever an earlier leader had
+// at that index.
 func (x *writeIndex) appended(entries []*pb.Entry) {
 	for _, e := range entries {
 		w, _ := x.byProposal.get(raft.ProposalID(e))

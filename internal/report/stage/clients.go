@@ -41,34 +41,36 @@ func (c *pictureParts) addUsers(request *film.Message) {
 			c.serviceUsers[sender] = c.addServiceUsers(c.machines[sender.Machine()])
 			c.serviceRow = slices.Insert(c.serviceRow, 0, c.serviceUsers[sender])
 		}
-		c.visitedServices = appendNew(c.visitedServices, [2]*part{c.serviceUsers[sender], c.services[request.Service]})
+		c.serviceCalls = appendNew(c.serviceCalls, [2]*part{c.serviceUsers[sender], c.services[request.Service]})
 	case card.frame.kind == pillPart:
 		if c.apiUsers == nil {
 			c.apiUsers = c.addPill(film.Users, "of the API")
 		}
 	case c.endpoints[sender] == nil && !card.isFolded():
-		c.addVisitor(card, sender, interval{0, c.recording.Length}).lit = lensesOf(film.Users)
+		c.addClientBadge(card, sender, interval{0, c.recording.Length}).highlightedIn = lensesOf(film.Users)
 	}
 }
 
 func (c *pictureParts) addPill(title, subtitle string) *part {
 	f := appearance{style: "pill", title: title, lines: []line{{text: subtitle}}}
-	return c.add(&part{kind: pillPart, name: title, lit: lensesOf(film.Users), appearances: film.Series[appearance]{{Value: f}}})
+	return c.add(&part{kind: pillPart, name: title, highlightedIn: lensesOf(film.Users), appearances: film.Series[appearance]{{Value: f}}})
 }
 
-// addServiceUsers adds the users who call Services from a machine. They are drawn beside the Services, and name the machine.
+// addServiceUsers adds the part for the users who call Services from a machine. It is drawn beside the Services and shows the machine's
+// name.
 func (c *pictureParts) addServiceUsers(m *film.Machine) *part {
-	return c.add(&part{kind: pillPart, name: film.Users, lit: lensesOf(film.Users), appearances: sample(func(t float64) appearance {
+	appearances := sample(func(t float64) appearance {
 		f := appearance{style: "pill", title: film.Users, lines: []line{{text: "on " + m.Name}}}
 		if m.Power.At(t) == film.PowerOff {
 			f.style += " off"
 		}
 		return f
-	}, changeTimes(m.Power))})
+	}, changeTimes(m.Power))
+	return c.add(&part{kind: pillPart, name: film.Users, highlightedIn: lensesOf(film.Users), appearances: appearances})
 }
 
-// programsOn returns, over time, the name of the program on a machine whose messages the steps show. If they show none,
-// the name is always kubectl.
+// programsOn returns, over time, which program on a machine sends or receives the messages that the steps show. If the steps show no such
+// message, the result is always kubectl.
 func (c *pictureParts) programsOn(m *film.Machine) film.Series[string] {
 	var programs film.Series[string]
 	for _, step := range c.steps {
@@ -99,23 +101,23 @@ func (c *pictureParts) addCommand(endpoint film.Endpoint, step film.Step) {
 	during := interval{min(step.Shots[0].From, step.Still), max(step.Shots[len(step.Shots)-1].To, step.Still)}
 	p := c.endpoints[endpoint]
 	if p == nil {
-		c.addVisitor(card, endpoint, during)
-	} else if visits, isVisitor := c.visits[p]; isVisitor {
-		c.showVisitor(p, append(visits, during))
+		c.addClientBadge(card, endpoint, during)
+	} else if visits, isVisitor := c.clientBadgeTimes[p]; isVisitor {
+		c.showClientBadge(p, append(visits, during))
 	}
 }
 
-// addVisitor adds a badge for an endpoint that is not a component.
-func (c *pictureParts) addVisitor(card *card, endpoint film.Endpoint, during interval) *part {
+// addClientBadge adds a badge for an endpoint that is not a component, such as etcdctl. The badge is shown only during the given interval.
+func (c *pictureParts) addClientBadge(card *card, endpoint film.Endpoint, during interval) *part {
 	p := c.add(&part{kind: badgePart, name: endpoint.Name(), card: card})
 	card.badges = append(card.badges, p)
 	c.endpoints[endpoint] = p
-	c.showVisitor(p, intervals{during})
+	c.showClientBadge(p, intervals{during})
 	return p
 }
 
-func (c *pictureParts) showVisitor(p *part, visits intervals) {
-	c.visits[p] = visits
+func (c *pictureParts) showClientBadge(p *part, visits intervals) {
+	c.clientBadgeTimes[p] = visits
 	p.appearances = sample(func(t float64) appearance {
 		if !visits.contains(t) {
 			return appearance{}
@@ -159,7 +161,8 @@ func (c *pictureParts) stopAt(endpoint film.Endpoint, message *film.Message) *pa
 	return c.partAt(endpoint, message.Sent)
 }
 
-// canDeliver reports whether a packet from one machine reaches another that has power.
+// canDeliver reports whether a packet can get from one machine to another at time t: the link is not cut, and the receiver is neither off
+// nor frozen.
 func (c *pictureParts) canDeliver(from, to string, t float64) bool {
 	receiver := c.machines[to]
 	return receiver != nil && receiver.Power.At(t) == film.PowerOn && !c.network.isCut(from, to, t)

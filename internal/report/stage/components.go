@@ -85,9 +85,9 @@ func (c *pictureParts) addComponents() {
 // isWorthShowing reports whether a component is drawn. Every node has containerd and kube-proxy, so these two are drawn only if a step
 // is about them, or if they stop or freeze while their machine is on.
 func (c *pictureParts) isWorthShowing(m *film.Machine, component *film.Component) bool {
-	const bootSeconds = 60 // longer than any machine takes from power to its first programs
+	const bootSeconds = 60 // longer than any machine takes from power-on to starting its programs
 	if component.Name == kubeProxy && slices.ContainsFunc(c.recording.Pods, func(p film.Pod) bool { return p.Workload == kubeProxy }) {
-		return false // Its pod stands for it.
+		return false // kube-proxy is drawn as a pod instead.
 	}
 	ordinary := component.Name == "containerd" || component.Name == kubeProxy
 	if !ordinary || c.focus[string(film.NewEndpoint(m.Name, component.Name))] {
@@ -101,7 +101,7 @@ func (c *pictureParts) isWorthShowing(m *film.Machine, component *film.Component
 
 func (c *pictureParts) addComponent(card *card, component *film.Component, versions versions) {
 	m := card.machines[0]
-	p := c.add(&part{kind: chipPart, name: component.Name, card: card, lit: lensesOf(component.Name)})
+	p := c.add(&part{kind: chipPart, name: component.Name, card: card, highlightedIn: lensesOf(component.Name)})
 	c.endpoints[film.NewEndpoint(m.Name, component.Name)] = p
 	switch {
 	case isMember(component.Name):
@@ -205,7 +205,7 @@ func (v versions) line(version string) line {
 	return line{version, strong}
 }
 
-// addFoldedKubelets adds one chip for the kubelets of all machines of a card.
+// addFoldedKubelets adds a single part for all kubelets of a card that shows several workers.
 func (c *pictureParts) addFoldedKubelets(card *card, versions versions) {
 	var kubelets []film.Series[film.ComponentState]
 	times := card.powerChanges()
@@ -217,7 +217,7 @@ func (c *pictureParts) addFoldedKubelets(card *card, versions versions) {
 			}
 		}
 	}
-	card.main = c.add(&part{kind: chipPart, name: film.Kubelet, card: card, lit: lensesOf(film.Kubelet)})
+	card.main = c.add(&part{kind: chipPart, name: film.Kubelet, card: card, highlightedIn: lensesOf(film.Kubelet)})
 	card.main.appearances = sample(func(t float64) appearance {
 		if !card.exists(t) {
 			return appearance{}
@@ -233,6 +233,6 @@ func (c *pictureParts) addFoldedKubelets(card *card, versions versions) {
 				lines = append(lines, versions.line(state.Version))
 			}
 		}
-		return appearance{style: "chip" + card.powerStyle(t), title: "kubelets", lines: tally(lines, len(kubelets))}
+		return appearance{style: "chip" + card.powerStyle(t), title: "kubelets", lines: mergeEqualLines(lines, len(kubelets))}
 	}, times)
 }

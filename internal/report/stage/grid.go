@@ -93,7 +93,7 @@ func (g *grid) point(crossing int) point {
 	return point{g.xs[crossing%len(g.xs)], g.ys[crossing/len(g.xs)]}
 }
 
-// position is a crossing with the direction in which a wire passes it.
+// position is an intersection of two grid lines, together with the direction in which a wire passes through it.
 type position struct {
 	crossing, direction int
 }
@@ -123,15 +123,15 @@ func (g *grid) ports(box rect) []port {
 	return ports
 }
 
-// visit is a position that the search has reached, with the way there.
+// visit is a position that the search has reached. Following previous gives the path that led there.
 type visit struct {
 	position
 	cost     float64
-	estimate float64 // of the cost of the whole way
+	estimate float64 // the estimated cost of the whole path from start to goal
 	previous *visit
 }
 
-// search returns the corners of the cheapest way between two boxes, or nil if there is none. It is the A* algorithm.
+// search returns the corners of the cheapest path between two boxes, or nil if there is none. It uses the A* algorithm.
 func (g *grid) search(from, to rect) []point {
 	const costOfTurn = 30
 	starts, goals := g.ports(from), g.ports(to)
@@ -181,7 +181,7 @@ func (g *grid) neighbors(p position) []int {
 	return crossings
 }
 
-// corners returns the ends of a way that the search has found, and the points at which it turns.
+// corners returns the two ends of a path that the search has found and, between them, the points at which it turns.
 func (g *grid) corners(starts []port, last *visit, goal port) []point {
 	corners := []point{goal.edge}
 	v := last

@@ -68,7 +68,7 @@ func (c *canvas) misleadingPlaces(stops []*part, during interval) []misleadingPl
 		case p.isWire() && c.isDrawn(p) && !(slices.Contains(stops, p.ends[0]) && slices.Contains(stops, p.ends[1])):
 			points := c.router.route(p.ends[0], p.ends[1]).points()
 			place := misleadingPlace{boundsOf(points).grown(1), points, costOfOtherWire}
-			if slices.Contains(c.clients(), p.ends[0]) { // A reader expects requests to come from there.
+			if slices.Contains(c.clients(), p.ends[0]) { // A label here would seem to be a request from that client.
 				place.cost = costOfClientsWire
 			}
 			places = append(places, place)
@@ -81,7 +81,7 @@ func (c *canvas) misleadingPlaces(stops []*part, during interval) []misleadingPl
 func (c *canvas) coveredDuring(during interval, lenses []film.Lens) []rect {
 	var boxes []rect
 	for _, p := range c.pictureParts.parts {
-		if len(p.only) > 0 && !slices.ContainsFunc(lenses, func(lens film.Lens) bool { return slices.Contains(p.only, lens) }) {
+		if len(p.visibleIn) > 0 && !slices.ContainsFunc(lenses, func(lens film.Lens) bool { return slices.Contains(p.visibleIn, lens) }) {
 			continue
 		}
 		for i, f := range p.appearances {
@@ -139,7 +139,7 @@ func (s *labelSearch) tryAlong(way []pathPoint, size rect, cost float64) {
 	for _, distance := range []float64{10, 18, 28, 42, 60, 85} {
 		for i, p := range way {
 			cost := cost + distance*1.5 + 60*math.Abs(float64(i)/float64(len(way))-bestShare)
-			// A label above or below the way may slide sideways, as long as it stays over the point.
+			// A label above or below the path may slide sideways, as long as it stays over the point.
 			for _, share := range []float64{0.5, 0.1, 0.9} {
 				x := min(max(p.x-size.w*share, 1), s.bounds.w-size.w-1)
 				s.try(rect{x, p.y - distance - size.h, size.w, size.h}, cost+10*math.Abs(share-0.5))

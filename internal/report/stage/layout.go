@@ -33,10 +33,10 @@ type layout struct {
 	pictureParts *pictureParts
 	format
 	height            float64
-	skippedTo         float64 // the height at which the last gap ends
+	lastGapEnd        float64 // the y coordinate at which the last gap ends
 	boxes             map[*part]rect
 	cardBesideClients *card     // the only control plane card, if the API's clients are drawn beside it; otherwise nil
-	lanes             []float64 // heights between rows, along which wires should run
+	lanes             []float64 // y coordinates between rows, along which wires should run
 	// heights caches the results of heightOf.
 	heights map[heightKey]float64
 }
@@ -48,20 +48,20 @@ type heightKey struct {
 }
 
 func newLayout(c *pictureParts, f format) *layout {
-	l := &layout{pictureParts: c, format: f, height: margin, skippedTo: margin, boxes: map[*part]rect{}, heights: map[heightKey]float64{}}
+	l := &layout{pictureParts: c, format: f, height: margin, lastGapEnd: margin, boxes: map[*part]rect{}, heights: map[heightKey]float64{}}
 	l.placeServices()
-	l.skip(hubGap)
+	l.addGap(hubGap)
 	l.placeRows(c.cardsOf(workerTier), workerSections)
 	controlPlanes := c.cardsOf(controlPlaneTier)
 	if len(controlPlanes) == 1 && len(c.cardsOf(balancerTier)) == 0 && l.width-l.cardWidth(controlPlanes, 1) >= 2*200 {
 		l.placeLoneControlPlane(controlPlanes[0])
 	} else {
 		l.placeHub()
-		l.skip(hubGap)
+		l.addGap(hubGap)
 		l.placeRows(controlPlanes, controlPlaneSections)
 	}
 	if etcd := c.cardsOf(etcdTier); len(etcd) > 0 {
-		l.skip(rowGap)
+		l.addGap(rowGap)
 		l.placeRows(etcd, controlPlaneSections)
 	}
 	l.placeCaptions()
@@ -72,7 +72,7 @@ func newLayout(c *pictureParts, f format) *layout {
 // placeLoneControlPlane places the card of the only control plane node, with the API's clients on its left and the unscheduled pods on
 // its right. That saves the row which those would otherwise need.
 func (l *layout) placeLoneControlPlane(c *card) {
-	l.skip(rowGap)
+	l.addGap(rowGap)
 	top := l.height
 	l.cardBesideClients = c
 	l.placeRow([]*card{c}, 1, controlPlaneSections)
@@ -84,23 +84,24 @@ func (l *layout) placeLoneControlPlane(c *card) {
 	l.height = max(l.height, l.placeClients(clients), l.placeTray(rect{l.width - margin - side, top, side, 0}))
 }
 
-// skip leaves a gap under the last row, unless there is no row or a gap already.
-func (l *layout) skip(gap float64) {
-	if l.height > l.skippedTo {
+// addGap adds a vertical gap below the last row, with a lane for wires in its middle. It does nothing at the top of the picture or directly
+// after another gap.
+func (l *layout) addGap(gap float64) {
+	if l.height > l.lastGapEnd {
 		l.lanes = append(l.lanes, math.Round(l.height+gap/2))
 		l.height += gap
-		l.skippedTo = l.height
+		l.lastGapEnd = l.height
 	}
 }
 
-// place puts a part into a box of some width, and returns the bottom of the box.
+// place gives a part a box with the top left corner x, y and the given width. It returns the y coordinate of the box's bottom edge.
 func (l *layout) place(p *part, x, y, width float64) float64 {
 	width = 2 * math.Floor(width/2) // so that its middle is on a whole pixel
 	l.boxes[p] = rect{math.Round(x), math.Round(y), width, l.heightOf(p, width)}
 	return l.boxes[p].bottom()
 }
 
-// placeCentered is like place, but centers a part of at most some width in an area.
+// placeCentered is like place, but centers the part horizontally at the top of an area. The part is no wider than the area.
 func (l *layout) placeCentered(p *part, area rect, width float64) float64 {
 	width = 2 * math.Floor(min(width, area.w)/2)
 	return l.place(p, area.center().x-width/2, area.y, width)
@@ -159,7 +160,7 @@ func (l *layout) placeGrid(parts []*part, area rect, columns int, gap float64) f
 func (l *layout) placeServices() {
 	const gap = 36
 	for row := range slices.Chunk(l.pictureParts.serviceRow, min(l.columns, 5)) {
-		l.skip(hubGap)
+		l.addGap(hubGap)
 		count := float64(len(row))
 		width := min(count*(130+gap)-gap, l.width-2*margin)
 		left := (l.width - width) / 2
@@ -185,7 +186,7 @@ func (l *layout) alignMiddles(parts []*part) {
 // placeHub places the row between the workers and the control plane. It has the API's clients on the left, the load balancers in the
 // middle, and the unscheduled pods on the right.
 func (l *layout) placeHub() {
-	l.skip(hubGap)
+	l.addGap(hubGap)
 	const gap = 16
 	third := (l.width - 2*margin - 2*gap) / 3
 	area := rect{margin, l.height, third, 0}
@@ -279,7 +280,7 @@ func (l *layout) placeRows(cards []*card, sections []section) {
 	columns := (len(cards) + rows - 1) / rows
 	for i, row := range slices.Collect(slices.Chunk(cards, columns)) {
 		if i > 0 {
-			l.skip(hubGap)
+			l.addGap(hubGap)
 		}
 		l.placeRow(row, columns, sections)
 	}
@@ -293,7 +294,8 @@ func (l *layout) cardGap(columns int) float64 {
 	return 20
 }
 
-// cardWidth returns the width of the cards in a row. A machine that is alone or has several etcd members gets more.
+// cardWidth returns the width of the cards in a row. They are wider if the row has only one column, or if a machine has so many etcd
+// members that they need more room.
 func (l *layout) cardWidth(cards []*card, columns int) float64 {
 	wanted := float64(cardWidth)
 	if columns == 1 {

@@ -19,7 +19,7 @@ type placedText struct {
 func textsAt(c *canvas, t float64, lens film.Lens) []placedText {
 	var texts []placedText
 	for _, p := range c.pictureParts.parts {
-		if p.isWire() || !seenThrough(p.only, lens) {
+		if p.isWire() || !includesLens(p.visibleIn, lens) {
 			continue
 		}
 		box := c.boxes[p]
@@ -39,7 +39,7 @@ func textsAt(c *canvas, t float64, lens film.Lens) []placedText {
 
 func TestNothingCoversAnythingElse(t *testing.T) {
 	forEachRun(t, func(t *testing.T, run recordedRun) {
-		pictureParts := newPartSet(run.recording, run.steps)
+		pictureParts := newPictureParts(run.recording, run.steps)
 		board := newStoryboard(pictureParts)
 		for _, format := range []format{wideFormat, narrowFormat} {
 			c := newCanvas(newLayout(pictureParts, format))
@@ -76,7 +76,8 @@ func checkBoxes(t *testing.T, c *canvas) {
 	for _, parts := range [][]*part{solid, frames} {
 		for i, a := range parts {
 			for _, b := range parts[i+1:] {
-				seenTogether := len(a.only) == 0 || slices.ContainsFunc(a.only, func(lens film.Lens) bool { return seenThrough(b.only, lens) })
+				seenTogether := len(a.visibleIn) == 0 ||
+					slices.ContainsFunc(a.visibleIn, func(lens film.Lens) bool { return includesLens(b.visibleIn, lens) })
 				if seenTogether && c.boxes[a].overlaps(c.boxes[b]) {
 					t.Errorf("width %v: %q at %v overlaps %q at %v", c.width, a.name, c.boxes[a], b.name, c.boxes[b])
 				}
@@ -129,7 +130,7 @@ func checkWires(t *testing.T, c *canvas) {
 
 func TestNoVoteIsLabelledOnAMachineWithoutPower(t *testing.T) {
 	run := record(t, "election")
-	pictureParts := newPartSet(run.recording, run.steps)
+	pictureParts := newPictureParts(run.recording, run.steps)
 	board := newStoryboard(pictureParts)
 	c := newCanvas(newLayout(pictureParts, wideFormat))
 	var paths []path

@@ -61,14 +61,14 @@ func (c *pictureParts) addCard(name string, machines []*film.Machine) {
 	case balancerTier, adminTier:
 		card.frame.kind = pillPart
 		card.frame.name = name
-		card.frame.lit = []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats, film.LensTraffic}
+		card.frame.highlightedIn = []film.Lens{film.LensWrite, film.LensLeases, film.LensHeartbeats, film.LensTraffic}
 		programs := c.programsOn(machines[0])
 		times = append(times, changeTimes(programs))
 		card.frame.appearances = sample(func(t float64) appearance { return c.pillAppearance(card, programs.At(t), t) }, times...)
 	default:
 		zoned := c.hasZones()
 		if card.tier == workerTier {
-			card.frame.lit = []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}
+			card.frame.highlightedIn = []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}
 		}
 		card.frame.appearances = sample(func(t float64) appearance { return c.frameAppearance(card, zoned, t) }, times...)
 	}
@@ -89,7 +89,8 @@ func (c *pictureParts) hasZones() bool {
 // foldWorkers divides the workers into groups, one for each card. In a small cluster, each worker has its own card. In a large one,
 // only a few do, preferably those that a step is about. The others are grouped by their history of power, Node status and network cuts.
 func (c *pictureParts) foldWorkers(workers []*film.Machine) [][]*film.Machine {
-	// Heuristics: a row has room for six cards, three individual workers are enough as examples, and nobody reads more than two rows.
+	// Heuristics: a row has room for six cards, three individual workers are enough as examples, and more than about two rows of workers
+	// are too many to read.
 	const mostUnfolded, leastSingle, mostSingle, mostFolds = 6, 3, 10, 3
 	if len(workers) <= mostUnfolded {
 		return slices.Collect(slices.Chunk(workers, 1))
@@ -155,7 +156,8 @@ func groupName(group, workers []*film.Machine) string {
 	return fmt.Sprintf("%s and %d more", first.Name, len(group)-1)
 }
 
-// powerStyle returns the CSS classes that all parts of a card get from its power, to be appended to their own.
+// powerStyle returns the CSS class to append to the style of each part of a card: " off" or " frozen" if all of the card's machines are
+// in that state at time t, and otherwise "".
 func (c *card) powerStyle(t float64) string {
 	power := c.machines[0].Power.At(t)
 	if power == film.PowerOn || slices.ContainsFunc(c.machines, func(m *film.Machine) bool { return m.Power.At(t) != power }) {
@@ -204,9 +206,9 @@ func (c *pictureParts) frameAppearance(card *card, zoned bool, t float64) appear
 		f.style += " cut-off"
 	}
 	if card.isFolded() {
-		f.lines = tally(lines, len(card.machines))
+		f.lines = mergeEqualLines(lines, len(card.machines))
 		f.notes = []line{{fmt.Sprintf("%d machines", len(card.machines)), strong}}
-		notes = tally(notes, len(card.machines))
+		notes = mergeEqualLines(notes, len(card.machines))
 	}
 	if len(zones) == 1 {
 		f.zone = "zone " + zones[0]
@@ -215,8 +217,9 @@ func (c *pictureParts) frameAppearance(card *card, zoned bool, t float64) appear
 	return f
 }
 
-// tally merges the equal lines of several machines. A line that applies to fewer than all machines gets a count, as in "2 × frozen".
-func tally(lines []line, all int) []line {
+// mergeEqualLines merges the equal lines of several machines. A line that applies to fewer than all machines gets a count, as in "2 ×
+// frozen".
+func mergeEqualLines(lines []line, all int) []line {
 	var merged []line
 	for _, same := range groupBy(lines, func(l line) string { return l.text }) {
 		l := same[0]
@@ -252,7 +255,7 @@ func (c *pictureParts) nodeLines(m *film.Machine, t float64) []line {
 		return []line{{apiLabel + " no such Node", apiSays}}
 	case ready != "True":
 		return []line{{apiLabel + " NotReady", apiSays}}
-	case m.Power.At(t) != film.PowerOn || !works(m, film.Kubelet, t):
+	case m.Power.At(t) != film.PowerOn || !isComponentUp(m, film.Kubelet, t):
 		return []line{{apiLabel + " still Ready", apiSays}}
 	case c.network.states.At(t).notes[m.Name] != "":
 		return []line{{text: apiLabel + " Ready"}}
@@ -260,19 +263,20 @@ func (c *pictureParts) nodeLines(m *film.Machine, t float64) []line {
 	return []line{{text: "Ready"}}
 }
 
-// joinsLater reports whether a machine waits to become a Node: it has never been one, or it has been reset since.
+// joinsLater reports whether a machine has yet to join the cluster at time t. It has a Node later in the run, and either has never had
+// one or has been reset.
 func joinsLater(m *film.Machine, t float64) bool {
 	wasNode, willBeNode := false, false
 	for _, s := range m.Node {
 		wasNode = wasNode || s.Value.Ready != "" && s.T <= t
 		willBeNode = willBeNode || s.Value.Ready != "" && s.T > t
 	}
-	isReset := m.Node.At(t).Ready == "" && m.Power.At(t) == film.PowerOn && !works(m, film.Kubelet, t)
+	isReset := m.Node.At(t).Ready == "" && m.Power.At(t) == film.PowerOn && !isComponentUp(m, film.Kubelet, t)
 	return willBeNode && (!wasNode || isReset)
 }
 
-// works reports whether a component runs and is not frozen.
-func works(m *film.Machine, name string, t float64) bool {
+// isComponentUp reports whether a component runs and is not frozen.
+func isComponentUp(m *film.Machine, name string, t float64) bool {
 	return slices.ContainsFunc(m.Components, func(c film.Component) bool {
 		state := c.States.At(t)
 		return c.Name == name && state.Running && !state.Frozen
@@ -305,7 +309,8 @@ func (c *pictureParts) machineNotes(m *film.Machine, t float64) []line {
 // lastSegment returns what follows the last slash of a name.
 func lastSegment(name string) string { return name[strings.LastIndexByte(name, '/')+1:] }
 
-// pillAppearance returns the appearance of a load balancer or of the administrator's machine while it runs a program.
+// pillAppearance returns the appearance of a load balancer or of the administrator's machine. program is the command that the
+// administrator's machine is shown running.
 func (c *pictureParts) pillAppearance(card *card, program string, t float64) appearance {
 	if !card.exists(t) {
 		return appearance{}
@@ -320,7 +325,7 @@ func (c *pictureParts) pillAppearance(card *card, program string, t float64) app
 			if i == 0 {
 				name += " · " + component.Name
 			}
-			if m.Power.At(t) == film.PowerOn && !works(m, component.Name, t) {
+			if m.Power.At(t) == film.PowerOn && !isComponentUp(m, component.Name, t) {
 				stopped = append(stopped, line{component.Name + " is down", trouble})
 			}
 		}

@@ -30,10 +30,10 @@ func (c *pictureParts) members() []member {
 }
 
 func (m member) isUp(t float64) bool {
-	return m.machine.Power.At(t) == film.PowerOn && works(m.machine, m.Name, t)
+	return m.machine.Power.At(t) == film.PowerOn && isComponentUp(m.machine, m.Name, t)
 }
 
-// inOtherCluster reports whether a member runs with another cluster ID than the members that etcd lists.
+// inOtherCluster reports whether a running member's cluster ID differs from that of the members in etcd's member list.
 func (c *pictureParts) inOtherCluster(component *film.Component, t float64) bool {
 	own := component.Raft.At(t)
 	return own.Outside && own.Role != "" && own.ClusterID != "" && slices.ContainsFunc(c.members(), func(m member) bool {
@@ -128,7 +128,7 @@ func (c *pictureParts) memberAppearance(m *film.Machine, component *film.Compone
 	return f
 }
 
-// logWindow is the end of a member's log.
+// logWindow describes the last few entries of an etcd member's Raft log, which are the ones that are drawn.
 type logWindow struct {
 	top    uint64 // the highest raft log index that is drawn; the same for all members, so that their logs line up
 	last   uint64
@@ -152,7 +152,7 @@ func (c *pictureParts) addLogs() {
 		if owner == nil {
 			continue
 		}
-		owner.log = c.add(&part{kind: logPart, card: owner.card, only: lenses})
+		owner.log = c.add(&part{kind: logPart, card: owner.card, visibleIn: lenses})
 		owner.log.appearances = sample(func(t float64) appearance {
 			raft := m.Raft.At(t)
 			if !owner.isConnectable(t) || !detailed.contains(t) || omitted.contains(t) {
@@ -233,7 +233,7 @@ func (c *pictureParts) quorumAppearance(members []member, t float64) appearance 
 	return captionAppearance("etcd: "+text, "")
 }
 
-// clustersAt returns a phrase for each cluster ID, which names the machines of its members.
+// clustersAt returns one text for each etcd cluster ID at time t. The text lists the machines whose members have that ID.
 func (c *pictureParts) clustersAt(members []member, t float64) []string {
 	members = slices.DeleteFunc(slices.Clone(members), func(m member) bool {
 		raft := m.Raft.At(t)
@@ -261,7 +261,7 @@ func (m member) lastRole(t float64) string {
 	return role
 }
 
-// largestConnectedGroup returns the largest number of members that any one can exchange messages with, including itself.
+// largestConnectedGroup returns how many of the members the best-connected one can exchange messages with, counting itself.
 func (c *pictureParts) largestConnectedGroup(members []member, t float64) int {
 	largest := 0
 	for _, a := range members {

@@ -38,13 +38,13 @@ func (n *network) isCutEitherWay(a, b string, t float64) bool {
 	return n.isCut(a, b, t) || n.isCut(b, a, t)
 }
 
-// side is a machine with its cut network links.
-type side struct {
+// machineCuts lists the peers that one machine cannot send to or receive from.
+type machineCuts struct {
 	name                            string
 	cannotSendTo, cannotReceiveFrom []string
 }
 
-func (s side) peers() []string { return slices.Concat(s.cannotSendTo, s.cannotReceiveFrom) }
+func (s machineCuts) peers() []string { return slices.Concat(s.cannotSendTo, s.cannotReceiveFrom) }
 
 func linksAt(recording *film.Recording, t float64) links {
 	l := links{cut: map[[2]string]bool{}, notes: map[string]string{}}
@@ -56,9 +56,9 @@ func linksAt(recording *film.Recording, t float64) links {
 	if len(l.cut) == 0 {
 		return l
 	}
-	var sides []side
+	var sides []machineCuts
 	for _, m := range recording.Machines {
-		s := side{name: m.Name}
+		s := machineCuts{name: m.Name}
 		for _, other := range recording.Machines {
 			if l.cut[[2]string{m.Name, other.Name}] {
 				s.cannotSendTo = append(s.cannotSendTo, other.Name)
@@ -69,9 +69,9 @@ func linksAt(recording *film.Recording, t float64) links {
 		}
 		sides = append(sides, s)
 	}
-	groups := groupBy(sides, func(s side) string { return fmt.Sprint(s.cannotSendTo, s.cannotReceiveFrom) })
-	slices.Reverse(groups) // Of two equal sides, the one without the first control plane node is called cut off.
-	slices.SortStableFunc(groups, func(a, b []side) int { return len(b[0].peers()) - len(a[0].peers()) })
+	groups := groupBy(sides, func(s machineCuts) string { return fmt.Sprint(s.cannotSendTo, s.cannotReceiveFrom) })
+	slices.Reverse(groups) // In an even split, the half without the first control plane node is the one labelled as cut off.
+	slices.SortStableFunc(groups, func(a, b []machineCuts) int { return len(b[0].peers()) - len(a[0].peers()) })
 	for _, group := range groups {
 		if slices.ContainsFunc(group[0].peers(), func(peer string) bool { return l.notes[peer] == "" }) {
 			l.describe(group, len(sides))
@@ -82,7 +82,7 @@ func linksAt(recording *film.Recording, t float64) links {
 
 // describe adds the notes and the caption sentence for a group of machines whose links to the same peers are cut. machines is the
 // total number of machines.
-func (l *links) describe(group []side, machines int) {
+func (l *links) describe(group []machineCuts, machines int) {
 	s := group[0]
 	list := func(names []string) string {
 		if len(names) == machines-len(group) && len(names) > 2 {

@@ -27,15 +27,15 @@ const (
 	captionPart                  // a sentence under the picture
 )
 
-// part is one thing in the picture, without its coordinates.
+// part is one element of the picture, such as a machine's outline, a component, a pod or a wire. It has no coordinates.
 type part struct {
-	kind        partKind
-	id          int    // index in pictureParts.parts, which is also its index in Scene.Elements
-	name        string // parts of one kind and name get the same height
-	card        *card  // nil if it belongs to no machine
-	lit         []film.Lens
-	only        []film.Lens
-	appearances film.Series[appearance]
+	kind          partKind
+	id            int         // index in pictureParts.parts, which is also its index in Scene.Elements
+	name          string      // parts of one kind and name get the same height
+	card          *card       // nil if it belongs to no machine
+	highlightedIn []film.Lens // the lenses in which it is not dimmed; empty means all
+	visibleIn     []film.Lens // the lenses in which it is visible; empty means all
+	appearances   film.Series[appearance]
 
 	timers     []*part      // of a component: one for each lens
 	log        *part        // of a member
@@ -61,7 +61,7 @@ type line struct {
 
 // Styles of lines.
 const (
-	apiSays = "api-says" // what the API reports, where that is not the truth
+	apiSays = "api-says" // what the API reports, such as a status that differs from the real state
 	trouble = "trouble"
 	good    = "good"
 	strong  = "strong"
@@ -109,30 +109,30 @@ type pictureParts struct {
 	serviceRow []*part // the users of Services, and then the Services
 	captions   []*part
 
-	services        map[string]*part
-	serviceUsers    map[film.Endpoint]*part
-	visitedServices [][2]*part // pairs of users and a Service that they call
+	services     map[string]*part
+	serviceUsers map[film.Endpoint]*part
+	serviceCalls [][2]*part // pairs of users and a Service that they call
 
-	machines  map[string]*film.Machine
-	cardOf    map[string]*card        // by the name of a machine
-	endpoints map[film.Endpoint]*part // all but pods
-	podSlots  map[string][]podSlot    // by "pod/NAMESPACE/NAME"
-	visits    map[*part]intervals     // when each endpoint that is not a component is shown
+	machines         map[string]*film.Machine
+	cardOf           map[string]*card        // by the name of a machine
+	endpoints        map[film.Endpoint]*part // all but pods
+	podSlots         map[string][]podSlot    // by "pod/NAMESPACE/NAME"
+	clientBadgeTimes map[*part]intervals     // when each endpoint that is not a component is shown
 }
 
-func newPartSet(recording *film.Recording, steps []film.Step) *pictureParts {
+func newPictureParts(recording *film.Recording, steps []film.Step) *pictureParts {
 	c := &pictureParts{
-		recording:    recording,
-		steps:        steps,
-		network:      newNetwork(recording),
-		focus:        map[string]bool{},
-		services:     map[string]*part{},
-		serviceUsers: map[film.Endpoint]*part{},
-		machines:     map[string]*film.Machine{},
-		cardOf:       map[string]*card{},
-		endpoints:    map[film.Endpoint]*part{},
-		podSlots:     map[string][]podSlot{},
-		visits:       map[*part]intervals{},
+		recording:        recording,
+		steps:            steps,
+		network:          newNetwork(recording),
+		focus:            map[string]bool{},
+		services:         map[string]*part{},
+		serviceUsers:     map[film.Endpoint]*part{},
+		machines:         map[string]*film.Machine{},
+		cardOf:           map[string]*card{},
+		endpoints:        map[film.Endpoint]*part{},
+		podSlots:         map[string][]podSlot{},
+		clientBadgeTimes: map[*part]intervals{},
 	}
 	for _, step := range steps {
 		for _, name := range step.Focus {
@@ -260,15 +260,15 @@ func (c *pictureParts) addOmissionCaptions() {
 			}
 			return appearance{}
 		}, omitted.edges()))
-		caption.only = []film.Lens{lens}
+		caption.visibleIn = []film.Lens{lens}
 	}
 }
 
 func (p *part) element() Element {
 	element := Element{
 		Behind:     p.kind <= trayPart,
-		Lit:        p.lit,
-		Only:       p.only,
+		Lit:        p.highlightedIn,
+		Only:       p.visibleIn,
 		Changes:    changeTimes(p.appearances),
 		Countdowns: p.countdowns,
 	}

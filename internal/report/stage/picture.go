@@ -165,9 +165,10 @@ func fromTheMiddle(points []pathPoint) []pathPoint {
 	return ordered
 }
 
-// pathOf returns the way of a message. It passes behind the proxies on its way, and a lost one stops short of its goal.
+// pathOf returns the path along which a message travels. The path passes behind any proxies. That of a lost message ends before the
+// receiver.
 func (c *canvas) pathOf(j journey) path {
-	if len(j.stops) == 1 { // It has nowhere to go, or stays among the machines of a folded card.
+	if len(j.stops) == 1 { // The message has no receiver, or one part stands for both its sender and its receiver.
 		box := c.boxes[j.stops[0]]
 		start := point{box.center().x, box.bottom()}
 		return path{straight(start, point{start.x, start.y + 16})}
@@ -202,7 +203,7 @@ func (c *canvas) cutShort(leg path, from, to *part) path {
 	return leg.until(points[end])
 }
 
-// endMark returns the cross at the end of a lost message's way, or else an arrowhead.
+// endMark returns the mark at the end of a message's path: a cross if the message is lost, and otherwise an arrowhead.
 func endMark(way path, lost bool) shape {
 	points := way.points()
 	tip := points[len(points)-1].point

@@ -91,7 +91,8 @@ func (c *pictureParts) placesOf(pod *film.Pod) []*card {
 	return places
 }
 
-// podStateAt compares what runs on a card with what the API says. A nil card is the tray.
+// podStateAt returns how a pod appears on a card at time t: whether it really runs there, and what the API says if that differs. A nil
+// card means the tray of unscheduled pods.
 func (c *pictureParts) podStateAt(pod *film.Pod, place *card, t float64) podState {
 	run, api := pod.Runs.At(t), pod.API.At(t)
 	listed := api.Status != "" && c.cardOf[api.Node] == place
@@ -211,7 +212,7 @@ func newBadgeContent(s podHistory) slotContent {
 	}, changeTimes(s.states)))
 }
 
-// newCountContent shows how many of some pods are in each state.
+// newCountContent returns slot content that counts the given pods by state, instead of showing each one.
 func (c *pictureParts) newCountContent(workload string, histories []podHistory) slotContent {
 	type change struct {
 		t        float64
@@ -236,12 +237,12 @@ func (c *pictureParts) newCountContent(workload string, histories []podHistory) 
 			changes = changes[1:]
 		}
 		return countingAppearance(workload, counts)
-	}, c.thinned(times)))
+	}, c.thinUpdateTimes(times)))
 }
 
-// thinned reduces the times at which a displayed count of pods is updated. A few hundred times are all kept. If there are more, it
-// keeps a few hundred of them, the end of each burst of changes, and each step's still picture and end.
-func (c *pictureParts) thinned(times []float64) []float64 {
+// thinUpdateTimes reduces the times at which a displayed count of pods is updated. Up to 300 times are returned in full. Of more, it
+// keeps an evenly spread sample, the end of each burst of changes, and the times of each step's still picture and end.
+func (c *pictureParts) thinUpdateTimes(times []float64) []float64 {
 	const most = 300
 	slices.Sort(times)
 	times = slices.Compact(times)
@@ -322,7 +323,7 @@ func assignSlots(contents []slotContent) [][]slotContent {
 func (c *pictureParts) addSlots(kind partKind, card *card, contents []slotContent) []*part {
 	var parts []*part
 	for _, place := range assignSlots(contents) {
-		p := c.add(&part{kind: kind, card: card, lit: []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}})
+		p := c.add(&part{kind: kind, card: card, highlightedIn: []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}})
 		var times [][]float64
 		if card == nil {
 			p.name = "pending"

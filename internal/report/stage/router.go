@@ -8,7 +8,7 @@ import (
 // wireClearance is the least distance between a wire and what it avoids, in pixels.
 const wireClearance = 2
 
-// router finds the way of a wire between two parts. It prefers one smooth curve, and otherwise searches a grid.
+// router finds the path of a wire between two parts. It prefers one smooth curve, and otherwise searches a grid.
 type router struct {
 	layout    *layout
 	obstacles []rect
@@ -20,7 +20,7 @@ func newRouter(l *layout, obstacles []rect) *router {
 	return &router{layout: l, obstacles: obstacles, routes: map[[2]*part]path{}}
 }
 
-// route returns the way from the edge of one part to the edge of another. The way back is the same.
+// route returns the path from the edge of one part to the edge of another. Both directions use the same path.
 func (r *router) route(from, to *part) path {
 	if from.id > to.id {
 		return r.route(to, from).reversed()
@@ -56,7 +56,7 @@ func (r *router) outline(p *part) rect {
 	return r.layout.boxes[p.card.frame]
 }
 
-// curves returns the smooth ways between two parts, best first.
+// curves returns candidates for a smooth path between two parts, best first.
 func (r *router) curves(from, to *part) []path {
 	a, b := r.layout.boxes[from], r.layout.boxes[to]
 	outerA, outerB := r.outline(from), r.outline(to)
@@ -76,13 +76,13 @@ func (r *router) curves(from, to *part) []path {
 	if math.Abs(a.center().y-b.center().y) < 60 {
 		switch {
 		case a.right() < b.x:
-			ways = append(ways, sideways(a, b))
+			ways = append(ways, sidewaysPath(a, b))
 		case b.right() < a.x:
-			ways = append(ways, sideways(b, a).reversed())
+			ways = append(ways, sidewaysPath(b, a).reversed())
 		}
 	}
 	if from.kind == memberPart && to.kind == memberPart && a.y == b.y {
-		ways = append(ways, bridge(a, b))
+		ways = append(ways, archPath(a, b))
 	}
 	return ways
 }
@@ -111,8 +111,8 @@ func descentsIntoCard(upper, lower rect, top float64, card rect) []path {
 	}
 }
 
-// sideways goes from one box to another on its right.
-func sideways(left, right rect) path {
+// sidewaysPath returns a path from one box to another on its right.
+func sidewaysPath(left, right rect) path {
 	from, to := point{left.right(), left.center().y}, point{right.x, right.center().y}
 	if from.y == to.y {
 		return path{straight(from, to)}
@@ -121,8 +121,8 @@ func sideways(left, right rect) path {
 	return path{{from, {middle, from.y}, {middle, to.y}, to}}
 }
 
-// bridge goes from one member to another in the same row, above those between them.
-func bridge(a, b rect) path {
+// archPath returns a path between two etcd members in the same row. It arches over the members between them.
+func archPath(a, b rect) path {
 	const reach = memberSize / 2 * math.Sqrt2 / 2 // from a member's middle to its edge at 45 degrees, along each axis
 	direction := math.Copysign(1, b.x-a.x)
 	from := point{a.center().x + direction*reach, a.center().y - reach}

@@ -46,7 +46,7 @@ type Scene struct {
 	Narrow   *Picture  `json:"narrow"`
 }
 
-// LensChoice is a lens with the name under which it is offered.
+// LensChoice is a lens (a topic by which messages are filtered) with the name that the player shows for it.
 type LensChoice struct {
 	Lens film.Lens `json:"lens"`
 	Name string    `json:"name"`
@@ -62,7 +62,7 @@ type Step struct {
 	Aside    bool          `json:"aside,omitempty"` // the step is played only if the viewer selects its lens
 	Command  *film.Command `json:"command,omitempty"`
 	Shots    []Shot        `json:"shots"`
-	// Still is the step's picture without motion. It lasts no time, and its flights are drawn as arrows.
+	// Still is the step's static picture. It has no duration, and its flights are drawn as arrows.
 	Still Shot `json:"still"`
 	// Focus lists the elements that the step is about. They are not dimmed, whatever the lens.
 	Focus []int `json:"focus,omitempty"`
@@ -80,7 +80,7 @@ type Shot struct {
 	Flights  []Flight `json:"flights,omitempty"`
 }
 
-// Loop has the periodic requests of an interval in which nothing else changes. It is repeated while the stage is idle.
+// Loop is an animation of the periodic requests in an interval in which nothing else changes. The player repeats it while idle.
 type Loop struct {
 	From    float64  `json:"from"`
 	To      float64  `json:"to"`
@@ -106,7 +106,7 @@ type Element struct {
 	Behind  bool        `json:"behind,omitempty"`  // flights pass in front of it
 	Lit     []film.Lens `json:"lit,omitempty"`     // the lenses in which it is not dimmed; empty means all
 	Only    []film.Lens `json:"only,omitempty"`    // the lenses in which it is visible; empty means all
-	// Changes has the times from which each of its drawings holds. The first is 0.
+	// Changes lists the times at which the element switches to its next drawing. The first is 0.
 	Changes []float64 `json:"changes"`
 	// Countdowns is set for a timer. Each has the time from which it is shown, its start and its deadline.
 	Countdowns [][3]float64 `json:"countdowns,omitempty"`
@@ -130,7 +130,8 @@ type Placement struct {
 	Gauge    *Gauge  `json:"gauge,omitempty"`
 }
 
-// Gauge is the moving part of a timer, relative to its element: a line that drains, and the seconds that remain.
+// Gauge is the moving part of a timer: a line that shrinks as the timer runs out, and the remaining seconds. Its coordinates are relative
+// to its element.
 type Gauge struct {
 	Path  string  `json:"path"`
 	X     float64 `json:"x"`
@@ -138,7 +139,7 @@ type Gauge struct {
 	Class string  `json:"class"` // of the text
 }
 
-// Route is the way of a flight.
+// Route is the path along which a Flight travels.
 type Route struct {
 	Path string `json:"path"` // SVG path data
 	End  string `json:"end"`  // SVG markup of the arrowhead, or of the cross if the message is lost
@@ -146,7 +147,7 @@ type Route struct {
 
 // NewScene returns the scene that shows the steps of a recorded run. The same input always gives the same scene.
 func NewScene(recording *film.Recording, steps []film.Step) *Scene {
-	pictureParts := newPartSet(recording, steps)
+	pictureParts := newPictureParts(recording, steps)
 	board := newStoryboard(pictureParts)
 	scene := &Scene{
 		Length: recording.Length,

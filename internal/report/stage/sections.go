@@ -7,7 +7,7 @@ import (
 	"ksim/internal/report/film"
 )
 
-// section places some parts of a card in an area, and returns the bottom of what it has placed.
+// section places one group of a card's parts, such as its pods, in an area. It returns the y coordinate at which the group ends.
 type section func(l *layout, c *card, area rect) float64
 
 // A worker has its kubelet at the bottom and a control plane node its API server at the top, so that they face each other.
@@ -16,7 +16,7 @@ var (
 	controlPlaneSections = []section{placeMain, placeMinorTimers, placeManagers, placeMembers, placePods, placeStackedBadges}
 )
 
-// podApproach is the room above a card's pods in which a request from a Service turns to one of them.
+// podApproach is the height of the space above a card's pods, in which the path of a request from a Service curves towards one of them.
 const podApproach = 20
 
 // memberCellWidth is the least width for an etcd member with its timer and log.

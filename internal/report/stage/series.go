@@ -43,14 +43,14 @@ type interval struct {
 
 func (i interval) contains(t float64) bool { return i.from <= t && t <= i.to }
 
-// intervals is a set of times.
+// intervals is a union of intervals, which may overlap and need not be sorted.
 type intervals []interval
 
 func (all intervals) contains(t float64) bool {
 	return slices.ContainsFunc(all, func(i interval) bool { return i.contains(t) })
 }
 
-// edges returns the times at which contains may change its answer.
+// edges returns the times at which the result of contains may change: the start of each interval, and the moment just after its end.
 func (all intervals) edges() []float64 {
 	var times []float64
 	for _, i := range all {
@@ -59,7 +59,7 @@ func (all intervals) edges() []float64 {
 	return times
 }
 
-// countWithin returns how many of the sorted times are in an interval.
+// countWithin returns how many of the sorted times are in an interval, not counting any at its very end.
 func countWithin(times []float64, within interval) int {
 	first, _ := slices.BinarySearch(times, within.from)
 	last, _ := slices.BinarySearch(times, within.to)

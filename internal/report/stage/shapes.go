@@ -16,7 +16,7 @@ type shape struct {
 	text   string // "" unless it is a text
 }
 
-// alignment says which point of a text is given. Each is the name of a CSS class.
+// alignment is the horizontal alignment of a text relative to its position. Its value is the name of a CSS class.
 type alignment string
 
 const (
@@ -65,7 +65,7 @@ func boxShape(class string, box rect, radius float64) shape {
 	return shape{markup: markup, box: box}
 }
 
-// pathShape returns a line, which covers nothing.
+// pathShape returns an SVG path. Its box is empty, so it is not an obstacle for wires or labels.
 func pathShape(class, data string) shape {
 	return shape{markup: fmt.Sprintf(`<path class="%s" d="%s"/>`, class, data)}
 }
@@ -84,7 +84,7 @@ func group(classes string, shapes []shape) string {
 	return markup.String() + "</g>"
 }
 
-// heightOfText returns how far down the texts among some shapes reach.
+// heightOfText returns the y coordinate of the bottom edge of the lowest text among the shapes, or 0 if they have no text.
 func heightOfText(shapes []shape) float64 {
 	height := 0.0
 	for _, s := range shapes {
@@ -104,7 +104,7 @@ const (
 	roomyWidth   = 250 // from this width on, a card has its parts side by side
 )
 
-// drawAppearance returns the shapes of a part in a box of some size whose corner is the origin.
+// drawAppearance returns the shapes of a part in a box of width w and height h, whose top left corner is the origin.
 func drawAppearance(p *part, f appearance, w, h float64) []shape {
 	if f.style == "" {
 		return nil
@@ -271,7 +271,7 @@ func drawLog(log logWindow, w float64) []shape {
 	return shapes
 }
 
-// remainingWidth is the room for the seconds that remain of a timer, such as "300 s".
+// remainingWidth is the width reserved for a timer's remaining time, such as "300 s".
 const remainingWidth = 35
 
 // drawTimer draws the static parts of a timer: its setting and subject, and the track of its bar.

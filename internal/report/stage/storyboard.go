@@ -19,11 +19,11 @@ const (
 	flightSeconds  = 0.9  // how long a periodic message travels on the screen
 	lingerSeconds  = 0.25 // how long its arrowhead or cross stays
 	loopSeconds    = 4.0
-	mostArrows     = 12 // in one hop or still
-	mostLabels     = 3  // in one hop or still
+	mostArrows     = 12 // in one shot that follows particular messages, or in one still picture
+	mostLabels     = 3  // how many of those arrows get a label
 )
 
-// journey is the way of a message in the picture, without its coordinates.
+// journey lists the parts that a message passes, from its sender on. It has no coordinates.
 type journey struct {
 	stops []*part
 	lost  bool
@@ -32,8 +32,8 @@ type journey struct {
 // labelSet is the labels that are on the screen together.
 type labelSet struct {
 	during   interval
-	lenses   []film.Lens // through which they can be seen
-	journeys []int       // of all messages on the screen, with or without a label
+	lenses   []film.Lens // the lenses in which the labels are visible
+	journeys []int       // indexes into storyboard.journeys, for all messages on the screen, with or without a label
 	labels   []label
 }
 
@@ -86,7 +86,7 @@ func (b *storyboard) addStep(step film.Step) {
 			s.Flights = b.labelledFlights(shot.Messages, interval{shot.From, shot.To}, lenses, shot.Seconds)
 		} else {
 			for _, lens := range lenses {
-				s.Flights = append(s.Flights, b.passingFlights(shot, lens)...)
+				s.Flights = append(s.Flights, b.periodicFlights(shot, lens)...)
 			}
 		}
 		s.Pace, s.Decimals = paceOf((s.To - s.From) / (s.Seconds * s.Moving))
@@ -95,7 +95,7 @@ func (b *storyboard) addStep(step film.Step) {
 		}
 		sceneStep.Shots = append(sceneStep.Shots, s)
 	}
-	messages := b.withoutPlainAnswers(messagesAroundStill(step))
+	messages := b.withoutSuccessfulResponses(messagesAroundStill(step))
 	sceneStep.Still.Flights = b.labelledFlights(messages, interval{step.Still, step.Still}, lenses, 0)
 	sceneStep.Focus = b.focusOf(step, messages)
 	b.steps = append(b.steps, sceneStep)
@@ -113,9 +113,9 @@ func messagesAroundStill(step film.Step) []int {
 	return messages
 }
 
-// withoutPlainAnswers removes each successful API response whose request is also among the messages. In a still picture, the two arrows
-// would lie on the same line, and the label of each would be next to the arrowhead of the other.
-func (b *storyboard) withoutPlainAnswers(messages []int) []int {
+// withoutSuccessfulResponses removes each successful API response whose request is also among the messages. In a still picture, the two
+// arrows would lie on the same line, and the label of each would be next to the arrowhead of the other.
+func (b *storyboard) withoutSuccessfulResponses(messages []int) []int {
 	all := b.pictureParts.recording.Messages
 	return slices.DeleteFunc(slices.Clone(messages), func(i int) bool {
 		response := &all[i]
@@ -135,15 +135,15 @@ func paceOf(speed float64) (string, int) {
 	case speed <= 0 || math.IsNaN(speed) || math.IsInf(speed, 0):
 		return "time stands still", 0
 	case speed < 1/1.5:
-		return roughly(1/speed) + "× slower", 3
+		return formatRounded(1/speed) + "× slower", 3
 	case speed < 1.5:
 		return "real time", 1
 	}
-	return roughly(speed) + "× faster", 0
+	return formatRounded(speed) + "× faster", 0
 }
 
-// roughly returns a number of at least 1 with one significant digit, and with commas.
-func roughly(number float64) string {
+// formatRounded returns a number of at least 1 with one significant digit, and with commas.
+func formatRounded(number float64) string {
 	unit := math.Pow(10, math.Floor(math.Log10(number)))
 	return humanize.Comma(int64(math.Round(number/unit) * unit))
 }
@@ -211,8 +211,8 @@ func styleOf(message *film.Message) string {
 	return "request"
 }
 
-// labelledFlights returns the flights of messages that are on the screen together. Of several with the same text, one is
-// labelled.
+// labelledFlights returns the flights of messages that are on the screen together. If several have the same text, only the first gets a
+// label.
 func (b *storyboard) labelledFlights(messages []int, during interval, lenses []film.Lens, seconds float64) []Flight {
 	set := labelSet{during: during, lenses: lenses}
 	var flights []Flight
@@ -270,9 +270,9 @@ func (b *storyboard) isPeriodic(message *film.Message, lens film.Lens) bool {
 	return false
 }
 
-// passingFlights returns flights for some of the periodic messages of a lens, to be shown while a shot waits. Each departs when the
-// shot's clock shows the time at which it was really sent.
-func (b *storyboard) passingFlights(shot film.Shot, lens film.Lens) []Flight {
+// periodicFlights returns flights for some of the periodic messages of a lens, for a shot that follows no particular messages. Each
+// departs when the shot's clock shows the time at which it was really sent.
+func (b *storyboard) periodicFlights(shot film.Shot, lens film.Lens) []Flight {
 	const mostAtOnce = 4
 	if shot.To <= shot.From || shot.Seconds <= 0 {
 		return nil
@@ -316,7 +316,7 @@ func (b *storyboard) isPathBlockedAt(message *film.Message, t float64) bool {
 	return false
 }
 
-// timed returns the flight with its times in a shot or loop that ends after some seconds.
+// timed returns the flight with its lens and times set. All times are seconds on the screen; end is the length of the shot or loop.
 func (f Flight) timed(lens film.Lens, departs, travel, end float64) Flight {
 	hundredths := func(seconds float64) float64 { return math.Round(seconds*100) / 100 }
 	f.Lens = lens
@@ -329,7 +329,7 @@ func (f Flight) timed(lens film.Lens, departs, travel, end float64) Flight {
 	return f
 }
 
-// addLoops adds a loop for the longest intervals in which no machine, component or pod changes.
+// addLoops adds a Loop for each of the longest intervals in which no machine, component or pod changes.
 func (b *storyboard) addLoops() {
 	const mostLoops = 24
 	times := []float64{0, b.pictureParts.recording.Length}

@@ -21,15 +21,15 @@ const (
 	svgTextRate   = 4   // how often in a second the clock and the timers' numbers change
 )
 
-// svgStyles shows the still instead of the animation to a reader who prefers reduced motion. For programs that ignore
-// the embedded typeface, it names others that are no wider.
+// svgStyles shows a still picture instead of the animation to a reader who prefers reduced motion. For viewers that ignore the embedded
+// font, it lists fallback fonts that are no wider.
 const svgStyles = `svg { --sans: Inter, "Helvetica Neue", "Segoe UI", Arial, "Liberation Sans", sans-serif; }
 .backdrop { fill: var(--page); }
 @media (prefers-reduced-motion: reduce) { .still { display: inline !important; } .motion { display: none !important; } }
 `
 
-// WriteSVG writes the steps of a scene as an SVG image that plays them in a loop, without scripts. It leaves out asides.
-// Where the image cannot or should not move, it shows the still of one step. The title is its accessible name.
+// WriteSVG writes the steps of a scene as an SVG image that plays them in a loop, without scripts. Steps marked Aside are left out. Where
+// animation is unsupported or unwanted, the image shows the still picture of one step. The title is its accessible name.
 func WriteSVG(w io.Writer, scene *Scene, title string) error {
 	steps := slices.DeleteFunc(slices.Clone(scene.Steps), func(s Step) bool { return s.Aside })
 	if len(steps) == 0 {
@@ -85,7 +85,7 @@ type cue struct {
 
 func (c cue) end() float64 { return c.begin + c.Seconds + c.hold }
 
-// screenTime returns when the clock shows a time of the run.
+// screenTime converts a time of the run to the time in the animation at which it is shown.
 func (c cue) screenTime(t float64) float64 {
 	if t <= c.From {
 		return c.begin
@@ -166,16 +166,16 @@ func (a *animation) drawing(element, change int, step Step) string {
 	e := a.scene.Elements[element]
 	markup := a.picture.Drawings[a.picture.Elements[element].Drawings[change]]
 	switch {
-	case markup == "" || !seenThrough(e.Only, step.Lens):
+	case markup == "" || !includesLens(e.Only, step.Lens):
 		return ""
-	case seenThrough(e.Lit, step.Lens) || slices.Contains(step.Focus, element):
+	case includesLens(e.Lit, step.Lens) || slices.Contains(step.Focus, element):
 		return markup
 	}
 	return `<g class="dim">` + markup + "</g>"
 }
 
-// seenThrough reports whether lenses contains lens. An empty list means all lenses.
-func seenThrough(lenses []film.Lens, lens film.Lens) bool {
+// includesLens reports whether lenses contains lens. An empty list means all lenses.
+func includesLens(lenses []film.Lens, lens film.Lens) bool {
 	return len(lenses) == 0 || slices.Contains(lenses, lens)
 }
 
@@ -238,7 +238,7 @@ func (a *animation) motion(headerHeight float64) string {
 	return a.layers(flights.String(), a.element) + labels.markup() + translated(0, -headerHeight, header.markup())
 }
 
-// textPeriods divides a period on the screen into those in which a changing number stands still.
+// textPeriods divides a period on the screen into short, equal ones. A changing number, such as the clock, is updated once in each.
 func textPeriods(whole interval) intervals {
 	count := math.Max(math.Round((whole.to-whole.from)*svgTextRate), 1)
 	length := (whole.to - whole.from) / count
@@ -257,7 +257,7 @@ func (a *animation) element(i int) string {
 		c.periods(e.Changes, func(change int, onScreen interval) {
 			drawings.add(a.drawing(i, change, c.step), onScreen)
 		})
-		if gauge := a.picture.Elements[i].Gauge; gauge != nil && seenThrough(e.Only, c.step.Lens) {
+		if gauge := a.picture.Elements[i].Gauge; gauge != nil && includesLens(e.Only, c.step.Lens) {
 			c.periods(countdownTimes(e), func(index int, onScreen interval) {
 				gauges.addCountdown(gauge, e.Countdowns[index], c, onScreen)
 			})
@@ -274,17 +274,18 @@ func countdownTimes(e Element) []float64 {
 	return times
 }
 
-// drained returns the fraction of a countdown that has passed at time t, formatted for SVG.
-func drained(countdown [3]float64, t float64) string {
+// elapsedFraction returns the fraction of a countdown that has passed at time t, formatted for SVG.
+func elapsedFraction(countdown [3]float64, t float64) string {
 	start, deadline := countdown[1], countdown[2]
 	return strconv.FormatFloat(min(max((t-start)/(deadline-start), 0), 1), 'f', 3, 64)
 }
 
 func gaugeLine(gauge *Gauge, countdown [3]float64, t float64, content string) string {
-	return fmt.Sprintf(`<path class="gauge" d="%s" pathLength="1" stroke-dashoffset="%s">%s</path>`, gauge.Path, drained(countdown, t), content)
+	return fmt.Sprintf(`<path class="gauge" d="%s" pathLength="1" stroke-dashoffset="%s">%s</path>`,
+		gauge.Path, elapsedFraction(countdown, t), content)
 }
 
-// gaugeText returns the seconds that remain of a countdown, as stage.js words them.
+// gaugeText returns the markup for the remaining seconds of a countdown, in the same format as stage.js.
 func gaugeText(gauge *Gauge, countdown [3]float64, t float64) string {
 	start, deadline := countdown[1], countdown[2]
 	remaining := min(max(deadline-t, 0), deadline-start)
@@ -295,7 +296,7 @@ func gaugeText(gauge *Gauge, countdown [3]float64, t float64) string {
 	return fmt.Sprintf(`<text class="%s" x="%s" y="%s">%s</text>`, gauge.Class, number(gauge.X), number(gauge.Y), text)
 }
 
-// flight returns a message that travels in a shot that begins at a time on the screen.
+// flight returns the markup that animates a message. begin is the time in the animation at which its shot starts.
 func (a *animation) flight(f Flight, begin float64) string {
 	route := a.picture.Routes[f.Route]
 	travel := interval{begin + f.Departs, begin + f.Arrives}
@@ -303,15 +304,15 @@ func (a *animation) flight(f Flight, begin float64) string {
 	markup := fmt.Sprintf(`<path class="trail" d="%s" pathLength="1"><animate attributeName="stroke-dashoffset" values="1;0" %s %s/></path>`,
 		route.Path, eased, timing(travel))
 	markup += fmt.Sprintf(`<circle class="dot" r="6" display="none">%s<animateMotion path="%s" keyPoints="0;1" %s %s/></circle>`,
-		showing(travel), route.Path, eased, timing(travel))
+		showDuring(travel), route.Path, eased, timing(travel))
 	if f.Fades > f.Arrives {
-		markup += `<g display="none">` + showing(interval{travel.to, begin + f.Fades}) + route.End + "</g>"
+		markup += `<g display="none">` + showDuring(interval{travel.to, begin + f.Fades}) + route.End + "</g>"
 	}
 	classes := "flight travelling " + f.Style
 	if f.Lens != "" {
 		classes += " periodic"
 	}
-	return fmt.Sprintf(`<g class="%s" display="none">%s%s</g>`+"\n", classes, showing(interval{travel.from, begin + f.Fades}), markup)
+	return fmt.Sprintf(`<g class="%s" display="none">%s%s</g>`+"\n", classes, showDuring(interval{travel.from, begin + f.Fades}), markup)
 }
 
 func seconds(value float64) string {
@@ -323,7 +324,7 @@ func timing(period interval) string {
 	return fmt.Sprintf(`begin="loop.begin+%s" dur="%s"`, seconds(period.from), seconds(roundToMillis(period.to)-roundToMillis(period.from)))
 }
 
-func showing(period interval) string {
+func showDuring(period interval) string {
 	return `<set attributeName="display" to="inline" ` + timing(period) + "/>"
 }
 
@@ -358,9 +359,9 @@ func (s *schedule) addCountdown(gauge *Gauge, countdown [3]float64, c cue, onScr
 	draining := interval{onScreen.from, min(onScreen.to, c.screenTime(min(countdown[2], c.To)))}
 	from, to := c.runTime(draining.from), c.runTime(max(draining.to, draining.from))
 	animate := ""
-	if draining.to-draining.from > 0.01 && drained(countdown, from) != drained(countdown, to) {
+	if draining.to-draining.from > 0.01 && elapsedFraction(countdown, from) != elapsedFraction(countdown, to) {
 		animate = fmt.Sprintf(`<animate attributeName="stroke-dashoffset" values="%s;%s" %s/>`,
-			drained(countdown, from), drained(countdown, to), timing(draining))
+			elapsedFraction(countdown, from), elapsedFraction(countdown, to), timing(draining))
 	}
 	s.add(gaugeLine(gauge, countdown, to, animate), onScreen)
 	for _, period := range textPeriods(onScreen) {
@@ -373,7 +374,7 @@ func (s *schedule) markup() string {
 	for _, piece := range s.pieces {
 		out.WriteString(`<g display="none">`)
 		for _, period := range s.periods[piece] {
-			out.WriteString(showing(period))
+			out.WriteString(showDuring(period))
 		}
 		out.WriteString(piece + "</g>\n")
 	}

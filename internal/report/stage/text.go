@@ -159,7 +159,7 @@ func plural(count int, noun string) string {
 	return fmt.Sprintf("%d %ss", count, noun)
 }
 
-// listNames returns up to four names as a phrase, and counts any others.
+// listNames joins names, as in "a, b and c". Of more than four, it lists the first three and counts the rest.
 func listNames(names []string) string {
 	const most = 4
 	last := len(names) - 1

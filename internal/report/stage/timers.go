@@ -9,9 +9,9 @@ import (
 	"ksim/internal/report/film"
 )
 
-// periodSettings are the settings of timers that run out all the time, to send a periodic message. The stage shows those
-// messages instead.
-var periodSettings = []string{"heartbeat-interval", "nodeLeaseDurationSeconds"}
+// periodicTimerSettings names the timers that expire regularly in normal operation, to send a periodic message. The picture shows those
+// messages instead of the timers.
+var periodicTimerSettings = []string{"heartbeat-interval", "nodeLeaseDurationSeconds"}
 
 // timer is a recorded timer with the intervals in which it is overdue, meaning that the message which normally resets it is late.
 type timer struct {
@@ -36,11 +36,11 @@ func newTimer(recorded *film.Timer, length float64) timer {
 	return t
 }
 
-// addTimers gives each component that owns timers one place for each lens, in which the most urgent of them is shown.
+// addTimers adds one part for each component and lens that have timers. The part shows the most urgent of those timers.
 func (c *pictureParts) addTimers() {
 	var timers []timer
 	for i := range c.recording.Timers {
-		if t := &c.recording.Timers[i]; t.Lens != "" && !slices.Contains(periodSettings, t.Setting) {
+		if t := &c.recording.Timers[i]; t.Lens != "" && !slices.Contains(periodicTimerSettings, t.Setting) {
 			timers = append(timers, newTimer(t, c.recording.Length))
 		}
 	}
@@ -92,7 +92,7 @@ func (c *pictureParts) addTimer(owner *part, timers []timer) {
 	if len(series) == 1 && series[0].Value.appearance.style == "" {
 		return
 	}
-	p := c.add(&part{kind: timerPart, card: owner.card, only: []film.Lens{lens}})
+	p := c.add(&part{kind: timerPart, card: owner.card, visibleIn: []film.Lens{lens}})
 	if owner.kind == memberPart {
 		p.kind = electionPart
 	} else if !isManager(owner.name) {

@@ -8,11 +8,11 @@ import (
 
 // wire is the line between two parts, with the connections that use it.
 type wire struct {
-	ends      [2]*part
-	permanent bool // it is drawn even while no connection is open
-	lit       []film.Lens
-	open      intervals
-	dead      intervals // the server is gone, and the client has not noticed
+	ends          [2]*part
+	permanent     bool // it is drawn even while no connection is open
+	highlightedIn []film.Lens
+	open          intervals
+	dead          intervals // the server is gone, and the client has not noticed
 }
 
 // addWires adds the wires between etcd's members, and those of the connections that stay open.
@@ -36,11 +36,11 @@ func (c *pictureParts) addWires() {
 		for _, b := range members[i+1:] {
 			w := between(a, b)
 			w.permanent = true
-			w.lit = lensesOf(film.Etcd)
+			w.highlightedIn = lensesOf(film.Etcd)
 		}
 	}
-	for _, pair := range c.visitedServices {
-		between(pair[0], pair[1]).lit = lensesOf(film.Users)
+	for _, pair := range c.serviceCalls {
+		between(pair[0], pair[1]).highlightedIn = lensesOf(film.Users)
 	}
 	var dead []deadConnection
 	for _, connection := range c.recording.Connections {
@@ -91,7 +91,7 @@ func (w *wire) carry(connection film.Connection, length float64) {
 	const briefSeconds = 3 // A shorter connection, such as that of a health check, would only make the wire flicker.
 	for _, lens := range lensesOf(connection.Path[0].Name()) {
 		if !isMember(connection.Path[len(connection.Path)-1].Name()) || lens == film.LensWrite {
-			w.lit = appendNew(w.lit, lens)
+			w.highlightedIn = appendNew(w.highlightedIn, lens)
 		}
 	}
 	broken := brokenInterval(connection, length)
@@ -131,12 +131,13 @@ func (c *pictureParts) addWire(w *wire) {
 			return appearance{}
 		}, changeTimes(styles))
 		if ever(appearances, func(f appearance) bool { return f.style != "" }) {
-			c.add(&part{kind: kind, lit: w.lit, appearances: appearances, ends: w.ends})
+			c.add(&part{kind: kind, highlightedIn: w.highlightedIn, appearances: appearances, ends: w.ends})
 		}
 	}
 }
 
-// isConnectable reports whether wires lead to a part: it is drawn, and is not a member that was removed.
+// isConnectable reports whether wires may lead to a part at time t: it is drawn, and is not an etcd member that was removed or has not
+// been added yet.
 func (p *part) isConnectable(t float64) bool {
 	style := p.appearances.At(t).style
 	return style != "" && !hasClass(style, "outside")
@@ -182,5 +183,5 @@ func (c *pictureParts) addDeadConnectionCaption(connections []deadConnection) {
 		}
 		return captionAppearance("Dotted: dead connections, from "+listNames(clients)+" to "+listNames(servers), apiSays)
 	}, all.edges()))
-	caption.only = lensesOf(film.Kubelet)
+	caption.visibleIn = lensesOf(film.Kubelet)
 }

@@ -14,7 +14,7 @@ type ChangeKind int
 const (
 	PowerChange     ChangeKind = iota + 1 // Name is a machine; the value is in State
 	FaultChange                           // Name is a machine; the value is in Faults
-	VirtualIPChange                       // Name is a machine; the value is in Addresses
+	VirtualIPChange                       // Name is a machine; the value is in VirtualIPs
 	NodeChange                            // Name is a Node; the value is in State
 	CordonChange                          // Name is a Node; the value is in State
 	APIServerChange                       // Name is a machine; the value is in State

@@ -47,7 +47,8 @@ func describeMachines(c *spec.ClusterSpec) string {
 	return text + ", " + FormatCountWithNoun(len(workers), "worker") + describeZones(c.Zones)
 }
 
-// describeMixedMachines is describeMachines for a cluster in which the roles do not divide the machines into the usual groups.
+// describeMixedMachines is like describeMachines, for a cluster whose machines have unusual combinations of roles, such as a worker that
+// also runs etcd.
 func describeMixedMachines(c *spec.ClusterSpec) string {
 	var kinds, zones []string
 	counts := map[string]int{}

@@ -12,7 +12,7 @@ import (
 	"ksim/sim"
 )
 
-// RunComparison describes the similarities and differences between two attempts in a session.
+// RunComparison describes the similarities and differences between two runs of one scenario.
 type RunComparison struct {
 	A, B     *RunRecord
 	Outcomes []MetricPair
@@ -41,7 +41,7 @@ func Compare(a, b *RunRecord) *RunComparison {
 	inA, inB := measureRun(a), measureRun(b)
 	for _, figure := range comparableMetrics(inB, inA) {
 		// used for a metric that one run lacks, such as that of a workload only the other run has
-		absent := &RunMetric{MetricValue: outcomeDidNotHappen.amount()}
+		absent := &RunMetric{MetricValue: outcomeDidNotHappen.metricValue()}
 		ofA, ofB := cmp.Or(findMetric(inA, figure.keyOrName()), absent), cmp.Or(findMetric(inB, figure.keyOrName()), absent)
 		if !ofA.isTrivial() || !ofB.isTrivial() {
 			c.Outcomes = append(c.Outcomes, MetricPair{Name: figure.Name, Unit: figure.Unit, A: ofA.MetricValue, B: ofB.MetricValue})
@@ -179,7 +179,7 @@ func (p *TimelineEntryPair) difference() string {
 	return strings.Join(sentences, "; ")
 }
 
-// PodCount holds the numbers of pods from time T on.
+// PodCount holds the numbers of pods from Time on.
 type PodCount struct {
 	Time sim.Time
 	// pods not marked for deletion; pods ready according to the API; ready pods whose containers actually run

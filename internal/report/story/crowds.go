@@ -9,8 +9,8 @@ import (
 	"ksim/sim"
 )
 
-// This file keeps the timeline of a large cluster short. Many events of one kind become a single entry, and many entries
-// that remain are collapsed into their first.
+// This file keeps the timeline of a large cluster short, in two passes. First, many events of one kind are summarized in a single entry.
+// Then, if many similar entries remain, only the first is shown, with a count of the others.
 
 // eventKind holds what events must have in common to be summarized together.
 type eventKind struct {
@@ -32,20 +32,20 @@ func kindOfEvent(e *sim.Event) eventKind {
 	return k
 }
 
-// timelinePeriod identifies the time between two steps. Nothing is summarized across a step.
+// timelinePeriod identifies the time between two scenario steps. Events on different sides of a step are never summarized together.
 type timelinePeriod struct {
 	steps  int  // the number of preceding steps
 	hidden bool // the period precedes RunRecord.From
 }
 
-// crowd holds the events of one kind in one period.
+// crowd is a group of events that have the same eventKind and timelinePeriod. A large one is summarized.
 type crowd struct {
 	category *eventCategory
 	events   []*sim.Event
 }
 
-// summarizeCrowds moves the events that have many of their kind out of their entries, and into one entry for each wave.
-// The entries must be sorted, and the result is sorted.
+// summarizeCrowds finds large groups of similar events, removes those events from their entries, and adds one summary entry for each
+// burst of them. The entries must be sorted, and the result is sorted.
 func summarizeCrowds(m *runIndex, entries []*TimelineEntry) []*TimelineEntry {
 	type key struct {
 		timelinePeriod
@@ -80,7 +80,7 @@ func summarizeCrowds(m *runIndex, entries []*TimelineEntry) []*TimelineEntry {
 		if !c.isLarge(m) {
 			continue
 		}
-		for _, wave := range c.waves() {
+		for _, wave := range c.bursts() {
 			summaries = append(summaries, newSummaryEntry(m, c.category, wave))
 		}
 		for _, e := range c.events {
@@ -115,9 +115,9 @@ func (c *crowd) isLarge(m *runIndex) bool {
 	return len(subjects) >= similarEntryCollapseThreshold || len(objects) >= manyObjects
 }
 
-// waves sorts the events and divides them at long pauses. Events that trickle in with many such pauses are one wave.
-func (c *crowd) waves() [][]*sim.Event {
-	const pause, most = 2 * time.Minute, 3 // Heuristics: longer than the 100s of the default --secondary-node-eviction-rate.
+// bursts sorts the events and splits them into bursts at long pauses. If that gives more than three, all events count as one burst.
+func (c *crowd) bursts() [][]*sim.Event {
+	const pause, most = 2 * time.Minute, 3 // Heuristics. At the default --secondary-node-eviction-rate, nodes are 100s apart.
 	slices.SortStableFunc(c.events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
 	var waves [][]*sim.Event
 	first := 0
@@ -287,7 +287,7 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 		if slices.ContainsFunc(group, func(s *TimelineEntry) bool { return s.Who != group[0].Who }) {
 			clear(parts)
 			for _, s := range group {
-				kinds := distinctTexts(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How })
+				kinds := textSetKey(s.events, func(e *sim.Event) string { return e.Reason + "/" + e.How })
 				parts[kinds] = append(parts[kinds], s)
 			}
 		}
@@ -303,8 +303,8 @@ func collapseSimilarEntries(m *runIndex, entries []*TimelineEntry) {
 	}
 }
 
-// distinctTexts returns a key for the set of texts that some events have.
-func distinctTexts(events []*sim.Event, textOf func(*sim.Event) string) string {
+// textSetKey returns a key that is equal for two lists of events if textOf gives the same set of texts for both.
+func textSetKey(events []*sim.Event, textOf func(*sim.Event) string) string {
 	var texts []string
 	for _, e := range events {
 		texts = append(texts, textOf(e))
@@ -313,12 +313,12 @@ func distinctTexts(events []*sim.Event, textOf func(*sim.Event) string) string {
 	return fmt.Sprintf("%q", slices.Compact(texts))
 }
 
-// essence returns a key that is equal for entries that say the same, apart from names and times.
-func (m *runIndex) essence(s *TimelineEntry) string {
+// contentKey returns a key that is equal for entries that say the same, apart from names and times.
+func (m *runIndex) contentKey(s *TimelineEntry) string {
 	if len(s.events) == 0 {
 		return fmt.Sprint(s.Lines)
 	}
-	return distinctTexts(s.events, func(e *sim.Event) string {
+	return textSetKey(s.events, func(e *sim.Event) string {
 		switch s.category {
 		case &nodeLostCategory, &nodeReadyCategory, &workloadPodRemovalCategory:
 			return kindOfEvent(e).detail
@@ -359,8 +359,8 @@ func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 	text := "and so on"
 	if others := len(subjects) - len(all[0].subjects()); others > 0 {
 		text = "and the same for "
-		first := m.essence(all[0])
-		if slices.ContainsFunc(all[1:], func(s *TimelineEntry) bool { return m.essence(s) != first }) {
+		first := m.contentKey(all[0])
+		if slices.ContainsFunc(all[1:], func(s *TimelineEntry) bool { return m.contentKey(s) != first }) {
 			text = "and similar events for "
 		}
 		text += FormatCountWithNoun(others, "more "+all[0].category.subjectNoun)

@@ -115,14 +115,13 @@ func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
 // eventCategory defines how related events are grouped into timeline entries and described.
 type eventCategory struct {
 	name           string
-	groupingWindow time.Duration // maximum gap between a subject's events within one timeline entry; a heuristic per topic
+	groupingWindow time.Duration // maximum gap between a subject's events within one timeline entry; a heuristic per category
 	subjectOfEvent func(*runIndex, *sim.Event) string
 	describe       func(*runIndex, *TimelineEntry) []Line
 	subjectNoun    string // noun for counting subjects when many similar timeline entries are collapsed; "" disables collapsing
 }
 
-// eventCategoryOf returns the topic for an event's reason. Events with an unknown reason get a topic that uses their own
-// message.
+// eventCategoryOf returns the category of an event. Events with an unknown reason get a category that shows their own message.
 func eventCategoryOf(e *sim.Event) *eventCategory {
 	if e.Component == "kube-vip" {
 		return &virtualIPCategory
@@ -165,7 +164,7 @@ var (
 	etcdCategory               = eventCategory{"etcd", 2 * time.Second, constantSubjectFunc("etcd"), describeEtcd, "member"}
 	defaultEventCategory       = eventCategory{"plain", 2 * time.Second, objectNameOfEvent, describeEventMessages, ""}
 
-	// Topics for timeline entries whose lines are set when they are created.
+	// Categories for timeline entries whose lines are set when they are created.
 	trafficCategory    = eventCategory{name: "traffic", subjectNoun: "probe"}
 	authorNoteCategory = eventCategory{name: "given"}
 )
@@ -227,7 +226,7 @@ func objectNameOfEvent(m *runIndex, e *sim.Event) string {
 	return cmp.Or(displayName(objectBaseName(e.Object)), e.Machine, displayName(e.Component))
 }
 
-// describeEventMessages describes a entry's events using their phrases or their own messages. Events with the same text
+// describeEventMessages describes an entry's events using phrases.yaml or their own messages. Events with the same text
 // share a line.
 func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 	const most = 4
@@ -270,8 +269,9 @@ func describeEventMessages(m *runIndex, s *TimelineEntry) []Line {
 	return lines
 }
 
-// describeLeaderTimes says when each leader election of a line happened, unless all did at the time of the entry. The
-// leaders of a machine share an entry although each has a timer of its own, and other entries refer to their times.
+// describeLeaderTimes returns a line with the time of each leader election event in g, unless all happened at the time of the entry. A
+// machine's controller manager and scheduler share an entry, but their timers are independent, and other entries refer to the individual
+// times.
 func (m *runIndex) describeLeaderTimes(s *TimelineEntry, g *namesWithSameKey[string]) []Line {
 	clockOf := func(e *sim.Event) string { return FormatClock(m.sinceScenarioStart(e.T)) }
 	if g.firstEvent.Reason != "LeaderElection" || g.count > len(g.names) || clockOf(g.lastEvent) == clockOf(s.events[0]) {

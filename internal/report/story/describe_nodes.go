@@ -52,7 +52,7 @@ func describeNodeLost(m *runIndex, s *TimelineEntry) []Line {
 		}
 		m.stalePodStatusReported = true
 		lines = append(lines, Line{ToneDetail, text})
-		// The controller reports a node when it has marked all its pods, which takes long if its requests are throttled.
+		// The controller emits its event only after marking all pods of the node, which takes long if its requests are throttled.
 		if first := m.sinceScenarioStart(m.firstPodMarkedNotReadyAt(s)); s.T-first >= noticeableMarkingTime {
 			lines = append(lines, Line{ToneDetail, "the first pod was marked at " + FormatClock(first)})
 		}
@@ -119,8 +119,8 @@ func (m *runIndex) notReadyCause(s *TimelineEntry, lost *sim.Event) string {
 	return fmt.Sprintf("no %s for %s (%s"+layout.NBSP+"%s)", what, formatDurationRange(silent), lost.Setting, FormatDuration(lost.Wait))
 }
 
-// evictionDeadline says when the given pods will be evicted because of the taint that event e added. after says
-// from when the time counts, or is "" for now.
+// evictionDeadline says when the given pods will be evicted because of the taint that event e added. after is a phrase for when the wait
+// starts, such as "after each taint"; if it is "", the wait starts at e.
 func (m *runIndex) evictionDeadline(e *sim.Event, possessive string, pods []*PodLifecycle, after string) string {
 	var waits []time.Duration
 	for _, p := range pods {

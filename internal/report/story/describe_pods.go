@@ -135,7 +135,7 @@ func (m *runIndex) summarizeNewPods(created namesByKey[newPodSummary]) string {
 	var nodes []string
 	pods, ready, last := 0, 0, sim.Time(0)
 	for _, g := range created {
-		p := m.podAt(g.firstEvent.Related, g.firstEvent.T) // all pods of a group are on the same node
+		p := m.podAt(g.firstEvent.Related, g.firstEvent.T) // the first pod stands for its whole group
 		pods += len(g.names)
 		if p.Node != "" && !slices.Contains(nodes, p.Node) {
 			nodes = append(nodes, p.Node)

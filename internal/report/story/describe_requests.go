@@ -68,8 +68,8 @@ func (m *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Ou
 	return append(entries, newTrafficEntry(probe, outage.End(), Line{ToneRecovery, again + FormatDuration(outage.LongestGap)}))
 }
 
-// firstFailureTime returns where the timeline lists a phase. Its first request may have been in flight when the cause of
-// its failure struck, and an effect must not precede its cause.
+// firstFailureTime returns the time at which the timeline shows a phase of an outage. That can be later than phase.From: the first failed
+// request may already have been in flight when the fault occurred, and an effect must not be listed before its cause.
 func (m *runIndex) firstFailureTime(probe *runner.TrafficResult, phase *OutagePhase) time.Duration {
 	requests := probe.RequestsBetween(phase.From, phase.From+1)
 	if len(requests) == 0 || !requests[0].Failed() {
@@ -80,7 +80,8 @@ func (m *runIndex) firstFailureTime(probe *runner.TrafficResult, phase *OutagePh
 	if cause := m.run.EventByID(first.Cause); cause != nil {
 		at = max(at, m.sinceScenarioStart(cause.T))
 	}
-	// The trace does not know the cause of every timeout. A request that was already late owes nothing to a new fault.
+	// The trace does not record the cause of every timeout, so the next fault is assumed to be the cause, unless the request had already
+	// ended or was already late by then.
 	stillHealthy := min(first.EndedAt, first.SentAt+probe.LateThreshold)
 	fault := findFirst(m.run.Trace, func(e *sim.Event) bool { return isFault(e) && m.sinceScenarioStart(e.T) >= first.SentAt })
 	if fault != nil && m.sinceScenarioStart(fault.T) <= stillHealthy {

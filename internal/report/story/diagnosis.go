@@ -16,13 +16,13 @@ import (
 )
 
 // Problem is something that is wrong at the end of a run: either a fault on one or more machines, or an effect that
-// users or administrators notice. Its texts are only for display; logic uses Rank, Fault and Causes.
+// users or administrators notice. Its texts are only for display; logic uses Severity, Fault and Causes.
 type Problem struct {
 	Severity       Severity
 	Fault          hardware.Fault // has kind NoFault if the problem is an effect
 	FaultyMachines []string       // the machines that have the fault
 	Causes         []*Problem     // the faults that are known to lead to the effect
-	EndsAt         time.Duration  // when the problem ends by itself; Never if it does not; 0 to show no end time
+	EndsAt         time.Duration  // when the problem ends by itself; NeverTime if it does not; 0 to show no end time
 	Object         string         // the object to pass to ksim why
 
 	What             string // description, such as "API writes fail"
@@ -221,8 +221,8 @@ func describeRequestsNow(probe *runner.TrafficResult, phase *OutagePhase) string
 	return phase.FailureRate() + " of " + requests + " are failing"
 }
 
-// forecastEndOfOutage sets when the problem of a probe's requests ends. future is the probe in the run that was simulated
-// further, and index selects the outage.
+// forecastEndOfOutage sets t.EndsAt to the end of a probe's outage. future is the probe's result in the run that was simulated further,
+// and index is the outage's position in future.Outages.
 func (d *diagnosis) forecastEndOfOutage(t *Problem, future *runner.TrafficResult, index int) {
 	// A heuristic: if only some requests fail, a shorter failure-free period may be a coincidence.
 	const confirmation = 10 * time.Second

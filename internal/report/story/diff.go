@@ -36,7 +36,7 @@ type MetricDifference struct {
 	baselineRunDuration, changedRunDuration time.Duration // the length of each run, in virtual time
 }
 
-// Baseline runs a scenario without the settings that the user has changed, to compare both.
+// Baseline runs a scenario without the settings that the user has changed, so that the changed and unchanged runs can be compared.
 type Baseline struct {
 	// RunScenarios runs each scenario with the seed at the same index.
 	RunScenarios func(all []*scenario.Scenario, seeds []uint64) ([]*RunRecord, error)
@@ -113,8 +113,8 @@ func (b Baseline) Compare(s *scenario.Scenario, changed []*RunRecord) (*Baseline
 	return newDiff(slices.Concat(unchanged, more[:n]), slices.Concat(changed, more[n:]), asked), nil
 }
 
-// newDiff compares runs of the unchanged scenario with runs of the changed one. Both lists must have the same nonzero
-// length. The reported values are medians of the first shown runs; the other runs only serve to confirm differences.
+// newDiff compares runs of the unchanged scenario with runs of the changed one. Both lists must have the same nonzero length. shown is
+// how many runs, from the first on, the reported medians are taken from; the others only serve to confirm differences.
 func newDiff(unchanged, changed []*RunRecord, shown int) *BaselineDiff {
 	before, now := metricsOf(unchanged), metricsOf(changed)
 	diff := &BaselineDiff{Seeds: len(changed), RunsPerMedian: shown, Differences: []MetricDifference{}}
@@ -181,17 +181,17 @@ func metricValuesOf(runs [][]RunMetric, figure *RunMetric) []MetricValue {
 		if found := findMetric(figures, figure.keyOrName()); found != nil {
 			amount := found.MetricValue
 			if amount.outcome == outcomeNotByRunEnd {
-				amount = outcomeNotByRunEnd.amount() // drop the description of the remaining problem, which varies by run
+				amount = outcomeNotByRunEnd.metricValue() // drop the description of the remaining problem, which varies by run
 			}
 			amounts = append(amounts, amount)
 		} else if figure.outcomeIfAbsent != outcomeMeasured {
-			amounts = append(amounts, figure.outcomeIfAbsent.amount())
+			amounts = append(amounts, figure.outcomeIfAbsent.metricValue())
 		}
 	}
 	return amounts
 }
 
-// compareMetricValues orders amounts by their values. Those without a value come last.
+// compareMetricValues orders metric values numerically. Those that have an outcome instead of a number come last.
 func compareMetricValues(a, b MetricValue) int {
 	return cmp.Or(cmp.Compare(a.outcome, b.outcome), cmp.Compare(a.Value, b.Value))
 }

@@ -182,7 +182,7 @@ func FaultLabel(faults ...hardware.Fault) string {
 	return strings.Join(labels, "; ")
 }
 
-// describeFault describes a fault of the given machines. The full form is "cp-2 has a slow link to cp-1 (50ms more)".
+// describeFault describes a fault of the given machines. The full form is "cp-2 has a slow link to cp-1 (+50ms)".
 // The brief form omits the parentheses, and counts the machines if their names are too long.
 func describeFault(fault hardware.Fault, machines []string) (full, brief string) {
 	description := faultDescriptions[fault.Kind]

@@ -13,7 +13,7 @@ import (
 // Severity orders problems and forecasts by importance: impact on users first, then on applications, then on the cluster.
 type Severity uint8
 
-// The ranks, most important first.
+// The severities, most important first.
 const (
 	SeverityAPIDown        Severity = iota // the API accepts no writes
 	SeverityUserImpact                     // user requests are affected
@@ -79,7 +79,7 @@ type forecaster struct {
 // sharedForecastEntry is a forecast entry shared by one or more objects.
 type sharedForecastEntry struct {
 	ForecastEntry
-	verbPhrase string // the predicate in singular form, as conjugate expects it
+	verbPhrase string // the predicate in singular form, as conjugateForCount expects it
 	names      []string
 }
 
@@ -205,7 +205,7 @@ func (o *forecaster) addWorkloadRecoveries() {
 	}
 }
 
-// describeEvent returns the rank, subject and predicate for an upcoming event. The predicate is "" if the event is
+// describeEvent returns the severity, subject and predicate for an upcoming event. The predicate is "" if the event is
 // unimportant or is covered by another one.
 func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate string) {
 	p, known := wordingForEvent(e)

@@ -184,7 +184,7 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 		isKnown[workloadKey{w.Namespace, w.Name}] = true
 	}
 	isThere := func(p *PodLifecycle) bool {
-		// A dump often has evicted pods that their controller has long replaced.
+		// A dump of a real cluster often contains evicted pods that their controller replaced long ago.
 		isLeftover := objectKind(p.Owner) == "replicaset" && p.TerminatedAt != 0 && p.TerminatedAt <= run.Start
 		return p.CreatedAt <= run.Start && !isLeftover
 	}

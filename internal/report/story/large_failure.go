@@ -13,10 +13,11 @@ import (
 
 // This file counts nodes and pods over time, for failures that are too large to follow node by node.
 
-// largeFailureNodes is how many nodes must be hit for a failure to be large. A heuristic: the timeline lists fewer one by one.
+// largeFailureNodes is how many nodes must lose power, become NotReady or be cordoned for a failure to count as large. A heuristic: below
+// this number, the timeline lists the nodes individually.
 const largeFailureNodes = similarEntryCollapseThreshold
 
-// overloadCaveat goes with every large failure.
+// overloadCaveat is included in the report of every large failure.
 const overloadCaveat = "Overload of the API servers and etcd is not modelled: they never run out of CPU or memory, and " +
 	"API Priority and Fairness queues or rejects no request. A real cluster may be slower."
 
@@ -117,7 +118,8 @@ func DescribeLargeFailure(run *RunRecord) *LargeFailure {
 	return l
 }
 
-// nodeColumn returns the column that a change is about, or -1, and whether its node counts in that column afterward.
+// nodeColumn returns the column of FailureCounts that a change affects, or -1 if there is none. counted reports whether the node is
+// counted in that column after the change.
 func nodeColumn(c StateChange) (column countColumn, counted bool) {
 	switch c.Kind {
 	case PowerChange:
@@ -212,7 +214,8 @@ func (m *runIndex) allEventsSinceStart() iter.Seq[sim.Event] {
 	}
 }
 
-// countEvictions counts each evicted pod from the time at which the API showed it. A throttled controller decides earlier.
+// countEvictions counts each evicted pod from the time at which its deletion became visible in the API. If the controller is throttled,
+// that is later than its decision to evict the pod.
 func (f *failureCounter) countEvictions() {
 	evicted := map[*PodLifecycle]bool{}
 	for e := range f.allEventsSinceStart() { // A drain's evictions are not significant events.
@@ -255,8 +258,8 @@ func (f *failureCounter) sum(began sim.Time) (perSecond []CountsRow, peak Failur
 
 func roundUp(d, unit time.Duration) time.Duration { return (d + unit - 1) / unit * unit }
 
-// selectRows returns the first row, the last change, and between them the counts at the shortest round interval that
-// keeps the table short.
+// selectRows thins out the rows so that the table stays short. It keeps the first and the last change, and samples those between them at
+// the shortest round interval, such as 30 s or 5 min, that gives few enough rows.
 func selectRows(perSecond []CountsRow) []CountsRow {
 	const most = 14 // A heuristic: with its heading, the table fits on a small terminal.
 	perSecond = slices.CompactFunc(perSecond, func(a, b CountsRow) bool { return a.FailureCounts == b.FailureCounts })

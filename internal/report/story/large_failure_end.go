@@ -13,19 +13,19 @@ import (
 
 // This file decides whether a run has ended before its large failure had played out.
 
-// slowestProgress is the longest time for which a starting pod or a drain may show no change, and still count as making
+// progressTimeout is the longest time for which a starting pod or a drain may show no change, and still count as making
 // progress. A heuristic: longer than most pods take to become ready.
-const slowestProgress = 2 * time.Minute
+const progressTimeout = 2 * time.Minute
 
-// longestTakeover is how long a standby controller manager may need to take over. A heuristic: twice the default Lease duration.
-const longestTakeover = 30 * time.Second
+// maxFailoverTime is how long a standby controller manager may need to take over. A heuristic: twice the default Lease duration.
+const maxFailoverTime = 30 * time.Second
 
 // isUnfolding reports whether the counts would change if the run went on. hit holds the nodes that the failure has hit.
 func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 	end := m.run.Start.Add(m.run.Duration)
 	// Without a controller manager, nothing notices a lost node or evicts a pod. A standby may be about to take over.
 	leader := m.At(LeaderChange, "kube-controller-manager", end)
-	hasController := !leader.Leaderless() || end.Sub(leader.Time) < longestTakeover
+	hasController := !leader.Leaderless() || end.Sub(leader.Time) < maxFailoverTime
 	evictionsHalted := false
 	for _, limit := range l.RateLimits {
 		if limit.Ongoing && !limit.haltsEvictions() {
@@ -41,7 +41,8 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 		power := m.At(PowerChange, node, end)
 		state := m.At(NodeChange, node, end).State
 		isUnnoticed := power.State == MachineDown && state == NodeReady && hasController
-		isComingBack := power.State != MachineDown && state != NodeReady && power.Time > m.run.Start && end.Sub(power.Time) < slowestProgress
+		isComingBack := power.State != MachineDown && state != NodeReady && power.Time > m.run.Start &&
+			end.Sub(power.Time) < progressTimeout
 		if isUnnoticed || isComingBack {
 			return true
 		}
@@ -49,7 +50,7 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 	scheduled := m.podsWithScheduledEviction()
 	for _, p := range m.run.Pods {
 		node := m.At(NodeChange, p.Node, end)
-		if hasController && node.State == NodeDeleted && end.Sub(node.Time) < slowestProgress && p.awaitsGarbageCollection() {
+		if hasController && node.State == NodeDeleted && end.Sub(node.Time) < progressTimeout && p.awaitsGarbageCollection() {
 			return true
 		}
 		if min(p.MarkedForDeletionAt, p.RemovedAt) != neverHappenedTime || p.finishedAt != 0 {
@@ -60,7 +61,7 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 		case hasController && taint.State == NodeTainted && scheduled[p]:
 			return true
 		case node.State == NodeUnknown || node.State == NodeNotReady:
-			if hasController && p.isEvictedFrom(node.State) && m.isEvictionStillToBegin(node, taint, leader, evictionsHalted) {
+			if hasController && p.willBeEvictedIfNodeStays(node.State) && m.isEvictionStillToBegin(node, taint, leader, evictionsHalted) {
 				return true
 			}
 		case hit[p.Node] || m.predecessorByPod[p] != nil:
@@ -69,7 +70,7 @@ func (l *LargeFailure) isUnfolding(m *runIndex, hit map[string]bool) bool {
 			}
 		}
 	}
-	return m.isDrainWaitingAt(end) && l.changedWithin(slowestProgress, m.run.Duration)
+	return m.isDrainWaitingAt(end) && l.changedWithin(progressTimeout, m.run.Duration)
 }
 
 // isEvictionStillToBegin reports whether pods on a lost node will be evicted after the end of the run, although the run has not
@@ -88,7 +89,7 @@ func (m *runIndex) isEvictionStillToBegin(node, taint, leader StateChange, evict
 	}
 	// The taint eviction controller reacts at once. If it has not, it is disabled.
 	lastChange := max(taintedAt, node.Time, leader.Time)
-	return m.run.Start.Add(m.run.Duration).Sub(lastChange) <= longestTakeover
+	return m.run.Start.Add(m.run.Duration).Sub(lastChange) <= maxFailoverTime
 }
 
 // lastLostNodeTaint returns when the node lifecycle controller last gave a node a NoExecute taint, and whether it ever did.
@@ -145,8 +146,9 @@ func isPositive(number json.Number) bool {
 	return err == nil && value > 0
 }
 
-// isEvictedFrom reports whether the pod is evicted sooner or later if its node stays NodeUnknown or NodeNotReady.
-func (p *PodLifecycle) isEvictedFrom(nodeState State) bool {
+// willBeEvictedIfNodeStays reports whether the pod will eventually be evicted if its node stays in nodeState, which is NodeUnknown or
+// NodeNotReady.
+func (p *PodLifecycle) willBeEvictedIfNodeStays(nodeState State) bool {
 	if owner := objectKind(p.Owner); owner == "daemonset" || owner == "node" {
 		return false
 	}
@@ -156,15 +158,16 @@ func (p *PodLifecycle) isEvictedFrom(nodeState State) bool {
 	return p.UnreachableToleration < tolerateForever
 }
 
-// isStartingAt reports whether the pod is not ready at the end of the run, but has room and has changed recently.
+// isStartingAt reports whether the pod seems to be starting at the end of the run: it is neither ready nor unschedulable, and its status
+// has changed recently.
 func (p *PodLifecycle) isStartingAt(end sim.Time) bool {
 	last := p.lastStatus()
-	return !last.Ready && !p.unschedulable() && end.Sub(last.Time) < slowestProgress
+	return !last.Ready && !p.unschedulable() && end.Sub(last.Time) < progressTimeout
 }
 
 // isDrainWaitingAt reports whether a client was still retrying a refused eviction at the end of the run.
 func (m *runIndex) isDrainWaitingAt(end sim.Time) bool {
-	const retryInterval = 5 * time.Second // that of kubectl drain
+	const retryInterval = 5 * time.Second // how often kubectl drain retries an eviction
 	log := m.run.FullTrace
 	if log == nil {
 		return false
@@ -177,10 +180,10 @@ func (m *runIndex) isDrainWaitingAt(end sim.Time) bool {
 	return false
 }
 
-// longestDetection returns how long the API may take to show the effect of a fault or a repair. A heuristic: the sum of
+// maxDetectionTime returns how long the API may take to show the effect of a fault or a repair. A heuristic: the sum of
 // node-monitor-grace-period (or its default, if that is longer), two passes of the node monitor, and a change of the controller
 // manager's leader.
-func (m *runIndex) longestDetection() time.Duration {
+func (m *runIndex) maxDetectionTime() time.Duration {
 	const defaultGracePeriod, nodeMonitorPeriod = 50 * time.Second, 5 * time.Second
 	grace := defaultGracePeriod
 	if m.run.Scenario != nil {
@@ -189,12 +192,12 @@ func (m *runIndex) longestDetection() time.Duration {
 			grace = max(grace, configured)
 		}
 	}
-	return grace + 2*nodeMonitorPeriod + longestTakeover
+	return grace + 2*nodeMonitorPeriod + maxFailoverTime
 }
 
-// reasonForDoubt names something that was under way at the end of the run and may change the counts later, or returns "".
+// whyCountsMayChange names something that was under way at the end of the run and may change the counts later, or returns "".
 // began is when the first node was hit.
-func (m *runIndex) reasonForDoubt(hit map[string]bool, began sim.Time) string {
+func (m *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) string {
 	end := m.run.Start.Add(m.run.Duration)
 	lastFault := began
 	for _, c := range m.run.Changes {
@@ -218,7 +221,7 @@ func (m *runIndex) reasonForDoubt(hit map[string]bool, began sim.Time) string {
 	if len(dueBack) > 0 && m.run.Result.LastFaultEnd > m.run.Duration { // A crash cancels a reboot without an event.
 		return InflectForCount(len(dueBack), "{n} {machine was|machines were} still due back from a reboot or a pause")
 	}
-	if lastFault > began && end.Sub(lastFault) < m.longestDetection() {
+	if lastFault > began && end.Sub(lastFault) < m.maxDetectionTime() {
 		return "the last fault or repair was only at " + FormatClock(m.sinceScenarioStart(lastFault))
 	}
 	terminating, unready := 0, 0
@@ -256,7 +259,7 @@ func (l *LargeFailure) describeUnfinished(m *runIndex, hit map[string]bool, bega
 		return "The failure was still unfolding when the run ended at " + end + ", so the last counts are not its final state. " +
 			"To see that, " + advice
 	}
-	if reason := m.reasonForDoubt(hit, began); reason != "" {
+	if reason := m.whyCountsMayChange(hit, began); reason != "" {
 		return "The last counts may not be final: when the run ended at " + end + ", " + reason + ". To be sure, " + advice
 	}
 	return ""

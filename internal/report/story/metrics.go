@@ -11,13 +11,13 @@ import (
 	"ksim/sim"
 )
 
-// Units of outcomes.
+// Units of metrics.
 const (
 	unitTimeSinceStart = "time"    // seconds since the scenario started
 	unitDuration       = "span"    // a duration in seconds
 	unitLatency        = "latency" // request latency in seconds
 	unitCount          = "count"
-	unitCommandResult  = "result" // the result of a command; the amount has only a text, no value
+	unitCommandResult  = "result" // the result of a command; the MetricValue has only a text, no number
 )
 
 // metricOutcome says what a run showed for a metric that has no numeric value. The order of the constants is the order
@@ -56,20 +56,20 @@ var metricOutcomeTexts = map[metricOutcome]string{
 // NotReached returns the MetricValue of something that had not happened when the run ended. evidence describes the
 // state then.
 func NotReached(evidence string) MetricValue {
-	amount := outcomeNotByRunEnd.amount()
+	amount := outcomeNotByRunEnd.metricValue()
 	amount.MissingReason += ": " + evidence
 	return amount
 }
 
-// amount returns a MetricValue that has this outcome instead of a value.
-func (o metricOutcome) amount() MetricValue {
+// metricValue returns a MetricValue that has this outcome instead of a value.
+func (o metricOutcome) metricValue() MetricValue {
 	return MetricValue{MissingReason: metricOutcomeTexts[o], IsNotReached: o == outcomeNotByRunEnd, outcome: o}
 }
 
 // RunMetric is one metric of a run.
 type RunMetric struct {
 	Name string `json:"name"`
-	Unit string `json:"unit"` // time, span, latency or count
+	Unit string `json:"unit"` // time, span, latency, count or result
 	MetricValue
 
 	ofProbe         bool          // it measures the failures of a traffic probe
@@ -112,7 +112,7 @@ func measureRun(run *RunRecord) []RunMetric {
 		return restoreMetrics(run.summary.Metrics)
 	}
 	if run.After == nil || run.Duration == 0 {
-		return []RunMetric{{Name: "fully recovered", Unit: unitTimeSinceStart, MetricValue: outcomeNotStarted.amount()}}
+		return []RunMetric{{Name: "fully recovered", Unit: unitTimeSinceStart, MetricValue: outcomeNotStarted.metricValue()}}
 	}
 	m := newRunIndex(run)
 	return slices.Concat(trafficMetrics(run), m.nodeFailureMetrics(), m.workloadMetrics(), m.controlPlaneMetrics(),
@@ -164,7 +164,7 @@ func latencyMetrics(run *RunRecord) []RunMetric {
 
 // nodeFailureMetrics returns when the cluster first noticed a lost worker and first evicted a pod because of a node.
 func (m *runIndex) nodeFailureMetrics() []RunMetric {
-	noticed, evicted := outcomeDidNotHappen.amount(), outcomeDidNotHappen.amount()
+	noticed, evicted := outcomeDidNotHappen.metricValue(), outcomeDidNotHappen.metricValue()
 	notReady := map[string]bool{}
 	for _, c := range m.run.Changes {
 		if c.Kind != NodeChange || c.State == NodeReady || c.State == NodeDeleted || c.Time <= m.run.Start {
@@ -206,12 +206,12 @@ func (m *runIndex) isWorker(name string) bool {
 func (m *runIndex) workloadMetrics() []RunMetric {
 	var all []RunMetric
 	for w := range elementPointers(m.run.After.Workloads) {
-		complete := outcomeNoPodShortage.amount()
+		complete := outcomeNoPodShortage.metricValue()
 		if w.Wanted == 0 { // for example, a DaemonSet that matches no node
-			complete = outcomeZeroDesiredPods.amount()
+			complete = outcomeZeroDesiredPods.metricValue()
 		}
 		if shortages := m.podShortagePeriods(w); len(shortages) > 0 {
-			complete = outcomeNotByRunEnd.amount()
+			complete = outcomeNotByRunEnd.metricValue()
 			if end := shortages[len(shortages)-1].To; end != NeverTime {
 				complete = MetricValue{Value: end.Seconds()}
 			}
@@ -320,10 +320,10 @@ func recoveryMetric(run *RunRecord) RunMetric {
 	recovery := MeasureRecovery(run)
 	healthySince := MetricValue{Value: recovery.ClusterHealthySince.Seconds()}
 	if len(recovery.UnresolvedProblems) > 0 {
-		healthySince = outcomeNotByRunEnd.amount()
+		healthySince = outcomeNotByRunEnd.metricValue()
 		healthySince.MissingReason += ": " + recovery.UnresolvedProblems[0].What
 	} else if recovery.ClusterHealthySince == NeverTime {
-		healthySince = outcomeNotByRunEnd.amount()
+		healthySince = outcomeNotByRunEnd.metricValue()
 	}
 	return RunMetric{Name: "fully recovered", Unit: unitTimeSinceStart, MetricValue: healthySince}
 }
@@ -344,7 +344,7 @@ func stepMetrics(run *RunRecord) []RunMetric {
 		}
 		key := "step " + strconv.Itoa(step.Line)
 		name := "step at " + FormatClock(step.T) + " (" + abbreviateCommand(command) + ")"
-		all = append(all, RunMetric{Name: name, Unit: unitCommandResult, MetricValue: result.amount(), comparisonKey: key,
+		all = append(all, RunMetric{Name: name, Unit: unitCommandResult, MetricValue: result.metricValue(), comparisonKey: key,
 			outcomeIfAbsent: outcomeNotStarted})
 		if result == outcomeStepSucceeded {
 			all = append(all, RunMetric{Name: name + " took", Unit: unitDuration, comparisonKey: key + " took",
@@ -374,7 +374,7 @@ func abbreviateCommand(command string) string {
 func survivingWorkloadMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
 	for _, w := range run.After.Workloads {
-		all = append(all, RunMetric{Name: w.Name + " at the end", Unit: unitCommandResult, MetricValue: outcomeExisted.amount(),
+		all = append(all, RunMetric{Name: w.Name + " at the end", Unit: unitCommandResult, MetricValue: outcomeExisted.metricValue(),
 			comparisonKey: w.Namespace + "/" + w.Name + " exists", outcomeIfAbsent: outcomeDidNotExist})
 	}
 	return all

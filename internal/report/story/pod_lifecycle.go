@@ -27,14 +27,14 @@ import (
 // mention what never happened.
 type runIndex struct {
 	*StateIndex
-	podsByName              map[string][]*PodLifecycle // all pods that had a name, in creation order
+	podsByName              map[string][]*PodLifecycle // in creation order; a name can be reused, as in a StatefulSet
 	zoneEvents              []*sim.Event               // changes of the zones' states, in order
 	evictionScheduledEvents map[string][]*sim.Event    // by pod; only in a trace that has all events
 	podsByNode              map[string][]int           // indexes into the run's pod list, by node
 	predecessorByPod        map[*PodLifecycle]*PodLifecycle
 	replacementByPod        map[*PodLifecycle]*PodLifecycle // maps a pod to the pod that replaced it
 	workloadNames           map[string]string               // user-facing workload name by owner object
-	eventsByObject          map[string][]*sim.Event         // events by their Object and Related names, in order
+	eventsByObject          map[string][]*sim.Event         // significant events by their Object and Related names, in order
 	// set once the report has noted that kubectl still shows lost pods as Running
 	stalePodStatusReported bool
 }
@@ -78,7 +78,7 @@ func (m *runIndex) podAt(name string, t sim.Time) *PodLifecycle {
 	return nil
 }
 
-// eventsFor returns the events with the given reason that refer to an object, in order.
+// eventsFor returns the significant events with the given reason that refer to an object, in order.
 func (m *runIndex) eventsFor(reason, object string) []*sim.Event {
 	return filter(m.eventsByObject[object], func(e *sim.Event) bool { return e.Reason == reason })
 }
@@ -223,7 +223,7 @@ type PodLifecycle struct {
 	UnreachableToleration, NotReadyToleration time.Duration
 
 	CreatedAt, ScheduledAt, ReadyAt, MarkedForDeletionAt, RemovedAt sim.Time
-	// when the pod reached a terminal phase, as after a kubelet eviction; 0 if it has not
+	// when the pod reached a terminal phase, as after a kubelet eviction; 0 if it has not, or if it is a Job's pod that succeeded
 	TerminatedAt  sim.Time
 	StatusChanges []PodStatusChange
 
@@ -231,7 +231,7 @@ type PodLifecycle struct {
 	finishedAt    sim.Time // when the phase became Succeeded or Failed, also for a Job's pod; 0 if it has not
 
 	gracePeriod time.Duration // the time that its containers got to exit when it was marked for deletion
-	// finalizerWaits records which finalizers kept the pod after nothing else did, with an entry for each change.
+	// finalizerWaits records the finalizers that blocked the pod's removal once its grace period was zero, with an entry for each change.
 	finalizerWaits []finalizerWait
 }
 
@@ -325,7 +325,7 @@ type Recorder struct {
 	history            *history.History
 	keepHistory        bool               // keep every object version, for viewing earlier times
 	observer           *observer.Observer // nil unless the cluster was built with observer.Attach
-	initialTaints      map[nodeTaint]bool // custom NoExecute taints at time zero, which reserve a node and are no failure
+	initialTaints      map[nodeTaint]bool // custom NoExecute taints at time zero; they mark dedicated nodes, not failures
 }
 
 type nodeTaint struct{ node, key string }

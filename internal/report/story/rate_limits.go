@@ -19,7 +19,7 @@ import (
 type RateLimitDelay struct {
 	Kind      controlplane.LimitKind `json:"kind"`
 	Component string                 `json:"component"`
-	Subject   string                 `json:"subject,omitempty"` // the controller or zone that has the limit for itself
+	Subject   string                 `json:"subject,omitempty"` // the controller or zone, if each has its own limit
 	Flags     map[string]json.Number `json:"flags"`             // the flags that determine the limit
 	From      runner.Seconds         `json:"from"`
 	To        runner.Seconds         `json:"to"`
@@ -29,8 +29,8 @@ type RateLimitDelay struct {
 	flagsText string // Flags in the order of their importance
 }
 
-// rateLimitDelays returns the limits that delayed something between a time and the end of the run, in the order in which
-// they began to. Successive leaders with the same flags count as one.
+// rateLimitDelays returns the rate limits that delayed work between the time from and the end of the run, ordered by their first delay.
+// If successive leaders of a component have the same flags, their delays are combined.
 func (r *RunRecord) rateLimitDelays(from sim.Time) []RateLimitDelay {
 	const noticeable = time.Second // Reports give times in whole seconds.
 	end := r.Start.Add(r.Duration)
@@ -136,7 +136,8 @@ func (d *RateLimitDelay) describeTimes() string {
 	return "for " + FormatDuration(time.Duration(d.Total)) + " in all between " + from + " and " + to
 }
 
-// isEvictionRateStuckAt reports whether nodes were waiting in a node's zone because its eviction rate was not restored.
+// isEvictionRateStuckAt reports whether evictions in a node's zone were blocked at time t because the controller had suspended them and
+// failed to restore the eviction rate. See controlplane.LimitRateNotRestored.
 func (m *runIndex) isEvictionRateStuckAt(node string, t sim.Time) bool {
 	zone := ""
 	if m.run.Before != nil {

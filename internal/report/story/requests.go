@@ -79,7 +79,7 @@ func (r *RunRecord) RequestsAt(probe *runner.TrafficResult, at time.Duration) Re
 	return status
 }
 
-// isLate reports whether a request has waited for longer than its probe allows, as far as one can know at the given time.
+// isLate reports whether a request had waited for longer than its probe's LateThreshold by the given time.
 func isLate(probe *runner.TrafficResult, request *runner.Request, at time.Duration) bool {
 	if !request.InFlightAt(at) {
 		at = request.EndedAt
@@ -158,10 +158,11 @@ func splitOutage(probe *runner.TrafficResult, outage *runner.Outage) [][]runner.
 	return splitAtRateChanges(requests)
 }
 
-// alignWithNewErrors lets a part begin with its first new kind of error, if that comes soon. When a partial outage gets
-// worse, the last requests before that may have failed by chance, and the new phase would seem to precede its cause.
+// alignWithNewErrors moves the boundary between two phases of an outage forward to the first request with a new kind of error, if that is
+// only a few requests later. When a partial outage gets worse, the requests just before the change may have failed by chance, and the new
+// phase would seem to precede its cause.
 func alignWithNewErrors(parts [][]runner.Request) [][]runner.Request {
-	const byChance = 10 // A heuristic: when half of the requests fail, so many do in a row once in a thousand.
+	const byChance = 10 // A heuristic: at a failure rate of 50%, ten failures in a row have a chance of 1 in 1,000.
 	for i := 1; i < len(parts); i++ {
 		earlier := map[int]bool{}
 		for _, request := range parts[i-1] {
@@ -205,7 +206,7 @@ func splitAtRateChanges(requests []runner.Request) [][]runner.Request {
 	}
 	likelihood := func(from, to int) float64 { return logLikelihood(failedBefore[to]-failedBefore[from], to-from) }
 
-	// A heuristic: with this margin, a few in a hundred outages with a steady rate are divided.
+	// A heuristic: with this margin, only a few percent of outages with a steady failure rate are split by mistake.
 	const margin = 3
 	best := likelihood(0, n) + math.Log(float64(n)) + margin
 	var cuts []int
@@ -220,7 +221,7 @@ func splitAtRateChanges(requests []runner.Request) [][]runner.Request {
 		}
 		if streakStart > 0 && spanOf(requests[streakStart:i]) >= shortOutageThreshold {
 			if fit := likelihood(0, streakStart) + likelihood(i, n); fit > best+margin {
-				best = fit - margin // the second cut must be worth as much again
+				best = fit - margin // a second cut must improve the fit by another margin
 				cuts = []int{streakStart, i}
 			}
 		}

@@ -1,8 +1,8 @@
 // Package story turns simulation runs into reports: a human-readable timeline (the story), diagnoses, forecasts,
 // comparisons and JUnit XML.
 //
-// The timeline is built in stages. Trace events are grouped into timeline entries by subject, time and topic. Each
-// topic turns its timeline entries into lines of text; an event with an unknown reason uses its own message. The lines
+// The timeline is built in stages. Trace events are grouped into timeline entries by subject, time and category. Each
+// category turns its timeline entries into lines of text; an event with an unknown reason uses its own message. The lines
 // are then laid out in columns.
 //
 // The package parses no flags, although its advice names some. It knows nothing about terminals except width and color
@@ -57,7 +57,8 @@ type RunRecord struct {
 	Passed      bool
 	Unjudged    bool // expectations were skipped because settings were changed; Passed is then true
 	Paused      bool // the run continues after Duration, so reports must not claim that something never happens
-	// StoppedByUser is true if the run ended at the time that --until or an @ gives, rather than at the scenario's own end.
+	// StoppedByUser is true if the run ended at a time that the user gave with --until or SCENARIO@TIME, rather than at the scenario's
+	// own end.
 	StoppedByUser bool
 	// Interruption says when the run, or the series of runs that it belongs to, was interrupted, as in "after 3 of 50 runs".
 	// Reports then give no verdict. It is empty for a complete result.
@@ -265,9 +266,9 @@ func (s *StateIndex) wasOff(machine string, from, to sim.Time) bool {
 func (r *RunRecord) TruncatedAt(t time.Duration) *RunRecord {
 	now := r.Start.Add(t)
 	past := *r
-	past.Duration = max(t, 1)
+	past.Duration = max(t, 1) // at least 1ns, because a zero Duration means that the run never began
 	past.Paused = true
-	past.Lesson = "" // at least 1ns, because a zero Duration means that the run never began
+	past.Lesson = ""
 	past.Trace = prefixBeforeFirstMatch(r.Trace, func(e sim.Event) bool { return e.T > now })
 	past.Changes = prefixBeforeFirstMatch(r.Changes, func(c StateChange) bool { return c.Time > now })
 	past.Steps = prefixBeforeFirstMatch(r.Steps, func(s runner.StepResult) bool { return s.T > t })
@@ -514,7 +515,7 @@ func NewRunRecord(r *runner.ScenarioRun, result *runner.Result, recorder *Record
 	return run
 }
 
-// DescribeProbe describes what a probe sends, as in "requests to the Service web from worker-2, 5 a second".
+// DescribeProbe describes what a probe sends, as in "requests to the Service web from worker-2, 5 per second".
 func DescribeProbe(t *runner.TrafficResult) string {
 	what := cmp.Or(map[string]string{"write": "API writes", "read": "API reads",
 		"repair": "pods deleted, each must be replaced", "schedule": "pods created, each must be scheduled",

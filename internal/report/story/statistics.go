@@ -29,12 +29,12 @@ type Statistic struct {
 	Median        float64 `json:"median"`
 	Max           float64 `json:"max"`
 	Mean          float64 `json:"mean"`
-	// IsLowerBound is true if what was measured had not ended with some of the runs.
+	// IsLowerBound is true if the measured interval, such as an outage, was still open at the end of at least one run.
 	IsLowerBound bool `json:"atLeast,omitempty"`
 
 	isTraffic   bool // the statistic summarizes the results of a probe
 	isLatency   bool // the values are request latencies
-	isRunMetric bool // the statistic summarizes one of the Outcomes metrics
+	isRunMetric bool // the statistic summarizes a RunMetric
 }
 
 // StatisticsAcrossSeeds computes statistics over runs of one scenario with different seeds: when each expectation was decided, when
@@ -280,7 +280,7 @@ func (f Statistic) Text(value float64) string {
 // WriteComparison writes the metrics of both runs, their first difference, and both timelines side by side.
 func WriteComparison(w io.Writer, c *RunComparison, style Style) { style.render(w, "compare", c) }
 
-// Text formats the amount for display in the given unit.
+// Text formats the value for display in the given unit.
 func (a MetricValue) Text(unit string) string {
 	d := time.Duration(a.Value * float64(time.Second))
 	switch {

@@ -7,8 +7,8 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// RunSummary is what statistics, comparisons with a baseline, JUnit and JSON output need of a run. Unlike a RunRecord, it survives
-// encoding/json.
+// RunSummary holds the parts of a run that statistics, comparisons with a baseline, JUnit and JSON output need. Unlike a RunRecord, it
+// can be encoded as JSON and decoded again.
 type RunSummary struct {
 	Name, Title, Source, File, Cluster string
 	Seed                               uint64
@@ -95,7 +95,7 @@ func Summarize(run *RunRecord) *RunSummary {
 	return s
 }
 
-// rateLimitLines returns the sentences about the rate limits of a run's large failure, also if only its summary is left.
+// rateLimitLines returns the sentences about the rate limits of a run's large failure. It also works for a record made from a summary.
 func (r *RunRecord) rateLimitLines() []string {
 	if r.IsSummary() {
 		return r.summary.RateLimitLines

@@ -46,7 +46,6 @@ type TimelineWriter struct {
 
 // NewTimelineWriter returns a writer whose columns are wide enough for the given timeline entries.
 func NewTimelineWriter(w io.Writer, scenes []TimelineEntry, style Style) *TimelineWriter {
-	// Steps are set off by blank lines; consecutive one-line steps at the same time are kept together.
 	t := &TimelineWriter{Style: style, out: w, timeWidth: 4, subjectWidth: 8, previousEntry: TimelineEntry{Act: true}}
 	const widest = 18 // A heuristic: a longer name does not widen the column and only affects its own line.
 	for _, s := range scenes {
@@ -76,6 +75,7 @@ func (t *TimelineWriter) Write(scenes []TimelineEntry) {
 	for s := range elementPointers(scenes) {
 		before := &t.previousEntry
 		sameTime := FormatClock(s.T) == FormatClock(before.T)
+		// Steps are set off by blank lines; consecutive one-line steps at the same time are kept together.
 		if (s.Act || before.Act) && !(s.Act && before.Act && t.lastStepFitOneLine && sameTime) {
 			fmt.Fprintln(t.out)
 		}
@@ -150,7 +150,7 @@ type listedExpectations struct {
 	Omitted int
 }
 
-// listExpectations returns all expectations if they are few, and otherwise the first of those that did not hold.
+// listExpectations returns all expectations if there are at most 25, and otherwise up to 25 of those that did not hold.
 func (r *RunRecord) listExpectations() listedExpectations {
 	const most = 25 // A heuristic: a screenful. The template has the same number.
 	if len(r.Expectations) <= most {
@@ -378,7 +378,7 @@ func firstWithMissingPods(runs []*RunRecord) *RunRecord {
 	return nil
 }
 
-// NoticesOf returns the notices of several runs, each input once.
+// NoticesOf returns the notices about inputs that ksim does not model, from several runs, with one notice per input.
 func NoticesOf(runs []*RunRecord) []runner.Notice {
 	var lists [][]runner.Notice
 	for _, run := range runs {

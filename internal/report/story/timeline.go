@@ -90,7 +90,7 @@ func BuildTimeline(run *RunRecord) []TimelineEntry {
 func groupEventsIntoEntries(m *runIndex, done *stepTimelineEntries) (scenes []*TimelineEntry) {
 	events := append(slices.Collect(m.timelineEvents()), m.syntheticEvents()...)
 	slices.SortStableFunc(events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
-	open := map[string]*TimelineEntry{}      // latest timeline entry by topic and subject
+	open := map[string]*TimelineEntry{}      // latest timeline entry by category and subject
 	byMessage := map[string]*TimelineEntry{} // timeline entry by message text, so that repeats join the same timeline entry
 	for _, e := range events {
 		if e.Reason == "Step" { // After each step, recurring events are reported again.
@@ -103,7 +103,7 @@ func groupEventsIntoEntries(m *runIndex, done *stepTimelineEntries) (scenes []*T
 		t := eventCategoryOf(e)
 		who, phrase := t.subjectOfEvent(m, e), ""
 		of := fmt.Sprint(t.name, who, now < m.run.From)
-		// these topics have recurring events, such as a crash-looping container or a flapping service
+		// these categories have recurring events, such as a crash-looping container or a flapping service
 		if t == &defaultEventCategory || t == &podLifecycleCategory {
 			phrase = of + e.Object + timestampPattern.ReplaceAllString(eventSentence(e), "")
 		}

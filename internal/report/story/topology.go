@@ -59,7 +59,7 @@ type PlacedMachine struct {
 	Zone    string   `json:"zone"`
 	Runs    []string `json:"runs"`
 	Roles   []string `json:"roles"`
-	Fsync   *Latency `json:"fsync,omitempty"` // nil unless the machine has a disk of its own
+	Fsync   *Latency `json:"fsync,omitempty"` // nil unless the machine has its own disk settings
 	Managed bool     `json:"managed,omitempty"`
 }
 
@@ -148,7 +148,7 @@ func describeAPIAccess(c *spec.ClusterSpec) string {
 	return ""
 }
 
-// OwnMachines returns the machines that are not a provider's.
+// OwnMachines returns the machines that the user operates, which excludes those of a managed control plane.
 func (t *Topology) OwnMachines() []PlacedMachine {
 	return filter(t.Machines, func(m PlacedMachine) bool { return !m.Managed })
 }
@@ -161,7 +161,8 @@ func (t *Topology) zones() (all []string) {
 	return slices.Compact(all)
 }
 
-// checkSinglePointOfFailure records a single point of failure if the API is unavailable without the machines that lost selects.
+// checkSinglePointOfFailure records the machine or zone named failed as a single point of failure if the API is unavailable without it.
+// lost reports whether a machine is part of that failure.
 func (t *Topology) checkSinglePointOfFailure(failed string, lost func(*PlacedMachine) bool) {
 	left := filter(t.Machines, func(m PlacedMachine) bool { return !lost(&m) })
 	running := func(program string) int {
@@ -252,8 +253,8 @@ func (t *Topology) draw(style Style) string {
 	return strings.Join(lines, "\n")
 }
 
-// zoneRows returns a row for each machine of a zone and its programs, load balancers first. A disk of its own gets a second
-// row. Many workers are shown as a count.
+// zoneRows returns a row for each machine of a zone and its programs, load balancers first. A machine with its own disk settings gets a
+// second row for its fsync latency. Many workers are shown as a count.
 func (t *Topology) zoneRows(zone string, style Style) [][]string {
 	const most = 6 // A heuristic: up to this many workers are listed by name.
 	const api = "kube-apiserver, kube-controller-manager, kube-scheduler"

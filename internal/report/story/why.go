@@ -16,7 +16,8 @@ import (
 	"ksim/sim/api"
 )
 
-// CausalChainStep is one event in a causal chain. T is the time since the scenario started.
+// CausalChainStep is one link of a causal chain, which leads from an effect back to its root cause. Time is the time since the scenario
+// started.
 type CausalChainStep struct {
 	Event sim.Event
 	Time  time.Duration
@@ -24,8 +25,8 @@ type CausalChainStep struct {
 	DelayToEffect time.Duration
 	// OnlyStartedTimer is set if the event is not a cause, but only started a timer that the previous link waited for.
 	OnlyStartedTimer bool
-	// TimerDuration is the wait that began with this event and ended with the previous link, and Setting names the setting that
-	// controls it. Setting is "" if there was no wait.
+	// TimerDuration is the wait that began with this event and ended with the previous link, and TimerSetting names the setting that
+	// controls it. TimerSetting is "" if there was no wait.
 	TimerDuration time.Duration
 	TimerSetting  string
 
@@ -208,8 +209,8 @@ func describeCause(e *sim.Event) string {
 	return text + " [" + e.Component + " on " + e.Machine + "]"
 }
 
-// DescribeEvent describes an event of a causal chain for a reader who sees elsewhere which component has emitted it, how long
-// that has waited, and which command was typed. So the text is empty for a command.
+// DescribeEvent describes an event of a causal chain without its component, its wait or the command that caused it, for callers that show
+// those separately. For a user command, the text is empty.
 func DescribeEvent(e *sim.Event) Line {
 	text := eventSentence(e)
 	switch name := objectBaseName(e.Object); {
