@@ -34,7 +34,7 @@ than two zones has a row for the fullest node of each pool.
 the whole plan in one run, and shows when one more failure would hurt.
 
 --require takes a condition in CEL over lost, drained, api, quorum, workloads,
-blockedDrains and capacity, with the fields that -o json prints for a case.
+blockedDrains, stillTerminating and capacity, as -o json prints them for a case.
 workloads lists only those that the case hits. The exit status is 1 if a case
 violates the condition, or if a workload was not examined and --ignore does not
 name it. A condition that reads only capacity applies to the rows of the

@@ -117,7 +117,7 @@ func FailureUnits(s *spec.ClusterSpec) []FailureUnit {
 	}
 	for i := range zones {
 		for j := range i {
-			links = append(links, FailureUnit{Name: "link/" + names[j] + "-" + names[i], Kind: KindZoneLink,
+			links = append(links, FailureUnit{Name: linkName(names[j], names[i]), Kind: KindZoneLink,
 				faultCommand: "fault partition zone/" + names[j] + " zone/" + names[i], repairCommand: "fault heal"})
 		}
 	}

@@ -55,6 +55,14 @@ func formatThousands(n int) string {
 	return fmt.Sprintf("%s,%03d", formatThousands(n/1000), n%1000)
 }
 
+// linkName returns the name of the link between two zones, such as link/a-b. Two hyphens separate zones whose names have hyphens.
+func linkName(a, b string) string {
+	if strings.Contains(a+b, "-") {
+		return "link/" + a + "--" + b
+	}
+	return "link/" + a + "-" + b
+}
+
 // isLinkOrProcess reports whether a unit's name is that of a link, such as "link/a-b", or of a process, such as "etcd@cp-1".
 func isLinkOrProcess(name string) bool {
 	return strings.HasPrefix(name, "link/") || strings.Contains(name, "@")
@@ -72,6 +80,9 @@ func DescribeFailureUnit(name string) string {
 	case kind == "disk":
 		return "the disk of " + of
 	case kind == "link":
+		if a, b, found := strings.Cut(of, "--"); found {
+			return "the link between zones " + a + " and " + b
+		}
 		return "the link between zones " + strings.Replace(of, "-", " and ", 1)
 	}
 	return kind + " " + of

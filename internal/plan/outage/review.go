@@ -165,5 +165,5 @@ func formatDuration(d time.Duration) string {
 			text = text[:len(text)-len(zero)+1]
 		}
 	}
-	return strings.TrimSpace(strings.NewReplacer("h", " h ", "m", " min ", "s", " s").Replace(text))
+	return strings.TrimSpace(strings.NewReplacer("ms", " ms", "h", " h ", "m", " min ", "s", " s").Replace(text))
 }

@@ -194,6 +194,9 @@ func summarizeCase(c *whatif.DisruptionResult) []string {
 	if budgets != nil {
 		results = append(results, "PDBs that block it: "+layout.JoinTruncatedList(budgets, 4)+".")
 	}
+	for _, pod := range c.StillTerminating[:min(len(c.StillTerminating), 1)] {
+		results = append(results, "The drain has not ended, because of the pod "+pod.Pod+": "+pod.Why+".")
+	}
 	if results == nil {
 		return []string{"No examined workload is affected."}
 	}

@@ -206,8 +206,8 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	v.excludeDependents()
 	b := &Baseline{NotExamined: append([]NotExamined{}, v.absent...), Idle: v.jobs(), SkippedFiles: []NotExamined{}, Ignored: []string{},
 		Assumed: []string{}, Workloads: []Workload{}, Pods: v.countPods(),
-		Notices: slices.Concat(v.run.Notices(v.run.Start), v.misplacedAnnotations(), v.notices), NotReadyPods: v.notReadyPods,
-		workloadByPart: map[string]string{}, createsUnschedulablePods: v.controllersOfNewUnschedulablePods()}
+		Notices:      slices.Concat(v.run.Notices(v.run.Start), v.misplacedAnnotations(), v.jobsUnderPDBs(), v.notices),
+		NotReadyPods: v.notReadyPods, workloadByPart: map[string]string{}, createsUnschedulablePods: v.controllersOfNewUnschedulablePods()}
 	for _, c := range v.candidates {
 		for _, part := range c.Parts {
 			b.workloadByPart[part] = c.Name

@@ -433,7 +433,8 @@ func (s *nodeLossRun) podsRejectedSinceLoss() []rejectedPods {
 func (a *capacityResult) findBlockingPDBs() {
 	for _, b := range listObjects[*policyv1.PodDisruptionBudget](a.clusterState, api.PodDisruptionBudgets) {
 		if b.Status.DisruptionsAllowed == 0 && b.Status.CurrentHealthy > 0 {
-			a.Budgets = append(a.Budgets, BlockingPDB{api.KeyOf(b).String(), whyPDBBlocks(b), a.pdbsBlockedBeforeLoss[b.UID]})
+			a.Budgets = append(a.Budgets, BlockingPDB{api.KeyOf(b).String(), whyPDBBlocks(b, a.podsSelectedBy(b)),
+				a.pdbsBlockedBeforeLoss[b.UID]})
 		}
 	}
 }

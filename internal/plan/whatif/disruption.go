@@ -41,6 +41,8 @@ type DisruptionResult struct {
 	// the examined workloads that lost pods or were down, worst first
 	Workloads     []DegradedWorkload `json:"workloads"`
 	BlockedDrains []BlockedEviction  `json:"blockedDrains"`
+	// StillTerminating lists the evicted pods for which the drain was still waiting when the run ended.
+	StillTerminating []MissingPod `json:"stillTerminating,omitempty"`
 	// pods that are Ready in the real cluster but were not Ready in the simulated one before the disruption
 	UnexpectedlyNotReadyPods []MissingPod `json:"notReady,omitempty"`
 	Capacity                 *Capacity    `json:"capacity,omitempty"` // set only by MeasureCapacity
@@ -114,6 +116,11 @@ func (c *DisruptionResult) Name() string {
 		return strings.ReplaceAll(both, ",node/", " and ")
 	}
 	return c.Lost
+}
+
+// IsDrainComplete reports whether a node was drained, and no pod is left for which the drain must wait.
+func (c *DisruptionResult) IsDrainComplete() bool {
+	return c.DrainedNode != "" && len(c.BlockedDrains) == 0 && len(c.StillTerminating) == 0
 }
 
 // Disruption describes what to simulate, as parameters of scenario.Copy.Scenario.
@@ -251,9 +258,13 @@ func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) 
 		return c, nil
 	}
 	c.DrainedNode = e.Target
-	c.BlockedDrains = t.blockedEvictions(e.Target)
 	for _, step := range r.Finish().Steps {
-		if step.ExitCode > 0 && len(c.BlockedDrains) == 0 {
+		if step.ExitCode == 0 { // Pods that tolerate the cordon may have returned since.
+			continue
+		}
+		c.BlockedDrains = t.blockedEvictions(e.Target)
+		c.StillTerminating = t.stillTerminating(e.Target)
+		if step.ExitCode > 0 && c.IsDrainComplete() {
 			return nil, fmt.Errorf("%s: %s", step.Command, strings.TrimSpace(step.Stderr))
 		}
 	}

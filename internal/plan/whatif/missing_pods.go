@@ -7,10 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"ksim/internal/scenario/dump"
 	"ksim/sim"
@@ -236,44 +233,4 @@ func whyNotReplaced(workload string) string {
 		return "an operator would replace it, and none runs in the copy"
 	}
 	return "it belongs to no workload, so nothing replaces it"
-}
-
-// blockedEvictions returns the pods that a drain left on a node, each with the PodDisruptionBudget that blocks its
-// eviction.
-func (t *Tracker) blockedEvictions(node string) []BlockedEviction {
-	list := []BlockedEviction{}
-	name := strings.TrimPrefix(node, "node/")
-	for _, pod := range listObjects[*corev1.Pod](t.clusterState, api.Pods) {
-		if pod.Spec.NodeName != name || pod.DeletionTimestamp != nil || isPerNodePod(pod) {
-			continue
-		}
-		budgets := slices.DeleteFunc(listObjects[*policyv1.PodDisruptionBudget](t.clusterState, api.PodDisruptionBudgets),
-			func(budget *policyv1.PodDisruptionBudget) bool {
-				return budget.Namespace != pod.Namespace || !pdbSelects(budget, pod)
-			})
-		for _, budget := range budgets {
-			blocked := BlockedEviction{api.KeyOf(pod).String(), t.workloadOf(pod), api.KeyOf(budget).String(), whyPDBBlocks(budget)}
-			if len(budgets) > 1 {
-				blocked.Why = "a pod with more than one PDB cannot be evicted"
-			}
-			if len(budgets) > 1 || budget.Status.DisruptionsAllowed == 0 {
-				list = append(list, blocked)
-			}
-		}
-	}
-	return list
-}
-
-// whyPDBBlocks explains why a PodDisruptionBudget allows no eviction.
-func whyPDBBlocks(budget *policyv1.PodDisruptionBudget) string {
-	desired, healthy := budget.Status.DesiredHealthy, budget.Status.CurrentHealthy
-	if healthy < desired {
-		return fmt.Sprintf("requires %d healthy pods and has %d", desired, healthy)
-	}
-	return fmt.Sprintf("%d of %d healthy pods must stay", desired, healthy)
-}
-
-func pdbSelects(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
-	selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
-	return err == nil && selector.Matches(labels.Set(pod.Labels))
 }

@@ -32,7 +32,6 @@ type MetricDifference struct {
 	// random: changing a setting also shifts random timers and may elect different leaders.
 	ConsistentAcrossSeeds bool `json:"confirmed"`
 
-	ofProbe                                 bool
 	baselineRunDuration, changedRunDuration time.Duration // the length of each run, in virtual time
 }
 
@@ -123,7 +122,7 @@ func newDiff(unchanged, changed []*RunRecord, shown int) *BaselineDiff {
 		if len(was) == 0 || len(is) == 0 {
 			continue
 		}
-		d := MetricDifference{Name: figure.Name, Unit: figure.Unit, ofProbe: figure.ofProbe,
+		d := MetricDifference{Name: figure.Name, Unit: figure.Unit,
 			Before: medianOf(was[:min(shown, len(was))]), After: medianOf(is[:min(shown, len(is))]),
 			baselineRunDuration: unchanged[0].Duration, changedRunDuration: changed[0].Duration}
 		if d.isNoticeable() {
@@ -281,15 +280,17 @@ func (d *BaselineDiff) Lines() []Line {
 			unconfirmed = append(unconfirmed, Line{ToneDetail, difference.Text() + " (may be random)"})
 		}
 	}
+	omitted := 0
 	if len(broken) > 0 { // List broken steps first: an outage may be shorter only because an upgrade never ran.
 		caveat := Line{ToneFailure, "some steps had a different result, which may explain the following"}
 		if len(lines)+len(unconfirmed) > 0 {
-			broken = append(broken[:min(len(broken), most/2)], caveat)
+			omitted = max(len(broken)-most/2, 0)
+			broken = append(broken[:len(broken)-omitted], caveat)
 		}
 		lines = append(broken, lines...)
 	}
-	if more := len(lines) - most; more > 0 {
-		lines = append(lines[:most], Line{ToneDetail, fmt.Sprintf("and %d more (see -o json)", more)})
+	if more := omitted + max(len(lines)-most, 0); more > 0 {
+		lines = append(lines[:min(len(lines), most)], Line{ToneDetail, fmt.Sprintf("and %d more (see -o json)", more)})
 	}
 	if len(lines) == 0 {
 		lines = append(lines, Line{TonePlain, "no clear difference in outages, recovery times or the success of commands"})

@@ -78,13 +78,13 @@ var faultDescriptions = [hardware.NumFaultKinds]faultDescription{
 	hardware.FaultInboundCut: {
 		label:        "receives nothing from $peers",
 		shortLabel:   "receives nothing",
-		sentence:     "$machines receives nothing from $peers",
+		sentence:     "$machines {receives|receive} nothing from $peers",
 		eventReasons: partitionEventReasons,
 	},
 	hardware.FaultOutboundCut: {
 		label:        "sends nothing to $peers",
 		shortLabel:   "sends nothing",
-		sentence:     "$machines sends nothing to $peers",
+		sentence:     "$machines {sends|send} nothing to $peers",
 		eventReasons: partitionEventReasons,
 	},
 	hardware.FaultFirewall: {
@@ -96,14 +96,14 @@ var faultDescriptions = [hardware.NumFaultKinds]faultDescription{
 	hardware.FaultLossyLink: {
 		label:        "lossy link to $peers: $loss",
 		shortLabel:   "lossy link",
-		sentence:     "$machines has a lossy link to $peers",
+		sentence:     "$machines {has|have} a lossy link to $peers",
 		detail:       "$loss",
 		eventReasons: []string{"LinkLossy"},
 	},
 	hardware.FaultSlowLink: {
 		label:        "slow link to $peers: +$delay",
 		shortLabel:   "slow link",
-		sentence:     "$machines has a slow link to $peers",
+		sentence:     "$machines {has|have} a slow link to $peers",
 		detail:       "+$delay",
 		eventReasons: []string{"LinkSlowed"},
 	},

@@ -88,7 +88,7 @@ type sharedForecastEntry struct {
 func (o *forecaster) add(at sim.Time, rank Severity, object, name, predicate string) *sharedForecastEntry {
 	t := max(o.sinceScenarioStart(at), 0)
 	i := slices.IndexFunc(o.sharedEntries, func(f *sharedForecastEntry) bool {
-		return predicate != "" && f.verbPhrase == predicate && f.Severity == rank && t-f.T < time.Second
+		return predicate != "" && f.verbPhrase == predicate && f.Severity == rank && (t-f.T).Abs() < time.Second
 	})
 	if i < 0 {
 		i = len(o.sharedEntries)

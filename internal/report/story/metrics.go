@@ -72,7 +72,6 @@ type RunMetric struct {
 	Unit string `json:"unit"` // time, span, latency, count or result
 	MetricValue
 
-	ofProbe         bool          // it measures the failures of a traffic probe
 	comparisonKey   string        // identifies the metric across runs of the scenario, if Name does not
 	outcomeIfAbsent metricOutcome // the outcome of a run that lacks the metric; if unset, such runs cannot be compared
 	// misleadingWhenCompared is set if the value is correct but would be misread next to that of another run.
@@ -133,10 +132,9 @@ func trafficMetrics(run *RunRecord) []RunMetric {
 		}
 		unavailable.IsLowerBound = run.RequestsAt(&probe, run.Duration).Now == AllRequestsFail
 		failed := newCountMetric(probe.Name+": requests failed", probe.Failed)
-		failed.ofProbe = true
 		// If nearly all failures occurred during downtime, the failure count adds no information.
 		failed.redundant = float64(probe.Failed)*probe.RequestInterval.Seconds() <= 1.5*unavailable.Value
-		all = append(all, RunMetric{Name: probe.Name + " unavailable", Unit: unitDuration, MetricValue: unavailable, ofProbe: true}, failed)
+		all = append(all, RunMetric{Name: probe.Name + " unavailable", Unit: unitDuration, MetricValue: unavailable}, failed)
 	}
 	return all
 }

@@ -139,18 +139,22 @@ func (d *RateLimitDelay) describeTimes() string {
 // isEvictionRateStuckAt reports whether evictions in a node's zone were blocked at time t because the controller had suspended them and
 // failed to restore the eviction rate. See controlplane.LimitRateNotRestored.
 func (m *runIndex) isEvictionRateStuckAt(node string, t sim.Time) bool {
-	zone := ""
+	return slices.ContainsFunc(m.run.DelayLogs, func(l controlplane.DelayLog) bool {
+		return l.Kind == controlplane.LimitRateNotRestored && l.Subject == m.zoneSubjectOf(node) &&
+			slices.ContainsFunc(l.Delays, func(d controlplane.Delay) bool { return d.From <= t && t < d.To })
+	})
+}
+
+// zoneSubjectOf returns the name by which the node lifecycle controller's events and limits refer to the zone of a node.
+func (m *runIndex) zoneSubjectOf(node string) string {
 	if m.run.Before != nil {
 		for _, machine := range m.run.Before.Machines {
 			if machine.Name == node {
-				zone = machine.Zone
+				return controlplane.ZoneSubject(machine.Zone)
 			}
 		}
 	}
-	return slices.ContainsFunc(m.run.DelayLogs, func(l controlplane.DelayLog) bool {
-		return l.Kind == controlplane.LimitRateNotRestored && l.Subject == controlplane.ZoneSubject(zone) &&
-			slices.ContainsFunc(l.Delays, func(d controlplane.Delay) bool { return d.From <= t && t < d.To })
-	})
+	return controlplane.ZoneSubject("")
 }
 
 // hasSecondaryEvictionRate reports whether a zone is so large that evictions go on slowly while it is unhealthy.

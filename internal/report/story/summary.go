@@ -60,10 +60,10 @@ type trafficSummary struct {
 
 // metricSummary is a RunMetric with its unexported fields.
 type metricSummary struct {
-	Metric                         RunMetric
-	Outcome, OutcomeIfAbsent       metricOutcome
-	ComparisonKey                  string
-	OfProbe, Misleading, Redundant bool
+	Metric                   RunMetric
+	Outcome, OutcomeIfAbsent metricOutcome
+	ComparisonKey            string
+	Misleading, Redundant    bool
 }
 
 // Summarize returns the summary of a run that has ended.
@@ -145,7 +145,7 @@ func summarizeMetrics(metrics []RunMetric) []metricSummary {
 	var all []metricSummary
 	for _, m := range metrics {
 		all = append(all, metricSummary{Metric: m, Outcome: m.outcome, OutcomeIfAbsent: m.outcomeIfAbsent, ComparisonKey: m.comparisonKey,
-			OfProbe: m.ofProbe, Misleading: m.misleadingWhenCompared, Redundant: m.redundant})
+			Misleading: m.misleadingWhenCompared, Redundant: m.redundant})
 	}
 	return all
 }
@@ -157,7 +157,6 @@ func restoreMetrics(summaries []metricSummary) []RunMetric {
 		m.outcome = s.Outcome
 		m.outcomeIfAbsent = s.OutcomeIfAbsent
 		m.comparisonKey = s.ComparisonKey
-		m.ofProbe = s.OfProbe
 		m.misleadingWhenCompared = s.Misleading
 		m.redundant = s.Redundant
 		all = append(all, m)

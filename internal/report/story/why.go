@@ -346,6 +346,7 @@ func (m *runIndex) evictionBlocker(p *PodLifecycle, now sim.Time) string {
 			break
 		}
 		switch {
+		case e.Reason == "ZoneStateChanged" && e.Name != m.zoneSubjectOf(p.Node):
 		case e.Reason == "EvictionScheduled" && e.Object == p.Name, e.Reason == "FullDisruptionEnded",
 			e.Reason == "ZoneStateChanged" && e.How != "PartialDisruption":
 			why = ""

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -196,6 +197,9 @@ func (d *Dump) isNodeNotReady(name string) bool {
 	return ok && readyStatus(node) != corev1.ConditionTrue
 }
 
+// longestOverdueDeletion is how long a pod may outlive its grace period before it counts as stuck. A heuristic: a kubelet needs seconds.
+const longestOverdueDeletion = 5 * time.Minute
+
 // cleanPod resets the status of a scheduled pod so that it starts again on its node. Terminated pods are left
 // unchanged.
 func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
@@ -214,6 +218,10 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	case pod.DeletionTimestamp != nil:
 	case !d.keepFailing(pod):
 		notes.assume("pods that are not Ready yet and show no error (%s) are starting, and become Ready in the copy", name)
+	}
+	if due := pod.DeletionTimestamp; due != nil && d.takenAt.Sub(due.Time) > longestOverdueDeletion && api.ForeignFinalizer(pod.Finalizers) == "" {
+		notes.add("pods that are stuck Terminating (%s) disappear in the copy, and are replaced. In the real cluster, they hold up "+
+			"the drain of their node, and their PDBs may allow no eviction", name)
 	}
 	if finalizer := api.ForeignFinalizer(pod.Finalizers); finalizer != "" && managerOf(pod).Kind != "DaemonSet" {
 		notes.add("nothing in the copy removes the finalizer "+strings.ReplaceAll(finalizer, "%", "%%")+

@@ -40,6 +40,7 @@ func (d *Dump) PodFailure(pod *corev1.Pod) string { return pod.Annotations[failu
 // It reports whether the pod will stay unready.
 func (d *Dump) keepFailing(pod *corev1.Pod) bool {
 	why := d.unreadyFailure(pod)
+	failsInSameWay := false
 	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		failure, behavior := containerFailure(&status)
 		if failure == "" {
@@ -48,11 +49,16 @@ func (d *Dump) keepFailing(pod *corev1.Pod) bool {
 		why = "container " + status.Name + " " + failure
 		if behavior != "" {
 			metav1.SetMetaDataAnnotation(&pod.ObjectMeta, containerAnnotationPrefix+status.Name, behavior)
+			failsInSameWay = true
 		}
 		break
 	}
 	if why == "" {
 		return false
+	}
+	// A PDB never protects a Pending pod, so the phase must stay. A failing pull keeps it, whatever the real reason is.
+	if !failsInSameWay && pod.Status.Phase == corev1.PodPending && len(pod.Spec.Containers) > 0 {
+		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, containerAnnotationPrefix+pod.Spec.Containers[0].Name, "pulls=fail")
 	}
 	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, failureAnnotation, why)
 	pod.Spec.ReadinessGates = append(pod.Spec.ReadinessGates, corev1.PodReadinessGate{ConditionType: failureGate})

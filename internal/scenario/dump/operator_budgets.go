@@ -35,7 +35,7 @@ func (d *Dump) keepOperatorBudgetsWorking(notes *caveatSet) {
 		name := api.KeyOf(budget).String()
 		notes.add("PDBs over pods of custom resources (%s) may block the drain of a node with several of these pods, where "+
 			"the real operator would replace them one by one", name)
-		if !needsReplicaCount(budget) {
+		if !NeedsReplicaCount(budget) {
 			continue
 		}
 		if cannotCountPods(budget) {
@@ -59,11 +59,11 @@ func (d *Dump) keepOperatorBudgetsWorking(notes *caveatSet) {
 
 // NeedsScaleOfCustomResource reports whether a PDB works only if the custom resource that owns its pods has a scale subresource.
 func (d *Dump) NeedsScaleOfCustomResource(budget *policyv1.PodDisruptionBudget) bool {
-	return needsReplicaCount(budget) && len(selectedBy(budget, d.operatorPods())) > 0
+	return NeedsReplicaCount(budget) && len(selectedBy(budget, d.operatorPods())) > 0
 }
 
-// needsReplicaCount reports whether a PDB has maxUnavailable or a percentage.
-func needsReplicaCount(budget *policyv1.PodDisruptionBudget) bool {
+// NeedsReplicaCount reports whether a PDB has maxUnavailable or a percentage.
+func NeedsReplicaCount(budget *policyv1.PodDisruptionBudget) bool {
 	return budget.Spec.MinAvailable == nil || budget.Spec.MinAvailable.Type != intstr.Int
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/api/defaults"
+	"ksim/sim/controlplane/controllers"
 )
 
 // ensureOwners handles objects whose owner is missing from the files, which the garbage collector would delete. Missing
@@ -28,7 +29,11 @@ func (d *Dump) ensureOwners(notes *caveatSet) {
 			pod, isPod := obj.(*corev1.Pod)
 			if isPod && !present[ref.UID] {
 				if isTerminated(pod) {
-					continue // a terminated pod is not replaced, so it needs no owner
+					// Such a pod is not replaced, so it needs no owner. But its owner's kind still matters to a PDB that selects it.
+					if ref.Kind == "Job" || ref.Kind == "DaemonSet" {
+						metav1.SetMetaDataAnnotation(&pod.ObjectMeta, controllers.UnscalableControllerAnnotation, ref.Kind+"/"+ref.Name)
+					}
+					continue
 				}
 				owner := d.synthesizeOwner(pod, ref)
 				if owner == nil {

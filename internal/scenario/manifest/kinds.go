@@ -95,6 +95,12 @@ func isHook(o *Object) bool {
 	return o.annotation(helmHookAnnotation) != "" || o.annotation(argoHookAnnotation) != ""
 }
 
+// isDeletedOnSuccess reports whether Helm or Argo CD deletes a hook once it has succeeded.
+func isDeletedOnSuccess(o *Object) bool {
+	return isHook(o) && (strings.Contains(o.annotation(helmHookAnnotation+"-delete-policy"), "hook-succeeded") ||
+		strings.Contains(o.annotation(argoHookAnnotation+"-delete-policy"), "HookSucceeded"))
+}
+
 // isSkippedHook reports whether an object is a hook that neither helm install nor helm upgrade creates.
 func isSkippedHook(o *Object) bool {
 	events := o.annotation(helmHookAnnotation)

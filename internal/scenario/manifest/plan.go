@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -14,6 +15,7 @@ import (
 	"ksim/internal/scenario/dump"
 	"ksim/sim/api"
 	"ksim/sim/api/crd"
+	"ksim/sim/api/fields"
 )
 
 // Plan says how manifests are applied to a cluster. It is immutable.
@@ -309,6 +311,10 @@ func (p *planner) decode(o *Object) *decodedObject {
 	content := o.Content()
 	mapping.Convert(content)
 	key.Name = cleanMetadata(content, key, isHook(o))
+	if spec, ok := content["spec"].(map[string]any); ok && mapping.Resource == api.Jobs && isDeletedOnSuccess(o) &&
+		fields.IsEnabled[batchv1.JobSpec]("ttlSecondsAfterFinished", p.release.Minor) {
+		spec["ttlSecondsAfterFinished"] = 0 // The TTL controller stands in for the tool.
+	}
 	text := encodeJSON(content)
 	read, err := mapping.Decode(text)
 	if err == nil {

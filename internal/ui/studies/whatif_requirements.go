@@ -57,8 +57,10 @@ func (o *WhatifOptions) checkRequirementsCanFail(required []*disruptionRequireme
 
 // findMissingCases returns a message if a requirement, or a conjunct of it, is about none of the cases. Otherwise it returns "".
 func (o *WhatifOptions) findMissingCases(r *disruptionRequirement, events []whatif.Disruption) string {
-	if r.References.HasVariable("blockedDrains") && targetsOf("drain", events) == nil {
-		return "blockedDrains is always empty, because no node is drained; --drain names the cases"
+	for _, variable := range []string{"blockedDrains", "stillTerminating"} {
+		if r.References.HasVariable(variable) && targetsOf("drain", events) == nil {
+			return variable + " is always empty, because no node is drained; --drain names the cases"
+		}
 	}
 	if o.Maintenance {
 		events = append(slices.Clone(events), whatif.Disruption{}) // the whole upgrade

@@ -47,7 +47,7 @@ type whatifText struct {
 	Pairs        []*whatif.DisruptionResult
 	WithoutAPI   []*whatif.DisruptionResult
 	Budgets      []*problemsByCause // PDBs that block drains, with the affected nodes
-	Drains, Free int                // number of drains tried, and how many of them no PDB blocked
+	Drains, Free int                // number of drains tried, and how many of them ended
 	Capacity     capacityReport
 
 	// Results of upgrading all nodes.
@@ -140,7 +140,7 @@ func (t *whatifText) addLossResults() {
 		if c.DrainedNode != "" {
 			t.Drains++
 		}
-		if c.DrainedNode != "" && len(c.BlockedDrains) == 0 {
+		if c.IsDrainComplete() {
 			t.Free++
 		}
 		if c.API > 0 {

@@ -16,7 +16,7 @@ func verdictSentences(r *whatif.Report) []string {
 	if r.Plan != nil {
 		sentences = describeMaintenance(r)
 	} else {
-		sentences = slices.Concat(describeLosses(r), describeDrains(r))
+		sentences = slices.Concat(describeLosses(r), describeDrains(r), describeUnfinishedDrains(r))
 	}
 	if r.Examined == 0 {
 		return slices.Insert(sentences, 0, describeCoverage(&r.Baseline))
@@ -151,6 +151,23 @@ func describeDowntime(w whatif.DegradedWorkload) string {
 		return formatSeconds(w.Down) + " or longer"
 	}
 	return formatSeconds(w.Down)
+}
+
+// describeUnfinishedDrains names the drains that were still waiting for an evicted pod when their runs ended, and the first such pod.
+func describeUnfinishedDrains(r *whatif.Report) []string {
+	var nodes []string
+	var pods []whatif.MissingPod
+	for _, c := range r.Cases {
+		if len(c.StillTerminating) > 0 {
+			nodes = append(nodes, strings.TrimPrefix(c.DrainedNode, "node/"))
+			pods = append(pods, c.StillTerminating...)
+		}
+	}
+	if nodes == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("The %s of %s %s not ended with the run, for example because of the pod %s: %s.",
+		verbFor(len(nodes), "drain", "drains"), layout.JoinTruncatedList(nodes, 3), verbFor(len(nodes), "has", "have"), pods[0].Pod, pods[0].Why)}
 }
 
 // describeDrains says how many drains are blocked, and which workloads a drain takes down.

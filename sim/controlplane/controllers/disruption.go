@@ -254,6 +254,9 @@ func (dc *disruptionController) expectedScale(pods []*corev1.Pod) (total int32, 
 			scales[owner] = scale
 			continue
 		}
+		if owner := pod.Annotations[UnscalableControllerAnnotation]; owner != "" && ref == nil {
+			return 0, unmanaged, fmt.Errorf("%s does not implement the scale subresource", owner)
+		}
 		if ref == nil {
 			unmanaged++
 			if !dc.release.PDBsAllowUnmanagedPods {
@@ -280,6 +283,10 @@ func (dc *disruptionController) expectedScale(pods []*corev1.Pod) (total int32, 
 // ControllerScaleAnnotation stands in for the scale subresource of a custom resource that controls a pod in a real
 // cluster, but not in its copy. Its value is OWNER=REPLICAS.
 const ControllerScaleAnnotation = "dump.ksim.dev/controller-scale"
+
+// UnscalableControllerAnnotation stands in for a controller without a scale subresource, such as a Job, that owns a finished pod
+// in a real cluster, but not in its copy. Its value is KIND/NAME.
+const UnscalableControllerAnnotation = "dump.ksim.dev/unscalable-controller"
 
 // annotatedScale parses a pod's ControllerScaleAnnotation, and reports whether it has a valid one.
 func annotatedScale(pod *corev1.Pod) (owner string, scale int32, ok bool) {

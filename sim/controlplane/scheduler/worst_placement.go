@@ -95,7 +95,8 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 		return nil
 	}
 	actual := s.rankNodes(pod)
-	if len(w.only) > 0 && !slices.Contains(w.only, controller) {
+	// A Job's finished pod can keep a PDB from counting the pods of another workload, unless the drain deletes it.
+	if strings.HasPrefix(controller, "job/") || len(w.only) > 0 && !slices.Contains(w.only, controller) {
 		return cmp.Or(actual.first(w.survives), actual.first(w.fails))
 	}
 	var ifFirst rankedNodes

@@ -1,0 +1,167 @@
+package whatif
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/utils/ptr"
+
+	"ksim/internal/scenario"
+	"ksim/internal/scenario/dump"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+	"ksim/sim/controlplane/controllers"
+)
+
+// podsLeftOn returns the pods that a drain has yet to remove from a node, which is named as node/NAME.
+func (t *Tracker) podsLeftOn(node string) []*corev1.Pod {
+	return slices.DeleteFunc(listObjects[*corev1.Pod](t.clusterState, api.Pods), func(pod *corev1.Pod) bool {
+		return pod.Spec.NodeName != strings.TrimPrefix(node, "node/") || isPerNodePod(pod)
+	})
+}
+
+// blockedEvictions returns the pods that a drain left on a node, each with the PodDisruptionBudget that blocks its
+// eviction.
+func (t *Tracker) blockedEvictions(node string) []BlockedEviction {
+	list := []BlockedEviction{}
+	for _, pod := range t.podsLeftOn(node) {
+		if pod.DeletionTimestamp != nil {
+			continue
+		}
+		budgets := slices.DeleteFunc(listObjects[*policyv1.PodDisruptionBudget](t.clusterState, api.PodDisruptionBudgets),
+			func(budget *policyv1.PodDisruptionBudget) bool {
+				return budget.Namespace != pod.Namespace || !pdbSelects(budget, pod)
+			})
+		for _, budget := range budgets {
+			blocked := BlockedEviction{Pod: api.KeyOf(pod).String(), Workload: t.workloadOf(pod), PDBName: api.KeyOf(budget).String()}
+			switch {
+			case len(budgets) > 1:
+				blocked.Why = "a pod with more than one PDB cannot be evicted"
+			case budget.Status.DisruptionsAllowed == 0:
+				selected := t.podsSelectedBy(budget)
+				blocked.Why = whyPDBBlocks(budget, selected)
+				if slices.ContainsFunc(selected, t.isStartingReplacement) {
+					blocked.Why += "; a replacement is still starting, so try a longer --for"
+				}
+			default:
+				continue
+			}
+			list = append(list, blocked)
+		}
+	}
+	return list
+}
+
+// stillTerminating returns the pods that a drain has evicted from a node, and for which it is still waiting.
+func (t *Tracker) stillTerminating(node string) []MissingPod {
+	list := []MissingPod{}
+	for _, pod := range t.podsLeftOn(node) {
+		if pod.DeletionTimestamp == nil {
+			continue
+		}
+		why := fmt.Sprintf("it is still stopping, and may take %d s (terminationGracePeriodSeconds)",
+			ptr.Deref(pod.DeletionGracePeriodSeconds, 0))
+		if len(pod.Finalizers) > 0 && ptr.Deref(pod.DeletionGracePeriodSeconds, 0) == 0 {
+			why = "nothing has removed its finalizer " + pod.Finalizers[0]
+		}
+		list = append(list, MissingPod{Pod: api.KeyOf(pod).String(), Why: why})
+	}
+	return list
+}
+
+func (t *Tracker) podsSelectedBy(budget *policyv1.PodDisruptionBudget) []*corev1.Pod {
+	return slices.DeleteFunc(listObjects[*corev1.Pod](t.clusterState, api.Pods), func(pod *corev1.Pod) bool {
+		return pod.Namespace != budget.Namespace || !pdbSelects(budget, pod)
+	})
+}
+
+// whyPDBBlocks explains why a PodDisruptionBudget that selects the given pods allows no eviction.
+func whyPDBBlocks(budget *policyv1.PodDisruptionBudget, selected []*corev1.Pod) string {
+	if dump.NeedsReplicaCount(budget) {
+		for _, pod := range selected {
+			if controller := controllerWithoutReplicaCount(pod); controller != "" {
+				return "cannot count its pods, because it selects a pod of " + controller
+			}
+		}
+		if budget.Status.ExpectedPods == 0 {
+			return "cannot count its pods, because nothing gives their replica count"
+		}
+	}
+	desired, healthy := budget.Status.DesiredHealthy, budget.Status.CurrentHealthy
+	if healthy < desired {
+		return fmt.Sprintf("requires %d healthy pods and has %d", desired, healthy)
+	}
+	return fmt.Sprintf("%d of %d healthy pods must stay", desired, healthy)
+}
+
+// isStartingReplacement reports whether a pod was created during the disruption and has a node, but is not ready yet.
+func (t *Tracker) isStartingReplacement(pod *corev1.Pod) bool {
+	began := t.run.Kernel.WallClockTime(t.run.Start.Add(scenario.DumpScenarioFaultTime)).Truncate(time.Second)
+	isRunning := pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp == nil
+	return isRunning && !isServing(pod) && !pod.CreationTimestamp.Time.Before(began) &&
+		!slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.RestartCount > 0 })
+}
+
+// controllerWithoutReplicaCount describes the Job or DaemonSet that controls a pod, as in "the Job migrate". It returns "" for other
+// pods. A PodDisruptionBudget with maxUnavailable or a percentage allows no eviction while it selects such a pod, even a finished one.
+func controllerWithoutReplicaCount(pod *corev1.Pod) string {
+	kind, name, _ := strings.Cut(pod.Annotations[controllers.UnscalableControllerAnnotation], "/")
+	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil {
+		kind, name = owner.Kind, owner.Name
+	}
+	if kind != "Job" && kind != "DaemonSet" {
+		return ""
+	}
+	return "the " + kind + " " + name
+}
+
+// jobsUnderPDBs returns a notice for each Job or CronJob whose pods can make a PodDisruptionBudget block a drain, at a time that
+// the simulation may not cover. It leaves out the Jobs of a dump, whose pods are where the dump shows them.
+func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
+	for _, obj := range slices.Concat(v.clusterState.Objects(api.CronJobs), v.clusterState.Objects(api.Jobs)) {
+		if job, isJob := obj.(*batchv1.Job); isJob && (metav1.GetControllerOfNoCopy(job) != nil || v.isInDump(job)) {
+			continue
+		}
+		jobPod := &corev1.Pod{ObjectMeta: api.PodTemplateOf(obj).ObjectMeta}
+		for _, budget := range listObjects[*policyv1.PodDisruptionBudget](v.clusterState, api.PodDisruptionBudgets) {
+			if budget.Namespace != obj.GetNamespace() || !pdbSelects(budget, jobPod) {
+				continue
+			}
+			protectsOthers := slices.ContainsFunc(v.podsSelectedBy(budget), func(pod *corev1.Pod) bool {
+				return controllerWithoutReplicaCount(pod) == ""
+			})
+			notice := runner.Notice{What: fmt.Sprintf("the PDB %s selects the pods of the %s %s, which may not exist during a simulated drain",
+				api.KeyOf(budget), api.ResourceOf(obj).GVK.Kind, obj.GetName())}
+			switch {
+			case !protectsOthers:
+				notice.RealEffect = "while one is running, it can block the drain of its node"
+			case dump.NeedsReplicaCount(budget) && api.ResourceOf(obj) == api.CronJobs: // A Job's pod is still there, and shows this.
+				notice.RealEffect = "while one exists, even a finished one, the PDB cannot count its pods and allows no eviction"
+			default:
+				continue
+			}
+			notices = append(notices, notice)
+		}
+	}
+	return notices
+}
+
+func (v *inventory) isInDump(obj api.Object) bool {
+	if v.dump == nil {
+		return false
+	}
+	found, _ := v.dump.Find(api.ResourceOf(obj), obj.GetNamespace(), obj.GetName())
+	return found != nil
+}
+
+func pdbSelects(budget *policyv1.PodDisruptionBudget, pod *corev1.Pod) bool {
+	selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
+	return err == nil && selector.Matches(labels.Set(pod.Labels))
+}
