@@ -2,6 +2,7 @@ package outage
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -40,4 +41,14 @@ func TestSingleMachineZoneEqualsItsMachine(t *testing.T) {
 		failover, back := l.TransientDowntime(availability.ComponentSet("").With(first), 1-first)
 		assert.Zero(t, failover+back)
 	}
+}
+
+func TestALinkNamesBothZonesEvenIfTheyHaveHyphens(t *testing.T) {
+	assert.Equal(t, "the link between zones a and b", DescribeFailureUnit(linkName("a", "b")))
+	assert.Equal(t, "the link between zones eu-west-1a and b", DescribeFailureUnit(linkName("eu-west-1a", "b")))
+}
+
+func TestDurationsKeepTheirUnits(t *testing.T) {
+	assert.Equal(t, "500 ms", formatDuration(500*time.Millisecond))
+	assert.Equal(t, "1 min 30 s", formatDuration(90*time.Second))
 }

@@ -43,7 +43,7 @@ func (d *Dump) addDefaultTolerations(notes *caveatSet) {
 		d.defaultToleration(corev1.TaintNodeUnreachable, "default-unreachable-toleration-seconds"),
 	}
 	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
-		if isTerminated(pod) || d.lostNodes[pod.Spec.NodeName] || managerOf(pod).Kind == "DaemonSet" {
+		if d.lostNodes[pod.Spec.NodeName] || managerOf(pod).Kind == "DaemonSet" {
 			continue
 		}
 		for _, toleration := range all {
