@@ -248,6 +248,9 @@ func StorageClassOfVolume(v *corev1.PersistentVolume) string {
 	return v.Spec.StorageClassName
 }
 
+// ProvisionedByAnnotation names the provisioner of a PersistentVolume that was provisioned dynamically.
+const ProvisionedByAnnotation = "pv.kubernetes.io/provisioned-by"
+
 // IsDefaultClass reports whether a StorageClass is marked as the default by either the current or the beta annotation.
 func IsDefaultClass(class Object) bool {
 	marks := class.GetAnnotations()

@@ -63,7 +63,8 @@ type outage struct {
 	caseResult *whatif.DisruptionResult
 }
 
-// block is an eviction that a PodDisruptionBudget prevents, together with the drain in which that happens.
+// block is an eviction that a PodDisruptionBudget prevents, together with the drain in which that happens. If PDBName is
+// empty, the eviction was allowed, but the pod has not gone within the run.
 type block struct {
 	whatif.BlockedEviction
 	caseResult *whatif.DisruptionResult
@@ -84,7 +85,11 @@ func exposuresOf(cases []*whatif.DisruptionResult) exposures {
 				all[key] = e
 			}
 		}
-		for _, b := range c.BlockedDrains {
+		blocked := slices.Clone(c.BlockedDrains)
+		for _, e := range c.StillTerminating {
+			blocked = append(blocked, whatif.BlockedEviction{Pod: e.Pod, Workload: e.Workload, Why: e.Why})
+		}
+		for _, b := range blocked {
 			key := exposureKey{b.Workload, kind}
 			e := all[key]
 			e.blocks = append(e.blocks, block{b, c})

@@ -107,7 +107,8 @@ var sarifRules = []sarifRule{
 		fmt.Sprintf("The workload's longest outage after a loss or during a drain grows by more than %d seconds.", toleratedGrowth),
 		"Check tolerationSeconds, the delays of probes, and whether the remaining nodes have room for the pods and match their constraints."),
 	newSARIFRule(BlockedDrain, "A workload blocks a drain",
-		"A PodDisruptionBudget never allows the eviction of one of the workload's pods, so kubectl drain and node upgrades hang.",
+		"A PodDisruptionBudget never allows the eviction of one of the workload's pods, or an evicted pod does not go, so "+
+			"kubectl drain and node upgrades hang.",
 		"Run more replicas than the PodDisruptionBudget requires, or use maxUnavailable: 1. No pod may be selected by two PodDisruptionBudgets."),
 	newSARIFRule(notExaminedRule, "A workload could not be examined",
 		"The workload does not run in the simulated copy of the cluster, so nothing is known about how it survives failures.",

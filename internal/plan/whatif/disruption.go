@@ -42,7 +42,7 @@ type DisruptionResult struct {
 	Workloads     []DegradedWorkload `json:"workloads"`
 	BlockedDrains []BlockedEviction  `json:"blockedDrains"`
 	// StillTerminating lists the evicted pods for which the drain was still waiting when the run ended.
-	StillTerminating []MissingPod `json:"stillTerminating,omitempty"`
+	StillTerminating []UnfinishedEviction `json:"stillTerminating"`
 	// pods that are Ready in the real cluster but were not Ready in the simulated one before the disruption
 	UnexpectedlyNotReadyPods []MissingPod `json:"notReady,omitempty"`
 	Capacity                 *Capacity    `json:"capacity,omitempty"` // set only by MeasureCapacity
@@ -104,6 +104,13 @@ type BlockedEviction struct {
 	Pod      string `json:"pod"`
 	Workload string `json:"workload"` // kind/namespace/name, such as deployment/shop/orders
 	PDBName  string `json:"budget"`
+	Why      string `json:"why"`
+}
+
+// UnfinishedEviction is a pod that a drain has evicted, and that has not gone yet.
+type UnfinishedEviction struct {
+	Pod      string `json:"pod"`
+	Workload string `json:"workload"` // kind/namespace/name, such as deployment/shop/orders
 	Why      string `json:"why"`
 }
 
@@ -246,7 +253,8 @@ func (t *Tracker) isOutcomeFinal() bool {
 // result returns what has been observed of a disruption.
 func (t *Tracker) result(d *dump.Dump, e Disruption) (*DisruptionResult, error) {
 	r := t.run
-	c := &DisruptionResult{Workloads: t.DegradedWorkloads(), BlockedDrains: []BlockedEviction{}, UnexpectedlyNotReadyPods: t.baseline.NotReadyPods}
+	c := &DisruptionResult{Workloads: t.DegradedWorkloads(), BlockedDrains: []BlockedEviction{}, StillTerminating: []UnfinishedEviction{},
+		UnexpectedlyNotReadyPods: t.baseline.NotReadyPods}
 	c.crowdedOut = t.crowdedOut
 	c.API = roundedSeconds(t.controlPlane.withoutAPI)
 	c.Quorum = roundedSeconds(t.controlPlane.withoutQuorum)

@@ -60,8 +60,8 @@ func (t *Tracker) blockedEvictions(node string) []BlockedEviction {
 }
 
 // stillTerminating returns the pods that a drain has evicted from a node, and for which it is still waiting.
-func (t *Tracker) stillTerminating(node string) []MissingPod {
-	list := []MissingPod{}
+func (t *Tracker) stillTerminating(node string) []UnfinishedEviction {
+	list := []UnfinishedEviction{}
 	for _, pod := range t.podsLeftOn(node) {
 		if pod.DeletionTimestamp == nil {
 			continue
@@ -71,7 +71,7 @@ func (t *Tracker) stillTerminating(node string) []MissingPod {
 		if len(pod.Finalizers) > 0 && ptr.Deref(pod.DeletionGracePeriodSeconds, 0) == 0 {
 			why = "nothing has removed its finalizer " + pod.Finalizers[0]
 		}
-		list = append(list, MissingPod{Pod: api.KeyOf(pod).String(), Why: why})
+		list = append(list, UnfinishedEviction{Pod: api.KeyOf(pod).String(), Workload: t.workloadOf(pod), Why: why})
 	}
 	return list
 }
@@ -127,6 +127,9 @@ func controllerWithoutReplicaCount(pod *corev1.Pod) string {
 func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
 	for _, obj := range slices.Concat(v.clusterState.Objects(api.CronJobs), v.clusterState.Objects(api.Jobs)) {
 		if job, isJob := obj.(*batchv1.Job); isJob && (metav1.GetControllerOfNoCopy(job) != nil || v.isInDump(job)) {
+			continue
+		}
+		if cronJob, ok := obj.(*batchv1.CronJob); ok && ptr.Deref(cronJob.Spec.Suspend, false) {
 			continue
 		}
 		jobPod := &corev1.Pod{ObjectMeta: api.PodTemplateOf(obj).ObjectMeta}

@@ -115,6 +115,7 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []crowdedOutCon
 	rest := c.Without(taken)
 	c.Workloads = rest.Workloads
 	c.BlockedDrains = rest.BlockedDrains
+	c.StillTerminating = rest.StillTerminating
 	for _, w := range again.Workloads {
 		if slices.Contains(taken, w.Name) {
 			c.Workloads = append(c.Workloads, w)
@@ -123,6 +124,11 @@ func (c *DisruptionResult) merge(again *DisruptionResult, placed []crowdedOutCon
 	for _, blocked := range again.BlockedDrains {
 		if slices.Contains(taken, blocked.Workload) {
 			c.BlockedDrains = append(c.BlockedDrains, blocked)
+		}
+	}
+	for _, unfinished := range again.StillTerminating {
+		if slices.Contains(taken, unfinished.Workload) {
+			c.StillTerminating = append(c.StillTerminating, unfinished)
 		}
 	}
 	SortWorkloadsWorstFirst(c.Workloads)

@@ -37,6 +37,9 @@ func (c *DisruptionResult) Without(workloads []string) *DisruptionResult {
 	rest.BlockedDrains = slices.DeleteFunc(slices.Clone(c.BlockedDrains), func(b BlockedEviction) bool {
 		return slices.Contains(workloads, b.Workload)
 	})
+	rest.StillTerminating = slices.DeleteFunc(slices.Clone(c.StillTerminating), func(e UnfinishedEviction) bool {
+		return slices.Contains(workloads, e.Workload)
+	})
 	if c.Capacity != nil {
 		rest.Capacity = c.Capacity.without(workloads)
 	}

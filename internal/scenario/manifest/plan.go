@@ -311,8 +311,12 @@ func (p *planner) decode(o *Object) *decodedObject {
 	content := o.Content()
 	mapping.Convert(content)
 	key.Name = cleanMetadata(content, key, isHook(o))
-	if spec, ok := content["spec"].(map[string]any); ok && mapping.Resource == api.Jobs && isDeletedOnSuccess(o) &&
-		fields.IsEnabled[batchv1.JobSpec]("ttlSecondsAfterFinished", p.release.Minor) {
+	if spec, ok := content["spec"].(map[string]any); ok && mapping.Resource == api.Jobs && isDeletedOnSuccess(o) {
+		if !fields.IsEnabled[batchv1.JobSpec]("ttlSecondsAfterFinished", p.release.Minor) {
+			p.notes.add("hooks that are deleted once they have succeeded are not applied: %s", key.String())
+			p.addResult(key, o, nil, nil)
+			return nil
+		}
 		spec["ttlSecondsAfterFinished"] = 0 // The TTL controller stands in for the tool.
 	}
 	text := encodeJSON(content)

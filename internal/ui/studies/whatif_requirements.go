@@ -83,7 +83,7 @@ func (o *WhatifOptions) findMissingCases(r *disruptionRequirement, events []what
 func findUnknownName(test condition.TextTest, b *whatif.Baseline, events []whatif.Disruption) string {
 	switch test.Field {
 	case "whatif.DegradedWorkload.name", "whatif.DegradedWorkload.needs", "whatif.BlockedEviction.workload",
-		"whatif.SchedulingObstacle.workload", "whatif.NoRoomReason.workload":
+		"whatif.UnfinishedEviction.workload", "whatif.SchedulingObstacle.workload", "whatif.NoRoomReason.workload":
 		workloads := namedObjects{kind: "workload", nameForm: "KIND/NAMESPACE/NAME", names: b.WorkloadNames(), abbreviates: whatif.IsNameOf}
 		return workloads.findUnknownName(test)
 	case "whatif.BlockedEviction.budget", "whatif.BlockingPDB.name":

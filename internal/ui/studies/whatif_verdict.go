@@ -156,7 +156,7 @@ func describeDowntime(w whatif.DegradedWorkload) string {
 // describeUnfinishedDrains names the drains that were still waiting for an evicted pod when their runs ended, and the first such pod.
 func describeUnfinishedDrains(r *whatif.Report) []string {
 	var nodes []string
-	var pods []whatif.MissingPod
+	var pods []whatif.UnfinishedEviction
 	for _, c := range r.Cases {
 		if len(c.StillTerminating) > 0 {
 			nodes = append(nodes, strings.TrimPrefix(c.DrainedNode, "node/"))

@@ -3,6 +3,7 @@ package controllers
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -20,9 +21,8 @@ import (
 // has a provisioner that creates volumes instantly. Leaves out: snapshots, selectors, recycling.
 
 const (
-	// Annotations that record the scheduler's chosen node, a volume's provisioner, and the state of a binding
+	// Annotations that record the scheduler's chosen node and the state of a binding
 	// (pkg/volume/util).
-	annProvisionedBy     = "pv.kubernetes.io/provisioned-by"
 	annBoundByController = "pv.kubernetes.io/bound-by-controller"
 	annBindCompleted     = "pv.kubernetes.io/bind-completed"
 )
@@ -112,9 +112,22 @@ func (c *volumeController) syncVolume(p *sim.Proc, name string) error {
 			return nil // binding is still in progress
 		}
 	}
+	message := ""
+	if phase == corev1.VolumeReleased && v.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRecycle {
+		c.process.ReportUnmodeled("the reclaim policy Recycle has no effect", "a real volume is emptied and becomes Available again")
+	}
+	if phase == corev1.VolumeReleased && v.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimDelete {
+		if message = whyUndeletable(v); message != "" {
+			phase = corev1.VolumeFailed
+		}
+	}
 	if v.Status.Phase != phase {
+		if phase == corev1.VolumeFailed {
+			c.recordEvent(v, corev1.EventTypeWarning, "VolumeFailedDelete", message)
+		}
 		copied := v.DeepCopy()
 		copied.Status.Phase = phase
+		copied.Status.Message = message
 		var err error
 		if v, err = api.UpdateStatus(p, c.client, copied); err != nil {
 			return err
@@ -129,6 +142,19 @@ func (c *volumeController) syncVolume(p *sim.Proc, name string) error {
 		return err
 	}
 	return nil
+}
+
+// whyUndeletable returns the error with which the deletion of a volume fails, or "" (findDeletablePlugin, and pkg/volume/hostpath).
+// Nothing deletes the local, NFS and most hostPath volumes that an administrator has created.
+func whyUndeletable(v *corev1.PersistentVolume) string {
+	switch source := &v.Spec; {
+	case v.Annotations[api.ProvisionedByAnnotation] != "":
+	case source.HostPath != nil && !strings.Contains(source.HostPath.Path, "/tmp/"):
+		return "host_path deleter only supports /tmp/.+ but received provided " + source.HostPath.Path
+	case source.Local != nil || source.NFS != nil:
+		return fmt.Sprintf("error getting deleter volume plugin for volume %q: no deletable volume plugin matched", v.Name)
+	}
+	return ""
 }
 
 // syncClaim binds a claim to a matching volume, provisioning one if necessary.
@@ -256,8 +282,8 @@ func (c *volumeController) defaultClass() string {
 	return newest.Name
 }
 
-func (c *volumeController) recordEvent(claim *corev1.PersistentVolumeClaim, kind, reason, message string) {
-	c.events.Record(controlplane.Event{Resource: api.PersistentVolumeClaims, Object: claim, Type: kind, Reason: reason,
+func (c *volumeController) recordEvent(obj api.Object, kind, reason, message string) {
+	c.events.Record(controlplane.Event{Resource: api.ResourceOf(obj), Object: obj, Type: kind, Reason: reason,
 		Message: message, TraceEvent: sim.Event{Level: sim.LevelDetail}})
 }
 
@@ -271,7 +297,7 @@ func (c *volumeController) provision(p *sim.Proc, claim *corev1.PersistentVolume
 	class *storagev1.StorageClass) (*corev1.PersistentVolume, error) {
 	name := "pvc-" + string(claim.UID)
 	v := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: name, Annotations: map[string]string{
-		annProvisionedBy: class.Provisioner}}, Spec: corev1.PersistentVolumeSpec{AccessModes: claim.Spec.AccessModes,
+		api.ProvisionedByAnnotation: class.Provisioner}}, Spec: corev1.PersistentVolumeSpec{AccessModes: claim.Spec.AccessModes,
 		Capacity:         corev1.ResourceList{corev1.ResourceStorage: claim.Spec.Resources.Requests[corev1.ResourceStorage]},
 		StorageClassName: class.Name, VolumeMode: claim.Spec.VolumeMode, ClaimRef: api.ClaimReference(claim),
 		PersistentVolumeReclaimPolicy: corev1.PersistentVolumeReclaimDelete,

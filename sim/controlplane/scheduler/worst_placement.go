@@ -95,8 +95,7 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 		return nil
 	}
 	actual := s.rankNodes(pod)
-	// A Job's finished pod can keep a PDB from counting the pods of another workload, unless the drain deletes it.
-	if strings.HasPrefix(controller, "job/") || len(w.only) > 0 && !slices.Contains(w.only, controller) {
+	if avoidsFailingNodes(pod.Pod) || len(w.only) > 0 && !slices.Contains(w.only, controller) {
 		return cmp.Or(actual.first(w.survives), actual.first(w.fails))
 	}
 	var ifFirst rankedNodes
@@ -113,6 +112,14 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 		w.crowdedOut[pod.Pod.UID] = true
 	}
 	return node
+}
+
+// avoidsFailingNodes reports whether a surviving node is the worst place for a pod. That holds for a Job's pod: once it has finished,
+// it can keep a PDB from counting the pods of another workload, unless a drain deletes it. But a pod with a claim decides where
+// its volume is, and with that where other pods must run.
+func avoidsFailingNodes(pod *corev1.Pod) bool {
+	hasClaim := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
+	return strings.HasPrefix(ControllerName(pod), "job/") && !hasClaim
 }
 
 // choose returns the worst of the possible nodes on which a pod actually fits. If it fits on none of them, choose returns

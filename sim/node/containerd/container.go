@@ -75,6 +75,9 @@ type ContainerConfig struct {
 	Mounts []hardware.Mount
 	// ReadOnlyRoot is set if the files outside of Mounts cannot be changed.
 	ReadOnlyRoot bool
+	// Privileged and Capabilities are those of the container's security context. Capabilities may be nil.
+	Privileged   bool
+	Capabilities *corev1.Capabilities
 	// Limits are the container's CPU and memory limits.
 	Limits corev1.ResourceList
 	// QOSClass is the pod's class, which names its cgroup. OOMScoreAdj is the oom_score_adj of the container's processes.
@@ -131,6 +134,7 @@ type Container struct {
 	cachedResponse  responseCache
 	// a package manager has run, so the container is assumed to have every program
 	installedPackages      bool
+	lacksPort              bool                       // its server could not bind its port, and is about to exit
 	quiescedHealthCheckers []hardware.PeriodicChecker // health checks to resume when the container changes; see ResumeOnChange
 }
 
@@ -280,6 +284,7 @@ func (r *Runtime) start(c *Container) {
 	default:
 		c.reportUnsimulatedCNIInstaller()
 		c.reportUnwritableServerDirs()
+		c.exitIfPortIsTaken()
 		if r.options.OnUnsimulatedProgram != nil {
 			r.options.OnUnsimulatedProgram(c)
 		}

@@ -1,6 +1,7 @@
 package containerd
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 
 // Models a node's pod network (CNI plugins bridge, host-local and portmap, v1.5): each machine has an address range, and a
 // packet to an address without a sandbox gets no response until the kernel gives up resolving it. Leaves out: host
-// ports for UDP, and encapsulation.
+// ports for UDP or on loopback addresses, and encapsulation.
 
 // IsServer reports whether the container runs a server. A container that runs a simulated command does not listen,
 // unless it has started a server, or its behavior says what it serves or when it becomes ready or unhealthy.
@@ -32,6 +33,41 @@ func (c *Container) listenOnAnnotatedPorts() {
 			c.hasDaemon = true
 			c.runtime.notifySubscribers(c.PodUID)
 		})
+	}
+}
+
+// certainPorts returns the TCP ports on which the container is certain to listen: those of a known server with its default configuration.
+func (c *Container) certainPorts() []int {
+	if c.image.Profile == nil || c.process != nil || c.shellProcess != nil || c.Behavior.AssumedToWork || c.Behavior.ExtraImageFeatures != nil {
+		return nil
+	}
+	if spec := c.serverSpec(); !spec.servesAnyPath {
+		return spec.TCPPorts
+	}
+	return nil
+}
+
+// exitIfPortIsTaken makes a known server fail if another one in its network namespace already listens on its port.
+func (c *Container) exitIfPortIsTaken() {
+	pods := []*podRecord{c.pod}
+	if c.HostNetwork {
+		pods = c.runtime.podsInCreationOrder
+	}
+	for _, pod := range pods {
+		for _, other := range pod.containers {
+			sharesNetwork := other.SandboxID == c.SandboxID || other.HostNetwork && c.HostNetwork
+			if other == c || !sharesNetwork || other.State != ContainerRunning || other.lacksPort {
+				continue
+			}
+			for _, port := range other.certainPorts() {
+				if slices.Contains(c.certainPorts(), port) {
+					c.lacksPort = true
+					c.Logf("bind() to 0.0.0.0:%d failed (98: Address already in use)", port)
+					c.scope.After(scriptListenDelay, "ContainerDied", func() { c.runtime.recordExit(c, 1, "") })
+					return
+				}
+			}
+		}
 	}
 }
 

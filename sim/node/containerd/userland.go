@@ -153,6 +153,7 @@ func (c *Container) Environment() *program.Environment {
 	env := program.NewEnvironment(c.runtime.extraPrograms().ClusterAccess, c.runtime.machine)
 	env.ContainerToHostPath = c.hostPath
 	env.CheckContainerWrite = c.checkWrite
+	env.ContainerHasCapability = c.hasCapability
 	env.Dir = path.Join("/", c.WorkingDir)
 	env.UsesBusyBox = c.image.UsesBusyBox()
 	env.PodIP, env.User = c.podIP(), c.User

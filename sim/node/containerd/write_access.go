@@ -5,12 +5,14 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"ksim/sim/hardware"
 	"ksim/sim/userland/program"
 )
 
-// Models read-only mounts and readOnlyRootFilesystem (containerd internal/cri/server/container_create.go, v2.1). Leaves out: the
-// owners and modes of files. A write that they might forbid succeeds and gives a notice.
+// Models read-only mounts, readOnlyRootFilesystem and the capability to set the clock (containerd internal/cri/server, v2.1).
+// Leaves out: other capabilities, and the owners and modes of files. A write that an owner might forbid succeeds and gives a notice.
 
 // isBelow reports whether a clean, absolute path is dir or lies inside it.
 func isBelow(file, dir string) bool {
@@ -30,21 +32,51 @@ func (c *Container) mountOf(file string) *hardware.Mount {
 }
 
 // isReadOnly reports whether a clean, absolute path of the container is on a read-only file system. /dev is a file system of its
-// own, and the kubelet mounts the file for the termination message.
+// own, and the kubelet mounts /etc/hosts and the file for the termination message.
 func (c *Container) isReadOnly(file string) bool {
 	if m := c.mountOf(file); m != nil {
 		return m.ReadOnly
 	}
-	return c.ReadOnlyRoot && !isBelow(file, "/dev") && file != c.TerminationMessagePath
+	return c.ReadOnlyRoot && !isBelow(file, "/dev") && file != "/etc/hosts" && file != c.TerminationMessagePath
 }
 
 // worldWritableDirs are the directories of common images in which every user may create files.
 var worldWritableDirs = []string{"/tmp", "/var/tmp", "/dev"}
 
-// mayLackPermission reports whether the container's user may be unable to write to a path of the image, which usually belongs to root.
+// mayLackPermission reports whether the container's user may be unable to write to a path. That holds for most files of the image and
+// of the machine, which belong to root, but not for the volumes that the kubelet sets up.
 func (c *Container) mayLackPermission(file string) bool {
-	return c.User.UID != 0 && c.mountOf(file) == nil && file != c.TerminationMessagePath &&
-		!slices.ContainsFunc(worldWritableDirs, func(dir string) bool { return isBelow(file, dir) })
+	if c.User.UID == 0 || file == c.TerminationMessagePath {
+		return false
+	}
+	if m := c.mountOf(file); m != nil {
+		return !isBelow(m.HostPath, "/var/lib/kubelet") && m.HostPath != "/tmp"
+	}
+	return !slices.ContainsFunc(worldWritableDirs, func(dir string) bool { return isBelow(file, dir) })
+}
+
+// defaultCapabilities are the capabilities that containerd gives to root in a container (pkg/oci/spec.go, v2.1).
+var defaultCapabilities = strings.Fields("CHOWN DAC_OVERRIDE FSETID FOWNER MKNOD NET_RAW SETGID SETUID SETFCAP SETPCAP " +
+	"NET_BIND_SERVICE SYS_CHROOT KILL AUDIT_WRITE")
+
+// hasCapability reports whether the container's processes have a capability, such as SYS_TIME. Only root has any. A named entry of
+// the security context overrides ALL, and dropping overrides adding.
+func (c *Container) hasCapability(name string) bool {
+	if c.User.UID != 0 || c.Privileged {
+		return c.User.UID == 0
+	}
+	if changes := c.Capabilities; changes != nil {
+		for _, entry := range []corev1.Capability{corev1.Capability(name), "ALL"} {
+			matches := func(listed corev1.Capability) bool { return strings.EqualFold(string(listed), string(entry)) }
+			if slices.ContainsFunc(changes.Drop, matches) {
+				return false
+			}
+			if slices.ContainsFunc(changes.Add, matches) {
+				return true
+			}
+		}
+	}
+	return slices.Contains(defaultCapabilities, name)
 }
 
 // checkWrite implements program.Environment.CheckContainerWrite.
@@ -53,8 +85,8 @@ func (c *Container) checkWrite(file string) error {
 		return program.ErrReadOnly
 	}
 	if c.mayLackPermission(file) {
-		c.runtime.machine.ReportUnmodeled("a container that does not run as root may write to all files of its image",
-			"a real one gets Permission denied, unless the image gives its user that directory")
+		c.runtime.machine.ReportUnmodeled("a container that does not run as root may write to the files of its image and its node",
+			"a real one gets Permission denied, unless its user owns that directory")
 	}
 	return nil
 }
@@ -69,5 +101,8 @@ func (c *Container) reportUnwritableServerDirs() {
 			c.runtime.machine.ReportUnmodeled(c.image.Name+" starts although it cannot write to "+dir,
 				"a real one exits, unless its configuration names another directory")
 		}
+	}
+	if c.image.Name == "nginx" && c.User.UID == 0 && !c.hasCapability("CHOWN") {
+		c.runtime.machine.ReportUnmodeled("nginx starts without the capability CHOWN", "a real one exits, unless its directories exist")
 	}
 }

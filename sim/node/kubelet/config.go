@@ -33,7 +33,8 @@ type Options struct {
 	// Allocatable is the part of Capacity that is available to pods. Missing resources are derived from Capacity.
 	Allocatable corev1.ResourceList
 	OS          corev1.OSName // the machine's operating system; "" means linux
-	// IsCopyOfNode is set if the machine stands for a Node of a real cluster, whose labels may name another platform.
+	// IsCopyOfNode is set if the machine stands for a Node of a real cluster. The kubelet then keeps that Node's labels, which may
+	// name another platform or hostname.
 	IsCopyOfNode bool
 	// TokenSource stands for the requests by which the kubelet has got tokens for a pod since the given time.
 	TokenSource func(pod *corev1.Pod, since sim.Time) func() string

@@ -11,10 +11,12 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/hardware"
+	"ksim/sim/userland/program"
 )
 
 // Models the ConfigMaps and Secrets that must exist before a container starts (pkg/kubelet/kubelet_pods.go
@@ -168,18 +170,34 @@ func (kl *Kubelet) checkEnvKey(p *sim.Proc, pod *corev1.Pod, key configMapOrSecr
 	return fmt.Errorf("couldn't find key %s in %s %s/%s", dataKey, kind, key.namespace, key.name)
 }
 
-// checkVolumes checks the sources of a pod's volumes, and returns the first volume whose source is unavailable.
+// volumeUse reports whether any container of a pod mounts the named volume, and whether any uses it as a block device.
+func volumeUse(pod *corev1.Pod, name string) (isMounted, isDevice bool) {
+	note := func(mounts []corev1.VolumeMount, devices []corev1.VolumeDevice) {
+		isMounted = isMounted || slices.ContainsFunc(mounts, func(m corev1.VolumeMount) bool { return m.Name == name })
+		isDevice = isDevice || slices.ContainsFunc(devices, func(d corev1.VolumeDevice) bool { return d.Name == name })
+	}
+	for _, containers := range [...][]corev1.Container{pod.Spec.InitContainers, pod.Spec.Containers} {
+		for i := range containers {
+			note(containers[i].VolumeMounts, containers[i].VolumeDevices)
+		}
+	}
+	return isMounted, isDevice
+}
+
+// checkVolumes checks the sources of the volumes that a pod's containers use (processPodVolumes in volumemanager/populator), and
+// returns the first volume whose source is unavailable.
 func (kl *Kubelet) checkVolumes(p *sim.Proc, pod *corev1.Pod) (volume string, err error) {
 	for i := range pod.Spec.Volumes {
 		v := &pod.Spec.Volumes[i]
+		isMounted, isDevice := volumeUse(pod, v.Name)
 		switch {
+		case !isMounted && !isDevice && !kl.runtime.AssumesPodWorks(pod): // A shortened dump of a real cluster may lack the mounts.
 		case v.HostPath != nil && kl.runtime.AssumesPodWorks(pod):
 			err = createHostPath(kl.machine.Disk(), v.HostPath)
 		case v.HostPath != nil:
 			err = checkHostPath(kl.machine.Disk(), v.HostPath)
 		case v.PersistentVolumeClaim != nil || v.Ephemeral != nil:
-			claim, _ := api.ClaimName(pod, v)
-			err = kl.checkPVCAttached(p, pod, claim)
+			err = kl.checkPVCAttached(p, pod, v)
 		default:
 			err = kl.checkVolumeSourcesExist(p, pod, v)
 		}
@@ -328,8 +346,9 @@ func (kl *Kubelet) checkVolumeItemKeys(p *sim.Proc, pod *corev1.Pod, key configM
 // out.
 var errVolumeNotAttached = errors.New("volume not attached according to node status for volume")
 
-// checkPVCAttached checks that a claim is bound and its volume is attached to this node.
-func (kl *Kubelet) checkPVCAttached(p *sim.Proc, pod *corev1.Pod, name string) error {
+// checkPVCAttached checks that the claim of a pod's volume is bound, and that its PersistentVolume is attached to this node and usable.
+func (kl *Kubelet) checkPVCAttached(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
+	name, _ := api.ClaimName(pod, v)
 	claim, err := api.GetObject[*corev1.PersistentVolumeClaim](p, kl.client, pod.Namespace, name)
 	switch {
 	case err != nil:
@@ -339,6 +358,9 @@ func (kl *Kubelet) checkPVCAttached(p *sim.Proc, pod *corev1.Pod, name string) e
 	}
 	volume, err := api.GetObject[*corev1.PersistentVolume](p, kl.client, "", claim.Spec.VolumeName)
 	if err != nil {
+		return err
+	}
+	if err := kl.checkPersistentVolume(pod, v.Name, volume); err != nil {
 		return err
 	}
 	kl.recordPVCHostDir(api.KeyOf(claim), volume)
@@ -351,4 +373,25 @@ func (kl *Kubelet) checkPVCAttached(p *sim.Proc, pod *corev1.Pod, name string) e
 		return errVolumeNotAttached
 	}
 	return err
+}
+
+// checkPersistentVolume checks that a pod uses a PersistentVolume according to its mode (createVolumeSpec), and that a path on the
+// machine exists (pkg/volume/local and hostpath). name is the name of the volume in the pod.
+func (kl *Kubelet) checkPersistentVolume(pod *corev1.Pod, name string, volume *corev1.PersistentVolume) error {
+	mode := ptr.Deref(volume.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
+	isMounted, isDevice := volumeUse(pod, name)
+	isProvisioned := volume.Annotations[api.ProvisionedByAnnotation] != "" // its provisioner has created the path
+	switch {
+	case kl.runtime.AssumesPodWorks(pod):
+	case isMounted && mode != corev1.PersistentVolumeFilesystem:
+		return fmt.Errorf("volume %s has volumeMode %s, but is specified in volumeMounts", name, mode)
+	case isDevice && mode != corev1.PersistentVolumeBlock:
+		return fmt.Errorf("volume %s has volumeMode %s, but is specified in volumeDevices", name, mode)
+	case isProvisioned || isDevice:
+	case volume.Spec.HostPath != nil:
+		return checkHostPath(kl.machine.Disk(), volume.Spec.HostPath)
+	case volume.Spec.Local != nil && !program.IsMachineDir(kl.machine, path.Clean(volume.Spec.Local.Path)):
+		return fmt.Errorf("path %q does not exist", volume.Spec.Local.Path)
+	}
+	return nil
 }

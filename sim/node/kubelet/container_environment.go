@@ -50,12 +50,10 @@ func (w *podWorker) environ(o *containerStartSpec) func() map[string]string {
 	spec, sandbox := o.spec, o.sandbox
 	var variables func() map[string]string
 	collect := func(pod *corev1.Pod) {
-		if pod.Status.PodIP == "" { // the pod IP appears in the status only after the container has started
+		if pod.Status.PodIP == "" || pod.Status.HostIP == "" { // the addresses may not be in the status before the container has started
 			known := *pod
-			known.Status.PodIP = sandbox.IP
-			if sandbox.HostNetwork {
-				known.Status.PodIP = w.kubelet.hostIP()
-			}
+			known.Status.HostIP = w.kubelet.hostIP()
+			known.Status.PodIP = cmp.Or(pod.Status.PodIP, sandbox.IP, known.Status.HostIP)
 			pod = &known
 		}
 		variables = w.kubelet.environmentVariables(pod, spec)
@@ -227,9 +225,9 @@ func podFieldValue(pod *corev1.Pod, field string) (value string, known bool) {
 		return pod.Spec.NodeName, true
 	case "spec.serviceAccountName":
 		return pod.Spec.ServiceAccountName, true
-	case "status.podIP":
+	case "status.podIP", "status.podIPs": // a simulated pod has only one address
 		return pod.Status.PodIP, true
-	case "status.hostIP":
+	case "status.hostIP", "status.hostIPs":
 		return pod.Status.HostIP, true
 	}
 	return "", false

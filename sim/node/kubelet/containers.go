@@ -263,6 +263,8 @@ func (kl *Kubelet) generateContainerConfig(o *containerStartSpec, attempt int,
 		WriteKubeletFiles: func(hostPath func(string) string) { kl.writeContainerFiles(worker.pod, sandbox, hostPath) }}
 	if s := spec.SecurityContext; s != nil {
 		config.ReadOnlyRoot = ptr.Deref(s.ReadOnlyRootFilesystem, false)
+		config.Privileged = ptr.Deref(s.Privileged, false)
+		config.Capabilities = s.Capabilities
 	}
 	for i := range spec.Ports {
 		switch port := &spec.Ports[i]; port.Protocol {

@@ -1,6 +1,7 @@
 package kubelet
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -180,7 +181,7 @@ func (n *nodeStatusUpdater) reconcileExisting() {
 			changed := false
 			wanted := n.initialNode()
 			for key, value := range wanted.Labels { // any order: sets keys of a map
-				if have, ok := node.Labels[key]; !ok || have != value {
+				if have, ok := node.Labels[key]; !ok || have != value && !n.kubelet.options.IsCopyOfNode {
 					if node.Labels == nil {
 						node.Labels = map[string]string{}
 					}
@@ -335,17 +336,19 @@ func (n *nodeStatusUpdater) tryUpdate(current *corev1.Node, try int) {
 }
 
 // withPlatformLabels returns a Node's labels with the machine's operating system and architecture, and whether that has changed
-// them (updateNode in kubelet_node_status.go). It does not modify labels.
+// them (updateNode in kubelet_node_status.go). It does not modify labels. The kubelet's own labels may give the machine another platform.
 func (n *nodeStatusUpdater) withPlatformLabels(labels map[string]string) (result map[string]string, changed bool) {
-	options, info := &n.kubelet.options, &n.systemInfo
+	options, own := &n.kubelet.options, n.kubelet.config.labels
+	os := cmp.Or(own[corev1.LabelOSStable], n.systemInfo.OperatingSystem)
+	arch := cmp.Or(own[corev1.LabelArchStable], n.systemInfo.Architecture)
 	if !options.Release.RestoresPlatformLabels || options.IsCopyOfNode ||
-		labels[corev1.LabelOSStable] == info.OperatingSystem && labels[corev1.LabelArchStable] == info.Architecture {
+		labels[corev1.LabelOSStable] == os && labels[corev1.LabelArchStable] == arch {
 		return labels, false
 	}
 	result = map[string]string{}
 	maps.Copy(result, labels)
-	result[corev1.LabelOSStable] = info.OperatingSystem
-	result[corev1.LabelArchStable] = info.Architecture
+	result[corev1.LabelOSStable] = os
+	result[corev1.LabelArchStable] = arch
 	return result, true
 }
 

@@ -87,7 +87,7 @@ func (kl *Kubelet) containerMounts(pod *corev1.Pod, spec *corev1.Container, vari
 	for i := range spec.VolumeMounts {
 		at := &spec.VolumeMounts[i]
 		subPath, err := expandSubPath(at, variables)
-		if err != nil {
+		if err != nil && !kl.runtime.AssumesPodWorks(pod) { // In the copy of a cluster, Secrets have no values.
 			return nil, err
 		}
 		for j := range pod.Spec.Volumes {
@@ -211,6 +211,10 @@ func (kl *Kubelet) projectVolumeFiles(pod *corev1.Pod, v *corev1.Volume) volumeF
 			case s.DownwardAPI != nil:
 				addFields(s.DownwardAPI.Items, mode)
 			case s.ServiceAccountToken != nil:
+				if s.ServiceAccountToken.Audience != "" && !kl.runtime.AssumesPodWorks(pod) {
+					kl.machine.ReportUnmodeled("the audience of a projected token has no effect",
+						"a real API server refuses a token that is meant for another audience")
+				}
 				files.add(s.ServiceAccountToken.Path, kl.serviceAccountToken(pod), nil, mode)
 			}
 		}

@@ -93,6 +93,9 @@ func (k *kubectl) copyToPod(from string, to fileSpec) error {
 	if dir := path.Dir(target); !remoteTar.IsDir(remoteTar.PathOnMachine(dir)) {
 		gnu = dir + ": Cannot open: No such file or directory\ntar: Error is not recoverable: exiting now"
 		busybox = "can't change directory to '" + dir + "': No such file or directory"
+	} else if err := remoteTar.CheckWrite(target); err != nil {
+		gnu = fmt.Sprintf("%s: Cannot open: %v", path.Base(target), err)
+		busybox = fmt.Sprintf("can't open '%s': %v", path.Base(target), err)
 	} else if copyTree(k.Env, from, remoteTar, target) != nil {
 		gnu, busybox = path.Base(target)+": Cannot write: No space left on device", "write error: No space left on device"
 	}

@@ -108,6 +108,10 @@ func resolvePathInDir(c *programCall, dir, name string) string {
 // longListing returns the line of ls -l for the file at full, which is shown as name.
 func longListing(c *programCall, full, name string, human bool) string {
 	disk := c.Env.Machine.Disk()
+	if user := c.Env.User; user.UID != 0 || user.GID != 0 || len(user.Groups) > 0 {
+		c.Env.Machine.ReportUnmodeled("ls shows root as the owner of every file, and fixed modes",
+			"real files belong to the user that created them, and fsGroup sets the group of volumes")
+	}
 	mode, size := "-rw-r--r-- 1", disk.Size(full)
 	switch target, isLink := disk.Readlink(full); {
 	case isLink:

@@ -34,6 +34,8 @@ func chmod(c *programCall) int {
 			status = c.Failf(1, "%s: changing %s of '%s': %v", c.Args[0], what, name, err)
 		} else if c.Args[0] == "chmod" && specified {
 			disk.SetExecutable(full, isExecutable)
+		} else if c.Args[0] == "chown" && !c.Env.HasCapability("CHOWN") {
+			c.Env.Machine.ReportUnmodeled("chown succeeds without the capability CHOWN", "a real one cannot give a file another owner")
 		}
 	}
 	return status
@@ -69,8 +71,8 @@ func runInstallCommand(c *programCall) int {
 	if slices.Contains(c.Args, "-d") {
 		names, ok := o.parse(1)
 		for _, name := range names {
-			if err := c.Env.CheckWrite(name); err != nil {
-				return c.Failf(1, "install: cannot create directory '%s': %v", name, err)
+			if !c.Env.IsDir(c.Env.PathOnMachine(name)) && c.Env.CheckWrite(name) != nil {
+				return c.Failf(1, "install: cannot create directory '%s': %v", name, program.ErrReadOnly)
 			}
 			c.Env.Machine.Disk().MakeDir(c.Env.PathOnMachine(name))
 		}

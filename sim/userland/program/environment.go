@@ -43,9 +43,11 @@ type Environment struct {
 	ContainerToHostPath func(path string) string
 	// CheckContainerWrite implements CheckWrite for a clean, absolute path inside a container. It is nil outside containers.
 	CheckContainerWrite func(path string) error
+	// ContainerHasCapability implements HasCapability. It is nil outside containers.
+	ContainerHasCapability func(name string) bool
 }
 
-// User is the user that programs run as. It affects only the output of id and whoami. The zero value is root.
+// User is the user that programs run as. It does not restrict their access to files. The zero value is root.
 type User struct {
 	UID, GID int64
 	Groups   []int64 // supplementary group IDs
@@ -124,11 +126,21 @@ func (e *Environment) IsDir(path string) bool {
 		e.Machine.Disk().IsDir(path)
 }
 
+// IsMachineDir is like Environment.IsDir, outside of any container.
+func IsMachineDir(m *hardware.Machine, path string) bool {
+	return slices.Contains(standardDirs[:], path) || m.Disk().IsDir(path)
+}
+
 func (e *Environment) toHostPath(path string) string {
 	if e.ContainerToHostPath == nil {
 		return path
 	}
 	return e.ContainerToHostPath(path)
+}
+
+// HasCapability reports whether the programs have a Linux capability, such as SYS_TIME. Outside containers they run as root, with all.
+func (e *Environment) HasCapability(name string) bool {
+	return e.ContainerHasCapability == nil || e.ContainerHasCapability(name)
 }
 
 // ErrReadOnly is EROFS, with the text that the C library gives it.

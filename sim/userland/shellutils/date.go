@@ -40,7 +40,7 @@ func date(c *program.Call) int {
 		}
 	}
 	status := 0
-	if m := c.Env.Machine; *set != "" && (c.Env.Host == nil || c.Env.ContainerToHostPath != nil || // a container lacks CAP_SYS_TIME
+	if m := c.Env.Machine; *set != "" && (c.Env.Host == nil || !c.Env.HasCapability("SYS_TIME") ||
 		c.Env.Host.SetClock(m, now.Sub(m.Clock().Now())) != nil) {
 		status = c.Failf(1, "date: cannot set date: Operation not permitted")
 	}
