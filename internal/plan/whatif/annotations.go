@@ -101,8 +101,8 @@ func (v *inventory) misplacedAnnotations() (notices []runner.Notice) {
 	return append(notices, v.annotationsOnlyOnReplicaSets()...)
 }
 
-// annotationsOnlyOnReplicaSets returns a notice for each annotation that an active ReplicaSet has in the dump, and its Deployment
-// has not. A ReplicaSet gets the annotations of its Deployment and keeps them, so another value there means nothing.
+// annotationsOnlyOnReplicaSets returns a notice for each annotation that an active ReplicaSet in the dump has but its Deployment lacks.
+// Values are not compared: a ReplicaSet inherits its Deployment's annotations, so a different value may just be outdated.
 func (v *inventory) annotationsOnlyOnReplicaSets() (notices []runner.Notice) {
 	if v.dump == nil {
 		return nil
@@ -144,12 +144,12 @@ func (v *inventory) anyWorkloadHasAnnotation(key, value string) bool {
 }
 
 func (v *inventory) annotationError(a annotation, problem string) error {
-	return &AnnotationError{Place: v.placeOf(a), Object: a.object, Key: a.key, Value: a.value, Problem: problem}
+	return &AnnotationError{Place: v.locationOf(a), Object: a.object, Key: a.key, Value: a.value, Problem: problem}
 }
 
-// placeOf returns the file and line of the manifest that has an annotation. If no manifest has it, placeOf returns the name of the dump
-// file that contains it, or "" if there is none.
-func (v *inventory) placeOf(a annotation) string {
+// locationOf returns the file and line of the manifest that has an annotation. If no manifest has it, locationOf returns the name of the
+// dump file that contains it, or "" if there is none.
+func (v *inventory) locationOf(a annotation) string {
 	for _, obj := range v.manifests {
 		if workloadName(obj.Kind, obj.Namespace, obj.Name) == a.object {
 			return fmt.Sprintf("%s:%d", obj.File, obj.Line)

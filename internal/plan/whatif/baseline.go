@@ -159,7 +159,7 @@ type inventory struct {
 	customAnnotations map[string]map[string]string // the annotations of custom resources, by kind/namespace/name
 	podsAtEnd         map[types.UID]*corev1.Pod
 	assumed           []string
-	notices           []runner.Notice // what the dependencies of the workloads have that is not modeled
+	notices           []runner.Notice // features of the workloads' dependencies that are not modeled
 	notReadyPods      []MissingPod
 }
 
@@ -199,7 +199,7 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	v.findAbsentWorkloads()
 	for _, c := range v.candidates {
 		v.classify(c)
-		if err := v.describe(c); err != nil {
+		if err := v.findQuorumAndNeeds(c); err != nil {
 			return nil, err
 		}
 	}
@@ -236,8 +236,8 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	return b, nil
 }
 
-// describe determines a workload's quorum and its dependencies, and checks its annotations.
-func (v *inventory) describe(c *candidate) error {
+// findQuorumAndNeeds determines a workload's quorum and its dependencies, and checks its annotations.
+func (v *inventory) findQuorumAndNeeds(c *candidate) error {
 	if err := v.checkAnnotationKeys(c); err != nil {
 		return err
 	}

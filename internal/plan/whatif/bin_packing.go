@@ -43,8 +43,8 @@ type podBinPacker struct {
 	addedNodeNames map[string]bool // names of the nodes in added
 }
 
-// packPendingPods splits the waiting pods into those that would fit on new nodes and those that would not. earlier
-// lists pods that were already pending before the loss, and held lists pods that are not replaced while they are on lost nodes.
+// packPendingPods splits the waiting pods into those that would fit on new nodes and those that would not. earlier lists pods that would
+// be pending even without the loss. held lists pods that stay Terminating on lost nodes and so are not replaced.
 func (a *capacityResult) packPendingPods(waiting, earlier, held []*corev1.Pod) {
 	p := newPodBinPacker(a.nodeLossRun)
 	lacks := map[*corev1.Pod]NoRoomReason{}

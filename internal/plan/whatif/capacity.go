@@ -153,7 +153,7 @@ type capacitySearch struct {
 // cluster with a few node pools needs.
 const maxCapacitySearchRuns = 30
 
-// simulate runs the loss with the given additional nodes until each workload has had its worst placement, and returns the worst outcome.
+// simulate runs the loss with the given additional nodes, including any Rerun, and returns the worst outcome.
 func (s *capacitySearch) simulate(nodes []extraNode) (*DisruptionResult, *capacityResult, error) {
 	e := s.disruption
 	e.AddNodes = FormatNodeAdditions(e.AddNodes, groupNodeAdditions(nodes))

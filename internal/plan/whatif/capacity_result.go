@@ -56,8 +56,8 @@ func newCapacityResult(t *Tracker, d *dump.Dump, e Disruption) *capacityResult {
 		Budgets: []BlockingPDB{}}}
 }
 
-// merge adds the findings of another run of the same loss, in which the pods were placed differently. The two placements exclude each
-// other, so the numbers are not added up; the greater one counts.
+// merge adds the findings of another run of the same loss, in which the pods were placed differently. Only one of the two placements can
+// occur in reality, so each figure becomes the maximum of the two runs rather than their sum.
 func (a *capacityResult) merge(other *capacityResult) {
 	a.PreemptedPods = max(a.PreemptedPods, other.PreemptedPods)
 	a.NoRoom = max(a.NoRoom, other.NoRoom)
@@ -129,7 +129,8 @@ func maxSettleTime(nodes int, tolerationSeconds int64) time.Duration {
 	return time.Duration(10*int64(nodes)+tolerationSeconds+1000) * time.Second
 }
 
-// awaitedToleration returns for how many seconds a pod stays on a lost node, and whether the analysis waits that long.
+// awaitedToleration returns for how many seconds a pod tolerates an unreachable node, and whether the analysis waits for its eviction. It
+// does not if the toleration is unlimited or exceeds maxTolerationSeconds.
 func awaitedToleration(pod *corev1.Pod) (seconds int64, isAwaited bool) {
 	taint := &corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
 	switch t := api.FindToleration(pod.Spec.Tolerations, taint); {
@@ -166,7 +167,7 @@ func (a *capacityResult) runUntilStable() error {
 			lost++
 		}
 	}
-	longest := int64(2 * defaultTolerationSeconds) // A heuristic: it leaves a margin for the default.
+	longest := int64(2 * defaultTolerationSeconds) // A heuristic: the default toleration plus a safety margin.
 	for _, pod := range a.pods {
 		if seconds, isAwaited := awaitedToleration(pod); isAwaited {
 			longest = max(longest, seconds)
@@ -298,7 +299,7 @@ func addObstacle[T SchedulingObstacle | NoRoomReason](all *[]T, entry T) {
 	(*all)[i] = T(existing)
 }
 
-// obstacleForPod returns a SchedulingObstacle for a single pod. The pod may be a Job's, which also needs capacity.
+// obstacleForPod returns a SchedulingObstacle for a single pod. Its workload need not be an examined one: Jobs also need capacity.
 func (s *nodeLossRun) obstacleForPod(pod *corev1.Pod, rule Rule, why string) SchedulingObstacle {
 	return SchedulingObstacle{Rule: rule, Workload: s.workloadOf(pod), Pods: 1, Why: why}
 }

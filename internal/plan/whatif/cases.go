@@ -85,7 +85,7 @@ func hasInterchangeableNodes(c *scenario.Copy) bool {
 
 // oneNodePerZone returns a node of each zone, as node/NAME.
 func oneNodePerZone(d *dump.Dump) []string {
-	// The nodes whose capacity is measured come first, so that they are among the result.
+	// The nodes whose loss is used to measure capacity come first, so that they are chosen to represent their zones.
 	targets := slices.Concat(WorstCaseFailureTargets(d), d.MostCriticalWorkers(d.Nodes()))
 	zoneOf := map[string]string{}
 	for _, pool := range d.NodePools() {

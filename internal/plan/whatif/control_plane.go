@@ -23,8 +23,9 @@ type controlPlaneStats struct {
 	unreadyFor time.Duration // how long mayRecover has been true
 }
 
-// longestElection is how long API servers may be unready although etcd has a quorum, before the API counts as down. A heuristic:
-// with etcd's default timeout an election takes 1 to 2 s, a split vote repeats it, and the API servers notice it seconds later.
+// longestElection is how long API servers may be unready while etcd has a quorum before the API counts as down. A heuristic: with etcd's
+// default timeout an election takes 1 to 2 s, a split vote needs another round, and the API servers take a few more seconds to notice the
+// new leader.
 const longestElection = 30 * time.Second
 
 // update reads the present state of the control plane.
@@ -50,7 +51,7 @@ func (s *controlPlaneStats) update(state truth.ActualClusterState, poweredOn map
 	}
 }
 
-// add counts time that has passed in the present state.
+// add adds the elapsed time to the duration of each outage that is in progress.
 func (s *controlPlaneStats) add(elapsed time.Duration) {
 	if s.quorumLost {
 		s.withoutQuorum += elapsed

@@ -290,7 +290,7 @@ func (c *DisruptionResult) severity() []float64 {
 	var down, gone, bare float64
 	for i := range c.Workloads {
 		w := &c.Workloads[i]
-		if w.barePodSortKey() == 1 {
+		if w.standalonePodSortKey() == 1 {
 			bare += w.Down
 			continue
 		}
@@ -300,8 +300,8 @@ func (c *DisruptionResult) severity() []float64 {
 	return []float64{c.API, c.Quorum, down, gone, bare}
 }
 
-// barePodSortKey returns 1 for a pod that belongs to no workload and 0 otherwise, for use as a sort key.
-func (w *DegradedWorkload) barePodSortKey() int {
+// standalonePodSortKey returns 1 if the workload is a standalone pod and 0 otherwise, for use as a sort key.
+func (w *DegradedWorkload) standalonePodSortKey() int {
 	if strings.HasPrefix(w.Name, "pod/") {
 		return 1
 	}

@@ -122,8 +122,9 @@ func controllerWithoutReplicaCount(pod *corev1.Pod) string {
 	return "the " + kind + " " + name
 }
 
-// jobsUnderPDBs returns a notice for each Job or CronJob whose pods can make a PodDisruptionBudget block a drain, at a time that
-// the simulation may not cover. It leaves out the Jobs of a dump, whose pods are where the dump shows them.
+// jobsUnderPDBs returns a notice for each Job or CronJob whose pods can make a PodDisruptionBudget block a drain. The simulation may miss
+// this, because those pods need not exist during the simulated drain. Jobs from the dump are skipped, because the dump determines where
+// their pods are.
 func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
 	for _, obj := range slices.Concat(v.clusterState.Objects(api.CronJobs), v.clusterState.Objects(api.Jobs)) {
 		if job, isJob := obj.(*batchv1.Job); isJob && (metav1.GetControllerOfNoCopy(job) != nil || v.isInDump(job)) {
@@ -145,7 +146,7 @@ func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
 			switch {
 			case !protectsOthers:
 				notice.RealEffect = "while one is running, it can block the drain of its node"
-			case dump.NeedsReplicaCount(budget) && api.ResourceOf(obj) == api.CronJobs: // A Job's pod is still there, and shows this.
+			case dump.NeedsReplicaCount(budget) && api.ResourceOf(obj) == api.CronJobs: // For a plain Job, the run itself shows this.
 				notice.RealEffect = "while one exists, even a finished one, the PDB cannot count its pods and allows no eviction"
 			default:
 				continue

@@ -79,7 +79,7 @@ func listObjects[T api.Object](state truth.ActualClusterState, resource *api.Res
 	return all
 }
 
-// controllerWithPods is one controller of a workload with its pods. A pod without a controller stands for itself.
+// controllerWithPods is a part of a workload (see Workload.Parts): a controller with its pods, or a single standalone pod.
 type controllerWithPods struct {
 	name     string
 	object   api.Object
@@ -118,7 +118,7 @@ func listParts(state truth.ActualClusterState, d *dump.Dump) []*controllerWithPo
 		if hasKind(name, "pod") {
 			add(pod, nil, &corev1.PodTemplateSpec{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec})
 		}
-		// A standalone pod on a lost node has not ended, and nothing has replaced it.
+		// A terminating standalone pod on a lost node still counts: it did not finish, and nothing has replaced it.
 		if part := parts[name]; part != nil && (pod.DeletionTimestamp == nil || hasKind(name, "pod") && isOnLostNode(pod, d)) {
 			part.pods = append(part.pods, pod)
 		}
@@ -233,7 +233,7 @@ func imageWithoutVersion(image string) string {
 	return image
 }
 
-// nameAfterOperators names each operator's workload after its custom resource, unless it is a single Deployment,
+// nameAfterOperators names each operator-managed workload after its custom resource, unless the workload is a single Deployment,
 // StatefulSet or DaemonSet. If the resource has several workloads, the first container's name tells them apart, as in
 // kafka/data/events:zookeeper.
 func nameAfterOperators(all []*candidate) {

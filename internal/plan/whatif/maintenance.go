@@ -114,7 +114,7 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 		}
 		w.update(r.Now())
 	}
-	w.closeIntervals()
+	w.closeGaps()
 	w.expectDaemonPodsBack()
 	p.NeverSpare, p.Workloads = w.neverRedundantWorkloads, w.DegradedWorkloads()
 	p.API = roundedSeconds(w.controlPlane.withoutAPI)
@@ -230,7 +230,7 @@ func (p *MaintenancePlan) addScaleCommands(state truth.ActualClusterState, workl
 			replicas = controller.desired
 		}
 	}
-	if autoscaler := autoscalerOf(state, workload); autoscaler != nil { // It would remove the additional replica.
+	if autoscaler := autoscalerOf(state, workload); autoscaler != nil { // The HPA would undo the scaling.
 		setRange := func(least, most int) string {
 			return fmt.Sprintf(`kubectl patch hpa %s -n %s -p '{"spec":{"minReplicas":%d,"maxReplicas":%d}}'`,
 				autoscaler.Name, autoscaler.Namespace, least, most)

@@ -80,8 +80,8 @@ type recoveryRule struct {
 	exceptions map[*api.Resource]map[string]int
 }
 
-// newRecoveryRule continues the run r, which has no failure, for as long as the baseline is observed. The controllers that lack
-// pods in that time, and the workloads in scaledUp, need only as many pods as stay ready.
+// newRecoveryRule derives the rule by continuing r, a run without a fault, for the duration observeFor. A controller that lacks ready
+// pods during that time, or is listed in scaledUp, needs only the lowest number of ready pods that was observed for it.
 func newRecoveryRule(r *runner.ScenarioRun, observeFor time.Duration, scaledUp []string) (*recoveryRule, error) {
 	fewest, err := fewestReadyPods(r, observeFor)
 	if err != nil {
@@ -128,8 +128,8 @@ func (r *recoveryRule) describeUnmet(state truth.ActualClusterState) string {
 	return "some pods, API servers or etcd members were not ready in time"
 }
 
-// allPodsReadyCondition returns a CEL condition that holds if each controller of one kind has all its pods ready, or else the
-// number that exceptions has for its namespace/name.
+// allPodsReadyCondition returns a CEL condition that holds if each controller of one kind has all its pods ready. A controller whose
+// namespace/name is in exceptions needs only the number of ready pods given there.
 func allPodsReadyCondition(resource *api.Resource, exceptions map[string]int) string {
 	ready, desired := "w.status.?readyReplicas.orValue(0)", "w.spec.replicas"
 	if resource == api.DaemonSets {

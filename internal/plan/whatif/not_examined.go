@@ -212,7 +212,7 @@ func (v *inventory) newestRevision(part *controllerWithPods) string {
 	return ""
 }
 
-// jobs lists the CronJobs, and the Jobs that belong to none.
+// jobs lists the CronJobs, and the Jobs that no CronJob owns.
 func (v *inventory) jobs() []NotExamined {
 	all := []NotExamined{}
 	for _, obj := range slices.Concat(v.clusterState.Objects(api.CronJobs), v.clusterState.Objects(api.Jobs)) {

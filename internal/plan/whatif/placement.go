@@ -58,8 +58,8 @@ func (t *Tracker) findCrowdedOut() []crowdedOutController {
 	return found
 }
 
-// rerunCrowdedOut repeats a disruption until each workload has had its worst placement, and merges the outcomes into result.
-// simulate performs one run.
+// rerunCrowdedOut repeats a disruption until each workload has had its worst-case pod placement (see Rerun), and merges the outcomes into
+// result. simulate performs one run.
 func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disruption) (*DisruptionResult, error)) error {
 	waiting := result.crowdedOut
 	for batch := waiting; len(batch) > 0; {
@@ -73,7 +73,7 @@ func (e Disruption) rerunCrowdedOut(result *DisruptionResult, simulate func(Disr
 			batch = batch[:1]
 			continue
 		}
-		if len(placed) == 0 { // the pods in the way fit on no other node, so no worse placement is possible
+		if len(placed) == 0 { // the pods that crowd it out fit on no other node, so no worse placement is possible
 			placed = batch
 		}
 		result.merge(again, placed, e.PlaceOnly)

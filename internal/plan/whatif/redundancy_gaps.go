@@ -85,8 +85,8 @@ func (w *redundancyGapTracker) setGapOpen(name string, tight bool, now time.Dura
 	}
 }
 
-// closeIntervals ends every RedundancyGap that is still in progress.
-func (w *redundancyGapTracker) closeIntervals() {
+// closeGaps ends every RedundancyGap that is still in progress.
+func (w *redundancyGapTracker) closeGaps() {
 	for _, g := range w.workloads {
 		w.setGapOpen(g.Name, false, w.now)
 	}

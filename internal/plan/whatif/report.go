@@ -27,7 +27,7 @@ type FailedRequirement struct {
 	Cases     []string `json:"cases"`
 }
 
-// Without returns a copy of the result that says nothing about the given workloads.
+// Without returns c without the entries of Workloads, BlockedDrains and Capacity that concern the given workloads. It does not modify c.
 func (c *DisruptionResult) Without(workloads []string) *DisruptionResult {
 	if len(workloads) == 0 {
 		return c

@@ -15,10 +15,11 @@ import (
 	"ksim/sim/controlplane/scheduler/plugins"
 )
 
-// Rule names what keeps a pod from running. Besides the constants, a NoRoomReason can have the name of a resource, such as "cpu".
+// Rule names what keeps a pod from running. It is one of the constants below or, in a NoRoomReason, may be the name of a resource such as
+// "cpu".
 type Rule string
 
-// The rules that a scheduler's filter plugin enforces.
+// The rules that the scheduler's filter plugins enforce.
 const (
 	RuleTaint        Rule = "taint"
 	RuleNodeAffinity Rule = "node affinity"

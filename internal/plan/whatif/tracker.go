@@ -117,7 +117,8 @@ func (t *Tracker) Update(now time.Duration) {
 	t.seen = *counters
 }
 
-// CutOff makes machines count as lost from now on although they have power, for example because clients cannot reach them.
+// CutOff makes the given machines count as lost from now on even though they have power, for example because clients cannot reach them.
+// It replaces the list from any earlier call.
 func (t *Tracker) CutOff(machines []string) {
 	t.addUpDurations()
 	t.cutOff = machines
@@ -157,7 +158,7 @@ func (t *Tracker) recountReadyPods() {
 	}
 	t.workloadByServingPod = map[types.UID]*workloadStats{}
 	for _, obj := range t.clusterState.Objects(api.Pods) {
-		t.add(obj.(*corev1.Pod))
+		t.countIfServing(obj.(*corev1.Pod))
 	}
 	_, t.podChangeCursor, _ = t.clusterState.ObjectChangesSince(api.Pods, 0)
 }
@@ -190,14 +191,14 @@ func (t *Tracker) applyPodChanges() {
 			}
 		}
 		if pod, ok := c.New.(*corev1.Pod); ok {
-			t.add(pod)
+			t.countIfServing(pod)
 			t.noteCompletion(c.Old, pod)
 		}
 	}
 }
 
-// add counts a pod toward its workload if the pod is serving and its machine is powered on.
-func (t *Tracker) add(pod *corev1.Pod) {
+// countIfServing counts a pod toward its workload if the pod is serving and its machine is powered on.
+func (t *Tracker) countIfServing(pod *corev1.Pod) {
 	if !t.machinePoweredOn[pod.Spec.NodeName] || !isServing(pod) {
 		return
 	}
@@ -207,9 +208,9 @@ func (t *Tracker) add(pod *corev1.Pod) {
 	}
 }
 
-// staleConnection explains why healthy nodes become NotReady when one of several API servers is lost. client-go gives up a
+// staleConnectionReason explains why healthy nodes become NotReady when one of several API servers is lost. client-go gives up a
 // silent connection after 45 s; v1.32 raised the default grace period from 40 s to 50 s for that reason (kubernetes issue 121793).
-const staleConnection = "healthy nodes become NotReady, because their kubelets wait for the lost API server for longer than " +
+const staleConnectionReason = "healthy nodes become NotReady, because their kubelets wait for the lost API server for longer than " +
 	"--node-monitor-grace-period allows; their pods keep running, but Services send them no traffic"
 
 // noteSideEffect records a side effect of a lost API server: a pod has stopped serving because its node was marked NotReady, although
@@ -221,7 +222,7 @@ func (t *Tracker) noteSideEffect(w *workloadStats, changed api.Object) {
 	}
 	for _, node := range listObjects[*corev1.Node](t.clusterState, api.Nodes) {
 		if node.Name == pod.Spec.NodeName && hasStoppedReporting(node) {
-			w.sideEffect = staleConnection
+			w.sideEffect = staleConnectionReason
 		}
 	}
 }
@@ -342,8 +343,8 @@ func (t *Tracker) DegradedWorkloads() []DegradedWorkload {
 // long. Standalone pods come last.
 func SortWorkloadsWorstFirst(list []DegradedWorkload) {
 	slices.SortStableFunc(list, func(a, b DegradedWorkload) int {
-		return cmp.Or(cmp.Compare(a.barePodSortKey(), b.barePodSortKey()), cmp.Compare(b.Down, a.Down), cmp.Compare(b.Below, a.Below),
-			cmp.Compare(b.Wanted-b.Lowest, a.Wanted-a.Lowest))
+		return cmp.Or(cmp.Compare(a.standalonePodSortKey(), b.standalonePodSortKey()), cmp.Compare(b.Down, a.Down),
+			cmp.Compare(b.Below, a.Below), cmp.Compare(b.Wanted-b.Lowest, a.Wanted-a.Lowest))
 	})
 }
 

@@ -76,13 +76,13 @@ func workersByZone(d *dump.Dump) [][]string {
 	return groups
 }
 
-// CanHarmAny reports whether a disruption can take down any workload, or be blocked by one.
+// CanHarmAny reports whether a disruption can take down any workload or, if it is a drain, be blocked by any workload's PDB.
 func (w *WeakNodes) CanHarmAny(e Disruption) bool {
 	workloads, known := w.atRisk[strings.TrimPrefix(e.Target, "node/")]
 	return !known || len(workloads) > 0
 }
 
-// CanHarm reports whether a disruption can take down a workload, or be blocked by it.
+// CanHarm reports whether a disruption can take down the given workload or, if it is a drain, be blocked by that workload's PDB.
 func (w *WeakNodes) CanHarm(e Disruption, workload string) bool {
 	if examined := w.baseline.Find(workload); examined == nil || len(examined.Needs) > 0 {
 		return w.CanHarmAny(e)
@@ -108,8 +108,8 @@ func (t *Tracker) workloadsAtRisk(nodes []string) map[string][]string {
 		if slices.ContainsFunc(pods, mayPreempt) {
 			continue
 		}
-		workloads := appendMissing(t.workloadsThatNeed(pods), t.workloadsThatMayBlock(pods)...)
-		for _, controller := range t.crowdedOut { // its pods could have been on this node
+		workloads := appendMissing(t.workloadsDownWithout(pods), t.workloadsThatMayBlock(pods)...)
+		for _, controller := range t.crowdedOut { // the controller's pods could have been on this node
 			workloads = appendMissing(workloads, controller.workload)
 		}
 		atRisk[node] = workloads
@@ -117,8 +117,8 @@ func (t *Tracker) workloadsAtRisk(nodes []string) map[string][]string {
 	return atRisk
 }
 
-// workloadsThatNeed returns the workloads that would have no ready pod or no quorum without the given pods.
-func (t *Tracker) workloadsThatNeed(pods []*corev1.Pod) []string {
+// workloadsDownWithout returns the workloads that would have no ready pod or no quorum without the given pods.
+func (t *Tracker) workloadsDownWithout(pods []*corev1.Pod) []string {
 	var names []string
 	lost := map[*workloadStats]int{}
 	for _, pod := range pods {

@@ -14,7 +14,7 @@ type Workload struct {
 	Missing string `json:"missing,omitempty"`
 	Quorum  int    `json:"quorum"` // number of ready pods below which it is down; 0 if one pod is enough
 	Needs   []Need `json:"needs"`
-	// Parts names the controllers and standalone pods of which it consists. Only an operator's workload can have several.
+	// Parts names the controllers and standalone pods that make up the workload. Only an operator-managed workload can have several.
 	Parts []string `json:"parts"`
 	// QuorumIsInferred is true if the quorum comes from a PodDisruptionBudget instead of an annotation.
 	QuorumIsInferred bool `json:"-"`

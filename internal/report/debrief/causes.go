@@ -27,8 +27,8 @@ type Cause struct {
 type Evidence struct {
 	Command string       `json:"command" text:"lines"`
 	Output  []OutputLine `json:"output"` // an excerpt
-	// Seen is the first of the learner's commands that printed a line like the deciding ones, or nil. The learner may
-	// also have seen the same fact in another form.
+	// Seen is the first of the learner's commands that printed a line similar to one that points to the cause, or nil if there is none.
+	// Even then, the learner may have seen the same fact in another form.
 	Seen *Entry `json:"seen,omitempty"`
 }
 
@@ -39,7 +39,8 @@ type OutputLine struct {
 	Omitted  int    `json:"omitted,omitempty"`  // the number of lines left out
 }
 
-// describeCauses joins the causes with the output of their evidence, and looks for that evidence in what the learner saw.
+// describeCauses pairs each cause with the output of its evidence commands, and looks for that evidence in the output of the learner's
+// commands.
 func describeCauses(causes []scenario.RootCause, outputs [][]drill.EvidenceOutput, commands []runner.StepResult) []Cause {
 	var all []Cause
 	afterRepairs := false
@@ -78,15 +79,15 @@ func haveSimilarWords(a, b string) bool {
 	return difflib.NewMatcher(strings.Fields(a), strings.Fields(b)).Ratio() >= minSimilarity
 }
 
-// The size of an excerpt. Heuristics: the nodes of a small cluster fit, and so do two long lines of a log.
+// The size limits of an excerpt. They are heuristics: enough for the node list of a small cluster, or for two long log lines.
 const (
 	maxCompleteLines = 6
 	maxDecidingLines = 3
 	maxExcerptBytes  = 480
 )
 
-// excerpt returns short output completely. Of longer output it returns the last deciding lines, or the last lines if none is
-// deciding, and the header of their table.
+// excerpt returns short output in full. For longer output, it returns the last few lines that point to the cause (or simply the last
+// lines, if none does), together with their table header.
 func excerpt(output drill.EvidenceOutput) []OutputLine {
 	lines := slices.DeleteFunc(slices.Clone(output.Lines), func(line string) bool { return line == "" })
 	keep := linesToKeep(lines, output)
@@ -157,7 +158,7 @@ func (c Cause) evidenceCaption() string {
 	return "The evidence, when the drill began:"
 }
 
-// remark says when the learner has seen the evidence. It returns "" if that is unknown.
+// remark says when the learner saw the evidence. It returns "" if that is unknown.
 func (e Evidence) remark() string {
 	switch {
 	case e.Seen != nil && e.Seen.Text == e.Command:

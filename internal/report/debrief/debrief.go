@@ -1,10 +1,10 @@
 // Package debrief explains a graded drill to the learner: the cause and its evidence, the learner's commands and what changed,
 // what users lost meanwhile, and the reference repair.
 //
-// A Debrief is one value with a text, an HTML and a JSON form. It gives the answer away, so it exists only for a drill that has
-// been graded, which a sealed copy never is.
+// A Debrief can be written as text, HTML or JSON. It reveals the solution, so it exists only for a drill that has been graded. A sealed
+// copy of a drill, which is the file that learners get, is never graded.
 //
-// Start reading at Recorder.Debrief. Package story words the events of the timeline.
+// Start reading at Recorder.Debrief. The wording of the timeline's events comes from package story.
 package debrief
 
 import (
@@ -31,10 +31,10 @@ type Debrief struct {
 	Setup []Script `json:"setup,omitempty"`
 	// Timeline holds the learner's commands and what changed, with times that count from the first prompt.
 	Timeline []Entry `json:"timeline"`
-	// ExaminationSteps names the steps that ran after "done".
+	// ExaminationSteps names the steps of the examination, the phase after the learner types "done" in which the cluster is tested.
 	ExaminationSteps []string `json:"examinationSteps,omitempty"`
-	// Examination holds the steps after "done" and what changed, with times that count from its start. It is set only if
-	// the examination cost points.
+	// Examination is the timeline of the examination, with times that count from its start. It is set only if a criterion in Result.Grade
+	// was not met.
 	Examination []Entry `json:"examination,omitempty"`
 	// Users holds what each probe saw from the first prompt until the examination.
 	Users []Impact `json:"users,omitempty"`
@@ -45,7 +45,7 @@ type Debrief struct {
 	Mistake string `json:"mistake,omitempty"`
 }
 
-// GradedDrill is the JSON output of ksim drill: the keys of the result, and the debrief.
+// GradedDrill is the JSON output of ksim drill: the fields of the result, plus the debrief.
 type GradedDrill struct {
 	*drill.Result
 	Debrief *Debrief `json:"debrief"`
@@ -62,7 +62,7 @@ type Impact struct {
 	Probe    string `json:"probe"`
 	Requests int    `json:"requests"`
 	Failed   int    `json:"failed"`
-	Summary  string `json:"summary"` // what the probe sends, and what became of it
+	Summary  string `json:"summary"` // the outcome of the probe's requests, and what it sends
 }
 
 // Recorder collects what a debrief needs while a drill runs. Call RecordGrade when the drill is graded, and then Debrief.
@@ -90,7 +90,7 @@ func (r *Recorder) RecordGrade(result *drill.Result) {
 	r.examination.Paused = false
 }
 
-// recordPhase returns a record of the phase that ends now. It does not change when the run continues.
+// recordPhase returns a record of the phase that ends now. The record is a snapshot: it does not change as the run continues.
 func (r *Recorder) recordPhase(result *runner.Result) *story.RunRecord {
 	run := story.NewRunRecord(r.drill.ScenarioRun, result, r.states)
 	run.HideEventsUpTo(r.lastEventOfPreviousPhase)
@@ -102,7 +102,7 @@ func (r *Recorder) recordPhase(result *runner.Result) *story.RunRecord {
 	return run
 }
 
-// Debrief returns the debrief. If the drill has evidence, this takes a second run.
+// Debrief returns the debrief. If the drill's causes list evidence commands, it simulates the drill again to get their output.
 func (r *Recorder) Debrief() (*Debrief, error) {
 	s := r.drill.ResolvedScenario()
 	evidence, err := drill.GatherEvidence(s, drill.Options{Seed: &r.drill.Seed})
@@ -192,8 +192,8 @@ func measureImpact(work *story.RunRecord) []Impact {
 	return all
 }
 
-// closestWrongSolution returns the name of the wrong solution that is most similar to the learner's commands and fails one of
-// the same entries, or "".
+// closestWrongSolution returns the name of the known wrong solution that is most similar to the learner's commands, among those that fail
+// a criterion which the learner also failed. It returns "" if none is similar enough.
 func closestWrongSolution(known []scenario.Solution, result *drill.Result, commands []runner.StepResult) string {
 	var typed []string
 	for _, command := range commands {

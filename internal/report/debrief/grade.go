@@ -10,7 +10,7 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// check is a graded entry as the learner reads it.
+// check is one grading criterion and its result, as shown to the learner.
 type check struct {
 	Name   string
 	Held   bool
@@ -18,7 +18,7 @@ type check struct {
 	Why    string // why it did not hold
 }
 
-// checks returns the graded entries. Those that did not hold come last, next to the verdict.
+// checks returns the results of all grading criteria. Those that were not met come last, next to the verdict.
 func (d *Debrief) checks() []check {
 	var all []check
 	for _, c := range d.Result.Grade {
@@ -33,7 +33,7 @@ func (d *Debrief) checks() []check {
 	return append(held, missed...)
 }
 
-// formatPoints formats the points that an entry earned, or that it cost if it is a harm entry.
+// formatPoints formats the points that a criterion earned or, if it checks for harm done by the learner, the points that it cost.
 func formatPoints(c drill.CriterionResult, isHarm bool) string {
 	switch {
 	case c.Fatal:
@@ -46,7 +46,7 @@ func formatPoints(c drill.CriterionResult, isHarm bool) string {
 	return ""
 }
 
-// describeHarm says what was damaged, when, and after which command. It returns "" if the entry held.
+// describeHarm says what was damaged, when, and after which command. It returns "" if no harm was done.
 func describeHarm(c drill.CriterionResult) string {
 	switch {
 	case c.Held:
@@ -57,7 +57,7 @@ func describeHarm(c drill.CriterionResult) string {
 	return c.Saw + " (" + c.Detail + ")"
 }
 
-// gradeRemarks returns the sentences that follow the graded entries.
+// gradeRemarks returns the sentences that follow the list of grading criteria.
 func (d *Debrief) gradeRemarks() []string {
 	var remarks []string
 	if d.Mistake != "" {
@@ -78,7 +78,7 @@ func (d *Debrief) notices() []string {
 	return all
 }
 
-// examinationSummary names the first steps after "done". It returns "" if there are none, or if they have a timeline.
+// examinationSummary names the first few steps of the examination. It returns "" if there are none, or if d.Examination shows them.
 func (d *Debrief) examinationSummary() string {
 	const maxNames = 3
 	names := d.ExaminationSteps

@@ -14,7 +14,7 @@ import (
 //go:embed debrief.html
 var templates string
 
-// StyleSheet is the style sheet of the HTML form. It needs those of the theme.
+// StyleSheet is the style sheet of the HTML form. The page must also include the theme's style sheets.
 //
 //go:embed debrief.css
 var StyleSheet string
@@ -35,7 +35,7 @@ var templateFuncs = template.FuncMap{
 	"at":              formatClock,
 }
 
-// HTML returns the debrief as an element for a page that has StyleSheet. Its headings are of the third level.
+// HTML returns the debrief as an HTML fragment for a page that includes StyleSheet. Its headings are <h3> elements.
 func (d *Debrief) HTML() (string, error) {
 	var html strings.Builder
 	err := pages.Render(&html, templates+`{{template "debrief" .}}`, templateFuncs, d)

@@ -53,7 +53,7 @@ func (d *Debrief) WriteAccount(w io.Writer, style story.Style) {
 	}
 }
 
-// WriteGrade writes the graded entries, and what may make the grade wrong.
+// WriteGrade writes the result of each grading criterion, and notices about unmodeled behavior that may make the grade wrong.
 func (d *Debrief) WriteGrade(w io.Writer, style story.Style) {
 	t := textWriter{w, style}
 	t.heading("Your grade")
@@ -155,7 +155,7 @@ func (t textWriter) outputLine(line OutputLine) {
 
 var columnGapPattern = regexp.MustCompile(`(\S) {2,}`)
 
-// wrapOutput wraps a line of output. If it is too wide, two spaces remain between its columns.
+// wrapOutput wraps a line of output. If the line is too wide, the gaps between its columns are first reduced to two spaces.
 func wrapOutput(line string, width int) []string {
 	if layout.Width(line) <= width {
 		return []string{line}

@@ -36,7 +36,7 @@ func (e Entry) isAction() bool {
 	return e.Kind == KindCommand || e.Kind == KindEnd || e.Kind == KindStep
 }
 
-// The length of timelines. Heuristics: what a reader takes in at a glance.
+// The length limits of timelines. They are heuristics: as much as a reader takes in at a glance.
 const (
 	maxChangesInARow      = 5
 	maxExaminationEntries = 15
@@ -48,7 +48,7 @@ func workTimeline(work *story.RunRecord, end Entry) []Entry {
 	for _, reported := range story.BuildTimeline(work) {
 		if !reported.Act {
 			entries = append(entries, newChange(reported))
-		} else if reported.Step.Event != 0 { // Other actions are the later parts of a script.
+		} else if reported.Step.Event != 0 { // An action without an event only continues a script.
 			entries = append(entries, Entry{T: runner.Seconds(reported.T), Kind: KindCommand, Text: abbreviate(reported.Step.Command),
 				Exit: max(reported.Step.ExitCode, 0)})
 		}
@@ -83,7 +83,7 @@ func examinationTimeline(examination *story.RunRecord) []Entry {
 	return omitMiddle(shortenChanges(entries), maxExaminationEntries)
 }
 
-// newChange returns an entry with the first statement of an entry of the story.
+// newChange converts an entry of the story's timeline to an Entry. It keeps only the first line.
 func newChange(reported story.TimelineEntry) Entry {
 	first := reported.Lines[0]
 	entry := Entry{T: runner.Seconds(reported.T), Kind: KindChange, Subject: reported.Who, Text: first.Text}
@@ -96,7 +96,7 @@ func newChange(reported story.TimelineEntry) Entry {
 	return entry
 }
 
-// shortenChanges leaves out the middle of each long row of changes.
+// shortenChanges leaves out the middle of each long sequence of consecutive changes.
 func shortenChanges(entries []Entry) []Entry {
 	short := []Entry{}
 	for {
@@ -121,7 +121,7 @@ func omitMiddle(entries []Entry, limit int) []Entry {
 	return slices.Concat(entries[:kept], []Entry{gap}, entries[len(entries)-kept:])
 }
 
-// abbreviate returns the first line of a command, with a mark if it has more.
+// abbreviate returns the first line of a command, followed by " ..." if there are more lines.
 func abbreviate(command string) string {
 	first, _, more := strings.Cut(strings.TrimSpace(command), "\n")
 	if more {

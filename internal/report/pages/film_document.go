@@ -14,7 +14,7 @@ import (
 // describes the format.
 type FilmDocument struct {
 	*Playback
-	Pods        []filmPod         `json:"pods"` // in place of the playback's
+	Pods        []filmPod         `json:"pods"` // shadows Playback.Pods
 	Cuts        []film.Cut        `json:"cuts"`
 	Connections []film.Connection `json:"connections"`
 	Messages    []film.Message    `json:"messages"`
@@ -23,7 +23,7 @@ type FilmDocument struct {
 	Steps       []film.Step       `json:"steps"`
 }
 
-// filmPod adds to a pod's playback data what really runs, and what the API reports in the same form.
+// filmPod extends a pod's playback data with two time series: whether the pod really runs, and what the API reports about it.
 type filmPod struct {
 	playbackPod
 	Namespace string                   `json:"namespace"`
@@ -48,7 +48,7 @@ func NewFilmDocument(run *story.RunRecord) *FilmDocument {
 	return d
 }
 
-// orEmpty returns a list that is an array in JSON even if it has no elements.
+// orEmpty replaces a nil slice with an empty one, so that it is encoded in JSON as [] rather than null.
 func orEmpty[List ~[]T, T any](list List) List {
 	if list == nil {
 		return List{}
@@ -56,7 +56,7 @@ func orEmpty[List ~[]T, T any](list List) List {
 	return list
 }
 
-// addPods adds the pods that the API has listed, in the playback's order, and then those that only ran.
+// addPods adds the pods that existed in the API, in the order of Playback.Pods, and then those that ran but never appeared in the API.
 func (d *FilmDocument) addPods(run *story.RunRecord) {
 	recorded := run.Recording.Pods
 	indexesByName := map[string][]int{}
@@ -88,12 +88,13 @@ func (d *FilmDocument) addPods(run *story.RunRecord) {
 	}
 }
 
-// secondsSinceStart converts a time of the trace to that of a recording.
+// secondsSinceStart converts a trace timestamp to seconds since the scenario started, rounded to the microsecond as in a recording.
 func secondsSinceStart(run *story.RunRecord, t sim.Time) float64 {
 	return math.Round(float64(t.Sub(run.Start))/1e3) / 1e6
 }
 
-// componentPod returns the static pod of a component. A recording has the component in its place.
+// componentPod returns the filmPod for a static pod, such as kube-apiserver. A recording does not list static pods, so the result is
+// built from the pod's lifecycle and the states of the component that it runs.
 func componentPod(run *story.RunRecord, listed playbackPod, lifecycle *story.PodLifecycle) filmPod {
 	p := filmPod{playbackPod: listed, Namespace: "kube-system", Runs: film.Series[film.PodRun]{}, API: film.Series[film.PodAPI]{}}
 	for _, change := range lifecycle.StatusChanges {

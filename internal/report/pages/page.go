@@ -1,6 +1,7 @@
-// Package pages renders runs as HTML pages: the stage, and under it a graphical timeline and the story, which follow its time.
+// Package pages renders runs as HTML pages. A page shows the stage, which is an animated picture of the cluster, and below it a graphical
+// timeline and the story, which is the run's events as text. Both stay in sync with the animation.
 //
-// It only displays a story.RunRecord; it does not evaluate expectations or word events. A page is a single file that
+// It only displays a story.RunRecord; it does not evaluate expectations or describe events. A page is a single file that
 // loads no resources. The story and the results are in the HTML itself, and scripts add the stage and the timeline.
 //
 // The same run always gives the same page. Names, messages and output from a scenario are always escaped.
@@ -29,7 +30,7 @@ import (
 //go:embed page.html
 var sharedTemplates string
 
-// StyleSheet is the style sheet of the template "run". It needs those of the theme and the stage.
+// StyleSheet is the style sheet of the template "run". The page must also include those of packages theme and stage.
 //
 //go:embed page.css
 var StyleSheet string
@@ -44,7 +45,7 @@ type RunView struct {
 	*story.RunRecord
 	Timeline *Playback
 	Scene    *stage.Scene // nil if the run was not recorded
-	// SceneURL keeps Scene out of the page, if it is set. The page then gets it with site.loadData(SceneURL).
+	// If SceneURL is set, Scene is not embedded in the page, which loads it with site.loadData(SceneURL) instead.
 	SceneURL string
 }
 

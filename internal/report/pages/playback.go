@@ -136,7 +136,8 @@ func NewPlayback(run *story.RunRecord) *Playback {
 	return f
 }
 
-// probeWarmUp is how late a probe may begin without a bar that says so. Probes of Services always wait for a moment.
+// probeWarmUp is the longest start delay of a probe for which the timeline shows no "none sent" bar. Probes of Services always start with
+// a short delay.
 const probeWarmUp = 2 * time.Second
 
 // describePhase returns the category, label and description of the bar for a phase of an outage. A phase in which requests
@@ -206,7 +207,7 @@ var stateNames = map[story.State]string{
 	story.NodeCordoned: "cordoned",
 }
 
-// AddTimelineText adds the run's metadata and timeline text to the film, and returns f.
+// AddTimelineText adds the run's metadata and timeline text to the playback data, and returns f.
 func (f *Playback) AddTimelineText(run *story.RunRecord) *Playback {
 	f.Name = run.Name
 	f.Title = run.Title

@@ -146,7 +146,7 @@ func nameOf(endpoint film.Endpoint) string {
 	return name + " on " + endpoint.Machine()
 }
 
-// lifelinesAfter returns the cells of the lifelines at a time, when the rows up to an index have been drawn.
+// lifelinesAfter returns the cells of a line that shows only the lifelines at time t, with the timers started by rows 0 to index.
 func (p *drawing) lifelinesAfter(index int, t float64) []rune {
 	cells := p.blankCells()
 	for _, endpoint := range p.Lifelines {
@@ -203,8 +203,8 @@ func (p *drawing) writeRow(index int) {
 	}
 }
 
-// textsOf returns the text of a row and its command, as far as it has them. The command stays on one line, so that it can be
-// copied.
+// textsOf returns a row's text and its command, omitting whichever is absent. The command gets non-breaking spaces, so that it stays on
+// one line and can be copied.
 func textsOf(row *Row) []string {
 	var texts []string
 	if row.Text != "" || row.Command == "" {
@@ -216,7 +216,7 @@ func textsOf(row *Row) []string {
 	return texts
 }
 
-// writeFullWidth writes a text that does not fit beside the lifelines across them.
+// writeFullWidth writes a text across the full width of the terminal. It is for texts that do not fit beside the lifelines.
 func (p *drawing) writeFullWidth(text string) {
 	const indent = 2
 	for _, line := range layout.Wrap(strings.ReplaceAll(text, layout.NBSP, " "), p.style.Width-indent) {

@@ -9,14 +9,14 @@ import (
 
 // Tolerances for relating messages to events, in seconds. Heuristics.
 const (
-	moment  = 0.01 // between two things that a program does in one go
-	briefly = 1    // between a request and its effects in a healthy cluster
+	instant    = 0.01 // between two consecutive actions of a program
+	shortDelay = 1    // between a request and its effects in a healthy cluster
 )
 
 // messageLog holds messages in the order in which they were sent.
 type messageLog []film.Message
 
-// between returns the messages that were sent from one time up to and including another.
+// between returns the messages that were sent in the closed interval [from, to].
 func (l messageLog) between(from, to float64) messageLog {
 	begin := sort.Search(len(l), func(i int) bool { return l[i].Sent >= from })
 	end := sort.Search(len(l), func(i int) bool { return l[i].Sent > to })
@@ -43,7 +43,7 @@ func (l messageLog) responseTo(request *film.Message) *film.Message {
 	if request == nil || request.Lost() {
 		return nil
 	}
-	return l.between(request.Arrived, request.Arrived+longestWrite).partnerOf(request)
+	return l.between(request.Arrived, request.Arrived+longestWrite).counterpartOf(request)
 }
 
 // requestOf returns the request of a response, or nil if there is none or the response is nil.
@@ -51,11 +51,11 @@ func (l messageLog) requestOf(response *film.Message) *film.Message {
 	if response == nil {
 		return nil
 	}
-	return l.between(response.Sent-longestWrite, response.Sent).partnerOf(response)
+	return l.between(response.Sent-longestWrite, response.Sent).counterpartOf(response)
 }
 
-// partnerOf returns the other message of an exchange, or nil.
-func (l messageLog) partnerOf(m *film.Message) *film.Message {
+// counterpartOf returns the response to m if m is a request, and the request if m is a response. It returns nil if l has neither.
+func (l messageLog) counterpartOf(m *film.Message) *film.Message {
 	for i := range l {
 		if other := &l[i]; m.Exchange != 0 && other.Exchange == m.Exchange && other != m {
 			return other
@@ -64,7 +64,7 @@ func (l messageLog) partnerOf(m *film.Message) *film.Message {
 	return nil
 }
 
-// succeededBy reports whether a request had a good answer by a time.
+// succeededBy reports whether a successful response to the request had arrived by time t.
 func (l messageLog) succeededBy(request *film.Message, t float64) bool {
 	response := l.responseTo(request)
 	return response != nil && !response.Failed && !response.Lost() && response.Arrived <= t

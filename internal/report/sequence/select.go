@@ -21,7 +21,7 @@ type selection struct {
 	verbose bool
 
 	rows     []Row                      // all rows except messages
-	remarks  map[*film.Message][]string // the chosen messages, with what is said after their labels
+	remarks  map[*film.Message][]string // the chosen messages, with the remarks that follow their labels
 	followed bool                       // a write has been followed through etcd
 }
 
@@ -34,7 +34,7 @@ func (s *selection) timeOf(e *sim.Event) float64 { return seconds(e.T.Sub(s.run.
 // isLost reports whether a message is lost, or held up until after the event that is explained. TCP delivers a message when a
 // partition ends, but that is too late to matter.
 func (s *selection) isLost(m *film.Message) bool {
-	return m.Lost() || m.Arrived > s.end+moment && m.Arrived-m.Sent > briefly
+	return m.Lost() || m.Arrived > s.end+instant && m.Arrived-m.Sent > shortDelay
 }
 
 // choose adds messages to the diagram. It ignores nil.
@@ -55,7 +55,8 @@ func (s *selection) chooseWithRemark(m *film.Message, remark string) {
 
 // selectChain selects the rows for a causal chain, which lists the latest event first.
 func (s *selection) selectChain(chain []story.CausalChainStep) {
-	// The chain leaves out minor events, such as most writes, and may name a write by an event that describes it.
+	// The chain leaves out minor events, such as most writes, and may represent a write by an event that reports it, such as Scheduled.
+	// So the messages are looked up from the complete list of causes.
 	causes := s.run.CausesOf(chain[0].Event.Seq)
 	events := slices.Clone(causes)
 	var noted []*sim.Event
@@ -67,12 +68,12 @@ func (s *selection) selectChain(chain []story.CausalChainStep) {
 			noted = append(noted, e)
 		}
 	}
-	events = inOrder(append(events, noted...))
-	noted = inOrder(noted)
+	events = inTraceOrder(append(events, noted...))
+	noted = inTraceOrder(noted)
 	events = slices.DeleteFunc(events, func(e *sim.Event) bool { return e.Seq < noted[0].Seq })
 
 	for _, e := range noted {
-		s.addNote(e)
+		s.addEventRows(e)
 	}
 	for _, e := range events {
 		if ownerOf(e) != "" {
@@ -82,21 +83,21 @@ func (s *selection) selectChain(chain []story.CausalChainStep) {
 	s.selectDescribedWrite(causes[0])
 }
 
-// inOrder sorts events by their place in the trace, and removes duplicates.
-func inOrder(events []*sim.Event) []*sim.Event {
+// inTraceOrder sorts events by their place in the trace, and removes duplicates.
+func inTraceOrder(events []*sim.Event) []*sim.Event {
 	slices.SortFunc(events, func(a, b *sim.Event) int { return cmp.Compare(a.Seq, b.Seq) })
 	return slices.CompactFunc(events, func(a, b *sim.Event) bool { return a.Seq == b.Seq })
 }
 
-// addNote adds the row of an event, and that of the timer which it has waited for.
-func (s *selection) addNote(e *sim.Event) {
+// addEventRows adds the row of an event. If the event followed the expiry of a timer, it also adds the rows of that timer.
+func (s *selection) addEventRows(e *sim.Event) {
 	line := story.DescribeEvent(e)
 	row := Row{T: s.timeOf(e), Kind: EventRow, From: ownerOf(e), Text: line.Text, tone: line.Tone}
 	if e.Level == sim.LevelFault {
 		row.Kind = ActionRow
 		row.Command = story.CommandThatInjectedFault(s.run, e)
 	}
-	// A step and its command are one action, and a fault has an event for each machine that it strikes.
+	// Merge duplicate rows: a scenario step and its command are separate events, and a fault has one event for each machine it hits.
 	if n := len(s.rows); n > 0 && row.Kind == ActionRow && s.rows[n-1].Command == row.Command && s.rows[n-1].T == row.T {
 		if previous := s.rows[n-1].Text; previous == "" || previous == row.Text {
 			s.rows = s.rows[:n-1]
@@ -129,9 +130,9 @@ func (s *selection) countdownBefore(e *sim.Event) (countdown film.Countdown, wai
 		}
 		for _, sample := range slices.Backward(timer.Countdowns) {
 			c := sample.Value
-			// An event may name a field of a configuration file where the timer names the flag.
-			isSame := timer.Setting == e.Setting || math.Abs(c.Deadline-c.Start-seconds(e.Wait)) < moment
-			if isSame && c.Deadline != 0 && c.Deadline <= end+moment && c.Deadline > earliestDeadline {
+			// Match by duration too: the event may name the setting by its configuration field, and the timer by its flag.
+			isSame := timer.Setting == e.Setting || math.Abs(c.Deadline-c.Start-seconds(e.Wait)) < instant
+			if isSame && c.Deadline != 0 && c.Deadline <= end+instant && c.Deadline > earliestDeadline {
 				return c, true
 			}
 		}
@@ -157,14 +158,14 @@ func (s *selection) selectMessagesOf(e *sim.Event, isCause bool) {
 	}
 }
 
-// selectTrigger selects the message from which the owner of an event learned of an earlier event.
+// selectTrigger selects the message from which the component that emitted e learned of an earlier event.
 func (s *selection) selectTrigger(e *sim.Event, earlier sim.EventID) {
 	cause := s.run.EventByID(earlier)
 	if cause == nil {
 		return
 	}
 	owner, now := ownerOf(e), s.timeOf(e)
-	arrivals := s.log.between(s.timeOf(cause)-moment, now).where(func(m *film.Message) bool {
+	arrivals := s.log.between(s.timeOf(cause)-instant, now).where(func(m *film.Message) bool {
 		return receiverOf(m) == owner && !m.Lost() && m.Arrived <= now
 	})
 	if watch := firstMessage(arrivals, func(m *film.Message) bool { return m.Kind == film.WatchEvent && m.Event == uint64(earlier) }); watch != nil {
@@ -172,7 +173,7 @@ func (s *selection) selectTrigger(e *sim.Event, earlier sim.EventID) {
 		return
 	}
 	request := lastMessage(arrivals, func(m *film.Message) bool {
-		return m.Kind == film.APIRequest && m.Cause == uint64(earlier) && isAbout(m, e) && now-m.Arrived < briefly
+		return m.Kind == film.APIRequest && m.Cause == uint64(earlier) && isAbout(m, e) && now-m.Arrived < shortDelay
 	})
 	s.choose(request, s.log.responseTo(request))
 }
@@ -188,11 +189,11 @@ func (s *selection) selectPolls(e *sim.Event) {
 	if !waited {
 		return
 	}
-	answers := s.log.between(timer.Start-briefly, s.timeOf(e)).where(func(m *film.Message) bool {
+	answers := s.log.between(timer.Start-shortDelay, s.timeOf(e)).where(func(m *film.Message) bool {
 		isPoll := m.Kind == film.APIResponse && m.Lens == film.LensLeases && m.Verb == "get"
 		return isPoll && m.Object == e.Object && receiverOf(m) == ownerOf(e) && !m.Lost() && !m.Failed
 	})
-	if len(answers) == 0 || answers[0].Arrived > timer.Start+moment {
+	if len(answers) == 0 || answers[0].Arrived > timer.Start+instant {
 		return
 	}
 	s.choose(s.log.requestOf(answers[0]), answers[0])
@@ -206,14 +207,14 @@ func (s *selection) selectPolls(e *sim.Event) {
 	}
 }
 
-// selectFailedAttempts selects the requests whose failure led to an event: those of its owner, and those of the component that
-// the owner was waiting to hear from.
+// selectFailedAttempts selects the first of the failed requests that led to an event, and counts the rest in a remark. They are the
+// requests of the component that emitted the event or, if it was waiting for heartbeats, those of their sender.
 func (s *selection) selectFailedAttempts(e *sim.Event) {
 	cause := s.run.EventByID(e.Cause)
 	if cause == nil || e.Level < sim.LevelSignificant {
 		return
 	}
-	from := s.timeOf(cause) - briefly
+	from := s.timeOf(cause) - shortDelay
 	isAttempt := func(m *film.Message) bool {
 		return senderOf(m) == ownerOf(e) && (m.Kind == film.APIRequest && m.Object == e.Object || checksHealthOf(m, e.Object))
 	}
@@ -225,12 +226,12 @@ func (s *selection) selectFailedAttempts(e *sim.Event) {
 	}
 	attempts := s.log.between(from, s.timeOf(e)).where(isAttempt)
 	// A program may pass one kind of health check while it fails another.
-	check := lastMessage(attempts, func(m *film.Message) bool { return !s.log.succeededBy(m, s.timeOf(e)+briefly) })
+	check := lastMessage(attempts, func(m *film.Message) bool { return !s.log.succeededBy(m, s.timeOf(e)+shortDelay) })
 	if check != nil && check.Kind == film.HealthCheck {
 		attempts = slices.DeleteFunc(attempts, func(m *film.Message) bool { return m.Label != check.Label })
 	}
 	failed := len(attempts)
-	for failed > 0 && !s.log.succeededBy(attempts[failed-1], s.timeOf(e)+briefly) {
+	for failed > 0 && !s.log.succeededBy(attempts[failed-1], s.timeOf(e)+shortDelay) {
 		failed--
 	}
 	if failed == len(attempts) {
@@ -245,7 +246,7 @@ func (s *selection) selectFailedAttempts(e *sim.Event) {
 // selectLastHealthCheck selects the health check whose answer has just led to an event, if there is one.
 func (s *selection) selectLastHealthCheck(e *sim.Event) {
 	now := s.timeOf(e)
-	for _, response := range s.log.between(now-briefly, now).where(hasKind(film.HealthCheckResponse)) {
+	for _, response := range s.log.between(now-shortDelay, now).where(hasKind(film.HealthCheckResponse)) {
 		if receiverOf(response) != ownerOf(e) || response.Arrived != now {
 			continue
 		}
@@ -255,7 +256,7 @@ func (s *selection) selectLastHealthCheck(e *sim.Event) {
 	}
 }
 
-// checksHealthOf reports whether a message is a health check of a pod or of a load balancer's server, or an attempt at one.
+// checksHealthOf reports whether m is a health check of object (a pod or a load balancer's backend), or a failed connection to it.
 func checksHealthOf(m *film.Message, object string) bool {
 	if m.Kind != film.HealthCheck && !isFailedDial(m) {
 		return false
@@ -296,7 +297,7 @@ func (s *selection) selectUserRequest(e *sim.Event) {
 	}
 }
 
-// selectFailure selects a request that had failed by a time, and follows it to where it got stuck.
+// selectFailure selects a request that had failed by the time until, and the further messages that show where it got stuck.
 func (s *selection) selectFailure(request *film.Message, until float64) {
 	s.choose(request)
 	if s.isLost(request) {
@@ -307,7 +308,7 @@ func (s *selection) selectFailure(request *film.Message, until float64) {
 	} else if request.Failure == "" && !s.isOmitted(request.Lens, request.Sent, until) {
 		s.chooseWithRemark(request, "no answer")
 	}
-	for _, next := range s.log.between(request.Arrived, min(request.Arrived+briefly, until)).all() {
+	for _, next := range s.log.between(request.Arrived, min(request.Arrived+shortDelay, until)).all() {
 		if senderOf(next) != receiverOf(request) || !sharesSubject(request, next) {
 			continue
 		}
@@ -345,7 +346,7 @@ func (s *selection) messageRows() []Row {
 		if row.Lost || m.Failed {
 			row.tone = story.ToneFailure
 		}
-		if !row.Lost && m.Arrived-m.Sent > briefly {
+		if !row.Lost && m.Arrived-m.Sent > shortDelay {
 			remarks = append(remarks, "arrives at "+story.FormatClockMillis(duration(m.Arrived)))
 		}
 		// A proxy gets no lifeline. It is named at the first message between two endpoints.
@@ -379,6 +380,6 @@ func (s *selection) isIncomplete() bool {
 		lenses = append(lenses, background)
 	}
 	return slices.ContainsFunc(s.rows, func(row Row) bool {
-		return slices.ContainsFunc(lenses, func(lens film.Lens) bool { return s.isOmitted(lens, row.T-moment, row.T) })
+		return slices.ContainsFunc(lenses, func(lens film.Lens) bool { return s.isOmitted(lens, row.T-instant, row.T) })
 	})
 }

@@ -11,8 +11,8 @@ import (
 // default of the API server's --request-timeout.
 const longestWrite = 60
 
-// selectWrite selects the request that made a write, given the write's trace event. It does nothing for other events. If follow
-// is set and this is the first such write, it also selects the way through etcd.
+// selectWrite selects the API request that made a write, given the write's trace event. It does nothing for other events. It also selects
+// the write's messages to, within and from etcd if s.verbose is set, or if follow is set and no write has been followed yet.
 func (s *selection) selectWrite(event uint64, follow bool) {
 	written := s.timeOf(s.run.EventByID(sim.EventID(event)))
 	carriers := s.log.between(written-longestWrite, written+longestWrite).where(func(m *film.Message) bool { return m.Event == event })
@@ -31,8 +31,8 @@ func (s *selection) selectWrite(event uint64, follow bool) {
 	s.selectReplication(store, stored)
 }
 
-// selectReplication selects the messages that put a write into the logs of the members before it was acknowledged. It goes by
-// the write's index, because one message may carry several writes.
+// selectReplication selects the Raft messages that replicated a write before it was acknowledged. store and stored are the write's etcd
+// request and response. Messages are matched by log index, because one message may carry several writes.
 func (s *selection) selectReplication(store, stored *film.Message) {
 	type link struct {
 		kind     film.MessageKind
@@ -51,13 +51,13 @@ func (s *selection) selectReplication(store, stored *film.Message) {
 	}
 }
 
-// selectDescribedWrite selects the write that an event such as Scheduled reports, which is not among its causes.
+// selectDescribedWrite selects the write that an event such as Scheduled reports, if that write is not the event's cause.
 func (s *selection) selectDescribedWrite(e *sim.Event) {
 	if cause := s.run.EventByID(e.Cause); cause != nil && cause.Object == e.Object && ownerOf(cause) == ownerOf(e) {
 		return // The event reports its cause.
 	}
 	now := s.timeOf(e)
-	request := firstMessage(s.log.between(now-briefly, now+briefly).all(), func(m *film.Message) bool {
+	request := firstMessage(s.log.between(now-shortDelay, now+shortDelay).all(), func(m *film.Message) bool {
 		related := m.Cause == uint64(e.Cause) || m.Cause == uint64(e.Seq)
 		return m.Kind == film.APIRequest && senderOf(m) == ownerOf(e) && m.Event != 0 && related && isAbout(m, e)
 	})
@@ -73,15 +73,17 @@ func (s *selection) selectRaftMessages(e *sim.Event) {
 	if cause := s.run.EventByID(e.Cause); cause != nil {
 		causedAt = s.timeOf(cause)
 	}
-	recent := s.log.between(min(causedAt, now-seconds(e.Wait))-briefly, now)
+	recent := s.log.between(min(causedAt, now-seconds(e.Wait))-shortDelay, now)
 	switch e.Reason {
 	case "LostLeader":
-		s.selectSilence(recent.where(func(m *film.Message) bool { return receiverOf(m) == member && resetsElectionTimer(m) }), now)
+		s.selectLastArrivalAndFirstLoss(recent.where(func(m *film.Message) bool {
+			return receiverOf(m) == member && resetsElectionTimer(m)
+		}), now)
 	case "SteppedDown":
 		s.selectLostFollowers(recent, member, now)
 	case "QuorumRegained", "MemberReady":
 		s.choose(lastMessage(recent.all(), func(m *film.Message) bool {
-			return receiverOf(m) == member && resetsElectionTimer(m) && m.Arrived <= now && m.Arrived > now-moment
+			return receiverOf(m) == member && resetsElectionTimer(m) && m.Arrived <= now && m.Arrived > now-instant
 		}))
 	case "BecameLeader", "QuorumLost":
 		campaign := s.log.between(causedAt, now)
@@ -94,8 +96,8 @@ func resetsElectionTimer(m *film.Message) bool {
 	return m.Kind == film.RaftHeartbeat || m.Kind == film.RaftAppend || m.Kind == film.RaftCommit
 }
 
-// selectSilence selects the last of some messages that arrived by a time, and the first that was lost after it.
-func (s *selection) selectSilence(messages []*film.Message, now float64) {
+// selectLastArrivalAndFirstLoss selects the last of the messages that had arrived by now, and the first later one that was lost.
+func (s *selection) selectLastArrivalAndFirstLoss(messages []*film.Message, now float64) {
 	lastReceived := lastMessage(messages, func(m *film.Message) bool { return !m.Lost() && m.Arrived <= now })
 	if lastReceived != nil {
 		s.chooseWithRemark(lastReceived, "the last to arrive")
@@ -136,11 +138,11 @@ func (s *selection) selectLostFollowers(recent messageLog, leader film.Endpoint,
 	}
 }
 
-// selectLastRound selects a candidate's last requests for votes or pre-votes, and the answers that were sent by a time.
+// selectLastRound selects a candidate's last requests for votes or pre-votes, and the responses that had been sent by now.
 func (s *selection) selectLastRound(campaign messageLog, candidate film.Endpoint, kind film.MessageKind, now float64) {
 	requests := campaign.where(func(m *film.Message) bool { return m.Kind == kind && senderOf(m) == candidate })
 	for _, request := range requests {
-		if request.Sent < requests[len(requests)-1].Sent-moment {
+		if request.Sent < requests[len(requests)-1].Sent-instant {
 			continue
 		}
 		s.choose(request)

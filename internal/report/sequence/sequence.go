@@ -51,7 +51,7 @@ type Row struct {
 	Lost bool          `json:"lost,omitempty"` // the message had not arrived by the end of the diagram
 
 	Command string  `json:"command,omitempty"` // what was typed for an action
-	Setting string  `json:"setting,omitempty"` // the setting that decides a timer
+	Setting string  `json:"setting,omitempty"` // the setting that determines a timer's duration
 	Until   float64 `json:"until,omitempty"`   // when a timer expires
 
 	tone story.TextTone
@@ -61,12 +61,12 @@ type Row struct {
 // events. Only the first write is followed through etcd, unless verbose is set.
 func New(run *story.RunRecord, chain []story.CausalChainStep, verbose bool) *Diagram {
 	s := newSelection(run, seconds(chain[0].Time), verbose)
-	if verbose { // The full chain lacks the events that only describe a write, and with them their timers.
+	if verbose { // Add the short chain, because only it has the events that report a write, and their timers.
 		chain = slices.Concat(chain, story.CausalChain(run, chain[0].Event.Seq, false))
 	}
 	s.selectChain(chain)
 	d := &Diagram{Lifelines: []film.Endpoint{}, Rows: append(s.rows, s.messageRows()...), machines: run.Recording.Machines}
-	// A message that is sent at the time of an event follows from it.
+	// The sort is stable, so a message that is sent at the time of an event stays after that event, which caused it.
 	slices.SortStableFunc(d.Rows, func(a, b Row) int { return cmp.Compare(a.T, b.T) })
 	for _, row := range d.Rows {
 		for _, endpoint := range []film.Endpoint{row.From, row.To} {
@@ -137,7 +137,7 @@ func ownerOf(e *sim.Event) film.Endpoint {
 	return film.NewEndpoint(e.Machine, e.Component)
 }
 
-// trafficPrefix begins the trace's name for a traffic probe.
+// trafficPrefix is the prefix of a traffic probe's object name in the trace.
 const trafficPrefix = "traffic/"
 
 // seconds converts a time to the unit and precision of a recording.

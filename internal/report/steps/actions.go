@@ -20,8 +20,8 @@ const (
 	shortDelay = 1.0
 )
 
-// explainActions adds a step for each step of the scenario, for each fault that a script injects later, and for what real
-// clients did.
+// explainActions adds a draft for each step of the scenario, for each fault that a script injects later, and for the requests of external
+// clients, which run outside the simulation.
 func (n *narrator) explainActions() {
 	n.markExplained(n.events("Step", "Command")...)
 	faults := filter(n.reported, func(e *sim.Event) bool {
@@ -50,10 +50,10 @@ func (n *narrator) explainActions() {
 
 	for _, d := range n.drafts {
 		if d.action && !d.isReadOnly {
-			n.changes = append(n.changes, d.at)
+			n.changeTimes = append(n.changeTimes, d.at)
 		}
 	}
-	slices.Sort(n.changes)
+	slices.Sort(n.changeTimes)
 	n.nameActions()
 	n.attachCommands()
 	n.explainWrites()
@@ -110,8 +110,8 @@ func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEf
 		d.sentence = describeCommand(step)
 	}
 	if !d.isReadOnly {
-		d.effect = n.delayedEffect(step)
-		d.stillDelay = max(n.endOf(step), d.effect) - d.at + defaultHold/2
+		d.effectAt = n.delayedEffect(step)
+		d.stillDelay = max(n.endOf(step), d.effectAt) - d.at + defaultHold/2
 		d.hold = d.stillDelay + defaultHold/2
 		d.focus = n.startedOrStopped(d.at, d.at+d.stillDelay)
 	}
@@ -122,7 +122,7 @@ func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEf
 // happens, for example, when the step has moved a static pod's manifest. It considers only machines on which the step ran a command,
 // and only the time before the next step.
 func (n *narrator) delayedEffect(step *runner.StepResult) float64 {
-	const longestDelay = 25.0 // seconds; a kubelet reads its manifests at least every 20
+	const longestDelay = 25.0 // seconds; a kubelet rereads its static pod manifests every 20 s
 	begin, end := toSeconds(step.T), n.endOf(step)
 	limit := end + longestDelay
 	for _, other := range n.run.Steps {
@@ -225,7 +225,7 @@ func (n *narrator) scenarioActions() []*draft {
 	return filter(n.drafts, func(d *draft) bool { return d.step != nil })
 }
 
-// faultyMachines returns the machines that faults hit as a whole, or in one of their processes.
+// faultyMachines returns the machines that the faults affect, either as a whole or in one of their processes.
 func faultyMachines(faults []*sim.Event) []string {
 	return distinct(faults, func(e *sim.Event) string {
 		if kind := kindOf(e.Object); kind != "machine" && kind != "process" {
@@ -247,7 +247,7 @@ func faultFocus(faults []*sim.Event) []string {
 	})
 }
 
-// faultPredicates says what a fault does to the machines or processes that it hits.
+// faultPredicates maps the Reason of a fault's event to the verb phrase that describes it, in the format of inflect.
 var faultPredicates = map[string]string{
 	"MachineCrashed":   "{loses|lose} power",
 	"MachineStarted":   "{is|are} switched on",
@@ -285,7 +285,7 @@ func withArticle(component string) string {
 	return component
 }
 
-// consequenceOfFault says what is worth knowing about the moment after a fault, or returns "".
+// consequenceOfFault returns the reason text for a step about faults: their most notable consequence at time t, or "".
 func (n *narrator) consequenceOfFault(faults []*sim.Event, t float64) string {
 	machines := faultyMachines(faults)
 	switch last(faults).Reason {
@@ -299,7 +299,7 @@ func (n *narrator) consequenceOfFault(faults []*sim.Event, t float64) string {
 		return "its connections stay open, but it answers nothing"
 	case "ProcessResumed", "MachineResumed":
 		for _, component := range leaderElected {
-			active := n.active(component, t)
+			active := n.activeMachines(component, t)
 			if len(active) > 1 && slices.Contains(active, machines[0]) {
 				return fmt.Sprintf("it does not know that it was replaced, so %s %ss are active", number(len(active)),
 					componentName(component))

@@ -15,8 +15,8 @@ import (
 // An answer links one of the scenario's quiz questions to the steps of the run: where it is asked, and where its answer is shown.
 type answer struct {
 	question scenario.Question
-	asked    *draft  // the action before which it is asked
-	moment   float64 // the time that it is about
+	asked    *draft  // the action before which the question is asked
+	moment   float64 // the time that the question is about
 	step     *draft  // the step that shows the answer
 }
 
@@ -102,13 +102,13 @@ func (n *narrator) stepThatShows(a *answer, e *scenario.Expectation, result *run
 	if matching != nil && (asksWhen || math.Abs(matching.at-a.moment) < shortDelay) {
 		return matching
 	}
-	if found := cmp.Or(n.observationNear(a, e), n.lastingState(a, e), matching); found != nil {
+	if found := cmp.Or(n.observationNear(a, e), n.stepForLastingState(a, e), matching); found != nil {
 		return found
 	}
-	if at, ok := n.whenExpectationShows(a, e, result); ok {
+	if at, ok := n.whenExpectationHolds(a, e, result); ok {
 		return n.addConclusion(e, at)
 	}
-	return n.latestStepBy(a)
+	return n.latestMajorStep(a)
 }
 
 // stepAtMoment returns the step that is closest in time to t, or nil if none is close enough. It must be within 0.05 seconds, or within
@@ -120,7 +120,7 @@ func (n *narrator) stepAtMoment(a *answer, t float64, roughly bool) *draft {
 		shortest = 1.5
 	}
 	for _, d := range n.drafts {
-		// The step in which a pod runs shows its creation and scheduling as well, and says more.
+		// Skip the steps for a pod's creation and scheduling: the step in which the pod runs shows both, and says more.
 		if d.at < a.asked.at || d.opening || d.action || d.kind() == "create" || d.kind() == "schedule" {
 			continue
 		}
@@ -141,7 +141,7 @@ func (n *narrator) stepAtMoment(a *answer, t float64, roughly bool) *draft {
 	return best
 }
 
-// observationNear returns the command whose output shows the state that a question is about, or nil.
+// observationNear returns the draft of a command whose output shows the state that a question is about, or nil.
 func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
 	if step := a.asked.step; len(a.asked.command.Deciding) > 0 && math.Abs(n.endOf(step)-a.moment) < 2*shortDelay {
 		return a.asked
@@ -155,7 +155,7 @@ func (n *narrator) observationNear(a *answer, e *scenario.Expectation) *draft {
 		if !d.isReadOnly || d.at < a.asked.at || math.Abs(d.at-a.moment) > slack || d != a.asked && n.isAskedAbout(d) {
 			continue
 		}
-		// What happens to a probe's requests shows in a command only if that fails, too.
+		// A command is evidence for a question about a probe's requests only if the command fails.
 		if referencesOf(e).HasTraffic() && d.step.ExitCode == 0 {
 			continue
 		}
@@ -188,7 +188,7 @@ func (n *narrator) changesBetween(a *answer, observation *draft) bool {
 	})
 }
 
-// conditionOf returns the condition of an expectation, which may be nil.
+// conditionOf returns the condition of an expectation, or "" if e is nil.
 func conditionOf(e *scenario.Expectation) string {
 	if e == nil {
 		return ""
@@ -200,11 +200,11 @@ func referencesOf(e *scenario.Expectation) condition.References {
 	return condition.ReferencesOf(conditionOf(e))
 }
 
-// lastingState returns a step that describes a lasting state, such as a lost quorum, if the expectation's condition mentions that state
-// and it still holds at the time that the question is about. Otherwise it returns nil.
-func (n *narrator) lastingState(a *answer, e *scenario.Expectation) *draft {
+// stepForLastingState returns a step that describes a lasting state, such as a lost quorum, if the expectation's condition mentions that
+// state and it still holds at the time that the question is about. Otherwise it returns nil.
+func (n *narrator) stepForLastingState(a *answer, e *scenario.Expectation) *draft {
 	for _, d := range n.drafts {
-		refers := d.isSubjectOf != nil && d.isSubjectOf(referencesOf(e))
+		refers := d.isReferencedBy != nil && d.isReferencedBy(referencesOf(e))
 		if refers && d.at >= a.asked.at && d.at-d.lead <= a.moment && a.moment <= d.until {
 			return d
 		}
@@ -212,8 +212,8 @@ func (n *narrator) lastingState(a *answer, e *scenario.Expectation) *draft {
 	return nil
 }
 
-// whenExpectationShows returns a time near the question's moment at which its expectation is known to hold.
-func (n *narrator) whenExpectationShows(a *answer, e *scenario.Expectation, result *runner.ExpectationResult) (at float64, ok bool) {
+// whenExpectationHolds returns a time near the question's moment at which its expectation is known to hold.
+func (n *narrator) whenExpectationHolds(a *answer, e *scenario.Expectation, result *runner.ExpectationResult) (at float64, ok bool) {
 	switch {
 	case e == nil:
 		return 0, false
@@ -265,9 +265,9 @@ func (n *narrator) addConclusion(e *scenario.Expectation, at float64) *draft {
 	return d
 }
 
-// latestStepBy returns the last major step up to the time that a question is about. If there is none after the question is asked, it
+// latestMajorStep returns the last major step up to the time that a question is about. If there is none after the question is asked, it
 // returns the action before which the question is asked.
-func (n *narrator) latestStepBy(a *answer) *draft {
+func (n *narrator) latestMajorStep(a *answer) *draft {
 	latest := a.asked
 	for _, d := range n.drafts {
 		if d.at > latest.at && d.at <= a.moment+shortDelay && d.importance == major && !d.detail && !d.excluded && !n.isAskedAbout(d) {

@@ -41,7 +41,7 @@ func (n *narrator) attachCommands() {
 // timeOfLine returns when a step printed one of its outputLines. If that is not known, it returns when the step ended.
 func (n *narrator) timeOfLine(step *runner.StepResult, line int) float64 {
 	text := strings.Join(step.TerminalOutput, "")
-	line += strings.Count(strings.TrimSuffix(text, strings.TrimLeft(text, "\r\n")), "\n") // outputLines leaves these out
+	line += strings.Count(strings.TrimSuffix(text, strings.TrimLeft(text, "\r\n")), "\n") // outputLines drops leading empty lines
 	if line < len(step.LineTimes) {
 		return n.seconds(step.LineTimes[line])
 	}
@@ -137,7 +137,8 @@ func (n *narrator) decidingLines(d *draft, step *runner.StepResult, lines, earli
 	return nil
 }
 
-// expectedOutput returns the pattern that a step's output must match: its own, or that of a question's right choice.
+// expectedOutput returns the pattern that a scenario step's output must match, or "". It comes from the step itself or from the correct
+// choice of a question that is asked before the step.
 func (n *narrator) expectedOutput(step *runner.StepResult) string {
 	for _, written := range n.run.Scenario.Steps {
 		if written.Line == step.Line && written.Output != "" {
@@ -243,8 +244,8 @@ func (n *narrator) namedIn(lines []string, t float64) []string {
 	return distinct(focus, func(name string) string { return name })
 }
 
-// shorten leaves out the middle of a long output, except for the deciding lines, and returns their new indexes.
-// origins has the index that each kept line had before.
+// shorten leaves out the middle of a long output, except for the lines to highlight, whose indexes are in deciding. marked has their
+// indexes in kept, and origins has the original index of each line in kept.
 func shorten(lines []string, deciding []int) (kept []string, marked, origins []int) {
 	const longest, head, tail, mostMarked = 16, 5, 5, 8
 	if len(lines) <= longest {
@@ -271,7 +272,8 @@ func shorten(lines []string, deciding []int) (kept []string, marked, origins []i
 	return kept, marked, origins
 }
 
-// explainOutput says what lies behind the output of a command that changes nothing, or returns "".
+// explainOutput returns the reason text for a read-only command: why its output is stale or surprising, or why it failed. It returns ""
+// if there is nothing to explain.
 func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string {
 	t := toSeconds(step.T)
 	words := wordsOf(strings.Join(lines, " "))
@@ -307,7 +309,7 @@ func (n *narrator) isListed(pod string, t float64) bool {
 	return slices.ContainsFunc(n.recording.Pods, func(p film.Pod) bool { return podObject(&p) == pod && p.API.At(t).Status != "" })
 }
 
-// explainPodStatus says why the API reports a status that a pod does not really have or cannot leave, or returns "".
+// explainPodStatus says why a pod's status in the API is wrong, or why the pod is stuck in that status. Otherwise it returns "".
 func (n *narrator) explainPodStatus(p *film.Pod, t float64) string {
 	api, runs := p.API.At(t), p.Runs.At(t).Containers > 0
 	switch {
@@ -317,7 +319,7 @@ func (n *narrator) explainPodStatus(p *film.Pod, t float64) string {
 		return fmt.Sprintf("the API is wrong: no container of %s runs on %s", p.Workload, api.Node)
 	case api.Status == "Terminating" && !n.isOn(api.Node, t):
 		return fmt.Sprintf("only the kubelet on %s could confirm that the pod has ended", api.Node)
-	case api.Status == "Pending" && api.Node == "" && len(n.active(film.Scheduler, t)) == 0:
+	case api.Status == "Pending" && api.Node == "" && len(n.activeMachines(film.Scheduler, t)) == 0:
 		return "no scheduler is active to choose a node"
 	}
 	return ""

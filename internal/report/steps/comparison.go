@@ -14,15 +14,15 @@ import (
 	"ksim/internal/scenario/runner"
 )
 
-// incidental matches what differs between any two runs: the generated parts of pods' names, addresses, IDs and times.
-var incidental = regexp.MustCompile(`(-[a-z0-9]{8,10})?-[bcdfghj-np-tv-z0-9]{5}\b|\b\d+(\.\d+){3}\b|\b[0-9a-f]{12,}\b|\d\d:\d\d[:.\d]*`)
+// noisePattern matches what differs between any two runs: the generated parts of pods' names, addresses, IDs and times.
+var noisePattern = regexp.MustCompile(`(-[a-z0-9]{8,10})?-[bcdfghj-np-tv-z0-9]{5}\b|\b\d+(\.\d+){3}\b|\b[0-9a-f]{12,}\b|\d\d:\d\d[:.\d]*`)
 
 // normalizeLine returns a line of output without ages, spacing and incidental parts.
 func normalizeLine(line string) string {
-	return strings.Join(strings.Fields(agePattern.ReplaceAllString(incidental.ReplaceAllString(line, ""), "")), " ")
+	return strings.Join(strings.Fields(agePattern.ReplaceAllString(noisePattern.ReplaceAllString(line, ""), "")), " ")
 }
 
-func essences(lines []string) []string {
+func normalizedLines(lines []string) []string {
 	var all []string
 	for _, line := range lines {
 		all = append(all, normalizeLine(line))
@@ -38,9 +38,9 @@ func decidingLinesOfChangedRun(lines []string, old *draft) []int {
 	if old == nil {
 		return nil
 	}
-	known := essences(outputLines(old.step))
-	if slices.Equal(known, essences(lines)) {
-		marked := essences(pick(old.command.Output, old.command.Deciding))
+	known := normalizedLines(outputLines(old.step))
+	if slices.Equal(known, normalizedLines(lines)) {
+		marked := normalizedLines(pick(old.command.Output, old.command.Deciding))
 		return linesWhere(lines, func(line string) bool { return slices.Contains(marked, normalizeLine(line)) })
 	}
 	added := linesWhere(lines, func(line string) bool {
@@ -66,7 +66,7 @@ func (n *narrator) reuseSentences() {
 		}
 		// A fault is described from the run, because the same command may hit another machine.
 		isFault := slices.ContainsFunc(callsOf(d.step.Command, ""), func(c call) bool { return c.words[0] == "fault" })
-		if !isFault && slices.Equal(essences(outputLines(old.step)), essences(outputLines(d.step))) &&
+		if !isFault && slices.Equal(normalizedLines(outputLines(old.step)), normalizedLines(outputLines(d.step))) &&
 			slices.Equal(n.original.kindsDuring(old), n.kindsDuring(d)) {
 			d.sentence = old.sentence
 		}
@@ -188,7 +188,7 @@ func (n *narrator) compareProbes() []string {
 		case isLarge && was > 0 && is > 0:
 			texts = append(texts, fmt.Sprintf("%s failed for %s in all; before, for %s", requests, duration(is), duration(was)))
 		default:
-			texts = append(texts, fmt.Sprintf("%s failed; before, %s did", share(probe.Failed, probe.OK+probe.Failed, requests),
+			texts = append(texts, fmt.Sprintf("%s failed; before, %s did", failedOutOf(probe.Failed, probe.OK+probe.Failed, requests),
 				number(old.Failed)))
 		}
 	}

@@ -9,19 +9,20 @@ import (
 	"ksim/sim"
 )
 
-// An election is how one member became the leader of etcd.
+// An election holds the times and messages of one etcd leader election.
 type election struct {
 	winner     *member
 	term       uint64
 	at         float64
-	leaderless float64 // since when there was no leader with a quorum; equal to at if there still was one
-	quorate    float64 // since when an election could succeed
+	leaderless float64 // when etcd last had a leader with a quorum; equal to at if it was never without one
+	quorate    float64 // since when a quorum of members was up and connected
 
 	preVotes, preVoteResponses hop
 	votes, voteResponses       hop
 }
 
-// explainElections adds the steps of each election. Only the first in which a leader is lost is explained in detail.
+// explainElections adds a step for the result of each election. The first election that follows the loss of a leader is also explained in
+// detail, with steps for its timeout and its votes.
 func (n *narrator) explainElections() {
 	explainedOne := false
 	for _, e := range n.events("BecameLeader") {
@@ -164,7 +165,7 @@ func (n *narrator) addCampaign(el *election) {
 func (n *narrator) whyNotElected(candidate film.Endpoint, t float64) string {
 	const answered = 0.05 // seconds
 	own := n.memberNamed(memberName(candidate)).raft.At(t)
-	others := filter(n.members, func(m *member) bool { return m.endpoint != candidate && n.votes(m, t) && n.isUp(m, t) })
+	others := filter(n.members, func(m *member) bool { return m.endpoint != candidate && n.isVoter(m, t) && n.isUp(m, t) })
 	responses := n.sentBetween(t, t+answered, ofKind(film.RaftPreVoteResponse), sentTo(candidate))
 	switch {
 	case len(n.where(responses, func(m *film.Message) bool { return m.Failed })) > 0 &&

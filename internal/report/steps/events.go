@@ -11,15 +11,15 @@ import (
 	"ksim/sim"
 )
 
-// A simpleEvent says how to explain trace events with a given reason, for which the events themselves have all necessary data. word
-// returns the step's sentence and reason. Its arguments are the first event of the step, a phrase that names the objects or pods of all
-// its events, and the number of those objects.
+// A simpleEvent says how to explain the trace events with a given Reason, when the events themselves hold all the necessary data.
+// describe returns the step's sentence and reason. Its arguments are the first event of the step, a phrase that names the objects or pods
+// of all its events, and the number of those objects.
 type simpleEvent struct {
 	reason     string
 	kind       string // the first part of the step's ID
 	lens       film.Lens
 	importance importance
-	word       func(e *sim.Event, subject string, count int) (sentence, reason string)
+	describe   func(e *sim.Event, subject string, count int) (sentence, reason string)
 }
 
 var simpleEvents = []simpleEvent{
@@ -105,7 +105,7 @@ func (n *narrator) explainSimpleEvents() {
 			if m := n.memberNamed(names[0]); first.Reason == "MemberFailed" && m != nil && n.isUp(m, d.at+longestBinding) {
 				d.importance = minor // its next start succeeds
 			}
-			d.sentence, d.reason = simple.word(first, subject, len(names))
+			d.sentence, d.reason = simple.describe(first, subject, len(names))
 			d.reason = abbreviate(d.reason)
 			n.add(d, all...)
 		}

@@ -9,7 +9,7 @@ import (
 	"ksim/sim"
 )
 
-// leaderElected lists the components of which only the holder of a Lease is active.
+// leaderElected lists the components that use leader election: only the instance that holds the Lease is active.
 var leaderElected = []string{film.ControllerManager, film.Scheduler}
 
 func leaseOf(component string) string { return "lease/kube-system/" + component }
@@ -19,7 +19,7 @@ func (n *narrator) explainLeases() {
 	const together = 8.0 // seconds; the two components poll their Leases independently
 	events := filter(n.events("LeaderElection"), func(e *sim.Event) bool { return slices.Contains(leaderElected, e.Component) })
 	for _, all := range n.groupEvents(events, together) {
-		// The controller manager decides the step's moment, because its work is what the following steps show.
+		// The step is placed at the controller manager's event, if there is one, because the following steps show that component's work.
 		main := all[max(slices.IndexFunc(all, func(e *sim.Event) bool { return e.Component == film.ControllerManager }), 0)]
 		covered := filter(all, func(e *sim.Event) bool { return e.T <= main.T })
 		d := &draft{lens: film.LensLeases, importance: major, at: n.timeOf(main)}
@@ -102,12 +102,12 @@ func (n *narrator) describeTakeover(d *draft, main *sim.Event, events []*sim.Eve
 	}
 }
 
-// addLeaseWait adds the step before a takeover, in which the Lease still names an instance that does not work.
+// addLeaseWait adds the step before a takeover, in which the Lease still names an instance that is no longer active.
 func (n *narrator) addLeaseWait(takeover *sim.Event) {
 	to := n.timeOf(takeover)
 	from := to - takeover.Wait.Seconds()
 	for _, t := range []float64{from + takeover.Wait.Seconds()/20, to - shortDelay} {
-		if len(n.active(takeover.Component, t)) > 0 || !n.stateOf(takeover.Name, takeover.Component, t).HoldsLease {
+		if len(n.activeMachines(takeover.Component, t)) > 0 || !n.stateOf(takeover.Name, takeover.Component, t).HoldsLease {
 			return
 		}
 	}

@@ -57,7 +57,7 @@ func (n *narrator) chooseLesson(bonus func(*draft) int) []*draft {
 	}
 	for _, a := range n.answers {
 		if a.step.excluded {
-			a.step = n.latestStepBy(a)
+			a.step = n.latestMajorStep(a)
 		}
 		chosen[a.asked] = true
 		chosen[a.step] = true
@@ -72,7 +72,7 @@ func (n *narrator) chooseLesson(bonus func(*draft) int) []*draft {
 	}
 	slices.SortStableFunc(candidates, func(a, b *draft) int { return cmp.Compare(worth[b], worth[a]) })
 	for _, d := range candidates {
-		if worth[d] < worthShowing && len(chosen) >= MinLessonSteps {
+		if worth[d] < minLessonWorth && len(chosen) >= MinLessonSteps {
 			break
 		}
 		// No effect is shown without the action before it.
@@ -86,16 +86,17 @@ func (n *narrator) chooseLesson(bonus func(*draft) int) []*draft {
 	return filter(n.drafts, func(d *draft) bool { return chosen[d] })
 }
 
-// worthShowing is the score that a step needs to be added to a lesson that already has MinLessonSteps steps.
-const worthShowing = 50
+// minLessonWorth is the score that a step needs to be added to a lesson that already has MinLessonSteps steps.
+const minLessonWorth = 50
 
-// worthInLesson rates the steps that a lesson may have. The numbers are heuristics, from reading the lessons of the course.
+// worthInLesson scores the candidates for a lesson; the higher the score, the sooner a step is chosen. The numbers are heuristics, tuned
+// by reading the lessons of the course.
 func (n *narrator) worthInLesson(candidates []*draft) map[*draft]int {
 	end := n.recording.Length
 	if len(n.answers) > 0 {
 		end = slices.MaxFunc(n.answers, func(a, b *answer) int { return cmp.Compare(a.step.at, b.step.at) }).step.at
 	}
-	isAboutWritePath := len(n.answers) == 0 && len(n.changes) == 1 ||
+	isAboutWritePath := len(n.answers) == 0 && len(n.changeTimes) == 1 ||
 		slices.ContainsFunc(n.answers, func(a *answer) bool { return a.step.kind() == "write" })
 	worth := n.worthOfSteps(filter(n.drafts, func(d *draft) bool { return !d.action && !d.detail && d.importance > minor }))
 	for _, d := range candidates {

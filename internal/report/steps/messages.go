@@ -106,27 +106,27 @@ func (n *narrator) requestFor(write *sim.Event) hop {
 	return firstOf(n.where(n.carriers[write.Seq], ofKind(film.APIRequest)))
 }
 
-// notification returns the watch event by which a component learned of a write to the API. write may be nil.
-func (n *narrator) notification(write *sim.Event, machine, component string) hop {
+// watchEventFor returns the watch event by which a component learned of a write to the API. write may be nil.
+func (n *narrator) watchEventFor(write *sim.Event, machine, component string) hop {
 	if write == nil {
 		return nil
 	}
 	return firstOf(n.where(n.carriers[write.Seq], ofKind(film.WatchEvent), sentTo(film.NewEndpoint(machine, component))))
 }
 
-// reaction returns the hops behind a component's write: the watch event that set it off, if any, and its request.
-func (n *narrator) reaction(write *sim.Event) []hop {
+// reactionHops returns the hops that lead to a component's write: the watch event that triggered it, if any, and its API request.
+func (n *narrator) reactionHops(write *sim.Event) []hop {
 	if write == nil {
 		return nil
 	}
-	return []hop{n.notification(n.event(write.Cause), write.Machine, write.Component), n.requestFor(write)}
+	return []hop{n.watchEventFor(n.event(write.Cause), write.Machine, write.Component), n.requestFor(write)}
 }
 
 // sentAt returns when the first message of a hop was sent. The hop must not be empty.
 func (n *narrator) sentAt(h hop) float64 { return n.message(h[0]).Sent }
 
-// endsOf returns the senders and receivers of the hops, as Step.Focus lists them.
-func (n *narrator) endsOf(hops ...hop) []string {
+// endpointsOf returns the senders and receivers of the hops, as Step.Focus lists them.
+func (n *narrator) endpointsOf(hops ...hop) []string {
 	var ends []film.Endpoint
 	for _, index := range slices.Concat(hops...) {
 		ends = append(ends, n.message(index).Path[0], last(n.message(index).Path))
@@ -149,7 +149,7 @@ func (n *narrator) addHops(d *draft, hops ...hop) {
 	d.inFlight = true
 	d.at = roundTime(n.sentAt(last(hops)) + shortestStep)
 	if d.focus == nil {
-		d.focus = n.endsOf(last(hops))
+		d.focus = n.endpointsOf(last(hops))
 	}
 	n.add(d)
 }

@@ -19,7 +19,7 @@ type narrator struct {
 	machines  map[string]*film.Machine
 	members   []*member
 	etcd      film.Series[etcdStatus]
-	pods      []*story.PodLifecycle // without static pods and those of health checks
+	pods      []*story.PodLifecycle // excluding static pods and health check pods
 
 	trace     []sim.Event             // all events; the event with ID i has index i-1
 	writes    map[string][]*sim.Event // the API writes since the scenario started, by object
@@ -27,10 +27,10 @@ type narrator struct {
 	reported  []*sim.Event            // the events that the story's timeline reports
 	explained map[sim.Event]bool      // those of them that a draft accounts for
 
-	drafts  []*draft
-	changes []float64 // when the actions begin that change something, in order
-	answers []*answer // in the order in which the questions are asked
-	lens    film.Lens // the main lens
+	drafts      []*draft
+	changeTimes []float64 // the start times of the actions that change the cluster, in order
+	answers     []*answer // in the order in which the questions are asked
+	lens        film.Lens // the main lens, which is the run's main topic
 }
 
 func newNarrator(run *story.RunRecord) *narrator {
@@ -71,7 +71,7 @@ func newNarrator(run *story.RunRecord) *narrator {
 // isAPIWrite reports whether an event is a write to the API, other than that of an Event object.
 func isAPIWrite(e *sim.Event) bool {
 	switch e.Reason {
-	case "Created": // a kubelet gives this reason for containers
+	case "Created": // a kubelet also uses this reason, for containers; that is not a write
 		return kindOf(e.Object) != "event" && e.Component != film.Kubelet
 	case "Updated", "Patched", "Deleted", "MarkedForDeletion":
 		return kindOf(e.Object) != "event"
@@ -136,9 +136,9 @@ func toDuration(seconds float64) time.Duration {
 // roundTime rounds to the microsecond, as all times of package film are.
 func roundTime(seconds float64) float64 { return math.Round(seconds*1e6) / 1e6 }
 
-// nextChange returns when the first action after t begins that changes something, or else the end of the run.
+// nextChange returns the start time of the first action after t that changes the cluster, or else the end of the run.
 func (n *narrator) nextChange(t float64) float64 {
-	for _, at := range n.changes {
+	for _, at := range n.changeTimes {
 		if at > t {
 			return at
 		}
@@ -191,8 +191,8 @@ func splitIntoGroups[T any](items []T, timeAndKey func(T) (float64, string), fol
 	return groups
 }
 
-// groupEvents groups events that have the same Reason and How, are at most window seconds apart, and have no change
-// by an action between them.
+// groupEvents groups events that have the same Reason and How, are at most window seconds apart, and are not separated by an action that
+// changes the cluster.
 func (n *narrator) groupEvents(events []*sim.Event, window float64) [][]*sim.Event {
 	return group(n, events, window, func(e *sim.Event) (float64, string) { return n.timeOf(e), e.Reason + "/" + e.How })
 }
@@ -223,8 +223,8 @@ func (n *narrator) component(machine, name string) *film.Component {
 	return nil
 }
 
-// runs reports whether a component runs on a machine, and is not frozen.
-func (n *narrator) runs(machine, component string, t float64) bool {
+// isRunning reports whether a component runs on a machine, and is not frozen.
+func (n *narrator) isRunning(machine, component string, t float64) bool {
 	state := n.stateOf(machine, component, t)
 	return n.isOn(machine, t) && state.Running && !state.Frozen
 }
@@ -233,15 +233,15 @@ func (n *narrator) runs(machine, component string, t float64) bool {
 func (n *narrator) machinesRunning(component string, t float64) []string {
 	var names []string
 	for _, m := range n.recording.Machines {
-		if n.runs(m.Name, component, t) {
+		if n.isRunning(m.Name, component, t) {
 			names = append(names, m.Name)
 		}
 	}
 	return names
 }
 
-// active returns the machines whose controller manager or scheduler is doing its work.
-func (n *narrator) active(component string, t float64) []string {
+// activeMachines returns the machines on which a leader-elected component, such as the scheduler, is running and acting as the leader.
+func (n *narrator) activeMachines(component string, t float64) []string {
 	return filter(n.machinesRunning(component, t), func(m string) bool { return n.stateOf(m, component, t).Active })
 }
 

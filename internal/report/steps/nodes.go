@@ -10,7 +10,8 @@ import (
 	"ksim/sim"
 )
 
-// nodeWindow is how far apart, in seconds, nodes may change and still share a step: one heartbeat and one check of the nodes.
+// nodeWindow is how far apart, in seconds, changes to nodes may be and still share a step: one heartbeat interval (10 s) plus one node
+// monitor period (5 s).
 const nodeWindow = 15.0
 
 // explainNodes adds steps for nodes that fall silent, become NotReady, are tainted and return.
@@ -83,10 +84,10 @@ func (n *narrator) addNotReady(events []*sim.Event) {
 	n.addSilence(nodes, d.importance, max(silentSince, n.lastChange(d.at)), n.timeOf(events[0]))
 }
 
-// lastChange returns when the latest action before t began that changes something, or 0.
+// lastChange returns the start time of the last action before t that changes the cluster, or 0.
 func (n *narrator) lastChange(t float64) float64 {
 	latest := 0.0
-	for _, at := range n.changes {
+	for _, at := range n.changeTimes {
 		if at < t {
 			latest = at
 		}
@@ -94,7 +95,7 @@ func (n *narrator) lastChange(t float64) float64 {
 	return latest
 }
 
-// activeSince returns since when a component has been active at time t.
+// activeSince returns the start of the period, containing t, in which a component is active. It returns 0 if there is none.
 func (n *narrator) activeSince(machine, component string, t float64) float64 {
 	if c := n.component(machine, component); c != nil {
 		for _, i := range intervalsWhere(c.States, n.recording.Length, func(s film.ComponentState) bool { return s.Active }) {

@@ -34,7 +34,8 @@ func (n *narrator) addOpening(d *draft, lead float64, hops ...hop) {
 	n.addHops(d, hops...)
 }
 
-// period returns the time between the last two rounds of messages, rounded to two digits. ok is false if there are fewer.
+// period returns the time between the last two rounds of messages, rounded to two significant digits.
+// ok is false if there are fewer than two rounds.
 func (n *narrator) period(rounds []hop) (seconds float64, ok bool) {
 	if len(rounds) < 2 {
 		return 0, false
@@ -121,7 +122,7 @@ func (n *narrator) explainNodeHeartbeats(end float64) {
 func (n *narrator) explainStoredHeartbeat(end float64) {
 	for _, d := range n.drafts {
 		if d.kind() == "write" {
-			return // the way of a command's write is shown instead
+			return // the path of a command's write is shown instead
 		}
 	}
 	writes := n.writes[nodeLease(n.watchedNode())]

@@ -16,16 +16,16 @@ const systemNamespace = "kube-system"
 
 // Heuristics, in seconds.
 const (
-	podWindow      = 4.0  // how far apart pods may change and still share a step
+	podWindow      = 4.0  // how far apart changes to pods may be and still share a step
 	longestBinding = 5.0  // a pod that waits longer for a node is called Pending
-	longestStart   = 60.0 // a pod that takes longer to become ready is not said to run
+	longestStart   = 60.0 // a pod that takes longer to become ready gets a separate step when it finally does
 )
 
 func isSystemPod(p *story.PodLifecycle) bool {
 	return p.Name == "pod/"+systemNamespace+"/"+nameOf(p.Name)
 }
 
-// applicationPods leaves out the cluster's own pods, unless there are no others.
+// applicationPods leaves out the pods in kube-system, unless there are no others.
 func applicationPods(pods []*story.PodLifecycle) []*story.PodLifecycle {
 	if own := filter(pods, func(p *story.PodLifecycle) bool { return !isSystemPod(p) }); len(own) > 0 {
 		return own
@@ -35,7 +35,7 @@ func applicationPods(pods []*story.PodLifecycle) []*story.PodLifecycle {
 
 func podObject(p *film.Pod) string { return "pod/" + p.Namespace + "/" + p.Name }
 
-// podFocus returns the names of the first few pods, as Step.Focus lists them. The stage may fold the others.
+// podFocus returns the names of the first few pods, as Step.Focus lists them. The picture may draw the other pods as a group.
 func podFocus(pods []*story.PodLifecycle) []string {
 	const most = 12
 	return distinct(pods[:min(len(pods), most)], func(p *story.PodLifecycle) string { return p.Name })
@@ -75,7 +75,7 @@ func newPodStep(kind string, pods []*story.PodLifecycle, level importance, at fl
 		focus: podFocus(pods)}
 }
 
-// importanceOfPods returns the given importance for the pods of applications, and a lower one for the cluster's own.
+// importanceOfPods returns the given importance for application pods, and minor if the first pod is in kube-system.
 func importanceOfPods(pods []*story.PodLifecycle, ofApplications importance) importance {
 	if isSystemPod(pods[0]) {
 		return minor
@@ -91,7 +91,7 @@ type podChange struct {
 	how   string // how it happened, such as deletedByTaint or startPending; only changes with the same value share a step
 }
 
-// groupChanges returns the changes that share a step. The cluster's own pods get steps of their own.
+// groupChanges splits changes into groups that each get one step. Pods in kube-system are never grouped with other pods.
 func (n *narrator) groupChanges(changes []podChange, window float64) [][]podChange {
 	slices.SortStableFunc(changes, func(a, b podChange) int { return cmp.Compare(a.at, b.at) })
 	return group(n, changes, window, func(c podChange) (float64, string) { return c.at, fmt.Sprint(c.how, isSystemPod(c.pod)) })
@@ -154,7 +154,7 @@ func (n *narrator) explainDeletions() {
 	for _, all := range n.groupChanges(changes, podWindow) {
 		pods := podsIn(all)
 		d := newPodStep("deleted", pods, notable, last(all).at)
-		d.since = all[0].at
+		d.firstDeletion = all[0].at
 		d.hops = []hop{n.requestFor(last(all).write)}
 		switch all[0].how {
 		case deletedByTaint:
@@ -163,7 +163,7 @@ func (n *narrator) explainDeletions() {
 			d.id = "evicted/" + pods[0].TopLevelWorkload()
 			d.importance = importanceOfPods(pods, major)
 			d.sentence = inflect(len(pods), "%s {is|are} evicted from %s", podList(pods, ""), nodeList(nodesOf(pods)))
-			d.reason = cmp.Or(fateOfEvicted(pods), "a pod is never moved: it is deleted, and its controller creates another")
+			d.reason = cmp.Or(describeUnreplacedPods(pods), "a pod is never moved: it is deleted, and its controller creates another")
 		case deletedByController:
 			d.sentence = "the controller manager deletes " + podList(pods, "")
 			d.reason = n.whyControllerDeletes(all[0])
@@ -193,7 +193,7 @@ func (n *narrator) whyControllerDeletes(c podChange) string {
 
 // explainRefusedEvictions adds a step when a PodDisruptionBudget blocks a drain.
 func (n *narrator) explainRefusedEvictions() {
-	const nextTry = 10.0 // seconds; kubectl drain tries again every five
+	const nextTry = 10.0 // seconds; kubectl drain retries every 5 s
 	for _, events := range group(n, n.events("EvictionRefused"), longestStart, n.timeAndWorkload) {
 		e, pods := events[0], n.podsOf(events)
 		if len(pods) == 0 {
@@ -208,14 +208,14 @@ func (n *narrator) explainRefusedEvictions() {
 			func(m *film.Message) bool { return m.Failed }))
 		if len(refusal) > 0 && n.sentAt(refusal) < n.nextChange(d.at) {
 			n.addHops(d, refusal)
-			d.focus = append(d.focus, n.endsOf(refusal)...)
+			d.focus = append(d.focus, n.endpointsOf(refusal)...)
 			continue
 		}
 		n.add(d)
 	}
 }
 
-// becomesReadySoon reports whether a pod's trouble at time t passes by itself within a few retries.
+// becomesReadySoon reports whether a pod that fails at time t is running and ready a few retries later.
 func (n *narrator) becomesReadySoon(p *story.PodLifecycle, t float64) bool {
 	const soon = 30.0 // seconds
 	return slices.ContainsFunc(n.recording.Pods, func(recorded film.Pod) bool {
@@ -223,9 +223,9 @@ func (n *narrator) becomesReadySoon(p *story.PodLifecycle, t float64) bool {
 	})
 }
 
-// fateOfEvicted returns a sentence about the evicted pods that will not be replaced because they have no controller,
+// describeUnreplacedPods returns a sentence about the evicted pods that will not be replaced because they have no controller,
 // or "" if there are none.
-func fateOfEvicted(pods []*story.PodLifecycle) string {
+func describeUnreplacedPods(pods []*story.PodLifecycle) string {
 	bare := filter(pods, func(p *story.PodLifecycle) bool { return p.Owner == "" })
 	if len(bare) == 0 {
 		return ""
@@ -247,7 +247,7 @@ func (n *narrator) describeTaintEviction(d *draft, pods []*story.PodLifecycle, e
 	if n.seconds(pods[0].RemovedAt) > d.at+longestBinding && n.nodeAt(nodes[0], d.at).Ready == "Unknown" {
 		d.reason = inflect(len(pods), "{it stays|they stay} Terminating, because only the kubelet can confirm that {it has|they have} ended")
 	}
-	d.reason = cmp.Or(fateOfEvicted(pods), d.reason)
+	d.reason = cmp.Or(describeUnreplacedPods(pods), d.reason)
 }
 
 // addStuckStatefulPods adds a step if a StatefulSet's pods stay Terminating for long after time t.
@@ -260,7 +260,7 @@ func (n *narrator) addStuckStatefulPods(deleted []*story.PodLifecycle, t float64
 	}
 	d := newPodStep("not-replaced", stuck, major, 0)
 	d.lens = film.LensHeartbeats
-	d.isSubjectOf = func(r condition.References) bool {
+	d.isReferencedBy = func(r condition.References) bool {
 		return r.HasObjectName(nameOf(stuck[0].Name)) || r.HasWorkload(stuck[0].Workload)
 	}
 	d.sentence = "nothing replaces " + podList(stuck, "")
@@ -285,7 +285,7 @@ func (n *narrator) explainCreations() {
 			continue // it existed at the start, or a restore of etcd brought it back
 		}
 		end := min(n.seconds(min(p.MarkedForDeletionAt, p.RemovedAt)), n.recording.Length)
-		c.how = n.startOf(p)
+		c.how = n.startOutcome(p)
 		if min(n.seconds(p.ScheduledAt), end)-c.at > longestBinding {
 			if n.seconds(p.ScheduledAt) < end {
 				placed = append(placed, podChange{pod: p, write: c.write, at: n.seconds(p.ScheduledAt), how: c.how})
@@ -324,7 +324,7 @@ func (n *narrator) explainCreations() {
 func (n *narrator) explainLateStarts() {
 	var changes []podChange
 	for _, p := range n.pods {
-		if ready := n.seconds(p.ReadyAt); p.CreatedAt > n.run.Start && ready <= n.recording.Length && n.startOf(p) == startNotReady {
+		if ready := n.seconds(p.ReadyAt); p.CreatedAt > n.run.Start && ready <= n.recording.Length && n.startOutcome(p) == startNotReady {
 			changes = append(changes, podChange{pod: p, at: ready})
 		}
 	}
@@ -337,7 +337,7 @@ func (n *narrator) explainLateStarts() {
 	}
 }
 
-func (n *narrator) startOf(p *story.PodLifecycle) string {
+func (n *narrator) startOutcome(p *story.PodLifecycle) string {
 	if ready := n.seconds(p.ReadyAt); ready <= n.recording.Length && ready-n.seconds(p.ScheduledAt) < longestStart {
 		return startRuns
 	}
@@ -352,19 +352,19 @@ func (n *narrator) bindingOf(p *story.PodLifecycle) *sim.Event {
 // startHops returns the five hops from the creation of a pod to its kubelet: two for its controller, two for the scheduler, and the
 // kubelet's watch event.
 func (n *narrator) startHops(c podChange) []hop {
-	hops := n.reaction(c.write)
+	hops := n.reactionHops(c.write)
 	binding := n.bindingOf(c.pod)
 	if binding == nil {
-		return append(hops, nil, nil, n.notification(c.write, c.pod.Node, film.Kubelet))
+		return append(hops, nil, nil, n.watchEventFor(c.write, c.pod.Node, film.Kubelet))
 	}
-	return append(hops, n.notification(c.write, binding.Machine, film.Scheduler), n.requestFor(binding),
-		n.notification(binding, c.pod.Node, film.Kubelet))
+	return append(hops, n.watchEventFor(c.write, binding.Machine, film.Scheduler), n.requestFor(binding),
+		n.watchEventFor(binding, c.pod.Node, film.Kubelet))
 }
 
 // addStarted adds the step in which new pods run, or at least have a node.
 func (n *narrator) addStarted(all []podChange) *draft {
 	pods := podsIn(all)
-	ready := filter(pods, func(p *story.PodLifecycle) bool { return n.startOf(p) == startRuns })
+	ready := filter(pods, func(p *story.PodLifecycle) bool { return n.startOutcome(p) == startRuns })
 	d := newPodStep("running", pods, major, last(all).at)
 	d.hops = n.startHops(all[0])
 	for _, p := range ready {
@@ -373,7 +373,7 @@ func (n *narrator) addStarted(all []podChange) *draft {
 	kept := filter(pods, func(p *story.PodLifecycle) bool { return n.seconds(min(p.MarkedForDeletionAt, p.RemovedAt)) > d.at })
 	creators := distinct(all, func(c podChange) string { return string(film.NewEndpoint(c.write.Machine, c.write.Component)) })
 	switch {
-	case len(creators) > 1 && len(n.active(film.ControllerManager, all[0].at)) > 1:
+	case len(creators) > 1 && len(n.activeMachines(film.ControllerManager, all[0].at)) > 1:
 		d.id = "too-many/" + pods[0].TopLevelWorkload()
 		d.at = last(all).at
 		d.hops = nil
@@ -412,7 +412,7 @@ func (n *narrator) describeStart(p *story.PodLifecycle) string {
 		return slices.Contains(m.Roles, film.RoleWorker) && m.Node.At(scheduled).Unschedulable
 	})
 	switch took := n.seconds(p.ReadyAt) - scheduled; {
-	case n.startOf(p) == startRuns && took > longestBinding:
+	case n.startOutcome(p) == startRuns && took > longestBinding:
 		return "becoming ready has taken " + duration(took)
 	case len(cordoned) > 0 && kindOf(p.Owner) != "daemonset":
 		return inflect(len(cordoned), "the scheduler avoids %s, which {is|are} cordoned",
@@ -456,9 +456,11 @@ func (n *narrator) explainStart(all []podChange) {
 	if len(hops[1]) > 0 {
 		requested = n.sentAt(hops[1])
 	}
-	// A step about several deletions is placed at the last of them. If this pod replaces an earlier one, its creation would come before
-	// that step, so it is left out of lessons.
-	precedesCause := slices.ContainsFunc(n.drafts, func(d *draft) bool { return d.since > 0 && d.since <= c.at && requested < d.at })
+	// A step about several deletions is placed at the last of them. If this pod replaces one of the earlier pods, the steps for its
+	// creation and scheduling would come before their cause, so they are left out of lessons.
+	precedesCause := slices.ContainsFunc(n.drafts, func(d *draft) bool {
+		return d.firstDeletion > 0 && d.firstDeletion <= c.at && requested < d.at
+	})
 	if c.write.Component == film.ControllerManager {
 		n.addHops(&draft{id: "create/" + workload, lens: film.LensWrite, detail: true, importance: major, excluded: precedesCause,
 			sentence: inflect(len(all), "the controller manager sees that {a pod is|pods are} missing, and creates {one|them}"),
@@ -476,11 +478,11 @@ func (n *narrator) explainStart(all []podChange) {
 func (n *narrator) addPending(all []podChange) {
 	pods := podsIn(all)
 	d := newPodStep("pending", pods, major, last(all).at)
-	d.hops = n.reaction(all[0].write)
-	d.isSubjectOf = func(r condition.References) bool { return r.HasWorkload(pods[0].Workload) }
+	d.hops = n.reactionHops(all[0].write)
+	d.isReferencedBy = func(r condition.References) bool { return r.HasWorkload(pods[0].Workload) }
 	d.until = n.seconds(min(pods[0].ScheduledAt, pods[0].RemovedAt))
 	d.sentence = inflect(len(pods), "%s {stays|stay} Pending", podList(pods, "new "))
-	if len(n.active(film.Scheduler, d.at)) == 0 {
+	if len(n.activeMachines(film.Scheduler, d.at)) == 0 {
 		d.reason = "no scheduler is active to choose a node"
 	}
 	for i := range n.run.Trace {

@@ -52,9 +52,9 @@ func (n *narrator) memberNamed(name string) *member {
 	return nil
 }
 
-// votes reports whether an etcd member counts for the quorum at time t. A learner does not, even while it is down. A member that was
+// isVoter reports whether an etcd member counts for the quorum at time t. A learner does not, even while it is down. A member that was
 // not restored along with the others, and so has another cluster ID, does count, because their member list still has its name.
-func (n *narrator) votes(m *member, t float64) bool {
+func (n *narrator) isVoter(m *member, t float64) bool {
 	state := m.roles.At(t)
 	leftOut := state.Role != "" && slices.ContainsFunc(n.members, func(other *member) bool {
 		theirs := other.roles.At(t)
@@ -73,7 +73,7 @@ func (n *narrator) votes(m *member, t float64) bool {
 }
 
 func (n *narrator) isUp(m *member, t float64) bool {
-	return n.runs(m.endpoint.Machine(), m.endpoint.Name(), t) && m.roles.At(t).Role != ""
+	return n.isRunning(m.endpoint.Machine(), m.endpoint.Name(), t) && m.roles.At(t).Role != ""
 }
 
 // etcdStatus is the true state of the etcd cluster.
@@ -111,7 +111,7 @@ func appendTimes[T any](times []float64, series film.Series[T]) []float64 {
 	return times
 }
 
-// sampleAt returns the changes of a value that can change only at the given times.
+// sampleAt evaluates valueAt at each of the given times, and returns a series with a sample for each change of the value.
 func sampleAt[T comparable](times []float64, valueAt func(float64) T) film.Series[T] {
 	slices.Sort(times)
 	var series film.Series[T]
@@ -123,7 +123,7 @@ func sampleAt[T comparable](times []float64, valueAt func(float64) T) film.Serie
 	return series
 }
 
-// An interval is a stretch of the run in which something is the case.
+// An interval is a time span of the run, in seconds since the scenario started.
 type interval struct{ from, to float64 }
 
 func (i interval) length() float64 { return i.to - i.from }
@@ -146,7 +146,7 @@ func intervalsWhere[T any](series film.Series[T], end float64, fits func(T) bool
 }
 
 func (n *narrator) etcdStatusAt(t float64) etcdStatus {
-	voters := filter(n.members, func(m *member) bool { return n.votes(m, t) })
+	voters := filter(n.members, func(m *member) bool { return n.isVoter(m, t) })
 	up := filter(voters, func(m *member) bool { return n.isUp(m, t) })
 	status := etcdStatus{voters: len(voters), up: len(up)}
 	for _, m := range up {
@@ -163,7 +163,8 @@ func (n *narrator) etcdStatusAt(t float64) etcdStatus {
 
 // memberFocus returns the endpoints of the members that count for the quorum.
 func (n *narrator) memberFocus(t float64) []string {
-	return distinct(filter(n.members, func(m *member) bool { return n.votes(m, t) }), func(m *member) string { return string(m.endpoint) })
+	return distinct(filter(n.members, func(m *member) bool { return n.isVoter(m, t) }),
+		func(m *member) string { return string(m.endpoint) })
 }
 
 // explainQuorum adds a step for each time that etcd has no quorum for more than a moment.
@@ -174,7 +175,7 @@ func (n *narrator) explainQuorum() {
 			continue
 		}
 		d := &draft{id: "quorum-lost", lens: film.LensRaft, importance: major, at: roundTime(outage.from + min(outage.length()/2, 1)),
-			isSubjectOf: func(r condition.References) bool { return r.HasField("quorum") }, until: outage.to}
+			isReferencedBy: func(r condition.References) bool { return r.HasField("quorum") }, until: outage.to}
 		// The members that are left go on asking for votes, in vain.
 		preVotes := n.rounds(n.sentBetween(outage.from, min(outage.to, n.nextChange(outage.from)), ofKind(film.RaftPreVote)))
 		if len(preVotes) > 0 {
@@ -217,7 +218,7 @@ func (n *narrator) explainMembers() {
 		n.explainMembership(m)
 	}
 	for _, e := range n.events("SteppedDown") {
-		if e.Setting == "" { // it has heard of a newer leader, whose election is a step
+		if e.Setting == "" { // the member has heard from a newer leader, whose election has its own step
 			n.markExplained(e)
 			continue
 		}
@@ -267,9 +268,9 @@ func (n *narrator) addMemberStep(d *draft, events ...*sim.Event) {
 // explainMembership adds a step for each time that a member begins or ceases to count for the quorum.
 func (n *narrator) explainMembership(m *member) {
 	const settled = 5.0 // seconds in which a removed member shuts down, or a new one starts
-	votes := sampleAt(appendTimes([]float64{0}, m.roles), func(t float64) bool { return n.votes(m, t) })
+	votes := sampleAt(appendTimes([]float64{0}, m.roles), func(t float64) bool { return n.isVoter(m, t) })
 	for i, change := range votes {
-		// A new learner takes itself for a follower until it has heard from the leader.
+		// Ignore brief changes: a new learner reports itself as a follower until it has heard from the leader.
 		isBrief := func(i int) bool { return i > 0 && i+1 < len(votes) && votes[i+1].T-votes[i].T < shortDelay }
 		if i == 0 || isBrief(i) || isBrief(i-1) {
 			continue

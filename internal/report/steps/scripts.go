@@ -15,7 +15,7 @@ type call struct {
 	machine string   // where ssh runs it, or ""
 }
 
-// describeCommand words a step of the scenario that has no name.
+// describeCommand returns the sentence for a step of the scenario that has no name.
 func describeCommand(step *runner.StepResult) string {
 	calls := callsOf(step.Command, "")
 	if len(calls) == 0 {
@@ -80,7 +80,7 @@ func callsOf(script, machine string) []call {
 	return calls
 }
 
-// unwrap returns what a simple command runs.
+// unwrap strips sudo and ssh from a simple command, and returns the calls that remain. It returns none for an auxiliary program.
 func unwrap(words []string, machine string) []call {
 	switch {
 	case len(words) == 0 || slices.Contains(auxiliaryPrograms, words[0]):

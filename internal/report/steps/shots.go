@@ -8,19 +8,19 @@ import (
 	"ksim/internal/report/film"
 )
 
-// Lengths in the time of the run, in seconds.
+// Durations in simulated time, in seconds.
 const (
 	shortestStep = 4e-6 // the least time between two steps: enough for a shot with a still picture inside it
 	defaultHold  = 0.4  // how long a step goes on after its last change
 	shortestWait = 0.2  // a shorter gap between two hops is jumped over
-	// lostFlight is how long a message that never arrives is followed. It is the default latency of the network.
-	lostFlight = 0.0005
+	// lostFlightTime is how long a lost message is shown in flight. It is the default latency of the network.
+	lostFlightTime = 0.0005
 )
 
-// Lengths on the screen, in seconds. They are heuristics.
+// Durations in playback time, in seconds. They are heuristics.
 const (
 	hopSeconds      = 1.2
-	proxySeconds    = 0.5 // for each further leg of a hop
+	proxySeconds    = 0.5 // added for each proxy that a message passes
 	holdSeconds     = 1.5
 	longestWait     = 7.0
 	secondsPerWord  = 0.22 // a step lasts long enough to read it
@@ -127,17 +127,17 @@ func (n *narrator) shotsOf(d *draft, frame timeFrame) (shots []film.Shot, still 
 		return shots, n.momentInFlight(last(hops))
 	}
 	still = max(d.at+d.stillDelay, changed+shortestStep/4)
-	if d.hold == 0 { // what follows at once belongs in the picture
+	if d.hold == 0 { // the still picture should include the immediate effects
 		still = max(still, changed+defaultHold/2)
 	}
 	if still >= to {
 		still = changed + (to-changed)*3/4
-		if still <= d.effect && d.effect < to {
-			still = (d.effect + to) / 2
+		if still <= d.effectAt && d.effectAt < to {
+			still = (d.effectAt + to) / 2
 		}
 	}
 	if d.hold == 0 && d.at-from >= 1 {
-		// After a long wait, the pace drops to show its result.
+		// After a long wait, a separate and slower shot shows its result.
 		shots = append(shots, newWait(from, roundTime(d.at-shortestWait)))
 		from = last(shots).To
 	}
@@ -188,7 +188,7 @@ func (n *narrator) flightOf(h hop) (sent, arrived float64) {
 
 func endOfFlight(m *film.Message) float64 {
 	if m.Lost() {
-		return roundTime(m.Sent + lostFlight)
+		return roundTime(m.Sent + lostFlightTime)
 	}
 	return m.Arrived
 }
@@ -210,7 +210,7 @@ func (n *narrator) isInFlight(shot film.Shot, t float64) bool {
 	})
 }
 
-// newWait returns a shot in which the clock runs evenly. Ten times the wait takes only a little longer on the screen.
+// newWait returns a shot in which the clock runs evenly. Its playback time grows with the logarithm of its simulated duration.
 func newWait(from, to float64) film.Shot {
 	seconds := min(2.5+1.7*math.Log10(1+to-from), longestWait)
 	return film.Shot{From: from, To: to, Seconds: math.Round(seconds*10) / 10}

@@ -1,8 +1,12 @@
 // Package steps explains a run in steps of one sentence each, and chooses the few that make a lesson.
 //
-// Steps are derived in four stages. A narrator writes drafts from the run's trace and recording, with one file for each
-// subject: actions.go, write.go, elections.go, nodes.go and so on. What none of them explains is taken from the story's
-// timeline. Then the drafts are sorted, named and reworded as the scenario asks (this file). Then Derive or NewLesson
+// A step is a film.Step: a sentence together with the shots, or stretches of the run, that illustrate it. It is not the same as a step of
+// the scenario; those, and whatever else a person does, are called actions here. Each step has a film.Lens, which is its topic, such as
+// Raft or user traffic.
+//
+// Steps are derived in four stages. First, a narrator writes drafts from the run's trace and recording, with one file for each
+// subject: actions.go, write.go, elections.go, nodes.go and so on. Events that none of these explain are taken from the timeline
+// of package story. Second, the drafts are sorted, named and reworded as the scenario asks (this file). Third, Derive or NewLesson
 // chooses among them. Last, shots.go gives the chosen drafts their shots, so a step takes over the waits and messages of
 // those that were left out.
 //
@@ -87,14 +91,14 @@ type draft struct {
 	event    sim.EventID // the first trace event that it accounts for, or 0
 
 	importance importance
-	detail     bool // it explains a mechanism, and is shown only if its lens is the main one or is chosen
+	detail     bool // it explains a mechanism, and is shown only if its lens is the main one or the viewer selects it
 	opening    bool // it shows normal operation before the first action
 	aside      bool // see film.Step.Aside
 
 	action     bool               // a person did it
 	step       *runner.StepResult // the step of the scenario that it shows, if any
 	isReadOnly bool               // it is an action that changes nothing
-	command    *film.Command      // of the scenario's step
+	command    *film.Command      // the command and output of the scenario's step
 	printed    []float64          // when each line of the command's output was printed
 	required   bool               // the author wants it in the lesson
 	excluded   bool               // the author does not want it in the lesson, or it would come before its cause
@@ -102,28 +106,28 @@ type draft struct {
 
 	// at is the moment at which the sentence is true. Drafts are sorted by it.
 	at float64
-	// lead is the length in seconds of the wait that ends at the moment at, such as a timeout. The step shows that wait first.
+	// lead is the length in seconds of the wait, such as a timeout, that ends at draft.at. The step shows that wait first.
 	lead float64
 	// hops are the messages to follow, in causal order. Those that an earlier step shows are skipped.
 	hops []hop
-	// hold is for how many seconds the step continues after the moment at or after its last hop, unless the next step begins
-	// sooner. 0 means defaultHold.
+	// hold is how many seconds the step continues after draft.at or after its last hop, unless the next step begins sooner. 0 means
+	// defaultHold.
 	hold float64
-	// stillDelay is how many seconds after the moment at the picture matches the sentence. The still picture is taken no earlier. It is
-	// not used if inFlight is set.
+	// stillDelay is the least number of seconds between draft.at and the still picture (see film.Step.Still), for a sentence whose effect
+	// takes time to become visible. It is not used if inFlight is set.
 	stillDelay float64
-	// effect is the time at which a component starts or stops as a delayed result of the action, or 0. If the step lasts until then,
+	// effectAt is the time at which a component starts or stops as a delayed result of the action, or 0. If the step lasts until then,
 	// its still picture is taken afterward.
-	effect float64
-	// since is set for a step about the deletion of pods: it is the time of the first deletion. It is 0 for other steps.
-	since float64
+	effectAt float64
+	// firstDeletion is set for a step about the deletion of pods: it is the time of the first deletion. It is 0 for other steps.
+	firstDeletion float64
 	// inFlight is set if the still picture is the last hop, rather than the state after it.
 	inFlight bool
 
-	// isSubjectOf and until are set for a step about a lasting state, such as an outage. The step can answer a question whose
-	// condition refers to that state, as reported by isSubjectOf, and that is about a time no later than until.
-	isSubjectOf func(condition.References) bool
-	until       float64
+	// isReferencedBy and until are set for a step about a lasting state, such as an outage. The step can answer a question whose
+	// condition refers to that state, as reported by isReferencedBy, and that is about a time no later than until.
+	isReferencedBy func(condition.References) bool
+	until          float64
 }
 
 // kind returns what sort of step it is: the first part of its ID.
@@ -187,7 +191,7 @@ func (n *narrator) foldRepetitions() {
 	const kept = 2
 	type series struct {
 		id      string
-		actions int // how many came before it
+		actions int // the number of actions before the series
 	}
 	repeats := map[series][]*draft{}
 	actions := 0
@@ -314,7 +318,7 @@ func (n *narrator) setAside() {
 	}
 	worth := n.worthOfSteps(optional)
 	slices.SortStableFunc(optional, func(a, b *draft) int { return cmp.Compare(worth[b], worth[a]) })
-	// A run with many actions still shows what they do.
+	// Even a run with many actions keeps some of the steps that show their effects.
 	room := max(most-(shown-len(optional)), most/2)
 	for _, d := range optional[min(room, len(optional)):] {
 		d.aside = true

@@ -255,8 +255,8 @@ func TestAnActionsPictureShowsTheComponentThatItStarts(t *testing.T) {
 	t.Parallel()
 	run := recordBuiltin(t, "who-does-what")
 	n := newNarrator(run)
-	assert.True(t, n.runs("cp-1", film.Scheduler, stepWithID(t, lessonOf(run).Steps, "do/the-scheduler-is-back").Still))
-	assert.True(t, n.runs("cp-1", film.ControllerManager, stepWithID(t, Derive(run), "do/the-controller-manager-is-back").Still))
+	assert.True(t, n.isRunning("cp-1", film.Scheduler, stepWithID(t, lessonOf(run).Steps, "do/the-scheduler-is-back").Still))
+	assert.True(t, n.isRunning("cp-1", film.ControllerManager, stepWithID(t, Derive(run), "do/the-controller-manager-is-back").Still))
 }
 
 // kindsFollowedBy returns the kinds of the messages that a step's shots follow.

@@ -73,7 +73,7 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 	from, to := toSeconds(outage.From), toSeconds(outage.End())
 	if !outage.Ongoing && to-from <= longestShort {
 		d := n.addFailures(probe, outage, interval{from, to})
-		d.sentence = fmt.Sprintf("for %s, %s fail", duration(to-from), share(outage.Failed, outage.Sent, requestsOf(probe)))
+		d.sentence = fmt.Sprintf("for %s, %s fail", duration(to-from), failedOutOf(outage.Failed, outage.Sent, requestsOf(probe)))
 		if outage.Failed < fewFailures {
 			d.importance = minor
 			d.sentence = inflect(outage.Failed, "{n} of the %s {fails|fail}", requestsOf(probe))
@@ -106,7 +106,7 @@ func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outag
 		begin = change
 	}
 	d := n.newTrafficStep("failing", probe, roundTime(begin+defaultHold))
-	d.isSubjectOf = func(r condition.References) bool { return r.HasProbe(probe.Name) }
+	d.isReferencedBy = func(r condition.References) bool { return r.HasProbe(probe.Name) }
 	d.until = during.to
 	all := n.sentBetween(begin+shortestWait, min(during.to, begin+2*longestBinding), about(probe.Name), isFailedRequest)
 	failed := n.clearestFailure(all)
@@ -114,7 +114,7 @@ func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outag
 		d.at = roundTime(n.sentAt(failed) + shortestStep)
 		d.hops = []hop{failed}
 		d.inFlight = true
-		d.focus = n.endsOf(failed)
+		d.focus = n.endpointsOf(failed)
 	}
 	d.reason = n.whyRequestsFail(probe, failed, d.at)
 	if workload := n.stoppedWorkload(firstOf(all), d.at); workload != "" && n.isOn(last(n.message(all[0]).Path).Machine(), d.at) {
@@ -126,8 +126,8 @@ func (n *narrator) addFailures(probe *runner.TrafficResult, outage *runner.Outag
 
 func isFailedRequest(m *film.Message) bool { return m.Kind == film.UserRequest && m.Failed }
 
-// share returns a phrase for how many of the sent requests failed, such as "all 20 API writes" or "50 of 150 API writes".
-func share(failed, sent int, requests string) string {
+// failedOutOf returns a phrase for how many of the sent requests failed, such as "all 20 API writes" or "50 of 150 API writes".
+func failedOutOf(failed, sent int, requests string) string {
 	if failed == sent {
 		return fmt.Sprintf("all %s %s", humanize.Comma(int64(sent)), requests)
 	}
@@ -139,8 +139,8 @@ func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outag
 	d := n.newTrafficStep("recovered", probe, end)
 	d.sentence = requestsOf(probe) + " succeed again"
 	d.reason = fmt.Sprintf("during this outage of %s, %s failed", duration(end-toSeconds(outage.From)),
-		share(outage.Failed, outage.Sent, "requests"))
-	// The step follows a later request, so that it comes after the repair that has ended the outage.
+		failedOutOf(outage.Failed, outage.Sent, "requests"))
+	// The step shows a slightly later request, so that it comes after the step for the repair that ended the outage.
 	request := firstOf(n.sentBetween(end+defaultHold, end+longestBinding, ofKind(film.UserRequest), about(probe.Name)))
 	if response := n.responseTo(request); len(response) > 0 && !n.message(request[0]).Failed {
 		n.addHops(d, request, response)
@@ -194,7 +194,7 @@ func (n *narrator) clearestFailure(failed hop) hop {
 	isGone := n.stoppedWorkload(first, begin) != "" && !n.isListed(target.Name(), begin)
 	clearer := n.where(failed, func(m *film.Message) bool {
 		hasStopped := func(component string) bool {
-			return n.runs(target.Machine(), component, 0) && !n.runs(target.Machine(), component, m.Sent)
+			return n.isRunning(target.Machine(), component, 0) && !n.isRunning(target.Machine(), component, m.Sent)
 		}
 		isTroubled := hasStopped(film.Etcd) || hasStopped(film.APIServer) || n.stateOf(target.Machine(), film.APIServer, m.Sent).Unready
 		showsTrouble := target.Name() == film.APIServer && last(m.Path) == target && isTroubled
@@ -228,7 +228,7 @@ func (n *narrator) hasEnded(e film.Endpoint, t float64) bool {
 	})
 }
 
-// addUndisturbedRequests adds a step if a Service's users notice nothing of an outage of the API.
+// addUndisturbedRequests adds a step if requests to a Service keep succeeding during an outage of the API.
 func (n *narrator) addUndisturbedRequests(probe *runner.TrafficResult) {
 	const after = 5.0 // seconds into the outage
 	for _, change := range n.etcd {
@@ -315,5 +315,6 @@ func requestsSoFar(probe *runner.TrafficResult, t float64) string {
 	if past.Failed == 0 {
 		return fmt.Sprintf("so far, all %s %s have succeeded", humanize.Comma(int64(past.OK)), requestsOf(probe))
 	}
-	return inflect(past.Failed, "so far in this run, %s {has|have} failed", share(past.Failed, past.OK+past.Failed, requestsOf(probe)))
+	return inflect(past.Failed, "so far in this run, %s {has|have} failed",
+		failedOutOf(past.Failed, past.OK+past.Failed, requestsOf(probe)))
 }

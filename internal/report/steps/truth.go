@@ -10,7 +10,7 @@ import (
 	"ksim/internal/scenario/condition"
 )
 
-// A disagreement is a time in which the API is wrong about a pod, although the pod's machine is on.
+// A disagreement is an interval in which the API is wrong about whether a pod runs, although the pod's machine is on.
 type disagreement struct {
 	interval
 	pod     *film.Pod
@@ -112,8 +112,8 @@ func (n *narrator) addDisagreement(all []disagreement, during interval, restored
 	running, listed := workloads(true), workloads(false)
 	machines := distinct(all, func(d disagreement) string { return d.machine })
 	d := &draft{id: "api-wrong/" + machines[0], lens: film.LensWrite, importance: major,
-		isSubjectOf: func(r condition.References) bool { return r.HasField("containers") },
-		focus:       append(distinct(all, func(d disagreement) string { return podObject(d.pod) }), machines...)}
+		isReferencedBy: func(r condition.References) bool { return r.HasField("containers") },
+		focus:          append(distinct(all, func(d disagreement) string { return podObject(d.pod) }), machines...)}
 	where := nodeList(machines)
 	n.addWait(d, during.from, during.to)
 	booted := !n.isOn(machines[0], all[0].from-shortestStep)
@@ -134,7 +134,7 @@ func (n *narrator) addDisagreement(all []disagreement, during interval, restored
 		d.sentence = inflect(len(machines), "the API lists %s as Running, but %s still {runs|run} %s", list(listed), where, list(running))
 	}
 	switch outage := n.apiOutage(d.at); {
-	case !n.runs(machines[0], film.Kubelet, d.at):
+	case !n.isRunning(machines[0], film.Kubelet, d.at):
 		d.reason = "no kubelet runs on " + machines[0]
 	case outage != "":
 		d.reason = fmt.Sprintf("a kubelet learns its pods from the API, and %s", outage)

@@ -45,7 +45,7 @@ func groupByTimeWindow[T any](items []T, window float64, timeAndKey func(T) (flo
 	return splitIntoGroups(items, timeAndKey, func(previous, t float64) bool { return t-previous <= window })
 }
 
-// A versionChange is the first start of a component with another version.
+// A versionChange is the first start of a component with a version that differs from its previous one.
 type versionChange struct {
 	machine string
 	at      float64

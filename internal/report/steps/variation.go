@@ -16,7 +16,7 @@ import (
 type Variation struct {
 	Setting     string           // as --set takes it, such as tolerationSeconds=60
 	Run         *story.RunRecord // the changed run, with its recording
-	Steps       []film.Step      // as many as a lesson has
+	Steps       []film.Step      // chosen in the same way as the steps of a lesson
 	Differences []string         // one to three sentences
 }
 
@@ -146,7 +146,8 @@ func compareSteps(before, after *narrator, originalLesson, changedLesson []*draf
 			continue
 		}
 		was, is := old.at-before.lastChange(old.at), now.at-after.lastChange(now.at)
-		sameAction := slices.Index(before.changes, before.lastChange(old.at)) == slices.Index(after.changes, after.lastChange(now.at))
+		sameAction := slices.Index(before.changeTimes, before.lastChange(old.at)) ==
+			slices.Index(after.changeTimes, after.lastChange(now.at))
 		// A heuristic: the jitter of the cluster's timers does not explain so large a difference.
 		if distance := math.Abs(was - is); sameAction && distance > 2 && (distance > 20 || distance > 0.4*max(was, is)) {
 			direction := "later"

@@ -43,7 +43,7 @@ func clock(seconds float64) string { return story.FormatClock(toDuration(seconds
 // list joins words as in "a, b and c".
 func list(words []string) string { return layout.JoinTruncatedList(words, 4) }
 
-// machineList names a few machines, and counts many.
+// machineList lists up to three machines by name. For more it returns only their number, as in "five machines".
 func machineList(names []string) string {
 	if len(names) > 3 {
 		return number(len(names)) + " machines"
@@ -51,7 +51,7 @@ func machineList(names []string) string {
 	return list(slices.Sorted(slices.Values(names)))
 }
 
-// nodeList names a few nodes, and counts many.
+// nodeList is like machineList, but says "nodes" when it returns a number.
 func nodeList(names []string) string {
 	if len(names) > 3 {
 		return number(len(names)) + " nodes"

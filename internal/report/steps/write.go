@@ -86,7 +86,8 @@ func (n *narrator) isCausedBy(id, cause sim.EventID) bool {
 // controlledKinds are the kinds of objects whose changes the controller manager acts on.
 var controlledKinds = []string{"deployment", "replicaset", "statefulset", "daemonset", "job", "cronjob", "pod", "namespace"}
 
-// consequenceOfWrite says what is worth knowing about a command's write, or returns "".
+// consequenceOfWrite returns the reason text for a command's write: its most notable consequence, or "". For a write to a Node, it also
+// sets d.focus.
 func (n *narrator) consequenceOfWrite(d *draft, write *sim.Event) string {
 	t := n.timeOf(write)
 	if kindOf(write.Object) == "node" {
@@ -104,13 +105,13 @@ func (n *narrator) consequenceOfWrite(d *draft, write *sim.Event) string {
 			return "the scheduler may use " + machineList(d.focus) + " again, but only for pods that have no node yet"
 		}
 	}
-	if len(n.active(film.ControllerManager, t)) == 0 && slices.Contains(controlledKinds, kindOf(write.Object)) {
+	if len(n.activeMachines(film.ControllerManager, t)) == 0 && slices.Contains(controlledKinds, kindOf(write.Object)) {
 		return "the API stores the change, but no controller manager is active to act on it"
 	}
 	return ""
 }
 
-// followEtcdctl lets a step follow a request of etcdctl through the members.
+// followEtcdctl sets the hops of d to those of an etcdctl request. For a write, they include its replication among the members.
 func (n *narrator) followEtcdctl(d *draft, request hop) {
 	d.hops = []hop{request, n.responseTo(request)}
 	d.lens = film.LensRaft
@@ -172,7 +173,7 @@ func (n *narrator) followThroughEtcd(path *writePath) {
 	}
 }
 
-// explainWrite adds the steps of a write's way through etcd, and reports whether that way was recorded.
+// explainWrite adds the steps that follow a write on its path through etcd, and reports whether that path was recorded.
 func (n *narrator) explainWrite(action *draft, request hop) bool {
 	carriers := n.carriers[sim.EventID(n.message(request[0]).Event)]
 	path := &writePath{request: request, response: n.responseTo(request)}
