@@ -27,7 +27,8 @@ type FailedRequirement struct {
 	Cases     []string `json:"cases"`
 }
 
-// Without returns c without the entries of Workloads, BlockedDrains and Capacity that concern the given workloads. It does not modify c.
+// Without returns c without the entries of Workloads, BlockedDrains, StillTerminating and Capacity that concern the given workloads.
+// It does not modify c.
 func (c *DisruptionResult) Without(workloads []string) *DisruptionResult {
 	if len(workloads) == 0 {
 		return c

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/dump"
@@ -76,13 +77,13 @@ func workersByZone(d *dump.Dump) [][]string {
 	return groups
 }
 
-// CanHarmAny reports whether a disruption can take down any workload or, if it is a drain, be blocked by any workload's PDB.
+// CanHarmAny reports whether a disruption can take down any workload or, if it is a drain, be blocked by any workload.
 func (w *WeakNodes) CanHarmAny(e Disruption) bool {
 	workloads, known := w.atRisk[strings.TrimPrefix(e.Target, "node/")]
 	return !known || len(workloads) > 0
 }
 
-// CanHarm reports whether a disruption can take down the given workload or, if it is a drain, be blocked by that workload's PDB.
+// CanHarm reports whether a disruption can take down the given workload or, if it is a drain, be blocked by that workload.
 func (w *WeakNodes) CanHarm(e Disruption, workload string) bool {
 	if examined := w.baseline.Find(workload); examined == nil || len(examined.Needs) > 0 {
 		return w.CanHarmAny(e)
@@ -134,9 +135,24 @@ func (t *Tracker) workloadsDownWithout(pods []*corev1.Pod) []string {
 	return names
 }
 
-// workloadsThatMayBlock returns the workloads whose PodDisruptionBudgets do not let all of the given pods be evicted at once.
+// mayTerminateSlowly reports whether a drain may have to wait long for a pod that it has evicted. A heuristic: the pod has a finalizer
+// that nothing removes, or a preStop hook that may run for more than a minute.
+func mayTerminateSlowly(pod *corev1.Pod) bool {
+	hasPreStop := slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
+		return c.Lifecycle != nil && c.Lifecycle.PreStop != nil
+	})
+	return api.ForeignFinalizer(pod.Finalizers) != "" || hasPreStop && ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0) > 60
+}
+
+// workloadsThatMayBlock returns the workloads whose PodDisruptionBudgets do not let all of the given pods be evicted at once, and
+// those with a pod among them that may terminate slowly.
 func (t *Tracker) workloadsThatMayBlock(pods []*corev1.Pod) []string {
 	var names []string
+	for _, pod := range pods {
+		if !isPerNodePod(pod) && mayTerminateSlowly(pod) {
+			names = appendMissing(names, t.workloadOf(pod))
+		}
+	}
 	hasBudget := map[*corev1.Pod]bool{}
 	for _, budget := range listObjects[*policyv1.PodDisruptionBudget](t.clusterState, api.PodDisruptionBudgets) {
 		selected := slices.DeleteFunc(slices.Clone(pods), func(pod *corev1.Pod) bool {

@@ -124,7 +124,7 @@ func linesToKeep(lines []string, output drill.EvidenceOutput) []bool {
 		keep[i] = true
 		count++
 	}
-	for i, line := range slices.Backward(lines[:slices.Index(keep, true)]) {
+	for i, line := range slices.Backward(lines[:max(slices.Index(keep, true), 0)]) {
 		if isTableHeader(line) {
 			keep[i] = true
 			break
