@@ -10,8 +10,9 @@ import (
 
 // WorstPlacement is the "worstPlacement" section, which makes the scheduler break ties towards machines that will fail.
 type WorstPlacement struct {
-	For  []string `yaml:"for" must:"be there" doc:"the machines that will fail: names, or zone/NAME"`
-	Only []string `yaml:"only" doc:"only the pods of these controllers, such as replicaset/default/web-5d9c7b; default: all"`
+	For   []string `yaml:"for" must:"be there" doc:"the machines that will fail: names, or zone/NAME"`
+	Only  []string `yaml:"only" doc:"only the pods of these controllers, such as replicaset/default/web-5d9c7b; default: all"`
+	Drain bool     `yaml:"drain" doc:"the machines will be drained, so the pods of Jobs avoid them"`
 }
 
 // checkWorstPlacement validates the worstPlacement section and resolves its zones to machines.
@@ -41,6 +42,7 @@ func (c *validator) checkWorstPlacement(in *WorstPlacement, s *spec.ClusterSpec)
 		}
 		s.WorstPlacement.FailingMachines = append(s.WorstPlacement.FailingMachines, machinesByTarget[target]...)
 	}
+	s.WorstPlacement.IsForDrain = in.Drain
 	for i, controller := range in.Only {
 		if strings.Count(controller, "/") != 2 || controller != strings.ToLower(controller) {
 			c.errorf(&in.Only[i], "only: %q, want KIND/NAMESPACE/NAME in lower case, such as statefulset/default/db", controller)

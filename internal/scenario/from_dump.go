@@ -278,7 +278,8 @@ func (c *Copy) clusterSection(placement *WorstPlacement) string {
 		fields += ", nodes: " + asJSON(c.Nodes)
 	}
 	if placement != nil {
-		fields += fmt.Sprintf(", worstPlacement: {for: %s, only: %s}", asJSON(placement.For), asJSON(placement.Only))
+		fields += fmt.Sprintf(", worstPlacement: {for: %s, only: %s, drain: %t}", asJSON(placement.For), asJSON(placement.Only),
+			placement.Drain)
 	}
 	return "{" + fields + "}"
 }
@@ -333,6 +334,7 @@ func dumpScenarioFaultYAML(d *dump.Dump, set []Param) (text string, placement *W
 		steps = append(steps, step{drained + " is drained", "1m",
 			"kubectl drain " + node + d.DrainFlags() + values["for"], "0"})
 		placement.For = append(placement.For, strings.Fields(node)...)
+		placement.Drain = values["lose"] == ""
 	}
 	if len(steps) == 0 && len(placement.Only) > 0 {
 		return "", nil, nil, errors.New("placeOnly: requires lose or drain")

@@ -86,6 +86,7 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	c.apiServers = apiserver.NewSharedState(k)
 	if w := s.WorstPlacement; w != nil {
 		c.worstPlacement = scheduler.NewWorstPlacement(w.FailingMachines, w.OnlyControllers)
+		c.worstPlacement.IsForDrain = w.IsForDrain
 	}
 	c.versionSkewChecker = &skewChecker{cluster: c, reported: map[skewViolationKey]bool{}}
 	for _, m := range s.Machines() {

@@ -70,6 +70,8 @@ type block struct {
 	caseResult *whatif.DisruptionResult
 }
 
+func (b block) isByPDB() bool { return b.PDBName != "" }
+
 // exposures holds the outages and blocked drains found in a set of disruptions, by workload and category of disruption.
 type exposures map[exposureKey]exposure
 
@@ -156,12 +158,15 @@ func regressions(before, after exposures) []regression {
 	var all []regression
 	for _, key := range after.sortedKeys() {
 		was, is := before[key], after[key]
-		if len(is.blocks) > 0 && len(was.blocks) == 0 {
-			all = append(all, regression{exposureKey: key, rule: BlockedDrain, exposure: exposure{blocks: is.blocks}})
+		isNew := func(b block) bool {
+			return !slices.ContainsFunc(was.blocks, func(old block) bool { return old.isByPDB() || !b.isByPDB() })
+		}
+		if blocks := filter(is.blocks, isNew); len(blocks) > 0 {
+			all = append(all, regression{exposureKey: key, rule: BlockedDrain, exposure: exposure{blocks: blocks}})
 		}
 		r := regression{exposureKey: key, before: was.longest()}
 		switch {
-		case key.kind == drain && len(was.blocks) > 0:
+		case key.kind == drain && slices.ContainsFunc(was.blocks, block.isByPDB):
 			// A drain that was blocked had no outage to compare with.
 		case key.kind != drain && is.severity() > was.severity():
 			// Drains are excluded here: a drain always takes down a single-replica workload for a few seconds, which is not reported.

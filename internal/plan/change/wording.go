@@ -84,7 +84,7 @@ func (c *checker) describeBlockedDrain(name string, r regression) string {
 		nodes = append(nodes, targetName(e))
 	}
 	first := r.blocks[0]
-	if first.PDBName == "" {
+	if !first.isByPDB() {
 		return fmt.Sprintf("%s the drain of %s (an evicted pod does not go: %s)", subject, describeAlternatives("node", nodes), first.Why)
 	}
 	return fmt.Sprintf("%s the drain of %s (PodDisruptionBudget %s: %s)", subject, describeAlternatives("node", nodes),

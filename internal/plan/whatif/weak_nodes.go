@@ -138,7 +138,7 @@ func (t *Tracker) workloadsDownWithout(pods []*corev1.Pod) []string {
 // mayTerminateSlowly reports whether a drain may have to wait long for a pod that it has evicted. A heuristic: the pod has a finalizer
 // that nothing removes, or a preStop hook that may run for more than a minute.
 func mayTerminateSlowly(pod *corev1.Pod) bool {
-	hasPreStop := slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
+	hasPreStop := slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(c corev1.Container) bool {
 		return c.Lifecycle != nil && c.Lifecycle.PreStop != nil
 	})
 	return api.ForeignFinalizer(pod.Finalizers) != "" || hasPreStop && ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0) > 60

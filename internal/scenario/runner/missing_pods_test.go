@@ -34,7 +34,8 @@ func scenarioWithManifests(t *testing.T, fields string, manifests ...string) *sc
 
 const (
 	smallCluster  = "duration: 1s\ncluster: {topology: single, workers: 2}"
-	missingVolume = "volumes: [{name: v, configMap: {name: absent}}],"
+	missingVolume = "volumes: [{name: v, configMap: {name: absent}}], " +
+		"initContainers: [{name: i, image: busybox, command: [ls], volumeMounts: [{name: v, mountPath: /v}]}],"
 )
 
 func TestPodsThatAreMissingAtTheStartAreReportedWithTheReason(t *testing.T) {

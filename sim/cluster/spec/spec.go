@@ -60,6 +60,8 @@ type WorstPlacement struct {
 	FailingMachines []string
 	// OnlyControllers, if not empty, limits this to the pods of these controllers, each named as KIND/NAMESPACE/NAME.
 	OnlyControllers []string
+	// IsForDrain is set if the machines will be drained instead of lost.
+	IsForDrain bool
 }
 
 // RestoredState is the state of an existing cluster, which is loaded into etcd before the machines power on.

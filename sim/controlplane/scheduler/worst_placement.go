@@ -23,6 +23,9 @@ import (
 // If other new pods have taken the room that a pod needed for this, IsCrowdedOut reports it. Another run, with the pod's
 // controller listed in only, then gives it that room.
 type WorstPlacement struct {
+	// IsForDrain is set if the failing nodes will be drained instead of lost.
+	IsForDrain bool
+
 	failingNodes map[string]bool
 	only         []string
 	ended        bool
@@ -95,7 +98,7 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 		return nil
 	}
 	actual := s.rankNodes(pod)
-	if avoidsFailingNodes(pod.Pod) || len(w.only) > 0 && !slices.Contains(w.only, controller) {
+	if w.IsForDrain && avoidsDrainedNodes(pod.Pod) || len(w.only) > 0 && !slices.Contains(w.only, controller) {
 		return cmp.Or(actual.first(w.survives), actual.first(w.fails))
 	}
 	var ifFirst rankedNodes
@@ -114,10 +117,10 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 	return node
 }
 
-// avoidsFailingNodes reports whether a surviving node is the worst place for a pod. That holds for a Job's pod: once it has finished,
+// avoidsDrainedNodes reports whether an undrained node is the worst place for a pod. That holds for a Job's pod: once it has finished,
 // it can keep a PDB from counting the pods of another workload, unless a drain deletes it. But a pod with a claim decides where
 // its volume is, and with that where other pods must run.
-func avoidsFailingNodes(pod *corev1.Pod) bool {
+func avoidsDrainedNodes(pod *corev1.Pod) bool {
 	hasClaim := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
 	return strings.HasPrefix(ControllerName(pod), "job/") && !hasClaim
 }

@@ -36,19 +36,25 @@ func (c *Container) listenOnAnnotatedPorts() {
 	}
 }
 
-// certainPorts returns the TCP ports on which the container is certain to listen: those of a known server with its default configuration.
+// certainPorts returns the TCP ports without which the container cannot run. They are known only for a few servers, and only with
+// their image's own command and configuration.
 func (c *Container) certainPorts() []int {
-	if c.image.Profile == nil || c.process != nil || c.shellProcess != nil || c.Behavior.AssumedToWork || c.Behavior.ExtraImageFeatures != nil {
+	if c.image.Profile == nil || !c.image.NeedsPorts || len(c.Argv) > 0 || c.Behavior.AssumedToWork ||
+		c.Behavior.ExtraImageFeatures != nil || c.hasCustomConfig(c.image.Profile) {
 		return nil
 	}
-	if spec := c.serverSpec(); !spec.servesAnyPath {
-		return spec.TCPPorts
+	if len(c.Ports) > 0 && !slices.Contains(c.Ports, c.image.TCPPorts[0]) { // This may be another image of the same name.
+		return nil
 	}
-	return nil
+	return c.image.TCPPorts
 }
 
 // exitIfPortIsTaken makes a known server fail if another one in its network namespace already listens on its port.
 func (c *Container) exitIfPortIsTaken() {
+	needed := c.certainPorts()
+	if needed == nil {
+		return
+	}
 	pods := []*podRecord{c.pod}
 	if c.HostNetwork {
 		pods = c.runtime.podsInCreationOrder
@@ -60,7 +66,7 @@ func (c *Container) exitIfPortIsTaken() {
 				continue
 			}
 			for _, port := range other.certainPorts() {
-				if slices.Contains(c.certainPorts(), port) {
+				if slices.Contains(needed, port) {
 					c.lacksPort = true
 					c.Logf("bind() to 0.0.0.0:%d failed (98: Address already in use)", port)
 					c.scope.After(scriptListenDelay, "ContainerDied", func() { c.runtime.recordExit(c, 1, "") })

@@ -192,6 +192,9 @@ func (kl *Kubelet) checkVolumes(p *sim.Proc, pod *corev1.Pod) (volume string, er
 		isMounted, isDevice := volumeUse(pod, v.Name)
 		switch {
 		case !isMounted && !isDevice && !kl.runtime.AssumesPodWorks(pod): // A shortened dump of a real cluster may lack the mounts.
+			if claim, _ := api.ClaimName(pod, v); claim != "" {
+				_ = kl.checkPVCAttached(p, pod, v) // The pod does not wait for it, but an ephemeral container may mount it later.
+			}
 		case v.HostPath != nil && kl.runtime.AssumesPodWorks(pod):
 			err = createHostPath(kl.machine.Disk(), v.HostPath)
 		case v.HostPath != nil:
@@ -390,6 +393,7 @@ func (kl *Kubelet) checkPersistentVolume(pod *corev1.Pod, name string, volume *c
 	case isProvisioned || isDevice:
 	case volume.Spec.HostPath != nil:
 		return checkHostPath(kl.machine.Disk(), volume.Spec.HostPath)
+	case volume.Spec.Local != nil && strings.HasPrefix(volume.Spec.Local.Path, "/dev/"): // a block device, which the kubelet formats
 	case volume.Spec.Local != nil && !program.IsMachineDir(kl.machine, path.Clean(volume.Spec.Local.Path)):
 		return fmt.Errorf("path %q does not exist", volume.Spec.Local.Path)
 	}

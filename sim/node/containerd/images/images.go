@@ -112,7 +112,7 @@ type Profile struct {
 	Features
 	Name                                                    string
 	Base                                                    *Profile
-	HasShell, HasUserland, PortsDependOnArgs                bool
+	HasShell, HasUserland, PortsDependOnArgs, NeedsPorts    bool
 	MissingPrograms, ServerPrograms, Protocols              []string
 	PortFlagsAndVars, DocumentRootFlagsAndVars, ConfigPaths []string
 	WrittenDirs                                             []string
@@ -228,6 +228,8 @@ func (e *Profile) applySetting(all map[string]*Profile, key, value string) bool 
 		e.HasShell = true
 	case "unknown-ports":
 		e.PortsDependOnArgs = true
+	case "needs-ports":
+		e.NeedsPorts = true
 	case "userland":
 		e.HasUserland = true
 	case "lacks":
