@@ -265,7 +265,8 @@ func ClaimReference(claim *corev1.PersistentVolumeClaim) *corev1.ObjectReference
 
 // HasVolumeModeOf reports whether a volume and a claim are both block devices or both file systems.
 func HasVolumeModeOf(claim *corev1.PersistentVolumeClaim, v *corev1.PersistentVolume) bool {
-	return ptr.Deref(claim.Spec.VolumeMode, corev1.PersistentVolumeFilesystem) == ptr.Deref(v.Spec.VolumeMode, corev1.PersistentVolumeFilesystem)
+	const byDefault = corev1.PersistentVolumeFilesystem
+	return ptr.Deref(claim.Spec.VolumeMode, byDefault) == ptr.Deref(v.Spec.VolumeMode, byDefault)
 }
 
 // FindMatchingVolume returns the volume reserved for the claim, or else the smallest unbound volume that satisfies it, or nil

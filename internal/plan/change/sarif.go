@@ -109,8 +109,8 @@ var sarifRules = []sarifRule{
 	newSARIFRule(BlockedDrain, "A workload blocks a drain",
 		"A PodDisruptionBudget never allows the eviction of one of the workload's pods, or an evicted pod does not go, so "+
 			"kubectl drain and node upgrades hang.",
-		"Run more replicas than the PodDisruptionBudget requires, or use maxUnavailable: 1. No pod may be selected by two PodDisruptionBudgets. "+
-			"Check preStop hooks and finalizers."),
+		"Run more replicas than the PodDisruptionBudget requires, or use maxUnavailable: 1. "+
+			"No pod may be selected by two PodDisruptionBudgets. Check preStop hooks and finalizers."),
 	newSARIFRule(notExaminedRule, "A workload could not be examined",
 		"The workload does not run in the simulated copy of the cluster, so nothing is known about how it survives failures.",
 		"Fix the reason in the message, give ksim the objects that the workload needs with -f, or waive it with --ignore."),

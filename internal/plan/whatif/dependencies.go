@@ -121,8 +121,9 @@ func (v *inventory) addServiceNeed(c *candidate, service *corev1.Service) {
 		return
 	}
 	if ptr.Deref(service.Spec.InternalTrafficPolicy, "") == corev1.ServiceInternalTrafficPolicyLocal {
-		notice := runner.Notice{What: fmt.Sprintf("internalTrafficPolicy: Local of the Service %s has no effect on the workloads that need it",
-			api.KeyOf(service)), RealEffect: "a pod cannot reach it from a node where none of its pods is ready"}
+		what := fmt.Sprintf("internalTrafficPolicy: Local of the Service %s has no effect on the workloads that need it",
+			api.KeyOf(service))
+		notice := runner.Notice{What: what, RealEffect: "a pod cannot reach it from a node where none of its pods is ready"}
 		if !slices.Contains(v.notices, notice) {
 			v.notices = append(v.notices, notice)
 		}

@@ -141,8 +141,8 @@ func (v *inventory) jobsUnderPDBs() (notices []runner.Notice) {
 			protectsOthers := slices.ContainsFunc(v.podsSelectedBy(budget), func(pod *corev1.Pod) bool {
 				return controllerWithoutReplicaCount(pod) == ""
 			})
-			notice := runner.Notice{What: fmt.Sprintf("the PDB %s selects the pods of the %s %s, which may not exist during a simulated drain",
-				api.KeyOf(budget), api.ResourceOf(obj).GVK.Kind, obj.GetName())}
+			notice := runner.Notice{What: fmt.Sprintf("the PDB %s selects the pods of the %s %s, "+
+				"which may not exist during a simulated drain", api.KeyOf(budget), api.ResourceOf(obj).GVK.Kind, obj.GetName())}
 			switch {
 			case !protectsOthers:
 				notice.RealEffect = "while one is running, it can block the drain of its node"

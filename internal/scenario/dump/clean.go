@@ -219,7 +219,8 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	case !d.keepFailing(pod):
 		notes.assume("pods that are not Ready yet and show no error (%s) are starting, and become Ready in the copy", name)
 	}
-	if due := pod.DeletionTimestamp; due != nil && d.takenAt.Sub(due.Time) > longestOverdueDeletion && api.ForeignFinalizer(pod.Finalizers) == "" {
+	isOverdue := pod.DeletionTimestamp != nil && d.takenAt.Sub(pod.DeletionTimestamp.Time) > longestOverdueDeletion
+	if isOverdue && api.ForeignFinalizer(pod.Finalizers) == "" {
 		notes.add("pods that are stuck Terminating (%s) disappear in the copy, and are replaced. In the real cluster, they hold up "+
 			"the drain of their node, and their PDBs may allow no eviction", name)
 	}

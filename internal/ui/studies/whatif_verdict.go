@@ -167,7 +167,8 @@ func describeUnfinishedDrains(r *whatif.Report) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("The %s of %s %s not ended with the run, for example because of the pod %s: %s.",
-		verbFor(len(nodes), "drain", "drains"), layout.JoinTruncatedList(nodes, 3), verbFor(len(nodes), "has", "have"), pods[0].Pod, pods[0].Why)}
+		verbFor(len(nodes), "drain", "drains"), layout.JoinTruncatedList(nodes, 3), verbFor(len(nodes), "has", "have"),
+		pods[0].Pod, pods[0].Why)}
 }
 
 // describeDrains says how many drains are blocked, and which workloads a drain takes down.

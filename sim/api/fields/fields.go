@@ -45,7 +45,8 @@ func (f *Finding) Notice(kind string) string {
 // the copy of a real cluster, whose containers run no processes.
 func (f *Finding) ConcernsOnlyProcesses() bool {
 	return strings.Contains(f.Path, ".securityContext.") || strings.HasSuffix(f.Path, ".hostPID") ||
-		strings.HasSuffix(f.Path, ".shareProcessNamespace") || strings.HasSuffix(f.Path, ".volumeDevices") || strings.HasSuffix(f.Path, "].image")
+		strings.HasSuffix(f.Path, ".shareProcessNamespace") || strings.HasSuffix(f.Path, ".volumeDevices") ||
+		strings.HasSuffix(f.Path, "].image")
 }
 
 // unmodeledPrefix begins the message of a finding of KindUnmodeled.

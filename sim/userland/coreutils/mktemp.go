@@ -71,7 +71,8 @@ func mktemp(c *programCall) int {
 				path.Join(*dir, template+*suffix))
 		case *dry:
 		case c.Env.CheckWrite(tempPath) != nil:
-			return c.Failf(1, "mktemp: failed to create %s via template '%s': %v", what, path.Join(*dir, template+*suffix), program.ErrReadOnly)
+			return c.Failf(1, "mktemp: failed to create %s via template '%s': %v", what, path.Join(*dir, template+*suffix),
+				program.ErrReadOnly)
 		case *directory:
 			disk.MakeDir(full)
 		case disk.Write(full, hardware.FileBytes(nil)) != nil:
