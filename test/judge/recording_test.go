@@ -283,7 +283,7 @@ func addRecordedMachineFacts(f *facts, m *film.Machine, t float64) {
 		program, _, _ := strings.Cut(c.Name, ":")
 		state := c.States.At(t)
 		if program == film.Etcd {
-			state.Version = "" // the true state has only the versions of Kubernetes components
+			state.Version = "" // the cluster's actual state, which this is compared with, has no version for etcd
 			addRecordedMemberFact(f, m.Name, c.Raft.At(t))
 		}
 		if state.Running && slices.Contains(checkedPrograms, program) {

@@ -15,13 +15,13 @@ import (
 type Throttle struct {
 	heap heapGauge
 
-	lock      sync.Mutex
-	changed   sync.Cond
-	running   int    // runs that have begun and are not paused
-	paused    int    // runs that wait in PauseIfNeeded
-	allowed   int    // how many runs may proceed
-	measuring bool   // one run proceeds alone, to be measured
-	expected  uint64 // the live heap in bytes above which a run is measured
+	lock         sync.Mutex
+	changed      sync.Cond
+	running      int    // runs that have begun and are not paused
+	paused       int    // runs that wait in PauseIfNeeded
+	allowed      int    // how many runs may proceed
+	measuring    bool   // one run proceeds alone, to be measured
+	measureAbove uint64 // the live heap in bytes above which a run is measured
 }
 
 // heapGauge is what a Throttle needs from a GCTuner.
@@ -37,7 +37,7 @@ func newThrottle(heap heapGauge) *Throttle {
 	t := &Throttle{heap: heap, allowed: math.MaxInt}
 	t.changed.L = &t.lock
 	live, ceiling := heap.usage()
-	t.expected = live + (max(ceiling, live)-live)/8
+	t.measureAbove = live + (max(ceiling, live)-live)/8
 	return t
 }
 
@@ -55,7 +55,7 @@ func (t *Throttle) Begin() {
 func (t *Throttle) PauseIfNeeded() {
 	t.lock.Lock()
 	defer t.lock.Unlock()
-	if live, _ := t.heap.usage(); live > t.expected {
+	if live, _ := t.heap.usage(); live > t.measureAbove {
 		t.measuring = true
 		t.allowed = 1
 	}
@@ -87,5 +87,5 @@ func (t *Throttle) End(more bool) {
 	fitting := min(max(free*2/3/perRun, 1), math.MaxInt32) // A heuristic: a third is left for garbage and for larger runs.
 	t.measuring = false
 	t.allowed = int(fitting)
-	t.expected = after + max(min(fitting, uint64(t.paused)+1)*perRun, free/8)
+	t.measureAbove = after + max(min(fitting, uint64(t.paused)+1)*perRun, free/8)
 }

@@ -240,7 +240,7 @@ func (l *layout) placeClients(area rect) float64 {
 }
 
 func (l *layout) placeTray(area rect) float64 {
-	if l.pictureParts.tray == nil {
+	if l.pictureParts.unscheduledPods == nil {
 		return area.y
 	}
 	const inset, titleHeight, podWidth = 5, 19, 130
@@ -248,7 +248,7 @@ func (l *layout) placeTray(area rect) float64 {
 	width := min(area.w, float64(columns)*podWidth+2*inset)
 	left := math.Round(area.center().x - width/2)
 	bottom := l.placeGrid(l.pictureParts.pending, rect{left + inset, area.y + titleHeight, width - 2*inset, 0}, columns, partGap) + inset
-	l.boxes[l.pictureParts.tray] = rect{left, area.y, math.Round(width), bottom - area.y}
+	l.boxes[l.pictureParts.unscheduledPods] = rect{left, area.y, math.Round(width), bottom - area.y}
 	return bottom
 }
 

@@ -101,13 +101,13 @@ type pictureParts struct {
 	network   *network
 	focus     map[string]bool // the entries of Step.Focus of all steps
 
-	parts      []*part
-	cards      []*card
-	tray       *part
-	pending    []*part
-	apiUsers   *part
-	serviceRow []*part // the users of Services, and then the Services
-	captions   []*part
+	parts           []*part
+	cards           []*card
+	unscheduledPods *part // the tray that holds the pods without a node
+	pending         []*part
+	apiUsers        *part
+	serviceRow      []*part // the users of Services, and then the Services
+	captions        []*part
 
 	services     map[string]*part
 	serviceUsers map[film.Endpoint]*part

@@ -376,7 +376,7 @@ func (c *pictureParts) addTray() {
 	for _, p := range c.pending {
 		times = append(times, changeTimes(p.appearances))
 	}
-	c.tray = c.add(&part{kind: trayPart, appearances: sample(func(t float64) appearance {
+	c.unscheduledPods = c.add(&part{kind: trayPart, appearances: sample(func(t float64) appearance {
 		if slices.ContainsFunc(c.pending, func(p *part) bool { return p.appearances.At(t).style != "" }) {
 			return appearance{style: "tray", title: "without a node"}
 		}

@@ -9,7 +9,7 @@ import (
 // wire is the line between two parts, with the connections that use it.
 type wire struct {
 	ends          [2]*part
-	permanent     bool // it is drawn even while no connection is open
+	alwaysDrawn   bool // it is drawn even while no connection is open
 	highlightedIn []film.Lens
 	open          intervals
 	dead          intervals // the server is gone, and the client has not noticed
@@ -24,7 +24,7 @@ func (c *pictureParts) addWires() {
 				return w
 			}
 		}
-		w := &wire{ends: [2]*part{a, b}, permanent: a.kind == pillPart}
+		w := &wire{ends: [2]*part{a, b}, alwaysDrawn: a.kind == pillPart}
 		wires = append(wires, w)
 		return w
 	}
@@ -35,7 +35,7 @@ func (c *pictureParts) addWires() {
 	for i, a := range members {
 		for _, b := range members[i+1:] {
 			w := between(a, b)
-			w.permanent = true
+			w.alwaysDrawn = true
 			w.highlightedIn = lensesOf(film.Etcd)
 		}
 	}
@@ -112,13 +112,13 @@ func (c *pictureParts) addWire(w *wire) {
 		switch {
 		case !a.isConnectable(t) || !b.isConnectable(t):
 			return ""
-		case c.areCutApart(a.card, b.card, t) && (w.permanent || len(w.open) > 0):
+		case c.areCutApart(a.card, b.card, t) && (w.alwaysDrawn || len(w.open) > 0):
 			return "wire cut"
 		case w.open.contains(t):
 			return "wire"
 		case w.dead.contains(t):
 			return "wire dead"
-		case w.permanent:
+		case w.alwaysDrawn:
 			return "wire"
 		}
 		return ""

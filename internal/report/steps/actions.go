@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// actionLead is how long before an action its step begins, in seconds, so that the viewer sees it happen.
-	actionLead = 0.2
+	// secondsBeforeAction is how long before an action its step begins, in seconds, so that the viewer sees it happen.
+	secondsBeforeAction = 0.2
 	// shortDelay is how soon one thing must follow another, in seconds, to count as its immediate effect. Scripts that sleep
 	// take longer.
 	shortDelay = 1.0
@@ -41,7 +41,7 @@ func (n *narrator) explainActions() {
 	}
 	for _, events := range n.groupEvents(n.events("ClientRequest"), 2) {
 		d := &draft{id: "client/" + slug(nameOf(events[0].Object)), importance: major, action: true, at: n.timeOf(events[0]),
-			lens: film.LensWrite, lead: actionLead, sentence: "a client sends a request: " + events[0].Name}
+			lens: film.LensWrite, lead: secondsBeforeAction, sentence: "a client sends a request: " + events[0].Name}
 		if len(events) > 1 {
 			d.reason = inflect(len(events)-1, "{n} more {change follows|changes follow}")
 		}
@@ -89,7 +89,7 @@ func (n *narrator) stepsWithEffects(origins []sim.EventID) map[sim.EventID]bool 
 // newAction returns the draft for a step of the scenario. faults are those that it injects at once.
 func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEffects bool) *draft {
 	d := &draft{id: "do/" + cmp.Or(slug(step.Name), "step"), importance: major, action: true, step: step,
-		at: toSeconds(step.T), lead: actionLead, sentence: step.Headline()}
+		at: toSeconds(step.T), lead: secondsBeforeAction, sentence: step.Headline()}
 	if len(faults) > 0 {
 		happened := n.timeOf(last(faults))
 		d.stillDelay = happened - d.at + defaultHold/4
@@ -177,7 +177,7 @@ func (n *narrator) endOf(step *runner.StepResult) float64 {
 // newLaterFault returns the draft for faults that occur during a script, or that end by themselves.
 func (n *narrator) newLaterFault(faults []*sim.Event) *draft {
 	first := faults[0]
-	d := &draft{id: "fault/" + slug(nameOf(first.Object)), importance: notable, at: n.timeOf(last(faults)), lead: actionLead,
+	d := &draft{id: "fault/" + slug(nameOf(first.Object)), importance: notable, at: n.timeOf(last(faults)), lead: secondsBeforeAction,
 		sentence: describeFaults(faults), focus: faultFocus(faults)}
 	d.reason = n.consequenceOfFault(faults, d.at)
 	if cause := n.event(first.Cause); cause != nil && cause.Reason == "Command" && n.timeOf(first)-n.timeOf(cause) < shortDelay {
@@ -316,12 +316,12 @@ func (n *narrator) consequenceOfFault(faults []*sim.Event, t float64) string {
 }
 
 func (n *narrator) consequenceOfPowerLoss(machines []string, t float64) string {
-	before, after := n.etcd.At(t-actionLead), n.etcd.At(t)
+	before, after := n.etcd.At(t-secondsBeforeAction), n.etcd.At(t)
 	switch {
 	case after.up < before.up && after.voters > 1:
 		return inflect(after.up, "{n} of etcd's %s members {is|are} left, and the quorum is %s", number(after.voters),
 			number(story.QuorumSize(after.voters)))
-	case n.apiOutage(t) != "" && n.apiOutage(t-actionLead) == "":
+	case n.apiOutage(t) != "" && n.apiOutage(t-secondsBeforeAction) == "":
 		return "nobody can use the API now: " + n.apiOutage(t)
 	case n.apiOutage(t) == "" && n.nodeAt(machines[0], t).Ready == "True":
 		return "the API still says Ready: it knows only what it was last told"

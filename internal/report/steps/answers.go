@@ -180,8 +180,8 @@ func (n *narrator) isAboutLastingEffect(a *answer, e *scenario.Expectation, obse
 // changesBetween reports whether an action or a major event happens between the time that a question is about and a read-only command
 // (the observation). An action or event at exactly one of those times counts as happening just after it.
 func (n *narrator) changesBetween(a *answer, observation *draft) bool {
-	from := min(a.moment, observation.at) - actionLead
-	to := max(a.moment, observation.at) - actionLead
+	from := min(a.moment, observation.at) - secondsBeforeAction
+	to := max(a.moment, observation.at) - secondsBeforeAction
 	return slices.ContainsFunc(n.drafts, func(d *draft) bool {
 		isWait := d.hold > 0 && !d.action
 		return d.at > from && d.at < to && d != a.asked && d.importance == major && !d.isReadOnly && !isWait && !d.conclusion

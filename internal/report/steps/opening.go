@@ -16,7 +16,7 @@ func (n *narrator) explainNormalOperation() {
 			end = min(end, d.at)
 		}
 	}
-	end -= 2 * actionLead
+	end -= 2 * secondsBeforeAction
 	n.explainRaftHeartbeats(end)
 	n.explainLeaseRenewals(end)
 	n.explainNodeHeartbeats(end)

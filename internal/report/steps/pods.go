@@ -315,7 +315,7 @@ func (n *narrator) explainCreations() {
 	}
 	for _, all := range n.groupChanges(placed, podWindow) {
 		d := n.addStarted(all)
-		d.hops = d.hops[min(2, len(d.hops)):] // their creation is long past
+		d.hops = d.hops[min(2, len(d.hops)):] // skip the messages that created the pods, which were sent long before
 		d.reason = inflect(len(all), "{it was|they were} Pending for %s", duration(all[0].at-n.seconds(all[0].pod.CreatedAt)))
 	}
 }

@@ -184,7 +184,7 @@ func (n *narrator) clearestFailure(failed hop) hop {
 	limit := begin + longestBinding
 	for _, action := range n.scenarioActions() {
 		if action.at > begin {
-			limit = min(limit, action.at-actionLead)
+			limit = min(limit, action.at-secondsBeforeAction)
 		}
 	}
 	target := last(n.message(first[0]).Path)

@@ -19,6 +19,13 @@ func TestEveryKindOfFaultHasAWording(t *testing.T) {
 	}
 }
 
+func TestFaultsOfSeveralMachinesHavePluralVerbs(t *testing.T) {
+	for kind := hardware.NoFault + 1; kind < hardware.NumFaultKinds; kind++ {
+		full, _ := describeFault(hardware.Fault{Kind: kind}, []string{"cp-1", "cp-2"})
+		assert.NotRegexp(t, `^cp-1 and cp-2 (is|has|receives|sends) `, full)
+	}
+}
+
 func TestFaultsAreDescribedWithTheirDetails(t *testing.T) {
 	peer := []string{"cp-2"}
 	for _, test := range []struct {

@@ -94,7 +94,7 @@ func TestForecastIgnoresBriefRecovery(t *testing.T) {
 }
 
 // TestForecastUsesEvictionWriteTime checks that an eviction is forecast for when it is written, which is later than the
-// decision if etcd is slow. No event explains why the new pod has no node.
+// decision if etcd is slow. The trace has no scheduling event, so the forecast gives no reason for the replacement's wait.
 func TestForecastUsesEvictionWriteTime(t *testing.T) {
 	at := func(seconds int) sim.Time { return sim.Time(seconds) * sim.Time(time.Second) }
 	pod := func(name string, created, marked sim.Time) *PodLifecycle {

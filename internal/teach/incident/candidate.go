@@ -40,7 +40,7 @@ func (l *Library) drawCandidate(r Request, attempt int) (*candidate, error) {
 		level = pick(dice{seed: r.Seed}, "level", scenario.DifficultyLevels())
 		leveled := r
 		leveled.Level = level
-		if narrower, err := l.Possible(leveled); err == nil { // otherwise the topic has only harder causes
+		if narrower, err := l.Possible(leveled); err == nil { // if no cause of the requested topic fits this level, keep them all
 			possible = narrower
 		}
 	}

@@ -228,7 +228,7 @@ func (nc *nodeLifecycleController) logDelay(z *zone) {
 	now := nc.kernel.Now()
 	z.delays.EndAt(now)
 	z.lastTokenWaitEnd = min(z.lastTokenWaitEnd, now)
-	// A deleted node stays in the queue and uses up a token, but nothing waits for it.
+	// A deleted node stays in the queue and uses up a token of the rate limiter, but its wait does not count as a delay.
 	stillExists := func(n queuedNode) bool {
 		_, exists := nc.nodes.GetByName("", n.name)
 		return exists

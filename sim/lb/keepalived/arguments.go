@@ -12,7 +12,7 @@ import (
 const (
 	harmlessOptions = "dont-fork,n vrrp,P log-console,l log-detail,D log-facility,S= no-syslog,G dump-conf,d no_bfd,B umask,u= " +
 		"pid,p= vrrp_pid,r= checkers_pid,c= bfd_pid,b= core-dump,m address-monitoring,a dont-respawn,R all-config,e"
-	otherOptions = "check,C all, release-vips,X dont-release-vrrp,V dont-release-ipvs,I genhash,T snmp,x snmp-agent-socket,A= " +
+	unmodeledOptions = "check,C all, release-vips,X dont-release-vrrp,V dont-release-ipvs,I genhash,T snmp,x snmp-agent-socket,A= " +
 		"namespace,s= core-dump-pattern,M= config-id,i= signum,= config-test,t version,v help,h"
 )
 
@@ -22,10 +22,10 @@ func parseArguments(argv []string, notice func(what, realEffect string)) (path s
 	f.SetOutput(io.Discard)
 	f.StringVarP(&path, "use-file", "f", ConfigPath, "")
 	isUnmodeled := map[string]bool{}
-	for option := range strings.FieldsSeq(harmlessOptions + " " + otherOptions) {
+	for option := range strings.FieldsSeq(harmlessOptions + " " + unmodeledOptions) {
 		names, takesValue := strings.CutSuffix(option, "=")
 		name, letter, _ := strings.Cut(names, ",")
-		isUnmodeled[name] = isOneOf(option, otherOptions)
+		isUnmodeled[name] = isOneOf(option, unmodeledOptions)
 		f.StringP(name, letter, "", "")
 		if !takesValue {
 			f.Lookup(name).NoOptDefVal = "true"

@@ -66,7 +66,7 @@ func (r *restorer) prepare(obj api.Object) (skipReason string) {
 	case *corev1.PersistentVolumeClaim:
 		r.prepareClaim(obj)
 	case *corev1.ServiceAccount:
-		obj.Secrets = slices.DeleteFunc(obj.Secrets, func(s corev1.ObjectReference) bool { return isTokenOf(obj.Name, s.Name) })
+		obj.Secrets = slices.DeleteFunc(obj.Secrets, func(s corev1.ObjectReference) bool { return isAccountToken(obj.Name, s.Name) })
 	case *corev1.Secret:
 		return prepareSecret(obj)
 	case *batchv1.Job:
@@ -88,18 +88,20 @@ func (r *restorer) prepare(obj api.Object) (skipReason string) {
 	return ""
 }
 
-// isTokenOf reports whether a Secret or volume has the name of a generated token of a ServiceAccount.
-func isTokenOf(account, name string) bool { return strings.HasPrefix(name, account+"-token-") }
+// isAccountToken reports whether a Secret or volume has the name of a generated token of a ServiceAccount.
+func isAccountToken(account, name string) bool {
+	return strings.HasPrefix(name, account+"-token-")
+}
 
 func (r *restorer) preparePod(pod *corev1.Pod) {
 	spec := &pod.Spec
 	spec.NodeName = ""
 	spec.Priority = nil
-	spec.Volumes = slices.DeleteFunc(spec.Volumes, func(v corev1.Volume) bool { return isTokenOf(spec.ServiceAccountName, v.Name) })
+	spec.Volumes = slices.DeleteFunc(spec.Volumes, func(v corev1.Volume) bool { return isAccountToken(spec.ServiceAccountName, v.Name) })
 	for _, containers := range [][]corev1.Container{spec.InitContainers, spec.Containers} {
 		for i := range containers {
 			containers[i].VolumeMounts = slices.DeleteFunc(containers[i].VolumeMounts, func(m corev1.VolumeMount) bool {
-				return isTokenOf(spec.ServiceAccountName, m.Name)
+				return isAccountToken(spec.ServiceAccountName, m.Name)
 			})
 		}
 	}
@@ -116,7 +118,7 @@ func prepareSecret(secret *corev1.Secret) (skipReason string) {
 	if secret.Type != corev1.SecretTypeServiceAccountToken {
 		return ""
 	}
-	if isTokenOf(secret.Annotations[corev1.ServiceAccountNameKey], secret.Name) {
+	if isAccountToken(secret.Annotations[corev1.ServiceAccountNameKey], secret.Name) {
 		return discardedByPlugin
 	}
 	delete(secret.Annotations, corev1.ServiceAccountUIDKey)

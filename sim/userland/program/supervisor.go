@@ -26,7 +26,7 @@ const (
 	duringExamination
 )
 
-// OpenPrompt marks the moment from which new scripts and refusals are the learner's.
+// OpenPrompt is called when the learner gets the prompt. Scripts that start later, and commands that ksim refuses, count as the learner's.
 func (s *Supervisor) OpenPrompt() { s.phase = afterPromptOpened }
 
 // BeginExamination suspends the scripts that the learner has left running. Each stops before its next command, so that an action
