@@ -15,7 +15,7 @@ manifests:
         spec:
           containers:
             - {name: main, image: nginx, resources: {requests: {cpu: 100m}}}
-            - {name: side, image: nginx}
+            - {name: side, image: redis}
     ---
     apiVersion: autoscaling/v2
     kind: HorizontalPodAutoscaler

@@ -26,7 +26,7 @@ manifests:
     kind: Pod
     metadata: {name: files}
     spec:
-      containers: [{name: c, image: i}]
+      containers: [{name: c, image: i, volumeMounts: [{name: v, mountPath: /etc/app}]}]
       volumes:
         - name: v
           projected:

@@ -43,7 +43,7 @@ manifests:
         metadata: {labels: {app: web}}
         spec:
           affinity: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, preference: {matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [worker-2]}]}}]}}
-          containers: [{name: c, image: nginx}]
+          containers: [{name: c, image: nginx, volumeMounts: [{name: d, mountPath: /data}]}]
           volumes: [{name: d, persistentVolumeClaim: {claimName: web}}]
 steps:
   - {name: crash, at: 1m, run: fault crash worker-2}
