@@ -161,6 +161,10 @@ type inventory struct {
 	assumed           []string
 	notices           []runner.Notice // features of the workloads' dependencies that are not modeled
 	notReadyPods      []MissingPod
+
+	backends map[api.Key]volumeBackend // by PersistentVolumeClaim
+	// What holds the volumes of the workloads, for assumedStorage.
+	internalFileServers, externalFileServers, replicatingDrivers []string
 }
 
 // takeInventory finds the workloads of a run, and starts to count their ready pods.
@@ -196,6 +200,7 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 	for _, pod := range listObjects[*corev1.Pod](v.clusterState, api.Pods) {
 		v.podsAtEnd[pod.UID] = pod
 	}
+	v.backends = v.backendsByClaim()
 	v.findAbsentWorkloads()
 	for _, c := range v.candidates {
 		v.classify(c)
@@ -232,7 +237,7 @@ func (v *inventory) buildBaseline() (*Baseline, error) {
 			b.SkippedFiles = append(b.SkippedFiles, NotExamined{f.Name, f.Why})
 		}
 	}
-	b.Assumed = append(b.Assumed, slices.Concat(v.assumedQuorums(), v.assumedGroups(), v.assumed)...)
+	b.Assumed = append(b.Assumed, slices.Concat(v.assumedQuorums(), v.assumedGroups(), v.assumedStorage(), v.assumed)...)
 	return b, nil
 }
 
@@ -253,6 +258,7 @@ func (v *inventory) findQuorumAndNeeds(c *candidate) error {
 	if c.idle {
 		return nil
 	}
+	v.findStorageNeeds(c)
 	return v.findNeeds(c)
 }
 

@@ -160,7 +160,7 @@ func (v *inventory) excludeDependents() {
 	for _, c := range v.candidates {
 		examined[c.Name] = c.why == ""
 	}
-	isExamined := func(name string) bool { return examined[name] }
+	isExamined := func(name string) bool { return examined[name] || strings.HasPrefix(name, nodeNeedPrefix) }
 	for spreading := true; spreading; {
 		spreading = false
 		for _, c := range v.candidates {
@@ -178,7 +178,7 @@ func (v *inventory) excludeDependents() {
 	}
 	for _, c := range v.candidates {
 		for i := range c.Needs {
-			c.Needs[i].AnyOf = slices.DeleteFunc(c.Needs[i].AnyOf, func(name string) bool { return !examined[name] })
+			c.Needs[i].AnyOf = slices.DeleteFunc(c.Needs[i].AnyOf, func(name string) bool { return !isExamined(name) })
 		}
 	}
 }

@@ -3,6 +3,7 @@ package whatif
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -307,8 +308,11 @@ func (w *workloadStats) ownState() State {
 	return ""
 }
 
-// isUnmet reports whether all workloads that provide a dependency are down.
+// isUnmet reports whether all workloads that provide a dependency are down, or the node that provides it is lost.
 func (t *Tracker) isUnmet(need Need) bool {
+	if node, isNode := strings.CutPrefix(need.Name, nodeNeedPrefix); isNode {
+		return !t.machinePoweredOn[node]
+	}
 	return !slices.ContainsFunc(need.AnyOf, func(name string) bool { return !t.IsDown(name) })
 }
 

@@ -92,7 +92,7 @@ func (w *WeakNodes) CanHarm(e Disruption, workload string) bool {
 	return !known || slices.Contains(workloads, workload)
 }
 
-// workloadsAtRisk returns, for each of the given nodes, the workloads that could go down without their pods on that node, or could
+// workloadsAtRisk returns, for each of the given nodes, the workloads that could go down without that node or their pods on it, or could
 // block its drain. It omits the nodes whose pods may preempt others when they are replaced, because preemption can harm any workload.
 func (t *Tracker) workloadsAtRisk(nodes []string) map[string][]string {
 	podsByNode := map[string][]*corev1.Pod{}
@@ -112,6 +112,11 @@ func (t *Tracker) workloadsAtRisk(nodes []string) map[string][]string {
 		workloads := appendMissing(t.workloadsDownWithout(pods), t.workloadsThatMayBlock(pods)...)
 		for _, controller := range t.crowdedOut { // the controller's pods could have been on this node
 			workloads = appendMissing(workloads, controller.workload)
+		}
+		for _, w := range t.workloads {
+			if slices.ContainsFunc(w.Needs, func(need Need) bool { return need.Name == nodeNeedPrefix+node }) {
+				workloads = appendMissing(workloads, w.Name)
+			}
 		}
 		atRisk[node] = workloads
 	}

@@ -20,10 +20,11 @@ type Workload struct {
 	QuorumIsInferred bool `json:"-"`
 }
 
-// Need is a dependency of a workload: another workload or a Service. While the dependency is down, the workload counts as down, too.
+// Need is a dependency of a workload: another workload, a Service, or a node that serves its volumes. While the dependency is down, the
+// workload counts as down, too.
 type Need struct {
-	Name  string   `json:"name"`  // kind/namespace/name
-	AnyOf []string `json:"anyOf"` // the workloads that provide it; one of them is enough
+	Name  string   `json:"name"`  // kind/namespace/name, or node/NAME
+	AnyOf []string `json:"anyOf"` // the workloads or the node that provide it; one of them is enough
 }
 
 // NotExamined is a workload or an input file that the results do not cover, together with the reason.
@@ -32,10 +33,10 @@ type NotExamined struct {
 	Why  string `json:"why"`
 }
 
-// WorkloadLabel returns a workload's name without its kind. A standalone pod keeps the kind.
+// WorkloadLabel returns a workload's name without its kind. A standalone pod keeps the kind, and so does the node of a Need.
 func WorkloadLabel(name string) string {
-	if pod, standalone := strings.CutPrefix(name, "pod/"); standalone {
-		return "pod " + pod
+	if hasKind(name, "pod", "node") {
+		return strings.Replace(name, "/", " ", 1)
 	}
 	return name[strings.Index(name, "/")+1:]
 }

@@ -2,17 +2,23 @@ package dump
 
 import (
 	"cmp"
+	"maps"
+	"math"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"ksim/sim/api"
+	"ksim/sim/api/provisioner"
 )
 
 // MostCriticalWorkers returns the nodes outside the control plane that are not already lost, each as "node/NAME".
 // If there are more than most, it returns those whose loss
-// matters most: nodes that host a large fraction of a workload, or pods that a PodDisruptionBudget protects from
+// matters most: nodes that serve volumes, host a large fraction of a workload, or host pods that a PodDisruptionBudget protects from
 // eviction.
 func (d *Dump) MostCriticalWorkers(most int) []string {
 	var nodes []string
@@ -33,8 +39,44 @@ func (d *Dump) MostCriticalWorkers(most int) []string {
 	for _, pod := range d.unevictablePods() {
 		weight["node/"+pod.Spec.NodeName]++
 	}
+	for _, node := range d.fileServerNodes() {
+		weight["node/"+node] = math.Inf(1)
+	}
 	slices.SortStableFunc(nodes, func(a, b string) int { return cmp.Compare(weight[b], weight[a]) })
 	return nodes[:most]
+}
+
+// fileServerNodes returns the nodes that are the NFS or SMB server of a volume.
+func (d *Dump) fileServerNodes() []string {
+	servers := map[string]bool{}
+	for _, volume := range objectsOfType[*corev1.PersistentVolume](d.objectStore) {
+		class, _ := d.objectStore.find(api.StorageClasses, "", api.StorageClassOfVolume(volume)).(*storagev1.StorageClass)
+		servers[provisioner.FileServerOf(volume, class)] = true
+	}
+	for _, pod := range objectsOfType[*corev1.Pod](d.objectStore) {
+		for i := range pod.Spec.Volumes {
+			if nfs := pod.Spec.Volumes[i].NFS; nfs != nil {
+				servers[nfs.Server] = true
+			}
+		}
+	}
+	var nodes []string
+	for _, server := range slices.Sorted(maps.Keys(servers)) {
+		if node := d.NodeWithAddress(server); node != "" {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// NodeWithAddress returns the name of the node that has the given host name or IP address in the real cluster, or "" if there is none.
+func (d *Dump) NodeWithAddress(host string) string {
+	for _, node := range d.nodes {
+		if host != "" && hasAddress(node, host) {
+			return node.Name
+		}
+	}
+	return ""
 }
 
 // podsByWorkload returns the pods of each workload, except DaemonSets and Jobs. The groups are sorted by namespace and

@@ -1,0 +1,129 @@
+package whatif
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/scenario/runner"
+	"ksim/sim/api"
+	"ksim/sim/api/provisioner"
+)
+
+// nodeNeedPrefix begins the name of a Need that is met by a machine instead of by workloads, as in "node/nas-1".
+const nodeNeedPrefix = "node/"
+
+// volumeBackend says what holds the data of a PersistentVolume.
+type volumeBackend struct {
+	fileServer string // the host name or IP address of its NFS or SMB server; "" if it has none
+	driver     string // its CSI driver; "" if it has none
+}
+
+// backendsByClaim returns the backend of each bound PersistentVolumeClaim.
+func (v *inventory) backendsByClaim() map[api.Key]volumeBackend {
+	classes := map[string]*storagev1.StorageClass{}
+	for _, class := range listObjects[*storagev1.StorageClass](v.clusterState, api.StorageClasses) {
+		classes[class.Name] = class
+	}
+	backends := map[api.Key]volumeBackend{}
+	for _, volume := range listObjects[*corev1.PersistentVolume](v.clusterState, api.PersistentVolumes) {
+		claim := volume.Spec.ClaimRef
+		if claim == nil || volume.Status.Phase != corev1.VolumeBound {
+			continue
+		}
+		backend := volumeBackend{fileServer: provisioner.FileServerOf(volume, classes[api.StorageClassOfVolume(volume)])}
+		if volume.Spec.CSI != nil {
+			backend.driver = volume.Spec.CSI.Driver
+		}
+		backends[api.Key{Namespace: claim.Namespace, Name: claim.Name}] = backend
+	}
+	return backends
+}
+
+// findStorageNeeds makes a workload depend on the nodes and Services of the cluster that serve the NFS or SMB volumes of all its pods.
+// File servers outside the cluster, and storage systems that replicate their volumes, count as always available.
+func (v *inventory) findStorageNeeds(c *candidate) {
+	pods := slices.DeleteFunc(c.pods(), func(pod *corev1.Pod) bool { return !isServing(v.latestVersionOf(pod)) })
+	podsByServer := map[string]int{}
+	for _, pod := range pods {
+		for _, server := range v.fileServersOf(pod) {
+			podsByServer[server]++
+		}
+	}
+	for _, server := range slices.Sorted(maps.Keys(podsByServer)) {
+		node, service := v.findFileServer(server, c.namespace())
+		switch {
+		case node == "" && service == nil:
+			v.externalFileServers = appendMissing(v.externalFileServers, server)
+		case podsByServer[server] < len(pods):
+			v.notices = append(v.notices, runner.Notice{
+				What: fmt.Sprintf("only some pods of %s use the file server %s, which is in the cluster; its loss has no effect on them",
+					WorkloadLabel(c.Name), server),
+				RealEffect: "they hang until the server is back"})
+		case service != nil:
+			v.addServiceNeed(c, service)
+			v.internalFileServers = appendMissing(v.internalFileServers, "the Service "+api.KeyOf(service).String())
+		case v.machinePoweredOn[node]:
+			c.addNeed(Need{Name: nodeNeedPrefix + node, AnyOf: []string{nodeNeedPrefix + node}})
+			v.internalFileServers = appendMissing(v.internalFileServers, "the node "+node)
+		case c.why == "":
+			c.why = fmt.Sprintf("its volume is served by the node %s, which is already lost", node)
+		}
+	}
+}
+
+// fileServersOf returns the NFS and SMB servers of a pod's volumes. It also records the drivers of the pod's replicated volumes.
+func (v *inventory) fileServersOf(pod *corev1.Pod) []string {
+	var servers []string
+	for i := range pod.Spec.Volumes {
+		volume := &pod.Spec.Volumes[i]
+		claim, _ := api.ClaimName(pod, volume)
+		backend := v.backends[api.Key{Namespace: pod.Namespace, Name: claim}]
+		switch {
+		case volume.NFS != nil:
+			servers = appendMissing(servers, volume.NFS.Server)
+		case backend.fileServer != "":
+			servers = appendMissing(servers, backend.fileServer)
+		case provisioner.KeepsReplicasOnNodes(backend.driver):
+			v.replicatingDrivers = appendMissing(v.replicatingDrivers, backend.driver)
+		}
+	}
+	return servers
+}
+
+// findFileServer returns the name of the node, or else the Service, that has the given host name or IP address. It returns neither for a
+// server outside the cluster. Volumes are not mounted in the pod's namespace, so a short name does not stand for a Service.
+func (v *inventory) findFileServer(host, namespace string) (node string, service *corev1.Service) {
+	if v.dump != nil {
+		if node := v.dump.NodeWithAddress(host); node != "" {
+			return node, nil
+		}
+	}
+	if _, err := netip.ParseAddr(host); err == nil || strings.Contains(host+".", ".svc.") {
+		return "", v.serviceAt(host, namespace)
+	}
+	return "", nil
+}
+
+// assumedStorage describes what findStorageNeeds has assumed about the availability of volumes.
+func (v *inventory) assumedStorage() []string {
+	var sentences []string
+	add := func(format string, names []string) {
+		if len(names) > 0 {
+			sentences = append(sentences, fmt.Sprintf(format, layout.JoinTruncatedList(names, maxStorageNames)))
+		}
+	}
+	add("a workload is down while the file server of its volumes is down (%s)", v.internalFileServers)
+	add("file servers that are not among the nodes and Services (%s) never fail", v.externalFileServers)
+	add("replicated volumes (%s) survive the loss of any nodes; real ones fail if too few of their replicas remain", v.replicatingDrivers)
+	return sentences
+}
+
+// maxStorageNames is the number of servers or drivers that one assumption names.
+const maxStorageNames = 4

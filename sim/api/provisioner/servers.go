@@ -1,0 +1,48 @@
+package provisioner
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+)
+
+// FileServerOf returns the host name or IP address of the NFS or SMB server that holds a volume's data, or "" if the volume names none.
+// class is the volume's StorageClass and may be nil. Its parameters are consulted because volumes that ksim provisions have no attributes.
+func FileServerOf(volume *corev1.PersistentVolume, class *storagev1.StorageClass) string {
+	if volume.Spec.NFS != nil {
+		return volume.Spec.NFS.Server
+	}
+	if volume.Spec.CSI == nil {
+		return ""
+	}
+	attribute := func(key string) string {
+		if class == nil {
+			return volume.Spec.CSI.VolumeAttributes[key]
+		}
+		return cmp.Or(volume.Spec.CSI.VolumeAttributes[key], class.Parameters[key])
+	}
+	switch volume.Spec.CSI.Driver {
+	case "nfs.csi.k8s.io":
+		return attribute("server")
+	case "smb.csi.k8s.io": // the source has the form //HOST/SHARE
+		host, _, _ := strings.Cut(strings.TrimPrefix(attribute("source"), "//"), "/")
+		return host
+	}
+	return ""
+}
+
+// replicatingDrivers lists the CSI drivers of storage systems that run in the cluster and keep replicas on the disks of its nodes.
+var replicatingDrivers = []string{ // read-only
+	"driver.longhorn.io", "linstor.csi.linbit.com", "pxd.portworx.com", "io.openebs.csi-mayastor", "cstor.csi.openebs.io",
+	"jiva.csi.openebs.io",
+}
+
+// KeepsReplicasOnNodes reports whether a CSI driver usually stores its volumes on the cluster's own nodes, and serves them to any node.
+func KeepsReplicasOnNodes(driver string) bool {
+	// Rook prefixes the names of Ceph's drivers with its namespace. The plain names belong to a Ceph that is installed elsewhere.
+	isRook := strings.HasSuffix(driver, ".rbd.csi.ceph.com") || strings.HasSuffix(driver, ".cephfs.csi.ceph.com")
+	return isRook || slices.Contains(replicatingDrivers, driver)
+}
