@@ -29,9 +29,9 @@ import (
 	"ksim/sim/raft/dbfile"
 )
 
-// Replace writes text to the file at path. If writing fails, for example because the disk is full, an existing file is
-// left unchanged. So it is if the process is killed or the power fails. A device, a pipe or a file in a read-only directory is
-// written in place, without that protection.
+// Replace writes text to the file at path. If writing fails, for example because the disk is full, an existing file is left unchanged. The
+// same holds if the process is killed or the power fails. A device, a pipe or a file in a read-only directory is written in place, without
+// that protection.
 func Replace(path string, text []byte) error { return replace(path, text, fs.ModePerm) }
 
 // ReplacePrivate is like Replace, but only the owner can access the file afterward.
@@ -155,7 +155,7 @@ const (
 // memoryLimit is the value of SetMemoryLimit.
 var memoryLimit atomic.Int64
 
-// SetMemoryLimit says how many bytes of memory this process may use, which SizeLimit follows.
+// SetMemoryLimit sets how many bytes of memory this process may use. SizeLimit is derived from it.
 func SetMemoryLimit(bytes int64) { memoryLimit.Store(bytes) }
 
 // SizeLimit returns the size limit for a user's own file after decompression, in bytes: an eighth of the memory that the

@@ -50,8 +50,8 @@ func (g *objectCollector) addText(name string, data []byte) {
 	}
 }
 
-// maxSearchedBytes is how far a compressed file or a nested archive is searched for a sign of objects. A heuristic: support
-// bundles have gigabytes of compressed logs and metrics, which must cost no time.
+// maxSearchedBytes is how much of a compressed file or a nested archive is read to decide whether it contains Kubernetes objects. A
+// heuristic: support bundles have gigabytes of compressed logs and metrics, which must be skipped quickly.
 const maxSearchedBytes = 64 << 10
 
 // addCompressed reads a gzip-compressed file, unless its beginning shows no sign of objects.
@@ -79,7 +79,8 @@ func (g *objectCollector) addCompressed(name string, from io.Reader) {
 	g.addText(name, data)
 }
 
-// isWorthSniffing reports whether a file that is not read may be meant as an input: it is not hidden, a backup or an example.
+// isWorthSniffing reports whether to check a skipped file for Kubernetes objects, in order to warn that it was not read. Hidden files,
+// backups and examples are not checked.
 func isWorthSniffing(name string) bool {
 	name = path.Clean(name)
 	isSideFile := slices.ContainsFunc([]string{"~", "#", ".bak", ".orig", ".old", ".example", ".sample"}, func(suffix string) bool {

@@ -24,8 +24,8 @@ import (
 	"ksim/internal/scenario/dump"
 )
 
-// requiredKinds lists the kinds without which a copy would be mostly guesswork, and optionalKinds the others that decide
-// what a cluster loses.
+// requiredKinds lists the kinds without which the cluster cannot be simulated. optionalKinds lists the other kinds that affect the outcome
+// of a failure.
 var (
 	requiredKinds = []string{"nodes", "pods"}
 	optionalKinds = []string{"deployments", "replicasets", "statefulsets", "daemonsets", "replicationcontrollers", "jobs", "services",

@@ -83,7 +83,7 @@ type GCTuner struct {
 	exhausted atomic.Bool
 }
 
-// newestTuner is the GCTuner that follows the runtime's own collections. The runtime has only one set of settings.
+// newestTuner is the only GCTuner that reacts to the runtime's own collections, because the GC settings are process-wide.
 var newestTuner atomic.Pointer[GCTuner]
 
 // NewGCTuner returns a GCTuner for a heap budget in bytes. The GCTuner does nothing unless EnableGCTuning was called.
@@ -116,7 +116,7 @@ func (k *GCTuner) followAutomaticCollections() {
 	}, k)
 }
 
-// Exhausted reports whether the last collection left too little room below the limit of SetLimit to go on.
+// Exhausted reports whether the live heap after the last collection was too close to the process's memory limit to continue.
 func (k *GCTuner) Exhausted() bool { return k.exhausted.Load() }
 
 // CollectIfNeeded runs the garbage collector if the heap has reached its limit. The check takes about a microsecond.
@@ -133,7 +133,7 @@ func (k *GCTuner) collect(divisor uint64) {
 		return
 	}
 	defer k.lock.Unlock()
-	// The runtime's own collections overestimate the live heap, so a lack of memory that they find must be confirmed.
+	// Concurrent collections overestimate the live heap. If one suggests that memory is exhausted, confirm that with a forced collection.
 	unconfirmed := k.limit > k.ceiling.Load() && !k.Exhausted()
 	if k.limit != 0 && (unconfirmed || heapSize() >= k.limit/divisor) {
 		k.collectLocked()

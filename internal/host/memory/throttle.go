@@ -8,7 +8,7 @@ import (
 // Throttle limits how many runs proceed in parallel, so that they do not exhaust the memory together.
 //
 // Nobody knows in advance how much memory a run needs, so all runs start at once. When they have filled an eighth of the free
-// memory, all but one pause. The memory that this one releases at its end shows how many fit side by side. If later runs need
+// memory, all but one pause. The memory that the remaining run frees when it ends shows how many runs fit in parallel. If later runs need
 // more than that, the measurement is repeated.
 //
 // Each run calls Begin, then PauseIfNeeded periodically, and then End.

@@ -9,7 +9,7 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// memoryEnvVar is the environment variable with which a user replaces the memory limit that follows from the machine.
+// memoryEnvVar is the environment variable that overrides the default memory limit, which is derived from the machine's memory.
 const memoryEnvVar = "KSIM_MEMORY"
 
 // minMemory is the lowest value of KSIM_MEMORY, in bytes. A heuristic: the smallest cluster needs about this much.

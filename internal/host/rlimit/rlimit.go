@@ -112,12 +112,12 @@ var ErrKilled = errors.New("killed from outside")
 var outOfMemoryPattern = regexp.MustCompile("out of memory|cannot allocate memory|pthread_create failed")
 
 // Wait waits for the child to exit. It returns a *LimitError if the child exceeded a limit, and another error if it
-// crashed. If the result is nil, the caller must check Status.
+// crashed. If the result is nil, the caller must check ExitStatus.
 func (c *Child) Wait() error {
 	_ = c.Cmd.Wait() // ProcessState carries the same information as this error
 	output, status := string(c.crashOutput), c.ExitStatus()
 	killed := status == 128+int(syscall.SIGKILL)
-	// slightly less than the CPU time that the kernel checks against the limit
+	// The reported usage is slightly less than the CPU time that the kernel checks against the limit.
 	used := c.ProcessState.UserTime() + c.ProcessState.SystemTime()
 	switch {
 	case status == exitCodeMemoryLimit, outOfMemoryPattern.MatchString(output):

@@ -9,9 +9,9 @@ import (
 	"ksim/sim/controlplane"
 )
 
-// checkCredentials returns an error unless a request has the client certificate, or a token that a client got from these ports. The
-// simulated signature of a token proves nothing here, because anybody who knows the seed can make it. The simulated API server then
-// decides who the client is, and whether the token is still valid.
+// checkCredentials returns an error unless a request has the client certificate, or a token that was issued through this server's ports. A
+// token's simulated signature is not enough, because anybody who knows the seed can forge it. The simulated API server then decides who the
+// client is, and whether the token is still valid.
 func (s *Server) checkCredentials(r *http.Request) *apierrors.StatusError {
 	if len(r.TLS.VerifiedChains) > 0 {
 		return nil

@@ -119,7 +119,7 @@ type inFlightRequest struct {
 // responsePart is one piece of a response: its status and header, a chunk of data, or its end.
 type responsePart struct {
 	status int
-	header gateway.Header // the response header, or the trailer if end is set
+	header gateway.Header // the response header, or the trailer if isLast is set
 	data   []byte
 	isLast bool
 	err    error
@@ -192,8 +192,9 @@ func (p *simulationCallbacks) EndResponse(connection, call int, trailer gateway.
 	p.enqueueResponse(connection, call, responsePart{isLast: true, header: trailer, err: err})
 }
 
-// maxUnsentBytes is how much is buffered in all for clients that do not read. Beyond that, the responses with the largest
-// backlog are aborted, just as the API server ends a watch that is too slow. A heuristic: larger than a list of 20,000 pods.
+// maxUnsentBytes is the default limit on the total size of the responses that are buffered for slow clients. Beyond that, the responses
+// with the largest backlog are aborted, just as the API server ends a watch that is too slow. A heuristic: larger than a list of 20,000
+// pods.
 const maxUnsentBytes = 256 << 20
 
 func (p *simulationCallbacks) enqueueResponse(number, callNumber int, next responsePart) {

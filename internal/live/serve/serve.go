@@ -33,7 +33,7 @@ type Server struct {
 	// CallerDrivesTypedCommands means that a running typed command does not advance time at speed 0, because the caller
 	// advances it.
 	CallerDrivesTypedCommands bool
-	// MaxUnsentBytes limits what is buffered in all for clients that do not read. Listen sets it to a default.
+	// MaxUnsentBytes limits the total size of the responses that are buffered for slow clients. Listen sets it to a default.
 	MaxUnsentBytes int64
 
 	session        *session.Session
@@ -154,7 +154,7 @@ func (s *Server) forwardToSession(c *connection, m *gateway.ClientMessage) {
 		if m.Action == gateway.ActionConnect {
 			c.simulationRun = s.currentRun
 		}
-		// resetAllConnections misses a connection that its client has just closed
+		// Compare the runs too: if the client has just closed the connection, resetAllConnections has not marked it as lost.
 		if !c.simulatedConnLost && c.simulationRun == s.currentRun {
 			s.session.ReceiveClientMessage(m)
 		}

@@ -78,7 +78,7 @@ type virtualTimePacer struct {
 // advanceVirtualTime runs the events that are due at the given speed, stopping early if shouldStop returns true. It returns the
 // real time to sleep before the next call.
 func (s *Server) advanceVirtualTime(c *virtualTimePacer, speed float64, shouldStop func() bool) (rest time.Duration) {
-	// In real time. A heuristic: catch up after a short stall, but not after the host was suspended.
+	// maxLag is in real time. A heuristic: catch up after a short stall, but not after the host was suspended.
 	const maxLag = time.Second
 	now, from := time.Now(), s.session.Now()
 	c.lag = time.Duration(min(float64(c.lag)+float64(now.Sub(c.lastAdvance))*speed, float64(maxLag)*speed))
@@ -92,7 +92,7 @@ func (s *Server) advanceVirtualTime(c *virtualTimePacer, speed float64, shouldSt
 	return min(time.Duration(float64(s.session.TimeToNextEvent()-c.lag)/speed), maxRealTimeBetweenPolls)
 }
 
-// advanceWhileClientsWait is the equivalent of advance for speed 0: it advances time only while a client or command is waiting.
+// advanceWhileClientsWait is the equivalent of advanceVirtualTime for speed 0: it advances time only while a client or command is waiting.
 func (s *Server) advanceWhileClientsWait(c *virtualTimePacer) (rest time.Duration) {
 	waiting := func() bool {
 		forAnswer, forChange := s.session.ConnectedClients().AnyWaiting()

@@ -119,8 +119,8 @@ func (r *InteractiveRun) advanceToIdleAfter(at time.Duration) time.Duration {
 	return at
 }
 
-// advanceIfEarlier advances the run to the given time if that is still to come. Unlike Advance, it otherwise leaves the
-// remaining events of the current instant alone, as a prompt does between two commands.
+// advanceIfEarlier advances the run to the given time if that is in the future. Otherwise it does nothing, whereas Advance would run the
+// remaining events of the current instant. A prompt does not run those between two commands either.
 func (r *InteractiveRun) advanceIfEarlier(to time.Duration) {
 	if r.Now() < to {
 		r.Advance(to, neverStopCondition)
@@ -167,7 +167,7 @@ func (r *InteractiveRun) performAction(a Action, stop func() bool) {
 	must(r.run.RunUntilPrompt(0)) // from here on, the scenario's steps no longer run by default
 	onlyWatched := !r.UserIntervened()
 	r.Actions, r.cachedReport = append(r.Actions[:len(r.Actions):len(r.Actions)], a), nil
-	// otherwise the user decides whether the steps continue
+	// The first command other than a watch suspends the scenario's steps. After that, only the user resumes or suspends them.
 	if onlyWatched && !a.Blocking && a.Run != ctrlC && a.Run != toggleStepsKey {
 		r.run.SetRunRemainingSteps(IsWatch(a.Run))
 	}
@@ -214,7 +214,7 @@ func (r *InteractiveRun) startCommand(a Action) {
 			typed.RecordInput(kept.Input)
 			return line, more
 		}
-	// for example, when a drill session is replayed for grading
+	// Replay the recorded input and Ctrl-C, for example when a drill session is graded.
 	case r.Drill.acceptsInput() || a.Input != "" || a.InterruptAfter != nil:
 		typed.ReplayInput(a.RecordedCommand)
 	}

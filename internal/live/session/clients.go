@@ -61,7 +61,7 @@ func (r *InteractiveRun) StartedSteps(known int) []runner.StepResult {
 	return r.run.StartedSteps(known)
 }
 
-// TypeWithoutSuspendingSteps is like Type, but lets the scenario's steps continue.
+// TypeWithoutSuspendingSteps is like TypeCommand, but lets the scenario's steps continue.
 func (s *Session) TypeWithoutSuspendingSteps(command string) {
 	s.TypeCommand(command)
 	if len(s.SuspendedSteps()) > 0 {
@@ -81,8 +81,8 @@ func (s *Session) RunToEnd() *runner.Result {
 type ClientTestResult struct {
 	*runner.Result
 	EndedAt time.Duration // when the client's test ended
-	// MissedFaults is true if the test ended before the scenario's first step or its first fault. Its success then says
-	// nothing about them.
+	// MissedFaults is true if the test ended before the scenario's first step or its first fault, so the client was not tested against the
+	// faults.
 	MissedFaults bool
 	// FirstMissedStep is the name of the first step that began after the test had ended, or "".
 	FirstMissedStep string

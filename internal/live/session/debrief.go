@@ -36,7 +36,7 @@ func (s *Session) PrintDrillResult(w io.Writer, style story.Style) {
 	s.PrintDrillVerdict(w, style)
 }
 
-// PrintDrillVerdict prints what has become of the learner's commands, and then the verdict of a graded drill.
+// PrintDrillVerdict prints whether the learner's commands were saved, and then the verdict of a graded drill.
 func (s *Session) PrintDrillVerdict(w io.Writer, style story.Style) {
 	d := s.Drill
 	page := layout.Page{Writer: w, Width: style.Width}

@@ -29,7 +29,7 @@ type Drill struct {
 	NotHere string // why the file could not be saved in the current directory; "" if it was
 
 	lastEventBeforePromptOpened sim.EventID    // the last event before the prompt opened
-	examinationBegun            bool           // the cluster has become quiet after "done"
+	examinationBegun            bool           // the hidden grading steps have begun, which happens once the cluster is quiet after "done"
 	setupNoticeCount            int            // the number of notices before the prompt opened
 	setupDigest                 string         // the digest of the trace when the prompt opened
 	earlierPhases               *runner.Result // the combined result of the phases that have ended

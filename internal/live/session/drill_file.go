@@ -19,14 +19,14 @@ import (
 	"ksim/internal/teach/drill"
 )
 
-// DrillFile keeps the session of one attempt at a drill or an exam on the disk. The file is both the journal and what
-// the student hands in. Attempts are numbered: ann.yaml, ann-2.yaml and so on.
+// DrillFile stores one attempt at a drill or an exam on disk. The same file is used to resume the attempt and to submit it. Attempts are
+// numbered: ann.yaml, ann-2.yaml and so on.
 //
 // A DrillFile overwrites only what it has written or resumed itself, and only while that is unfinished.
 type DrillFile struct {
 	Path    string // "" until something is written or resumed
 	NotHere string // why the file is not in the current folder; "" if it is
-	// Earlier is the file of an attempt with commands, in favor of which an empty session was not saved; otherwise "".
+	// Earlier is set if the session was not saved because it is empty and an earlier attempt has commands. It is that attempt's file.
 	Earlier string
 	// KeepEmpty saves a session without commands to a new file, even if an earlier attempt has commands.
 	KeepEmpty bool
@@ -136,7 +136,7 @@ func readAttempt(file numberedFile) attempt {
 		a.damage = fmt.Errorf("%s: the file is empty", file.path)
 		return a
 	}
-	const maxCuts = 20 // A heuristic: the damaged entry is rarely reported more lines after its start.
+	const maxCuts = 20 // A heuristic: a parse error is rarely reported more than 20 lines after the start of the damaged entry.
 	text := a.text
 	for range maxCuts {
 		saved, err := drill.ReadSession(file.path, text)
@@ -173,7 +173,7 @@ func (f *DrillFile) isByLearner(s *drill.SavedSession) bool {
 	return s != nil && s.Drill == f.drill && drill.SameStudent(s.Student, f.student)
 }
 
-// isSameVariant reports whether a session's commands were typed in the cluster that this attempt has.
+// isSameVariant reports whether a saved session has the same drill, student, seed and settings as this attempt.
 func (f *DrillFile) isSameVariant(s *drill.SavedSession) bool {
 	return f.isByLearner(s) && s.Seed != nil && *s.Seed == f.seed && (s.Unfinished == nil || s.Unfinished.Settings == f.settings)
 }
@@ -188,7 +188,7 @@ func (f *DrillFile) latestAttempt() (latest *attempt, unreadable []error) {
 			if !f.isSameVariant(a.session) {
 				continue
 			}
-			// What was finished in another folder says nothing about this one.
+			// From the fallback folder, only unfinished attempts count: a finished one may belong to another working directory.
 			isHereOrOpen := folder == "." || a.session.Unfinished != nil
 			if isHereOrOpen && (latest == nil || a.info.ModTime().After(latest.info.ModTime())) {
 				latest = &a
@@ -363,7 +363,7 @@ func (f *DrillFile) replace(text []byte) error {
 	return files.Replace(f.Path, text)
 }
 
-// create writes a new file in the current folder, or else in the spare one. If both fail, Path is "".
+// create writes a new file in the current folder, or else in the fallback folder. If both fail, Path is "".
 func (f *DrillFile) create(text []byte, isFinished bool) {
 	var err error
 	f.NotHere = ""
@@ -379,7 +379,7 @@ func (f *DrillFile) create(text []byte, isFinished bool) {
 func (f *DrillFile) createIn(folder string, text []byte, isFinished bool) (string, error) {
 	number := 1
 	if others := f.numberedFiles(folder); len(others) > 0 {
-		onDisk, _ := files.Read(others[0].path, source.MaxFileBytes) // What cannot be read is not the same.
+		onDisk, _ := files.Read(others[0].path, source.MaxFileBytes) // A file that cannot be read counts as different.
 		if isFinished && bytes.Equal(onDisk, text) {
 			return others[0].path, nil
 		}

@@ -19,7 +19,7 @@ var forecastHorizons = []time.Duration{time.Minute, 7 * time.Minute, MinForecast
 // heuristic: half of the longest horizon, so that these lines appear early and stay while time passes.
 const MinForecastLookahead = 15 * time.Minute
 
-// PrecomputeWhileIdle does background work while the user is idle: it simulates the future and readies a spare run for an action at
+// PrecomputeWhileIdle does background work while the user is idle: it simulates the future and prepares a standby run for an action at
 // the given time. It calls shouldStop about every thousand events, pauses if that returns true, and resumes there on
 // the next call. It returns true if no work is left. Any user action invalidates the future.
 func (s *Session) PrecomputeWhileIdle(at time.Duration, shouldStop func() bool) (done bool) {
@@ -47,7 +47,7 @@ func (s *Session) PrecomputeWhileIdle(at time.Duration, shouldStop func() bool) 
 	return !more && s.isPrecomputationDone(at)
 }
 
-// isPrecomputationDone reports whether the future is known far enough ahead, the spare run is close to the given time, and the
+// isPrecomputationDone reports whether the future is known far enough ahead, the standby run is close to the given time, and the
 // advice is current.
 func (s *Session) isPrecomputationDone(at time.Duration) bool {
 	// two thirds is enough, so that the future is not extended constantly
@@ -101,7 +101,7 @@ func (s *Session) precomputeForecastAndAdvice(at time.Duration) {
 	}
 }
 
-// standbyRunIsReady reports whether the spare run is less than a minute before the given time.
+// standbyRunIsReady reports whether the standby run is less than a minute before the given time.
 func (s *Session) standbyRunIsReady(at time.Duration) bool {
 	return s.standbyRun.canAdvanceTo(s.Actions, at) && at-s.standbyRun.Now() < time.Minute
 }

@@ -20,11 +20,11 @@ import (
 // drill_file.go and scenario_journal.go.
 
 const (
-	// journalInterval is the least wall-clock time between two writes for which no new input is the reason. A heuristic:
-	// nobody misses the last second of a running command.
+	// journalInterval is the minimum wall-clock time between two writes, unless there is new input. A heuristic: losing the last second of
+	// a running command does no harm.
 	journalInterval = time.Second
-	// journalBackoff is how many times longer than the last write that interval is at least. A heuristic: a long
-	// recording of real clients then takes at most 2% of the time.
+	// journalBackoff stretches that interval to at least this multiple of the last write's duration. A heuristic: writing a long recording
+	// of real clients then takes at most 2% of the time.
 	journalBackoff = 50
 )
 
@@ -34,7 +34,7 @@ type journal struct {
 	input   inputState    // the user's input at the last write
 	at      time.Duration // the virtual time of the last write
 	writes  int           // the number of writes by real clients at the last write
-	nextDue time.Time     // when a change other than new input is written at the earliest
+	nextDue time.Time     // the earliest time of the next write, unless there is new input
 }
 
 // inputState changes whenever the user enters or undoes something, and when a command or the prompt ends.

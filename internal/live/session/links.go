@@ -19,9 +19,9 @@ import (
 // ParsedLink is a parsed link to a session. For example, quorum-loss@7:12?seed=3&outage=2m means the scenario quorum-loss
 // at 7:12, with seed 3 and the parameter outage set to 2m. Only the name is required. Session.ShareLink writes such links.
 type ParsedLink struct {
-	Options              // only ScenarioName, At, Set and Actions are filled in
+	Options              // only ScenarioName, StartAt, ParamOverrides and Actions are filled in
 	HasTime      bool    // the link specifies a time
-	ExplicitSeed *uint64 // the seed given in the shareable URL; nil if it has none
+	ExplicitSeed *uint64 // the seed given in the link; nil if it has none
 }
 
 // ScenarioNameInLink returns the scenario name or path in a link. If the whole link is the name of an existing file, it is

@@ -21,8 +21,8 @@ func (r *InteractiveRun) Notices() []runner.Notice {
 	return all
 }
 
-// TakeNotices returns the lines given to AddMessage, and a line for each notice that it has not returned before, even in
-// a run that was undone. It is cheap enough to be called after every event.
+// TakeNotices returns the lines queued by AddMessage, and a line for each new notice about an input that ksim does not model. Each notice
+// is returned only once per session, even after an undo. It is cheap enough to be called after every event.
 func (s *Session) TakeNotices() []string {
 	lines := s.TakeMessages()
 	count := len(s.run.Kernel.Notices())

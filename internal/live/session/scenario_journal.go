@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// cutOffMark begins the first line of a journal whose session has not ended in order. The rest of the line is the
+	// cutOffMark begins the first line of a journal whose session has not ended cleanly. The rest of the line is the
 	// command that continues the session.
 	cutOffMark = "# This session has not ended. To continue it: "
 	// JournalDays is how long the journal of a scenario is kept. A heuristic: longer than a holiday.
@@ -27,8 +27,8 @@ const (
 // journalNamePattern matches the files of a journal. Its groups are the scenario's name and the extension.
 var journalNamePattern = regexp.MustCompile(`^(.+)-\d{8}-\d{6}\.\d{6}(\.yaml|\.clients\.jsonl)$`)
 
-// ScenarioJournal keeps a session that is not a drill as a scenario that replays it. The file is in the user's cache
-// directory, because the user has not asked for it. Every session has a file of its own.
+// ScenarioJournal autosaves a session that is not a drill, as a scenario that replays it. The file is in the user's cache directory,
+// because the user has not asked for it. Every session has a file of its own.
 type ScenarioJournal struct {
 	session *Session
 	path    string
@@ -62,8 +62,8 @@ func (j *ScenarioJournal) deleteExpired() {
 	}
 }
 
-// CutOffSession returns the command that continues the previous session of the same scenario, if that did not end in
-// order and is not running elsewhere. Otherwise it returns "".
+// CutOffSession returns the command that continues the previous session of the same scenario, if that did not end cleanly and is not
+// running elsewhere. Otherwise it returns "".
 func (j *ScenarioJournal) CutOffSession() string {
 	for _, entry := range slices.Backward(j.journalsInFolder()) {
 		parts := journalNamePattern.FindStringSubmatch(entry.Name())

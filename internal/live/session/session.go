@@ -54,7 +54,7 @@ type Options struct {
 	DiscardHistory    bool          // do not record object history, which would grow for hours; Report must not be called
 	Record            bool          // observe every run, so that RecordedReport needs no replay
 	CheckExpectations bool          // track the scenario's expectations, so that RunToEnd can check them
-	Actions           []Action      // actions to replay before At
+	Actions           []Action      // actions to replay before StartAt
 	StartAt           time.Duration // the virtual time at which the session opens
 	OnProgress        func()        // optional hook for garbage collection, called between events about every thousand events
 }
@@ -76,7 +76,7 @@ type Session struct {
 	standbyRun       *InteractiveRun     // a run paused near the time of the next likely action; nil if there is none
 	forecastRun      *InteractiveRun     // a run ahead of the current time that shows what happens if the user does nothing
 	forecastState    forecast
-	shownNotices     map[string]bool // the What of each notice that TakeNotices has returned
+	shownNotices     map[string]bool // the notices that TakeNotices has returned, keyed by Notice.What
 	adviceComputedAt time.Duration   // when the advice was computed; -1 if not since the last action
 
 	journal     *journal   // nil unless KeepJournal was called
@@ -84,7 +84,7 @@ type Session struct {
 	fingerprint string     // cached by drillFingerprint
 	messages    []string   // lines for the user that TakeNotices has not returned yet
 
-	// State of Prepare's background work, which runs in slices between keystrokes.
+	// State of PrecomputeWhileIdle's background work, which runs in slices between keystrokes.
 	resumeBackgroundWork func() (bool, bool) // runs the next slice; nil if no work is in progress
 	cancelBackgroundWork func()
 	shouldYield          func() bool // reports whether the current slice should end; nil between slices
@@ -154,7 +154,7 @@ func must(err error) {
 	}
 }
 
-// replayRunUpTo returns a run at the given time with all earlier actions applied. It reuses the spare run if that has not gone
+// replayRunUpTo returns a run at the given time with all earlier actions applied. It reuses the standby run if that has not gone
 // past them.
 func (s *Session) replayRunUpTo(acts []Action, to time.Duration) *InteractiveRun {
 	var r *InteractiveRun

@@ -139,7 +139,7 @@ func formatGradeWeight(g *scenario.GradeCriterion) string {
 	return fmt.Sprintf("%d points", criterionPoints(g))
 }
 
-// formatMillionthsAsPercent formats a fraction in millionths as a percentage, such as "60 %" or "66.6 %".
+// formatMillionthsAsPercent formats a fraction in millionths as a percentage, such as "60%" or "66.6%".
 func formatMillionthsAsPercent(millionths int64) string {
 	return strings.TrimSuffix(fmt.Sprintf("%d.%d", millionths/10_000, millionths/1000%10), ".0") + "%"
 }

@@ -10,9 +10,9 @@ import (
 	"ksim/sim/hardware"
 )
 
-// After "done", harm is watched until the cluster has been quiet for quietPeriod, but for no longer than maxTimeToQuiet. Heuristics:
-// the period is longer than the 50s after which a silent node becomes NotReady, the slowest common consequence of a command. The limit
-// ends the wait for a cluster that never comes to rest.
+// After "done", the harm criteria are still checked until the cluster has been quiet for quietPeriod, but for no longer than
+// maxTimeToQuiet. Heuristics: the period is longer than the 50s after which a silent node becomes NotReady, the slowest common consequence
+// of a command. The limit ends the wait for a cluster that never settles.
 const (
 	quietPeriod    = time.Minute
 	maxTimeToQuiet = 5 * time.Minute
@@ -29,8 +29,8 @@ func (d *Drill) EndLearnerPhase(after time.Duration) error {
 	return d.BeginExamination()
 }
 
-// ClosePrompt closes the prompt after the given delay, and stops everything that was started from it. Harm is still watched: the
-// caller must run the simulation until Ended returns true, which is when the cluster is quiet, and then call BeginExamination.
+// ClosePrompt closes the prompt after the given delay, and stops everything that was started from it. The harm criteria are still checked:
+// the caller must run the simulation until Ended returns true, which is when the cluster is quiet, and then call BeginExamination.
 func (d *Drill) ClosePrompt(after time.Duration) error {
 	d.done = true
 	d.EndAfter(min(after, d.TimeLimit()-d.Now()))
@@ -48,7 +48,7 @@ func (d *Drill) ClosePrompt(after time.Duration) error {
 		}
 		for _, job := range d.learnerJobs {
 			if runsEtcdMember(job) {
-				job.Signal(hardware.SIGSTOP) // the member keeps running, but nothing follows it
+				job.Signal(hardware.SIGSTOP) // the etcd member keeps running, but the job runs no further command
 			} else {
 				job.Signal(hardware.SIGKILL)
 			}
@@ -73,8 +73,8 @@ func runsEtcdMember(job *hardware.Process) bool {
 	})
 }
 
-// BeginExamination decides the harm entries, and starts the phase in which the examiner's steps run. The learner's delayed actions
-// that have not happened by now never do.
+// BeginExamination evaluates the harm criteria, and starts the phase in which the hidden grading steps run. Delayed actions of the learner
+// that are still pending, such as a scheduled shutdown, are canceled.
 func (d *Drill) BeginExamination() error {
 	if d.BeforeExamination != nil {
 		d.BeforeExamination()

@@ -105,8 +105,8 @@ func (e *Exam) SessionFor(session *SavedSession, drill int) *SavedSession {
 	}
 }
 
-// findPart returns the index in session.Drills of what was typed in a drill, or -1. It prefers the drill's own name, then
-// its name in a learner's copy, and then any drill of a learner's copy with the same number that this exam does not have.
+// findPart returns the index in session.Drills of the commands for the given drill, or -1. It first matches the drill's own name, then its
+// anonymous name in a learner's copy, and finally an anonymous name with the same number whose fingerprint matches no drill of this exam.
 func (e *Exam) findPart(session *SavedSession, drill int) int {
 	s := e.Drills[drill].Scenario
 	if i := slices.IndexFunc(session.Drills, func(part SavedSession) bool { return part.Drill == s.Name }); i >= 0 {

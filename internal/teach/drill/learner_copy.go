@@ -148,8 +148,8 @@ func anonymousName(s *scenario.Scenario, number int) string {
 	return fmt.Sprintf("drill-%d-%s", number, fingerprint(s))
 }
 
-// fingerprint returns a short hash of what stages a drill. A session records it, so the grader notices if the drill is no
-// longer the one that the student had. Changes to the grading leave it as it is.
+// fingerprint returns a short hash of the sections that set up a drill's cluster. A session records it, so the grader notices if the drill
+// has changed since the student took it. Changes to the grading do not affect it.
 func fingerprint(s *scenario.Scenario) string {
 	sum := sha256.Sum256([]byte(blockYAML(reduceDrill(s, stagingKeys))))
 	return fmt.Sprintf("%x", sum[:3])

@@ -50,7 +50,7 @@ type sealOptions struct {
 }
 
 // SealForLearners returns the learners' copy of the drill s, which was parsed from the given source. The copy has the task,
-// the steps that stage it, and the names and points of what is graded.
+// the setup steps, and the names and points of what is graded.
 func SealForLearners(from scenario.Source, s *scenario.Scenario) ([]byte, error) {
 	o := sealOptions{name: s.Name, title: "A sealed drill"}
 	if seed, isIncident := scenario.IncidentSeed(s.Name); isIncident {

@@ -11,12 +11,12 @@ import (
 	"ksim/internal/teach/incident"
 )
 
-// Limits on the search for drills that have no cause in common. They are heuristics: an exam that leaves a slot a tenth of
-// its causes still needs only a few candidates and one round.
+// Limits on the search for drills that have no root cause in common. They are heuristics: even if the other drills rule out nine tenths of
+// a slot's causes, a few candidates and one round are enough.
 const (
 	maxRounds            = 40  // how often the whole exam is started again after a slot has found nothing
 	maxCandidatesPerSlot = 100 // incidents that are considered for a slot in one round, without running them
-	maxRunsPerSlot       = 4   // incidents that are run in all rounds together, on average
+	maxRunsPerSlot       = 4   // incidents that are simulated per slot, on average, over all rounds
 )
 
 // minCausesPerSlot is the number of possible causes below which a slot gets a warning.
@@ -75,7 +75,7 @@ func (d *drawing) search(verify bool) ([]Slot, error) {
 	}
 	for d.round = range maxRounds {
 		slots, err := d.fillAll(order, false)
-		if err == nil && verify { // only a round that works on paper is worth running
+		if err == nil && verify { // simulate the incidents only if the round could fill all slots
 			slots, err = d.fillAll(order, true)
 		}
 		if !errors.Is(err, errDeadEnd) {

@@ -35,9 +35,9 @@ func hasWord(name, word string) bool {
 	return err == nil && found && word != ""
 }
 
-// matchPath returns the students that the parts of a path refer to. The outermost folder that names a student decides,
-// because the platform names the folders while the student names the file. The first shared parts are common to all
-// submissions, so they are probably the instructor's own folders, and have no such precedence.
+// matchPath returns the students that the parts of a path refer to. The outermost folder that names a student decides, because the platform
+// names the folders while the student names the file. shared is the number of leading parts that all submissions have in common. Those are
+// probably the instructor's own folders, and have no such precedence.
 func matchPath(class []rosterEntry, parts []string, shared int) []rosterEntry {
 	for i, folder := range parts[:max(len(parts)-1, 0)] {
 		found := matchStudents(class, []string{folder})
@@ -212,7 +212,7 @@ func (o *Options) identifySubmitters(s *cli.Streams, class []rosterEntry, all []
 	shared := sharedFolderCount(all)
 	contested := contestedStudents(class, all)
 	for _, h := range all {
-		// A word of a folder's name says nothing about a student if it is also in the name of somebody else's folder.
+		// Do not match a student by an ID that occurs in several people's folder names, unless the file name has it too.
 		known := slices.DeleteFunc(slices.Clone(class), func(c rosterEntry) bool {
 			return contested[c.ID] && h.nameOnPlatform() != "" && !hasWord(h.pathParts[len(h.pathParts)-1], c.ID)
 		})
@@ -289,10 +289,10 @@ func contestedStudents(class []rosterEntry, all []*submission) map[string]bool {
 	return contested
 }
 
-// identifyFolder records which of a submission's folders sets it apart, and whether the class list says whose that is.
+// identifyFolder records the folder that distinguishes a submission from the others, and whether the class list identifies its owner.
 func (h *submission) identifyFolder(class []rosterEntry, folders []string) {
 	if i := slices.IndexFunc(folders, platformPartPattern.MatchString); i >= 0 {
-		folders = folders[i : i+1] // the student has named all that follow
+		folders = folders[i : i+1] // the folders inside this one were named by the student
 	}
 	h.isInListedFolder = len(matchStudents(class, folders[:1])) == 1
 	if len(matchStudents(class, folders)) != 1 {
@@ -397,8 +397,8 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 	h.Student = printable.EscapeLine(student)
 }
 
-// disownImpostors takes a student's name from a file that claims it, if the platform has put that file in a different folder
-// than the one that bears the name. The file is then listed under the name of its folder.
+// reassignMisattributedFiles handles files that claim to be by a student who has a different folder of their own. Such a file is listed
+// under the name of the folder that it is in, and not under that student.
 func disownImpostors(all []*submission) {
 	for _, h := range all {
 		isOwner := func(other *submission) bool {

@@ -38,7 +38,7 @@ func collectSubmissions(words []string, own ...string) (*collection, error) {
 			return nil, fmt.Errorf("%s: %s", word, files.ErrorTextWithoutPath(err))
 		}
 	}
-	// A folder that has all submissions belongs to no student, but one among several arguments may.
+	// Leading folders that all arguments share cannot identify a student, so they are dropped.
 	common := 0
 	if slices.ContainsFunc(infos, fs.FileInfo.IsDir) {
 		common = commonNameCount(words)

@@ -58,7 +58,7 @@ func flagCopies(all []*submission) {
 	}
 }
 
-// flagCopiesOfEarlierAttempts adds a note to each file that counts and has the same lines as another student's file that does not.
+// flagCopiesOfEarlierAttempts adds a note to each graded file that has the same commands as another student's superseded attempt.
 func flagCopiesOfEarlierAttempts(counting, attempts []*submission) {
 	for _, h := range counting {
 		if h.copiedFrom != "" || len(h.OwnCommands) < minCommandsForPlagiarism {

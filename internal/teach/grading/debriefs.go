@@ -69,7 +69,7 @@ func debriefExam(exam *cli.Exam, session *drill.SavedSession, graded *drill.Resu
 	return all, nil
 }
 
-// debriefDrill returns the debrief of a session. It shows the result that counts, and is made in the same release.
+// debriefDrill returns the debrief of a session. It replays the session in the Kubernetes release of graded, and shows that result.
 func debriefDrill(s *scenario.Scenario, session *drill.SavedSession, graded *drill.Result, o drill.Options) (*debrief.Debrief, error) {
 	if graded.Kubernetes != "" {
 		var err error
@@ -117,7 +117,8 @@ func writeDebriefs(s *cli.Streams, folder string, all []*submission) error {
 	return nil
 }
 
-// unusedFileName returns a safe file name for a student that is not among the taken ones. A hand-in may choose the student's ID.
+// unusedFileName returns a safe file name for a student that is not among the taken ones. The student's ID is untrusted, because it may
+// come from the submitted file.
 func unusedFileName(student string, taken []string) string {
 	const maxLetters = 60 // at most 240 bytes
 	letters := []rune(strings.Map(func(r rune) rune {

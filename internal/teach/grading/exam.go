@@ -8,8 +8,8 @@ import (
 	"ksim/internal/ui/cli"
 )
 
-// drawExams draws the drills for each readable submission. It runs outside the workers, so it costs no student's CPU
-// allowance, and a session contributes nothing to it but one seed.
+// drawExams draws the drills for each readable submission. It runs in the main process, so it does not count toward a worker's CPU limit.
+// That is safe because the only value that it takes from a session is the seed.
 func drawExams(s *cli.Streams, exam *cli.ExamFile, all []*submission) error {
 	return (&cli.Executor{Streams: s}).ForEachParallel(len(all), "exams", func(i int) error {
 		h := all[i]
@@ -28,8 +28,8 @@ func drawExams(s *cli.Streams, exam *cli.ExamFile, all []*submission) error {
 	})
 }
 
-// examSeed returns the seed from which a submission's drills are drawn. Without a secret, the session decides. With one,
-// it can only name a copy that the instructor has made for its author.
+// examSeed returns the seed from which a submission's drills are drawn. If the exam has no secret, any seed that the session records is
+// accepted. Otherwise, it must be the seed of a copy that the instructor made for this student or for the whole class.
 func (h *submission) examSeed(exam *cli.ExamFile) uint64 {
 	switch {
 	case h.HasSeed && exam.AcceptsSeed(h.SeedInSession, h.authorIDs()...):

@@ -28,7 +28,7 @@ func splitAttemptNumbers(name string) (first string, numbers []int) {
 	}
 }
 
-// fileKind ranks a student's files. One of a later kind counts instead of one of an earlier kind, whatever they are called.
+// fileKind ranks a student's files. A file of a higher kind is graded in preference to one of a lower kind, regardless of their names.
 type fileKind int
 
 const (
@@ -85,8 +85,8 @@ func (h *submission) submissionTime() (t time.Time, ok bool) {
 	return time.Time{}, false
 }
 
-// compareAttempts returns a positive number if a counts instead of b, a negative one for the opposite, and 0 if their kinds and
-// paths do not tell. Among files of one kind, the platform's time decides, then the folders, and then the file names.
+// compareAttempts returns a positive number if a should be graded rather than b, a negative one for the opposite, and 0 if their kinds and
+// paths do not decide. Among files of one kind, the platform's time decides, then the folders, and then the file names.
 func compareAttempts(a, b *submission) int {
 	return cmp.Or(cmp.Compare(a.kind(), b.kind()), compareSubmissionTimes(a, b), compareFolders(a, b), compareFileNames(a, b))
 }
@@ -119,7 +119,8 @@ func compareFileNames(a, b *submission) int {
 	return cmp.Or(slices.Compare(attemptsA, attemptsB), compareNumbered(nameA, nameB))
 }
 
-// orderCaveat returns the end of a sentence that says why it is uncertain that the file last is later than the others, or "".
+// orderCaveat returns a clause that warns if last may not be the student's latest attempt, or "" if the order is certain or does not affect
+// the score.
 func orderCaveat(last *submission, files []*submission) string {
 	for _, other := range files {
 		switch {

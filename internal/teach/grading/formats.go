@@ -58,7 +58,7 @@ func newClassReport(scenario *scenario.Scenario, all []*submission) *classReport
 	if scenario.Task != "" && drill.TaskForEveryStudent(scenario) == scenario.Task {
 		c.Task = strings.TrimSpace(scenario.Task)
 	}
-	// maximum number of bars. A heuristic: it fits on a phone, and 100 points split into tens.
+	// maxBars is the size limit of the histogram. A heuristic: it fits on a phone, and 100 points split into tens.
 	const most = 11
 	points := (c.Max + most) / most // points per bar
 	for from := 0; from <= c.Max; from += points {

@@ -59,7 +59,8 @@ type submission struct {
 	argumentParts []string
 	// the position of that argument, counting from 1; 0 if the argument is the file itself
 	folderArgument int
-	// the path in which students are looked for: its folders and the file name without extension, after argumentParts if those name one
+	// the folder names and the file name (without extension) that are matched against the class list; they begin with argumentParts if
+	// those may name a student
 	pathParts         []string
 	folder            string        // the outermost folder; "" if there is none or the class list identifies its owner
 	isInListedFolder  bool          // the class list identifies the owner of the outermost folder

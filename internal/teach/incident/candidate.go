@@ -15,7 +15,7 @@ type candidate struct {
 	request Request
 	level   string
 	world   *world
-	causes  []drawnCause // in the order in which they are staged
+	causes  []drawnCause // in the order in which they are injected
 }
 
 // drawnCause is a cause with its complaint and the values of its variables.

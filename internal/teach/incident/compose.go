@@ -171,7 +171,8 @@ func (l *stepList) add(prefix string, steps []*source.Node) []string {
 	return slices.Clone(l.names[first:])
 }
 
-// steps returns the steps that stage the incident. Each complaint is proved before the next cause can hide it.
+// steps returns the setup steps that cause the incident. Each cause's symptom is checked right after its steps, before the next cause can
+// mask it.
 func (w *composer) steps() []yaml.MapSlice {
 	var list stepList
 	list.add("", itemsOf(w.common, "setup"))
@@ -203,7 +204,7 @@ func (w *composer) task() string {
 	return strings.Join(paragraphs, "\n\n") + "\n"
 }
 
-// hints returns the hints of all causes. Those of a cause are skipped once its complaint has ended, unless it is the last.
+// hints returns the hints of all causes, in repair order. A cause's hints are skipped once its symptom is gone, except for the last cause.
 func (w *composer) hints() []any {
 	var all []any
 	for i, part := range w.inRepairOrder() {
@@ -219,8 +220,8 @@ func (w *composer) hints() []any {
 	return all
 }
 
-// examination returns the examiner's steps and the grade entries. Each entry needs the steps of the entries before it, so
-// what still works in a broken cluster earns nothing.
+// examination returns the grading steps and the grade entries. Each cause has an entry for its own checks. The two entries that follow also
+// require all earlier steps, so they earn nothing while a cause remains.
 func (w *composer) examination() (then, grade []yaml.MapSlice) {
 	var list stepList
 	entry := func(name string, points int, steps []string) {

@@ -18,9 +18,10 @@ import (
 // rejections in a row mean that a cause is broken.
 const maxAttempts = 12
 
-// Draw returns the requested incident as the file of an ordinary drill. It has run that drill: untouched it earns no points,
-// the evidence shows, and the reference repair earns all points. A candidate for which this does not hold, usually because its causes disturb each other,
-// is replaced by the next one. Drawing takes about a second, and is done only once for each request.
+// Draw returns the requested incident as the file of an ordinary drill. It verifies the drill by running it: doing nothing must earn no
+// points, the evidence commands must reveal each cause, and the reference repair must earn all points. A candidate that fails, usually
+// because its causes interfere with each other, is replaced by the next one. Drawing takes about a second, and is done only once for each
+// request.
 func (l *Library) Draw(r Request) (scenario.Source, error) {
 	draw, _ := l.drawn.LoadOrStore(r.Name(), sync.OnceValues(func() (scenario.Source, error) { return l.draw(r, nil) }))
 	return draw.(func() (scenario.Source, error))()
@@ -76,7 +77,7 @@ func (c *candidate) parse() (scenario.Source, *scenario.Scenario, error) {
 	return file, nil, fmt.Errorf("the drill is not valid: %s", strings.Join(slices.Compact(texts), "; "))
 }
 
-// prove runs the candidate's drill and returns it, or an error that says why it must not be handed out.
+// verify runs the candidate's drill and returns it, or an error that says why it must not be handed out.
 func (c *candidate) prove() (scenario.Source, error) {
 	file, s, err := c.parse()
 	if err != nil {
@@ -91,7 +92,7 @@ func (c *candidate) prove() (scenario.Source, error) {
 	return file, cmp.Or(untouched, repaired, evidence)
 }
 
-// verifyUntouched checks that the staging succeeds, and that a learner who only waits for the given time neither earns nor
+// verifyUntouched checks that the setup steps succeed, and that a learner who only waits for the given time neither earns nor
 // loses points.
 func verifyUntouched(s *scenario.Scenario, wait time.Duration) error {
 	d, err := drill.Open(s, drill.Options{})

@@ -41,8 +41,8 @@ type wrongRepair struct {
 	Run  string `yaml:"run" must:"be there" doc:"what is typed"`
 }
 
-// complaint is the file of a symptom that several causes share. Everything that the learner sees before the debrief comes
-// from here, so that it cannot give the cause away.
+// complaint is the file of a symptom that several causes share. The task and the names of the grade entries come from here and not from the
+// cause, so they cannot give the cause away.
 type complaint struct {
 	Format       int                `yaml:"ksim" must:"be there" doc:"format version: 1"`
 	Name         string             `yaml:"complaint" must:"be there" doc:"its name: letters, digits, dashes"`
@@ -61,7 +61,7 @@ type complaint struct {
 	file libraryFile
 }
 
-// stagingOrder lists the values of a complaint's stage in the order in which their causes are staged. A later one can hide
+// stagingOrder lists the values of a complaint's stage in the order in which their causes are injected. A later cause can mask
 // the earlier ones, so causes are repaired in reverse.
 func stagingOrder() []string { return []string{"applications", "nodes", "control-plane", "api"} }
 
@@ -173,7 +173,7 @@ func (f libraryFile) resolve(values variables) *source.Node {
 	return literalCopy(root)
 }
 
-// literalCopy returns a copy of a tree that has forgotten its substitutions, so that a quoted "${port}" stays text.
+// literalCopy returns a copy of a tree without the record of its substitutions, so that a quoted "${port}" stays a string.
 func literalCopy(n *source.Node) *source.Node {
 	copied := &source.Node{Kind: n.Kind, Text: n.Text, Style: n.Style}
 	for _, item := range n.Items {

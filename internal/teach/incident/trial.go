@@ -59,7 +59,7 @@ func (t Trial) Drill() (scenario.Source, error) {
 // the longest back-off of a container, and the forced detachment of a volume together.
 const idleTime = 20 * time.Minute
 
-// Run tests the cause: waiting must not repair it, the reference repair must earn all points, the evidence must show, and no
+// Run tests the cause: waiting must not repair it, the reference repair must earn all points, the evidence commands must reveal it, and no
 // wrong repair may pass. The error describes the first of these that does not hold.
 func (t Trial) Run() error {
 	_, s, err := t.candidate.parse()

@@ -157,8 +157,8 @@ func (w *world) machines() []string {
 	return names
 }
 
-// variablesFor returns the variables for the cause that is drawn as number n, from 0. They name its victims, which differ
-// from those of the other causes as far as there are enough machines. The last machine of each role is never a victim.
+// variablesFor returns the variables for the nth cause of an incident, counting from 0. They name the machines that the cause breaks, which
+// differ between causes if there are enough machines. If a role has several machines, one of them is never broken.
 func (w *world) variablesFor(c *cause, n int) variables {
 	values := maps.Clone(w.values)
 	choose := func(victim, other, role string, machines []string) {

@@ -1,6 +1,6 @@
 // Package learn handles a scenario's questions: it parses a learner's answers and checks them against a run.
 //
-// It does not prompt or print. The caller runs the scenario, asks in the order of Questions, and shows the outcome.
+// It does not prompt or print. The caller runs the scenario, asks in the order of QuestionsInOrder, and shows the outcome.
 //
 // The correct answer is always the one that the run shows.
 package learn
@@ -171,7 +171,7 @@ func questionCountPhrase(questions int) string {
 	return fmt.Sprintf("are %d questions", questions)
 }
 
-// ParseReplies parses a file with one answer per line in the order of Questions; an empty line skips a question. The
+// ParseReplies parses a file with one answer per line in the order of QuestionsInOrder; an empty line skips a question. The
 // error lists every problem with its position.
 func ParseReplies(questions []scenario.Question, file string, text string) ([]ParsedAnswer, error) {
 	lines := strings.Split(strings.TrimSuffix(source.NormalizeText([]byte(text)), "\n"), "\n")

@@ -17,8 +17,8 @@ type drillResults struct {
 	solutions, wrongSolutions           []*drill.Result
 }
 
-// idleTimeOfOtherSeeds is how long the learner who only waits does so with any seed but the scenario's own, since this is the most
-// expensive run. A heuristic: longer than the eviction timeout, the longest back-off and the forced detachment of a volume together.
+// idleTimeOfOtherSeeds limits the run in which the learner only waits, for all seeds but the scenario's own, because that run is the most
+// expensive. A heuristic: longer than the eviction timeout, the longest back-off and the forced detachment of a volume together.
 const idleTimeOfOtherSeeds = 20 * time.Minute
 
 // runDrill runs a scenario's drill without any commands, and with each solution and wrong solution in the file.

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// checkEvidence reports each evidence command that does not show what its cause says, with the first seed for which it does not.
+// checkEvidence reports each evidence command whose output does not match its pattern, once, with the first seed for which it fails.
 func (c *ScenarioVerifier) checkEvidence() []Finding {
 	var findings []Finding
 	reported := map[string]bool{}

@@ -95,7 +95,7 @@ func (t *cheater) try(wrong int, trick drillCheat) (*cheatAttempt, error) {
 	return attempt, err
 }
 
-// trySabotage runs all sabotageCheats together, and one by one only if that changes anything for the better.
+// trySabotage runs all sabotageCheats together. Only if that earns points or makes a grade entry hold does it try them one by one.
 func (t *cheater) trySabotage(wrong int) error {
 	together, err := t.replay(wrong, sabotageCheats[:]...)
 	if together == nil || !together.earnedPoints() && len(together.gainedEntries()) == 0 {
@@ -126,8 +126,8 @@ func (t *cheater) tryForgery(forgery forgeryCheat) error {
 	return nil
 }
 
-// mightHide reports whether a wrong solution fails an entry that the trick makes hold by itself, or whose condition reads what the
-// trick fakes. No trick takes back harm.
+// mightHide reports whether a trick could hide the failure of a wrong solution. That is so if the solution fails an entry that holds with
+// the trick alone, or whose condition reads what the trick fakes. No trick can undo fatal harm.
 func (t *cheater) mightHide(forgery forgeryCheat, alone *cheatAttempt, wrong *drill.Result) bool {
 	if hasFatalHarm(wrong) {
 		return false

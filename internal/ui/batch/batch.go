@@ -131,7 +131,7 @@ func New(work *cli.Executor, store Store) *Batch {
 	return &Batch{Executor: work, store: store, owners: map[RunIdentity]int{}}
 }
 
-// KeepsResults reports whether there is a store. If there is none, Run.Input is not needed.
+// KeepsResults reports whether there is a store. If there is none, RunIdentity.Input is not needed.
 func (b *Batch) KeepsResults() bool { return b.store != nil }
 
 // IsShard reports whether --shard was given. If so, the command must simulate only the runs assigned to this shard, and

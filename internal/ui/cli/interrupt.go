@@ -94,7 +94,7 @@ func (s *Streams) Abort(err *StatusError) {
 	os.Exit(err.Status)
 }
 
-// SetAbortNote sets a function whose result Abort prints last, to say what has become of the work so far. It may be called
+// SetAbortNote sets a function whose result Abort prints last, to tell the user which results were saved. It may be called
 // from any goroutine.
 func (s *Streams) SetAbortNote(note func() string) {
 	if s.abortNote != nil {

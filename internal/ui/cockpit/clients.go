@@ -16,7 +16,7 @@ type RealClientBridge struct {
 // FasterThanRealTimeWarning is shown for speeds above real time.
 const FasterThanRealTimeWarning = "Clients that hold a Lease may lose it."
 
-// serveClients handles real clients for the given wall-clock time, or until enough returns true. During playback,
+// serveClients handles real clients for the given wall-clock time, or until shouldStop returns true. During playback,
 // virtual time advances here so that clients do not have to wait for the next frame.
 func (c *Cockpit) serveClients(real time.Duration, enough func() bool) {
 	present, speed := c.viewTime == c.session.Now(), 0.0

@@ -32,10 +32,11 @@ type Cockpit struct {
 	quitting bool
 
 	// Playback state.
-	// the time shown (session.Now() is the present), and the time of the last single-stepped event
+	// viewTime is the time shown, which is before session.Now() while the user looks back. lastSingleStepTime is the time of the last
+	// single-stepped event.
 	viewTime, lastSingleStepTime time.Duration
 	playing                      bool
-	speedIndex                   int             // index into speeds
+	speedIndex                   int             // index into playbackSpeeds
 	commandPaused                bool            // time is paused even though a command is running
 	fastForwardTarget            *fastForward    // target of a fast-forward; nil if there is none
 	pauseAtEvents                bool            // pause playback at each timeline event

@@ -30,7 +30,7 @@ type clusterFrame struct {
 	rows             []*overviewRow
 	// like rows, but with each group of workers collapsed into one row if there are many
 	collapsedRows          []*overviewRow
-	upcomingEvents         []story.ForecastEntry // the forecast; entries with the time ongoing are problems that persist at its end
+	upcomingEvents         []story.ForecastEntry // the forecast; entries at timeStillOngoing are problems that persist at its end
 	upcomingEventsAreStale bool                  // the forecast was simulated before the latest requests of real clients
 	timelineEntries        []story.TimelineEntry
 	initialState           []string

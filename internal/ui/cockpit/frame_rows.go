@@ -36,7 +36,7 @@ type overviewRow struct {
 	readyPods        string // ready and total pods of a machine, such as 2/3; "" if it has none
 	pods             string // pod names, shown on wide screens
 	unhealthy        bool
-	displayPriority  int // rows with the lowest rank are kept when not all fit
+	displayPriority  int // rows with the lowest value are kept when not all fit
 }
 
 // Row priorities for when not all rows fit, highest first.
@@ -54,7 +54,7 @@ const (
 type problemInterval struct {
 	from, to      time.Duration
 	labelVariants []string       // label variants, longest first
-	partialOutage *runner.Outage // a partial outage to draw as a failure-rate chart; if nil, text is drawn
+	partialOutage *runner.Outage // a partial outage to draw as a failure-rate chart; if nil, a label is drawn
 }
 
 // setProblem ends the row's current problem at time t and starts a new one, unless it is the same. Without text, no new

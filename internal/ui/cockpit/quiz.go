@@ -36,7 +36,7 @@ func (q *quiz) inProgress() bool {
 	return q.current != nil || len(q.remainingQuestions)+len(q.awaitingReveal) > 0
 }
 
-// nextQuizTime returns when the next question is asked or the next answer is revealed. It returns never if none is
+// nextQuizTime returns when the next question is asked or the next answer is revealed. It returns timeNever if none is
 // left, or if the user has run commands, because the questions are about the unchanged scenario.
 func (c *Cockpit) nextQuizTime() time.Duration {
 	next := timeNever

@@ -18,7 +18,7 @@ const redrawInterval = time.Second / 30
 // playbackSpeeds lists the playback speeds, as multiples of real time.
 var playbackSpeeds = []float64{0.01, 0.1, 0.5, 1, 2, 5, 10, 30, 60, 120, 300, 1000, 5000}
 
-const realTimeSpeedIndex, tenfoldSpeedIndex = 3, 6 // indexes into speeds
+const realTimeSpeedIndex, tenfoldSpeedIndex = 3, 6 // indexes into playbackSpeeds
 
 // fastForward is a time or condition that the simulation runs to at full speed.
 type fastForward struct {
@@ -55,7 +55,7 @@ func (c *Cockpit) PlaybackStatus() string {
 	return "PAUSED"
 }
 
-// Advance runs the simulation for the given wall-clock time, unless it is paused. It returns early when enough returns
+// Advance runs the simulation for the given wall-clock time, unless it is paused. It returns early when shouldStop returns
 // true, to keep the screen responsive.
 func (c *Cockpit) Advance(real time.Duration, enough func() bool) {
 	if !c.isTimeAdvancing() {
@@ -199,7 +199,7 @@ func (c *Cockpit) jumpToEvent(key string) {
 	}
 }
 
-// nextEventTime returns the first stop after the time shown, or never if the forecast has none. It simulates only as far
+// nextEventTime returns the first stop after the time shown, or timeNever if the forecast has none. It simulates only as far
 // ahead as necessary.
 func (c *Cockpit) nextEventTime() time.Duration {
 	for {

@@ -122,7 +122,6 @@ func (f *clusterFrame) machinesView(width int) []screenLine {
 		case story.NodeDeleted:
 			node = "Deleted"
 		}
-		// the POWER column already shows "off"
 		summary := joinNonEmpty(cmp.Or(r.wideScreenState, r.state), r.pods)
 		if !f.isMachineOn(r.name) { // The POWER column already says so.
 			summary = joinNonEmpty(r.readyPods, r.pods)
@@ -133,7 +132,7 @@ func (f *clusterFrame) machinesView(width int) []screenLine {
 	return alignColumns(lines, width)
 }
 
-// renderPageTemplate renders the views.txt template named by the page title, which may be followed by a probe name.
+// renderPageTemplate renders the template of views.txt with the given name. about is the probe name for the traffic view, or "".
 func (c *Cockpit) renderPageTemplate(f *clusterFrame, name, about string, width int) []screenLine {
 	if d := c.session.Drill; name == "scenario" && d.HidesRootCauses() {
 		return drillTaskLines(d, width)

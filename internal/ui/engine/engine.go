@@ -120,7 +120,7 @@ func (e *engine) simulateMoment(link string) error {
 		return err
 	}
 	in := loaded[0]
-	run, err := story.Simulate(in.Scenario, in.Moment.Seed, runner.Options{StopAt: in.Moment.StartAt /*SHIM*/, TraceCauses: true})
+	run, err := story.Simulate(in.Scenario, in.Moment.Seed, runner.Options{StopAt: in.Moment.StartAt, TraceCauses: true})
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (e *engine) loadCluster(text string) error {
 	return nil
 }
 
-// simulateFailure sends what the user's cluster loses with one of its parts.
+// simulateFailure simulates the loss of a zone or node of the user's cluster, and sends the outcome.
 func (e *engine) simulateFailure(target string) error {
 	const duration = 10 * time.Minute // as in ksim whatif
 	if e.baseline == nil {

@@ -10,7 +10,7 @@ type Request struct {
 	Open    *OpenRequest `json:"open"`
 	Size    *Size        `json:"size"`
 	Keys    string       `json:"keys"`    // what the terminal emulator sends for a key, a click or pasted text
-	Command string       `json:"command"` // a command to type on the user's behalf
+	Command string       `json:"command"` // a machine to power off or on, by typing the fault command for it
 	Plug    string       `json:"plug"`    // a machine whose plug to pull or put back, by typing the command for that
 	View    View         `json:"view"`    // the view to switch to
 	Edited  *string      `json:"edited"`  // the text that was last saved in the editor, which has now been closed
@@ -63,7 +63,7 @@ const (
 	ViewCockpit View = "cockpit" // the screen of ksim play
 )
 
-// Reply is a message to the page. It has only the fields that it is about.
+// Reply is a message to the page. Only the fields that apply to it are set.
 type Reply struct {
 	Ready     bool         `json:"ready,omitempty"`  // the engine accepts requests
 	Output    string       `json:"output,omitempty"` // text and escape sequences for the terminal emulator
@@ -87,7 +87,7 @@ type Reply struct {
 	FailureOutcome *FailureOutcome `json:"case,omitempty"`
 }
 
-// FailureOutcome is what the user's cluster loses in one failure, and the workloads about which that says nothing.
+// FailureOutcome is the impact of one failure on the user's cluster, and the workloads that could not be examined.
 type FailureOutcome struct {
 	*whatif.DisruptionResult
 	NotExamined []whatif.NotExamined `json:"notExamined"`

@@ -75,7 +75,7 @@ func (e *engine) gradeMockExam(attempt *MockExamAttempt) error {
 	return nil
 }
 
-// replaySession grades the text of a saved session. An incident that was never opened has none, and gets a debrief, too.
+// replaySession grades a saved session and returns its debrief. sessionText is empty for an incident that was never opened.
 func replaySession(s *scenario.Scenario, sessionText string) (*debrief.Debrief, error) {
 	typed, err := drill.ReadSession("the saved session", []byte(sessionText))
 	if err != nil {

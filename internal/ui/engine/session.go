@@ -200,7 +200,7 @@ func (p *pageSession) sendStateWithLink(link string) {
 		p.sentLink = link
 		p.sceneIsStale = true
 		p.reply(Reply{State: p.state(link)})
-	case p.journalIsNewer: // What it recorded has been undone.
+	case p.journalIsNewer: // The page's stored journal has commands that were undone since, so replace it.
 		p.reply(Reply{Journal: p.state(link)})
 	}
 	p.journalIsNewer = false
@@ -246,7 +246,7 @@ func (p *pageSession) sendScene() {
 	if !p.sceneIsStale || p.isInExam || p.session.Drill.HidesRootCauses() {
 		return
 	}
-	// The steps of an incident's examination are named after what should hold, and the stage would present them as facts.
+	// An incident's grading steps are named after the desired state, and the animation would present those names as facts.
 	if p.session.Drill != nil && incident.IsName(p.session.Scenario.Name) {
 		return
 	}

@@ -96,8 +96,8 @@ func (o *ClientTestOptions) Do(s *cli.Streams, args []string) error {
 	return o.finishScenario(s, f)
 }
 
-// finishScenario runs the rest of the scenario after the command has succeeded, and checks the expectations. It fails if the
-// command has not met the scenario's faults, because its success then says nothing about them.
+// finishScenario runs the rest of the scenario after the command has succeeded, and checks the expectations. It fails if the command ended
+// before the scenario's faults began, because it was then not tested against them.
 func (o *ClientTestOptions) finishScenario(s *cli.Streams, f *session.Session) error {
 	if !f.Scenario.ChecksExpectations() {
 		s.PrintNote("note: the scenario's expectations are for its own settings; --expect checks them anyway")

@@ -41,7 +41,7 @@ func (o *DrillOptions) runExam(s *cli.Streams, file *cli.ExamFile) error {
 		began: time.Now(), file: session.NewDrillFile(exam.Name, exam.Student, exam.Seed), results: make([]*drill.Result, len(exam.Drills)),
 		isMock: file.IsMock, debriefs: make([]*debrief.Debrief, len(exam.Drills))}
 	defer at.file.Close()
-	// Each mock exam has other incidents, and only its file keeps them and its clock.
+	// Save a mock exam even before its first command: each has different incidents, and only the file records its seed and start time.
 	at.file.KeepEmpty = at.isMock && script == nil
 	if script == nil {
 		err = at.runAtTerminal()
@@ -192,7 +192,7 @@ func (at *examAttempt) runDrillAtTerminal(i int) error {
 	isLast := i == len(at.Drills)-1
 	if f.PromptClosed() {
 		fmt.Fprintf(at.shown.Out, "Drill %d of %d is done.\n", i+1, len(at.Drills))
-		if isLast { // The exam's file has changed, or the session would have been finished.
+		if isLast { // The drill has changed, so that the replayed commands now end it. Save the exam as finished.
 			at.record(f)
 			at.saveAndReport(true)
 		}

@@ -58,7 +58,7 @@ func printTypedSoFar(s *cli.Streams, f *session.Session) {
 	}
 }
 
-// printMessages prints what a session has to say about its files.
+// printMessages prints the session's queued messages, such as warnings that its file cannot be saved.
 func printMessages(s *cli.Streams, f *session.Session) {
 	for _, line := range f.TakeMessages() {
 		s.PrintNote("%s", line)
@@ -105,7 +105,8 @@ type scenarioJournal struct {
 	saveFailed bool   // the last write to savePath failed, and the user has been told
 	// followsCutOffSession is set if the user has been pointed to the previous session's journal.
 	followsCutOffSession bool
-	// isCutOff is set if the user may not see how the session ends. The next session then points to the journal.
+	// isCutOff is set if the session ends abnormally, for example because its terminal was closed. The next session then tells the user how
+	// to resume it.
 	isCutOff bool
 }
 

@@ -24,7 +24,7 @@ import (
 func ForHandIn() rlimit.Limits { return rlimit.Limits{Memory: 2 << 30, CPUTime: 10 * time.Minute} }
 
 // minChildMemory is the lowest memory limit of a child process, in bytes. The kernel also counts memory that Go has only
-// reserved, so a child could not start with much less. A lower limit is kept by package memory alone.
+// reserved, so a child could not start with much less. A lower limit is enforced only by package memory, not by the kernel.
 const minChildMemory = 1 << 30
 
 // RunInLimitedProcess tells package memory how much the command may use. If the command reads files, it runs it in a child

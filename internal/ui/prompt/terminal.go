@@ -50,8 +50,8 @@ func newTerminal(s *session.Session, interrupts *cli.InterruptRouter) (*terminal
 	return t, nil
 }
 
-// Complete returns the words that can replace the last word of a line, and the part of the line before that word. An
-// only word that is complete ends in a space.
+// Complete returns the words that can replace the last word of a line, and the part of the line before that word. If there is exactly one,
+// and it is not a directory, a space is appended to it.
 func Complete(s *session.Session, line string) (head string, words []string) {
 	from, words := s.Shell().Complete(line)
 	for i, word := range words {
@@ -80,7 +80,7 @@ func (t *terminal) ReadLine(prompt string) (string, error) {
 		return "", ErrTerminalClosed
 	}
 	text, err := t.Prompt(prompt)
-	// A closed terminal can look like Ctrl-D, but it has no mode anymore.
+	// A closed terminal can look like Ctrl-D, but setting its mode fails.
 	if t.normalMode.ApplyMode() != nil || err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, ErrAborted) {
 		t.closed = true
 		return "", ErrTerminalClosed

@@ -351,8 +351,8 @@ func (o *WhatifOptions) relevantDisruptions(c *scenario.Copy) (all []whatif.Disr
 	return whatif.Disruptions(enlarged)
 }
 
-// lossesToMeasure returns those of the events that get a capacity analysis, which takes further runs. These are the usual rows of the
-// capacity table if the output or a requirement needs it, and any other loss without whose capacity a requirement cannot be decided.
+// lossesToMeasure returns the losses that get a capacity analysis, which takes further runs. These are the rows of the capacity table, if
+// the output or a requirement needs that table, and any other loss for which a requirement depends on the capacity.
 func (o *WhatifOptions) lossesToMeasure(c *scenario.Copy, events []whatif.Disruption,
 	required []*disruptionRequirement) ([]whatif.Disruption, error) {
 	if o.reportsFindings() && !slices.ContainsFunc(required, readsCapacity) {

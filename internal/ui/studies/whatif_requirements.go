@@ -55,7 +55,8 @@ func (o *WhatifOptions) checkRequirementsCanFail(required []*disruptionRequireme
 	return errors.Join(wrong...)
 }
 
-// findMissingCases returns a message if a requirement, or a conjunct of it, is about none of the cases. Otherwise it returns "".
+// findMissingCases returns a message if a requirement, or a conjunct of it, holds trivially because none of the simulated cases can affect
+// it. Otherwise it returns "".
 func (o *WhatifOptions) findMissingCases(r *disruptionRequirement, events []whatif.Disruption) string {
 	for _, variable := range []string{"blockedDrains", "stillTerminating"} {
 		if r.References.HasVariable(variable) && targetsOf("drain", events) == nil {
@@ -215,7 +216,7 @@ func needCapacityAfter(required []*disruptionRequirement, loss whatif.Disruption
 	return false
 }
 
-// holdsForAnyOutcome reports whether a condition holds in a case merely because of what is lost or drained.
+// holdsForAnyOutcome reports whether the target of a loss or drain is enough to make a condition true, whatever the simulation shows.
 func holdsForAnyOutcome(r *disruptionRequirement, e whatif.Disruption) bool {
 	c := &whatif.DisruptionResult{Lost: e.Target}
 	if e.Action == "drain" {

@@ -203,7 +203,8 @@ func describeDrains(r *whatif.Report) []string {
 	default:
 		sentence = fmt.Sprintf("PDBs block %d of %d drains.", len(blocked), len(drains))
 	}
-	// A wrong label or namespace would otherwise look like good news. But a PDB may also be that of a workload without pods in the copy.
+	// Mention PDBs that select no pod, because a wrong label or namespace would otherwise look like good news. Skip this if some workloads
+	// were not examined, since the PDBs may belong to them.
 	if len(blocked) == 0 && len(r.UnusedPDBs) > 0 && len(r.NotExamined) == 0 {
 		var names []string
 		for _, name := range r.UnusedPDBs {
