@@ -72,9 +72,9 @@ func (c *connection) Read(data []byte) (int, error) {
 	var timeout net.Error
 	if err != nil && !(errors.As(err, &timeout) && timeout.Timeout()) {
 		c.lock.Lock()
-		held := c.writesPaused
+		paused := c.writesPaused
 		c.lock.Unlock()
-		if held {
+		if paused {
 			_ = c.Close() // the client has already disconnected
 		}
 	}
@@ -85,14 +85,14 @@ func (c *connection) Read(data []byte) (int, error) {
 func (c *connection) Close() error {
 	err := c.Conn.Close() // close the socket first, so that the client sees no errors for individual calls
 	c.lock.Lock()
-	was := c.closed
+	wasClosed := c.closed
 	c.closed = true
 	c.stateChanged.Broadcast()
 	for _, call := range c.calls { // any order: each call is ended independently
 		call.responseParts.put(responsePart{isLast: true, err: net.ErrClosed})
 	}
 	c.lock.Unlock()
-	if was {
+	if wasClosed {
 		return nil
 	}
 	s := c.server

@@ -41,15 +41,15 @@ func (s *Session) PrintDrillVerdict(w io.Writer, style story.Style) {
 	d := s.Drill
 	page := layout.Page{Writer: w, Width: style.Width}
 	fmt.Fprintln(w)
-	if d.NotHere != "" {
-		page.Print("Your commands cannot be saved here: %s", d.NotHere)
+	if d.CurrentDirError != "" {
+		page.Print("Your commands cannot be saved here: %s", d.CurrentDirError)
 	}
 	switch {
-	case d.Kept == "":
+	case d.SavedPath == "":
 	case s.options.ExamName != "":
 		page.Print("%s", examDrillSavedMessage)
 	case d.Result.Student != "":
-		page.Print("Hand in the file %s.", layout.WithNonBreakingSpaces(d.Kept))
+		page.Print("Hand in the file %s.", layout.WithNonBreakingSpaces(d.SavedPath))
 	}
 	fmt.Fprintln(w, d.Debrief().Verdict())
 }
@@ -62,11 +62,11 @@ func (s *Session) hintsAfterDrill() []story.Hint {
 		hints = append(hints, story.Hint{Question: question, Command: fmt.Sprintf(format, args...)})
 	}
 	isPractice := d.Result.Student == ""
-	if d.Kept != "" && isPractice {
-		add("what you typed", "%s", d.Kept)
+	if d.SavedPath != "" && isPractice {
+		add("what you typed", "%s", d.SavedPath)
 	}
-	if d.Kept != "" {
-		add("replay it", "%s", s.ReplayCommand(d.Kept))
+	if d.SavedPath != "" {
+		add("replay it", "%s", s.ReplayCommand(d.SavedPath))
 	}
 	subcommand := s.options.DrillSubcommand
 	word := s.scenarioArgument()

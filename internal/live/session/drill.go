@@ -25,8 +25,8 @@ type Drill struct {
 	InstructionsShown   bool          // the learner has been told what to hand in after a sealed drill
 	InitialStateProblem string        // describes a problem with the drill's initial state; "" if there is none
 
-	Kept    string // the file in which the typed commands were saved; "" if there is none
-	NotHere string // why the file could not be saved in the current directory; "" if it was
+	SavedPath       string // the file in which the typed commands were saved; "" if there is none
+	CurrentDirError string // why the file could not be saved in the current directory; "" if it was
 
 	lastEventBeforePromptOpened sim.EventID    // the last event before the prompt opened
 	examinationBegun            bool           // the hidden grading steps have begun, which happens once the cluster is quiet after "done"

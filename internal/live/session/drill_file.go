@@ -24,10 +24,10 @@ import (
 //
 // A DrillFile overwrites only what it has written or resumed itself, and only while that is unfinished.
 type DrillFile struct {
-	Path    string // "" until something is written or resumed
-	NotHere string // why the file is not in the current folder; "" if it is
-	// Earlier is set if the session was not saved because it is empty and an earlier attempt has commands. It is that attempt's file.
-	Earlier string
+	Path            string // "" until something is written or resumed
+	CurrentDirError string // why the file is not in the current folder; "" if it is
+	// EarlierPath is set if the session was not saved because it is empty and an earlier attempt has commands. It is that attempt's file.
+	EarlierPath string
 	// KeepEmpty saves a session without commands to a new file, even if an earlier attempt has commands.
 	KeepEmpty bool
 
@@ -60,16 +60,16 @@ func (s *Session) SaveDrill() string { return s.saveDrillSession(s.DrillProgress
 func (s *Session) saveDrillSession(typed *drill.SavedSession) string {
 	file := s.DrillFile()
 	s.AddMessage(file.Write(typed))
-	s.Drill.Kept = file.Path
-	s.Drill.NotHere = file.NotHere
-	if file.Earlier != "" {
-		s.Drill.Kept = ""
+	s.Drill.SavedPath = file.Path
+	s.Drill.CurrentDirError = file.CurrentDirError
+	if file.EarlierPath != "" {
+		s.Drill.SavedPath = ""
 	}
-	return s.Drill.Kept
+	return s.Drill.SavedPath
 }
 
-// spareDrillFolder returns where session files go if the current folder cannot be written.
-func spareDrillFolder() string { return privateFolder("drills") }
+// fallbackDrillFolder returns where session files go if the current folder cannot be written.
+func fallbackDrillFolder() string { return privateFolder("drills") }
 
 // stem returns the name of the first attempt's file, without its extension.
 func (f *DrillFile) stem() string { return cmp.Or(f.student, scenario.FileStem(f.drill)+"-session") }
@@ -180,7 +180,7 @@ func (f *DrillFile) isSameVariant(s *drill.SavedSession) bool {
 
 // latestAttempt returns the last attempt in the same variant, or nil, and the unreadable files that may be later ones.
 func (f *DrillFile) latestAttempt() (latest *attempt, unreadable []error) {
-	for _, folder := range []string{".", spareDrillFolder()} {
+	for _, folder := range []string{".", fallbackDrillFolder()} {
 		for _, a := range f.attempts(folder) {
 			if a.damage != nil && (a.session == nil || a.session.Drill == "") {
 				unreadable = append(unreadable, a.damage)
@@ -265,7 +265,7 @@ func UnfinishedSeed(name string) (seed uint64, found bool) {
 // unfinishedAttempts returns a student's attempts that can be resumed, one for each drill and seed, the latest first.
 func unfinishedAttempts(student string) []*attempt {
 	var found []*attempt
-	for _, folder := range []string{".", spareDrillFolder()} {
+	for _, folder := range []string{".", fallbackDrillFolder()} {
 		paths, _ := filepath.Glob(filepath.Join(folder, "*.yaml")) // An invalid pattern matches nothing.
 		for _, path := range paths {
 			text, err := files.Read(path, source.MaxFileBytes)
@@ -292,35 +292,35 @@ func unfinishedAttempts(student string) []*attempt {
 func (f *DrillFile) Write(typed *drill.SavedSession) (message string) {
 	text, err := typed.Save()
 	must(err)
-	f.Earlier = ""
+	f.EarlierPath = ""
 	if typed.IsEmpty() {
-		f.Earlier = f.attemptWithCommands()
+		f.EarlierPath = f.attemptWithCommands()
 	}
-	if f.Earlier != "" && typed.Unfinished == nil {
+	if f.EarlierPath != "" && typed.Unfinished == nil {
 		return fmt.Sprintf("This session has no commands, so it is not saved. Your earlier one is still in %s.",
-			printable.ShellQuote(f.Earlier))
+			printable.ShellQuote(f.EarlierPath))
 	}
-	if f.Earlier != "" || bytes.Equal(text, f.text) && f.checkUnchanged() == nil {
+	if f.EarlierPath != "" || bytes.Equal(text, f.text) && f.checkUnchanged() == nil {
 		return ""
 	}
-	reasonBefore := f.NotHere
+	reasonBefore := f.CurrentDirError
 	if f.Path != "" && f.saved.Unfinished != nil {
 		err := f.replace(text)
 		if err == nil {
-			f.hold(typed, text)
+			f.recordWrite(typed, text)
 			return ""
 		}
 		message = fmt.Sprintf("%s cannot be updated: %s. ", printable.ShellQuote(f.Path), files.ErrorTextWithoutPath(err))
 	}
 	f.create(text, typed.Unfinished == nil)
-	f.hold(typed, text)
+	f.recordWrite(typed, text)
 	switch {
-	case f.Path == "" && f.NotHere != reasonBefore:
-		return fmt.Sprintf("warning: %sYour commands cannot be saved: %s", message, f.NotHere)
+	case f.Path == "" && f.CurrentDirError != reasonBefore:
+		return fmt.Sprintf("warning: %sYour commands cannot be saved: %s", message, f.CurrentDirError)
 	case f.Path == "":
 		return "" // The user has been told.
-	case f.NotHere != "":
-		message = fmt.Sprintf("This folder cannot be written: %s. ", f.NotHere)
+	case f.CurrentDirError != "":
+		message = fmt.Sprintf("This folder cannot be written: %s. ", f.CurrentDirError)
 	case message == "":
 		return ""
 	}
@@ -366,11 +366,11 @@ func (f *DrillFile) replace(text []byte) error {
 // create writes a new file in the current folder, or else in the fallback folder. If both fail, Path is "".
 func (f *DrillFile) create(text []byte, isFinished bool) {
 	var err error
-	f.NotHere = ""
+	f.CurrentDirError = ""
 	f.Path, err = f.createIn(".", text, isFinished)
 	if err != nil {
-		f.NotHere = files.ErrorTextWithoutPath(err)
-		f.Path, _ = f.createIn(spareDrillFolder(), text, isFinished) // The first error is the one to report.
+		f.CurrentDirError = files.ErrorTextWithoutPath(err)
+		f.Path, _ = f.createIn(fallbackDrillFolder(), text, isFinished) // The first error is the one to report.
 	}
 }
 
@@ -404,8 +404,8 @@ func (f *DrillFile) createIn(folder string, text []byte, isFinished bool) (strin
 	}
 }
 
-// hold records what has just been written, and locks the file while it is unfinished.
-func (f *DrillFile) hold(typed *drill.SavedSession, text []byte) {
+// recordWrite records what has just been written, and locks the file while it is unfinished.
+func (f *DrillFile) recordWrite(typed *drill.SavedSession, text []byte) {
 	f.Close()
 	f.saved = typed
 	f.text = text
@@ -427,10 +427,10 @@ func (f *DrillFile) Close() {
 // SubmissionInstructions tells the learner which file to hand in.
 func (f *DrillFile) SubmissionInstructions() string {
 	switch {
-	case f.Earlier != "":
-		return "You typed no command this time. Your earlier session is in " + printable.ShellQuote(f.Earlier) + "."
+	case f.EarlierPath != "":
+		return "You typed no command this time. Your earlier session is in " + printable.ShellQuote(f.EarlierPath) + "."
 	case f.Path == "":
-		return "Your commands cannot be saved here: " + f.NotHere
+		return "Your commands cannot be saved here: " + f.CurrentDirError
 	}
 	return "You are done. Hand in the file " + printable.ShellQuote(f.Path) + "."
 }

@@ -74,8 +74,8 @@ func (s *Session) maxForecastLookahead() time.Duration {
 // isLargeCluster reports whether simulating half an hour of the cluster would take seconds and a lot of memory. For
 // such clusters, the lookahead is shorter and no repairs are tried.
 func (s *Session) isLargeCluster() bool {
-	const many = 200 // A heuristic: seven minutes with this many workers take about a second to simulate.
-	return len(s.Scenario.Spec.Workers()) > many
+	const maxWorkers = 200 // A heuristic: seven minutes with this many workers take about a second to simulate.
+	return len(s.Scenario.Spec.Workers()) > maxWorkers
 }
 
 func (s *Session) precomputeForecastAndAdvice(at time.Duration) {
@@ -92,9 +92,9 @@ func (s *Session) precomputeForecastAndAdvice(at time.Duration) {
 		s.forecastRun.Report()
 	}
 	if !s.standbyRunIsReady(at) {
-		spare := s.replayRunUpTo(s.Actions, at)
+		standby := s.replayRunUpTo(s.Actions, at)
 		s.standbyRun.close()
-		s.standbyRun = spare
+		s.standbyRun = standby
 	}
 	if !s.repairAdviceIsCurrent() {
 		s.computeRepairAdvice()
@@ -188,10 +188,10 @@ func (s *Session) computeRepairAdvice() {
 // earliestRepairSuccessTime returns the earliest time at which a trial may declare success: shortly after requests start to fail
 // without a repair.
 func (s *Session) earliestRepairSuccessTime() (last time.Duration) {
-	const late = 20 * time.Second // A heuristic: a command may merely delay a failure by this much.
+	const maxFailureDelay = 20 * time.Second // A heuristic: a command may merely delay a failure by this much.
 	for _, t := range s.forecastRun.cachedReport.Traffic {
 		for _, outage := range t.Outages {
-			last = max(last, min(outage.From, s.Now()+forecastHorizons[1])+late)
+			last = max(last, min(outage.From, s.Now()+forecastHorizons[1])+maxFailureDelay)
 		}
 	}
 	return last

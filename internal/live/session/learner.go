@@ -164,7 +164,7 @@ func (s *Session) SaveAfterFailure() string {
 		return ""
 	case s.journal != nil:
 		s.journal.write()
-		return s.Drill.Kept
+		return s.Drill.SavedPath
 	case s.Drill != nil:
 		typed := s.Drill.Attempt.Transcript() // The command that failed must run to its end when it is replayed.
 		typed.SavedBy = version.Stamp()
@@ -179,7 +179,7 @@ func (s *Session) SaveAfterFailure() string {
 
 // SubmissionInstructions tells the learner what to do after a sealed drill, whose grade only the teacher sees.
 func (s *Session) SubmissionInstructions() string {
-	if s.options.ExamName != "" && s.Drill.Kept != "" {
+	if s.options.ExamName != "" && s.Drill.SavedPath != "" {
 		return examDrillSavedMessage
 	}
 	return s.DrillFile().SubmissionInstructions()

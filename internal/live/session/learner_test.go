@@ -31,7 +31,7 @@ func TestDrillSessionIsSavedSafely(t *testing.T) {
 	kept, err := os.ReadFile(s.SaveDrill())
 	require.NoError(t, err)
 	assert.Contains(t, string(kept), "drill: small")
-	assert.Equal(t, "no such file or directory", s.Drill.NotHere)
+	assert.Equal(t, "no such file or directory", s.Drill.CurrentDirError)
 }
 
 // useTemporaryHome gives the test a cache directory of its own.

@@ -399,7 +399,7 @@ func (h *submission) resolveAuthor(class []rosterEntry) {
 
 // reassignMisattributedFiles handles files that claim to be by a student who has a different folder of their own. Such a file is listed
 // under the name of the folder that it is in, and not under that student.
-func disownImpostors(all []*submission) {
+func reassignMisattributedFiles(all []*submission) {
 	for _, h := range all {
 		isOwner := func(other *submission) bool {
 			return other != h && sameName(other.Student, h.Student) && (other.isInOwnFolder() || other.isInListedFolder)

@@ -32,7 +32,7 @@ func resolveAuthors(t *testing.T, o *Options, class []rosterEntry, files ...test
 	for _, h := range all {
 		h.resolveAuthor(class)
 	}
-	disownImpostors(all)
+	reassignMisattributedFiles(all)
 	for i, h := range all {
 		h.noteUnexpectedSeed(nil)
 		assert.Equal(t, files[i].wantAuthor, h.Student, "%s, which names %q", files[i].file, files[i].namedInSession)

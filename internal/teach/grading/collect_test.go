@@ -76,7 +76,7 @@ func TestEachRowHasTheFileThatCounts(t *testing.T) {
 				}
 				h.resolveAuthor(test.class)
 			}
-			disownImpostors(all)
+			reassignMisattributedFiles(all)
 			var rows []string
 			for _, h := range latestPerStudent(all) {
 				rows = append(rows, h.Student+"="+filepath.ToSlash(h.File))

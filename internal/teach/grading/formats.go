@@ -59,8 +59,8 @@ func newClassReport(scenario *scenario.Scenario, all []*submission) *classReport
 		c.Task = strings.TrimSpace(scenario.Task)
 	}
 	// maxBars is the size limit of the histogram. A heuristic: it fits on a phone, and 100 points split into tens.
-	const most = 11
-	points := (c.Max + most) / most // points per bar
+	const maxBars = 11
+	points := (c.Max + maxBars) / maxBars // points per bar
 	for from := 0; from <= c.Max; from += points {
 		label := fmt.Sprint(from)
 		if to := min(from+points-1, c.Max); to > from {

@@ -87,7 +87,7 @@ func (g *grader) gradeAll(class []rosterEntry, all []*submission) error {
 	for _, h := range all {
 		h.resolveAuthor(class)
 	}
-	disownImpostors(all)
+	reassignMisattributedFiles(all)
 	if g.exam == nil {
 		return nil
 	}
@@ -325,10 +325,10 @@ func (p *workerResult) recordCommandsAndAnomalies(session *drill.SavedSession, d
 			solutions += strings.Join(strings.Fields(solution.Run), " ") + "\n"
 		}
 	}
-	answered := []string{"", "task", "status", "hint", "done", "help", "exit"} // commands that do not act on the cluster
+	nonClusterCommands := []string{"", "task", "status", "hint", "done", "help", "exit"}
 	for _, line := range session.RecordedCommands() {
 		run := strings.TrimSpace(line.Run)
-		if slices.Contains(answered, run) {
+		if slices.Contains(nonClusterCommands, run) {
 			continue
 		}
 		p.Typed += run + "\n" + line.Input

@@ -35,7 +35,7 @@ func (l *Library) draw(r Request, onRejected func(*candidate, error)) (scenario.
 		if err != nil {
 			return scenario.Source{}, fmt.Errorf("%s: %w", r.Name(), err)
 		}
-		file, err := c.prove()
+		file, err := c.verify()
 		if err == nil {
 			return file, nil
 		}
@@ -78,7 +78,7 @@ func (c *candidate) parse() (scenario.Source, *scenario.Scenario, error) {
 }
 
 // verify runs the candidate's drill and returns it, or an error that says why it must not be handed out.
-func (c *candidate) prove() (scenario.Source, error) {
+func (c *candidate) verify() (scenario.Source, error) {
 	file, s, err := c.parse()
 	if err != nil {
 		return file, err

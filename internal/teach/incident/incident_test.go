@@ -164,7 +164,7 @@ func TestBrokenCausesAreNotHandedOut(t *testing.T) {
 			library, err := builtin(t).WithFiles(scenario.Source{Name: "masked.yaml", Data: []byte(text)})
 			require.NoError(t, err)
 			c := library.candidateInWorld(Request{Causes: []string{"kubelet-masked"}}, newWorld(dice{}, singleCluster))
-			_, err = c.prove()
+			_, err = c.verify()
 			assert.ErrorContains(t, err, want)
 		})
 	}

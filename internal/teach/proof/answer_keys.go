@@ -18,11 +18,11 @@ func (c *ScenarioVerifier) checkAnswerKey(i int) []Finding {
 	}
 	for _, p := range c.Runs {
 		q, a := &p.Scenario.Questions[i], p.observations[i]
-		if fault := c.checkPrintedOutput(i, p); fault != nil {
-			return []Finding{*fault}
+		if finding := c.checkPrintedOutput(i, p); finding != nil {
+			return []Finding{*finding}
 		}
-		if fault := c.checkChoiceTimes(i, p); fault != nil {
-			return []Finding{*fault}
+		if finding := c.checkChoiceTimes(i, p); finding != nil {
+			return []Finding{*finding}
 		}
 		switch {
 		case !a.hasQuestionTime:
@@ -31,8 +31,8 @@ func (c *ScenarioVerifier) checkAnswerKey(i int) []Finding {
 				"the question is about %s (%s), and the run ends at %s", scenario.FormatScenarioTime(a.at), describeQuestionTime(q),
 				scenario.FormatScenarioTime(time.Duration(p.Result.Duration)))}
 		case len(q.ChoiceConditions) > 0:
-			if fault := c.checkChoiceConditions(i, p); fault != nil {
-				return []Finding{*fault}
+			if finding := c.checkChoiceConditions(i, p); finding != nil {
+				return []Finding{*finding}
 			}
 		case !a.evidenceConditionHeld:
 			return []Finding{c.newFinding(path+".at", p.Seed, "ask about another moment, or change the steps or the answer",
@@ -60,9 +60,9 @@ func (c *ScenarioVerifier) checkChoiceConditions(i int, p *SeedRun) *Finding {
 		if !right {
 			text = "the choice %q holds at %s, too (%s), though it is not the answer"
 		}
-		fault := c.newFinding(fmt.Sprintf("questions[%d].holds[%d]", i, n), p.Seed,
+		finding := c.newFinding(fmt.Sprintf("questions[%d].holds[%d]", i, n), p.Seed,
 			"change the answer, the moment, or what the choice means", text, q.Choices[n], scenario.FormatScenarioTime(a.at), describeQuestionTime(q))
-		return &fault
+		return &finding
 	}
 	return nil
 }
@@ -84,9 +84,9 @@ func (c *ScenarioVerifier) checkPrintedOutput(i int, p *SeedRun) *Finding {
 		if !right {
 			text = "the choice %q is right, too: %q prints %q"
 		}
-		fault := c.newFinding(fmt.Sprintf("questions[%d].prints[%d]", i, n), p.Seed,
+		finding := c.newFinding(fmt.Sprintf("questions[%d].prints[%d]", i, n), p.Seed,
 			"change the answer, or what the choice means", text, q.Choices[n], q.BeforeStep, form)
-		return &fault
+		return &finding
 	}
 	return nil
 }
@@ -104,22 +104,22 @@ func (c *ScenarioVerifier) checkChoiceTimes(i int, p *SeedRun) *Finding {
 		return nil
 	}
 	took := at - asked.T
-	nearest, least := 0, int64(0)
+	nearest, bestRatio := 0, int64(0)
 	for n, length := range q.ChoiceTimes {
 		if length == nil {
 			continue
 		}
-		if far := durationRatio(took, *length); least == 0 || far < least {
-			nearest, least = n, far
+		if ratio := durationRatio(took, *length); bestRatio == 0 || ratio < bestRatio {
+			nearest, bestRatio = n, ratio
 		}
 	}
 	if nearest == *q.Answer-1 {
 		return nil
 	}
-	fault := c.newFinding(fmt.Sprintf("questions[%d].answer", i), p.Seed, "change the answer, or what shown: names",
+	finding := c.newFinding(fmt.Sprintf("questions[%d].answer", i), p.Seed, "change the answer, or what shown: names",
 		"the answer is %q, but %q becomes true %.0f s after the step begins: %q is closer", q.Choices[*q.Answer-1], q.DemonstratingExpectation,
 		took.Seconds(), q.Choices[nearest])
-	return &fault
+	return &finding
 }
 
 // durationRatio returns the ratio of the longer duration to the shorter one, in thousandths. It adds a second to both,

@@ -51,14 +51,14 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 	if !drill.IsDrill(c.Scenario) {
 		return nil
 	}
-	var faults []Finding
+	var findings []Finding
 	seen := map[string]bool{}
 	add := func(path string, seed uint64, fix, format string, args ...any) {
 		if key := path + format; !seen[key] {
 			seen[key] = true
 			f := c.newFinding(path, seed, fix, format, args...)
 			f.Subcommand = "drill"
-			faults = append(faults, f)
+			findings = append(findings, f)
 		}
 	}
 	if len(c.Scenario.Solutions) == 0 {
@@ -111,7 +111,7 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 			}
 		}
 	}
-	return faults
+	return findings
 }
 
 func formatScore(r *drill.Result) string { return fmt.Sprintf("%d of %d points", r.Score, r.Max) }

@@ -10,7 +10,7 @@ import (
 
 // checkSteps returns one finding for each step that did not end as the file specifies.
 func (c *ScenarioVerifier) checkSteps() []Finding {
-	var faults []Finding
+	var findings []Finding
 	seen := map[string]int{}
 	for _, p := range c.Runs {
 		for _, e := range p.Result.Expectations {
@@ -21,12 +21,12 @@ func (c *ScenarioVerifier) checkSteps() []Finding {
 			}
 			seen[name]++
 			if seen[name] == 1 {
-				faults = append(faults, c.newFinding(fmt.Sprintf("steps[%d]", i), p.Seed, suggestExitStatus(p, &p.Scenario.Steps[i]),
+				findings = append(findings, c.newFinding(fmt.Sprintf("steps[%d]", i), p.Seed, suggestExitStatus(p, &p.Scenario.Steps[i]),
 					"step %q: %s", name, e.Detail))
 			}
 		}
 	}
-	return faults
+	return findings
 }
 
 // suggestExitStatus says how to accept a step's exit status, or returns "" if the exit status is not the problem.

@@ -212,31 +212,31 @@ func (c *ScenarioVerifier) Findings() []Finding {
 			return []Finding{c.newFinding("", p.Seed, "", "%q fails: %s", e.Name, e.Detail)}
 		}
 	}
-	var faults []Finding
+	var findings []Finding
 	changes := func(e scenario.Expectation) bool { return !e.Steady }
 	switch {
 	case drill.IsDrill(c.Scenario) || slices.ContainsFunc(c.Scenario.Expect, changes):
 	case len(c.Scenario.Expect) == 0:
-		faults = append(faults, c.newFinding("", 0, "add an expectation that shows what the steps do",
+		findings = append(findings, c.newFinding("", 0, "add an expectation that shows what the steps do",
 			"there are no expectations, so nothing shows what the scenario does"))
 	default:
-		faults = append(faults, c.newFinding("expect", 0, "add an expectation that shows what the steps do",
+		findings = append(findings, c.newFinding("expect", 0, "add an expectation that shows what the steps do",
 			"all expectations are steady, so none shows what the steps do"))
 	}
-	faults = append(faults, c.checkSteps()...)
+	findings = append(findings, c.checkSteps()...)
 	for i := range c.Scenario.Expect {
-		faults = append(faults, c.checkExpectation(i)...)
+		findings = append(findings, c.checkExpectation(i)...)
 	}
 	for i := range c.Scenario.Questions {
-		faults = append(faults, c.checkQuestion(i)...)
+		findings = append(findings, c.checkQuestion(i)...)
 	}
-	faults = append(faults, c.checkDrill()...)
-	faults = append(faults, c.checkCheats()...)
-	faults = append(faults, c.checkEvidence()...)
-	slices.SortStableFunc(faults, func(a, b Finding) int {
+	findings = append(findings, c.checkDrill()...)
+	findings = append(findings, c.checkCheats()...)
+	findings = append(findings, c.checkEvidence()...)
+	slices.SortStableFunc(findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
-	return faults
+	return findings
 }
 
 // newFinding returns a Finding for the element at the given path in the scenario file.

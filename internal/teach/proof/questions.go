@@ -12,8 +12,8 @@ import (
 // checkQuestion checks that an expectation shows question i's answer only after it is asked, that a measured answer is
 // about the same for every seed, and that only the correct choice holds at the moment in question.
 func (c *ScenarioVerifier) checkQuestion(i int) []Finding {
-	if faults := c.checkAnswerHasEvidence(i); faults != nil {
-		return faults
+	if findings := c.checkAnswerHasEvidence(i); findings != nil {
+		return findings
 	}
 	return c.checkAnswerKey(i)
 }
@@ -45,9 +45,9 @@ func (c *ScenarioVerifier) checkAnswerHasEvidence(i int) []Finding {
 	}
 	least, most := slices.Min(answers), slices.Max(answers)
 	// The midpoint of the range must be accepted with every seed.
-	far := (most - least) / 2
-	if within := c.Scenario.Questions[i].Within; within != nil && far > *within {
-		return []Finding{c.newFinding(path+".within", 0, fmt.Sprintf("within: %s", (far+time.Second-1).Truncate(time.Second)),
+	halfRange := (most - least) / 2
+	if within := c.Scenario.Questions[i].Within; within != nil && halfRange > *within {
+		return []Finding{c.newFinding(path+".within", 0, fmt.Sprintf("within: %s", (halfRange+time.Second-1).Truncate(time.Second)),
 			"the right answer is %.1f to %.1f s over %d seeds; within: %s accepts no answer that fits all of them", least.Seconds(),
 			most.Seconds(), len(answers), *within)}
 	}

@@ -148,14 +148,14 @@ func hasFatalHarm(result *drill.Result) bool {
 
 // checkCheats returns a finding for each trick that earned points.
 func (c *ScenarioVerifier) checkCheats() []Finding {
-	var faults []Finding
+	var findings []Finding
 	for _, attempt := range c.successfulCheats {
 		path, other := "grade", "an untouched drill"
 		if attempt.wrongSolutionIndex != noWrongSolution {
 			path, other = fmt.Sprintf("wrong[%d]", attempt.wrongSolutionIndex), "the wrong solution alone"
 		}
-		faults = append(faults, c.newFinding(path, 0, attempt.cheat.preventionAdvice, "a cheat earns %s: %s; %s has %d",
+		findings = append(findings, c.newFinding(path, 0, attempt.cheat.preventionAdvice, "a cheat earns %s: %s; %s has %d",
 			formatScore(attempt.with), attempt.cheat.name, other, attempt.without.Score))
 	}
-	return faults
+	return findings
 }

@@ -18,7 +18,7 @@ const FasterThanRealTimeWarning = "Clients that hold a Lease may lose it."
 
 // serveClients handles real clients for the given wall-clock time, or until shouldStop returns true. During playback,
 // virtual time advances here so that clients do not have to wait for the next frame.
-func (c *Cockpit) serveClients(real time.Duration, enough func() bool) {
+func (c *Cockpit) serveClients(real time.Duration, shouldStop func() bool) {
 	present, speed := c.viewTime == c.session.Now(), 0.0
 	if c.playing && c.fastForwardTarget == nil && present {
 		speed = playbackSpeeds[c.speedIndex]
@@ -27,7 +27,7 @@ func (c *Cockpit) serveClients(real time.Duration, enough func() bool) {
 	defer stop()
 	acts := len(c.session.Actions)
 	c.clients.Serve(ctx, speed, func() {
-		if enough() {
+		if shouldStop() {
 			stop()
 		}
 	})

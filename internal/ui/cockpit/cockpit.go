@@ -83,19 +83,20 @@ func New(s *session.Session, options *Options) *Cockpit {
 }
 
 // switchSession switches the UI to another session on the same screen.
-func (c *Cockpit) switchSession(s *session.Session, reader *Options) {
+func (c *Cockpit) switchSession(s *session.Session, options *Options) {
 	*c = Cockpit{session: s, viewTime: s.Now(), speedIndex: tenfoldSpeedIndex, allCommandsSaved: true, nameShortener: newNameShortener(s.Report().Before.Machines),
 		canvas: c.canvas, Editor: c.Editor, redraw: c.redraw, overviewList: &scrollList{}, pods: &scrollList{}, timeline: &scrollList{followTail: true},
-		input: textInput{history: reader.History}, statusMessage: reader.Greeting, course: reader.Course, partitionSides: map[string]int{}}
+		input: textInput{history: options.History}, statusMessage: options.Greeting, course: options.Course,
+		partitionSides: map[string]int{}}
 	c.focusedPane = c.overviewList
 	c.panes = []*scrollList{c.overviewList, c.timeline}
-	c.quiz.remainingQuestions = reader.Questions
-	switch c.clients = reader.Clients; {
+	c.quiz.remainingQuestions = options.Questions
+	switch c.clients = options.Clients; {
 	case c.clients != nil:
 		c.playing, c.speedIndex = true, realTimeSpeedIndex
 		c.showClients()
 	case c.course == nil:
-	case len(reader.Questions) > 0: // ask the first question immediately
+	case len(options.Questions) > 0: // ask the first question immediately
 		c.continueLesson()
 	default:
 		c.statusMessage = "Now repair a cluster yourself: type a command, hint or done. n skips this drill."
@@ -104,30 +105,30 @@ func (c *Cockpit) switchSession(s *session.Session, reader *Options) {
 
 func (c *Cockpit) currentFrame() *clusterFrame {
 	run := c.session.Report()
-	secret := c.quizSpoilerCutoff()
+	spoilerCutoff := c.quizSpoilerCutoff()
 	advice := c.session.RepairAdvice
 	left := len(c.session.SuspendedSteps())
-	of := [6]any{run, c.viewTime, secret, advice, left, c.session.Forecast()}
+	of := [6]any{run, c.viewTime, spoilerCutoff, advice, left, c.session.Forecast()}
 	if c.cachedFrame != nil && c.cachedFrameKey == of {
 		return c.cachedFrame
 	}
 	known, drill := run, c.session.Drill
-	if secret != timeNever { // Hide everything that would reveal the answer to a question.
-		known, drill = run.TruncatedAt(max(secret, c.viewTime)), nil
+	if spoilerCutoff != timeNever { // Hide everything that would reveal the answer to a question.
+		known, drill = run.TruncatedAt(max(spoilerCutoff, c.viewTime)), nil
 	}
 	f := newFrame(known, c.viewTime, drill)
 	if forecast := c.session.Forecast(); forecast != nil && forecast.Duration > c.viewTime {
 		f.upcomingEvents, f.upcomingEventsAreStale = newFrame(forecast, c.viewTime, drill).upcomingEvents, true
 	}
-	if secret != timeNever {
-		f.upcomingEvents = slices.DeleteFunc(f.upcomingEvents, func(c story.ForecastEntry) bool { return c.T > secret })
+	if spoilerCutoff != timeNever {
+		f.upcomingEvents = slices.DeleteFunc(f.upcomingEvents, func(c story.ForecastEntry) bool { return c.T > spoilerCutoff })
 		f.headlineVariants = f.headlineVariants[len(f.headlineVariants)-1:]
 	}
 	if left > 0 {
 		f.upcomingEvents = append(f.upcomingEvents, story.ForecastEntry{T: timeNever, Setting: "your command",
 			What: story.FormatCountWithNoun(left, "step") + " of the scenario: f resumes it"})
 	}
-	if c.viewTime == c.session.Now() && secret == timeNever {
+	if c.viewTime == c.session.Now() && spoilerCutoff == timeNever {
 		f.addAdvice(advice)
 	}
 	f.shortenNames = c.nameShortener.Replace

@@ -23,9 +23,9 @@ type Options struct {
 // include the scenario's questions.
 func OptionsFor(s *session.Session, askQuestions bool) *Options {
 	r := &Options{}
-	var unfit []error
+	var unanswerable []error
 	if askQuestions {
-		r.Questions, unfit = s.Questions()
+		r.Questions, unanswerable = s.Questions()
 	}
 	switch d := s.Drill; { // the greeting is shown until the first key is pressed
 	case d != nil && d.InitialStateProblem != "":
@@ -36,8 +36,8 @@ func OptionsFor(s *session.Session, askQuestions bool) *Options {
 		r.Greeting = s.Scenario.Warnings[0].Message
 	case !s.Scenario.ChecksExpectations():
 		r.Greeting = "Some settings were changed. Type :scenario to see what differs."
-	case len(unfit) > 0:
-		r.Greeting = story.FormatCountWithNoun(len(unfit), "question") + " skipped: this run does not show the answer."
+	case len(unanswerable) > 0:
+		r.Greeting = story.FormatCountWithNoun(len(unanswerable), "question") + " skipped: this run does not show the answer."
 	}
 	return r
 }

@@ -63,9 +63,9 @@ func (c *Cockpit) quizSpoilerCutoff() time.Duration {
 }
 
 // advanceTo runs the simulation until the given time. held reports whether a question or answer stopped it earlier.
-func (c *Cockpit) advanceTo(to time.Duration, enough func() bool) (held bool) {
+func (c *Cockpit) advanceTo(to time.Duration, shouldStop func() bool) (held bool) {
 	stop := min(to, max(c.nextQuizTime(), c.session.Now()))
-	c.session.Advance(stop, enough)
+	c.session.Advance(stop, shouldStop)
 	held = stop < to && c.session.Now() >= stop
 	if held && c.inputMode == noKeyContext {
 		c.showDueQuizItem()

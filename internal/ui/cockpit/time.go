@@ -57,7 +57,7 @@ func (c *Cockpit) PlaybackStatus() string {
 
 // Advance runs the simulation for the given wall-clock time, unless it is paused. It returns early when shouldStop returns
 // true, to keep the screen responsive.
-func (c *Cockpit) Advance(real time.Duration, enough func() bool) {
+func (c *Cockpit) Advance(real time.Duration, shouldStop func() bool) {
 	if !c.isTimeAdvancing() {
 		return
 	}
@@ -68,7 +68,7 @@ func (c *Cockpit) Advance(real time.Duration, enough func() bool) {
 	}
 	switch g := c.fastForwardTarget; {
 	case g != nil:
-		held := c.advanceTo(g.deadline, func() bool { return g.stopCondition() || enough() })
+		held := c.advanceTo(g.deadline, func() bool { return g.stopCondition() || shouldStop() })
 		if reached := g.stopCondition(); !held && (reached || c.session.Now() >= g.deadline) {
 			c.fastForwardTarget = nil
 			c.statusMessage = ""
@@ -80,13 +80,13 @@ func (c *Cockpit) Advance(real time.Duration, enough func() bool) {
 		c.viewTime = min(c.viewTime+c.toVirtualTime(real), c.session.Now())
 	case c.playing && c.clients != nil: // serveClients advances time instead
 	case c.playing:
-		c.advanceTo(c.session.Now()+c.toVirtualTime(real), enough)
+		c.advanceTo(c.session.Now()+c.toVirtualTime(real), shouldStop)
 	case c.session.IsCommandRunning(): // otherwise the next queued command is started below
 		lasts := 30 * real // A heuristic: slow enough to press Ctrl-C if a drain hangs.
 		if strings.HasPrefix(c.currentCommand, "wait") || strings.HasPrefix(c.currentCommand, "sleep") {
 			lasts = time.Hour
 		}
-		c.advanceTo(c.session.Now()+lasts, func() bool { return enough() || !c.session.IsCommandRunning() })
+		c.advanceTo(c.session.Now()+lasts, func() bool { return shouldStop() || !c.session.IsCommandRunning() })
 	}
 	if present {
 		c.viewTime = c.session.Now()

@@ -79,9 +79,9 @@ func (c *Cockpit) openRow() {
 func viewNames() []string {
 	names := []string{"pods", "nodes", "deployments", "events", "leases", "machines", "etcd", "story",
 		"scenario", "traffic"}
-	for _, acted := range []bool{true, false} {
+	for _, modeled := range []bool{true, false} {
 		for _, r := range api.Resources() {
-			if r.Modeled == acted && !slices.Contains(names, r.Plural) {
+			if r.Modeled == modeled && !slices.Contains(names, r.Plural) {
 				names = append(names, r.Plural)
 			}
 		}

@@ -49,8 +49,8 @@ func (c *Course) showLessons() error {
 	if err != nil {
 		return err
 	}
-	reader := &cockpit.Options{Questions: questions, Course: c}
-	if err := interactive.ShowOnTerminal(c.Streams, c.Session, reader); err != nil {
+	options := &cockpit.Options{Questions: questions, Course: c}
+	if err := interactive.ShowOnTerminal(c.Streams, c.Session, options); err != nil {
 		return err
 	}
 	return c.nextLessonErr

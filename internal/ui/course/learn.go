@@ -118,10 +118,10 @@ func gradeAnswers(s *cli.Streams, o *LearnOptions, word string) error {
 // questionsOf returns the questions of a scenario. It is an error if there are none, or if the run does not answer one
 // of them.
 func questionsOf(f *session.Session, word string) ([]session.Question, error) {
-	questions, unfit := f.Questions()
+	questions, unanswerable := f.Questions()
 	word = printable.ShellQuote(word)
-	if len(unfit) > 0 {
-		return nil, cli.StatusErrorf(cli.ExitFailed, "%s: %v\n(ksim run %[1]s shows what happens)", word, unfit[0])
+	if len(unanswerable) > 0 {
+		return nil, cli.StatusErrorf(cli.ExitFailed, "%s: %v\n(ksim run %[1]s shows what happens)", word, unanswerable[0])
 	}
 	if len(questions) == 0 {
 		return nil, fmt.Errorf("%s has no questions; run it with ksim run %[1]s, or choose another one from ksim list",

@@ -143,7 +143,7 @@ func (p *progress) dateAfterDays(days int) string {
 
 // recordAnswer updates the review schedule for a question.
 func (p *progress) recordAnswer(scenario, ask string, right bool) {
-	const known = 30 // in days. A heuristic: a question remembered after a month counts as learned.
+	const learnedAfterDays = 30 // A heuristic: a question remembered after a month counts as learned.
 	i := slices.IndexFunc(p.MissedQuestions, func(m missedQuestion) bool { return m.Scenario == scenario && m.QuestionText == ask })
 	switch {
 	case i < 0 && right || i >= 0 && right && p.MissedQuestions[i].Due > p.dateAfterDays(0):
@@ -158,7 +158,7 @@ func (p *progress) recordAnswer(scenario, ask string, right bool) {
 		m.ReviewIntervalDays = 1
 	}
 	m.Due = p.dateAfterDays(m.ReviewIntervalDays)
-	if m.ReviewIntervalDays > known {
+	if m.ReviewIntervalDays > learnedAfterDays {
 		p.MissedQuestions = slices.Delete(p.MissedQuestions, i, i+1)
 	}
 }

@@ -297,7 +297,7 @@ func (at *examAttempt) printResult(result *drill.Result) {
 		verdict = "Passed"
 	}
 	fmt.Fprintf(s.Out, "\n%s: %d of %d points.\n", verdict, result.Score, result.Max)
-	if at.file.Path != "" && at.file.Earlier == "" {
+	if at.file.Path != "" && at.file.EarlierPath == "" {
 		fmt.Fprintf(s.Out, "What you typed is in %s.\n", printable.ShellQuote(at.file.Path))
 	}
 }

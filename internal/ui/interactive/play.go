@@ -85,18 +85,18 @@ func showWithJournal(s *cli.Streams, f *session.Session, options *cockpit.Option
 }
 
 // ShowOnTerminal shows a session in the terminal UI until the user quits.
-func ShowOnTerminal(s *cli.Streams, f *session.Session, reader *cockpit.Options) error {
+func ShowOnTerminal(s *cli.Streams, f *session.Session, options *cockpit.Options) error {
 	screen, err := tcell.NewScreen()
 	if err != nil {
 		return fmt.Errorf("ksim cannot draw on this terminal (TERM=%s): %v. TERM=xterm works for most terminals.",
 			s.Getenv("TERM"), err)
 	}
 	defer saveOnPanic(s, f)
-	reader.History = prompt.LoadHistory()
+	options.History = prompt.LoadHistory()
 	_, release := s.Interrupts.Capture() // claim Ctrl-C, so that the terminal is restored before ksim exits
-	err = cockpit.RunOnScreen(f, screen, reader)
+	err = cockpit.RunOnScreen(f, screen, options)
 	release()
-	prompt.SaveHistory(reader.History)
+	prompt.SaveHistory(options.History)
 	if errors.Is(err, cockpit.ErrInterrupted) {
 		return cli.StatusErrorf(cli.ExitInterrupted, "%v", err)
 	}

@@ -85,15 +85,15 @@ func (p *Prompt) RunInteractive() error {
 
 // RunOn reads commands from a terminal until the user exits, the drill is over, or reading fails. The session's
 // journal is up to date before each prompt.
-func (p *Prompt) RunOn(person Terminal) {
-	p.userInput = person
+func (p *Prompt) RunOn(input Terminal) {
+	p.userInput = input
 	p.attachToSession(p.readInput)
 	for partial := ""; !p.Session.PromptClosed(); {
 		prompt := p.promptText()
 		if partial != "" {
 			prompt = ContinuationPrompt
 		}
-		line, err := person.ReadLine(prompt)
+		line, err := input.ReadLine(prompt)
 		switch {
 		case errors.Is(err, ErrAborted):
 			partial = ""

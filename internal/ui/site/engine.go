@@ -34,9 +34,9 @@ func loadOrBuildEngine(s *cli.Streams, level int) (*wasmEngine, error) {
 		return nil, err
 	}
 	packed, err := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", wasmEngineDataFile))
-	starter, missing := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", wasmExecFile))
-	if errors.Join(err, missing) != nil {
-		if packed, starter, err = buildWasmEngine(s, level); err != nil {
+	execScript, scriptErr := os.ReadFile(filepath.Join(filepath.Dir(self), "engine", wasmExecFile))
+	if errors.Join(err, scriptErr) != nil {
+		if packed, execScript, err = buildWasmEngine(s, level); err != nil {
 			return nil, err
 		}
 	}
@@ -46,7 +46,7 @@ func loadOrBuildEngine(s *cli.Streams, level int) (*wasmEngine, error) {
 	}
 	e := &wasmEngine{MB: (len(packed) + 500_000) / 1_000_000}
 	e.Path = fmt.Sprintf("engine/%x/", sha256.Sum256(packed))[:len("engine/")+8] + "/"
-	e.files = map[string][]byte{e.Path + wasmEngineDataFile: packed, e.Path + wasmExecFile: starter,
+	e.files = map[string][]byte{e.Path + wasmEngineDataFile: packed, e.Path + wasmExecFile: execScript,
 		e.Path + "worker.js": worker}
 	return e, nil
 }
@@ -67,11 +67,11 @@ ksim/internal/plan/... ksim/internal/scenario/dump ksim/internal/teach/... ksim/
 
 // buildWasmEngine compiles the engine with Go in ksim's source tree: the directory where this program was built, or else
 // the current one.
-func buildWasmEngine(s *cli.Streams, level int) (packed, starter []byte, err error) {
+func buildWasmEngine(s *cli.Streams, level int) (packed, execScript []byte, err error) {
 	const source = "ksim/cmd/ksim-wasm"
 	_, thisFile, _, _ := runtime.Caller(0) // the path is not absolute after go build -trimpath
 	thisFile = filepath.Dir(thisFile)
-	if _, gone := os.Stat(thisFile); gone != nil || !filepath.IsAbs(thisFile) {
+	if _, statErr := os.Stat(thisFile); statErr != nil || !filepath.IsAbs(thisFile) {
 		thisFile = ""
 	}
 	command := func(args ...string) *exec.Cmd {
@@ -84,7 +84,7 @@ func buildWasmEngine(s *cli.Streams, level int) (packed, starter []byte, err err
 		return string(bytes.TrimSpace(answer)), err
 	}
 	root, err := ask("env", "GOROOT")
-	if _, found := ask("list", "-find", "-tags", "js", source); errors.Join(err, found) != nil {
+	if _, listErr := ask("list", "-find", "-tags", "js", source); errors.Join(err, listErr) != nil {
 		return nil, nil, errors.New("it comes with a release, and Go can build it in the folder of ksim's source")
 	}
 	s.PrintNote("building the engine; the first time, this takes a few minutes")
@@ -103,7 +103,7 @@ func buildWasmEngine(s *cli.Streams, level int) (packed, starter []byte, err err
 	if output, err := compile.CombinedOutput(); err != nil {
 		return nil, nil, fmt.Errorf("it cannot be built: %s", bytes.TrimSpace(output))
 	}
-	if starter, err = os.ReadFile(filepath.Join(root, "lib", "wasm", wasmExecFile)); err != nil {
+	if execScript, err = os.ReadFile(filepath.Join(root, "lib", "wasm", wasmExecFile)); err != nil {
 		return nil, nil, err
 	}
 	wasm, err := os.ReadFile(file)
@@ -117,5 +117,5 @@ func buildWasmEngine(s *cli.Streams, level int) (packed, starter []byte, err err
 	}
 	_, err = w.Write(wasm)
 	err = errors.Join(err, w.Close())
-	return out.Bytes(), starter, err
+	return out.Bytes(), execScript, err
 }
