@@ -64,7 +64,7 @@ func (f *Future[T]) ResolveInline(value T, err error) {
 	p.wakeInline()
 }
 
-// Await blocks until the future is resolved or the timeout expires (Forever means no timeout). It returns ErrTimeout on
+// Await blocks until the future is resolved or the timeout expires (NoTimeout means no timeout). It returns ErrTimeout on
 // timeout and ErrCanceled if the process is canceled first.
 func (f *Future[T]) Await(p *Proc, timeout time.Duration) (T, error) {
 	if !f.done {
@@ -127,7 +127,7 @@ func (q *Queue[T]) Put(value T) {
 	}
 }
 
-// Get removes and returns the first value, waiting up to timeout for one (Forever means no timeout); ok is false if
+// Get removes and returns the first value, waiting up to timeout for one (NoTimeout means no timeout); ok is false if
 // none arrived. The process inherits the trace cause that was current when the value was put.
 func (q *Queue[T]) Get(p *Proc, timeout time.Duration) (value T, ok bool) {
 	deadline := p.Now().Add(timeout)
@@ -174,7 +174,7 @@ func (s *Signal) Broadcast() {
 	s.waiters = s.waiters[:0]
 }
 
-// Wait blocks until the next Broadcast or until the timeout expires (Forever means no timeout). It reports whether
+// Wait blocks until the next Broadcast or until the timeout expires (NoTimeout means no timeout). It reports whether
 // Broadcast was called.
 func (s *Signal) Wait(p *Proc, timeout time.Duration) bool {
 	s.waiters = append(s.waiters, p)

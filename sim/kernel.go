@@ -164,7 +164,7 @@ func (k *Kernel) RunUntil(t Time) (err error) {
 	return k.fatalErr
 }
 
-// recordPanic records the recovered value v, if not nil, as the kernel's failure. It returns the kernel's failure.
+// recordPanic records the recovered value v, if not nil, as the kernel's fatal error. It returns that error, or nil if there is none.
 func (k *Kernel) recordPanic(v any) error {
 	if v != nil {
 		where := k.currentScope.Path() + " (" + k.eventName + ")"

@@ -4,7 +4,7 @@ package sim
 // from a real cluster. Notices are not part of the trace, and simulated programs cannot see them.
 type Notice struct {
 	T       Time
-	Machine string // where the input was first met; "" if it concerns the whole cluster
+	Machine string // where the input first occurred; "" if it concerns the whole cluster
 	// What names the input and says that it is ignored, such as "kube-apiserver --audit-log-path has no effect". It
 	// identifies the notice, so it should not name the machine.
 	What string

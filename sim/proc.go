@@ -141,7 +141,7 @@ func (p *Proc) SetCause(id EventID) { p.scope.kernel.SetCause(id) }
 // Sleep blocks the process for d of virtual time.
 func (p *Proc) Sleep(d time.Duration) { p.wait(max(d, 0)) }
 
-// wait blocks the process until wake is called or the timeout expires (Forever means no timeout). It reports whether
+// wait blocks the process until wake is called or the timeout expires (NoTimeout means no timeout). It reports whether
 // the process was woken.
 func (p *Proc) wait(timeout time.Duration) (woken bool) {
 	k := p.scope.kernel
@@ -231,10 +231,10 @@ func (k *Kernel) acquireCoroutine() *coroutine {
 		return c
 	}
 	c := &coroutine{kernel: k}
-	busy := len(k.coroutines) < maxLargeStackCoroutines
+	largeStack := len(k.coroutines) < maxLargeStackCoroutines
 	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
 		c.yield = yield
-		if busy {
+		if largeStack {
 			growStack(0)
 		}
 		for {

@@ -37,7 +37,7 @@ func (a *queueItem) before(b *queueItem) bool { return a.at < b.at || a.at == b.
 
 // queuePosition is the location of a scheduled event in the queue.
 type queuePosition struct {
-	slot  int32 // slot number across all wheels, or positionInHeap or stashed
+	slot  int32 // slot number across all wheels, or positionInHeap or positionDeferredByFreeze
 	index int32 // index within the slot
 }
 
@@ -50,7 +50,7 @@ const (
 // hierarchical timing wheels and move to the heap as their time approaches. Most timers are timeouts that are stopped
 // long before they fire, so they are never sorted, and the heap holds little more than the messages in flight.
 type eventQueue struct {
-	nearTermHeap  []queueItem // 4-ary heap of the events due in or before the slot that contains base
+	nearTermHeap  []queueItem // 4-ary heap of the events due in or before the slot that contains wheelBaseTime
 	wheelBaseTime Time
 	length        int
 	positions     []queuePosition // indexed by event index
@@ -79,7 +79,7 @@ func (q *eventQueue) push(item queueItem) {
 	q.placeItem(item)
 }
 
-// placeItem inserts an item into the heap, or into the wheel that covers the highest bit in which its time differs from base.
+// placeItem inserts an item into the heap, or into the wheel that covers the highest bit in which its time differs from wheelBaseTime.
 func (q *eventQueue) placeItem(item queueItem) {
 	if item.at>>finestWheelSlotShift <= q.wheelBaseTime>>finestWheelSlotShift {
 		q.positions[item.eventIndex].slot = positionInHeap
@@ -124,7 +124,7 @@ func (q *eventQueue) pop() queueItem {
 	return top
 }
 
-// advance moves base to the next occupied slot and redistributes its events, repeating until the heap is not empty.
+// advance moves wheelBaseTime to the next occupied slot and redistributes its events, repeating until the heap is not empty.
 func (q *eventQueue) advance() {
 	for n := 0; len(q.nearTermHeap) == 0; n++ {
 		w := &q.wheels[n]

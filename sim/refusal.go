@@ -2,8 +2,8 @@ package sim
 
 import "fmt"
 
-// Refusal is the error for an input that a real program may accept, but that ksim rejects because it does not model it. A drill's
-// grade is marked for review if the learner meets one. Find it with errors.As, and wrap it only with %w.
+// Refusal is the error for an input that a real program may accept, but that ksim rejects because it does not model it. If a learner
+// gets one during a drill, the grade is marked for review. Find it with errors.As, and wrap it only with %w.
 //
 // An input that ksim accepts without modelling its effect gives a Notice instead.
 type Refusal struct{ err error }

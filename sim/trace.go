@@ -90,7 +90,7 @@ type Trace struct {
 	recoveries      map[EventID]EventID // maps an event that caused an outage to the event that ended it
 }
 
-// etcdWriteRange holds the trace events of the writes that created consecutive etcd revisions, starting at revision first.
+// etcdWriteRange holds the trace events of the writes that created consecutive etcd revisions, starting at firstRevision.
 type etcdWriteRange struct {
 	firstRevision int64
 	eventIDs      []EventID

@@ -50,8 +50,8 @@ type Cluster struct {
 	proxiesShareWatches bool // see kubeproxy.Options.ShareWatches
 }
 
-// maxMachinesWithoutSharedWatches is the size up to which each kube-proxy gets every watch event as a message of its own. A
-// heuristic: that costs little in a small cluster, and the stage can show each message.
+// maxMachinesWithoutSharedWatches is the cluster size up to which each kube-proxy receives its own copy of every watch event. A
+// heuristic: that costs little in a small cluster, and lets an observer show each message.
 const maxMachinesWithoutSharedWatches = 30
 
 // host is a cluster machine together with the software installed on it.
@@ -67,7 +67,7 @@ type host struct {
 	upgradeHistory        upgradeHistory
 	hidden                bool // added by AddHiddenClient, and not in Cluster.hosts
 	certExpired           bool // the API server's serving certificate has expired
-	isBeingReinstalled    bool // a fault is replacing the files, so that their changes give no notices
+	isBeingReinstalled    bool // LoseDisk is resetting the files, so changes to them give no notices
 
 	unitStartLimitBurst int // StartLimitBurst of the machine's units; 0 means systemd's default
 }
@@ -114,7 +114,7 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	return c, nil
 }
 
-// networkConfig returns the data center's network for that of a spec.
+// networkConfig converts the network of a spec to the data center's configuration.
 func networkConfig(n *spec.Network) hardware.NetworkConfig {
 	config := hardware.NetworkConfig{Latency: n.Latency, Jitter: n.Jitter, InterZoneLatency: n.CrossZoneLatency,
 		LossPerMillion: n.LossPerMillion, LatencyP99: n.LatencyP99, InterZoneLatencyP99: n.CrossZoneLatencyP99}

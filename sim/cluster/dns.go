@@ -51,8 +51,8 @@ func (c *Cluster) DNSConfig(podIP string) *coredns.Config {
 	return nil
 }
 
-// wakeDNSVolumeUpdates is called with namespace/name when a ConfigMap is changed or deleted. Until one in its namespace
-// is, updating CoreDNS's volume would change nothing, so its kubelet skips that.
+// wakeDNSVolumeUpdates is called with namespace/name when a ConfigMap is changed or deleted. As an optimization, the kubelet does
+// not refresh CoreDNS's volumes until that happens to a ConfigMap in CoreDNS's namespace.
 func (c *Cluster) wakeDNSVolumeUpdates(configMap string) {
 	for _, s := range c.dnsServers {
 		container := s.Container

@@ -51,7 +51,7 @@ func (w *groundTruth) etcdMemberEntries() []etcdMemberEntry {
 	return w.memberEntryBuffer
 }
 
-// memberIndex returns the index in w.members for an entry of etcd's member list, or -1. It matches by member ID, and
+// memberIndex returns the index in w.etcdMembers for an entry of etcd's member list, or -1. It matches by member ID, and
 // otherwise picks a member on the peer URL's machine whose ID is not in the list.
 func (w *groundTruth) memberIndex(entry *raft.Member, list etcdMemberView) int {
 	if i := slices.IndexFunc(w.etcdMembers, func(m observedEtcdMember) bool { return m.memberID == entry.ID }); i >= 0 {
@@ -111,8 +111,8 @@ func (w *groundTruth) Etcd() truth.Etcd {
 
 func (w *groundTruth) readEtcd() truth.Etcd {
 	slots := w.etcdMemberEntries()
-	center := w.voterConnectedToQuorum(slots)
-	e := truth.Etcd{Members: w.etcd.Members[:0], Quorum: center != nil, LostWrites: w.lostRevisions}
+	quorumMember := w.voterConnectedToQuorum(slots)
+	e := truth.Etcd{Members: w.etcd.Members[:0], Quorum: quorumMember != nil, LostWrites: w.lostRevisions}
 	for i := range slots {
 		s := &slots[i]
 		e.Members = append(e.Members, truth.EtcdMember{})
@@ -123,7 +123,7 @@ func (w *groundTruth) readEtcd() truth.Etcd {
 		}
 		m.Name = s.name
 		m.Machine = s.machine
-		m.Connected = w.areConnected(s.runningMember, center)
+		m.Connected = w.areConnected(s.runningMember, quorumMember)
 	}
 	for i := range e.Members {
 		if m := &e.Members[i]; m.Role == "leader" && m.Term == e.Term {

@@ -8,10 +8,9 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Many files on a simulated machine look real and can be edited, but no simulated program reads them. This file gives a
-// notice when such a file changes. An installed file counts as unread unless fileUses says who reads it, so a new file
-// cannot be forgotten: at worst it gives a needless notice. test/scenarios/damage_test.go checks that the files which
-// are said to be read really are.
+// Many files on a simulated machine look real and can be edited, but no simulated program reads them. The code in this file reports
+// a sim.Notice when such a file changes. An installed file counts as unread unless fileUses names its readers, so forgetting to list
+// a new file causes at worst a needless notice. test/scenarios/damage_test.go checks that the files listed as read really are.
 
 // fileUse says what a change to a file does in ksim.
 type fileUse struct {
@@ -24,8 +23,8 @@ type fileUse struct {
 	isHarmless func(disk *hardware.Disk, path string) bool
 }
 
-// fileUses lists the installed files that ksim reads, and the configuration that it does not read although a real
-// machine does, whether it is installed or not. The first match counts.
+// fileUses lists the installed files that ksim reads, and the configuration files, installed or not, that only a real machine reads.
+// The first match counts.
 var fileUses = []fileUse{
 	{path: "/var/lib/kubelet/pods", realEffect: podDirectoryEffect, isHarmless: isNotAFile},
 	{path: "/var/log/pods", realEffect: podDirectoryEffect, isHarmless: isNotAFile},
@@ -110,8 +109,8 @@ const (
 
 func isNotAFile(disk *hardware.Disk, path string) bool { return disk.IsDir(path) || !disk.Exists(path) }
 
-// setsOnlyRequiredParameters reports whether a file sets only what Kubernetes' installation guide does. Machines already
-// behave so.
+// setsOnlyRequiredParameters reports whether a sysctl file sets only the parameters in Kubernetes' installation guide. Simulated
+// machines always behave as if those were set.
 func setsOnlyRequiredParameters(disk *hardware.Disk, path string) bool {
 	return hasOnlyLines(disk, path, "net.ipv4.ip_forward=1", "net.bridge.bridge-nf-call-iptables=1", "net.bridge.bridge-nf-call-ip6tables=1")
 }
@@ -137,8 +136,8 @@ func hasOnlyLines(disk *hardware.Disk, path string, allowed ...string) bool {
 var missingServices = []string{"dbus", "ssh", "sshd", "systemd-journald", "systemd-networkd", "systemd-resolved", "systemd-timesyncd",
 	"systemd-udevd"}
 
-// effectOfUnreadSystemFile returns the real effect of a file among the units or programs that ksim does not read although
-// it reads its neighbors, or "" for any other file.
+// effectOfUnreadSystemFile returns the real effect of a systemd unit or executable that ksim ignores although it reads other files
+// in the same directory. It returns "" for any other file.
 func effectOfUnreadSystemFile(path string) string {
 	if dir, below, ok := strings.Cut(path, "/systemd/system/"); ok && slices.Contains([]string{"/etc", "/run", "/usr/lib", "/lib"}, dir) {
 		if strings.HasPrefix(below, "service.d/") {
@@ -169,8 +168,8 @@ func useOfFile(path string) (use fileUse, listed bool) {
 	return fileUse{realEffect: "a real machine may depend on it"}, false
 }
 
-// reportChangesToUnreadFiles gives a notice from now on whenever a file changes that no simulated program reads, if
-// the file is installed or is listed in fileUses. It must be called when the machine's installation is complete.
+// reportChangesToUnreadFiles starts reporting a notice for each change to a file that no simulated program reads. It covers only
+// files that are installed or listed in fileUses, so it must be called when the machine's installation is complete.
 func (h *host) reportChangesToUnreadFiles() {
 	disk := h.machine.Disk()
 	installed := map[string]hardware.FileContent{}

@@ -142,7 +142,7 @@ func (c *Cluster) etcdCA() hardware.Certificate {
 const etcdNodeTaint = "node-role.kubernetes.io/etcd=true:NoExecute"
 
 // roleTaints returns the taints that keep ordinary pods away from a Node that is not a worker, as the kubelet's flag
-// --register-with-taints takes them. A taint that the spec lists for the Node is left out.
+// --register-with-taints takes them. A taint that the spec lists for the Node is omitted, because the caller adds it.
 func (c *Cluster) roleTaints(h *host) []string {
 	var taints []string
 	switch {

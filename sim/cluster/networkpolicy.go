@@ -85,7 +85,7 @@ type policyEvaluator struct {
 
 // blockingPolicy returns a policy that isolates pod in the given direction. It returns nil if there is none, or if any
 // policy has a rule that allows the connection with other.
-func (j *policyEvaluator) blockingPolicy(policies []api.Object, direction networkingv1.PolicyType, pod *corev1.Pod,
+func (e *policyEvaluator) blockingPolicy(policies []api.Object, direction networkingv1.PolicyType, pod *corev1.Pod,
 	other flowEndpoint) (found *networkingv1.NetworkPolicy) {
 	for _, obj := range policies {
 		policy := obj.(*networkingv1.NetworkPolicy)
@@ -94,8 +94,8 @@ func (j *policyEvaluator) blockingPolicy(policies []api.Object, direction networ
 			continue
 		}
 		allows := func(peers []networkingv1.NetworkPolicyPeer, ports []networkingv1.NetworkPolicyPort) bool {
-			return (len(ports) == 0 || slices.ContainsFunc(ports, j.matchesPort)) && (len(peers) == 0 ||
-				slices.ContainsFunc(peers, func(p networkingv1.NetworkPolicyPeer) bool { return j.matchesPeer(p, policy, other) }))
+			return (len(ports) == 0 || slices.ContainsFunc(ports, e.matchesPort)) && (len(peers) == 0 ||
+				slices.ContainsFunc(peers, func(p networkingv1.NetworkPolicyPeer) bool { return e.matchesPeer(p, policy, other) }))
 		}
 		for _, rule := range policy.Spec.Ingress {
 			if direction == networkingv1.PolicyTypeIngress && allows(rule.From, rule.Ports) {
@@ -120,7 +120,7 @@ func selectorMatches(selector *metav1.LabelSelector, set map[string]string) bool
 }
 
 // matchesPeer reports whether a policy's from or to entry matches the other end of the connection.
-func (j *policyEvaluator) matchesPeer(peer networkingv1.NetworkPolicyPeer, in *networkingv1.NetworkPolicy, other flowEndpoint) bool {
+func (e *policyEvaluator) matchesPeer(peer networkingv1.NetworkPolicyPeer, in *networkingv1.NetworkPolicy, other flowEndpoint) bool {
 	holds := func(cidr string) bool {
 		prefix, err := netip.ParsePrefix(cidr)
 		return err == nil && prefix.Contains(other.ip)
@@ -133,15 +133,15 @@ func (j *policyEvaluator) matchesPeer(peer networkingv1.NetworkPolicyPeer, in *n
 	case peer.NamespaceSelector == nil:
 		return other.pod.Namespace == in.Namespace
 	}
-	return slices.ContainsFunc(j.cluster.groundTruth.Objects(api.Namespaces), func(ns api.Object) bool {
+	return slices.ContainsFunc(e.cluster.groundTruth.Objects(api.Namespaces), func(ns api.Object) bool {
 		return ns.GetName() == other.pod.Namespace && selectorMatches(peer.NamespaceSelector, ns.GetLabels())
 	})
 }
 
 // matchesPort reports whether a policy's ports entry matches the connection's destination port.
-func (j *policyEvaluator) matchesPort(port networkingv1.NetworkPolicyPort) bool {
-	protocol := corev1.Protocol(j.flow.Protocol)
-	number := int32(j.flow.Port)
+func (e *policyEvaluator) matchesPort(port networkingv1.NetworkPolicyPort) bool {
+	protocol := corev1.Protocol(e.flow.Protocol)
+	number := int32(e.flow.Port)
 	switch {
 	case ptr.Deref(port.Protocol, corev1.ProtocolTCP) != protocol:
 		return false
@@ -149,10 +149,10 @@ func (j *policyEvaluator) matchesPort(port networkingv1.NetworkPolicyPort) bool 
 		return true
 	case port.Port.Type == intstr.Int:
 		return port.Port.IntVal <= number && number <= ptr.Deref(port.EndPort, port.Port.IntVal)
-	case j.destPod == nil:
+	case e.destPod == nil:
 		return false
 	}
-	containers := slices.Concat(j.destPod.Spec.Containers, j.destPod.Spec.InitContainers)
+	containers := slices.Concat(e.destPod.Spec.Containers, e.destPod.Spec.InitContainers)
 	return slices.ContainsFunc(containers, func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool {
 			return p.Name == port.Port.StrVal && p.ContainerPort == number && p.Protocol == protocol

@@ -10,9 +10,8 @@ import (
 	"ksim/sim/raft/mvcc"
 )
 
-// objectCache holds the decoded objects of one resource, sorted by etcd key, and the changes not yet applied to them.
-// An observer that polls ten thousand pods every second pays only for the few that changed. One that follows only the
-// changes does not pay for keeping the objects sorted either.
+// objectCache holds the decoded objects of one resource, sorted by etcd key, and the changes not yet applied to them. Only changed
+// objects are decoded again, so polling ten thousand pods every second is cheap. Sorting is deferred until the full list is read.
 type objectCache struct {
 	etcdEntries        []*mvcc.KeyValue        // the etcd entries that objects were decoded from
 	objects            []api.Object            // nil where an object has been deleted since the last call of sorted
@@ -21,7 +20,7 @@ type objectCache struct {
 	pendingChanges     []*mvcc.KeyValue        // pending changes; Version 0 marks a deletion
 	cachesEventObjects bool                    // the cached resource is Events
 
-	changeLogEnabled bool                 // an observer has called since, so applied changes are logged
+	changeLogEnabled bool                 // changesSince has been called, so applied changes are logged
 	logStart         uint64               // position of the first entry in changeLog
 	changeLog        []truth.ObjectChange // the most recently applied changes
 }
@@ -95,7 +94,7 @@ func (l *objectCache) sorted() []api.Object {
 
 func compareByEtcdKey(a, b *mvcc.KeyValue) int { return strings.Compare(a.Name(), b.Name()) }
 
-// maxChangeLog limits the length of an objectCache's change log. A heuristic: followers read it after every event, and
+// maxChangeLog limits the length of an objectCache's change log. A heuristic: observers read it after every event, and
 // few events change this many objects.
 const maxChangeLog = 1 << 12
 

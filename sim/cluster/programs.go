@@ -69,7 +69,7 @@ func (c *Cluster) containerProgram(name, image string) containerd.Program {
 		etcd, _, _ = strings.Cut(tag, "-")
 	}
 	if name == kubeProxyProgram {
-		// its kubeconfig points to the original cluster; the machine's kube-proxy service runs instead
+		// in a copy of a real cluster, the pod's kubeconfig points to the original; the machine's kube-proxy service runs instead
 		if c.spec.RestoredState != nil {
 			return nil
 		}

@@ -32,7 +32,7 @@ const createdForContainerAnnotation = "ksim.dev/made-for"
 // scheduleMissingSecrets creates, on behalf of a container whose program ksim does not run, the Secrets that pods in its
 // namespace are waiting for.
 func (c *Cluster) scheduleMissingSecrets(container *containerd.Container) {
-	if container.Behavior.AssumedToWork { // a copy makes up its missing Secrets in advance
+	if container.Behavior.AssumedToWork { // in a copy of a real cluster, missing Secrets were created in advance
 		return
 	}
 	if container.ServiceAccount == "" || container.ServiceAccount == "default" {

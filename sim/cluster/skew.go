@@ -121,7 +121,8 @@ func (s *skewChecker) check(i *componentInstance) {
 	}
 }
 
-// giveNotice tells the user that ksim does not know what a violation leads to, unless a correct upgrade causes it.
+// giveNotice reports a notice that the effects of a skew violation are not modeled. It stays silent for kubectl, and for the
+// temporary skew that occurs during a correct upgrade.
 func (s *skewChecker) giveNotice(i *componentInstance, server *api.Release) {
 	newer := i.release.Minor > server.Minor
 	switch {

@@ -60,8 +60,8 @@ func (c *Cluster) isDrained(node string) bool {
 	})
 }
 
-// takesNewPods reports whether a node is neither cordoned nor tainted by somebody. The taints that Kubernetes sets by itself
-// on a node without a kubelet do not count.
+// takesNewPods reports whether a node is neither cordoned nor tainted with NoSchedule or NoExecute. The not-ready and unreachable
+// taints, which Kubernetes sets automatically, do not count.
 func takesNewPods(node *corev1.Node) bool {
 	return !node.Spec.Unschedulable && !slices.ContainsFunc(node.Spec.Taints, func(taint corev1.Taint) bool {
 		automatic := taint.Key == corev1.TaintNodeUnreachable || taint.Key == corev1.TaintNodeNotReady

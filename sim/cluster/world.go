@@ -64,7 +64,7 @@ type groundTruth struct {
 	// clusterID and clusterName identify the observed etcd cluster. Members restored from a snapshot form a different
 	// one.
 	clusterID          uint64
-	etcdLeaderIndex    int // index in members of that cluster's leader, or -1
+	etcdLeaderIndex    int // index in etcdMembers of that cluster's leader, or -1
 	clusterName        string
 	etcd               truth.Etcd        // cached result of Etcd
 	etcdCacheVersion   uint64            // the CategoryEtcdState change count when etcd was cached
@@ -82,7 +82,7 @@ type groundTruth struct {
 	objectCacheCount   uint64              // number of object caches created so far
 }
 
-// resourceKeyspace associates a resource with its etcd key prefix, its observer input and its object cache.
+// resourceKeyspace associates a resource with its etcd key prefix, its state category and its object cache.
 type resourceKeyspace struct {
 	resource      *api.Resource
 	prefix        []byte
@@ -115,7 +115,7 @@ func newGroundTruth(c *Cluster) *groundTruth {
 	return w
 }
 
-// ChangeCounters returns the change counters of all observer inputs.
+// ChangeCounters returns the change counters of all state categories.
 func (w *groundTruth) ChangeCounters() *truth.ChangeCounters { return &w.changeCounters }
 
 // refresh updates the view after an event has changed it, and checks the invariant of one raft leader per term.
@@ -194,7 +194,7 @@ func (w *groundTruth) refreshProcess(h *host, p *hardware.Process) {
 	}
 }
 
-// memberIndexOfProcess returns the index in w.members for an etcd process on a machine. It prefers the same process,
+// memberIndexOfProcess returns the index in w.etcdMembers for an etcd process on a machine. It prefers the same process,
 // then the same member ID, then an exited member, and returns -1 for a new member.
 func (w *groundTruth) memberIndexOfProcess(h *host, p *hardware.Process, id uint64) int {
 	found, best := -1, 0
@@ -306,7 +306,7 @@ func (w *groundTruth) setLeader(component int, machine string, leads bool) {
 	w.changeCounters.Increment(truth.CategoryComponentLeaders)
 }
 
-// trackNewestEtcdStore selects the store of the most up-to-date etcd member and marks the inputs whose keys have changed in it.
+// trackNewestEtcdStore selects the store of the most up-to-date etcd member and marks the categories whose keys have changed in it.
 func (w *groundTruth) trackNewestEtcdStore() {
 	store := w.newestEtcdStore
 	for i := range w.etcdMembers {
@@ -341,8 +341,8 @@ func (w *groundTruth) trackNewestEtcdStore() {
 	}
 	complete := store.EachChangeSince(w.seenRevision, w.onKeyChanged)
 	if !complete || w.seenRevision == 0 {
-		for input := truth.StateCategory(0); input <= truth.CategoryOtherObjects; input++ {
-			w.changeCounters.Increment(input)
+		for category := truth.StateCategory(0); category <= truth.CategoryOtherObjects; category++ {
+			w.changeCounters.Increment(category)
 		}
 		for _, p := range w.keyspaces {
 			p.cache = nil
@@ -351,8 +351,9 @@ func (w *groundTruth) trackNewestEtcdStore() {
 	w.seenRevision = store.Revision()
 }
 
-// supersededStore is the store of a stopped etcd member, with writes that the running members of the same cluster lack. Either they
-// lag behind, or the cluster has lost those writes and kept its ID, as after a restore with the members' own names.
+// supersededStore is the store of a stopped etcd member, with writes that the running members of the same cluster lack. Either the
+// running members are lagging, or the cluster has lost those writes but kept its ID, as after a restore with the same member names
+// and URLs.
 type supersededStore struct {
 	store *mvcc.Store // nil if there is none
 	// the term and the commit index of the current leader when it was first seen
@@ -414,7 +415,7 @@ func (w *groundTruth) hasMemberDiverged(m *observedEtcdMember) bool {
 	return w.etcdLeaderIndex >= 0 && m.Applied > w.etcdMembers[w.etcdLeaderIndex].Commit
 }
 
-// onKeyChanged queues a changed etcd key in its resource's cache and marks the resource's input as changed.
+// onKeyChanged queues a changed etcd key in its resource's cache and marks the resource's category as changed.
 func (w *groundTruth) onKeyChanged(kv *mvcc.KeyValue) {
 	for i, p := range w.keyspaces {
 		if !bytes.HasPrefix(kv.Key, p.prefix) {

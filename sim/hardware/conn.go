@@ -55,7 +55,7 @@ type Conn struct {
 
 	syn              *synPacket // shared by both ends
 	socketSet        *SocketSet
-	socketSetIndex   int // index in owner.conns
+	socketSetIndex   int // index in socketSet.conns
 	machine          *Machine
 	machineBootCount int // the machine's boot count when the connection was made
 	remote           string
@@ -76,7 +76,7 @@ type frame struct {
 	id      uint32
 	payload any
 	err     error
-	// what the observer was told of the frame; nil if there is no observer
+	// the Message that was reported to the Observer for this frame; nil if there is no observer
 	observed *Message
 }
 
@@ -95,7 +95,7 @@ const (
 	frameGoAway // the server accepts no new requests on this connection
 )
 
-// packetInFlight is a packet in flight. Deliveries are recycled.
+// packetInFlight is a frame on its way to one end of a connection. Values are recycled through network.freePackets.
 type packetInFlight struct {
 	net         *network
 	destination *Conn
@@ -357,7 +357,7 @@ func (c *Conn) fail(err error) {
 	}
 }
 
-// addConn adds c to the owner's list of connections.
+// addConn adds c to the set.
 func (s *SocketSet) addConn(c *Conn) {
 	c.socketSetIndex = len(s.conns)
 	s.conns = append(s.conns, c)

@@ -15,8 +15,7 @@ type proxyFastPathFrame struct {
 	prevArrival  sim.Time // the destination's lastInFlightArrival before this frame was sent
 }
 
-// proxyFastPathQueue holds the direct forwards in flight, in send order. Entries before index first have already passed
-// their proxy.
+// proxyFastPathQueue holds the fast-path frames in flight, in send order. Entries before headIndex have already passed their proxy.
 type proxyFastPathQueue struct {
 	frames    []proxyFastPathFrame
 	headIndex int

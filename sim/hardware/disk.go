@@ -63,7 +63,7 @@ type Disk struct {
 	fsyncLatencyTail, slowFsyncLatencyTail *latencyTailDistribution // latency tails of the normal and the slow disk
 	full                                   bool
 	space                                  diskSpace
-	reportedLargeBytes                     int64 // space.large when the machine's watchers were last told
+	reportedLargeBytes                     int64 // space.large when the machine's watchers were last notified
 	spaceCause                             sim.EventID
 	fullSince                              sim.Time
 	fullCause                              sim.EventID
@@ -161,7 +161,7 @@ func (d *Disk) store(path string, content FileContent, how writeMode) {
 		how = max(how, writeAppend)
 	}
 	d.markDirty(f, how)
-	d.replaceContent(f.content, content)
+	d.updateSpaceUsage(f.content, content)
 	f.content, f.modified = content, d.machine.datacenter.kernel.Now()
 	f.writeCount++
 	if how == writeSync || !d.machine.up {
@@ -176,12 +176,12 @@ func (d *Disk) store(path string, content FileContent, how writeMode) {
 func (d *Disk) setFile(path string, f *file) {
 	i, found := slices.BinarySearch(d.paths, path)
 	if found {
-		d.replaceContent(d.files[path].content, nil)
+		d.updateSpaceUsage(d.files[path].content, nil)
 	}
 	switch {
 	case f != nil:
 		d.files[path] = f
-		d.replaceContent(nil, f.content)
+		d.updateSpaceUsage(nil, f.content)
 		if !found {
 			d.paths = slices.Insert(d.paths, i, path)
 		}

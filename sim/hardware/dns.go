@@ -113,7 +113,7 @@ func (d *Datacenter) AddCloudLoadBalancer(ip string, choose BackendSelector) {
 	d.cloudLoadBalancers[ip] = choose
 }
 
-// ResetLoadBalancedConns resets the connections to a steered ip and port that were routed to the given machine.
+// ResetLoadBalancedConns resets the connections to a cloud load balancer's ip and port that were routed to the given machine.
 func (d *Datacenter) ResetLoadBalancedConns(ip string, port int, to *Machine) {
 	for _, m := range d.machines {
 		for _, s := range m.allSockets() {

@@ -7,7 +7,7 @@ import (
 )
 
 // On a healthy connection every message of a stream arrives within milliseconds. A server that sends the same messages to
-// thousands of clients may therefore elide them, and let the clients read them from shared memory. As with elided pings,
+// thousands of clients may therefore elide (skip) them, and let the clients read them from shared memory. As with elided pings,
 // suspendHealthyNetworkOptimizations ends this before any fault, and the elided messages count as received.
 
 // MessageElider is the sender of a stream whose messages are elided.
@@ -60,7 +60,7 @@ func (c *Conn) farEnd() *Conn {
 	return end
 }
 
-// accountForElidedMessages updates the last-received times on the path from the server at the far end of c, if there is one.
+// accountForElidedMessages updates the last-received times between c and its server as if the server's elided messages had arrived.
 func (c *Conn) accountForElidedMessages() {
 	if len(c.net.elidingCalls) == 0 {
 		return

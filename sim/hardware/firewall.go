@@ -68,11 +68,11 @@ func (m *Machine) SetFirewall(f Firewall) {
 	m.reconfigureNetwork(func() { m.firewall, m.firewallCause = f, m.datacenter.kernel.Cause() })
 }
 
-// filterResult says what the machines at both ends do with a packet.
+// filterResult is the combined verdict of the sending and the receiving machine on a packet.
 type filterResult struct {
 	verdict FirewallVerdict
 	by      *Machine    // the machine that did not accept the packet
-	cause   sim.EventID // the trace event that configured it so
+	cause   sim.EventID // the trace event that configured that machine to block it
 }
 
 func (r filterResult) blocked() bool { return r.verdict != FirewallAccept }
@@ -133,7 +133,7 @@ func (c *Conn) packet() Packet {
 	return p
 }
 
-// filtered returns what the machines at both ends do with this end's packets and their acknowledgments.
+// filtered returns the firewalls' verdict on the packets that this end sends, and on their acknowledgments.
 func (c *Conn) filtered() filterResult {
 	if c.net.hostRuleCount == 0 {
 		return filterResult{}
@@ -181,7 +181,7 @@ func (c *Conn) resetByFirewall(r filterResult) {
 // SSHPort is the port of sshd, which runs on every machine without being a simulated process.
 const SSHPort = 22
 
-// filterNewConnection returns what both machines would do with a new TCP connection between their first addresses.
+// filterNewConnection returns the firewalls' verdict on a new TCP connection between the first addresses of two machines.
 func (n *network) filterNewConnection(from, to *Machine, port int) filterResult {
 	return n.filterRoundTrip(from, to, Packet{Protocol: "tcp", Source: from.ip, Destination: to.ip,
 		SourcePort: firstEphemeralPort, DestinationPort: port, New: true})

@@ -158,8 +158,8 @@ func (a *floatingIP) removeHolder(m *Machine) {
 	}
 }
 
-// considerOutages passes to b the reasons why a machine may not respond on the floating IP: no machine holds it, or
-// this one has released it.
+// considerOutages passes to b the reasons why machine at may not respond on the floating IP: no machine holds the IP, or that
+// machine has released it.
 func (a *floatingIP) considerOutages(b *outageCauseFinder, at *Machine) {
 	b.considerOutage(a.unassignedPeriod)
 	if b.cause == 0 && at != nil && at.isResponsive() && !a.heldBy(at) {

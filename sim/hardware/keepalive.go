@@ -7,10 +7,10 @@ import (
 	"ksim/sim"
 )
 
-// On a healthy connection every HTTP/2 ping would be answered, so pings are elided: they are computed instead of sent.
-// The network keeps a list of such connections. Anything that could make a ping fail without notifying either end
-// (power loss, a frozen machine or process, a network fault) first calls suspendHealthyNetworkOptimizations. That sets the time of the
-// last received byte to that of the last elided ping response and resumes sending real pings.
+// On a healthy connection every HTTP/2 ping would be answered, so pings are elided: they are not sent, and their timing is computed
+// when it is needed. The network keeps a list of such connections. Anything that could make a ping fail without notifying either end
+// (power loss, a frozen machine or process, a network fault) first calls suspendHealthyNetworkOptimizations. That sets the time of
+// the last received byte to that of the last elided ping response and resumes sending real pings.
 
 // skippedPingState is the state of a connection whose pings are elided.
 type skippedPingState struct {
@@ -163,7 +163,7 @@ func (c *Conn) LastReceivedAt() sim.Time {
 // keepAliveState is the TCP keepalive state of a connection whose client sends no HTTP/2 pings.
 type keepAliveState struct {
 	enabled           bool // the client relies on TCP keepalive instead of pings
-	unresponsive      bool // the peer has not responded since the time in since
+	unresponsive      bool // the peer has not responded since unresponsiveSince
 	unresponsiveSince sim.Time
 }
 

@@ -53,7 +53,7 @@ func (t *latencyTailDistribution) sample(random *sim.RandomStream) time.Duration
 	return random.Between(t[i-1], t[i])
 }
 
-// maxLatency returns the maximum value that draw can return.
+// maxLatency returns the maximum value that sample can return.
 func (t *latencyTailDistribution) maxLatency() time.Duration {
 	if t == nil {
 		return 0

@@ -84,7 +84,7 @@ type MachineSpec struct {
 	MinBootTime            time.Duration
 	MaxBootTime            time.Duration
 	MemoryBytes, DiskBytes int64 // 0 means DefaultMemoryBytes and DefaultDiskBytes
-	// Unaddressable makes the machine unaddressable: it can reach other machines, but they cannot resolve its name or IP.
+	// Unaddressable means that the machine can reach other machines, but they cannot resolve its name or IP.
 	Unaddressable bool
 }
 
@@ -141,13 +141,13 @@ func (d *Datacenter) AddMachine(spec MachineSpec) *Machine {
 	return m
 }
 
-// Machine returns the machine with the given name or IP address, or nil if there is none or it is hidden.
+// Machine returns the machine with the given name or IP address, or nil if there is none or it is Unaddressable.
 func (d *Datacenter) Machine(name string) *Machine { return d.machinesByNameOrIP[name] }
 
 // Unaddressable reports whether other machines cannot resolve this machine's name or IP address.
 func (m *Machine) Unaddressable() bool { return m.spec.Unaddressable }
 
-// MachineIncludingUnaddressable is like Machine but also finds hidden machines. Use it to look up the sender of a message.
+// MachineIncludingUnaddressable is like Machine but also finds Unaddressable machines. Use it to look up the sender of a message.
 func (d *Datacenter) MachineIncludingUnaddressable(name string) *Machine {
 	if m := d.unaddressableMachines[name]; m != nil {
 		return m

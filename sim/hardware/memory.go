@@ -110,7 +110,7 @@ func (mem *memory) podsExcess() int64 {
 	return max(mem.podsClaimed-mem.podsLimit, 0)
 }
 
-// demand returns the sum of the claims, as far as the pods' cgroup allows them.
+// demand returns the sum of the claims, with those of containers capped at the limit of the pods' cgroup.
 func (mem *memory) demand() int64 { return mem.claimed - mem.podsExcess() }
 
 // LimitPodMemory sets the bytes that all containers together may use until the machine shuts down; 0 means no limit.
@@ -144,7 +144,7 @@ func (m *Machine) claimMemory(claim memoryClaim, growth time.Duration) {
 		return
 	}
 	mem := &m.memory
-	claim.bytes = min(claim.bytes, 2*m.MemoryCapacity()) // more makes no difference, and sums must not overflow
+	claim.bytes = min(claim.bytes, 2*m.MemoryCapacity()) // a larger claim has the same effect but could overflow sums
 	grows := claim.bytes
 	if i := slices.IndexFunc(mem.claims, func(c memoryClaim) bool { return c.user == claim.user }); i >= 0 {
 		grows -= mem.claims[i].bytes
@@ -179,8 +179,8 @@ func (m *Machine) scheduleOOMKiller(within time.Duration) {
 	}
 }
 
-// ResidentLimit returns the most memory that any one container has. While the claims exceed the machine's memory or the
-// limit of the pods' cgroup, the largest users have not got all that they need.
+// ResidentLimit returns the most memory, in bytes, that any one container can have resident. While the claims exceed the machine's
+// memory or the limit of the pods' cgroup, the largest users get only this much.
 func (m *Machine) ResidentLimit() int64 {
 	limit := m.MemoryCapacity() - m.SystemMemory()
 	if m.isOutOfMemory() {
@@ -244,7 +244,7 @@ func (m *Machine) KillAtMemoryLimit(user MemoryUser, limit int64) {
 	user.KillForLackOfMemory()
 }
 
-// logOOMKill writes the main lines of the kernel's report. It gives a victim without a process a PID.
+// logOOMKill writes the main lines of the kernel's report. It assigns a PID to a victim that has none.
 func (m *Machine) logOOMKill(trigger OOMVictim, victim *OOMVictim, resident, limit int64) {
 	if victim.PID == 0 {
 		m.pidCounter++

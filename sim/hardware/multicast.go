@@ -33,10 +33,10 @@ func (p *Process) Multicast(group string, datagram any) {
 		if net.filter(from, to, Packet{Protocol: "vrrp", Source: from.ip, Destination: "224.0.0.18", New: true}).blocked() {
 			continue
 		}
-		takes, loss := net.sampleLinkLatency(net.latency(from, to), from, to)
+		delay, loss := net.sampleLinkLatency(net.latency(from, to), from, to)
 		if loss > 0 && net.random.Chance(loss) {
 			continue
 		}
-		m.process.scope.After(takes, "datagram", func() { m.receive(from, datagram) })
+		m.process.scope.After(delay, "datagram", func() { m.receive(from, datagram) })
 	}
 }

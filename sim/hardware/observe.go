@@ -120,7 +120,8 @@ func (p *Process) ReportTimer(setting, subject string, start, deadline sim.Time)
 // that exits need not be reported.
 func (p *Process) ReportTimerStopped(setting, subject string) { p.ReportTimer(setting, subject, 0, 0) }
 
-// Note tells the observer something that no message shows. It may be called only if Observed is true.
+// Note passes the observer an internal event of the process that is not visible in any message, such as etcd applying an entry. It
+// may be called only if Observed is true.
 func (p *Process) Note(note any) { p.machine.datacenter.net.observer.Noted(p, note) }
 
 // Schedule describes the rounds of a periodic check, such as a heartbeat, that are skipped while the cluster is idle (quiesced), so

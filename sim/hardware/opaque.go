@@ -2,8 +2,8 @@ package hardware
 
 import "slices"
 
-// OpaqueContent is the content of a binary file that has no real bytes in the simulation, but knows what a change to some
-// of them does to it.
+// OpaqueContent is the content of a binary file, such as an etcd database, whose bytes are not simulated. Its methods model the
+// effect of truncating or overwriting the file.
 type OpaqueContent interface {
 	FileContent
 	// Truncated returns the content after the file was cut or extended to size.
@@ -26,7 +26,7 @@ type LogCopy struct {
 	source  *RecordLog // the log that was read, if the copy is unchanged
 }
 
-// DamagedRecord takes the place of a log's records from the first one that was overwritten.
+// DamagedRecord replaces the first overwritten record of a log and all records after it.
 type DamagedRecord struct{}
 
 // recordSize is the number of bytes that each record of a log is taken to occupy. A heuristic: most of etcd's entries in a

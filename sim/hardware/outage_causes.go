@@ -16,7 +16,7 @@ import (
 // request that fails now may have been lost during the outage.
 type outage struct {
 	cause sim.EventID
-	until sim.Time // when the outage ended, or ongoing if it has not
+	until sim.Time // when the outage ended, or outageNotEnded
 }
 
 // outageNotEnded is the end time of an outage that has not ended.
@@ -80,13 +80,13 @@ func (b *outageCauseFinder) considerLinkOutages(from, to *Machine) {
 	b.considerOutage(to.isolationOutage)
 	b.considerOutage(from.eth0.offlineOutage)
 	b.considerOutage(to.eth0.offlineOutage)
-	wires := from.datacenter.net.linkHistories
-	b.considerOutage(wires[linkKey{from.index, to.index}].cutPeriod)
-	b.considerOutage(wires[linkKey{to.index, from.index}].cutPeriod)
+	histories := from.datacenter.net.linkHistories
+	b.considerOutage(histories[linkKey{from.index, to.index}].cutPeriod)
+	b.considerOutage(histories[linkKey{to.index, from.index}].cutPeriod)
 }
 
 // linkHistory records the outages of one direction between two machines. Of the faults that made the link slow or lossy
-// it keeps the worst; delay is the latency which that fault adds.
+// it keeps the worst; slowPeriodDelay is the latency which that fault adds.
 type linkHistory struct {
 	cutPeriod, slowPeriod outage
 	slowPeriodDelay       time.Duration
@@ -166,7 +166,7 @@ func (p *Process) BlockedCause(since sim.Time) sim.EventID {
 // 0 if unknown. It inspects the machines, links and processes along the connection, following proxies, and then the
 // dependencies of the process at the far end.
 func (c *Conn) NoResponseCause(since sim.Time) sim.EventID {
-	late := sim.EventID(0)
+	slowCause := sim.EventID(0)
 	for end := c; ; end = end.peer.forwardTo {
 		peer := end.peer
 		b := outageCauseFinder{since: since}
@@ -188,12 +188,12 @@ func (c *Conn) NoResponseCause(since sim.Time) sim.EventID {
 		if b.cause != 0 {
 			return b.cause
 		}
-		late = cmp.Or(late, c.net.slowLinkCause(end.machine, peer.machine, since))
+		slowCause = cmp.Or(slowCause, c.net.slowLinkCause(end.machine, peer.machine, since))
 		if peer.forwardTo == nil {
 			if server != nil {
-				return cmp.Or(server.BlockedCause(since), late)
+				return cmp.Or(server.BlockedCause(since), slowCause)
 			}
-			return late
+			return slowCause
 		}
 	}
 }

@@ -234,7 +234,7 @@ func (p *Process) Wait(s *sim.Scope, fn func(ExitStatus)) {
 // PID 1 of a container.
 func (p *Process) OnSIGTERM(fn func()) { p.onSIGTERM = fn }
 
-// StartContainerInit is like Start but for PID 1 of a container. The kernel does not let an unhandled signal terminate PID 1, so
+// StartContainerInit is like StartProcess but for PID 1 of a container. The kernel does not let an unhandled signal terminate PID 1, so
 // a Go program without a SIGTERM handler exits by itself with status 2 (runtime/signal_unix.go dieFromSignal, go1.26).
 func (m *Machine) StartContainerInit(name string, main func(*Process)) *Process {
 	p := m.StartProcess(name, main)

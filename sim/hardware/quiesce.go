@@ -21,7 +21,7 @@ type PeriodicChecker interface {
 	Resume()
 }
 
-// ScheduledChecker is a PeriodicChecker that can say what it skips.
+// ScheduledChecker is a PeriodicChecker that can describe its skipped checks to an Observer.
 type ScheduledChecker interface {
 	PeriodicChecker
 	// Schedule declares the checks that are skipped from now on. It is called only for an observer, and must not change

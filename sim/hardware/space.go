@@ -16,8 +16,8 @@ const (
 	DefaultDiskBytes = 100 << 30
 	// BlockSize is the unit in which files and directories take space.
 	BlockSize = 4096
-	// MaxFillerText is the length up to which filler is turned into ordinary bytes. A heuristic: it exceeds the largest
-	// request that etcd and the API server accept.
+	// MaxFillerText is the length up to which filler (the repeated or random bytes of an Extent) is expanded into ordinary bytes. A
+	// heuristic: it exceeds the largest request that etcd and the API server accept.
 	MaxFillerText = 4 << 20
 	// maxTextBytes limits the total size of FileBytes on a disk. A heuristic: more than scripts write, but small enough
 	// to keep in the simulator's memory.
@@ -73,7 +73,7 @@ func (e Extent) Text(k *sim.Kernel) string {
 // LargeFile is the content of a file that is mostly filler, such as the output of dd if=/dev/zero.
 type LargeFile struct{ Extents []Extent }
 
-// NewLargeFile returns a file with the given extents. Neighbors that continue each other are merged.
+// NewLargeFile returns a file with the given extents. Adjacent extents are merged if both are plain text or repeat the same pattern.
 func NewLargeFile(extents ...Extent) *LargeFile {
 	f := &LargeFile{}
 	for _, e := range extents {
@@ -147,13 +147,13 @@ func AsLargeFile(content FileContent) *LargeFile {
 	return NewLargeFile(Extent{Length: content.Size()})
 }
 
-// diskSpace is the account of a disk's space, in bytes.
+// diskSpace tracks how a disk's space is used, in bytes.
 type diskSpace struct {
 	capacity int64
 	text     int64 // taken by FileBytes
 	large    int64 // taken by LargeFiles
-	// other is taken by everything else. Measuring it is slow, because logs are generated on demand, so that is done
-	// only when a large file changes.
+	// other is the space used by programs, logs, databases and directories. Measuring it is slow, because logs are generated on
+	// demand, so that is done only when a large file changes.
 	other int64
 	// largeText is the memory that the patterns of LargeFiles take.
 	largeText int64
@@ -161,7 +161,7 @@ type diskSpace struct {
 
 func (s diskSpace) free() int64 { return s.capacity - s.text - s.large - s.other }
 
-// with returns the account after content has been added (sign 1) or removed (sign -1).
+// with returns the usage after content has been added (sign 1) or removed (sign -1).
 func (s diskSpace) with(content FileContent, sign int64) diskSpace {
 	switch c := content.(type) {
 	case FileBytes:
@@ -253,7 +253,7 @@ func (d *Disk) MeasureSpace() {
 func (d *Disk) releaseOtherSpace(path string) {
 	for _, p := range slices.Concat(d.List(path), d.logPaths(path), []string{path}) {
 		if f := d.files[p]; f != nil && d.space.with(f.content, 1) != d.space {
-			continue // the file is in the account as text or as a large file
+			continue // the file is already counted in d.space.text or d.space.large
 		}
 		if bytes := d.AllocatedBytes(p); bytes >= minFreedBytes {
 			d.space.other = max(d.space.other-bytes, 0)
@@ -287,18 +287,18 @@ func (d *Disk) checkSpace(path string, old, content FileContent) error {
 	return nil
 }
 
-// KeepsAsFiller reports whether an extent of at most MaxFillerText should not be turned into ordinary bytes, so that many
-// such files do not reach the limit on text. A heuristic: that is so once half of the limit is used.
+// KeepsAsFiller reports whether an extent of at most MaxFillerText bytes should stay an Extent instead of being expanded into
+// ordinary bytes, so that many such files do not exhaust maxTextBytes. A heuristic: expansion stops once half of that limit is used.
 func (d *Disk) KeepsAsFiller(e Extent) bool {
 	return e.Length >= BlockSize && !e.isText() && d.space.text > maxTextBytes/2
 }
 
-// replaceContent updates the account after old was replaced by content. Either may be nil.
-func (d *Disk) replaceContent(old, content FileContent) {
+// updateSpaceUsage updates d.space after old was replaced by content. Either may be nil.
+func (d *Disk) updateSpaceUsage(old, content FileContent) {
 	d.space = d.space.with(old, -1).with(content, 1)
 }
 
-// spaceChanged updates whether the disk is full, and tells the machine's watchers. It is called when a change is complete.
+// spaceChanged updates whether the disk is full, and notifies the machine's resource watchers. It is called when a change is complete.
 func (d *Disk) spaceChanged() {
 	full := d.HasLargeFiles() && (d.space.free() < BlockSize || d.full && d.space.free() < minFreedBytes)
 	if full == d.full && d.space.large == d.reportedLargeBytes {

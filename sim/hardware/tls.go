@@ -21,8 +21,7 @@ type TLSClient struct {
 	SkipVerify bool
 	ServerName string       // the name that the server's certificate must have; To defaults it to the dialed host
 	Chain      Certificates // the client's certificate; empty if it has none
-	// AnyIssuer makes both sides accept any issuer. It stands for a client that gets new credentials whenever a CA is
-	// replaced.
+	// AnyIssuer makes both sides accept any issuer. It models a client that is always given new credentials when a CA is replaced.
 	AnyIssuer bool
 	// OnServerCertificate, if set, is called with what the server presents, before it is verified.
 	OnServerCertificate func(Certificates)
@@ -141,7 +140,7 @@ func (list Certificates) Verify(o VerifyOptions) error {
 		return ErrUnknownAuthority
 	}
 	leaf := &list[0]
-	if !o.anyIssuer || o.Usage == ServerAuth { // a client that is given new certificates has no expired ones
+	if !o.anyIssuer || o.Usage == ServerAuth { // with AnyIssuer, a client's certificate never expires
 		if err := leaf.CheckValidityPeriod(o.Now); err != nil {
 			return err
 		}

@@ -25,7 +25,7 @@ func (m *Machine) UnmountTmpfs(dir string) {
 	m.memory.tmpfs = slices.DeleteFunc(m.memory.tmpfs, func(t tmpfsMount) bool { return strings.HasPrefix(t.dir+"/", dir+"/") })
 }
 
-// tmpfsRoom returns the free bytes of the tmpfs that holds path, or the largest number if there is none.
+// tmpfsRoom returns the free bytes of the tmpfs that holds path, or math.MaxInt64 if there is none.
 func (d *Disk) tmpfsRoom(path string) int64 {
 	for _, t := range d.machine.memory.tmpfs {
 		if strings.HasPrefix(path, t.dir+"/") {

@@ -138,7 +138,7 @@ func (t *Transport) StartWithoutDeadline(x *ClientRequest, addr string, req any,
 
 // Start sends a request and calls done once in the process's scope. done receives the response, the server's error, or
 // a connection error: a dial error, ErrReset, ErrClosed or ErrConnectionLost. It receives sim.ErrTimeout if the timeout
-// expires (Forever or 0 means no timeout).
+// expires (sim.NoTimeout or 0 means no timeout).
 func (t *Transport) Start(addr string, req any, timeout time.Duration, done func(resp any, err error)) *ClientRequest {
 	x := &ClientRequest{}
 	t.StartWithoutDeadline(x, addr, req, responseFunc(done))

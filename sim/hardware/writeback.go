@@ -196,10 +196,10 @@ func (f *pendingSync) Run() {
 	d := f.disk
 	s := f.scope
 	done := f.done
-	confirmed := f.onFileSynced
-	if confirmed != nil {
+	onFileSynced := f.onFileSynced
+	if onFileSynced != nil {
 		d.journal.committedUntil = max(d.journal.committedUntil, f.began+1)
-		done = func() { confirmed(nil) }
+		done = func() { onFileSynced(nil) }
 	}
 	if f.file != nil {
 		if f.file.writeCount == f.fileWriteCount {
@@ -259,12 +259,12 @@ func (d *Disk) discardUnsyncedData() {
 			d.setFile(p, nil)
 			continue
 		}
-		d.replaceContent(f.content, nil)
+		d.updateSpaceUsage(f.content, nil)
 		f.content = f.durableContent
 		if f.content == nil {
 			f.content = FileBytes(nil)
 		}
-		d.replaceContent(nil, f.content)
+		d.updateSpaceUsage(nil, f.content)
 		f.markClean()
 	}
 	for _, l := range d.logs { // any order: each log is truncated independently

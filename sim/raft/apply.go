@@ -82,7 +82,8 @@ func (s *Server) applyEntry(e *pb.Entry) {
 	}
 }
 
-// concernsMembership reports whether a request is applied whatever the consistent index is.
+// concernsMembership reports whether a request changes a member's attributes or the cluster version. Such a request is applied even
+// if its index is at or below Server.consistentIndex.
 func concernsMembership(request any) bool {
 	switch request.(type) {
 	case *memberAttributes, *setClusterVersionProposal:

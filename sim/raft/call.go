@@ -265,9 +265,9 @@ func (c *Client) stateChanged() {
 		fn()
 	}
 	c.resumeWatches()
-	picking := c.waitingCalls
+	waiting := c.waitingCalls
 	c.waitingCalls = nil
-	for _, x := range picking {
+	for _, x := range waiting {
 		if x.finished {
 			continue
 		}

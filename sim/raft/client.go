@@ -11,7 +11,7 @@ type ClientConfig struct {
 	Endpoints        []string            // "machine:port" or URLs; "127.0.0.1:2379" is the local machine
 	KeepAliveTime    time.Duration       // 0 disables keepalive; kube-apiserver uses 30s
 	KeepAliveTimeout time.Duration       // kube-apiserver uses 10s
-	Credentials      *Credentials        // nil for a part of the simulator, which members take on trust
+	Credentials      *Credentials        // nil for the simulator's own clients, which skip the TLS handshake
 	OnAttemptFailed  func(FailedAttempt) // if set, called for each failed attempt, where clientv3 would log it
 	// RejectBracketedIPv4 is set for programs whose URL parser allows brackets only around IPv6 addresses. They treat a URL such
 	// as https://[127.0.0.1]:2379 as a literal address and never connect.

@@ -24,7 +24,7 @@ type Database struct {
 	version         string
 	hasTrailingHash bool    // the file ends with its SHA-256, as a saved snapshot does
 	damaged         bool    // the content does not match the hash
-	unreadable      goPanic // what happens to a program that opens the file; "" if its pages are intact
+	unreadable      goPanic // the panic of a program that opens the file; "" if its pages are intact
 	truncatedSize   int64   // the size of a file that was cut short, or 0
 	consistentIndex uint64  // see Server.consistentIndex
 }
@@ -127,7 +127,7 @@ const (
 	metaPagesSize = 2 * pageSize
 )
 
-// Unreadable returns the panic with which etcd's programs end when they read the file, or nil if its pages are intact.
+// Unreadable returns the panic that etcd's programs crash with when they read the file, or nil if its pages are intact.
 func (d *Database) Unreadable() error {
 	if d.unreadable == "" {
 		return nil

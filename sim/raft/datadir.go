@@ -44,7 +44,7 @@ func namesWithSuffix(disk *hardware.Disk, dir, suffix string) []string {
 	return slices.DeleteFunc(disk.DirEntries(dir), func(name string) bool { return !strings.HasSuffix(name, suffix) })
 }
 
-// startupError is a problem with the data directory that ends the member.
+// startupError is a problem with the data directory that makes the member exit at startup.
 type startupError struct {
 	caller, message string // of the log line
 	err             error
@@ -59,11 +59,11 @@ type goPanic string
 
 func (p goPanic) Error() string { return string(p) }
 
-// errMappedFileTruncated ends a member that reads a page of its memory-mapped database beyond the end of the file.
+// errMappedFileTruncated is the crash of a member that reads its memory-mapped database beyond the end of the file.
 const errMappedFileTruncated goPanic = "unexpected fault address 0x7f834d299008\nfatal error: fault\n" +
 	"[signal SIGBUS: bus error code=0x2 addr=0x7f834d299008 pc=0x89b704]"
 
-// failStart ends a member that could not start.
+// failStart logs a startup error as etcd does, and exits.
 func (s *Server) failStart(err error) {
 	var damage *startupError
 	var text goPanic
@@ -142,7 +142,7 @@ func (s *Server) openDatabase() (*Database, error) {
 	return db.WithoutHash(), nil
 }
 
-// errNoMemberID ends a member whose WAL has no readable record, so that its ID is 0.
+// errNoMemberID is the panic of a member whose WAL has no readable record, which leaves its ID at 0.
 const errNoMemberID goPanic = "panic: cannot use none as id"
 
 // openWAL returns the member's WAL, or nil if it has none and is therefore new.
@@ -172,7 +172,7 @@ func (s *Server) openWAL() (*writeAheadLog, error) {
 	case size == 0 || isZeros:
 	case size >= lengthFieldSize && s.config.minorVersion() < 5:
 		return nil, errors.New("wal: max entry size limit exceeded")
-	default: // etcd takes the content for a torn write, and cuts it off
+	default: // etcd treats the content as a torn write and truncates it
 		s.log.warn("wal/repair.go:106", "repaired", "path", file, "error", "unexpected EOF")
 		s.log.info("etcdserver/bootstrap.go:632", "repaired WAL", "error", "unexpected EOF")
 	}
@@ -180,7 +180,7 @@ func (s *Server) openWAL() (*writeAheadLog, error) {
 }
 
 // newestSnapshotIndex returns the index of the newest snap file that belongs to the WAL, or 0 if there is none. Like etcd, it
-// sets aside the unreadable files that it meets.
+// renames any unreadable file that it tries to *.broken.
 func (s *Server) newestSnapshotIndex() uint64 {
 	disk := s.process.Machine().Disk()
 	for _, name := range slices.Backward(namesWithSuffix(disk, s.config.snapDir(), ".snap")) {
@@ -198,8 +198,8 @@ func (s *Server) newestSnapshotIndex() uint64 {
 	return 0
 }
 
-// recoverState loads the state that precedes the entries which the member has to apply, and returns the rest of the WAL. db is
-// nil if the member has no database.
+// recoverState restores the member's state from its database or its newest snapshot, and returns the WAL content that remains to be
+// applied. db is nil if the member has no database.
 func (s *Server) recoverState(db *Database) (walContent, error) {
 	base, snapIndex := s.wal.base, s.newestSnapshotIndex()
 	switch {
@@ -213,8 +213,8 @@ func (s *Server) recoverState(db *Database) (walContent, error) {
 	if err != nil {
 		return content, err
 	}
-	own := db != nil && db.membership.id == s.wal.metadata.cluster
-	if own && content.continues(base, db) {
+	sameCluster := db != nil && db.membership.id == s.wal.metadata.cluster
+	if sameCluster && content.containsIndexOf(base, db) {
 		s.adopt(db)
 		content.entries = content.entries[db.index-base.index():]
 		return content, nil
@@ -228,7 +228,7 @@ func (s *Server) recoverState(db *Database) (walContent, error) {
 	case base.restored: // the restored keys were never in the WAL
 		s.store = mvcc.NewShared(sharedMVCCHistoryOf(s.kernel))
 	}
-	if db != nil && !own {
+	if db != nil && !sameCluster {
 		s.process.ReportUnmodeled("etcd does not compare a database from another cluster with those of its peers",
 			"with the initial corruption check, which kubeadm turns on, a real member may refuse to start")
 	}
@@ -247,7 +247,8 @@ func (s *Server) adopt(db *Database) {
 	s.confState = db.confState
 }
 
-// adoptKeys takes the keys from a database whose position is not in the member's log.
+// adoptKeys loads the keys and alarms of a database whose index and term are not in the member's log. Entries up to the database's
+// index will be skipped.
 func (s *Server) adoptKeys(db *Database) {
 	s.store.Restore(db.store)
 	s.alarms = slices.Clone(db.alarms)
@@ -257,7 +258,8 @@ func (s *Server) adoptKeys(db *Database) {
 // purgeInterval is how often etcd lists its directories to remove old files (etcdserver.purgeFileInterval).
 const purgeInterval = 30 * time.Second
 
-// watchDataFiles makes a running member feel changes to its files. It keeps those that are removed or moved open.
+// watchDataFiles makes a running member react to changes to its database file and data directories. As on Linux, open files remain
+// usable after they are moved or removed.
 func (s *Server) watchDataFiles() {
 	disk := s.process.Machine().Disk()
 	var purge sim.Timer
@@ -271,7 +273,7 @@ func (s *Server) watchDataFiles() {
 	disk.Watch(s.config.walDir(), s.scope, onChange)
 }
 
-// purgeFiles ends the member if one of the directories that it purges is gone (EtcdServer.purgeFile).
+// purgeFiles makes the member exit if one of the directories that it purges is gone (EtcdServer.purgeFile).
 func (s *Server) purgeFiles() {
 	switch disk := s.process.Machine().Disk(); {
 	case !disk.IsDir(s.config.snapDir()):
@@ -281,7 +283,8 @@ func (s *Server) purgeFiles() {
 	}
 }
 
-// checkDatabaseFile ends the member if its memory-mapped database file was overwritten. A real member ends at the next access.
+// checkDatabaseFile crashes the member if its memory-mapped database file was overwritten. A real member crashes at its next access
+// to the file.
 func (s *Server) checkDatabaseFile() {
 	switch content := s.dbFile.Content().(type) {
 	case *liveDatabaseFile:

@@ -23,7 +23,7 @@ type electionTimer struct {
 	raftState         *etcdraft.StateType
 	baseTimeoutTicks  int
 	member            uint64
-	kernel            *sim.Kernel // whose seed of chance counts
+	kernel            *sim.Kernel // provides the current random seed
 
 	lastTerm         uint64
 	lastState        etcdraft.StateType

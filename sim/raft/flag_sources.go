@@ -55,7 +55,7 @@ type settings struct {
 	values map[string]*flagValue
 }
 
-// newSettings returns the flags of an etcd version. Those that modeled has are passed on to it.
+// newSettings returns the flags of an etcd version. A flag that is also defined in modeled forwards its value to that flag set.
 func newSettings(minor int, modeled *pflag.FlagSet) *settings {
 	s := &settings{minor: minor, flags: flag.NewFlagSet("etcd", flag.ContinueOnError), values: map[string]*flagValue{}}
 	s.flags.SetOutput(io.Discard)
@@ -96,7 +96,7 @@ func (s *settings) unmodeled() []string {
 	return names
 }
 
-// readProcess adds the settings from the configuration file, or else from the environment of p.
+// readProcess applies the configuration file or, if configFile is "", the ETCD_* environment variables of p.
 func (s *settings) readProcess(p *hardware.Process, log *memberLogger, configFile string) error {
 	if configFile == "" {
 		return s.readEnvironment(p, log)

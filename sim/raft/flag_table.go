@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// realFlag describes a flag of the real etcd. A flag is modeled if Config.addFlags binds it, and otherwise gives a notice.
+// realFlag describes a flag of the real etcd. A flag is modeled if Config.addFlags binds it, and otherwise setting it gives a sim.Notice.
 type realFlag struct {
 	name         string
 	kind         flagKind
@@ -36,8 +36,9 @@ const (
 	obsoleteFlag // etcd itself accepts and ignores it
 )
 
-// realFlags lists the flags of etcd 3.2 to 3.7. Sources: etcd --help of v3.4.16, etcdmain/config.go and embed/config.go of
-// v3.5.24, v3.6.6 and v3.7.5, and the changelogs for v3.2 and v3.3. A flag that a patch release added counts for its whole minor.
+// realFlags lists the flags of etcd 3.2 to 3.7. Sources: etcd --help of v3.4.16, etcdmain/config.go and embed/config.go of v3.5.24,
+// v3.6.6 and v3.7.5, and the changelogs for v3.2 and v3.3. A flag that a patch release added is accepted by all patches of that
+// minor release.
 var realFlags = []realFlag{
 	// Member
 	{name: "name"},

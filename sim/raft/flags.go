@@ -271,7 +271,7 @@ func (c *Config) checkBindHosts(m *hardware.Machine) error {
 // minorVersion returns the minor etcd version: N for v3.N.
 func (c *Config) minorVersion() int { return minorOf(c.Version) }
 
-// minorOf returns N for the version 3.N.P. An image tag that is no version counts as the default version.
+// minorOf returns N for the version 3.N.P. An image tag that is not a version counts as the default version.
 func minorOf(version string) int {
 	n, err := strconv.Atoi(strings.Split(version+".", ".")[1])
 	if err != nil {

@@ -56,7 +56,7 @@ func MainWithLogSink(p *hardware.Process, argv []string, sink func(*logline.Line
 	})
 }
 
-// exitForFlags ends a member whose settings are invalid. config is nil if the command line could not be parsed.
+// exitForFlags logs why the member's settings are invalid, and exits. config is nil if the command line could not be parsed.
 func (s *Server) exitForFlags(config *Config, err error) {
 	var conflict *conflictError
 	switch {
@@ -464,7 +464,7 @@ func (s *Server) proposeClusterVersion() {
 	}
 }
 
-// reportDowngrade gives a notice if the cluster was founded by a later minor release than this member's.
+// reportDowngrade reports a sim.Notice if the cluster version is a later minor release than this member's.
 func (s *Server) reportDowngrade() {
 	if s.cluster.version != "" && minorOf(s.cluster.version) > s.config.minorVersion() {
 		s.process.ReportUnmodeled("etcd "+s.config.Version+" runs in a cluster of version "+s.cluster.version,

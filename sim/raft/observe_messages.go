@@ -80,9 +80,9 @@ func (s *Server) IsPeriodicHeartbeat(m *pb.Message) bool {
 	return m.GetType() == pb.MsgHeartbeat && (len(m.Context) == 0 || s.lastTickAt == s.kernel.Now())
 }
 
-// reportTimers reports the leader's heartbeat timer, or the election timer of another voting member. Raft counts time in
-// ticks, so a message from the leader moves the election deadline only once per tick. heartbeat says that a heartbeat has
-// just arrived, which is reported as a reset in any case.
+// reportTimers reports the leader's heartbeat timer, or the election timer of another voting member. Raft counts time in ticks, so a
+// message from the leader moves the election deadline only once per tick. If heartbeat is true, a heartbeat has just arrived, and
+// the timer is reported as reset even if its deadline has not moved.
 func (s *Server) reportTimers(heartbeat bool) {
 	q, p := &s.quiescence, s.process
 	if q.quiesced || q.lastTick == 0 {

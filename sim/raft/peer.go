@@ -22,7 +22,7 @@ type peerTransport struct {
 	server         *Server
 	peers          []*peer    // the peers, sorted by ID
 	initialMembers memberList // members known at startup, used until the raft log provides the membership
-	remotes        []*peer    // senders that are not known members; see route
+	remotes        []*peer    // senders that are not known members; see findPeerOrRemote
 }
 
 // peer is the connection state for one other member.

@@ -22,8 +22,8 @@ type quiescence struct {
 
 // quiesceNotice tells a follower that the leader will skip its heartbeats from now on.
 type quiesceNotice struct {
-	// keepStreamsAlive is set if some member is unreachable. The others must keep logging warnings about it. And it does not
-	// get this notice, so it still expects link heartbeats from any follower that it can reach.
+	// keepStreamsAlive is set if some member is unreachable from the leader. The other members must then keep logging warnings about
+	// it, and keep sending it link heartbeats if they can reach it, because it does not get this notice.
 	keepStreamsAlive bool
 }
 
@@ -67,7 +67,7 @@ func (r *quiescence) tryQuiesceAll() {
 	}
 }
 
-// isUnreachable reports whether no stream to or from the peer works, and the last dial has found nobody. The stream to a
+// isUnreachable reports whether no stream to or from the peer works, and the last dial has failed. The stream to a
 // peer that has vanished stays open until TCP gives up.
 func (x *peer) isUnreachable() bool {
 	if x.outboundConn != nil && x.outboundConn.Healthy() {
@@ -89,7 +89,7 @@ func (r *quiescence) tryQuiesce(notice *quiesceNotice) bool {
 	return true
 }
 
-// keepStreamsAlive does what ticks do for the streams to peers, and repeats that until the member resumes.
+// keepStreamsAlive sends link heartbeats and times out idle streams, as ticks normally do. It repeats until the member resumes.
 func (r *quiescence) keepStreamsAlive() {
 	s := r.server
 	r.timer = s.scope.After(ticksBetweenKeepAlives*s.config.HeartbeatInterval, "peer keepalive", r.keepStreamsAlive)

@@ -60,8 +60,8 @@ type Server struct {
 	txnCompareResults  []bool // scratch buffer for evaluateTxnCompares
 	applied            uint64
 	appliedTerm        uint64 // term of the last applied entry
-	// consistentIndex is the index up to which the store counts as up to date. It exceeds applied only if the database does
-	// not belong to the log.
+	// consistentIndex is the index up to which entries are skipped because the store is taken to contain them. It exceeds applied
+	// only if the database is from a different history than the WAL, such as a file copied from elsewhere.
 	consistentIndex  uint64
 	confState        *pb.ConfState
 	alarms           []AlarmMember
@@ -139,8 +139,8 @@ func (s *Server) step(m *pb.Message) {
 	}
 }
 
-// updateMinAckedIndex records one follower's acknowledgment and returns the highest index that all followers have
-// acknowledged.
+// updateMinAckedIndex records one follower's acknowledgment and returns the highest index that all followers have acknowledged. It
+// is used only when a test has disabled the "majority" mechanism.
 func (s *Server) updateMinAckedIndex(m *pb.Message) uint64 {
 	if s.ackedIndexes == nil {
 		s.ackedIndexes = map[uint64]uint64{}
@@ -241,7 +241,7 @@ func (s *Server) handleReady(rd *etcdraft.Ready) {
 }
 
 // saveIncomingSnapshot persists a Ready with a snapshot. The WAL is written last, so that it never refers to a database that a
-// power loss can take away.
+// power loss could still destroy.
 func (s *Server) saveIncomingSnapshot(rd *etcdraft.Ready) {
 	s.persistingReady, s.walSyncStartedAt = true, s.kernel.Now()
 	disk, db := s.process.Machine().Disk(), s.incomingSnapshot

@@ -15,8 +15,8 @@ type raftLog struct {
 	confState  *pb.ConfState
 	snapshot   func() *pb.Snapshot // builds a snapshot of the current state, for a follower that lags
 	firstIndex uint64              // index of the oldest entry
-	firstTerm  uint64              // term of the entry before the oldest one
-	entries    []*pb.Entry         // entries[0] has the index first
+	prevTerm   uint64              // term of the entry before the oldest one
+	entries    []*pb.Entry         // entries[0] has the index firstIndex
 }
 
 // logCompactionBatch is how many entries must be obsolete before the in-memory log is compacted. A heuristic: each compaction
@@ -66,7 +66,7 @@ func (l *raftLog) Term(index uint64) (uint64, error) {
 	case index+1 < l.firstIndex:
 		return 0, etcdraft.ErrCompacted
 	case index+1 == l.firstIndex:
-		return l.firstTerm, nil
+		return l.prevTerm, nil
 	case index > l.lastIndex():
 		return 0, etcdraft.ErrUnavailable
 	}
@@ -76,7 +76,7 @@ func (l *raftLog) Term(index uint64) (uint64, error) {
 // LastIndex implements etcdraft.Storage.
 func (l *raftLog) LastIndex() (uint64, error) { return l.lastIndex(), nil }
 
-// lastIndex returns the index of the newest entry, or first-1 if the log is empty.
+// lastIndex returns the index of the newest entry, or firstIndex-1 if the log is empty.
 func (l *raftLog) lastIndex() uint64 { return l.firstIndex + uint64(len(l.entries)) - 1 }
 
 // FirstIndex implements etcdraft.Storage.
@@ -111,7 +111,7 @@ func (l *raftLog) compact(index uint64) {
 	if index < l.firstIndex || index > l.lastIndex() {
 		return
 	}
-	l.firstTerm = l.entries[index-l.firstIndex].GetTerm()
+	l.prevTerm = l.entries[index-l.firstIndex].GetTerm()
 	l.entries = slices.Clone(l.entries[index-l.firstIndex+1:])
 	l.firstIndex = index + 1
 }
@@ -119,7 +119,7 @@ func (l *raftLog) compact(index uint64) {
 // resetToSnapshot empties the log, so that it continues after the given snapshot.
 func (l *raftLog) resetToSnapshot(snapshot *pb.SnapshotMetadata) {
 	l.firstIndex = snapshot.GetIndex() + 1
-	l.firstTerm = snapshot.GetTerm()
+	l.prevTerm = snapshot.GetTerm()
 	l.entries = nil
 	l.confState = snapshot.GetConfState()
 }

@@ -18,7 +18,7 @@ import (
 
 // Credentials is the TLS configuration of a client.
 type Credentials struct {
-	TLS bool // the client uses TLS: its first endpoint is https, or it has a certificate and no scheme rules TLS out
+	TLS bool // the client uses TLS: its first endpoint is https, or has no scheme and the client has a certificate
 	hardware.TLSClient
 
 	files *hardware.KeyPairFiles // if set, Chain is read from these files for each connection
@@ -41,7 +41,7 @@ func (f *TLSFiles) addFlags(fs *pflag.FlagSet, prefix string) {
 	fs.BoolVar(&f.autoTLS, prefix+"auto-tls", false, "")
 }
 
-// Load reads the files of process p. A CA file without certificates is no error: it makes every handshake fail.
+// Load reads the files of process p. A CA file without certificates is not an error: it makes every handshake fail.
 func (f *TLSFiles) Load(p *hardware.Process) error {
 	if pair := &f.KeyPair; pair.IsSet() {
 		if pair.CertFile == "" || pair.KeyFile == "" {
@@ -180,7 +180,7 @@ func (s *Server) logRejected(port, from string, hello *clientHello, err error) {
 	s.log.warn("embed/config_logging.go:188", message, "remote-addr", from, "server-name", name, "error", err.Error())
 }
 
-// acceptClient returns the error, in gRPC's words, with which a client's connection fails, or nil if it succeeds.
+// acceptClient performs the TLS handshake with a client. It returns the error that the client's gRPC reports, or nil on success.
 func (s *Server) acceptClient(from string, hello *clientHello) error {
 	failure := s.handshake(&s.config.clientTLS, s.config.ListenClientURLs, hello)
 	if failure == nil || s.kernel.Broken("client certificate") {

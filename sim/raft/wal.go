@@ -30,7 +30,7 @@ type walSnapshot struct {
 	// state replaces the entries up to the snapshot, which ksim discards to save memory. A real member keeps them, and can
 	// rebuild its database from them.
 	state       *Database
-	missingUpTo uint64 // the index of the last snapshot from a leader, before which a real WAL lacks entries, too
+	missingUpTo uint64 // the index of the last snapshot from a leader; even a real WAL lacks the entries up to it
 	restored    bool   // the member began with the keys of a restored snapshot
 }
 
@@ -41,7 +41,7 @@ func (r walSnapshot) index() uint64 {
 	return r.state.index
 }
 
-// errMissingEntries ends a member whose WAL does not continue its newest snap file.
+// errMissingEntries is the startup error of a member whose WAL lacks entries that follow its newest snap file.
 var errMissingEntries = &startupError{message: "failed to read WAL, cannot be repaired", err: errors.New("wal: slice bounds out of range")}
 
 // open finds the log's identity and newest snapshot. It returns etcd's error if the log is damaged.
@@ -124,8 +124,8 @@ type walContent struct {
 	entries []*pb.Entry // the entries that the database does not contain yet
 }
 
-// continues reports whether the log, whose entries follow base, has the position of db.
-func (c *walContent) continues(base walSnapshot, db *Database) bool {
+// containsIndexOf reports whether the log, whose entries follow base, has an entry or snapshot with the index and term of db.
+func (c *walContent) containsIndexOf(base walSnapshot, db *Database) bool {
 	if db.index <= base.index() {
 		return db.index == base.index() && db.term == base.state.term
 	}

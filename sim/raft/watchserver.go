@@ -125,8 +125,8 @@ func (w *watchServer) sync() {
 		return
 	}
 	w.syncing = true
-	turn := WatchSyncInterval - s.kernel.Now().Sub(s.started)%WatchSyncInterval
-	s.scope.After(turn, "watch sync", func() {
+	delay := WatchSyncInterval - s.kernel.Now().Sub(s.started)%WatchSyncInterval
+	s.scope.After(delay, "watch sync", func() {
 		w.syncing = false
 		s.store.SyncWatchers()
 		w.sync()
@@ -147,16 +147,16 @@ func (w *watchServer) scheduleProgress(rare bool) {
 		return
 	}
 	*timer = s.scope.After(interval, "watch progress", func() {
-		sentAny := false
+		anySubscribed := false
 		for _, x := range w.streams {
 			if x.request.ProgressNotify && x.request.RareProgress == rare {
-				sentAny = true
+				anySubscribed = true
 				if x.watcher != nil && x.watcher.IsProgressNotifyDue() {
 					x.call.sendWatchResponse(WatchResponse{Header: s.header()})
 				}
 			}
 		}
-		if sentAny {
+		if anySubscribed {
 			w.scheduleProgress(rare)
 		}
 	})

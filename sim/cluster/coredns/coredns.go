@@ -126,7 +126,7 @@ func isOwnAddress(address string) bool {
 	return strings.HasPrefix(address, "127.") && !strings.Contains(address, ":") || address == "10.96.0.10"
 }
 
-// checkForLoop ends CoreDNS if a zone forwards its queries to CoreDNS itself (plugin/loop).
+// checkForLoop makes CoreDNS exit if a zone forwards its queries to CoreDNS itself (plugin/loop).
 func (s *Server) checkForLoop(z *zone) {
 	upstreams := slices.Clone(z.upstreams)
 	if slices.Contains(upstreams, resolvConfPath) && s.Container.ResolvConf != nil {
@@ -155,7 +155,7 @@ func (s *Server) checkForLoop(z *zone) {
 	}
 }
 
-// scheduleReload schedules the reload plugin's next look at the file, if that would find a change.
+// scheduleReload schedules the reload plugin's next check of the Corefile, but only if the file has changed.
 func (s *Server) scheduleReload() {
 	text, err := s.Container.ReadVolumeFile(s.file)
 	if err != nil || string(text) == s.text || s.reloadPending || s.config == nil || !s.config.reloads {

@@ -62,7 +62,8 @@ func (c *Config) Route(name string) (clusterDomain string, forwarded bool) {
 	return "", false
 }
 
-// directives returns the plugins that a version of CoreDNS is built with (plugin.cfg), those of later versions included.
+// directives returns the plugins that a version of CoreDNS is built with (plugin.cfg). For simplicity, most plugins that were added
+// later are accepted in all versions.
 func directives(v *version.Version) []string {
 	names := strings.Fields(`root metadata geoip cancel tls quic timeouts multisocket reload nsid bufsize bind debug trace health pprof
 		prometheus errors log dnstap local dns64 acl any chaos loadbalance tsig cache rewrite header dnssec autopath minimal template
@@ -181,7 +182,8 @@ func (p *corefileParser) readDirective(z *zone, plugin string, d *caddyfile.Disp
 	return p.readProperties(plugin, modeled, d)
 }
 
-// readUpstreams reads the arguments of forward, and reports whether they mean the machines' name server or a loop.
+// readUpstreams reads the arguments of forward into z. They are modeled if they forward all names to the machines' name server or to
+// CoreDNS itself.
 func readUpstreams(z *zone, args []string) (modeled bool, err error) {
 	modeled = args[0] == "."
 	for _, upstream := range args[1:] {
@@ -219,8 +221,8 @@ func (p *corefileParser) readHTTPAddress(plugin string, args []string, d *caddyf
 	return nil
 }
 
-// readProperties reads the block of a directive. It refuses unknown properties of the plugins that kubeadm configures, and
-// notes those that kubeadm does not write.
+// readProperties reads the block of a directive. It refuses unknown properties of the plugins that kubeadm configures, and records
+// as ignored those that kubeadm does not write.
 func (p *corefileParser) readProperties(plugin string, modeled bool, d *caddyfile.Dispenser) error {
 	known := map[string]string{
 		"kubernetes": `endpoint tls kubeconfig apiserver_qps apiserver_burst apiserver_max_inflight namespaces namespace_labels labels pods

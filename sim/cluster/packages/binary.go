@@ -84,7 +84,7 @@ func Unpack(m *hardware.Machine, p Package) {
 		return
 	}
 	version, _, _ := strings.Cut(p.Version, "-")
-	_ = m.Disk().WriteSync(UsrBin+"etcdctl", &Binary{Name: "etcdctl", EtcdVersion: version}) // a full disk has failed an earlier write
+	_ = m.Disk().WriteSync(UsrBin+"etcdctl", &Binary{Name: "etcdctl", EtcdVersion: version}) // on a full disk, an earlier write fails
 	m.Disk().SetExecutable(UsrBin+"etcdctl", true)
 }
 

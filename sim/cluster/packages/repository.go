@@ -151,7 +151,7 @@ type AptSource struct {
 // AptSources returns the repositories in a machine's apt source lists.
 func AptSources(m *hardware.Machine) []AptSource {
 	deb := regexp.MustCompile(`(?m)^\s*deb\s+(?:\[(?:[^\]]*signed-by=([^\s\]]+))?[^\]]*\]\s+)?(\S+)`)
-	separate := regexp.MustCompile(`^https://pkgs\.k8s\.io/core:/stable:/v1\.([1-9]\d?)/deb$`)
+	perMinorURL := regexp.MustCompile(`^https://pkgs\.k8s\.io/core:/stable:/v1\.([1-9]\d?)/deb$`)
 	var list []AptSource
 	for _, file := range append([]string{"/etc/apt/sources.list"}, m.Disk().List(path.Dir(AptSourceListFile))...) {
 		if path.Ext(file) != ".list" {
@@ -161,7 +161,7 @@ func AptSources(m *hardware.Machine) []AptSource {
 		for _, line := range deb.FindAllStringSubmatch(string(text), -1) {
 			s := AptSource{Address: strings.TrimSuffix(line[2], "/"), SignedBy: line[1]}
 			s.IsKubernetesRepo = strings.HasSuffix(s.Address, "//apt.kubernetes.io")
-			if minor := separate.FindStringSubmatch(s.Address); minor != nil {
+			if minor := perMinorURL.FindStringSubmatch(s.Address); minor != nil {
 				_, err := fmt.Sscan(minor[1], &s.Repository)
 				s.IsKubernetesRepo = err == nil
 			}

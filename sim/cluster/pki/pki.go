@@ -166,20 +166,20 @@ func (c *Certificate) Create(m *hardware.Machine, o Options) error {
 
 // Renew replaces the certificate and its key in dir. The new one has the subject, names and usage of the old one, whatever the
 // configuration says (phases/certs/renewal certToConfig).
-func (c *Certificate) Renew(m *hardware.Machine, dir string, terms ValidityPeriods) error {
+func (c *Certificate) Renew(m *hardware.Machine, dir string, validity ValidityPeriods) error {
 	old, err := c.ReadIn(m, dir)
 	if err != nil {
 		return err
 	}
-	return c.issue(m, dir, old, terms)
+	return c.issue(m, dir, old, validity)
 }
 
-func (c *Certificate) issue(m *hardware.Machine, dir string, template hardware.Certificate, terms ValidityPeriods) error {
+func (c *Certificate) issue(m *hardware.Machine, dir string, template hardware.Certificate, validity ValidityPeriods) error {
 	ca, err := LoadCA(m, dir+c.Signer)
 	if err != nil {
 		return err
 	}
-	return WriteKeyPair(m, dir+c.File, Issue(m, ca, template, terms))
+	return WriteKeyPair(m, dir+c.File, Issue(m, ca, template, validity))
 }
 
 // CABackdateDuration is how long before its creation a CA becomes valid, to tolerate clock skew (constants.go
@@ -187,18 +187,18 @@ func (c *Certificate) issue(m *hardware.Machine, dir string, template hardware.C
 const CABackdateDuration = 5 * time.Minute
 
 // NewCA returns a self-signed CA with a new key.
-func NewCA(m *hardware.Machine, name string, terms ValidityPeriods) hardware.Certificate {
+func NewCA(m *hardware.Machine, name string, validity ValidityPeriods) hardware.Certificate {
 	now := m.Clock().Now().Truncate(time.Second)
 	ca := hardware.Certificate{Subject: name, Key: m.NewKey(), IsCA: true, AltNames: []string{name},
-		NotBefore: now.Add(-CABackdateDuration), NotAfter: now.Add(cmp.Or(terms.CA, DefaultCAValidity))}
+		NotBefore: now.Add(-CABackdateDuration), NotAfter: now.Add(cmp.Or(validity.CA, DefaultCAValidity))}
 	return ca.Sign(ca)
 }
 
 // Issue returns a certificate for a new key, with the subject, names and usage of template, signed by ca.
-func Issue(m *hardware.Machine, ca, template hardware.Certificate, terms ValidityPeriods) hardware.Certificate {
+func Issue(m *hardware.Machine, ca, template hardware.Certificate, validity ValidityPeriods) hardware.Certificate {
 	template.Key = m.NewKey()
 	template.NotBefore = ca.NotBefore
-	template.NotAfter = m.Clock().Now().Add(cmp.Or(terms.Certificate, DefaultValidity)).Truncate(time.Second)
+	template.NotAfter = m.Clock().Now().Add(cmp.Or(validity.Certificate, DefaultValidity)).Truncate(time.Second)
 	return ca.Sign(template)
 }
 
@@ -222,16 +222,16 @@ func WriteServiceAccountKeys(m *hardware.Machine) error {
 
 // ClientIdentity returns a client certificate for a kubeconfig, signed by the CA on the machine. See Subject for subject. It
 // fails if the CA cannot be loaded.
-func ClientIdentity(m *hardware.Machine, subject string, terms ValidityPeriods) (controlplane.KubeconfigCredentials, error) {
-	return ClientIdentityIn(m, Dir, subject, terms)
+func ClientIdentity(m *hardware.Machine, subject string, validity ValidityPeriods) (controlplane.KubeconfigCredentials, error) {
+	return ClientIdentityIn(m, Dir, subject, validity)
 }
 
 // ClientIdentityIn is like ClientIdentity with the CA in another directory than Dir. dir ends with a slash.
-func ClientIdentityIn(m *hardware.Machine, dir, subject string, terms ValidityPeriods) (controlplane.KubeconfigCredentials, error) {
+func ClientIdentityIn(m *hardware.Machine, dir, subject string, validity ValidityPeriods) (controlplane.KubeconfigCredentials, error) {
 	ca, err := LoadCA(m, dir+"ca")
 	if err != nil {
 		return controlplane.KubeconfigCredentials{}, fmt.Errorf("couldn't create a kubeconfig; the CA files couldn't be loaded: %w", err)
 	}
 	return controlplane.KubeconfigCredentials{RootCAs: hardware.Certificates{ca},
-		Certificate: Issue(m, ca, hardware.Certificate{Subject: subject, Usage: hardware.ClientAuth}, terms)}, nil
+		Certificate: Issue(m, ca, hardware.Certificate{Subject: subject, Usage: hardware.ClientAuth}, validity)}, nil
 }

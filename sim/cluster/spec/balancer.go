@@ -11,7 +11,7 @@ type BalancerKind string
 
 // The kinds of load balancers.
 const (
-	// BalancerHAProxy; several instances share a virtual IP through keepalived, without a check script
+	// BalancerHAProxy is HAProxy. Several instances share a virtual IP through keepalived, without a check script.
 	BalancerHAProxy    BalancerKind = "haproxy"
 	BalancerKubeVIP    BalancerKind = "kube-vip"   // the control plane node that holds a Lease owns the virtual IP
 	BalancerKeepalived BalancerKind = "keepalived" // HAProxy and keepalived, with a script that checks HAProxy

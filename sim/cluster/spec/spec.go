@@ -55,7 +55,8 @@ type ClusterSpec struct {
 	WorstPlacement *WorstPlacement // nil if the scheduler breaks ties at random
 }
 
-// WorstPlacement makes the scheduler put as many pods as it could by chance on the machines that are about to fail.
+// WorstPlacement makes the scheduler break ties in favor of the machines that are about to fail, so that they get as many pods as
+// random tie-breaking could ever give them.
 type WorstPlacement struct {
 	FailingMachines []string
 	// OnlyControllers, if not empty, limits this to the pods of these controllers, each named as KIND/NAMESPACE/NAME.
@@ -70,7 +71,7 @@ type RestoredState struct {
 	UIDs map[types.UID]bool // the UIDs of the objects in Keys
 	// Nodes holds each node's status by name, for its capacity and allocatable resources.
 	Nodes map[string]*corev1.NodeStatus
-	// HasDefaultStorageClass is true if Keys has one, so that the cluster does not create a second.
+	// HasDefaultStorageClass is true if Keys contains a default StorageClass, so that the cluster does not create another.
 	HasDefaultStorageClass bool
 	// PodEdits holds the changes that the API servers make to new pods, in place of programs that only the original cluster runs.
 	PodEdits map[api.WorkloadKey]*api.PodEdits

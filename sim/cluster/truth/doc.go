@@ -4,8 +4,8 @@
 // It models nothing itself. It declares what can be observed about machines, etcd, the control plane and API objects,
 // and how to detect changes. It offers no way to modify the cluster.
 //
-// An implementation of ActualClusterState must call ChangeCounters.Increment in the same kernel event that changes an
-// input, so an observer that reads only after a counter has changed misses nothing.
+// An implementation of ActualClusterState must call ChangeCounters.Increment in the same kernel event that changes the state, so an
+// observer that reads only after a counter has changed misses nothing.
 //
 // Observers read the state between kernel events. Start reading at ActualClusterState.
 package truth

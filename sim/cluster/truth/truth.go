@@ -41,7 +41,7 @@ type ObjectChange struct{ Old, New api.Object }
 // StateCategory is a category of cluster state that a condition can depend on.
 type StateCategory uint8
 
-// Observable inputs. Those up to CategoryOtherObjects correspond to API resources.
+// The state categories. Those up to CategoryOtherObjects correspond to API resources.
 const (
 	CategoryPods StateCategory = iota
 	CategoryNodes
@@ -64,11 +64,11 @@ const (
 	CategoryEtcdLeader       // etcd's leader and lost writes; unlike CategoryEtcdState, it does not change on every write
 	CategoryComponentLeaders // which component instances believe that they are the leader
 	CategoryAPIReadiness
-	CategoryUserTraffic // results of user traffic probes, touched by the prober
-	NumStateCategories  // the number of inputs
+	CategoryUserTraffic // results of user traffic probes; incremented by the prober
+	NumStateCategories  // the number of categories
 )
 
-// CategoryOfResource returns the input for the resource with the given plural name.
+// CategoryOfResource returns the category for the resource with the given plural name.
 func CategoryOfResource(plural string) StateCategory {
 	switch plural {
 	case "pods":
@@ -101,13 +101,13 @@ func CategoryOfResource(plural string) StateCategory {
 	return CategoryOtherObjects
 }
 
-// ChangeCounters counts how often each input has changed. Total is the sum, so one comparison shows whether anything changed.
+// ChangeCounters counts how often each category of state has changed. Total is the sum, so one comparison shows whether anything changed.
 type ChangeCounters struct {
 	Total      uint64
 	ByCategory [NumStateCategories]uint64
 }
 
-// Increment records that an input has changed.
+// Increment records that a category of state has changed.
 func (c *ChangeCounters) Increment(i StateCategory) {
 	c.Total++
 	c.ByCategory[i]++

@@ -28,7 +28,7 @@ func RunHAProxy(p *hardware.Process, argv []string) {
 // ErrNotACheck is returned by CheckHAProxy for a command line without -c.
 var ErrNotACheck = errors.New("the command line has no -c")
 
-// CheckHAProxy does the work of haproxy -c -f FILE, and returns HAProxy's complaint if the configuration is invalid. resolve turns the
+// CheckHAProxy does the work of haproxy -c -f FILE, and returns HAProxy's error if the configuration is invalid. resolve turns the
 // file names on the command line into absolute paths.
 func CheckHAProxy(m *hardware.Machine, argv []string, resolve func(string) string) error {
 	paths, checkOnly, err := parseHAProxyArguments(m, argv, resolve)
@@ -38,7 +38,7 @@ func CheckHAProxy(m *hardware.Machine, argv []string, resolve func(string) strin
 	if !checkOnly {
 		return ErrNotACheck
 	}
-	_, err = readHAProxyConfig(m, paths, func(string, string) {}) // what is left out matters only once HAProxy runs
+	_, err = readHAProxyConfig(m, paths, func(string, string) {}) // unmodeled settings matter only once HAProxy runs
 	return err
 }
 
@@ -82,7 +82,7 @@ func startHAProxy(p *hardware.Process, argv []string) error {
 }
 
 // ReloadHAProxy makes a running HAProxy read its configuration again, as systemctl reload does. Open connections stay with their
-// servers. If the configuration is invalid, it returns HAProxy's complaint, and nothing changes.
+// servers. If the configuration is invalid, it returns HAProxy's error, and nothing changes.
 func ReloadHAProxy(p *hardware.Process) error {
 	b, ok := p.ObservableState().(*balancer)
 	if !ok || b.reload == nil {

@@ -32,7 +32,7 @@ type serverLine struct {
 	healthCheck
 	position          string
 	checked           bool
-	verifies          bool // verify required, which is the default, without a ca-file
+	verifies          bool // "verify required" (the default) is in effect and no ca-file is set
 	mayStayUnresolved bool
 }
 

@@ -6,13 +6,14 @@ import (
 	"strings"
 )
 
-// This file lists the keywords of HAProxy 2.6 and nginx. A harmless keyword changes nothing that can be observed in the
-// simulation. The other keywords give a notice, and a word that is not listed is refused.
+// This file lists the keywords of HAProxy 2.6 and nginx. A harmless keyword changes nothing that can be observed in the simulation.
+// The "other" keywords are valid but not modeled, and give a sim.Notice. A word that is neither listed nor parsed is a configuration
+// error.
 
 // isOneOf reports whether word is in a list of words separated by white space.
 func isOneOf(word, list string) bool { return slices.Contains(strings.Fields(list), word) }
 
-// isAmpleLimit reports whether a limit on connections is too high to matter. A heuristic: a node has about four
+// isAmpleLimit reports whether a connection limit, such as maxconn, is too high to be reached. A heuristic: a node has about four
 // connections to the API, and few simulated clusters have more than a hundred nodes.
 func isAmpleLimit(text string) bool {
 	n, err := strconv.Atoi(text)

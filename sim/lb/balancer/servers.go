@@ -95,7 +95,7 @@ func (s *server) startCheck() {
 				c.Close()
 			}
 			if err == nil && config.CheckPath != "" {
-				err = s.judgeStatus(400) // Go's answer to plain HTTP on a TLS port
+				err = s.recordHTTPStatus(400) // Go's answer to plain HTTP on a TLS port
 			}
 			s.finishCheck(err)
 		})
@@ -106,9 +106,9 @@ func (s *server) startCheck() {
 		var refusal apierrors.APIStatus
 		if answer, ok := resp.(hardware.HTTPResponse); err == nil && ok {
 			status, _ := answer.HTTPStatus()
-			err = s.judgeStatus(status)
+			err = s.recordHTTPStatus(status)
 		} else if errors.As(err, &refusal) {
-			err = s.judgeStatus(int(refusal.Status().Code))
+			err = s.recordHTTPStatus(int(refusal.Status().Code))
 		}
 		s.finishCheck(err)
 	})
@@ -141,8 +141,8 @@ type wrongStatusError int
 
 func (e wrongStatusError) Error() string { return fmt.Sprintf("layer 7 wrong status, code %d", int(e)) }
 
-// judgeStatus records the HTTP status of a health check, and returns an error unless it is an expected one.
-func (s *server) judgeStatus(status int) error {
+// recordHTTPStatus records the HTTP status of a health check, and returns an error unless it is an expected one.
+func (s *server) recordHTTPStatus(status int) error {
 	s.lastCheckStatus = status
 	if expected := s.balancer.config.expectedStatus; status == expected || expected == 0 && status >= 200 && status < 400 {
 		return nil
@@ -200,7 +200,7 @@ func (s *server) Resume() {
 // CheckIntervalSetting names the timer of a server's next health check for observers.
 const CheckIntervalSetting = "inter"
 
-// Schedule declares the skipped health checks.
+// Schedule implements hardware.ScheduledChecker. It describes the health checks that are skipped while the cluster is idle.
 func (s *server) Schedule() hardware.Schedule {
 	took := s.lastCheckEndedAt.Sub(s.lastCheckStartedAt)
 	pause := s.nextCheckDelay()

@@ -73,7 +73,7 @@ func (t *trackedScript) run() {
 // Resume makes the script run again after it was quiesced.
 func (t *trackedScript) Resume() { t.quiesced = false }
 
-// Schedule declares nothing, because observers do not record the requests of check scripts.
+// Schedule implements hardware.ScheduledChecker. It is empty, because observers do not record the requests of check scripts.
 func (t *trackedScript) Schedule() hardware.Schedule { return hardware.Schedule{} }
 
 // recordResult records a run's exit status. The first result takes effect immediately; after that, a change needs

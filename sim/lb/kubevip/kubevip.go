@@ -131,7 +131,7 @@ func (i *instance) Resume() {
 	i.runScope.After(every-i.runScope.Now().Sub(i.leaderSince)%every, "gratuitous ARP", i.repeatGratuitousARP)
 }
 
-// Schedule declares nothing, because observers do not see ARP.
+// Schedule implements hardware.ScheduledChecker. It is empty, because observers do not see ARP.
 func (i *instance) Schedule() hardware.Schedule { return hardware.Schedule{} }
 
 // dropVIP removes the VIP from the machine if it is assigned there.

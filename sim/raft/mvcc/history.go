@@ -49,7 +49,7 @@ func newHistory(shared *SharedHistory) *history {
 	return &history{latestVersions: btree.NewMap[string, *KeyValue](btreeDegree), shared: shared}
 }
 
-// clone returns an independent copy of the history. It takes constant time, because both parts are copied on write.
+// clone returns an independent copy of the history. It takes constant time, because the tree and the list of changes are copied on write.
 func (h *history) clone() *history {
 	return &history{latestVersions: h.latestVersions.Copy(), changes: slices.Clip(h.changes), shared: h.shared, compacted: h.compacted}
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// intervalIndex finds the watcher groups whose span contains a key. It splits the key space at every span boundary and
-// lists the groups for each segment; etcd uses a red-black interval tree instead (pkg/adt). New spans are rare, so the
+// intervalIndex finds the watcher groups whose key range contains a key. It splits the key space at every range boundary and
+// lists the groups for each segment; etcd uses a red-black interval tree instead (pkg/adt). New ranges are rare, so the
 // segments are rebuilt lazily.
 type intervalIndex struct {
 	groups           []*watcherGroup
@@ -17,7 +17,7 @@ type intervalIndex struct {
 	lastFoundSegment int // the segment found most recently; writes to one resource tend to be consecutive
 }
 
-// getOrCreateGroup returns the group for a span, creating it at the given store revision if needed.
+// getOrCreateGroup returns the group for a key range, creating it at the given store revision if needed.
 func (t *intervalIndex) getOrCreateGroup(s keyRange, revision int64) *watcherGroup {
 	g := t.groupsByRange[s]
 	if g == nil {
@@ -32,7 +32,7 @@ func (t *intervalIndex) getOrCreateGroup(s keyRange, revision int64) *watcherGro
 	return g
 }
 
-// groupsContaining returns the groups whose span contains key, sorted by start key.
+// groupsContaining returns the groups whose key range contains key, sorted by start key.
 func (t *intervalIndex) groupsContaining(key string) []*watcherGroup {
 	if t.stale {
 		t.build()

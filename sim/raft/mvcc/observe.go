@@ -15,7 +15,7 @@ func (s *Store) SharesHistory(other *Store, revision int64) bool {
 		return false
 	case revision <= 1:
 		return true
-	case s.wasBumpedTo(revision) && other.wasBumpedTo(revision): // both were restored alike, and no change is left to compare
+	case s.wasBumpedTo(revision) && other.wasBumpedTo(revision): // both were bumped to this revision; no change is left to compare
 		return true
 	}
 	return sameVersion(s.firstVersionWrittenAt(revision), other.firstVersionWrittenAt(revision))

@@ -166,7 +166,7 @@ type keyRange struct{ start, end string }
 
 func (r keyRange) contains(key string) bool { return key >= r.start && (r.end == "" || key < r.end) }
 
-// toKeyRangeEnd converts a request's range end to a span's. etcd uses "\x00" for an unbounded range.
+// toKeyRangeEnd converts a request's range end to that of a keyRange. etcd uses "\x00" for an unbounded range.
 func toKeyRangeEnd(end []byte) string {
 	if len(end) == 1 && end[0] == 0 {
 		return ""
@@ -174,7 +174,7 @@ func toKeyRangeEnd(end []byte) string {
 	return unsafeString(end)
 }
 
-// prefixEnd returns the end of the span that contains all keys with the given prefix.
+// prefixEnd returns the end of the keyRange that contains all keys with the given prefix.
 func prefixEnd(prefix string) string {
 	for i := len(prefix) - 1; i >= 0; i-- {
 		if prefix[i] < 0xff {

@@ -29,7 +29,7 @@ func (n *Node) WriteCertificates() error {
 	return n.WriteServiceAccountKeys()
 }
 
-// WriteCertificate creates a certificate and its key, unless they exist. It fails if existing files do not fit.
+// WriteCertificate creates a certificate and its key, unless they exist. It fails if existing files are invalid.
 func (n *Node) WriteCertificate(c *pki.Certificate) error {
 	if n.ClusterConfig.Etcd.External != nil && strings.Contains(c.Name, "etcd") {
 		n.Print("[certificates] Skipping %s", "[certs] External etcd mode: Skipping %s certificate generation", c.File)

@@ -166,12 +166,12 @@ func (n *Node) WriteKubeletCredentials(authority hardware.Certificate) error {
 		"- cluster:\n", "- cluster:\n    certificate-authority-data: "+base64.StdEncoding.EncodeToString(authority.PEM())+"\n",
 		"  user: {}\n", "  user:\n    client-certificate: "+current+"\n    client-key: "+current+"\n",
 	).Replace(string(controlplane.Kubeconfig(n.kubeletAPIServerURL(), nodeUserPrefix+name)))
-	var trusted error
+	var caErr error
 	if !n.Machine.Disk().Exists(pki.Dir + "ca.crt") {
-		trusted = n.writeFile(pki.Dir+"ca.crt", hardware.FileBytes(authority.PEM()))
+		caErr = n.writeFile(pki.Dir+"ca.crt", hardware.FileBytes(authority.PEM()))
 	}
 	dated := dir + "kubelet-client-" + now.Format("2006-01-02-15-04-05") + ".pem"
-	return errors.Join(trusted, n.writeFile(dated, pem), n.Machine.Disk().WriteSymlink(current, hardware.Symlink{Target: dated}),
+	return errors.Join(caErr, n.writeFile(dated, pem), n.Machine.Disk().WriteSymlink(current, hardware.Symlink{Target: dated}),
 		pki.WriteKeyPair(n.Machine, dir+"kubelet", serving),
 		n.writeFile(KubeletConf, hardware.FileBytes(kubeconfig)))
 }
