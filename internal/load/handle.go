@@ -2,8 +2,8 @@ package load
 
 import "ksim/internal/scenario"
 
-// ScenarioHandle hides a parsed scenario inside a public type. ksim.Scenario embeds it, so that other packages of this module
-// can reach the scenario with Unwrap while importers cannot.
+// ScenarioHandle hides a parsed scenario inside a public type. ksim.Scenario embeds it, so that other packages of this module can
+// reach the scenario with UnwrapScenario while importers cannot.
 type ScenarioHandle struct{ parsedScenario *scenario.Scenario }
 
 // WrapScenario returns a ScenarioHandle that holds the parsed scenario s.

@@ -20,7 +20,7 @@ func IsIncident(nameOrPath string) bool {
 	return err != nil || info.IsDir()
 }
 
-// drawIncident returns the drill of the incident with the given name.
+// drawIncident generates the drill for an incident name such as incident?seed=4711.
 func drawIncident(name string) (scenario.Source, error) {
 	request, err := incident.ParseName(name)
 	if err != nil {
@@ -33,7 +33,8 @@ func drawIncident(name string) (scenario.Source, error) {
 	return library.Draw(request)
 }
 
-// CauseLibrary returns the built-in causes together with those in a folder, unless that is "".
+// CauseLibrary returns the root causes from which incidents are generated: the built-in ones and, unless folder is "", those defined
+// in that folder.
 func CauseLibrary(folder string) (*incident.Library, error) {
 	builtin, err := incident.Builtin()
 	if err != nil || folder == "" {
@@ -47,8 +48,8 @@ func CauseLibrary(folder string) (*incident.Library, error) {
 	return builtin.With(os.DirFS(folder), folder)
 }
 
-// CauseTrials returns at least count incidents that test the cause in a file. Its complaint is a built-in one, or a file in
-// the same folder or in a folder named complaints beside that.
+// CauseTrials generates at least count incidents that test the root cause defined in file. The complaint (the symptom reported to
+// the learner) that the cause refers to may be built in, in the file's folder, or in ../complaints.
 func CauseTrials(file scenario.Source, count int) ([]incident.Trial, error) {
 	builtin, err := incident.Builtin()
 	if err != nil {
@@ -62,7 +63,7 @@ func CauseTrials(file scenario.Source, count int) ([]incident.Trial, error) {
 	return library.Trials(file, count)
 }
 
-// complaintsIn returns the readable files of complaints in a folder, which may hold anything else or may not exist.
+// complaintsIn returns the complaint files in a folder. It ignores other files, unreadable files and a missing folder.
 func complaintsIn(folder string) []scenario.Source {
 	entries, _ := os.ReadDir(folder)
 	var complaints []scenario.Source

@@ -25,11 +25,11 @@ type flagIssue struct {
 	message       string
 	concernsValue bool // true if the issue concerns the flag's value rather than its name
 	warning       bool
-	isNotice      bool // the component gives a notice that says the same
+	isNotice      bool // true if the component also reports the issue at run time, as a notice
 }
 
-// componentFlagSet returns the flag set of a component in the given Kubernetes release. That of etcd has only the modeled
-// flags.
+// componentFlagSet returns the flag set of a component in the given Kubernetes release. For etcd, the set contains only the flags
+// that ksim models.
 func componentFlagSet(component string, release *api.Release) *controlplane.Flags {
 	switch component {
 	case "etcd":
@@ -222,7 +222,7 @@ func checkComponentFlags(component string, release *api.Release, flags []spec.Fl
 	return issues
 }
 
-// unmodeledFlagIssue returns the warning about a flag for which the component itself gives a notice.
+// unmodeledFlagIssue returns the warning for a flag that ksim does not model. The component also reports it at run time.
 func unmodeledFlagIssue(index int, what string, concernsValue bool) flagIssue {
 	return flagIssue{index: index, message: what + ": ksim does not model it", concernsValue: concernsValue, warning: true, isNotice: true}
 }

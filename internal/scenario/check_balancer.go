@@ -137,7 +137,8 @@ func (c *validator) checkLoadBalancer(in *ClusterSection, s *spec.ClusterSpec) {
 	}
 }
 
-// balancerOfDump returns the load balancer that the copied cluster shows, or nil if there is no copy or it shows none.
+// balancerOfDump returns the load balancer settings inferred from the cluster dump, or nil if there is no dump or nothing could be
+// inferred.
 func (c *validator) balancerOfDump() *LoadBalancer {
 	if c.Dump == nil || c.Dump.Balancer() == nil {
 		return nil

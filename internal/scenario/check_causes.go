@@ -25,13 +25,13 @@ func (c *validator) checkCauses() {
 		for j := range cause.Evidence {
 			c.checkEvidence(&cause.Evidence[j])
 		}
-		c.checkTypedScript(&cause.Repair)
+		c.checkDrillCommands(&cause.Repair)
 	}
 }
 
 // checkEvidence validates an evidence command and the pattern for its output.
 func (c *validator) checkEvidence(e *Evidence) {
-	c.checkTypedScript(&e.Run)
+	c.checkDrillCommands(&e.Run)
 	pattern, err := regexp.Compile(e.Shows)
 	switch {
 	case err != nil:
@@ -41,8 +41,8 @@ func (c *validator) checkEvidence(e *Evidence) {
 	}
 }
 
-// checkTypedScript validates commands that are typed at a drill's prompt.
-func (c *validator) checkTypedScript(script *string) {
+// checkDrillCommands validates commands that are typed at a drill's prompt.
+func (c *validator) checkDrillCommands(script *string) {
 	for _, issue := range shell.CheckScript(*script, c.Spec, c.stepScripts...) {
 		c.Problems.AddAtOffset(c.NodeOf(script), issue.Offset, "%s", issue.Message)
 	}

@@ -275,7 +275,8 @@ func (c *validator) checkDrill() {
 	}
 }
 
-// checkGradeTimes rejects a grade entry whose time never comes. Without steps, the length of the examination is known.
+// checkGradeTimes rejects grade entries that would be checked after grading has ended. The length of the grading phase is known in
+// advance only if the "then" section has no steps.
 func (c *validator) checkGradeTimes() {
 	if len(c.PostDrillSteps) > 0 {
 		return
@@ -288,7 +289,7 @@ func (c *validator) checkGradeTimes() {
 	}
 }
 
-// warnDrillSectionsWithoutGrade warns about the sections that only a drill uses, if the scenario is none.
+// warnDrillSectionsWithoutGrade warns about drill-only sections in a scenario that has no "grade" section.
 func (c *validator) warnDrillSectionsWithoutGrade() {
 	if len(c.Grade) > 0 {
 		return

@@ -21,8 +21,7 @@ import (
 // machineShorthands returns the keys of the cluster section that "machines" replaces.
 func machineShorthands() []string { return []string{"topology", "controlPlanes", "etcd", "workers"} }
 
-// keysReplacedByProvider returns the keys of the cluster section that describe what the provider of a managed control
-// plane decides.
+// keysReplacedByProvider returns the keys of the cluster section that are not allowed with a managed control plane.
 func keysReplacedByProvider() []string {
 	return []string{"topology", "controlPlanes", "etcd", "loadBalancer", "install"}
 }
@@ -207,8 +206,8 @@ func (c *validator) checkTopology(in *ClusterSection) [][]spec.Machine {
 	return [][]spec.Machine{planes}
 }
 
-// checkMachineGroup returns the machines of the key "controlPlanes" or "etcd". Those that are only counted are named after
-// prefix. If the key is missing or invalid, there are count of them.
+// checkMachineGroup returns the machines for the "controlPlanes" or "etcd" key. If the key gives a number rather than a list, their
+// names are generated from prefix. count is the number of machines to use if the key is missing or invalid.
 func (c *validator) checkMachineGroup(in *Machines, key, prefix string, count int, roles ...spec.Role) []spec.Machine {
 	switch {
 	case !in.IsSet:
@@ -367,7 +366,7 @@ func (c *validator) checkLinks(in *Network, s *spec.ClusterSpec) {
 	}
 }
 
-// linkEndsProblem says why there cannot be another link between the given ends, or returns "".
+// linkEndsProblem validates the two zones of a network link. It returns an error message, or "" if they are valid.
 func linkEndsProblem(ends, zones []string, earlier []spec.Link) string {
 	if len(ends) != 2 {
 		return "want two zones, such as [a, b]"

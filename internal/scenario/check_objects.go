@@ -208,15 +208,15 @@ func (m *manifestChecker) reportInvalidValue(path []string, wrong string) {
 // of keys and "[0]"-style indexes. If from itself is invalid regardless of its contents, it returns true and changes
 // nothing.
 func removeInvalidValues(from any, fails func(whole any) bool, report func(path []string)) (itself bool) {
-	below := func(key string, value any, alone func(any) bool) (misfit bool) {
+	below := func(key string, value any, alone func(any) bool) (isInvalid bool) {
 		if value == nil || !alone(value) {
 			return false
 		}
-		misfit = removeInvalidValues(value, alone, func(path []string) { report(append([]string{key}, path...)) })
-		if misfit {
+		isInvalid = removeInvalidValues(value, alone, func(path []string) { report(append([]string{key}, path...)) })
+		if isInvalid {
 			report([]string{key})
 		}
-		return misfit
+		return isInvalid
 	}
 	switch from := from.(type) {
 	case map[string]any:

@@ -7,7 +7,7 @@ import (
 	"ksim/internal/scenario/source"
 )
 
-// checkStage validates the "stage" section. Whether a run has the steps that it names is known only after the run.
+// checkStage validates the "stage" section. It cannot check that the step IDs exist, because they are derived from the finished run.
 func (c *validator) checkStage() {
 	seen := map[string]bool{}
 	for i := range c.Stage.Steps {

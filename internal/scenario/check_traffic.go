@@ -120,8 +120,8 @@ func (c *validator) checkTraffic() {
 	}
 }
 
-// checkProbesBeginBeforeEnd rejects a probe that would send nothing. A scenario without a duration or expectations may be meant for
-// a prompt, where it has no end.
+// checkProbesBeginBeforeEnd rejects a probe that starts after the end of the run. Without a duration, it skips drills and scenarios
+// that have no expectations, because those may run interactively, with no fixed end.
 func (c *validator) checkProbesBeginBeforeEnd() {
 	if c.Duration == nil && (c.runEndTime == 0 || len(c.Expect) == 0 || len(c.Grade) > 0) {
 		return

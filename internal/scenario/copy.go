@@ -16,8 +16,8 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// Copy is a cluster to simulate: the state of a real cluster, or made-up nodes, and the manifests that are applied to
-// it. It is immutable and may be shared by concurrent runs.
+// Copy describes a simulated copy of a user's cluster: its initial state, which comes from a dump or from generated ("made-up")
+// nodes, and the manifests to apply on top. It is immutable and may be shared by concurrent runs.
 type Copy struct {
 	// Dump is the cluster before the manifests are applied. It is nil with CopyOptions.WithoutNodes.
 	Dump  *dump.Dump
@@ -34,7 +34,8 @@ type Copy struct {
 // CopyOptions configures NewCopy.
 type CopyOptions struct {
 	Nodes string // nodes to make up, as ZONESxNODES
-	// WithoutNodes means that all files are manifests, for the machines of the scenario that gets the copy as Source.Copy.
+	// WithoutNodes treats all files as manifests. The Copy then has no machines, and must be passed as Source.Copy to a scenario
+	// that defines them.
 	WithoutNodes bool
 	Release      string // the Kubernetes release; empty means that of the nodes or, without any, one that fits the manifests
 	// ParallelFor calls do for every index below n, possibly in parallel. If it is nil, the calls are sequential.
@@ -53,15 +54,15 @@ type ManifestObject struct {
 	// Object is the object after it was merged with the cluster's. It is nil for a built-in kind that is not applied, such as a
 	// Helm test. Previous is the object before the change, or nil if it is new or not in the change.
 	Object, Previous api.Object
-	NotSimulated     string // for a custom resource that stands for an operator's pods: why they do not run
+	NotSimulated     string // set if an operator would create pods for this custom resource; says why they do not run
 }
 
 // errNoNodes is returned for files that have only manifests, if no nodes are to be made up.
 var errNoNodes = errors.New("the files contain no Nodes and no scheduled pods; want the output of kubectl get " +
 	"nodes,pods,deployments,replicasets,statefulsets,daemonsets -A -o yaml")
 
-// NewCopy sorts the objects in files into the state of a cluster and manifests, and plans how these are applied. Every
-// error is a mistake in the files or options.
+// NewCopy splits the objects in files into exported cluster state and manifests, and plans how to apply the manifests. Any error is
+// caused by invalid files or options.
 func NewCopy(files []Source, o CopyOptions) (*Copy, error) {
 	read := manifest.Read
 	if o.WithoutNodes {
@@ -104,7 +105,7 @@ func readInputs(files []Source, read func(name string, data []byte) (*manifest.I
 	return inputs, all.Err()
 }
 
-func describeCluster(inputs []*manifest.Input) bool {
+func anyInputDescribesCluster(inputs []*manifest.Input) bool {
 	return slices.ContainsFunc(inputs, func(in *manifest.Input) bool { return in.DescribesCluster })
 }
 
@@ -300,7 +301,8 @@ func (c *Copy) NotModelled() []string {
 	return slices.Concat(c.Dump.NotModelled, c.plan.NotModelled)
 }
 
-// Automation names the autoscalers and similar tools of the dump and the manifests, one sentence each, and what the copy lacks.
+// Automation returns one sentence for each autoscaler or similar tool found in the dump or the manifests. Each sentence says which
+// of the tool's behavior is not simulated.
 func (c *Copy) Automation() []string {
 	all := []string{}
 	if c.Dump != nil {
@@ -315,10 +317,10 @@ func (c *Copy) Automation() []string {
 	return all
 }
 
-// Assumed returns what the files did not say and ksim chose, one sentence each.
+// Assumed returns the assumptions that ksim made where the files lack information, one sentence each.
 func (c *Copy) Assumed() []string {
 	var ofDump []string
-	// What a dump assumes about the control plane of made-up nodes is already said with them.
+	// If the dump has only generated nodes, skip its assumptions: c.assumed already describes their control plane.
 	if c.Dump != nil && (c.Nodes == "" || len(c.Dump.Files) > 1) {
 		ofDump = c.Dump.Assumed
 	}

@@ -325,8 +325,8 @@ type Expectation struct {
 	MustBecomeTrueAgain bool           `yaml:"again" doc:"for eventually: must be true, then false, then true again within between"`
 	Steady              bool           `yaml:"steady" doc:"for ksim check: it holds without the scenario's steps, too"`
 
-	// DroppedWindow is the window that AsMeasurement has removed. With MustBecomeTrueAgain, it still selects the recovery that
-	// is meant.
+	// DroppedWindow is the original value of Between, which AsMeasurement clears. If MustBecomeTrueAgain is set and the condition
+	// recovers several times, this window selects the recovery to measure.
 	DroppedWindow *Window
 }
 
@@ -398,13 +398,14 @@ type Question struct {
 	Because             string         `yaml:"because" doc:"why"`
 }
 
-// Stage holds an author's choices about the moving picture of a run. Without them, everything is derived from the run.
+// Stage is the "stage" section, which customizes the animation of a run on web pages. By default, the animation is derived entirely
+// from the run.
 type Stage struct {
 	Lens  string      `yaml:"lens" oneof:"write|raft|leases|heartbeats|traffic" doc:"the main subject; default: derived from the run"`
 	Steps []StageStep `yaml:"steps" doc:"changes to the derived steps"`
 }
 
-// StageStep changes one of the steps that are derived from a run. Fields that are not set keep their derived values.
+// StageStep overrides one step of the animation, as opposed to a scenario Step. Unset fields keep their derived values.
 type StageStep struct {
 	ID       string `yaml:"step" must:"be there" doc:"its ID, such as not-ready/worker-1; ksim run -o film lists them"`
 	Sentence string `yaml:"sentence" doc:"what happens, in one sentence"`

@@ -37,7 +37,7 @@ func FromKubernetesObjects(files []Source, each func(int, func(int)), set ...Par
 	}
 	inputs, err := readInputs(files, manifest.Read)
 	hasFolder := slices.ContainsFunc(files, func(f Source) bool { return dump.IsFolder(f.Data) })
-	if in.MadeUpNodes == "" && !hasFolder && !describeCluster(inputs) {
+	if in.MadeUpNodes == "" && !hasFolder && !anyInputDescribesCluster(inputs) {
 		return FromManifests(files, set...) // it reports the mistakes in the files itself
 	}
 	if err != nil {
@@ -70,7 +70,7 @@ func (in *ClusterSection) copyOptions() CopyOptions {
 	return options
 }
 
-// givenMachineKeys returns the keys of the cluster section that are set and describe machines.
+// givenMachineKeys returns the machine-related keys that are set in the cluster section.
 func (c *validator) givenMachineKeys(in *ClusterSection) []string {
 	given := map[string]bool{"install": in.InstallMethod != "", "topology": in.Topology != "",
 		"controlPlanes": in.ControlPlanes.IsSet, "etcd": in.Etcd.IsSet, "workers": in.Workers.IsSet,
@@ -168,14 +168,15 @@ func (c *validator) readCopy(in *ClusterSection, place *source.Node, key string)
 	return nil
 }
 
-// buildCopy builds the Copy of a cluster section. If the files have no Nodes and the section has machines, they are applied to those.
+// buildCopy builds the Copy for a cluster section. If the files contain no Nodes and the section defines its own machines, the files
+// are treated as manifests to apply to those machines.
 func (c *validator) buildCopy(in *ClusterSection, files []Source) (*Copy, error) {
 	inputs, err := readInputs(files, manifest.Read)
 	if err != nil {
 		return nil, err
 	}
 	options := in.copyOptions()
-	if options.Nodes == "" && !describeCluster(inputs) && len(c.givenMachineKeys(in)) > 0 {
+	if options.Nodes == "" && !anyInputDescribesCluster(inputs) && len(c.givenMachineKeys(in)) > 0 {
 		options.WithoutNodes = true
 		return NewCopy(files, options)
 	}
@@ -208,16 +209,18 @@ func (s *Scenario) RenameDumpFiles(document *source.Node, names []string) {
 	}
 }
 
-// Scenario builds a scenario that starts the copy. The manifests are applied, and their rollouts have ended or are stuck,
-// before its time begins.
+// Scenario builds a scenario that runs the copy. Time zero comes after the manifests have been applied and their rollouts have
+// finished or stalled.
 //
 // The scenario has five parameters. lose=node/a (or zone/b, control-plane/c) powers off machines after one minute;
 // drain=node/a drains a node at that time; for=20m sets how long the run continues afterward; and add=a:2 adds two
 // copies of node a from the start. Pods that have no node yet get the worst placement for that loss or drain;
-// placeOnly=statefulset/default/db limits this to the pods of some controllers. The error is a *source.Problems or describes an invalid parameter.
+// placeOnly=statefulset/default/db limits this to the pods of some controllers. The error is a *source.Problems or describes an
+// invalid parameter.
 func (c *Copy) Scenario(set ...Param) (*Scenario, error) { return c.scenarioExpecting(nil, set) }
 
-// fileSettingPattern matches the names of the settings that choose the files of a Copy, which has already read its own.
+// fileSettingPattern matches the --set names that select dump or snapshot files. A Copy rejects them, because it has already read
+// its files.
 var fileSettingPattern = regexp.MustCompile(`^(cluster\.)?(from|dump)($|[.[])`)
 
 // scenarioExpecting is like Scenario, and expects the given workloads to be ready at the end.
@@ -264,7 +267,8 @@ func (c *Copy) scenarioExpecting(workloads []api.Object, set []Param) (*Scenario
 	return Parse(Source{Name: first, Data: []byte(text.String()), Copy: &enlarged, generated: true}, set...)
 }
 
-// ClusterSection returns the value of "cluster" by which a scenario file next to the copy's files builds the same copy.
+// ClusterSection returns a YAML "cluster" section that recreates this copy, for a scenario file in the same directory as the copy's
+// files.
 func (c *Copy) ClusterSection() string { return c.clusterSection(nil) }
 
 // clusterSection is like ClusterSection, and adds a worst placement unless that is nil.

@@ -59,7 +59,7 @@ func (s *Scenario) WithoutOverrides() (*Scenario, error) {
 	return unchanged, err
 }
 
-// Variant reparses the scenario with a further override, and without its author's statements. It can fail like Parse.
+// Variant reparses the scenario with one more override, dropping its title, lesson and expectations. It can fail like Parse.
 func (s *Scenario) Variant(change Param) (*Scenario, error) {
 	from := s.sourceFile
 	from.OverrideMode = OverrideDropExpectations
@@ -82,7 +82,7 @@ func (s *Scenario) FormatOverrides() string {
 		value := []rune(strings.Join(strings.Fields(p.Value), " "))
 		switch {
 		case len(value) <= longest:
-		case p.Name == "topology": // the content of a file, of which the beginning says nothing
+		case p.Name == "topology": // an inline topology file, whose first characters would not identify it
 			value = []rune("(your own)")
 		default:
 			value = append(value[:longest], []rune("...")...)

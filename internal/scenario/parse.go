@@ -29,8 +29,8 @@ type Source struct {
 	Copy *Copy
 	// HiddenFromLearner is true for a learner's copy of a drill, whose contents must not be revealed.
 	HiddenFromLearner bool
-	// SimulationSeed, if set, seeds the simulation in place of the run's seed. It is set in a drill that was sealed for one
-	// student, so that the seed on the student's screen does not reveal how the drill was drawn from the instructor's file.
+	// SimulationSeed, if set, seeds the simulation in place of the run's seed. It is set in a drill that was sealed for one student,
+	// so that the seed shown to the student does not reveal which variant of the instructor's file they got.
 	SimulationSeed *uint64
 	// DefaultKubernetesRelease is the Kubernetes release to use if the file specifies none. Empty means ksim's default.
 	DefaultKubernetesRelease string
@@ -42,7 +42,7 @@ type Source struct {
 	// OverrideMode determines what happens to the title, the lesson and the expectations when settings are overridden.
 	OverrideMode OverrideMode
 
-	generated bool // ksim has written Data, whose length follows from the size of a copied cluster
+	generated bool // true if ksim generated Data from a cluster dump, so the file size limits do not apply
 }
 
 // parseYAML parses the file. It returns nil after recording a problem.
@@ -107,8 +107,8 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 	return c.Scenario, nil
 }
 
-// decodeSource substitutes parameters and decodes the file into a Scenario. Decoding problems are collected in the
-// returned checker; an error means that the file cannot be validated at all.
+// decodeSource substitutes parameters and decodes the file into a Scenario. Decoding problems are collected in the returned
+// validator; an error means that the file cannot be validated at all.
 func decodeSource(from Source, set []Param, seed *uint64) (*validator, error) {
 	c := newValidator(from, set)
 	c.Text, c.variedParamsSeed = string(from.Data), seed

@@ -100,8 +100,8 @@ func (e *clusterEditor) setAtPath(value string, path ...string) {
 	e.root.SetAtPath(append([]string{"cluster"}, path...), value)
 }
 
-// applyUserOverride is like put, but for a value that the user requested. It records a conflict if another override has set the
-// same path to a different value.
+// applyUserOverride is like setAtPath, but for a value that the user requested. It records a conflict if another override has set
+// the same path to a different value.
 func (e *clusterEditor) applyUserOverride(value string, path ...string) {
 	key := strings.Join(path, ".")
 	if earlier, found := e.userOverridesByPath[key]; found && earlier.Value != value && e.overrideConflictErr == nil {
@@ -148,8 +148,8 @@ func (e *clusterEditor) controlPlanes() int {
 	return 1
 }
 
-// checkMachineOverrides returns an error for an override that counts machines which the cluster does not count. A list of
-// machines that is given with --set replaces the file's counts.
+// checkMachineOverrides rejects an override such as workers=5 if the cluster lists its machines individually, and an override of
+// controlPlanes or etcd if the control plane is managed. If "machines" itself is overridden, it removes the file's machine counts.
 func (e *clusterEditor) checkMachineOverrides() error {
 	refuse := func(key, why string) error {
 		return fmt.Errorf("--set %s=%s: this cannot be set: %s, or choose other machines with --set topology=NAME (see ksim topology list)",

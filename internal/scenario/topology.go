@@ -41,12 +41,12 @@ func (t *Topology) Release() *api.Release {
 	return release
 }
 
-// WithoutSpreadConstraints is the parameter that removes the topologySpreadConstraints from the application of the scenarios
-// lose, worst-case and planned-work.
+// WithoutSpreadConstraints returns the parameter that removes the topologySpreadConstraints from the sample application in the
+// built-in scenarios "lose", "worst-case" and "planned-work".
 func WithoutSpreadConstraints() Param { return Param{Name: "constraints", Value: "[]"} }
 
-// ApplicationParams returns the parameters that the application of the scenarios lose, worst-case and planned-work needs to
-// run on the topology. An older release than v1.18 rejects or drops its topologySpreadConstraints.
+// ApplicationParams returns the parameters that the built-in scenarios "lose", "worst-case" and "planned-work" need to run on this
+// topology. Releases before v1.18 reject or drop the topologySpreadConstraints of their sample application.
 func (t *Topology) ApplicationParams() []Param {
 	if !t.Release().TopologySpreadConstraints {
 		return []Param{WithoutSpreadConstraints()}
@@ -86,7 +86,7 @@ func twoBalancers() balancerVariant {
 	return balancerVariant{"-two-balancers", "{count: 2, zones: [a, b]}", "two load balancers that share an address"}
 }
 
-// builtinTopologies returns all built-in topologies. The first listed entries are the ones shown in listings.
+// builtinTopologies returns all built-in topologies. Listings show only all[:listed].
 func builtinTopologies() (all []builtinTopology, listed int) {
 	all = []builtinTopology{{name: "single", file: "single"}}
 	for members := 2; members <= 7; members++ {

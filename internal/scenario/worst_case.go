@@ -13,9 +13,9 @@ import (
 // WorstCase is the name of the built-in scenario whose runs fill the matrix of a topology comparison.
 const WorstCase = "worst-case"
 
-// ownApplicationPattern matches the parts of the scenario WorstCase that the user's workloads replace: its manifests section,
-// and the probe of their Service.
-var ownApplicationPattern = regexp.MustCompile(`(?m)^manifests:\n(  .*\n)+|^  - \{name: app, .*\n`)
+// sampleApplicationPattern matches the sample application in the YAML of the WorstCase scenario: the "manifests" section and the probe
+// named "app". WorstCaseWith removes both.
+var sampleApplicationPattern = regexp.MustCompile(`(?m)^manifests:\n(  .*\n)+|^  - \{name: app, .*\n`)
 
 // WorstCaseWith returns the scenario WorstCase with the workloads of the files in place of its own application. The files have
 // manifests or a dump of a cluster. omitted lists the workloads and the files of a dump that could not be copied. Every error
@@ -25,12 +25,12 @@ func WorstCaseWith(files []Source) (from Source, omitted []dump.OmittedWorkload,
 	if err != nil {
 		return Source{}, nil, err
 	}
-	from.Data = ownApplicationPattern.ReplaceAll(from.Data, nil)
+	from.Data = sampleApplicationPattern.ReplaceAll(from.Data, nil)
 	inputs, err := readInputs(files, manifest.Read)
 	if err != nil {
 		return Source{}, nil, err
 	}
-	if describeCluster(inputs) {
+	if anyInputDescribesCluster(inputs) {
 		from.Copy, omitted, err = copyWorkloads(inputs)
 	} else {
 		from.Copy, err = NewCopy(files, CopyOptions{WithoutNodes: true})

@@ -47,7 +47,7 @@ type Condition struct {
 	incrementalProgram   func() cel.Program
 	leftOperand          func() cel.Program // lazily compiles the left operand of a top-level comparison, for Explain
 	lastGeneration       uint64             // sum of the inputs' change counters at the last evaluation, plus 1
-	timeThresholdsPassed int                // number of breakpoints that had passed at the last evaluation
+	timeThresholdsPassed int                // number of TimeThresholds that had passed at the last evaluation
 	lastResult           Result
 	totalCost            uint64 // accumulated CEL cost of all evaluations, if cost tracking is enabled
 }

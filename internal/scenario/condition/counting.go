@@ -89,7 +89,8 @@ func (r *macroReplacer) replaceOne(ctx *cel.OptimizerContext, ast *celast.AST) b
 }
 
 // requiredName returns NAME if a macro's body is a conjunction with the term VARIABLE.metadata.name == "NAME", and otherwise "".
-// The scenario of a dump has such a condition for each workload, and to evaluate each for all workloads would take minutes.
+// This lets the predicate skip objects with other names. A scenario generated from a dump has one such condition per workload, and
+// evaluating each of them against every workload would take minutes.
 func requiredName(body celast.Expr, variable string) string {
 	if body.Kind() != celast.CallKind {
 		return ""

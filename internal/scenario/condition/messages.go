@@ -29,7 +29,7 @@ var celErrorRewriter = strings.NewReplacer("(ksim.Observer, ", "(", "ksim.machin
 	"invalid timestamp argument", `not a time, want one such as "2026-01-31T12:00:00Z"`,
 	"invalid matches argument", "not a valid RE2 regular expression")
 
-// convertIssues converts CEL errors to Issues. It stops at the first syntax error, because later errors are usually
+// convertIssues converts CEL errors to CompileIssues. It stops at the first syntax error, because later errors are usually
 // consequences of it.
 func (l *Language) convertIssues(text string, issues *cel.Issues) []CompileIssue {
 	var list []CompileIssue
@@ -181,7 +181,8 @@ func (l *Language) findInvalidEnumValue(checked *celast.AST, call celast.CallExp
 			continue
 		}
 		field := side.AsSelect().FieldName()
-		// A key of a map, such as a label, can have any value. So can the role of anything but an etcd member, which is "" while it is down.
+		// Skip map entries, such as labels, which can have any value. Check "role" only for etcd members, and allow "", which is the
+		// role of a member that is down.
 		owner := checked.GetType(side.AsSelect().Operand().ID())
 		isMember := l.registry.structs[owner.TypeName()] == l.registry.structOf(reflect.TypeFor[memberView]())
 		if owner.Kind() == types.MapKind || field == "role" && (!isMember || word == "") {
@@ -218,7 +219,8 @@ func (o *Observer) DescribeState(c *Condition) string {
 	return strings.Join(append(parts, o.describeUpgrades(c.Text)...), "; ")
 }
 
-// describeUpgrades names the machines whose kubelet was upgraded without a step that the condition's text asks about.
+// describeUpgrades describes the machines whose kubelet was upgraded without a drain or without "kubeadm upgrade". It reports these
+// only if the condition's text mentions .drained or .configuredBy, respectively.
 func (o *Observer) describeUpgrades(text string) []string {
 	asksForDrain := strings.Contains(text, ".drained")
 	asksForKubeadm := strings.Contains(text, ".configuredBy")
@@ -257,7 +259,7 @@ func (o *Observer) describePods(workload string, images []string) string {
 		if podReady(pod) {
 			ready++
 			if len(images) > 0 && standIn == "" {
-				standIn = o.describeStandIn(pod, images)
+				standIn = o.notServingReason(pod, images)
 			}
 		} else {
 			others[string(pod.Status.Phase)]++

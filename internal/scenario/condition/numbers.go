@@ -14,8 +14,8 @@ import (
 var mixedNumbersPattern = regexp.MustCompile(
 	`^found no matching overload for '(?:_\W+_|@in)' applied to '\((int, double|double, int|int, list\(double\)|double, list\(int\))\)'$`)
 
-// compileWithMixedNumbers is like env.Compile, but lets operators combine whole and fractional numbers, as in down == 0 or
-// down / 60 < 5. CEL's type checker refuses that, so the operands that it complains about are converted, and it is asked again.
+// compileWithMixedNumbers is like env.Compile, but lets operators mix ints and doubles, as in down == 0 or down / 60 < 5. CEL's type
+// checker rejects that, so this function converts the offending operands and repeats the type check.
 func compileWithMixedNumbers(env *cel.Env, text string) (*cel.Ast, *cel.Issues) {
 	operandToConvert := map[int64]int{} // by the ID of the operator's expression
 	for {

@@ -74,8 +74,8 @@ func runsImage(c truth.Container, image string) bool {
 	return c.Image == name && (!hasVersion || hasPrefix && (rest == "" || rest[0] == '.' || rest[0] == '-'))
 }
 
-// describeStandIn says why a ready pod serves none of the images, or returns "" if it serves one.
-func (o *Observer) describeStandIn(pod *corev1.Pod, images []string) string {
+// notServingReason says why a ready pod serves none of the images, or returns "" if it serves one.
+func (o *Observer) notServingReason(pod *corev1.Pod, images []string) string {
 	containers := o.containersOf(pod)
 	if len(containers) == 0 || slices.ContainsFunc(images, func(image string) bool { return o.isServing(pod, image) }) {
 		return ""

@@ -66,8 +66,8 @@ func findTextTests(checked *celast.AST) []TextTest {
 	return tests
 }
 
-// elementsOf returns the expressions that stand for the elements of a list: those of a literal, the one that the macro map appends
-// to its result, or else the list itself.
+// elementsOf returns the expressions that produce a list's elements: the elements of a list literal, or the transform expression of
+// a map() macro. For any other list, it returns the list expression itself.
 func elementsOf(list celast.Expr) []celast.Expr {
 	switch list.Kind() {
 	case celast.ListKind:

@@ -159,9 +159,9 @@ func isEmptyValue(v reflect.Value) bool {
 	return v.IsZero()
 }
 
-// celType returns the static CEL type of a Go type. If mayMiss is true, scalar types are nullable so that they can be
+// celType returns the static CEL type of a Go type. If optional is true, scalar types are nullable so that they can be
 // compared with null.
-func (r *typeRegistry) celType(t reflect.Type, mayMiss bool) *types.Type {
+func (r *typeRegistry) celType(t reflect.Type, optional bool) *types.Type {
 	if t.Kind() == reflect.Pointer {
 		return r.celType(t.Elem(), true)
 	}
@@ -177,14 +177,14 @@ func (r *typeRegistry) celType(t reflect.Type, mayMiss bool) *types.Type {
 	}
 	switch t.Kind() {
 	case reflect.String:
-		return nullableIfOptional(types.StringType, mayMiss)
+		return nullableIfOptional(types.StringType, optional)
 	case reflect.Bool:
-		return nullableIfOptional(types.BoolType, mayMiss)
+		return nullableIfOptional(types.BoolType, optional)
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
 		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return nullableIfOptional(types.IntType, mayMiss)
+		return nullableIfOptional(types.IntType, optional)
 	case reflect.Float32, reflect.Float64:
-		return nullableIfOptional(types.DoubleType, mayMiss)
+		return nullableIfOptional(types.DoubleType, optional)
 	case reflect.Slice:
 		if t.Elem().Kind() == reflect.Uint8 {
 			return types.BytesType
@@ -198,8 +198,8 @@ func (r *typeRegistry) celType(t reflect.Type, mayMiss bool) *types.Type {
 	return types.DynType
 }
 
-func nullableIfOptional(t *types.Type, mayMiss bool) *types.Type {
-	if mayMiss {
+func nullableIfOptional(t *types.Type, optional bool) *types.Type {
+	if optional {
 		return types.NewNullableType(t)
 	}
 	return t

@@ -33,7 +33,7 @@ type forgeryProofState struct {
 	truth.ActualClusterState
 	now                         func() sim.Time
 	changes                     truth.ChangeCounters
-	changeCountAtRefresh        uint64 // the underlying World's total change count at the last refresh, plus 1
+	changeCountAtRefresh        uint64 // the wrapped state's total change count at the last refresh, plus 1
 	lastPoll                    sim.Time
 	lastHeartbeat               map[string]sim.Time // time of the last kubelet heartbeat, by node name
 	silentNodes                 []string            // nodes whose last heartbeat is older than the grace period
@@ -365,12 +365,12 @@ func unverifiedFields(e celast.Expr, inputs []truth.StateCategory) []string {
 		}
 	}
 	var fields []string
-	borneOut := false
+	readsVerifiedState := false
 	celast.PostOrderVisit(e, celast.NewExprVisitor(func(e celast.Expr) {
 		switch e.Kind() {
 		case celast.CallKind:
 			name := e.AsCall().FunctionName()
-			borneOut = borneOut || name == "ready" || name == "running" || name == "holder"
+			readsVerifiedState = readsVerifiedState || name == "ready" || name == "running" || name == "holder"
 		case celast.SelectKind:
 			name := e.AsSelect().FieldName()
 			of := e.AsSelect().Operand()
@@ -378,15 +378,15 @@ func unverifiedFields(e celast.Expr, inputs []truth.StateCategory) []string {
 			case of.Kind() == celast.SelectKind && of.AsSelect().FieldName() == "status":
 				fields = append(fields, "status."+name)
 			case name == "endpoints":
-				borneOut = true
+				readsVerifiedState = true
 			case name == "holderIdentity":
 				fields = append(fields, name)
 			case name == "ready" && slices.Contains(inputs, truth.CategoryNodes):
-				borneOut = true
+				readsVerifiedState = true
 			}
 		}
 	}))
-	if borneOut {
+	if readsVerifiedState {
 		return nil
 	}
 	return slices.Compact(fields)

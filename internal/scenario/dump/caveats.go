@@ -76,8 +76,8 @@ func (n *caveatSet) addUnknownFields(obj api.Object, strictErrors []error) {
 	}
 }
 
-// addUnmodeledFields records a caveat for each field of a workload on which only a real cluster acts. Objects that a
-// built-in controller has made from a template are left out, since the template has the same fields.
+// addUnmodeledFields records a caveat for each workload field that ksim does not model. It skips objects owned by a Deployment or
+// CronJob, because the owner's template has the same fields.
 func (n *caveatSet) addUnmodeledFields(obj api.Object, release *api.Release) {
 	resource := api.ResourceOf(obj)
 	checked := []*api.Resource{api.Deployments, api.ReplicaSets, api.ReplicationControllers, api.StatefulSets, api.DaemonSets,

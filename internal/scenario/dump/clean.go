@@ -75,8 +75,8 @@ func (d *Dump) isInvalidWorkload(obj api.Object) bool {
 	return false
 }
 
-// noteInvalidValues records a caveat for each field of the defaulted objects whose value means nothing to the simulation: one that is
-// not among the allowed values, or an invalid spec of a PodDisruptionBudget. The value is either newer than ksim or handwritten.
+// noteInvalidValues records a caveat for each unsupported enum value and each invalid PodDisruptionBudget spec. Such a value is
+// either newer than ksim or handwritten. Defaults must already have been applied to the objects.
 func (d *Dump) noteInvalidValues(notes *caveatSet, parallelFor func(n int, do func(i int))) {
 	objects := d.objectStore.all
 	invalid := make([]field.ErrorList, len(objects))

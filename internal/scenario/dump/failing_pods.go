@@ -56,7 +56,8 @@ func (d *Dump) keepFailing(pod *corev1.Pod) bool {
 	if why == "" {
 		return false
 	}
-	// A PDB never protects a Pending pod, so the phase must stay. A failing pull keeps it, whatever the real reason is.
+	// The pod must stay Pending, because a PDB never protects a Pending pod. A failing image pull keeps it in that phase, whatever
+	// the real reason was.
 	if !failsInSameWay && pod.Status.Phase == corev1.PodPending && len(pod.Spec.Containers) > 0 {
 		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, containerAnnotationPrefix+pod.Spec.Containers[0].Name, "pulls=fail")
 	}

@@ -23,7 +23,7 @@ type FileConcatenator struct{ text bytes.Buffer }
 // objectPattern matches content that Kubernetes objects have. The items of a support bundle's lists may lack their kind.
 var objectPattern = regexp.MustCompile(`(?m)apiVersion["']?\s*:|^["']?kind["']?\s*:|^\s*["']?uid["']?\s*:|podIP["']?\s*:`)
 
-// MayHaveObjects reports whether a text has anything that Kubernetes objects have.
+// MayHaveObjects reports whether a text contains a key that is typical of Kubernetes objects, such as apiVersion or uid.
 func MayHaveObjects(data []byte) bool { return objectPattern.Match(data) }
 
 // AcceptsFileName reports whether a file of a directory or archive is read: its name ends in .yaml, .yml or .json, or in one of
@@ -146,7 +146,8 @@ func withoutLogs(data []byte) []byte {
 	}
 }
 
-// withoutTrailers blanks out the last line of each "kubectl cluster-info dump". What follows it is cut off if it has no objects.
+// withoutTrailers blanks out the "Cluster info dumped to" line that ends the output of "kubectl cluster-info dump". It drops the
+// text after that line unless it contains further objects or files.
 func withoutTrailers(data []byte) []byte {
 	if !bytes.Contains(data, clusterInfoTrailer) {
 		return data

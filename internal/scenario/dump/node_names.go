@@ -14,7 +14,7 @@ import (
 // checkNodeNames returns an error if a node is named like a machine or an address that the simulation adds.
 func (d *Dump) checkNodeNames() error {
 	for _, node := range d.nodes {
-		if owner := d.ownerOfName(node.Name); owner != "" {
+		if owner := d.reservedNamePurpose(node.Name); owner != "" {
 			return fmt.Errorf("a node is called %s, which the copy needs as %s; want another name for it throughout the files", node.Name, owner)
 		}
 	}
@@ -24,8 +24,8 @@ func (d *Dump) checkNodeNames() error {
 // virtualIP is the address that package cluster gives to spec.VirtualIPHostName.
 const virtualIP = "10.0.0.10"
 
-// ownerOfName says what the simulation uses a name for, or returns "" if the name is free.
-func (d *Dump) ownerOfName(name string) string {
+// reservedNamePurpose says what the simulation uses a name for, or returns "" if the name is free.
+func (d *Dump) reservedNamePurpose(name string) string {
 	hasVirtualIP := d.balancer != nil && (d.balancer.Kind == spec.BalancerKubeVIP || d.balancer.Kind == spec.BalancerKeepalived)
 	switch {
 	case strings.EqualFold(name, spec.AdminMachineName):

@@ -16,8 +16,9 @@ import (
 	"ksim/sim/api"
 )
 
-// inferPodEdits compares the pods of each workload with their template. What the real cluster has done to them, the copy will do
-// to the workload's new pods. Without that, a replacement would lack its sidecar, or wait for ever for a gate.
+// inferPodEdits compares each workload's pods with its template to find changes that the real cluster made, such as injected
+// sidecars or removed scheduling gates. The simulation applies the same changes to the workload's new pods. Otherwise a replacement
+// pod would lack its sidecar, or stay gated forever.
 func (d *Dump) inferPodEdits(notes *caveatSet) map[api.WorkloadKey]*api.PodEdits {
 	var workloads []api.WorkloadKey
 	podsOf := map[api.WorkloadKey][]*corev1.Pod{}
@@ -63,7 +64,8 @@ func (d *Dump) inferPodEdits(notes *caveatSet) map[api.WorkloadKey]*api.PodEdits
 	return all
 }
 
-// hasControllerInFiles reports whether a pod's controller, which must be of a built-in kind, is not made up.
+// hasControllerInFiles reports whether a pod's controller comes from the files rather than being synthesized. The controller must be
+// of a built-in kind.
 func (d *Dump) hasControllerInFiles(pod *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	_, isInFiles := d.keysInFiles[storeKeyOf(d.objectStore.find(api.ResourceByKind(owner.Kind), pod.Namespace, owner.Name))]
@@ -95,8 +97,8 @@ func (d *Dump) templateOf(pod *corev1.Pod) *corev1.PodTemplateSpec {
 	return nil
 }
 
-// inferAdmissionEdits records in edits what the newest of a workload's pods has beyond its template, as far as that affects where
-// it fits. It gives notices for the differences that it cannot repeat.
+// inferAdmissionEdits records in edits the containers, resources, node selectors and tolerations that a workload's newest pod has
+// but its template lacks. It adds caveats for the differences that the simulation cannot reproduce.
 func (d *Dump) inferAdmissionEdits(edits *api.PodEdits, template *corev1.PodSpec, newest *corev1.Pod, all []*corev1.Pod, notes *caveatSet) {
 	key, _ := api.WorkloadOf(newest)
 	workload, pod := key.Key.String(), &newest.Spec
@@ -222,8 +224,8 @@ func dropIndividualSelectors(edits *api.PodEdits, pods []*corev1.Pod) bool {
 	return len(edits.NodeSelector) < before
 }
 
-// inferPassedGates records in edits the gates of a template that the real cluster opens. A pod on a node has passed its
-// scheduling gates, and a ready pod its readiness gates.
+// inferPassedGates records in edits which of a template's gates the real cluster's controllers are known to satisfy. A scheduled pod
+// has passed its scheduling gates, and a ready pod has passed its readiness gates.
 func inferPassedGates(edits *api.PodEdits, template *corev1.PodSpec, hasReadyPod bool, workload string, notes *caveatSet) {
 	if len(template.SchedulingGates) > 0 {
 		edits.PassedSchedulingGates = template.SchedulingGates

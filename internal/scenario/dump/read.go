@@ -45,8 +45,8 @@ func (o *rawObject) line() int {
 	return max(o.chunk.line+bytes.Count(text[:offset], []byte("\n"))+1, 1)
 }
 
-// decodeError returns the error for an object that cannot be decoded, with its file and line. The lines of a snapshot are left
-// out, because they are those of a text that the user has never seen.
+// decodeError returns the error for an object that cannot be decoded, with its file and line. For an etcd snapshot it omits the
+// position, which would refer to text that ksim generated.
 func (d *Dump) decodeError(o *rawObject, err error) error {
 	if d.fromSnapshot {
 		return o.wrapError(err)

@@ -201,7 +201,7 @@ func (d *Dump) findLostNodes() map[string]bool {
 // IsAlreadyLost reports whether the dump shows that a node has stopped reporting. Its machine is off in the simulation.
 func (d *Dump) IsAlreadyLost(node string) bool { return d.lostNodes[node] }
 
-// LostControlPlaneMachines returns the names of the nodes with a part of the control plane that are already lost.
+// LostControlPlaneMachines returns the names of the API server and etcd nodes that had stopped reporting when the dump was taken.
 func (d *Dump) LostControlPlaneMachines() []string {
 	var names []string
 	for _, node := range d.nodes {

@@ -33,8 +33,9 @@ const unreadKindPrefix = "# kubectl could not read: "
 // UnreadKindComment returns a line for the beginning of a file, which says that the objects of a kind could not be read.
 func UnreadKindComment(kind string) string { return unreadKindPrefix + kind + "\n" }
 
-// noteUnreadKinds records the kinds that a file's first lines name with UnreadKindComment. Pods reveal most kinds, but not the
-// PodDisruptionBudgets, without which every drain would succeed. So these count as a skipped file.
+// noteUnreadKinds records the kinds that kubectl could not list, as named by UnreadKindComment lines at the start of a file. Most
+// kinds can be inferred from the pods, but PodDisruptionBudgets cannot, and without them every drain would succeed. They are
+// therefore reported as a skipped file.
 func (d *Dump) noteUnreadKinds(f File, notes *caveatSet) {
 	const budgets = "poddisruptionbudgets"
 	var kinds []string
@@ -60,8 +61,9 @@ func (d *Dump) noteUnreadKinds(f File, notes *caveatSet) {
 // the dump lacks does not exist in the cluster.
 func (d *Dump) ShowsAutoscalers() bool { return d.showsAutoscalers }
 
-// guessAutoscalersWereListed computes ShowsAutoscalers. It must be called before objects are removed or made up. A heuristic: every
-// cluster has PriorityClasses, and a command that lists those also lists autoscalers, as the documented one and --context do.
+// guessAutoscalersWereListed computes ShowsAutoscalers. It must be called before objects are removed or synthesized. A heuristic:
+// every cluster has PriorityClasses, so a dump that contains them was probably made with the documented kubectl command or with
+// ksim's --context flag, both of which also list autoscalers.
 func (d *Dump) guessAutoscalersWereListed() bool {
 	if slices.Contains(d.unreadKinds, api.HorizontalPodAutoscalers.Plural) {
 		return false

@@ -40,8 +40,8 @@ func (d *Dump) noteStorageCaveats(notes *caveatSet) {
 	d.noteHostPaths(notes)
 }
 
-// noteAttachment records if ksim does not know whether the driver of a volume attaches it, or if the driver's CSIDriver object
-// contradicts ksim. That matters for a volume that only one node may have attached.
+// noteAttachment records a caveat if ksim does not know whether a volume's CSI driver requires attachment, or if the CSIDriver
+// object contradicts ksim's assumption. It skips volumes that several nodes can attach at once.
 func (d *Dump) noteAttachment(volume *corev1.PersistentVolume, notes *caveatSet) {
 	modes := volume.Spec.AccessModes
 	if volume.Spec.CSI == nil || slices.Contains(modes, corev1.ReadWriteMany) || slices.Contains(modes, corev1.ReadOnlyMany) {

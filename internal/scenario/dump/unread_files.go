@@ -12,7 +12,7 @@ import (
 // SniffedBytes is how much of a file StartsWithObject examines. A heuristic: an object's kind and metadata come early.
 const SniffedBytes = 4 << 10
 
-// unreadComment stands for a file in a FileConcatenator's text that has objects in a form that is not read.
+// unreadComment is the placeholder in a FileConcatenator's text for a file whose objects are in an unsupported format.
 const unreadComment = "# This file has objects that are not read.\n"
 
 // AddUnread records that a file has Kubernetes objects, but a name or format that is not read.
@@ -31,8 +31,9 @@ var (
 	metadataPattern   = regexp.MustCompile(`\bmetadata"?\s*:`)
 )
 
-// StartsWithObject reports whether a text plainly starts as a Kubernetes object, a List or an array of objects. It leaves out
-// what support bundles are full of: configuration files, which have no metadata, audit logs, and arrays of custom resources.
+// StartsWithObject reports whether a text begins like a Kubernetes object, a List or an array of objects. It returns false for
+// look-alikes that are common in support bundles: configuration files (which have no metadata), audit logs, and arrays of custom
+// resources.
 func StartsWithObject(data []byte) bool {
 	data = bytes.TrimPrefix(data[:min(len(data), SniffedBytes)], []byte("\ufeff"))
 	start := firstKeyPattern.FindSubmatch(data)

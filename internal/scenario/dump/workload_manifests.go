@@ -85,7 +85,7 @@ func isPortable(obj api.Object) bool {
 	return false
 }
 
-// asManifest encodes an object as JSON, without what its cluster has assigned to it.
+// asManifest encodes an object as JSON, without its status and cluster-assigned fields such as the UID, node name or cluster IP.
 func asManifest(obj api.Object, owners []metav1.OwnerReference) ([]byte, error) {
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
 	if err != nil {

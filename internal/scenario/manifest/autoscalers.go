@@ -60,7 +60,7 @@ func (p *planner) autoscaledReplicas(o *decodedObject, replicas int32, scaling a
 	if scaling.after == nil || replicas <= 0 {
 		return replicas
 	}
-	// Only the old minimum is known to have kept such a workload from shrinking.
+	// A workload at the old minReplicas was probably held there by that minimum, so assume that it scales down to the new one.
 	if lowest := minReplicas(scaling.after); scaling.before != nil && replicas == minReplicas(scaling.before) && lowest < replicas {
 		p.notes.add("workloads that were at the minReplicas of their HorizontalPodAutoscaler follow it down: %s",
 			fmt.Sprintf("%s to %d", o.key, lowest))
@@ -74,8 +74,8 @@ func (p *planner) autoscaledReplicas(o *decodedObject, replicas int32, scaling a
 	return scaled
 }
 
-// noteUnexaminedMinReplicas notes the autoscalers whose minReplicas a stage changes, although it has no manifest of their workload.
-// Replicas change only when that manifest is applied.
+// noteUnexaminedMinReplicas adds a note for each autoscaler whose minReplicas changes in a stage that lacks the target workload's
+// manifest. The plan adjusts a workload's replicas only when that manifest is applied.
 func (p *planner) noteUnexaminedMinReplicas(objects []*decodedObject, byTarget map[objectKey]autoscaling) {
 	for _, o := range objects {
 		autoscaler, target := autoscalerAndTarget(o.object)

@@ -17,7 +17,7 @@ import (
 	"ksim/sim/api"
 )
 
-// Object is a Kubernetes object as a manifest has it. It is immutable.
+// Object is a Kubernetes object as written in a manifest, before defaulting or merging. It is immutable.
 type Object struct {
 	APIVersion, Kind string
 	Namespace, Name  string // Namespace is empty if the manifest has none

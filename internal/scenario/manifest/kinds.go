@@ -12,9 +12,9 @@ import (
 	"ksim/sim/api/fields"
 )
 
-// IsBuiltIn reports whether a kind is, or is meant to be, a part of Kubernetes. The group of a custom resource has a dot.
-// In one of the groups of Kubernetes, an unknown kind is a mistake, unless it is in an alpha or beta version that ksim
-// does not know.
+// IsBuiltIn reports whether a kind should be treated as built into Kubernetes rather than as a custom resource. That includes
+// unknown kinds in a built-in API group or in a group without a dot, so that typos are rejected. The exception is an alpha or beta
+// version that ksim does not know, in a group with a dot.
 func IsBuiltIn(gvk schema.GroupVersionKind) bool {
 	if !strings.Contains(gvk.Group, ".") {
 		return true

@@ -38,7 +38,7 @@ func (p *planner) apply(o *decodedObject, live *existingObject, scaling autoscal
 	} else {
 		write, merged, err = p.update(o, live, scaling)
 	}
-	if err != nil && live != nil && isGuess(live) {
+	if err != nil && live != nil && mayDifferFromRealObject(live) {
 		if o.mapping.Resource == api.PersistentVolumeClaims { // its pods keep it from being deleted
 			return nil, live.Object
 		}
@@ -62,9 +62,9 @@ func isRecreatedEachTime(o *decodedObject) bool {
 	return resource == api.Jobs && expires || (resource == api.Jobs || resource == api.Pods) && isHook(o.manifest)
 }
 
-// isGuess reports whether the real object may differ from the simulated one, because ksim has made it up or because it is an immutable
-// Secret from a dump, whose values are erased. If an update of such an object is refused, the real cluster might still accept it.
-func isGuess(live *existingObject) bool {
+// mayDifferFromRealObject reports whether ksim has made an object up, or whether it is an immutable Secret from a dump, whose values
+// are erased. If an update of such an object is refused, the real cluster might still accept it.
+func mayDifferFromRealObject(live *existingObject) bool {
 	secret, isSecret := live.Object.(*corev1.Secret)
 	return live.isMadeUp || isSecret && live.lastApplied == nil && ptr.Deref(secret.Immutable, false)
 }
@@ -108,7 +108,7 @@ func (p *planner) create(o *decodedObject, scaling autoscaling) (*Write, api.Obj
 		return nil, nil, api.NewInvalidError(o.mapping.Resource, o.key.Name, errs)
 	}
 	if service, isService := obj.(*corev1.Service); isService {
-		p.leaveAddressesToCluster(service)
+		p.clearServiceAddresses(service)
 	}
 	if len(o.content) <= maxLastAppliedBytes {
 		annotations := obj.GetAnnotations()
@@ -121,9 +121,9 @@ func (p *planner) create(o *decodedObject, scaling autoscaling) (*Write, api.Obj
 	return &Write{Action: Create, Object: obj, Patch: o.content, PatchType: patchTypeOf(obj)}, stored, nil
 }
 
-// leaveAddressesToCluster removes the addresses that a new Service asks for. The simulated cluster has a single IPv4 range
+// clearServiceAddresses removes the addresses that a new Service asks for. The simulated cluster has a single IPv4 range
 // of its own, so it would refuse addresses that the real cluster accepts.
-func (p *planner) leaveAddressesToCluster(service *corev1.Service) {
+func (p *planner) clearServiceAddresses(service *corev1.Service) {
 	spec := &service.Spec
 	hasFixedIP := spec.ClusterIP != corev1.ClusterIPNone && (spec.ClusterIP != "" || len(spec.ClusterIPs) > 0)
 	needsIPv6 := slices.Contains(spec.IPFamilies, corev1.IPv6Protocol) ||
@@ -142,7 +142,7 @@ func (p *planner) leaveAddressesToCluster(service *corev1.Service) {
 }
 
 // replace plans to delete an existing object and create it again from its manifest. It is used when an update fails and
-// ksim had only guessed the existing object's content (see isGuess).
+// ksim had only guessed the existing object's content (see mayDifferFromRealObject).
 func (p *planner) replace(o *decodedObject, live *existingObject, scaling autoscaling) (*Write, api.Object, error) {
 	if replicas := replicasField(o.object); replicas != nil && *replicas == nil {
 		*replicas = *replicasField(live.Object)
@@ -181,7 +181,7 @@ func (p *planner) update(o *decodedObject, live *existingObject, scaling autosca
 	}
 	if replicas := replicasField(merged); replicas != nil {
 		wanted := p.autoscaledReplicas(o, **replicas, scaling)
-		isGuessed := patchType == types.MergePatchType // lastAppliedOf has then said what becomes of replicas
+		isGuessed := patchType == types.MergePatchType // in that case, lastAppliedOf has already added any note about replicas
 		if !isGuessed && *replicasField(o.object) == nil && **replicas != ptr.Deref(*replicasField(live.Object), 1) {
 			p.notes.add("kubectl apply resets replicas to 1 if the last manifest had the field and this one has not: %s", o.key.String())
 		}

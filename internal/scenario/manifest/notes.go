@@ -59,7 +59,7 @@ func (p *planner) noteUnmodelled(key objectKey, resource *api.Resource, read *ap
 	} else if why := resource.UnmodeledWarningFor(read.Object); why != "" {
 		p.unmodelled.add(why+" (%s)", key.Key.String())
 	}
-	if resource == api.HorizontalPodAutoscalers && !p.isInDump(resource, key.Key) { // A dump has this notice for its own.
+	if resource == api.HorizontalPodAutoscalers && !p.isInDump(resource, key.Key) { // package dump reports those in the dump
 		p.unmodelled.add("HorizontalPodAutoscaler (%s): workloads are not scaled by their load", key.Key.String())
 	}
 	template := api.PodTemplateOf(read.Object)
@@ -123,7 +123,8 @@ func (p *planner) noteOperatorPDB(obj api.Object) {
 	}
 }
 
-// noteLeftovers notes the workloads and PodDisruptionBudgets of a Helm release that its new manifests lack.
+// noteLeftovers adds a note for each workload or PodDisruptionBudget of a Helm release that is missing from the release's new
+// manifests. helm upgrade would delete it, but the simulation keeps it.
 func (p *planner) noteLeftovers() {
 	var releases []string
 	for _, r := range p.Results {

@@ -24,7 +24,7 @@ type Plan struct {
 	Stages []Stage
 	// Results has an entry for each object of the manifests. If an object occurs several times, its entry describes the last occurrence.
 	Results []Result
-	// Assumed says what the manifests did not say and ksim chose, one sentence each.
+	// Assumed lists the assumptions that ksim made where the manifests lack information, one sentence each.
 	Assumed []string
 	// NotModelled lists the kinds and fields of the manifests that have no effect in the simulation.
 	NotModelled []string
@@ -40,7 +40,7 @@ type Action int
 
 // The actions of a Write.
 const (
-	Create         Action = iota // creates Object, or sends Patch if the cluster has created the object itself
+	Create         Action = iota // creates Object, or sends Patch if it already exists
 	CreateIfAbsent               // creates an Object that ksim has made up
 	Update                       // sends Patch
 	Replace                      // deletes what ksim has made up, and creates Object in its place
@@ -56,7 +56,7 @@ type Write struct {
 	Location  string // file and line of the manifest
 }
 
-// Result is what becomes of an object of the manifests.
+// Result is the outcome of applying one manifest object.
 type Result struct {
 	Manifest *Object
 	Key      api.Key
@@ -91,7 +91,7 @@ func keyIn(resource *api.Resource, namespace, name string) objectKey {
 	return objectKey{resource.GVK.GroupKind(), api.Key{Namespace: namespace, Name: name}}
 }
 
-// keyOfManifest returns the key of an object whose scope is not known yet. namespace is used if it names none.
+// keyOfManifest returns the key of an object that is not yet known to be namespaced or cluster-scoped. namespace is the default.
 func keyOfManifest(o *Object, namespace string) objectKey {
 	return objectKey{o.gvk().GroupKind(), api.Key{Namespace: cmp.Or(o.Namespace, namespace), Name: o.Name}}
 }
@@ -166,9 +166,9 @@ func NewPlan(inputs []*Input, release *api.Release, d *dump.Dump) *Plan {
 	return &p.Plan
 }
 
-// groupIntoStages puts the manifests of consecutive inputs into one stage, until an input changes an object of that stage.
-// So the order of the files does not matter within a stage, and a new version of a workload is a rolling update. namespace
-// is that of the manifests that name none.
+// groupIntoStages groups the manifests of consecutive inputs into stages. An input that redefines an object of the current stage
+// starts a new one. File order therefore does not matter within a stage, and a second version of a workload causes a rolling update.
+// namespace is the default for manifests that have none.
 func groupIntoStages(inputs []*Input, namespace string) [][]*Object {
 	var stages [][]*Object
 	var inStage map[objectKey]bool
@@ -234,7 +234,7 @@ func (p *planner) planStage(manifests []*Object) {
 	p.Stages = append(p.Stages, stage)
 }
 
-// addResult records what becomes of a manifest. live is the object before, or nil.
+// addResult records the outcome of applying a manifest. live is the existing object, or nil.
 func (p *planner) addResult(key objectKey, o *Object, live *existingObject, merged api.Object) {
 	result := Result{Manifest: o, Key: key.Key, InChange: p.inChange[o], Merged: merged}
 	if live != nil && result.InChange {
@@ -317,7 +317,7 @@ func (p *planner) decode(o *Object) *decodedObject {
 			p.addResult(key, o, nil, nil)
 			return nil
 		}
-		spec["ttlSecondsAfterFinished"] = 0 // The TTL controller stands in for the tool.
+		spec["ttlSecondsAfterFinished"] = 0 // The TTL controller deletes the Job, as Helm or Argo CD would.
 	}
 	text := encodeJSON(content)
 	read, err := mapping.Decode(text)

@@ -30,7 +30,7 @@ type Input struct {
 	Manifests []*Object
 	// DescribesCluster is true if State has Nodes or scheduled pods, or is an etcd snapshot.
 	DescribesCluster bool
-	// IsChange marks manifests whose objects are compared with what the cluster had before.
+	// IsChange is true if the manifests are a proposed change. Their Results then include each object's previous version.
 	IsChange bool
 	// Notes lists the files of a folder that are not applied, in sentences.
 	Notes []string
@@ -52,8 +52,8 @@ func (f *file) isDamaged() bool {
 	return slices.ContainsFunc(f.documents, func(d *document) bool { return d.err != nil && !errors.Is(d.err, errUnrelated) })
 }
 
-// Read sorts the objects of an input into the state of a cluster and manifests. An object is state if it was read from
-// an API server. Mistakes in the manifests are returned as a *source.Problems.
+// Read splits the objects of an input into cluster state (objects exported from an API server) and manifests. Errors in the
+// manifests are returned as a *source.Problems.
 func Read(name string, data []byte) (*Input, error) {
 	files, unread := splitFolder(name, data)
 	in := &Input{Name: name, UnreadFiles: unread}
@@ -225,8 +225,8 @@ var (
 	scheduledPodPattern    = regexp.MustCompile(`hostIP"?: ?"?[0-9a-f]+[.:][0-9a-f:]`)
 )
 
-// minUnparsedBytes is the size from which a document is taken for state if it matches these patterns. A heuristic: parsing
-// a smaller one takes a few milliseconds.
+// minUnparsedBytes is the minimum size at which a document is classified by these patterns instead of being parsed. A heuristic:
+// parsing a smaller one takes only a few milliseconds.
 const minUnparsedBytes = 256 << 10
 
 // classify determines which of a document's objects are the state of a cluster.

@@ -85,8 +85,8 @@ func (r *ScenarioRun) copyFilesToGradingMachine() {
 	}
 }
 
-// saveUntamperedScripts saves the current text files of the cluster's machines. The examiner runs these saved copies, even if
-// the learner later changes the files. On the admin machine, they only tell which files the learner has changed.
+// saveUntamperedScripts saves the current text files of the cluster's machines. The examiner runs these saved copies, even if the
+// learner later changes the files. The admin machine is an exception: its copies are used only to detect changed files.
 func (r *ScenarioRun) saveUntamperedScripts() {
 	r.untamperedScripts = map[string]map[string]program.Script{}
 	for _, m := range r.actualClusterState.Machines() {

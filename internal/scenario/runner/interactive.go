@@ -62,7 +62,7 @@ type Phase struct {
 	Steps  []scenario.Step
 	Expect []scenario.Expectation
 	Length time.Duration // if 0, the phase ends two minutes after its last step and any reboots or pauses it started
-	// Grant is what the phase's shells may do. If it is nil, they may do everything, like a scenario's steps.
+	// Grant holds the permissions of the phase's shells. If it is nil, they have all permissions, like a scenario's steps.
 	Grant *program.Grant
 	// OnGradingMachine runs the steps on the examiner machine unless they name another, and lets them execute only ksim's own
 	// programs on any machine. Every line of a step must succeed, unless the step expects another exit status than 0. It requires

@@ -159,8 +159,8 @@ func describeRoundTripCost(c *spec.ClusterSpec, trip time.Duration) string {
 	return fmt.Sprintf("Each write and each linearizable read waits for up to two round trips in etcd (%s).", FormatLatency(2*trip))
 }
 
-// slowestEtcdDisks returns the highest p99 of fsync among the etcd members. If other members are within etcd's limit, where
-// names those that have it, as in " on witness".
+// slowestEtcdDisks returns the highest p99 fsync latency among the etcd members. If some members are within etcd's limit, the second
+// result names the slowest ones, as in " on witness"; otherwise it is "".
 func slowestEtcdDisks(c *spec.ClusterSpec) (p99 time.Duration, where string) {
 	var slowest []string
 	someAreFast := false

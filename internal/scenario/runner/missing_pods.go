@@ -17,7 +17,7 @@ import (
 	"ksim/sim/node/containerd"
 )
 
-// MissingPods describes a workload that lacks pods at time zero, although its input does not ask for that.
+// MissingPods describes a workload that unexpectedly has too few working pods at time zero.
 type MissingPods struct {
 	Workload string `json:"workload"` // such as deployment/NAMESPACE/NAME
 	Missing  int    `json:"missing"`
@@ -25,8 +25,8 @@ type MissingPods struct {
 	Why      string `json:"why"` // the reason for one of the missing pods
 }
 
-// MissingPods returns the workloads that lacked pods when Prepare returned. Pods that are unschedulable, or that the input
-// describes as failing, do not count. A drill that is graded has none, because they could give away its cause.
+// MissingPods returns the workloads that lacked pods when Prepare returned. Pods that are unschedulable, or that the input describes
+// as failing, do not count. It returns nil in a graded drill, where the list could give away the root cause.
 func (r *ScenarioRun) MissingPods() []MissingPods { return r.missingPods }
 
 // maxDescribedWorkloads is how many workloads DescribeMissingPods names. A heuristic: more would hide the rest of a report.
@@ -69,13 +69,14 @@ func (r *ScenarioRun) findMissingPods() []MissingPods {
 		if warnings == nil {
 			warnings = r.latestWarnings()
 		}
-		why := cmp.Or(w.failure(example, warnings), w.delay(example))
+		why := cmp.Or(w.failureReason(example, warnings), w.waitReason(example))
 		all = append(all, MissingPods{Workload: api.TraceObjectName(w.object), Missing: missing, Desired: w.desired, Why: why})
 	}
 	return all
 }
 
-// countMissingPods returns how many pods a workload lacks unintentionally, and one that exists but is not up, if there is any.
+// countMissingPods returns how many of a workload's desired pods are not up, excluding those that are unschedulable or meant to
+// fail. example is one of the missing pods, or nil if none of them has been created.
 func (r *ScenarioRun) countMissingPods(w awaitedWorkload) (missing int, example *corev1.Pod) {
 	missing = w.desired
 	for _, pod := range w.pods {
@@ -147,9 +148,9 @@ func (r *ScenarioRun) latestWarnings() map[types.UID]*corev1.Event {
 	return latest
 }
 
-// failure returns the error that keeps one of the workload's pods from starting, or "" if none is known. If pod is nil, it
+// failureReason returns the error that keeps one of the workload's pods from starting, or "" if none is known. If pod is nil, it
 // returns the error that keeps pods from being created.
-func (w awaitedWorkload) failure(pod *corev1.Pod, warnings map[types.UID]*corev1.Event) string {
+func (w awaitedWorkload) failureReason(pod *corev1.Pod, warnings map[types.UID]*corev1.Event) string {
 	if pod == nil {
 		if d, ok := w.object.(*appsv1.Deployment); ok {
 			for _, c := range d.Status.Conditions {
@@ -175,8 +176,8 @@ func (w awaitedWorkload) failure(pod *corev1.Pod, warnings map[types.UID]*corev1
 	return ""
 }
 
-// delay says what one of the workload's pods is waiting for. pod is nil if it has not been created.
-func (w awaitedWorkload) delay(pod *corev1.Pod) string {
+// waitReason says what one of the workload's pods is waiting for. pod is nil if it has not been created.
+func (w awaitedWorkload) waitReason(pod *corev1.Pod) string {
 	switch {
 	case pod == nil:
 		i := slices.IndexFunc(w.pods, func(pod *corev1.Pod) bool { return !isPodReady(pod) })

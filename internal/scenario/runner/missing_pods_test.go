@@ -102,7 +102,7 @@ func TestAPodWhoseContainerHasJustCrashedCountsAsMissing(t *testing.T) {
 	w := awaitedWorkload{object: &appsv1.Deployment{}, desired: 1, pods: []*corev1.Pod{crashed}}
 	missing, example := (&ScenarioRun{Scenario: &scenario.Scenario{}}).countMissingPods(w)
 	assert.Equal(t, 1, missing)
-	assert.Equal(t, "Error: container app exited with status 1", w.failure(example, nil))
+	assert.Equal(t, "Error: container app exited with status 1", w.failureReason(example, nil))
 }
 
 func TestASlowStatefulSetIsAwaitedEvenBeyondTheLongestLeadTime(t *testing.T) {

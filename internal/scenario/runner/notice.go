@@ -7,15 +7,15 @@ import (
 	"ksim/sim"
 )
 
-// Notice says that an input has no effect in ksim, so that a real cluster may behave differently. It is the form of
-// sim.Notice that results carry.
+// Notice reports that an input, such as a flag or a field, has no effect in ksim, so a real cluster may behave differently. It is a
+// sim.Notice converted for use in a Result.
 type Notice struct {
-	T          Seconds `json:"t"`       // scenario time; 0 for an input that was met while the cluster was set up
+	T          Seconds `json:"t"`       // scenario time; 0 if the notice was raised during setup
 	Machine    string  `json:"machine"` // "" if the notice concerns the whole cluster
 	What       string  `json:"what"`
 	RealEffect string  `json:"realEffect,omitempty"` // what a real cluster might do
-	// Line is the line that the learner of a drill had typed last when the input was met; "" outside of drills, and for an input that
-	// was met before the first line or during the examination.
+	// Line is the last command that a drill's learner typed before the notice was raised. It is "" outside of drills, before the
+	// first command, and during grading.
 	Line string `json:"line,omitempty"`
 }
 
@@ -49,8 +49,7 @@ func NewNotice(n sim.Notice, start sim.Time) Notice {
 	return Notice{T: Seconds(max(n.T.Sub(start), 0)), Machine: n.Machine, What: n.What, RealEffect: n.RealEffect}
 }
 
-// MergeNotices combines the notices of several runs. Of those about the same input it keeps the first. It never returns
-// nil.
+// MergeNotices combines the notices of several runs, keeping only the first for each value of What. It never returns nil.
 func MergeNotices(lists ...[]Notice) []Notice {
 	all := []Notice{}
 	seen := map[string]bool{}

@@ -95,7 +95,7 @@ func (r *ScenarioRun) Prepare() error {
 			return err
 		}
 	}
-	if err := r.finishSettling(); err != nil {
+	if err := r.finishFastStart(); err != nil {
 		return err
 	}
 	if late, err := r.runUntilConfiguredStart(); err != nil {

@@ -77,8 +77,8 @@ func (r *ScenarioRun) applyStage(stage manifest.Stage) error {
 	return refused
 }
 
-// How often and when a refused request is sent again. A new namespace lacks its ServiceAccount for a moment, and a new
-// custom kind is not served at once. A heuristic: these take well under a second.
+// Retry settings for rejected writes. Retries are needed because a new namespace briefly lacks its ServiceAccount, and a new custom
+// resource kind is not served immediately. A heuristic: both delays are well under a second.
 const (
 	writeAttempts   = 10
 	writeRetryDelay = time.Second

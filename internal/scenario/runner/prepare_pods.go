@@ -100,7 +100,7 @@ func (r *ScenarioRun) waitForPods(pending func() []string) error {
 			best = steps
 			progressAt = now
 		}
-		if r.isSettling() && now.Sub(progressAt) >= failedPodsTimeout && r.onlyFailedPodsRemain(workloads) {
+		if r.isFastStartOn() && now.Sub(progressAt) >= failedPodsTimeout && r.onlyFailedPodsRemain(workloads) {
 			return true
 		}
 		return now.Sub(begin) >= podsReadyTimeout && now.Sub(progressAt) >= progressTimeout

@@ -17,7 +17,7 @@ const (
 
 // useFastStartIfClusterIsLarge turns on the fast start if the cluster has many nodes, or many pods among those that are known so far.
 func (r *ScenarioRun) useFastStartIfClusterIsLarge() {
-	if r.neverSettles || r.isSettling() {
+	if r.fastStartDisabled || r.isFastStartOn() {
 		return
 	}
 	pods := 0
@@ -31,18 +31,18 @@ func (r *ScenarioRun) useFastStartIfClusterIsLarge() {
 	controlplane.SettlingOf(r.Kernel).On = nodes >= largeClusterNodes || pods >= largeClusterPods
 }
 
-func (r *ScenarioRun) isSettling() bool { return controlplane.SettlingOf(r.Kernel).On }
+func (r *ScenarioRun) isFastStartOn() bool { return controlplane.SettlingOf(r.Kernel).On }
 
-// finishSettling turns off the fast start, after all components have caught up with the pods. It does nothing if the fast start is off.
-func (r *ScenarioRun) finishSettling() error {
-	if !r.isSettling() {
+// finishFastStart turns off the fast start, after all components have caught up with the pods. It does nothing if the fast start is off.
+func (r *ScenarioRun) finishFastStart() error {
+	if !r.isFastStartOn() {
 		return nil
 	}
 	if err := r.awaitBatchedUpdates(); err != nil {
 		return err
 	}
 	controlplane.SettlingOf(r.Kernel).On = false
-	// Kubelets may still hold back the statuses of pods that nobody has waited for.
+	// Let kubelets flush any status updates that they still hold for pods that Prepare did not wait for.
 	return r.runEventsUntil(r.Kernel.Now().Add(kubelet.StatusSyncPeriod))
 }
 
@@ -52,7 +52,7 @@ const maxCatchUpRounds = 5
 // awaitBatchedUpdates runs the cluster until its workloads and endpoints have not changed for controlplane.SettlingBatchPeriod.
 // It does nothing outside the fast start, because only then do controllers batch their updates.
 func (r *ScenarioRun) awaitBatchedUpdates() error {
-	if !r.isSettling() {
+	if !r.isFastStartOn() {
 		return nil
 	}
 	for range maxCatchUpRounds {
@@ -90,11 +90,11 @@ func (r *ScenarioRun) onlyFailedPodsRemain(workloads []awaitedWorkload) bool {
 		if missing == 0 {
 			continue
 		}
-		if w.failure(example, warnings) == "" {
+		if w.failureReason(example, warnings) == "" {
 			return false
 		}
 		for _, pod := range w.pods {
-			if !w.isUp(pod) && !isUnschedulable(pod) && !r.isMeantToFail(pod) && w.failure(pod, warnings) == "" {
+			if !w.isUp(pod) && !isUnschedulable(pod) && !r.isMeantToFail(pod) && w.failureReason(pod, warnings) == "" {
 				return false
 			}
 		}

@@ -59,17 +59,17 @@ func summarizeWorkloads(t *testing.T, r *ScenarioRun) map[string]int {
 // gets until 0:50 to become ready. It returns the settled run, and how often it had written pods at 0:00.
 func compareStarts(t *testing.T, s *scenario.Scenario) (settled *ScenarioRun, podWrites uint64) {
 	t.Helper()
-	prepare := func(neverSettles bool) *ScenarioRun {
+	prepare := func(fastStartDisabled bool) *ScenarioRun {
 		r, err := NewRun(s, Options{OmitEvents: true})
 		require.NoError(t, err)
 		t.Cleanup(r.Kernel.Close)
-		r.neverSettles = neverSettles
+		r.fastStartDisabled = fastStartDisabled
 		require.NoError(t, r.Prepare())
 		return r
 	}
 	ordinary := prepare(true)
 	settled = prepare(false)
-	require.False(t, settled.isSettling())
+	require.False(t, settled.isFastStartOn())
 	podWrites = settled.actualClusterState.ChangeCounters().ByCategory[truth.CategoryPods]
 	require.NoError(t, ordinary.RunUntil(50*time.Second))
 	atStart := summarizeWorkloads(t, settled)

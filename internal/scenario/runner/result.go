@@ -86,7 +86,7 @@ func copyFields(to, from reflect.Value) {
 	for i := range to.NumField() {
 		field := to.Field(i)
 		field.Set(from.Field(i).Convert(field.Type()))
-		// JSON has U+FFFD for a byte that is not UTF-8. Replacing it here spells it the same way when it is encoded a second time.
+		// JSON encoding replaces invalid UTF-8 with U+FFFD. Doing that up front makes the output identical after a round trip.
 		if field.Kind() == reflect.String {
 			field.SetString(string([]rune(field.String())))
 		}
@@ -226,8 +226,8 @@ func (t *TrafficResult) UnmarshalJSON(text []byte) error { return unmarshalSecon
 // Outage is an interval during which some or all of a probe's requests failed.
 type Outage struct {
 	From time.Duration // when the first failed request was sent
-	// To is when the first request was sent that succeeded after the outage. If Ongoing is true, the outage did not end
-	// and To is the end of the run.
+	// To is the send time of the first successful request after the outage. If Ongoing is true, the outage did not end and To is the
+	// end of the run.
 	To           time.Duration
 	Ongoing      bool
 	Sent, Failed int

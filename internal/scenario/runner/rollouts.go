@@ -144,8 +144,8 @@ func (r *ScenarioRun) awaitRollouts(began time.Time) error {
 	return nil
 }
 
-// longestPodTransition returns how long it may take until all pods have started or terminated that began to since a
-// time. It is 0 if there are none.
+// longestPodTransition returns an upper bound on the time that pods need to finish starting or terminating. It considers only pods
+// created or deleted at or after since, and returns 0 if there are none.
 func (r *ScenarioRun) longestPodTransition(since time.Time) time.Duration {
 	since = since.Truncate(time.Second) // the precision of timestamps
 	var longest time.Duration
@@ -238,7 +238,7 @@ func (r *ScenarioRun) rolloutObstacle(workload api.Object) string {
 	return r.podObstacle(workload.GetNamespace(), selector)
 }
 
-// podObstacle says why the newest selected pod that is not ready is not, or returns "" if all are ready.
+// podObstacle explains why the newest unready pod that matches the selector is not ready. It returns "" if all are ready.
 func (r *ScenarioRun) podObstacle(namespace string, selector *metav1.LabelSelector) string {
 	selected, err := metav1.LabelSelectorAsSelector(selector)
 	if err != nil {

@@ -74,10 +74,10 @@ type ScenarioRun struct {
 	actualClusterState truth.ActualClusterState
 	conditionLanguage  *condition.Language
 	conditionObserver  *condition.Observer
-	// evaluates expectations; in a drill it sees only verified state, otherwise it equals observer
+	// evaluates expectations; in a drill it sees only verified state, otherwise it equals conditionObserver
 	expectationObserver         *condition.Observer
 	expectationTrackers         []*expectationTracker
-	monitoredTrackers           []*expectationTracker // those that need to see each change; a dump has thousands of others
+	monitoredTrackers           []*expectationTracker // those updated after each change; "finally" ones only with TraceCauses
 	scheduledActions            []scheduledAction     // pending actions, sorted by time
 	steps                       *stepSequence
 	deferredSteps               *remainingSteps // the steps set aside when the user first typed a command; nil until then
@@ -87,7 +87,7 @@ type ScenarioRun struct {
 	gradingMachine              *hardware.Machine                    // the machine from which a drill is graded; nil if there is none
 	untamperedScripts           map[string]map[string]program.Script // script contents by machine and path, saved by saveUntamperedScripts
 	defaultMachine              string                               // the machine for steps that do not specify one
-	changeCountAtLastEvaluation uint64                               // the value of Changes.Total when conditions were last evaluated
+	changeCountAtLastEvaluation uint64                               // ChangeCounters().Total when conditions were last evaluated
 	// the most recent state change; tracked only with Options.TraceCauses
 	latestChange             stateChange
 	expectationsDependOnTime bool // true if any expectation reads the scenario time t
@@ -98,7 +98,7 @@ type ScenarioRun struct {
 	rollouts                 rolloutSet     // the workloads of a copy's manifests
 	awaited                  awaitedObjects // the objects whose pods should be up at time zero
 	missingPods              []MissingPods
-	neverSettles             bool             // set by tests, to give a large cluster the ordinary start
+	fastStartDisabled        bool             // set by tests, to give a large cluster the ordinary start
 	configuredStartTime      sim.Time         // the kernel time that corresponds to the scenario's "clock" setting
 	clients                  *gateway.Clients // the gateway for real clients; nil until first needed
 	receivedMessages         []*gateway.ClientMessage
@@ -353,7 +353,7 @@ func (r *ScenarioRun) evaluateConditions() {
 	}
 	changed := total != r.changeCountAtLastEvaluation
 	r.changeCountAtLastEvaluation = total
-	// called for its side effect: a verified world records when objects first appear
+	// called for its side effect: a drill's forgery-proof state records when objects first appear
 	r.expectationObserver.World.ChangeCounters()
 	now := r.Now()
 	if r.options.TraceCauses {
@@ -454,7 +454,7 @@ func (r *ScenarioRun) wasStoppedEarly() bool {
 
 // Finish decides all pending expectations and returns the run's Result.
 func (r *ScenarioRun) Finish() *Result {
-	if len(r.Scenario.Steps) == 0 { // Otherwise the first step ends it.
+	if len(r.Scenario.Steps) == 0 { // If there are steps, the first one has ended the worst placement.
 		r.endWorstPlacement()
 	}
 	end, _ := r.End()
@@ -552,7 +552,7 @@ type shellClusterAdapter struct{ *cluster.Cluster }
 // Faults returns the cluster's fault injection interface.
 func (b shellClusterAdapter) Faults() shell.Faults { return b.Cluster.Faults() }
 
-// BuildCluster is the default Builder. It creates a simulated cluster from a spec and installs the command-line tools on it.
+// BuildCluster is the default ClusterBuilder. It creates a simulated cluster from a spec and installs the command-line tools on it.
 func BuildCluster(k *sim.Kernel, s *spec.ClusterSpec) (shell.Cluster, error) {
 	c, err := cluster.New(k, s)
 	if err != nil {

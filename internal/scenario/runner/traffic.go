@@ -34,7 +34,7 @@ type trafficProbe struct {
 	timerScope         *sim.Scope        // the scope that owns the timer for the next request
 	exitCause          sim.EventID       // the trace event that terminated the process
 	sentCount          int
-	configMapsToWrite  []probedConfigMap // the ConfigMaps that a write probe updates
+	configMapsToWrite  []probedConfigMap // the ConfigMaps that a write probe updates; for a repair probe, set once its ReplicaSet exists
 	startAt            time.Duration
 	stats              probeStats
 	nextRequestAt      sim.Time // when the next request is due
@@ -124,7 +124,7 @@ func (p *trafficProbe) tick() {
 	p.timerScope.After(p.interval(), "probe", p.tick)
 	p.nextRequestAt = p.run.Kernel.Now().Add(p.interval())
 	p.sentCount++
-	if p.stats.isHanging(p.run.Now()) { // The outage grows without any response.
+	if p.stats.isHanging(p.run.Now()) { // reevaluate conditions: the outage grows while requests hang
 		p.run.actualClusterState.ChangeCounters().Increment(truth.CategoryUserTraffic)
 	}
 	s := p.stats.recordSent(p.run.Now())
@@ -182,8 +182,9 @@ func (r *ScenarioRun) describeSilentProbes(c *condition.Condition) (remarks []st
 	return remarks
 }
 
-// noteSilentProbes records that a probe could not send a request. From then until its next success, it has the conditions
-// evaluated once per interval, because the outage grows without any response.
+// noteSilentProbes detects probes that have missed a request, for example because their machine is off. Until such a probe succeeds
+// again, conditions are reevaluated once per probe interval, because its outage keeps growing although no response arrives to
+// trigger an evaluation.
 func (r *ScenarioRun) noteSilentProbes() {
 	now := r.Kernel.Now()
 	for _, p := range r.probes {

@@ -12,7 +12,7 @@ import (
 // Request is one request of a probe, and its outcome.
 type Request struct {
 	SentAt  time.Duration
-	EndedAt time.Duration // when it was answered or failed; negative if the run has not got that far
+	EndedAt time.Duration // when it was answered or failed; negative if it is still in flight
 	Cause   sim.EventID   // the trace event that caused the outcome
 	Failure int           // 1 plus the index of its error in TrafficResult.FailureKinds; 0 if it has not failed
 }
@@ -93,7 +93,7 @@ func (t *TrafficResult) AsOf(at time.Duration) TrafficResult {
 		}
 		past.Outages = append(past.Outages, outage)
 	}
-	past.total(at)
+	past.recomputeTotals(at)
 	return past
 }
 
@@ -122,8 +122,8 @@ func (t *TrafficResult) Shifted(by time.Duration) TrafficResult {
 	return shifted
 }
 
-// FollowedBy joins the probe's results of two consecutive phases of a run, whose times count from the same moment. The
-// second phase has got as far as now. An outage does not end with its phase: it lasts until requests succeed again.
+// FollowedBy joins the probe's results from two consecutive phases of a run. Both must use the same time origin, and now is the
+// current time in the second phase. An outage that spans the phase boundary lasts until requests succeed again.
 func (t *TrafficResult) FollowedBy(next *TrafficResult, now time.Duration) TrafficResult {
 	whole := *next
 	whole.StartAt = t.StartAt
@@ -148,7 +148,7 @@ func (t *TrafficResult) FollowedBy(next *TrafficResult, now time.Duration) Traff
 		}
 		whole.recount(open)
 	}
-	whole.total(now)
+	whole.recomputeTotals(now)
 	return whole
 }
 
@@ -170,8 +170,8 @@ func (t *TrafficResult) recount(outage *Outage) {
 	}
 }
 
-// total derives the probe's totals up to now from its requests.
-func (t *TrafficResult) total(now time.Duration) {
+// recomputeTotals derives the probe's totals up to now from its requests.
+func (t *TrafficResult) recomputeTotals(now time.Duration) {
 	t.OK = 0
 	t.Failed = 0
 	t.LateRequests = 0
@@ -202,8 +202,8 @@ func (t *TrafficResult) total(now time.Duration) {
 	t.measureOutages(answers, now)
 }
 
-// measureOutages sets the times of the outages that depend on when answers arrived. It uses the measure of LongestOutage,
-// so that a report has one value for the longest outage.
+// measureOutages sets LongestGap and answeredAt of each outage from the response times in answers. It measures gaps in the same way
+// as LongestOutage, so that reports show consistent values.
 func (t *TrafficResult) measureOutages(answers []time.Duration, now time.Duration) {
 	for i := range t.Outages {
 		outage := &t.Outages[i]

@@ -6,7 +6,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Limits on one Kubernetes manifest. Heuristics: more than 16 MiB of CustomResourceDefinitions need.
+// Limits on one Kubernetes manifest. Heuristics: they are high enough for 16 MiB of CustomResourceDefinitions.
 const (
 	maxManifestValues = 2_000_000
 	maxManifestKeys   = 10_000 // keys of one map; kubectl's parser takes time that is quadratic in their number

@@ -148,7 +148,7 @@ func (n *Node) approximateByteSize() int {
 // ParamResolver holds the callbacks that Substitute uses to resolve ${name} references.
 type ParamResolver struct {
 	Lookup func(name string) (ParamValue, bool)
-	// OnUnknownName, if set, is called for each name that Value does not know. Such references are left unchanged in any case.
+	// OnUnknownName, if set, is called for each name that Lookup does not know. Such references are left unchanged in any case.
 	OnUnknownName func(n *Node, offset int, name string)
 	// OnSizeLimitExceeded is called once if substitution exceeds the size limit.
 	OnSizeLimitExceeded func(n *Node, limit int)
