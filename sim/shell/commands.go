@@ -44,15 +44,15 @@ func commands() []*command {
 		withHelpFlag(coreutils.Programs()...), withHelpFlag(hostctl.Programs()...), withHelpFlag(hostctl.MachineInfoPrograms()...),
 		[]*command{kubeadm.Program(), velero.Program()},
 		withHelpFlag(apt.Programs()...), withHelpFlag(fetch.Programs()...), withHelpFlag(waitCommand()), []*command{helpCommand()})
-	// A command that works is never also listed as missing.
+	// Drop the stub of any command that is implemented.
 	missing := slices.DeleteFunc(unsupportedCommands(), func(stub *command) bool {
 		return slices.ContainsFunc(working, func(c *command) bool { return c.Name == stub.Name })
 	})
 	return append(working, missing...)
 }
 
-// editorStubs returns stubs for vi, vim and nano. The interactive prompt opens the user's own editor instead, so the stubs
-// only print the error that the real programs (vim 9, nano 7) print without a terminal, and say what works.
+// editorStubs returns stubs for vi, vim and nano. The interactive prompt opens the user's own editor instead, so the stubs only print
+// the error that the real programs (vim 9, nano 7) print without a terminal, and explain when ksim can open an editor.
 func editorStubs() []*command {
 	const noTerminal = "Vim: Warning: Output is not to a terminal\nVim: Warning: Input is not from a terminal\n" +
 		"Vim: Error reading input, exiting...\nVim: Finished."

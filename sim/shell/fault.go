@@ -67,7 +67,7 @@ type parsedFault struct {
 	machineGroups [2][]string // used instead of targets by faults between two groups
 	options       faultOptions
 
-	verifyLeaseHolders bool // see program.Policy
+	verifyLeaseHolders bool // see program.Policy.VerifyLeaseHolders
 }
 
 func faultCommand() *command {

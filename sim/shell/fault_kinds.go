@@ -33,8 +33,8 @@ type faultKind struct {
 	flags    func(*pflag.FlagSet, *faultOptions)
 	validate func(*pflag.FlagSet, faultOptions) error
 
-	// inject causes the fault. It is called once for each machine, process or pod, and only once for the other forms
-	// of targets.
+	// inject causes the fault. It is called once for each machine, process or pod. For targetMachinePair, targetTwoMachineGroups and
+	// targetOptionalMachines, it is called once with all machines.
 	inject func(Faults, faultTarget, faultOptions) error
 }
 
@@ -61,8 +61,8 @@ const (
 	percentageValue
 )
 
-// faultVictimTracking says how a fault treats moving targets such as etcd/leader, which name another machine soon after a
-// fault has hit them.
+// faultVictimTracking says how a fault treats dynamic targets such as etcd/leader, which select another machine soon after a fault has
+// hit them. The victims of such a target are the machines that it selected, so that start and heal can find them again.
 type faultVictimTracking int
 
 const (

@@ -13,8 +13,8 @@ func isDynamicFaultTarget(target string) bool {
 	return strings.HasPrefix(target, "etcd/") || strings.HasPrefix(target, "holder/")
 }
 
-// resolve returns the machines that a target selects. For start, heal and lose-disk, a moving target selects the
-// machines that are still affected by a fault injected under that target name.
+// resolve returns the machines that a target selects. For start, heal and lose-disk, a dynamic target selects the machines that are
+// still affected by a fault injected under that target name.
 func (p *parsedFault) resolve(cluster Cluster, target string) ([]string, error) {
 	if !isDynamicFaultTarget(target) {
 		return p.selectMachines(cluster, target)

@@ -137,7 +137,7 @@ func connectSSH(c *programCall, name string) int {
 		c.Proc.Sleep(arpTimeout)
 		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: No route to host", name)
 	}
-	if to == nil || to.Unaddressable() && c.Env.Grant == nil { // only a shell with a grant may return to a hidden machine
+	if to == nil || to.Unaddressable() && c.Env.Grant == nil { // only a shell with a program.Grant can reach an unaddressable machine
 		return c.Failf(exitSSHFailed, "ssh: Could not resolve hostname %s: Name or service not known", name)
 	}
 	dc := to.Datacenter()
@@ -171,17 +171,17 @@ func (s *Session) runRemote(p *sim.Proc, streams program.Streams, list []*syntax
 	}
 	scope := s.Machine.Scope().Child("shell").SetTraceLabels(s.Machine.Name, "shell")
 	done, cause := sim.NewFuture[bool](), p.Kernel().Cause()
-	removeThere := scope.OnKill(func() { done.Resolve(false, nil) })
-	removeHere := p.Scope().OnKill(func() { scope.Kill("hangup") })
+	removeRemoteKillHook := scope.OnKill(func() { done.Resolve(false, nil) })
+	removeLocalKillHook := p.Scope().OnKill(func() { scope.Kill("hangup") })
 	scope.Go("script", func(remoteProc *sim.Proc) {
 		remoteProc.SetCause(cause)
 		s.runStatements(remoteProc, list, streams)
-		removeThere()
+		removeRemoteKillHook()
 		done.Resolve(true, nil)
 		scope.Kill("the script ended")
 	})
 	ended, _ := done.Await(p, sim.NoTimeout) // cannot fail: there is no deadline
-	removeHere()
+	removeLocalKillHook()
 	if !ended {
 		return s.reportConnectionLost(streams)
 	}

@@ -103,7 +103,7 @@ func (r *rsyncRun) parseFlags() (operands []string, ok bool) {
 	f.BoolVar(&r.removeSources, "remove-source-files", false, "")
 	f.BoolVar(&r.makePath, "mkpath", false, "")
 	f.StringArrayVar(&r.excludes, "exclude", nil, "")
-	// These concern the transport, or attributes that are the same for all files here.
+	// Accepted but ignored: these flags affect only the transport, or file attributes that ksim does not model.
 	for _, flag := range []string{"z compress", "c checksum", "h human-readable", "p perms", "t times", "o owner", "g group",
 		"H hard-links", "A acls", "X xattrs", "S sparse", " partial", " numeric-ids"} {
 		letter, name, _ := strings.Cut(flag, " ")
@@ -321,7 +321,8 @@ func (r *rsyncRun) copyLink(target, into, name string) {
 	}
 }
 
-// sameBytes reports whether two files are ordinary ones with the same content and mode.
+// sameBytes reports whether two files have the same bytes and executable bit. It returns false for content that ksim does not store as
+// bytes, such as an etcd snapshot.
 func sameBytes(a *hardware.Disk, fileA string, b *hardware.Disk, fileB string) bool {
 	contentA, _ := a.Read(fileA) // a missing file has no bytes
 	contentB, _ := b.Read(fileB)
@@ -346,7 +347,7 @@ func replaceFile(source *hardware.Disk, file string, disk *hardware.Disk, into s
 }
 
 func (r *rsyncRun) printSummary() {
-	const overhead = 100 // a heuristic: the bytes of the protocol in a small transfer
+	const overhead = 100 // a heuristic: the protocol overhead of a small transfer, in bytes
 	speedup := 100 * r.totalSize / (r.sentBytes + 2*overhead)
 	note := ""
 	if r.dryRun {

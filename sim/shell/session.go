@@ -99,7 +99,7 @@ type scriptRun struct {
 	transcript     terminalTranscript
 	lineTimes      []sim.Time     // when each line of the transcript was completed
 	failedCommands []*syntax.Stmt // the top-level commands that exited with a nonzero status
-	failedLine     *FailedLine    // where the script stopped because every line must succeed
+	failedLine     *FailedLine    // the line at which the script stopped; see SetStopsAtFailure
 	done           *sim.Future[Result]
 	scope          *sim.Scope
 	interrupted    bool // the script was stopped with Ctrl-C

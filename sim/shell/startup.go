@@ -45,9 +45,9 @@ func (s *Session) readStartupFiles(p *sim.Proc, streams program.Streams) {
 	}
 }
 
-// importStartupExports gives the session the variables that a new terminal would have, such as KUBECONFIG. The startup files run in
-// a shell of their own, which has no grant, and no program that waits or acts on the cluster. Their functions and aliases stay in
-// that shell.
+// importStartupExports copies the variables that the startup files export, such as KUBECONFIG, into the session. The files run in a
+// separate shell that has no program.Grant and only a few harmless programs, so they cannot sleep or act on the cluster. Their
+// functions and aliases are not imported.
 func (s *Session) importStartupExports(p *sim.Proc) {
 	harmless := []string{"basename", "cat", "cd", "dirname", "echo", "exit", "false", "hostname", "ls", "printf", "pwd", "true", "whoami"}
 	reader := bash.New(program.NewEnvironment(s.Host, s.Machine), func(name string) *program.Program {

@@ -21,10 +21,11 @@ func (s *Session) SetStopsAtFailure(on bool) {
 // LastFailedLine returns the line at which the last script stopped, or nil if it ran to its end.
 func (s *Session) LastFailedLine() *FailedLine { return s.runningScript.failedLine }
 
-// recordFailedLine notes that the script stops at a top-level statement, before which standard error had the given length.
+// recordFailedLine records that the script stops at a top-level statement. stderrBefore is the length of the script's standard error
+// before the statement ran.
 func (s *Session) recordFailedLine(statement *syntax.Stmt, stderrBefore int) {
 	run := s.runningScript
-	if run == nil { // a remote session runs part of a line of its caller
+	if run == nil { // a remote session has no script of its own; the calling session records the failure
 		return
 	}
 	if inner := s.FailedStatement; inner != nil && containsStatement(statement, inner) {

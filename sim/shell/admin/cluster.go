@@ -49,7 +49,8 @@ type MachineServices interface {
 	DNSConfig(podIP string) *coredns.Config
 	// Capacity returns the CPU, memory and disk capacity of the named machine, which must exist.
 	Capacity(machine string) corev1.ResourceList
-	// RecordKubeletConfigured notes for observers that a kubeadm of the given release has written a kubelet's configuration.
+	// RecordKubeletConfigured records in the machine's upgrade history that a kubeadm of the given release has written the kubelet's
+	// configuration.
 	RecordKubeletConfigured(machine string, kubeadm *api.Release)
 }
 
@@ -60,7 +61,7 @@ type ConditionWaiter interface {
 	Await(p *sim.Proc, condition string, objectsOnly bool) error
 }
 
-// PolicyProvider is implemented by a Cluster whose shells must not trust everything that they find.
+// PolicyProvider is implemented by a Cluster that gives its shells a program.Policy other than the default.
 type PolicyProvider interface {
 	// ShellPolicy returns the policy of the shells on machine m.
 	ShellPolicy(m *hardware.Machine) program.Policy
@@ -77,13 +78,13 @@ type Faults interface {
 	FinishReboots() // ends all reboots in progress by starting their machines now
 	// LastFaultEndTime returns when the last reboot or pause ends, or a time in the past if none is in progress.
 	LastFaultEndTime() sim.Time
-	// FaultedMachinesByTarget maps each moving target, such as etcd/leader, to the machines that faults have hit under that name. The
+	// FaultedMachinesByTarget maps each dynamic target, such as etcd/leader, to the machines that faults have hit under that name. The
 	// fault command updates the map.
 	FaultedMachinesByTarget() map[string][]truth.FaultedMachine
 
 	Kill(component, machine string) error // sends SIGKILL to the component's process
 	KillPod(namespace, name string) error // crashes the pod's containers
-	// sends SIGSTOP, then SIGCONT after d; an empty component pauses the whole machine
+	// Pause sends SIGSTOP, then SIGCONT after d. An empty component pauses the whole machine.
 	Pause(component, machine string, d time.Duration) error
 
 	Isolate(machine string) error

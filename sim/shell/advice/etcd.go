@@ -37,8 +37,8 @@ func (e EtcdCall) etcdctlCommand() string {
 	return "etcdctl"
 }
 
-// argsWithoutTrailingComment returns the call's arguments, dropping a trailing comment that a backslash turned into arguments, as in "\
-// # text".
+// argsWithoutTrailingComment returns the call's arguments without a trailing comment. The shell passes a comment on as arguments if it
+// follows a backslash, as in "\ # text".
 func (e EtcdCall) argsWithoutTrailingComment() []string {
 	args := slices.Clone(e.Args[1:])
 	comment := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, " #") })

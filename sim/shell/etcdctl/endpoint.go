@@ -148,7 +148,8 @@ func (c *invocation) endpointHealth(cmd *command, cluster bool) error {
 
 func (c *invocation) healthOf(p *sim.Proc, s *clientSpec, endpoint string) endpointHealthResult {
 	client := c.dial(s, endpoint)
-	// the old clients among kubeadm's etcd versions; v3.3.15 already has the v3.4 client
+	// Old clients connect before the first request. Of the etcd versions that kubeadm installs, v3.3.10 is the last that does: v3.3.15
+	// already has the v3.4 client.
 	if c.etcdMinorVersion < 3 || c.version == "3.3.10" {
 		if err := c.waitConnected(p, client); err != nil {
 			return endpointHealthResult{Endpoint: endpoint, Error: err.Error(), unreachable: true}

@@ -35,8 +35,8 @@ func (c *invocation) runEtcdutl() int {
 	c.addUnmodeledEtcdutlCommands(root)
 	root.SetHelpFunc(func(cmd *command, _ []string) { c.Printf("%s", cmd.UsageString()) })
 	root.SetUsageFunc(func(cmd *command) error {
-		// Hide the optional methods of flag values: etcd's pflag predates v1.1, which changed the help for flags without a
-		// value.
+		// Wrap each value so that pflag sees only the basic Value methods. pflag v1.1 uses the optional ones to format the help of
+		// flags that take no value, but etcd is built with an older pflag.
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { f.Value = struct{ flagValue }{f.Value} })
 		cmd.Aliases = nil // the real help does not list the prefix aliases
 		root.SetUsageFunc(nil)

@@ -116,14 +116,14 @@ func (s *leaseSession) waitForEvent(request raft.WatchRequest) (revision int64, 
 }
 
 // holdUntilLeaseExpires prints the session's key and blocks until the lease expires. If the key is already gone, it returns an error
-// with the text lost.
-func (s *leaseSession) holdUntilLeaseExpires(lost string) error {
+// whose text is lostMessage.
+func (s *leaseSession) holdUntilLeaseExpires(lostMessage string) error {
 	own, err := s.client.Range(s.proc, &raft.RangeRequest{Key: []byte(s.key)}, noTimeout)
 	if err != nil {
 		return err
 	}
 	if len(own.Kvs) == 0 {
-		return errors.New(lost)
+		return errors.New(lostMessage)
 	}
 	if err := s.invocation.printResult(&getResult{RangeResponse: own}); err != nil {
 		return err

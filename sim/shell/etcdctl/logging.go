@@ -37,10 +37,10 @@ func (c *invocation) log(level, logger, caller, message string, fields ...any) {
 	c.Failf(0, "%s}", strings.TrimSuffix(line, ","))
 }
 
-// logCallerLocation formats file:line for a log message, using line for v3.6 and later, and before for earlier releases.
-func (c *invocation) logCallerLocation(file string, line, before int) string {
+// logCallerLocation formats file:line for a log message. It uses line for etcd v3.6 and later, and oldLine for earlier releases.
+func (c *invocation) logCallerLocation(file string, line, oldLine int) string {
 	if c.etcdMinorVersion < 6 {
-		line = before
+		line = oldLine
 	}
 	return fmt.Sprintf("%s:%d", file, line)
 }

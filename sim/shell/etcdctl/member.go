@@ -128,8 +128,8 @@ func (c *invocation) memberAdd(cmd *command, args []string, peerURLs string, lea
 	return nil
 }
 
-// runMemberChange removes, updates or promotes a member. done is the format of the success message.
-func (c *invocation) runMemberChange(cmd *command, args []string, done string,
+// runMemberChange removes, updates or promotes a member. successFormat is the format of the success message.
+func (c *invocation) runMemberChange(cmd *command, args []string, successFormat string,
 	request func(id uint64) (any, error)) error {
 	if len(args) != 1 {
 		return exitErrorf(exitBadArgs, "member ID is not provided")
@@ -138,15 +138,15 @@ func (c *invocation) runMemberChange(cmd *command, args []string, done string,
 	if err != nil {
 		return exitErrorf(exitBadArgs, "bad member ID arg (%w), expecting ID in Hex", err)
 	}
-	about, err := request(id)
+	changeRequest, err := request(id)
 	if err != nil {
 		return err
 	}
-	r, err := connectAndSend[*raft.MemberChangeResponse](c, cmd, about, c.globalFlags.commandTimeout)
+	r, err := connectAndSend[*raft.MemberChangeResponse](c, cmd, changeRequest, c.globalFlags.commandTimeout)
 	if err != nil {
 		return err
 	}
-	return c.printResult(&memberChangeResult{r, done, id})
+	return c.printResult(&memberChangeResult{r, successFormat, id})
 }
 
 // Printable results of the member subcommands.

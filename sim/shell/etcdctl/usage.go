@@ -102,8 +102,8 @@ func flagUsages(flags *pflag.FlagSet) string {
 	return b.String()
 }
 
-// addUnmodeledCommands adds check, and stubs for the etcdctl commands that are not modeled. The stubs appear in the
-// help and fail when run.
+// addUnmodeledCommands adds stubs for the etcdctl commands that are not modeled. They appear in the help and fail when run. It also
+// adds the check command, of which only check perf is modeled.
 func (c *invocation) addUnmodeledCommands(root *command) {
 	refuse := func(use, short string) *command {
 		return withHelpFlags(&command{Use: use, Short: short,

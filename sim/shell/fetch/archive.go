@@ -25,7 +25,8 @@ type archiveMember struct {
 	executable bool
 }
 
-// hasNoBytes reports whether the member is a file that cannot be put into the real tar format, such as an etcd snapshot.
+// hasNoBytes reports whether ksim stores the member's content as a Go value instead of bytes, as it does for an etcd snapshot. Such a
+// member cannot be written in the real tar format.
 func (m archiveMember) hasNoBytes() bool {
 	_, ok := hardware.FileBytesOf(m.content)
 	return !ok
@@ -48,7 +49,7 @@ func (a *archive) Size() int64 {
 // Models tar (GNU tar 1.35) creating, listing and unpacking archives. An archive written to a pipe has the real tar
 // format. Leaves out: owners, links, timestamps, and permissions other than execute.
 func tar(c *programCall) int {
-	const trouble = 2
+	const exitFatal = 2
 	args := append([]string(nil), c.Args[1:]...)
 	if len(args) > 0 && !strings.HasPrefix(args[0], "-") { // old-style options without a dash, as in: tar xzf FILE
 		args[0] = "-" + args[0]
@@ -67,18 +68,18 @@ func tar(c *programCall) int {
 	err := f.Parse(args)
 	switch {
 	case err != nil:
-		return c.Refusef(trouble, "tar: %v (or not modelled by ksim)", err)
+		return c.Refusef(exitFatal, "tar: %v (or not modelled by ksim)", err)
 	case *create && !*extract && !*list:
 		return createArchive(c, f.Args(), *dir, func(newArchive *archive) error { return newArchive.writeToFile(c, *file, *verbose, *zipped) })
 	case *create || *extract == *list:
-		return c.Failf(trouble, "tar: You must specify one of the '-Acdtrux', '--delete' or '--test-label' options\n"+
+		return c.Failf(exitFatal, "tar: You must specify one of the '-Acdtrux', '--delete' or '--test-label' options\n"+
 			"Try 'tar --help' or 'tar --usage' for more information.")
 	}
 	var content hardware.FileContent
 	if *file == "-" {
 		content = c.ReadContent()
 	} else if content, err = c.Env.Machine.Disk().Read(c.Env.PathOnMachine(*file)); err != nil {
-		return c.Failf(trouble, "tar (child): %s: Cannot open: No such file or directory\ntar (child): Error is not "+
+		return c.Failf(exitFatal, "tar (child): %s: Cannot open: No such file or directory\ntar (child): Error is not "+
 			"recoverable: exiting now\ntar: Child returned status 2\ntar: Error is not recoverable: exiting now", *file)
 	}
 	if z, ok := content.(*compressed); ok {
@@ -87,16 +88,16 @@ func tar(c *programCall) int {
 	a, ok := content.(*archive)
 	if data, plain := content.(hardware.FileBytes); plain {
 		if a, err = decodeArchive(data); errors.Is(err, errNotModeled) {
-			return c.Failf(trouble, "tar: %v", err)
+			return c.Failf(exitFatal, "tar: %v", err)
 		}
 		ok = err == nil
 	}
 	if !ok {
-		return c.Failf(trouble, "\ngzip: stdin: not in gzip format\ntar: Child returned status 1\ntar: Error is not "+
+		return c.Failf(exitFatal, "\ngzip: stdin: not in gzip format\ntar: Child returned status 1\ntar: Error is not "+
 			"recoverable: exiting now")
 	}
 	if !c.Env.IsDir(c.Env.PathOnMachine(*dir)) {
-		return c.Failf(trouble, "tar: %s: Cannot open: No such file or directory\ntar: Error is not recoverable: exiting now",
+		return c.Failf(exitFatal, "tar: %s: Cannot open: No such file or directory\ntar: Error is not recoverable: exiting now",
 			*dir)
 	}
 	return a.forEachMember(c, f.Args(), func(m archiveMember) error {
@@ -123,9 +124,9 @@ func tar(c *programCall) int {
 
 // createArchive creates an archive of the named files and directories, and passes it to store.
 func createArchive(c *programCall, names []string, dir string, store func(*archive) error) int {
-	const trouble = 2
+	const exitFatal = 2
 	if len(names) == 0 {
-		return c.Failf(trouble, "tar: Cowardly refusing to create an empty archive\n"+
+		return c.Failf(exitFatal, "tar: Cowardly refusing to create an empty archive\n"+
 			"Try 'tar --help' or 'tar --usage' for more information.")
 	}
 	newArchive := &archive{}
@@ -145,7 +146,7 @@ func createArchive(c *programCall, names []string, dir string, store func(*archi
 		if c.Env.IsDir(full) {
 			members = disk.List(full)
 		} else if !disk.Exists(full) {
-			status = c.Failf(trouble, "tar: %s: Cannot stat: No such file or directory", name)
+			status = c.Failf(exitFatal, "tar: %s: Cannot stat: No such file or directory", name)
 			continue
 		}
 		for _, at := range members {
@@ -159,7 +160,7 @@ func createArchive(c *programCall, names []string, dir string, store func(*archi
 		}
 	}
 	if err := store(newArchive); err != nil {
-		return c.Failf(trouble, "tar: %v\ntar: Error is not recoverable: exiting now", err)
+		return c.Failf(exitFatal, "tar: %v\ntar: Error is not recoverable: exiting now", err)
 	}
 	if status != 0 {
 		c.Failf(0, "tar: Exiting with failure status due to previous errors")

@@ -45,8 +45,8 @@ type httpRequest struct {
 	token          string                // the bearer token from the Authorization header
 	userAgent      string                // the User-Agent, such as curl/8.5.0
 	body           requestBody
-	// rejection is the API server's error for a path or body that cannot be made into a request. A read is sent instead,
-	// to find out whether the server answers.
+	// rejection is the error that an API server would return for an invalid path or body. If it is set, a GET of /version is sent
+	// instead of the request, and rejection is reported only if an API server responds.
 	rejection error
 }
 
@@ -181,8 +181,8 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 	return r, nil
 }
 
-// apiRequest converts the URL to an API GET request, which other simulated servers also accept. It also returns a
-// function that renders the response body.
+// apiRequest converts the request to an api.Request, which the other simulated servers also accept. It also returns a function that
+// renders the response body.
 func (a *httpRequest) apiRequest() (*api.Request, func(*api.Response) string, error) {
 	path := a.url.EscapedPath()
 	if path == "" {
@@ -238,7 +238,7 @@ func (a *httpRequest) loadClientCertificate() (hardware.Certificates, error) {
 	return chain, nil
 }
 
-// certificateError returns OpenSSL's view of a server certificate that Go's verification rejects with err.
+// certificateError translates an error from verifying the server's certificate into the message that curl prints for it.
 func (a *httpRequest) certificateError(err error) error {
 	switch {
 	case errors.Is(err, hardware.ErrUnknownAuthority):

@@ -19,7 +19,7 @@ import (
 // recordTTL is the TTL of cluster DNS records in kubeadm's Corefile.
 const recordTTL = 30 * time.Second
 
-// findWithRetries is like find, but uses a new socket for each attempt and prints each failure.
+// findWithRetries is like resolveName, but uses a new socket for each attempt and prints each failure.
 func (r *resolver) findWithRetries(name string, attempts int) (found dnsAnswer, ok bool) {
 	r.attempts = 1
 	for range attempts {
@@ -122,7 +122,7 @@ type digRun struct {
 	*resolver
 	name                        string
 	tries                       int
-	short, answersOnly, reverse bool // plain is set by +noall and prints only the answer records
+	short, answersOnly, reverse bool // answersOnly is set by +noall and prints only the answer records
 }
 
 // parse parses dig's arguments. It returns the first unknown argument, or "" if all are valid.

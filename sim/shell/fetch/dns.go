@@ -24,7 +24,7 @@ import (
 // until kube-proxy removes that endpoint. Leaves out: internet names, SRV records, SERVFAIL, and the delay of
 // CoreDNS's watches and cache. Without the add-on, the default CoreDNS address always responds.
 
-// Errors returned by Resolve, with the wording of getaddrinfo.
+// Errors returned by ResolveHost, with the wording of getaddrinfo.
 var (
 	errNameNotFound = errors.New("Name or service not known")
 	errNoDNSReply   = errors.New("Temporary failure in name resolution")
@@ -146,8 +146,7 @@ func (r *resolver) candidateNames(name string) (list []string) {
 	return append(list, name)
 }
 
-// dnsAnswer is the result of a query for a fully qualified name. If it has neither addresses nor an alias, the name
-// does not exist.
+// dnsAnswer is the result of a query for a fully qualified name. If it has neither addresses nor a targetName, the name does not exist.
 type dnsAnswer struct {
 	name       string
 	targetName string // the target of a CNAME or PTR record

@@ -58,7 +58,7 @@ func hostsFileEntries(c *programCall) [][]string {
 	return entries
 }
 
-// lookUpAddress returns the address of a name, or "" if it has none. An address stands for itself.
+// lookUpAddress returns the address of a name, or "" if it has none. An IP address is returned unchanged.
 func lookUpAddress(c *programCall, name string) string {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return name

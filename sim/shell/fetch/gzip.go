@@ -18,7 +18,7 @@ import (
 // Models gzip, gunzip and zcat (gzip 1.12). Ordinary files get the real format. Leaves out: names and times in the header,
 // listing, and recursion.
 
-// compressed is the result of compressing content that has no bytes, such as an etcd snapshot.
+// compressed is the result of compressing content that ksim does not store as bytes, such as an etcd snapshot.
 type compressed struct{ original hardware.FileContent }
 
 // Size returns the size in bytes. A heuristic: etcd's files and logs shrink to about a fifth.

@@ -78,18 +78,19 @@ func busyboxWget(c *programCall) int {
 	return saveBusyboxWgetBody(c, r.body, *output, path.Join(*dir, path.Base("/"+u.Path)), logf)
 }
 
-// saveBusyboxWgetBody writes a response body to the file named with -O ("-" is standard output), or else to the new file to.
-func saveBusyboxWgetBody(c *programCall, text, named, to string, logf func(string, ...any)) int {
+// saveBusyboxWgetBody writes a response body to outputFlag, the value of -O ("-" is standard output). If that is empty, it writes to
+// the path given by to, which must not exist yet.
+func saveBusyboxWgetBody(c *programCall, text, outputFlag, to string, logf func(string, ...any)) int {
 	if path.Base(to) == "/" || path.Base(to) == "." {
 		to = path.Join(path.Dir(to), "index.html")
 	}
 	disk := c.Env.Machine.Disk()
-	to = cmp.Or(named, to)
+	to = cmp.Or(outputFlag, to)
 	switch {
 	case to == "-":
 		logf("writing to stdout")
 		c.Printf("%s", text)
-	case named == "" && disk.Exists(c.Env.PathOnMachine(to)):
+	case outputFlag == "" && disk.Exists(c.Env.PathOnMachine(to)):
 		return c.Failf(1, "wget: can't open '%s': File exists", to)
 	case c.Env.CheckWrite(to) != nil:
 		return c.Failf(1, "wget: can't open '%s': %v", to, program.ErrReadOnly)

@@ -9,7 +9,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// runKubeletCommand implements kubelet --version, which names the installed release. That need not be the one that runs.
+// runKubeletCommand implements kubelet --version. It prints the installed release, which may differ from that of the running kubelet.
 func runKubeletCommand(c *programCall) int {
 	release := packages.InstalledRelease(c.Env.Machine, "kubelet")
 	if release == nil {

@@ -21,7 +21,7 @@ type ipCommand struct {
 	brief, oneLine, onlyIPv4 bool
 }
 
-// abbreviates reports whether word is the beginning of one of the keywords, which ip accepts in their place.
+// abbreviates reports whether word is a prefix of one of the keywords. ip accepts such abbreviations.
 func abbreviates(word string, keywords ...string) bool {
 	return word != "" && slices.ContainsFunc(keywords, func(k string) bool { return strings.HasPrefix(k, word) })
 }
@@ -280,7 +280,7 @@ func (ip *ipCommand) route(verb string, args []string) int {
 	online := m.LinkUp() && len(m.Addresses()) > 0
 	switch {
 	case abbreviates(verb, "add", "replace") && strings.TrimSuffix(words, " dev eth0") == "default via "+hardware.Gateway:
-		return 0 // this route comes back by itself with an address
+		return 0 // nothing to do: the default route exists whenever eth0 is up and has an address
 	case abbreviates(verb, "get") && len(args) == 1 && !online:
 		return ip.Failf(2, "RTNETLINK answers: Network is unreachable")
 	case abbreviates(verb, "get") && len(args) == 1:

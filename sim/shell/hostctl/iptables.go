@@ -23,7 +23,7 @@ import (
 
 const iptablesVersion = "v1.8.10 (nf_tables)"
 
-// Errors that iptables prints as they are, with exit status 1. All others are mistakes in the command line.
+// Errors that iptables prints without a usage hint, with exit status 1. Any other error is a usage error, with exit status 2.
 var (
 	errNoSuchChain   = errors.New("No chain/target/match by that name")
 	errNoSuchRule    = errors.New("Bad rule (does a matching rule exist in that chain?)")
@@ -53,7 +53,7 @@ func currentTable(c *programCall, name string) *firewallTable {
 	t, m := newFirewallTable(name), c.Env.Machine
 	// The administrator's rules come first, so that they keep their positions.
 	if own, ok := m.Firewall().(*firewallTable); ok && name == "filter" {
-		t.addOwnRules(own)
+		t.addUserRules(own)
 	}
 	if rules := admin.ClusterOf(c.Env).KubeProxyRules(m.Name); rules != nil && (name == "filter" || name == "nat") {
 		t.addKubeProxyRules(m, rules.FormatIPTablesSave(name))
@@ -207,7 +207,7 @@ func (c *iptablesCommand) change(chains []*firewallChain) (err error) {
 		return err
 	}
 	own := newFirewallTable("filter")
-	own.addOwnRules(c.table)
+	own.addUserRules(c.table)
 	if !own.isEmpty() {
 		c.Env.Machine.SetFirewall(own)
 		c.reportBlockedUnsimulatedTraffic(own)
@@ -221,8 +221,8 @@ func (c *iptablesCommand) reportUnmodeled(realEffect string) {
 	c.Env.Machine.ReportUnmodeled("iptables "+program.JoinArgs(c.Args[1:])+" has no effect", realEffect)
 }
 
-// flush empties chains. kube-proxy's rules in the filter table only speed up the failure of Services without endpoints,
-// and it soon restores them, so they stay.
+// flush empties chains. kube-proxy's rules in the filter table survive: they only make connections to Services without endpoints fail
+// faster, and a real kube-proxy would soon restore them.
 func (c *iptablesCommand) flush(chains []*firewallChain) {
 	m := c.Env.Machine
 	if c.tableName == "nat" && formatRules(chains) != "" {
@@ -330,7 +330,7 @@ func (c *iptablesCommand) deleteAt(chain *firewallChain, i int) {
 	chain.rules = slices.Delete(chain.rules, i, i+1)
 }
 
-// checkNewRule refuses a rule that iptables refuses, and gives a notice for one that ksim does not apply.
+// checkNewRule returns an error for a rule that iptables rejects, and reports a rule that ksim accepts but does not apply.
 func (c *iptablesCommand) checkNewRule(chain *firewallChain, r *firewallRule) error {
 	isVerdict := slices.Contains([]string{"", "ACCEPT", "DROP", "REJECT", "RETURN"}, r.target)
 	next := c.table.chain(r.target)

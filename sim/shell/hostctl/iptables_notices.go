@@ -8,8 +8,8 @@ import (
 	"ksim/sim/shell/admin"
 )
 
-// Some traffic of a real node is not sent as packets in ksim, so no rule can block it. This file gives notices for rules
-// that would.
+// ksim sends no packets for a machine's DNS queries, image pulls or kubelet probes, so no iptables rule can block them. This file warns
+// about rules that would block them on a real node.
 
 const (
 	nameServerAddress = "10.0.0.1"    // as in the machines' resolv.conf
@@ -18,8 +18,8 @@ const (
 	unusedPort        = 9
 )
 
-// reportBlockedUnsimulatedTraffic gives a notice for each such kind of traffic that the filter table singles out. A table
-// that cuts the machine off from its neighbors in general gives none.
+// reportBlockedUnsimulatedTraffic reports each kind of unsimulated traffic that the filter table would block. It reports nothing if the
+// table also blocks an arbitrary port of another machine, because the machine is then being isolated altogether.
 func (c *iptablesCommand) reportBlockedUnsimulatedTraffic(t *firewallTable) {
 	m := c.Env.Machine
 	blocks := func(protocol, destination string, port int) bool {

@@ -79,8 +79,8 @@ func (t *firewallTable) addKubeProxyRules(m *hardware.Machine, saved string) {
 	}
 }
 
-// addOwnRules appends the policies, chains and rules of another table, except kube-proxy's.
-func (t *firewallTable) addOwnRules(from *firewallTable) {
+// addUserRules appends the policies, chains and rules of another table, except kube-proxy's.
+func (t *firewallTable) addUserRules(from *firewallTable) {
 	for _, source := range from.chains {
 		for _, rule := range source.rules {
 			if rule.kubeProxyText == "" {

@@ -120,7 +120,7 @@ func Request(c *programCall, address string, request any, timeout time.Duration)
 	}
 	c.RunAsProcess("nc", func(p *hardware.Process, proc *sim.Proc) int {
 		transport := hardware.NewTransport(p, hardware.TransportConfig{DialTimeout: timeout})
-		response, err = transport.Do(proc, resolved, request, 2*timeout) // as long again for the response
+		response, err = transport.Do(proc, resolved, request, 2*timeout) // one timeout to connect, and one for the response
 		transport.Close()
 		return 0
 	})

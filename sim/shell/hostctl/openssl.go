@@ -186,7 +186,7 @@ func distinguishedName(subject string) string {
 	return strings.Join(append([]string{"CN = " + name}, parts...), ", ") // the usual order in openssl req -subj
 }
 
-// modulus returns a number of 2048 bits that only this key has.
+// modulus returns a fake 2048-bit RSA modulus in hexadecimal, derived from the key's identifier.
 func modulus(key hardware.KeyID) string {
 	var digits strings.Builder
 	for i := range 8 {
@@ -390,7 +390,7 @@ func (c *opensslCall) rsa() int {
 	}
 	text := hardware.PrivateKeyPEM(key)
 	if strings.EqualFold(c.given["-outform"], "der") {
-		text = []byte(key) // what kubeadm's --discovery-token-ca-cert-hash is the hash of
+		text = []byte(key) // kubeadm's --discovery-token-ca-cert-hash is the SHA-256 of these bytes
 	} else if c.has("-pubin") || c.has("-pubout") {
 		text = hardware.PublicKeyPEM(key)
 	}

@@ -53,7 +53,8 @@ func (c *opensslCall) connect() int {
 	return 0
 }
 
-// serverCertificate does a handshake with the server at address, in etcd's protocol if it has etcd's client port.
+// serverCertificate returns the certificate chain that the server at address presents in a TLS handshake. It uses the etcd client for
+// port 2379, and an HTTP request for any other port.
 func (c *opensslCall) serverCertificate(address string) (chain hardware.Certificates, err error) {
 	const etcdClientPort = 2379
 	client := hardware.TLSClient{SkipVerify: true, OnServerCertificate: func(presented hardware.Certificates) { chain = presented }}

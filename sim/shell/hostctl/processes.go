@@ -47,7 +47,7 @@ func listProcesses(c *programCall) []listedProcess {
 		if len(argv) == 0 {
 			argv = []string{p.Name}
 		}
-		// A background job and the process that its command has started are one process in Linux.
+		// ksim has a bash process for a background job and another for its command. Linux has only one, so drop the bash process.
 		all = slices.DeleteFunc(all, func(job listedProcess) bool {
 			return job.Name == "bash" && p.Name != "bash" && len(job.Args) > 0 && len(p.Args) > 0 && job.Args[0] == p.Args[0]
 		})
@@ -186,7 +186,8 @@ func pkill(c *programCall) int {
 	return status
 }
 
-// processesOf returns the processes that run the named program. Unlike pgrep, pidof and killall know its full name.
+// processesOf returns the processes that run the named program. Unlike pgrep, pidof and killall also match names that are longer than
+// maxCommLength.
 func processesOf(c *programCall, name string) []listedProcess {
 	return slices.DeleteFunc(listProcesses(c), func(p listedProcess) bool { return p.program() != path.Base(name) && p.comm() != name })
 }

@@ -24,7 +24,7 @@ type socketFilter func(hardware.SocketInfo) bool
 // socketStates says which of the two modelled states ss shows.
 type socketStates struct {
 	listening, established bool
-	isSingle               bool // exactly one state was asked for, so the column is left out
+	isSingle               bool // exactly one state was requested, so ss omits the State column
 }
 
 func runSSCommand(c *programCall) int {
@@ -178,7 +178,7 @@ func (p *socketFilterParser) parseExpression() (socketFilter, error) {
 }
 
 func (p *socketFilterParser) parseCondition() (socketFilter, error) {
-	const maxDepth = 200 // bison's initial stack
+	const maxDepth = 200 // the initial stack depth of the real parser, which bison generates
 	p.depth++
 	defer func() { p.depth-- }()
 	switch word := p.take(); {

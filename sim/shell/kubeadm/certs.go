@@ -26,8 +26,8 @@ type renewableCert struct {
 	file                   *pki.Certificate // nil if the certificate is embedded in the kubeconfig file called name
 }
 
-// renewableCerts returns the certificates that kubeadm renews, sorted by name. Those of an external etcd, and the
-// API server's for it, are not kubeadm's.
+// renewableCerts returns the certificates that kubeadm renews, sorted by name. Unless localEtcd is true, it omits etcd's certificates
+// and apiserver-etcd-client, which kubeadm does not manage for an external etcd.
 func (r *invocation) renewableCerts(localEtcd bool) []renewableCert {
 	const inside = "certificate embedded in the kubeconfig file for the "
 	admin := inside + "admin to use and for kubeadm itself"
@@ -186,7 +186,7 @@ func (r *invocation) loadConfigOrDefaults(tag string) {
 	r.Printf("\n")
 }
 
-// hasLocalEtcd reports whether kubeadm manages etcd, by the configuration that has been read. By default it does.
+// hasLocalEtcd reports whether kubeadm manages etcd. It returns true if no cluster configuration has been read.
 func (r *invocation) hasLocalEtcd() bool {
 	known := cmp.Or(r.configOverride, r.storedConfig)
 	return known == nil || known.Etcd.External == nil

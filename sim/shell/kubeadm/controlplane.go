@@ -34,8 +34,8 @@ Please ensure that:
 
 `
 
-// checkCanJoinControlPlane checks that the cluster has an address that outlives its first node, and that the machine has
-// the shared certificates or can download them (checkIfReadyForAdditionalControlPlane).
+// checkCanJoinControlPlane checks that the cluster has a controlPlaneEndpoint, and that the machine has the shared certificates or can
+// download them (checkIfReadyForAdditionalControlPlane).
 func (j *joinRun) checkCanJoinControlPlane() error {
 	if j.node.ClusterConfig.ControlPlaneEndpoint == "" {
 		return errors.New("unable to add a new control plane instance to a cluster that doesn't have a stable controlPlaneEndpoint address")

@@ -129,15 +129,15 @@ func (r *invocation) checkFlags(command string) error {
 		return sim.Refusalf("ksim does not model --print-manifest")
 	}
 	for _, f := range given {
-		if effect := unmodeledFlags[f.Name]; effect != "" && !r.isHarmless(command, f) {
+		if effect := unmodeledFlags[f.Name]; effect != "" && !r.matchesDefaultBehavior(command, f) {
 			r.process.ReportUnmodeled("kubeadm --"+f.Name+" has no effect", effect)
 		}
 	}
 	return nil
 }
 
-// isHarmless reports whether an ignored flag asks for what ksim does anyway.
-func (r *invocation) isHarmless(command string, f *pflag.Flag) bool {
+// matchesDefaultBehavior reports whether a flag in unmodeledFlags asks for what ksim does anyway, so that it needs no notice.
+func (r *invocation) matchesDefaultBehavior(command string, f *pflag.Flag) bool {
 	value := strings.TrimSuffix(f.Value.String(), "/")
 	switch f.Name {
 	case "node-name":

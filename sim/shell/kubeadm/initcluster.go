@@ -146,7 +146,7 @@ func (r *invocation) newCertificateKey() string {
 // uploadCerts encrypts the shared certificates and stores them in the kubeadm-certs Secret.
 func (r *invocation) uploadCerts(cluster *config.ClusterConfiguration, key string) error {
 	r.Printf("[upload-certs] Storing the certificates in Secret \"kubeadm-certs\" in the \"kube-system\" Namespace\n")
-	box, err := newCertificateCipher(key)
+	aead, err := newCertificateCipher(key)
 	if err != nil {
 		return err
 	}
@@ -164,8 +164,8 @@ func (r *invocation) uploadCerts(cluster *config.ClusterConfiguration, key strin
 			secret.Data[file.Name] = nil
 			continue
 		}
-		nonce := []byte(r.newCertificateKey())[:box.NonceSize()]
-		secret.Data[file.Name] = box.Seal(nonce, nonce, text, nil)
+		nonce := []byte(r.newCertificateKey())[:aead.NonceSize()]
+		secret.Data[file.Name] = aead.Seal(nonce, nonce, text, nil)
 	}
 	_, err = api.CreateObject(r.proc, r.client, secret.DeepCopy())
 	if api.IsAlreadyExists(err) {
@@ -209,7 +209,7 @@ func (r *invocation) downloadCerts(cluster *config.ClusterConfiguration, key str
 	case err != nil || !ok:
 		return fmt.Errorf("error downloading certs: %w", err)
 	}
-	box, err := newCertificateCipher(key)
+	aead, err := newCertificateCipher(key)
 	if err != nil {
 		return fmt.Errorf("error downloading certs: %w", err)
 	}
@@ -221,11 +221,11 @@ func (r *invocation) downloadCerts(cluster *config.ClusterConfiguration, key str
 		if found && len(sealed) == 0 {
 			continue
 		}
-		if len(sealed) < box.NonceSize() {
+		if len(sealed) < aead.NonceSize() {
 			return fmt.Errorf("error downloading certs: the Secret does not include the required certificate or key - name: "+
 				"%s, path: %s", file.Name, file.Path)
 		}
-		text, err := box.Open(nil, sealed[:box.NonceSize()], sealed[box.NonceSize():], nil)
+		text, err := aead.Open(nil, sealed[:aead.NonceSize()], sealed[aead.NonceSize():], nil)
 		if err != nil {
 			return fmt.Errorf("error downloading certs: error decoding secret data with provided key: %w", err)
 		}

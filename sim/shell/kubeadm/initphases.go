@@ -13,9 +13,9 @@ import (
 
 type simulatedConn = hardware.Conn
 
-// printMessageForRelease prints the message old in releases without init phases, and the message now in later ones.
-func (r *invocation) printMessageForRelease(old, now string, args ...any) {
-	r.localNode().Print(old, now, args...)
+// printMessageForRelease prints oldFormat in releases without init phases, and newFormat in later ones.
+func (r *invocation) printMessageForRelease(oldFormat, newFormat string, args ...any) {
+	r.localNode().Print(oldFormat, newFormat, args...)
 }
 
 // firstNode returns this machine as the first node of the new cluster.
@@ -28,7 +28,7 @@ func (i *initRun) firstNode() *phases.Node {
 	return n
 }
 
-// headingPhase returns the parent of some subphases, which only says where they write.
+// headingPhase returns a parent phase, such as certs, that only prints the directory to which its subphases write.
 func (i *initRun) headingPhase(name, what, dir string) phase {
 	return phase{name, func() error {
 		if i.version.Kubeadm.InitPhases {
@@ -139,12 +139,12 @@ func (i *initRun) finalizeKubelet() error {
 	return admin.ClusterOf(i.Env).Systemd(i.nodeName).Restart("kubelet", nil)
 }
 
-// outputDir returns real, or a temporary directory in a dry run.
-func (i *initRun) outputDir(real string) string {
+// outputDir returns dir, or a temporary directory in a dry run.
+func (i *initRun) outputDir(dir string) string {
 	if i.dryRun {
 		return "/etc/kubernetes/tmp/kubeadm-init-dryrun" + fmt.Sprint(i.process.PID)
 	}
-	return real
+	return dir
 }
 
 // printDryRunManifests prints the manifests that a dry run would have written (dryrunutil.PrintDryRunFiles).

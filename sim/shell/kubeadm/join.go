@@ -92,7 +92,8 @@ func (r *invocation) discoverCluster() (server string, authority hardware.Certif
 		return "", authority, fmt.Errorf("couldn't validate the identity of the API Server: "+
 			"failed to request the cluster-info ConfigMap: %w", err)
 	}
-	// From here on, kubeadm uses the address in cluster-info. Installers that run a proxy on each node correct that afterward.
+	// From here on, kubeadm uses the address in cluster-info. With a proxy on each node, the real installers switch back to the proxy
+	// afterward, so ksim keeps its address.
 	if found := serverLine.FindSubmatch(info); found != nil && string(found[1]) != server && !r.usesLocalProxies() {
 		server = string(found[1])
 		client.Server = server
@@ -287,7 +288,7 @@ func (j *joinRun) preflight() error {
 
 // startKubelet implements the kubelet-start phase of kubeadm join.
 func (j *joinRun) startKubelet() error {
-	// an error means that there is no such Node, or shows up again when the kubelet is awaited
+	// Ignore the error: either the Node does not exist, or waitForNode will run into the same problem.
 	existing, _ := j.getObject(api.Nodes, "", j.nodeName)
 	if node, ok := existing.(*corev1.Node); ok && isNodeReady(node) && j.version.Kubeadm.JoinRefusesReadyNode {
 		return fmt.Errorf("a Node with name %q and status \"Ready\" already exists in the cluster. You must delete the existing Node "+

@@ -199,7 +199,7 @@ func (r *invocation) upgradeNodeConfig() error {
 		"namespace\n", name)
 	text, err := r.downloadKubeletConfig(target)
 	if err != nil {
-		if api.IsNotFound(err) || apierrors.IsForbidden(err) { // the role that lets nodes read it is created with it
+		if api.IsNotFound(err) || apierrors.IsForbidden(err) { // the Role for reading the ConfigMap is created with the ConfigMap
 			r.advice.Reason = fmt.Sprintf("the upgrade of the control plane creates this ConfigMap; first run "+
 				"kubeadm upgrade apply %s on a control plane node", target.Version())
 		}
@@ -215,7 +215,7 @@ func (r *invocation) upgradeNodeConfig() error {
 	return nil
 }
 
-// recordKubeletConfigured tells observers that this kubeadm has written the kubelet's configuration.
+// recordKubeletConfigured records in the machine's upgrade history that this kubeadm has written the kubelet's configuration.
 func (r *invocation) recordKubeletConfigured() {
 	admin.ClusterOf(r.Env).RecordKubeletConfigured(r.Env.Machine.Name, r.version)
 }
@@ -250,8 +250,8 @@ func (u *upgrade) writeKubeletConfig() error {
 		}
 	}
 	if u.version.Kubeadm.MovesCRIEndpoint {
-		// kubeadm moves the endpoint to instance-config.yaml (WriteKubeletConfigFiles in phases/upgrade/postupgrade.go, v1.34).
-		// ksim has no such file, so it removes only the kubelet's default.
+		// kubeadm moves --container-runtime-endpoint to instance-config.yaml (WriteKubeletConfigFiles in phases/upgrade/postupgrade.go,
+		// v1.34). ksim has no such file, so it removes the flag only if its value is the kubelet's default.
 		if err := u.removeKubeletFlags(func(name, value string) bool {
 			return name == "--container-runtime-endpoint" && config.IsContainerdSocket(value)
 		}); err != nil {

@@ -46,8 +46,8 @@ func (i *initRun) preflight() error {
 	return nil
 }
 
-// controlPlaneChecks runs the checks for a new control plane node and returns their results in order. On a joining node,
-// it omits those that the checks of any node have covered.
+// controlPlaneChecks runs the checks for a new control plane node and returns their results in order. On a joining node, it omits the
+// kubelet version check, and nodeChecks, which join has already run.
 func (r *invocation) controlPlaneChecks(n *phases.Node) []checkResult {
 	disk := r.Env.Machine.Disk()
 	list := []checkResult{r.checkPort(int(n.APIServerPort())), r.checkPort(10259), r.checkPort(10257)}

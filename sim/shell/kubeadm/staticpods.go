@@ -103,7 +103,7 @@ type manifestUpgrader struct {
 	// the components whose old manifest has been moved to the backup directory
 	backedUpComponents       []string
 	apiServerManifestChanges bool // the upgrade changes the API server's manifest
-	// etcd runs on this machine; kubeadm has no CA for an external etcd
+	// etcd runs on this machine; otherwise kubeadm cannot renew apiserver-etcd-client, because it has no CA for an external etcd
 	hasStackedEtcd bool
 }
 

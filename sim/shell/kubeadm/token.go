@@ -35,7 +35,7 @@ func (r *invocation) tokenKubeconfig() string {
 	names := strings.FieldsFunc(r.Env.VarValue("KUBECONFIG"), func(c rune) bool { return c == ':' })
 	if len(names) == 0 {
 		names = []string{program.HomeDir + "/.kube/config"}
-		if r.isInstalledForAnEarlierCluster(names[0]) {
+		if r.isStalePreinstalledKubeconfig(names[0]) {
 			r.process.ReportUnmodeled("kubeadm token skips the ~/.kube/config that ksim installed for the earlier cluster",
 				"the real one fails with such a file, until admin.conf is copied there again")
 			return adminConf
@@ -49,9 +49,9 @@ func (r *invocation) tokenKubeconfig() string {
 	return r.Env.PathOnMachine(names[0])
 }
 
-// isInstalledForAnEarlierCluster reports whether a kubeconfig file is as ksim installed it, and trusts another CA than
-// admin.conf. The user has not made that file, and may not know of it.
-func (r *invocation) isInstalledForAnEarlierCluster(path string) bool {
+// isStalePreinstalledKubeconfig reports whether a kubeconfig file is the unmodified one that ksim installed, and trusts a different CA
+// than admin.conf, as after a cluster has been rebuilt. The user did not create that file and may not know about it.
+func (r *invocation) isStalePreinstalledKubeconfig(path string) bool {
 	if r.Env.Machine.Disk().ModTime(path) != 0 {
 		return false
 	}

@@ -215,9 +215,9 @@ func (r *invocation) checkClusterSupported(tag string) error {
 	return nil
 }
 
-// checkNodeRegistration looks up the Node that the client certificate in kubelet.conf names (GetNodeRegistration in
-// app/util/config/cluster.go, v1.30). If the file names no user, it gives a notice, because releases differ in what they
-// try next.
+// checkNodeRegistration looks up the Node named by the client certificate in kubelet.conf (GetNodeRegistration in
+// app/util/config/cluster.go, v1.30). If the file has no usable certificate, it reports that as unmodeled and succeeds, because the
+// fallback of the real kubeadm differs between releases.
 func (r *invocation) checkNodeRegistration() error {
 	config, err := controlplane.ReadKubeconfig(r.process, kubeletKubeconfigFile)
 	if err != nil || config.User == "" {

@@ -11,8 +11,8 @@ import (
 // of them, all but those in --skip-phases, or the one named after the word "phase". Leaves out: that each phase accepts
 // only some of its command's flags.
 
-// phase is a step of a command. A subphase is named PARENT/NAME. A phase that has subphases runs only together with all
-// of them.
+// phase is a step of a command. A subphase is named PARENT/NAME. A parent phase is run with "PARENT all", which also runs all its
+// subphases.
 type phase struct {
 	name string
 	run  func() error
@@ -25,12 +25,14 @@ type workflow struct {
 	namesPhases bool // an error names the phase that failed
 }
 
-// covers reports whether name is the given phase or its parent.
-func (p phase) covers(name string) bool { return p.name == name || strings.HasPrefix(p.name, name+"/") }
+// isSelectedBy reports whether name is the name of the phase or of its parent.
+func (p phase) isSelectedBy(name string) bool {
+	return p.name == name || strings.HasPrefix(p.name, name+"/")
+}
 
 // has reports whether the workflow has a phase of that name.
 func (w *workflow) has(name string) bool {
-	return slices.ContainsFunc(w.phases, func(p phase) bool { return p.covers(name) })
+	return slices.ContainsFunc(w.phases, func(p phase) bool { return p.isSelectedBy(name) })
 }
 
 // takePhaseOperands removes "phase NAME [SUBPHASE]" from the operands and records the choice for runWorkflow. It reports
@@ -63,7 +65,7 @@ func (r *invocation) takePhaseOperands(w *workflow) (bool, error) {
 // selectPhases returns the phases that the command line asks for.
 func (r *invocation) selectPhases(w *workflow) ([]phase, error) {
 	if r.chosenPhase != "" {
-		return slices.DeleteFunc(slices.Clone(w.phases), func(p phase) bool { return !p.covers(r.chosenPhase) }), nil
+		return slices.DeleteFunc(slices.Clone(w.phases), func(p phase) bool { return !p.isSelectedBy(r.chosenPhase) }), nil
 	}
 	skipped := r.listFlag("skip-phases")
 	for _, name := range skipped {
@@ -71,7 +73,7 @@ func (r *invocation) selectPhases(w *workflow) ([]phase, error) {
 			return nil, fmt.Errorf("invalid phase name: %s", name)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(w.phases), func(p phase) bool { return slices.ContainsFunc(skipped, p.covers) }), nil
+	return slices.DeleteFunc(slices.Clone(w.phases), func(p phase) bool { return slices.ContainsFunc(skipped, p.isSelectedBy) }), nil
 }
 
 // runWorkflow runs the selected phases until one fails.

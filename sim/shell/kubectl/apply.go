@@ -201,8 +201,8 @@ func (a *applier) sendPatch(d *manifestDocument, r *api.Request) (api.Object, er
 	return resp.Object, nil
 }
 
-// lastAppliedFieldManager is the field manager that owns the client-side apply annotation, which is preserved so that users
-// can switch back.
+// lastAppliedFieldManager is the field manager that keeps the last-applied annotation after a server-side apply, so that users can
+// switch back to client-side apply.
 const lastAppliedFieldManager = "kubectl-last-applied"
 
 // migrateToServerSide takes ownership of the fields set by client-side apply and applies again, which removes the

@@ -64,8 +64,8 @@ func (k *kubectl) attach(pod *corev1.Pod, container, afterExit string) error {
 	return shown.follow(&closeDetectingWriter{}, k.proc.Now().Add(kubeletWriteTimeout))
 }
 
-// opensInteractiveSession reports whether subsequent commands are typed into the container. In a script this requires -t and lasts
-// until exit, as with ssh.
+// opensInteractiveSession reports whether the user's next commands run inside the container, until exit, as with ssh. At a prompt this
+// requires -i; in a script it also requires -t.
 func (k *kubectl) opensInteractiveSession() bool {
 	return k.boolFlag("stdin") && k.Stdin.IsTerminal() && (k.Stdin != nil || k.boolFlag("tty"))
 }

@@ -46,7 +46,8 @@ func (k *kubectl) discoveryCatalog() (*discovery.Catalog, error) {
 	return builtin.WithAPIExtensions(custom, services), err
 }
 
-// aggregatedAPIServices returns the versions that the server lists but known lacks, which are those served by APIServices.
+// aggregatedAPIServices returns the group versions that the server lists but that are missing from the known catalog. Those are served
+// by APIServices.
 func (k *kubectl) aggregatedAPIServices(known *discovery.Catalog) (services []discovery.APIService, err error) {
 	resp, err := k.sendRequest(&api.Request{Verb: api.Get, Path: "/apis"})
 	if err != nil {

@@ -60,8 +60,8 @@ func (k *kubectl) reportError(err error) int {
 	return k.Failf(1, "%s", strings.TrimSuffix(k.fatalErrorMessage(err), "\n"))
 }
 
-// fatalErrorMessage formats an error that kubectl is about to print. Since the text loses the error's type, it first reports the
-// refusals in err.
+// fatalErrorMessage formats an error that kubectl is about to print. It also reports each sim.Refusal (an input that ksim does not
+// model) in err, because those cannot be recognized once the error is only text.
 func (k *kubectl) fatalErrorMessage(err error) string {
 	message := formatFatalError(err)
 	// errors.As does not look into an aggregate.

@@ -252,7 +252,7 @@ func (k *kubectl) singleObjectOrList(objects []api.Object, single bool) runtime.
 	return list
 }
 
-// separatorWriter counts the bytes written and, when separate is set, inserts a blank line before the next write.
+// separatorWriter counts the bytes written and, when needsBlankLine is set, inserts a blank line before the next write.
 type separatorWriter struct {
 	out            io.Writer
 	written        int

@@ -232,7 +232,7 @@ func (k *kubectl) recordChangeCause(obj api.Object) {
 	obj.SetAnnotations(annotations)
 }
 
-// recordChangeCauseInDocument is like record, for an object read from a file.
+// recordChangeCauseInDocument is like recordChangeCause, for an object read from a file.
 func (k *kubectl) recordChangeCauseInDocument(d *manifestDocument) {
 	if k.changeCauseCommandLine != "" {
 		k.recordChangeCause(d.object)
@@ -240,7 +240,7 @@ func (k *kubectl) recordChangeCauseInDocument(d *manifestDocument) {
 	}
 }
 
-// patchChangeCause is like record, but patches an object that has already been changed. Errors are ignored.
+// patchChangeCause is like recordChangeCause, but patches an object that has already been changed. Errors are ignored.
 func (k *kubectl) patchChangeCause(at *resourceInfo, dry dryRun) {
 	if k.changeCauseCommandLine != "" && dry == dryRunNone {
 		patch := mustMarshal(map[string]any{"metadata": map[string]any{"annotations": map[string]any{changeCause: k.changeCauseCommandLine}}})

@@ -10,7 +10,7 @@ import (
 
 // Models the last-applied-configuration annotation (pkg/util/apply.go, v0.36).
 
-// encodeWithLastApplied stores the document in its own last-applied annotation and sets modified to the result.
+// encodeWithLastApplied stores the document in its own last-applied annotation and sets desiredJSON to the result.
 func (d *manifestDocument) encodeWithLastApplied() error {
 	raw, config, err := d.copyWithLastApplied()
 	if err != nil {
@@ -23,8 +23,8 @@ func (d *manifestDocument) encodeWithLastApplied() error {
 	return nil
 }
 
-// encodeWithoutLastApplied sets modified to the document without a last-applied annotation, so that a patch leaves the
-// annotation unchanged.
+// encodeWithoutLastApplied sets desiredJSON to the document without a last-applied annotation, so that a patch leaves the annotation
+// unchanged.
 func (d *manifestDocument) encodeWithoutLastApplied() error {
 	_, config, err := d.copyWithLastApplied()
 	d.desiredJSON = []byte(config)

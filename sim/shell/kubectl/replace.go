@@ -48,8 +48,8 @@ func runReplace(k *kubectl, _ []string) error {
 	})
 }
 
-// useCurrentVersionIfUnset gives a manifest without a resourceVersion that of the stored object, because some kinds cannot be updated
-// without one (cli-runtime pkg/resource/helper.go Replace, v0.36).
+// useCurrentVersionIfUnset copies the stored object's resourceVersion into a manifest that has none, because some kinds cannot be
+// updated without one (cli-runtime pkg/resource/helper.go Replace, v0.36).
 func (k *kubectl) useCurrentVersionIfUnset(d *manifestDocument) {
 	if d.object.GetResourceVersion() != "" {
 		return

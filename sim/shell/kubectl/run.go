@@ -65,10 +65,10 @@ func (k *kubectl) runAttached(obj api.Object, dry dryRun) error {
 	if pod.Namespace == "" {
 		pod.Namespace = k.namespace
 	}
-	silent := k.Stdout
+	stdout := k.Stdout
 	k.Stdout = io.Discard // kubectl does not print "created" for a pod that it attaches to
 	err := k.createAndPrint(pod, "", dry)
-	k.Stdout = silent
+	k.Stdout = stdout
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ type setCommand struct {
 	errs       []error
 }
 
-// setSubcommand adapts a setter method to a command function.
+// setSubcommand adapts a method of setCommand to a command function.
 func setSubcommand(change func(s *setCommand, args []string) error) commandFunc {
 	return func(k *kubectl, args []string) error {
 		dry, err := k.dryRun()

@@ -102,18 +102,18 @@ func (k *kubectl) topNodes(name string) error {
 		return err
 	}
 	var list []resourceUsageRow
-	var silent []string
-	room := map[string]corev1.ResourceList{}
+	var withoutMetrics []string
+	available := map[string]corev1.ResourceList{}
 	for _, obj := range nodes {
 		node := obj.(*corev1.Node)
-		room[node.Name] = node.Status.Allocatable
+		available[node.Name] = node.Status.Allocatable
 		if k.boolFlag("show-capacity") {
-			room[node.Name] = node.Status.Capacity
+			available[node.Name] = node.Status.Capacity
 		}
 		if at := slices.IndexFunc(found, func(m metrics.Metrics) bool { return m.Name == node.Name }); at >= 0 {
 			list = append(list, newUsageRow(node.Name, found[at].Usage))
 		} else if name == "" {
-			silent = append(silent, node.Name)
+			withoutMetrics = append(withoutMetrics, node.Name)
 		}
 	}
 	k.sortUsage(list)
@@ -123,11 +123,11 @@ func (k *kubectl) topNodes(name string) error {
 		fmt.Fprint(w, "NAME\tCPU(cores)\tCPU(%)\tMEMORY(bytes)\tMEMORY(%)\n")
 	}
 	for _, u := range list {
-		of := newUsageRow("", room[u.nameCells])
+		of := newUsageRow("", available[u.nameCells])
 		fmt.Fprintf(w, "%s\t%dm\t%d%%\t%dMi\t%d%%\n", u.nameCells, u.milliCPU, u.milliCPU*100/max(of.milliCPU, 1), u.memoryBytes>>20,
 			u.memoryBytes*100/max(of.memoryBytes, 1))
 	}
-	for _, node := range silent {
+	for _, node := range withoutMetrics {
 		fmt.Fprint(w, node+strings.Repeat("\t<unknown>", 4)+"\n")
 	}
 	return nil

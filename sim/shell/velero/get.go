@@ -150,7 +150,7 @@ func (v *invocation) restoreLogs() error {
 	return printLog(v, "restore", func() []*restore { return v.store.restoresOf(v.clusterID) })
 }
 
-// printLog prints the log of the named record. It calls all once it is connected.
+// printLog prints the log of the named record. all returns the records, and is called only after connecting, which sets clusterID.
 func printLog[T record](v *invocation, noun string, all func() []T) error {
 	if err := v.parseFlags(); err != nil {
 		return err

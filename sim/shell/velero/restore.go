@@ -112,7 +112,7 @@ func (r *restorer) run() error {
 	return nil
 }
 
-// selects reports whether the restore's filter selects an item in its own right.
+// selects reports whether the restore's filter selects an item. Other items are restored only if a selected one needs them.
 func (r *restorer) selects(it *item) bool {
 	f, key := &r.restore.filter, it.key()
 	switch {
@@ -239,7 +239,7 @@ func (r *restorer) createOrUpdate(it *item, namespace string) string {
 		}
 		err = r.create(resource, obj)
 	}
-	if api.IsAlreadyExists(err) { // a controller was faster
+	if api.IsAlreadyExists(err) { // a controller has created the object in the meantime
 		if existing, getErr := r.get(resource, namespace, key.name); getErr == nil {
 			return r.handleExisting(resource, existing, obj)
 		}

@@ -113,7 +113,8 @@ func (r *restorer) preparePod(pod *corev1.Pod) {
 	}
 }
 
-// prepareSecret discards a generated token, and empties a requested one so that the new cluster fills it in.
+// prepareSecret skips an auto-generated ServiceAccount token Secret. From a manually created one it removes the token, so that the new
+// cluster fills it in again.
 func prepareSecret(secret *corev1.Secret) (skipReason string) {
 	if secret.Type != corev1.SecretTypeServiceAccountToken {
 		return ""
@@ -136,7 +137,7 @@ func (r *restorer) prepareService(service *corev1.Service) {
 		return
 	}
 	var applied corev1.Service
-	_ = json.Unmarshal([]byte(service.Annotations[corev1.LastAppliedConfigAnnotation]), &applied) // without it, nothing was applied
+	_ = json.Unmarshal([]byte(service.Annotations[corev1.LastAppliedConfigAnnotation]), &applied) // the annotation may be missing
 	if applied.Spec.HealthCheckNodePort == 0 {
 		service.Spec.HealthCheckNodePort = 0
 	}
@@ -165,8 +166,8 @@ func isNodePortManaged(service *corev1.Service, port corev1.ServicePort) bool {
 	return false
 }
 
-// prepareVolume decides on a PersistentVolume without a snapshot. One that is deleted with its claim is taken to be
-// gone. Any other is restored as it was, and so refers to the same storage.
+// prepareVolume prepares a PersistentVolume that has no snapshot. With the reclaim policy Delete, its storage is assumed to be gone and
+// the volume is skipped. Any other volume is restored as it was, and so refers to the same storage.
 func (r *restorer) prepareVolume(volume *corev1.PersistentVolume) (skipReason string) {
 	if volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimDelete {
 		r.volumesToProvision[volume.Name] = true

@@ -49,7 +49,7 @@ func (v *invocation) submit(kind string, o *operation, work func(*server) error)
 	o.phase, o.started = phaseInProgress, o.created
 	o.resourceList = map[string][]string{}
 	process.Scope().OnKill(func() {
-		if o.phase == phaseInProgress { // a restarted server fails what it finds in progress
+		if o.phase == phaseInProgress { // the real server marks operations in progress as Failed when it restarts
 			o.phase, o.completed = phaseFailed, clockOf(process)
 		}
 	})
@@ -94,7 +94,7 @@ func (s *server) logWithFields(level, message, fields string) {
 		clockOf(s.process).Format(time.RFC3339), level, message, s.logField, fields))
 }
 
-// do sends a request at the server's pace.
+// do sends a request after waiting for requestInterval, which simulates Velero's client-side rate limit.
 func (s *server) do(r *api.Request) (*api.Response, error) {
 	s.proc.Sleep(requestInterval)
 	r.Timeout = requestTimeout

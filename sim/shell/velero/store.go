@@ -123,8 +123,8 @@ func (s *store) deleteBackup(b *backup) {
 	s.restores = slices.DeleteFunc(s.restores, func(r *restore) bool { return r.backupName == b.name })
 }
 
-// deleteExpired removes the backups whose TTL has passed, as the garbage collector would have by now. It runs every
-// hour (pkg/controller/gc_controller.go, v1.17); here on the hour.
+// deleteExpired removes the backups that Velero's garbage collector would have deleted by now because their TTL has passed. The real
+// one runs hourly (pkg/controller/gc_controller.go, v1.17); ksim assumes that it runs at the start of each hour.
 func (s *store) deleteExpired(now time.Time) {
 	for _, b := range slices.Clone(s.backups) {
 		if b.phase != phaseInProgress && b.expiration().Before(now.Truncate(time.Hour)) {

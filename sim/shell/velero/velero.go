@@ -65,7 +65,7 @@ type invocation struct {
 	args    []string // the arguments without the subcommand's name; after parseFlags, also without the flags
 
 	kubeconfig, context, namespace string
-	clusterID                      string // the UID of kube-system, which a rebuilt cluster does not share
+	clusterID                      string // the UID of the kube-system namespace, which changes when the cluster is rebuilt
 }
 
 type subcommand struct {

@@ -136,7 +136,7 @@ func applyMergePatches(text []byte, t *target, all []*resource) error {
 	return nil
 }
 
-// merge applies a strategic merge patch. The lists of a kind without a Go type are replaced.
+// merge applies a strategic merge patch. For a kind without a Go type it applies a JSON merge patch, which replaces lists.
 func (r *resource) merge(patch object) error {
 	if patch["$patch"] == "delete" {
 		r.content = nil
@@ -156,7 +156,7 @@ func (r *resource) merge(patch object) error {
 	})
 }
 
-// change replaces the content with what apply makes of its JSON.
+// change passes the resource's JSON to apply, and replaces the content with the result.
 func (r *resource) change(apply func([]byte) ([]byte, error)) error {
 	text, err := json.Marshal(r.content)
 	if err == nil {

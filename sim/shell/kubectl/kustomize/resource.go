@@ -35,7 +35,7 @@ func (r *resource) id() string {
 	return gvk.Kind + "." + gvk.Version + "." + cmp.Or(gvk.Group, "[noGrp]") + "/" + r.name() + "." + cmp.Or(r.namespace(), "[noNs]")
 }
 
-// isNamespaced reports whether the resource belongs in a namespace. Unknown kinds are taken to.
+// isNamespaced reports whether the resource belongs in a namespace. Unknown kinds are assumed to be namespaced.
 func (r *resource) isNamespaced() bool {
 	known := api.ResourceByKind(r.kind())
 	return known == nil || known.Namespaced
@@ -108,7 +108,7 @@ func ensure(o object, path string) object {
 	return o
 }
 
-// setAll sets the pairs in the object at a path, which is created unless there are none.
+// setAll copies pairs into the object at a path. It creates that object only if pairs is not empty.
 func setAll(o object, path string, pairs map[string]string) {
 	for key, value := range pairs { // any order: each iteration sets a different key
 		ensure(o, path)[key] = value
@@ -118,7 +118,7 @@ func setAll(o object, path string, pairs map[string]string) {
 // reference is a field that holds the name of an object of some kind. If kind is "", a sibling field gives the kind.
 type reference struct{ path, field, kind string }
 
-// The references that follow a renamed object (api/internal/konfig/builtinpluginconsts/namereference.go).
+// The references that are updated when the object they name is renamed (api/internal/konfig/builtinpluginconsts/namereference.go).
 var (
 	containerReferences = [...]reference{
 		{"env/valueFrom/configMapKeyRef", "name", "ConfigMap"}, {"envFrom/configMapRef", "name", "ConfigMap"},

@@ -133,8 +133,7 @@ func (l *limitedWriter) Write(b []byte) (int, error) {
 	return l.out.Write(b)
 }
 
-// existsAtPath reports whether item has a value at the given path of keys and indexes, like kubectl's template function of
-// the same name.
+// existsAtPath reports whether item has a value at the given path of keys and indexes, like kubectl's template function "exists".
 func existsAtPath(item any, path ...any) bool {
 	for _, key := range path {
 		switch at := item.(type) {
