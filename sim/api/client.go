@@ -95,8 +95,7 @@ func DeleteObject[T Object](p *sim.Proc, c Client, key Key, o DeleteOptions) err
 // ListCustomResourceTypes returns the resources defined by established CustomResourceDefinitions, each in its preferred
 // version.
 func ListCustomResourceTypes(p *sim.Proc, c Client) ([]*Resource, error) {
-	// This list request stands in for API discovery, which all users are allowed to use.
-	resp, err := c.Do(p, &Request{Verb: List, Resource: CustomResourceDefinitions, User: "system:discovery"})
+	resp, err := c.Do(p, &Request{Verb: List, Resource: CustomResourceDefinitions, User: DiscoveryUser})
 	if err != nil {
 		return nil, err
 	}

@@ -147,6 +147,11 @@ const (
 	PVProtectionFinalizer  = "kubernetes.io/pv-protection"
 )
 
+// IsSidecar reports whether an init container keeps running beside the pod's other containers.
+func IsSidecar(c *corev1.Container) bool {
+	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
+}
+
 // ClaimName returns the name of the PVC behind a pod's volume, or "" if there is none. generated is true for an
 // ephemeral volume, whose PVC is created by the ephemeral volume controller (component-helpers
 // storage/ephemeral/ephemeral.go, v0.36).

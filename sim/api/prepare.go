@@ -96,7 +96,7 @@ func TracksGeneration(obj Object) bool {
 	return false
 }
 
-// preparePod initializes a new pod's status and merges its label keys into its selectors
+// preparePod initializes a new pod's status and merges the label keys of its affinity terms into their selectors
 // (pkg/registry/core/pod/strategy.go).
 func preparePod(p *corev1.Pod) {
 	p.Status = corev1.PodStatus{Phase: corev1.PodPending, QOSClass: QOSOf(p)}
@@ -112,10 +112,6 @@ func preparePod(p *corev1.Pod) {
 	if a := p.Spec.Affinity; a != nil && a.PodAntiAffinity != nil {
 		mergeLabelKeys(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution,
 			a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution, p.Labels)
-	}
-	for i := range p.Spec.TopologySpreadConstraints {
-		c := &p.Spec.TopologySpreadConstraints[i]
-		addLabelKeys(c.LabelSelector, c.MatchLabelKeys, metav1.LabelSelectorOpIn, p.Labels)
 	}
 }
 
@@ -174,6 +170,39 @@ func addLabelKeys(s *metav1.LabelSelector, keys []string, op metav1.LabelSelecto
 			s.MatchExpressions = append(s.MatchExpressions,
 				metav1.LabelSelectorRequirement{Key: key, Operator: op, Values: []string{value}})
 		}
+	}
+}
+
+// RemoveMergedLabelKeys removes from the selectors of a stored pod what the API server has added for matchLabelKeys and mismatchLabelKeys.
+// A server rejects a new pod that still has those requirements.
+func RemoveMergedLabelKeys(spec *corev1.PodSpec) {
+	remove := func(s *metav1.LabelSelector, keys []string, op metav1.LabelSelectorOperator) {
+		if s != nil && len(keys) > 0 {
+			s.MatchExpressions = slices.DeleteFunc(s.MatchExpressions, func(r metav1.LabelSelectorRequirement) bool {
+				return r.Operator == op && len(r.Values) == 1 && slices.Contains(keys, r.Key)
+			})
+		}
+	}
+	removeFromTerms := func(required []corev1.PodAffinityTerm, preferred []corev1.WeightedPodAffinityTerm) {
+		terms := slices.Clone(required)
+		for _, weighted := range preferred {
+			terms = append(terms, weighted.PodAffinityTerm)
+		}
+		for _, term := range terms {
+			remove(term.LabelSelector, term.MatchLabelKeys, metav1.LabelSelectorOpIn)
+			remove(term.LabelSelector, term.MismatchLabelKeys, metav1.LabelSelectorOpNotIn)
+		}
+	}
+	if a := spec.Affinity; a != nil && a.PodAffinity != nil {
+		removeFromTerms(a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution,
+			a.PodAffinity.PreferredDuringSchedulingIgnoredDuringExecution)
+	}
+	if a := spec.Affinity; a != nil && a.PodAntiAffinity != nil {
+		removeFromTerms(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution,
+			a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution)
+	}
+	for _, c := range spec.TopologySpreadConstraints {
+		remove(c.LabelSelector, c.MatchLabelKeys, metav1.LabelSelectorOpIn)
 	}
 }
 

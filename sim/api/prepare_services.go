@@ -78,9 +78,7 @@ func prepareServiceUpdate(s, was *corev1.Service) {
 	if needsClusterIP(was) && needsClusterIP(s) && s.Spec.ClusterIP == "" && len(s.Spec.ClusterIPs) == 0 {
 		s.Spec.ClusterIP, s.Spec.ClusterIPs = was.Spec.ClusterIP, slices.Clone(was.Spec.ClusterIPs)
 	}
-	if needsNodePort(was) && needsNodePort(s) {
-		keepNodePorts(s, was)
-	}
+	KeepNodePorts(s, was)
 	if s.Spec.ClusterIP != was.Spec.ClusterIP && slices.Equal(s.Spec.ClusterIPs, was.Spec.ClusterIPs) {
 		s.Spec.ClusterIPs = nil // the client knows only clusterIP
 	}
@@ -100,7 +98,7 @@ func prepareServiceUpdate(s, was *corev1.Service) {
 		}
 		s.Spec.IPFamilies, s.Spec.IPFamilyPolicy = nil, nil
 	}
-	if needsNodePort(was) && !needsNodePort(s) && sameNodePorts(s, was) {
+	if mayHaveNodePorts(was) && !mayHaveNodePorts(s) && !addsNodePorts(s, was) {
 		for i := range s.Spec.Ports {
 			s.Spec.Ports[i].NodePort = 0
 		}
@@ -120,29 +118,41 @@ func prepareServiceUpdate(s, was *corev1.Service) {
 	}
 }
 
-// keepNodePorts copies the previous node port to each Service port that does not specify one.
-func keepNodePorts(s, was *corev1.Service) {
+// KeepNodePorts gives each port of an updated Service that specifies no node port the one that the port of the same name had, unless
+// another port now asks for it (patchAllocatedValues).
+func KeepNodePorts(s, was *corev1.Service) {
+	if !needsNodePort(was) || !needsNodePort(s) {
+		return
+	}
+	requested := nodePortsOf(s)
 	for i := range s.Spec.Ports {
 		port := &s.Spec.Ports[i]
 		for _, old := range was.Spec.Ports {
-			if port.NodePort == 0 && port.Port == old.Port && port.Protocol == old.Protocol {
+			if port.NodePort == 0 && port.Name == old.Name && !slices.Contains(requested, old.NodePort) {
 				port.NodePort = old.NodePort
 			}
 		}
 	}
 }
 
-func sameNodePorts(s, was *corev1.Service) bool {
-	ports := func(s *corev1.Service) (list []int32) {
-		for _, p := range s.Spec.Ports {
-			if p.NodePort != 0 {
-				list = append(list, p.NodePort)
-			}
+// mayHaveNodePorts reports whether the type of a Service allows node ports.
+func mayHaveNodePorts(s *corev1.Service) bool {
+	return s.Spec.Type == corev1.ServiceTypeNodePort || s.Spec.Type == corev1.ServiceTypeLoadBalancer
+}
+
+func nodePortsOf(s *corev1.Service) (list []int32) {
+	for _, p := range s.Spec.Ports {
+		if p.NodePort != 0 {
+			list = append(list, p.NodePort)
 		}
-		slices.Sort(list)
-		return list
 	}
-	return slices.Equal(ports(s), ports(was))
+	return list
+}
+
+// addsNodePorts reports whether an updated Service has a node port that it did not have before.
+func addsNodePorts(s, was *corev1.Service) bool {
+	before := nodePortsOf(was)
+	return slices.ContainsFunc(nodePortsOf(s), func(port int32) bool { return !slices.Contains(before, port) })
 }
 
 // QOSOf returns a pod's QoS class (pkg/apis/core/helper/qos/qos.go, v1.36): Guaranteed if every container has CPU and

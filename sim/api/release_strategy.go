@@ -8,9 +8,11 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api/defaults"
 	"ksim/sim/api/fields"
+	"ksim/sim/api/validation"
 )
 
 // Models how defaults and create strategies differ between releases (pkg/apis/*/v1/defaults.go, pkg/registry/*/strategy.go, as recorded
@@ -79,6 +81,11 @@ func prepareForCreateInRelease(obj Object, minor int) {
 	case *corev1.Pod:
 		for i := range o.Status.Conditions {
 			o.Status.Conditions[i].LastTransitionTime = created
+		}
+		if minor >= validation.SpreadKeysMergedMinor {
+			for _, c := range o.Spec.TopologySpreadConstraints {
+				addLabelKeys(c.LabelSelector, c.MatchLabelKeys, metav1.LabelSelectorOpIn, o.Labels)
+			}
 		}
 	case *batchv1.Job:
 		if minor < prefixedJobLabelsMinor {

@@ -216,3 +216,6 @@ type Client interface {
 
 // CancelWatchFunc stops a watch. None of the watch's callbacks run afterward.
 type CancelWatchFunc func()
+
+// DiscoveryUser is the user of the list of CustomResourceDefinitions that stands in for API discovery, which every client may use.
+const DiscoveryUser = "system:discovery"

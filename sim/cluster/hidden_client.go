@@ -19,7 +19,7 @@ func (c *Cluster) AddHiddenClient(name string) *hardware.Machine {
 		c.renewAdminCredentials(h)
 	}
 	c.installBalancer(h)
-	h.machine.SetOutboundPacketFilter(func(address string, port int) (string, hardware.PacketVerdict) {
+	h.machine.SetOutboundPacketFilter(func(_, address string, port int) (string, hardware.PacketVerdict) {
 		return c.translateAtEntryNode(h.machine, address, port)
 	})
 	h.machine.PowerOn()
@@ -51,5 +51,5 @@ func (c *Cluster) translateAtEntryNode(client *hardware.Machine, address string,
 	if entry == nil {
 		return "", hardware.VerdictDropped
 	}
-	return entry.kubeProxyRules.Translate(address, port)
+	return entry.kubeProxyRules.Translate(client.IP(), address, port)
 }

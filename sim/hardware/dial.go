@@ -377,7 +377,7 @@ func (d *pendingDial) isDroppedByFilter() bool {
 // machine.
 func (d *pendingDial) applyInboundRules() bool {
 	from := d.destinationMachine
-	to, verdict := from.translateInbound(d.destinationPort)
+	to, verdict := from.translateInbound(d.syn().Source, d.portWithUDPFlag())
 	net := &from.datacenter.net
 	switch verdict {
 	case VerdictRejected:
@@ -427,7 +427,7 @@ type UDPSocket struct {
 
 // SetUDPPacketFilter sets the machine's packet filter for UDP. fn is called for each outgoing datagram. Its argument flow
 // is the address to which the filter sent the same socket's previous datagram, as in conntrack, or "" for the first one.
-func (m *Machine) SetUDPPacketFilter(fn func(host string, port int, flow string) (to string, verdict PacketVerdict)) {
+func (m *Machine) SetUDPPacketFilter(fn func(source, host string, port int, flow string) (to string, verdict PacketVerdict)) {
 	m.udpNAT = fn
 }
 
@@ -452,13 +452,14 @@ func (s *UDPSocket) RoundTrip(proc *sim.Proc, timeout time.Duration) error {
 
 func (d *pendingDial) applyOutboundNAT(host string, port int) (to string, verdict PacketVerdict) {
 	m := d.process.machine
+	source := cmp.Or(d.process.PodIP, m.ip)
 	switch {
 	case d.udp == nil:
-		return m.outboundNAT(host, port)
+		return m.outboundNAT(source, host, port)
 	case m.udpNAT == nil:
 		return "", VerdictPassed
 	}
-	d.udp.endpoint, verdict = m.udpNAT(host, port, d.udp.endpoint)
+	d.udp.endpoint, verdict = m.udpNAT(source, host, port, d.udp.endpoint)
 	return d.udp.endpoint, verdict
 }
 

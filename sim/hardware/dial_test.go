@@ -139,7 +139,7 @@ func TestMachinePartitionAppliesToItsPods(t *testing.T) {
 func TestPacketFilterHandlesServiceAddresses(t *testing.T) {
 	r := newPodFixture(t)
 	verdicts := map[string]PacketVerdict{"10.96.0.1": VerdictTranslated, "10.96.0.2": VerdictRejected, "10.96.0.3": VerdictDropped}
-	r.clientMachine.SetOutboundPacketFilter(func(host string, port int) (string, PacketVerdict) {
+	r.clientMachine.SetOutboundPacketFilter(func(_, host string, port int) (string, PacketVerdict) {
 		assert.Equal(t, 443, port)
 		return "10.244.2.7:80", verdicts[host]
 	})

@@ -189,9 +189,9 @@ type Machine struct {
 	listeners           map[int][]*Listener
 	containerSockets    []*SocketSet // the sockets of the machine's containers
 	subnet              Subnet
-	outboundNAT         func(host string, port int) (to string, verdict PacketVerdict)
-	udpNAT              func(host string, port int, flow string) (to string, verdict PacketVerdict)
-	inboundNAT          func(port int) (to string, verdict PacketVerdict)
+	outboundNAT         func(source, host string, port int) (to string, verdict PacketVerdict)
+	udpNAT              func(source, host string, port int, flow string) (to string, verdict PacketVerdict)
+	inboundNAT          func(source string, port int) (to string, verdict PacketVerdict)
 	hostPortMapper      func(port int) (to string)
 	// when the ARP lookup times out, for each unassigned address in the machine's subnet
 	arpDeadlines        map[string]sim.Time
@@ -437,10 +437,10 @@ func SplitAddress(addr string) (host string, port int, err error) {
 		return "", 0, fmt.Errorf("address %s: missing port in address", addr)
 	}
 	for _, c := range addr[i+1:] {
+		port = port*10 + int(c-'0')
 		if c < '0' || c > '9' || port > 65535 {
 			return "", 0, fmt.Errorf("address %s: invalid port", addr)
 		}
-		port = port*10 + int(c-'0')
 	}
 	return strings.Trim(addr[:i], "[]"), port, nil
 }

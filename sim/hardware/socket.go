@@ -147,13 +147,14 @@ const (
 )
 
 // SetOutboundPacketFilter sets the machine's outbound packet filter. fn is called for connections to addresses that no machine owns.
-func (m *Machine) SetOutboundPacketFilter(fn func(host string, port int) (to string, verdict PacketVerdict)) {
+// source is the IP address of the pod or machine that connects.
+func (m *Machine) SetOutboundPacketFilter(fn func(source, host string, port int) (to string, verdict PacketVerdict)) {
 	m.outboundNAT = fn
 }
 
 // SetInboundPacketFilter sets the packet filter for connections to a port of the machine's own address. It runs before any
-// process sees the connection.
-func (m *Machine) SetInboundPacketFilter(fn func(port int) (to string, verdict PacketVerdict)) {
+// process sees the connection. source is the IP address of the client, and port includes UDPPortFlag for a datagram.
+func (m *Machine) SetInboundPacketFilter(fn func(source string, port int) (to string, verdict PacketVerdict)) {
 	m.inboundNAT = fn
 }
 
@@ -162,9 +163,9 @@ func (m *Machine) SetInboundPacketFilter(fn func(port int) (to string, verdict P
 func (m *Machine) SetHostPortMapper(fn func(port int) (to string)) { m.hostPortMapper = fn }
 
 // translateInbound applies the inbound packet filter, and then the host ports, to a connection to the machine's own address.
-func (m *Machine) translateInbound(port int) (to string, verdict PacketVerdict) {
+func (m *Machine) translateInbound(source string, port int) (to string, verdict PacketVerdict) {
 	if m.inboundNAT != nil {
-		if to, verdict := m.inboundNAT(port); verdict != VerdictPassed {
+		if to, verdict := m.inboundNAT(source, port); verdict != VerdictPassed {
 			return to, verdict
 		}
 	}

@@ -12,8 +12,8 @@ import (
 // dirty_expire_centisecs and dirty_writeback_centisecs; Documentation/admin-guide/ext4.rst, commit, data=ordered,
 // delalloc and auto_da_alloc): creations, removals and renames reach the journal within 5 s, but data reaches the disk
 // only after 30 to 35 s, so a new file may be left empty. A file that is truncated and rewritten, or replaced by a
-// rename, has either its old or its new content. Syncing any file commits the journal. /run, /dev, /proc and /sys are
-// empty after each boot. Leaves out: the time that writeback takes, and the loss of the last lines of a container's
+// rename, has either its old or its new content. Syncing any file commits the journal. New files in /run, /dev, /proc and /sys
+// are gone after each boot. Leaves out: the time that writeback takes, and the loss of the last lines of a container's
 // log.
 //
 // Writeback schedules no events. Its effect is computed lazily, at the next write or power loss.

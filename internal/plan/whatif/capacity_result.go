@@ -402,8 +402,29 @@ func (a *capacityResult) findMissingPods() {
 			a.markPodStuck(pod, RuleNoController, whyNotReplaced(a.workloadOf(pod)))
 		}
 	}
+	a.findFailedJobs()
 	if len(waiting)+len(held) > 0 {
 		a.packPendingPods(waiting, earlier, held)
+	}
+}
+
+// findFailedJobs records the pods of the Jobs that have failed because they lost a pod. Such a Job also deletes its other pods.
+func (a *capacityResult) findFailedJobs() {
+	for _, job := range listObjects[*batchv1.Job](a.clusterState, api.Jobs) {
+		i := slices.IndexFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
+			isFailure := c.Type == batchv1.JobFailureTarget || c.Type == batchv1.JobFailed
+			return isFailure && c.Status == corev1.ConditionTrue && c.Reason != batchv1.JobReasonDeadlineExceeded
+		})
+		if i < 0 {
+			continue
+		}
+		pods := slices.DeleteFunc(slices.Clone(a.pods), func(pod *corev1.Pod) bool { return !metav1.IsControlledBy(pod, job) })
+		if !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return pod.Spec.NodeName != "" && !a.machinePoweredOn[pod.Spec.NodeName] }) {
+			continue
+		}
+		for _, pod := range pods {
+			a.markPodStuck(pod, RuleJob, "it has failed for good, because a lost pod counts as a failure: "+job.Status.Conditions[i].Message)
+		}
 	}
 }
 

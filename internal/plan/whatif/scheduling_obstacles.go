@@ -36,7 +36,7 @@ const (
 	RuleQuota        Rule = "quota"         // a ResourceQuota forbids the replacement pod
 	RuleAdmission    Rule = "admission"     // another admission plugin or a webhook rejects the replacement pod
 	RuleStatefulSet  Rule = "StatefulSet"   // the pod on the lost node must be gone before it is replaced
-	RuleJob          Rule = "Job"           // the Job replaces only failed pods, and the lost pod stays Terminating
+	RuleJob          Rule = "Job"           // the Job has failed, or it replaces only failed pods and the lost one stays Terminating
 	RuleNoController Rule = "no controller" // nothing creates a replacement
 	RuleNotEvicted   Rule = "not evicted"   // the pod stays on the lost node
 	RuleNotReady     Rule = "not ready"     // the replacement has a node, but does not become ready

@@ -10,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 
-	"ksim/internal/report/layout"
 	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
 	"ksim/sim/api/provisioner"
@@ -116,7 +115,7 @@ func (v *inventory) assumedStorage() []string {
 	var sentences []string
 	add := func(format string, names []string) {
 		if len(names) > 0 {
-			sentences = append(sentences, fmt.Sprintf(format, layout.JoinTruncatedList(names, maxStorageNames)))
+			sentences = append(sentences, fmt.Sprintf(format, strings.Join(names, ", ")))
 		}
 	}
 	add("a workload is down while the file server of its volumes is down (%s)", v.internalFileServers)
@@ -124,6 +123,3 @@ func (v *inventory) assumedStorage() []string {
 	add("replicated volumes (%s) survive the loss of any nodes; real ones fail if too few of their replicas remain", v.replicatingDrivers)
 	return sentences
 }
-
-// maxStorageNames is the number of servers or drivers that one assumption names.
-const maxStorageNames = 4

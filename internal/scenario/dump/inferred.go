@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
+	"ksim/sim/api/podresources"
 )
 
 // defaultNodeCapacity is the capacity of a node that is known only by name. It matches ksim's default machine size.
@@ -51,12 +52,8 @@ func (d *Dump) inferNodes(in *installation, notes *caveatSet) {
 			continue
 		}
 		addAllocatable(node, corev1.ResourcePods, *resource.NewQuantity(1, resource.DecimalSI))
-		for i := range pod.Spec.Containers {
-			// any order: each resource is summed independently
-			for name, wanted := range pod.Spec.Containers[i].Resources.Requests {
-				addAllocatable(node, name, wanted)
-			}
-		}
+		podresources.Add(node.Status.Allocatable, podresources.Total(&pod.Spec, podresources.Requests))
+		podresources.Add(node.Status.Allocatable, pod.Spec.Overhead)
 	}
 	for _, node := range inferred { // any order: each node is updated independently
 		for name, least := range defaultNodeCapacity { // any order: each resource is updated independently
@@ -90,11 +87,14 @@ func adaptNodeToPod(node *corev1.Node, pod *corev1.Pod) {
 		return
 	}
 	wanted := pod.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+	if len(wanted.NodeSelectorTerms) == 0 { // matches no node
+		return
+	}
 	for _, e := range wanted.NodeSelectorTerms[0].MatchExpressions {
-		switch e.Operator {
-		case corev1.NodeSelectorOpIn:
+		switch {
+		case e.Operator == corev1.NodeSelectorOpIn && len(e.Values) > 0:
 			node.Labels[e.Key] = e.Values[0]
-		case corev1.NodeSelectorOpExists:
+		case e.Operator == corev1.NodeSelectorOpExists:
 			node.Labels[e.Key] = ""
 		}
 	}

@@ -193,13 +193,14 @@ func (d *Dump) commonLabels(pod *corev1.Pod, owner types.UID) map[string]string 
 	return labels
 }
 
-// podTemplateOf reconstructs the template from which a pod was created, without the node name, and the priority fields and
-// readiness gates that admission adds.
+// podTemplateOf reconstructs the template from which a pod was created, without the node name, and the priority fields,
+// readiness gates and selector requirements that the API server adds.
 func podTemplateOf(pod *corev1.Pod, labels map[string]string) corev1.PodTemplateSpec {
 	spec := pod.Spec.DeepCopy()
 	spec.NodeName = ""
 	spec.ReadinessGates = nil
 	spec.Priority = nil
 	spec.PreemptionPolicy = nil
+	api.RemoveMergedLabelKeys(spec)
 	return corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: *spec}
 }

@@ -87,6 +87,11 @@ func isPortable(obj api.Object) bool {
 
 // asManifest encodes an object as JSON, without its status and cluster-assigned fields such as the UID, node name or cluster IP.
 func asManifest(obj api.Object, owners []metav1.OwnerReference) ([]byte, error) {
+	if pod, isPod := obj.(*corev1.Pod); isPod {
+		pod = pod.DeepCopy()
+		api.RemoveMergedLabelKeys(&pod.Spec)
+		obj = pod
+	}
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
 	if err != nil {
 		return nil, err

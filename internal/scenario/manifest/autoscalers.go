@@ -1,10 +1,11 @@
 package manifest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
-	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
@@ -28,12 +29,12 @@ func minReplicas(autoscaler *autoscalingv2.HorizontalPodAutoscaler) int32 {
 func (p *planner) autoscalingByTarget(objects []*decodedObject) map[objectKey]autoscaling {
 	byTarget := map[objectKey]autoscaling{}
 	for _, obj := range p.list(api.HorizontalPodAutoscalers) {
-		if autoscaler, target := autoscalerAndTarget(obj); autoscaler != nil {
+		if autoscaler, target := p.autoscalerAndTarget(obj); autoscaler != nil {
 			byTarget[target] = autoscaling{before: autoscaler, after: autoscaler}
 		}
 	}
 	for _, o := range objects {
-		if autoscaler, target := autoscalerAndTarget(o.object); autoscaler != nil {
+		if autoscaler, target := p.autoscalerAndTarget(o.object); autoscaler != nil {
 			byTarget[target] = autoscaling{before: byTarget[target].before, after: autoscaler}
 		}
 	}
@@ -41,13 +42,13 @@ func (p *planner) autoscalingByTarget(objects []*decodedObject) map[objectKey]au
 }
 
 // autoscalerAndTarget returns nil unless obj is an autoscaler that scales a built-in kind.
-func autoscalerAndTarget(obj api.Object) (*autoscalingv2.HorizontalPodAutoscaler, objectKey) {
+func (p *planner) autoscalerAndTarget(obj api.Object) (*autoscalingv2.HorizontalPodAutoscaler, objectKey) {
 	autoscaler, isAutoscaler := obj.(*autoscalingv2.HorizontalPodAutoscaler)
 	if !isAutoscaler {
 		return nil, objectKey{}
 	}
 	target := autoscaler.Spec.ScaleTargetRef
-	resource := api.ResourceByKind(target.Kind)
+	resource := api.ScaleTargetResource(target, p.release)
 	if resource == nil {
 		return nil, objectKey{}
 	}
@@ -78,7 +79,7 @@ func (p *planner) autoscaledReplicas(o *decodedObject, replicas int32, scaling a
 // manifest. The plan adjusts a workload's replicas only when that manifest is applied.
 func (p *planner) noteUnexaminedMinReplicas(objects []*decodedObject, byTarget map[objectKey]autoscaling) {
 	for _, o := range objects {
-		autoscaler, target := autoscalerAndTarget(o.object)
+		autoscaler, target := p.autoscalerAndTarget(o.object)
 		before := byTarget[target].before
 		if autoscaler == nil || before == nil || minReplicas(before) == minReplicas(autoscaler) {
 			continue
@@ -90,7 +91,7 @@ func (p *planner) noteUnexaminedMinReplicas(objects []*decodedObject, byTarget m
 }
 
 // noteMissingScaleTargets notes the autoscalers of the manifests whose workload is in none of the files, as after a typing mistake.
-// Targets in other API groups than those of the built-in workloads are not checked.
+// Custom resources are not checked.
 func (p *planner) noteMissingScaleTargets() {
 	for _, r := range p.Results {
 		autoscaler, isAutoscaler := r.Merged.(*autoscalingv2.HorizontalPodAutoscaler)
@@ -98,10 +99,12 @@ func (p *planner) noteMissingScaleTargets() {
 			continue
 		}
 		target := autoscaler.Spec.ScaleTargetRef
-		if group := schema.FromAPIVersionAndKind(target.APIVersion, target.Kind).Group; group != "" && group != appsv1.GroupName {
-			continue
-		}
-		if resource := api.ResourceByKind(target.Kind); resource == nil || p.find(resource, autoscaler.Namespace, target.Name) == nil {
+		switch resource := api.ScaleTargetResource(target, p.release); {
+		case strings.Contains(schema.FromAPIVersionAndKind(target.APIVersion, target.Kind).Group, "."):
+		case resource == nil:
+			p.notes.add("HorizontalPodAutoscalers whose target has an unknown kind or API group scale nothing: %s",
+				fmt.Sprintf("%s (%s of %s)", r.Key, target.Kind, cmp.Or(target.APIVersion, "v1")))
+		case p.find(resource, autoscaler.Namespace, target.Name) == nil:
 			p.notes.add("HorizontalPodAutoscalers whose target the files lack scale nothing: %s",
 				fmt.Sprintf("%s (%s %s)", r.Key, target.Kind, target.Name))
 		}

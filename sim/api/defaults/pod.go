@@ -6,6 +6,8 @@ import (
 	"github.com/distribution/reference"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+
+	"ksim/sim/api/podresources"
 )
 
 // defaultPod sets the defaults of a Pod: those shared with pod templates, and those that apply only to actual Pods.
@@ -15,6 +17,7 @@ func defaultPod(p *corev1.Pod) {
 			requestsFromLimits(&containers[i].Resources)
 		}
 	}
+	defaultPodLevelRequests(&p.Spec)
 	setIfNil(&p.Spec.EnableServiceLinks, corev1.DefaultEnableServiceLinks)
 	if p.Spec.HostNetwork {
 		for _, containers := range [...][]corev1.Container{p.Spec.Containers, p.Spec.InitContainers} {
@@ -38,6 +41,25 @@ func requestsFromLimits(r *corev1.ResourceRequirements) {
 			r.Requests[name] = limit.DeepCopy()
 		}
 	}
+}
+
+// defaultPodLevelRequests completes the pod-level requests of a pod that has pod-level limits. A missing request is what the containers
+// request together, or else the limit (defaultPodRequests in pkg/apis/core/v1/defaults.go, v1.36).
+func defaultPodLevelRequests(s *corev1.PodSpec) {
+	if s.Resources == nil || len(s.Resources.Limits) == 0 {
+		return
+	}
+	if s.Resources.Requests == nil {
+		s.Resources.Requests = corev1.ResourceList{}
+	}
+	ofContainers := podresources.OfContainers(s, podresources.Requests)
+	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		_, isSet := s.Resources.Requests[name]
+		if sum, isRequested := ofContainers[name]; isRequested && !isSet {
+			s.Resources.Requests[name] = sum.DeepCopy()
+		}
+	}
+	requestsFromLimits(s.Resources)
 }
 
 // defaultHostPorts defaults each hostPort to its containerPort, as host networking requires.

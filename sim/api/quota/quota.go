@@ -8,12 +8,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
+	"ksim/sim/api/podresources"
 )
 
 // Models the ResourceQuota evaluators (pkg/quota/v1/evaluator/core, apiserver pkg/quota/v1/generic, v1.36). Leaves out:
-// the VolumeAttributesClass scope and resource claims.
+// resource claims.
 
 const (
 	countPrefix       = "count/"
@@ -57,16 +59,14 @@ func TracksResource(r *api.Resource, name corev1.ResourceName) bool {
 
 // MatchesScopes reports whether a quota's scopes include an object.
 func MatchesScopes(q *corev1.ResourceQuota, obj api.Object) bool {
-	pod, ok := obj.(*corev1.Pod)
 	for _, scope := range q.Spec.Scopes {
-		if !ok || !inScope(pod, corev1.ScopedResourceSelectorRequirement{ScopeName: scope,
-			Operator: corev1.ScopeSelectorOpExists}) {
+		if !inScope(obj, corev1.ScopedResourceSelectorRequirement{ScopeName: scope, Operator: corev1.ScopeSelectorOpExists}) {
 			return false
 		}
 	}
 	if q.Spec.ScopeSelector != nil {
 		for _, selector := range q.Spec.ScopeSelector.MatchExpressions {
-			if !ok || !inScope(pod, selector) {
+			if !inScope(obj, selector) {
 				return false
 			}
 		}
@@ -74,28 +74,46 @@ func MatchesScopes(q *corev1.ResourceQuota, obj api.Object) bool {
 	return true
 }
 
-func inScope(pod *corev1.Pod, s corev1.ScopedResourceSelectorRequirement) bool {
-	limited := pod.Spec.ActiveDeadlineSeconds != nil && *pod.Spec.ActiveDeadlineSeconds >= 0
+func inScope(obj api.Object, s corev1.ScopedResourceSelectorRequirement) bool {
+	switch o := obj.(type) {
+	case *corev1.Pod:
+		return podIsInScope(o, s)
+	case *corev1.PersistentVolumeClaim:
+		return s.ScopeName == corev1.ResourceQuotaScopeVolumeAttributesClass && selectsClass(s, ptr.Deref(o.Spec.VolumeAttributesClassName, ""))
+	}
+	return false
+}
+
+// selectsClass reports whether a requirement selects the name of a PriorityClass or VolumeAttributesClass. class is "" for none.
+func selectsClass(s corev1.ScopedResourceSelectorRequirement, class string) bool {
+	switch s.Operator {
+	case corev1.ScopeSelectorOpExists:
+		return class != ""
+	case corev1.ScopeSelectorOpDoesNotExist:
+		return class == ""
+	case corev1.ScopeSelectorOpNotIn:
+		return !slices.Contains(s.Values, class)
+	}
+	return class != "" && slices.Contains(s.Values, class)
+}
+
+// IsTerminating reports whether a pod is in the scope Terminating: it has a deadline.
+func IsTerminating(pod *corev1.Pod) bool {
+	return pod.Spec.ActiveDeadlineSeconds != nil && *pod.Spec.ActiveDeadlineSeconds >= 0
+}
+
+func podIsInScope(pod *corev1.Pod, s corev1.ScopedResourceSelectorRequirement) bool {
 	switch s.ScopeName {
 	case corev1.ResourceQuotaScopeTerminating:
-		return limited
+		return IsTerminating(pod)
 	case corev1.ResourceQuotaScopeNotTerminating:
-		return !limited
+		return !IsTerminating(pod)
 	case corev1.ResourceQuotaScopeBestEffort:
 		return api.QOSOf(pod) == corev1.PodQOSBestEffort
 	case corev1.ResourceQuotaScopeNotBestEffort:
 		return api.QOSOf(pod) != corev1.PodQOSBestEffort
 	case corev1.ResourceQuotaScopePriorityClass:
-		class := pod.Spec.PriorityClassName
-		switch s.Operator {
-		case corev1.ScopeSelectorOpExists:
-			return class != ""
-		case corev1.ScopeSelectorOpDoesNotExist:
-			return class == ""
-		case corev1.ScopeSelectorOpNotIn:
-			return !slices.Contains(s.Values, class)
-		}
-		return class != "" && slices.Contains(s.Values, class)
+		return selectsClass(s, pod.Spec.PriorityClassName)
 	case corev1.ResourceQuotaScopeCrossNamespacePodAffinity:
 		return hasCrossNamespaceAffinity(pod.Spec.Affinity)
 	}
@@ -137,7 +155,7 @@ func Usage(r *api.Resource, obj api.Object, now time.Time) corev1.ResourceList {
 	case *corev1.Pod:
 		if CountsTowardQuota(o, now) {
 			use[corev1.ResourcePods] = one
-			requests, limits := PodResourceTotal(&o.Spec, Requests), PodResourceTotal(&o.Spec, Limits)
+			requests, limits := podresources.Total(&o.Spec, podresources.Requests), podresources.Total(&o.Spec, podresources.Limits)
 			addOverhead(requests, limits, o.Spec.Overhead)
 			addComputeUsage(use, requests, limits)
 		}
@@ -181,10 +199,10 @@ func CountsTowardQuota(pod *corev1.Pod, now time.Time) bool {
 
 // addOverhead adds the overhead of a pod's RuntimeClass to its requests, and to those limits that it has.
 func addOverhead(requests, limits, overhead corev1.ResourceList) {
-	AddResources(requests, overhead)
+	podresources.Add(requests, overhead)
 	for name, amount := range overhead { // any order: each resource is updated independently
 		if limit := limits[name]; !limit.IsZero() {
-			AddResources(limits, corev1.ResourceList{name: amount})
+			podresources.Add(limits, corev1.ResourceList{name: amount})
 		}
 	}
 }

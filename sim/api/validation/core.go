@@ -340,7 +340,7 @@ func (f *validator) validateSecret(s *corev1.Secret) {
 	for _, key := range needed {
 		value, has := s.Data[key]
 		isDockerConfig := key == corev1.DockerConfigKey || key == corev1.DockerConfigJsonKey
-		if !has {
+		if !has || key == corev1.SSHAuthPrivateKey && len(value) == 0 && f.minor != AnyRelease {
 			f.addRequired(at.Key(key), "")
 		} else if isDockerConfig && f.minor != AnyRelease { // a dump may have had its Secrets blanked
 			if err := json.Unmarshal(value, &map[string]any{}); err != nil {

@@ -10,10 +10,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
-	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/diff"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"ksim/sim/api/podresources"
 )
 
 // validatePodCreate follows ValidatePodCreate in pkg/apis/core/validation/validation.go, v1.36.
@@ -156,17 +157,19 @@ func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod boo
 }
 
 // validatePodLevelResources checks that the containers fit into the CPU and memory of their pod. Unlike upstream's
-// validatePodResourceConsistency, it leaves out init containers and huge pages.
+// validatePodResourceConsistency, it leaves out huge pages.
 func (f *validator) validatePodLevelResources(s *corev1.PodSpec, at *field.Path) {
 	if len(s.Resources.Claims) > 0 {
 		f.addForbidden(at.Child("claims"), "claims may not be set for Resources at pod-level")
 	}
 	f.validateResources(s.Resources, at)
+	f.validatePodLevelResourceNames(s.Resources.Limits, at.Child("limits"))
+	f.validatePodLevelResourceNames(s.Resources.Requests, at.Child("requests"))
+	ofContainers := podresources.OfContainers(s, podresources.Requests)
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		var requested resource.Quantity
+		requested := ofContainers[name]
 		podLimit, limited := s.Resources.Limits[name]
 		for i := range s.Containers {
-			requested.Add(s.Containers[i].Resources.Requests[name])
 			if limit := s.Containers[i].Resources.Limits[name]; limited && limit.Cmp(podLimit) > 0 {
 				f.addInvalid(at.Child("containers").Index(i).Key(string(name)).Child("limits"), limit.String(),
 					"must be less than or equal to pod limits of "+podLimit.String())
@@ -175,6 +178,15 @@ func (f *validator) validatePodLevelResources(s *corev1.PodSpec, at *field.Path)
 		if podRequest, set := s.Resources.Requests[name]; set && requested.Cmp(podRequest) > 0 {
 			f.addInvalid(at.Child("requests").Key(string(name)), podRequest.String(),
 				"must be greater than or equal to aggregate container requests of "+requested.String())
+		}
+	}
+}
+
+// validatePodLevelResourceNames rejects the resources that only a container can ask for.
+func (f *validator) validatePodLevelResourceNames(list corev1.ResourceList, at *field.Path) {
+	for _, name := range slices.Sorted(maps.Keys(list)) {
+		if name != corev1.ResourceCPU && name != corev1.ResourceMemory && !strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) {
+			f.add(field.NotSupported(at.Key(string(name)), name, []string{"cpu", corev1.ResourceHugePagesPrefix, "memory"}))
 		}
 	}
 }

@@ -20,3 +20,7 @@ const (
 	containerRestartRulesMinor = 35 // any container may have its own restart policy
 	relaxedServiceNamesMinor   = 36 // feature gate RelaxedServiceNameValidation
 )
+
+// SpreadKeysMergedMinor is the first minor release whose API server merges the matchLabelKeys of a pod's topology spread constraints into
+// their selectors (feature gate MatchLabelKeysInPodTopologySpreadSelectorMerge).
+const SpreadKeysMergedMinor = 34

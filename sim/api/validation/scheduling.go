@@ -2,6 +2,7 @@ package validation
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -137,6 +138,28 @@ func (f *validator) validateLabelKeys(keys []string, selector *metav1.LabelSelec
 	}
 }
 
+// validateKeysAreNotSelected rejects the matchLabelKeys that a selector also uses. If isMerged is true, the API server adds each key to
+// the selector of a pod, so only a second use is an error (ValidateMatchLabelKeysAndMismatchLabelKeys).
+func (f *validator) validateKeysAreNotSelected(keys []string, selector *metav1.LabelSelector, isMerged bool, at *field.Path) {
+	if selector == nil {
+		return
+	}
+	for i, key := range keys {
+		uses := 0
+		if _, has := selector.MatchLabels[key]; has {
+			uses++
+		}
+		for _, requirement := range selector.MatchExpressions {
+			if requirement.Key == key {
+				uses++
+			}
+		}
+		if uses > 1 || uses == 1 && !isMerged {
+			f.addInvalid(at.Index(i), key, "exists in both matchLabelKeys and labelSelector")
+		}
+	}
+}
+
 func (f *validator) validateNodeSelectorTerm(t *corev1.NodeSelectorTerm, at *field.Path) {
 	for i, r := range t.MatchExpressions {
 		fieldPath := at.Child("matchExpressions").Index(i)
@@ -195,6 +218,12 @@ func (f *validator) validatePodAffinityTerm(t *corev1.PodAffinityTerm, at *field
 	}
 	f.validateLabelKeys(t.MatchLabelKeys, t.LabelSelector, at, "matchLabelKeys")
 	f.validateLabelKeys(t.MismatchLabelKeys, t.LabelSelector, at, "mismatchLabelKeys")
+	f.validateKeysAreNotSelected(t.MatchLabelKeys, t.LabelSelector, true, at)
+	for i, key := range t.MatchLabelKeys {
+		if slices.Contains(t.MismatchLabelKeys, key) {
+			f.addInvalid(at.Child("matchLabelKeys").Index(i), key, "exists in both matchLabelKeys and mismatchLabelKeys")
+		}
+	}
 	if t.TopologyKey == "" {
 		f.addRequired(at.Child("topologyKey"), "can not be empty")
 	}
@@ -239,6 +268,11 @@ func (f *validator) validateTopologySpread(list []corev1.TopologySpreadConstrain
 		validateOptionalEnum(f, fieldPath.Child("nodeTaintsPolicy"), c.NodeTaintsPolicy,
 			corev1.NodeInclusionPolicyHonor, corev1.NodeInclusionPolicyIgnore)
 		f.validateLabelKeys(c.MatchLabelKeys, c.LabelSelector, fieldPath, "matchLabelKeys")
+		if f.minor == AnyRelease || f.since(SpreadKeysMergedMinor) {
+			f.validateKeysAreNotSelected(c.MatchLabelKeys, c.LabelSelector, true, fieldPath)
+		} else {
+			f.validateKeysAreNotSelected(c.MatchLabelKeys, c.LabelSelector, false, fieldPath.Child("matchLabelKeys"))
+		}
 		f.validateSelector(c.LabelSelector, fieldPath.Child("labelSelector"))
 	}
 }

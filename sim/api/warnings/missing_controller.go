@@ -1,12 +1,13 @@
 package warnings
 
 import (
+	"strings"
+
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	certificatesv1 "k8s.io/api/certificates/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-
-	"ksim/sim/api"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
 // ForMissingController returns a warning if a new object of a modeled kind depends on a controller that ksim does not
@@ -23,9 +24,15 @@ func ForMissingController(obj runtime.Object) string {
 			return "ksim has no certificatesigningrequest-approving-controller: use kubectl certificate approve"
 		}
 	case *autoscalingv2.HorizontalPodAutoscaler:
-		if api.ResourceByKind(o.Spec.ScaleTargetRef.Kind) == nil {
+		if targetsCustomResource(o) {
 			return "ksim's autoscalers cannot scale custom resources"
 		}
 	}
 	return ""
+}
+
+// targetsCustomResource reports whether an autoscaler's target is in an API group that only a CustomResourceDefinition can provide.
+func targetsCustomResource(autoscaler *autoscalingv2.HorizontalPodAutoscaler) bool {
+	ref := autoscaler.Spec.ScaleTargetRef
+	return strings.Contains(schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Group, ".")
 }

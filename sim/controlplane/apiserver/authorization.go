@@ -72,7 +72,8 @@ func (s *Server) componentMayLackPermission(r *api.Request) bool {
 	return r.User == schedulerUser && r.Resource != api.Endpoints && r.Resource != api.ConfigMaps
 }
 
-// noteChangeToDefaultRole records that a user has updated or deleted the role or binding of a control plane component.
+// noteChangeToDefaultRole records that a user has updated or deleted the role or binding of a control plane component, or one that
+// applies to all users.
 func (q *request) noteChangeToDefaultRole() {
 	if !isRBACResource(q.Resource) || q.DryRun || !q.isFromExternalClient() {
 		return
@@ -84,6 +85,8 @@ func (q *request) noteChangeToDefaultRole() {
 		isUnmodeled = q.Namespace == "kube-system" && strings.TrimPrefix(name, "system::") == "extension-apiserver-authentication-reader"
 	case name == schedulerUser, name == controllerManagerUser:
 		changed[name] = true
+	case name == "system:discovery", name == "system:basic-user", name == "system:public-info-viewer":
+		q.server.sharedState.hasChangedPublicRoles = true
 	case name == "system:volume-scheduler":
 		changed[schedulerUser] = true
 	case strings.HasPrefix(name, "system:controller:"), name == "system:node-proxier", name == "kubeadm:node-proxier",

@@ -12,6 +12,7 @@ import (
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 
 	"ksim/sim/api"
+	"ksim/sim/api/podresources"
 	"ksim/sim/api/quota"
 )
 
@@ -93,8 +94,8 @@ func (q *request) enforceLimits(obj api.Object) error {
 					errs = append(errs, limitViolations(&limit, c.Resources.Requests, c.Resources.Limits)...)
 				}
 			case corev1.LimitTypePod:
-				errs = append(errs, limitViolations(&limit, quota.PodResourceTotal(&o.Spec, quota.Requests),
-					quota.PodResourceTotal(&o.Spec, quota.Limits))...)
+				errs = append(errs, limitViolations(&limit, podresources.Total(&o.Spec, podresources.Requests),
+					podresources.Total(&o.Spec, podresources.Limits))...)
 			}
 		case *corev1.PersistentVolumeClaim:
 			if limit.Type == corev1.LimitTypePersistentVolumeClaim {

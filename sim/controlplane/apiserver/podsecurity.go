@@ -101,6 +101,15 @@ func (q *request) enforcePodSecurity(p *sim.Proc, pod *corev1.Pod) error {
 	return nil
 }
 
+// hasNewImages reports whether an update of a pod changes an image or adds an ephemeral container. Other updates are exempt from Pod
+// Security (isSignificantPodUpdate).
+func hasNewImages(pod, old *corev1.Pod) bool {
+	sameImage := func(a, b corev1.Container) bool { return a.Image == b.Image }
+	return !slices.EqualFunc(pod.Spec.Containers, old.Spec.Containers, sameImage) ||
+		!slices.EqualFunc(pod.Spec.InitContainers, old.Spec.InitContainers, sameImage) ||
+		len(pod.Spec.EphemeralContainers) != len(old.Spec.EphemeralContainers)
+}
+
 // warnPodSecurity adds a warning if obj, or the pods it would create, violate the namespace's warn level.
 func (q *request) warnPodSecurity(p *sim.Proc, obj api.Object) {
 	meta, spec := podSpecOf(obj)

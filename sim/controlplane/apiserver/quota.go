@@ -12,7 +12,7 @@ import (
 )
 
 // Models the ResourceQuota admission plugin (apiserver pkg/admission/plugin/resourcequota, v1.36): a new object, or the
-// additional usage of an updated Service or PVC, is charged to its namespace's quotas or rejected. Upstream batches
+// additional usage of an updated one, is charged to its namespace's quotas or rejected. Upstream batches
 // charges and caches its own writes; ksim uses a guaranteed update instead of both. Leaves out: pod resizing, resources
 // that are limited by default, and quotas that are not yet in the watch cache.
 
@@ -34,28 +34,73 @@ func (q *request) cachedInNamespace(r *api.Resource) []api.Object {
 	return found
 }
 
-// admitQuota charges an object's usage, minus that of old, to all matching quotas. If a later quota rejects it, or it
-// is not stored in the end, the earlier charges remain until the quota controller recalculates.
+// admitQuota charges an object's usage, minus that of old, to all matching quotas, or to none if one of them rejects it. If the object is
+// not stored in the end, the charges remain until the quota controller recalculates.
 func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
-	grows := q.Subresource == "" && (q.Resource == api.Services || q.Resource == api.PersistentVolumeClaims)
-	if q.Resource == api.Events || old != nil && !grows || !q.pluginEnabled("ResourceQuota") {
+	if q.Resource == api.Events || old != nil && !q.mayIncreaseUsage(obj, old) || !q.pluginEnabled("ResourceQuota") {
 		return nil
 	}
+	var matching []*corev1.ResourceQuota
 	for _, item := range q.cachedInNamespace(api.ResourceQuotas) {
-		if err := q.chargeQuota(p, item.(*corev1.ResourceQuota), obj, old); err != nil {
+		if one := item.(*corev1.ResourceQuota); len(q.applicableQuotaResources(one)) > 0 && quota.MatchesScopes(one, obj) {
+			matching = append(matching, one)
+		}
+	}
+	if len(matching) > 0 && q.Resource.Definition != nil {
+		q.reportUnmodeled("ResourceQuotas do not count custom resources such as "+q.Resource.GroupResource().String(),
+			"a real API server refuses an object that exceeds the quota")
+		return nil
+	}
+	if len(matching) > 1 {
+		unlock := q.server.quotaLocks.lock(p, q.Namespace)
+		defer unlock()
+		for _, one := range matching {
+			if err := q.chargeQuota(p, one, obj, old, true); err != nil {
+				return err
+			}
+		}
+	}
+	for _, one := range matching {
+		if err := q.chargeQuota(p, one, obj, old, q.DryRun); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// chargeQuota adds an object's usage to one quota, or returns an error if that would exceed it.
-func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, obj, old api.Object) error {
-	if len(q.applicableQuotaResources(resourceQuota)) == 0 || !quota.MatchesScopes(resourceQuota, obj) {
-		return nil
+// mayIncreaseUsage reports whether an update may need more of a quota, or move an object into the scope of another quota.
+func (q *request) mayIncreaseUsage(obj, old api.Object) bool {
+	if pod, isPod := obj.(*corev1.Pod); isPod {
+		return q.Subresource == "" && quota.IsTerminating(pod) != quota.IsTerminating(old.(*corev1.Pod))
 	}
+	return q.Subresource == "" && (q.Resource == api.Services || q.Resource == api.PersistentVolumeClaims)
+}
+
+// namespaceLocks lets one request at a time work on the quotas of a namespace. The zero value is ready to use.
+type namespaceLocks struct {
+	held     map[string]bool
+	released sim.Signal
+}
+
+// lock waits until no other request holds the lock of the namespace, takes it, and returns the function that releases it.
+func (l *namespaceLocks) lock(p *sim.Proc, namespace string) (unlock func()) {
+	for l.held[namespace] {
+		l.released.Wait(p, sim.NoTimeout) // no timeout is needed, since the holder's request has one
+	}
+	if l.held == nil {
+		l.held = map[string]bool{}
+	}
+	l.held[namespace] = true
+	return func() {
+		delete(l.held, namespace)
+		l.released.Broadcast()
+	}
+}
+
+// chargeQuota adds an object's usage to one quota, or returns an error if that would exceed it. With checkOnly, it writes nothing.
+func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, obj, old api.Object, checkOnly bool) error {
 	usage := quota.Usage(q.Resource, obj, q.server.now().Time)
-	if old != nil {
+	if old != nil && quota.MatchesScopes(resourceQuota, old) {
 		before := quota.Usage(q.Resource, old, q.server.now().Time)
 		for _, name := range quota.SortedResourceNames(usage) {
 			more := usage[name].DeepCopy()
@@ -85,7 +130,7 @@ func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, 
 				next.Status.Used[name] = used
 			}
 		}
-		return updateAction{object: next, keepExisting: q.DryRun}, nil
+		return updateAction{object: next, keepExisting: checkOnly}, nil
 	})
 	if api.IsNotFound(err) { // the quota was just deleted
 		return nil

@@ -41,11 +41,26 @@ func rbacSubjectOf(r *api.Request) (who rbacSubject, ok bool) {
 	if r.User == anonymousUser {
 		return rbacSubject{r.User, []string{"system:unauthenticated"}}, true
 	}
-	isComponent := strings.HasPrefix(r.User, "system:") && !strings.HasPrefix(r.User, nodeUserPrefix)
-	if r.User == "" || isComponent || strings.HasPrefix(r.User, "kubernetes-") {
+	if isBuiltInUser(r) {
 		return who, false
 	}
 	return rbacSubject{r.User, append(slices.Clone(groupsOfCredentials(r)), authenticatedGroup)}, true
+}
+
+// isBuiltInUser reports whether a request comes from one of kubeadm's administrators, or from a system component other than a kubelet.
+// Other users have no privileges because of their names, even if those begin with "system:" or "kubernetes-".
+func isBuiltInUser(r *api.Request) bool {
+	hasCertificate := r.TLS != nil && len(r.TLS.Chain) > 0
+	switch r.User {
+	case "", loopbackUser, schedulerUser, controllerManagerUser, "system:kube-proxy", serviceAccountPrefix + "kube-system:kube-proxy":
+		return true
+	case api.DiscoveryUser:
+		return r.Verb == api.List && r.Resource == api.CustomResourceDefinitions
+	case "kubernetes-admin", "kubernetes-super-admin":
+		return !hasCertificate || slices.Contains(r.Groups, mastersGroup) || slices.Contains(r.Groups, adminsGroup)
+	}
+	// Without a certificate, only ksim's own programs can choose their name, as kubeadm join does for its bootstrap token.
+	return !hasCertificate && strings.HasPrefix(r.User, "system:") && !strings.HasPrefix(r.User, nodeUserPrefix)
 }
 
 // defaultNodeGroups are the groups of a kubelet whose kubeconfig leaves its certificate implicit.
@@ -118,6 +133,8 @@ func rbacActionOf(r *api.Request) rbacAction {
 	}
 	if r.Resource.Namespaced {
 		a.namespace = r.Namespace
+	} else if r.Resource == api.Namespaces { // the URL of a Namespace looks like that of the objects in it (RequestInfoFactory)
+		a.namespace = a.name
 	}
 	// a metadata.name selector narrows the request to one object
 	if r.FieldSelector != nil && r.Name == "" && (r.Verb == api.List || r.Verb == api.Watch) {
@@ -130,7 +147,7 @@ func rbacActionOf(r *api.Request) rbacAction {
 // authorizeRBAC reports whether RBAC allows the subject to perform an action, and by which binding (upstream's
 // RBACAuthorizer.Authorize). The error reports missing roles or an unavailable etcd.
 func (s *Server) authorizeRBAC(p *sim.Proc, who rbacSubject, a rbacAction) (allowed bool, reason string, err error) {
-	if slices.Contains(who.groups, adminsGroup) || isAllowedByDefault(a, who.isAuthenticated()) {
+	if slices.Contains(who.groups, adminsGroup) || !s.sharedState.hasChangedPublicRoles && isAllowedByDefault(a, who.isAuthenticated()) {
 		return true, "", nil
 	}
 	err = s.visitRules(p, who, a.namespace, func(b *matchedRoleBinding, rules []rbacv1.PolicyRule) (enough bool) {
@@ -278,14 +295,14 @@ func (a rbacAction) allowedBy(rule rbacv1.PolicyRule) bool {
 }
 
 // isAllowedByDefault reports whether the system:discovery, system:basic-user or system:public-info-viewer role allows
-// an action, to all users or to all authenticated ones.
+// an action, to all users or to all authenticated ones, as long as nobody has changed these roles or their bindings.
 func isAllowedByDefault(a rbacAction, authenticated bool) bool {
 	if a.path == "" {
 		return authenticated && strings.HasPrefix(a.resource, "selfsubject") && strings.HasPrefix(a.group, "auth") &&
 			a.verb == string(api.Create)
 	}
 	first, _, _ := strings.Cut(strings.TrimPrefix(a.path, "/"), "/")
-	public := slices.Contains([]string{"healthz", "livez", "readyz", "version"}, first)
+	public := slices.Contains([]string{"/healthz", "/livez", "/readyz", "/version", "/version/"}, a.path)
 	return a.verb == string(api.Get) &&
 		(public || authenticated && slices.Contains([]string{"api", "apis", "openapi"}, first))
 }

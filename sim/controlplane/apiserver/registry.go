@@ -188,6 +188,7 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	q.afterUpdate(stored, old)
 	q.recordFieldOwnership(o, stored)
 	q.reportUnmodeledParts(stored, old)
 	if stored != old {
@@ -289,6 +290,11 @@ func (q *request) prepareUpdate(p *sim.Proc, next, existing api.Object) error {
 	}
 	if err := q.validateCRDWrite(next, existing); err != nil {
 		return err
+	}
+	if pod, ok := next.(*corev1.Pod); ok && q.Subresource != "status" && hasNewImages(pod, existing.(*corev1.Pod)) {
+		if err := q.enforcePodSecurity(p, pod); err != nil {
+			return err
+		}
 	}
 	if q.Subresource == "" {
 		if err := q.admitValidUpdate(next, existing); err != nil {

@@ -58,6 +58,7 @@ type Server struct {
 	caches                []*watchCache // all watch caches, in resource order
 	unreadyCaches         int
 	eventLeases           eventLeaseManager
+	quotaLocks            namespaceLocks
 	cachedTokenProjection *corev1.ProjectedVolumeSource // cached result of serviceAccountTokenProjection
 	endpointReconciler    endpointReconciler
 	webhooks              webhookConnectionPool

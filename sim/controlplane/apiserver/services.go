@@ -225,7 +225,8 @@ func beforeFirstComma(list string) string {
 }
 
 // allocateNodePorts assigns a random node port to each Service port that needs one and has none. The ports in existing
-// stay valid even if the range has changed since they were allocated.
+// stay valid even if the range has changed since they were allocated. It is empty for a new Service, whose ports share a node port if they
+// have the same number (initNodePorts).
 func (q *request) allocateNodePorts(svc *corev1.Service, existing ...int32) error {
 	if svc.Spec.Type != corev1.ServiceTypeNodePort && svc.Spec.Type != corev1.ServiceTypeLoadBalancer {
 		return nil
@@ -250,6 +251,11 @@ func (q *request) allocateNodePorts(svc *corev1.Service, existing ...int32) erro
 			continue
 		}
 		if !ptr.Deref(svc.Spec.AllocateLoadBalancerNodePorts, true) && svc.Spec.Type == corev1.ServiceTypeLoadBalancer {
+			continue
+		}
+		isSameNumber := func(other corev1.ServicePort) bool { return other.Port == port.Port && other.NodePort != 0 }
+		if j := slices.IndexFunc(svc.Spec.Ports, isSameNumber); j >= 0 && len(existing) == 0 {
+			port.NodePort = svc.Spec.Ports[j].NodePort
 			continue
 		}
 		if port.NodePort, err = q.server.randomNodePort(low, high, used); err != nil {
@@ -322,14 +328,7 @@ func (q *request) updateServiceAllocations(p *sim.Proc, next, old *corev1.Servic
 	if next.Spec.IPFamilyPolicy == nil {
 		next.Spec.IPFamilyPolicy = old.Spec.IPFamilyPolicy
 	}
-	for i := range next.Spec.Ports {
-		for j := range old.Spec.Ports {
-			if port := &next.Spec.Ports[i]; port.NodePort == 0 && port.Port == old.Spec.Ports[j].Port &&
-				port.Name == old.Spec.Ports[j].Name && next.Spec.Type != corev1.ServiceTypeClusterIP {
-				port.NodePort = old.Spec.Ports[j].NodePort
-			}
-		}
-	}
+	api.KeepNodePorts(next, old)
 	if old.Spec.Type == corev1.ServiceTypeExternalName && next.Spec.ClusterIP == "" {
 		_, err := q.allocateServiceResources(p, next)
 		return err
@@ -348,6 +347,13 @@ func (q *request) updateServiceAllocations(p *sim.Proc, next, old *corev1.Servic
 		oldPorts = append(oldPorts, port.NodePort)
 	}
 	return q.allocateNodePorts(next, oldPorts...)
+}
+
+// afterUpdate releases the cluster IP of a Service that no longer has one, because it has become an ExternalName.
+func (q *request) afterUpdate(stored, old api.Object) {
+	if svc, ok := stored.(*corev1.Service); ok && svc.Spec.Type == corev1.ServiceTypeExternalName && !q.DryRun {
+		q.afterDelete(old)
+	}
 }
 
 // afterDelete releases the cluster IP of a deleted Service.

@@ -31,6 +31,7 @@ type SharedState struct {
 	failingWebhooks       map[string]sim.EventID // the trace event of each failing webhook, by configuration UID and webhook name
 	webhookNotices        map[types.UID]string   // the notice to give when a webhook answers, by configuration UID
 	changedComponentRoles map[string]bool        // the components whose default role or binding a user has changed, by user name
+	hasChangedPublicRoles bool                   // a user has changed a default role or binding that applies to all users
 
 	servingPeriods []*servingPeriod // every server that has served requests, oldest first
 	keyChanged     bool             // these servers have not all had the same keys for tokens

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -21,7 +22,7 @@ import (
 // Models the MutatingAdmissionWebhook and ValidatingAdmissionWebhook plugins (apiserver pkg/admission/plugin/webhook,
 // v0.36): rules, selectors, timeouts and failure policies. Mutating webhooks are called sequentially and validating
 // ones in parallel. Leaves out: the webhook's own decision (any response allows the request unchanged), certificates,
-// webhooks with matchConditions, and API servers without a watch cache.
+// webhooks with matchConditions, access and token reviews, and API servers without a watch cache.
 
 // webhook is one webhook of a configuration. The fields that ksim uses are the same for mutating and validating
 // webhooks.
@@ -97,9 +98,11 @@ func (q *request) callWebhooks(p *sim.Proc) error {
 		return nil
 	case q.Verb == api.Create:
 		a.operation = admissionv1.Create
-	case q.isMutating && (q.Subresource == "scale" || q.Subresource == "finalize"):
+	case q.isMutating && q.Subresource == "scale":
+		a.operation, a.object = admissionv1.Update, &autoscalingv1.Scale{} // a Scale never has labels
+	case q.isMutating && q.Subresource == "finalize":
 		a.operation = admissionv1.Update
-	case q.Subresource == "exec", q.Subresource == "attach", q.Subresource == "portforward":
+	case q.Subresource == "exec", q.Subresource == "attach", q.Subresource == "portforward", q.Subresource == "proxy":
 		a.operation = admissionv1.Connect
 	default:
 		return nil

@@ -275,6 +275,11 @@ func (s *cronJobSync) run(p *sim.Proc) (time.Duration, error) {
 	}
 	next := untilNextSchedule(s.cronJob, now, schedule)
 	at, deadline := missed.last, s.cronJob.Spec.StartingDeadlineSeconds
+	if missed.count > maxMissedSchedules && !s.release.CronJobsUseWorkQueue { // the older controller gives up (syncOne, v1.20)
+		s.recordEvent(corev1.EventTypeWarning, "FailedNeedsStart", "Cannot determine if job needs to be started: too many missed start "+
+			"time (> 100). Set or decrease .spec.startingDeadlineSeconds or check clock skew")
+		return next, nil
+	}
 	if missed.count > maxMissedSchedules && !at.IsZero() {
 		s.recordEvent(corev1.EventTypeWarning, "TooManyMissedTimes", "too many missed start times. Set or decrease "+
 			".spec.startingDeadlineSeconds or check clock skew")

@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -199,12 +200,13 @@ func (dc *deploymentController) hasTemplate(d *appsv1.Deployment, rs *appsv1.Rep
 	if ok && c.deploymentUID == d.UID && c.deploymentGeneration == d.Generation && c.replicaSetGeneration == rs.Generation {
 		return c.equal
 	}
-	template := rs.Spec.Template.DeepCopy()
-	if _, has := d.Spec.Template.Labels[appsv1.DefaultDeploymentUniqueLabelKey]; !has {
+	withoutHash := func(template corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
+		template.Labels = maps.Clone(template.Labels)
 		delete(template.Labels, appsv1.DefaultDeploymentUniqueLabelKey)
+		return &template
 	}
 	c = cachedPodTemplateMatch{deploymentGeneration: d.Generation, replicaSetGeneration: rs.Generation, deploymentUID: d.UID,
-		equal: equality.Semantic.DeepEqual(template, &d.Spec.Template)}
+		equal: equality.Semantic.DeepEqual(withoutHash(rs.Spec.Template), withoutHash(d.Spec.Template))}
 	dc.podTemplateMatchCache[rs.UID] = c
 	return c.equal
 }

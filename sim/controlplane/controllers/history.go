@@ -186,9 +186,12 @@ func (h *revisionHistory) template(r *appsv1.ControllerRevision) (*corev1.PodTem
 	return &data.Spec.Template, nil
 }
 
-// truncate deletes the oldest revisions in excess of limit, skipping those for which live returns true.
+// truncate deletes the oldest revisions in excess of limit, skipping those for which live returns true. A negative limit keeps all.
 func (h *revisionHistory) truncate(p *sim.Proc, revisions []*appsv1.ControllerRevision, limit *int32,
 	live func(*appsv1.ControllerRevision) bool) error {
+	if limit != nil && *limit < 0 {
+		return nil
+	}
 	excess := len(revisions) - 10 // the default revisionHistoryLimit (pkg/apis/apps/v1/defaults.go)
 	if limit != nil {
 		excess = len(revisions) - int(*limit)

@@ -150,9 +150,8 @@ func (s *hpaSync) reconcile() {
 func (s *hpaSync) getScale() (*api.Resource, *autoscalingv1.Scale, error) {
 	ref := s.hpa.Spec.ScaleTargetRef
 	group := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Group
-	target := api.ResourceByKind(ref.Kind)
-	if target == nil || target.GVK.Kind != ref.Kind ||
-		target.GVK.Group != group && (group != "extensions" || !s.release.HPAScalesExtensions) {
+	target := api.ScaleTargetResource(ref, s.release)
+	if target == nil {
 		return nil, nil, fmt.Errorf("no matches for kind %q in group %q", ref.Kind, group)
 	}
 	resp, err := s.client.Do(s.process, &api.Request{Verb: api.Get, Resource: target, Subresource: "scale",

@@ -16,6 +16,7 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/api/metrics"
+	"ksim/sim/api/podresources"
 )
 
 // Models how an autoscaler turns a metric into replicas (pkg/controller/podautoscaler/replica_calculator.go and
@@ -216,11 +217,20 @@ func (g *replicaCalculator) sumUsage(m *metrics.Metrics) (sum int64, measured bo
 	return sum, measured
 }
 
-// sumRequests sums the requests of a pod's containers and sidecars. It returns 0 if the target is an average value
-// rather than a utilization.
+// sumRequests sums the requests of a pod's containers and sidecars, or takes its pod-level request unless the metric names a container.
+// It returns 0 if the target is an average value rather than a utilization.
 func (g *replicaCalculator) sumRequests(pod *corev1.Pod) (sum int64, err error) {
 	if g.target.AverageValue != nil {
 		return 0, nil
+	}
+	if pod.Spec.Resources != nil && len(pod.Spec.Resources.Requests) > 0 && g.container == "" {
+		requests := podresources.Total(&pod.Spec, podresources.Requests)
+		podresources.Add(requests, pod.Spec.Overhead)
+		amount, has := requests[g.resource]
+		if !has {
+			return 0, fmt.Errorf("missing pod-level request for %s in Pod %s", g.resource, pod.Name)
+		}
+		return amount.MilliValue(), nil
 	}
 	for i, c := range slices.Concat(pod.Spec.Containers, pod.Spec.InitContainers) {
 		if cmp.Or(g.container, c.Name) != c.Name || i >= len(pod.Spec.Containers) && c.RestartPolicy == nil {

@@ -367,12 +367,18 @@ func (f jobFailures) remainingBackoff(now time.Time) time.Duration {
 	return max(f.lastFailureAt.Add(delay).Sub(now), 0)
 }
 
-// podFinishTime returns when a pod finished. That is when its last container terminated, if all have. Otherwise it falls
-// back to when the pod became unready, was deleted or was created, in that order.
+// podFinishTime returns when a pod finished. That is when its last container or sidecar terminated, if all have. Otherwise it
+// falls back to when the pod became unready, was deleted or was created, in that order.
 func podFinishTime(pod *corev1.Pod) time.Time {
 	last, all := time.Time{}, true
-	for i := range pod.Status.ContainerStatuses {
-		t := pod.Status.ContainerStatuses[i].State.Terminated
+	statuses := slices.Clip(pod.Status.ContainerStatuses)
+	for _, status := range pod.Status.InitContainerStatuses {
+		if slices.ContainsFunc(pod.Spec.InitContainers, func(c corev1.Container) bool { return c.Name == status.Name && api.IsSidecar(&c) }) {
+			statuses = append(statuses, status)
+		}
+	}
+	for i := range statuses {
+		t := statuses[i].State.Terminated
 		if t == nil || t.FinishedAt.IsZero() {
 			all = false
 			break

@@ -105,7 +105,8 @@ func (rq *resourceQuotaController) informerOf(r *api.Resource) readableInformer 
 func mayReduceQuotaUsage(old, obj api.Object, now time.Time) bool {
 	switch o := obj.(type) {
 	case *corev1.Pod:
-		return quota.CountsTowardQuota(old.(*corev1.Pod), now) && !quota.CountsTowardQuota(o, now)
+		was := old.(*corev1.Pod)
+		return quota.IsTerminating(was) != quota.IsTerminating(o) || quota.CountsTowardQuota(was, now) && !quota.CountsTowardQuota(o, now)
 	case *corev1.Service:
 		return old.(*corev1.Service).Spec.Type != o.Spec.Type
 	case *corev1.PersistentVolumeClaim:

@@ -60,6 +60,11 @@ func (s *statefulSetSync) reconcilePods(p *sim.Proc) error {
 	if wait || err != nil {
 		return err
 	}
+	for _, pod := range s.condemned {
+		if err := s.updateClaimOwners(p, pod); err != nil {
+			return err
+		}
+	}
 	wait, err = s.forEachPodIndex(p, len(s.condemned), monotonic, func(p *sim.Proc, i int) (bool, error) {
 		return s.processCondemned(p, s.condemned[i], firstUnavailable, monotonic)
 	})
@@ -115,13 +120,8 @@ func (s *statefulSetSync) processReplica(p *sim.Proc, i int, monotonic bool) (wa
 		}
 		pod = nil
 	}
-	if pod != nil {
-		if pod.Status.Phase == corev1.PodPending && s.release.StatefulSetRecreatesClaims {
-			if err := s.createClaims(p, pod); err != nil {
-				return true, err
-			}
-		}
-		if err := s.updateClaimOwners(p, pod); err != nil {
+	if pod != nil && pod.Status.Phase == corev1.PodPending && s.release.StatefulSetRecreatesClaims {
+		if err := s.createClaims(p, pod); err != nil {
 			return true, err
 		}
 	}
@@ -132,7 +132,7 @@ func (s *statefulSetSync) processReplica(p *sim.Proc, i int, monotonic bool) (wa
 			return true, err
 		}
 		s.replicas[i] = created
-		return monotonic, nil
+		return monotonic, s.updateClaimOwners(p, created)
 	case monotonic && s.isUnavailable(pod): // a terminating pod keeps its identity until the object is gone
 		return true, nil
 	case pod.Labels[appsv1.StatefulSetPodNameLabel] != pod.Name:
@@ -141,7 +141,7 @@ func (s *statefulSetSync) processReplica(p *sim.Proc, i int, monotonic bool) (wa
 		_, err := api.UpdateObject(p, s.client, copied)
 		return err != nil, err
 	}
-	return false, nil
+	return false, s.updateClaimOwners(p, pod)
 }
 
 // recreate deletes a terminated pod. wait reports that its replacement must wait until the object is gone; old releases
@@ -168,9 +168,6 @@ func (s *statefulSetSync) recreate(p *sim.Proc, pod *corev1.Pod) (wait bool, err
 
 func (s *statefulSetSync) processCondemned(p *sim.Proc, pod, firstUnavailable *corev1.Pod,
 	monotonic bool) (wait bool, err error) {
-	if err := s.updateClaimOwners(p, pod); err != nil {
-		return true, err
-	}
 	switch {
 	case pod.DeletionTimestamp != nil:
 		return monotonic, nil
@@ -210,6 +207,9 @@ func (s *statefulSetSync) createPod(p *sim.Proc, n int) (*corev1.Pod, error) {
 			corev1.Volume{Name: claim.Name,
 				VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{
 					ClaimName: claim.Name + "-" + pod.Name}}})
+	}
+	if err := s.checkClaimsAreCurrent(pod.Name); err != nil {
+		return nil, err
 	}
 	if err := s.createClaims(p, pod); err != nil {
 		return nil, err

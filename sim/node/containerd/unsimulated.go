@@ -37,7 +37,7 @@ func UnsimulatedProgramWarnings(annotations map[string]string, spec *corev1.PodS
 			}
 		}
 	}
-	check("init container", spec.InitContainers, func(c *corev1.Container) bool { return !isSidecar(c) })
+	check("init container", spec.InitContainers, func(c *corev1.Container) bool { return !api.IsSidecar(c) })
 	check("container", spec.Containers, func(c *corev1.Container) bool { return job || isOneShotScript(spec, c) })
 	return notes
 }
@@ -130,11 +130,6 @@ func nameIfUnsimulated(name string) string {
 	return name
 }
 
-// isSidecar reports whether an init container keeps running alongside the main containers.
-func isSidecar(c *corev1.Container) bool {
-	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
-}
-
 // isOneShotScript reports whether a container runs an inline script in a pod that never restarts containers.
 func isOneShotScript(spec *corev1.PodSpec, c *corev1.Container) bool {
 	_, isScript := inlineScript(slices.Concat(c.Command, c.Args))
@@ -156,7 +151,7 @@ func RunsToCompletion(pod *corev1.Pod, name string) bool {
 func isInitOrJobContainer(pod *corev1.Pod, name string) bool {
 	for i := range pod.Spec.InitContainers {
 		if c := &pod.Spec.InitContainers[i]; c.Name == name {
-			return !isSidecar(c)
+			return !api.IsSidecar(c)
 		}
 	}
 	return slices.ContainsFunc(pod.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "Job" })

@@ -170,7 +170,7 @@ func requestedResources(pod *corev1.Pod) []corev1.ResourceName {
 }
 
 // podResourceRequest returns a pod's effective request for a resource: the sum over its containers and sidecars, or its largest
-// init container if that is more, plus the overhead.
+// init container if that is more, plus the overhead. A pod-level request replaces those of the containers.
 func podResourceRequest(pod *corev1.Pod, name corev1.ResourceName) resource.Quantity {
 	var sum resource.Quantity
 	for i := range pod.Spec.Containers {
@@ -180,7 +180,7 @@ func podResourceRequest(pod *corev1.Pod, name corev1.ResourceName) resource.Quan
 	for i := range pod.Spec.InitContainers {
 		c := &pod.Spec.InitContainers[i]
 		asked := c.Resources.Requests[name]
-		if isSidecar(c) {
+		if api.IsSidecar(c) {
 			sum.Add(asked)
 			sidecars.Add(asked)
 			continue
@@ -193,6 +193,11 @@ func podResourceRequest(pod *corev1.Pod, name corev1.ResourceName) resource.Quan
 	}
 	if largest.Cmp(sum) > 0 {
 		sum = largest
+	}
+	if pod.Spec.Resources != nil {
+		if podLevel, isSet := pod.Spec.Resources.Requests[name]; isSet {
+			sum = podLevel.DeepCopy()
+		}
 	}
 	sum.Add(pod.Spec.Overhead[name])
 	return sum

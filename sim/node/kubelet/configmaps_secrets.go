@@ -62,6 +62,10 @@ func (kl *Kubelet) fetchConfigMapOrSecret(p *sim.Proc, pod *corev1.Pod, key conf
 		hasDataKey(held.object, dataKey) {
 		return true, nil
 	}
+	// The kubelet stops watching an immutable object, so it does not notice a replacement (manager/watch_based_manager.go).
+	if held := kl.configMapSecretCache[key]; held != nil && isImmutable(held.object) {
+		return held.use(pod, dataKey), nil
+	}
 	resource := api.ConfigMaps
 	if key.isSecret {
 		resource = api.Secrets
@@ -81,10 +85,26 @@ func (kl *Kubelet) fetchConfigMapOrSecret(p *sim.Proc, pod *corev1.Pod, key conf
 	if err == nil {
 		held.object, held.stale = resp.Object, false
 	}
-	if !slices.Contains(held.pods, pod.UID) {
-		held.pods = append(held.pods, pod.UID)
+	return held.use(pod, dataKey), nil
+}
+
+// use records that a pod references the object, and reports whether the object contains dataKey.
+func (c *cachedConfigMapOrSecret) use(pod *corev1.Pod, dataKey string) bool {
+	if !slices.Contains(c.pods, pod.UID) {
+		c.pods = append(c.pods, pod.UID)
 	}
-	return hasDataKey(held.object, dataKey), nil
+	return hasDataKey(c.object, dataKey)
+}
+
+// isImmutable reports whether a ConfigMap or Secret has immutable: true.
+func isImmutable(obj api.Object) bool {
+	switch o := obj.(type) {
+	case *corev1.ConfigMap:
+		return ptr.Deref(o.Immutable, false)
+	case *corev1.Secret:
+		return ptr.Deref(o.Immutable, false)
+	}
+	return false
 }
 
 // releaseConfigMapsAndSecrets drops the cached objects that only this pod referenced (pkg/kubelet/util/manager, UnregisterPod).

@@ -234,7 +234,7 @@ func podFieldValue(pod *corev1.Pod, field string) (value string, known bool) {
 }
 
 // resourceFieldValue returns the downward API value of a container resource (pkg/api/v1/resource/helpers.go). An unset
-// limit defaults to the node's allocatable amount.
+// limit defaults to the pod's, or else to the node's allocatable amount.
 func (kl *Kubelet) resourceFieldValue(pod *corev1.Pod, container string, ref *corev1.ResourceFieldSelector) string {
 	spec := containerSpec(pod, cmp.Or(ref.ContainerName, container))
 	if spec == nil {
@@ -243,7 +243,7 @@ func (kl *Kubelet) resourceFieldValue(pod *corev1.Pod, container string, ref *co
 	kind, name, _ := strings.Cut(ref.Resource, ".")
 	value := spec.Resources.Requests[corev1.ResourceName(name)]
 	if kind == "limits" {
-		value = spec.Resources.Limits[corev1.ResourceName(name)]
+		value = containerLimits(pod, spec)[corev1.ResourceName(name)]
 		if nodes := kl.nodes.List(); value.IsZero() && len(nodes) > 0 {
 			value = nodes[0].Status.Allocatable[corev1.ResourceName(name)]
 		}

@@ -3,6 +3,7 @@ package kubelet
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/node/containerd"
 )
 
@@ -105,7 +107,7 @@ func (kl *Kubelet) startContainers(p *sim.Proc, w *podWorker, pod *corev1.Pod, s
 		begin(a.ephemeralToStart[i])
 	}
 	for _, spec := range a.initToStart {
-		if !begin(spec) && !isSidecar(spec) {
+		if !begin(spec) && !api.IsSidecar(spec) {
 			return done, failed
 		}
 	}
@@ -254,13 +256,16 @@ func (kl *Kubelet) generateContainerConfig(o *containerStartSpec, attempt int,
 		WorkingDir: spec.WorkingDir, Env: variables, Behavior: behavior,
 		Stdin: spec.Stdin, StdinOnce: spec.StdinOnce, TTY: spec.TTY,
 		RunsToCompletion: containerd.RunsToCompletion(pod, spec.Name), ServiceAccount: pod.Spec.ServiceAccountName, HostNetwork: pod.Spec.HostNetwork,
-		SpecHash: kl.containerHash(spec), Mounts: mounts, Limits: spec.Resources.Limits,
+		SpecHash: kl.containerHash(spec), Mounts: mounts, Limits: containerLimits(pod, spec),
 		QOSClass: podQOSClass(pod), OOMScoreAdj: kl.oomScoreAdj(pod, spec), PodCreated: pod.CreationTimestamp.Time,
 		TerminationMessagePath:    spec.TerminationMessagePath,
 		TerminationMessageFromLog: spec.TerminationMessagePolicy == corev1.TerminationMessageFallbackToLogsOnError,
 		User:                      containerUserAndGroups(pod, spec), SharesProcessNamespace: sharesProcessNamespace(pod, spec.Name),
 		ResolvConf:        func() string { return kl.resolvConf(worker.pod, sandbox) },
 		WriteKubeletFiles: func(hostPath func(string) string) { kl.writeContainerFiles(worker.pod, sandbox, hostPath) }}
+	if r := pod.Spec.Resources; r != nil && len(r.Limits) > 0 && len(pod.Spec.Containers) > 1 && !kl.runtime.AssumesPodWorks(pod) {
+		kl.machine.ReportUnmodeled("pod-level limits apply to each container separately", "they also limit what the containers use together")
+	}
 	if s := spec.SecurityContext; s != nil {
 		config.ReadOnlyRoot = ptr.Deref(s.ReadOnlyRootFilesystem, false)
 		config.Privileged = ptr.Deref(s.Privileged, false)
@@ -414,4 +419,15 @@ func (kl *Kubelet) ensureImage(p *sim.Proc, pod *corev1.Pod, spec *corev1.Contai
 	kl.recordContainerEvent(in, corev1.EventTypeNormal, "Pulled", "Successfully pulled image "+quoted+" in "+span+" ("+span+
 		" including waiting). Image size: 1000000 bytes.", sim.Event{Level: sim.LevelDetail})
 	return "", nil
+}
+
+// containerLimits returns the limits of a container's cgroup. Those that the container does not set are the pod-level ones (getCPULimit
+// and getMemoryLimit in pkg/kubelet/kuberuntime). The caller must not modify the result.
+func containerLimits(pod *corev1.Pod, c *corev1.Container) corev1.ResourceList {
+	if pod.Spec.Resources == nil || len(pod.Spec.Resources.Limits) == 0 {
+		return c.Resources.Limits
+	}
+	limits := maps.Clone(pod.Spec.Resources.Limits)
+	maps.Copy(limits, c.Resources.Limits)
+	return limits
 }

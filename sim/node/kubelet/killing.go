@@ -108,7 +108,7 @@ func sidecarsInKillOrder(pod *corev1.Pod, kills []containerKill) (list []*contai
 	}
 	for i := len(pod.Spec.InitContainers) - 1; i >= 0; i-- {
 		for j := range kills {
-			if isSidecar(&pod.Spec.InitContainers[i]) && kills[j].spec == &pod.Spec.InitContainers[i] {
+			if api.IsSidecar(&pod.Spec.InitContainers[i]) && kills[j].spec == &pod.Spec.InitContainers[i] {
 				list = append(list, &kills[j])
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"ksim/sim/api"
 	"ksim/sim/node/containerd"
 )
 
@@ -44,11 +45,6 @@ func newestContainerInstance(status *containerd.PodStatus, name string) *contain
 		}
 	}
 	return nil
-}
-
-// isSidecar reports whether an init container keeps running alongside the main containers (IsRestartableInitContainer).
-func isSidecar(c *corev1.Container) bool {
-	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
 }
 
 // restartsAfterExit reports whether a container restarts after exiting with the given code. It checks the container's
@@ -215,12 +211,12 @@ func (kl *Kubelet) computeInitContainerActions(pod *corev1.Pod, status *containe
 		spec := &specs[i]
 		c := newestContainerInstance(status, spec.Name)
 		if c == nil || c.SandboxID != status.Sandboxes[0].ID {
-			if later && isSidecar(spec) {
+			if later && api.IsSidecar(spec) {
 				a.initToStart = append(a.initToStart, spec)
 			}
 			continue
 		}
-		if later && !isSidecar(spec) {
+		if later && !api.IsSidecar(spec) {
 			continue
 		}
 		ready, failed := kl.computeInitContainerAction(pod, spec, c, a)
@@ -256,7 +252,7 @@ func anyMainContainerActive(pod *corev1.Pod, status *containerd.PodStatus) bool 
 // start, and failed means that this one has failed permanently.
 func (kl *Kubelet) computeInitContainerAction(pod *corev1.Pod, spec *corev1.Container, c *containerd.Container,
 	a *podActions) (ready, failed bool) {
-	sidecar := isSidecar(spec)
+	sidecar := api.IsSidecar(spec)
 	switch {
 	case c.State == containerd.ContainerCreated, c.State == containerd.ContainerExited && sidecar:
 		a.initToStart = append(a.initToStart, spec)

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"ksim/sim/api"
 	"ksim/sim/api/fields"
 	"ksim/sim/node/containerd"
 )
@@ -346,7 +347,7 @@ func (c *podStatusBuilder) initContainersPhase(s *corev1.PodStatus) (pending, ru
 			end = status.LastTerminationState.Terminated
 		}
 		switch {
-		case isSidecar(spec):
+		case api.IsSidecar(spec):
 			up := status.State.Running != nil
 			running = running || up
 			pending = pending || !started && end == nil && !(up && status.Started != nil && *status.Started)
@@ -429,7 +430,7 @@ func (c *podStatusBuilder) initialized(s *corev1.PodStatus) (is bool, code, mess
 	var missing []string
 	for i := range s.InitContainerStatuses {
 		status := &s.InitContainerStatuses[i]
-		if isSidecar(&c.pod.Spec.InitContainers[i]) {
+		if api.IsSidecar(&c.pod.Spec.InitContainers[i]) {
 			if status.Started == nil || !*status.Started {
 				missing = append(missing, status.Name)
 			}
@@ -481,7 +482,7 @@ func (c *podStatusBuilder) containersReady(s *corev1.PodStatus) (ready bool, cod
 	}
 	var unready []string
 	for i := range s.InitContainerStatuses {
-		if isSidecar(&c.pod.Spec.InitContainers[i]) && !s.InitContainerStatuses[i].Ready {
+		if api.IsSidecar(&c.pod.Spec.InitContainers[i]) && !s.InitContainerStatuses[i].Ready {
 			unready = append(unready, s.InitContainerStatuses[i].Name)
 		}
 	}

@@ -81,7 +81,7 @@ func (m *proberManager) add(w *podWorker, pod *corev1.Pod) {
 		m.addContainer(w, &pod.Spec.Containers[i], false)
 	}
 	for i := range pod.Spec.InitContainers {
-		if isSidecar(&pod.Spec.InitContainers[i]) {
+		if api.IsSidecar(&pod.Spec.InitContainers[i]) {
 			m.addContainer(w, &pod.Spec.InitContainers[i], true)
 		}
 	}
@@ -171,7 +171,7 @@ func (m *proberManager) setReadiness(pod *corev1.Pod, status *corev1.PodStatus) 
 	}
 	for i := range status.InitContainerStatuses {
 		s := &status.InitContainerStatuses[i]
-		if isSidecar(&pod.Spec.InitContainers[i]) {
+		if api.IsSidecar(&pod.Spec.InitContainers[i]) {
 			m.setContainerReadiness(pod, s)
 			continue
 		}

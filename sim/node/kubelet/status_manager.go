@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim"
+	"ksim/sim/api"
 )
 
 // Models the kubelet's status manager (pkg/kubelet/status/status_manager.go, v1.36): it keeps the latest status of each
@@ -252,7 +253,7 @@ func wasInitialized(pod *corev1.Pod) bool {
 	}
 	last := &initial[len(initial)-1]
 	return last.State.Terminated != nil && last.State.Terminated.ExitCode == 0 || last.Started != nil && *last.Started &&
-		isSidecar(&pod.Spec.InitContainers[len(initial)-1])
+		api.IsSidecar(&pod.Spec.InitContainers[len(initial)-1])
 }
 
 func (m *statusManager) forget(uid types.UID) {

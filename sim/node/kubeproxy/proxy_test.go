@@ -100,7 +100,7 @@ func countConnectionsPerEndpoint(t *testing.T, minor int, s *corev1.Service, sli
 	connections, last := map[string]int{}, hardware.VerdictPassed
 	for range 3000 {
 		var to string
-		to, last = x.options.Table.Translate("10.96.0.9", 80)
+		to, last = x.options.Table.Translate("10.244.1.2", "10.96.0.9", 80)
 		connections[to]++
 		require.NoError(t, m.Datacenter().Kernel().RunUntil(x.scope.Now().Add(time.Millisecond)))
 	}
@@ -154,10 +154,10 @@ func TestSessionAffinityLastsUntilTimeout(t *testing.T) {
 	rules := newRuleSet(x, s, newEndpointSlices(testEndpoint{"n1", true, true, false}, testEndpoint{"n2", true, true, false}))
 	x.options.Table.scheduleReplace(rules, x.scope.Now())
 	changes := 0
-	was, _ := x.options.Table.Translate("10.96.0.9", 80)
+	was, _ := x.options.Table.Translate("10.244.1.2", "10.96.0.9", 80)
 	for range 100 {
 		require.NoError(t, m.Datacenter().Kernel().RunUntil(x.scope.Now().Add(2*time.Second)))
-		now, _ := x.options.Table.Translate("10.96.0.9", 80)
+		now, _ := x.options.Table.Translate("10.244.1.2", "10.96.0.9", 80)
 		if now != was {
 			changes++
 		}

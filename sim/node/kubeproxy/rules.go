@@ -14,6 +14,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/hardware"
 )
 
 // Models how kube-proxy builds rules from a Service and its endpoints (pkg/proxy/topology.go, serviceport.go, v1.36):
@@ -124,21 +125,23 @@ func (r *ruleSet) forAddress(address string) *Rule {
 	return nil
 }
 
-// forNodePort returns the rule for a node port, or nil. If a Service uses the port for several protocols, it is the rule for TCP.
+// forNodePort returns the rule for a node port, or nil. nodePort includes hardware.UDPPortFlag for UDP.
 func (r *ruleSet) forNodePort(nodePort int) *Rule {
 	if !r.exists() {
 		return nil
 	}
-	var rule *Rule
+	wantsUDP := nodePort&hardware.UDPPortFlag != 0
+	nodePort &^= hardware.UDPPortFlag
 	for object := range r.services.Find(strconv.Itoa(nodePort)) {
 		service := object.(*corev1.Service)
 		for i := range service.Spec.Ports {
-			if port := &service.Spec.Ports[i]; int(port.NodePort) == nodePort && (rule == nil || isTCP(port)) {
-				rule = r.forServicePort(service, port)
+			if port := &service.Spec.Ports[i]; int(port.NodePort) == nodePort &&
+				(wantsUDP && port.Protocol == corev1.ProtocolUDP || !wantsUDP && isTCP(port)) {
+				return r.forServicePort(service, port)
 			}
 		}
 	}
-	return rule
+	return nil
 }
 
 // all returns all rules, sorted by ClusterIP. If Services have the same address, the first one has the rule, as in forAddress.

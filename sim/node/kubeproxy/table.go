@@ -29,7 +29,7 @@ type RuleTable struct {
 	// the rules being written, if they exist, which take effect at pendingRulesActiveAt
 	pendingRules         ruleSet
 	pendingRulesActiveAt sim.Time
-	affinity             map[string]affinityEntry // session affinity state, by cluster IP
+	affinity             map[affinityKey]affinityEntry // session affinity state
 }
 
 // affinityEntry records the endpoint and time of the machine's last connection to a Service.
@@ -105,9 +105,9 @@ func (t *RuleTable) LastSync() sim.Time {
 	return t.lastSync
 }
 
-// Translate applies the rules to a new connection that starts on this machine or enters the cluster through it. The
-// write that the rule was built from becomes the cause of subsequent events.
-func (t *RuleTable) Translate(host string, port int) (to string, verdict hardware.PacketVerdict) {
+// Translate applies the rules to a new connection that starts on this machine or enters the cluster through it. source is the
+// client's IP address. The write that the rule was built from becomes the cause of subsequent events.
+func (t *RuleTable) Translate(source, host string, port int) (to string, verdict hardware.PacketVerdict) {
 	address := host + ":" + strconv.Itoa(port)
 	rule, ok := t.Lookup(address)
 	if !ok {
@@ -124,19 +124,19 @@ func (t *RuleTable) Translate(host string, port int) (to string, verdict hardwar
 	if len(endpoints) == 0 {
 		return "", hardware.VerdictRejected
 	}
-	return t.pickEndpoint(&rule, endpoints), hardware.VerdictTranslated
+	return t.pickEndpoint(source, &rule, endpoints), hardware.VerdictTranslated
 }
 
 // translateUDP is like Translate, but for datagrams. A flow keeps its endpoint as long as the rule contains it.
-func (t *RuleTable) translateUDP(host string, port int, flow string) (to string, verdict hardware.PacketVerdict) {
+func (t *RuleTable) translateUDP(source, host string, port int, flow string) (to string, verdict hardware.PacketVerdict) {
 	if rule, _ := t.Lookup("UDP/" + host + ":" + strconv.Itoa(port)); slices.Contains(rule.Endpoints, flow) {
 		return flow, hardware.VerdictTranslated
 	}
-	return t.Translate("UDP/"+host, port)
+	return t.Translate(source, "UDP/"+host, port)
 }
 
 // translateNodePort applies the rules to an incoming connection to one of the machine's ports.
-func (t *RuleTable) translateNodePort(port int) (to string, verdict hardware.PacketVerdict) {
+func (t *RuleTable) translateNodePort(source string, port int) (to string, verdict hardware.PacketVerdict) {
 	t.update()
 	rule, known := t.byNodePort[port]
 	if !known {
@@ -157,16 +157,20 @@ func (t *RuleTable) translateNodePort(port int) (to string, verdict hardware.Pac
 			return "", hardware.VerdictDropped
 		}
 	}
-	return t.pickEndpoint(rule, endpoints), hardware.VerdictTranslated
+	return t.pickEndpoint(source, rule, endpoints), hardware.VerdictTranslated
 }
 
-// pickEndpoint chooses an endpoint: the previous one while session affinity lasts, and otherwise a random one.
-func (t *RuleTable) pickEndpoint(rule *Rule, endpoints []string) string {
+// affinityKey identifies a client of a Service port.
+type affinityKey struct{ source, clusterIP string }
+
+// pickEndpoint chooses an endpoint: the client's previous one while session affinity lasts, and otherwise a random one.
+func (t *RuleTable) pickEndpoint(source string, rule *Rule, endpoints []string) string {
 	now := t.kernel.Now()
+	key := affinityKey{source, rule.ClusterIP}
 	if rule.SessionAffinityTimeout > 0 {
-		if c, ok := t.affinity[rule.ClusterIP]; ok && now.Sub(c.lastUsed) < rule.SessionAffinityTimeout &&
+		if c, ok := t.affinity[key]; ok && now.Sub(c.lastUsed) < rule.SessionAffinityTimeout &&
 			slices.Contains(endpoints, c.endpoint) {
-			t.affinity[rule.ClusterIP] = affinityEntry{c.endpoint, now}
+			t.affinity[key] = affinityEntry{c.endpoint, now}
 			return c.endpoint
 		}
 	}
@@ -176,9 +180,9 @@ func (t *RuleTable) pickEndpoint(rule *Rule, endpoints []string) string {
 	endpoint := endpoints[t.random.IntN(len(endpoints))]
 	if rule.SessionAffinityTimeout > 0 {
 		if t.affinity == nil {
-			t.affinity = map[string]affinityEntry{}
+			t.affinity = map[affinityKey]affinityEntry{}
 		}
-		t.affinity[rule.ClusterIP] = affinityEntry{endpoint, now}
+		t.affinity[key] = affinityEntry{endpoint, now}
 	}
 	return endpoint
 }
