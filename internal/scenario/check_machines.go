@@ -155,8 +155,8 @@ func (c *validator) checkMachineEntry(seen map[string]bool, name, zone *string) 
 
 // checkNodeSettings validates the capacity, labels and taints of a machine's Node.
 func (c *validator) checkNodeSettings(in *NodeSettings) spec.NodeSettings {
-	if in.MaxPods != nil && *in.MaxPods < 0 {
-		c.errorf(in.MaxPods, "pods: %d, want 0 or more", *in.MaxPods)
+	if in.MaxPods != nil && *in.MaxPods < 1 {
+		c.errorf(in.MaxPods, "pods: %d, want 1 or more", *in.MaxPods)
 	}
 	node := spec.NodeSettings{CPU: string(in.CPU), Memory: string(in.Memory), MaxPods: ptr.Deref(in.MaxPods, 0)}
 	if len(in.Labels) > 0 {

@@ -36,10 +36,15 @@ func (c *validator) checkManifests() {
 		custom = append(custom, m.definedCustomResources...)
 		c.Problems.Merge(m.problems)
 	}
-	taken := map[string]bool{}
+	taken := map[string]bool{} // the names of files in the bundle
+	for _, text := range c.Manifests {
+		if isPath(text) {
+			taken[path.Clean(text)] = true
+		}
+	}
 	for i, file := range c.sourceFile.Manifests {
 		name := unsafePathChars.ReplaceAllString(path.Base(filepath.ToSlash(file.Name)), "-")
-		if taken[name] {
+		for taken[name] {
 			name = fmt.Sprintf("%d-%s", i+1, name)
 		}
 		taken[name] = true
@@ -55,7 +60,11 @@ func (c *validator) checkManifests() {
 				check(text, text, string(data), nil)
 			}
 		default:
-			check(c.sourceFile.Name, fmt.Sprintf("manifest-%d.yaml", i+1), text, node.Position)
+			name := fmt.Sprintf("manifest-%d.yaml", i+1)
+			for taken[name] {
+				name = "inline-" + name
+			}
+			check(c.sourceFile.Name, name, text, node.Position)
 		}
 	}
 }

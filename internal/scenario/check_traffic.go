@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilvalidation "k8s.io/apimachinery/pkg/util/validation"
-
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario/source"
@@ -21,6 +20,7 @@ import (
 // Default probe settings. The one-second interval is ksim's own choice, not taken from upstream.
 const (
 	defaultProbeTimeout       = 10 * time.Second
+	defaultHeartbeatTimeout   = 15 * time.Second // a kubelet sends a heartbeat every 10s
 	defaultProbeLateThreshold = time.Second
 	DefaultProbeInterval      = time.Second
 )
@@ -237,7 +237,12 @@ func (s *Scenario) ProbeMachine(t *Traffic) string {
 }
 
 // EffectiveTimeout returns how long the probe waits for a response, applying the default if no timeout is set.
-func (t *Traffic) EffectiveTimeout() time.Duration { return ptr.Deref(t.Timeout, defaultProbeTimeout) }
+func (t *Traffic) EffectiveTimeout() time.Duration {
+	if t.APIOperation == "heartbeat" {
+		return ptr.Deref(t.Timeout, defaultHeartbeatTimeout)
+	}
+	return ptr.Deref(t.Timeout, defaultProbeTimeout)
+}
 
 // MeasuresPodScheduling reports whether the probe measures pod replacement or scheduling rather than a single request.
 func (t *Traffic) MeasuresPodScheduling() bool {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"ksim/internal/scenario/dump"
 	"ksim/internal/scenario/manifest"
 	"ksim/internal/scenario/source"
@@ -334,6 +336,9 @@ func dumpScenarioFaultYAML(d *dump.Dump, set []Param) (text string, placement *W
 		node, err := d.ResolveFaultTarget(drained)
 		if err != nil {
 			return "", nil, nil, err
+		}
+		if strings.Contains(" "+node, " zone/") {
+			return "", nil, nil, fmt.Errorf("drain: %s; want node/NAME or LABEL=VALUE, such as %s=ZONE", drained, corev1.LabelTopologyZone)
 		}
 		steps = append(steps, step{drained + " is drained", "1m",
 			"kubectl drain " + node + d.DrainFlags() + values["for"], "0"})

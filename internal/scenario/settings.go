@@ -137,6 +137,8 @@ func (e *clusterEditor) release() *api.Release {
 func (e *clusterEditor) controlPlanes() int {
 	node := e.get("controlPlanes")
 	switch topology := spec.EtcdTopology(e.scalarAtPath("topology")); {
+	case e.get("machines") != nil:
+		return countControlPlanes(e.get("machines"))
 	case node != nil && node.Kind == source.KindList:
 		return len(node.Items)
 	case node != nil:
@@ -146,6 +148,20 @@ func (e *clusterEditor) controlPlanes() int {
 		return defaultHAReplicas
 	}
 	return 1
+}
+
+// countControlPlanes returns how many items of a "machines" list have the role control-plane.
+func countControlPlanes(machines *source.Node) int {
+	count := 0
+	isControlPlane := func(role *source.Node) bool { return role.Text == "control-plane" }
+	for _, machine := range machines.Items {
+		for _, entry := range machine.MapEntries {
+			if entry.Key.Text == "roles" && slices.ContainsFunc(entry.Value.Items, isControlPlane) {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 // checkMachineOverrides rejects an override such as workers=5 if the cluster lists its machines individually, and an override of

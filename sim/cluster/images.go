@@ -16,7 +16,7 @@ const (
 
 // nginxTagPattern matches the tags of the official nginx image (hub.docker.com/_/nginx): a version, a branch or a base image.
 // It does not match nginx:1.161, the deliberate typo in the Kubernetes Deployment documentation.
-var nginxTagPattern = regexp.MustCompile(`^(v?\d+(\.\d{1,2}){0,2}|latest|stable|mainline|alpine|perl|otel|` +
+var nginxTagPattern = regexp.MustCompile(`^(v?\d+(\.\d{1,2}){0,2}|latest|stable|mainline|alpine(3\.\d+)?|perl|otel|` +
 	`stretch|buster|bullseye|bookworm|trixie)(-[a-z0-9.-]+)?$`)
 
 // nonexistentNginxVersionPattern matches versions that nginx, at two per year, will not reach for decades. Exercises use them as

@@ -53,3 +53,8 @@ func podStatus(c *Cluster, name string) corev1.PodStatus {
 	}
 	return corev1.PodStatus{}
 }
+
+func TestComponentImagesMayBePinnedByDigest(t *testing.T) {
+	assert.False(t, isMissingImage("registry.k8s.io/kube-proxy:v1.36.0@sha256:0123"))
+	assert.True(t, isMissingImage("registry.k8s.io/kube-proxy:v1.99.0@sha256:0123"))
+}

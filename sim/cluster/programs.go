@@ -110,7 +110,7 @@ func (c *Cluster) containerizedKubeProxy(release *api.Release) containerd.Progra
 
 // releaseOfImage returns the release of a Kubernetes component image, or nil for any other image.
 func releaseOfImage(image string) *api.Release {
-	name := image[strings.LastIndex(image, "/")+1:]
+	name, _, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], "@") // A digest is taken to match the tag.
 	_, tag, _ := strings.Cut(name, ":")
 	if !isComponentImage(name) {
 		return nil

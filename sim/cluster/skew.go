@@ -16,7 +16,7 @@ import (
 
 // Models the version skew policy (kubernetes.io/releases/version-skew-policy, v1.36) where no component enforces it and
 // failures appear only later: ksim reports a violation once per component and machine, and gives a notice. Leaves out: a kube-proxy that
-// does not run as a pod, which always has its kubelet's release, and cloud controller managers.
+// does not run as a pod, and cloud controller managers.
 
 const apiServerProgram = "kube-apiserver"
 

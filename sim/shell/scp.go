@@ -10,7 +10,7 @@ import (
 	"ksim/sim/userland/program"
 )
 
-// Models scp (openssh 9): copying files between machines. Leaves out: wildcards in remote paths, and transfer time.
+// Models scp (openssh 9): copying files between machines. Leaves out: transfer time.
 
 func scpCommand() *command {
 	return &command{Name: "scp", Usage: "scp FILE... MACHINE:[PATH]", Help: "copy files to or from another machine",

@@ -68,7 +68,9 @@ func replace(path string, text []byte, allowed fs.FileMode) error {
 	_ = os.Remove(part) // It exists only if a killed process had the same ID.
 	err := createFile(part, text, mode)
 	if err == nil {
-		err = os.Rename(part, path)
+		if err = os.Rename(part, path); err != nil {
+			_ = os.Remove(part) // The error of the rename is the one to report.
+		}
 	}
 	if errors.Is(err, fs.ErrPermission) { // the file is writable, but its directory is not
 		return os.WriteFile(path, text, mode)

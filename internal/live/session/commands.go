@@ -88,6 +88,9 @@ func unquoteShellWord(word *syntax.Word) (plain string, known bool) {
 	return plain, err == nil
 }
 
+// watchOptions matches the options and the interval at the start of the arguments of watch.
+var watchOptions = regexp.MustCompile(`^((-\S+|[\d.]+) +)*`)
+
 // classifyShellCommand returns the effect of one simple command, judged from its program and arguments.
 func classifyShellCommand(call *syntax.CallExpr) int {
 	var words []string
@@ -107,7 +110,7 @@ func classifyShellCommand(call *syntax.CallExpr) int {
 	switch {
 	case name == "ssh" && allLiteral && len(args) > 1 && !strings.HasPrefix(args[0], "-"):
 		return classifyShellScript(strings.Join(args[1:], " "))
-	case name == "watch" && allLiteral && classifyShellScript(strings.TrimLeft(strings.Join(args, " "), "-ndt0123456789. ")) == commandReadsOnly:
+	case name == "watch" && allLiteral && classifyShellScript(watchOptions.ReplaceAllString(strings.Join(args, " "), "")) == commandReadsOnly:
 		return commandStreamsChanges
 	case name == "k":
 		name = "kubectl"

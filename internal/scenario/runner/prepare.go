@@ -221,7 +221,7 @@ func (r *ScenarioRun) applyManifests() error {
 		if needsServerSideApply(m.Text) {
 			apply += " --server-side"
 		}
-		commands = append(commands, apply+" -f '"+path.Join(scenario.ManifestDir, m.Name)+"'")
+		commands = append(commands, apply+" -f '"+strings.ReplaceAll(path.Join(scenario.ManifestDir, m.Name), "'", `'\''`)+"'")
 		defines := strings.Contains(m.Text, api.CustomResourceDefinitions.GVK.Kind)
 		if i < len(r.Scenario.Bundle)-1 && !defines {
 			continue

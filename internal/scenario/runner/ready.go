@@ -3,6 +3,7 @@ package runner
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -102,9 +103,9 @@ func (r *ScenarioRun) startedAPIServers() []truth.APIServerReadiness {
 
 // usesLeaderElection reports whether leader election is enabled for a component.
 func (r *ScenarioRun) usesLeaderElection(component string) bool {
-	for _, f := range r.Scenario.Spec.Flags[component] {
-		if f.Name == "leader-elect" && f.Value == "false" {
-			return false
+	for _, f := range slices.Backward(r.Scenario.Spec.Flags[component]) {
+		if enabled, err := strconv.ParseBool(f.Value); f.Name == "leader-elect" && err == nil {
+			return enabled
 		}
 	}
 	return true

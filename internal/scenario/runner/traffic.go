@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"k8s.io/utils/ptr"
 
 	"ksim/internal/scenario"
@@ -34,7 +33,9 @@ type trafficProbe struct {
 	timerScope         *sim.Scope        // the scope that owns the timer for the next request
 	exitCause          sim.EventID       // the trace event that terminated the process
 	sentCount          int
-	configMapsToWrite  []probedConfigMap // the ConfigMaps that a write probe updates; for a repair probe, set once its ReplicaSet exists
+	configMapsToWrite  []probedConfigMap // the ConfigMaps that a write probe updates
+	hasReplicaSet      bool              // a repair probe has created its ReplicaSet
+	awaitedPods        map[string]bool   // the names of the pods of a schedule probe's requests that are in flight
 	startAt            time.Duration
 	stats              probeStats
 	nextRequestAt      sim.Time // when the next request is due
@@ -202,14 +203,11 @@ func (r *ScenarioRun) noteSilentProbes() {
 	}
 }
 
-// heartbeatTimeout is the default timeout of a heartbeat probe. A heuristic: a kubelet sends a heartbeat every 10s.
-const heartbeatTimeout = 15 * time.Second
-
 // checkWorkerHeartbeats returns a failure message if a worker's running kubelet has had no heartbeat acknowledged within the
 // timeout, or "" otherwise. It sends no request.
 func (p *trafficProbe) checkWorkerHeartbeats() string {
 	k := p.run.Kernel
-	within := ptr.Deref(p.spec.Timeout, heartbeatTimeout)
+	within := p.spec.EffectiveTimeout()
 	for _, worker := range p.run.Scenario.Spec.Workers() {
 		for _, process := range p.run.Cluster.Machine(worker.Name).Processes() {
 			kubelet, ok := process.ObservableState().(interface{ Heartbeat() sim.Time })

@@ -31,7 +31,11 @@ func (p *trafficProbe) sendPodProbe(s *probeRequest) {
 	meta.Labels = map[string]string{probeLabel: meta.Name}
 	r := p.newPodRequest(api.Create)
 	if p.spec.APIOperation == "schedule" {
-		meta.Name += fmt.Sprintf("-%d", s.number)
+		meta.Name = p.podNameOf(s)
+		if p.awaitedPods == nil {
+			p.awaitedPods = map[string]bool{}
+		}
+		p.awaitedPods[meta.Name] = true
 		r.Object = &corev1.Pod{ObjectMeta: meta, Spec: probePod()}
 		p.sendAPIRequest(r, func(err error) {
 			p.awaitPod(s, err, "no node", func(pod *corev1.Pod) bool { return pod.Name == meta.Name && pod.Spec.NodeName != "" })
@@ -43,7 +47,7 @@ func (p *trafficProbe) sendPodProbe(s *probeRequest) {
 			return pod.Labels[probeLabel] == meta.Name && isPodReady(pod)
 		})
 	}
-	if len(p.configMapsToWrite) > 0 {
+	if p.hasReplicaSet {
 		r, now := p.newPodRequest(api.DeleteCollection), int64(0)
 		r.LabelSelector, r.GracePeriodSeconds = labels.SelectorFromSet(meta.Labels), &now
 		p.sendAPIRequest(r, replaced)
@@ -56,13 +60,18 @@ func (p *trafficProbe) sendPodProbe(s *probeRequest) {
 		Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: meta.Labels}, Spec: probePod()}}}
 	p.sendAPIRequest(r, func(err error) {
 		if err == nil || apierrors.IsAlreadyExists(err) {
-			err, p.configMapsToWrite = nil, []probedConfigMap{{exists: true}}
+			err, p.hasReplicaSet = nil, true
 		}
 		replaced(err)
 	})
 }
 
 const probeLabel = "probe"
+
+// podNameOf returns the name of the pod that a request of a "schedule" probe creates.
+func (p *trafficProbe) podNameOf(s *probeRequest) string {
+	return fmt.Sprintf("probe-%s-%d", p.spec.Name, s.number)
+}
 
 func probePod() corev1.PodSpec {
 	return corev1.PodSpec{Containers: []corev1.Container{{Name: "pause", Image: "registry.k8s.io/pause:3.10"}}}
@@ -99,24 +108,25 @@ func (p *trafficProbe) awaitPod(s *probeRequest, err error, lacks string, wanted
 			p.process.Scope().After(podPollInterval, "probe", poll)
 			return
 		}
-		p.deleteProbePods(s)
+		delete(p.awaitedPods, p.podNameOf(s))
+		p.deleteProbePods()
 	}
 	if err != nil {
+		delete(p.awaitedPods, p.podNameOf(s))
 		p.recordOutcome(s, describeFailure(nil, err, p.timeout))
 		return
 	}
 	poll()
 }
 
-// deleteProbePods deletes the pods that a "schedule" probe created, including any that earlier attempts failed to
-// delete.
-func (p *trafficProbe) deleteProbePods(s *probeRequest) {
+// deleteProbePods deletes the pods that a "schedule" probe created, including any that earlier attempts failed to delete. It keeps those
+// for which a request is still waiting.
+func (p *trafficProbe) deleteProbePods() {
 	if p.spec.APIOperation != "schedule" {
 		return
 	}
-	later := fmt.Sprintf("probe-%s-%d", p.spec.Name, p.stats.totalSent)
 	for _, object := range p.run.actualClusterState.Objects(api.Pods) {
-		if object.GetLabels()[probeLabel] != "probe-"+p.spec.Name || s.number < p.stats.totalSent && object.GetName() == later {
+		if object.GetLabels()[probeLabel] != "probe-"+p.spec.Name || p.awaitedPods[object.GetName()] {
 			continue
 		}
 		r, now := p.newPodRequest(api.Delete), int64(0)

@@ -485,6 +485,7 @@ func (f *clusterFrame) workerGroupRow(members []*overviewRow) *overviewRow {
 func newNameShortener(machines []truth.Machine) *strings.Replacer {
 	// 16 is an estimate of what fits in a row at 80 columns; 63 is the RFC 1123 limit for a host name.
 	const long, longest = 16, 63
+	const longestPrefix = 10 // a long first word is cut, to leave room for the suffix
 	machines = slices.Clone(machines)
 	longer := func(a, b truth.Machine) int { return len(b.Name) - len(a.Name) }
 	slices.SortFunc(machines, longer) // longest first, because one name may be a prefix of another
@@ -493,7 +494,9 @@ func newNameShortener(machines []truth.Machine) *strings.Replacer {
 		for _, m := range machines {
 			host, _, _ := strings.Cut(m.Name, ".")
 			if first := strings.IndexByte(host, '-'); first > 0 && len(m.Name) > long {
-				pairs = append(pairs, m.Name, host[:first]+"-.."+host[max(len(host)-(long-first-3)-more, first+1):])
+				prefix := host[:min(first+1, longestPrefix)]
+				suffixLength := long - len(prefix) - len("..") + more
+				pairs = append(pairs, m.Name, prefix+".."+host[max(len(host)-suffixLength, len(prefix)):])
 			}
 		}
 		if all := slices.Compact(slices.Sorted(slices.Values(pairs))); len(all) == len(pairs) || more == longest {

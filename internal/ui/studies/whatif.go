@@ -246,7 +246,7 @@ func (o *WhatifOptions) validate() error {
 	if len(o.Filename) == 0 && len(o.Change) == 0 && o.Context == "" {
 		return fmt.Errorf("-f is missing: want a file with %s", dumpCommandHint)
 	}
-	if o.For <= 0 || o.For > longest {
+	if o.For > longest {
 		return fmt.Errorf("--for: %s, want at most %s", o.For, scenario.FormatDuration(longest))
 	}
 	if !o.Maintenance && o.Save.Path != "" {

@@ -9,7 +9,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models the dpkg database (dpkg 1.22, /var/lib/dpkg/status) for the Kubernetes packages. Leaves out: all other
+// Models the dpkg database (dpkg 1.22, /var/lib/dpkg/status) for the Kubernetes packages and etcd-client. Leaves out: all other
 // packages, dependencies and configuration files.
 
 // DpkgStatusFile is the path of the dpkg database.

@@ -32,7 +32,8 @@ type serverLine struct {
 	healthCheck
 	position          string
 	checked           bool
-	verifies          bool // "verify required" (the default) is in effect and no ca-file is set
+	verifies          bool // "verify required" (the default) is in effect
+	hasCAFile         bool
 	mayStayUnresolved bool
 }
 
@@ -311,6 +312,8 @@ func (h *haproxyParser) parseOption(words []string, on bool) error {
 		return errors.New("'option' expects an option name.")
 	case name == "redispatch":
 		s.Redispatch = on && argument(words, 1) != "0"
+	case !on && (name == "httpchk" || name == "tcp-check" || name == "ssl-hello-chk"):
+		return fmt.Errorf("negation/default is not supported for option '%s'.", name)
 	case name == "httpchk" && len(words) > 2:
 		s.checkMethod, s.CheckPath = words[1], words[2]
 	case name == "httpchk":
@@ -436,10 +439,10 @@ func (h *haproxyParser) parseServerOption(line *serverLine, words []string) (err
 		if value != "none" && value != "required" {
 			return fmt.Errorf("'verify' : unknown verify method '%s', only 'none' and 'required' are supported", value)
 		}
-		line.verifies = value == "required" && line.verifies
+		line.verifies = value == "required"
 	case "id":
 	default:
-		line.verifies = line.verifies && name != "ca-file"
+		line.hasCAFile = line.hasCAFile || name == "ca-file"
 		line.mayStayUnresolved = line.mayStayUnresolved || name == "init-addr" || name == "resolvers"
 		if !(name == "maxconn" && isAmpleLimit(value) || name == "weight" && value == "1") {
 			h.ignore(words...)
@@ -511,7 +514,7 @@ func (h *haproxyParser) finishServers(s *proxySection) error {
 			check.interval = 0
 		case !strings.Contains(line.Address, ":") && check.port == 0:
 			return fmt.Errorf("backend '%s': server '%s' has neither service port nor check port.", s.name, line.Name)
-		case check.usesTLS && line.verifies:
+		case check.usesTLS && line.verifies && !line.hasCAFile:
 			return fmt.Errorf("[%s] : 'server %s/%s' : verify is enabled by default but no CA file specified. If you're running on a "+
 				"LAN where you're certain to trust the server's certificate, please set an explicit 'verify none' statement on the "+
 				"'server' line", line.position, s.name, line.Name)

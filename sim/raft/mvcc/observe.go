@@ -32,9 +32,22 @@ func (s *Store) wasBumpedTo(revision int64) bool {
 func (s *Store) CountMissingRevisions(other *Store) int64 {
 	common := min(s.revision, other.revision)
 	for common > 1 && !s.SharesHistory(other, common) {
-		common--
+		common = s.knownRevisionBefore(common)
 	}
 	return other.revision - common
+}
+
+// knownRevisionBefore returns the highest revision below the given one for which SharesHistory can be true. A restore with
+// --bump-revision may have skipped billions of revisions.
+func (s *Store) knownRevisionBefore(revision int64) int64 {
+	known := int64(1)
+	if s.compacted < revision {
+		known = max(known, s.compacted)
+	}
+	if earlier := len(s.history.changes) - len(s.history.changesFrom(revision)); earlier > 0 {
+		known = max(known, s.history.changes[earlier-1].revision())
+	}
+	return known
 }
 
 // firstVersionWrittenAt returns the first version written at a revision, or nil if the revision was compacted or has no change.

@@ -294,4 +294,6 @@ func TestMembersRestoredWithTheSameBumpShareTheirHistory(t *testing.T) {
 	assert.Zero(t, restored.CountMissingRevisions(restore(1000)))
 	assert.False(t, restored.SharesHistory(original, original.Revision()))
 	assert.False(t, restore(2000).SharesHistory(restored, restored.Revision()))
+	const huge = 1 << 50 // too many revisions to examine one by one
+	assert.Equal(t, restore(huge).Revision()-1, restore(2*huge).CountMissingRevisions(restore(huge)))
 }

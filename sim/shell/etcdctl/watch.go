@@ -54,6 +54,9 @@ func (c *invocation) setWatchKeyRange(w *watchFlags, args []string) error {
 		return errors.New("bad number of arguments (found separator --, but no commands)")
 	} else if i >= 0 {
 		w.exec = c.Args[i+1:]
+		if len(w.exec) > len(args) { // the separator was the value of a flag
+			return errBadArgsNum
+		}
 		args = args[:len(args)-len(w.exec)]
 	}
 	key, _ := c.Env.Getenv("ETCDCTL_WATCH_KEY")

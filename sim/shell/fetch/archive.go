@@ -69,6 +69,8 @@ func tar(c *programCall) int {
 	switch {
 	case err != nil:
 		return c.Refusef(exitFatal, "tar: %v (or not modelled by ksim)", err)
+	case *strip < 0:
+		return c.Failf(exitFatal, "tar: %d: Invalid number of elements\nTry 'tar --help' or 'tar --usage' for more information.", *strip)
 	case *create && !*extract && !*list:
 		return createArchive(c, f.Args(), *dir, func(newArchive *archive) error { return newArchive.writeToFile(c, *file, *verbose, *zipped) })
 	case *create || *extract == *list:

@@ -66,6 +66,18 @@ func wget(c *programCall) int {
 			status = 8
 			continue
 		}
+		if *spider {
+			logf("HTTP request sent, awaiting response... 200 OK\nLength: %d\nRemote file exists.\n", a.content.Size())
+			continue
+		}
+		if *output == "-" {
+			text, isText := a.content.(hardware.FileBytes)
+			if !isText {
+				return c.Refusef(1, "wget: writing a program or an archive to standard output is not modelled by ksim; use -O FILE")
+			}
+			c.Printf("%s", text)
+			continue
+		}
 		to := path.Join(*dir, path.Base(address))
 		if *output != "" {
 			to = *output

@@ -80,6 +80,13 @@ func crictl(c *programCall) int {
 	if err := k.flags.Parse(args[1:]); err != nil {
 		return c.Refusef(1, "crictl: %v (or not modelled by ksim)", err)
 	}
+	format := "table"
+	if verb == "inspect" || verb == "info" {
+		format = "json"
+	}
+	if wanted := k.stringFlag("output"); wanted != "" && wanted != format {
+		return c.Refusef(1, "crictl: %s --output %s is not modelled by ksim; there is only %s", verb, wanted, format)
+	}
 	return do(k)
 }
 
@@ -129,7 +136,7 @@ func (k *crictlRun) ps() int {
 		switch wanted := k.stringFlag("state"); {
 		case !k.boolFlag("all") && wanted == "" && c.State != containerd.ContainerRunning,
 			wanted != "" && !strings.EqualFold(wanted, state),
-			!k.matchesFilterFlag("name", c.Name),
+			!k.matchesFilterFlag("name", c.Name), !k.matchesFilterFlag("namespace", c.Namespace),
 			!strings.HasPrefix(c.SandboxID, k.stringFlag("pod")):
 			continue
 		}

@@ -84,7 +84,7 @@ func (r *systemdCommand) unmask() int {
 
 func (r *systemdCommand) isEnabled() int {
 	state := r.systemd.UnitFileState(r.unit)
-	r.Printf("%s\n", state)
+	r.printState(state)
 	switch state {
 	case "enabled", "static":
 		return 0

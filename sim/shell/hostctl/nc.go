@@ -42,8 +42,11 @@ func runNetcat(c *programCall) int {
 		try, protocol = probeUDP, "udp"
 	}
 	for _, port := range f.Args()[1:] {
-		if _, err := strconv.Atoi(port); err != nil {
+		switch number, err := strconv.Atoi(port); {
+		case err != nil:
 			return c.Failf(1, "nc: port number invalid: %s", port)
+		case number > 65535:
+			return c.Failf(1, "nc: port number too large: %s", port)
 		}
 		err := try(c, address+":"+port, time.Duration(*seconds)*time.Second)
 		switch {

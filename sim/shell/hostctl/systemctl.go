@@ -61,10 +61,12 @@ type systemdCommand struct {
 	*programCall
 	systemd        *systemd.Manager
 	unit           string
-	hasNowFlag     bool // --now was given
-	hasNoBlockFlag bool // --no-block was given
-	kernelOnly     bool // journalctl -k
-	hasFailedFlag  bool // --failed was given
+	hasNowFlag     bool     // --now was given
+	hasNoBlockFlag bool     // --no-block was given
+	kernelOnly     bool     // journalctl -k
+	hasAllFlag     bool     // --all was given
+	isQuiet        bool     // --quiet was given
+	states         []string // the values of --state; --failed stands for --state=failed
 }
 
 func systemctl(c *programCall) int {
@@ -76,10 +78,15 @@ func systemctl(c *programCall) int {
 			r.hasNowFlag = true
 		case arg == "--no-block":
 			r.hasNoBlockFlag = true
-		case arg == "--failed" || arg == "--state=failed":
-			r.hasFailedFlag = true
-		case arg == "--no-pager" || arg == "-l" || arg == "--full" || arg == "-q" || arg == "--quiet" || arg == "--all" ||
-			strings.HasPrefix(arg, "--type=service") || strings.HasPrefix(arg, "--state="):
+		case arg == "--failed":
+			r.states = append(r.states, "failed")
+		case strings.HasPrefix(arg, "--state="):
+			r.states = append(r.states, strings.Split(strings.TrimPrefix(arg, "--state="), ",")...)
+		case arg == "--all":
+			r.hasAllFlag = true
+		case arg == "-q" || arg == "--quiet":
+			r.isQuiet = true
+		case arg == "--no-pager" || arg == "-l" || arg == "--full" || strings.HasPrefix(arg, "--type=service"):
 		case strings.HasPrefix(arg, "-"):
 			return c.Refusef(1, "systemctl: the option %s is not modelled by ksim", arg)
 		default:
@@ -217,6 +224,15 @@ func (r *systemdCommand) restart() int {
 	return r.awaitStart()
 }
 
+// tryRestart restarts a unit unless it is stopped or has failed.
+func (r *systemdCommand) tryRestart() int {
+	status, err := r.systemd.Status(r.unit)
+	if err == nil && (status.State == systemd.StateInactive || status.State == systemd.StateFailed) {
+		return 0
+	}
+	return r.restart()
+}
+
 // reload makes a load balancer read its configuration again. The units of the other services have no ExecReload.
 func (r *systemdCommand) reload() int {
 	status, err := r.systemd.Status(r.unit)
@@ -242,10 +258,10 @@ func (r *systemdCommand) reload() int {
 func (r *systemdCommand) isActive() int {
 	status, err := r.systemd.Status(r.unit)
 	if err != nil {
-		r.Printf("inactive\n")
+		r.printState("inactive")
 		return exitNoSuchUnit
 	}
-	r.Printf("%s\n", status.State)
+	r.printState(string(status.State))
 	if status.State != systemd.StateActive {
 		return exitInactive
 	}
@@ -257,7 +273,7 @@ func (r *systemdCommand) isFailed() int {
 	if err != nil {
 		status.State = systemd.StateInactive
 	}
-	r.Printf("%s\n", status.State)
+	r.printState(string(status.State))
 	if status.State != systemd.StateFailed {
 		return 1
 	}
@@ -340,6 +356,18 @@ func systemdStateNames(status systemd.Status) (active, sub string) {
 	return "inactive", "dead"
 }
 
+// selectsState reports whether --state is absent or names one of the given states.
+func (r *systemdCommand) selectsState(states ...string) bool {
+	return len(r.states) == 0 || slices.ContainsFunc(states, func(state string) bool { return slices.Contains(r.states, state) })
+}
+
+// printState prints the answer of is-active, is-enabled or is-failed, unless --quiet was given.
+func (r *systemdCommand) printState(state string) {
+	if !r.isQuiet {
+		r.Printf("%s\n", state)
+	}
+}
+
 func (r *systemdCommand) listUnits() int {
 	rows := [][]string{{"UNIT", "LOAD", "ACTIVE", "SUB", "DESCRIPTION"}}
 	for _, name := range r.systemd.Services() {
@@ -347,7 +375,8 @@ func (r *systemdCommand) listUnits() int {
 		if err != nil {
 			continue
 		}
-		if active, sub := systemdStateNames(status); active != "inactive" && (!r.hasFailedFlag || active == "failed") {
+		active, sub := systemdStateNames(status)
+		if r.selectsState(loadState(status), active, sub) && (active != "inactive" || r.hasAllFlag || len(r.states) > 0) {
 			rows = append(rows, []string{name + ".service", loadState(status), active, sub, status.Description})
 		}
 	}
@@ -359,7 +388,7 @@ func (r *systemdCommand) listUnits() int {
 func (r *systemdCommand) listUnitFiles() int {
 	rows := [][]string{{"UNIT FILE", "STATE", "PRESET"}}
 	for _, file := range r.systemd.UnitFiles() {
-		if name, ok := strings.CutSuffix(file, ".service"); ok {
+		if name, ok := strings.CutSuffix(file, ".service"); ok && r.selectsState(r.systemd.UnitFileState(name)) {
 			rows = append(rows, []string{file, r.systemd.UnitFileState(name), "enabled"})
 		}
 	}
@@ -408,7 +437,7 @@ var unitVerbs = map[string]func(*systemdCommand) int{
 	"start":             (*systemdCommand).start,
 	"stop":              (*systemdCommand).stop,
 	"restart":           (*systemdCommand).restart,
-	"try-restart":       (*systemdCommand).restart,
+	"try-restart":       (*systemdCommand).tryRestart,
 	"reload-or-restart": (*systemdCommand).restart,
 	"reload":            (*systemdCommand).reload,
 	"enable":            (*systemdCommand).enable,

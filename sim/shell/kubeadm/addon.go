@@ -17,8 +17,7 @@ import (
 
 // Models kubeadm init phase addon, and the point at which an upgrade updates the add-ons (cmd/phases/init/addons.go,
 // cmd/phases/upgrade/addons.go, phases/upgrade/postupgrade.go, v1.11 to v1.37; up to v1.12 the command is alpha phase
-// addon). A simulated cluster resembles one initialized with --skip-phases=addon: it has no add-ons until they are
-// installed. Leaves out: the installation of missing add-ons during an upgrade (kubeadm up to v1.18, and v1.32), the
+// addon). Leaves out: the installation of missing add-ons during an upgrade (kubeadm up to v1.18, and v1.32), the
 // need for --ignore-preflight-errors in later releases if CoreDNS is missing, --print-manifest, and patches.
 
 // alphaPhase implements kubeadm alpha phase, the predecessor of init phase up to v1.12.

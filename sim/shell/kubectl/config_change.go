@@ -88,6 +88,9 @@ func (c *kubeconfig) ensureCluster(name string) map[string]any {
 		i = len(c.Clusters)
 		c.Clusters = append(c.Clusters, configCluster{Name: name, Cluster: map[string]any{"server": ""}})
 	}
+	if c.Clusters[i].Cluster == nil {
+		c.Clusters[i].Cluster = map[string]any{}
+	}
 	return c.Clusters[i].Cluster
 }
 

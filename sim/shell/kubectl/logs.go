@@ -10,7 +10,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"ksim/sim/api"
 )
@@ -173,10 +175,13 @@ func selectorOf(content map[string]any) labels.Selector {
 	if raw == nil {
 		return nil
 	}
-	set := labels.Set{}
-	if match, ok := raw["matchLabels"].(map[string]any); ok {
-		raw = match
+	var structured metav1.LabelSelector
+	if runtime.DefaultUnstructuredConverter.FromUnstructured(raw, &structured) == nil && structured.Size() > 0 {
+		if selector, err := metav1.LabelSelectorAsSelector(&structured); err == nil {
+			return selector
+		}
 	}
+	set := labels.Set{}           // Services and ReplicationControllers have a plain map
 	for key, value := range raw { // any order: each iteration sets a different map key
 		set[key] = fmt.Sprint(value)
 	}

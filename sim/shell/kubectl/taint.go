@@ -54,7 +54,10 @@ func runTaint(k *kubectl, args []string) error {
 		return err
 	}
 	_, err = k.visitSelectedObjects(resources, false, func(at *resourceInfo) error {
-		node := at.object.(*corev1.Node)
+		node, isNode := at.object.(*corev1.Node)
+		if !isNode {
+			return fmt.Errorf("invalid resource type %s, only node types are supported", at.resource.Plural)
+		}
 		next := node.DeepCopy()
 		done, err := t.apply(next)
 		if err != nil {

@@ -124,17 +124,18 @@ func (s *StaticPod) probe(path string, period, failures, delay int32) *corev1.Pr
 }
 
 // CommandLine returns a program's argv. Each default has the form NAME=VALUE and is omitted if its value is empty. An
-// extra flag replaces the default of the same name or is appended.
+// extra flag replaces the default of the same name or is appended. Extra flags may repeat a name.
 func CommandLine(program string, extra []spec.Flag, defaults ...string) []string {
 	argv := []string{program}
 	for _, flag := range defaults {
 		argv = append(argv, "--"+flag)
 	}
 	unset := slices.DeleteFunc(slices.Clone(argv), func(arg string) bool { return !strings.HasSuffix(arg, "=") })
-	for _, f := range extra {
+	for n, f := range extra {
 		name := "--" + f.Name + "="
+		isRepeated := slices.ContainsFunc(extra[:n], func(earlier spec.Flag) bool { return earlier.Name == f.Name })
 		unset = slices.DeleteFunc(unset, func(arg string) bool { return arg == name })
-		if i := slices.IndexFunc(argv, func(arg string) bool { return strings.HasPrefix(arg, name) }); i >= 0 {
+		if i := slices.IndexFunc(argv, func(arg string) bool { return strings.HasPrefix(arg, name) }); i >= 0 && !isRepeated {
 			argv[i] = name + f.Value
 		} else {
 			argv = append(argv, name+f.Value)
@@ -145,7 +146,7 @@ func CommandLine(program string, extra []spec.Flag, defaults ...string) []string
 
 // sortFlags sorts flags of the form NAME=VALUE by name.
 func sortFlags(flags []string) {
-	slices.SortFunc(flags, func(a, b string) int {
+	slices.SortStableFunc(flags, func(a, b string) int {
 		return strings.Compare(a[:strings.IndexByte(a, '=')], b[:strings.IndexByte(b, '=')])
 	})
 }
