@@ -36,7 +36,7 @@ type ClientConfig struct {
 	Token       string              // bearer token; if set, it identifies the client instead of User
 	TokenFile   string              // path of a file that contains the bearer token
 	TokenSource func() string       // if set, it gives the bearer token of each request
-	TLS         *hardware.TLSClient // the certificates; nil for a part of the simulator, which servers take on trust
+	TLS         *hardware.TLSClient // the certificates; nil for a client built into ksim, whose User servers accept unverified
 	Impersonate *api.Impersonation
 	TraceCause  sim.EventID // trace cause of all requests; if 0, each request uses the current cause
 }
@@ -53,7 +53,7 @@ type restClient struct {
 	requestPool       *requestPool
 }
 
-// requestPool recycles finished exchanges. All clients of a simulation share it.
+// requestPool recycles finished requests. All clients of a simulation share it.
 type requestPool struct {
 	freeAsyncRequests    sim.FreeList[inflightRequest]
 	freeBlockingRequests sim.FreeList[blockingRequest]
@@ -156,7 +156,7 @@ type responseReceiver interface {
 // responseFuture passes the result of a request to the process that is blocked in Do.
 type responseFuture struct{ sim.Future[*api.Response] }
 
-// Resolve hands the result directly to the waiting process. This is safe because it is the last step of an exchange.
+// Resolve hands the result directly to the waiting process. This is safe because it is the last step of a request.
 func (f *responseFuture) Resolve(resp *api.Response, err error) { f.ResolveInline(resp, err) }
 
 type responseCallback func(*api.Response, error)
@@ -168,17 +168,17 @@ func (fn responseCallback) Resolve(resp *api.Response, err error) { fn(resp, err
 type inflightRequest struct {
 	client         *restClient
 	request        *api.Request
-	receiver       responseReceiver // receives the result; nil once the exchange has stopped
-	kernel         *sim.Kernel      // kernel, on and sent are adjacent because every watch event uses them
+	receiver       responseReceiver // receives the result; nil once the request has stopped
+	kernel         *sim.Kernel      // kernel, onEvent and currentAttempt are adjacent because every watch event uses them
 	onEvent        func(api.WatchEvent)
 	currentAttempt hardware.ClientRequest
 	deadlineTimer  sim.Timer
 	retryTimer     sim.Timer
 	attempts       int32
-	recyclable     bool // no caller holds a reference, so the exchange is recycled when it finishes
+	recyclable     bool // no caller holds a reference, so the request is recycled when it finishes
 }
 
-// blockingRequest is an exchange whose result a process waits for.
+// blockingRequest is an inflightRequest whose result a process waits for.
 type blockingRequest struct {
 	inflightRequest
 	result responseFuture
@@ -267,7 +267,7 @@ func (e *inflightRequest) OnEnd(answer any, err error) {
 	e.finish(resp, nil)
 }
 
-// finish stops the exchange and delivers its result. The exchange must not be used afterward.
+// finish stops the request and delivers its result. e must not be used afterward.
 func (e *inflightRequest) finish(resp *api.Response, err error) {
 	done := e.receiver
 	e.stop()

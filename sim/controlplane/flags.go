@@ -21,19 +21,19 @@ import (
 
 // Flags holds the command-line flags of a component in one release. A flag that is bound with the methods of
 // pflag.FlagSet is modeled. Every other flag of the real program, as package flagtable lists them, is parsed by its real
-// type, and gives a notice if its value is not the one that the model assumes.
+// type, and causes a notice (a sim.Notice, which warns the user) if its value is not the one that ksim assumes.
 type Flags struct {
 	*pflag.FlagSet
-	program    string
-	minor      int
-	given      map[string]string // the canonical value of each flag on the command line
-	assumed    map[string][]string
-	goesWith   map[string]string
-	partial    map[string]func(element string) bool
-	rules      []Rule
-	files      []FileFlag
-	schema     *ConfigSchema // nil unless flags set the fields of a configuration file
-	validators []flagValidator
+	program          string
+	minor            int
+	given            map[string]string // the canonical value of each flag on the command line
+	assumed          map[string][]string
+	pairedFlag       map[string]string
+	isElementModeled map[string]func(element string) bool
+	rules            []Rule
+	files            []FileFlag
+	schema           *ConfigSchema // nil unless flags set the fields of a configuration file
+	validators       []flagValidator
 }
 
 // flagValidator validates a combination of flag values.
@@ -48,22 +48,22 @@ func NewFlags(program string, minor int) *Flags {
 	set.Usage = func() {}
 	set.SortFlags = true
 	return &Flags{FlagSet: set, program: program, minor: minor, given: map[string]string{},
-		assumed: map[string][]string{}, goesWith: map[string]string{}, partial: map[string]func(string) bool{}}
+		assumed: map[string][]string{}, pairedFlag: map[string]string{}, isElementModeled: map[string]func(string) bool{}}
 }
 
-// Assume declares the values of an unbound flag with which the model is right, instead of the flag's default. If the
-// default is not among them, leaving the flag out gives a notice.
+// Assume declares which values of an unbound flag match ksim's behavior; without it, only the flag's default does. Any other value
+// causes a notice. So does omitting the flag, if its default is not among values.
 func (f *Flags) Assume(name string, values ...string) { f.assumed[name] = values }
 
-// AssumeTogether declares that the model is right if an unbound boolean flag is true exactly when another flag is given.
+// AssumeTogether declares that ksim assumes the unbound boolean flag name to be true if and only if the flag other is given.
 func (f *Flags) AssumeTogether(name, other string) {
 	f.assumed[name] = nil
-	f.goesWith[name] = other
+	f.pairedFlag[name] = other
 }
 
 // ModelOnly declares that only some values of a bound flag, or some elements of its list, are modeled.
 func (f *Flags) ModelOnly(name string, isModeled func(element string) bool) {
-	f.partial[name] = isModeled
+	f.isElementModeled[name] = isModeled
 }
 
 // AddRules registers checks that the real program makes of its flags, whether they are modeled or not.
@@ -186,7 +186,7 @@ func raisedPeriod(setting string) Unmodeled {
 	return Unmodeled{What: setting + " is raised to " + MinPeriod.String(), RealEffect: "a real component loops as fast as it can"}
 }
 
-// Value returns the value of a flag, whether it is modeled or not, or its real default. The method is a Settings.
+// Value returns the value of a flag, whether it is modeled or not, or its real default. f.Value can be used as a Settings.
 func (f *Flags) Value(name string) string {
 	if value, ok := f.given[name]; ok {
 		return value
@@ -220,7 +220,7 @@ func (f *Flags) ReportValidationErrors(report func(err error, flags []string)) {
 		report(err, []string{"feature-gates"})
 	}
 	for _, rule := range f.rules {
-		if !rule.concerns(f.given) {
+		if !rule.appliesTo(f.given) {
 			continue
 		}
 		if err := rule.Check(f.Value); err != nil {
@@ -246,8 +246,8 @@ func (f *Flags) ReportValidationErrors(report func(err error, flags []string)) {
 	}
 }
 
-// UseSchema declares that flags set the fields of a configuration file. Unmodeled and ReportValidationErrors then judge
-// such a flag as its field, in a file that sets nothing else.
+// UseSchema declares that flags set the fields of a configuration file. Unmodeled and ReportValidationErrors then treat each such
+// flag as if its field were set in an otherwise empty file.
 func (f *Flags) UseSchema(schema *ConfigSchema) { f.schema = schema }
 
 // asConfig returns the fields that the flags set.
@@ -277,7 +277,7 @@ func (f *Flags) unmodeledFlags() []Unmodeled {
 	for _, name := range slices.Compact(names) {
 		real, exists := f.real(name)
 		assumed, ok := f.assumed[name]
-		if other := f.goesWith[name]; other != "" {
+		if other := f.pairedFlag[name]; other != "" {
 			assumed = []string{strconv.FormatBool(f.given[other] != "")}
 		} else if !ok {
 			assumed = []string{real.Default}
@@ -291,7 +291,7 @@ func (f *Flags) unmodeledFlags() []Unmodeled {
 			raised := raisedPeriod(flag)
 			raised.Flag, raised.Element = name, f.given[name]
 			all = append(all, raised)
-		case name == "feature-gates" || f.partial[name] != nil:
+		case name == "feature-gates" || f.isElementModeled[name] != nil:
 			for _, element := range f.unmodeledElements(name) {
 				add(name, flag+"="+element, element)
 			}
@@ -311,7 +311,7 @@ func (f *Flags) unmodeledElements(name string) []string {
 		elements, _ = flagtable.ChangedGates(f.Value(name), f.minor) // Validate reports the error
 	}
 	return slices.DeleteFunc(elements, func(element string) bool {
-		return element == "" || f.partial[name] != nil && f.partial[name](element)
+		return element == "" || f.isElementModeled[name] != nil && f.isElementModeled[name](element)
 	})
 }
 
@@ -358,7 +358,7 @@ func (f *Flags) OnlyPrints() bool {
 	return f.Value("help") == "true" || f.Value("version") == "true" || f.Value("version") == "raw"
 }
 
-// checkArguments refuses positional arguments. Empty ones, as unset variables in a unit leave them, are allowed.
+// checkArguments refuses positional arguments. Empty ones are allowed, because unset variables in a systemd unit expand to them.
 func (f *Flags) checkArguments() error {
 	if slices.ContainsFunc(f.Args(), func(arg string) bool { return arg != "" }) {
 		return fmt.Errorf("%q does not take any arguments, got %q", f.program, f.Args())
@@ -384,7 +384,7 @@ func (f *Flags) checkFiles(p *hardware.Process) error {
 			continue
 		}
 		if path == f.given["kubeconfig"] && f.given["config"] == "" {
-			continue // the program reads its own kubeconfig first, and reports an error in it in other words
+			continue // the program reads its own kubeconfig first, and reports errors in it with a different message
 		}
 		if err := file.Check(p, path); err != nil {
 			return err

@@ -21,7 +21,7 @@ type snapshotChange[T api.Object] struct {
 	deleted bool
 }
 
-// A LazyInformer applies its changes once it has minChangesToApply more of them than changesPerObject for each listed object.
+// A LazyInformer merges its recorded changes into the list once there are minChangesToApply + changesPerObject*len(listed) of them.
 // A heuristic: memory stays proportional to the number of objects, and each change is copied only a few times.
 const (
 	minChangesToApply = 1024

@@ -172,7 +172,7 @@ func (k *kubeconfig) clientConfig(p *hardware.Process, file string, cluster *nam
 			config.TokenFile = u.User.TokenFile
 		}
 	}
-	if config.TokenFile != "" { // the files of a pod's token volume are written only for commands that run in the pod
+	if config.TokenFile != "" { // skip loading the TLS files: ksim writes a pod's token volume only for commands run in the pod
 		config.User = user
 		return config, nil
 	}

@@ -46,8 +46,8 @@ func (r LeaderElectionRecord) truncateToSeconds() LeaderElectionRecord {
 	return r
 }
 
-// requestTimeLimits bounds a series of requests with a per-request timeout and an overall deadline. A deadline of never
-// means there is none.
+// requestTimeLimits bounds a series of requests with a per-request timeout and an overall deadline. A deadline of unsetTime means
+// there is none.
 type requestTimeLimits struct {
 	timeout  time.Duration
 	deadline sim.Time

@@ -27,7 +27,7 @@ const (
 type Limit struct {
 	Kind      LimitKind
 	Component string // such as kube-controller-manager
-	// Subject is what has this limit for itself: a controller, or a zone such as "zone a". It is "" for the whole component.
+	// Subject is what the limit applies to: a controller, or a zone such as "zone a". It is "" for the whole component.
 	Subject string
 	Flags   []LimitFlag // the flags that determine the limit, the most direct one first
 }
@@ -46,7 +46,7 @@ type LimitFlag struct{ Name, Value string }
 // Delay is an interval in which some work waited for a rate limit.
 type Delay struct{ From, To sim.Time }
 
-// UntilFurtherNotice is the end of a Delay by a limit that lets nothing pass.
+// UntilFurtherNotice is the end time of a Delay caused by a rate of zero, which blocks work indefinitely.
 const UntilFurtherNotice = sim.Time(1<<63 - 1)
 
 // DelayLog holds the delays that one rate limiter has caused. They are in order and do not overlap. The last one may end

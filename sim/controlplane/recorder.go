@@ -56,7 +56,7 @@ type EventRecorder struct {
 	queueTail            *pendingEvent
 	queueLength          int
 	seenEvents           map[uint64]seenEvent // Events seen before, by eventKey hash
-	seenEventOrder       []uint64             // the keys of known, oldest first
+	seenEventOrder       []uint64             // the keys of seenEvents, oldest first
 	spamBucketFullAt     map[uint64]sim.Time  // time at which each object's token bucket is full again, by object hash
 	now                  func() time.Time
 	lastEventUnixNano    int64 // clock reading at the last Event, in nanoseconds

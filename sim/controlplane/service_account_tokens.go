@@ -43,7 +43,7 @@ func SignLegacyToken(key hardware.KeyID, claims LegacyTokenClaims) string {
 	}{LegacyTokenIssuer, claims, "system:serviceaccount:" + claims.Namespace + ":" + claims.AccountName})
 }
 
-// SignToken returns a token with the given claims, which must have a form in JSON.
+// SignToken returns a token with the given claims, which must be encodable as JSON.
 func SignToken(key hardware.KeyID, claims any) string {
 	body, err := json.Marshal(claims)
 	sim.Assert(err == nil, "claims have a form in JSON: %v", err)
@@ -62,10 +62,11 @@ func tokenSignature(key hardware.KeyID, signed string) string {
 	return base64.RawURLEncoding.EncodeToString(signature)
 }
 
-// sealLength is the number of characters at the beginning of a signature that the simulation ignores, so that a seal can replace them.
+// sealLength is the number of characters at the beginning of a signature that the simulation ignores. SealToken replaces them with
+// an HMAC, called the seal.
 const sealLength = 32
 
-// splitAtSeal returns the parts of a token before and after the place of its seal. ok is false if the text is no signed token.
+// splitAtSeal returns the parts of a token before and after its seal. ok is false if the text is not a signed token.
 func splitAtSeal(token string) (before, after string, ok bool) {
 	start := strings.LastIndexByte(token, '.') + 1
 	if start == 0 || len(token) <= start+sealLength {
@@ -74,9 +75,9 @@ func splitAtSeal(token string) (before, after string, ok bool) {
 	return token[:start], token[start+sealLength:], true
 }
 
-// SealToken returns the token with a message authentication code in its signature. The simulated signature follows from the seed,
-// but only somebody who knows the key can make the seal. Sealing makes no difference to the simulation, so a replay needs no key.
-// A text that is no signed token is returned unchanged.
+// SealToken returns the token with a message authentication code in its signature. Anyone who knows the seed can forge the
+// simulated signature, but the seal requires the secret key. The simulation ignores the seal, so a replay needs no key. Text that
+// is not a signed token is returned unchanged.
 func SealToken(token string, key []byte) string {
 	before, after, ok := splitAtSeal(token)
 	if !ok {

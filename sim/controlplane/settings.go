@@ -18,8 +18,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Flags and the fields of configuration files are both settings: a name and a value in canonical text. This file has what
-// validates settings, and what finds those that a simulated program does not read.
+// Flags and the fields of configuration files are both settings: a name and a value in canonical text. This file validates
+// settings, and finds those that a simulated program ignores.
 
 // Settings returns the value of a flag or configuration field, which is its default if it is not set.
 type Settings func(name string) string
@@ -50,8 +50,8 @@ func parseNumber(text string) *big.Rat {
 
 // Rule is a check that a real program makes of its settings before it starts.
 type Rule struct {
-	// Names lists the settings that can break the rule; it is checked only if one of them is set. A rule without names
-	// demands that something is set, and is checked only for a program's complete command line.
+	// Names lists the settings that can break the rule; it is checked only if one of them is set. A rule without names checks for a
+	// required setting, so it is checked only against a program's complete command line.
 	Names []string
 	Check func(s Settings) error
 }
@@ -96,7 +96,7 @@ func OneOf(name, values, message string) Rule {
 	return Each(name, message, func(element string) bool { return slices.Contains(strings.Fields(values), element) })
 }
 
-func (r Rule) concerns(set map[string]string) bool {
+func (r Rule) appliesTo(set map[string]string) bool {
 	return slices.ContainsFunc(r.Names, func(name string) bool {
 		_, ok := set[name]
 		return ok
@@ -107,7 +107,7 @@ func (r Rule) concerns(set map[string]string) bool {
 func checkRules(rules []Rule, set map[string]string, s Settings) error {
 	var errs []error
 	for _, rule := range rules {
-		if len(rule.Names) == 0 || rule.concerns(set) {
+		if len(rule.Names) == 0 || rule.appliesTo(set) {
 			errs = append(errs, rule.Check(s))
 		}
 	}
@@ -138,7 +138,7 @@ type ConfigSchema struct {
 	Program  string
 	Modeled  []string            // the fields that the simulated program reads
 	Defaults map[string]string   // the real defaults that are not zero
-	Assumed  map[string][]string // the values with which the model is right, if that is not just the default
+	Assumed  map[string][]string // by field, the values that match ksim's behavior; if absent, only the default does
 	Flags    map[string]string   // the field that each flag sets
 	Rules    []Rule
 }
@@ -219,7 +219,7 @@ func (c *Config) ApplyFlags(f *Flags) {
 	}
 }
 
-// Value returns the value of a field. The method is a Settings.
+// Value returns the value of a field, or its default. c.Value can be used as a Settings.
 func (c *Config) Value(field string) string {
 	if value, ok := c.set[field]; ok {
 		return value
@@ -243,7 +243,7 @@ func (c *Config) Check(rules []Rule) error { return checkRules(rules, c.set, c.V
 func (c *Config) Unmodeled(f *Flags) []Unmodeled {
 	s := c.schema
 	var all []Unmodeled
-	if f != nil { // a flag that sets a field is judged as that field, unless the program reads only the field
+	if f != nil { // a flag that sets an unmodeled field is reported below, with that field
 		all = slices.DeleteFunc(f.unmodeledFlags(), func(u Unmodeled) bool {
 			field := s.Flags[u.Flag]
 			return field != "" && !slices.Contains(s.Modeled, field)

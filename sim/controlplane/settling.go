@@ -7,7 +7,7 @@ import (
 )
 
 // Settling is the switch for the fast start of a large cluster. It has no counterpart in Kubernetes. While it is on, components
-// make their usual decisions, but leave out work of which a cluster that has run for hours shows no trace:
+// make their usual decisions, but skip work that has no lasting effect on the cluster's state:
 //   - Clients have no rate limits.
 //   - Events of the type Normal are not written.
 //   - Kubelets do not report the statuses through which a starting pod passes.

@@ -80,7 +80,7 @@ func (s *SnapshotInformer) handleList(list *api.Response) {
 func (s *SnapshotInformer) handleWatchEvent(event api.WatchEvent) {
 	s.config.CatchUp()
 	revision := api.Revision(event.Object)
-	if revision < s.revision { // an elided change has overtaken the event, and includes it
+	if revision < s.revision { // the snapshot already includes this event, through a later elided change
 		return
 	}
 	s.revision = revision
@@ -99,7 +99,8 @@ func (s *SnapshotInformer) handleWatchEvent(event api.WatchEvent) {
 	s.config.OnChange()
 }
 
-// endWatch tells the reflector how far the watch has come, with a bookmark in place of all its events.
+// endWatch sends the reflector a bookmark with the watch's last revision. The reflector has seen none of the events, and needs that
+// revision to resume.
 func (s *SnapshotInformer) endWatch(toReflector func(api.WatchEvent)) {
 	s.config.Settle()
 	s.subscription = nil

@@ -28,7 +28,8 @@ func (s *standbyCandidate) Resume() {
 	s.wakeSignal.Broadcast()
 }
 
-// Schedule declares the skipped polls. Each takes as long as the last real one, and finds the lock renewed.
+// Schedule describes the polls that are skipped while the candidate is quiesced. Each is assumed to take as long as the last real
+// one, and to find the lock renewed.
 func (s *standbyCandidate) Schedule() hardware.Schedule {
 	le := s.elector
 	took := s.kernel.Now().Sub(s.lastPollBegan)

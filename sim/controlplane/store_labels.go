@@ -67,8 +67,8 @@ type SelectorIndex[T api.Object] struct {
 	selectors labelindex.Selectors[api.Object]
 }
 
-// AddSelectorIndex adds a SelectorIndex to the store. requiredBy returns labels without which an object's selector does not
-// match, or false if it matches nothing.
+// AddSelectorIndex adds a SelectorIndex to the store. requiredBy returns labels that an object's selector requires, or false if the
+// selector matches nothing.
 func (s *Store[T]) AddSelectorIndex(requiredBy func(T) (required map[string]string, selects bool)) *SelectorIndex[T] {
 	index := &SelectorIndex[T]{store: s}
 	update := func(object T, sign int) {

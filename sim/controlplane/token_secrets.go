@@ -52,7 +52,7 @@ func (h *TokenHistory) KeyChanged() bool { return h.keyChanged }
 
 // Observe records that a controller with the given key sees an account, and returns the key of the account's first token.
 func (h *TokenHistory) Observe(account *corev1.ServiceAccount, key hardware.KeyID, now time.Time) hardware.KeyID {
-	since := now // a known account returns when a snapshot is restored
+	since := now // an account that was seen before can reappear when etcd is restored from a snapshot
 	if h.keys[account.UID] == "" {
 		h.keys[account.UID] = key
 		since = account.CreationTimestamp.Time

@@ -193,7 +193,7 @@ func (q *request) createFromApplyPatch(p *sim.Proc) (*api.Response, error) {
 	create.Verb = api.Create
 	create.Object = obj
 	create.Patch = nil
-	if who, held := q.server.subjectToAuthorize(&create); held {
+	if who, needsCheck := q.server.subjectToAuthorize(&create); needsCheck {
 		if allowed, err := q.server.isAllowed(p, who, rbacActionOf(&create)); !allowed {
 			return nil, apierrors.NewForbidden(q.Resource.GroupResource(), q.Name, rbacActionOf(&create).forbiddenError(who.name, err))
 		}

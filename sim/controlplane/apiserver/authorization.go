@@ -29,7 +29,7 @@ func (s *Server) configureAuthorizers() {
 	has := func(mode string) bool { return slices.Contains(s.options.authorizationMode, mode) }
 	s.rbacEnabled = has("RBAC")
 	s.nodeAuthorizerEnabled = has("Node")
-	// Without RBAC, an authorizer that is not modeled must be what lets the cluster work.
+	// ABAC and Webhook are not modeled. Without RBAC, the cluster depends on them, so they are assumed to allow everything.
 	s.allowsEverything = has("AlwaysAllow") || !s.rbacEnabled && (has("ABAC") || has("Webhook"))
 	s.nodeRules = s.staticNodeRules()
 }
@@ -68,7 +68,8 @@ func (s *Server) componentMayLackPermission(r *api.Request) bool {
 	case r.Verb == api.List || r.Verb == api.Watch || r.Resource == api.Leases:
 		return true
 	}
-	// Real controllers act as their own ServiceAccounts, and the table of roles lacks the lock types of old releases.
+	// Other requests of the controller manager are not checked, because real controllers send them as their own ServiceAccounts.
+	// Nor are the Endpoints and ConfigMap locks of old schedulers, which ksim's default roles do not cover.
 	return r.User == schedulerUser && r.Resource != api.Endpoints && r.Resource != api.ConfigMaps
 }
 
@@ -128,8 +129,8 @@ func (s *Server) authorizeAndDispatch(call *hardware.Call, r *api.Request) {
 	})
 }
 
-// authorizeImpersonationByCertificate checks that the owner of a client certificate may impersonate whom the request
-// names. For tokens, authenticate does that.
+// authorizeImpersonationByCertificate checks that the owner of a client certificate may impersonate the requested user and groups.
+// For tokens, authenticate does that.
 func (s *Server) authorizeImpersonationByCertificate(p *sim.Proc, r *api.Request) error {
 	if r.Impersonate == nil || r.Token != "" || r.User == r.Impersonate.User && len(r.Impersonate.Groups) == 0 || r.User == anonymousUser {
 		return nil

@@ -17,29 +17,30 @@ import (
 // pkg/apis/apiserver/validation, v0.36). Leaves out: their effect, for which their flags give a notice, and most validation
 // beyond their kind.
 
-func ofKind(kind string) func(text []byte) error {
+func requireKind(kind string) func(text []byte) error {
 	return func(text []byte) error { return controlplane.CheckKind(text, kind) }
 }
 
 var configurationFiles = []controlplane.FileFlag{
 	{Name: "egress-selector-config-file", Check: controlplane.File(
 		`failed to read egress selector config: unable to read egress selector configuration from "{}" [{error}]`,
-		"failed to read egress selector config: {error}", ofKind("EgressSelectorConfiguration"))},
+		"failed to read egress selector config: {error}", requireKind("EgressSelectorConfiguration"))},
 	{Name: "tracing-config-file", Check: controlplane.File(
 		`failed to read tracing config: unable to read tracing configuration from "{}": {error}`,
-		"failed to read tracing config: {error}", ofKind("TracingConfiguration"))},
+		"failed to read tracing config: {error}", requireKind("TracingConfiguration"))},
 	{Name: "encryption-provider-config", Check: controlplane.File(
 		`error while parsing file: error while loading file: error reading encryption provider configuration file "{}": {error}`,
-		`error while parsing file: error decoding encryption provider configuration file "{}": {error}`, ofKind("EncryptionConfiguration"))},
+		`error while parsing file: error decoding encryption provider configuration file "{}": {error}`,
+		requireKind("EncryptionConfiguration"))},
 	{Name: "encryption-provider-config", Check: controlplane.File("{error}", "error while parsing file: {error}", checkEncryptionKeys)},
 	{Name: "authentication-config", Check: controlplane.File(
 		`failed to load authentication configuration from file "{}": {error}`,
-		`failed to load authentication configuration from file "{}": {error}`, ofKind("AuthenticationConfiguration"))},
+		`failed to load authentication configuration from file "{}": {error}`, requireKind("AuthenticationConfiguration"))},
 	{Name: "authentication-token-webhook-config-file", Check: controlplane.KubeconfigFile("{error}")},
 	{Name: "oidc-ca-file", Check: controlplane.File("{error}", "", nil)},
 	{Name: "basic-auth-file", Check: controlplane.File("{error}", "", nil)},
 	{Name: "authorization-config", Check: controlplane.File("{error}",
-		"failed to load AuthorizationConfiguration from file: {error}", ofKind("AuthorizationConfiguration"))},
+		"failed to load AuthorizationConfiguration from file: {error}", requireKind("AuthorizationConfiguration"))},
 	{Name: "authorization-policy-file", Check: controlplane.File("invalid authorization config: {error}", "", nil)},
 	{Name: "authorization-webhook-config-file", Check: controlplane.KubeconfigFile("invalid authorization config: {error}")},
 	{Name: "audit-policy-file", Check: controlplane.File(`loading audit policy file: failed to read file path "{}": {error}`,

@@ -168,8 +168,8 @@ func (s *Server) frontProxyTLS(address string) *hardware.TLSClient {
 	return (&hardware.TLSClient{SkipVerify: true, Chain: pair.Loaded()}).To(s.process.Machine(), address)
 }
 
-// checkCertificates does the handshake of a new connection and authenticates the client's certificate. It returns the
-// request with the identity that remains: a valid certificate takes precedence over a token.
+// checkCertificates does the handshake of a new connection and authenticates the client's certificate. It returns the request
+// without the credentials that do not count: a valid certificate overrides a token, and an unverified certificate is ignored.
 func (s *Server) checkCertificates(call *hardware.Call, r *api.Request) (*api.Request, error) {
 	if r.TLS == nil {
 		return r, nil

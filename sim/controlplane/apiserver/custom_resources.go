@@ -139,8 +139,8 @@ func (q *request) validateCRDWrite(obj, old api.Object) error {
 	return nil
 }
 
-// watchCRDs triggers the CRD controllers on every change to a CRD. The real controllers always watch. To save work,
-// ksim starts this watch only after a write has failed that etcd may still apply.
+// watchCRDs triggers the CRD controllers on every change to a CRD. The real controllers always watch. To save work, ksim starts
+// this watch only after a write has returned a server error, because etcd may still commit that write.
 func (s *Server) watchCRDs() {
 	prefix := api.CustomResourceDefinitions.EtcdPrefix
 	s.registryOf(api.CustomResourceDefinitions).client.Watch(&raft.WatchRequest{Key: []byte(prefix),

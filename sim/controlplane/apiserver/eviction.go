@@ -203,8 +203,7 @@ func (e *evictionRequest) decrementAllowedDisruptions(p *sim.Proc, pdb *policyv1
 	return err
 }
 
-// emitRefusal records a refused eviction in the trace. Clients retry repeatedly, so only a pod's first refusal is a
-// story-level event.
+// emitRefusal records a refused eviction in the trace. Clients retry repeatedly, so only a pod's first refusal has LevelSignificant.
 func (e *evictionRequest) emitRefusal(pdb *policyv1.PodDisruptionBudget) {
 	event := sim.Event{Level: sim.LevelSignificant, Reason: "EvictionRefused", Machine: e.Machine, Component: e.requesterComponentName(),
 		Object: api.TraceObjectName(e.pod), Related: api.TraceObjectName(pdb), Cause: e.traceCause,

@@ -89,7 +89,7 @@ func (q *request) updateOrCreate(p *sim.Proc) (*api.Response, error) {
 	own.Object = fresh
 	q.Request = &own
 	fresh.SetResourceVersion("")
-	if who, held := q.server.subjectToAuthorize(&own); held {
+	if who, needsCheck := q.server.subjectToAuthorize(&own); needsCheck {
 		a := rbacActionOf(&own)
 		a.name = own.Name
 		if allowed, err := q.server.isAllowed(p, who, a); !allowed {

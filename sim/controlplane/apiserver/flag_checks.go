@@ -21,7 +21,7 @@ import (
 
 type settings = controlplane.Settings
 
-// addFlagChecks declares which values the real program refuses, and with which values the model is right.
+// addFlagChecks declares which flag values the real program rejects, and which values ksim's behavior assumes.
 func addFlagChecks(f *controlplane.Flags, release *api.Release) {
 	f.AddServerRules()
 	f.AddRules(flagRules...)

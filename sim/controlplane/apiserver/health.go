@@ -41,8 +41,8 @@ type etcdCheck struct {
 	failureCause   sim.EventID // trace event that caused the last failure
 }
 
-// Resume accounts for the checks that were skipped while the cluster was idle. Their number depends on all callers, so
-// the client's round-robin position among the etcd members is randomized.
+// Resume accounts for the checks that were skipped while the cluster was idle. Their number is unknown, because it depends on every
+// caller, so the client's round-robin position among the etcd members is randomized.
 func (c *etcdCheck) Resume() {
 	now := c.server.kernel.Now()
 	if now.Sub(c.lastReadAt) > 2*c.timeout {

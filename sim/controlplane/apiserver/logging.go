@@ -95,7 +95,7 @@ func (q *request) logEtcdError(err error) {
 	})
 }
 
-// grpcCodeNumber returns the number of a gRPC status code with which etcd refuses an API server's requests.
+// grpcCodeNumber returns the number of a gRPC status code that etcd returns to API servers, or 2 (Unknown) for any other.
 func grpcCodeNumber(code raft.Code) int {
 	switch code {
 	case raft.CodeInvalidArgument:

@@ -24,7 +24,7 @@ const (
 	nodesGroup     = "system:nodes"
 )
 
-// nodeName returns the name of the node that the subject is, if it is one (pkg/auth/nodeidentifier).
+// nodeName returns the subject's node name, and whether the subject is a node (pkg/auth/nodeidentifier).
 func (who rbacSubject) nodeName() (string, bool) {
 	name, ok := strings.CutPrefix(who.name, nodeUserPrefix)
 	return name, ok && slices.Contains(who.groups, nodesGroup)
@@ -39,7 +39,7 @@ func requestingNode(r *api.Request) (string, bool) {
 }
 
 // staticNodeRules returns what every node may do with the resources that have no special rules. That is the content of the
-// default ClusterRole system:node, whatever has become of the stored one.
+// default ClusterRole system:node, even if the stored role has been modified or deleted.
 func (s *Server) staticNodeRules() []rbacv1.PolicyRule {
 	for _, role := range s.defaultRoles()[api.ClusterRoles] {
 		if role.GetName() == "system:node" {
@@ -49,7 +49,7 @@ func (s *Server) staticNodeRules() []rbacv1.PolicyRule {
 	return nil
 }
 
-// isAllowedKubeletRequest reports whether the Node authorizer can allow a request at once. That is so for nearly all
+// isAllowedKubeletRequest reports whether the Node authorizer can allow a request without blocking. This holds for nearly all
 // requests of a working kubelet, which therefore need no coroutine.
 func (s *Server) isAllowedKubeletRequest(r *api.Request) bool {
 	if !s.nodeAuthorizerEnabled || r.Impersonate != nil {
@@ -63,8 +63,8 @@ func (s *Server) isAllowedKubeletRequest(r *api.Request) bool {
 	return allowed
 }
 
-// authorizeNode reports whether a node may perform an action, and otherwise may give a reason. If p is nil, it considers
-// only cached objects.
+// authorizeNode reports whether a node may perform an action. If not, refusal is the reason, which may be empty. If p is nil, it
+// considers only cached objects.
 func (s *Server) authorizeNode(p *sim.Proc, node string, a rbacAction) (allowed bool, refusal string) {
 	if node == "" {
 		return false, fmt.Sprintf("unknown node for user %q", nodeUserPrefix)

@@ -178,7 +178,7 @@ func (q *request) restrictPodUpdate(node string, pod, old *corev1.Pod) error {
 	return nil
 }
 
-// restrictMirrorPod checks that a pod that a node creates is a mirror pod of its own, and gives it access to nothing.
+// restrictMirrorPod checks that a pod that a node creates is a mirror pod on that node, and references no other API objects.
 func (q *request) restrictMirrorPod(p *sim.Proc, node string, pod *corev1.Pod) error {
 	if _, mirror := pod.Annotations[corev1.MirrorPodAnnotationKey]; !mirror {
 		return q.forbidden("pod does not have %q annotation, node %q can only create mirror pods", corev1.MirrorPodAnnotationKey, node)

@@ -34,8 +34,9 @@ func (q *request) normalize(obj, old api.Object) error {
 	return nil
 }
 
-// dropDisabledFromPatched removes from a patched object the fields that the release does not keep, and treats those that it does not
-// know as any unknown field. The bodies of other requests lost them when they were decoded. An object that already has some keeps them.
+// dropDisabledFromPatched removes from a patched object the fields that are feature-gated off or do not exist in this release. The
+// latter are subject to field validation, like any unknown field. For other verbs, such fields are dropped when the body is
+// decoded. Nothing is removed if the stored object already has such fields.
 func (q *request) dropDisabledFromPatched(obj, old api.Object) error {
 	minor := q.server.release.Minor
 	if q.Verb != api.Patch || old != nil && hasDisabledFields(old, minor) {

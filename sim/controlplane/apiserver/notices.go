@@ -16,7 +16,7 @@ import (
 	"ksim/sim/api/fields"
 )
 
-// InstallerFieldManager is the field manager with which ksim itself creates objects through kubectl. They give no notices.
+// InstallerFieldManager is the field manager with which ksim itself creates objects through kubectl. These objects cause no sim.Notice.
 const InstallerFieldManager = "ksim-installer"
 
 // clusterUserAgents are the beginnings of the user agents of the programs that install, run and observe a cluster.
@@ -35,7 +35,7 @@ func (q *request) isWrittenByUser(obj api.Object) bool {
 		!slices.ContainsFunc(clusterUserAgents, func(prefix string) bool { return strings.HasPrefix(q.UserAgent, prefix) })
 }
 
-// reportUnmodeled gives a notice about the request, at the machine of its client.
+// reportUnmodeled emits a sim.Notice that ksim does not model part of the request. It is attributed to the client's machine.
 func (q *request) reportUnmodeled(what, realEffect string) {
 	q.server.kernel.ReportUnmodeled(cmp.Or(q.Machine, q.server.machineName), what, realEffect)
 }
@@ -55,7 +55,7 @@ func (q *request) reportUnmodeledParts(stored, old api.Object) {
 	warning := q.notSimulatedWarning(stored)
 	switch {
 	case warning == "":
-	case q.server.hasOnlyOrphanedWebhooks(stored): // their calls fail as real ones do, until somebody creates a Service
+	case q.server.hasOnlyOrphanedWebhooks(stored): // defer the notice: until the Service exists, calls fail as real ones do
 		q.server.sharedState.webhookNotices[stored.GetUID()] = warning
 	case old == nil || q.notSimulatedWarning(old) != warning || q.server.hasOnlyOrphanedWebhooks(old):
 		q.reportUnmodeled(warning, "")
@@ -144,8 +144,8 @@ func (s *Server) hasOnlyOrphanedWebhooks(obj api.Object) bool {
 	return len(all) > 0
 }
 
-// ignoredAddonSettings describes the settings of an object that take permissions from kube-proxy or CoreDNS. The simulated
-// ones work without. obj may be nil.
+// ignoredAddonSettings describes the settings of an object that take permissions from kube-proxy or CoreDNS. The simulated add-ons
+// need no permissions. obj may be nil.
 func ignoredAddonSettings(obj api.Object) (settings []string) {
 	if obj == nil || obj.GetNamespace() != "kube-system" || obj.GetName() != "kube-proxy" && obj.GetName() != "coredns" {
 		return nil

@@ -55,7 +55,7 @@ type cacheEvent struct {
 	cause    sim.EventID
 }
 
-// objectIdentityFor returns the names of the changed object, which belongs to resource r.
+// objectIdentityFor returns the identity of the changed object, which belongs to resource r.
 func (ev *cacheEvent) objectIdentityFor(r *api.Resource) *objectIdentity {
 	if ev.current != nil {
 		return ev.current.objectIdentityFor(r)
@@ -99,7 +99,7 @@ func (m *sharedChangeCache) entryFor(revision int64) *cachedObjectChange {
 	return &(*m)[revision&int64(len(*m)-1)]
 }
 
-// objectVersionFor returns the shared objectVersion for kv. known holds the object's names, or is nil if they must be computed.
+// objectVersionFor returns the shared objectVersion for kv. known is the object's identity, or nil if it must be computed.
 func (m *sharedChangeCache) objectVersionFor(r *api.Resource, kv *raft.KeyValue, known *objectIdentity) *objectVersion {
 	entry := m.entryFor(kv.ModRevision)
 	if v := entry.current; v != nil && v.keyValue == kv {
@@ -191,7 +191,7 @@ func (c *watchCache) decodeObject(v *objectVersion) api.Object {
 	return c.decodeReusingPrevious(v, nil)
 }
 
-// decodeReusingPrevious is like object, but shares unchanged fields with the previous version.
+// decodeReusingPrevious is like decodeObject, but shares unchanged fields with the previous version.
 func (c *watchCache) decodeReusingPrevious(v, previous *objectVersion) api.Object {
 	if v.object == nil {
 		v.object = c.server.decodeReusingPrevious(c.resource, v.keyValue.Value, v.keyValue.ModRevision, previous.asStoredObject())
@@ -232,7 +232,7 @@ func (c *watchCache) indexByNode(e *cacheEntry, previous, current *objectVersion
 	on[current.keyValue.Name()] = e
 }
 
-// recordPodNodeName records a pod version's node in its names, which must not be nil.
+// recordPodNodeName records a pod version's node in v.identity, which must not be nil.
 func (c *watchCache) recordPodNodeName(v, previous *objectVersion) {
 	pod, ok := c.decodeReusingPrevious(v, previous).(*corev1.Pod)
 	if ok && pod.Spec.NodeName != v.identity.node {

@@ -52,7 +52,7 @@ const defaultOnPlugins = "CertificateApproval CertificateSigning CertificateSubj
 	"JobValidation MutatingAdmissionPolicy NodeDeclaredFeatureValidator PersistentVolumeClaimResize PodGroupProtection " +
 	"PodGroupWorkloadExists PodResizeValidator ValidatingAdmissionPolicy"
 
-// lastMinorWithPlugin has the last release of each plugin that was removed (the changelog of the release after it).
+// lastMinorWithPlugin maps each removed plugin to the last minor release that has it, according to the upstream changelogs.
 var lastMinorWithPlugin = map[string]int{"Initializers": 13, "PodPreset": 19, "DenyEscalatingExec": 20, "DenyExecOnPrivileged": 20,
 	"PodSecurityPolicy": 24, "SecurityContextDeny": 29, "PersistentVolumeLabel": 30}
 

@@ -60,7 +60,8 @@ func (f *SharedState) RejectsSignature(token string) bool {
 	return server != nil && controlplane.VerifyToken(server.tokenKeys, token, server.release) != nil
 }
 
-// serverAt returns the newest server that was serving at a time, or else the next or the last one. It returns nil if none has served.
+// serverAt returns the newest server that was serving at time t. If none was, it returns the first to start after t, or else the
+// newest of all. It returns nil if none has served.
 func (f *SharedState) serverAt(t sim.Time) *servingPeriod {
 	var found *servingPeriod
 	for _, period := range slices.Backward(f.servingPeriods) {
@@ -112,7 +113,7 @@ func (f *SharedState) TokenSource(pod *corev1.Pod, since sim.Time) func() string
 	}
 }
 
-// mountsTokenSecrets reports whether pods that start at a time get their tokens from Secrets.
+// mountsTokenSecrets reports whether pods that start at time t get their tokens from Secrets.
 func (f *SharedState) mountsTokenSecrets(t sim.Time) bool {
 	server := f.serverAt(t)
 	return server != nil && server.release.MountsTokenSecrets

@@ -157,8 +157,8 @@ func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 		}
 		return false
 	}
-	who, held := s.subjectToAuthorize(r)
-	if !held {
+	who, needsCheck := s.subjectToAuthorize(r)
+	if !needsCheck {
 		who = rbacSubject{r.User, []string{mastersGroup, authenticatedGroup}}
 	}
 	var problems []string
@@ -179,7 +179,7 @@ func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 // userOf returns a request's user and groups. For kubeadm's users, the groups are those in the certificates that
 // kubeadm issues.
 func userOf(r *api.Request, release *api.Release) authenticationv1.UserInfo {
-	if who, held := rbacSubjectOf(r); held {
+	if who, needsCheck := rbacSubjectOf(r); needsCheck {
 		info := authenticationv1.UserInfo{Username: who.name, Groups: who.groups}
 		if r.Impersonate != nil {
 			info.UID, info.Extra = r.Impersonate.UID, convertUserExtra[authenticationv1.ExtraValue](r.Impersonate.Extra)

@@ -82,7 +82,7 @@ type registry struct {
 	client etcdClient
 }
 
-// ObservableState is the API server state that observers can read. It is published as the process's view.
+// ObservableState is the API server state that observers can read. It is published with Process.SetObservableState.
 type ObservableState struct {
 	server      *Server
 	changeCount uint64
@@ -112,7 +112,7 @@ func (v *ObservableState) CertExpired() bool { return v.server.certExpired }
 // EtcdClusterID returns the ID of the etcd cluster that stores the server's data, or 0 before the first response.
 func (v *ObservableState) EtcdClusterID() uint64 { return v.server.etcdClusterID }
 
-// ChangeCount returns a counter that increases whenever the view may have changed.
+// ChangeCount returns a counter that increases whenever the state may have changed.
 func (v *ObservableState) ChangeCount() uint64 { return v.changeCount }
 
 func (v *ObservableState) markChanged() {

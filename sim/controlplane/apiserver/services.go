@@ -224,9 +224,9 @@ func beforeFirstComma(list string) string {
 	return first
 }
 
-// allocateNodePorts assigns a random node port to each Service port that needs one and has none. The ports in existing
-// stay valid even if the range has changed since they were allocated. It is empty for a new Service, whose ports share a node port if they
-// have the same number (initNodePorts).
+// allocateNodePorts assigns a random node port to each Service port that needs one and has none. existing lists the Service's
+// current node ports, which stay valid even if the range has changed. For a new Service, existing is empty, and ports with the same
+// port number share one node port (initNodePorts).
 func (q *request) allocateNodePorts(svc *corev1.Service, existing ...int32) error {
 	if svc.Spec.Type != corev1.ServiceTypeNodePort && svc.Spec.Type != corev1.ServiceTypeLoadBalancer {
 		return nil

@@ -34,7 +34,7 @@ type SharedState struct {
 	hasChangedPublicRoles bool                   // a user has changed a default role or binding that applies to all users
 
 	servingPeriods []*servingPeriod // every server that has served requests, oldest first
-	keyChanged     bool             // these servers have not all had the same keys for tokens
+	keyChanged     bool             // the servers' token verification keys have differed at some point
 	// OnKeyChange, if set, is called whenever a server begins to serve after those keys have changed.
 	OnKeyChange func()
 
@@ -165,7 +165,7 @@ func (f *SharedState) recordWrite(in *pendingWrite, revision int64) sim.EventID 
 }
 
 // attributeKeyChange is called for each key change that a watch delivers, with the key's old and new revision. It returns
-// the trace event of the write, or 0 if no API server made it, and the object's names if a pending write has them.
+// the trace event of the write, or 0 if no API server made it, and the object's identity if a write to the key is pending.
 func (f *SharedState) attributeKeyChange(key string, value []byte, from, to int64) (id sim.EventID, known *objectIdentity) {
 	id = f.kernel.Trace().EventOfRevision(to)
 	first := f.pendingWrites[key]

@@ -6,7 +6,8 @@ import (
 )
 
 // This file serves the lists and watches that have an api.Subscription. It models nothing: such a client ends up with the same
-// objects as any other, but a change costs the same whether one client is watching or thousands.
+// objects as any other, but a change costs the same whether one client is watching or thousands. To that end, watch events may be
+// elided: instead of being sent, they are appended to a shared change log that the clients read on demand.
 
 // maxChangeLogLength is the length at which all subscribers must read the change log, so that it can be emptied. A heuristic: it
 // keeps a few megabytes of snapshots alive.
@@ -27,7 +28,7 @@ type subscriber struct {
 	watcher *watcher
 	shared  *sharedWatches
 	// Whether the client's cache has been compared with the server's, and is the same. It differs if the client has missed changes,
-	// as after a restore of etcd. Such a client gets ordinary events, so that its cache stays as wrong as it really would.
+	// as after a restore of etcd. Such a client gets ordinary events, so that its cache stays stale, as a real one would.
 	compared, inSync bool
 }
 
@@ -138,7 +139,7 @@ func (f *sharedWatches) dispatch(ev *cacheEvent) {
 			w.send(event)
 			w.sentRevision = ev.revision
 		}
-		// The first message to a client that is gone starts TCP's retransmissions. Further ones would only queue up behind it.
+		// Stop notifying a client that is gone. One message is enough to start TCP retransmission; more would only queue behind it.
 		if !w.clientCall.ClientGone() {
 			stillNotified = append(stillNotified, s)
 		}
@@ -149,7 +150,7 @@ func (f *sharedWatches) dispatch(ev *cacheEvent) {
 	f.log.Changes = append(f.log.Changes, f.latest)
 }
 
-// emptyLog has all subscribers read the change log, and empties it.
+// emptyLog makes all subscribers catch up with the change log, and then empties it.
 func (f *sharedWatches) emptyLog() {
 	for w := f.cache.watchers.all.first; w != nil; w = w.listLinks[allWatchersListIndex].next {
 		if s := w.subscriber; s != nil && s.Log != nil {
@@ -180,7 +181,7 @@ func (s *subscriber) ResumeMessages() {
 	s.shared.notified = append(s.shared.notified, s)
 }
 
-// stopEliding has the client read the changes that were elided so far, and no later ones.
+// stopEliding makes the client read the changes whose events were not sent, and then detaches it from the change log.
 func (s *subscriber) stopEliding() {
 	if s.Log != nil {
 		s.accountForElidedEvents()

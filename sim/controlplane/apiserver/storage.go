@@ -88,23 +88,23 @@ func (t *writeTxn) buildRequest(w *etcdKeyWrite) *raft.TxnRequest {
 	return &t.request
 }
 
-// commitEtcdWrite puts or deletes a key if it is still at w.revision, where 0 means that it must not exist. If the key has
+// commitEtcdWrite puts or deletes a key if it is still at w.expectedModRevision, where 0 means that it must not exist. If the key has
 // changed, ok is false and current is its new state, or nil if it is gone.
 func (q *request) commitEtcdWrite(p *sim.Proc, w *etcdKeyWrite) (revision int64, current *raft.KeyValue, ok bool, err error) {
-	family := q.server.sharedState
-	in := family.pendingWriteFreeList.Get()
+	shared := q.server.sharedState
+	in := shared.pendingWriteFreeList.Get()
 	in.etcdKeyWrite, in.request = *w, q
-	family.addPendingWrite(in)
+	shared.addPendingWrite(in)
 	resp, err := q.etcdClient.Txn(p, in.txn.buildRequest(w), q.timeLeft())
 	if err != nil {
 		return 0, nil, false, q.etcdError(err) // the write stays pending because etcd may still commit it
 	}
-	defer family.pendingWriteFreeList.Put(in)
+	defer shared.pendingWriteFreeList.Put(in)
 	if resp.Succeeded {
-		p.SetCause(family.recordWrite(in, resp.Header.Revision))
+		p.SetCause(shared.recordWrite(in, resp.Header.Revision))
 		return resp.Header.Revision, nil, true, nil
 	}
-	family.removePendingWrite(in)
+	shared.removePendingWrite(in)
 	p.SetCause(q.traceCause)
 	if kvs := resp.Responses[0].Range.Kvs; len(kvs) > 0 {
 		current = kvs[0]
@@ -199,10 +199,10 @@ func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, 
 
 // decodeWrittenValue returns the object for a value that was just stored. The caller must not use value afterward.
 func (q *request) decodeWrittenValue(value []byte, revision int64, before api.StoredObject) api.Object {
-	family := q.server.sharedState
+	shared := q.server.sharedState
 	// a watch event that overtook the response has already decoded it
-	if obj := family.codec.Cached(value, revision); obj != nil {
-		family.putBuffer(value)
+	if obj := shared.codec.Cached(value, revision); obj != nil {
+		shared.putBuffer(value)
 		return obj
 	}
 	return q.server.decodeReusingPrevious(q.Resource, value, revision, before)

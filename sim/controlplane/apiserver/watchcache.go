@@ -224,7 +224,7 @@ func (c *watchCache) restart() {
 
 // processEvent applies one etcd watch event to the cache.
 func (c *watchCache) processEvent(e *raft.Event) {
-	family, key := c.server.sharedState, e.Kv.Name()
+	shared, key := c.server.sharedState, e.Kv.Name()
 	place := c.objects[key]
 	ev := cacheEvent{revision: e.Kv.ModRevision, at: c.server.kernel.Now()}
 	var from int64
@@ -235,7 +235,7 @@ func (c *watchCache) processEvent(e *raft.Event) {
 	c.revision = max(c.revision, ev.revision)
 	c.sharedLists = nil
 	if e.Type == raft.EventDelete {
-		ev.cause, _ = family.attributeKeyChange(key, nil, from, ev.revision)
+		ev.cause, _ = shared.attributeKeyChange(key, nil, from, ev.revision)
 		if place == nil {
 			return
 		}
@@ -243,11 +243,11 @@ func (c *watchCache) processEvent(e *raft.Event) {
 		c.keyOrder.sorted.Delete(key)
 	} else {
 		var known *objectIdentity
-		ev.cause, known = family.attributeKeyChange(key, e.Kv.Value, from, ev.revision)
+		ev.cause, known = shared.attributeKeyChange(key, e.Kv.Value, from, ev.revision)
 		if ev.previous != nil {
 			known = ev.previous.identity
 		}
-		ev.current = family.recentObjectChanges.objectVersionFor(c.resource, e.Kv, known)
+		ev.current = shared.recentObjectChanges.objectVersionFor(c.resource, e.Kv, known)
 		if place == nil {
 			place = c.newEntry()
 			c.objects[key] = place

@@ -23,7 +23,7 @@ func revisionTooLargeCauses() []metav1.StatusCause {
 // (cacher.go indexedWatchers).
 type selectorScope struct{ namespace, name, node string }
 
-// nonEmptyFieldMask returns a three-bit mask of the key's fields that are set.
+// nonEmptyFieldMask returns a three-bit mask of the scope's fields that are set.
 func (k selectorScope) nonEmptyFieldMask() int {
 	n := 0
 	for i, part := range [...]string{k.namespace, k.name, k.node} {

@@ -142,10 +142,10 @@ func (q *request) matchingWebhooks(p *sim.Proc, kind *api.Resource, plugin strin
 			break
 		}
 		for _, w := range webhooksOf(configuration) {
-			ruled := slices.ContainsFunc(w.Rules, func(r admissionv1.RuleWithOperations) bool {
+			matchesAnyRule := slices.ContainsFunc(w.Rules, func(r admissionv1.RuleWithOperations) bool {
 				return containsOrWildcard(r.Operations, a.operation) && q.matchesRule(&r.Rule)
 			})
-			if !ruled || len(w.MatchConditions) > 0 || !a.matchesObjectSelector(w.ObjectSelector) {
+			if !matchesAnyRule || len(w.MatchConditions) > 0 || !a.matchesObjectSelector(w.ObjectSelector) {
 				continue
 			}
 			if selected, err := q.matchesNamespaceSelector(p, w.NamespaceSelector, a); err != nil {

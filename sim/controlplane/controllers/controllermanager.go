@@ -57,7 +57,7 @@ type startableInformer interface {
 	Start()
 }
 
-// ObservableState is the state that a kube-controller-manager exposes to observers (hardware.Process.View).
+// ObservableState is the state that a kube-controller-manager exposes to observers (hardware.Process.ObservableState).
 type ObservableState struct {
 	Elector          *controlplane.LeaderElector // nil if leader election is disabled or has not started
 	ElectionDisabled bool                        // the controllers run without leader election
@@ -78,7 +78,8 @@ func (v *ObservableState) checkHealth() error {
 }
 
 // Main runs kube-controller-manager in process p. version selects the release, e.g. "v1.36", and argv excludes the
-// program name. If deleteLast is not nil, a scale-down keeps the pods for which it is true, where it would go by age.
+// program name. If deleteLast is not nil, a scale-down deletes the pods for which it returns true last among those that it would
+// otherwise order by age or restarts.
 func Main(p *hardware.Process, argv []string, version string, deleteLast func(*corev1.Pod) bool) {
 	release, err := api.ParseRelease(version)
 	if err != nil {

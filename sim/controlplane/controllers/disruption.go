@@ -122,7 +122,7 @@ func matchLabelsOf(selector *metav1.LabelSelector) map[string]string {
 	return selector.MatchLabels
 }
 
-// pdbSelects is like selects, except that an empty selector matches all pods (policy/v1).
+// pdbSelects is like selectorMatchesLabels, except that an empty selector matches all pods (policy/v1).
 func pdbSelects(selector *metav1.LabelSelector, pod *corev1.Pod) bool {
 	if selector != nil && len(selector.MatchLabels)+len(selector.MatchExpressions) == 0 {
 		return true

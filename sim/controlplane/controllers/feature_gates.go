@@ -17,9 +17,9 @@ type featureGates struct {
 func newFeatureGates(release *api.Release) *featureGates {
 	g := &featureGates{values: map[string]*bool{}}
 	for _, gate := range [...]struct {
-		name        string
-		first, last int // range of minor releases in which the gate can be set (pkg/features/kube_features.go)
-		fact        *bool
+		name         string
+		first, last  int // range of minor releases in which the gate can be set (pkg/features/kube_features.go)
+		releaseField *bool
 	}{
 		{"TaintBasedEvictions", 11, 17, &release.TaintBasedEvictions},
 		{"NodeDisruptionExclusion", 16, 20, &release.DisruptionExclusionLabel},
@@ -28,7 +28,7 @@ func newFeatureGates(release *api.Release) *featureGates {
 		{"ControllerManagerReleaseLeaderElectionLockOnExit", 36, api.NewestMinor, &release.ManagerReleasesLock},
 	} {
 		if gate.first <= release.Minor && release.Minor <= gate.last {
-			g.values[gate.name] = gate.fact
+			g.values[gate.name] = gate.releaseField
 		}
 	}
 	return g
@@ -42,8 +42,8 @@ func (g *featureGates) Set(text string) error {
 	for pair := range strings.SplitSeq(text, ",") {
 		name, value, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(pair), "kube:"), "=")
 		on, err := strconv.ParseBool(strings.TrimSpace(value))
-		if fact := g.values[strings.TrimSpace(name)]; fact != nil && err == nil {
-			*fact = on
+		if releaseField := g.values[strings.TrimSpace(name)]; releaseField != nil && err == nil {
+			*releaseField = on
 		}
 	}
 	return nil

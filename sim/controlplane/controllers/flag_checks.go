@@ -14,7 +14,7 @@ import (
 
 // Models how kube-controller-manager validates its flags (cmd/kube-controller-manager/app/options, core.go, v1.36).
 
-// addFlagChecks declares which values the real program refuses, and with which values the model is right.
+// addFlagChecks declares which flag values the real program rejects, and which values ksim's behavior assumes.
 func (o *Options) addFlagChecks(f *controlplane.Flags, release *api.Release) {
 	f.AddDelegatingServerChecks()
 	f.AddRules(flagRules...)
@@ -53,7 +53,7 @@ func positive(name string) controlplane.Rule {
 	return controlplane.Between(name, "1", "", name+" must be greater than 0, but got {}")
 }
 
-func upTo(name, limit string) []controlplane.Rule {
+func betweenOneAnd(name, limit string) []controlplane.Rule {
 	return []controlplane.Rule{
 		controlplane.Between(name, "1", "", name+" must not be less than 1, but got {}"),
 		controlplane.Between(name, "", limit, name+" must not be more than "+limit+", but got {}"),
@@ -73,12 +73,12 @@ var flagRules = slices.Concat(
 		controlplane.Refuse("service-cluster-ip-range", "--service-cluster-ip-range can not contain more than two entries",
 			func(s controlplane.Settings) bool { return len(s.List("service-cluster-ip-range")) > 2 }),
 	},
-	upTo("concurrent-service-endpoint-syncs", "50"),
-	upTo("max-endpoints-per-slice", "1000"),
-	upTo("mirroring-concurrent-service-endpoint-syncs", "50"),
-	upTo("mirroring-max-endpoints-per-subset", "1000"))
+	betweenOneAnd("concurrent-service-endpoint-syncs", "50"),
+	betweenOneAnd("max-endpoints-per-slice", "1000"),
+	betweenOneAnd("mirroring-concurrent-service-endpoint-syncs", "50"),
+	betweenOneAnd("mirroring-max-endpoints-per-subset", "1000"))
 
-// checkNodeIPAM returns the error with which the node IPAM controller ends the process, once that has become the leader.
+// checkNodeIPAM returns the node IPAM controller's startup error, or nil. The process exits with it once it becomes the leader.
 func (o *Options) checkNodeIPAM(s controlplane.Settings) error {
 	if s("allocate-node-cidrs") != "true" || !o.isControllerEnabled("node-ipam-controller nodeipam") {
 		return nil

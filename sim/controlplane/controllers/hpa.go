@@ -194,7 +194,7 @@ func (s *hpaSync) desiredReplicas(scale *autoscalingv1.Scale, history *scaleHist
 	return s.clampReplicas(history, current, s.stabilize(history, current, proposal)), why, true
 }
 
-// computeReplicasForMetrics returns the highest replica count that any metric calls for (computeReplicasForMetrics). A metric that cannot
+// computeReplicasForMetrics returns the highest replica count that any metric calls for, as upstream does. A metric that cannot
 // be read prevents scaling down.
 func (s *hpaSync) computeReplicasForMetrics(scale *autoscalingv1.Scale) (replicas int32, metric string, err error) {
 	pods, err := s.podsOf(scale)

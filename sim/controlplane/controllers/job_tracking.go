@@ -143,7 +143,7 @@ func (s *jobSync) addInterimCondition() bool {
 	case batchv1.JobFailureTarget:
 		s.job.Status.Conditions = append(s.job.Status.Conditions, *c)
 		s.finishedCondition = s.newCondition(batchv1.JobFailed, c.Reason, c.Message)
-		if s.release.JobAwaitsPodTermination && s.terminating > 0 { // The Event comes with Failed, which a lost node delays forever.
+		if s.release.JobAwaitsPodTermination && s.terminating > 0 { // a lost node can delay Failed and its Event forever
 			s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "JobFailing", Object: api.TraceObjectName(s.job),
 				Message: "fails: " + c.Message + "; it is marked Failed when all its pods have stopped"})
 		}

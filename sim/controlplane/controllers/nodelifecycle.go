@@ -73,7 +73,7 @@ type nodeHealth struct {
 	evictionCause           sim.EventID // trace event that caused the node to be queued for eviction
 	evictionQueuedAt        sim.Time
 	evicted                 bool // the node's pods were deleted after --pod-eviction-timeout
-	lastSeenGeneration      int
+	lastSeenPass            int
 }
 
 // readyCondition holds the fields of a node's Ready condition that the controller compares.
@@ -212,7 +212,7 @@ func (nc *nodeLifecycleController) updateNodeZone(i int) (added bool) {
 		h = &nodeHealth{name: node.Name}
 		nc.health[node.Name] = h
 	}
-	h.lastSeenGeneration = nc.monitorPassNumber
+	h.lastSeenPass = nc.monitorPassNumber
 	if h.zone == nil {
 		return true
 	}
@@ -250,7 +250,7 @@ func (nc *nodeLifecycleController) registerAddedNodes(p *sim.Proc) {
 func (nc *nodeLifecycleController) forgetDeletedNodes() {
 	var gone []string
 	for name, h := range nc.health { // any order: sorted below
-		if h.zone != nil && h.lastSeenGeneration != nc.monitorPassNumber {
+		if h.zone != nil && h.lastSeenPass != nc.monitorPassNumber {
 			gone = append(gone, name)
 		}
 	}
@@ -360,9 +360,9 @@ func (nc *nodeLifecycleController) tryUpdateNodeHealth(p *sim.Proc, h *nodeHealt
 	return observed, current, nil
 }
 
-// observeStatus records a heartbeat sent as a node status update, and reports whether there was a new one. A new
-// heartbeat also checks the Lease and, unless the Lease is newer, forgets it, so that the same Lease counts as a
-// heartbeat again in the next pass.
+// observeStatus records a heartbeat sent as a node status update, and reports whether there was a new one. On a new heartbeat, it
+// also checks the Lease. If the Lease was not renewed, the saved copy is cleared, so the unchanged Lease counts as a heartbeat
+// again in the next pass.
 func (nc *nodeLifecycleController) observeStatus(h *nodeHealth, node *corev1.Node, current *corev1.NodeCondition) (isNew bool) {
 	now := nc.kernel.Now()
 	first, hadReadyCondition := !h.observedBefore, h.hasReadyCondition

@@ -122,7 +122,7 @@ func (nc *nodeLifecycleController) processTaintBaseEviction(p *sim.Proc, h *node
 		if !hasTaint(node, wanted, corev1.TaintEffectNoExecute) && nc.release.ReaddsRemovedTaint {
 			h.zone.queue.remove(h.name)
 		}
-		switch { // if no case applies, this pass found the heartbeat missing and is already the cause
+		switch { // if no case applies, keep the current trace cause: this pass, which found the heartbeat missing
 		case h.notReadyEvent != 0:
 			nc.kernel.SetCause(h.notReadyEvent)
 		case ready == corev1.ConditionFalse:

@@ -115,24 +115,24 @@ func (nc *nodeLifecycleController) zoneNamed(key string) *zone {
 // handleDisruption slows down evictions in zones where most nodes are not Ready, and stops them if no zone has a Ready
 // node.
 func (nc *nodeLifecycleController) handleDisruption(p *sim.Proc) {
-	allAre, allWere := true, true
+	allDisrupted, allWereDisrupted := true, true
 	for _, z := range nc.zones {
 		if z.ready+z.notReady == 0 { // no node was counted, so treat the zone as new
 			z.state = zoneStateInitial
 			continue
 		}
 		if nc.currentZoneState(z) != zoneStateFullDisruption || nc.kernel.Broken("full disruption") {
-			allAre = false
+			allDisrupted = false
 		}
 		if z.state != zoneStateFullDisruption {
-			allWere = false
+			allWereDisrupted = false
 		}
 	}
 	switch {
-	case allAre && allWere:
-	case allAre:
+	case allDisrupted && allWereDisrupted:
+	case allDisrupted:
 		nc.enterMasterDisruption(p)
-	case allWere:
+	case allWereDisrupted:
 		nc.leaveMasterDisruption()
 	default:
 		for _, z := range nc.zones {
@@ -417,7 +417,8 @@ func (l *evictionLimiter) tryAccept(now sim.Time) bool {
 // not restored after a disruption.
 const disabledLimiterReportedQPS fixedPointDecimal = 1_000_000
 
-// ignoresChangeTo reports whether the limiter would go on allowing nothing if it were set to the given positive rate.
+// ignoresChangeTo reports whether the limiter is disabled and would stay disabled if it were set to rate; see
+// disabledLimiterReportedQPS.
 func (l *evictionLimiter) ignoresChangeTo(rate fixedPointDecimal) bool {
 	return l.rate <= 0 && rate == disabledLimiterReportedQPS
 }

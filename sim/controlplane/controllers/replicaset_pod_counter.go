@@ -25,7 +25,7 @@ type incrementalPodCounter struct {
 	matchesSelector, hasTemplateLabels bool
 }
 
-// add adds a pod to the tally (sign +1) or subtracts it (sign -1).
+// add adds a pod to the counts (sign +1) or subtracts it (sign -1).
 func (t *incrementalPodCounter) add(pod *corev1.Pod, sign int) {
 	if pod.Namespace != t.replicaSet.Namespace {
 		return
@@ -50,7 +50,7 @@ func (t *incrementalPodCounter) add(pod *corev1.Pod, sign int) {
 	}
 }
 
-// updatePodCounter updates the tally of the pod's ReplicaSet, if it has one yet.
+// updatePodCounter updates the counter of the pod's ReplicaSet, if it has one yet.
 func (rsc *replicaSetController) updatePodCounter(pod *corev1.Pod, sign int) {
 	if ref := controllerOf(pod); ref != nil {
 		if t := rsc.podCounters[ref.UID]; t != nil {
@@ -59,7 +59,7 @@ func (rsc *replicaSetController) updatePodCounter(pod *corev1.Pod, sign int) {
 	}
 }
 
-// cachedPodCount returns the tallied pod counts of rs and whether they can be used as is. They can if no pod must be
+// cachedPodCount returns the cached pod counts of rs and whether they can be used as is. They can if no pod must be
 // adopted or released and minReadySeconds is 0.
 func (rsc *replicaSetController) cachedPodCount(rs *appsv1.ReplicaSet) (replicaSetPodCounts, bool) {
 	t := rsc.podCounters[rs.UID]

@@ -133,7 +133,7 @@ func (sp *servicePodTracker) takeChangedPods(q *serviceQueue, service *corev1.Se
 		return endpointslice.SelectedPods{List: sp.podsOf(service)}, service.CreationTimestamp.Time
 	}
 	changed := state.changedPods
-	whole := state.lastSyncedService != service
+	needsFullSync := state.lastSyncedService != service
 	state.changedPods, state.lastSyncedService = map[string]time.Time{}, nil
 	for name, before := range changed { // any order: the earliest time is kept and the pods are sorted below
 		pod, ok := sp.pods.GetByName(key.Namespace, name)
@@ -145,7 +145,7 @@ func (sp *servicePodTracker) takeChangedPods(q *serviceQueue, service *corev1.Se
 			trigger = at
 		}
 	}
-	if whole {
+	if needsFullSync {
 		pods.List = sp.podsOf(service)
 	} else {
 		sortByName(pods.List)

@@ -31,7 +31,8 @@ func (m *manager) reportTimerStopped(setting string, r *api.Resource, key api.Ke
 	}
 }
 
-// reportGracePeriod reports the time that a node has left to send a heartbeat. A node that is Unknown has none to lose.
+// reportGracePeriod reports the time that a node has left to send a heartbeat. The timer is stopped for a node that is already
+// Unknown or has no Ready condition.
 func (nc *nodeLifecycleController) reportGracePeriod(h *nodeHealth) {
 	if !h.hasReadyCondition || h.ready.status == corev1.ConditionUnknown {
 		nc.reportTimerStopped(GracePeriodSetting, api.Nodes, api.Key{Name: h.name})

@@ -41,8 +41,9 @@ func (c *legacyTokensController) run() {
 	c.singleWorkerController.run()
 }
 
-// syncAccount gives an account the Secret that it has had since before the key changed, or replaces a deleted one. It reads
-// from the API server, because a stale cache would lead to a second Secret.
+// syncAccount creates the token Secret that a real cluster would have created for an account before the key changed, or replaces a
+// deleted Secret with one signed by the current key. It reads from the API server, because a stale cache would lead to a second
+// Secret.
 func (c *legacyTokensController) syncAccount(p *sim.Proc, key api.Key) error {
 	account, err := api.GetObject[*corev1.ServiceAccount](p, c.client, key.Namespace, key.Name)
 	if api.IsNotFound(err) {

@@ -21,8 +21,7 @@ import (
 // has a provisioner that creates volumes instantly. Leaves out: snapshots, selectors, recycling.
 
 const (
-	// Annotations that record the scheduler's chosen node and the state of a binding
-	// (pkg/volume/util).
+	// Annotations that record the state of a binding (pkg/volume/util).
 	annBoundByController = "pv.kubernetes.io/bound-by-controller"
 	annBindCompleted     = "pv.kubernetes.io/bind-completed"
 )
@@ -144,8 +143,8 @@ func (c *volumeController) syncVolume(p *sim.Proc, name string) error {
 	return nil
 }
 
-// whyUndeletable returns the error with which the deletion of a volume fails, or "" (findDeletablePlugin, and pkg/volume/hostpath).
-// Nothing deletes the local, NFS and most hostPath volumes that an administrator has created.
+// whyUndeletable returns why a volume cannot be deleted, or "" if it can (findDeletablePlugin, and pkg/volume/hostpath). No plugin
+// deletes statically provisioned local or NFS volumes, or hostPath volumes outside /tmp.
 func whyUndeletable(v *corev1.PersistentVolume) string {
 	switch source := &v.Spec; {
 	case v.Annotations[api.ProvisionedByAnnotation] != "":

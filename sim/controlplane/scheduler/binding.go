@@ -145,7 +145,7 @@ func (s *Scheduler) refetchAndRequeuePod(p *sim.Proc, info *queue.QueuedPodInfo)
 	}
 }
 
-// recordFailedScheduling records a FailedScheduling Event. Its trace event has Story level only if the pod's message has
+// recordFailedScheduling records a FailedScheduling Event. Its trace event has LevelSignificant only if the pod's message has
 // changed.
 func (s *Scheduler) recordFailedScheduling(pod *corev1.Pod, info *queue.QueuedPodInfo, f *schedulingFailure) sim.EventID {
 	level, message := sim.LevelDetail, f.message

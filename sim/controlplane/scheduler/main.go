@@ -32,7 +32,7 @@ type flags struct {
 	leaderElection                                              controlplane.LeaderElectionConfig
 }
 
-// ObservableState is the state that a kube-scheduler exposes to observers (hardware.Process.View).
+// ObservableState is the state that a kube-scheduler exposes to observers (hardware.Process.ObservableState).
 type ObservableState struct {
 	Elector   *controlplane.LeaderElector
 	Scheduler *Scheduler

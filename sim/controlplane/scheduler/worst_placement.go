@@ -12,10 +12,10 @@ import (
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
-// WorstPlacement replaces the scheduler's luck while a cluster is set up, so that each workload has as many pods as possible
+// WorstPlacement replaces the scheduler's random choices while a cluster is set up, so that each workload has as many pods as possible
 // on the nodes that are about to fail. It is not part of the real kube-scheduler. All schedulers of a cluster share one.
 //
-// Two things are a matter of luck in a real cluster: which of the nodes with the highest score gets a pod, and in which order
+// Two things are random in a real cluster: which of the nodes with the highest score gets a pod, and in which order
 // the pods of different workloads arrive. So each pod is scored as if the pods of its controller had arrived before all other
 // new pods, and a tie goes to a failing node. Filters and scores are the usual ones, so a real scheduler can give each
 // workload its placement, although not necessarily all of them at once.
@@ -61,8 +61,8 @@ func (w *WorstPlacement) UnmatchedControllers() []string {
 	})
 }
 
-// Keeps reports whether a scale-down should delete other pods before this one. The ages of new pods are a matter of luck as well, so
-// those on failing nodes stay. w may be nil.
+// Keeps reports whether a scale-down should delete other pods before this one. The relative ages of new pods are random as well, so
+// the worst case keeps those on failing nodes. w may be nil.
 func (w *WorstPlacement) Keeps(pod *corev1.Pod) bool {
 	return w != nil && !w.ended && w.isNewPod[pod.UID] && w.failingNodes[pod.Spec.NodeName]
 }
@@ -117,9 +117,9 @@ func (s *Scheduler) worstNode(pod *fwk.PodInfo) *fwk.NodeInfo {
 	return node
 }
 
-// avoidsDrainedNodes reports whether an undrained node is the worst place for a pod. That holds for a Job's pod: once it has finished,
-// it can keep a PDB from counting the pods of another workload, unless a drain deletes it. But a pod with a claim decides where
-// its volume is, and with that where other pods must run.
+// avoidsDrainedNodes reports whether the worst case puts a pod on a node that is not drained. That holds for a Job's pod: once
+// finished, it can make a PDB that selects it fail to sync, and a drain would delete it. A pod with a claim is an exception,
+// because its node determines where the volume is created, and thus where other pods must run.
 func avoidsDrainedNodes(pod *corev1.Pod) bool {
 	hasClaim := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
 	return strings.HasPrefix(ControllerName(pod), "job/") && !hasClaim
@@ -128,7 +128,7 @@ func avoidsDrainedNodes(pod *corev1.Pod) bool {
 // choose returns the worst of the possible nodes on which a pod actually fits. If it fits on none of them, choose returns
 // the worst of the nodes with the best actual score, or nil if it fits nowhere.
 func (w *WorstPlacement) choose(possible, actual rankedNodes) *fwk.NodeInfo {
-	// Always the same failing node is tried first, because the nodes of a zone are not all evicted at the same time.
+	// Always try the same failing node first, to concentrate the pods on it: the nodes of a zone are not all evicted at once.
 	failing := possible.first(func(node *fwk.NodeInfo) bool { return w.fails(node) && actual.contains(node) })
 	return cmp.Or(failing, actual.first(possible.contains), actual.best().first(w.fails), actual.first(w.survives))
 }
@@ -137,7 +137,7 @@ func (w *WorstPlacement) fails(node *fwk.NodeInfo) bool { return w.failingNodes[
 
 func (w *WorstPlacement) survives(node *fwk.NodeInfo) bool { return !w.fails(node) }
 
-// newPodsOfOthers returns the new pods that do not belong to a controller.
+// newPodsOfOthers returns the new pods that do not belong to the given controller.
 func (w *WorstPlacement) newPodsOfOthers(controller string) []types.UID {
 	var others []types.UID
 	for _, pod := range w.newPods {

@@ -14,7 +14,7 @@ import (
 // pkg/api/v1/endpoints/util.go, v1.36, v1.20): subsets of addresses with the same ports, limited to 1000 addresses
 // since v1.22. Leaves out: the annotation with which v1.21 warns about too many addresses.
 
-// maxEndpointsAddresses is the maximum number of addresses in an Endpoints object (endpoints_controller.go maxEndpointsAddresses).
+// maxEndpointsAddresses is the maximum number of addresses in an Endpoints object (endpoints_controller.go maxCapacity).
 const maxEndpointsAddresses = 1000
 
 // UpdateSubsetsIncrementally incrementally updates the subsets of a Service's Endpoints for the pods that have changed since current was

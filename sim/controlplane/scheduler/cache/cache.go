@@ -21,7 +21,7 @@ type Cache struct {
 	nodeTree                  nodeTree
 	nodeCountByImage          map[string]int // number of nodes that have each image
 	podCounters               matchingPodCounters
-	lastParsedPodRequirements *fwk.PodRequirements // demands of the most recently parsed pod, for sharing
+	lastParsedPodRequirements *fwk.PodRequirements // requirements of the most recently parsed pod, for sharing
 	nodeSlotCount             int
 	freeNodeSlots             []int32
 	topologyDomains           map[string]*fwk.TopologyDomains // cached topology domains, by topology key
@@ -29,7 +29,7 @@ type Cache struct {
 	nodeList              []*fwk.NodeInfo // all nodes, in nodeTree order
 	nodesWithAffinity     []*fwk.NodeInfo
 	nodesWithAntiAffinity []*fwk.NodeInfo
-	nodeListStale         bool // nodes were added, removed or moved to another zone since list was built
+	nodeListStale         bool // nodes were added, removed or moved to another zone since nodeList was built
 	affinityListsStale    bool // the lists of nodes with affinity pods must be rebuilt
 }
 
@@ -40,9 +40,9 @@ type podState struct {
 	assumed        bool
 }
 
-// setInfo stores pod and demands in the podState's own PodInfo.
-func (s *podState) setInfo(pod *corev1.Pod, demands *fwk.PodRequirements) {
-	s.podInfoStorage = fwk.PodInfo{Pod: pod, PodRequirements: demands}
+// setInfo stores pod and its requirements in the podState's own PodInfo.
+func (s *podState) setInfo(pod *corev1.Pod, requirements *fwk.PodRequirements) {
+	s.podInfoStorage = fwk.PodInfo{Pod: pod, PodRequirements: requirements}
 	s.info = &s.podInfoStorage
 }
 

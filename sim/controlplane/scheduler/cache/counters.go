@@ -62,7 +62,7 @@ func (cs *matchingPodCounters) countsPerNode(c *Cache, namespace string, selecto
 	return counter.countsByNodeSlot
 }
 
-// candidatePods yields, in any order, pods among which are all those of the namespace that have the required labels.
+// candidatePods yields, in any order, a superset of the pods in the namespace that have the required labels.
 func (cs *matchingPodCounters) candidatePods(c *Cache, namespace string, required map[string]string) iter.Seq[*podState] {
 	if len(required) == 0 {
 		return maps.Values(c.pods) // any order: the pods are only counted

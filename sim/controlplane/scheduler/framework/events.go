@@ -81,8 +81,8 @@ type ClusterChange struct {
 	NewPVC           *corev1.PersistentVolumeClaim
 }
 
-// QueueingHintFunc reports whether a change may make a pod schedulable after a plugin rejected it. A nil Hint means that it always
-// may.
+// QueueingHintFunc reports whether a change may make a pod schedulable after a plugin rejected it. A nil function counts as always
+// returning true.
 type QueueingHintFunc func(pod *PodInfo, change *ClusterChange) bool
 
 // ClusterEventWithHint is an event that a plugin registers for, with an optional queueing hint.

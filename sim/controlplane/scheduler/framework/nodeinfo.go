@@ -22,8 +22,8 @@ type NodeInfo struct {
 	CacheSlotIndex int32
 	// NodeListIndex is the node's index in Handle.Nodes.
 	NodeListIndex int32
-	// CachedFitScore caches the node's NodeResourcesFit score for pods with the demands FitScoreCacheKey, which is reset to nil when
-	// the node changes. Pods of one template are usually scheduled in a row, and few nodes change in between.
+	// CachedFitScore caches the node's NodeResourcesFit score for pods whose requirements are FitScoreCacheKey. The key is reset to
+	// nil when the node changes. Pods of one template are usually scheduled in a row, and few nodes change in between.
 	CachedFitScore   int64
 	FitScoreCacheKey *PodRequirements
 
@@ -172,7 +172,7 @@ func (n *NodeInfo) RemovePod(pod *PodInfo) {
 	}
 }
 
-// ReplacePod replaces old with a newer version of the pod that has the same demands.
+// ReplacePod replaces old with a newer version of the pod that has the same requirements.
 func (n *NodeInfo) ReplacePod(old, pod *PodInfo) {
 	for _, list := range [...][]*PodInfo{n.Pods, n.PodsWithAffinity, n.PodsWithRequiredAntiAffinity} {
 		if i := slices.Index(list, old); i >= 0 {

@@ -258,14 +258,14 @@ type Selector struct {
 	Match func(labels map[string]string) bool
 	Text  string
 	Empty bool
-	// Required holds labels without which Match is false. It may be incomplete, and only saves time.
+	// Required holds labels that a pod must have to match. It is only an optimization for indexing, and may be incomplete.
 	Required map[string]string
 }
 
 // Listers gives plugins access to the informer caches and other scheduler state. Lookups return nil if the object does
 // not exist.
 type Listers struct {
-	// Services returns Services of the pod's namespace, among them all that select it.
+	// Services returns a superset of the Services that select the pod, all from its namespace.
 	Services              func(pod *corev1.Pod) []*corev1.Service
 	ReplicationController func(namespace, name string) *corev1.ReplicationController
 	ReplicaSet            func(namespace, name string) *appsv1.ReplicaSet

@@ -54,9 +54,9 @@ const wildcardHostIP = "0.0.0.0"
 
 // NewPodInfo parses a pod. If similar is not nil and equals the pod's requirements, the result shares it.
 func NewPodInfo(pod *corev1.Pod, features *Features, similar *PodRequirements) *PodInfo {
-	demands := podRequirementsOf(pod, features)
-	if similar == nil || !similar.OnlyHasEqualRequests(&demands) {
-		own := demands
+	requirements := podRequirementsOf(pod, features)
+	if similar == nil || !similar.OnlyHasEqualRequests(&requirements) {
+		own := requirements
 		similar = &own
 	}
 	return &PodInfo{pod, similar}

@@ -116,15 +116,15 @@ func (s *affinityFilterState) countExistingAntiAffinity(pod, existing *fwk.PodIn
 
 // PreFilter counts the relevant existing pods in each topology domain.
 func (pl *InterPodAffinity) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.Status) {
-	refusers := pl.NodesWithRequiredAntiAffinity()
+	antiAffinityNodes := pl.NodesWithRequiredAntiAffinity()
 	own := len(pod.RequiredAffinity)+len(pod.RequiredAntiAffinity) > 0
-	if len(refusers) == 0 && !own {
+	if len(antiAffinityNodes) == 0 && !own {
 		return nil, statusSkipPodAffinity
 	}
 	s := &affinityFilterState{affinity: pl.resolveNamespaceSelectors(pod.RequiredAffinity), antiAffinity: pl.resolveNamespaceSelectors(pod.RequiredAntiAffinity),
 		namespaceLabels: pl.namespaceLabels(pod.Pod.Namespace), existingAntiAffinityCounts: affinityCountsByDomain{}, affinityCounts: affinityCountsByDomain{},
 		antiAffinityCounts: affinityCountsByDomain{}}
-	for _, node := range refusers {
+	for _, node := range antiAffinityNodes {
 		for _, existing := range node.PodsWithRequiredAntiAffinity {
 			s.countExistingAntiAffinity(pod, existing, node, 1)
 		}
@@ -133,14 +133,14 @@ func (pl *InterPodAffinity) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) (
 		return nil, statusSkipPodAffinity
 	}
 	if own {
-		refusing := s.existingAntiAffinityCounts
+		existingCounts := s.existingAntiAffinityCounts
 		s.existingAntiAffinityCounts = affinityCountsByDomain{} // discard this pass's counts, which were already computed above
 		for _, node := range pl.Nodes() {
 			for _, existing := range node.Pods {
 				s.adjustCountsForPod(pod, existing, node, 1)
 			}
 		}
-		s.existingAntiAffinityCounts = refusing
+		s.existingAntiAffinityCounts = existingCounts
 	}
 	state.Write(fwk.PodAffinityFilterStateKey, s)
 	return nil, nil
