@@ -19,8 +19,8 @@ import (
 // configSourceAnnotation names where a kubelet got a pod from. It is "file" for a static pod.
 const configSourceAnnotation = "kubernetes.io/config.source"
 
-// AssumesPodWorks reports whether the runtime assumes that a pod finds what it needs on the machine. Static pods are the
-// simulated cluster's own, so they always run for real.
+// AssumesPodWorks reports whether Options.AssumeContainersWork applies to a pod. It never applies to static pods, which run the
+// simulated cluster's own components.
 func (r *Runtime) AssumesPodWorks(pod *corev1.Pod) bool {
 	return r.options.AssumeContainersWork && pod.Annotations[configSourceAnnotation] != "file"
 }
@@ -38,8 +38,8 @@ func assumeWorking(b *ContainerBehavior, pod *corev1.Pod, c *corev1.Container) {
 	}
 }
 
-// isUtilityPod reports whether a container is the only one of a bare pod, and runs only utilities of an image that
-// ksim knows, as after "kubectl run tmp --image busybox -- sleep 120".
+// isUtilityPod reports whether c is the only container of a pod without an owner, and runs only simulated utilities from an image
+// in the image table, as after "kubectl run tmp --image busybox -- sleep 120".
 func isUtilityPod(pod *corev1.Pod, c *corev1.Container) bool {
 	isBare := len(pod.OwnerReferences) == 0 && len(pod.Spec.Containers) == 1 && pod.Spec.Containers[0].Name == c.Name
 	isProbed := c.ReadinessProbe != nil || c.LivenessProbe != nil || c.StartupProbe != nil
@@ -56,7 +56,7 @@ func isUtilityPod(pod *corev1.Pod, c *corev1.Container) bool {
 	return !runsScriptFile && UnsimulatedPrograms(argv) == ""
 }
 
-// SleepDuration returns how long a command sleeps for certain: the sum of its sleep commands outside of loops,
+// SleepDuration returns the minimum time that a command sleeps: the sum of its sleep commands outside of loops,
 // conditions, functions and background jobs.
 func SleepDuration(argv []string) time.Duration {
 	script, isInline := inlineScript(argv)

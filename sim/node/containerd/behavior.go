@@ -38,7 +38,8 @@ type ContainerBehavior struct {
 	ExtraImageFeatures *images.Features
 	// AssumedToWork means that the container's command, probes and hooks are not run but succeed; see Options.AssumeContainersWork.
 	AssumedToWork bool
-	// the learner of a drill has given the image another command, so a script does not stand for the program that is described here
+	// replacesProgram is set if a drill's learner has changed the container's command. A script in that command then does not act
+	// as the server that this behavior describes.
 	replacesProgram bool
 }
 

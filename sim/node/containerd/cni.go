@@ -25,7 +25,7 @@ const (
 	CNIConfigPath = CNIConfigDir + "/10-bridge.conflist"
 )
 
-// CNIPluginContent stands for the executable of an installed plugin.
+// CNIPluginContent is the placeholder content of an installed plugin's executable.
 const CNIPluginContent = "\x7fELF CNI plugin\n"
 
 // InstalledCNIPlugins returns the names of the plugins that the installed configuration needs.
@@ -127,7 +127,8 @@ func (r *Runtime) loadCNIConfig() ([]cniPlugin, error) {
 	return plugins, nil
 }
 
-// isUnknownPlugin reports whether a plugin was never on the machine, so that its settings do not matter.
+// isUnknownPlugin reports whether a plugin or its IPAM plugin is not a standard one and has no executable on the machine. Its
+// settings then do not matter, because sandbox creation fails.
 func (r *Runtime) isUnknownPlugin(p cniPlugin) bool {
 	return slices.ContainsFunc([]string{p.Type, p.IPAM.Type}, func(name string) bool {
 		return !slices.Contains(InstalledCNIPlugins(), name) && r.checkCNIExecutable(name) != nil

@@ -40,11 +40,11 @@ var errCRIDisabled = errors.New("rpc error: code = Unimplemented desc = unknown 
 
 // daemonConfig is what ksim takes from containerd's configuration.
 type daemonConfig struct {
-	machine       *hardware.Machine
-	isCRIDisabled bool
-	systemdCgroup bool
-	namesImports  bool     // a file has replaced defaultImports
-	loaded        []string // the files that have been read
+	machine          *hardware.Machine
+	isCRIDisabled    bool
+	systemdCgroup    bool
+	overridesImports bool     // a file has replaced defaultImports
+	loaded           []string // the files that have been read
 }
 
 // loadConfig reads the configuration that the daemon's arguments name.
@@ -73,7 +73,7 @@ func loadConfig(m *hardware.Machine, argv []string) (*daemonConfig, error) {
 			return nil, err
 		}
 	}
-	if !c.namesImports {
+	if !c.overridesImports {
 		if err := c.loadImport("/", defaultImports); err != nil {
 			return nil, err
 		}
@@ -114,7 +114,7 @@ func (c *daemonConfig) load(file string) error {
 		return err
 	}
 	c.compareWithDefaults(file, settings)
-	c.namesImports = c.namesImports || header.Imports != nil
+	c.overridesImports = c.overridesImports || header.Imports != nil
 	for _, pattern := range header.Imports {
 		if err := c.loadImport(path.Dir(file), pattern); err != nil {
 			return err
@@ -149,7 +149,7 @@ func describeTOMLError(err error) error {
 	return fmt.Errorf("failed to unmarshal TOML: %w", err)
 }
 
-// disablePlugins applies disabled_plugins. Only version 1, which a file without a version has, allows short names.
+// disablePlugins applies disabled_plugins. Short plugin names are allowed only in config version 1, which is the default.
 func (c *daemonConfig) disablePlugins(file string, version int, plugins []string) error {
 	for _, name := range plugins {
 		switch {

@@ -108,7 +108,7 @@ type Container struct {
 	// the process that runs the container's command in the simulated userland; nil if there is none
 	shellProcess          *hardware.Process
 	serving               bool   // the container's command has started a long-running server
-	hasDaemon             bool   // a server runs beside the script
+	hasDaemon             bool   // a server runs in the background while the script continues
 	failedDependency      string // see FailedDependency
 	failedDependencyCause sim.EventID
 	hasData               bool // the container's data file holds the application's data
@@ -134,7 +134,7 @@ type Container struct {
 	cachedResponse  responseCache
 	// a package manager has run, so the container is assumed to have every program
 	installedPackages      bool
-	lacksPort              bool                       // its server could not bind its port, and is about to exit
+	bindFailed             bool                       // the container's server could not bind its port and is about to exit
 	quiescedHealthCheckers []hardware.PeriodicChecker // health checks to resume when the container changes; see ResumeOnChange
 }
 

@@ -102,18 +102,18 @@ func (c *Container) unpackImageFiles() {
 // container failed and the pod asks for it, the end of the log is used instead (getTerminationMessage in
 // pkg/kubelet/kuberuntime/kuberuntime_container.go, v1.36).
 func (c *Container) terminationMessage() string {
-	const mostBytes, mostLines = 4096, 80
+	const maxBytes, maxLines = 4096, 80
 	if !c.imageUnpacked {
 		return ""
 	}
 	// most containers do not write this file
 	text, _ := c.runtime.machine.Disk().ReadFile(c.hostPath(c.TerminationMessagePath))
 	if len(text) == 0 && c.ExitCode != 0 && c.TerminationMessageFromLog {
-		for _, line := range c.Log[max(len(c.Log)-mostLines, 0):] {
+		for _, line := range c.Log[max(len(c.Log)-maxLines, 0):] {
 			text = append(text, line.Text+"\n"...)
 		}
 	}
-	return string(text[max(len(text)-mostBytes, 0):])
+	return string(text[max(len(text)-maxBytes, 0):])
 }
 
 // ImageUnpacked reports whether the container's files are on disk, in which case updates to its volumes are observable.

@@ -58,7 +58,7 @@ func (c *Container) openData() {
 		_ = disk.WriteFileSync(file, []byte(data.content)) // on a full disk, the container has no data
 	}
 	data.readers = append(data.readers, c)
-	c.hasData = true // so that only missing data is logged
+	c.hasData = true // readData logs only changes, so it stays silent if the data is present
 	c.readData(data)
 	c.WatchVolumeFile(c.Behavior.DataFile, func() { c.readData(data) })
 }
@@ -93,8 +93,8 @@ func (c *Container) missingDataMessage() string {
 	return "the data in " + c.Behavior.DataFile + " is missing or unreadable"
 }
 
-// servedData returns the names of the data behind the container's responses, separated by commas: its own, and that of
-// the Services that it needs.
+// servedData returns the comma-separated names of the datasets that the container serves: its own, and those of the Services that
+// it depends on.
 func (c *Container) servedData() string {
 	var names []string
 	if c.hasData {
@@ -111,8 +111,8 @@ func (c *Container) servedData() string {
 // ImageName returns the name of the container's image without registry, directories and tag.
 func (c *Container) ImageName() string { return path.Base(c.image.Repository) }
 
-// isServing reports whether the container does its image's work: it runs the image's server and not some other command,
-// has its data, and reaches the Services that it needs.
+// isServing reports whether the container's application works: it runs the image's server rather than another command, has its
+// data, and can reach the Services that it depends on.
 func (c *Container) isServing() bool {
 	switch {
 	case c.State != ContainerRunning || c.lacksData() || c.failedDependency != "":

@@ -39,7 +39,8 @@ func (r *Runtime) ImageDigestReference(image string) string {
 	return known[image]
 }
 
-// imageTag returns the tag of the container's image. A digest stands for the tag under which the cluster has run it.
+// imageTag returns the tag of the container's image. For an image given by digest, it returns the tag from which
+// ImageDigestReference derived that digest.
 func (c *Container) imageTag() string {
 	_, digest, _ := strings.Cut(c.Image, "@")
 	return cmp.Or(c.runtime.options.Registry.tagsByDigest[digest], c.image.Tag)

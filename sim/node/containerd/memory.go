@@ -19,14 +19,14 @@ import (
 // with memory.oom.group, so the whole container is killed). Leaves out: usage that changes with load, and images and logs.
 
 const (
-	// timeToOOM is how long a program takes to reach its memory limit, or stress to get what it asks for. An estimate;
+	// timeToOOM is how long a program takes to reach its memory limit, and how long stress takes to allocate its memory. An estimate;
 	// not measured.
 	timeToOOM = 300 * time.Millisecond
 	// gradualGrowthTime is how long other programs take to exhaust a machine's memory. A heuristic: it is longer than the
 	// period of the eviction manager, so that the kubelet acts before the kernel does, as it does with a leak.
 	gradualGrowthTime = 15 * time.Second
-	// leastMemory is what even a shell needs. An estimate; not measured.
-	leastMemory = mebibyte / 2
+	// minMemory is the memory usage of the smallest program, a shell. An estimate; not measured.
+	minMemory = mebibyte / 2
 	// idleDiskUsage is the size of the writable layer of a container that writes nothing. An estimate; not measured.
 	idleDiskUsage = 24 << 10
 )
@@ -129,8 +129,8 @@ func (c *Container) claimMemory() {
 	c.oomTimer.Stop()
 	if limit := c.Limits.Memory().Value(); limit > 0 && needed > limit {
 		c.memory = limit
-		// Most defaults are guesses, which must not kill a container.
-		if c.process != nil || c.configuredUsage().Memory > limit || limit < leastMemory {
+		// The default usage of most images is a guess, so exceeding the limit by that alone does not cause an OOM kill.
+		if c.process != nil || c.configuredUsage().Memory > limit || limit < minMemory {
 			c.oomTimer = c.scope.After(timeToOOM, "ContainerDied", func() { m.KillAtMemoryLimit(c, limit) })
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"ksim/sim/node/containerd/images"
 )
 
-// ImageRegistry records what a cluster knows about its images. All runtimes in the cluster share it. The zero Registry is
+// ImageRegistry records what a cluster knows about its images. All runtimes in the cluster share it. The zero value is
 // empty and ready to use.
 type ImageRegistry struct {
 	// behaviorsByImage maps an image name to the behavior annotations that the image has run with.
@@ -97,8 +97,8 @@ func (r *Runtime) annotatedBehavior(pod *corev1.Pod, c *corev1.Container) (Conta
 }
 
 // frozenBehavior returns the behavior of a container whose image has run before, but not with this annotation in this
-// namespace. The annotations of its own namespace come first. Without any, and unless the pod repeats one from elsewhere,
-// the container is not part of that application, and does not inherit its data or the Services that it needs.
+// namespace. It prefers an annotation seen in the same namespace, then the pod's own if another namespace has used it. Otherwise
+// the container belongs to a different application: it gets the first annotation seen, without needs= and data=.
 func frozenBehavior(seen []annotationUse, own annotationUse) (ContainerBehavior, error) {
 	if i := slices.IndexFunc(seen, func(use annotationUse) bool { return use.namespace == own.namespace }); i >= 0 {
 		return ParseBehavior(seen[i].text)

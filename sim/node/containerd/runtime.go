@@ -61,7 +61,7 @@ type Options struct {
 	// LookupProgram looks up the simulated component that a container runs, by the base name of its command or image. It
 	// returns nil for any other program.
 	LookupProgram func(name, image string) Program
-	// LookupEntrypoint is like Programs, but for components that are started with arguments only and read the container's
+	// LookupEntrypoint is like LookupProgram, but for components that are started with arguments only and read the container's
 	// environment. name is the image's base name.
 	LookupEntrypoint func(name string, c *Container) Program
 	// Registry is shared by all runtimes in a cluster. If it is nil, the runtime creates its own.

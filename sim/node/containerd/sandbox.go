@@ -22,7 +22,7 @@ type Sandbox struct {
 	IP          string // the pod's IP address; "" with the host network
 	HostNetwork bool
 	CreatedAt   time.Time
-	// HostPorts are the ports of the pod to which the machine forwards a port of its own. It is empty with the host network.
+	// HostPorts are the container ports that have a hostPort. It is empty with the host network.
 	HostPorts []corev1.ContainerPort
 	// GracePeriod is the pod's terminationGracePeriodSeconds, which the kubelet stores in a label.
 	GracePeriod *int64
@@ -35,7 +35,7 @@ func ErrNoSandbox(id string) error {
 	return fmt.Errorf("failed to find sandbox %q in store: not found", id)
 }
 
-// RunPodSandbox creates and starts a sandbox. Only the identity, network and annotation fields of want are used.
+// RunPodSandbox creates and starts a sandbox. The runtime sets ID, Ready, CreatedAt and IP, and copies the other fields from want.
 func (r *Runtime) RunPodSandbox(p *sim.Proc, want Sandbox) (*Sandbox, error) {
 	s := &want
 	err := r.invokeCRICall(p, r.randomLatency(r.options.Latencies.RunSandbox), func() error {

@@ -36,9 +36,9 @@ func (c *Container) listenOnAnnotatedPorts() {
 	}
 }
 
-// certainPorts returns the TCP ports without which the container cannot run. They are known only for a few servers, and only with
-// their image's own command and configuration.
-func (c *Container) certainPorts() []int {
+// requiredPorts returns the TCP ports that the container's server must bind to start. They are known only for a few images, and
+// only if the pod keeps the default command and configuration.
+func (c *Container) requiredPorts() []int {
 	if c.image.Profile == nil || !c.image.NeedsPorts || len(c.Argv) > 0 || c.Behavior.AssumedToWork ||
 		c.Behavior.ExtraImageFeatures != nil || c.hasCustomConfig(c.image.Profile) {
 		return nil
@@ -51,7 +51,7 @@ func (c *Container) certainPorts() []int {
 
 // exitIfPortIsTaken makes a known server fail if another one in its network namespace already listens on its port.
 func (c *Container) exitIfPortIsTaken() {
-	needed := c.certainPorts()
+	needed := c.requiredPorts()
 	if needed == nil {
 		return
 	}
@@ -62,12 +62,12 @@ func (c *Container) exitIfPortIsTaken() {
 	for _, pod := range pods {
 		for _, other := range pod.containers {
 			sharesNetwork := other.SandboxID == c.SandboxID || other.HostNetwork && c.HostNetwork
-			if other == c || !sharesNetwork || other.State != ContainerRunning || other.lacksPort {
+			if other == c || !sharesNetwork || other.State != ContainerRunning || other.bindFailed {
 				continue
 			}
-			for _, port := range other.certainPorts() {
+			for _, port := range other.requiredPorts() {
 				if slices.Contains(needed, port) {
-					c.lacksPort = true
+					c.bindFailed = true
 					c.Logf("bind() to 0.0.0.0:%d failed (98: Address already in use)", port)
 					c.scope.After(scriptListenDelay, "ContainerDied", func() { c.runtime.recordExit(c, 1, "") })
 					return

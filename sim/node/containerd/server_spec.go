@@ -132,7 +132,7 @@ type HTTPPage struct {
 	UnmodeledImage string // the image name if ksim only assumes this response; "" otherwise
 	// the responding image's name without registry and tag, which shows users which application answered
 	RespondingImage string
-	Data            string // the names of the data behind the response, separated by commas; see data= in the annotation
+	Data            string // the comma-separated names of the datasets that the server has; see data= in the annotation
 }
 
 // HTTPStatus returns the page's status code and body.

@@ -8,7 +8,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// This file has what a stand-in needs to act as the server of a container whose program ksim does not run.
+// The methods in this file let Go code in other packages act as a container's server, in place of a program that ksim does not run.
 
 // Machine returns the machine that the container runs on.
 func (c *Container) Machine() *hardware.Machine { return c.runtime.machine }

@@ -85,7 +85,7 @@ func (c *Container) resourceUsage() ResourceUsage {
 	usual, known := idleUsageByImage[path.Base(c.image.Repository)]
 	switch {
 	case c.shellProcess != nil && !c.serving:
-		usual = ResourceUsage{Memory: leastMemory}
+		usual = ResourceUsage{Memory: minMemory}
 	case !known:
 		usual = ResourceUsage{MilliCPU: 1, Memory: 10 * mebibyte}
 	}

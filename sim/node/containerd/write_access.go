@@ -59,8 +59,8 @@ func (c *Container) mayLackPermission(file string) bool {
 var defaultCapabilities = strings.Fields("CHOWN DAC_OVERRIDE FSETID FOWNER MKNOD NET_RAW SETGID SETUID SETFCAP SETPCAP " +
 	"NET_BIND_SERVICE SYS_CHROOT KILL AUDIT_WRITE")
 
-// hasCapability reports whether the container's processes have a capability, such as SYS_TIME. Only root has any. A named entry of
-// the security context overrides ALL, and dropping overrides adding.
+// hasCapability reports whether the container's processes have a capability, such as SYS_TIME. Only root has any. In the security
+// context, a capability listed by name takes precedence over ALL, and drop over add.
 func (c *Container) hasCapability(name string) bool {
 	if c.User.UID != 0 || c.Privileged {
 		return c.User.UID == 0

@@ -36,7 +36,8 @@ type Options struct {
 	// IsCopyOfNode is set if the machine stands for a Node of a real cluster. The kubelet then keeps that Node's labels, which may
 	// name another platform or hostname.
 	IsCopyOfNode bool
-	// TokenSource stands for the requests by which the kubelet has got tokens for a pod since the given time.
+	// TokenSource replaces the kubelet's TokenRequests. It returns a function that yields the current ServiceAccount token of a pod
+	// that the kubelet has managed since the given time.
 	TokenSource func(pod *corev1.Pod, since sim.Time) func() string
 	// Client, if set, replaces the client built from the kubeconfig. It is used in tests.
 	Client func(p *hardware.Process) api.Client
@@ -80,7 +81,7 @@ type config struct {
 	nodeLabelsFlag     []string
 	file               *v1beta1.KubeletConfiguration // nil without --config
 	unmodeled          []controlplane.Unmodeled
-	onlyPrints         bool  // the kubelet is asked for its help or version
+	onlyPrints         bool  // the kubelet only prints its help or version and exits
 	strictDecodeErr    error // the strict decoding error for unknown fields in the configuration file
 	resources          resourceConfig
 }

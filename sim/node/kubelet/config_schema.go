@@ -199,7 +199,8 @@ var startupRules = []controlplane.Rule{
 
 var isCPURange = regexp.MustCompile(`^\s*\d+(-\d+)?\s*$`).MatchString
 
-// addFlagChecks declares what the kubelet's flags that set no field of the configuration are compared with.
+// addFlagChecks attaches the configuration schema to the flags. For flags without a configuration field, it declares the values
+// that ksim models; other values produce a notice.
 func addFlagChecks(f *controlplane.Flags) {
 	f.UseSchema(configSchema)
 	// The values that kubeadm writes.

@@ -391,7 +391,7 @@ func (kl *Kubelet) checkPVCAttached(p *sim.Proc, pod *corev1.Pod, v *corev1.Volu
 		return nil
 	}
 	a, err := api.GetObject[*storagev1.VolumeAttachment](p, kl.client, "", api.AttachmentName(volume, kl.config.nodeName))
-	// The Node authorizer refuses to show an attachment that does not exist.
+	// The Node authorizer returns Forbidden for a VolumeAttachment that does not exist.
 	if api.IsNotFound(err) || apierrors.IsForbidden(err) || err == nil && (!a.Status.Attached || a.DeletionTimestamp != nil) {
 		return errVolumeNotAttached
 	}

@@ -18,7 +18,8 @@ import (
 // certificate unless one is configured or requested, and the CA of its clients. Leaves out: anonymous access, tokens and
 // authorization.
 
-// loadServingCredentials reads the files of the kubelet's server. The kubelet prints the returned error and exits with status 1.
+// loadServingCredentials loads the kubelet's serving certificate and client CA. The kubelet prints the returned error and exits
+// with status 1.
 func (c *config) loadServingCredentials(p *hardware.Process) (*controlplane.SecureServing, error) {
 	serving := &controlplane.SecureServing{KeyPair: hardware.KeyPairFiles{CertFile: c.tlsCertFile, KeyFile: c.tlsKeyFile},
 		ClientCA: hardware.CAFile{Path: c.clientCAFile}, Reloads: true}
@@ -72,8 +73,9 @@ func (c *config) ensureSelfSigned(m *hardware.Machine, pair *hardware.KeyPairFil
 		m.Disk().WriteSync(pair.KeyFile, hardware.FileBytes(hardware.PrivateKeyPEM(own.Key))))
 }
 
-// bootstrapError returns the fatal error of a kubelet that cannot use its kubeconfig, for the given reason. With
-// --bootstrap-kubeconfig, it logs the reason and tries to get a new certificate (certificate/bootstrap LoadClientConfig).
+// bootstrapError returns the fatal error of a kubelet that cannot use its kubeconfig for the given reason. With
+// --bootstrap-kubeconfig, a real kubelet would request a new certificate (certificate/bootstrap LoadClientConfig). This one only
+// logs the reason, reads that file and reports a notice.
 func (kl *Kubelet) bootstrapError(reason error) error {
 	file := kl.config.bootstrapKubeconfig
 	if file == "" {

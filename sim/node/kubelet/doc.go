@@ -2,7 +2,7 @@
 // runs the pods that are bound to the Node or defined in its static pod directory.
 //
 // It leaves out cgroups, resource managers, in-place resize, PID pressure, and the rotation of its client certificate.
-// Of volumes, it mainly models the time to mount them and the ConfigMaps and Secrets that they need. Its HTTP server
+// For volumes, it mainly models the mount time and the ConfigMaps and Secrets that they need. Its HTTP server
 // serves no stats and no pod list.
 //
 // A pod has one worker at a time, which moves from syncing to terminating to terminated and never back. A Pod object is

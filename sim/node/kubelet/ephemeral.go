@@ -34,5 +34,5 @@ func (c *podStatusBuilder) ephemeralStatuses() []corev1.ContainerStatus {
 	for i := range c.pod.Spec.EphemeralContainers {
 		specs = append(specs, *ephemeralContainer(c.pod, i))
 	}
-	return c.appendContainerStatuses(specs, c.oldStatus.EphemeralContainerStatuses, false)
+	return c.containerStatuses(specs, c.oldStatus.EphemeralContainerStatuses, false)
 }

@@ -50,14 +50,14 @@ type evictionManager struct {
 	nextImageGC sim.Time
 }
 
-// maxInstalledBytes is more than the programs, logs and databases of a machine take.
+// maxInstalledBytes is an upper bound on the disk space that a machine's programs, logs and databases use.
 const maxInstalledBytes = 4 << 30
 
 func (m *evictionManager) start() {
 	kl := m.kubelet
 	m.thresholds = kl.config.resources.thresholds(kl.machine)
-	// The disk's account leaves out the installed software until it is measured, which is slow. That matters only for a
-	// threshold that the nearly empty disk is close to.
+	// Disk usage excludes the installed software until MeasureSpace is called, which is slow. Call it only if that software could
+	// push the available space below a threshold.
 	if slices.ContainsFunc(m.thresholds, func(t evictionThreshold) bool {
 		return t.resource != corev1.ResourceMemory && m.available(&t)-t.bytes < maxInstalledBytes
 	}) {
@@ -100,7 +100,8 @@ func (m *evictionManager) available(t *evictionThreshold) int64 {
 	}
 }
 
-// pressure returns the node's conditions. They outlast their cause by evictionPressureTransitionPeriod.
+// pressure returns the node's pressure conditions. Each stays set for evictionPressureTransitionPeriod after its threshold was last
+// met.
 func (m *evictionManager) pressure() (p nodePressure) {
 	for i := range m.thresholds {
 		t := &m.thresholds[i]

@@ -131,7 +131,7 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	kl.podResyncQueue.kubelet = kl
 	kl.podResyncQueue.random = kl.random
 	kl.evictionManager.kubelet = kl
-	kl.scope.OnKill(func() { kl.randomAfterSkippedResyncs() }) // sync the random stream, which the next kubelet on this machine continues
+	kl.scope.OnKill(func() { kl.randomAfterSkippedResyncs() }) // the next kubelet on this machine continues the random stream
 	p.OnSIGTERM(func() { p.Exit(0, "terminated") })
 	p.SetObservableState(kl)
 	// Measured: the kubelet's initialization takes a third of a second (truth/kubelet 05a, 06b).

@@ -187,8 +187,8 @@ func (kl *Kubelet) hostIP() string {
 	return kl.machine.IP()
 }
 
-// refreshAddress follows a change of the machine's address (nodestatus.NodeAddress). A --node-ip that the machine does
-// not have is not reported, and the Node keeps its addresses.
+// refreshAddress updates the node's InternalIP if the machine's address has changed (nodestatus.NodeAddress). A --node-ip that the
+// machine does not have is not reported, and the Node keeps its addresses.
 func (n *nodeStatusUpdater) refreshAddress() {
 	kl := n.kubelet
 	ip, wasValid := kl.hostIP(), n.isAddressValid

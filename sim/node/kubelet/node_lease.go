@@ -28,7 +28,8 @@ const (
 	leaseControllerName = "lease"
 )
 
-// LeaseRenewalSetting names the timer of the next renewal for observers. The timer runs for a quarter of that setting.
+// LeaseRenewalSetting is the name under which the Lease renewal timer is reported to observers of the simulation. The renewal
+// interval is a quarter of nodeLeaseDurationSeconds.
 const LeaseRenewalSetting = "nodeLeaseDurationSeconds"
 
 // leaseController periodically renews the node's Lease.
@@ -41,7 +42,7 @@ type leaseController struct {
 	backoff     time.Duration
 	timeout     time.Duration
 
-	recreateOnFailure bool // whether to fall back to ensure if the in-flight update keeps failing
+	recreateOnFailure bool // whether to fall back to ensureLease if the in-flight update keeps failing
 	updateCallback    func(*api.Response, error)
 }
 
@@ -80,8 +81,7 @@ func (c *leaseController) scheduleNext() {
 	c.kubelet.process.ReportTimer(LeaseRenewalSetting, "", now, now.Add(wait))
 }
 
-// update writes a new renewTime to the last known Lease. If fallBackToEnsure is set, five failed attempts are followed
-// by ensure.
+// update writes a new renewTime to the last known Lease. If fallBackToEnsure is set, five failed attempts are followed by ensureLease.
 func (c *leaseController) update(fallBackToEnsure bool) {
 	r := &leaseRenewal{}
 	r.lease, r.renewTime = *c.latest, metav1.NewMicroTime(c.kubelet.machine.Clock().Now().Truncate(time.Microsecond))

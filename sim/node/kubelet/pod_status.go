@@ -37,8 +37,8 @@ func (kl *Kubelet) generateStatus(w *podWorker, pod *corev1.Pod, status containe
 		s.ObservedGeneration = pod.Generation
 	}
 	c := podStatusBuilder{kubelet: kl, worker: w, pod: pod, runtimeStatus: &status, oldStatus: old, terminal: terminal}
-	s.InitContainerStatuses = c.appendContainerStatuses(pod.Spec.InitContainers, old.InitContainerStatuses, true)
-	s.ContainerStatuses = c.appendContainerStatuses(pod.Spec.Containers, old.ContainerStatuses, false)
+	s.InitContainerStatuses = c.containerStatuses(pod.Spec.InitContainers, old.InitContainerStatuses, true)
+	s.ContainerStatuses = c.containerStatuses(pod.Spec.Containers, old.ContainerStatuses, false)
 	s.EphemeralContainerStatuses = c.ephemeralStatuses()
 	s.Phase = c.phase(s)
 	c.preserveTerminalPhase(s)
@@ -118,8 +118,8 @@ func (c *podStatusBuilder) setAddresses(s *corev1.PodStatus) {
 	}
 }
 
-// appendContainerStatuses returns the statuses of the init containers or of the regular ones, in the order of the spec.
-func (c *podStatusBuilder) appendContainerStatuses(specs []corev1.Container, old []corev1.ContainerStatus,
+// containerStatuses returns the statuses of the init containers or of the regular ones, in the order of the spec.
+func (c *podStatusBuilder) containerStatuses(specs []corev1.Container, old []corev1.ContainerStatus,
 	isInit bool) (list []corev1.ContainerStatus) {
 	for i := range specs {
 		list = append(list, corev1.ContainerStatus{Name: specs[i].Name, Image: specs[i].Image})

@@ -57,7 +57,7 @@ type podWorker struct {
 
 	pendingUpdate      *updatePodOptions
 	activeUpdate       updatePodOptions // the most recent update that the worker has processed
-	hasActiveUpdate    bool             // active has been set
+	hasActiveUpdate    bool             // activeUpdate has been set
 	working            bool
 	loopProc           *sim.Proc // the process that is running the worker loop; nil when idle
 	started            bool
@@ -81,7 +81,7 @@ type podWorker struct {
 	plegChangeCount    int             // the number of container changes that PLEG has processed
 
 	volumesMounted   bool
-	tokenTimer       sim.Timer                // replaces the token in the volume of a pod that has used its files
+	tokenTimer       sim.Timer                // refreshes the ServiceAccount token file; armed once a container's files are on disk
 	refreshesVolumes bool                     // a container has used files from API volumes, so each sync refreshes them
 	waitingReasons   map[string]waitingReason // why each container failed to start (reasonCache)
 }

@@ -134,7 +134,7 @@ func (w *probeWorker) quiesce() bool {
 	return w.quiesced
 }
 
-// Schedule declares the skipped probes of a simulated component.
+// Schedule describes the HTTP probes that the worker would send to a simulated component if it were not quiesced.
 func (w *probeWorker) Schedule() hardware.Schedule {
 	if w.request == nil || w.cachedHostPort == "" {
 		return hardware.Schedule{}
@@ -290,7 +290,7 @@ func (w *probeWorker) address(pod *corev1.Pod) string {
 	port := w.port(pod)
 	isFinal := w.podIP() != ""
 	if host == "" || host == w.podIP() {
-		// For a server that listens on all addresses, the loopback address stands for the pod's.
+		// If the server listens on all addresses, probe it on the loopback address instead of the pod IP.
 		sockets := w.kubelet.machine.Sockets()
 		i := slices.IndexFunc(sockets, func(s hardware.SocketInfo) bool { return s.Listening && s.LocalPort == port })
 		host, isFinal = "127.0.0.1", isFinal && i >= 0

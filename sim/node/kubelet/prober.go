@@ -193,7 +193,7 @@ func (m *proberManager) setContainerReadiness(pod *corev1.Pod, s *corev1.Contain
 		return
 	}
 	worker := m.worker(pod.UID, s.Name, probeReadiness)
-	// Without a probe, needs= in the annotation stands for one.
+	// Without a readiness probe, a failed dependency (needs= in the behavior annotation) makes the container not ready.
 	if run := m.kubelet.containerByStatusID(pod.UID, s.ContainerID); worker == nil && run != nil && run.FailedDependency() != "" {
 		s.Ready = false
 		return
@@ -367,7 +367,7 @@ func (w *probeWorker) pod() *corev1.Pod {
 }
 
 // switchToNewContainer switches the worker to a new run of the container. A container that predates this kubelet loses its Ready or
-// Started state until it has been probed; adopt returns true in that case.
+// Started state until it has been probed; withdrawn is true in that case.
 func (w *probeWorker) switchToNewContainer(s *corev1.ContainerStatus) (withdrawn bool) {
 	m := &w.kubelet.probes
 	if w.containerID != "" {

@@ -98,9 +98,9 @@ func (kl *Kubelet) logs(call *hardware.Call, target []string, options url.Values
 // option "wait". Until then the connection is silent, like that of a real stream.
 func (kl *Kubelet) followLog(p *sim.Proc, call *hardware.Call, run *containerd.Container, options url.Values) {
 	call.OnCancel(p.Cancel)
-	within, _ := time.ParseDuration(options.Get("wait")) // without the option, nothing is awaited
+	within, _ := time.ParseDuration(options.Get("wait")) // 0 if the option is missing, so the call does not wait
 	part := containerd.LogChunk{ContainerID: run.ID, Ended: true}
-	// otherwise, the followed run has been replaced and its log has ended
+	// If the client follows an earlier run of the container, that log has ended and the chunk stays empty.
 	if before := options.Get("run"); before == "" || before == run.ID {
 		if seen, err := strconv.Atoi(options.Get("seen")); err == nil {
 			run.WaitForLog(p, seen, within)
@@ -230,7 +230,8 @@ func (kl *Kubelet) exec(call *hardware.Call, target, command []string, stdin str
 		return
 	}
 	kl.process.Go("exec", func(p *sim.Proc) {
-		// The output comes with the response. Empty messages stand for it on the connection, which is then not idle.
+		// The output is sent with the final response. Until then, each write sends an empty message, so that the connection does
+		// not look idle.
 		var lastOutput sim.Time
 		e := run.Exec(p, command, stdin, func() {
 			if now := kl.kernel.Now(); now != lastOutput && kl.process.Alive() {
@@ -251,7 +252,7 @@ func (kl *Kubelet) portForward(call *hardware.Call, target []string, options url
 	switch {
 	case err != nil:
 		call.Reply(&api.Response{Status: statusInternalError, Body: err.Error()})
-	case options.Has("hold"): // the call stands for the session, which lasts until a connection ends
+	case options.Has("hold"): // no reply: the open call represents the port-forward session until the connection ends
 	case id == "":
 		call.Reply(&api.Response{Status: statusOK, Body: sandbox.ID})
 	default:

@@ -19,7 +19,7 @@ const (
 	certificateWaitTimeout = 15 * time.Minute // after that, a new request is made (certificate_manager.go)
 	// csrPollInterval is how often the request is read. A heuristic: the real kubelet watches it.
 	csrPollInterval = 2 * time.Second
-	// csrRetryInterval is the pause after a failed request; the longest of the real backoff (certificate_manager.go).
+	// csrRetryInterval is the pause after a failed request. It is the longest delay of upstream's backoff (certificate_manager.go).
 	csrRetryInterval = 32 * time.Second
 )
 

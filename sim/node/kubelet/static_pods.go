@@ -137,7 +137,7 @@ func (f *fileSource) countFilesOf(name string) (count int) {
 	return count
 }
 
-// scheduleReadAll makes the next periodic read of the directory take place.
+// scheduleReadAll schedules a full read of the directory for the next fileCheckFrequency tick. Other ticks are skipped.
 func (f *fileSource) scheduleReadAll() {
 	if !f.timer.Pending() {
 		due := tickAtOrAfter(f.kubelet.syncLoopStartTime, f.kubelet.kernel.Now()+1, f.kubelet.config.fileCheckFrequency)

@@ -94,7 +94,7 @@ func (w *statusPoster) postRestOfBatch() {
 // begin starts posting one status (syncPod), and returns false if it sent no request. A status that was already posted
 // may still need the full sync, because it differs from the API's or the following delete failed (needsUpdate).
 func (w *statusPoster) begin(s *podStatus) bool {
-	if w.holdsBack(s) {
+	if w.shouldDelayPost(s) {
 		w.requeue(s)
 		return false
 	}
@@ -123,12 +123,13 @@ func (w *statusPoster) begin(s *podStatus) bool {
 	return true
 }
 
-// maxStatusHoldTime is how long a settling cluster's kubelet waits for a new pod to become ready before it reports the pod as it
-// is. A heuristic: two periods of a default readiness probe.
+// maxStatusHoldTime is the longest time for which shouldDelayPost delays a new pod's first status. A heuristic: two periods of a
+// default readiness probe.
 const maxStatusHoldTime = 20 * time.Second
 
-// holdsBack reports whether a status is not posted yet, because the cluster is settling and the pod is still starting.
-func (w *statusPoster) holdsBack(s *podStatus) bool {
+// shouldDelayPost reports whether a pod's first status should wait until the pod is ready. This saves API writes during the fast
+// start of a large cluster; see controlplane.Settling.
+func (w *statusPoster) shouldDelayPost(s *podStatus) bool {
 	kernel := w.manager.kubelet.kernel
 	if s.postedVersion > 0 || !controlplane.SettlingOf(kernel).On || kernel.Now().Sub(s.firstSetAt) >= maxStatusHoldTime {
 		return false

@@ -216,7 +216,7 @@ func loadConfigOrExit(p *hardware.Process, argv []string, release *api.Release) 
 	return s, true
 }
 
-// configFileKey is the kernel memo key of a decoded file. The pods of a DaemonSet all have the same.
+// configFileKey is the kernel memo key of a decoded file. All pods of the DaemonSet have the same file.
 type configFileKey struct{ text string }
 
 type decodedConfigFile struct {

@@ -25,7 +25,7 @@ const (
 
 // Options specify the rule table and the Kubernetes release of a proxy.
 type Options struct {
-	// PodTLS and PodToken stand for the files of the token volume, for a kube-proxy that runs in a pod.
+	// PodTLS and PodToken replace the files of the ServiceAccount token volume when kube-proxy runs in a pod.
 	PodTLS   *hardware.TLSClient
 	PodToken func() string
 
@@ -96,7 +96,7 @@ func newInformer[T api.Object](x *proxy, client api.Client, resource *api.Resour
 		Share: x.options.ShareWatches, OnChange: x.onChange, CatchUp: x.catchUp, Settle: x.settle})
 }
 
-// onExit leaves the rules as they are at this moment.
+// onExit applies the syncs that were due before the process exited, and detaches the proxy from the rule table.
 func (x *proxy) onExit() {
 	x.catchUp()
 	x.exited = true

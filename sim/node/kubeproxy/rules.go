@@ -62,8 +62,8 @@ func endpointsOnNode(list []LocalEndpoint, node string) []string {
 	return ready
 }
 
-// ruleSet is the rules that one sync has written. It keeps the objects that they follow from, and a rule is built only when it is
-// needed, so a sync costs nothing for the Services that nobody connects to. The zero value has no rules.
+// ruleSet is the rules that one sync has written. It stores snapshots of the Services and endpoints, and builds each rule on
+// demand, so a sync costs nothing for the Services that nobody connects to. The zero value has no rules.
 type ruleSet struct {
 	services  *api.Snapshot
 	endpoints *api.Snapshot // EndpointSlices, or Endpoints in older releases

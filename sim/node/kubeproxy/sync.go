@@ -9,8 +9,8 @@ import (
 // This file decides when kube-proxy syncs its rules, as pkg/proxy/runner/bounded_frequency_runner.go does in v1.36.
 //
 // A change that arrives as a message requests a sync, and a timer runs it. In a large cluster, the watch events of a healthy proxy
-// are elided and cause no event at all. catchUp then replays the changes and the syncs that they requested, with the times at which
-// they would have happened, before anything depends on the proxy's state.
+// are elided: they are not sent as messages and cost no simulation event. catchUp then replays the changes and the syncs that they
+// requested, with the times at which they would have happened, before anything depends on the proxy's state.
 
 // onChange handles a change that has arrived as a message.
 func (x *proxy) onChange() {
@@ -46,7 +46,7 @@ func (x *proxy) nextSyncAllowed(t sim.Time) sim.Time {
 	return x.lastSyncEnd.Add(x.minSyncPeriod)
 }
 
-// startSyncTimer leaves the pending sync, if there is one, to a timer. Unlike catchUp, a timer waits while the process is paused.
+// startSyncTimer starts a timer that runs the pending sync, if there is one. Unlike catchUp, a timer waits while the process is paused.
 func (x *proxy) startSyncTimer() {
 	if !x.syncPending || x.timerRunsSync {
 		return
@@ -61,7 +61,7 @@ func (x *proxy) startSyncTimer() {
 	})
 }
 
-// catchUp replays the elided changes, and the syncs before now that no timer runs. It schedules no event, and its result does not
+// catchUp replays the elided changes, and runs the overdue syncs that have no timer. It schedules no event, and its result does not
 // depend on how often it is called, so observers may call it.
 func (x *proxy) catchUp() {
 	for !x.exited {
@@ -81,7 +81,8 @@ func (x *proxy) catchUp() {
 	}
 }
 
-// settle prepares for a time in which the process may be paused or cut off.
+// settle catches up and hands any pending sync to a timer. The informers call it when they stop eliding changes, because the
+// process may be about to be paused or disconnected.
 func (x *proxy) settle() {
 	x.catchUp()
 	x.startSyncTimer()

@@ -52,7 +52,7 @@ func Addresses(m *hardware.Machine) ([]netip.Prefix, error) {
 	for _, p.file = range files {
 		text, _ := m.Disk().ReadFile(p.file) // cannot fail: the file was just listed
 		if len(files) == 1 && string(text) == Config(m) {
-			return initial, nil // spares an untouched machine the parser
+			return initial, nil // fast path: the installed file is unchanged, so skip parsing
 		}
 		var document yaml.Node
 		if err := yaml.Unmarshal(text, &document); err != nil {
@@ -65,7 +65,7 @@ func Addresses(m *hardware.Machine) ([]netip.Prefix, error) {
 		}
 	}
 	if !p.hasEth0 {
-		if m.Disk().Exists("/etc/hostname") { // otherwise the disk was lost, and the system with it
+		if m.Disk().Exists("/etc/hostname") { // without this file the whole disk was wiped, which needs no notice
 			m.ReportUnmodeled(Dir+" does not configure eth0, and the machine gets its first address",
 				"a real machine may be left without one")
 		}
@@ -101,7 +101,7 @@ func (p *parser) eachEntry(n *yaml.Node, read func(key, value *yaml.Node) error)
 	return nil
 }
 
-// skip gives a notice for a key among the known ones, and returns an error for any other.
+// skip reports a valid key that ksim does not model, and returns an error for any other. known lists the valid keys.
 func (p *parser) skip(key *yaml.Node, known string) error {
 	if !slices.Contains(strings.Fields(known), key.Value) {
 		return p.errorAt(key, "unknown key '%s'", key.Value)
@@ -154,7 +154,7 @@ func (p *parser) readSetting(key, value *yaml.Node) error {
 	case "dhcp6", "optional":
 		return nil // the network has no DHCPv6 server, and booting does not wait for the interface
 	case "routes", "gateway4", "nameservers":
-		if !namesOnlyGateway(value) {
+		if !usesOnlyDefaultGateway(value) {
 			p.ignore(key)
 		}
 		return nil
@@ -167,12 +167,13 @@ func (p *parser) readSetting(key, value *yaml.Node) error {
 		transmit-checksum-offload virtual-function-count wakeonlan`)
 }
 
-// namesOnlyGateway reports whether routes or name servers say nothing but what the network has anyway.
-func namesOnlyGateway(n *yaml.Node) bool {
+// usesOnlyDefaultGateway reports whether a route or name server setting refers only to the default gateway, as the installed
+// configuration does.
+func usesOnlyDefaultGateway(n *yaml.Node) bool {
 	if n.Kind == yaml.ScalarNode {
 		return slices.Contains([]string{hardware.Gateway, "to", "via", "default", "0.0.0.0/0", "addresses"}, n.Value)
 	}
-	return !slices.ContainsFunc(n.Content, func(child *yaml.Node) bool { return !namesOnlyGateway(child) })
+	return !slices.ContainsFunc(n.Content, func(child *yaml.Node) bool { return !usesOnlyDefaultGateway(child) })
 }
 
 func (p *parser) readAddresses(list *yaml.Node) error {

@@ -19,7 +19,7 @@ const (
 	packageUnitDir = "/usr/lib/systemd/system"
 )
 
-// unitSearchPath lists the directories with unit files, by falling precedence. On a real machine, the last two are the same.
+// unitSearchPath lists the directories with unit files, highest precedence first. On a real machine, the last two are the same.
 var unitSearchPath = [...]string{UnitDir, "/run/systemd/system", packageUnitDir, "/lib/systemd/system"}
 
 // bootLinkDirs lists the directories in UnitDir whose links are started at boot.
@@ -118,8 +118,8 @@ func (s *Manager) DropIns(name string) (files []string) {
 	return files
 }
 
-// enabledUnits returns the units that are linked for a start at boot, sorted. Only the name of a link counts, and a copy
-// of a unit file is no link.
+// enabledUnits returns the units that are linked for a start at boot, sorted. The unit is identified by the link's name, not its
+// target. Regular files are ignored.
 func (s *Manager) enabledUnits() (units []string) {
 	disk := s.machine.Disk()
 	for _, dir := range bootLinkDirs {
@@ -194,7 +194,8 @@ func (s *Manager) Mask(name string) (created bool, err error) {
 		return false, nil
 	}
 	if disk.Exists(file) {
-		// ksim installs the units of packages in UnitDir too. They make way by moving to where real packages have them.
+		// ksim installs packaged units in UnitDir too. Move such a unit to packageUnitDir, where a real package puts it, to make
+		// room for the link.
 		f, err := s.readUnitFile(name)
 		if err != nil || !slices.Contains(s.initiallyEnabled, name) || f.refused || len(f.execStart) == 0 ||
 			!strings.HasPrefix(f.execStart[0].argv[0], "/usr/") || strings.HasPrefix(f.execStart[0].argv[0], "/usr/local/") {

@@ -164,13 +164,13 @@ func (s *Manager) DaemonReload() {
 		}
 		return gone
 	})
-	FstabSwapFiles(s.machine) // for its notices
+	FstabSwapFiles(s.machine) // called only to report unmodeled entries
 }
 
 // Start starts a service and those that it wants. It does nothing if the service is already running.
 func (s *Manager) Start(name string) error { return s.start(name, nil) }
 
-// start is Start for a service that is wanted by those in chain.
+// start implements Start. chain lists the services whose Wants= led to this one, to break cycles.
 func (s *Manager) start(name string, chain []string) error {
 	u, err := s.service(name)
 	if err != nil {

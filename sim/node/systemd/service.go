@@ -41,7 +41,7 @@ func (s *Manager) run(u *service) {
 		s.logText(u.name, u.name+".service: Failed to load environment files: No such file or directory")
 		s.logText(u.name, u.name+".service: Failed with result 'resources'.")
 		s.failStart(u, "of unavailable resources or another system error")
-		s.restartOrSettle(u, 1)
+		s.applyRestartPolicy(u, 1)
 		return
 	}
 	u.steps = slices.Concat(u.file.execStartPre, u.file.execStart)
@@ -172,7 +172,7 @@ func (s *Manager) finishOneshot(u *service) {
 	s.finishStart(u)
 }
 
-// finishStart tells those who wait for the service's start that it is over.
+// finishStart runs the callbacks that AfterStart has registered for the service.
 func (s *Manager) finishStart(u *service) {
 	waiting := u.startCallbacks
 	u.startCallbacks = nil
@@ -188,7 +188,7 @@ func (s *Manager) failStart(u *service, reason string) {
 	s.finishStart(u)
 }
 
-// finishStop marks a service as stopped and tells those who wait for that.
+// finishStop marks a service as stopped and runs its start and stop callbacks.
 func (s *Manager) finishStop(u *service) {
 	s.setState(u, StateInactive)
 	s.logEvent(eventDeactivated, u, 0)
@@ -218,7 +218,7 @@ func (s *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	}
 	if clean {
 		s.logEvent(eventDeactivated, u, 0)
-		s.restartOrSettle(u, 0)
+		s.applyRestartPolicy(u, 0)
 		return
 	}
 	if u.step < u.firstMainStep {
@@ -233,14 +233,14 @@ func (s *Manager) handleExit(u *service, status hardware.ExitStatus) {
 	if starting {
 		s.failStart(u, "the control process exited with error code")
 	}
-	s.restartOrSettle(u, status.Code)
+	s.applyRestartPolicy(u, status.Code)
 }
 
 // minRestartDelay keeps a service with RestartSec=0 from restarting without any time passing.
 const minRestartDelay = 10 * time.Millisecond
 
-// restartOrSettle applies the restart policy to a service that has ended with the given status, which is 0 if it was clean.
-func (s *Manager) restartOrSettle(u *service, code int) {
+// applyRestartPolicy applies the restart policy to a service that has ended with the given status, which is 0 if it was clean.
+func (s *Manager) applyRestartPolicy(u *service, code int) {
 	restarts := false
 	switch u.file.restart {
 	case "always":

@@ -223,12 +223,12 @@ func (f *unitFile) set(key, value string) (modeled bool, err error) {
 				f.wants = append(f.wants, name)
 			}
 		}
-		return namesOnly(value, ".target") || key == "Wants" && namesOnly(value, ".target", ".service"), nil
+		return allHaveSuffix(value, ".target") || key == "Wants" && allHaveSuffix(value, ".target", ".service"), nil
 	case "WantedBy", "RequiredBy":
 		for _, target := range strings.Fields(value) {
 			f.linkDirs = append(f.linkDirs, target+map[string]string{"WantedBy": ".wants", "RequiredBy": ".requires"}[key])
 		}
-		return namesOnly(value, ".target"), nil
+		return allHaveSuffix(value, ".target"), nil
 	default:
 		return isHarmless(key, value), nil
 	}
@@ -241,7 +241,7 @@ func isHarmless(key, value string) bool {
 	case "Documentation", "CPUAccounting", "MemoryAccounting", "Delegate", "KillMode":
 		return true
 	case "After", "Before": // services start after all targets, and wait for containerd themselves
-		return namesOnly(value, ".target", "containerd.service")
+		return allHaveSuffix(value, ".target", "containerd.service")
 	case "User", "Group":
 		return value == "root"
 	case "StandardOutput", "StandardError":
@@ -258,8 +258,8 @@ func isHarmless(key, value string) bool {
 	return false
 }
 
-// namesOnly reports whether each unit in a list has one of the suffixes.
-func namesOnly(list string, suffixes ...string) bool {
+// allHaveSuffix reports whether each unit in a list has one of the suffixes.
+func allHaveSuffix(list string, suffixes ...string) bool {
 	for _, unit := range strings.Fields(list) {
 		if !slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(unit, suffix) }) {
 			return false

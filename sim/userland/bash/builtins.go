@@ -120,11 +120,11 @@ func (r *runner) reportInvalidOption(io program.Streams, name, option, usage str
 	return program.ExitUsage
 }
 
-// numericArgument returns a builtin's numeric argument, or otherwise if there is none. If the argument is invalid, it
+// numericArgument returns a builtin's numeric argument, or fallback if there is none. If the argument is invalid, it
 // prints an error and returns false.
-func (r *runner) numericArgument(args []string, otherwise int, io program.Streams) (int, bool) {
+func (r *runner) numericArgument(args []string, fallback int, io program.Streams) (int, bool) {
 	if len(args) < 2 {
-		return otherwise, true
+		return fallback, true
 	}
 	n, err := strconv.Atoi(args[1])
 	if err != nil {
@@ -215,7 +215,7 @@ func (r *runner) source(args []string, io program.Streams) int {
 	if script, kept := r.Environment.PinnedScript(r.PathOnMachine(args[1])); kept {
 		data, err = script.Text, nil
 	} else if err == nil {
-		r.DistrustInput() // for good, because the file can define functions, aliases and traps
+		r.DistrustInput() // permanently, because the file can define functions, aliases and traps
 	}
 	if err != nil {
 		r.fail(io, 1, "%s: No such file or directory", args[1])

@@ -33,7 +33,7 @@ func findExcessiveNesting(text string) (at int, deep bool) {
 	}
 	open := 0
 	joined := 0
-	row := 0
+	prefixRun := 0
 	word := 0         // the index at which the current word begins
 	last := byte(' ') // the last character that was not a space
 	for i := range len(text) {
@@ -50,20 +50,20 @@ func findExcessiveNesting(text string) (at int, deep bool) {
 				joined = 0
 			}
 		}
-		if open > maxSyntaxNesting || joined > maxChainedCommands || row > maxSyntaxNesting {
+		if open > maxSyntaxNesting || joined > maxChainedCommands || prefixRun > maxSyntaxNesting {
 			return i, true
 		}
 		switch c {
 		case ' ', '\t', '\n':
 			if word < i && !slices.Contains(commandPrefixKeywords[:], text[word:i]) {
-				row = 0
+				prefixRun = 0
 			}
 			word = i + 1
 		case '-', '+', '!', '~':
-			row, last = row+1, c
+			prefixRun, last = prefixRun+1, c
 		default:
 			if word == i {
-				row++ // reset later if the word is not a command prefix
+				prefixRun++ // reset later if the word is not a command prefix
 			}
 			last = c
 		}

@@ -71,12 +71,12 @@ func associativeArrayPredicate(file *syntax.File, vars map[string]expand.Variabl
 	declared := map[string]bool{}
 	syntax.Walk(file, func(node syntax.Node) bool {
 		if clause, ok := node.(*syntax.DeclClause); ok {
-			isTable := false
+			isAssociative := false
 			for _, arg := range clause.Args {
 				if arg.Name == nil && arg.Value != nil {
 					option := arg.Value.Lit()
-					isTable = isTable || strings.HasPrefix(option, "-") && strings.Contains(option, "A")
-				} else if arg.Name != nil && isTable {
+					isAssociative = isAssociative || strings.HasPrefix(option, "-") && strings.Contains(option, "A")
+				} else if arg.Name != nil && isAssociative {
 					declared[arg.Name.Value] = true
 				}
 			}
@@ -87,10 +87,10 @@ func associativeArrayPredicate(file *syntax.File, vars map[string]expand.Variabl
 }
 
 // quoteAssociativeArrayKeys quotes the subscripts of associative arrays that the parser has read as arithmetic expressions.
-func quoteAssociativeArrayKeys(text string, file *syntax.File, isTable func(name string) bool) string {
+func quoteAssociativeArrayKeys(text string, file *syntax.File, isAssociative func(name string) bool) string {
 	var places [][2]uint
 	note := func(name *syntax.Lit, index syntax.ArithmExpr) {
-		if _, isWord := index.(*syntax.Word); index != nil && !isWord && name != nil && isTable(name.Value) {
+		if _, isWord := index.(*syntax.Word); index != nil && !isWord && name != nil && isAssociative(name.Value) {
 			places = append(places, [2]uint{index.Pos().Offset(), index.End().Offset()})
 		}
 	}
@@ -121,10 +121,10 @@ const arrayValuesSuffix = "[values]"
 
 // rewriteLengthExpansions makes ${#m[@]} count the values of the associative array m, because the expand package only
 // supports the length of indexed arrays.
-func rewriteLengthExpansions(file *syntax.File, isTable func(name string) bool) {
+func rewriteLengthExpansions(file *syntax.File, isAssociative func(name string) bool) {
 	syntax.Walk(file, func(node syntax.Node) bool {
 		exp, ok := node.(*syntax.ParamExp)
-		if !ok || !exp.Length || exp.Param == nil || !isTable(exp.Param.Value) {
+		if !ok || !exp.Length || exp.Param == nil || !isAssociative(exp.Param.Value) {
 			return true
 		}
 		if index, isWord := exp.Index.(*syntax.Word); isWord && (index.Lit() == "@" || index.Lit() == "*") {

@@ -48,7 +48,7 @@ func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 	r.LastExitStatus = status
 	for i := last; i >= 0 && r.LastExitStatus == 0 && r.options.pipefail; i-- {
 		if r.StopsAtFailure && r.pipeStatus[i] == program.ExitBrokenPipe {
-			continue // a reader such as grep -q or head has had enough
+			continue // not a failure: a reader such as grep -q or head exited early
 		}
 		r.LastExitStatus = r.pipeStatus[i]
 	}

@@ -24,7 +24,7 @@ type Shell struct {
 	OpenedNestedShell *program.NestedShell
 	// Exited is set by exit, and by a failure under set -e.
 	Exited bool
-	// FailedStatement is the statement whose failure has last made the shell exit under set -e.
+	// FailedStatement is the most recent statement that made the shell exit under set -e.
 	FailedStatement *syntax.Stmt
 	// Interactive is true if a user types into the shell. Only interactive shells report job status.
 	Interactive bool
@@ -82,7 +82,7 @@ func (s *Shell) Fork() *Shell {
 	return &twin
 }
 
-// Run executes statements in process p and stores the exit status in Status.
+// Run executes statements in process p and stores the exit status in LastExitStatus.
 func (s *Shell) Run(p *sim.Proc, list []*syntax.Stmt, io program.Streams) {
 	if s.startTime == 0 {
 		s.startTime = p.Now()

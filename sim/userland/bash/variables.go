@@ -98,7 +98,7 @@ func (a *variableAttributes) parseOptions(word string) bool {
 			a.associative = true
 		case 'g':
 			a.local = false
-		case 'a', 'p', 'i': // ignored: arrays (-a) are inferred from the value, and integers (-i) are converted on use
+		case 'a', 'p', 'i': // ignored: arrays (-a) are inferred from the value, and the integer attribute (-i) is not stored
 		default:
 			return false
 		}

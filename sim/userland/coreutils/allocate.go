@@ -15,8 +15,8 @@ import (
 // maxFileSize is the size of the largest file on ext4.
 const maxFileSize = 1 << 44
 
-// contentOf returns a file with the given extents: ordinary bytes if it is small and has no holes.
-func contentOf(c *programCall, extents []hardware.Extent) hardware.FileContent {
+// contentFromExtents returns a file with the given extents: ordinary bytes if it is small and has no holes.
+func contentFromExtents(c *programCall, extents []hardware.Extent) hardware.FileContent {
 	file := hardware.NewLargeFile(extents...)
 	isSparse := slices.ContainsFunc(file.Extents, func(e hardware.Extent) bool { return e.Hole })
 	if file.Size() > hardware.MaxFillerText || isSparse || slices.ContainsFunc(file.Extents, c.Env.Machine.Disk().KeepsAsFiller) {
@@ -89,7 +89,7 @@ func truncate(c *programCall) int {
 		case '>':
 			size = max(file.Size(), amount)
 		}
-		content := contentOf(c, resized(file, size))
+		content := contentFromExtents(c, resized(file, size))
 		if opaque, ok := disk.ReadOpaque(full); ok {
 			content = opaque.Truncated(size)
 		}
@@ -134,10 +134,10 @@ func fallocate(c *programCall) int {
 	for i := range extents {
 		extents[i].Hole = false
 	}
-	if disk.Write(full, contentOf(c, append(extents, file.Slice(size, program.Endless)...))) == nil {
+	if disk.Write(full, contentFromExtents(c, append(extents, file.Slice(size, program.Endless)...))) == nil {
 		return 0
 	}
-	_, _ = disk.Extend(full, hardware.Zeros(max(size-file.Size(), 0))) // fails as the write did, but takes what is left
+	_, _ = disk.Extend(full, hardware.Zeros(max(size-file.Size(), 0))) // also fails, but fills the remaining disk space
 	return c.Failf(1, "fallocate: fallocate failed: No space left on device")
 }
 
@@ -167,7 +167,7 @@ func readlink(c *programCall) int {
 	return status
 }
 
-// followLinks returns the path at which the links from an absolute path end, as programs see it.
+// followLinks follows the symbolic links at an absolute path and returns the final path, as programs see it.
 func followLinks(c *programCall, name string) string {
 	const maxHops = 40
 	for range maxHops {

@@ -96,8 +96,8 @@ func newCommandFlags(c *programCall) commandFlags {
 // defineBool defines a boolean flag with a one-letter and a long name.
 func (o commandFlags) defineBool(letter, name string) *bool { return o.BoolP(name, letter, false, "") }
 
-// parse parses the flags and returns the positional arguments. On failure it prints an error and returns false; the
-// argument is the status with which the caller then exits.
+// parse parses the flags and returns the positional arguments. On failure it prints an error and returns false. The argument is
+// unused: it only documents the caller's exit status for that case.
 func (o commandFlags) parse(_ int) (args []string, ok bool) {
 	ok = o.call.ParseFlags(o.FlagSet, o.call.Args[1:])
 	return o.Args(), ok

@@ -18,7 +18,7 @@ type ddOptions struct {
 	from, to                     string
 	blockSize, count, skip, seek int64 // count is -1 if there is no limit
 	quiet, syncs                 bool
-	keepsRest, appends           bool // conv=notrunc and oflag=append
+	noTruncate, appends          bool // conv=notrunc and oflag=append
 }
 
 // parseDDOperands parses the operands of dd. On failure it prints an error and returns false.
@@ -45,7 +45,7 @@ func parseDDOperands(c *programCall) (o ddOptions, ok bool) {
 		case "conv", "oflag", "iflag": // the data is never converted
 			o.syncs = o.syncs || strings.Contains(value, "fsync") || strings.Contains(value, "fdatasync") ||
 				name == "oflag" && strings.Contains(value, "sync")
-			o.keepsRest = o.keepsRest || strings.Contains(value, "notrunc")
+			o.noTruncate = o.noTruncate || strings.Contains(value, "notrunc")
 			o.appends = o.appends || strings.Contains(value, "append")
 		default:
 			c.Failf(1, "dd: unrecognized operand '%s'\nTry 'dd --help' for more information.", arg)
@@ -122,22 +122,22 @@ func (o *ddOptions) copyToFile(c *programCall, input *program.Pipe, old *hardwar
 	disk := c.Env.Machine.Disk()
 	full := c.Env.PathOnMachine(o.to)
 	start := o.bytes(o.seek)
-	if o.appends && o.keepsRest {
+	if o.appends && o.noTruncate {
 		start = old.Size()
 	}
 	if source, ok := disk.ReadOpaque(c.Env.PathOnMachine(o.from)); ok && o.skip == 0 && start == 0 {
 		written = min(source.Size(), o.bytes(o.count))
 		return written, disk.Write(full, source.Truncated(written))
 	}
-	if opaque, ok := disk.ReadOpaque(full); ok && (o.keepsRest || start > 0) {
+	if opaque, ok := disk.ReadOpaque(full); ok && (o.noTruncate || start > 0) {
 		return o.overwriteOpaque(c, input, opaque, start)
 	}
-	if err := disk.Write(full, contentOf(c, resized(old, start))); err != nil {
+	if err := disk.Write(full, contentFromExtents(c, resized(old, start))); err != nil {
 		return 0, err
 	}
 	file := &program.FileAppender{Disk: disk, Path: full}
 	written, err = c.Copy(file, input, o.bytes(o.count))
-	if err == nil && o.keepsRest {
+	if err == nil && o.noTruncate {
 		_, err = c.Copy(file, c.Env.NewPipeFromExtents(old.Slice(start+written, program.Endless)...), program.Endless)
 	}
 	if err == nil && o.syncs {
@@ -146,7 +146,7 @@ func (o *ddOptions) copyToFile(c *programCall, input *program.Pipe, old *hardwar
 	return written, err
 }
 
-// overwriteOpaque is copyToFile for an output file such as a database, of which a part remains.
+// overwriteOpaque is like copyToFile, but overwrites only part of a file whose bytes are not modeled, such as an etcd database.
 func (o *ddOptions) overwriteOpaque(c *programCall, input *program.Pipe, file hardware.OpaqueContent, start int64) (int64, error) {
 	disk := c.Env.Machine.Disk()
 	written, _ := c.Copy(io.Discard, input, min(o.bytes(o.count), file.Size()+disk.AvailableBytes())) // cannot fail
@@ -154,7 +154,7 @@ func (o *ddOptions) overwriteOpaque(c *programCall, input *program.Pipe, file ha
 	if written > 0 {
 		content = file.Overwritten(start, written)
 	}
-	if rest, ok := content.(hardware.OpaqueContent); ok && !o.keepsRest {
+	if rest, ok := content.(hardware.OpaqueContent); ok && !o.noTruncate {
 		content = rest.Truncated(start + written)
 	}
 	return written, disk.Write(c.Env.PathOnMachine(o.to), content)

@@ -40,7 +40,7 @@ func du(c *programCall) int {
 	summarize, grandTotal := o.defineBool("s", "summarize"), o.defineBool("c", "total")
 	inBytes, inMebibytes := o.defineBool("b", "bytes"), o.defineBool("m", "mebibytes")
 	o.defineBool("k", "kibibytes")
-	o.defineBool("x", "one-file-system") // there is only one
+	o.defineBool("x", "one-file-system") // ignored: a machine has only one file system
 	names, ok := o.parse(1)
 	if !ok {
 		return 1

@@ -248,7 +248,7 @@ func (f *findRun) typeOf(file *foundFile) string {
 	if file.isDir {
 		return "d"
 	}
-	content, _ := disk.Read(file.full) // a log is a regular file, too
+	content, _ := disk.Read(file.full) // an unreadable path counts as a regular file
 	switch kind, _ := content.(hardware.SpecialFile); kind {
 	case hardware.BlockDevice:
 		return "b"

@@ -221,7 +221,7 @@ func checksum(c *programCall) int {
 		for _, e := range data.Extents {
 			if e.Pattern != "" && e.Length <= max(hardware.MaxFillerText, int64(len(e.Pattern))) {
 				h.Write([]byte(e.Text(c.Proc.Kernel())))
-			} else { // hashing gigabytes would take too long, so the sum is only the same for the same filler
+			} else { // hashing gigabytes would take too long, so hash the extent's length and pattern instead
 				fmt.Fprintf(h, "%d bytes of %q", e.Length, e.Pattern)
 			}
 		}

@@ -319,7 +319,7 @@ func wc(c *programCall) int {
 	return 0
 }
 
-// countLinesWordsBytes returns the counts that wc prints. Those of random bytes are their expected values.
+// countLinesWordsBytes returns the counts that wc prints. For random data, it returns the statistically expected counts.
 func countLinesWordsBytes(file *hardware.LargeFile) (counts [3]int) {
 	inWord := false
 	count := func(text string, times int) {

@@ -116,14 +116,14 @@ func (d *yqDocument) mostSimilar(value any) *yaml.Node {
 	if !isCollection(value) {
 		return nil
 	}
-	best := d.bestOf(value, d.collections)
+	best := d.mostSimilarAmong(value, d.collections)
 	if _, isList := value.([]any); best == nil && isList && len(d.collections) > 0 && d.collections[0].Kind == yaml.SequenceNode {
 		return d.collections[0]
 	}
 	return best
 }
 
-func (d *yqDocument) bestOf(value any, candidates []*yaml.Node) (best *yaml.Node) {
+func (d *yqDocument) mostSimilarAmong(value any, candidates []*yaml.Node) (best *yaml.Node) {
 	highest := 0
 	for _, node := range candidates {
 		if score := d.similarity(value, node); score > highest {
@@ -133,7 +133,7 @@ func (d *yqDocument) bestOf(value any, candidates []*yaml.Node) (best *yaml.Node
 	return best
 }
 
-// encode converts a value to a node in the manner of template, which may be nil.
+// encode converts a value to a node, keeping the key order, comments and style of template, which may be nil.
 func (d *yqDocument) encode(value any, template *yaml.Node) *yaml.Node {
 	if template == nil {
 		template = &yaml.Node{}
@@ -201,8 +201,8 @@ func (d *yqDocument) keys(value any) any {
 	return keys
 }
 
-// orderKeys returns the positions in the template of the map's keys that it has, and the other keys in the order in which the
-// expression names them.
+// orderKeys splits the keys of entries in two. known holds the indexes in template.Content of the keys that the template has. added
+// holds the other keys, in the order in which they appear in the expression.
 func (d *yqDocument) orderKeys(entries map[string]any, template *yaml.Node) (known []int, added []string) {
 	remaining := maps.Clone(entries)
 	for i := 0; template.Kind == yaml.MappingNode && i+1 < len(template.Content); i += 2 {
@@ -233,7 +233,7 @@ func (d *yqDocument) encodeElements(elements []any, template *yaml.Node) []*yaml
 		var original *yaml.Node
 		if len(elements) == len(originals) && !isCollection(element) {
 			original = originals[i]
-		} else if original = d.bestOf(element, unused); original != nil {
+		} else if original = d.mostSimilarAmong(element, unused); original != nil {
 			unused = slices.DeleteFunc(unused, func(n *yaml.Node) bool { return n == original })
 		}
 		content = append(content, d.encode(element, original))

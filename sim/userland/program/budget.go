@@ -11,7 +11,7 @@ import (
 // WorkKind is a resource that a runaway command could consume without bound while almost no virtual time passes.
 type WorkKind int
 
-// The kinds of work that a Budget limits.
+// The kinds of work that a WorkBudget limits.
 const (
 	WorkSteps        WorkKind = iota // shell commands executed, or equivalent work in awk and jq
 	WorkProcesses                    // pipeline stages and background jobs started
@@ -46,7 +46,7 @@ type WorkBudget struct {
 	windowStart      sim.Time
 	spentThisSecond  [len(workLimits)]int
 	totalSpentByKind [len(workLimits)]int
-	// a command over its budget is not terminated, but keeps a CPU busy without progress until it is killed
+	// BusyLoopWhenExceeded makes a command that exceeds its budget spin on a CPU until it is killed, instead of terminating it.
 	BusyLoopWhenExceeded bool
 	// BusyLoopStart is when the command began to spin, or 0 if it has not.
 	BusyLoopStart            sim.Time

@@ -10,8 +10,8 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Some files, such as etcd snapshots, have a size and a meaning but no bytes. Such content travels through a pipe as a
-// short reference, which becomes the content again when it is written to a file.
+// Some files, such as etcd snapshots, are stored as Go values with a size rather than as bytes. Such content travels through a pipe
+// as a short reference, which becomes the content again when it is written to a file.
 
 const contentReferencePrefix = "\x00ksim file content "
 
@@ -33,7 +33,7 @@ func EncodeContent(k *sim.Kernel, content hardware.FileContent) []byte {
 	return fmt.Appendf(nil, "%s%d", contentReferencePrefix, len(table.all)-1)
 }
 
-// DecodeContent is the inverse of EncodeContent. A reference that has been cut short or added to is ordinary bytes.
+// DecodeContent is the inverse of EncodeContent. A truncated or extended reference is treated as ordinary bytes.
 func DecodeContent(k *sim.Kernel, data []byte) hardware.FileContent {
 	if number, ok := bytes.CutPrefix(data, []byte(contentReferencePrefix)); ok {
 		all := referencedContentsOf(k).all

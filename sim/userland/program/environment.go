@@ -19,7 +19,7 @@ const HomeDir = "/root"
 
 // Environment is the state that a shell keeps between commands, such as its variables and working directory.
 type Environment struct {
-	Host            Host // the cluster around the machine; nil in a container
+	Host            Host // the cluster around the machine; may be nil
 	Machine         *hardware.Machine
 	Vars            map[string]expand.Variable
 	Dir             string // the working directory, as an absolute path
@@ -29,7 +29,8 @@ type Environment struct {
 	UsesBusyBox     bool // the programs are BusyBox applets, as in the busybox and Alpine images, instead of GNU's
 	IsPeriodicCheck bool // the programs run as part of a periodic check; see hardware.Machine.StartPeriodicCheckProcess
 	User            User
-	// Grant holds what the shell may do to the simulation itself, such as injecting faults. It is nil unless it was handed over.
+	// Grant holds what the shell may do to the simulation itself, such as injecting faults. If it is nil, the shell may do none of
+	// that.
 	Grant  *Grant
 	Origin ScriptOrigin
 	// StopsAtFailure makes the shells that start in this environment stop at the first command that fails.
@@ -89,8 +90,8 @@ func NewEnvironment(host Host, m *hardware.Machine) *Environment {
 	return e
 }
 
-// NewLogin returns the environment of a fresh login on machine m, as ssh or su opens it from this environment. The login has no
-// variables of this environment, but the same rights and duties.
+// NewLogin returns the environment of a fresh login on machine m, as ssh or su opens it from this environment. The login inherits
+// Grant, Origin and StopsAtFailure, but no variables.
 func (e *Environment) NewLogin(m *hardware.Machine) *Environment {
 	login := NewEnvironment(e.Host, m)
 	login.Grant = e.Grant

@@ -13,14 +13,15 @@ const (
 	InjectFaults
 	// WaitForObjects allows "wait until" with conditions about API objects and the time.
 	WaitForObjects
-	// ReadTrueState allows all other conditions, and fault targets such as etcd/leader.
+	// ReadTrueState allows what needs the simulator's internal state: all other "wait until" conditions, and fault targets such as
+	// etcd/leader.
 	ReadTrueState
 
 	AllCapabilities = SwitchPower | InjectFaults | WaitForObjects | ReadTrueState
 )
 
-// Grant hands capabilities to a shell, which shares it with its subshells, scripts, jobs and logins. Whatever a machine starts,
-// such as a container or a systemd unit, has none. A change to a Grant affects all shells that share it.
+// Grant hands capabilities to a shell, which shares it with its subshells, scripts, jobs and logins. Shells that a machine starts,
+// such as those of containers and systemd units, have no Grant. A change to a Grant affects all shells that share it.
 type Grant struct {
 	Capabilities Capabilities
 	// OnJobStarted, if not nil, is called whenever one of the shells starts a background job.

@@ -234,8 +234,8 @@ func (s Streams) WithWriteLimit(spend func(n int) bool) Streams {
 	})
 }
 
-// WithoutTermination returns streams whose failed writes do not terminate the program that they were made for. A shell
-// that a program starts needs them, because its commands may run in other coroutines.
+// WithoutTermination returns the streams without the hooks of OnBrokenPipe and WithWriteLimit. A shell that a program starts must
+// use it: the hooks terminate that program, but the shell's commands may run in other coroutines.
 func (s Streams) WithoutTermination() Streams {
 	_, outWrapped := s.Stdout.(*hookedWriter)
 	_, errWrapped := s.Stderr.(*hookedWriter)

@@ -11,7 +11,7 @@ type Policy struct {
 	// PinnedScript, if not nil, returns the content to run in place of the file at an absolute path. ok is false if the shell should
 	// run the file's current content.
 	PinnedScript func(path string) (script Script, ok bool)
-	// DistrustScripts takes the Grant from a shell that runs commands from a pipe, or from a file that is not pinned.
+	// DistrustScripts revokes the Grant of a shell that runs commands from a pipe, or from a file that is not pinned.
 	DistrustScripts bool
 	// IgnoreContextNamespace makes kubectl use the namespace "default" instead of that of the kubeconfig's current context.
 	IgnoreContextNamespace bool

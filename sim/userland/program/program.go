@@ -17,7 +17,7 @@ type Program struct {
 	Run   func(c *Call) int // runs the program and returns its exit status
 }
 
-// ArgumentIssue is a problem with a command-line argument. Arg is the argument's index, where 0 is the program name.
+// ArgumentIssue is a problem with a command-line argument. ArgIndex is the argument's index, where 0 is the program name.
 type ArgumentIssue struct {
 	ArgIndex int
 	Message  string

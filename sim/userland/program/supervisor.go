@@ -8,8 +8,9 @@ import (
 	"ksim/sim"
 )
 
-// Supervisor watches all shells of a cluster on behalf of a drill, including those in containers and systemd units. It records
-// what ksim refuses to do while the prompt is open, and tells the scripts that the learner starts from the scenario's own.
+// Supervisor watches all shells of a cluster on behalf of a drill, including those in containers and systemd units. It records the
+// commands that ksim refuses as not modeled while the learner has the prompt, and distinguishes the learner's scripts from the
+// scenario's.
 // It has no effect until OpenPrompt is called. The zero value is ready for use.
 type Supervisor struct {
 	phase        drillPhase
@@ -29,8 +30,8 @@ const (
 // OpenPrompt is called when the learner gets the prompt. Scripts that start later, and commands that ksim refuses, count as the learner's.
 func (s *Supervisor) OpenPrompt() { s.phase = afterPromptOpened }
 
-// BeginExamination suspends the scripts that the learner has left running. Each stops before its next command, so that an action
-// cannot be put off until harm is no longer watched, or until the examiner has injected a fault. Scripts that a machine starts from
+// BeginExamination suspends the scripts that the learner has left running. Each stops before its next command, so that a learner
+// cannot delay an action until grading has stopped checking for damage, or has injected a fault. Scripts that a machine starts from
 // now on run as usual: they are part of the cluster's lasting configuration.
 func (s *Supervisor) BeginExamination() { s.phase = duringExamination }
 
@@ -38,7 +39,8 @@ func (s *Supervisor) BeginExamination() { s.phase = duringExamination }
 // them, oldest first. The caller must not modify the slice.
 func (s *Supervisor) Refusals() []sim.Notice { return s.refusals }
 
-// ScriptOrigin says whether a shell runs a script that the learner of a drill has made a machine start.
+// ScriptOrigin says whether a shell runs a planted script: one that a drill's learner has set up for a machine to start, for
+// example in a pod or a systemd unit.
 type ScriptOrigin uint8
 
 // The origins of a shell.
@@ -48,8 +50,8 @@ const (
 	PlantedOnMachine                // the script can change the machine's files
 )
 
-// MarkIfPlanted is called when a machine starts a script in this environment. identity is a text that is the same whenever the same
-// script starts. If the learner of a drill has brought that script about, the environment gets the given origin.
+// MarkIfPlanted is called when a machine starts a script in this environment. identity identifies the script across restarts. If
+// the script first starts while the learner has the prompt, the environment gets the given origin.
 func (e *Environment) MarkIfPlanted(identity string, origin ScriptOrigin) {
 	if e.Host == nil {
 		return
@@ -92,7 +94,8 @@ func (e *Environment) ReportRefusal(what string) {
 	if s.phase == duringExamination || s.seenRefusals[what] || len(s.refusals) == maxRefusals {
 		return
 	}
-	// An error that the scenario's own scripts produce again and again is not the learner's.
+	// Before the prompt opens, remember only the refusals in scripts that machines start (those have no Grant). They may recur
+	// later, and must not be attributed to the learner.
 	if s.phase == beforePrompt && e.Grant != nil {
 		return
 	}
