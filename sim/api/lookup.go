@@ -16,7 +16,7 @@ import (
 	"ksim/sim"
 )
 
-// Resources returns all built-in resources, ordered by API group.
+// Resources returns the built-in resources that are stored in etcd, ordered by API group.
 func Resources() []*Resource { return resources[:] }
 
 // ResourceByGVK returns the resource with the given group, version and kind, or nil if the API does not serve it.

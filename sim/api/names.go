@@ -283,7 +283,7 @@ func FindMatchingVolume(claim *corev1.PersistentVolumeClaim, volumes []*corev1.P
 	for _, v := range volumes {
 		if ref := v.Spec.ClaimRef; ref != nil {
 			if ref.Namespace == claim.Namespace && ref.Name == claim.Name && (ref.UID == "" || ref.UID == claim.UID) {
-				if usable != nil && !usable(v) { // the claim can have no other volume
+				if usable != nil && !usable(v) { // a claim with a reserved volume cannot bind to another one
 					return nil
 				}
 				return v

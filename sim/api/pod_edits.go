@@ -34,11 +34,11 @@ func WorkloadOf(pod *corev1.Pod) (key WorkloadKey, ok bool) {
 	return key, true
 }
 
-// PodEdits are changes that the copy of a real cluster makes to each new pod of a workload. They stand in for programs that only the
-// real cluster runs: admission webhooks, other schedulers, and the controllers of gates. They never replace a resource, a node
-// selector or a container that the pod's template has.
+// PodEdits are changes applied to each new pod of a workload when ksim simulates a dump of a real cluster. They stand in for programs
+// that only the real cluster runs: admission webhooks, custom schedulers, and controllers of readiness and scheduling gates. They never
+// replace a resource, a node selector or a container that the pod's template has.
 type PodEdits struct {
-	// Original is the template to whose pods the real cluster has made these changes. A later template may get only some of them.
+	// Original is the pod template from which the edits were inferred. Pods of a changed template may get only some of the edits.
 	Original *corev1.PodTemplateSpec
 
 	InitContainers, Containers []corev1.Container                     // injected containers, such as the sidecar of a service mesh
@@ -48,7 +48,7 @@ type PodEdits struct {
 
 	PassedReadinessGates  []corev1.PodReadinessGate  // these gates are removed
 	PassedSchedulingGates []corev1.PodSchedulingGate // these gates are removed
-	ReplacedScheduler     string                     // the default scheduler takes the pods of this one
+	ReplacedScheduler     string                     // a schedulerName that is replaced by the default
 }
 
 // ApplyTo changes the spec of a new pod, which shares nothing with e afterwards.
@@ -62,7 +62,7 @@ func (e *PodEdits) ApplyTo(pod *corev1.Pod) {
 	disabled := disabledInjectors(&e.Original.ObjectMeta, &pod.ObjectMeta)
 	spec.InitContainers = append(spec.InitContainers, containersToInject(spec, e.InitContainers, disabled)...)
 	spec.Containers = append(spec.Containers, containersToInject(spec, e.Containers, disabled)...)
-	if ptr.Equal(spec.RuntimeClassName, e.Original.Spec.RuntimeClassName) { // the class may be what has added these
+	if ptr.Equal(spec.RuntimeClassName, e.Original.Spec.RuntimeClassName) { // these may come from the original RuntimeClass
 		spec.NodeSelector = withDefaults(spec.NodeSelector, e.NodeSelector)
 		spec.Tolerations = AddTolerations(spec.Tolerations, e.Tolerations)
 	}
@@ -111,8 +111,8 @@ func containersToInject(spec *corev1.PodSpec, containers []corev1.Container, dis
 // instrumentation.opentelemetry.io/inject-java.
 var injectionSwitch = regexp.MustCompile(`^(?:sidecar\.|instrumentation\.)?([a-z0-9-]+)[^/]*/(?:.*inject|inject-.*|enabled)$`)
 
-// disabledInjectors returns the names of the injectors, such as "istio", from which a pod opts out or to which it no longer opts in,
-// unlike the original template.
+// disabledInjectors returns the names of the sidecar injectors, such as "istio", that the changed labels and annotations turn off or no
+// longer turn on, compared with the original ones.
 func disabledInjectors(original, changed *metav1.ObjectMeta) []string {
 	before := withDefaults(original.Labels, original.Annotations)
 	after := withDefaults(changed.Labels, changed.Annotations)

@@ -319,7 +319,7 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 		bumpGeneration(o, o.Webhooks, old.(*admissionv1.ValidatingWebhookConfiguration).Webhooks)
 	case *admissionv1.MutatingWebhookConfiguration:
 		bumpGeneration(o, o.Webhooks, old.(*admissionv1.MutatingWebhookConfiguration).Webhooks)
-	case *storagev1.CSIDriver: // a new one has no generation
+	case *storagev1.CSIDriver: // its generation starts at 0, so bumpGeneration would skip it
 		if !equality.Semantic.DeepEqual(o.Spec, old.(*storagev1.CSIDriver).Spec) {
 			o.Generation++
 		}
@@ -362,13 +362,13 @@ func preparePodUpdate(p, old *corev1.Pod, subresource string) {
 		p.Spec.Containers = withResourcesOf(old.Spec.Containers, requested.Containers)
 		p.Spec.InitContainers = withResourcesOf(old.Spec.InitContainers, requested.InitContainers)
 		if old.Status.QOSClass != "" {
-			p.Status.QOSClass = QOSOf(p) // validation refuses a change
+			p.Status.QOSClass = QOSOf(p) // recomputed so that validation can reject a changed QoS class
 		}
 	}
 }
 
-// withResourcesOf returns a copy of the containers with the requested resources. If the request has other containers, it returns those,
-// which validation refuses.
+// withResourcesOf returns a copy of the containers with the requested resources. If the container names differ, it returns requested
+// unchanged, so that validation rejects the resize.
 func withResourcesOf(containers, requested []corev1.Container) []corev1.Container {
 	if !slices.EqualFunc(containers, requested, func(a, b corev1.Container) bool { return a.Name == b.Name }) {
 		return requested

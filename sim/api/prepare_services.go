@@ -80,7 +80,7 @@ func prepareServiceUpdate(s, was *corev1.Service) {
 	}
 	KeepNodePorts(s, was)
 	if s.Spec.ClusterIP != was.Spec.ClusterIP && slices.Equal(s.Spec.ClusterIPs, was.Spec.ClusterIPs) {
-		s.Spec.ClusterIPs = nil // the client knows only clusterIP
+		s.Spec.ClusterIPs = nil // the client changed only clusterIP, so clusterIPs is derived from it again
 	}
 	normalizeClusterIPs(s)
 	if s.Spec.Type != corev1.ServiceTypeExternalName {
@@ -118,8 +118,8 @@ func prepareServiceUpdate(s, was *corev1.Service) {
 	}
 }
 
-// KeepNodePorts gives each port of an updated Service that specifies no node port the one that the port of the same name had, unless
-// another port now asks for it (patchAllocatedValues).
+// KeepNodePorts fills in the omitted node ports of an updated Service from the old ports of the same name. It skips a node port that
+// another port now requests (patchAllocatedValues).
 func KeepNodePorts(s, was *corev1.Service) {
 	if !needsNodePort(was) || !needsNodePort(s) {
 		return
@@ -156,7 +156,8 @@ func addsNodePorts(s, was *corev1.Service) bool {
 }
 
 // QOSOf returns a pod's QoS class (pkg/apis/core/helper/qos/qos.go, v1.36): Guaranteed if every container has CPU and
-// memory limits equal to its requests, BestEffort if no container sets any, and Burstable otherwise.
+// memory limits equal to its requests, BestEffort if no container sets any, and Burstable otherwise. Pod-level resources, if set, are
+// used instead of the containers'.
 func QOSOf(p *corev1.Pod) corev1.PodQOSClass {
 	guaranteed, hasResources := true, false
 	containers := slices.Concat(p.Spec.Containers, p.Spec.InitContainers)

@@ -59,7 +59,7 @@ var (
 			Categories: []string{"api-extensions"}, Subresources: []string{"status"}})
 )
 
-// defineRarelyUsedResource is like defineResource, but marks the resource as rarely used.
+// defineRarelyUsedResource is like defineResource, but sets NoWatchCache.
 func defineRarelyUsedResource[T any, P interface {
 	*T
 	Object

@@ -29,7 +29,7 @@ type AddonBehavior struct {
 	DNSAntiAffinity          bool   // the pods prefer different nodes
 	DNSToleratesMaster       bool   // the pods tolerate the master taint
 	DNSToleratesControlPlane bool   // the pods tolerate the control-plane taint
-	DNSDroppedCapability     string // how the container spells the capabilities that it drops
+	DNSDroppedCapability     string // the entry in capabilities.drop: "all" or "ALL"
 	DNSReadinessProbe        bool   // the container has a readiness probe
 	DNSNamedProbePorts       bool   // the probes refer to their ports by name
 	KeepsDNSReplicas         bool   // the replica count of an existing Deployment is preserved

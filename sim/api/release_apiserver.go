@@ -141,7 +141,7 @@ func apiServerFacts(minor int) APIServerBehavior {
 		TokenSecrets:        minor <= 23,
 		// Feature gate BoundServiceAccountTokenVolume: on by default from v1.21.
 		MountsTokenSecrets: minor <= 20,
-		// This and the next are beta in v1.30 (pkg/features).
+		// TokenIDs and TokenNodeClaims: beta in v1.30 (pkg/features).
 		TokenIDs:        minor >= 30,
 		TokenNodeClaims: minor >= 30,
 		TokenRequestUID: minor >= 34,

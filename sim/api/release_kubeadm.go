@@ -112,7 +112,7 @@ type KubeadmBehavior struct {
 	RoleMigration         RoleMigrationStep // the step from "master" to "control-plane" that an upgrade takes
 	AddsLoadBalancerLabel bool              // an upgrade adds the label exclude-from-external-load-balancers to control plane Nodes
 	InstallsMissingAddons bool              // an upgrade installs an add-on that the cluster lacks
-	SkipsDisabledAddons   bool              // an upgrade calls an add-on that the cluster lacks disabled, and skips its phase
+	SkipsDisabledAddons   bool              // an upgrade reports a missing add-on as disabled, and skips its phase
 
 	// The wording of messages.
 
@@ -264,7 +264,7 @@ func kubeadmFacts(minor, patch int) KubeadmBehavior {
 		KubeconfigNeedsCAKey: minor == 18 || minor == 19 || minor == 20 && patch < 14 || minor == 21 && patch < 8 ||
 			minor == 22 && patch < 5 || minor == 23 && patch < 1,
 		CertsReadClusterConfig: minor >= 17,
-		// Source: getInternalCfg in v1.29. The first release in which it does is unverified.
+		// Source: getInternalCfg in v1.29. Earlier releases are unverified.
 		CertDirOverridesConfig:    minor >= 29,
 		ExpirationListsCAs:        minor >= 17,
 		PreciseResidualTime:       minor >= 31,

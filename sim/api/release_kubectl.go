@@ -108,10 +108,10 @@ type DrainBehavior struct {
 
 	// The wording of messages.
 
-	// refusals and warnings have the old capitalization, omit namespaces, and refusals are joined into one error
+	// filter errors and warnings use the old capitalization and omit namespaces; the errors are joined into one
 	LegacyFilterMessages           bool
 	KeepsLastWarningOnly           bool   // only the last filter's warning about a pod is retained
-	UnmanagedPods                  string // what the refusal calls pods without a controller
+	UnmanagedPods                  string // the error's wording for pods without a controller
 	WarningListsControllers        bool   // the warning about pods without a controller lists the kinds of controllers
 	WarningPrefix                  string // the first word of warnings
 	ReportsEvictionStart           bool   // "evicting pod" is printed before each attempt

@@ -58,7 +58,7 @@ type KubeletBehavior struct {
 
 	DeadlineClearsStatus        bool // a pod that exceeds its active deadline loses the rest of its status
 	FinalStatusAwaitsContainers bool // the status of a pod in a terminal phase is updated until no container runs
-	KeepsStatusReason           bool // every unchanged phase keeps its reason; if false, only a terminal one does
+	KeepsStatusReason           bool // status.reason is kept while the phase is unchanged; if false, only in a terminal phase
 	ExitCodesDecidePhase        bool // the phase from a pod's exit codes replaces an earlier terminal phase
 	ContainerStatusMounts       bool // a container's status has its volume mounts
 	ContainerStatusResources    bool // a container's status has its resources

@@ -22,9 +22,9 @@ type SchedulerBehavior struct {
 	VolumeZoneTranslatesLabels bool
 	SortsTiesByName            bool // nodes with the same score are sorted by name, in descending order
 
-	// A pod that was recreated with the same name while the watch was down.
+	// Handling of a pod that was recreated with the same name while the watch was down.
 
-	ComparesPodUIDs        bool // the scheduler notices that a recreated pod is another one, and does not exit
+	ComparesPodUIDs        bool // the scheduler detects the recreated pod by its UID, and does not exit
 	ExitsOnUnassignedPod   bool // the scheduler exits with a corrupted cache even if the recreated pod has no node
 	CorruptCacheExitStatus int  // the exit status for a corrupted cache
 
@@ -395,7 +395,7 @@ type BindingErrorFormat int
 
 // The wordings of the message.
 const (
-	BindingRejectedReason   BindingErrorFormat = iota // as the next, with the reason BindingRejected
+	BindingRejectedReason   BindingErrorFormat = iota // "Binding rejected: ...", with the reason BindingRejected
 	BindingRejected                                   // Binding rejected: ...
 	BindingRejectedByPlugin                           // binding rejected: running Bind plugin ...
 	BindPluginError                                   // running Bind plugin ...

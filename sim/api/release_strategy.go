@@ -18,7 +18,7 @@ import (
 // Models how defaults and create strategies differ between releases (pkg/apis/*/v1/defaults.go, pkg/registry/*/strategy.go, as recorded
 // from v1.25.3 and v1.34.3). Leaves out: a Service has clusterIPs and IP families also before v1.20.
 
-// The first minor releases with a behavior.
+// The minor releases that introduced these behaviors.
 const (
 	// a Job also gets generated labels with the batch.kubernetes.io/ prefix and uses them in its selector
 	// (pkg/registry/batch/job/strategy.go, v1.27)

@@ -17,7 +17,7 @@ import (
 )
 
 // Object is any API object: either a type from k8s.io/api or, for kinds without a Go type, *unstructured.Unstructured.
-// Objects obtained from the API or a cache are shared; call DeepCopyObject or Copy before modifying one.
+// Objects obtained from the API or a cache are shared; call DeepCopyObject or ShallowCopy before modifying one.
 type Object interface {
 	runtime.Object
 	metav1.Object
@@ -102,7 +102,7 @@ type Request struct {
 	FieldManager       string
 	Force              bool   // a server-side apply takes ownership of conflicting fields
 	ManagedFields      bool   // responses include managedFields, and the client's writes are tracked in them
-	FieldValidation    string // "Warn" reports unknown fields in a patch; "" ignores them
+	FieldValidation    string // for unknown fields in a patch: "Strict" rejects, "Warn" warns, "" ignores
 
 	User        string         // the authenticated user, such as system:node:worker-1 or kubernetes-admin
 	Groups      []string       // the user's groups, taken from the organizations in the client certificate
@@ -112,7 +112,8 @@ type Request struct {
 	Impersonate *Impersonation // the identity to impersonate, or nil
 	Timeout     time.Duration  // client-side timeout; 0 means none
 
-	// TLS is the client's side of the handshake. If it is nil, the server takes User on trust, as for its own requests.
+	// TLS is the client's side of the handshake. If it is nil, the server trusts User without authentication, as it does for loopback
+	// requests.
 	TLS *hardware.TLSClient
 
 	// FromRealClient is set for requests from a real client outside the simulation. The server then starts a watch with a
@@ -217,5 +218,6 @@ type Client interface {
 // CancelWatchFunc stops a watch. None of the watch's callbacks run afterward.
 type CancelWatchFunc func()
 
-// DiscoveryUser is the user of the list of CustomResourceDefinitions that stands in for API discovery, which every client may use.
+// DiscoveryUser is the identity under which simulated clients list CustomResourceDefinitions in place of API discovery. It is authorized
+// for that request only.
 const DiscoveryUser = "system:discovery"

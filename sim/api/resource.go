@@ -26,7 +26,7 @@ type Resource struct {
 	Subresources []string      // names such as status, scale, binding and eviction
 	Modeled      bool          // if false, objects are stored and listed, but no component acts on them
 	IsReviewKind bool          // a create request stores nothing and returns the object with the review result
-	NoWatchCache bool          // API servers create its etcd client on first use, and its watch cache only for a client
+	NoWatchCache bool          // storage is set up on first use; a watch cache is started only for users' clients
 
 	// Definition and Version are set for a custom resource: its CRD, and the version that this Resource represents.
 	Definition *crd.Definition

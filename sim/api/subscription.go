@@ -13,7 +13,7 @@ type Subscription struct {
 	Checksum uint64    // the checksum of the client's cache when the watch starts
 	// CatchUp makes the client read the rest of Log. It schedules no event.
 	CatchUp func()
-	// Settle is CatchUp before the server stops eliding, when a fault may be about to happen.
+	// Settle is like CatchUp, but may schedule events. The server calls it just before it stops eliding watch events.
 	Settle func()
 
 	// The server sets Log while it elides events.

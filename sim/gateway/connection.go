@@ -62,7 +62,7 @@ func (c *Connection) DelayHandshake() (done func()) {
 	c.awaitingServerHandshake = true
 	return func() {
 		c.awaitingServerHandshake = false
-		// If handler is nil, the greeting arrived before the dial completed, and connect notifies the peer.
+		// If handler is nil, the greeting arrived before the dial completed, and connect notifies the client.
 		if c.handler != nil {
 			c.notifyConnected(nil)
 		}
@@ -116,10 +116,11 @@ func (c *Connection) findCall(number int) *Call {
 	return nil
 }
 
-// ClientWaitKind describes what a client is waiting for. At speed 0, virtual time advances only while a client is waiting.
+// ClientWaitKind describes what a client is waiting for. When the simulation is served at speed 0, virtual time advances only while a
+// client is waiting.
 type ClientWaitKind int
 
-// The possible values of WaitKind.
+// The possible values of ClientWaitKind.
 const (
 	WaitForResponse     ClientWaitKind = iota // the client is waiting for the server's response
 	WaitForObjectChange                       // the client is waiting for one object to change, as kubectl wait does
@@ -211,7 +212,7 @@ func (c *Call) ClientProgramName() string {
 }
 
 // UserAction represents one user action, such as kubectl apply. The action may consist of several mutating requests in
-// quick succession; Change records the first.
+// quick succession; Request is the first of them.
 type UserAction struct {
 	Request *ClientMessage
 	Summary string // for example, "kubectl: delete pod/default/web"

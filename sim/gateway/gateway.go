@@ -22,7 +22,7 @@ import (
 	"ksim/sim/hardware"
 )
 
-// MessageAction is the type of a client Message.
+// MessageAction is the type of a ClientMessage.
 type MessageAction string
 
 // The actions that a client can take.
@@ -103,7 +103,7 @@ type ClientTransport interface {
 	ConnectionLost(connection int, err error)
 	// WriteHeader sends the status code and header of a call's response.
 	WriteHeader(connection, call int, status int, header Header)
-	// Write appends data to the response body. The peer may retain data.
+	// Write appends data to the response body. The transport may retain data.
 	Write(connection, call int, data []byte)
 	// EndResponse completes the response with an optional trailer. If err is not nil, the response is aborted.
 	EndResponse(connection, call int, trailer Header, err error)
@@ -117,7 +117,8 @@ type Handler func(p *sim.Proc, call *Call) error
 // Connection.NotifyLost when the simulated connection ends.
 type ProtocolFunc func(c *Connection) Handler
 
-// PortKeys holds what real clients need to use the real ports. It is random at each start, so it may be used only in responses.
+// PortKeys holds the CA certificate and the token key of the host's TCP ports that real clients connect to. Both are generated at random
+// on each start, so they may appear in responses but must not influence the simulation.
 type PortKeys struct {
 	RootCA    []byte // the PEM-encoded certificate that verifies the ports; no real program can parse the simulated one
 	TokenSeal []byte // the key for controlplane.SealToken

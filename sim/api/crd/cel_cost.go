@@ -155,7 +155,7 @@ func (e costEstimator) EstimateCallCost(function, _ string, target *cost.AstNode
 		work = size.Max / 10 // ten bytes of a string cost as much as one item
 	}
 	if function == "validate" {
-		work *= 32 // a format counts as a regular expression of 128 bytes
+		work *= 32 // a format check costs as much as matching a 128-byte regular expression
 	}
 	result := &cost.SizeEstimate{Max: size.Max}
 	if function == "split" || function == "findAll" { // a part is at most as long as the whole

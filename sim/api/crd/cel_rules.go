@@ -216,7 +216,8 @@ func (e *ruleEvaluation) evaluateRule(n node, r *compiledRule, self, oldSelf ref
 	}
 }
 
-// messageOf returns the message for a failed rule. A messageExpression counts only if it yields one short line.
+// messageOf returns the message for a failed rule. The result of a messageExpression is used only if it is a single line of at most 5
+// KiB.
 func (e *ruleEvaluation) messageOf(r *compiledRule, self, oldSelf ref.Val) string {
 	const maxMessageBytes = 5 * 1024
 	if r.message.program != nil {

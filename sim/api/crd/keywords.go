@@ -44,7 +44,7 @@ func (n node) name() string {
 	return n.path.String()
 }
 
-// invalid returns an error in the words of kube-openapi.
+// invalid returns an Invalid error with kube-openapi's wording.
 func (n node) invalid(value any, format string, args ...any) *field.Error {
 	return field.Invalid(n.path, value, n.name()+" in body "+fmt.Sprintf(format, args...))
 }
@@ -100,8 +100,8 @@ func enumTexts(values []any) []string {
 	return texts
 }
 
-// try checks the value against each schema. It returns how many accept it, and the failure that got furthest.
-func (n node) try(schemas ...*Schema) (valid int, best keywordResult) {
+// matchSchemas checks the value against each schema. It returns how many accept it, and the failure that got furthest.
+func (n node) matchSchemas(schemas ...*Schema) (valid int, best keywordResult) {
 	for _, s := range schemas {
 		r := node{schema: s, path: n.path, value: n.value, minor: n.minor}.validateKeywords()
 		if len(r.errs) == 0 {
@@ -118,11 +118,11 @@ func (n node) validateAlternatives() keywordResult {
 	var r keywordResult
 	s := n.schema
 	fail := func(text string) { r.add(field.Invalid(nil, "", fmt.Sprintf("%q must %s", n.name(), text))) }
-	if valid, best := n.try(s.AnyOf...); len(s.AnyOf) > 0 && valid == 0 {
+	if valid, best := n.matchSchemas(s.AnyOf...); len(s.AnyOf) > 0 && valid == 0 {
 		fail("validate at least one schema (anyOf)")
 		r.merge(best)
 	}
-	if valid, best := n.try(s.OneOf...); len(s.OneOf) > 0 && valid == 0 {
+	if valid, best := n.matchSchemas(s.OneOf...); len(s.OneOf) > 0 && valid == 0 {
 		fail("validate one and only one schema (oneOf). Found none valid")
 		r.merge(best)
 	} else if valid > 1 {
@@ -130,7 +130,7 @@ func (n node) validateAlternatives() keywordResult {
 	}
 	satisfied := 0
 	for _, part := range s.AllOf {
-		valid, failure := n.try(part)
+		valid, failure := n.matchSchemas(part)
 		satisfied += valid
 		r.merge(failure)
 	}
@@ -139,7 +139,7 @@ func (n node) validateAlternatives() keywordResult {
 	} else if satisfied < len(s.AllOf) {
 		fail("validate all the schemas (allOf)")
 	}
-	if valid, _ := n.try(s.Not); s.Not != nil && valid > 0 {
+	if valid, _ := n.matchSchemas(s.Not); s.Not != nil && valid > 0 {
 		fail("not validate the schema (not)")
 	}
 	return r

@@ -11,7 +11,8 @@ const (
 	latestMinor              = math.MaxInt
 )
 
-// The first releases with a behavior (pkg/apiserver/schema/cel/validation.go and pkg/apiserver/validation/formats.go, v0.35 to v0.37).
+// The releases that introduced these behaviors (pkg/apiserver/schema/cel/validation.go and pkg/apiserver/validation/formats.go, v0.35 to
+// v0.37).
 const (
 	firstMinorWithValuesInRuleErrors = 35 // before, the error of a failed rule shows the type in place of the value
 	firstMinorWithIntegerFormats     = 36 // an integer must fit its format

@@ -24,7 +24,7 @@ type schemaChecker struct {
 	totalCost    uint64
 }
 
-// position says where in its root a schema is.
+// position is the location of a nested schema within the root schema.
 type position struct {
 	at           *field.Path
 	occurrences  uint64      // how many values an object can have here; math.MaxUint64 if the schema sets no limit

@@ -13,7 +13,7 @@ import (
 // Models the rules for structural schemas (apiextensions-apiserver pkg/apiserver/schema: validation.go, complete.go, v0.37):
 // every field has a type, and allOf, anyOf, oneOf and not only restrict values.
 
-// The places of a schema, in the words of the error for a missing type.
+// Positions of a schema, as worded in the error for a missing type.
 const (
 	atRoot  = "at the root"
 	atItem  = "for specified array items"
@@ -166,7 +166,7 @@ func (l *errorList) checkRestrictions(s *Schema, at *field.Path, isField bool) {
 	}
 }
 
-// withoutIntOrStringAlternatives returns a shallow copy.
+// withoutIntOrStringAlternatives returns a shallow copy of s, without anyOf if that is [{type: integer}, {type: string}].
 func (s *Schema) withoutIntOrStringAlternatives() *Schema {
 	rest := *s
 	if reflect.DeepEqual(s.AnyOf, []*Schema{{Type: "integer"}, {Type: "string"}}) {
@@ -203,7 +203,7 @@ func (l *errorList) checkAlternative(s *Schema, at *field.Path) {
 	l.forbidIf(s.Properties["metadata"] != nil, at.Child("properties").Key("metadata"), "must not be specified in a nested context")
 }
 
-// checkComplete checks that whatever an alternative restricts is also declared outside of it.
+// checkComplete checks that each property or item that allOf, anyOf, oneOf or not mentions is also declared in the enclosing schema.
 func (l *errorList) checkComplete(declared, alternative subschema) {
 	if alternative.Schema == nil {
 		return

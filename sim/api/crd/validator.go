@@ -84,7 +84,7 @@ func (v *Validator) Validate(object, old map[string]any, statusOnly bool) field.
 	return append(errs, evaluation.errs...)
 }
 
-// blocksRules reports whether an error breaks what rules rely on: the types, presence and sizes of values.
+// blocksRules reports whether an error prevents CEL rules from running, because they rely on the types, presence and sizes of values.
 func blocksRules(err *field.Error) bool {
 	return slices.Contains([]field.ErrorType{field.ErrorTypeNotSupported, field.ErrorTypeRequired, field.ErrorTypeTooLong,
 		field.ErrorTypeTooMany, field.ErrorTypeTypeInvalid}, err.Type)
@@ -129,7 +129,7 @@ type node struct {
 	value     any
 	old       any  // nil if there is no counterpart
 	minor     int  // the server's release
-	ratcheted bool // the value is unchanged, and the server excuses its errors
+	ratcheted bool // the value is unchanged, so validation ratcheting ignores its errors
 }
 
 func (n node) withOld(old any) node {
@@ -142,8 +142,8 @@ func (n node) child(s *Schema, at *field.Path, value, old any) node {
 	return node{schema: s, path: at, value: value, minor: n.minor, ratcheted: n.ratcheted}.withOld(old)
 }
 
-// children returns the fields or items of a value that have a schema. Only items of a map list have counterparts. With
-// bracketKeys, the path of a map entry is a[key] instead of a.key; upstream's checks differ in this.
+// children returns the fields or items of a value that have a schema. List items are matched with their old values only in a map list.
+// With bracketKeys, the path of a map entry is a[key] instead of a.key; upstream's checks differ in this.
 func (n node) children(bracketKeys bool) []node {
 	var children []node
 	switch value := n.value.(type) {

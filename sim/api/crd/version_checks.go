@@ -18,9 +18,10 @@ import (
 // pkg/apis/apiextensions/validation, v0.37): subresources, printer columns, selectable fields, conversion, stored versions and
 // protected groups. Leaves out: the address and certificate of a conversion webhook, and the list of versions in messages.
 
-// pathOfPart returns the path under which errors name a part of a version. The server's internal form of a definition
-// keeps a part that all versions share directly in the spec. ok is false if an earlier version already stands for it.
-func (s *Spec) pathOfPart(i int, own, shared string, part func(*Version) any) (at *field.Path, ok bool) {
+// errorPath returns the error path for a field of version i, such as its schema. Upstream's internal CRD type moves a field that is
+// equal in all versions to the top of the spec, under the name shared. In that case, ok is true only for the first version, so that
+// errors are reported once.
+func (s *Spec) errorPath(i int, own, shared string, part func(*Version) any) (at *field.Path, ok bool) {
 	for j := range s.Versions {
 		if !reflect.DeepEqual(part(&s.Versions[j]), part(&s.Versions[i])) {
 			return field.NewPath("spec", "versions").Index(i).Child(own), true
@@ -49,13 +50,13 @@ func (s *Spec) validateVersions(at *field.Path) field.ErrorList {
 			l.add(field.Invalid(at.Index(i).Child("deprecationWarning"), *v.DeprecationWarning, "can only be set for deprecated versions"))
 		}
 		l.checkVersionSchema(s, i, latestMinor)
-		if at, ok := s.pathOfPart(i, "subresources", "subresources", func(v *Version) any { return v.Subresources }); ok {
+		if at, ok := s.errorPath(i, "subresources", "subresources", func(v *Version) any { return v.Subresources }); ok {
 			l.checkScale(v.Subresources, at.Child("scale"))
 		}
-		if at, ok := s.pathOfPart(i, "additionalPrinterColumns", "additionalPrinterColumns", func(v *Version) any { return v.Columns }); ok {
+		if at, ok := s.errorPath(i, "additionalPrinterColumns", "additionalPrinterColumns", func(v *Version) any { return v.Columns }); ok {
 			l.checkColumns(v.Columns, at)
 		}
-		if at, ok := s.pathOfPart(i, "selectableFields", "selectableFields", func(v *Version) any { return v.SelectableFields }); ok {
+		if at, ok := s.errorPath(i, "selectableFields", "selectableFields", func(v *Version) any { return v.SelectableFields }); ok {
 			l.checkSelectableFields(v, at)
 		}
 	}
@@ -81,7 +82,7 @@ func (l *errorList) checkVersionSchema(s *Spec, i, libraryMinor int) {
 		l.add(field.Required(field.NewPath("spec", "versions").Index(i).Child("schema", "openAPIV3Schema"), ""))
 		return
 	}
-	at, ok := s.pathOfPart(i, "schema", "validation", func(v *Version) any { return v.Schema })
+	at, ok := s.errorPath(i, "schema", "validation", func(v *Version) any { return v.Schema })
 	if !ok {
 		return
 	}

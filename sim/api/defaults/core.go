@@ -80,7 +80,7 @@ func defaultNamespace(n *corev1.Namespace) {
 }
 
 func defaultNode(n *corev1.Node) {
-	// Both map to one internal field, and podCIDR wins (pkg/apis/core/v1/conversion.go).
+	// podCIDR and podCIDRs map to one internal field, and podCIDR wins (pkg/apis/core/v1/conversion.go).
 	switch s := &n.Spec; {
 	case s.PodCIDR != "" && (len(s.PodCIDRs) == 0 || s.PodCIDRs[0] != s.PodCIDR):
 		s.PodCIDRs = []string{s.PodCIDR}
@@ -226,7 +226,8 @@ func defaultClaimSpec(s *corev1.PersistentVolumeClaimSpec) {
 	roundUpQuantities(s.Resources.Requests)
 }
 
-// nilIfEmpty makes an empty list nil, as it is when it is read from storage. This shows only in fields without omitempty.
+// nilIfEmpty makes an empty list nil, as it is when it is read from storage. The difference is visible only in JSON fields without
+// omitempty.
 func nilIfEmpty[T any](list *[]T) {
 	if *list != nil && len(*list) == 0 {
 		*list = nil

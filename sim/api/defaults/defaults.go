@@ -199,7 +199,7 @@ func defaultJob(j *batchv1.Job) {
 		setIfNil(&j.Spec.BackoffLimit, math.MaxInt32)
 	}
 	setIfNil(&j.Spec.BackoffLimit, 6)
-	// A Job without a selector is new, and gets its labels once the generated ones are in its template.
+	// A Job without a selector is being created. It inherits its template's labels later, after the generated labels have been added.
 	if len(j.Labels) == 0 && j.Spec.Template.Labels != nil && j.Spec.Selector != nil {
 		j.Labels = copyLabels(j.Spec.Template.Labels)
 	}

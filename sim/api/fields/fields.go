@@ -41,8 +41,8 @@ func (f *Finding) Notice(kind string) string {
 	return kind + " " + strings.Join(parts, ".") + " has no effect: " + strings.TrimPrefix(f.Message, unmodeledPrefix)
 }
 
-// ConcernsOnlyProcesses reports whether the field affects nothing but the processes in a container. Such a field does not matter in
-// the copy of a real cluster, whose containers run no processes.
+// ConcernsOnlyProcesses reports whether the field affects nothing but the processes in a container. Such a field does not matter in a
+// dump of a real cluster, because ksim does not run its programs.
 func (f *Finding) ConcernsOnlyProcesses() bool {
 	return strings.Contains(f.Path, ".securityContext.") || strings.HasSuffix(f.Path, ".hostPID") ||
 		strings.HasSuffix(f.Path, ".shareProcessNamespace") || strings.HasSuffix(f.Path, ".volumeDevices") ||
@@ -73,7 +73,8 @@ type fieldWalker struct {
 	findings     []Finding
 }
 
-// checkStruct checks the fields of the struct v at the given path. Unless ksim acts on v, only their releases are checked.
+// checkStruct checks the fields of the struct v at the given path. If actedOn is false, ksim does not model v, and the only check is
+// whether the release supports each field.
 func (c *fieldWalker) checkStruct(v reflect.Value, path string, actedOn bool) {
 	t, isAPIType := apiTypeOf(v.Type())
 	if !isAPIType {

@@ -25,7 +25,7 @@ type apiType struct{ group, name string }
 //go:embed releases.txt
 var historyTableText string
 
-// historyTable holds the fields that not all releases keep, by type and JSON name. tools/apifields generates it.
+// historyTable holds the fields that some releases lack or drop, by type and JSON name. tools/apifields generates it.
 var historyTable = parseHistoryTable(historyTableText)
 
 func parseHistoryTable(text string) map[apiType]map[string]fieldHistory {

@@ -10,10 +10,10 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 )
 
-// Reach says which nodes can use a volume.
+// Reach is the accessible topology of a volume: which nodes can use it.
 type Reach string
 
-// The reaches of volumes.
+// The possible values of Reach.
 const (
 	Unknown  Reach = ""
 	Anywhere Reach = "anywhere"  // file storage, and disks that are replicated across the cluster
@@ -80,7 +80,7 @@ func ReachOf(class *storagev1.StorageClass, modes []corev1.PersistentVolumeAcces
 		return Anywhere
 	}
 	if name == StandIn && slices.Contains(modes, corev1.ReadWriteMany) {
-		return Anywhere // it stands for file storage
+		return Anywhere // a ReadWriteMany volume is assumed to be file storage
 	}
 	for _, key := range slices.Sorted(maps.Keys(class.Parameters)) {
 		switch setting := strings.ToLower(key + "=" + class.Parameters[key]); {

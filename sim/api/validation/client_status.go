@@ -19,8 +19,8 @@ import (
 // Models the validation of the statuses that users and their programs write (pkg/apis/*/validation, pkg/registry/batch/job/strategy.go,
 // v1.34). Leaves out: the transitions of container states and of Job conditions, and the statuses of Nodes and Ingresses.
 
-// ClientStatus validates an update of the status subresource, in addition to Update. The simulated components keep these rules by
-// construction, and their status updates are most of a cluster's writes, so the server checks them only for other clients.
+// ClientStatus validates an update of the status subresource, in addition to Update. The simulated components always satisfy these rules,
+// and their status updates are most of a cluster's writes, so the server checks them only for other clients.
 func ClientStatus(obj, old runtime.Object, minor int) field.ErrorList {
 	f := &validator{minor: minor}
 	at := field.NewPath("status")

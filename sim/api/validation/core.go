@@ -342,7 +342,7 @@ func (f *validator) validateSecret(s *corev1.Secret) {
 		isDockerConfig := key == corev1.DockerConfigKey || key == corev1.DockerConfigJsonKey
 		if !has || key == corev1.SSHAuthPrivateKey && len(value) == 0 && f.minor != AnyRelease {
 			f.addRequired(at.Key(key), "")
-		} else if isDockerConfig && f.minor != AnyRelease { // a dump may have had its Secrets blanked
+		} else if isDockerConfig && f.minor != AnyRelease { // skipped for manifests: a cluster dump may have redacted Secrets
 			if err := json.Unmarshal(value, &map[string]any{}); err != nil {
 				f.addInvalid(at.Key(key), "<secret contents redacted>", err.Error())
 			}

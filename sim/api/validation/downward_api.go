@@ -30,7 +30,7 @@ func (f *validator) validateFieldRef(ref *corev1.ObjectFieldSelector, parent *fi
 		f.validateQualifiedName(parent.Child("fieldRef"), key)
 	case hasKey:
 		f.addInvalid(at, ref.FieldPath, "error converting fieldPath: field label does not support subscript: "+ref.FieldPath)
-	case ref.FieldPath == "spec.host" && slices.Contains(supported, "spec.nodeName"): // its former name
+	case ref.FieldPath == "spec.host" && slices.Contains(supported, "spec.nodeName"): // spec.host is the former name of spec.nodeName
 	case isPodFieldLabel(ref.FieldPath):
 		f.add(field.NotSupported(at, ref.FieldPath, slices.Clone(supported)))
 	default:

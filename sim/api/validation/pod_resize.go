@@ -62,7 +62,8 @@ func (f *validator) validateSameContainers(list, old []corev1.Container, listNam
 	return len(f.errs) == before
 }
 
-// validateContainerResize reports otherChange if the container differs in more than its CPU and memory.
+// validateContainerResize validates the resize of one container. otherChange is the error message for a change to anything but CPU and
+// memory.
 func (f *validator) validateContainerResize(c, old *corev1.Container, at *field.Path, otherChange string) {
 	at = at.Child("resources")
 	if !hasAllResources(c.Resources.Requests, old.Resources.Requests) {

@@ -6,7 +6,7 @@ const (
 	prefixedJobLabelsMinor     = 27 // a Job must have the generated labels with a prefix
 	readWriteOncePodMinor      = 27 // feature gate ReadWriteOncePod
 	loadBalancerStatusMinor    = 29 // only a Service of type LoadBalancer may have ingress points in its status
-	claimSourceInlineMinor     = 31 // a pod's resource claim names its source itself; earlier, that was in `source`
+	claimSourceInlineMinor     = 31 // the fields of a pod's resource claim are no longer nested in `source`
 	jobStatusRulesMinor        = 32 // most rules for a Job's status, which came with the feature gate JobManagedBy
 	immutableQOSClassMinor     = 32 // a pod's status.qosClass is immutable
 	relaxedEnvNamesMinor       = 32 // feature gate RelaxedEnvironmentVariableValidation

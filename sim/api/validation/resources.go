@@ -114,7 +114,8 @@ func (f *validator) validateQuota(s *corev1.ResourceQuotaSpec, at *field.Path) {
 	f.validateQuotaScopes(scopes, s.Hard, at, s.ScopeSelector)
 }
 
-// validateQuotaScopes checks that scopes exist, apply to the limited resources and do not exclude each other. Errors show value.
+// validateQuotaScopes checks that scopes exist, apply to the limited resources and do not exclude each other. value is reported as the
+// invalid value in errors.
 func (f *validator) validateQuotaScopes(scopes []corev1.ResourceQuotaScope, hard corev1.ResourceList, at *field.Path, value any) {
 	for _, scope := range scopes {
 		var appliesTo func(corev1.ResourceName) bool

@@ -60,82 +60,82 @@ func (f *validator) validatePVSpec(s *corev1.PersistentVolumeSpec, at *field.Pat
 	}
 }
 
-// validatePVSource is like validateVolumeSource for a PersistentVolume, whose types have another order.
+// validatePVSource is like validateVolumeSource for a PersistentVolume, whose volume types upstream checks in a different order.
 func (f *validator) validatePVSource(s *corev1.PersistentVolumeSpec, at *field.Path) {
 	types := volumeTypes{parent: f, path: at}
-	if s.HostPath != nil && types.isFirst("hostPath") {
+	if s.HostPath != nil && types.addType("hostPath") {
 		f.validateHostPath(s.HostPath, at.Child("hostPath"))
 	}
-	if s.GCEPersistentDisk != nil && types.isFirst("gcePersistentDisk") {
+	if s.GCEPersistentDisk != nil && types.addType("gcePersistentDisk") {
 		f.validateGCEDisk(s.GCEPersistentDisk, at.Child("persistentDisk"))
 	}
-	if s.AWSElasticBlockStore != nil && types.isFirst("awsElasticBlockStore") {
+	if s.AWSElasticBlockStore != nil && types.addType("awsElasticBlockStore") {
 		f.validateAWSDisk(s.AWSElasticBlockStore, at.Child("awsElasticBlockStore"))
 	}
-	if s.Glusterfs != nil && types.isFirst("glusterfs") {
+	if s.Glusterfs != nil && types.addType("glusterfs") {
 		f.validateGlusterfs(s.Glusterfs.EndpointsName, s.Glusterfs.Path, at.Child("glusterfs"))
 	}
-	if s.Flocker != nil && types.isFirst("flocker") {
+	if s.Flocker != nil && types.addType("flocker") {
 		f.validateFlocker(s.Flocker, at.Child("flocker"))
 	}
-	if s.NFS != nil && types.isFirst("nfs") {
+	if s.NFS != nil && types.addType("nfs") {
 		f.validateNFS(s.NFS, at.Child("nfs"))
 	}
-	if s.RBD != nil && types.isFirst("rbd") {
+	if s.RBD != nil && types.addType("rbd") {
 		f.validateRBD(s.RBD.CephMonitors, s.RBD.RBDImage, at.Child("rbd"))
 	}
-	if s.Quobyte != nil && types.isFirst("quobyte") {
+	if s.Quobyte != nil && types.addType("quobyte") {
 		f.validateQuobyte(s.Quobyte, at.Child("quobyte"))
 	}
-	if s.CephFS != nil && types.isFirst("cephFS") && len(s.CephFS.Monitors) == 0 {
+	if s.CephFS != nil && types.addType("cephFS") && len(s.CephFS.Monitors) == 0 {
 		f.addRequired(at.Child("cephfs", "monitors"), "")
 	}
-	if s.ISCSI != nil && types.isFirst("iscsi") {
+	if s.ISCSI != nil && types.addType("iscsi") {
 		f.validateISCSI(&corev1.ISCSIVolumeSource{TargetPortal: s.ISCSI.TargetPortal, IQN: s.ISCSI.IQN, Lun: s.ISCSI.Lun,
 			InitiatorName: s.ISCSI.InitiatorName}, at.Child("iscsi"))
 	}
-	if s.Cinder != nil && types.isFirst("cinder") {
+	if s.Cinder != nil && types.addType("cinder") {
 		f.validateRequired(at.Child("cinder", "volumeID"), s.Cinder.VolumeID)
 		f.validateSecretReference(s.Cinder.SecretRef, at.Child("cinder", "secretRef"))
 	}
-	if s.FC != nil && types.isFirst("fc") {
+	if s.FC != nil && types.addType("fc") {
 		f.validateFibreChannel(s.FC, at.Child("fc"))
 	}
-	if s.FlexVolume != nil { // upstream does not report it as a second type
+	if s.FlexVolume != nil { // upstream does not check for an earlier volume type here
 		types.found = true
 		f.validateRequired(at.Child("flexVolume", "driver"), s.FlexVolume.Driver)
 	}
-	if s.AzureFile != nil && types.isFirst("azureFile") {
+	if s.AzureFile != nil && types.addType("azureFile") {
 		f.validateAzureFile(s.AzureFile.SecretName, s.AzureFile.ShareName, at.Child("azureFile"))
 	}
-	if s.VsphereVolume != nil && types.isFirst("vsphereVolume") {
+	if s.VsphereVolume != nil && types.addType("vsphereVolume") {
 		f.validateRequired(at.Child("vsphereVolume", "volumePath"), s.VsphereVolume.VolumePath)
 	}
-	if s.PhotonPersistentDisk != nil && types.isFirst("photonPersistentDisk") {
+	if s.PhotonPersistentDisk != nil && types.addType("photonPersistentDisk") {
 		f.validateRequired(at.Child("photonPersistentDisk", "pdID"), s.PhotonPersistentDisk.PdID)
 	}
-	if s.PortworxVolume != nil && types.isFirst("portworxVolume") {
+	if s.PortworxVolume != nil && types.addType("portworxVolume") {
 		f.validateRequired(at.Child("portworxVolume", "volumeID"), s.PortworxVolume.VolumeID)
 	}
-	if s.AzureDisk != nil && types.isFirst("azureDisk") {
+	if s.AzureDisk != nil && types.addType("azureDisk") {
 		f.validateAzureDisk(s.AzureDisk, at.Child("azureDisk"))
 	}
-	if s.ScaleIO != nil && types.isFirst("scaleIO") {
+	if s.ScaleIO != nil && types.addType("scaleIO") {
 		f.validateScaleIO(s.ScaleIO.Gateway, s.ScaleIO.System, s.ScaleIO.VolumeName, at.Child("scaleIO"))
 	}
-	if s.Local != nil && types.isFirst("local") {
+	if s.Local != nil && types.addType("local") {
 		f.validateRequired(at.Child("local", "path"), s.Local.Path)
 		f.validateNoBacksteps(at.Child("local", "path"), s.Local.Path)
 		if s.NodeAffinity == nil {
 			f.addRequired(at.Child("nodeAffinity"), "Local volume requires node affinity")
 		}
 	}
-	if s.StorageOS != nil && types.isFirst("storageos") {
+	if s.StorageOS != nil && types.addType("storageos") {
 		f.validateStorageOS(s.StorageOS.VolumeName, s.StorageOS.VolumeNamespace, at.Child("storageos"))
 	}
-	if s.CSI != nil && types.isFirst("csi") {
-		// The syntax is not checked: simulated provisioners make CSI volumes even if their name, such as rancher.io/local-path, is
-		// not one of a CSI driver.
+	if s.CSI != nil && types.addType("csi") {
+		// The driver name's syntax is not checked: simulated provisioners create CSI volumes under their own name, even if it is not a
+		// valid driver name, such as rancher.io/local-path.
 		f.validateRequired(at.Child("csi", "driver"), s.CSI.Driver)
 		f.validateRequired(at.Child("csi", "volumeHandle"), s.CSI.VolumeHandle)
 		f.validateSecretReference(s.CSI.ControllerPublishSecretRef, at.Child("csi", "controllerPublishSecretRef"))

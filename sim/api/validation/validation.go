@@ -168,8 +168,8 @@ func (f *validator) validateOtherKindCreate(obj runtime.Object) {
 }
 
 // Update validates an update of old or of one of its subresources. The metadata is validated separately by Meta and
-// MetaUpdate. An error that old already has is not reported: it was stored before the rule came. Upstream has an option for each such
-// rule, such as AllowInvalidLabelValueInRequiredNodeAffinity.
+// MetaUpdate. Errors that old already has are ignored (ratcheting), since it was stored before the rule existed. Upstream has an option
+// for each such rule, such as AllowInvalidLabelValueInRequiredNodeAffinity.
 func Update(obj, old runtime.Object, subresource string, minor int) field.ErrorList {
 	errs := updateErrors(obj, old, subresource, minor)
 	if len(errs) == 0 {
@@ -309,18 +309,18 @@ func specPath() *field.Path { return field.NewPath("spec") }
 func (f *validator) add(list ...*field.Error) { f.errs = append(f.errs, list...) }
 
 func (f *validator) validateMeta(obj metav1.Object, name apivalidation.ValidateNameFunc) {
-	var wide bool
+	var clusterScoped bool
 	switch obj.(type) {
 	case *corev1.Node, *corev1.Namespace, *schedulingv1.PriorityClass:
-		wide = true
+		clusterScoped = true
 	default:
-		wide = isClusterScoped(obj)
+		clusterScoped = isClusterScoped(obj)
 	}
 	f.metaChecked = true
-	if !wide && hasOnlyNameAndNamespace(obj) && len(name(obj.GetName(), false)) == 0 {
+	if !clusterScoped && hasOnlyNameAndNamespace(obj) && len(name(obj.GetName(), false)) == 0 {
 		return
 	}
-	f.add(apivalidation.ValidateObjectMetaAccessor(obj, !wide, name, field.NewPath("metadata"))...)
+	f.add(apivalidation.ValidateObjectMetaAccessor(obj, !clusterScoped, name, field.NewPath("metadata"))...)
 }
 
 // hasOnlyNameAndNamespace reports whether an object's metadata has a name, a valid namespace and nothing else to

@@ -49,8 +49,9 @@ type volumeTypes struct {
 	found  bool
 }
 
-// isFirst reports whether a type is the volume's first, which is the only one whose fields are validated. Any other is an error.
-func (t *volumeTypes) isFirst(name string) bool {
+// addType records that the named volume type is set, and adds an error if another one already is. It reports whether this is the first
+// type, the only one whose fields are validated.
+func (t *volumeTypes) addType(name string) bool {
 	if t.found {
 		t.parent.addForbidden(t.path.Child(name), "may not specify more than 1 volume type")
 		return false
@@ -63,108 +64,108 @@ func (t *volumeTypes) isFirst(name string) bool {
 // are upstream's too.
 func (f *validator) validateVolumeSource(s *corev1.VolumeSource, at *field.Path) {
 	types := volumeTypes{parent: f, path: at}
-	if s.EmptyDir != nil && types.isFirst("emptyDir") && s.EmptyDir.SizeLimit != nil && s.EmptyDir.SizeLimit.Sign() < 0 {
+	if s.EmptyDir != nil && types.addType("emptyDir") && s.EmptyDir.SizeLimit != nil && s.EmptyDir.SizeLimit.Sign() < 0 {
 		f.addForbidden(at.Child("emptyDir", "sizeLimit"), "SizeLimit field must be a valid resource quantity")
 	}
-	if s.HostPath != nil && types.isFirst("hostPath") {
+	if s.HostPath != nil && types.addType("hostPath") {
 		f.validateHostPath(s.HostPath, at.Child("hostPath"))
 	}
-	if s.GitRepo != nil && types.isFirst("gitRepo") {
+	if s.GitRepo != nil && types.addType("gitRepo") {
 		f.validateRequired(at.Child("gitRepo", "repository"), s.GitRepo.Repository)
 		f.validateRelativePath(at.Child("gitRepo", "directory"), s.GitRepo.Directory)
 	}
-	if s.GCEPersistentDisk != nil && types.isFirst("gcePersistentDisk") {
+	if s.GCEPersistentDisk != nil && types.addType("gcePersistentDisk") {
 		f.validateGCEDisk(s.GCEPersistentDisk, at.Child("persistentDisk"))
 	}
-	if s.AWSElasticBlockStore != nil && types.isFirst("awsElasticBlockStore") {
+	if s.AWSElasticBlockStore != nil && types.addType("awsElasticBlockStore") {
 		f.validateAWSDisk(s.AWSElasticBlockStore, at.Child("awsElasticBlockStore"))
 	}
-	if s.Secret != nil && types.isFirst("secret") {
+	if s.Secret != nil && types.addType("secret") {
 		f.validateRequired(at.Child("secret", "secretName"), s.Secret.SecretName)
 		f.validateKeyFiles(s.Secret.DefaultMode, s.Secret.Items, at.Child("secret"))
 	}
-	if s.NFS != nil && types.isFirst("nfs") {
+	if s.NFS != nil && types.addType("nfs") {
 		f.validateNFS(s.NFS, at.Child("nfs"))
 	}
-	if s.ISCSI != nil && types.isFirst("iscsi") {
+	if s.ISCSI != nil && types.addType("iscsi") {
 		f.validateISCSI(s.ISCSI, at.Child("iscsi"))
 	}
-	if s.Glusterfs != nil && types.isFirst("glusterfs") {
+	if s.Glusterfs != nil && types.addType("glusterfs") {
 		f.validateGlusterfs(s.Glusterfs.EndpointsName, s.Glusterfs.Path, at.Child("glusterfs"))
 	}
-	if s.Flocker != nil && types.isFirst("flocker") {
+	if s.Flocker != nil && types.addType("flocker") {
 		f.validateFlocker(s.Flocker, at.Child("flocker"))
 	}
-	if s.PersistentVolumeClaim != nil && types.isFirst("persistentVolumeClaim") {
+	if s.PersistentVolumeClaim != nil && types.addType("persistentVolumeClaim") {
 		f.validateRequired(at.Child("persistentVolumeClaim", "claimName"), s.PersistentVolumeClaim.ClaimName)
 	}
-	if s.RBD != nil && types.isFirst("rbd") {
+	if s.RBD != nil && types.addType("rbd") {
 		f.validateRBD(s.RBD.CephMonitors, s.RBD.RBDImage, at.Child("rbd"))
 	}
-	if s.Cinder != nil && types.isFirst("cinder") {
+	if s.Cinder != nil && types.addType("cinder") {
 		f.validateRequired(at.Child("cinder", "volumeID"), s.Cinder.VolumeID)
-		f.validateSecretRef(s.Cinder.SecretRef, at.Child("cinder", "secretRef"))
+		f.validateLocalSecretReference(s.Cinder.SecretRef, at.Child("cinder", "secretRef"))
 	}
-	if s.CephFS != nil && types.isFirst("cephFS") && len(s.CephFS.Monitors) == 0 {
+	if s.CephFS != nil && types.addType("cephFS") && len(s.CephFS.Monitors) == 0 {
 		f.addRequired(at.Child("cephfs", "monitors"), "")
 	}
-	if s.Quobyte != nil && types.isFirst("quobyte") {
+	if s.Quobyte != nil && types.addType("quobyte") {
 		f.validateQuobyte(s.Quobyte, at.Child("quobyte"))
 	}
-	if s.DownwardAPI != nil && types.isFirst("downwarAPI") {
+	if s.DownwardAPI != nil && types.addType("downwarAPI") {
 		f.validateFileMode(s.DownwardAPI.DefaultMode, at.Child("downwardAPI"), "defaultMode")
 		for i := range s.DownwardAPI.Items {
 			f.validateDownwardAPIFile(&s.DownwardAPI.Items[i], at.Child("downwardAPI"))
 		}
 	}
-	if s.FC != nil && types.isFirst("fc") {
+	if s.FC != nil && types.addType("fc") {
 		f.validateFibreChannel(s.FC, at.Child("fc"))
 	}
-	if s.FlexVolume != nil && types.isFirst("flexVolume") {
+	if s.FlexVolume != nil && types.addType("flexVolume") {
 		f.validateRequired(at.Child("flexVolume", "driver"), s.FlexVolume.Driver)
 	}
-	if s.ConfigMap != nil && types.isFirst("configMap") {
+	if s.ConfigMap != nil && types.addType("configMap") {
 		f.validateRequired(at.Child("configMap", "name"), s.ConfigMap.Name)
 		f.validateKeyFiles(s.ConfigMap.DefaultMode, s.ConfigMap.Items, at.Child("configMap"))
 	}
-	if s.AzureFile != nil && types.isFirst("azureFile") {
+	if s.AzureFile != nil && types.addType("azureFile") {
 		f.validateAzureFile(s.AzureFile.SecretName, s.AzureFile.ShareName, at.Child("azureFile"))
 	}
-	if s.VsphereVolume != nil && types.isFirst("vsphereVolume") {
+	if s.VsphereVolume != nil && types.addType("vsphereVolume") {
 		f.validateRequired(at.Child("vsphereVolume", "volumePath"), s.VsphereVolume.VolumePath)
 	}
-	if s.PhotonPersistentDisk != nil && types.isFirst("photonPersistentDisk") {
+	if s.PhotonPersistentDisk != nil && types.addType("photonPersistentDisk") {
 		f.validateRequired(at.Child("photonPersistentDisk", "pdID"), s.PhotonPersistentDisk.PdID)
 	}
-	if s.PortworxVolume != nil && types.isFirst("portworxVolume") {
+	if s.PortworxVolume != nil && types.addType("portworxVolume") {
 		f.validateRequired(at.Child("portworxVolume", "volumeID"), s.PortworxVolume.VolumeID)
 	}
-	if s.AzureDisk != nil && types.isFirst("azureDisk") {
+	if s.AzureDisk != nil && types.addType("azureDisk") {
 		f.validateAzureDisk(s.AzureDisk, at.Child("azureDisk"))
 	}
-	if s.StorageOS != nil && types.isFirst("storageos") {
+	if s.StorageOS != nil && types.addType("storageos") {
 		f.validateStorageOS(s.StorageOS.VolumeName, s.StorageOS.VolumeNamespace, at.Child("storageos"))
-		f.validateSecretRef(s.StorageOS.SecretRef, at.Child("storageos", "secretRef"))
+		f.validateLocalSecretReference(s.StorageOS.SecretRef, at.Child("storageos", "secretRef"))
 	}
-	if s.Projected != nil && types.isFirst("projected") {
+	if s.Projected != nil && types.addType("projected") {
 		f.validateProjectedVolume(s.Projected, at.Child("projected"))
 	}
-	if s.ScaleIO != nil && types.isFirst("scaleIO") {
+	if s.ScaleIO != nil && types.addType("scaleIO") {
 		f.validateScaleIO(s.ScaleIO.Gateway, s.ScaleIO.System, s.ScaleIO.VolumeName, at.Child("scaleIO"))
 	}
-	if s.CSI != nil && types.isFirst("csi") {
+	if s.CSI != nil && types.addType("csi") {
 		f.validateCSIDriverName(s.CSI.Driver, at.Child("csi", "driver"))
-		f.validateSecretRef(s.CSI.NodePublishSecretRef, at.Child("csi", "nodePublishSecretRef"))
+		f.validateLocalSecretReference(s.CSI.NodePublishSecretRef, at.Child("csi", "nodePublishSecretRef"))
 	}
-	if s.Ephemeral != nil && types.isFirst("ephemeral") {
+	if s.Ephemeral != nil && types.addType("ephemeral") {
 		f.validateClaimTemplate(s.Ephemeral.VolumeClaimTemplate, at.Child("ephemeral", "volumeClaimTemplate"))
 	}
-	if s.Image != nil && types.isFirst("image") {
+	if s.Image != nil && types.addType("image") {
 		validateEnum(f, at.Child("image", "pullPolicy"), s.Image.PullPolicy, corev1.PullAlways, corev1.PullIfNotPresent, corev1.PullNever)
 	}
 }
 
-func (f *validator) validateSecretRef(ref *corev1.LocalObjectReference, at *field.Path) {
+func (f *validator) validateLocalSecretReference(ref *corev1.LocalObjectReference, at *field.Path) {
 	if ref != nil {
 		f.validateRequired(at.Child("name"), ref.Name)
 	}
@@ -232,7 +233,8 @@ func (f *validator) validateFibreChannel(s *corev1.FCVolumeSource, at *field.Pat
 	}
 }
 
-// validateByte checks that a LUN or partition is from 0 to 255. The message names first as the lowest value, since partition 0 means none.
+// validateByte checks that a LUN or partition is from 0 to 255. first is the lower bound shown in the error: 1 for a partition, where 0
+// means unset.
 func (f *validator) validateByte(at *field.Path, value int32, first int) {
 	if value < 0 || value > 255 {
 		f.addInvalid(at, value, validation.InclusiveRangeError(first, 255))
@@ -271,7 +273,7 @@ func (f *validator) validateOnlyFields(object any, at *field.Path, detail string
 	}
 }
 
-// validateKeyFiles validates the files that a volume makes of the keys of a Secret or ConfigMap.
+// validateKeyFiles validates the default mode and the key-to-path items of a Secret or ConfigMap volume.
 func (f *validator) validateKeyFiles(defaultMode *int32, items []corev1.KeyToPath, at *field.Path) {
 	f.validateFileMode(defaultMode, at, "defaultMode")
 	for i, item := range items {

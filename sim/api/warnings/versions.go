@@ -12,7 +12,7 @@ import (
 // kubernetes.io/docs/reference/using-api/deprecation-guide). An empty kinds field means all kinds.
 var deprecatedVersions = [...]struct {
 	apiVersion, kinds             string
-	deprecatedMinor, removedMinor int // minor releases; removed is 0 if the version is still served
+	deprecatedMinor, removedMinor int // minor releases; removedMinor is 0 if the version is still served
 	replacement                   string
 }{
 	{"v1", "Endpoints", 33, 0, "discovery.k8s.io/v1 EndpointSlice"},

@@ -1,4 +1,4 @@
-// Package etcdapi speaks etcd's gRPC for real clients, and the plain HTTP that a member answers on the same port.
+// Package etcdapi serves etcd's gRPC API to real clients, along with the plain HTTP endpoints on the same port.
 //
 // Models etcd's client port as a real client sees it (api/etcdserverpb/rpc.proto and server/etcdserver/api/v3rpc,
 // v3.6). Leaves out: users and roles, enabling a downgrade, RangeStream, the lock, election and health services

@@ -62,7 +62,7 @@ func newRequest(method string) proto.Message {
 	return nil
 }
 
-// maxMessageDepth limits the nesting of requests. A member refuses transactions that are far less deep.
+// maxMessageDepth limits the nesting of requests. An etcd member's own limit on nested transactions is much lower.
 const maxMessageDepth = 1000
 
 // decodeRequest decodes a client's message. It returns a *raft.Error if the message is malformed or has an unknown enum

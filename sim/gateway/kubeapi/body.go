@@ -207,7 +207,7 @@ func (x *httpExchange) readDeleteOptions() error {
 	if orphan := o.OrphanDependents; orphan != nil && *orphan {
 		r.PropagationPolicy = ptr.To(metav1.DeletePropagationOrphan)
 	} else if orphan != nil {
-		x.cascades = true
+		x.orphanDependentsFalse = true
 		r.PropagationPolicy = ptr.To(metav1.DeletePropagationBackground)
 	}
 	return route.InvalidOptions("DeleteOptions", validation.ValidateDeleteOptions(&o))

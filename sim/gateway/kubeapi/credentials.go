@@ -14,8 +14,8 @@ import (
 // rootCAConfigMap is the name of the ConfigMap that holds the cluster's CA certificate in every namespace.
 const rootCAConfigMap = "kube-root-ca.crt"
 
-// adaptCredentials makes the certificate and the token in an object usable on the real ports. It does nothing if keys is nil. obj must be
-// a shallow copy: its fields are replaced, but what they point to is not modified.
+// adaptCredentials replaces the simulated CA certificate and ServiceAccount token in obj with ones that work on the host's TCP ports. It
+// does nothing if keys is nil. obj must be a shallow copy: its fields are replaced, but what they point to is not modified.
 func adaptCredentials(obj api.Object, keys *gateway.PortKeys) {
 	const caKey, tokenKey = corev1.ServiceAccountRootCAKey, corev1.ServiceAccountTokenKey
 	if keys == nil {

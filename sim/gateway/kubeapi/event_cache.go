@@ -9,8 +9,8 @@ import (
 // Models the caching of encoded watch events (apiserver pkg/storage/cacher/caching_object.go, v0.36): an event is encoded once
 // for all watchers that want the same format.
 
-// maxEventCacheBytes bounds the encoded events that are kept. A heuristic: several of the largest possible objects. All watchers get an
-// event at about the same time.
+// maxEventCacheBytes limits the size of the cache. A heuristic: room for a few of the largest possible objects is enough, because all
+// watchers receive an event at about the same time.
 const maxEventCacheBytes = 8 << 20
 
 // eventCache holds recently encoded watch events.
@@ -19,7 +19,7 @@ type eventCache struct {
 	bytes   int
 }
 
-// eventKey is all that the encoding of an event depends on.
+// eventKey holds every input that affects the encoding of an event.
 type eventKey struct {
 	eventType api.EventType
 	object    api.Object // compared by address: the watch cache sends all watchers the same immutable object

@@ -182,8 +182,8 @@ func (x *httpExchange) encodeJSONOrYAML(value any) ([]byte, error) {
 	return indented.Bytes(), err
 }
 
-// templateMetadata matches compact JSON up to the inside of a template's metadata. It cannot match within a string, where quotes are
-// escaped.
+// templateMetadata matches the start of a template's metadata in compact JSON, including the opening brace. It cannot match within a
+// string, where quotes are escaped.
 var templateMetadata = regexp.MustCompile(`(?:emplate":\{|"kind":"PersistentVolumeClaim","apiVersion":"v1",)"metadata":\{`)
 
 // withNullCreationTimestamps adds "creationTimestamp":null to the metadata of the pod, Job and claim templates in compact JSON.

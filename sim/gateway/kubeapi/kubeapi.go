@@ -44,15 +44,15 @@ type connection struct {
 // httpExchange holds the state of one HTTP request and its response.
 type httpExchange struct {
 	*connection
-	proc            *sim.Proc
-	call            *gateway.Call
-	route           *route.Route
-	resourceMapping *api.KindMapping // the resource in the URL's API version; nil for a non-resource path
-	request         *api.Request     // the parsed request; nil for a non-resource path
-	format          responseFormat   // the negotiated response format
-	warnings        []string         // warnings to send in the response header
-	headerSent      bool             // the response header has been sent
-	cascades        bool             // a delete request has orphanDependents=false
+	proc                  *sim.Proc
+	call                  *gateway.Call
+	route                 *route.Route
+	resourceMapping       *api.KindMapping // the resource in the URL's API version; nil for a non-resource path
+	request               *api.Request     // the parsed request; nil for a non-resource path
+	format                responseFormat   // the negotiated response format
+	warnings              []string         // warnings to send in the response header
+	headerSent            bool             // the response header has been sent
+	orphanDependentsFalse bool             // a delete request has orphanDependents=false
 }
 
 // Protocol returns the gateway protocol for the Kubernetes API. Responses include warnings about images that are not in

@@ -102,8 +102,8 @@ func (x *httpExchange) writeResponse(resp *api.Response) error {
 		return apierrors.NewInternalError(err)
 	}
 	status := resp.Status
-	// Only this deprecated option makes upstream tell that an object is not gone yet (handlers/delete.go).
-	if x.cascades && x.request.Verb == api.Delete && resp.Object != nil && isStillTerminating(resp.Object) {
+	// Upstream returns 202 for a pending deletion only if the request has the deprecated orphanDependents=false (handlers/delete.go).
+	if x.orphanDependentsFalse && x.request.Verb == api.Delete && resp.Object != nil && isStillTerminating(resp.Object) {
 		status = 202
 	}
 	x.send(status, x.format.mediaType, body)

@@ -93,7 +93,7 @@ func (w *watch) waitKind() gateway.ClientWaitKind {
 	return gateway.NotWaiting
 }
 
-// encodeEventOnce is like encodeEvent, but shares the result with other watchers. Tables are made for each watcher.
+// encodeEventOnce is like encodeEvent, but shares the result with other watchers. Errors and tables are not shared.
 func (w *watch) encodeEventOnce(e *api.WatchEvent) ([]byte, error) {
 	if e.Type == api.Error || e.Table != nil {
 		return w.encodeEvent(e)
