@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/internal/scenario/dump"
@@ -55,6 +56,8 @@ type ManifestObject struct {
 	// Helm test. Previous is the object before the change, or nil if it is new or not in the change.
 	Object, Previous api.Object
 	NotSimulated     string // set if an operator would create pods for this custom resource; says why they do not run
+	// RequestedClusterIP is the cluster IP that the manifest of a Service asks for. The copy gives the Service another one.
+	RequestedClusterIP string
 }
 
 // errNoNodes is returned for files that have only manifests, if no nodes are to be made up.
@@ -267,6 +270,9 @@ func (c *Copy) Objects() []ManifestObject {
 		o := r.Manifest
 		all = append(all, ManifestObject{Kind: o.Kind, Namespace: r.Key.Namespace, Name: r.Key.Name, File: o.File, Line: o.Line,
 			HelmSource: o.HelmSource, InChange: r.InChange, Object: r.Merged, Previous: r.Previous, NotSimulated: r.NotSimulated})
+		if o.Kind == "Service" {
+			all[len(all)-1].RequestedClusterIP, _, _ = unstructured.NestedString(o.Content(), "spec", "clusterIP") // "" if it has none
+		}
 	}
 	return all
 }

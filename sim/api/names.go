@@ -281,6 +281,10 @@ func FindMatchingVolume(claim *corev1.PersistentVolumeClaim, volumes []*corev1.P
 	var best *corev1.PersistentVolume
 	wanted := claim.Spec.Resources.Requests[corev1.ResourceStorage]
 	for _, v := range volumes {
+		size := v.Spec.Capacity[corev1.ResourceStorage]
+		if size.Cmp(wanted) < 0 || !HasVolumeModeOf(claim, v) || v.DeletionTimestamp != nil { // even if it is reserved for the claim
+			continue
+		}
 		if ref := v.Spec.ClaimRef; ref != nil {
 			if ref.Namespace == claim.Namespace && ref.Name == claim.Name && (ref.UID == "" || ref.UID == claim.UID) {
 				if usable != nil && !usable(v) { // a claim with a reserved volume cannot bind to another one
@@ -290,12 +294,10 @@ func FindMatchingVolume(claim *corev1.PersistentVolumeClaim, volumes []*corev1.P
 			}
 			continue
 		}
-		size := v.Spec.Capacity[corev1.ResourceStorage]
 		modes := !slices.ContainsFunc(claim.Spec.AccessModes, func(mode corev1.PersistentVolumeAccessMode) bool {
 			return !slices.Contains(v.Spec.AccessModes, mode)
 		})
-		if v.DeletionTimestamp != nil || !modes || StorageClassOfVolume(v) != StorageClassOfClaim(claim) || size.Cmp(wanted) < 0 ||
-			!HasVolumeModeOf(claim, v) || usable != nil && !usable(v) {
+		if !modes || StorageClassOfVolume(v) != StorageClassOfClaim(claim) || usable != nil && !usable(v) {
 			continue
 		}
 		if best == nil || cmp.Or(size.Cmp(best.Spec.Capacity[corev1.ResourceStorage]), strings.Compare(v.Name,

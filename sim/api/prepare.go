@@ -9,6 +9,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
+	certificatesv1 "k8s.io/api/certificates/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	flowcontrolv1 "k8s.io/api/flowcontrol/v1"
@@ -279,6 +280,7 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 	wasSpec, wasStatus := specAndStatus(old)
 	switch {
 	case subresource == "approval": // approving a CertificateSigningRequest changes its status conditions
+		spec.Set(wasSpec)
 		return
 	case subresource == "status":
 		if spec.IsValid() {
@@ -305,6 +307,8 @@ func PrepareForUpdate(obj, old Object, subresource string) {
 			generation++
 		}
 		setTemplateGeneration(o, generation)
+	case *certificatesv1.CertificateSigningRequest:
+		spec.Set(wasSpec)
 	case *corev1.Namespace:
 		if subresource != "finalize" {
 			o.Spec.Finalizers = old.(*corev1.Namespace).Spec.Finalizers

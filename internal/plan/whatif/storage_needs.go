@@ -99,12 +99,20 @@ func (v *inventory) fileServersOf(pod *corev1.Pod) []string {
 // findFileServer returns the name of the node, or else the Service, that has the given host name or IP address. It returns neither for a
 // server outside the cluster. Volumes are not mounted in the pod's namespace, so a short name does not stand for a Service.
 func (v *inventory) findFileServer(host, namespace string) (node string, service *corev1.Service) {
+	if strings.Contains(host+".", ".svc.") {
+		return "", v.serviceAt(host, namespace)
+	}
 	if v.dump != nil {
 		if node := v.dump.NodeWithAddress(host); node != "" {
 			return node, nil
 		}
 	}
-	if _, err := netip.ParseAddr(host); err == nil || strings.Contains(host+".", ".svc.") {
+	for _, obj := range v.manifests {
+		if obj.RequestedClusterIP == host {
+			return "", v.serviceAt(obj.Name+"."+obj.Namespace+".svc", namespace)
+		}
+	}
+	if _, err := netip.ParseAddr(host); err == nil {
 		return "", v.serviceAt(host, namespace)
 	}
 	return "", nil

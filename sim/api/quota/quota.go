@@ -161,9 +161,12 @@ func Usage(r *api.Resource, obj api.Object, now time.Time) corev1.ResourceList {
 		}
 	case *corev1.Service:
 		ports := 0
-		if o.Spec.Type == corev1.ServiceTypeNodePort || o.Spec.Type == corev1.ServiceTypeLoadBalancer &&
-			(o.Spec.AllocateLoadBalancerNodePorts == nil || *o.Spec.AllocateLoadBalancerNodePorts) {
-			ports = len(o.Spec.Ports)
+		allocatesAll := o.Spec.Type == corev1.ServiceTypeNodePort ||
+			o.Spec.Type == corev1.ServiceTypeLoadBalancer && ptr.Deref(o.Spec.AllocateLoadBalancerNodePorts, true)
+		for _, port := range o.Spec.Ports {
+			if allocatesAll || port.NodePort != 0 {
+				ports++
+			}
 		}
 		if o.Spec.Type == corev1.ServiceTypeLoadBalancer {
 			use[corev1.ResourceServicesLoadBalancers] = one

@@ -205,6 +205,7 @@ func nodeCells(obj api.Object, now time.Time, release *api.Release) []string {
 			roles = append(roles, node.Labels[key])
 		}
 	}
+	roles = slices.Compact(slices.Sorted(slices.Values(roles)))
 	info := &node.Status.NodeInfo
 	addresses := map[corev1.NodeAddressType]string{}
 	for _, a := range node.Status.Addresses {

@@ -8,7 +8,7 @@ import (
 )
 
 // Models the validation of the in-tree volume plugins that CSI drivers have replaced (pkg/apis/core/validation/validation.go, v1.34):
-// required fields and ranges. Leaves out: the options of FlexVolumes, and the Secret references of PersistentVolumes.
+// required fields and ranges. Leaves out: the options of FlexVolumes, and most Secret references of PersistentVolumes.
 
 func (f *validator) validateGCEDisk(s *corev1.GCEPersistentDiskVolumeSource, at *field.Path) {
 	f.validateRequired(at.Child("pdName"), s.PDName)

@@ -95,6 +95,10 @@ func (f *validator) validatePodTemplate(t *corev1.PodTemplateSpec, at *field.Pat
 
 // validatePodSpec validates the spec of a pod or pod template.
 func (f *validator) validatePodSpec(s *corev1.PodSpec, at *field.Path, isPod bool) {
+	if isPod {
+		f.validateImagesAreTrimmed(s.Containers, at.Child("containers"))
+		f.validateImagesAreTrimmed(s.InitContainers, at.Child("initContainers"))
+	}
 	if s.TerminationGracePeriodSeconds == nil {
 		f.addRequired(at.Child("terminationGracePeriodSeconds"), "")
 	}
@@ -408,6 +412,41 @@ func (f *validator) validateSchedulingGateUpdate(list, old []corev1.PodSchedulin
 	}
 }
 
+func requiredNodeTerms(s *corev1.PodSpec) []corev1.NodeSelectorTerm {
+	if a := s.Affinity; a != nil && a.NodeAffinity != nil && a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution != nil {
+		return a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms
+	}
+	return nil
+}
+
+// validateNodeAffinityOnlyNarrows checks that an update of a required node affinity only appends requirements to the existing terms
+// (validateNodeAffinityMutation).
+func (f *validator) validateNodeAffinityOnlyNarrows(terms, old []corev1.NodeSelectorTerm) {
+	at := specPath().Child("affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms")
+	if len(old) > 0 && len(terms) != len(old) {
+		f.addInvalid(at, terms, "no additions/deletions to non-empty NodeSelectorTerms list are allowed")
+		return
+	}
+	startsWith := func(list, prefix []corev1.NodeSelectorRequirement) bool {
+		return len(list) >= len(prefix) && equality.Semantic.DeepEqual(list[:len(prefix)], prefix)
+	}
+	for i, was := range old {
+		fillsEmptyTerm := was.Size() == 0 && terms[i].Size() > 0 // an empty term matches no node
+		if fillsEmptyTerm || !startsWith(terms[i].MatchExpressions, was.MatchExpressions) || !startsWith(terms[i].MatchFields, was.MatchFields) {
+			f.addInvalid(at.Index(i), terms[i], "only additions are allowed (no mutations or deletions)")
+		}
+	}
+}
+
+// validateImagesAreTrimmed rejects white space around the images of a pod. A template may have it (validateContainerOnlyForPod).
+func (f *validator) validateImagesAreTrimmed(containers []corev1.Container, at *field.Path) {
+	for i := range containers {
+		if image := containers[i].Image; image != strings.TrimSpace(image) {
+			f.addInvalid(at.Index(i).Child("image"), image, "must not have leading or trailing whitespace")
+		}
+	}
+}
+
 // validateGatedPodUpdate allows adding node selection constraints while a scheduling gate holds the pod. It resets the
 // fields that may change in munged to their old values.
 func (f *validator) validateGatedPodUpdate(munged, old *corev1.PodSpec) {
@@ -419,6 +458,7 @@ func (f *validator) validateGatedPodUpdate(munged, old *corev1.PodSpec) {
 		}
 	}
 	munged.NodeSelector = old.NodeSelector
+	f.validateNodeAffinityOnlyNarrows(requiredNodeTerms(munged), requiredNodeTerms(old))
 	switch {
 	case munged.Affinity == nil && old.Affinity != nil:
 		munged.Affinity = &corev1.Affinity{NodeAffinity: old.Affinity.NodeAffinity}

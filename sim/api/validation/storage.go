@@ -15,7 +15,7 @@ import (
 )
 
 // Models the validation of PersistentVolumes, their claims and StorageClasses (pkg/apis/core/validation/validation.go,
-// pkg/apis/storage/validation/validation.go, v1.34). Leaves out: the Secret references of CSI volumes.
+// pkg/apis/storage/validation/validation.go, v1.34). Leaves out: some Secret references of CSI volumes.
 
 // validatePVSpec follows ValidatePersistentVolumeSpec in pkg/apis/core/validation.
 func (f *validator) validatePVSpec(s *corev1.PersistentVolumeSpec, at *field.Path) {

@@ -212,7 +212,7 @@ func (f *validator) validateReplicationController(s *corev1.ReplicationControlle
 		return
 	}
 	for key, value := range s.Selector { // any order: any mismatching label yields the same error
-		if s.Template.Labels[key] != value {
+		if label, has := s.Template.Labels[key]; !has || label != value {
 			f.addInvalid(template.Child("metadata").Child("labels"), s.Template.Labels,
 				"`selector` does not match template `labels`")
 			break

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -63,7 +64,7 @@ func (s *Server) componentMayLackPermission(r *api.Request) bool {
 		return true
 	}
 	switch {
-	case !s.sharedState.changedComponentRoles[r.User]:
+	case !s.sharedState.changedDefaultRoles[r.User]:
 		return false
 	case r.Verb == api.List || r.Verb == api.Watch || r.Resource == api.Leases:
 		return true
@@ -73,21 +74,37 @@ func (s *Server) componentMayLackPermission(r *api.Request) bool {
 	return r.User == schedulerUser && r.Resource != api.Endpoints && r.Resource != api.ConfigMaps
 }
 
+// grantsTheSame reports whether two versions of a role or binding have the same rules or subjects.
+func grantsTheSame(a, b api.Object) bool {
+	grants := func(obj api.Object) any {
+		switch o := obj.(type) {
+		case *rbacv1.Role:
+			return o.Rules
+		case *rbacv1.ClusterRole:
+			return o.Rules
+		case *rbacv1.RoleBinding:
+			return o.Subjects
+		case *rbacv1.ClusterRoleBinding:
+			return o.Subjects
+		}
+		return nil
+	}
+	return equality.Semantic.DeepEqual(grants(a), grants(b))
+}
+
 // noteChangeToDefaultRole records that a user has updated or deleted the role or binding of a control plane component, or one that
 // applies to all users.
 func (q *request) noteChangeToDefaultRole() {
 	if !isRBACResource(q.Resource) || q.DryRun || !q.isFromExternalClient() {
 		return
 	}
-	name, changed := q.Name, q.server.sharedState.changedComponentRoles
+	name, changed := q.Name, q.server.sharedState.changedDefaultRoles
 	isUnmodeled := false
 	switch {
 	case q.Resource != api.ClusterRoles && q.Resource != api.ClusterRoleBindings:
 		isUnmodeled = q.Namespace == "kube-system" && strings.TrimPrefix(name, "system::") == "extension-apiserver-authentication-reader"
-	case name == schedulerUser, name == controllerManagerUser:
+	case name == schedulerUser, name == controllerManagerUser, name == discoveryRole, name == basicUserRole, name == publicInfoRole:
 		changed[name] = true
-	case name == "system:discovery", name == "system:basic-user", name == "system:public-info-viewer":
-		q.server.sharedState.hasChangedPublicRoles = true
 	case name == "system:volume-scheduler":
 		changed[schedulerUser] = true
 	case strings.HasPrefix(name, "system:controller:"), name == "system:node-proxier", name == "kubeadm:node-proxier",

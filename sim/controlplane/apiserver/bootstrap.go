@@ -3,6 +3,7 @@ package apiserver
 import (
 	"crypto/sha256"
 	"encoding/base32"
+	"fmt"
 	"net/netip"
 	"strings"
 	"time"
@@ -44,6 +45,9 @@ func (s *Server) kubernetesServiceIP() (string, error) {
 	prefix, err := netip.ParsePrefix(beforeFirstComma(s.options.serviceCIDR))
 	if err != nil {
 		return "", err
+	}
+	if !prefix.Addr().Is4() {
+		return "", fmt.Errorf("the service IP range %q is not an IPv4 range", s.options.serviceCIDR)
 	}
 	return nthIPInPrefix(prefix, 1), nil
 }

@@ -20,8 +20,8 @@ import (
 
 // Models /livez, /readyz, /healthz and /version (apiserver pkg/server/healthz,
 // pkg/storage/storagebackend/factory/etcd3.go, v0.36): the checks in upstream's order, with a timeout and a rate limit
-// on the etcd checks. The list of checks is that of a v1.36 server without the RBAC hook, which readiness waits for
-// without listing it. Leaves out: profiling, and /metrics for clients inside the simulation.
+// on the etcd checks. The list of checks is that of a v1.36 server without the RBAC hook, which /readyz lists only
+// while it is unfinished. Leaves out: profiling, and /metrics for clients inside the simulation.
 
 // etcdProbeKey is the key that the etcd health checks read ("health" under the storage prefix, as in factory/etcd3.go
 // Probe).
@@ -155,6 +155,9 @@ func (q *healthQuery) includes(check string) bool {
 // runHealthChecks runs an endpoint's checks. The etcd checks run sequentially and take two seconds each without quorum. The
 // detailed text is built only when it is needed.
 func (s *Server) runHealthChecks(p *sim.Proc, q healthQuery) *api.Response {
+	if !s.hasHealthCheck(q.endpoint, q.singleCheckName) {
+		return &api.Response{Status: 404, Body: "404 page not found\n"}
+	}
 	var etcd, readiness error
 	if q.includes(s.etcdHealth.name) {
 		etcd = s.etcdHealth.run(p)
@@ -199,6 +202,15 @@ func (s *Server) runHealthChecks(p *sim.Proc, q healthQuery) *api.Response {
 		return &api.Response{Status: 200, Body: "ok"}
 	}
 	return &api.Response{Status: 200, Body: text.String() + q.endpoint + " check passed\n"}
+}
+
+// hasHealthCheck reports whether an endpoint has the named check; "" stands for all checks. Any post-start hook is accepted, because
+// their names differ between releases.
+func (s *Server) hasHealthCheck(endpoint, name string) bool {
+	if name == "" || strings.HasPrefix(name, postStartHookPrefix) {
+		return true
+	}
+	return slices.ContainsFunc(s.healthCheckResults(endpoint, nil, nil), func(check healthCheckResult) bool { return check.name == name })
 }
 
 // healthCheckResult is the name and result of one health check.

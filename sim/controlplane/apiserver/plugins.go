@@ -23,14 +23,14 @@ import (
 // does not implement.
 const (
 	configurablePlugins = "AlwaysAdmit AlwaysPullImages DefaultIngressClass DefaultStorageClass DefaultTolerationSeconds " +
-		"LimitRanger MutatingAdmissionWebhook NodeRestriction PodNodeSelector PodSecurity ResourceQuota ServiceAccount " +
-		"StorageObjectInUseProtection TaintNodesByCondition ValidatingAdmissionWebhook"
+		"LimitRanger MutatingAdmissionWebhook NodeRestriction PersistentVolumeClaimResize PodNodeSelector PodSecurity " +
+		"ResourceQuota ServiceAccount StorageObjectInUseProtection TaintNodesByCondition ValidatingAdmissionWebhook"
 	alwaysOnPlugins      = "NamespaceExists NamespaceLifecycle PodTopologyLabels Priority RuntimeClass"
 	unimplementedPlugins = "AlwaysDeny CertificateApproval CertificateSigning CertificateSubjectRestriction " +
 		"ClusterTrustBundleAttest DenyEscalatingExec DenyExecOnPrivileged DenyServiceExternalIPs EventRateLimit " +
 		"ExtendedResourceToleration ImagePolicyWebhook Initializers JobValidation LimitPodHardAntiAffinityTopology " +
 		"MutatingAdmissionPolicy NamespaceAutoProvision NodeDeclaredFeatureValidator " +
-		"OwnerReferencesPermissionEnforcement PersistentVolumeClaimResize PersistentVolumeLabel PodGroupProtection " +
+		"OwnerReferencesPermissionEnforcement PersistentVolumeLabel PodGroupProtection " +
 		"PodGroupWorkloadExists PodPreset PodResizeValidator PodSecurityPolicy PodTolerationRestriction " +
 		"SecurityContextDeny ValidatingAdmissionPolicy"
 )

@@ -17,8 +17,8 @@ import (
 	"ksim/sim/api"
 )
 
-// Models the admission plugins that check a pod's references and privileges: ServiceAccount, RuntimeClass and
-// PodSecurity (plugin/pkg/admission/{serviceaccount,runtimeclass}; the checks come from the
+// Models the admission plugins that check a pod's references and privileges: RuntimeClass and
+// PodSecurity (plugin/pkg/admission/runtimeclass; the checks come from the
 // k8s.io/pod-security-admission library). Leaves out: exemptions and audit annotations.
 
 // checkRuntimeClassExists rejects a pod whose RuntimeClass does not exist.

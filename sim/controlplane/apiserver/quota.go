@@ -13,7 +13,8 @@ import (
 
 // Models the ResourceQuota admission plugin (apiserver pkg/admission/plugin/resourcequota, v1.36): a new object, or the
 // additional usage of an updated one, is charged to its namespace's quotas or rejected. Upstream batches
-// charges and caches its own writes; ksim uses a guaranteed update instead of both. Leaves out: pod resizing, resources
+// charges and caches its own writes; ksim uses a guaranteed update instead of both. Leaves out: batching, so that a burst of
+// creations takes longer on a slow etcd; pod resizing, resources
 // that are limited by default, and quotas that are not yet in the watch cache.
 
 // cachedInNamespace returns the cached objects of a resource in the request's namespace, sorted by name.

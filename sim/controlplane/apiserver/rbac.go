@@ -147,7 +147,7 @@ func rbacActionOf(r *api.Request) rbacAction {
 // authorizeRBAC reports whether RBAC allows the subject to perform an action, and by which binding (upstream's
 // RBACAuthorizer.Authorize). The error reports missing roles or an unavailable etcd.
 func (s *Server) authorizeRBAC(p *sim.Proc, who rbacSubject, a rbacAction) (allowed bool, reason string, err error) {
-	if slices.Contains(who.groups, adminsGroup) || !s.sharedState.hasChangedPublicRoles && isAllowedByDefault(a, who.isAuthenticated()) {
+	if slices.Contains(who.groups, adminsGroup) || s.isAllowedByDefault(a, who.isAuthenticated()) {
 		return true, "", nil
 	}
 	err = s.visitRules(p, who, a.namespace, func(b *matchedRoleBinding, rules []rbacv1.PolicyRule) (enough bool) {
@@ -294,17 +294,25 @@ func (a rbacAction) allowedBy(rule rbacv1.PolicyRule) bool {
 		(len(rule.ResourceNames) == 0 || slices.Contains(rule.ResourceNames, a.name))
 }
 
-// isAllowedByDefault reports whether the system:discovery, system:basic-user or system:public-info-viewer role allows
-// an action, to all users or to all authenticated ones, as long as nobody has changed these roles or their bindings.
-func isAllowedByDefault(a rbacAction, authenticated bool) bool {
+// The default ClusterRoles that are bound to all users, or to all authenticated ones. Their bindings have the same names.
+const (
+	discoveryRole  = "system:discovery"
+	basicUserRole  = "system:basic-user"
+	publicInfoRole = "system:public-info-viewer"
+)
+
+// isAllowedByDefault reports whether one of the roles for all users allows an action. It reads no objects, so it also works without etcd.
+// It does not consider a role that has been changed.
+func (s *Server) isAllowedByDefault(a rbacAction, authenticated bool) bool {
+	changed := s.sharedState.changedDefaultRoles
 	if a.path == "" {
 		return authenticated && strings.HasPrefix(a.resource, "selfsubject") && strings.HasPrefix(a.group, "auth") &&
-			a.verb == string(api.Create)
+			a.verb == string(api.Create) && !changed[basicUserRole]
 	}
 	first, _, _ := strings.Cut(strings.TrimPrefix(a.path, "/"), "/")
-	public := slices.Contains([]string{"/healthz", "/livez", "/readyz", "/version", "/version/"}, a.path)
-	return a.verb == string(api.Get) &&
-		(public || authenticated && slices.Contains([]string{"api", "apis", "openapi"}, first))
+	isPublic := slices.Contains([]string{"/healthz", "/livez", "/readyz", "/version", "/version/"}, a.path)
+	isDiscovery := isPublic || slices.Contains([]string{"api", "apis", "openapi"}, first)
+	return a.verb == string(api.Get) && (isPublic && !changed[publicInfoRole] || isDiscovery && authenticated && !changed[discoveryRole])
 }
 
 // forbiddenError returns the error that explains why the action is forbidden (apiserver

@@ -186,12 +186,15 @@ func (q *request) updateObject(p *sim.Proc) (*api.Response, error) {
 		return updateAction{object: next, etcdLeaseID: lease}, nil
 	})
 	if err != nil {
+		if q.allocatedClusterIP != "" {
+			q.server.releaseClusterIP(q.allocatedClusterIP)
+		}
 		return nil, err
 	}
 	q.afterUpdate(stored, old)
 	q.recordFieldOwnership(o, stored)
 	q.reportUnmodeledParts(stored, old)
-	if stored != old {
+	if isRBACResource(q.Resource) && !grantsTheSame(stored, old) {
 		q.noteChangeToDefaultRole()
 	}
 	if stored.GetGeneration() != old.GetGeneration() || q.Resource == api.Services {

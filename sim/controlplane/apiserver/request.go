@@ -7,9 +7,8 @@ import (
 	"strings"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -40,6 +39,8 @@ type request struct {
 	warnings     []string
 	traceCause   sim.EventID // the request's trace cause, which is restored after each wait for etcd
 	failureCause sim.EventID // the trace event that caused an etcd or webhook failure
+
+	allocatedClusterIP string // the cluster IP that this request has allocated, if any
 }
 
 // handle is the entry point for every request.

@@ -1,11 +1,11 @@
 package apiserver
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	netutils "k8s.io/utils/net"
 	"k8s.io/utils/ptr"
@@ -174,6 +175,9 @@ func (q *request) allocateClusterIP(p *sim.Proc, svc *corev1.Service) (string, e
 
 // tryAllocateClusterIP creates the etcd key for an IP and reports whether the IP was free.
 func (q *request) tryAllocateClusterIP(p *sim.Proc, address string, svc *corev1.Service) (allocated bool, err error) {
+	if address == q.allocatedClusterIP { // by an earlier attempt of the same update
+		return true, nil
+	}
 	key := q.server.clusterIPEtcdKey(address)
 	resp, err := q.etcdClient.Txn(p, &raft.TxnRequest{
 		Compare: []raft.Compare{{Result: raft.CompareEqual, Target: raft.CompareMod, Key: key}},
@@ -183,6 +187,9 @@ func (q *request) tryAllocateClusterIP(p *sim.Proc, address string, svc *corev1.
 		return false, q.etcdError(err)
 	}
 	p.SetCause(q.traceCause)
+	if resp.Succeeded {
+		q.allocatedClusterIP = address
+	}
 	return resp.Succeeded, nil
 }
 
@@ -231,10 +238,11 @@ func (q *request) allocateNodePorts(svc *corev1.Service, existing ...int32) erro
 	if svc.Spec.Type != corev1.ServiceTypeNodePort && svc.Spec.Type != corev1.ServiceTypeLoadBalancer {
 		return nil
 	}
-	low, high, err := parsePortRange(q.server.options.nodePortRange)
+	allowed, err := utilnet.ParsePortRange(q.server.options.nodePortRange)
 	if err != nil {
 		return apierrors.NewInternalError(err)
 	}
+	low, high := int32(allowed.Base), int32(allowed.Base+allowed.Size-1)
 	used := q.server.usedNodePorts(svc.Namespace, svc.Name)
 	for i := range svc.Spec.Ports {
 		port := &svc.Spec.Ports[i]
@@ -300,16 +308,6 @@ func (s *Server) usedNodePorts(namespace, name string) map[int32]bool {
 	return used
 }
 
-func parsePortRange(text string) (low, high int32, err error) {
-	from, to, ok := strings.Cut(text, "-")
-	a, err1 := strconv.ParseInt(from, 10, 32)
-	b, err2 := strconv.ParseInt(to, 10, 32)
-	if !ok || err1 != nil || err2 != nil || a > b {
-		return 0, 0, fmt.Errorf("%q is not a valid port range", text)
-	}
-	return int32(a), int32(b), nil
-}
-
 // updateServiceAllocations carries a Service's IPs and node ports over to its update, and allocates whatever its new type
 // needs.
 func (q *request) updateServiceAllocations(p *sim.Proc, next, old *corev1.Service) error {
@@ -329,12 +327,13 @@ func (q *request) updateServiceAllocations(p *sim.Proc, next, old *corev1.Servic
 		next.Spec.IPFamilyPolicy = old.Spec.IPFamilyPolicy
 	}
 	api.KeepNodePorts(next, old)
-	if old.Spec.Type == corev1.ServiceTypeExternalName && next.Spec.ClusterIP == "" {
-		_, err := q.allocateServiceResources(p, next)
-		return err
-	}
-	if len(validation.ClusterIPs(next)) > 0 {
+	if next.Spec.ClusterIP != "" && len(validation.ClusterIPs(next)) > 0 {
 		return nil // validation reports these errors
+	}
+	if old.Spec.Type == corev1.ServiceTypeExternalName {
+		next.Spec.ClusterIP = cmp.Or(next.Spec.ClusterIP, q.allocatedClusterIP)
+		_, err := q.allocateServiceResources(p, next) // updateObject releases the IP if the update fails
+		return err
 	}
 	if err := q.checkIPFamilies(next); err != nil {
 		return err
@@ -349,16 +348,23 @@ func (q *request) updateServiceAllocations(p *sim.Proc, next, old *corev1.Servic
 	return q.allocateNodePorts(next, oldPorts...)
 }
 
-// afterUpdate releases the cluster IP of a Service that no longer has one, because it has become an ExternalName.
+// afterUpdate releases the cluster IP of a Service that has become an ExternalName, or that was deleted because it lost its last finalizer.
 func (q *request) afterUpdate(stored, old api.Object) {
-	if svc, ok := stored.(*corev1.Service); ok && svc.Spec.Type == corev1.ServiceTypeExternalName && !q.DryRun {
-		q.afterDelete(old)
+	if svc, ok := stored.(*corev1.Service); ok && (svc.Spec.Type == corev1.ServiceTypeExternalName || shouldDeleteDuringUpdate(old, stored)) {
+		q.releaseClusterIPOf(old.(*corev1.Service))
 	}
 }
 
-// afterDelete releases the cluster IP of a deleted Service.
+// afterDelete releases the cluster IP of a Service, unless a finalizer still keeps the Service.
 func (q *request) afterDelete(obj api.Object) {
-	if svc, ok := obj.(*corev1.Service); ok && svc.Spec.ClusterIP != "" && svc.Spec.ClusterIP != corev1.ClusterIPNone {
+	if svc, ok := obj.(*corev1.Service); ok && len(svc.Finalizers) == 0 {
+		q.releaseClusterIPOf(svc)
+	}
+}
+
+// releaseClusterIPOf frees the cluster IP of a Service if it has one. It does nothing in a dry run.
+func (q *request) releaseClusterIPOf(svc *corev1.Service) {
+	if svc.Spec.ClusterIP != "" && svc.Spec.ClusterIP != corev1.ClusterIPNone && !q.DryRun {
 		q.server.releaseClusterIP(svc.Spec.ClusterIP)
 	}
 }

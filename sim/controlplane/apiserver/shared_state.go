@@ -28,10 +28,9 @@ type SharedState struct {
 	newEtcdClient    func(*Server) etcdClient
 	refusedEvictions map[types.UID]sim.EventID // the trace event of each pod's first refused eviction
 
-	failingWebhooks       map[string]sim.EventID // the trace event of each failing webhook, by configuration UID and webhook name
-	webhookNotices        map[types.UID]string   // the notice to give when a webhook answers, by configuration UID
-	changedComponentRoles map[string]bool        // the components whose default role or binding a user has changed, by user name
-	hasChangedPublicRoles bool                   // a user has changed a default role or binding that applies to all users
+	failingWebhooks     map[string]sim.EventID // the trace event of each failing webhook, by configuration UID and webhook name
+	webhookNotices      map[types.UID]string   // the notice to give when a webhook answers, by configuration UID
+	changedDefaultRoles map[string]bool        // the names of the default roles whose rules or binding a user has changed
 
 	servingPeriods []*servingPeriod // every server that has served requests, oldest first
 	keyChanged     bool             // the servers' token verification keys have differed at some point
@@ -56,7 +55,7 @@ func NewSharedState(k *sim.Kernel) *SharedState {
 	return &SharedState{kernel: k, codec: api.CodecOf(k), managedFieldsSizeEstimator: managed.NewSizeEstimator(), fieldOwners: managed.NewOwnershipTracker(),
 		pendingWrites: map[string]*pendingWrite{}, newEtcdClient: connectEtcd,
 		refusedEvictions: map[types.UID]sim.EventID{}, failingWebhooks: map[string]sim.EventID{}, webhookNotices: map[types.UID]string{},
-		changedComponentRoles: map[string]bool{}}
+		changedDefaultRoles: map[string]bool{}}
 }
 
 // getBuffer returns a recycled buffer for encoding a value, or nil if there is none.

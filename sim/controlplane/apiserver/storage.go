@@ -175,7 +175,11 @@ func (q *request) create(p *sim.Proc, obj api.Object, lease int64) (api.Object, 
 		managedFieldsSize: q.estimateManagedFieldsSize(obj, value)}
 	w.key, w.objectIdentity = []byte(w.keyString), objectIdentityFromKey(q.Resource, w.keyString)
 	if q.DryRun {
-		return obj, nil
+		existing, err := q.readEtcdKey(p, w.key)
+		if existing != nil {
+			return nil, apierrors.NewAlreadyExists(q.Resource.GroupResource(), name)
+		}
+		return obj, err
 	}
 	w.traceLevel = q.traceLevel(obj, nil)
 	revision, current, ok, err := q.commitEtcdWrite(p, &w)

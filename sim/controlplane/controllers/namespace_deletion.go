@@ -51,7 +51,10 @@ func (nm *namespaceController) deleteNamespace(p *sim.Proc, name string) error {
 		return &contentRemainingError{left.estimatedDeletionTime}
 	}
 	copied := ns.DeepCopy()
-	copied.Spec.Finalizers = nil
+	copied.Spec.Finalizers = slices.DeleteFunc(copied.Spec.Finalizers, func(f corev1.FinalizerName) bool { return f == corev1.FinalizerKubernetes })
+	if len(copied.Spec.Finalizers) == len(ns.Spec.Finalizers) { // the remaining finalizers belong to other controllers
+		return nil
+	}
 	nm.setTraceCause(ns)
 	_, err = nm.client.Do(p, &api.Request{Verb: api.Update, Resource: api.Namespaces, Subresource: "finalize", Name: name,
 		Object: copied})

@@ -10,6 +10,7 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -17,8 +18,8 @@ import (
 )
 
 // Models kube-controller-manager's PersistentVolume controller (pkg/controller/volume/persistentvolume, v1.36): claims
-// are bound to matching or newly provisioned volumes, and released volumes are retained or deleted. Every StorageClass
-// has a provisioner that creates volumes instantly. Leaves out: snapshots, selectors, recycling.
+// are bound to matching or newly provisioned volumes, and released volumes are retained or deleted. A provisioner that
+// runs creates volumes instantly. Leaves out: snapshots, selectors, recycling.
 
 const (
 	// Annotations that record the state of a binding (pkg/volume/util).
@@ -171,9 +172,9 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	class := c.classOf(claim)
 	_, selected := claim.Annotations[api.SelectedNodeAnnotation]
 	v := api.FindMatchingVolume(claim, c.volumes.List(), nil)
-	waits := class != nil && class.VolumeBindingMode != nil &&
-		*class.VolumeBindingMode == storagev1.VolumeBindingWaitForFirstConsumer && !selected
-	if v != nil && (!waits || v.Spec.ClaimRef != nil) {
+	delaysBinding := class != nil && ptr.Deref(class.VolumeBindingMode, "") == storagev1.VolumeBindingWaitForFirstConsumer
+	waits := delaysBinding && !selected
+	if v != nil && (!delaysBinding || v.Spec.ClaimRef != nil) { // with delayed binding, only the scheduler chooses among existing volumes
 		return c.bind(p, claim, v)
 	}
 	if !api.HasStorageClass(claim) && c.release.RetroactiveDefaultClass {

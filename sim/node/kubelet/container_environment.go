@@ -20,7 +20,7 @@ import (
 
 // Models the pod settings that are visible inside a container (v1.36): environment variables
 // (pkg/kubelet/kubelet_pods.go makeEnvironmentVariables, pkg/kubelet/envvars), $(NAME) expansion in commands and values
-// (third_party/forked/golang/expansion), /etc/hosts and /etc/resolv.conf. Leaves out: setHostnameAsFQDN, and the
+// (third_party/forked/golang/expansion), /etc/hosts and /etc/resolv.conf. Leaves out: the
 // kubelet's clusterDomain setting.
 
 // configMapOrSecretData returns the data of a ConfigMap or Secret in the kubelet's cache.

@@ -109,6 +109,7 @@ func (kl *Kubelet) syncTerminatedPod(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 	kl.statusManager.set(pod, kl.generateStatus(w, pod, status, true))
 	w.volumesMounted = false
 	kl.removeVolumeFiles(pod)
+	kl.releaseConfigMapsAndSecrets(pod)
 	kl.statusManager.terminate(pod)
 	if known := kl.podManager.get(w.uid); known == nil || known.DeletionTimestamp != nil {
 		kl.removePodFromRuntime(p, w.uid)

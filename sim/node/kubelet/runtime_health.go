@@ -13,7 +13,7 @@ import (
 // Models how the kubelet handles an unresponsive container runtime (pkg/kubelet/runtime.go, kubelet.go updateRuntimeUp
 // and syncLoop, pleg/generic.go Healthy, v1.36): the runtime is checked every 5 seconds and counts as down 30 seconds
 // after its last response, at which point the sync loop pauses. The results of the checks are computed on demand.
-// Leaves out: a runtime that responds but reports that it is not ready.
+// Leaves out: a runtime that responds but reports RuntimeReady=false.
 
 const (
 	runtimeCheckPeriod         = 5 * time.Second  // the period of upstream's updateRuntimeUp

@@ -181,7 +181,7 @@ func selectContainerLog(run *containerd.Container, options url.Values, now time.
 		}
 	}
 	text := b.String()
-	if limit, err := strconv.Atoi(options.Get("limitBytes")); err == nil && limit < len(text) {
+	if limit, err := strconv.Atoi(options.Get("limitBytes")); err == nil && limit >= 0 && limit < len(text) {
 		text = text[:limit]
 	}
 	return text
@@ -221,6 +221,10 @@ const execFailedPrefix = "Internal error occurred: error executing command in co
 
 // exec runs a command in a container and responds when it has exited.
 func (kl *Kubelet) exec(call *hardware.Call, target, command []string, stdin string) {
+	if len(command) == 0 {
+		call.Reply(&api.Response{Status: 400, Body: "you must specify at least one command for the container"})
+		return
+	}
 	run := kl.findRunningContainer(call, "exec", target)
 	if run == nil {
 		return

@@ -247,7 +247,10 @@ func (e environ) Get(name string) expand.Variable {
 		return expand.Variable{Set: true, Kind: expand.Indexed, List: slices.Sorted(maps.Values(e.Vars[table].Map))}
 	}
 	if n, err := strconv.Atoi(name); err == nil {
-		if n > len(e.params) {
+		if n == 0 {
+			return stringVariable(e.name)
+		}
+		if n < 0 || n > len(e.params) {
 			return expand.Variable{}
 		}
 		return stringVariable(e.params[n-1])

@@ -127,7 +127,7 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 		}
 		return
 	}
-	if r.LastExitStatus != 0 && r.conditionDepth == 0 && !r.isSkippingStatements() && !isAndOrList(stmt.Cmd) {
+	if r.LastExitStatus != 0 && r.conditionDepth == 0 && !r.isSkippingStatements() && (!ok || !checksItsParts(stmt.Cmd)) {
 		if r.onError != "" {
 			status := r.LastExitStatus
 			r.conditionDepth++
@@ -155,10 +155,15 @@ func errorPrefix(cmd syntax.Command) string {
 	return call.Args[0].Lit()
 }
 
-// isAndOrList reports whether cmd is an && or || list, whose parts have already been checked for failure individually.
-func isAndOrList(cmd syntax.Command) bool {
-	binary, ok := cmd.(*syntax.BinaryCmd)
-	return ok && (binary.Op == syntax.AndStmt || binary.Op == syntax.OrStmt)
+// checksItsParts reports whether set -e and the ERR trap apply to the parts of a command instead of to the whole.
+func checksItsParts(cmd syntax.Command) bool {
+	switch cmd := cmd.(type) {
+	case *syntax.BinaryCmd:
+		return cmd.Op == syntax.AndStmt || cmd.Op == syntax.OrStmt
+	case *syntax.Block, *syntax.IfClause, *syntax.ForClause, *syntax.WhileClause, *syntax.CaseClause:
+		return true
+	}
+	return false
 }
 
 func (r *runner) runCommand(cmd syntax.Command, io program.Streams) {

@@ -174,7 +174,9 @@ func (r *runner) evalUnaryTest(op, operand string) (holds bool, problem string) 
 	switch op {
 	case "-z", "-n":
 		return (operand == "") == (op == "-z"), ""
-	case "-e", "-a", "-r", "-w", "-x":
+	case "-x":
+		return operand != "" && (disk.IsExecutable(path) || r.IsDir(path)), ""
+	case "-e", "-a", "-r", "-w":
 		return operand != "" && (disk.Exists(disk.Resolve(path)) || r.IsDir(path)), ""
 	case "-d":
 		return operand != "" && r.IsDir(path), ""

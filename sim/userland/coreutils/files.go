@@ -197,6 +197,9 @@ func cp(c *programCall) int {
 	for _, name := range from {
 		full := c.Env.PathOnMachine(name)
 		into := destinationPath(c, name, to)
+		if path.Base(name) == "." { // as in "cp -r backup/. data", which copies what is in the directory
+			into = c.Env.PathOnMachine(to)
+		}
 		if *verbose && disk.Exists(full) {
 			c.Printf("'%s' -> '%s'\n", name, into)
 		}

@@ -275,6 +275,10 @@ func (r *sedRun) matches(a *sedAddress) bool {
 }
 
 func (r *sedRun) commandSelectsLine(c *sedCommand) bool {
+	// GNU's 0,/PATTERN/ is a range that has begun before the first line, so that the pattern can end it there.
+	if r.lineIndex == 0 && c.startAddress != nil && *c.startAddress == (sedAddress{}) && c.endAddress != nil && c.endAddress.pattern != nil {
+		c.inRange = true
+	}
 	switch n := r.lineIndex + 1; {
 	case c.startAddress == nil:
 		return true

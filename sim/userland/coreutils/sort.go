@@ -2,6 +2,7 @@ package coreutils
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,82 +12,116 @@ import (
 
 func sortLines(c *programCall) int {
 	o := newCommandFlags(c)
-	numeric := o.defineBool("n", "numeric-sort")
-	reverse := o.defineBool("r", "reverse")
+	orderings := map[rune]*bool{'n': o.defineBool("n", "numeric-sort"), 'r': o.defineBool("r", "reverse"),
+		'h': o.defineBool("h", "human-numeric-sort"), 'f': o.defineBool("f", "ignore-case"), 'V': o.defineBool("V", "version-sort")}
 	unique := o.defineBool("u", "unique")
-	human := o.defineBool("h", "human-numeric-sort")
-	fold := o.defineBool("f", "ignore-case")
-	version := o.defineBool("V", "version-sort")
 	stable := o.defineBool("s", "stable")
-	key, separator := o.StringP("key", "k", "", ""), o.StringP("field-separator", "t", "", "")
+	definitions, separator := o.StringArrayP("key", "k", nil, ""), o.StringP("field-separator", "t", "", "")
 	files, ok := o.parse(exitCodeSeriousError)
 	if !ok {
 		return exitCodeSeriousError
 	}
-	field, letters := 0, strings.TrimLeft(*key, "0123456789,.")
-	if *key != "" {
-		number := (*key)[:len(*key)-len(strings.TrimLeft(*key, "0123456789"))]
-		var err error
-		if field, err = strconv.Atoi(number); err != nil || field < 1 {
-			return c.Failf(exitCodeSeriousError, "sort: invalid number at field start: invalid count at start of '%s'", *key)
+	global := ""
+	for _, letter := range "nrhfV" {
+		if *orderings[letter] {
+			global += string(letter)
 		}
+	}
+	keys := []sortKey{{ordering: global}}
+	if len(*definitions) > 0 {
+		keys = nil
+	}
+	for _, definition := range *definitions {
+		key, ok := parseSortKey(definition, global)
+		switch {
+		case !ok:
+			return c.Refusef(exitCodeSeriousError, "sort: invalid field specification '%s' (or not modelled by ksim)", definition)
+		case key.first == 0:
+			return c.Failf(exitCodeSeriousError, "sort: field number is zero: invalid field specification '%s'", definition)
+		}
+		keys = append(keys, key)
 	}
 	text, ok := c.ReadInputs(files)
 	if !ok {
 		return exitCodeSeriousError
 	}
-	// A key with its own modifier letters ignores the global flags.
-	has := func(flag *bool, l string) bool { return *flag && letters == "" || strings.Contains(letters, l) }
-	of := func(line string) string { return sortKey(line, field, *separator, strings.Contains(*key, ",")) }
-	compare := func(a, b string) int {
-		a, b = of(a), of(b)
-		switch {
-		case has(version, "V"):
-			return compareVersions(a, b)
-		case has(numeric, "n"), has(human, "h"):
-			return compareNumbers(a, b, has(human, "h"))
-		case has(fold, "f"):
-			return cmp.Compare(strings.ToUpper(a), strings.ToUpper(b))
+	compareKeys := func(a, b string) int {
+		for _, key := range keys {
+			if order := key.compare(key.textIn(a, *separator), key.textIn(b, *separator)); order != 0 {
+				return order
+			}
 		}
-		return cmp.Compare(a, b)
+		return 0
 	}
 	lines := program.SplitLines(text)
 	slices.SortStableFunc(lines, func(a, b string) int {
-		order := compare(a, b)
-		if has(reverse, "r") {
-			order = -order
+		switch order := compareKeys(a, b); {
+		case order != 0 || *unique || *stable:
+			return order
+		case *orderings['r']:
+			return cmp.Compare(b, a)
 		}
-		if order == 0 && !*unique && !*stable {
-			order = cmp.Compare(a, b)
-			if *reverse {
-				order = -order
-			}
-		}
-		return order
+		return cmp.Compare(a, b)
 	})
 	if *unique {
-		lines = slices.CompactFunc(lines, func(a, b string) bool { return compare(a, b) == 0 })
+		lines = slices.CompactFunc(lines, func(a, b string) bool { return compareKeys(a, b) == 0 })
 	}
 	printLines(c, lines)
 	return 0
 }
 
-// sortKey returns the part of a line that -k selects: the given field alone, or everything from that field on.
-func sortKey(line string, field int, separator string, alone bool) string {
-	if field == 0 {
+// sortKey is the meaning of one option -k.
+type sortKey struct {
+	first, last int    // field numbers from 1; first is 0 for the whole line, and last is 0 for the end of the line
+	ordering    string // the letters of the options that apply, such as "nr"
+}
+
+// sortKeyPattern matches FIELD[OPTIONS][,FIELD[OPTIONS]]. Positions within a field, as in 2.3, are not modeled.
+var sortKeyPattern = regexp.MustCompile(`^(\d{1,9})([nrhfVb]*)(?:,(\d{1,9})([nrhfVb]*))?$`)
+
+// parseSortKey parses the value of -k. A key without options of its own gets the global ones.
+func parseSortKey(definition, globalOrdering string) (key sortKey, ok bool) {
+	match := sortKeyPattern.FindStringSubmatch(definition)
+	if match == nil {
+		return key, false
+	}
+	key.first, _ = strconv.Atoi(match[1]) // cannot fail: the pattern has matched
+	key.last, _ = strconv.Atoi(match[3])  // 0 if it is missing
+	key.ordering = cmp.Or(match[2]+match[4], globalOrdering)
+	return key, true
+}
+
+// textIn returns the part of a line that the key selects. An empty separator stands for white space.
+func (k sortKey) textIn(line, separator string) string {
+	if k.first == 0 {
 		return line
 	}
-	parts := strings.Fields(line)
+	fields := strings.Fields(line)
 	if separator != "" {
-		parts = strings.Split(line, separator)
+		fields = strings.Split(line, separator)
+	}
+	last := min(cmp.Or(k.last, len(fields)), len(fields))
+	if k.first > last {
+		return ""
+	}
+	return strings.Join(fields[k.first-1:last], cmp.Or(separator, " "))
+}
+
+// compare orders the key's texts of two lines.
+func (k sortKey) compare(a, b string) int {
+	has := func(letter rune) bool { return strings.ContainsRune(k.ordering, letter) }
+	if has('r') {
+		a, b = b, a
 	}
 	switch {
-	case field > len(parts):
-		return ""
-	case alone:
-		return parts[field-1]
+	case has('V'):
+		return compareVersions(a, b)
+	case has('n'), has('h'):
+		return compareNumbers(a, b, has('h'))
+	case has('f'):
+		return cmp.Compare(strings.ToUpper(a), strings.ToUpper(b))
 	}
-	return strings.Join(parts[field-1:], " ")
+	return cmp.Compare(a, b)
 }
 
 // compareNumbers compares the numeric prefixes of two strings. If units is true, size suffixes count, so 2M sorts

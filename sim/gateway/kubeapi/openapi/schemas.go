@@ -18,7 +18,7 @@ import (
 // Models the OpenAPI schemas of built-in kinds (kube-openapi pkg/generators, v0.36). Leaves out: x-kubernetes-unions,
 // enums of list items, descriptions of a CustomResourceDefinition's fields, and the fields of an APIService. For every
 // release, descriptions, required fields and enums come from the types in go.mod. So do fields for which sim/api/fields
-// records no first release, such as status fields.
+// records no first release.
 
 const gvkExtension = "x-kubernetes-group-version-kind"
 

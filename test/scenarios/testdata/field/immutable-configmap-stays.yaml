@@ -15,3 +15,14 @@ steps:
   - {at: 20s, run: "kubectl delete configmap c; config new; pod second"}
   - {at: 3m, run: "kubectl exec first -- cat /c/a; kubectl exec second -- cat /c/a", output: ^oldold$}
   - {run: "kubectl delete pods --all; sleep 5; pod third; sleep 10; kubectl exec third -- cat /c/a", output: new$}
+  - name: a pod that has ended does not keep it
+    run: |
+      kubectl delete pod third
+      job() {
+        kubectl run $1 --image busybox --restart Never --overrides '{"spec": {"containers": [{"name": "c", "image": "busybox",
+          "command": ["sh", "-c", "echo $a"], "envFrom": [{"configMapRef": {"name": "c"}}]}]}}'
+        sleep 15
+      }
+      job before; kubectl delete configmap c; config newer; job after
+      kubectl logs after
+    output: newer

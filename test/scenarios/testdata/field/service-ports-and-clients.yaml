@@ -21,6 +21,16 @@ steps:
       kubectl patch service fixed -p 'spec: {type: ExternalName, externalName: example.com}'
       sleep 1
       service again 'clusterIP: 10.96.0.50, ports: [{port: 80}]'
+  - run: |
+      kubectl patch service fixed -p 'spec: {type: ClusterIP, externalName: null, clusterIP: 10.96.0.50}'
+    exit: 1
+    output: already allocated
+  - run: "kubectl delete service again --dry-run=server; sleep 1; service third 'clusterIP: 10.96.0.50, ports: [{port: 80}]'"
+    exit: 1
+    output: already allocated
+  - run: "kubectl patch service again -p 'metadata: {finalizers: [example.com/hold]}'; kubectl delete service again --wait=false"
+  - {run: "sleep 1; service third 'clusterIP: 10.96.0.50, ports: [{port: 80}]'", exit: 1, output: already allocated}
+  - run: "kubectl patch service again -p 'metadata: {finalizers: null}'; sleep 1; service third 'clusterIP: 10.96.0.50, ports: [{port: 80}]'"
   - {at: 30s, run: "curl -s worker-1:30002", exit: 7}
   - run: |
       for pod in $(kubectl get pods -l app=web -o name); do kubectl exec $pod -- sh -c 'hostname > /usr/share/nginx/html/index.html'; done
