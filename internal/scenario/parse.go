@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
-
 	"slices"
 	"strings"
 	"time"
@@ -231,7 +230,7 @@ func (c *validator) check() {
 // IsHiddenFromLearner reports whether the scenario is a learner's copy of a drill, whose contents must not be revealed.
 func (s *Scenario) IsHiddenFromLearner() bool { return s.sourceFile.HiddenFromLearner }
 
-// SimulationSeed returns the seed that replaces that of any run, or nil if there is none; see Source.SimulationSeed.
+// SimulationSeed returns the seed that every run must use instead of its own, or nil; see Source.SimulationSeed.
 func (s *Scenario) SimulationSeed() *uint64 { return s.sourceFile.SimulationSeed }
 
 // ProblemAtYAMLPath returns a Problem positioned at a path in the scenario file, such as expect[2].name.

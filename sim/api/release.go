@@ -79,19 +79,19 @@ func releaseOf(minor, patch int) *Release {
 		Minor:                 minor,
 		Patch:                 patch,
 		BundledImages:         bundledImages[minor-OldestMinor],
-		NodeLifecycleBehavior: nodeLifecycleFacts(minor),
-		KubeletBehavior:       kubeletFacts(minor),
-		APIServerBehavior:     apiServerFacts(minor),
-		LibraryBehavior:       libraryFacts(minor),
-		ElectionBehavior:      electionFacts(minor),
-		WorkloadBehavior:      workloadFacts(minor),
-		Scheduler:             schedulerFacts(minor),
-		Printers:              printerFacts(minor),
-		Warnings:              warningFacts(minor, patch),
-		Kubeadm:               kubeadmFacts(minor, patch),
-		Addons:                addonFacts(minor),
-		Kubectl:               kubectlFacts(minor),
-		Drain:                 drainFacts(minor),
+		NodeLifecycleBehavior: nodeLifecycleBehaviorOf(minor),
+		KubeletBehavior:       kubeletBehaviorOf(minor),
+		APIServerBehavior:     apiServerBehaviorOf(minor),
+		LibraryBehavior:       libraryBehaviorOf(minor),
+		ElectionBehavior:      electionBehaviorOf(minor),
+		WorkloadBehavior:      workloadBehaviorOf(minor),
+		Scheduler:             schedulerBehaviorOf(minor),
+		Printers:              printerBehaviorOf(minor),
+		Warnings:              warningBehaviorOf(minor, patch),
+		Kubeadm:               kubeadmBehaviorOf(minor, patch),
+		Addons:                addonBehaviorOf(minor),
+		Kubectl:               kubectlBehaviorOf(minor),
+		Drain:                 drainBehaviorOf(minor),
 	}
 	// Fixed in v1.27.9 and v1.28.5 by Kubernetes PRs 121921 and 121920 (CHANGELOG-1.27, CHANGELOG-1.28). Before v1.27,
 	// StatefulSet pods never reached Succeeded (see DeletedPodsAreTerminal).
@@ -215,7 +215,7 @@ type NodeLifecycleBehavior struct {
 	ReaddsRemovedTaint       bool // a NoExecute taint that was removed from an unreachable node is added again
 }
 
-func nodeLifecycleFacts(minor int) NodeLifecycleBehavior {
+func nodeLifecycleBehaviorOf(minor int) NodeLifecycleBehavior {
 	return NodeLifecycleBehavior{
 		// Source: pkg/controller/nodelifecycle/config/v1alpha1/defaults.go in v1.31 and v1.32.
 		NodeMonitorGracePeriod: valueForMinor(minor, 40*time.Second, valueSinceMinor(32, 50*time.Second)),

@@ -46,7 +46,7 @@ type AddonBehavior struct {
 	ProxyConfigHash         bool   // the ConfigMap has a checksum that shows whether a user has changed it
 }
 
-func addonFacts(minor int) AddonBehavior {
+func addonBehaviorOf(minor int) AddonBehavior {
 	return AddonBehavior{
 		CorefileLoop:              minor >= 12,
 		CorefileLoadBalance:       minor >= 12,

@@ -81,7 +81,7 @@ type APIServerBehavior struct {
 	CamelCaseBuildInfo     bool   // the labels of the metric kubernetes_build_info are in camel case
 }
 
-func apiServerFacts(minor int) APIServerBehavior {
+func apiServerBehaviorOf(minor int) APIServerBehavior {
 	return APIServerBehavior{
 		// Source: transport/http2_client.go in gRPC v1.7.5 and v1.13.0, as used by the etcd client (Godeps and go.mod of
 		// Kubernetes v1.12, v1.13 and v1.16).
@@ -199,7 +199,7 @@ type WarningBehavior struct {
 	ExternalIPsDeprecated bool // a Service's externalIPs are called deprecated
 }
 
-func warningFacts(minor, patch int) WarningBehavior {
+func warningBehaviorOf(minor, patch int) WarningBehavior {
 	return WarningBehavior{
 		DeprecatedAPIs:        minor >= 19,
 		Pods:                  minor >= 22,

@@ -174,7 +174,7 @@ const (
 	LabelControlPlane = "node-role.kubernetes.io/control-plane"
 )
 
-func kubeadmFacts(minor, patch int) KubeadmBehavior {
+func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 	return KubeadmBehavior{
 		Probes: staticPodProbes(minor),
 		// Source: cmd/kubeadm/app/phases/kubeconfig/kubeconfig.go in v1.19 and v1.20.

@@ -41,7 +41,7 @@ type KubectlBehavior struct {
 	DescribesEventFieldPath    bool // the message of an Event begins with the field that it is about
 }
 
-func kubectlFacts(minor int) KubectlBehavior {
+func kubectlBehaviorOf(minor int) KubectlBehavior {
 	return KubectlBehavior{
 		// Since v1.18, kubectl run creates only pods (CHANGELOG-1.18).
 		RunCreatesDeployments: minor <= 17,
@@ -126,7 +126,7 @@ type DrainBehavior struct {
 	SpaceBeforeError               bool   // "due to error:" is followed by a space
 }
 
-func drainFacts(minor int) DrainBehavior {
+func drainBehaviorOf(minor int) DrainBehavior {
 	return DrainBehavior{
 		// Source: pkg/cmd/drain/drain.go in kubectl v0.19.0 and v0.20.0.
 		DeleteEmptyDirData: minor >= 20,

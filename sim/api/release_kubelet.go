@@ -77,7 +77,7 @@ type KubeletBehavior struct {
 	PulledEventMentionsAccess bool   // the Pulled Event says that the pod can access an image that is present
 }
 
-func kubeletFacts(minor int) KubeletBehavior {
+func kubeletBehaviorOf(minor int) KubeletBehavior {
 	return KubeletBehavior{
 		// Feature gate NodeLease: beta in v1.14, GA in v1.17 (pkg/features/kube_features.go, v1.12 and v1.14).
 		NodeLeases: minor >= 14,

@@ -41,7 +41,7 @@ type PrinterBehavior struct {
 	KernelArchitecture bool // a Node's KERNEL-VERSION includes the architecture
 }
 
-func printerFacts(minor int) PrinterBehavior {
+func printerBehaviorOf(minor int) PrinterBehavior {
 	return PrinterBehavior{
 		PodReadinessGates:       minor >= 13,
 		JobStatus:               minor >= 30,

@@ -47,7 +47,7 @@ type SchedulerBehavior struct {
 	ConditionNamesPreemptor bool
 }
 
-func schedulerFacts(minor int) SchedulerBehavior {
+func schedulerBehaviorOf(minor int) SchedulerBehavior {
 	return SchedulerBehavior{
 		QueueFeatures:      queueFeatures(minor),
 		FilterFeatures:     filterFeatures(minor),

@@ -10,7 +10,7 @@ type LibraryBehavior struct {
 	OmitsZeroTimestamps       bool // an unset creationTimestamp is omitted, not written as null
 }
 
-func libraryFacts(minor int) LibraryBehavior {
+func libraryBehaviorOf(minor int) LibraryBehavior {
 	return LibraryBehavior{
 		// Feature gate WatchListClient (client-go features/known_features.go).
 		WatchListClient: minor >= 35,
@@ -75,7 +75,7 @@ const (
 	LeasesLock          LockType = "leases"
 )
 
-func electionFacts(minor int) ElectionBehavior {
+func electionBehaviorOf(minor int) ElectionBehavior {
 	return ElectionBehavior{
 		// Source: pkg/controller/apis/config/v1alpha1/defaults.go and
 		// pkg/scheduler/apis/config/{v1alpha1,v1beta1}/defaults.go in v1.16, v1.17 and v1.20.

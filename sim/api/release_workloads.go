@@ -75,7 +75,7 @@ type WorkloadBehavior struct {
 	OnlyExternalCloudProviders bool                 // --cloud-provider must be external
 }
 
-func workloadFacts(minor int) WorkloadBehavior {
+func workloadBehaviorOf(minor int) WorkloadBehavior {
 	return WorkloadBehavior{
 		// The feature gates named below are from pkg/features/kube_features.go.
 		DaemonSetMaxSurge: minor >= 22, // gate DaemonSetUpdateSurge: beta in v1.22, GA in v1.25

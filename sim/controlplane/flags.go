@@ -326,7 +326,7 @@ func (f *Flags) ParseOrExit(p *hardware.Process, argv []string) bool {
 	return true
 }
 
-// ParseQuietlyOrExit is ParseOrExit without the notices for flags, for a program that takes them from Config.Unmodeled.
+// ParseQuietlyOrExit is like ParseOrExit, but does not report unmodeled flags. The caller reports those with Config.Unmodeled.
 func (f *Flags) ParseQuietlyOrExit(p *hardware.Process, argv []string) bool {
 	if !CheckEnvironment(p, f.program) {
 		return false

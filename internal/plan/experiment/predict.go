@@ -158,8 +158,8 @@ func midpointAndTolerance(values []time.Duration, resolution time.Duration) (mid
 	return middle, new((max(high-*middle, *middle-low) + timeRoundingUnit - 1).Truncate(timeRoundingUnit) + resolution)
 }
 
-// subjectMapperFor returns the subject mapper for a run. A node becomes "target of fault N" if that fault selects its
-// machine dynamically rather than by name.
+// subjectMapperFor returns the mapper that gives the nodes and pods in a run's events names that can be compared between runs. A node
+// becomes "target of fault N" if that fault selects its machine dynamically rather than by name.
 func (p *timelineBuilder) subjectMapperFor(r *RecordedRun) eventSubjectMapper {
 	n := eventSubjectMapper{nodes: map[string]string{}, workloads: p.Workloads}
 	for _, c := range slices.Backward(r.commands) { // iterate backward so that the earliest fault determines the subject name

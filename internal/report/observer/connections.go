@@ -100,7 +100,7 @@ func (o *Observer) ConnJoined(from, to *hardware.Conn) {
 	rest.forwardsFor = whole
 }
 
-// clientConnection returns the client's connection of which c is a part.
+// clientConnection returns the connection that a client has opened. That is c, unless a load balancer has opened c to forward another.
 func (c *connection) clientConnection() *connection {
 	for c.forwardsFor != nil {
 		c = c.forwardsFor

@@ -38,17 +38,18 @@ type layout struct {
 	cardBesideClients *card     // the only control plane card, if the API's clients are drawn beside it; otherwise nil
 	lanes             []float64 // y coordinates between rows, along which wires should run
 	// heights caches the results of heightOf.
-	heights map[heightKey]float64
+	heights map[partHeightKey]float64
 }
 
-type heightKey struct {
+type partHeightKey struct {
 	kind  partKind
 	name  string
 	width float64
 }
 
 func newLayout(c *pictureParts, f format) *layout {
-	l := &layout{pictureParts: c, format: f, height: margin, lastGapEnd: margin, boxes: map[*part]rect{}, heights: map[heightKey]float64{}}
+	l := &layout{pictureParts: c, format: f, height: margin, lastGapEnd: margin, boxes: map[*part]rect{},
+		heights: map[partHeightKey]float64{}}
 	l.placeServices()
 	l.addGap(hubGap)
 	l.placeRows(c.cardsOf(workerTier), workerSections)
@@ -109,7 +110,7 @@ func (l *layout) placeCentered(p *part, area rect, width float64) float64 {
 
 // heightOf returns the height that a part needs at a width. It is the same for all parts of its kind and name.
 func (l *layout) heightOf(p *part, width float64) float64 {
-	key := heightKey{p.kind, p.name, width}
+	key := partHeightKey{p.kind, p.name, width}
 	if height, known := l.heights[key]; known {
 		return height
 	}

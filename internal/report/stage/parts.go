@@ -39,7 +39,7 @@ type part struct {
 
 	timers     []*part      // of a component: one for each lens
 	log        *part        // of a member
-	countdowns [][3]float64 // of a timer
+	countdowns [][3]float64 // for a timer, each reset: when it happened, and the start and deadline that it set, in seconds
 	ends       [2]*part     // of a wire
 }
 

@@ -12,8 +12,8 @@ type section func(l *layout, c *card, area rect) float64
 
 // A worker has its kubelet at the bottom and a control plane node its API server at the top, so that they face each other.
 var (
-	workerSections       = []section{placePods, placeStackedBadges, placeMinorTimers, placeMain}
-	controlPlaneSections = []section{placeMain, placeMinorTimers, placeManagers, placeMembers, placePods, placeStackedBadges}
+	workerSections       = []section{placePods, placeStackedBadges, placeMinorTimers, placeMainComponent}
+	controlPlaneSections = []section{placeMainComponent, placeMinorTimers, placeManagers, placeMembers, placePods, placeStackedBadges}
 )
 
 // podApproach is the height of the space above a card's pods, in which the path of a request from a Service curves towards one of them.
@@ -66,8 +66,8 @@ func placeStackedBadges(l *layout, c *card, area rect) float64 {
 	return l.placeGrid(c.badges, area, min(max(int(area.w/70), 1), 4), partGap)
 }
 
-// placeMain places the API server or kubelet, and in a roomy card the badges on both its sides.
-func placeMain(l *layout, c *card, area rect) float64 {
+// placeMainComponent places the API server or kubelet, and in a roomy card the badges on both its sides.
+func placeMainComponent(l *layout, c *card, area rect) float64 {
 	const mainWidth = 112
 	bottom := area.y
 	area.y += 6

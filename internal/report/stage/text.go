@@ -141,7 +141,7 @@ func (f font) wrap(text string, width float64) []string {
 	return lines
 }
 
-// wrapLines wraps lines of a font, and keeps their styles.
+// wrapLines breaks lines so that they fit the width when drawn in this font. Each part keeps the style of its line.
 func (f font) wrapLines(lines []line, width float64) []line {
 	var wrapped []line
 	for _, l := range lines {

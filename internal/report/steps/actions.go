@@ -210,7 +210,7 @@ func (n *narrator) actionOf(name string) *draft {
 	return nil
 }
 
-// actionOnLine returns the draft for the step on a line of the scenario's file, or nil if it did not run.
+// actionOnLine returns the unfinished lesson step that shows the command on a line of the scenario's file, or nil if that did not run.
 func (n *narrator) actionOnLine(line int) *draft {
 	for _, d := range n.scenarioActions() {
 		if d.step.Line == line {

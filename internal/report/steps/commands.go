@@ -198,7 +198,7 @@ func isTableHeader(line string) bool {
 	return line == strings.ToUpper(line) && strings.Contains(line, "  ")
 }
 
-// isSelective reports whether the chosen lines are worth highlighting: there are one to four of them, and they are not all lines.
+// isSelective reports whether the chosen lines are worth highlighting: there are one to four of them, and other lines remain.
 func isSelective(chosen []int, lines []string) bool {
 	const most = 4
 	return len(chosen) > 0 && len(chosen) <= most && len(chosen) < len(lines)

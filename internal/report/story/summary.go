@@ -58,7 +58,7 @@ type trafficSummary struct {
 	LongestOutageGoesOn               bool
 }
 
-// metricSummary is a RunMetric with its unexported fields.
+// metricSummary is a RunMetric together with copies of its unexported fields, which JSON encoding would drop.
 type metricSummary struct {
 	Metric                   RunMetric
 	Outcome, OutcomeIfAbsent metricOutcome

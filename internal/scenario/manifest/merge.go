@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,8 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/jsonmergepatch"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"k8s.io/utils/ptr"
-
-	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 
 	"ksim/sim/api"
 )
@@ -268,7 +267,7 @@ func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject, scaling 
 		cleanMetadata(annotated, o.key, false)
 		return encodeJSON(annotated), patchTypeOf(live.Object)
 	}
-	tool := releaseToolOf(live)
+	tool := deploymentToolOf(live)
 	if tool == "" && o.manifest.HelmSource != "" {
 		tool = "Helm"
 	}
@@ -297,8 +296,8 @@ func (p *planner) lastAppliedOf(o *decodedObject, live *existingObject, scaling 
 
 const helmReleaseAnnotation = "meta.helm.sh/release-name"
 
-// releaseToolOf returns the tool that manages an object and removes the fields that a new manifest lacks, or "".
-func releaseToolOf(obj api.Object) string {
+// deploymentToolOf returns the tool that manages an object and removes the fields that a new manifest lacks, or "".
+func deploymentToolOf(obj api.Object) string {
 	switch labels, annotations := obj.GetLabels(), obj.GetAnnotations(); {
 	case annotations[helmReleaseAnnotation] != "" || labels["app.kubernetes.io/managed-by"] == "Helm" || labels["heritage"] == "Helm":
 		return "Helm"

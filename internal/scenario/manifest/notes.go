@@ -177,7 +177,7 @@ func helmReleaseOf(obj api.Object) string {
 		return ""
 	}
 	name := obj.GetAnnotations()[helmReleaseAnnotation]
-	if name == "" && releaseToolOf(obj) == "Helm" {
+	if name == "" && deploymentToolOf(obj) == "Helm" {
 		name = cmp.Or(obj.GetLabels()["app.kubernetes.io/instance"], obj.GetLabels()["release"])
 	}
 	if name == "" {

@@ -34,7 +34,7 @@ func TestAShortenedNodeNameStaysRecognizable(t *testing.T) {
 	}
 }
 
-func TestAnUnconfirmedNumberOfNodesMeetsNoRequirement(t *testing.T) {
+func TestMoreNodesMeetsNoRequirementUnlessARunHasConfirmedIt(t *testing.T) {
 	required, err := (&WhatifOptions{Require: []string{"capacity.moreNodes <= 5"}}).requirements()
 	require.NoError(t, err)
 	loss := &whatif.DisruptionResult{Capacity: &whatif.Capacity{NoRoom: 9, ExtraNodesNeeded: 3, NodesToAddAreMinimal: true}}

@@ -263,7 +263,7 @@ func TestRedispatchIsImmediateOnRefusalAndDelayedOnTimeout(t *testing.T) {
 	require.InDelta(t, 5.0, silent.took.Seconds(), 0.05)
 }
 
-// In the recordings in truth/ha, a server is DOWN after 4.1 to 5.3 s if it refuses connections, and after 11.4 to 11.7
+// In recordings of a real HAProxy, a server is DOWN after 4.1 to 5.3 s if it refuses connections, and after 11.4 to 11.7
 // s if it does not respond. The exact time depends on when the fault occurs relative to the checks.
 func TestServerIsDownAfterThreeFailedChecksAndUpAfterTwoGoodOnes(t *testing.T) {
 	s := newFixture(t)

@@ -42,7 +42,7 @@ type ExtraPrograms struct {
 // DurationRange is a range of durations from Min to Max.
 type DurationRange struct{ Min, Max time.Duration }
 
-// DefaultCRILatencies returns latencies that match the runtime of the recorded kubelets (truth/kubelet: a start takes 0.05s).
+// DefaultCRILatencies returns latencies that match the runtime of the recorded kubelets (a start takes 0.05s).
 // A real runtime with a network plugin takes a few tenths of a second to create a sandbox.
 func DefaultCRILatencies() CRILatencies {
 	return CRILatencies{

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// Recorded in truth/kubelet 11: a rejected pod is Failed within 0.04s and has no container statuses.
+// Recorded on a real kubelet: a rejected pod is Failed within 0.04s and has no container statuses.
 func TestPodsThatDoNotFitAreRefused(t *testing.T) {
 	asks := func(name corev1.ResourceName, quantity string) func(*corev1.Pod) {
 		return func(pod *corev1.Pod) {

@@ -30,7 +30,7 @@ func (b *fixture) restartDelays(object string) []float64 {
 	return delays
 }
 
-// The expected windows from an exit to the next start were recorded over seven pods in truth/kubelet 02.
+// The expected windows from an exit to the next start were recorded over seven pods on a real kubelet.
 func TestCrashLoopWaitsAsRecorded(t *testing.T) {
 	windows := [][2]float64{{0.06, 1.1}, {10, 15.1}, {20, 30.1}, {40, 60.1}, {80, 91.1}, {160, 182}, {300, 332}}
 	for seed := range uint64(6) {
@@ -60,7 +60,7 @@ func TestOldReleasesRestartOnWorkerRetryPeriod(t *testing.T) {
 	assert.Less(t, delays[2], 36.0)
 }
 
-// Recorded in truth/kubelet 02: after running for 615s, a container restarts immediately, and the backoff starts again
+// Recorded on a real kubelet: after running for 615s, a container restarts immediately, and the backoff starts again
 // at 10s.
 func TestBackOffResetsAfterTenMinutesOfRunning(t *testing.T) {
 	b := newFixture(t, 1)
@@ -74,7 +74,7 @@ func TestBackOffResetsAfterTenMinutesOfRunning(t *testing.T) {
 	}
 }
 
-// Recorded in truth/kubelet 01: pull attempts at 0, 11, 39, 89 and 180 seconds.
+// Recorded on a real kubelet: pull attempts at 0, 11, 39, 89 and 180 seconds.
 func TestFailedPullsBackOffExponentially(t *testing.T) {
 	b := newFixture(t, 1)
 	b.runFor(5 * time.Second)

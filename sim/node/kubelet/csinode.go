@@ -24,7 +24,7 @@ const (
 const csiNodeNotReadyMessage = "CSINode is not yet initialized"
 
 // waitForCSINode keeps a new node NotReady until the CSINode is created. Upstream retries that with its own backoff,
-// which took 0.26s (truth/kubelet 07); the spread around that value is an estimate.
+// which took 0.26s on a real kubelet; the spread around that value is an estimate.
 func (n *nodeStatusUpdater) waitForCSINode(server *api.Release) {
 	if !n.checkCSINodeSupport(server) {
 		return

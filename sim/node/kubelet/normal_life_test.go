@@ -43,7 +43,7 @@ const (
 	podStateNotReady     = "Running PodReadyToStartContainers Initialized PodScheduled "
 )
 
-// Recorded in truth/kubelet 01: from binding to Ready takes 0.45s if the image is present, and 1.8s with a 1s pull.
+// Recorded on a real kubelet: from binding to Ready takes 0.45s if the image is present, and 1.8s with a 1s pull.
 func TestPodIsReadyHalfASecondAfterItWasBound(t *testing.T) {
 	b := newFixture(t, 1)
 	b.runFor(5 * time.Second)
@@ -79,7 +79,7 @@ func TestInitContainersRunInOrderBeforeTheOthers(t *testing.T) {
 			"Running " + ready + "Initialized Ready ContainersReady PodScheduled i#0:exited-0-Completed c#0:running"})
 }
 
-// Recorded in truth/kubelet 01: SIGTERM is sent immediately, the exit is posted when it happens, and the object is
+// Recorded on a real kubelet: SIGTERM is sent immediately, the exit is posted when it happens, and the object is
 // deleted within a second after that.
 func TestPodIsDeletedWithinASecondOfLastContainerExit(t *testing.T) {
 	b := newFixture(t, 1)
@@ -111,7 +111,7 @@ func TestPodIsDeletedWithinASecondOfLastContainerExit(t *testing.T) {
 	assert.Empty(t, slices.Collect(b.runtime.ContainerSummaries()), "what is deleted is removed from the machine")
 }
 
-// Recorded in truth/kubelet 12b: a preStop hook uses up part of the grace period.
+// Recorded on a real kubelet: a preStop hook uses up part of the grace period.
 func TestPreStopHookRunsInsideTheGracePeriod(t *testing.T) {
 	b := newFixture(t, 1)
 	b.runFor(5 * time.Second)
@@ -130,7 +130,7 @@ func TestPreStopHookRunsInsideTheGracePeriod(t *testing.T) {
 	assert.Regexp(t, `^10\.0\d Failed`, c[1])
 }
 
-// Recorded in truth/kubelet 01b: renewals are 10s apart, plus up to 4% jitter.
+// Recorded on a real kubelet: renewals are 10s apart, plus up to 4% jitter.
 func TestLeaseIsRenewedEveryTenSecondsWithJitter(t *testing.T) {
 	b := newFixture(t, 1)
 	b.runFor(30 * time.Minute)
@@ -146,7 +146,7 @@ func TestLeaseIsRenewedEveryTenSecondsWithJitter(t *testing.T) {
 	assert.InDelta(t, 10.2, sum/float64(len(times)-1), 0.03)
 }
 
-// Recorded in truth/kubelet 01b: an unchanged status is posted every 305 to 306 seconds.
+// Recorded on a real kubelet: an unchanged status is posted every 305 to 306 seconds.
 func TestUnchangedStatusIsPostedEveryFiveMinutes(t *testing.T) {
 	b := newFixture(t, 1)
 	b.runFor(time.Minute)

@@ -71,7 +71,7 @@ func newFixtureWithPod(t *testing.T, seed uint64) *fixture {
 	return b
 }
 
-// Recorded in truth/kubelet 03a: the Lease is renewed within 7s of the outage's end, and nothing else is posted.
+// Recorded on a real kubelet: the Lease is renewed within 7s of the outage's end, and nothing else is posted.
 func TestShortAPIOutageOnlyDelaysLeaseRenewal(t *testing.T) {
 	for seed := range uint64(8) {
 		b := newFixtureWithPod(t, seed)
@@ -85,7 +85,7 @@ func TestShortAPIOutageOnlyDelaysLeaseRenewal(t *testing.T) {
 	}
 }
 
-// Recorded in truth/kubelet 03b and 03d: after the API server returns, the Lease is renewed in 0.1 to 7.0s. Ready=True
+// Recorded on a real kubelet: after the API server returns, the Lease is renewed in 0.1 to 7.0s. Ready=True
 // follows in 10 to 49s, at the first tick after the kubelet sees Unknown. A container that crashed during the outage
 // has been restarted.
 func TestNodeBecomesReadyAfterKubeletSeesUnknown(t *testing.T) {
@@ -110,7 +110,7 @@ func TestNodeBecomesReadyAfterKubeletSeesUnknown(t *testing.T) {
 	}
 }
 
-// Recovery times in seconds after a 100s API server outage, recorded in truth/kubelet 03d.
+// Recovery times in seconds after a 100s API server outage, recorded on a real kubelet.
 var (
 	recordedLeaseRecoverySeconds = samples.Sample{0.91, 2.2, 1.54, 5.17, 6.41, 0.42, 6.71, 3.35}
 	recordedReadyRecoverySeconds = samples.Sample{31.18, 31.79, 49.44, 41.15, 24.79, 35.98, 11.48, 14.72}
@@ -135,7 +135,7 @@ func TestOutageRecoveryTimesMatchRecordings(t *testing.T) {
 	assert.Greater(t, samples.TwoSampleKSPValue(ready, recordedReadyRecoverySeconds), 0.05, "median %.1f", ready.Quantile(0.5))
 }
 
-// Recorded in truth/kubelet 03b and 03d (n5): a periodic status report patches only what the kubelet knows to have
+// Recorded on a real kubelet: a periodic status report patches only what the kubelet knows to have
 // changed, so it does not mark the Node Ready before the kubelet has seen Unknown.
 func TestDueStatusDoesNotMakeTheNodeReady(t *testing.T) {
 	for seed := range uint64(8) {
@@ -152,7 +152,7 @@ func TestDueStatusDoesNotMakeTheNodeReady(t *testing.T) {
 	}
 }
 
-// Recorded in truth/kubelet 04a: packets held up by a network partition are delivered when it heals.
+// Recorded on a real kubelet: packets held up by a network partition are delivered when it heals.
 func TestLeaseRecoversImmediatelyAfterShortPartition(t *testing.T) {
 	b := newFixtureWithPod(t, 3)
 	b.datacenter.Isolate(b.machine)
@@ -163,7 +163,7 @@ func TestLeaseRecoversImmediatelyAfterShortPartition(t *testing.T) {
 	assert.LessOrEqual(t, b.leaseWriteTimes(healed)[0], 1.1)
 }
 
-// Recorded in truth/kubelet 09: a force-deleted pod's container runs until the pod watch recovers, and then gets 2s to
+// Recorded on a real kubelet: a force-deleted pod's container runs until the pod watch recovers, and then gets 2s to
 // exit. A graceful deletion that is seen late still gets its full grace period.
 func TestDeletionsDuringOutageAreAppliedAfterward(t *testing.T) {
 	b := newFixtureWithPod(t, 1)
@@ -199,7 +199,7 @@ func TestDeletionsDuringOutageAreAppliedAfterward(t *testing.T) {
 	assert.Nil(t, b.pod("graceful"))
 }
 
-// Recorded in truth/kubelet 07: a deleted Node is recreated only when the kubelet restarts. Its Lease follows one
+// Recorded on a real kubelet: a deleted Node is recreated only when the kubelet restarts. Its Lease follows one
 // renewal interval later.
 func TestDeletedNodeComesBackOnlyWithANewKubelet(t *testing.T) {
 	b := newFixtureWithPod(t, 1)

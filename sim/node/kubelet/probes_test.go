@@ -32,7 +32,7 @@ func (b *fixture) eventTimes(object, reason string, since sim.Time) []float64 {
 	return list
 }
 
-// Recorded in truth/kubelet 10: with default probe settings and a server that fails from 31.2s, probes fail at 40.4s,
+// Recorded on a real kubelet: with default probe settings and a server that fails from 31.2s, probes fail at 40.4s,
 // 50.4s and 60.4s. The container is then killed, and restarts as soon as it exits.
 func TestLivenessProbeThatFailsThreeTimesRestartsTheContainer(t *testing.T) {
 	b := newFixture(t, 1)
@@ -56,7 +56,7 @@ func TestLivenessProbeThatFailsThreeTimesRestartsTheContainer(t *testing.T) {
 	assert.Equal(t, int32(1), b.pod("live").Status.ContainerStatuses[0].RestartCount)
 }
 
-// Recorded in truth/kubelet 10 (liveign, http): the backoff is measured from the previous container's exit.
+// Recorded on a real kubelet: the backoff is measured from the previous container's exit.
 func TestLivenessKillBackOffCountsFromPreviousExit(t *testing.T) {
 	b := newFixture(t, 1)
 	b.runFor(15 * time.Second)

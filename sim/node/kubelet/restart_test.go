@@ -29,7 +29,7 @@ func withReadiness(pod *corev1.Pod) *corev1.Pod {
 	return pod
 }
 
-// Recorded in truth/kubelet 05a: a restarted kubelet renews its Lease after 0.4s, sees its pods after 1.4s, and
+// Recorded on a real kubelet: a restarted kubelet renews its Lease after 0.4s, sees its pods after 1.4s, and
 // restarts crashed containers after 1.7s. No status flaps.
 func TestRestartedKubeletFindsItsContainers(t *testing.T) {
 	b := newFixtureWithPod(t, 1)
@@ -66,7 +66,7 @@ func TestRestartedKubeletRestartsGracePeriod(t *testing.T) {
 	assert.InDelta(t, 31.3, ends[0], 0.5)
 }
 
-// Recorded in truth/kubelet 05c: without the API server, a restarted kubelet manages only static pods.
+// Recorded on a real kubelet: without the API server, a restarted kubelet manages only static pods.
 func TestRestartedKubeletWithoutAPIManagesOnlyStaticPods(t *testing.T) {
 	b := newFixtureWithPod(t, 1)
 	require.NoError(t, b.machine.Disk().WriteFileSync(manifestFile, []byte(staticManifest)))
@@ -89,7 +89,7 @@ func TestRestartedKubeletWithoutAPIManagesOnlyStaticPods(t *testing.T) {
 	assert.Positive(t, b.pod("crash").Status.ContainerStatuses[0].RestartCount)
 }
 
-// Recorded in truth/kubelet 06b: after a reboot, the same pods run in new sandboxes with restartCount increased by one
+// Recorded on a real kubelet: after a reboot, the same pods run in new sandboxes with restartCount increased by one
 // and no backoff. Pods with restartPolicy Never fail.
 func TestRebootRunsTheSamePodsAgain(t *testing.T) {
 	b := newFixtureWithPod(t, 1)

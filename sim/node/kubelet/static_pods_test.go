@@ -51,7 +51,7 @@ func (b *fixture) containerStartsAndExits(object string, since sim.Time) (starts
 
 const staticPod = "st-" + testNode
 
-// The expected times were recorded in truth/kubelet 08b.
+// The expected times were recorded on a real kubelet.
 func TestStaticPodFollowsItsManifest(t *testing.T) {
 	b := newFixture(t, 1)
 	b.runFor(10 * time.Second)
@@ -116,7 +116,7 @@ func TestUnreadableManifestStopsThePodAtTheNextFullRead(t *testing.T) {
 	assert.Nil(t, b.pod(staticPod))
 }
 
-// Recorded in truth/kubelet 08b: a deleted mirror pod is recreated in 0.02s, or only at the next sync if it was
+// Recorded on a real kubelet: a deleted mirror pod is recreated in 0.02s, or only at the next sync if it was
 // force-deleted.
 func TestDeletedMirrorPodComesBackAndItsContainerNeverStops(t *testing.T) {
 	b := newFixture(t, 1)

@@ -61,7 +61,7 @@ func exitErrorf(status int, format string, args ...any) error {
 }
 
 // startupDelay is the time that the programs take to start. The real ones took 0.04s to reject invalid arguments
-// (measured in truth/etcd).
+// (measured with a real etcd).
 const startupDelay = 40 * time.Millisecond
 
 // Programs returns the etcdctl, etcdutl and etcd commands.

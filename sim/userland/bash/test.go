@@ -125,7 +125,7 @@ func (r *runner) testBuiltin(args []string, io program.Streams) int {
 // evalTestArgs evaluates the arguments of test according to their number, as POSIX specifies. -o has lower precedence
 // than -a.
 func (r *runner) evalTestArgs(args []string) (holds bool, problem string) {
-	// A heuristic: the cost of scanning all arguments at each recursion level.
+	// Each level of the recursion scans all arguments, so charge the shell's work budget for that. The divisor is a heuristic.
 	if !r.Budget.Spend(r.proc, program.WorkSteps, len(args)/50) {
 		return false, ""
 	}

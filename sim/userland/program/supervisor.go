@@ -94,8 +94,8 @@ func (e *Environment) ReportRefusal(what string) {
 	if s.phase == duringExamination || s.seenRefusals[what] || len(s.refusals) == maxRefusals {
 		return
 	}
-	// Before the prompt opens, remember only the refusals in scripts that machines start (those have no Grant). They may recur
-	// later, and must not be attributed to the learner.
+	// Before the prompt opens, remember only the unmodeled commands of scripts that machines start, which run without a Grant. Such
+	// a script may repeat the command later, and that must not be attributed to the learner.
 	if s.phase == beforePrompt && e.Grant != nil {
 		return
 	}

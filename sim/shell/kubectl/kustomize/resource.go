@@ -149,11 +149,11 @@ var (
 // updateReferences makes the references between the resources use their current names.
 func updateReferences(all []*resource) {
 	for _, r := range all {
-		r.update(all, r.content, referencesByKind[r.kind()])
+		r.renameReferences(all, r.content, referencesByKind[r.kind()])
 		for _, spec := range r.podSpecs() {
-			r.update(all, spec, podReferences[:])
+			r.renameReferences(all, spec, podReferences[:])
 			for _, container := range containersOf(spec) {
-				r.update(all, container, containerReferences[:])
+				r.renameReferences(all, container, containerReferences[:])
 			}
 		}
 	}
@@ -163,8 +163,8 @@ func containersOf(podSpec object) []object {
 	return append(find(podSpec, "containers"), find(podSpec, "initContainers")...)
 }
 
-// update updates the references below root, which is a part of r.
-func (r *resource) update(all []*resource, root object, references []reference) {
+// renameReferences makes the given references below root use the new names of the objects in all. root is r or a map within r.
+func (r *resource) renameReferences(all []*resource, root object, references []reference) {
 	for _, ref := range references {
 		for _, holder := range find(root, ref.path) {
 			kind := cmp.Or(ref.kind, textOf(holder, "kind"))
