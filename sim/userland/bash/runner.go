@@ -31,6 +31,9 @@ type runner struct {
 	sourceDepth             int                        // number of files currently being sourced
 	substitutionFiles       []string                   // temporary files created for <(...)
 	statusSetBySubstitution bool                       // a $(...) has set the exit status during the current command
+
+	// statusIsSettled is true if set -e and the ERR trap have already acted on LastExitStatus, or must ignore it, as after "false && true".
+	statusIsSettled bool
 }
 
 // isSkippingStatements reports whether an exit, return, break or continue is skipping the remaining statements.
@@ -86,6 +89,7 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 	r.NestingDepth++
 	defer func() { r.NestingDepth-- }()
 	r.BlockIfSuspended(r.proc, "")
+	r.statusIsSettled = false
 	if !r.chargeWorkBudget(program.WorkSteps, budgetStepsPerCommand, io) {
 		return
 	}
@@ -96,6 +100,7 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 	}
 	if err := CheckSupported(stmt); err != nil {
 		r.fail(io, program.ExitUsage, "%v", err)
+		r.actOnFailure(stmt, io)
 		return
 	}
 	if stmt.Background {
@@ -107,8 +112,11 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 	if ok {
 		r.runCommand(stmt.Cmd, io)
 	}
+	isSettled := isAndOrList(stmt.Cmd) || isCompound(stmt.Cmd) && r.statusIsSettled
 	for _, f := range files {
-		switch err := f.close(); {
+		err := f.close()
+		isSettled = isSettled && err == nil
+		switch {
 		case errors.Is(err, hardware.ErrNoSpace):
 			r.LastExitStatus = 1
 			fmt.Fprintf(io.Stderr, "%s: write error: No space left on device\n", errorPrefix(stmt.Cmd))
@@ -125,20 +133,27 @@ func (r *runner) runStatement(stmt *syntax.Stmt, io program.Streams) {
 		} else {
 			r.LastExitStatus = 0
 		}
+	} else if !isSettled {
+		r.actOnFailure(stmt, io)
+	}
+	r.statusIsSettled = true
+}
+
+// actOnFailure runs the ERR trap and applies set -e, if a statement has failed outside of a condition.
+func (r *runner) actOnFailure(stmt *syntax.Stmt, io program.Streams) {
+	if r.LastExitStatus == 0 || r.conditionDepth > 0 || r.isSkippingStatements() {
 		return
 	}
-	if r.LastExitStatus != 0 && r.conditionDepth == 0 && !r.isSkippingStatements() && (!ok || !checksItsParts(stmt.Cmd)) {
-		if r.onError != "" {
-			status := r.LastExitStatus
-			r.conditionDepth++
-			r.eval(r.onError, io)
-			r.conditionDepth--
-			r.LastExitStatus = status
-		}
-		if r.options.errexit {
-			r.exiting = true
-			r.FailedStatement = stmt
-		}
+	if r.onError != "" {
+		status := r.LastExitStatus
+		r.conditionDepth++
+		r.eval(r.onError, io)
+		r.conditionDepth--
+		r.LastExitStatus = status
+	}
+	if r.options.errexit {
+		r.exiting = true
+		r.FailedStatement = stmt
 	}
 }
 
@@ -155,11 +170,15 @@ func errorPrefix(cmd syntax.Command) string {
 	return call.Args[0].Lit()
 }
 
-// checksItsParts reports whether set -e and the ERR trap apply to the parts of a command instead of to the whole.
-func checksItsParts(cmd syntax.Command) bool {
-	switch cmd := cmd.(type) {
-	case *syntax.BinaryCmd:
-		return cmd.Op == syntax.AndStmt || cmd.Op == syntax.OrStmt
+// isAndOrList reports whether cmd is an && or || list, whose parts have already been checked for failure individually.
+func isAndOrList(cmd syntax.Command) bool {
+	binary, ok := cmd.(*syntax.BinaryCmd)
+	return ok && (binary.Op == syntax.AndStmt || binary.Op == syntax.OrStmt)
+}
+
+// isCompound reports whether cmd is a group, conditional or loop. Its exit status is that of the last statement that it ran.
+func isCompound(cmd syntax.Command) bool {
+	switch cmd.(type) {
 	case *syntax.Block, *syntax.IfClause, *syntax.ForClause, *syntax.WhileClause, *syntax.CaseClause:
 		return true
 	}

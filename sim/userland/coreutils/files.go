@@ -178,6 +178,11 @@ func parseCopyArgs(c *programCall, o commandFlags) (from []string, to string, ok
 	return from, to, true
 }
 
+// sharesFileNames reports whether copying the directory from to the directory to would overwrite a file.
+func sharesFileNames(disk *hardware.Disk, from, to string) bool {
+	return slices.ContainsFunc(disk.List(from), func(file string) bool { return disk.Exists(to + strings.TrimPrefix(file, from)) })
+}
+
 func cp(c *programCall) int {
 	o := newCommandFlags(c)
 	recursive := o.defineBool("r", "recursive")
@@ -235,6 +240,10 @@ func cp(c *programCall) int {
 			status = c.Failf(1, "cp: cannot copy a directory, '%s', into itself, '%s'", name, into)
 		case !*recursive:
 			status = c.Failf(1, "cp: -r not specified; omitting directory '%s'", name)
+		case disk.Exists(into) && !c.Env.IsDir(into):
+			status = c.Failf(1, "cp: cannot overwrite non-directory '%s' with directory '%s'", destinationName(c, name, to), name)
+		case (*keep || *update || *ask) && sharesFileNames(disk, full, into):
+			status = c.Refusef(1, "cp: -n, -u and -i are not modelled by ksim for the files in a directory, and '%s' has some of them", to)
 		default:
 			if err := disk.CopyDir(disk, full, into); err != nil {
 				status = c.Failf(1, "cp: error writing '%s': No space left on device", to)

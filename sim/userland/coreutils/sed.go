@@ -215,10 +215,20 @@ func newLineIterator(text string) func() string {
 	return func() string { return from.ReadLine(nil) }
 }
 
+// resetRanges puts the commands in the state that they have before the first line. GNU's range 0,/PATTERN/ has then already begun, so
+// that the first line can end it.
+func resetRanges(list []*sedCommand) {
+	for _, c := range list {
+		c.inRange = c.startAddress != nil && *c.startAddress == sedAddress{} && c.endAddress != nil && c.endAddress.pattern != nil
+		resetRanges(c.block)
+	}
+}
+
 // streamSed applies sed commands to the lines returned by read, which returns "" at EOF. It writes each result
 // immediately.
 func streamSed(c *programCall, list []*sedCommand, read func() string, quiet bool, write func(string)) {
 	r := &sedRun{call: c, readLine: read, quiet: quiet}
+	resetRanges(list)
 	for r.lineIndex = 0; !r.quit && r.hasLine(r.lineIndex); r.lineIndex++ {
 		r.patternSpace, r.lineDeleted = r.lines[r.lineIndex], false
 		r.run(list)
@@ -275,10 +285,6 @@ func (r *sedRun) matches(a *sedAddress) bool {
 }
 
 func (r *sedRun) commandSelectsLine(c *sedCommand) bool {
-	// GNU's 0,/PATTERN/ is a range that has begun before the first line, so that the pattern can end it there.
-	if r.lineIndex == 0 && c.startAddress != nil && *c.startAddress == (sedAddress{}) && c.endAddress != nil && c.endAddress.pattern != nil {
-		c.inRange = true
-	}
 	switch n := r.lineIndex + 1; {
 	case c.startAddress == nil:
 		return true

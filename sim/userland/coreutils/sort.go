@@ -34,7 +34,7 @@ func sortLines(c *programCall) int {
 	for _, definition := range *definitions {
 		key, ok := parseSortKey(definition, global)
 		switch {
-		case !ok:
+		case !ok || key.countsLeadingBlanks() && *separator == "":
 			return c.Refusef(exitCodeSeriousError, "sort: invalid field specification '%s' (or not modelled by ksim)", definition)
 		case key.first == 0:
 			return c.Failf(exitCodeSeriousError, "sort: field number is zero: invalid field specification '%s'", definition)
@@ -72,12 +72,14 @@ func sortLines(c *programCall) int {
 
 // sortKey is the meaning of one option -k.
 type sortKey struct {
-	first, last int    // field numbers from 1; first is 0 for the whole line, and last is 0 for the end of the line
-	ordering    string // the letters of the options that apply, such as "nr"
+	first, last int // field numbers from 1; first is 0 for the whole line, and last is 0 for the end of the line
+	// Character positions from 1 within the first and the last field; 0 means the whole field.
+	firstChar, lastChar int
+	ordering            string // the letters of the options that apply, such as "nr"
 }
 
-// sortKeyPattern matches FIELD[OPTIONS][,FIELD[OPTIONS]]. Positions within a field, as in 2.3, are not modeled.
-var sortKeyPattern = regexp.MustCompile(`^(\d{1,9})([nrhfVb]*)(?:,(\d{1,9})([nrhfVb]*))?$`)
+// sortKeyPattern matches FIELD[.CHARACTER][OPTIONS][,FIELD[.CHARACTER][OPTIONS]].
+var sortKeyPattern = regexp.MustCompile(`^(\d{1,9})(?:\.(\d{1,9}))?([nrhfVbd]*)(?:,([1-9]\d{0,8})(?:\.(\d{1,9}))?([nrhfVbd]*))?$`)
 
 // parseSortKey parses the value of -k. A key without options of its own gets the global ones.
 func parseSortKey(definition, globalOrdering string) (key sortKey, ok bool) {
@@ -85,10 +87,17 @@ func parseSortKey(definition, globalOrdering string) (key sortKey, ok bool) {
 	if match == nil {
 		return key, false
 	}
-	key.first, _ = strconv.Atoi(match[1]) // cannot fail: the pattern has matched
-	key.last, _ = strconv.Atoi(match[3])  // 0 if it is missing
-	key.ordering = cmp.Or(match[2]+match[4], globalOrdering)
-	return key, true
+	number := func(digits string) int {
+		n, _ := strconv.Atoi(digits) // 0 if the number is missing
+		return n
+	}
+	return sortKey{first: number(match[1]), firstChar: number(match[2]), last: number(match[4]), lastChar: number(match[5]),
+		ordering: cmp.Or(match[3]+match[6], globalOrdering)}, true
+}
+
+// countsLeadingBlanks reports whether a character position depends on the blanks before a field, which textIn does not keep.
+func (k sortKey) countsLeadingBlanks() bool {
+	return (k.first > 1 && k.firstChar > 1 || k.last > 1 && k.lastChar > 0) && !strings.Contains(k.ordering, "b")
 }
 
 // textIn returns the part of a line that the key selects. An empty separator stands for white space.
@@ -104,14 +113,26 @@ func (k sortKey) textIn(line, separator string) string {
 	if k.first > last {
 		return ""
 	}
+	if k.lastChar > 0 && last == k.last {
+		fields[last-1] = fields[last-1][:min(k.lastChar, len(fields[last-1]))]
+	}
+	if k.firstChar > 1 {
+		fields[k.first-1] = fields[k.first-1][min(k.firstChar-1, len(fields[k.first-1])):]
+	}
 	return strings.Join(fields[k.first-1:last], cmp.Or(separator, " "))
 }
+
+// notInDictionaryOrder matches the characters that the option d ignores.
+var notInDictionaryOrder = regexp.MustCompile(`[^[:alnum:][:blank:]]`)
 
 // compare orders the key's texts of two lines.
 func (k sortKey) compare(a, b string) int {
 	has := func(letter rune) bool { return strings.ContainsRune(k.ordering, letter) }
 	if has('r') {
 		a, b = b, a
+	}
+	if has('d') {
+		a, b = notInDictionaryOrder.ReplaceAllString(a, ""), notInDictionaryOrder.ReplaceAllString(b, "")
 	}
 	switch {
 	case has('V'):

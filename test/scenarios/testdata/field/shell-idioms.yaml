@@ -12,3 +12,10 @@ steps:
   - {run: "bash -c 'set -e; for i in 1; do false && true; done; { false && true; }; echo survived'", output: survived}
   - {run: "bash -c 'set -e; { false; }; echo survived'", exit: 1, output: ^$}
   - {run: "bash -c 'echo ${00}'", output: bash}
+  - {run: "bash -c 'set -e; if true; then coproc cat; fi; echo survived'", exit: 2}
+  - {run: "bash -c 'set -e; f() { false && true; }; f; echo survived'", exit: 1}
+  - {run: "printf 'a\\nb\\nb\\n' | sed '/b/{0,/b/s/b/X/}' | xargs", output: ^a X b}
+  - {run: "printf 'cp-10\\ncp-9\\n' | sort -k1.4n | xargs", output: ^cp-9 cp-10}
+  - {run: "cp -rn d/. e", exit: 1, output: not modelled}
+  - {on: worker-1, run: "dd if=/dev/zero of=/fill bs=1M; true"}
+  - {on: worker-1, run: "bash -c 'set -e; { echo a; } > /x; echo survived'", exit: 1, output: No space left}
