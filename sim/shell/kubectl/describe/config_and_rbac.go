@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"ksim/sim/api"
+	"ksim/sim/api/podresources"
 )
 
 func (p *describer) configMap(c *corev1.ConfigMap) {
@@ -122,7 +123,7 @@ func (p *describer) writeLimitRangeRows(indent string, l *corev1.LimitRange) {
 		columns := [...]corev1.ResourceList{item.Min, item.Max, item.DefaultRequest, item.Default, item.MaxLimitRequestRatio}
 		all := corev1.ResourceList{}
 		for _, list := range columns {
-			addResources(all, list)
+			podresources.Add(all, list)
 		}
 		for _, name := range slices.Sorted(maps.Keys(all)) {
 			p.printf(0, "%s%s\t%s", indent, item.Type, name)

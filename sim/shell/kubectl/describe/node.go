@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim/api"
+	"ksim/sim/api/podresources"
 )
 
 func (p *describer) node(n *corev1.Node) error {
@@ -129,9 +130,9 @@ func (p *describer) nodePods(n *corev1.Node, pods []api.Object) {
 	requests, limits := corev1.ResourceList{}, corev1.ResourceList{}
 	for _, obj := range pods {
 		pod := obj.(*corev1.Pod)
-		request, limit := podResources(&pod.Spec, requestsOf), podResources(&pod.Spec, limitsOf)
-		addResources(requests, request)
-		addResources(limits, limit)
+		request, limit := podResources(&pod.Spec, podresources.Requests), podResources(&pod.Spec, podresources.Limits)
+		podresources.Add(requests, request)
+		podresources.Add(limits, limit)
 		p.printf(1, "%s\t%s\t\t%s\t%s\t%s\t%s\t%s\n", pod.Namespace, pod.Name, formatWithPercent(request, have, corev1.ResourceCPU),
 			formatWithPercent(limit, have, corev1.ResourceCPU), formatWithPercent(request, have, corev1.ResourceMemory),
 			formatWithPercent(limit, have, corev1.ResourceMemory), p.age(pod.CreationTimestamp))
@@ -171,54 +172,9 @@ func formatWithPercent(list, have corev1.ResourceList, name corev1.ResourceName)
 	return fmt.Sprintf("%s (%d%%)", quantity.String(), percent)
 }
 
-func requestsOf(r *corev1.ResourceRequirements) corev1.ResourceList { return r.Requests }
-func limitsOf(r *corev1.ResourceRequirements) corev1.ResourceList   { return r.Limits }
-
-func addResources(to, more corev1.ResourceList) {
-	for name, quantity := range more { // any order: each resource is summed independently
-		sum := to[name]
-		sum.Add(quantity)
-		to[name] = sum
-	}
-}
-
-// raiseResourcesToAtLeast raises each quantity in to so that it is at least the corresponding one in least.
-func raiseResourcesToAtLeast(to, least corev1.ResourceList) {
-	for name, quantity := range least { // any order: each resource is compared independently
-		if have, ok := to[name]; !ok || have.Cmp(quantity) < 0 {
-			to[name] = quantity
-		}
-	}
-}
-
-// podResources returns a pod's effective requests or limits: the sum over its containers or, if larger, the needs of
-// any init container plus the sidecars started before it (component-helpers resource/helpers.go).
+// podResources returns a pod's effective requests or limits, including its overhead.
 func podResources(spec *corev1.PodSpec, of func(*corev1.ResourceRequirements) corev1.ResourceList) corev1.ResourceList {
-	sum := corev1.ResourceList{}
-	sidecars := corev1.ResourceList{}
-	first := corev1.ResourceList{}
-	for i := range spec.Containers {
-		addResources(sum, of(&spec.Containers[i].Resources))
-	}
-	for i := range spec.InitContainers {
-		c := &spec.InitContainers[i]
-		if c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways {
-			addResources(sidecars, of(&c.Resources))
-			raiseResourcesToAtLeast(first, sidecars)
-			continue
-		}
-		own := corev1.ResourceList{}
-		addResources(own, sidecars)
-		addResources(own, of(&c.Resources))
-		raiseResourcesToAtLeast(first, own)
-	}
-	addResources(sum, sidecars)
-	raiseResourcesToAtLeast(sum, first)
-	if spec.Resources != nil {
-		for name, quantity := range of(spec.Resources) { // any order: each resource is overwritten independently
-			sum[name] = quantity
-		}
-	}
-	addResources(sum, spec.Overhead)
+	sum := podresources.Total(spec, of)
+	podresources.Add(sum, spec.Overhead)
 	return sum
 }
