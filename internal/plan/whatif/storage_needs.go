@@ -1,6 +1,7 @@
 package whatif
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -58,6 +59,8 @@ func (v *inventory) findStorageNeeds(c *candidate) {
 	for _, server := range slices.Sorted(maps.Keys(podsByServer)) {
 		node, service := v.findFileServer(server, c.namespace())
 		switch {
+		case service == nil && isServiceDomain(server):
+			c.why = cmp.Or(c.why, fmt.Sprintf("its volume is served by %s, but the files have no such Service", server))
 		case node == "" && service == nil:
 			v.externalFileServers = appendMissing(v.externalFileServers, server)
 		case podsByServer[server] < len(pods):
@@ -97,9 +100,9 @@ func (v *inventory) fileServersOf(pod *corev1.Pod) []string {
 }
 
 // findFileServer returns the name of the node, or else the Service, that has the given host name or IP address. It returns neither for a
-// server outside the cluster. Volumes are not mounted in the pod's namespace, so a short name does not stand for a Service.
+// server outside the cluster. A node or CSI driver mounts the volume, not the pod, so the name of a Service must include its namespace.
 func (v *inventory) findFileServer(host, namespace string) (node string, service *corev1.Service) {
-	if strings.Contains(host+".", ".svc.") {
+	if isServiceDomain(host) {
 		return "", v.serviceAt(host, namespace)
 	}
 	if v.dump != nil {
@@ -115,8 +118,14 @@ func (v *inventory) findFileServer(host, namespace string) (node string, service
 	if _, err := netip.ParseAddr(host); err == nil {
 		return "", v.serviceAt(host, namespace)
 	}
+	if service := v.serviceAt(host, namespace); service != nil && host == service.Name+"."+service.Namespace {
+		return "", service
+	}
 	return "", nil
 }
+
+// isServiceDomain reports whether a host name is in the cluster's DNS domain for Services, as in nfs.storage.svc.cluster.local.
+func isServiceDomain(host string) bool { return strings.Contains(host+".", ".svc.") }
 
 // assumedStorage describes what findStorageNeeds has assumed about the availability of volumes.
 func (v *inventory) assumedStorage() []string {

@@ -192,7 +192,7 @@ func splitListItems(document []byte) []fileChunk {
 			next = len(document)
 		}
 		switch text := document[at:next]; {
-		case bytes.HasPrefix(text, []byte("- ")), string(bytes.TrimSpace(text)) == "-" && text[0] == '-':
+		case bytes.HasPrefix(text, []byte("- ")), string(bytes.TrimRight(text, "\r\n")) == "-":
 			if !within {
 				return nil // a top-level sequence that is not under "items"
 			}

@@ -2,6 +2,7 @@ package provisioner
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,9 +21,9 @@ func FileServerOf(volume *corev1.PersistentVolume, class *storagev1.StorageClass
 	}
 	attribute := func(key string) string {
 		if class == nil {
-			return volume.Spec.CSI.VolumeAttributes[key]
+			return valueIgnoringCase(volume.Spec.CSI.VolumeAttributes, key)
 		}
-		return cmp.Or(volume.Spec.CSI.VolumeAttributes[key], class.Parameters[key])
+		return cmp.Or(valueIgnoringCase(volume.Spec.CSI.VolumeAttributes, key), valueIgnoringCase(class.Parameters, key))
 	}
 	switch volume.Spec.CSI.Driver {
 	case "nfs.csi.k8s.io":
@@ -30,6 +31,16 @@ func FileServerOf(volume *corev1.PersistentVolume, class *storagev1.StorageClass
 	case "smb.csi.k8s.io": // the source has the form //HOST/SHARE
 		host, _, _ := strings.Cut(strings.TrimPrefix(attribute("source"), "//"), "/")
 		return host
+	}
+	return ""
+}
+
+// valueIgnoringCase returns the value of a key, however it is capitalized, or "" if it is missing.
+func valueIgnoringCase(values map[string]string, key string) string {
+	for _, candidate := range slices.Sorted(maps.Keys(values)) {
+		if strings.EqualFold(candidate, key) {
+			return values[candidate]
+		}
 	}
 	return ""
 }

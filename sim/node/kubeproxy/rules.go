@@ -135,8 +135,12 @@ func (r *ruleSet) forNodePort(nodePort int) *Rule {
 	for object := range r.services.Find(strconv.Itoa(nodePort)) {
 		service := object.(*corev1.Service)
 		for i := range service.Spec.Ports {
-			if port := &service.Spec.Ports[i]; int(port.NodePort) == nodePort &&
-				(wantsUDP && port.Protocol == corev1.ProtocolUDP || !wantsUDP && isTCP(port)) {
+			port := &service.Spec.Ports[i]
+			hasProtocol := isTCP(port)
+			if wantsUDP {
+				hasProtocol = port.Protocol == corev1.ProtocolUDP
+			}
+			if int(port.NodePort) == nodePort && hasProtocol {
 				return r.forServicePort(service, port)
 			}
 		}
