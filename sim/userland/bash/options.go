@@ -14,8 +14,8 @@ import (
 
 // options holds the shell options controlled by set and shopt.
 type options struct {
-	errexit, nounset, pipefail, xtrace, noglob bool
-	nullglob, dotglob, globstar                bool
+	errexit, errtrace, nounset, pipefail, xtrace, noglob bool
+	nullglob, dotglob, globstar                          bool
 }
 
 // lookup returns a pointer to the option with the given letter or long name, or nil if it is not supported.
@@ -23,6 +23,8 @@ func (o *options) lookup(name string) *bool {
 	switch name {
 	case "e", "errexit":
 		return &o.errexit
+	case "E", "errtrace":
+		return &o.errtrace
 	case "u", "nounset":
 		return &o.nounset
 	case "x", "xtrace":
@@ -38,7 +40,7 @@ func (o *options) lookup(name string) *bool {
 // enabledLetters returns the value of $-, the letters of the enabled options.
 func (o *options) enabledLetters() string {
 	all := ""
-	for _, letter := range []string{"e", "f", "u", "x"} {
+	for _, letter := range []string{"e", "f", "u", "x", "E"} {
 		if *o.lookup(letter) {
 			all += letter
 		}
@@ -46,7 +48,7 @@ func (o *options) enabledLetters() string {
 	return all
 }
 
-const setBuiltinUsage = "set [-efux] [-o errexit|noglob|nounset|pipefail|xtrace] [--] [arg ...]"
+const setBuiltinUsage = "set [-efuxE] [-o errexit|errtrace|noglob|nounset|pipefail|xtrace] [--] [arg ...]"
 
 // Invocation is the command line of a shell (bash(1), OPTIONS).
 type Invocation struct {

@@ -409,7 +409,14 @@ func (r *runner) callFunction(body *syntax.Stmt, args []string, io program.Strea
 	}
 	r.params, r.loopDepth = args[1:], 0
 	r.locals = append(r.locals, map[string]savedVariable{})
+	onError := r.onError
+	if !r.options.errtrace { // a function inherits the ERR trap only with set -E
+		r.onError = ""
+	}
 	r.runStatement(body, io)
+	if !r.options.errtrace && r.onError == "" {
+		r.onError = onError
+	}
 	last := len(r.locals) - 1
 	r.restoreVariables(r.locals[last])
 	r.params = params

@@ -134,6 +134,9 @@ func (r *runner) subshell(p *sim.Proc) *runner {
 	inner.parentJobs = append(r.parentJobs[:len(r.parentJobs):len(r.parentJobs)], r.jobs...)
 	inner.jobs = nil
 	inner.onExit = ""
+	if !r.options.errtrace {
+		inner.onError = ""
+	}
 	inner.Interactive = false
 	inner.traps = &traps{}
 	inner.process = nil
