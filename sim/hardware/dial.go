@@ -46,6 +46,7 @@ func (d *pendingDial) begin(timeout time.Duration, routed func(*Machine)) *pendi
 		p.scope.After(loopbackLatency, "dial", func() { d.finish(nil, err) })
 		return d
 	}
+	d.timeout = timeout
 	if timeout >= 0 {
 		d.deadline = p.scope.After(timeout, "dial time-out", func() {
 			p.Kernel().SetCause(d.noResponseCause())
@@ -82,6 +83,7 @@ type pendingDial struct {
 	attempts           int
 	accepted           bool // a SYN has reached a listener
 	began              sim.Time
+	timeout            time.Duration // as passed to Dial
 	deadline           sim.Timer
 	retry              sim.Timer
 	done               func(*Conn, error)
@@ -259,6 +261,8 @@ func (d *pendingDial) sendSYN() {
 	if to == nil {
 		if d.floatingIP != nil {
 			d.retryARP()
+		} else if d.udp == nil && (d.timeout < 0 || d.timeout > connectTimeout) {
+			d.retry = p.scope.After(connectTimeout, "SYN", d.giveUp) // no retransmission would be answered
 		}
 		return
 	}
@@ -273,8 +277,7 @@ func (d *pendingDial) sendSYN() {
 		wait = time.Second << min(d.attempts-4, 7)
 	}
 	if d.attempts > synRetries {
-		net.datacenter.kernel.SetCause(d.noResponseCause())
-		d.finish(nil, d.wrapError(ErrConnectTimedOut))
+		d.giveUp()
 		return
 	}
 	d.attempts++
@@ -291,6 +294,15 @@ func (d *pendingDial) sendSYN() {
 		return
 	}
 	net.datacenter.kernel.Root().After(net.randomMessageDelay(from, to), "SYN", d.onSYNArrival)
+}
+
+// connectTimeout is how long Linux retransmits an unanswered SYN; see Dial.
+const connectTimeout = 131 * time.Second
+
+// giveUp fails the dial because none of its SYNs was answered.
+func (d *pendingDial) giveUp() {
+	d.process.Kernel().SetCause(d.noResponseCause())
+	d.finish(nil, d.wrapError(ErrConnectTimedOut))
 }
 
 // retryARP repeats the ARP request for the address every second, until it is answered or times out.

@@ -89,6 +89,21 @@ func TestDialToUnassignedAddressTimesOut(t *testing.T) {
 	require.ErrorIs(t, err, ErrNoSuchHost)
 }
 
+func TestDialWithoutTimeoutGivesUpLikeLinux(t *testing.T) {
+	r := newPodFixture(t)
+	r.podMachine.PowerOff()
+	for _, address := range []string{"10.96.0.1:443", "10.244.2.9:80"} { // unassigned, and on the machine that is off
+		began := r.kernel.Now()
+		var took time.Duration
+		r.client.Dial(address, sim.NoTimeout, func(_ *Conn, err error) {
+			assert.ErrorIs(t, err, ErrConnectTimedOut)
+			took = r.kernel.Now().Sub(began)
+		})
+		require.NoError(t, r.kernel.RunUntil(began.Add(time.Hour)))
+		assert.Equal(t, connectTimeout, took, address)
+	}
+}
+
 func TestDeletedPodIsUnreachableAfterARPTimeout(t *testing.T) {
 	r := newPodFixture(t)
 	_, took, err := r.request("10.244.2.9:80", "hello", 10*time.Second)
