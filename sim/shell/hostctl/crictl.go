@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -49,36 +50,21 @@ func crictl(c *programCall) int {
 			"\"unix:///run/containerd/containerd.sock\": %v", k.runtime.UnavailableError())
 	}
 	verb := args[0]
-	do := crictlVerbs[verb]
-	if do == nil {
+	command, isModelled := crictlVerbs[verb]
+	if !isModelled {
 		return c.Refusef(1, "crictl: the verb %s is not modelled by ksim; there are ps, pods, logs, inspect, exec, stop, rm, "+
 			"stopp, rmp, images, info, version", verb)
 	}
-	k.flags.BoolP("all", "a", false, "")
-	k.flags.BoolP("quiet", "q", false, "")
-	k.flags.String("name", "", "")
-	k.flags.String("namespace", "", "")
-	k.flags.StringP("state", "s", "", "")
-	k.flags.StringP("pod", "p", "", "")
-	longName := "follow"
-	if strings.HasPrefix(verb, "rm") {
-		longName = "force"
+	known := crictlFlags(verb)
+	for _, name := range command.flags {
+		k.flags.AddFlag(known.Lookup(name))
 	}
-	k.flags.BoolP(longName, "f", false, "")
-	k.flags.BoolP("interactive", "i", false, "")
-	k.flags.Bool("tty", false, "")
-	k.flags.Int("tail", -1, "")
-	k.flags.Int64P("timeout", "t", 0, "")
-	k.flags.StringP("output", "o", "", "")
 	k.flags.SetInterspersed(verb != "exec") // arguments after the container ID belong to the executed command
-	args = slices.Clone(args)
-	for i, arg := range args {
-		if verb == "exec" && (arg == "-it" || arg == "-ti" || arg == "-t") {
-			args[i] = "-i"
-		}
-	}
 	if err := k.flags.Parse(args[1:]); err != nil {
 		return c.Refusef(1, "crictl: %v (or not modelled by ksim)", err)
+	}
+	if !command.takesArguments && k.flags.NArg() > 0 {
+		return c.Refusef(1, "crictl: %s with the argument %q is not modelled by ksim", verb, k.flags.Arg(0))
 	}
 	format := "table"
 	if verb == "inspect" || verb == "info" {
@@ -87,16 +73,41 @@ func crictl(c *programCall) int {
 	if wanted := k.stringFlag("output"); wanted != "" && wanted != format {
 		return c.Refusef(1, "crictl: %s --output %s is not modelled by ksim; there is only %s", verb, wanted, format)
 	}
-	return do(k)
+	return command.run(k)
+}
+
+// crictlFlags returns the flags of all verbs. The letters f and t stand for different flags in different verbs.
+func crictlFlags(verb string) *pflag.FlagSet {
+	flags := pflag.NewFlagSet("crictl", pflag.ContinueOnError)
+	flags.BoolP("all", "a", false, "")
+	flags.BoolP("quiet", "q", false, "")
+	flags.String("name", "", "")
+	flags.String("namespace", "", "")
+	flags.StringP("state", "s", "", "")
+	flags.StringP("pod", "p", "", "")
+	flags.BoolP("interactive", "i", false, "")
+	flags.Int("tail", -1, "")
+	flags.StringP("output", "o", "", "")
+	if verb == "logs" {
+		flags.BoolP("follow", "f", false, "")
+	} else {
+		flags.BoolP("force", "f", false, "")
+	}
+	if verb == "exec" {
+		flags.BoolP("tty", "t", false, "")
+	} else {
+		flags.Int64P("timeout", "t", 0, "")
+	}
+	return flags
 }
 
 func (k *crictlRun) boolFlag(name string) bool {
-	value, _ := k.flags.GetBool(name) // cannot fail: the flag is always defined
+	value, _ := k.flags.GetBool(name) // false if the verb has no such flag
 	return value
 }
 
 func (k *crictlRun) stringFlag(name string) string {
-	value, _ := k.flags.GetString(name) // cannot fail: the flag is always defined
+	value, _ := k.flags.GetString(name) // empty if the verb has no such flag
 	return value
 }
 
@@ -128,6 +139,9 @@ func (k *crictlRun) printTable(rows [][]string) int {
 }
 
 func (k *crictlRun) ps() int {
+	if !slices.Contains([]string{"", "created", "running", "exited", "unknown"}, strings.ToLower(k.stringFlag("state"))) {
+		return k.Failf(1, "FATA[0000] --state should be one of created, running, exited or unknown")
+	}
 	rows := [][]string{{"CONTAINER", "IMAGE", "CREATED", "STATE", "NAME", "ATTEMPT", "POD ID", "POD", "NAMESPACE"}}
 	list := k.runtime.AllContainers()
 	slices.SortStableFunc(list, func(a, b *containerd.Container) int { return b.CreatedAt.Compare(a.CreatedAt) })
@@ -154,6 +168,9 @@ func (k *crictlRun) ps() int {
 }
 
 func (k *crictlRun) pods() int {
+	if !slices.Contains([]string{"", "ready", "notready"}, strings.ToLower(k.stringFlag("state"))) {
+		return k.Failf(1, "FATA[0000] --state should be ready or notready")
+	}
 	rows := [][]string{{"POD ID", "CREATED", "STATE", "NAME", "NAMESPACE", "ATTEMPT", "RUNTIME"}}
 	list := k.runtime.Sandboxes()
 	slices.SortStableFunc(list, func(a, b *containerd.Sandbox) int { return b.CreatedAt.Compare(a.CreatedAt) })
@@ -198,14 +215,20 @@ func (k *crictlRun) images() int {
 	return k.printTable(rows)
 }
 
-// forEachContainer calls do for each container named by an ID prefix in the arguments. what names the action in error
-// messages.
+// forEachContainer calls do for each container named by an ID prefix in the arguments, or for all containers with --all. what names
+// the action in error messages.
 func (k *crictlRun) forEachContainer(what string, do func(c *containerd.Container) error) int {
-	if k.flags.NArg() == 0 {
+	ids := k.flags.Args()
+	if k.boolFlag("all") {
+		ids = nil
+		for _, c := range k.runtime.AllContainers() {
+			ids = append(ids, c.ID)
+		}
+	} else if len(ids) == 0 || slices.Contains(ids, "") {
 		return k.Failf(1, "FATA[0000] ID cannot be empty")
 	}
 	status := 0
-	for _, id := range k.flags.Args() {
+	for _, id := range ids {
 		i := slices.IndexFunc(k.runtime.AllContainers(), func(c *containerd.Container) bool { return strings.HasPrefix(c.ID, id) })
 		err := fmt.Errorf("rpc error: code = NotFound desc = an error occurred when try to find container %q: not found", id)
 		if i >= 0 {
@@ -219,7 +242,7 @@ func (k *crictlRun) forEachContainer(what string, do func(c *containerd.Containe
 }
 
 func (k *crictlRun) stop() int {
-	seconds, _ := k.flags.GetInt64("timeout") // cannot fail: the flag is always defined
+	seconds, _ := k.flags.GetInt64("timeout") // cannot fail: the verb has this flag
 	return k.forEachContainer("stopping", func(c *containerd.Container) error {
 		err := k.runtime.StopContainer(k.Proc, c, time.Duration(seconds)*time.Second)
 		if err == nil {
@@ -231,7 +254,7 @@ func (k *crictlRun) stop() int {
 
 func (k *crictlRun) remove() int {
 	return k.forEachContainer("removing", func(c *containerd.Container) error {
-		if force, _ := k.flags.GetBool("force"); force && c.State == containerd.ContainerRunning {
+		if k.boolFlag("force") && c.State == containerd.ContainerRunning {
 			if err := k.runtime.StopContainer(k.Proc, c, 0); err != nil {
 				return err
 			}
@@ -248,7 +271,7 @@ func (k *crictlRun) remove() int {
 }
 
 func (k *crictlRun) logs() int {
-	tail, _ := k.flags.GetInt("tail") // cannot fail: the flag is always defined
+	tail, _ := k.flags.GetInt("tail") // cannot fail: the verb has this flag
 	return k.forEachContainer("getting logs of", func(c *containerd.Container) error {
 		print := func(after time.Time, tail int) {
 			lines := slices.Clone(c.LogLines())
@@ -342,31 +365,59 @@ func runContainerdCommand(c *programCall) int {
 	return 0
 }
 
-// removePod implements stopp and rmp by stopping all containers of a pod. The kubelet then recreates them.
-func (k *crictlRun) removePod() int {
+// forEachPod is like forEachContainer for pod sandboxes.
+func (k *crictlRun) forEachPod(what string, do func(s *containerd.Sandbox) error) int {
+	ids := k.flags.Args()
+	if k.boolFlag("all") {
+		ids = nil
+		for _, s := range k.runtime.Sandboxes() {
+			ids = append(ids, s.ID)
+		}
+	} else if len(ids) == 0 || slices.Contains(ids, "") {
+		return k.Failf(1, "FATA[0000] ID cannot be empty")
+	}
 	status := 0
-	for _, id := range k.flags.Args() {
-		found := false
-		for _, c := range slices.Clone(k.runtime.AllContainers()) {
-			if !strings.HasPrefix(c.SandboxID, id) {
-				continue
-			}
-			found = true
-			if c.State == containerd.ContainerRunning {
-				_ = k.runtime.StopContainer(k.Proc, c, 0) // ignore the error for a container that has just exited
-			}
+	for _, id := range ids {
+		sandboxes := k.runtime.Sandboxes()
+		err := errors.New("not found")
+		if i := slices.IndexFunc(sandboxes, func(s *containerd.Sandbox) bool { return strings.HasPrefix(s.ID, id) }); i >= 0 {
+			err = do(sandboxes[i])
 		}
-		if !found {
-			status = k.Failf(1, "FATA[0000] removing the pod sandbox %q: not found", id)
-			continue
+		if err != nil {
+			status = k.Failf(1, "FATA[0000] %s the pod sandbox %q: %v", what, id, err)
 		}
-		verb := "Removed"
-		if k.Args[1] == "stopp" {
-			verb = "Stopped"
-		}
-		k.Printf("%s sandbox %s\n", verb, id)
 	}
 	return status
+}
+
+// stopPods implements stopp. The kubelet then gives each pod a new sandbox and new containers.
+func (k *crictlRun) stopPods() int { return k.forEachPod("stopping", k.stopSandbox) }
+
+func (k *crictlRun) stopSandbox(s *containerd.Sandbox) error {
+	if err := k.runtime.StopPodSandbox(k.Proc, s.ID); err != nil {
+		return err
+	}
+	k.Printf("Stopped sandbox %s\n", s.ID)
+	return nil
+}
+
+// removePods implements rmp. A running sandbox is only removed with --force.
+func (k *crictlRun) removePods() int {
+	return k.forEachPod("removing", func(s *containerd.Sandbox) error {
+		if s.Ready && !k.boolFlag("force") {
+			return fmt.Errorf("pod sandbox %q is running, please stop it first", s.ID)
+		}
+		if s.Ready {
+			if err := k.stopSandbox(s); err != nil {
+				return err
+			}
+		}
+		if err := k.runtime.RemovePodSandbox(k.Proc, s.ID); err != nil {
+			return err
+		}
+		k.Printf("Removed sandbox %s\n", s.ID)
+		return nil
+	})
 }
 
 func (k *crictlRun) inspect() int {
@@ -419,18 +470,25 @@ func (k *crictlRun) formatAge(at time.Time) string {
 	return fmt.Sprintf("%d days ago", hours/24)
 }
 
-// crictlVerbs maps each modelled verb of crictl to its implementation, which returns the exit status.
-var crictlVerbs = map[string]func(*crictlRun) int{
-	"ps":      (*crictlRun).ps,
-	"pods":    (*crictlRun).pods,
-	"logs":    (*crictlRun).logs,
-	"inspect": (*crictlRun).inspect,
-	"stop":    (*crictlRun).stop,
-	"rm":      (*crictlRun).remove,
-	"images":  (*crictlRun).images,
-	"exec":    (*crictlRun).exec,
-	"version": (*crictlRun).version,
-	"info":    (*crictlRun).info,
-	"rmp":     (*crictlRun).removePod,
-	"stopp":   (*crictlRun).removePod,
+// crictlVerb describes a subcommand of crictl.
+type crictlVerb struct {
+	run            func(*crictlRun) int // returns the exit status
+	flags          []string             // the names of its modelled flags; see crictlFlags
+	takesArguments bool
+}
+
+// crictlVerbs holds the modelled subcommands by name.
+var crictlVerbs = map[string]crictlVerb{
+	"ps":      {run: (*crictlRun).ps, flags: []string{"all", "quiet", "name", "namespace", "state", "pod", "output"}},
+	"pods":    {run: (*crictlRun).pods, flags: []string{"quiet", "name", "namespace", "state", "output"}},
+	"images":  {run: (*crictlRun).images, flags: []string{"output"}},
+	"info":    {run: (*crictlRun).info, flags: []string{"output"}},
+	"version": {run: (*crictlRun).version},
+	"logs":    {run: (*crictlRun).logs, flags: []string{"follow", "tail"}, takesArguments: true},
+	"inspect": {run: (*crictlRun).inspect, flags: []string{"output"}, takesArguments: true},
+	"exec":    {run: (*crictlRun).exec, flags: []string{"interactive", "tty"}, takesArguments: true},
+	"stop":    {run: (*crictlRun).stop, flags: []string{"all", "timeout"}, takesArguments: true},
+	"rm":      {run: (*crictlRun).remove, flags: []string{"all", "force"}, takesArguments: true},
+	"stopp":   {run: (*crictlRun).stopPods, takesArguments: true},
+	"rmp":     {run: (*crictlRun).removePods, flags: []string{"all", "force"}, takesArguments: true},
 }

@@ -3,6 +3,7 @@ package hostctl
 import (
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -111,9 +112,9 @@ func systemctl(c *programCall) int {
 		}
 		return 0
 	case "list-units":
-		return r.listUnits()
+		return r.listUnits(units)
 	case "list-unit-files":
-		return r.listUnitFiles()
+		return r.listUnitFiles(units)
 	case "reboot":
 		return reboot(c)
 	case "poweroff", "halt":
@@ -368,11 +369,21 @@ func (r *systemdCommand) printState(state string) {
 	}
 }
 
-func (r *systemdCommand) listUnits() int {
+// matchesUnitPatterns reports whether there are no patterns, or one of them matches a service. The patterns and the name lack the
+// suffix ".service".
+func matchesUnitPatterns(patterns []string, name string) bool {
+	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(pattern string) bool {
+		matchesName, _ := path.Match(pattern, name) // an invalid pattern matches nothing
+		matchesUnit, _ := path.Match(pattern, name+".service")
+		return matchesName || matchesUnit
+	})
+}
+
+func (r *systemdCommand) listUnits(patterns []string) int {
 	rows := [][]string{{"UNIT", "LOAD", "ACTIVE", "SUB", "DESCRIPTION"}}
 	for _, name := range r.systemd.Services() {
 		status, err := r.systemd.Status(name)
-		if err != nil {
+		if err != nil || !matchesUnitPatterns(patterns, name) {
 			continue
 		}
 		active, sub := systemdStateNames(status)
@@ -385,15 +396,19 @@ func (r *systemdCommand) listUnits() int {
 	return 0
 }
 
-func (r *systemdCommand) listUnitFiles() int {
+func (r *systemdCommand) listUnitFiles(patterns []string) int {
 	rows := [][]string{{"UNIT FILE", "STATE", "PRESET"}}
 	for _, file := range r.systemd.UnitFiles() {
-		if name, ok := strings.CutSuffix(file, ".service"); ok && r.selectsState(r.systemd.UnitFileState(name)) {
+		name, isService := strings.CutSuffix(file, ".service")
+		if isService && matchesUnitPatterns(patterns, name) && r.selectsState(r.systemd.UnitFileState(name)) {
 			rows = append(rows, []string{file, r.systemd.UnitFileState(name), "enabled"})
 		}
 	}
 	printColumns(r.programCall, rows)
 	r.Printf("\n%d unit files listed.\n", len(rows)-1)
+	if len(rows) == 1 {
+		return 1
+	}
 	return 0
 }
 
