@@ -215,7 +215,7 @@ func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClu
 			what := kubectlArguments(workload)
 			p.First = append(p.First, "kubectl rollout restart "+what, "kubectl rollout status "+what+" --timeout 5m")
 		case hasKind(workload, "deployment", "statefulset"):
-			p.addScaleCommands(state, workload)
+			p.addScaleCommands(state, d.Release(), workload)
 			scaledUp = append(scaledUp, workload)
 		}
 	}
@@ -223,14 +223,14 @@ func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClu
 }
 
 // addScaleCommands adds the commands that give a workload, named as KIND/NAMESPACE/NAME, one more replica and take it away again.
-func (p *MaintenancePlan) addScaleCommands(state truth.ActualClusterState, workload string) {
+func (p *MaintenancePlan) addScaleCommands(state truth.ActualClusterState, release *api.Release, workload string) {
 	replicas := 1
 	for _, controller := range countReplicas(state) {
 		if controller.name() == workload {
 			replicas = controller.desired
 		}
 	}
-	if autoscaler := autoscalerOf(state, workload); autoscaler != nil { // The HPA would undo the scaling.
+	if autoscaler := autoscalerOf(state, release, workload); autoscaler != nil { // The HPA would undo the scaling.
 		setRange := func(least, most int) string {
 			return fmt.Sprintf(`kubectl patch hpa %s -n %s -p '{"spec":{"minReplicas":%d,"maxReplicas":%d}}'`,
 				autoscaler.Name, autoscaler.Namespace, least, most)
@@ -247,10 +247,11 @@ func (p *MaintenancePlan) addScaleCommands(state truth.ActualClusterState, workl
 }
 
 // autoscalerOf returns the HorizontalPodAutoscaler of a workload, named as KIND/NAMESPACE/NAME, or nil if it has none.
-func autoscalerOf(state truth.ActualClusterState, workload string) *autoscalingv2.HorizontalPodAutoscaler {
+func autoscalerOf(state truth.ActualClusterState, release *api.Release, workload string) *autoscalingv2.HorizontalPodAutoscaler {
 	for _, autoscaler := range listObjects[*autoscalingv2.HorizontalPodAutoscaler](state, api.HorizontalPodAutoscalers) {
 		target := autoscaler.Spec.ScaleTargetRef
-		if workload == strings.ToLower(target.Kind)+"/"+autoscaler.Namespace+"/"+target.Name {
+		isScalable := api.ScaleTargetResource(target, release) != nil
+		if isScalable && workload == strings.ToLower(target.Kind)+"/"+autoscaler.Namespace+"/"+target.Name {
 			return autoscaler
 		}
 	}

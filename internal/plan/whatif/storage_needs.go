@@ -80,7 +80,8 @@ func (v *inventory) findStorageNeeds(c *candidate) {
 	}
 }
 
-// fileServersOf returns the NFS and SMB servers of a pod's volumes. It also records the drivers of the pod's replicated volumes.
+// fileServersOf returns the NFS and SMB servers of a pod's volumes. It also records the pod's replicated volumes, and
+// those that do not name their server, for assumedStorage.
 func (v *inventory) fileServersOf(pod *corev1.Pod) []string {
 	var servers []string
 	for i := range pod.Spec.Volumes {
@@ -92,6 +93,8 @@ func (v *inventory) fileServersOf(pod *corev1.Pod) []string {
 			servers = appendMissing(servers, volume.NFS.Server)
 		case backend.fileServer != "":
 			servers = appendMissing(servers, backend.fileServer)
+		case provisioner.MountsFileServer(backend.driver):
+			v.externalFileServers = appendMissing(v.externalFileServers, "the unnamed one of the claim "+pod.Namespace+"/"+claim)
 		case provisioner.KeepsReplicasOnNodes(backend.driver):
 			v.replicatingDrivers = appendMissing(v.replicatingDrivers, backend.driver)
 		}

@@ -10,6 +10,14 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 )
 
+const (
+	nfsDriver = "nfs.csi.k8s.io"
+	smbDriver = "smb.csi.k8s.io"
+)
+
+// MountsFileServer reports whether the volumes of a CSI driver are on an NFS or SMB server.
+func MountsFileServer(driver string) bool { return driver == nfsDriver || driver == smbDriver }
+
 // FileServerOf returns the host name or IP address of the NFS or SMB server that holds a volume's data, or "" if the volume names none.
 // class is the volume's StorageClass and may be nil. Its parameters are consulted because volumes that ksim provisions have no attributes.
 func FileServerOf(volume *corev1.PersistentVolume, class *storagev1.StorageClass) string {
@@ -26,9 +34,9 @@ func FileServerOf(volume *corev1.PersistentVolume, class *storagev1.StorageClass
 		return cmp.Or(valueIgnoringCase(volume.Spec.CSI.VolumeAttributes, key), valueIgnoringCase(class.Parameters, key))
 	}
 	switch volume.Spec.CSI.Driver {
-	case "nfs.csi.k8s.io":
+	case nfsDriver:
 		return attribute("server")
-	case "smb.csi.k8s.io": // the source has the form //HOST/SHARE
+	case smbDriver: // the source has the form //HOST/SHARE
 		host, _, _ := strings.Cut(strings.TrimPrefix(attribute("source"), "//"), "/")
 		return host
 	}
