@@ -20,6 +20,7 @@ type KubectlBehavior struct {
 
 	DeletePrintsNamespace     bool   // kubectl delete prints the namespace: pod "x" deleted from default namespace
 	DeleteWarningPrefix       string // the first word of the warnings of kubectl delete
+	WarnsOfBooleanCascade     bool   // --cascade=true and --cascade=false are deprecated
 	SkewWarningPrefix         string // the first word of the warning about version skew
 	ControlPlaneTitle         string // what kubectl cluster-info calls the API server
 	PrintsEmptyPreferences    bool   // kubectl config view prints preferences: {}
@@ -71,6 +72,7 @@ func kubectlBehaviorOf(minor int) KubectlBehavior {
 		// Source: pkg/cmd/delete/delete.go in kubectl v0.33.0 and v0.34.0.
 		DeletePrintsNamespace:     minor >= 34,
 		DeleteWarningPrefix:       valueForMinor(minor, "warning", valueSinceMinor(19, "Warning")),
+		WarnsOfBooleanCascade:     minor >= 20,
 		SkewWarningPrefix:         valueForMinor(minor, "WARNING", valueSinceMinor(34, "Warning")),
 		ControlPlaneTitle:         valueForMinor(minor, "Kubernetes master", valueSinceMinor(20, "Kubernetes control plane")),
 		PrintsEmptyPreferences:    minor <= 33,

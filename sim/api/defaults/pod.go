@@ -6,6 +6,7 @@ import (
 	"github.com/distribution/reference"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/utils/ptr"
 
 	"ksim/sim/api/podresources"
 )
@@ -27,6 +28,9 @@ func defaultPod(p *corev1.Pod) {
 		}
 	}
 	defaultPodSpec(&p.Spec)
+	if *p.Spec.TerminationGracePeriodSeconds < 0 { // pod templates keep the value (Convert_v1_Pod_To_core_Pod, v1.36)
+		p.Spec.TerminationGracePeriodSeconds = ptr.To[int64](1)
+	}
 }
 
 func requestsFromLimits(r *corev1.ResourceRequirements) {

@@ -115,7 +115,10 @@ func (q *request) planDeletionOfTerminating(existing api.Object, hasFinalizers b
 		}
 		return updateAction{keepExisting: true}, false, nil
 	}
-	grace := max(*q.GracePeriodSeconds, 0)
+	grace := *q.GracePeriodSeconds
+	if grace < 0 {
+		grace = min(1, *old) // a negative grace period counts as one second
+	}
 	next := api.ShallowCopy(existing)
 	at := metav1.NewTime(existing.GetDeletionTimestamp().Add(time.Duration(grace-*old) * time.Second))
 	// the shorter grace period has already expired; do not set a deletionTimestamp in the past

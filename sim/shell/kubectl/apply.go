@@ -30,6 +30,7 @@ type applier struct {
 	*kubectl
 	dryRunMode dryRun
 	applied    []api.Object
+	deleter    *deleter // deletes for --force and --prune; nil in kubectl diff
 }
 
 func runApply(k *kubectl, args []string) error {
@@ -45,6 +46,11 @@ func runApply(k *kubectl, args []string) error {
 		return errors.New("must specify one of -f and -k")
 	}
 	if err := a.validate(); err != nil {
+		return err
+	}
+	grace, _ := k.flags.GetInt("grace-period") // cannot fail: the command defines this flag
+	a.deleter = &deleter{kubectl: k, dryRunMode: a.dryRunMode, gracePeriodSeconds: int64(grace)}
+	if a.deleter.cascadePolicy, err = k.propagationPolicy(); err != nil {
 		return err
 	}
 	list, problems := k.readManifestDocuments()
@@ -294,7 +300,9 @@ func (a *applier) patchWithRetry(at *resourceInfo, d *manifestDocument) (next ap
 
 func (a *applier) patchOnce(at *resourceInfo, d *manifestDocument) (api.Object, []byte, error) {
 	current := mustMarshal(a.toUnstructured(at.object).Object)
-	patch, kind, err := threeWayPatch(at.resource, []byte(at.object.GetAnnotations()[lastAppliedAnnotation]), d.desiredJSON, current)
+	lastApplied := []byte(at.object.GetAnnotations()[lastAppliedAnnotation])
+	overwrite := !a.flags.Changed("overwrite") || a.boolFlag("overwrite") // kubectl diff has no such flag
+	patch, kind, err := threeWayPatch(at.resource, lastApplied, d.desiredJSON, current, overwrite)
 	switch {
 	case err != nil:
 		return nil, nil, err
@@ -310,10 +318,8 @@ func (a *applier) patchOnce(at *resourceInfo, d *manifestDocument) (api.Object, 
 
 // deleteAndCreate deletes an object that cannot be patched, waits until it is gone and creates the desired one.
 func (a *applier) deleteAndCreate(at *resourceInfo, d *manifestDocument) (api.Object, error) {
-	grace, _ := a.flags.GetInt("grace-period")   // cannot fail: the command defines this flag
 	timeout, _ := a.flags.GetDuration("timeout") // cannot fail: the command defines this flag
-	x := &deleter{kubectl: a.kubectl, gracePeriodSeconds: int64(grace)}
-	if err := x.delete(at); err != nil {
+	if err := a.deleter.delete(at); err != nil {
 		return nil, err
 	}
 	if err := a.awaitGone(at, a.deadlineAfter(timeout)); err != nil {
@@ -334,14 +340,14 @@ func (a *applier) deleteAndCreate(at *resourceInfo, d *manifestDocument) (api.Ob
 }
 
 // threeWayPatch computes the patch that turns the current object into the modified one, given the last applied
-// (original) configuration.
-func threeWayPatch(res *api.Resource, original, modified, current []byte) ([]byte, types.PatchType, error) {
+// (original) configuration. Unless overwrite is true, it fails for a field of a built-in kind that someone else has changed.
+func threeWayPatch(res *api.Resource, original, modified, current []byte, overwrite bool) ([]byte, types.PatchType, error) {
 	empty := res.New()
 	meta, err := strategicpatch.NewPatchMetaFromStruct(empty)
 	if _, untyped := empty.(*unstructured.Unstructured); untyped || err != nil {
 		patch, err := jsonmergepatch.CreateThreeWayJSONMergePatch(original, modified, current)
 		return patch, types.MergePatchType, err
 	}
-	patch, err := strategicpatch.CreateThreeWayMergePatch(original, modified, current, meta, true)
+	patch, err := strategicpatch.CreateThreeWayMergePatch(original, modified, current, meta, overwrite)
 	return patch, types.StrategicMergePatchType, err
 }

@@ -10,7 +10,6 @@ import (
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 
-	"ksim/sim/api"
 	"ksim/sim/api/quantity"
 )
 
@@ -46,9 +45,6 @@ func runAutoscale(k *kubectl, args []string) error {
 		if scaler.Name == "" {
 			scaler.Name = at.name
 		}
-		if dry != dryRunClient || k.flags.Changed("namespace") {
-			scaler.Namespace = k.namespace
-		}
 		scaler.Spec.ScaleTargetRef = autoscalingv2.CrossVersionObjectReference{Kind: at.resource.GVK.Kind, Name: at.name,
 			APIVersion: at.resource.GVK.GroupVersion().String()}
 		scaler.Spec.MaxReplicas = most
@@ -56,7 +52,7 @@ func runAutoscale(k *kubectl, args []string) error {
 			scaler.Spec.MinReplicas = &least
 		}
 		scaler.Spec.Metrics = metrics
-		created, err := k.createObject(api.HorizontalPodAutoscalers, scaler, dry)
+		created, err := k.createGenerated(scaler, dry)
 		if err != nil {
 			return err
 		}

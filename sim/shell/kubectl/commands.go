@@ -16,7 +16,7 @@ func commands() map[string]commandFunc {
 	all := regularCommandFuncs()
 	for name, run := range configCommands() { // any order: each iteration sets a different map key
 		all["config "+name] = func(k *kubectl, args []string) error {
-			c, err := k.readConfig()
+			c, err := k.readConfigForCommand(name)
 			if err != nil {
 				return err
 			}
@@ -137,4 +137,5 @@ var unmodeledFlags = map[string]string{
 	"replace": "raw",
 	"run": "cascade detach-keys filename force grace-period kustomize pod-running-timeout " +
 		"recursive timeout wait",
+	"set env": "resolve",
 }

@@ -128,7 +128,7 @@ func setCluster(k *kubectl, c *kubeconfig, args []string) error {
 		delete(fields, "certificate-authority")
 		delete(fields, "certificate-authority-data")
 	}
-	if k.hasFlag("certificate-authority") {
+	if k.hasFlag("certificate-authority") || k.flags.Changed("insecure-skip-tls-verify") && !k.boolFlag("insecure-skip-tls-verify") {
 		delete(fields, "insecure-skip-tls-verify")
 	}
 	if err := k.setConfigFileFromFlag(fields, "certificate-authority"); err != nil {
@@ -276,6 +276,8 @@ func (c *kubeconfig) setByPath(property, value string, raw bool) error {
 		name, field = rest[:i], rest[i+1:]
 	}
 	switch {
+	case field != "" && value == "" && !c.hasEntry(kind, name):
+		return fmt.Errorf("current map key `%s` is invalid", name)
 	case field == "" && value != "":
 		return fmt.Errorf("can't set a map to a value: map[%s]", name)
 	case field == "" && kind == "contexts":
@@ -307,6 +309,17 @@ func (c *kubeconfig) setByPath(property, value string, raw bool) error {
 		fields = c.ensureCluster
 	}
 	return setKubeconfigField(fields(name), field, value, raw)
+}
+
+// hasEntry reports whether the list of the given kind (clusters, contexts or users) has an entry of that name.
+func (c *kubeconfig) hasEntry(kind, name string) bool {
+	switch kind {
+	case "clusters":
+		return slices.ContainsFunc(c.Clusters, func(x configCluster) bool { return x.Name == name })
+	case "users":
+		return slices.ContainsFunc(c.Users, func(x configUser) bool { return x.Name == name })
+	}
+	return c.context(name) != nil
 }
 
 // isConfigField reports whether entries of the given kind (clusters, contexts or users) have a settable field of that

@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -39,6 +40,9 @@ func (k *kubectl) cordonOptions(verb string, args []string) (dryRun, error) {
 // selectNodes fetches the Nodes named as worker-1 or node/worker-1, or else those that match the selector.
 func (k *kubectl) selectNodes(names []string) ([]*corev1.Node, error) {
 	var nodes []*corev1.Node
+	if len(names) == 0 && !k.hasFlag("selector") { // an empty selector must not select every node
+		return nil, errors.New(missingResourceMessage)
+	}
 	if len(names) == 0 {
 		byLabel, _, err := k.parseSelectorFlags()
 		if err != nil {

@@ -29,6 +29,8 @@ func runCreate(k *kubectl, args []string) error {
 		return err
 	case !k.hasFlag("filename") && !k.hasFlag("kustomize"):
 		return errors.New("must specify one of -f and -k")
+	case k.hasFlag("raw") && dry != dryRunNone:
+		return sim.Refusalf("kubectl create --raw with --dry-run is not modelled by ksim: add ?dryRun=All to the path instead")
 	case k.hasFlag("raw"):
 		return k.postRaw(k.stringFlag("raw"))
 	}
@@ -122,14 +124,7 @@ func (m createGenerator) run(k *kubectl, args []string) error {
 
 // createAndPrint creates an object and prints the result.
 func (k *kubectl) createAndPrint(obj api.Object, errorPrefix string, dry dryRun) error {
-	res := api.ResourceOf(obj)
-	if res.Namespaced && (dry != dryRunClient || k.flags.Changed("namespace")) {
-		obj.SetNamespace(k.namespace)
-	}
-	if k.boolFlag("save-config") {
-		saveConfig(obj)
-	}
-	created, err := k.createObject(res, obj, dry)
+	created, err := k.createGenerated(obj, dry)
 	if err != nil && errorPrefix != "" {
 		return fmt.Errorf("%s%v", errorPrefix, err)
 	}
@@ -137,6 +132,18 @@ func (k *kubectl) createAndPrint(obj api.Object, errorPrefix string, dry dryRun)
 		return err
 	}
 	return k.printResult(created, "created", dry)
+}
+
+// createGenerated creates an object that kubectl has built from its flags, in the current namespace and with --save-config applied.
+func (k *kubectl) createGenerated(obj api.Object, dry dryRun) (api.Object, error) {
+	res := api.ResourceOf(obj)
+	if res.Namespaced && (dry != dryRunClient || k.flags.Changed("namespace")) {
+		obj.SetNamespace(k.namespace)
+	}
+	if k.boolFlag("save-config") {
+		saveConfig(obj)
+	}
+	return k.createObject(res, obj, dry)
 }
 
 func requireFlag(k *kubectl, flag string) error {

@@ -101,7 +101,22 @@ func newTLSSecret(k *kubectl, _ string, _ []string) (api.Object, error) {
 		}
 		s.Data[key] = data
 	}
-	return s, nil
+	if err := checkPEMInput(s.Data[corev1.TLSCertKey], "certificate", "CERTIFICATE"); err != nil {
+		return nil, err
+	}
+	return s, checkPEMInput(s.Data[corev1.TLSPrivateKeyKey], "key", "PRIVATE KEY")
+}
+
+// checkPEMInput returns an error unless data holds a PEM block whose type ends in blockType. input names the data in the error. Whether
+// a key belongs to its certificate is not checked.
+func checkPEMInput(data []byte, input, blockType string) error {
+	switch text := string(data); {
+	case !strings.Contains(text, "-----BEGIN "):
+		return fmt.Errorf("tls: failed to find any PEM data in %s input", input)
+	case !strings.Contains(text, " "+blockType+"-----"):
+		return fmt.Errorf("tls: failed to find %q PEM block in %s input; PEM inputs may have been switched", blockType, input)
+	}
+	return nil
 }
 
 func newRegistrySecret(k *kubectl, _ string, _ []string) (api.Object, error) {
@@ -194,7 +209,7 @@ func (k *kubectl) addFromEnvFile(file string, add func(string, []byte) error) er
 		return fmt.Errorf("error reading %s: no such file or directory", file)
 	}
 	for _, line := range strings.Split(string(data), "\n") {
-		line = strings.TrimLeft(line, " \t")
+		line = strings.TrimLeft(strings.TrimSuffix(line, "\r"), " \t")
 		if line == "" || line[0] == '#' {
 			continue
 		}

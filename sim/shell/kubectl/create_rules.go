@@ -72,16 +72,9 @@ func (k *kubectl) policyRules() ([]rbacv1.PolicyRule, error) {
 	byGroup := map[string][]string{}
 	for _, word := range resources {
 		plain, sub, _ := strings.Cut(word, "/")
-		group := ""
-		if plain != "*" {
-			res, err := k.resourceForPolicyRule(plain)
-			if err != nil {
-				return nil, err
-			}
-			if err := checkSpecialRBACVerbs(verbs, res); err != nil {
-				return nil, err
-			}
-			plain, group = res.Plural, res.GVK.Group
+		plain, group, err := k.resourceAndGroupForPolicyRule(plain, verbs)
+		if err != nil {
+			return nil, err
 		}
 		if sub != "" {
 			plain += "/" + sub
@@ -97,6 +90,20 @@ func (k *kubectl) policyRules() ([]rbacv1.PolicyRule, error) {
 		rules = append(rules, rbacv1.PolicyRule{Verbs: verbs, NonResourceURLs: urls})
 	}
 	return rules, nil
+}
+
+// resourceAndGroupForPolicyRule returns the plural name and API group of a value of --resource, such as deploy or *.apps.
+func (k *kubectl) resourceAndGroupForPolicyRule(word string, verbs []string) (resource, group string, err error) {
+	isIdentity := slices.Contains([]string{"users", "groups", "userextras.authentication.k8s.io"}, word)
+	resource, group, _ = strings.Cut(word, ".")
+	if resource == "*" || isIdentity && slices.Contains(verbs, "impersonate") { // discovery does not list these
+		return resource, group, nil
+	}
+	res, err := k.resourceForPolicyRule(word)
+	if err != nil {
+		return "", "", err
+	}
+	return res.Plural, res.GVK.Group, checkSpecialRBACVerbs(verbs, res)
 }
 
 // resourceForPolicyRule is like resourceOf, but its error also names the API group that was searched.

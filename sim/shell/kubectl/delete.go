@@ -1,11 +1,13 @@
 package kubectl
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 
@@ -122,16 +124,28 @@ func (d *deleter) warn(text string) {
 
 // propagationPolicy parses --cascade, which was a boolean up to v1.19.
 func (k *kubectl) propagationPolicy() (metav1.DeletionPropagation, error) {
-	switch value := k.stringFlag("cascade"); value {
-	case "background", "true":
+	value := k.stringFlag("cascade")
+	switch value {
+	case "background":
 		return metav1.DeletePropagationBackground, nil
 	case "foreground":
 		return metav1.DeletePropagationForeground, nil
-	case "orphan", "false":
+	case "orphan":
 		return metav1.DeletePropagationOrphan, nil
-	default:
+	}
+	cascades, err := strconv.ParseBool(value)
+	if err != nil {
 		return "", fmt.Errorf(`invalid cascade value (%v). Must be "background", "foreground", or "orphan"`, value)
 	}
+	policy := metav1.DeletePropagationOrphan
+	if cascades {
+		policy = metav1.DeletePropagationBackground
+	}
+	if k.clientRelease().Kubectl.WarnsOfBooleanCascade {
+		k.Failf(0, "warning: --cascade=%s is deprecated (boolean value) and can be replaced with --cascade=%s.", value,
+			strings.ToLower(string(policy)))
+	}
+	return policy, nil
 }
 
 // delete sends the delete request and records the returned object, whose UID is needed for waiting.
@@ -142,7 +156,7 @@ func (d *deleter) delete(at *resourceInfo) error {
 	}
 	r := &api.Request{Verb: api.Delete, Resource: at.resource, Namespace: at.namespace, Name: at.name,
 		DryRun: d.dryRunMode == dryRunServer}
-	r.PropagationPolicy = new(cmp.Or(d.cascadePolicy, metav1.DeletePropagationBackground)) // kubectl always names a policy
+	r.PropagationPolicy = &d.cascadePolicy // kubectl always names a policy
 	if d.gracePeriodSeconds >= 0 {
 		r.GracePeriodSeconds = &d.gracePeriodSeconds
 	}
@@ -186,7 +200,7 @@ func (d *deleter) waitForAll(gone []*resourceInfo) error {
 		if errors.Is(err, errTimedOut) {
 			err = fmt.Errorf("%w on %s/%s", errTimedOut, at.resource.Plural, at.name)
 		}
-		if err != nil {
+		if err != nil && !apierrors.IsForbidden(err) { // a user who may not read the object does not wait for it
 			problems = append(problems, err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -178,13 +179,22 @@ func (k *kubectl) validationMode() string {
 	if k.flags.Lookup("validate") == nil {
 		return ""
 	}
-	switch value := strings.ToLower(k.stringFlag("validate")); value {
-	case "false", "ignore":
-		return "ignore"
-	case "warn":
-		return "warn"
+	value := k.stringFlag("validate")
+	switch isStrict, err := strconv.ParseBool(value); {
+	case err != nil:
+		return value
+	case isStrict:
+		return "strict"
 	}
-	return "strict"
+	return "ignore"
+}
+
+// validateValidationFlag returns an error if --validate has an unknown value.
+func (k *kubectl) validateValidationFlag() error {
+	if mode := k.validationMode(); !slices.Contains([]string{"", "strict", "warn", "ignore"}, mode) {
+		return fmt.Errorf("invalid - validate option %q; must be one of: strict (or true), warn, ignore (or false)", mode)
+	}
+	return nil
 }
 
 // checkTypeMeta returns an error if a document lacks apiVersion or kind.

@@ -118,7 +118,7 @@ func (k *kubectl) saveEdited(found []*resourceInfo, text string) error {
 		}
 		k.recordChangeCauseInDocument(d)
 		current := mustMarshal(k.toUnstructured(at.object).Object)
-		patch, kind, err := threeWayPatch(at.resource, current, mustMarshal(d.raw), current)
+		patch, kind, err := threeWayPatch(at.resource, current, mustMarshal(d.raw), current, true)
 		if err != nil {
 			return err
 		}

@@ -3,8 +3,6 @@ package kubectl
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -40,10 +38,7 @@ func runExpose(k *kubectl, args []string) error {
 		if err != nil {
 			return err
 		}
-		if dry != dryRunClient || k.flags.Changed("namespace") {
-			obj.SetNamespace(k.namespace)
-		}
-		created, err := k.createObject(api.Services, obj, dry)
+		created, err := k.createGenerated(obj, dry)
 		if err != nil {
 			return err
 		}
@@ -137,6 +132,9 @@ func (k *kubectl) podLabels(at *resourceInfo) (map[string]string, error) {
 		return obj.Spec.Selector, nil
 	}
 	selector := podSelectorOf(at.object)
+	if selector == nil {
+		return nil, fmt.Errorf("%sinvalid %s: no selectors, therefore cannot be exposed", failed, strings.ToLower(at.resource.GVK.Kind))
+	}
 	if len(selector.MatchExpressions) > 0 {
 		return nil, fmt.Errorf("%scouldn't convert expressions - \"%+v\" to map-based selector format", failed,
 			selector.MatchExpressions)
@@ -163,11 +161,11 @@ func parseLabels(text string) (map[string]string, error) {
 // servicePorts returns the ports given by --port, or else all ports that the exposed object declares, with their
 // protocols.
 func (k *kubectl) servicePorts(at *resourceInfo) ([]corev1.ServicePort, error) {
-	protocols := declaredPorts(at.object)
+	declared, protocols := declaredPorts(at.object)
 	wanted := strings.Split(k.stringFlag("port"), ",")
 	if k.stringFlag("port") == "" {
 		wanted = nil
-		for _, port := range slices.Sorted(maps.Keys(protocols)) {
+		for _, port := range declared {
 			wanted = append(wanted, strconv.Itoa(int(port)))
 		}
 		if len(wanted) == 0 && k.stringFlag("cluster-ip") != corev1.ClusterIPNone {
@@ -206,25 +204,28 @@ func (k *kubectl) servicePorts(at *resourceInfo) ([]corev1.ServicePort, error) {
 	return ports, nil
 }
 
-// declaredPorts maps each port that an object declares to its protocols.
-func declaredPorts(obj api.Object) map[int32][]corev1.Protocol {
-	ports := map[int32][]corev1.Protocol{}
+// declaredPorts returns the distinct ports that an object declares, in their order, and the protocols of each.
+func declaredPorts(obj api.Object) (ports []int32, protocols map[int32][]corev1.Protocol) {
+	protocols = map[int32][]corev1.Protocol{}
 	add := func(port int32, protocol corev1.Protocol) {
 		if protocol == "" {
 			protocol = corev1.ProtocolTCP
 		}
-		ports[port] = append(ports[port], protocol)
+		if protocols[port] == nil {
+			ports = append(ports, port)
+		}
+		protocols[port] = append(protocols[port], protocol)
 	}
 	if service, ok := obj.(*corev1.Service); ok {
 		for _, p := range service.Spec.Ports {
 			add(p.Port, p.Protocol)
 		}
-		return ports
-	}
-	for _, c := range podSpecOf(obj).Containers {
-		for _, p := range c.Ports {
-			add(p.ContainerPort, p.Protocol)
+	} else if spec := podSpecOf(obj); spec != nil {
+		for _, c := range spec.Containers {
+			for _, p := range c.Ports {
+				add(p.ContainerPort, p.Protocol)
+			}
 		}
 	}
-	return ports
+	return ports, protocols
 }

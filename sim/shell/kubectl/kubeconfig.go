@@ -73,6 +73,15 @@ func (k *kubectl) readConfig() (*kubeconfig, error) {
 	return merged, nil
 }
 
+// readConfigForCommand is like readConfig for the subcommand of kubectl config with the given name. All except view take a
+// missing --kubeconfig file for an empty one (GetStartingConfig in client-go tools/clientcmd/config.go, v0.36).
+func (k *kubectl) readConfigForCommand(name string) (*kubeconfig, error) {
+	if path := k.stringFlag("kubeconfig"); path != "" && name != "view" {
+		return k.readConfigFile(path, false)
+	}
+	return k.readConfig()
+}
+
 // readConfigFile loads one kubeconfig file. A missing file is an error only if required is true.
 func (k *kubectl) readConfigFile(path string, required bool) (*kubeconfig, error) {
 	config := &kubeconfig{path: k.Env.PathOnMachine(path)}

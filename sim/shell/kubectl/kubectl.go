@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -102,7 +103,10 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 			return k.Refusef(1, "error: --%s of kubectl is not modelled by ksim: there is no verbose log", name)
 		}
 	}
-	err := k.treatKustomizationAsFile()
+	err := cmp.Or(k.validateOutputFlag(), k.validateValidationFlag())
+	if err == nil {
+		err = k.treatKustomizationAsFile()
+	}
 	if err == nil && !isOfflineCommand(k.verb) {
 		err = k.connect()
 	}

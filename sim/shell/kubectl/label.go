@@ -114,10 +114,6 @@ func (t *labelOrAnnotationEditor) update(at *resourceInfo) error {
 	if t.metadataKind == "annotation" {
 		now = maps.Clone(next.GetAnnotations())
 	}
-	if t.boolFlag("list") {
-		t.printPairs(at, now)
-		return nil
-	}
 	if !t.boolFlag("overwrite") {
 		if err := t.refuseOverwriting(now); err != nil {
 			return err
@@ -135,10 +131,14 @@ func (t *labelOrAnnotationEditor) update(at *resourceInfo) error {
 	for _, key := range t.keysToRemove {
 		_, found := now[key]
 		gone = gone || found
-		if !found && t.metadataKind == "label" && t.dryRunMode != dryRunClient && !t.boolFlag("local") {
+		if !found && t.metadataKind == "label" && t.dryRunMode != dryRunClient && !t.boolFlag("local") && !t.boolFlag("list") {
 			t.Printf("label %q not found.\n", key)
 		}
 		delete(now, key)
+	}
+	if t.boolFlag("list") { // the result is printed, but not stored
+		t.printPairs(at, now)
+		return nil
 	}
 	if t.metadataKind == "label" {
 		next.SetLabels(now)

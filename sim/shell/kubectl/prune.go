@@ -75,9 +75,8 @@ func (a *applier) pruneResource(res *api.Resource, namespaces []string, kept map
 				continue
 			}
 			if a.dryRunMode != dryRunClient {
-				x := &deleter{kubectl: a.kubectl, dryRunMode: a.dryRunMode, gracePeriodSeconds: -1}
 				at := &resourceInfo{resource: res, namespace: obj.GetNamespace(), name: obj.GetName()}
-				if err := x.delete(at); err != nil {
+				if err := a.deleter.delete(at); err != nil {
 					return fmt.Errorf("error pruning objects: %w", err)
 				}
 			}

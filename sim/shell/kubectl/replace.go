@@ -70,7 +70,11 @@ func (k *kubectl) replaceByForce(list []manifestDocument, problems []error, grac
 	if grace == 0 {
 		grace = 1 // 0 is raised to 1, as in kubectl delete without --force
 	}
-	x := &deleter{kubectl: k, gracePeriodSeconds: int64(grace)}
+	policy, err := k.propagationPolicy()
+	if err != nil {
+		return err
+	}
+	x := &deleter{kubectl: k, gracePeriodSeconds: int64(grace), cascadePolicy: policy}
 	var old []*resourceInfo
 	for i := range list {
 		d := &list[i]

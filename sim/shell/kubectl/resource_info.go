@@ -72,6 +72,9 @@ func (k *kubectl) selectObjects(args []string, byType bool) ([]*resourceInfo, er
 	}
 	var found []*resourceInfo
 	for _, t := range list {
+		if t.name != "" && t.resource.Namespaced && k.hasFlag("all-namespaces") {
+			return nil, errors.New("a resource cannot be retrieved by name across all namespaces")
+		}
 		if t.name != "" {
 			found = append(found, &resourceInfo{resource: t.resource, namespace: k.namespaceOf(t.resource), name: t.name})
 			continue
@@ -194,6 +197,17 @@ func (k *kubectl) printResult(obj api.Object, done string, dry dryRun) error {
 		return printer.PrintObj(k.withServedVersion(obj), k.Stdout)
 	}
 	return printer.PrintObj(k.toUnstructured(obj), k.Stdout)
+}
+
+// validateOutputFlag returns an error if a command that changes objects would be unable to print them afterwards.
+func (k *kubectl) validateOutputFlag() error {
+	changesObjects := slices.Contains([]string{"annotate", "apply", "autoscale", "certificate", "create", "edit", "expose", "label",
+		"patch", "replace", "rollout", "run", "scale", "set", "taint"}, strings.Fields(k.verb)[0])
+	if !changesObjects || k.flags.Lookup("template") == nil {
+		return nil
+	}
+	_, err := k.outputFormat().Printer()
+	return err
 }
 
 // printsTypedObjects reports whether the command prints objects that it built itself. Their JSON fields appear in

@@ -42,48 +42,78 @@ func runRun(k *kubectl, args []string) error {
 	if obj, err = k.applyOverrides(obj); err != nil {
 		return err
 	}
-	if k.boolFlag("attach") || k.boolFlag("stdin") {
-		return k.runAttached(obj, dry)
+	if k.attachesToNewPod() {
+		return k.runAttached(obj, pod)
 	}
-	if err := k.createAndPrint(obj, "", dry); err != nil || !k.boolFlag("expose") {
+	if !k.boolFlag("expose") {
+		return k.createAndPrint(obj, "", dry)
+	}
+	created, err := k.createGenerated(obj, dry)
+	if err != nil {
 		return err
 	}
-	port, _ := strconv.Atoi(k.stringFlag("port")) // cannot fail: buildPodForRun has validated the port
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: args[0]}}
-	service.Spec.Selector = pod.Labels
-	service.Spec.Ports = []corev1.ServicePort{{Port: int32(port), TargetPort: intstr.FromInt32(int32(port)),
-		Protocol: corev1.ProtocolTCP}}
-	return k.createAndPrint(service, "", dry)
+	exposeErr := k.exposeNewPod(pod, dry) // kubectl prints the Service before the pod
+	return aggregateErrors(exposeErr, k.printResult(created, "created", dry))
 }
 
-// runAttached creates a pod and stays attached until the pod terminates or the user exits its shell.
-func (k *kubectl) runAttached(obj api.Object, dry dryRun) error {
+// attachesToNewPod reports whether kubectl run attaches. --stdin implies that, unless --attach=false is given.
+func (k *kubectl) attachesToNewPod() bool {
+	return k.boolFlag("attach") || k.boolFlag("stdin") && !k.flags.Changed("attach")
+}
+
+// exposeNewPod creates and prints the Service of kubectl run --expose.
+func (k *kubectl) exposeNewPod(pod *corev1.Pod, dry dryRun) error {
+	port := pod.Spec.Containers[0].Ports[0].ContainerPort
+	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: pod.Name}}
+	if k.hasFlag("labels") {
+		service.Labels = pod.Labels
+	}
+	service.Spec.Selector = pod.Labels
+	service.Spec.Ports = []corev1.ServicePort{{Port: port, TargetPort: intstr.FromInt32(port), Protocol: corev1.ProtocolTCP}}
+	if err := k.createAndPrint(service, "", dry); err != nil {
+		return err
+	}
+	if k.stringFlag("output") == "yaml" {
+		k.Printf("---\n")
+	}
+	return nil
+}
+
+// runAttached creates obj, which must be a pod, and stays attached until it terminates or the user exits its shell. generated is the
+// same pod before --overrides were applied.
+func (k *kubectl) runAttached(obj api.Object, generated *corev1.Pod) error {
 	pod, ok := obj.(*corev1.Pod)
 	if !ok {
 		return sim.Refusalf("ksim attaches only to pods: say --restart=Never")
 	}
-	if pod.Namespace == "" {
-		pod.Namespace = k.namespace
-	}
-	stdout := k.Stdout
-	k.Stdout = io.Discard // kubectl does not print "created" for a pod that it attaches to
-	err := k.createAndPrint(pod, "", dry)
-	k.Stdout = stdout
-	if err != nil {
+	if _, err := k.createGenerated(pod, dryRunNone); err != nil {
 		return err
+	}
+	created := "pod/" + pod.Name
+	if k.boolFlag("expose") && k.exposeNewPod(generated, dryRunNone) == nil { // like kubectl, attach even without the Service
+		created += " service/" + generated.Name
 	}
 	afterExit := "true"
 	if k.boolFlag("rm") {
-		afterExit = fmt.Sprintf("kubectl delete pod %s -n %s", pod.Name, pod.Namespace)
+		afterExit = fmt.Sprintf("kubectl delete %s -n %s", created, pod.Namespace)
 	}
-	if err := k.attach(pod, pod.Spec.Containers[0].Name, afterExit); err != nil || k.OpenedNestedShell != nil {
+	afterShellExit := afterExit
+	if k.boolFlag("quiet") {
+		afterShellExit += " >/dev/null"
+	}
+	err := k.attach(pod, pod.Spec.Containers[0].Name, afterShellExit)
+	if k.OpenedNestedShell != nil {
 		return err
 	}
-	if pod.Spec.RestartPolicy == corev1.RestartPolicyNever && !k.boolFlag("leave-stdin-open") {
+	if err == nil && pod.Spec.RestartPolicy != corev1.RestartPolicyAlways && !k.boolFlag("leave-stdin-open") {
 		err = k.waitForPodExit(pod)
 	}
 	if k.boolFlag("rm") {
-		k.Exec(k.proc, k.Env, strings.Fields(afterExit), k.Streams)
+		streams := k.Streams
+		if k.boolFlag("quiet") {
+			streams.Stdout = io.Discard
+		}
+		k.Exec(k.proc, k.Env, strings.Fields(afterExit), streams)
 	}
 	return err
 }
@@ -132,7 +162,7 @@ func (k *kubectl) validateRunFlags(args []string) error {
 	case restart != corev1.RestartPolicyAlways && restart != corev1.RestartPolicyNever &&
 		restart != corev1.RestartPolicyOnFailure:
 		return usageErrorWithHelpf("run", "invalid restart policy: %s", restart)
-	case k.boolFlag("rm") && !k.boolFlag("attach") && !k.boolFlag("stdin"):
+	case k.boolFlag("rm") && !k.attachesToNewPod():
 		return usageErrorWithHelpf("run", "--rm should only be used for attached containers")
 	case k.clientRelease().Kubectl.RunCreatesDeployments && k.hasFlag("generator") && k.stringFlag("generator") != "run-pod/v1":
 		return sim.Refusalf("--generator=%s is not modelled by ksim: leave it out, or say run-pod/v1", k.stringFlag("generator"))

@@ -81,8 +81,10 @@ func (s *setCommand) image(args []string) error {
 		for _, pair := range pairs {
 			name, image, _ := strings.Cut(pair, "=")
 			found := false
-			for _, c := range containersOf(spec, name) {
-				c.Image, found = image, true
+			for _, c := range containersOf(spec, "*") {
+				if name == "*" || name == c.Name {
+					c.Image, found = image, true
+				}
 			}
 			if !found {
 				s.errs = append(s.errs, fmt.Errorf("error: unable to find container named %q", name))
@@ -195,6 +197,9 @@ func (s *setCommand) updatePodSpecs(done, what string, change func(api.Object, *
 		}
 		if err != nil {
 			s.errs = append(s.errs, fmt.Errorf("error: %s/%s\n %w", typeName(at.resource), at.name, err))
+			continue
+		}
+		if s.hasFlag("list") { // set env --list prints the result without storing it
 			continue
 		}
 		if err := s.sendPatch(at, next, done, what); err != nil {

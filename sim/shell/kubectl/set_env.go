@@ -24,7 +24,7 @@ func (s *setCommand) env(args []string) error {
 		}
 	}
 	more, _ := s.flags.GetStringArray("env") // cannot fail: the command defines this flag
-	vars, removed, err := s.parseEnv(append(more, pairs...))
+	vars, removed, err := s.parseEnv(s.expandStdinArgument(append(more, pairs...)))
 	switch {
 	case err != nil:
 		return err
@@ -56,9 +56,6 @@ func (s *setCommand) env(args []string) error {
 	if err := s.loadTargets(resources); err != nil {
 		return err
 	}
-	if s.boolFlag("list") {
-		s.dryRunMode = dryRunClient // --list must not modify anything
-	}
 	return s.updatePodSpecs("env updated", "env update to pod template:", func(obj api.Object, spec *corev1.PodSpec) error {
 		return s.setEnv(obj, spec, vars, removed)
 	})
@@ -66,6 +63,22 @@ func (s *setCommand) env(args []string) error {
 
 func isEnvArgument(arg string) bool {
 	return strings.Contains(arg, "=") || strings.HasSuffix(arg, "-") && arg != "-" || arg == "-"
+}
+
+// expandStdinArgument replaces the argument "-" with the NAME=VALUE lines of standard input, without comments.
+func (s *setCommand) expandStdinArgument(pairs []string) []string {
+	at := slices.Index(pairs, "-")
+	if at < 0 {
+		return pairs
+	}
+	var read []string
+	for line := range strings.Lines(s.Stdin.ReadAll(s.proc)) {
+		line, _, _ = strings.Cut(strings.TrimRight(line, "\r\n"), "#")
+		if strings.Contains(line, "=") {
+			read = append(read, line)
+		}
+	}
+	return slices.Replace(pairs, at, at+1, read...)
 }
 
 // parseEnv parses NAME=VALUE and NAME- arguments.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/fields"
 
 	"ksim/sim"
@@ -30,6 +31,8 @@ type objectConditionWaiter struct {
 	deadline sim.Time
 	// if not nil, called when the first list does not contain the object
 	onAbsent func() (done bool, err error)
+	// if not nil, called when the first list is forbidden
+	onForbidden func() (done bool, err error)
 	// called for each change; returning true or an error ends the wait
 	onEvent             func(event api.WatchEvent) (bool, error)
 	lastResourceVersion string // the last resourceVersion seen
@@ -54,6 +57,11 @@ func (f *objectConditionWaiter) run() error {
 			FieldSelector: fields.OneTermEqualSelector("metadata.name", f.object.name)})
 		if api.IsNotFound(err) { // the resource type is no longer served, so the object is gone
 			if done, err := f.processList(nil, f.lastResourceVersion == ""); done || err != nil {
+				return err
+			}
+		}
+		if first && f.onForbidden != nil && apierrors.IsForbidden(err) {
+			if done, err := f.onForbidden(); done || err != nil {
 				return err
 			}
 		}

@@ -246,5 +246,16 @@ func (k *kubectl) awaitGone(at *resourceInfo, deadline sim.Time) error {
 		onEvent: func(e api.WatchEvent) (bool, error) {
 			return e.Type == api.Deleted || at.object != nil && e.Object.GetUID() != at.object.GetUID(), nil
 		}}
+	// The real kubectl always gets the object before it lists. That only matters to a user who may not list.
+	f.onForbidden = func() (bool, error) {
+		resp, err := k.sendRequest(&api.Request{Verb: api.Get, Resource: at.resource, Namespace: at.namespace, Name: at.name})
+		if api.IsNotFound(err) {
+			return true, nil
+		}
+		if err != nil {
+			return false, err
+		}
+		return f.onEvent(api.WatchEvent{Type: api.Modified, Object: resp.Object})
+	}
 	return f.run()
 }
