@@ -49,6 +49,11 @@ type KubeadmBehavior struct {
 	KubeletPauseImageFlag      bool   // kubeadm gives the kubelet --pod-infra-container-image
 	ExcludesFromLoadBalancers  bool   // control plane Nodes get the label exclude-from-external-load-balancers
 
+	// Validation.
+
+	ValidatesSubnetSizes  bool // the service and pod subnets must not be too large or too small for the nodes
+	MixesSocketWithConfig bool // --cri-socket and --patches may be given with --config; an estimate for v1.21 to v1.26
+
 	// Static pod manifests.
 
 	StaticPodAnnotations      bool // static pods are annotated with their advertised endpoints
@@ -244,6 +249,8 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		ExcludesFromLoadBalancers: minor >= 21,
 
 		StaticPodAnnotations:      minor >= 18,
+		ValidatesSubnetSizes:      minor >= 20,
+		MixesSocketWithConfig:     minor <= 26,
 		StaticPodSeccomp:          minor >= 22,
 		StaticPodPriority:         minor >= 27,
 		NamedProbePort:            minor >= 34,

@@ -140,6 +140,10 @@ func (c *invocation) receiveSnapshot(client *raft.Client, s *clientSpec, name st
 		fields = append(fields, "etcd-version", r.Content.Version())
 	}
 	c.log("info", "", c.logCallerLocation("snapshot/v3_snapshot.go", 111, 88), "fetched snapshot", fields...)
+	if disk.IsDir(c.Env.PathOnMachine(name)) { // Go's os.Rename reports this as EEXIST
+		disk.Remove(part)
+		return "", fmt.Errorf("could not rename %[1]s.part to %[1]s (rename %[1]s.part %[1]s: file exists)", name)
+	}
 	if err := disk.Rename(part, c.Env.PathOnMachine(name)); err != nil {
 		return "", fmt.Errorf("could not rename %s.part to %s (%w)", name, name, err)
 	}

@@ -2,6 +2,7 @@ package kubeadm
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
@@ -110,7 +111,26 @@ func (c *renewableCert) renew(r *invocation) error {
 	if !r.version.Kubeadm.RenewalReplacesCA && config.TLS != nil {
 		id.RootCAs = config.TLS.RootCAs
 	}
-	return r.Env.Machine.Disk().Write(path, controlplane.KubeconfigWithCertificates(config.Server, config.User, id))
+	disk := r.Env.Machine.Disk()
+	content, _ := disk.Read(path) // cannot fail: ReadKubeconfig has just read the file
+	if _, isUnedited := content.(*hardware.LazyFileText); !isUnedited && config.TLS != nil && len(config.TLS.Chain) > 0 {
+		text, _ := disk.ReadFile(path)
+		if renewed, ok := replaceEmbeddedCredentials(string(text), config.TLS, id); ok {
+			return disk.WriteFile(path, []byte(renewed))
+		}
+	}
+	return disk.Write(path, controlplane.KubeconfigWithCertificates(config.Server, config.User, id))
+}
+
+// replaceEmbeddedCredentials replaces the certificates and the key in the text of a kubeconfig file, and keeps the rest. ok is false
+// if the text does not embed the old client certificate.
+func replaceEmbeddedCredentials(text string, old *hardware.TLSClient, renewed controlplane.KubeconfigCredentials) (_ string, ok bool) {
+	encode := base64.StdEncoding.EncodeToString
+	replacer := strings.NewReplacer(
+		encode(old.Chain[0].PEM()), encode(renewed.Certificate.PEM()),
+		encode(hardware.PrivateKeyPEM(old.Chain[0].Key)), encode(hardware.PrivateKeyPEM(renewed.Certificate.Key)),
+		"certificate-authority-data: "+encode(old.RootCAs.PEM()), "certificate-authority-data: "+encode(renewed.RootCAs.PEM()))
+	return replacer.Replace(text), strings.Contains(text, encode(old.Chain[0].PEM()))
 }
 
 // runCertsCommand implements kubeadm certs, which older releases call kubeadm alpha certs.

@@ -17,11 +17,24 @@ import (
 // Models --config and kubeadm config (cmd/kubeadm/app/cmd/config.go, validation/validation.go, v1.15 to v1.36): print,
 // migrate, validate. Leaves out: component configurations, --allow-experimental-api.
 
-// flagsAllowedWithConfig are the flags that may be combined with --config (ValidateMixedArguments).
+// flagsAllowedWithConfig are the flags that at least one command accepts together with --config.
 var flagsAllowedWithConfig = []string{"config", "ignore-preflight-errors", "dry-run", "kubeconfig", "v", "certificate-key", "token",
 	"upload-certs", "experimental-upload-certs", "skip-certificate-key-print", "skip-token-print", "skip-phases", "yes",
 	"force", "node-name", "control-plane", "old-config", "new-config", "allow-deprecated-api", "cri-socket", "patches",
 	"kubeconfig-dir", "client-name", "org", "validity-period", "output", "print-config", "rootfs", "vmodule"}
+
+// isAllowedWithConfig reports whether the current command accepts a flag together with --config (ValidateMixedArguments).
+func (r *invocation) isAllowedWithConfig(flag string) bool {
+	if r.command == "init" || r.command == "join" || r.command == "reset" {
+		switch flag {
+		case "token", "certificate-key", "control-plane", "force":
+			return false
+		case "cri-socket", "patches":
+			return r.version.Kubeadm.MixesSocketWithConfig
+		}
+	}
+	return slices.Contains(flagsAllowedWithConfig, flag)
+}
 
 // readConfig reads the file given by --config. It returns nil if the flag is not set.
 func (r *invocation) readConfig() (*config.File, error) {
@@ -31,7 +44,7 @@ func (r *invocation) readConfig() (*config.File, error) {
 	}
 	var mixed []string
 	r.flags.Visit(func(f *pflag.Flag) {
-		if !slices.Contains(flagsAllowedWithConfig, f.Name) {
+		if !r.isAllowedWithConfig(f.Name) {
 			mixed = append(mixed, f.Name)
 		}
 	})
@@ -270,7 +283,7 @@ func (r *invocation) validateConfig() error {
 	}
 	if file.Cluster != nil {
 		file.Cluster.SetDefaults(r.version)
-		if err := file.Cluster.Validate(); err != nil {
+		if err := file.Cluster.Validate(r.version); err != nil {
 			return err
 		}
 	}

@@ -1,8 +1,10 @@
 package kubeadm
 
 import (
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -156,7 +158,10 @@ func (r *invocation) newInitRun() (*initRun, error) {
 	}
 	c.KubernetesVersion = i.release.Version()
 	c.SetDefaults(r.version)
-	if err := c.Validate(); err != nil {
+	if err := c.Validate(r.version); err != nil {
+		return nil, &statusError{exitCodeValidation, err}
+	}
+	if err := checkCertificateKey(i.certificateKey); err != nil {
 		return nil, &statusError{exitCodeValidation, err}
 	}
 	if i.token == "" {
@@ -167,10 +172,39 @@ func (r *invocation) newInitRun() (*initRun, error) {
 	return i, nil
 }
 
+// checkCertificateKey returns an error unless key is empty or an AES-256 key in hexadecimal.
+func checkCertificateKey(key string) error {
+	const keySize = 32
+	switch decoded, err := hex.DecodeString(key); {
+	case err != nil:
+		return fmt.Errorf("certificateKey: Invalid value: %q: certificate key decoding error: %w", key, err)
+	case key != "" && len(decoded) != keySize:
+		return fmt.Errorf("certificateKey: Invalid value: %q: invalid certificate key size %d, the key must be an AES key of size %d",
+			key, len(decoded), keySize)
+	}
+	return nil
+}
+
+// resolveVersionLabel turns a label of one minor release, such as stable-1.35, into a version. For the labels of the newest
+// release, such as stable and latest-1, it returns "". Other text is returned as it is.
+func resolveVersionLabel(text string) string {
+	switch parts := versionLabel.FindStringSubmatch(text); {
+	case parts == nil:
+		return text
+	case parts[1] == "":
+		return ""
+	default:
+		return "v1." + parts[1] + ".0"
+	}
+}
+
+// versionLabel matches the labels that kubeadm looks up at dl.k8s.io. Its group is the minor release.
+var versionLabel = regexp.MustCompile(`^(?:stable|latest)(?:-1(?:\.(\d+))?)?$`)
+
 // chooseRelease selects the release given by --kubernetes-version, or else the newest that this kubeadm can install.
 func (i *initRun) chooseRelease() error {
-	given := i.clusterConfig.KubernetesVersion
-	if given == "" || strings.HasPrefix(given, "stable") {
+	given := resolveVersionLabel(i.clusterConfig.KubernetesVersion)
+	if given == "" {
 		i.release = i.version
 		if i.version.Minor < api.NewestMinor && i.version.Kubeadm.LogsVersionFallback && !slices.Contains(i.operands, "addon") {
 			i.klog('I', "version.go", "remote version is much newer: %s; falling back to: stable-1.%d",

@@ -129,7 +129,9 @@ func (i *initRun) uploadCertsPhase() error {
 			return err
 		}
 	}
-	i.Printf("[upload-certs] Using certificate key:\n%s\n", i.certificateKey)
+	if !i.boolFlag("skip-certificate-key-print") {
+		i.Printf("[upload-certs] Using certificate key:\n%s\n", i.certificateKey)
+	}
 	return nil
 }
 
@@ -245,7 +247,9 @@ func (i *initRun) bootstrapTokenPhase() error {
 	if !i.version.Kubeadm.CapitalizedRBACMessages {
 		first = "configured"
 	}
-	i.printMessageForRelease("[bootstraptoken] using token: %s", "[bootstrap-token] Using token: %s", i.token)
+	if !i.boolFlag("skip-token-print") {
+		i.printMessageForRelease("[bootstraptoken] using token: %s", "[bootstrap-token] Using token: %s", i.token)
+	}
 	if i.version.Kubeadm.InitPhases {
 		i.Printf("[bootstrap-token] Configuring bootstrap tokens, cluster-info ConfigMap, RBAC Roles\n")
 	}

@@ -154,5 +154,6 @@ func (i *initRun) printDryRunManifests() error {
 		"The certificates or kubeconfig files would not be printed due to their sensitive nature\n[dryrun] Please examine "+
 		"the %q directory for details about what would be written\n", dir, dir)
 	i.printDryRunFiles(i.firstNode().StaticPods())
+	i.process.ReportUnmodeled("kubeadm init --dry-run writes no files", "the real kubeadm writes them to the directory that it names")
 	return nil
 }

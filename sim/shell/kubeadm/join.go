@@ -62,6 +62,14 @@ func (r *invocation) checkDiscovery() error {
 	case cmp.Or(r.stringFlag("tls-bootstrap-token"), token) != token:
 		r.process.ReportUnmodeled("kubeadm join --tls-bootstrap-token has no effect", "a real kubelet requests its certificate with it")
 	}
+	if address := r.operands[0]; strings.Count(address, ":") != 1 && !strings.Contains(address, "]:") {
+		problem := "too many colons"
+		if !strings.Contains(address, ":") {
+			problem = "missing port"
+		}
+		return &statusError{exitCodeValidation,
+			fmt.Errorf("discovery.bootstrapToken.apiServerEndpoint: Invalid value: %[1]q: address %[1]s: %[2]s in address", address, problem)}
+	}
 	return nil
 }
 

@@ -131,6 +131,11 @@ func preflightPathCheckName(check, path string) string {
 // warnings (RunChecks).
 func (r *invocation) reportChecks(checks []checkResult) error {
 	ignored := r.listFlag("ignore-preflight-errors")
+	isAll := func(name string) bool { return strings.EqualFold(name, "all") }
+	if slices.ContainsFunc(ignored, isAll) && slices.ContainsFunc(ignored, func(name string) bool { return !isAll(name) }) {
+		return fmt.Errorf("ignore-preflight-errors: Invalid value: %q: don't specify individual checks if 'all' is used",
+			strings.ToLower(strings.Join(ignored, ",")))
+	}
 	var fatal strings.Builder
 	for _, c := range checks {
 		if c.err == nil {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -113,6 +114,9 @@ func (r *invocation) createToken() error {
 			return err
 		}
 	}
+	if !r.boolFlag("print-join-command") && r.stringFlag("certificate-key") != "" { // kubeadm has created the token by now
+		return errors.New("cannot use --certificate-key without --print-join-command")
+	}
 	if !r.boolFlag("print-join-command") {
 		r.Printf("%s\n", token)
 		return nil
@@ -136,6 +140,11 @@ func (r *invocation) customizeToken(secret *corev1.Secret) error {
 		secret.Data["description"] = []byte(description)
 	}
 	if groups := r.listFlag("groups"); len(groups) > 0 {
+		for _, group := range groups {
+			if !regexp.MustCompile(groupPattern).MatchString(group) {
+				return fmt.Errorf("bootstrap group %q is invalid (must match %s)", group, groupPattern)
+			}
+		}
 		secret.Data["auth-extra-groups"] = []byte(strings.Join(groups, ","))
 	}
 	if usages := r.listFlag("usages"); len(usages) > 0 {
@@ -178,6 +187,9 @@ func (r *invocation) deleteTokens() error {
 
 // tokenPattern matches a bootstrap token (BootstrapTokenPattern in k8s.io/cluster-bootstrap token/api/types.go).
 const tokenPattern = `\A([a-z0-9]{6})\.([a-z0-9]{16})\z`
+
+// groupPattern matches an extra group of a bootstrap token (BootstrapGroupPattern in the same file).
+const groupPattern = `\Asystem:bootstrappers:[a-z0-9:-]{0,255}[a-z0-9]\z`
 
 func validToken(token string) bool { return regexp.MustCompile(tokenPattern).MatchString(token) }
 
@@ -236,6 +248,7 @@ func (r *invocation) checkToken(token string) error {
 	valid := s != nil && string(s.Data["token-secret"]) == secret && string(s.Data["usage-bootstrap-signing"]) == "true"
 	switch {
 	case valid:
+		r.noteIfTokenLacksPermissions(s)
 		return nil
 	case err != nil && isConnectionError(err):
 		return fmt.Errorf("couldn't validate the identity of the API Server: %w", err)
@@ -243,4 +256,13 @@ func (r *invocation) checkToken(token string) error {
 	return fmt.Errorf("couldn't validate the identity of the API Server: could not find a JWS signature in the "+
 		"cluster-info "+
 		"ConfigMap for token ID %q", id)
+}
+
+// noteIfTokenLacksPermissions gives a notice if kubeadm's default role bindings would not let a node join with a token.
+func (r *invocation) noteIfTokenLacksPermissions(token *corev1.Secret) {
+	groups := strings.Split(string(token.Data["auth-extra-groups"]), ",")
+	if string(token.Data["usage-bootstrap-authentication"]) != "true" || !slices.Contains(groups, phases.DefaultTokenGroup) {
+		r.process.ReportUnmodeled("kubeadm join does not check the usages and groups of its token",
+			"a real join needs the usage authentication, and the permissions of the group "+phases.DefaultTokenGroup)
+	}
 }

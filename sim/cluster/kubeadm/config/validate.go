@@ -10,11 +10,12 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"ksim/sim/api"
 )
 
 // Models the validation of kubeadm's configuration (cmd/kubeadm/app/apis/kubeadm/validation/validation.go,
-// util/endpoint.go, v1.34): addresses, names, subnets and feature gates. Leaves out: the sizes of subnets, and which
-// release has which feature gate.
+// util/endpoint.go, v1.34): addresses, names, subnets and feature gates. Leaves out: which release has which feature gate.
 
 // featureGates lists the feature gates that any release of kubeadm has had (cmd/kubeadm/app/features/features.go).
 var featureGates = strings.Fields(`Auditing ControlPlaneKubeletLocalMode CoreDNS DynamicKubeletConfig EtcdLearnerMode
@@ -41,16 +42,28 @@ func ParseFeatureGates(text string) (map[string]bool, error) {
 	return gates, nil
 }
 
-// Validate returns kubeadm's error if a configuration whose defaults are set is invalid.
-func (c *ClusterConfiguration) Validate() error {
+// Validate returns kubeadm's error if a configuration whose defaults are set is invalid for that release of kubeadm.
+func (c *ClusterConfiguration) Validate(release *api.Release) error {
 	if err := validateEndpoint(c.ControlPlaneEndpoint); err != nil {
 		return err
 	}
 	var errs field.ErrorList
 	for _, subnets := range [][2]string{{"serviceSubnet", c.Networking.ServiceSubnet}, {"podSubnet", c.Networking.PodSubnet}} {
 		for subnet := range strings.SplitSeq(subnets[1], ",") {
-			if _, err := netip.ParsePrefix(subnet); err != nil && subnets[1] != "" {
-				errs = append(errs, field.Invalid(field.NewPath("networking", subnets[0]), subnets[1], "couldn't parse subnet"))
+			at := field.NewPath("networking", subnets[0])
+			prefix, err := netip.ParsePrefix(subnet)
+			if err != nil && subnets[1] != "" {
+				errs = append(errs, field.Invalid(at, subnets[1], "couldn't parse subnet"))
+			}
+			if err != nil || !release.Kubeadm.ValidatesSubnetSizes {
+				continue
+			}
+			problem := serviceSubnetSizeProblem(prefix)
+			if subnets[0] == "podSubnet" {
+				problem = c.podSubnetSizeProblem(prefix)
+			}
+			if problem != "" {
+				errs = append(errs, field.Invalid(at, subnet, problem))
 			}
 		}
 	}
@@ -74,6 +87,41 @@ func (c *ClusterConfiguration) Validate() error {
 		return errs.ToAggregate()
 	}
 	return nil
+}
+
+// serviceSubnetSizeProblem says why a subnet is too small or too large for Services. It returns "" if the size is allowed.
+func serviceSubnetSizeProblem(subnet netip.Prefix) string {
+	const minAddresses, maxHostBits = 10, 20
+	addressBits := subnet.Addr().BitLen()
+	switch hostBits := addressBits - subnet.Bits(); {
+	case hostBits > maxHostBits:
+		return fmt.Sprintf("specified service subnet is too large; for %d-bit addresses, the mask must be >= %d", addressBits,
+			addressBits-maxHostBits)
+	case 1<<hostBits < minAddresses:
+		return fmt.Sprintf("subnet with %d address(es) is too small, the minimum is %d", 1<<hostBits, minAddresses)
+	}
+	return ""
+}
+
+// podSubnetSizeProblem says why a subnet cannot be divided into the subnets of nodes. It returns "" if it can.
+func (c *ClusterConfiguration) podSubnetSizeProblem(subnet netip.Prefix) string {
+	const maxMaskDifference = 16
+	flag, nodeMask := "node-cidr-mask-size-ipv4", 24
+	if subnet.Addr().Is6() {
+		flag, nodeMask = "node-cidr-mask-size-ipv6", 64
+	}
+	for _, arg := range c.ControllerManager.ExtraArgs.Flags {
+		if size, err := strconv.Atoi(arg.Value); err == nil && (arg.Name == flag || arg.Name == "node-cidr-mask-size") {
+			nodeMask = size
+		}
+	}
+	switch {
+	case subnet.Bits() > nodeMask:
+		return fmt.Sprintf("the size of pod subnet with mask %d is smaller than the size of node subnet with mask %d", subnet.Bits(), nodeMask)
+	case nodeMask-subnet.Bits() > maxMaskDifference:
+		return fmt.Sprintf("pod subnet mask (%d) and node-mask (%d) difference is greater than %d", subnet.Bits(), nodeMask, maxMaskDifference)
+	}
+	return ""
 }
 
 // validateEndpoint checks a controlPlaneEndpoint, which may be empty and may lack the port.

@@ -113,11 +113,14 @@ func (n *Node) NewToken() string {
 	return string(text[:6]) + "." + string(text[6:])
 }
 
+// DefaultTokenGroup is the group of bootstrap tokens that kubeadm allows to join nodes.
+const DefaultTokenGroup = "system:bootstrappers:kubeadm:default-node-token"
+
 // TokenSecret returns the Secret of a bootstrap token that nodes can join with. A ttl of 0 means that it never expires.
 func (n *Node) TokenSecret(token string, ttl time.Duration, description string) *corev1.Secret {
 	secret := n.TokenSecretWithoutUsages(token, ttl, description)
 	secret.Data["usage-bootstrap-authentication"], secret.Data["usage-bootstrap-signing"] = []byte("true"), []byte("true")
-	secret.Data["auth-extra-groups"] = []byte("system:bootstrappers:kubeadm:default-node-token")
+	secret.Data["auth-extra-groups"] = []byte(DefaultTokenGroup)
 	return secret
 }
 
