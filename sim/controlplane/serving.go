@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -146,7 +147,7 @@ func (e handshakeLogEntry) String() string {
 }
 
 // Authenticate verifies a client's certificate, which servers do for every request. It returns false and no error if the
-// client has none or the server asks for none.
+// client has none, the server asks for none, or the certificate has no common name.
 func (s *SecureServing) Authenticate(client *hardware.TLSClient) (bool, error) {
 	if len(client.Chain) == 0 || s.ClientCA.Path == "" {
 		return false, nil
@@ -154,8 +155,10 @@ func (s *SecureServing) Authenticate(client *hardware.TLSClient) (bool, error) {
 	verify := func() error {
 		return hardware.TLSServer{ClientCAs: s.ClientCA.Loaded()}.VerifyClient(s.process.Machine(), client)
 	}
+	subject := client.Chain[0].Subject
+	hasCommonName := subject != "" && !strings.HasPrefix(subject, ", ")
 	if verify() == nil {
-		return true, nil
+		return hasCommonName, nil
 	}
 	s.reload()
 	if err := verify(); err != nil {
@@ -168,7 +171,7 @@ func (s *SecureServing) Authenticate(client *hardware.TLSClient) (bool, error) {
 		}
 		return false, err
 	}
-	return true, nil
+	return hasCommonName, nil
 }
 
 // LogUnauthenticated logs why a request gets 401 Unauthorized.

@@ -75,22 +75,40 @@ func (f *validator) validateMiscKind(obj runtime.Object) {
 	case *storagev1.CSIDriver:
 		f.validateCSIDriver(&o.Spec, specPath())
 	case *certificatesv1.CertificateSigningRequest:
-		if _, err := hardware.ParseCertificateRequest(o.Spec.Request); err != nil {
-			f.addInvalid(specPath().Child("request"), o.Spec.Request, err.Error())
-		}
-		if len(o.Spec.Usages) == 0 {
-			f.addRequired(specPath().Child("usages"), "")
-		}
-		if !strings.Contains(o.Spec.SignerName, "/") {
-			f.addInvalid(specPath().Child("signerName"), o.Spec.SignerName,
-				"must be a fully qualified domain and path of the form 'example.com/signer-name'")
-		}
+		f.validateCertificateRequest(&o.Spec, specPath())
 	case *admissionv1.ValidatingWebhookConfiguration, *admissionv1.MutatingWebhookConfiguration:
 		f.validateWebhooks(o)
 	case *corev1.ResourceQuota:
 		f.validateQuota(&o.Spec, specPath())
 	case *corev1.LimitRange:
 		f.validateLimitRange(&o.Spec, specPath())
+	}
+}
+
+// keyUsages lists the values of a CertificateSigningRequest's spec.usages.
+var keyUsages = []certificatesv1.KeyUsage{"any", "cert sign", "client auth", "code signing", "content commitment", "crl sign",
+	"data encipherment", "decipher only", "digital signature", "email protection", "encipher only", "ipsec end system", "ipsec tunnel",
+	"ipsec user", "key agreement", "key encipherment", "microsoft sgc", "netscape sgc", "ocsp signing", "s/mime", "server auth", "signing",
+	"timestamping"}
+
+// validateCertificateRequest follows validateCertificateSigningRequest in pkg/apis/certificates/validation.
+func (f *validator) validateCertificateRequest(s *certificatesv1.CertificateSigningRequestSpec, at *field.Path) {
+	if _, err := hardware.ParseCertificateRequest(s.Request); err != nil {
+		f.addInvalid(at.Child("request"), s.Request, err.Error())
+	}
+	if len(s.Usages) == 0 {
+		f.addRequired(at.Child("usages"), "")
+	}
+	for i, usage := range s.Usages {
+		if !slices.Contains(keyUsages, usage) {
+			f.add(field.NotSupported(at.Child("usages").Index(i), usage, keyUsages))
+		}
+	}
+	if !strings.Contains(s.SignerName, "/") {
+		f.addInvalid(at.Child("signerName"), s.SignerName, "must be a fully qualified domain and path of the form 'example.com/signer-name'")
+	}
+	if s.ExpirationSeconds != nil && *s.ExpirationSeconds < 600 {
+		f.addInvalid(at.Child("expirationSeconds"), *s.ExpirationSeconds, "may not specify a duration less than 600 seconds (10 minutes)")
 	}
 }
 

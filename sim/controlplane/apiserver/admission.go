@@ -64,6 +64,7 @@ func (q *request) admitCreate(p *sim.Proc, obj api.Object) error {
 		return q.checkSingleDefaultClass(o)
 	case *certificatesv1.CertificateSigningRequest:
 		q.setCSRRequester(o)
+		return q.checkCSRSubject(o)
 	case *corev1.PersistentVolumeClaim:
 		if !api.HasStorageClass(o) && q.pluginEnabled("DefaultStorageClass") {
 			o.Spec.StorageClassName = q.defaultStorageClass()

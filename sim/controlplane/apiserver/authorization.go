@@ -37,7 +37,7 @@ func (s *Server) configureAuthorizers() {
 
 // subjectToAuthorize returns the subject of a request. ok is false if the request is allowed without a check.
 func (s *Server) subjectToAuthorize(r *api.Request) (who rbacSubject, ok bool) {
-	if s.allowsEverything || r.User == loopbackUser {
+	if s.allowsEverything || r.User == loopbackUser && isBuiltInUser(r) {
 		return who, false
 	}
 	if who, ok = rbacSubjectOf(r); ok {
@@ -108,6 +108,7 @@ func (q *request) noteChangeToDefaultRole() {
 	case name == "system:volume-scheduler":
 		changed[schedulerUser] = true
 	case strings.HasPrefix(name, "system:controller:"), name == "system:node-proxier", name == "kubeadm:node-proxier",
+		name == "kubeadm:kubelet-bootstrap", strings.HasPrefix(name, "kubeadm:node-autoapprove-"), name == "system:node-bootstrapper",
 		name == "system:coredns", name == adminsGroup: // the binding of admin.conf has the name of its group
 		isUnmodeled = true
 	}
@@ -138,12 +139,22 @@ func (s *Server) authorizeAndDispatch(call *hardware.Call, r *api.Request) {
 			return
 		}
 		a := rbacActionOf(r)
-		if allowed, err := s.isAllowed(p, who, a); !allowed {
+		if allowed, err := s.isAllowed(p, who, a); !allowed && !s.isSentAsControllerAccount(p, who, r) {
 			replyForbidden(call, r, a.forbiddenError(who.name, err))
 			return
 		}
 		s.dispatch(call, r)
 	})
+}
+
+// isSentAsControllerAccount reports whether a real controller manager would send a request with the token of a controller's
+// ServiceAccount instead of its own credentials. It can do so under any user name that may request such tokens.
+func (s *Server) isSentAsControllerAccount(p *sim.Proc, who rbacSubject, r *api.Request) bool {
+	if !strings.HasPrefix(r.UserAgent, "kube-controller-manager") || r.Verb == api.List || r.Verb == api.Watch || r.Resource == api.Leases {
+		return false
+	}
+	allowed, _ := s.isAllowed(p, who, rbacAction{verb: "create", resource: "serviceaccounts/token", namespace: "kube-system"})
+	return allowed
 }
 
 // authorizeImpersonationByCertificate checks that the owner of a client certificate may impersonate the requested user and groups.

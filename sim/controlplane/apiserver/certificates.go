@@ -1,9 +1,12 @@
 package apiserver
 
 import (
+	"slices"
+
 	certificatesv1 "k8s.io/api/certificates/v1"
 
 	"ksim/sim/api"
+	"ksim/sim/hardware"
 )
 
 // Models the fields that an API server sets in CertificateSigningRequests
@@ -17,6 +20,19 @@ func (q *request) setCSRRequester(r *certificatesv1.CertificateSigningRequest) {
 	r.Spec.UID = who.UID
 	r.Spec.Groups = who.Groups
 	r.Spec.Extra = convertUserExtra[certificatesv1.ExtraValue](who.Extra)
+}
+
+// checkCSRSubject refuses a request for a client certificate in the group system:masters, which could never be revoked
+// (plugin/pkg/admission/certificates/subjectrestriction, v1.36).
+func (q *request) checkCSRSubject(r *certificatesv1.CertificateSigningRequest) error {
+	if r.Spec.SignerName != certificatesv1.KubeAPIServerClientSignerName || !q.pluginEnabled("CertificateSubjectRestriction") {
+		return nil
+	}
+	requested, _ := hardware.ParseCertificateRequest(r.Spec.Request) // validation reports a malformed request
+	if _, groups := requested.NameAndOrganizations(); slices.Contains(groups, mastersGroup) {
+		return q.forbidden("use of %s signer with %s group is not allowed", r.Spec.SignerName, mastersGroup)
+	}
+	return nil
 }
 
 // defaultCSRConditionTimes fills in missing timestamps in a CSR's conditions.

@@ -22,11 +22,11 @@ import (
 // Admission plugin names, in three groups: those that the flags control, those that ksim always runs, and those that it
 // does not implement.
 const (
-	configurablePlugins = "AlwaysAdmit AlwaysPullImages DefaultIngressClass DefaultStorageClass DefaultTolerationSeconds " +
-		"LimitRanger MutatingAdmissionWebhook NodeRestriction PersistentVolumeClaimResize PodNodeSelector PodSecurity " +
-		"ResourceQuota ServiceAccount StorageObjectInUseProtection TaintNodesByCondition ValidatingAdmissionWebhook"
+	configurablePlugins = "AlwaysAdmit AlwaysPullImages CertificateSubjectRestriction DefaultIngressClass DefaultStorageClass " +
+		"DefaultTolerationSeconds LimitRanger MutatingAdmissionWebhook NodeRestriction PersistentVolumeClaimResize PodNodeSelector " +
+		"PodSecurity ResourceQuota ServiceAccount StorageObjectInUseProtection TaintNodesByCondition ValidatingAdmissionWebhook"
 	alwaysOnPlugins      = "NamespaceExists NamespaceLifecycle PodTopologyLabels Priority RuntimeClass"
-	unimplementedPlugins = "AlwaysDeny CertificateApproval CertificateSigning CertificateSubjectRestriction " +
+	unimplementedPlugins = "AlwaysDeny CertificateApproval CertificateSigning " +
 		"ClusterTrustBundleAttest DenyEscalatingExec DenyExecOnPrivileged DenyServiceExternalIPs EventRateLimit " +
 		"ExtendedResourceToleration ImagePolicyWebhook Initializers JobValidation LimitPodHardAntiAffinityTopology " +
 		"MutatingAdmissionPolicy NamespaceAutoProvision NodeDeclaredFeatureValidator " +
@@ -48,7 +48,7 @@ func (l pluginList) Set(text string) error {
 }
 
 // defaultOnPlugins lists those of unimplementedPlugins that a real API server runs without being asked to.
-const defaultOnPlugins = "CertificateApproval CertificateSigning CertificateSubjectRestriction ClusterTrustBundleAttest " +
+const defaultOnPlugins = "CertificateApproval CertificateSigning ClusterTrustBundleAttest " +
 	"JobValidation MutatingAdmissionPolicy NodeDeclaredFeatureValidator PersistentVolumeClaimResize PodGroupProtection " +
 	"PodGroupWorkloadExists PodResizeValidator ValidatingAdmissionPolicy"
 

@@ -52,8 +52,12 @@ func rbacSubjectOf(r *api.Request) (who rbacSubject, ok bool) {
 func isBuiltInUser(r *api.Request) bool {
 	hasCertificate := r.TLS != nil && len(r.TLS.Chain) > 0
 	switch r.User {
-	case "", loopbackUser, schedulerUser, controllerManagerUser, "system:kube-proxy", serviceAccountPrefix + "kube-system:kube-proxy":
+	case schedulerUser, controllerManagerUser:
 		return true
+	case "", loopbackUser:
+		return !hasCertificate
+	case "system:kube-proxy", serviceAccountPrefix + "kube-system:kube-proxy":
+		return !hasCertificate || strings.HasPrefix(r.UserAgent, "kube-proxy")
 	case api.DiscoveryUser:
 		return r.Verb == api.List && r.Resource == api.CustomResourceDefinitions
 	case "kubernetes-admin", "kubernetes-super-admin":

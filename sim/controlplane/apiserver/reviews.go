@@ -4,8 +4,10 @@ import (
 	"encoding/csv"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -20,8 +22,8 @@ import (
 )
 
 // Models authentication and authorization reviews (pkg/registry/authentication and authorization,
-// pkg/apis/authorization/validation, pkg/serviceaccount/{jwt,claims}.go, v1.36). Leaves out: bootstrap tokens,
-// selectors, and certificate attributes other than names and groups.
+// pkg/apis/authorization/validation, pkg/serviceaccount/{jwt,claims}.go, v1.36). Leaves out: selectors,
+// and certificate attributes other than names and groups.
 
 // serveReviewRequest handles a review request and returns the object with its status filled in.
 func (s *Server) serveReviewRequest(p *sim.Proc, r *api.Request) (api.Object, error) {
@@ -250,10 +252,34 @@ func (s *Server) readStaticTokens() {
 	}
 }
 
-// reviewToken authenticates a token as a user from --token-auth-file or as a ServiceAccount.
+// bootstrapTokenPattern matches the ID and the secret of a token that kubeadm token create makes.
+var bootstrapTokenPattern = regexp.MustCompile(`^([a-z0-9]{6})\.([a-z0-9]{16})$`)
+
+// reviewBootstrapToken authenticates a bootstrap token against its Secret (plugin/pkg/auth/authenticator/token/bootstrap, v1.36).
+func (s *Server) reviewBootstrapToken(p *sim.Proc, id, secret string) authenticationv1.TokenReviewStatus {
+	found, err := s.getFromCacheOrEtcd(p, api.Secrets, "kube-system", "bootstrap-token-"+id)
+	stored, exists := found.(*corev1.Secret)
+	if err != nil || !exists || stored.Type != corev1.SecretTypeBootstrapToken || stored.DeletionTimestamp != nil {
+		return authenticationv1.TokenReviewStatus{}
+	}
+	value := func(key string) string { return string(stored.Data[key]) }
+	expiration, err := time.Parse(time.RFC3339, value("expiration"))
+	isExpired := value("expiration") != "" && (err != nil || s.process.Machine().Clock().Now().After(expiration))
+	if isExpired || value("token-id") != id || value("token-secret") != secret || value("usage-bootstrap-authentication") != "true" {
+		return authenticationv1.TokenReviewStatus{}
+	}
+	extraGroups := strings.FieldsFunc(value("auth-extra-groups"), func(r rune) bool { return r == ',' })
+	return authenticationv1.TokenReviewStatus{Authenticated: true, User: authenticationv1.UserInfo{Username: "system:bootstrap:" + id,
+		Groups: slices.Concat([]string{"system:bootstrappers"}, extraGroups, []string{authenticatedGroup})}}
+}
+
+// reviewToken authenticates a token as a user from --token-auth-file, as a bootstrap token or as a ServiceAccount.
 func (s *Server) reviewToken(p *sim.Proc, spec *authenticationv1.TokenReviewSpec) authenticationv1.TokenReviewStatus {
 	if user, ok := s.staticTokens[spec.Token]; ok {
 		return authenticationv1.TokenReviewStatus{Authenticated: true, User: user}
+	}
+	if parts := bootstrapTokenPattern.FindStringSubmatch(spec.Token); parts != nil {
+		return s.reviewBootstrapToken(p, parts[1], parts[2])
 	}
 	claims, err := s.verifyToken(spec.Token)
 	if err != nil {

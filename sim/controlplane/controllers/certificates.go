@@ -1,8 +1,11 @@
 package controllers
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	certificatesv1 "k8s.io/api/certificates/v1"
@@ -16,7 +19,7 @@ import (
 
 // Models kube-controller-manager's signer and cleaner of CertificateSigningRequests (pkg/controller/certificates/signer
 // and cleaner, v1.36): approved requests get a certificate signed by the cluster CA, and old requests are deleted.
-// Leaves out: the approver, which lets kubelets renew their certificates, and the validation of kubelet requests.
+// Leaves out: the approver, which lets kubelets renew their certificates, and the check of the key usages that kubelets request.
 
 // signerNames lists the built-in signers.
 var signerNames = []string{certificatesv1.KubeAPIServerClientSignerName,
@@ -68,7 +71,7 @@ func (c *certificateSigner) sync(p *sim.Proc, name string) error {
 		return nil
 	}
 	next := r.DeepCopy()
-	if err := checkKeyUsages(r); err != nil {
+	if err := cmp.Or(checkKeyUsages(r), checkKubeletSubject(r)); err != nil {
 		next.Status.Conditions = append(next.Status.Conditions, certificatesv1.CertificateSigningRequestCondition{
 			Type: certificatesv1.CertificateFailed, Status: corev1.ConditionTrue, Reason: "SignerValidationFailure",
 			Message: err.Error(), LastUpdateTime: c.now()})
@@ -117,6 +120,25 @@ func checkKeyUsages(r *certificatesv1.CertificateSigningRequest) error {
 	}
 	if !slices.Contains(r.Spec.Usages, certificatesv1.UsageClientAuth) {
 		return fmt.Errorf("missing required usage for client certificate: %s", certificatesv1.UsageClientAuth)
+	}
+	return nil
+}
+
+// checkKubeletSubject returns an error if a request to one of the two signers for kubelets does not describe a node
+// (pkg/apis/certificates/helpers.go).
+func checkKubeletSubject(r *certificatesv1.CertificateSigningRequest) error {
+	isServing := r.Spec.SignerName == certificatesv1.KubeletServingSignerName
+	if !isServing && r.Spec.SignerName != certificatesv1.KubeAPIServerClientKubeletSignerName {
+		return nil
+	}
+	requested, _ := hardware.ParseCertificateRequest(r.Spec.Request) // cannot fail: the API server has validated it
+	switch name, groups := requested.NameAndOrganizations(); {
+	case !slices.Equal(groups, []string{"system:nodes"}):
+		return errors.New("subject organization is not system:nodes")
+	case isServing && len(requested.AltNames) == 0:
+		return errors.New("DNS or IP subjectAltName is required")
+	case !strings.HasPrefix(name, "system:node:"):
+		return errors.New("subject common name does not begin with system:node:")
 	}
 	return nil
 }
