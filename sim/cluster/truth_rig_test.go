@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -53,7 +54,13 @@ type testRig struct {
 
 // newTestRig runs a cluster until it is ready, and for another minute so that it reaches a steady state.
 func newTestRig(t *testing.T, seed uint64, s *spec.ClusterSpec) *testRig {
-	r := &testRig{Cluster: startCluster(t, seed, s), t: t, lastStateBySubject: map[string]string{}, lastLeaseRenewal: map[string]sim.Time{},
+	// Unlike kubeadm's, the recorded controller managers had no --requestheader-client-ca-file: their logs show that they looked it up.
+	recorded := *s
+	recorded.Flags = map[string][]spec.Flag{}
+	maps.Copy(recorded.Flags, s.Flags)
+	recorded.Flags["kube-controller-manager"] = slices.Concat(s.Flags["kube-controller-manager"],
+		[]spec.Flag{{Name: "requestheader-client-ca-file"}})
+	r := &testRig{Cluster: startCluster(t, seed, &recorded), t: t, lastStateBySubject: map[string]string{}, lastLeaseRenewal: map[string]sim.Time{},
 		longestLeaseGaps: map[string]float64{}, leaseRenewalTimes: map[string][]float64{},
 		runningProcesses: map[*hardware.Process]bool{}, keepKilledUntil: map[string]sim.Time{}}
 	r.processedEventCount = len(r.kernel.Trace().Events())

@@ -98,9 +98,10 @@ func (h *HealthServer) respond(call *hardware.Call) {
 // WaitForAPIServer).
 const apiServerPollInterval = time.Second
 
-// ReadAuthenticationConfigMap reads the extension-apiserver-authentication ConfigMap, as a component with
-// --authentication-kubeconfig must before it serves. A missing ConfigMap is not an error, because ksim does not use its
-// content. Only the server's timeout applies to the request. The real program exits with status 1 if it fails.
+// ReadAuthenticationConfigMap reads the extension-apiserver-authentication ConfigMap. A component must do so before it serves if it has
+// --authentication-kubeconfig but no --requestheader-client-ca-file (apiserver pkg/server/options/authentication.go, v0.36). kubeadm
+// gives the second flag to the controller manager, but not to the scheduler. A missing ConfigMap is not an error, because ksim does
+// not use its content. Only the server's timeout applies to the request.
 func ReadAuthenticationConfigMap(p *sim.Proc, client api.Client) error {
 	_, err := client.Do(p, &api.Request{Verb: api.Get, Resource: api.ConfigMaps, Namespace: "kube-system",
 		Name: "extension-apiserver-authentication"})

@@ -213,6 +213,9 @@ func requireRecordedExits(t *testing.T, recorded []string, file, damage string, 
 		if columns[1] != file || columns[2] != damage {
 			continue
 		}
+		if len(exits) > 0 && strings.Contains(line, "Error starting controllers") {
+			continue // without an API server, the controller manager never leads and so never starts its controllers
+		}
 		if columns[3] == "exits" {
 			exits = append(exits, columns[0])
 			// The programs are recorded in the order in which they need each other, so only the first one gets as far as in life.

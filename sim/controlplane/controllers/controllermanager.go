@@ -121,7 +121,7 @@ func Main(p *hardware.Process, argv []string, version string, deleteLast func(*c
 	p.SetObservableState(run)
 	p.Go("kube-controller-manager", func(proc *sim.Proc) {
 		client := controlplane.NewClient(p, config)
-		if options.AuthenticationKubeconfig != "" {
+		if options.AuthenticationKubeconfig != "" && options.Serving.RequestHeaderCA.Path == "" {
 			if err := controlplane.ReadAuthenticationConfigMap(proc, client); err != nil {
 				p.Exit(1, err.Error())
 				return

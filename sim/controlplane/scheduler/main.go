@@ -148,7 +148,7 @@ func Main(p *hardware.Process, argv []string, version string, placement *WorstPl
 		})
 	}
 	run.Go("kube-scheduler", func(proc *sim.Proc) {
-		if f.authenticationKubeconfig != "" {
+		if f.authenticationKubeconfig != "" && f.serving.RequestHeaderCA.Path == "" {
 			// a failed lookup is tolerated; callers are then treated as anonymous
 			_ = controlplane.ReadAuthenticationConfigMap(proc, client)
 		}
