@@ -2,6 +2,7 @@ package shellutils
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -113,20 +114,27 @@ func exit(c *program.Call) int {
 	return status & 255
 }
 
+var echoOptionsPattern = regexp.MustCompile(`^-[neE]+$`)
+
 func echo(c *program.Call) int {
 	args := c.Args[1:]
 	end := "\n"
 	escapes := false
-	for ; len(args) > 0 && (args[0] == "-n" || args[0] == "-e"); args = args[1:] {
-		if args[0] == "-n" {
-			end = ""
-		} else {
-			escapes = true
+	for ; len(args) > 0 && echoOptionsPattern.MatchString(args[0]); args = args[1:] {
+		for _, option := range args[0][1:] {
+			if option == 'n' {
+				end = ""
+			} else {
+				escapes = option == 'e'
+			}
 		}
 	}
 	text := program.JoinArgs(args)
 	if escapes {
-		text = expandEscapes(text)
+		var stopped bool
+		if text, stopped = expandArgumentEscapes(text, echoEscapePattern); stopped {
+			end = ""
+		}
 	}
 	c.Printf("%s%s", text, end)
 	return 0
@@ -188,6 +196,9 @@ func formatPrintf(layout string, args []string) (string, error) {
 			}
 			text, err := formatPrintfConversion(options, layout[m[8]], next)
 			all.WriteString(text)
+			if errors.Is(err, errOutputStopped) {
+				return all.String(), problem
+			}
 			problem = cmp.Or(problem, err)
 		}
 		all.WriteString(expandEscapes(layout[at:]))
@@ -197,6 +208,9 @@ func formatPrintf(layout string, args []string) (string, error) {
 	}
 }
 
+// errOutputStopped means that the argument of %b contained \c, after which printf prints nothing more.
+var errOutputStopped = errors.New("output stopped")
+
 // formatPrintfConversion formats a single printf conversion, taking its argument from next.
 func formatPrintfConversion(options string, verb byte, next func() string) (string, error) {
 	switch verb {
@@ -205,7 +219,11 @@ func formatPrintfConversion(options string, verb byte, next func() string) (stri
 	case 's':
 		return fmt.Sprintf(options+"s", next()), nil
 	case 'b':
-		return fmt.Sprintf(options+"s", expandEscapes(next())), nil
+		text, stopped := expandArgumentEscapes(next(), printfEscapePattern)
+		if stopped {
+			return fmt.Sprintf(options+"s", text), errOutputStopped
+		}
+		return fmt.Sprintf(options+"s", text), nil
 	case 'q':
 		quoted, err := syntax.Quote(next(), syntax.LangBash)
 		return fmt.Sprintf(options+"s", quoted), err
@@ -233,16 +251,38 @@ func formatPrintfConversion(options string, verb byte, next func() string) (stri
 	return "", sim.Refusalf("`%c': invalid format character, or one that is not modelled by ksim", verb)
 }
 
-// expandEscapes interprets backslash escapes such as \n.
+// expandEscapes interprets the backslash escapes of a printf format, such as \n.
 func expandEscapes(text string) string {
 	if !strings.Contains(text, `\`) {
 		return text
 	}
-	formatted, _, err := expand.Format(nil, strings.ReplaceAll(text, "%", "%%"), nil)
-	if err != nil {
-		return text
-	}
+	formatted, _, _ := expand.Format(&expand.Config{}, text, nil) // cannot fail: without arguments, % is an ordinary character
 	return formatted
+}
+
+// The escapes of echo -e and of printf %b. They differ in that an octal number needs a leading zero only in echo.
+var (
+	echoEscapePattern   = regexp.MustCompile(`\\([abceEfnrtv\\]|0[0-7]{0,3}|[xuU][[:xdigit:]]+)`)
+	printfEscapePattern = regexp.MustCompile(echoEscapePattern.String() + `|\\[1-7][0-7]{0,2}`)
+)
+
+// expandArgumentEscapes interprets the escapes that match a pattern. stopped is true if the text was cut off at \c, which ends all output.
+func expandArgumentEscapes(text string, escapes *regexp.Regexp) (expanded string, stopped bool) {
+	var out strings.Builder
+	at := 0
+	for _, match := range escapes.FindAllStringIndex(text, -1) {
+		out.WriteString(text[at:match[0]])
+		at = match[1]
+		escape := text[match[0]:at]
+		if escape == `\c` {
+			return out.String(), true
+		}
+		if digits, isOctal := strings.CutPrefix(escape, `\0`); isOctal && digits != "" {
+			escape = `\` + digits
+		}
+		out.WriteString(expandEscapes(escape))
+	}
+	return out.String() + text[at:], false
 }
 
 func sleep(c *program.Call) int {
