@@ -16,6 +16,10 @@ import (
 // builtinFunc implements a builtin that needs access to the interpreter. It returns the exit status.
 type builtinFunc func(r *runner, args []string, io program.Streams) int
 
+// unmodeledBuiltins are the builtins of bash that ksim refuses.
+var unmodeledBuiltins = []string{"bind", "builtin", "caller", "compgen", "dirs", "disown", "enable", "fc", "getopts", "logout", "popd",
+	"pushd", "suspend", "times", "ulimit", "umask"}
+
 // findBuiltin returns the builtin that implements a command, or nil if the command is an external program.
 func findBuiltin(args []string) builtinFunc {
 	switch args[0] {
@@ -258,9 +262,11 @@ func (r *runner) history(args []string, io program.Streams) int {
 	return 0
 }
 
+const execWithoutCommand = "exec with redirections alone is not modelled by ksim; put the commands in { } > FILE"
+
 func (r *runner) exec(args []string, io program.Streams) int {
 	if len(args) < 2 {
-		r.refuse(io, program.ExitUsage, "exec with redirections alone is not modelled by ksim; put the commands in { } > FILE")
+		r.refuse(io, program.ExitUsage, execWithoutCommand)
 		return program.ExitUsage
 	}
 	r.MainProcess = r.Shell.process

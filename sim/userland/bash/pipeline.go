@@ -14,6 +14,7 @@ func (r *runner) pipeline(cmd *syntax.BinaryCmd, io program.Streams) {
 	if !r.chargeWorkBudget(program.WorkProcesses, last, io) {
 		return
 	}
+	r.truncatePipelineOutput(stages, io.Stdout)
 	ends := make([]*sim.Future[int], last)
 	from, cause := io.Stdin, r.proc.Kernel().Cause()
 	for i, side := range stages[:last] {

@@ -14,7 +14,7 @@ import (
 )
 
 // outputFile is the target of an output redirection. Writes are buffered until the end of the current virtual instant
-// or of the command. Unlike in bash, > does not truncate the file before the command reads it.
+// or of the command. Unlike in bash, > leaves the old content in place until then, unless the command names the file; see truncateIfNamed.
 type outputFile struct {
 	machine    *hardware.Machine
 	path       string
@@ -80,23 +80,26 @@ func (f *outputFile) close() error {
 	return f.err
 }
 
+// fullDevice is /dev/full. It discards what is written, and makes closing the file fail as on a full disk.
+type fullDevice struct{ file *outputFile }
+
+// Write implements io.Writer.
+func (d fullDevice) Write(b []byte) (int, error) {
+	if len(b) > 0 {
+		d.file.err = hardware.ErrNoSpace
+	}
+	return len(b), nil
+}
+
 // redirect applies redirections and returns the new streams and the files that the caller must close after the command.
 // On failure it prints an error and returns false.
 func (r *runner) redirect(list []*syntax.Redirect, streams program.Streams) (program.Streams, []*outputFile, bool) {
 	var files []*outputFile
+	inputName := "" // the file that standard input is redirected from
 	for _, redir := range list {
-		word := ""
-		if redir.Op != syntax.Hdoc && redir.Op != syntax.DashHdoc {
-			words, ok := r.expandFields(streams, redir.Word)
-			if redir.Op == syntax.WordHdoc && ok {
-				word, ok = r.expandLiteral(redir.Word, streams)
-				words = []string{word}
-			}
-			if !ok || len(words) != 1 {
-				r.fail(streams, 1, "ambiguous redirect")
-				return streams, nil, false
-			}
-			word = words[0]
+		word, ok := r.expandRedirectWord(redir, streams)
+		if !ok {
+			return streams, nil, false
 		}
 		number := ""
 		if redir.N != nil {
@@ -106,28 +109,57 @@ func (r *runner) redirect(list []*syntax.Redirect, streams program.Streams) (pro
 			r.refuse(streams, program.ExitUsage, "%s%s: descriptors above 2 are not modelled by ksim", number, redir.Op)
 			return streams, nil, false
 		}
-		var ok bool
-		switch redir.Op {
+		op := redir.Op
+		if op == syntax.DplOut && number != "2" && strings.Trim(word, "0123456789-") != "" { // >&FILE is the same as &>FILE
+			op = syntax.RdrAll
+		}
+		switch op {
 		case syntax.RdrOut, syntax.RdrClob, syntax.AppOut, syntax.RdrAll, syntax.AppAll:
 			var to io.Writer
-			to, ok = r.openOutput(word, redir.Op == syntax.AppOut || redir.Op == syntax.AppAll, streams)
-			if f, isFile := to.(*outputFile); isFile {
-				files = append(files, f)
+			to, ok = r.openOutput(word, op == syntax.AppOut || op == syntax.AppAll, streams)
+			switch to := to.(type) {
+			case *outputFile:
+				files = append(files, to)
+			case fullDevice:
+				files = append(files, to.file)
 			}
 			if ok {
-				all := redir.Op == syntax.RdrAll || redir.Op == syntax.AppAll
+				all := op == syntax.RdrAll || op == syntax.AppAll
 				streams = redirectOutputs(streams, to, number != "2", number == "2" || all)
 			}
 		case syntax.DplOut:
 			streams, ok = r.duplicateDescriptor(streams, number, word)
 		default:
 			streams.Stdin, ok = r.openInput(redir, word, streams)
+			inputName = ""
+			if op == syntax.RdrIn {
+				inputName = word
+			}
 		}
 		if !ok {
 			return streams, files, false
 		}
 	}
+	if inputName != "" && r.truncateIfNamed(streams.Stdout, inputName) {
+		streams.Stdin = program.NewPipeFromText("")
+	}
 	return streams, files, true
+}
+
+// expandRedirectWord returns the target of a redirection, or the text of a here-string. On failure it prints an error and returns false.
+func (r *runner) expandRedirectWord(redir *syntax.Redirect, streams program.Streams) (string, bool) {
+	switch redir.Op {
+	case syntax.Hdoc, syntax.DashHdoc:
+		return "", true
+	case syntax.WordHdoc:
+		return r.expandLiteral(redir.Word, streams)
+	}
+	words, ok := r.expandFields(streams, redir.Word)
+	if !ok || len(words) != 1 {
+		r.fail(streams, 1, "ambiguous redirect")
+		return "", false
+	}
+	return words[0], true
 }
 
 func redirectOutputs(s program.Streams, to io.Writer, out, errs bool) program.Streams {
@@ -210,6 +242,8 @@ func (r *runner) openOutput(word string, appends bool, streams program.Streams) 
 	switch {
 	case name == "/dev/null":
 		return io.Discard, true
+	case r.Abs(word) == "/dev/full":
+		return fullDevice{&outputFile{path: name, opened: true}}, true
 	case name == "/dev/stdout":
 		return streams.Stdout, true
 	case name == "/dev/stderr":
@@ -225,6 +259,10 @@ func (r *runner) openOutput(word string, appends bool, streams program.Streams) 
 		r.fail(streams, 1, "%s: %v", word, err)
 		return nil, false
 	}
+	return r.newOutputFile(name, appends), true
+}
+
+func (r *runner) newOutputFile(name string, appends bool) *outputFile {
 	return &outputFile{machine: r.Machine, path: name, opened: appends && r.Machine.Disk().Exists(name),
-		appender: program.FileAppender{Disk: r.Machine.Disk(), Path: name}}, true
+		appender: program.FileAppender{Disk: r.Machine.Disk(), Path: name}}
 }

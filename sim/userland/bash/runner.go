@@ -3,6 +3,7 @@ package bash
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -233,6 +234,10 @@ func CheckSupported(stmt *syntax.Stmt) error {
 		return sim.Refusalf("coprocesses are not modelled by ksim")
 	}
 	switch cmd := stmt.Cmd.(type) {
+	case *syntax.CallExpr:
+		if len(cmd.Args) == 1 && cmd.Args[0].Lit() == "exec" && len(stmt.Redirs) > 0 {
+			return sim.Refusalf(execWithoutCommand)
+		}
 	case *syntax.ForClause:
 		if cmd.Select {
 			return sim.Refusalf("select is not modelled by ksim: nobody is there to choose")
@@ -362,6 +367,7 @@ func (r *runner) runCallExpr(cmd *syntax.CallExpr, io program.Streams) {
 	if r.options.xtrace {
 		r.printXtrace(args, io)
 	}
+	r.truncateIfNamed(io.Stdout, args[1:]...)
 	r.runExpandedCommand(args, io)
 }
 
@@ -493,6 +499,10 @@ func (r *runner) traceCommand(args []string) (cause sim.EventID) {
 
 func (r *runner) reportCommandNotFound(args []string, io program.Streams) {
 	name := args[0]
+	if slices.Contains(unmodeledBuiltins, name) && !r.UsesBusyBox {
+		r.refuse(io, program.ExitNotFound, "%s: this builtin is not modelled by ksim", name)
+		return
+	}
 	r.ReportMissingCommand(name, r.FindProgram)
 	switch path := r.PathOnMachine(name); {
 	case strings.HasPrefix(name, "--"):

@@ -1,0 +1,77 @@
+package bash
+
+import (
+	"io"
+	"slices"
+
+	"mvdan.cc/sh/v3/expand"
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// truncateIfNamed truncates the file behind an output at once if it is among the named files, and reports whether it did. As in bash,
+// "sed s/a/z/ f > f" then reads an empty file.
+func (r *runner) truncateIfNamed(output io.Writer, names ...string) bool {
+	disk := r.Machine.Disk()
+	f, isFile := output.(*outputFile)
+	if !isFile || f.opened || !disk.Exists(f.path) {
+		return false
+	}
+	if !slices.ContainsFunc(names, func(name string) bool { return disk.Resolve(r.PathOnMachine(name)) == f.path }) {
+		return false
+	}
+	return f.close() == nil
+}
+
+// truncatePipelineOutput truncates the output file of a pipeline before the stages start, if one of them names the file, as in
+// "cat f | sort > f". In bash this is a race, which the truncation nearly always wins.
+func (r *runner) truncatePipelineOutput(stages []*syntax.Stmt, output io.Writer) {
+	last := len(stages) - 1
+	for _, redir := range stages[last].Redirs {
+		if redir.Op != syntax.RdrOut && redir.Op != syntax.RdrClob && redir.Op != syntax.RdrAll {
+			continue
+		}
+		name := r.previewWord(redir.Word)
+		if name != "" && r.CheckWrite(name) == nil { // otherwise the last stage reports the error
+			r.truncateIfNamed(r.newOutputFile(r.Machine.Disk().Resolve(r.PathOnMachine(name)), false), r.previewInputs(stages[:last])...)
+		}
+	}
+	if _, isFile := output.(*outputFile); isFile { // the pipeline is part of a group or function whose output is redirected
+		r.truncateIfNamed(output, r.previewInputs(stages[:last])...)
+	}
+}
+
+// previewInputs returns the arguments and input files of statements, as far as previewWord can tell them.
+func (r *runner) previewInputs(list []*syntax.Stmt) []string {
+	var names []string
+	for _, stmt := range list {
+		if call, ok := stmt.Cmd.(*syntax.CallExpr); ok {
+			for _, word := range call.Args {
+				names = append(names, r.previewWord(word))
+			}
+		}
+		for _, redir := range stmt.Redirs {
+			if redir.Op == syntax.RdrIn {
+				names = append(names, r.previewWord(redir.Word))
+			}
+		}
+	}
+	return names
+}
+
+// previewWord expands a word that consists only of text and plain variables. It returns "" for any other word, whose expansion could
+// have side effects.
+func (r *runner) previewWord(word *syntax.Word) string {
+	for node := range syntax.Preorder(word) {
+		switch node := node.(type) {
+		case *syntax.Word, *syntax.Lit, *syntax.SglQuoted, *syntax.DblQuoted:
+		case *syntax.ParamExp:
+			if node.Exp != nil || node.Repl != nil || node.Index != nil || node.Param.Value == "RANDOM" {
+				return ""
+			}
+		default:
+			return ""
+		}
+	}
+	text, _ := expand.Literal(&expand.Config{Env: environ{r}}, word) // the stage reports an error when it expands the word itself
+	return text
+}
