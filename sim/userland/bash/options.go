@@ -213,15 +213,17 @@ func (r *runner) read(args []string, io program.Streams) int {
 		more, whole = strings.CutSuffix(io.Stdin.ReadLine(r.proc), "\n")
 		text = strings.TrimSuffix(text, `\`) + more
 	}
-	config := r.wordExpansionConfig(io)
+	separators := " \t\n"
+	if ifs := r.Vars["IFS"]; ifs.Set {
+		separators = ifs.String()
+	}
 	switch {
 	case array != "":
-		r.Vars[array] = expand.Variable{Set: true, Kind: expand.Indexed,
-			List: append([]string{}, expand.ReadFields(config, text, -1, raw)...)}
+		r.Vars[array] = expand.Variable{Set: true, Kind: expand.Indexed, List: splitLine(text, separators, -1, raw)}
 	case len(names) == 0:
-		r.AssignVar("REPLY", text)
+		r.AssignVar("REPLY", strings.Join(splitLine(text, "", 1, raw), ""))
 	default:
-		fields := expand.ReadFields(config, text, len(names), raw)
+		fields := splitLine(text, separators, len(names), raw)
 		for i, name := range names {
 			if i < len(fields) {
 				r.AssignVar(name, fields[i])
