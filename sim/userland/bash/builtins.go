@@ -188,8 +188,9 @@ func (r *runner) unset(args []string, io program.Streams) int {
 		case isElement:
 			r.refuse(io, 1, "unset: elements of indexed arrays are not modelled by ksim")
 			return 1
-		case args[1] != "-f" && r.Vars[name].Declared():
+		case args[1] != "-f" && (r.Vars[name].Declared() || r.integers[name]):
 			delete(r.Vars, name)
+			delete(r.integers, name)
 		default:
 			delete(r.functions, name)
 		}
@@ -230,7 +231,9 @@ func (r *runner) source(args []string, io program.Streams) int {
 		r.params = args[2:]
 	}
 	r.sourceDepth++
+	r.frames = append(r.frames, callFrame{name: "source", file: args[1]})
 	r.eval(string(data), io)
+	r.frames = r.frames[:len(r.frames)-1]
 	r.sourceDepth--
 	r.params, r.returning = params, false
 	return r.LastExitStatus
@@ -238,6 +241,13 @@ func (r *runner) source(args []string, io program.Streams) int {
 
 // RunScript runs text as a complete script, including its EXIT trap, and returns the exit status.
 func (s *Shell) RunScript(p *sim.Proc, text string, io program.Streams) int {
+	if s.startTime == 0 {
+		s.startTime = p.Now()
+	}
+	path := s.PathOnMachine(s.name)
+	if _, pinned := s.PinnedScript(path); s.name != "bash" && (pinned || s.Machine.Disk().Exists(path)) { // $0 names the script
+		s.scriptFile = s.name
+	}
 	r := &runner{Shell: s, proc: p, causeEventID: p.Kernel().Cause()}
 	r.eval(text, io.WithoutTermination())
 	s.RunExitTrap(p, io)

@@ -3,7 +3,6 @@ package bash
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"regexp"
@@ -23,6 +22,9 @@ import (
 // reportExpansionError prints an expansion error. An unset required variable also terminates the script (see set -u and
 // ${x:?} in bash(1)).
 func (r *runner) reportExpansionError(io program.Streams, err error) {
+	if errors.Is(err, errReported) {
+		return
+	}
 	var unset expand.UnsetParameterError
 	r.exiting = r.exiting || errors.As(err, &unset)
 	r.fail(io, 1, "%v", err)
@@ -33,10 +35,14 @@ func (r *runner) expandFields(io program.Streams, words ...*syntax.Word) ([]stri
 	if !r.chargeWorkBudget(program.WorkMemory, r.estimateExpansionSize(words...), io) {
 		return nil, false
 	}
-	list, err := expand.Fields(r.wordExpansionConfig(io), words...)
-	if err != nil {
-		r.reportExpansionError(io, err)
-		return nil, false
+	var list []string
+	for _, word := range words {
+		fields, err := expandWord(r, word, io, func(c *expand.Config, w *syntax.Word) ([]string, error) { return expand.Fields(c, w) })
+		if err != nil {
+			r.reportExpansionError(io, err)
+			return nil, false
+		}
+		list = append(list, fields...)
 	}
 	size := 0
 	for _, field := range list {
@@ -50,7 +56,7 @@ func (r *runner) expandLiteral(word *syntax.Word, io program.Streams) (string, b
 	if !r.chargeWorkBudget(program.WorkMemory, r.estimateExpansionSize(word), io) {
 		return "", false
 	}
-	text, err := expand.Literal(r.wordExpansionConfig(io), word)
+	text, err := r.literalText(word, io)
 	if err != nil {
 		r.reportExpansionError(io, err)
 		return "", false
@@ -60,7 +66,7 @@ func (r *runner) expandLiteral(word *syntax.Word, io program.Streams) (string, b
 
 // matchesPattern reports whether text matches a glob pattern in case or [[.
 func (r *runner) matchesPattern(word *syntax.Word, text string, io program.Streams) bool {
-	pat, err := expand.Pattern(r.wordExpansionConfig(io), word)
+	pat, err := expandWord(r, word, io, expand.Pattern)
 	if err != nil {
 		r.reportExpansionError(io, err)
 		return false
@@ -77,7 +83,7 @@ func (r *runner) evalArithmetic(io program.Streams, list ...syntax.ArithmExpr) b
 	result := 0
 	for _, expr := range list {
 		var err error
-		if result, err = expand.Arithm(r.wordExpansionConfig(io), expr); err != nil {
+		if result, err = r.evalExpression(expr, io); err != nil {
 			r.reportExpansionError(io, err)
 			return false
 		}
@@ -108,38 +114,53 @@ func (r *runner) letBuiltin(cmd *syntax.LetClause, io program.Streams) {
 			r.fail(io, 1, "let: %s: syntax error in expression", text)
 			return
 		}
-		if parsed != nil {
-			list[i] = parsed
-		}
+		list[i] = parsed
 	}
 	r.evalArithmetic(io, list...)
 }
 
-// wordExpansionConfig returns the configuration for word expansion, backed by the shell's variables, the machine's files and
-// subshells for $(...).
+// wordExpansionConfig returns the configuration for word expansion, backed by the shell's options and the machine's files.
+// expandWord adds the variables and $(...).
 func (r *runner) wordExpansionConfig(streams program.Streams) *expand.Config {
 	c := &expand.Config{
-		Env:      environ{r},
-		NoUnset:  r.options.nounset,
-		NullGlob: r.options.nullglob,
-		DotGlob:  r.options.dotglob,
-		GlobStar: r.options.globstar,
-		CmdSubst: func(w io.Writer, sub *syntax.CmdSubst) error {
-			out := &program.Pipe{}
-			inner := r.subshell(r.proc)
-			inner.runStatements(sub.Stmts, program.Streams{Stdin: streams.Stdin, Stdout: out, Stderr: streams.Stderr})
-			inner.RunExitTrap(r.proc, program.Streams{Stdout: out, Stderr: streams.Stderr})
-			out.CloseWrite()
-			r.LastExitStatus, r.statusSetBySubstitution = inner.LastExitStatus, true
-			_, err := io.WriteString(w, out.ReadAll(r.proc))
-			return err
-		},
+		NoUnset:   r.options.nounset,
+		NullGlob:  r.options.nullglob,
+		DotGlob:   r.options.dotglob,
+		GlobStar:  r.options.globstar,
 		ProcSubst: func(sub *syntax.ProcSubst) (string, error) { return r.runProcessSubstitution(sub, streams) },
 	}
 	if !r.options.noglob {
 		c.ReadDir2 = r.readDir
 	}
 	return c
+}
+
+// runCommandSubstitution implements $(...) and returns the output.
+func (r *runner) runCommandSubstitution(sub *syntax.CmdSubst, streams program.Streams) string {
+	out := &program.Pipe{}
+	inner := r.subshell(r.proc)
+	// Unlike BusyBox, bash turns set -e off here. A script in which every line must succeed keeps it, so that no failure is hidden.
+	if !r.StopsAtFailure && !r.UsesBusyBox {
+		inner.options.errexit = false
+	}
+	inner.runStatements(substitutedStatements(sub), program.Streams{Stdin: streams.Stdin, Stdout: out, Stderr: streams.Stderr})
+	inner.RunExitTrap(r.proc, program.Streams{Stdout: out, Stderr: streams.Stderr})
+	out.CloseWrite()
+	r.LastExitStatus, r.statusSetBySubstitution = inner.LastExitStatus, true
+	return out.ReadAll(r.proc)
+}
+
+// substitutedStatements returns the statements that a command substitution runs. $(<FILE) is short for $(command cat <FILE).
+func substitutedStatements(sub *syntax.CmdSubst) []*syntax.Stmt {
+	if len(sub.Stmts) != 1 {
+		return sub.Stmts
+	}
+	stmt := *sub.Stmts[0]
+	if stmt.Cmd != nil || len(stmt.Redirs) != 1 || stmt.Redirs[0].Op != syntax.RdrIn {
+		return sub.Stmts
+	}
+	stmt.Cmd = &syntax.CallExpr{Args: []*syntax.Word{unquotedWord("command"), unquotedWord("cat")}}
+	return []*syntax.Stmt{&stmt}
 }
 
 // runProcessSubstitution implements <(...) by running the commands to completion and storing their output in a file. Concurrent
@@ -208,6 +229,10 @@ func stringVariable(value string) expand.Variable {
 
 func intVariable(n int) expand.Variable { return stringVariable(strconv.Itoa(n)) }
 
+func listVariable(list ...string) expand.Variable {
+	return expand.Variable{Set: true, Kind: expand.Indexed, List: append([]string{}, list...)} // a nil list would expand to one field
+}
+
 // Get implements expand.Environ.
 func (e environ) Get(name string) expand.Variable {
 	switch name {
@@ -229,9 +254,11 @@ func (e environ) Get(name string) expand.Variable {
 	case "RANDOM":
 		return intVariable(e.proc.Kernel().Rand("shell").IntN(1 << 15))
 	case "SECONDS":
-		return intVariable(int(e.proc.Now().Sub(e.startTime).Seconds()))
+		return intVariable(e.secondsAtStart + int(e.proc.Now().Sub(e.startTime).Seconds()))
 	case "EPOCHSECONDS":
 		return stringVariable(strconv.FormatInt(e.Machine.Clock().Now().Unix(), 10))
+	case "_":
+		return stringVariable(e.lastArgument)
 	case "UID", "EUID":
 		return intVariable(0)
 	case "PIPESTATUS":
@@ -255,7 +282,10 @@ func (e environ) Get(name string) expand.Variable {
 		}
 		return stringVariable(e.params[n-1])
 	}
-	return e.Vars[name]
+	if v, exists := e.Vars[name]; exists {
+		return v
+	}
+	return e.predefinedVariable(name)
 }
 
 // shellPID is the value of $$. A simulated shell is not a process of its machine, so it uses the number just below the

@@ -207,7 +207,7 @@ func (r *runner) openInput(redir *syntax.Redirect, word string, streams program.
 		if redir.Hdoc != nil && !r.chargeWorkBudget(program.WorkMemory, r.estimateReplacementSize(redir.Hdoc), streams) {
 			return nil, false
 		}
-		text, err := expand.Document(r.wordExpansionConfig(streams), redir.Hdoc)
+		text, err := expandWord(r, redir.Hdoc, streams, expand.Document)
 		if isQuotedDelimiter(redir.Word) && redir.Hdoc != nil {
 			text = redir.Hdoc.Lit()
 		}

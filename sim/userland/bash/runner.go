@@ -30,6 +30,8 @@ type runner struct {
 	continuingLoop          bool                       // a continue is in progress
 	locals                  []map[string]savedVariable // for each active function call, the variables that its locals shadow
 	sourceDepth             int                        // number of files currently being sourced
+	frames                  []callFrame                // the running functions and sourced files, outermost first
+	expressionDepth         int                        // number of variables whose values are being evaluated as arithmetic
 	substitutionFiles       []string                   // temporary files created for <(...)
 	statusSetBySubstitution bool                       // a $(...) has set the exit status during the current command
 
@@ -213,9 +215,9 @@ func (r *runner) runCommand(cmd syntax.Command, io program.Streams) {
 		r.runWhile(cmd, io)
 	case *syntax.FuncDecl:
 		if r.functions == nil {
-			r.functions = map[string]*syntax.Stmt{}
+			r.functions = map[string]*function{}
 		}
-		r.functions[cmd.Name.Value] = cmd.Body
+		r.functions[cmd.Name.Value] = &function{body: cmd.Body, file: r.currentFile()}
 		r.LastExitStatus = 0
 	case *syntax.TestClause:
 		r.LastExitStatus = r.runTestClause(cmd.X, io)
@@ -351,6 +353,7 @@ func (r *runner) runCallExpr(cmd *syntax.CallExpr, io program.Streams) {
 				return
 			}
 		}
+		r.lastArgument = ""
 		if !r.statusSetBySubstitution { // otherwise keep the status of the last $(...)
 			r.LastExitStatus = 0
 		}
@@ -369,6 +372,7 @@ func (r *runner) runCallExpr(cmd *syntax.CallExpr, io program.Streams) {
 	}
 	r.truncateIfNamed(io.Stdout, args[1:]...)
 	r.runExpandedCommand(args, io)
+	r.lastArgument = args[len(args)-1]
 }
 
 // expandAlias replaces the first word of a command with its alias, if it has one.
@@ -395,8 +399,8 @@ func (r *runner) printXtrace(args []string, io program.Streams) {
 
 // runExpandedCommand runs a function, builtin or program with already expanded arguments.
 func (r *runner) runExpandedCommand(args []string, io program.Streams) {
-	if body := r.functions[args[0]]; body != nil {
-		r.callFunction(body, args, io)
+	if f := r.functions[args[0]]; f != nil {
+		r.callFunction(f, args, io)
 		return
 	}
 	if run := findBuiltin(args); run != nil {
@@ -407,7 +411,7 @@ func (r *runner) runExpandedCommand(args []string, io program.Streams) {
 }
 
 // callFunction runs a shell function.
-func (r *runner) callFunction(body *syntax.Stmt, args []string, io program.Streams) {
+func (r *runner) callFunction(f *function, args []string, io program.Streams) {
 	params, loops := r.params, r.loopDepth
 	if len(r.locals) > 200 { // A heuristic: this recursion limit is far above what scripts need.
 		r.fail(io, 1, "%s: maximum function nesting level exceeded (200)", args[0])
@@ -419,7 +423,9 @@ func (r *runner) callFunction(body *syntax.Stmt, args []string, io program.Strea
 	if !r.options.errtrace { // a function inherits the ERR trap only with set -E
 		r.onError = ""
 	}
-	r.runStatement(body, io)
+	r.frames = append(r.frames, callFrame{name: args[0], file: f.file})
+	r.runStatement(f.body, io)
+	r.frames = r.frames[:len(r.frames)-1]
 	if !r.options.errtrace && r.onError == "" {
 		r.onError = onError
 	}

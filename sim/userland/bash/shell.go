@@ -33,7 +33,7 @@ type Shell struct {
 
 	name       string   // the value of $0
 	params     []string // the positional parameters $1, $2, ...
-	functions  map[string]*syntax.Stmt
+	functions  map[string]*function
 	aliases    map[string]string
 	options    options
 	onExit     string // the command set with trap ... EXIT
@@ -45,11 +45,16 @@ type Shell struct {
 	lastJobPID int    // $!, the PID of the last job
 	pipeStatus []int
 	startTime  sim.Time // when the first command started, for $SECONDS; merely showing a prompt does not set it
+
+	secondsAtStart int             // the value of $SECONDS at startTime; assigning to SECONDS sets both
+	lastArgument   string          // $_, the last argument of the previous command
+	scriptFile     string          // the script that the shell runs, or "" if its commands do not come from a file
+	integers       map[string]bool // the variables that were declared with -i
 }
 
 // New returns a shell that runs in env and looks up programs with find.
 func New(env *program.Environment, find func(name string) *program.Program) *Shell {
-	return &Shell{Environment: env, FindProgram: find, name: "bash", traps: &traps{},
+	return &Shell{Environment: env, FindProgram: find, name: "bash", traps: &traps{}, integers: map[string]bool{},
 		options: options{errexit: env.StopsAtFailure, pipefail: env.StopsAtFailure}}
 }
 
@@ -78,6 +83,7 @@ func (s *Shell) Fork() *Shell {
 	twin := *s
 	twin.Environment = s.Clone()
 	twin.functions, twin.aliases = maps.Clone(s.functions), maps.Clone(s.aliases)
+	twin.integers = maps.Clone(s.integers)
 	twin.jobs, twin.parentJobs = slices.Clone(s.jobs), slices.Clone(s.parentJobs)
 	return &twin
 }
@@ -131,6 +137,7 @@ func (r *runner) subshell(p *sim.Proc) *runner {
 	inner := *r.Shell
 	inner.Environment = r.Clone()
 	inner.functions, inner.aliases = maps.Clone(r.functions), maps.Clone(r.aliases)
+	inner.integers = maps.Clone(r.integers)
 	inner.parentJobs = append(r.parentJobs[:len(r.parentJobs):len(r.parentJobs)], r.jobs...)
 	inner.jobs = nil
 	inner.onExit = ""
@@ -140,7 +147,7 @@ func (r *runner) subshell(p *sim.Proc) *runner {
 	inner.Interactive = false
 	inner.traps = &traps{}
 	inner.process = nil
-	sub := &runner{Shell: &inner, proc: p, causeEventID: r.causeEventID, conditionDepth: r.conditionDepth}
+	sub := &runner{Shell: &inner, proc: p, causeEventID: r.causeEventID, conditionDepth: r.conditionDepth, frames: slices.Clone(r.frames)}
 	if len(r.locals) > 0 { // the subshell is still inside a function, but has its own copy of the variables
 		sub.locals = []map[string]savedVariable{{}}
 	}

@@ -1,6 +1,7 @@
 package bash
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -59,32 +60,49 @@ func (r *runner) evalTestExpr(expr syntax.TestExpr, io program.Streams) (holds b
 		case syntax.TsNoMatch:
 			return !r.matchesPattern(word, left, io), ""
 		}
-		right, _ := r.expandLiteral(word, io)
 		if x.Op == syntax.TsReMatch {
-			return r.matchRegexp(left, right)
+			return r.matchRegexp(left, r.expandRegexp(word, io))
 		}
-		if slices.Contains(numericOperators, x.Op.String()) { // in [[, numeric operands are arithmetic expressions
-			left, right = r.evalNumericOperand(left, io), r.evalNumericOperand(right, io)
+		right, _ := r.expandLiteral(word, io)
+		if slices.Contains(numericOperators, x.Op.String()) {
+			return r.compareExpressions(left, x.Op.String(), right, io)
 		}
 		return r.evalBinaryTest(left, x.Op.String(), right)
 	}
 	return false, "syntax error"
 }
 
-// evalNumericOperand evaluates an operand of a numeric comparison as arithmetic. An invalid expression is returned
-// unchanged.
-func (r *runner) evalNumericOperand(operand string, io program.Streams) string {
-	expr, err := syntax.NewParser().Arithmetic(strings.NewReader(operand))
-	if err != nil || expr == nil {
-		if err == nil {
-			return "0"
+// compareExpressions implements the numeric comparisons of [[, whose operands are arithmetic expressions. If one is invalid, it prints an
+// error and the comparison is false.
+func (r *runner) compareExpressions(left, op, right string, io program.Streams) (holds bool, problem string) {
+	operands := []string{left, right}
+	for i, text := range operands {
+		n, err := r.evalText(text, io)
+		if err != nil {
+			r.reportExpansionError(io, fmt.Errorf("[[: %w", err))
+			return false, ""
 		}
-		return operand
+		operands[i] = strconv.Itoa(n)
 	}
-	if n, err := expand.Arithm(r.wordExpansionConfig(io), expr); err == nil {
-		return strconv.Itoa(n)
+	return r.evalBinaryTest(operands[0], op, operands[1])
+}
+
+// expandRegexp expands the right side of =~, whose quoted parts match literally.
+func (r *runner) expandRegexp(word *syntax.Word, io program.Streams) string {
+	var expr strings.Builder
+	for _, part := range word.Parts {
+		if lit, ok := part.(*syntax.Lit); ok {
+			expr.WriteString(lit.Value) // keeps the backslashes
+			continue
+		}
+		text, _ := r.expandLiteral(&syntax.Word{Parts: []syntax.WordPart{part}}, io)
+		switch part.(type) {
+		case *syntax.SglQuoted, *syntax.DblQuoted:
+			text = regexp.QuoteMeta(text)
+		}
+		expr.WriteString(text)
 	}
-	return operand
+	return expr.String()
 }
 
 // matchRegexp implements =~ and stores the match in BASH_REMATCH.

@@ -23,7 +23,7 @@ func (r *runner) truncateIfNamed(output io.Writer, names ...string) bool {
 }
 
 // truncatePipelineOutput truncates the output file of a pipeline before the stages start, if one of them names the file, as in
-// "cat f | sort > f". In bash this is a race, which the truncation nearly always wins.
+// "cat f | sort > f". In bash this is a race, which the truncation often wins.
 func (r *runner) truncatePipelineOutput(stages []*syntax.Stmt, output io.Writer) {
 	last := len(stages) - 1
 	for _, redir := range stages[last].Redirs {

@@ -1,9 +1,11 @@
 package bash
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"mvdan.cc/sh/v3/expand"
@@ -13,24 +15,26 @@ import (
 )
 
 // variableAttributes are the variable attributes set by declare, export, local and readonly.
-type variableAttributes struct{ exported, readonly, associative, local, unexport bool }
+type variableAttributes struct{ exported, readonly, associative, local, unexport, integer, print bool }
 
 // savedVariable is the previous state of a variable that is shadowed by a function's local or by a per-command
 // assignment.
 type savedVariable struct {
 	value   expand.Variable
 	existed bool
+	integer bool
 }
 
 func (r *runner) saveVariable(in map[string]savedVariable, name string) {
 	if _, done := in[name]; !done {
 		value, exists := r.Vars[name]
-		in[name] = savedVariable{value, exists}
+		in[name] = savedVariable{value, exists, r.integers[name]}
 	}
 }
 
 func (r *runner) restoreVariables(from map[string]savedVariable) {
 	for name, was := range from { // any order: each variable is restored independently
+		r.integers[name] = was.integer
 		if was.existed {
 			r.Vars[name] = was.value
 		} else {
@@ -52,7 +56,7 @@ func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 	shown, failed := 0, false
 	for _, a := range cmd.Args {
 		if a.Name != nil {
-			failed = !r.assign(a, io, attr) || failed
+			failed = !r.declareVariable(a, io, attr) || failed
 			shown++
 			continue
 		}
@@ -62,10 +66,10 @@ func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 		}
 		for _, word := range words { // each word is an option, or an assignment produced by expansion
 			if name, value, assigns := strings.Cut(word, "="); syntax.ValidName(name) {
-				failed = !r.assign(&syntax.Assign{Name: &syntax.Lit{Value: name}, Naked: !assigns,
-					Value: &syntax.Word{Parts: []syntax.WordPart{&syntax.SglQuoted{Value: value}}}}, io, attr) || failed
+				operand := &syntax.Assign{Name: &syntax.Lit{Value: name}, Naked: !assigns, Value: quotedWord(value)}
+				failed = !r.declareVariable(operand, io, attr) || failed
 				shown++
-			} else if !attr.parseOptions(word) {
+			} else if !attr.parseOptions(variant, word) {
 				r.refuse(io, program.ExitUsage, "%s: %s: invalid option, or one that is not modelled by ksim", variant, word)
 				return
 			}
@@ -81,8 +85,22 @@ func (r *runner) declare(cmd *syntax.DeclClause, io program.Streams) {
 	}
 }
 
-// parseOptions applies an option word such as -x or -ra. It returns false if an option is unknown.
-func (a *variableAttributes) parseOptions(word string) bool {
+// declareVariable handles one operand of declare or a similar builtin. On failure it prints an error and returns false.
+func (r *runner) declareVariable(a *syntax.Assign, io program.Streams, attr variableAttributes) bool {
+	name := a.Name.Value
+	if !attr.print || !a.Naked || attr.exported || attr.readonly { // export and readonly ignore -p if they have operands
+		return r.assign(a, io, attr)
+	}
+	if _, exists := r.Vars[name]; !exists {
+		r.fail(io, 1, "declare: %s: not found", name)
+		return false
+	}
+	fmt.Fprintln(io.Stdout, r.formatDeclaration(name))
+	return true
+}
+
+// parseOptions applies an option word of the named builtin, such as -x or -ra. It returns false if an option is unknown.
+func (a *variableAttributes) parseOptions(builtin, word string) bool {
 	if len(word) < 2 || word[0] != '-' {
 		return false
 	}
@@ -91,6 +109,9 @@ func (a *variableAttributes) parseOptions(word string) bool {
 		case 'x':
 			a.exported = true
 		case 'n':
+			if builtin != "export" { // elsewhere, -n declares a name reference
+				return false
+			}
 			a.unexport = true
 		case 'r':
 			a.readonly = true
@@ -98,7 +119,11 @@ func (a *variableAttributes) parseOptions(word string) bool {
 			a.associative = true
 		case 'g':
 			a.local = false
-		case 'a', 'p', 'i': // ignored: arrays (-a) are inferred from the value, and the integer attribute (-i) is not stored
+		case 'i':
+			a.integer = true
+		case 'p':
+			a.print = true
+		case 'a': // needs no attribute: arrays are inferred from the value
 		default:
 			return false
 		}
@@ -110,15 +135,46 @@ func (a *variableAttributes) parseOptions(word string) bool {
 func (r *runner) listVariables(attr variableAttributes, io program.Streams) {
 	for _, name := range slices.Sorted(maps.Keys(r.Vars)) {
 		v := r.Vars[name]
-		if !v.Set || attr.exported && !v.Exported || attr.readonly && !v.ReadOnly {
+		if !v.Set || attr.exported && !v.Exported || attr.readonly && !v.ReadOnly || attr.integer && !r.integers[name] {
 			continue
 		}
-		flags := v.Flags()
-		if flags == "" {
-			flags = "-"
-		}
-		fmt.Fprintf(io.Stdout, "declare -%s %s=%q\n", flags, name, v.String())
+		fmt.Fprintln(io.Stdout, r.formatDeclaration(name))
 	}
+}
+
+// formatDeclaration returns the declare command that recreates a variable.
+func (r *runner) formatDeclaration(name string) string {
+	v := r.Vars[name]
+	flags := v.Flags()
+	if r.integers[name] {
+		flags = "i" + flags
+	}
+	declaration := "declare -" + cmp.Or(flags, "-") + " " + name
+	if !v.Set {
+		return declaration
+	}
+	var elements []string
+	switch v.Kind {
+	case expand.Indexed:
+		for i, value := range v.List {
+			if v.Indexes != nil {
+				i = v.Indexes[i]
+			}
+			elements = append(elements, fmt.Sprintf("[%d]=%s", i, doubleQuote(value)))
+		}
+		return declaration + "=(" + strings.Join(elements, " ") + ")"
+	case expand.Associative:
+		for _, key := range slices.Sorted(maps.Keys(v.Map)) {
+			quotedKey, _ := syntax.Quote(key, syntax.LangBash) // cannot fail: variables never contain NUL bytes
+			elements = append(elements, fmt.Sprintf("[%s]=%s ", quotedKey, doubleQuote(v.Map[key])))
+		}
+		return declaration + "=(" + strings.Join(elements, "") + ")"
+	}
+	return declaration + "=" + doubleQuote(v.Str)
+}
+
+func doubleQuote(text string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`").Replace(text) + `"`
 }
 
 // assign sets a variable's value, an array element, or attributes. On failure it prints an error and returns false.
@@ -132,8 +188,12 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttri
 	if attr.local { // the outer variable stays visible while the value is expanded, as in local x=$x
 		v = expand.Variable{}
 	}
+	attr.integer = attr.integer || !attr.local && r.integers[name] || name == "SECONDS"
 	ok := true
 	switch {
+	case attr.integer && (a.Array != nil || a.Index != nil):
+		r.refuse(io, 1, "%s: arrays with the integer attribute are not modelled by ksim", name)
+		return false
 	case a.Array != nil:
 		v, ok = r.assignArray(v, a, attr.associative, io)
 	case a.Naked:
@@ -145,7 +205,9 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttri
 	default:
 		var value string
 		value, ok = r.expandLiteral(a.Value, io)
-		if a.Append {
+		if ok && attr.integer {
+			value, ok = r.evalIntegerValue(a, value, io)
+		} else if a.Append {
 			value = v.String() + value
 		}
 		v.Set = true
@@ -163,7 +225,25 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttri
 	v.Exported = (v.Exported || attr.exported) && !attr.unexport
 	v.ReadOnly = v.ReadOnly || attr.readonly
 	r.Vars[name] = v
+	r.integers[name] = attr.integer
+	if name == "SECONDS" && !a.Naked {
+		r.startTime = r.proc.Now()
+		r.secondsAtStart, _ = strconv.Atoi(v.Str) // cannot fail: the variable is an integer
+	}
 	return true
+}
+
+// evalIntegerValue returns the number that an assignment stores in an integer variable. text is the expanded right side.
+func (r *runner) evalIntegerValue(a *syntax.Assign, text string, io program.Streams) (string, bool) {
+	var expr syntax.ArithmExpr = quotedWord(text)
+	if a.Append {
+		expr = &syntax.BinaryArithm{Op: syntax.Add, X: unquotedWord(a.Name.Value), Y: expr}
+	}
+	n, err := r.evalExpression(expr, io)
+	if err != nil {
+		r.reportExpansionError(io, err)
+	}
+	return strconv.Itoa(n), err == nil
 }
 
 // variableCopyBudgetSteps returns the number of steps charged for copying a variable, which happens on every append or element
@@ -232,11 +312,15 @@ func (r *runner) assignElement(v expand.Variable, a *syntax.Assign, io program.S
 		v.Map[key] = value
 		return v, ok
 	}
-	index, err := expand.Arithm(r.wordExpansionConfig(io), a.Index)
-	if err == nil && index < 0 {
+	index, err := r.evalExpression(a.Index, io)
+	if err != nil {
+		r.reportExpansionError(io, err)
+		return v, false
+	}
+	if index < 0 {
 		index += nextArrayIndex(v)
 	}
-	if err != nil || index < 0 {
+	if index < 0 {
 		r.fail(io, 1, "bad array subscript")
 		return v, false
 	}
