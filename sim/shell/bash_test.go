@@ -27,3 +27,26 @@ func TestScriptsPrintWhatRealBashPrinted(t *testing.T) {
 		})
 	}
 }
+
+func TestUnmodeledShellFeaturesAreRefusedOnStandardError(t *testing.T) {
+	for _, script := range []string{"exec >log 2>&1", "pushd /tmp", "getopts a x", "umask 077", "declare -n r=x", "declare -i a=(1 2)",
+		"echo $BASH_COMMAND", "declare -A m=([k]=v); echo ${m[k]/#v/w}"} {
+		l := newFakeCluster()
+		got := l.runScript(t, NewSession(l, "admin"), script)
+		assert.NotZero(t, got.ExitStatus, script)
+		assert.Contains(t, got.Stderr, "not modelled by ksim", script)
+	}
+}
+
+func TestCommandSubstitutionHidesNoFailureWhenEveryLineMustSucceed(t *testing.T) {
+	l := newFakeCluster()
+	session := NewSession(l, "admin")
+	session.SetStopsAtFailure(true)
+	assert.Equal(t, Result{ExitStatus: 1}, l.runScript(t, session, "x=$(false; echo a); echo $x"))
+}
+
+// This is a race in real bash, so it cannot be recorded.
+func TestPipelineThatWritesToItsInputLosesIt(t *testing.T) {
+	l := newFakeCluster()
+	assert.Equal(t, Result{}, l.runScript(t, NewSession(l, "admin"), "f=a; echo abc > a; cat $f | sed s/a/z/ > a; cat a"))
+}
