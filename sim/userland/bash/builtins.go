@@ -272,11 +272,11 @@ func (r *runner) history(args []string, io program.Streams) int {
 	return 0
 }
 
-const execWithoutCommand = "exec with redirections alone is not modelled by ksim; put the commands in { } > FILE"
+var errExecWithoutCommand = sim.Refusalf("exec with redirections alone is not modelled by ksim; put the commands in { } > FILE")
 
 func (r *runner) exec(args []string, io program.Streams) int {
 	if len(args) < 2 {
-		r.refuse(io, program.ExitUsage, execWithoutCommand)
+		r.fail(io, program.ExitUsage, "%v", errExecWithoutCommand)
 		return program.ExitUsage
 	}
 	r.MainProcess = r.Shell.process

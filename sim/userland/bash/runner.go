@@ -238,7 +238,7 @@ func CheckSupported(stmt *syntax.Stmt) error {
 	switch cmd := stmt.Cmd.(type) {
 	case *syntax.CallExpr:
 		if len(cmd.Args) == 1 && cmd.Args[0].Lit() == "exec" && len(stmt.Redirs) > 0 {
-			return sim.Refusalf(execWithoutCommand)
+			return errExecWithoutCommand
 		}
 	case *syntax.ForClause:
 		if cmd.Select {
