@@ -62,7 +62,14 @@ func (c *Call) ReadFile(name string) (text string, ok bool) {
 
 // ReadInputs returns the concatenated content of the named files. "-" or an empty list means standard input. ok is
 // false if any file cannot be read.
-func (c *Call) ReadInputs(files []string) (text string, ok bool) {
+func (c *Call) ReadInputs(files []string) (text string, ok bool) { return c.readInputs(files, false) }
+
+// ReadLineInputs is like ReadInputs, but each file starts on a new line even if the file before it has no final newline.
+func (c *Call) ReadLineInputs(files []string) (text string, ok bool) {
+	return c.readInputs(files, true)
+}
+
+func (c *Call) readInputs(files []string, separateLines bool) (text string, ok bool) {
 	defer c.ChargeBudget(WorkSteps, 0) // terminate the reader too if producing its input exceeded the budget
 	if len(files) == 0 {
 		return c.Stdin.ReadAll(c.Proc), true
@@ -70,12 +77,16 @@ func (c *Call) ReadInputs(files []string) (text string, ok bool) {
 	var all strings.Builder
 	ok = true
 	for _, name := range files {
+		text, found := "", true
 		if name == "-" {
-			all.WriteString(c.Stdin.ReadAll(c.Proc))
-			continue
+			text = c.Stdin.ReadAll(c.Proc)
+		} else {
+			text, found = c.ReadFile(name)
 		}
-		text, found := c.ReadFile(name)
 		ok = ok && found
+		if separateLines && text != "" && all.Len() > 0 && !strings.HasSuffix(all.String(), "\n") {
+			all.WriteByte('\n')
+		}
 		all.WriteString(text)
 	}
 	return all.String(), ok
