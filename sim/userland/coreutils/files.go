@@ -162,17 +162,20 @@ func parseCopyArgs(c *programCall, o commandFlags) (from []string, to string, ok
 		return nil, "", false
 	}
 	from, to = args[:len(args)-1], args[len(args)-1]
-	full := c.Env.PathOnMachine(to)
+	source, full := c.Env.PathOnMachine(from[0]), c.Env.PathOnMachine(to)
+	what := "cannot create regular file"
+	if c.Args[0] == "mv" {
+		what = "cannot move '" + from[0] + "' to"
+	}
 	switch {
 	case len(from) > 1 && !c.Env.IsDir(full):
 		c.Failf(1, "%s: target '%s' is not a directory", c.Args[0], to)
 		return nil, "", false
 	case !c.Env.IsDir(path.Dir(full)):
-		what := "cannot create regular file"
-		if c.Args[0] == "mv" {
-			what = "cannot move '" + from[0] + "' to"
-		}
 		c.Failf(1, "%s: %s '%s': No such file or directory", c.Args[0], what, to)
+		return nil, "", false
+	case strings.HasSuffix(to, "/") && !c.Env.IsDir(full) && !c.Env.IsDir(source) && c.Env.Machine.Disk().Exists(source):
+		c.Failf(1, "%s: %s '%s': Not a directory", c.Args[0], what, to)
 		return nil, "", false
 	}
 	return from, to, true

@@ -194,6 +194,10 @@ func stat(c *programCall) int {
 			if !strings.Contains("%nsFaugUGY", (*format)[i:i+1]) {
 				return c.Refusef(1, "stat: the format %%%c is not modelled by ksim", (*format)[i])
 			}
+			if (*format)[i] == 'a' {
+				c.Env.Machine.ReportUnmodeled("stat shows the mode 644 or 755 for every file and directory",
+					"a real one shows the mode that chmod, install -m or mkdir -m has set")
+			}
 		}
 	}
 	status, disk := 0, c.Env.Machine.Disk()
