@@ -17,7 +17,7 @@ import (
 
 func date(c *program.Call) int {
 	flags := pflag.NewFlagSet("date", pflag.ContinueOnError)
-	flags.BoolP("utc", "u", false, "") // ignored: all machines use UTC
+	utc := flags.BoolP("utc", "u", false, "")
 	at, iso := flags.StringP("date", "d", "", ""), flags.StringP("iso-8601", "I", "", "")
 	flags.Lookup("iso-8601").NoOptDefVal = "date"
 	rfc := flags.BoolP("rfc-email", "R", false, "")
@@ -30,6 +30,9 @@ func date(c *program.Call) int {
 	}
 	if err := flags.Parse(args); err != nil {
 		return c.Refusef(1, "date: %v (or it is not modelled by ksim)", err)
+	}
+	if !*utc && !utcZone.MatchString(c.Env.VarValue("TZ")) {
+		c.Env.Machine.ReportUnmodeled("date ignores TZ and uses UTC", "a real one reads and shows times in that time zone")
 	}
 	now := c.Env.Machine.Clock().Now().UTC()
 	if given := cmp.Or(*set, *at); given != "" {
@@ -57,8 +60,24 @@ func date(c *program.Call) int {
 	case *iso != "":
 		layout = "%F"
 	}
-	c.Printf("%s\n", timefmt.Format(now, strings.ReplaceAll(layout, "%N", fmt.Sprintf("%09d", now.Nanosecond()))))
+	c.Printf("%s\n", timefmt.Format(now, expandNanoseconds(layout, now)))
 	return status
+}
+
+// utcZone matches the values of TZ that mean UTC.
+var utcZone = regexp.MustCompile(`^:?((Etc/)?(UTC|GMT)0?|/etc/localtime)?$`)
+
+// nanosecondFormat matches %N with an optional number of digits, and %%, whose second % must not start a format.
+var nanosecondFormat = regexp.MustCompile(`%%|%[1-9]?N`)
+
+// expandNanoseconds replaces %N in a layout with the fraction of the second, and %3N with its first three digits.
+func expandNanoseconds(layout string, now time.Time) string {
+	return nanosecondFormat.ReplaceAllStringFunc(layout, func(format string) string {
+		if format == "%%" {
+			return format
+		}
+		return fmt.Sprintf("%09d", now.Nanosecond())[:cmp.Or(atoiOrZero(strings.Trim(format, "%N")), 9)]
+	})
 }
 
 // parseDate parses a time as date -d does. It supports the date strings of coreutils 9 (info coreutils, "Date input

@@ -257,16 +257,23 @@ func xargs(c *program.Call) int {
 	if *nullSeparated {
 		next = nullSeparatedItems(c.Stdin.ReadAll(c.Proc))
 	}
+	separators := " \t\n"
 	if *replace != "" {
 		atOnce = 1
+		separators = "\n"
 	}
 	for line := next(); line != "" || len(words) > 0; line = next() {
 		if *nullSeparated && line != "" {
 			words = append(words, strings.TrimSuffix(line, "\x00"))
-		} else if *replace == "" {
-			words = append(words, splitQuoted(line)...)
-		} else if line = strings.TrimSpace(line); line != "" {
-			words = []string{line}
+		} else {
+			items, err := splitQuoted(line, separators)
+			words = append(words, items...)
+			if err != nil {
+				if len(words) > 0 {
+					run(words)
+				}
+				return c.Failf(1, "xargs: %v", err)
+			}
 		}
 		if strings.TrimSpace(line) != "" {
 			lines++
@@ -317,12 +324,14 @@ func nullSeparatedItems(text string) func() string {
 	}
 }
 
-// splitQuoted splits a line into words like xargs, honoring single and double quotes.
-func splitQuoted(line string) []string {
+// splitQuoted splits a line into words like xargs, honoring quotes and backslashes. If a quote is not closed, it returns the
+// words before it and an error.
+func splitQuoted(line, separators string) ([]string, error) {
+	line = strings.TrimLeft(line, " \t")
 	var words []string
 	var word strings.Builder
 	inWord, quote := false, byte(0)
-	for i := range len(line) {
+	for i := 0; i < len(line); i++ {
 		switch ch := line[i]; {
 		case quote != 0 && ch == quote:
 			quote = 0
@@ -330,7 +339,11 @@ func splitQuoted(line string) []string {
 			word.WriteByte(ch)
 		case ch == '"' || ch == '\'':
 			quote, inWord = ch, true
-		case ch == ' ' || ch == '\t' || ch == '\n':
+		case ch == '\\' && i+1 < len(line):
+			i++
+			word.WriteByte(line[i])
+			inWord = true
+		case strings.IndexByte(separators, ch) >= 0:
 			if inWord {
 				words = append(words, word.String())
 				word.Reset()
@@ -341,8 +354,15 @@ func splitQuoted(line string) []string {
 			inWord = true
 		}
 	}
+	if quote != 0 {
+		kind := "single"
+		if quote == '"' {
+			kind = "double"
+		}
+		return words, fmt.Errorf("unmatched %s quote; by default quotes are special to xargs unless you use the -0 option", kind)
+	}
 	if inWord {
 		words = append(words, word.String())
 	}
-	return words
+	return words, nil
 }
