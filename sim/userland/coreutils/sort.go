@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"ksim/sim/userland/program"
 )
@@ -13,7 +14,8 @@ import (
 func sortLines(c *programCall) int {
 	o := newCommandFlags(c)
 	orderings := map[rune]*bool{'n': o.defineBool("n", "numeric-sort"), 'r': o.defineBool("r", "reverse"),
-		'h': o.defineBool("h", "human-numeric-sort"), 'f': o.defineBool("f", "ignore-case"), 'V': o.defineBool("V", "version-sort")}
+		'h': o.defineBool("h", "human-numeric-sort"), 'f': o.defineBool("f", "ignore-case"), 'V': o.defineBool("V", "version-sort"),
+		'b': o.defineBool("b", "ignore-leading-blanks")}
 	unique := o.defineBool("u", "unique")
 	stable := o.defineBool("s", "stable")
 	definitions, separator := o.StringArrayP("key", "k", nil, ""), o.StringP("field-separator", "t", "", "")
@@ -22,7 +24,7 @@ func sortLines(c *programCall) int {
 		return exitCodeSeriousError
 	}
 	global := ""
-	for _, letter := range "nrhfV" {
+	for _, letter := range "nrhfVb" {
 		if *orderings[letter] {
 			global += string(letter)
 		}
@@ -34,14 +36,14 @@ func sortLines(c *programCall) int {
 	for _, definition := range *definitions {
 		key, ok := parseSortKey(definition, global)
 		switch {
-		case !ok || key.countsLeadingBlanks() && *separator == "":
+		case !ok:
 			return c.Refusef(exitCodeSeriousError, "sort: invalid field specification '%s' (or not modelled by ksim)", definition)
 		case key.first == 0:
 			return c.Failf(exitCodeSeriousError, "sort: field number is zero: invalid field specification '%s'", definition)
 		}
 		keys = append(keys, key)
 	}
-	text, ok := c.ReadInputs(files)
+	text, ok := c.ReadLineInputs(files)
 	if !ok {
 		return exitCodeSeriousError
 	}
@@ -95,31 +97,47 @@ func parseSortKey(definition, globalOrdering string) (key sortKey, ok bool) {
 		ordering: cmp.Or(match[3]+match[6], globalOrdering)}, true
 }
 
-// countsLeadingBlanks reports whether a character position depends on the blanks before a field, which textIn does not keep.
-func (k sortKey) countsLeadingBlanks() bool {
-	return (k.first > 1 && k.firstChar > 1 || k.last > 1 && k.lastChar > 0) && !strings.Contains(k.ordering, "b")
-}
-
 // textIn returns the part of a line that the key selects. An empty separator stands for white space.
 func (k sortKey) textIn(line, separator string) string {
-	if k.first == 0 {
-		return line
+	fields := []string{line}
+	if k.first > 0 {
+		fields = splitSortFields(line, separator)
 	}
-	fields := strings.Fields(line)
-	if separator != "" {
-		fields = strings.Split(line, separator)
-	}
-	last := min(cmp.Or(k.last, len(fields)), len(fields))
-	if k.first > last {
+	first, last := max(k.first, 1), min(cmp.Or(k.last, len(fields)), len(fields))
+	if first > last {
 		return ""
 	}
+	if strings.Contains(k.ordering, "b") {
+		fields[first-1] = strings.TrimLeft(fields[first-1], " \t")
+	}
 	if k.lastChar > 0 && last == k.last {
-		fields[last-1] = fields[last-1][:min(k.lastChar, len(fields[last-1]))]
+		length := k.lastChar
+		if strings.Contains(k.ordering, "b") {
+			length += len(fields[last-1]) - len(strings.TrimLeft(fields[last-1], " \t"))
+		}
+		fields[last-1] = fields[last-1][:min(length, len(fields[last-1]))]
 	}
 	if k.firstChar > 1 {
-		fields[k.first-1] = fields[k.first-1][min(k.firstChar-1, len(fields[k.first-1])):]
+		fields[first-1] = fields[first-1][min(k.firstChar-1, len(fields[first-1])):]
 	}
-	return strings.Join(fields[k.first-1:last], cmp.Or(separator, " "))
+	return strings.Join(fields[first-1:last], separator)
+}
+
+// splitSortFields splits a line at the separator. Without one, a field includes the blanks before it.
+func splitSortFields(line, separator string) []string {
+	if separator != "" {
+		return strings.Split(line, separator)
+	}
+	var fields []string
+	for line != "" {
+		word := strings.TrimLeft(line, " \t")
+		end := len(line)
+		if i := strings.IndexAny(word, " \t"); i >= 0 {
+			end = len(line) - len(word) + i
+		}
+		fields, line = append(fields, line[:end]), line[end:]
+	}
+	return fields
 }
 
 // notInDictionaryOrder matches the characters that the option d ignores.
@@ -190,7 +208,7 @@ func compareVersions(a, b string) int {
 		x, y := leadingDigits(a), leadingDigits(b)
 		if x == "" || y == "" {
 			if a[0] != b[0] {
-				return cmp.Compare(a[0], b[0])
+				return cmp.Compare(versionRank(a[0]), versionRank(b[0]))
 			}
 			a, b = a[1:], b[1:]
 			continue
@@ -201,6 +219,17 @@ func compareVersions(a, b string) int {
 		}
 	}
 	return cmp.Compare(len(a), len(b))
+}
+
+// versionRank orders the characters in a version: first ~, then digits and letters, then all others.
+func versionRank(ch byte) int {
+	switch {
+	case ch == '~':
+		return -1
+	case unicode.IsDigit(rune(ch)) || unicode.IsLetter(rune(ch)):
+		return int(ch)
+	}
+	return int(ch) + 256
 }
 
 func compareDigits(a, b string) int {
