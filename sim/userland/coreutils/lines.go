@@ -350,27 +350,62 @@ func paste(c *programCall) int {
 	if len(files) == 0 {
 		files = []string{"-"}
 	}
-	var all [][]string
-	longest := 0
-	for _, name := range files {
+	inputs := make([]*program.Pipe, len(files))
+	for i, name := range files {
+		if name == "-" && slices.Index(files, "-") < i { // every "-" takes the next line of the same input
+			inputs[i] = inputs[slices.Index(files, "-")]
+			continue
+		}
 		text, found := c.ReadInputs([]string{name})
 		if !found {
 			return 1
 		}
-		lines := program.SplitLines(text)
-		if *serial {
-			c.Printf("%s\n", strings.Join(lines, *delimiter))
-		}
-		all, longest = append(all, lines), max(longest, len(lines))
+		inputs[i] = program.NewPipeFromText(text)
 	}
-	for i := 0; i < longest && !*serial; i++ {
-		row := make([]string, len(all))
-		for j, lines := range all {
-			if i < len(lines) {
-				row[j] = lines[i]
-			}
+	delimiters := parsePasteDelimiters(*delimiter)
+	if *serial {
+		for _, input := range inputs {
+			c.Printf("%s\n", joinCycling(program.SplitLines(input.ReadAll(c.Proc)), delimiters))
 		}
-		c.Printf("%s\n", strings.Join(row, *delimiter))
+		return 0
 	}
-	return 0
+	for {
+		var row []string
+		atEnd := true
+		for _, input := range inputs {
+			line := input.ReadLine(c.Proc)
+			atEnd = atEnd && line == ""
+			row = append(row, strings.TrimSuffix(line, "\n"))
+		}
+		if atEnd {
+			return 0
+		}
+		c.Printf("%s\n", joinCycling(row, delimiters))
+	}
+}
+
+// parsePasteDelimiters splits the value of paste -d into its delimiters. \0 and an empty list stand for an empty delimiter.
+func parsePasteDelimiters(list string) []string {
+	if list == "" {
+		return []string{""}
+	}
+	var delimiters []string
+	for list != "" {
+		var delimiter byte
+		delimiter, list = cutSetCharacter(list)
+		delimiters = append(delimiters, strings.TrimSuffix(string([]byte{delimiter}), "\x00"))
+	}
+	return delimiters
+}
+
+// joinCycling joins the items, using the delimiters in turn.
+func joinCycling(items, delimiters []string) string {
+	var b strings.Builder
+	for i, item := range items {
+		if i > 0 {
+			b.WriteString(delimiters[(i-1)%len(delimiters)])
+		}
+		b.WriteString(item)
+	}
+	return b.String()
 }

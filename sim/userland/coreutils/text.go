@@ -1,6 +1,7 @@
 package coreutils
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path"
@@ -96,27 +97,49 @@ func copyBinaryContent(c *programCall, name string) bool {
 	return c.WriteBinaryContent(content)
 }
 
-// headTailCount is the value of the -n or -c option of head and tail.
-type headTailCount struct {
-	amount      int
+// headTailOptions holds the options of head and tail.
+type headTailOptions struct {
+	amount      int // the value of -n or -c
 	countsBytes bool
 	fromStart   bool // the count was +N, so tail starts at line N
+	follow      bool
+	quiet       bool // never print headers with file names
+	verbose     bool // always print them
 }
 
-// parseHeadTailArgs parses the arguments of head and tail: -n N, -N, -c N, -f and the files.
-func parseHeadTailArgs(c *programCall) (part headTailCount, files []string, follow, ok bool) {
+// headTailLongOptions maps the long options of head and tail that take no value to their short forms.
+var headTailLongOptions = map[string]string{"--follow": "-f", "--quiet": "-q", "--silent": "-q", "--verbose": "-v"}
+
+// cutSwitches applies the letters f, F, q and v at the start of an option such as -fn1, and returns the rest of it.
+func (o *headTailOptions) cutSwitches(option string) string {
+	for i, letter := range option[1:] {
+		switch letter {
+		case 'f', 'F':
+			o.follow = true
+		case 'q', 'v':
+			o.quiet = letter == 'q'
+			o.verbose = letter == 'v'
+		default:
+			return "-" + option[1+i:]
+		}
+	}
+	return ""
+}
+
+// parseHeadTailArgs parses the arguments of head and tail: -n N, -N, +N, -c N, -f, -q, -v and the files.
+func parseHeadTailArgs(c *programCall) (part headTailOptions, files []string, ok bool) {
 	part.amount = 10
-	args := c.Args[1:]
+	args := slices.Clone(c.Args[1:])
+	if c.Args[0] == "tail" && len(args) > 0 && len(args) <= 2 && strings.HasPrefix(args[0], "+") {
+		args[0] = "-n" + args[0] // the traditional form, which allows only one file
+	}
 	for ; len(args) > 0; args = args[1:] {
-		arg := args[0]
-		switch {
-		case arg == "-f" || arg == "-F" || arg == "--follow":
-			follow = true
+		if !strings.HasPrefix(args[0], "-") || args[0] == "-" {
+			files = append(files, args[0])
 			continue
-		case arg == "-q" || arg == "-v":
-			continue
-		case !strings.HasPrefix(arg, "-") || arg == "-":
-			files = append(files, arg)
+		}
+		arg := part.cutSwitches(cmp.Or(headTailLongOptions[args[0]], args[0]))
+		if arg == "" {
 			continue
 		}
 		part.countsBytes = strings.HasPrefix(arg, "-c") || strings.HasPrefix(arg, "--bytes")
@@ -137,14 +160,14 @@ func parseHeadTailArgs(c *programCall) (part headTailCount, files []string, foll
 				what = "bytes"
 			}
 			c.Failf(1, "%s: invalid number of %s: '%s'", c.Args[0], what, value)
-			return part, nil, false, false
+			return part, nil, false
 		}
 	}
-	return part, files, follow, true
+	return part, files, true
 }
 
 // eachFile calls show for each input, printing a header with the file name if there are several.
-func eachFile(c *programCall, files []string, show func(name string, from *program.Pipe)) int {
+func eachFile(c *programCall, o headTailOptions, files []string, show func(name string, from *program.Pipe)) int {
 	if len(files) == 0 {
 		files = []string{"-"}
 	}
@@ -159,20 +182,28 @@ func eachFile(c *programCall, files []string, show func(name string, from *progr
 				continue
 			}
 		}
-		if len(files) > 1 {
+		if o.verbose || len(files) > 1 && !o.quiet {
 			separator := ""
 			if i > 0 {
 				separator = "\n"
 			}
-			c.Printf("%s==> %s <==\n", separator, name)
+			c.Printf("%s==> %s <==\n", separator, inputTitle(name))
 		}
 		show(name, from)
 	}
 	return status
 }
 
+// inputTitle returns the name under which head and tail show an input in a header.
+func inputTitle(name string) string {
+	if name == "-" {
+		return "standard input"
+	}
+	return name
+}
+
 func head(c *programCall) int {
-	part, files, _, ok := parseHeadTailArgs(c)
+	part, files, ok := parseHeadTailArgs(c)
 	if !ok {
 		return 1
 	}
@@ -187,7 +218,7 @@ func head(c *programCall) int {
 			}
 		}
 	}
-	return eachFile(c, files, func(_ string, from *program.Pipe) {
+	return eachFile(c, part, files, func(_ string, from *program.Pipe) {
 		switch {
 		case part.countsBytes && part.amount < 0:
 			text := from.ReadAll(c.Proc)
@@ -210,12 +241,15 @@ func head(c *programCall) int {
 }
 
 func tail(c *programCall) int {
-	part, files, follow, ok := parseHeadTailArgs(c)
+	part, files, ok := parseHeadTailArgs(c)
 	if !ok {
 		return 1
 	}
 	last := func(text string) string {
 		n := max(part.amount, -part.amount)
+		if part.countsBytes && part.fromStart {
+			return text[min(max(n-1, 0), len(text)):]
+		}
 		if part.countsBytes {
 			return text[max(len(text)-n, 0):]
 		}
@@ -229,7 +263,7 @@ func tail(c *programCall) int {
 		return strings.Join(lines[max(len(lines)-n, 0):], "")
 	}
 	seen := map[string]int{}
-	status := eachFile(c, files, func(name string, from *program.Pipe) {
+	status := eachFile(c, part, files, func(name string, from *program.Pipe) {
 		var content hardware.FileContent
 		if name != "-" {
 			content, _ = c.Env.Machine.Disk().Read(c.Env.PathOnMachine(name)) // nil for /dev/stdin
@@ -246,15 +280,15 @@ func tail(c *programCall) int {
 		seen[name] = len(text)
 		c.Printf("%s", last(text))
 	})
-	if follow && len(seen) > 0 {
-		followFiles(c, files, seen)
+	if part.follow && len(seen) > 0 && len(files) > 0 {
+		followFiles(c, files, seen, part.quiet)
 	}
 	return status
 }
 
 // followFiles implements tail -f: it prints data appended to the files until the command is terminated or its reader
 // exits. The real tail uses inotify; as an approximation, this one polls every 100ms.
-func followFiles(c *programCall, files []string, seen map[string]int) {
+func followFiles(c *programCall, files []string, seen map[string]int, quiet bool) {
 	shown := files[len(files)-1]
 	for !c.ReaderClosed() {
 		c.Proc.Sleep(100 * time.Millisecond)
@@ -267,7 +301,7 @@ func followFiles(c *programCall, files []string, seen map[string]int) {
 				c.Failf(0, "tail: %s: file truncated", name)
 				seen[name] = 0
 			}
-			if shown != name {
+			if shown != name && !quiet {
 				c.Printf("\n==> %s <==\n", name)
 				shown = name
 			}
@@ -510,70 +544,4 @@ func parseRanges(list string) (wanted func(n int) bool, ok bool) {
 	return func(n int) bool {
 		return slices.ContainsFunc(spans, func(s [2]int) bool { return s[0] <= n && n <= s[1] })
 	}, true
-}
-
-func tr(c *programCall) int {
-	o := newCommandFlags(c)
-	remove, squeeze := o.defineBool("d", "delete"), o.defineBool("s", "squeeze-repeats")
-	others := o.defineBool("c", "complement")
-	o.BoolVarP(others, "Complement", "C", false, "")
-	sets, ok := o.parse(1)
-	if !ok {
-		return 1
-	}
-	if len(sets) == 0 || len(sets) == 1 && !*remove && !*squeeze {
-		return c.Failf(1, "tr: missing operand")
-	}
-	from, to := expandCharSet(sets[0]), []rune(nil)
-	if len(sets) > 1 {
-		to = expandCharSet(sets[1])
-	}
-	last := rune(-1)
-	change := func(ch rune) rune {
-		i := slices.Index(from, ch)
-		if *others { // with -c, every character outside the first set maps to the last character of the second
-			if i < 0 {
-				i = len(to)
-			} else {
-				i = -1
-			}
-		}
-		switch {
-		case i >= 0 && *remove:
-			return -1
-		case i >= 0 && len(to) > 0:
-			ch = to[min(i, len(to)-1)]
-		}
-		if i >= 0 && *squeeze && ch == last {
-			return -1
-		}
-		last = ch
-		return ch
-	}
-	for text := c.Stdin.ReadAvailable(c.Proc); text != ""; text = c.Stdin.ReadAvailable(c.Proc) {
-		c.Printf("%s", strings.Map(change, text))
-		if c.IsStdoutPiped() {
-			c.Proc.Sleep(0) // yield so that the reader of the pipe can run
-		}
-	}
-	return 0
-}
-
-// expandCharSet expands a character set of tr. It supports a-z, \n, [:upper:], [:lower:], [:digit:] and [:space:].
-func expandCharSet(set string) []rune {
-	set = strings.NewReplacer(`\n`, "\n", `\t`, "\t", `\\`, `\`, "[:upper:]", "A-Z", "[:lower:]", "a-z", "[:digit:]",
-		"0-9", "[:space:]", " \t\n").Replace(set)
-	var all []rune
-	runes := []rune(set)
-	for i := 0; i < len(runes); i++ {
-		if i+2 < len(runes) && runes[i+1] == '-' {
-			for ch := runes[i]; ch <= runes[i+2]; ch++ {
-				all = append(all, ch)
-			}
-			i += 2
-			continue
-		}
-		all = append(all, runes[i])
-	}
-	return all
 }
