@@ -2,6 +2,7 @@ package coreutils
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/benhoyt/goawk/interp"
@@ -9,10 +10,41 @@ import (
 )
 
 // Models POSIX awk, using github.com/benhoyt/goawk. Leaves out: I/O other than standard input and output (system,
-// pipes, print > and getline <), FILENAME, and FNR with several files.
+// pipes, print > and getline <), FILENAME, FNR with several files, and NAME=VALUE after a file name.
 
-// awkUnsupportedPattern matches awk features that would reach outside the simulation.
-var awkUnsupportedPattern = regexp.MustCompile(`\b(FILENAME|system|srand\(\s*\))`)
+// awkUnsupportedInstructions lists the features that would reach outside the simulation, with the end of the line that
+// shows each in goawk's disassembly. Unlike the source, the disassembly tells a name from the same word in a string.
+var awkUnsupportedInstructions = []struct{ feature, instruction string }{
+	{"FILENAME", " Special FILENAME\n"},
+	{"system", " CallBuiltin BuiltinSystem\n"},
+	{"srand()", " CallBuiltin BuiltinSrand\n"},
+}
+
+// awkAssignment matches an operand of the form NAME=VALUE.
+var awkAssignment = regexp.MustCompile(`^[A-Za-z_]\w*=`)
+
+// unsupportedAwkFeature returns a feature that ksim does not model and that the program or its files use, or "".
+func unsupportedAwkFeature(program *parser.Program, files []string) string {
+	var code strings.Builder
+	_ = program.Disassemble(&code) // writing to a strings.Builder cannot fail
+	for _, unsupported := range awkUnsupportedInstructions {
+		if strings.Contains(code.String(), unsupported.instruction) {
+			return unsupported.feature
+		}
+	}
+	switch {
+	case slices.ContainsFunc(files, awkAssignment.MatchString):
+		return "NAME=VALUE after a file name"
+	case len(files) > 1 && strings.Contains(code.String(), " Special FNR\n"):
+		return "FNR with several files"
+	}
+	return ""
+}
+
+// expandAwkEscapes expands the escapes in the value of -v or -F. Like mawk, it keeps the backslash of an unknown escape.
+func expandAwkEscapes(value string) string {
+	return awkEscape.ReplaceAllStringFunc(value, func(escape string) string { return string([]byte{decodeEscape(escape)}) })
+}
 
 func awk(c *programCall) int {
 	o := newCommandFlags(c)
@@ -39,20 +71,20 @@ func awk(c *programCall) int {
 	if err != nil {
 		return c.Failf(exitCodeSeriousError, "awk: %v", err)
 	}
-	unsupported := awkUnsupportedPattern.FindString(text)
-	if unsupported == "" && len(args) > 1 && strings.Contains(text, "FNR") {
-		unsupported = "FNR with several files"
+	var assignments []string
+	for len(args) > 0 && awkAssignment.MatchString(args[0]) {
+		assignments, args = append(assignments, args[0]), args[1:]
 	}
-	if unsupported != "" {
+	if unsupported := unsupportedAwkFeature(program, args); unsupported != "" {
 		return c.Refusef(exitCodeSeriousError, "awk: %s is not modelled by ksim", unsupported)
 	}
 	vars := []string{}
 	if *separator != "" {
-		vars = append(vars, "FS", strings.ReplaceAll(*separator, `\t`, "\t"))
+		vars = append(vars, "FS", expandAwkEscapes(*separator))
 	}
 	for _, a := range *assigned {
 		name, value, _ := strings.Cut(a, "=")
-		vars = append(vars, name, value)
+		vars = append(vars, name, expandAwkEscapes(value))
 	}
 	var environment []string
 	for _, name := range c.Env.ExportedNames() {
@@ -60,13 +92,13 @@ func awk(c *programCall) int {
 	}
 	input := c.Stdin.Reader(c.Proc)
 	if len(args) > 0 {
-		text, found := c.ReadInputs(args)
+		text, found := c.ReadLineInputs(args)
 		ok, input = found, strings.NewReader(text)
 	}
 	machine, _ := interp.New(program) // cannot fail: New accepts every parsed program
 	limiter := &awkInstructionLimiter{instructionLimiter{c, maxAwkInstructions}}
 	status, err := machine.ExecuteContext(limiter, &interp.Config{Stdin: input, Output: c.Stdout,
-		Error: c.Stderr, Argv0: "awk", Vars: vars, Environ: environment,
+		Error: c.Stderr, Argv0: "awk", Args: assignments, Vars: vars, Environ: environment,
 		NoExec: true, NoFileWrites: true, NoFileReads: true})
 	if err != nil {
 		if _, why, limited := strings.Cut(err.Error(), "can't "); limited {
