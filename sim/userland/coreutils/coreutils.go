@@ -1,8 +1,6 @@
 package coreutils
 
 import (
-	"strings"
-
 	"github.com/spf13/pflag"
 
 	"ksim/sim/userland/program"
@@ -51,11 +49,12 @@ func Programs() []*program.Program {
 			Run: sed},
 		{Name: "awk", Usage: "awk [-F C] [-v NAME=VALUE] PROGRAM [FILE...]", Help: "process the fields of each line",
 			Run: awk},
-		{Name: "jq", Usage: "jq [-r] [-c] [-s] [-n] [-e] [--arg NAME VALUE] FILTER [FILE...]", Help: "filter JSON", Run: jq},
+		{Name: "jq", Usage: "jq [-r] [-c] [-s] [-n] [-e] [--arg NAME VALUE] FILTER [FILE...]",
+			Help: "filter JSON; object keys are always sorted", Run: jq},
 		{Name: "yq", Usage: "yq [-i] [-o json] [-P] [-e] EXPRESSION [FILE...]", Help: "read and edit YAML (mikefarah's yq)", Run: yq},
 		{Name: "head", Usage: "head [-n N] [-c N] [FILE...]", Help: "the first lines", Run: head},
 		{Name: "tail", Usage: "tail [-n N] [-c N] [-f] [FILE...]", Help: "the last lines; -f follows the file", Run: tail},
-		{Name: "sort", Usage: "sort [-n] [-r] [-u] [-h] [-k N] [-t C] [FILE...]", Help: "sort lines", Run: sortLines},
+		{Name: "sort", Usage: "sort [-b] [-n] [-r] [-u] [-h] [-k N] [-t C] [FILE...]", Help: "sort lines", Run: sortLines},
 		{Name: "uniq", Usage: "uniq [-c] [-d] [FILE]", Help: "remove repeated lines", Run: uniq},
 		{Name: "comm", Usage: "comm [-1] [-2] [-3] FILE FILE", Help: "compare two sorted files", Run: comm},
 		{Name: "strings", Usage: "strings [-n N] [FILE...]", Help: "the readable text in binary data", Run: runStringsCommand},
@@ -107,55 +106,4 @@ func printLines(c *programCall, list []string) {
 	for _, line := range list {
 		c.Printf("%s\n", line)
 	}
-}
-
-// posixToRE2 converts a POSIX regular expression to RE2 syntax. A basic expression (grep, sed) writes \( \) \{ \} \| \+
-// \? where an extended one omits the backslash.
-func posixToRE2(pattern string, extended bool) string {
-	if extended {
-		return convertWordBoundaries(pattern)
-	}
-	var b strings.Builder
-	inClass := false
-	for i := 0; i < len(pattern); i++ {
-		ch := pattern[i]
-		switch {
-		case inClass:
-			inClass = ch != ']'
-			if ch == '\\' {
-				b.WriteByte('\\')
-			}
-			b.WriteByte(ch)
-		case ch == '[':
-			inClass = true
-			b.WriteByte(ch)
-			for i+1 < len(pattern) && (pattern[i+1] == '^' || pattern[i+1] == ']') {
-				i++
-				if pattern[i] == ']' {
-					b.WriteByte('\\')
-					b.WriteByte(']')
-					break
-				}
-				b.WriteByte('^')
-			}
-		case ch == '\\' && i+1 < len(pattern) && strings.IndexByte("(){}|+?", pattern[i+1]) >= 0:
-			i++
-			b.WriteByte(pattern[i])
-		case ch == '\\' && i+1 < len(pattern):
-			b.WriteByte(ch)
-			i++
-			b.WriteByte(pattern[i])
-		case strings.IndexByte("(){}|+?", ch) >= 0, ch == '*' && (i == 0 || strings.HasSuffix(b.String(), "(")):
-			b.WriteByte('\\')
-			b.WriteByte(ch)
-		default:
-			b.WriteByte(ch)
-		}
-	}
-	return convertWordBoundaries(b.String())
-}
-
-// convertWordBoundaries replaces \< and \> with \b, because RE2 does not distinguish the start and end of a word.
-func convertWordBoundaries(pattern string) string {
-	return strings.NewReplacer(`\\`, `\\`, `\<`, `\b`, `\>`, `\b`).Replace(pattern)
 }

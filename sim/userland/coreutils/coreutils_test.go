@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/benhoyt/goawk/parser"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -110,5 +111,26 @@ func TestTextCommandsMatchRealPrograms(t *testing.T) {
 		out, status := runTestCommand(test.stdin, test.args...)
 		assert.Equal(t, test.want, out, test.args)
 		assert.Equal(t, test.status, status, test.args)
+	}
+}
+
+func TestAwkRefusesWhatReachesOutsideTheSimulation(t *testing.T) {
+	for text, want := range map[string]string{ // any order: the test cases are independent
+		`{print FILENAME}`:                 "FILENAME",
+		`function f() {system("ls")}`:      "system",
+		`BEGIN {srand()}`:                  "srand()",
+		`NR == FNR {next}`:                 "FNR with several files",
+		`/system/ {srand(1); print "FNR"}`: "",
+	} {
+		parsed, err := parser.ParseProgram([]byte(text), nil)
+		require.NoError(t, err, text)
+		assert.Equal(t, want, unsupportedAwkFeature(parsed, []string{"a", "b"}), text)
+	}
+}
+
+func TestGrepRefusesPerlExpressionsThatItCannotModel(t *testing.T) {
+	for _, text := range []string{`a(?!b)`, `(?<!a)b`, `a\Kb|c`, `(a\Kb)`, `a(?=b)(c)`, `(a)\1`} {
+		_, err := parsePerlPattern(text)
+		assert.ErrorContains(t, err, "not modelled by ksim", text)
 	}
 }

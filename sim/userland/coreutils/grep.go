@@ -1,7 +1,6 @@
 package coreutils
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,7 +11,7 @@ import (
 // grepRun holds the options and state of one grep invocation.
 type grepRun struct {
 	*programCall
-	pattern                                         *regexp.Regexp
+	pattern                                         grepPattern
 	invert, count, quiet, onlyMatching, lineNumbers bool
 	filesWithMatches, filesWithoutMatch, silent     bool
 	afterContext, beforeContext, maxCount           int
@@ -58,7 +57,7 @@ func grep(c *programCall) int {
 		return exitCodeSeriousError
 	}
 	if len(*files) > 0 {
-		text, ok := c.ReadInputs(*files)
+		text, ok := c.ReadLineInputs(*files)
 		if !ok {
 			return exitCodeSeriousError
 		}
@@ -70,18 +69,10 @@ func grep(c *programCall) int {
 		}
 		*patterns, args = args[:1], args[1:]
 	}
-	pattern := regexpMatchingAny(*patterns, *fixed, (*extended || *perl) && !*basic)
-	if *word {
-		pattern = `\b` + pattern + `\b`
-	}
-	if *line {
-		pattern = "^" + pattern + "$"
-	}
-	if *ignore {
-		pattern = "(?i)" + pattern
-	}
+	syntax := grepSyntax{fixed: *fixed, extended: *extended && !*basic, perl: *perl && !*basic,
+		wholeWord: *word, wholeLine: *line, ignoreCase: *ignore}
 	var err error
-	if g.pattern, err = regexp.Compile(pattern); err != nil {
+	if g.pattern, err = syntax.compile(*patterns); err != nil {
 		return c.Failf(exitCodeSeriousError, "grep: %s: %v", strings.Join(*patterns, "|"), err)
 	}
 	g.afterContext, g.beforeContext = max(g.afterContext, *contextLines), max(g.beforeContext, *contextLines)
@@ -94,21 +85,6 @@ func grep(c *programCall) int {
 		args = g.expandDirs(args)
 	}
 	return g.run(args, (len(args) > 1 || *recursive || *withNames) && !*noNames)
-}
-
-// regexpMatchingAny returns a regular expression that matches any of the patterns, or never matches if there are none.
-func regexpMatchingAny(patterns []string, fixed, extended bool) string {
-	if len(patterns) == 0 {
-		return `[^\s\S]`
-	}
-	list := strings.Split(strings.Join(patterns, "\n"), "\n")
-	for i, one := range list {
-		list[i] = regexp.QuoteMeta(one)
-		if !fixed {
-			list[i] = posixToRE2(one, extended)
-		}
-	}
-	return "(?:" + strings.Join(list, "|") + ")"
 }
 
 // expandDirs replaces each directory in names with the files below it, for grep -r.
@@ -188,7 +164,7 @@ func (g *grepRun) searchFile(name string, named bool, from *program.Pipe) {
 		}
 		n++
 		line = strings.TrimSuffix(line, "\n")
-		if g.pattern.MatchString(line) == g.invert || g.maxCount > 0 && matches == g.maxCount {
+		if g.pattern.first.MatchString(line) == g.invert || g.maxCount > 0 && matches == g.maxCount {
 			if after > 0 {
 				after--
 				show(n, line, "-")
@@ -209,7 +185,7 @@ func (g *grepRun) searchFile(name string, named bool, from *program.Pipe) {
 		case g.count:
 			continue
 		case g.onlyMatching:
-			for _, found := range g.pattern.FindAllString(line, -1) {
+			for _, found := range g.pattern.findAll(line) {
 				show(n, found, ":")
 			}
 			continue

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"ksim/sim"
 	"ksim/sim/hardware"
@@ -27,7 +28,7 @@ func sed(c *programCall) int {
 		return c.Failf(1, "sed: %v", err)
 	}
 	if o.scriptFiles != nil {
-		text, ok := c.ReadInputs(o.scriptFiles)
+		text, ok := c.ReadLineInputs(o.scriptFiles)
 		if !ok {
 			return 1
 		}
@@ -51,7 +52,7 @@ func sed(c *programCall) int {
 	ok, read := true, func() string { return c.Stdin.ReadLine(c.Proc) }
 	if len(o.files) > 0 {
 		var text string
-		text, ok = c.ReadInputs(o.files)
+		text, ok = c.ReadLineInputs(o.files)
 		read = newLineIterator(text)
 	}
 	streamSed(c, commands, read, o.quiet, func(s string) { c.Printf("%s", s) })
@@ -178,10 +179,11 @@ type sedAddress struct {
 	pattern    *regexp.Regexp
 }
 
-// sedReplacementPart is a segment of a replacement: literal text, optionally followed by a capture group.
+// sedReplacementPart is a segment of a replacement: literal text, optionally followed by a capture group or a case escape.
 type sedReplacementPart struct {
-	text  string
-	group int // index of the capture group, or -1 for none
+	text       string
+	group      int  // index of the capture group, or -1 for none
+	caseEscape byte // the letter of \U, \L, \E, \u or \l, or 0 for none
 }
 
 // sedRun is the state of sed while it processes one input.
@@ -409,16 +411,47 @@ func (r *sedRun) substitute(c *sedCommand) bool {
 			continue
 		}
 		b.WriteString(r.patternSpace[at:m[0]])
-		for _, part := range c.replacement {
-			b.WriteString(part.text)
-			if part.group >= 0 && m[2*part.group] >= 0 {
-				b.WriteString(r.patternSpace[m[2*part.group]:m[2*part.group+1]])
-			}
-		}
+		writeReplacement(&b, c.replacement, r.patternSpace, m)
 		at, done = m[1], true
 	}
 	if done && r.chargeMemoryBudget(b.Len()) {
 		r.patternSpace = b.String() + r.patternSpace[at:]
 	}
 	return done
+}
+
+// writeReplacement writes the replacement for one match in line. match holds the start and end of each capture group.
+func writeReplacement(b *strings.Builder, parts []sedReplacementPart, line string, match []int) {
+	var textCase, nextCharacterCase byte
+	for _, part := range parts {
+		text := part.text
+		if part.group >= 0 && match[2*part.group] >= 0 {
+			text += line[match[2*part.group]:match[2*part.group+1]]
+		}
+		if text != "" {
+			text = convertCase(text, textCase)
+			_, size := utf8.DecodeRuneInString(text)
+			b.WriteString(convertCase(text[:size], nextCharacterCase))
+			b.WriteString(text[size:])
+			nextCharacterCase = 0
+		}
+		switch part.caseEscape {
+		case 'U', 'L', 'E':
+			textCase = part.caseEscape
+			nextCharacterCase = 0
+		case 'u', 'l':
+			nextCharacterCase = part.caseEscape
+		}
+	}
+}
+
+// convertCase converts text to upper case for the letters U and u, and to lower case for L and l.
+func convertCase(text string, letter byte) string {
+	switch letter {
+	case 'U', 'u':
+		return strings.ToUpper(text)
+	case 'L', 'l':
+		return strings.ToLower(text)
+	}
+	return text
 }

@@ -185,9 +185,6 @@ func (p *sedParser) readUntil(delimiter byte) (string, bool) { return p.read(del
 // s/[^/]*$//, does not end it.
 func (p *sedParser) readPattern(delimiter byte) (string, bool) { return p.read(delimiter, true) }
 
-// bracketExprPattern matches the rest of a bracket expression after its opening [.
-var bracketExprPattern = regexp.MustCompile(`^\^?\]?(\[:[a-z]+:\]|[^\]\n])*\]`)
-
 func (p *sedParser) read(delimiter byte, isPattern bool) (string, bool) {
 	var b strings.Builder
 	for p.pos < len(p.text) {
@@ -218,7 +215,7 @@ func (p *sedParser) compile(pattern string, fold bool) (*regexp.Regexp, error) {
 		}
 		return p.lastRegexp, nil
 	}
-	pattern = posixToRE2(pattern, p.extended)
+	pattern = posixToRE2(pattern, p.extended, sedEscapeLetters)
 	if fold {
 		pattern = "(?i)" + pattern
 	}
@@ -226,6 +223,7 @@ func (p *sedParser) compile(pattern string, fold bool) (*regexp.Regexp, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w", err)
 	}
+	re.Longest()
 	p.lastRegexp = re
 	return re, nil
 }
@@ -274,7 +272,7 @@ func parseReplacement(text string, groups int) ([]sedReplacementPart, error) {
 	var parts []sedReplacementPart
 	var b strings.Builder
 	group := func(n int) {
-		parts = append(parts, sedReplacementPart{b.String(), n})
+		parts = append(parts, sedReplacementPart{text: b.String(), group: n})
 		b.Reset()
 	}
 	for i := 0; i < len(text); i++ {
@@ -289,18 +287,27 @@ func parseReplacement(text string, groups int) ([]sedReplacementPart, error) {
 					return nil, fmt.Errorf("invalid reference \\%c on `s' command's RHS", next)
 				}
 				group(int(next - '0'))
-			case next == 'n':
-				b.WriteByte('\n')
-			case next == 't':
-				b.WriteByte('\t')
+			case strings.IndexByte("ULEul", next) >= 0:
+				group(-1)
+				parts[len(parts)-1].caseEscape = next
 			default:
-				b.WriteByte(next)
+				ch, length := decodeSedEscape(text[i-1:])
+				b.WriteByte(ch)
+				i += length - 2
 			}
 		default:
 			b.WriteByte(c)
 		}
 	}
-	return append(parts, sedReplacementPart{b.String(), -1}), nil
+	return append(parts, sedReplacementPart{text: b.String(), group: -1}), nil
+}
+
+// decodeSedEscape returns the byte that the escape at the start of text stands for, and the length of the escape.
+func decodeSedEscape(text string) (ch byte, length int) {
+	if escape := sedEscape.FindString(text); escape != "" {
+		return decodeEscape(escape), len(escape)
+	}
+	return text[1], 2
 }
 
 func (p *sedParser) transliteration(c *sedCommand) error {
@@ -338,7 +345,9 @@ func (p *sedParser) readTextArgument() string {
 			break
 		}
 		if c == '\\' && p.pos < len(p.text) {
-			c = p.next()
+			var length int
+			c, length = decodeSedEscape(p.text[p.pos-1:])
+			p.pos += length - 1
 		}
 		b.WriteByte(c)
 	}

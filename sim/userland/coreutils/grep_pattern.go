@@ -1,0 +1,154 @@
+package coreutils
+
+import (
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"ksim/sim"
+)
+
+// grepPattern is a regular expression in three parts. A line must match all of them in a row, but grep -o prints only the
+// body. This stands in for -w, \K, lookbehind and lookahead, which RE2 lacks.
+type grepPattern struct {
+	before, body, after string
+	looksBehind         bool // before may match text that belongs to the previous match
+
+	first *regexp.Regexp // finds the first match in a line
+	next  *regexp.Regexp // finds a later match; it skips one character, which gives ^ and \b their context
+}
+
+// perlParts splits a Perl expression into a leading lookbehind or the part before \K, the body, and a trailing lookahead.
+var perlParts = regexp.MustCompile(`^(?:\(\?<=((?:\\.|[^\\()])+)\)|(.*)\\K)?(.*?)(?:\(\?=(.+)\))?$`)
+
+// parsePerlPattern parses the pattern of grep -P. It refuses what cannot be expressed as a grepPattern.
+func parsePerlPattern(text string) (grepPattern, error) {
+	if _, err := regexp.Compile(text); err == nil {
+		return grepPattern{body: text}, nil
+	}
+	refusal := sim.Refusalf("this Perl expression is invalid or not modelled by ksim")
+	parts := perlParts.FindStringSubmatch(text)
+	if parts == nil || hasOuterAlternatives(text) {
+		return grepPattern{}, refusal
+	}
+	for _, part := range parts[1:] {
+		if _, err := regexp.Compile(part); err != nil {
+			return grepPattern{}, refusal
+		}
+	}
+	return grepPattern{before: "(?:" + parts[1] + ")" + parts[2], body: parts[3], after: "(?:" + parts[4] + ")",
+		looksBehind: parts[1] != ""}, nil
+}
+
+// perlTokens matches the escapes, bracket expressions, parentheses and bars in a Perl expression.
+var perlTokens = regexp.MustCompile(`\\.|\[\^?\]?(?:\\.|\[:[a-z]+:\]|[^\]])*\]|[()|]`)
+
+// hasOuterAlternatives reports whether a Perl expression has a | outside of all parentheses.
+func hasOuterAlternatives(text string) bool {
+	depth := 0
+	for _, token := range perlTokens.FindAllString(text, -1) {
+		switch {
+		case token == "(":
+			depth++
+		case token == ")":
+			depth--
+		case token == "|" && depth == 0:
+			return true
+		}
+	}
+	return false
+}
+
+// grepSyntax holds the options of grep that determine what a pattern means.
+type grepSyntax struct {
+	fixed, extended, perl, wholeWord, wholeLine, ignoreCase bool
+}
+
+// compile returns a pattern that matches any of the given ones, or never matches if there are none.
+func (s grepSyntax) compile(patterns []string) (p grepPattern, err error) {
+	p.body = s.joinAlternatives(patterns)
+	if s.perl {
+		if p, err = parsePerlPattern(p.body); err != nil {
+			return p, err
+		}
+	}
+	switch {
+	case (s.wholeLine || s.wholeWord) && p.before != "":
+		return p, sim.Refusalf(`-w and -x with \K, lookbehind or lookahead are not modelled by ksim`)
+	case s.wholeLine:
+		p.before, p.after = "^", "$"
+	case s.wholeWord:
+		p.before, p.after = `(?:^|\W)`, `(?:\W|$)`
+		p.looksBehind = true
+	}
+	if _, err := regexp.Compile(p.body); err != nil { // checked alone so that the message shows only the user's pattern
+		return p, err
+	}
+	whole := "(?P<grepWhole>" + p.before + "(?P<grepBody>" + p.body + ")" + p.after + ")"
+	if s.ignoreCase {
+		whole = "(?i)" + whole
+	}
+	if p.first, err = regexp.Compile(whole); err != nil {
+		return p, err
+	}
+	if p.next, err = regexp.Compile("." + whole); err != nil {
+		return p, err
+	}
+	if !s.perl { // POSIX prefers the longest alternative, and Perl the first
+		p.first.Longest()
+		p.next.Longest()
+	}
+	return p, nil
+}
+
+// joinAlternatives returns one regular expression with an alternative for each line of the patterns.
+func (s grepSyntax) joinAlternatives(patterns []string) string {
+	if len(patterns) == 0 {
+		return `[^\s\S]`
+	}
+	list := strings.Split(strings.Join(patterns, "\n"), "\n")
+	for i, one := range list {
+		if s.fixed {
+			list[i] = regexp.QuoteMeta(one)
+		} else if !s.perl {
+			list[i] = posixToRE2(one, s.extended, "")
+		}
+	}
+	return strings.Join(list, "|")
+}
+
+// findAll returns what grep -o prints for a line: the bodies of the matches that are not empty.
+func (p grepPattern) findAll(line string) []string {
+	var found []string
+	previousEnd := 0
+	for from := 0; from < len(line); {
+		matchStart, start, end, ok := p.find(line, from)
+		if !ok {
+			break
+		}
+		if start < end && start >= previousEnd {
+			found = append(found, line[start:end])
+			previousEnd = end
+		}
+		_, size := utf8.DecodeRuneInString(line[matchStart:])
+		from = matchStart + max(size, 1)
+		if !p.looksBehind {
+			from = max(from, end)
+		}
+	}
+	return found
+}
+
+// find returns the first match that starts at or after the byte offset from: where it starts, and where its body starts and ends.
+func (p grepPattern) find(line string, from int) (matchStart, bodyStart, bodyEnd int, ok bool) {
+	re, offset := p.first, 0
+	if from > 0 {
+		re, offset = p.next, from-1
+	}
+	m := re.FindStringSubmatchIndex(line[offset:])
+	if m == nil {
+		return 0, 0, 0, false
+	}
+	whole, body := 2*re.SubexpIndex("grepWhole"), 2*re.SubexpIndex("grepBody")
+	return offset + m[whole], offset + m[body], offset + m[body+1], true
+}

@@ -1,0 +1,60 @@
+package coreutils
+
+import (
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+// bracketExprPattern matches the rest of a bracket expression after its opening [.
+var bracketExprPattern = regexp.MustCompile(`^\^?\]?(\[:[a-z]+:\]|[^\]\n])*\]`)
+
+// sedEscapeLetters are the letters that sed, unlike grep, takes as a character's code after a backslash, even in brackets.
+const sedEscapeLetters = "afnrtvx"
+
+// posixToRE2 converts a POSIX regular expression to RE2 syntax. A basic expression (grep, sed) writes \( \) \{ \} \| \+
+// \? where an extended one omits the backslash. escapeLetters lists the escapes such as \t that the command knows.
+func posixToRE2(pattern string, extended bool, escapeLetters string) string {
+	var b strings.Builder
+	for i := 0; i < len(pattern); i++ {
+		switch ch := pattern[i]; {
+		case ch == '[':
+			set := bracketExprPattern.FindString(pattern[i+1:])
+			i += len(set)
+			b.WriteString("[" + quoteBackslashes(set, escapeLetters))
+		case ch == '\\' && i+1 < len(pattern):
+			i++
+			b.WriteString(escapeToRE2(pattern[i:i+1], extended, escapeLetters))
+		case extended:
+			b.WriteByte(ch)
+		case strings.IndexByte("(){}|+?", ch) >= 0, ch == '*' && (i == 0 || strings.HasSuffix(pattern[:i], `\(`)):
+			b.WriteByte('\\')
+			b.WriteByte(ch)
+		default:
+			b.WriteByte(ch)
+		}
+	}
+	return b.String()
+}
+
+// escapeToRE2 returns the RE2 syntax for a backslash followed by the character, outside of brackets.
+func escapeToRE2(character string, extended bool, escapeLetters string) string {
+	switch {
+	case character == "<" || character == ">":
+		return `\b` // RE2 does not distinguish the start and the end of a word
+	case !extended && strings.Contains("(){}|+?", character):
+		return character
+	case unicode.IsLetter(rune(character[0])) && !strings.Contains("bBsSwW"+escapeLetters, character):
+		return character // for example, \d is the letter d
+	}
+	return `\` + character
+}
+
+// quoteBackslashes doubles the backslashes in a bracket expression, where POSIX takes them literally, except before escapeLetters.
+func quoteBackslashes(set, escapeLetters string) string {
+	pairs := []string{`\\`, `\\`}
+	for _, letter := range escapeLetters {
+		pairs = append(pairs, `\`+string(letter), `\`+string(letter))
+	}
+	return strings.NewReplacer(append(pairs, `\`, `\\`)...).Replace(set)
+}
