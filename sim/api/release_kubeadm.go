@@ -51,8 +51,10 @@ type KubeadmBehavior struct {
 
 	// Validation.
 
-	ValidatesSubnetSizes  bool // the service and pod subnets must not be too large or too small for the nodes
-	MixesSocketWithConfig bool // --cri-socket and --patches may be given with --config; an estimate for v1.21 to v1.26
+	ValidatesSubnetSizes    bool // the service and pod subnets must not be too large or too small for the nodes
+	ValidatesCertificateKey bool // a certificate key must have 32 bytes
+	ReadsPlainNodeMaskFlag  bool // the pod subnet is checked against --node-cidr-mask-size too; an estimate for v1.21 to v1.26
+	MixesSocketWithConfig   bool // --cri-socket and --patches may be given with --config; an estimate for v1.21 to v1.26
 
 	// Static pod manifests.
 
@@ -250,6 +252,8 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 
 		StaticPodAnnotations:      minor >= 18,
 		ValidatesSubnetSizes:      minor >= 20,
+		ValidatesCertificateKey:   minor >= 29,
+		ReadsPlainNodeMaskFlag:    minor <= 26,
 		MixesSocketWithConfig:     minor <= 26,
 		StaticPodSeccomp:          minor >= 22,
 		StaticPodPriority:         minor >= 27,

@@ -160,9 +160,8 @@ func (c *Cluster) caCertificate() hardware.Certificate {
 }
 
 // installStaticPods writes a control plane node's manifests, as kubeadm init does on the first node and kubeadm join on
-// the others. The controller manager and scheduler manifests are held back until the data they read at startup is
-// available from every API server and from their kubeconfig's endpoint, so that they do not crash-loop. A manifest that
-// exists by then is kept.
+// the others. The controller manager and scheduler manifests are held back until every API server and their kubeconfig's
+// endpoint have loaded their RBAC roles, so that neither program is refused at startup. A manifest that exists by then is kept.
 func (c *Cluster) installStaticPods(h *host) {
 	n := c.controlPlaneNode(h)
 	pods := n.StaticPods()
@@ -182,7 +181,7 @@ func (c *Cluster) installStaticPods(h *host) {
 			}
 		}
 		for _, server := range servers {
-			// The controller manager exits if this read is denied, so test it as that user. The administrator would not do:
+			// Test a read that only RBAC allows, as the controller manager. The administrator would not do:
 			// before v1.29 it is in system:masters and is authorized before the server has loaded its RBAC roles.
 			i.retryRequestAs("system:kube-controller-manager", server, &api.Request{Verb: api.Get, Resource: api.ConfigMaps,
 				Namespace: metav1.NamespaceSystem, Name: "extension-apiserver-authentication"})

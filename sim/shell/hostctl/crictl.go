@@ -95,6 +95,7 @@ func crictlFlags(verb string) *pflag.FlagSet {
 	}
 	if verb == "exec" {
 		flags.BoolP("tty", "t", false, "")
+		flags.Int64("timeout", 0, "")
 	} else {
 		flags.Int64P("timeout", "t", 0, "")
 	}
@@ -311,6 +312,9 @@ func (k *crictlRun) exec() int {
 			"container: failed to exec in container: OCI runtime exec failed: exec failed: unable to start container "+
 			"process: %v", err)
 	}
+	if k.flags.Changed("timeout") {
+		k.Env.Machine.ReportUnmodeled("crictl exec --timeout has no effect", "the real crictl may end the command after that time")
+	}
 	stdin := ""
 	if k.boolFlag("interactive") && !k.Stdin.IsTerminal() {
 		stdin = k.Stdin.ReadAll(k.Proc)
@@ -373,7 +377,9 @@ func (k *crictlRun) forEachPod(what string, do func(s *containerd.Sandbox) error
 		for _, s := range k.runtime.Sandboxes() {
 			ids = append(ids, s.ID)
 		}
-	} else if len(ids) == 0 || slices.Contains(ids, "") {
+	} else if len(ids) == 0 { // crictl prints its help, and succeeds
+		return k.Failf(0, "USAGE: crictl stopp|rmp POD-ID [POD-ID...]")
+	} else if slices.Contains(ids, "") {
 		return k.Failf(1, "FATA[0000] ID cannot be empty")
 	}
 	status := 0
@@ -439,7 +445,11 @@ func (k *crictlRun) inspect() int {
 		if p := c.Process(); p != nil && c.State == containerd.ContainerRunning {
 			info["pid"] = p.PID
 		}
-		text, err := json.MarshalIndent(object{"status": status, "info": info}, "", "  ")
+		result := object{"status": status, "info": info}
+		if k.boolFlag("quiet") {
+			delete(result, "info")
+		}
+		text, err := json.MarshalIndent(result, "", "  ")
 		k.Printf("%s\n", text)
 		return err
 	})
@@ -482,11 +492,11 @@ var crictlVerbs = map[string]crictlVerb{
 	"ps":      {run: (*crictlRun).ps, flags: []string{"all", "quiet", "name", "namespace", "state", "pod", "output"}},
 	"pods":    {run: (*crictlRun).pods, flags: []string{"quiet", "name", "namespace", "state", "output"}},
 	"images":  {run: (*crictlRun).images, flags: []string{"output"}},
-	"info":    {run: (*crictlRun).info, flags: []string{"output"}},
+	"info":    {run: (*crictlRun).info, flags: []string{"output", "quiet"}},
 	"version": {run: (*crictlRun).version},
 	"logs":    {run: (*crictlRun).logs, flags: []string{"follow", "tail"}, takesArguments: true},
-	"inspect": {run: (*crictlRun).inspect, flags: []string{"output"}, takesArguments: true},
-	"exec":    {run: (*crictlRun).exec, flags: []string{"interactive", "tty"}, takesArguments: true},
+	"inspect": {run: (*crictlRun).inspect, flags: []string{"output", "quiet"}, takesArguments: true},
+	"exec":    {run: (*crictlRun).exec, flags: []string{"interactive", "tty", "timeout"}, takesArguments: true},
 	"stop":    {run: (*crictlRun).stop, flags: []string{"all", "timeout"}, takesArguments: true},
 	"rm":      {run: (*crictlRun).remove, flags: []string{"all", "force"}, takesArguments: true},
 	"stopp":   {run: (*crictlRun).stopPods, takesArguments: true},

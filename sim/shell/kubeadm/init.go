@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -161,7 +162,7 @@ func (r *invocation) newInitRun() (*initRun, error) {
 	if err := c.Validate(r.version); err != nil {
 		return nil, &statusError{exitCodeValidation, err}
 	}
-	if err := checkCertificateKey(i.certificateKey); err != nil {
+	if err := checkCertificateKey(i.certificateKey); err != nil && r.version.Kubeadm.ValidatesCertificateKey {
 		return nil, &statusError{exitCodeValidation, err}
 	}
 	if i.token == "" {
@@ -185,14 +186,16 @@ func checkCertificateKey(key string) error {
 	return nil
 }
 
-// resolveVersionLabel turns a label of one minor release, such as stable-1.35, into a version. For the labels of the newest
-// release, such as stable and latest-1, it returns "". Other text is returned as it is.
-func resolveVersionLabel(text string) string {
+// resolveVersionLabel turns a label of one minor release, such as stable-1.35, into a version: kubeadm's own if it is of that release.
+// For the labels of the newest release, such as stable and latest-1, it returns "". Other text is returned as it is.
+func (r *invocation) resolveVersionLabel(text string) string {
 	switch parts := versionLabel.FindStringSubmatch(text); {
 	case parts == nil:
 		return text
 	case parts[1] == "":
 		return ""
+	case parts[1] == strconv.Itoa(r.version.Minor):
+		return r.version.Version()
 	default:
 		return "v1." + parts[1] + ".0"
 	}
@@ -203,7 +206,7 @@ var versionLabel = regexp.MustCompile(`^(?:stable|latest)(?:-1(?:\.(\d+))?)?$`)
 
 // chooseRelease selects the release given by --kubernetes-version, or else the newest that this kubeadm can install.
 func (i *initRun) chooseRelease() error {
-	given := resolveVersionLabel(i.clusterConfig.KubernetesVersion)
+	given := i.resolveVersionLabel(i.clusterConfig.KubernetesVersion)
 	if given == "" {
 		i.release = i.version
 		if i.version.Minor < api.NewestMinor && i.version.Kubeadm.LogsVersionFallback && !slices.Contains(i.operands, "addon") {

@@ -271,7 +271,7 @@ func (r *invocation) runConfigImages() error {
 	if file != nil && file.Cluster != nil {
 		version, registry = file.Cluster.KubernetesVersion, file.Cluster.ImageRepository
 	}
-	if version = resolveVersionLabel(version); version != "" {
+	if version = r.resolveVersionLabel(version); version != "" {
 		if release, err = parseFullVersion(version); err != nil {
 			return err
 		}

@@ -137,5 +137,4 @@ var unmodeledFlags = map[string]string{
 	"replace": "raw",
 	"run": "cascade detach-keys filename force grace-period kustomize pod-running-timeout " +
 		"recursive timeout wait",
-	"set env": "resolve",
 }

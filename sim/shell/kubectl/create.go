@@ -6,12 +6,10 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"sigs.k8s.io/yaml"
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/route"
 )
 
 // Models kubectl create (pkg/cmd/create/create.go, v0.36): creating objects from files. Leaves out: --edit.
@@ -181,18 +179,10 @@ func (k *kubectl) postRaw(path string) error {
 	if r.Resource == nil {
 		return errResourceNotServed
 	}
-	if r.Subresource == "eviction" {
-		eviction := &policyv1.Eviction{}
-		if err := yaml.Unmarshal([]byte(text), eviction); err != nil {
-			return apierrors.NewBadRequest(err.Error())
-		}
-		r.Object = eviction
-	} else {
-		documents, err := k.readDocument("", text)
-		if err != nil || len(documents) != 1 {
-			return errors.Join(err, errors.New("one object is wanted"))
-		}
-		r.Object, r.Name = documents[0].object, documents[0].object.GetName()
+	asked, _ := route.Parse("POST", path) // cannot fail: requestForPath has parsed it
+	mapping := asked.KindMapping(k.serverRelease(), nil)
+	if err := setRequestBody(r, mapping, "application/yaml", []byte(text)); err != nil {
+		return err
 	}
 	resp, err := k.sendRequest(r)
 	if err != nil {

@@ -168,7 +168,7 @@ func (k *kubectl) validateRunFlags(args []string) error {
 		return sim.Refusalf("--generator=%s is not modelled by ksim: leave it out, or say run-pod/v1", k.stringFlag("generator"))
 	case pull != "" && pull != corev1.PullAlways && pull != corev1.PullIfNotPresent && pull != corev1.PullNever:
 		return usageErrorWithHelpf("run", "invalid image pull policy: %s", pull)
-	case dry != dryRunNone && (k.boolFlag("attach") || k.boolFlag("stdin")):
+	case dry != dryRunNone && k.attachesToNewPod():
 		return usageErrorWithHelpf("run", "--dry-run=[server|client] can't be used with attached containers options (--attach, --stdin, "+
 			"or --tty)")
 	}

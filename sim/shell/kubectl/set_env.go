@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"ksim/sim"
 	"ksim/sim/api"
 )
 
@@ -147,6 +148,10 @@ func (s *setCommand) setEnv(obj api.Object, spec *corev1.PodSpec, vars []corev1.
 			}
 		}
 		c.Env = updatedEnv(c.Env, vars, removed)
+		isReference := func(v corev1.EnvVar) bool { return v.ValueFrom != nil }
+		if s.boolFlag("list") && s.boolFlag("resolve") && slices.ContainsFunc(c.Env, isReference) {
+			return sim.Refusalf("--resolve is not modelled by ksim: leave it out to list the references")
+		}
 		if s.boolFlag("list") {
 			s.listEnv(obj, c)
 		}

@@ -60,7 +60,7 @@ func (c *ClusterConfiguration) Validate(release *api.Release) error {
 			}
 			problem := serviceSubnetSizeProblem(prefix)
 			if subnets[0] == "podSubnet" {
-				problem = c.podSubnetSizeProblem(prefix)
+				problem = c.podSubnetSizeProblem(prefix, release)
 			}
 			if problem != "" {
 				errs = append(errs, field.Invalid(at, subnet, problem))
@@ -104,14 +104,18 @@ func serviceSubnetSizeProblem(subnet netip.Prefix) string {
 }
 
 // podSubnetSizeProblem says why a subnet cannot be divided into the subnets of nodes. It returns "" if it can.
-func (c *ClusterConfiguration) podSubnetSizeProblem(subnet netip.Prefix) string {
+func (c *ClusterConfiguration) podSubnetSizeProblem(subnet netip.Prefix, release *api.Release) string {
 	const maxMaskDifference = 16
 	flag, nodeMask := "node-cidr-mask-size-ipv4", 24
 	if subnet.Addr().Is6() {
 		flag, nodeMask = "node-cidr-mask-size-ipv6", 64
 	}
 	for _, arg := range c.ControllerManager.ExtraArgs.Flags {
-		if size, err := strconv.Atoi(arg.Value); err == nil && (arg.Name == flag || arg.Name == "node-cidr-mask-size") {
+		if arg.Name == "allocate-node-cidrs" && arg.Value == "false" { // the network plugin divides the subnet
+			return ""
+		}
+		setsMask := arg.Name == flag || arg.Name == "node-cidr-mask-size" && release.Kubeadm.ReadsPlainNodeMaskFlag
+		if size, err := strconv.Atoi(arg.Value); err == nil && setsMask {
 			nodeMask = size
 		}
 	}

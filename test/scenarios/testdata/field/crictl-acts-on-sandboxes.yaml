@@ -10,3 +10,4 @@ steps:
   - {run: "ssh worker-1 'crictl rmp -af; sleep 20; crictl ps'", output: 'Running +web'}
   - {run: ssh worker-1 crictl ps --state stopped, exit: 1, output: should be one of}
   - {run: "ssh worker-1 systemctl list-units 'kubel*'", output: '\n1 loaded units'}
+  - {run: "ssh worker-1 'crictl rmp -f $(crictl pods -q --name nosuch)'"}

@@ -19,3 +19,7 @@ steps:
       ssh cp-1 'cd /etc/kubernetes/pki/etcd; etcdctl --cacert ca.crt --cert server.crt --key server.key snapshot save /root'
     exit: any
     output: could not rename
+  - name: a network plugin may divide a small pod subnet itself
+    run: |
+      ssh cp-1 'echo "{apiVersion: kubeadm.k8s.io/v1beta4, kind: ClusterConfiguration, networking: {podSubnet: 10.244.0.0/25},
+        controllerManager: {extraArgs: [{name: allocate-node-cidrs, value: \"false\"}]}}" > c.yaml; kubeadm config validate --config c.yaml'

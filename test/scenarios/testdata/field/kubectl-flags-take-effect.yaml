@@ -55,3 +55,7 @@ steps:
     run: |
       kubectl run n --image nginx --overrides '{"spec":{"terminationGracePeriodSeconds":-5}}' -o jsonpath='grace {.spec.terminationGracePeriodSeconds}'
     output: grace 1
+  - run: "echo '{apiVersion: v1, kind: Secret, metadata: {name: x}}' | kubectl create --raw /api/v1/namespaces/default/configmaps -f -"
+    exit: 1
+    output: cannot be handled as a ConfigMap
+  - {run: "kubectl set env deployment/web --from configmap/e; kubectl set env deployment/web --list --resolve", exit: 1, output: not modelled}
