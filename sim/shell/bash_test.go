@@ -29,8 +29,8 @@ func TestScriptsPrintWhatRealBashPrinted(t *testing.T) {
 }
 
 func TestUnmodeledShellFeaturesAreRefusedOnStandardError(t *testing.T) {
-	for _, script := range []string{"exec >log 2>&1", "pushd /tmp", "getopts a x", "umask 077", "declare -n r=x", "declare -i a=(1 2)",
-		"echo $BASH_COMMAND", "declare -A m=([k]=v); echo ${m[k]/#v/w}"} {
+	for _, script := range []string{"exec >log 2>&1", "pushd /tmp", "getopts a x", "umask 077", "declare -n r=x",
+		"echo a | sed 's/\\o033//'", "declare -A m=([k]=v); echo ${m[k]/#v/w}"} {
 		l := newFakeCluster()
 		got := l.runScript(t, NewSession(l, "admin"), script)
 		assert.NotZero(t, got.ExitStatus, script)

@@ -139,20 +139,20 @@ func (r *runner) wordExpansionConfig(streams program.Streams) *expand.Config {
 func (r *runner) runCommandSubstitution(sub *syntax.CmdSubst, streams program.Streams) string {
 	out := &program.Pipe{}
 	inner := r.subshell(r.proc)
-	// Unlike BusyBox, bash turns set -e off here. A script in which every line must succeed keeps it, so that no failure is hidden.
-	if !r.StopsAtFailure && !r.UsesBusyBox {
+	// Unlike sh, bash turns set -e off here. A script in which every line must succeed keeps it, so that no failure is hidden.
+	if !r.StopsAtFailure && r.isBash() && !r.options.inheritErrexit {
 		inner.options.errexit = false
 	}
-	inner.runStatements(substitutedStatements(sub), program.Streams{Stdin: streams.Stdin, Stdout: out, Stderr: streams.Stderr})
+	inner.runStatements(r.substitutedStatements(sub), program.Streams{Stdin: streams.Stdin, Stdout: out, Stderr: streams.Stderr})
 	inner.RunExitTrap(r.proc, program.Streams{Stdout: out, Stderr: streams.Stderr})
 	out.CloseWrite()
 	r.LastExitStatus, r.statusSetBySubstitution = inner.LastExitStatus, true
 	return out.ReadAll(r.proc)
 }
 
-// substitutedStatements returns the statements that a command substitution runs. $(<FILE) is short for $(command cat <FILE).
-func substitutedStatements(sub *syntax.CmdSubst) []*syntax.Stmt {
-	if len(sub.Stmts) != 1 {
+// substitutedStatements returns the statements that a command substitution runs. In bash, $(<FILE) is short for $(cat <FILE).
+func (r *runner) substitutedStatements(sub *syntax.CmdSubst) []*syntax.Stmt {
+	if len(sub.Stmts) != 1 || !r.isBash() {
 		return sub.Stmts
 	}
 	stmt := *sub.Stmts[0]

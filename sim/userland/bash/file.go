@@ -38,6 +38,9 @@ func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 		if !kept {
 			shell.DistrustInput()
 		}
+		if firstLine, _, _ := strings.Cut(string(file), "\n"); strings.HasPrefix(firstLine, "#!") {
+			shell.SetInterpreter(firstLine)
+		}
 		shell.AttachMainProcess()
 		r.LastExitStatus = shell.SetOptions(ShebangOptions(string(file)), io)
 		if r.LastExitStatus == 0 {

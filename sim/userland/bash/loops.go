@@ -26,6 +26,9 @@ func (r *runner) runFor(cmd *syntax.ForClause, io program.Streams) {
 	}
 	for _, word := range words {
 		r.AssignVar(loop.Name.Value, word)
+		if loop.Name.Value == "_" {
+			r.lastArgument = word
+		}
 		if !r.runIteration(cmd.Do, io) {
 			return
 		}

@@ -15,7 +15,7 @@ import (
 // options holds the shell options controlled by set and shopt.
 type options struct {
 	errexit, errtrace, nounset, pipefail, xtrace, noglob bool
-	nullglob, dotglob, globstar                          bool
+	nullglob, dotglob, globstar, inheritErrexit          bool
 }
 
 // lookup returns a pointer to the option with the given letter or long name, or nil if it is not supported.
@@ -169,12 +169,12 @@ func (r *runner) setBuiltin(args []string, io program.Streams) int {
 
 func (r *runner) shopt(args []string, io program.Streams) int {
 	if len(args) < 3 || args[1] != "-s" && args[1] != "-u" {
-		r.fail(io, program.ExitUsage, "shopt: usage: shopt -s|-u nullglob|dotglob|globstar")
+		r.fail(io, program.ExitUsage, "shopt: usage: shopt -s|-u nullglob|dotglob|globstar|inherit_errexit")
 		return program.ExitUsage
 	}
 	for _, name := range args[2:] {
 		option := map[string]*bool{"nullglob": &r.options.nullglob, "dotglob": &r.options.dotglob,
-			"globstar": &r.options.globstar}[name]
+			"globstar": &r.options.globstar, "inherit_errexit": &r.options.inheritErrexit}[name]
 		switch {
 		case option != nil:
 			*option = args[1] == "-s"

@@ -8,7 +8,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// unmodeledVariables are variables that bash sets itself, and whose expansion ksim refuses.
+// unmodeledVariables are variables that bash sets itself, and that are empty in ksim. Using one gives a notice.
 var unmodeledVariables = []string{"BASHOPTS", "BASH_ALIASES", "BASH_ARGC", "BASH_ARGV", "BASH_ARGV0", "BASH_CMDS", "BASH_COMMAND",
 	"BASH_EXECUTION_STRING", "BASH_LINENO", "BASH_SUBSHELL", "DIRSTACK", "GROUPS", "HISTCMD", "SHELLOPTS", "SRANDOM"}
 
@@ -29,7 +29,7 @@ func (r *runner) predefinedVariable(name string) expand.Variable {
 	if name == "PPID" {
 		return intVariable(shellPID - 1)
 	}
-	if r.UsesBusyBox {
+	if !r.isBash() {
 		return expand.Variable{}
 	}
 	switch name {

@@ -3,6 +3,7 @@ package bash
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
 
@@ -46,6 +47,7 @@ type Shell struct {
 	pipeStatus []int
 	startTime  sim.Time // when the first command started, for $SECONDS; merely showing a prompt does not set it
 
+	startedAsSh    bool            // the shell stands for sh, which is dash on Debian and Ubuntu
 	secondsAtStart int             // the value of $SECONDS at startTime; assigning to SECONDS sets both
 	lastArgument   string          // $_, the last argument of the previous command
 	scriptFile     string          // the script that the shell runs, or "" if its commands do not come from a file
@@ -71,6 +73,13 @@ func (s *Shell) SetStopsAtFailure(on bool) {
 
 // MustSucceed reports whether SetStopsAtFailure is in effect, and the script has not turned it off with set +e.
 func (s *Shell) MustSucceed() bool { return s.StopsAtFailure && s.options.errexit }
+
+// SetInterpreter records the program that the shell stands for, such as /bin/sh or bash. Only bash has bash's own variables, and only
+// bash turns set -e off inside $(...).
+func (s *Shell) SetInterpreter(name string) { s.startedAsSh = !strings.Contains(name, "bash") }
+
+// isBash reports whether the shell stands for bash, and not for dash or BusyBox.
+func (s *Shell) isBash() bool { return !s.startedAsSh && !s.UsesBusyBox }
 
 // WithParams sets $0 and the positional parameters, and returns the shell.
 func (s *Shell) WithParams(name string, params []string) *Shell {

@@ -189,11 +189,11 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttri
 		v = expand.Variable{}
 	}
 	attr.integer = attr.integer || !attr.local && r.integers[name] || name == "SECONDS"
+	if attr.integer && (a.Array != nil || a.Index != nil) {
+		r.Machine.ReportUnmodeled("declare -i has no effect on arrays", "a real bash evaluates their elements as arithmetic")
+	}
 	ok := true
 	switch {
-	case attr.integer && (a.Array != nil || a.Index != nil):
-		r.refuse(io, 1, "%s: arrays with the integer attribute are not modelled by ksim", name)
-		return false
 	case a.Array != nil:
 		v, ok = r.assignArray(v, a, attr.associative, io)
 	case a.Naked:

@@ -122,8 +122,8 @@ func splitQuotes(parts []syntax.WordPart) []syntax.WordPart {
 
 func (e *wordExpander) rewriteParameter(exp syntax.ParamExp) *syntax.ParamExp {
 	name := exp.Param.Value
-	if slices.Contains(unmodeledVariables, name) && !e.Vars[name].Set && !e.UsesBusyBox {
-		e.recordError(sim.Refusalf("$%s is not modelled by ksim", name))
+	if slices.Contains(unmodeledVariables, name) && !e.Vars[name].Set && e.isBash() {
+		e.Machine.ReportUnmodeled("$"+name+" is empty", "a real bash sets it")
 	}
 	index, isWord := exp.Index.(*syntax.Word)
 	if isWord {

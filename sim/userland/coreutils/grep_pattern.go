@@ -117,6 +117,9 @@ func (s grepSyntax) joinAlternatives(patterns []string) string {
 	return strings.Join(list, "|")
 }
 
+// maxLookbehindBytes limits how far a match may look back into the previous one, so that long lines are not searched again and again.
+const maxLookbehindBytes = 255
+
 // findAll returns what grep -o prints for a line: the bodies of the matches that are not empty.
 func (p grepPattern) findAll(line string) []string {
 	var found []string
@@ -132,7 +135,9 @@ func (p grepPattern) findAll(line string) []string {
 		}
 		_, size := utf8.DecodeRuneInString(line[matchStart:])
 		from = matchStart + max(size, 1)
-		if !p.looksBehind {
+		if p.looksBehind {
+			from = max(from, end-maxLookbehindBytes)
+		} else {
 			from = max(from, end)
 		}
 	}

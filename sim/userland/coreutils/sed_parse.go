@@ -215,6 +215,9 @@ func (p *sedParser) compile(pattern string, fold bool) (*regexp.Regexp, error) {
 		}
 		return p.lastRegexp, nil
 	}
+	if err := checkSedEscapes(pattern); err != nil {
+		return nil, err
+	}
 	pattern = posixToRE2(pattern, p.extended, sedEscapeLetters)
 	if fold {
 		pattern = "(?i)" + pattern
@@ -269,6 +272,9 @@ func (p *sedParser) substitution(c *sedCommand) error {
 
 // parseReplacement parses the replacement of an s command, in which & and \1 to \9 refer to the match and its groups.
 func parseReplacement(text string, groups int) ([]sedReplacementPart, error) {
+	if err := checkSedEscapes(text); err != nil {
+		return nil, err
+	}
 	var parts []sedReplacementPart
 	var b strings.Builder
 	group := func(n int) {
@@ -300,6 +306,17 @@ func parseReplacement(text string, groups int) ([]sedReplacementPart, error) {
 		}
 	}
 	return append(parts, sedReplacementPart{text: b.String(), group: -1}), nil
+}
+
+// unmodeledSedEscape matches GNU sed's decimal, octal and control escapes, such as \o033.
+var unmodeledSedEscape = regexp.MustCompile(`\\(d[0-9]{1,3}|o[0-7]{1,3}|c.)`)
+
+// checkSedEscapes refuses a pattern or replacement with an escape that ksim does not model.
+func checkSedEscapes(text string) error {
+	if escape := unmodeledSedEscape.FindString(strings.ReplaceAll(text, `\\`, " ")); escape != "" {
+		return sim.Refusalf(`the escape %s is not modelled by ksim; write \xHH`, escape)
+	}
+	return nil
 }
 
 // decodeSedEscape returns the byte that the escape at the start of text stands for, and the length of the escape.
