@@ -48,10 +48,11 @@ steps:
       etcdctl --endpoints=https://127.0.0.1:2379 snapshot save snapshot.db
     output: Snapshot saved
   - name: etcd-1 and etcd-2 are restored, but etcd-3 is left out
-    at: 1m
+    at: 30s
     on: admin
     run: |
       ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/
+      sleep 31 # the API server waits for its watches until the kubelet kills it
       scp etcd-1:snapshot.db .
       for server in ${stopped}; do ssh $server systemctl stop etcd; done
       for server in etcd-1 etcd-2; do

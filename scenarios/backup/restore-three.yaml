@@ -16,7 +16,8 @@ lesson: |
   and `--mark-compacted` forces those clients to list everything again. That is why the kubelet stops the newer pod
   without being restarted.
 
-  In real life, stop all API servers first, and start them last.
+  In real life, stop all API servers first, and start them last. Stopping one takes a minute, because it waits for
+  its open watches.
 try: [disk.fsync=200ms]
 
 cluster:
@@ -81,15 +82,15 @@ expect:
     that: pods.on("worker-1").ready().exists(p, p.metadata.name == "later")
   - name: the three members form one cluster with a bumped revision
     eventually: etcd.revision > 1000000000 && etcd.quorum && ["etcd-1", "etcd-2", "etcd-3"].all(m, etcd.members[m].up)
-    between: [1m, 1m10s]
+    between: [2m, 2m10s]
   - name: the newer pod is not in the snapshot
     always: '!pods.exists(p, p.metadata.name == "later") && etcd.quorum'
-    between: [1m10s, 4m]
+    between: [2m10s, 5m]
     steady: true
   - name: its kubelet stops it without being restarted
     eventually: '!machines["worker-1"].containers.exists(c, c.pod == "later" && c.running)'
     again: true
-    between: [1m3s, 1m30s]
+    between: [2m3s, 2m30s]
 
 questions:
   - before: the members start as a new cluster
@@ -97,7 +98,7 @@ questions:
     choices: [it keeps running until its node reboots, its kubelet stops it within seconds, etcd learns about it and lists it again]
     answer: 2
     shown: its kubelet stops it without being restarted
-    at: 1m
+    at: 2m
     holds:
       - machines["worker-1"].containers.exists(c, c.running && c.pod == "later")
       - '!machines["worker-1"].containers.exists(c, c.running && c.pod == "later")'

@@ -36,10 +36,10 @@ steps:
     output: (worker-1 +Ready.*\n?){3}
   - name: cp-1 is stopped for maintenance
     at: 1m
-    run: ssh cp-1 systemctl stop kube-apiserver kube-controller-manager kube-scheduler
+    run: ssh cp-1 systemctl stop --no-block kube-apiserver kube-controller-manager kube-scheduler
   - name: cp-2 is stopped too
     at: 1m30s
-    run: ssh cp-2 systemctl stop kube-apiserver kube-controller-manager kube-scheduler
+    run: ssh cp-2 systemctl stop --no-block kube-apiserver kube-controller-manager kube-scheduler
   - name: kubectl still works
     at: 2m
     run: kubectl get nodes

@@ -1,6 +1,6 @@
 ksim: 1
 name: shutdown-delay
-title: An API server restarts faster than the load balancer can notice
+title: An API server closes its port before the load balancer can notice
 level: advanced
 lesson: |
   By default, an API server closes its port as soon as it is told to stop. A cloud load balancer needs several failed
@@ -13,8 +13,11 @@ lesson: |
   This only works if the load balancer checks `/readyz` (try `--set check=tcp`), and if the delay is longer than the
   health checks take, here 2 × 5 s. OpenShift waits 70 s. A delay of 30 s or more also needs a longer
   `terminationGracePeriodSeconds` in the static pod.
+
+  Each restart takes about 45 s, because the old process waits for its open watches until the kubelet kills it. cp-1's
+  kubelet uses that API server, so its node may be NotReady for a moment.
 params: {check: /readyz}
-duration: 2m
+duration: 3m
 try: [fall=4]
 
 cluster: {controlPlanes: 3, workers: 1, loadBalancer: {kind: gcp, check: "${check}"}}
@@ -28,7 +31,7 @@ steps:
     on: cp-1
     run: sed -i 's/^    - kube-apiserver$/&\n    - --shutdown-delay-duration=15s/' /etc/kubernetes/manifests/kube-apiserver.yaml
   - name: another change restarts it, now with the delay
-    at: 1m
+    at: 1m30s
     on: cp-1
     run: sed -i 's/^    - kube-apiserver$/&\n    - --event-ttl=2h/' /etc/kubernetes/manifests/kube-apiserver.yaml
 
@@ -39,10 +42,10 @@ expect:
   - name: the API server reports that it is not ready
     eventually: '!api.ready["cp-1"]'
     again: true
-    between: [1m, 1m25s]
+    between: [1m30s, 1m55s]
   - name: no request fails during the second restart
     always: traffic["users"].up
-    between: [1m, 2m]
+    between: [1m30s, 3m]
     steady: true
 
 questions:

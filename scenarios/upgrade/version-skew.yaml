@@ -90,7 +90,7 @@ expect:
     that: nodes["worker-2"].ready == "True" && nodes["worker-2"].status.nodeInfo.kubeletVersion == "v1.32.0"
   - name: for a while the API server is newer than the controller manager
     eventually: pods.exists(p, p.spec.containers[0].image.endsWith("kube-apiserver:v1.36.0")) && pods.exists(p, p.spec.containers[0].image.endsWith("kube-controller-manager:v1.35.0"))
-    between: [3m30s, 4m30s]
+    between: [4m, 5m]
   - name: in the end the control plane is v1.36 and worker-2 one behind
     finally: pods.exists(p, p.spec.containers[0].image.endsWith("kube-scheduler:v1.36.0")) && nodes["worker-2"].status.nodeInfo.kubeletVersion == "v1.35.0"
 

@@ -28,6 +28,7 @@ type APIServerBehavior struct {
 	BindingClearsNomination   bool // binding a pod clears its nominatedNodeName
 	IPAddressObjects          bool // allocated cluster IPs are IPAddress objects, and the size of the Service IP range has no limit
 	IdentityLease             bool // each API server holds a Lease that identifies it
+	ShutdownWaitsForWatches   bool // after SIGTERM, the server keeps running while watches are open
 	PeerDiscovery             bool // API servers discover each other through etcd leases
 
 	// Discovery and OpenAPI.
@@ -121,7 +122,8 @@ func apiServerBehaviorOf(minor int) APIServerBehavior {
 		// Feature gate APIServerIdentity: beta in v1.26 (pkg/features).
 		IdentityLease: minor >= 26,
 		// Feature gate UnknownVersionInteroperabilityProxy (pkg/features); its hook is enabled in v1.36.
-		PeerDiscovery: minor >= 36,
+		ShutdownWaitsForWatches: minor >= 19,
+		PeerDiscovery:           minor >= 36,
 
 		StorageVersionHashes:    minor >= 15,
 		EvictionV1:              minor >= 22,

@@ -37,6 +37,11 @@ func AddLeaderElectionFlags(f *Flags, release *api.Release, component string, c 
 // HealthServer serves /healthz, /livez and /readyz for a process. Requests are *api.Request (only Path is used) and responses
 // are *api.Response.
 type HealthServer struct {
+	// OnlyHealthz makes /livez and /readyz answer 404, as in the controller manager.
+	OnlyHealthz bool
+	// CheckReadiness, if not nil, is an additional check for /readyz.
+	CheckReadiness func() error
+
 	check           func() error
 	serving         bool
 	pendingRequests []*hardware.Call
@@ -86,10 +91,14 @@ func (h *HealthServer) respond(call *hardware.Call) {
 	}
 	path, _, _ := strings.Cut(request.Path, "?")
 	response := &api.Response{Status: 200, Body: "ok"}
-	if path != "/healthz" && path != "/livez" && path != "/readyz" {
+	if path != "/healthz" && (h.OnlyHealthz || path != "/livez" && path != "/readyz") {
 		response = &api.Response{Status: 404, Body: "404 page not found"}
 	} else if err := h.check(); err != nil {
 		response = &api.Response{Status: 500, Body: err.Error()}
+	} else if path == "/readyz" && h.CheckReadiness != nil {
+		if err := h.CheckReadiness(); err != nil {
+			response = &api.Response{Status: 500, Body: err.Error()}
+		}
 	}
 	call.Reply(response)
 }

@@ -3,7 +3,9 @@ package shell
 import (
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -44,12 +46,35 @@ func skipSSHOptions(args []string) (rest []string, unsupported string) {
 		case slices.Contains([]string{"-t", "-tt", "-T", "-q", "-n"}, args[0]):
 			args = args[1:]
 		case args[0] == "-o" && len(args) > 1, args[0] == "-i" && len(args) > 1:
-			args = args[2:] // host key and identity options have no effect: every machine accepts root logins
+			args = args[2:] // every machine accepts root logins; sshConnectTimeout reads the options that matter
 		default:
 			return nil, args[0]
 		}
 	}
 	return args, ""
+}
+
+// sshOption matches the options of ssh and scp that decide how they connect.
+var sshOption = regexp.MustCompile(`^(?i)(?:-o)?(ConnectTimeout|Port|HostName|ProxyJump|ProxyCommand)[= ](.*)`)
+
+// sshConnectTimeout returns how long ssh or scp with the given arguments tries to connect. It refuses options that lead the connection
+// elsewhere.
+func sshConnectTimeout(args []string) (time.Duration, error) {
+	timeout := synRetryTimeout
+	for _, arg := range args {
+		parts := sshOption.FindStringSubmatch(arg)
+		if parts == nil || strings.EqualFold(parts[1], "Port") && parts[2] == "22" {
+			continue
+		}
+		seconds, err := strconv.Atoi(parts[2])
+		if !strings.EqualFold(parts[1], "ConnectTimeout") || err != nil {
+			return 0, sim.Refusalf("the option %s is not modelled by ksim", arg)
+		}
+		if seconds > 0 && seconds < int(synRetryTimeout/time.Second) {
+			timeout = time.Duration(seconds) * time.Second
+		}
+	}
+	return timeout, nil
 }
 
 func stripUserPrefix(target string) string { return target[strings.LastIndex(target, "@")+1:] }
@@ -83,7 +108,7 @@ func runSSH(c *programCall) int {
 	}
 	options := c.Args[:len(c.Args)-len(args)]
 	name := stripUserPrefix(args[0])
-	if status := connectSSH(c, name); status != 0 {
+	if status := connectSSH(c, name, options); status != 0 {
 		return status
 	}
 	machine := admin.ClusterOf(c.Env).Machine(name)
@@ -131,11 +156,21 @@ func runSSH(c *programCall) int {
 
 // connectSSH simulates connecting to port 22 of the named machine. It returns 0 on success; otherwise it prints ssh's
 // error and returns ssh's exit status.
-func connectSSH(c *programCall, name string) int {
+func connectSSH(c *programCall, name string, options []string) int {
+	timeout, err := sshConnectTimeout(options)
+	if err != nil {
+		return c.Failf(exitSSHFailed, "ssh: %v", err)
+	}
+	failAfter := func(wait time.Duration, why string) int {
+		if timeout < wait {
+			wait, why = timeout, "Connection timed out"
+		}
+		c.Proc.Sleep(wait)
+		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: %s", name, why)
+	}
 	to := admin.ClusterOf(c.Env).Machine(name)
 	if _, err := netip.ParseAddr(name); to == nil && err == nil {
-		c.Proc.Sleep(arpTimeout)
-		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: No route to host", name)
+		return failAfter(arpTimeout, "No route to host")
 	}
 	if to == nil || to.Unaddressable() && c.Env.Grant == nil { // only a shell with a program.Grant can reach an unaddressable machine
 		return c.Failf(exitSSHFailed, "ssh: Could not resolve hostname %s: Name or service not known", name)
@@ -144,13 +179,11 @@ func connectSSH(c *programCall, name string) int {
 	verdict := dc.FirewallVerdict(c.Env.Machine, to, hardware.SSHPort)
 	switch {
 	case !to.Up() || to != c.Env.Machine && (!to.LinkUp() || len(to.Addresses()) == 0) || verdict == hardware.FirewallHostUnreachable:
-		c.Proc.Sleep(arpTimeout)
-		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: No route to host", name)
+		return failAfter(arpTimeout, "No route to host")
 	case verdict == hardware.FirewallPortUnreachable || verdict == hardware.FirewallReset:
 		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: Connection refused", name)
 	case to.Frozen() || verdict != hardware.FirewallAccept || !dc.CanReach(c.Env.Machine, to) || !dc.CanReach(to, c.Env.Machine):
-		c.Proc.Sleep(synRetryTimeout)
-		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: Connection timed out", name)
+		return failAfter(synRetryTimeout, "Connection timed out")
 	case !to.Booted() || to.Stopping(): // sshd does not listen during boot or shutdown
 		return c.Failf(exitSSHFailed, "ssh: connect to host %s port 22: Connection refused", name)
 	}

@@ -25,10 +25,13 @@ func runSCP(c *programCall) int {
 		f.BoolP("flag-"+letter, letter, false, "")
 	}
 	f.StringP("identity", "i", "", "")
-	f.StringP("port", "P", "", "")
+	port := f.StringP("port", "P", "22", "")
 	f.StringArrayP("option", "o", nil, "")
 	if err := f.Parse(c.Args[1:]); err != nil || f.NArg() < 2 {
 		return c.Failf(1, "usage: scp [-r] FILE... MACHINE:[PATH]")
+	}
+	if *port != "22" {
+		return c.Refusef(1, "scp: ports other than 22 are not modelled by ksim")
 	}
 	to, target, status := resolveSCPPath(c, f.Arg(f.NArg()-1))
 	if status != 0 {
@@ -94,7 +97,7 @@ func resolveSCPPath(c *programCall, arg string) (*program.Environment, string, i
 	if _, host, found := strings.Cut(name, "@"); found {
 		name = host
 	}
-	if status := connectSSH(c, name); status != 0 {
+	if status := connectSSH(c, name, c.Args); status != 0 {
 		return nil, "", status
 	}
 	remoteEnv := admin.NewEnvironment(admin.ClusterOf(c.Env), name)

@@ -146,7 +146,11 @@ func (s *Server) awaitCache(p *sim.Proc, c *watchCache) {
 }
 
 // terminate handles SIGTERM. The pre-shutdown hooks run in sequence while the server keeps serving. It then stops
-// accepting connections, closes watches, waits up to the request timeout for in-flight requests, and exits.
+// accepting connections, waits up to the request timeout for in-flight requests and open watches, and exits.
+//
+// Watches rarely end in that time, so a kubelet usually kills the server after 30 s. A real v1.34 server exited within 1 s without
+// clients, and after 63 s while a scheduler was watching (Run in apiserver pkg/server/genericapiserver.go). When the whole
+// machine shuts down, ksim's server does not wait for watches; how long a real one delays a reboot was not measured.
 func (s *Server) terminate() {
 	if s.terminating {
 		return
@@ -160,17 +164,37 @@ func (s *Server) terminate() {
 		if s.http != nil {
 			s.http.Drain()
 		}
-		for _, c := range s.caches {
-			c.watchers.closeAll()
+		if !s.release.ShutdownWaitsForWatches || s.options.shutdownWatchGracePeriod > 0 || s.process.Machine().Stopping() {
+			s.closeAllWatches()
 		}
-		for deadline := p.Now().Add(s.options.requestTimeout); s.inflightRequestCount > 0 && p.Now() < deadline; {
-			s.requestsDrainedSignal.Wait(p, deadline.Sub(p.Now()))
+		deadline := p.Now().Add(s.options.requestTimeout)
+		for (s.inflightRequestCount > 0 || s.hasWatches()) && p.Now() < deadline {
+			s.requestsDrainedSignal.Wait(p, min(shutdownPollInterval, deadline.Sub(p.Now())))
 		}
+		s.closeAllWatches()
 		if s.http != nil {
 			s.http.Close()
 		}
 		s.process.Exit(0, "")
 	})
+}
+
+// shutdownPollInterval is how often a stopping server checks whether its streams have ended (net/http's shutdownPollIntervalMax).
+const shutdownPollInterval = 500 * time.Millisecond
+
+func (s *Server) hasWatches() bool {
+	for _, c := range s.caches {
+		if c.watchers.all.first != nil {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *Server) closeAllWatches() {
+	for _, c := range s.caches {
+		c.watchers.closeAll()
+	}
 }
 
 // preShutdown runs the pre-shutdown hooks. Without etcd, each one runs until its timeout, so together they exceed the

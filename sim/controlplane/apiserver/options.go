@@ -28,6 +28,7 @@ type options struct {
 	watchCache                   bool
 	anonymousAuth                bool
 	shutdownDelay                time.Duration
+	shutdownWatchGracePeriod     time.Duration // if positive, watches are ended when the server stops; ksim does not spread them over it
 	notReadyTolerationSeconds    int64
 	unreachableTolerationSeconds int64
 	serviceCIDR                  string
@@ -61,6 +62,7 @@ func newFlags(o *options, release *api.Release) *controlplane.Flags {
 	f.BoolVar(&o.anonymousAuth, "anonymous-auth", true, "")
 	f.BoolVar(&o.watchCache, "watch-cache", true, "")
 	f.DurationVar(&o.shutdownDelay, "shutdown-delay-duration", 0, "")
+	f.DurationVar(&o.shutdownWatchGracePeriod, "shutdown-watch-termination-grace-period", 0, "")
 	f.Int64Var(&o.notReadyTolerationSeconds, "default-not-ready-toleration-seconds", 300, "")
 	f.Int64Var(&o.unreachableTolerationSeconds, "default-unreachable-toleration-seconds", 300, "")
 	f.StringVar(&o.serviceCIDR, "service-cluster-ip-range", "10.0.0.0/24", "")

@@ -114,6 +114,7 @@ func Main(p *hardware.Process, argv []string, version string, deleteLast func(*c
 		check = run.checkHealth
 	}
 	health := controlplane.ListenHealth(p, options.BindAddress, options.SecurePort, check)
+	health.OnlyHealthz = true
 	health.Listen(p, "", options.InsecurePort)
 	if !p.Alive() {
 		return

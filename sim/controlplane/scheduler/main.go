@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"errors"
 	"fmt"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -124,6 +125,8 @@ func Main(p *hardware.Process, argv []string, version string, placement *WorstPl
 	}
 	config.UserAgent = "kube-scheduler/" + release.Version()
 	health := controlplane.ListenHealth(p, f.bindAddress, f.port, func() error { return nil })
+	notReady := errCachesNotSynced
+	health.CheckReadiness = func() error { return notReady }
 	health.Listen(p, "", f.insecurePort)
 	if !p.Alive() {
 		return
@@ -154,6 +157,7 @@ func Main(p *hardware.Process, argv []string, version string, placement *WorstPl
 		}
 		health.Serve()
 		view.Scheduler.Start(proc) // sync the caches before leader election starts
+		notReady = nil
 		if view.Elector == nil {
 			p.NotifyObservableStateChanged()
 			view.Scheduler.Run(proc)
@@ -162,6 +166,9 @@ func Main(p *hardware.Process, argv []string, version string, placement *WorstPl
 		p.Exit(release.SchedulerExitOnLockLoss.Code, release.SchedulerExitOnLockLoss.Message)
 	})
 }
+
+// errCachesNotSynced is the answer of /readyz until the scheduler has listed the cluster's objects, as recorded from v1.34.
+var errCachesNotSynced = errors.New("[+]shutdown ok\n[-]sched-handler-sync failed: reason withheld\nreadyz check failed")
 
 // validateLeaderElection validates the leader election settings before startup.
 func (f *flags) validateLeaderElection() error {

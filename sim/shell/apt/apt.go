@@ -1,6 +1,7 @@
 package apt
 
 import (
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -48,7 +49,7 @@ func aptGet(c *programCall) int {
 	reinstall := false
 	for _, arg := range c.Args[1:] {
 		switch {
-		case arg == "-y" || arg == "--yes" || arg == "--assume-yes":
+		case arg == "-y" || arg == "--yes" || arg == "--assume-yes" || arg == "-qq":
 			yes = true
 		case arg == "--allow-change-held-packages":
 			changeHeld = true
@@ -56,7 +57,7 @@ func aptGet(c *programCall) int {
 			downgrades = true
 		case arg == "--reinstall":
 			reinstall = true
-		case arg == "-q" || arg == "-qq" || arg == "--no-install-recommends" || arg == "--only-upgrade":
+		case arg == "-q" || arg == "--no-install-recommends" || arg == "--only-upgrade":
 		case strings.HasPrefix(arg, "-"):
 			return c.Refusef(exitFailed, "E: Command line option %s is not understood (or not modelled by ksim)", arg)
 		default:
@@ -74,8 +75,11 @@ func aptGet(c *programCall) int {
 			reinstall: reinstall}).run(words[1:])
 	case "list":
 		for _, p := range packages.Installed(c.Env.Machine) {
-			c.Printf("%s/now %s amd64 [installed]\n", p.Name, p.Version)
+			if matchesAnyPattern(words[1:], p.Name) {
+				c.Printf("%s/now %s amd64 [installed]\n", p.Name, p.Version)
+			}
 		}
+		c.Env.Machine.ReportUnmodeled("apt list shows only installed packages", "the real one also shows newer versions; use apt-cache madison")
 		return 0
 	}
 	return c.Refusef(exitFailed, "E: Invalid operation %s (or not modelled by ksim)", words[0])
@@ -343,7 +347,7 @@ func dpkg(c *programCall) int {
 		"+++-==============-============-============-=================================\n")
 	installed := packages.Installed(c.Env.Machine)
 	for _, p := range installed {
-		if len(c.Args) == 2 || slices.Contains(c.Args[2:], p.Name) {
+		if matchesAnyPattern(c.Args[2:], p.Name) {
 			desired := 'i'
 			if p.Held {
 				desired = 'h'
@@ -353,11 +357,19 @@ func dpkg(c *programCall) int {
 	}
 	status := 0
 	for _, name := range c.Args[2:] {
-		if !slices.ContainsFunc(installed, func(p packages.Package) bool { return p.Name == name }) {
+		if !slices.ContainsFunc(installed, func(p packages.Package) bool { return matchesAnyPattern([]string{name}, p.Name) }) {
 			status = c.Failf(1, "dpkg-query: no packages found matching %s", name)
 		}
 	}
 	return status
+}
+
+// matchesAnyPattern reports whether there are no glob patterns, or one of them matches a package's name.
+func matchesAnyPattern(patterns []string, name string) bool {
+	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(pattern string) bool {
+		matches, _ := path.Match(pattern, name) // an invalid pattern matches nothing
+		return matches
+	})
 }
 
 // packageDescription returns the summary of a package from pkgs.k8s.io, as dpkg -l shows it.

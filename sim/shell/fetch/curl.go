@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,9 +24,11 @@ type curlRun struct {
 	followRedirects, silent, failOnHTTPError, showErrors, insecure, verbose *bool
 	headOnly, includeHeaders                                                *bool
 	remoteNameFlagCount                                                     *int
-	output, writeOut, caCert, cert, method                                  *string
+	writeOut, caCert, cert, method                                          *string
 	connectTimeout, maxTime                                                 *string // timeouts in seconds
-	headers                                                                 *[]string
+	headers, outputs                                                        *[]string
+	retries                                                                 *int
+	failedTransiently                                                       bool // the last request timed out, or got a status for which --retry tries again
 	dataOptions                                                             []dataOption
 	body                                                                    requestBody
 	exitStatus                                                              int
@@ -41,7 +44,7 @@ func curl(c *programCall) int {
 	x.verbose = f.BoolP("verbose", "v", false, "")
 	x.headOnly = f.BoolP("head", "I", false, "")
 	x.includeHeaders = f.BoolP("include", "i", false, "")
-	x.remoteNameFlagCount, x.output = f.CountP("remote-name", "O", ""), f.StringP("output", "o", "", "")
+	x.remoteNameFlagCount, x.outputs = f.CountP("remote-name", "O", ""), f.StringArrayP("output", "o", nil, "")
 	x.writeOut, x.method = f.StringP("write-out", "w", "", ""), f.StringP("request", "X", "", "")
 	x.addDataFlags(f)
 	x.caCert, x.cert = f.String("cacert", "", ""), f.StringP("cert", "E", "", "")
@@ -55,7 +58,7 @@ func curl(c *programCall) int {
 	f.BoolP("no-buffer", "N", false, "")
 	f.BoolP("progress-bar", "#", false, "")
 	f.StringP("user-agent", "A", "", "")
-	f.Int("retry", 0, "")
+	x.retries = f.Int("retry", 0, "")
 	if err := f.Parse(c.Args[1:]); err != nil {
 		return c.Refusef(2, "curl: %v (or not modelled by ksim)", err)
 	}
@@ -71,12 +74,15 @@ func curl(c *programCall) int {
 			x.reportError(3, "URL rejected: Malformed input to a URL function")
 			continue
 		}
-		to := *x.output
+		to := ""
+		if i < len(*x.outputs) {
+			to = (*x.outputs)[i]
+		}
 		if i < *x.remoteNameFlagCount {
 			to = path.Base(u.Path)
 		}
 		if at, inside := resolveClusterAddress(c, u); inside {
-			x.getFromCluster(u, at, to)
+			x.getFromClusterWithRetries(u, at, to)
 		} else if x.body.method != "" {
 			return x.refuseMethod()
 		} else {
@@ -98,8 +104,23 @@ func (x *curlRun) reportError(code int, format string, args ...any) {
 	}
 }
 
+// maxRetryDelay limits the pause of --retry, which starts at one second and doubles (curl(1)).
+const maxRetryDelay = 10 * time.Minute
+
+// getFromClusterWithRetries is like getFromCluster, but repeats a request that fails transiently as often as --retry says.
+func (x *curlRun) getFromClusterWithRetries(u *url.URL, address, to string) {
+	earlierStatus := x.exitStatus
+	x.getFromCluster(u, address, to)
+	for left, delay := *x.retries, time.Second; left > 0 && x.failedTransiently; left, delay = left-1, min(2*delay, maxRetryDelay) {
+		x.Proc.Sleep(delay)
+		x.exitStatus = earlierStatus
+		x.getFromCluster(u, address, to)
+	}
+}
+
 // getFromCluster requests a URL from a server in the simulated cluster.
 func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
+	x.failedTransiently = false
 	a := httpRequest{programCall: x.programCall, url: u, address: address, insecure: *x.insecure, cert: *x.cert, userAgent: "curl/8.5.0"}
 	a.body, a.key = x.body, *x.key
 	var parseErr error
@@ -142,6 +163,7 @@ func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
 	}
 	if err != nil {
 		x.reportRequestError(err, host, port, took, a.timeout > 0 && took >= a.timeout)
+		x.failedTransiently = x.exitStatus == 28
 		a.explainClusterIPTimeout(err)
 		x.printWriteOut(httpResponse{}, u, took)
 		return
@@ -153,12 +175,13 @@ func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
 	if *x.includeHeaders || *x.headOnly {
 		body = r.header(x.Env.Machine.Clock().Now()) + body
 	}
+	x.failedTransiently = slices.Contains([]int{408, 429, 500, 502, 503, 504}, r.status)
+	r.warnUnknownImage(x.programCall)
 	if *x.failOnHTTPError && r.status >= 400 {
 		x.reportError(22, "The requested URL returned error: %d", r.status)
-		body = ""
+	} else {
+		x.writeBody(hardware.FileBytes(body), to, took)
 	}
-	r.warnUnknownImage(x.programCall)
-	x.writeBody(hardware.FileBytes(body), to, took)
 	x.printWriteOut(r, u, took)
 }
 
@@ -195,14 +218,23 @@ func (x *curlRun) printWriteOut(r httpResponse, u *url.URL, took time.Duration) 
 		return
 	}
 	seconds := fmt.Sprintf("%.6f", took.Seconds())
-	x.Printf("%s", strings.NewReplacer(`\n`, "\n", `\t`, "\t", "%{http_code}", fmt.Sprintf("%03d", r.status),
+	text := strings.NewReplacer(`\n`, "\n", `\t`, "\t", "%{http_code}", fmt.Sprintf("%03d", r.status),
 		"%{response_code}", fmt.Sprintf("%03d", r.status), "%{time_total}", seconds, "%{time_connect}", seconds,
 		"%{time_starttransfer}", seconds, "%{size_download}", fmt.Sprint(len(r.body)), "%{url_effective}", u.String(),
-		"%{remote_ip}", u.Hostname(), "%{content_type}", r.contentType, "%{exitcode}", fmt.Sprint(x.exitStatus)).Replace(*x.writeOut))
+		"%{remote_ip}", u.Hostname(), "%{content_type}", r.contentType, "%{exitcode}", fmt.Sprint(x.exitStatus)).Replace(*x.writeOut)
+	if _, rest, found := strings.Cut(text, "%{"); found {
+		name, _, _ := strings.Cut(rest, "}")
+		x.Env.Machine.ReportUnmodeled("curl -w prints %{"+name+"} as it is", "the real curl prints the value of each variable that it knows")
+	}
+	x.Printf("%s", text)
 }
 
 // getFromInternet downloads a URL from the simulated internet.
 func (x *curlRun) getFromInternet(address, to string) {
+	if *x.headOnly || *x.includeHeaders {
+		x.exitStatus = x.Refusef(2, "curl: -I and -i are not modelled by ksim for URLs outside the cluster")
+		return
+	}
 	a, took, err := download(x.programCall, address, *x.followRedirects)
 	switch {
 	case err != nil:

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"ksim/sim/cluster/kubeadm/config"
 	"ksim/sim/node/containerd"
 	"ksim/sim/shell/admin"
 )
@@ -33,11 +34,15 @@ func crictl(c *programCall) int {
 		flags: pflag.NewFlagSet("crictl", pflag.ContinueOnError)}
 	args := c.Args[1:]
 	for len(args) > 1 && (args[0] == "-r" || args[0] == "--runtime-endpoint" || strings.HasPrefix(args[0], "--runtime-")) {
-		consumed := 2
-		if strings.Contains(args[0], "=") {
-			consumed = 1
+		_, endpoint, isJoined := strings.Cut(args[0], "=")
+		if args = args[1:]; !isJoined {
+			endpoint, args = args[0], args[1:]
 		}
-		args = args[consumed:]
+		if !config.IsContainerdSocket(endpoint) {
+			return c.Failf(1, "FATA[0000] validate service connection: validate CRI v1 runtime API for endpoint %q: rpc error: code = "+
+				"Unavailable desc = connection error: dial unix %s: connect: no such file or directory", endpoint,
+				strings.TrimPrefix(endpoint, "unix://"))
+		}
 	}
 	if len(args) == 0 {
 		return c.Failf(0, "crictl - client for CRI; verbs: ps, pods, logs, inspect, stop, rm, images")

@@ -109,9 +109,10 @@ func journalctl(c *programCall) int {
 	since, until := flags.StringP("since", "S", "", ""), flags.StringP("until", "U", "", "")
 	follow, reverse := flags.BoolP("follow", "f", false, ""), flags.BoolP("reverse", "r", false, "")
 	kernelOnly := flags.BoolP("dmesg", "k", false, "")
+	currentBoot := flags.BoolP("boot", "b", false, "")
 	output := flags.StringP("output", "o", "short", "")
-	for _, plain := range [][2]string{{"no-pager", ""}, {"pager-end", "e"}, {"catalog", "x"}, {"boot", "b"}} {
-		flags.BoolP(plain[0], plain[1], false, "") // ignored: these flags affect only the pager or select the default behavior
+	for _, plain := range [][2]string{{"no-pager", ""}, {"pager-end", "e"}, {"catalog", "x"}} {
+		flags.BoolP(plain[0], plain[1], false, "") // ignored: these flags affect only the pager, or add explanations
 	}
 	if err := flags.Parse(c.Args[1:]); err != nil {
 		var unknown *pflag.NotExistError
@@ -130,14 +131,15 @@ func journalctl(c *programCall) int {
 		return c.Failf(1, "Failed to parse timestamp: %s", *since)
 	case !okTo:
 		return c.Failf(1, "Failed to parse timestamp: %s", *until)
+	case flags.NArg() > 0 && (!*currentBoot || flags.Arg(0) != "0"):
+		return c.Refusef(1, "journalctl: the argument %s is not modelled by ksim; select a unit with -u", flags.Arg(0))
 	case *output != "short" && *output != "cat":
 		return c.Refusef(1, "journalctl: the output format %s is not modelled by ksim; there are short and cat", *output)
 	}
-	for i, unit := range *units {
-		(*units)[i] = strings.TrimSuffix(unit, ".service")
-	}
+	*units = r.expandUnitPatterns(*units)
 	lines := slices.DeleteFunc(r.journalEntries(*units), func(l journalEntry) bool {
-		return l.at.Before(from) || !to.IsZero() && l.at.After(to)
+		isFromEarlierBoot := l.written < c.Env.Machine.BootTime()
+		return *currentBoot && isFromEarlierBoot || l.at.Before(from) || !to.IsZero() && l.at.After(to)
 	})
 	n, err := strconv.Atoi(*count)
 	switch {

@@ -18,6 +18,9 @@ const connectTimeout = 30 * time.Second
 
 func (c *opensslCall) connect() int {
 	address := cmp.Or(c.given["-connect"], "localhost:4433")
+	if len(c.operands) > 0 {
+		address = c.operands[0]
+	}
 	options := hardware.VerifyOptions{Now: c.Env.Machine.Clock().Now()}
 	if file := c.given["-CAfile"]; file != "" {
 		var err error

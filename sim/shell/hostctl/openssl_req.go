@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -62,8 +63,10 @@ func (c *opensslCall) newRequest() error {
 		section = config.value("req", "x509_extensions")
 		cert.IsCA = !c.has("-config") // the default configuration uses the section v3_ca
 	}
-	config.addExtensions(&cert, config[cmp.Or(c.given["-extensions"], section)])
-	config.addExtensions(&cert, parseOpenSSLConfig(strings.Join(c.addext, "\n"))[""])
+	added := parseOpenSSLConfig(strings.Join(c.addext, "\n"))[""]
+	if err := config.addExtensions(&cert, slices.Concat(config[cmp.Or(c.given["-extensions"], section)], added)); err != nil {
+		return err
+	}
 	if c.has("-key") {
 		cert.Key, err = c.readPrivateKey(c.given["-key"], "private key")
 	} else {
@@ -124,7 +127,13 @@ func (c *opensslCall) signAndWrite(cert hardware.Certificate) error {
 	if err != nil {
 		return err
 	}
-	config.addExtensions(&cert, config[cmp.Or(c.given["-extensions"], config.value("", "extensions"))])
+	section := cmp.Or(c.given["-extensions"], config.value("", "extensions"))
+	if c.has("-extfile") && section != "" && config[section] == nil {
+		return fmt.Errorf("Error checking extension section %s", section)
+	}
+	if err := config.addExtensions(&cert, config[section]); err != nil {
+		return err
+	}
 	if file := cmp.Or(c.given["-signkey"], c.given["-key"]); file != "" {
 		if cert.Key, err = c.readPrivateKey(file, "private key"); err != nil {
 			return err
@@ -199,11 +208,12 @@ func (config opensslConfig) value(section, name string) string {
 }
 
 // addExtensions applies the extensions among the settings to a certificate.
-func (config opensslConfig) addExtensions(cert *hardware.Certificate, settings []opensslSetting) {
+func (config opensslConfig) addExtensions(cert *hardware.Certificate, settings []opensslSetting) error {
 	for _, setting := range settings {
 		for item := range strings.SplitSeq(setting.value, ",") {
 			item = strings.TrimSpace(item)
 			kind, value, _ := strings.Cut(item, ":")
+			kind, _, _ = strings.Cut(kind, ".") // as in DNS.1
 			switch isNames := setting.name == "subjectAltName"; {
 			case isNames && strings.HasPrefix(item, "@"):
 				for _, name := range config[item[1:]] {
@@ -211,6 +221,8 @@ func (config opensslConfig) addExtensions(cert *hardware.Certificate, settings [
 				}
 			case isNames && (kind == "DNS" || kind == "IP"):
 				cert.AltNames = append(cert.AltNames, value)
+			case isNames && item != "critical" && !strings.Contains(item, ":"):
+				return fmt.Errorf("Error adding extensions: missing value: name=subjectAltName, value=%s", setting.value)
 			case setting.name == "basicConstraints" && kind == "CA":
 				cert.IsCA = strings.EqualFold(value, "true")
 			case setting.name == "extendedKeyUsage" && item == "serverAuth":
@@ -220,4 +232,5 @@ func (config opensslConfig) addExtensions(cert *hardware.Certificate, settings [
 			}
 		}
 	}
+	return nil
 }

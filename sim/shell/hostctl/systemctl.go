@@ -127,20 +127,38 @@ func systemctl(c *programCall) int {
 	case len(units) == 0:
 		return c.Failf(1, "Too few arguments.")
 	}
-	status := 0
+	var statuses []int
 	var first program.Advice
-	for _, r.unit = range units {
+	for _, r.unit = range r.expandUnitPatterns(units) {
 		if systemd.IsUnitName(r.unit) {
-			status = max(status, r.handleOtherUnitType(verb))
+			statuses = append(statuses, r.handleOtherUnitType(verb))
 			continue
 		}
-		status = max(status, do(&r))
+		statuses = append(statuses, do(&r))
 		if first.Reason == "" {
 			first = r.unknownUnitAdvice(verb)
 		}
 	}
 	c.PrintAdvice(first)
-	return status
+	if strings.HasPrefix(verb, "is-") { // these succeed if at least one unit is in the state
+		return slices.Min(statuses)
+	}
+	return slices.Max(statuses)
+}
+
+// expandUnitPatterns replaces each pattern such as kube* with the loaded services that it matches, if there are any. The names that it
+// returns lack the suffix ".service".
+func (r *systemdCommand) expandUnitPatterns(patterns []string) []string {
+	var names []string
+	for _, pattern := range patterns {
+		pattern = strings.TrimSuffix(pattern, ".service")
+		matches := slices.DeleteFunc(r.systemd.Services(), func(name string) bool { return !matchesUnitPatterns([]string{pattern}, name) })
+		if len(matches) == 0 {
+			matches = []string{pattern}
+		}
+		names = append(names, matches...)
+	}
+	return names
 }
 
 // unknownUnitAdvice returns a suggestion if the unit does not exist. The verbs is-active, is-enabled, is-failed and show get none,
@@ -211,7 +229,7 @@ func (r *systemdCommand) stop() int {
 	if r.systemd.Stop(r.unit, func() { stopped.Resolve(struct{}{}, nil) }) != nil {
 		return r.Failf(exitNotInstalled, "Failed to stop %s.service: Unit %s.service not loaded.", r.unit, r.unit)
 	}
-	_, _ = stopped.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
+	r.awaitJob(stopped)
 	return 0
 }
 
@@ -221,8 +239,15 @@ func (r *systemdCommand) restart() int {
 	if err := r.systemd.Restart(r.unit, func() { restarted.Resolve(struct{}{}, nil) }); err != nil {
 		return r.reportResult("restart", err)
 	}
-	_, _ = restarted.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
+	r.awaitJob(restarted)
 	return r.awaitStart()
+}
+
+// awaitJob waits until systemd has finished a job, unless --no-block was given.
+func (r *systemdCommand) awaitJob(finished *sim.Future[struct{}]) {
+	if !r.hasNoBlockFlag {
+		_, _ = finished.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
+	}
 }
 
 // tryRestart restarts a unit unless it is stopped or has failed.

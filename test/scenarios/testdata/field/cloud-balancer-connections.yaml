@@ -7,7 +7,7 @@ params: {kind: aws, least: 25s, most: 32s}
 duration: 70s
 cluster: {install: systemd, controlPlanes: 3, workers: 1, loadBalancer: {kind: "${kind}", inter: 5s, fall: 2}}
 steps:
-  - {at: 0s, run: 'for n in 2 3; do ssh cp-$n systemctl stop kube-apiserver; done'}
+  - {at: 0s, run: 'for n in 2 3; do ssh cp-$n "systemctl stop --no-block kube-apiserver; pkill -KILL kube-apiserver"; done'}
   - {at: 12s, run: kubectl get configmaps --watch, background: true, exit: any}
   - {at: 13s, run: 'for n in 2 3; do ssh cp-$n systemctl start kube-apiserver; done'}
   - {at: 15s, run: fault isolate cp-1}

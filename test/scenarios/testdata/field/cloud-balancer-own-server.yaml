@@ -8,7 +8,7 @@ traffic:
   - {name: own, api: read, every: 200ms, from: cp-1}
   - {name: others, api: read, every: 200ms}
 steps:
-  - {at: 1s, run: ssh cp-1 systemctl stop kube-apiserver}
+  - {at: 1s, run: ssh cp-1 systemctl stop --no-block kube-apiserver}
 expect:
   - {name: cp-1 gets no answer, always: '!traffic["own"].up', between: [3s, 30s]}
   - {name: others do, always: 'traffic["others"].up', between: [13s, 30s]}

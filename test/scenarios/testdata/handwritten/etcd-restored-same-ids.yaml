@@ -4,7 +4,7 @@ title: Restored without a new token, etcd has its old IDs, and takes an old memb
 # Recorded (12-etcd-snapshot-restore, second part): the member with the old data becomes a follower, ignores the snapshots
 # that it is sent, for it believes to be further, and never serves a client.
 level: advanced
-duration: 4m
+duration: 5m
 cluster: {topology: external, controlPlanes: 1, etcd: 3, workers: 1, install: systemd}
 steps:
   - name: a snapshot for all
@@ -27,14 +27,14 @@ steps:
       sleep 3
       ssh etcd-3 systemctl start etcd
   - name: the old one counts as a member and serves nobody
-    at: 2m
+    at: 3m
     on: etcd-1
     run: etcdctl endpoint health --cluster
     exit: 1
     output: 'https://etcd-3:2379 is unhealthy: failed to commit proposal: context deadline exceeded'
-  - {name: the API server starts, at: 2m10s, on: cp-1, run: systemctl start kube-apiserver}
+  - {name: the API server starts, at: 3m10s, on: cp-1, run: systemctl start kube-apiserver}
 expect:
   - {name: it was there, at: 50s, that: 'configmaps.exists(c, c.metadata.name == "later")'}
-  - {name: the state is the snapshot's, always: '!configmaps.exists(c, c.metadata.name == "later")', between: [1m30s, 4m]}
+  - {name: the state is the snapshot's, always: '!configmaps.exists(c, c.metadata.name == "later")', between: [2m30s, 5m]}
   - {name: the old member is a follower, finally: 'etcd.members["etcd-3"].up && etcd.members["etcd-3"].role == "follower"'}
   - {name: the cluster works, finally: 'api.ready["cp-1"] && etcd.quorum'}

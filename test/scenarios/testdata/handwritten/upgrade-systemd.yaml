@@ -64,7 +64,7 @@ expect:
     finally: nodes["worker-1"].status.nodeInfo.kubeletVersion == "${to}"
   - name: the pods run all the time
     always: podsOf("dep").ready().size() == 3
-  - name: the API was away for a moment at each restart
-    finally: traffic["api"].up && traffic["api"].longestOutage < duration("20s")
+  - name: the API was away for at most the minute in which the old server waits for its watches
+    finally: traffic["api"].up && traffic["api"].longestOutage < duration("80s")
   - name: somebody controls and schedules again
     finally: leaders("kube-controller-manager") == ["cp-1"] && leaders("kube-scheduler") == ["cp-1"]

@@ -9,7 +9,7 @@ steps:
     on: admin
     run: |
       for m in cp-1 cp-2; do
-        ssh $m "sed -i 's/--authorization-mode=/--anonymous-auth=false &/' /etc/systemd/system/kube-apiserver.service; systemctl daemon-reload; systemctl restart kube-apiserver"
+        ssh $m "sed -i 's/--authorization-mode=/--anonymous-auth=false &/' /etc/systemd/system/kube-apiserver.service; systemctl daemon-reload; systemctl restart --no-block kube-apiserver; pkill -KILL kube-apiserver"
       done; sleep 60; curl -ski https://cp-1:6443/healthz
     output: '401'
   - name: the load balancer cannot check them

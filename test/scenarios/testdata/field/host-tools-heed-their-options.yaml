@@ -1,0 +1,29 @@
+# Options of ssh, curl, journalctl, systemctl, crictl, dpkg and openssl that were once accepted and then ignored.
+# Source: the manual pages of these programs
+ksim: 1
+name: host-tools-heed-their-options
+cluster: {topology: single, workers: 2}
+steps:
+  - {at: 1s, run: "ssh worker-1 systemctl is-active nosuch 'kubel*'", output: '\nactive'}
+  - {run: ssh worker-1 journalctl kubelet, exit: 1, output: not modelled}
+  - {run: "ssh worker-1 dpkg -l 'kube*'", output: kubelet}
+  - {run: "ssh worker-1 crictl -r unix:///var/run/crio/crio.sock ps", exit: 1, output: no such file}
+  - {run: "ssh worker-1 crictl --runtime-endpoint=unix:///run/containerd/containerd.sock ps"}
+  - run: |
+      ssh worker-1 reboot || true
+      sleep 90
+      test $(ssh worker-1 journalctl -b -u kubelet | wc -l) -lt $(ssh worker-1 journalctl -u kubelet | wc -l)
+  - run: |
+      ssh worker-2 iptables -A INPUT -p tcp --dport 22 -j DROP
+      SECONDS=0; ssh -o ConnectTimeout=5 worker-2 true || echo "took $SECONDS s"
+    output: took 5 s
+  - {run: ssh -o Port=2222 cp-1 true, exit: 255, output: not modelled}
+  - {run: 'SECONDS=0; curl -s --retry 2 -m 2 http://worker-2:22 || echo "took $SECONDS s"', output: took 9 s}
+  - {run: "echo old > f; curl -skf -o f https://cp-1:6443/api || cat f", output: old}
+  - {run: "curl -sk -o a -o b https://cp-1:6443/version https://cp-1:6443/healthz; cat a b", output: '(?s)gitVersion.*ok'}
+  - run: |
+      openssl req -new -newkey rsa:2048 -nodes -keyout k -subj /CN=x -out r
+      echo subjectAltName=DNS.1:x,IP.1:10.0.0.1 > e
+      openssl x509 -req -in r -signkey k -extfile e | openssl x509 -noout -text
+    output: 'DNS:x, IP Address:10.0.0.1'
+  - {run: openssl x509 -req -in r -signkey k -extfile e -extensions v3_req, exit: 1, output: extension section}
