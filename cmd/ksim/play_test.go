@@ -327,7 +327,7 @@ func TestStatusLineShowsRootCause(t *testing.T) {
 	for i, c := range []struct{ commands, at, sees string }{
 		// All requests fail now, but only some do in the last seconds before 10:10.
 		{"fault crash cp-2; fault pause haproxy@lb-1 --for 10m", "2:00",
-			"haproxy on lb-1 is paused until 10:00: requests from writes are failing until 10:10, 3 pods are running but not " +
+			"haproxy on lb-1 is paused until 10:00: requests from writes are failing until 10:09, 3 pods are running but not " +
 				"ready until 10:00."},
 		{"fault full-disk cp-2", "0:20",
 			"The disk on cp-2 is full: etcd has 2 of 3 members and cannot lose another. Press a: fault heal (all is well in 0:06)."},

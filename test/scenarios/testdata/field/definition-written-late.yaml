@@ -15,6 +15,6 @@ manifests:
       names: {plural: shops, singular: shop, kind: Shop}
       versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
 steps:
-  - {at: 6s, run: fault slow-disk cp-1 8s; kubectl delete crd shops.example.com --wait=false, exit: 1, output: timed out}
+  - {at: 3s, run: fault slow-disk cp-1 8s; kubectl delete crd shops.example.com --wait=false, exit: 1, output: timed out}
   - {run: fault heal}
   - {after: 1m, run: kubectl get crd, output: No resources found}
