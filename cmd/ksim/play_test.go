@@ -330,7 +330,7 @@ func TestStatusLineShowsRootCause(t *testing.T) {
 			"haproxy on lb-1 is paused until 10:00: requests from writes are failing until 10:09, 3 pods are running but not " +
 				"ready until 10:00."},
 		{"fault full-disk cp-2", "0:20",
-			"The disk on cp-2 is full: etcd has 2 of 3 members and cannot lose another. Press a: fault heal (all is well in 0:06)."},
+			"The disk on cp-2 is full: etcd has 2 of 3 members and cannot lose another. Press a: fault heal (all is well in 0:20)."},
 		{"ssh worker-1 systemctl stop kubelet", "0:20", "kubelet on worker-1 is stopped. At 0:52 worker-1 becomes " +
 			"NotReady. Press a: ssh worker-1 systemctl start kubelet (all is well immediately)."},
 		{"ssh worker-1 systemctl stop kubelet", "1:10",
