@@ -68,7 +68,7 @@ func TestUIStatementRegressions(t *testing.T) {
 			"worker-1 has been off since 0:10, and worker-2 is cut off from every machine: .* from users are failing", ""},
 		{three, "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; sleep 10; fault kill etcd@cp-2", 3 * time.Minute, 200,
 			`server.crt is missing\): .*cp-2 is NotReady`, ""},
-		{three, "fault slow-disk cp-2 500ms", 30 * time.Second, 200, "An fsync on cp-2 takes 500ms: the API server on", ""},
+		{three, "fault slow-disk cp-2 500ms", 25 * time.Second, 200, "An fsync on cp-2 takes 500ms: the API server on", ""},
 		{"{workers: 2}", "fault full-disk worker-1; fault partition worker-1 cp-1", 80 * time.Second, 200,
 			`pods? down(.|\n)*worker-1 +1/1 Running +stopped`, "running but not ready|evicted by"},
 	} {

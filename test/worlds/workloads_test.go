@@ -171,5 +171,7 @@ func (w *randomScenario) addCustomResource() {
 	owned := strings.Replace(w.workloadYAML("Deployment", "till"), "{name: till}", "{name: till, ownerReferences: "+
 		"[{apiVersion: example.com/v1, kind: Shop, name: corner, blockOwnerDeletion: true, uid: $uid}]}", 1)
 	w.addMustSucceedStep("a Shop is created", "echo '{apiVersion: example.com/v1, kind: Shop, metadata: {name: corner}}' > shop.yaml\n"+
-		"uid=$(kubectl create -f shop.yaml -o jsonpath={.metadata.uid})\nkubectl create -f - <<END\n"+owned+"\nEND")
+		"uid=$(kubectl create -f shop.yaml -o jsonpath={.metadata.uid} ||\n"+ // a fault may break the request
+		"  { sleep 10; kubectl apply -f shop.yaml -o jsonpath={.metadata.uid}; })\ncat > till.yaml <<END\n"+owned+"\nEND\n"+
+		"kubectl create -f till.yaml || { sleep 10; kubectl apply -f till.yaml; }")
 }

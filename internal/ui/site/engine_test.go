@@ -33,7 +33,8 @@ func TestTheEngineHasAtMost21MB(t *testing.T) {
 	wasm, err := gzip.NewReader(bytes.NewReader(e.files[e.Path+wasmEngineDataFile]))
 	require.NoError(t, err)
 	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed) // a real site compresses the engine at least as well
+	w, err := gzip.NewWriterLevel(&packed, gzip.BestCompression) // as ksim site writes it
+	require.NoError(t, err)
 	_, err = io.Copy(w, wasm)
 	require.NoError(t, err)
 	require.NoError(t, w.Close())

@@ -66,7 +66,7 @@ func TestVersionEndpointReportsRelease(t *testing.T) {
 	assert.Equal(t, 404, b.getPath("/nosuch").Status)
 }
 
-func TestShutdownRemovesEndpointAndClosesWatches(t *testing.T) {
+func TestShutdownRemovesEndpointAndWaitsForWatches(t *testing.T) {
 	b := newFixture(t).waitReady()
 	b.advanceBy(time.Second)
 	w := b.watch(&api.Request{Resource: api.Pods, ResourceVersion: "0"})
@@ -77,6 +77,10 @@ func TestShutdownRemovesEndpointAndClosesWatches(t *testing.T) {
 	b.server.Signal(hardware.SIGTERM)
 	b.advanceBy(time.Second)
 	assert.Nil(t, b.etcd.keys[masterLeasePrefix+b.datacenter.Machine("cp-1").IP()])
+	b.advanceBy(58 * time.Second)
+	require.False(t, w.ended)
+	require.Nil(t, status)
+	b.advanceBy(2 * time.Second)
 	require.True(t, w.ended)
 	require.NoError(t, w.err)
 	require.NotNil(t, status)
