@@ -1,6 +1,6 @@
 package sim
 
-// Notice says that ksim has accepted an input whose effect it does not model, so that the rest of the run may differ
+// Notice says that ksim has met an input whose effect it does not model, so that the rest of the run may differ
 // from a real cluster. Notices are not part of the trace, and simulated programs cannot see them.
 type Notice struct {
 	T       Time
@@ -10,6 +10,8 @@ type Notice struct {
 	What string
 	// RealEffect says what a real cluster might do, such as "a real API server writes an audit log there".
 	RealEffect string
+	// Refused is true if a command failed because of the input. What is then its error message, which the user may not have seen.
+	Refused bool
 }
 
 // String returns What and RealEffect as one sentence, without a final period.
@@ -22,14 +24,23 @@ func (n Notice) String() string {
 
 // ReportUnmodeled records a Notice at the current time, unless the run already has one with the same What.
 func (k *Kernel) ReportUnmodeled(machine, what, realEffect string) {
-	if k.noticed[what] {
+	k.addNotice(Notice{T: k.now, Machine: machine, What: what, RealEffect: realEffect})
+}
+
+// ReportRefused is like ReportUnmodeled for a command that failed, with the given message, although it may work on a real cluster.
+func (k *Kernel) ReportRefused(machine, message string) {
+	k.addNotice(Notice{T: k.now, Machine: machine, What: message, Refused: true})
+}
+
+func (k *Kernel) addNotice(n Notice) {
+	if k.noticed[n.What] {
 		return
 	}
 	if k.noticed == nil {
 		k.noticed = map[string]bool{}
 	}
-	k.noticed[what] = true
-	k.notices = append(k.notices, Notice{T: k.now, Machine: machine, What: what, RealEffect: realEffect})
+	k.noticed[n.What] = true
+	k.notices = append(k.notices, n)
 }
 
 // Notices returns the notices so far, oldest first. The caller must not modify the slice.

@@ -9,7 +9,7 @@ lesson: |
   API server, and since v1.33 so does the kubelet on that node.
 
   So the controller manager cannot renew its leader election Lease and gives up after 10 s, and another one takes over.
-  The old one keeps restarting until its API server is back. The kubelet cannot send heartbeats, so the node becomes
+  The old one restarts and waits until its API server is back. The kubelet cannot send heartbeats, so the node becomes
   NotReady even though the machine is healthy.
 
   This is by design: it ensures that during an upgrade, no component talks to an API server older than itself.

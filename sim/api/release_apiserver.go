@@ -122,8 +122,9 @@ func apiServerBehaviorOf(minor int) APIServerBehavior {
 		// Feature gate APIServerIdentity: beta in v1.26 (pkg/features).
 		IdentityLease: minor >= 26,
 		// Feature gate UnknownVersionInteroperabilityProxy (pkg/features); its hook is enabled in v1.36.
+		PeerDiscovery: minor >= 36,
+		// Run waits until the HTTP server has shut down since apiserver v0.19 (pkg/server/genericapiserver.go).
 		ShutdownWaitsForWatches: minor >= 19,
-		PeerDiscovery:           minor >= 36,
 
 		StorageVersionHashes:    minor >= 15,
 		EvictionV1:              minor >= 22,

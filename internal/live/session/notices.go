@@ -34,7 +34,7 @@ func (s *Session) TakeNotices() []string {
 		s.shownNotices = map[string]bool{}
 	}
 	for _, n := range s.Notices() {
-		if !s.shownNotices[n.What] {
+		if !s.shownNotices[n.What] && !s.printedRefusals[n.What] {
 			s.shownNotices[n.What] = true
 			lines = append(lines, printable.EscapeLine(noticePrefix+n.String()))
 		}
@@ -46,4 +46,19 @@ func (s *Session) TakeNotices() []string {
 func (r *InteractiveRun) repeatsNotice(line string) bool {
 	warning, ok := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "Warning: ")
 	return ok && slices.ContainsFunc(r.Notices(), func(n runner.Notice) bool { return n.What == warning })
+}
+
+// markPrintedRefusals is called with the output of a typed command. It records the refusals whose error the user sees, so that the
+// prompt does not repeat them as notices: those that the text quotes, and the latest one if an error message follows it at once.
+func (r *InteractiveRun) markPrintedRefusals(text string, isStderr bool) {
+	notices := r.run.Kernel.Notices()
+	for i, n := range notices {
+		followsAtOnce := isStderr && i == len(notices)-1 && n.T == r.run.Kernel.Now()
+		if n.Refused && (followsAtOnce || strings.Contains(text, n.What)) {
+			if r.printedRefusals == nil {
+				r.printedRefusals = map[string]bool{}
+			}
+			r.printedRefusals[n.What] = true
+		}
+	}
 }

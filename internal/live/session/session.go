@@ -459,6 +459,7 @@ type InteractiveRun struct {
 	clock             time.Duration          // the current time; the last event may be earlier
 	pendingOutput     bytes.Buffer           // output of the last command that TakeOutput has not returned yet
 	backgroundOutput  string                 // the last output line of an earlier command that is still running
+	printedRefusals   map[string]bool        // the notices, keyed by Notice.What, whose error a typed command has already printed
 	takenNoticeCount  int                    // how many notices the kernel had at the last call of TakeNotices
 	cachedReport      *story.RunRecord       // the cached result of Report
 }

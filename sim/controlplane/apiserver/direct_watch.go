@@ -23,6 +23,7 @@ type directEtcdWatch struct {
 	prefix        string
 	cancel        func()
 	timeoutTimer  sim.Timer
+	isStopped     bool
 }
 
 // watchEtcdDirectly opens an etcd watch for a client. If the client gave no revision, it first sends the current state.
@@ -31,6 +32,7 @@ func (q *request) watchEtcdDirectly(w *watcher, from int64) {
 	w.cache = &watchCache{server: q.server, resource: q.Resource}
 	w.cache.watchers.init(w.cache)
 	d := &directEtcdWatch{watcher: w, server: q.server, client: q.etcdClient, startRevision: from, prefix: q.keyPrefix(w.scope)}
+	q.server.directWatchCount++
 	w.clientCall.OnCancel(d.stop)
 	d.timeoutTimer = q.server.scope.After(q.watchLifetime(), "watch time-out", func() { d.end(nil) })
 	if from > 0 {
@@ -101,7 +103,10 @@ func (d *directEtcdWatch) objectVersionOf(kv *raft.KeyValue) *objectVersion {
 }
 
 func (d *directEtcdWatch) stop() {
-	d.closed = true
+	if !d.isStopped {
+		d.server.directWatchCount--
+	}
+	d.closed, d.isStopped = true, true
 	d.timeoutTimer.Stop()
 	if d.cancel != nil {
 		d.cancel()

@@ -12,7 +12,8 @@ import (
 // Models the lifecycle of the kube-apiserver process (cmd/kube-apiserver/app/server.go, apiserver
 // pkg/server/genericapiserver.go, hooks.go, v1.36): startup phases, post-start hooks and shutdown. The phase durations
 // are measured rather than modeled: /readyz succeeds 2.8 to 4.8s after the start, and requests are served after about
-// half of that.
+// half of that. Leaves out: the wait for open watches while the whole machine shuts down, so a real reboot can take up to a minute
+// longer; and the 429 responses of --shutdown-send-retry-after while the last requests finish.
 
 // Startup timing. The total time to readiness is random between minStartupDuration and maxStartupDuration; the milestones are in
 // thousandths of it. Measured on three-node control planes: the port opens after 0.2s, the first responses come after
@@ -164,13 +165,7 @@ func (s *Server) terminate() {
 		if s.http != nil {
 			s.http.Drain()
 		}
-		if !s.release.ShutdownWaitsForWatches || s.options.shutdownWatchGracePeriod > 0 || s.process.Machine().Stopping() {
-			s.closeAllWatches()
-		}
-		deadline := p.Now().Add(s.options.requestTimeout)
-		for (s.inflightRequestCount > 0 || s.hasWatches()) && p.Now() < deadline {
-			s.requestsDrainedSignal.Wait(p, min(shutdownPollInterval, deadline.Sub(p.Now())))
-		}
+		s.awaitRequestsAndWatches(p)
 		s.closeAllWatches()
 		if s.http != nil {
 			s.http.Close()
@@ -179,8 +174,38 @@ func (s *Server) terminate() {
 	})
 }
 
-// shutdownPollInterval is how often a stopping server checks whether its streams have ended (net/http's shutdownPollIntervalMax).
-const shutdownPollInterval = 500 * time.Millisecond
+// awaitRequestsAndWatches blocks a stopping server until its requests and watches have ended or their time is up.
+func (s *Server) awaitRequestsAndWatches(p *sim.Proc) {
+	requestDeadline := p.Now().Add(s.options.requestTimeout)
+	watchDeadline := requestDeadline
+	switch {
+	case !s.release.ShutdownWaitsForWatches || s.options.shutdownWatchGracePeriod > 0 || s.process.Machine().Stopping():
+		s.closeAllWatches()
+		watchDeadline = p.Now()
+	case s.options.shutdownSendsRetryAfter:
+		watchDeadline = p.Now().Add(shutdownTimeoutWithRetryAfter)
+	}
+	for {
+		deadline := p.Now()
+		if s.hasWatches() {
+			deadline = max(deadline, watchDeadline)
+		}
+		if s.inflightRequestCount > 0 {
+			deadline = max(deadline, requestDeadline)
+		}
+		if deadline == p.Now() {
+			return
+		}
+		s.requestsDrainedSignal.Wait(p, min(shutdownPollInterval, deadline.Sub(p.Now())))
+	}
+}
+
+const (
+	// shutdownPollInterval is how often a stopping server checks whether its streams have ended (net/http's shutdownPollIntervalMax).
+	shutdownPollInterval = 500 * time.Millisecond
+	// shutdownTimeoutWithRetryAfter is how long a server with --shutdown-send-retry-after waits for its watches (genericapiserver.go).
+	shutdownTimeoutWithRetryAfter = 2 * time.Second
+)
 
 func (s *Server) hasWatches() bool {
 	for _, c := range s.caches {
@@ -188,7 +213,7 @@ func (s *Server) hasWatches() bool {
 			return true
 		}
 	}
-	return false
+	return s.directWatchCount > 0
 }
 
 func (s *Server) closeAllWatches() {

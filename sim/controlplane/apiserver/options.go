@@ -29,6 +29,7 @@ type options struct {
 	anonymousAuth                bool
 	shutdownDelay                time.Duration
 	shutdownWatchGracePeriod     time.Duration // if positive, watches are ended when the server stops; ksim does not spread them over it
+	shutdownSendsRetryAfter      bool          // if true, a stopping server waits only briefly for watches
 	notReadyTolerationSeconds    int64
 	unreachableTolerationSeconds int64
 	serviceCIDR                  string
@@ -63,6 +64,7 @@ func newFlags(o *options, release *api.Release) *controlplane.Flags {
 	f.BoolVar(&o.watchCache, "watch-cache", true, "")
 	f.DurationVar(&o.shutdownDelay, "shutdown-delay-duration", 0, "")
 	f.DurationVar(&o.shutdownWatchGracePeriod, "shutdown-watch-termination-grace-period", 0, "")
+	f.BoolVar(&o.shutdownSendsRetryAfter, "shutdown-send-retry-after", false, "")
 	f.Int64Var(&o.notReadyTolerationSeconds, "default-not-ready-toleration-seconds", 300, "")
 	f.Int64Var(&o.unreachableTolerationSeconds, "default-unreachable-toleration-seconds", 300, "")
 	f.StringVar(&o.serviceCIDR, "service-cluster-ip-range", "10.0.0.0/24", "")

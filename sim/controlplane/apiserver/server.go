@@ -49,6 +49,7 @@ type Server struct {
 	callsAwaitingStartup  []*hardware.Call // requests that arrived after the port opened but before serving began
 	inflightRequestCount  int              // number of requests in progress, excluding watches
 	requestsDrainedSignal sim.Signal
+	directWatchCount      int // the open watches that bypass the watch cache
 
 	etcd                  etcdClient // client for non-resource keys, used for compaction and endpoint leases
 	etcdClusterID         uint64     // ID of the etcd cluster that last responded

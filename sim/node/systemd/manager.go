@@ -65,6 +65,7 @@ type service struct {
 	status           hardware.ExitStatus
 	stateChangedAt   sim.Time // when the current state was entered; 0 if unchanged since power-on
 	shouldRun        bool     // false if an administrator stopped the service
+	isStartQueued    bool     // the service is to start when it has stopped
 	stopCallbacks    []func()
 	loadErr          error // why the service cannot be started; file then holds what could last be read
 	environment      map[string]string
@@ -167,7 +168,8 @@ func (s *Manager) DaemonReload() {
 	FstabSwapFiles(s.machine) // called only to report unmodeled entries
 }
 
-// Start starts a service and those that it wants. It does nothing if the service is already running.
+// Start starts a service and those that it wants. It does nothing if the service is already running. A service that is still stopping
+// starts when it has stopped.
 func (s *Manager) Start(name string) error { return s.start(name, nil) }
 
 // start implements Start. chain lists the services whose Wants= led to this one, to break cycles.
@@ -180,7 +182,12 @@ func (s *Manager) start(name string, chain []string) error {
 		return u.loadErr
 	}
 	u.shouldRun = true
-	if u.state == StateActive || u.state == StateDeactivating || u.process != nil {
+	if u.state == StateDeactivating {
+		u.isStartQueued = true
+		u.stopCallbacks = append(u.stopCallbacks, func() { s.startIfQueued(u) })
+		return nil
+	}
+	if u.state == StateActive || u.process != nil {
 		return nil
 	}
 	chain = append(chain, name)
@@ -195,12 +202,22 @@ func (s *Manager) start(name string, chain []string) error {
 	return nil
 }
 
+// startIfQueued starts a service that has just stopped, unless a later Stop has canceled that start or the machine is shutting down.
+func (s *Manager) startIfQueued(u *service) {
+	if u.isStartQueued && !s.shuttingDown {
+		u.isStartQueued = false
+		_ = s.Start(u.name) // fails only if the unit was broken and reloaded in the meantime
+	}
+}
+
 // AfterStart calls done once the start of a service is over. failure is "", or completes the sentence "The job failed
 // because ...". The start of a oneshot service lasts until its commands have exited.
 func (s *Manager) AfterStart(name string, done func(failure string)) {
 	switch u := s.loadedServices[name]; {
 	case u == nil:
 		done("")
+	case u.state == StateDeactivating && u.isStartQueued:
+		u.stopCallbacks = append(u.stopCallbacks, func() { s.AfterStart(name, done) })
 	case u.state == StateActivating && u.process != nil:
 		u.startCallbacks = append(u.startCallbacks, done)
 	default:
@@ -217,13 +234,14 @@ func (s *Manager) ResetFailed(name string) {
 }
 
 // Stop runs a service's ExecStop commands and then sends SIGTERM, and SIGKILL after TimeoutStopSec. If done is not nil,
-// it is called once the process has exited.
+// it is called once the process has exited. It cancels a start that waits for the service to stop, as a stop job replaces a start or
+// restart job in systemd.
 func (s *Manager) Stop(name string, done func()) error {
 	u, err := s.service(name)
 	if err != nil {
 		return err
 	}
-	u.shouldRun = false
+	u.shouldRun, u.isStartQueued = false, false
 	u.restartTimer.Stop()
 	if u.process == nil && u.state != StateActive && u.state != StateDeactivating {
 		s.setState(u, StateInactive)
@@ -258,15 +276,21 @@ func (s *Manager) Stop(name string, done func()) error {
 
 // Restart stops a service and starts it again. If done is not nil, it is called after the start.
 func (s *Manager) Restart(name string, done func()) error {
-	if u, err := s.service(name); err == nil && u.loadErr != nil {
+	u, err := s.service(name)
+	if err != nil {
+		return err
+	}
+	if u.loadErr != nil {
 		return u.loadErr
 	}
-	return s.Stop(name, func() {
-		_ = s.Start(name) // fails only if the unit was broken and reloaded in the meantime
+	err = s.Stop(name, func() {
+		s.startIfQueued(u)
 		if done != nil {
 			done()
 		}
 	})
+	u.isStartQueued = err == nil
+	return err
 }
 
 // Services returns the names of all loaded services, sorted.

@@ -23,16 +23,20 @@ type curlRun struct {
 	key                                                                     *string
 	followRedirects, silent, failOnHTTPError, showErrors, insecure, verbose *bool
 	headOnly, includeHeaders                                                *bool
-	remoteNameFlagCount                                                     *int
 	writeOut, caCert, cert, method                                          *string
 	connectTimeout, maxTime                                                 *string // timeouts in seconds
-	headers, outputs                                                        *[]string
+	headers                                                                 *[]string
+	outputs                                                                 []string // for each URL in turn, the file of -o, or remoteName for -O
+	lastWriteOut                                                            string   // the text of -w for the last request
 	retries                                                                 *int
 	failedTransiently                                                       bool // the last request timed out, or got a status for which --retry tries again
 	dataOptions                                                             []dataOption
 	body                                                                    requestBody
 	exitStatus                                                              int
 }
+
+// remoteName stands for the option -O among the outputs. It is no valid file name.
+const remoteName = "\x00"
 
 func curl(c *programCall) int {
 	f := pflag.NewFlagSet("curl", pflag.ContinueOnError)
@@ -44,7 +48,12 @@ func curl(c *programCall) int {
 	x.verbose = f.BoolP("verbose", "v", false, "")
 	x.headOnly = f.BoolP("head", "I", false, "")
 	x.includeHeaders = f.BoolP("include", "i", false, "")
-	x.remoteNameFlagCount, x.outputs = f.CountP("remote-name", "O", ""), f.StringArrayP("output", "o", nil, "")
+	addOutput := func(file string) error {
+		x.outputs = append(x.outputs, file)
+		return nil
+	}
+	f.FuncP("output", "o", "", addOutput)
+	f.BoolFuncP("remote-name", "O", "", func(string) error { return addOutput(remoteName) })
 	x.writeOut, x.method = f.StringP("write-out", "w", "", ""), f.StringP("request", "X", "", "")
 	x.addDataFlags(f)
 	x.caCert, x.cert = f.String("cacert", "", ""), f.StringP("cert", "E", "", "")
@@ -75,10 +84,10 @@ func curl(c *programCall) int {
 			continue
 		}
 		to := ""
-		if i < len(*x.outputs) {
-			to = (*x.outputs)[i]
+		if i < len(x.outputs) {
+			to = x.outputs[i]
 		}
-		if i < *x.remoteNameFlagCount {
+		if to == remoteName {
 			to = path.Base(u.Path)
 		}
 		if at, inside := resolveClusterAddress(c, u); inside {
@@ -87,6 +96,10 @@ func curl(c *programCall) int {
 			return x.refuseMethod()
 		} else {
 			x.getFromInternet(address, to)
+		}
+		if x.lastWriteOut != "" { // only after the last attempt of --retry
+			x.Printf("%s", x.lastWriteOut)
+			x.lastWriteOut = ""
 		}
 	}
 	return x.exitStatus
@@ -165,7 +178,7 @@ func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
 		x.reportRequestError(err, host, port, took, a.timeout > 0 && took >= a.timeout)
 		x.failedTransiently = x.exitStatus == 28
 		a.explainClusterIPTimeout(err)
-		x.printWriteOut(httpResponse{}, u, took)
+		x.prepareWriteOut(httpResponse{}, u, took)
 		return
 	}
 	body := r.body
@@ -182,7 +195,7 @@ func (x *curlRun) getFromCluster(u *url.URL, address, to string) {
 	} else {
 		x.writeBody(hardware.FileBytes(body), to, took)
 	}
-	x.printWriteOut(r, u, took)
+	x.prepareWriteOut(r, u, took)
 }
 
 // reportRequestError translates a failed request into curl's error message and exit status.
@@ -212,8 +225,8 @@ func (x *curlRun) reportRequestError(err error, host string, port int, took time
 	}
 }
 
-// printWriteOut prints the -w format with its variables expanded.
-func (x *curlRun) printWriteOut(r httpResponse, u *url.URL, took time.Duration) {
+// prepareWriteOut sets x.lastWriteOut to the -w format with its variables expanded.
+func (x *curlRun) prepareWriteOut(r httpResponse, u *url.URL, took time.Duration) {
 	if *x.writeOut == "" {
 		return
 	}
@@ -226,7 +239,7 @@ func (x *curlRun) printWriteOut(r httpResponse, u *url.URL, took time.Duration) 
 		name, _, _ := strings.Cut(rest, "}")
 		x.Env.Machine.ReportUnmodeled("curl -w prints %{"+name+"} as it is", "the real curl prints the value of each variable that it knows")
 	}
-	x.Printf("%s", text)
+	x.lastWriteOut = text
 }
 
 // getFromInternet downloads a URL from the simulated internet.
@@ -243,7 +256,7 @@ func (x *curlRun) getFromInternet(address, to string) {
 		x.reportError(22, "The requested URL returned error: %d", a.status)
 	default:
 		x.writeBody(a.content, to, took)
-		x.printWriteOut(httpResponse{status: a.status}, &url.URL{Path: address}, took)
+		x.prepareWriteOut(httpResponse{status: a.status}, &url.URL{Path: address}, took)
 	}
 }
 

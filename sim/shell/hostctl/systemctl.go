@@ -68,6 +68,9 @@ type systemdCommand struct {
 	hasAllFlag     bool     // --all was given
 	isQuiet        bool     // --quiet was given
 	states         []string // the values of --state; --failed stands for --state=failed
+	// jobs has a function for each queued job, which waits for it and returns the exit status. Like the real systemctl, the command
+	// queues the jobs of all its units before it waits for any.
+	jobs []func() int
 }
 
 func systemctl(c *programCall) int {
@@ -127,6 +130,9 @@ func systemctl(c *programCall) int {
 	case len(units) == 0:
 		return c.Failf(1, "Too few arguments.")
 	}
+	if slices.Contains(unitFileVerbs, verb) && slices.ContainsFunc(units, isUnitPattern) {
+		return c.Failf(1, "Glob pattern passed to %s, but globs are not supported for this.", verb)
+	}
 	var statuses []int
 	var first program.Advice
 	for _, r.unit = range r.expandUnitPatterns(units) {
@@ -139,12 +145,20 @@ func systemctl(c *programCall) int {
 			first = r.unknownUnitAdvice(verb)
 		}
 	}
+	for _, wait := range r.jobs {
+		statuses = append(statuses, wait())
+	}
 	c.PrintAdvice(first)
 	if strings.HasPrefix(verb, "is-") { // these succeed if at least one unit is in the state
 		return slices.Min(statuses)
 	}
 	return slices.Max(statuses)
 }
+
+// unitFileVerbs are the verbs that act on unit files. They accept no patterns.
+var unitFileVerbs = []string{"enable", "disable", "reenable", "mask", "unmask", "is-enabled"}
+
+func isUnitPattern(name string) bool { return strings.ContainsAny(name, "*?[") }
 
 // expandUnitPatterns replaces each pattern such as kube* with the loaded services that it matches, if there are any. The names that it
 // returns lack the suffix ".service".
@@ -206,19 +220,25 @@ func (r *systemdCommand) start() int {
 	if err != nil {
 		return r.reportResult("start", err)
 	}
-	return r.awaitStart()
+	unit := r.unit
+	r.addJob(func() int { return r.awaitStart(unit) })
+	return 0
 }
 
-// awaitStart waits until the unit has started, and prints systemctl's message if that has failed.
-func (r *systemdCommand) awaitStart() int {
-	if r.hasNoBlockFlag {
-		return 0
+// addJob makes the command call wait once it has queued the jobs of all units, unless --no-block was given.
+func (r *systemdCommand) addJob(wait func() int) {
+	if !r.hasNoBlockFlag {
+		r.jobs = append(r.jobs, wait)
 	}
+}
+
+// awaitStart waits until a unit has started, and prints systemctl's message if that has failed.
+func (r *systemdCommand) awaitStart(unit string) int {
 	started := sim.NewFuture[string]()
-	r.systemd.AfterStart(r.unit, func(failure string) { started.Resolve(failure, nil) })
+	r.systemd.AfterStart(unit, func(failure string) { started.Resolve(failure, nil) })
 	if failure, _ := started.Await(r.Proc, sim.NoTimeout); failure != "" {
 		return r.Failf(1, "Job for %s.service failed because %s.\nSee \"systemctl status %[1]s.service\" and "+
-			"\"journalctl -xeu %[1]s.service\" for details.", r.unit, failure)
+			"\"journalctl -xeu %[1]s.service\" for details.", unit, failure)
 	}
 	return 0
 }
@@ -229,25 +249,24 @@ func (r *systemdCommand) stop() int {
 	if r.systemd.Stop(r.unit, func() { stopped.Resolve(struct{}{}, nil) }) != nil {
 		return r.Failf(exitNotInstalled, "Failed to stop %s.service: Unit %s.service not loaded.", r.unit, r.unit)
 	}
-	r.awaitJob(stopped)
+	r.addJob(func() int {
+		_, _ = stopped.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
+		return 0
+	})
 	return 0
 }
 
 func (r *systemdCommand) restart() int {
 	r.warnIfNeedsReload()
-	restarted := sim.NewFuture[struct{}]()
-	if err := r.systemd.Restart(r.unit, func() { restarted.Resolve(struct{}{}, nil) }); err != nil {
+	unit, restarted := r.unit, sim.NewFuture[struct{}]()
+	if err := r.systemd.Restart(unit, func() { restarted.Resolve(struct{}{}, nil) }); err != nil {
 		return r.reportResult("restart", err)
 	}
-	r.awaitJob(restarted)
-	return r.awaitStart()
-}
-
-// awaitJob waits until systemd has finished a job, unless --no-block was given.
-func (r *systemdCommand) awaitJob(finished *sim.Future[struct{}]) {
-	if !r.hasNoBlockFlag {
-		_, _ = finished.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
-	}
+	r.addJob(func() int {
+		_, _ = restarted.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
+		return r.awaitStart(unit)
+	})
+	return 0
 }
 
 // tryRestart restarts a unit unless it is stopped or has failed.

@@ -6,17 +6,18 @@ import (
 	"strings"
 
 	"ksim/sim"
+	"ksim/sim/hardware"
 )
 
-// Supervisor watches all shells of a cluster on behalf of a drill, including those in containers and systemd units. It records the
-// commands that ksim refuses as not modeled while the learner has the prompt, and distinguishes the learner's scripts from the
-// scenario's.
-// It has no effect until OpenPrompt is called. The zero value is ready for use.
+// Supervisor watches all shells of a cluster, including those in containers and systemd units, and records the commands that ksim
+// refuses as not modeled. In a drill it also distinguishes the learner's scripts and refused commands from the scenario's; see
+// OpenPrompt. The zero value is ready for use.
 type Supervisor struct {
 	phase        drillPhase
 	knownScripts map[string]bool // the scenario's own scripts: those that started before the learner could type
-	seenRefusals map[string]bool
-	refusals     []sim.Notice
+	seenRefusals map[string]bool // the refusals that are not to be attributed to the learner, or already have been
+	refusals     []sim.Notice    // the learner's refused commands
+	noticeCount  int             // the number of refusals that have become notices
 }
 
 type drillPhase uint8
@@ -86,11 +87,17 @@ const maxRefusals = 50
 
 // ReportRefusal records that ksim has refused something that a real machine would do. Call.Refusef needs no such call, and neither
 // does a sim.Refusal that is passed to PrintError or Call.Failf.
+//
+// The refusal becomes a notice, because a script may hide the error or take it for an answer, as in "if grep -q ... 2>/dev/null". Once
+// a drill's prompt is open, it goes to Supervisor.Refusals instead.
 func (e *Environment) ReportRefusal(what string) {
 	if e.Host == nil {
 		return
 	}
 	s := e.Host.Supervisor()
+	if s.phase == beforePrompt {
+		s.reportAsNotice(e.Machine, what)
+	}
 	if s.phase == duringExamination || s.seenRefusals[what] || len(s.refusals) == maxRefusals {
 		return
 	}
@@ -106,6 +113,17 @@ func (e *Environment) ReportRefusal(what string) {
 	if s.phase == afterPromptOpened {
 		s.refusals = append(s.refusals, sim.Notice{T: e.Machine.Scope().Now(), Machine: e.Machine.Name, What: what})
 	}
+}
+
+// reportAsNotice turns a refusal into a notice, up to maxRefusals different ones.
+func (s *Supervisor) reportAsNotice(m *hardware.Machine, what string) {
+	if s.noticeCount == maxRefusals {
+		return
+	}
+	k := m.Scope().Kernel()
+	before := len(k.Notices())
+	k.ReportRefused(m.Name, what)
+	s.noticeCount += len(k.Notices()) - before
 }
 
 // ReportIfRefusal calls ReportRefusal if err is or wraps a sim.Refusal. message is what the program prints for err, or "" if it prints
