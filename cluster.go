@@ -30,12 +30,12 @@ type Cluster struct {
 
 	mu             sync.Mutex // guards the fields below
 	now            time.Duration
-	callInProgress bool // a method call is in progress and owns the run field
+	callInProgress bool // a method call is in progress and has exclusive use of scenarioRun
 	closed         bool
 }
 
 // Start builds the cluster of a scenario, and returns it at time zero: the cluster is ready, the manifests are applied
-// and the traffic begins. The scenario's steps do not run, and its expectations are not judged. The caller must close
+// and the traffic begins. The scenario's steps do not run, and its expectations are not checked. The caller must close
 // the cluster.
 //
 // Start fails if the arguments are invalid, the cluster never becomes ready, or it refuses the manifests.
@@ -63,7 +63,7 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 }
 
 // Exec runs a shell command or script on the administrator's machine, and lets virtual time pass until it has ended.
-// The shell has kubectl, etcdctl, ssh, fault, wait and the other commands of "ksim shell". All calls are typed into the
+// The shell has kubectl, etcdctl, ssh, fault, wait and the other commands of "ksim shell". All calls run in the
 // same shell, so its variables, its working directory and options such as "set -e" carry over. After "ssh cp-1" without a
 // command, later calls run on cp-1 until "exit". Standard input is empty.
 //
@@ -102,7 +102,7 @@ func (c *Cluster) awaitCommand(command *runner.TypedCommand, limit time.Duration
 	return nil
 }
 
-// interruptCommand presses Ctrl-C, and lets the shell collect the command's output and exit status.
+// interruptCommand interrupts a command as Ctrl-C does, and lets the shell collect the command's output and exit status.
 func (c *Cluster) interruptCommand(command *runner.TypedCommand) error {
 	if err := command.Interrupt(); err != nil {
 		return err
@@ -126,9 +126,9 @@ func (c *Cluster) Advance(d time.Duration) error {
 	})
 }
 
-// Eval reports whether a condition holds now. Conditions are CEL expressions over the true state of the cluster, as in
-// a scenario's expectations; see "ksim help conditions". Eval works while the API is down, takes no virtual time, and
-// does not affect the simulation.
+// Eval reports whether a condition holds now. Conditions are CEL expressions, as in a scenario's expectations; see "ksim
+// help conditions". Eval reads the simulator's state directly, so it works while the API is down, takes no virtual time,
+// and does not affect the simulation.
 //
 // It fails if the condition is invalid, is not boolean, or looks up a key that does not exist, as in nodes["x"], and
 // with [ErrClosed] after Close. podsOf gives an empty list for a workload that does not exist.
@@ -184,7 +184,7 @@ func (c *Cluster) Close() {
 	idle := !c.closed && !c.callInProgress && c.scenarioRun != nil
 	c.closed = true
 	c.mu.Unlock()
-	if idle { // If a call is in progress, release closes the kernel when that call returns.
+	if idle { // If a call is in progress, endExclusiveCall closes the kernel when that call returns.
 		c.scenarioRun.Kernel.Close()
 	}
 }

@@ -24,7 +24,7 @@ import (
 // Controller is a controller of your own that runs inside the simulation, in the style of controller-runtime.
 //
 // It is a process on a simulated machine, with the rights of a cluster administrator. Its watches and requests cross the
-// simulated network to an API server, so they are slow, fail or hang when those of the built-in components do. It dies
+// simulated network to an API server, so faults delay or break them like those of the built-in components. It dies
 // with its machine, starts again when the machine has booted, and then reconciles every object. If only the process
 // ends, it is restarted after ten seconds. There is no leader election.
 type Controller struct {
@@ -111,14 +111,15 @@ func (c Controller) findMachineInCluster(cluster *spec.ClusterSpec) (spec.Machin
 	return spec.Machine{}, false
 }
 
-// declareOperators tells the simulation which custom resources have a controller, so that it does not report them as only stored.
+// declareOperators registers the kinds that the controllers reconcile. This suppresses the notice that no operator runs for a
+// custom resource.
 func declareOperators(kernel *sim.Kernel, controllers []Controller) {
 	for _, c := range controllers {
 		controlplane.DeclareOperator(kernel, c.For.GetObjectKind().GroupVersionKind().GroupKind())
 	}
 }
 
-// controllerStatus is what is known about a Controller across its restarts.
+// controllerStatus is the state of a Controller that survives restarts of its process.
 type controllerStatus struct {
 	name string
 	// missingKind is the error with which the controller last failed to find a custom resource; nil once it has found it.

@@ -1,7 +1,7 @@
 // Package ksim simulates Kubernetes clusters, deterministically and in virtual time: machines, the network, etcd, the
 // control plane and kubelets. Minutes of a cluster's life take a fraction of a second.
 //
-// [Load] or [Parse] reads a scenario. [Run] runs its steps and judges its expectations. [Start] instead returns its
+// [Load] or [Parse] reads a scenario. [Run] runs its steps and checks its expectations. [Start] instead returns its
 // cluster for the caller to drive. With either, a [Controller] of your own can run inside the simulation. To test a
 // program that uses client-go and needs real ports, use the package ksim/simtest.
 //
@@ -31,6 +31,7 @@ import (
 // and may be used for any number of simulations at the same time.
 type Scenario struct{ scenarioHandle }
 
+// scenarioHandle is an unexported alias, so that the field that Scenario embeds is unexported too.
 type scenarioHandle = load.ScenarioHandle
 
 // Load reads a scenario. nameOrPath is one of:
@@ -42,12 +43,12 @@ type scenarioHandle = load.ScenarioHandle
 //     standard input of the process.
 //
 // Each setting is NAME=VALUE as for the flag --set, such as "workers=5" or "tolerationSeconds=60"; see "ksim help
-// settings". A changed built-in scenario keeps its expectations, as with the flag --expect. They were written for the
-// original settings, so [Result.Passed] then tells whether they still hold.
+// settings". The expectations of a built-in scenario are checked even if settings change it, as with the flag --expect.
+// They were written for the original settings, so [Result.Passed] then reports whether they still hold.
 //
 // The error lists the mistakes in the file with line and column, or says which name or setting is wrong. For a missing
-// file it wraps [io/fs.ErrNotExist]. Exams and sealed drills are refused. What is accepted but doubtful is in
-// [Scenario.Warnings] and [Scenario.Assumptions].
+// file it wraps [io/fs.ErrNotExist]. Exams and sealed drills are refused. Problems that do not prevent loading are reported
+// by [Scenario.Warnings] and [Scenario.Assumptions].
 func Load(nameOrPath string, settings ...string) (s *Scenario, err error) {
 	defer catchPanic(&err)
 	file, err := load.FindScenario(nameOrPath)
@@ -65,7 +66,7 @@ func Load(nameOrPath string, settings ...string) (s *Scenario, err error) {
 // files, so its manifests must be inline.
 func Parse(data []byte, settings ...string) (s *Scenario, err error) {
 	defer catchPanic(&err)
-	// The scenario reads its text again for each seed, and the caller may reuse the slice.
+	// Copy the data: it may be parsed again for each seed, and the caller may reuse the slice.
 	file := scenario.Source{Name: "scenario.yaml", Data: append([]byte(nil), data...)}
 	_, file.HiddenFromLearner, _ = drill.DecodeSealedDrill(file.Name, file.Data)
 	return parse(file, settings)
@@ -115,8 +116,8 @@ func (s *Scenario) Warnings() []string {
 	return all
 }
 
-// Assumptions returns what ksim has chosen because the input does not say it, one sentence each: objects that manifests need but
-// lack, the parts of a cluster that its dump does not show, and settings that had to follow a changed one.
+// Assumptions returns what ksim has assumed where the input is incomplete, one sentence each: objects that the manifests need but
+// do not define, the parts of a cluster that its dump does not show, and settings that were adjusted because another one was changed.
 func (s *Scenario) Assumptions() []string {
 	parsed := load.UnwrapScenario(s)
 	if parsed.Copy == nil {

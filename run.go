@@ -26,8 +26,8 @@ type Result struct {
 
 // Notice says that ksim has accepted an input, such as a flag or a change to a file, whose effect it does not model.
 type Notice struct {
-	At         time.Duration // when ksim first met the input; 0 if that was during cluster setup
-	Machine    string        // where it met the input; empty if the notice concerns the whole cluster
+	At         time.Duration // when ksim first encountered the input; 0 if that was during cluster setup
+	Machine    string        // the machine that received the input; empty if the notice concerns the whole cluster
 	What       string        // such as "kube-apiserver --audit-log-path has no effect"
 	RealEffect string        // what a real cluster might do; may be empty
 }
@@ -77,7 +77,7 @@ type Event struct {
 	Message   string        // human-readable description; may change between versions of ksim
 }
 
-// Run runs a scenario to its end and judges its expectations, as the command "ksim run" does.
+// Run runs a scenario to its end and checks its expectations, as the command "ksim run" does.
 //
 // A failed expectation is not an error: see [Result.Passed]. A cluster that never becomes ready, or that refuses the
 // scenario's manifests, counts as a failed expectation too. Run returns ctx.Err() if ctx ends first. Other errors mean
@@ -98,7 +98,7 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 	if err != nil {
 		return nil, err
 	}
-	defer func() { run.Kernel.Close() }() // prepare may replace run.Kernel, so read the field only on return
+	defer func() { run.Kernel.Close() }() // Prepare may replace run.Kernel, so read the field only on return
 
 	controllers, err := startRunAndControllers(run, o)
 	for err == nil && !run.Ended() {
@@ -113,8 +113,8 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 	if errors.Is(err, runner.ErrInterrupted) {
 		return nil, ctx.Err()
 	}
-	if neverBegan := run.SetupFailureResult(err); neverBegan != nil {
-		return newResult(neverBegan), nil
+	if setupFailure := run.SetupFailureResult(err); setupFailure != nil {
+		return newResult(setupFailure), nil
 	}
 	return nil, withScenarioTime(err, run)
 }

@@ -1,5 +1,5 @@
 // Package simtest starts a simulated Kubernetes cluster inside a Go test. It has kubelets, a scheduler and controllers,
-// and it can be broken:
+// and the test can inject faults:
 //
 //	func TestOperatorSurvivesALostControlPlaneNode(t *testing.T) {
 //		cluster := simtest.Start(t, simtest.Options{})
@@ -8,8 +8,8 @@
 //		cluster.Run("fault crash cp-1")
 //	}
 //
-// It does what the command ksim test does. Tests that need no real ports are faster and deterministic with the package
-// ksim. docs/clients.md says how another module imports it.
+// It is the library form of the command "ksim test". Tests that need no real ports should use the package ksim instead,
+// which is faster and deterministic. docs/clients.md says how another module imports simtest.
 package simtest
 
 import (
@@ -46,7 +46,7 @@ type Options struct {
 	Speed float64
 	Save  string // file to save the session to, for replay with ksim run; "" to not save it
 	// Strict fails the test if ksim has accepted an input whose effect it does not model. Otherwise such notices are only logged.
-	// A command that ksim refuses is no such input: it fails with an exit status, in either mode.
+	// Strict does not affect commands that ksim refuses as not modelled: they always exit with a nonzero status.
 	Strict bool
 }
 
@@ -62,7 +62,8 @@ type Cluster struct {
 	t          testing.TB
 	server     *serve.Server
 	session    *session.Session
-	// passes the next command to the simulation goroutine, which polls it until it has ended
+	// commands passes each call of Run to the simulation goroutine, which calls the function after every time slice until it
+	// returns true.
 	commands chan func() (ended bool)
 	stopped  chan struct{} // closed when the simulation has stopped
 }
@@ -113,18 +114,18 @@ func openSession(t testing.TB, o Options) (*session.Session, error) {
 	if o.Speed != OnDemand && !(o.Speed >= 0 && o.Speed <= maxSpeed) { // NaN is refused too.
 		return nil, fmt.Errorf("simtest: Speed is %v, want OnDemand or a number from 0 to %d", o.Speed, maxSpeed)
 	}
-	moment, err := session.ParseLink(cmp.Or(o.Scenario, "sandbox"))
+	link, err := session.ParseLink(cmp.Or(o.Scenario, "sandbox"))
 	if err != nil {
 		return nil, err
 	}
-	options := moment.Options
+	options := link.Options
 	options.ParamOverrides = slices.Concat(options.ParamOverrides, o.Set)
 	loaded, err := ksim.Load(options.ScenarioName, options.ParamOverrides...)
 	if err != nil {
 		return nil, err
 	}
 	// Clients compare object timestamps with their own clock, so a cluster that runs in real time gets the real date. A
-	// scenario that sets the clock or replays recorded clients keeps its own.
+	// scenario that sets the clock or replays recorded clients keeps its own date.
 	if parsed := load.UnwrapScenario(loaded); o.Speed >= 0 && parsed.Cluster.StartTime.IsZero() && parsed.Messages == nil {
 		options.ParamOverrides = append(options.ParamOverrides, "clock="+time.Now().Add(-options.StartAt).UTC().Format(time.RFC3339))
 		loaded, err = ksim.Load(options.ScenarioName, options.ParamOverrides...)
@@ -139,7 +140,7 @@ func openSession(t testing.TB, o Options) (*session.Session, error) {
 		t.Logf("assumed: %s", assumption)
 	}
 	parsed := load.UnwrapScenario(loaded)
-	options.Seed = cmp.Or(o.Seed, ptr.Deref(moment.ExplicitSeed, parsed.DefaultSeed()))
+	options.Seed = cmp.Or(o.Seed, ptr.Deref(link.ExplicitSeed, parsed.DefaultSeed()))
 	options.NonInteractive = true
 	options.DiscardHistory = true
 	options.CheckExpectations = true
@@ -189,7 +190,7 @@ func (c *Cluster) Setenv() {
 // Run runs a shell command in the simulation, such as "fault crash cp-1" or "wait 5m", waits for it to finish, and
 // returns its output. The test fails if the exit status is not 0. The scenario's steps continue in the meantime.
 //
-// There is no time limit, so give a command that never ends one of its own, as in "timeout 30 kubectl get pods -w".
+// Run has no time limit. Wrap a command that never ends in timeout, as in "timeout 30 kubectl get pods -w".
 func (c *Cluster) Run(command string) string {
 	c.t.Helper()
 	var out bytes.Buffer

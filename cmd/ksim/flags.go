@@ -44,7 +44,7 @@ func addSpeedFlag(cmd *cobra.Command, p *cli.SpeedFlag) {
 		"how fast time passes: 1 is real time; at 0 it passes only while a client or a command waits")
 }
 
-// addBatchFlags adds the flags that keep a command's runs in a folder, and spread them over several machines.
+// addBatchFlags adds the flags that cache the results of a command's runs in a folder, and shard the runs across machines.
 func addBatchFlags(cmd *cobra.Command, o *batch.Options) {
 	flags := cmd.Flags()
 	flags.StringVar(&o.ResultFolder, "results", "", "keep finished runs in this `folder`, and skip those that are there (see ksim help results)")
@@ -54,8 +54,8 @@ func addBatchFlags(cmd *cobra.Command, o *batch.Options) {
 	flags.StringVar(&o.Claim, "claim", "", "the PersistentVolumeClaim for --kubernetes-job (default: "+batch.DefaultClaim+")")
 }
 
-// refuseEmptyFlags returns an error if a flag that takes a text was given an empty one, as by an unset shell variable. The
-// command could not tell it from a flag that is left out, and would ignore it.
+// refuseEmptyFlags returns an error if a string flag was set to "", for example by an unset shell variable. The command
+// could not distinguish that from an omitted flag, and would ignore it.
 func refuseEmptyFlags(cmd *cobra.Command) (err error) {
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		if err == nil && flag.Value.Type() == "string" && flag.Value.String() == "" {

@@ -20,8 +20,8 @@ import (
 	"ksim/internal/ui/limits"
 )
 
-// The Kubernetes libraries log some malformed client objects to stderr, which would corrupt the terminal UI, so their
-// error handlers are disabled.
+// The Kubernetes libraries log errors to stderr, for example when a client sends a malformed object. That would corrupt
+// the terminal UI, so their error handlers are disabled.
 func init() { utilruntime.ErrorHandlers = nil }
 
 func main() {
@@ -39,7 +39,8 @@ func Main(args []string, s *cli.Streams) (status int) {
 		}
 	}()
 	s.Interrupts = &cli.InterruptRouter{
-		// The parent repeats the first Ctrl-C, and ends its child at the second. On Windows it can do neither.
+		// A child process with resource limits may get one Ctrl-C twice: from the terminal, and forwarded by its parent. It
+		// ignores repeats, and the parent ends it on the second Ctrl-C. On Windows the parent can do neither.
 		IgnoreRepeats: rlimit.IsChild() && runtime.GOOS != "windows",
 	}
 	s.Interrupts.Watch(func() { s.Abort(cli.ErrInterrupted) })
