@@ -1,5 +1,5 @@
 // Command apifields writes sim/api/fields/releases.txt, which says in which release each field of the API appeared, and from which
-// release API servers keep it. Run it in the root of the repository:
+// release its feature gate is on by default, so that API servers no longer drop it. Run it in the root of the repository:
 //
 //	go run ./tools/apifields
 //
@@ -37,11 +37,14 @@ var gateVersions = []string{"v1.33.13", "v1.34.4", "v1.35.12", "v1.36.8", "v1.37
 //go:embed supplement.txt
 var supplement string
 
-// never is the minor release of a feature that no release has turned on.
+// never stands in for the minor release of a feature gate that is still off by default. It is greater than any real release.
 const never = 1 << 30
 
-// history says which releases have and keep a field.
-type history struct{ added, enabled int }
+// fieldHistory says when an API field became available, in minor releases.
+type fieldHistory struct {
+	added   int // the first release that has the field; 0 if it is as old as its type or as the first of apiVersions
+	enabled int // the release since which its feature gate is on by default, or never; 0 if it has no known gate
+}
 
 func main() {
 	log.SetFlags(0)
@@ -77,8 +80,8 @@ func run() error {
 }
 
 // readHistories returns the history of each field of the newest release.
-func readHistories(gates map[string]int) (map[fieldID]history, error) {
-	table := map[fieldID]history{}
+func readHistories(gates map[string]int) (map[fieldID]fieldHistory, error) {
+	table := map[fieldID]fieldHistory{}
 	knownTypes := map[typeID]bool{}
 	for _, version := range apiVersions {
 		dir, err := downloadModule("k8s.io/api@" + version)
@@ -89,13 +92,14 @@ func readHistories(gates map[string]int) (map[fieldID]history, error) {
 		if err != nil {
 			return nil, err
 		}
-		maps.DeleteFunc(table, func(field fieldID, _ history) bool { return !fields.has(field) })
+		maps.DeleteFunc(table, func(field fieldID, _ fieldHistory) bool { return !fields.has(field) })
 		for field, gateNames := range fields { // any order: each field has its own row
 			h, known := table[field]
 			if !known && knownTypes[field.typeID] {
 				h.added = minorOf(version)
 			}
-			// Any of its gates keeps a field. The marker goes some time after the gate is on for good.
+			// One enabled gate is enough for the API server to store the field. Upstream removes the +featureGate marker some
+			// time after the gate is locked on, so a release without the marker keeps the value from an earlier one.
 			if enabled := firstEnabled(gateNames, gates); enabled > 0 {
 				h.enabled = enabled
 			}
@@ -119,7 +123,7 @@ func firstEnabled(names []string, gates map[string]int) int {
 	return first
 }
 
-func applySupplement(table map[fieldID]history) error {
+func applySupplement(table map[fieldID]fieldHistory) error {
 	for line := range strings.Lines(supplement) {
 		if line[0] == '#' || line == "\n" {
 			continue
@@ -130,7 +134,7 @@ func applySupplement(table map[fieldID]history) error {
 		if _, err := fmt.Sscan(line, &field.group, &field.typeName, &field.name, &added, &enabled); err != nil {
 			return fmt.Errorf("supplement.txt: %q: %w", line, err)
 		}
-		h := history{added: added, enabled: never}
+		h := fieldHistory{added: added, enabled: never}
 		if enabled != "never" {
 			var err error
 			if h.enabled, err = strconv.Atoi(enabled); err != nil {

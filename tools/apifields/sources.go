@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// typeID names a Go type in all versions of an API group. group is its folder in k8s.io/api, such as core.
+// typeID identifies a Go type in an API group, regardless of the API version. group is its folder in k8s.io/api, such as core.
 type typeID struct{ group, typeName string }
 
 // fieldID names a field by its name in JSON.
@@ -32,7 +32,7 @@ func (f fieldGates) has(field fieldID) bool {
 
 var gateMarker = regexp.MustCompile(`\+featureGate=([\w,]+)`)
 
-// readFields reads the types in a copy of k8s.io/api.
+// readFields returns the JSON fields of all structs in the k8s.io/api module in dir, with their feature gates.
 func readFields(dir string) (fieldGates, error) {
 	paths, err := filepath.Glob(filepath.Join(dir, "*", "v*", "types*.go"))
 	if err != nil {

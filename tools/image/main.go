@@ -28,7 +28,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// user is the unprivileged user and group of the image. The Job of --kubernetes-job runs as the same.
+// user is the unprivileged user and group of the image. The Job that ksim's flag --kubernetes-job prints uses the same IDs.
 const user = "65532:65532"
 
 func main() {

@@ -21,7 +21,7 @@ const (
 	applyPatch     = "application/apply-patch+yaml"
 )
 
-// generator makes random cases.
+// generator makes random test cases. A case is a short sequence of API requests.
 type generator struct {
 	random *rand.Rand
 	kinds  []*kind
@@ -70,18 +70,18 @@ func (g *generator) setupCases() []conformance.Case {
 	return append([]conformance.Case{boot}, seeds...)
 }
 
-// randomCase returns a case whose own object, if it needs one, has the given name. It has no requests if the chosen family does not
-// apply to the kind.
+// randomCase returns a case of a random family: create, update, patch and so on. If the case creates an object, that has the given
+// name. The case has no requests if the family does not apply to the kind.
 func (g *generator) randomCase(k *kind, name string) conformance.Case {
 	switch percent := g.random.IntN(100); {
 	case percent < 25:
-		f := g.change(k, 0)
-		return newCase("create", f, post(k.url+"?dryRun=All", f.applyTo(k.named(name))))
+		f := g.randomMutation(k, 0)
+		return newCase("create", f, post(k.url+"?dryRun=All", f.applyTo(k.copyWithName(name))))
 	case percent < 42:
-		f := g.change(k, 100)
-		return newCase("create+field", f, post(k.url+"?dryRun=All", f.applyTo(k.named(name))))
+		f := g.randomMutation(k, 100)
+		return newCase("create+field", f, post(k.url+"?dryRun=All", f.applyTo(k.copyWithName(name))))
 	case percent < 57:
-		f := g.change(k, 30)
+		f := g.randomMutation(k, 30)
 		return newCase("update", f,
 			conformance.Request{Method: http.MethodPut, Path: k.url + "/seed?dryRun=All", Compared: true, Edit: []any{f.path, f.value}})
 	case percent < 75:
@@ -91,9 +91,9 @@ func (g *generator) randomCase(k *kind, name string) conformance.Case {
 	case percent < 92:
 		return g.deleteCase(k, name)
 	case percent < 99:
-		return g.readCase(k, conformance.FamilyList)
+		return g.listOrWatchCase(k, conformance.FamilyList)
 	}
-	return g.readCase(k, conformance.FamilyWatch)
+	return g.listOrWatchCase(k, conformance.FamilyWatch)
 }
 
 func newCase(family string, f field, requests ...conformance.Request) conformance.Case {
@@ -116,13 +116,14 @@ func patch(path, contentType string, body any) conformance.Request {
 	return r
 }
 
+// uncompared marks a request as setup or cleanup, whose response is not recorded.
 func uncompared(r conformance.Request) conformance.Request {
 	r.Compared = false
 	return r
 }
 
-// withOwnObject surrounds a request with those that create its object, read it afterwards and remove it.
-func withOwnObject(k *kind, own object, r conformance.Request) []conformance.Request {
+// withTemporaryObject returns requests that create the object own, send r, read the object back, and delete it.
+func withTemporaryObject(k *kind, own object, r conformance.Request) []conformance.Request {
 	path := fmt.Sprint(k.url, "/", own["metadata"].(object)["name"])
 	return []conformance.Request{uncompared(post(k.url, own)), r, request(http.MethodGet, path, nil),
 		uncompared(patch(path, mergePatch, object{"metadata": object{"finalizers": nil}})),
@@ -130,7 +131,7 @@ func withOwnObject(k *kind, own object, r conformance.Request) []conformance.Req
 }
 
 func (g *generator) patchCase(k *kind) conformance.Case {
-	f, path := g.change(k, 30), k.url+"/seed?dryRun=All"
+	f, path := g.randomMutation(k, 30), k.url+"/seed?dryRun=All"
 	switch g.random.IntN(4) {
 	case 0:
 		return newCase("patch:json", f, patch(path, jsonPatch, []any{f.jsonPatchOperation()}))
@@ -202,7 +203,7 @@ func (g *generator) subresourceCase(k *kind, name string) conformance.Case {
 		r = post(path, object{"apiVersion": "v1", "kind": "Binding", "target": f.value,
 			"metadata": g.metadata(name, object{"annotations": object{"x": "y"}}, object{"uid": "x"})})
 	case "ephemeralcontainers":
-		container := g.plausible(k.schema.child("spec").child("ephemeralContainers").Items, "", 0).(object)
+		container := g.plausibleValue(k.schema.child("spec").child("ephemeralContainers").Items, "", 0).(object)
 		maps.Copy(container, object{"name": g.oneOf("d", "d", "d", "c"), "image": "busybox"})
 		f = field{path: fieldPath{"spec", "ephemeralContainers"}, value: []any{container}}
 		r = patch(path, strategicPatch, object{"spec": object{"ephemeralContainers": f.value}})
@@ -218,11 +219,11 @@ func (g *generator) subresourceCase(k *kind, name string) conformance.Case {
 		r = post(path, object{"apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": spec})
 	case "finalize":
 		f = field{path: fieldPath{"spec"}, value: object{"finalizers": g.oneOf([]any{}, []any{"x"}, []any{"example.com/x"})}}
-		r = request(http.MethodPut, path, f.applyTo(k.named(name)))
+		r = request(http.MethodPut, path, f.applyTo(k.copyWithName(name)))
 	default: // logs, exec and proxies need a kubelet
 		return conformance.Case{}
 	}
-	return newCase("subresource:"+subresource, f, withOwnObject(k, k.named(name), r)...)
+	return newCase("subresource:"+subresource, f, withTemporaryObject(k, k.copyWithName(name), r)...)
 }
 
 // metadata returns the metadata of an object with a name, and with at most one of the given additions.
@@ -247,7 +248,7 @@ func (g *generator) deleteOptions() object {
 }
 
 func (g *generator) deleteCase(k *kind, name string) conformance.Case {
-	own := k.named(name)
+	own := k.copyWithName(name)
 	metadata := own["metadata"].(object)
 	metadata["labels"].(object)["own"] = name
 	if g.chance(30) {
@@ -263,16 +264,16 @@ func (g *generator) deleteCase(k *kind, name string) conformance.Case {
 	}
 	body := object{"apiVersion": "v1", "kind": "DeleteOptions"}
 	maps.Copy(body, f.value.(object))
-	return newCase("delete", f, withOwnObject(k, own, request(http.MethodDelete, path, body))...)
+	return newCase("delete", f, withTemporaryObject(k, own, request(http.MethodDelete, path, body))...)
 }
 
-// readCase returns a list or a watch. Its label selector leaves out the objects that a cluster creates for itself.
-func (g *generator) readCase(k *kind, family string) conformance.Case {
+// listOrWatchCase returns a case with one list or watch request. Its label selector excludes the objects that a cluster creates for itself.
+func (g *generator) listOrWatchCase(k *kind, family string) conformance.Case {
 	options := map[string]string{"labelSelector": "app=web,!own"}
 	for range pick(g, []int{1, 1, 2}) {
 		maps.Copy(options, g.listOption(k))
 	}
-	if options["limit"] == "1" && k.namespace == "" { // the page would depend on those objects
+	if options["limit"] == "1" && k.namespace == "" { // the first page would depend on the cluster's own objects
 		delete(options, "limit")
 	}
 	metadataKind := "PartialObjectMetadataList"

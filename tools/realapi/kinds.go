@@ -23,14 +23,14 @@ type object = map[string]any
 type kind struct {
 	name         string
 	namespace    string // "" if the kind is not namespaced
-	url          string // of the collection
+	url          string // the path of the collection, such as /api/v1/nodes
 	subresources []string
 	schema       *schema
-	valid        object
+	valid        object // a valid object of this kind, named "seed", which the cases mutate
 }
 
-// named returns a copy of the valid object with another name.
-func (k *kind) named(name string) object {
+// copyWithName returns a copy of the valid object with another name.
+func (k *kind) copyWithName(name string) object {
 	o := runtime.DeepCopyJSON(k.valid)
 	o["metadata"].(object)["name"] = name
 	return o
@@ -38,7 +38,7 @@ func (k *kind) named(name string) object {
 
 // schema is the part of an OpenAPI v3 schema that the generator needs.
 type schema struct {
-	name string // of the type, such as Quantity; "" for a schema that is written inline
+	name string // the name of the type, such as Quantity; "" for a schema that is written inline
 
 	Ref                  string `json:"$ref"`
 	AllOf                []*schema
@@ -51,7 +51,7 @@ type schema struct {
 	Kinds                []metav1.GroupVersionKind `json:"x-kubernetes-group-version-kind"`
 }
 
-// child returns the schema of a field, an entry or an item.
+// child returns the schema of a struct field or map entry if step is a string, and that of a list item otherwise.
 func (s *schema) child(step any) *schema {
 	name, isName := step.(string)
 	switch {
@@ -67,7 +67,7 @@ func (s *schema) child(step any) *schema {
 
 func (s *schema) propertyNames() []string { return slices.Sorted(maps.Keys(s.Properties)) }
 
-// resolve returns the schema that s refers to. If s is not a reference, it replaces the references in s.
+// resolve returns the schema that s refers to. If s is not a reference, it resolves the references nested in s and returns s.
 func (s *schema) resolve(all map[string]*schema) *schema {
 	switch {
 	case s == nil:

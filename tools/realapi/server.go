@@ -53,12 +53,13 @@ func (s *server) start() error {
 	if err := s.writeCredentials(); err != nil {
 		return err
 	}
-	err = s.run("etcd", "--data-dir=etcd", "--unsafe-no-fsync", "--listen-client-urls="+etcdURL, "--advertise-client-urls="+etcdURL,
+	err = s.startProgram("etcd", "--data-dir=etcd", "--unsafe-no-fsync", "--listen-client-urls="+etcdURL, "--advertise-client-urls="+etcdURL,
 		"--listen-peer-urls="+peerURL, "--initial-advertise-peer-urls="+peerURL, "--initial-cluster=default="+peerURL)
 	if err != nil {
 		return err
 	}
-	err = s.run("kube-apiserver", "--bind-address=127.0.0.1", "--secure-port="+apiPort, "--etcd-servers="+etcdURL, "--cert-dir=certs",
+	err = s.startProgram("kube-apiserver", "--bind-address=127.0.0.1", "--secure-port="+apiPort, "--etcd-servers="+etcdURL,
+		"--cert-dir=certs",
 		// The server refuses to advertise loopback. Without a reconciler, nothing is sent to this documentation address.
 		"--advertise-address=192.0.2.1", "--endpoint-reconciler-type=none",
 		"--watch-cache=false", // with the cache, a new server answers some watches with 504 if its etcd is v3.4
@@ -78,7 +79,7 @@ func freePorts(count int) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		defer listener.Close() // only at the end, so that the ports differ
+		defer listener.Close() // keep all listeners open until the function returns, so that the ports differ
 		ports = append(ports, fmt.Sprint(listener.Addr().(*net.TCPAddr).Port))
 	}
 	return ports, nil
@@ -94,8 +95,8 @@ func (s *server) writeCredentials() error {
 		os.WriteFile(filepath.Join(s.dir, "tokens.csv"), []byte(s.client.Token+",kubernetes-admin,u,system:masters\n"), 0o600))
 }
 
-// run starts a program, which logs to a file of its name.
-func (s *server) run(program string, args ...string) error {
+// startProgram starts a program in s.dir, with its output in the file PROGRAM.log.
+func (s *server) startProgram(program string, args ...string) error {
 	log, err := os.Create(filepath.Join(s.dir, program+".log"))
 	if err != nil {
 		return err
@@ -118,7 +119,7 @@ func (s *server) waitUntilReady() error {
 			return nil
 		}
 	}
-	log, _ := os.ReadFile(filepath.Join(s.dir, "kube-apiserver.log")) // without it, the error is only less helpful
+	log, _ := os.ReadFile(filepath.Join(s.dir, "kube-apiserver.log")) // best effort: the log only adds detail to the error
 	return fmt.Errorf("kube-apiserver is not ready after %s; its log ends with:\n%s", timeout, log[max(0, len(log)-2000):])
 }
 

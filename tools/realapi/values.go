@@ -34,7 +34,8 @@ func isIndex(step any) bool {
 	return is
 }
 
-// field is a place in an object. Its value may be conformance.Removed.
+// field is a path in an object, with its schema and value. It also describes a mutation, which sets the path to the value, or
+// deletes it if the value is conformance.Removed.
 type field struct {
 	path   fieldPath
 	schema *schema
@@ -63,7 +64,7 @@ func (f field) descendants() []field {
 	return all
 }
 
-// applyTo returns a copy of an object in which the field has its value.
+// applyTo returns a copy of an object in which f.path is set to f.value.
 func (f field) applyTo(o object) object {
 	var copied object
 	if err := json.Unmarshal(encode(o), &copied); err != nil {
@@ -78,23 +79,23 @@ func (g *generator) oneOf(values ...any) any { return pick(g, values) }
 
 func pick[T any](g *generator, values []T) T { return values[g.random.IntN(len(values))] }
 
-// change returns a change to the valid object of a kind. It adds a field in addPercent of the calls, and otherwise gives an
-// existing one an unusual value.
-func (g *generator) change(k *kind, addPercent int) field {
+// randomMutation returns a mutation of a kind's valid object. With a probability of addPercent percent it adds a field, and
+// otherwise it gives an existing field an unusual value or removes it.
+func (g *generator) randomMutation(k *kind, addPercent int) field {
 	root := field{schema: k.schema, value: k.valid}
 	if g.chance(addPercent) {
 		return g.addField(append(root.descendants(), root))
 	}
 	for {
 		f := pick(g, root.descendants())
-		if f.path[0] != "metadata" || len(f.path) > 1 && g.chance(30) { // all kinds have the same rules for metadata
-			f.value = g.unusual(f.schema, f.value)
+		if f.path[0] != "metadata" || len(f.path) > 1 && g.chance(30) { // rarely metadata: its rules are the same for all kinds
+			f.value = g.unusualValue(f.schema, f.value)
 			return f
 		}
 	}
 }
 
-// addField sets a field that one of the parents lacks.
+// addField returns a mutation that adds a field which the schema allows and one of the parents lacks.
 func (g *generator) addField(parents []field) field {
 	type absentField struct {
 		parent field
@@ -123,15 +124,15 @@ func (g *generator) addField(parents []field) field {
 
 // newValue returns a value for a field that is not set. Most are plausible.
 func (g *generator) newValue(s *schema, name string) any {
-	value := g.plausible(s, name, 0)
-	if other := g.unusual(s, value); other != conformance.Removed && g.chance(30) {
+	value := g.plausibleValue(s, name, 0)
+	if other := g.unusualValue(s, value); other != conformance.Removed && g.chance(30) {
 		return other
 	}
 	return value
 }
 
-// plausible returns a value that a user might give a field. Objects get their required fields and one or two others.
-func (g *generator) plausible(s *schema, name string, depth int) any {
+// plausibleValue returns a value that a user might give a field. Objects get their required fields and one or two others.
+func (g *generator) plausibleValue(s *schema, name string, depth int) any {
 	switch {
 	case len(s.Enum) > 0:
 		return pick(g, s.Enum)
@@ -150,11 +151,11 @@ func (g *generator) plausible(s *schema, name string, depth int) any {
 	case s.Type == "boolean":
 		return g.chance(70)
 	case s.Type == "array":
-		return []any{g.plausible(s.Items, name, depth)}
+		return []any{g.plausibleValue(s.Items, name, depth)}
 	case s.AdditionalProperties != nil && s.AdditionalProperties.name == "Quantity":
-		return object{"cpu": g.plausible(s.AdditionalProperties, "", depth)}
+		return object{"cpu": g.plausibleValue(s.AdditionalProperties, "", depth)}
 	case s.AdditionalProperties != nil:
-		return object{"k": g.plausible(s.AdditionalProperties, "", depth)}
+		return object{"k": g.plausibleValue(s.AdditionalProperties, "", depth)}
 	}
 	const maxDepth = 3
 	names := slices.Clone(s.Required)
@@ -166,7 +167,7 @@ func (g *generator) plausible(s *schema, name string, depth int) any {
 	}
 	value := object{}
 	for _, name := range names {
-		value[name] = g.plausible(s.child(name), name, depth+1)
+		value[name] = g.plausibleValue(s.child(name), name, depth+1)
 	}
 	return value
 }
@@ -183,8 +184,8 @@ func plausibleString(s *schema, lowerName string) string {
 	return "abc"
 }
 
-// unusual returns another value than current, often an invalid one, or conformance.Removed.
-func (g *generator) unusual(s *schema, current any) any {
+// unusualValue returns a value other than current, often an invalid one, or conformance.Removed.
+func (g *generator) unusualValue(s *schema, current any) any {
 	var choices []any
 	list, _ := current.([]any)
 	entries, _ := current.(object)
@@ -206,16 +207,16 @@ func (g *generator) unusual(s *schema, current any) any {
 		reversed := slices.Clone(list)
 		slices.Reverse(reversed)
 		repeated := slices.Concat(list, list[:1])
-		choices = []any{[]any{}, repeated, repeated, slices.Concat(list, g.plausible(s, "", 0).([]any)), reversed}
+		choices = []any{[]any{}, repeated, repeated, slices.Concat(list, g.plausibleValue(s, "", 0).([]any)), reversed}
 	case s.AdditionalProperties != nil:
 		choices = []any{object{}}
 		for _, key := range []string{"bad key", "example.com/x", "extra"} {
 			extended := maps.Clone(entries)
-			extended[key] = g.plausible(s.AdditionalProperties, "", 0)
+			extended[key] = g.plausibleValue(s.AdditionalProperties, "", 0)
 			choices = append(choices, extended)
 		}
 	case entries != nil:
-		choices = []any{object{}, g.plausible(s, "", 0)}
+		choices = []any{object{}, g.plausibleValue(s, "", 0)}
 	}
 	choices = slices.DeleteFunc(choices, func(choice any) bool { return reflect.DeepEqual(choice, current) })
 	for range max(1, len(choices)/5) {

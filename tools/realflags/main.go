@@ -5,7 +5,7 @@
 //	go build -o /tmp/realflags ./tools/realflags && sudo unshare -n -m /tmp/realflags record
 //
 // "tables" writes flags.txt from each program's --help, and gates.txt from the module k8s.io/kubernetes. "record" starts the
-// control plane components with damaged command lines, and writes what happens to testdata/starts.txt.
+// control plane components with missing or invalid flags, and writes what happens to testdata/starts.txt.
 package main
 
 import (

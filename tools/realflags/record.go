@@ -22,12 +22,13 @@ const (
 # !NAME removes a flag; any other word replaces the flag of the same name or is appended.
 # To add a case, append its first two columns and run tools/realflags. It records the cases that have no result.
 `
-	unchanged = "manifest" // marks the row whose last column is the program's command line
-	address   = "192.0.2.1"
+	// manifestRowLabel, in the second column, marks the row whose last column is the program's unchanged command line.
+	manifestRowLabel = "manifest"
+	advertiseAddress = "192.0.2.1"
 )
 
-// startedLines match a line that each program logs once it has accepted all its flags and files.
-var startedLines = map[string]*regexp.Regexp{
+// startupLogPatterns maps each program to a pattern for a line that it logs once it has accepted its flags and files.
+var startupLogPatterns = map[string]*regexp.Regexp{
 	"kube-apiserver":          regexp.MustCompile(`Serving securely`),
 	"kube-controller-manager": regexp.MustCompile(`Caches are synced" controller="(deployment|endpoint)`),
 	"kube-scheduler":          regexp.MustCompile(`acquired lease|Caches are synced`),
@@ -37,8 +38,8 @@ var klogHeader = regexp.MustCompile(`^[IWEF]\d{4} [\d:.]+ +\d+ \S+\] `)
 
 // recorder starts real programs on the files that kubeadm has written below root.
 type recorder struct {
-	root      string
-	manifests map[string][]string // each program's arguments
+	root         string
+	manifestArgs map[string][]string // each program's arguments in its static pod manifest
 }
 
 func record() error {
@@ -69,7 +70,7 @@ func record() error {
 			defer stop(server)
 			serving = true
 		}
-		if rows[i][2], err = r.try(row[0], row[1], i); err != nil {
+		if rows[i][2], err = r.runCase(row[0], row[1], i); err != nil {
 			return err
 		}
 		fmt.Println(strings.Join(rows[i][:], "\t"))
@@ -81,7 +82,8 @@ func record() error {
 	return os.WriteFile(recordingFile, []byte(text), 0o644)
 }
 
-// newRecorder prepares the namespaces, so that the programs can neither reach another machine nor leave files behind.
+// newRecorder sets up the loopback interface and /run, and has kubeadm write its files to a temporary directory. It fails outside
+// private network and mount namespaces, which keep the programs from reaching other machines or leaving files behind.
 func newRecorder() (*recorder, error) {
 	interfaces, err := net.Interfaces()
 	if err != nil {
@@ -96,10 +98,10 @@ func newRecorder() (*recorder, error) {
 	if err != nil {
 		return nil, err
 	}
-	commands := []string{"ip link set lo up", "ip address add " + address + "/32 dev lo", "mount -t tmpfs tmpfs /run"}
+	commands := []string{"ip link set lo up", "ip address add " + advertiseAddress + "/32 dev lo", "mount -t tmpfs tmpfs /run"}
 	for _, phase := range []string{"certs all", "kubeconfig all", "control-plane all --pod-network-cidr 10.244.0.0/16"} {
 		commands = append(commands, "kubeadm init phase "+phase+" --rootfs "+root+
-			" --kubernetes-version v1.34.3 --apiserver-advertise-address "+address)
+			" --kubernetes-version v1.34.3 --apiserver-advertise-address "+advertiseAddress)
 	}
 	for _, command := range commands {
 		words := strings.Fields(command)
@@ -107,8 +109,8 @@ func newRecorder() (*recorder, error) {
 			return nil, fmt.Errorf("%s: %w: %s", command, err, out)
 		}
 	}
-	r := &recorder{root: root, manifests: map[string][]string{}}
-	for program := range startedLines { // any order: each manifest is read independently
+	r := &recorder{root: root, manifestArgs: map[string][]string{}}
+	for program := range startupLogPatterns { // any order: each manifest is read independently
 		var pod struct {
 			Spec struct{ Containers []struct{ Command []string } }
 		}
@@ -119,13 +121,13 @@ func newRecorder() (*recorder, error) {
 		if err := yaml.Unmarshal(data, &pod); err != nil {
 			return nil, err
 		}
-		r.manifests[program] = pod.Spec.Containers[0].Command[1:]
+		r.manifestArgs[program] = pod.Spec.Containers[0].Command[1:]
 	}
 	return r, nil
 }
 
-// readCases returns the sorted rows of the recording, and rows without a result for each flag of a manifest that is not yet
-// both removed and made invalid.
+// readCases returns the sorted rows of the recording: program, change and result. Each flag in a manifest needs two cases, one
+// that removes it and one that gives it an invalid value. Missing cases are added with an empty result.
 func (r *recorder) readCases() ([][3]string, error) {
 	data, err := os.ReadFile(recordingFile)
 	if err != nil {
@@ -139,8 +141,8 @@ func (r *recorder) readCases() ([][3]string, error) {
 			rows = append(rows, row)
 		}
 	}
-	for program, args := range r.manifests { // any order: the rows are sorted below
-		rows = append(rows, [3]string{program, unchanged, strings.Join(args, " ")})
+	for program, args := range r.manifestArgs { // any order: the rows are sorted below
+		rows = append(rows, [3]string{program, manifestRowLabel, strings.Join(args, " ")})
 		for _, arg := range args {
 			rows = append(rows, [3]string{program, "!" + flagName(arg)}, [3]string{program, "--" + flagName(arg) + "=ba%na"})
 		}
@@ -154,9 +156,9 @@ func flagName(arg string) string {
 	return name
 }
 
-// command returns the command of a program's manifest after a change.
+// command returns the command in a program's manifest with a change applied. recordingHeader describes the syntax of a change.
 func (r *recorder) command(program, change string) *exec.Cmd {
-	args := slices.Clone(r.manifests[program])
+	args := slices.Clone(r.manifestArgs[program])
 	for _, word := range strings.Fields(change) {
 		args = slices.DeleteFunc(args, func(arg string) bool { return flagName(arg) == flagName(word) })
 		if !strings.HasPrefix(word, "!") {
@@ -201,9 +203,10 @@ func (r *recorder) serveAPI() (*exec.Cmd, error) {
 	return nil, errors.New("the API server did not become ready")
 }
 
-// try starts a program and returns "starts", or its exit status and last line.
-func (r *recorder) try(program, change string, number int) (string, error) {
-	if program != "kube-apiserver" { // a new Lease, because the last case has not released its own
+// runCase starts a program with a changed command line and returns the result: "starts", "hangs" if it has not started after a
+// minute, or its exit status and last error line. number must be unique to the case.
+func (r *recorder) runCase(program, change string, number int) (string, error) {
+	if program != "kube-apiserver" { // use a new Lease, because the previous case's process was killed and still holds its own
 		change += fmt.Sprintf(" --leader-elect-resource-name=case-%d", number)
 	}
 	if program == "kube-controller-manager" {
@@ -223,9 +226,9 @@ func (r *recorder) try(program, change string, number int) (string, error) {
 	for lines := bufio.NewScanner(output); lines.Scan(); {
 		line := lines.Text()
 		switch {
-		case startedLines[program].MatchString(line) && !started:
+		case startupLogPatterns[program].MatchString(line) && !started:
 			started = true
-			time.AfterFunc(100*time.Millisecond, kill) // the line may come just before an error
+			time.AfterFunc(100*time.Millisecond, kill) // wait briefly: the program may still fail right after this line
 		case strings.HasPrefix(last, "panic: "), klogHeader.MatchString(line) && (line[0] == 'I' || line[0] == 'W'):
 		case strings.TrimSpace(line) != "":
 			last = klogHeader.ReplaceAllString(line, "")

@@ -28,8 +28,8 @@ var (
 	clientGateName = regexp.MustCompile(`Feature = "(\w+)"`)
 )
 
-// typeNames corrects the words that --help prints in place of a type.
-var typeNames = map[string]string{"": "bool", "RuntimeDefault": "bool", "version[=true]": "version", "pattern=N,...": "vmodule"}
+// typeNameOverrides gives a flag's type where the word after the flag in --help is missing or is not a type name.
+var typeNameOverrides = map[string]string{"": "bool", "RuntimeDefault": "bool", "version[=true]": "version", "pattern=N,...": "vmodule"}
 
 func writeTables() error {
 	text := generatedHeader + "# Each flag of v1.34: program, name, type and default.\n"
@@ -65,7 +65,7 @@ func parseHelp(help string) []string {
 	var rows []string
 	for _, entry := range entries {
 		m := flagLine.FindStringSubmatch(entry)
-		row := m[1] + " " + cmp.Or(typeNames[m[2]], m[2])
+		row := m[1] + " " + cmp.Or(typeNameOverrides[m[2]], m[2])
 		if d := defaultValue.FindStringSubmatch(strings.TrimSpace(entry)); d != nil {
 			row += " " + strings.Trim(d[1], `"[]`)
 		}

@@ -26,7 +26,7 @@ func drawChart(measurements []measurement) string {
 	return svg.String()
 }
 
-// drawPlot draws one plot, whose origin is left pixels from the edge. Each point is labelled with its value in format.
+// drawPlot draws one plot, with its origin at x = left. format is the fmt format of the label next to each point.
 func drawPlot(svg *strings.Builder, left int, title, format string, measurements []measurement, value func(measurement) float64) {
 	var maxNodes, maxValue float64
 	for _, m := range measurements {

@@ -21,7 +21,7 @@ import (
 // only in comments, from which Kubernetes generates its OpenAPI definitions. This file applies the same rules
 // (kube-openapi, pkg/generators).
 
-// apiTypeDefinition lists the required fields and enum values of an API type. Its JSON form is read by package explain.
+// apiTypeDefinition lists the required fields and enum values of an API type. sim/shell/kubectl/explain reads its JSON form.
 type apiTypeDefinition struct {
 	Required     []string              `json:"required,omitempty"`
 	EnumsByField map[string]enumValues `json:"allowed,omitempty"`
@@ -40,8 +40,8 @@ type apiDeclarations struct {
 	constantStringValues map[string]string         // string values of constants, keyed by constant name
 }
 
-// constantDecl is a typed constant and its doc comment. source names the constant that holds its literal value, which may
-// be itself.
+// constantDecl is a typed constant and its doc comment. source is its key in constantStringValues: its own name
+// if it is declared with a literal, and otherwise the name of the constant that it refers to.
 type constantDecl struct{ source, comment string }
 
 // structDecl is a struct type together with its doc comment and the file that declares it.
@@ -121,9 +121,9 @@ func (d *apiDeclarations) collectValueSpec(pkg string, file *ast.File, spec *ast
 	if len(spec.Values) != 1 {
 		return
 	}
-	of, value := spec.Type, spec.Values[0]
+	typeExpr, value := spec.Type, spec.Values[0]
 	if conversion, ok := value.(*ast.CallExpr); ok && len(conversion.Args) == 1 {
-		of, value = conversion.Fun, conversion.Args[0]
+		typeExpr, value = conversion.Fun, conversion.Args[0]
 	}
 	source := typeName(pkg, file, value)
 	if literal, ok := value.(*ast.BasicLit); ok {
@@ -132,7 +132,7 @@ func (d *apiDeclarations) collectValueSpec(pkg string, file *ast.File, spec *ast
 		d.constantStringValues[source], _ = strconv.Unquote(literal.Value)
 	}
 	comment := strings.Fields(strings.TrimPrefix(spec.Doc.Text(), spec.Names[0].Name))
-	name := typeName(pkg, file, of)
+	name := typeName(pkg, file, typeExpr)
 	d.constantsByType[name] = append(d.constantsByType[name], constantDecl{source, strings.Join(comment, " ")})
 }
 
@@ -171,9 +171,9 @@ func (d *apiDeclarations) addFields(name string, def *apiTypeDefinition) {
 			continue
 		}
 		field, options, _ := strings.Cut(reflect.StructTag(strings.Trim(f.Tag.Value, "`")).Get("json"), ",")
-		of := typeName(pkg, s.file, f.Type)
+		fieldType := typeName(pkg, s.file, f.Type)
 		if field == "" {
-			d.addFields(of, def)
+			d.addFields(fieldType, def)
 		}
 		if field == "" || field == "-" {
 			continue
@@ -181,16 +181,16 @@ func (d *apiDeclarations) addFields(name string, def *apiTypeDefinition) {
 		if hasCommentMarker(f.Doc, "required") || !hasCommentMarker(f.Doc, "optional") && !strings.Contains(options, "omitempty") {
 			def.Required = append(def.Required, field)
 		}
-		if d.enums[of] && d.constantsByType[of] != nil {
-			def.EnumsByField[field] = d.enumValuesOf(of)
+		if d.enums[fieldType] && d.constantsByType[fieldType] != nil {
+			def.EnumsByField[field] = d.enumValuesOf(fieldType)
 		}
 	}
 }
 
-func (d *apiDeclarations) enumValuesOf(of string) enumValues {
+func (d *apiDeclarations) enumValuesOf(enumType string) enumValues {
 	comments := map[string]string{}
 	// iterate backward so that the first constant with a given value provides its comment
-	for _, c := range slices.Backward(d.constantsByType[of]) {
+	for _, c := range slices.Backward(d.constantsByType[enumType]) {
 		comments[d.constantStringValues[c.source]] = c.comment
 	}
 	a := enumValues{slices.Sorted(maps.Keys(comments)), "Possible enum values:"}

@@ -51,10 +51,10 @@ func main() {
 }
 
 func run(out io.Writer, root, version string, c kubernetesCheckouts) error {
-	r, wrong := parseRelease(version)
-	root, notThere := filepath.Abs(root)
-	cache, noCache := os.UserCacheDir()
-	if err := errors.Join(wrong, notThere, noCache, c.validateDirs()); err != nil {
+	r, versionErr := parseRelease(version)
+	root, rootErr := filepath.Abs(root)
+	cache, cacheErr := os.UserCacheDir()
+	if err := errors.Join(versionErr, rootErr, cacheErr, c.validateDirs()); err != nil {
 		return err
 	}
 	p, err := openProject(root)

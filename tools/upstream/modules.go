@@ -20,24 +20,26 @@ import (
 	"golang.org/x/mod/zip"
 )
 
-// extractorModules lists the modules that the reader programs import. Kubernetes publishes them as v0.N.P for each release
-// v1.N.P.
+// An extractor is a program in tools/upstream/reader. It is compiled against the libraries of one Kubernetes release, and prints
+// what they contain as JSON.
+
+// extractorModules lists the modules that the extractors import. Kubernetes publishes them as v0.N.P for each release v1.N.P.
 var extractorModules = []string{"k8s.io/api", "k8s.io/apimachinery", "k8s.io/apiserver", "k8s.io/cli-runtime",
 	"k8s.io/client-go", "k8s.io/component-base", "k8s.io/kubectl", "k8s.io/kubelet"}
 
-// extractorOutput is the combined JSON output of the reader programs in tools/upstream/reader.
+// extractorOutput is the combined JSON output of the extractors.
 type extractorOutput struct {
-	Facts          map[string]string
-	Commands, Help string // contents of package usage's data files; empty if kubectl needs a newer Go version
-	Kubelet        string // Go source for the types of the kubelet's configuration file
+	Features       map[string]string // the detail of each kind, field and feature gate, by name; see releaseFeature
+	Commands, Help string            // contents of commands.txt and help.json in kubectlUsageDir; empty if kubectl needs a newer Go version
+	Kubelet        string            // Go source for the types of the kubelet's configuration file
 }
 
 // moduleInfo is the JSON output of "go list -m" and "go mod download" for one module.
 type moduleInfo struct{ Path, Version, GoMod, Zip, Dir, Error string }
 
-// runExtractors compiles the reader programs against a release's libraries, in a temporary module in the work directory,
+// runExtractors compiles the extractors against a release's libraries, in a temporary module in the work directory,
 // and runs them.
-func runExtractors(readers, work string, r release) (*extractorOutput, error) {
+func runExtractors(sourceDir, work string, r release) (*extractorOutput, error) {
 	file := &modfile.File{}
 	_ = file.AddModuleStmt("reader") // AddModuleStmt never returns an error
 	if err := writeModule(work, file); err != nil {
@@ -70,10 +72,10 @@ func runExtractors(readers, work string, r release) (*extractorOutput, error) {
 	}
 	log.Printf("compiling the libraries of %s, which takes minutes the first time", r)
 	result := &extractorOutput{}
-	if err := result.runExtractor(filepath.Join(readers, "api"), work, env); err != nil {
+	if err := result.runExtractor(filepath.Join(sourceDir, "api"), work, env); err != nil {
 		return nil, err
 	}
-	err = result.runExtractor(filepath.Join(readers, "kubectl"), work, env)
+	err = result.runExtractor(filepath.Join(sourceDir, "kubectl"), work, env)
 	if err != nil && lowered > 0 {
 		log.Printf("kubectl does not compile with this Go: %v", err)
 		return result, nil
@@ -81,9 +83,9 @@ func runExtractors(readers, work string, r release) (*extractorOutput, error) {
 	return result, err
 }
 
-// runExtractor runs one reader program and merges its JSON output into r.
-func (r *extractorOutput) runExtractor(reader, work string, env []string) error {
-	sources, _ := filepath.Glob(filepath.Join(reader, "*.go")) // cannot fail: the glob pattern is valid
+// runExtractor runs one extractor and merges its JSON output into r.
+func (r *extractorOutput) runExtractor(sourceDir, work string, env []string) error {
+	sources, _ := filepath.Glob(filepath.Join(sourceDir, "*.go")) // cannot fail: the glob pattern is valid
 	out, err := goCommand(work, env, append([]string{"run", "-mod=mod", "-ldflags=-s -w"}, sources...)...)
 	if err != nil {
 		return err
@@ -184,14 +186,14 @@ func writeModule(dir string, file *modfile.File) error {
 
 // goCommand runs the go command in dir and returns its standard output, even if the command fails.
 func goCommand(dir string, env []string, args ...string) ([]byte, error) {
-	var complaints bytes.Buffer
+	var stderr bytes.Buffer
 	c := exec.Command("go", args...)
 	c.Dir = dir
 	c.Env = append(os.Environ(), append(env, "GOWORK=off")...)
-	c.Stderr = &complaints
+	c.Stderr = &stderr
 	out, err := c.Output()
 	if err != nil {
-		err = fmt.Errorf("go %s: %w\n%s", args[0], err, &complaints)
+		err = fmt.Errorf("go %s: %w\n%s", args[0], err, &stderr)
 	}
 	return out, err
 }

@@ -9,10 +9,11 @@ import (
 	"strings"
 )
 
-// releaseFeature records that a range of Kubernetes releases has a kind, field, feature gate, command or flag. When its
-// detail changes, the range ends and a new fact with the same name begins.
+// releaseFeature records that a range of Kubernetes releases has a kind, field, feature gate, command or flag. The name starts
+// with the category, as in "flag kubectl get --watch". The detail describes it, as in "bool, default false". When the detail
+// changes, the range ends and a new releaseFeature with the same name begins.
 type releaseFeature struct {
-	firstMinor, lastMinor int // first and last minor release; last is 0 if the newest release still has it
+	firstMinor, lastMinor int // first and last minor release; lastMinor is 0 if the newest release still has it
 	name, detail          string
 }
 
@@ -20,7 +21,7 @@ func (f releaseFeature) existsIn(minor int) bool {
 	return f.firstMinor <= minor && (f.lastMinor == 0 || minor <= f.lastMinor)
 }
 
-// releaseHistory holds the facts of all releases read so far. It is stored in known.txt, so that only new releases need
+// releaseHistory holds the features of all releases read so far. It is stored in known.txt, so that only new releases need
 // to be compiled.
 type releaseHistory struct {
 	newestMinor int
@@ -41,9 +42,9 @@ func parseHistory(text string) (*releaseHistory, error) {
 			continue
 		}
 		columns := append(strings.SplitN(strings.TrimSuffix(line, "\n"), "\t", 4), "", "", "")
-		first, noFirst := strconv.Atoi(columns[0])
-		last, noLast := strconv.Atoi(columns[1])
-		if noFirst != nil || noLast != nil {
+		first, firstErr := strconv.Atoi(columns[0])
+		last, lastErr := strconv.Atoi(columns[1])
+		if firstErr != nil || lastErr != nil {
 			return nil, fmt.Errorf("%s: this line is damaged: %q", releaseHistoryFile, line)
 		}
 		h.features = append(h.features, releaseFeature{first, last, columns[2], columns[3]})
@@ -60,23 +61,23 @@ func (h *releaseHistory) String() string {
 	return b.String()
 }
 
-// add records the facts of the next release. The newest release may be added again, for example for a later patch.
-func (h *releaseHistory) add(minor int, offered map[string]string) {
+// add records the features of the next release. The newest release may be added again, for example for a later patch.
+func (h *releaseHistory) add(minor int, details map[string]string) {
 	h.features = slices.DeleteFunc(h.features, func(f releaseFeature) bool { return f.firstMinor == minor })
-	fresh := maps.Clone(offered)
+	added := maps.Clone(details)
 	for i := range h.features {
 		f := &h.features[i]
 		if !f.existsIn(minor - 1) {
 			continue
 		}
-		if detail, exists := offered[f.name]; exists && detail == f.detail {
+		if detail, exists := details[f.name]; exists && detail == f.detail {
 			f.lastMinor = 0
-			delete(fresh, f.name)
+			delete(added, f.name)
 		} else {
 			f.lastMinor = minor - 1
 		}
 	}
-	for name, detail := range fresh { // any order: the facts are sorted below
+	for name, detail := range added { // any order: the features are sorted below
 		h.features = append(h.features, releaseFeature{minor, 0, name, detail})
 	}
 	slices.SortFunc(h.features, func(a, b releaseFeature) int {
@@ -85,24 +86,24 @@ func (h *releaseHistory) add(minor int, offered map[string]string) {
 	h.newestMinor = minor
 }
 
-// featuresInRelease returns the facts of a minor release, as a map from name to detail.
+// featuresInRelease returns the features of a minor release, as a map from name to detail.
 func (h *releaseHistory) featuresInRelease(minor int) map[string]string {
-	offered := map[string]string{}
+	details := map[string]string{}
 	for _, f := range h.features {
 		if f.existsIn(minor) {
-			offered[f.name] = f.detail
+			details[f.name] = f.detail
 		}
 	}
-	return offered
+	return details
 }
 
-// changes lists how a release differs from the previous one in one category of facts, such as "kind".
-func (h *releaseHistory) changes(sort string, minor int) (lines []string) {
+// changes lists how a release differs from the previous one in one category of features, such as "kind".
+func (h *releaseHistory) changes(category string, minor int) (lines []string) {
 	before, now := h.featuresInRelease(minor-1), h.featuresInRelease(minor)
 	all := maps.Clone(before)
 	maps.Copy(all, now)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		short, wanted := strings.CutPrefix(name, sort+" ")
+		short, wanted := strings.CutPrefix(name, category+" ")
 		old, was := before[name]
 		detail, is := now[name]
 		switch {
@@ -118,13 +119,13 @@ func (h *releaseHistory) changes(sort string, minor int) (lines []string) {
 	return lines
 }
 
-// formatFeaturesAddedAfter returns the contents of a file that lists the facts of one category that were added after the given
-// release. Each line has the first minor release with the fact, a tab, and the fact's name.
-func (h *releaseHistory) formatFeaturesAddedAfter(minor int, sort string) string {
+// formatFeaturesAddedAfter returns the contents of a file that lists the features of one category that were added after the given
+// release. Each line has the first minor release with the feature, a tab, and the feature's name.
+func (h *releaseHistory) formatFeaturesAddedAfter(minor int, category string) string {
 	text := fmt.Sprintf("# Written by tools/upstream; do not edit. These came after v1.%d.\n", minor)
 	listed := h.featuresInRelease(minor)
 	for _, f := range h.features {
-		name, wanted := strings.CutPrefix(f.name, sort+" ")
+		name, wanted := strings.CutPrefix(f.name, category+" ")
 		if _, skip := listed[f.name]; !skip && f.firstMinor > minor && wanted {
 			text += fmt.Sprintf("%d\t%s\n", f.firstMinor, name)
 			listed[f.name] = ""
@@ -133,17 +134,18 @@ func (h *releaseHistory) formatFeaturesAddedAfter(minor int, sort string) string
 	return text
 }
 
-// parseKubectlCommandList parses the facts in a commands.txt file, which has one line per command and one indented line per flag.
+// parseKubectlCommandList returns the features in a commands.txt file, as a map from name to detail. The file has one line per
+// command and one indented line per flag.
 func parseKubectlCommandList(commands string) map[string]string {
-	facts, command := map[string]string{}, ""
+	features, command := map[string]string{}, ""
 	for line := range strings.Lines(commands) {
 		columns := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		if columns[0] != "" {
 			command = columns[0]
-			facts["command "+command] = columns[1]
+			features["command "+command] = columns[1]
 		} else {
-			facts["flag "+command+" --"+columns[1]] = strings.TrimSuffix(columns[3]+", default "+columns[4], ", default ")
+			features["flag "+command+" --"+columns[1]] = strings.TrimSuffix(columns[3]+", default "+columns[4], ", default ")
 		}
 	}
-	return facts
+	return features
 }

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// reviewAdvice tells the maintainer what to do about changes in each category of facts.
+// reviewAdvice tells the maintainer what to do about changes in each category of releaseFeature.
 var reviewAdvice = []struct{ category, advice string }{
 	{"kind", "Kinds and API versions. Is each served by default (sim/api/served.go)? Is it deprecated " +
 		"(sim/api/warnings)? Declare a kind that go.mod has no type for with untyped (sim/api/registry_rare.go)."},
@@ -111,16 +111,16 @@ func findUpstreamReferences(ksim fs.FS, minor int) (ranges []string, cited map[s
 type kubernetesCheckouts struct{ oldDir, newDir string }
 
 func (c kubernetesCheckouts) validateDirs() error {
-	var wrong []error
+	var errs []error
 	for _, dir := range []string{c.oldDir, c.newDir} {
 		if _, err := os.Stat(filepath.Join(dir, "pkg")); dir != "" && err != nil {
-			wrong = append(wrong, fmt.Errorf("%s is no checkout of kubernetes/kubernetes: %w", dir, err))
+			errs = append(errs, fmt.Errorf("%s is no checkout of kubernetes/kubernetes: %w", dir, err))
 		}
 	}
-	return errors.Join(wrong...)
+	return errors.Join(errs...)
 }
 
-// compare reports whether a maintainer must review an upstream path, and why.
+// compare reports whether a maintainer must review an upstream path. The verdict is a suffix for the report, such as " (changed)".
 func (c kubernetesCheckouts) compare(name string) (verdict string, listed bool) {
 	if c.oldDir == "" {
 		return "", true

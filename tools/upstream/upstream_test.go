@@ -80,7 +80,7 @@ func newTestProject(t *testing.T) (root string, types apiModuleDirs) {
 }
 
 var nextReleaseExtractorOutput = &extractorOutput{Commands: "kubectl get\t\n\tnew\t\tstring\t\t\nkubectl put\tp\n", Help: "new",
-	Kubelet: "package v1beta1\ntype   A int", Facts: map[string]string{"kind a/v1 New": "", "gate Fast": "beta, on",
+	Kubelet: "package v1beta1\ntype   A int", Features: map[string]string{"kind a/v1 New": "", "gate Fast": "beta, on",
 		"field core/v1.Port port": "", "field core/v1.Port color": ""}}
 
 func runUpdate(t *testing.T, root string, types apiModuleDirs, r release, c kubernetesCheckouts) (
@@ -130,7 +130,8 @@ func TestKubectlIsCarriedOverIfItCannotBeCompiled(t *testing.T) {
 	p, err := openProject(root)
 	must(t, err)
 	var out bytes.Buffer
-	must(t, p.update(&out, release{38, 0}, &extractorOutput{Facts: nextReleaseExtractorOutput.Facts, Kubelet: nextReleaseExtractorOutput.Kubelet}, types, kubernetesCheckouts{}))
+	withoutKubectl := &extractorOutput{Features: nextReleaseExtractorOutput.Features, Kubelet: nextReleaseExtractorOutput.Kubelet}
+	must(t, p.update(&out, release{38, 0}, withoutKubectl, types, kubernetesCheckouts{}))
 	assertContains(t, out.String(), "Not read\n  kubectl", "removed: a/v1beta1 Old", "!removed: kubectl")
 }
 

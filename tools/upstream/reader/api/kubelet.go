@@ -10,20 +10,20 @@ import (
 	"k8s.io/kubelet/config/v1beta1"
 )
 
-// kept maps the packages that ksim already imports to their import names. Their types are referenced rather than
+// importNames maps the packages that ksim already imports to their import names. Their types are referenced rather than
 // copied.
-var kept = map[string]string{
+var importNames = map[string]string{
 	"k8s.io/api/core/v1":                   "corev1",
 	"k8s.io/apimachinery/pkg/apis/meta/v1": "metav1",
 	"k8s.io/apimachinery/pkg/api/resource": "resource",
 }
 
-// special maps types with custom JSON decoding to the types that replace them in the generated code.
-var special = map[string]string{"TimeOrMetaDuration": "TimeOrMetaDuration", "QuantityValue": "resource.Quantity"}
+// typeOverrides maps types with custom JSON decoding to the types that replace them in the generated code.
+var typeOverrides = map[string]string{"TimeOrMetaDuration": "TimeOrMetaDuration", "QuantityValue": "resource.Quantity"}
 
 var (
-	queue []reflect.Type
-	known = map[reflect.Type]bool{}
+	pendingTypes []reflect.Type            // types whose declarations have yet to be written
+	seenTypes    = map[reflect.Type]bool{} // types that have ever been added to pendingTypes
 )
 
 // readKubelet returns Go source for the types of the kubelet's configuration file, without the generated-code header.
@@ -32,21 +32,21 @@ func readKubelet() string {
 	fmt.Fprintln(out, "package v1beta1")
 	fmt.Fprintln(out, "import (\ncorev1 \"k8s.io/api/core/v1\"\n\"k8s.io/apimachinery/pkg/api/resource\"")
 	fmt.Fprintln(out, "metav1 \"k8s.io/apimachinery/pkg/apis/meta/v1\"\n)")
-	name(reflect.TypeFor[v1beta1.KubeletConfiguration]())
-	for len(queue) > 0 {
-		t := queue[0]
-		queue = queue[1:]
+	typeExpr(reflect.TypeFor[v1beta1.KubeletConfiguration]())
+	for len(pendingTypes) > 0 {
+		t := pendingTypes[0]
+		pendingTypes = pendingTypes[1:]
 		fmt.Fprintf(out, "\n// %s is a part of the kubelet's configuration file.\ntype %s ", t.Name(), t.Name())
 		if t.Kind() != reflect.Struct {
-			fmt.Fprintln(out, form(t))
+			fmt.Fprintln(out, underlyingTypeExpr(t))
 			continue
 		}
 		fmt.Fprintln(out, "struct {")
 		for i := range t.NumField() {
 			f := t.Field(i)
-			field := f.Name + " " + name(f.Type)
+			field := f.Name + " " + typeExpr(f.Type)
 			if f.Anonymous {
-				field = name(f.Type)
+				field = typeExpr(f.Type)
 			}
 			fmt.Fprintf(out, "%s `json:%q`\n", field, f.Tag.Get("json"))
 		}
@@ -55,33 +55,33 @@ func readKubelet() string {
 	return out.String()
 }
 
-// name returns the Go expression for a type, and queues its declaration unless ksim already has the type.
-func name(t reflect.Type) string {
+// typeExpr returns the Go expression for a type, and queues its declaration unless ksim already has the type.
+func typeExpr(t reflect.Type) string {
 	if t.Name() == "" || t.PkgPath() == "" {
-		return form(t)
+		return underlyingTypeExpr(t)
 	}
-	if as := special[t.Name()]; as != "" {
+	if as := typeOverrides[t.Name()]; as != "" {
 		return as
 	}
-	if as := kept[t.PkgPath()]; as != "" {
+	if as := importNames[t.PkgPath()]; as != "" {
 		return as + "." + t.Name()
 	}
-	if !known[t] {
-		known[t] = true
-		queue = append(queue, t)
+	if !seenTypes[t] {
+		seenTypes[t] = true
+		pendingTypes = append(pendingTypes, t)
 	}
 	return t.Name()
 }
 
-// form returns the Go expression for a type's underlying pointer, slice, map or basic type.
-func form(t reflect.Type) string {
+// underlyingTypeExpr returns the Go expression for a type's underlying pointer, slice, map or basic type.
+func underlyingTypeExpr(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.Pointer:
-		return "*" + name(t.Elem())
+		return "*" + typeExpr(t.Elem())
 	case reflect.Slice:
-		return "[]" + name(t.Elem())
+		return "[]" + typeExpr(t.Elem())
 	case reflect.Map:
-		return "map[" + name(t.Key()) + "]" + name(t.Elem())
+		return "map[" + typeExpr(t.Key()) + "]" + typeExpr(t.Elem())
 	default:
 		return strings.ToLower(t.Kind().String())
 	}

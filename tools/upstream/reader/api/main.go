@@ -19,9 +19,9 @@ import (
 	"k8s.io/kubelet/config/v1beta1"
 )
 
-// facts maps the name of each kind, field and feature gate in the release to an optional detail. See known.txt for
+// features maps the name of each kind, field and feature gate in the release to an optional detail. See known.txt for
 // examples.
-var facts = map[string]string{}
+var features = map[string]string{}
 
 func main() {
 	log.SetFlags(0)
@@ -36,9 +36,9 @@ func main() {
 		if gate.Default {
 			state = "on"
 		}
-		facts["gate "+string(name)] = stage + ", " + state
+		features["gate "+string(name)] = stage + ", " + state
 	}
-	err := json.NewEncoder(os.Stdout).Encode(map[string]any{"Facts": facts, "Kubelet": readKubelet()})
+	err := json.NewEncoder(os.Stdout).Encode(map[string]any{"Features": features, "Kubelet": readKubelet()})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func readKinds() {
 		if _, object := t.FieldByName("ObjectMeta"); !object || !strings.HasPrefix(t.PkgPath(), "k8s.io/api/") {
 			continue
 		}
-		facts["kind "+gvk.GroupVersion().String()+" "+gvk.Kind] = lifecycle(reflect.New(t).Interface())
+		features["kind "+gvk.GroupVersion().String()+" "+gvk.Kind] = lifecycle(reflect.New(t).Interface())
 		if !strings.Contains(gvk.Version, "alpha") && !strings.Contains(gvk.Version, "beta") {
 			readFields("field", t, seen)
 		}
@@ -77,12 +77,13 @@ func lifecycle(object any) string {
 	return strings.Join(phrases, ", ")
 }
 
-// readFields records the JSON fields of a struct and of all structs nested in it.
-func readFields(sort string, t reflect.Type, seen map[reflect.Type]bool) {
+// readFields records the JSON fields of a struct and of all structs nested in it. category is the first word of their names
+// in features.
+func readFields(category string, t reflect.Type, seen map[reflect.Type]bool) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
 		t = t.Elem()
 	}
-	if t.Kind() != reflect.Struct || seen[t] || sort == "kubelet" && kept[t.PkgPath()] != "" {
+	if t.Kind() != reflect.Struct || seen[t] || category == "kubelet" && importNames[t.PkgPath()] != "" {
 		return
 	}
 	seen[t] = true
@@ -95,8 +96,8 @@ func readFields(sort string, t reflect.Type, seen map[reflect.Type]bool) {
 			continue
 		}
 		if name != "" {
-			facts[sort+" "+owner+" "+name] = ""
+			features[category+" "+owner+" "+name] = ""
 		}
-		readFields(sort, f.Type, seen)
+		readFields(category, f.Type, seen)
 	}
 }

@@ -1,7 +1,7 @@
 //go:build ignore
 
-// Command kubectl prints kubectl's commands, flags and help texts as JSON, in the format that package usage reads. Like
-// the api reader, it is compiled and run by the upstream command.
+// Command kubectl prints kubectl's commands, flags and help texts as JSON, in the format that sim/shell/kubectl/usage
+// reads. Like the api extractor, it is compiled and run by the upstream command.
 package main
 
 import (
@@ -52,6 +52,8 @@ func main() {
 	}
 }
 
+// collect writes the lines of commands.txt for c and its subcommands to tree, and adds their help texts to help. out is the
+// buffer that the commands print to.
 func collect(c *cobra.Command, out, tree *bytes.Buffer, help map[string]string) {
 	c.InitDefaultHelpFlag()
 	out.Reset()
