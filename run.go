@@ -24,7 +24,7 @@ type Result struct {
 	Unmodeled    []Notice      // inputs that had no effect; if there are any, a real cluster may behave differently
 }
 
-// Notice says that ksim has accepted an input, such as a flag or a change to a file, whose effect it does not model.
+// Notice says that ksim has met an input whose effect it does not model, such as a flag, a change to a file or a refused command.
 type Notice struct {
 	At         time.Duration // when ksim first encountered the input; 0 if that was during cluster setup
 	Machine    string        // the machine that received the input; empty if the notice concerns the whole cluster

@@ -45,8 +45,8 @@ type Options struct {
 	// while a client or a command is waiting, as with --speed 0.
 	Speed float64
 	Save  string // file to save the session to, for replay with ksim run; "" to not save it
-	// Strict fails the test if ksim has accepted an input whose effect it does not model. Otherwise such notices are only logged.
-	// Strict does not affect commands that ksim refuses as not modelled: they always exit with a nonzero status.
+	// Strict fails the test if ksim has met an input whose effect it does not model, including a command that it has refused for that
+	// reason. Otherwise such notices are only logged.
 	Strict bool
 }
 
@@ -195,7 +195,7 @@ func (c *Cluster) Run(command string) string {
 	c.t.Helper()
 	var out bytes.Buffer
 	status, started := make(chan int), false
-	c.commands <- func() bool {
+	poll := func() bool {
 		if !started {
 			started = true
 			c.session.Terminal = &shell.LiveIO{Stdout: &out, Stderr: &out}
@@ -206,6 +206,11 @@ func (c *Cluster) Run(command string) string {
 			return true
 		}
 		return false
+	}
+	select {
+	case c.commands <- poll:
+	case <-c.stopped:
+		c.t.Fatalf("%s: the cluster has ended", command)
 	}
 	select {
 	case exit := <-status:

@@ -24,6 +24,7 @@ func main() {
 		select {
 		case requests <- request:
 		default: // A callback must not block, so the request is dropped if the queue is full.
+			postReply(engine.Reply{Error: "the engine is busy, and has dropped some input"})
 		}
 		return nil
 	}))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -58,7 +59,11 @@ func addBatchFlags(cmd *cobra.Command, o *batch.Options) {
 // could not distinguish that from an omitted flag, and would ignore it.
 func refuseEmptyFlags(cmd *cobra.Command) (err error) {
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		if err == nil && flag.Value.Type() == "string" && flag.Value.String() == "" {
+		isEmpty := flag.Value.Type() == "string" && flag.Value.String() == ""
+		if repeated, ok := flag.Value.(pflag.SliceValue); ok {
+			isEmpty = slices.Contains(repeated.GetSlice(), "")
+		}
+		if err == nil && isEmpty {
 			err = fmt.Errorf("--%s: the value is empty; give one, or leave the flag out", flag.Name)
 		}
 	})

@@ -71,7 +71,7 @@ func addHelpAndCompletion(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	help, _, _ := root.Find([]string{"help"})
 	help.Args = func(_ *cobra.Command, args []string) error {
-		if _, _, err := root.Find(args); err != nil {
+		if _, extra, err := root.Find(args); err != nil || len(extra) > 0 {
 			return fmt.Errorf("no help topic %q; see ksim --help", strings.Join(args, " "))
 		}
 		return nil

@@ -261,6 +261,7 @@ func TestMistakesWithResultFoldersAreExplained(t *testing.T) {
 		"run mine.yaml --kubernetes-job 2 --image x --shard 1/2":  "runs all shards",
 		"run mine.yaml --kubernetes-job 2 --image x --results ..": "want a relative path",
 		"run mine.yaml --experiment shell --results runs":         "cannot be combined with --results",
+		"whatif --filename=":                                      "--filename: the value is empty",
 		"run mine.yaml --results=":                                "--results: the value is empty",
 		"run mine.yaml --results runs --shard=":                   "--shard: the value is empty",
 		"whatif --context production --results runs":              "--context: not with --results",

@@ -138,7 +138,9 @@ func (r *recorder) readCases() ([][3]string, error) {
 		if !strings.HasPrefix(line, "#") {
 			var row [3]string
 			copy(row[:], strings.Split(strings.TrimSpace(line), "\t"))
-			rows = append(rows, row)
+			if row[1] != manifestRowLabel { // those rows are made anew below, from kubeadm's current manifests
+				rows = append(rows, row)
+			}
 		}
 	}
 	for program, args := range r.manifestArgs { // any order: the rows are sorted below

@@ -18,19 +18,19 @@ import (
 // reviewAdvice tells the maintainer what to do about changes in each category of releaseFeature.
 var reviewAdvice = []struct{ category, advice string }{
 	{"kind", "Kinds and API versions. Is each served by default (sim/api/served.go)? Is it deprecated " +
-		"(sim/api/warnings)? Declare a kind that go.mod has no type for with untyped (sim/api/registry_rare.go)."},
+		"(sim/api/warnings)? Declare a kind that go.mod has no type for with defineUnstructured (sim/api/registry_rare.go)."},
 	{"field", "Fields of stable API versions. ksim names a new one as not modelled. Once go.mod has its type, it needs " +
 		"a row in sim/api/fields/table.txt."},
 	{"kubelet", "Fields of the kubelet's configuration file. Does the simulated kubelet act on one?"},
 	{"gate", "Feature gates of k8s.io/apiserver. Does a new default change a fact of " + releaseGoSourceFile + "?"},
 	{"command", "Commands of kubectl. ksim knows those of the default release. Does a new one need an answer?"},
-	{"flag", "Flags of kubectl. ksim names a new one as not modelled. A removed one needs a row in flagsOfReleases " +
+	{"flag", "Flags of kubectl. ksim names a new one as not modelled. A removed one needs a row in versionedFlags " +
 		"(sim/shell/kubectl/flags.go)."},
 }
 
 // manualUpdateChecklist lists what must be updated by hand because no published library exposes it.
 var manualUpdateChecklist = []string{
-	releaseGoSourceFile + ": NewestMinor, and a row of bundled (cmd/kubeadm/app/constants/constants.go)",
+	releaseGoSourceFile + ": NewestMinor, and a row of bundledImages (cmd/kubeadm/app/constants/constants.go)",
 	"sim/api/release*.go: facts that follow the gates of pkg/features/kube_features.go, defaults, flags of components",
 	"tools/apifields: add the release, check the rows of supplement.txt that say never, and run it",
 	"sim/controlplane/apiserver/roles, sim/shell/kubeadm/addons: default roles, manifests of add-ons",

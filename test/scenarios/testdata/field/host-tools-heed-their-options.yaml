@@ -19,6 +19,8 @@ steps:
     output: took 5 s
   - {run: ssh -o Port=2222 cp-1 true, exit: 255, output: not modelled}
   - {run: 'SECONDS=0; curl -s --retry 2 -m 2 http://worker-2:22 || echo "took $SECONDS s"', output: took 9 s}
+  - {run: "curl -s --retry 1 -m 2 -w '[%{http_code}]' http://worker-2:22", exit: 28, output: '^\[000\]$'}
+  - {run: "curl -sk -o c -O https://cp-1:6443/version https://cp-1:6443/livez; cat c livez", output: '(?s)gitVersion.*ok'}
   - {run: "echo old > f; curl -skf -o f https://cp-1:6443/api || cat f", output: old}
   - {run: "curl -sk -o a -o b https://cp-1:6443/version https://cp-1:6443/healthz; cat a b", output: '(?s)gitVersion.*ok'}
   - run: |
