@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -204,8 +203,7 @@ func (c *invocation) dial(s *clientSpec, endpoints ...string) *raft.Client {
 // rejectsBracketedIPv4 reports whether this release was built with Go 1.24.8 or later, whose URL parser refuses brackets
 // around an IPv4 address (.go-version of etcd v3.5.24 and v3.6.6).
 func (c *invocation) rejectsBracketedIPv4() bool {
-	patch, _ := strconv.Atoi(c.version[strings.LastIndex(c.version, ".")+1:]) // cannot fail: all versions have the form 3.N.P
-	return c.etcdMinorVersion > 6 || c.etcdMinorVersion == 6 && patch >= 6 || c.etcdMinorVersion == 5 && patch >= 24
+	return c.since("3.5.24", "3.6.6")
 }
 
 // connect creates a client from the command's flags.

@@ -3,7 +3,6 @@ package etcdctl
 import (
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -85,7 +84,7 @@ func startInvocation(call *program.Call, name string, run func(*invocation) int)
 			c.version = b.EtcdVersion
 		}
 	}
-	c.etcdMinorVersion, _ = strconv.Atoi(strings.Split(c.version, ".")[1]) // cannot fail: all versions have the form 3.N.P
+	c.etcdMinorVersion, _ = splitVersion(c.version)
 	if name == "etcdutl" && c.etcdMinorVersion < 5 {
 		call.Failf(0, "bash: etcdutl: command not found")
 		c.adviseAtExit(program.ExitNotFound)

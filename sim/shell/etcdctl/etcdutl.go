@@ -147,9 +147,9 @@ func (c *invocation) restoreCommand() *command {
 	f.StringVar(&r.Name, "name", "default", "Human-readable name for this member")
 	f.BoolVar(&r.SkipHashCheck, "skip-hash-check", false,
 		"Ignore snapshot integrity hash value (required if copied from data directory)")
-	if c.etcdMinorVersion >= 5 {
-		f.Uint64("initial-memory-map-size", defaultMmapSize, "Initial memory map size of the database in bytes. It uses the default "+
-			"value if not defined or defined to 0")
+	c.flagsSince(f, "3.5.14").Uint64("initial-memory-map-size", defaultMmapSize,
+		"Initial memory map size of the database in bytes. It uses the default value if not defined or defined to 0")
+	if c.since("3.4.27", "3.5.10") {
 		f.Int64Var(&r.BumpRevision, "bump-revision", 0, "How much to increase the latest revision after restore")
 		f.Lookup("bump-revision").Value = &unsignedValue{f.Lookup("bump-revision").Value}
 		f.BoolVar(&r.MarkCompacted, "mark-compacted", false, "Mark the latest revision after restore as the point of "+
@@ -289,14 +289,20 @@ func (c *invocation) logInfo(caller, message, fields string) {
 
 // logDBOpened writes the lines that bbolt logs when it opens a file.
 func (c *invocation) logDBOpened(db string, size int64) {
-	if c.etcdMinorVersion < 6 {
-		return
-	}
 	c.logDBOpening("backend/backend.go:203", db, size)
-	c.logInfo("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+db+") successfully")
+	c.logDBOpenSucceeded(db)
+}
+
+func (c *invocation) logDBOpenSucceeded(db string) {
+	if c.etcdMinorVersion >= 6 {
+		c.logInfo("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+db+") successfully")
+	}
 }
 
 func (c *invocation) logDBOpening(caller, db string, size int64) {
+	if c.etcdMinorVersion < 6 {
+		return
+	}
 	c.logInfo("bbolt", caller, fmt.Sprintf("Opening db file (%s) with mode -rw------- and with options: {Timeout: 0s, "+
 		"NoGrowSync: false, NoFreelistSync: true, PreLoadFreelist: false, FreelistType: , ReadOnly: false, MmapFlags: 8000, "+
 		"InitialMmapSize: %d, PageSize: 0, NoSync: false, OpenFile: 0x0, Mlock: false, Logger: %#x}", db, size, c.fakeMemoryAddress()))
@@ -366,15 +372,18 @@ func (c *invocation) defragFile(dir string) error {
 	if !c.Env.Machine.Disk().Exists(full) && !raft.DatabaseInUse(c.Env.Machine, full) {
 		return fmt.Errorf("stat %s: no such file or directory", file)
 	}
+	instead := "use `etcdctl defrag` instead"
+	if c.etcdMinorVersion < 5 {
+		instead = "omit --data-dir"
+	}
 	c.logDBOpening("backend/backend.go:203", file, defaultMmapSize)
 	for waited := time.Duration(0); raft.DatabaseInUse(c.Env.Machine, full); waited += lockRetryInterval {
 		if waited == time.Second {
-			c.Failf(0, "waiting for etcd to close and release its lock on %q. To defrag a running etcd instance, use `etcdctl "+
-				"defrag` instead.", file)
+			c.Failf(0, "waiting for etcd to close and release its lock on %q. To defrag a running etcd instance, %s.", file, instead)
 		}
 		c.proc.Sleep(lockRetryInterval)
 	}
-	c.logInfo("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+file+") successfully")
+	c.logDBOpenSucceeded(file)
 	db, err := c.openDatabase(file, "stat")
 	if err != nil {
 		return err
@@ -391,7 +400,7 @@ func (c *invocation) defragFile(dir string) error {
 		return err
 	}
 	c.syncFile(full)
-	c.logInfo("bbolt", "bbolt@v1.4.3/db.go:322", "Opening bbolt db ("+file+") successfully")
+	c.logDBOpenSucceeded(file)
 	size := smaller.SizeWithoutHash()
 	inUse := smaller.SizeInUse()
 	c.logInfo("backend/backend.go:592", "finished defragmenting directory", fmt.Sprintf(`{"path": %q, `+

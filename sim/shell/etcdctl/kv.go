@@ -6,8 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/pflag"
-
 	"ksim/sim/api"
 	"ksim/sim/raft"
 	"ksim/sim/shell/admin"
@@ -65,7 +63,7 @@ type getFlags struct {
 	consistency, order, sortBy            string
 }
 
-func getOperation() (kvOperation, *getFlags) {
+func (c *invocation) getOperation() (kvOperation, *getFlags) {
 	cmd := &command{Use: "get [options] <key> [range_end]", Short: "Gets the key or a range of keys"}
 	g := &getFlags{}
 	r := &raft.RangeRequest{}
@@ -79,8 +77,9 @@ func getOperation() (kvOperation, *getFlags) {
 		"Get keys that are greater than or equal to the given key using byte compare")
 	f.Int64Var(&r.Revision, "rev", 0, "Specify the kv revision")
 	f.BoolVar(&r.KeysOnly, "keys-only", false, "Get only the keys")
-	f.BoolVar(&g.countOnly, "count-only", false, "Get only the count")
+	c.flagsSince(f, "3.4.24").BoolVar(&g.countOnly, "count-only", false, "Get only the count")
 	f.BoolVar(&g.valueOnly, "print-value-only", false, `Only write values when using the "simple" output format`)
+	f = c.flagsSince(f, "3.6.0")
 	f.Int64Var(&r.MinCreateRevision, "min-create-rev", 0, "Minimum create revision")
 	f.Int64Var(&r.MaxCreateRevision, "max-create-rev", 0, "Maximum create revision")
 	f.Int64Var(&r.MinModRevision, "min-mod-rev", 0, "Minimum modification revision")
@@ -136,7 +135,7 @@ func isSerializable(consistency string) (bool, error) {
 }
 
 func (c *invocation) getCommand() *command {
-	get, flags := getOperation()
+	get, flags := c.getOperation()
 	get.command.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
 		op, err := get.request(args)
 		if err != nil {
@@ -238,7 +237,7 @@ func (c *invocation) delOperation() kvOperation {
 	prefix := f.Bool("prefix", false, "delete keys with matching prefix")
 	f.BoolVar(&r.PrevKv, "prev-kv", false, "return deleted key-value pairs")
 	fromKey := f.Bool("from-key", false, "delete keys that are greater than or equal to the given key using byte compare")
-	whole := addRangeFlag(f, c.etcdMinorVersion)
+	whole := c.flagsSince(f, "3.5.6").Bool("range", false, "delete range of keys")
 	return kvOperation{cmd, func(args []string) (op raft.RequestOp, err error) {
 		if len(args) == 0 || len(args) > 2 {
 			return op, exitErrorf(exitBadArgs, "del command needs one argument as key and an optional argument as range_end")
@@ -246,22 +245,17 @@ func (c *invocation) delOperation() kvOperation {
 		if r.Key, r.RangeEnd, err = parseKeyRange(args, *prefix, *fromKey); err != nil {
 			return op, err
 		}
-		if len(args) == 2 && !*whole {
+		switch {
+		case len(args) < 2 || *whole:
+		case c.etcdMinorVersion >= 6:
 			c.Failf(0, "Warning: Keys between %q and %q will be deleted. Please interrupt the command within next 2 seconds "+
 				"to cancel. You can provide `--range` flag to avoid the delay.", args[0], args[1])
 			c.proc.Sleep(2 * time.Second)
+		case c.since("3.5.6"):
+			c.Failf(0, "In etcd v3.6, the operation will be suspended for a few seconds to provide the user time to verify range.")
 		}
 		return raft.RequestOp{DeleteRange: r}, nil
 	}}
-}
-
-// addRangeFlag defines --range. Without it, v3.6 pauses before deleting a range.
-func addRangeFlag(f *pflag.FlagSet, minor int) *bool {
-	if minor < 6 {
-		whole := true
-		return &whole
-	}
-	return f.Bool("range", false, "delete range of keys")
 }
 
 func (c *invocation) delCommand() *command {

@@ -90,7 +90,17 @@ func (r *alarmResult) jsonValue() any {
 func (c *invocation) defragCommand() *command {
 	cmd := &command{Use: "defrag", Short: "Defragments the storage of the etcd members with given endpoints"}
 	cluster := cmd.PersistentFlags().Bool("cluster", false, "use all endpoints from the cluster member list")
+	var dir string
+	if c.etcdMinorVersion >= 3 && c.etcdMinorVersion < 6 {
+		cmd.Flags().StringVar(&dir, "data-dir", "", "Optional. If present, defragments a data directory not in use by etcd.")
+	}
 	cmd.Run = c.wrapCobraRun(func(cmd *command, _ []string) error {
+		if dir != "" {
+			if c.etcdMinorVersion == 5 {
+				c.Failf(0, "Use `etcdutl defrag` instead. The --data-dir is going to be decomissioned in v3.6.\n")
+			}
+			return c.defragFile(dir)
+		}
 		last, err := forEachEndpoint(c, cmd, *cluster, &raft.DefragmentRequest{},
 			func(endpoint string, _ *raft.DefragmentResponse, took time.Duration, err error) {
 				if err != nil {

@@ -1,8 +1,10 @@
 package etcdctl_test
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -134,4 +136,41 @@ func TestUsersAndRolesAreRefusedByName(t *testing.T) {
 		require.Contains(t, stderr, "Error: "+c.refused+" is not modelled by ksim", c.command)
 		require.NotZero(t, exit, c.command)
 	}
+}
+
+// releaseCase is a command for the etcdctl of a Kubernetes release. output is a regular expression for stdout followed by stderr.
+type releaseCase struct {
+	release, command, output string
+	exit                     int
+}
+
+// checkReleaseCases runs the cases in order against one member without TLS.
+func checkReleaseCases(t *testing.T, cases []releaseCase) *testCluster {
+	r := newTestCluster(t)
+	r.startSmallQuotaMember()
+	r.writeFile("big.txt", strings.Repeat("x", 600000))
+	for _, c := range cases {
+		r.release = c.release
+		stdout, stderr, exit := r.runCommand("ETCDCTL_API=3 " + c.command)
+		assert.Regexp(t, c.output, stdout+stderr, "%s: %s", c.release, c.command)
+		assert.Equal(t, c.exit, exit, "%s: %s", c.release, c.command)
+	}
+	return r
+}
+
+func TestFlagsExistOnlyInTheReleasesThatHaveThem(t *testing.T) {
+	checkReleaseCases(t, []releaseCase{
+		{"v1.20", "etcdctl get a --count-only -w fields", "unknown flag: --count-only", 1},
+		{"v1.22", "etcdctl get a --count-only -w fields", `"Count" : 0`, 0},
+		{"v1.33", "etcdctl get a --min-mod-rev 1", "unknown flag: --min-mod-rev", 1},
+		{"v1.25", "etcdctl del a b --range", "unknown flag: --range", 1},
+		{"v1.26", "etcdctl del a b --range", "^0\n$", 0},
+		{"v1.26", "etcdctl del a b", "^0\nIn etcd v3.6, ", 0},
+		{"v1.14", "etcdctl member add x --learner", "unknown flag: --learner", 1},
+		{"v1.33", "etcdctl snapshot save s.db", "Snapshot saved", 0},
+		{"v1.28", "etcdutl snapshot restore s.db --bump-revision 9 --mark-compacted", "unknown flag: --bump-revision", 1},
+		{"v1.29", "etcdutl snapshot restore s.db --bump-revision 9 --mark-compacted", "bumping latest revision", 0},
+		{"v1.33", "etcdctl defrag --data-dir default.etcd", "(?s)^Use `etcdutl defrag` instead.*finished defragmenting", 0},
+		{"v1.34", "etcdctl defrag --data-dir default.etcd", "unknown flag: --data-dir", 1},
+	})
 }

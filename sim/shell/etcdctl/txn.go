@@ -109,7 +109,7 @@ func (c *invocation) parseOperation(line string) (op raft.RequestOp, err error) 
 	if len(args) < 2 {
 		return op, fmt.Errorf("invalid txn compare request: %s", line)
 	}
-	get, _ := getOperation()
+	get, _ := c.getOperation()
 	for _, o := range [...]kvOperation{get, c.putOperation(), c.delOperation()} {
 		if o.command.Name() != args[0] {
 			continue

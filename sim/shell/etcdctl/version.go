@@ -1,0 +1,39 @@
+package etcdctl
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// splitVersion returns N and P of the etcd version 3.N.P.
+func splitVersion(version string) (minor, patch int) {
+	minorText, patchText, _ := strings.Cut(strings.TrimPrefix(version, "3."), ".")
+	minor, _ = strconv.Atoi(minorText) // cannot fail: all versions have this form
+	patch, _ = strconv.Atoi(patchText)
+	return minor, patch
+}
+
+// since reports whether the program has a change that first appeared in the given versions: one for each minor release that
+// got it, oldest first. Minor releases after the last one have it from the start.
+func (c *invocation) since(versions ...string) bool {
+	_, ownPatch := splitVersion(c.version)
+	var minor, patch int
+	for _, version := range versions {
+		minor, patch = splitVersion(version)
+		if minor == c.etcdMinorVersion {
+			return ownPatch >= patch
+		}
+	}
+	return c.etcdMinorVersion > minor
+}
+
+// flagsSince returns the set in which to define flags that first appeared in the given versions. For an older program it
+// returns a set that is never parsed, so that the flags are unknown and keep their defaults.
+func (c *invocation) flagsSince(f *pflag.FlagSet, versions ...string) *pflag.FlagSet {
+	if c.since(versions...) {
+		return f
+	}
+	return pflag.NewFlagSet("", pflag.ContinueOnError)
+}
