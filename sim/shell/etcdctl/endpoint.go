@@ -96,14 +96,14 @@ func (c *invocation) endpointStatus(cmd *command, cluster bool) error {
 }
 
 func (c *invocation) endpointHash(cmd *command, cluster bool, revision int64) error {
-	var list endpointHashList
+	list := endpointHashList{hasRevision: c.etcdMinorVersion >= 6}
 	last, err := forEachEndpoint(c, cmd, cluster, &raft.HashKVRequest{Revision: revision},
 		func(endpoint string, r *raft.HashKVResponse, _ time.Duration, err error) {
 			if err != nil {
 				c.Failf(0, "Failed to get the hash of endpoint %s (%v)", endpoint, err)
 				return
 			}
-			list = append(list, endpointHashResult{endpoint, r})
+			list.hashes = append(list.hashes, endpointHashResult{endpoint, r})
 		})
 	if err != nil {
 		return err
@@ -165,6 +165,7 @@ func (c *invocation) healthOf(p *sim.Proc, s *clientSpec, endpoint string) endpo
 	}
 	r, err := client.Alarm(p, &raft.AlarmRequest{}, deadline.Sub(p.Now()))
 	switch {
+	case c.etcdMinorVersion < 5: // before v3.5, alarms do not make an endpoint unhealthy
 	case err != nil:
 		h.Error = "Unable to fetch the alarm list"
 	case len(r.Alarms) > 0:
@@ -192,7 +193,10 @@ type (
 		endpoint string
 		*raft.HashKVResponse
 	}
-	endpointHashList     []endpointHashResult
+	endpointHashList struct {
+		hashes      []endpointHashResult
+		hasRevision bool // the hashed revision is printed
+	}
 	endpointStatusResult struct {
 		endpoint string
 		*raft.StatusResponse
@@ -213,6 +217,8 @@ func (list endpointHealthList) table() (header []string, rows [][]string) {
 func (list endpointHealthList) printSimple(c *invocation) {
 	for _, h := range list {
 		switch {
+		case h.Error == "" && c.since("3.3.14") && c.etcdMinorVersion < 5: // these releases report success on standard error
+			c.Failf(0, "%s is healthy: successfully committed proposal: took = %s", h.Endpoint, h.Took)
 		case h.Error == "":
 			c.Printf("%s is healthy: successfully committed proposal: took = %s\n", h.Endpoint, h.Took)
 		case h.unreachable:
@@ -233,18 +239,27 @@ func (list endpointHealthList) printFields(c *invocation) {
 func (list endpointHealthList) jsonValue() any { return list }
 
 func (list endpointHashList) table() (header []string, rows [][]string) {
-	for _, h := range list {
-		rows = append(rows, []string{h.endpoint, fmt.Sprint(h.Hash), fmt.Sprint(h.HashRevision)})
+	header = []string{"endpoint", "hash"}
+	if list.hasRevision {
+		header = append(header, "hash_revision")
 	}
-	return []string{"endpoint", "hash", "hash_revision"}, rows
+	for _, h := range list.hashes {
+		row := []string{h.endpoint, fmt.Sprint(h.Hash), fmt.Sprint(h.HashRevision)}
+		rows = append(rows, row[:len(header)])
+	}
+	return header, rows
 }
 
 func (list endpointHashList) printSimple(c *invocation) { c.printRows(list) }
 
 func (list endpointHashList) printFields(c *invocation) {
-	for _, h := range list {
+	for _, h := range list.hashes {
 		c.printHeaderFields(toHeaderJSON(h.Header))
-		c.Printf("\"Endpoint\" : %q\n\"Hash\" : %d\n\"HashRevision\" : %d\n\n", h.endpoint, h.Hash, h.HashRevision)
+		c.Printf("\"Endpoint\" : %q\n\"Hash\" : %d\n", h.endpoint, h.Hash)
+		if list.hasRevision {
+			c.Printf("\"HashRevision\" : %d\n", h.HashRevision)
+		}
+		c.Printf("\n")
 	}
 }
 
@@ -260,8 +275,12 @@ func (list endpointHashList) jsonValue() any {
 		HashKV   answer
 	}
 	var all []entry
-	for _, h := range list {
-		all = append(all, entry{h.endpoint, answer{toHeaderJSON(h.Header), h.Hash, h.CompactRevision, h.HashRevision}})
+	for _, h := range list.hashes {
+		a := answer{toHeaderJSON(h.Header), h.Hash, h.CompactRevision, 0}
+		if list.hasRevision {
+			a.HashRevision = h.HashRevision
+		}
+		all = append(all, entry{h.endpoint, a})
 	}
 	return all
 }

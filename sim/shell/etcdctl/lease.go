@@ -156,7 +156,7 @@ type (
 
 // printLeaseID prints a lease ID in the fields format.
 func (c *invocation) printLeaseID(id int64) {
-	if c.globalFlags.hex {
+	if c.hexFields() {
 		c.Printf("\"ID\" : %016x\n", id)
 		return
 	}

@@ -82,7 +82,7 @@ func (r *alarmResult) jsonValue() any {
 		list = append(list, alarm{a.MemberID, int(a.Alarm)})
 	}
 	return struct {
-		Header responseHeaderJSON `json:"header,omitempty"`
+		Header responseHeaderJSON `json:"header,omitzero"`
 		Alarms []alarm            `json:"alarms,omitempty"`
 	}{toHeaderJSON(r.Header), list}
 }
@@ -103,11 +103,16 @@ func (c *invocation) defragCommand() *command {
 		}
 		last, err := forEachEndpoint(c, cmd, *cluster, &raft.DefragmentRequest{},
 			func(endpoint string, _ *raft.DefragmentResponse, took time.Duration, err error) {
-				if err != nil {
+				switch {
+				case err != nil && c.etcdMinorVersion < 6:
+					c.Failf(0, "Failed to defragment etcd member[%s] (%v)", endpoint, err)
+				case err != nil:
 					c.Failf(0, "Failed to defragment etcd member[%s]. took %s. (%v)", endpoint, took, err)
-					return
+				case c.etcdMinorVersion < 6:
+					c.Printf("Finished defragmenting etcd member[%s]\n", endpoint)
+				default:
+					c.Printf("Finished defragmenting etcd member[%s]. took %s\n", endpoint, took)
 				}
-				c.Printf("Finished defragmenting etcd member[%s]. took %s\n", endpoint, took)
 			})
 		if err != nil || last == nil {
 			return err
@@ -149,11 +154,22 @@ func (c *invocation) moveLeader(cmd *command, args []string) error {
 		if _, err := sendRequest[*raft.MoveLeaderResponse](c, client, request, deadline.Sub(c.proc.Now())); err != nil {
 			return err
 		}
-		c.Printf("Leadership transferred from %x to %x\n", r.Leader, target)
-		return nil
+		return c.printResult(moveLeaderResult{r.Leader, target})
 	}
 	return exitErrorf(exitBadArgs, "no leader endpoint given at %v", s.endpoints)
 }
+
+type moveLeaderResult struct{ from, to uint64 }
+
+func (r moveLeaderResult) printSimple(c *invocation) {
+	c.Printf("Leadership transferred from %x to %x\n", r.from, r.to)
+}
+
+func (moveLeaderResult) printFields(c *invocation) {
+	c.reportError(exitErrorf(exitBadFeature, "fields not supported as output format"))
+}
+
+func (moveLeaderResult) jsonValue() any { return struct{}{} } // the response has no header
 
 // runEtcdServer runs an etcd member in the foreground (server/etcdmain/config.go and etcd.go, v3.6).
 func (c *invocation) runEtcdServer() int {

@@ -219,7 +219,11 @@ func (r *memberListResult) jsonValue() any {
 
 // jsonWithHexIDs returns the member list as printed with --hex: IDs are hex strings and some fields are omitted
 // (printMemberListWithHexJSON).
-func (r *memberListResult) jsonWithHexIDs() json.RawMessage {
+func (r *memberListResult) jsonWithHexIDs(etcdMinorVersion int) json.RawMessage {
+	clientKey := "clientURLs"
+	if etcdMinorVersion < 6 {
+		clientKey = "clientURLS"
+	}
 	quoted := func(list []string) string {
 		text, _ := json.Marshal(list) // marshaling strings cannot fail
 		return string(text)
@@ -232,7 +236,7 @@ func (r *memberListResult) jsonWithHexIDs() json.RawMessage {
 			separator = `,"members":[`
 		}
 		text += separator + fmt.Sprintf(
-			`{"ID":"%x","name":"%s","peerURLs":%s,"clientURLs":%s}`, m.ID, m.Name, quoted(m.PeerURLs), quoted(m.ClientURLs))
+			`{"ID":"%x","name":"%s","peerURLs":%s,%q:%s}`, m.ID, m.Name, quoted(m.PeerURLs), clientKey, quoted(m.ClientURLs))
 	}
 	if len(r.Members) > 0 {
 		text += "]"
@@ -242,7 +246,7 @@ func (r *memberListResult) jsonWithHexIDs() json.RawMessage {
 
 func (r *memberAddResult) printSimple(c *invocation) {
 	as := ""
-	if r.Member.IsLearner {
+	if r.Member.IsLearner && c.etcdMinorVersion >= 6 {
 		as = "as learner "
 	}
 	c.Printf("Member %16x added %sto cluster %16x\n", r.Member.ID, as, r.Header.ClusterID)

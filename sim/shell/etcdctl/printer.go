@@ -8,6 +8,7 @@ import (
 
 	"github.com/olekukonko/tablewriter"
 
+	"ksim/sim"
 	"ksim/sim/raft"
 )
 
@@ -34,8 +35,8 @@ func (c *invocation) printResult(r printableResult) error {
 	case "fields":
 		r.printFields(c)
 	case "json":
-		if m, ok := r.(*memberListResult); ok && c.globalFlags.hex {
-			c.printJSON(m.jsonWithHexIDs())
+		if m, ok := r.(*memberListResult); ok && c.globalFlags.hex && c.etcdMinorVersion >= 5 {
+			c.printJSON(m.jsonWithHexIDs(c.etcdMinorVersion))
 			return nil
 		}
 		c.printJSON(r.jsonValue())
@@ -44,9 +45,16 @@ func (c *invocation) printResult(r printableResult) error {
 			c.printTable(t.table())
 			return nil
 		}
-		fallthrough
+		return exitErrorf(exitBadFeature, "table not supported as output format")
+	case "protobuf":
+		// Of the results that have a table, the real programs can encode only the member list.
+		_, hasTable := r.(tableResult)
+		if _, members := r.(*memberListResult); hasTable && !members {
+			return exitErrorf(exitBadFeature, "protobuf not supported as output format")
+		}
+		return sim.Refusalf("--write-out=protobuf is not modelled by ksim: the request was made, but its response is not shown")
 	default:
-		return exitErrorf(exitBadFeature, "%s not supported as output format", c.globalFlags.output)
+		return exitErrorf(exitBadFeature, "unsupported output format")
 	}
 	return nil
 }
@@ -94,9 +102,12 @@ func memberResponseHeader(h raft.ResponseHeader) responseHeaderJSON {
 	return toHeaderJSON(h)
 }
 
+// hexFields reports whether the fields format prints IDs in hexadecimal. Before v3.6, it ignores --hex.
+func (c *invocation) hexFields() bool { return c.globalFlags.hex && c.etcdMinorVersion >= 6 }
+
 // printID prints an ID in the fields format.
 func (c *invocation) printID(name string, id uint64) {
-	if c.globalFlags.hex {
+	if c.hexFields() {
 		c.Printf("%q : %x\n", name, id)
 		return
 	}
@@ -106,7 +117,7 @@ func (c *invocation) printID(name string, id uint64) {
 func (c *invocation) printHeaderFields(h responseHeaderJSON) {
 	c.printID("ClusterID", h.ClusterID)
 	c.printID("MemberID", h.MemberID)
-	if h.Revision > 0 {
+	if h.Revision > 0 || c.etcdMinorVersion < 6 {
 		c.Printf("\"Revision\" : %d\n", h.Revision)
 	}
 	c.Printf("\"RaftTerm\" : %d\n", h.RaftTerm)
@@ -158,7 +169,7 @@ func hexEscape(b []byte) string {
 
 func (c *invocation) printKVFields(prefix string, kv *raft.KeyValue) {
 	lease := fmt.Sprint(kv.Lease)
-	if c.globalFlags.hex {
+	if c.hexFields() {
 		lease = fmt.Sprintf("%016x", kv.Lease)
 	}
 	c.Printf("\"%[1]sKey\" : %[2]q\n\"%[1]sCreateRevision\" : %[3]d\n\"%[1]sModRevision\" : %[4]d\n"+

@@ -174,3 +174,30 @@ func TestFlagsExistOnlyInTheReleasesThatHaveThem(t *testing.T) {
 		{"v1.34", "etcdctl defrag --data-dir default.etcd", "unknown flag: --data-dir", 1},
 	})
 }
+
+func TestOutputFollowsTheReleaseAndTheFormat(t *testing.T) {
+	const moveLeader = "etcdctl move-leader $(etcdctl member list | cut -d, -f1)"
+	checkReleaseCases(t, []releaseCase{
+		{"v1.33", "etcdctl defrag", `^Finished defragmenting etcd member\[\S+\]\n$`, 0},
+		{"v1.33", "etcdctl endpoint hashkv", `^\S+, \d+\n$`, 0},
+		{"v1.33", "etcdctl member list -w fields --hex", `"MemberID" : \d+\n"Revision" : 0\n`, 0},
+		{"v1.33", "etcdctl member list -w json --hex", `"clientURLS"`, 0},
+		{"v1.20", "etcdctl member list -w json --hex", `"ID":\d+,`, 0},
+		{"v1.20", "etcdctl endpoint health 2>/dev/null", "^$", 0},
+		{"v1.33", moveLeader + " -w json", "^{}\n$", 0},
+		{"v1.33", moveLeader + " -w table", "table not supported", 4},
+		{"v1.33", "etcdctl alarm disarm -w json", "^{}\n$", 0},
+		{"v1.33", "etcdctl get a -w protobuf", "not modelled by ksim", 1},
+		{"v1.33", "etcdctl endpoint status -w protobuf", "protobuf not supported", 4},
+		{"v1.33", "etcdctl snapshot save s.db; etcdutl snapshot status s.db -w yaml", "unsupported output format", 4},
+		{"v1.33", "etcdctl member add x --learner --peer-urls http://127.0.0.1:1", "added to cluster", 0},
+	})
+}
+
+func TestAlarmsMakeAnEndpointUnhealthyOnlySinceV35(t *testing.T) {
+	checkReleaseCases(t, []releaseCase{
+		{"v1.22", "etcdctl put a < big.txt; sleep 1; etcdctl put b < big.txt", "database space exceeded", 1},
+		{"v1.22", "etcdctl endpoint health", "NOSPACE", 1},
+		{"v1.21", "etcdctl endpoint health", "is healthy", 0},
+	})
+}
