@@ -62,38 +62,50 @@ func (g *globalFlags) define(f *pflag.FlagSet, minor int) {
 	f.String("discovery-srv-name", "", "service name to query when using DNS discovery")
 }
 
-// applyEnvVars sets flags that were not given on the command line from the ETCDCTL_* environment variables.
+// applyEnvVars sets flags that were not given on the command line from the ETCDCTL_* environment variables. As in the real
+// program, an invalid value is not reported, and leaves its flag at zero.
 func (c *invocation) applyEnvVars(cmd *command) error {
 	const prefix = "ETCDCTL_"
 	shadowed, used := map[string]bool{}, map[string]bool{}
-	var setErr error
 	cmd.InheritedFlags().VisitAll(func(f *pflag.Flag) {
 		name := prefix + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 		shadowed[name] = f.Changed
 		if value, _ := c.Env.Getenv(name); value != "" && !f.Changed {
 			used[name] = true
-			if err := f.Value.Set(value); err != nil {
-				setErr = fmt.Errorf("invalid value %q for %s: %w", value, name, err)
+			f.Changed = f.Value.Set(value) == nil
+			if !f.Changed {
+				_ = f.Value.Set("0") // cannot fail: this is a valid duration, number and boolean
 			}
-			f.Changed = true
 		}
 	})
 	for _, name := range c.Env.ExportedNames() {
 		switch {
 		case !strings.HasPrefix(name, prefix) || used[name]:
+		case shadowed[name] && c.etcdMinorVersion < 4:
+			level := "W"
+			if c.etcdMinorVersion < 3 {
+				level = "I"
+			}
+			c.logPlain(level, "pkg/flags", "recognized environment variable "+name+", but unused: shadowed by corresponding flag")
+		case shadowed[name] && c.etcdMinorVersion == 4:
+			c.logPlain("C", "pkg/flags", fmt.Sprintf("conflicting environment variable %q is shadowed by corresponding "+
+				"command-line flag (either unset environment variable or disable flag)", name))
+			return &statusError{exitError, nil}
 		case shadowed[name]:
 			c.log("fatal", "", "flags/flag.go:86", "conflicting environment variable is shadowed by corresponding "+
 				"command-line flag (either unset environment variable or disable flag))", "environment-variable", name)
 			return &statusError{exitError, nil}
 		case name == "ETCDCTL_API" && c.etcdMinorVersion < 6:
 		case (name == "ETCDCTL_WATCH_KEY" || name == "ETCDCTL_WATCH_RANGE_END") && cmd.Name() == "watch":
+		case c.etcdMinorVersion < 5:
+			c.logPlain("W", "pkg/flags", "unrecognized environment variable "+name+"="+c.Env.VarValue(name))
 		default:
 			value, _ := c.Env.Getenv(name)
 			c.log("warn", "", "flags/flag.go:94", "unrecognized environment variable", "environment-variable",
 				name+"="+value)
 		}
 	}
-	return setErr
+	return nil
 }
 
 // clientSpec holds the endpoints and credentials selected by flags and environment variables.
@@ -146,8 +158,10 @@ func (c *invocation) buildClientSpec(cmd *command) (*clientSpec, error) {
 // readCertificates loads the files given by --cacert, --cert and --key.
 func (c *invocation) readCertificates(s *clientSpec) error {
 	g, to := &c.globalFlags, &s.credentials
-	to.TLS = g.cert != "" || g.key != "" || g.caCertFile != "" || !g.insecure || g.skipVerify
-	to.SkipVerify = g.skipVerify
+	to.TLS = g.cert != "" || g.key != "" || g.caCertFile != "" || !g.insecure
+	// Before v3.6, --insecure-skip-tls-verify has an effect only together with another TLS flag.
+	to.TLS = to.TLS || g.skipVerify && c.etcdMinorVersion >= 6
+	to.SkipVerify = g.skipVerify && to.TLS
 	if g.cert != "" || g.key != "" {
 		if g.cert == "" || g.key == "" {
 			return fmt.Errorf("KeyFile and CertFile must both be present[key: %s, cert: %s]", g.key, g.cert)
@@ -217,6 +231,9 @@ func (c *invocation) connect(cmd *command) (*raft.Client, error) {
 
 // connectAll creates a client for all configured endpoints.
 func (c *invocation) connectAll(s *clientSpec) (*raft.Client, error) {
+	if len(s.endpoints) == 0 {
+		return nil, exitErrorf(exitBadConnection, "etcdclient: no available endpoints")
+	}
 	client := c.dial(s, s.endpoints...)
 	return client, c.waitConnected(c.proc, client)
 }
@@ -236,6 +253,7 @@ func (c *invocation) waitConnected(p *sim.Proc, client *raft.Client) error {
 }
 
 // connectAndSend connects to the endpoints given by the command's flags, sends a request and waits for the response.
+// The caller reads timeout before the environment is applied, so ETCDCTL_COMMAND_TIMEOUT has no effect, as in the real commands.
 func connectAndSend[R any](c *invocation, cmd *command, request any, timeout time.Duration) (response R, err error) {
 	client, err := c.connect(cmd)
 	if err != nil {

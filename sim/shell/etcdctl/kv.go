@@ -286,8 +286,12 @@ func (c *invocation) compactionCommand() *command {
 		if err != nil {
 			return err
 		}
+		client, err := c.connect(cmd)
+		if err != nil {
+			return err
+		}
 		request := &raft.CompactionRequest{Revision: revision, Physical: *physical}
-		if _, err := connectAndSend[*raft.CompactionResponse](c, cmd, request, c.globalFlags.commandTimeout); err != nil {
+		if _, err := sendRequest[*raft.CompactionResponse](c, client, request, c.globalFlags.commandTimeout); err != nil {
 			return err
 		}
 		c.Printf("compacted revision %d\n", revision)

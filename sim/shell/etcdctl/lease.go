@@ -42,11 +42,12 @@ func (c *invocation) leaseGrant(cmd *command, args []string) error {
 	if err != nil {
 		return exitErrorf(exitBadArgs, "bad TTL (%w)", err)
 	}
+	timeout := c.globalFlags.commandTimeout // the real command reads it before the environment
 	client, err := c.connect(cmd)
 	if err != nil {
 		return err
 	}
-	r, err := sendRequest[*raft.LeaseGrantResponse](c, client, &raft.LeaseGrantRequest{TTL: ttl}, c.globalFlags.commandTimeout)
+	r, err := sendRequest[*raft.LeaseGrantResponse](c, client, &raft.LeaseGrantRequest{TTL: ttl}, timeout)
 	if err != nil {
 		return fmt.Errorf("failed to grant lease (%w)", err)
 	}
@@ -61,11 +62,12 @@ func (c *invocation) leaseRevoke(cmd *command, args []string) error {
 	if err != nil {
 		return err
 	}
+	timeout := c.globalFlags.commandTimeout // the real command reads it before the environment
 	client, err := c.connect(cmd)
 	if err != nil {
 		return err
 	}
-	r, err := sendRequest[*raft.LeaseRevokeResponse](c, client, &raft.LeaseRevokeRequest{ID: id}, c.globalFlags.commandTimeout)
+	r, err := sendRequest[*raft.LeaseRevokeResponse](c, client, &raft.LeaseRevokeRequest{ID: id}, timeout)
 	if err != nil {
 		return fmt.Errorf("failed to revoke lease (%w)", err)
 	}

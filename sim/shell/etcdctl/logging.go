@@ -37,6 +37,11 @@ func (c *invocation) log(level, logger, caller, message string, fields ...any) {
 	c.Failf(0, "%s}", strings.TrimSuffix(line, ","))
 }
 
+// logPlain writes a line in the format of capnslog, which etcd used up to v3.4. level is one letter.
+func (c *invocation) logPlain(level, pkg, message string) {
+	c.Failf(0, "%s %s | %s: %s", c.Env.Machine.Clock().Now().UTC().Format("2006-01-02 15:04:05.000000"), level, pkg, message)
+}
+
 // logCallerLocation formats file:line for a log message. It uses line for etcd v3.6 and later, and oldLine for earlier releases.
 func (c *invocation) logCallerLocation(file string, line, oldLine int) string {
 	if c.etcdMinorVersion < 6 {

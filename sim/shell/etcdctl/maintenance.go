@@ -35,12 +35,13 @@ func (c *invocation) alarmCommand() *command {
 
 // disarmAlarms deactivates each active alarm in turn, like AlarmDisarm in client/v3/maintenance.go.
 func (c *invocation) disarmAlarms(cmd *command) (*raft.AlarmResponse, error) {
+	timeout := c.globalFlags.commandTimeout // the real command reads it before the environment
 	client, err := c.connect(cmd)
 	if err != nil {
 		return nil, err
 	}
-	deadline := c.proc.Now().Add(c.globalFlags.commandTimeout)
-	known, err := client.Alarm(c.proc, &raft.AlarmRequest{}, c.globalFlags.commandTimeout)
+	deadline := c.proc.Now().Add(timeout)
+	known, err := client.Alarm(c.proc, &raft.AlarmRequest{}, timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -141,6 +142,12 @@ func (c *invocation) moveLeader(cmd *command, args []string) error {
 	}
 	deadline := c.proc.Now().Add(c.globalFlags.commandTimeout) // one deadline covers all requests of the command
 	for _, endpoint := range s.endpoints {
+		// Older releases read the environment again, and then take the flags that it has set for conflicting ones.
+		if !c.since("3.4.21", "3.5.5") {
+			if err := c.applyEnvVars(cmd); err != nil {
+				return err
+			}
+		}
 		client := c.dial(s, endpoint)
 		r, err := client.Status(c.proc, deadline.Sub(c.proc.Now()))
 		if err != nil {

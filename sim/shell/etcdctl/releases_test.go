@@ -201,3 +201,20 @@ func TestAlarmsMakeAnEndpointUnhealthyOnlySinceV35(t *testing.T) {
 		{"v1.21", "etcdctl endpoint health", "is healthy", 0},
 	})
 }
+
+func TestConnectionSettingsActAsInTheRealProgram(t *testing.T) {
+	const shadowing = "etcdctl put a 1 --endpoints=127.0.0.1:27421"
+	checkReleaseCases(t, []releaseCase{
+		{"v1.14", shadowing, "^OK\n.* W . pkg/flags: recognized environment variable ETCDCTL_ENDPOINTS, but unused", 0},
+		{"v1.20", shadowing, `C . pkg/flags: conflicting environment variable "ETCDCTL_ENDPOINTS"`, 1},
+		{"v1.20", "ETCDCTL_ENDPOINT=x etcdctl get b", "W . pkg/flags: unrecognized environment variable ETCDCTL_ENDPOINT=x", 0},
+		{"v1.25", "etcdctl move-leader 1", "conflicting environment variable", 1},
+		{"v1.36", "ETCDCTL_COMMAND_TIMEOUT=10 etcdctl put a 1", "^OK\n", 0},
+		{"v1.36", "ETCDCTL_COMMAND_TIMEOUT=10 etcdctl defrag", "deadline exceeded", 1},
+		{"v1.36", "ETCDCTL_COMMAND_TIMEOUT=1ns etcdctl compact 1", "deadline exceeded", 1},
+		{"v1.36", "ETCDCTL_COMMAND_TIMEOUT=1ns etcdctl lease grant 9", "granted", 0},
+		{"v1.36", "ETCDCTL_COMMAND_TIMEOUT=1ns etcdctl alarm disarm", "", 0},
+		{"v1.33", "ETCDCTL_ENDPOINTS=127.0.0.1:27421 etcdctl put a 1 --insecure-skip-tls-verify", "^OK\n", 0},
+		{"v1.33", "etcdctl version; unset ETCDCTL_ENDPOINTS; etcdctl get a --endpoints=", "no available endpoints", 2},
+	})
+}
