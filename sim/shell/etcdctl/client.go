@@ -21,14 +21,14 @@ import (
 
 // globalFlags holds the flags shared by all etcdctl commands.
 type globalFlags struct {
-	endpoints                       []string
-	output                          string
-	hex, debug                      bool
-	dialTimeout, commandTimeout     time.Duration
-	keepAliveTime, keepAliveTimeout time.Duration
-	insecure, skipVerify            bool
-	cert, key, caCertFile           string
-	user, password, discovery       string
+	endpoints                        []string
+	output                           string
+	hex, debug                       bool
+	dialTimeout, commandTimeout      time.Duration
+	keepAliveTime, keepAliveTimeout  time.Duration
+	insecure, skipVerify             bool
+	cert, key, caCertFile            string
+	user, password, token, discovery string
 }
 
 func (g *globalFlags) define(f *pflag.FlagSet, minor int) {
@@ -57,6 +57,9 @@ func (g *globalFlags) define(f *pflag.FlagSet, minor int) {
 	f.StringVar(&g.user, "user", "", "username[:password] for authentication (prompt if password is not supplied)")
 	f.StringVar(&g.password, "password", "", "password for authentication (if this option is used, --user option "+
 		"shouldn't include password)")
+	if minor >= 7 {
+		f.StringVar(&g.token, "auth-jwt-token", "", "JWT token used for authentication")
+	}
 	f.StringVarP(&g.discovery, "discovery-srv", "d", "",
 		"domain name to query for SRV records describing cluster endpoints")
 	f.String("discovery-srv-name", "", "service name to query when using DNS discovery")
@@ -127,6 +130,11 @@ func (c *invocation) buildClientSpec(cmd *command) (*clientSpec, error) {
 			c.Failf(0, "ETCDCTL_%s=%v", strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_")), f.Value)
 		})
 	}
+	for _, name := range [...]string{"max-request-bytes", "max-recv-bytes"} {
+		if f := cmd.Flags().Lookup(name); f != nil && f.Value.String() != "0" {
+			c.process.ReportUnmodeled("etcdctl --"+name+" has no effect", "the real one rejects larger messages")
+		}
+	}
 	for _, f := range [...]string{"cert", "key", "cacert"} {
 		if flag := cmd.Flags().Lookup(f); flag.Changed && flag.Value.String() == "" {
 			return nil, exitErrorf(exitBadArgs, "empty string is passed to --%s option", f)
@@ -137,6 +145,8 @@ func (c *invocation) buildClientSpec(cmd *command) (*clientSpec, error) {
 		return nil, sim.Refusalf("--discovery-srv is not modelled by ksim")
 	case g.user != "":
 		return nil, sim.Refusalf("--user is not modelled by ksim: use only --cacert, --cert and --key")
+	case g.token != "":
+		return nil, sim.Refusalf("--auth-jwt-token is not modelled by ksim: use only --cacert, --cert and --key")
 	case g.password != "":
 		return nil, sim.Refusalf("--password is not modelled by ksim: use only --cacert, --cert and --key")
 	case !slices.Contains([]string{"simple", "fields", "json", "protobuf", "table"}, g.output):

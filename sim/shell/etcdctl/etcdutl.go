@@ -54,6 +54,8 @@ func (c *invocation) addUnmodeledEtcdutlCommands(root *command) {
 	root.AddCommand(&command{Use: "completion [bash|zsh|fish|powershell]", Short: "Generate completion script",
 		DisableFlagsInUseLine: true, Run: refuse})
 	if c.etcdMinorVersion < 6 {
+		root.AddCommand(&command{Use: "backup", Short: "[legacy] offline backup of etcd directory", DisableFlagParsing: true,
+			Run: refuse})
 		return
 	}
 	migrate := &command{Use: "migrate",

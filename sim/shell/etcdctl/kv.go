@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/raft"
 	"ksim/sim/shell/admin"
@@ -136,7 +137,11 @@ func isSerializable(consistency string) (bool, error) {
 
 func (c *invocation) getCommand() *command {
 	get, flags := c.getOperation()
+	stream := c.flagsSince(get.command.Flags(), "3.7.0").Bool("stream", false, "Use the RangeStream RPC")
 	get.command.Run = c.wrapCobraRun(func(cmd *command, args []string) error {
+		if *stream {
+			return sim.Refusalf("etcdctl get --stream is not modelled by ksim")
+		}
 		op, err := get.request(args)
 		if err != nil {
 			return err

@@ -218,3 +218,15 @@ func TestConnectionSettingsActAsInTheRealProgram(t *testing.T) {
 		{"v1.33", "etcdctl version; unset ETCDCTL_ENDPOINTS; etcdctl get a --endpoints=", "no available endpoints", 2},
 	})
 }
+
+func TestUnmodeledOptionsAreNotIgnored(t *testing.T) {
+	r := checkReleaseCases(t, []releaseCase{
+		{"v1.37", "etcdctl get a --stream", "not modelled by ksim", 1},
+		{"v1.37", "etcdctl get a --auth-jwt-token x", "not modelled by ksim", 1},
+		{"v1.33", "etcdutl backup --data-dir x", "not modelled by ksim", 1},
+		{"v1.36", "etcdctl get a --max-recv-bytes 1", "", 0},
+	})
+	notices := r.kernel.Notices()
+	require.NotEmpty(t, notices)
+	require.Equal(t, "etcdctl --max-recv-bytes has no effect", notices[len(notices)-1].What)
+}
