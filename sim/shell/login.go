@@ -3,9 +3,7 @@ package shell
 import (
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -19,7 +17,7 @@ import (
 )
 
 // Models ssh (openssh 9) between machines: running a remote command, or an interactive login that lasts until `exit`.
-// Leaves out: keys, users, options, and the hang when a connection is cut while a command is running.
+// Leaves out: keys, users, most options, and the hang when a connection is cut while a command is running.
 
 // Delays of ssh. These are estimates, not measurements: sshHandshakeTime is the key exchange on a small machine. ARP gives
 // up on a powered-off machine after three attempts one second apart. tcp_syn_retries is 6, which amounts to 127s.
@@ -38,49 +36,32 @@ func sshCommand() *command {
 	}
 }
 
-// skipSSHOptions returns the arguments from the host name on. If it finds an option that is not modeled, it returns nil
-// and that option.
-func skipSSHOptions(args []string) (rest []string, unsupported string) {
+// skipSSHOptions returns the arguments from the host name on, and the values of -o. If it finds an option that is not modeled, it
+// returns only that option.
+func skipSSHOptions(args []string) (rest, settings []string, unsupported string) {
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
 		switch {
 		case slices.Contains([]string{"-t", "-tt", "-T", "-q", "-n"}, args[0]):
 			args = args[1:]
-		case args[0] == "-o" && len(args) > 1, args[0] == "-i" && len(args) > 1:
-			args = args[2:] // every machine accepts root logins; sshConnectTimeout reads the options that matter
+		case args[0] == "-i" && len(args) > 1:
+			args = args[2:] // every machine accepts root logins
+		case args[0] == "-o" && len(args) > 1:
+			settings = append(settings, args[1])
+			args = args[2:]
+		case strings.HasPrefix(args[0], "-o"):
+			settings = append(settings, args[0][2:])
+			args = args[1:]
 		default:
-			return nil, args[0]
+			return nil, nil, args[0]
 		}
 	}
-	return args, ""
-}
-
-// sshOption matches the options of ssh and scp that decide how they connect.
-var sshOption = regexp.MustCompile(`^(?i)(?:-o)?(ConnectTimeout|Port|HostName|ProxyJump|ProxyCommand)[= ](.*)`)
-
-// sshConnectTimeout returns how long ssh or scp with the given arguments tries to connect. It refuses options that lead the connection
-// elsewhere.
-func sshConnectTimeout(args []string) (time.Duration, error) {
-	timeout := synRetryTimeout
-	for _, arg := range args {
-		parts := sshOption.FindStringSubmatch(arg)
-		if parts == nil || strings.EqualFold(parts[1], "Port") && parts[2] == "22" {
-			continue
-		}
-		seconds, err := strconv.Atoi(parts[2])
-		if !strings.EqualFold(parts[1], "ConnectTimeout") || err != nil {
-			return 0, sim.Refusalf("the option %s is not modelled by ksim", arg)
-		}
-		if seconds > 0 && seconds < int(synRetryTimeout/time.Second) {
-			timeout = time.Duration(seconds) * time.Second
-		}
-	}
-	return timeout, nil
+	return args, settings, ""
 }
 
 func stripUserPrefix(target string) string { return target[strings.LastIndex(target, "@")+1:] }
 
 func checkSSH(args []string, s *spec.ClusterSpec) []program.ArgumentIssue {
-	rest, _ := skipSSHOptions(args[1:])
+	rest, _, _ := skipSSHOptions(args[1:])
 	if len(rest) == 0 {
 		return nil
 	}
@@ -99,7 +80,7 @@ func checkSSH(args []string, s *spec.ClusterSpec) []program.ArgumentIssue {
 }
 
 func runSSH(c *programCall) int {
-	args, unsupported := skipSSHOptions(c.Args[1:])
+	args, settings, unsupported := skipSSHOptions(c.Args[1:])
 	if unsupported != "" {
 		return c.Refusef(exitSSHFailed, "ssh: %s is not modelled by ksim; usage: ssh MACHINE [COMMAND]", unsupported)
 	}
@@ -108,7 +89,7 @@ func runSSH(c *programCall) int {
 	}
 	options := c.Args[:len(c.Args)-len(args)]
 	name := stripUserPrefix(args[0])
-	if status := connectSSH(c, name, options); status != 0 {
+	if status := connectSSH(c, name, settings); status != 0 {
 		return status
 	}
 	machine := admin.ClusterOf(c.Env).Machine(name)
@@ -156,10 +137,10 @@ func runSSH(c *programCall) int {
 
 // connectSSH simulates connecting to port 22 of the named machine. It returns 0 on success; otherwise it prints ssh's
 // error and returns ssh's exit status.
-func connectSSH(c *programCall, name string, options []string) int {
-	timeout, err := sshConnectTimeout(options)
+func connectSSH(c *programCall, name string, settings []string) int {
+	timeout, err := applySSHSettings(c.Env.Machine, settings)
 	if err != nil {
-		return c.Failf(exitSSHFailed, "ssh: %v", err)
+		return c.Failf(exitSSHFailed, "%v", err)
 	}
 	failAfter := func(wait time.Duration, why string) int {
 		if timeout < wait {

@@ -37,6 +37,7 @@ type rsyncRun struct {
 
 	destination          string // the path as it was typed
 	from, to             *program.Environment
+	sshSettings          []string // the values of -o in --rsh
 	sentBytes, totalSize int64
 	status               int
 }
@@ -53,7 +54,7 @@ func runRsync(c *programCall) int {
 	}
 	r.destination = strings.TrimSuffix(withoutMachine(destination), "/")
 	var target string
-	if r.to, target, r.status = resolveSCPPath(c, destination); r.status != 0 {
+	if r.to, target, r.status = resolveSCPPath(c, destination, r.sshSettings); r.status != 0 {
 		return r.reportConnectionFailure()
 	}
 	if r.verbose && isRemotePath(sources[0]) {
@@ -62,7 +63,7 @@ func runRsync(c *programCall) int {
 		c.Printf("sending incremental file list\n")
 	}
 	for _, source := range sources {
-		from, file, failed := resolveSCPPath(c, source)
+		from, file, failed := resolveSCPPath(c, source, r.sshSettings)
 		if failed != 0 {
 			return r.reportConnectionFailure()
 		}
@@ -117,7 +118,7 @@ func (r *rsyncRun) parseFlags() (operands []string, ok bool) {
 	r.verbose = (r.verbose || *progress) && !*quiet
 	shell := strings.Fields(*remoteShell)
 	switch {
-	case len(shell) == 0 || shell[0] != "ssh" || !onlyModeledSSHOptions(shell[1:]):
+	case len(shell) == 0 || shell[0] != "ssh" || !r.parseSSHOptions(shell[1:]):
 		r.Refusef(rsyncExitUsage, "rsync: the remote shell %s is not modelled by ksim", *remoteShell)
 	case path.Base(strings.TrimPrefix(*remoteProgram, "sudo ")) != "rsync":
 		r.Refusef(rsyncExitUsage, "rsync: --rsync-path=%s is not modelled by ksim", *remoteProgram)
@@ -136,8 +137,10 @@ func (r *rsyncRun) parseFlags() (operands []string, ok bool) {
 	return nil, false
 }
 
-func onlyModeledSSHOptions(options []string) bool {
-	rest, unsupported := skipSSHOptions(options)
+// parseSSHOptions reads the options of the remote shell, and reports whether all of them are modeled.
+func (r *rsyncRun) parseSSHOptions(options []string) bool {
+	rest, settings, unsupported := skipSSHOptions(options)
+	r.sshSettings = settings
 	return len(rest) == 0 && unsupported == ""
 }
 

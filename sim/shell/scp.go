@@ -26,19 +26,19 @@ func runSCP(c *programCall) int {
 	}
 	f.StringP("identity", "i", "", "")
 	port := f.StringP("port", "P", "22", "")
-	f.StringArrayP("option", "o", nil, "")
+	settings := f.StringArrayP("option", "o", nil, "")
 	if err := f.Parse(c.Args[1:]); err != nil || f.NArg() < 2 {
 		return c.Failf(1, "usage: scp [-r] FILE... MACHINE:[PATH]")
 	}
 	if *port != "22" {
 		return c.Refusef(1, "scp: ports other than 22 are not modelled by ksim")
 	}
-	to, target, status := resolveSCPPath(c, f.Arg(f.NArg()-1))
+	to, target, status := resolveSCPPath(c, f.Arg(f.NArg()-1), *settings)
 	if status != 0 {
 		return status
 	}
 	for _, arg := range f.Args()[:f.NArg()-1] {
-		from, file, failed := resolveSCPPath(c, arg)
+		from, file, failed := resolveSCPPath(c, arg, *settings)
 		if failed != 0 {
 			return failed
 		}
@@ -89,7 +89,7 @@ func copyToMachine(c *programCall, from *program.Environment, file string, to *p
 
 // resolveSCPPath parses [[USER@]MACHINE:]PATH and connects to the machine. It returns the machine's environment, the
 // absolute path, and a nonzero exit status on failure.
-func resolveSCPPath(c *programCall, arg string) (*program.Environment, string, int) {
+func resolveSCPPath(c *programCall, arg string, sshSettings []string) (*program.Environment, string, int) {
 	name, file, remote := strings.Cut(arg, ":")
 	if !remote || strings.Contains(name, "/") {
 		return c.Env, c.Env.PathOnMachine(arg), 0
@@ -97,7 +97,7 @@ func resolveSCPPath(c *programCall, arg string) (*program.Environment, string, i
 	if _, host, found := strings.Cut(name, "@"); found {
 		name = host
 	}
-	if status := connectSSH(c, name, c.Args); status != 0 {
+	if status := connectSSH(c, name, sshSettings); status != 0 {
 		return nil, "", status
 	}
 	remoteEnv := admin.NewEnvironment(admin.ClusterOf(c.Env), name)

@@ -29,3 +29,7 @@ steps:
       openssl x509 -req -in r -signkey k -extfile e | openssl x509 -noout -text
     output: 'DNS:x, IP Address:10.0.0.1'
   - {run: openssl x509 -req -in r -signkey k -extfile e -extensions v3_req, exit: 1, output: extension section}
+  - {run: ssh -o ConectTimeout=3 cp-1 true, exit: 255, output: 'Bad configuration option: conecttimeout'}
+  - {run: 'scp -oBachMode=yes r cp-1:', exit: 255, output: Bad configuration option}
+  - {run: "! rsync -e 'ssh -o Port=2222' r cp-1:", output: not modelled}
+  - {run: "ssh -oBatchMode=yes -o 'StrictHostKeyChecking no' cp-1 true"}

@@ -1,0 +1,69 @@
+package shell
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ksim/sim"
+	"ksim/sim/hardware"
+)
+
+// harmlessSSHKeywords are the keywords of ssh_config(5) that make no difference where every machine accepts every login.
+const harmlessSSHKeywords = `addkeystoagent addressfamily batchmode casignaturealgorithms certificatefile
+	challengeresponseauthentication checkhostip ciphers clearallforwardings compression controlmaster
+	controlpath controlpersist enableescapecommandline enablesshkeysign escapechar exitonforwardfailure
+	fingerprinthash forwardagent forwardx11 forwardx11timeout forwardx11trusted gatewayports
+	globalknownhostsfile gssapiauthentication gssapidelegatecredentials hashknownhosts
+	hostbasedacceptedalgorithms hostbasedauthentication hostkeyalgorithms hostkeyalias identitiesonly
+	identityagent identityfile ipqos kbdinteractiveauthentication kbdinteractivedevices kexalgorithms
+	loglevel macs nohostauthenticationforlocalhost numberofpasswordprompts passwordauthentication
+	preferredauthentications protocol pubkeyacceptedalgorithms pubkeyacceptedkeytypes pubkeyauthentication
+	rekeylimit requesttty requiredrsasize serveralivecountmax serveraliveinterval stricthostkeychecking
+	syslogfacility tcpkeepalive updatehostkeys user userknownhostsfile verifyhostkeydns visualhostkey
+	xauthlocation`
+
+// unmodeledSSHKeywords are the keywords that may change what a real ssh does. Using one gives a notice.
+const unmodeledSSHKeywords = `bindaddress bindinterface canonicaldomains canonicalizefallbacklocal canonicalizehostname
+	canonicalizemaxdots canonicalizepermittedcnames channeltimeout connectionattempts dynamicforward
+	forkafterauthentication gssapiclientidentity gssapikexalgorithms gssapikeyexchange
+	gssapirenewalforcesrekey gssapiserveridentity gssapitrustdns ignoreunknown knownhostscommand
+	localcommand localforward logverbose obscurekeystroketiming permitlocalcommand permitremoteopen
+	pkcs11provider proxyusefdpass remotecommand remoteforward revokedhostkeys securitykeyprovider sendenv
+	sessiontype setenv stdinnull streamlocalbindmask streamlocalbindunlink tag tunnel tunneldevice`
+
+// applySSHSettings checks the values of ssh's -o option, and returns how long ssh tries to connect. It refuses settings that lead the
+// connection elsewhere.
+func applySSHSettings(m *hardware.Machine, settings []string) (time.Duration, error) {
+	timeout := synRetryTimeout
+	for _, setting := range slices.Backward(settings) { // the first value of a keyword wins
+		words := strings.Fields(strings.Replace(setting, "=", " ", 1))
+		if len(words) == 0 {
+			continue
+		}
+		keyword := strings.ToLower(words[0])
+		switch {
+		case len(words) == 1:
+			return 0, fmt.Errorf("command-line line 0: no argument after keyword %q", keyword)
+		case keyword == "port" && words[1] == "22", slices.Contains(strings.Fields(harmlessSSHKeywords), keyword):
+		case slices.Contains(strings.Fields(unmodeledSSHKeywords), keyword):
+			m.ReportUnmodeled("ssh -o "+words[0]+" has no effect", "the real ssh applies it")
+		case keyword == "connecttimeout":
+			seconds, err := strconv.Atoi(strings.TrimSuffix(words[1], "s"))
+			if err != nil || seconds < 0 {
+				return 0, sim.Refusalf("ssh: the option %s is invalid or not modelled by ksim; give a number of seconds", setting)
+			}
+			timeout = synRetryTimeout
+			if seconds > 0 && seconds < int(synRetryTimeout/time.Second) {
+				timeout = time.Duration(seconds) * time.Second
+			}
+		case slices.Contains([]string{"port", "hostname", "proxyjump", "proxycommand"}, keyword):
+			return 0, sim.Refusalf("ssh: the option %s is not modelled by ksim", setting)
+		default:
+			return 0, fmt.Errorf("command-line: line 0: Bad configuration option: %s", keyword)
+		}
+	}
+	return timeout, nil
+}
