@@ -2,7 +2,7 @@ package hostctl
 
 import (
 	"cmp"
-	"errors"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -102,6 +102,9 @@ func unitPIDAtTime(notes []systemd.JournalLine, unit string, at sim.Time) int {
 	return pid
 }
 
+// otherBootOption matches -b with an offset other than 0, which pflag would take for another option.
+var otherBootOption = regexp.MustCompile(` (-[efkrx]*b ?|--boot[= ])([-+]?[1-9]|all)`)
+
 func journalctl(c *programCall) int {
 	flags := pflag.NewFlagSet("journalctl", pflag.ContinueOnError)
 	units := flags.StringArrayP("unit", "u", nil, "")
@@ -114,15 +117,19 @@ func journalctl(c *programCall) int {
 	for _, plain := range [][2]string{{"no-pager", ""}, {"pager-end", "e"}, {"catalog", "x"}} {
 		flags.BoolP(plain[0], plain[1], false, "") // ignored: these flags affect only the pager, or add explanations
 	}
-	if err := flags.Parse(c.Args[1:]); err != nil {
-		var unknown *pflag.NotExistError
-		if errors.As(err, &unknown) {
-			return c.Refusef(1, "journalctl: the option %s is not modelled by ksim", unknown.GetSpecifiedName())
-		}
-		return c.Failf(1, "journalctl: %v", err)
+	if otherBootOption.MatchString(strings.Join(c.Args, " ")) {
+		return c.Refusef(1, "journalctl: selecting a boot other than the current one is not modelled by ksim; "+
+			"without -b and -k, the journal shows all boots")
+	}
+	if !c.ParseFlags(flags, c.Args[1:]) {
+		return 1
 	}
 	r := systemdCommand{programCall: c, systemd: admin.ClusterOf(c.Env).Systemd(c.Env.Machine.Name)}
 	r.kernelOnly = *kernelOnly
+	matches := flags.Args()
+	if *currentBoot && flags.Arg(0) == "0" {
+		matches = matches[1:]
+	}
 	now := c.Env.Machine.Clock().Now()
 	from, ok := parseTimestamp(*since, now)
 	to, okTo := parseTimestamp(*until, now)
@@ -131,15 +138,17 @@ func journalctl(c *programCall) int {
 		return c.Failf(1, "Failed to parse timestamp: %s", *since)
 	case !okTo:
 		return c.Failf(1, "Failed to parse timestamp: %s", *until)
-	case flags.NArg() > 0 && (!*currentBoot || flags.Arg(0) != "0"):
-		return c.Refusef(1, "journalctl: the argument %s is not modelled by ksim; select a unit with -u", flags.Arg(0))
+	case *kernelOnly && len(*units) > 0:
+		return c.Refusef(1, "journalctl: -k together with -u is not modelled by ksim")
+	case len(matches) > 0:
+		return c.Refusef(1, "journalctl: the argument %s is not modelled by ksim; select a unit with -u", matches[0])
 	case *output != "short" && *output != "cat":
 		return c.Refusef(1, "journalctl: the output format %s is not modelled by ksim; there are short and cat", *output)
 	}
 	*units = r.expandUnitPatterns(*units)
 	lines := slices.DeleteFunc(r.journalEntries(*units), func(l journalEntry) bool {
 		isFromEarlierBoot := l.written < c.Env.Machine.BootTime()
-		return *currentBoot && isFromEarlierBoot || l.at.Before(from) || !to.IsZero() && l.at.After(to)
+		return (*currentBoot || *kernelOnly) && isFromEarlierBoot || l.at.Before(from) || !to.IsZero() && l.at.After(to)
 	})
 	n, err := strconv.Atoi(*count)
 	switch {

@@ -33,3 +33,4 @@ steps:
   - {run: 'scp -oBachMode=yes r cp-1:', exit: 255, output: Bad configuration option}
   - {run: "! rsync -e 'ssh -o Port=2222' r cp-1:", output: not modelled}
   - {run: "ssh -oBatchMode=yes -o 'StrictHostKeyChecking no' cp-1 true"}
+  - {run: ssh worker-1 journalctl -b -1, exit: 1, output: a boot other than the current one}
