@@ -224,24 +224,32 @@ func (k *crictlRun) images() int {
 // forEachContainer calls do for each container named by an ID prefix in the arguments, or for all containers with --all. what names
 // the action in error messages.
 func (k *crictlRun) forEachContainer(what string, do func(c *containerd.Container) error) int {
+	notFound := func(id string) error {
+		return fmt.Errorf("rpc error: code = NotFound desc = an error occurred when try to find container %q: not found", id)
+	}
+	return forEachID(k, what+" the container", k.runtime.AllContainers, func(c *containerd.Container) string { return c.ID }, notFound, do)
+}
+
+// forEachID calls do for each listed item whose ID starts with an argument, or with --all for every item. It returns the exit status.
+func forEachID[T any](k *crictlRun, what string, list func() []T, idOf func(T) string, notFound func(string) error, do func(T) error) int {
 	ids := k.flags.Args()
 	if k.boolFlag("all") {
 		ids = nil
-		for _, c := range k.runtime.AllContainers() {
-			ids = append(ids, c.ID)
+		for _, item := range list() {
+			ids = append(ids, idOf(item))
 		}
 	} else if len(ids) == 0 || slices.Contains(ids, "") {
 		return k.Failf(1, "FATA[0000] ID cannot be empty")
 	}
 	status := 0
 	for _, id := range ids {
-		i := slices.IndexFunc(k.runtime.AllContainers(), func(c *containerd.Container) bool { return strings.HasPrefix(c.ID, id) })
-		err := fmt.Errorf("rpc error: code = NotFound desc = an error occurred when try to find container %q: not found", id)
-		if i >= 0 {
-			err = do(k.runtime.AllContainers()[i])
+		items := list()
+		err := notFound(id)
+		if i := slices.IndexFunc(items, func(item T) bool { return strings.HasPrefix(idOf(item), id) }); i >= 0 {
+			err = do(items[i])
 		}
 		if err != nil {
-			status = k.Failf(1, "FATA[0000] %s the container %q: %v", what, id, err)
+			status = k.Failf(1, "FATA[0000] %s %q: %v", what, id, err)
 		}
 	}
 	return status
@@ -376,29 +384,11 @@ func runContainerdCommand(c *programCall) int {
 
 // forEachPod is like forEachContainer for pod sandboxes.
 func (k *crictlRun) forEachPod(what string, do func(s *containerd.Sandbox) error) int {
-	ids := k.flags.Args()
-	if k.boolFlag("all") {
-		ids = nil
-		for _, s := range k.runtime.Sandboxes() {
-			ids = append(ids, s.ID)
-		}
-	} else if len(ids) == 0 { // crictl prints its help, and succeeds
+	if k.flags.NArg() == 0 && !k.boolFlag("all") { // crictl prints its help, and succeeds
 		return k.Failf(0, "USAGE: crictl stopp|rmp POD-ID [POD-ID...]")
-	} else if slices.Contains(ids, "") {
-		return k.Failf(1, "FATA[0000] ID cannot be empty")
 	}
-	status := 0
-	for _, id := range ids {
-		sandboxes := k.runtime.Sandboxes()
-		err := errors.New("not found")
-		if i := slices.IndexFunc(sandboxes, func(s *containerd.Sandbox) bool { return strings.HasPrefix(s.ID, id) }); i >= 0 {
-			err = do(sandboxes[i])
-		}
-		if err != nil {
-			status = k.Failf(1, "FATA[0000] %s the pod sandbox %q: %v", what, id, err)
-		}
-	}
-	return status
+	notFound := func(string) error { return errors.New("not found") }
+	return forEachID(k, what+" the pod sandbox", k.runtime.Sandboxes, func(s *containerd.Sandbox) string { return s.ID }, notFound, do)
 }
 
 // stopPods implements stopp. The kubelet then gives each pod a new sandbox and new containers.
