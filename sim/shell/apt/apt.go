@@ -47,6 +47,7 @@ func aptGet(c *programCall) int {
 	changeHeld := false
 	downgrades := false
 	reinstall := false
+	onlyUpgrade := false
 	for _, arg := range c.Args[1:] {
 		switch {
 		case arg == "-y" || arg == "--yes" || arg == "--assume-yes" || arg == "-qq":
@@ -57,7 +58,9 @@ func aptGet(c *programCall) int {
 			downgrades = true
 		case arg == "--reinstall":
 			reinstall = true
-		case arg == "-q" || arg == "--no-install-recommends" || arg == "--only-upgrade":
+		case arg == "--only-upgrade":
+			onlyUpgrade = true
+		case arg == "-q" || arg == "--no-install-recommends":
 		case strings.HasPrefix(arg, "-"):
 			return c.Refusef(exitFailed, "E: Command line option %s is not understood (or not modelled by ksim)", arg)
 		default:
@@ -71,8 +74,8 @@ func aptGet(c *programCall) int {
 	case "update":
 		return aptGetUpdate(c)
 	case "install", "upgrade":
-		return (&transaction{programCall: c, isUpgradeCommand: words[0] == "upgrade", assumeYes: yes, allowHeld: changeHeld, allowDowngrades: downgrades,
-			reinstall: reinstall}).run(words[1:])
+		return (&transaction{programCall: c, isUpgradeCommand: words[0] == "upgrade", assumeYes: yes, allowHeld: changeHeld,
+			allowDowngrades: downgrades, reinstall: reinstall, onlyUpgrade: onlyUpgrade}).run(words[1:])
 	case "list":
 		for _, p := range packages.Installed(c.Env.Machine) {
 			if matchesAnyPattern(words[1:], p.Name) {
@@ -88,7 +91,7 @@ func aptGet(c *programCall) int {
 // transaction is one run of apt-get install or apt-get upgrade.
 type transaction struct {
 	*programCall
-	isUpgradeCommand, assumeYes, allowHeld, allowDowngrades, reinstall bool
+	isUpgradeCommand, assumeYes, allowHeld, allowDowngrades, reinstall, onlyUpgrade bool
 
 	requested                            []string // the Kubernetes packages named on the command line
 	installedPackages                    []packages.Package
@@ -238,6 +241,9 @@ func (g *transaction) addPackageRequest(request string) int {
 	}
 	now := g.findInstalled(name)
 	switch {
+	case now == nil && g.onlyUpgrade:
+		g.Printf("Skipping %s, it is not installed and only upgrades are requested.\n", name)
+		return 0
 	case now == nil && g.isUpgradeCommand && !given:
 		return 0
 	case now == nil:

@@ -34,3 +34,4 @@ steps:
   - {run: "! rsync -e 'ssh -o Port=2222' r cp-1:", output: not modelled}
   - {run: "ssh -oBatchMode=yes -o 'StrictHostKeyChecking no' cp-1 true"}
   - {run: ssh worker-1 journalctl -b -1, exit: 1, output: a boot other than the current one}
+  - {run: ssh worker-1 apt-get install -y --only-upgrade etcd-client, output: '(?s)Skipping etcd-client.* 0 newly installed'}
