@@ -61,12 +61,17 @@ type Certificate struct {
 	NotAfter        time.Time // zero means the certificate never expires
 	IsCA            bool
 	Usage           KeyUsage
-	AltNames        []string // the subject alternative names: DNS names and IP addresses
+	AltNames        []string // the subject alternative names: DNS names and IP addresses; see DNSNamePrefix
+	Serial          uint64   // the serial number that the issuer chose, or 0; see SerialNumber
 }
+
+// DNSNamePrefix marks an element of AltNames as a DNS name although it looks like an IP address.
+const DNSNamePrefix = "DNS:"
 
 // Sign returns the given certificate as issued by the CA c.
 func (c Certificate) Sign(template Certificate) Certificate {
 	template.Issuer, template.IssuerKey = c.Subject, c.Key
+	template.Serial = 0
 	return template
 }
 
@@ -76,14 +81,19 @@ func (c Certificate) DNSNamesAndIPs() (names, ips []string) {
 		if _, err := netip.ParseAddr(name); err == nil {
 			ips = append(ips, name)
 		} else {
-			names = append(names, name)
+			names = append(names, strings.TrimPrefix(name, DNSNamePrefix))
 		}
 	}
 	return names, ips
 }
 
 // SerialNumber returns a number that identifies the certificate.
-func (c Certificate) SerialNumber() uint64 { return xxhash.Sum64(c.fields()) >> 1 }
+func (c Certificate) SerialNumber() uint64 {
+	if c.Serial != 0 {
+		return c.Serial
+	}
+	return xxhash.Sum64(c.fields()) >> 1
+}
 
 // The types of PEM blocks.
 const (
@@ -113,6 +123,9 @@ func (c Certificate) fields() []byte {
 		if value != "" {
 			text = append(append(append(append(text, name...), ": "...), value...), '\n')
 		}
+	}
+	if c.Serial != 0 {
+		add("Serial", strconv.FormatUint(c.Serial, 10))
 	}
 	if c.Issuer != "" {
 		add("Issuer", "CN="+c.Issuer)
@@ -190,6 +203,8 @@ func (b pemBlock) parse() (c Certificate, ok bool) {
 	}
 	for line := range strings.SplitSeq(fields, "\n") {
 		switch name, value, _ := strings.Cut(line, ": "); name {
+		case "Serial":
+			c.Serial, _ = strconv.ParseUint(value, 10, 64) // cannot fail: the checksum is correct
 		case "Issuer":
 			c.Issuer = strings.TrimPrefix(value, "CN=")
 		case "Not Before":

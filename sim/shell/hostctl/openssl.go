@@ -81,9 +81,33 @@ func openssl(c *programCall) int {
 				call.addext = append(call.addext, args[0])
 			}
 		}
-		return command.run(call)
+		return call.runWithOutput(command.run)
 	}
 	return c.Refusef(1, "openssl: ksim has openssl %s", strings.Join(names, ", "))
+}
+
+// runWithOutput runs a command. With -out, all that the command prints goes to that file.
+func (c *opensslCall) runWithOutput(run func(*opensslCall) int) int {
+	if !c.has("-out") {
+		return run(c)
+	}
+	var output bytes.Buffer
+	stdout := c.Stdout
+	c.Stdout = &output
+	status := run(c)
+	c.Stdout = stdout
+	if status != 0 && output.Len() == 0 {
+		return status
+	}
+	return max(status, c.finish(c.write(c.given["-out"], output.Bytes())))
+}
+
+// print prints the parts of a certificate or request that the options ask for, and then its encoding unless -noout is given.
+func (c *opensslCall) print(found hardware.Certificate, encoded []byte) {
+	c.show(found)
+	if !c.has("-noout") {
+		c.Printf("%s", encoded)
+	}
 }
 
 func (c *opensslCall) has(option string) bool { return c.given[option] != "" }
@@ -132,11 +156,9 @@ func (c *opensslCall) readPrivateKey(file, what string) (hardware.KeyID, error) 
 	return key, nil
 }
 
-// write writes a result to a file, or to standard output if file is "".
+// write writes a result to a file.
 func (c *opensslCall) write(file string, text []byte) error {
-	if file == "" {
-		c.Printf("%s", text)
-	} else if c.Env.Machine.Disk().WriteFile(c.Env.PathOnMachine(file), text) != nil {
+	if c.Env.Machine.Disk().WriteFile(c.Env.PathOnMachine(file), text) != nil {
 		return fmt.Errorf("Can't open \"%s\" for writing, No such file or directory", file)
 	}
 	return nil
@@ -167,10 +189,10 @@ func (c *opensslCall) x509() int {
 		c.Printf("Certificate will not expire\n")
 		return 0
 	}
-	if c.has("-noout") {
-		return 0
+	if !c.has("-noout") {
+		c.Printf("%s", found.PEM())
 	}
-	return c.finish(c.write(c.given["-out"], found.PEM()))
+	return 0
 }
 
 // distinguishedName formats a subject or issuer. Go's x509 package, which kubeadm uses, puts the organizations first.
@@ -215,7 +237,8 @@ func (c *opensslCall) show(found hardware.Certificate) {
 		case "-issuer":
 			c.Printf("issuer=%s\n", distinguishedName(found.Issuer))
 		case "-serial":
-			c.Printf("serial=%016X\n", found.SerialNumber())
+			digits := fmt.Sprintf("%X", found.SerialNumber())
+			c.Printf("serial=%s%s\n", strings.Repeat("0", len(digits)%2), digits)
 		case "-modulus":
 			c.Printf("Modulus=%s\n", modulus(found.Key))
 		case "-pubkey":
@@ -232,7 +255,11 @@ func (c *opensslCall) show(found hardware.Certificate) {
 			if option == "-checkip" {
 				kind = "IP"
 			}
-			if found.VerifyHostname(c.given[option]) != nil {
+			name := c.given[option]
+			if option == "-checkhost" {
+				name = asDNSName(name)
+			}
+			if found.VerifyHostname(name) != nil {
 				negation = " NOT"
 			}
 			c.Printf("%s %s does%s match certificate\n", kind, c.given[option], negation)
@@ -250,7 +277,7 @@ func (c *opensslCall) show(found hardware.Certificate) {
 
 func (c *opensslCall) showText(found hardware.Certificate, begin, end string) {
 	const key = "        Subject Public Key Info:\n            Public Key Algorithm: rsaEncryption\n                Public-Key: (2048 bit)\n"
-	if c.Args[1] == "req" {
+	if c.Args[1] == "req" && !c.has("-x509") {
 		c.Printf("Certificate Request:\n    Data:\n        Version: 1 (0x0)\n        Subject: %s\n"+key+
 			"        Attributes:\n            Requested Extensions:\n%s", distinguishedName(found.Subject),
 			formatExtensions(found, "                ", "subjectAltName"))
@@ -307,7 +334,8 @@ func formatExtensions(found hardware.Certificate, indent, only string) string {
 }
 
 func (c *opensslCall) verify() int {
-	options := hardware.VerifyOptions{Now: c.Env.Machine.Clock().Now(), Host: cmp.Or(c.given["-verify_hostname"], c.given["-verify_ip"])}
+	options := hardware.VerifyOptions{Now: c.Env.Machine.Clock().Now(),
+		Host: cmp.Or(asDNSName(c.given["-verify_hostname"]), c.given["-verify_ip"])}
 	var intermediates hardware.Certificates
 	var err error
 	if file := c.given["-CAfile"]; file != "" {
@@ -394,7 +422,8 @@ func (c *opensslCall) rsa() int {
 	} else if c.has("-pubin") || c.has("-pubout") {
 		text = hardware.PublicKeyPEM(key)
 	}
-	return c.finish(c.write(c.given["-out"], text))
+	c.Printf("%s", text)
+	return 0
 }
 
 // digest implements openssl dgst, sha256 and md5.

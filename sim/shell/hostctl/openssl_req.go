@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,7 +19,8 @@ import (
 // prompts, passphrases, and other extensions.
 
 func (c *opensslCall) genrsa() int {
-	return c.finish(c.write(c.given["-out"], hardware.PrivateKeyPEM(c.Env.Machine.NewKey())))
+	c.Printf("%s", hardware.PrivateKeyPEM(c.Env.Machine.NewKey()))
+	return 0
 }
 
 func (c *opensslCall) req() int {
@@ -29,11 +31,8 @@ func (c *opensslCall) req() int {
 	if err != nil {
 		return c.finish(err)
 	}
-	c.show(request)
-	if c.has("-noout") {
-		return 0
-	}
-	return c.finish(c.write(c.given["-out"], request.RequestPEM()))
+	c.print(request, request.RequestPEM())
+	return 0
 }
 
 func (c *opensslCall) readRequest() (hardware.Certificate, error) {
@@ -71,7 +70,11 @@ func (c *opensslCall) newRequest() error {
 		cert.Key, err = c.readPrivateKey(c.given["-key"], "private key")
 	} else {
 		cert.Key = c.Env.Machine.NewKey()
-		err = c.write(cmp.Or(c.given["-keyout"], "privkey.pem"), hardware.PrivateKeyPEM(cert.Key))
+		if file := cmp.Or(c.given["-keyout"], "privkey.pem"); file == c.given["-out"] {
+			c.Printf("%s", hardware.PrivateKeyPEM(cert.Key))
+		} else {
+			err = c.write(file, hardware.PrivateKeyPEM(cert.Key))
+		}
 	}
 	switch {
 	case err != nil:
@@ -79,7 +82,8 @@ func (c *opensslCall) newRequest() error {
 	case c.has("-x509"):
 		return c.writeSigned(cert, cert)
 	}
-	return c.write(c.given["-out"], cert.RequestPEM())
+	c.print(cert, cert.RequestPEM())
+	return nil
 }
 
 // subject returns the subject in -subj, such as /CN=alice/O=dev, or else the one in the configuration.
@@ -164,7 +168,23 @@ func (c *opensslCall) writeSigned(ca, cert hardware.Certificate) error {
 	}
 	cert.NotBefore = c.Env.Machine.Clock().Now()
 	cert.NotAfter = cert.NotBefore.AddDate(0, 0, days).Truncate(time.Second)
-	return c.write(c.given["-out"], ca.Sign(cert).PEM())
+	cert = ca.Sign(cert)
+	if text := c.given["-set_serial"]; text != "" {
+		digits, base := text, 10
+		if hex, isHex := strings.CutPrefix(strings.ToLower(text), "0x"); isHex {
+			digits, base = hex, 16
+		}
+		cert.Serial, err = strconv.ParseUint(digits, base, 64)
+		if errors.Is(err, strconv.ErrSyntax) {
+			return sim.Refusalf("openssl x509: the serial number %s is invalid or not modelled by ksim", text)
+		}
+		if err != nil || cert.Serial == 0 {
+			cert.Serial = 0
+			c.Env.Machine.ReportUnmodeled("openssl -set_serial has no effect with 0 or more than 64 bits", "the real one uses the number")
+		}
+	}
+	c.print(cert, cert.PEM())
+	return nil
 }
 
 // opensslConfig holds the settings of a configuration file by section. Those before the first section are under "".
@@ -213,15 +233,18 @@ func (config opensslConfig) addExtensions(cert *hardware.Certificate, settings [
 		for item := range strings.SplitSeq(setting.value, ",") {
 			item = strings.TrimSpace(item)
 			kind, value, _ := strings.Cut(item, ":")
-			kind, _, _ = strings.Cut(kind, ".") // as in DNS.1
 			switch isNames := setting.name == "subjectAltName"; {
 			case isNames && strings.HasPrefix(item, "@"):
 				for _, name := range config[item[1:]] {
-					cert.AltNames = append(cert.AltNames, name.value)
+					if err := addAltName(cert, name.name, name.value); err != nil {
+						return err
+					}
 				}
-			case isNames && (kind == "DNS" || kind == "IP"):
-				cert.AltNames = append(cert.AltNames, value)
-			case isNames && item != "critical" && !strings.Contains(item, ":"):
+			case isNames && strings.Contains(item, ":"):
+				if err := addAltName(cert, kind, strings.TrimSpace(value)); err != nil {
+					return err
+				}
+			case isNames && item != "critical":
 				return fmt.Errorf("Error adding extensions: missing value: name=subjectAltName, value=%s", setting.value)
 			case setting.name == "basicConstraints" && kind == "CA":
 				cert.IsCA = strings.EqualFold(value, "true")
@@ -233,4 +256,26 @@ func (config opensslConfig) addExtensions(cert *hardware.Certificate, settings [
 		}
 	}
 	return nil
+}
+
+// addAltName adds a subject alternative name of a kind such as DNS or IP.1. Other kinds, such as email, are left out.
+func addAltName(cert *hardware.Certificate, kind, value string) error {
+	switch kind, _, _ = strings.Cut(kind, "."); kind {
+	case "DNS":
+		cert.AltNames = append(cert.AltNames, asDNSName(value))
+	case "IP":
+		if _, err := netip.ParseAddr(value); err != nil {
+			return fmt.Errorf("Error adding extensions: bad ip address: value=%s", value)
+		}
+		cert.AltNames = append(cert.AltNames, value)
+	}
+	return nil
+}
+
+// asDNSName returns the element of Certificate.AltNames that stands for a DNS name.
+func asDNSName(name string) string {
+	if _, err := netip.ParseAddr(name); err == nil {
+		return hardware.DNSNamePrefix + name
+	}
+	return name
 }

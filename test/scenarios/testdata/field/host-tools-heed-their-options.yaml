@@ -35,3 +35,9 @@ steps:
   - {run: "ssh -oBatchMode=yes -o 'StrictHostKeyChecking no' cp-1 true"}
   - {run: ssh worker-1 journalctl -b -1, exit: 1, output: a boot other than the current one}
   - {run: ssh worker-1 apt-get install -y --only-upgrade etcd-client, output: '(?s)Skipping etcd-client.* 0 newly installed'}
+  - run: |
+      echo subjectAltName=DNS:10.0.0.1 > e
+      openssl x509 -req -in r -signkey k -extfile e -set_serial 010 -out c
+      test -z "$(openssl x509 -in c -text -out t)"
+      grep DNS: t; openssl x509 -in t -noout -serial -checkip 10.0.0.1
+    output: '(?s)DNS:10.0.0.1.*serial=0A.*does NOT match'
