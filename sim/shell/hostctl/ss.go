@@ -48,6 +48,13 @@ func runSSCommand(c *programCall) int {
 	if err != nil {
 		return c.Failf(255, "ss: %v", err)
 	}
+	if *udp || !*tcp {
+		c.Env.Machine.ReportUnmodeled("ss shows no UDP or Unix sockets", "a real machine has some, for example for DNS")
+	}
+	sshd := hardware.SocketInfo{Listening: true, LocalPort: hardware.SSHPort}
+	if (*tcp || !*udp) && (states.listening || f.NArg() > 0) && filter(sshd) {
+		c.Env.Machine.ReportUnmodeled("ss does not show sshd", "a real machine listens on port 22")
+	}
 	var rows [][]string
 	if !*noHeader {
 		rows = append(rows, []string{"Netid", "State", "Recv-Q", "Send-Q", "Local Address", "Port", "Peer Address", "Port", "Process"})
