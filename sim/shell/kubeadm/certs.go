@@ -50,17 +50,40 @@ func (r *invocation) renewableCerts(localEtcd bool) []renewableCert {
 	return list
 }
 
-// read loads the current certificate from disk.
-func (c *renewableCert) read(r *invocation) (hardware.Certificate, error) {
+// path returns the file that holds the certificate.
+func (c *renewableCert) path(r *invocation) string {
 	if c.file != nil {
-		return c.file.ReadIn(r.Env.Machine, r.certDir)
+		return r.certDir + c.file.File + ".crt"
 	}
-	path := "/etc/kubernetes/" + c.name
+	return "/etc/kubernetes/" + c.name
+}
+
+// read loads the current certificate from disk. A damaged file gives the errors of phases/certs/renewal/readwriter.go.
+func (c *renewableCert) read(r *invocation) (hardware.Certificate, error) {
+	path := c.path(r)
 	text, err := r.Env.Machine.Disk().ReadFile(path)
 	if err != nil {
 		return hardware.Certificate{}, err
 	}
-	return controlplane.ClientCertificate(text)
+	if c.file != nil {
+		found, err := hardware.ParseCertificate(text)
+		if err != nil {
+			err = fmt.Errorf("failed to load existing certificate %s: error reading %s: %w", c.file.File, path, err)
+		}
+		return found, err
+	}
+	found, err := controlplane.ClientCertificate(text)
+	switch {
+	case err == nil:
+		return found, nil
+	case !errors.Is(err, hardware.ErrNoCertificate):
+		return found, fmt.Errorf("failed to load kubeConfig file %s: %w", path, err)
+	case !strings.Contains(string(text), "current-context"):
+		return found, fmt.Errorf("invalid kubeConfig file %s: missing context ", path)
+	case !strings.Contains(string(text), "client-certificate-data"):
+		return found, fmt.Errorf("kubeConfig file %s does not have an embedded client certificate", path)
+	}
+	return found, fmt.Errorf("kubeConfig file %s does not contain a valid client certificate: %w", path, err)
 }
 
 // isExternal reports whether the key of the certificate's CA is kept elsewhere, so that kubeadm cannot renew it.
@@ -236,6 +259,8 @@ func (r *invocation) checkCertExpiration() error {
 	for _, c := range r.renewableCerts(r.hasLocalEtcd()) {
 		found, err := c.read(r)
 		switch {
+		case err != nil && r.Env.Machine.Disk().Exists(c.path(r)):
+			return err
 		case err != nil && !authorities:
 			return fmt.Errorf("failed to load existing certificate %s: %w", c.name, err)
 		case err != nil:
@@ -260,6 +285,8 @@ func (r *invocation) checkCertExpiration() error {
 		if found, err := c.ReadIn(r.Env.Machine, r.certDir); err == nil {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%-8v\n", c.Name, found.NotAfter.UTC().Format(date), left(found),
 				yesOrNo(r.hasExternalCA(c.File)))
+		} else if path := r.certDir + c.File + ".crt"; r.Env.Machine.Disk().Exists(path) {
+			return fmt.Errorf("failed to load existing certificate %s: error reading %s: %w", c.File, path, err)
 		} else {
 			fmt.Fprintf(w, "!MISSING! %s\t\t\t\n", c.Name)
 		}
@@ -290,13 +317,16 @@ func (r *invocation) renewCertificate(name string) error {
 			continue
 		}
 		isManaged := slices.ContainsFunc(managed, func(other renewableCert) bool { return other.name == c.name })
-		if _, err := c.read(r); err != nil || !isManaged {
+		if !isManaged || !r.Env.Machine.Disk().Exists(c.path(r)) {
 			r.Printf("MISSING! %s\n", c.longName)
 			continue
 		}
 		if c.isExternal(r) {
 			r.Printf("Detected external %s, %s can't be renewed\n", c.signer, c.longName)
 			continue
+		}
+		if _, err := c.read(r); err != nil {
+			return err
 		}
 		if err := c.renew(r); err != nil {
 			return fmt.Errorf("failed to renew certificate %s: %w", c.name, err)

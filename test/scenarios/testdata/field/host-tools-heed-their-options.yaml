@@ -41,3 +41,7 @@ steps:
       test -z "$(openssl x509 -in c -text -out t)"
       grep DNS: t; openssl x509 -in t -noout -serial -checkip 10.0.0.1
     output: '(?s)DNS:10.0.0.1.*serial=0A.*does NOT match'
+  - {on: cp-1, run: 'echo garbage > /etc/kubernetes/super-admin.conf; kubeadm certs renew super-admin.conf', exit: 1,
+     output: failed to load kubeConfig file}
+  - {on: cp-1, run: 'echo x > /etc/kubernetes/pki/apiserver.crt; kubeadm certs check-expiration', exit: 1, output: any valid RSA}
+  - {on: cp-1, run: 'rm /etc/kubernetes/super-admin.conf; kubeadm certs renew super-admin.conf', output: MISSING}
