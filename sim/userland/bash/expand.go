@@ -37,7 +37,7 @@ func (r *runner) expandFields(io program.Streams, words ...*syntax.Word) ([]stri
 	}
 	var list []string
 	for _, word := range words {
-		fields, err := expandWord(r, word, io, func(c *expand.Config, w *syntax.Word) ([]string, error) { return expand.Fields(c, w) })
+		fields, err := expandWord(r, word, io, expandIntoFields)
 		if err != nil {
 			r.reportExpansionError(io, err)
 			return nil, false

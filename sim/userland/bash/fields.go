@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"mvdan.cc/sh/v3/expand"
+	"mvdan.cc/sh/v3/syntax"
 )
 
 // lineCharacter is a character of a line that the read builtin splits into fields.
@@ -69,4 +72,57 @@ func skipBlanks(line []lineCharacter) []lineCharacter {
 		line = line[1:]
 	}
 	return line
+}
+
+// expandIntoFields is expand.Fields for expandWord. The expand package drops empty fields, but in bash every character of IFS that is not
+// a blank ends a field. So unquoted expansions are done first, and empty quotes are put before each such character.
+func expandIntoFields(config *expand.Config, word *syntax.Word) ([]string, error) {
+	e := config.Env.(*wordExpander)
+	ifs := e.Vars["IFS"].String()
+	if strings.Trim(ifs, " \t\n") == "" {
+		return expand.Fields(config, word)
+	}
+	var parts []syntax.WordPart
+	for _, part := range word.Parts {
+		exp, isParameter := part.(*syntax.ParamExp)
+		if _, isCommand := part.(*syntax.CmdSubst); !isParameter && !isCommand {
+			parts = append(parts, part)
+			continue
+		}
+		var text string
+		var err error
+		if isParameter && exp.Exp == nil { // it may be a list, whose elements are separated like fields
+			var elements []string
+			elements, err = expand.Fields(config, &syntax.Word{Parts: []syntax.WordPart{&syntax.DblQuoted{Parts: []syntax.WordPart{part}}}})
+			_, size := utf8.DecodeRuneInString(ifs)
+			text = strings.Join(elements, ifs[:size])
+		} else {
+			text, err = expand.Literal(config, &syntax.Word{Parts: []syntax.WordPart{part}})
+		}
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, e.keepEmptyFields(text, ifs)...)
+	}
+	return expand.Fields(config, &syntax.Word{Parts: parts})
+}
+
+// keepEmptyFields returns unquoted expansions that yield the text, with empty quotes wherever a separator ends an empty field.
+func (e *wordExpander) keepEmptyFields(text, ifs string) []syntax.WordPart {
+	var parts []syntax.WordPart
+	start, fieldStart, isEmpty := 0, 0, true
+	for i, ch := range text {
+		switch {
+		case !strings.ContainsRune(ifs, ch):
+			isEmpty = false
+		case !strings.ContainsRune(" \t\n", ch):
+			if isEmpty {
+				parts = append(parts, e.storeResult(stringVariable(text[start:fieldStart]), nil), &syntax.SglQuoted{})
+				start = fieldStart
+			}
+			_, size := utf8.DecodeRuneInString(text[i:])
+			fieldStart, isEmpty = i+size, true
+		}
+	}
+	return append(parts, e.storeResult(stringVariable(text[start:]), nil))
 }
