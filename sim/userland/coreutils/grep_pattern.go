@@ -66,7 +66,9 @@ type grepSyntax struct {
 
 // compile returns a pattern that matches any of the given ones, or never matches if there are none.
 func (s grepSyntax) compile(patterns []string) (p grepPattern, err error) {
-	p.body = s.joinAlternatives(patterns)
+	if p.body, err = s.joinAlternatives(patterns); err != nil {
+		return p, err
+	}
 	if s.perl {
 		if p, err = parsePerlPattern(p.body); err != nil {
 			return p, err
@@ -102,19 +104,21 @@ func (s grepSyntax) compile(patterns []string) (p grepPattern, err error) {
 }
 
 // joinAlternatives returns one regular expression with an alternative for each line of the patterns.
-func (s grepSyntax) joinAlternatives(patterns []string) string {
+func (s grepSyntax) joinAlternatives(patterns []string) (_ string, err error) {
 	if len(patterns) == 0 {
-		return `[^\s\S]`
+		return `[^\s\S]`, nil
 	}
 	list := strings.Split(strings.Join(patterns, "\n"), "\n")
 	for i, one := range list {
 		if s.fixed {
 			list[i] = regexp.QuoteMeta(one)
 		} else if !s.perl {
-			list[i] = posixToRE2(one, s.extended, "")
+			if list[i], err = posixToRE2(one, s.extended, ""); err != nil {
+				return "", err
+			}
 		}
 	}
-	return strings.Join(list, "|")
+	return strings.Join(list, "|"), nil
 }
 
 // maxLookbehindBytes limits how far a match may look back into the previous one, so that long lines are not searched again and again.

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode"
+
+	"ksim/sim"
 )
 
 // bracketExprPattern matches the rest of a bracket expression after its opening [.
@@ -14,7 +16,7 @@ const sedEscapeLetters = "afnrtvx"
 
 // posixToRE2 converts a POSIX regular expression to RE2 syntax. A basic expression (grep, sed) writes \( \) \{ \} \| \+
 // \? where an extended one omits the backslash. escapeLetters lists the escapes such as \t that the command knows.
-func posixToRE2(pattern string, extended bool, escapeLetters string) string {
+func posixToRE2(pattern string, extended bool, escapeLetters string) (string, error) {
 	var b strings.Builder
 	for i := 0; i < len(pattern); i++ {
 		switch ch := pattern[i]; {
@@ -24,6 +26,9 @@ func posixToRE2(pattern string, extended bool, escapeLetters string) string {
 			b.WriteString("[" + quoteBackslashes(set, escapeLetters))
 		case ch == '\\' && i+1 < len(pattern):
 			i++
+			if '1' <= pattern[i] && pattern[i] <= '9' {
+				return "", sim.Refusalf(`the back-reference \%c in a pattern is not modelled by ksim`, pattern[i])
+			}
 			b.WriteString(escapeToRE2(pattern[i:i+1], extended, escapeLetters))
 		case extended:
 			b.WriteByte(ch)
@@ -34,7 +39,7 @@ func posixToRE2(pattern string, extended bool, escapeLetters string) string {
 			b.WriteByte(ch)
 		}
 	}
-	return b.String()
+	return b.String(), nil
 }
 
 // escapeToRE2 returns the RE2 syntax for a backslash followed by the character, outside of brackets.

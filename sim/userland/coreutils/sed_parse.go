@@ -218,7 +218,10 @@ func (p *sedParser) compile(pattern string, fold bool) (*regexp.Regexp, error) {
 	if err := checkSedEscapes(pattern); err != nil {
 		return nil, err
 	}
-	pattern = posixToRE2(pattern, p.extended, sedEscapeLetters)
+	pattern, err := posixToRE2(pattern, p.extended, sedEscapeLetters)
+	if err != nil {
+		return nil, err
+	}
 	if fold {
 		pattern = "(?i)" + pattern
 	}
