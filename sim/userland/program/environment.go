@@ -117,6 +117,20 @@ func (e *Environment) Clone() *Environment {
 	return &inner
 }
 
+// CloneExported returns a copy of the environment with only the variables that a newly started shell inherits.
+func (e *Environment) CloneExported() *Environment {
+	inner := *e
+	inner.Vars = map[string]expand.Variable{}
+	for name, v := range e.Vars { // any order: the result is a map
+		isArray := v.Kind == expand.Indexed || v.Kind == expand.Associative
+		if v.Exported && v.Set && !isArray && name != "IFS" {
+			inner.ExportVar(name, v.Str)
+		}
+	}
+	inner.AssignVar("PWD", e.Dir)
+	return &inner
+}
+
 // standardDirs are the directories that exist on every machine, even when empty (see hier(7)).
 var standardDirs = [...]string{"/", "/bin", "/etc", "/home", "/mnt", "/opt", HomeDir, "/srv", "/tmp", "/usr", "/usr/bin",
 	"/usr/local", "/usr/local/bin", "/var", "/var/lib", "/var/log", "/var/tmp"}

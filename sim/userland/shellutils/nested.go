@@ -181,7 +181,7 @@ func watch(c *program.Call) int {
 		var screen program.Pipe
 		streams := program.Streams{Stdout: &screen, Stderr: &screen}
 		c.Proc.SetCause(c.CauseEventID)
-		bash.New(c.Env.Clone(), c.FindProgram).RunScript(c.Proc, command, streams)
+		bash.New(c.Env.CloneExported(), c.FindProgram).RunScript(c.Proc, command, streams)
 		screen.CloseWrite()
 		if now := screen.ReadAll(c.Proc); first || now != last {
 			if !*untitled {

@@ -13,7 +13,7 @@ import (
 func runBash(c *program.Call) int {
 	invocation := bash.ParseInvocation(c.Args[1:])
 	name, args := c.Args[0], invocation.Operands
-	shell := bash.New(c.Env.Clone(), c.FindProgram)
+	shell := bash.New(c.Env.CloneExported(), c.FindProgram)
 	shell.SetInterpreter(name)
 	shell.AttachMainProcess()
 	if len(args) > 0 && !invocation.HasCommandFlag && !invocation.Stdin {
