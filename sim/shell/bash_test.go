@@ -31,7 +31,7 @@ func TestScriptsPrintWhatRealBashPrinted(t *testing.T) {
 func TestUnmodeledShellFeaturesAreRefusedOnStandardError(t *testing.T) {
 	for _, script := range []string{"exec >log 2>&1", "pushd /tmp", "getopts a x", "umask 077", "declare -n r=x",
 		"echo a | sed 's/\\o033//'", "declare -A m=([k]=v); echo ${m[k]/#v/w}",
-		`echo aa | grep -E '(a)\1'`, `echo aa0 | sed 's/\(a\)\10//'`} {
+		`echo aa | grep -E '(a)\1'`, `echo aa0 | sed 's/\(a\)\10//'`, "kill -9 -1", "kill $$", "kill -l"} {
 		l := newFakeCluster()
 		got := l.runScript(t, NewSession(l, "admin"), script)
 		assert.NotZero(t, got.ExitStatus, script)

@@ -85,6 +85,9 @@ func (q *processQuery) run(c *programCall, args []string) ([]listedProcess, int)
 		}
 		return nil, c.Failf(program.ExitUsage, "%s: %s\nTry `%[1]s --help' for more information.", c.Args[0], problem)
 	}
+	if q.newest && q.oldest {
+		return nil, c.Failf(program.ExitUsage, "\nUsage:\n %s [options] <pattern>", c.Args[0])
+	}
 	expression := q.flags.Arg(0)
 	if q.exact {
 		expression = "^(" + expression + ")$"
@@ -110,6 +113,9 @@ func (q *processQuery) run(c *programCall, args []string) ([]listedProcess, int)
 	case len(found) == 0 && !q.full && len(q.flags.Arg(0)) > maxCommLength && !strings.ContainsAny(q.flags.Arg(0), "|["):
 		c.Failf(1, "%s: pattern that searches for process name longer than 15 characters will result in zero matches\n"+
 			"Try `%[1]s -f' option to match against the complete command line.", c.Args[0])
+	}
+	if len(found) == 0 && (pattern.MatchString("sshd") || pattern.MatchString("systemd")) && c.Env.ContainerToHostPath == nil {
+		c.Env.Machine.ReportUnmodeled("pgrep and pkill do not find sshd or systemd", "a real machine has these processes")
 	}
 	if q.count {
 		c.Printf("%d\n", len(found))
@@ -160,12 +166,12 @@ func signalSender(c *programCall, name string) func(*hardware.Process) {
 	if name == "0" {
 		return func(*hardware.Process) {}
 	}
-	signal, known := bash.ParseSignal(strings.ToUpper(name))
-	if !known {
+	name = strings.ToUpper(name)
+	if _, known := bash.ParseSignal(name); !known {
 		c.Refusef(1, "%s: %s: the signal is not modelled by ksim; there are TERM, KILL, INT, HUP, STOP and CONT", c.Args[0], name)
 		return nil
 	}
-	return func(p *hardware.Process) { p.Signal(signal) }
+	return func(p *hardware.Process) { bash.SendSignal(p, name) }
 }
 
 func pkill(c *programCall) int {

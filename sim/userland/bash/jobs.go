@@ -283,24 +283,39 @@ func ParseSignal(name string) (sig hardware.Signal, ok bool) {
 	return sig, false
 }
 
+// SendSignal sends a signal that ParseSignal knows. HUP and INT arrive as TERM. That gives a notice, except for the programs of
+// Kubernetes and etcd, which all three signals end.
+func SendSignal(p *hardware.Process, name string) {
+	sig, _ := ParseSignal(name)
+	isSubstitute := sig == hardware.SIGTERM && name != "15" && !strings.HasSuffix(name, "TERM")
+	if isSubstitute && !strings.HasPrefix(p.Name, "kube") && p.Name != "etcd" {
+		p.ReportUnmodeled("SIGHUP and SIGINT are delivered as SIGTERM", "a real program may reload, ignore them or run another trap")
+	}
+	p.Signal(sig)
+}
+
 func (r *runner) kill(args []string, io program.Streams) int {
-	args, sig := args[1:], hardware.SIGTERM
-	probe := false
-	if len(args) > 0 && strings.HasPrefix(args[0], "-") {
-		name := args[0][1:]
+	args, signal := args[1:], "TERM"
+	if len(args) > 0 && strings.HasPrefix(args[0], "-") && args[0] != "--" {
+		signal = args[0][1:]
 		args = args[1:]
-		if (name == "s" || name == "n") && len(args) > 0 {
-			name, args = args[0], args[1:]
+		if signal == "l" || signal == "L" {
+			r.refuse(io, 1, "kill: the option -%s is not modelled by ksim", signal)
+			return 1
 		}
-		var known bool
-		sig, known = ParseSignal(name)
-		if name == "0" {
-			probe = true
-		} else if !known {
-			r.refuse(io, 1, "kill: %s: the signal is not modelled by ksim; there are TERM, KILL, INT, HUP, STOP and CONT", name)
+		if (signal == "s" || signal == "n") && len(args) > 0 {
+			signal, args = args[0], args[1:]
+		}
+		signal = strings.ToUpper(signal)
+		if _, known := ParseSignal(signal); !known && signal != "0" {
+			r.refuse(io, 1, "kill: %s: the signal is not modelled by ksim; there are TERM, KILL, INT, HUP, STOP and CONT", signal)
 			return 1
 		}
 	}
+	if len(args) > 0 && args[0] == "--" {
+		args = args[1:]
+	}
+	probe := signal == "0"
 	if len(args) == 0 {
 		r.fail(io, program.ExitUsage, "kill: usage: kill [-s sigspec | -n signum | -sigspec] pid | jobspec ...")
 		return program.ExitUsage
@@ -308,7 +323,13 @@ func (r *runner) kill(args []string, io program.Streams) int {
 	status := 0
 	for _, name := range args {
 		process := r.findProcess(name)
+		pid, err := strconv.Atoi(name)
+		isUnlisted := process == nil && err == nil && (pid <= 1 || pid == shellPID || pid == shellPID-1)
 		switch {
+		case isUnlisted && probe && pid >= -1: // these processes always exist
+		case isUnlisted:
+			r.refuse(io, 1, "kill: %s: signalling a process group, PID 1, the shell or its parent is not modelled by ksim", name)
+			status = 1
 		case process == nil && strings.HasPrefix(name, "%"):
 			r.fail(io, 1, "kill: %s: no such job", name)
 			status = 1
@@ -319,7 +340,7 @@ func (r *runner) kill(args []string, io program.Streams) int {
 			r.fail(io, 1, "kill: (%s) - No such process", name)
 			status = 1
 		case !probe:
-			process.Signal(sig)
+			SendSignal(process, signal)
 		}
 	}
 	return status
