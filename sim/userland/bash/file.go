@@ -33,7 +33,7 @@ func (r *runner) tryRunFile(args []string, io program.Streams) bool {
 		if !strings.HasPrefix(string(file), "#!") && strings.ContainsAny(string(file), "<\x00") {
 			return false // probably an HTML page that was downloaded instead of the program
 		}
-		shell := New(r.Clone(), r.FindProgram).WithParams(name, args[1:])
+		shell := New(r.CloneExported(), r.FindProgram).WithParams(name, args[1:])
 		shell.SetStopsAtFailure(false) // a script file chooses its own options
 		if !kept {
 			shell.DistrustInput()
