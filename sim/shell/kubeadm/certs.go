@@ -66,11 +66,11 @@ func (c *renewableCert) read(r *invocation) (hardware.Certificate, error) {
 		return hardware.Certificate{}, err
 	}
 	if c.file != nil {
-		found, err := hardware.ParseCertificate(text)
+		list, err := hardware.ParseCertificates(text)
 		if err != nil {
 			err = fmt.Errorf("failed to load existing certificate %s: error reading %s: %w", c.file.File, path, err)
 		}
-		return found, err
+		return list.First(), err
 	}
 	found, err := controlplane.ClientCertificate(text)
 	switch {
@@ -83,7 +83,7 @@ func (c *renewableCert) read(r *invocation) (hardware.Certificate, error) {
 	case !strings.Contains(string(text), "client-certificate-data"):
 		return found, fmt.Errorf("kubeConfig file %s does not have an embedded client certificate", path)
 	}
-	return found, fmt.Errorf("kubeConfig file %s does not contain a valid client certificate: %w", path, err)
+	return found, fmt.Errorf("kubeConfig file %s does not contain a valid client certificate: %w", path, hardware.ErrEmptyBundle)
 }
 
 // isExternal reports whether the key of the certificate's CA is kept elsewhere, so that kubeadm cannot renew it.
@@ -286,7 +286,7 @@ func (r *invocation) checkCertExpiration() error {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%-8v\n", c.Name, found.NotAfter.UTC().Format(date), left(found),
 				yesOrNo(r.hasExternalCA(c.File)))
 		} else if path := r.certDir + c.File + ".crt"; r.Env.Machine.Disk().Exists(path) {
-			return fmt.Errorf("failed to load existing certificate %s: error reading %s: %w", c.File, path, err)
+			return fmt.Errorf("failed to load existing certificate %s: error reading %s: %w", c.File, path, hardware.ErrEmptyBundle)
 		} else {
 			fmt.Fprintf(w, "!MISSING! %s\t\t\t\n", c.Name)
 		}
