@@ -3,7 +3,6 @@ package shell
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -51,14 +50,18 @@ func applySSHSettings(m *hardware.Machine, settings []string) (time.Duration, er
 		case slices.Contains(strings.Fields(unmodeledSSHKeywords), keyword):
 			m.ReportUnmodeled("ssh -o "+words[0]+" has no effect", "the real ssh applies it")
 		case keyword == "connecttimeout":
-			seconds, err := strconv.Atoi(strings.TrimSuffix(words[1], "s"))
-			if err != nil || seconds < 0 {
+			limit, err := time.ParseDuration(words[1])
+			if err != nil {
+				limit, err = time.ParseDuration(words[1] + "s")
+			}
+			if err != nil || limit < 0 || limit%time.Second != 0 {
 				return 0, sim.Refusalf("ssh: the option %s is invalid or not modelled by ksim; give a number of seconds", setting)
 			}
 			timeout = synRetryTimeout
-			if seconds > 0 && seconds < int(synRetryTimeout/time.Second) {
-				timeout = time.Duration(seconds) * time.Second
+			if limit > 0 {
+				timeout = min(limit, synRetryTimeout)
 			}
+		case (keyword == "proxyjump" || keyword == "proxycommand") && words[1] == "none":
 		case slices.Contains([]string{"port", "hostname", "proxyjump", "proxycommand"}, keyword):
 			return 0, sim.Refusalf("ssh: the option %s is not modelled by ksim", setting)
 		default:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -132,6 +133,9 @@ func (c *opensslCall) signAndWrite(cert hardware.Certificate) error {
 		return err
 	}
 	section := cmp.Or(c.given["-extensions"], config.value("", "extensions"))
+	if section == "default" {
+		section = ""
+	}
 	if c.has("-extfile") && section != "" && config[section] == nil {
 		return fmt.Errorf("Error checking extension section %s", section)
 	}
@@ -204,6 +208,9 @@ func (c *opensslCall) readConfig(file string) (opensslConfig, error) {
 	return parseOpenSSLConfig(string(text)), nil
 }
 
+// configVariable matches a reference to an earlier setting, such as $name or ${name}.
+var configVariable = regexp.MustCompile(`\$(\w+|\{\w+\})`)
+
 func parseOpenSSLConfig(text string) opensslConfig {
 	config, section := opensslConfig{}, ""
 	for line := range strings.Lines(text) {
@@ -211,8 +218,16 @@ func parseOpenSSLConfig(text string) opensslConfig {
 		line = strings.TrimSpace(line)
 		if strings.HasPrefix(line, "[") {
 			section = strings.Trim(line, "[] \t")
+			if section == "default" {
+				section = ""
+			}
+			config[section] = append([]opensslSetting{}, config[section]...) // an empty section exists too
 		} else if name, value, found := strings.Cut(line, "="); found {
-			config[section] = append(config[section], opensslSetting{strings.TrimSpace(name), strings.TrimSpace(value)})
+			value = configVariable.ReplaceAllStringFunc(strings.TrimSpace(value), func(reference string) string {
+				variable := strings.Trim(reference, "${}")
+				return cmp.Or(config.value(section, variable), config.value("", variable), reference)
+			})
+			config[section] = append(config[section], opensslSetting{strings.TrimSpace(name), value})
 		}
 	}
 	return config
@@ -234,6 +249,8 @@ func (config opensslConfig) addExtensions(cert *hardware.Certificate, settings [
 			item = strings.TrimSpace(item)
 			kind, value, _ := strings.Cut(item, ":")
 			switch isNames := setting.name == "subjectAltName"; {
+			case isNames && strings.Contains(item, "$"):
+				return sim.Refusalf("openssl: the variable in %s is undefined or not modelled by ksim", item)
 			case isNames && strings.HasPrefix(item, "@"):
 				for _, name := range config[item[1:]] {
 					if err := addAltName(cert, name.name, name.value); err != nil {

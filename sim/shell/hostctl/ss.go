@@ -15,8 +15,8 @@ import (
 )
 
 // Models ss (iproute2 6.1) for listening and established TCP sockets, with its filters by state, address and port. Leaves
-// out: UDP and Unix sockets, connections that are being opened or closed, sshd, and the listeners of containers that have no
-// simulated process. Send-Q counts blocked messages instead of bytes.
+// out: UDP and Unix sockets, connections that are being opened or closed, sshd's process and connections, and the listeners of
+// containers that have no simulated process. Send-Q counts blocked messages instead of bytes.
 
 // socketFilter selects sockets.
 type socketFilter func(hardware.SocketInfo) bool
@@ -48,19 +48,16 @@ func runSSCommand(c *programCall) int {
 	if err != nil {
 		return c.Failf(255, "ss: %v", err)
 	}
-	if *udp || !*tcp {
-		c.Env.Machine.ReportUnmodeled("ss shows no UDP or Unix sockets", "a real machine has some, for example for DNS")
-	}
-	sshd := hardware.SocketInfo{Listening: true, LocalPort: hardware.SSHPort}
-	if (*tcp || !*udp) && (states.listening || f.NArg() > 0) && filter(sshd) {
-		c.Env.Machine.ReportUnmodeled("ss does not show sshd", "a real machine listens on port 22")
+	if *udp && !*tcp {
+		c.Env.Machine.ReportUnmodeled("ss shows no UDP sockets", "a real machine has some, for example for DNS")
 	}
 	var rows [][]string
 	if !*noHeader {
 		rows = append(rows, []string{"Netid", "State", "Recv-Q", "Send-Q", "Local Address", "Port", "Peer Address", "Port", "Process"})
 	}
 	descriptors := map[*hardware.Process]int{}
-	for _, s := range c.Env.Machine.Sockets() {
+	sshd := hardware.SocketInfo{Listening: true, LocalIP: "0.0.0.0", LocalPort: hardware.SSHPort}
+	for _, s := range slices.Insert(c.Env.Machine.Sockets(), 0, sshd) {
 		descriptors[s.Process]++
 		if (*tcp || !*udp) && (s.Listening && states.listening || !s.Listening && states.established) && filter(s) {
 			rows = append(rows, socketRow(s, *processes, 2+descriptors[s.Process]))

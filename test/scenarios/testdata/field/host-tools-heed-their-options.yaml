@@ -45,3 +45,9 @@ steps:
      output: failed to load kubeConfig file}
   - {on: cp-1, run: 'echo x > /etc/kubernetes/pki/apiserver.crt; kubeadm certs check-expiration', exit: 1, output: any valid RSA}
   - {on: cp-1, run: 'rm /etc/kubernetes/super-admin.conf; kubeadm certs renew super-admin.conf', output: MISSING}
+  - {run: "ssh -o ConnectTimeout=1m -o ProxyJump=none cp-1 ss -ltn", output: '0.0.0.0:22 '}
+  - run: |
+      printf 'names=DNS:a\n[empty]\n[v3]\nsubjectAltName=$names\n' > e
+      openssl x509 -req -in r -signkey k -extfile e -extensions empty -out c
+      openssl x509 -req -in r -signkey k -extfile e -extensions v3 -noout -text
+    output: 'DNS:a\b'
