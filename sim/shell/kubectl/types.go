@@ -213,6 +213,12 @@ func (k *kubectl) parseTargets(args []string) ([]resourceTarget, error) {
 					"resource/name form (e.g. 'kubectl get resource/<resource_name>' instead of 'kubectl get " +
 					"resource resource/<resource_name>'")
 			}
+			if strings.Contains(name, "/") {
+				return nil, usageErrorf("arguments in resource/name form may not have more than one slash")
+			}
+			if kind == "" || name == "" {
+				return nil, usageErrorf("arguments in resource/name form must have a single resource and name")
+			}
 			res, err := k.resourceOf(kind)
 			if err != nil {
 				return nil, err
@@ -222,7 +228,11 @@ func (k *kubectl) parseTargets(args []string) ([]resourceTarget, error) {
 		return list, nil
 	}
 	var resources []*api.Resource
-	for _, kind := range strings.Split(args[0], ",") {
+	kinds := strings.Split(args[0], ",")
+	for i, kind := range kinds {
+		if slices.Contains(kinds[:i], kind) {
+			continue
+		}
 		in, err := k.resourcesInCategory(kind)
 		if err != nil {
 			return nil, err
@@ -236,6 +246,9 @@ func (k *kubectl) parseTargets(args []string) ([]resourceTarget, error) {
 			return nil, err
 		}
 		resources = append(resources, res)
+	}
+	if slices.Contains(args[1:], "") { // a target without a name would stand for all objects
+		return nil, usageErrorf("resource name may not be empty")
 	}
 	for _, res := range resources {
 		if len(args) == 1 {
