@@ -1,8 +1,10 @@
 package kubectl
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -10,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/shell/kubectl/output"
 )
@@ -94,8 +97,12 @@ func (g *getter) validate(args []string) error {
 		return usageErrorf("arguments may not be passed when --raw is specified")
 	case g.stringFlag("raw") != "" && (g.boolFlag("watch") || g.boolFlag("watch-only") || g.stringFlag("selector") != ""):
 		return usageErrorf("--raw may not be specified with other flags that filter the server request or alter the output")
+	case g.stringFlag("raw") != "" && g.format.Name != "":
+		return usageErrorf("--raw and --output are mutually exclusive")
 	case g.stringFlag("raw") != "":
 		return nil
+	case !g.boolFlag("server-print") && g.format.IsTable():
+		return sim.Refusalf("--server-print=false of kubectl get is not modelled by ksim")
 	case len(args) == 0 && g.flags.Lookup("filename").Value.String() == "[]":
 		g.Failf(1, "You must specify the type of resource to get. %s\n", apiResourcesHint)
 		return usageErrorWithHelpf("get", "Required resource not specified.\nUse \"kubectl explain <resource>\" for a "+
@@ -113,6 +120,9 @@ const apiResourcesHint = "Use \"kubectl api-resources\" for a complete list of s
 // requestedTargets returns the targets named by the arguments or files (cli-runtime pkg/resource/builder.go).
 func (k *kubectl) requestedTargets(args []string) ([]resourceTarget, error) {
 	if k.flags.Lookup("filename").Value.String() != "[]" {
+		if len(args) > 0 {
+			return nil, errFilesAndArguments
+		}
 		documents, problems := k.readManifestDocuments()
 		var list []resourceTarget
 		for i := range documents {
@@ -130,7 +140,9 @@ func (k *kubectl) requestedTargets(args []string) ([]resourceTarget, error) {
 	switch named := len(list) > 0 && list[0].name != ""; {
 	case named && filtered:
 		return nil, usageErrorf("name cannot be provided when a selector is specified")
-	case named && k.boolFlag("all-namespaces"):
+	case !named && k.hasFlag("subresource"):
+		return nil, usageErrorf("subresource cannot be used when bulk resources are specified")
+	case named && k.boolFlag("all-namespaces") && slices.ContainsFunc(list, func(t resourceTarget) bool { return t.resource.Namespaced }):
 		return nil, usageErrorf("a resource cannot be retrieved by name across all namespaces")
 	}
 	return list, nil
@@ -158,10 +170,12 @@ func (g *getter) printTables(found []fetchResult, problems []error) error {
 			out.needsBlankLine = last != nil && !g.options.NoHeaders && out.written > 0
 			printer, last = g.tablePrinter(f.resource), f.resource
 		}
-		if t := g.sortedTable(f); t != nil {
-			if err := printer.PrintObj(t, w); err != nil {
-				return err
-			}
+		t, err := g.sortedTable(f)
+		if err == nil && t != nil {
+			err = printer.PrintObj(t, w)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	w.Flush()
@@ -183,16 +197,20 @@ func (g *getter) tablePrinter(res *api.Resource) output.Printer {
 	return &options
 }
 
-// sortedTable returns a result's table, sorted by --sort-by. If sorting fails it returns nil, and kubectl silently
-// prints nothing.
-func (g *getter) sortedTable(f fetchResult) *metav1.Table {
+// sortedTable returns a result's table, sorted by --sort-by. If the field is not found it returns nil, and kubectl
+// silently prints nothing.
+func (g *getter) sortedTable(f fetchResult) (*metav1.Table, error) {
 	if g.sortBy != "" && len(f.objects) > 1 {
 		var err error
-		if f.table.Rows, err = sortByObjectOrder(g, f.objects, f.table.Rows); err != nil {
-			return nil
+		f.table.Rows, err = sortByObjectOrder(g, f.objects, f.table.Rows)
+		if errors.Is(err, output.ErrUnsortable) {
+			return nil, err
+		}
+		if err != nil {
+			return nil, nil
 		}
 	}
-	return f.table
+	return f.table, nil
 }
 
 // sortByObjectOrder sorts list, which has one entry per object, in the order that --sort-by gives the objects.
@@ -221,7 +239,7 @@ func (g *getter) printObjects(found []fetchResult, problems []error) error {
 	for _, f := range found {
 		objects = append(objects, f.objects...)
 	}
-	if len(found) == 0 && g.boolFlag("ignore-not-found") {
+	if len(objects) == 0 && g.boolFlag("ignore-not-found") {
 		return utilerrors.NewAggregate(problems)
 	}
 	printer, err := g.format.Printer()

@@ -35,6 +35,8 @@ Example resource specifications include:
    '<resource> <name>'
    '<resource>'`
 
+var errFilesAndArguments = errors.New("when paths, URLs, or stdin is provided as input, you may not specify resource arguments as well")
+
 // hasFlag reports whether the command defines the flag and its value is neither empty nor false.
 func (k *kubectl) hasFlag(flag string) bool {
 	f := k.flags.Lookup(flag)
@@ -46,8 +48,7 @@ func (k *kubectl) hasFlag(flag string) bool {
 func (k *kubectl) selectObjects(args []string, byType bool) ([]*resourceInfo, error) {
 	if k.hasFlag("filename") || k.hasFlag("kustomize") {
 		if len(args) > 0 {
-			return nil, errors.New("when paths, URLs, or stdin is provided as input, you may not specify resource " +
-				"arguments as well")
+			return nil, errFilesAndArguments
 		}
 		return k.resourceInfosFromFiles()
 	}

@@ -2,6 +2,7 @@ package output
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -11,6 +12,9 @@ import (
 )
 
 // Models --sort-by (kubectl pkg/cmd/get/sorter.go, v0.36). Leaves out: sorting by fields that are lists or objects.
+
+// ErrUnsortable is wrapped by the error for a field whose values have no order.
+var ErrUnsortable = errors.New("unsortable type")
 
 // IndexesSortedByField returns the indexes of objects sorted by the field at path. The sort is stable, unlike kubectl's. It
 // returns an error if the path is invalid, no object has the field, or the field's type is not sortable.
@@ -44,7 +48,7 @@ func IndexesSortedByField(objects []map[string]any, path string) ([]int, error) 
 	slices.SortStableFunc(order, func(a, b int) int {
 		c, err := compareFieldValues(values[a], values[b])
 		if err != nil {
-			sortErr = fmt.Errorf("Field %s in %T is an unsortable type: %s, err: %v", template, objects, values[a].Kind(), err)
+			sortErr = fmt.Errorf("Field %s in %T is an %w: %s, err: %v", template, objects, ErrUnsortable, values[a].Kind(), err)
 		}
 		return c
 	})
