@@ -34,9 +34,15 @@ func runEvents(k *kubectl, _ []string) error {
 	if err != nil {
 		return err
 	}
+	var printer output.Printer // nil for the table
+	if k.hasFlag("output") {
+		if printer, err = k.outputFormat().Printer(); err != nil {
+			return err
+		}
+	}
 	r := &api.Request{Verb: api.List, Resource: api.Events, Namespace: k.namespaceToList(api.Events), FieldSelector: about}
 	if k.boolFlag("watch") {
-		return k.watchEvents(r, wanted)
+		return k.watchEvents(r, wanted, printer)
 	}
 	resp, err := k.sendRequest(r)
 	if err != nil {
@@ -57,12 +63,10 @@ func runEvents(k *kubectl, _ []string) error {
 		return nil
 	}
 	slices.SortStableFunc(found, func(a, b api.Object) int { return EventLastSeen(a).Compare(EventLastSeen(b)) })
-	if k.stringFlag("output") != "" {
-		printer, err := k.outputFormat().Printer()
-		if err != nil {
-			return err
-		}
-		return printer.PrintObj(k.singleObjectOrList(found, false), k.Stdout)
+	if printer != nil {
+		list := k.singleObjectOrList(found, false)
+		list.GetObjectKind().SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("EventList"))
+		return printer.PrintObj(list, k.Stdout)
 	}
 	w := output.NewTabWriter(k.Stdout)
 	defer w.Flush()
@@ -143,11 +147,11 @@ func (k *kubectl) printEventRow(w io.Writer, e *corev1.Event) {
 }
 
 // watchEvents prints the existing events, which cover the last hour, and then new ones as they arrive.
-func (k *kubectl) watchEvents(r *api.Request, wanted func(*corev1.Event) bool) error {
+func (k *kubectl) watchEvents(r *api.Request, wanted func(*corev1.Event) bool, printer output.Printer) error {
 	began := k.proc.Now()
 	events := sim.NewQueue[*api.WatchEvent](k.proc.Kernel())
 	r.Verb = api.Watch
-	cancel := k.client.Watch(r, func(e api.WatchEvent) { events.Put(&e) }, func(error) { events.Put(nil) })
+	cancel := k.client.Watch(r, func(e api.WatchEvent) { events.Put(&e) }, func(err error) { events.Put(k.endOfWatch(err)) })
 	defer cancel()
 	out := &closeDetectingWriter{out: k.Stdout}
 	w := output.NewTabWriter(out)
@@ -160,6 +164,11 @@ func (k *kubectl) watchEvents(r *api.Request, wanted func(*corev1.Event) bool) e
 		case event.Type == api.Error:
 			return event.Err
 		case event.Type != api.Added && event.Type != api.Modified || !wanted(event.Object.(*corev1.Event)):
+			continue
+		case printer != nil:
+			if err := printer.PrintObj(k.toUnstructured(event.Object), out); err != nil {
+				return err
+			}
 			continue
 		case !headed:
 			k.printEventHeader(w)

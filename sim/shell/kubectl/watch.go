@@ -1,6 +1,7 @@
 package kubectl
 
 import (
+	"errors"
 	"time"
 
 	"github.com/liggitt/tabwriter"
@@ -12,6 +13,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/api/metrics"
+	"ksim/sim/hardware"
 	"ksim/sim/shell/kubectl/output"
 )
 
@@ -79,9 +81,20 @@ func (g *getter) watch(asked []resourceTarget) error {
 	}
 	cancel := g.client.Watch(&api.Request{Verb: api.Watch, Resource: t.resource, Namespace: g.namespaceToList(t.resource),
 		LabelSelector: byLabel, FieldSelector: byField, ResourceVersion: from, AsTable: g.format.IsTable()},
-		func(e api.WatchEvent) { w.events.Put(&e) }, func(error) { w.events.Put(nil) })
+		func(e api.WatchEvent) { w.events.Put(&e) }, func(err error) { w.events.Put(g.endOfWatch(err)) })
 	defer cancel()
 	return w.follow(began)
+}
+
+// endOfWatch returns an error event if a watch could not be opened, and nil if it ended in any other way.
+func (k *kubectl) endOfWatch(err error) *api.WatchEvent {
+	if status, ok := errors.AsType[*apierrors.StatusError](err); ok {
+		return &api.WatchEvent{Type: api.Error, Err: status}
+	}
+	if errors.Is(err, hardware.ErrRefused) {
+		return &api.WatchEvent{Type: api.Error, Err: &connectionError{server: k.server, err: err}}
+	}
+	return nil
 }
 
 func (g *getter) watchPrinter(res *api.Resource) (output.Printer, error) {
