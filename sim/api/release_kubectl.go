@@ -13,6 +13,7 @@ type KubectlBehavior struct {
 	ExecUsesWebSockets      bool   // exec and attach use WebSockets; with SPDY, a closed connection looks like success
 	PortForwardExitsOnError bool   // kubectl port-forward fails when it cannot forward a connection or loses the pod
 	WaitForMultiple         bool   // the --for of kubectl wait may be repeated
+	LogsFollowRetries       bool   // kubectl logs -f repeats a request that the server rejects
 	KYAMLOutput             bool   // --output=kyaml exists
 	KustomizeVersion        string // the version of the kustomize library; "" if kubectl does not report it
 
@@ -56,6 +57,7 @@ func kubectlBehaviorOf(minor int) KubectlBehavior {
 		ExecUsesWebSockets:      minor >= 30,
 		PortForwardExitsOnError: minor >= 23,
 		WaitForMultiple:         minor >= 36,
+		LogsFollowRetries:       minor >= 36,
 		KYAMLOutput:             minor >= 35,
 		// Source: go.mod of k8s.io/kubectl.
 		KustomizeVersion: valueForMinor(minor, "",

@@ -37,7 +37,7 @@ func (q *request) proxyToKubelet(p *sim.Proc) (*api.Response, error) {
 	}
 	switch {
 	case pod.Spec.NodeName != "":
-	case q.Subresource == "log" && q.IsStreaming:
+	case q.Subresource == "log":
 		return &api.Response{Status: 204}, nil
 	default:
 		return nil, apierrors.NewBadRequest(fmt.Sprintf("pod %s does not have a host assigned", pod.Name))

@@ -34,6 +34,8 @@ func runLogs(k *kubectl, args []string) error {
 		return usageErrorf("only one of -c or an inline [CONTAINER] arg is allowed")
 	case k.boolFlag("all-containers") && (k.flags.Changed("container") || len(args) == 2):
 		return usageErrorf("--all-containers=true should not be specified with container name %s", k.stringFlag("container"))
+	case k.podRunningTimeout() <= 0:
+		return usageErrorf("--pod-running-timeout must be higher than zero")
 	}
 	container := k.stringFlag("container")
 	if len(args) == 2 {
@@ -69,6 +71,11 @@ func runLogs(k *kubectl, args []string) error {
 		return nil
 	}
 	return k.followLogs(streams)
+}
+
+func (k *kubectl) podRunningTimeout() time.Duration {
+	timeout, _ := k.flags.GetDuration("pod-running-timeout") // an undefined flag yields 0
+	return timeout
 }
 
 // applyIgnoreErrorsFlag prints err and returns nil if --ignore-errors is set. Otherwise it returns err.
@@ -157,6 +164,11 @@ func (k *kubectl) podsFor(obj api.Object) ([]*corev1.Pod, error) {
 		return nil, usageErrorf("cannot %s %s: selector for %s not implemented", what, kind, kind)
 	}
 	found, err := k.list(api.Pods, selector, nil)
+	deadline := k.proc.Now().Add(k.podRunningTimeout())
+	for k.verb == "logs" && err == nil && len(found) == 0 && k.proc.Now() < deadline { // the real kubectl watches for the first pod
+		k.proc.Sleep(min(time.Second, deadline.Sub(k.proc.Now())))
+		found, err = k.list(api.Pods, selector, nil)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -237,6 +249,10 @@ func (k *kubectl) chooseContainer(pod *corev1.Pod, name string) (string, error) 
 	}
 	if name == "" {
 		name = pod.Annotations["kubectl.kubernetes.io/default-container"]
+		if k.verb == "logs" && name != "" && !slices.Contains(containerNames(pod), name) {
+			k.Failf(0, "Default container name %q not found in pod %s", name, pod.Name)
+			name = ""
+		}
 	}
 	if name == "" {
 		name = pod.Spec.Containers[0].Name

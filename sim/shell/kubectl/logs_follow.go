@@ -10,6 +10,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -36,11 +37,29 @@ func (s *logStream) printInitial() error {
 		return err
 	}
 	if s.boolFlag("follow") {
-		return s.printNext(options)
+		return s.startFollowing(options)
 	}
 	text, err := s.callPodSubresource(s.pod, "log", s.container, options)
 	s.write(text)
 	return err
+}
+
+// startFollowing prints the first part of a followed log. Since v1.36, kubectl repeats a rejected request every second, which
+// gives the container time to start.
+func (s *logStream) startFollowing(options url.Values) error {
+	deadline := s.proc.Now().Add(s.podRunningTimeout())
+	for {
+		err := s.printNext(options)
+		_, rejected := errors.AsType[*apierrors.StatusError](err)
+		if !rejected || !s.clientRelease().Kubectl.LogsFollowRetries || s.boolFlag("ignore-errors") {
+			return err
+		}
+		s.Failf(0, "%v", err)
+		s.proc.Sleep(max(min(time.Second, deadline.Sub(s.proc.Now())), 0))
+		if s.proc.Now() >= deadline {
+			return errors.New("context deadline exceeded")
+		}
+	}
 }
 
 // printNext waits for the next part of the log and prints it.
@@ -53,6 +72,10 @@ func (s *logStream) printNext(options url.Values) error {
 	text, err := s.callPodSubresource(s.pod, subresource, s.container, options)
 	if err != nil {
 		return err
+	}
+	if text == "" { // the pod has no node, and so no log
+		s.lastChunk.Ended = true
+		return nil
 	}
 	s.lastChunk = containerd.LogChunk{}
 	err = json.Unmarshal([]byte(text), &s.lastChunk)
