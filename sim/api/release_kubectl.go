@@ -41,6 +41,7 @@ type KubectlBehavior struct {
 	DescribesTerminalPhase     bool // a Succeeded or Failed pod that is being deleted shows its phase, not Terminating
 	DescribesTokenSecrets      bool // the mountable Secrets and tokens of a ServiceAccount are shown
 	DescribesEventFieldPath    bool // the message of an Event begins with the field that it is about
+	DescribesEventsOfMany      bool // by default, Events are also shown for several objects and for a name prefix
 }
 
 func kubectlBehaviorOf(minor int) KubectlBehavior {
@@ -92,6 +93,7 @@ func kubectlBehaviorOf(minor int) KubectlBehavior {
 		DescribesTerminalPhase:     minor >= 31,
 		DescribesTokenSecrets:      minor <= 34,
 		DescribesEventFieldPath:    minor >= 35,
+		DescribesEventsOfMany:      minor <= 35,
 	}
 }
 

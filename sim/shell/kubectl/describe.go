@@ -63,8 +63,7 @@ func runDescribe(k *kubectl, args []string) error {
 		}
 		found = append(found, objects...)
 	}
-	events := k.boolFlag("show-events") && (k.flags.Changed("show-events") || len(found) < 2 && len(problems) == 0)
-	if err := k.describeAll(found, events); err != nil {
+	if err := k.describeAll(found, k.showsEvents(len(found) < 2 && len(problems) == 0)); err != nil {
 		problems = append(problems, err)
 	}
 	if len(found) == 0 && len(problems) == 0 {
@@ -77,6 +76,11 @@ func runDescribe(k *kubectl, args []string) error {
 	return utilerrors.NewAggregate(problems)
 }
 
+// showsEvents reports whether descriptions include Events. single is true if exactly one object was selected, and not by a prefix.
+func (k *kubectl) showsEvents(single bool) bool {
+	return k.boolFlag("show-events") && (single || k.flags.Changed("show-events") || k.clientRelease().Kubectl.DescribesEventsOfMany)
+}
+
 // describeMatching describes all objects whose names start with the target's name, which was not found itself.
 func (k *kubectl) describeMatching(t resourceTarget, missing error) error {
 	all, err := k.list(t.resource, nil, nil)
@@ -87,7 +91,7 @@ func (k *kubectl) describeMatching(t resourceTarget, missing error) error {
 	for _, obj := range all {
 		if strings.HasPrefix(obj.GetName(), t.name) {
 			matched = true
-			if err := k.describeAll([]api.Object{obj}, k.boolFlag("show-events") && k.flags.Changed("show-events")); err != nil {
+			if err := k.describeAll([]api.Object{obj}, k.showsEvents(false)); err != nil {
 				return err
 			}
 			k.Printf("\n")
