@@ -75,6 +75,9 @@ func (w *waiter) visitAll(args []string) (int, error) {
 }
 
 func (w *waiter) parseConditions() error {
+	if n := len(w.conditionArgs); n > 1 && !w.clientRelease().Kubectl.WaitForMultiple {
+		w.conditionArgs = w.conditionArgs[n-1:] // as with any flag that takes one value, the last one counts
+	}
 	for _, text := range w.conditionArgs {
 		var check waitCheck
 		var err error
@@ -157,14 +160,14 @@ func parseJSONPathCheck(text string) (waitCheck, error) {
 	}}, err
 }
 
-// awaitCreation polls twice a second until a matching object exists.
+// awaitCreation polls twice a second until all named objects exist, or one that matches the selector.
 func (w *waiter) awaitCreation(args []string) error {
 	for {
 		visited, err := w.visitSelectedObjects(args, false, func(*resourceInfo) error { return nil })
 		switch {
 		case err != nil && !api.IsNotFound(err):
 			return err
-		case visited > 0:
+		case err == nil && visited > 0:
 			return nil
 		case w.proc.Now().Add(time.Second/2) > w.deadline:
 			w.proc.Sleep(w.deadline.Sub(w.proc.Now()))
