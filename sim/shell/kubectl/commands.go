@@ -122,7 +122,6 @@ var unmodeledFlags = map[string]string{
 	"apply edit-last-applied": "record validate windows-line-endings",
 	"config set-credentials": "auth-provider auth-provider-arg exec-api-version exec-arg exec-command exec-env " +
 		"exec-interactive-mode exec-provide-cluster-info",
-	"config view":                   "merge",
 	"create":                        "windows-line-endings",
 	"create secret docker-registry": "from-file",
 	"cp":                            "retries",

@@ -1,8 +1,11 @@
 package kubectl
 
 import (
+	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -55,7 +58,11 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 	if len(args) > 0 {
 		return usageErrorWithHelpf("config view", "unexpected arguments: %v", args)
 	}
+	if !k.boolFlag("merge") && !k.hasFlag("kubeconfig") {
+		return usageErrorf("if merge==false a precise file must be specified")
+	}
 	if k.boolFlag("minify") {
+		c.CurrentContext = cmp.Or(k.stringFlag("context"), c.CurrentContext)
 		current := c.context(c.CurrentContext)
 		switch {
 		case c.CurrentContext == "":
@@ -67,9 +74,14 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 		c.Clusters = slices.DeleteFunc(c.Clusters, func(x configCluster) bool { return x.Name != current.Context.Cluster })
 		c.Users = slices.DeleteFunc(c.Users, func(x configUser) bool { return x.Name != current.Context.User })
 	}
+	if k.boolFlag("flatten") {
+		if err := k.flattenConfig(c); err != nil {
+			return err
+		}
+	}
 	hide := func(fields map[string]any) {
 		for name, instead := range redactedKubeconfigFields { // any order: each field is redacted independently
-			if _, ok := fields[name]; ok && !k.boolFlag("raw") {
+			if _, ok := fields[name]; ok && !k.boolFlag("raw") && !k.boolFlag("flatten") {
 				fields[name] = instead
 			}
 		}
@@ -93,6 +105,45 @@ func viewConfig(k *kubectl, c *kubeconfig, args []string) error {
 		content["preferences"] = map[string]any{}
 	}
 	return printer.PrintObj(&unstructured.Unstructured{Object: content}, k.Stdout)
+}
+
+// flattenConfig replaces the paths of certificates and keys in a kubeconfig with the contents of the files.
+func (k *kubectl) flattenConfig(c *kubeconfig) error {
+	embed := func(fields map[string]any, key, origin string) error {
+		file, _ := fields[key].(string)
+		if file == "" {
+			return nil
+		}
+		if !path.IsAbs(file) {
+			file = path.Join(path.Dir(origin), file)
+		}
+		data, err := k.Env.Machine.Disk().ReadFile(k.Env.PathOnMachine(file))
+		if err != nil {
+			return fmt.Errorf("open %s: %w", file, err)
+		}
+		delete(fields, key)
+		fields[key+"-data"] = base64.StdEncoding.EncodeToString(data)
+		return nil
+	}
+	// A path is relative to the first file that has the entry.
+	for _, part := range append(slices.Clone(c.sourceFiles), c) {
+		var problems []error
+		for _, entry := range part.Clusters {
+			if i := slices.IndexFunc(c.Clusters, func(e configCluster) bool { return e.Name == entry.Name }); i >= 0 {
+				problems = append(problems, embed(c.Clusters[i].Cluster, "certificate-authority", part.path))
+			}
+		}
+		for _, entry := range part.Users {
+			if i := slices.IndexFunc(c.Users, func(e configUser) bool { return e.Name == entry.Name }); i >= 0 {
+				user := c.Users[i].User
+				problems = append(problems, embed(user, "client-certificate", part.path), embed(user, "client-key", part.path))
+			}
+		}
+		if err := cmp.Or(problems...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func listContexts(k *kubectl, c *kubeconfig, names []string) error {
