@@ -136,4 +136,6 @@ var unmodeledFlags = map[string]string{
 	"replace": "raw",
 	"run": "cascade detach-keys filename force grace-period kustomize pod-running-timeout " +
 		"recursive timeout wait",
+	"top node": "show-swap",
+	"top pod":  "show-swap",
 }

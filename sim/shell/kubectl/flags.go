@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/api/route"
 	"ksim/sim/controlplane"
@@ -184,9 +185,12 @@ func (k *kubectl) connect() error {
 		config.Token, config.TLS = "", nil
 	}
 	groups, _ := k.flags.GetStringArray("as-group") // cannot fail: the flag is always defined
+	if k.hasFlag("as-user-extra") {
+		return sim.Refusalf("--as-user-extra of kubectl is not modelled by ksim")
+	}
 	if user := k.stringFlag("as"); user != "" {
-		config.Impersonate = &api.Impersonation{User: user, Groups: groups}
-	} else if len(groups) > 0 {
+		config.Impersonate = &api.Impersonation{User: user, Groups: groups, UID: k.stringFlag("as-uid")}
+	} else if len(groups) > 0 || k.hasFlag("as-uid") {
 		return fmt.Errorf("requesting uid, groups or user-extra for %s without impersonating a user", config.User)
 	}
 	k.server = at.server
@@ -295,7 +299,7 @@ func (k *kubectl) sendRequest(r *api.Request) (*api.Response, error) {
 		return nil, &connectionError{server: k.server, err: err}
 	}
 	if err == nil {
-		k.warn(resp.Warnings...)
+		k.warnFromServer(resp.Warnings...)
 		if r.Verb == api.Create {
 			k.warn(admin.ClusterOf(k.Env).Registry().SimulationWarningsFor(r.Object)...)
 		}

@@ -42,6 +42,7 @@ type kubectl struct {
 	usesDiscovery          bool // the command has looked up a resource type, which requires discovery
 	discoveryDone          bool // the outcome of discovery has been recorded
 	printedWarnings        map[string]bool
+	serverWarnings         int // how many of the printed warnings came from the API server
 }
 
 // Program returns the kubectl command.
@@ -99,7 +100,7 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 		return 0
 	}
 	for _, name := range []string{"v", "vmodule"} {
-		if k.flags.Changed(name) {
+		if k.hasFlag(name) && k.flags.Lookup(name).Value.String() != "0" {
 			return k.Refusef(1, "error: --%s of kubectl is not modelled by ksim: there is no verbose log", name)
 		}
 	}
@@ -112,6 +113,9 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 	}
 	if err == nil {
 		err = run(k, append(words, k.flags.Args()...))
+	}
+	if err == nil && k.exitStatus == 0 && k.boolFlag("warnings-as-errors") {
+		err = k.warningsAsError()
 	}
 	if err != nil {
 		k.exitStatus = k.reportError(err)

@@ -4,7 +4,14 @@ import (
 	"ksim/sim/api/warnings"
 )
 
-// warn prints API server warnings, each only once (Deduplicate in client-go rest/warnings.go).
+// warnFromServer prints API server warnings, and counts them for --warnings-as-errors. ksim's own warnings do not count.
+func (k *kubectl) warnFromServer(list ...string) {
+	before := len(k.printedWarnings)
+	k.warn(list...)
+	k.serverWarnings += len(k.printedWarnings) - before
+}
+
+// warn prints warnings, each only once (Deduplicate in client-go rest/warnings.go).
 func (k *kubectl) warn(list ...string) {
 	for _, warning := range list {
 		if !k.printedWarnings[warning] {
@@ -17,13 +24,24 @@ func (k *kubectl) warn(list ...string) {
 	}
 }
 
+// warningsAsError returns the error for --warnings-as-errors, or nil if there were no warnings.
+func (k *kubectl) warningsAsError() error {
+	switch k.serverWarnings {
+	case 0:
+		return nil
+	case 1:
+		return usageErrorf("1 warning received")
+	}
+	return usageErrorf("%d warnings received", k.serverWarnings)
+}
+
 // warnIfDeprecatedAPI prints a warning if a manifest uses a deprecated API version. Real API servers send this warning; in
 // ksim only kubectl sees the original version, because it converts the object.
 func (k *kubectl) warnIfDeprecatedAPI(d *manifestDocument) {
 	gvk := d.mapping.GVK
 	if release := k.serverRelease(); release != nil && gvk.Version != "v1" {
 		if deprecated := warnings.ForVersion(release, gvk.GroupVersion().String(), gvk.Kind); deprecated != "" {
-			k.warn(deprecated)
+			k.warnFromServer(deprecated)
 		}
 	}
 }
