@@ -167,7 +167,11 @@ func compactPolicyRules(rules []rbacv1.PolicyRule) []rbacv1.PolicyRule {
 			all = append(all, r)
 			continue
 		}
-		all[at].Verbs = slices.Concat(all[at].Verbs, r.Verbs)
+		for _, verb := range r.Verbs {
+			if !slices.Contains(all[at].Verbs, verb) {
+				all[at].Verbs = append(slices.Clip(all[at].Verbs), verb)
+			}
+		}
 	}
 	text := func(r rbacv1.PolicyRule) string {
 		return fmt.Sprint(r.Verbs, r.APIGroups, r.Resources, r.ResourceNames, r.NonResourceURLs)
@@ -185,7 +189,7 @@ func (k *kubectl) resourceAttributes(verb, what string) *authorizationv1.Resourc
 	if k.boolFlag("all-namespaces") {
 		at.Namespace = ""
 	}
-	if what == "*" {
+	if what == "*" || kind == "users" || kind == "groups" { // these can be impersonated, but are not served
 		return at
 	}
 	res, err := k.resourceOf(kind)

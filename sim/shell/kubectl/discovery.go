@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/api/discovery"
 	"ksim/sim/shell/kubectl/output"
@@ -109,6 +110,8 @@ func runAPIResources(k *kubectl, args []string) error {
 		return usageErrorWithHelpf("api-resources", "unexpected arguments: %v", args)
 	case sortBy != "" && sortBy != "name" && sortBy != "kind":
 		return usageErrorf("--sort-by accepts only name or kind")
+	case (format == "json" || format == "yaml") && k.clientMinor() >= 34:
+		return sim.Refusalf("--output %s of kubectl api-resources is not modelled by ksim", format)
 	case format != "" && format != "wide" && format != "name":
 		return usageErrorf("--output %v is not available", format)
 	}
