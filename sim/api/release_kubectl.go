@@ -14,6 +14,7 @@ type KubectlBehavior struct {
 	PortForwardExitsOnError bool   // kubectl port-forward fails when it cannot forward a connection or loses the pod
 	WaitForMultiple         bool   // the --for of kubectl wait may be repeated
 	LogsFollowRetries       bool   // kubectl logs -f repeats a request that the server rejects
+	APIResourcesAsJSON      bool   // kubectl api-resources has the output formats json and yaml
 	KYAMLOutput             bool   // --output=kyaml exists
 	KustomizeVersion        string // the version of the kustomize library; "" if kubectl does not report it
 
@@ -59,6 +60,7 @@ func kubectlBehaviorOf(minor int) KubectlBehavior {
 		PortForwardExitsOnError: minor >= 23,
 		WaitForMultiple:         minor >= 36,
 		LogsFollowRetries:       minor >= 36,
+		APIResourcesAsJSON:      minor >= 34,
 		KYAMLOutput:             minor >= 35,
 		// Source: go.mod of k8s.io/kubectl.
 		KustomizeVersion: valueForMinor(minor, "",

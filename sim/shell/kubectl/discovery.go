@@ -110,7 +110,7 @@ func runAPIResources(k *kubectl, args []string) error {
 		return usageErrorWithHelpf("api-resources", "unexpected arguments: %v", args)
 	case sortBy != "" && sortBy != "name" && sortBy != "kind":
 		return usageErrorf("--sort-by accepts only name or kind")
-	case (format == "json" || format == "yaml") && k.clientMinor() >= 34:
+	case (format == "json" || format == "yaml") && k.clientRelease().Kubectl.APIResourcesAsJSON:
 		return sim.Refusalf("--output %s of kubectl api-resources is not modelled by ksim", format)
 	case format != "" && format != "wide" && format != "name":
 		return usageErrorf("--output %v is not available", format)
