@@ -10,8 +10,9 @@ type Notice struct {
 	What string
 	// RealEffect says what a real cluster might do, such as "a real API server writes an audit log there".
 	RealEffect string
-	// Refused is true if a command failed because of the input. What is then its error message, which the user may not have seen.
-	Refused bool
+	// RefusalError is a part of the error message if a command failed because of the input, and "" otherwise. A prompt uses it to find
+	// out whether the user has seen that error.
+	RefusalError string
 }
 
 // String returns What and RealEffect as one sentence, without a final period.
@@ -27,9 +28,9 @@ func (k *Kernel) ReportUnmodeled(machine, what, realEffect string) {
 	k.addNotice(Notice{T: k.now, Machine: machine, What: what, RealEffect: realEffect})
 }
 
-// ReportRefused is like ReportUnmodeled for a command that failed, with the given message, although it may work on a real cluster.
-func (k *Kernel) ReportRefused(machine, message string) {
-	k.addNotice(Notice{T: k.now, Machine: machine, What: message, Refused: true})
+// ReportRefused is like ReportUnmodeled for a command that failed although it may work on a real cluster. See Notice for the arguments.
+func (k *Kernel) ReportRefused(machine, what, refusalError string) {
+	k.addNotice(Notice{T: k.now, Machine: machine, What: what, RefusalError: refusalError})
 }
 
 func (k *Kernel) addNotice(n Notice) {

@@ -46,7 +46,7 @@ func (c *validator) checkNetworkDiskAndLoad(in *ClusterSection, s *spec.ClusterS
 	between := ptr.Deref(net.InterZoneLatency.P50, defaultZoneDelay)
 	if net.InterZoneLatency.P50 != nil && net.Latency.P50 == nil {
 		near = nil
-	} else if between == 0 || ptr.Deref(far, 0) < between { // a betweenZones of 0 means that latency also applies between zones
+	} else if between == 0 || ptr.Deref(far, 0) < between { // if betweenZones is 0, the field latency applies to all links
 		far = nil
 	}
 	n.Latency, n.LatencyP99 = c.checkDelay(&net.Latency, "latency", defaultLatency, near)

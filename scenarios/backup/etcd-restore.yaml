@@ -15,8 +15,8 @@ lesson: |
   they keep running the blog and do not start the shop.
 
   In real life, restart everything that watches the API: kubelets, kube-proxy, the network plugin and operators.
-  Alternatively, restore with `--bump-revision 1000000000 --mark-compacted`, so that they all notice the restore. Keep
-  your snapshots on another machine.
+  Alternatively, restore with `--bump-revision 1000000000 --mark-compacted`, so that they all notice the restore
+  (etcdutl has these flags since v3.5.10). Keep your snapshots on another machine.
 duration: 7m
 params: {restoreFlags: ""}
 try: [restoreFlags=--bump-revision=1000000000 --mark-compacted]

@@ -13,7 +13,7 @@ lesson: |
 
   Then restart every kubelet and kube-proxy. They watch for changes newer than the last one they saw, and the restored
   state is older. As a result, the API shows pods that the kubelets do not start. If you restore with
-  `--bump-revision 1000000000 --mark-compacted`, they notice the restore on their own.
+  `--bump-revision 1000000000 --mark-compacted` (since etcd v3.5.10), they notice the restore on their own.
 
   All changes since the backup are lost, in every namespace, so restore only as a last resort.
 

@@ -32,10 +32,13 @@ files:
   admin:
     restore.sh: |
       # typed on an etcd server: unpacks snapshot.db as its part of a new cluster of three
-      etcdutl snapshot restore snapshot.db --data-dir /var/lib/etcd-restored \
-        --name $(hostname) --initial-advertise-peer-urls https://$(hostname):2380 \
-        --initial-cluster etcd-1=https://etcd-1:2380,etcd-2=https://etcd-2:2380,etcd-3=https://etcd-3:2380 \
-        --initial-cluster-token restored --bump-revision 1000000000 --mark-compacted 2> /dev/null
+      restore() {
+        etcdutl snapshot restore snapshot.db --data-dir /var/lib/etcd-restored \
+          --name $(hostname) --initial-advertise-peer-urls https://$(hostname):2380 \
+          --initial-cluster etcd-1=https://etcd-1:2380,etcd-2=https://etcd-2:2380,etcd-3=https://etcd-3:2380 \
+          --initial-cluster-token restored "$@" 2> /dev/null
+      }
+      restore --bump-revision 1000000000 --mark-compacted || restore # before v3.5.10, etcdutl lacks these flags
       sed -i 's#--data-dir=/var/lib/etcd#&-restored#' /etc/systemd/system/etcd.service
       systemctl daemon-reload
 

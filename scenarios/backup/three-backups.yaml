@@ -86,7 +86,8 @@ steps:
       mv /etc/kubernetes/manifests/*.yaml stopped/
       sleep 40
       mv /var/lib/etcd /var/lib/etcd-old
-      etcdutl snapshot restore monday.db --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted 2> /dev/null
+      etcdutl snapshot restore monday.db --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted 2> /dev/null ||
+        etcdutl snapshot restore monday.db --data-dir /var/lib/etcd # before v3.5.10, etcdutl lacks these flags
       mv stopped/*.yaml /etc/kubernetes/manifests/
   - name: the whole cluster is back at the time of the snapshot
     at: 8m

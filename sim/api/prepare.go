@@ -363,17 +363,17 @@ func preparePodUpdate(p, old *corev1.Pod, subresource string) {
 	case "ephemeralcontainers":
 		p.Spec.EphemeralContainers = requested.EphemeralContainers
 	case "resize":
-		p.Spec.Containers = withResourcesOf(old.Spec.Containers, requested.Containers)
-		p.Spec.InitContainers = withResourcesOf(old.Spec.InitContainers, requested.InitContainers)
+		p.Spec.Containers = resizedContainers(old.Spec.Containers, requested.Containers)
+		p.Spec.InitContainers = resizedContainers(old.Spec.InitContainers, requested.InitContainers)
 		if old.Status.QOSClass != "" {
 			p.Status.QOSClass = QOSOf(p) // recomputed so that validation can reject a changed QoS class
 		}
 	}
 }
 
-// withResourcesOf returns a copy of the containers with the requested resources. If the container names differ, it returns requested
+// resizedContainers returns a copy of the containers with the requested resources. If the container names differ, it returns requested
 // unchanged, so that validation rejects the resize.
-func withResourcesOf(containers, requested []corev1.Container) []corev1.Container {
+func resizedContainers(containers, requested []corev1.Container) []corev1.Container {
 	if !slices.EqualFunc(containers, requested, func(a, b corev1.Container) bool { return a.Name == b.Name }) {
 		return requested
 	}

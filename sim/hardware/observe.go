@@ -27,8 +27,9 @@ type Observer interface {
 	ProcessExited(*Process)
 	// TimerSet is called when a process starts, resets or stops one of the timers that it reports.
 	TimerSet(*Process, Countdown)
-	// Noted is called with the value that a process passes to Process.Note. The package of the component defines its type and meaning.
-	Noted(p *Process, note any)
+	// InternalEventReported is called with the value that a process passes to Process.Note. The package of the component
+	// defines its type and meaning.
+	InternalEventReported(p *Process, note any)
 
 	// ChecksSkipped is called when a checker quiesces. Its schedule holds until ChecksResumed is called.
 	ChecksSkipped(Schedule)
@@ -122,7 +123,7 @@ func (p *Process) ReportTimerStopped(setting, subject string) { p.ReportTimer(se
 
 // Note passes the observer an internal event of the process that is not visible in any message, such as etcd applying an entry. It
 // may be called only if Observed is true.
-func (p *Process) Note(note any) { p.machine.datacenter.net.observer.Noted(p, note) }
+func (p *Process) Note(note any) { p.machine.datacenter.net.observer.InternalEventReported(p, note) }
 
 // Schedule describes the rounds of a periodic check, such as a heartbeat, that are skipped while the cluster is idle (quiesced), so
 // that an observer can reconstruct them. Each skipped round repeats the latest real requests and responses of the check, with the same

@@ -2,6 +2,7 @@ package shell
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -22,13 +23,13 @@ const harmlessSSHKeywords = `addkeystoagent addressfamily batchmode casignaturea
 	preferredauthentications protocol pubkeyacceptedalgorithms pubkeyacceptedkeytypes pubkeyauthentication
 	rekeylimit requesttty requiredrsasize serveralivecountmax serveraliveinterval stricthostkeychecking
 	syslogfacility tcpkeepalive updatehostkeys user userknownhostsfile verifyhostkeydns visualhostkey
-	xauthlocation`
+	xauthlocation ignoreunknown cipher compressionlevel keepalive rhostsrsaauthentication rsaauthentication useprivilegedport useroaming`
 
 // unmodeledSSHKeywords are the keywords that may change what a real ssh does. Using one gives a notice.
 const unmodeledSSHKeywords = `bindaddress bindinterface canonicaldomains canonicalizefallbacklocal canonicalizehostname
 	canonicalizemaxdots canonicalizepermittedcnames channeltimeout connectionattempts dynamicforward
 	forkafterauthentication gssapiclientidentity gssapikexalgorithms gssapikeyexchange
-	gssapirenewalforcesrekey gssapiserveridentity gssapitrustdns ignoreunknown knownhostscommand
+	gssapirenewalforcesrekey gssapiserveridentity gssapitrustdns knownhostscommand
 	localcommand localforward logverbose obscurekeystroketiming permitlocalcommand permitremoteopen
 	pkcs11provider proxyusefdpass remotecommand remoteforward revokedhostkeys securitykeyprovider sendenv
 	sessiontype setenv stdinnull streamlocalbindmask streamlocalbindunlink tag tunnel tunneldevice`
@@ -64,9 +65,19 @@ func applySSHSettings(m *hardware.Machine, settings []string) (time.Duration, er
 		case (keyword == "proxyjump" || keyword == "proxycommand") && words[1] == "none":
 		case slices.Contains([]string{"port", "hostname", "proxyjump", "proxycommand"}, keyword):
 			return 0, sim.Refusalf("ssh: the option %s is not modelled by ksim", setting)
+		case slices.ContainsFunc(settings, func(other string) bool { return ignoresSSHKeyword(other, keyword) }):
 		default:
 			return 0, fmt.Errorf("command-line: line 0: Bad configuration option: %s", keyword)
 		}
 	}
 	return timeout, nil
+}
+
+// ignoresSSHKeyword reports whether a setting is IgnoreUnknown with a pattern that matches a keyword, which is in lower case.
+func ignoresSSHKeyword(setting, keyword string) bool {
+	words := strings.FieldsFunc(strings.ToLower(setting), func(r rune) bool { return strings.ContainsRune("= ,", r) })
+	return len(words) > 0 && words[0] == "ignoreunknown" && slices.ContainsFunc(words[1:], func(pattern string) bool {
+		matches, _ := path.Match(pattern, keyword) // an invalid pattern matches nothing
+		return matches
+	})
 }

@@ -57,7 +57,7 @@ func (w *wireLog) ConnJoined(_, _ *hardware.Conn)                       {}
 func (w *wireLog) MachineChanged(*hardware.Machine)                     {}
 func (w *wireLog) ProcessExited(*hardware.Process)                      {}
 func (w *wireLog) TimerSet(*hardware.Process, hardware.Countdown)       {}
-func (w *wireLog) Noted(*hardware.Process, any)                         {}
+func (w *wireLog) InternalEventReported(*hardware.Process, any)         {}
 func (w *wireLog) ChecksSkipped(hardware.Schedule)                      {}
 func (w *wireLog) ChecksResumed()                                       {}
 

@@ -231,7 +231,7 @@ func (o *commandOutput) Write(text []byte) (int, error) {
 	if o.isStderr && o.repeatsNotice(string(text)) {
 		return len(text), nil
 	}
-	o.markPrintedRefusals(string(text), o.isStderr)
+	o.markPrintedRefusals(text)
 	switch {
 	case !slices.Contains(o.commands, o.command): // the command was typed before "done", which closed its terminal
 		return len(text), nil

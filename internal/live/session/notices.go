@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -49,12 +50,10 @@ func (r *InteractiveRun) repeatsNotice(line string) bool {
 }
 
 // markPrintedRefusals is called with the output of a typed command. It records the refusals whose error the user sees, so that the
-// prompt does not repeat them as notices: those that the text quotes, and the latest one if an error message follows it at once.
-func (r *InteractiveRun) markPrintedRefusals(text string, isStderr bool) {
-	notices := r.run.Kernel.Notices()
-	for i, n := range notices {
-		followsAtOnce := isStderr && i == len(notices)-1 && n.T == r.run.Kernel.Now()
-		if n.Refused && (followsAtOnce || strings.Contains(text, n.What)) {
+// prompt does not repeat them as notices.
+func (r *InteractiveRun) markPrintedRefusals(output []byte) {
+	for _, n := range r.run.Kernel.Notices() {
+		if n.RefusalError != "" && bytes.Contains(output, []byte(n.RefusalError)) {
 			if r.printedRefusals == nil {
 				r.printedRefusals = map[string]bool{}
 			}

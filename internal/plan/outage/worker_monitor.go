@@ -150,8 +150,8 @@ type FailureDetection struct {
 	// PerYear is how often per year a healthy worker is marked NotReady because of another failure or planned
 	// maintenance.
 	PerYear float64 `json:"perYear"`
-	// Runs holds the command that reproduces Noticed and, if there are false alarms, the command for their largest
-	// source.
+	// Runs holds ksim commands. The first replays a node failure and shows how long its detection takes. If there are false alarms,
+	// the second replays the kind of failure that causes most of them.
 	Runs []string `json:"runs"`
 }
 

@@ -190,15 +190,20 @@ func countWorkloadsHitByBoth(a, b *DisruptionResult) (n int) {
 // addUnblockCommands sets First to the commands that let blocked drains finish, and Last to the commands that undo them. If
 // other nodes can take pods, the blocked nodes are cordoned and each Deployment is restarted, which starts new pods elsewhere
 // before the old ones stop. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the drains.
-// Pods of other kinds cannot be moved in these ways. It returns the names of the workloads that are scaled up.
+// Pods of other kinds cannot be moved in these ways, and no replica is added where it would not help. It returns the names of the
+// workloads that are scaled up.
 func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClusterState, cases []*DisruptionResult) []string {
 	p.First, p.Last = []string{}, []string{}
-	var blockedNodes, workloads, scaledUp []string
+	var blockedNodes, workloads, blockedAtAnySize, scaledUp []string
 	for _, s := range p.Stages {
 		i := slices.IndexFunc(cases, func(c *DisruptionResult) bool { return c.DrainedNode == "node/"+s.Node })
 		for _, b := range cases[i].BlockedDrains {
 			blockedNodes = appendMissing(blockedNodes, s.Node)
 			workloads = appendMissing(workloads, b.Workload)
+			isSecondBudget := func(other BlockedEviction) bool { return other.Pod == b.Pod && other.PDBName != b.PDBName }
+			if slices.ContainsFunc(cases[i].BlockedDrains, isSecondBudget) { // a pod with two budgets can never be evicted
+				blockedAtAnySize = append(blockedAtAnySize, b.Workload)
+			}
 		}
 	}
 	hasOtherNodes := slices.ContainsFunc(slices.Concat(d.MostCriticalWorkers(d.Nodes()), d.ControlPlaneNodesWithWorkloads()),
@@ -214,7 +219,7 @@ func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClu
 		case hasKind(workload, "deployment") && hasOtherNodes:
 			what := kubectlArguments(workload)
 			p.First = append(p.First, "kubectl rollout restart "+what, "kubectl rollout status "+what+" --timeout 5m")
-		case hasKind(workload, "deployment", "statefulset"):
+		case hasKind(workload, "deployment", "statefulset") && !slices.Contains(blockedAtAnySize, workload):
 			p.addScaleCommands(state, d.Release(), workload)
 			scaledUp = append(scaledUp, workload)
 		}

@@ -226,8 +226,8 @@ func describeDialError(err error) string {
 	return err.Error()
 }
 
-// Noted implements hardware.Observer.
-func (o *Observer) Noted(_ *hardware.Process, note any) {
+// InternalEventReported implements hardware.Observer.
+func (o *Observer) InternalEventReported(_ *hardware.Process, note any) {
 	switch n := note.(type) {
 	case raft.ProposalNotification:
 		if m := o.delivering; m != nil && m.Kind == film.EtcdRequest && m.arrived == o.kernel.Now() {

@@ -141,7 +141,7 @@ func (s *selection) countdownBefore(e *sim.Event) (countdown film.Countdown, wai
 }
 
 // selectMessagesOf selects the messages that led to an event, and those of the event itself if it is a write. isCause is false
-// for an event that only started a timer or describes another.
+// if the event is shown only as context, and did not itself lead to the event that the diagram explains.
 func (s *selection) selectMessagesOf(e *sim.Event, isCause bool) {
 	s.selectWrite(uint64(e.Seq), isCause)
 	switch {

@@ -141,7 +141,7 @@ func TestOnlyTheFirstWriteIsFollowedThroughEtcdUnlessVerbose(t *testing.T) {
 	assert.Equal(t, 4, countStores(New(run, chain, true)), "the Deployment, its ReplicaSet, the pod and its binding")
 }
 
-// TCP delivers a request when the partition ends. For an event during the partition, it has not arrived.
+// TCP delivers a request only after the partition has ended, so a diagram that ends earlier must show the request as not delivered.
 func TestMessageThatArrivesAfterTheEventEndsInACross(t *testing.T) {
 	run := &story.RunRecord{Recording: &film.Recording{Messages: []film.Message{
 		{Path: []film.Endpoint{"cp-1/kube-apiserver", "etcd-1/etcd"}, Label: "store", Sent: 6, Arrived: 17.2},

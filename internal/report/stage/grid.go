@@ -102,7 +102,7 @@ func (p position) index() int { return 2*p.crossing + p.direction }
 
 // port is a place where a wire may leave a box: the middle of one side, and the grid position just outside it.
 type port struct {
-	edge point
+	onBorder point
 	position
 }
 
@@ -183,7 +183,7 @@ func (g *grid) neighbors(p position) []int {
 
 // corners returns the two ends of a path that the search has found and, between them, the points at which it turns.
 func (g *grid) corners(starts []port, last *visit, goal port) []point {
-	corners := []point{goal.edge}
+	corners := []point{goal.onBorder}
 	v := last
 	for ; v.previous != nil; v = v.previous {
 		if v.previous.direction != v.direction {
@@ -191,7 +191,7 @@ func (g *grid) corners(starts []port, last *visit, goal port) []point {
 		}
 	}
 	start := starts[slices.IndexFunc(starts, func(p port) bool { return p.position == v.position })]
-	corners = append(corners, start.edge)
+	corners = append(corners, start.onBorder)
 	slices.Reverse(corners)
 	return corners
 }

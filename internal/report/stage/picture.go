@@ -116,7 +116,7 @@ func (c *canvas) drawing(p *part, appearance int) string {
 	way := c.router.route(p.ends[0], p.ends[1])
 	shapes := []shape{pathShape("line", way.data())}
 	if hasClass(style, "cut") {
-		if at, found := c.cutPoint(way); found {
+		if at, found := c.positionOfCutMark(way); found {
 			shapes = append(shapes, crossShape(at))
 		}
 	}
@@ -129,9 +129,9 @@ func (c *canvas) isDrawn(wire *part) bool {
 	return a.kind != memberPart || b.kind != memberPart || c.boxes[a].y == c.boxes[b].y
 }
 
-// cutPoint returns where to draw the cross on a wire that is cut: near its middle, away from text, and away from wires that are never
+// positionOfCutMark returns where to draw the cross on a wire that is cut: near its middle, away from text, and away from wires that are never
 // cut. It returns false if there is no such point.
-func (c *canvas) cutPoint(way path) (point, bool) {
+func (c *canvas) positionOfCutMark(way path) (point, bool) {
 	const clearance = 9
 	var others []pathPoint
 	for _, p := range c.pictureParts.parts {

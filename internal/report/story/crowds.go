@@ -80,7 +80,7 @@ func summarizeCrowds(m *runIndex, entries []*TimelineEntry) []*TimelineEntry {
 		if !c.isLarge(m) {
 			continue
 		}
-		for _, wave := range c.bursts() {
+		for _, wave := range c.splitAtLongPauses() {
 			summaries = append(summaries, newSummaryEntry(m, c.category, wave))
 		}
 		for _, e := range c.events {
@@ -115,8 +115,8 @@ func (c *crowd) isLarge(m *runIndex) bool {
 	return len(subjects) >= similarEntryCollapseThreshold || len(objects) >= manyObjects
 }
 
-// bursts sorts the events and splits them into bursts at long pauses. If that gives more than three, all events count as one burst.
-func (c *crowd) bursts() [][]*sim.Event {
+// splitAtLongPauses sorts the events and splits them into groups. If that gives more than three, all events count as one group.
+func (c *crowd) splitAtLongPauses() [][]*sim.Event {
 	const pause, most = 2 * time.Minute, 3 // Heuristics. At the default --secondary-node-eviction-rate, nodes are 100s apart.
 	slices.SortStableFunc(c.events, func(a, b *sim.Event) int { return cmp.Compare(a.T, b.T) })
 	var waves [][]*sim.Event

@@ -14,6 +14,12 @@ func (d *Drill) unmodeledInputs() []runner.Notice {
 	for i := range d.noticesBeforeExamination {
 		all[i].Line = d.lastCommand(func(line inputLine) bool { return line.noticesBefore <= i })
 	}
+	// What ksim has refused during the setup is the scenario's concern, not the learner's.
+	for i, notice := range slices.Backward(d.Kernel.Notices()) {
+		if notice.RefusalError != "" {
+			all = slices.Delete(all, i, i+1)
+		}
+	}
 	for i, refusal := range d.Cluster.Supervisor().Refusals() {
 		notice := runner.NewNotice(refusal, d.promptOpenedAt)
 		notice.Line = d.lastCommand(func(line inputLine) bool { return line.refusalsBefore <= i })

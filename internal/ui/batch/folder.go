@@ -131,7 +131,7 @@ func (f *folder) checkWritable() error {
 // onlyOtherBuild returns the name of another build of ksim if the folder has results of that build and none of the running
 // one. Otherwise it returns "".
 func (f *folder) onlyOtherBuild() string {
-	entries, _ := os.ReadDir(f.path) // This is only for a warning.
+	entries, _ := os.ReadDir(f.path) // The result only adds a hint for the user, so an unreadable folder counts as empty.
 	other := ""
 	for _, entry := range entries {
 		if !entry.Type().IsRegular() || !strings.HasSuffix(entry.Name(), resultExtension) {

@@ -11,7 +11,7 @@ import (
 	"ksim/internal/live/session"
 )
 
-// A formatted moment parses back to the same scenario, whatever characters its parameters contain.
+// An argument such as quorum-loss@7:12?seed=3 parses back to the values that it was made from, whatever characters they contain.
 func TestScenarioArgsRoundTrip(t *testing.T) {
 	for _, value := range []string{"3", "20%", "a&b", "%26", "100%25", "a=b?c", "x y", "100%&x", "%2&"} {
 		word := session.AppendSettingsToLink("quorum-loss@7:12", []string{"seed=3", "param=" + value})

@@ -75,16 +75,16 @@ func (o *WhatifOptions) disruptionsForFindings(original, changed *scenario.Copy)
 		relevant = append(relevant, before...)
 	}
 	for _, e := range relevant {
-		if (len(o.Require) > 0 || o.canBeFinding(e.Target)) && !slices.Contains(all, e) {
+		if (len(o.Require) > 0 || o.reportsOutageAfterLossOf(e.Target)) && !slices.Contains(all, e) {
 			all = append(all, e)
 		}
 	}
 	return all, left, nil
 }
 
-// canBeFinding reports whether an outage after the loss of a target is a finding. The loss of several nodes at once is one only if
+// reportsOutageAfterLossOf reports whether an outage after the loss of a target is a finding. The loss of several nodes at once is one only if
 // --lose names it.
-func (o *WhatifOptions) canBeFinding(target string) bool {
+func (o *WhatifOptions) reportsOutageAfterLossOf(target string) bool {
 	return !strings.Contains(target, ",") || slices.Contains(o.Lose, target)
 }
 
@@ -122,7 +122,7 @@ func (o *WhatifOptions) findings(runs *whatifRuns, original, changed *scenario.C
 		Simulator:      runs,
 	}
 	for _, c := range report.Cases {
-		if !o.canBeFinding(c.Lost) {
+		if !o.reportsOutageAfterLossOf(c.Lost) {
 			options.OnlyForRequirements = append(options.OnlyForRequirements, c)
 		}
 	}

@@ -177,12 +177,12 @@ func (s *subscriber) LastElidedAt() sim.Time { return s.shared.latest.At }
 
 // ResumeMessages implements hardware.MessageElider.
 func (s *subscriber) ResumeMessages() {
-	s.stopEliding()
+	s.detachFromChangeLog()
 	s.shared.notified = append(s.shared.notified, s)
 }
 
-// stopEliding makes the client read the changes whose events were not sent, and then detaches it from the change log.
-func (s *subscriber) stopEliding() {
+// detachFromChangeLog makes the client read the changes whose events were not sent, and then detaches it from the change log.
+func (s *subscriber) detachFromChangeLog() {
 	if s.Log != nil {
 		s.accountForElidedEvents()
 		s.Settle()

@@ -141,7 +141,7 @@ func (s *watcherSet) remove(w *watcher) {
 	w.timeoutTimer.Stop()
 	s.all.remove(w, allWatchersListIndex)
 	if w.subscriber != nil {
-		w.subscriber.stopEliding()
+		w.subscriber.detachFromChangeLog()
 		return
 	}
 	w.sameScopeWatchers.remove(w, scopeWatchersListIndex)

@@ -118,7 +118,7 @@ func TestFileContainsOnlyUncompactedVersions(t *testing.T) {
 		txn.End()
 	}
 	require.NoError(t, store.Compact(7))
-	all, err := readKeyVersions(writePages(map[string][]nodeEntry{"key": keyBucketRecords(store.Snapshot(), bytes.Clone)}))
+	all, err := readKeyVersions(writePages(map[string][]btreeEntry{"key": keyBucketRecords(store.Snapshot(), bytes.Clone)}))
 	require.NoError(t, err)
 	var found []string
 	for _, c := range all {
@@ -140,7 +140,7 @@ func TestErrorsDescribeTheDamage(t *testing.T) {
 	for decodeLittleEndian[pageHeader](bare[branch*pageSize:]).Type != branchPage {
 		branch++
 	}
-	garbled := nodeEntry{key: revisionKey(2, 0), value: []byte{0x0a, 5, 'a'}}
+	garbled := btreeEntry{key: revisionKey(2, 0), value: []byte{0x0a, 5, 'a'}}
 	child := branch*pageSize + pageHeaderSize + 8
 	for want, file := range map[string][]byte{
 		"cut off: the file has 10 of its":   whole[:10*pageSize+5],
@@ -150,8 +150,8 @@ func TestErrorsDescribeTheDamage(t *testing.T) {
 		"refers to page 65535":              changed(bare, child, 0xff, 0xff),
 		"deeper than in any real tree":      changed(bare, child, byte(branch)),
 		"out of order":                      changed(bare, child, bare[child+pageElementSize]),
-		`it has no bucket "key"`:            writePages(map[string][]nodeEntry{"other": nil}),
-		"revision 2 cannot be read":         writePages(map[string][]nodeEntry{"key": {garbled}}),
+		`it has no bucket "key"`:            writePages(map[string][]btreeEntry{"other": nil}),
+		"revision 2 cannot be read":         writePages(map[string][]btreeEntry{"key": {garbled}}),
 		"lies outside its place":            changed(bare, len(bare)-pageSize+pageHeaderSize+8, 0xff, 0xff),
 		"uses some pages more than once":    fileWithSharedLeaf(),
 		fmt.Sprint(branch, " has a wrong "): changed(bare, branch*pageSize+12, 0xff, 0xff, 0xff, 0xff),
@@ -163,9 +163,9 @@ func TestErrorsDescribeTheDamage(t *testing.T) {
 
 // fileWithSharedLeaf returns a file whose branch page refers to the same empty leaf 100 times.
 func fileWithSharedLeaf() []byte {
-	file := writePages(map[string][]nodeEntry{"a": nil, "key": nil}) // the buckets' leaves are pages 3 and 4
+	file := writePages(map[string][]btreeEntry{"a": nil, "key": nil}) // the buckets' leaves are pages 3 and 4
 	w := &pageWriter{slices.Clone(file[:4*pageSize])}
-	w.writeNode(branchPage, slices.Repeat([]nodeEntry{{child: 3}}, 100))
+	w.writeNode(branchPage, slices.Repeat([]btreeEntry{{child: 3}}, 100))
 	return append(w.file, file[5*pageSize:]...)
 }
 

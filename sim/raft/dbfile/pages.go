@@ -56,14 +56,14 @@ const (
 	bucketLeafFlag                                 = 0x01 // marks a leaf element that holds a bucket
 )
 
-// nodeEntry is an entry in a node: a key and value in a leaf, or a child and its first key in a branch.
-type nodeEntry struct {
+// btreeEntry is an entry in a node: a key and value in a leaf, or a child and its first key in a branch.
+type btreeEntry struct {
 	key, value []byte
 	flags      uint32
 	child      uint64
 }
 
-func (r *nodeEntry) size() int { return pageElementSize + len(r.key) + len(r.value) }
+func (r *btreeEntry) size() int { return pageElementSize + len(r.key) + len(r.value) }
 
 // appendLittleEndian appends the little-endian encoding of a fixed-size struct to b.
 func appendLittleEndian(b []byte, value any) []byte {
@@ -84,16 +84,16 @@ func (h fileHeader) checksum() uint64 {
 }
 
 // writePages returns a bbolt file that contains the given buckets. It sorts their records in place.
-func writePages(buckets map[string][]nodeEntry) []byte {
+func writePages(buckets map[string][]btreeEntry) []byte {
 	const freelist = 2 // the freelist page follows the two headers and is empty
 	w := &pageWriter{make([]byte, freelist*pageSize)}
 	w.writeNode(freelistPage, nil)
-	var roots []nodeEntry
+	var roots []btreeEntry
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {
 		records := buckets[name]
-		slices.SortFunc(records, func(a, b nodeEntry) int { return bytes.Compare(a.key, b.key) })
+		slices.SortFunc(records, func(a, b btreeEntry) int { return bytes.Compare(a.key, b.key) })
 		root := [2]uint64{w.writeTree(leafPage, records)}
-		roots = append(roots, nodeEntry{key: []byte(name), value: appendLittleEndian(nil, root), flags: bucketLeafFlag})
+		roots = append(roots, btreeEntry{key: []byte(name), value: appendLittleEndian(nil, root), flags: bucketLeafFlag})
 	}
 	header := fileHeader{Magic: bboltMagicNumber, Version: formatVersion, PageSize: pageSize, Freelist: freelist}
 	header.Root = w.writeTree(leafPage, roots)
@@ -112,13 +112,13 @@ type pageWriter struct{ file []byte }
 func (w *pageWriter) nextPageID() uint64 { return uint64(len(w.file) / pageSize) }
 
 // writeTree writes one level of a tree and all levels above it, and returns the root's page ID.
-func (w *pageWriter) writeTree(level uint16, records []nodeEntry) uint64 {
+func (w *pageWriter) writeTree(level uint16, records []btreeEntry) uint64 {
 	const minRecords = 2 // bbolt requires at least this many records in a non-root node
-	var children []nodeEntry
+	var children []btreeEntry
 	first, size := 0, pageHeaderSize
 	for i := range records {
 		if size+records[i].size() > pageSize && i-first >= minRecords && len(records)-i >= minRecords {
-			children = append(children, nodeEntry{key: records[first].key, child: w.writeNode(level, records[first:i])})
+			children = append(children, btreeEntry{key: records[first].key, child: w.writeNode(level, records[first:i])})
 			first, size = i, pageHeaderSize
 		}
 		size += records[i].size()
@@ -127,11 +127,11 @@ func (w *pageWriter) writeTree(level uint16, records []nodeEntry) uint64 {
 	if children == nil {
 		return last
 	}
-	return w.writeTree(branchPage, append(children, nodeEntry{key: records[first].key, child: last}))
+	return w.writeTree(branchPage, append(children, btreeEntry{key: records[first].key, child: last}))
 }
 
 // writeNode writes a node and returns its page ID.
-func (w *pageWriter) writeNode(level uint16, records []nodeEntry) uint64 {
+func (w *pageWriter) writeNode(level uint16, records []btreeEntry) uint64 {
 	id, size := w.nextPageID(), pageHeaderSize
 	for i := range records {
 		size += records[i].size()
@@ -201,9 +201,9 @@ func damagedError(format string, args ...any) error {
 var errNoBucket = errors.New("the file is a bbolt database, but not an etcd snapshot: it has no bucket")
 
 // walkBucket calls fn for each record in a bucket, in key order.
-func (r *pageReader) walkBucket(name string, fn func(nodeEntry) error) error {
+func (r *pageReader) walkBucket(name string, fn func(btreeEntry) error) error {
 	var bucket []byte
-	err := r.walkTree(r.header.Root, 0, func(found nodeEntry) error {
+	err := r.walkTree(r.header.Root, 0, func(found btreeEntry) error {
 		if found.flags&bucketLeafFlag != 0 && string(found.key) == name {
 			bucket = found.value
 		}
@@ -222,7 +222,7 @@ func (r *pageReader) walkBucket(name string, fn func(nodeEntry) error) error {
 }
 
 // walkTree calls fn for each record in the leaves under a node.
-func (r *pageReader) walkTree(id uint64, depth int, fn func(nodeEntry) error) error {
+func (r *pageReader) walkTree(id uint64, depth int, fn func(btreeEntry) error) error {
 	if depth > maxTreeDepth {
 		return damagedError("page %d lies deeper than in any real tree", id)
 	}
@@ -266,7 +266,7 @@ func (r *pageReader) readNode(id uint64) ([]byte, error) {
 }
 
 // visitNode calls fn for each record if the node is a leaf, and returns its children if it is a branch.
-func visitNode(node []byte, id uint64, fn func(nodeEntry) error) (children []uint64, err error) {
+func visitNode(node []byte, id uint64, fn func(btreeEntry) error) (children []uint64, err error) {
 	h := decodeLittleEndian[pageHeader](node)
 	// the lowest offset at which the next key may start, since records must not overlap
 	free := uint64(pageHeaderSize + int(h.Count)*pageElementSize)
@@ -287,7 +287,7 @@ func visitNode(node []byte, id uint64, fn func(nodeEntry) error) (children []uin
 			return nil, damagedError("a record of page %d lies outside its place", id)
 		}
 		free = end
-		if err := fn(nodeEntry{key: node[key:value], value: node[value:end], flags: e.Flags}); err != nil {
+		if err := fn(btreeEntry{key: node[key:value], value: node[value:end], flags: e.Flags}); err != nil {
 			return nil, err
 		}
 	}

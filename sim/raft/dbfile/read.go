@@ -38,7 +38,7 @@ func Read(file io.ReaderAt, size int64, fn func(KeyVersion) error) error {
 		return err
 	}
 	var before []byte
-	return pages.walkBucket("key", func(r nodeEntry) error {
+	return pages.walkBucket("key", func(r btreeEntry) error {
 		deleted := len(r.key) == revisionSize+1 && r.key[revisionSize] == tombstoneMarker
 		if len(r.key) != revisionSize && !deleted || bytes.Compare(r.key, before) <= 0 {
 			return damagedError("its revisions are out of order")
@@ -64,7 +64,7 @@ func AuthEnabled(file io.ReaderAt, size int64) (bool, error) {
 		return false, err
 	}
 	enabled := false
-	err = pages.walkBucket("auth", func(r nodeEntry) error {
+	err = pages.walkBucket("auth", func(r btreeEntry) error {
 		if string(r.key) == "authEnabled" {
 			enabled = bytes.Equal(r.value, []byte{1})
 		}

@@ -36,7 +36,7 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 		convert = func(value []byte) []byte { return value }
 	}
 	c := db.Contents()
-	buckets := map[string][]nodeEntry{
+	buckets := map[string][]btreeEntry{
 		"key":  keyBucketRecords(c.Store, convert),
 		"meta": metaBucketRecords(c, db.Version()),
 		"auth": {newKeyValueRecord("authRevision", bigEndian(1))}, // the revision of an unmodified auth store
@@ -45,7 +45,7 @@ func Write(db *raft.Database, convert func(value []byte) []byte) []byte {
 		buckets[name] = nil
 	}
 	put := func(bucket string, key, value []byte) {
-		buckets[bucket] = append(buckets[bucket], nodeEntry{key: key, value: value})
+		buckets[bucket] = append(buckets[bucket], btreeEntry{key: key, value: value})
 	}
 	for _, a := range c.Alarms {
 		put("alarm", integerMessage(int64(a.MemberID), int64(a.Alarm)), nil)
@@ -89,7 +89,7 @@ func revisionKey(main, sub int64) []byte {
 }
 
 // keyBucketRecords returns the records of the "key" bucket.
-func keyBucketRecords(store *mvcc.Snapshot, convert func([]byte) []byte) (records []nodeEntry) {
+func keyBucketRecords(store *mvcc.Snapshot, convert func([]byte) []byte) (records []btreeEntry) {
 	var main, sub int64
 	store.Each(func(kv *mvcc.KeyValue) {
 		sub++
@@ -106,14 +106,14 @@ func keyBucketRecords(store *mvcc.Snapshot, convert func([]byte) []byte) (record
 		}
 		value, err := proto.Marshal(stored)
 		sim.Assert(err == nil, "revision %d cannot be encoded: %v", kv.ModRevision, err)
-		records = append(records, nodeEntry{key: key, value: value})
+		records = append(records, btreeEntry{key: key, value: value})
 	})
 	return records
 }
 
 // metaBucketRecords returns the records of the "meta" bucket for the given etcd version.
-func metaBucketRecords(c *raft.DatabaseContents, version string) []nodeEntry {
-	records := []nodeEntry{newKeyValueRecord("consistent_index", bigEndian(c.Index))}
+func metaBucketRecords(c *raft.DatabaseContents, version string) []btreeEntry {
+	records := []btreeEntry{newKeyValueRecord("consistent_index", bigEndian(c.Index))}
 	if compacted := c.Store.CompactRevision(); compacted > 0 {
 		at := revisionKey(compacted, 0)
 		records = append(records, newKeyValueRecord("scheduledCompactRev", at), newKeyValueRecord("finishedCompactRev", at))
@@ -129,8 +129,8 @@ func metaBucketRecords(c *raft.DatabaseContents, version string) []nodeEntry {
 	return records
 }
 
-func newKeyValueRecord(key string, value []byte) nodeEntry {
-	return nodeEntry{key: []byte(key), value: value}
+func newKeyValueRecord(key string, value []byte) btreeEntry {
+	return btreeEntry{key: []byte(key), value: value}
 }
 
 func bigEndian(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }

@@ -10,7 +10,8 @@ import (
 	"ksim/sim/raft/logline"
 )
 
-// Models alarm, defrag and move-leader (ctlv3/command/{alarm,defrag,move_leader}_command.go, v3.6).
+// Models alarm, defrag and move-leader (ctlv3/command/{alarm,defrag,move_leader}_command.go, v3.6). Leaves out: the bug by which
+// move-leader fails if ETCDCTL_ variables are set, in v3.4 before v3.4.21 and in v3.5 before v3.5.5.
 
 func (c *invocation) alarmCommand() *command {
 	cmd := &command{Use: "alarm <subcommand>", Short: "Alarm related commands"}
@@ -142,12 +143,6 @@ func (c *invocation) moveLeader(cmd *command, args []string) error {
 	}
 	deadline := c.proc.Now().Add(c.globalFlags.commandTimeout) // one deadline covers all requests of the command
 	for _, endpoint := range s.endpoints {
-		// Older releases read the environment again, and then take the flags that it has set for conflicting ones.
-		if !c.since("3.4.21", "3.5.5") {
-			if err := c.applyEnvVars(cmd); err != nil {
-				return err
-			}
-		}
 		client := c.dial(s, endpoint)
 		r, err := client.Status(c.proc, deadline.Sub(c.proc.Now()))
 		if err != nil {

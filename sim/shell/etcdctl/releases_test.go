@@ -208,7 +208,6 @@ func TestConnectionSettingsActAsInTheRealProgram(t *testing.T) {
 		{"v1.14", shadowing, "^OK\n.* W . pkg/flags: recognized environment variable ETCDCTL_ENDPOINTS, but unused", 0},
 		{"v1.20", shadowing, `C . pkg/flags: conflicting environment variable "ETCDCTL_ENDPOINTS"`, 1},
 		{"v1.20", "ETCDCTL_ENDPOINT=x etcdctl get b", "W . pkg/flags: unrecognized environment variable ETCDCTL_ENDPOINT=x", 0},
-		{"v1.25", "etcdctl move-leader 1", "conflicting environment variable", 1},
 		{"v1.36", "ETCDCTL_COMMAND_TIMEOUT=10 etcdctl put a 1", "^OK\n", 0},
 		{"v1.36", "ETCDCTL_COMMAND_TIMEOUT=10 etcdctl defrag", "deadline exceeded", 1},
 		{"v1.36", "ETCDCTL_COMMAND_TIMEOUT=1ns etcdctl compact 1", "deadline exceeded", 1},

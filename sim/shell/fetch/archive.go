@@ -65,10 +65,14 @@ func tar(c *programCall) int {
 	verbose := f.BoolP("verbose", "v", false, "")
 	strip := f.Int("strip-components", 0, "")
 	file, dir := f.StringP("file", "f", "-", ""), f.StringP("directory", "C", ".", "")
+	version := f.Bool("version", false, "")
 	err := f.Parse(args)
 	switch {
 	case err != nil:
 		return c.Refusef(exitFatal, "tar: %v (or not modelled by ksim)", err)
+	case *version:
+		c.Printf("tar (GNU tar) 1.35\n")
+		return 0
 	case *strip < 0:
 		return c.Failf(exitFatal, "tar: %d: Invalid number of elements\nTry 'tar --help' or 'tar --usage' for more information.", *strip)
 	case *create && !*extract && !*list:

@@ -88,7 +88,11 @@ func openssl(c *programCall) int {
 
 // runWithOutput runs a command. With -out, all that the command prints goes to that file.
 func (c *opensslCall) runWithOutput(run func(*opensslCall) int) int {
-	if !c.has("-out") {
+	switch c.given["-out"] {
+	case "", "-", "/dev/stdout":
+		return run(c)
+	case "/dev/stderr":
+		c.Stdout = c.Stderr
 		return run(c)
 	}
 	var output bytes.Buffer
@@ -96,7 +100,7 @@ func (c *opensslCall) runWithOutput(run func(*opensslCall) int) int {
 	c.Stdout = &output
 	status := run(c)
 	c.Stdout = stdout
-	if status != 0 && output.Len() == 0 {
+	if output.Len() == 0 && (status != 0 || c.Args[1] == "req") { // req opens the file only when it has something to write
 		return status
 	}
 	return max(status, c.finish(c.write(c.given["-out"], output.Bytes())))

@@ -263,6 +263,7 @@ func (k *kubectl) applyValidationMode(d *manifestDocument) {
 	if k.validationMode() == "warn" {
 		for _, warning := range d.unknownFieldMessages {
 			k.Failf(0, "Warning: %s", warning)
+			k.serverWarnings++
 		}
 	}
 }

@@ -91,7 +91,7 @@ func (k *kubectl) endOfWatch(err error) *api.WatchEvent {
 	if status, ok := errors.AsType[*apierrors.StatusError](err); ok {
 		return &api.WatchEvent{Type: api.Error, Err: status}
 	}
-	if errors.Is(err, hardware.ErrRefused) {
+	if errors.Is(err, hardware.ErrRefused) || errors.Is(err, hardware.ErrDialTimeout) || errors.Is(err, hardware.ErrUnreachable) {
 		return &api.WatchEvent{Type: api.Error, Err: &connectionError{server: k.server, err: err}}
 	}
 	return nil

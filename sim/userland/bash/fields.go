@@ -9,13 +9,16 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
+// whiteSpace lists the characters of IFS of which several in a row count as one separator.
+const whiteSpace = " \t\n\r\f\v"
+
 // lineCharacter is a character of a line that the read builtin splits into fields.
 type lineCharacter struct {
 	text        string
 	isSeparator bool // the character is in IFS and not escaped
 }
 
-func (c lineCharacter) isBlank() bool { return c.isSeparator && strings.Contains(" \t\n", c.text) }
+func (c lineCharacter) isBlank() bool { return c.isSeparator && strings.Contains(whiteSpace, c.text) }
 
 // splitLine splits a line at the characters of IFS, as the read builtin does. Unless limit is negative, there are at most that many
 // fields, and the last one holds the rest of the line. Unless raw is set, a backslash escapes the next character.
@@ -79,7 +82,7 @@ func skipBlanks(line []lineCharacter) []lineCharacter {
 func expandIntoFields(config *expand.Config, word *syntax.Word) ([]string, error) {
 	e := config.Env.(*wordExpander)
 	ifs := e.Vars["IFS"].String()
-	if strings.Trim(ifs, " \t\n") == "" {
+	if strings.Trim(ifs, whiteSpace) == "" {
 		return expand.Fields(config, word)
 	}
 	var parts []syntax.WordPart
@@ -115,7 +118,7 @@ func (e *wordExpander) keepEmptyFields(text, ifs string) []syntax.WordPart {
 		switch {
 		case !strings.ContainsRune(ifs, ch):
 			isEmpty = false
-		case !strings.ContainsRune(" \t\n", ch):
+		case !strings.ContainsRune(whiteSpace, ch):
 			if isEmpty {
 				parts = append(parts, e.storeResult(stringVariable(text[start:fieldStart]), nil), &syntax.SglQuoted{})
 				start = fieldStart

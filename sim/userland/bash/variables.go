@@ -186,7 +186,7 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttri
 	}
 	v := r.Vars[name]
 	if attr.local { // the outer variable stays visible while the value is expanded, as in local x=$x
-		v = expand.Variable{}
+		v = expand.Variable{Exported: v.Exported}
 	}
 	attr.integer = attr.integer || !attr.local && r.integers[name] || name == "SECONDS"
 	if attr.integer && (a.Array != nil || a.Index != nil) {

@@ -11,8 +11,8 @@ import (
 // grepPattern is a regular expression in three parts. A line must match all of them in a row, but grep -o prints only the
 // body. This stands in for -w, \K, lookbehind and lookahead, which RE2 lacks.
 type grepPattern struct {
-	before, body, after string
-	looksBehind         bool // before may match text that belongs to the previous match
+	leftContext, body, rightContext string
+	looksBehind                     bool // leftContext may match text that belongs to the previous match
 
 	first *regexp.Regexp // finds the first match in a line
 	next  *regexp.Regexp // finds a later match; it skips one character, which gives ^ and \b their context
@@ -36,7 +36,7 @@ func parsePerlPattern(text string) (grepPattern, error) {
 			return grepPattern{}, refusal
 		}
 	}
-	return grepPattern{before: "(?:" + parts[1] + ")" + parts[2], body: parts[3], after: "(?:" + parts[4] + ")",
+	return grepPattern{leftContext: "(?:" + parts[1] + ")" + parts[2], body: parts[3], rightContext: "(?:" + parts[4] + ")",
 		looksBehind: parts[1] != ""}, nil
 }
 
@@ -75,18 +75,18 @@ func (s grepSyntax) compile(patterns []string) (p grepPattern, err error) {
 		}
 	}
 	switch {
-	case (s.wholeLine || s.wholeWord) && p.before != "":
+	case (s.wholeLine || s.wholeWord) && p.leftContext != "":
 		return p, sim.Refusalf(`-w and -x with \K, lookbehind or lookahead are not modelled by ksim`)
 	case s.wholeLine:
-		p.before, p.after = "^", "$"
+		p.leftContext, p.rightContext = "^", "$"
 	case s.wholeWord:
-		p.before, p.after = `(?:^|\W)`, `(?:\W|$)`
+		p.leftContext, p.rightContext = `(?:^|\W)`, `(?:\W|$)`
 		p.looksBehind = true
 	}
 	if _, err := regexp.Compile(p.body); err != nil { // checked alone so that the message shows only the user's pattern
 		return p, err
 	}
-	whole := "(?P<grepWhole>" + p.before + "(?P<grepBody>" + p.body + ")" + p.after + ")"
+	whole := "(?P<grepWhole>" + p.leftContext + "(?P<grepBody>" + p.body + ")" + p.rightContext + ")"
 	if s.ignoreCase {
 		whole = "(?i)" + whole
 	}

@@ -123,7 +123,8 @@ func (e *Environment) CloneExported() *Environment {
 	inner.Vars = map[string]expand.Variable{}
 	for name, v := range e.Vars { // any order: the result is a map
 		isArray := v.Kind == expand.Indexed || v.Kind == expand.Associative
-		if v.Exported && v.Set && !isArray && name != "IFS" {
+		isExported := v.Exported || name == "PATH" // a real login exports PATH, although ksim's has none
+		if isExported && v.Set && !isArray && name != "IFS" {
 			inner.ExportVar(name, v.Str)
 		}
 	}

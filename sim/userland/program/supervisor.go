@@ -90,13 +90,20 @@ const maxRefusals = 50
 //
 // The refusal becomes a notice, because a script may hide the error or take it for an answer, as in "if grep -q ... 2>/dev/null". Once
 // a drill's prompt is open, it goes to Supervisor.Refusals instead.
-func (e *Environment) ReportRefusal(what string) {
+func (e *Environment) ReportRefusal(what string) { e.reportRefusal(what, what) }
+
+// ReportUnmodeledCommand is ReportRefusal for a whole command. The caller prints an error that has the name followed by a colon.
+func (e *Environment) ReportUnmodeledCommand(name string) {
+	e.reportRefusal("the command "+name+" is not modelled by ksim", name+": ")
+}
+
+func (e *Environment) reportRefusal(what, errorMessage string) {
 	if e.Host == nil {
 		return
 	}
 	s := e.Host.Supervisor()
 	if s.phase == beforePrompt {
-		s.reportAsNotice(e.Machine, what)
+		s.reportAsNotice(e.Machine, what, errorMessage)
 	}
 	if s.phase == duringExamination || s.seenRefusals[what] || len(s.refusals) == maxRefusals {
 		return
@@ -116,13 +123,15 @@ func (e *Environment) ReportRefusal(what string) {
 }
 
 // reportAsNotice turns a refusal into a notice, up to maxRefusals different ones.
-func (s *Supervisor) reportAsNotice(m *hardware.Machine, what string) {
+func (s *Supervisor) reportAsNotice(m *hardware.Machine, what, errorMessage string) {
+	k := m.Scope().Kernel()
 	if s.noticeCount == maxRefusals {
+		const more = "further commands that ksim refuses are not listed"
+		k.ReportRefused("", more, more)
 		return
 	}
-	k := m.Scope().Kernel()
 	before := len(k.Notices())
-	k.ReportRefused(m.Name, what)
+	k.ReportRefused(m.Name, what, errorMessage)
 	s.noticeCount += len(k.Notices()) - before
 }
 
@@ -169,6 +178,6 @@ func (e *Environment) ReportMissingCommand(command string, find func(name string
 		name = base
 	}
 	if slices.Contains(strings.Fields(missingCommands), name) || name != command && find(name) != nil {
-		e.ReportRefusal("the command " + command + " is not modelled by ksim")
+		e.ReportUnmodeledCommand(command)
 	}
 }

@@ -51,3 +51,5 @@ steps:
       openssl x509 -req -in r -signkey k -extfile e -extensions empty -out c
       openssl x509 -req -in r -signkey k -extfile e -extensions v3 -noout -text
     output: 'DNS:a\b'
+  - {run: 'openssl req -in r -noout -verify -out r; openssl req -in r -noout -subject -out /dev/stdout', output: 'subject=CN ?= ?x'}
+  - {run: ssh -o UseRoaming=no -o IgnoreUnknown=UseKeychain -o UseKeychain=yes cp-1 true}
