@@ -72,6 +72,9 @@ func (c *validator) checkCluster() {
 	s := &spec.ClusterSpec{KubernetesVersion: fmt.Sprintf("v1.%d", api.DefaultMinor), InstallMethod: spec.InstallKubeadm, Zones: in.Zones,
 		Flags: map[string][]spec.Flag(in.Flags)}
 	c.Spec, s.CertificateAge = s, in.CertificateAge
+	if c.isEmptyText(&in.KubernetesVersion) {
+		c.errorf(&in.KubernetesVersion, "kubernetes: the value is empty; give a release such as %s, or leave it out", s.KubernetesVersion)
+	}
 	if named := cmp.Or(string(in.KubernetesVersion), c.sourceFile.DefaultKubernetesRelease); named != "" {
 		release, err := api.ParseRelease(named)
 		if err != nil {

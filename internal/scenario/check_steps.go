@@ -90,6 +90,12 @@ func (c *validator) checkStep(s *Step, last *time.Duration) {
 	c.checkMaxDuration("timeout", s.Timeout)
 	c.checkMaxDuration("interrupt", s.InterruptAfter)
 	c.checkMachineName(&s.Machine, "on")
+	if c.isEmptyText(&s.Machine) {
+		c.warn(&s.Machine, 0, "on: the value is empty, so it has no effect; name a machine, or leave it out")
+	}
+	if c.isEmptyText(&s.Output) {
+		c.warn(&s.Output, 0, "output: an empty pattern matches any output; to require that there is none, write '^$'")
+	}
 	if s.Output != "" {
 		if _, err := regexp.Compile(s.Output); err != nil {
 			c.errorf(&s.Output, "output: %v", err)

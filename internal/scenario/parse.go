@@ -271,6 +271,12 @@ func (c *validator) checkUnique(seen map[string]bool, name *string, what string)
 	seen[*name] = true
 }
 
+// isEmptyText reports whether a field is given in the file, with an empty string as its value.
+func (c *validator) isEmptyText(field any) bool {
+	node := c.NodeOf(field)
+	return node != nil && node.Kind == source.KindScalar && node.Text == ""
+}
+
 // checkMachineName reports an error if a non-empty name does not refer to a machine in the cluster.
 func (c *validator) checkMachineName(name *string, what string) {
 	names := c.machineNames()

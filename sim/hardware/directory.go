@@ -23,6 +23,9 @@ func (SpecialFile) Size() int64 { return 0 }
 
 // MakeDir creates a directory and its parents. Directories that contain files exist implicitly.
 func (d *Disk) MakeDir(dir string) {
+	if isImpossible(dir) {
+		return
+	}
 	for dir = path.Clean(dir); dir != "/" && dir != "."; dir = path.Dir(dir) {
 		d.dirs[dir] = true
 	}
@@ -108,6 +111,9 @@ func (d *Disk) ModTime(path string) sim.Time {
 func (d *Disk) CopyDir(source *Disk, from, to string) error {
 	if d.full {
 		return ErrNoSpace
+	}
+	if isImpossible(to) {
+		return ErrNotExist
 	}
 	d.MakeDir(to)
 	for _, p := range source.dirsBelow(from) {

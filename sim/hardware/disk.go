@@ -109,6 +109,12 @@ func newDisk(m *Machine, fsync, p99 time.Duration) *Disk {
 		dirs: map[string]bool{}, space: diskSpace{capacity: cmp.Or(m.spec.DiskBytes, DefaultDiskBytes)}}
 }
 
+// ImpossiblePath is a path that does not exist and cannot be created, nor can its directory: no file name contains a zero byte. Writing,
+// copying or renaming to it returns ErrNotExist.
+const ImpossiblePath = "/\x00/\x00"
+
+func isImpossible(path string) bool { return strings.Contains(path, "\x00") }
+
 // Write truncates and rewrites a file, creating it if needed. It returns ErrNoSpace or ErrIsDir on failure.
 func (d *Disk) Write(path string, content FileContent) error {
 	return d.write(path, content, writeTruncate)
@@ -131,6 +137,8 @@ func (d *Disk) write(path string, content FileContent, how writeMode) error {
 	switch kind, _ := old.(SpecialFile); {
 	case path == "/":
 		return ErrIsDir
+	case isImpossible(path):
+		return ErrNotExist
 	case kind == CharDevice:
 		return nil
 	case kind == BlockDevice:
@@ -290,6 +298,9 @@ func (d *Disk) unlink(path string) bool {
 
 // Rename moves a file or a directory tree, including logs. It returns ErrNotExist if from does not exist.
 func (d *Disk) Rename(from, to string) error {
+	if isImpossible(to) {
+		return ErrNotExist
+	}
 	defer d.spaceChanged()
 	moved := false
 	for _, p := range append(d.List(from), from) {

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -130,7 +131,7 @@ func (s *Session) machineSelectorTargets() []string {
 func (s *Session) completePath(prefix string) []string {
 	dir := prefix[:strings.LastIndex(prefix, "/")+1]
 	var words []string
-	for _, name := range s.Machine.Disk().DirEntries(s.PathOnMachine(dir)) {
+	for _, name := range s.Machine.Disk().DirEntries(s.PathOnMachine(cmp.Or(dir, "."))) {
 		full := dir + name
 		if s.IsDir(s.PathOnMachine(full)) {
 			full += "/"

@@ -1,7 +1,9 @@
 package shell
 
 import (
+	"cmp"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -29,6 +31,9 @@ func runSCP(c *programCall) int {
 	settings := f.StringArrayP("option", "o", nil, "")
 	if err := f.Parse(c.Args[1:]); err != nil || f.NArg() < 2 {
 		return c.Failf(1, "usage: scp [-r] FILE... MACHINE:[PATH]")
+	}
+	if slices.Contains(f.Args(), "") {
+		return c.Failf(1, "scp: cannot stat '': No such file or directory")
 	}
 	if *port != "22" {
 		return c.Refusef(1, "scp: ports other than 22 are not modelled by ksim")
@@ -101,5 +106,5 @@ func resolveSCPPath(c *programCall, arg string, sshSettings []string) (*program.
 		return nil, "", status
 	}
 	remoteEnv := admin.NewEnvironment(admin.ClusterOf(c.Env), name)
-	return remoteEnv, remoteEnv.PathOnMachine(file), 0
+	return remoteEnv, remoteEnv.PathOnMachine(cmp.Or(file, ".")), 0
 }

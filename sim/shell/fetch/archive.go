@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"ksim/sim/hardware"
-	"ksim/sim/userland/program"
 )
 
 // archive is a tar archive.
@@ -141,7 +140,7 @@ func createArchive(c *programCall, names []string, dir string, store func(*archi
 	disk := c.Env.Machine.Disk()
 	for _, name := range names {
 		full := c.Env.PathOnMachine(name)
-		if !path.IsAbs(name) {
+		if name != "" && !path.IsAbs(name) {
 			full = c.Env.PathOnMachine(path.Join(dir, name))
 		}
 		if path.IsAbs(name) && !stripped {
@@ -186,7 +185,7 @@ func (a *archive) writeToFile(c *programCall, file string, verbose, zipped bool)
 	}
 	switch {
 	case file != "-" && c.Env.CheckWrite(file) != nil:
-		return fmt.Errorf("%s: Cannot open: %w", file, program.ErrReadOnly)
+		return fmt.Errorf("%s: Cannot open: %w", file, c.Env.CheckWrite(file))
 	case file != "-" && c.Env.Machine.Disk().Write(c.Env.PathOnMachine(file), a) != nil:
 		return fmt.Errorf("%s: Cannot write: No space left on device", file)
 	case file != "-":

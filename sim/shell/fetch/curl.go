@@ -71,6 +71,9 @@ func curl(c *programCall) int {
 	if err := f.Parse(c.Args[1:]); err != nil {
 		return c.Refusef(2, "curl: %v (or not modelled by ksim)", err)
 	}
+	if slices.Contains(x.outputs, "") {
+		return c.Failf(2, "curl: option -o: is badly used here")
+	}
 	if f.NArg() == 0 {
 		return c.Failf(2, "curl: (2) no URL specified\ncurl: try 'curl --help' or 'curl --manual' for more information")
 	}

@@ -134,9 +134,11 @@ func journalctl(c *programCall) int {
 	from, ok := parseTimestamp(*since, now)
 	to, okTo := parseTimestamp(*until, now)
 	switch {
-	case !ok:
+	case slices.Contains(*units, ""):
+		return c.Failf(1, "Failed to add filter for units: Invalid argument")
+	case !ok || flags.Changed("since") && *since == "":
 		return c.Failf(1, "Failed to parse timestamp: %s", *since)
-	case !okTo:
+	case !okTo || flags.Changed("until") && *until == "":
 		return c.Failf(1, "Failed to parse timestamp: %s", *until)
 	case *kernelOnly && len(*units) > 0:
 		return c.Refusef(1, "journalctl: -k together with -u is not modelled by ksim")

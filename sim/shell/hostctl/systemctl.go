@@ -129,6 +129,8 @@ func systemctl(c *programCall) int {
 		return c.Refusef(1, "Unknown command verb '%s' (or not modelled by ksim).", verb)
 	case len(units) == 0:
 		return c.Failf(1, "Too few arguments.")
+	case slices.Contains(units, ""):
+		return c.Failf(1, "Failed to mangle unit name: Invalid argument")
 	}
 	if slices.Contains(unitFileVerbs, verb) && slices.ContainsFunc(units, isUnitPattern) {
 		return c.Failf(1, "Glob pattern passed to %s, but globs are not supported for this.", verb)

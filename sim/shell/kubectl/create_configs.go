@@ -138,8 +138,8 @@ func newRegistrySecret(k *kubectl, _ string, _ []string) (api.Object, error) {
 
 // forEachDataEntry calls add for every key and value from --from-file, --from-literal and --from-env-file.
 func (k *kubectl) forEachDataEntry(add func(key string, value []byte) error) error {
-	files, _ := k.flags.GetStringSlice("from-file")        // cannot fail: the command defines this flag
-	literals, _ := k.flags.GetStringArray("from-literal")  // cannot fail: the command defines this flag
+	files, _ := k.flags.GetStringSlice("from-file") // cannot fail: the command defines this flag
+	literals := k.stringArrayFlag("from-literal")
 	envFiles, _ := k.flags.GetStringSlice("from-env-file") // cannot fail: the command defines this flag
 	if len(envFiles) > 0 && len(files)+len(literals) > 0 {
 		return errors.New("from-env-file cannot be combined with from-file or from-literal")

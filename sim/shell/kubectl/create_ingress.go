@@ -19,8 +19,8 @@ import (
 const ingressRulePattern = `^[\w*\-.]*/.*=[\w\-]+:[\w\-]+(,tls=?[\w\-]*)?`
 
 func newIngress(k *kubectl, _ string, _ []string) (api.Object, error) {
-	rules, _ := k.flags.GetStringArray("rule")       // cannot fail: the command defines this flag
-	notes, _ := k.flags.GetStringArray("annotation") // cannot fail: the command defines this flag
+	rules := k.stringArrayFlag("rule")
+	notes := k.stringArrayFlag("annotation")
 	backend := k.stringFlag("default-backend")
 	if backend == "" && len(rules) == 0 {
 		return nil, errors.New("not enough information provided: every ingress has to either specify a default-backend " +

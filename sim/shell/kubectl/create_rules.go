@@ -38,9 +38,9 @@ func newClusterRole(k *kubectl, _ string, _ []string) (api.Object, error) {
 
 // policyRules builds one RBAC rule for each API group named by --resource.
 func (k *kubectl) policyRules() ([]rbacv1.PolicyRule, error) {
-	verbs, _ := k.flags.GetStringSlice("verb")          // cannot fail: the command defines this flag
-	resources, _ := k.flags.GetStringSlice("resource")  // cannot fail: the command defines this flag
-	names, _ := k.flags.GetStringArray("resource-name") // cannot fail: the command defines this flag
+	verbs, _ := k.flags.GetStringSlice("verb")         // cannot fail: the command defines this flag
+	resources, _ := k.flags.GetStringSlice("resource") // cannot fail: the command defines this flag
+	names := k.stringArrayFlag("resource-name")
 	var urls []string
 	if k.flags.Lookup("non-resource-url") != nil {
 		urls, _ = k.flags.GetStringSlice("non-resource-url") // cannot fail: the flag was just looked up
@@ -157,12 +157,12 @@ func newClusterRoleBinding(k *kubectl, _ string, _ []string) (api.Object, error)
 func (k *kubectl) subjectsFromFlags() ([]rbacv1.Subject, error) {
 	var subjects []rbacv1.Subject
 	for _, kind := range [...]string{rbacv1.UserKind, rbacv1.GroupKind} {
-		names, _ := k.flags.GetStringArray(strings.ToLower(kind)) // cannot fail: the command defines this flag
+		names := k.stringArrayFlag(strings.ToLower(kind))
 		for _, name := range names {
 			subjects = append(subjects, rbacv1.Subject{Kind: kind, APIGroup: rbacv1.GroupName, Name: name})
 		}
 	}
-	accounts, _ := k.flags.GetStringArray("serviceaccount") // cannot fail: the command defines this flag
+	accounts := k.stringArrayFlag("serviceaccount")
 	for _, account := range accounts {
 		namespace, name, ok := strings.Cut(account, ":")
 		if !ok || namespace == "" || name == "" || strings.Contains(name, ":") {

@@ -18,8 +18,8 @@ func runCreateToken(k *kubectl, args []string) error {
 	if len(args) != 1 {
 		return usageErrorWithHelpf(k.verb, "exactly one NAME is required, got %d", len(args))
 	}
-	duration, _ := k.flags.GetDuration("duration")     // cannot fail: the command defines this flag
-	audiences, _ := k.flags.GetStringArray("audience") // cannot fail: the command defines this flag
+	duration, _ := k.flags.GetDuration("duration") // cannot fail: the command defines this flag
+	audiences := k.stringArrayFlag("audience")
 	if err := k.validateTokenFlags(duration, audiences); err != nil {
 		return err
 	}

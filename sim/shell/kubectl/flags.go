@@ -184,7 +184,7 @@ func (k *kubectl) connect() error {
 	if strings.HasPrefix(at.server, "http:") { // the insecure port does not authenticate clients
 		config.Token, config.TLS = "", nil
 	}
-	groups, _ := k.flags.GetStringArray("as-group") // cannot fail: the flag is always defined
+	groups := k.stringArrayFlag("as-group")
 	if k.hasFlag("as-user-extra") {
 		return sim.Refusalf("--as-user-extra of kubectl is not modelled by ksim")
 	}

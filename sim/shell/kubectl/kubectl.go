@@ -104,6 +104,10 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 			return k.Refusef(1, "error: --%s of kubectl is not modelled by ksim: there is no verbose log", name)
 		}
 	}
+	// A selector of only white space counts as none, except for apply --prune (cli-runtime pkg/resource/builder.go).
+	if k.verb != "apply" && k.hasFlag("selector") && strings.TrimSpace(k.stringFlag("selector")) == "" {
+		_ = k.flags.Set("selector", "") // cannot fail: the flag takes any string
+	}
 	err := cmp.Or(k.validateOutputFlag(), k.validateValidationFlag())
 	if err == nil {
 		err = k.treatKustomizationAsFile()

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/spf13/pflag"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -22,6 +23,17 @@ import (
 func (k *kubectl) stringFlag(flag string) string {
 	value, _ := k.flags.GetString(flag) // an undefined flag yields ""
 	return value
+}
+
+// stringArrayFlag returns the values of a repeatable flag, or nil if it is undefined. Unlike pflag's GetStringArray, it keeps a single
+// empty value.
+func (k *kubectl) stringArrayFlag(flag string) []string {
+	if f := k.flags.Lookup(flag); f != nil {
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			return list.GetSlice()
+		}
+	}
+	return nil
 }
 
 func (k *kubectl) boolFlag(flag string) bool {

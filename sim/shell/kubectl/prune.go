@@ -22,7 +22,7 @@ func defaultPruneResources() []*api.Resource {
 
 func (a *applier) prune() error {
 	resources := defaultPruneResources()
-	allowed, _ := a.flags.GetStringArray("prune-allowlist") // cannot fail: the command defines this flag
+	allowed := a.stringArrayFlag("prune-allowlist")
 	if len(allowed) > 0 {
 		resources = nil
 	}

@@ -24,7 +24,7 @@ func (s *setCommand) env(args []string) error {
 			return fmt.Errorf("all resources must be specified before environment changes: %s", strings.Join(args, " "))
 		}
 	}
-	more, _ := s.flags.GetStringArray("env") // cannot fail: the command defines this flag
+	more := s.stringArrayFlag("env")
 	vars, removed, err := s.parseEnv(s.expandStdinArgument(append(more, pairs...)))
 	switch {
 	case err != nil:

@@ -88,7 +88,7 @@ func (s *setCommand) subject(args []string) error {
 // subjectsToAdd returns the subjects given by the flags, sorted and without duplicates. A ServiceAccount without a
 // namespace defaults to the current one.
 func (k *kubectl) subjectsToAdd() ([]rbacv1.Subject, error) {
-	accounts, _ := k.flags.GetStringArray("serviceaccount") // cannot fail: the command defines this flag
+	accounts := k.stringArrayFlag("serviceaccount")
 	for i, account := range accounts {
 		if strings.HasPrefix(account, ":") {
 			accounts[i] = k.namespace + account

@@ -37,8 +37,8 @@ type waitCheck struct {
 
 func runWait(k *kubectl, args []string) error {
 	w := &waiter{kubectl: k}
-	w.conditionArgs, _ = k.flags.GetStringArray("for") // cannot fail: the command defines this flag
-	w.timeout, _ = k.flags.GetDuration("timeout")      // cannot fail: the command defines this flag
+	w.conditionArgs = k.stringArrayFlag("for")
+	w.timeout, _ = k.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	if err := w.parseConditions(); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package bash
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -193,7 +194,7 @@ func (r *runner) removeSubstitutionFiles(n int) {
 
 func (r *runner) readDir(dir string) ([]fs.DirEntry, error) {
 	disk := r.Machine.Disk()
-	dir = r.PathOnMachine(dir)
+	dir = r.PathOnMachine(cmp.Or(dir, "."))
 	if !disk.IsDir(dir) {
 		return nil, hardware.ErrNotExist
 	}

@@ -156,7 +156,7 @@ func readlink(c *programCall) int {
 	for _, name := range names {
 		target, isLink := disk.Readlink(c.Env.PathOnMachine(name))
 		switch {
-		case *canonical:
+		case *canonical && name != "":
 			c.Printf("%s\n", followLinks(c, c.Env.Abs(name)))
 		case isLink:
 			c.Printf("%s\n", target)

@@ -26,6 +26,10 @@ func parseDDOperands(c *programCall) (o ddOptions, ok bool) {
 	o = ddOptions{blockSize: 512, count: -1}
 	for _, arg := range c.Args[1:] {
 		name, value, _ := strings.Cut(arg, "=")
+		if (name == "if" || name == "of") && value == "" {
+			c.Failf(1, "dd: failed to open '': No such file or directory")
+			return o, false
+		}
 		var err error
 		switch name {
 		case "if":

@@ -361,7 +361,7 @@ func mkdir(c *programCall) int {
 		case !*parents && !c.Env.IsDir(path.Dir(full)):
 			status = c.Failf(1, "mkdir: cannot create directory '%s': No such file or directory", name)
 		case !c.Env.IsDir(full) && c.Env.CheckWrite(name) != nil:
-			status = c.Failf(1, "mkdir: cannot create directory '%s': %v", name, program.ErrReadOnly)
+			status = c.Failf(1, "mkdir: cannot create directory '%s': %v", name, c.Env.CheckWrite(name))
 		default:
 			disk.MakeDir(full)
 		}

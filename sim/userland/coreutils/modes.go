@@ -72,7 +72,7 @@ func runInstallCommand(c *programCall) int {
 		names, ok := o.parse(1)
 		for _, name := range names {
 			if !c.Env.IsDir(c.Env.PathOnMachine(name)) && c.Env.CheckWrite(name) != nil {
-				return c.Failf(1, "install: cannot create directory '%s': %v", name, program.ErrReadOnly)
+				return c.Failf(1, "install: cannot create directory '%s': %v", name, c.Env.CheckWrite(name))
 			}
 			c.Env.Machine.Disk().MakeDir(c.Env.PathOnMachine(name))
 		}
@@ -142,7 +142,7 @@ func ln(c *programCall) int {
 		case err != nil && !*symbolic:
 			status = c.Failf(1, "ln: failed to access '%s': No such file or directory", name)
 			continue
-		case !c.Env.IsDir(path.Dir(link)):
+		case !c.Env.IsDir(path.Dir(link)) || name == "":
 			status = c.Failf(1, "ln: failed to create %s link '%s': No such file or directory", kind, to)
 			continue
 		case disk.Exists(link) && !*force:

@@ -162,9 +162,15 @@ func (e *Environment) HasCapability(name string) bool {
 // ErrReadOnly is EROFS, with the text that the C library gives it.
 var ErrReadOnly = errors.New("Read-only file system")
 
+// ErrEmptyName is ENOENT for an empty file name, with the text that the C library gives it.
+var ErrEmptyName = errors.New("No such file or directory")
+
 // CheckWrite must be called before a program creates, changes or removes the named file. It returns ErrReadOnly if the file is on a
-// read-only file system, which only containers have.
+// read-only file system, which only containers have, and ErrEmptyName if name is "".
 func (e *Environment) CheckWrite(name string) error {
+	if name == "" {
+		return ErrEmptyName
+	}
 	if e.CheckContainerWrite == nil {
 		return nil
 	}
@@ -192,8 +198,11 @@ func (e *Environment) Getenv(name string) (value string, set bool) {
 func (e *Environment) PathOnMachine(name string) string { return e.toHostPath(e.Abs(name)) }
 
 // Abs resolves a file name to an absolute path as programs see it, which in a container differs from the path on the
-// machine's disk.
+// machine's disk. An empty name, as from an unset variable, is not the working directory: it gets a path that does not exist.
 func (e *Environment) Abs(name string) string {
+	if name == "" {
+		return hardware.ImpossiblePath
+	}
 	if name == "~" || strings.HasPrefix(name, "~/") {
 		name = HomeDir + name[1:]
 	}

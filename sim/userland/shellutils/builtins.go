@@ -323,7 +323,7 @@ func parseSleep(text string) (time.Duration, bool) {
 func cd(c *program.Call) int {
 	dir := program.HomeDir
 	if len(c.Args) > 1 {
-		dir = c.Env.Abs(c.Args[1])
+		dir = c.Env.Abs(cmp.Or(c.Args[1], "."))
 		if c.Args[1] == "-" {
 			dir = c.Env.VarValue("OLDPWD")
 		}
