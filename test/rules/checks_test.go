@@ -150,7 +150,8 @@ func checkTraceMessageParsing(s *sourceFile) (found []ruleViolation) {
 var blamesKsim = regexp.MustCompile(`(^|[ (])ksim[ :']|by ksim|not modell?ed`)
 
 // reportingFunctions are the functions that make a refusal or a notice of their arguments.
-var reportingFunctions = []string{"Refusalf", "Refusef", "refuse", "ReportRefusal", "ReportUnmodeled", "reportUnmodeled"}
+var reportingFunctions = []string{"Refusalf", "Refusef", "refuse", "ReportRefusal", "reportRefusal", "ReportRefused",
+	"ReportUnmodeled", "reportUnmodeled"}
 
 // checkUntypedRefusals finds strings that blame ksim outside the arguments of a refusal or a notice. A learner who meets such a
 // message would be graded without a review.

@@ -217,3 +217,8 @@ func TestRefusalsAreRecordedByTheirTypeAndNotByTheirWords(t *testing.T) {
 		assert.Empty(t, recorded[c.ordinary], c.family)
 	}
 }
+
+func TestRefusalDuringTheSetupDoesNotMarkTheGradeForReview(t *testing.T) {
+	s := mustParseScenario(t, "steps: [{at: 1s, run: 'uptime -x || true'}]"+workerIsOn)
+	assert.Empty(t, replayScript(t, s, "hostname\n", Options{}).Unmodeled)
+}

@@ -126,7 +126,7 @@ func (e *Environment) reportRefusal(what, errorMessage string) {
 func (s *Supervisor) reportAsNotice(m *hardware.Machine, what, errorMessage string) {
 	k := m.Scope().Kernel()
 	if s.noticeCount == maxRefusals {
-		const more = "further commands that ksim refuses are not listed"
+		const more = "further refused commands are not listed"
 		k.ReportRefused("", more, more)
 		return
 	}
