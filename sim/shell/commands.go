@@ -85,7 +85,7 @@ func unsupportedCommands() []*command {
 		{"man", "there are no man pages; use help, or COMMAND --help"},
 	} {
 		list = append(list, &command{Name: r[0], Usage: r[0], Help: "not here: " + r[1], Run: func(c *programCall) int {
-			c.Env.ReportUnmodeledCommand(r[0])
+			c.Env.ReportUnmodeledCommand(r[0], r[0]+": "+r[1])
 			return c.Failf(1, "%s: %s", r[0], r[1])
 		}})
 	}

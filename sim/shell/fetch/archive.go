@@ -69,6 +69,9 @@ func tar(c *programCall) int {
 	switch {
 	case err != nil:
 		return c.Refusef(exitFatal, "tar: %v (or not modelled by ksim)", err)
+	case *version && c.Env.UsesBusyBox:
+		c.Printf("tar (busybox) 1.36.1\n")
+		return 0
 	case *version:
 		c.Printf("tar (GNU tar) 1.35\n")
 		return 0

@@ -102,7 +102,7 @@ func (r *invocation) hasExternalCA(file string) bool {
 
 // chooseCertDir applies --cert-dir, once the configuration has been read.
 func (r *invocation) chooseCertDir() {
-	dir := strings.TrimSuffix(r.Env.PathOnMachine(r.stringFlag("cert-dir")), "/") + "/"
+	dir := strings.TrimSuffix(r.Env.PathOnMachine(cmp.Or(r.stringFlag("cert-dir"), pki.Dir)), "/") + "/"
 	if dir != pki.Dir && (r.stringFlag("config") != "" || r.storedConfig != nil && !r.version.Kubeadm.CertDirOverridesConfig) {
 		r.process.ReportUnmodeled("kubeadm certs --cert-dir overrides the configuration",
 			"the real kubeadm may use the configuration's certificatesDir instead")

@@ -47,6 +47,9 @@ func (k *kubectl) treatKustomizationAsFile() error {
 
 // buildKustomization returns the manifests of the kustomization in a directory, and prints its warnings.
 func (k *kubectl) buildKustomization(dir string) ([]byte, error) {
+	if dir == "" {
+		return nil, errors.New("must build at directory: directory path cannot be empty")
+	}
 	if strings.Contains(dir, "://") || strings.HasPrefix(dir, "github.com/") {
 		return nil, sim.Refusalf("a remote kustomization is not modelled by ksim")
 	}

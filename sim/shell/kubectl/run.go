@@ -183,7 +183,7 @@ func (k *kubectl) buildPodForRun(name string, command []string) (*corev1.Pod, er
 			return nil, err
 		}
 	}
-	notes := k.stringArrayFlag("annotations")
+	notes, _ := k.flags.GetStringArray("annotations") // cannot fail; drops a single empty value, as the real kubectl run does
 	for _, note := range notes {
 		if pod.Annotations == nil {
 			pod.Annotations = map[string]string{}
@@ -205,7 +205,7 @@ func (k *kubectl) buildPodForRun(name string, command []string) (*corev1.Pod, er
 		yes := true
 		c.SecurityContext = &corev1.SecurityContext{Privileged: &yes}
 	}
-	vars := k.stringArrayFlag("env")
+	vars, _ := k.flags.GetStringArray("env") // cannot fail; drops a single empty value, as the real kubectl run does
 	for _, text := range vars {
 		key, value, ok := strings.Cut(text, "=")
 		if !ok || key == "" || len(validation.IsEnvVarName(key)) > 0 {

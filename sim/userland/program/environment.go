@@ -122,9 +122,8 @@ func (e *Environment) CloneExported() *Environment {
 	inner := *e
 	inner.Vars = map[string]expand.Variable{}
 	for name, v := range e.Vars { // any order: the result is a map
-		isArray := v.Kind == expand.Indexed || v.Kind == expand.Associative
 		isExported := v.Exported || name == "PATH" // a real login exports PATH, although ksim's has none
-		if isExported && v.Set && !isArray && name != "IFS" {
+		if isExported && v.Set && !isArray(v) && name != "IFS" {
 			inner.ExportVar(name, v.Str)
 		}
 	}
@@ -224,11 +223,14 @@ func (e *Environment) Abs(name string) string {
 	return "/" + strings.Join(parts, "/")
 }
 
+// isArray reports whether a variable is an array. Arrays cannot be passed to other programs, even if they are marked for export.
+func isArray(v expand.Variable) bool { return v.Kind == expand.Indexed || v.Kind == expand.Associative }
+
 // ExportedNames returns the names of the exported variables, sorted.
 func (e *Environment) ExportedNames() []string {
 	names := make([]string, 0, len(e.Vars))
 	for name, v := range e.Vars { // any order: the names are sorted below
-		if v.Exported && v.Set {
+		if v.Exported && v.Set && !isArray(v) {
 			names = append(names, name)
 		}
 	}

@@ -92,9 +92,9 @@ const maxRefusals = 50
 // a drill's prompt is open, it goes to Supervisor.Refusals instead.
 func (e *Environment) ReportRefusal(what string) { e.reportRefusal(what, what) }
 
-// ReportUnmodeledCommand is ReportRefusal for a whole command. The caller prints an error that has the name followed by a colon.
-func (e *Environment) ReportUnmodeledCommand(name string) {
-	e.reportRefusal("the command "+name+" is not modelled by ksim", name+": ")
+// ReportUnmodeledCommand is ReportRefusal for a whole command. errorMessage is the error that the caller prints.
+func (e *Environment) ReportUnmodeledCommand(name, errorMessage string) {
+	e.reportRefusal("the command "+name+" is not modelled by ksim", errorMessage)
 }
 
 func (e *Environment) reportRefusal(what, errorMessage string) {
@@ -178,6 +178,6 @@ func (e *Environment) ReportMissingCommand(command string, find func(name string
 		name = base
 	}
 	if slices.Contains(strings.Fields(missingCommands), name) || name != command && find(name) != nil {
-		e.ReportUnmodeledCommand(command)
+		e.ReportUnmodeledCommand(command, command+": command not found")
 	}
 }

@@ -20,3 +20,7 @@ steps:
       cd /etc/kubernetes/pki/etcd
       etcdctl --cacert ca.crt --cert server.crt --key server.key snapshot save "" || echo failed
     output: 'failed\s*$'
+  - {on: cp-1, run: 'kubeadm certs renew apiserver --cert-dir=', output: renewed}
+  - {on: admin, run: 'kubectl run plain --image=nginx --env= --annotations=', output: created}
+  - {on: admin, run: 'kubectl create pdb all --selector " " --min-available 1', output: created}
+  - {on: admin, run: 'kubectl kustomize ""', exit: 1, output: cannot be empty}
