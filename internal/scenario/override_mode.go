@@ -104,6 +104,8 @@ func (s *Scenario) stripLessonAndExpectations() {
 	s.Task = ""
 	s.Hints = nil
 	s.Grade = nil
+	s.TimeLimit = nil
+	s.PassThreshold = nil
 	s.Causes = nil
 	s.Harm = nil
 	s.PostDrillSteps = nil
