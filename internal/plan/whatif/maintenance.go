@@ -190,7 +190,7 @@ func countWorkloadsHitByBoth(a, b *DisruptionResult) (n int) {
 // addUnblockCommands sets First to the commands that let blocked drains finish, and Last to the commands that undo them. If
 // other nodes can take pods, the blocked nodes are cordoned and each Deployment is restarted, which starts new pods elsewhere
 // before the old ones stop. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the drains.
-// Pods of other kinds cannot be moved in these ways, and no replica is added where it would not help. It returns the names of the
+// Pods of other kinds cannot be moved in these ways, and a pod with two budgets gets no extra replica. It returns the names of the
 // workloads that are scaled up.
 func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClusterState, cases []*DisruptionResult) []string {
 	p.First, p.Last = []string{}, []string{}

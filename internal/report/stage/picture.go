@@ -129,8 +129,8 @@ func (c *canvas) isDrawn(wire *part) bool {
 	return a.kind != memberPart || b.kind != memberPart || c.boxes[a].y == c.boxes[b].y
 }
 
-// positionOfCutMark returns where to draw the cross on a wire that is cut: near its middle, away from text, and away from wires that are never
-// cut. It returns false if there is no such point.
+// positionOfCutMark returns where to draw the cross on a wire that is cut: near its middle, away from text, and away from wires that
+// are never cut. It returns false if there is no such point.
 func (c *canvas) positionOfCutMark(way path) (point, bool) {
 	const clearance = 9
 	var others []pathPoint

@@ -26,7 +26,7 @@ type curlRun struct {
 	writeOut, caCert, cert, method                                          *string
 	connectTimeout, maxTime                                                 *string // timeouts in seconds
 	headers                                                                 *[]string
-	outputs                                                                 []string // for each URL in turn, the file of -o, or remoteName for -O
+	outputs                                                                 []string // per URL: the file of -o, or remoteName
 	lastWriteOut                                                            string   // the text of -w for the last request
 	retries                                                                 *int
 	failedTransiently                                                       bool // the last request timed out, or got a status for which --retry tries again
