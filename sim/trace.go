@@ -48,6 +48,15 @@ type Event struct {
 	Details
 }
 
+// IsUserAction reports whether the event records that a step of the scenario, a shell command or a real client's request began.
+func (e *Event) IsUserAction() bool {
+	return e.Reason == "Step" || e.Reason == "Command" || e.Reason == "ClientRequest"
+}
+
+// IsFault reports whether the event records an injected fault or its end, such as MachineCrashed. The command that injected it is
+// a separate event.
+func (e *Event) IsFault() bool { return e.Level == LevelFault && !e.IsUserAction() }
+
 // Details holds the event fields whose meaning depends on the Reason:
 //
 //	Step, Command          Name: the command as typed; for a step, all of its lines
@@ -75,7 +84,7 @@ type Event struct {
 //	MemberFailed           Name: the missing file, if that is the cause
 //	FailedScheduling       Name: why no node fits, without the preemption details; "" after an error
 type Details struct {
-	How          string // the variant of the Reason, in CamelCase
+	How          string // tells apart events with the same Reason, such as Acquired and Expired for LeaderElection
 	Name         string // a name that is not an API object, such as a container or taint
 	Count, Total int64
 }

@@ -45,7 +45,7 @@ func (d *diagnosis) faultBehindSymptom(s symptom) *Problem {
 	}
 
 	var cause *Problem
-	if origin, known := d.rootCauseEvent(s.event); known && isFault(&origin) {
+	if origin, known := d.rootCauseEvent(s.event); known && origin.IsFault() {
 		cause = d.faultInjectedBy(&origin)
 	} else if s.couldBeCausedBy != nil {
 		earlier := d.At(FaultChange, s.machine, s.since).Faults
@@ -209,7 +209,7 @@ func (d *diagnosis) blameFailedRequests(outage *runner.Outage) []*Problem {
 	const window = 10 * time.Second
 	var causes []*Problem
 	for at := max(d.run.Duration-window, outage.From); at < d.run.Duration+time.Second; at += time.Second {
-		if origin, known := d.rootCauseEvent(outage.CauseAt(at)); known && isFault(&origin) {
+		if origin, known := d.rootCauseEvent(outage.CauseAt(at)); known && origin.IsFault() {
 			causes = append(causes, d.faultInjectedBy(&origin))
 		}
 	}

@@ -83,7 +83,7 @@ func (m *runIndex) firstFailureTime(probe *runner.TrafficResult, phase *OutagePh
 	// The trace does not record the cause of every timeout, so the next fault is assumed to be the cause, unless the request had already
 	// ended or was already late by then.
 	stillHealthy := min(first.EndedAt, first.SentAt+probe.LateThreshold)
-	fault := findFirst(m.run.Trace, func(e *sim.Event) bool { return isFault(e) && m.sinceScenarioStart(e.T) >= first.SentAt })
+	fault := findFirst(m.run.Trace, func(e *sim.Event) bool { return e.IsFault() && m.sinceScenarioStart(e.T) >= first.SentAt })
 	if fault != nil && m.sinceScenarioStart(fault.T) <= stillHealthy {
 		at = max(at, m.sinceScenarioStart(fault.T))
 	}

@@ -197,7 +197,7 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 		switch act, known := d.rootCauseEvent(s.CauseAt(at)); {
 		case d.scaledToZero(probe.Service):
 			t.Why = "the Service has no pods"
-		case known && isUserCommand(&act):
+		case known && act.IsUserAction():
 			t.Trigger = describeRootCauseEvent(&act)
 		default:
 			t.Causes = d.blameFailedRequests(s)

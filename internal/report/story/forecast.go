@@ -167,7 +167,7 @@ func (o *forecaster) addEvents() {
 		if p := o.podAt(e.Related, e.T); p != nil && e.Reason == "SuccessfulCreate" && p.ScheduledAt.Sub(p.CreatedAt) <= podPendingThreshold {
 			at = max(at, p.ScheduledAt) // The entry names the pod's node, so it cannot precede scheduling.
 		}
-		acted := e.Level == sim.LevelFault && (isUserCommand(e) || cause == nil || e.T.Sub(cause.T) < faultAttributionWindow)
+		acted := e.Level == sim.LevelFault && (e.IsUserAction() || cause == nil || e.T.Sub(cause.T) < faultAttributionWindow)
 		if acted || at == neverHappenedTime || o.sinceScenarioStart(at) <= o.startTime || o.isTransientExit(e) {
 			continue
 		}

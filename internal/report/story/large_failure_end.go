@@ -207,7 +207,7 @@ func (m *runIndex) whyCountsMayChange(hit map[string]bool, began sim.Time) strin
 	}
 	dueBack := map[string]bool{} // whether a machine is in a reboot or a pause that ends by itself
 	for e := range elementPointers(m.run.Trace) {
-		if e.Level != sim.LevelFault || e.Reason == "Step" || e.Reason == "Command" || e.Reason == "ClientRequest" {
+		if !e.IsFault() {
 			continue
 		}
 		lastFault = max(lastFault, e.T)

@@ -48,14 +48,14 @@ func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 			slices.ContainsFunc(chain[:i], func(later *sim.Event) bool { return later.Since == e.Seq }) {
 			links = append(links, CausalChainStep{Event: *shown, Time: shown.T.Sub(run.Start), eventID: e.Seq})
 		}
-		if !all && isUserCommand(e) { // The chain ends at the user's command.
+		if !all && e.IsUserAction() { // The chain ends at the user's command.
 			break
 		}
 	}
 	links = slices.CompactFunc(links, func(a, b CausalChainStep) bool { // a fault emits one event per affected machine
-		return a.Event.Seq == b.Event.Seq || !all && isFault(&a.Event) && isFault(&b.Event) && a.Time == b.Time
+		return a.Event.Seq == b.Event.Seq || !all && a.Event.IsFault() && b.Event.IsFault() && a.Time == b.Time
 	})
-	if n := len(links); n > 1 && !all && isUserCommand(&links[n-1].Event) && isFault(&links[n-2].Event) {
+	if n := len(links); n > 1 && !all && links[n-1].Event.IsUserAction() && links[n-2].Event.IsFault() {
 		links = links[:n-1] // the fault's link already names its command
 	}
 	return insertTimerStartEvents(run, links)
@@ -113,24 +113,16 @@ func (r *RunRecord) CausesOf(id sim.EventID) []*sim.Event {
 // RootCause returns the fault, or else the user command, that a trace event originates from. ok is false if there is
 // none.
 func RootCause(trace *sim.Trace, id sim.EventID) (act sim.Event, ok bool) {
-	for id > 0 && !isFault(&act) {
+	for id > 0 && !act.IsFault() {
 		e := trace.Event(id)
 		// prefer an outer command, such as ssh, that ran the one found so far
-		if isFault(&e) || isUserCommand(&e) && (!ok || strings.HasSuffix(e.Name, " "+act.Name)) {
+		if e.IsFault() || e.IsUserAction() && (!ok || strings.HasSuffix(e.Name, " "+act.Name)) {
 			act, ok = e, true
 		}
 		id = min(e.Cause, id-1) // A cause must precede its effect; this guards against cycles.
 	}
 	return act, ok
 }
-
-// isUserCommand reports whether an event is a command, a scenario step, or a request from a real client.
-func isUserCommand(e *sim.Event) bool {
-	return e.Reason == "Command" || e.Reason == "Step" || e.Reason == "ClientRequest"
-}
-
-// isFault reports whether an event is a fault injected into machines, processes or the network.
-func isFault(e *sim.Event) bool { return e.Level == sim.LevelFault && !isUserCommand(e) }
 
 // hasDelayedEffect reports whether chain[i] has a message and its effect followed more than 500ms later.
 func hasDelayedEffect(chain []*sim.Event, i int) bool {
@@ -148,7 +140,7 @@ func insertTimerStartEvents(run *RunRecord, links []CausalChainStep) []CausalCha
 		e := link.Event
 		since := run.EventByID(e.Since)
 		switch {
-		case since == nil || link.eventID == since.Seq || isUserCommand(&e):
+		case since == nil || link.eventID == since.Seq || e.IsUserAction():
 		case i+1 < len(links) && (links[i+1].eventID == e.Since || links[i+1].Event.Seq == e.Since):
 			links[i+1].TimerDuration, links[i+1].TimerSetting = e.Wait, e.Setting
 		default:
@@ -179,7 +171,7 @@ func (l *CausalChainStep) text(run *RunRecord, style Style) string {
 	if command != "" {
 		command = style.Colorize(ToneAction, layout.WithNonBreakingSpaces("▶ "+command))
 	}
-	if isUserCommand(&l.Event) {
+	if l.Event.IsUserAction() {
 		return command
 	}
 	text := describeCause(&l.Event)
@@ -214,7 +206,7 @@ func describeCause(e *sim.Event) string {
 func DescribeEvent(e *sim.Event) Line {
 	text := eventSentence(e)
 	switch name := objectBaseName(e.Object); {
-	case isUserCommand(e):
+	case e.IsUserAction():
 		text = ""
 	case objectKind(e.Object) == "pod" && !strings.Contains(text, name):
 		text = name + ": " + text
@@ -235,7 +227,7 @@ func CommandThatInjectedFault(run *RunRecord, act *sim.Event) string {
 		if command != "" && (e.Reason != "Command" || !strings.HasSuffix(e.Name, " "+command)) {
 			break
 		}
-		if isUserCommand(e) {
+		if e.IsUserAction() {
 			command = e.Name
 		}
 	}

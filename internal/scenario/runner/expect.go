@@ -100,7 +100,7 @@ type stateChange struct {
 func mainTraceEventOfStep(k *sim.Kernel, before int) sim.EventID {
 	last := sim.EventID(k.Trace().Len())
 	for id := last; id > sim.EventID(before); id-- {
-		if reason := k.Trace().Event(id).Reason; reason != "Command" && reason != "Step" && reason != "ClientRequest" {
+		if e := k.Trace().Event(id); !e.IsUserAction() {
 			return id
 		}
 	}
