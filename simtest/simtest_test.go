@@ -69,6 +69,9 @@ func TestATestThatEndsBeforeTheFaultsFails(t *testing.T) {
 	_, errors := runRecorded(t, Options{Scenario: "node-failure"}, "true")
 	assert.Contains(t, errors, "before the scenario's steps or faults began")
 
+	_, errors = runRecorded(t, Options{Scenario: "node-failure"}, "fault crash cp-3")
+	assert.Contains(t, errors, "before the scenario's steps or faults began", "the test's own fault is not the scenario's")
+
 	_, errors = runRecorded(t, Options{Scenario: "node-failure"}, "timeout 120 kubectl get pods -w; true")
 	assert.Empty(t, errors)
 }

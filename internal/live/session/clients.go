@@ -5,7 +5,6 @@ import (
 
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
-	"ksim/sim"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/gateway"
 	"ksim/sim/hardware"
@@ -82,7 +81,7 @@ type ClientTestResult struct {
 	*runner.Result
 	EndedAt time.Duration // when the client's test ended
 	// MissedFaults is true if the test ended before the scenario's first step or its first fault, so the client was not tested against the
-	// faults.
+	// faults. Commands and faults of the test itself do not count.
 	MissedFaults bool
 	// FirstMissedStep is the name of the first step that began after the test had ended, or "".
 	FirstMissedStep string
@@ -91,28 +90,16 @@ type ClientTestResult struct {
 // FinishClientTest runs the rest of the scenario after the test of a real client has ended, and checks the expectations.
 func (s *Session) FinishClientTest() ClientTestResult {
 	result := ClientTestResult{EndedAt: s.Now()}
+	metStep, metFault := s.run.ScenarioProgress()
 	if missed := s.UpcomingSteps(); len(missed) > 0 {
 		result.FirstMissedStep = missed[0].Name
-		result.MissedFaults = len(s.StartedSteps(0)) == 0
+		result.MissedFaults = !metStep
 	}
-	metFault := s.HasInjectedFault()
 	result.Result = s.RunToEnd()
-	if !metFault && s.HasInjectedFault() {
+	if _, hasFault := s.run.ScenarioProgress(); hasFault && !metFault {
 		result.MissedFaults = true
 	}
 	return result
-}
-
-// HasInjectedFault reports whether the fault command has been used since the start.
-func (r *InteractiveRun) HasInjectedFault() bool {
-	trace := r.run.Kernel.Trace()
-	for id := sim.EventID(trace.Len()); id > 0 && trace.TimeOf(id) >= r.start; id-- {
-		e := trace.Event(id)
-		if e.Level == sim.LevelFault && e.Reason != "Step" && e.Reason != "Command" && e.Reason != "ClientRequest" {
-			return true
-		}
-	}
-	return false
 }
 
 // EtcdRevision returns the revision of the most up-to-date etcd member.

@@ -212,7 +212,33 @@ type TypedCommand struct {
 // scheduled.
 func (r *ScenarioRun) TypeCommand(command string) *TypedCommand {
 	r.steps.moveStepToBackground()
-	return r.startStepNow(scenario.Step{Name: scenario.FirstLine(command), Run: command})
+	typed := r.startStepNow(scenario.Step{Name: scenario.FirstLine(command), Run: command})
+	r.steps.typedIndexes = append(r.steps.typedIndexes, typed.stepIndex)
+	return typed
+}
+
+// ScenarioProgress reports whether a step of the scenario has started, and whether one has injected a fault. Typed commands do not count.
+func (r *ScenarioRun) ScenarioProgress() (startedStep, injectedFault bool) {
+	fromScenario := map[sim.EventID]bool{} // the events of the scenario's steps, and those that they caused
+	for _, run := range r.steps.started {
+		if !slices.Contains(r.steps.typedIndexes, run.index) {
+			fromScenario[run.result.Event] = true
+		}
+	}
+	if len(fromScenario) == 0 {
+		return false, false
+	}
+	trace := r.Kernel.Trace()
+	for id := r.steps.started[0].result.Event; id <= sim.EventID(trace.Len()); id++ {
+		switch e := trace.Event(id); {
+		case !fromScenario[e.Cause]:
+		case e.IsFault():
+			return true, true
+		case e.Reason != "Step":
+			fromScenario[id] = true
+		}
+	}
+	return true, false
 }
 
 // startStepNow appends a step to the scenario and starts it at the current time.

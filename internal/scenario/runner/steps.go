@@ -20,6 +20,7 @@ type stepSequence struct {
 	run                  *ScenarioRun
 	next                 int // index of the next step to start
 	started              []*stepRun
+	typedIndexes         []int                // the indexes of the steps that a user typed
 	interruptibleSteps   []*stepRun           // started steps that have an "interrupt" time
 	awaitedCondition     *condition.Condition // the "when" condition that the next step is waiting for, or nil
 	startTimer           sim.Timer            // fires when the next step is due to start
