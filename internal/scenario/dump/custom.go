@@ -30,6 +30,7 @@ func (d *Dump) addCustomResources(unknown []*rawObject, noted *caveatSet) error 
 		}
 	}
 	var leftOut caveatSet
+	var objects []*unstructured.Unstructured
 	for _, o := range unknown {
 		kind := schema.FromAPIVersionAndKind(o.APIVersion, o.Kind).GroupKind()
 		resource := defined[kind]
@@ -45,14 +46,16 @@ func (d *Dump) addCustomResources(unknown []*rawObject, noted *caveatSet) error 
 		}
 		u.SetAPIVersion(o.APIVersion) // the items of a typed list may lack both
 		u.SetKind(o.Kind)
-		d.unknownObjects = append(d.unknownObjects, u)
-		if resource == nil {
-			continue
-		}
-		if resource.Namespaced && u.GetNamespace() == "" {
+		if resource != nil && resource.Namespaced && u.GetNamespace() == "" {
 			u.SetNamespace(corev1.NamespaceDefault)
 		}
-		d.customResources = append(d.customResources, customResource{u, resource.Key(u.GetNamespace(), u.GetName())})
+		objects = append(objects, u)
+	}
+	d.unknownObjects = withoutDuplicates(objects, noted)
+	for _, u := range d.unknownObjects {
+		if resource := defined[u.GroupVersionKind().GroupKind()]; resource != nil {
+			d.customResources = append(d.customResources, customResource{u, resource.Key(u.GetNamespace(), u.GetName())})
+		}
 	}
 	d.OmittedObjectNotes = append(d.OmittedObjectNotes, leftOut.list()...)
 	return nil

@@ -2,10 +2,14 @@ package dump
 
 import (
 	"maps"
+	"path"
 	"reflect"
 	"strconv"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"ksim/sim/api"
 )
@@ -17,14 +21,39 @@ func supersedes(later, earlier api.Object, notes *caveatSet) bool {
 	earlierVersion, earlierErr := strconv.ParseUint(earlier.GetResourceVersion(), 10, 64)
 	isOrdered := laterErr == nil && earlierErr == nil && laterVersion != earlierVersion
 	const subject = "the files have some objects more than once, with different specs, labels or UIDs (%s)"
+	name := api.TraceObjectName(later)
+	if api.ResourceOf(later) == nil { // a custom resource
+		name = path.Join(strings.ToLower(later.GetObjectKind().GroupVersionKind().Kind), later.GetNamespace(), later.GetName())
+	}
 	switch {
 	case !conflict(later, earlier):
 	case isOrdered:
-		notes.assume(subject+"; the one with the highest resourceVersion is current", api.TraceObjectName(later))
+		notes.assume(subject+"; the one with the highest resourceVersion is current", name)
 	default:
-		notes.add(subject+"; no resourceVersion shows which is current, so the last one counts", api.TraceObjectName(later))
+		notes.add(subject+"; no resourceVersion shows which is current, so the last one counts", name)
 	}
 	return !isOrdered || laterVersion > earlierVersion
+}
+
+// withoutDuplicates returns the current one of each set of objects that have the same group, kind, namespace and name. It keeps the
+// order of the objects, and all of those that have no name.
+func withoutDuplicates(objects []*unstructured.Unstructured, notes *caveatSet) []*unstructured.Unstructured {
+	type identity struct {
+		kind            schema.GroupKind
+		namespace, name string
+	}
+	var current []*unstructured.Unstructured
+	positions := map[identity]int{}
+	for _, obj := range objects {
+		id := identity{obj.GroupVersionKind().GroupKind(), obj.GetNamespace(), obj.GetName()}
+		if i, seen := positions[id]; !seen || id.name == "" {
+			positions[id] = len(current)
+			current = append(current, obj)
+		} else if supersedes(obj, current[i], notes) {
+			current[i] = obj
+		}
+	}
+	return current
 }
 
 // conflict reports whether two objects of the same kind differ in their UIDs, labels or specs. A pod's spec includes its node.
@@ -38,8 +67,11 @@ func conflict(a, b api.Object) bool {
 	return !maps.Equal(a.GetLabels(), b.GetLabels()) || !equality.Semantic.DeepEqual(specField(a), specField(b))
 }
 
-// specField returns an object's field Spec, or nil if it has none.
+// specField returns an object's spec, or nil if it has none.
 func specField(obj api.Object) any {
+	if u, ok := obj.(*unstructured.Unstructured); ok {
+		return u.Object["spec"]
+	}
 	if spec := reflect.ValueOf(obj).Elem().FieldByName("Spec"); spec.IsValid() {
 		return spec.Interface()
 	}

@@ -34,6 +34,21 @@ func TestTheNewestOfTwoObjectsCountsAndAConflictIsNamed(t *testing.T) {
 	}
 }
 
+func TestACustomResourceThatIsTwiceInTheFilesCountsOnce(t *testing.T) {
+	database := func(version string, instances int) string {
+		return fmt.Sprintf(`{apiVersion: example.com/v1, kind: Database, metadata: {name: db, namespace: shop, resourceVersion: %q},
+  spec: {instances: %d}}`, version, instances)
+	}
+	d := mustRead(t, database("11", 3), database("10", 1))
+	if assert.Len(t, d.CustomResources(), 1) {
+		assert.Equal(t, "11", d.CustomResources()[0].GetResourceVersion())
+	}
+	assert.Regexp(t, "more than once.*database/shop/db", fmt.Sprint(d.Assumed))
+
+	d = mustRead(t, database("", 3), database("", 1))
+	assert.Contains(t, fmt.Sprint(d.NotModelled), "more than once")
+}
+
 func TestOwnTaintsStayAndConditionTaintsAreNamed(t *testing.T) {
 	d := mustRead(t, `{apiVersion: v1, kind: Node, metadata: {name: a}, spec: {taints: [
   {key: node.kubernetes.io/dedicated, effect: NoSchedule}, {key: node.kubernetes.io/disk-pressure, effect: NoSchedule}]}}`)
