@@ -237,7 +237,7 @@ func (c *Codec) DecodeIncremental(r *Resource, value []byte, modRevision int64, 
 		return nil, err
 	}
 	if before.Object != nil { // evict the previous version, which is rarely read again, to free its memory
-		if was := c.cacheEntryFor(Revision(before.Object)); was.object == before.Object {
+		if was := c.cacheEntryFor(EtcdRevisionOf(before.Object)); was.object == before.Object {
 			*was = decodeCacheEntry{}
 		}
 	}

@@ -164,7 +164,7 @@ func TestCodecDistinguishesValuesWithSameRevision(t *testing.T) {
 			obj, err := codec.Decode(Leases, leases[which], revision)
 			require.NoError(t, err)
 			require.Equal(t, "worker-"+strconv.Itoa(which), obj.GetName())
-			require.Equal(t, revision, Revision(obj))
+			require.Equal(t, revision, EtcdRevisionOf(obj))
 		}
 	})
 }

@@ -156,8 +156,8 @@ func formatTraceObjectName(singular, namespace, name string) string {
 	return singular + "/" + namespace + "/" + name
 }
 
-// Revision returns obj's resourceVersion as an etcd revision, or 0 if it has none.
-func Revision(obj Object) int64 {
+// EtcdRevisionOf returns obj's resourceVersion as an etcd revision, or 0 if it has none.
+func EtcdRevisionOf(obj Object) int64 {
 	revision, err := strconv.ParseInt(obj.GetResourceVersion(), 10, 64)
 	if err != nil {
 		return 0
@@ -167,7 +167,7 @@ func Revision(obj Object) int64 {
 
 // TraceEventOfWrite returns the trace event of the write that produced this version of obj, or 0 if there is none.
 func TraceEventOfWrite(k *sim.Kernel, obj Object) sim.EventID {
-	return k.Trace().EventOfRevision(Revision(obj))
+	return k.Trace().EventOfRevision(EtcdRevisionOf(obj))
 }
 
 // Key identifies an object by namespace and name in work queues and indexes.

@@ -86,12 +86,12 @@ func TestEventNameMatchesTraceFormat(t *testing.T) {
 	pod.ResourceVersion = "42"
 	assert.Equal(t, "pod/default/web-1", TraceObjectName(pod))
 	assert.Equal(t, "node/worker-1", TraceNameForResource(Nodes, "ignored", "worker-1"))
-	assert.Equal(t, int64(42), Revision(pod))
+	assert.Equal(t, int64(42), EtcdRevisionOf(pod))
 	assert.Equal(t, "default/web-1", KeyOf(pod).String())
 	other := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "example.com/v1", "kind": "Thing"}}
 	other.SetName("x")
 	assert.Equal(t, "object/x", TraceObjectName(other))
-	assert.Equal(t, int64(0), Revision(other))
+	assert.Equal(t, int64(0), EtcdRevisionOf(other))
 }
 
 func TestAPIVersionsAreServedInExpectedReleases(t *testing.T) {

@@ -70,7 +70,7 @@ func (s *Snapshot) set(object Object) {
 	if old, existed := s.entries.Set(&snapshotEntry{key: key, object: object}); existed {
 		s.forget(old)
 	}
-	s.checksum += VersionChecksum(key, Revision(object))
+	s.checksum += VersionChecksum(key, EtcdRevisionOf(object))
 	for _, value := range s.index(object) {
 		s.entries.Set(&snapshotEntry{value: value, key: key, object: object})
 	}
@@ -78,7 +78,7 @@ func (s *Snapshot) set(object Object) {
 
 // forget removes an object from the checksum and the index.
 func (s *Snapshot) forget(old *snapshotEntry) {
-	s.checksum -= VersionChecksum(old.key, Revision(old.object))
+	s.checksum -= VersionChecksum(old.key, EtcdRevisionOf(old.object))
 	for _, value := range s.index(old.object) {
 		s.entries.Delete(&snapshotEntry{value: value, key: old.key})
 	}

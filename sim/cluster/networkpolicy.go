@@ -107,7 +107,7 @@ func (e *policyEvaluator) blockingPolicy(policies []api.Object, direction networ
 				return nil
 			}
 		}
-		if found == nil || api.Revision(policy) > api.Revision(found) {
+		if found == nil || api.EtcdRevisionOf(policy) > api.EtcdRevisionOf(found) {
 			found = policy
 		}
 	}

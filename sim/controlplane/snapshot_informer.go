@@ -79,7 +79,7 @@ func (s *SnapshotInformer) handleList(list *api.Response) {
 
 func (s *SnapshotInformer) handleWatchEvent(event api.WatchEvent) {
 	s.config.CatchUp()
-	revision := api.Revision(event.Object)
+	revision := api.EtcdRevisionOf(event.Object)
 	if revision < s.revision { // the snapshot already includes this event, through a later elided change
 		return
 	}

@@ -138,7 +138,7 @@ func (r *recorder) readCases() ([][3]string, error) {
 		if !strings.HasPrefix(line, "#") {
 			var row [3]string
 			copy(row[:], strings.Split(strings.TrimSpace(line), "\t"))
-			if row[1] != manifestRowLabel { // those rows are made anew below, from kubeadm's current manifests
+			if row[1] != manifestRowLabel { // rows about manifests are regenerated below from kubeadm's current manifests
 				rows = append(rows, row)
 			}
 		}

@@ -78,7 +78,7 @@ func (l Location) String() string {
 // Rule is the kind of a finding. Its values are the rule IDs in SARIF, by which code scanning recognizes an alert, so they must not change.
 type Rule string
 
-// The rules. docs/pull-requests.md explains each one.
+// The ways in which a change can make a workload worse. docs/pull-requests.md explains each one.
 const (
 	NotReady       Rule = "not-ready"
 	NoReadyPod     Rule = "no-ready-pod"

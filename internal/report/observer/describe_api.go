@@ -212,7 +212,7 @@ func (o *Observer) describeWatchEvent(m, watch *message, event *api.WatchEvent) 
 	m.Object = ref.traceName()
 	m.Label = labelOfChange(ref, event.Type)
 	m.Cause = uint64(cmp.Or(event.Cause, sim.EventID(m.Cause)))
-	if w := o.writes.ofRevision(api.Revision(event.Object), o.kernel.Trace()); w != nil && w.event == event.Cause {
+	if w := o.writes.ofRevision(api.EtcdRevisionOf(event.Object), o.kernel.Trace()); w != nil && w.event == event.Cause {
 		m.write = w
 		m.Lens = w.lens
 	} else if event.Cause != 0 { // an event without a cause only lists an existing object at the start of a watch

@@ -34,8 +34,8 @@ type podHistory struct {
 
 func (s podHistory) name() string { return "pod/" + s.pod.Namespace + "/" + s.pod.Name }
 
-// slotContent is what a pod slot in the picture shows for a period of time: either one pod, or a count of several pods.
-type slotContent struct {
+// podsInSlot is what a pod slot in the picture shows for a period of time: either one pod, or a count of several pods.
+type podsInSlot struct {
 	histories   []podHistory
 	appearances film.Series[appearance]
 	during      interval
@@ -60,7 +60,7 @@ func (c *pictureParts) addPods() {
 	}
 	for _, card := range c.cards {
 		var ordinary []podHistory
-		var badges []slotContent
+		var badges []podsInSlot
 		for _, s := range histories[card] {
 			if !card.isFolded() && c.isShownAsBadge(s, card) {
 				badges = append(badges, newBadgeContent(s))
@@ -135,8 +135,8 @@ func (c *pictureParts) isShownAsBadge(s podHistory, card *card) bool {
 
 // slotContentsOf decides how to show the pods of one card or of the tray, which has capacity slots. If the pods fit, each is shown
 // individually. Otherwise they are counted by workload, except for a few that a step is about.
-func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []slotContent {
-	var contents []slotContent
+func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []podsInSlot {
+	var contents []podsInSlot
 	for _, s := range histories {
 		contents = append(contents, newPodContent(s))
 	}
@@ -167,8 +167,8 @@ func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []sl
 	return contents
 }
 
-func newSlotContent(histories []podHistory, appearances film.Series[appearance]) slotContent {
-	o := slotContent{histories: histories, appearances: appearances, during: interval{math.Inf(1), math.Inf(1)}}
+func newSlotContent(histories []podHistory, appearances film.Series[appearance]) podsInSlot {
+	o := podsInSlot{histories: histories, appearances: appearances, during: interval{math.Inf(1), math.Inf(1)}}
 	for _, f := range appearances {
 		if f.Value.style != "" {
 			o.during.from = min(o.during.from, f.T)
@@ -187,7 +187,7 @@ func (s podState) style() string {
 	return "pod"
 }
 
-func newPodContent(s podHistory) slotContent {
+func newPodContent(s podHistory) podsInSlot {
 	return newSlotContent([]podHistory{s}, sample(func(t float64) appearance {
 		state := s.states.At(t)
 		if state == (podState{}) {
@@ -202,7 +202,7 @@ func newPodContent(s podHistory) slotContent {
 }
 
 // newBadgeContent shows only a pod's workload, and whether it runs.
-func newBadgeContent(s podHistory) slotContent {
+func newBadgeContent(s podHistory) podsInSlot {
 	return newSlotContent([]podHistory{s}, sample(func(t float64) appearance {
 		state := s.states.At(t)
 		if state == (podState{}) {
@@ -213,7 +213,7 @@ func newBadgeContent(s podHistory) slotContent {
 }
 
 // newCountContent returns slot content that counts the given pods by state, instead of showing each one.
-func (c *pictureParts) newCountContent(workload string, histories []podHistory) slotContent {
+func (c *pictureParts) newCountContent(workload string, histories []podHistory) podsInSlot {
 	type change struct {
 		t        float64
 		from, to podState
@@ -304,12 +304,12 @@ func (s podState) countedLine(count int) line {
 
 // assignSlots distributes contents over slots. Each gets the first slot that is free when it appears. It returns the contents of
 // each slot, in order of time.
-func assignSlots(contents []slotContent) [][]slotContent {
+func assignSlots(contents []podsInSlot) [][]podsInSlot {
 	contents = slices.Clone(contents)
-	slices.SortStableFunc(contents, func(a, b slotContent) int { return cmp.Compare(a.during.from, b.during.from) })
-	var places [][]slotContent
+	slices.SortStableFunc(contents, func(a, b podsInSlot) int { return cmp.Compare(a.during.from, b.during.from) })
+	var places [][]podsInSlot
 	for _, o := range contents {
-		free := slices.IndexFunc(places, func(place []slotContent) bool { return place[len(place)-1].during.to <= o.during.from })
+		free := slices.IndexFunc(places, func(place []podsInSlot) bool { return place[len(place)-1].during.to <= o.during.from })
 		if free < 0 {
 			free = len(places)
 			places = append(places, nil)
@@ -320,7 +320,7 @@ func assignSlots(contents []slotContent) [][]slotContent {
 }
 
 // addSlots adds a part for each slot that the contents need on a card. A nil card means the tray of unscheduled pods.
-func (c *pictureParts) addSlots(kind partKind, card *card, contents []slotContent) []*part {
+func (c *pictureParts) addSlots(kind partKind, card *card, contents []podsInSlot) []*part {
 	var parts []*part
 	for _, place := range assignSlots(contents) {
 		p := c.add(&part{kind: kind, card: card, highlightedIn: []film.Lens{film.LensWrite, film.LensHeartbeats, film.LensTraffic}})
@@ -345,7 +345,7 @@ func (c *pictureParts) addSlots(kind partKind, card *card, contents []slotConten
 	return parts
 }
 
-func occupiedAppearance(place []slotContent, card *card, t float64) appearance {
+func occupiedAppearance(place []podsInSlot, card *card, t float64) appearance {
 	for _, o := range place {
 		if f := o.appearances.At(t); f.style != "" {
 			if card != nil {

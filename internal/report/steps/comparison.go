@@ -174,7 +174,7 @@ func (n *narrator) compareProbes() []string {
 		if old == nil {
 			continue
 		}
-		requests := requestsOf(probe)
+		requests := describeProbeRequests(probe)
 		was, is := downtime(old), downtime(probe)
 		// A heuristic: the jitter of the cluster's timers does not explain so large a difference.
 		distance := math.Abs(was - is)

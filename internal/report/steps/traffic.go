@@ -28,8 +28,8 @@ func (n *narrator) explainTraffic() {
 	}
 }
 
-// requestsOf names the requests of a probe.
-func requestsOf(probe *runner.TrafficResult) string {
+// describeProbeRequests names the requests of a probe.
+func describeProbeRequests(probe *runner.TrafficResult) string {
 	switch probe.APIRequestKind {
 	case "":
 		return "requests to " + probe.Service
@@ -73,10 +73,10 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 	from, to := toSeconds(outage.From), toSeconds(outage.End())
 	if !outage.Ongoing && to-from <= longestShort {
 		d := n.addFailures(probe, outage, interval{from, to})
-		d.sentence = fmt.Sprintf("for %s, %s fail", duration(to-from), failedOutOf(outage.Failed, outage.Sent, requestsOf(probe)))
+		d.sentence = fmt.Sprintf("for %s, %s fail", duration(to-from), failedOutOf(outage.Failed, outage.Sent, describeProbeRequests(probe)))
 		if outage.Failed < fewFailures {
 			d.importance = minor
-			d.sentence = inflect(outage.Failed, "{n} of the %s {fails|fail}", requestsOf(probe))
+			d.sentence = inflect(outage.Failed, "{n} of the %s {fails|fail}", describeProbeRequests(probe))
 		}
 		return
 	}
@@ -85,9 +85,9 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 			continue
 		}
 		d := n.addFailures(probe, outage, interval{toSeconds(phase.From), toSeconds(phase.To)})
-		d.sentence = fmt.Sprintf("%s of the %s now fail", phase.FailureRate(), requestsOf(probe))
+		d.sentence = fmt.Sprintf("%s of the %s now fail", phase.FailureRate(), describeProbeRequests(probe))
 		if phase.State == story.AllRequestsFail {
-			d.sentence = "all " + requestsOf(probe) + " now fail"
+			d.sentence = "all " + describeProbeRequests(probe) + " now fail"
 		}
 	}
 	if !outage.Ongoing {
@@ -137,7 +137,7 @@ func failedOutOf(failed, sent int, requests string) string {
 func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outage) {
 	end := toSeconds(outage.End())
 	d := n.newTrafficStep("recovered", probe, end)
-	d.sentence = requestsOf(probe) + " succeed again"
+	d.sentence = describeProbeRequests(probe) + " succeed again"
 	d.reason = fmt.Sprintf("during this outage of %s, %s failed", duration(end-toSeconds(outage.From)),
 		failedOutOf(outage.Failed, outage.Sent, "requests"))
 	// The step shows a slightly later request, so that it comes after the step for the repair that ended the outage.
@@ -246,7 +246,7 @@ func (n *narrator) addUndisturbedRequests(probe *runner.TrafficResult) {
 		}
 		d := n.newTrafficStep("undisturbed", probe, 0)
 		d.lead = after
-		d.sentence = requestsOf(probe) + " still succeed"
+		d.sentence = describeProbeRequests(probe) + " still succeed"
 		d.reason = "running pods and kube-proxy's rules need no control plane"
 		n.addHops(d, request, response)
 		return
@@ -313,8 +313,8 @@ func (n *narrator) lastFailedCheck(balancer, server string, t float64) hop {
 func requestsSoFar(probe *runner.TrafficResult, t float64) string {
 	past := probe.AsOf(toDuration(t))
 	if past.Failed == 0 {
-		return fmt.Sprintf("so far, all %s %s have succeeded", humanize.Comma(int64(past.OK)), requestsOf(probe))
+		return fmt.Sprintf("so far, all %s %s have succeeded", humanize.Comma(int64(past.OK)), describeProbeRequests(probe))
 	}
 	return inflect(past.Failed, "so far in this run, %s {has|have} failed",
-		failedOutOf(past.Failed, past.OK+past.Failed, requestsOf(probe)))
+		failedOutOf(past.Failed, past.OK+past.Failed, describeProbeRequests(probe)))
 }

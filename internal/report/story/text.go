@@ -201,7 +201,7 @@ func FollowUpHints(run *RunRecord) []Hint {
 type whySuggestion struct {
 	question string // is printed in front of the command
 	reason   string // the event's Reason; "" matches any event that has a cause
-	wording  string // the event's eventWordingVariant; "" matches any
+	wording  string // narrows reason to one case, as returned by eventWordingVariant; "" matches any
 }
 
 // whyCommandSuggestions lists the events for which a report suggests "ksim why", most informative first.

@@ -58,8 +58,8 @@ func (d *Dump) WithAddedNodes(words string) (*Dump, error) {
 	return &more, nil
 }
 
-// parseAddedNodeSpec parses NODE[@ZONE][:COUNT]. COUNT defaults to 1 and must not exceed most.
-func (d *Dump) parseAddedNodeSpec(word string, most int) (original *corev1.Node, zone string, count int, err error) {
+// parseAddedNodeSpec parses NODE[@ZONE][:COUNT]. COUNT defaults to 1 and may be at most maxCount.
+func (d *Dump) parseAddedNodeSpec(word string, maxCount int) (original *corev1.Node, zone string, count int, err error) {
 	const want = "want NODE[@ZONE][:COUNT], such as worker-1:2"
 	name, number, counted := strings.Cut(strings.TrimPrefix(word, "node/"), ":")
 	name, zone, moved := strings.Cut(name, "@")
@@ -75,7 +75,7 @@ func (d *Dump) parseAddedNodeSpec(word string, most int) (original *corev1.Node,
 			names = append(names, node.Name)
 		}
 		return nil, "", 0, fmt.Errorf("the cluster has no node %q%s; %s", name, source.SuggestClosestWord(name, names), want)
-	case err != nil || count < 0 || count > most:
+	case err != nil || count < 0 || count > maxCount:
 		return nil, "", 0, fmt.Errorf("%q: %s, and at most %d nodes in all", word, want, maxAddedNodes)
 	case moved && !slices.Contains(d.Zones(), "zone/"+zone):
 		return nil, "", 0, fmt.Errorf("the cluster has no zone %q; it has %s", zone,

@@ -237,7 +237,7 @@ func (d *Dump) cleanPod(pod *corev1.Pod, notes *caveatSet) {
 	// The controllers that satisfy readiness gates, such as those of cloud load balancers, are not simulated, so their
 	// conditions are set here.
 	for _, gate := range pod.Spec.ReadinessGates {
-		if gate.ConditionType != failureGate {
+		if gate.ConditionType != failingReadinessGate {
 			status.Conditions = append(status.Conditions, corev1.PodCondition{Type: gate.ConditionType, Status: corev1.ConditionTrue})
 		}
 	}

@@ -12,8 +12,8 @@ import (
 const (
 	// failureAnnotation says why the dump shows a pod failing.
 	failureAnnotation = "dump.ksim.dev/failing"
-	// failureGate is a readiness gate whose condition never becomes true. It keeps a failing pod unready, whatever its containers do.
-	failureGate corev1.PodConditionType = "dump.ksim.dev/ready-in-the-dump"
+	// failingReadinessGate is a condition that never becomes true. It keeps a failing pod unready, whatever its containers do.
+	failingReadinessGate corev1.PodConditionType = "dump.ksim.dev/ready-in-the-dump"
 	// containerAnnotationPrefix is followed by a container's name. The annotation says how that container behaves.
 	containerAnnotationPrefix = "container.ksim.dev/"
 
@@ -62,7 +62,7 @@ func (d *Dump) keepFailing(pod *corev1.Pod) bool {
 		metav1.SetMetaDataAnnotation(&pod.ObjectMeta, containerAnnotationPrefix+pod.Spec.Containers[0].Name, "pulls=fail")
 	}
 	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, failureAnnotation, why)
-	pod.Spec.ReadinessGates = append(pod.Spec.ReadinessGates, corev1.PodReadinessGate{ConditionType: failureGate})
+	pod.Spec.ReadinessGates = append(pod.Spec.ReadinessGates, corev1.PodReadinessGate{ConditionType: failingReadinessGate})
 	return true
 }
 

@@ -58,7 +58,9 @@ func (h *submission) noteUnexpectedSeed(exam *cli.ExamFile) {
 	ids := append([]string{h.Student}, h.platformIDs...)
 	if exam != nil {
 		seedFor = exam.SeedFor
-		if exam.Secret != "" { // only the instructor can have made a copy under another of the student's IDs
+		if exam.Secret != "" {
+			// Only the instructor knows the secret and can derive a seed from an ID, so any ID by which the student is known
+			// is acceptable.
 			ids = h.authorIDs()
 		}
 	}

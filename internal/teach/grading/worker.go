@@ -65,7 +65,7 @@ type workerTask struct {
 type grader struct {
 	*Options
 	streams     *cli.Streams
-	scenario    *scenario.Scenario // for an exam, see cli.ExamFile.AsScenario
+	scenario    *scenario.Scenario // the drill that is graded; for an exam, a placeholder from cli.ExamFile.AsScenario
 	exam        *cli.ExamFile      // nil for a single drill
 	gcHeapBytes int
 }

@@ -46,7 +46,7 @@ type resolvedCause struct {
 
 // compose writes the candidate as an ordinary drill.
 func (c *candidate) compose() (scenario.Source, error) {
-	w := composer{candidate: c, common: libraryFile{data: commonParts}.resolve(c.world.values)}
+	w := composer{candidate: c, common: libraryFile{data: commonParts}.resolve(c.world.variables)}
 	for _, drawn := range c.causes {
 		w.parts = append(w.parts, resolvedCause{drawn, drawn.file.resolve(drawn.values), drawn.complaint.file.resolve(drawn.values)})
 	}

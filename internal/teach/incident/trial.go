@@ -15,8 +15,9 @@ type Trial struct {
 	candidate   *candidate
 }
 
-// Trials returns at least count incidents for the cause in a file. Between them, they have each kind of cluster that the cause
-// allows and each value of its variables. The library needs the cause's complaint, but not the cause.
+// Trials generates at least count incidents that test the root cause which file defines. Together they cover each kind of cluster
+// that the cause allows and each value of its variables. The cause may be new, but the symptom that it names as its complaint must
+// already be in the library.
 func (l *Library) Trials(file scenario.Source, count int) ([]Trial, error) {
 	extended, err := l.WithFiles(file)
 	if err != nil {

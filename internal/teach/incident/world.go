@@ -90,7 +90,7 @@ type world struct {
 	dice                          dice
 	kind                          string
 	controlPlanes, etcds, workers []string // in a stacked cluster, etcds has the control plane nodes
-	values                        variables
+	variables                     variables
 }
 
 func newWorld(d dice, kind string) *world {
@@ -109,7 +109,7 @@ func newWorld(d dice, kind string) *world {
 	}
 	app := pick(d, "application", []string{"shop", "tickets", "wiki", "booking", "portal", "billing", "forum", "catalog", "survey"})
 	database := pick(d, "backend", backends())
-	w.values = variables{
+	w.variables = variables{
 		"namespace":          pick(d, "namespace", []string{"production", "prod", "apps", "live", "team-blue", "customer", "public"}),
 		"app":                app,
 		"image":              "registry.example.com/" + app + ":" + pick(d, "version", []string{"1.4.2", "2.7.0", "3.1.5"}),
@@ -130,7 +130,7 @@ func newWorld(d dice, kind string) *world {
 		"etcdCount":          strconv.Itoa(len(w.etcds)),
 	}
 	if kind != singleCluster {
-		w.values["loadBalancer"] = loadBalancerName
+		w.variables["loadBalancer"] = loadBalancerName
 	}
 	return w
 }
@@ -160,7 +160,7 @@ func (w *world) machines() []string {
 // variablesFor returns the variables for the nth cause of an incident, counting from 0. They name the machines that the cause breaks, which
 // differ between causes if there are enough machines. If a role has several machines, one of them is never broken.
 func (w *world) variablesFor(c *cause, n int) variables {
-	values := maps.Clone(w.values)
+	values := maps.Clone(w.variables)
 	choose := func(victim, other, role string, machines []string) {
 		order := w.dice.shuffled(role, machines)
 		if len(order) == 1 {

@@ -38,7 +38,7 @@ func (o *OwnershipTracker) RecordWrite(w *Write, stored api.Object) {
 		o.histories[stored.GetUID()] = h
 	}
 	h.writes = slices.DeleteFunc(h.writes, func(n recordedWrite) bool { // drop the writes that an etcd restore has undone
-		return w.Old != nil && api.Revision(n.stored) > api.Revision(w.Old)
+		return w.Old != nil && api.EtcdRevisionOf(n.stored) > api.EtcdRevisionOf(w.Old)
 	})
 	h.writes = append(h.writes, recordedWrite{w, stored})
 	if len(h.writes) > maxRecordedWrites {
@@ -67,7 +67,7 @@ func (o *OwnershipTracker) EntriesOf(r *api.Resource, obj api.Object) Entries {
 	}
 	past := historyReplay{tracker: o, resource: r, time: obj.GetCreationTimestamp()}
 	for _, n := range h.writes {
-		if api.Revision(n.stored) > api.Revision(obj) {
+		if api.EtcdRevisionOf(n.stored) > api.EtcdRevisionOf(obj) {
 			break
 		}
 		if n.Old != nil {

@@ -153,7 +153,7 @@ func (o *OwnershipTracker) runFieldManager(w *Write, before Entries, next api.Ob
 		return nil, err
 	}
 	result := managedObject.(api.Object)
-	after := clock.restore(result.GetManagedFields(), w.Time)
+	after := clock.restoreTimestamps(result.GetManagedFields(), w.Time)
 	if scale != nil {
 		after, err = scale.ToParent(after)
 	}
@@ -274,8 +274,8 @@ func (r timestampRanks) encode(entries Entries) Entries {
 	return hidden
 }
 
-// restore reverses encode and sets the newly stamped entry's time to now. It sorts the entries as the library does.
-func (r timestampRanks) restore(entries Entries, now metav1.Time) Entries {
+// restoreTimestamps reverses encode and sets the newly stamped entry's time to now. It sorts the entries as the library does.
+func (r timestampRanks) restoreTimestamps(entries Entries, now metav1.Time) Entries {
 	for i, e := range entries {
 		if rank := entryUnixTime(e); rank > int64(len(r)) {
 			entries[i].Time = &now

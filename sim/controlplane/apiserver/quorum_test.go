@@ -146,7 +146,7 @@ func TestThreeServersShareOneStore(t *testing.T) {
 	resp, err := pl.create(newConfigMap("cm"))
 	require.NoError(t, err)
 	require.Len(t, w.events, 1)
-	assert.Equal(t, pl.kernel.Trace().EventOfRevision(api.Revision(resp.Object)), w.events[0].Cause)
+	assert.Equal(t, pl.kernel.Trace().EventOfRevision(api.EtcdRevisionOf(resp.Object)), w.events[0].Cause)
 	assert.NotZero(t, w.events[0].Cause)
 	ep := pl.send(two, &api.Request{Verb: api.Get, Resource: api.Endpoints, Namespace: "default", Name: "kubernetes"})
 	pl.advanceBy(12 * time.Second)

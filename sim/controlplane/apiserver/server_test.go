@@ -234,7 +234,7 @@ func TestTraceAttributesWriteToRequester(t *testing.T) {
 	b := newFixture(t).waitReady()
 	resp, err := b.create(newPod("web-1"))
 	require.NoError(t, err)
-	id := b.kernel.Trace().EventOfRevision(api.Revision(resp.Object))
+	id := b.kernel.Trace().EventOfRevision(api.EtcdRevisionOf(resp.Object))
 	require.NotZero(t, id)
 	event := b.kernel.Trace().Event(id)
 	assert.Equal(t, "Created", event.Reason)

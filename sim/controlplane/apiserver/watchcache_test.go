@@ -23,13 +23,13 @@ func (b *serverFixture) changeConfigMap(name, value string) int64 {
 	cm.Data["a"] = value
 	resp, err := b.update(cm)
 	require.NoError(b.t, err)
-	return api.Revision(resp.Object)
+	return api.EtcdRevisionOf(resp.Object)
 }
 
 func resourceVersionsOf(events []api.WatchEvent) []int64 {
 	var all []int64
 	for _, ev := range events {
-		all = append(all, api.Revision(ev.Object))
+		all = append(all, api.EtcdRevisionOf(ev.Object))
 	}
 	return all
 }
@@ -61,7 +61,7 @@ func TestWatchIsResumableFromAnyRevisionOfItsWindow(t *testing.T) {
 	withAndWithoutCache(t, func(t *testing.T, b *serverFixture) {
 		resp, err := b.create(newConfigMap("cm"))
 		require.NoError(t, err)
-		from := []int64{api.Revision(resp.Object)}
+		from := []int64{api.EtcdRevisionOf(resp.Object)}
 		for i := range 10 {
 			from = append(from, b.changeConfigMap("cm", strconv.Itoa(i+2)))
 		}
@@ -144,7 +144,7 @@ func TestBookmarkReportsCurrentRevision(t *testing.T) {
 	revision := b.changeConfigMap("cm", "2")
 	b.advanceBy(2 * bookmarkPeriod)
 	require.Equal(t, []string{"BOOKMARK "}, w.formatEvents())
-	assert.Equal(t, revision, api.Revision(w.events[0].Object))
+	assert.Equal(t, revision, api.EtcdRevisionOf(w.events[0].Object))
 }
 
 func TestWatchEndsAtClientOrDefaultTimeout(t *testing.T) {
@@ -175,7 +175,7 @@ func TestListWaitsThreeSecondsForARevision(t *testing.T) {
 	b := newFixtureForRelease(t, 30).waitReady()
 	resp, err := b.create(newConfigMap("cm"))
 	require.NoError(t, err)
-	wanted := api.Revision(resp.Object) + 1000
+	wanted := api.EtcdRevisionOf(resp.Object) + 1000
 	began := b.kernel.Now()
 	var took time.Duration
 	b.client.Start(&api.Request{Verb: api.List, Resource: api.ConfigMaps,

@@ -9,7 +9,7 @@ import (
 	"ksim/sim/api"
 )
 
-// The settings that name the controllers' timers, in the trace and for observers.
+// The flags and fields that determine how long the controllers wait. Trace events and the website label each wait with one of these.
 const (
 	GracePeriodSetting        = "node-monitor-grace-period"
 	PodEvictionTimeoutSetting = "pod-eviction-timeout"

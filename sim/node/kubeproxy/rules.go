@@ -183,7 +183,7 @@ func addressOf(service *corev1.Service, port *corev1.ServicePort) string {
 
 // forServicePort builds the rule for one port of a Service.
 func (r *ruleSet) forServicePort(service *corev1.Service, port *corev1.ServicePort) *Rule {
-	rule := &Rule{Revision: api.Revision(service), ClusterIP: addressOf(service, port)}
+	rule := &Rule{Revision: api.EtcdRevisionOf(service), ClusterIP: addressOf(service, port)}
 	rule.Name = strings.TrimSuffix(service.Namespace+"/"+service.Name+":"+port.Name, ":")
 	rule.NodePort = int(port.NodePort)
 	if service.Spec.SessionAffinity == corev1.ServiceAffinityClientIP {
@@ -216,7 +216,7 @@ func (r *ruleSet) addBackendsFromSlices(rule *Rule, service *corev1.Service, por
 	local := []LocalEndpoint{}
 	for object := range r.endpoints.Find(service.Namespace + "/" + service.Name) {
 		slice := object.(*discoveryv1.EndpointSlice)
-		rule.Revision = max(rule.Revision, api.Revision(slice))
+		rule.Revision = max(rule.Revision, api.EtcdRevisionOf(slice))
 		number, ok := findEndpointPort(slice.Ports, port)
 		if !ok {
 			continue
@@ -267,7 +267,7 @@ func (r *ruleSet) addBackendsFromEndpoints(rule *Rule, service *corev1.Service, 
 	if !ok {
 		return
 	}
-	rule.Revision = max(rule.Revision, api.Revision(endpoints))
+	rule.Revision = max(rule.Revision, api.EtcdRevisionOf(endpoints))
 	for _, subset := range endpoints.Subsets {
 		for _, p := range subset.Ports {
 			if !strings.EqualFold(p.Name, port.Name) || !hasProtocol(port, p.Protocol) {
