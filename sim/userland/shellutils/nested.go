@@ -30,7 +30,7 @@ func wrapperPrograms() []*program.Program {
 		{Name: "bash", Usage: "bash [-e] [-u] [-x] [-l] [-c SCRIPT | -s | FILE] [ARG...]",
 			Help: "run a script, or type in another shell until exit", Run: runBash},
 		{Name: "sh", Usage: "sh [-e] [-u] [-x] [-c SCRIPT | -s | FILE] [ARG...]", Help: "the same as bash", Run: runBash},
-		{Name: "sudo", Usage: "sudo [-i | -s] [NAME=VALUE...] [COMMAND...]",
+		{Name: "sudo", Usage: "sudo [-E] [-i | -s] [NAME=VALUE...] [COMMAND...]",
 			Help: "run a command as root; every user here is root", Run: sudo},
 		{Name: "su", Usage: "su [-] [root] [-c SCRIPT]", Help: "open a shell as root; every user here is root", Run: su},
 		{Name: "xargs", Usage: "xargs [-n N] [-l] [-I WORD] [-0] [-r] [-t] COMMAND...",

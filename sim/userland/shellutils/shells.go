@@ -1,6 +1,7 @@
 package shellutils
 
 import (
+	"slices"
 	"strings"
 
 	"ksim/sim/userland/bash"
@@ -73,31 +74,63 @@ func runScriptFromStdin(shell *bash.Shell, c *program.Call) int {
 	return shell.LastExitStatus
 }
 
+// sudoKeptVariables are the variables that sudo passes on by default, besides LC_* (env_keep and env_check in sudo -V, 1.9.13).
+var sudoKeptVariables = strings.Fields(`COLORS COLORTERM DISPLAY DPKG_COLORS HOSTNAME KRB5CCNAME LANG LANGUAGE LINGUAS LS_COLORS PS1 PS2
+	TERM TZ XAUTHORITY XAUTHORIZATION XDG_CURRENT_DESKTOP`)
+
+// sudoEnvironment returns the environment in which sudo runs a command. preserved names the variables that the user asked to keep.
+func sudoEnvironment(outer *program.Environment, preserved []string) *program.Environment {
+	inner := outer.Clone()
+	clear(inner.Vars)
+	inner.ExportVar("HOME", program.HomeDir)
+	inner.ExportVar("PWD", outer.Dir)
+	for _, name := range outer.ExportedNames() {
+		if slices.Contains(preserved, name) || slices.Contains(sudoKeptVariables, name) || strings.HasPrefix(name, "LC_") {
+			inner.ExportVar(name, outer.VarValue(name))
+		}
+	}
+	inner.ExportVar("USER", "root")
+	inner.ExportVar("SUDO_USER", "root")
+	return inner
+}
+
 func sudo(c *program.Call) int {
 	args := c.Args[1:]
-	shell := []string{"bash"}
-	inner := c.Env.Clone()
-	opens := false
+	var preserved []string
+	opens, isLogin, preservesAll := false, false, false
 	for ; len(args) > 0 && strings.HasPrefix(args[0], "-"); args = args[1:] {
 		switch option := args[0]; {
 		case option == "-i":
-			opens = true
-			shell = []string{"bash", "-l"}
-			inner = c.Env.NewLogin(c.Env.Machine)
+			opens, isLogin = true, true
+		case option == "-E" || option == "--preserve-env":
+			preservesAll = true
+			preserved = c.Env.ExportedNames()
+		case strings.HasPrefix(option, "--preserve-env="):
+			preserved = append(preserved, strings.Split(strings.TrimPrefix(option, "--preserve-env="), ",")...)
 		case option == "-s":
 			opens = true
 		case option == "-u" && len(args) > 1 && args[1] == "root":
 			args = args[1:]
-		case option != "-E" && option != "-n" && option != "-H":
+		case option != "-n" && option != "-H":
 			return c.Refusef(1, "sudo: %s is not modelled by ksim", option)
 		}
+	}
+	if isLogin && preservesAll {
+		return c.Failf(1, "sudo: you may not specify both the -i and -E options")
+	}
+	shell := []string{"bash"}
+	inner := sudoEnvironment(c.Env, preserved)
+	if isLogin {
+		shell = append(shell, "-l")
+		inner.Dir = program.HomeDir
+		inner.ExportVar("PWD", inner.Dir)
 	}
 	args = applyAssignments(inner, args)
 	switch {
 	case len(args) == 0 && opens:
 		args = shell
 	case len(args) == 0:
-		return c.Failf(1, "usage: sudo [-i | -s] [NAME=VALUE] [COMMAND]; you are root already")
+		return c.Failf(1, "usage: sudo [-E] [-i | -s] [NAME=VALUE] [COMMAND]; you are root already")
 	case !isRunnable(c, args[0]):
 		return c.Failf(1, "sudo: %s: command not found", args[0])
 	}
