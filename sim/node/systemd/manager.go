@@ -210,7 +210,10 @@ func (s *Manager) startIfQueued(u *service) {
 	}
 }
 
-// AfterStart calls done once the start of a service is over. failure is "", or completes the sentence "The job failed
+// StartCanceled is the failure of a start or restart that a later Stop has replaced.
+const StartCanceled = "canceled"
+
+// AfterStart calls done once the start of a service is over. failure is "" or StartCanceled, or completes the sentence "The job failed
 // because ...". The start of a oneshot service lasts until its commands have exited.
 func (s *Manager) AfterStart(name string, done func(failure string)) {
 	switch u := s.loadedServices[name]; {
@@ -237,6 +240,14 @@ func (s *Manager) ResetFailed(name string) {
 // it is called once the process has exited. It cancels a start that waits for the service to stop, as a stop job replaces a start or
 // restart job in systemd.
 func (s *Manager) Stop(name string, done func()) error {
+	if u := s.loadedServices[name]; u != nil && (u.isStartQueued || u.state == StateActivating && u.process != nil) {
+		u.startFailure = StartCanceled
+	}
+	return s.stop(name, done)
+}
+
+// stop implements Stop, and the first half of Restart.
+func (s *Manager) stop(name string, done func()) error {
 	u, err := s.service(name)
 	if err != nil {
 		return err
@@ -283,7 +294,7 @@ func (s *Manager) Restart(name string, done func()) error {
 	if u.loadErr != nil {
 		return u.loadErr
 	}
-	err = s.Stop(name, func() {
+	err = s.stop(name, func() {
 		s.startIfQueued(u)
 		if done != nil {
 			done()

@@ -238,7 +238,11 @@ func (r *systemdCommand) addJob(wait func() int) {
 func (r *systemdCommand) awaitStart(unit string) int {
 	started := sim.NewFuture[string]()
 	r.systemd.AfterStart(unit, func(failure string) { started.Resolve(failure, nil) })
-	if failure, _ := started.Await(r.Proc, sim.NoTimeout); failure != "" {
+	failure, _ := started.Await(r.Proc, sim.NoTimeout) // cannot fail: there is no deadline
+	if failure == systemd.StartCanceled {
+		return r.Failf(1, "Job for %s.service canceled.", unit)
+	}
+	if failure != "" {
 		return r.Failf(1, "Job for %s.service failed because %s.\nSee \"systemctl status %[1]s.service\" and "+
 			"\"journalctl -xeu %[1]s.service\" for details.", unit, failure)
 	}

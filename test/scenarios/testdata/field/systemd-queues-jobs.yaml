@@ -18,13 +18,13 @@ steps:
     on: cp-1
     run: |
       sleep 60
-      systemctl restart --no-block kube-apiserver
+      { systemctl restart kube-apiserver 2>&1 || echo "status $?"; } &
       sleep 2
       systemctl stop kube-apiserver
       sleep 5
       systemctl is-active kube-apiserver
     exit: 3
-    output: '^inactive'
+    output: '^Job for kube-apiserver.service canceled.\nstatus 1\ninactive'
   - name: several units stop at the same time
     on: cp-1
     run: |
