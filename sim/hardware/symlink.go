@@ -13,8 +13,8 @@ type Symlink struct {
 // Size returns the length of the target's name.
 func (l Symlink) Size() int64 { return int64(len(l.Target)) }
 
-// maxSymlinkHops is how many links a lookup follows (MAXSYMLINKS in Linux).
-const maxSymlinkHops = 40
+// MaxSymlinkHops is how many links a lookup follows (MAXSYMLINKS in Linux).
+const MaxSymlinkHops = 40
 
 // Readlink returns the target of the symbolic link at path; ok is false if there is no link.
 func (d *Disk) Readlink(path string) (target string, ok bool) {
@@ -27,7 +27,7 @@ func (d *Disk) Readlink(path string) (target string, ok bool) {
 
 // Resolve follows symbolic links and returns the path at which they end, which need not exist. In a loop, that is a link.
 func (d *Disk) Resolve(name string) string {
-	for range maxSymlinkHops {
+	for range MaxSymlinkHops {
 		f := d.files[name]
 		if f == nil {
 			break

@@ -302,7 +302,7 @@ func (e environ) Set(name string, v expand.Variable) error {
 	if before.ReadOnly {
 		return fmt.Errorf("%s: readonly variable", name)
 	}
-	v.Exported = v.Exported || before.Exported
+	v.Exported = v.Exported || before.Exported || e.ExportsAssignments
 	e.Vars[name] = v
 	return nil
 }

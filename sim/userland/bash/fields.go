@@ -86,10 +86,12 @@ func expandIntoFields(config *expand.Config, word *syntax.Word) ([]string, error
 		return expand.Fields(config, word)
 	}
 	var parts []syntax.WordPart
+	isFieldEmpty := true
 	for _, part := range word.Parts {
 		exp, isParameter := part.(*syntax.ParamExp)
 		if _, isCommand := part.(*syntax.CmdSubst); !isParameter && !isCommand {
 			parts = append(parts, part)
+			isFieldEmpty = true // the part may yield nothing; if it yields text, empty quotes after it do no harm
 			continue
 		}
 		var text string
@@ -105,15 +107,18 @@ func expandIntoFields(config *expand.Config, word *syntax.Word) ([]string, error
 		if err != nil {
 			return nil, err
 		}
-		parts = append(parts, e.keepEmptyFields(text, ifs)...)
+		var expansions []syntax.WordPart
+		expansions, isFieldEmpty = e.keepEmptyFields(text, ifs, isFieldEmpty)
+		parts = append(parts, expansions...)
 	}
 	return expand.Fields(config, &syntax.Word{Parts: parts})
 }
 
-// keepEmptyFields returns unquoted expansions that yield the text, with empty quotes wherever a separator ends an empty field.
-func (e *wordExpander) keepEmptyFields(text, ifs string) []syntax.WordPart {
+// keepEmptyFields returns unquoted expansions that yield the text, with empty quotes wherever a separator ends an empty field. isEmpty
+// tells whether the current field is empty before the text, and the second result whether it is after the text.
+func (e *wordExpander) keepEmptyFields(text, ifs string, isEmpty bool) ([]syntax.WordPart, bool) {
 	var parts []syntax.WordPart
-	start, fieldStart, isEmpty := 0, 0, true
+	start, fieldStart := 0, 0
 	for i, ch := range text {
 		switch {
 		case !strings.ContainsRune(ifs, ch):
@@ -127,5 +132,5 @@ func (e *wordExpander) keepEmptyFields(text, ifs string) []syntax.WordPart {
 			fieldStart, isEmpty = i+size, true
 		}
 	}
-	return append(parts, e.storeResult(stringVariable(text[start:]), nil))
+	return append(parts, e.storeResult(stringVariable(text[start:]), nil)), isEmpty
 }

@@ -14,13 +14,15 @@ import (
 
 // options holds the shell options controlled by set and shopt.
 type options struct {
-	errexit, errtrace, nounset, pipefail, xtrace, noglob bool
-	nullglob, dotglob, globstar, inheritErrexit          bool
+	allexport, errexit, errtrace, nounset, pipefail, xtrace, noglob bool
+	nullglob, dotglob, globstar, inheritErrexit                     bool
 }
 
 // lookup returns a pointer to the option with the given letter or long name, or nil if it is not supported.
 func (o *options) lookup(name string) *bool {
 	switch name {
+	case "a", "allexport":
+		return &o.allexport
 	case "e", "errexit":
 		return &o.errexit
 	case "E", "errtrace":
@@ -40,7 +42,7 @@ func (o *options) lookup(name string) *bool {
 // enabledLetters returns the value of $-, the letters of the enabled options.
 func (o *options) enabledLetters() string {
 	all := ""
-	for _, letter := range []string{"e", "f", "u", "x", "E"} {
+	for _, letter := range []string{"a", "e", "f", "u", "x", "E"} {
 		if *o.lookup(letter) {
 			all += letter
 		}
@@ -48,7 +50,7 @@ func (o *options) enabledLetters() string {
 	return all
 }
 
-const setBuiltinUsage = "set [-efuxE] [-o errexit|errtrace|noglob|nounset|pipefail|xtrace] [--] [arg ...]"
+const setBuiltinUsage = "set [-aefuxE] [-o allexport|errexit|errtrace|noglob|nounset|pipefail|xtrace] [--] [arg ...]"
 
 // Invocation is the command line of a shell (bash(1), OPTIONS).
 type Invocation struct {
@@ -162,6 +164,7 @@ func (r *runner) setBuiltin(args []string, io program.Streams) int {
 				return r.reportInvalidOption(io, "set", arg[:1]+name, setBuiltinUsage)
 			}
 			*option = arg[0] == '-'
+			r.ExportsAssignments = r.options.allexport
 		}
 	}
 	return 0

@@ -185,8 +185,13 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttri
 		return false
 	}
 	v := r.Vars[name]
+	if attr.local {
+		_, isLocalAlready := r.locals[len(r.locals)-1][name]
+		attr.local = !isLocalAlready
+	}
 	if attr.local { // the outer variable stays visible while the value is expanded, as in local x=$x
 		v = expand.Variable{Exported: v.Exported}
+		v.Str, _ = r.Getenv(name) // until the local variable is set, programs get the outer value
 	}
 	attr.integer = attr.integer || !attr.local && r.integers[name] || name == "SECONDS"
 	if attr.integer && (a.Array != nil || a.Index != nil) {
@@ -222,7 +227,7 @@ func (r *runner) assign(a *syntax.Assign, io program.Streams, attr variableAttri
 	if attr.local {
 		r.saveVariable(r.locals[len(r.locals)-1], name)
 	}
-	v.Exported = (v.Exported || attr.exported) && !attr.unexport
+	v.Exported = (v.Exported || attr.exported || r.ExportsAssignments && !a.Naked) && !attr.unexport
 	v.ReadOnly = v.ReadOnly || attr.readonly
 	r.Vars[name] = v
 	r.integers[name] = attr.integer

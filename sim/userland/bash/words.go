@@ -1,6 +1,7 @@
 package bash
 
 import (
+	"cmp"
 	"io"
 	"maps"
 	"regexp"
@@ -25,6 +26,7 @@ type wordExpander struct {
 	// that they are evaluated by evalExpression, in order with the rest of the word.
 	arithmetic map[*syntax.CmdSubst]syntax.ArithmExpr
 	results    map[string]expand.Variable // hidden variables with the results of parameter expansions that the expand package lacks
+	patterns   map[string]*syntax.Word    // the hidden variables that hold a pattern, which is expanded when the variable is first read
 	err        error                      // the first error of rewriting
 }
 
@@ -39,7 +41,8 @@ func expandWord[T any](r *runner, word *syntax.Word, io program.Streams, how fun
 	config := r.wordExpansionConfig(io)
 	config.Env = e
 	config.CmdSubst = e.substitute
-	return how(config, word)
+	result, err := how(config, word)
+	return result, cmp.Or(e.err, err)
 }
 
 // literalText expands a word into a single string.
@@ -49,6 +52,12 @@ func (r *runner) literalText(word *syntax.Word, io program.Streams) (string, err
 
 // Get implements expand.Environ.
 func (e *wordExpander) Get(name string) expand.Variable {
+	if word, ok := e.patterns[name]; ok {
+		delete(e.patterns, name)
+		glob, err := expandWord(e.runner, word, e.streams, expand.Pattern) // escapes the quoted parts
+		e.recordError(err)
+		e.results[name] = stringVariable(glob)
+	}
 	if v, ok := e.results[name]; ok {
 		return v
 	}
@@ -110,7 +119,10 @@ func splitQuotes(parts []syntax.WordPart) []syntax.WordPart {
 		exp, ok := part.(*syntax.ParamExp)
 		return ok && exp.Exp != nil
 	})
-	if len(parts) == 0 || hasOperator {
+	if len(parts) == 0 { // unlike '', "" between two separators would not make a field
+		return []syntax.WordPart{&syntax.SglQuoted{}}
+	}
+	if hasOperator {
 		return []syntax.WordPart{&syntax.DblQuoted{Parts: parts}}
 	}
 	var list []syntax.WordPart
@@ -150,15 +162,23 @@ func (e *wordExpander) rewriteParameter(exp syntax.ParamExp) *syntax.ParamExp {
 func (e *wordExpander) rewriteOperand(exp *syntax.ParamExp) *syntax.Word {
 	switch exp.Exp.Op {
 	case syntax.RemSmallPrefix, syntax.RemLargePrefix, syntax.RemSmallSuffix, syntax.RemLargeSuffix:
-		glob, err := expandWord(e.runner, exp.Exp.Word, e.streams, expand.Pattern) // escapes the quoted parts
-		e.recordError(err)
-		return quotedWord(glob)
+		return e.deferPattern(exp.Exp.Word)
 	case syntax.DefaultUnset, syntax.DefaultUnsetOrNull, syntax.AssignUnset, syntax.AssignUnsetOrNull:
 		if exp.Index == nil && !exp.Excl && e.Get(exp.Param.Value).String() != "" {
 			return nil // the expand package would run the commands in a default value that is not needed
 		}
 	}
 	return e.rewriteWord(exp.Exp.Word)
+}
+
+// deferPattern returns a word that yields a pattern. The pattern is expanded only after what precedes it, as in ${y:=a}${x#$y}.
+func (e *wordExpander) deferPattern(word *syntax.Word) *syntax.Word {
+	hidden := e.storeResult(expand.Variable{}, nil)
+	if e.patterns == nil {
+		e.patterns = map[string]*syntax.Word{}
+	}
+	e.patterns[hidden.Param.Value] = word
+	return &syntax.Word{Parts: []syntax.WordPart{hidden}}
 }
 
 // listNames implements ${!PREFIX@} and ${!PREFIX*}.

@@ -248,9 +248,32 @@ func cp(c *programCall) int {
 		case (*keep || *update || *ask) && sharesFileNames(disk, full, into):
 			status = c.Refusef(1, "cp: -n, -u and -i are not modelled by ksim for the files in a directory, and '%s' has some of them", to)
 		default:
-			if err := disk.CopyDir(disk, full, into); err != nil {
-				status = c.Failf(1, "cp: error writing '%s': No space left on device", to)
+			status = max(status, copyDir(c, full, into, destinationName(c, name, to)))
+		}
+	}
+	return status
+}
+
+// copyDir copies a directory and returns cp's exit status. from and into are paths on the machine, and name is into as cp sees it.
+func copyDir(c *programCall, from, into, name string) int {
+	status, disk := 0, c.Env.Machine.Disk()
+	var files []string
+	if c.Env.ContainerToHostPath != nil {
+		files = disk.List(from)
+	}
+	if disk.CopyDir(disk, from, into) != nil {
+		return c.Failf(1, "cp: error writing '%s': No space left on device", name)
+	}
+	for _, file := range files { // in a container, a volume that is mounted below the destination hides what was just copied
+		relative := strings.TrimPrefix(file, from)
+		target := path.Join(name, relative)
+		if err := c.Env.CheckUnlink(target); err != nil {
+			status = c.Failf(1, "cp: cannot create regular file '%s': %v", target, err)
+		} else if onVolume := c.Env.PathOnMachine(target); onVolume != path.Join(into, relative) {
+			if content, err := disk.Read(file); err == nil && disk.Write(onVolume, content) != nil {
+				return c.Failf(1, "cp: error writing '%s': No space left on device", target)
 			}
+			disk.SetExecutable(onVolume, disk.IsExecutable(file))
 		}
 	}
 	return status
@@ -278,7 +301,7 @@ func mv(c *programCall) int {
 			status = c.Failf(1, "mv: '%s' and '%s' are the same file", name, to)
 		} else if strings.HasPrefix(into, full+"/") {
 			status = c.Failf(1, "mv: cannot move '%s' to a subdirectory of itself, '%s'", name, into)
-		} else if err := cmp.Or(c.Env.CheckWrite(name), c.Env.CheckWrite(destinationName(c, name, to))); err != nil {
+		} else if err := cmp.Or(c.Env.CheckUnlink(name), c.Env.CheckUnlink(destinationName(c, name, to))); err != nil {
 			status = c.Failf(1, "mv: cannot move '%s' to '%s': %v", name, to, err)
 		} else if c.Env.Machine.Disk().Rename(full, into) != nil {
 			status = c.Failf(1, "mv: cannot stat '%s': No such file or directory", name)
@@ -327,7 +350,7 @@ func rm(c *programCall) int {
 			continue
 		}
 		if c.Env.Machine.Disk().Exists(full) || c.Env.IsDir(full) {
-			if err := c.Env.CheckWrite(name); err != nil {
+			if err := c.Env.CheckUnlink(name); err != nil {
 				status = c.Failf(1, "rm: cannot remove '%s': %v", name, err)
 				continue
 			}

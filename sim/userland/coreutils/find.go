@@ -283,7 +283,7 @@ func (f *findRun) parseAction(action string) (findExpression, error) {
 		case file.isDir && !f.isEmpty(file):
 			f.status = f.Failf(1, "find: cannot delete '%s': Directory not empty", file.name)
 			return false
-		case f.Env.CheckWrite(file.name) != nil:
+		case f.Env.CheckUnlink(file.name) != nil:
 			f.status = f.Failf(1, "find: cannot delete '%s': %v", file.name, program.ErrReadOnly)
 			return false
 		default:

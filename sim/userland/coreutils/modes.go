@@ -2,6 +2,7 @@ package coreutils
 
 import (
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +10,11 @@ import (
 	"ksim/sim/hardware"
 	"ksim/sim/userland/program"
 )
+
+// modeClause matches one of the comma-separated parts of a symbolic mode, such as u+x or g=u.
+const modeClause = `([ugoa]*([-+=]([rwxXst]*|[ugo]))+|[-+=][0-7]+)`
+
+var validMode = regexp.MustCompile(`^(0*[0-7]{1,4}|` + modeClause + `(,` + modeClause + `)*)$`)
 
 // chmod implements chmod, chown and chgrp. All three check that the files exist, but only the execute permission is
 // stored.
@@ -19,7 +25,7 @@ func chmod(c *programCall) int {
 	}
 	status, disk := 0, c.Env.Machine.Disk()
 	isExecutable, specified := parseExecuteBit(args[0])
-	if c.Args[0] == "chmod" && !specified && strings.Trim(args[0], "ugoarwXst+-=,") != "" {
+	if c.Args[0] == "chmod" && !validMode.MatchString(args[0]) {
 		return c.Failf(1, "chmod: invalid mode: '%s'\nTry 'chmod --help' for more information.", args[0])
 	}
 	for _, name := range args[1:] {
@@ -91,7 +97,7 @@ func runInstallCommand(c *programCall) int {
 		if err != nil {
 			return c.Failf(1, "install: cannot stat '%s': No such file or directory", name)
 		}
-		if err := c.Env.CheckWrite(destinationName(c, name, to)); err != nil {
+		if err := c.Env.CheckUnlink(destinationName(c, name, to)); err != nil {
 			return c.Failf(1, "install: cannot create regular file '%s': %v", to, err)
 		}
 		into := destinationPath(c, name, to)
@@ -151,7 +157,7 @@ func ln(c *programCall) int {
 		case c.Env.IsDir(link):
 			status = c.Failf(1, "ln: %s: cannot overwrite directory", to)
 			continue
-		case c.Env.CheckWrite(destinationName(c, name, to)) != nil:
+		case c.Env.CheckUnlink(destinationName(c, name, to)) != nil:
 			status = c.Failf(1, "ln: failed to create %s link '%s': %v", kind, to, program.ErrReadOnly)
 			continue
 		case !*symbolic:

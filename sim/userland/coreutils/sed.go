@@ -137,7 +137,7 @@ func editFilesInPlace(c *programCall, files []string, suffix string, edit func(s
 			status = c.Failf(exitCodeSeriousError, "sed: can't read %s: No such file or directory", name)
 			continue
 		}
-		if err := c.Env.CheckWrite(name); err != nil {
+		if err := c.Env.CheckUnlink(name); err != nil {
 			status = c.Failf(4, "sed: couldn't open temporary file %s: %v", name, err)
 			continue
 		}

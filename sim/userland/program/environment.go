@@ -35,6 +35,8 @@ type Environment struct {
 	Origin ScriptOrigin
 	// StopsAtFailure makes the shells that start in this environment stop at the first command that fails.
 	StopsAtFailure bool
+	// ExportsAssignments makes every assignment export its variable, as after set -a.
+	ExportsAssignments bool
 	// MainProcess is the process that the next shell started in this environment takes over, so that the shell's traps
 	// receive that process's signals. If it is nil, the shell runs as a child.
 	MainProcess *hardware.Process
@@ -105,9 +107,9 @@ func (e *Environment) ExportVar(name, value string) {
 	e.Vars[name] = expand.Variable{Set: true, Exported: true, Kind: expand.String, Str: value}
 }
 
-// AssignVar assigns a value to a variable without changing whether it is exported.
+// AssignVar assigns a value to a variable without changing whether it is exported, unless ExportsAssignments is set.
 func (e *Environment) AssignVar(name, value string) {
-	e.Vars[name] = expand.Variable{Set: true, Exported: e.Vars[name].Exported, Kind: expand.String, Str: value}
+	e.Vars[name] = expand.Variable{Set: true, Exported: e.Vars[name].Exported || e.ExportsAssignments, Kind: expand.String, Str: value}
 }
 
 // Clone returns a copy of the environment with its own variables, as for a subshell.
@@ -121,9 +123,10 @@ func (e *Environment) Clone() *Environment {
 func (e *Environment) CloneExported() *Environment {
 	inner := *e
 	inner.Vars = map[string]expand.Variable{}
+	inner.ExportsAssignments = false
 	for name, v := range e.Vars { // any order: the result is a map
 		isExported := v.Exported || name == "PATH" // a real login exports PATH, although ksim's has none
-		if isExported && v.Set && !isArray(v) && name != "IFS" {
+		if isExported && hasValueForPrograms(v) && name != "IFS" {
 			inner.ExportVar(name, v.Str)
 		}
 	}
@@ -164,9 +167,24 @@ var ErrReadOnly = errors.New("Read-only file system")
 // ErrEmptyName is ENOENT for an empty file name, with the text that the C library gives it.
 var ErrEmptyName = errors.New("No such file or directory")
 
-// CheckWrite must be called before a program creates, changes or removes the named file. It returns ErrReadOnly if the file is on a
-// read-only file system, which only containers have, and ErrEmptyName if name is "".
+// CheckWrite must be called before a program creates or changes the named file. It follows symbolic links. It returns ErrReadOnly if the
+// file is on a read-only file system, which only containers have, and ErrEmptyName if name is "".
 func (e *Environment) CheckWrite(name string) error {
+	for range hardware.MaxSymlinkHops {
+		target, isLink := e.Machine.Disk().Readlink(e.PathOnMachine(name))
+		if !isLink {
+			break
+		}
+		if !strings.HasPrefix(target, "/") {
+			target = e.Abs(name) + "/../" + target
+		}
+		name = target
+	}
+	return e.CheckUnlink(name)
+}
+
+// CheckUnlink is like CheckWrite for a program that removes or replaces the named file. It does not follow symbolic links.
+func (e *Environment) CheckUnlink(name string) error {
 	if name == "" {
 		return ErrEmptyName
 	}
@@ -190,7 +208,7 @@ func (e *Environment) Getenv(name string) (value string, set bool) {
 	if !v.Exported {
 		return "", false
 	}
-	return v.Str, v.Set
+	return v.Str, hasValueForPrograms(v)
 }
 
 // PathOnMachine resolves a file name to an absolute path on the machine's disk.
@@ -223,14 +241,17 @@ func (e *Environment) Abs(name string) string {
 	return "/" + strings.Join(parts, "/")
 }
 
-// isArray reports whether a variable is an array. Arrays cannot be passed to other programs, even if they are marked for export.
-func isArray(v expand.Variable) bool { return v.Kind == expand.Indexed || v.Kind == expand.Associative }
+// hasValueForPrograms reports whether a variable has a value that can be passed to other programs. An array has none. A local variable
+// that is not yet set holds in Str the value of the exported variable that it shadows, because programs still get that one.
+func hasValueForPrograms(v expand.Variable) bool {
+	return (v.Set || v.Str != "") && v.Kind != expand.Indexed && v.Kind != expand.Associative
+}
 
 // ExportedNames returns the names of the exported variables, sorted.
 func (e *Environment) ExportedNames() []string {
 	names := make([]string, 0, len(e.Vars))
 	for name, v := range e.Vars { // any order: the names are sorted below
-		if v.Exported && v.Set && !isArray(v) {
+		if v.Exported && hasValueForPrograms(v) {
 			names = append(names, name)
 		}
 	}
