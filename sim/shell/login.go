@@ -84,7 +84,7 @@ func runSSH(c *programCall) int {
 	if unsupported != "" {
 		return c.Refusef(exitSSHFailed, "ssh: %s is not modelled by ksim; usage: ssh MACHINE [COMMAND]", unsupported)
 	}
-	if len(args) == 0 {
+	if len(args) == 0 || strings.LastIndex(args[0], "@") == 0 { // the user name must not be empty
 		return c.Failf(exitSSHFailed, "usage: ssh MACHINE [COMMAND]")
 	}
 	options := c.Args[:len(c.Args)-len(args)]

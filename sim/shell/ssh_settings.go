@@ -34,6 +34,34 @@ const unmodeledSSHKeywords = `bindaddress bindinterface canonicaldomains canonic
 	pkcs11provider proxyusefdpass remotecommand remoteforward revokedhostkeys securitykeyprovider sendenv
 	sessiontype setenv stdinnull streamlocalbindmask streamlocalbindunlink tag tunnel tunneldevice`
 
+// yesNoSSHKeywords are the harmless keywords that take only yes, no, true or false.
+const yesNoSSHKeywords = `batchmode challengeresponseauthentication checkhostip clearallforwardings enableescapecommandline
+	enablesshkeysign exitonforwardfailure forwardx11 forwardx11trusted gatewayports gssapiauthentication gssapidelegatecredentials
+	hashknownhosts hostbasedauthentication identitiesonly kbdinteractiveauthentication keepalive nohostauthenticationforlocalhost
+	passwordauthentication tcpkeepalive visualhostkey`
+
+// sshChoices lists the values of the other harmless keywords that take one of a few words (tried with OpenSSH 9.2).
+var sshChoices = map[string]string{
+	"addressfamily":         "any inet inet6",
+	"compression":           "yes no",
+	"controlmaster":         "yes no true false ask auto autoask",
+	"loglevel":              "quiet silent fatal error info verbose debug debug1 debug2 debug3",
+	"pubkeyauthentication":  "yes no true false unbound host-bound",
+	"requesttty":            "yes no true false auto force",
+	"stricthostkeychecking": "yes no true false ask off accept-new",
+	"updatehostkeys":        "yes no true false ask",
+	"verifyhostkeydns":      "yes no true false ask",
+}
+
+// isInvalidSSHChoice reports whether a keyword, which is in lower case, takes one of a few words and value is none of them.
+func isInvalidSSHChoice(keyword, value string) bool {
+	choices := sshChoices[keyword]
+	if slices.Contains(strings.Fields(yesNoSSHKeywords), keyword) {
+		choices = "yes no true false"
+	}
+	return choices != "" && !slices.Contains(strings.Fields(choices), strings.ToLower(strings.Trim(value, `"'`)))
+}
+
 // applySSHSettings checks the values of ssh's -o option, and returns how long ssh tries to connect. It refuses settings that lead the
 // connection elsewhere.
 func applySSHSettings(m *hardware.Machine, settings []string) (time.Duration, error) {
@@ -47,6 +75,10 @@ func applySSHSettings(m *hardware.Machine, settings []string) (time.Duration, er
 		switch {
 		case len(words) == 1:
 			return 0, fmt.Errorf("command-line line 0: no argument after keyword %q", keyword)
+		case keyword == "loglevel" && isInvalidSSHChoice(keyword, words[1]):
+			return 0, fmt.Errorf("command-line line 0: unsupported log level '%s'", words[1])
+		case isInvalidSSHChoice(keyword, words[1]):
+			return 0, fmt.Errorf("command-line line 0: unsupported option %q.", words[1])
 		case keyword == "port" && words[1] == "22", slices.Contains(strings.Fields(harmlessSSHKeywords), keyword):
 		case slices.Contains(strings.Fields(unmodeledSSHKeywords), keyword):
 			m.ReportUnmodeled("ssh -o "+words[0]+" has no effect", "the real ssh applies it")

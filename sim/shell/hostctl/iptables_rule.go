@@ -164,10 +164,13 @@ func (p *ruleParser) parseOption(option, value string, inverted bool) (known boo
 	case "-d", "--destination", "--dst":
 		p.destinations, err = p.parseNetworks(value, inverted)
 	case "-i", "--in-interface":
-		r.inInterface = match[string]{value, true, inverted}
+		r.inInterface, err = parseInterface(value, inverted)
 	case "-o", "--out-interface":
-		r.outInterface = match[string]{value, true, inverted}
+		r.outInterface, err = parseInterface(value, inverted)
 	case "-j", "--jump":
+		if value == "" {
+			return true, errors.New("Invalid target name (too short)")
+		}
 		r.target = value
 	case "-m", "--match":
 		p.modules = append(p.modules, value)
@@ -214,6 +217,13 @@ func (p *ruleParser) parseExtensionOption(option, value string, inverted bool) (
 		return false, nil
 	}
 	return true, nil
+}
+
+func parseInterface(name string, inverted bool) (match[string], error) {
+	if name == "" {
+		return match[string]{}, errors.New("Empty interface is likely to be undesired")
+	}
+	return match[string]{name, true, inverted}, nil
 }
 
 // protocolNumbers returns the numbers of the protocols in /etc/protocols that clusters use.

@@ -47,6 +47,9 @@ func ping(c *programCall) int {
 	interval := max(seconds[0], time.Millisecond)
 	limit := seconds[2]
 	address, err := fetch.ResolveHost(c, f.Arg(0))
+	if f.Arg(0) == "" { // the simulated network would take it for the local machine
+		err = errors.New("Name or service not known")
+	}
 	switch {
 	case err != nil && c.Env.UsesBusyBox:
 		return c.Failf(1, "ping: bad address '%s'", f.Arg(0))

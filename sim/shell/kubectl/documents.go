@@ -191,7 +191,10 @@ func (k *kubectl) validationMode() string {
 
 // validateValidationFlag returns an error if --validate has an unknown value.
 func (k *kubectl) validateValidationFlag() error {
-	if mode := k.validationMode(); !slices.Contains([]string{"", "strict", "warn", "ignore"}, mode) {
+	if k.flags.Lookup("validate") == nil {
+		return nil
+	}
+	if mode := k.validationMode(); !slices.Contains([]string{"strict", "warn", "ignore"}, mode) {
 		return fmt.Errorf("invalid - validate option %q; must be one of: strict (or true), warn, ignore (or false)", mode)
 	}
 	return nil

@@ -143,6 +143,24 @@ func (k *kubectl) parseFlags(args []string) error {
 	return err
 }
 
+// checkIneffectiveFlags gives notices for --match-server-version and --profile, and returns an error if the profile is unknown.
+func (k *kubectl) checkIneffectiveFlags() error {
+	if k.boolFlag("match-server-version") {
+		k.Env.Machine.ReportUnmodeled("kubectl --match-server-version has no effect", "a real one fails if the server has another version")
+	}
+	if k.verb == "debug" || !k.hasFlag("profile") { // debug has its own flag of this name
+		return nil
+	}
+	switch profile := k.stringFlag("profile"); profile {
+	case "none":
+	case "allocs", "block", "cpu", "goroutine", "heap", "mutex", "threadcreate", "trace":
+		k.Env.Machine.ReportUnmodeled("kubectl --profile has no effect", "a real one writes a profile of itself to a file")
+	default:
+		return usageErrorf("unknown profile '%s'", profile)
+	}
+	return nil
+}
+
 // connect creates the API client, taking the server and credentials from the flags, the kubeconfig and the defaults.
 func (k *kubectl) connect() error {
 	var err error

@@ -109,7 +109,7 @@ func runKubectl(c *program.Call, p *hardware.Process, proc *sim.Proc) int {
 	if onlyFilters && k.hasFlag("selector") && strings.TrimSpace(k.stringFlag("selector")) == "" {
 		_ = k.flags.Set("selector", "") // cannot fail: the flag takes any string
 	}
-	err := cmp.Or(k.validateOutputFlag(), k.validateValidationFlag())
+	err := cmp.Or(k.checkIneffectiveFlags(), k.validateOutputFlag(), k.validateValidationFlag())
 	if err == nil {
 		err = k.treatKustomizationAsFile()
 	}
