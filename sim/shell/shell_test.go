@@ -167,6 +167,7 @@ func TestShellBehavesLikeBash(t *testing.T) {
 		{script: "! false; echo $?", stdout: "0\n"},
 		{script: "sudo A=1 B='2 3' env | grep '^[AB]='; echo ${A:-none}", stdout: "A=1\nB=2 3\nnone\n"},
 		{script: "export A=1 TZ=UTC; for o in -n -E --preserve-env=A; do sudo $o sh -c 'echo $A$TZ'; done", stdout: "UTC\n1UTC\n1UTC\n"},
+		{script: "echo 'current-context: mine' > k; KUBECONFIG=k; kubectl config view | grep -c mine", stdout: "0\n", exit: 1},
 		{script: "sudo -i -E true", stderr: "sudo: you may not specify both the -i and -E options\n", exit: 1},
 		{script: "ssh -o BatchMode=YES -o StrictHostKeyChecking=bla cp-1 true", exit: 255,
 			stderr: "command-line line 0: unsupported option \"bla\".\n"},

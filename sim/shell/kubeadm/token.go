@@ -33,7 +33,8 @@ func (r *invocation) tokenKubeconfig() string {
 	if given := r.stringFlag("kubeconfig"); given != "" {
 		return r.Env.PathOnMachine(given)
 	}
-	names := strings.FieldsFunc(r.Env.VarValue("KUBECONFIG"), func(c rune) bool { return c == ':' })
+	paths, _ := r.Env.Getenv("KUBECONFIG")
+	names := strings.FieldsFunc(paths, func(c rune) bool { return c == ':' })
 	if len(names) == 0 {
 		names = []string{program.HomeDir + "/.kube/config"}
 		if r.isStalePreinstalledKubeconfig(names[0]) {

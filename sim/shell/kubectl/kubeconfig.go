@@ -53,7 +53,8 @@ func (k *kubectl) readConfig() (*kubeconfig, error) {
 	if path := k.stringFlag("kubeconfig"); path != "" {
 		return k.readConfigFile(path, true)
 	}
-	names := strings.FieldsFunc(k.Env.VarValue("KUBECONFIG"), func(r rune) bool { return r == ':' })
+	paths, _ := k.Env.Getenv("KUBECONFIG")
+	names := strings.FieldsFunc(paths, func(r rune) bool { return r == ':' })
 	switch len(names) {
 	case 0:
 		return k.readConfigFile(program.HomeDir+"/.kube/config", false)
