@@ -104,10 +104,17 @@ func (r *invocation) main() int {
 		"certs": r.runCertsCommand, "alpha certs": r.runAlphaCertsCommand,
 		"config print": r.printDefaultConfig, "config validate": r.validateConfig, "config migrate": r.migrateConfig}
 	r.flags = newFlagSet()
-	if err := r.flags.Parse(r.Args[1:]); err != nil {
+	err := r.flags.Parse(r.Args[1:])
+	words := r.flags.Args() // after an error, the words before the wrong flag
+	if len(words) > 0 && words[0] == "certificates" {
+		words[0] = "certs"
+	}
+	if isUnmodeledCommand(words) { // this comes first, because the flags of such a command are not defined
+		return r.refuseCommand(words)
+	}
+	if err != nil {
 		return r.reportError(err)
 	}
-	words := r.flags.Args()
 	for n := min(2, len(words)); n > 0; n-- {
 		name := strings.Join(words[:n], " ")
 		do := verbs[name]
@@ -127,9 +134,28 @@ func (r *invocation) main() int {
 		r.PrintAdvice(r.advice)
 		return status
 	}
-	if len(words) == 0 || words[0] == "help" {
+	isGroup := len(words) > 0 && slices.Contains([]string{"alpha", "config", "kubeconfig", "token", "upgrade"}, words[0])
+	switch {
+	case len(words) == 0 || words[0] == "help" || isGroup && len(words) == 1 && r.boolFlag("help"):
 		return r.Failf(0, "kubeadm: %s", commandList)
+	case !isGroup:
+		return r.reportError(fmt.Errorf("unknown command %q for \"kubeadm\"", words[0]))
+	case words[0] != "token" && words[0] != "upgrade": // the other groups' subcommands vary between releases
+		return r.refuseCommand(words)
+	case len(words) == 1:
+		return r.reportError(fmt.Errorf("missing subcommand; \"kubeadm %s\" is not meant to be run on its own", words[0]))
 	}
+	return r.reportError(fmt.Errorf("unknown command %q for \"kubeadm %s\"", words[1], words[0]))
+}
+
+// isUnmodeledCommand reports whether words begin with a command of the real kubeadm that ksim lacks.
+func isUnmodeledCommand(words []string) bool {
+	return slices.ContainsFunc([]string{"completion", "certs generate-csr", "config upload", "upgrade diff"}, func(name string) bool {
+		return strings.HasPrefix(strings.Join(words, " ")+" ", name+" ")
+	})
+}
+
+func (r *invocation) refuseCommand(words []string) int {
 	return r.Refusef(exitCodeError, "kubeadm %s is not modelled by ksim; there are: %s", strings.Join(words[:min(2,
 		len(words))], " "), commandList)
 }
@@ -228,6 +254,8 @@ func (r *invocation) printVersion() error {
 	case "json":
 		r.Printf("{\n  \"clientVersion\": {\n    \"major\": \"1\",\n    \"minor\": \"%d\",\n    \"gitVersion\": %q,\n"+
 			"    \"platform\": \"linux/amd64\"\n  }\n}\n", v.Minor, v.Version())
+	case "yaml":
+		r.Printf("clientVersion:\n  gitVersion: %s\n  major: \"1\"\n  minor: \"%d\"\n  platform: linux/amd64\n\n", v.Version(), v.Minor)
 	default:
 		return fmt.Errorf("invalid output format: %s", r.stringFlag("output"))
 	}

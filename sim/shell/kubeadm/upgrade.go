@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/controlplane"
@@ -102,6 +103,8 @@ func (u *upgrade) applyWorkflow() *workflow {
 // defaults to the cluster's.
 func (u *upgrade) chooseTarget() (err error) {
 	switch {
+	case len(u.operands) == 1 && versionLabel.MatchString(u.operands[0]):
+		return sim.Refusalf("an upgrade to the label %s is not modelled by ksim; name a version, as %s", u.operands[0], u.version.Version())
 	case len(u.operands) == 1:
 		if u.targetRelease, err = parseFullVersion(u.operands[0]); err != nil {
 			return err
@@ -134,8 +137,14 @@ func (u *upgrade) applyControlPlane() error {
 	return u.migrateRoleLabels()
 }
 
+// realVersion matches the semantic versions of Kubernetes, including pre-releases, and the names of builds at dl.k8s.io.
+var realVersion = regexp.MustCompile(`^(v?1\.\d+\.\d+([-+].+)?|(ci|release)/.+)$`)
+
 // parseFullVersion parses a version such as v1.36.0 or 1.36.0. It rejects releases that ksim does not know.
 func parseFullVersion(text string) (*api.Release, error) {
+	if _, err := api.ParseRelease(text); err != nil && realVersion.MatchString(text) {
+		return nil, sim.Refusalf("the version %s is not modelled by ksim: %w", text, err)
+	}
 	if strings.Count(text, ".") != 2 {
 		return nil, fmt.Errorf("couldn't parse version %q: %q is not a full version, as v1.36.0", text, text)
 	}

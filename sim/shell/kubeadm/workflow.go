@@ -1,6 +1,7 @@
 package kubeadm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -35,6 +36,10 @@ func (w *workflow) has(name string) bool {
 	return slices.ContainsFunc(w.phases, func(p phase) bool { return p.isSelectedBy(name) })
 }
 
+// phaseAliases maps a command and the alias of one of its phases to the name of the phase.
+var phaseAliases = map[string]string{"init bootstraptoken": "bootstrap-token", "init uploadconfig": "upload-config",
+	"upgrade apply uploadconfig": "upload-config", "reset pre-flight": "preflight", "reset cleanupnode": "cleanup-node"}
+
 // takePhaseOperands removes "phase NAME [SUBPHASE]" from the operands and records the choice for runWorkflow. It reports
 // whether a phase was chosen.
 func (r *invocation) takePhaseOperands(w *workflow) (bool, error) {
@@ -48,7 +53,7 @@ func (r *invocation) takePhaseOperands(w *workflow) (bool, error) {
 		if len(rest) == 0 {
 			return true, fmt.Errorf("missing subcommand; %q is not meant to be run on its own", command)
 		}
-		word := rest[0]
+		word := cmp.Or(phaseAliases[w.command+" "+rest[0]], rest[0])
 		rest = rest[1:]
 		if word == "all" && name != "" {
 			break
