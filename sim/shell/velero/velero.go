@@ -103,7 +103,7 @@ func subcommands() []subcommand {
 // unmodeledCommands lists the real commands that ksim refuses.
 var unmodeledCommands = [...]string{"backup download", "backup-location create", "backup-location delete", "backup-location set",
 	"bug", "client", "completion", "debug", "install", "plugin", "repo", "schedule create", "schedule delete", "schedule describe",
-	"schedule pause", "schedule unpause", "snapshot-location", "uninstall"}
+	"run-plugins", "server", "schedule pause", "schedule unpause", "snapshot-location", "uninstall"}
 
 // splitCommand separates the name of the subcommand, such as "backup get", from the other arguments. It also accepts
 // the form "get backups".
@@ -128,7 +128,17 @@ func splitCommand(args []string) (name string, rest []string) {
 	return strings.Join(words, " "), rest
 }
 
+// unmodeledGlobalFlags lists the flags of all commands that ksim refuses. Most are those of klog.
+const unmodeledGlobalFlags = `add_dir_header alsologtostderr colorized features log_backtrace_at log_dir log_file log_file_max_size
+	logtostderr one_output skip_headers skip_log_headers stderrthreshold v vmodule`
+
 func (v *invocation) run() error {
+	for _, arg := range v.Args[1:] { // this comes first, because splitCommand would take the value of such a flag for a command
+		flag, _, _ := strings.Cut(arg, "=")
+		if flag == "-v" || strings.HasPrefix(flag, "--") && slices.Contains(strings.Fields(unmodeledGlobalFlags), flag[2:]) {
+			return sim.Refusalf("%s of velero is not modelled by ksim", flag)
+		}
+	}
 	name, rest := splitCommand(v.Args[1:])
 	var below []subcommand
 	for _, command := range subcommands() {
@@ -184,7 +194,7 @@ func (v *invocation) parseFlags() error {
 		if long, known := map[string]string{"o": "output", "L": "label-columns"}[name]; known {
 			name = long
 		}
-		if slices.Contains(strings.Fields(v.command.unmodeledFlags+" colorized features v"), name) {
+		if slices.Contains(strings.Fields(v.command.unmodeledFlags+" v"), name) {
 			return sim.Refusalf("--%s of velero %s is not modelled by ksim", name, v.command.name)
 		}
 	}
