@@ -38,7 +38,7 @@ issuers-chain-path localpeer lua-load lua-load-per-thread lua-prepend-path max-s
 maxconn maxconnrate maxpipes maxsessrate maxsslconn maxsslrate maxzlibmem mworker-max-reloads no no-memory-trimming
 noepoll nogetaddrinfo nopoll noreuseport nosplice numa-cpu-mapping pp2-never-send-local presetenv profiling.tasks
 resetenv server-state-base server-state-file set-dumpable set-var set-var-fmt setenv spread-checks strict-limits
-thread-group thread-groups ulimit-n unix-bind unsetenv zero-warning`
+thread-group thread-groups ulimit-n unix-bind unsetenv zero-warning h2-workaround-bogus-websocket-clients noevports nokqueue`
 
 // haproxyHarmlessKeywords are the harmless keywords of proxy sections.
 const haproxyHarmlessKeywords = `

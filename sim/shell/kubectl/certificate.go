@@ -42,7 +42,9 @@ func (k *kubectl) setCSRConditions(names []string, done string, verdict certific
 		}
 	}
 	for _, name := range names {
-		if kind, rest, _ := strings.Cut(name, "/"); rest != "" && (kind == "csr" || strings.HasPrefix(kind, "certificatesigningrequest")) {
+		kind, rest, _ := strings.Cut(name, "/")
+		kind = strings.TrimSuffix(kind, ".certificates.k8s.io")
+		if rest != "" && (kind == "csr" || strings.HasPrefix(kind, "certificatesigningrequest")) {
 			name = rest // as kubectl get -o name prints it
 		}
 		found = append(found, &resourceInfo{resource: api.CertificateSigningRequests, name: name})
