@@ -218,6 +218,33 @@ func TestRefusalsAreRecordedByTheirTypeAndNotByTheirWords(t *testing.T) {
 	}
 }
 
+func TestOnlyWhatTheRealProgramAcceptsIsRefused(t *testing.T) {
+	refused := []string{"kubeadm upgrade diff --context-lines 5", "kubeadm certs generate-csr --kubeconfig-dir /tmp",
+		"kubeadm upgrade apply stable", "kubeadm config images list --kubernetes-version v1.36.0-rc.1",
+		"velero --features EnableCSI backup get", "velero backup get --logtostderr", "systemctl status", "systemctl status 1",
+		"systemctl is-active ssh", "service --status-all", "journalctl -u ssh", "journalctl --since @1700000000", "journalctl -n +3",
+		"iptables -h", "iptables -tnat -L", "iptables -L -Z", "iptables -L INPUT 1", "iptables -t security -L",
+		"iptables -A INPUT -p ospf", "iptables -A INPUT -p tcp --dpo 99", "iptables -A INPUT -p tcp --dport smtp",
+		"iptables -A INPUT -p sctp --dport 99", "iptables -A INPUT -s 10.9.0.0/255.255.0.0", "iptables -A INPUT -m conntrack --ctstate DNAT",
+		"iptables -A INPUT -j REJECT --reject-with net-unreach", "ip link show up", "ip link set cni0 down", "ip addr add 10.9/16 dev eth0",
+		"openssl req -new -subj /CN=a -config /etc/ssl/openssl.cnf", "openssl verify -CAfile /etc/ssl/certs/ca-certificates.crt a"}
+	mistakes := []string{"kubeadm upgrde plan", "kubeadm upgrade aply", "kubeadm token", "kubeadm upgrade apply 1.36", "systemctl restrat a",
+		"systemctl status kublet", "journalctl --since '5 bananas ago'", "iptables -A INPUT --dport 99",
+		"iptables -A INPUT -p tcp -dport 99", "iptables -A INPUT -p tcp --dport 1-2", "ip link show eth9", "openssl x509 -in"}
+	working := []string{"kubeadm upgrade --help", "kubeadm version -o yaml", "kubeadm certificates certificate-key",
+		"kubeadm reset phase pre-flight -f", "journalctl -n all", "journalctl -n",
+		"openssl x509 -in /dev/stdin < /etc/kubernetes/pki/ca.crt"}
+	script := "ssh cp-1\n" + strings.Join(append(mistakes, refused...), "\n") + "\n"
+	for _, line := range working {
+		script += line + " || uptime -x\n" // a failure shows up as a refusal
+	}
+	var lines []string
+	for _, notice := range replayScript(t, mustParseScenario(t, workerIsOn), script, Options{}).Unmodeled {
+		lines = append(lines, notice.Line)
+	}
+	assert.ElementsMatch(t, refused, lines)
+}
+
 func TestRefusalDuringTheSetupDoesNotMarkTheGradeForReview(t *testing.T) {
 	s := mustParseScenario(t, "steps: [{at: 1s, run: 'uptime -x || true'}]"+workerIsOn)
 	assert.Empty(t, replayScript(t, s, "hostname\n", Options{}).Unmodeled)

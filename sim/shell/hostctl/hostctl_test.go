@@ -14,6 +14,7 @@ func TestJournalTimestampsAreParsedLikeSystemd(t *testing.T) {
 		"5 min ago":           "2026-01-01 03:25:00",
 		"-1h":                 "2026-01-01 02:30:00",
 		"1 hour 30 min ago":   "2026-01-01 02:00:00",
+		"2 days ago":          "2025-12-30 03:30:00",
 		"today":               "2026-01-01 00:00:00",
 		"yesterday":           "2025-12-31 00:00:00",
 		"03:10":               "2026-01-01 03:10:00",

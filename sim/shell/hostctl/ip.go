@@ -3,6 +3,7 @@ package hostctl
 import (
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -78,7 +79,17 @@ func (ip *ipCommand) checkDevice(device string) int {
 	case "lo":
 		return ip.Refusef(1, "ip: changes to lo are not modelled by ksim; use eth0")
 	}
+	if isPodDevice(device) {
+		return ip.refusePodDevice(device)
+	}
 	return ip.Failf(1, "Cannot find device %q", device)
+}
+
+// isPodDevice reports whether name is that of the pods' bridge, or of an interface that connects a pod to it.
+func isPodDevice(name string) bool { return name == "cni0" || strings.HasPrefix(name, "veth") }
+
+func (ip *ipCommand) refusePodDevice(name string) int {
+	return ip.Refusef(1, "ip: the interfaces of pods, such as %s, are not modelled by ksim", name)
 }
 
 // withoutKeyword returns args without a keyword that is optional, such as dev.
@@ -118,6 +129,8 @@ func (ip *ipCommand) address(verb string, args []string) int {
 	}
 	address, err := parsePrefix(text)
 	switch {
+	case err != nil && otherNetworkNotation.MatchString(text):
+		return ip.refuse()
 	case err != nil:
 		return ip.Failf(1, "Error: any valid prefix is expected rather than %q.", text)
 	case !address.Addr().Is4() || address.Addr().IsLoopback() || address.Addr().IsUnspecified():
@@ -131,6 +144,9 @@ func (ip *ipCommand) address(verb string, args []string) int {
 	}
 	return ip.addAddress(address, abbreviates(verb, "replace"))
 }
+
+// otherNetworkNotation matches the networks that ip and iptables accept but parsePrefix does not: 10.9/16 and 10.9.0.0/255.255.0.0.
+var otherNetworkNotation = regexp.MustCompile(`^(\d+(\.\d+){0,2}/\d+|[\d.]+/\d+(\.\d+){3})$`)
 
 // parsePrefix parses an address with an optional prefix length.
 func parsePrefix(text string) (netip.Prefix, error) {
@@ -213,8 +229,12 @@ func (ip *ipCommand) devices() []networkDevice {
 // show prints the device that args names, or all devices.
 func (ip *ipCommand) show(args []string, printDevice func(networkDevice)) int {
 	args = withoutKeyword(args, "dev")
-	if len(args) > 1 {
+	const selectors = "up nomaster dynamic permanent primary secondary temporary tentative deprecated dadfailed"
+	switch {
+	case len(args) > 1, len(args) == 1 && slices.Contains(strings.Fields(selectors), strings.TrimPrefix(args[0], "-")):
 		return ip.refuse()
+	case len(args) == 1 && isPodDevice(args[0]):
+		return ip.refusePodDevice(args[0])
 	}
 	devices := slices.DeleteFunc(ip.devices(), func(d networkDevice) bool { return len(args) == 1 && d.name != args[0] })
 	if len(devices) == 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"ksim/sim"
 	"ksim/sim/hardware"
 	"ksim/sim/shell/admin"
 	"ksim/sim/userland/program"
@@ -67,9 +68,12 @@ func runIPTables(c *programCall) int {
 	if err == nil {
 		err = command.run()
 	}
+	_, isRefusal := errors.AsType[*sim.Refusal](err)
 	switch {
 	case err == nil:
 		return 0
+	case isRefusal:
+		return c.Failf(2, "iptables: %v", err)
 	case slices.Contains([]error{errNoSuchChain, errNoSuchRule, errChainExists, errChainInUse, errChainLoop, errBadPolicy, errNotBuiltIn,
 		errInsertIndex, errDeletionIndex, errInvalidRule}, err):
 		return c.Failf(1, "iptables: %v.", err)
@@ -95,6 +99,33 @@ func splitIPTablesArguments(args []string) (words []string) {
 	return words
 }
 
+// notModeled returns the refusal of an input that the real program accepts.
+func notModeled(what string) error { return sim.Refusalf("%s is not modelled by ksim", what) }
+
+// The long options of iptables, and of the matches and targets that ksim models.
+const (
+	modeledIPTablesOptions = `append check comment ctstate delete delete-chain destination destination-port destination-ports dport dports
+		dst exact flush in-interface insert jump line-numbers list list-rules match new-chain numeric out-interface policy protocol
+		reject-with replace source source-port source-ports sport sports src state syn table verbose version wait zero`
+	unmodeledIPTablesOptions = `ctdir ctexpire ctorigdst ctorigdstport ctorigsrc ctorigsrcport ctproto ctrepldst ctrepldstport ctreplsrc
+		ctreplsrcport ctstatus fragments help ipv4 modprobe rename-chain set-counters tcp-option`
+)
+
+// isUnmodeledIPTablesOption reports whether the real iptables understands a word that ksim does not: an option that ksim lacks, an
+// abbreviated long option, or a short option that is joined to its value.
+func isUnmodeledIPTablesOption(word string) bool {
+	name := strings.TrimLeft(word, "-")
+	switch {
+	case name == word || name == "" || slices.Contains(strings.Fields(modeledIPTablesOptions), name):
+		return false
+	case strings.HasPrefix(word, "--"):
+		return abbreviates(name, strings.Fields(modeledIPTablesOptions+" "+unmodeledIPTablesOptions)...)
+	case len(name) == 1:
+		return strings.Contains("Ehc", name)
+	}
+	return strings.Contains("AIDCRLSFZNXPEsdiojgmtwWnvx", name[:1])
+}
+
 func (c *iptablesCommand) parseArguments(args []string) error {
 	verbs := map[string]string{"--append": "-A", "--insert": "-I", "--delete": "-D", "--check": "-C", "--replace": "-R", "--flush": "-F",
 		"--list": "-L", "--list-rules": "-S", "--policy": "-P", "--new-chain": "-N", "--new": "-N", "--delete-chain": "-X", "--zero": "-Z",
@@ -111,6 +142,9 @@ func (c *iptablesCommand) parseArguments(args []string) error {
 		words = words[1:]
 		switch word {
 		case "-A", "-I", "-D", "-C", "-R", "-F", "-L", "-S", "-P", "-N", "-X", "-Z", "-V":
+			if both := c.verb + word[1:]; len(both) == 2 && strings.Contains("LZL SZS FZF", both) {
+				return notModeled("-Z together with another command")
+			}
 			if c.verb != "" {
 				return fmt.Errorf("Cannot use %s with -%s", word, c.verb)
 			}
@@ -130,6 +164,9 @@ func (c *iptablesCommand) parseArguments(args []string) error {
 			c.ruleWords = append(c.ruleWords, word)
 		}
 	}
+	if i := slices.IndexFunc(c.ruleWords, isUnmodeledIPTablesOption); i >= 0 && (c.verb == "" || !strings.Contains("AIDCR", c.verb)) {
+		return notModeled("the option " + c.ruleWords[i])
+	}
 	if c.verb == "" {
 		return errors.New("no command specified")
 	}
@@ -147,7 +184,12 @@ func (c *iptablesCommand) parseArguments(args []string) error {
 
 func (c *iptablesCommand) run() error {
 	c.table = currentTable(c.programCall, c.tableName)
-	if c.table == nil {
+	switch {
+	case c.tableName == "security":
+		return notModeled("the table security")
+	case (c.verb == "L" || c.verb == "S") && len(c.operands) > 1:
+		return notModeled("listing a single rule")
+	case c.table == nil:
 		return fmt.Errorf("table '%s' does not exist", c.tableName)
 	}
 	chains := slices.Clone(c.table.chains)

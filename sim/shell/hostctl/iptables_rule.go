@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ksim/sim"
 	"ksim/sim/hardware"
 )
 
@@ -125,6 +126,8 @@ func parseRules(m *hardware.Machine, words []string) ([]*firewallRule, error) {
 			if option == "--tcp-flags" && len(words) > 0 { // it has two arguments
 				p.rule.unmodeled, words = append(p.rule.unmodeled, words[0]), words[1:]
 			}
+		case isUnmodeledIPTablesOption(option):
+			return nil, notModeled("the option " + option)
 		default:
 			return nil, fmt.Errorf("unknown option %q", option)
 		}
@@ -148,7 +151,8 @@ func (p *ruleParser) hasModeledTarget() bool { return !isUnmodeledTarget(p.rule.
 // isUnmodeledTarget reports whether iptables has a target of this name whose effect ksim does not model.
 func isUnmodeledTarget(name string) bool {
 	return slices.Contains(strings.Fields(`AUDIT CHECKSUM CLASSIFY CONNMARK CT DNAT DSCP LOG MARK MASQUERADE NETMAP NFLOG NFQUEUE NOTRACK
-		QUEUE REDIRECT SET SNAT SYNPROXY TCPMSS TEE TOS TPROXY TRACE TTL`), name)
+		QUEUE REDIRECT SET SNAT SYNPROXY TCPMSS TEE TOS TPROXY TRACE TTL CONNSECMARK ECN HMARK IDLETIMER LED RATEEST
+		SECMARK TCPOPTSTRIP`), name)
 }
 
 // parseOption applies one option. known is false if neither iptables itself nor a modelled extension in use has it.
@@ -189,6 +193,8 @@ func (p *ruleParser) parseExtensionOption(option, value string, inverted bool) (
 	single := strings.TrimSuffix(option, "s")
 	isSource, isDestination := single == "--sport" || single == "--source-port", single == "--dport" || single == "--destination-port"
 	switch {
+	case (isSource || isDestination) && r.unmodeled == nil && r.protocol.value == "sctp" && p.hasModeledTarget():
+		return true, notModeled("a port of SCTP")
 	case (isSource || isDestination) && uses("multiport") && !hasPorts:
 		return true, errors.New("multiport needs `-p tcp', `-p udp', `-p udplite', `-p sctp' or `-p dccp'")
 	case (isSource || isDestination) && hasPorts && (option == single || uses("multiport")):
@@ -209,6 +215,10 @@ func (p *ruleParser) parseExtensionOption(option, value string, inverted bool) (
 	case option == "--comment" && uses("comment"):
 		r.comment = value
 	case option == "--reject-with" && r.target == "REJECT":
+		if slices.Contains(strings.Fields("net-unreach host-unreach proto-unreach port-unreach net-prohib host-prohib admin-prohib tcp-rst"),
+			value) {
+			return true, notModeled("the short name " + value)
+		}
 		if _, valid := rejectVerdict(value); !valid {
 			return true, fmt.Errorf("unknown reject type %q", value)
 		}
@@ -232,11 +242,19 @@ func protocolNumbers() map[string]int {
 		"vrrp": 112, "sctp": 132}
 }
 
+// otherProtocols are the other names in /etc/protocols (netbase 6.4).
+const otherProtocols = `ax.25 dccp ddp egp eigrp encap etherip ethernet fc ggp hip hmp hopopt idpr-cmtp idrp igp ip ipcomp ipv6 ipv6-frag
+	ipv6-icmp ipv6-nonxt ipv6-opts ipv6-route isis iso-tp4 l2tp manet mobility-header mpls-in-ip mptcp ospf pim pup rdp rohc rspf rsvp
+	shim6 skip st udplite vmtp wesp xns-idp xtp`
+
 func parseProtocol(text string) (string, error) {
 	for name, number := range protocolNumbers() { // any order: at most one protocol matches
 		if strings.EqualFold(text, name) || text == strconv.Itoa(number) {
 			return name, nil
 		}
+	}
+	if slices.Contains(strings.Fields(otherProtocols), strings.ToLower(text)) {
+		return "", notModeled("the protocol name " + text)
 	}
 	if _, err := strconv.ParseUint(text, 10, 8); err != nil {
 		return "", fmt.Errorf("unknown protocol %q specified", text)
@@ -256,6 +274,9 @@ func (p *ruleParser) parseNetworks(text string, inverted bool) (list []match[net
 			host = "0.0.0.0/0"
 		}
 		network, err := parsePrefix(host)
+		if err != nil && otherNetworkNotation.MatchString(host) {
+			return nil, notModeled("the notation " + host)
+		}
 		if err != nil || !network.Addr().Is4() {
 			return nil, fmt.Errorf("host/network `%s' not found", name)
 		}
@@ -278,6 +299,9 @@ func parsePorts(text string, isList bool) (ranges []portRange, err error) {
 		}
 		first, firstOK := parsePort(from)
 		last, lastOK := parsePort(to)
+		if (!firstOK || !lastOK) && strings.Trim(item, "0123456789:,-") != "" {
+			return nil, sim.Refusalf("the service name %s is invalid or not modelled by ksim; use the port's number", item)
+		}
 		if !firstOK || !lastOK || first > last {
 			return nil, fmt.Errorf("invalid port/service `%s' specified", item)
 		}
@@ -300,6 +324,9 @@ func parseStates(text string) ([]string, error) {
 	all := []string{"INVALID", "NEW", "RELATED", "ESTABLISHED", "UNTRACKED"}
 	given := strings.Split(strings.ToUpper(text), ",")
 	for _, state := range given {
+		if state == "SNAT" || state == "DNAT" {
+			return nil, notModeled("the state " + state)
+		}
 		if !slices.Contains(all, state) {
 			return nil, fmt.Errorf("Bad ctstate %q", state)
 		}

@@ -121,7 +121,11 @@ func journalctl(c *programCall) int {
 		return c.Refusef(1, "journalctl: selecting a boot other than the current one is not modelled by ksim; "+
 			"without -b and -k, the journal shows all boots")
 	}
-	if !c.ParseFlags(flags, c.Args[1:]) {
+	args := slices.Clone(c.Args[1:])
+	if last := c.Args[len(c.Args)-1]; last == "-n" || last == "--lines" {
+		args = append(args, "10") // the value is optional
+	}
+	if !c.ParseFlags(flags, args) {
 		return 1
 	}
 	r := systemdCommand{programCall: c, systemd: admin.ClusterOf(c.Env).Systemd(c.Env.Machine.Name)}
@@ -136,6 +140,10 @@ func journalctl(c *programCall) int {
 	switch {
 	case slices.Contains(*units, ""):
 		return c.Failf(1, "Failed to add filter for units: Invalid argument")
+	case !ok && otherTimestamp.MatchString(*since), !okTo && otherTimestamp.MatchString(*until):
+		return c.Refusef(1, `journalctl: this form of a time is not modelled by ksim; there are "2026-01-01 00:05:00" and "5 min ago"`)
+	case strings.HasPrefix(*count, "+"):
+		return c.Refusef(1, "journalctl: -n %s is not modelled by ksim; use head", *count)
 	case !ok || flags.Changed("since") && *since == "":
 		return c.Failf(1, "Failed to parse timestamp: %s", *since)
 	case !okTo || flags.Changed("until") && *until == "":
@@ -148,6 +156,9 @@ func journalctl(c *programCall) int {
 		return c.Refusef(1, "journalctl: the output format %s is not modelled by ksim; there are short and cat", *output)
 	}
 	*units = r.expandUnitPatterns(*units)
+	if i := slices.IndexFunc(*units, r.isUnmodeledService); i >= 0 {
+		return c.Refusef(1, "journalctl: the service %s is not modelled by ksim", (*units)[i])
+	}
 	lines := slices.DeleteFunc(r.journalEntries(*units), func(l journalEntry) bool {
 		isFromEarlierBoot := l.written < c.Env.Machine.BootTime()
 		return (*currentBoot || *kernelOnly) && isFromEarlierBoot || l.at.Before(from) || !to.IsZero() && l.at.After(to)
@@ -156,7 +167,7 @@ func journalctl(c *programCall) int {
 	switch {
 	case *count == "" && *follow:
 		n = 10
-	case *count == "":
+	case *count == "" || *count == "all":
 		n = len(lines)
 	case err != nil || n < 0:
 		return c.Failf(1, "Failed to parse lines '%s'", *count)
@@ -195,6 +206,17 @@ func (r *systemdCommand) followJournal(units []string, output string) {
 	}
 }
 
+// otherTimestamp matches the times of systemd.time(7) that parseTimestamp may lack: spans with other units or in the future, seconds
+// since the epoch, and times with a weekday, a short year, a fraction or a zone.
+var otherTimestamp = regexp.MustCompile(`^(tomorrow|@[\d.]+|[-+]` + timeSpan + `|` + timeSpan + ` (ago|left)|` +
+	`(?i:mon|tue|wed|thu|fri|sat|sun)\w* \d.*|\d\d-\d\d-\d\d.*|` +
+	`.*\d(T\d.*|:\d\d[-+.]\d.*|Z)|.* ([A-Z]{3,4}|\w+/\w+|[-+]\d\d[:\d]*))$`)
+
+const timeSpan = `( *[\d.]+ *([um]s(ec)?|s(ec(onds?)?)?|m(in(utes?)?)?|h(r|ours?)?|d(ays?)?|w(eeks?)?|M|months?|y(ears?)?)?)+`
+
+// daysOrWeeks matches a span that is a whole number of days or weeks.
+var daysOrWeeks = regexp.MustCompile(`^(\d{1,4}) *(d|days?|w|weeks?)$`)
+
 // parseTimestamp parses a time in the formats of --since (systemd.time(7)), such as "2026-01-01 00:05:00", "00:05", "5
 // min ago", "-5min" or "today".
 func parseTimestamp(text string, now time.Time) (at time.Time, ok bool) {
@@ -224,6 +246,13 @@ func parseTimestamp(text string, now time.Time) (at time.Time, ok bool) {
 		if !past {
 			return time.Time{}, false
 		}
+	}
+	if found := daysOrWeeks.FindStringSubmatch(span); found != nil {
+		days, _ := strconv.Atoi(found[1]) // cannot fail: the pattern matches only digits
+		if found[2][0] == 'w' {
+			days *= 7
+		}
+		return now.UTC().AddDate(0, 0, -days), true
 	}
 	units := strings.NewReplacer("seconds", "s", "second", "s", "sec", "s", "minutes", "m", "minute", "m", "min", "m",
 		"hours", "h", "hour", "h", "hr", "h", " ", "")

@@ -70,6 +70,8 @@ func openssl(c *programCall) int {
 			case slices.Contains(strings.Fields(command.valueOptions), option) && len(args) > 1:
 				args = args[1:]
 				call.given[option] = args[0]
+			case slices.Contains(strings.Fields(command.valueOptions), option):
+				return c.Failf(1, "%s: Option %s needs a value\n%[1]s: Use -help for summary.", command.name, option)
 			case slices.Contains(strings.Fields(command.boolOptions), option):
 				call.given[option] = "yes"
 			default:
@@ -126,14 +128,23 @@ func (c *opensslCall) finish(err error) int {
 
 // read returns the contents of a file, or of standard input if file is "".
 func (c *opensslCall) read(file, what string) ([]byte, error) {
-	if file == "" {
+	if file == "" || file == "/dev/stdin" {
 		return []byte(c.Stdin.ReadAll(c.Proc)), nil
 	}
 	text, err := c.Env.Machine.Disk().ReadFile(c.Env.PathOnMachine(file))
+	if len(text) == 0 && isOpenSSLSystemFile(file) {
+		return nil, notModeled("the file " + file)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("Could not open file or uri for loading %s from %s: No such file or directory", what, file)
 	}
 	return text, nil
+}
+
+// isOpenSSLSystemFile reports whether a real machine has the file from its packages openssl and ca-certificates. In ksim it is
+// missing or empty.
+func isOpenSSLSystemFile(file string) bool {
+	return slices.Contains([]string{"/etc/ssl/openssl.cnf", "/usr/lib/ssl/openssl.cnf", "/etc/ssl/certs/ca-certificates.crt"}, file)
 }
 
 func (c *opensslCall) readCertificates(file, what string) (hardware.Certificates, error) {
@@ -344,6 +355,9 @@ func (c *opensslCall) verify() int {
 	var err error
 	if file := c.given["-CAfile"]; file != "" {
 		if options.Roots, err = c.readCertificates(file, "certificate"); err != nil {
+			if isOpenSSLSystemFile(file) {
+				return c.finish(err)
+			}
 			return c.Failf(1, "Error loading file %s", file)
 		}
 	}

@@ -201,7 +201,13 @@ func (c *opensslCall) readConfig(file string) (opensslConfig, error) {
 	if file == "" {
 		return nil, nil
 	}
+	if file == "/dev/stdin" {
+		return parseOpenSSLConfig(c.Stdin.ReadAll(c.Proc)), nil
+	}
 	text, err := c.Env.Machine.Disk().ReadFile(c.Env.PathOnMachine(file))
+	if err != nil && isOpenSSLSystemFile(file) {
+		return nil, notModeled("the file " + file)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("Can't open \"%s\" for reading, No such file or directory", file)
 	}

@@ -49,6 +49,9 @@ const (
 )
 
 func runServiceCommand(c *programCall) int {
+	if len(c.Args) > 3 || len(c.Args) == 2 && slices.Contains([]string{"--status-all", "--version", "-V"}, c.Args[1]) {
+		return c.Refusef(1, "service %s is not modelled by ksim; there is service NAME COMMAND", program.JoinArgs(c.Args[1:]))
+	}
 	if len(c.Args) != 3 {
 		return c.Failf(1, "Usage: service < option > | --status-all | [ service_name [ command | --full-restart ] ]")
 	}
@@ -125,8 +128,12 @@ func systemctl(c *programCall) int {
 	}
 	do := unitVerbs[verb]
 	switch {
+	case do == nil && slices.Contains(strings.Fields(otherSystemctlVerbs), verb):
+		return c.Refusef(1, "systemctl %s is not modelled by ksim", verb)
 	case do == nil:
-		return c.Refusef(1, "Unknown command verb '%s' (or not modelled by ksim).", verb)
+		return c.Failf(1, "Unknown command verb '%s'.", verb)
+	case len(units) == 0 && (verb == "status" || verb == "show" || verb == "is-failed"):
+		return c.Refusef(1, "systemctl %s without a unit is not modelled by ksim", verb)
 	case len(units) == 0:
 		return c.Failf(1, "Too few arguments.")
 	case slices.Contains(units, ""):
@@ -142,6 +149,14 @@ func systemctl(c *programCall) int {
 			statuses = append(statuses, r.handleOtherUnitType(verb))
 			continue
 		}
+		if verb == "status" && strings.Trim(r.unit, "0123456789") == "" {
+			statuses = append(statuses, c.Refusef(1, "systemctl status with a PID is not modelled by ksim"))
+			continue
+		}
+		if verb != "mask" && verb != "unmask" && r.isUnmodeledService(r.unit) { // masking needs no unit file
+			statuses = append(statuses, c.Refusef(1, "systemctl: the service %s is not modelled by ksim", r.unit))
+			continue
+		}
 		statuses = append(statuses, do(&r))
 		if first.Reason == "" {
 			first = r.unknownUnitAdvice(verb)
@@ -155,6 +170,26 @@ func systemctl(c *programCall) int {
 		return slices.Min(statuses)
 	}
 	return slices.Max(statuses)
+}
+
+// otherSystemctlVerbs are the verbs of the real systemctl that ksim lacks, including the old names that it still accepts.
+const otherSystemctlVerbs = `add-requires add-wants bind cancel check clean condreload condrestart condstop default edit emergency exit
+	force-reload freeze get-default help hibernate hybrid-sleep import-environment is-system-running isolate kexec kill link
+	list-automounts list-dependencies list-jobs list-machines list-paths list-sockets list-timers log-level log-target mount-image preset
+	preset-all reload-or-try-restart rescue revert service-log-level service-log-target service-watchdogs set-default set-environment
+	set-property show-environment soft-reboot suspend suspend-then-hibernate switch-root thaw try-reload-or-restart unset-environment whoami`
+
+// baseServices are services that an Ubuntu server has, but that ksim does not run.
+const baseServices = `apparmor cron dbus rsyslog ssh sshd systemd-journald systemd-logind systemd-modules-load systemd-networkd
+	systemd-resolved systemd-sysctl systemd-timesyncd systemd-udevd ufw`
+
+// isUnmodeledService reports whether a real machine has the service, but this one does not.
+func (r *systemdCommand) isUnmodeledService(unit string) bool {
+	if !slices.Contains(strings.Fields(baseServices), unit) {
+		return false
+	}
+	_, err := r.systemd.Status(unit)
+	return err != nil && r.systemd.UnitPath(unit+".service") == ""
 }
 
 // unitFileVerbs are the verbs that act on unit files. They accept no patterns.
