@@ -121,9 +121,10 @@ func isUnmodeledIPTablesOption(word string) bool {
 	case strings.HasPrefix(word, "--"):
 		return abbreviates(name, strings.Fields(modeledIPTablesOptions+" "+unmodeledIPTablesOptions)...)
 	case len(name) == 1:
-		return strings.Contains("Ehc", name)
+		return name == "E" || name == "h" || name == "c"
 	}
-	return strings.Contains("AIDCRLSFZNXPEsdiojgmtwWnvx", name[:1])
+	const shortOptions = "AIDCRLSFZNXPEsdiojgmtwWnvx"
+	return strings.Contains(shortOptions, name[:1])
 }
 
 func (c *iptablesCommand) parseArguments(args []string) error {
@@ -142,7 +143,7 @@ func (c *iptablesCommand) parseArguments(args []string) error {
 		words = words[1:]
 		switch word {
 		case "-A", "-I", "-D", "-C", "-R", "-F", "-L", "-S", "-P", "-N", "-X", "-Z", "-V":
-			if both := c.verb + word[1:]; len(both) == 2 && strings.Contains("LZL SZS FZF", both) {
+			if slices.Contains([]string{"LZ", "ZL", "SZ", "ZS", "FZ", "ZF"}, c.verb+word[1:]) {
 				return notModeled("-Z together with another command")
 			}
 			if c.verb != "" {
@@ -164,7 +165,8 @@ func (c *iptablesCommand) parseArguments(args []string) error {
 			c.ruleWords = append(c.ruleWords, word)
 		}
 	}
-	if i := slices.IndexFunc(c.ruleWords, isUnmodeledIPTablesOption); i >= 0 && (c.verb == "" || !strings.Contains("AIDCR", c.verb)) {
+	takesRule := slices.Contains([]string{"A", "I", "D", "C", "R"}, c.verb) // parseRules checks the options of a rule
+	if i := slices.IndexFunc(c.ruleWords, isUnmodeledIPTablesOption); i >= 0 && !takesRule {
 		return notModeled("the option " + c.ruleWords[i])
 	}
 	if c.verb == "" {
