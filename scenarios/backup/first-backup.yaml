@@ -104,8 +104,15 @@ then:
     on: admin
     run: |
       scp /root/backup.db cp-1:/root/backup.db
-      ssh cp-1 etcdutl snapshot restore /root/backup.db --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted 2>&1 | tail -1
-      ssh cp-1 "cd /etc/kubernetes/stopped-for-restore; rm etcd.yaml; kubeadm init phase etcd local; mv *.yaml ../manifests/"
+      if ssh cp-1 etcdutl snapshot restore --help 2>&1 | grep -q bump-revision; then
+        ssh cp-1 etcdutl snapshot restore /root/backup.db --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted 2>&1 | tail -1
+        ssh cp-1 "cd /etc/kubernetes/stopped-for-restore; rm etcd.yaml; kubeadm init phase etcd local; mv *.yaml ../manifests/"
+      else # an older etcd cannot bump the revision, so the kubelets notice the restore only when they restart
+        ssh cp-1 ETCDCTL_API=3 etcdctl snapshot restore /root/backup.db --data-dir /var/lib/etcd 2>&1 | tail -1
+        ssh cp-1 "cd /etc/kubernetes/stopped-for-restore; rm etcd.yaml; kubeadm init phase etcd local; mv *.yaml ../manifests/"
+        until kubectl get nodes &> /dev/null; do sleep 5; done
+        for node in $(kubectl get nodes -o jsonpath='{.items[*].metadata.name}'); do ssh $node systemctl restart kubelet; done
+      fi
   - name: the shop is scaled up
     after: 1m30s
     run: |

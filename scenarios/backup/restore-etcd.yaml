@@ -161,20 +161,28 @@ solutions:
       mv /etc/kubernetes/manifests/{etcd,kube-apiserver}.yaml /root/stopped/
       sleep 40
       mv /var/lib/etcd /var/lib/etcd-old
-      etcdutl snapshot restore $(ls /var/backups/etcd/*.db | head -1) --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted
+      etcdutl snapshot restore $(ls /var/backups/etcd/*.db | head -1) --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted ||
+        etcdutl snapshot restore $(ls /var/backups/etcd/*.db | head -1) --data-dir /var/lib/etcd # before v3.5.10
       mv /root/stopped/*.yaml /etc/kubernetes/manifests/
       exit
       until kubectl get nodes; do sleep 5; done
       sleep 60
+      if ! etcdutl snapshot restore --help | grep -q bump-revision; then
+        for node in cp-1 worker-1 worker-2; do ssh $node systemctl restart kubelet kube-proxy; done
+      fi
   - name: restored on this machine, then copied
     run: |
       scp cp-1:/var/backups/etcd/00.01.db .
-      etcdutl snapshot restore 00.01.db --data-dir restored --bump-revision 1000000000 --mark-compacted
+      etcdutl snapshot restore 00.01.db --data-dir restored --bump-revision 1000000000 --mark-compacted ||
+        etcdutl snapshot restore 00.01.db --data-dir restored # before v3.5.10
       ssh cp-1 "mv /etc/kubernetes/manifests /root/; sleep 40; mv /var/lib/etcd /root/"
       scp -r restored cp-1:/var/lib/etcd
       ssh cp-1 mv /root/manifests /etc/kubernetes/
       until kubectl get nodes; do sleep 5; done
       sleep 60
+      if ! etcdutl snapshot restore --help | grep -q bump-revision; then
+        for node in cp-1 worker-1 worker-2; do ssh $node systemctl restart kubelet kube-proxy; done
+      fi
 wrong:
   - name: the newest backup
     run: |
@@ -183,7 +191,8 @@ wrong:
       mv /etc/kubernetes/manifests/*.yaml /root/stopped/
       while crictl ps | grep -q -e etcd -e kube-apiserver; do sleep 1; done
       mv /var/lib/etcd /var/lib/etcd-old
-      etcdutl snapshot restore $(ls /var/backups/etcd/*.db | tail -1) --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted
+      etcdutl snapshot restore $(ls /var/backups/etcd/*.db | tail -1) --data-dir /var/lib/etcd --bump-revision 1000000000 --mark-compacted ||
+        etcdutl snapshot restore $(ls /var/backups/etcd/*.db | tail -1) --data-dir /var/lib/etcd # before v3.5.10
       mv /root/stopped/*.yaml /etc/kubernetes/manifests/
     fails: the orders are restored from the backup
   - name: the nodes do not notice the restore

@@ -12,6 +12,9 @@ lesson: |
   Stop the API server first, because it caches the data in memory. With the empty members running, `kubectl get` would
   still show everything as before, even though it is all gone.
 
+  Afterwards, restart the other components too, because they wait for changes newer than the restored state. With
+  `--bump-revision 1000000000 --mark-compacted` (since etcd v3.5.10), they notice the restore on their own.
+
   Snapshots are only useful if they are stored on another machine. Applications keep running without etcd, so take the
   time to do it right.
 duration: 8m
@@ -125,12 +128,14 @@ solutions:
       for m in etcd-1 etcd-2 etcd-3; do
         until ssh $m systemctl stop etcd; do sleep 2; done
         scp snapshot.db $m:
-        ssh $m "rm -rf /var/lib/etcd; etcdutl snapshot restore snapshot.db --data-dir /var/lib/etcd --name $m --initial-cluster $C --initial-advertise-peer-urls https://$m:2380 --bump-revision 1000000000 --mark-compacted"
+        ssh $m "rm -rf /var/lib/etcd; etcdutl snapshot restore snapshot.db --data-dir /var/lib/etcd --name $m --initial-cluster $C --initial-advertise-peer-urls https://$m:2380"
       done
       for m in etcd-1 etcd-2 etcd-3; do ssh $m systemctl start etcd & done
       wait
       ssh cp-1 systemctl start kube-apiserver
       until kubectl get nodes; do sleep 2; done
+      ssh cp-1 systemctl restart kube-controller-manager kube-scheduler
+      for w in worker-1 worker-2; do ssh $w systemctl restart kubelet kube-proxy; done
   - name: restored on one, then two members added
     run: |
       export ETCDCTL_CACERT=/etc/etcd/ca.crt ETCDCTL_CERT=/etc/etcd/etcd-server.crt ETCDCTL_KEY=/etc/etcd/etcd-server.key ETCDCTL_ENDPOINTS=https://etcd-1:2379
@@ -143,7 +148,8 @@ solutions:
       done
       C=etcd-1=https://etcd-1:2380
       scp snapshot.db etcd-1:
-      ssh etcd-1 "etcdutl snapshot restore snapshot.db --data-dir /var/lib/etcd --name etcd-1 --initial-cluster $C --initial-advertise-peer-urls https://etcd-1:2380 --bump-revision 1000000000 --mark-compacted; systemctl start etcd"
+      R="etcdutl snapshot restore snapshot.db --data-dir /var/lib/etcd --name etcd-1 --initial-cluster $C --initial-advertise-peer-urls https://etcd-1:2380"
+      ssh etcd-1 "$R --bump-revision 1000000000 --mark-compacted || $R; systemctl start etcd" # before v3.5.10, etcdutl lacks these flags
       for m in etcd-2 etcd-3; do
         C=$C,$m=https://$m:2380
         sleep 10
@@ -152,6 +158,10 @@ solutions:
       done
       ssh cp-1 systemctl start kube-apiserver
       until kubectl get nodes; do sleep 2; done
+      if ! etcdutl snapshot restore --help | grep -q bump-revision; then
+        ssh cp-1 systemctl restart kube-controller-manager kube-scheduler
+        for w in worker-1 worker-2; do ssh $w systemctl restart kubelet kube-proxy; done
+      fi
 wrong:
   - name: only switched on
     run: |
