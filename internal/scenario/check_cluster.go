@@ -75,6 +75,12 @@ func (c *validator) checkCluster() {
 	if c.isEmptyText(&in.KubernetesVersion) {
 		c.errorf(&in.KubernetesVersion, "kubernetes: the value is empty; give a release such as %s, or leave it out", s.KubernetesVersion)
 	}
+	if c.isEmptyText(&in.EtcdSnapshotFile) {
+		c.warn(&in.EtcdSnapshotFile, 0, "from: the value is empty, so no snapshot is restored; name a file, or leave it out")
+	}
+	if c.isEmptyText(&in.MadeUpNodes) {
+		c.warn(&in.MadeUpNodes, 0, "nodes: the value is empty, so it has no effect; write one such as 3x2, or leave it out")
+	}
 	if named := cmp.Or(string(in.KubernetesVersion), c.sourceFile.DefaultKubernetesRelease); named != "" {
 		release, err := api.ParseRelease(named)
 		if err != nil {

@@ -54,9 +54,13 @@ func (c *validator) checkManifests() {
 		text, node := c.Manifests[i], c.NodeOf(&c.Manifests[i])
 		switch {
 		case text == "":
+			if c.isEmptyText(&c.Manifests[i]) { // otherwise the decoder has reported the entry
+				c.warnAt(node, "manifests: the entry is empty, so it creates nothing; give a file or objects, or leave it out")
+			}
 		case isPath(text):
 			if data, ok := c.readTextFile(node, text); ok {
 				c.warnParamsInOtherFile(node, string(data))
+				c.warnIfWithoutObjects(node, text, string(data))
 				check(text, text, string(data), nil)
 			}
 		default:
@@ -64,9 +68,21 @@ func (c *validator) checkManifests() {
 			for taken[name] {
 				name = "inline-" + name
 			}
+			c.warnIfWithoutObjects(node, "the entry", text)
 			check(c.sourceFile.Name, name, text, node.Position)
 		}
 	}
+}
+
+// warnIfWithoutObjects warns about a manifest that has only blank lines, comments and document separators.
+func (c *validator) warnIfWithoutObjects(at *source.Node, what, text string) {
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		if line != "" && !strings.HasPrefix(line, "#") && !DocumentSeparator.MatchString(line) {
+			return
+		}
+	}
+	c.warnAt(at, "manifests: %s has no objects, so it creates nothing", what)
 }
 
 // unsafePathChars matches characters that would require quoting in a shell command.

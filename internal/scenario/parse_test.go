@@ -52,3 +52,19 @@ func TestEveryDocumentOfAManifestWithCRLFIsChecked(t *testing.T) {
 	require.NoError(t, parseWithSecondField("data"))
 	require.ErrorContains(t, parseWithSecondField("datta"), `unknown field "datta"`)
 }
+
+func TestEmptySourcesOfObjectsGiveAWarning(t *testing.T) {
+	for section, want := range map[string]string{
+		`cluster: {from: ""}`:         "from: the value is empty",
+		`cluster: {nodes: ""}`:        "nodes: the value is empty",
+		`manifests: [""]`:             "manifests: the entry is empty",
+		`manifests: ["---\n# later"]`: "manifests: the entry has no objects",
+		`manifests: [empty.yaml]`:     "manifests: empty.yaml has no objects",
+	} {
+		s, err := Parse(Source{Name: "a.yaml", Data: []byte("ksim: 1\nname: a\n" + section),
+			ReadFile: func(string) ([]byte, error) { return nil, nil }})
+		require.NoError(t, err, section)
+		require.Len(t, s.Warnings, 1, section)
+		require.Contains(t, s.Warnings[0].Message, want)
+	}
+}
