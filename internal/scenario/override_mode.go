@@ -44,6 +44,9 @@ func (s *Scenario) ChecksExpectations() bool { return s.overrideMode() != Overri
 // Overrides returns the parameter and setting overrides that were passed to Parse.
 func (s *Scenario) Overrides() []Param { return s.overrides }
 
+// IsChangedBuiltin reports whether the scenario is built in and has overrides.
+func (s *Scenario) IsChangedBuiltin() bool { return s.sourceFile.Builtin && len(s.overrides) > 0 }
+
 // HasParam reports whether the scenario file declares the named parameter in "params" or "vary".
 func (s *Scenario) HasParam(name string) bool {
 	return slices.ContainsFunc(s.Params, func(p Param) bool { return p.Name == name })

@@ -264,6 +264,9 @@ func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput, seeds int)
 	for _, f := range c.Findings() {
 		if f.Seed != 0 {
 			f.See = fmt.Sprintf("ksim %s %s --seed %d", f.Subcommand, printable.ShellQuote(in.Word), f.Seed)
+			if f.Subcommand == "run" && in.IsChangedBuiltin() { // otherwise ksim run leaves out the expectations
+				f.See += " --expect"
+			}
 		}
 		r.Verdict, r.Findings = runner.VerdictFail, append(r.Findings, f)
 	}
