@@ -34,7 +34,35 @@ func (s *Store) CountMissingRevisions(other *Store) int64 {
 	for common > 1 && !s.SharesHistory(other, common) {
 		common = s.knownRevisionBefore(common)
 	}
+	if common <= 1 {
+		common = s.estimateCompactedCommonRevision(other)
+	}
 	return other.revision - common
+}
+
+// estimateCompactedCommonRevision returns the last common revision of two stores if one of them has compacted it, as after a restore
+// of an old snapshot or with --mark-compacted. A heuristic: if they have a version of any key in common, this store is an earlier
+// state of other, which ends with its newest key from before the compaction. Otherwise the result is 1.
+func (s *Store) estimateCompactedCommonRevision(other *Store) int64 {
+	end := min(max(s.compacted, other.compacted), other.revision)
+	newest := int64(1)
+	versions := map[string]*KeyValue{}
+	s.Each("", func(kv *KeyValue) bool {
+		if kv.ModRevision <= end {
+			versions[kv.Name()] = kv
+			newest = max(newest, kv.ModRevision)
+		}
+		return true
+	})
+	related := false
+	other.Each("", func(kv *KeyValue) bool {
+		related = related || sameVersion(versions[kv.Name()], kv)
+		return !related
+	})
+	if !related {
+		return 1
+	}
+	return newest
 }
 
 // knownRevisionBefore returns the highest revision below the given one for which SharesHistory can be true. A restore with

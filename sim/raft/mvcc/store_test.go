@@ -295,5 +295,26 @@ func TestMembersRestoredWithTheSameBumpShareTheirHistory(t *testing.T) {
 	assert.False(t, restored.SharesHistory(original, original.Revision()))
 	assert.False(t, restore(2000).SharesHistory(restored, restored.Revision()))
 	const huge = 1 << 50 // too many revisions to examine one by one
-	assert.Equal(t, restore(huge).Revision()-1, restore(2*huge).CountMissingRevisions(restore(huge)))
+	assert.Equal(t, int64(huge), restore(2*huge).CountMissingRevisions(restore(huge)))
+}
+
+func TestOnlyWritesAfterTheSnapshotAreMissingDespiteCompaction(t *testing.T) {
+	write := func(s *Store, keys ...string) {
+		for _, key := range keys {
+			txn := s.Write()
+			txn.Put([]byte(key), []byte("1"), 0)
+			txn.End()
+		}
+	}
+	original := New()
+	write(original, "a", "b", "c")
+	snapshot := original.Snapshot()
+	write(original, "c", "d")
+	assert.EqualValues(t, 2, snapshot.WithBumpedRevision(1000, true).NewStore().CountMissingRevisions(original))
+	assert.NoError(t, original.Compact(original.Revision()))
+	assert.EqualValues(t, 2, snapshot.NewStore().CountMissingRevisions(original))
+
+	unrelated := New()
+	write(unrelated, "x", "y")
+	assert.EqualValues(t, 5, unrelated.CountMissingRevisions(original))
 }
