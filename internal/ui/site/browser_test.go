@@ -202,6 +202,12 @@ func TestALessonWorksFromADiskOnAPhone(t *testing.T) {
 	assert.True(t, page.IsTrue("document.documentElement.scrollWidth <= innerWidth"), "the page is not wider than the screen")
 }
 
+func TestCodeBlocksOfAChapterKeepTheirLines(t *testing.T) {
+	_, address := serveSmallSite(t)
+	page := browsertest.Open(t, address+"guide/01-cluster/", browsertest.Options{})
+	assert.True(t, page.IsTrue("getComputedStyle(document.querySelector('.prose > pre')).whiteSpace === 'pre'"))
+}
+
 func TestAnEmbeddedLessonReportsItsResult(t *testing.T) {
 	w, _ := serveSmallSite(t)
 	e := w.course[0].Lessons[0]
