@@ -326,7 +326,9 @@ func TestTheCommandsOfAChapterCanBeRunInIt(t *testing.T) {
 // TestExamInBrowser checks that commands typed in a drill reach the exam page, and that ksim grade accepts the
 // resulting file.
 func TestExamInBrowser(t *testing.T) {
-	page := openTerminalPage(t, sharedExamSite, "exam/?student=ann")
+	page := openTerminalPage(t, sharedExamSite, "exam/")
+	page.Click("#who input")
+	page.Type("ann")
 	page.Click("#who button")
 	page.Click("[data-drill=node-repair] a")
 	page.start()

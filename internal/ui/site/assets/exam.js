@@ -121,31 +121,41 @@ function showExamSheet(sheet, attempt, student) {
 function setUpExam() {
   const address = new URLSearchParams(location.search)
   const sheet = document.getElementById('exam')
-  const student = sheet?.dataset.student ?? address.get('student')?.trim()
-  if (!student) {
-    return
+  const student = sheet?.dataset.student ?? address.get('student')?.trim() ?? ''
+  const linksToExam = document.querySelectorAll('a[href$="exam/index.html"]')
+  function addToLinks(id) {
+    for (const link of linksToExam) {
+      link.search = new URLSearchParams({student: id})
+    }
   }
-  for (const link of document.querySelectorAll('a[href$="exam/index.html"]')) {
-    link.search = new URLSearchParams({student})
+  if (student) {
+    addToLinks(student)
   }
   if (!sheet) {
-    if (address.has('exam')) {
+    if (student && address.has('exam')) {
       showExamTime(new ExamAttempt(address.get('exam'), student))
     }
     return
   }
   const attempt = new ExamAttempt(sheet.dataset.exam, student)
-  if (attempt.read().began) {
+  if (student && attempt.read().began) {
     showExamSheet(sheet, attempt, student)
     return
   }
   const form = document.getElementById('who')
   form.elements.student.value = student
   form.addEventListener('submit', event => {
-    if (form.elements.student.value.trim() === student) { // Another ID reloads the page with that ID.
-      event.preventDefault()
-      showExamSheet(sheet, attempt, student)
+    event.preventDefault()
+    const id = form.elements.student.value.trim()
+    if (!id) {
+      return
     }
+    if (id !== student) {
+      address.set('student', id)
+      history.replaceState(null, '', `?${address}`) // A reload continues the exam.
+      addToLinks(id)
+    }
+    showExamSheet(sheet, new ExamAttempt(sheet.dataset.exam, id), id)
   })
 }
 
