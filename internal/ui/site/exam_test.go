@@ -35,6 +35,18 @@ func buildClassSite(t *testing.T, folder string, engine *wasmEngine) (*SiteOptio
 	return o, w.files
 }
 
+func TestOnlyTheDrillsOfAnExamSayThatTheyCountForIt(t *testing.T) {
+	o := &SiteOptions{builtEngine: &wasmEngine{}}
+	names, err := o.expandArgs(quietExecutor(), []string{examFile, "lost-manifest"})
+	require.NoError(t, err)
+	w, err := o.newSiteWriter(quietExecutor(), names)
+	require.NoError(t, err)
+	require.NoError(t, w.writeDrills())
+	assert.Contains(t, string(w.files["drills/node-repair/index.html"]), "kept for the exam")
+	assert.Contains(t, string(w.files["drills/lost-manifest/index.html"]), "Your task")
+	assert.NotContains(t, string(w.files["drills/lost-manifest/index.html"]), "kept for the exam")
+}
+
 func TestNoFileOfAClassSiteLeadsToAnotherStudentsPages(t *testing.T) {
 	folder := t.TempDir()
 	o, files := buildClassSite(t, folder, &wasmEngine{})

@@ -47,6 +47,8 @@ type pageData struct {
 	Manual   bool        // the site includes the documentation
 	Engine   *wasmEngine // nil if the site has no engine
 	Offline  bool        // pages are cached for offline use
+
+	IsExamDrill bool // the page is that of a drill of Exam; a site with an exam can have other drills too
 }
 
 // link is a link to a page of the site.
@@ -123,6 +125,7 @@ func (w *siteWriter) writePage(name string, p pageData) error {
 		p.Card = "cards/" + examFolder + ".png"
 	}
 	p.Exam = cmp.Or(p.Exam, w.exam)
+	p.IsExamDrill = p.Exam != nil && slices.ContainsFunc(p.Exam.Drills, func(d examSheetDrill) bool { return d.Path == p.Path })
 	p.Course = w.course
 	p.Practice = w.practice
 	p.Drills = w.drills != nil
