@@ -282,6 +282,8 @@ func (s *Scenario) checkVariedParams() error {
 			var wrong *source.Problems
 			if errors.As(err, &wrong) {
 				problems.Merge(wrong)
+			} else if err != nil {
+				return err
 			}
 		}
 	}

@@ -92,6 +92,9 @@ func parse(from Source, set []Param, seed *uint64) (*Scenario, error) {
 	if c.overrideMode() == OverrideKeepAll {
 		c.check()
 		if err := c.Problems.Err(); err != nil {
+			if c.IsChangedBuiltin() {
+				return nil, c.toOverrideError(err)
+			}
 			return nil, err
 		}
 		c.warnIfDrillOverridden()

@@ -77,6 +77,12 @@ func (o *SessionOptions) Open(in ScenarioInput) (*session.Session, error) {
 	if err != nil {
 		return nil, InternalError(err)
 	}
+	// If the changed settings keep a drill from breaking the cluster, its task, grade and debrief would all be false.
+	if f.Drill != nil && f.Drill.InitialStateProblem != "" && in.IsChangedBuiltin() {
+		f.Close()
+		return nil, &scenario.OverrideError{Scenario: in.Name, Overrides: in.FormatOverrides(), ConcernsSteps: true,
+			Reasons: []string{"its setup fails: " + f.Drill.InitialStateProblem}}
+	}
 	return f, nil
 }
 
