@@ -135,7 +135,7 @@ func longListing(c *programCall, full, name string, human bool) string {
 func destinationPath(c *programCall, from, to string) string {
 	full := c.Env.PathOnMachine(to)
 	if c.Env.IsDir(full) {
-		return path.Join(full, path.Base(c.Env.PathOnMachine(from)))
+		return path.Join(full, path.Base(c.Env.Abs(from)))
 	}
 	return full
 }

@@ -26,3 +26,6 @@ steps:
     exit: 1
     output: "'/data/ro/f': Read-only file system"
   - {run: kubectl exec p -- sh -c 'ls /data/ro; cat /data/rw/f', output: '^b\s*$'}
+  - name: the copy of a mount point has the name of the mount point, not that of the volume
+    run: kubectl exec p -- sh -c 'mkdir /tmp/copy; cp -r /data/rw /tmp/copy/; ls /tmp/copy'
+    output: '^rw\s*$'
