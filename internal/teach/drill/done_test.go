@@ -226,11 +226,12 @@ func TestOnlyWhatTheRealProgramAcceptsIsRefused(t *testing.T) {
 		"iptables -h", "iptables -tnat -L", "iptables -L -Z", "iptables -L INPUT 1", "iptables -t security -L",
 		"iptables -A INPUT -p ospf", "iptables -A INPUT -p tcp --dpo 99", "iptables -A INPUT -p tcp --dport smtp",
 		"iptables -A INPUT -p sctp --dport 99", "iptables -A INPUT -s 10.9.0.0/255.255.0.0", "iptables -A INPUT -m conntrack --ctstate DNAT",
-		"iptables -A INPUT -j REJECT --reject-with net-unreach", "ip link show up", "ip link set cni0 down", "ip addr add 10.9/16 dev eth0",
+		"iptables -A INPUT -j REJECT --reject-with net-unreach", "ip link show up", "ip addr add 10.9/16 dev eth0",
 		"openssl req -new -subj /CN=a -config /etc/ssl/openssl.cnf", "openssl verify -CAfile /etc/ssl/certs/ca-certificates.crt a"}
 	mistakes := []string{"kubeadm upgrde plan", "kubeadm upgrade aply", "kubeadm token", "kubeadm upgrade apply 1.36", "systemctl restrat a",
 		"systemctl status kublet", "journalctl --since '5 bananas ago'", "iptables -A INPUT --dport 99",
-		"iptables -A INPUT -p tcp -dport 99", "iptables -A INPUT -p tcp --dport 1-2", "ip link show eth9", "openssl x509 -in"}
+		"iptables -A INPUT -p tcp -dport 99", "iptables -A INPUT -p tcp --dport 1-2", "ip link show eth9", "openssl x509 -in",
+		"systemctl is-active ufw", "ip link show cni0", "kubeadm upgrade apply v1.63.0", "iptables -A INPUT -p tcp --dport 80O"}
 	working := []string{"kubeadm upgrade --help", "kubeadm version -o yaml", "kubeadm certificates certificate-key",
 		"kubeadm reset phase pre-flight -f", "journalctl -n all", "journalctl -n",
 		"openssl x509 -in /dev/stdin < /etc/kubernetes/pki/ca.crt"}

@@ -79,17 +79,7 @@ func (ip *ipCommand) checkDevice(device string) int {
 	case "lo":
 		return ip.Refusef(1, "ip: changes to lo are not modelled by ksim; use eth0")
 	}
-	if isPodDevice(device) {
-		return ip.refusePodDevice(device)
-	}
 	return ip.Failf(1, "Cannot find device %q", device)
-}
-
-// isPodDevice reports whether name is that of the pods' bridge, or of an interface that connects a pod to it.
-func isPodDevice(name string) bool { return name == "cni0" || strings.HasPrefix(name, "veth") }
-
-func (ip *ipCommand) refusePodDevice(name string) int {
-	return ip.Refusef(1, "ip: the interfaces of pods, such as %s, are not modelled by ksim", name)
 }
 
 // withoutKeyword returns args without a keyword that is optional, such as dev.
@@ -230,11 +220,8 @@ func (ip *ipCommand) devices() []networkDevice {
 func (ip *ipCommand) show(args []string, printDevice func(networkDevice)) int {
 	args = withoutKeyword(args, "dev")
 	const selectors = "up nomaster dynamic permanent primary secondary temporary tentative deprecated dadfailed"
-	switch {
-	case len(args) > 1, len(args) == 1 && slices.Contains(strings.Fields(selectors), strings.TrimPrefix(args[0], "-")):
+	if len(args) > 1 || len(args) == 1 && slices.Contains(strings.Fields(selectors), strings.TrimPrefix(args[0], "-")) {
 		return ip.refuse()
-	case len(args) == 1 && isPodDevice(args[0]):
-		return ip.refusePodDevice(args[0])
 	}
 	devices := slices.DeleteFunc(ip.devices(), func(d networkDevice) bool { return len(args) == 1 && d.name != args[0] })
 	if len(devices) == 0 {

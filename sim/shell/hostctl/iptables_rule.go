@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"ksim/sim"
 	"ksim/sim/hardware"
@@ -299,7 +300,7 @@ func parsePorts(text string, isList bool) (ranges []portRange, err error) {
 		}
 		first, firstOK := parsePort(from)
 		last, lastOK := parsePort(to)
-		if (!firstOK || !lastOK) && strings.Trim(item, "0123456789:,-") != "" {
+		if (!firstOK || !lastOK) && item != "" && unicode.IsLetter(rune(item[0])) {
 			return nil, sim.Refusalf("the service name %s is invalid or not modelled by ksim; use the port's number", item)
 		}
 		if !firstOK || !lastOK || first > last {

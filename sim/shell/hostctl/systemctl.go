@@ -179,9 +179,8 @@ const otherSystemctlVerbs = `add-requires add-wants bind cancel check clean cond
 	preset-all reload-or-try-restart rescue revert service-log-level service-log-target service-watchdogs set-default set-environment
 	set-property show-environment soft-reboot suspend suspend-then-hibernate switch-root thaw try-reload-or-restart unset-environment whoami`
 
-// baseServices are services that an Ubuntu server has, but that ksim does not run.
-const baseServices = `apparmor cron dbus rsyslog ssh sshd systemd-journald systemd-logind systemd-modules-load systemd-networkd
-	systemd-resolved systemd-sysctl systemd-timesyncd systemd-udevd ufw`
+// baseServices are services that every server has, but that ksim does not run. Optional ones, such as ufw, count as not installed.
+const baseServices = "dbus ssh sshd systemd-journald systemd-logind systemd-modules-load systemd-sysctl systemd-udevd"
 
 // isUnmodeledService reports whether a real machine has the service, but this one does not.
 func (r *systemdCommand) isUnmodeledService(unit string) bool {

@@ -143,7 +143,7 @@ func (r *invocation) main() int {
 	case words[0] != "token" && words[0] != "upgrade": // the other groups' subcommands vary between releases
 		return r.refuseCommand(words)
 	case len(words) == 1:
-		return r.reportError(fmt.Errorf("missing subcommand; \"kubeadm %s\" is not meant to be run on its own", words[0]))
+		return r.reportError(errors.New("subcommand is required"))
 	}
 	return r.reportError(fmt.Errorf("unknown command %q for \"kubeadm %s\"", words[1], words[0]))
 }

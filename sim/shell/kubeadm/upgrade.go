@@ -137,12 +137,12 @@ func (u *upgrade) applyControlPlane() error {
 	return u.migrateRoleLabels()
 }
 
-// realVersion matches the semantic versions of Kubernetes, including pre-releases, and the names of builds at dl.k8s.io.
-var realVersion = regexp.MustCompile(`^(v?1\.\d+\.\d+([-+].+)?|(ci|release)/.+)$`)
+// unreleasedVersion matches the pre-releases of Kubernetes, and the names of builds at dl.k8s.io.
+var unreleasedVersion = regexp.MustCompile(`^(v?1\.\d+\.\d+-(alpha|beta|rc)\..+|(ci|release)/.+)$`)
 
 // parseFullVersion parses a version such as v1.36.0 or 1.36.0. It rejects releases that ksim does not know.
 func parseFullVersion(text string) (*api.Release, error) {
-	if _, err := api.ParseRelease(text); err != nil && realVersion.MatchString(text) {
+	if _, err := api.ParseRelease(text); err != nil && unreleasedVersion.MatchString(text) {
 		return nil, sim.Refusalf("the version %s is not modelled by ksim: %w", text, err)
 	}
 	if strings.Count(text, ".") != 2 {
