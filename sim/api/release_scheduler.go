@@ -145,6 +145,9 @@ type QueueFeatures struct {
 	// RetryOnError retries a pod after a scheduling error without waiting for a cluster event (v1.27,
 	// v1.28 internal/queue AddUnschedulableIfNotPresent).
 	RetryOnError bool
+	// RequeueOnBindingFailure treats the place that a failed binding releases as a deleted pod. That cluster event also gets the
+	// failed pod itself retried (v1.22, v1.23 scheduler.go scheduleOne).
+	RequeueOnBindingFailure bool
 	// GetPodBeforeRequeue requeues a failed pod only after rereading it from the API server (v1.18, v1.19 factory.go).
 	GetPodBeforeRequeue bool
 	// PopFromBackoffQ lets an idle scheduler pop pods from the backoff queue early (SchedulerPopFromBackoffQ, beta in
@@ -283,6 +286,7 @@ func queueFeatures(minor int) QueueFeatures {
 		RequeueOnNominationLoss:      minor >= 33,
 		ForgetDeletedAssumedPods:     minor >= 35,
 		RetryOnError:                 minor >= 28,
+		RequeueOnBindingFailure:      minor >= 23,
 		GetPodBeforeRequeue:          minor <= 18,
 		PopFromBackoffQ:              minor >= 33,
 		// Source: internal/queue/scheduling_queue.go in v1.13, v1.14, v1.23 and v1.24.

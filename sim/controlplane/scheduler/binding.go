@@ -46,10 +46,12 @@ type bindRequest struct {
 
 // handleBindingCycleError releases the pod's assumed place on node, clears its nomination and requeues it.
 func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node string, f schedulingFailure) {
-	freed := info.Pod.DeepCopy()
-	freed.Spec.NodeName = node
 	s.cache.ForgetPod(info.Pod.UID)
-	s.requeueOnChange(assignedPodDeleteChange(freed))
+	if s.features.RequeueOnBindingFailure {
+		freed := info.Pod.DeepCopy()
+		freed.Spec.NodeName = node
+		s.requeueOnChange(assignedPodDeleteChange(freed))
+	}
 	f.nominatedNode = new(string)
 	s.scope.Go("binding failure", func(p *sim.Proc) { s.handleSchedulingFailure(p, info, f) })
 }
@@ -85,17 +87,13 @@ const noteLengthLimit = 1024
 func (s *Scheduler) handleSchedulingFailure(p *sim.Proc, info *queue.QueuedPodInfo, f schedulingFailure) {
 	pod, known := s.latestPodFromInformer(info.Pod)
 	switch {
-	case known && pod.UID != info.Pod.UID:
+	case known && pod.UID != info.Pod.UID: // another pod has taken the name
 		s.queue.Done(info.Pod.UID)
-		if !known || pod.UID == info.Pod.UID { // report the failure even if the pod was deleted or bound elsewhere
-			s.kernel.SetCause(s.recordFailedScheduling(info.Pod, info, &f))
-			s.updatePodStatus(p, info.Pod, f)
-			delete(s.lastFailureMessage, info.Pod.UID)
-		}
 		return
 	case !known || isAssigned(pod):
 		s.queue.Done(info.Pod.UID)
 		s.kernel.SetCause(s.recordFailedScheduling(info.Pod, info, &f))
+		delete(s.lastFailureMessage, info.Pod.UID)
 		s.updatePodStatus(p, info.Pod, f)
 		return
 	}

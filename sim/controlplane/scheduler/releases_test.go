@@ -159,26 +159,34 @@ func (w *fixture) countRetries(name string) (n int) {
 	return n
 }
 
-// After a binding error, a pod needs a cluster event to be retried up to v1.27. Since v1.28, it is retried when its
-// backoff expires. Up to v1.18, the scheduler first rereads the pod from the API server.
-func TestBindingErrorsAreRetriedWithoutEventSinceV128(t *testing.T) {
-	retried := func(minor int) bool {
+// From v1.14 to v1.22, a pod whose binding fails is retried only if there is a cluster event, which may come during the binding.
+// From v1.23 to v1.27, the failure itself is such an event. Since v1.28, none is needed.
+func TestBindingErrorsAreRetriedByRelease(t *testing.T) {
+	retried := func(minor int, addNodeDuringBinding bool) bool {
 		w := newFixture(t, 1, minor)
 		w.putObject(makeNode("worker-1", "a"))
-		failures := 0
+		attempts := 0
+		w.onBind = func(string) {
+			if attempts++; attempts == 1 && addNodeDuringBinding {
+				w.putObject(makeNode("worker-2", "a"))
+			}
+		}
 		w.bindError = func(string) error {
-			failures++
-			if failures < 2 {
+			if attempts == 1 {
 				return errors.New("no")
 			}
 			return nil
 		}
 		w.putObject(makePod("web-1", 100))
 		w.runFor(40 * time.Second)
-		return w.nodeOf("web-1") == "worker-1"
+		return w.nodeOf("web-1") != ""
 	}
-	for _, minor := range []int{11, 13, 28, 33, 36} {
-		assert.True(t, retried(minor), "v1.%d", minor)
+	for _, minor := range []int{11, 13, 23, 25, 27, 28, 33, 36} {
+		assert.True(t, retried(minor, false), "v1.%d", minor)
+	}
+	for _, minor := range []int{19, 22} {
+		assert.False(t, retried(minor, false), "v1.%d without an event", minor)
+		assert.True(t, retried(minor, true), "v1.%d with an event", minor)
 	}
 }
 

@@ -16,6 +16,7 @@ type PreEnqueueCheck func(pod *fwk.PodInfo) bool
 // MoveAllToActiveOrBackoffQueue requeues the unschedulable pods that change may have made schedulable. They are retried
 // once their backoff expires. check may be nil.
 func (q *PriorityQueue) MoveAllToActiveOrBackoffQueue(change fwk.ClusterChange, check PreEnqueueCheck) {
+	q.eventSinceLastPop = true
 	interest := q.isEventOfInterest(change.Event)
 	if interest || q.config.Features.RecordsAllEvents {
 		q.recordChangesDuringScheduling(change)
@@ -25,9 +26,10 @@ func (q *PriorityQueue) MoveAllToActiveOrBackoffQueue(change fwk.ClusterChange, 
 	}
 }
 
-// CanIgnoreClusterEvents reports whether no pod is unschedulable or in flight, in which case cluster events can be ignored.
+// CanIgnoreClusterEvents reports whether a cluster event would have no effect: no pod is unschedulable or in flight, and the
+// retry of a binding that may yet fail does not depend on an event.
 func (q *PriorityQueue) CanIgnoreClusterEvents() bool {
-	return len(q.unschedulable) == 0 && len(q.inFlight) == 0
+	return len(q.unschedulable) == 0 && len(q.inFlight) == 0 && (q.config.Features.RetryOnError || q.eventSinceLastPop)
 }
 
 // requeueMatchingPods makes one pass over the unschedulable pool and requeues the pods that change may help. A removed pod's

@@ -89,7 +89,10 @@ type PriorityQueue struct {
 
 	inFlight                map[types.UID]*QueuedPodInfo
 	changesDuringScheduling []changeDuringScheduling // cluster events that occurred while pods were in flight
-	podReadySignal          sim.Signal
+	// eventSinceLastPop is true if there has been a cluster event since the scheduler last took a pod from the queue. Upstream
+	// writes this as moveRequestCycle >= schedulingCycle (internal/queue/scheduling_queue.go, v1.27).
+	eventSinceLastPop bool
+	podReadySignal    sim.Signal
 
 	startedAt               sim.Time
 	running                 bool
@@ -207,6 +210,7 @@ func (q *PriorityQueue) TryPop() *QueuedPodInfo {
 	}
 	q.remove(info)
 	info.Attempts++
+	q.eventSinceLastPop = false
 	q.inFlight[info.Pod.UID] = info
 	return info
 }
@@ -251,7 +255,7 @@ func (q *PriorityQueue) countFailure(info *QueuedPodInfo) {
 }
 
 // shouldRequeueNow reports whether a failed pod should skip the unschedulable pool, because it failed with an error or
-// a relevant event occurred while it was in flight.
+// a relevant event occurred during the attempt.
 func (q *PriorityQueue) shouldRequeueNow(info *QueuedPodInfo) bool {
 	if len(info.UnschedulablePlugins) == 0 && (q.config.Features.RetryOnError || !q.config.Features.BackoffEnabled) {
 		return true
@@ -262,7 +266,8 @@ func (q *PriorityQueue) shouldRequeueNow(info *QueuedPodInfo) bool {
 			return true
 		}
 	}
-	return false
+	// A pod is no longer in flight while it is being bound, so the loop does not see the events of that time.
+	return !q.config.Features.RetryOnError && q.eventSinceLastPop
 }
 
 // Update stores a newer version of an unscheduled pod and requeues it if the change may make it schedulable.
