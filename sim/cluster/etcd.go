@@ -112,7 +112,7 @@ func (w *groundTruth) Etcd() truth.Etcd {
 func (w *groundTruth) readEtcd() truth.Etcd {
 	slots := w.etcdMemberEntries()
 	quorumMember := w.voterConnectedToQuorum(slots)
-	e := truth.Etcd{Members: w.etcd.Members[:0], Quorum: quorumMember != nil, LostWrites: w.lostRevisions}
+	e := truth.Etcd{Members: w.etcd.Members[:0], Quorum: quorumMember != nil, LostWrites: w.lostWrites}
 	for i := range slots {
 		s := &slots[i]
 		e.Members = append(e.Members, truth.EtcdMember{})
@@ -134,7 +134,7 @@ func (w *groundTruth) readEtcd() truth.Etcd {
 		e.Revision = w.newestEtcdStore.Revision()
 	}
 	if w.etcdDataLost {
-		e.LostWrites += e.Revision
+		e.LostWrites += w.newestEtcdStore.CountWritesAfter(1) // an empty store has revision 1
 	}
 	return e
 }

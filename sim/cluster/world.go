@@ -74,7 +74,7 @@ type groundTruth struct {
 	leaders            [len(leaderElectedComponents)][]string
 	leaderLocks        [len(leaderElectedComponents)]leaderLockKey
 	newestEtcdStore    *mvcc.Store // store of the most up-to-date member; kept while all members are down
-	lostRevisions      int64       // number of revisions lost when earlier stores were replaced
+	lostWrites         int64       // number of writes lost when earlier stores were replaced
 	superseded         supersededStore
 	etcdDataLost       bool                // every disk that held newestEtcdStore has been lost
 	seenRevision       int64               // the revision of newestEtcdStore at the last refresh
@@ -324,7 +324,7 @@ func (w *groundTruth) trackNewestEtcdStore() {
 	if store != w.newestEtcdStore && w.newestEtcdStore != nil {
 		switch {
 		case w.seenRevision == 0 || w.etcdDataLost: // a different or empty etcd cluster has replaced the observed one
-			w.lostRevisions += store.CountMissingRevisions(cmp.Or(w.superseded.store, w.newestEtcdStore))
+			w.lostWrites += store.CountMissingWrites(cmp.Or(w.superseded.store, w.newestEtcdStore))
 			w.etcdDataLost = false
 			w.superseded = supersededStore{}
 			w.markEtcdLeaderChanged()
@@ -379,7 +379,7 @@ func (w *groundTruth) checkSupersededStore() {
 		old.leaderTerm = leader.Term
 		old.leaderCommit = leader.Commit
 	case leader.Commit > old.leaderCommit && leader.Applied == leader.Commit:
-		w.lostRevisions += leader.store.CountMissingRevisions(old.store)
+		w.lostWrites += leader.store.CountMissingWrites(old.store)
 		w.markEtcdLeaderChanged()
 		*old = supersededStore{}
 	}

@@ -27,9 +27,20 @@ func (s *Store) wasBumpedTo(revision int64) bool {
 	return s.compacted == revision && s.firstVersionWrittenAt(revision) == nil
 }
 
-// CountMissingRevisions returns how many of other's revisions this store does not have, counted from their last common
-// revision.
-func (s *Store) CountMissingRevisions(other *Store) int64 {
+// revisionBump is a jump of the revision without any write, made by etcdutl snapshot restore --bump-revision.
+type revisionBump struct{ from, to int64 }
+
+// CountWritesAfter returns the number of writes after the given revision. Revisions that a restore has skipped do not count.
+func (s *Store) CountWritesAfter(revision int64) int64 {
+	writes := s.revision - revision
+	for _, bump := range s.bumps {
+		writes -= max(0, bump.to-max(bump.from, revision))
+	}
+	return writes
+}
+
+// CountMissingWrites returns how many of other's writes this store does not have, counted from their last common revision.
+func (s *Store) CountMissingWrites(other *Store) int64 {
 	common := min(s.revision, other.revision)
 	for common > 1 && !s.SharesHistory(other, common) {
 		common = s.knownRevisionBefore(common)
@@ -37,7 +48,7 @@ func (s *Store) CountMissingRevisions(other *Store) int64 {
 	if common <= 1 {
 		common = s.estimateCompactedCommonRevision(other)
 	}
-	return other.revision - common
+	return other.CountWritesAfter(common)
 }
 
 // estimateCompactedCommonRevision returns the last common revision of two stores if one of them has compacted it, as after a restore

@@ -10,6 +10,7 @@ type Snapshot struct {
 	history   *history
 	revision  int64
 	compacted int64
+	bumps     []revisionBump
 	size      sizeTracker
 	leases    []Lease // the leases without their keys, which are recovered from the key versions
 }
@@ -17,7 +18,7 @@ type Snapshot struct {
 // Snapshot commits the store and returns its current state.
 func (s *Store) Snapshot() *Snapshot {
 	s.Commit()
-	snap := &Snapshot{s.history.clone(), s.revision, s.compacted, s.size.clone(), nil}
+	snap := &Snapshot{history: s.history.clone(), revision: s.revision, compacted: s.compacted, bumps: s.bumps, size: s.size.clone()}
 	for _, l := range s.Leases() {
 		snap.leases = append(snap.leases, Lease{ID: l.ID, TTL: l.TTL})
 	}
@@ -86,6 +87,7 @@ func (s *Store) load(p *Snapshot) {
 	s.history = p.history.clone()
 	s.revision = p.revision
 	s.compacted = p.compacted
+	s.bumps = p.bumps
 	s.size = p.size.clone()
 	s.lastGetResult = nil
 	s.leases.byID = map[int64]*Lease{}
@@ -108,6 +110,7 @@ func (p *Snapshot) WithBumpedRevision(by int64, markCompacted bool) *Snapshot {
 	bumped := *p
 	bumped.history = p.history.clone()
 	bumped.revision += by
+	bumped.bumps = append(slices.Clone(p.bumps), revisionBump{from: p.revision, to: bumped.revision})
 	if markCompacted {
 		bumped.compacted = bumped.revision
 		bumped.history.changes = nil

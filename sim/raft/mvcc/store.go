@@ -24,7 +24,8 @@ type Store struct {
 	// result of the last Get, cleared on any change; a transaction usually compares a key and then puts it
 	lastGetResult *KeyValue
 	revision      int64
-	compacted     int64 // revision of the most recent compaction; 0 if there was none
+	compacted     int64          // revision of the most recent compaction; 0 if there was none
+	bumps         []revisionBump // only for observers; etcd does not keep them
 	size          sizeTracker
 	leases        leases
 	watchHub      watchHub

@@ -291,11 +291,11 @@ func TestMembersRestoredWithTheSameBumpShareTheirHistory(t *testing.T) {
 	txn.End()
 	restore := func(bump int64) *Store { return original.Snapshot().WithBumpedRevision(bump, true).NewStore() }
 	restored := restore(1000)
-	assert.Zero(t, restored.CountMissingRevisions(restore(1000)))
+	assert.Zero(t, restored.CountMissingWrites(restore(1000)))
 	assert.False(t, restored.SharesHistory(original, original.Revision()))
 	assert.False(t, restore(2000).SharesHistory(restored, restored.Revision()))
 	const huge = 1 << 50 // too many revisions to examine one by one
-	assert.Equal(t, int64(huge), restore(2*huge).CountMissingRevisions(restore(huge)))
+	assert.Zero(t, restore(2*huge).CountMissingWrites(restore(huge)))
 }
 
 func TestOnlyWritesAfterTheSnapshotAreMissingDespiteCompaction(t *testing.T) {
@@ -310,11 +310,22 @@ func TestOnlyWritesAfterTheSnapshotAreMissingDespiteCompaction(t *testing.T) {
 	write(original, "a", "b", "c")
 	snapshot := original.Snapshot()
 	write(original, "c", "d")
-	assert.EqualValues(t, 2, snapshot.WithBumpedRevision(1000, true).NewStore().CountMissingRevisions(original))
+	assert.EqualValues(t, 2, snapshot.WithBumpedRevision(1000, true).NewStore().CountMissingWrites(original))
 	assert.NoError(t, original.Compact(original.Revision()))
-	assert.EqualValues(t, 2, snapshot.NewStore().CountMissingRevisions(original))
+	assert.EqualValues(t, 2, snapshot.NewStore().CountMissingWrites(original))
 
 	unrelated := New()
 	write(unrelated, "x", "y")
-	assert.EqualValues(t, 5, unrelated.CountMissingRevisions(original))
+	assert.EqualValues(t, 5, unrelated.CountMissingWrites(original))
+
+	// A second restore loses the writes since the snapshot, and not the revisions that the first one skipped.
+	restored := snapshot.WithBumpedRevision(1000, true).NewStore()
+	write(restored, "e")
+	laterSnapshot := restored.Snapshot()
+	write(restored, "f", "g")
+	assert.EqualValues(t, 3, snapshot.NewStore().CountMissingWrites(restored))
+	assert.EqualValues(t, 3, snapshot.WithBumpedRevision(1000, true).NewStore().CountMissingWrites(restored))
+	assert.EqualValues(t, 3, snapshot.WithBumpedRevision(5000, true).NewStore().CountMissingWrites(restored))
+	assert.EqualValues(t, 2, laterSnapshot.WithBumpedRevision(1000, true).NewStore().CountMissingWrites(restored))
+	assert.EqualValues(t, 6, unrelated.CountMissingWrites(restored))
 }
