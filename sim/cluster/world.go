@@ -80,6 +80,9 @@ type groundTruth struct {
 	seenRevision       int64               // the revision of newestEtcdStore at the last refresh
 	keyspaces          []*resourceKeyspace // one entry per resource, most frequently changed first
 	objectCacheCount   uint64              // number of object caches created so far
+	// lastPublished holds what PublishedObjects returns while the API servers have not noticed that etcd's data was replaced.
+	// It is nil at other times.
+	lastPublished map[*api.Resource][]api.Object
 }
 
 // resourceKeyspace associates a resource with its etcd key prefix, its state category and its object cache.
@@ -324,12 +327,14 @@ func (w *groundTruth) trackNewestEtcdStore() {
 	if store != w.newestEtcdStore && w.newestEtcdStore != nil {
 		switch {
 		case w.seenRevision == 0 || w.etcdDataLost: // a different or empty etcd cluster has replaced the observed one
+			w.keepPublishedObjects()
 			w.lostWrites += store.CountMissingWrites(cmp.Or(w.superseded.store, w.newestEtcdStore))
 			w.etcdDataLost = false
 			w.superseded = supersededStore{}
 			w.markEtcdLeaderChanged()
 			w.seenRevision = 0
 		case !store.SharesHistory(w.newestEtcdStore, w.seenRevision):
+			w.keepPublishedObjects()
 			w.superseded.store = cmp.Or(w.superseded.store, w.newestEtcdStore)
 			w.seenRevision = 0
 		}

@@ -70,9 +70,10 @@ func (l *fakeCluster) Supervisor() *program.Supervisor              { return &l.
 func (l *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
 	panic("no API here")
 }
-func (l *fakeCluster) ChangeCounters() *truth.ChangeCounters { return &truth.ChangeCounters{} }
-func (l *fakeCluster) Objects(*api.Resource) []api.Object    { return nil }
-func (l *fakeCluster) Machines() []truth.Machine             { return nil }
+func (l *fakeCluster) ChangeCounters() *truth.ChangeCounters       { return &truth.ChangeCounters{} }
+func (l *fakeCluster) Objects(*api.Resource) []api.Object          { return nil }
+func (l *fakeCluster) PublishedObjects(*api.Resource) []api.Object { return nil }
+func (l *fakeCluster) Machines() []truth.Machine                   { return nil }
 func (l *fakeCluster) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectChange, uint64, bool) {
 	return nil, 0, false
 }

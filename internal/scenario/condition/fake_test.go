@@ -26,8 +26,9 @@ func (w *fakeWorld) Objects(res *api.Resource) []api.Object {
 	w.queryCounts[res.Plural]++
 	return w.objects[res.Plural]
 }
-func (w *fakeWorld) Machines() []truth.Machine { return w.machines }
-func (w *fakeWorld) Etcd() truth.Etcd          { return w.etcd }
+func (w *fakeWorld) PublishedObjects(res *api.Resource) []api.Object { return w.Objects(res) }
+func (w *fakeWorld) Machines() []truth.Machine                       { return w.machines }
+func (w *fakeWorld) Etcd() truth.Etcd                                { return w.etcd }
 func (w *fakeWorld) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectChange, uint64, bool) {
 	return nil, 0, false
 }

@@ -56,8 +56,9 @@ func (c *fakeCluster) FaultedMachinesByTarget() map[string][]truth.FaultedMachin
 func (c *fakeCluster) Client(*hardware.Process, controlplane.ClientConfig) api.Client {
 	panic("no API in a fake cluster")
 }
-func (c *fakeCluster) ChangeCounters() *truth.ChangeCounters { return &c.changes }
-func (c *fakeCluster) Objects(*api.Resource) []api.Object    { return nil }
+func (c *fakeCluster) ChangeCounters() *truth.ChangeCounters       { return &c.changes }
+func (c *fakeCluster) Objects(*api.Resource) []api.Object          { return nil }
+func (c *fakeCluster) PublishedObjects(*api.Resource) []api.Object { return nil }
 func (c *fakeCluster) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectChange, uint64, bool) {
 	return nil, 0, false
 }

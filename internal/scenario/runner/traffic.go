@@ -331,8 +331,8 @@ func (p *trafficProbe) checkBackend(resp any) string {
 	return ""
 }
 
-// resolveService looks up the Service's current address directly in the cluster state. It bypasses DNS, so DNS failures
-// do not affect the probe.
+// resolveService looks up the address that the cluster's DNS has for the Service. It sends no query, so DNS failures do not
+// affect the probe.
 func (p *trafficProbe) resolveService() {
 	changes := p.run.actualClusterState.ChangeCounters().ByCategory[truth.CategoryServices]
 	if changes == p.serviceGeneration {
@@ -340,7 +340,7 @@ func (p *trafficProbe) resolveService() {
 	}
 	p.serviceGeneration = changes
 	p.address, p.noAddressReason = "", "no such Service"
-	for _, object := range p.run.actualClusterState.Objects(api.Services) {
+	for _, object := range p.run.actualClusterState.PublishedObjects(api.Services) {
 		service, ok := object.(*corev1.Service)
 		if !ok || service.Namespace != p.target.Namespace || service.Name != p.target.Name {
 			continue

@@ -36,6 +36,8 @@ type SharedState struct {
 	keyChanged     bool             // the servers' token verification keys have differed at some point
 	// OnKeyChange, if set, is called whenever a server begins to serve after those keys have changed.
 	OnKeyChange func()
+	// OnWatchCacheUpdate, if set, is called whenever a server's watch cache of a resource has got a list or events from etcd.
+	OnWatchCacheUpdate func(*api.Resource)
 
 	pendingWriteFreeList sim.FreeList[pendingWrite]
 	freeBuffers          [][]byte // free list of buffers for encoding values

@@ -221,7 +221,7 @@ func (r *resolver) usesSimulatedNetwork(server string) bool {
 		return isClusterDNS(server)
 	}
 	world := admin.ClusterOf(r.Env).World()
-	return slices.ContainsFunc(slices.Concat(world.Objects(api.Services), world.Objects(api.Deployments)),
+	return slices.ContainsFunc(slices.Concat(world.PublishedObjects(api.Services), world.Objects(api.Deployments)),
 		func(o api.Object) bool {
 			s, isService := o.(*corev1.Service)
 			return isService && s.Spec.ClusterIP == server || o.GetNamespace() == "kube-system" && o.GetName() == "coredns"
@@ -252,7 +252,7 @@ func (r *resolver) lookUp(server, full string) dnsAnswer {
 			found.addresses = []string{ip.String()}
 		}
 	}
-	for _, object := range cluster.World().Objects(api.Services) {
+	for _, object := range cluster.World().PublishedObjects(api.Services) {
 		s, ok := object.(*corev1.Service)
 		if !ok {
 			continue
@@ -288,7 +288,7 @@ func reverseDNSName(ip string) string {
 
 // serviceAddresses returns the ready addresses of a Service. If host is not empty, only that host's addresses are returned.
 func (r *resolver) serviceAddresses(s *corev1.Service, host string) (addresses []string) {
-	for _, object := range admin.ClusterOf(r.Env).World().Objects(api.EndpointSlices) {
+	for _, object := range admin.ClusterOf(r.Env).World().PublishedObjects(api.EndpointSlices) {
 		slice, ok := object.(*discoveryv1.EndpointSlice)
 		if !ok || slice.Namespace != s.Namespace || slice.Labels[discoveryv1.LabelServiceName] != s.Name {
 			continue

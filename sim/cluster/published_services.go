@@ -1,0 +1,42 @@
+package cluster
+
+import (
+	"slices"
+
+	"ksim/sim/api"
+	"ksim/sim/cluster/truth"
+)
+
+// DNS servers learn about Services from the API servers, not from etcd. Normally that makes no difference, so ksim answers
+// lookups from etcd's data. But when that data is wiped or restored, they keep what they know until an API server tells them
+// otherwise. This file keeps a copy for that time.
+
+// publishedResources are the resources from which the name of a Service is resolved.
+var publishedResources = []*api.Resource{api.Services, api.EndpointSlices}
+
+// PublishedObjects implements truth.ActualClusterState.
+func (w *groundTruth) PublishedObjects(res *api.Resource) []api.Object {
+	if objects, kept := w.lastPublished[res]; kept {
+		return objects
+	}
+	return w.Objects(res)
+}
+
+// keepPublishedObjects is called before the observed etcd store is replaced by one with a different history.
+func (w *groundTruth) keepPublishedObjects() {
+	if w.lastPublished != nil { // no API server has seen the store that is being replaced
+		return
+	}
+	w.lastPublished = map[*api.Resource][]api.Object{}
+	for _, res := range publishedResources {
+		w.lastPublished[res] = slices.Clone(w.Objects(res))
+	}
+}
+
+// onWatchCacheUpdate is called when an API server's watch cache of a resource gets a list or an event from etcd.
+func (w *groundTruth) onWatchCacheUpdate(res *api.Resource) {
+	if w.lastPublished != nil && slices.Contains(publishedResources, res) {
+		w.lastPublished = nil
+		w.changeCounters.Increment(truth.CategoryServices)
+	}
+}
