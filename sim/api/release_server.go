@@ -8,6 +8,15 @@ type LibraryBehavior struct {
 	StreamPings               bool // a client pings on an upgraded connection
 	StructuredUnhandledErrors bool // apimachinery's HandleError logs "Unhandled Error" with keys and values
 	OmitsZeroTimestamps       bool // an unset creationTimestamp is omitted, not written as null
+	// RetriesWatchRequests repeats the request for a watch if the connection closes before there is a response.
+	RetriesWatchRequests bool
+	// RelistBacksOff makes an informer wait longer before each relist, and RefusedWatchBacksOff before each repetition of a
+	// refused watch. Without them, it waits one second.
+	RelistBacksOff, RefusedWatchBacksOff bool
+	// SharesReflectorBackoff makes relists and refused watches use the same backoff, instead of one each.
+	SharesReflectorBackoff bool
+	// ResetsBackoffPeriodically resets these backoffs every two minutes. Without it, that takes two minutes without a failure.
+	ResetsBackoffPeriodically bool
 }
 
 func libraryBehaviorOf(minor int) LibraryBehavior {
@@ -19,6 +28,13 @@ func libraryBehaviorOf(minor int) LibraryBehavior {
 		StructuredUnhandledErrors: minor >= 31,
 		// Source: omitzero in apimachinery's ObjectMeta, v0.34.
 		OmitsZeroTimestamps: minor >= 34,
+		// Source: Request.Watch in client-go's rest/request.go, v0.21 and v0.22.
+		RetriesWatchRequests: minor >= 22,
+		// Source: client-go's tools/cache/reflector.go, v0.17 to v0.20, v0.27, v0.28, v0.35 and v0.36.
+		RelistBacksOff:            minor >= 18,
+		RefusedWatchBacksOff:      minor >= 20,
+		SharesReflectorBackoff:    minor >= 28,
+		ResetsBackoffPeriodically: minor >= 36,
 	}
 }
 

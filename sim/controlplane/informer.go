@@ -17,7 +17,7 @@ import (
 
 // Models client-go's reflector and shared informer (tools/cache/reflector.go, shared_informer.go, v0.36): listing from
 // the watch cache, streaming lists since v1.35, watches with bookmarks, resuming, relisting and backoff. Leaves out:
-// pagination, resync, per-handler buffers and the delay they add.
+// pagination, resync, per-handler buffers and the delay they add, and the plain list that follows a failed streaming list.
 
 const (
 	// A watch requests a random timeout between 5 and 10 minutes (client-go tools/cache/reflector.go minWatchTimeout).
@@ -58,7 +58,8 @@ type Informer[T api.Object] struct {
 	kernel   *sim.Kernel
 	config   InformerConfig
 	handlers []InformerHandler[T]
-	backoff  watchBackoff
+	backoff  reflectorBackoff
+	library  *api.LibraryBehavior
 	random   *sim.RandomStream
 	onSync   []func()
 	lazy     *LazyInformer[T] // if not nil, it gets the objects instead of the store
@@ -81,8 +82,19 @@ func NewInformer[T api.Object](client api.Client, config InformerConfig) *Inform
 	scope := client.Scope()
 	return &Informer[T]{
 		Store: newStore[T](), client: client, kernel: scope.Kernel(), config: config, useWatchList: usesWatchList(client),
-		random: scope.Rand(scope.Path() + "/reflector"),
+		random: scope.Rand(scope.Path() + "/reflector"), library: libraryOf(client),
 	}
+}
+
+var defaultLibrary = api.ReleaseOf(api.DefaultMinor).LibraryBehavior
+
+// libraryOf returns the behavior of the client-go that the client's program was built with, or that of the default release if the
+// program has no Kubernetes version.
+func libraryOf(client api.Client) *api.LibraryBehavior {
+	if rest := unwrapRESTClient(client); rest != nil && rest.release != nil {
+		return &rest.release.LibraryBehavior
+	}
+	return &defaultLibrary
 }
 
 // usesWatchList reports whether the client's release requests lists as the initial events of a watch (client-go
@@ -134,7 +146,7 @@ func (inf *Informer[T]) Start() {
 		return
 	}
 	inf.started = true
-	inf.backoff.start(inf.kernel.Now())
+	inf.backoff = newReflectorBackoff(inf.library, inf.kernel.Now())
 	inf.list()
 }
 
@@ -227,6 +239,10 @@ func (inf *Informer[T]) handleListResult(answer *api.Response, err error) {
 	if err != nil {
 		if !inf.resourceVersionRejected && (isExpiredError(err) || isTooLargeVersionError(err)) {
 			inf.resourceVersionRejected = true
+			inf.list()
+			return
+		}
+		if inf.useWatchList && isEndOfStream(err) { // the client has already waited and retried
 			inf.list()
 			return
 		}
@@ -360,19 +376,24 @@ func (inf *Informer[T]) handleWatchEnd(err error) {
 		inf.handleWatchError(err)
 		return
 	}
-	if inf.watchEvents == 0 && inf.kernel.Now().Sub(inf.watchStart) < minHealthyWatchDuration {
+	switch {
+	case inf.watchEvents > 0 || inf.kernel.Now().Sub(inf.watchStart) >= minHealthyWatchDuration:
+		inf.watch()
+	case err != nil && inf.library.RetriesWatchRequests:
+		// The connection was closed at once, as by a load balancer without backends. Upstream, the REST client repeats the request ten
+		// times, and the reflector then starts over without a backoff (rest/request.go Watch).
+		inf.client.Scope().After(brokenConnectionRetryDelay, "watch", inf.watch)
+	default:
 		inf.relistLater()
-		return
 	}
-	inf.watch()
 }
 
 // handleWatchError retries after a backoff. A refused watch resumes from the same resource version; any other error
 // causes a relist.
 func (inf *Informer[T]) handleWatchError(err error) {
 	inf.attemptNumber++
-	if isConnectionRefused(err) {
-		inf.client.Scope().After(inf.backoff.next(inf.kernel.Now(), inf.random), "watch", inf.watch)
+	if isRefusedOrThrottled(err) {
+		inf.client.Scope().After(inf.backoff.beforeWatch(inf.kernel.Now(), inf.random), "watch", inf.watch)
 		return
 	}
 	inf.relistLater()
@@ -386,7 +407,7 @@ func (inf *Informer[T]) logListError(err error) {
 		client = diverting.Client
 	}
 	c, ok := client.(*restClient)
-	if !ok || inf.useWatchList && isConnectionRefused(err) {
+	if !ok || inf.useWatchList && isRefusedOrThrottled(err) {
 		return
 	}
 	kind := fmt.Sprintf("%T", *new(T))
@@ -396,13 +417,13 @@ func (inf *Informer[T]) logListError(err error) {
 	LogError(c.process, "Failed to watch", fmt.Errorf("failed to list %s: %w", kind, err), "type", kind)
 }
 
-func isConnectionRefused(err error) bool {
+func isRefusedOrThrottled(err error) bool {
 	return errors.Is(err, hardware.ErrRefused) || apierrors.IsTooManyRequests(err)
 }
 
 func (inf *Informer[T]) relistLater() {
 	inf.attemptNumber++
-	inf.client.Scope().After(inf.backoff.next(inf.kernel.Now(), inf.random), "list", inf.list)
+	inf.client.Scope().After(inf.backoff.beforeList(inf.kernel.Now(), inf.random), "list", inf.list)
 }
 
 func (inf *Informer[T]) notifyAdd(object T) {
@@ -450,28 +471,4 @@ func isExpiredError(err error) bool { return apierrors.IsResourceExpired(err) ||
 // isTooLargeVersionError reports whether err means that the server has not yet reached the requested resource version.
 func isTooLargeVersionError(err error) bool {
 	return apierrors.HasStatusCause(err, "ResourceVersionTooLarge")
-}
-
-// watchBackoff is the reflector's backoff. It starts at 0.8s and doubles up to 30s, with a jitter factor of 1 to 2. It
-// is reset two minutes after the previous reset (client-go tools/cache/reflector.go, apimachinery wait.Backoff, v0.36).
-type watchBackoff struct {
-	lastReset sim.Time
-	duration  time.Duration
-}
-
-const (
-	watchBackoffInit  = 800 * time.Millisecond
-	watchBackoffMax   = 30 * time.Second
-	watchBackoffReset = 2 * time.Minute
-)
-
-func (b *watchBackoff) start(now sim.Time) { b.lastReset, b.duration = now, watchBackoffInit }
-
-func (b *watchBackoff) next(now sim.Time, random *sim.RandomStream) time.Duration {
-	if now.Sub(b.lastReset) > watchBackoffReset {
-		b.start(now)
-	}
-	d := b.duration
-	b.duration = min(b.duration*2, watchBackoffMax)
-	return random.Jitter(d, 1000)
 }

@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"fmt"
+	"math"
 	"testing"
 	"time"
 
@@ -176,4 +177,55 @@ func BenchmarkLeaseUpdateThroughInformer(b *testing.B) {
 	for i := 0; b.Loop(); i++ {
 		inf.handleWatchEvent(api.WatchEvent{Type: api.Modified, Object: leases[i%len(leases)], Cause: 1})
 	}
+}
+
+// requestsDuringOutage returns the times of an informer's requests, in seconds, while all of them fail with err for five minutes.
+func requestsDuringOutage(t *testing.T, version string, err error) (lists, watches []float64) {
+	release, parseErr := api.ParseRelease(version)
+	require.NoError(t, parseErr)
+	b := newInformerFixture(t)
+	inf := NewInformer[*corev1.Pod](b.client, InformerConfig{Resource: api.Pods})
+	inf.library = &release.LibraryBehavior
+	inf.Start()
+	b.advanceTo(2 * time.Second)
+	b.server.FailRequest = func(r *api.Request) error {
+		if now := b.kernel.Now().Duration().Seconds(); r.Verb == api.Watch {
+			watches = append(watches, now)
+		} else {
+			lists = append(lists, now)
+		}
+		return err
+	}
+	b.server.BreakWatches(hardware.ErrReset)
+	b.advanceTo(302 * time.Second)
+	return lists, watches
+}
+
+// A load balancer without backends accepts connections and closes them.
+func TestWatchOnClosedConnectionIsRepeatedEverySecondSinceV122(t *testing.T) {
+	lists, watches := requestsDuringOutage(t, "v1.22", hardware.ErrClosed)
+	assert.Empty(t, lists)
+	assert.InDelta(t, 300, len(watches), 3)
+
+	lists, watches = requestsDuringOutage(t, "v1.21", hardware.ErrClosed)
+	assert.Len(t, watches, 1)
+	assert.InDelta(t, 11, len(lists), 4)
+}
+
+func TestBackoffOfRefusedWatchByRelease(t *testing.T) {
+	// shortestLateDelay returns the shortest time between two attempts after the backoff has had time to reach its maximum.
+	shortestLateDelay := func(version string) float64 {
+		_, watches := requestsDuringOutage(t, version, hardware.ErrRefused)
+		shortest := math.Inf(1)
+		for i := 1; i < len(watches); i++ {
+			if watches[i-1] > 100 {
+				shortest = min(shortest, watches[i]-watches[i-1])
+			}
+		}
+		return shortest
+	}
+	assert.InDelta(t, 1, shortestLateDelay("v1.19"), 0.01, "no backoff")
+	assert.InDelta(t, 45, shortestLateDelay("v1.20"), 15)
+	assert.InDelta(t, 45, shortestLateDelay("v1.35"), 15)
+	assert.Less(t, shortestLateDelay("v1.36"), 1.7, "the backoff starts anew after two minutes")
 }
