@@ -47,7 +47,11 @@ func (s *Session) openDrill(build runner.ClusterBuilder) (*InteractiveRun, error
 	r := newRecordedRun(d.ScenarioRun)
 	r.Drill = &Drill{Attempt: d, lastEventBeforePromptOpened: sim.EventID(d.Kernel.Trace().Len()),
 		setupNoticeCount: len(d.Kernel.Notices()), setupDigest: d.Kernel.Trace().Digest(), debriefRecorder: debrief.NewRecorder(d, r.recorder)}
-	if n := len(d.SetupFailures); n > 0 {
+	switch n := len(d.SetupFailures); {
+	case n == 0:
+	case s.Scenario.IsHiddenFromLearner(): // the error would show how the cluster is meant to be broken
+		r.Drill.InitialStateProblem = "its setup failed; tell your teacher"
+	default:
 		r.Drill.InitialStateProblem = printable.EscapeLine(d.SetupFailures[n-1].Name + ": " + d.SetupFailures[n-1].Detail)
 	}
 	return r, nil

@@ -66,6 +66,9 @@ func (d *Debrief) gradeRemarks() []string {
 	if reason := d.Result.NotGradedReason(); reason != "" {
 		remarks = append(remarks, printable.EscapeLine(reason))
 	}
+	for _, failure := range d.Result.SetupFailures {
+		remarks = append(remarks, "This grade needs a review, because the drill's setup failed: "+printable.EscapeLine(failure))
+	}
 	return remarks
 }
 

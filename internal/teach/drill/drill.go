@@ -298,6 +298,9 @@ func (d *Drill) Finish() (*Result, error) {
 		Kubernetes: d.scenario.Release(), Digest: after.Digest, After: after, Unmodeled: d.unmodeledInputs(),
 		Grade: criterionResults(d.scenario.Grade, after, false),
 		Harm:  criterionResults(d.scenario.Harm, d.harmCheckResult, true)}
+	for _, failure := range d.SetupFailures {
+		result.SetupFailures = append(result.SetupFailures, fmt.Sprintf("step %q: %s", failure.FailedStep, failure.Detail))
+	}
 	for _, cause := range d.scenario.Causes {
 		result.Causes = append(result.Causes, cause.Name)
 	}

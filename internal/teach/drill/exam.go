@@ -205,6 +205,9 @@ func (e *Exam) Result(results []*Result) *Result {
 			whole.Drills = append(whole.Drills, r)
 			whole.Notes = append(whole.Notes, r.Notes...)
 			whole.Unmodeled = runner.MergeNotices(whole.Unmodeled, r.Unmodeled)
+			for _, failure := range r.SetupFailures {
+				whole.SetupFailures = append(whole.SetupFailures, fmt.Sprintf("drill %d, %s", i+1, failure))
+			}
 			whole.Unfinished = r.Unfinished
 		}
 		whole.Grade = append(whole.Grade, entry)

@@ -130,6 +130,9 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	}
 	for _, h := range all {
 		h.noteUnexpectedSeed(exam)
+		for _, failure := range h.SetupFailures {
+			h.addNote("needs a review, because the drill's setup failed: %s", failure)
+		}
 		for _, note := range h.Anomalies {
 			h.addNote("%s", note)
 		}

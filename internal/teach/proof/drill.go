@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
 	"ksim/internal/teach/drill"
 )
 
@@ -66,6 +67,12 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 	}
 	for _, p := range c.Runs {
 		d := p.drillResults
+		// checkSteps reports the steps that also fail in a plain run, which goes on after the time at which the prompt opens.
+		failsInPlainRun := slices.ContainsFunc(p.Result.Steps, func(s runner.StepResult) bool { return s.Failed != "" })
+		if failures := d.finishedWithoutCommands.SetupFailures; len(failures) > 0 && !failsInPlainRun {
+			add("steps", p.Seed, "the prompt opens after the last step, so let every step with exit: or output: end before that",
+				"every session is marked for review, because the setup fails: %s", failures[0])
+		}
 		if d.finishedWithoutCommands.Passed {
 			add("grade", p.Seed, "add an entry to grade: that holds only after the task is done",
 				"the drill is passed with %s by a learner who does nothing", formatScore(d.finishedWithoutCommands))

@@ -289,6 +289,9 @@ func (at *examAttempt) printResult(result *drill.Result) {
 		rows = append(rows, []string{e.Name, fmt.Sprintf("%d/%d", e.Got, e.Points), printable.EscapeLine(e.Saw)})
 	}
 	layout.Page{Writer: s.Out, Width: s.Style("never").Width}.Table(rows)
+	for _, failure := range result.SetupFailures {
+		fmt.Fprintf(s.Out, "The setup failed, so the grade needs a review: %s\n", printable.EscapeLine(failure))
+	}
 	for _, notice := range result.Unmodeled {
 		fmt.Fprintf(s.Out, "Not modelled, so the grade needs a review: %s\n", printable.EscapeLine(notice.String()))
 	}
