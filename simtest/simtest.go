@@ -170,6 +170,9 @@ func (c *Cluster) shutdown(o Options) {
 		}
 	}
 	endedAt := scenario.FormatScenarioTime(result.EndedAt)
+	for _, step := range result.UnfinishedSteps {
+		c.t.Logf("the test ended at %s, before the step %q had finished, so it may have missed what the step does", endedAt, step)
+	}
 	if result.MissedFaults {
 		c.t.Errorf("the test ended at %s, before the scenario's steps or faults began, so it did not meet them. "+
 			"Let time pass, as with Run(\"wait 5m\"), or start later, as with the scenario NAME@2m.", endedAt)

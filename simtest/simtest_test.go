@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path/filepath"
 	"runtime/metrics"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func readMetric(name string) uint64 {
@@ -73,6 +75,23 @@ func TestATestThatEndsBeforeTheFaultsFails(t *testing.T) {
 	assert.Contains(t, errors, "before the scenario's steps or faults began", "the test's own fault is not the scenario's")
 
 	_, errors = runRecorded(t, Options{Scenario: "node-failure"}, "timeout 120 kubectl get pods -w; true")
+	assert.Empty(t, errors)
+}
+
+func TestAStepThatIsStillRunningIsLogged(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "slow.yaml")
+	require.NoError(t, os.WriteFile(file, []byte(`ksim: 1
+name: slow
+cluster: {controlPlanes: 1, workers: 1}
+steps: [{name: stop the kubelet, at: 0s, run: "ssh worker-1 'sleep 60; systemctl stop kubelet'"}]
+`), 0o644))
+
+	logs, errors := runRecorded(t, Options{Scenario: file}, "sleep 5")
+	assert.Contains(t, logs, `before the step "stop the kubelet" had finished`)
+	assert.Empty(t, errors)
+
+	logs, errors = runRecorded(t, Options{Scenario: file}, "sleep 90")
+	assert.NotContains(t, logs, "had finished")
 	assert.Empty(t, errors)
 }
 

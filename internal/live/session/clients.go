@@ -85,11 +85,14 @@ type ClientTestResult struct {
 	MissedFaults bool
 	// FirstMissedStep is the name of the first step that began after the test had ended, or "".
 	FirstMissedStep string
+	// UnfinishedSteps holds the names of the steps that were still running when the test ended. They do not fail the test, because ksim
+	// cannot tell whether such a step had already done its harm.
+	UnfinishedSteps []string
 }
 
 // FinishClientTest runs the rest of the scenario after the test of a real client has ended, and checks the expectations.
 func (s *Session) FinishClientTest() ClientTestResult {
-	result := ClientTestResult{EndedAt: s.Now()}
+	result := ClientTestResult{EndedAt: s.Now(), UnfinishedSteps: s.run.UnfinishedSteps()}
 	metStep, metFault := s.run.ScenarioProgress()
 	if missed := s.UpcomingSteps(); len(missed) > 0 {
 		result.FirstMissedStep = missed[0].Name

@@ -241,6 +241,17 @@ func (r *ScenarioRun) ScenarioProgress() (startedStep, injectedFault bool) {
 	return true, false
 }
 
+// UnfinishedSteps returns the names of the scenario's steps that have started and are still running. Typed commands do not count.
+func (r *ScenarioRun) UnfinishedSteps() []string {
+	var names []string
+	for _, run := range r.steps.started {
+		if !run.ended && !slices.Contains(r.steps.typedIndexes, run.index) {
+			names = append(names, run.Name)
+		}
+	}
+	return names
+}
+
 // startStepNow appends a step to the scenario and starts it at the current time.
 func (r *ScenarioRun) startStepNow(step scenario.Step) *TypedCommand {
 	s := r.Scenario

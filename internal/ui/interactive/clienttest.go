@@ -108,6 +108,10 @@ func (o *ClientTestOptions) finishScenario(s *cli.Streams, f *session.Session) e
 	for _, e := range result.Expectations {
 		s.PrintNote("%-4s  %s", e.Verdict, strings.TrimSuffix(e.Name+": "+e.Evidence(), ": "))
 	}
+	for _, step := range result.UnfinishedSteps {
+		s.PrintNote("warning: the command ended at %s, before the step %q had finished, so it may have missed what the step does",
+			endedAt, step)
+	}
 	if result.MissedFaults {
 		s.PrintNote("fail  the command ended at %s, before the scenario's faults began, so it was not tested against them. "+
 			"Let the steps begin earlier, or raise --speed.", endedAt)
