@@ -60,7 +60,7 @@ type Traffic struct {
 	Name          string
 	OK            int           // the number of requests that succeeded
 	Failed        int           // the number of requests that failed or timed out
-	LongestOutage time.Duration // the longest time without a successful request
+	LongestOutage time.Duration // the longest time without a successful request; 0 if none failed, stalled or could not be sent
 	// Latencies of the successful requests; 0 if there were none.
 	P50, P90, P99, Max time.Duration
 }

@@ -195,9 +195,9 @@ type TrafficResult struct {
 	Name            string           `json:"name"`
 	OK              int              `json:"ok"`
 	Failed          int              `json:"failed"`
-	LateRequests    int              `json:"late"` // number of successful requests that took longer than LateThreshold
-	LongestOutage   time.Duration    `json:"longestOutage"`
-	P50             time.Duration    `json:"p50"` // latency percentiles cover successful requests only; 0 if there were none
+	LateRequests    int              `json:"late"`          // number of successful requests that took longer than LateThreshold
+	LongestOutage   time.Duration    `json:"longestOutage"` // the longest gap between successes; 0 without an outage
+	P50             time.Duration    `json:"p50"`           // latency percentiles cover successful requests only; 0 if there were none
 	P90             time.Duration    `json:"p90"`
 	P99             time.Duration    `json:"p99"`
 	Max             time.Duration    `json:"max"`

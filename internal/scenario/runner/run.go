@@ -543,6 +543,7 @@ func (p *trafficProbe) result(now time.Duration, outages []Outage) TrafficResult
 	if len(outages) > 0 {
 		result.measureOutages(result.answerTimes(now), now)
 	}
+	result.discountRequestInterval()
 	return result
 }
 

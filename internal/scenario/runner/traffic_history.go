@@ -200,6 +200,17 @@ func (t *TrafficResult) recomputeTotals(now time.Duration) {
 		t.LongestOutage = t.longestGap(append(answers, now), 0, now)
 	}
 	t.measureOutages(answers, now)
+	t.discountRequestInterval()
+}
+
+// discountRequestInterval sets LongestOutage to 0 if no request failed and the longest gap between two answers is just the probe's
+// pause between two requests.
+func (t *TrafficResult) discountRequestInterval() {
+	// A heuristic: enough for the usual variation in latency, and less than a request that is missing or waits for an election.
+	tolerance := max(t.RequestInterval/2, 100*time.Millisecond)
+	if t.Failed == 0 && len(t.Outages) == 0 && !t.LongestOutageGoesOn && t.LongestOutage < t.RequestInterval+tolerance {
+		t.LongestOutage = 0
+	}
 }
 
 // measureOutages sets LongestGap and answeredAt of each outage from the response times in answers. It measures gaps in the same way
