@@ -158,7 +158,7 @@ func (r *runner) subshell(p *sim.Proc) *runner {
 	inner.process = nil
 	sub := &runner{Shell: &inner, proc: p, causeEventID: r.causeEventID, conditionDepth: r.conditionDepth, frames: slices.Clone(r.frames)}
 	if len(r.locals) > 0 { // the subshell is still inside a function, but has its own copy of the variables
-		sub.locals = []map[string]savedVariable{{}}
+		sub.locals = []map[string]savedVariable{maps.Clone(r.locals[len(r.locals)-1])}
 	}
 	return sub
 }
