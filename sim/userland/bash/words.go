@@ -25,9 +25,9 @@ type wordExpander struct {
 	// arithmetic holds the $((...)) that were replaced by placeholder command substitutions. The expand package calls back for those, so
 	// that they are evaluated by evalExpression, in order with the rest of the word.
 	arithmetic map[*syntax.CmdSubst]syntax.ArithmExpr
-	results    map[string]expand.Variable // hidden variables with the results of parameter expansions that the expand package lacks
-	patterns   map[string]*syntax.Word    // the hidden variables that hold a pattern, which is expanded when the variable is first read
-	err        error                      // the first error of rewriting
+	results    map[string]expand.Variable  // hidden variables with the results of parameter expansions that the expand package lacks
+	patterns   map[string]*syntax.ParamExp // the hidden variables that hold a pattern, which is expanded when the variable is first read
+	err        error                       // the first error of rewriting
 }
 
 // expandWord expands a word with a function of the expand package, such as expand.Fields.
@@ -52,9 +52,9 @@ func (r *runner) literalText(word *syntax.Word, io program.Streams) (string, err
 
 // Get implements expand.Environ.
 func (e *wordExpander) Get(name string) expand.Variable {
-	if word, ok := e.patterns[name]; ok {
+	if exp, ok := e.patterns[name]; ok && !isEmpty(e.Get(exp.Param.Value)) {
 		delete(e.patterns, name)
-		glob, err := expandWord(e.runner, word, e.streams, expand.Pattern) // escapes the quoted parts
+		glob, err := expandWord(e.runner, exp.Exp.Word, e.streams, expand.Pattern) // escapes the quoted parts
 		e.recordError(err)
 		e.results[name] = stringVariable(glob)
 	}
@@ -63,6 +63,8 @@ func (e *wordExpander) Get(name string) expand.Variable {
 	}
 	return e.environ.Get(name)
 }
+
+func isEmpty(v expand.Variable) bool { return v.Str == "" && len(v.List) == 0 && len(v.Map) == 0 }
 
 func (e *wordExpander) substitute(w io.Writer, sub *syntax.CmdSubst) error {
 	expr, isArithmetic := e.arithmetic[sub]
@@ -162,7 +164,7 @@ func (e *wordExpander) rewriteParameter(exp syntax.ParamExp) *syntax.ParamExp {
 func (e *wordExpander) rewriteOperand(exp *syntax.ParamExp) *syntax.Word {
 	switch exp.Exp.Op {
 	case syntax.RemSmallPrefix, syntax.RemLargePrefix, syntax.RemSmallSuffix, syntax.RemLargeSuffix:
-		return e.deferPattern(exp.Exp.Word)
+		return e.deferPattern(*exp)
 	case syntax.DefaultUnset, syntax.DefaultUnsetOrNull, syntax.AssignUnset, syntax.AssignUnsetOrNull:
 		if exp.Index == nil && !exp.Excl && e.Get(exp.Param.Value).String() != "" {
 			return nil // the expand package would run the commands in a default value that is not needed
@@ -171,13 +173,14 @@ func (e *wordExpander) rewriteOperand(exp *syntax.ParamExp) *syntax.Word {
 	return e.rewriteWord(exp.Exp.Word)
 }
 
-// deferPattern returns a word that yields a pattern. The pattern is expanded only after what precedes it, as in ${y:=a}${x#$y}.
-func (e *wordExpander) deferPattern(word *syntax.Word) *syntax.Word {
+// deferPattern returns a word that yields the pattern of exp. The pattern is expanded only after what precedes it, as in ${y:=a}${x#$y},
+// and not at all if the variable is empty.
+func (e *wordExpander) deferPattern(exp syntax.ParamExp) *syntax.Word {
 	hidden := e.storeResult(expand.Variable{}, nil)
 	if e.patterns == nil {
-		e.patterns = map[string]*syntax.Word{}
+		e.patterns = map[string]*syntax.ParamExp{}
 	}
-	e.patterns[hidden.Param.Value] = word
+	e.patterns[hidden.Param.Value] = &exp
 	return &syntax.Word{Parts: []syntax.WordPart{hidden}}
 }
 
