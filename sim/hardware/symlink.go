@@ -6,7 +6,8 @@ import "path"
 // on the link itself. Links to directories are not followed.
 type Symlink struct {
 	Target string // the target as it was given; it may be relative to the link's directory
-	// HostTarget, if not "", is where an absolute Target inside a container is on the machine's disk.
+	// HostTarget, if not "", is where Target is on the machine's disk. A link in a container has it if Target is absolute or on
+	// another mount.
 	HostTarget string
 }
 

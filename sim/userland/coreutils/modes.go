@@ -136,12 +136,8 @@ func ln(c *programCall) int {
 	for _, name := range names[:len(names)-1] {
 		full := c.Env.PathOnMachine(name)
 		link := destinationPath(c, name, to)
-		symlink := hardware.Symlink{Target: name}
 		if *symbolic { // a symbolic link's target is relative to the link's directory
 			full = resolvePathInDir(c, path.Dir(link), name)
-			if path.IsAbs(name) && c.Env.ContainerToHostPath != nil {
-				symlink.HostTarget = full
-			}
 		}
 		content, err := disk.Read(full)
 		switch {
@@ -168,7 +164,7 @@ func ln(c *programCall) int {
 			c.Env.Machine.ReportUnmodeled("ln -s makes a copy of a directory", "a real link shows later changes of the directory")
 			err = disk.CopyDir(disk, full, link)
 		default:
-			err = disk.WriteSymlink(link, symlink)
+			err = disk.WriteSymlink(link, newSymlink(c, destinationName(c, name, to), name))
 		}
 		if err != nil {
 			return c.Failf(1, "ln: failed to create %s link '%s': No space left on device", kind, to)
@@ -178,6 +174,20 @@ func ln(c *programCall) int {
 		}
 	}
 	return status
+}
+
+// newSymlink returns the content of a symbolic link to target that will have the given name.
+func newSymlink(c *programCall, name, target string) hardware.Symlink {
+	link := hardware.Symlink{Target: target}
+	if c.Env.ContainerToHostPath == nil {
+		return link
+	}
+	if path.IsAbs(target) {
+		link.HostTarget = c.Env.PathOnMachine(target)
+	} else if full := c.Env.PathOnMachine(name + "/../" + target); full != path.Join(c.Env.PathOnMachine(name), "..", target) {
+		link.HostTarget = full // the target is on another mount
+	}
+	return link
 }
 
 // stat prints the file metadata that the simulated disk stores. All files are owned by root.

@@ -29,3 +29,15 @@ steps:
   - name: the copy of a mount point has the name of the mount point, not that of the volume
     run: kubectl exec p -- sh -c 'mkdir /tmp/copy; cp -r /data/rw /tmp/copy/; ls /tmp/copy'
     output: '^rw\s*$'
+  - name: the copy of a directory has what is on the volumes below it, and nothing that they hide
+    run: kubectl exec p -- sh -c 'cp -r /data /tmp/all; ls /tmp/all/ro; cat /tmp/all/rw/f'
+    output: '^b\s*$'
+  - name: a link below the destination does not make a read-only mount writable
+    run: kubectl exec p -- sh -c 'mkdir /tmp/d; ln -s /data/ro/f /tmp/d/f; cp -r /tmp/s/rw/. /tmp/d 2>/dev/null; ls /data/ro; echo end'
+    output: '^end\s*$'
+  - name: cp -f replaces a link that it cannot write through
+    run: kubectl exec p -- sh -c 'cp -f /tmp/s/ro/f /tmp/d/f && ls /data/ro && cat /tmp/d/f'
+    output: '^a\s*$'
+  - name: a relative link leads to another mount
+    run: kubectl exec p -- sh -c 'ln -s ../data/rw/f /tmp/relative; cp /tmp/s/ro/f /tmp/relative; cat /data/rw/f'
+    output: '^a\s*$'

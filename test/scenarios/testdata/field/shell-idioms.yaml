@@ -16,6 +16,6 @@ steps:
   - {run: "bash -c 'set -e; f() { false && true; }; f; echo survived'", exit: 1}
   - {run: "printf 'a\\nb\\nb\\n' | sed '/b/{0,/b/s/b/X/}' | xargs", output: ^a X b}
   - {run: "printf 'cp-10\\ncp-9\\n' | sort -k1.4n | xargs", output: ^cp-9 cp-10}
-  - {run: "cp -rn d/. e", exit: 1, output: not modelled}
+  - {run: "cp -rn d/. e"}
   - {on: worker-1, run: "dd if=/dev/zero of=/fill bs=1M; true"}
   - {on: worker-1, run: "bash -c 'set -e; { echo a; } > /x; echo survived'", exit: 1, output: No space left}
