@@ -50,12 +50,15 @@ func crictl(c *programCall) int {
 	if k.runtime == nil {
 		return c.Failf(1, "bash: crictl: command not found")
 	}
+	verb := args[0]
+	command, isModelled := crictlVerbs[verb]
+	if !isModelled && !strings.HasPrefix(verb, "-") && !slices.Contains(strings.Fields(otherCrictlVerbs), verb) {
+		return c.Failf(3, "No help topic for '%s'", verb)
+	}
 	if up, _ := k.runtime.Up(); !up {
 		return c.Failf(1, "FATA[0000] validate service connection: validate CRI v1 runtime API for endpoint "+
 			"\"unix:///run/containerd/containerd.sock\": %v", k.runtime.UnavailableError())
 	}
-	verb := args[0]
-	command, isModelled := crictlVerbs[verb]
 	if !isModelled {
 		return c.Refusef(1, "crictl: the verb %s is not modelled by ksim; there are ps, pods, logs, inspect, exec, stop, rm, "+
 			"stopp, rmp, images, info, version", verb)
@@ -80,6 +83,10 @@ func crictl(c *programCall) int {
 	}
 	return command.run(k)
 }
+
+// otherCrictlVerbs are the verbs of the real crictl that ksim lacks, including aliases.
+const otherCrictlVerbs = `attach checkpoint completion config create event events h help image imagefsinfo img inspecti inspectp
+	metricdescs metricsp port-forward pull rmi run runp runtime-config start stats statsp update update-runtime-config`
 
 // crictlFlags returns the flags of all verbs. The letters f and t stand for different flags in different verbs.
 func crictlFlags(verb string) *pflag.FlagSet {

@@ -51,6 +51,9 @@ func runIPCommand(c *programCall) int {
 	if len(args) > 0 {
 		verb, args = args[0], args[1:]
 	}
+	if status := ip.checkSpelling(object, verb); status != 0 {
+		return status
+	}
 	switch {
 	case abbreviates(object, "address"):
 		return ip.address(verb, args)
@@ -62,6 +65,34 @@ func runIPCommand(c *programCall) int {
 		return ip.show(args, ip.showLink)
 	}
 	return ip.refuse()
+}
+
+// ipObjects are the objects that ksim has, each with all the verbs that the real ip has for it.
+var ipObjects = []struct{ name, verbs string }{
+	{"address", "add change chg delete flush help list lst replace restore save show showdump"},
+	{"route", "add append change chg delete flush get help list lst prepend replace restore save show showdump test"},
+	{"link", "add afstats change delete help list lst property replace set show xstats"},
+}
+
+// otherIPObjects are the objects of the real ip that ksim lacks.
+const otherIPObjects = `addrlabel fou help ila ioam l2tp macsec maddress monitor mptcp mroute mrule neighbor neighbour netconf netns
+	nexthop ntable ntbl rule sr stats tap tcp_metrics tcpmetrics token tunl tunnel tuntap vrf xfrm`
+
+// checkSpelling returns a nonzero exit status, after printing why, if the real ip does not know the object or its verb either.
+func (ip *ipCommand) checkSpelling(object, verb string) int {
+	for _, known := range ipObjects {
+		if !abbreviates(object, known.name) {
+			continue
+		}
+		if !abbreviates(verb, strings.Fields(known.verbs)...) {
+			return ip.Failf(255, `Command %q is unknown, try "ip %s help".`, verb, known.name)
+		}
+		return 0
+	}
+	if !abbreviates(object, strings.Fields(otherIPObjects)...) {
+		return ip.Failf(1, `Object %q is unknown, try "ip help".`, object)
+	}
+	return 0
 }
 
 func (ip *ipCommand) refuse() int {

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -85,7 +86,25 @@ func openssl(c *programCall) int {
 		}
 		return call.runWithOutput(command.run)
 	}
+	if len(c.Args) > 1 && !isOtherOpenSSLCommand(c.Args[1]) {
+		return c.Failf(1, `Invalid command '%s'; type "help" for a list.`, c.Args[1])
+	}
 	return c.Refusef(1, "openssl: ksim has openssl %s", strings.Join(names, ", "))
+}
+
+// otherOpenSSLCommands are the commands of the real openssl that ksim lacks.
+const otherOpenSSLCommands = `-h --h -help --help asn1parse base64 ca ciphers cmp cms crl crl2pkcs7 dhparam dsa dsaparam ec ecparam enc
+	engine errstr fipsinstall gendsa help info kdf list mac nseq ocsp passwd pkcs12 pkcs7 pkcs8 pkeyparam pkeyutl prime rand rehash rsautl
+	s_server s_time sess_id smime speed spkac srp storeutl ts version`
+
+// opensslAlgorithm matches the names of digests, and how the names of ciphers begin. openssl accepts each of them as a command.
+var opensslAlgorithm = regexp.MustCompile(`(?i)^(rsa-|ssl3-)?(md[45]|md5-sha1|sha[23]?-?(1|224|256|384|512)([-/]2..)?|sm3)$|` +
+	`^(aes|aria|bf|blake2|blowfish|camellia|cast|chacha20|des|id-|rc[24]|ripemd|rmd160|seed|shake|sm4|whirlpool)`)
+
+// isOtherOpenSSLCommand reports whether the real openssl has a command that ksim lacks. no-NAME asks whether it has NAME.
+func isOtherOpenSSLCommand(name string) bool {
+	return slices.Contains(strings.Fields(otherOpenSSLCommands), name) || opensslAlgorithm.MatchString(name) ||
+		strings.HasPrefix(name, "no-")
 }
 
 // runWithOutput runs a command. With -out, all that the command prints goes to that file.
