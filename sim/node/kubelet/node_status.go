@@ -43,7 +43,7 @@ type nodeStatusUpdater struct {
 	random              *sim.RandomStream
 	registered          bool
 	cachedNode          *corev1.Node // the Node as last seen by the watch
-	nodeSeen            bool         // the watch has delivered the Node at least once
+	mirrorPodsTriggered bool         // the first sight of the Node has triggered the creation of mirror pods
 	lastUpToDateNode    *corev1.Node // the cached Node that was last found to need no update
 	lastNotReadyMessage string       // the not-ready message at the time of that check
 	lastReport          sim.Time
@@ -131,8 +131,8 @@ func (n *nodeStatusUpdater) watch(nodes *controlplane.Informer[*corev1.Node]) {
 	nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 		OnAdd: func(node *corev1.Node) {
 			n.cachedNode = node
-			if !n.nodeSeen && n.kubelet.options.Release.MirrorPodsOnRegistration {
-				n.nodeSeen = true
+			if !n.mirrorPodsTriggered && n.kubelet.options.Release.MirrorPodsOnRegistration {
+				n.mirrorPodsTriggered = true
 				due := tickAtOrAfter(n.kubelet.syncLoopStartTime, n.kubelet.kernel.Now(), fastStatusPollInterval)
 				n.kubelet.scope.At(due, "static pods", func() { n.kubelet.scope.Go("static pods", n.kubelet.createMirrorPods) })
 			}

@@ -105,7 +105,7 @@ func (kl *Kubelet) syncTerminatingRuntimePod(p *sim.Proc, orphan *containerd.Pod
 }
 
 // syncTerminatedPod cleans up a pod whose containers have exited.
-func (kl *Kubelet) syncTerminatedPod(p *sim.Proc, w *podWorker, pod *corev1.Pod, status containerd.PodStatus) error {
+func (kl *Kubelet) syncTerminatedPod(p *sim.Proc, w *podWorker, pod *corev1.Pod, status containerd.PodStatus) {
 	kl.statusManager.set(pod, kl.generateStatus(w, pod, status, true))
 	w.volumesMounted = false
 	kl.removeVolumeFiles(pod)
@@ -114,7 +114,6 @@ func (kl *Kubelet) syncTerminatedPod(p *sim.Proc, w *podWorker, pod *corev1.Pod,
 	if known := kl.podManager.get(w.uid); known == nil || known.DeletionTimestamp != nil {
 		kl.removePodFromRuntime(p, w.uid)
 	}
-	return nil
 }
 
 // removePodFromRuntime removes a terminated pod's containers and sandboxes from the runtime. The real container GC removes the

@@ -333,11 +333,10 @@ func (w *podWorker) processUpdate(p *sim.Proc, o *updatePodOptions) (err error, 
 	}
 	switch {
 	case w.terminated:
-		if err = kl.syncTerminatedPod(p, w, o.pod, status); err == nil {
-			w.finished = true
-			kl.workers.startNextStaticPod(w)
-			kl.scheduleHousekeeping()
-		}
+		kl.syncTerminatedPod(p, w, o.pod, status)
+		w.finished = true
+		kl.workers.startNextStaticPod(w)
+		kl.scheduleHousekeeping()
 	case w.terminating:
 		fns := w.statusFns
 		if err = kl.syncTerminatingPod(p, w, o, status, fns); err == nil {

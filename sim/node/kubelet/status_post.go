@@ -195,6 +195,9 @@ func (w *statusPoster) onGetResponse(answer *api.Response, err error) {
 		Name: pod.Name, Object: pod})
 }
 
+// maxStatusConflicts limits the attempts to post one status. The real kubelet sends a patch, which cannot conflict.
+const maxStatusConflicts = 5
+
 // onUpdateResponse handles the update's response, and reads the pod again after a conflict.
 func (w *statusPoster) onUpdateResponse(answer *api.Response, err error) {
 	switch {
@@ -202,7 +205,7 @@ func (w *statusPoster) onUpdateResponse(answer *api.Response, err error) {
 		w.afterPosted(answer.Object.(*corev1.Pod))
 	case api.IsConflict(err):
 		w.tries++
-		if w.tries < nodeStatusUpdateRetry {
+		if w.tries < maxStatusConflicts {
 			w.getPod()
 			return
 		}
