@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
@@ -71,7 +72,7 @@ func (kl *Kubelet) fetchConfigMapOrSecret(p *sim.Proc, pod *corev1.Pod, key conf
 		resource = api.Secrets
 	}
 	resp, err := kl.client.Do(p, &api.Request{Verb: api.Get, Resource: resource, Namespace: key.namespace, Name: key.name,
-		Timeout: heartbeatTimeout})
+		Timeout: 10 * time.Second})
 	held := kl.configMapSecretCache[key]
 	switch {
 	case api.IsNotFound(err):

@@ -19,6 +19,9 @@ const (
 	csiNodeBackoffFactor  = 6
 )
 
+// csiNodeRequestTimeout keeps an unresponsive API server from blocking the retries. A heuristic: upstream sets no timeout.
+const csiNodeRequestTimeout = 10 * time.Second
+
 // csiNodeNotReadyMessage is the message that briefly keeps a new node NotReady: its CSINode can be created only after the Node
 // exists.
 const csiNodeNotReadyMessage = "CSINode is not yet initialized"
@@ -66,7 +69,7 @@ func (n *nodeStatusUpdater) retryCSINode(p *sim.Proc) {
 		backoff *= csiNodeBackoffFactor
 		// Any response tells which API versions the server has.
 		answer, err := kl.client.Do(p, &api.Request{Verb: api.Get, Resource: api.Nodes, Name: kl.config.nodeName,
-			Timeout: heartbeatTimeout})
+			Timeout: csiNodeRequestTimeout})
 		if err == nil && servesCSINodes(answer.Release) {
 			n.storageError = ""
 			return

@@ -22,8 +22,6 @@ const (
 	maxUpdateRetries    = 5                      // from upstream's lease/controller.go
 	leaseBackoffInitial = 100 * time.Millisecond // the initial backoff, which is doubled before the first wait
 	leaseBackoffMax     = 7 * time.Second        // upstream's maxBackoff
-	// Upstream uses min(nodeStatusUpdateFrequency, lease duration) (cmd/kubelet/app/server.go).
-	heartbeatTimeout    = 10 * time.Second
 	nodeLeaseNamespace  = corev1.NamespaceNodeLease
 	leaseControllerName = "lease"
 )
@@ -55,7 +53,7 @@ type leaseRenewal struct {
 
 func (c *leaseController) init(kl *Kubelet) {
 	c.kubelet, c.random = kl, kl.kernel.Rand("kubelet/lease/"+kl.machine.Name)
-	c.timeout = min(heartbeatTimeout, kl.config.leaseDuration)
+	c.timeout = kl.heartbeatTimeout()
 	c.updateCallback = c.onUpdateResponse
 }
 
@@ -113,6 +111,14 @@ func (c *leaseController) onUpdateResponse(answer *api.Response, err error) {
 	default:
 		c.scheduleNext()
 	}
+}
+
+// heartbeatTimeout returns the timeout of requests for the Lease and the Node's status (cmd/kubelet/app/server.go); 0 means none.
+func (kl *Kubelet) heartbeatTimeout() time.Duration {
+	if !kl.options.Release.NodeLeases {
+		return kl.config.statusUpdateFrequency
+	}
+	return min(kl.config.statusUpdateFrequency, kl.config.leaseDuration)
 }
 
 // heartbeatFailed closes the kubelet's connections from the second consecutive failure on, in releases that do so,

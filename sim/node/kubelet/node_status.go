@@ -167,7 +167,7 @@ func (n *nodeStatusUpdater) registerLater(err error) {
 	n.kubelet.scope.After(n.backoff, "register node", n.register)
 }
 
-// reconcileExisting updates the labels of an existing Node with the same name (tryRegisterWithAPIServer).
+// reconcileExisting updates the default labels of an existing Node with the same name (tryRegisterWithAPIServer).
 func (n *nodeStatusUpdater) reconcileExisting() {
 	n.kubelet.client.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kubelet.config.nodeName},
 		func(answer *api.Response, err error) {
@@ -176,19 +176,8 @@ func (n *nodeStatusUpdater) reconcileExisting() {
 				return
 			}
 			n.checkCSINodeSupport(answer.Release)
-			existing := answer.Object.(*corev1.Node)
-			node := existing.DeepCopy()
-			changed := false
-			wanted := n.initialNode()
-			for key, value := range wanted.Labels { // any order: sets keys of a map
-				if have, ok := node.Labels[key]; !ok || have != value && !n.kubelet.options.IsCopyOfNode {
-					if node.Labels == nil {
-						node.Labels = map[string]string{}
-					}
-					node.Labels[key], changed = value, true
-				}
-			}
-			if !changed {
+			node := answer.Object.(*corev1.Node).DeepCopy()
+			if !n.updateDefaultLabels(node) {
 				n.onRegistered()
 				return
 			}
@@ -201,6 +190,34 @@ func (n *nodeStatusUpdater) reconcileExisting() {
 					n.onRegistered()
 				})
 		})
+}
+
+// defaultNodeLabels are the only labels that a kubelet sets on an existing Node. The rest of --node-labels applies only when the
+// kubelet creates the Node.
+var defaultNodeLabels = []string{
+	corev1.LabelHostname, corev1.LabelOSStable, corev1.LabelArchStable, "beta.kubernetes.io/os", "beta.kubernetes.io/arch",
+	corev1.LabelTopologyRegion, corev1.LabelTopologyZone, corev1.LabelFailureDomainBetaRegion, corev1.LabelFailureDomainBetaZone,
+	corev1.LabelInstanceTypeStable, corev1.LabelInstanceType, corev1.LabelWindowsBuild,
+}
+
+// updateDefaultLabels gives an existing Node the kubelet's values of the default labels, and reports whether that has changed it.
+// An empty value removes the label.
+func (n *nodeStatusUpdater) updateDefaultLabels(node *corev1.Node) (changed bool) {
+	wanted := n.initialNode().Labels
+	for _, key := range defaultNodeLabels {
+		value, isWanted := wanted[key]
+		have, exists := node.Labels[key]
+		if !isWanted || have == value || exists && n.kubelet.options.IsCopyOfNode {
+			continue
+		}
+		changed = true
+		if value == "" {
+			delete(node.Labels, key)
+		} else {
+			metav1.SetMetaDataLabel(&node.ObjectMeta, key, value)
+		}
+	}
+	return changed
 }
 
 // onRegistered posts the status immediately after registration, and again as soon as the node becomes ready.
@@ -297,7 +314,7 @@ func (n *nodeStatusUpdater) retry(try int) {
 		return
 	}
 	n.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kubelet.config.nodeName,
-		Timeout: heartbeatTimeout},
+		Timeout: n.kubelet.heartbeatTimeout()},
 		func(answer *api.Response, err error) {
 			if err != nil {
 				n.onAttemptFailed(try, fmt.Errorf("error getting node %q: %w", n.kubelet.config.nodeName, err))
@@ -330,7 +347,7 @@ func (n *nodeStatusUpdater) tryUpdate(current *corev1.Node, try int) {
 	node.Labels = labels
 	node.Status = *status
 	n.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
-		Object: &node, Timeout: heartbeatTimeout}, func(answer *api.Response, err error) {
+		Object: &node, Timeout: n.kubelet.heartbeatTimeout()}, func(answer *api.Response, err error) {
 		n.onWriteResponse(&nodeStatusWrite{current, status, try, changed}, answer, err)
 	})
 }
@@ -368,7 +385,7 @@ func (n *nodeStatusUpdater) onWriteResponse(w *nodeStatusWrite, answer *api.Resp
 		n.onPosted(answer.Object.(*corev1.Node), w.changed)
 	case api.IsConflict(err):
 		n.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Get, Resource: api.Nodes, Name: n.kubelet.config.nodeName,
-			Timeout: heartbeatTimeout}, func(answer *api.Response, err error) {
+			Timeout: n.kubelet.heartbeatTimeout()}, func(answer *api.Response, err error) {
 			if err != nil {
 				n.onAttemptFailed(w.attempt, err)
 				return
@@ -376,7 +393,8 @@ func (n *nodeStatusUpdater) onWriteResponse(w *nodeStatusWrite, answer *api.Resp
 			node := *answer.Object.(*corev1.Node)
 			node.Status = *applyStatusPatch(&node.Status, &w.originalNode.Status, w.status)
 			n.kubelet.heartbeatClient.Start(&api.Request{Verb: api.Update, Resource: api.Nodes, Subresource: "status", Name: node.Name,
-				Object: &node, Timeout: heartbeatTimeout}, func(answer *api.Response, err error) { n.onWriteResponse(w, answer, err) })
+				Object: &node, Timeout: n.kubelet.heartbeatTimeout()},
+				func(answer *api.Response, err error) { n.onWriteResponse(w, answer, err) })
 		})
 	default:
 		n.onAttemptFailed(w.attempt, fmt.Errorf("failed to patch status for node %q: %w", n.kubelet.config.nodeName, err))
