@@ -42,6 +42,7 @@ type KubeletBehavior struct {
 	StaticPodsRefuseReferences bool // a static pod that refers to API objects is refused
 	MirrorPodsOnRegistration   bool // mirror pods are created as soon as the kubelet sees its Node
 	WaitsForServices           bool // no container starts, except those of static pods, before the Services have been listed
+	StopsIdleWatches           bool // the watch of a ConfigMap or Secret stops when nothing has read the object for a while
 	// an emptyDir in memory is as large as its sizeLimit; if false, a pod can exceed that and is then evicted
 	SizedMemoryVolumes         bool
 	FixedBackoffReset          bool // the restart backoff resets after 10 minutes of running, not after twice the maximum backoff
@@ -131,6 +132,8 @@ func kubeletBehaviorOf(minor int) KubeletBehavior {
 		MirrorPodsOnRegistration:   minor >= 33,
 		// Source: makeEnvironmentVariables in pkg/kubelet/kubelet_pods.go.
 		WaitsForServices: minor >= 19,
+		// Source: stopIfIdle in pkg/kubelet/util/manager/watch_based_manager.go, and CHANGELOG-1.21.md.
+		StopsIdleWatches: minor >= 21,
 		// Feature gate SizeMemoryBackedVolumes.
 		SizedMemoryVolumes: minor >= 22,
 		// Source: pkg/kubelet/kubelet.go.

@@ -6,12 +6,10 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"ksim/sim"
@@ -22,127 +20,11 @@ import (
 
 // Models the ConfigMaps and Secrets that must exist before a container starts (pkg/kubelet/kubelet_pods.go
 // makeEnvironmentVariables, pkg/volume/configmap, secret and projected, v1.36): both the objects and the keys that the
-// pod refers to. Leaves out: the kubelet's watches on these objects, which are read again instead, and the cluster's CA
-// certificate, which is assumed to exist.
+// pod refers to. Leaves out: the cluster's CA certificate, which is assumed to exist.
 
 // rootCAConfigMap is the name of the ConfigMap with the cluster's CA certificate, which a controller publishes in every
 // namespace.
 const rootCAConfigMap = "kube-root-ca.crt"
-
-// configMapOrSecretKey identifies a ConfigMap or a Secret.
-type configMapOrSecretKey struct {
-	isSecret        bool
-	namespace, name string
-}
-
-func (k *configMapOrSecretKey) String() string {
-	if k.isSecret {
-		return "secret"
-	}
-	return "configmap"
-}
-
-// objectNotFoundError reports a ConfigMap or Secret that does not exist.
-type objectNotFoundError struct{ key configMapOrSecretKey }
-
-func (m *objectNotFoundError) Error() string {
-	return fmt.Sprintf("%s %q not found", m.key.String(), m.key.name)
-}
-
-// cachedConfigMapOrSecret is a ConfigMap or Secret in the kubelet's cache, with the pods that reference it.
-type cachedConfigMapOrSecret struct {
-	object api.Object
-	pods   []types.UID
-	stale  bool // the object must be fetched again
-}
-
-// fetchConfigMapOrSecret fetches a ConfigMap or Secret and reports whether it contains dataKey; an empty dataKey always matches.
-// The object is fetched once per pod and cached while any pod references it. An error means that it could not be read.
-func (kl *Kubelet) fetchConfigMapOrSecret(p *sim.Proc, pod *corev1.Pod, key configMapOrSecretKey, dataKey string) (has bool, err error) {
-	if held := kl.configMapSecretCache[key]; held != nil && !held.stale && slices.Contains(held.pods, pod.UID) &&
-		hasDataKey(held.object, dataKey) {
-		return true, nil
-	}
-	// The kubelet stops watching an immutable object, so it does not notice a replacement (manager/watch_based_manager.go).
-	if held := kl.configMapSecretCache[key]; held != nil && isImmutable(held.object) {
-		return held.use(pod, dataKey), nil
-	}
-	resource := api.ConfigMaps
-	if key.isSecret {
-		resource = api.Secrets
-	}
-	resp, err := kl.client.Do(p, &api.Request{Verb: api.Get, Resource: resource, Namespace: key.namespace, Name: key.name,
-		Timeout: 10 * time.Second})
-	held := kl.configMapSecretCache[key]
-	switch {
-	case api.IsNotFound(err):
-		return false, &objectNotFoundError{key}
-	case err != nil && held == nil:
-		return false, fmt.Errorf("failed to sync %s cache: timed out waiting for the condition", key.String())
-	case held == nil:
-		held = &cachedConfigMapOrSecret{}
-		kl.configMapSecretCache[key] = held
-	}
-	if err == nil {
-		held.object, held.stale = resp.Object, false
-	}
-	return held.use(pod, dataKey), nil
-}
-
-// use records that a pod references the object, and reports whether the object contains dataKey.
-func (c *cachedConfigMapOrSecret) use(pod *corev1.Pod, dataKey string) bool {
-	if !slices.Contains(c.pods, pod.UID) {
-		c.pods = append(c.pods, pod.UID)
-	}
-	return hasDataKey(c.object, dataKey)
-}
-
-// isImmutable reports whether a ConfigMap or Secret has immutable: true.
-func isImmutable(obj api.Object) bool {
-	switch o := obj.(type) {
-	case *corev1.ConfigMap:
-		return ptr.Deref(o.Immutable, false)
-	case *corev1.Secret:
-		return ptr.Deref(o.Immutable, false)
-	}
-	return false
-}
-
-// releaseConfigMapsAndSecrets drops the cached objects that only this pod referenced (pkg/kubelet/util/manager, UnregisterPod).
-func (kl *Kubelet) releaseConfigMapsAndSecrets(pod *corev1.Pod) {
-	for key, held := range kl.configMapSecretCache { // any order: each cache entry is updated independently
-		held.pods = slices.DeleteFunc(held.pods, func(uid types.UID) bool { return uid == pod.UID })
-		if len(held.pods) == 0 {
-			delete(kl.configMapSecretCache, key)
-		}
-	}
-}
-
-// hasDataKey reports whether a ConfigMap or Secret contains key. An empty key always matches.
-func hasDataKey(obj api.Object, key string) bool {
-	if key == "" {
-		return true
-	}
-	var text, data bool
-	switch o := obj.(type) {
-	case *corev1.ConfigMap:
-		_, text = o.Data[key]
-		_, data = o.BinaryData[key]
-	case *corev1.Secret:
-		_, data = o.Data[key]
-	}
-	return text || data
-}
-
-// fetchOptionalConfigObject is like fetchConfigMapOrSecret, but tolerates a missing object or key if optional is true.
-func (kl *Kubelet) fetchOptionalConfigObject(p *sim.Proc, pod *corev1.Pod, key configMapOrSecretKey, dataKey string,
-	optional *bool) (has bool, err error) {
-	has, err = kl.fetchConfigMapOrSecret(p, pod, key, dataKey)
-	if absent := (*objectNotFoundError)(nil); optional != nil && *optional && (err == nil || errors.As(err, &absent)) {
-		return true, nil
-	}
-	return has, err
-}
 
 var errServicesNotRead = errors.New("services have not yet been read at least once, cannot construct envvars")
 
@@ -151,12 +33,13 @@ func (kl *Kubelet) checkEnvSources(p *sim.Proc, pod *corev1.Pod, spec *corev1.Co
 	if kl.options.Release.WaitsForServices && !kl.services.HasSynced() && !isStaticPod(pod) {
 		return errServicesNotRead
 	}
+	reader := objectReader{kubelet: kl, proc: p, pod: pod, purpose: readForEnv}
 	for _, from := range spec.EnvFrom {
 		var err error
 		if r := from.ConfigMapRef; r != nil {
-			_, err = kl.fetchOptionalConfigObject(p, pod, configMapOrSecretKey{false, pod.Namespace, r.Name}, "", r.Optional)
+			_, err = reader.read(configMapOrSecretKey{false, pod.Namespace, r.Name}, "", r.Optional)
 		} else if r := from.SecretRef; r != nil {
-			_, err = kl.fetchOptionalConfigObject(p, pod, configMapOrSecretKey{true, pod.Namespace, r.Name}, "", r.Optional)
+			_, err = reader.read(configMapOrSecretKey{true, pod.Namespace, r.Name}, "", r.Optional)
 		}
 		if err != nil {
 			return err
@@ -166,10 +49,10 @@ func (kl *Kubelet) checkEnvSources(p *sim.Proc, pod *corev1.Pod, spec *corev1.Co
 		var err error
 		if from := env.ValueFrom; from != nil && from.ConfigMapKeyRef != nil {
 			r := from.ConfigMapKeyRef
-			err = kl.checkEnvKey(p, pod, configMapOrSecretKey{false, pod.Namespace, r.Name}, r.Key, r.Optional)
+			err = reader.checkEnvKey(configMapOrSecretKey{false, pod.Namespace, r.Name}, r.Key, r.Optional)
 		} else if from != nil && from.SecretKeyRef != nil {
 			r := from.SecretKeyRef
-			err = kl.checkEnvKey(p, pod, configMapOrSecretKey{true, pod.Namespace, r.Name}, r.Key, r.Optional)
+			err = reader.checkEnvKey(configMapOrSecretKey{true, pod.Namespace, r.Name}, r.Key, r.Optional)
 		}
 		if err != nil {
 			return err
@@ -179,8 +62,8 @@ func (kl *Kubelet) checkEnvSources(p *sim.Proc, pod *corev1.Pod, spec *corev1.Co
 }
 
 // checkEnvKey checks that the key for one environment variable exists.
-func (kl *Kubelet) checkEnvKey(p *sim.Proc, pod *corev1.Pod, key configMapOrSecretKey, dataKey string, optional *bool) error {
-	has, err := kl.fetchOptionalConfigObject(p, pod, key, dataKey, optional)
+func (r *objectReader) checkEnvKey(key configMapOrSecretKey, dataKey string, optional *bool) error {
+	has, err := r.read(key, dataKey, optional)
 	if err != nil || has {
 		return err
 	}
@@ -208,6 +91,7 @@ func volumeUse(pod *corev1.Pod, name string) (isMounted, isDevice bool) {
 // checkVolumes checks the sources of the volumes that a pod's containers use (processPodVolumes in volumemanager/populator), and
 // returns the first volume whose source is unavailable.
 func (kl *Kubelet) checkVolumes(p *sim.Proc, pod *corev1.Pod) (volume string, err error) {
+	reader := objectReader{kubelet: kl, proc: p, pod: pod, purpose: readForMount}
 	for i := range pod.Spec.Volumes {
 		v := &pod.Spec.Volumes[i]
 		isMounted, isDevice := volumeUse(pod, v.Name)
@@ -223,7 +107,7 @@ func (kl *Kubelet) checkVolumes(p *sim.Proc, pod *corev1.Pod) (volume string, er
 		case v.PersistentVolumeClaim != nil || v.Ephemeral != nil:
 			err = kl.checkPVCAttached(p, pod, v)
 		default:
-			err = kl.checkVolumeSourcesExist(p, pod, v)
+			err = reader.checkVolumeSourcesExist(v)
 		}
 		if err != nil {
 			return v.Name, err
@@ -233,14 +117,14 @@ func (kl *Kubelet) checkVolumes(p *sim.Proc, pod *corev1.Pod) (volume string, er
 }
 
 // checkVolumeSourcesExist checks that a volume's ConfigMaps and Secrets exist.
-func (kl *Kubelet) checkVolumeSourcesExist(p *sim.Proc, pod *corev1.Pod, v *corev1.Volume) error {
+func (r *objectReader) checkVolumeSourcesExist(v *corev1.Volume) error {
 	switch c, s := v.ConfigMap, v.Secret; {
 	case c != nil:
-		return kl.checkVolumeItemKeys(p, pod, configMapOrSecretKey{false, pod.Namespace, c.Name}, c.Items, c.Optional)
+		return r.checkVolumeItemKeys(configMapOrSecretKey{false, r.pod.Namespace, c.Name}, c.Items, c.Optional)
 	case s != nil:
-		return kl.checkVolumeItemKeys(p, pod, configMapOrSecretKey{true, pod.Namespace, s.SecretName}, s.Items, s.Optional)
+		return r.checkVolumeItemKeys(configMapOrSecretKey{true, r.pod.Namespace, s.SecretName}, s.Items, s.Optional)
 	case v.Projected != nil:
-		return kl.checkProjectedVolume(p, pod, v.Projected)
+		return r.checkProjectedVolume(v.Projected)
 	}
 	return nil
 }
@@ -327,15 +211,15 @@ func createHostPath(disk *hardware.Disk, v *corev1.HostPathVolumeSource) error {
 	return nil
 }
 
-func (kl *Kubelet) checkProjectedVolume(p *sim.Proc, pod *corev1.Pod, v *corev1.ProjectedVolumeSource) error {
+func (r *objectReader) checkProjectedVolume(v *corev1.ProjectedVolumeSource) error {
 	for i := range v.Sources {
 		if c := v.Sources[i].ConfigMap; c != nil && c.Name != rootCAConfigMap {
-			if err := kl.checkVolumeItemKeys(p, pod, configMapOrSecretKey{false, pod.Namespace, c.Name}, c.Items, c.Optional); err != nil {
+			if err := r.checkVolumeItemKeys(configMapOrSecretKey{false, r.pod.Namespace, c.Name}, c.Items, c.Optional); err != nil {
 				return err
 			}
 		}
 		if s := v.Sources[i].Secret; s != nil {
-			if err := kl.checkVolumeItemKeys(p, pod, configMapOrSecretKey{true, pod.Namespace, s.Name}, s.Items, s.Optional); err != nil {
+			if err := r.checkVolumeItemKeys(configMapOrSecretKey{true, r.pod.Namespace, s.Name}, s.Items, s.Optional); err != nil {
 				return err
 			}
 		}
@@ -344,13 +228,12 @@ func (kl *Kubelet) checkProjectedVolume(p *sim.Proc, pod *corev1.Pod, v *corev1.
 }
 
 // checkVolumeItemKeys checks that a volume's ConfigMap or Secret exists and contains the keys listed in items.
-func (kl *Kubelet) checkVolumeItemKeys(p *sim.Proc, pod *corev1.Pod, key configMapOrSecretKey, items []corev1.KeyToPath,
-	optional *bool) error {
-	if _, err := kl.fetchOptionalConfigObject(p, pod, key, "", optional); err != nil {
+func (r *objectReader) checkVolumeItemKeys(key configMapOrSecretKey, items []corev1.KeyToPath, optional *bool) error {
+	if _, err := r.read(key, "", optional); err != nil {
 		return err
 	}
 	for _, item := range items {
-		switch has, err := kl.fetchOptionalConfigObject(p, pod, key, item.Key, optional); {
+		switch has, err := r.read(key, item.Key, optional); {
 		case err != nil:
 			return err
 		case !has && key.isSecret:

@@ -23,11 +23,12 @@ import (
 // (third_party/forked/golang/expansion), /etc/hosts and /etc/resolv.conf. Leaves out: the
 // kubelet's clusterDomain setting.
 
-// configMapOrSecretData returns the data of a ConfigMap or Secret in the kubelet's cache.
-func (kl *Kubelet) configMapOrSecretData(key configMapOrSecretKey) map[string]string {
+// configMapOrSecretData returns the data of a ConfigMap or Secret in the kubelet's cache. Once the object is deleted, an optional
+// reference yields nothing. Any other yields the last version, because a volume that cannot be updated keeps its files.
+func (kl *Kubelet) configMapOrSecretData(key configMapOrSecretKey, optional *bool) map[string]string {
 	held := kl.configMapSecretCache[key]
 	data := map[string]string{}
-	if held == nil { // an optional source that does not exist
+	if held == nil || held.isAbsent && ptr.Deref(optional, false) {
 		return data
 	}
 	switch o := held.object.(type) {
@@ -87,13 +88,15 @@ func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container)
 	}
 	for _, from := range spec.EnvFrom {
 		key := configMapOrSecretKey{namespace: pod.Namespace}
+		var optional *bool
 		switch {
 		case from.ConfigMapRef != nil:
-			key.name = from.ConfigMapRef.Name
+			key.name, optional = from.ConfigMapRef.Name, from.ConfigMapRef.Optional
 		case from.SecretRef != nil:
-			key.isSecret, key.name = true, from.SecretRef.Name
+			key.isSecret = true
+			key.name, optional = from.SecretRef.Name, from.SecretRef.Optional
 		}
-		for name, value := range kl.configMapOrSecretData(key) { // any order: the entries are copied into another map
+		for name, value := range kl.configMapOrSecretData(key, optional) { // any order: the entries are copied into another map
 			all[from.Prefix+name] = value
 		}
 	}
@@ -105,9 +108,11 @@ func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container)
 		case from == nil:
 			value = expandVariables(env.Value, withDefaults)
 		case from.ConfigMapKeyRef != nil:
-			value, set = kl.configMapOrSecretData(configMapOrSecretKey{false, pod.Namespace, from.ConfigMapKeyRef.Name})[from.ConfigMapKeyRef.Key]
+			r := from.ConfigMapKeyRef
+			value, set = kl.configMapOrSecretData(configMapOrSecretKey{false, pod.Namespace, r.Name}, r.Optional)[r.Key]
 		case from.SecretKeyRef != nil:
-			value, set = kl.configMapOrSecretData(configMapOrSecretKey{true, pod.Namespace, from.SecretKeyRef.Name})[from.SecretKeyRef.Key]
+			r := from.SecretKeyRef
+			value, set = kl.configMapOrSecretData(configMapOrSecretKey{true, pod.Namespace, r.Name}, r.Optional)[r.Key]
 		case from.FieldRef != nil:
 			value, set = podFieldValue(pod, from.FieldRef.FieldPath)
 		case from.ResourceFieldRef != nil:

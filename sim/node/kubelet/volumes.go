@@ -192,9 +192,11 @@ func (kl *Kubelet) projectVolumeFiles(pod *corev1.Pod, v *corev1.Volume) volumeF
 	}
 	switch {
 	case v.ConfigMap != nil:
-		files.addKeys(kl.configMapOrSecretData(configMapOrSecretKey{false, pod.Namespace, v.ConfigMap.Name}), v.ConfigMap.Items, v.ConfigMap.DefaultMode)
+		data := kl.configMapOrSecretData(configMapOrSecretKey{false, pod.Namespace, v.ConfigMap.Name}, v.ConfigMap.Optional)
+		files.addKeys(data, v.ConfigMap.Items, v.ConfigMap.DefaultMode)
 	case v.Secret != nil:
-		files.addKeys(kl.configMapOrSecretData(configMapOrSecretKey{true, pod.Namespace, v.Secret.SecretName}), v.Secret.Items, v.Secret.DefaultMode)
+		data := kl.configMapOrSecretData(configMapOrSecretKey{true, pod.Namespace, v.Secret.SecretName}, v.Secret.Optional)
+		files.addKeys(data, v.Secret.Items, v.Secret.DefaultMode)
 	case v.DownwardAPI != nil:
 		addFields(v.DownwardAPI.Items, v.DownwardAPI.DefaultMode)
 	case v.Projected != nil:
@@ -205,9 +207,11 @@ func (kl *Kubelet) projectVolumeFiles(pod *corev1.Pod, v *corev1.Volume) volumeF
 				text, _ := kl.machine.Disk().ReadFile("/etc/kubernetes/pki/ca.crt")
 				files.addKeys(map[string]string{"ca.crt": string(text)}, s.ConfigMap.Items, mode)
 			case s.ConfigMap != nil:
-				files.addKeys(kl.configMapOrSecretData(configMapOrSecretKey{false, pod.Namespace, s.ConfigMap.Name}), s.ConfigMap.Items, mode)
+				data := kl.configMapOrSecretData(configMapOrSecretKey{false, pod.Namespace, s.ConfigMap.Name}, s.ConfigMap.Optional)
+				files.addKeys(data, s.ConfigMap.Items, mode)
 			case s.Secret != nil:
-				files.addKeys(kl.configMapOrSecretData(configMapOrSecretKey{true, pod.Namespace, s.Secret.Name}), s.Secret.Items, mode)
+				data := kl.configMapOrSecretData(configMapOrSecretKey{true, pod.Namespace, s.Secret.Name}, s.Secret.Optional)
+				files.addKeys(data, s.Secret.Items, mode)
 			case s.DownwardAPI != nil:
 				addFields(s.DownwardAPI.Items, mode)
 			case s.ServiceAccountToken != nil:
@@ -341,13 +345,9 @@ func needsVolumeRefresh(pod *corev1.Pod, status containerd.PodStatus) bool {
 // because the real kubelet uses watches and its pod worker never waits for them.
 func (kl *Kubelet) refreshVolumeFiles(pod *corev1.Pod) {
 	kl.scope.Go("volumes", func(p *sim.Proc) {
-		for _, held := range kl.configMapSecretCache { // any order: each cache entry is marked independently
-			if slices.Contains(held.pods, pod.UID) {
-				held.stale = true
-			}
-		}
+		reader := objectReader{kubelet: kl, proc: p, pod: pod, purpose: readForRefresh}
 		for i := range pod.Spec.Volumes {
-			_ = kl.checkVolumeSourcesExist(p, pod, &pod.Spec.Volumes[i]) // if a fetch fails, the cached object is kept
+			_ = reader.checkVolumeSourcesExist(&pod.Spec.Volumes[i]) // if a fetch fails, the cached object is kept
 		}
 		if w := kl.workers.get(pod.UID); w != nil && w.volumesMounted {
 			kl.writeVolumes(pod)

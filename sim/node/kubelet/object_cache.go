@@ -1,0 +1,200 @@
+package kubelet
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim"
+	"ksim/sim/api"
+)
+
+// Models the kubelet's cache of ConfigMaps and Secrets (pkg/kubelet/util/manager/watch_based_manager.go, v1.36): during an outage
+// it answers with what it knows, unless it has stopped watching an object that only environment variables use and that no
+// container start has needed for five minutes. Leaves out: the watches themselves. An object is read again at each use, so during
+// an outage a use takes up to a second and misses the changes since the previous one.
+
+const (
+	objectSyncTimeout    = time.Second // how long a reader waits for the cache (objectCache.Get)
+	idleWatchCheckPeriod = time.Minute // how often idle watches are stopped (NewObjectCache)
+	idleWatchSyncPeriods = 5           // a watch is idle after this many times syncFrequency (NewWatchBasedManager)
+	minWatchIdleTime     = time.Minute // minIdleTime
+)
+
+// configMapOrSecretKey identifies a ConfigMap or a Secret.
+type configMapOrSecretKey struct {
+	isSecret        bool
+	namespace, name string
+}
+
+func (k *configMapOrSecretKey) String() string {
+	if k.isSecret {
+		return "secret"
+	}
+	return "configmap"
+}
+
+// getRequest returns a request for the object.
+func (k *configMapOrSecretKey) getRequest() *api.Request {
+	resource := api.ConfigMaps
+	if k.isSecret {
+		resource = api.Secrets
+	}
+	return &api.Request{Verb: api.Get, Resource: resource, Namespace: k.namespace, Name: k.name}
+}
+
+// cachedConfigMapOrSecret is what the kubelet knows about a ConfigMap or Secret, with the pods that reference it.
+type cachedConfigMapOrSecret struct {
+	object     api.Object         // the last version that existed; nil if none was seen
+	isAbsent   bool               // the object does not exist now
+	isSynced   bool               // the API server has answered since the watch was started
+	isFetching bool               // a request is in flight in the background
+	lastRead   sim.Time           // when a pod last needed the object
+	pods       map[types.UID]bool // true for the pods that use the object in a volume
+}
+
+// store records the API server's answer. A request that failed changes nothing.
+func (c *cachedConfigMapOrSecret) store(resp *api.Response, err error) {
+	switch {
+	case err == nil:
+		c.object, c.isAbsent, c.isSynced = resp.Object, false, true
+	case api.IsNotFound(err):
+		c.isAbsent, c.isSynced = true, true
+	}
+}
+
+// hasStoppedWatching reports whether the real kubelet would have stopped an object's watch because it was idle (stopIfIdle).
+func (kl *Kubelet) hasStoppedWatching(held *cachedConfigMapOrSecret) bool {
+	for _, inVolume := range held.pods { // any order: one match is enough
+		if inVolume { // every sync of the pod reads the object
+			return false
+		}
+	}
+	idleAt := held.lastRead.Add(max(idleWatchSyncPeriods*kl.config.syncFrequency, minWatchIdleTime))
+	return kl.options.Release.StopsIdleWatches && kl.kernel.Now() > tickAtOrAfter(kl.startedAt, idleAt, idleWatchCheckPeriod)
+}
+
+// readPurpose is the reason why a pod's ConfigMaps and Secrets are read.
+type readPurpose uint8
+
+const (
+	readForEnv     readPurpose = iota // a container is about to start
+	readForMount                      // an attempt to mount the volumes
+	readForRefresh                    // an update of mounted volumes
+)
+
+// objectReader reads the ConfigMaps and Secrets for one operation on a pod. It fetches each object at most once.
+type objectReader struct {
+	kubelet *Kubelet
+	proc    *sim.Proc
+	pod     *corev1.Pod
+	purpose readPurpose
+	fetched []configMapOrSecretKey
+}
+
+// read reports whether a ConfigMap or Secret contains dataKey; an empty dataKey always matches. If optional is true, a missing
+// object or key matches too. An error means that the object is missing or could not be read.
+func (r *objectReader) read(key configMapOrSecretKey, dataKey string, optional *bool) (has bool, err error) {
+	if r.needsFetch(key, dataKey) {
+		r.fetch(key)
+	}
+	held := r.kubelet.configMapSecretCache[key]
+	held.lastRead = r.proc.Now()
+	held.pods[r.pod.UID] = held.pods[r.pod.UID] || r.purpose != readForEnv
+	switch {
+	case !held.isSynced:
+		return false, fmt.Errorf("failed to sync %s cache: timed out waiting for the condition", key.String())
+	case ptr.Deref(optional, false):
+		return true, nil
+	case held.isAbsent:
+		return false, fmt.Errorf("%s %q not found", key.String(), key.name)
+	}
+	return hasDataKey(held.object, dataKey), nil
+}
+
+// needsFetch reports whether the API server must be asked for an object.
+func (r *objectReader) needsFetch(key configMapOrSecretKey, dataKey string) bool {
+	held := r.kubelet.configMapSecretCache[key]
+	switch {
+	case held == nil:
+		return true
+	case slices.Contains(r.fetched, key):
+		return false
+	case isImmutable(held.object): // The kubelet stops watching such an object, so it does not notice a replacement.
+		return false
+	case r.purpose == readForMount && held.pods[r.pod.UID]: // A volume that an earlier attempt has mounted stays mounted.
+		return !held.isSynced || held.isAbsent || !hasDataKey(held.object, dataKey)
+	}
+	return true
+}
+
+// fetch updates an object's entry in the cache, or creates it. If the API server is slow, it goes on in the background, as a
+// watch would.
+func (r *objectReader) fetch(key configMapOrSecretKey) {
+	kl := r.kubelet
+	r.fetched = append(r.fetched, key)
+	request := key.getRequest()
+	request.Timeout = objectSyncTimeout
+	if held := kl.configMapSecretCache[key]; held != nil && kl.hasStoppedWatching(held) {
+		held.isSynced = false
+		request.ResourceVersion = "0" // like a new watch, this needs no answer from etcd
+	}
+	resp, err := kl.client.Do(r.proc, request)
+	held := kl.configMapSecretCache[key]
+	if held == nil {
+		held = &cachedConfigMapOrSecret{pods: map[types.UID]bool{}}
+		kl.configMapSecretCache[key] = held
+	}
+	held.store(resp, err)
+	if errors.Is(err, sim.ErrTimeout) && !held.isFetching {
+		held.isFetching = true
+		request = key.getRequest()
+		request.ResourceVersion = "0"
+		kl.client.Start(request, func(resp *api.Response, err error) {
+			held.isFetching = false
+			held.store(resp, err)
+		})
+	}
+}
+
+// releaseConfigMapsAndSecrets drops the cached objects that only this pod referenced (pkg/kubelet/util/manager, UnregisterPod).
+func (kl *Kubelet) releaseConfigMapsAndSecrets(pod *corev1.Pod) {
+	for key, held := range kl.configMapSecretCache { // any order: each cache entry is updated independently
+		delete(held.pods, pod.UID)
+		if len(held.pods) == 0 {
+			delete(kl.configMapSecretCache, key)
+		}
+	}
+}
+
+// isImmutable reports whether a ConfigMap or Secret has immutable: true.
+func isImmutable(obj api.Object) bool {
+	switch o := obj.(type) {
+	case *corev1.ConfigMap:
+		return ptr.Deref(o.Immutable, false)
+	case *corev1.Secret:
+		return ptr.Deref(o.Immutable, false)
+	}
+	return false
+}
+
+// hasDataKey reports whether a ConfigMap or Secret contains key. An empty key always matches.
+func hasDataKey(obj api.Object, key string) bool {
+	if key == "" {
+		return true
+	}
+	var text, data bool
+	switch o := obj.(type) {
+	case *corev1.ConfigMap:
+		_, text = o.Data[key]
+		_, data = o.BinaryData[key]
+	case *corev1.Secret:
+		_, data = o.Data[key]
+	}
+	return text || data
+}
