@@ -296,10 +296,12 @@ func (kl *Kubelet) checkPersistentVolume(pod *corev1.Pod, name string, volume *c
 		return fmt.Errorf("volume %s has volumeMode %s, but is specified in volumeDevices", name, mode)
 	case isProvisioned || isDevice:
 	case volume.Spec.HostPath != nil:
-		return checkHostPath(kl.machine.Disk(), volume.Spec.HostPath)
+		if err := checkHostPath(kl.machine.Disk(), volume.Spec.HostPath); err != nil {
+			return volumePathError{err}
+		}
 	case volume.Spec.Local != nil && strings.HasPrefix(volume.Spec.Local.Path, "/dev/"): // a block device, which the kubelet formats
 	case volume.Spec.Local != nil && !program.IsMachineDir(kl.machine, path.Clean(volume.Spec.Local.Path)):
-		return fmt.Errorf("path %q does not exist", volume.Spec.Local.Path)
+		return volumePathError{fmt.Errorf("path %q does not exist", volume.Spec.Local.Path)}
 	}
 	return nil
 }

@@ -1,11 +1,9 @@
 package kubelet
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -126,52 +124,6 @@ func (kl *Kubelet) removePodFromRuntime(p *sim.Proc, uid types.UID) {
 	for _, s := range append([]*containerd.Sandbox(nil), status.Sandboxes...) {
 		if kl.runtime.RemovePodSandbox(p, s.ID) != nil {
 			return
-		}
-	}
-}
-
-const (
-	mountPollInterval = 300 * time.Millisecond        // podAttachAndMountRetryInterval (volumemanager/volume_manager.go)
-	mountTimeout      = 2*time.Minute + 3*time.Second // podAttachAndMountTimeout
-	mountRetryInitial = 500 * time.Millisecond        // the initial delay of goroutinemap's exponentialbackoff
-	mountRetryMax     = 2*time.Minute + 2*time.Second
-)
-
-// waitForMount waits for a pod's volumes, checking at the start and then every 300ms. If their sources exist, they are
-// mounted by the second check (the volume manager's WaitForAttachAndMount).
-func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) error {
-	if w.volumesMounted || len(pod.Spec.Volumes) == 0 {
-		return nil
-	}
-	began := p.Now()
-	retry, next := mountRetryInitial, began
-	for {
-		p.Sleep(mountPollInterval)
-		if w.terminating {
-			return nil
-		}
-		if p.Now() < next {
-			continue
-		}
-		volume, err := kl.checkVolumes(p, pod)
-		if err == nil {
-			volume, err = kl.writeConfigMapVolumes(pod)
-		}
-		if err == nil {
-			w.volumesMounted = true
-			return nil
-		}
-		if !errors.Is(err, errVolumeNotAttached) {
-			kl.recordPodEvent(pod, corev1.EventTypeWarning, "FailedMount",
-				fmt.Sprintf("MountVolume.SetUp failed for volume %q : %v", volume, err), sim.Event{Level: sim.LevelDetail})
-		}
-		next, retry = p.Now().Add(retry), min(2*retry, mountRetryMax)
-		if p.Now().Sub(began) > mountTimeout {
-			err = fmt.Errorf("unmounted volumes=[%s], unattached volumes=[], failed to process volumes=[]: "+
-				"context deadline exceeded", volume)
-			kl.recordPodEvent(pod, corev1.EventTypeWarning, "FailedMount", "Unable to attach or mount volumes: "+err.Error(),
-				sim.Event{Level: sim.LevelDetail})
-			return err
 		}
 	}
 }

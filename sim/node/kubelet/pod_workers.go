@@ -81,6 +81,7 @@ type podWorker struct {
 	plegChangeCount    int             // the number of container changes that PLEG has processed
 
 	volumesMounted   bool
+	mount            *mountOperation          // nil unless the volumes are being mounted
 	tokenTimer       sim.Timer                // refreshes the ServiceAccount token file; armed once a container's files are on disk
 	refreshesVolumes bool                     // a container has used files from API volumes, so each sync refreshes them
 	waitingReasons   map[string]waitingReason // why each container failed to start (reasonCache)
