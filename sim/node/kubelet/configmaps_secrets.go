@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -20,7 +21,8 @@ import (
 
 // Models the ConfigMaps and Secrets that must exist before a container starts (pkg/kubelet/kubelet_pods.go
 // makeEnvironmentVariables, pkg/volume/configmap, secret and projected, v1.36): both the objects and the keys that the
-// pod refers to. Leaves out: the cluster's CA certificate, which is assumed to exist.
+// pod refers to. Leaves out: the cluster's CA certificate, which is assumed to exist, and failures to fetch a
+// ServiceAccount token once the kubelet has sent its first heartbeat.
 
 // rootCAConfigMap is the name of the ConfigMap with the cluster's CA certificate, which a controller publishes in every
 // namespace.
@@ -223,8 +225,29 @@ func (r *objectReader) checkProjectedVolume(v *corev1.ProjectedVolumeSource) err
 				return err
 			}
 		}
+		if v.Sources[i].ServiceAccountToken != nil && r.purpose == readForMount {
+			if err := r.kubelet.checkTokenAvailable(r.proc, r.pod); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
+}
+
+// checkTokenAvailable checks that the API server can issue a pod's token (pkg/kubelet/token). To save requests, it asks only if no
+// heartbeat has succeeded since the kubelet started. The token itself comes from Options.TokenSource, so a refusal is ignored.
+func (kl *Kubelet) checkTokenAvailable(p *sim.Proc, pod *corev1.Pod) error {
+	if kl.Heartbeat() != 0 || isStaticPod(pod) {
+		return nil
+	}
+	bound := &authenticationv1.BoundObjectReference{APIVersion: "v1", Kind: "Pod", Name: pod.Name, UID: pod.UID}
+	_, err := kl.client.Do(p, &api.Request{Verb: api.Create, Resource: api.ServiceAccounts, Subresource: "token",
+		Namespace: pod.Namespace, Name: pod.Spec.ServiceAccountName,
+		Object: &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{BoundObjectRef: bound}}})
+	if err == nil || api.IsNotFound(err) || apierrors.IsForbidden(err) {
+		return nil
+	}
+	return fmt.Errorf("failed to fetch token: %w", err)
 }
 
 // checkVolumeItemKeys checks that a volume's ConfigMap or Secret exists and contains the keys listed in items.

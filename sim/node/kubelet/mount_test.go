@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
 )
 
 func TestMountBackoffOutlivesPodSync(t *testing.T) {
@@ -28,5 +29,24 @@ func TestMountBackoffOutlivesPodSync(t *testing.T) {
 	b.runFor(105 * time.Second)
 	assert.Nil(t, b.runtime.FindContainer("default", "a", "c"))
 	b.runFor(15 * time.Second)
+	assert.NotNil(t, b.runtime.FindContainer("default", "a", "c"))
+}
+
+func TestNewKubeletCannotMountTokenWithoutEtcd(t *testing.T) {
+	b := newFixture(t, 1)
+	b.runFor(5 * time.Second)
+	b.server.isEtcdDown = true
+	b.kubelet.Exit(137, "fault")
+	token := corev1.VolumeProjection{ServiceAccountToken: &corev1.ServiceAccountTokenProjection{Path: "token"}}
+	b.putPod(withVolume(testPod("a", "", ""), corev1.VolumeSource{Projected: &corev1.ProjectedVolumeSource{
+		Sources: []corev1.VolumeProjection{token}}}))
+	b.putPod(testPod("without-token", "", ""))
+	b.startKubelet()
+	b.runFor(40 * time.Second)
+	assert.Nil(t, b.runtime.FindContainer("default", "a", "c"))
+	assert.NotNil(t, b.runtime.FindContainer("default", "without-token", "c"))
+
+	b.server.isEtcdDown = false
+	b.runFor(40 * time.Second)
 	assert.NotNil(t, b.runtime.FindContainer("default", "a", "c"))
 }

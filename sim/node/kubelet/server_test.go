@@ -19,13 +19,14 @@ import (
 
 // testServer is a minimal API server on the simulated network that supports only the requests that a kubelet makes.
 type testServer struct {
-	kernel   *sim.Kernel
-	process  *hardware.Process
-	revision int64
-	objects  map[*api.Resource]map[api.Key]api.Object
-	watches  []*testWatch
-	history  []testChange
-	writes   []testWrite
+	kernel     *sim.Kernel
+	process    *hardware.Process
+	revision   int64
+	objects    map[*api.Resource]map[api.Key]api.Object
+	watches    []*testWatch
+	history    []testChange
+	writes     []testWrite
+	isEtcdDown bool // only lists and watches succeed, as if from the watch cache
 }
 
 type testWatch struct {
@@ -70,6 +71,14 @@ func (s *testServer) serve(c *hardware.Call, r *api.Request) {
 	key := api.Key{Namespace: r.Namespace, Name: r.Name}
 	if r.Resource == nil {
 		c.Reply(&api.Response{Status: 200, Body: "ok"})
+		return
+	}
+	if s.isEtcdDown && r.Verb != api.List && r.Verb != api.Watch {
+		c.Fail(apierrors.NewTimeoutError("etcd is down", 0))
+		return
+	}
+	if r.Subresource == "token" {
+		c.Reply(&api.Response{Object: r.Object})
 		return
 	}
 	old := s.objectsOf(r.Resource)[key]
