@@ -22,10 +22,10 @@ type SchedulerBehavior struct {
 	VolumeZoneTranslatesLabels bool
 	SortsTiesByName            bool // nodes with the same score are sorted by name, in descending order
 
-	// Handling of a pod that was recreated with the same name while the watch was down.
+	// Handling of a pod that was recreated with the same name, or restored from a backup of etcd, while the watch was down.
 
-	ComparesPodUIDs        bool // the scheduler detects the recreated pod by its UID, and does not exit
-	ExitsOnUnassignedPod   bool // the scheduler exits with a corrupted cache even if the recreated pod has no node
+	ComparesPodUIDs        bool // the scheduler detects a recreated pod by its UID, and does not exit
+	ExitsOnUnassignedPod   bool // the scheduler exits with a corrupted cache even if the pod no longer has a node
 	CorruptCacheExitStatus int  // the exit status for a corrupted cache
 
 	// The wording of Events and conditions.

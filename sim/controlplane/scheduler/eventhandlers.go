@@ -119,7 +119,7 @@ func (s *Scheduler) addPod(pod *corev1.Pod) {
 
 func (s *Scheduler) updatePod(old, pod *corev1.Pod) {
 	switch {
-	case old.UID != pod.UID:
+	case old.UID != pod.UID, isAssigned(old) && old.Spec.NodeName != pod.Spec.NodeName:
 		s.replacePod(old, pod)
 	case isAssigned(old):
 		s.updateAssignedPodInCache(old, pod)
@@ -131,12 +131,13 @@ func (s *Scheduler) updatePod(old, pod *corev1.Pod) {
 	}
 }
 
-// replacePod handles a pod that was recreated with the same name while the watch was down, which the informer reports
-// as an update. Since v1.35, the scheduler mistakes this for a pod that changed nodes, and exits. Earlier releases exit
-// only if both pods have a node, except for v1.19 to v1.23, which compare UIDs.
+// replacePod handles an update that only a relist can report: the pod was recreated with the same name, or a restore of etcd
+// has undone its binding. If the pod is now on another node, the scheduler takes its cache for corrupted and exits, except that
+// v1.19 to v1.23 recognize a recreated pod by its UID. Since v1.35, it also exits if the pod no longer has a node.
 func (s *Scheduler) replacePod(old, pod *corev1.Pod) {
+	knownAsRecreated := s.features.ComparesPodUIDs && old.UID != pod.UID
 	if isAssigned(old) && old.Spec.NodeName != pod.Spec.NodeName &&
-		(s.features.ExitsOnUnassignedPod || isAssigned(pod) && !s.features.ComparesPodUIDs) {
+		(s.features.ExitsOnUnassignedPod || isAssigned(pod) && !knownAsRecreated) {
 		status := s.features.CorruptCacheExitStatus
 		s.options.Exit(status, "Pod updated on a different node than previously added to. Scheduler cache is corrupted and "+
 			"can badly affect scheduling decisions")
