@@ -19,7 +19,12 @@ func (s *Scheduler) addEventHandlers() {
 	inf.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{OnAdd: s.addNodeToCache, OnUpdate: s.updateNodeInCache,
 		OnDelete: func(node *corev1.Node, _ bool) { s.deleteNodeFromCache(node) }})
 	inf.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{OnAdd: s.addPod, OnUpdate: s.updatePod,
-		OnDelete: func(pod *corev1.Pod, _ bool) { s.deletePod(pod) }})
+		OnDelete: func(pod *corev1.Pod, final bool) {
+			s.deletePod(pod)
+			if !final && s.cache.IsAssumed(pod.UID) { // the binding may have succeeded while the watch was down
+				s.releaseAssumedPod(pod)
+			}
+		}})
 	inf.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{
 		OnAdd: func(claim *corev1.PersistentVolumeClaim) {
 			s.requeueOnChange(fwk.ClusterChange{Event: newClusterEvent(fwk.PersistentVolumeClaim, fwk.Add), NewPVC: claim})
@@ -157,7 +162,8 @@ func (s *Scheduler) deletePod(pod *corev1.Pod) {
 		s.queue.Delete(pod.UID)
 		if s.cache.IsAssumed(pod.UID) {
 			s.forgetDeletedPod(pod)
-		} else if pod.Status.NominatedNodeName != "" && s.features.RequeueOnNominationLoss { // the space reserved by the nomination is free for other pods again
+		} else if pod.Status.NominatedNodeName != "" && s.features.RequeueOnNominationLoss {
+			// The space reserved by the nomination is free for other pods again.
 			s.queue.MoveAllToActiveOrBackoffQueue(assignedPodDeleteChange(pod), hasPriorityAtMost(pod))
 		}
 	}
@@ -172,11 +178,15 @@ func hasPriorityAtMost(other *corev1.Pod) queue.PreEnqueueCheck {
 }
 
 // forgetDeletedPod releases the assumed place of a pod that is deleted while its binding is in flight. Up to v1.34, the
-// place is released only when the binding fails.
+// place is released only when the binding fails, or when a relist finds the pod gone.
 func (s *Scheduler) forgetDeletedPod(pod *corev1.Pod) {
-	if !s.features.ForgetDeletedAssumedPods {
-		return
+	if s.features.ForgetDeletedAssumedPods {
+		s.releaseAssumedPod(pod)
 	}
+}
+
+// releaseAssumedPod frees the place of an assumed pod, and requeues the pods that may fit there.
+func (s *Scheduler) releaseAssumedPod(pod *corev1.Pod) {
 	freed := pod.DeepCopy()
 	freed.Spec.NodeName = s.cache.AssumedNodeOfPod(pod.UID)
 	s.cache.ForgetPod(pod.UID)

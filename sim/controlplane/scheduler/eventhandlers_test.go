@@ -51,3 +51,24 @@ func TestPodThatLeavesItsNodeIsRescheduledOrEndsTheScheduler(t *testing.T) {
 		}
 	}
 }
+
+func TestRelistReleasesAssumedPodThatIsGone(t *testing.T) {
+	for _, minor := range []int{22, 34, 36} {
+		w := newFixture(t, 1, minor)
+		w.putObject(makeNode("worker-1", "a"))
+		w.onBind = func(string) {
+			w.onBind = nil
+			w.server.FailRequest = func(*api.Request) error { return errors.New("connection refused") }
+			w.server.BreakWatches(errors.New("connection reset"))
+		}
+		w.putObject(makePod("web-1", 3000))
+		w.runFor(2 * time.Second)
+		assert.Equal(t, "worker-1", w.nodeOf("web-1"))
+		assert.True(t, w.sched.cache.IsAssumed(w.pod("web-1").UID))
+		w.changeUnwatched(func() { w.server.Remove(w.pod("web-1")) })
+		w.server.FailRequest = nil
+		w.putObject(makePod("web-2", 3000))
+		w.runFor(2 * time.Minute)
+		assert.Equal(t, "worker-1", w.nodeOf("web-2"), "v1.%d", minor)
+	}
+}
