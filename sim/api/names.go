@@ -198,6 +198,16 @@ func ForeignFinalizer(finalizers []string) string {
 // SelectedNodeAnnotation on a claim names the node that the scheduler has chosen for its pod (pkg/volume/util AnnSelectedNode).
 const SelectedNodeAnnotation = "volume.kubernetes.io/selected-node"
 
+// BindCompletedAnnotation marks a claim that the volume controller has bound (pkg/volume/util AnnBindCompleted).
+const BindCompletedAnnotation = "pv.kubernetes.io/bind-completed"
+
+// IsClaimBound reports whether a claim has been bound to the volume that it names. A user may name any volume, so the name alone
+// does not tell. Kubernetes goes by the annotation; the phase also counts here, because hand-written dumps have only that.
+func IsClaimBound(claim *corev1.PersistentVolumeClaim) bool {
+	_, completed := claim.Annotations[BindCompletedAnnotation]
+	return claim.Spec.VolumeName != "" && (completed || claim.Status.Phase == corev1.ClaimBound)
+}
+
 // ZoneSeparator separates the zones in the zone label of a regional PersistentVolume (cloud-provider LabelMultiZoneDelimiter).
 const ZoneSeparator = "__"
 

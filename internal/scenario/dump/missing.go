@@ -305,7 +305,7 @@ func (d *Dump) ensurePVC(pod *corev1.Pod, name string, template *corev1.Persiste
 			}
 		}
 		claim = &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: name,
-			Annotations: map[string]string{"pv.kubernetes.io/bind-completed": "yes"}},
+			Annotations: map[string]string{api.BindCompletedAnnotation: "yes"}},
 			Spec: spec, Status: corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimBound}}
 		d.addSynthesized(claim)
 	}

@@ -21,11 +21,8 @@ import (
 // are bound to matching or newly provisioned volumes, and released volumes are retained or deleted. A provisioner that
 // runs creates volumes instantly. Leaves out: snapshots, selectors, recycling.
 
-const (
-	// Annotations that record the state of a binding (pkg/volume/util).
-	annBoundByController = "pv.kubernetes.io/bound-by-controller"
-	annBindCompleted     = "pv.kubernetes.io/bind-completed"
-)
+// annBoundByController marks a binding that was not set by a user (pkg/volume/util AnnBoundByController).
+const annBoundByController = "pv.kubernetes.io/bound-by-controller"
 
 // pvResyncPeriod is the interval at which unbound claims are retried (--pvclaimbinder-sync-period, v1.36).
 const pvResyncPeriod = 15 * time.Second
@@ -87,7 +84,7 @@ func (c *volumeController) volumeChanged(v *corev1.PersistentVolume) {
 		return
 	}
 	for i := range c.claims.Len() {
-		if claim := c.claims.At(i); claim.Annotations[annBindCompleted] == "" {
+		if claim := c.claims.At(i); claim.Annotations[api.BindCompletedAnnotation] == "" {
 			c.queue.Add(api.KeyOf(claim))
 		}
 	}
@@ -163,7 +160,7 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	if !ok || claim.DeletionTimestamp != nil {
 		return nil
 	}
-	if claim.Annotations[annBindCompleted] != "" {
+	if claim.Annotations[api.BindCompletedAnnotation] != "" {
 		return c.syncBoundClaim(p, claim)
 	}
 	if claim.Spec.VolumeName != "" {
@@ -329,10 +326,10 @@ func (c *volumeController) bind(p *sim.Proc, claim *corev1.PersistentVolumeClaim
 			return err
 		}
 	}
-	if claim.Spec.VolumeName != v.Name || claim.Annotations[annBindCompleted] == "" {
+	if claim.Spec.VolumeName != v.Name || claim.Annotations[api.BindCompletedAnnotation] == "" {
 		copied := claim.DeepCopy()
 		copied.Spec.VolumeName, copied.Annotations = v.Name, cloneStringMap(copied.Annotations)
-		copied.Annotations[annBindCompleted] = "yes"
+		copied.Annotations[api.BindCompletedAnnotation] = "yes"
 		if claim, err = api.UpdateObject(p, c.client, copied); err != nil {
 			return err
 		}

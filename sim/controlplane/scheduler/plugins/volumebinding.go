@@ -15,7 +15,7 @@ import (
 // pod's volumes.
 //
 // Models kube-scheduler's VolumeBinding plugin (pkg/scheduler/framework/plugins/volumebinding, v1.36). Leaves out:
-// storage capacity.
+// storage capacity; rejecting a pod whose bound volume is gone before the volume controller has marked the claim as lost.
 type VolumeBinding struct {
 	listers                            *fwk.Listers
 	nodeConflictStatus, noVolumeStatus *fwk.Status
@@ -63,7 +63,10 @@ func (pl VolumeBinding) PreFilter(_ *fwk.CycleState, pod *fwk.PodInfo) ([]string
 		if reason != "" {
 			return nil, fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBindingPluginName, reason)
 		}
-		unbound = unbound || claim.Spec.VolumeName == "" && !pl.waitsForConsumer(claim)
+		// A claim that names its volume is bound by the volume controller alone, whatever the binding mode of its class.
+		if !api.IsClaimBound(claim) && (claim.Spec.VolumeName != "" || !pl.waitsForConsumer(claim)) {
+			unbound = true
+		}
 	}
 	if unbound {
 		return nil, fwk.NewStatus(fwk.UnschedulableAndUnresolvable, volumeBindingPluginName,

@@ -1,0 +1,57 @@
+package scheduler
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+)
+
+// newClaimFixture returns a cluster with the node worker-1, and a claim that is not stored yet. The claim's class waits for
+// the first consumer. No volume controller runs.
+func newClaimFixture(t *testing.T, minor int) (*fixture, *corev1.PersistentVolumeClaim) {
+	w := newFixture(t, 1, minor)
+	w.putObject(makeNode("worker-1", "a"))
+	w.putObject(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "slow"}, Provisioner: "example.com/slow",
+		VolumeBindingMode: ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)})
+	claim := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"}}
+	claim.Spec.StorageClassName = ptr.To("slow")
+	return w, claim
+}
+
+func withDataClaim(p *corev1.Pod) {
+	p.Spec.Volumes = []corev1.Volume{{Name: "data", VolumeSource: corev1.VolumeSource{
+		PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "data"}}}}
+}
+
+func makeVolume() *corev1.PersistentVolume {
+	return &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-1"}, Spec: corev1.PersistentVolumeSpec{StorageClassName: "slow"},
+		Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeAvailable}}
+}
+
+func TestPodWaitsUntilClaimThatNamesAVolumeIsBound(t *testing.T) {
+	for _, markBound := range []func(*corev1.PersistentVolumeClaim){
+		func(c *corev1.PersistentVolumeClaim) {
+			c.Annotations = map[string]string{api.BindCompletedAnnotation: "yes"}
+		},
+		func(c *corev1.PersistentVolumeClaim) { c.Status.Phase = corev1.ClaimBound },
+	} {
+		w, claim := newClaimFixture(t, 36)
+		claim.Spec.VolumeName = "pv-1"
+		w.putObject(claim)
+		w.putObject(makeVolume())
+		w.putObject(makePod("db", 100, withDataClaim))
+		w.runFor(5 * time.Second)
+		assert.Contains(t, w.scheduledMessage("db"), "pod has unbound immediate PersistentVolumeClaims")
+		markBound(claim)
+		w.putObject(claim)
+		w.runFor(15 * time.Second)
+		assert.Equal(t, "worker-1", w.nodeOf("db"))
+	}
+}
