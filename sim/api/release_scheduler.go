@@ -44,7 +44,8 @@ type SchedulerBehavior struct {
 	BindingError          BindingErrorFormat   // how a failed binding is reported
 	PreemptedEvent        PreemptedEventFormat // how the Preempted Event names the preemptor
 	// a victim's DisruptionTarget condition names the preemptor, with the reason PreemptionByKubeScheduler
-	ConditionNamesPreemptor bool
+	ConditionNamesPreemptor   bool
+	VolumeBindingTimeoutError string // the error when the claims of a pod are not bound in time
 }
 
 func schedulerBehaviorOf(minor int) SchedulerBehavior {
@@ -108,6 +109,9 @@ func schedulerBehaviorOf(minor int) SchedulerBehavior {
 			valueSinceMinor(29, PreemptedByPodUID)),
 		// As of v1.26.0.
 		ConditionNamesPreemptor: minor <= 26,
+		// Source: BindPodVolumes in plugins/volumebinding, v1.28.15 and v1.29.0.
+		VolumeBindingTimeoutError: valueForMinor(minor, "timed out waiting for the condition",
+			valueSinceMinor(29, "context deadline exceeded")),
 	}
 }
 

@@ -15,7 +15,8 @@ import (
 )
 
 // Models Reserve and PreBind of kube-scheduler's VolumeBinding plugin (pkg/scheduler/framework/plugins/volumebinding/binder.go,
-// v1.36): WaitForFirstConsumer claims are assigned the pod's node, and the pod is bound once its claims are.
+// v1.36): WaitForFirstConsumer claims are assigned the pod's node, and the pod is bound once its claims are. Leaves out:
+// setting nominatedNodeName during that wait, as releases since v1.35 do.
 
 const (
 	// annBoundByController marks a volume whose binding was not set by a user (pkg/volume/util AnnBoundByController).
@@ -30,7 +31,13 @@ const (
 type volumeBindings struct {
 	reserved    []*corev1.PersistentVolume      // existing volumes, each with a reference to one of the claims
 	toProvision []*corev1.PersistentVolumeClaim // the other claims, annotated with the pod's node
-	unbound     []*corev1.PersistentVolumeClaim // all of the claims
+	unbound     []unboundClaim                  // all of the claims
+}
+
+// unboundClaim is a claim and the volume chosen for it, in the versions that the scheduling cycle saw.
+type unboundClaim struct {
+	claim  *corev1.PersistentVolumeClaim
+	volume *corev1.PersistentVolume // nil if a volume is to be provisioned
 }
 
 // preBind binds the pod's unbound claims, if any, and then the pod.
@@ -41,7 +48,7 @@ func (s *Scheduler) preBind(info *queue.QueuedPodInfo, node *corev1.Node) {
 		return
 	}
 	s.scope.Go("pre-bind", func(p *sim.Proc) {
-		err := s.bindPodVolumes(p, bindings, node)
+		err := s.bindPodVolumes(p, info.Pod, bindings, node.Name)
 		s.revertAssumedPodVolumes(bindings) // after a success, the informers have the changes
 		if err != nil {
 			s.handleBindingCycleError(info, node.Name, schedulingFailure{reason: corev1.PodReasonSchedulerError,
@@ -65,20 +72,21 @@ func (s *Scheduler) assumePodVolumes(pod *corev1.Pod, node *corev1.Node) volumeB
 		if claim == nil || claim.Spec.VolumeName != "" {
 			continue
 		}
-		b.unbound = append(b.unbound, claim)
 		if claim.Annotations[api.SelectedNodeAnnotation] != "" { // another pod has already asked for a volume on this node
+			b.unbound = append(b.unbound, unboundClaim{claim: claim})
 			continue
 		}
 		free := api.FindMatchingVolume(claim, s.volumeCache.list(), func(v *corev1.PersistentVolume) bool {
 			return fwk.CanAccessVolume(node, v)
 		})
+		b.unbound = append(b.unbound, unboundClaim{claim: claim, volume: free})
 		switch {
 		case free == nil:
 			annotated := claim.DeepCopy()
 			metav1.SetMetaDataAnnotation(&annotated.ObjectMeta, api.SelectedNodeAnnotation, node.Name)
 			s.claimCache.assume(annotated)
 			b.toProvision = append(b.toProvision, annotated)
-		case free.Spec.ClaimRef == nil || free.Spec.ClaimRef.UID == "":
+		case !isReserved(free):
 			reserved := free.DeepCopy()
 			reserved.Spec.ClaimRef = api.ClaimReference(claim)
 			metav1.SetMetaDataAnnotation(&reserved.ObjectMeta, annBoundByController, "yes")
@@ -87,6 +95,11 @@ func (s *Scheduler) assumePodVolumes(pod *corev1.Pod, node *corev1.Node) volumeB
 		}
 	}
 	return b
+}
+
+// isReserved reports whether a volume refers to a claim by its UID, and not only by its name.
+func isReserved(volume *corev1.PersistentVolume) bool {
+	return volume.Spec.ClaimRef != nil && volume.Spec.ClaimRef.UID != ""
 }
 
 func (s *Scheduler) revertAssumedPodVolumes(b volumeBindings) {
@@ -99,7 +112,7 @@ func (s *Scheduler) revertAssumedPodVolumes(b volumeBindings) {
 }
 
 // bindPodVolumes writes the assumed changes, and waits until the volume controller has bound the claims.
-func (s *Scheduler) bindPodVolumes(p *sim.Proc, b volumeBindings, node *corev1.Node) error {
+func (s *Scheduler) bindPodVolumes(p *sim.Proc, pod *corev1.Pod, b volumeBindings, node string) error {
 	cause, began := s.kernel.Cause(), p.Now()
 	for _, volume := range b.reserved {
 		p.SetCause(cause)
@@ -114,7 +127,7 @@ func (s *Scheduler) bindPodVolumes(p *sim.Proc, b volumeBindings, node *corev1.N
 		}
 	}
 	for {
-		allBound, err := s.checkBindings(b.unbound, node)
+		allBound, err := s.checkBindings(pod, b.unbound, node)
 		if err != nil {
 			return fmt.Errorf("binding volumes: %w", err)
 		}
@@ -123,26 +136,61 @@ func (s *Scheduler) bindPodVolumes(p *sim.Proc, b volumeBindings, node *corev1.N
 			return nil
 		}
 		if p.Now().Sub(began) > volumeBindingTimeout {
-			return errors.New("binding volumes: timed out waiting for the condition")
+			return errors.New("binding volumes: " + s.features.VolumeBindingTimeoutError)
 		}
 		p.Sleep(volumeBindingPollInterval)
 	}
 }
 
-// checkBindings reports whether all claims are bound. It returns an error if one is gone, or has a volume that node cannot reach.
-func (s *Scheduler) checkBindings(claims []*corev1.PersistentVolumeClaim, node *corev1.Node) (bool, error) {
+// checkBindings reports whether all claims are bound. It returns an error if waiting any longer is pointless.
+func (s *Scheduler) checkBindings(pod *corev1.Pod, claims []unboundClaim, nodeName string) (bool, error) {
+	node, exists := s.informers.nodes.GetByName("", nodeName)
+	if !exists {
+		return false, fmt.Errorf("failed to get node %q: node %q not found", nodeName, nodeName)
+	}
+	if _, exists := s.latestPodFromInformer(pod); !exists {
+		return false, fmt.Errorf("pod does not exist any more: pod %q not found", pod.Name)
+	}
 	for _, earlier := range claims {
-		claim, exists := s.informers.claims.GetByName(earlier.Namespace, earlier.Name)
+		claim, exists := s.informers.claims.Get(api.KeyOf(earlier.claim))
 		if !exists {
-			return false, fmt.Errorf("failed to check binding: could not find v1.PersistentVolumeClaim %q", api.KeyOf(earlier))
+			return false, fmt.Errorf("failed to check binding: could not find v1.PersistentVolumeClaim %q", api.KeyOf(earlier.claim))
 		}
-		volume, isBound := s.informers.volumes.GetByName("", claim.Spec.VolumeName)
-		if !isBound {
-			return false, nil
+		if err := s.checkChoiceStands(earlier, claim, nodeName); err != nil {
+			return false, err
 		}
-		if !fwk.CanAccessVolume(node, volume) {
+		volume, exists := s.informers.volumes.GetByName("", claim.Spec.VolumeName)
+		if exists && !fwk.CanAccessVolume(node, volume) {
 			return false, fmt.Errorf("pv %q node affinity doesn't match node %q: no matching NodeSelectorTerms", volume.Name, node.Name)
+		}
+		if !exists || !api.IsClaimBound(claim) {
+			return false, nil
 		}
 	}
 	return true, nil
+}
+
+// checkChoiceStands returns an error if the scheduler's choice of a volume or node for a claim has been undone, which is how a
+// provisioner asks for another node. The choice was written on top of the earlier version of the object, so it shows in an
+// informer as soon as that has any other version.
+func (s *Scheduler) checkChoiceStands(earlier unboundClaim, claim *corev1.PersistentVolumeClaim, node string) error {
+	if earlier.volume != nil {
+		volume, exists := s.informers.volumes.Get(api.KeyOf(earlier.volume))
+		switch {
+		case !exists:
+			return fmt.Errorf("failed to check binding: could not find v1.PersistentVolume %q", earlier.volume.Name)
+		case volume.ResourceVersion != earlier.volume.ResourceVersion && !isReserved(volume):
+			return fmt.Errorf("ClaimRef got reset for pv %q", volume.Name)
+		}
+		return nil
+	}
+	switch {
+	case claim.ResourceVersion == earlier.claim.ResourceVersion:
+		return nil
+	case len(claim.Annotations) == 0:
+		return fmt.Errorf("selectedNode annotation reset for PVC %q", claim.Name)
+	case claim.Annotations[api.SelectedNodeAnnotation] != node:
+		return fmt.Errorf("provisioning failed for PVC %q", claim.Name)
+	}
+	return nil
 }

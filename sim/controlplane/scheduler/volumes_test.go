@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -53,5 +54,67 @@ func TestPodWaitsUntilClaimThatNamesAVolumeIsBound(t *testing.T) {
 		w.putObject(claim)
 		w.runFor(15 * time.Second)
 		assert.Equal(t, "worker-1", w.nodeOf("db"))
+	}
+}
+
+func TestWaitForVolumesEndsWhenItIsPointless(t *testing.T) {
+	setAnnotations := func(annotations map[string]string) func(*fixture) {
+		return func(w *fixture) {
+			claim := w.server.Get(api.PersistentVolumeClaims, "default", "data").(*corev1.PersistentVolumeClaim).DeepCopy()
+			claim.Annotations = annotations
+			w.putObject(claim)
+		}
+	}
+	for _, tc := range []struct {
+		minor     int
+		hasVolume bool
+		change    func(*fixture)
+		want      string
+	}{
+		{34, false, func(w *fixture) { w.server.Remove(w.pod("db")) }, `pod does not exist any more: pod "db" not found`},
+		{36, false, func(w *fixture) { w.server.Remove(makeNode("worker-1", "a")) },
+			`failed to get node "worker-1": node "worker-1" not found`},
+		{36, false, setAnnotations(nil), `selectedNode annotation reset for PVC "data"`},
+		{36, false, setAnnotations(map[string]string{"other": "stays"}), `provisioning failed for PVC "data"`},
+		{36, true, func(w *fixture) { w.putObject(makeVolume()) }, `ClaimRef got reset for pv "pv-1"`},
+		{34, true, func(w *fixture) { w.server.Remove(makeVolume()) }, `failed to check binding: could not find v1.PersistentVolume "pv-1"`},
+		{28, false, func(w *fixture) { w.runFor(volumeBindingTimeout) }, "timed out waiting for the condition"},
+		{29, false, func(w *fixture) { w.runFor(volumeBindingTimeout) }, "context deadline exceeded"},
+	} {
+		t.Run(tc.want, func(t *testing.T) {
+			w, claim := newClaimFixture(t, tc.minor)
+			w.putObject(claim)
+			if tc.hasVolume {
+				w.putObject(makeVolume())
+			}
+			w.runFor(time.Second)
+			w.putObject(makePod("db", 100, withDataClaim))
+			w.runFor(5 * time.Second)
+			assert.Empty(t, w.eventMessages("FailedScheduling"))
+			tc.change(w)
+			w.runFor(3 * time.Second)
+			assert.Contains(t, w.eventMessages("FailedScheduling"), `running PreBind plugin "VolumeBinding": binding volumes: `+tc.want)
+		})
+	}
+}
+
+func TestWaitForVolumesOutlastsAnInformerThatLags(t *testing.T) {
+	for _, hasVolume := range []bool{false, true} {
+		w, claim := newClaimFixture(t, 36)
+		w.putObject(claim)
+		if hasVolume {
+			w.putObject(makeVolume())
+		}
+		w.runFor(time.Second)
+		w.server.FailRequest = func(r *api.Request) error {
+			if r.Verb == api.Update {
+				w.server.BreakWatches(errors.New("connection reset"))
+			}
+			return nil
+		}
+		w.putObject(makePod("db", 100, withDataClaim))
+		w.runFor(time.Minute)
+		assert.True(t, w.sched.cache.IsAssumed(w.pod("db").UID))
+		assert.Empty(t, w.eventMessages("FailedScheduling"))
 	}
 }
