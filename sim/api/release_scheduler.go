@@ -274,6 +274,9 @@ type PreemptionFeatures struct {
 	PreferNominatedNode bool
 	// SetDisruptionTargetCondition sets the DisruptionTarget condition on victims (PodDisruptionConditions, beta in v1.26).
 	SetDisruptionTargetCondition bool
+	// SkipTerminatingVictims sends no requests and records no Event for a victim that is already terminating (v1.34,
+	// v1.35 framework/preemption/preemption.go).
+	SkipTerminatingVictims bool
 }
 
 func queueFeatures(minor int) QueueFeatures {
@@ -360,6 +363,7 @@ func preemptionFeatures(minor int) PreemptionFeatures {
 		WaitOnlyForVictims:            minor >= 27,
 		PreferNominatedNode:           minor >= 22,
 		SetDisruptionTargetCondition:  minor >= 26,
+		SkipTerminatingVictims:        minor >= 35,
 	}
 }
 

@@ -21,7 +21,7 @@ type pendingPreemption struct{ lastVictim *corev1.Pod }
 func (s *Scheduler) preempt(p *sim.Proc, pod *fwk.PodInfo, result *fwk.PostFilterResult) error {
 	var victims []*corev1.Pod
 	for _, victim := range result.Victims {
-		if victim.DeletionTimestamp == nil {
+		if victim.DeletionTimestamp == nil || !s.features.SkipTerminatingVictims {
 			victims = append(victims, victim)
 		}
 	}

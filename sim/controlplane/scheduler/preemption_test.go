@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -10,6 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/sim/api"
 )
 
 func (w *fixture) eventsOf(reason string) (objects []string) {
@@ -162,4 +165,35 @@ func TestPreemptionSparesHigherPriorityPods(t *testing.T) {
 	w.putObject(makePod("high", 2000, withPriority(100)))
 	w.runFor(time.Second)
 	assert.Equal(t, []string{"pod/default/prio-1"}, w.eventsOf("Preempted"))
+}
+
+func TestTerminatingVictimIsPreemptedUpToV134(t *testing.T) {
+	for _, tc := range []struct{ minor, events int }{{32, 1}, {34, 1}, {35, 0}} {
+		w := newFixture(t, 1, tc.minor)
+		w.putObject(makeNode("worker-1", "a"))
+		w.putObject(makePod("low", 3000, withNodeName("worker-1"), func(p *corev1.Pod) {
+			p.DeletionTimestamp = &metav1.Time{Time: w.kernel.WallClockTime(w.kernel.Now()).Add(time.Minute)}
+		}))
+		w.putObject(makePod("high", 3000, withPriority(100)))
+		w.runFor(5 * time.Second)
+		assert.Len(t, w.eventsOf("Preempted"), tc.events, "v1.%d", tc.minor)
+		w.server.Remove(w.pod("low"))
+		w.runFor(15 * time.Second)
+		assert.Equal(t, "worker-1", w.nodeOf("high"), "v1.%d", tc.minor)
+	}
+}
+
+func TestFailedDeletionOfVictimIsReportedAsPreemption(t *testing.T) {
+	w := newFixture(t, 1, 32)
+	w.server.FailRequest = func(r *api.Request) error {
+		if r.Verb == api.Delete {
+			return errors.New("forbidden")
+		}
+		return nil
+	}
+	w.putObject(makeNode("worker-1", "a"))
+	w.putObject(makePod("low", 3000, withNodeName("worker-1")))
+	w.putObject(makePod("high", 3000, withPriority(100)))
+	w.runFor(5 * time.Second)
+	assert.Equal(t, "0/1 nodes are available: 1 Insufficient cpu. preemption: forbidden", w.scheduledMessage("high"))
 }

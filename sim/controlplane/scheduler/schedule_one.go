@@ -85,7 +85,7 @@ func (s *Scheduler) postFilter(p *sim.Proc, state *fwk.CycleState, info *queue.Q
 		f.nominatedNode = &result.NominatedNodeName
 		if result.NominatedNodeName != "" {
 			if err := s.preempt(p, info.PodInfo, result); err != nil {
-				f.nominatedNode, d.PostFilterMsg = nil, err.Error()
+				f.nominatedNode, d.PostFilterMsg = nil, "preemption: "+err.Error()
 				f.message = d.FitErrorMessage(nodes, s.features)
 			}
 		}
