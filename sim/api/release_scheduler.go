@@ -277,6 +277,9 @@ type PreemptionFeatures struct {
 	// SkipTerminatingVictims sends no requests and records no Event for a victim that is already terminating (v1.34,
 	// v1.35 framework/preemption/preemption.go).
 	SkipTerminatingVictims bool
+	// ClearNominationOnFailure clears a pod's nominated node after an error, or if preemption finds no victims. Earlier releases
+	// clear it only if every node rejects the pod for a reason that no deletion can change (v1.22, v1.23 scheduler.go updatePod).
+	ClearNominationOnFailure bool
 }
 
 func queueFeatures(minor int) QueueFeatures {
@@ -364,6 +367,7 @@ func preemptionFeatures(minor int) PreemptionFeatures {
 		PreferNominatedNode:           minor >= 22,
 		SetDisruptionTargetCondition:  minor >= 26,
 		SkipTerminatingVictims:        minor >= 35,
+		ClearNominationOnFailure:      minor >= 23,
 	}
 }
 

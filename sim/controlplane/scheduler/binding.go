@@ -44,7 +44,7 @@ type bindRequest struct {
 	request api.Request
 }
 
-// handleBindingCycleError releases the pod's assumed place on node, clears its nomination and requeues it.
+// handleBindingCycleError releases the pod's assumed place on node and requeues it.
 func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node string, f schedulingFailure) {
 	s.cache.ForgetPod(info.Pod.UID)
 	if s.features.RequeueOnBindingFailure {
@@ -52,7 +52,7 @@ func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node stri
 		freed.Spec.NodeName = node
 		s.requeueOnChange(assignedPodDeleteChange(freed))
 	}
-	f.nominatedNode = new(string)
+	f.nominatedNode = s.nominationAfterError()
 	s.scope.Go("binding failure", func(p *sim.Proc) { s.handleSchedulingFailure(p, info, f) })
 }
 
@@ -77,6 +77,14 @@ type schedulingFailure struct {
 	messageWithoutPreemption string   // the message without the preemption part
 	rejectingPlugins         []string // plugins that rejected the pod; empty after an error
 	nominatedNode            *string  // new nominated node; "" clears the nomination and nil leaves it unchanged
+}
+
+// nominationAfterError returns the nominatedNode of a schedulingFailure that preemption has no part in.
+func (s *Scheduler) nominationAfterError() *string {
+	if s.features.ClearNominationOnFailure {
+		return new(string)
+	}
+	return nil
 }
 
 // noteLengthLimit is the maximum length of an Event's message (pkg/apis/core/validation NoteLengthLimit).

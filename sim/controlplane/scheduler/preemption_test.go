@@ -197,3 +197,33 @@ func TestFailedDeletionOfVictimIsReportedAsPreemption(t *testing.T) {
 	w.runFor(5 * time.Second)
 	assert.Equal(t, "0/1 nodes are available: 1 Insufficient cpu. preemption: forbidden", w.scheduledMessage("high"))
 }
+
+// Up to v1.22, a failed attempt clears the nomination only if no deletion could help on any node.
+func TestFailedAttemptClearsNominationByRelease(t *testing.T) {
+	fillNode := func(w *fixture) { w.putObject(makePod("higher", 3000, withNodeName("worker-1"), withPriority(200))) }
+	failBinding := func(w *fixture) { w.bindError = func(string) error { return errors.New("no") } }
+	removeNode := func(w *fixture) { w.server.Remove(makeNode("worker-1", "a")) }
+	cordon := func(w *fixture) { w.putObject(makeNode("worker-1", "a", markCordoned)) }
+	for i, tc := range []struct {
+		minor    int
+		obstruct func(*fixture)
+		want     string
+	}{
+		{22, fillNode, "worker-1"},
+		{22, failBinding, "worker-1"},
+		{22, removeNode, "worker-1"},
+		{22, cordon, ""},
+		{23, fillNode, ""},
+		{23, failBinding, ""},
+		{23, removeNode, ""},
+	} {
+		w := newFixture(t, 1, tc.minor)
+		w.putObject(makeNode("worker-1", "a"))
+		tc.obstruct(w)
+		w.runFor(time.Second)
+		w.putObject(makePod("high", 3000, withPriority(100), func(p *corev1.Pod) { p.Status.NominatedNodeName = "worker-1" }))
+		w.runFor(5 * time.Second)
+		assert.NotEmpty(t, w.scheduledMessage("high"), "case %d", i)
+		assert.Equal(t, tc.want, w.pod("high").Status.NominatedNodeName, "case %d", i)
+	}
+}

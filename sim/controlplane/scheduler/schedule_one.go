@@ -44,10 +44,10 @@ func (s *Scheduler) scheduleOne(p *sim.Proc, info *queue.QueuedPodInfo) {
 	switch {
 	case errors.Is(err, errNoNodesAvailable):
 		s.handleSchedulingFailure(p, info, schedulingFailure{reason: corev1.PodReasonUnschedulable, message: err.Error(),
-			nominatedNode: new(string)})
+			nominatedNode: s.nominationAfterError()})
 	case err != nil:
 		s.handleSchedulingFailure(p, info, schedulingFailure{reason: corev1.PodReasonSchedulerError, message: err.Error(),
-			nominatedNode: new(string)})
+			nominatedNode: s.nominationAfterError()})
 	case node == nil:
 		s.postFilter(p, state, info, &d)
 	default:

@@ -86,7 +86,11 @@ func (pl *DefaultPreemption) PostFilter(state *fwk.CycleState, pod *fwk.PodInfo,
 	if len(candidates) == 0 {
 		statuses.SetAbsentNodesStatus(statusPreemptionNotHelpful)
 		d := fwk.Diagnosis{NodeToStatus: &statuses}
-		return &fwk.PostFilterResult{}, pl.unschedulableStatus(d.FitErrorMessage(len(nodes), pl.features))
+		status := pl.unschedulableStatus(d.FitErrorMessage(len(nodes), pl.features))
+		if !pl.features.ClearNominationOnFailure && len(m.NodesForStatusCode(fwk.Unschedulable)) > 0 {
+			return nil, status // the pod keeps its nomination
+		}
+		return &fwk.PostFilterResult{}, status
 	}
 	best := pl.pickOneNodeForPreemption(candidates)
 	return &fwk.PostFilterResult{NominatedNodeName: best.node.Name(), Victims: best.victims}, nil
