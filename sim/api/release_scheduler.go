@@ -58,7 +58,7 @@ func schedulerBehaviorOf(minor int) SchedulerBehavior {
 		MaxUnschedulableFlag: minor >= 24,
 		// Source: internal/queue/scheduling_queue.go in v1.29 and v1.30.
 		RecordsAllEvents: minor <= 29,
-		// Source: buildQueueingHintMap in scheduler.go.
+		// An approximation of the plugins' EventsToRegister and, since v1.30, of buildQueueingHintMap in scheduler.go.
 		NodeAddImpliesUpdates:     minor >= 24,
 		ExistingAntiAffinityFirst: minor <= 18,
 		// Source: nodesWherePreemptionMightHelp in core/generic_scheduler.go, v1.11 and v1.12.

@@ -78,7 +78,7 @@ func (s *Scheduler) postFilter(p *sim.Proc, state *fwk.CycleState, info *queue.Q
 	f := schedulingFailure{reason: corev1.PodReasonUnschedulable, rejectingPlugins: d.UnschedulablePlugins}
 	f.messageWithoutPreemption = d.FitErrorMessage(nodes, s.features)
 	if status != nil {
-		d.PostFilterMsg = joinReasons(status.Reasons)
+		d.PostFilterMsg = strings.Join(status.Reasons, ", ")
 	}
 	f.message = d.FitErrorMessage(nodes, s.features)
 	if result != nil {
@@ -91,17 +91,6 @@ func (s *Scheduler) postFilter(p *sim.Proc, state *fwk.CycleState, info *queue.Q
 		}
 	}
 	s.handleSchedulingFailure(p, info, f)
-}
-
-func joinReasons(reasons []string) string {
-	text := ""
-	for i, reason := range reasons {
-		if i > 0 {
-			text += ", "
-		}
-		text += reason
-	}
-	return text
 }
 
 // schedulePod returns the best node for a pod. If no node fits, it returns nil and fills in the diagnosis d.
@@ -135,7 +124,7 @@ func (s *Scheduler) findNodesThatFitPod(state *fwk.CycleState, pod *fwk.PodInfo,
 			return nil, status.Err
 		}
 		s.lastFilterStatuses.SetAbsentNodesStatus(status)
-		d.PreFilterMsg = joinReasons(status.Reasons)
+		d.PreFilterMsg = strings.Join(status.Reasons, ", ")
 		d.AddPluginStatus(status)
 		return nil, nil
 	}

@@ -49,7 +49,8 @@ func defaultOptions(f *fwk.Features) Options {
 
 // Scheduler watches for unscheduled pods and assigns them to nodes.
 //
-// Models kube-scheduler's Scheduler (pkg/scheduler/scheduler.go, schedule_one.go, v1.36).
+// Models kube-scheduler's Scheduler (pkg/scheduler/scheduler.go, schedule_one.go, v1.36). Leaves out: retries of a failed
+// patch of a pod's status, which releases since v1.25 make.
 type Scheduler struct {
 	client   api.Client
 	scope    *sim.Scope

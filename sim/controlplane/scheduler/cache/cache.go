@@ -13,7 +13,8 @@ import (
 
 // Cache is the scheduler's view of the cluster's nodes and pods.
 //
-// Models kube-scheduler's cache (pkg/scheduler/backend/cache, v1.36).
+// Models kube-scheduler's cache (pkg/scheduler/backend/cache, v1.36). Leaves out: that releases before v1.25 forget an
+// assumed pod if its binding is not observed in time.
 type Cache struct {
 	features                  *fwk.Features
 	nodes                     map[string]*fwk.NodeInfo // includes nodes that are known only from their pods

@@ -2,7 +2,7 @@
 // a node while their binding is in flight.
 //
 // It leaves out snapshots, because a scheduling cycle takes place at a single instant of virtual time and can read the
-// cache directly. It also leaves out the expiry of assumed pods (durationToExpireAssumedPod is 0, meaning never, in
+// cache directly. It also leaves out the expiry of assumed pods, which releases up to v1.24 have (durationToExpireAssumedPod in
 // pkg/scheduler/scheduler.go).
 //
 // Invariants: a pod counts against at most one node; an assumed pod counts until its binding is observed or it is

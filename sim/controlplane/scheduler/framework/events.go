@@ -30,7 +30,6 @@ const (
 
 	Update = UpdateNodeAllocatable | UpdateNodeLabel | UpdateNodeTaint | UpdateNodeCondition | UpdateNodeAnnotation |
 		UpdatePodLabel | UpdatePodToleration | UpdatePodSchedulingGatesEliminated | updateOtherAction
-	All = Add | Delete | Update
 )
 
 // EventResource is the kind of resource that an event is about.
@@ -38,7 +37,6 @@ type EventResource string
 
 // The event resources. Pod events are reported as AssignedPod or UnscheduledPod; a plugin that registers Pod gets both.
 const (
-	WildCard              EventResource = "*"
 	Pod                   EventResource = "Pod"
 	AssignedPod           EventResource = "AssignedPod"
 	UnscheduledPod        EventResource = "UnscheduledPod"
@@ -55,19 +53,9 @@ type ClusterEvent struct {
 	Action   ActionType
 }
 
-// unschedulableTimeoutEvent is the wildcard event, which matches everything. Upstream uses it to requeue pods that have
-// waited too long.
-var unschedulableTimeoutEvent = ClusterEvent{WildCard, All}
-
-// IsWildCard reports whether e matches all events.
-func (e ClusterEvent) IsWildCard() bool { return e == unschedulableTimeoutEvent }
-
 // Matches reports whether the registered event e covers an event that happened (framework.MatchClusterEvents).
 func (e ClusterEvent) Matches(happened ClusterEvent) bool {
-	if e.IsWildCard() {
-		return true
-	}
-	covers := e.Resource == WildCard || e.Resource == happened.Resource ||
+	covers := e.Resource == happened.Resource ||
 		e.Resource == Pod && (happened.Resource == AssignedPod || happened.Resource == UnscheduledPod)
 	return covers && e.Action&happened.Action != 0 && happened.Action <= e.Action
 }

@@ -74,7 +74,7 @@ func (q *PriorityQueue) recordChangesDuringScheduling(changes ...fwk.ClusterChan
 }
 
 func (q *PriorityQueue) isEventOfInterest(event fwk.ClusterEvent) bool {
-	if event.IsWildCard() || !q.config.Features.RequeueOnlyOnPluginEvents {
+	if !q.config.Features.RequeueOnlyOnPluginEvents {
 		return true
 	}
 	for i := range q.queueingHints {
@@ -91,7 +91,7 @@ func (q *PriorityQueue) eventMayUngatePod(info *QueuedPodInfo, event fwk.Cluster
 		return true
 	}
 	for i := range q.queueingHints {
-		if r := &q.queueingHints[i]; r.plugin == info.gatingPlugin && r.event.Matches(event) && !event.IsWildCard() {
+		if r := &q.queueingHints[i]; r.plugin == info.gatingPlugin && r.event.Matches(event) {
 			return true
 		}
 	}
@@ -100,7 +100,7 @@ func (q *PriorityQueue) eventMayUngatePod(info *QueuedPodInfo, event fwk.Cluster
 
 // isPodWorthRequeuing asks the plugins that rejected the pod whether change may make it schedulable.
 func (q *PriorityQueue) isPodWorthRequeuing(info *QueuedPodInfo, change *fwk.ClusterChange) bool {
-	if len(info.UnschedulablePlugins) == 0 || change.Event.IsWildCard() || !q.config.Features.RequeueOnlyOnPluginEvents {
+	if len(info.UnschedulablePlugins) == 0 || !q.config.Features.RequeueOnlyOnPluginEvents {
 		return true
 	}
 	for i := range q.queueingHints {

@@ -131,10 +131,10 @@ func New(config Config) *PriorityQueue {
 	return q
 }
 
-// registerPluginEvents records the events that a plugin registers for. A plugin that registers for new nodes also gets taint and
-// label changes. Up to v1.31, a new node did not requeue pods that did not tolerate its taints, so they depended on the
-// taints' removal (and up to v1.23 they missed that too). Later releases keep the extra registration
-// (pkg/scheduler/scheduler.go buildQueueingHintMap).
+// registerPluginEvents records the events that a plugin registers for. Up to v1.31, a new node does not requeue pods that do not
+// tolerate its taints, so they depend on the taints' removal. Since v1.30, every plugin that registers for new nodes therefore
+// also gets taint changes (pkg/scheduler/scheduler.go buildQueueingHintMap). Before that, each plugin had its own list, often with
+// all node updates; NodeAddImpliesUpdates approximates those lists.
 func (q *PriorityQueue) registerPluginEvents(pl fwk.EnqueueExtensions) {
 	added, taints := false, false
 	for _, e := range pl.EventsToRegister() {
