@@ -77,6 +77,7 @@ type Options struct {
 	Width         int // of the window, in pixels; 1280 if zero
 	Dark          bool
 	ReducedMotion bool
+	Print         bool          // use the styles for paper
 	Timeout       time.Duration // for each call of a method of Page; a minute if zero
 }
 
@@ -197,8 +198,12 @@ func (p *Page) Emulate(options Options) {
 	if options.ReducedMotion {
 		motion = "reduce"
 	}
+	media := "screen"
+	if options.Print {
+		media = "print"
+	}
 	p.Do(chromedp.EmulateViewport(int64(options.Width), 800))
-	call(p, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
+	call(p, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Media: media, Features: []*emulation.MediaFeature{
 		{Name: "prefers-color-scheme", Value: scheme},
 		{Name: "prefers-reduced-motion", Value: motion},
 	}})

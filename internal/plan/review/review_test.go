@@ -202,3 +202,22 @@ func TestCellsOpenInABrowserAndPagesAreAccessible(t *testing.T) {
 		page.CheckAccessibility()
 	}
 }
+
+func TestAComparisonPrintsTheSameWhileACellIsOpen(t *testing.T) {
+	thorough.SkipUnlessFullSuite(t)
+	address := browsertest.Serve(t, map[string][]byte{"index.html": []byte(renderPage(t, exampleComparison("mine")))})
+	page := browsertest.Open(t, address, browsertest.Options{})
+	page.Click(".matrix .down button")
+	page.WaitForText(":popover-open pre", "ksim run")
+	page.Emulate(browsertest.Options{Print: true})
+	assert.False(t, page.IsTrue(`document.querySelector(':popover-open').checkVisibility()`), "it would cover the title")
+	assert.Contains(t, page.Text("main"), "ksim run first mine")
+}
+
+func TestPrintedNumbersDoNotCoverTheTextOfTheirCells(t *testing.T) {
+	thorough.SkipUnlessFullSuite(t)
+	address := browsertest.Serve(t, map[string][]byte{"index.html": []byte(renderPage(t, exampleComparison("mine")))})
+	page := browsertest.Open(t, address, browsertest.Options{Print: true})
+	assert.True(t, page.IsTrue(`[...document.querySelectorAll('td button i')].every(number =>
+		parseFloat(getComputedStyle(number.parentElement).paddingRight) > number.offsetWidth)`))
+}
