@@ -127,8 +127,11 @@ func (w *siteWriter) render(d *document, hasTerminal bool) (template.HTML, error
 	if err := reader.Convert([]byte(text), &out); err != nil {
 		return "", err
 	}
-	return template.HTML(htmlAccessibilityReplacer.Replace(out.String())), nil
+	return template.HTML(htmlAccessibilityReplacer.Replace(emptyTableHeadPattern.ReplaceAllString(out.String(), ""))), nil
 }
+
+// emptyTableHeadPattern matches the head of a table whose columns have no titles. Markdown has no table without a head.
+var emptyTableHeadPattern = regexp.MustCompile(`<thead>\s*<tr>\s*(<th[^>]*></th>\s*)+</tr>\s*</thead>`)
 
 // copyImages adds a document's linked images to the site.
 func (w *siteWriter) copyImages(d *document) error {

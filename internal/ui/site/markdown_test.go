@@ -27,3 +27,13 @@ func TestAPreviewHasWholeSentencesOfTheFirstParagraph(t *testing.T) {
 	assert.Equal(t, "One.", firstSentences("One. "+long))
 	assert.Equal(t, long, firstSentences(long+" Two."))
 }
+
+func TestATableWithoutTitlesHasNoHead(t *testing.T) {
+	w := &siteWriter{}
+	html, err := w.render(&document{markdown: "| | |\n|---|---|\n| a | b |\n"}, false)
+	require.NoError(t, err)
+	assert.NotContains(t, html, "<thead>")
+	html, err = w.render(&document{markdown: "| | title |\n|---|---|\n| a | b |\n"}, false)
+	require.NoError(t, err)
+	assert.Contains(t, html, "<th>title</th>")
+}
