@@ -2,6 +2,7 @@ package site
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,6 +46,14 @@ func TestOnlyTheDrillsOfAnExamSayThatTheyCountForIt(t *testing.T) {
 	assert.Contains(t, string(w.files["drills/node-repair/index.html"]), "kept for the exam")
 	assert.Contains(t, string(w.files["drills/lost-manifest/index.html"]), "Your task")
 	assert.NotContains(t, string(w.files["drills/lost-manifest/index.html"]), "kept for the exam")
+}
+
+func TestASealedDrillOfAnExamOffersNoHintAndSaysWhoseTimeItShows(t *testing.T) {
+	o, files := buildClassSite(t, t.TempDir(), &wasmEngine{})
+	page := string(files[o.personalExams[0].Drills[0].Path+"/index.html"])
+	assert.Contains(t, page, `data-command="done"`)
+	assert.NotContains(t, page, `data-command="hint"`)
+	assert.Contains(t, page, "The cluster has its own time")
 }
 
 func TestNoFileOfAClassSiteLeadsToAnotherStudentsPages(t *testing.T) {
@@ -136,4 +145,35 @@ func TestAStudentsOwnExamInBrowser(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, 7, result.Score)
 	assert.Empty(t, result.Notes)
+}
+
+// openClassSite serves the site of buildClassSite without an engine. It returns the page, Ann's exam and the site's address.
+func openClassSite(t *testing.T) (*browsertest.Page, *examSheet, string) {
+	t.Helper()
+	thorough.SkipUnlessFullSuite(t)
+	o, files := buildClassSite(t, t.TempDir(), &wasmEngine{})
+	root := browsertest.Serve(t, files)
+	ann := o.personalExams[0]
+	return browsertest.Open(t, root+ann.Path+"/", browsertest.Options{}), ann, root
+}
+
+func TestTheFileToHandInHasWhatWasTypedAfterItsPageWasLoaded(t *testing.T) {
+	page, ann, _ := openClassSite(t)
+	page.Click("#who button")
+	// The browser sends the first event after a change in another tab, and the second after the Back button.
+	for _, event := range []string{"storage", "pageshow"} {
+		session := "ksim: 1\nseed: 1\nstudent: ann\ntyped: [echo " + event + "]\n"
+		page.Evaluate(fmt.Sprintf(`new ExamAttempt('final', 'ann').storeDrill(%q, '', %q, false)`, ann.Drills[0].Name, session), nil)
+		page.Evaluate(fmt.Sprintf(`dispatchEvent(new Event(%q))`, event), nil)
+		assert.Equal(t, 1, strings.Count(page.Text("#exam"), "begun"))
+		assert.Contains(t, string(terminalPage{Page: page}.download("#hand-in")), "echo "+event)
+	}
+}
+
+func TestADrillThatIsOpenedOutsideItsExamSaysThatItDoesNotCount(t *testing.T) {
+	page, ann, root := openClassSite(t)
+	page.Navigate(root + ann.Drills[0].Path + "/")
+	assert.Contains(t, page.Text("#exam-time"), "does not count")
+	page.Navigate(root + ann.Drills[0].Path + "/?student=ann&exam=final")
+	assert.Contains(t, page.Text("#exam-time"), "90 of 90 minutes")
 }

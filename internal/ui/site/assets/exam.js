@@ -95,20 +95,33 @@ function showExamSheet(sheet, attempt, student) {
     return
   }
   showExamTime(attempt)
-  const {drills, done} = attempt.read()
   const items = [...sheet.querySelectorAll('[data-drill]')]
   const query = new URLSearchParams(location.search)
   query.set('student', student)
   query.set('exam', attempt.name)
   for (const item of items) {
     item.querySelector('a').search = query
+  }
+  const refresh = () => showExamProgress(items, attempt, student)
+  refresh()
+  addEventListener('storage', refresh) // A drill is open in another tab.
+  addEventListener('pageshow', refresh) // The Back button shows the page as it was left, without loading it again.
+}
+
+// showExamProgress marks the items of the drills that are begun or done, and offers what was typed so far to hand in.
+function showExamProgress(items, attempt, student) {
+  const {drills, done} = attempt.read()
+  for (const item of items) {
+    item.querySelector('b')?.remove()
     if (drills[item.dataset.drill]) {
       item.append(site.element('b', '', done[item.dataset.drill] ? ' ✓ done' : ' begun'))
     }
   }
-  const text = attempt.fileToHandIn(items.map(item => item.dataset.drill), Number(status.dataset.minutes) > 0)
+  const isTimed = Number(document.getElementById('exam-time').dataset.minutes) > 0
+  const text = attempt.fileToHandIn(items.map(item => item.dataset.drill), isTimed)
   if (text) {
     const link = document.getElementById('hand-in')
+    URL.revokeObjectURL(link.href)
     link.href = URL.createObjectURL(new Blob([text], {type: 'application/yaml'}))
     link.download = `${student}.yaml`
     link.textContent = link.download
@@ -134,6 +147,9 @@ function setUpExam() {
   if (!sheet) {
     if (student && address.has('exam')) {
       showExamTime(new ExamAttempt(address.get('exam'), student))
+    } else {
+      document.getElementById('exam-time').textContent = 'This attempt does not count for the exam. Open the drill from the exam’s page.'
+      document.getElementById('kept-for-exam').hidden = true
     }
     return
   }
