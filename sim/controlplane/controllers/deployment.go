@@ -142,16 +142,14 @@ func (dc *deploymentController) sync(p *sim.Proc, key api.Key) error {
 		return err
 	}
 	r := &rollout{deploymentController: dc, deployment: d, ownedReplicaSets: sets}
-	switch {
-	case d.DeletionTimestamp != nil:
+	if d.DeletionTimestamp != nil {
 		if err := r.splitReplicaSets(p, false); err != nil {
 			return err
 		}
 		return r.writeStatus(p, r.calculateStatus())
-	default:
-		if err := r.checkPaused(p); err != nil {
-			return err
-		}
+	}
+	if err := r.checkPaused(p); err != nil {
+		return err
 	}
 	if d.Spec.Paused {
 		return r.syncScale(p)
@@ -313,7 +311,8 @@ func (dc *deploymentController) shallowCopy(d *appsv1.Deployment) *appsv1.Deploy
 	return copied
 }
 
-// saveStatus writes the Deployment's status and adopts the resource version of the response.
+// saveStatus writes the Deployment's status and adopts the resource version of the response. It also saves the
+// annotations, because a status update of a Deployment applies its metadata (pkg/registry/apps/deployment).
 func (r *rollout) saveStatus(p *sim.Proc) error {
 	written := r.shallowCopy(r.deployment)
 	updated, err := api.UpdateStatus(p, r.client, written)

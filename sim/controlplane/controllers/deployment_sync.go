@@ -118,7 +118,7 @@ func (r *rollout) syncNewReplicaSetRevision(p *sim.Proc, revision int64) error {
 		changed = true
 	}
 	if changed {
-		return r.saveStatusAndAnnotations(p)
+		return r.saveStatus(p)
 	}
 	return nil
 }
@@ -157,10 +157,6 @@ func (r *rollout) updateLocalReplicaSet(updated *appsv1.ReplicaSet) {
 		r.newReplicaSet = updated
 	}
 }
-
-// saveStatusAndAnnotations writes the Deployment's status and annotations. A status update of a Deployment also applies
-// its metadata (pkg/registry/apps/deployment).
-func (r *rollout) saveStatusAndAnnotations(p *sim.Proc) error { return r.saveStatus(p) }
 
 func (r *rollout) setRevision(revision string) bool {
 	if r.deployment.Annotations[revisionAnnotation] == revision {
@@ -266,7 +262,7 @@ func (r *rollout) createNewReplicaSet(p *sim.Proc, revision int64) error {
 		changed = true
 	}
 	if changed {
-		return r.saveStatusAndAnnotations(p)
+		return r.saveStatus(p)
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -143,7 +142,7 @@ func sameSubsets(a, b []corev1.EndpointSubset) bool {
 	same := func(x, y corev1.EndpointAddress) bool {
 		return x.IP == y.IP && x.Hostname == y.Hostname && ptr.Equal(x.NodeName, y.NodeName) &&
 			x.TargetRef != nil && y.TargetRef != nil && x.TargetRef.UID == y.TargetRef.UID &&
-			strings.Compare(x.TargetRef.Name, y.TargetRef.Name) == 0
+			x.TargetRef.Name == y.TargetRef.Name
 	}
 	return slices.EqualFunc(a, b, func(x, y corev1.EndpointSubset) bool {
 		return slices.EqualFunc(x.Addresses, y.Addresses, same) &&

@@ -145,7 +145,7 @@ func (s *jobSync) checkFailedLegacy(newFailure bool) *batchv1.JobCondition {
 	tooMany := newFailure && s.active != replicasOf(s.job.Spec.Parallelism) && s.failed > limit
 	deadline := s.job.Spec.ActiveDeadlineSeconds
 	switch {
-	case tooMany || s.reachedRestartLimit(limit):
+	case tooMany || restartedTooOften(s.job, s.pods, limit):
 		return s.newCondition(batchv1.JobFailed, "BackoffLimitExceeded", "Job has reached the specified backoff limit")
 	case deadline == nil || s.job.Status.StartTime == nil || jobSuspended(s.job):
 		return nil

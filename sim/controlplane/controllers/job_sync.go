@@ -162,7 +162,7 @@ func (s *jobSync) checkFinished() *batchv1.JobCondition {
 	}
 	deadline := s.job.Spec.ActiveDeadlineSeconds
 	switch {
-	case s.failed > limit || s.reachedRestartLimit(limit):
+	case s.failed > limit || restartedTooOften(s.job, s.pods, limit):
 		return s.failureCondition("BackoffLimitExceeded", "Job has reached the specified backoff limit")
 	case deadline == nil || jobSuspended(s.job) || s.job.Status.StartTime == nil:
 		return nil
@@ -175,11 +175,7 @@ func (s *jobSync) checkFinished() *batchv1.JobCondition {
 	return nil
 }
 
-// reachedRestartLimit reports whether the container restarts of a Job with restartPolicy OnFailure have reached limit.
-func (s *jobSync) reachedRestartLimit(limit int32) bool {
-	return restartedTooOften(s.job, s.pods, limit)
-}
-
+// restartedTooOften reports whether the container restarts of a Job with restartPolicy OnFailure have reached limit.
 func restartedTooOften(job *batchv1.Job, pods []*corev1.Pod, limit int32) bool {
 	if job.Spec.Template.Spec.RestartPolicy != corev1.RestartPolicyOnFailure {
 		return false

@@ -21,10 +21,10 @@ import (
 // --pod-eviction-timeout. Leaves out: reconciliation of the beta labels.
 
 const (
-	// Retry count and delay for updating a node's health (nodelifecycle/scheduler NodeHealthUpdateRetry and
-	// retrySleepTime).
-	maxHealthUpdateAttempts = 5
-	healthUpdateRetryDelay  = 20 * time.Millisecond
+	// How many times a failed update of a node's health is retried after the first attempt, and the delay before each retry
+	// (nodelifecycle/scheduler NodeHealthUpdateRetry and retrySleepTime).
+	healthUpdateRetries    = 5
+	healthUpdateRetryDelay = 20 * time.Millisecond
 	// Number of workers for node and pod updates (nodelifecycle nodeUpdateWorkerSize and podUpdateWorkerSize).
 	nodeUpdateWorkerCount = 8
 	podUpdateWorkerCount  = 4
@@ -277,7 +277,7 @@ func (nc *nodeLifecycleController) updateNode(p *sim.Proc, h *nodeHealth) {
 		if observed, current, err = nc.tryUpdateNodeHealth(p, h, node); err == nil {
 			break
 		}
-		if try == maxHealthUpdateAttempts {
+		if try == healthUpdateRetries {
 			return
 		}
 		fresh, err := api.GetObject[*corev1.Node](p, nc.client, "", node.Name)

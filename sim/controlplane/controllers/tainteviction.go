@@ -183,7 +183,7 @@ func (tc *taintEvictionController) processPodOnNode(pod *corev1.Pod, taints []co
 	start := now
 	if scheduled := tc.scheduledEvictions[api.KeyOf(pod)]; scheduled != nil && !scheduled.fired {
 		start = scheduled.createdAt
-		if start.Add(wait) < now.Add(wait) {
+		if start < now { // as upstream, an earlier timer is kept even if the toleration has changed
 			return
 		}
 		tc.cancel(pod)
