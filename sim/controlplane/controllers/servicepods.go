@@ -65,6 +65,8 @@ func (sp *servicePodTracker) newQueue(limits controlplane.RetryRateLimits, batch
 		OnAdd:    func(s *corev1.Service) { q.Add(api.KeyOf(s)) },
 		OnUpdate: func(_, s *corev1.Service) { q.Add(api.KeyOf(s)) },
 		OnDelete: func(s *corev1.Service, _ bool) { q.Add(api.KeyOf(s)) },
+		// A relist also revives a Service that was dropped after its last retry.
+		OnUnchanged: func(s *corev1.Service) { q.Add(api.KeyOf(s)) },
 	})
 	return q
 }
