@@ -114,9 +114,10 @@ func (gcc *podGC) gcOrphaned(p *sim.Proc) {
 		gcc.gcOrphanedLegacy(p, missing)
 		return
 	}
+	nextDeadline := p.Now().Add(missingNodeGracePeriod)
 	for _, name := range missing {
 		if _, known := gcc.missingNodeDeadlines[name]; !known {
-			gcc.missingNodeDeadlines[name] = p.Now().Add(missingNodeGracePeriod)
+			gcc.missingNodeDeadlines[name] = nextDeadline
 		}
 	}
 	for name, q := range gcc.missingNodeDeadlines { // any order: each expired quarantine is removed independently
@@ -129,7 +130,7 @@ func (gcc *podGC) gcOrphaned(p *sim.Proc) {
 		if p.Now() < q {
 			continue
 		}
-		delete(gcc.missingNodeDeadlines, name)
+		gcc.missingNodeDeadlines[name] = nextDeadline // pods that survive this pass are retried after another quarantine
 		if _, err := api.GetObject[*corev1.Node](p, gcc.client, "", name); !api.IsNotFound(err) {
 			continue
 		}
