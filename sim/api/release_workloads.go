@@ -11,6 +11,7 @@ type WorkloadBehavior struct {
 	ScalingEventOldCountFirst      bool // the ScalingReplicaSet Event lists the previous count before the new one
 	JobReplacementPolicy           bool // a Job's podReplacementPolicy is defaulted and honored
 	JobFinalizers                  bool // Job pods are tracked with finalizers; if false, only existing pods are counted
+	JobAPIBackoff                  bool // API errors have their own backoff; if false, they share that of pod failures, which ends at 6m
 	JobReadyPods                   bool // Jobs have status.ready
 	JobFailurePolicy               bool // Jobs support podFailurePolicy
 	JobBackoffLimitPerIndex        bool
@@ -95,6 +96,7 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		JobReplacementPolicy:      minor >= 29, // gate JobPodReplacementPolicy: beta in v1.29, GA in v1.34
 		// gate JobTrackingWithFinalizers: off in v1.24, beta and on in v1.25, GA in v1.26
 		JobFinalizers:                 minor >= 25,
+		JobAPIBackoff:                 minor >= 28, // source: pkg/controller/job in v1.27 and v1.28
 		JobReadyPods:                  minor >= 24, // gate JobReadyPods: beta in v1.24, GA in v1.29
 		JobFailurePolicy:              minor >= 26, // gate JobPodFailurePolicy: beta in v1.26, GA in v1.31
 		JobBackoffLimitPerIndex:       minor >= 29, // gate JobBackoffLimitPerIndex: beta in v1.29, GA in v1.33

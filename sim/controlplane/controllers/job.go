@@ -26,8 +26,8 @@ const (
 	jobAPIBackoffMax = time.Minute
 	// jobBatchPeriod is how long pod events are batched before a Job is synced (pkg/controller/job syncJobBatchPeriod).
 	jobBatchPeriod = time.Second
-	// legacyJobBackoffMax is the maximum backoff in releases without Job finalizers (v1.24 pkg/controller/job
-	// MaxJobBackOff).
+	// legacyJobBackoffMax is the maximum backoff in releases that have one backoff for pod failures and API errors (v1.27
+	// pkg/controller/job MaxJobBackOff).
 	legacyJobBackoffMax = 6 * time.Minute
 	// maxUncountedPods limits the size of status.uncountedTerminatedPods (pkg/controller/job MaxUncountedPods).
 	maxUncountedPods = 500
@@ -55,7 +55,7 @@ type jobFailures struct {
 
 func newJobController(m *manager) *jobController {
 	limits := controlplane.RetryRateLimits{BaseDelay: jobAPIBackoff, MaxDelay: jobAPIBackoffMax}
-	if !m.release.JobFinalizers {
+	if !m.release.JobAPIBackoff {
 		limits = controlplane.RetryRateLimits{BaseDelay: jobBackoff, MaxDelay: legacyJobBackoffMax}
 	}
 	jm := &jobController{manager: m, jobs: informerFor[*batchv1.Job](m, api.Jobs), podControl: newPodControl(m,

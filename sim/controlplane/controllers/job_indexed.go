@@ -178,7 +178,8 @@ func (s *jobSync) nextIndexes(n int) (indexes []int, wait time.Duration) {
 		if last == nil {
 			return false
 		}
-		left := jobFailures{count: totalIndexFailures(last) + 1, lastFailureAt: podFinishTime(last)}.remainingBackoff(s.wallClockNow())
+		failures := jobFailures{count: totalIndexFailures(last) + 1, lastFailureAt: podFinishTime(last)}
+		left := failures.remainingBackoff(s.release, s.wallClockNow())
 		if left > 0 && (wait == 0 || left < wait) {
 			wait = left
 		}

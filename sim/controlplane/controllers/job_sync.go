@@ -256,7 +256,7 @@ func (s *jobSync) createOrDeletePods(p *sim.Proc) error {
 	missing = min(missing, burstReplicas)
 	wait, indexes := time.Duration(0), []int(nil)
 	if !s.hasBackoffLimitPerIndex() {
-		wait = s.backoff.remainingBackoff(s.wallClockNow())
+		wait = s.backoff.remainingBackoff(s.release, s.wallClockNow())
 	}
 	if isIndexedJob(s.job) && wait == 0 {
 		indexes, wait = s.nextIndexes(missing)

@@ -356,13 +356,16 @@ func (f jobFailures) withFinishedPods(succeeded, failed []*corev1.Pod) jobFailur
 
 // remainingBackoff returns the backoff left before the next pod may be created. The backoff is 10s from the last failure and
 // doubles with each failure.
-func (f jobFailures) remainingBackoff(now time.Time) time.Duration {
+func (f jobFailures) remainingBackoff(release *api.Release, now time.Time) time.Duration {
 	if f.count == 0 {
 		return 0
 	}
 	delay := jobBackoffMax
+	if !release.JobAPIBackoff {
+		delay = legacyJobBackoffMax
+	}
 	if f.count <= 10 {
-		delay = min(jobBackoff<<(f.count-1), jobBackoffMax)
+		delay = min(jobBackoff<<(f.count-1), delay)
 	}
 	return max(f.lastFailureAt.Add(delay).Sub(now), 0)
 }
