@@ -203,7 +203,7 @@ type NodeLifecycleBehavior struct {
 	PodEvictionTimeoutFlag        bool // --pod-eviction-timeout and --enable-taint-manager exist
 	SeparateTaintEviction         bool // taint-eviction-controller runs as a separate controller
 	SetsDisruptionTargetCondition bool // evicted pods get the DisruptionTarget condition
-	OutOfServiceTaint             bool // PodGC honors the node.kubernetes.io/out-of-service taint
+	OutOfServiceTaint             bool // PodGC and volume detaching honor the node.kubernetes.io/out-of-service taint
 	PodGCQuarantine               bool // PodGC waits for a missing node to reappear; if false, it lists all nodes on every pass
 	PodGCMarksFailed              bool // PodGC sets a pod's phase to Failed before deleting it
 	// pods bound to an already unreachable node are handled, and marking pods not ready is retried

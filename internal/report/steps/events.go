@@ -31,9 +31,12 @@ var simpleEvents = []simpleEvent{
 		return inflect(count, "{the volume is|{n} volumes are} detached from %s by force", nameOf(e.Related)),
 			fmt.Sprintf("its kubelet has not answered for %s (%s)", duration(e.Wait.Seconds()), e.Setting)
 	}},
-	{"FailedAttachVolume", "volume-wait", film.LensHeartbeats, notable, func(_ *sim.Event, pods string, count int) (string, string) {
-		return inflect(count, "%s {waits for its volume|wait for their volumes}", pods),
-			"a ReadWriteOnce volume can be attached to only one node"
+	{"FailedAttachVolume", "volume-wait", film.LensHeartbeats, notable, func(e *sim.Event, pods string, count int) (string, string) {
+		why := "a ReadWriteOnce volume can be attached to only one node"
+		if kindOf(e.Related) == "volumeattachment" {
+			why = "the controller manager could not create a VolumeAttachment"
+		}
+		return inflect(count, "%s {waits for its volume|wait for their volumes}", pods), why
 	}},
 	{"SuccessfulAttachVolume", "volume-attached", film.LensWrite, minor, func(_ *sim.Event, pods string, count int) (string, string) {
 		return inflect(count, "%s {gets its volume|get their volumes}", pods), ""

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -17,13 +18,22 @@ import (
 )
 
 // Models kube-controller-manager's attach-detach controller (pkg/controller/volume/attachdetach, v1.36): a
-// ReadWriteOnce volume is attached to one node at a time, and is detached when no pod on that node uses it: immediately
-// from a healthy node, and from an unhealthy one after six minutes or once it has the out-of-service taint. Leaves out:
-// per-node volume limits, volumes without a claim, the time a healthy node takes to unmount.
+// ReadWriteOnce volume is attached to one node at a time, and is detached when no pod on that node uses it: from a healthy
+// node once it has unmounted the volume, and from an unhealthy one after six minutes or, since v1.26, once it has the
+// out-of-service taint. A Ready node counts as having unmounted a volume when its kubelet has stopped the pod or, after a
+// forced deletion, at its next heartbeat. Leaves out: per-node volume limits, volumes without a claim, status.volumesInUse (so a
+// new controller manager does not know of earlier forced deletions), the time a healthy node takes to unmount, forced detaches
+// from Ready nodes up to v1.23, and holding back a retry when a pod or claim changes during the backoff.
 
 // maxWaitForUnmount is how long the controller waits before force-detaching a volume from an unhealthy node
 // (attach_detach_controller.go DefaultTimerConfig ReconcilerMaxWaitForUnmountDuration).
 const maxWaitForUnmount = 6 * time.Minute
+
+// Initial and maximum delay before a failed attach or detach is retried (pkg/util/goroutinemap/exponentialbackoff).
+const (
+	volumeOperationBackoff    = 500 * time.Millisecond
+	volumeOperationBackoffMax = 2*time.Minute + 2*time.Second
+)
 
 // attachDetachController attaches volumes to the nodes whose pods need them and detaches them afterward.
 type attachDetachController struct {
@@ -40,15 +50,19 @@ type attachDetachController struct {
 	delayedDetachEventIDs map[string]sim.EventID
 	// by pod UID: pods that got a Multi-Attach error, and the trace event of the delayed detach
 	multiAttachCauseByPod map[string]sim.EventID
+	// nodes that have sent no heartbeat since a running pod with a claim was force-deleted from them
+	awaitingHeartbeat map[string]bool
 }
 
 func newAttachDetachController(m *manager) *attachDetachController {
+	limits := controlplane.RetryRateLimits{BaseDelay: volumeOperationBackoff, MaxDelay: volumeOperationBackoffMax}
 	c := &attachDetachController{manager: m, claims: informerFor[*corev1.PersistentVolumeClaim](m, api.PersistentVolumeClaims),
 		volumes:     informerFor[*corev1.PersistentVolume](m, api.PersistentVolumes),
 		attachments: informerFor[*storagev1.VolumeAttachment](m, api.VolumeAttachments),
-		queue:       controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits()),
+		queue:       controlplane.NewWorkQueue[string](m.scope, limits),
 		events:      m.recorder("attachdetach-controller"), detachRequestedAt: map[string]sim.Time{},
-		multiAttachCauseByPod: map[string]sim.EventID{}, delayedDetachEventIDs: map[string]sim.EventID{}}
+		multiAttachCauseByPod: map[string]sim.EventID{}, delayedDetachEventIDs: map[string]sim.EventID{},
+		awaitingHeartbeat: map[string]bool{}}
 	c.podsWithClaims = m.pods.AddIndex(func(pod *corev1.Pod) string {
 		if api.UsesClaim(pod, "") {
 			return pod.Namespace
@@ -65,6 +79,9 @@ func newAttachDetachController(m *manager) *attachDetachController {
 		OnUpdate: func(_, pod *corev1.Pod) { c.podChanged(pod) },
 		OnDelete: func(pod *corev1.Pod, _ bool) {
 			delete(c.multiAttachCauseByPod, string(pod.UID))
+			if _, exists := c.nodes.GetByName("", pod.Spec.NodeName); exists && usesClaim(pod, "") { // the kubelet has not stopped it
+				c.awaitingHeartbeat[pod.Spec.NodeName] = true
+			}
 			c.podChanged(pod)
 		}})
 	c.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{
@@ -82,13 +99,11 @@ func newAttachDetachController(m *manager) *attachDetachController {
 			delete(c.delayedDetachEventIDs, a.Name)
 			c.attachmentChanged(a)
 		}})
-	m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{OnUpdate: func(old, node *corev1.Node) {
-		if len(c.detachRequestedAt) > 0 && (isNodeReady(old) != isNodeReady(node) || len(old.Spec.Taints) != len(node.Spec.Taints)) {
-			for i := range c.attachments.Len() {
-				if a := c.attachments.At(i); a.Spec.NodeName == node.Name {
-					c.attachmentChanged(a)
-				}
-			}
+	m.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{OnUpdate: c.nodeChanged,
+		OnDelete: func(node *corev1.Node, _ bool) { c.stopAwaitingHeartbeat(node.Name) }})
+	m.leases.AddHandler(controlplane.InformerHandler[*coordinationv1.Lease]{OnUpdate: func(old, lease *coordinationv1.Lease) {
+		if lease.Namespace == corev1.NamespaceNodeLease && !old.Spec.RenewTime.Equal(lease.Spec.RenewTime) {
+			c.stopAwaitingHeartbeat(lease.Name)
 		}
 	}})
 	return c
@@ -98,6 +113,34 @@ func (c *attachDetachController) run() {
 	c.whenSynced("persistentvolume-attach-detach", func(*sim.Proc) {
 		c.queue.RunRetrying("persistentvolume-attach-detach", 10, 0, c.sync)
 	}, c.pods, c.nodes, c.claims, c.volumes, c.attachments)
+}
+
+func (c *attachDetachController) nodeChanged(old, node *corev1.Node) {
+	if c.awaitingHeartbeat[node.Name] {
+		before, after := nodeCondition(old, corev1.NodeReady), nodeCondition(node, corev1.NodeReady)
+		if after != nil && (before == nil || !before.LastHeartbeatTime.Equal(&after.LastHeartbeatTime)) {
+			c.stopAwaitingHeartbeat(node.Name)
+		}
+	}
+	if len(c.detachRequestedAt) > 0 && (isNodeReady(old) != isNodeReady(node) || hasOutOfServiceTaint(old) != hasOutOfServiceTaint(node)) {
+		c.enqueueVolumesOf(node.Name)
+	}
+}
+
+// stopAwaitingHeartbeat is called when a node has sent a heartbeat or was deleted.
+func (c *attachDetachController) stopAwaitingHeartbeat(node string) {
+	if c.awaitingHeartbeat[node] {
+		delete(c.awaitingHeartbeat, node)
+		c.enqueueVolumesOf(node)
+	}
+}
+
+func (c *attachDetachController) enqueueVolumesOf(node string) {
+	for i := range c.attachments.Len() {
+		if a := c.attachments.At(i); a.Spec.NodeName == node {
+			c.attachmentChanged(a)
+		}
+	}
 }
 
 // podChanged queues the volumes of a scheduled pod.
@@ -189,6 +232,8 @@ func (c *attachDetachController) sync(p *sim.Proc, name string) error {
 		}
 		p.SetCause(cause)
 		if err := c.attach(p, pod, v); err != nil {
+			p.SetCause(cause)
+			c.recordAttachFailed(v, pod.Spec.NodeName, err)
 			return err
 		}
 		attachedNodes = append(attachedNodes, pod.Spec.NodeName)
@@ -213,8 +258,8 @@ func isMultiAttachAllowed(v *corev1.PersistentVolume) bool {
 		})
 }
 
-// mayDetach reports whether an unneeded attachment can be detached now. If not, it requeues the volume for when the
-// wait expires.
+// mayDetach reports whether an unneeded attachment can be detached now. If not, the volume is queued again when the
+// wait expires, or when its node sends a heartbeat or is no longer Ready.
 func (c *attachDetachController) mayDetach(volume string, a *storagev1.VolumeAttachment) bool {
 	since, known := c.detachRequestedAt[a.Name]
 	if !known {
@@ -222,10 +267,11 @@ func (c *attachDetachController) mayDetach(volume string, a *storagev1.VolumeAtt
 		c.detachRequestedAt[a.Name] = since
 	}
 	node, exists := c.nodes.GetByName("", a.Spec.NodeName)
-	if exists && (isNodeReady(node) || slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool {
-		return t.Key == corev1.TaintNodeOutOfService
-	})) || c.kernel.Broken("wait for unmount") {
+	if exists && c.release.OutOfServiceTaint && hasOutOfServiceTaint(node) || c.kernel.Broken("wait for unmount") {
 		return true
+	}
+	if exists && isNodeReady(node) {
+		return !c.awaitingHeartbeat[node.Name]
 	}
 	left := maxWaitForUnmount - c.kernel.Now().Sub(since)
 	event := sim.Event{Level: sim.LevelSignificant, Object: "persistentvolume/" + volume, Related: nodeTraceName(a.Spec.NodeName),
@@ -277,6 +323,18 @@ func (c *attachDetachController) recordAttached(a *storagev1.VolumeAttachment) {
 		}
 		c.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Reason: "SuccessfulAttachVolume",
 			Message: fmt.Sprintf("AttachVolume.Attach succeeded for volume %q ", v.Name), TraceEvent: trace})
+	}
+}
+
+// recordAttachFailed records a FailedAttachVolume Event for each pod that uses v on the node.
+func (c *attachDetachController) recordAttachFailed(v *corev1.PersistentVolume, node string, err error) {
+	message := fmt.Sprintf("AttachVolume.Attach failed for volume %q : kubernetes.io/csi: attacher.Attach failed: %v", v.Name, err)
+	trace := sim.Event{Level: sim.LevelDetail, Related: "volumeattachment/" + api.AttachmentName(v, node)}
+	for _, pod := range c.podsUsingVolume(v) {
+		if pod.Spec.NodeName == node {
+			c.events.Record(controlplane.Event{Resource: api.Pods, Object: pod, Type: corev1.EventTypeWarning,
+				Reason: "FailedAttachVolume", Message: message, TraceEvent: trace})
+		}
 	}
 }
 

@@ -88,13 +88,14 @@ func (gcc *podGC) gcTerminated(p *sim.Proc) {
 	}
 }
 
+func hasOutOfServiceTaint(node *corev1.Node) bool {
+	return slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeOutOfService })
+}
+
 // gcTerminating deletes the terminating pods of NotReady nodes that have the out-of-service taint.
 func (gcc *podGC) gcTerminating(p *sim.Proc) {
 	for _, node := range gcc.nodes.List() {
-		if len(node.Spec.Taints) == 0 || isNodeReady(node) || !slices.ContainsFunc(node.Spec.Taints,
-			func(t corev1.Taint) bool {
-				return t.Key == corev1.TaintNodeOutOfService
-			}) {
+		if !hasOutOfServiceTaint(node) || isNodeReady(node) {
 			continue
 		}
 		for _, pod := range gcc.podsByNode.Get(node.Name) {
