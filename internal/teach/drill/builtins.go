@@ -69,6 +69,14 @@ func (d *Drill) RunBuiltin(line string) (text string, answered bool) {
 	return text, true
 }
 
+// OwnCommands lists the commands that a drill adds to the shell, for its greeting. It has hint only if there are hints.
+func (d *Drill) OwnCommands() string {
+	if len(d.scenario.Hints) == 0 {
+		return "task, status, done, help"
+	}
+	return "task, status, hint, done, help"
+}
+
 // nextHint returns the next unused hint whose condition holds.
 func (d *Drill) nextHint() string {
 	for i, h := range d.scenario.Hints {

@@ -118,7 +118,7 @@ func (p *pageSession) greet(r *OpenRequest) {
 		if problem := s.Drill.InitialStateProblem; problem != "" {
 			p.streams.PrintNote("warning: this drill does not start as it should: %s", problem)
 		}
-		p.streams.PrintNote("Time passes only while a command runs.\nAlso: task, status, hint, done, help.")
+		p.streams.PrintNote("Time passes only while a command runs.\nAlso: %s.", s.Drill.Attempt.OwnCommands())
 	}
 	if len(s.Actions) > 0 {
 		p.streams.PrintNote("Typed so far:")

@@ -145,6 +145,6 @@ func runAtTerminal(s *cli.Streams, f *session.Session, drillChanged bool) error 
 		s.PrintNote("%s", drillChangedWarning)
 	}
 	printTypedSoFar(s, f)
-	s.PrintNote("Time passes only while a command runs. Also: task, status, hint, done, help.\n")
+	s.PrintNote("Time passes only while a command runs. Also: %s.\n", f.Drill.Attempt.OwnCommands())
 	return (&prompt.Prompt{Streams: s, Session: f}).RunInteractive()
 }

@@ -123,7 +123,7 @@ class ConsolePanel {
     this.body = site.element('div', 'console-body', this.bar, screenArea, this.touchControls)
     this.panel = site.element('div', 'console-panel', this.body)
     const help = site.element('p', 'console-help',
-      'Tab completes, Ctrl-C interrupts, ↑ and Ctrl-R recall commands. To leave the terminal, press Esc and then Tab.')
+      'At the prompt, Tab completes, Ctrl-C interrupts, ↑ and Ctrl-R recall commands. To leave the terminal, press Esc and then Tab.')
     help.id = 'console-help'
     this.downloads = site.element('ul', 'console-downloads')
     this.element = site.element('div', 'console', this.panel, help, this.downloads)
