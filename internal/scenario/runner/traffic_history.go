@@ -207,7 +207,7 @@ func (t *TrafficResult) recomputeTotals(now time.Duration) {
 // pause between two requests.
 func (t *TrafficResult) discountRequestInterval() {
 	// A heuristic: enough for the usual variation in latency, and less than a request that is missing or waits for an election.
-	tolerance := max(t.RequestInterval/2, 100*time.Millisecond)
+	tolerance := min(max(t.RequestInterval/2, 100*time.Millisecond), defaultSlowThreshold)
 	if t.Failed == 0 && len(t.Outages) == 0 && !t.LongestOutageGoesOn && t.LongestOutage < t.RequestInterval+tolerance {
 		t.LongestOutage = 0
 	}

@@ -52,7 +52,7 @@ func (r *runner) literalText(word *syntax.Word, io program.Streams) (string, err
 
 // Get implements expand.Environ.
 func (e *wordExpander) Get(name string) expand.Variable {
-	if exp, ok := e.patterns[name]; ok && !isEmpty(e.Get(exp.Param.Value)) {
+	if exp, ok := e.patterns[name]; ok && !e.isEmpty(exp.Param.Value) {
 		delete(e.patterns, name)
 		glob, err := expandWord(e.runner, exp.Exp.Word, e.streams, expand.Pattern) // escapes the quoted parts
 		e.recordError(err)
@@ -64,7 +64,11 @@ func (e *wordExpander) Get(name string) expand.Variable {
 	return e.environ.Get(name)
 }
 
-func isEmpty(v expand.Variable) bool { return v.Str == "" && len(v.List) == 0 && len(v.Map) == 0 }
+// isEmpty reports whether a variable is unset or empty. LINENO never is, but only the expand package knows its value.
+func (e *wordExpander) isEmpty(name string) bool {
+	v := e.Get(name)
+	return name != "LINENO" && v.Str == "" && len(v.List) == 0 && len(v.Map) == 0
+}
 
 func (e *wordExpander) substitute(w io.Writer, sub *syntax.CmdSubst) error {
 	expr, isArithmetic := e.arithmetic[sub]
@@ -176,7 +180,7 @@ func (e *wordExpander) rewriteOperand(exp *syntax.ParamExp) *syntax.Word {
 // deferPattern returns a word that yields the pattern of exp. The pattern is expanded only after what precedes it, as in ${y:=a}${x#$y},
 // and not at all if the variable is empty.
 func (e *wordExpander) deferPattern(exp syntax.ParamExp) *syntax.Word {
-	hidden := e.storeResult(expand.Variable{}, nil)
+	hidden := e.storeResult(stringVariable(""), nil)
 	if e.patterns == nil {
 		e.patterns = map[string]*syntax.ParamExp{}
 	}
