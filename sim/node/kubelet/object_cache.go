@@ -16,8 +16,8 @@ import (
 
 // Models the kubelet's cache of ConfigMaps and Secrets (pkg/kubelet/util/manager/watch_based_manager.go, v1.36): during an outage
 // it answers with what it knows, unless it has stopped watching an object that only environment variables use and that no
-// container start has needed for five minutes. Leaves out: the watches themselves. An object is read again at each use, so during
-// an outage a use takes up to a second and misses the changes since the previous one.
+// container start has needed for five minutes. Leaves out: the watches themselves. An object is read again at each use. If the
+// API server does not answer within a second (ten at a pod's first use), the use misses the changes since the previous one.
 
 const (
 	objectSyncTimeout    = time.Second // how long a reader waits for the cache (objectCache.Get)
@@ -25,6 +25,10 @@ const (
 	idleWatchSyncPeriods = 5           // a watch is idle after this many times syncFrequency (NewWatchBasedManager)
 	minWatchIdleTime     = time.Minute // minIdleTime
 )
+
+// firstReadTimeout replaces objectSyncTimeout at a pod's first use of an object. A heuristic: the real kubelet has watched all of a
+// pod's objects since before it needs them, so a slow API server must not cause old values or one failed sync for each object.
+const firstReadTimeout = 10 * time.Second
 
 // configMapOrSecretKey identifies a ConfigMap or a Secret.
 type configMapOrSecretKey struct {
@@ -139,10 +143,15 @@ func (r *objectReader) fetch(key configMapOrSecretKey) {
 	kl := r.kubelet
 	r.fetched = append(r.fetched, key)
 	request := key.getRequest()
-	request.Timeout = objectSyncTimeout
-	if held := kl.configMapSecretCache[key]; held != nil && kl.hasStoppedWatching(held) {
-		held.isSynced = false
-		request.ResourceVersion = "0" // like a new watch, this needs no answer from etcd
+	request.Timeout = firstReadTimeout
+	if held := kl.configMapSecretCache[key]; held != nil {
+		if _, hasRead := held.pods[r.pod.UID]; hasRead {
+			request.Timeout = objectSyncTimeout
+		}
+		if kl.hasStoppedWatching(held) {
+			held.isSynced = false
+			request.ResourceVersion = "0" // like a new watch, this needs no answer from etcd
+		}
 	}
 	resp, err := kl.client.Do(r.proc, request)
 	held := kl.configMapSecretCache[key]

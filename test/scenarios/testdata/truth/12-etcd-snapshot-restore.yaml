@@ -6,6 +6,9 @@ title: etcd is restored from a snapshot, and one member forgets to take part
 # back in the first list (2.7 s after the API server's start); kubelets end the containers of pods that are gone when they
 # list (2.7 s), and start those that are back (1 s later). The controller manager and the scheduler had exited 10 and 16 s
 # after the loss; their successors lead 16 to 18 s after their start.
+# The recorded kubelets were stand-ins, and all listed at the same moment. client-go's informers do not list: checked with
+# kube-apiserver v1.34.3, directly and through a proxy, they resume a silent watch and keep their objects. So this scenario
+# restarts the kubelets.
 duration: 6m
 cluster: {topology: stacked, controlPlanes: 3, workers: 4, loadBalancer: true}
 manifests:
@@ -84,6 +87,7 @@ steps:
     output: 'context deadline exceeded while waiting for connections to become ready"}\nError: context deadline exceeded'
   - {name: an API server on cp-1, at: 3m, on: cp-1, run: &serve mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/}
   - {name: and on cp-2, at: 3m, on: cp-2, run: *serve}
+  - {name: the kubelets restart, at: 3m20s, run: for n in 1 2 3 4; do ssh worker-$n systemctl restart kubelet; done}
   - {name: cp-3's etcd stops again, at: 3m30s, on: cp-3, run: mv /etc/kubernetes/manifests/etcd.yaml /root/}
   - {name: a new member of cp-3, at: 4m, on: cp-3, run: *restore}
   - {name: with its API server, at: 4m, on: cp-3, run: *serve}
@@ -94,15 +98,15 @@ expect:
   - name: what came after the snapshot is gone, and what went is back
     always: '!deployments.exists(d, d.metadata.name == "after") && pods.exists(p, p.metadata.name == "bare") && podsOf("web").size() == 4'
     between: [2m10s, 6m]
-  - name: the containers of what is gone run on without an API server
+  - name: the containers of what is gone run on, even when an API server is back
     always: 'machines.exists(m, machines[m].containers.exists(c, c.pod.startsWith("after-") && c.running))'
-    between: [1m, 3m]
-  - name: until their kubelets have a list again (2.7 s; with a back-off of up to 30 s after so long)
+    between: [1m, 3m20s]
+  - name: until their kubelets have a list again
     eventually: 't > duration("3m") && !machines.exists(m, machines[m].containers.exists(c, c.pod.startsWith("after-") && c.running))'
-    between: [3m2s700ms, 4m6s]
+    between: [3m20s, 3m30s]
   - name: the deleted pod runs again
     eventually: 't > duration("3m") && machines.exists(m, machines[m].containers.exists(c, c.pod == "bare" && c.running))'
-    between: [3m2s700ms, 4m6s]
+    between: [3m20s, 3m30s]
   - name: nobody leads before the locks' former holders have been silent for 15 s
     never: 'leaders("kube-controller-manager").size() + leaders("kube-scheduler").size() > 0'
     between: [3m, 3m17s]
