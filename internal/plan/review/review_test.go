@@ -203,7 +203,7 @@ func TestCellsOpenInABrowserAndPagesAreAccessible(t *testing.T) {
 	}
 }
 
-func TestAComparisonPrintsTheSameWhileACellIsOpen(t *testing.T) {
+func TestAnOpenCellDoesNotCoverThePrintedPage(t *testing.T) {
 	thorough.SkipUnlessFullSuite(t)
 	address := browsertest.Serve(t, map[string][]byte{"index.html": []byte(renderPage(t, exampleComparison("mine")))})
 	page := browsertest.Open(t, address, browsertest.Options{})
@@ -211,7 +211,7 @@ func TestAComparisonPrintsTheSameWhileACellIsOpen(t *testing.T) {
 	page.WaitForText(":popover-open pre", "ksim run")
 	page.Emulate(browsertest.Options{Print: true})
 	assert.False(t, page.IsTrue(`document.querySelector(':popover-open').checkVisibility()`), "it would cover the title")
-	assert.Contains(t, page.Text("main"), "ksim run first mine")
+	assert.True(t, page.IsTrue(`getComputedStyle(document.querySelector('.details:has(:popover-open)'), '::after').content.includes('missing')`))
 }
 
 func TestPrintedNumbersDoNotCoverTheTextOfTheirCells(t *testing.T) {

@@ -135,17 +135,28 @@ func (r *ScenarioRun) isMeantToFail(pod *corev1.Pod) bool {
 	})
 }
 
-// latestWarnings returns the latest Event of the type Warning for each object, by the object's UID.
+// latestWarnings returns the latest Event of the type Warning for each object, by the object's UID. It skips the Event that a
+// kubelet records when it has waited too long for a pod's volumes, unless there is no other, because that one names no cause.
 func (r *ScenarioRun) latestWarnings() map[types.UID]*corev1.Event {
 	latest := map[types.UID]*corev1.Event{}
 	for _, obj := range r.actualClusterState.Objects(api.Events) {
 		event := obj.(*corev1.Event)
 		known := latest[event.InvolvedObject.UID]
-		if event.Type == corev1.EventTypeWarning && (known == nil || !event.LastTimestamp.Before(&known.LastTimestamp)) {
+		switch {
+		case event.Type != corev1.EventTypeWarning:
+		case known == nil || isMountTimeout(known):
+			latest[event.InvolvedObject.UID] = event
+		case !isMountTimeout(event) && !event.LastTimestamp.Before(&known.LastTimestamp):
 			latest[event.InvolvedObject.UID] = event
 		}
 	}
 	return latest
+}
+
+// isMountTimeout reports whether an Event says that a pod's volumes were not mounted in time. Kubernetes gives it the same reason as
+// the Event of a failed mount, so only the message tells them apart.
+func isMountTimeout(event *corev1.Event) bool {
+	return event.Reason == "FailedMount" && strings.HasPrefix(event.Message, "Unable to attach or mount volumes")
 }
 
 // failureReason returns the error that keeps one of the workload's pods from starting, or "" if none is known. If pod is nil, it
