@@ -86,15 +86,13 @@ func NewInformer[T api.Object](client api.Client, config InformerConfig) *Inform
 	}
 }
 
-var defaultLibrary = api.ReleaseOf(api.DefaultMinor).LibraryBehavior
-
 // libraryOf returns the behavior of the client-go that the client's program was built with, or that of the default release if the
 // program has no Kubernetes version.
 func libraryOf(client api.Client) *api.LibraryBehavior {
 	if rest := unwrapRESTClient(client); rest != nil && rest.release != nil {
 		return &rest.release.LibraryBehavior
 	}
-	return &defaultLibrary
+	return &api.ReleaseOf(api.DefaultMinor).LibraryBehavior
 }
 
 // usesWatchList reports whether the client's release requests lists as the initial events of a watch (client-go
