@@ -150,6 +150,7 @@ func (o *Observation) readResult(run *runner.ScenarioRun, faultTime time.Duratio
 			return fmt.Errorf("a step failed: %s", strings.TrimSpace(step.Stderr))
 		}
 	}
+	var podRequests []runner.Request
 	for i := range result.Traffic {
 		switch probe := &result.Traffic[i]; probe.APIRequestKind {
 		case "write":
@@ -158,9 +159,14 @@ func (o *Observation) readResult(run *runner.ScenarioRun, faultTime time.Duratio
 			o.WriteSecondsAfter = medianLatency(probe.RequestsBetween(end-steadyStateWindow, end))
 		case "repair":
 			o.Impacts[Pods] = probeImpact(probe, faultTime, end)
+			podRequests = probe.RequestsBetween(faultTime, end)
 		default:
 			o.Impacts[Application] = probeImpact(probe, faultTime, end)
 		}
+	}
+	// The pod probe sends so few requests that all of its last ones may succeed by chance while the API still fails at random.
+	if o.Impacts[API].Outcome == Degraded && o.Impacts[Pods].Outcome == Interrupted && failuresKeepRecurring(podRequests) {
+		o.Impacts[Pods] = Impact{Outcome: Degraded}
 	}
 	if lostWrites > 0 && o.Impacts[API].Outcome == Down {
 		o.Impacts[API] = Impact{Outcome: NeedsRestore}
@@ -199,6 +205,31 @@ func probeImpact(probe *runner.TrafficResult, faultTime, end time.Duration) Impa
 		return Impact{Outcome: Unaffected}
 	}
 	return Impact{Outcome: Interrupted, Seconds: total.Round(100 * time.Millisecond).Seconds()}
+}
+
+// failuresKeepRecurring reports whether requests have failed again and again, with successes in between, and too few have succeeded
+// since the last failure to show that this is over.
+func failuresKeepRecurring(requests []runner.Request) bool {
+	const (
+		minRelapses = 3 // A heuristic: one fault may interrupt a probe up to three times, at the fault, a failover and an eviction.
+		// With random failures, a streak of successes is this many times as long as the mean streak about once in a thousand.
+		convincingStreak = 7
+	)
+	relapses, successesBetweenFailures, streak := 0, 0, 0
+	hasFailed := false
+	for _, request := range requests {
+		switch {
+		case request.Failed():
+			if hasFailed && streak > 0 {
+				relapses++
+				successesBetweenFailures += streak
+			}
+			hasFailed, streak = true, 0
+		case !request.Undecided():
+			streak++
+		}
+	}
+	return relapses >= minRelapses && streak*relapses < convincingStreak*successesBetweenFailures
 }
 
 // lastFailure returns when the last request that failed was sent.

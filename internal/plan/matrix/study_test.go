@@ -11,6 +11,7 @@ import (
 
 	"ksim/internal/report/layout"
 	"ksim/internal/scenario"
+	"ksim/internal/scenario/runner"
 	"ksim/internal/thorough"
 	"ksim/sim/cluster/spec"
 )
@@ -364,4 +365,21 @@ func TestVerdictDoesNotCallControlPlaneNodesWorkers(t *testing.T) {
 	c := compareIdeally(t, `cluster:
   machines: [{name: m1, roles: [control-plane, etcd, worker]}, {name: m2, roles: [control-plane, etcd, worker]}]`)
 	assert.Contains(t, c.Verdict[0], "API writes fail until the repair if any node or the only load balancer")
+}
+
+func TestFailuresKeepRecurring(t *testing.T) {
+	for outcomes, want := range map[string]bool{ // x is a failed request, and a dot a successful one
+		"xx.x.xx.x.x........x...x..........xx.x.x......": true,
+		"xx.x..x.x.xx.x................................": false, // the random failures have ended
+		"xxx...x..........................xx...........": false, // a fault, a failover and an eviction
+		"..............................................": false,
+	} {
+		requests := make([]runner.Request, len(outcomes))
+		for i, outcome := range outcomes {
+			if outcome == 'x' {
+				requests[i].Failure = 1
+			}
+		}
+		assert.Equal(t, want, failuresKeepRecurring(requests), outcomes)
+	}
 }
