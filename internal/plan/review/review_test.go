@@ -38,7 +38,8 @@ func exampleCluster(name string) *spec.ClusterSpec {
 
 // exampleComparison returns a comparison with one cell, whose effects come from two runs. name is part of every text in it.
 func exampleComparison(name string) *Document {
-	sets := matrix.CutSets{Scope: name, Sets: []matrix.CutSet{{Text: name, Outcome: matrix.Down, Example: []string{name}, Run: "ksim run cut-set " + name}}}
+	set := matrix.CutSet{Text: name, Outcome: matrix.Down, Example: []string{name}, Run: "ksim run cut-set " + name}
+	sets := matrix.CutSets{Scope: name, Sets: []matrix.CutSet{set}}
 	result := matrix.Cell{Outcome: matrix.Down, Notes: []string{name}, Effects: []matrix.Effect{
 		{Subject: matrix.API, Outcome: matrix.Down, Text: "DOWN", Case: name, Run: "ksim run first " + name},
 		{Subject: matrix.Pods, Outcome: matrix.Down, Text: "DOWN", Case: name, Run: "ksim run first " + name},
@@ -128,7 +129,8 @@ func TestPagesEscapeTheirInputAndLoadNothing(t *testing.T) {
 
 func TestComparisonAnswersFirstAndGivesEachRunOfACell(t *testing.T) {
 	page := renderPage(t, exampleComparison("mine"))
-	assertTextInOrder(t, page, "The verdict on mine", "The precondition of mine", "Not examined", "one zone API DOWN pods DOWN app 50 s", "The smallest sets",
+	assertTextInOrder(t, page, "The verdict on mine", "The precondition of mine", "Not examined",
+		"one zone API DOWN pods DOWN app 50 s", "The smallest sets",
 		"The topologies", "API writes fail until the repair. Pod replacements fail until the repair. ksim run first mine",
 		"Requests to mine are interrupted for 50 s. ksim run second mine", "ksim run cut-set mine")
 	assert.NotContains(t, page, "minutes a year")
@@ -169,7 +171,8 @@ func TestDrawingShowsRolesDisksAndLinks(t *testing.T) {
 	assertTextInOrder(t, string(picture), "zone a -1 control plane, etcd, worker", "zone c witness etcd fsync 20 ms",
 		"a–b: 2 ms one way", "b–c: 40 ms one way", "a–c: 40 ms one way")
 
-	managed := &spec.ClusterSpec{Servers: append(spec.ManagedControlPlane(), spec.NumberedMachines("w", 30, []string{"a"}, spec.RoleWorker)...)}
+	workers := spec.NumberedMachines("w", 30, []string{"a"}, spec.RoleWorker)
+	managed := &spec.ClusterSpec{Servers: append(spec.ManagedControlPlane(), workers...)}
 	picture, err = DrawingHTML(managed)
 	require.NoError(t, err)
 	assertTextInOrder(t, string(picture), "the provider", "zone a 30 workers")
@@ -211,7 +214,8 @@ func TestAnOpenCellDoesNotCoverThePrintedPage(t *testing.T) {
 	page.WaitForText(":popover-open pre", "ksim run")
 	page.Emulate(browsertest.Options{Print: true})
 	assert.False(t, page.IsTrue(`document.querySelector(':popover-open').checkVisibility()`), "it would cover the title")
-	assert.True(t, page.IsTrue(`getComputedStyle(document.querySelector('.details:has(:popover-open)'), '::after').content.includes('missing')`))
+	const openDetails = `document.querySelector('.details:has(:popover-open)')`
+	assert.True(t, page.IsTrue(`getComputedStyle(`+openDetails+`, '::after').content.includes('missing')`))
 }
 
 func TestPrintedNumbersDoNotCoverTheTextOfTheirCells(t *testing.T) {
