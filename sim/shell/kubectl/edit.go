@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/yaml"
 
 	"ksim/sim"
@@ -63,12 +64,41 @@ func (k *kubectl) editObjects(header string, shown map[string]any, save func(tex
 		k.Failf(0, "Edit cancelled, saved file was empty.")
 	default:
 		if err := save(string(text)); err != nil {
-			k.Failf(1, "%s\nA copy of your changes has been stored to %q", strings.TrimSuffix(k.fatalErrorMessage(err), "\n"), file)
-			return errors.New("Edit cancelled, no valid changes were saved.")
+			return k.reportUnsavedEdit(err, file)
 		}
 	}
 	disk.Remove(file)
 	return nil
+}
+
+// editPatchError is the failure of the request that saves an edited object, for another reason than invalid content.
+type editPatchError struct {
+	object *resourceInfo
+	cause  error
+}
+
+func (e *editPatchError) Error() string {
+	name := fmt.Sprintf("%s %q", e.object.resource.GroupResource(), e.object.name)
+	if apierrors.IsNotFound(e.cause) {
+		return name + " could not be found on the server"
+	}
+	return fmt.Sprintf("%s could not be patched: %v", name, e.cause)
+}
+
+func (e *editPatchError) Unwrap() error { return e.cause }
+
+// reportUnsavedEdit prints why an edit was not saved, and returns the command's error, which says how to go on with the edited file.
+func (k *kubectl) reportUnsavedEdit(err error, file string) error {
+	k.Failf(1, "%s", strings.TrimSuffix(k.fatalErrorMessage(err), "\n"))
+	switch patchFailed := errors.As(err, new(*editPatchError)); {
+	case patchFailed && apierrors.IsNotFound(err):
+		return &exitError{1, fmt.Sprintf("The edits you made on deleted resources have been saved to %q", file)}
+	case patchFailed:
+		return &exitError{1, fmt.Sprintf("You can run `kubectl replace -f %s` to try this update again.", file)}
+	}
+	k.Failf(1, "ksim: a real kubectl would reopen the editor now. Edit the object again, or correct the copy and apply it.")
+	k.Failf(1, "A copy of your changes has been stored to %q", file)
+	return errors.New("Edit cancelled, no valid changes were saved.")
 }
 
 func withoutComments(text []byte) []byte {
@@ -126,8 +156,11 @@ func (k *kubectl) saveEdited(found []*resourceInfo, text string) error {
 			continue
 		}
 		sent, err := k.patch(at, kind, patch, dryRunNone)
-		if err != nil {
+		if apierrors.IsInvalid(err) {
 			return err
+		}
+		if err != nil {
+			return &editPatchError{object: at, cause: err}
 		}
 		if err := k.printResult(sent, "edited", dryRunNone); err != nil {
 			return err

@@ -17,7 +17,19 @@ steps:
     at: 5s
     run: "KUBE_EDITOR='sed -i s/colour/a.b?c/' kubectl edit configmap c"
     exit: 1
-    output: 'A copy of your changes has been stored to "/tmp/kubectl-edit-[^"]*"\nerror: Edit cancelled, no valid changes'
+    output: 'would reopen the editor.*\nA copy of your changes has been stored to "/tmp/kubectl-edit-[^"]*"\nerror: Edit cancelled, no valid'
+  - name: the object is deleted while it is edited
+    run: |
+      kubectl create configmap d --from-literal=a=green
+      KUBE_EDITOR='kubectl delete configmap d; sed -i s/green/blue/' kubectl edit configmap d
+    exit: 1
+    output: 'error: configmaps "d" could not be found on the server\nThe edits you made on deleted resources have been saved to'
+  - name: the user may read the object but not change it
+    run: |
+      kubectl create clusterrolebinding reader --clusterrole view --user reader
+      KUBE_EDITOR='sed -i s/blue/red/' kubectl edit configmap c --as reader
+    exit: 1
+    output: 'error: configmaps "c" could not be patched: configmaps "c" is forbidden.*\nYou can run `kubectl replace -f /tmp/kubectl-edit-'
   - name: the control plane's parts answer for themselves
     at: 6s
     run: kubectl get cs
