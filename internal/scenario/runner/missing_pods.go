@@ -15,6 +15,7 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/node/containerd"
+	"ksim/sim/node/kubelet"
 )
 
 // MissingPods describes a workload that unexpectedly has too few working pods at time zero.
@@ -144,19 +145,13 @@ func (r *ScenarioRun) latestWarnings() map[types.UID]*corev1.Event {
 		known := latest[event.InvolvedObject.UID]
 		switch {
 		case event.Type != corev1.EventTypeWarning:
-		case known == nil || isMountTimeout(known):
+		case known == nil || kubelet.IsMountTimeout(known):
 			latest[event.InvolvedObject.UID] = event
-		case !isMountTimeout(event) && !event.LastTimestamp.Before(&known.LastTimestamp):
+		case !kubelet.IsMountTimeout(event) && !event.LastTimestamp.Before(&known.LastTimestamp):
 			latest[event.InvolvedObject.UID] = event
 		}
 	}
 	return latest
-}
-
-// isMountTimeout reports whether an Event says that a pod's volumes were not mounted in time. Kubernetes gives it the same reason as
-// the Event of a failed mount, so only the message tells them apart.
-func isMountTimeout(event *corev1.Event) bool {
-	return event.Reason == "FailedMount" && strings.HasPrefix(event.Message, "Unable to attach or mount volumes")
 }
 
 // failureReason returns the error that keeps one of the workload's pods from starting, or "" if none is known. If pod is nil, it

@@ -29,12 +29,6 @@ import (
 // (attach_detach_controller.go DefaultTimerConfig ReconcilerMaxWaitForUnmountDuration).
 const maxWaitForUnmount = 6 * time.Minute
 
-// Initial and maximum delay before a failed attach or detach is retried (pkg/util/goroutinemap/exponentialbackoff).
-const (
-	volumeOperationBackoff    = 500 * time.Millisecond
-	volumeOperationBackoffMax = 2*time.Minute + 2*time.Second
-)
-
 // attachDetachController attaches volumes to the nodes whose pods need them and detaches them afterward.
 type attachDetachController struct {
 	*manager
@@ -55,7 +49,7 @@ type attachDetachController struct {
 }
 
 func newAttachDetachController(m *manager) *attachDetachController {
-	limits := controlplane.RetryRateLimits{BaseDelay: volumeOperationBackoff, MaxDelay: volumeOperationBackoffMax}
+	limits := controlplane.RetryRateLimits{BaseDelay: api.VolumeRetryInitialDelay, MaxDelay: api.VolumeRetryMaxDelay}
 	c := &attachDetachController{manager: m, claims: informerFor[*corev1.PersistentVolumeClaim](m, api.PersistentVolumeClaims),
 		volumes:     informerFor[*corev1.PersistentVolume](m, api.PersistentVolumes),
 		attachments: informerFor[*storagev1.VolumeAttachment](m, api.VolumeAttachments),

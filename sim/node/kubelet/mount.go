@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -19,9 +20,15 @@ import (
 const (
 	mountPollInterval = 300 * time.Millisecond        // podAttachAndMountRetryInterval (volumemanager/volume_manager.go)
 	mountTimeout      = 2*time.Minute + 3*time.Second // podAttachAndMountTimeout
-	mountRetryInitial = 500 * time.Millisecond        // the initial delay of goroutinemap's exponentialbackoff
-	mountRetryMax     = 2*time.Minute + 2*time.Second
 )
+
+const mountTimeoutMessagePrefix = "Unable to attach or mount volumes: "
+
+// IsMountTimeout reports whether an Event says that a pod's volumes were not mounted in time. Kubernetes gives it the same reason as
+// the Event of a failed mount, so only the message tells them apart.
+func IsMountTimeout(event *corev1.Event) bool {
+	return event.Reason == "FailedMount" && strings.HasPrefix(event.Message, mountTimeoutMessagePrefix)
+}
 
 // mountOperation is the state of the attempts to mount a pod's volumes.
 type mountOperation struct {
@@ -43,7 +50,7 @@ func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) erro
 	}
 	began := p.Now()
 	if w.mount == nil || !w.mount.inBackground {
-		w.mount = &mountOperation{next: began, delay: mountRetryInitial}
+		w.mount = &mountOperation{next: began, delay: api.VolumeRetryInitialDelay}
 	}
 	m := w.mount
 	for {
@@ -67,8 +74,7 @@ func (kl *Kubelet) waitForMount(p *sim.Proc, w *podWorker, pod *corev1.Pod) erro
 		kl.scope.Go("mount", func(p *sim.Proc) { kl.retryMount(p, w, m) })
 	}
 	err := fmt.Errorf("unmounted volumes=[%s], unattached volumes=[], failed to process volumes=[]: context deadline exceeded", m.volume)
-	kl.recordPodEvent(pod, corev1.EventTypeWarning, "FailedMount", "Unable to attach or mount volumes: "+err.Error(),
-		sim.Event{Level: sim.LevelDetail})
+	kl.recordPodEvent(pod, corev1.EventTypeWarning, "FailedMount", mountTimeoutMessagePrefix+err.Error(), sim.Event{Level: sim.LevelDetail})
 	return err
 }
 
@@ -81,7 +87,7 @@ func (kl *Kubelet) retryMount(p *sim.Proc, w *podWorker, m *mountOperation) {
 		}
 		kl.tryMount(p, w, w.pod, m)
 	}
-	*m = mountOperation{next: p.Now(), delay: mountRetryInitial} // a sync takes over if a claim is not ready yet
+	*m = mountOperation{next: p.Now(), delay: api.VolumeRetryInitialDelay} // a sync takes over if a claim is not ready yet
 }
 
 // tryMount makes one attempt to mount a pod's volumes.
@@ -107,5 +113,5 @@ func (kl *Kubelet) tryMount(p *sim.Proc, w *podWorker, pod *corev1.Pod, m *mount
 	})
 	m.volume = volume
 	m.setUpFailed = !isClaim || errors.As(err, new(volumePathError))
-	m.next, m.delay = p.Now().Add(m.delay), min(2*m.delay, mountRetryMax)
+	m.next, m.delay = p.Now().Add(m.delay), min(2*m.delay, api.VolumeRetryMaxDelay)
 }
