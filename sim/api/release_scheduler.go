@@ -59,7 +59,7 @@ func schedulerBehaviorOf(minor int) SchedulerBehavior {
 		// Source: internal/queue/scheduling_queue.go in v1.29 and v1.30.
 		RecordsAllEvents: minor <= 29,
 		// An approximation of the plugins' EventsToRegister and, since v1.30, of buildQueueingHintMap in scheduler.go.
-		NodeAddImpliesUpdates:     minor >= 24,
+		NodeAddImpliesUpdates:     minor >= 22,
 		ExistingAntiAffinityFirst: minor <= 18,
 		// Source: nodesWherePreemptionMightHelp in core/generic_scheduler.go, v1.11 and v1.12.
 		PreemptsDespiteAffinity: minor <= 11,
