@@ -33,7 +33,7 @@ type flowEndpoint struct {
 // networkPoliciesAllow reports whether NetworkPolicies allow a new connection. If they do not, by is the trace event that wrote
 // the isolating policy.
 func (c *Cluster) networkPoliciesAllow(f hardware.Flow) (passes bool, by sim.EventID) {
-	policies := c.groundTruth.Objects(api.NetworkPolicies)
+	policies := c.groundTruth.PublishedObjects(api.NetworkPolicies)
 	if len(policies) == 0 || f.Source == f.Destination || c.kernel.Broken("NetworkPolicy") {
 		return true, 0
 	}
@@ -67,7 +67,7 @@ func (c *Cluster) flowEndpointAt(m *hardware.Machine, address string) flowEndpoi
 	}
 	if runtime := c.Containerd(m.Name); runtime != nil && address != m.IP() {
 		uid := runtime.PodUIDForIP(address)
-		for _, pod := range c.groundTruth.Objects(api.Pods) {
+		for _, pod := range c.groundTruth.PublishedObjects(api.Pods) {
 			if pod.GetUID() == uid {
 				return flowEndpoint{ip, pod.(*corev1.Pod)}
 			}
@@ -133,7 +133,7 @@ func (e *policyEvaluator) matchesPeer(peer networkingv1.NetworkPolicyPeer, in *n
 	case peer.NamespaceSelector == nil:
 		return other.pod.Namespace == in.Namespace
 	}
-	return slices.ContainsFunc(e.cluster.groundTruth.Objects(api.Namespaces), func(ns api.Object) bool {
+	return slices.ContainsFunc(e.cluster.groundTruth.PublishedObjects(api.Namespaces), func(ns api.Object) bool {
 		return ns.GetName() == other.pod.Namespace && selectorMatches(peer.NamespaceSelector, ns.GetLabels())
 	})
 }

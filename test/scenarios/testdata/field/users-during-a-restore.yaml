@@ -1,4 +1,4 @@
-# While the API server is stopped, nothing tells CoreDNS or kube-proxy that etcd is empty, or has an older state.
+# While the API server is stopped, nothing tells CoreDNS, kube-proxy or the network plugin that etcd is empty, or has an older state.
 ksim: 1
 name: users-during-a-restore
 cluster: {topology: single, install: systemd, workers: 1}
@@ -14,7 +14,23 @@ manifests:
     kind: Service
     metadata: {name: web}
     spec: {selector: {app: web}, ports: [{port: 80}]}
+    ---
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: private, labels: {app: private}}
+    spec: {containers: [{name: web, image: "nginx:1.28", ports: [{containerPort: 80}]}]}
+    ---
+    apiVersion: v1
+    kind: Service
+    metadata: {name: private}
+    spec: {selector: {app: private}, ports: [{port: 80}]}
+    ---
+    apiVersion: networking.k8s.io/v1
+    kind: NetworkPolicy
+    metadata: {name: private}
+    spec: {podSelector: {matchLabels: {app: private}}}
 traffic:
+  - {name: intruder, service: private, every: 2s, timeout: 1s, from: admin}
   - {name: users, service: web, every: 500ms}
   - {name: later, service: later, every: 500ms, begins: 30s}
 steps:
@@ -51,3 +67,4 @@ steps:
 expect:
   - {name: no request fails, finally: 'traffic["users"].failed == 0 && etcd.revision > 1000000000'}
   - {name: the newer Service works until the API server starts, at: 2m59s, that: 'traffic["later"].failed == 0'}
+  - {name: the NetworkPolicy is enforced all the time, finally: 'traffic["intruder"].ok == 0'}

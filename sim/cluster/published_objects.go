@@ -7,12 +7,12 @@ import (
 	"ksim/sim/cluster/truth"
 )
 
-// DNS servers learn about Services from the API servers, not from etcd. Normally that makes no difference, so ksim answers
-// lookups from etcd's data. But when that data is wiped or restored, they keep what they know until an API server tells them
-// otherwise. This file keeps a copy for that time.
+// DNS servers and network plugins learn about objects from the API servers, not from etcd. Normally that makes no difference, so ksim
+// resolves names and enforces NetworkPolicies from etcd's data. But when that data is wiped or restored, they keep what they know until
+// an API server tells them otherwise. This file keeps a copy for that time.
 
-// publishedResources are the resources from which the name of a Service is resolved.
-var publishedResources = []*api.Resource{api.Services, api.EndpointSlices}
+// publishedResources are the resources that are needed to resolve the name of a Service and to evaluate NetworkPolicies.
+var publishedResources = []*api.Resource{api.Services, api.EndpointSlices, api.NetworkPolicies, api.Pods, api.Namespaces}
 
 // PublishedObjects implements truth.ActualClusterState.
 func (w *groundTruth) PublishedObjects(res *api.Resource) []api.Object {
