@@ -96,7 +96,7 @@ func (k *kubectl) reportUnsavedEdit(err error, file string) error {
 	case patchFailed:
 		return &exitError{1, fmt.Sprintf("You can run `kubectl replace -f %s` to try this update again.", file)}
 	}
-	k.Failf(1, "ksim: a real kubectl would reopen the editor now. Edit the object again, or correct the copy and apply it.")
+	k.Failf(1, "The editor is not reopened here. Edit the object again, or correct the copy and apply it.")
 	k.Failf(1, "A copy of your changes has been stored to %q", file)
 	return errors.New("Edit cancelled, no valid changes were saved.")
 }

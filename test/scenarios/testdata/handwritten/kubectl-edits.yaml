@@ -17,7 +17,7 @@ steps:
     at: 5s
     run: "KUBE_EDITOR='sed -i s/colour/a.b?c/' kubectl edit configmap c"
     exit: 1
-    output: 'would reopen the editor.*\nA copy of your changes has been stored to "/tmp/kubectl-edit-[^"]*"\nerror: Edit cancelled, no valid'
+    output: 'is not reopened here.*\nA copy of your changes has been stored to "/tmp/kubectl-edit-[^"]*"\nerror: Edit cancelled, no valid'
   - name: the object is deleted while it is edited
     run: |
       kubectl create configmap d --from-literal=a=green
