@@ -3,6 +3,7 @@ package controllers
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -47,10 +48,37 @@ type endpointSliceController struct {
 	queue      *serviceQueue
 	reconciler endpointslice.Reconciler
 	events     *controlplane.EventRecorder
+
+	nodeChanges int                         // how often a Node was deleted or a Node's zone has changed
+	lastSyncs   map[api.Key]sliceSyncInputs // by Service, as its last complete sync left them
+}
+
+// sliceSyncInputs identifies the state of all that a sync reads besides the Service and its pods. A sync may restrict itself to the
+// changed pods only if it finds this state as the last sync left it.
+type sliceSyncInputs struct {
+	nodeChanges   int
+	sliceVersions map[string]string // resource versions by slice name
+}
+
+func (c *endpointSliceController) currentInputs(existing []*discoveryv1.EndpointSlice) sliceSyncInputs {
+	in := sliceSyncInputs{nodeChanges: c.nodeChanges, sliceVersions: make(map[string]string, len(existing))}
+	in.setVersions(existing)
+	return in
+}
+
+func (in sliceSyncInputs) setVersions(list []*discoveryv1.EndpointSlice) {
+	for _, slice := range list {
+		in.sliceVersions[slice.Name] = slice.ResourceVersion
+	}
+}
+
+func (in sliceSyncInputs) equal(other sliceSyncInputs) bool {
+	return in.nodeChanges == other.nodeChanges && maps.Equal(in.sliceVersions, other.sliceVersions)
 }
 
 func newEndpointSliceController(m *manager, sp *servicePodTracker) *endpointSliceController {
 	c := &endpointSliceController{manager: m, servicePodTracker: sp, events: m.recorder("endpoint-slice-controller"),
+		lastSyncs: map[api.Key]sliceSyncInputs{},
 		reconciler: endpointslice.Reconciler{Release: m.release, ControllerName: sliceControllerName,
 			MaxPerSlice: int(m.options.MaxEndpointsPerSlice), GetNode: func(name string) *corev1.Node {
 				node, _ := m.nodes.GetByName("", name)
@@ -62,7 +90,26 @@ func newEndpointSliceController(m *manager, sp *servicePodTracker) *endpointSlic
 	c.slices = newManagedSlices(m, sliceControllerName, func(service api.Key) {
 		c.queue.AddAfter(service, max(externalChangeSyncDelay, c.queue.batchPeriod))
 	})
+	c.countNodeChanges()
 	return c
+}
+
+// countNodeChanges counts the changes of Nodes that affect endpoints. As upstream, they do not queue any Service. A new Node matters
+// only if it has a zone, because a sync that skipped a pod for its missing Node is not complete.
+func (c *endpointSliceController) countNodeChanges() {
+	c.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
+		OnAdd: func(node *corev1.Node) {
+			if node.Labels[corev1.LabelTopologyZone] != "" {
+				c.nodeChanges++
+			}
+		},
+		OnUpdate: func(old, node *corev1.Node) {
+			if old.Labels[corev1.LabelTopologyZone] != node.Labels[corev1.LabelTopologyZone] {
+				c.nodeChanges++
+			}
+		},
+		OnDelete: func(*corev1.Node, bool) { c.nodeChanges++ },
+	})
 }
 
 func (c *endpointSliceController) run() {
@@ -75,6 +122,7 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 	service, ok := c.services.Get(key)
 	if !ok { // the garbage collector deletes the Service's slices
 		delete(c.queue.syncStateByService, key)
+		delete(c.lastSyncs, key)
 		c.slices.tracker.DeleteService(key)
 		return nil
 	}
@@ -86,8 +134,8 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 		return err
 	}
 	pods, trigger := c.takeChangedPods(c.queue, service)
-	// another client changed the slices, so recompute them from all pods
-	if pods.Changed != nil && !c.slices.tracker.HasNoExternalChanges(existing) {
+	inputs := c.currentInputs(existing)
+	if pods.Changed != nil && !inputs.equal(c.lastSyncs[key]) {
 		pods = endpointslice.SelectedPods{List: c.podsOf(service)}
 	}
 	cause := c.kernel.Cause()
@@ -98,10 +146,12 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 			setTriggerTimeAnnotation(slice.Annotations, trigger)
 		}
 	}
+	needed := len(change.Create) + len(change.Update)
 	if service.DeletionTimestamp != nil {
 		change.Create = nil // creating slices now would race with the garbage collector
 	}
-	if err = c.slices.write(p, "Service "+key.String(), change); err == nil {
+	written, err := c.slices.write(p, "Service "+key.String(), change)
+	if err == nil {
 		err = skipped
 	}
 	if err != nil {
@@ -111,6 +161,14 @@ func (c *endpointSliceController) sync(p *sim.Proc, key api.Key) error {
 				key, err), TraceEvent: sim.Event{Level: sim.LevelDetail}})
 		return err
 	}
+	if len(written) < needed { // the Service or its namespace is being deleted
+		return nil
+	}
+	for _, slice := range change.Delete {
+		delete(inputs.sliceVersions, slice.Name)
+	}
+	inputs.setVersions(written)
+	c.lastSyncs[key] = inputs
 	c.queue.markSynced(service)
 	return nil
 }
@@ -180,36 +238,41 @@ func (own *managedEndpointSlices) forService(service api.Key) ([]*discoveryv1.En
 	return list, nil
 }
 
-// write applies change one request at a time and stops at the first error. owner is used in error messages.
-func (own *managedEndpointSlices) write(p *sim.Proc, owner string, change endpointslice.SliceChanges) error {
+// write applies change one request at a time and stops at the first error. It returns the slices that it created or updated. owner is
+// used in error messages.
+func (own *managedEndpointSlices) write(p *sim.Proc, owner string,
+	change endpointslice.SliceChanges) ([]*discoveryv1.EndpointSlice, error) {
+	var written []*discoveryv1.EndpointSlice
 	cause := own.kernel.Cause()
 	for _, slice := range change.Create {
 		p.SetCause(cause)
 		created, err := api.CreateObject(p, own.client, slice)
 		if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
-			return nil
+			return written, nil
 		}
 		if err != nil {
-			return fmt.Errorf("failed to create EndpointSlice for %s: %w", owner, err)
+			return written, fmt.Errorf("failed to create EndpointSlice for %s: %w", owner, err)
 		}
 		own.tracker.Update(created)
+		written = append(written, created)
 	}
 	for _, slice := range change.Update {
 		p.SetCause(cause)
 		name := slice.Name
 		updated, err := api.UpdateObject(p, own.client, slice)
 		if err != nil {
-			return fmt.Errorf("failed to update %s EndpointSlice for %s: %w", name, owner, err)
+			return written, fmt.Errorf("failed to update %s EndpointSlice for %s: %w", name, owner, err)
 		}
 		own.tracker.Update(updated)
+		written = append(written, updated)
 	}
 	for _, slice := range change.Delete {
 		p.SetCause(cause)
 		if err := api.DeleteObject[*discoveryv1.EndpointSlice](p, own.client, api.KeyOf(slice),
 			api.DeleteOptions{}); err != nil {
-			return fmt.Errorf("failed to delete %s EndpointSlice for %s: %w", slice.Name, owner, err)
+			return written, fmt.Errorf("failed to delete %s EndpointSlice for %s: %w", slice.Name, owner, err)
 		}
 		own.tracker.ExpectDeletion(slice)
 	}
-	return nil
+	return written, nil
 }

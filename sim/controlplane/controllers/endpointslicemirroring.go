@@ -91,7 +91,7 @@ func (c *endpointSliceMirroring) sync(p *sim.Proc, key api.Key) error {
 		if err != nil {
 			return err
 		}
-		err = c.slices.write(p, "Endpoints "+key.String(), endpointslice.SliceChanges{Delete: existing})
+		_, err = c.slices.write(p, "Endpoints "+key.String(), endpointslice.SliceChanges{Delete: existing})
 		c.slices.tracker.DeleteService(key)
 		return err
 	}
@@ -114,5 +114,6 @@ func (c *endpointSliceMirroring) sync(p *sim.Proc, key api.Key) error {
 			"Endpoints subset. %d addresses were skipped", c.options.MirroringMaxEndpointsPerSubset,
 			skipped.OverCapacity+skipped.Invalid))
 	}
-	return c.slices.write(p, "Endpoints "+key.String(), change)
+	_, err = c.slices.write(p, "Endpoints "+key.String(), change)
+	return err
 }

@@ -63,7 +63,9 @@ func (rsc *replicaSetController) updatePodCounter(pod *corev1.Pod, sign int) {
 // adopted or released and minReadySeconds is 0.
 func (rsc *replicaSetController) cachedPodCount(rs *appsv1.ReplicaSet) (replicaSetPodCounts, bool) {
 	t := rsc.podCounters[rs.UID]
-	if t == nil || t.replicaSet.Generation != rs.Generation {
+	// After a restore of etcd, the same generation can have another template.
+	if t == nil || t.replicaSet.Generation != rs.Generation ||
+		!api.SameLabels(t.replicaSet.Spec.Template.Labels, rs.Spec.Template.Labels) {
 		t = &incrementalPodCounter{replicaSet: rs}
 		for _, pod := range rsc.podsByOwner.Get(string(rs.UID)) {
 			t.add(pod, 1)

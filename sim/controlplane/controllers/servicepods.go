@@ -36,8 +36,8 @@ type serviceQueue struct {
 
 // serviceSyncState tracks what has changed for a Service since its last sync.
 type serviceSyncState struct {
-	// the Service as of its last successful sync; nil if the last sync did not complete
-	lastSyncedService *corev1.Service
+	lastSyncCompleted bool
+	serviceChanged    bool                 // the Service has changed since the last sync began
 	changedPods       map[string]time.Time // pods changed since the last sync, with their previous Ready transition time
 }
 
@@ -61,12 +61,19 @@ func (sp *servicePodTracker) newQueue(limits controlplane.RetryRateLimits, batch
 	q := &serviceQueue{WorkQueue: controlplane.NewWorkQueue[api.Key](sp.scope, limits), batchPeriod: batch,
 		syncStateByService: map[api.Key]*serviceSyncState{}}
 	sp.queues = append(sp.queues, q)
+	enqueue := func(s *corev1.Service) {
+		key := api.KeyOf(s)
+		if state := q.syncStateByService[key]; state != nil {
+			state.serviceChanged = true
+		}
+		q.Add(key)
+	}
 	sp.services.AddHandler(controlplane.InformerHandler[*corev1.Service]{
-		OnAdd:    func(s *corev1.Service) { q.Add(api.KeyOf(s)) },
-		OnUpdate: func(_, s *corev1.Service) { q.Add(api.KeyOf(s)) },
-		OnDelete: func(s *corev1.Service, _ bool) { q.Add(api.KeyOf(s)) },
+		OnAdd:    enqueue,
+		OnUpdate: func(_, s *corev1.Service) { enqueue(s) },
+		OnDelete: func(s *corev1.Service, _ bool) { enqueue(s) },
 		// A relist also revives a Service that was dropped after its last retry.
-		OnUnchanged: func(s *corev1.Service) { q.Add(api.KeyOf(s)) },
+		OnUnchanged: enqueue,
 	})
 	return q
 }
@@ -78,12 +85,16 @@ func endpointChanged(old, pod *corev1.Pod) bool {
 		old.Status.PodIP != pod.Status.PodIP || old.UID != pod.UID
 }
 
+// nextSyncSeesChange reports whether a pod has changed in a way that does not queue its Services, but affects their next sync.
+func nextSyncSeesChange(old, pod *corev1.Pod) bool {
+	return !readyTransitionTime(old).Equal(readyTransitionTime(pod)) ||
+		pod.Status.PodIP != "" && (old.Spec.NodeName != pod.Spec.NodeName || old.Status.Phase != pod.Status.Phase)
+}
+
 // podChanged queues the Services affected by a pod change. old is nil for a new pod, and pod is nil for a deleted one.
 func (sp *servicePodTracker) podChanged(old, pod *corev1.Pod) {
 	changed := endpointChanged(old, pod)
-	before := readyTransitionTime(old)
-	after := readyTransitionTime(pod)
-	if !changed && before.Equal(after) && api.SameLabels(old.Labels, pod.Labels) {
+	if !changed && !nextSyncSeesChange(old, pod) && api.SameLabels(old.Labels, pod.Labels) {
 		return
 	}
 	name, namespace := cmp.Or(pod, old).Name, cmp.Or(pod, old).Namespace
@@ -100,7 +111,7 @@ func (sp *servicePodTracker) podChanged(old, pod *corev1.Pod) {
 		for _, q := range sp.queues {
 			if state := q.syncStateByService[key]; state != nil {
 				if _, noted := state.changedPods[name]; !noted {
-					state.changedPods[name] = before
+					state.changedPods[name] = readyTransitionTime(old)
 				}
 			}
 			if changed || was != is {
@@ -135,8 +146,8 @@ func (sp *servicePodTracker) takeChangedPods(q *serviceQueue, service *corev1.Se
 		return endpointslice.SelectedPods{List: sp.podsOf(service)}, service.CreationTimestamp.Time
 	}
 	changed := state.changedPods
-	needsFullSync := state.lastSyncedService != service
-	state.changedPods, state.lastSyncedService = map[string]time.Time{}, nil
+	needsFullSync := state.serviceChanged || !state.lastSyncCompleted
+	*state = serviceSyncState{changedPods: map[string]time.Time{}}
 	for name, before := range changed { // any order: the earliest time is kept and the pods are sorted below
 		pod, ok := sp.pods.GetByName(key.Namespace, name)
 		if !ok || !selectsPod(service, pod) {
@@ -159,7 +170,7 @@ func (sp *servicePodTracker) takeChangedPods(q *serviceQueue, service *corev1.Se
 // markSynced records that the endpoints of service reflect the pods returned by the last takeChangedPods.
 func (q *serviceQueue) markSynced(service *corev1.Service) {
 	if state := q.syncStateByService[api.KeyOf(service)]; state != nil {
-		state.lastSyncedService = service
+		state.lastSyncCompleted = true
 	}
 }
 

@@ -1,8 +1,6 @@
 package endpointslice
 
 import (
-	"slices"
-
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -82,11 +80,6 @@ func (t *GenerationTracker) IsCacheStale(service api.Key, list []*discoveryv1.En
 		}
 	}
 	return found < 0
-}
-
-// HasNoExternalChanges reports whether no slice in list is untracked or newer than the controller's last write.
-func (t *GenerationTracker) HasNoExternalChanges(list []*discoveryv1.EndpointSlice) bool {
-	return !slices.ContainsFunc(list, t.ShouldSync)
 }
 
 // HandleDeletion stops tracking a deleted slice and reports whether the deletion was expected.
