@@ -13,7 +13,7 @@ import (
 
 // Models the garbage collector's graph of owners (pkg/controller/garbagecollector/graph_builder.go, v1.36): an owner is
 // identified by its UID, and a reference is valid only if its kind, name and namespace also match. Leaves out:
-// conflicting references to an owner that has not been observed.
+// conflicting references to an owner that has not been observed, and the limit of 500 on the cache of absent owners.
 
 // ownerIdentity identifies an owner as a dependent's owner reference describes it. A namespaced owner is in the
 // dependent's namespace.
@@ -139,12 +139,8 @@ func (g *ownerGraph) setOwners(item *gcItem, owners []metav1.OwnerReference) {
 		}
 		owner := g.items[ref.UID]
 		if owner == nil {
-			to := ownerIdentityOf(ref, item.key.Namespace)
-			if _, gone := g.absentOwners[to]; gone {
-				g.collector.toDelete.Add(item.uid)
-				continue
-			}
-			owner = &gcItem{uid: ref.UID, virtual: true, firstOwnerReference: to}
+			// The owner may be in absentOwners and yet exist, after a restore of etcd.
+			owner = &gcItem{uid: ref.UID, virtual: true, firstOwnerReference: ownerIdentityOf(ref, item.key.Namespace)}
 			g.items[ref.UID] = owner
 			g.collector.toDelete.Add(ref.UID)
 		}
@@ -197,7 +193,10 @@ func (g *ownerGraph) removeItem(uid types.UID) {
 	cause := g.collector.kernel.Cause()
 	for _, d := range item.dependents {
 		if ref := findOwner(d.owners, uid); ref != nil {
-			g.absentOwners[ownerIdentityOf(*ref, d.key.Namespace)] = cause
+			owner := ownerIdentityOf(*ref, d.key.Namespace)
+			if _, known := g.absentOwners[owner]; !known || !item.virtual { // keep the owner's real deletion as the cause
+				g.absentOwners[owner] = cause
+			}
 		}
 		g.collector.toDelete.Add(d.uid)
 	}

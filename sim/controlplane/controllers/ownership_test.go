@@ -101,3 +101,28 @@ func TestEvictionTimerDoesNotApplyToRecreatedPod(t *testing.T) {
 	require.NotNil(t, b.pod("db-0"))
 	assert.Nil(t, b.pod("db-0").DeletionTimestamp)
 }
+
+// A restore of etcd brings back an owner that the garbage collector has seen deleted. Its dependent may be observed first.
+func TestRestoredDependentOfARestoredOwnerIsKept(t *testing.T) {
+	b := newFixture(t, 1, "v1.36")
+	owner := configMap("owner", "1")
+	dependent := configMap("dependent", "2", owner)
+	b.server.Put(owner)
+	b.server.Put(dependent)
+	b.start()
+	b.advanceTo(10 * time.Second)
+	b.server.Remove(owner)
+	b.advanceTo(20 * time.Second)
+	require.Nil(t, b.server.Get(api.ConfigMaps, "default", "dependent"))
+
+	b.server.Put(dependent)
+	b.server.Put(owner)
+	b.advanceTo(30 * time.Second)
+	require.NotNil(t, b.server.Get(api.ConfigMaps, "default", "dependent"))
+
+	b.server.Remove(owner)
+	b.advanceTo(40 * time.Second)
+	b.server.Put(dependent)
+	b.advanceTo(50 * time.Second)
+	assert.Nil(t, b.server.Get(api.ConfigMaps, "default", "dependent"), "without its owner, it is deleted")
+}
