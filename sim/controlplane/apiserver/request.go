@@ -264,6 +264,11 @@ func (q *request) dispatchVerb(p *sim.Proc) (*api.Response, error) {
 	case api.List:
 		return q.list(p)
 	case api.Create:
+		if q.Subresource != "" { // for an object, admitCreate does this
+			if err := q.admitNamespace(p); err != nil {
+				return nil, err
+			}
+		}
 		switch q.Subresource {
 		case "binding":
 			return q.bindPod(p)
