@@ -1,12 +1,14 @@
 package apiserver
 
 import (
+	"maps"
 	"slices"
 	"sort"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -18,7 +20,8 @@ import (
 
 // Models the controller of the kubernetes Service and its lease reconciler
 // (pkg/controlplane/controller/kubernetesservice, pkg/controlplane/reconcilers/lease.go, v1.36): each API server renews
-// its own etcd key with a TTL, and the Service's endpoints are built from the existing keys.
+// its own etcd key with a TTL, and the Service's endpoints are built from the existing keys. Leaves out: the removal of
+// its own stale key by a server that starts after a crash.
 
 const (
 	masterLeasePrefix         = "/registry/masterleases/"
@@ -38,9 +41,6 @@ type endpointReconciler struct {
 // run waits until the server is ready and then reconciles the endpoints once per endpointReconcileInterval.
 func (e *endpointReconciler) run(p *sim.Proc) {
 	s := e.server
-	if s.options.endpointReconciler == "none" {
-		return
-	}
 	for s.runHealthChecks(p, healthQuery{endpoint: "readyz"}).Status != 200 {
 		p.Sleep(readyPollInterval)
 	}
@@ -51,12 +51,19 @@ func (e *endpointReconciler) run(p *sim.Proc) {
 	}
 }
 
+// managesEndpoints reports whether the server maintains the Service's endpoints. It creates the Service in any case
+// (reconcilers/none.go).
+func (e *endpointReconciler) managesEndpoints() bool {
+	return e.server.options.endpointReconciler != "none"
+}
+
 func (e *endpointReconciler) syncOnce(p *sim.Proc) {
 	if e.stopped {
 		return
 	}
 	e.reconciling = true
-	if e.ensureService(p) == nil && e.server.renewLeaseKey(p, masterLeasePrefix+e.server.options.advertiseAddress) == nil {
+	if e.ensureService(p) == nil && e.managesEndpoints() &&
+		e.server.renewLeaseKey(p, masterLeasePrefix+e.server.options.advertiseAddress) == nil {
 		_ = e.reconcile(p) // a failure is retried in the next interval
 	}
 	e.reconciling = false
@@ -117,69 +124,101 @@ func (e *endpointReconciler) reconcile(p *sim.Proc) error {
 	if err != nil || len(ips) == 0 && !(e.stopped && e.server.release.LastAPIServerEndpointRemoved) {
 		return err
 	}
-	if err := e.writeEndpoints(p, ips); err != nil {
+	endpoints, err := e.writeEndpoints(p, ips)
+	if err != nil || endpoints == nil || !e.server.release.EndpointSlices {
 		return err
 	}
-	if !e.server.release.EndpointSlices {
-		return nil
-	}
-	return e.writeSlice(p, ips)
+	return e.writeSlice(p, sliceFromEndpoints(endpoints))
 }
 
-func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) error {
+// writeEndpoints makes the Endpoints list ips and returns them, or nil if they are missing while the server shuts down. As upstream, it
+// sets the ports only if there is not exactly one subset.
+func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) (*corev1.Endpoints, error) {
 	s := e.server
 	is, err := s.getFromCacheOrEtcd(p, api.Endpoints, metav1.NamespaceDefault, kubernetesServiceName)
 	old, _ := is.(*corev1.Endpoints)
-	if err != nil || old != nil && slices.Equal(endpointIPs(old), ips) {
-		return err
+	if err != nil || old == nil && e.stopped {
+		return nil, err
+	}
+	if old == nil {
+		old = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault}}
+	}
+	listsIPs := listsExactly(old, ips)
+	if listsIPs && old.Labels[discoveryv1.LabelSkipMirror] == "true" {
+		return old, nil
 	}
 	next := old.DeepCopy()
-	if old == nil {
-		next = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault,
-			Labels: map[string]string{discoveryv1.LabelSkipMirror: "true"}}}
-	}
-	next.Subsets = nil
-	if len(ips) > 0 {
-		subset := corev1.EndpointSubset{Ports: []corev1.EndpointPort{{Name: "https", Port: int32(s.options.securePort),
-			Protocol: corev1.ProtocolTCP}}}
+	metav1.SetMetaDataLabel(&next.ObjectMeta, discoveryv1.LabelSkipMirror, "true")
+	switch {
+	case len(ips) == 0:
+		next.Subsets = nil
+	case !listsIPs:
+		if len(next.Subsets) != 1 {
+			next.Subsets = []corev1.EndpointSubset{{Ports: []corev1.EndpointPort{{Name: "https", Port: int32(s.options.securePort),
+				Protocol: corev1.ProtocolTCP}}}}
+		}
+		next.Subsets[0].Addresses = nil
 		for _, ip := range ips {
-			subset.Addresses = append(subset.Addresses, corev1.EndpointAddress{IP: ip})
-		}
-		next.Subsets = []corev1.EndpointSubset{subset}
-	}
-	return e.write(p, api.Endpoints, next)
-}
-
-func endpointIPs(e *corev1.Endpoints) []string {
-	var ips []string
-	for i := range e.Subsets {
-		for _, a := range e.Subsets[i].Addresses {
-			ips = append(ips, a.IP)
+			next.Subsets[0].Addresses = append(next.Subsets[0].Addresses, corev1.EndpointAddress{IP: ip})
 		}
 	}
-	return ips
+	return next, e.write(p, api.Endpoints, next)
 }
 
-func (e *endpointReconciler) writeSlice(p *sim.Proc, ips []string) error {
+// listsExactly reports whether e has a single subset whose ready addresses are ips, which are sorted. Without ips, it must have none.
+func listsExactly(e *corev1.Endpoints, ips []string) bool {
+	if len(ips) == 0 {
+		return len(e.Subsets) == 0
+	}
+	if len(e.Subsets) != 1 {
+		return false
+	}
+	var listed []string
+	for _, a := range e.Subsets[0].Addresses {
+		listed = append(listed, a.IP)
+	}
+	slices.Sort(listed)
+	return slices.Equal(listed, ips)
+}
+
+// sliceFromEndpoints returns the EndpointSlice that corresponds to the kubernetes Endpoints (reconcilers/endpointsadapter.go).
+func sliceFromEndpoints(e *corev1.Endpoints) *discoveryv1.EndpointSlice {
+	slice := &discoveryv1.EndpointSlice{AddressType: discoveryv1.AddressTypeIPv4, ObjectMeta: metav1.ObjectMeta{Name: e.Name,
+		Namespace: e.Namespace, Labels: map[string]string{discoveryv1.LabelServiceName: e.Name}}}
+	if len(e.Subsets) == 0 {
+		return slice
+	}
+	subset := &e.Subsets[0]
+	for _, port := range subset.Ports {
+		slice.Ports = append(slice.Ports, discoveryv1.EndpointPort{Name: &port.Name, Protocol: &port.Protocol, Port: &port.Port})
+	}
+	for i, a := range slices.Concat(subset.Addresses, subset.NotReadyAddresses) {
+		slice.Endpoints = append(slice.Endpoints, discoveryv1.Endpoint{Addresses: []string{a.IP}, NodeName: a.NodeName,
+			TargetRef: a.TargetRef, Conditions: discoveryv1.EndpointConditions{Ready: ptr.To(i < len(subset.Addresses))}})
+	}
+	return slice
+}
+
+// writeSlice stores next, unless the existing slice has the same labels, ports and endpoints.
+func (e *endpointReconciler) writeSlice(p *sim.Proc, next *discoveryv1.EndpointSlice) error {
 	s := e.server
-	is, err := s.getFromCacheOrEtcd(p, api.EndpointSlices, metav1.NamespaceDefault, kubernetesServiceName)
-	old, _ := is.(*discoveryv1.EndpointSlice)
-	same := func(e discoveryv1.Endpoint, ip string) bool { return len(e.Addresses) == 1 && e.Addresses[0] == ip }
-	if err != nil || old != nil && slices.EqualFunc(old.Endpoints, ips, same) {
+	is, err := s.getFromCacheOrEtcd(p, api.EndpointSlices, next.Namespace, next.Name)
+	if err != nil {
 		return err
 	}
-	next := old.DeepCopy()
-	if old == nil {
-		next = &discoveryv1.EndpointSlice{AddressType: discoveryv1.AddressTypeIPv4,
-			ObjectMeta: metav1.ObjectMeta{Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault,
-				Labels: map[string]string{discoveryv1.LabelServiceName: kubernetesServiceName}},
-			Ports: []discoveryv1.EndpointPort{{Name: ptr.To("https"), Protocol: ptr.To(corev1.ProtocolTCP),
-				Port: ptr.To(int32(s.options.securePort))}}}
-	}
-	next.Endpoints = nil
-	for _, ip := range ips {
-		next.Endpoints = append(next.Endpoints, discoveryv1.Endpoint{Addresses: []string{ip},
-			Conditions: discoveryv1.EndpointConditions{Ready: ptr.To(true)}})
+	old, _ := is.(*discoveryv1.EndpointSlice)
+	switch {
+	case old == nil:
+	case old.AddressType != next.AddressType: // the field is immutable
+		if _, err := s.doLoopbackRequest(p, &api.Request{Verb: api.Delete, Resource: api.EndpointSlices, Namespace: next.Namespace,
+			Name: next.Name}); err != nil {
+			return err
+		}
+	case maps.Equal(old.Labels, next.Labels) && equality.Semantic.DeepEqual(old.Ports, next.Ports) &&
+		equality.Semantic.DeepEqual(old.Endpoints, next.Endpoints):
+		return nil
+	default:
+		next.ResourceVersion = old.ResourceVersion
 	}
 	return e.write(p, api.EndpointSlices, next)
 }
@@ -245,6 +284,9 @@ func (e *endpointReconciler) ensureService(p *sim.Proc) error {
 // removeSelf removes this server from the kubernetes Service's endpoints during shutdown.
 func (e *endpointReconciler) removeSelf(p *sim.Proc) {
 	e.stopped = true
+	if !e.managesEndpoints() {
+		return
+	}
 	e.server.runShutdownHook(p, "leave endpoints", func(p *sim.Proc) {
 		for e.reconciling {
 			e.reconcileDoneSignal.Wait(p, sim.NoTimeout)

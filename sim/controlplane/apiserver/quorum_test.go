@@ -300,3 +300,13 @@ func TestServerWithDeadLocalEtcdServesOnlyFromCache(t *testing.T) {
 	require.NoError(t, cached.err)
 	assert.False(t, w.ended, "open watches stay open and silent")
 }
+
+func endpointIPs(e *corev1.Endpoints) []string {
+	var ips []string
+	for _, subset := range e.Subsets {
+		for _, a := range subset.Addresses {
+			ips = append(ips, a.IP)
+		}
+	}
+	return ips
+}
