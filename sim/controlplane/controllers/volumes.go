@@ -35,6 +35,8 @@ type volumeController struct {
 	classes *controlplane.Informer[*storagev1.StorageClass]
 	queue   *controlplane.WorkQueue[api.Key] // keys of claims and volumes; a volume's key has no namespace
 	events  *controlplane.EventRecorder
+
+	volumesByClaim *controlplane.Index[*corev1.PersistentVolume] // by the UID in spec.claimRef
 }
 
 func newVolumeController(m *manager) *volumeController {
@@ -43,6 +45,12 @@ func newVolumeController(m *manager) *volumeController {
 		classes: informerFor[*storagev1.StorageClass](m, api.StorageClasses),
 		queue:   controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events:  m.recorder("persistentvolume-controller")}
+	c.volumesByClaim = c.volumes.AddIndex(func(v *corev1.PersistentVolume) string {
+		if v.Spec.ClaimRef == nil {
+			return ""
+		}
+		return string(v.Spec.ClaimRef.UID)
+	})
 	c.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{
 		OnAdd: func(claim *corev1.PersistentVolumeClaim) { c.queue.Add(api.KeyOf(claim)) },
 		OnUpdate: func(old, claim *corev1.PersistentVolumeClaim) {
@@ -50,12 +58,11 @@ func newVolumeController(m *manager) *volumeController {
 			if name := claim.Spec.VolumeName; name != "" && name != old.Spec.VolumeName { // the volume's phase can now become Bound
 				c.queue.Add(api.Key{Name: name})
 			}
-		},
-		OnDelete: func(claim *corev1.PersistentVolumeClaim, _ bool) {
-			if claim.Spec.VolumeName != "" {
-				c.queue.Add(api.Key{Name: claim.Spec.VolumeName})
+			if old.UID != claim.UID { // the claim was replaced while the informer was not watching
+				c.claimDeleted(old)
 			}
 		},
+		OnDelete: func(claim *corev1.PersistentVolumeClaim, _ bool) { c.claimDeleted(claim) },
 	})
 	c.volumes.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolume]{
 		OnAdd:    func(v *corev1.PersistentVolume) { c.volumeChanged(v) },
@@ -74,6 +81,13 @@ func (c *volumeController) run() {
 			return c.syncClaim(p, key)
 		})
 	}, c.claims, c.volumes, c.classes, c.nodes)
+}
+
+// claimDeleted queues the volumes that refer to a claim.
+func (c *volumeController) claimDeleted(claim *corev1.PersistentVolumeClaim) {
+	for _, v := range c.volumesByClaim.Get(string(claim.UID)) {
+		c.queue.Add(api.KeyOf(v))
+	}
 }
 
 // volumeChanged queues a volume and the claims that it might be bound to.
@@ -99,9 +113,11 @@ func (c *volumeController) syncVolume(p *sim.Proc, name string) error {
 	}
 	phase := corev1.VolumeAvailable
 	if ref := v.Spec.ClaimRef; ref != nil && ref.UID != "" {
-		claim, exists := c.claims.GetByName(ref.Namespace, ref.Name)
+		claim, err := c.claimOf(p, v)
 		switch {
-		case !exists || claim.UID != ref.UID:
+		case err != nil:
+			return err
+		case claim == nil:
 			phase = corev1.VolumeReleased
 		case claim.Spec.VolumeName == v.Name:
 			phase = corev1.VolumeBound
@@ -139,6 +155,30 @@ func (c *volumeController) syncVolume(p *sim.Proc, name string) error {
 		return err
 	}
 	return nil
+}
+
+// claimOf returns the claim whose UID is in a volume's claimRef, or nil if it has been deleted. The cache of claims can lag behind
+// that of volumes, so the API server has the last word before a volume is released (syncVolume).
+func (c *volumeController) claimOf(p *sim.Proc, v *corev1.PersistentVolume) (*corev1.PersistentVolumeClaim, error) {
+	ref := v.Spec.ClaimRef
+	claim, isCached := c.claims.GetByName(ref.Namespace, ref.Name)
+	if isCached && claim.UID == ref.UID {
+		return claim, nil
+	}
+	if !isCached && (v.Status.Phase == corev1.VolumeReleased || v.Status.Phase == corev1.VolumeFailed) {
+		return nil, nil
+	}
+	claim, err := api.GetObject[*corev1.PersistentVolumeClaim](p, c.client, ref.Namespace, ref.Name)
+	switch {
+	case api.IsNotFound(err):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case claim.UID != ref.UID:
+		return nil, nil
+	}
+	c.queue.AddAfter(api.KeyOf(v), pvResyncPeriod) // the claim may be deleted before the informer has seen it
+	return claim, nil
 }
 
 // whyUndeletable returns why a volume cannot be deleted, or "" if it can (findDeletablePlugin, and pkg/volume/hostpath). No plugin

@@ -1,0 +1,84 @@
+package controllers
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/sim/api"
+)
+
+// newVolumeFixture starts the controllers with the StorageClass standard.
+func newVolumeFixture(t *testing.T, provisioner string) *controllerFixture {
+	b := newFixture(t, 1, "v1.36")
+	b.server.Put(&storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "standard"}, Provisioner: provisioner})
+	b.start()
+	b.letControllersReact()
+	return b
+}
+
+// addClaim creates the claim data.
+func (b *controllerFixture) addClaim() *corev1.PersistentVolumeClaim {
+	return b.server.Put(&corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "data"},
+		Spec: corev1.PersistentVolumeClaimSpec{StorageClassName: new("standard")}}).(*corev1.PersistentVolumeClaim)
+}
+
+// addVolume creates or overwrites the volume disk.
+func (b *controllerFixture) addVolume(claimRef *corev1.ObjectReference) {
+	b.server.Put(&corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "disk"},
+		Spec:   corev1.PersistentVolumeSpec{StorageClassName: "standard", ClaimRef: claimRef},
+		Status: corev1.PersistentVolumeStatus{Phase: corev1.VolumeAvailable}})
+}
+
+func (b *controllerFixture) onlyClaim() *corev1.PersistentVolumeClaim {
+	claims := b.server.List(api.PersistentVolumeClaims)
+	require.Len(b.t, claims, 1)
+	return claims[0].(*corev1.PersistentVolumeClaim)
+}
+
+func (b *controllerFixture) onlyVolume() *corev1.PersistentVolume {
+	volumes := b.server.List(api.PersistentVolumes)
+	require.Len(b.t, volumes, 1)
+	return volumes[0].(*corev1.PersistentVolume)
+}
+
+// freezeCache keeps the informer of one resource from seeing changes until FailRequest is reset.
+func (b *controllerFixture) freezeCache(resource *api.Resource) {
+	b.failRequests(func(r *api.Request) bool {
+		return r.Resource == resource && (r.Verb == api.List || r.Verb == api.Watch)
+	})
+	b.server.BreakWatches(errors.New("connection reset"))
+	b.letControllersReact()
+}
+
+func TestVolumeIsReleasedOnlyIfTheAPIServerLacksItsClaim(t *testing.T) {
+	b := newVolumeFixture(t, api.NoProvisioner)
+	b.freezeCache(api.PersistentVolumeClaims)
+	claim := b.addClaim()
+	b.addVolume(api.ClaimReference(claim))
+	b.advanceTo(time.Minute)
+	assert.Equal(t, corev1.VolumeAvailable, b.onlyVolume().Status.Phase)
+	b.server.Remove(claim)
+	b.advanceTo(time.Minute + pvResyncPeriod + time.Second)
+	assert.Equal(t, corev1.VolumeReleased, b.onlyVolume().Status.Phase)
+}
+
+func TestVolumeIsReleasedIfItsClaimIsReplacedUnwatched(t *testing.T) {
+	b := newVolumeFixture(t, api.NoProvisioner)
+	b.addVolume(nil)
+	claim := b.addClaim()
+	b.letControllersReact()
+	require.Equal(t, corev1.VolumeBound, b.onlyVolume().Status.Phase)
+	b.freezeCache(api.PersistentVolumeClaims)
+	b.server.Remove(claim)
+	b.addClaim()
+	b.server.FailRequest = nil
+	b.advanceTo(2 * time.Minute)
+	assert.Equal(t, corev1.VolumeReleased, b.onlyVolume().Status.Phase)
+}
