@@ -253,13 +253,12 @@ func (c *volumeController) syncPreboundClaim(p *sim.Proc, claim *corev1.Persiste
 	if !exists {
 		return nil
 	}
-	ref := v.Spec.ClaimRef
 	mismatch := volumeMismatchReason(claim, v)
 	switch {
-	case ref == nil && mismatch != "":
+	case v.Spec.ClaimRef == nil && mismatch != "":
 		c.recordEvent(claim, corev1.EventTypeWarning, "VolumeMismatch",
 			fmt.Sprintf("Cannot bind to requested volume %q: %s", v.Name, mismatch))
-	case ref == nil, ref.Namespace == claim.Namespace && ref.Name == claim.Name && (ref.UID == "" || ref.UID == claim.UID):
+	case !belongsToAnotherClaim(v, claim):
 		return c.bind(p, claim, v)
 	default:
 		c.recordEvent(claim, corev1.EventTypeWarning, "FailedBinding",
@@ -267,6 +266,12 @@ func (c *volumeController) syncPreboundClaim(p *sim.Proc, claim *corev1.Persiste
 	}
 	c.queue.AddAfter(api.KeyOf(claim), pvResyncPeriod)
 	return nil
+}
+
+// belongsToAnotherClaim reports whether v is bound to, or reserved for, a claim other than the given one.
+func belongsToAnotherClaim(v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) bool {
+	ref := v.Spec.ClaimRef
+	return ref != nil && (ref.Namespace != claim.Namespace || ref.Name != claim.Name || ref.UID != "" && ref.UID != claim.UID)
 }
 
 // volumeMismatchReason returns why v does not satisfy claim, or "" if it does (checkVolumeSatisfyClaim).
@@ -294,10 +299,20 @@ func (c *volumeController) syncBoundClaim(p *sim.Proc, claim *corev1.PersistentV
 			"Bound claim has lost reference to PersistentVolume. Data on the volume is lost!")
 	}
 	v, exists := c.volumes.GetByName("", claim.Spec.VolumeName)
+	if (!exists || belongsToAnotherClaim(v, claim)) && claim.Status.Phase != corev1.ClaimLost {
+		// The informer may not have seen this controller's own writes yet. Upstream keeps them in a second cache.
+		var err error
+		v, err = api.GetObject[*corev1.PersistentVolume](p, c.client, "", claim.Spec.VolumeName)
+		if err != nil && !api.IsNotFound(err) {
+			return err
+		}
+		exists = err == nil
+		c.queue.AddAfter(api.KeyOf(claim), pvResyncPeriod) // the volume may be deleted before the informer has seen it
+	}
 	switch {
 	case !exists:
 		return c.markLost(p, claim, "ClaimLost", "Bound claim has lost its PersistentVolume. Data on the volume is lost!")
-	case v.Spec.ClaimRef != nil && v.Spec.ClaimRef.UID != "" && v.Spec.ClaimRef.UID != claim.UID:
+	case belongsToAnotherClaim(v, claim):
 		return c.markLost(p, claim, "ClaimMisbound",
 			"Two claims are bound to the same volume, this one is bound incorrectly")
 	}

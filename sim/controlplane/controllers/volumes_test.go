@@ -82,3 +82,14 @@ func TestVolumeIsReleasedIfItsClaimIsReplacedUnwatched(t *testing.T) {
 	b.advanceTo(2 * time.Minute)
 	assert.Equal(t, corev1.VolumeReleased, b.onlyVolume().Status.Phase)
 }
+
+func TestClaimIsNotLostWhileTheCacheLacksItsNewVolume(t *testing.T) {
+	b := newVolumeFixture(t, "ebs.csi.aws.com")
+	b.freezeCache(api.PersistentVolumes)
+	b.addClaim()
+	b.advanceTo(time.Minute)
+	assert.Equal(t, corev1.ClaimBound, b.onlyClaim().Status.Phase)
+	b.server.Remove(b.onlyVolume())
+	b.advanceTo(time.Minute + pvResyncPeriod + time.Second)
+	assert.Equal(t, corev1.ClaimLost, b.onlyClaim().Status.Phase)
+}
