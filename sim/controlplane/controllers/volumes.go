@@ -19,7 +19,9 @@ import (
 
 // Models kube-controller-manager's PersistentVolume controller (pkg/controller/volume/persistentvolume, v1.36): claims
 // are bound to matching or newly provisioned volumes, and released volumes are retained or deleted. A provisioner that
-// runs creates volumes instantly. Leaves out: snapshots, selectors, recycling.
+// runs creates volumes instantly. Leaves out: snapshots, selectors, recycling; the wait of up to 15s before a bound claim
+// follows a change to its volume; freeing a volume whose claim got bound to another one; the loss of a bound claim whose
+// volume names it without a UID.
 
 // annBoundByController marks a binding that was not set by a user (pkg/volume/util AnnBoundByController).
 const annBoundByController = "pv.kubernetes.io/bound-by-controller"
@@ -36,7 +38,8 @@ type volumeController struct {
 	queue   *controlplane.WorkQueue[api.Key] // keys of claims and volumes; a volume's key has no namespace
 	events  *controlplane.EventRecorder
 
-	volumesByClaim *controlplane.Index[*corev1.PersistentVolume] // by the UID in spec.claimRef
+	volumesByClaim *controlplane.Index[*corev1.PersistentVolume]      // by the UID in spec.claimRef
+	claimsByVolume *controlplane.Index[*corev1.PersistentVolumeClaim] // by spec.volumeName
 }
 
 func newVolumeController(m *manager) *volumeController {
@@ -51,6 +54,7 @@ func newVolumeController(m *manager) *volumeController {
 		}
 		return string(v.Spec.ClaimRef.UID)
 	})
+	c.claimsByVolume = c.claims.AddIndex(func(claim *corev1.PersistentVolumeClaim) string { return claim.Spec.VolumeName })
 	c.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{
 		OnAdd: func(claim *corev1.PersistentVolumeClaim) { c.queue.Add(api.KeyOf(claim)) },
 		OnUpdate: func(old, claim *corev1.PersistentVolumeClaim) {
@@ -93,6 +97,9 @@ func (c *volumeController) claimDeleted(claim *corev1.PersistentVolumeClaim) {
 // volumeChanged queues a volume and the claims that it might be bound to.
 func (c *volumeController) volumeChanged(v *corev1.PersistentVolume) {
 	c.queue.Add(api.KeyOf(v))
+	for _, claim := range c.claimsByVolume.Get(v.Name) { // upstream finds these at its next resync
+		c.queue.Add(api.KeyOf(claim))
+	}
 	if ref := v.Spec.ClaimRef; ref != nil {
 		c.queue.Add(api.Key{Namespace: ref.Namespace, Name: ref.Name})
 		return

@@ -93,3 +93,24 @@ func TestClaimIsNotLostWhileTheCacheLacksItsNewVolume(t *testing.T) {
 	b.advanceTo(time.Minute + pvResyncPeriod + time.Second)
 	assert.Equal(t, corev1.ClaimLost, b.onlyClaim().Status.Phase)
 }
+
+func TestBoundClaimFollowsChangesToItsVolume(t *testing.T) {
+	b := newVolumeFixture(t, api.NoProvisioner)
+	b.addVolume(nil)
+	b.addClaim()
+	b.letControllersReact()
+	check := func(claim corev1.PersistentVolumeClaimPhase, volume corev1.PersistentVolumePhase, after string) {
+		b.letControllersReact()
+		assert.Equal(t, claim, b.onlyClaim().Status.Phase, after)
+		assert.Equal(t, volume, b.onlyVolume().Status.Phase, after)
+	}
+	b.addVolume(nil)
+	check(corev1.ClaimBound, corev1.VolumeBound, "the claimRef was removed")
+	b.server.Remove(b.onlyVolume())
+	b.letControllersReact()
+	require.Equal(t, corev1.ClaimLost, b.onlyClaim().Status.Phase)
+	b.addVolume(nil)
+	check(corev1.ClaimBound, corev1.VolumeBound, "the volume was created again")
+	b.addVolume(&corev1.ObjectReference{Namespace: "default", Name: "other"})
+	check(corev1.ClaimLost, corev1.VolumeAvailable, "the volume was reserved for another claim")
+}
