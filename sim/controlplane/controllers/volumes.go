@@ -26,7 +26,8 @@ import (
 // annBoundByController marks a binding that was not set by a user (pkg/volume/util AnnBoundByController).
 const annBoundByController = "pv.kubernetes.io/bound-by-controller"
 
-// pvResyncPeriod is the interval at which unbound claims are retried (--pvclaimbinder-sync-period, v1.36).
+// pvResyncPeriod is the interval at which upstream syncs all claims and volumes, and so the longest wait for a retry
+// (--pvclaimbinder-sync-period, v1.36).
 const pvResyncPeriod = 15 * time.Second
 
 // volumeController binds PersistentVolumeClaims to PersistentVolumes and provisions new volumes.
@@ -46,7 +47,7 @@ func newVolumeController(m *manager) *volumeController {
 	c := &volumeController{manager: m, claims: informerFor[*corev1.PersistentVolumeClaim](m, api.PersistentVolumeClaims),
 		volumes: informerFor[*corev1.PersistentVolume](m, api.PersistentVolumes),
 		classes: informerFor[*storagev1.StorageClass](m, api.StorageClasses),
-		queue:   controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
+		queue:   controlplane.NewWorkQueue[api.Key](m.scope, controlplane.RetryRateLimits{BaseDelay: 5 * time.Millisecond, MaxDelay: pvResyncPeriod}),
 		events:  m.recorder("persistentvolume-controller")}
 	c.volumesByClaim = c.volumes.AddIndex(func(v *corev1.PersistentVolume) string {
 		if v.Spec.ClaimRef == nil {

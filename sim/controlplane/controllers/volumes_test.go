@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -113,4 +114,13 @@ func TestBoundClaimFollowsChangesToItsVolume(t *testing.T) {
 	check(corev1.ClaimBound, corev1.VolumeBound, "the volume was created again")
 	b.addVolume(&corev1.ObjectReference{Namespace: "default", Name: "other"})
 	check(corev1.ClaimLost, corev1.VolumeAvailable, "the volume was reserved for another claim")
+}
+
+func TestFailedBindingIsRetriedWithinTheResyncPeriod(t *testing.T) {
+	b := newVolumeFixture(t, api.NoProvisioner)
+	attempts := b.failRequests(func(r *api.Request) bool { return r.Verb == api.Update && r.Resource == api.PersistentVolumes })
+	b.addVolume(nil)
+	b.addClaim()
+	b.advanceTo(10 * time.Minute)
+	assert.InDelta(t, 15, slices.Max(secondsBetween(*attempts)), 1)
 }
