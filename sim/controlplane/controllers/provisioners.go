@@ -11,8 +11,8 @@ import (
 )
 
 // Models external provisioners that an administrator installs in the cluster (sig-storage-lib-external-provisioner,
-// v11): they create volumes only while one of their pods is ready. Leaves out: their storage; cloud provisioners and
-// provisioners with unknown names are assumed to be running.
+// v11): they create and delete volumes only while one of their pods is ready. Leaves out: their storage; cloud
+// provisioners and provisioners with unknown names are assumed to be running.
 
 // provisionerImageSubstrings maps each known provisioner to a substring of its image name, taken from the project's
 // manifests.
@@ -26,7 +26,16 @@ var provisionerImageSubstrings = map[string]string{
 	"driver.longhorn.io":                          "longhorn-manager",
 }
 
-// isProvisionerRunning reports whether the named provisioner can create volumes now.
+// provisionerOf returns the name of the provisioner that has to delete a volume, or "" if the volume names none.
+func provisionerOf(v *corev1.PersistentVolume) string {
+	name := v.Annotations[api.ProvisionedByAnnotation]
+	if name == "" && v.Spec.CSI != nil {
+		return v.Spec.CSI.Driver
+	}
+	return name
+}
+
+// isProvisionerRunning reports whether the named provisioner can create and delete volumes now.
 func (c *volumeController) isProvisionerRunning(name string) bool {
 	image, installed := provisionerImageSubstrings[name]
 	return !installed || slices.ContainsFunc(c.pods.List(), func(pod *corev1.Pod) bool {

@@ -156,6 +156,10 @@ func (c *volumeController) syncVolume(p *sim.Proc, name string) error {
 	}
 	if phase == corev1.VolumeReleased && v.DeletionTimestamp == nil &&
 		v.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimDelete {
+		if !c.isProvisionerRunning(provisionerOf(v)) {
+			c.queue.AddAfter(api.KeyOf(v), pvResyncPeriod)
+			return nil
+		}
 		err := api.DeleteObject[*corev1.PersistentVolume](p, c.client, api.KeyOf(v), api.DeleteOptions{})
 		if api.IsNotFound(err) {
 			return nil

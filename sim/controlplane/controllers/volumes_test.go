@@ -124,3 +124,20 @@ func TestFailedBindingIsRetriedWithinTheResyncPeriod(t *testing.T) {
 	b.advanceTo(10 * time.Minute)
 	assert.InDelta(t, 15, slices.Max(secondsBetween(*attempts)), 1)
 }
+
+func TestReleasedVolumeWaitsForItsProvisioner(t *testing.T) {
+	b := newVolumeFixture(t, "rancher.io/local-path")
+	b.addNodes(1)
+	provisioner := b.addPod("provisioner", "n1").DeepCopy()
+	provisioner.Spec.Containers = []corev1.Container{{Image: "rancher/local-path-provisioner"}}
+	b.server.Put(provisioner)
+	claim := b.addClaim()
+	b.letControllersReact()
+	b.server.Remove(provisioner)
+	b.server.Remove(claim)
+	b.advanceTo(time.Minute)
+	assert.Equal(t, corev1.VolumeReleased, b.onlyVolume().Status.Phase)
+	b.server.Put(provisioner)
+	b.advanceTo(time.Minute + pvResyncPeriod + time.Second)
+	assert.Empty(t, b.server.List(api.PersistentVolumes))
+}
