@@ -70,6 +70,7 @@ type WorkloadBehavior struct {
 	HPAMissingRequest          MissingRequestFormat // how an HPA reports a container without a resource request
 	RetroactiveDefaultClass    bool                 // an existing claim without a StorageClass gets the default one
 	ProvisioningEventHasAdvice bool                 // the ExternalProvisioning Event says what to check if the volume is delayed
+	WaitForPodScheduledEvent   bool                 // a claim with delayed binding names the pods that it is waiting for
 	EphemeralVolumes           bool                 // the ephemeral volume controller runs
 	RootCAConfigMaps           bool                 // every namespace gets the ConfigMap kube-root-ca.crt
 	CSRDuration                bool                 // the signer honors spec.expirationSeconds
@@ -169,6 +170,8 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		RetroactiveDefaultClass: minor >= 26,
 		// Source: provisionClaimOperationExternal in pv_controller.go, v1.27 and v1.28.
 		ProvisioningEventHasAdvice: minor >= 28,
+		// Inferred from the date of kubernetes/kubernetes#91455.
+		WaitForPodScheduledEvent: minor >= 19,
 		// Feature gate GenericEphemeralVolume.
 		EphemeralVolumes: minor >= 21,
 		// Feature gate RootCAConfigMap.

@@ -39,8 +39,9 @@ type volumeController struct {
 	queue   *controlplane.WorkQueue[api.Key] // keys of claims and volumes; a volume's key has no namespace
 	events  *controlplane.EventRecorder
 
-	volumesByClaim *controlplane.Index[*corev1.PersistentVolume]      // by the UID in spec.claimRef
-	claimsByVolume *controlplane.Index[*corev1.PersistentVolumeClaim] // by spec.volumeName
+	volumesByClaim  *controlplane.Index[*corev1.PersistentVolume]      // by the UID in spec.claimRef
+	claimsByVolume  *controlplane.Index[*corev1.PersistentVolumeClaim] // by spec.volumeName
+	unscheduledPods map[api.Key][]string                               // names of the pods that use a claim and wait for a node
 }
 
 func newVolumeController(m *manager) *volumeController {
@@ -48,7 +49,10 @@ func newVolumeController(m *manager) *volumeController {
 		volumes: informerFor[*corev1.PersistentVolume](m, api.PersistentVolumes),
 		classes: informerFor[*storagev1.StorageClass](m, api.StorageClasses),
 		queue:   controlplane.NewWorkQueue[api.Key](m.scope, controlplane.RetryRateLimits{BaseDelay: 5 * time.Millisecond, MaxDelay: pvResyncPeriod}),
-		events:  m.recorder("persistentvolume-controller")}
+		events:  m.recorder("persistentvolume-controller"), unscheduledPods: map[api.Key][]string{}}
+	if m.release.WaitForPodScheduledEvent {
+		m.pods.AddDeltaCallback(c.updateUnscheduledPods)
+	}
 	c.volumesByClaim = c.volumes.AddIndex(func(v *corev1.PersistentVolume) string {
 		if v.Spec.ClaimRef == nil {
 			return ""
@@ -236,8 +240,7 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	}
 	switch {
 	case waits:
-		c.recordEvent(claim, corev1.EventTypeNormal, "WaitForFirstConsumer",
-			"waiting for first consumer to be created before binding")
+		c.recordDelayedBinding(claim)
 	case api.StorageClassOfClaim(claim) == "":
 		c.recordEvent(claim, corev1.EventTypeNormal, "FailedBinding",
 			"no persistent volumes available for this claim and no storage class is set")
@@ -257,6 +260,45 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	}
 	c.queue.AddAfter(key, pvResyncPeriod)
 	return nil
+}
+
+// updateUnscheduledPods adds a pod to unscheduledPods (sign +1) or removes it (sign -1).
+func (c *volumeController) updateUnscheduledPods(pod *corev1.Pod, sign int) {
+	if pod.Spec.NodeName != "" || isPodTerminal(pod) || pod.DeletionTimestamp != nil {
+		return
+	}
+	for i := range pod.Spec.Volumes {
+		name, _ := api.ClaimName(pod, &pod.Spec.Volumes[i])
+		if name == "" {
+			continue
+		}
+		key := api.Key{Namespace: pod.Namespace, Name: name}
+		names := c.unscheduledPods[key]
+		if sign > 0 {
+			names = append(names, pod.Name)
+		} else if at := slices.Index(names, pod.Name); at >= 0 {
+			names = slices.Delete(names, at, at+1)
+		}
+		c.unscheduledPods[key] = names
+		if len(names) == 0 {
+			delete(c.unscheduledPods, key)
+		}
+	}
+}
+
+// recordDelayedBinding records what a claim with WaitForFirstConsumer is waiting for (emitEventForUnboundDelayBindingClaim).
+func (c *volumeController) recordDelayedBinding(claim *corev1.PersistentVolumeClaim) {
+	pods := slices.Compact(slices.Sorted(slices.Values(c.unscheduledPods[api.KeyOf(claim)])))
+	if len(pods) == 0 {
+		c.recordEvent(claim, corev1.EventTypeNormal, "WaitForFirstConsumer", "waiting for first consumer to be created before binding")
+		return
+	}
+	noun := "pod"
+	if len(pods) > 1 {
+		noun = "pods"
+	}
+	c.recordEvent(claim, corev1.EventTypeNormal, "WaitForPodScheduled",
+		fmt.Sprintf("waiting for %s %s to be scheduled", noun, strings.Join(pods, ",")))
 }
 
 // syncPreboundClaim binds a claim to the volume named in its spec, or records an Event that explains why it cannot.
