@@ -61,7 +61,7 @@ type WorkloadBehavior struct {
 	SchedulesDaemonSetPods     bool
 	DaemonSetLegacyUpdate      bool                 // a rolling update counts only nodes that should have a pod against maxUnavailable
 	ScaleDownRanksByNode       bool                 // scaling down prefers pods on nodes that have many related pods
-	StatefulSetLowercaseEvents bool                 // the Events about a StatefulSet's pods begin in lower case
+	StatefulSetLowercaseEvents bool                 // the Events about a StatefulSet's pods and claims begin in lower case
 	JobManagedBy               bool                 // a Job whose spec.managedBy names another controller is left alone
 	PDBsUseScaleSubresource    bool                 // a PDB asks the scale subresource of other controllers for their replica count
 	HPAScalesExtensions        bool                 // an HPA can name its target in the API group extensions

@@ -7,6 +7,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 	"k8s.io/utils/ptr"
 
 	"ksim/sim"
@@ -23,16 +24,17 @@ func statefulClaimName(template *corev1.PersistentVolumeClaim, pod string) strin
 	return template.Name + "-" + pod
 }
 
-// createClaims creates the pod's missing claims.
+// createClaims creates the pod's missing claims. It goes on after a failure, and returns all errors.
 func (s *statefulSetSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
 	cause := s.kernel.Cause()
+	var errs []error
 	for i := range s.set.Spec.VolumeClaimTemplates {
 		template := &s.set.Spec.VolumeClaimTemplates[i]
 		name := statefulClaimName(template, pod.Name)
 		claim, exists := s.claims.GetByName(s.set.Namespace, name)
 		if exists {
 			if claim.DeletionTimestamp != nil {
-				return fmt.Errorf("pvc %s is being deleted", name)
+				errs = append(errs, fmt.Errorf("pvc %s is being deleted", name))
 			}
 			continue
 		}
@@ -46,16 +48,19 @@ func (s *statefulSetSync) createClaims(p *sim.Proc, pod *corev1.Pod) error {
 			}
 		}
 		p.SetCause(cause)
-		if _, err := api.CreateObject(p, s.client, newClaim); err != nil && !api.IsAlreadyExists(err) {
+		_, err := api.CreateObject(p, s.client, newClaim)
+		switch {
+		case err == nil:
+			s.podControl.recordEvent(s.set, corev1.EventTypeNormal, "SuccessfulCreate", fmt.Sprintf(
+				"%s Claim %s Pod %s in StatefulSet %s success", s.eventVerb("Create"), name, pod.Name, s.set.Name), nil)
+		case !api.IsAlreadyExists(err):
 			s.podControl.recordEvent(s.set, corev1.EventTypeWarning, "FailedCreate", fmt.Sprintf(
-				"create Claim %s for Pod %s in StatefulSet %s failed error: %s", name, pod.Name, s.set.Name, err), nil)
-			return err
+				"%s Claim %s for Pod %s in StatefulSet %s failed error: %s", s.eventVerb("Create"), name, pod.Name, s.set.Name, err), nil)
+			errs = append(errs, fmt.Errorf("failed to create PVC %s: %w", name, err))
 		}
-		s.podControl.recordEvent(s.set, corev1.EventTypeNormal, "SuccessfulCreate", fmt.Sprintf(
-			"create Claim %s Pod %s in StatefulSet %s success", name, pod.Name, s.set.Name), nil)
 	}
 	p.SetCause(cause)
-	return nil
+	return utilerrors.NewAggregate(errs)
 }
 
 // retentionPolicy returns whether the set's claims are deleted when the set is scaled down, and when it is deleted.

@@ -211,15 +211,15 @@ func (s *statefulSetSync) createPod(p *sim.Proc, n int) (*corev1.Pod, error) {
 	if err := s.checkClaimsAreCurrent(pod.Name); err != nil {
 		return nil, err
 	}
+	name := pod.Name
 	if err := s.createClaims(p, pod); err != nil {
+		s.recordFailedCreate(name, err)
 		return nil, err
 	}
-	name := pod.Name
 	created, err := api.CreateObject(p, s.client, pod)
 	if err != nil {
 		if !api.IsAlreadyExists(err) {
-			s.podControl.recordEvent(s.set, corev1.EventTypeWarning, "FailedCreate", fmt.Sprintf(
-				"%s Pod %s in StatefulSet %s failed error: %v", s.eventVerb("Create"), name, s.set.Name, err), nil)
+			s.recordFailedCreate(name, err)
 		}
 		return nil, err
 	}
@@ -229,7 +229,12 @@ func (s *statefulSetSync) createPod(p *sim.Proc, n int) (*corev1.Pod, error) {
 	return created, nil
 }
 
-// eventVerb returns the first word of an Event about a pod.
+func (s *statefulSetSync) recordFailedCreate(pod string, err error) {
+	s.podControl.recordEvent(s.set, corev1.EventTypeWarning, "FailedCreate", fmt.Sprintf(
+		"%s Pod %s in StatefulSet %s failed error: %v", s.eventVerb("Create"), pod, s.set.Name, err), nil)
+}
+
+// eventVerb returns the first word of an Event about a pod or a claim.
 func (s *statefulSetSync) eventVerb(verb string) string {
 	if s.release.StatefulSetLowercaseEvents {
 		return strings.ToLower(verb)
