@@ -80,6 +80,8 @@ func (jm *cronJobController) run() {
 		jm.queue.Run("cronjob", int(jm.options.ConcurrentCronJobSyncs), func(p *sim.Proc, key api.Key) {
 			after, err := jm.sync(p, key)
 			switch {
+			case err != nil && !jm.release.CronJobsUseWorkQueue:
+				jm.queue.AddAfter(key, jm.requeueDelay(time.Nanosecond)) // at the next poll
 			case err != nil:
 				jm.queue.AddRateLimited(key)
 			case after > 0:
@@ -295,8 +297,10 @@ func (s *cronJobSync) run(p *sim.Proc) (time.Duration, error) {
 		func(ref corev1.ObjectReference) bool { return ref.Name == s.jobName(at) }):
 		return next, nil
 	case s.cronJob.Spec.ConcurrencyPolicy == batchv1.ForbidConcurrent && len(s.cronJob.Status.Active) > 0:
-		s.recordEvent(corev1.EventTypeNormal, "JobAlreadyActive",
-			"Not starting job because prior execution is running and concurrency policy is Forbid")
+		if s.release.CronJobsUseWorkQueue { // the older controller only logs this
+			s.recordEvent(corev1.EventTypeNormal, "JobAlreadyActive",
+				"Not starting job because prior execution is running and concurrency policy is Forbid")
+		}
 		return next, nil
 	case s.cronJob.Spec.ConcurrencyPolicy == batchv1.ReplaceConcurrent:
 		for _, ref := range slices.Clone(s.cronJob.Status.Active) {
