@@ -141,12 +141,8 @@ func (nm *namespaceController) deleteAll(p *sim.Proc, ns *corev1.Namespace, reso
 	case finalizers:
 		estimate = estimatedFinalizerDuration
 	default:
-		failure := fmt.Sprintf("unexpected items still remain in namespace: %s for gvr: %s/%s, Resource=%s", ns.Name,
-			resource.GVK.Group, resource.GVK.Version, resource.Plural)
-		if resource == api.Pods && nm.release.OrderedNamespaceDeletion {
-			failure = fmt.Sprintf("failed to delete pods for namespace: %s, err: %s", ns.Name, failure)
-		}
-		left.failures = append(left.failures, failure)
+		left.failures = append(left.failures, fmt.Sprintf("unexpected items still remain in namespace: %s for gvr: %s/%s, Resource=%s",
+			ns.Name, resource.GVK.Group, resource.GVK.Version, resource.Plural))
 	}
 	left.estimatedDeletionTime = max(left.estimatedDeletionTime, estimate)
 }
