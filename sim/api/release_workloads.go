@@ -66,6 +66,7 @@ type WorkloadBehavior struct {
 	PDBsUseScaleSubresource    bool                 // a PDB asks the scale subresource of other controllers for their replica count
 	HPAScalesExtensions        bool                 // an HPA can name its target in the API group extensions
 	HPARefusesOverlap          bool                 // pods that more than one HPA selects are not scaled
+	HPARetriesConflicts        bool                 // an update of the target's scale is retried after a conflict
 	HPAErrorNamesResource      bool                 // an HPA's error about a resource metric begins with the resource
 	HPAMissingRequest          MissingRequestFormat // how an HPA reports a container without a resource request
 	RetroactiveDefaultClass    bool                 // an existing claim without a StorageClass gets the default one
@@ -160,6 +161,8 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		PDBsUseScaleSubresource: minor >= 15,
 		HPAScalesExtensions:     minor <= 15,
 		HPARefusesOverlap:       minor >= 26,
+		// Source: pkg/controller/podautoscaler/horizontal.go in v1.33 and v1.34.
+		HPARetriesConflicts: minor >= 34,
 		// Added along with container resource metrics.
 		HPAErrorNamesResource: minor >= 20,
 		// Inferred from the dates of public bug reports and from kubernetes/kubernetes#112544.

@@ -25,6 +25,12 @@ import (
 // and external metrics, which fail as they do without an adapter; custom resources as targets; scaling to zero; the
 // fixed delays of v1.11.
 
+// How a conflicting update of a scale is retried (client-go's retry.DefaultRetry, v0.36).
+const (
+	scaleUpdateAttempts   = 5
+	scaleUpdateRetryDelay = 10 * time.Millisecond
+)
+
 // HPAOptions holds the values of the --horizontal-pod-autoscaler-* flags.
 type HPAOptions struct {
 	SyncPeriod, DownscaleStabilization       time.Duration
@@ -125,10 +131,7 @@ func (s *hpaSync) reconcile() {
 		return
 	}
 	if desired != current {
-		next := scale.DeepCopy()
-		next.Spec.Replicas = desired
-		if _, err := s.client.Do(s.process, &api.Request{Verb: api.Update, Resource: target, Subresource: "scale",
-			Namespace: next.Namespace, Name: next.Name, Object: next}); err != nil {
+		if err := s.updateScale(target, scale, desired); err != nil {
 			s.recordWarningEvent("FailedRescale", fmt.Sprintf("New size: %d; reason: %s; error: %v", desired, why, err))
 			s.setCondition(autoscalingv2.AbleToScale, false, "FailedUpdateScale",
 				"the HPA controller was unable to update the target scale: "+err.Error())
@@ -139,11 +142,29 @@ func (s *hpaSync) reconcile() {
 		s.events.Record(controlplane.Event{Resource: api.HorizontalPodAutoscalers, Object: s.hpa,
 			Reason: "SuccessfulRescale", Message: fmt.Sprintf("New size: %d; reason: %s", desired, why),
 			TraceEvent: sim.Event{Level: sim.LevelSignificant,
-				Message: fmt.Sprintf("scales %s from %d to %s: %s", next.Name, current, formatCountWithNoun(int(desired), "replica"), why)}})
+				Message: fmt.Sprintf("scales %s from %d to %s: %s", scale.Name, current,
+					formatCountWithNoun(int(desired), "replica"), why)}})
 		history.changes = append(history.changes, timestampedReplicaCount{s.kernel.Now(), desired - current})
 		status.LastScaleTime = ptr.To(s.now())
 	}
 	status.DesiredReplicas = desired
+}
+
+// updateScale sets the replica count of the HPA's target. Newer releases retry after a conflict, with the latest scale.
+func (s *hpaSync) updateScale(target *api.Resource, scale *autoscalingv1.Scale, replicas int32) error {
+	for attempt := 1; ; attempt++ {
+		next := scale.DeepCopy()
+		next.Spec.Replicas = replicas
+		_, err := s.client.Do(s.process, &api.Request{Verb: api.Update, Resource: target, Subresource: "scale",
+			Namespace: next.Namespace, Name: next.Name, Object: next})
+		if !api.IsConflict(err) || !s.release.HPARetriesConflicts || attempt == scaleUpdateAttempts {
+			return err
+		}
+		if _, latest, err := s.getScale(); err == nil {
+			scale = latest
+		}
+		s.process.Sleep(scaleUpdateRetryDelay)
+	}
 }
 
 // getScale reads the scale subresource of the HPA's target.

@@ -1,15 +1,23 @@
 package controllers
 
 import (
+	"errors"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/hardware"
 )
 
 func TestHPAIsConservativeForPodsWithoutMetrics(t *testing.T) {
@@ -51,4 +59,48 @@ func TestScalingPoliciesLimitEachPeriod(t *testing.T) {
 	assert.Equal(t, int32(68), h.replicaLimitFromPolicies(rules, 72, -1, start.Add(time.Minute)))
 	rules.SelectPolicy = ptr.To(autoscalingv2.DisabledPolicySelect)
 	assert.Equal(t, int32(72), h.replicaLimitFromPolicies(rules, 72, -1, start.Add(time.Minute)))
+}
+
+// contendedScaleClient serves a scale that somebody else changes right after its first read.
+type contendedScaleClient struct {
+	api.Client
+	reads    int
+	replicas int32
+}
+
+func (c *contendedScaleClient) Do(p *sim.Proc, r *api.Request) (*api.Response, error) {
+	if r.Subresource != "scale" {
+		return c.Client.Do(p, r)
+	}
+	if r.Verb == api.Get {
+		c.reads++
+		return &api.Response{Object: &autoscalingv1.Scale{ObjectMeta: metav1.ObjectMeta{ResourceVersion: strconv.Itoa(c.reads)},
+			Spec: autoscalingv1.ScaleSpec{Replicas: c.replicas}}}, nil
+	}
+	if r.Object.GetResourceVersion() == "1" {
+		return nil, apierrors.NewConflict(r.Resource.GroupResource(), r.Name, errors.New("the object has been modified"))
+	}
+	c.replicas = r.Object.(*autoscalingv1.Scale).Spec.Replicas
+	return &api.Response{Object: r.Object}, nil
+}
+
+func TestHPARetriesAConflictSinceV134(t *testing.T) {
+	for _, tt := range []struct {
+		version  string
+		replicas int32
+	}{{"v1.33", 5}, {"v1.34", 3}} {
+		b := newFixture(t, 1, tt.version)
+		b.options.HPA = HPAOptions{SyncPeriod: 15 * time.Second, Workers: 1}
+		b.server.Put(&hpa{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"},
+			Spec: autoscalingv2.HorizontalPodAutoscalerSpec{MaxReplicas: 3,
+				ScaleTargetRef: autoscalingv2.CrossVersionObjectReference{APIVersion: "apps/v1", Kind: "Deployment", Name: "web"}}})
+		client := &contendedScaleClient{replicas: 5}
+		b.datacenter.Machine("cp-1").StartProcess("kube-controller-manager", func(p *hardware.Process) {
+			client.Client = b.server.Client(p.Scope())
+			p.Go("controllers", newManager(p, client, b.release, b.options).runControllers)
+		})
+		b.advanceTo(20 * time.Second)
+		require.Positive(t, client.reads)
+		assert.Equal(t, tt.replicas, client.replicas, tt.version)
+	}
 }
