@@ -25,6 +25,7 @@ type WorkloadBehavior struct {
 	DaemonSetIgnoresOldUnavailable bool // a rolling update does not count unavailable old pods against maxUnavailable
 	DaemonSetSurgeDeletesMisplaced bool // with maxSurge, pods on ineligible nodes are deleted once other pods are available
 	DaemonSetIgnoresTerminal       bool // a terminal pod that is being deleted does not block its replacement
+	DaemonSetStatusAfterError      bool // the status is updated even if pods could not be created or deleted
 	DaemonSetNodeQueue             bool // a node update is evaluated against the node's pods, not against its previous state
 	StatefulSetPVCPolicy           bool // a StatefulSet's persistentVolumeClaimRetentionPolicy is defaulted
 	StatefulSetStartOrdinal        bool // StatefulSets support spec.ordinals
@@ -85,6 +86,8 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		// Source: pkg/controller/daemon/update.go in v1.20, v1.21, v1.25, v1.26, v1.30 and v1.31.
 		DaemonSetIgnoresOldUnavailable: 21 <= minor && minor <= 30,
 		DaemonSetSurgeDeletesMisplaced: minor >= 26,
+		// Source: syncDaemonSet in v1.24.17 and v1.25.16.
+		DaemonSetStatusAfterError: minor >= 25,
 		// Source: pkg/controller/daemon/daemon_controller.go in v1.27 and v1.28.
 		DaemonSetIgnoresTerminal: minor >= 28,
 		// Source: pkg/controller/daemon/daemon_controller.go in v1.32 and v1.33.

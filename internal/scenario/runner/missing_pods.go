@@ -14,6 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
+	"ksim/sim/controlplane/controllers"
 	"ksim/sim/node/containerd"
 	"ksim/sim/node/kubelet"
 )
@@ -63,6 +64,9 @@ func (r *ScenarioRun) findMissingPods() []MissingPods {
 	var all []MissingPods
 	var warnings map[types.UID]*corev1.Event
 	for _, w := range r.awaitedWorkloads() {
+		if ds, ok := w.object.(*appsv1.DaemonSet); ok && ds.Status.ObservedGeneration == 0 {
+			w.desired = r.countEligibleNodes(ds) // up to v1.24, a DaemonSet gets no status while its pods are refused
+		}
 		missing, example := r.countMissingPods(w)
 		if missing == 0 {
 			continue
@@ -74,6 +78,17 @@ func (r *ScenarioRun) findMissingPods() []MissingPods {
 		all = append(all, MissingPods{Workload: api.TraceObjectName(w.object), Missing: missing, Desired: w.desired, Why: why})
 	}
 	return all
+}
+
+// countEligibleNodes returns how many nodes should run a pod of the DaemonSet.
+func (r *ScenarioRun) countEligibleNodes(ds *appsv1.DaemonSet) int {
+	count := 0
+	for _, node := range r.actualClusterState.Objects(api.Nodes) {
+		if run, _ := controllers.ShouldRunDaemonPod(node.(*corev1.Node), ds); run {
+			count++
+		}
+	}
+	return count
 }
 
 // countMissingPods returns how many of a workload's desired pods are not up, excluding those that are unschedulable or meant to
@@ -261,7 +276,7 @@ func desiredPods(obj api.Object) int {
 		return int(ptr.Deref(obj.Spec.Replicas, 1))
 	case *appsv1.DaemonSet:
 		if obj.Status.ObservedGeneration == 0 && obj.Status.DesiredNumberScheduled == 0 {
-			return 1 // Only its controller knows the number, and has not seen it yet. Assume at least one pod.
+			return 1 // Its controller has not reported the number yet. Assume at least one pod.
 		}
 		return int(obj.Status.DesiredNumberScheduled)
 	case *batchv1.Job:

@@ -75,6 +75,15 @@ func TestADaemonSetThatNoControllerHandlesCountsAsMissing(t *testing.T) {
 		DescribeMissingPods(result.MissingPods))
 }
 
+func TestRefusedPodsOfADaemonSetWithoutAStatusAreCounted(t *testing.T) {
+	_, result, err := Execute(scenarioWithManifests(t, "duration: 1s\ncluster: {topology: single, workers: 3, kubernetes: v1.24}",
+		workloadManifest("DaemonSet", "agent", "", "serviceAccountName: absent,", "")), Options{OmitEvents: true})
+	require.NoError(t, err)
+	lines := DescribeMissingPods(result.MissingPods)
+	require.Len(t, lines, 1)
+	assert.Regexp(t, `daemonset/default/agent lacks 3 of its 3 pods: .*serviceaccount "absent" not found`, lines[0])
+}
+
 func TestPodsThatPreemptOthersAreAwaited(t *testing.T) {
 	const (
 		class = `{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 1000}`

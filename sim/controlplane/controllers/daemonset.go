@@ -99,7 +99,7 @@ func (dsc *daemonSetController) addNode(node *corev1.Node) {
 	}
 	for i := range dsc.daemonSets.Len() {
 		ds := dsc.daemonSets.At(i)
-		if run, _ := shouldRunDaemonPod(node, ds); run {
+		if run, _ := ShouldRunDaemonPod(node, ds); run {
 			dsc.queue.Add(api.KeyOf(ds))
 		}
 	}
@@ -116,8 +116,8 @@ func (dsc *daemonSetController) updateNode(old, node *corev1.Node) {
 	}
 	for i := range dsc.daemonSets.Len() {
 		ds := dsc.daemonSets.At(i)
-		runBefore, stayBefore := shouldRunDaemonPod(old, ds)
-		if run, stay := shouldRunDaemonPod(node, ds); run != runBefore || stay != stayBefore {
+		runBefore, stayBefore := ShouldRunDaemonPod(old, ds)
+		if run, stay := ShouldRunDaemonPod(node, ds); run != runBefore || stay != stayBefore {
 			dsc.queue.Add(api.KeyOf(ds))
 		}
 	}
@@ -137,7 +137,7 @@ func (dsc *daemonSetController) syncNode(_ *sim.Proc, name string) {
 	}
 	for i := range dsc.daemonSets.Len() {
 		ds := dsc.daemonSets.At(i)
-		run, stay := shouldRunDaemonPod(node, ds)
+		run, stay := ShouldRunDaemonPod(node, ds)
 		has := scheduled[ds.Namespace+"/"+ds.Name]
 		if run && !has || !stay && has || has && ds.Status.NumberMisscheduled > 0 {
 			dsc.queue.Add(api.KeyOf(ds))
@@ -220,9 +220,9 @@ func daemonTolerations(spec *corev1.PodSpec) []corev1.Toleration {
 	return all
 }
 
-// shouldRunDaemonPod reports whether node should get a pod of the DaemonSet, and whether an existing pod may keep
+// ShouldRunDaemonPod reports whether node should get a pod of the DaemonSet, and whether an existing pod may keep
 // running there.
-func shouldRunDaemonPod(node *corev1.Node, ds *appsv1.DaemonSet) (run, stay bool) {
+func ShouldRunDaemonPod(node *corev1.Node, ds *appsv1.DaemonSet) (run, stay bool) {
 	spec := &ds.Spec.Template.Spec
 	if spec.NodeName != "" && spec.NodeName != node.Name || !api.MatchesNode(spec, node) {
 		return false, false
@@ -271,6 +271,9 @@ func (dsc *daemonSetController) sync(p *sim.Proc, key api.Key) error {
 	if err == nil {
 		err = dsc.cleanupHistory(p, ds, hash)
 	}
+	if err != nil && !dsc.release.DaemonSetStatusAfterError {
+		return err
+	}
 	if statusErr := dsc.updateStatus(p, ds, hash, true); err == nil {
 		err = statusErr
 	}
@@ -316,7 +319,7 @@ func (dsc *daemonSetController) createAndDeletePods(p *sim.Proc, ds *appsv1.Daem
 	var victims []*corev1.Pod
 	for i := range dsc.nodes.Len() {
 		node := dsc.nodes.At(i)
-		run, stay := shouldRunDaemonPod(node, ds)
+		run, stay := ShouldRunDaemonPod(node, ds)
 		pods := byNode[node.Name]
 		switch {
 		case run && len(pods) == 0:

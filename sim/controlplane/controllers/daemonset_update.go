@@ -110,7 +110,7 @@ func (dsc *daemonSetController) collectNodeStates(ds *appsv1.DaemonSet, hash str
 	}
 	for i := range dsc.nodes.Len() {
 		node := dsc.nodes.At(i)
-		run, _ := shouldRunDaemonPod(node, ds)
+		run, _ := ShouldRunDaemonPod(node, ds)
 		if run {
 			desired++
 		}
@@ -269,7 +269,7 @@ func (dsc *daemonSetController) updateStatus(p *sim.Proc, ds *appsv1.DaemonSet, 
 	now := dsc.now()
 	for i := range dsc.nodes.Len() {
 		node := dsc.nodes.At(i)
-		run, _ := shouldRunDaemonPod(node, ds)
+		run, _ := ShouldRunDaemonPod(node, ds)
 		pods := byNode[node.Name]
 		switch {
 		case run:

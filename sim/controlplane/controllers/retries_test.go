@@ -97,3 +97,19 @@ func TestPodGCRetriesOrphansAfterAnotherQuarantine(t *testing.T) {
 	b.advanceTo(3 * time.Minute)
 	assert.InDeltaSlice(t, []float64{40, 40, 40}, secondsBetween(*attempts), 1)
 }
+
+func TestDaemonSetGetsAStatusDespiteRefusedPodsSinceV125(t *testing.T) {
+	for _, tt := range []struct {
+		version string
+		desired int32
+	}{{"v1.24", 0}, {"v1.25", 3}} {
+		b := newFixture(t, 1, tt.version)
+		b.addNodes(3)
+		b.addDaemonSet()
+		b.failRequests(createRequestMatcher(api.Pods))
+		b.start()
+		b.advanceTo(time.Minute)
+		ds := b.server.Get(api.DaemonSets, "default", "agent").(*appsv1.DaemonSet)
+		assert.Equal(t, tt.desired, ds.Status.DesiredNumberScheduled, tt.version)
+	}
+}
