@@ -48,8 +48,9 @@ func newVolumeController(m *manager) *volumeController {
 	c := &volumeController{manager: m, claims: informerFor[*corev1.PersistentVolumeClaim](m, api.PersistentVolumeClaims),
 		volumes: informerFor[*corev1.PersistentVolume](m, api.PersistentVolumes),
 		classes: informerFor[*storagev1.StorageClass](m, api.StorageClasses),
-		queue:   controlplane.NewWorkQueue[api.Key](m.scope, controlplane.RetryRateLimits{BaseDelay: 5 * time.Millisecond, MaxDelay: pvResyncPeriod}),
-		events:  m.recorder("persistentvolume-controller"), unscheduledPods: map[api.Key][]string{}}
+		queue: controlplane.NewWorkQueue[api.Key](m.scope,
+			controlplane.RetryRateLimits{BaseDelay: 5 * time.Millisecond, MaxDelay: pvResyncPeriod}),
+		events: m.recorder("persistentvolume-controller"), unscheduledPods: map[api.Key][]string{}}
 	if m.release.WaitForPodScheduledEvent {
 		m.pods.AddDeltaCallback(c.updateUnscheduledPods)
 	}
