@@ -140,9 +140,10 @@ func subresourceTraceNote(subresource string) string {
 }
 
 // currentStoredVersion returns the stored version of the request's object, or nil if there is none. It prefers the watch cache,
-// whose staleness the transaction will detect, and falls back to etcd.
+// whose staleness the transaction will detect, and falls back to etcd. A dry run has no transaction, so it always reads etcd
+// (apiserver pkg/registry/generic/registry/dryrun.go).
 func (q *request) currentStoredVersion(p *sim.Proc) (v *objectVersion, cached bool, err error) {
-	if q.cache != nil && q.cache.ready {
+	if q.cache != nil && q.cache.ready && !q.DryRun {
 		if v := q.cache.getByName(q.Namespace, q.Name); v != nil {
 			return v, true, nil
 		}
@@ -221,66 +222,74 @@ type updateAction struct {
 }
 
 // guaranteedUpdate applies fn to the stored object and retries on conflict, like upstream's GuaranteedUpdate. fn must
-// not modify its argument. If fn rejects a cached object that turns out to be stale, it is called again with etcd's
-// version. The result is the stored object or, after a deletion, its last state, including an update that removed its
-// last finalizer.
+// not modify its argument. If fn rejects a cached object or leaves it unchanged, and that object turns out to be stale, fn is
+// called again with etcd's version. The result is the stored object or, after a deletion, its last state, including an update
+// that removed its last finalizer.
 func (q *request) guaranteedUpdate(p *sim.Proc, reason string, fn func(existing api.Object) (updateAction, error)) (api.Object, error) {
 	v, cached, err := q.currentStoredVersion(p)
+	if err != nil {
+		return nil, err
+	}
+	if v == nil {
+		return nil, q.notFound()
+	}
 	for {
-		if err != nil {
-			return nil, err
-		}
-		if v == nil {
-			return nil, q.notFound()
-		}
 		existing := q.decodeStoredObject(v)
 		next, err := fn(existing)
-		if err != nil || next.keepExisting {
-			if !cached {
-				return existing, err
-			}
-			// The cache may be stale, so confirm the decision against etcd.
-			v, cached, err = q.recheckCachedVersion(p, v, err)
-			if err == errUnchanged {
-				return existing, nil
-			}
-			if err != nil {
-				return existing, err
-			}
-			continue
+		if err == nil && next.keepExisting {
+			err = errUnchanged
 		}
-		result, current, done, err := q.tryWrite(p, reason, v, next)
-		if err != nil || done {
-			return result, err
+		if err == nil {
+			result, current, done, writeErr := q.tryWrite(p, reason, v, next)
+			switch {
+			case writeErr == errUnchanged:
+				err = errUnchanged
+			case writeErr != nil || done:
+				return result, writeErr
+			case current == nil:
+				return nil, q.notFound()
+			default:
+				v, cached = &objectVersion{keyValue: current}, false
+				continue
+			}
 		}
-		if current == nil {
-			return nil, q.notFound()
+		// No transaction has compared v with etcd, so a decision that rests on the cache must be confirmed.
+		if cached {
+			newer, readErr := q.newerStoredVersion(p, v)
+			if readErr != nil {
+				return existing, readErr
+			}
+			if newer != nil {
+				v, cached = newer, false
+				continue
+			}
 		}
-		v, cached = &objectVersion{keyValue: current}, false
+		if err == errUnchanged {
+			return existing, nil
+		}
+		return existing, err
 	}
 }
 
+// errUnchanged means that an update has nothing to write.
 var errUnchanged = errors.New("unchanged")
 
-// recheckCachedVersion checks whether the cached version v is current after fn rejected it with refusal or, if refusal is nil, chose
-// to keep it. If v is stale, it returns the newer version. Otherwise it returns refusal, or errUnchanged.
-func (q *request) recheckCachedVersion(p *sim.Proc, v *objectVersion, refusal error) (*objectVersion, bool, error) {
+// newerStoredVersion returns etcd's version of the request's object, or nil if that is still the cached version v.
+func (q *request) newerStoredVersion(p *sim.Proc, v *objectVersion) (*objectVersion, error) {
 	kv, err := q.readEtcdKey(p, q.etcdKey())
 	switch {
 	case err != nil:
-		return nil, false, err
+		return nil, err
 	case kv == nil:
-		return nil, false, q.notFound()
+		return nil, q.notFound()
 	case kv.ModRevision != v.keyValue.ModRevision:
-		return &objectVersion{keyValue: kv}, false, nil
-	case refusal != nil:
-		return nil, false, refusal
+		return &objectVersion{keyValue: kv}, nil
 	}
-	return nil, false, errUnchanged
+	return nil, nil
 }
 
 // tryWrite attempts to write the result of fn for version v. done is false if the key has changed, in which case
-// current is its new state.
+// current is its new state. It returns errUnchanged if the result equals v.
 func (q *request) tryWrite(p *sim.Proc, reason string, v *objectVersion,
 	next updateAction) (result api.Object, current *raft.KeyValue, done bool, err error) {
 	existing := q.decodeStoredObject(v)
@@ -295,7 +304,7 @@ func (q *request) tryWrite(p *sim.Proc, reason string, v *objectVersion,
 		}
 		if bytes.Equal(value, before.Value) && next.etcdLeaseID == v.keyValue.Lease {
 			q.server.sharedState.putBuffer(value)
-			return existing, nil, true, nil // no-op update: skip the write
+			return nil, nil, true, errUnchanged
 		}
 		w.value = value
 		w.managedFieldsSize = v.keyValue.UnstoredValueBytes() // a value of the same length is assumed to have the same fields
