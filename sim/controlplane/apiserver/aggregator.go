@@ -19,7 +19,8 @@ import (
 // Models the aggregation layer (kube-aggregator pkg/apiserver/handler_proxy.go, pkg/controllers/status, v1.36):
 // requests for metrics.k8s.io are proxied to a ready endpoint of the APIService's Service, as with
 // --enable-aggregator-routing. The Available condition is computed when an APIService is read. Leaves out: other
-// aggregated groups, the APIServices of built-in groups, and watching the Available condition.
+// aggregated groups, the APIServices of built-in groups, watching the Available condition, and the informer on APIServices, so that
+// ksim's proxy needs etcd.
 
 // proxyMetrics forwards a metrics API request to the metrics server.
 func (s *Server) proxyMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) {
@@ -64,8 +65,7 @@ func (s *Server) apiServiceBackendAddress(p *sim.Proc, apiService *unstructured.
 		return "", "Local", "Local APIServices are always available"
 	}
 	where := fmt.Sprintf("service/%s in %q", name, namespace)
-	// if etcd is unavailable, the Service is treated as missing
-	service, _ := s.getFromCacheOrEtcd(p, api.Services, namespace, name)
+	service := s.getAsInformer(p, api.Services, namespace, name)
 	if service == nil {
 		return "", "ServiceNotFound", where + " is not present"
 	}

@@ -245,6 +245,11 @@ func (s *Server) getFromCacheOrEtcd(p *sim.Proc, r *api.Resource, namespace, nam
 		}
 		return nil, nil
 	}
+	return s.getFromEtcd(p, r, namespace, name)
+}
+
+// getFromEtcd returns an object through a loopback request, or nil if it does not exist.
+func (s *Server) getFromEtcd(p *sim.Proc, r *api.Resource, namespace, name string) (api.Object, error) {
 	resp, err := s.doLoopbackRequest(p, &api.Request{Verb: api.Get, Resource: r, Namespace: namespace, Name: name})
 	if apierrors.IsNotFound(err) {
 		return nil, nil

@@ -2,12 +2,17 @@ package apiserver
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"ksim/sim"
 	"ksim/sim/api"
 )
 
@@ -36,4 +41,42 @@ func TestUpdateDoesNotTrustAStaleCache(t *testing.T) {
 	resp, err := b.get(api.ConfigMaps, "cm")
 	require.NoError(t, err)
 	assert.Equal(t, "old", resp.Object.(*corev1.ConfigMap).Data["a"], "a write that equals the cached object is stored")
+}
+
+// loseEtcd makes etcd unresponsive and all watch caches unready.
+func (b *serverFixture) loseEtcd() {
+	b.etcd.unresponsive = true
+	b.etcd.failWatches(1)
+	b.advanceBy(5 * time.Second)
+}
+
+func TestAuthenticationAndAuthorizationNeedNoEtcd(t *testing.T) {
+	b := newFixture(t).waitReady()
+	meta := metav1.ObjectMeta{Name: "reader", Namespace: "default"}
+	for _, obj := range []api.Object{
+		&corev1.ServiceAccount{ObjectMeta: meta},
+		&rbacv1.Role{ObjectMeta: meta, Rules: []rbacv1.PolicyRule{
+			{Verbs: []string{"get"}, APIGroups: []string{""}, Resources: []string{"pods"}}}},
+		&rbacv1.RoleBinding{ObjectMeta: meta, Subjects: []rbacv1.Subject{{Kind: "User", Name: "jane"}},
+			RoleRef: rbacv1.RoleRef{Kind: "Role", Name: "reader"}},
+	} {
+		_, err := b.create(obj)
+		require.NoError(t, err)
+	}
+	b.loseEtcd()
+	began := b.kernel.Now()
+	_, err := b.rawRequest(&api.Request{Verb: api.Get, Resource: api.Secrets, Namespace: "default", Name: "x",
+		Impersonate: &api.Impersonation{User: "jane"}})
+	assert.True(t, apierrors.IsForbidden(err), "%v", err)
+	s := b.server.ObservableState().(*ObservableState).server
+	b.runInClientProcess(func(p *sim.Proc) {
+		allowed, err := s.isAllowed(p, rbacSubject{name: "jane"}, rbacAction{verb: "get", resource: "pods", namespace: "default"})
+		assert.NoError(t, err)
+		assert.True(t, allowed)
+		claims := &tokenClaims{}
+		claims.Kubernetes.Namespace, claims.Kubernetes.Account.Name = "default", "reader"
+		assert.NoError(t, s.validateTokenClaims(p, claims, ""))
+		assert.False(t, s.reviewBootstrapToken(p, "abcdef", "0123456789abcdef").Authenticated)
+	})
+	assert.Less(t, b.kernel.Now().Sub(began), 3*time.Second)
 }

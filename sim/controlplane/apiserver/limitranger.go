@@ -28,7 +28,7 @@ func (q *request) limitRangeItems() []corev1.LimitRangeItem {
 		return nil
 	}
 	var all []corev1.LimitRangeItem
-	for _, item := range q.cachedInNamespace(api.LimitRanges) {
+	for _, item := range q.server.cachedInNamespace(api.LimitRanges, q.Namespace) {
 		all = append(all, item.(*corev1.LimitRange).Spec.Limits...)
 	}
 	return all

@@ -282,19 +282,3 @@ func (n *nodeAccess) isNeededByClaim(namespace, name string) bool {
 func (n *nodeAccess) get(r *api.Resource, namespace, name string) api.Object {
 	return n.server.getAsInformer(n.proc, r, namespace, name)
 }
-
-// getAsInformer returns an object as the server's informers know it, or nil. They keep their content while the watch cache
-// is not ready. A resource without a watch cache is read from etcd, unless p is nil.
-func (s *Server) getAsInformer(p *sim.Proc, r *api.Resource, namespace, name string) api.Object {
-	if g := s.registries[r]; g != nil && g.cache != nil {
-		if v := g.cache.getByName(namespace, name); v != nil {
-			return g.cache.decodeObject(v)
-		}
-		return nil
-	}
-	if p == nil || s.registryOf(r) == nil {
-		return nil
-	}
-	obj, _ := s.getFromCacheOrEtcd(p, r, namespace, name) // an object that cannot be read counts as missing
-	return obj
-}

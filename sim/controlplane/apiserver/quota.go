@@ -17,24 +17,6 @@ import (
 // creations takes longer on a slow etcd; pod resizing, resources
 // that are limited by default, and quotas that are not yet in the watch cache.
 
-// cachedInNamespace returns the cached objects of a resource in the request's namespace, sorted by name.
-func (q *request) cachedInNamespace(r *api.Resource) []api.Object {
-	c := q.server.registryOf(r).cache
-	if c == nil || q.Namespace == "" {
-		return nil
-	}
-	var found []api.Object
-	prefix := r.Key(q.Namespace, "")
-	c.orderedKeys().Ascend(prefix, func(key string) bool {
-		if !strings.HasPrefix(key, prefix) {
-			return false
-		}
-		found = append(found, c.decodeObject(c.get(key)))
-		return true
-	})
-	return found
-}
-
 // admitQuota charges an object's usage, minus that of old, to all matching quotas, or to none if one of them rejects it. If the object is
 // not stored in the end, the charges remain until the quota controller recalculates.
 func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
@@ -42,7 +24,7 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 		return nil
 	}
 	var matching []*corev1.ResourceQuota
-	for _, item := range q.cachedInNamespace(api.ResourceQuotas) {
+	for _, item := range q.server.cachedInNamespace(api.ResourceQuotas, q.Namespace) {
 		if one := item.(*corev1.ResourceQuota); len(q.applicableQuotaResources(one)) > 0 && quota.MatchesScopes(one, obj) {
 			matching = append(matching, one)
 		}

@@ -15,7 +15,8 @@ import (
 	"ksim/sim/api/metrics"
 )
 
-// Models the RBAC authorizer (plugin/pkg/auth/authorizer/rbac/rbac.go, pkg/registry/rbac/validation/rule.go, v1.36).
+// Models the RBAC authorizer (plugin/pkg/auth/authorizer/rbac/rbac.go, pkg/registry/rbac/validation/rule.go, v1.36). The watch
+// caches stand in for its informers. Leaves out: informers on a server with --watch-cache=false, which reads roles from etcd.
 
 // rbacSubject is a user, with their groups, whose requests are authorized by RBAC.
 type rbacSubject struct {
@@ -149,7 +150,7 @@ func rbacActionOf(r *api.Request) rbacAction {
 }
 
 // authorizeRBAC reports whether RBAC allows the subject to perform an action, and by which binding (upstream's
-// RBACAuthorizer.Authorize). The error reports missing roles or an unavailable etcd.
+// RBACAuthorizer.Authorize). The error reports missing roles or, without watch caches, an unavailable etcd.
 func (s *Server) authorizeRBAC(p *sim.Proc, who rbacSubject, a rbacAction) (allowed bool, reason string, err error) {
 	if slices.Contains(who.groups, adminsGroup) || s.isAllowedByDefault(a, who.isAuthenticated()) {
 		return true, "", nil
@@ -206,20 +207,20 @@ func (s *Server) visitRules(p *sim.Proc, who rbacSubject, namespace string,
 			}
 		}
 	}
-	everywhere, err := s.doLoopbackRequest(p, &api.Request{Verb: api.List, Resource: api.ClusterRoleBindings})
+	everywhere, err := s.listAsInformer(p, api.ClusterRoleBindings, "")
 	if err != nil {
 		return err
 	}
-	for _, o := range everywhere.Items {
+	for _, o := range everywhere {
 		b := o.(*rbacv1.ClusterRoleBinding)
 		addIfMatching(b.Name, "", b.Subjects, b.RoleRef)
 	}
 	if namespace != "" {
-		inNamespace, err := s.doLoopbackRequest(p, &api.Request{Verb: api.List, Resource: api.RoleBindings, Namespace: namespace})
+		inNamespace, err := s.listAsInformer(p, api.RoleBindings, namespace)
 		if err != nil {
 			return err
 		}
-		for _, o := range inNamespace.Items {
+		for _, o := range inNamespace {
 			b := o.(*rbacv1.RoleBinding)
 			addIfMatching(b.Name, namespace, b.Subjects, b.RoleRef)
 		}
@@ -260,7 +261,7 @@ func (s *Server) rulesOfRole(p *sim.Proc, role rbacv1.RoleRef, namespace string)
 	if role.Kind == "ClusterRole" {
 		resource, namespace = api.ClusterRoles, ""
 	}
-	object, err := s.getFromCacheOrEtcd(p, resource, namespace, role.Name)
+	object, err := s.lookUpAsInformer(p, resource, namespace, role.Name)
 	switch found := object.(type) {
 	case *rbacv1.Role:
 		return found.Rules, nil

@@ -257,7 +257,7 @@ var bootstrapTokenPattern = regexp.MustCompile(`^([a-z0-9]{6})\.([a-z0-9]{16})$`
 
 // reviewBootstrapToken authenticates a bootstrap token against its Secret (plugin/pkg/auth/authenticator/token/bootstrap, v1.36).
 func (s *Server) reviewBootstrapToken(p *sim.Proc, id, secret string) authenticationv1.TokenReviewStatus {
-	found, err := s.getFromCacheOrEtcd(p, api.Secrets, "kube-system", "bootstrap-token-"+id)
+	found, err := s.lookUpAsInformer(p, api.Secrets, "kube-system", "bootstrap-token-"+id)
 	stored, exists := found.(*corev1.Secret)
 	if err != nil || !exists || stored.Type != corev1.SecretTypeBootstrapToken || stored.DeletionTimestamp != nil {
 		return authenticationv1.TokenReviewStatus{}
@@ -366,7 +366,7 @@ func (s *Server) validateTokenClaims(p *sim.Proc, claims *tokenClaims, token str
 		return errors.New("service account token has expired")
 	}
 	own := &claims.Kubernetes
-	account, err := s.getFromCacheOrEtcd(p, api.ServiceAccounts, own.Namespace, own.Account.Name)
+	account, err := s.getObjectOfToken(p, api.ServiceAccounts, own.Namespace, own.Account.Name)
 	switch {
 	case err != nil:
 		return err
@@ -382,7 +382,7 @@ func (s *Server) validateTokenClaims(p *sim.Proc, claims *tokenClaims, token str
 		if bound.to == nil {
 			continue
 		}
-		object, err := s.getFromCacheOrEtcd(p, bound.resource, own.Namespace, bound.to.Name)
+		object, err := s.getObjectOfToken(p, bound.resource, own.Namespace, bound.to.Name)
 		if err != nil || object == nil || bound.to.UID != "" && object.GetUID() != bound.to.UID {
 			return errors.New("service account token has been invalidated")
 		}
@@ -392,4 +392,13 @@ func (s *Server) validateTokenClaims(p *sim.Proc, claims *tokenClaims, token str
 		}
 	}
 	return nil
+}
+
+// getObjectOfToken returns an object that a token refers to, or nil. It asks etcd only for an object that the informers do not
+// know (pkg/controller/serviceaccount/tokengetter.go).
+func (s *Server) getObjectOfToken(p *sim.Proc, r *api.Resource, namespace, name string) (api.Object, error) {
+	if obj := s.getCached(r, namespace, name); obj != nil {
+		return obj, nil
+	}
+	return s.getFromEtcd(p, r, namespace, name)
 }
