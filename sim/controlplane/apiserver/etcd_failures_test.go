@@ -80,3 +80,13 @@ func TestAuthenticationAndAuthorizationNeedNoEtcd(t *testing.T) {
 	})
 	assert.Less(t, b.kernel.Now().Sub(began), 3*time.Second)
 }
+
+func TestSingleHealthCheckGivesItsReason(t *testing.T) {
+	b := newFixture(t).waitReady()
+	assert.Equal(t, "ok", b.getPath("/readyz/etcd?verbose").Body)
+	b.loseEtcd()
+	resp := b.getPath("/readyz/etcd?exclude=etcd")
+	assert.Equal(t, 500, resp.Status)
+	assert.Equal(t, "internal server error: error getting data from etcd: context deadline exceeded\n", resp.Body)
+	assert.Equal(t, "ok", b.getPath("/readyz/ping").Body)
+}

@@ -21,7 +21,8 @@ import (
 // Models /livez, /readyz, /healthz and /version (apiserver pkg/server/healthz,
 // pkg/storage/storagebackend/factory/etcd3.go, v0.36): the checks in upstream's order, with a timeout and a rate limit
 // on the etcd checks. The list of checks is that of a v1.36 server without the RBAC hook, which /readyz lists only
-// while it is unfinished. Leaves out: profiling, and /metrics for clients inside the simulation.
+// while it is unfinished. Leaves out: profiling; /metrics for clients inside the simulation; and the names of the
+// pending informers and APIServices in the reasons of informer-sync and autoregister-completion.
 
 // etcdProbeKey is the key that the etcd health checks read ("health" under the storage prefix, as in factory/etcd3.go
 // Probe).
@@ -64,6 +65,9 @@ func (c *etcdCheck) run(p *sim.Proc) error {
 	}
 	c.nextReadAt = now.Add(c.timeout / 2)
 	_, err := c.client.Range(p, &raft.RangeRequest{Key: []byte(etcdProbeKey)}, c.timeout)
+	if raft.CodeOf(err) == raft.CodeDeadlineExceeded { // etcd's client reports its own deadline without gRPC's prefix
+		err = errors.New("context deadline exceeded")
+	}
 	if err != nil {
 		err, c.failureCause = fmt.Errorf("error getting data from etcd: %w", err), p.Kernel().Cause()
 	}
@@ -134,7 +138,7 @@ type healthQuery struct {
 
 func parseHealthQuery(endpoint, single, query string) healthQuery {
 	q := healthQuery{endpoint: endpoint, singleCheckName: single}
-	for query != "" {
+	for single == "" && query != "" { // a single check ignores parameters
 		var part string
 		part, query, _ = strings.Cut(query, "&")
 		switch key, value, _ := strings.Cut(part, "="); key {
@@ -172,12 +176,14 @@ func (s *Server) runHealthChecks(p *sim.Proc, q healthQuery) *api.Response {
 		len(q.excluded) == 0 {
 		return &api.Response{Status: 200, Body: "ok"}
 	}
+	results := s.healthCheckResults(q.endpoint, etcd, readiness)
+	if q.singleCheckName != "" {
+		return singleCheckResponse(results, q.singleCheckName)
+	}
 	var text strings.Builder
 	failed, unknown := false, sets.New(q.excluded...)
-	for _, check := range s.healthCheckResults(q.endpoint, etcd, readiness) {
+	for _, check := range results {
 		switch {
-		case q.singleCheckName != "" && check.name != q.singleCheckName:
-			continue
 		case slices.Contains(q.excluded, check.name):
 			unknown.Delete(check.name)
 			text.WriteString("[+]" + check.name + " excluded: ok\n")
@@ -202,6 +208,17 @@ func (s *Server) runHealthChecks(p *sim.Proc, q healthQuery) *api.Response {
 		return &api.Response{Status: 200, Body: "ok"}
 	}
 	return &api.Response{Status: 200, Body: text.String() + q.endpoint + " check passed\n"}
+}
+
+// singleCheckResponse answers a request for one check, such as /readyz/etcd. Unlike the list of all checks, it gives the reason for
+// a failure (healthz.go adaptCheckToHandler).
+func singleCheckResponse(results []healthCheckResult, name string) *api.Response {
+	for _, check := range results {
+		if check.name == name && check.err != nil {
+			return &api.Response{Status: 500, Body: "internal server error: " + check.err.Error() + "\n"}
+		}
+	}
+	return &api.Response{Status: 200, Body: "ok"}
 }
 
 // hasHealthCheck reports whether an endpoint has the named check; "" stands for all checks. Any post-start hook is accepted, because
@@ -256,6 +273,7 @@ func (s *Server) checkInformerSync() error {
 }
 
 var (
+	errEtcdNotChecked = errors.New("etcd client connection not yet established")
 	errHookUnfinished = errors.New("not finished")
 	errShuttingDown   = errors.New("process is shutting down")
 )

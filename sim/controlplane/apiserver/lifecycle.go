@@ -92,9 +92,9 @@ func (s *Server) markPostStartHooksDone(all []string, except ...string) {
 // more than 20s. A member that has had no quorum since it started does not respond, and counts as not connected.
 func (s *Server) connectEtcd(p *sim.Proc) bool {
 	s.etcdHealth = &etcdCheck{name: "etcd", server: s, client: s.newEtcdClient(), timeout: s.options.etcdHealthTimeout,
-		lastErr: errHookUnfinished}
+		lastErr: errEtcdNotChecked}
 	s.etcdReadiness = &etcdCheck{name: "etcd-readiness", server: s, client: s.newEtcdClient(),
-		timeout: s.options.etcdReadyTimeout, lastErr: errHookUnfinished}
+		timeout: s.options.etcdReadyTimeout, lastErr: errEtcdNotChecked}
 	if s.etcdHealth.client.WaitConnected(p, etcdDialTimeout) != nil {
 		s.process.Exit(1, storageFactoryFailedMessage)
 		return false
