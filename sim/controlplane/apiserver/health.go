@@ -20,7 +20,7 @@ import (
 
 // Models /livez, /readyz, /healthz and /version (apiserver pkg/server/healthz,
 // pkg/storage/storagebackend/factory/etcd3.go, v0.36): the checks in upstream's order, with a timeout and a rate limit
-// on the etcd checks. The list of checks is that of a v1.36 server without the RBAC hook, which /readyz lists only
+// on the etcd checks. The list of checks is that of a v1.36 server without the RBAC hook, which is listed only
 // while it is unfinished. Leaves out: profiling; /metrics for clients inside the simulation; and the names of the
 // pending informers and APIServices in the reasons of informer-sync and autoregister-completion.
 
@@ -247,12 +247,12 @@ func (s *Server) healthCheckResults(endpoint string, etcd, readiness error) []he
 		list = append(list, healthCheckResult{s.etcdReadiness.name, readiness}, healthCheckResult{"informer-sync", s.checkInformerSync()})
 	}
 	for _, hook := range postStartHooks {
-		if hook == priorityClassesHookName && endpoint == "readyz" && !s.rbacBootstrapped {
+		if hook == priorityClassesHookName && !s.rbacBootstrapped {
 			list = append(list, healthCheckResult{postStartHookPrefix + rbacRolesHookName, errHookUnfinished})
 		}
 		list = append(list, healthCheckResult{postStartHookPrefix + hook, s.checkPostStartHook(hook)})
 		if hook == "kube-apiserver-autoregistration" {
-			list = append(list, healthCheckResult{autoregisterCheck, s.checkPostStartHook(hook)})
+			list = append(list, healthCheckResult{autoregisterCheck, s.checkPostStartHook(autoregisterCheck)})
 		}
 	}
 	if endpoint == "readyz" {

@@ -58,8 +58,7 @@ func (s *Server) run(p *sim.Proc) {
 	s.readStaticTokens()
 	s.rbacBootstrapped = s.rbacSynced
 	s.serve()
-	s.markPostStartHooksDone(postStartHooks, priorityClassesHookName, serviceIPRepairHook, "bootstrap-controller", "apiservice-registration-controller",
-		"kube-apiserver-autoregistration")
+	s.markPostStartHooksDone(postStartHooks, slices.Concat(hooksThatReadEtcd, hooksThatFinishLast)...)
 	s.scope.Go("repair", s.repairServiceIPs)
 	s.scope.Go("compactor", s.runCompactor)
 	p.Sleep(untilMilestone(roles))
@@ -77,7 +76,15 @@ func (s *Server) run(p *sim.Proc) {
 	s.scope.Go("peer lease", s.runPeerLease)
 }
 
-const serviceIPRepairHook = "start-service-ip-repair-controllers"
+// The post-start hooks that stay unfinished without etcd, as recorded from a v1.34 server that started without quorum. All
+// other hooks finish at once.
+var (
+	// hooksThatReadEtcd finish when the repair of Service IPs has read from etcd.
+	hooksThatReadEtcd = []string{"start-apiextensions-controllers", "crd-informer-synced", "start-service-ip-repair-controllers",
+		"priority-and-fairness-config-producer", "start-kubernetes-service-cidr-controller"}
+	hooksThatFinishLast = []string{priorityClassesHookName, "bootstrap-controller", "apiservice-registration-controller",
+		"apiservice-discovery-controller"}
+)
 
 // markPostStartHooksDone marks all post-start hooks as done, except those named.
 func (s *Server) markPostStartHooksDone(all []string, except ...string) {
@@ -111,7 +118,7 @@ func (s *Server) repairServiceIPs(p *sim.Proc) {
 		_, err := client.Range(p, &raft.RangeRequest{Key: []byte(prefix), RangeEnd: prefixEnd(prefix)},
 			deadline.Sub(p.Now()))
 		if err == nil {
-			s.finishedPostStartHooks[serviceIPRepairHook] = true
+			s.markPostStartHooksDone(hooksThatReadEtcd)
 			return
 		}
 		if p.Now() >= deadline {

@@ -261,12 +261,24 @@ func TestServerThatStartsWithoutQuorumExitsAfterAMinute(t *testing.T) {
 	var number int
 	_, err := fmt.Sscanf(survivor, "cp-%d", &number)
 	require.NoError(t, err)
-	pl.startServer(number)
+	pl.startServer(number, "--authorization-mode=Node,RBAC")
 	pl.advanceBy(8 * time.Second)
-	livez := pl.send(pl.clientOf(survivor), &api.Request{Verb: api.Get, Path: "/livez"})
+	superAdmin := controlplane.NewClient(pl.clientProcess, controlplane.ClientConfig{Server: "https://" + survivor + ":6443",
+		User: "kubernetes-super-admin"})
+	livez := pl.send(superAdmin, &api.Request{Verb: api.Get, Path: "/livez"})
 	pl.advanceBy(62 * time.Second)
 	require.True(t, livez.done)
 	assert.Equal(t, 500, livez.resp.Status)
+	var failing []string
+	for line := range strings.Lines(livez.resp.Body) {
+		if check, failed := strings.CutPrefix(strings.Fields(line)[0], "[-]"); failed {
+			failing = append(failing, strings.TrimPrefix(check, postStartHookPrefix))
+		}
+	}
+	assert.Equal(t, []string{"etcd", "start-apiextensions-controllers", "crd-informer-synced", "start-service-ip-repair-controllers",
+		"rbac/bootstrap-roles", "scheduling/bootstrap-system-priority-classes", "priority-and-fairness-config-producer",
+		"bootstrap-controller", "start-kubernetes-service-cidr-controller", "apiservice-registration-controller",
+		"apiservice-discovery-controller", "autoregister-completion"}, failing, "as recorded from v1.34.3")
 	assert.Equal(t, hardware.ExitStatus{Code: 255, Reason: ipRepairFailedMessage}, pl.exitStatuses[survivor])
 	assert.InDelta(t, 62.5, pl.exitTimes[survivor].Sub(began).Seconds(), 2.5)
 }
