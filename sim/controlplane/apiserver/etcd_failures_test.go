@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -89,4 +90,25 @@ func TestSingleHealthCheckGivesItsReason(t *testing.T) {
 	assert.Equal(t, 500, resp.Status)
 	assert.Equal(t, "internal server error: error getting data from etcd: context deadline exceeded\n", resp.Body)
 	assert.Equal(t, "ok", b.getPath("/readyz/ping").Body)
+}
+
+func TestQuotaAdmissionWithoutEtcd(t *testing.T) {
+	b := newFixture(t).waitReady()
+	hard := corev1.ResourceList{"configmaps": resource.MustParse("2"), "secrets": resource.MustParse("1")}
+	resp, err := b.create(&corev1.ResourceQuota{ObjectMeta: metav1.ObjectMeta{Name: "q", Namespace: "default"},
+		Spec: corev1.ResourceQuotaSpec{Hard: hard}})
+	require.NoError(t, err)
+	counted := resp.Object.DeepCopyObject().(*corev1.ResourceQuota)
+	counted.Status.Hard = hard
+	counted.Status.Used = corev1.ResourceList{"configmaps": resource.MustParse("1"), "secrets": resource.MustParse("1")}
+	_, err = b.request(&api.Request{Verb: api.Update, Resource: api.ResourceQuotas, Subresource: "status", Namespace: "default",
+		Name: "q", Object: counted})
+	require.NoError(t, err)
+	b.loseEtcd()
+	_, err = b.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "s", Namespace: "default"}})
+	assert.ErrorContains(t, err, "exceeded quota", "a refusal needs no write")
+	began := b.kernel.Now()
+	_, err = b.create(newConfigMap("cm"))
+	assert.EqualError(t, err, "Internal error occurred: resource quota evaluation timed out")
+	assert.InDelta(t, 10, b.kernel.Now().Sub(began).Seconds(), 1)
 }

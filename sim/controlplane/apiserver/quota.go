@@ -1,10 +1,14 @@
 package apiserver
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -14,8 +18,22 @@ import (
 // Models the ResourceQuota admission plugin (apiserver pkg/admission/plugin/resourcequota, v1.36): a new object, or the
 // additional usage of an updated one, is charged to its namespace's quotas or rejected. Upstream batches
 // charges and caches its own writes; ksim uses a guaranteed update instead of both. Leaves out: batching, so that a burst of
-// creations takes longer on a slow etcd; pod resizing, resources
+// creations takes longer on a slow etcd and reaches the time limit sooner; pod resizing, resources
 // that are limited by default, and quotas that are not yet in the watch cache.
+
+// The limits on charging a request to its quotas (resourcequota/controller.go Evaluate, checkAttributes).
+const (
+	quotaEvaluationTimeout = 10 * time.Second
+	maxQuotaUpdateAttempts = 4
+)
+
+var errQuotaTimeout = errors.New("resource quota evaluation timed out")
+
+// quotaCharge is the usage that a request adds to one quota.
+type quotaCharge struct {
+	quota *corev1.ResourceQuota
+	usage corev1.ResourceList
+}
 
 // admitQuota charges an object's usage, minus that of old, to all matching quotas, or to none if one of them rejects it. If the object is
 // not stored in the end, the charges remain until the quota controller recalculates.
@@ -34,17 +52,37 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 			"a real API server refuses an object that exceeds the quota")
 		return nil
 	}
-	if len(matching) > 1 {
+	// Like upstream's informer, the cached quotas decide whatever needs no write.
+	var charges []quotaCharge
+	for _, one := range matching {
+		usage, names := q.addedUsage(one, obj, old), q.applicableQuotaResources(one)
+		if old != nil && len(usage) == 0 {
+			continue
+		}
+		if err := q.checkQuota(one, obj, names, usage); err != nil {
+			return err
+		}
+		if !q.DryRun && slices.ContainsFunc(names, func(name corev1.ResourceName) bool { return !usage.Name(name, "").IsZero() }) {
+			charges = append(charges, quotaCharge{one, usage})
+		}
+	}
+	return q.chargeQuotas(p, charges, obj)
+}
+
+// chargeQuotas writes all charges, or none if one of them exceeds its quota.
+func (q *request) chargeQuotas(p *sim.Proc, charges []quotaCharge, obj api.Object) error {
+	deadline := min(q.deadline, p.Now().Add(quotaEvaluationTimeout))
+	if len(charges) > 1 {
 		unlock := q.server.quotaLocks.lock(p, q.Namespace)
 		defer unlock()
-		for _, one := range matching {
-			if err := q.chargeQuota(p, one, obj, old, true); err != nil {
+		for _, charge := range charges {
+			if err := q.chargeQuota(p, charge, obj, deadline, true); err != nil {
 				return err
 			}
 		}
 	}
-	for _, one := range matching {
-		if err := q.chargeQuota(p, one, obj, old, q.DryRun); err != nil {
+	for _, charge := range charges {
+		if err := q.chargeQuota(p, charge, obj, deadline, false); err != nil {
 			return err
 		}
 	}
@@ -80,8 +118,8 @@ func (l *namespaceLocks) lock(p *sim.Proc, namespace string) (unlock func()) {
 	}
 }
 
-// chargeQuota adds an object's usage to one quota, or returns an error if that would exceed it. With checkOnly, it writes nothing.
-func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, obj, old api.Object, checkOnly bool) error {
+// addedUsage returns an object's usage, minus what old already uses of the quota.
+func (q *request) addedUsage(resourceQuota *corev1.ResourceQuota, obj, old api.Object) corev1.ResourceList {
 	usage := quota.Usage(q.Resource, obj, q.server.now().Time)
 	if old != nil && quota.MatchesScopes(resourceQuota, old) {
 		before := quota.Usage(q.Resource, old, q.server.now().Time)
@@ -93,32 +131,46 @@ func (q *request) chargeQuota(p *sim.Proc, resourceQuota *corev1.ResourceQuota, 
 				delete(usage, name)
 			}
 		}
-		if len(usage) == 0 {
-			return nil
-		}
 	}
+	return usage
+}
+
+// chargeQuota adds a charge to its quota, or returns an error if that would exceed it. With checkOnly, it writes nothing.
+func (q *request) chargeQuota(p *sim.Proc, charge quotaCharge, obj api.Object, deadline sim.Time, checkOnly bool) error {
 	statusUpdate := q.server.newRequest(&api.Request{Verb: api.Update, Resource: api.ResourceQuotas, Subresource: "status",
-		Namespace: resourceQuota.Namespace, Name: resourceQuota.Name, User: loopbackUser})
-	statusUpdate.deadline, statusUpdate.traceCause = q.deadline, q.traceCause
-	_, err := statusUpdate.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
+		Namespace: charge.quota.Namespace, Name: charge.quota.Name, User: loopbackUser})
+	statusUpdate.deadline, statusUpdate.traceCause = deadline, q.traceCause
+	addUsage := func(existing api.Object) (updateAction, error) {
 		next := existing.(*corev1.ResourceQuota).DeepCopy()
 		names := q.applicableQuotaResources(next)
-		if err := q.checkQuota(next, obj, names, usage); err != nil {
+		if err := q.checkQuota(next, obj, names, charge.usage); err != nil {
 			return updateAction{}, err
 		}
 		for _, name := range names {
-			if more := usage[name]; !more.IsZero() {
+			if more := charge.usage[name]; !more.IsZero() {
 				used := next.Status.Used[name]
 				used.Add(more)
 				next.Status.Used[name] = used
 			}
 		}
 		return updateAction{object: next, keepExisting: checkOnly}, nil
-	})
-	if api.IsNotFound(err) { // the quota was just deleted
-		return nil
 	}
-	return err
+	for attempt := 1; ; attempt++ {
+		_, err := statusUpdate.guaranteedUpdate(p, "Updated", addUsage)
+		switch {
+		case err == nil, api.IsNotFound(err): // a quota that was just deleted does not count
+			return nil
+		case apierrors.IsForbidden(err):
+			return err
+		case p.Now() < deadline && attempt < maxQuotaUpdateAttempts:
+			continue
+		}
+		q.failureCause = statusUpdate.failureCause
+		if p.Now() >= deadline && deadline < q.deadline {
+			return apierrors.NewInternalError(errQuotaTimeout)
+		}
+		return err
+	}
 }
 
 // applicableQuotaResources returns the sorted names of the quota's hard limits that apply to the request's resource.
