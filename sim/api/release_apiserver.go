@@ -27,6 +27,8 @@ type APIServerBehavior struct {
 	DynamicKubeletConfig      bool // a Node keeps spec.configSource and status.config
 	BindingClearsNomination   bool // binding a pod clears its nominatedNodeName
 	IPAddressObjects          bool // allocated cluster IPs are IPAddress objects, and the size of the Service IP range has no limit
+	RetriesIPAllocation       bool // if a random cluster IP cannot be stored, another is tried until the request times out
+	IPAllocationErrorInvalid  bool // if a random cluster IP cannot be stored, the Service is reported as invalid
 	IdentityLease             bool // each API server holds a Lease that identifies it
 	ShutdownWaitsForWatches   bool // after SIGTERM, the server keeps running while watches are open
 	PeerDiscovery             bool // API servers discover each other through etcd leases
@@ -119,6 +121,9 @@ func apiServerBehaviorOf(minor int) APIServerBehavior {
 		BindingClearsNomination: minor >= 35,
 		// Feature gate MultiCIDRServiceAllocator: GA in v1.33 (pkg/features).
 		IPAddressObjects: minor >= 33,
+		// allocateFromRange and allocIPs in pkg/registry/core/service.
+		RetriesIPAllocation:      minor == 33 || minor == 34,
+		IPAllocationErrorInvalid: minor >= 35,
 		// Feature gate APIServerIdentity: beta in v1.26 (pkg/features).
 		IdentityLease: minor >= 26,
 		// Feature gate UnknownVersionInteroperabilityProxy (pkg/features); its hook is enabled in v1.36.

@@ -15,6 +15,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/raft"
 )
 
 // stallWatches makes all watch caches stale, as a paused etcd member does.
@@ -111,4 +112,24 @@ func TestQuotaAdmissionWithoutEtcd(t *testing.T) {
 	_, err = b.create(newConfigMap("cm"))
 	assert.EqualError(t, err, "Internal error occurred: resource quota evaluation timed out")
 	assert.InDelta(t, 10, b.kernel.Now().Sub(began).Seconds(), 1)
+}
+
+func TestEtcdErrorWhileAllocatingAClusterIP(t *testing.T) {
+	const full = "etcdserver: mvcc: database space exceeded"
+	for _, tt := range []struct {
+		minor     int
+		clusterIP string
+		want      string
+	}{
+		{34, "10.96.0.77", `Service "s" is invalid: spec.clusterIPs: Invalid value: ["10.96.0.77"]: failed to allocate IP 10.96.0.77: ` + full},
+		{32, "", "Internal error occurred: failed to allocate a serviceIP: " + full},
+		{34, "", "Timeout: request did not complete within requested timeout - context deadline exceeded"},
+		{35, "", `Service "s" is invalid: spec.clusterIPs: Invalid value: null: failed to allocate IP: ` + full},
+	} {
+		b := newFixtureForRelease(t, tt.minor).waitReady()
+		b.etcd.txnError = raft.ErrNoSpace
+		_, err := b.create(&corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: "s", Namespace: "default"},
+			Spec: corev1.ServiceSpec{ClusterIP: tt.clusterIP, Ports: []corev1.ServicePort{{Port: 80}}}})
+		assert.EqualError(t, err, tt.want, "v1.%d", tt.minor)
+	}
 }

@@ -27,7 +27,8 @@ type fakeEtcd struct {
 	history            []raft.Event
 	watches            []*fakeWatch
 	leases             int64
-	unresponsive       bool // if set, no request gets a response, as when quorum is lost
+	unresponsive       bool  // if set, no request gets a response, as when quorum is lost
+	txnError           error // if set, every transaction fails with it
 	requests           int
 	roundRobinAdvances []int // the arguments of all calls to AdvanceRoundRobin
 }
@@ -104,6 +105,9 @@ func (c *fakeEtcdClient) Txn(p *sim.Proc, r *raft.TxnRequest, within time.Durati
 		return nil, err
 	}
 	e := c.etcd
+	if e.txnError != nil {
+		return nil, e.txnError
+	}
 	resp := &raft.TxnResponse{Succeeded: true}
 	for _, cmp := range r.Compare {
 		var is int64

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -26,7 +27,7 @@ import (
 
 // Models the allocation of cluster IPs and node ports (pkg/registry/core/service, v1.36). Each allocated IP has its own
 // etcd key, which since v1.33 is an IPAddress object. Leaves out: the allocation bitmap of earlier releases,
-// ServiceCIDR objects, IPv6 and dual-stack clusters, and the repair loops.
+// ServiceCIDR objects, IPv6 and dual-stack clusters, the repair loops, and etcd errors while node ports are allocated.
 
 // clusterIPEtcdKey returns the etcd key that marks a cluster IP as allocated.
 func (s *Server) clusterIPEtcdKey(address string) []byte {
@@ -54,6 +55,10 @@ func (q *request) encodeIPAddressObject(address string, svc *corev1.Service) []b
 
 // maxAllocateAttempts is how many random IPs are tried before the range is reported as full.
 const maxAllocateAttempts = 64
+
+// ipAllocationRetryDelay is the pause after etcd has refused to store an IP. It is a heuristic that stands in for upstream's loop,
+// which has no delay.
+const ipAllocationRetryDelay = time.Second
 
 func noop() {}
 
@@ -150,10 +155,15 @@ func (q *request) allocateClusterIP(p *sim.Proc, svc *corev1.Service) (string, e
 			return wanted, nil
 		}
 		if why == "" {
-			if taken, err := q.tryAllocateClusterIP(p, wanted, svc); err != nil || taken {
+			allocated, err := q.tryAllocateClusterIP(p, wanted, svc)
+			switch {
+			case allocated || apierrors.IsTimeout(err):
 				return wanted, err
+			case err != nil:
+				why = err.Error()
+			default:
+				why = "provided IP is already allocated"
 			}
-			why = "provided IP is already allocated"
 		}
 		return "", q.invalidServiceField(svc, field.NewPath("spec", "clusterIPs"), []string{wanted},
 			"failed to allocate IP "+wanted+": "+why)
@@ -166,8 +176,20 @@ func (q *request) allocateClusterIP(p *sim.Proc, svc *corev1.Service) (string, e
 		if q.DryRun {
 			return address, nil
 		}
-		if taken, err := q.tryAllocateClusterIP(p, address, svc); err != nil || taken {
+		allocated, err := q.tryAllocateClusterIP(p, address, svc)
+		switch {
+		case allocated || apierrors.IsTimeout(err):
 			return address, err
+		case err == nil: // the IP is in use
+		case q.server.release.RetriesIPAllocation:
+			p.Sleep(min(ipAllocationRetryDelay, q.timeLeft()))
+			if p.Now() >= q.deadline {
+				return "", q.timeoutError()
+			}
+		case q.server.release.IPAllocationErrorInvalid:
+			return "", q.invalidServiceField(svc, field.NewPath("spec", "clusterIPs"), svc.Spec.ClusterIPs, "failed to allocate IP: "+err.Error())
+		default:
+			return "", apierrors.NewInternalError(fmt.Errorf("failed to allocate a serviceIP: %w", err))
 		}
 	}
 	return "", apierrors.NewInternalError(fmt.Errorf("failed to allocate a serviceIP: range is full"))
