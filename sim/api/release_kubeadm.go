@@ -87,7 +87,8 @@ type KubeadmBehavior struct {
 
 	SwapOnlyWarns            bool            // the preflight check for swap only warns
 	WaitsForKubeletFirst     bool            // kubeadm init waits for a healthy kubelet and then for the API server, and reports each
-	WaitsForAllComponents    bool            // kubeadm init also waits for the controller manager and the scheduler
+	WaitsForAllComponents    bool            // kubeadm init and join wait for the API server, controller manager and scheduler
+	JoinChecksLocalAPIServer bool            // kubeadm join waits for the node's own API server, not for the control plane endpoint
 	JoinRefusesReadyNode     bool            // kubeadm join fails if a Ready Node has the same name
 	ResetKeepsLastEtcdMember bool            // kubeadm reset does not try to remove the last etcd member
 	RetriesAPIWrites         bool            // the writes of add-ons are retried; if false, they are tried once
@@ -286,6 +287,8 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		WaitsForAllComponents:    minor >= 33,
 		JoinRefusesReadyNode:     minor >= 18,
 		ResetKeepsLastEtcdMember: minor >= 19,
+		// Source: kubernetes/kubernetes#134270. Backports to earlier releases are left out.
+		JoinChecksLocalAPIServer: minor > 34 || minor == 34 && patch >= 2,
 		// Source: cmd/kubeadm/app/util/apiclient/idempotency.go.
 		RetriesAPIWrites: minor >= 30,
 		// Source: UpdateOrCreateTokens in cmd/kubeadm/app/phases/bootstraptoken/node/token.go, v1.29 and v1.30.

@@ -13,6 +13,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/config"
+	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/controlplane"
 	"ksim/sim/shell/admin"
 )
@@ -237,8 +238,7 @@ func (i *initRun) waitControlPlanePhase() error {
 	if i.dryRun {
 		return i.printDryRunManifests()
 	}
-	began := i.proc.Now()
-	elapsed := func() time.Duration { return i.proc.Now().Sub(began).Round(time.Microsecond) }
+	elapsed := i.startStopwatch()
 	switch {
 	case !i.version.Kubeadm.InitPhases:
 		i.Printf("[init] waiting for the kubelet to boot up the control plane as Static Pods from directory %q \n"+
@@ -268,7 +268,13 @@ func (i *initRun) waitControlPlanePhase() error {
 	if err := i.restartKubeProxy(admin.Server, admin.CA()); err != nil {
 		return err
 	}
-	return i.waitForComponents(elapsed)
+	return i.waitForComponents(i.firstNode(), elapsed)
+}
+
+// startStopwatch returns a function that tells how much time has passed since the call.
+func (r *invocation) startStopwatch() func() time.Duration {
+	began := r.proc.Now()
+	return func() time.Duration { return r.proc.Now().Sub(began).Round(time.Microsecond) }
 }
 
 // waitForKubelet waits until the kubelet is running, and prints troubleshooting hints if it does not start
@@ -286,40 +292,40 @@ func (r *invocation) waitForKubelet() error {
 }
 
 // waitForComponents waits until the API server is healthy and, since v1.33, the controller manager and scheduler as
-// well.
-func (i *initRun) waitForComponents(elapsed func() time.Duration) error {
+// well. Leaves out: that the components are checked in parallel, and that kubeadm init asks the local API server since v1.34.2.
+func (r *invocation) waitForComponents(n *phases.Node, elapsed func() time.Duration) error {
 	healthy := func() bool {
-		_, err := i.client.Do(i.proc, &api.Request{Verb: api.Get, Path: "/healthz", Timeout: requestTimeout})
+		_, err := r.client.Do(r.proc, &api.Request{Verb: api.Get, Path: "/healthz", Timeout: requestTimeout})
 		return err == nil
 	}
 	switch {
-	case i.version.Kubeadm.WaitsForAllComponents:
-		i.Printf("[control-plane-check] Waiting for healthy control plane components. This can take up to 4m0s\n"+
+	case r.version.Kubeadm.WaitsForAllComponents:
+		r.Printf("[control-plane-check] Waiting for healthy control plane components. This can take up to 4m0s\n"+
 			"[control-plane-check] Checking kube-apiserver at %s/livez\n[control-plane-check] Checking "+
 			"kube-controller-manager at https://127.0.0.1:10257/healthz\n[control-plane-check] Checking kube-scheduler at "+
-			"https://127.0.0.1:10259/livez\n", i.firstNode().LocalAPIServerURL())
-	case i.version.Kubeadm.WaitsForKubeletFirst:
-		i.Printf("[api-check] Waiting for a healthy API server. This can take up to 4m0s\n")
+			"https://127.0.0.1:10259/livez\n", n.LocalAPIServerURL())
+	case r.version.Kubeadm.WaitsForKubeletFirst:
+		r.Printf("[api-check] Waiting for a healthy API server. This can take up to 4m0s\n")
 	}
 	checks := []struct {
 		name string
 		done func() bool
-	}{{"kube-controller-manager", func() bool { return i.isPortInUse(10257) }},
-		{"kube-scheduler", func() bool { return i.isPortInUse(10259) }}, {apiServerComponentName, healthy}}
-	if !i.version.Kubeadm.WaitsForAllComponents {
+	}{{"kube-controller-manager", func() bool { return r.isPortInUse(10257) }},
+		{"kube-scheduler", func() bool { return r.isPortInUse(10259) }}, {apiServerComponentName, healthy}}
+	if !r.version.Kubeadm.WaitsForAllComponents {
 		checks = checks[2:]
 	}
 	for _, check := range checks {
-		if !i.pollUntil(4*time.Minute, apiRetryInterval, check.done) {
-			return i.reportUnhealthy(check.name, elapsed())
+		if !r.pollUntil(4*time.Minute, apiRetryInterval, check.done) {
+			return r.reportUnhealthy(check.name, elapsed())
 		}
 		switch {
-		case i.version.Kubeadm.WaitsForAllComponents:
-			i.Printf("[control-plane-check] %s is healthy after %v\n", check.name, elapsed())
-		case i.version.Kubeadm.WaitsForKubeletFirst:
-			i.Printf("[api-check] The API server is healthy after %v\n", elapsed())
+		case r.version.Kubeadm.WaitsForAllComponents:
+			r.Printf("[control-plane-check] %s is healthy after %v\n", check.name, elapsed())
+		case r.version.Kubeadm.WaitsForKubeletFirst:
+			r.Printf("[api-check] The API server is healthy after %v\n", elapsed())
 		default:
-			i.Printf("[apiclient] All control plane components are healthy after %d.%06d seconds\n", elapsed()/time.Second,
+			r.Printf("[apiclient] All control plane components are healthy after %d.%06d seconds\n", elapsed()/time.Second,
 				elapsed()%time.Second/time.Microsecond)
 		}
 	}
@@ -328,15 +334,15 @@ func (i *initRun) waitForComponents(elapsed func() time.Duration) error {
 
 // reportUnhealthy prints troubleshooting hints and returns the error for a component that did not start
 // (apiclient.PrintControlPlaneErrorHelpScreen).
-func (i *initRun) reportUnhealthy(component string, after time.Duration) error {
-	if i.version.Kubeadm.WaitsForAllComponents {
-		i.Printf("[control-plane-check] %s is not healthy after %v\n", component, after)
+func (r *invocation) reportUnhealthy(component string, after time.Duration) error {
+	if r.version.Kubeadm.WaitsForAllComponents {
+		r.Printf("[control-plane-check] %s is not healthy after %v\n", component, after)
 	}
-	i.Printf("\nA control plane component may have crashed or exited when started by the container runtime.\nTo " +
+	r.Printf("\nA control plane component may have crashed or exited when started by the container runtime.\nTo " +
 		"troubleshoot, list all containers using your preferred container runtimes CLI.\nHere is one example how you may " +
 		"list all running Kubernetes containers by using crictl:\n\t- 'crictl ps -a | grep kube | grep -v pause'\n\tOnce " +
 		"you have found the failing container, you can inspect its logs with:\n\t- 'crictl logs CONTAINERID'\n\n")
-	if !i.version.Kubeadm.WaitsForKubeletFirst {
+	if !r.version.Kubeadm.WaitsForKubeletFirst {
 		return errors.New("couldn't initialize a Kubernetes cluster")
 	}
 	return errors.New("failed while waiting for the control plane to start: timed out waiting for the condition")

@@ -219,7 +219,7 @@ func (j *joinRun) workflow() *workflow {
 		list = append(list, phase{"control-plane-join/update-status", skipPhase})
 	}
 	list = append(list, controlPlane("control-plane-join/mark-control-plane", j.markControlPlanePhase),
-		phase{"wait-control-plane", skipPhase})
+		controlPlane("wait-control-plane", j.waitControlPlanePhase))
 	return &workflow{command: "join", phases: list, namesPhases: j.version.Kubeadm.JoinPhases}
 }
 
@@ -331,6 +331,23 @@ func (j *joinRun) waitForNode() error {
 		return errWaitTimeout
 	}
 	return nil
+}
+
+// waitControlPlanePhase implements the wait-control-plane phase (cmd/phases/join/waitcontrolplane.go, v1.33 and v1.36).
+func (j *joinRun) waitControlPlanePhase() error {
+	if !j.version.Kubeadm.WaitsForAllComponents {
+		return nil
+	}
+	client, err := controlplane.ReadKubeconfig(j.process, adminConf)
+	if err != nil {
+		return err
+	}
+	client.UserAgent = "kubeadm/" + j.version.Version()
+	if j.version.Kubeadm.JoinChecksLocalAPIServer {
+		client.Server = j.node.LocalAPIServerURL()
+	}
+	j.client = admin.ClusterOf(j.Env).Client(j.process, client)
+	return j.waitForComponents(j.node, j.startStopwatch())
 }
 
 // restartKubeProxy points kube-proxy at the newly joined cluster if it runs as a systemd service. The kube-proxy DaemonSet
