@@ -91,6 +91,7 @@ type KubeadmBehavior struct {
 	JoinChecksLocalAPIServer bool            // kubeadm join waits for the node's own API server, not for the control plane endpoint
 	JoinRefusesReadyNode     bool            // kubeadm join fails if a Ready Node has the same name
 	ResetKeepsLastEtcdMember bool            // kubeadm reset does not try to remove the last etcd member
+	ResetAssumesEtcdDataDir  bool            // kubeadm reset empties /var/lib/etcd if it has neither a configuration nor etcd.yaml
 	RetriesAPIWrites         bool            // the writes of add-ons are retried; if false, they are tried once
 	TokenWritesBackOff       bool            // creating a token is retried with a backoff for 75s, and the error hides its cause
 	EtcdRetries              EtcdRetryPolicy // how requests to etcd are retried
@@ -287,6 +288,8 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		WaitsForAllComponents:    minor >= 33,
 		JoinRefusesReadyNode:     minor >= 18,
 		ResetKeepsLastEtcdMember: minor >= 19,
+		// Source: kubernetes/kubernetes#110972.
+		ResetAssumesEtcdDataDir: minor >= 26,
 		// Source: kubernetes/kubernetes#134270. Backports to earlier releases are left out.
 		JoinChecksLocalAPIServer: minor > 34 || minor == 34 && patch >= 2,
 		// Source: cmd/kubeadm/app/util/apiclient/idempotency.go.

@@ -3,6 +3,9 @@ package kubeadm
 import (
 	"fmt"
 
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/yaml"
+
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/config"
@@ -123,19 +126,22 @@ func (r *invocation) readConfigForReset() *config.ClusterConfiguration {
 	return cluster
 }
 
-// resetEtcd implements the remove-etcd-member phase. It removes the member if the cluster is reachable, and deletes the
-// member's data in any case.
+// resetEtcd implements the remove-etcd-member phase (cmd/phases/reset/removeetcdmember.go, v1.25 and v1.36). It removes the member
+// if the cluster's configuration could be read, and deletes the member's data in any case. Leaves out: the futile attempt to remove
+// a member in a cluster with external etcd.
 func (r *invocation) resetEtcd(cluster *config.ClusterConfiguration) {
-	disk, clustered := r.Env.Machine.Disk(), cluster != nil
-	if !clustered {
+	disk := r.Env.Machine.Disk()
+	stacked := cluster != nil && cluster.Etcd.External == nil
+	dataDir := phases.EtcdDataDirOf(cluster)
+	if !stacked {
 		r.warn("removeetcdmember.go:106", "[reset] No kubeadm config, using etcd pod spec to get data directory")
+		dataDir = r.etcdDataDirFromManifest()
 	}
-	if !clustered && !disk.Exists(manifestDir+"etcd.yaml") || clustered && cluster.Etcd.External != nil {
+	if dataDir == "" {
 		r.Printf("[reset] No etcd config found. Assuming external etcd\n" +
 			"[reset] Please, manually reset etcd to prevent further issues\n")
 		return
 	}
-	dataDir := phases.EtcdDataDirOf(cluster)
 	if r.boolFlag("dry-run") {
 		if disk.Exists(manifestDir + "etcd.yaml") {
 			r.Printf("[dryrun] Would remove the etcd member on this node from the etcd cluster\n[dryrun] Would delete contents "+
@@ -143,15 +149,39 @@ func (r *invocation) resetEtcd(cluster *config.ClusterConfiguration) {
 		}
 		return
 	}
-	if clustered {
+	if stacked {
 		if err := r.leaveEtcd(); err != nil {
 			r.warn("removeetcdmember.go", "[reset] Failed to remove etcd member: %v, please manually remove this etcd member "+
 				"using etcdctl", err)
 		}
 	}
-	disk.Remove(dataDir)
-	disk.MakeDir(dataDir)
+	if disk.IsDir(dataDir) {
+		if !stacked && len(disk.DirEntries(dataDir)) == 0 {
+			return
+		}
+		disk.Remove(dataDir)
+		disk.MakeDir(dataDir)
+	}
+	// The real kubeadm also prints this if the directory does not exist, as on a worker.
 	r.Printf("[reset] Deleted contents of the etcd data directory: %v\n", dataDir)
+}
+
+// etcdDataDirFromManifest returns the host path of the etcd-data volume in etcd's manifest, or "" if kubeadm cannot tell.
+func (r *invocation) etcdDataDirFromManifest() string {
+	text, err := r.Env.Machine.Disk().ReadFile(manifestDir + "etcd.yaml")
+	if err != nil && r.version.Kubeadm.ResetAssumesEtcdDataDir {
+		return phases.EtcdDataDir
+	}
+	var pod corev1.Pod
+	if err != nil || yaml.Unmarshal(text, &pod) != nil {
+		return ""
+	}
+	for _, volume := range pod.Spec.Volumes {
+		if volume.Name == "etcd-data" && volume.HostPath != nil {
+			return volume.HostPath.Path
+		}
+	}
+	return ""
 }
 
 // removeContainers stops and removes all pods on the machine, since the kubelet has been stopped.

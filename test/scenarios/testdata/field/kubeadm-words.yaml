@@ -6,5 +6,5 @@ cluster: {kubernetes: v1.30, topology: single, workers: 1}
 steps:
   - {at: 5s, run: 'ssh worker-1 "$(ssh cp-1 kubeadm token create --print-join-command)" 2>&1', exit: 1, output: 'error execution phase preflight: \[preflight\] Some fatal errors occurred'}
   - {at: 20s, run: ssh cp-1 kubeadm reset -f 2>&1, output: 'Deleted contents of the etcd data directory: /var/lib/etcd'}
-  - {at: 40s, run: ssh worker-1 kubeadm reset -f 2>&1, output: 'No etcd config found. Assuming external etcd'}
+  - {at: 40s, run: ssh worker-1 kubeadm reset -f 2>&1, output: 'No kubeadm config, using etcd pod spec to get data directory'}
   - {at: 50s, run: ssh worker-1 kubeadm join cp-1:6443 --token abcdef.0123456789abcdef 2>&1, exit: 3, output: '^discovery'}
