@@ -97,6 +97,12 @@ type KubeadmBehavior struct {
 	EtcdRetries              EtcdRetryPolicy // how requests to etcd are retried
 	LinearizableMemberList   bool            // etcd's members are listed linearizably, as the etcd v3.5 client does
 	AwaitsLearnerStart       bool            // kubeadm waits for a learner to start before promoting it
+	// how long reset and upgrade wait for the mirror pod of the node's API server; 0 if they can do without it
+	MirrorPodTimeout      time.Duration
+	MirrorPodTimeoutError string // the error when that time is up
+	// on a machine without an API server manifest, kubeadm reads the Node but not the mirror pod; if false, upgrade node reads
+	// neither there, and the other commands read both
+	FetchesNodeWithoutAPIServer bool
 
 	// Upgrades.
 
@@ -290,8 +296,8 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		ResetKeepsLastEtcdMember: minor >= 19,
 		// Source: kubernetes/kubernetes#110972.
 		ResetAssumesEtcdDataDir: minor >= 26,
-		// Source: kubernetes/kubernetes#134270. Backports to earlier releases are left out.
-		JoinChecksLocalAPIServer: minor > 34 || minor == 34 && patch >= 2,
+		// Source: kubernetes/kubernetes#134265; the patch release of v1.33 is inferred from the date of the backport.
+		JoinChecksLocalAPIServer: minor > 34 || minor == 34 && patch >= 2 || minor == 33 && patch >= 6,
 		// Source: cmd/kubeadm/app/util/apiclient/idempotency.go.
 		RetriesAPIWrites: minor >= 30,
 		// Source: UpdateOrCreateTokens in cmd/kubeadm/app/phases/bootstraptoken/node/token.go, v1.29 and v1.30.
@@ -301,6 +307,11 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 			valueSinceMinor(30, EtcdRetriesAtFixedInterval)),
 		LinearizableMemberList: minor >= 22,
 		AwaitsLearnerStart:     minor >= 36,
+		// Source: cmd/kubeadm/app/util/config/cluster.go in v1.21, which falls back to the ClusterStatus, v1.22, v1.29 and v1.30.
+		MirrorPodTimeout:      valueForMinor(minor, 0, valueSinceMinor(22, 30*time.Second), valueSinceMinor(30, time.Minute)),
+		MirrorPodTimeoutError: valueForMinor(minor, "timed out waiting for the condition", valueSinceMinor(30, "context deadline exceeded")),
+		// Source: kubernetes/kubernetes#134319; the patch releases of v1.32 and v1.33 are inferred from the date of the backports.
+		FetchesNodeWithoutAPIServer: minor > 34 || minor == 34 && patch >= 2 || minor == 33 && patch >= 6 || minor == 32 && patch >= 10,
 
 		UpgradeTakesClusterConfig: minor <= 30,
 		// Source: cmd/kubeadm/app/cmd/phases/upgrade/node/preflight.go.

@@ -11,6 +11,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
 	"ksim/sim/api"
@@ -274,6 +276,32 @@ func (r *invocation) leaveEtcd() error {
 		}
 	}
 	return nil
+}
+
+// hasAPIServerManifest reports whether kubeadm takes this machine for a control plane node.
+func (r *invocation) hasAPIServerManifest() bool {
+	return r.Env.Machine.Disk().Exists(manifestDir + apiServerComponentName + ".yaml")
+}
+
+// checkAPIServerPod waits for the mirror pod of a node's API server, from which kubeadm reads the node's address whenever it
+// fetches the configuration of an installed node (getAPIEndpoint in util/config/cluster.go, v1.22 to v1.36).
+func (r *invocation) checkAPIServerPod(nodeName string) error {
+	behavior := &r.version.Kubeadm
+	if behavior.MirrorPodTimeout == 0 || behavior.FetchesNodeWithoutAPIServer && !r.hasAPIServerManifest() {
+		return nil
+	}
+	selection := api.ListOptions{
+		LabelSelector: labels.SelectorFromSet(labels.Set{"component": apiServerComponentName, "tier": "control-plane"}),
+		FieldSelector: fields.OneTermEqualSelector("spec.nodeName", nodeName),
+	}
+	if r.pollUntil(behavior.MirrorPodTimeout, apiRetryInterval, func() bool {
+		pods, _, err := api.ListObjects[*corev1.Pod](r.proc, r.client, metav1.NamespaceSystem, selection)
+		return err == nil && len(pods) == 1
+	}) {
+		return nil
+	}
+	return fmt.Errorf("failed to getAPIEndpoint: could not retrieve API endpoints for node %q using pod annotations: %s", nodeName,
+		behavior.MirrorPodTimeoutError)
 }
 
 // endpointAnnotation matches the API server's advertise address and port in its manifest.

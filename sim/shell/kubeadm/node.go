@@ -33,7 +33,7 @@ func (r *invocation) upgradeNode() error {
 		return r.upgradeControlPlane()
 	}
 	u := &upgrade{invocation: r}
-	control := r.Env.Machine.Disk().Exists(manifestDir + apiServerComponentName + ".yaml")
+	control := r.hasAPIServerManifest()
 	w := u.nodeWorkflow(control)
 	if _, err := r.takePhaseOperands(w); err != nil {
 		return err
@@ -65,8 +65,12 @@ func (r *invocation) upgradeNode() error {
 	r.Printf("[%s] Reading configuration from the \"kubeadm-config\" ConfigMap in namespace \"kube-system\"...\n", tag)
 	r.Printf("[%s] Use 'kubeadm init phase upload-config kubeadm --config your-config-file' to re-upload it.\n", tag)
 	var err error
-	if u.targetRelease, err = r.configuredRelease(); err != nil {
-		return err
+	u.targetRelease, err = r.configuredRelease()
+	if err == nil && (control || r.version.Kubeadm.FetchesNodeWithoutAPIServer) {
+		err = r.checkNodeRegistration()
+	}
+	if err != nil {
+		return fmt.Errorf("unable to fetch the kubeadm-config ConfigMap: %w", err)
 	}
 	return r.runWorkflow(w)
 }
@@ -127,6 +131,9 @@ func (r *invocation) upgradeControlPlane() error {
 	r.Printf("[upgrade] Reading configuration from the cluster...\n[upgrade] FYI: You can look at this config file with "+
 		"'%s'\n", viewConfigCommand)
 	target, err := r.configuredRelease()
+	if err == nil {
+		err = r.checkNodeRegistration()
+	}
 	if err != nil {
 		return fmt.Errorf("unable to fetch the kubeadm-config ConfigMap: %w", err)
 	}

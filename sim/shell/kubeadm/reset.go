@@ -106,8 +106,8 @@ func (r *invocation) cleanUpNode() error {
 	return nil
 }
 
-// readConfigForReset reads the cluster's configuration, or returns nil if the cluster is unreachable (newResetData in
-// cmd/reset.go).
+// readConfigForReset reads the cluster's configuration, or returns nil if the cluster is unreachable or lacks this node's
+// objects (newResetData in cmd/reset.go). The node's etcd member is then not removed.
 func (r *invocation) readConfigForReset() *config.ClusterConfiguration {
 	if r.connect(adminConf) != nil {
 		return nil
@@ -118,6 +118,9 @@ func (r *invocation) readConfigForReset() *config.ClusterConfiguration {
 		if _, err = r.getObject(api.Nodes, "", r.nodeName); err != nil {
 			err = fmt.Errorf("failed to get node registration: failed to get corresponding node: %w", err)
 		}
+	}
+	if err == nil {
+		err = r.checkAPIServerPod(r.nodeName)
 	}
 	if err != nil {
 		r.warn("reset.go", "[reset] Unable to fetch the kubeadm-config ConfigMap from cluster: %v", err)

@@ -225,8 +225,8 @@ func (r *invocation) checkClusterSupported(tag string) error {
 }
 
 // checkNodeRegistration looks up the Node named by the client certificate in kubelet.conf (GetNodeRegistration in
-// app/util/config/cluster.go, v1.30). If the file has no usable certificate, it reports that as unmodeled and succeeds, because the
-// fallback of the real kubeadm differs between releases.
+// app/util/config/cluster.go, v1.30), and then its API server's pod. If the file has no usable certificate, it reports that as
+// unmodeled and succeeds, because the fallback of the real kubeadm differs between releases.
 func (r *invocation) checkNodeRegistration() error {
 	config, err := controlplane.ReadKubeconfig(r.process, kubeletKubeconfigFile)
 	if err != nil || config.User == "" {
@@ -234,10 +234,11 @@ func (r *invocation) checkNodeRegistration() error {
 			"the real one reads the name of the node from it, and most releases stop if they cannot")
 		return nil
 	}
-	if _, err := r.getObjectWithRetries(api.Nodes, "", strings.TrimPrefix(config.User, "system:node:")); err != nil {
+	name := strings.TrimPrefix(config.User, "system:node:")
+	if _, err := r.getObjectWithRetries(api.Nodes, "", name); err != nil {
 		return fmt.Errorf("failed to get node registration: failed to get corresponding node: %w", err)
 	}
-	return nil
+	return r.checkAPIServerPod(name)
 }
 
 const viewConfigCommand = "kubectl -n kube-system get cm kubeadm-config -o yaml"
