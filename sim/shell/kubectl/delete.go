@@ -187,25 +187,22 @@ func (d *deleter) printDeleted(at *resourceInfo) {
 }
 
 // waitForAll waits until each object is gone or has been replaced by another of the same name. All objects share one
-// timeout.
+// timeout, and the first error ends the wait.
 func (d *deleter) waitForAll(gone []*resourceInfo) error {
 	within, _ := d.flags.GetDuration("timeout") // cannot fail: the command defines this flag
 	if within <= 0 {
 		within = maxWaitTime
 	}
 	deadline := d.proc.Now().Add(within)
-	var problems []error
 	for _, at := range gone {
-		err := d.awaitGone(at, deadline)
-		if errors.Is(err, errTimedOut) {
-			err = fmt.Errorf("%w on %s/%s", errTimedOut, at.resource.Plural, at.name)
-		}
-		if err != nil && !apierrors.IsForbidden(err) { // a user who may not read the object does not wait for it
-			problems = append(problems, err)
+		switch err := d.awaitGone(at, deadline); {
+		case errors.Is(err, errTimedOut):
+			return fmt.Errorf("%w on %s/%s", errTimedOut, at.resource.Plural, at.name)
+		case apierrors.IsForbidden(err): // a user who may not read an object does not wait at all
+			return nil
+		case err != nil:
+			return err
 		}
 	}
-	if len(problems) == 1 {
-		return problems[0]
-	}
-	return utilerrors.NewAggregate(problems)
+	return nil
 }
