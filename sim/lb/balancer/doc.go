@@ -7,7 +7,8 @@
 // ACLs, weights, slow start, queues, stick tables and statistics.
 //
 // A connection stays with its chosen server until it ends. A server that is DOWN gets no new connections but keeps its
-// existing ones, unless the policy says otherwise.
+// existing ones, unless the policy says otherwise. After a start or reload, HAProxy counts every server as UP until its first
+// check. If that fails, the server is DOWN at once; if it passes, "fall" applies from then on.
 //
 // A load balancer is driven by callbacks in its process's scope.
 //

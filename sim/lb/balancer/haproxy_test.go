@@ -232,6 +232,20 @@ func TestOnlyConsecutiveChecksChangeServerState(t *testing.T) {
 	require.Equal(t, map[string]int{"ServerDown": 6, "ServerUp": 0}, left)
 }
 
+// As measured with HAProxy 2.6.12.
+func TestOnlyTheFirstCheckAfterAStartOrReloadNeedsNoConfirmation(t *testing.T) {
+	for results, wantDown := range map[string]bool{"-+++": true, "+--+": false} {
+		s := newFixture(t)
+		s.checkResults = results
+		require.NoError(t, ReloadHAProxy(s.balancer))
+		for at := 2; s.checkResults != ""; at++ {
+			s.servers[0].WakePeriodicCheckers()
+			s.runUntil(t, time.Duration(at)*time.Second)
+		}
+		require.Equal(t, wantDown, len(s.serverUpDownEvents()) > 0, results)
+	}
+}
+
 func TestExistingConnectionStaysOnDownServer(t *testing.T) {
 	s := newFixture(t)
 	kept := hardware.NewTransport(s.client, hardware.TransportConfig{})

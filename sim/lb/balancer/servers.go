@@ -21,6 +21,7 @@ type balancerBehavior struct {
 	fixedRateChecks        bool          // the check interval is measured from the start of the previous check, not its end
 	failsOpen              bool          // if no server is up, all servers receive connections
 	onServerDown           func(*server) // called when a server goes down, to close its connections; if nil, they stay open
+	trustsFirstCheck       bool          // a server whose first check fails is down at once
 	logsTransitions        bool          // servers that go down or up are logged in HAProxy's words
 	failureDetectionMethod string        // how a failure is detected, for trace events; "" means health checks
 }
@@ -46,7 +47,8 @@ type server struct {
 	sessions         int
 	backup, disabled bool
 	check            healthCheck
-	lastCheckStatus  int // the HTTP status of the most recent check
+	checked          bool // a health check has finished
+	lastCheckStatus  int  // the HTTP status of the most recent check
 	// how long the server is skipped after a failed connection, if the policy skips servers
 	failTimeout            time.Duration
 	retryAt                sim.Time    // when a skipped server is tried again
@@ -62,7 +64,7 @@ func newBalancer(p *hardware.Process, config *Config, policy balancerBehavior) *
 	for _, s := range config.Servers {
 		check := cmp.Or(s.check, &healthCheck{interval: config.CheckInterval, fall: config.UnhealthyThreshold,
 			rise: config.HealthyThreshold, usesTLS: true})
-		// A server counts as UP until its checks have failed (configuration manual, "check").
+		// A server counts as UP until it has been checked (configuration manual, "check").
 		b.servers = append(b.servers, &server{balancer: b, name: s.Name, address: s.Address, up: !s.disabled,
 			backup: s.backup, disabled: s.disabled, check: *check, failTimeout: cmp.Or(s.FailTimeout, policy.failTimeout)})
 	}
@@ -161,6 +163,8 @@ func (s *server) finishCheck(err error) {
 	if p := b.process; p.Observed() {
 		p.ReportTimer(CheckIntervalSetting, s.traceName(), s.lastCheckEndedAt, s.lastCheckEndedAt.Add(s.nextCheckDelay()))
 	}
+	first := !s.checked
+	s.checked = true
 	agrees := (err == nil) == s.up || b.process.Kernel().Broken("balancer check")
 	if agrees {
 		s.checksTowardTransition = 0
@@ -174,6 +178,8 @@ func (s *server) finishCheck(err error) {
 	}
 	s.checksTowardTransition++
 	switch {
+	case first && b.trustsFirstCheck:
+		s.setHealth(err, "")
 	case s.up && s.checksTowardTransition >= s.check.fall:
 		s.setHealth(err, fmt.Sprintf("fall %d", s.check.fall))
 	case !s.up && s.checksTowardTransition >= s.check.rise:
