@@ -115,7 +115,7 @@ func serveFrontends(p *hardware.Process, paths []string, configs []*Config) erro
 		return nil
 	}
 	for _, config := range configs {
-		b := newBalancer(p, config, balancerBehavior{trustsFirstCheck: true, logsTransitions: true})
+		b := newBalancer(p, config, balancerBehavior{trustsFirstCheck: true, pausesBeforeRetry: true, logsTransitions: true})
 		b.reload = reload
 		running = append(running, b)
 		if failed, err := b.listen(); err != nil {

@@ -277,6 +277,35 @@ func TestRedispatchIsImmediateOnRefusalAndDelayedOnTimeout(t *testing.T) {
 	require.InDelta(t, 5.0, silent.took.Seconds(), 0.05)
 }
 
+// As measured with HAProxy 2.6.12, with three retries.
+func TestRetryOnTheSameServerWaitsUnlessTheConnectionTimedOut(t *testing.T) {
+	const second = "\nserver cp-2 cp-2:6443"
+	for _, c := range []struct {
+		settings string
+		silent   bool
+		seconds  float64
+	}{
+		{settings: "timeout connect 5s" + second, seconds: 3},
+		{settings: "timeout connect 300ms", seconds: 0.9},
+		{settings: "option redispatch", seconds: 3},
+		{settings: "option redispatch" + second, seconds: 0},
+		{settings: "timeout connect 500ms", silent: true, seconds: 2},
+	} {
+		s := newFixture(t)
+		text := "listen api\nbind *:6443\nserver cp-1 cp-1:6443\n" + c.settings + "\n"
+		require.NoError(t, s.datacenter.Machine("lb-1").Disk().WriteFile(HAProxyConfigPath, []byte(text)))
+		require.NoError(t, ReloadHAProxy(s.balancer))
+		if c.silent {
+			s.datacenter.Machine("cp-1").PowerOff()
+		} else {
+			s.servers[0].Signal(hardware.SIGKILL)
+		}
+		a := s.request()
+		s.runUntil(t, 10*time.Second)
+		require.InDelta(t, c.seconds, a.took.Seconds(), 0.05, c.settings)
+	}
+}
+
 // In recordings of a real HAProxy, a server is DOWN after 4.1 to 5.3 s if it refuses connections, and after 11.4 to 11.7
 // s if it does not respond. The exact time depends on when the fault occurs relative to the checks.
 func TestServerIsDownAfterThreeFailedChecksAndUpAfterTwoGoodOnes(t *testing.T) {

@@ -22,6 +22,7 @@ type balancerBehavior struct {
 	failsOpen              bool          // if no server is up, all servers receive connections
 	onServerDown           func(*server) // called when a server goes down, to close its connections; if nil, they stay open
 	trustsFirstCheck       bool          // a server whose first check fails is down at once
+	pausesBeforeRetry      bool          // see proxySession.retryDelay
 	logsTransitions        bool          // servers that go down or up are logged in HAProxy's words
 	failureDetectionMethod string        // how a failure is detected, for trace events; "" means health checks
 }

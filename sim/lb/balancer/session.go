@@ -2,6 +2,8 @@ package balancer
 
 import (
 	"cmp"
+	"errors"
+	"time"
 
 	"ksim/sim"
 	"ksim/sim/hardware"
@@ -57,12 +59,44 @@ func (s *proxySession) connect(to *server) {
 		case s.tries > b.config.Retries:
 			s.client.Close()
 			s.end()
-		case b.config.Redispatch:
-			s.connect(b.pickServer(to))
 		default:
-			s.connect(to)
+			if delay := s.retryDelay(err); delay > 0 {
+				b.process.Scope().After(delay, "retry", func() { s.retry(to) })
+			} else {
+				s.retry(to)
+			}
 		}
 	})
+}
+
+// retry connects again after a failure, unless the client has given up.
+func (s *proxySession) retry(failed *server) {
+	switch {
+	case s.client.Closed():
+	case s.balancer.config.Redispatch:
+		s.connect(s.balancer.pickServer(failed))
+	default:
+		s.connect(failed)
+	}
+}
+
+// retryDelay returns HAProxy's turn-around time, which applies if a retry is likely to go to the same server (configuration manual,
+// "retries"). In measurements of HAProxy 2.6.12, there is none after a timeout.
+func (s *proxySession) retryDelay(err error) time.Duration {
+	b := s.balancer
+	if !b.pausesBeforeRetry || errors.Is(err, hardware.ErrDialTimeout) {
+		return 0
+	}
+	active := 0
+	for _, other := range b.servers {
+		if other.up && !other.backup {
+			active++
+		}
+	}
+	if b.config.Redispatch && active > 1 {
+		return 0
+	}
+	return min(cmp.Or(b.config.ConnectTimeout, time.Second), time.Second)
 }
 
 func (s *proxySession) attachServerConn(conn *hardware.Conn) {
