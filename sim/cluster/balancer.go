@@ -6,6 +6,7 @@ import (
 
 	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/spec"
+	"ksim/sim/hardware"
 	"ksim/sim/lb/balancer"
 	"ksim/sim/lb/kubevip"
 )
@@ -60,7 +61,18 @@ func (c *Cluster) balancerConfig() *balancer.Config {
 
 // installHAProxy installs an HAProxy service that fronts all API servers.
 func (c *Cluster) installHAProxy(h *host) {
+	h.haproxyIsPreinstalled = true
 	h.writeFile(balancer.HAProxyConfigPath, []byte(c.balancerConfig().HAProxyText()))
 	h.installPackagedService("haproxy", systemdUnitText("HAProxy Load Balancer", "/usr/sbin/haproxy -f "+balancer.HAProxyConfigPath,
 		"Restart=always"), "/usr/sbin/haproxy")
+}
+
+// runHAProxy is the machine's haproxy executable.
+func (h *host) runHAProxy(p *hardware.Process, argv []string) {
+	if h.haproxyIsPreinstalled && h.machine.BootCount() == 1 {
+		h.haproxyIsPreinstalled = false
+		balancer.RunHAProxyWithNewCluster(p, argv)
+		return
+	}
+	balancer.RunHAProxy(p, argv)
 }

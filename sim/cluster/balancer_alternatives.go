@@ -26,6 +26,7 @@ func (c *Cluster) installLocalAPIProxy(h *host, program string) {
 		config.ConnectTimeout = 30 * time.Second
 		config.CheckTimeout = 30 * time.Second
 		config.Retries = 5
+		h.haproxyIsPreinstalled = true
 		h.writeFile(balancer.HAProxyConfigPath, []byte(config.HAProxyText()))
 		command += " -f " + balancer.HAProxyConfigPath
 	default:

@@ -175,7 +175,7 @@ func (c *Cluster) executableResolver(h *host) systemd.ExecutableResolver {
 func (c *Cluster) packagedProgram(h *host, name string) systemd.Program {
 	switch installed := packages.InstalledRelease(h.machine, "kubelet"); {
 	case name == "haproxy":
-		return balancer.RunHAProxy
+		return h.runHAProxy
 	case name == "nginx":
 		return balancer.RunNginx
 	case name == "k3s-agent":

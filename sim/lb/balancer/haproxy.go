@@ -18,8 +18,14 @@ const HAProxyConfigPath = "/etc/haproxy/haproxy.cfg"
 
 // RunHAProxy runs haproxy -f FILE. It listens, health-checks its servers and proxies connections. It exits with status 1
 // if the arguments or the configuration are invalid, or if it cannot bind an address.
-func RunHAProxy(p *hardware.Process, argv []string) {
-	if err := startHAProxy(p, argv); err != nil {
+func RunHAProxy(p *hardware.Process, argv []string) { runHAProxy(p, argv, true) }
+
+// RunHAProxyWithNewCluster is RunHAProxy for the process that starts while the cluster is being built. That process stands for one
+// that has been running for a long time, so its first checks, which come before the API servers are up, count like any others.
+func RunHAProxyWithNewCluster(p *hardware.Process, argv []string) { runHAProxy(p, argv, false) }
+
+func runHAProxy(p *hardware.Process, argv []string, trustsFirstCheck bool) {
+	if err := startHAProxy(p, argv, trustsFirstCheck); err != nil {
 		p.Log(logLine(err.Error()))
 		p.Exit(1, err.Error())
 	}
@@ -64,7 +70,7 @@ func readHAProxyConfig(m *hardware.Machine, paths []string, reportUnmodeled func
 	return configs, nil
 }
 
-func startHAProxy(p *hardware.Process, argv []string) error {
+func startHAProxy(p *hardware.Process, argv []string, trustsFirstCheck bool) error {
 	paths, checkOnly, err := parseHAProxyArguments(p.Machine(), argv, path.Clean)
 	if err != nil {
 		return err
@@ -78,7 +84,7 @@ func startHAProxy(p *hardware.Process, argv []string) error {
 		p.Exit(0, "checked")
 		return nil
 	}
-	return serveFrontends(p, paths, configs)
+	return serveFrontends(p, paths, configs, trustsFirstCheck)
 }
 
 // ReloadHAProxy makes a running HAProxy read its configuration again, as systemctl reload does. Open connections stay with their
@@ -92,7 +98,7 @@ func ReloadHAProxy(p *hardware.Process) error {
 }
 
 // serveFrontends starts a balancer for each frontend. paths are the files that a reload reads.
-func serveFrontends(p *hardware.Process, paths []string, configs []*Config) error {
+func serveFrontends(p *hardware.Process, paths []string, configs []*Config, trustsFirstCheck bool) error {
 	var running []*balancer
 	reload := func() error {
 		configs, err := readHAProxyConfig(p.Machine(), paths, p.ReportUnmodeled)
@@ -107,7 +113,7 @@ func serveFrontends(p *hardware.Process, paths []string, configs []*Config) erro
 				listener.Close()
 			}
 		}
-		if err := serveFrontends(p, paths, configs); err != nil {
+		if err := serveFrontends(p, paths, configs, true); err != nil {
 			p.Log(logLine(err.Error()))
 			p.Exit(1, err.Error())
 			return err
@@ -115,7 +121,7 @@ func serveFrontends(p *hardware.Process, paths []string, configs []*Config) erro
 		return nil
 	}
 	for _, config := range configs {
-		b := newBalancer(p, config, balancerBehavior{trustsFirstCheck: true, pausesBeforeRetry: true, logsTransitions: true})
+		b := newBalancer(p, config, balancerBehavior{trustsFirstCheck: trustsFirstCheck, pausesBeforeRetry: true, logsTransitions: true})
 		b.reload = reload
 		running = append(running, b)
 		if failed, err := b.listen(); err != nil {
