@@ -57,6 +57,7 @@ type WorkloadBehavior struct {
 	ProxyTerminatingEndpoints      bool // kube-proxy falls back to terminating endpoints
 	ProxyMinSyncPeriod             time.Duration
 	ProxySyncBurst                 bool // kube-proxy's first two rule syncs are exempt from the minimum sync period
+	ProxyWaitsForNode              bool // a starting kube-proxy waits for the API server without a time limit
 
 	// the scheduler places DaemonSet pods; if false, the DaemonSet controller sets nodeName itself
 	SchedulesDaemonSetPods     bool
@@ -150,6 +151,8 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		// Sources: pkg/proxy/apis/config/v1alpha1/defaults.go; pkg/util/async up to v1.33 and pkg/proxy/runner from v1.34.
 		ProxyMinSyncPeriod: valueForMinor(minor, 0, valueSinceMinor(19, time.Second)),
 		ProxySyncBurst:     minor <= 33,
+		// Source: NewNodeManager in pkg/proxy/node.go, v1.34.
+		ProxyWaitsForNode: minor >= 34,
 
 		// Feature gate ScheduleDaemonSetPods: beta in v1.12, GA in v1.17 (pkg/features/kube_features.go, v1.11 and v1.12).
 		SchedulesDaemonSetPods: minor >= 12,

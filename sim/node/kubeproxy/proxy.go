@@ -1,6 +1,7 @@
 package kubeproxy
 
 import (
+	"strconv"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -21,6 +22,9 @@ const (
 	// maxHealthySyncDelay is how long an update may be pending before /healthz fails: twice the sync period of 30s
 	// (pkg/proxy/healthcheck/proxy_health.go).
 	maxHealthySyncDelay = time.Minute
+	// nodeLookupTimeout is how long older releases try to read their Node: six attempts, with pauses that double from 1s
+	// (getNodeIPs in cmd/kube-proxy/app/server.go, v1.33).
+	nodeLookupTimeout = 31 * time.Second
 )
 
 // Options specify the rule table and the Kubernetes release of a proxy.
@@ -37,10 +41,13 @@ type Options struct {
 
 type proxy struct {
 	options       Options
+	process       *hardware.Process
 	scope         *sim.Scope
 	minSyncPeriod time.Duration // the minimum time from the end of one sync to the start of the next
 	services      *controlplane.SnapshotInformer
 	endpoints     *controlplane.SnapshotInformer // EndpointSlices, or Endpoints in older releases
+	started       bool                           // the wait for the API server is over
+	startTimer    sim.Timer                      // ends that wait, in releases that give up
 	exited        bool
 
 	syncPending       bool
@@ -71,12 +78,8 @@ func Main(p *hardware.Process, argv []string, options Options) {
 		config.TLS = options.PodTLS
 		config.TokenSource = options.PodToken
 	}
-	x := &proxy{options: options, scope: p.Scope(), minSyncPeriod: settings.minSyncPeriod}
-	health := controlplane.ListenHealth(p, "", healthPort, x.health)
-	if !p.Alive() {
-		return
-	}
-	health.Serve()
+	x := &proxy{options: options, process: p, scope: p.Scope(), minSyncPeriod: settings.minSyncPeriod}
+	x.waitForAPIServer()
 	client := controlplane.NewClient(p, config)
 	x.services = newInformer[*corev1.Service](x, client, api.Services)
 	if options.Release.EndpointSliceProxying {
@@ -89,6 +92,31 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	x.services.Start()
 	x.endpoints.Start()
 }
+
+// waitForAPIServer keeps the health port closed while the real kube-proxy would be trying to read its Node. To save a request
+// per node, the first list that arrives stands in for the Node.
+func (x *proxy) waitForAPIServer() {
+	if x.options.Release.ProxyWaitsForNode {
+		x.process.Log(logMessage("Waiting for caches to sync"))
+		return
+	}
+	x.startTimer = x.scope.After(nodeLookupTimeout, "getNodeIPs", x.finishStartup)
+}
+
+// finishStartup ends the wait for the API server and opens the health port.
+func (x *proxy) finishStartup() {
+	x.started = true
+	x.startTimer.Stop()
+	if x.options.Release.ProxyWaitsForNode {
+		x.process.Log(logMessage("Caches are synced"))
+	}
+	controlplane.ListenHealth(x.process, "", healthPort, x.health).Serve()
+}
+
+// logMessage is a structured log line without keys.
+type logMessage string
+
+func (m logMessage) String() string { return strconv.Quote(string(m)) }
 
 // newInformer returns an informer that requests a sync on every change.
 func newInformer[T api.Object](x *proxy, client api.Client, resource *api.Resource) *controlplane.SnapshotInformer {

@@ -14,6 +14,9 @@ import (
 
 // onChange handles a change that has arrived as a message.
 func (x *proxy) onChange() {
+	if !x.started {
+		x.finishStartup()
+	}
 	x.requestSync(x.scope.Now())
 	x.startSyncTimer()
 }
