@@ -303,11 +303,11 @@ func (s *Server) applyConfChange(e *pb.Entry) {
 	sim.Assert(err == nil, "configuration change %d: %v", e.GetIndex(), err)
 	if err := s.validateConfChange(cc); err != nil {
 		cc.NodeId = new(etcdraft.None) // makes the change a no-op
-		s.confState = s.raftNode.ApplyConfChange(cc)
+		callRaft(func() { s.confState = s.raftNode.ApplyConfChange(cc) })
 		s.proposals.finish(cc.GetId(), applyResult{nil, err})
 		return
 	}
-	s.confState = s.raftNode.ApplyConfChange(cc)
+	callRaft(func() { s.confState = s.raftNode.ApplyConfChange(cc) })
 	s.electionTimer.overrideTimeout()
 	var about confChangeContext
 	if len(cc.Context) > 0 {

@@ -292,9 +292,10 @@ func (s *Server) start(content walContent, bootstrap bool) (err error) {
 		return err
 	}
 	defer s.recoverRaftPanic()
-	s.raftNode, err = etcdraft.NewRawNode(&etcdraft.Config{ID: s.id, ElectionTick: s.config.electionTicks(), HeartbeatTick: 1,
+	config := &etcdraft.Config{ID: s.id, ElectionTick: s.config.electionTicks(), HeartbeatTick: 1,
 		Storage: s.raftLog, Applied: s.applied, MaxSizePerMsg: maxSizePerMessage, MaxInflightMsgs: maxInflightMsgs,
-		CheckQuorum: true, PreVote: s.config.PreVote, Logger: raftLogger{s.log}})
+		CheckQuorum: true, PreVote: s.config.PreVote, Logger: raftLogger{s.log}}
+	callRaft(func() { s.raftNode, err = etcdraft.NewRawNode(config) })
 	if err != nil {
 		return err
 	}
@@ -302,7 +303,9 @@ func (s *Server) start(content walContent, bootstrap bool) (err error) {
 	s.process.SetObservableState(s)
 	s.process.OnSIGTERM(s.terminate)
 	if bootstrap {
-		if err := s.raftNode.Bootstrap(s.bootstrapPeers()); err != nil {
+		peers := s.bootstrapPeers()
+		callRaft(func() { err = s.raftNode.Bootstrap(peers) })
+		if err != nil {
 			return err
 		}
 	}

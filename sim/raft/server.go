@@ -3,6 +3,7 @@ package raft
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 
 	etcdraft "go.etcd.io/raft/v3"
@@ -132,7 +133,8 @@ func (s *Server) step(m *pb.Message) {
 	if m.GetType() == pb.MsgAppResp && s.kernel.Broken("majority") {
 		m.Index = new(s.updateMinAckedIndex(m))
 	}
-	_ = s.raftNode.Step(m) // as in etcd, messages that raft rejects, such as those from unknown peers, are dropped
+	// As in etcd, messages that raft rejects, such as those from unknown peers, are dropped.
+	callRaft(func() { _ = s.raftNode.Step(m) })
 	s.processPendingReadys()
 	if s.process.Observed() {
 		s.reportTimers(m.GetType() == pb.MsgHeartbeat)
@@ -155,15 +157,34 @@ func (s *Server) updateMinAckedIndex(m *pb.Message) uint64 {
 	return least
 }
 
-// recoverRaftPanic terminates the member if the raft library has panicked. It must be deferred.
+// recoverRaftPanic terminates the member if the raft library has panicked. It must be deferred. Other panics are bugs in ksim and
+// are passed on.
 func (s *Server) recoverRaftPanic() {
-	if v := recover(); v != nil {
-		p, ok := v.(raftPanic)
-		if !ok {
-			panic(v)
-		}
+	switch p := recover().(type) {
+	case nil:
+	case raftPanic:
 		s.crash(p.text)
+	case goPanic:
+		s.exitWithPanic(p, string(p))
+	default:
+		panic(p)
 	}
+}
+
+// callRaft runs fn, which must do nothing but call the raft library. The library rejects an invalid configuration by panicking
+// without its logger, and callRaft turns such a panic into one that recoverRaftPanic handles. It is needed wherever a configuration
+// enters the library: at startup, in a configuration change and in a snapshot message.
+func callRaft(fn func()) {
+	defer func() {
+		switch p := recover().(type) {
+		case nil:
+		case raftPanic, interface{ RuntimeError() }:
+			panic(p)
+		default:
+			panic(goPanic(fmt.Sprint("panic: ", p)))
+		}
+	}()
+	fn()
 }
 
 // crash simulates a Go panic in etcd.

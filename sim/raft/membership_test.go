@@ -1,0 +1,73 @@
+package raft
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/sim/hardware"
+)
+
+// exitStatus runs the cluster until member i has exited, and returns its exit status.
+func (g *testCluster) exitStatus(i int) (status hardware.ExitStatus) {
+	g.t.Helper()
+	g.members[i].Wait(g.machines[i].Scope(), func(s hardware.ExitStatus) { status = s })
+	g.run(10 * time.Second)
+	require.False(g.t, g.members[i].Alive())
+	return status
+}
+
+// addMember adds a machine and announces it to the cluster as a member, without starting it. It returns the member's ID.
+func (g *testCluster) addMember(name string, learner bool) uint64 {
+	g.t.Helper()
+	g.addMachine(name)
+	request := &MemberAddRequest{PeerURLs: []string{"https://" + name + ":2380"}, IsLearner: learner}
+	r, err := g.doRequest(g.client("m1"), request, time.Second)
+	require.NoError(g.t, err)
+	return r.(*MemberAddResponse).Member.ID
+}
+
+func TestRemovingAllVotersEndsOnlyTheMember(t *testing.T) {
+	want := hardware.ExitStatus{Code: 2, Reason: "panic: removed all voters"}
+	t.Run("a new cluster is forced on a removed member", func(t *testing.T) {
+		g := newTestCluster(t, 1, 3)
+		g.run(10 * time.Second)
+		i := (g.leader() + 1) % 3
+		_, err := g.doRequest(g.client(g.machines[g.leader()].Name), &MemberRemoveRequest{ID: g.server(i).id}, time.Second)
+		require.NoError(t, err)
+		g.exitStatus(i)
+		g.extraFlags = []string{"--force-new-cluster"}
+		g.restart(i)
+		assert.Equal(t, want, g.exitStatus(i))
+	})
+	t.Run("a new cluster is forced on a learner", func(t *testing.T) {
+		g := newTestCluster(t, 1, 3)
+		g.run(10 * time.Second)
+		g.addMember("m4", true)
+		g.start(3, "existing", g.names()...)
+		g.run(5 * time.Second)
+		g.stop(3)
+		g.extraFlags = []string{"--force-new-cluster"}
+		for range 2 { // the second start finds the removals in the WAL
+			g.restart(3)
+			assert.Equal(t, want, g.exitStatus(3))
+			g.extraFlags = nil
+		}
+	})
+	t.Run("the last member is removed", func(t *testing.T) {
+		g := newTestCluster(t, 1, 1, "--strict-reconfig-check=false")
+		g.run(10 * time.Second)
+		g.client("m1").Start(&MemberRemoveRequest{ID: g.server(0).id}, time.Second, func(any, error) {})
+		assert.Equal(t, want, g.exitStatus(0))
+	})
+}
+
+func TestPanicsOutsideTheRaftLibraryAreNotRecovered(t *testing.T) {
+	s := &Server{}
+	assert.PanicsWithValue(t, "a bug", func() {
+		defer s.recoverRaftPanic()
+		panic("a bug")
+	})
+}
