@@ -329,10 +329,10 @@ func (s *Server) validateConfChange(cc *pb.ConfChange) error {
 	if s.cluster.removed[id] {
 		return ErrMemberNotFound
 	}
+	var about confChangeContext
+	_ = json.Unmarshal(cc.Context, &about) // decoding errors are caught in applyConfChange
 	switch cc.GetType() {
 	case pb.ConfChangeAddNode, pb.ConfChangeAddLearnerNode:
-		var about confChangeContext
-		_ = json.Unmarshal(cc.Context, &about) // decoding errors are caught in applyConfChange
 		if about.IsPromote {
 			if m := s.cluster.members.find(id); m == nil {
 				return ErrMemberNotFound
@@ -347,7 +347,7 @@ func (s *Server) validateConfChange(cc *pb.ConfChange) error {
 			return ErrMemberNotFound
 		}
 	}
-	return nil
+	return s.cluster.checkPeerURLs(&about.Member) // a removal has no URLs
 }
 
 func (s *Server) changeMembership(cc *pb.ConfChange, about confChangeContext) {

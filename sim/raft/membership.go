@@ -194,19 +194,23 @@ func (c *membership) checkAdd(m *Member, maxLearners int) error {
 	if c.members.find(m.ID) != nil {
 		return ErrMemberExist
 	}
-	learners := 0
+	if err := c.checkPeerURLs(m); err != nil {
+		return err
+	}
+	if learners := len(c.members) - c.voters(); m.IsLearner && learners+1 > maxLearners {
+		return ErrTooManyLearners
+	}
+	return nil
+}
+
+// checkPeerURLs returns an error if another member has one of the peer URLs of m.
+func (c *membership) checkPeerURLs(m *Member) error {
 	for _, other := range c.members {
 		for _, u := range m.PeerURLs {
-			if slices.Contains(other.PeerURLs, u) {
+			if other.ID != m.ID && slices.Contains(other.PeerURLs, u) {
 				return ErrPeerURLExist
 			}
 		}
-		if other.IsLearner {
-			learners++
-		}
-	}
-	if m.IsLearner && learners+1 > maxLearners {
-		return ErrTooManyLearners
 	}
 	return nil
 }

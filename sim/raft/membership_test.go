@@ -71,3 +71,13 @@ func TestPanicsOutsideTheRaftLibraryAreNotRecovered(t *testing.T) {
 		panic("a bug")
 	})
 }
+
+func TestMemberUpdateRejectsThePeerURLOfAnotherMember(t *testing.T) {
+	g := newTestCluster(t, 1, 3)
+	g.run(10 * time.Second)
+	c, id := g.client("m1"), g.server(2).id
+	_, err := g.doRequest(c, &MemberUpdateRequest{ID: id, PeerURLs: []string{"https://m2:2380"}}, time.Second)
+	assert.Equal(t, error(ErrPeerURLExist), err)
+	_, err = g.doRequest(c, &MemberUpdateRequest{ID: id, PeerURLs: []string{"https://m3:2380", "https://m3:2390"}}, time.Second)
+	assert.NoError(t, err, "a member may keep its own URL")
+}
