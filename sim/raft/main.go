@@ -130,8 +130,8 @@ func sharedMVCCHistoryOf(k *sim.Kernel) *mvcc.SharedHistory {
 	return k.Memoize(sharedMVCCHistoryKey{}, func() any { return mvcc.NewSharedHistory() }).(*mvcc.SharedHistory)
 }
 
-// verifyInitialCluster validates the initial cluster flags, like etcd's VerifyBootstrap and advertiseMatchesCluster
-// (config/config.go).
+// verifyInitialCluster validates the initial cluster flags, like etcd's VerifyBootstrap and VerifyJoinExisting
+// (config/config.go). The advertised peer URLs matter only in a new cluster: an existing one has them from member add.
 func (s *Server) verifyInitialCluster(machine *hardware.Machine, initial map[string][]string) error {
 	mine := initial[s.config.Name]
 	if mine == nil {
@@ -146,7 +146,7 @@ func (s *Server) verifyInitialCluster(machine *hardware.Machine, initial map[str
 			seen[u] = true
 		}
 	}
-	if !SameURLs(machine, mine, s.config.AdvertisePeerURLs) {
+	if s.config.NewCluster && !SameURLs(machine, mine, s.config.AdvertisePeerURLs) {
 		return fmt.Errorf("--initial-cluster has %s=%s but missing from --initial-advertise-peer-urls=%s", s.config.Name,
 			strings.Join(mine, ","), strings.Join(s.config.AdvertisePeerURLs, ","))
 	}
@@ -172,7 +172,7 @@ func (s *Server) initialCluster(p *sim.Proc, initial map[string][]string) (*memb
 		return nil, fmt.Errorf("cannot fetch cluster info from peer urls: could not retrieve cluster information from " +
 			"the given URLs")
 	}
-	known, err := assignMemberIDs(s.process.Machine(), initial, remote)
+	known, err := s.assignMemberIDs(local, remote)
 	if err != nil {
 		return nil, fmt.Errorf("error validating peerURLs {ClusterID:%x Members:[%s] RemovedMemberIDs:[]}: %w", remote.id,
 			describeMembers(remote), err)

@@ -217,29 +217,38 @@ func (c *membership) checkPeerURLs(m *Member) error {
 
 // assignMemberIDs matches the locally configured members to those of an existing cluster by peer URL, and adopts their IDs
 // (ValidateClusterAndAssignIDs).
-func assignMemberIDs(machine *hardware.Machine, local map[string][]string, existing *membership) (*membership, error) {
-	if len(local) != len(existing.members) {
+func (s *Server) assignMemberIDs(local, existing *membership) (*membership, error) {
+	if len(local.members) != len(existing.members) {
 		return nil, errors.New("member count is unequal")
 	}
-	c := existing.clone()
-	names := make([]string, 0, len(local))
-	for name := range local { // any order: the result is sorted afterward
-		names = append(names, name)
-	}
-	sort.Strings(names)
-	for _, name := range names {
-		found := false
-		for _, m := range c.members {
-			if SameURLs(machine, m.PeerURLs, local[name]) {
-				m.Name, found = name, true
-			}
+	c, unmatched := existing.clone(), slices.Clone(local.members)
+	for _, m := range c.members {
+		i := slices.IndexFunc(unmatched, func(l *Member) bool { return SameURLs(s.process.Machine(), m.PeerURLs, l.PeerURLs) })
+		if i < 0 {
+			last := local.members[len(local.members)-1] // etcd reports its last comparison, which is rarely with the mistyped URL
+			return nil, fmt.Errorf("PeerURLs: no match found for existing member (%x, %v), last resolver error (%s)", m.ID, m.PeerURLs,
+				s.describeURLMismatch(m.PeerURLs, last.PeerURLs))
 		}
-		if !found {
-			return nil, errors.New("PeerURLs: no match found for existing member (" + describeURLs(existing) +
-				"), last resolver error (len([" + strings.Join(local[name], " ") + "]) != len([]))")
-		}
+		m.Name = unmatched[i].Name
+		unmatched = slices.Delete(unmatched, i, i+1)
 	}
 	return c, nil
+}
+
+// describeURLMismatch returns etcd's description of the first difference between two lists of URLs (pkg/netutil URLStringsEqual).
+func (s *Server) describeURLMismatch(a, b []string) string {
+	if len(a) != len(b) {
+		return fmt.Sprintf("len(%q) != len(%q)", a, b)
+	}
+	resolvedA, resolvedB := resolveURLs(s.process.Machine(), a), resolveURLs(s.process.Machine(), b)
+	i := 0
+	for i < len(a)-1 && resolvedA[i] == resolvedB[i] {
+		i++
+	}
+	if s.config.minorVersion() < 5 {
+		return fmt.Sprintf("%q(resolved from %q) != %q(resolved from %q)", resolvedA[i], a[i], resolvedB[i], b[i])
+	}
+	return fmt.Sprintf("resolved urls: %q != %q", resolvedA[i], resolvedB[i])
 }
 
 // describeMembers formats the members as %+v prints them in etcd.
@@ -250,14 +259,6 @@ func describeMembers(c *membership) string {
 			m.ID, m.PeerURLs, m.IsLearner, m.Name, m.ClientURLs))
 	}
 	return strings.Join(all, " ")
-}
-
-func describeURLs(c *membership) string {
-	var all []string
-	for _, m := range c.members {
-		all = append(all, fmt.Sprintf("%x, %v", m.ID, m.PeerURLs))
-	}
-	return strings.Join(all, "; ")
 }
 
 // SameURLs reports whether two lists of URLs are equal once the machine has resolved their host names

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -80,4 +81,24 @@ func TestMemberUpdateRejectsThePeerURLOfAnotherMember(t *testing.T) {
 	assert.Equal(t, error(ErrPeerURLExist), err)
 	_, err = g.doRequest(c, &MemberUpdateRequest{ID: id, PeerURLs: []string{"https://m3:2380", "https://m3:2390"}}, time.Second)
 	assert.NoError(t, err, "a member may keep its own URL")
+}
+
+func TestAdvertisedPeerURLsAreCheckedOnlyInANewCluster(t *testing.T) {
+	g := newTestCluster(t, 1, 3)
+	g.run(10 * time.Second)
+	g.addMember("m4", false)
+	g.extraFlags = []string{"--initial-advertise-peer-urls=http://localhost:2380"}
+	g.start(3, "new", g.names()...)
+	assert.Contains(t, g.exitStatus(3).Reason, "but missing from --initial-advertise-peer-urls")
+	g.start(3, "existing", g.names()...)
+	assert.Equal(t, "0 keys.", g.outcome(3, 5*time.Second))
+}
+
+func TestJoinWithAMistypedPeerURLNamesTheUnmatchedMember(t *testing.T) {
+	g := newTestCluster(t, 1, 3)
+	g.run(10 * time.Second)
+	g.addMember("m4", false)
+	g.start(3, "existing", "m1", "typo", "m3", "m4")
+	assert.Contains(t, g.exitStatus(3).Reason,
+		fmt.Sprintf("no match found for existing member (%x, [https://m2:2380]), last resolver error (resolved urls: ", g.server(1).id))
 }

@@ -56,7 +56,7 @@ func PrepareRestore(disk *hardware.Disk, c RestoreConfig) (*Restorer, error) {
 		return path.Join(c.Dir, name)
 	}
 	s := &Server{config: &Config{Name: c.Name, DataDir: absolute(c.DataDir), WALDir: absolute(c.WALDir),
-		InitialCluster: c.InitialCluster, AdvertisePeerURLs: c.AdvertisePeerURLs}}
+		InitialCluster: c.InitialCluster, AdvertisePeerURLs: c.AdvertisePeerURLs, NewCluster: true}}
 	switch err := s.verifyInitialCluster(c.Machine, initial); {
 	case err != nil:
 		return nil, err
@@ -75,7 +75,7 @@ func CheckInitialCluster(m *hardware.Machine, name, initialCluster string, peerU
 	if err != nil {
 		return err
 	}
-	s := &Server{config: &Config{Name: name, InitialCluster: initialCluster, AdvertisePeerURLs: peerURLs}}
+	s := &Server{config: &Config{Name: name, InitialCluster: initialCluster, AdvertisePeerURLs: peerURLs, NewCluster: true}}
 	return s.verifyInitialCluster(m, initial)
 }
 
