@@ -146,41 +146,13 @@ func (l *lessor) timeToLive(r *LeaseTimeToLiveRequest) (any, error) {
 	return response, nil
 }
 
-// serveOrForward serves a lease request if this member is the leader, and otherwise forwards it to the leader. It
-// retries until the request timeout.
+// serveOrForward serves a lease request if this member is the leader, and otherwise forwards it to the leader.
 func (l *lessor) serveOrForward(request any, done func(any, error)) {
-	s := l.server
-	answered := false
-	finish := func(response any, err error) {
-		if !answered {
-			answered = true
-			done(response, err)
+	l.server.serveOnLeader(request, done, func() bool {
+		if l.primary {
+			done(l.serveLocally(request))
 		}
-	}
-	pending := false
-	s.retryUntil(s.kernel.Now().Add(s.config.requestTimeout()), 50*time.Millisecond, func() bool {
-		switch {
-		case answered:
-			return true
-		case pending || s.lead == 0:
-			return false
-		case s.isLeader() && l.primary:
-			finish(l.serveLocally(request))
-			return true
-		case s.isLeader():
-			return false
-		}
-		pending = true
-		s.peers.forwardToLeader(s.lead, request, func(response any, err error) {
-			pending = false
-			if err == nil {
-				finish(response, nil)
-			}
-		})
-		return false
-	}, func() {
-		s.kernel.SetCause(s.stallCause(s.kernel.Now().Add(-s.config.requestTimeout())))
-		finish(nil, ErrTimeout)
+		return l.primary
 	})
 }
 

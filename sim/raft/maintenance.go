@@ -317,6 +317,13 @@ const learnerReadyPercent = 90
 // memberPromote promotes a learner to a voting member. Followers forward the request, since only the leader knows the
 // learner's progress.
 func (s *Server) memberPromote(r *MemberPromoteRequest, reply func(any, error)) {
+	s.serveOnLeader(r, reply, func() bool {
+		s.promoteOnLeader(r, reply)
+		return true
+	})
+}
+
+func (s *Server) promoteOnLeader(r *MemberPromoteRequest, reply func(any, error)) {
 	m := s.cluster.members.find(r.ID)
 	switch {
 	case m == nil:
@@ -324,10 +331,6 @@ func (s *Server) memberPromote(r *MemberPromoteRequest, reply func(any, error)) 
 		return
 	case !m.IsLearner:
 		reply(nil, ErrMemberNotLearner)
-		return
-	}
-	if !s.isLeader() {
-		s.peers.forwardToLeader(s.lead, r, reply)
 		return
 	}
 	if !s.learnerCaughtUp(r.ID) {

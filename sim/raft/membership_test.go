@@ -102,3 +102,21 @@ func TestJoinWithAMistypedPeerURLNamesTheUnmatchedMember(t *testing.T) {
 	assert.Contains(t, g.exitStatus(3).Reason,
 		fmt.Sprintf("no match found for existing member (%x, [https://m2:2380]), last resolver error (resolved urls: ", g.server(1).id))
 }
+
+func TestRequestsForTheLeaderWaitForOne(t *testing.T) {
+	g := newTestCluster(t, 1, 3)
+	g.run(10 * time.Second)
+	id := g.addMember("m4", true)
+	c := g.client("m1")
+	g.stop(1)
+	g.stop(2)
+	g.run(5 * time.Second)
+	began := g.kernel.Now()
+	_, err := g.doRequest(c, &MemberPromoteRequest{ID: id}, time.Minute)
+	assert.Equal(t, error(ErrNoLeader), err)
+	assert.InDelta(t, 7, g.kernel.Now().Sub(began).Seconds(), 0.1)
+
+	g.restart(1)
+	_, err = g.doRequest(c, &MemberPromoteRequest{ID: id}, time.Minute)
+	assert.Equal(t, error(ErrLearnerNotReady), err, "the new leader answers")
+}

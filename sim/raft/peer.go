@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -330,7 +331,7 @@ func (p *peerTransport) accept(c *hardware.Conn) {
 func (p *peerTransport) serveForwarded(request any, reply func(any, error)) {
 	s := p.server
 	if r, ok := request.(*MemberPromoteRequest); ok && s.isLeader() {
-		s.memberPromote(r, reply)
+		s.promoteOnLeader(r, reply)
 		return
 	}
 	if !s.isLeader() || !s.lessor.primary {
@@ -444,16 +445,55 @@ func (p *peerTransport) keepAlive() {
 	}
 }
 
-var (
-	errNoPeer      = errors.New("no such peer")
-	errReadTimeout = errors.New("i/o timeout")
-)
+var errReadTimeout = errors.New("i/o timeout")
 
-// forwardToLeader forwards a request that only the leader can serve.
+// forwardRetryInterval is the delay between attempts to reach the leader (EtcdServer.LeaseRenew, v3.6).
+const forwardRetryInterval = 50 * time.Millisecond
+
+// serveOnLeader gets a request served that only the leader can serve. It waits for a leader and retries until the request timeout.
+// If this member is the leader, it calls serveLocally, which reports whether it has taken over the request. Otherwise done gets the
+// result.
+func (s *Server) serveOnLeader(request any, done func(any, error), serveLocally func() bool) {
+	answered, pending := false, false
+	finish := func(response any, err error) {
+		if !answered {
+			answered = true
+			done(response, err)
+		}
+	}
+	s.retryUntil(s.kernel.Now().Add(s.config.requestTimeout()), forwardRetryInterval, func() bool {
+		switch {
+		case answered:
+			return true
+		case pending || s.lead == 0:
+			return false
+		case s.isLeader():
+			return serveLocally()
+		}
+		pending = true
+		s.peers.forwardToLeader(s.lead, request, func(response any, err error) {
+			pending = false
+			switch err {
+			case nil, ErrLearnerNotReady, ErrMemberNotFound, ErrMemberNotLearner: // etcd retries after any other error
+				finish(response, err)
+			}
+		})
+		return false
+	}, func() {
+		s.kernel.SetCause(s.stallCause(s.kernel.Now().Add(-s.config.requestTimeout())))
+		if s.lead == 0 && !pending {
+			finish(nil, ErrNoLeader)
+			return
+		}
+		finish(nil, ErrTimeout)
+	})
+}
+
+// forwardToLeader makes one attempt to forward a request to the leader.
 func (p *peerTransport) forwardToLeader(leader uint64, request any, done func(any, error)) {
 	x := p.find(leader)
 	if x == nil || len(x.urls) == 0 {
-		p.server.scope.After(0, "no peer", func() { done(nil, errNoPeer) })
+		p.server.scope.After(0, "no peer", func() { done(nil, ErrNoLeader) })
 		return
 	}
 	p.post(x.urls[0], &peerRequest{request}, func(answer any, err error) {
@@ -461,7 +501,11 @@ func (p *peerTransport) forwardToLeader(leader uint64, request any, done func(an
 			done(nil, err)
 			return
 		}
-		a := answer.(*peerResponse)
+		a, ok := answer.(*peerResponse)
+		if !ok { // the leader's peer URL leads to another kind of server
+			done(nil, ErrNotLeader)
+			return
+		}
 		done(a.response, a.err)
 	})
 }
