@@ -70,10 +70,26 @@ func (l *lessor) Run() {
 	}
 	slices.Sort(expired)
 	for _, id := range expired {
+		l.expiry[id] = now.Add(3 * time.Second) // retry if revoking fails, as with lessor.expiredLeaseRetryInterval
+	}
+	if len(expired) > 0 {
+		l.confirmLeadership(func(isLeader bool) {
+			if !isLeader {
+				l.server.log.warn("etcdserver/server.go:879", "Ignore the lease revoking request because current member isn't a leader",
+					"local-member-id", l.server.id)
+				return
+			}
+			l.revoke(expired)
+		})
+	}
+	l.schedule()
+}
+
+func (l *lessor) revoke(expired []int64) {
+	for _, id := range expired {
 		if _, known := l.expiry[id]; !known { // the member has lost leadership in the meantime
 			continue
 		}
-		l.expiry[id] = now.Add(3 * time.Second) // retry if revoking fails, as with lessor.expiredLeaseRetryInterval
 		l.server.propose(&LeaseRevokeRequest{ID: id}, responderFunc(func(_ any, err error) {
 			if err != nil {
 				l.server.log.warn("etcdserver/server.go:900", "failed to revoke lease", "lease-id", fmt.Sprintf("%016x", id),
@@ -81,7 +97,38 @@ func (l *lessor) Run() {
 			}
 		}))
 	}
-	l.schedule()
+}
+
+// maxTicksMissedByActiveLeader is how many heartbeat intervals may pass without a tick before a leader doubts that it still leads
+// (EtcdServer.isActive, v3.6).
+const maxTicksMissedByActiveLeader = 3
+
+// confirmLeadership tells done whether this member still leads (EtcdServer.ensureLeadership, v3.6). A leader whose raft loop is stuck
+// on the disk does not notice that it was replaced, so it must confirm with a linearizable read. Releases before 3.4.31 and 3.5.13 do
+// not check, and so revoke leases that the new leader keeps alive.
+func (l *lessor) confirmLeadership(done func(isLeader bool)) {
+	s := l.server
+	ticking := s.quiescence.quiesced || s.kernel.Now().Sub(s.lastTickAt) < maxTicksMissedByActiveLeader*s.config.HeartbeatInterval
+	if ticking || !versionHasBackport(s.config.Version, 31, 13) {
+		done(true)
+		return
+	}
+	fail := func(err error) {
+		s.log.warn("etcdserver/server.go:939", "Failed to check current member's leadership", "error", err.Error())
+		done(false)
+	}
+	timeout := s.scope.After(s.config.requestTimeout(), "confirm leadership", func() { fail(sim.ErrTimeout) })
+	s.linearizableReads.enqueue(readWaiterFunc(func(err error) {
+		if !timeout.Pending() {
+			return
+		}
+		timeout.Stop()
+		if err != nil {
+			fail(err)
+			return
+		}
+		done(s.raftNode.BasicStatus().Lead == s.id)
+	}))
 }
 
 func (l *lessor) applyGrant(r *LeaseGrantRequest) applyResult {
@@ -144,6 +191,24 @@ func (l *lessor) timeToLive(r *LeaseTimeToLiveRequest) (any, error) {
 		}
 	}
 	return response, nil
+}
+
+// errNotPrimary is the answer to a keep-alive request on a leader that cannot confirm its leadership.
+var errNotPrimary = &Error{CodeUnknown, "not a primary lessor", false}
+
+// keepAlive serves a client's request to renew a lease. As in etcd, a renewal that a peer has forwarded skips the confirmation.
+func (l *lessor) keepAlive(r *LeaseKeepAliveRequest, done func(any, error)) {
+	if !l.server.isLeader() {
+		l.serveOrForward(r, done)
+		return
+	}
+	l.confirmLeadership(func(isLeader bool) {
+		if !isLeader {
+			done(nil, errNotPrimary)
+			return
+		}
+		l.serveOrForward(r, done)
+	})
 }
 
 // serveOrForward serves a lease request if this member is the leader, and otherwise forwards it to the leader.

@@ -289,7 +289,9 @@ func (s *Server) dispatch(call *serverCall, request any) {
 		s.proposeWithinQuota(call, r, leaseOverhead)
 	case *DeleteRangeRequest, *CompactionRequest, *LeaseRevokeRequest:
 		s.propose(r, call)
-	case *LeaseKeepAliveRequest, *LeaseTimeToLiveRequest:
+	case *LeaseKeepAliveRequest:
+		s.lessor.keepAlive(r, call.respond)
+	case *LeaseTimeToLiveRequest:
 		s.lessor.serveOrForward(r, call.respond)
 	case *LeaseLeasesRequest:
 		response := &LeaseLeasesResponse{Header: s.header()}
