@@ -252,6 +252,22 @@ func TestHealthEndpoints(t *testing.T) {
 	assert.Contains(t, get("/readyz"), "503 ")
 }
 
+func TestHealthChecksWaitForTheDatabaseCommit(t *testing.T) {
+	for _, path := range []string{"/livez", "/readyz", "/health", "/health?serializable=true"} {
+		g := newTestCluster(t, 30, 1)
+		g.run(5 * time.Second)
+		c := g.client("m1")
+		g.machines[0].Disk().SetSlow(2*time.Second, 0)
+		require.NoError(t, g.put(c, "a", "1"))
+		g.stepUntil("the commit", func() bool { return g.server(0).backendBlocked })
+		began := g.kernel.Now()
+		r, err := g.doRequest(c, &HealthRequest{path}, 20*time.Second)
+		require.NoError(t, err)
+		assert.Equal(t, 200, r.(*HealthResponse).Code, path)
+		assert.Greater(t, g.kernel.Now().Sub(began), 3*time.Second, "%s waits for two fsyncs", path)
+	}
+}
+
 // Requests to a member that has lost power hang until the client's TCP user timeout closes the connection, 10 s after
 // the first of them. Requests to a hung member wait until a keepalive ping fails, after 40 s.
 func TestDeadMemberIsDetectedByTCPAndHungMemberByPing(t *testing.T) {

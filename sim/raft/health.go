@@ -119,7 +119,7 @@ type healthCheck struct {
 }
 
 var (
-	livezChecks        = [...]healthCheck{{"serializable_read", func(r *healthEvaluation) { r.recordResult(nil) }}}
+	livezChecks        = [...]healthCheck{{"serializable_read", (*healthEvaluation).checkSerializableRead}}
 	legacyHealthChecks = [...]healthCheck{{"linearizable_read", (*healthEvaluation).checkLinearizableRead}}
 	readyzChecks       = [...]healthCheck{
 		{"data_corruption", func(r *healthEvaluation) { r.recordResult(r.server.corruptionError()) }},
@@ -173,6 +173,16 @@ func (r *healthEvaluation) recordResult(err error) {
 	r.runRemainingChecks()
 }
 
+// checkSerializableRead reads from the database, which has to wait while that is being committed or defragmented. The wait has no
+// timeout, because etcd is blocked on a lock.
+func (r *healthEvaluation) checkSerializableRead() {
+	if s := r.server; s.backendBlocked {
+		s.watches.blockedReads = append(s.watches.blockedReads, func() { r.recordResult(nil) })
+		return
+	}
+	r.recordResult(nil)
+}
+
 // checkLinearizableRead waits for a linearizable read.
 func (r *healthEvaluation) checkLinearizableRead() {
 	r.readTimeout = r.server.scope.ScheduleRunnerAfter(r.server.config.requestTimeout(), "health", r)
@@ -184,10 +194,15 @@ func (r *healthEvaluation) Run() { r.recordResult(sim.ErrTimeout) }
 
 // onReadReady handles the result of the linearizable read, which may arrive after the timeout.
 func (r *healthEvaluation) onReadReady(err error) {
-	if r.readTimeout.Pending() {
-		r.readTimeout.Stop()
-		r.recordResult(err)
+	if !r.readTimeout.Pending() {
+		return
 	}
+	r.readTimeout.Stop()
+	if err != nil {
+		r.recordResult(err)
+		return
+	}
+	r.checkSerializableRead()
 }
 
 // response formats the check results as an HTTP response.
