@@ -3,7 +3,6 @@ package raft
 import (
 	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -56,7 +55,7 @@ func (s *Server) applyEntry(e *pb.Entry) {
 		s.linearizableReads.firstCommitInTerm()
 		if s.isLeader() {
 			s.lessor.promote(s.config.ElectionTimeout)
-			s.proposeClusterVersion()
+			s.monitorClusterVersion()
 		}
 	default:
 		id, request := s.decodedEntries.decode(e.GetIndex(), e.Data)
@@ -139,12 +138,7 @@ func (s *Server) applyRequest(request any, needResponse bool) applyResult {
 		}
 		return applyResult{}
 	case *setClusterVersionProposal:
-		if s.cluster.version != r.Version {
-			s.cluster.version = r.Version
-			s.reportDowngrade()
-			s.log.info("membership/cluster.go:689", "set initial cluster version", "cluster-id", logline.FormatID(s.cluster.id),
-				"local-member-id", logline.FormatID(s.id), "cluster-version", strings.TrimSuffix(r.Version, ".0"))
-		}
+		s.applyClusterVersion(r.Version)
 		return applyResult{}
 	}
 	sim.Assert(false, "an entry holds %T", request)

@@ -66,7 +66,7 @@ func (d *Database) RecordCount() int {
 }
 
 // Version returns the storage version, such as 3.6.0.
-func (d *Database) Version() string { return storageVersion(d.version) }
+func (d *Database) Version() string { return minorRelease(minorOf(d.version)) }
 
 // Hash returns the checksum that etcdutl snapshot status prints.
 func (d *Database) Hash() uint32 {

@@ -2,7 +2,7 @@
 // watches, leases and membership changes, as well as the client (clientv3). It deals only in keys and bytes and knows
 // nothing about Kubernetes.
 //
-// It leaves out users and roles, discovery, the v2 store, downgrades, corruption checks, the
+// It leaves out users and roles, discovery, the v2 store, etcdctl downgrade, corruption checks, the
 // proxy, the gateway and auto-compaction. Applying an entry takes no time, except while a member is committing or
 // defragmenting its database.
 //

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"slices"
@@ -38,10 +39,10 @@ func (s *Server) health(path string, done func(*HealthResponse)) {
 	case at == "/version":
 		storage := ""
 		if s.config.minorVersion() >= 6 {
-			storage = fmt.Sprintf(`,"storage":%q`, storageVersion(s.config.Version))
+			storage = fmt.Sprintf(`,"storage":%q`, s.storageVersion())
 		}
 		done(&HealthResponse{200, fmt.Sprintf(`{"etcdserver":%q,"etcdcluster":%q%s}`, s.config.Version,
-			s.cluster.version, storage)})
+			cmp.Or(s.cluster.version, "not_decided"), storage)})
 	case at == "/health":
 		s.legacyHealth(values, done)
 	case checks != nil:

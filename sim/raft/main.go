@@ -177,6 +177,9 @@ func (s *Server) initialCluster(p *sim.Proc, initial map[string][]string) (*memb
 		return nil, fmt.Errorf("error validating peerURLs {ClusterID:%x Members:[%s] RemovedMemberIDs:[]}: %w", remote.id,
 			describeMembers(remote), err)
 	}
+	if s.isOlderThan(remote) {
+		return nil, errors.New("incompatible with current running cluster")
+	}
 	return known, nil
 }
 
@@ -278,7 +281,9 @@ func (s *Server) forceNewCluster() {
 
 // start opens the ports and starts raft.
 func (s *Server) start(content walContent, bootstrap bool) (err error) {
-	s.reportDowngrade()
+	if s.exitIfDowngraded() {
+		return nil
+	}
 	s.peers.server = s
 	s.proposals = proposalTracker{server: s}
 	s.decodedEntries = entryCacheOf(s.kernel)
@@ -457,22 +462,6 @@ func (s *Server) publishMemberAttributes() {
 		s.emitTraceEvent(sim.LevelSignificant, "MemberReady", s.config.Name+" serves clients")
 		s.process.NotifyObservableStateChanged()
 	}))
-}
-
-// proposeClusterVersion makes a new leader propose the cluster version if none is set yet.
-func (s *Server) proposeClusterVersion() {
-	if s.cluster.version == "" {
-		version := storageVersion(s.config.Version)
-		s.scope.After(0, "cluster version", func() { s.propose(&setClusterVersionProposal{version}, discardResponse) })
-	}
-}
-
-// reportDowngrade reports a sim.Notice if the cluster version is a later minor release than this member's.
-func (s *Server) reportDowngrade() {
-	if s.cluster.version != "" && minorOf(s.cluster.version) > s.config.minorVersion() {
-		s.process.ReportUnmodeled("etcd "+s.config.Version+" runs in a cluster of version "+s.cluster.version,
-			"a real member exits, unless the cluster was downgraded first")
-	}
 }
 
 // terminate handles SIGTERM like embed.Etcd.Close: it drains clients, transfers leadership and exits.

@@ -103,7 +103,7 @@ func compactedRevision(s *mvcc.Store) int64 {
 
 func (s *Server) status() *StatusResponse {
 	s.commitStoreIfDue()
-	r := &StatusResponse{Header: s.header(), Version: s.config.Version, StorageVersion: storageVersion(s.config.Version),
+	r := &StatusResponse{Header: s.header(), Version: s.config.Version, StorageVersion: s.storageVersion(),
 		DBSize: s.store.Size(), DBSizeInUse: s.store.SizeInUse(), DBSizeQuota: s.config.QuotaBytes, Leader: s.lead,
 		RaftIndex: s.committed, RaftTerm: s.term, RaftAppliedIndex: s.applied, IsLearner: s.isLearner()}
 	// A new database reports storage version 3.5 until the storage version monitor first runs (etcdserver/server.go).
@@ -117,18 +117,6 @@ func (s *Server) status() *StatusResponse {
 		r.Errors = append(r.Errors, "memberID:"+formatDecimal(a.MemberID)+" alarm:"+a.Alarm.String()+" ")
 	}
 	return r
-}
-
-// monitorVersionInterval is how often etcd's storage version monitor runs (etcdserver.monitorVersionInterval).
-const monitorVersionInterval = 5 * time.Second
-
-// storageVersion returns the storage version for an etcd version, which is its minor release with patch 0.
-func storageVersion(version string) string {
-	parts := strings.SplitN(version, ".", 3)
-	if len(parts) < 2 {
-		return version
-	}
-	return parts[0] + "." + parts[1] + ".0"
 }
 
 // defragBandwidth is the rate at which defragmentation rewrites the data in use, in bytes per second. It is an

@@ -47,6 +47,7 @@ type peer struct {
 	dialError          error     // error from the most recent dial, for logging
 	handshakeFails     bool      // the last handshake on a stream that we dialed has failed
 	lastProbeWarning   sim.Time
+	version            string // the etcd version with which the peer last opened a stream
 }
 
 // appendAck is the content of a follower's MsgAppResp, together with its commit index at the time.
@@ -75,6 +76,7 @@ type (
 	peerStreamRequest struct {
 		from, to, cluster uint64
 		urls              []string
+		version           string // the etcd version of the dialing member
 	}
 	// peerRejection is an HTTP error response to a peer: 412 for the wrong cluster or member, 410 for a removed member,
 	// and 404 for a member that is not known yet.
@@ -194,7 +196,7 @@ func (p *peerTransport) dial(x *peer) {
 		x.inboundConn, x.lastAck = c, appendAck{}
 		c.OnMessage(func(msg any) { p.receive(x, c, msg) })
 		c.OnClose(func(err error) { p.onInboundLost(x, c, err) })
-		c.Send(s.withPeerHello(url, &peerStreamRequest{s.id, x.id, s.cluster.id, s.config.AdvertisePeerURLs}))
+		c.Send(s.withPeerHello(url, &peerStreamRequest{s.id, x.id, s.cluster.id, s.config.AdvertisePeerURLs, s.config.Version}))
 	})
 }
 
@@ -357,7 +359,7 @@ func (p *peerTransport) serveStream(c *hardware.Conn, r *peerStreamRequest) {
 		s.log.warn("rafthttp/http.go:511", "request cluster ID mismatch", "local-member-id", logline.FormatID(s.id),
 			"local-member-cluster-id", logline.FormatID(s.cluster.id), "local-member-server-version", s.config.Version,
 			"local-member-server-minimum-cluster-version", "3.0.0", "remote-peer-server-name", logline.FormatID(r.from),
-			"remote-peer-server-version", s.config.Version, "remote-peer-server-minimum-cluster-version", "3.0.0",
+			"remote-peer-server-version", r.version, "remote-peer-server-minimum-cluster-version", "3.0.0",
 			"remote-peer-cluster-id", logline.FormatID(r.cluster))
 		c.Send(&peerRejection{412, s.cluster.id})
 		return
@@ -384,6 +386,7 @@ func (p *peerTransport) serveStream(c *hardware.Conn, r *peerStreamRequest) {
 		old.Close()
 	}
 	x.outboundConn = c
+	x.version = r.version
 	x.lastSent = s.kernel.Now()
 	x.lastAck = appendAck{}
 	c.OnClose(func(err error) {

@@ -18,7 +18,7 @@ import (
 // Server is a running etcd member.
 //
 // Models etcd's EtcdServer and raftNode (server/etcdserver/server.go and raft.go, v3.6): the raft loop that persists,
-// sends and applies entries. Leaves out: the v2 store, downgrades and corruption checks. Applying takes no time, except
+// sends and applies entries. Leaves out: the v2 store, etcdctl downgrade and corruption checks. Applying takes no time, except
 // while the database is being committed or defragmented.
 type Server struct {
 	process  *hardware.Process
@@ -53,6 +53,7 @@ type Server struct {
 	committed        uint64
 	tickCount        int
 	stopping         bool
+	versionMonitor   sim.Timer // the next call of monitorClusterVersion
 
 	// State of the replicated state machine.
 	decodedEntries     *entryCache
@@ -306,6 +307,9 @@ func (s *Server) handlePersistedReady(rd *etcdraft.Ready) {
 	if !etcdraft.IsEmptySnap(rd.Snapshot) {
 		s.raftLog.resetToSnapshot(rd.Snapshot.Metadata)
 		s.restore(rd.Snapshot.Metadata)
+		if s.exitIfDowngraded() {
+			return
+		}
 		s.apply(rd.CommittedEntries)
 	}
 	s.raftLog.append(rd.Entries)

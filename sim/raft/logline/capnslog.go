@@ -58,6 +58,9 @@ var capnslogTemplates = map[string]string{
 		"notice etcdserver/membership: set the initial cluster version to {cluster-version}",
 	"updated cluster version": "" +
 		"notice etcdserver/membership: updated the cluster version from {from} to {to}",
+	"invalid downgrade; server version is lower than determined cluster version": "" +
+		"etcdserver/membership: cluster cannot be downgraded (current version: {current-server-version} is lower than " +
+		"determined cluster version: {determined-cluster-version}).",
 	"added member": "" +
 		"etcdserver/membership: added member {added-peer-id} {added-peer-peer-urls} to cluster {cluster-id}",
 	"removed member": "" +

@@ -2,7 +2,7 @@
 # issue 54027; only the change of etcd is replayed).
 # Source: https://github.com/scality/metalk8s/issues/1750
 # differs: etcd v3.2.24 exits on the unknown flag --listen-metrics-urls, which ksim has in the manifest of v1.14. Without that flag it
-# starts on the data of v3.3, with a notice.
+# refuses the data of v3.3 as reported.
 ksim: 1
 name: etcd-cannot-go-back
 cluster: {kubernetes: v1.14, topology: single, workers: 0}
