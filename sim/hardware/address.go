@@ -164,6 +164,22 @@ func (m *Machine) SetLinkUp(up bool) {
 // isOffline reports whether the machine's own configuration cuts it off from all other machines.
 func (m *Machine) isOffline() bool { return m.eth0.down || len(m.eth0.addresses) == 0 }
 
+// WatchInterface calls fn in the process's scope whenever eth0 is reconfigured or loses a floating IP, like a netlink
+// subscription. Both fn's argument and the result tell whether eth0 is up and has an address of its own.
+func (p *Process) WatchInterface(fn func(online bool)) (online bool) {
+	p.onInterfaceChange = fn
+	return !p.machine.isOffline()
+}
+
+func (m *Machine) notifyInterfaceWatchers() {
+	online := !m.isOffline()
+	for _, p := range m.processes {
+		if fn := p.onInterfaceChange; fn != nil {
+			p.scope.After(0, "netlink", func() { fn(online) })
+		}
+	}
+}
+
 // resetNetwork discards the network configuration that does not survive a reboot.
 func (m *Machine) resetNetwork() {
 	addresses := []netip.Prefix{m.eth0.initial}
@@ -197,5 +213,6 @@ func (m *Machine) reconfigureNetwork(change func()) {
 	}
 	m.datacenter.powerAndPauseCount++
 	m.notifyChanged()
+	m.notifyInterfaceWatchers()
 	net.deliverStalledMessages()
 }

@@ -121,6 +121,7 @@ func (m *Machine) DropFloatingIP(address string) {
 	a.removeHolder(m)
 	a.rerouteAll()
 	m.notifyChanged()
+	m.notifyInterfaceWatchers()
 }
 
 // HasFloatingIP reports whether the machine holds the floating IP with the given name or IP.

@@ -21,23 +21,24 @@ type Process struct {
 	// TransportProtocol is the protocol that the packet filter sees for the process's connections; "" means TCP.
 	TransportProtocol string
 
-	machine          *Machine
-	scope            *sim.Scope
-	alive            bool
-	stopped          bool // paused by SIGSTOP
-	stoppedAt        sim.Time
-	started          sim.Time
-	onSIGTERM        func()
-	isInit           bool // the process is PID 1 of a container
-	isPeriodicCheck  bool // the process is a periodic check; see StartPeriodicCheckProcess
-	exitWaiters      []exitWaiter
-	status           ExitStatus
-	sockets          SocketSet
-	observableState  any
-	containerRootDir string // root directory of the process's container; "" outside a container
-	mounts           []Mount
-	environment      func() map[string]string
-	viewChangeQueued bool // the process is already in Datacenter.changedProcesses
+	machine           *Machine
+	scope             *sim.Scope
+	alive             bool
+	stopped           bool // paused by SIGSTOP
+	stoppedAt         sim.Time
+	started           sim.Time
+	onSIGTERM         func()
+	onInterfaceChange func(online bool)
+	isInit            bool // the process is PID 1 of a container
+	isPeriodicCheck   bool // the process is a periodic check; see StartPeriodicCheckProcess
+	exitWaiters       []exitWaiter
+	status            ExitStatus
+	sockets           SocketSet
+	observableState   any
+	containerRootDir  string // root directory of the process's container; "" outside a container
+	mounts            []Mount
+	environment       func() map[string]string
+	viewChangeQueued  bool // the process is already in Datacenter.changedProcesses
 
 	// The remaining fields record causes for the trace.
 	pauseOutage, outageSinceExit, lastServingFailure outage
@@ -199,6 +200,7 @@ func (p *Process) cleanUp(status ExitStatus) {
 	// Drop references, since dead processes are often retained and would keep this memory alive.
 	p.observableState = nil
 	p.onSIGTERM = nil
+	p.onInterfaceChange = nil
 	p.environment = nil
 	p.outageCauseCallbacks = nil
 	p.sockets.abandonConns()

@@ -48,7 +48,8 @@ type vrrpInstance struct {
 	shell        Shell
 	scripts      []*trackedScript
 	priority     int  // effective priority, including script weights
-	inFaultState bool // a script without a weight is failing or has not run yet
+	online       bool // the interface is up and has an address of its own
+	inFaultState bool // the interface is not online, or a script without a weight is failing or has not run yet
 }
 
 // Main runs keepalived. It exits with status 1 if the arguments are invalid, or if the configuration is missing or has no
@@ -105,6 +106,7 @@ func registerVIP(m *hardware.Machine, text string) (string, error) {
 func (i *vrrpInstance) start() {
 	i.process.Machine().DropFloatingIP(i.virtualIP)
 	i.process.JoinMulticastGroup(vrrpMulticastGroup, i.onAdvert)
+	i.online = i.process.WatchInterface(i.onInterfaceChange)
 	for _, s := range i.config.Scripts {
 		t := &trackedScript{Script: s, instance: i}
 		i.scripts = append(i.scripts, t)
@@ -114,6 +116,31 @@ func (i *vrrpInstance) start() {
 	if !i.inFaultState {
 		i.log("Entering BACKUP STATE (init)")
 		i.awaitMaster(nil, i.masterDownInterval())
+	}
+}
+
+// onInterfaceChange follows the state of the link, and notices when somebody deletes the VIP (keepalived_netlink.c).
+func (i *vrrpInstance) onInterfaceChange(online bool) {
+	if online != i.online {
+		i.online = online
+		i.logInterfaceChange()
+		i.updatePriorityAndState()
+	}
+	if i.isMaster && !i.process.Machine().HasFloatingIP(i.virtualIP) {
+		i.log("Entering BACKUP STATE")
+		i.resign()
+		i.awaitMaster(nil, i.skewTime()) // measured: it waits no longer than the backups that receive its priority 0
+	}
+}
+
+func (i *vrrpInstance) logInterfaceChange() {
+	switch m := i.process.Machine(); {
+	case len(m.Addresses()) == 0:
+		i.process.Log(preformattedLogLine("Deassigned address " + m.IP() + " from interface eth0"))
+	case i.online:
+		i.process.Log(preformattedLogLine("Netlink reports eth0 up"))
+	default:
+		i.process.Log(preformattedLogLine("Netlink reports eth0 down"))
 	}
 }
 

@@ -127,6 +127,14 @@ func (p *fixture) applyActionAndWait(what func()) {
 	p.runUntil(p.kernel.Now().Duration() + 20*time.Second)
 }
 
+// owners returns who has held the VIP since the most recent action, in order.
+func (p *fixture) owners() (names []string) {
+	for _, change := range p.vipOwnerHistory {
+		names = append(names, change.name)
+	}
+	return names
+}
+
 func (p *fixture) keepalivedProcess(lb int) *hardware.Process {
 	for _, process := range p.balancerMachines[lb].Processes() {
 		if process.Name == "keepalived" {
@@ -255,6 +263,33 @@ func TestWithNopreemptTheAddressStays(t *testing.T) {
 	p.applyActionAndWait(p.balancerMachines[0].PowerOn)
 	require.Equal(t, []vipOwnerChange{{p.lastActionAt + sim.Time(time.Millisecond), "lb-2"}}, p.vipOwnerHistory)
 	require.Empty(t, p.connResetTimes)
+}
+
+// Measured: the VIP is back after 0.61 s with priority 101, and after 0.23 s with priority 200.
+func TestDeletedAddressReturnsAfterTheSkewTime(t *testing.T) {
+	p := newFixture(t, 1, false)
+	p.applyActionAndWait(func() { p.balancerMachines[0].DropFloatingIP("lb") })
+	require.Len(t, p.vipOwnerHistory, 2)
+	require.Equal(t, "lb-1", p.vipOwnerHistory[1].name)
+	secondsRange{0.60, 0.62}.requireContains(t, "back", p.secondsSinceAction(p.vipOwnerHistory[1].at))
+}
+
+func TestMachineWhoseLinkIsDownDoesNotHoldTheAddress(t *testing.T) {
+	for name, c := range map[string]struct {
+		machine int
+		owners  []string
+	}{"master": {0, []string{"", "lb-2"}}, "backup": {1, []string{"lb-1"}}} {
+		t.Run(name, func(t *testing.T) {
+			p := newFixture(t, 1, true)
+			p.applyActionAndWait(func() { p.balancerMachines[c.machine].SetLinkUp(false) })
+			require.Equal(t, c.owners, p.owners())
+			p.applyActionAndWait(func() { p.balancerMachines[c.machine].SetLinkUp(true) })
+			require.Equal(t, c.owners[len(c.owners)-1:], p.owners())
+			require.Empty(t, p.failedDials)
+			p.applyActionAndWait(p.balancerMachines[1-c.machine].PowerOff)
+			require.Equal(t, []string{"", p.balancerMachines[c.machine].Name}, p.owners(), "it has left the FAULT state")
+		})
+	}
 }
 
 func TestConfigRoundTrip(t *testing.T) {

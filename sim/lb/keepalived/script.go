@@ -107,13 +107,13 @@ func (t *trackedScript) recordResult(status int) {
 	if !first || !good {
 		t.emitTransition(priority, first)
 	}
-	i.applyScriptResults()
+	i.updatePriorityAndState()
 }
 
-// effectivePriority returns the priority after applying script weights, and whether a script puts the instance in the
-// FAULT state.
+// effectivePriority returns the priority after applying script weights, and whether a script or the interface puts the
+// instance in the FAULT state.
 func (i *vrrpInstance) effectivePriority() (priority int, fault bool) {
-	priority = i.config.Priority
+	priority, fault = i.config.Priority, !i.online
 	for _, t := range i.scripts {
 		switch {
 		case t.Weight == 0:
@@ -125,9 +125,9 @@ func (i *vrrpInstance) effectivePriority() (priority int, fault bool) {
 	return priority, fault
 }
 
-// applyScriptResults updates the instance's priority and state from its scripts. A master whose priority drops keeps
-// the VIP until another machine takes it.
-func (i *vrrpInstance) applyScriptResults() {
+// updatePriorityAndState applies the results of the scripts and the state of the interface. A master whose priority drops
+// keeps the VIP until another machine takes it.
+func (i *vrrpInstance) updatePriorityAndState() {
 	priority, fault := i.effectivePriority()
 	if priority != i.priority {
 		i.log("Changing effective priority from %d to %d", i.priority, priority)
