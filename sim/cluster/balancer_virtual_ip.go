@@ -1,11 +1,15 @@
 package cluster
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
+	"io/fs"
+	"path"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"ksim/sim"
@@ -61,15 +65,60 @@ type keepalivedScriptRunner struct {
 	machine *hardware.Machine
 }
 
-// Run implements keepalived.Shell.
-func (s keepalivedScriptRunner) Run(proc *sim.Proc, command string) int {
-	env := program.NewEnvironment(s.cluster.containerTools.ClusterAccess, s.machine)
-	find := s.cluster.containerTools.FindOnHost
-	env.IsPeriodicCheck = true
-	if find == nil {
-		find = func(name string) *program.Program { return userland.FindProgram(proc.Kernel(), name) }
+// findProgram returns the machine's command with the given name, or nil.
+func (s keepalivedScriptRunner) findProgram(name string) *program.Program {
+	if s.cluster.containerTools.FindOnHost == nil {
+		return userland.FindProgram(s.cluster.kernel, name)
 	}
-	return bash.New(env, find).RunScript(proc, command,
+	return s.cluster.findUnitCommand(name)
+}
+
+func (s keepalivedScriptRunner) newEnvironment() *program.Environment {
+	env := program.NewEnvironment(s.cluster.containerTools.ClusterAccess, s.machine)
+	env.IsPeriodicCheck = true
+	return env
+}
+
+// resolve returns the name under which the shell runs a program that is given by name or path.
+func (s keepalivedScriptRunner) resolve(name string) (string, error) {
+	file, base := program.LocalBinDir+name, name
+	if strings.Contains(name, "/") {
+		file, base = path.Join("/", name), program.NameFromBinPath(name)
+	}
+	disk := s.machine.Disk()
+	if disk.IsExecutable(file) {
+		return file, nil
+	}
+	isOnlyBuiltin := base == "exit" || base == "cd"
+	if found := s.findProgram(base); found != nil && found.Run != nil && !isOnlyBuiltin || bash.IsBuiltinAndProgram(base) {
+		return base, nil
+	}
+	if disk.Exists(file) {
+		return "", fs.ErrPermission
+	}
+	s.newEnvironment().ReportMissingCommand(name, s.findProgram)
+	return "", fs.ErrNotExist
+}
+
+// CheckProgram implements keepalived.Shell.
+func (s keepalivedScriptRunner) CheckProgram(name string) error {
+	_, err := s.resolve(name)
+	return err
+}
+
+// Run implements keepalived.Shell.
+func (s keepalivedScriptRunner) Run(proc *sim.Proc, args []string) int {
+	name, err := s.resolve(args[0])
+	if err != nil {
+		return program.ExitNotFound
+	}
+	content, _ := s.machine.Disk().Read(name) // nil unless the program is a file
+	if text, ok := content.(hardware.FileBytes); ok && !bytes.HasPrefix(text, []byte("#!")) {
+		s.machine.ReportUnmodeled("keepalived runs "+name+" with the shell although it does not start with #!",
+			"Debian's keepalived cannot execute it, and counts that as success")
+	}
+	env := s.newEnvironment()
+	return bash.New(env, s.findProgram).Execute(proc, env, append([]string{name}, args[1:]...),
 		program.Streams{Stdin: program.NewPipeFromText(""), Stdout: io.Discard, Stderr: io.Discard})
 }
 

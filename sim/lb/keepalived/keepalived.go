@@ -108,6 +108,9 @@ func (i *vrrpInstance) start() {
 	i.process.JoinMulticastGroup(vrrpMulticastGroup, i.onAdvert)
 	i.online = i.process.WatchInterface(i.onInterfaceChange)
 	for _, s := range i.config.Scripts {
+		if !i.isUsable(s) {
+			continue
+		}
 		t := &trackedScript{Script: s, instance: i}
 		i.scripts = append(i.scripts, t)
 		t.run()

@@ -312,3 +312,40 @@ func TestConfigRoundTrip(t *testing.T) {
 	_, _, err = Parse("vrrp_instance VI_1 {\n}", notice)
 	require.ErrorContains(t, err, "No VIP specified")
 }
+
+func TestWhichScriptsAreTracked(t *testing.T) {
+	const (
+		script   = "vrrp_script c {\nscript /check\nweight -2\n}\n"
+		instance = "vrrp_instance VI_1 {\ninterface eth0\nvirtual_router_id 1\nvirtual_ipaddress {\n10.0.0.10\n}\n" +
+			"track_script {\nc\n}\npriority 100\n}\n"
+		secure = "global_defs {\nenable_script_security\n}\n"
+	)
+	owner := strings.Replace(instance, "100", "255", 1)
+	withCommand := func(command string) string { return strings.Replace(script, "/check", command, 1) + instance }
+	for name, c := range map[string]struct {
+		text, message string
+		args          []string
+	}{
+		"after the instance":     {instance + script, "track script c not found", nil},
+		"owner with a weight":    {script + owner, "due to address_owner", nil},
+		"owner without a weight": {strings.Replace(script, "-2", "0", 1) + owner, "", []string{"/check"}},
+		"security":               {secure + script + instance, "instead of keepalived_script", []string{"/check"}},
+		"security with root":     {secure + withCommand("/check\nuser root"), "", []string{"/check"}},
+		"unquoted arguments":     {withCommand("/check a b"), "", []string{"/check"}},
+		"nested quotes":          {withCommand(`"sh -c \"exit 3\" 'a  b' ''"`), "", []string{"sh", "-c", "exit 3", "a  b", ""}},
+		"unterminated quote":     {withCommand(`"sh -c 'false"`), "missing terminating '", nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var notices, args []string
+			config, warnings, err := Parse(c.text, func(what, _ string) { notices = append(notices, what) })
+			require.NoError(t, err)
+			messages := strings.Join(append(warnings, notices...), "\n")
+			require.Contains(t, messages, c.message)
+			require.Equal(t, c.message == "", messages == "", messages)
+			for _, s := range config.Scripts {
+				args = s.args()
+			}
+			require.Equal(t, c.args, args)
+		})
+	}
+}

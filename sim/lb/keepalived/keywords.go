@@ -2,7 +2,7 @@ package keepalived
 
 // harmlessKeywords are the keywords that change nothing that can be observed in the simulation.
 const harmlessKeywords = `
-debug enable_script_security log_unknown_vrids max_auto_priority notification_email notification_email_from
+debug log_unknown_vrids max_auto_priority notification_email notification_email_from
 process_names router_id script_user smtp_alert smtp_connect_timeout smtp_helo_name smtp_server vrrp_no_swap
 vrrp_priority`
 

@@ -1,6 +1,7 @@
 package keepalived
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -19,14 +20,15 @@ type statement struct {
 func (s statement) value() string { return strings.Join(s.words[1:], " ") }
 
 // token matches a line break, a comment, a quoted string, a brace or a word.
-var token = regexp.MustCompile(`\n|[#!].*|"[^"\n]*"|[{}]|(?:\$\{\w+\}|[^\s{}#!])+`)
+var token = regexp.MustCompile(`\n|[#!].*|"(?:[^"\\\n]|\\.)*"|[{}]|(?:\$\{\w+\}|[^\s{}#!])+`)
 
 // parser reads keepalived.conf. Like keepalived, it skips what is invalid with a warning.
 type parser struct {
-	config   *Config
-	scripts  []Script
-	warnings []string
-	notice   func(what, realEffect string)
+	config            *Config
+	scripts           []Script // the scripts that precede the instance, which can track no others
+	defaultScriptUser string
+	warnings          []string
+	notice            func(what, realEffect string)
 }
 
 func (p *parser) warn(format string, args ...any) {
@@ -100,11 +102,9 @@ func Parse(text string, notice func(what, realEffect string)) (c *Config, warnin
 		case keyword == "global_defs":
 			p.parseGlobals(s.body)
 		case keyword == "vrrp_script" && len(s.words) > 1:
-			script := Script{Name: s.words[1], Interval: time.Second, FailureThreshold: 1, SuccessThreshold: 1}
-			for _, setting := range s.body {
-				p.parseScriptSetting(&script, setting)
+			if script := p.parseScript(s); c.Name == "" {
+				p.scripts = append(p.scripts, script)
 			}
-			p.scripts = append(p.scripts, script)
 		case keyword == "vrrp_instance" && len(s.words) > 1 && c.Name == "":
 			instance, c.Name = s, s.words[1]
 		default:
@@ -133,14 +133,26 @@ func Parse(text string, notice func(what, realEffect string)) (c *Config, warnin
 		c.NoPreempt = false
 		p.warn("(%s) Warning - nopreempt will not work with initial state MASTER - clearing", c.Name)
 	}
+	c.Scripts = slices.DeleteFunc(c.Scripts, func(s Script) bool {
+		ignored := c.Priority == ownerPriority && s.Weight != 0
+		if ignored {
+			p.warn("(%s) ignoring tracked script %s with weights due to address_owner", c.Name, s.Name)
+		}
+		return ignored
+	})
 	return c, p.warnings, nil
 }
 
 func (p *parser) parseGlobals(settings []statement) {
 	for _, s := range settings {
-		if s.words[0] == "vrrp_higher_prio_send_advert" {
+		switch keyword := s.words[0]; {
+		case keyword == "vrrp_higher_prio_send_advert":
 			p.config.HigherPrioSendAdvert = !isOneOf(s.value(), "false off no")
-		} else {
+		case keyword == "enable_script_security":
+			p.defaultScriptUser = cmp.Or(p.defaultScriptUser, "keepalived_script")
+		case keyword == "script_user" && len(s.words) > 1:
+			p.defaultScriptUser = s.words[1]
+		default:
 			p.parseOther(s)
 		}
 	}
@@ -199,6 +211,9 @@ func (p *parser) parseInstanceSetting(s statement) {
 	}
 }
 
+// ownerPriority is the priority of the machine that owns the VIP, which nothing may lower (RFC 3768, 5.3.4).
+const ownerPriority = 255
+
 // maxPasswordLength is the size of the authentication data in an advertisement (RFC 2338, 5.3.10).
 const maxPasswordLength = 8
 
@@ -237,13 +252,86 @@ func (p *parser) parseTrackScript(words []string) {
 	p.config.Scripts = append(p.config.Scripts, script)
 }
 
+// parseScript parses a vrrp_script block.
+func (p *parser) parseScript(block statement) Script {
+	script := Script{Name: block.words[1], Interval: time.Second, FailureThreshold: 1, SuccessThreshold: 1}
+	user := cmp.Or(p.defaultScriptUser, "root")
+	for _, s := range block.body {
+		if s.words[0] == "user" && len(s.words) > 1 {
+			user = s.words[1]
+			continue
+		}
+		p.parseScriptSetting(&script, s)
+	}
+	if user != "root" {
+		p.notice(fmt.Sprintf("keepalived runs the script %s as root instead of %s", script.Name, user),
+			"a real keepalived discards the script unless that user exists")
+	}
+	return script
+}
+
+// parseCommand returns the first word of a script setting's value, which must be quoted to include arguments. It returns
+// "" if that is not a valid command.
+func (p *parser) parseCommand(value string) string {
+	words, err := splitWords(value)
+	if len(words) == 0 {
+		words = []string{""}
+	}
+	args, commandErr := splitWords(words[0])
+	if err := cmp.Or(err, commandErr); err != nil {
+		p.warn("%v", err)
+	}
+	if len(args) == 0 {
+		return ""
+	}
+	return words[0]
+}
+
+// splitWords splits text at white space outside quotes. Unlike in a shell, a backslash also escapes inside single quotes,
+// and no other character is special (lib/parser.c, alloc_strvec_quoted_escaped).
+func splitWords(text string) (words []string, err error) {
+	var word []rune
+	var quote rune
+	inWord, escaped := false, false
+	for _, r := range text {
+		switch {
+		case escaped:
+			word, escaped = append(word, r), false
+		case r == '\\':
+			escaped = true
+		case quote != 0 && r == quote:
+			quote = 0
+		case quote == 0 && (r == '"' || r == '\''):
+			quote = r
+		case quote == 0 && (r == ' ' || r == '\t'):
+			if inWord {
+				words = append(words, string(word))
+			}
+			word, inWord = nil, false
+			continue
+		default:
+			word = append(word, r)
+		}
+		inWord = true
+	}
+	switch {
+	case escaped:
+		return nil, fmt.Errorf("Missing escape char at end: '%s'", text)
+	case quote != 0:
+		return nil, fmt.Errorf("String '%s': missing terminating %c", text, quote)
+	case inWord:
+		words = append(words, string(word))
+	}
+	return words, nil
+}
+
 // parseScriptSetting parses one setting of a script. For an invalid value it warns and keeps the default.
 func (p *parser) parseScriptSetting(script *Script, s statement) {
 	n, err := strconv.ParseInt(s.value(), 10, 32)
 	valid := err == nil && n > 0
 	switch key := s.words[0]; {
 	case key == "script":
-		script.Command = strings.TrimSuffix(strings.TrimPrefix(s.value(), `"`), `"`)
+		script.Command = p.parseCommand(s.value())
 	case key == "weight" && err == nil && n >= -253 && n <= 253:
 		script.Weight = int(n)
 	case key == "interval" && valid:
@@ -254,7 +342,6 @@ func (p *parser) parseScriptSetting(script *Script, s statement) {
 		script.FailureThreshold = int(n)
 	case key == "rise" && valid:
 		script.SuccessThreshold = int(n)
-	case key == "user":
 	case isOneOf(key, "weight interval timeout fall rise") && len(s.words) == 2 && !strings.Contains(s.value(), "."):
 		p.warn("(%s): vrrp script %s value '%s' invalid - ignoring", script.Name, key, s.value())
 	default:

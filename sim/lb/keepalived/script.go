@@ -2,15 +2,19 @@ package keepalived
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
+	"strings"
 	"time"
 
 	"ksim/sim"
 	"ksim/sim/hardware"
 )
 
-// Models vrrp_script and track_script (keepalived/vrrp/vrrp_scheduler.c, vrrp_track.c, v2.2.7). Leaves out: init_fail,
-// reverse, and the user that the script runs as.
+// Models vrrp_script and track_script (keepalived/vrrp/vrrp_scheduler.c, vrrp_track.c, lib/notify.c, v2.2.7). Leaves out:
+// init_fail, reverse, the user that the script runs as, the permission checks of enable_script_security, and escapes such as
+// \n in the command.
 
 // Script is a vrrp_script that the instance tracks.
 type Script struct {
@@ -24,10 +28,42 @@ type Script struct {
 
 // Shell runs script commands on keepalived's machine.
 type Shell interface {
-	// Run runs a command to completion and returns its exit status.
-	Run(proc *sim.Proc, command string) int
+	// CheckProgram returns fs.ErrNotExist if there is no program with that name or path, and fs.ErrPermission if it is not
+	// executable.
+	CheckProgram(name string) error
+	// Run runs a program to completion and returns its exit status.
+	Run(proc *sim.Proc, args []string) int
 	// HasStableResult reports whether the command is known to give the same result while the cluster is idle.
 	HasStableResult(command string) bool
+}
+
+// args returns the program and its arguments. Only a command that tests whether a file can be opened goes through a shell.
+func (s *Script) args() []string {
+	if file, ok := strings.CutPrefix(s.Command, "<"); ok && strings.HasPrefix(strings.TrimSpace(file), "/") {
+		return []string{"bash", "-c", s.Command}
+	}
+	args, _ := splitWords(s.Command) // cannot fail: the parser has checked the command
+	return args
+}
+
+// isUsable reports whether a script can be executed, and logs why if it cannot. keepalived checks this only when it reads
+// its configuration.
+func (i *vrrpInstance) isUsable(s Script) bool {
+	log := func(format string, args ...any) { i.process.Log(preformattedLogLine(fmt.Sprintf(format, args...))) }
+	program := s.args()[0]
+	switch err := i.shell.CheckProgram(program); {
+	case err == nil:
+		return true
+	case errors.Is(err, fs.ErrPermission):
+		log("WARNING - script '%s' is not executable for uid:gid 0:0 - disabling.", program)
+		return false
+	case strings.Contains(program, "/"):
+		log("Script %s cannot be accessed - No such file or directory", program)
+	default:
+		log("Cannot find script %s in path - disabling", program)
+	}
+	log("Disabling track script %s since not found/accessible", s.Name)
+	return false
 }
 
 // configBlockText renders the script's block in keepalived.conf.
@@ -63,7 +99,10 @@ func (t *trackedScript) run() {
 		}
 		running.After(cmp.Or(t.Timeout, t.Interval), "timeout", func() { finish(statusTimedOut) })
 		running.Go("script", func(proc *sim.Proc) {
-			status := i.shell.Run(proc, t.Command)
+			status := 0 // keepalived's child process exits with 0 if execve fails
+			if args := t.args(); i.shell.CheckProgram(args[0]) == nil {
+				status = i.shell.Run(proc, args)
+			}
 			running.After(0, "exit", func() { finish(status) })
 		})
 	}

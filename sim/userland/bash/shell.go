@@ -126,13 +126,18 @@ func (s *Shell) Execute(p *sim.Proc, env *program.Environment, args []string, io
 	io = io.WithoutTermination()
 	inner := New(env, s.FindProgram)
 	r := &runner{Shell: inner, proc: p, causeEventID: p.Kernel().Cause()}
-	if slices.Contains([]string{"test", "[", "kill"}, args[0]) { // these builtins also exist as standalone programs
+	if IsBuiltinAndProgram(args[0]) {
 		r.runExpandedCommand(args, io)
 	} else {
 		r.runProgram(args, io)
 	}
 	s.OpenedNestedShell = inner.OpenedNestedShell
 	return env.LastExitStatus
+}
+
+// IsBuiltinAndProgram reports whether name is a builtin of the interpreter that also exists as a standalone program.
+func IsBuiltinAndProgram(name string) bool {
+	return slices.Contains([]string{"test", "[", "kill"}, name)
 }
 
 // ExecAsMainProgram runs a command as the main program of the shell's process, like exec.

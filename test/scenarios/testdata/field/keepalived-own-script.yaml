@@ -4,7 +4,7 @@ title: keepalived runs the check script that is on the disk, also in a cluster w
 duration: 1m20s
 cluster: {controlPlanes: 3, workers: 1, loadBalancer: {kind: keepalived, script: {fall: 2}}}
 steps:
-  - {at: 15s, on: cp-1, run: "echo 'test ! -e /tmp/maintenance' > /etc/keepalived/check_apiserver.sh"}
+  - {at: 15s, on: cp-1, run: "printf '#!/bin/sh\\ntest ! -e /tmp/maintenance\\n' > /etc/keepalived/check_apiserver.sh"}
   - {at: 40s, on: cp-1, run: touch /tmp/maintenance}
   - {at: 1m, on: cp-1, run: rm /tmp/maintenance}
 expect:
