@@ -28,6 +28,7 @@ type Process struct {
 	stoppedAt         sim.Time
 	started           sim.Time
 	onSIGTERM         func()
+	onSIGHUP          func()
 	onInterfaceChange func(online bool)
 	isInit            bool // the process is PID 1 of a container
 	isPeriodicCheck   bool // the process is a periodic check; see StartPeriodicCheckProcess
@@ -200,6 +201,7 @@ func (p *Process) cleanUp(status ExitStatus) {
 	// Drop references, since dead processes are often retained and would keep this memory alive.
 	p.observableState = nil
 	p.onSIGTERM = nil
+	p.onSIGHUP = nil
 	p.onInterfaceChange = nil
 	p.environment = nil
 	p.outageCauseCallbacks = nil
@@ -235,6 +237,22 @@ func (p *Process) Wait(s *sim.Scope, fn func(ExitStatus)) {
 // OnSIGTERM sets the process's SIGTERM handler. Without one, SIGTERM terminates the process with status 143, or 2 if it is
 // PID 1 of a container.
 func (p *Process) OnSIGTERM(fn func()) { p.onSIGTERM = fn }
+
+// OnSIGHUP sets the process's SIGHUP handler.
+func (p *Process) OnSIGHUP(fn func()) { p.onSIGHUP = fn }
+
+// TrySIGHUP sends SIGHUP to the process if it has a handler, and reports whether it has one.
+func (p *Process) TrySIGHUP() bool {
+	handler := p.onSIGHUP
+	if handler == nil {
+		return false
+	}
+	p.scope.After(0, "SIGHUP", func() {
+		p.WakePeriodicCheckers()
+		handler()
+	})
+	return true
+}
 
 // StartContainerInit is like StartProcess but for PID 1 of a container. The kernel does not let an unhandled signal terminate PID 1, so
 // a Go program without a SIGTERM handler exits by itself with status 2 (runtime/signal_unix.go dieFromSignal, go1.26).

@@ -1,6 +1,7 @@
 package keepalived
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -36,6 +37,7 @@ type vrrpInstance struct {
 	config                *Config
 	process               *hardware.Process
 	virtualIP             string // the VIP without its prefix length
+	started               bool   // startupDelay has passed
 	isMaster              bool
 	becameMasterAt        sim.Time          // when the instance most recently became master
 	timer                 sim.Timer         // for a master, the next advertisement; for a backup, the master-down timeout
@@ -70,21 +72,64 @@ func Main(p *hardware.Process, argv []string, shell Shell) {
 		return
 	}
 	p.Log(preformattedLogLine("Starting Keepalived v2.2.7 (01/16,2022)"))
-	config, complaints, err := Parse(string(text), p.ReportUnmodeled)
-	for _, complaint := range complaints {
-		p.Log(preformattedLogLine(complaint))
-	}
-	if err != nil {
+	i := &vrrpInstance{process: p, shell: shell}
+	if i.config, i.virtualIP, err = loadConfig(p, string(text)); err != nil {
 		fail(err.Error())
 		return
 	}
-	i := &vrrpInstance{config: config, process: p, shell: shell, priority: config.Priority}
-	if i.virtualIP, err = registerVIP(p.Machine(), config.VirtualIP); err != nil {
-		fail(fmt.Sprintf("(%s) %v", config.Name, err))
-		return
-	}
 	p.OnSIGTERM(i.stop)
+	p.OnSIGHUP(func() {
+		if err := i.reload(path); err != nil {
+			fail(err.Error())
+		}
+	})
 	p.Scope().After(startupDelay, "start", i.start)
+}
+
+// loadConfig parses the configuration, logs the warnings, and registers the VIP, which it returns without its prefix length.
+func loadConfig(p *hardware.Process, text string) (config *Config, virtualIP string, err error) {
+	config, warnings, err := Parse(text, p.ReportUnmodeled)
+	for _, warning := range warnings {
+		p.Log(preformattedLogLine(warning))
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	if virtualIP, err = registerVIP(p.Machine(), config.VirtualIP); err != nil {
+		return nil, "", fmt.Errorf("(%s) %w", config.Name, err)
+	}
+	return config, virtualIP, nil
+}
+
+// reload handles SIGHUP. A master stays master unless its virtual_router_id changes (vrrp.c, clear_diff_vrrp). After an
+// error keepalived exits, and leaves the VIP behind if the instance is still in the file.
+func (i *vrrpInstance) reload(path string) error {
+	m := i.process.Machine()
+	i.process.Log(preformattedLogLine("Reloading ..."))
+	text, _ := m.Disk().ReadFile(path) // a missing file counts as empty
+	config, virtualIP, err := loadConfig(i.process, string(text))
+	if errors.Is(err, errNoInstance) || err == nil && config.RouterID != i.config.RouterID {
+		i.resign()
+	}
+	if err != nil {
+		return err
+	}
+	if i.isMaster && virtualIP != i.virtualIP {
+		m.DropFloatingIP(i.virtualIP)
+		m.TakeFloatingIP(virtualIP)
+	}
+	i.config, i.virtualIP = config, virtualIP
+	if i.started {
+		i.trackScripts()
+		i.updatePriorityAndState()
+		if i.isMaster {
+			i.advertise()
+		} else if !i.inFaultState {
+			i.awaitMaster(i.lastAdvertSender, i.masterDownInterval())
+		}
+	}
+	i.process.Log(preformattedLogLine("Reload complete"))
+	return nil
 }
 
 // registerVIP registers the configured VIP as a floating IP and returns it without its prefix length. It returns an
@@ -107,15 +152,9 @@ func (i *vrrpInstance) start() {
 	i.process.Machine().DropFloatingIP(i.virtualIP)
 	i.process.JoinMulticastGroup(vrrpMulticastGroup, i.onAdvert)
 	i.online = i.process.WatchInterface(i.onInterfaceChange)
-	for _, s := range i.config.Scripts {
-		if !i.isUsable(s) {
-			continue
-		}
-		t := &trackedScript{Script: s, instance: i}
-		i.scripts = append(i.scripts, t)
-		t.run()
-	}
-	_, i.inFaultState = i.effectivePriority()
+	i.trackScripts()
+	i.started = true
+	i.priority, i.inFaultState = i.effectivePriority()
 	if !i.inFaultState {
 		i.log("Entering BACKUP STATE (init)")
 		i.awaitMaster(nil, i.masterDownInterval())

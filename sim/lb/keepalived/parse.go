@@ -90,6 +90,8 @@ func (p *parser) splitStatements(text string) []statement {
 	return open[0].body
 }
 
+var errNoInstance = errors.New("Warning - keepalived has no configuration to run")
+
 // Parse parses keepalived.conf and also returns warnings about the settings that keepalived ignores. It calls notice for
 // those that are not modeled. It applies keepalived's defaults: priority 100, advert_int 1. It returns an error if there
 // is no usable instance.
@@ -117,7 +119,7 @@ func Parse(text string, notice func(what, realEffect string)) (c *Config, warnin
 	switch {
 	case c.Name == "":
 		notice("keepalived exits because its configuration has no vrrp_instance", "a real keepalived keeps running and does nothing")
-		return nil, p.warnings, errors.New("Warning - keepalived has no configuration to run")
+		return nil, p.warnings, errNoInstance
 	case c.VirtualIP == "":
 		return nil, p.warnings, fmt.Errorf("(%s) No VIP specified; at least one is required", c.Name)
 	case c.Interface == "":

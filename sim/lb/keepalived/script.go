@@ -81,21 +81,50 @@ type trackedScript struct {
 	runsTowardTransition int // number of consecutive runs whose result disagrees with passing
 	lastExitStatus       int // exit status of the most recent run
 	quiesced             bool
+	replaced             bool // a reload has ended the tracking
 	lastTransitionEvent  sim.EventID
 }
 
 // statusTimedOut is the pseudo exit status of a script that was killed by its timeout.
 const statusTimedOut = -1
 
+// trackScripts starts the configured scripts in place of any earlier ones. After a reload, a script keeps the result of its
+// namesake, and a new one does not cause a fault before it has run (vrrp.c, clear_diff_script).
+func (i *vrrpInstance) trackScripts() {
+	previous := map[string]trackedScript{}
+	for _, t := range i.scripts {
+		previous[t.Name] = *t
+		t.replaced = true
+	}
+	i.scripts = nil
+	for _, s := range i.config.Scripts {
+		if !i.isUsable(s) {
+			continue
+		}
+		t, known := previous[s.Name]
+		if !known {
+			t = trackedScript{instance: i, passing: i.started}
+		}
+		t.Script, t.quiesced = s, false
+		i.scripts = append(i.scripts, &t)
+		t.run()
+	}
+}
+
 // run runs the script and schedules the next run. It skips the script if nothing has changed since the last run.
 func (t *trackedScript) run() {
+	if t.replaced {
+		return
+	}
 	i := t.instance
 	scope := i.process.Scope()
 	if !t.quiesced || !i.shell.HasStableResult(t.Command) {
 		running := scope.Child(t.Name)
 		finish := func(status int) {
 			running.Kill("the script has ended")
-			t.recordResult(status)
+			if !t.replaced {
+				t.recordResult(status)
+			}
 		}
 		running.After(cmp.Or(t.Timeout, t.Interval), "timeout", func() { finish(statusTimedOut) })
 		running.Go("script", func(proc *sim.Proc) {

@@ -329,6 +329,9 @@ func (r *systemdCommand) reload() int {
 	case status.State != systemd.StateActive || status.Process == nil:
 		return r.Failf(1, "%s.service is not active, cannot reload.", r.unit)
 	}
+	if status.Process.TrySIGHUP() {
+		return 0
+	}
 	if r.unit != "haproxy" {
 		r.Env.Machine.ReportUnmodeled("systemctl reload "+r.unit+" restarts the service", "a real reload keeps open connections")
 		return r.restart()

@@ -283,9 +283,12 @@ func ParseSignal(name string) (sig hardware.Signal, ok bool) {
 	return sig, false
 }
 
-// SendSignal sends a signal that ParseSignal knows. HUP and INT arrive as TERM. That gives a notice, except for the programs of
-// Kubernetes and etcd, which all three signals end.
+// SendSignal sends a signal that ParseSignal knows. INT arrives as TERM, and so does HUP unless the process handles it. That
+// gives a notice, except for the programs of Kubernetes and etcd, which all three signals end.
 func SendSignal(p *hardware.Process, name string) {
+	if (name == "1" || strings.HasSuffix(name, "HUP")) && p.TrySIGHUP() {
+		return
+	}
 	sig, _ := ParseSignal(name)
 	isSubstitute := sig == hardware.SIGTERM && name != "15" && !strings.HasSuffix(name, "TERM")
 	if isSubstitute && !strings.HasPrefix(p.Name, "kube") && p.Name != "etcd" {
