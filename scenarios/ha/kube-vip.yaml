@@ -7,15 +7,15 @@ lesson: |
   managers do: whichever holds the Lease `plndr-cp-lock` adds the virtual IP to its node. No extra machine is needed,
   but there is no load balancing: all requests go to that node's API server.
 
-  When that node loses power, the others wait until the Lease has not been renewed for 15 s. So the API is unreachable
-  for 13 to about 20 s, even though two API servers are healthy the whole time. When the node comes back, it does not
-  reclaim the virtual IP.
+  When that node loses power, the others wait until the Lease has not been renewed for 15 s. The new holder then takes
+  up to 3 s to announce the virtual IP with ARP. So the API is unreachable for 13 to about 23 s, even though two API
+  servers are healthy the whole time. When the node comes back, it does not reclaim the virtual IP.
 
   Each instance talks only to its local API server. If that server stops, kube-vip cannot renew the Lease, drops the
   virtual IP after 10 s, and restarts. The others still wait for the Lease to expire, so failover takes as long as after
   a power cut.
 
-  The kubeadm guide and kubespray shorten the Lease to 5 s, which cuts the outage to between 4 and about 8 s.
+  The kubeadm guide and kubespray shorten the Lease to 5 s, which cuts the outage to between 4 and about 11 s.
   `ksim run kube-vip-slow-disk` shows the drawback. To change the timings here, edit `vip_leaseduration`,
   `vip_renewdeadline` and `vip_retryperiod` in `/etc/kubernetes/manifests/kube-vip.yaml`.
 duration: 2m40s
@@ -61,7 +61,7 @@ expect:
   - name: users can reach the API again
     eventually: traffic["users"].up
     again: true
-    between: [2m12s, 2m25s]
+    between: [2m12s, 2m28s]
 
 questions:
   - before: the node with the virtual IP loses power

@@ -59,7 +59,13 @@ func (d *Datacenter) AddFloatingIP(name, ip string) {
 
 // TakeFloatingIP adds a floating IP, given by name or IP, to the machine's interface (ip address add) and announces it to
 // all reachable machines (gratuitous ARP). The address must have been created with AddFloatingIP.
-func (m *Machine) TakeFloatingIP(address string) {
+func (m *Machine) TakeFloatingIP(address string) { m.assignFloatingIP(address, true) }
+
+// TakeFloatingIPSilently is like TakeFloatingIP without the gratuitous ARP. Other machines keep sending to the previous holder
+// until their neighbor entries expire.
+func (m *Machine) TakeFloatingIPSilently(address string) { m.assignFloatingIP(address, false) }
+
+func (m *Machine) assignFloatingIP(address string, announce bool) {
 	a := m.datacenter.floatingIPsByAddress[address]
 	m.datacenter.net.suspendHealthyNetworkOptimizations()
 	if !a.heldBy(m) {
@@ -72,7 +78,7 @@ func (m *Machine) TakeFloatingIP(address string) {
 	a.lastHolder, a.moveCause = m, m.datacenter.kernel.Cause()
 	a.unassignedPeriod.end(m.datacenter.kernel)
 	for _, other := range m.datacenter.machines {
-		if other == m || other.isResponsive() && !m.datacenter.net.isCut(m, other) {
+		if other == m || announce && other.isResponsive() && !m.datacenter.net.isCut(m, other) {
 			a.arpEntries[other] = &arpEntry{machine: m}
 		}
 	}

@@ -25,12 +25,12 @@ func TestVirtualIPFailoverTimeFollowsSettings(t *testing.T) {
 		least, most           float64 // the expected range of the outage, in seconds
 	}{
 		// The last renewal was up to one retryPeriod ago. A standby polls every 1 to 2.2 retryPeriods: once to see that
-		// renewal, and once more after the Lease has expired.
-		{"kube-vip loses power", "{kind: kube-vip}", crash, 15 - 2, 15 + 2*4.4},
-		{"kube-vip loses its API server", "{kind: kube-vip}", stopAPI, 15 - 2, 15 + 2*4.4},
-		{"kube-vip with a short Lease", short, crash, 5 - 1, 5 + 2*2.2},
+		// renewal, and once more after the Lease has expired. It announces the address within another 3s.
+		{"kube-vip loses power", "{kind: kube-vip}", crash, 15 - 2, 15 + 2*4.4 + 3},
+		{"kube-vip loses its API server", "{kind: kube-vip}", stopAPI, 15 - 2, 15 + 2*4.4 + 3},
+		{"kube-vip with a short Lease", short, crash, 5 - 1, 5 + 2*2.2 + 3},
 		{"kube-vip releases the Lease", "{kind: kube-vip}",
-			"ssh $it mv /etc/kubernetes/manifests/kube-vip.yaml /root", 0, 4.4},
+			"ssh $it mv /etc/kubernetes/manifests/kube-vip.yaml /root", 0, 4.4 + 3},
 		// The last VRRP advertisement was up to a second ago, and a backup waits 3.6s.
 		{"keepalived loses power", "{kind: keepalived, on: machines}", crash, 2.6, 3.6},
 		// The check script must fail ten times, 3s apart. The first run starts within 3s, and the last one takes 2s.

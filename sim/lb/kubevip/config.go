@@ -147,6 +147,9 @@ func (c *Config) applyEnvVariable(name, value string) (known bool, err error) {
 		length(&c.Election.RetryPeriod, time.Second)
 	case "vip_arpRate":
 		length(&c.gratuitousARPInterval, time.Millisecond)
+		if c.gratuitousARPInterval < 500*time.Millisecond { // too low for pkg/arp, NewManager
+			c.gratuitousARPInterval = DefaultConfig().gratuitousARPInterval
+		}
 	case "backend_health_check_interval":
 		length(&c.healthCheckInterval, time.Second)
 	case "lb_enable":

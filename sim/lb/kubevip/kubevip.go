@@ -23,6 +23,7 @@ type instance struct {
 	client       api.Client
 	elector      *controlplane.LeaderElector
 	runScope     *sim.Scope // scope of everything that stops when kube-vip shuts down
+	startedAt    sim.Time   // when the ticker for gratuitous ARP started
 	leaderSince  sim.Time   // when the instance took the VIP
 }
 
@@ -36,7 +37,7 @@ func Main(p *hardware.Process, command []string, variables map[string]string) {
 		p.ReportUnmodeled(fmt.Sprintf("kube-vip runs as \"kube-vip manager\" although its arguments are %q", command),
 			"a real kube-vip obeys them, or refuses them")
 	}
-	i := &instance{process: p, runScope: p.Scope().Child("manager")}
+	i := &instance{process: p, runScope: p.Scope().Child("manager"), startedAt: p.Scope().Now()}
 	i.log("INFO kube-vip.io version=%s", containerImage[strings.LastIndex(containerImage, ":")+1:])
 	if err := i.configure(variables); err != nil {
 		i.log("ERROR %v", err)
@@ -103,12 +104,13 @@ func (i *instance) lookupHostsFile(name string) string {
 	return name
 }
 
-// takeVIPAsLeader takes the VIP after the instance has won the leader election.
+// takeVIPAsLeader takes the VIP after the instance has won the leader election. Only the next tick announces it
+// (pkg/cluster/service.go, StartVipService; pkg/arp/arp.go, StartAdvertisement).
 func (i *instance) takeVIPAsLeader(proc *sim.Proc) {
 	m := i.process.Machine()
 	i.log("INFO New leader leader=%s", i.elector.Identity)
 	i.emitTraceEvent("AddressTaken", "takes the virtual IP")
-	m.TakeFloatingIP(i.config.VirtualIP)
+	m.TakeFloatingIPSilently(i.config.VirtualIP)
 	i.leaderSince = proc.Now()
 	i.Resume()
 	if i.config.EnableLoadBalancing {
@@ -116,9 +118,14 @@ func (i *instance) takeVIPAsLeader(proc *sim.Proc) {
 	}
 }
 
-// repeatGratuitousARP repeats the gratuitous ARP for the VIP. The repetitions are skipped while the cluster is idle.
-func (i *instance) repeatGratuitousARP() {
+// announceVIP adds the VIP again if it was deleted, and sends a gratuitous ARP. It is skipped while the cluster is idle.
+func (i *instance) announceVIP() {
 	m := i.process.Machine()
+	if !m.HasFloatingIP(i.config.VirtualIP) {
+		i.log("WARN Re-applied the VIP configuration ip=%s interface=eth0", i.config.VirtualIP)
+		i.emitTraceEvent("AddressTaken", "takes the virtual IP again, which was deleted from its interface")
+		m.TakeFloatingIP(i.config.VirtualIP)
+	}
 	m.SendGratuitousARP(i.config.VirtualIP)
 	if !m.Datacenter().TryQuiesceChecker(i) {
 		i.Resume()
@@ -128,7 +135,7 @@ func (i *instance) repeatGratuitousARP() {
 // Resume schedules the next gratuitous ARP on the original schedule.
 func (i *instance) Resume() {
 	every := i.config.gratuitousARPInterval
-	i.runScope.After(every-i.runScope.Now().Sub(i.leaderSince)%every, "gratuitous ARP", i.repeatGratuitousARP)
+	i.runScope.After(every-i.runScope.Now().Sub(i.startedAt)%every, "gratuitous ARP", i.announceVIP)
 }
 
 // Schedule implements hardware.ScheduledChecker. It is empty, because observers do not see ARP.
