@@ -185,7 +185,7 @@ func (ip *ipCommand) addAddress(address netip.Prefix, mayExist bool) int {
 		return ip.Failf(2, "Error: ipv4: Address already assigned.")
 	case exists:
 	case m.Datacenter().IsFloatingIP(text):
-		m.TakeFloatingIP(text)
+		m.TakeFloatingIPSilently(text)
 	default:
 		m.SetAddresses(append(slices.Clone(m.Addresses()), address))
 	}
