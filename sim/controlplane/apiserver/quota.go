@@ -18,8 +18,8 @@ import (
 // Models the ResourceQuota admission plugin (apiserver pkg/admission/plugin/resourcequota, v1.36): a new object, or the
 // additional usage of an updated one, is charged to its namespace's quotas or rejected. Upstream batches
 // charges and caches its own writes; ksim uses a guaranteed update instead of both. Leaves out: batching, so that a burst of
-// creations takes longer on a slow etcd and reaches the time limit sooner; pod resizing, resources
-// that are limited by default, and quotas that are not yet in the watch cache.
+// creations takes longer on a slow etcd; pod resizing, resources that are limited by default, and quotas that are not yet in the
+// watch cache.
 
 // The limits on charging a request to its quotas (resourcequota/controller.go Evaluate, checkAttributes).
 const (
@@ -71,18 +71,17 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 
 // chargeQuotas writes all charges, or none if one of them exceeds its quota.
 func (q *request) chargeQuotas(p *sim.Proc, charges []quotaCharge, obj api.Object) error {
-	deadline := min(q.deadline, p.Now().Add(quotaEvaluationTimeout))
 	if len(charges) > 1 {
 		unlock := q.server.quotaLocks.lock(p, q.Namespace)
 		defer unlock()
 		for _, charge := range charges {
-			if err := q.chargeQuota(p, charge, obj, deadline, true); err != nil {
+			if err := q.chargeQuota(p, charge, obj, true); err != nil {
 				return err
 			}
 		}
 	}
 	for _, charge := range charges {
-		if err := q.chargeQuota(p, charge, obj, deadline, false); err != nil {
+		if err := q.chargeQuota(p, charge, obj, false); err != nil {
 			return err
 		}
 	}
@@ -136,11 +135,19 @@ func (q *request) addedUsage(resourceQuota *corev1.ResourceQuota, obj, old api.O
 }
 
 // chargeQuota adds a charge to its quota, or returns an error if that would exceed it. With checkOnly, it writes nothing.
-func (q *request) chargeQuota(p *sim.Proc, charge quotaCharge, obj api.Object, deadline sim.Time, checkOnly bool) error {
+func (q *request) chargeQuota(p *sim.Proc, charge quotaCharge, obj api.Object, checkOnly bool) error {
 	statusUpdate := q.server.newRequest(&api.Request{Verb: api.Update, Resource: api.ResourceQuotas, Subresource: "status",
 		Namespace: charge.quota.Namespace, Name: charge.quota.Name, User: loopbackUser})
-	statusUpdate.deadline, statusUpdate.traceCause = deadline, q.traceCause
+	statusUpdate.traceCause = q.traceCause
+	// Upstream's batches do not compete with each other for a quota, so the time limit starts anew after a conflict.
+	restartTimeout := func() { statusUpdate.deadline = min(q.deadline, p.Now().Add(quotaEvaluationTimeout)) }
+	restartTimeout()
+	var lastVersion string
 	addUsage := func(existing api.Object) (updateAction, error) {
+		if version := existing.GetResourceVersion(); version != lastVersion {
+			lastVersion = version
+			restartTimeout()
+		}
 		next := existing.(*corev1.ResourceQuota).DeepCopy()
 		names := q.applicableQuotaResources(next)
 		if err := q.checkQuota(next, obj, names, charge.usage); err != nil {
@@ -162,11 +169,11 @@ func (q *request) chargeQuota(p *sim.Proc, charge quotaCharge, obj api.Object, d
 			return nil
 		case apierrors.IsForbidden(err):
 			return err
-		case p.Now() < deadline && attempt < maxQuotaUpdateAttempts:
+		case p.Now() < statusUpdate.deadline && attempt < maxQuotaUpdateAttempts:
 			continue
 		}
 		q.failureCause = statusUpdate.failureCause
-		if p.Now() >= deadline && deadline < q.deadline {
+		if p.Now() >= statusUpdate.deadline && statusUpdate.deadline < q.deadline {
 			return apierrors.NewInternalError(errQuotaTimeout)
 		}
 		return err
