@@ -34,6 +34,7 @@ const (
 type endpointReconciler struct {
 	server              *Server
 	stopped             bool
+	hasReconciled       bool // a reconciliation has succeeded since the server started
 	reconciling         bool // a reconciliation is in progress; shutdown waits for it
 	reconcileDoneSignal sim.Signal
 }
@@ -125,14 +126,18 @@ func (e *endpointReconciler) reconcile(p *sim.Proc) error {
 		return err
 	}
 	endpoints, err := e.writeEndpoints(p, ips)
-	if err != nil || endpoints == nil || !e.server.release.EndpointSlices {
+	if err != nil {
 		return err
+	}
+	e.hasReconciled = true
+	if endpoints == nil || !e.server.release.EndpointSlices {
+		return nil
 	}
 	return e.writeSlice(p, sliceFromEndpoints(endpoints))
 }
 
 // writeEndpoints makes the Endpoints list ips and returns them, or nil if they are missing while the server shuts down. As upstream, it
-// sets the ports only if there is not exactly one subset.
+// corrects the ports only when the server starts or stops, so that servers with different ports do not keep overwriting each other.
 func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) (*corev1.Endpoints, error) {
 	s := e.server
 	is, err := s.getFromCacheOrEtcd(p, api.Endpoints, metav1.NamespaceDefault, kubernetesServiceName)
@@ -143,8 +148,10 @@ func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) (*corev1.
 	if old == nil {
 		old = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault}}
 	}
+	ports := []corev1.EndpointPort{{Name: "https", Port: int32(s.options.securePort), Protocol: corev1.ProtocolTCP}}
 	listsIPs := listsExactly(old, ips)
-	if listsIPs && old.Labels[discoveryv1.LabelSkipMirror] == "true" {
+	correctsPorts := (e.stopped || !e.hasReconciled) && len(old.Subsets) == 1 && !slices.Equal(old.Subsets[0].Ports, ports)
+	if listsIPs && !correctsPorts && old.Labels[discoveryv1.LabelSkipMirror] == "true" {
 		return old, nil
 	}
 	next := old.DeepCopy()
@@ -152,10 +159,9 @@ func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) (*corev1.
 	switch {
 	case len(ips) == 0:
 		next.Subsets = nil
-	case !listsIPs:
-		if len(next.Subsets) != 1 {
-			next.Subsets = []corev1.EndpointSubset{{Ports: []corev1.EndpointPort{{Name: "https", Port: int32(s.options.securePort),
-				Protocol: corev1.ProtocolTCP}}}}
+	case !listsIPs || correctsPorts:
+		if len(next.Subsets) != 1 || correctsPorts {
+			next.Subsets = []corev1.EndpointSubset{{Ports: ports}}
 		}
 		next.Subsets[0].Addresses = nil
 		for _, ip := range ips {
