@@ -85,7 +85,7 @@ func (q *request) checkBindingAuthor(p *sim.Proc, who rbacSubject, role rbacv1.R
 	if allowed, _ := q.server.isAllowed(p, who, bind); allowed {
 		return nil
 	}
-	rules, err := q.server.rulesOfRole(p, role, q.Namespace)
+	rules, err := q.server.storedRoles().rulesOfRole(p, role, q.Namespace)
 	if _, missing := err.(missingRoleError); missing {
 		return apierrors.NewNotFound(q.Resource.GroupResource(), role.Name) // upstream names the wrong resource, too
 	}
@@ -99,7 +99,7 @@ func (q *request) checkBindingAuthor(p *sim.Proc, who rbacSubject, role rbacv1.R
 func (q *request) checkRulesHeld(p *sim.Proc, who rbacSubject, rules []rbacv1.PolicyRule) error {
 	var held []rbacv1.PolicyRule
 	var unresolved []string
-	err := q.server.visitRules(p, who, q.Namespace, func(b *matchedRoleBinding, rules []rbacv1.PolicyRule) bool {
+	err := q.server.storedRoles().visitRules(p, who, q.Namespace, func(b *matchedRoleBinding, rules []rbacv1.PolicyRule) bool {
 		held = append(held, rules...)
 		if b.roleMissing {
 			unresolved = append(unresolved, fmt.Sprintf("%ss.%s %q not found", strings.ToLower(b.role.Kind), rbacv1.GroupName, b.role.Name))

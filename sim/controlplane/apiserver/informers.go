@@ -33,15 +33,20 @@ func (s *Server) getAsInformer(p *sim.Proc, r *api.Resource, namespace, name str
 func (s *Server) listAsInformer(p *sim.Proc, r *api.Resource, namespace string) ([]api.Object, error) {
 	switch {
 	case s.registryOf(r).cache == nil:
-		resp, err := s.doLoopbackRequest(p, &api.Request{Verb: api.List, Resource: r, Namespace: namespace})
-		if err != nil {
-			return nil, err
-		}
-		return resp.Items, nil
+		return s.listFromEtcd(p, r, namespace)
 	case namespace == "":
 		return s.cachedObjects(r), nil
 	}
 	return s.cachedInNamespace(r, namespace), nil
+}
+
+// listFromEtcd returns the latest objects in a namespace, or in all for "", through a loopback request.
+func (s *Server) listFromEtcd(p *sim.Proc, r *api.Resource, namespace string) ([]api.Object, error) {
+	resp, err := s.doLoopbackRequest(p, &api.Request{Verb: api.List, Resource: r, Namespace: namespace})
+	if err != nil {
+		return nil, err
+	}
+	return resp.Items, nil
 }
 
 // cachedInNamespace returns the cached objects of a resource in one namespace, sorted by name.

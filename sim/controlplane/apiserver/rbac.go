@@ -155,7 +155,7 @@ func (s *Server) authorizeRBAC(p *sim.Proc, who rbacSubject, a rbacAction) (allo
 	if slices.Contains(who.groups, adminsGroup) || s.isAllowedByDefault(a, who.isAuthenticated()) {
 		return true, "", nil
 	}
-	err = s.visitRules(p, who, a.namespace, func(b *matchedRoleBinding, rules []rbacv1.PolicyRule) (enough bool) {
+	err = s.cachedRoles().visitRules(p, who, a.namespace, func(b *matchedRoleBinding, rules []rbacv1.PolicyRule) (enough bool) {
 		allowed = slices.ContainsFunc(rules, a.allowedBy)
 		if allowed {
 			reason = "RBAC: allowed by " + b.String()
@@ -194,9 +194,21 @@ func (b *matchedRoleBinding) String() string {
 	return fmt.Sprintf("%s %q of %s %q to %s %q", kind, name, b.role.Kind, b.role.Name, b.matchedSubject.Kind, subject)
 }
 
+// roleSource is where roles and bindings are read from.
+type roleSource struct {
+	list func(p *sim.Proc, r *api.Resource, namespace string) ([]api.Object, error)
+	get  func(p *sim.Proc, r *api.Resource, namespace, name string) (api.Object, error)
+}
+
+// cachedRoles is the source of the authorizer. It may lag behind etcd, but keeps working without it.
+func (s *Server) cachedRoles() roleSource { return roleSource{s.listAsInformer, s.lookUpAsInformer} }
+
+// storedRoles is the source of the check against privilege escalation (pkg/registry/rbac/rest/storage_rbac.go, v1.36).
+func (s *Server) storedRoles() roleSource { return roleSource{s.listFromEtcd, s.getFromEtcd} }
+
 // visitRules calls visit with the rules of each role bound to the subject, cluster-wide and in the namespace if one is
 // given, until visit returns true (upstream's VisitRulesFor). Errors are as for authorizeRBAC.
-func (s *Server) visitRules(p *sim.Proc, who rbacSubject, namespace string,
+func (source roleSource) visitRules(p *sim.Proc, who rbacSubject, namespace string,
 	visit func(*matchedRoleBinding, []rbacv1.PolicyRule) bool) error {
 	var bindings []matchedRoleBinding
 	addIfMatching := func(name, namespace string, subjects []rbacv1.Subject, role rbacv1.RoleRef) {
@@ -207,7 +219,7 @@ func (s *Server) visitRules(p *sim.Proc, who rbacSubject, namespace string,
 			}
 		}
 	}
-	everywhere, err := s.listAsInformer(p, api.ClusterRoleBindings, "")
+	everywhere, err := source.list(p, api.ClusterRoleBindings, "")
 	if err != nil {
 		return err
 	}
@@ -216,7 +228,7 @@ func (s *Server) visitRules(p *sim.Proc, who rbacSubject, namespace string,
 		addIfMatching(b.Name, "", b.Subjects, b.RoleRef)
 	}
 	if namespace != "" {
-		inNamespace, err := s.listAsInformer(p, api.RoleBindings, namespace)
+		inNamespace, err := source.list(p, api.RoleBindings, namespace)
 		if err != nil {
 			return err
 		}
@@ -227,7 +239,7 @@ func (s *Server) visitRules(p *sim.Proc, who rbacSubject, namespace string,
 	}
 	var missing []error
 	for _, b := range bindings {
-		rules, err := s.rulesOfRole(p, b.role, b.namespace)
+		rules, err := source.rulesOfRole(p, b.role, b.namespace)
 		if err != nil {
 			missing = append(missing, err)
 			_, b.roleMissing = err.(missingRoleError)
@@ -256,12 +268,12 @@ func (who rbacSubject) matches(x rbacv1.Subject, namespace string) bool {
 	return namespace != "" && serviceAccountPrefix+namespace+":"+x.Name == who.name
 }
 
-func (s *Server) rulesOfRole(p *sim.Proc, role rbacv1.RoleRef, namespace string) ([]rbacv1.PolicyRule, error) {
+func (source roleSource) rulesOfRole(p *sim.Proc, role rbacv1.RoleRef, namespace string) ([]rbacv1.PolicyRule, error) {
 	resource := api.Roles
 	if role.Kind == "ClusterRole" {
 		resource, namespace = api.ClusterRoles, ""
 	}
-	object, err := s.lookUpAsInformer(p, resource, namespace, role.Name)
+	object, err := source.get(p, resource, namespace, role.Name)
 	switch found := object.(type) {
 	case *rbacv1.Role:
 		return found.Rules, nil

@@ -170,7 +170,7 @@ func (s *Server) reviewRules(p *sim.Proc, r *api.Request,
 	if s.allowsEverything { // as in pkg/authorization/authorizerfactory/builtin.go
 		add(nil, allPermissions())
 	} else if s.rbacEnabled {
-		if err := s.visitRules(p, who, namespace, add); err != nil {
+		if err := s.cachedRoles().visitRules(p, who, namespace, add); err != nil {
 			problems = append(problems, err.Error())
 		}
 	}
