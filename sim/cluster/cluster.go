@@ -85,7 +85,7 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 	c.faults, c.groundTruth = newFaultInjector(c), newGroundTruth(c)
 	c.datacenter.SetFlowFilter(c.networkPoliciesAllow)
 	c.apiServers = apiserver.NewSharedState(k)
-	c.apiServers.OnWatchCacheUpdate = c.groundTruth.onWatchCacheUpdate
+	c.apiServers.OnEtcdUpdate = c.groundTruth.onEtcdUpdate
 	if w := s.WorstPlacement; w != nil {
 		c.worstPlacement = scheduler.NewWorstPlacement(w.FailingMachines, w.OnlyControllers)
 		c.worstPlacement.IsForDrain = w.IsForDrain

@@ -33,8 +33,8 @@ func (w *groundTruth) keepPublishedObjects() {
 	}
 }
 
-// onWatchCacheUpdate is called when an API server's watch cache of a resource gets a list or an event from etcd.
-func (w *groundTruth) onWatchCacheUpdate(res *api.Resource) {
+// onEtcdUpdate is called when an API server gets a list or an event of a resource from etcd.
+func (w *groundTruth) onEtcdUpdate(res *api.Resource) {
 	if w.lastPublished != nil && slices.Contains(publishedResources, res) {
 		w.lastPublished = nil
 		w.changeCounters.Increment(truth.CategoryServices)

@@ -77,6 +77,7 @@ func (d *directEtcdWatch) onResponse(resp *raft.WatchResponse) {
 }
 
 func (d *directEtcdWatch) deliverEvent(e *raft.Event) {
+	d.server.reportEtcdUpdate(d.cache.resource)
 	ev := cacheEvent{revision: e.Kv.ModRevision, at: d.server.kernel.Now()}
 	var from int64
 	if e.PrevKv != nil {

@@ -353,6 +353,9 @@ func (q *request) listEtcd(p *sim.Proc, wanted int64, exact bool) (*api.Response
 		return nil, q.listError(err)
 	}
 	p.SetCause(q.traceCause)
+	if q.cache == nil {
+		q.server.reportEtcdUpdate(q.Resource)
+	}
 	if !exact && wanted > resp.Header.Revision {
 		return nil, tooLargeRevisionError(wanted, resp.Header.Revision)
 	}

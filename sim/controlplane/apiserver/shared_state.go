@@ -36,11 +36,19 @@ type SharedState struct {
 	keyChanged     bool             // the servers' token verification keys have differed at some point
 	// OnKeyChange, if set, is called whenever a server begins to serve after those keys have changed.
 	OnKeyChange func()
-	// OnWatchCacheUpdate, if set, is called whenever a server's watch cache of a resource has got a list or events from etcd.
-	OnWatchCacheUpdate func(*api.Resource)
+	// OnEtcdUpdate, if set, is called whenever a server has got a list or events of a resource from etcd, for its watch cache or,
+	// if the resource has none, for a client.
+	OnEtcdUpdate func(*api.Resource)
 
 	pendingWriteFreeList sim.FreeList[pendingWrite]
 	freeBuffers          [][]byte // free list of buffers for encoding values
+}
+
+// reportEtcdUpdate calls SharedState.OnEtcdUpdate.
+func (s *Server) reportEtcdUpdate(r *api.Resource) {
+	if report := s.sharedState.OnEtcdUpdate; report != nil {
+		report(r)
+	}
 }
 
 // pendingWrite is a write in flight to etcd, together with the request that the trace will attribute it to.

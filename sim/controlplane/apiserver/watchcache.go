@@ -114,16 +114,9 @@ func (c *watchCache) listAndWatch(p *sim.Proc) {
 	if revision == 0 {
 		revision = resp.Header.Revision
 	}
-	c.reportUpdate()
+	c.server.reportEtcdUpdate(c.resource)
 	c.replace(resp.Kvs, revision)
 	c.watch()
-}
-
-// reportUpdate calls SharedState.OnWatchCacheUpdate.
-func (c *watchCache) reportUpdate() {
-	if report := c.server.sharedState.OnWatchCacheUpdate; report != nil {
-		report(c.resource)
-	}
 }
 
 // replace replaces the cache's contents with the result of a list.
@@ -188,7 +181,7 @@ func (c *watchCache) onResponse(resp *raft.WatchResponse) {
 	case resp.Canceled:
 		c.watchFailed(resp)
 	case len(resp.Events) > 0:
-		c.reportUpdate()
+		c.server.reportEtcdUpdate(c.resource)
 		for i := range resp.Events {
 			c.processEvent(&resp.Events[i])
 		}
