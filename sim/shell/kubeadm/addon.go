@@ -136,7 +136,7 @@ func (u *upgrade) reportMissingAddon(name string) {
 // checkDNS verifies that the CoreDNS configuration can be migrated, like RunCoreDNSMigrationCheck.
 func (u *upgrade) checkDNS() error {
 	unsupported, migrate := u.newAddonInstaller(u.targetRelease).CheckCorefileMigration()
-	return u.reportChecks([]checkResult{{"CoreDNSUnsupportedPlugins", unsupported}, {"CoreDNSMigration", migrate}})
+	return u.reportChecks([]checkResult{{name: "CoreDNSUnsupportedPlugins", err: unsupported}, {name: "CoreDNSMigration", err: migrate}})
 }
 
 // unupgradedControlPlanes returns the control plane nodes whose API server image differs from this node's, like

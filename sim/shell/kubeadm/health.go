@@ -34,7 +34,7 @@ func (u *upgrade) checkHealth() error {
 	if u.version.Kubeadm.HealthCheckJob {
 		err := u.runHealthCheckJob(nodes)
 		if u.version.Kubeadm.HealthCheckJobCounts {
-			checks = append(checks, checkResult{"CreateJob", err})
+			checks = append(checks, checkResult{name: "CreateJob", err: err})
 		}
 	}
 	var notReady []string
@@ -47,7 +47,7 @@ func (u *upgrade) checkHealth() error {
 	if len(notReady) > 0 {
 		err = fmt.Errorf("there are NotReady control-planes in the cluster: %v", notReady)
 	}
-	checks = append(checks, checkResult{"ControlPlaneNodesReady", err})
+	checks = append(checks, checkResult{name: "ControlPlaneNodesReady", err: err})
 	var missing []string
 	for _, component := range controlPlaneComponents {
 		if path := manifestDir + component + ".yaml"; !u.Env.Machine.Disk().Exists(path) {

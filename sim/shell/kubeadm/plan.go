@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
+	"ksim/sim/cluster/kubeadm/phases"
 )
 
 // upgradePlan implements kubeadm upgrade plan. It shows what an upgrade to kubeadm's own release, or to the newest
@@ -156,7 +157,7 @@ func (u *upgrade) printAvailableUpgrade(now *api.Release) error {
 		}
 		fmt.Fprintf(w, "kube-proxy\t\t%s\t%s\nCoreDNS\t\t%s\t%s\n", strings.TrimPrefix(now.Version(), "v"), to, dns,
 			u.targetRelease.CoreDNS)
-		row("etcd", u.targetRelease.Etcd)
+		row("etcd", phases.EtcdRelease(u.version, u.targetRelease).Etcd)
 	}
 	_ = w.Flush() // write errors on the shell's streams can be ignored
 	u.Printf("\nYou can now apply the upgrade by executing the following command:\n\n\tkubeadm upgrade apply "+
@@ -218,5 +219,6 @@ func (u *upgrade) printSummaryPlan(w *tabwriter.Writer, now *api.Release, nodes 
 	for _, name := range names[1:5] {
 		fmt.Fprintf(w, "%s\t%s\t%s\n", name, now.Version(), to)
 	}
-	fmt.Fprintf(w, "%s\t%s\t%s\n%s\t%s\t%s\n", names[5], dns, u.targetRelease.CoreDNS, names[6], now.Etcd, u.targetRelease.Etcd)
+	fmt.Fprintf(w, "%s\t%s\t%s\n%s\t%s\t%s\n", names[5], dns, u.targetRelease.CoreDNS, names[6], now.Etcd,
+		phases.EtcdRelease(u.version, u.targetRelease).Etcd)
 }

@@ -17,8 +17,9 @@ import (
 
 // checkResult is the outcome of a preflight check. Its name is the one used by --ignore-preflight-errors.
 type checkResult struct {
-	name string
-	err  error // nil if the check passed
+	name      string
+	err       error // nil if the check passed
+	onlyWarns bool  // a failure does not stop kubeadm
 }
 
 // preflight implements the preflight phase.
@@ -50,9 +51,9 @@ func (i *initRun) preflight() error {
 // kubelet version check, and nodeChecks, which join has already run.
 func (r *invocation) controlPlaneChecks(n *phases.Node) []checkResult {
 	disk := r.Env.Machine.Disk()
-	list := []checkResult{r.checkPort(int(n.APIServerPort())), r.checkPort(10259), r.checkPort(10257)}
+	list := []checkResult{r.checkKubernetesVersion(n), r.checkPort(int(n.APIServerPort())), r.checkPort(10259), r.checkPort(10257)}
 	if r.version.Kubeadm.InsecureManagerPorts {
-		list[1], list[2] = r.checkPort(10251), r.checkPort(10252)
+		list[2], list[3] = r.checkPort(10251), r.checkPort(10252)
 	}
 	for _, component := range []string{apiServerComponentName, "kube-controller-manager", "kube-scheduler", "etcd"} {
 		list = append(list, checkFileAvailable(disk, manifestDir+component+".yaml"))
@@ -87,9 +88,19 @@ func (r *invocation) nodeChecks() []checkResult {
 	return []checkResult{runtime, r.checkSwap(), r.checkPort(10250)}
 }
 
+// checkKubernetesVersion warns of a control plane that is newer than kubeadm.
+func (r *invocation) checkKubernetesVersion(n *phases.Node) checkResult {
+	c := checkResult{name: "KubernetesVersion", onlyWarns: true}
+	if n.Release.Minor > r.version.Minor {
+		c.err = fmt.Errorf("Kubernetes version is greater than kubeadm version. Please consider to upgrade kubeadm. "+
+			"Kubernetes version: %s. Kubeadm version: 1.%d.x", strings.TrimPrefix(n.Release.Version(), "v"), r.version.Minor)
+	}
+	return c
+}
+
 // checkSwap checks that swap is off. From v1.23 on, it only warns.
 func (r *invocation) checkSwap() checkResult {
-	c := checkResult{name: "Swap"}
+	c := checkResult{name: "Swap", onlyWarns: r.version.Kubeadm.SwapOnlyWarns}
 	switch {
 	case len(r.Env.Machine.Swaps()) == 0:
 	case !r.version.Kubeadm.SwapOnlyWarns:
@@ -141,7 +152,7 @@ func (r *invocation) reportChecks(checks []checkResult) error {
 		if c.err == nil {
 			continue
 		}
-		excused := c.name == "Swap" && r.version.Kubeadm.SwapOnlyWarns
+		excused := c.onlyWarns
 		for _, name := range ignored {
 			excused = excused || strings.EqualFold(name, c.name) || strings.EqualFold(name, "all")
 		}

@@ -293,7 +293,7 @@ func (r *invocation) runConfigImages() error {
 	for _, image := range []string{registry + "/kube-apiserver:" + release.Version(),
 		registry + "/kube-controller-manager:" + release.Version(), registry + "/kube-scheduler:" + release.Version(),
 		registry + "/kube-proxy:" + release.Version(), addons.DNSImage(registry, release),
-		registry + "/pause:" + release.Pause, registry + "/etcd:" + release.Etcd} {
+		registry + "/pause:" + release.Pause, registry + "/etcd:" + phases.EtcdRelease(r.version, release).Etcd} {
 		if r.operands[0] == "list" {
 			r.Printf("%s\n", image)
 			continue

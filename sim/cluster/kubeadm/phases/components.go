@@ -54,6 +54,15 @@ func (n *Node) image(name, tag string) string {
 // including the new member's.
 func (n *Node) JoiningEtcdPod(members []string) *StaticPod { return n.EtcdPod(members, "existing") }
 
+// EtcdRelease returns the release whose etcd a kubeadm installs for a control plane. For a control plane newer than itself,
+// kubeadm falls back to its own (EtcdSupportedVersion in constants.go).
+func EtcdRelease(kubeadm, controlPlane *api.Release) *api.Release {
+	if kubeadm.Minor < controlPlane.Minor {
+		return kubeadm
+	}
+	return controlPlane
+}
+
 // EtcdPod returns the static pod of an etcd member (cmd/kubeadm/app/phases/etcd/local.go getEtcdCommand, v1.36). With no
 // members and no state, it is configured as a single-member cluster. kubeadm init writes that form, and so does upgrade
 // on every node, which is safe because etcd reads these flags only when it has no data.
@@ -62,22 +71,23 @@ func (n *Node) EtcdPod(members []string, state string) *StaticPod {
 	const certs = pki.Dir + "etcd/"
 	member := EtcdMember{Name: n.Machine.Name, Host: n.AdvertiseAddress(), DataDir: EtcdDataDirOf(n.ClusterConfig), InitialCluster: members,
 		State: state, CAFile: certs + "ca.crt", ServerCert: certs + "server", PeerCert: certs + "peer"}
-	flags := member.Flags(n.Release)
+	release := EtcdRelease(n.KubeadmRelease, n.Release)
+	flags := member.Flags(release)
 	switch {
-	case n.Release.Kubeadm.EtcdStableFlagNames:
+	case release.Kubeadm.EtcdStableFlagNames:
 		flags = append(flags, "feature-gates=InitialCorruptCheck=true", "watch-progress-notify-interval=5s")
-	case n.Release.Kubeadm.EtcdProgressNotify:
+	case release.Kubeadm.EtcdProgressNotify:
 		flags = append(flags, "experimental-initial-corrupt-check=true", "experimental-watch-progress-notify-interval=5s")
-	case n.Release.Kubeadm.EtcdCorruptCheck:
+	case release.Kubeadm.EtcdCorruptCheck:
 		flags = append(flags, "experimental-initial-corrupt-check=true")
 	}
 	sortFlags(flags)
-	image := n.image("etcd", cmp.Or(local.ImageTag, n.Release.Etcd))
+	image := n.image("etcd", cmp.Or(local.ImageTag, release.Etcd))
 	if local.ImageRepository != "" {
 		image = local.ImageRepository + image[strings.LastIndex(image, "/"):]
 	}
 	return &StaticPod{Component: "etcd", image: image, Command: CommandLine("etcd", local.ExtraArgs.Flags, flags...), port: 2381,
-		scheme: corev1.URISchemeHTTP, host: "127.0.0.1", probes: n.Release.Kubeadm.Probes.Etcd, cpu: "100m", memory: "100Mi",
+		scheme: corev1.URISchemeHTTP, host: "127.0.0.1", probes: release.Kubeadm.Probes.Etcd, cpu: "100m", memory: "100Mi",
 		kubeadmRelease: n.KubeadmRelease, env: local.ExtraEnvs,
 		annotations: map[string]string{EtcdClientURLsAnnotation: ClientURL(member.Host)},
 		volumes: []config.HostPathMount{
