@@ -298,20 +298,23 @@ func (r *invocation) waitForComponents(n *phases.Node, elapsed func() time.Durat
 		_, err := r.client.Do(r.proc, &api.Request{Verb: api.Get, Path: "/healthz", Timeout: requestTimeout})
 		return err == nil
 	}
+	apiServerURL, _ := r.componentEndpoint(apiServerComponentName, "advertise-address", n.AdvertiseAddress(), int(n.APIServerPort()))
+	managerURL, managerPort := r.componentEndpoint("kube-controller-manager", "bind-address", "127.0.0.1", 10257)
+	schedulerURL, schedulerPort := r.componentEndpoint("kube-scheduler", "bind-address", "127.0.0.1", 10259)
 	switch {
 	case r.version.Kubeadm.WaitsForAllComponents:
 		r.Printf("[control-plane-check] Waiting for healthy control plane components. This can take up to 4m0s\n"+
 			"[control-plane-check] Checking kube-apiserver at %s/livez\n[control-plane-check] Checking "+
-			"kube-controller-manager at https://127.0.0.1:10257/healthz\n[control-plane-check] Checking kube-scheduler at "+
-			"https://127.0.0.1:10259/livez\n", n.LocalAPIServerURL())
+			"kube-controller-manager at %s/healthz\n[control-plane-check] Checking kube-scheduler at %s/livez\n",
+			apiServerURL, managerURL, schedulerURL)
 	case r.version.Kubeadm.WaitsForKubeletFirst:
 		r.Printf("[api-check] Waiting for a healthy API server. This can take up to 4m0s\n")
 	}
 	checks := []struct {
 		name string
 		done func() bool
-	}{{"kube-controller-manager", func() bool { return r.isPortInUse(10257) }},
-		{"kube-scheduler", func() bool { return r.isPortInUse(10259) }}, {apiServerComponentName, healthy}}
+	}{{"kube-controller-manager", func() bool { return r.isPortInUse(managerPort) }},
+		{"kube-scheduler", func() bool { return r.isPortInUse(schedulerPort) }}, {apiServerComponentName, healthy}}
 	if !r.version.Kubeadm.WaitsForAllComponents {
 		checks = checks[2:]
 	}
@@ -330,6 +333,23 @@ func (r *invocation) waitForComponents(n *phases.Node, elapsed func() time.Durat
 		}
 	}
 	return nil
+}
+
+// componentEndpoint returns the URL and the port at which kubeadm checks a component. The flags in its manifest override the
+// given host and port (getControlPlaneComponents in util/apiclient/wait.go, v1.36).
+func (r *invocation) componentEndpoint(component, hostFlag, host string, port int) (string, int) {
+	for _, arg := range phases.ReadContainer(r.Env.Machine, component).Command {
+		name, value, _ := strings.Cut(arg, "=")
+		if number, err := strconv.Atoi(value); name == "--secure-port" && err == nil {
+			port = number
+		} else if name == "--"+hostFlag && value != "" {
+			host = value
+		}
+	}
+	if strings.Contains(host, ":") {
+		host = "[" + host + "]"
+	}
+	return fmt.Sprintf("https://%s:%d", host, port), port
 }
 
 // reportUnhealthy prints troubleshooting hints and returns the error for a component that did not start

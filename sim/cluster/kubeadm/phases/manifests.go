@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
+	"sigs.k8s.io/yaml"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -43,6 +44,16 @@ const probePortName = "probe-port"
 
 // Path returns the path of the pod's manifest in the kubelet's static pod directory.
 func (s *StaticPod) Path() string { return ManifestDir + "/" + s.Component + ".yaml" }
+
+// ReadContainer returns the first container in a component's manifest on a machine. It is empty if the file is missing or invalid.
+func ReadContainer(m *hardware.Machine, component string) corev1.Container {
+	var pod corev1.Pod
+	text, err := m.Disk().ReadFile(ManifestDir + "/" + component + ".yaml")
+	if err != nil || yaml.Unmarshal(text, &pod) != nil || len(pod.Spec.Containers) == 0 {
+		return corev1.Container{}
+	}
+	return pod.Spec.Containers[0]
+}
 
 // ImageTag returns the tag of the pod's image.
 func (s *StaticPod) ImageTag() string { return s.image[strings.LastIndex(s.image, ":")+1:] }
