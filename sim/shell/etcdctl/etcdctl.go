@@ -3,6 +3,7 @@ package etcdctl
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/packages"
 	"ksim/sim/hardware"
 	"ksim/sim/shell/admin"
@@ -75,15 +77,32 @@ func Programs() []*program.Program {
 	}
 }
 
-func startInvocation(call *program.Call, name string, run func(*invocation) int) int {
-	release, err := api.ParseRelease(admin.ClusterOf(call.Env).Spec().KubernetesVersion)
-	sim.Assert(err == nil, "a cluster of no release: %v", err)
-	c := &invocation{Call: call, version: release.EtcdVersion()}
-	for _, dir := range []string{packages.UsrBin, packages.BinDir} { // the last one comes first in PATH
-		if b := packages.BinaryAt(call.Env.Machine, call.Env.PathOnMachine(dir+name)); b != nil && b.Name == name {
-			c.version = b.EtcdVersion
+// imageVersion matches the version in the name of an image, such as 3.6.8 in registry.k8s.io/etcd:3.6.8-0.
+var imageVersion = regexp.MustCompile(`:v?(3\.\d+\.\d+)[^/]*$`)
+
+// programVersion returns the version of one of etcd's programs. If it is not installed, ksim supplies one that matches the
+// machine's etcd, or else the etcd that kubeadm would install there.
+func programVersion(env *program.Environment, name string) string {
+	for _, name := range []string{name, "etcd"} {
+		for _, dir := range []string{packages.BinDir, packages.UsrBin} { // in the order of PATH
+			if b := packages.BinaryAt(env.Machine, env.PathOnMachine(dir+name)); b != nil && b.Name == name {
+				return b.EtcdVersion
+			}
 		}
 	}
+	if found := imageVersion.FindStringSubmatch(phases.ReadContainer(env.Machine, "etcd").Image); found != nil {
+		return found[1]
+	}
+	if kubeadm := packages.InstalledRelease(env.Machine, "kubeadm"); kubeadm != nil {
+		return kubeadm.EtcdVersion()
+	}
+	release, err := api.ParseRelease(admin.ClusterOf(env).Spec().KubernetesVersion)
+	sim.Assert(err == nil, "a cluster of no release: %v", err)
+	return release.EtcdVersion()
+}
+
+func startInvocation(call *program.Call, name string, run func(*invocation) int) int {
+	c := &invocation{Call: call, version: programVersion(call.Env, name)}
 	c.etcdMinorVersion, _ = splitVersion(c.version)
 	if name == "etcdutl" && c.etcdMinorVersion < 5 {
 		call.Failf(0, "bash: etcdutl: command not found")
