@@ -24,6 +24,7 @@ type Process struct {
 	machine           *Machine
 	scope             *sim.Scope
 	alive             bool
+	mainHasRun        bool
 	stopped           bool // paused by SIGSTOP
 	stoppedAt         sim.Time
 	started           sim.Time
@@ -113,7 +114,10 @@ func (m *Machine) startProcess(p *Process, list *[]*Process, main func(*Process)
 	if !p.isPeriodicCheck {
 		m.notifyChanged()
 	}
-	p.scope.After(processStartupDelay, "main", func() { main(p) })
+	p.scope.After(processStartupDelay, "main", func() {
+		p.mainHasRun = true
+		main(p)
+	})
 	return p
 }
 
@@ -131,6 +135,15 @@ func (p *Process) Kernel() *sim.Kernel { return p.scope.Kernel() }
 
 // Started returns when the process was started.
 func (p *Process) Started() sim.Time { return p.started }
+
+// StartupWait returns how long to wait for the main function of a new process to run, or 0 if it has run. Until then, the process has
+// no signal handlers.
+func (p *Process) StartupWait() time.Duration {
+	if p.mainHasRun {
+		return 0
+	}
+	return processStartupDelay
+}
 
 // Alive reports whether the process has not exited.
 func (p *Process) Alive() bool { return p.alive }

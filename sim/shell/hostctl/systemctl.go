@@ -321,6 +321,10 @@ func (r *systemdCommand) tryRestart() int {
 // reload makes a load balancer read its configuration again. The units of the other services have no ExecReload.
 func (r *systemdCommand) reload() int {
 	status, err := r.systemd.Status(r.unit)
+	if err == nil && status.Process != nil && status.Process.StartupWait() > 0 {
+		r.Proc.Sleep(status.Process.StartupWait())
+		status, err = r.systemd.Status(r.unit)
+	}
 	switch {
 	case err != nil:
 		return r.reportResult("reload", err)

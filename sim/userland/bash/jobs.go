@@ -286,8 +286,14 @@ func ParseSignal(name string) (sig hardware.Signal, ok bool) {
 // SendSignal sends a signal that ParseSignal knows. INT arrives as TERM, and so does HUP unless the process handles it. That
 // gives a notice, except for the programs of Kubernetes and etcd, which all three signals end.
 func SendSignal(p *hardware.Process, name string) {
-	if (name == "1" || strings.HasSuffix(name, "HUP")) && p.TrySIGHUP() {
-		return
+	if name == "1" || strings.HasSuffix(name, "HUP") {
+		if wait := p.StartupWait(); wait > 0 {
+			p.Scope().After(wait, "SIGHUP", func() { SendSignal(p, name) })
+			return
+		}
+		if p.TrySIGHUP() {
+			return
+		}
 	}
 	sig, _ := ParseSignal(name)
 	isSubstitute := sig == hardware.SIGTERM && name != "15" && !strings.HasSuffix(name, "TERM")
