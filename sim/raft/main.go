@@ -235,18 +235,17 @@ func (s *Server) restart(db *Database) error {
 	return s.start(content, false)
 }
 
-// forceNewCluster discards uncommitted entries and removes all other members (bootstrapRaftFromWALStandalone).
+// forceNewCluster discards uncommitted entries and removes all other members (bootstrapRaftFromWALStandalone). A member that
+// is missing from its own log first adds itself with the default peer URL (CreateConfigChangeEnts in storage/util.go). If it was
+// removed, that change is rejected when it is applied, and no voter remains.
 func (s *Server) forceNewCluster() {
 	state := s.raftLog.hardState
-	if etcdraft.IsEmptyHardState(state) {
-		return
-	}
 	if last := s.raftLog.lastIndex(); state.GetCommit() < last {
 		s.log.info("etcdserver/bootstrap.go:702", "discarding uncommitted WAL entries", "entry-index", state.GetCommit()+1,
 			"commit-index-from-wal", state.GetCommit(), "number-of-discarded-entries", last-state.GetCommit())
 		s.raftLog.truncate(state.GetCommit() + 1)
 	}
-	members := map[uint64]bool{s.id: true}
+	members := map[uint64]bool{}
 	for _, m := range s.cluster.members {
 		members[m.ID] = true
 	}
@@ -264,11 +263,18 @@ func (s *Server) forceNewCluster() {
 	}
 	slices.Sort(ids)
 	var added []*pb.Entry
-	for _, id := range ids {
-		data, err := proto.Marshal(&pb.ConfChange{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(id)})
+	change := func(kind pb.ConfChangeType, id uint64, context []byte) {
+		data, err := proto.Marshal(&pb.ConfChange{Type: kind.Enum(), NodeId: new(id), Context: context})
 		sim.Assert(err == nil, "a configuration change cannot be encoded: %v", err)
-		added = append(added, &pb.Entry{Type: pb.EntryConfChange.Enum(), Term: state.Term,
+		added = append(added, &pb.Entry{Type: pb.EntryConfChange.Enum(), Term: new(state.GetTerm()),
 			Index: new(s.raftLog.lastIndex() + uint64(len(added)) + 1), Data: data})
+	}
+	if !members[s.id] {
+		self := Member{ID: s.id, PeerURLs: []string{"http://localhost:2380"}}
+		change(pb.ConfChangeAddNode, s.id, encodeConfChangeContext(confChangeContext{Member: self}))
+	}
+	for _, id := range ids {
+		change(pb.ConfChangeRemoveNode, id, nil)
 	}
 	s.raftLog.append(added)
 	s.committed = s.raftLog.lastIndex()

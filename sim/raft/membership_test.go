@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -63,6 +64,40 @@ func TestRemovingAllVotersEndsOnlyTheMember(t *testing.T) {
 		g.client("m1").Start(&MemberRemoveRequest{ID: g.server(0).id}, time.Second, func(any, error) {})
 		assert.Equal(t, want, g.exitStatus(0))
 	})
+}
+
+func TestForcingANewClusterOnAJoinerAddsIt(t *testing.T) {
+	for name, wantsEntries := range map[string]bool{"with an empty log": false, "with a part of the log": true} {
+		t.Run(name, func(t *testing.T) {
+			g := newTestCluster(t, 1, 3)
+			g.run(10 * time.Second)
+			for range 8 { // too much for one message
+				require.NoError(t, g.put(g.client("m1"), "big", strings.Repeat("x", maxSizePerMessage/2)))
+			}
+			id := g.addMember("m4", false)
+			g.start(3, "existing", g.names()...)
+			for g.server(3) == nil || wantsEntries && g.server(3).applied < 3 {
+				g.run(10 * time.Microsecond)
+			}
+			for i := range 3 {
+				g.members[i].Signal(hardware.SIGKILL)
+			}
+			g.run(time.Second)
+			require.Nil(t, g.server(3).cluster.members.find(id))
+			g.stop(3)
+			g.extraFlags = []string{"--force-new-cluster"}
+			for range 2 { // the second start finds the changes in the WAL
+				g.restart(3)
+				g.run(5 * time.Second)
+				require.NoError(t, g.put(g.client("m4"), "key", "value"))
+				members := g.server(3).cluster.list()
+				require.Len(t, members, 1)
+				assert.Equal(t, []string{"http://localhost:2380"}, members[0].PeerURLs)
+				g.stop(3)
+				g.extraFlags = nil
+			}
+		})
+	}
 }
 
 func TestPanicsOutsideTheRaftLibraryAreNotRecovered(t *testing.T) {
