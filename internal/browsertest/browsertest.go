@@ -77,7 +77,7 @@ type Options struct {
 	Width         int // of the window, in pixels; 1280 if zero
 	Dark          bool
 	ReducedMotion bool
-	Print         bool          // use the styles for paper
+	Print         bool          // emulate the CSS media type "print"
 	Timeout       time.Duration // for each call of a method of Page; a minute if zero
 }
 

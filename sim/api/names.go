@@ -201,8 +201,9 @@ const SelectedNodeAnnotation = "volume.kubernetes.io/selected-node"
 // BindCompletedAnnotation marks a claim that the volume controller has bound (pkg/volume/util AnnBindCompleted).
 const BindCompletedAnnotation = "pv.kubernetes.io/bind-completed"
 
-// IsClaimBound reports whether a claim has been bound to the volume that it names. A user may name any volume, so the name alone
-// does not tell. Kubernetes goes by the annotation; the phase also counts here, because hand-written dumps have only that.
+// IsClaimBound reports whether a claim has been bound to the volume that it names. spec.volumeName alone does not prove it, because a user
+// can set that field. Kubernetes checks BindCompletedAnnotation; ksim also accepts the phase Bound, because hand-written cluster dumps
+// lack the annotation.
 func IsClaimBound(claim *corev1.PersistentVolumeClaim) bool {
 	_, completed := claim.Annotations[BindCompletedAnnotation]
 	return claim.Spec.VolumeName != "" && (completed || claim.Status.Phase == corev1.ClaimBound)

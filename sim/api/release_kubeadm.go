@@ -100,8 +100,8 @@ type KubeadmBehavior struct {
 	// how long reset and upgrade wait for the mirror pod of the node's API server; 0 if they can do without it
 	MirrorPodTimeout      time.Duration
 	MirrorPodTimeoutError string // the error when that time is up
-	// on a machine without an API server manifest, kubeadm reads the Node but not the mirror pod; if false, upgrade node reads
-	// neither there, and the other commands read both
+	// on a machine without an API server manifest, kubeadm reads the Node but not the API server's mirror pod; if false, "kubeadm upgrade
+	// node" reads neither on such a machine, and the other commands read both
 	FetchesNodeWithoutAPIServer bool
 
 	// Upgrades.

@@ -149,8 +149,8 @@ type QueueFeatures struct {
 	// RetryOnError retries a pod after a scheduling error without waiting for a cluster event (v1.27,
 	// v1.28 internal/queue AddUnschedulableIfNotPresent).
 	RetryOnError bool
-	// RequeueOnBindingFailure treats the place that a failed binding releases as a deleted pod. That cluster event also gets the
-	// failed pod itself retried (v1.22, v1.23 scheduler.go scheduleOne).
+	// RequeueOnBindingFailure handles a failed binding like the deletion of an assigned pod, because it frees resources on the node. That
+	// cluster event also triggers a retry of the failed pod itself (v1.22, v1.23 scheduler.go scheduleOne).
 	RequeueOnBindingFailure bool
 	// GetPodBeforeRequeue requeues a failed pod only after rereading it from the API server (v1.18, v1.19 factory.go).
 	GetPodBeforeRequeue bool

@@ -10,12 +10,13 @@ type LibraryBehavior struct {
 	OmitsZeroTimestamps       bool // an unset creationTimestamp is omitted, not written as null
 	// RetriesWatchRequests repeats the request for a watch if the connection closes before there is a response.
 	RetriesWatchRequests bool
-	// RelistBacksOff makes an informer wait longer before each relist, and RefusedWatchBacksOff before each repetition of a
-	// refused watch. Without them, it waits one second.
+	// RelistBacksOff enables exponential backoff between an informer's relists, and RefusedWatchBacksOff between its retries of a refused
+	// watch. Without backoff, the informer waits one second.
 	RelistBacksOff, RefusedWatchBacksOff bool
 	// SharesReflectorBackoff makes relists and refused watches use the same backoff, instead of one each.
 	SharesReflectorBackoff bool
-	// ResetsBackoffPeriodically resets these backoffs every two minutes. Without it, that takes two minutes without a failure.
+	// ResetsBackoffPeriodically resets these backoffs every two minutes. If false, they are reset only after two minutes without a
+	// failure.
 	ResetsBackoffPeriodically bool
 }
 

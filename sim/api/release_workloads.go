@@ -11,7 +11,7 @@ type WorkloadBehavior struct {
 	ScalingEventOldCountFirst      bool // the ScalingReplicaSet Event lists the previous count before the new one
 	JobReplacementPolicy           bool // a Job's podReplacementPolicy is defaulted and honored
 	JobFinalizers                  bool // Job pods are tracked with finalizers; if false, only existing pods are counted
-	JobAPIBackoff                  bool // API errors have their own backoff; if false, they share that of pod failures, which ends at 6m
+	JobAPIBackoff                  bool // API errors have their own backoff; if false, they use the pod failure backoff, capped at 6m
 	JobReadyPods                   bool // Jobs have status.ready
 	JobFailurePolicy               bool // Jobs support podFailurePolicy
 	JobBackoffLimitPerIndex        bool
@@ -73,7 +73,7 @@ type WorkloadBehavior struct {
 	HPAMissingRequest          MissingRequestFormat // how an HPA reports a container without a resource request
 	RetroactiveDefaultClass    bool                 // an existing claim without a StorageClass gets the default one
 	ProvisioningEventHasAdvice bool                 // the ExternalProvisioning Event says what to check if the volume is delayed
-	WaitForPodScheduledEvent   bool                 // a claim with delayed binding names the pods that it is waiting for
+	WaitForPodScheduledEvent   bool                 // an Event on a WaitForFirstConsumer claim names its unscheduled pods
 	EphemeralVolumes           bool                 // the ephemeral volume controller runs
 	RootCAConfigMaps           bool                 // every namespace gets the ConfigMap kube-root-ca.crt
 	CSRDuration                bool                 // the signer honors spec.expirationSeconds

@@ -79,7 +79,8 @@ func (s keepalivedScriptRunner) newEnvironment() *program.Environment {
 	return env
 }
 
-// resolve returns the name under which the shell runs a program that is given by name or path.
+// resolve looks up a program by name or path. It returns the path of an executable file, or the name of a command that ksim implements.
+// The error is fs.ErrPermission if the file is not executable, and fs.ErrNotExist if there is no such program.
 func (s keepalivedScriptRunner) resolve(name string) (string, error) {
 	file, base := program.LocalBinDir+name, name
 	if strings.Contains(name, "/") {

@@ -8,8 +8,8 @@ import (
 )
 
 // DNS servers and network plugins learn about objects from the API servers, not from etcd. Normally that makes no difference, so ksim
-// resolves names and enforces NetworkPolicies from etcd's data. But when that data is wiped or restored, they keep what they know until
-// an API server tells them otherwise. This file keeps a copy for that time.
+// resolves names and enforces NetworkPolicies from etcd's data. But when that data is wiped or restored, they keep their old objects until
+// an API server sends them an update. This file keeps a copy of the old objects until then.
 
 // publishedResources are the resources that are needed to resolve the name of a Service and to evaluate NetworkPolicies.
 var publishedResources = []*api.Resource{api.Services, api.EndpointSlices, api.NetworkPolicies, api.Pods, api.Namespaces}
@@ -22,7 +22,8 @@ func (w *groundTruth) PublishedObjects(res *api.Resource) []api.Object {
 	return w.Objects(res)
 }
 
-// keepPublishedObjects is called before the observed etcd store is replaced by one with a different history.
+// keepPublishedObjects saves the current objects for PublishedObjects. Call it before the observed etcd store is replaced by one with a
+// different history.
 func (w *groundTruth) keepPublishedObjects() {
 	if w.lastPublished != nil { // no API server has seen the store that is being replaced
 		return
@@ -33,7 +34,8 @@ func (w *groundTruth) keepPublishedObjects() {
 	}
 }
 
-// onEtcdUpdate is called when an API server gets a list or an event of a resource from etcd.
+// onEtcdUpdate is called when an API server gets a list or an event of a resource from etcd. If res is one of publishedResources, the
+// saved objects are discarded, because the API server now serves the new data.
 func (w *groundTruth) onEtcdUpdate(res *api.Resource) {
 	if w.lastPublished != nil && slices.Contains(publishedResources, res) {
 		w.lastPublished = nil

@@ -25,7 +25,7 @@ type reflectorBackoff struct {
 // backoffState is the state of one exponential backoff.
 type backoffState struct {
 	delay     time.Duration // the next delay, before jitter
-	resetFrom sim.Time      // the backoff starts anew if it is used more than reflectorBackoffReset after this time
+	resetFrom sim.Time      // the delay is reset once reflectorBackoffReset has passed since this time
 }
 
 func newReflectorBackoff(library *api.LibraryBehavior, now sim.Time) reflectorBackoff {

@@ -165,7 +165,7 @@ func (m *Machine) SetLinkUp(up bool) {
 func (m *Machine) isOffline() bool { return m.eth0.down || len(m.eth0.addresses) == 0 }
 
 // WatchInterface calls fn in the process's scope whenever eth0 is reconfigured or loses a floating IP, like a netlink
-// subscription. Both fn's argument and the result tell whether eth0 is up and has an address of its own.
+// subscription. It returns the current state and passes each new state to fn: online means that eth0 is up and has an address of its own.
 func (p *Process) WatchInterface(fn func(online bool)) (online bool) {
 	p.onInterfaceChange = fn
 	return !p.machine.isOffline()

@@ -6,7 +6,7 @@ import "path"
 // on the link itself. Links to directories are not followed.
 type Symlink struct {
 	Target string // the target as it was given; it may be relative to the link's directory
-	// HostTarget, if not "", is where Target is on the machine's disk. A link in a container has it if Target is absolute or on
+	// HostTarget, if not "", is where Target is on the machine's disk. It is set for a link in a container whose Target is absolute or on
 	// another mount.
 	HostTarget string
 }

@@ -174,8 +174,8 @@ func (r *healthEvaluation) recordResult(err error) {
 	r.runRemainingChecks()
 }
 
-// checkSerializableRead reads from the database, which has to wait while that is being committed or defragmented. The wait has no
-// timeout, because etcd is blocked on a lock.
+// checkSerializableRead simulates a read from the database, which waits while the database is being committed or defragmented. The wait
+// has no timeout, because etcd is blocked on a lock.
 func (r *healthEvaluation) checkSerializableRead() {
 	if s := r.server; s.backendBlocked {
 		s.watches.blockedReads = append(s.watches.blockedReads, func() { r.recordResult(nil) })

@@ -99,13 +99,13 @@ func (l *lessor) revoke(expired []int64) {
 	}
 }
 
-// maxTicksMissedByActiveLeader is how many heartbeat intervals may pass without a tick before a leader doubts that it still leads
+// maxTicksMissedByActiveLeader is how many heartbeat intervals may pass without a raft tick before a leader must confirm its leadership
 // (EtcdServer.isActive, v3.6).
 const maxTicksMissedByActiveLeader = 3
 
-// confirmLeadership tells done whether this member still leads (EtcdServer.ensureLeadership, v3.6). A leader whose raft loop is stuck
-// on the disk does not notice that it was replaced, so it must confirm with a linearizable read. Releases before 3.4.31 and 3.5.13 do
-// not check, and so revoke leases that the new leader keeps alive.
+// confirmLeadership checks whether this member is still the leader, and passes the result to done (EtcdServer.ensureLeadership, v3.6). A
+// leader whose raft loop is stuck on the disk does not notice that it was replaced, so it must confirm with a linearizable read. Releases
+// before 3.4.31 and 3.5.13 do not check, and so revoke leases that the new leader keeps alive.
 func (l *lessor) confirmLeadership(done func(isLeader bool)) {
 	s := l.server
 	ticking := s.quiescence.quiesced || s.kernel.Now().Sub(s.lastTickAt) < maxTicksMissedByActiveLeader*s.config.HeartbeatInterval

@@ -131,7 +131,8 @@ func sharedMVCCHistoryOf(k *sim.Kernel) *mvcc.SharedHistory {
 }
 
 // verifyInitialCluster validates the initial cluster flags, like etcd's VerifyBootstrap and VerifyJoinExisting
-// (config/config.go). The advertised peer URLs matter only in a new cluster: an existing one has them from member add.
+// (config/config.go). The advertised peer URLs are checked only for a new cluster; an existing one already knows them from "etcdctl member
+// add".
 func (s *Server) verifyInitialCluster(machine *hardware.Machine, initial map[string][]string) error {
 	mine := initial[s.config.Name]
 	if mine == nil {

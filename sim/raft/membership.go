@@ -225,7 +225,7 @@ func (s *Server) assignMemberIDs(local, existing *membership) (*membership, erro
 	for _, m := range c.members {
 		i := slices.IndexFunc(unmatched, func(l *Member) bool { return SameURLs(s.process.Machine(), m.PeerURLs, l.PeerURLs) })
 		if i < 0 {
-			last := local.members[len(local.members)-1] // etcd reports its last comparison, which is rarely with the mistyped URL
+			last := local.members[len(local.members)-1] // etcd's error shows the last member compared, which may not be the mistyped one
 			return nil, fmt.Errorf("PeerURLs: no match found for existing member (%x, %v), last resolver error (%s)", m.ID, m.PeerURLs,
 				s.describeURLMismatch(m.PeerURLs, last.PeerURLs))
 		}

@@ -453,9 +453,9 @@ var errReadTimeout = errors.New("i/o timeout")
 // forwardRetryInterval is the delay between attempts to reach the leader (EtcdServer.LeaseRenew, v3.6).
 const forwardRetryInterval = 50 * time.Millisecond
 
-// serveOnLeader gets a request served that only the leader can serve. It waits for a leader and retries until the request timeout.
-// If this member is the leader, it calls serveLocally, which reports whether it has taken over the request. Otherwise done gets the
-// result.
+// serveOnLeader handles a request that only the leader can serve, waiting for a leader and retrying until the request timeout. On the
+// leader it calls serveLocally, which either responds to the request and returns true, or returns false to be retried. On other members it
+// forwards the request. done receives the leader's response or the error after a timeout.
 func (s *Server) serveOnLeader(request any, done func(any, error), serveLocally func() bool) {
 	answered, pending := false, false
 	finish := func(response any, err error) {

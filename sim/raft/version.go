@@ -79,7 +79,7 @@ func (s *Server) storageVersion() string {
 	return s.cluster.version
 }
 
-// isOlderThan reports whether this member is of an earlier minor release than the version of a cluster.
+// isOlderThan reports whether this member's minor version is lower than the given cluster's version.
 func (s *Server) isOlderThan(cluster *membership) bool {
 	return cluster.version != "" && s.config.minorVersion() < minorOf(cluster.version)
 }

@@ -207,12 +207,15 @@ func probeImpact(probe *runner.TrafficResult, faultTime, end time.Duration) Impa
 	return Impact{Outcome: Interrupted, Seconds: total.Round(100 * time.Millisecond).Seconds()}
 }
 
-// failuresKeepRecurring reports whether requests have failed again and again, with successes in between, and too few have succeeded
-// since the last failure to show that this is over.
+// failuresKeepRecurring reports whether requests have failed repeatedly, with successes in between, and the final streak of successes is
+// too short to show that the failures have stopped.
 func failuresKeepRecurring(requests []runner.Request) bool {
 	const (
-		minRelapses = 3 // A heuristic: one fault may interrupt a probe up to three times, at the fault, a failover and an eviction.
-		// With random failures, a streak of successes is this many times as long as the mean streak about once in a thousand.
+		// A relapse is any interruption after the first. A heuristic: one fault can cause up to three interruptions (the fault itself,
+		// a failover and an eviction), which is only two relapses.
+		minRelapses = 3
+		// The final streak must be this many times as long as the mean streak between failures. If requests still fail at random, that
+		// happens by chance about once in a thousand runs.
 		convincingStreak = 7
 	)
 	relapses, successesBetweenFailures, streak := 0, 0, 0

@@ -151,8 +151,8 @@ func (r *ScenarioRun) isMeantToFail(pod *corev1.Pod) bool {
 	})
 }
 
-// latestWarnings returns the latest Event of the type Warning for each object, by the object's UID. It skips the Event that a
-// kubelet records when it has waited too long for a pod's volumes, unless there is no other, because that one names no cause.
+// latestWarnings returns the latest Warning Event of each object, by the object's UID. The kubelet's mount timeout Event names no cause,
+// so it is returned only if the object has no other warning.
 func (r *ScenarioRun) latestWarnings() map[types.UID]*corev1.Event {
 	latest := map[types.UID]*corev1.Event{}
 	for _, obj := range r.actualClusterState.Objects(api.Events) {

@@ -206,7 +206,7 @@ func (t *TrafficResult) recomputeTotals(now time.Duration) {
 // discountRequestInterval sets LongestOutage to 0 if no request failed and the longest gap between two answers is just the probe's
 // pause between two requests.
 func (t *TrafficResult) discountRequestInterval() {
-	// A heuristic: enough for the usual variation in latency, and less than a request that is missing or waits for an election.
+	// A heuristic: the tolerance covers normal variation in latency, but not the gap left by a skipped request or a leader election.
 	tolerance := min(max(t.RequestInterval/2, 100*time.Millisecond), defaultSlowThreshold)
 	if t.Failed == 0 && len(t.Outages) == 0 && !t.LongestOutageGoesOn && t.LongestOutage < t.RequestInterval+tolerance {
 		t.LongestOutage = 0

@@ -69,7 +69,7 @@ func (d *Drill) RunBuiltin(line string) (text string, answered bool) {
 	return text, true
 }
 
-// OwnCommands lists the commands that a drill adds to the shell, for its greeting. It has hint only if there are hints.
+// OwnCommands lists the commands that a drill adds to the shell, for its greeting. The list includes "hint" only if the drill has hints.
 func (d *Drill) OwnCommands() string {
 	if len(d.scenario.Hints) == 0 {
 		return "task, status, done, help"

@@ -33,8 +33,8 @@ type Result struct {
 	// Unmodeled lists the inputs that had no effect in ksim, with times that count from the first prompt. If there are any,
 	// the grade needs a review. It is never nil.
 	Unmodeled []runner.Notice `json:"unmodelled"`
-	// SetupFailures describes the setup steps that did not end as the scenario specifies. If there are any, the learner may have met
-	// another problem than the task says, or none, so the grade needs a review.
+	// SetupFailures describes the setup steps that did not end as the scenario specifies. If there are any, the cluster may not have been
+	// broken in the way that the task describes, so the grade needs a review.
 	SetupFailures []string `json:"setupFailures,omitempty"`
 	// Causes holds the names of the drill's root causes, if it lists any.
 	Causes []string `json:"causes,omitempty"`

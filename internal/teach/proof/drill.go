@@ -67,7 +67,7 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 	}
 	for _, p := range c.Runs {
 		d := p.drillResults
-		// checkSteps reports the steps that also fail in a plain run, which goes on after the time at which the prompt opens.
+		// Skip failures that checkSteps already reports. It checks a plain run, which continues past the time at which the prompt opens.
 		failsInPlainRun := slices.ContainsFunc(p.Result.Steps, func(s runner.StepResult) bool { return s.Failed != "" })
 		if failures := d.finishedWithoutCommands.SetupFailures; len(failures) > 0 && !failsInPlainRun {
 			add("steps", p.Seed, "the prompt opens after the last step, so let every step with exit: or output: end before that",

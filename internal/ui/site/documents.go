@@ -130,7 +130,8 @@ func (w *siteWriter) render(d *document, hasTerminal bool) (template.HTML, error
 	return template.HTML(htmlAccessibilityReplacer.Replace(emptyTableHeadPattern.ReplaceAllString(out.String(), ""))), nil
 }
 
-// emptyTableHeadPattern matches the head of a table whose columns have no titles. Markdown has no table without a head.
+// emptyTableHeadPattern matches a table's header row if all its cells are empty. Markdown requires a header row even if there are no
+// titles.
 var emptyTableHeadPattern = regexp.MustCompile(`<thead>\s*<tr>\s*(<th[^>]*></th>\s*)+</tr>\s*</thead>`)
 
 // copyImages adds a document's linked images to the site.

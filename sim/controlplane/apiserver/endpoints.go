@@ -136,8 +136,9 @@ func (e *endpointReconciler) reconcile(p *sim.Proc) error {
 	return e.writeSlice(p, sliceFromEndpoints(endpoints))
 }
 
-// writeEndpoints makes the Endpoints list ips and returns them, or nil if they are missing while the server shuts down. As upstream, it
-// corrects the ports only when the server starts or stops, so that servers with different ports do not keep overwriting each other.
+// writeEndpoints sets the addresses of the kubernetes Endpoints object to ips and returns the object. It returns nil if the object is
+// missing and the server is shutting down. As upstream, it corrects the ports only when the server starts or stops, so that servers with
+// different ports do not keep overwriting each other.
 func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) (*corev1.Endpoints, error) {
 	s := e.server
 	is, err := s.getFromCacheOrEtcd(p, api.Endpoints, metav1.NamespaceDefault, kubernetesServiceName)
@@ -149,9 +150,9 @@ func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) (*corev1.
 		old = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Name: kubernetesServiceName, Namespace: metav1.NamespaceDefault}}
 	}
 	ports := []corev1.EndpointPort{{Name: "https", Port: int32(s.options.securePort), Protocol: corev1.ProtocolTCP}}
-	listsIPs := listsExactly(old, ips)
+	hasAddresses := hasExactAddresses(old, ips)
 	correctsPorts := (e.stopped || !e.hasReconciled) && len(old.Subsets) == 1 && !slices.Equal(old.Subsets[0].Ports, ports)
-	if listsIPs && !correctsPorts && old.Labels[discoveryv1.LabelSkipMirror] == "true" {
+	if hasAddresses && !correctsPorts && old.Labels[discoveryv1.LabelSkipMirror] == "true" {
 		return old, nil
 	}
 	next := old.DeepCopy()
@@ -159,7 +160,7 @@ func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) (*corev1.
 	switch {
 	case len(ips) == 0:
 		next.Subsets = nil
-	case !listsIPs || correctsPorts:
+	case !hasAddresses || correctsPorts:
 		if len(next.Subsets) != 1 || correctsPorts {
 			next.Subsets = []corev1.EndpointSubset{{Ports: ports}}
 		}
@@ -171,8 +172,9 @@ func (e *endpointReconciler) writeEndpoints(p *sim.Proc, ips []string) (*corev1.
 	return next, e.write(p, api.Endpoints, next)
 }
 
-// listsExactly reports whether e has a single subset whose ready addresses are ips, which are sorted. Without ips, it must have none.
-func listsExactly(e *corev1.Endpoints, ips []string) bool {
+// hasExactAddresses reports whether e has a single subset whose ready addresses are exactly ips, which must be sorted. If ips is empty, it
+// reports whether e has no subsets.
+func hasExactAddresses(e *corev1.Endpoints, ips []string) bool {
 	if len(ips) == 0 {
 		return len(e.Subsets) == 0
 	}

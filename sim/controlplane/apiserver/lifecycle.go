@@ -86,7 +86,7 @@ var (
 		"apiservice-discovery-controller"}
 )
 
-// markPostStartHooksDone marks all post-start hooks as done, except those named.
+// markPostStartHooksDone marks the post-start hooks in all as done, unless they are also in except.
 func (s *Server) markPostStartHooksDone(all []string, except ...string) {
 	for _, hook := range all {
 		if !slices.Contains(except, hook) {

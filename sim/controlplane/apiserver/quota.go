@@ -52,7 +52,7 @@ func (q *request) admitQuota(p *sim.Proc, obj, old api.Object) error {
 			"a real API server refuses an object that exceeds the quota")
 		return nil
 	}
-	// Like upstream's informer, the cached quotas decide whatever needs no write.
+	// As upstream, check the cached quotas first, so that a request that is rejected or adds no usage does not need etcd.
 	var charges []quotaCharge
 	for _, one := range matching {
 		usage, names := q.addedUsage(one, obj, old), q.applicableQuotaResources(one)
@@ -139,7 +139,7 @@ func (q *request) chargeQuota(p *sim.Proc, charge quotaCharge, obj api.Object, c
 	statusUpdate := q.server.newRequest(&api.Request{Verb: api.Update, Resource: api.ResourceQuotas, Subresource: "status",
 		Namespace: charge.quota.Namespace, Name: charge.quota.Name, User: loopbackUser})
 	statusUpdate.traceCause = q.traceCause
-	// Upstream's batches do not compete with each other for a quota, so the time limit starts anew after a conflict.
+	// Upstream batches concurrent charges, so they do not conflict. In ksim they can, so each conflict restarts the timeout.
 	restartTimeout := func() { statusUpdate.deadline = min(q.deadline, p.Now().Add(quotaEvaluationTimeout)) }
 	restartTimeout()
 	var lastVersion string

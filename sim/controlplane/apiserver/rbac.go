@@ -200,10 +200,11 @@ type roleSource struct {
 	get  func(p *sim.Proc, r *api.Resource, namespace, name string) (api.Object, error)
 }
 
-// cachedRoles is the source of the authorizer. It may lag behind etcd, but keeps working without it.
+// cachedRoles returns the roleSource of the authorizer, which reads the watch caches. They may lag behind etcd, but work without it.
 func (s *Server) cachedRoles() roleSource { return roleSource{s.listAsInformer, s.lookUpAsInformer} }
 
-// storedRoles is the source of the check against privilege escalation (pkg/registry/rbac/rest/storage_rbac.go, v1.36).
+// storedRoles returns the roleSource of the privilege escalation check, which reads from etcd (pkg/registry/rbac/rest/storage_rbac.go,
+// v1.36).
 func (s *Server) storedRoles() roleSource { return roleSource{s.listFromEtcd, s.getFromEtcd} }
 
 // visitRules calls visit with the rules of each role bound to the subject, cluster-wide and in the namespace if one is

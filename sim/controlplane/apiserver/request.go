@@ -264,7 +264,7 @@ func (q *request) dispatchVerb(p *sim.Proc) (*api.Response, error) {
 	case api.List:
 		return q.list(p)
 	case api.Create:
-		if q.Subresource != "" { // for an object, admitCreate does this
+		if q.Subresource != "" { // without a subresource, admitCreate runs this check
 			if err := q.admitNamespace(p); err != nil {
 				return nil, err
 			}

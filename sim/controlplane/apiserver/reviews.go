@@ -366,7 +366,7 @@ func (s *Server) validateTokenClaims(p *sim.Proc, claims *tokenClaims, token str
 		return errors.New("service account token has expired")
 	}
 	own := &claims.Kubernetes
-	account, err := s.getObjectOfToken(p, api.ServiceAccounts, own.Namespace, own.Account.Name)
+	account, err := s.getTokenBoundObject(p, api.ServiceAccounts, own.Namespace, own.Account.Name)
 	switch {
 	case err != nil:
 		return err
@@ -382,7 +382,7 @@ func (s *Server) validateTokenClaims(p *sim.Proc, claims *tokenClaims, token str
 		if bound.to == nil {
 			continue
 		}
-		object, err := s.getObjectOfToken(p, bound.resource, own.Namespace, bound.to.Name)
+		object, err := s.getTokenBoundObject(p, bound.resource, own.Namespace, bound.to.Name)
 		if err != nil || object == nil || bound.to.UID != "" && object.GetUID() != bound.to.UID {
 			return errors.New("service account token has been invalidated")
 		}
@@ -394,9 +394,9 @@ func (s *Server) validateTokenClaims(p *sim.Proc, claims *tokenClaims, token str
 	return nil
 }
 
-// getObjectOfToken returns an object that a token refers to, or nil. It asks etcd only for an object that the informers do not
+// getTokenBoundObject returns an object that a token refers to, or nil. It asks etcd only for an object that the informers do not
 // know (pkg/controller/serviceaccount/tokengetter.go).
-func (s *Server) getObjectOfToken(p *sim.Proc, r *api.Resource, namespace, name string) (api.Object, error) {
+func (s *Server) getTokenBoundObject(p *sim.Proc, r *api.Resource, namespace, name string) (api.Object, error) {
 	if obj := s.getCached(r, namespace, name); obj != nil {
 		return obj, nil
 	}

@@ -253,7 +253,7 @@ func (q *request) guaranteedUpdate(p *sim.Proc, reason string, fn func(existing 
 				continue
 			}
 		}
-		// No transaction has compared v with etcd, so a decision that rests on the cache must be confirmed.
+		// Nothing was written, so no transaction has checked that v is current. If v came from the cache, compare it with etcd now.
 		if cached {
 			newer, readErr := q.newerStoredVersion(p, v)
 			if readErr != nil {

@@ -121,7 +121,8 @@ func (c *attachDetachController) nodeChanged(old, node *corev1.Node) {
 	}
 }
 
-// stopAwaitingHeartbeat is called when a node has sent a heartbeat or was deleted.
+// stopAwaitingHeartbeat requeues the volumes of a node whose detaches were waiting for a heartbeat. It is called when the node has sent
+// one or was deleted.
 func (c *attachDetachController) stopAwaitingHeartbeat(node string) {
 	if c.awaitingHeartbeat[node] {
 		delete(c.awaitingHeartbeat, node)
@@ -253,7 +254,7 @@ func isMultiAttachAllowed(v *corev1.PersistentVolume) bool {
 }
 
 // mayDetach reports whether an unneeded attachment can be detached now. If not, the volume is queued again when the
-// wait expires, or when its node sends a heartbeat or is no longer Ready.
+// wait expires, or when its node sends a heartbeat, changes readiness or gets the out-of-service taint.
 func (c *attachDetachController) mayDetach(volume string, a *storagev1.VolumeAttachment) bool {
 	since, known := c.detachRequestedAt[a.Name]
 	if !known {

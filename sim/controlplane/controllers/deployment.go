@@ -52,7 +52,7 @@ func newDeploymentController(m *manager) *deploymentController {
 		OnAdd:    func(d *appsv1.Deployment) { dc.queue.Add(api.KeyOf(d)) },
 		OnUpdate: func(_, d *appsv1.Deployment) { dc.queue.Add(api.KeyOf(d)) },
 		OnDelete: func(d *appsv1.Deployment, _ bool) { dc.queue.Add(api.KeyOf(d)) },
-		// A relist also revives a Deployment that was dropped after its last retry.
+		// A relist also requeues a Deployment that was dropped from the queue after its last retry.
 		OnUnchanged: func(d *appsv1.Deployment) { dc.queue.Add(api.KeyOf(d)) },
 	})
 	m.replicaSets.AddHandler(controlplane.InformerHandler[*appsv1.ReplicaSet]{

@@ -49,12 +49,12 @@ type endpointSliceController struct {
 	reconciler endpointslice.Reconciler
 	events     *controlplane.EventRecorder
 
-	nodeChanges int                         // how often a Node was deleted or a Node's zone has changed
-	lastSyncs   map[api.Key]sliceSyncInputs // by Service, as its last complete sync left them
+	nodeChanges int                         // number of Node changes that affect endpoints; see countNodeChanges
+	lastSyncs   map[api.Key]sliceSyncInputs // for each Service, the inputs at the end of its last complete sync
 }
 
-// sliceSyncInputs identifies the state of all that a sync reads besides the Service and its pods. A sync may restrict itself to the
-// changed pods only if it finds this state as the last sync left it.
+// sliceSyncInputs identifies the versions of the Nodes and EndpointSlices that a Service's sync reads. If they are unchanged since the
+// last sync, only the changed pods need to be reconciled; otherwise all pods are.
 type sliceSyncInputs struct {
 	nodeChanges   int
 	sliceVersions map[string]string // resource versions by slice name
@@ -94,8 +94,9 @@ func newEndpointSliceController(m *manager, sp *servicePodTracker) *endpointSlic
 	return c
 }
 
-// countNodeChanges counts the changes of Nodes that affect endpoints. As upstream, they do not queue any Service. A new Node matters
-// only if it has a zone, because a sync that skipped a pod for its missing Node is not complete.
+// countNodeChanges registers handlers that count the Node changes that affect endpoints. As upstream, these changes do not queue any
+// Service. A new Node counts only if it has a zone: if a sync skipped a pod because its Node was missing, the next sync is a full one
+// anyway.
 func (c *endpointSliceController) countNodeChanges() {
 	c.nodes.AddHandler(controlplane.InformerHandler[*corev1.Node]{
 		OnAdd: func(node *corev1.Node) {

@@ -42,7 +42,7 @@ func newEndpointSliceMirroring(m *manager, sp *servicePodTracker) *endpointSlice
 		OnAdd:    func(e *corev1.Endpoints) { c.endpointsChanged(e, e) },
 		OnUpdate: c.endpointsChanged,
 		OnDelete: func(e *corev1.Endpoints, _ bool) { c.endpointsChanged(e, e) },
-		// A relist also revives Endpoints that were dropped after their last retry.
+		// A relist also requeues Endpoints that were dropped from the queue after their last retry.
 		OnUnchanged: func(e *corev1.Endpoints) { c.endpointsChanged(e, e) },
 	})
 	queue := func(s *corev1.Service) {

@@ -72,7 +72,7 @@ func (sp *servicePodTracker) newQueue(limits controlplane.RetryRateLimits, batch
 		OnAdd:    enqueue,
 		OnUpdate: func(_, s *corev1.Service) { enqueue(s) },
 		OnDelete: func(s *corev1.Service, _ bool) { enqueue(s) },
-		// A relist also revives a Service that was dropped after its last retry.
+		// A relist also requeues a Service that was dropped from the queue after its last retry.
 		OnUnchanged: enqueue,
 	})
 	return q
@@ -85,8 +85,8 @@ func endpointChanged(old, pod *corev1.Pod) bool {
 		old.Status.PodIP != pod.Status.PodIP || old.UID != pod.UID
 }
 
-// nextSyncSeesChange reports whether a pod has changed in a way that does not queue its Services, but affects their next sync.
-func nextSyncSeesChange(old, pod *corev1.Pod) bool {
+// affectsNextSync reports whether a pod has changed in a way that does not queue its Services, but affects their next sync.
+func affectsNextSync(old, pod *corev1.Pod) bool {
 	return !readyTransitionTime(old).Equal(readyTransitionTime(pod)) ||
 		pod.Status.PodIP != "" && (old.Spec.NodeName != pod.Spec.NodeName || old.Status.Phase != pod.Status.Phase)
 }
@@ -94,7 +94,7 @@ func nextSyncSeesChange(old, pod *corev1.Pod) bool {
 // podChanged queues the Services affected by a pod change. old is nil for a new pod, and pod is nil for a deleted one.
 func (sp *servicePodTracker) podChanged(old, pod *corev1.Pod) {
 	changed := endpointChanged(old, pod)
-	if !changed && !nextSyncSeesChange(old, pod) && api.SameLabels(old.Labels, pod.Labels) {
+	if !changed && !affectsNextSync(old, pod) && api.SameLabels(old.Labels, pod.Labels) {
 		return
 	}
 	name, namespace := cmp.Or(pod, old).Name, cmp.Or(pod, old).Namespace

@@ -175,7 +175,7 @@ func (c *volumeController) syncVolume(p *sim.Proc, name string) error {
 }
 
 // claimOf returns the claim whose UID is in a volume's claimRef, or nil if it has been deleted. The cache of claims can lag behind
-// that of volumes, so the API server has the last word before a volume is released (syncVolume).
+// that of volumes, so a missing claim is confirmed with the API server before its volume is released (syncVolume).
 func (c *volumeController) claimOf(p *sim.Proc, v *corev1.PersistentVolume) (*corev1.PersistentVolumeClaim, error) {
 	ref := v.Spec.ClaimRef
 	claim, isCached := c.claims.GetByName(ref.Namespace, ref.Name)

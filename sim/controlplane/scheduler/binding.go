@@ -44,7 +44,7 @@ type bindRequest struct {
 	request api.Request
 }
 
-// handleBindingCycleError releases the pod's assumed place on node and requeues it.
+// handleBindingCycleError removes the assumed pod from node in the scheduler's cache, and requeues the pod.
 func (s *Scheduler) handleBindingCycleError(info *queue.QueuedPodInfo, node string, f schedulingFailure) {
 	s.cache.ForgetPod(info.Pod.UID)
 	if s.features.RequeueOnBindingFailure {
@@ -79,7 +79,8 @@ type schedulingFailure struct {
 	nominatedNode            *string  // new nominated node; "" clears the nomination and nil leaves it unchanged
 }
 
-// nominationAfterError returns the nominatedNode of a schedulingFailure that preemption has no part in.
+// nominationAfterError returns schedulingFailure.nominatedNode for a failure in which preemption did not run: a pointer to "" in releases
+// that clear the nomination, and otherwise nil.
 func (s *Scheduler) nominationAfterError() *string {
 	if s.features.ClearNominationOnFailure {
 		return new(string)

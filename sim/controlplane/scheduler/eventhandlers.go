@@ -137,8 +137,8 @@ func (s *Scheduler) updatePod(old, pod *corev1.Pod) {
 }
 
 // replacePod handles an update that only a relist can report: the pod was recreated with the same name, or a restore of etcd
-// has undone its binding. If the pod is now on another node, the scheduler takes its cache for corrupted and exits, except that
-// v1.19 to v1.23 recognize a recreated pod by its UID. Since v1.35, it also exits if the pod no longer has a node.
+// has undone its binding. If the pod is now on another node, the scheduler considers its cache corrupted and exits, except that v1.19 to
+// v1.23 recognize a recreated pod by its UID. Since v1.35, it also exits if the pod no longer has a node.
 func (s *Scheduler) replacePod(old, pod *corev1.Pod) {
 	knownAsRecreated := s.features.ComparesPodUIDs && old.UID != pod.UID
 	if isAssigned(old) && old.Spec.NodeName != pod.Spec.NodeName &&
@@ -185,7 +185,7 @@ func (s *Scheduler) forgetDeletedPod(pod *corev1.Pod) {
 	}
 }
 
-// releaseAssumedPod frees the place of an assumed pod, and requeues the pods that may fit there.
+// releaseAssumedPod removes an assumed pod from the cache, and requeues the pods that may now fit on its node.
 func (s *Scheduler) releaseAssumedPod(pod *corev1.Pod) {
 	freed := pod.DeepCopy()
 	freed.Spec.NodeName = s.cache.AssumedNodeOfPod(pod.UID)

@@ -156,7 +156,7 @@ func (s *Scheduler) checkBindings(pod *corev1.Pod, claims []unboundClaim, nodeNa
 		if !exists {
 			return false, fmt.Errorf("failed to check binding: could not find v1.PersistentVolumeClaim %q", api.KeyOf(earlier.claim))
 		}
-		if err := s.checkChoiceStands(earlier, claim, nodeName); err != nil {
+		if err := s.checkChoiceNotUndone(earlier, claim, nodeName); err != nil {
 			return false, err
 		}
 		volume, exists := s.informers.volumes.GetByName("", claim.Spec.VolumeName)
@@ -170,10 +170,10 @@ func (s *Scheduler) checkBindings(pod *corev1.Pod, claims []unboundClaim, nodeNa
 	return true, nil
 }
 
-// checkChoiceStands returns an error if the scheduler's choice of a volume or node for a claim has been undone, which is how a
-// provisioner asks for another node. The choice was written on top of the earlier version of the object, so it shows in an
-// informer as soon as that has any other version.
-func (s *Scheduler) checkChoiceStands(earlier unboundClaim, claim *corev1.PersistentVolumeClaim, node string) error {
+// checkChoiceNotUndone returns an error if the scheduler's choice of a volume or node for a claim has been undone, which is how a
+// provisioner asks for another node. An informer that still has the version in earlier has not seen the scheduler's write yet; any newer
+// version must contain the choice.
+func (s *Scheduler) checkChoiceNotUndone(earlier unboundClaim, claim *corev1.PersistentVolumeClaim, node string) error {
 	if earlier.volume != nil {
 		volume, exists := s.informers.volumes.Get(api.KeyOf(earlier.volume))
 		switch {

@@ -20,8 +20,9 @@ const HAProxyConfigPath = "/etc/haproxy/haproxy.cfg"
 // if the arguments or the configuration are invalid, or if it cannot bind an address.
 func RunHAProxy(p *hardware.Process, argv []string) { runHAProxy(p, argv, true) }
 
-// RunHAProxyWithNewCluster is RunHAProxy for the process that starts while the cluster is being built. That process stands for one
-// that has been running for a long time, so its first checks, which come before the API servers are up, count like any others.
+// RunHAProxyWithNewCluster is RunHAProxy for the process that starts while the cluster is being built. That process represents one that
+// has been running for a long time. Its first health checks run before the API servers are up, so a failed first check does not mark a
+// server DOWN at once; the "fall" threshold applies.
 func RunHAProxyWithNewCluster(p *hardware.Process, argv []string) { runHAProxy(p, argv, false) }
 
 func runHAProxy(p *hardware.Process, argv []string, trustsFirstCheck bool) {

@@ -80,8 +80,8 @@ func (s *proxySession) retry(failed *server) {
 	}
 }
 
-// retryDelay returns HAProxy's turn-around time, which applies if a retry is likely to go to the same server (configuration manual,
-// "retries"). In measurements of HAProxy 2.6.12, there is none after a timeout.
+// retryDelay returns the pause before a failed connection is retried. HAProxy calls it the turn-around time, and applies it if a retry is
+// likely to go to the same server (configuration manual, "retries"). In measurements of HAProxy 2.6.12, there is none after a timeout.
 func (s *proxySession) retryDelay(err error) time.Duration {
 	b := s.balancer
 	if !b.pausesBeforeRetry || errors.Is(err, hardware.ErrDialTimeout) {

@@ -147,7 +147,7 @@ func (c *Config) applyEnvVariable(name, value string) (known bool, err error) {
 		length(&c.Election.RetryPeriod, time.Second)
 	case "vip_arpRate":
 		length(&c.gratuitousARPInterval, time.Millisecond)
-		if c.gratuitousARPInterval < 500*time.Millisecond { // too low for pkg/arp, NewManager
+		if c.gratuitousARPInterval < 500*time.Millisecond { // kube-vip then uses the default (pkg/arp NewManager)
 			c.gratuitousARPInterval = DefaultConfig().gratuitousARPInterval
 		}
 	case "backend_health_check_interval":

@@ -104,8 +104,8 @@ func (i *instance) lookupHostsFile(name string) string {
 	return name
 }
 
-// takeVIPAsLeader takes the VIP after the instance has won the leader election. Only the next tick announces it
-// (pkg/cluster/service.go, StartVipService; pkg/arp/arp.go, StartAdvertisement).
+// takeVIPAsLeader takes the VIP after the instance has won the leader election. The gratuitous ARP is not sent until the next tick of the
+// ARP ticker (pkg/cluster/service.go, StartVipService; pkg/arp/arp.go, StartAdvertisement).
 func (i *instance) takeVIPAsLeader(proc *sim.Proc) {
 	m := i.process.Machine()
 	i.log("INFO New leader leader=%s", i.elector.Identity)

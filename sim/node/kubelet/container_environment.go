@@ -23,8 +23,9 @@ import (
 // (third_party/forked/golang/expansion), /etc/hosts and /etc/resolv.conf. Leaves out: the
 // kubelet's clusterDomain setting.
 
-// configMapOrSecretData returns the data of a ConfigMap or Secret in the kubelet's cache. Once the object is deleted, an optional
-// reference yields nothing. Any other yields the last version, because a volume that cannot be updated keeps its files.
+// configMapOrSecretData returns the data of a ConfigMap or Secret in the kubelet's cache. If the object has been deleted, it returns no
+// data for an optional reference. For a required one it returns the last known data, because a volume that cannot be updated keeps its
+// files.
 func (kl *Kubelet) configMapOrSecretData(key configMapOrSecretKey, optional *bool) map[string]string {
 	held := kl.configMapSecretCache[key]
 	data := map[string]string{}

@@ -43,7 +43,7 @@ type nodeStatusUpdater struct {
 	random              *sim.RandomStream
 	registered          bool
 	cachedNode          *corev1.Node // the Node as last seen by the watch
-	mirrorPodsTriggered bool         // the first sight of the Node has triggered the creation of mirror pods
+	mirrorPodsTriggered bool         // the watch has seen the Node and triggered the creation of mirror pods
 	lastUpToDateNode    *corev1.Node // the cached Node that was last found to need no update
 	lastNotReadyMessage string       // the not-ready message at the time of that check
 	lastReport          sim.Time

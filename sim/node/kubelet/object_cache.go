@@ -26,8 +26,9 @@ const (
 	minWatchIdleTime     = time.Minute // minIdleTime
 )
 
-// firstReadTimeout replaces objectSyncTimeout at a pod's first use of an object. A heuristic: the real kubelet has watched all of a
-// pod's objects since before it needs them, so a slow API server must not cause old values or one failed sync for each object.
+// firstReadTimeout replaces objectSyncTimeout at a pod's first use of an object. A heuristic: the real kubelet starts watching all of a
+// pod's objects before it needs them, whereas ksim fetches each on demand. With the short timeout, a slow API server would cause stale
+// values, or one failed sync per object.
 const firstReadTimeout = 10 * time.Second
 
 // configMapOrSecretKey identifies a ConfigMap or a Secret.
@@ -137,8 +138,8 @@ func (r *objectReader) needsFetch(key configMapOrSecretKey, dataKey string) bool
 	return true
 }
 
-// fetch updates an object's entry in the cache, or creates it. If the API server is slow, it goes on in the background, as a
-// watch would.
+// fetch updates an object's entry in the cache, or creates it. If the request times out, it is repeated in the background, so that the
+// entry is updated later, as it would be by a watch.
 func (r *objectReader) fetch(key configMapOrSecretKey) {
 	kl := r.kubelet
 	r.fetched = append(r.fetched, key)

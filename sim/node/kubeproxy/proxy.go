@@ -93,8 +93,8 @@ func Main(p *hardware.Process, argv []string, options Options) {
 	x.endpoints.Start()
 }
 
-// waitForAPIServer keeps the health port closed while the real kube-proxy would be trying to read its Node. To save a request
-// per node, the first list that arrives stands in for the Node.
+// waitForAPIServer starts the wait during which the real kube-proxy tries to read its Node and keeps its health port closed. To save a
+// request per node, ksim does not read the Node: the wait ends when an informer receives its first list.
 func (x *proxy) waitForAPIServer() {
 	if x.options.Release.ProxyWaitsForNode {
 		x.process.Log(logMessage("Waiting for caches to sync"))

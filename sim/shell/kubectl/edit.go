@@ -71,7 +71,7 @@ func (k *kubectl) editObjects(header string, shown map[string]any, save func(tex
 	return nil
 }
 
-// editPatchError is the failure of the request that saves an edited object, for another reason than invalid content.
+// editPatchError reports that the request to save an edited object failed for a reason other than invalid content.
 type editPatchError struct {
 	object *resourceInfo
 	cause  error

@@ -283,8 +283,8 @@ func ParseSignal(name string) (sig hardware.Signal, ok bool) {
 	return sig, false
 }
 
-// SendSignal sends a signal that ParseSignal knows. INT arrives as TERM, and so does HUP unless the process handles it. That
-// gives a notice, except for the programs of Kubernetes and etcd, which all three signals end.
+// SendSignal sends a signal that ParseSignal knows. SIGINT is delivered as SIGTERM, and so is SIGHUP unless the process has a handler for
+// it. This substitution is reported as unmodeled, except for Kubernetes components and etcd, which exit on all three signals.
 func SendSignal(p *hardware.Process, name string) {
 	if name == "1" || strings.HasSuffix(name, "HUP") {
 		if wait := p.StartupWait(); wait > 0 {

@@ -177,8 +177,8 @@ func (e *wordExpander) rewriteOperand(exp *syntax.ParamExp) *syntax.Word {
 	return e.rewriteWord(exp.Exp.Word)
 }
 
-// deferPattern returns a word that yields the pattern of exp. The pattern is expanded only after what precedes it, as in ${y:=a}${x#$y},
-// and not at all if the variable is empty.
+// deferPattern returns a word that expands to the pattern of exp, such as $y in ${x#$y}. The pattern is expanded lazily, so that it sees
+// earlier assignments in the same word, as in ${y:=a}${x#$y}. It is not expanded at all if x is empty.
 func (e *wordExpander) deferPattern(exp syntax.ParamExp) *syntax.Word {
 	hidden := e.storeResult(stringVariable(""), nil)
 	if e.patterns == nil {

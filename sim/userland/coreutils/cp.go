@@ -8,14 +8,14 @@ import (
 	"ksim/sim/hardware"
 )
 
-// copier is one call of cp. Its methods take names as the program sees them, and return an exit status. Each name is resolved on its
-// own, because in a container any entry of a directory may be a mount point.
+// copier holds the state of one invocation of cp. Its methods take paths as the program sees them, and return an exit status. Each path is
+// mapped to the machine's disk separately, because in a container any directory entry may be a mount point.
 type copier struct {
 	*programCall
 	disk                             *hardware.Disk
 	recursive, preserve, followLinks bool
-	force, keep, update, ask         bool
-	verbose                          bool
+	force, noClobber, update         bool
+	interactive, verbose             bool
 }
 
 func cp(call *programCall) int {
@@ -25,9 +25,9 @@ func cp(call *programCall) int {
 	o.BoolVarP(&c.recursive, "Recursive", "R", false, "")
 	o.BoolVarP(&c.preserve, "preserve", "p", false, "")
 	o.BoolVarP(&c.force, "force", "f", false, "")
-	o.BoolVarP(&c.keep, "no-clobber", "n", false, "")
+	o.BoolVarP(&c.noClobber, "no-clobber", "n", false, "")
 	o.BoolVarP(&c.update, "update", "u", false, "")
-	o.BoolVarP(&c.ask, "interactive", "i", false, "")
+	o.BoolVarP(&c.interactive, "interactive", "i", false, "")
 	o.BoolVarP(&c.verbose, "verbose", "v", false, "")
 	archive := o.defineBool("a", "archive")
 	dereference, noDereference := o.defineBool("L", "dereference"), o.defineBool("P", "no-dereference")
@@ -42,7 +42,7 @@ func cp(call *programCall) int {
 	status := 0
 	for _, name := range from {
 		target := destinationName(call, name, to)
-		if path.Base(name) == ".." { // as with ".", what is in the directory is copied
+		if path.Base(name) == ".." { // as with ".", the directory's contents are copied
 			target = to
 		}
 		status = max(status, c.copy(name, target))
@@ -64,11 +64,12 @@ func (c *copier) copy(from, to string) int {
 		return c.Failf(1, "cp: cannot stat '%s': No such file or directory", from)
 	case c.Env.IsDir(target):
 		return c.Failf(1, "cp: cannot overwrite directory '%s' with non-directory", to)
-	case c.keep && c.disk.Exists(target):
+	case c.noClobber && c.disk.Exists(target):
 		return 0
 	case source == target, c.disk.Resolve(source) == target, !copiesLink && c.disk.Resolve(source) == c.disk.Resolve(target):
 		return c.Failf(1, "cp: '%s' and '%s' are the same file", from, to)
-	case c.disk.Exists(target) && (c.update && c.disk.ModTime(target) >= c.disk.ModTime(source) || c.ask && !c.confirmOverwrite(to)):
+	case c.disk.Exists(target) && (c.update && c.disk.ModTime(target) >= c.disk.ModTime(source) ||
+		c.interactive && !c.confirmOverwrite(to)):
 		return 0
 	}
 	c.printIfVerbose(from, to)

@@ -26,8 +26,8 @@ func (q *PriorityQueue) MoveAllToActiveOrBackoffQueue(change fwk.ClusterChange, 
 	}
 }
 
-// CanIgnoreClusterEvents reports whether a cluster event would have no effect: no pod is unschedulable or in flight, and the
-// retry of a binding that may yet fail does not depend on an event.
+// CanIgnoreClusterEvents reports whether a cluster event would have no effect. That requires that no pod is unschedulable or in flight.
+// Without RetryOnError, the first event after a pop also matters, because it decides whether a failed binding is retried.
 func (q *PriorityQueue) CanIgnoreClusterEvents() bool {
 	return len(q.unschedulable) == 0 && len(q.inFlight) == 0 && (q.config.Features.RetryOnError || q.eventSinceLastPop)
 }

@@ -131,10 +131,10 @@ func New(config Config) *PriorityQueue {
 	return q
 }
 
-// registerPluginEvents records the events that a plugin registers for. Up to v1.31, a new node does not requeue pods that do not
-// tolerate its taints, so they depend on the taints' removal. Since v1.30, every plugin that registers for new nodes therefore
-// also gets taint changes (pkg/scheduler/scheduler.go buildQueueingHintMap). Before that, each plugin had its own list, often with
-// all node updates; NodeAddImpliesUpdates approximates those lists.
+// registerPluginEvents records the events that a plugin registers for. Up to v1.31, a new node does not requeue pods that do not tolerate
+// its taints, so such pods must be requeued when the taints are removed. Since v1.30, every plugin that registers for new nodes therefore
+// also gets taint changes (pkg/scheduler/scheduler.go buildQueueingHintMap). Before that, each plugin had its own list, often with all
+// node updates; NodeAddImpliesUpdates approximates those lists.
 func (q *PriorityQueue) registerPluginEvents(pl fwk.EnqueueExtensions) {
 	added, taints := false, false
 	for _, e := range pl.EventsToRegister() {
@@ -266,7 +266,7 @@ func (q *PriorityQueue) shouldRequeueNow(info *QueuedPodInfo) bool {
 			return true
 		}
 	}
-	// A pod is no longer in flight while it is being bound, so the loop does not see the events of that time.
+	// A pod does not count as in flight during its binding, so the loop above misses the events that occurred then.
 	return !q.config.Features.RetryOnError && q.eventSinceLastPop
 }
 
