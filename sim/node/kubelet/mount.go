@@ -94,6 +94,7 @@ func (kl *Kubelet) retryMount(p *sim.Proc, w *podWorker, m *mountOperation) {
 func (kl *Kubelet) tryMount(p *sim.Proc, w *podWorker, pod *corev1.Pod, m *mountOperation) {
 	volume, err := kl.checkVolumes(p, pod)
 	if w.terminated { // the pod has ended during an attempt in the background
+		kl.releaseConfigMapsAndSecrets(pod)
 		return
 	}
 	if err == nil {

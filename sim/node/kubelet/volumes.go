@@ -349,7 +349,10 @@ func (kl *Kubelet) refreshVolumeFiles(pod *corev1.Pod) {
 		for i := range pod.Spec.Volumes {
 			_ = reader.checkVolumeSourcesExist(&pod.Spec.Volumes[i]) // if a fetch fails, the cached object is kept
 		}
-		if w := kl.workers.get(pod.UID); w != nil && w.volumesMounted {
+		switch w := kl.workers.get(pod.UID); {
+		case w == nil || w.terminated: // the pod has ended during the reads, which have registered it in the cache again
+			kl.releaseConfigMapsAndSecrets(pod)
+		case w.volumesMounted:
 			kl.writeVolumes(pod)
 		}
 	})
