@@ -110,10 +110,9 @@ func (k *Kernel) checkInvariants() {
 	k.dirtyInvariants = k.dirtyInvariants[:0]
 }
 
-// Memoize returns the value cached under key in this simulation, calling make to create it on first use. It is meant for
-// caches that save the simulator work and are invisible to simulated code, such as decoding the same bytes only once.
-// They would be package-level variables if simulations did not run in parallel. As with context keys, key should be of
-// a type defined by the caller.
+// Memoize returns the value stored under key in this simulation, calling make to create it on first use. It is meant for values that
+// would be package-level variables if simulations did not run in parallel: mostly caches, such as one that decodes the same bytes only
+// once, and a few records that outlive processes and machines. As with context keys, key should be of a type defined by the caller.
 func (k *Kernel) Memoize(key any, make func() any) any {
 	value, ok := k.memoizedValues[key]
 	if !ok {

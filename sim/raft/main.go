@@ -291,6 +291,7 @@ func (s *Server) start(content walContent, bootstrap bool) (err error) {
 	if s.exitIfDowngraded() {
 		return nil
 	}
+	lastVersionsOf(s.kernel)[s.process.Machine().Name] = s.config.Version
 	s.peers.server = s
 	s.proposals = proposalTracker{server: s}
 	s.decodedEntries = entryCacheOf(s.kernel)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ksim/sim"
+	"ksim/sim/hardware"
 	"ksim/sim/raft/logline"
 )
 
@@ -103,4 +104,17 @@ func (s *Server) exitIfDowngraded() bool {
 	s.kernel.SetCause(s.emitTraceEvent(sim.LevelSignificant, "MemberFailed", summary))
 	s.process.Exit(1, summary)
 	return true
+}
+
+// LastVersionOn returns the version, such as 3.6.4, of the member that was last started on a machine, or "" if there was none. A member
+// that was too old for its cluster does not count.
+func LastVersionOn(m *hardware.Machine) string {
+	return lastVersionsOf(m.Datacenter().Kernel())[m.Name]
+}
+
+type lastVersionsKey struct{}
+
+// lastVersionsOf returns the results of LastVersionOn by machine name.
+func lastVersionsOf(k *sim.Kernel) map[string]string {
+	return k.Memoize(lastVersionsKey{}, func() any { return map[string]string{} }).(map[string]string)
 }

@@ -3,7 +3,6 @@ package etcdctl
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -11,9 +10,9 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
-	"ksim/sim/cluster/kubeadm/phases"
 	"ksim/sim/cluster/packages"
 	"ksim/sim/hardware"
+	"ksim/sim/raft"
 	"ksim/sim/shell/admin"
 	"ksim/sim/shell/advice"
 	"ksim/sim/userland/program"
@@ -77,11 +76,8 @@ func Programs() []*program.Program {
 	}
 }
 
-// imageVersion matches the version in the name of an image, such as 3.6.8 in registry.k8s.io/etcd:3.6.8-0.
-var imageVersion = regexp.MustCompile(`:v?(3\.\d+\.\d+)[^/]*$`)
-
-// programVersion returns the version of one of etcd's programs. If it is not installed, ksim supplies one that matches the
-// machine's etcd, or else the etcd that kubeadm would install there.
+// programVersion returns the version of one of etcd's programs. If it is not installed, ksim supplies one that matches the etcd
+// that last ran on the machine, or else that of the scenario's release.
 func programVersion(env *program.Environment, name string) string {
 	for _, name := range []string{name, "etcd"} {
 		for _, dir := range []string{packages.BinDir, packages.UsrBin} { // in the order of PATH
@@ -90,11 +86,8 @@ func programVersion(env *program.Environment, name string) string {
 			}
 		}
 	}
-	if found := imageVersion.FindStringSubmatch(phases.ReadContainer(env.Machine, "etcd").Image); found != nil {
-		return found[1]
-	}
-	if kubeadm := packages.InstalledRelease(env.Machine, "kubeadm"); kubeadm != nil {
-		return kubeadm.EtcdVersion()
+	if version := raft.LastVersionOn(env.Machine); version != "" {
+		return version
 	}
 	release, err := api.ParseRelease(admin.ClusterOf(env).Spec().KubernetesVersion)
 	sim.Assert(err == nil, "a cluster of no release: %v", err)
