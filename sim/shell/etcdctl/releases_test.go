@@ -23,7 +23,7 @@ func TestRestoreMovedFromEtcdctlToEtcdutl(t *testing.T) {
 		"v1.30": {"Deprecated: Use `etcdutl snapshot restore` instead.\n\n", true, 0},
 		"v1.36": {"Error: unknown flag: --data-dir", false, 0},
 	} {
-		r.release = release
+		r.useRelease(release)
 		stdout, stderr, exit := r.runCommand("etcdctl snapshot restore snap.db --data-dir by-ctl-" + release)
 		require.Equal(t, want.ctl, exit == 0, release)
 		require.Contains(t, stderr, want.says, release)
@@ -63,7 +63,7 @@ func TestEnvironmentVariableSelectsAPIVersion(t *testing.T) {
 		{"v1.20", "ETCDCTL_API=2 etcdctl --version", "etcdctl version: 3.4.13\nAPI version: 2\n", 0},
 		{"v1.36", "ETCDCTL_API=2 etcdctl version", "etcdctl version: 3.6.8\nAPI version: 3.6\n", 0},
 	} {
-		r.release = c.release
+		r.useRelease(c.release)
 		stdout, _, exit := r.runCommand(c.command)
 		require.Equal(t, c.says, stdout, c.command)
 		require.Equal(t, c.exit, exit, c.command)
@@ -100,7 +100,7 @@ func TestMembersRunInTheForeground(t *testing.T) {
 	_, stderr, exit = r.runCommand("etcd --data-dir taken --listen-peer-urls http://127.0.0.1:27402")
 	require.Equal(t, 1, exit)
 	require.Contains(t, stderr, "bind: address already in use")
-	r.release = "v1.13"
+	r.useRelease("v1.13")
 	_, stderr, exit = r.runCommand("ETCDCTL_API=3 etcd snapshot restore snapshot.db --data-dir /var/lib/etcd-from-backup")
 	require.Equal(t, 1, exit)
 	require.Contains(t, stderr, " E | etcdmain: error verifying flags, 'snapshot' is not a valid flag. See 'etcd --help'.\n")
@@ -109,7 +109,7 @@ func TestMembersRunInTheForeground(t *testing.T) {
 // Up to v3.3, the client waits only --dial-timeout for a connection and then reports the connection error.
 func TestOldClientsFailAfterDialTimeout(t *testing.T) {
 	r := newTestCluster(t)
-	r.release = "v1.13"
+	r.useRelease("v1.13")
 	for endpoint, want := range map[string]string{
 		"127.0.0.1:2379": "Error:  dial tcp 127.0.0.1:2379: connect: connection refused\n",
 		peerURL(1):       "Error:  context deadline exceeded\n",
@@ -150,7 +150,7 @@ func checkReleaseCases(t *testing.T, cases []releaseCase) *testCluster {
 	r.startSmallQuotaMember()
 	r.writeFile("big.txt", strings.Repeat("x", 600000))
 	for _, c := range cases {
-		r.release = c.release
+		r.useRelease(c.release)
 		stdout, stderr, exit := r.runCommand("ETCDCTL_API=3 " + c.command)
 		assert.Regexp(t, c.output, stdout+stderr, "%s: %s", c.release, c.command)
 		assert.Equal(t, c.exit, exit, "%s: %s", c.release, c.command)

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/sim"
+	"ksim/sim/api"
+	"ksim/sim/cluster/packages"
 	"ksim/sim/cluster/spec"
 	"ksim/sim/hardware"
 	"ksim/sim/raft"
@@ -72,6 +74,14 @@ func (r *testCluster) Spec() *spec.ClusterSpec {
 }
 func (r *testCluster) Machine(name string) *hardware.Machine {
 	return r.machine.Datacenter().Machine(name)
+}
+
+// useRelease installs the etcd programs of a Kubernetes release. The running members keep their version.
+func (r *testCluster) useRelease(name string) {
+	release, err := api.ParseRelease(name)
+	require.NoError(r.t, err)
+	r.release = name
+	packages.InstallBinaries(r.machine, release, "etcd")
 }
 
 func (r *testCluster) sleep(d time.Duration) {
