@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"slices"
 	"testing"
 	"time"
 
@@ -229,9 +230,11 @@ func TestMaintenance(t *testing.T) {
 	assert.Equal(t, []string{"data/redis"}, p.Stages[2].Budgets)
 	assert.Contains(t, p.First, "kubectl scale statefulset redis -n data --replicas 4")
 	assert.Equal(t, []string{"kubectl scale statefulset redis -n data --replicas 3"}, p.Last)
-	require.Len(t, p.Stages[0].RedundancyGaps, 1)
-	assert.Equal(t, "etcd", p.Stages[0].RedundancyGaps[0].Workload)
-	assert.InDelta(t, 140, p.Stages[0].RedundancyGaps[0].To-p.Stages[0].RedundancyGaps[0].From, 10)
+	// There may be other gaps, because a kubelet that was connected to this API server can miss its heartbeats.
+	gaps := p.Stages[0].RedundancyGaps
+	etcd := slices.IndexFunc(gaps, func(gap whatif.RedundancyGap) bool { return gap.Workload == "etcd" })
+	require.GreaterOrEqual(t, etcd, 0, gaps)
+	assert.InDelta(t, 140, gaps[etcd].To-gaps[etcd].From, 10)
 	var tight []string
 	for _, e := range p.Stages[1].RedundancyGaps {
 		tight = append(tight, e.Workload)

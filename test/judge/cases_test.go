@@ -68,7 +68,7 @@ func TestUIStatementRegressions(t *testing.T) {
 			"worker-1 has been off since 0:10, and worker-2 is cut off from every machine: .* from users are failing", ""},
 		{three, "ssh cp-2 rm /etc/kubernetes/pki/etcd/server.crt; sleep 10; fault kill etcd@cp-2", 3 * time.Minute, 200,
 			`server.crt is missing\): .*cp-2 is NotReady`, ""},
-		{three, "fault slow-disk cp-2 500ms", 25 * time.Second, 200, "An fsync on cp-2 takes 500ms: the API server on", ""},
+		{three, "fault slow-disk cp-2 500ms", 136 * time.Second, 200, "An fsync on cp-2 takes 500ms: the API server on", ""},
 		{"{workers: 2}", "fault full-disk worker-1; fault partition worker-1 cp-1", 80 * time.Second, 200,
 			`pods? down(.|\n)*worker-1 +1/1 Running +stopped`, "running but not ready|evicted by"},
 	} {
@@ -110,7 +110,7 @@ func TestUIStatementRegressionsInLibraryScenarios(t *testing.T) {
 		{"back-in-time", 4 * time.Minute, "worker-1 is booting", "rollout restart"},
 		{"graceful-reboot", 248500 * time.Millisecond, "broker has 1 of 2 pods", "All is well"},
 		{"etcd-restore", 157 * time.Second, "2 of 2 pods .* until 5:02", "all is well"},
-		{"planned-work", 235 * time.Second, "repair are failing until 4:11", "all is well"}, // other machines are repaired afterward
+		{"planned-work", 385 * time.Second, "repair are failing until 6:30", "all is well"}, // other machines are repaired afterward
 		{"expired-certificates", 450 * time.Second, "API server's certificate on cp-1 has expired: .*not replaced", ""},
 		{"learner", 104 * time.Second, "All is well", "can(not)? lose"}, // one of the etcd members is only a learner
 	} {

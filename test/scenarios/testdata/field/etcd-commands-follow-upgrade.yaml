@@ -10,7 +10,7 @@ steps:
       apt-get install -y --allow-change-held-packages 'kubeadm=1.34.*'
   - name: a newer kubeadm changes nothing, even without a manifest
     on: cp-1
-    run: mv /etc/kubernetes/manifests/etcd.yaml .; etcd --version; mv etcd.yaml /etc/kubernetes/manifests
+    run: mv /etc/kubernetes/manifests/etcd.yaml .; etcd --version; mv etcd.yaml /etc/kubernetes/manifests; sleep 60
     output: 'etcd Version: 3\.5'
   - {on: cp-1, run: "kubeadm upgrade apply -y v1.34.0; etcdutl version", output: 'etcdutl version: 3\.6'}
   - {on: cp-1, run: "mv /etc/kubernetes/manifests/etcd.yaml .; etcd --version", output: 'etcd Version: 3\.6'}
