@@ -30,7 +30,7 @@ func TestSuggestedFixRepairsCluster(t *testing.T) {
 			"kubectl uncordon worker-1 worker-2 worker-3", false},
 		{"", "ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root/", "1m",
 			"ssh cp-1 mv /root/kube-apiserver.yaml /etc/kubernetes/manifests/", false},
-		{"no-space@4:00", "", "", "etcdctl alarm disarm", false},
+		{"no-space@4:00", "kubectl delete configmap report-1 report-2 report-3", "5s", "etcdctl alarm disarm", false},
 		{"expired-certificates@7:30", "", "", "kubeadm certs renew all", false},
 		{"", "kubectl create pdb web --selector app=web --min-available 3; kubectl drain worker-1 --ignore-daemonsets", "20s",
 			"kubectl scale deployment web --replicas=4", true},

@@ -67,7 +67,7 @@ func screenText(screen tcell.SimulationScreen) string {
 func newPlaygroundSession(t *testing.T) *session.Session {
 	s, err := scenario.Parse(scenario.Source{Name: "playground", Data: []byte(scenarioText("playground"))})
 	require.NoError(t, err)
-	f, err := session.New(s, session.Options{Seed: *s.Seed, ScenarioName: "playground"})
+	f, err := session.New(s, session.Options{Seed: 1, ScenarioName: "playground"})
 	require.NoError(t, err)
 	t.Cleanup(f.Close)
 	return f
@@ -205,7 +205,7 @@ func TestRewindKeepsPreviousAttempt(t *testing.T) {
 	assert.Contains(t, press("t"), "worker-1 is off")
 	assert.Equal(t, 6*time.Minute+30*time.Second, f.Now())
 	assert.Contains(t, press("t"), "5/5")
-	assert.Equal(t, "playground@1:00?seed=7&do=0:0.002 kubectl scale deployment web --replicas 5", f.ShareLink(time.Minute))
+	assert.Equal(t, "playground@1:00?seed=1&do=0:0.002 kubectl scale deployment web --replicas 5", f.ShareLink(time.Minute))
 
 	assert.Contains(t, press("$", "kubectl get po", "tab", "tab"), "poddisruptionbudgets")
 	press("esc", "$", "kubectl get pods -w", "enter")
@@ -328,19 +328,19 @@ func TestStatusLineShowsRootCause(t *testing.T) {
 		// All requests fail now, but only some do in the last seconds before 10:10.
 		{"fault crash cp-2; fault pause haproxy@lb-1 --for 10m", "2:00",
 			"haproxy on lb-1 is paused until 10:00: requests from writes are failing until 10:09, 3 pods are running but not " +
-				"ready until 10:05."},
+				"ready until 10:00."},
 		{"fault full-disk cp-2", "0:20",
-			"The disk on cp-2 is full: etcd has 2 of 3 members and cannot lose another. Press a: fault heal (all is well in 0:24)."},
-		{"ssh worker-1 systemctl stop kubelet", "0:20", "kubelet on worker-1 is stopped. At 0:43 worker-1 becomes " +
+			"The disk on cp-2 is full: etcd has 2 of 3 members and cannot lose another. Press a: fault heal (all is well in 0:20)."},
+		{"ssh worker-1 systemctl stop kubelet", "0:20", "kubelet on worker-1 is stopped. At 0:51 worker-1 becomes " +
 			"NotReady. Press a: ssh worker-1 systemctl start kubelet (all is well immediately)."},
 		{"ssh worker-1 systemctl stop kubelet", "1:10",
-			"kubelet on worker-1 is stopped: 1 pod is running but not ready until 5:44. Press a: ssh worker-1 systemctl " +
+			"kubelet on worker-1 is stopped: 1 pod is running but not ready until 5:52. Press a: ssh worker-1 systemctl " +
 				"start kubelet (all is well in 0:01)."},
 		{"fault crash worker-1; fault crash lb-1", "0:20",
-			"lb-1 and worker-1 are off: 35% of requests from users are failing, all requests from writes are failing, 1 pod down. " +
+			"lb-1 and worker-1 are off: 26% of requests from users are failing, all requests from writes are failing, 1 pod down. " +
 				"Press a: fault start worker-1 lb-1."},
 		{"fault crash cp-1; fault start cp-1", "0:10",
-			"cp-1 is booting until 0:22: etcd has 2 of 3 members and cannot lose another."},
+			"cp-1 is booting until 0:29: etcd has 2 of 3 members and cannot lose another."},
 		{"kubectl delete service web", "0:20", "All requests from users are failing: no such Service."},
 	} {
 		if i%6 > 0 && !thorough.FullSuiteEnabled() {

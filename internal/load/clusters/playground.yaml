@@ -1,8 +1,6 @@
 ksim: 1
 name: playground
 title: A small cluster to break
-# With this seed, every kube-proxy knows all three pods at 0:00, when a learner is likely to break something.
-seed: 7
 cluster: {topology: stacked, controlPlanes: 3, workers: 3, zones: [a, b, c]}
 manifests:
   - |

@@ -60,9 +60,9 @@ func (r *ScenarioRun) writeFiles() error {
 	return nil
 }
 
-// Prepare advances the run to time zero of the scenario: the cluster is ready, the manifests are applied, and each of
-// their pods is running or unschedulable. It waits for those pods as long as they make progress; MissingPods returns
-// the ones that it has given up on.
+// Prepare advances the run to time zero of the scenario: the cluster is ready, the manifests are applied, each of
+// their pods is running or unschedulable, and Services route to the ready ones. It waits for those pods as long as they make
+// progress; MissingPods returns the ones that it has given up on.
 func (r *ScenarioRun) Prepare() error {
 	r.Start = sim.Time(1 << 62) // placeholder until time zero is known, so that all earlier times are negative
 	r.awaited = awaitedObjects{}
@@ -95,7 +95,7 @@ func (r *ScenarioRun) Prepare() error {
 			return err
 		}
 	}
-	if err := r.finishFastStart(); err != nil {
+	if err := r.letComponentsCatchUp(); err != nil {
 		return err
 	}
 	if late, err := r.runUntilConfiguredStart(); err != nil {
@@ -116,6 +116,15 @@ func (r *ScenarioRun) Prepare() error {
 	r.beginPhase()
 	r.replayClientMessages(r.Scenario.Messages)
 	return nil
+}
+
+// letComponentsCatchUp waits until the controllers and kube-proxies have reacted to the pods that have started. The fast start ends
+// with a longer wait, which includes that.
+func (r *ScenarioRun) letComponentsCatchUp() error {
+	if r.isFastStartOn() {
+		return r.finishFastStart()
+	}
+	return r.waitUntilPodsAreKnown()
 }
 
 // waitUntilReady runs the simulation until missing returns an empty list. It returns a *ClusterNotReadyError if that takes longer

@@ -33,11 +33,8 @@ func (r *ScenarioRun) useFastStartIfClusterIsLarge() {
 
 func (r *ScenarioRun) isFastStartOn() bool { return controlplane.SettlingOf(r.Kernel).On }
 
-// finishFastStart turns off the fast start, after all components have caught up with the pods. It does nothing if the fast start is off.
+// finishFastStart turns off the fast start, after all components have caught up with the pods.
 func (r *ScenarioRun) finishFastStart() error {
-	if !r.isFastStartOn() {
-		return nil
-	}
 	if err := r.awaitBatchedUpdates(); err != nil {
 		return err
 	}

@@ -63,8 +63,8 @@ type ProbeOutcome struct {
 // probeUser is the user that API probes authenticate as. Like the admin kubeconfig, it has full access.
 const probeUser = "kubernetes-admin"
 
-// serviceProbeDelay is how long after time zero Service probes start. A heuristic: pods are running at time zero, but
-// their readiness takes up to 1.5s to propagate through EndpointSlices to kube-proxy.
+// serviceProbeDelay is how long after time zero Service probes start. A heuristic: a pod that has just started
+// may pass its first readiness probe only after time zero, and that takes up to 1.5s to reach kube-proxy.
 const serviceProbeDelay = 2 * time.Second
 
 // startProbes starts all of the scenario's probes at time zero.

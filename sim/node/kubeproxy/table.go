@@ -5,7 +5,10 @@ import (
 	"strconv"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"ksim/sim"
+	"ksim/sim/api"
 	"ksim/sim/hardware"
 )
 
@@ -103,6 +106,24 @@ func (t *RuleTable) Lookup(address string) (Rule, bool) {
 func (t *RuleTable) LastSync() sim.Time {
 	t.update()
 	return t.lastSync
+}
+
+// IsWaitingFor reports whether a kube-proxy is running whose rules do not yet include this version of an object. The object is a
+// Service, or the kind of endpoints that the proxy watches.
+func (t *RuleTable) IsWaitingFor(object api.Object) bool {
+	t.update()
+	if t.writer == nil {
+		return false
+	}
+	if !t.rules.exists() {
+		return true
+	}
+	snapshot := t.rules.endpoints
+	if _, isService := object.(*corev1.Service); isService {
+		snapshot = t.rules.services
+	}
+	known := snapshot.Get(api.KeyOf(object))
+	return known == nil || api.EtcdRevisionOf(known) < api.EtcdRevisionOf(object)
 }
 
 // Translate applies the rules to a new connection that starts on this machine or enters the cluster through it. source is the
