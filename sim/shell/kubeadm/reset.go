@@ -1,10 +1,8 @@
 package kubeadm
 
 import (
+	"errors"
 	"fmt"
-
-	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/yaml"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -171,12 +169,11 @@ func (r *invocation) resetEtcd(cluster *config.ClusterConfiguration) {
 
 // etcdDataDirFromManifest returns the host path of the etcd-data volume in etcd's manifest, or "" if kubeadm cannot tell.
 func (r *invocation) etcdDataDirFromManifest() string {
-	text, err := r.Env.Machine.Disk().ReadFile(manifestDir + "etcd.yaml")
-	if err != nil && r.version.Kubeadm.ResetAssumesEtcdDataDir {
+	pod, err := phases.ReadPod(r.Env.Machine, etcdComponentName)
+	if errors.Is(err, hardware.ErrNotExist) && r.version.Kubeadm.ResetAssumesEtcdDataDir {
 		return phases.EtcdDataDir
 	}
-	var pod corev1.Pod
-	if err != nil || yaml.Unmarshal(text, &pod) != nil {
+	if err != nil {
 		return ""
 	}
 	for _, volume := range pod.Spec.Volumes {

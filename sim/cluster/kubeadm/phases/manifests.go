@@ -1,6 +1,7 @@
 package phases
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -45,11 +46,25 @@ const probePortName = "probe-port"
 // Path returns the path of the pod's manifest in the kubelet's static pod directory.
 func (s *StaticPod) Path() string { return ManifestDir + "/" + s.Component + ".yaml" }
 
+// ReadPod returns the Pod in a component's manifest on a machine, with the errors of kubeadm's ReadStaticPodFromDisk. The error wraps
+// hardware.ErrNotExist if the file is missing.
+func ReadPod(m *hardware.Machine, component string) (*corev1.Pod, error) {
+	path := ManifestDir + "/" + component + ".yaml"
+	text, err := m.Disk().ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("failed to read manifest for %q: open %[1]s: %w", path, err)
+	}
+	pod := &corev1.Pod{}
+	if err := yaml.Unmarshal(text, pod); err != nil {
+		return nil, fmt.Errorf("failed to unmarshal manifest for %q: %w", path, err)
+	}
+	return pod, nil
+}
+
 // ReadContainer returns the first container in a component's manifest on a machine. It is empty if the file is missing or invalid.
 func ReadContainer(m *hardware.Machine, component string) corev1.Container {
-	var pod corev1.Pod
-	text, err := m.Disk().ReadFile(ManifestDir + "/" + component + ".yaml")
-	if err != nil || yaml.Unmarshal(text, &pod) != nil || len(pod.Spec.Containers) == 0 {
+	pod, err := ReadPod(m, component)
+	if err != nil || len(pod.Spec.Containers) == 0 {
 		return corev1.Container{}
 	}
 	return pod.Spec.Containers[0]
