@@ -119,6 +119,7 @@ type KubeadmBehavior struct {
 	PlanChecksAllAPIServers     bool
 	UpgradeRenewsCerts          bool // an upgrade renews the certificates
 	UpgradeComparesEtcdManifest bool // etcd is upgraded when its manifest changes but its version does not
+	UpgradeParsesManifests      bool // an upgrade compares the Pods in two manifests, not their text
 	// etcd is restarted even if its manifest is unchanged, because its certificates are renewed with the API server's
 	UpgradeRestartsEtcd   bool
 	BacksUpKubeletConfig  bool              // an upgrade backs up the kubelet's configuration file
@@ -327,8 +328,11 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		PlanChecksAllAPIServers:     minor >= 30,
 		UpgradeRenewsCerts:          minor >= 15,
 		UpgradeComparesEtcdManifest: minor >= 20,
-		UpgradeRestartsEtcd:         minor >= 31,
-		BacksUpKubeletConfig:        minor >= 26,
+		// Source: kubernetes/kubernetes#118069 and its backports.
+		UpgradeParsesManifests: minor >= 28 || minor == 27 && patch >= 3 || minor == 26 && patch >= 6 || minor == 25 && patch >= 11 ||
+			minor == 24 && patch >= 15,
+		UpgradeRestartsEtcd:  minor >= 31,
+		BacksUpKubeletConfig: minor >= 26,
 		// Source: WriteKubeletConfigFiles in cmd/kubeadm/app/phases/upgrade/postupgrade.go, v1.34.
 		MovesCRIEndpoint: 34 <= minor && minor <= 36,
 		// Source: cmd/kubeadm/app/cmd/phases/upgrade/postupgrade.go in v1.35 and v1.36.

@@ -1,9 +1,11 @@
 package kubeadm
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"path"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
 
 	"ksim/sim"
 	"ksim/sim/api"
@@ -69,7 +72,8 @@ func (u *upgrade) upgradeStaticPods() error {
 	}
 	for _, pod := range pods {
 		if pod.Component == apiServerComponentName {
-			s.apiServerManifestChanges = u.version.Kubeadm.UpgradeRestartsEtcd && !s.isManifestUnchanged(pod)
+			unchanged, _ := s.isManifestUnchanged(pod) // upgradeComponent reports the error
+			s.apiServerManifestChanges = u.version.Kubeadm.UpgradeRestartsEtcd && !unchanged
 		}
 	}
 	for _, pod := range pods {
@@ -119,10 +123,26 @@ func (u *upgrade) newManifestUpgrader() *manifestUpgrader {
 	return s
 }
 
-// isManifestUnchanged reports whether the manifest on disk already equals the pod's new one.
-func (s *manifestUpgrader) isManifestUnchanged(pod *phases.StaticPod) bool {
-	current, _ := s.Env.Machine.Disk().ReadFile(pod.Path())
-	return string(current) == string(pod.Manifest().Generate())
+// isManifestUnchanged reports whether the manifest on disk already equals the pod's new one (ManifestFilesAreEqual). It fails if
+// the manifest on disk cannot be read.
+func (s *manifestUpgrader) isManifestUnchanged(pod *phases.StaticPod) (bool, error) {
+	wantedText := pod.Manifest().Generate()
+	if !s.version.Kubeadm.UpgradeParsesManifests {
+		current, err := s.Env.Machine.Disk().ReadFile(pod.Path())
+		if err != nil {
+			return false, fmt.Errorf("open %s: %w", pod.Path(), err)
+		}
+		return bytes.Equal(current, wantedText), nil
+	}
+	current, err := phases.ReadPod(s.Env.Machine, pod.Component)
+	if err != nil {
+		return false, err
+	}
+	wanted := &corev1.Pod{}
+	if err := yaml.Unmarshal(wantedText, wanted); err != nil {
+		return false, err
+	}
+	return reflect.DeepEqual(current, wanted), nil
 }
 
 // upgradeComponent upgrades one static pod, like kubeadm's function of the same name.
@@ -131,7 +151,10 @@ func (s *manifestUpgrader) upgradeComponent(pod *phases.StaticPod) error {
 	path := pod.Path()
 	disk := s.Env.Machine.Disk()
 	s.Printf("[upgrade/staticpods] Preparing for %q upgrade\n", name)
-	equal := s.isManifestUnchanged(pod)
+	equal, err := s.isManifestUnchanged(pod)
+	if err != nil {
+		return err // upstream does not roll back here either
+	}
 	if equal && !(name == etcdComponentName && s.apiServerManifestChanges) {
 		s.Printf("[upgrade/staticpods] Current and new manifests of %s are equal, skipping upgrade\n", name)
 		return nil
