@@ -146,18 +146,19 @@ type KubeadmBehavior struct {
 	SaysStartingKubelet      bool // kubeadm init says "Starting the kubelet", not "Activating the kubelet service"
 	KubeletCheckNamesURL     bool // kubeadm init names the URL at which it checks the kubelet
 	// messages are tagged [upload-config] and [bootstrap-token], not [uploadconfig] and [bootstraptoken]
-	HyphenatedTags           bool
-	CapitalizedMessages      bool             // the messages about storing and creating ConfigMaps begin with a capital
-	CapitalizedRBACMessages  bool             // the messages about the RBAC rules of bootstrap tokens begin with a capital
-	ReportsGetNodesRule      bool             // kubeadm init reports the RBAC rule that lets bootstrap tokens get Nodes
-	RoleLabelsMessage        RoleLabelsFormat // how the mark-control-plane phase names the labels
-	SuccessSaysMaster        bool             // kubeadm init ends by calling the node a master, and shows only how to join workers
-	RootKubeconfigHint       bool             // kubeadm init tells root to export KUBECONFIG
-	JoinHintSaysNodes        bool             // the hint on joining says "control-plane nodes", not "the control-plane node"
-	DownloadCertsNamesFolder bool             // the download-certs phase says where it saves the certificates
-	ResetWarningUsesKlog     bool             // kubeadm reset logs its warning in klog format, and not to standard output
-	UpgradeConfigTag         string           // the tag of an upgrade's configuration errors
-	PrepullsByComponent      bool             // an upgrade names the components whose images it prepulls, and reports success
+	HyphenatedTags              bool
+	CapitalizedMessages         bool             // the messages about storing and creating ConfigMaps begin with a capital
+	CapitalizedRBACMessages     bool             // the messages about the RBAC rules of bootstrap tokens begin with a capital
+	ReportsGetNodesRule         bool             // kubeadm init reports the RBAC rule that lets bootstrap tokens get Nodes
+	RoleLabelsMessage           RoleLabelsFormat // how the mark-control-plane phase names the labels
+	SuccessSaysMaster           bool             // kubeadm init ends by calling the node a master, and shows only how to join workers
+	RootKubeconfigHint          bool             // kubeadm init tells root to export KUBECONFIG
+	JoinHintSaysNodes           bool             // the hint on joining says "control-plane nodes", not "the control-plane node"
+	DownloadCertsNamesFolder    bool             // the download-certs phase says where it saves the certificates
+	ResetWarningUsesKlog        bool             // kubeadm reset logs its warning in klog format, and not to standard output
+	UpgradeConfigTag            string           // the tag of an upgrade's configuration errors
+	EtcdBackupErrorQuotesOutput bool             // the error of the etcd backup before an upgrade includes the output of cp
+	PrepullsByComponent         bool             // an upgrade names the components whose images it prepulls, and reports success
 	// an upgrade says "Moving new manifest" and how long a restart can take, not "Moved new manifest"
 	SaysMovingManifest        bool
 	WarningNamesKubeDNS       bool // the warning about a missing DNS add-on also names kube-dns
@@ -371,15 +372,16 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		DownloadCertsNamesFolder: minor >= 20,
 		ResetWarningUsesKlog:     minor >= 24,
 		// Source: enforceRequirements in cmd/kubeadm/app/cmd/upgrade/common.go.
-		UpgradeConfigTag:          valueForMinor(minor, "upgrade/config", valueSinceMinor(30, "upgrade/init config")),
-		PrepullsByComponent:       minor <= 14,
-		SaysMovingManifest:        minor >= 31,
-		WarningNamesKubeDNS:       minor <= 20,
-		PlanSaysUpToDate:          minor <= 18,
-		PlanListsComponentConfigs: minor >= 19,
-		PlanUsesProgramNames:      minor >= 20,
-		PlanSaysTarget:            minor >= 21,
-		PlanListsNodes:            minor >= 31,
+		UpgradeConfigTag:            valueForMinor(minor, "upgrade/config", valueSinceMinor(30, "upgrade/init config")),
+		EtcdBackupErrorQuotesOutput: minor >= 27,
+		PrepullsByComponent:         minor <= 14,
+		SaysMovingManifest:          minor >= 31,
+		WarningNamesKubeDNS:         minor <= 20,
+		PlanSaysUpToDate:            minor <= 18,
+		PlanListsComponentConfigs:   minor >= 19,
+		PlanUsesProgramNames:        minor >= 20,
+		PlanSaysTarget:              minor >= 21,
+		PlanListsNodes:              minor >= 31,
 	}
 }
 

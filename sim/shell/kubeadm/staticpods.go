@@ -7,12 +7,12 @@ import (
 	"path"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilversion "k8s.io/apimachinery/pkg/util/version"
 	"sigs.k8s.io/yaml"
 
 	"ksim/sim"
@@ -207,16 +207,23 @@ func (s *manifestUpgrader) upgradeEtcd(pod *phases.StaticPod, members *etcd.Clie
 	if err := members.CheckHealth(); err != nil {
 		return fmt.Errorf("etcd cluster is not healthy: %w", err)
 	}
-	disk := s.Env.Machine.Disk()
-	// kubeadm runs cp -r into an existing directory, hence the subdirectory
-	if err := disk.CopyDir(disk, s.etcdDataDir, s.etcdBackup+"/etcd"); err != nil {
-		return fmt.Errorf("failed to back up etcd data: %w", err)
+	if err := s.backUpEtcdData(); err != nil {
+		return err
 	}
-	installed := s.installedEtcdVersion()
-	switch order := compareVersions(pod.ImageTag(), installed); {
+	desired, err := utilversion.ParseSemantic(tagToVersion(pod.ImageTag()))
+	if err != nil {
+		return fmt.Errorf("failed to parse tag %q as a semantic version: %w", pod.ImageTag(), err)
+	}
+	installed, err := s.installedEtcdVersion()
+	if err != nil {
+		return fmt.Errorf("failed to retrieve the current etcd version: %w", err)
+	}
+	switch order, err := desired.Compare(installed); {
+	case err != nil:
+		return fmt.Errorf("failed comparing the current etcd version %q to the desired one %q: %w", installed, desired, err)
 	case order < 0:
 		s.Printf("[upgrade/etcd] Non fatal issue encountered during upgrade: the desired etcd version %q is older than the "+
-			"currently installed %q. Skipping etcd upgrade\n", pod.ImageTag(), installed)
+			"currently installed %q. Skipping etcd upgrade\n", desired, installed)
 		return nil
 	case order == 0 && !s.version.Kubeadm.UpgradeComparesEtcdManifest:
 		return nil
@@ -264,25 +271,36 @@ const (
 	etcdHealthRetryInterval = 15 * time.Second
 )
 
-// installedEtcdVersion returns the image tag in etcd's manifest.
-func (s *manifestUpgrader) installedEtcdVersion() string {
-	text, _ := s.Env.Machine.Disk().ReadFile(manifestDir + "etcd.yaml")
-	_, after, _ := strings.Cut(string(text), "image: ")
-	image, _, _ := strings.Cut(after, "\n")
-	return image[strings.LastIndex(image, ":")+1:]
+// backUpEtcdData copies the data directory that the cluster's configuration names, even if etcd's manifest names another.
+func (s *manifestUpgrader) backUpEtcdData() error {
+	disk := s.Env.Machine.Disk()
+	if !disk.Exists(s.etcdDataDir) {
+		if !s.version.Kubeadm.EtcdBackupErrorQuotesOutput {
+			return errors.New("failed to back up etcd data: exit status 1")
+		}
+		return fmt.Errorf("failed to back up etcd data, output: %q: exit status 1",
+			"cp: cannot stat '"+s.etcdDataDir+"': No such file or directory\n")
+	}
+	// kubeadm runs cp -r into an existing directory, hence the subdirectory
+	if err := disk.CopyDir(disk, s.etcdDataDir, s.etcdBackup+"/etcd"); err != nil {
+		return fmt.Errorf("failed to back up etcd data: %w", err)
+	}
+	return nil
 }
 
-// compareVersions compares versions such as 3.5.10-0 numerically.
-func compareVersions(a, b string) int {
-	numbers := func(version string) (list []int) {
-		for _, field := range strings.FieldsFunc(version, func(c rune) bool { return c == '.' || c == '-' }) {
-			n, _ := strconv.Atoi(field) // a non-numeric field counts as 0
-			list = append(list, n)
-		}
-		return list
+// installedEtcdVersion returns the version in the image tag of etcd's manifest, or "" if the image has no tag.
+func (s *manifestUpgrader) installedEtcdVersion() (string, error) {
+	pod, err := phases.ReadPod(s.Env.Machine, etcdComponentName)
+	if err != nil || len(pod.Spec.Containers) == 0 {
+		return "", err
 	}
-	return slices.Compare(numbers(a), numbers(b))
+	image, _, _ := strings.Cut(pod.Spec.Containers[0].Image, "@")
+	_, tag, _ := strings.Cut(path.Base(image), ":")
+	return tagToVersion(tag), nil
 }
+
+// tagToVersion converts an image tag to a semantic version. A tag cannot contain a plus sign, so it has an underscore instead.
+func tagToVersion(tag string) string { return strings.Replace(tag, "_", "+", 1) }
 
 // waitForPreviousEtcd waits until etcd is healthy again with its old manifest.
 func (s *manifestUpgrader) waitForPreviousEtcd(members *etcd.Client) error {
