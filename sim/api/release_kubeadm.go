@@ -74,8 +74,11 @@ type KubeadmBehavior struct {
 	// only super-admin.conf is in the group system:masters; admin.conf gets its permissions from a ClusterRoleBinding
 	SuperAdminKubeconfig bool
 	// renewal includes the certificates in kubeconfig files and says what it has renewed; check-expiration exists
-	RenewalManager            bool
-	RenewalReplacesCA         bool // renewing the certificate in a kubeconfig file also replaces the file's CA
+	RenewalManager    bool
+	RenewalReplacesCA bool // renewing the certificate in a kubeconfig file also replaces the file's CA
+	// new certificate files and all renewed certificates are valid from just before their creation; if false, and in new kubeconfig
+	// files, they are valid from when their CA is
+	CertsStartAtCreation      bool
 	KubeconfigNeedsCAKey      bool // ca.key is loaded whenever the certificate in a kubeconfig file is read
 	CertsReadClusterConfig    bool // the certs commands read the cluster's configuration
 	CertDirOverridesConfig    bool // --cert-dir is known to override the cluster's configuration
@@ -281,6 +284,8 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		RenewalManager:       minor >= 15,
 		// Source: kubernetes/kubernetes#88052.
 		RenewalReplacesCA: minor >= 18,
+		// Source: CertificateBackdate in phases/certs/certlist.go and phases/certs/renewal/manager.go, v1.30 and v1.31.
+		CertsStartAtCreation: minor >= 31,
 		// Ended by kubernetes/kubernetes#106854; the patch releases are inferred from the date of its backports.
 		KubeconfigNeedsCAKey: minor == 18 || minor == 19 || minor == 20 && patch < 14 || minor == 21 && patch < 8 ||
 			minor == 22 && patch < 5 || minor == 23 && patch < 1,

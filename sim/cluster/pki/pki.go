@@ -27,7 +27,11 @@ const (
 )
 
 // ValidityPeriods holds the validity periods of new leaf and CA certificates. Zero means kubeadm's default.
-type ValidityPeriods struct{ Certificate, CA time.Duration }
+type ValidityPeriods struct {
+	Certificate, CA time.Duration
+	// StartsAtCreation makes a leaf certificate valid from CABackdateDuration before its creation, and not from its CA's NotBefore.
+	StartsAtCreation bool
+}
 
 // Certificate describes one of the certificates that kubeadm creates.
 type Certificate struct {
@@ -183,7 +187,7 @@ func (c *Certificate) issue(m *hardware.Machine, dir string, template hardware.C
 }
 
 // CABackdateDuration is how long before its creation a CA becomes valid, to tolerate clock skew (constants.go
-// CertificateBackdate, v1.36). The certificates it signs have the same NotBefore (util/pkiutil NewSignedCert).
+// CertificateBackdate, v1.36). For the certificates that it signs, see ValidityPeriods.
 const CABackdateDuration = 5 * time.Minute
 
 // NewCA returns a self-signed CA with a new key.
@@ -198,6 +202,9 @@ func NewCA(m *hardware.Machine, name string, validity ValidityPeriods) hardware.
 func Issue(m *hardware.Machine, ca, template hardware.Certificate, validity ValidityPeriods) hardware.Certificate {
 	template.Key = m.NewKey()
 	template.NotBefore = ca.NotBefore
+	if validity.StartsAtCreation {
+		template.NotBefore = m.Clock().Now().Add(-CABackdateDuration).Truncate(time.Second)
+	}
 	template.NotAfter = m.Clock().Now().Add(cmp.Or(validity.Certificate, DefaultValidity)).Truncate(time.Second)
 	return ca.Sign(template)
 }

@@ -119,15 +119,17 @@ func yesOrNo(yes bool) string {
 
 // renew issues a new certificate for the same user and server.
 func (c *renewableCert) renew(r *invocation) error {
+	validity := r.certValidity
+	validity.StartsAtCreation = r.version.Kubeadm.CertsStartAtCreation
 	if c.file != nil {
-		return c.file.Renew(r.Env.Machine, r.certDir, r.certValidity)
+		return c.file.Renew(r.Env.Machine, r.certDir, validity)
 	}
 	path := "/etc/kubernetes/" + c.name
 	config, err := controlplane.ReadKubeconfig(r.process, path)
 	if err != nil {
 		return err
 	}
-	id, err := pki.ClientIdentityIn(r.Env.Machine, r.certDir, hardware.CertificateSubject(config.User, config.Groups), r.certValidity)
+	id, err := pki.ClientIdentityIn(r.Env.Machine, r.certDir, hardware.CertificateSubject(config.User, config.Groups), validity)
 	if err != nil {
 		return err
 	}

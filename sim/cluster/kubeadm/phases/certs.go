@@ -174,7 +174,9 @@ func (n *Node) WriteServiceAccountKeys() error {
 
 // CertOptions returns what kubeadm's version and configuration contribute to a certificate.
 func (n *Node) CertOptions(c *pki.Certificate) pki.Options {
-	return pki.Options{KubeadmRelease: n.KubeadmRelease, Validity: CertValidity(n.ClusterConfig), AltNames: n.altNames(c)}
+	validity := CertValidity(n.ClusterConfig)
+	validity.StartsAtCreation = n.KubeadmRelease.Kubeadm.CertsStartAtCreation
+	return pki.Options{KubeadmRelease: n.KubeadmRelease, Validity: validity, AltNames: n.altNames(c)}
 }
 
 // altNames returns the sorted DNS names and then the IP addresses of a serving certificate (util/pkiutil
