@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"sigs.k8s.io/yaml"
@@ -92,16 +93,71 @@ func ReadClusterInfoCA(text []byte) hardware.Certificate {
 	return hardware.Certificate{}
 }
 
-// ClientCertificate returns the certificate of the first user in a kubeconfig file, or an error if there is none.
-func ClientCertificate(text []byte) (hardware.Certificate, error) {
+// EmbeddedCredentials is a kubeconfig file whose current context embeds a CA and a client certificate, as kubeadm requires for
+// a renewal (cmd/kubeadm/app/phases/certs/renewal/readwriter.go, v1.34). The CA and the client's key may be damaged.
+type EmbeddedCredentials struct {
+	Certificate   hardware.Certificate
+	text          []byte
+	cluster, user int // the indexes of the current context's entries
+}
+
+// ParseEmbeddedCredentials parses the text of a kubeconfig file. The errors are kubeadm's, and name the file by path.
+func ParseEmbeddedCredentials(path string, text []byte) (*EmbeddedCredentials, error) {
 	var config kubeconfig
 	if err := yaml.Unmarshal(text, &config); err != nil {
-		return hardware.Certificate{}, err
+		return nil, fmt.Errorf("failed to load kubeConfig file %s: %w", path, err)
 	}
-	if len(config.Users) == 0 {
-		return hardware.Certificate{}, hardware.ErrNoCertificate
+	i := slices.IndexFunc(config.Contexts, func(c namedContext) bool { return c.Name == config.CurrentContext })
+	if i < 0 {
+		return nil, fmt.Errorf("invalid kubeConfig file %s: missing context %s", path, config.CurrentContext)
 	}
-	return hardware.ParseCertificate(config.Users[0].User.CertData)
+	context := config.Contexts[i].Context
+	cluster := slices.IndexFunc(config.Clusters, func(c namedCluster) bool { return c.Name == context.Cluster })
+	user := slices.IndexFunc(config.Users, func(u namedUser) bool { return u.Name == context.User })
+	switch {
+	case cluster < 0:
+		return nil, fmt.Errorf("invalid kubeConfig file %s: missing cluster %s", path, context.Cluster)
+	case len(config.Clusters[cluster].Cluster.CAData) == 0:
+		return nil, fmt.Errorf("kubeConfig file %s does not have an embedded server certificate", path)
+	case user < 0:
+		return nil, fmt.Errorf("invalid kubeConfig file %s: missing authInfo %s", path, context.User)
+	case len(config.Users[user].User.CertData) == 0:
+		return nil, fmt.Errorf("kubeConfig file %s does not have an embedded client certificate", path)
+	}
+	chain, err := hardware.ParseCertificates(config.Users[user].User.CertData)
+	if err != nil {
+		return nil, fmt.Errorf("kubeConfig file %s does not contain a valid client certificate: %w", path, err)
+	}
+	return &EmbeddedCredentials{Certificate: chain.First(), text: text, cluster: cluster, user: user}, nil
+}
+
+// Replace returns the file with a new client certificate and key, and with new CAs unless id has none. It keeps the other settings,
+// but not comments.
+func (e *EmbeddedCredentials) Replace(id KubeconfigCredentials) ([]byte, error) {
+	var file map[string]any
+	if err := yaml.Unmarshal(e.text, &file); err != nil {
+		return nil, err
+	}
+	entry := func(kind string, index int) map[string]any {
+		list, _ := file[kind+"s"].([]any)
+		if index >= len(list) {
+			return nil
+		}
+		named, _ := list[index].(map[string]any)
+		fields, _ := named[kind].(map[string]any)
+		return fields
+	}
+	cluster := entry("cluster", e.cluster)
+	user := entry("user", e.user)
+	if cluster == nil || user == nil { // ParseEmbeddedCredentials ignores the case of keys
+		return nil, errors.New("invalid kubeConfig file: missing cluster or authInfo")
+	}
+	if len(id.RootCAs) > 0 {
+		cluster["certificate-authority-data"] = id.RootCAs.PEM()
+	}
+	user["client-certificate-data"] = id.Certificate.PEM()
+	user["client-key-data"] = hardware.PrivateKeyPEM(id.Certificate.Key)
+	return yaml.Marshal(file)
 }
 
 // kubeconfigTemplate is the format string of a kubeconfig file. Its keys are sorted, as sigs.k8s.io/yaml writes them.

@@ -19,9 +19,9 @@ func TestKubeconfigHoldsCertificates(t *testing.T) {
 		NotAfter: k.WallClockTime(0).Add(time.Hour)}
 	cas := hardware.Certificates{{Subject: "kubernetes", Key: "2", IsCA: true}}
 	file := KubeconfigWithCertificates(server, "a", KubeconfigCredentials{RootCAs: cas, Certificate: own})
-	found, err := ClientCertificate(file.Generate())
+	found, err := ParseEmbeddedCredentials("a.conf", file.Generate())
 	require.NoError(t, err)
-	assert.Equal(t, own, found)
+	assert.Equal(t, own, found.Certificate)
 	assert.Equal(t, own, ReadClusterInfoCA(ClusterInfoKubeconfig(server, own)))
 	assert.Zero(t, ReadClusterInfoCA(Kubeconfig(server, "a")))
 

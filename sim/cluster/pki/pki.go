@@ -95,33 +95,51 @@ func (c *Certificate) ReadIn(m *hardware.Machine, dir string) (hardware.Certific
 	return hardware.ParseCertificate(text)
 }
 
+// ReadCertificates reads the certificates in a file, with the errors of client-go's CertsFromFile.
+func ReadCertificates(m *hardware.Machine, file string) (hardware.Certificates, error) {
+	text, err := m.Disk().ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", file, err)
+	}
+	list, err := hardware.ParseCertificates(text)
+	if err != nil {
+		return nil, fmt.Errorf("error reading %s: %w", file, err)
+	}
+	return list, nil
+}
+
+// LoadChain reads a certificate and any intermediate CAs from path.crt, with kubeadm's errors (pkiutil.TryLoadCertChainFromDisk).
+func LoadChain(m *hardware.Machine, path string) (hardware.Certificates, error) {
+	list, err := ReadCertificates(m, path+".crt")
+	if err != nil {
+		return nil, fmt.Errorf("couldn't load the certificate file %s.crt: %w", path, err)
+	}
+	return list, nil
+}
+
+// LoadKey reads a private key from path.key, with kubeadm's errors (pkiutil.TryLoadKeyFromDisk).
+func LoadKey(m *hardware.Machine, path string) (hardware.KeyID, error) {
+	file := path + ".key"
+	text, err := m.Disk().ReadFile(file)
+	if err != nil {
+		return "", fmt.Errorf("couldn't load the private key file %s: open %[1]s: %w", file, err)
+	}
+	key, err := hardware.ParsePrivateKey(text)
+	if err != nil {
+		return "", fmt.Errorf("couldn't load the private key file %s: error reading private key file %[1]s: %w", file, err)
+	}
+	return key, nil
+}
+
 // LoadCA reads a CA from path.crt and path.key for signing, with kubeadm's errors (pkiutil.TryLoadCertAndKeyFromDisk).
 func LoadCA(m *hardware.Machine, path string) (hardware.Certificate, error) {
-	read := func(file string) ([]byte, error) {
-		text, err := m.Disk().ReadFile(file)
-		if err != nil {
-			return nil, fmt.Errorf("open %s: %w", file, err)
-		}
-		return text, nil
-	}
-	var bundle hardware.Certificates
-	text, err := read(path + ".crt")
-	if err == nil {
-		if bundle, err = hardware.ParseCertificates(text); err != nil {
-			err = fmt.Errorf("error reading %s.crt: %w", path, err)
-		}
-	}
+	bundle, err := LoadChain(m, path)
 	if err != nil {
-		return hardware.Certificate{}, fmt.Errorf("failed to load certificate: couldn't load the certificate file %s.crt: %w", path, err)
+		return hardware.Certificate{}, fmt.Errorf("failed to load certificate: %w", err)
 	}
-	var key hardware.KeyID
-	if text, err = read(path + ".key"); err == nil {
-		if key, err = hardware.ParsePrivateKey(text); err != nil {
-			err = fmt.Errorf("error reading private key file %s.key: %w", path, err)
-		}
-	}
+	key, err := LoadKey(m, path)
 	if err != nil {
-		return hardware.Certificate{}, fmt.Errorf("failed to load key: couldn't load the private key file %s.key: %w", path, err)
+		return hardware.Certificate{}, fmt.Errorf("failed to load key: %w", err)
 	}
 	if key != bundle[0].Key {
 		return hardware.Certificate{}, errors.New("unable to sign certificate: x509: provided PrivateKey doesn't match parent's PublicKey")

@@ -2,7 +2,6 @@ package kubeadm
 
 import (
 	"cmp"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
@@ -58,32 +57,28 @@ func (c *renewableCert) path(r *invocation) string {
 	return "/etc/kubernetes/" + c.name
 }
 
-// read loads the current certificate from disk. A damaged file gives the errors of phases/certs/renewal/readwriter.go.
+// read loads the current certificate from disk, with the errors of phases/certs/renewal/readwriter.go.
 func (c *renewableCert) read(r *invocation) (hardware.Certificate, error) {
-	path := c.path(r)
+	if c.file == nil {
+		embedded, err := r.readEmbeddedCredentials(c.path(r))
+		if err != nil {
+			return hardware.Certificate{}, err
+		}
+		return embedded.Certificate, nil
+	}
+	list, err := pki.ReadCertificates(r.Env.Machine, c.path(r))
+	if err != nil {
+		err = fmt.Errorf("failed to load existing certificate %s: %w", c.file.File, err)
+	}
+	return list.First(), err
+}
+
+func (r *invocation) readEmbeddedCredentials(path string) (*controlplane.EmbeddedCredentials, error) {
 	text, err := r.Env.Machine.Disk().ReadFile(path)
 	if err != nil {
-		return hardware.Certificate{}, err
+		return nil, fmt.Errorf("failed to load kubeConfig file %s: open %[1]s: %w", path, err)
 	}
-	if c.file != nil {
-		list, err := hardware.ParseCertificates(text)
-		if err != nil {
-			err = fmt.Errorf("failed to load existing certificate %s: error reading %s: %w", c.file.File, path, err)
-		}
-		return list.First(), err
-	}
-	found, err := controlplane.ClientCertificate(text)
-	switch {
-	case err == nil:
-		return found, nil
-	case !errors.Is(err, hardware.ErrNoCertificate):
-		return found, fmt.Errorf("failed to load kubeConfig file %s: %w", path, err)
-	case !strings.Contains(string(text), "current-context"):
-		return found, fmt.Errorf("invalid kubeConfig file %s: missing context ", path)
-	case !strings.Contains(string(text), "client-certificate-data"):
-		return found, fmt.Errorf("kubeConfig file %s does not have an embedded client certificate", path)
-	}
-	return found, fmt.Errorf("kubeConfig file %s does not contain a valid client certificate: %w", path, hardware.ErrEmptyBundle)
+	return controlplane.ParseEmbeddedCredentials(path, text)
 }
 
 // isExternal reports whether the key of the certificate's CA is kept elsewhere, so that kubeadm cannot renew it.
@@ -124,38 +119,23 @@ func (c *renewableCert) renew(r *invocation) error {
 	if c.file != nil {
 		return c.file.Renew(r.Env.Machine, r.certDir, validity)
 	}
-	path := "/etc/kubernetes/" + c.name
-	config, err := controlplane.ReadKubeconfig(r.process, path)
+	path := c.path(r)
+	embedded, err := r.readEmbeddedCredentials(path)
 	if err != nil {
 		return err
 	}
-	id, err := pki.ClientIdentityIn(r.Env.Machine, r.certDir, hardware.CertificateSubject(config.User, config.Groups), validity)
+	id, err := pki.ClientIdentityIn(r.Env.Machine, r.certDir, embedded.Certificate.Subject, validity)
 	if err != nil {
 		return err
 	}
-	if !r.version.Kubeadm.RenewalReplacesCA && config.TLS != nil {
-		id.RootCAs = config.TLS.RootCAs
+	if !r.version.Kubeadm.RenewalReplacesCA {
+		id.RootCAs = nil
 	}
-	disk := r.Env.Machine.Disk()
-	content, _ := disk.Read(path) // cannot fail: ReadKubeconfig has just read the file
-	if _, isUnedited := content.(*hardware.LazyFileText); !isUnedited && config.TLS != nil && len(config.TLS.Chain) > 0 {
-		text, _ := disk.ReadFile(path)
-		if renewed, ok := replaceEmbeddedCredentials(string(text), config.TLS, id); ok {
-			return disk.WriteFile(path, []byte(renewed))
-		}
+	text, err := embedded.Replace(id)
+	if err != nil {
+		return err
 	}
-	return disk.Write(path, controlplane.KubeconfigWithCertificates(config.Server, config.User, id))
-}
-
-// replaceEmbeddedCredentials replaces the certificates and the key in the text of a kubeconfig file, and keeps the rest. ok is false
-// if the text does not embed the old client certificate.
-func replaceEmbeddedCredentials(text string, old *hardware.TLSClient, renewed controlplane.KubeconfigCredentials) (_ string, ok bool) {
-	encode := base64.StdEncoding.EncodeToString
-	replacer := strings.NewReplacer(
-		encode(old.Chain[0].PEM()), encode(renewed.Certificate.PEM()),
-		encode(hardware.PrivateKeyPEM(old.Chain[0].Key)), encode(hardware.PrivateKeyPEM(renewed.Certificate.Key)),
-		"certificate-authority-data: "+encode(old.RootCAs.PEM()), "certificate-authority-data: "+encode(renewed.RootCAs.PEM()))
-	return replacer.Replace(text), strings.Contains(text, encode(old.Chain[0].PEM()))
+	return r.Env.Machine.Disk().WriteFile(path, text)
 }
 
 // runCertsCommand implements kubeadm certs, which older releases call kubeadm alpha certs.
@@ -261,10 +241,8 @@ func (r *invocation) checkCertExpiration() error {
 	for _, c := range r.renewableCerts(r.hasLocalEtcd()) {
 		found, err := c.read(r)
 		switch {
-		case err != nil && r.Env.Machine.Disk().Exists(c.path(r)):
+		case err != nil && (!authorities || r.Env.Machine.Disk().Exists(c.path(r))):
 			return err
-		case err != nil && !authorities:
-			return fmt.Errorf("failed to load existing certificate %s: %w", c.name, err)
 		case err != nil:
 			fmt.Fprintf(w, "!MISSING! %s\t\t\t\t\n", c.name)
 		case authorities:

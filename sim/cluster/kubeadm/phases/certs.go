@@ -111,29 +111,14 @@ func HasExternalCA(m *hardware.Machine, file string) bool {
 
 // loadCertificate reads a certificate with kubeadm's errors (pkiutil.TryLoadCertFromDisk).
 func (n *Node) loadCertificate(file string) (hardware.Certificate, error) {
-	path := pki.Dir + file + ".crt"
-	text, err := n.Machine.Disk().ReadFile(path)
-	if err != nil {
-		return hardware.Certificate{}, fmt.Errorf("couldn't load the certificate file %s: open %[1]s: %w", path, err)
-	}
-	found, err := hardware.ParseCertificates(text)
-	if err != nil {
-		return hardware.Certificate{}, fmt.Errorf("couldn't load the certificate file %s: error reading %[1]s: %w", path, err)
-	}
-	return found.First(), nil
+	chain, err := pki.LoadChain(n.Machine, pki.Dir+file)
+	return chain.First(), err
 }
 
-// checkKey returns kubeadm's error if a private key cannot be read (pkiutil.TryLoadKeyFromDisk).
+// checkKey returns kubeadm's error if a private key cannot be read.
 func (n *Node) checkKey(file string) error {
-	path := pki.Dir + file + ".key"
-	text, err := n.Machine.Disk().ReadFile(path)
-	if err != nil {
-		return fmt.Errorf("couldn't load the private key file %s: open %[1]s: %w", path, err)
-	}
-	if _, err := hardware.ParsePrivateKey(text); err != nil {
-		return fmt.Errorf("couldn't load the private key file %s: error reading private key file %[1]s: %w", path, err)
-	}
-	return nil
+	_, err := pki.LoadKey(n.Machine, pki.Dir+file)
+	return err
 }
 
 // CheckSharedCertificates returns an error if a joining control plane node lacks a file that it must copy from an existing

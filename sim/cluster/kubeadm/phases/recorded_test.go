@@ -70,12 +70,20 @@ func compareLines(name, recorded, simulated string) (differences []string) {
 	return differences
 }
 
+func embeddedCertificate(kubeconfig []byte) (hardware.Certificate, error) {
+	embedded, err := controlplane.ParseEmbeddedCredentials("", kubeconfig)
+	if err != nil {
+		return hardware.Certificate{}, err
+	}
+	return embedded.Certificate, nil
+}
+
 // describeCertificates lists the certificates on a disk in the format of certificates.txt.
 func describeCertificates(t *testing.T, disk *hardware.Disk) string {
 	var lines []string
 	for _, file := range disk.List(path.Clean(KubernetesDir)) {
 		parse := map[string]func([]byte) (hardware.Certificate, error){
-			".crt": hardware.ParseCertificate, ".conf": controlplane.ClientCertificate}[path.Ext(file)]
+			".crt": hardware.ParseCertificate, ".conf": embeddedCertificate}[path.Ext(file)]
 		if parse == nil {
 			continue
 		}
