@@ -81,6 +81,7 @@ type KubeadmBehavior struct {
 	CertsStartAtCreation      bool
 	KubeconfigNeedsCAKey      bool // ca.key is loaded whenever the certificate in a kubeconfig file is read
 	CertsReadClusterConfig    bool // the certs commands read the cluster's configuration
+	CertDatesOnlyWarn         bool // loading a certificate outside its validity period causes a warning, not an error
 	CertDirOverridesConfig    bool // --cert-dir is known to override the cluster's configuration
 	ExpirationListsCAs        bool // check-expiration also shows the certificate authorities
 	PreciseResidualTime       bool // check-expiration may show the residual time in two units
@@ -290,6 +291,8 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 		KubeconfigNeedsCAKey: minor == 18 || minor == 19 || minor == 20 && patch < 14 || minor == 21 && patch < 8 ||
 			minor == 22 && patch < 5 || minor == 23 && patch < 1,
 		CertsReadClusterConfig: minor >= 17,
+		// Source: kubernetes/kubernetes#94504.
+		CertDatesOnlyWarn: minor >= 20,
 		// Source: getInternalCfg in v1.29. Earlier releases are unverified.
 		CertDirOverridesConfig:    minor >= 29,
 		ExpirationListsCAs:        minor >= 17,

@@ -81,18 +81,12 @@ func (r *invocation) readEmbeddedCredentials(path string) (*controlplane.Embedde
 	return controlplane.ParseEmbeddedCredentials(path, text)
 }
 
-// isExternal reports whether the key of the certificate's CA is kept elsewhere, so that kubeadm cannot renew it.
-func (c *renewableCert) isExternal(r *invocation) bool {
+// caFile returns the path of the certificate's CA in the certificate directory, without the extension.
+func (c *renewableCert) caFile() string {
 	if c.file == nil {
-		return r.hasExternalCA("ca")
+		return "ca"
 	}
-	return r.hasExternalCA(c.file.Signer)
-}
-
-// hasExternalCA reports whether the certificate directory has a CA's certificate, but not its key.
-func (r *invocation) hasExternalCA(file string) bool {
-	disk := r.Env.Machine.Disk()
-	return disk.Exists(r.certDir+file+".crt") && !disk.Exists(r.certDir+file+".key")
+	return c.file.Signer
 }
 
 // chooseCertDir applies --cert-dir, once the configuration has been read.
@@ -110,6 +104,23 @@ func yesOrNo(yes bool) string {
 		return "yes"
 	}
 	return "no"
+}
+
+// renewUsingLocalCA renews the certificate, and reports whether it did. It does not if the CA's key is kept elsewhere.
+func (c *renewableCert) renewUsingLocalCA(r *invocation) (bool, error) {
+	if external, err := r.isExternallyManaged(c.caFile()); err != nil || external {
+		return false, err
+	}
+	if _, err := c.read(r); err != nil {
+		return false, err
+	}
+	if _, err := r.loadChain(certFile{c.caFile(), c.caFile()}); err != nil { // kubeadm warns again, under the name of the file
+		return false, err
+	}
+	if err := c.renew(r); err != nil {
+		return false, fmt.Errorf("failed to renew certificate %s: %w", c.name, err)
+	}
+	return true, nil
 }
 
 // renew issues a new certificate for the same user and server.
@@ -239,17 +250,21 @@ func (r *invocation) checkCertExpiration() error {
 		fmt.Fprintln(w, "CERTIFICATE\tEXPIRES\tRESIDUAL TIME\tEXTERNALLY MANAGED")
 	}
 	for _, c := range r.renewableCerts(r.hasLocalEtcd()) {
-		found, err := c.read(r)
-		switch {
-		case err != nil && (!authorities || r.Env.Machine.Disk().Exists(c.path(r))):
-			return err
-		case err != nil:
+		if authorities && !r.Env.Machine.Disk().Exists(c.path(r)) {
 			fmt.Fprintf(w, "!MISSING! %s\t\t\t\t\n", c.name)
+			continue
+		}
+		external, err := r.isExternallyManaged(c.caFile())
+		if err != nil {
+			return err
+		}
+		switch found, err := c.read(r); {
+		case err != nil:
+			return err
 		case authorities:
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%-8v\n", c.name, found.NotAfter.UTC().Format(date), left(found), c.signer,
-				yesOrNo(c.isExternal(r)))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%-8v\n", c.name, found.NotAfter.UTC().Format(date), left(found), c.signer, yesOrNo(external))
 		default:
-			fmt.Fprintf(w, "%s\t%s\t%s\t%-8v\n", c.name, found.NotAfter.UTC().Format(date), left(found), yesOrNo(c.isExternal(r)))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%-8v\n", c.name, found.NotAfter.UTC().Format(date), left(found), yesOrNo(external))
 		}
 	}
 	if !authorities {
@@ -262,14 +277,19 @@ func (r *invocation) checkCertExpiration() error {
 		if !c.IsCA() {
 			continue
 		}
-		if found, err := c.ReadIn(r.Env.Machine, r.certDir); err == nil {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%-8v\n", c.Name, found.NotAfter.UTC().Format(date), left(found),
-				yesOrNo(r.hasExternalCA(c.File)))
-		} else if path := r.certDir + c.File + ".crt"; r.Env.Machine.Disk().Exists(path) {
-			return fmt.Errorf("failed to load existing certificate %s: error reading %s: %w", c.File, path, hardware.ErrEmptyBundle)
-		} else {
+		if !r.Env.Machine.Disk().Exists(r.certDir + c.File + ".crt") {
 			fmt.Fprintf(w, "!MISSING! %s\t\t\t\n", c.Name)
+			continue
 		}
+		external, err := r.isExternallyManaged(c.File)
+		if err != nil {
+			return err
+		}
+		found, err := c.ReadIn(r.Env.Machine, r.certDir)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%-8v\n", c.Name, found.NotAfter.UTC().Format(date), left(found), yesOrNo(external))
 	}
 	return w.Flush()
 }
@@ -301,17 +321,14 @@ func (r *invocation) renewCertificate(name string) error {
 			r.Printf("MISSING! %s\n", c.longName)
 			continue
 		}
-		if c.isExternal(r) {
-			r.Printf("Detected external %s, %s can't be renewed\n", c.signer, c.longName)
-			continue
-		}
-		if _, err := c.read(r); err != nil {
+		switch renewed, err := c.renewUsingLocalCA(r); {
+		case err != nil:
 			return err
+		case renewed:
+			r.Printf("%s renewed\n", c.longName)
+		default:
+			r.Printf("Detected external %s, %s can't be renewed\n", c.caFile(), c.longName)
 		}
-		if err := c.renew(r); err != nil {
-			return fmt.Errorf("failed to renew certificate %s: %w", c.name, err)
-		}
-		r.Printf("%s renewed\n", c.longName)
 	}
 	if name == "all" && r.version.Kubeadm.RenewalRestartHint {
 		r.Printf("\nDone renewing certificates. You must restart the kube-apiserver, kube-controller-manager, " +

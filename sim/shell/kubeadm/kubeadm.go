@@ -55,6 +55,7 @@ type invocation struct {
 	operands     []string            // the positional arguments
 	certDir      string              // where certificates are checked and renewed; ends with a slash
 	certValidity pki.ValidityPeriods // certificate validity periods from the cluster's configuration
+	warnedCerts  []string            // the certificates about whose dates a warning has been logged
 	// the --config of an upgrade, which replaces the cluster's stored configuration
 	configOverride *config.ClusterConfiguration
 	storedConfig   *config.ClusterConfiguration // the cluster's configuration, once it has been read

@@ -338,19 +338,15 @@ func (s *manifestUpgrader) renewCertificates(component string) error {
 			continue
 		}
 		c := all[slices.IndexFunc(all, func(c renewableCert) bool { return c.name == name })]
-		if c.isExternal(s.invocation) {
-			s.Printf("[upgrade/staticpods] External CA detected, %s certificate can't be renewed\n", name)
-			continue
-		}
 		s.Printf("[upgrade/staticpods] Renewing %s certificate\n", name)
-		if err := c.renew(s.invocation); err != nil {
+		if err := s.renewUnlessExternal(&c); err != nil {
 			return fmt.Errorf("failed to renew certificates for component %q: %w", component, err)
 		}
 	}
 	return nil
 }
 
-// renewAdminCertificates renews the certificates in admin.conf and super-admin.conf, without a message, as at the end of
+// renewAdminCertificates renews the certificates in admin.conf and super-admin.conf, as at the end of
 // StaticPodControlPlane. Copies of these files keep their old certificates.
 func (s *manifestUpgrader) renewAdminCertificates() error {
 	if !s.version.Kubeadm.UpgradeRenewsCerts || !s.boolFlag("certificate-renewal") {
@@ -358,13 +354,22 @@ func (s *manifestUpgrader) renewAdminCertificates() error {
 	}
 	for _, c := range s.renewableCerts(true) {
 		// only the node on which kubeadm init ran has a super-admin.conf
-		if strings.HasSuffix(c.name, "admin.conf") && s.Env.Machine.Disk().Exists(phases.KubernetesDir+c.name) && !c.isExternal(s.invocation) {
-			if err := c.renew(s.invocation); err != nil {
+		if c.name == "admin.conf" || c.name == "super-admin.conf" && s.Env.Machine.Disk().Exists(phases.KubernetesDir+c.name) {
+			if err := s.renewUnlessExternal(&c); err != nil {
 				return fmt.Errorf("failed to upgrade the %s certificates: %w", c.name, err)
 			}
 		}
 	}
 	return nil
+}
+
+// renewUnlessExternal renews a certificate, or says that its CA is external.
+func (s *manifestUpgrader) renewUnlessExternal(c *renewableCert) error {
+	renewed, err := c.renewUsingLocalCA(s.invocation)
+	if err == nil && !renewed {
+		s.Printf("[upgrade/staticpods] External CA detected, %s certificate can't be renewed\n", c.name)
+	}
+	return err
 }
 
 // mirrorPodHash returns the manifest hash recorded on a component's mirror pod.
