@@ -125,14 +125,15 @@ type KubeadmBehavior struct {
 	UpgradeComparesEtcdManifest bool // etcd is upgraded when its manifest changes but its version does not
 	UpgradeParsesManifests      bool // an upgrade compares the Pods in two manifests, not their text
 	// etcd is restarted even if its manifest is unchanged, because its certificates are renewed with the API server's
-	UpgradeRestartsEtcd   bool
-	BacksUpKubeletConfig  bool              // an upgrade backs up the kubelet's configuration file
-	MovesCRIEndpoint      bool              // an upgrade moves the kubelet's --container-runtime-endpoint to instance-config.yaml
-	RemovesPauseImageFlag bool              // an upgrade removes the kubelet's --pod-infra-container-image
-	RoleMigration         RoleMigrationStep // the step from "master" to "control-plane" that an upgrade takes
-	AddsLoadBalancerLabel bool              // an upgrade adds the label exclude-from-external-load-balancers to control plane Nodes
-	InstallsMissingAddons bool              // an upgrade installs an add-on that the cluster lacks
-	SkipsDisabledAddons   bool              // an upgrade reports a missing add-on as disabled, and skips its phase
+	UpgradeRestartsEtcd      bool
+	BacksUpKubeletConfig     bool              // an upgrade backs up the kubelet's configuration file
+	MovesCRIEndpoint         bool              // an upgrade moves the kubelet's --container-runtime-endpoint to instance-config.yaml
+	RemovesPauseImageFlag    bool              // an upgrade removes the kubelet's --pod-infra-container-image
+	RoleMigration            RoleMigrationStep // the step from "master" to "control-plane" that an upgrade takes
+	AddsLoadBalancerLabel    bool              // an upgrade adds the label exclude-from-external-load-balancers to control plane Nodes
+	UpgradeCreatesSuperAdmin bool              // upgrade apply writes super-admin.conf, and an admin.conf that is not in system:masters
+	InstallsMissingAddons    bool              // an upgrade installs an add-on that the cluster lacks
+	SkipsDisabledAddons      bool              // an upgrade reports a missing add-on as disabled, and skips its phase
 
 	// The wording of messages.
 
@@ -352,8 +353,10 @@ func kubeadmBehaviorOf(minor, patch int) KubeadmBehavior {
 			valueSinceMinor(25, RemoveMasterTaint),
 			valueSinceMinor(26, NoRoleMigration)),
 		AddsLoadBalancerLabel: minor == 21,
-		InstallsMissingAddons: minor < 19 || minor == 32,
-		SkipsDisabledAddons:   minor >= 33,
+		// Source: createSuperAdminKubeConfig in cmd/kubeadm/app/phases/upgrade/postupgrade.go, v1.29.
+		UpgradeCreatesSuperAdmin: minor == 29,
+		InstallsMissingAddons:    minor < 19 || minor == 32,
+		SkipsDisabledAddons:      minor >= 33,
 
 		StackTraceHint:           minor >= 16,
 		UniformErrors:            minor >= 34,

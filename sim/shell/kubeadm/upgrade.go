@@ -22,7 +22,8 @@ import (
 
 // Models kubeadm upgrade apply and node (cmd/kubeadm/app/cmd/upgrade, cmd/phases/upgrade, phases/upgrade, v1.13 and
 // v1.36; the wording changes with v1.32): checks, the version policy, upgrading etcd and then each static pod in turn,
-// and rollback. Leaves out: patches.
+// and rollback. Leaves out: patches, that renewals by v1.29 take the API server's and etcd's client certificates out of the group
+// system:masters, and that releases up to v1.18 ask etcd for its version instead of reading its manifest.
 
 // upgrade is an upgrade of this machine's control plane or node to a target release.
 type upgrade struct {
@@ -88,6 +89,9 @@ func (u *upgrade) applyWorkflow() *workflow {
 		write("upload-config/kubeadm", u.uploadKubeadmConfig), write("upload-config/kubelet", u.carryOverKubeletConfig),
 		write("kubeconfig", u.logKubeconfigPhase), write("kubelet-config", u.writeKubeletConfig),
 		write("bootstrap-token", u.bootstrapTokenPhase)}
+	if u.version.Kubeadm.UpgradeCreatesSuperAdmin {
+		list = append(list, write("super-admin", u.createSuperAdmin))
+	}
 	if !u.version.Kubeadm.UpgradePhases {
 		list = append(list, write("addon", func() error { return u.upgradeAddons(addonNames[:]...) }))
 	} else {
@@ -464,6 +468,20 @@ func (u *upgrade) logKubeconfigPhase() error {
 		u.Printf("[upgrade/kubeconfig] The kubeconfig files for this node were successfully upgraded!\n")
 	}
 	return nil
+}
+
+// createSuperAdmin replaces admin.conf and super-admin.conf with new files, as kubeadm init would write them.
+func (u *upgrade) createSuperAdmin() error {
+	if u.hasExternalCA("ca") {
+		u.process.ReportUnmodeled("kubeadm upgrade goes on although it cannot sign super-admin.conf without ca.key",
+			"the real one fails up to v1.29.4, and later explains how to create the file")
+		return nil
+	}
+	n, err := u.upgradedNode()
+	if err != nil {
+		return err
+	}
+	return n.ReplaceAdminKubeconfigs()
 }
 
 // bootstrapTokenPhase implements the bootstrap-token phase of an upgrade, which restores kubeadm's RBAC rules.

@@ -49,6 +49,23 @@ func (n *Node) WriteKubeconfigs(only string) error {
 	return nil
 }
 
+// ReplaceAdminKubeconfigs writes a new admin.conf and super-admin.conf, as the upgrade to v1.29 does.
+func (n *Node) ReplaceAdminKubeconfigs() error {
+	for _, name := range []string{"admin", "super-admin"} {
+		user := "kubernetes-" + name
+		id, err := pki.ClientIdentity(n.Machine, pki.Subject(user, n.KubeadmRelease), CertValidity(n.ClusterConfig))
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(n.Out, "[kubeconfig] Writing \"%s.conf\" kubeconfig file\n", name)
+		content := controlplane.KubeconfigWithCertificates(n.ControlPlaneURL(), user, id)
+		if err := n.writeFile(KubernetesDir+name+".conf", content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (n *Node) writeKubeconfig(f kubeconfigFile) error {
 	path := KubernetesDir + f.name + ".conf"
 	exists := n.Machine.Disk().Exists(path)
