@@ -220,11 +220,7 @@ func (i *initRun) chooseRelease() error {
 	if i.release, err = parseFullVersion(given); err != nil {
 		return err
 	}
-	if i.release.Minor < i.version.Minor-1 {
-		return fmt.Errorf("this version of kubeadm only supports deploying clusters with the control plane version >= "+
-			"1.%d.0. Current version: %s", i.version.Minor-1, i.release.Version())
-	}
-	return nil
+	return i.checkCanDeploy(i.release)
 }
 
 // serverURL returns the API server URL for the kubeconfig files of administrators and nodes.

@@ -264,6 +264,9 @@ func (j *joinRun) readClusterSettings(n *phases.Node) error {
 	if n.KubeletConfig, err = j.downloadKubeletConfig(n.Release); err != nil {
 		return fmt.Errorf("failed to get component configs: %w", err)
 	}
+	if err := j.checkCanDeploy(n.Release); err != nil {
+		return err
+	}
 	if j.joinsControlPlane() {
 		n.ClusterConfig = cluster
 		if !j.usesLocalProxies() || n.APIServerURL == "" {

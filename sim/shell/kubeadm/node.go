@@ -69,6 +69,9 @@ func (r *invocation) upgradeNode() error {
 	if err == nil && (control || r.version.Kubeadm.FetchesNodeWithoutAPIServer) {
 		err = r.checkNodeRegistration()
 	}
+	if err == nil {
+		err = r.checkCanDeploy(u.targetRelease)
+	}
 	if err != nil {
 		return fmt.Errorf("unable to fetch the kubeadm-config ConfigMap: %w", err)
 	}

@@ -215,15 +215,23 @@ func (r *invocation) checkClusterSupported(tag string) error {
 		err = errors.New("the ConfigMap \"kubeadm-config\" in the kube-system namespace used for getting configuration " +
 			"information was not found")
 	}
-	if err == nil && now.Minor < r.version.Minor-1 {
-		err = fmt.Errorf("this version of kubeadm only supports deploying clusters with the control plane version >= "+
-			"1.%d.0. Current version: %s", r.version.Minor-1, now.Version())
+	if err == nil {
+		err = r.checkCanDeploy(now)
 	}
 	if err == nil {
 		err = r.checkNodeRegistration()
 	}
 	if err != nil {
 		return fmt.Errorf("[%s] FATAL: %w", tag, err)
+	}
+	return nil
+}
+
+// checkCanDeploy rejects a release that is more than one minor release older than this kubeadm.
+func (r *invocation) checkCanDeploy(release *api.Release) error {
+	if release.Minor < r.version.Minor-1 {
+		return fmt.Errorf("this version of kubeadm only supports deploying clusters with the control plane version >= "+
+			"1.%d.0. Current version: %s", r.version.Minor-1, release.Version())
 	}
 	return nil
 }
