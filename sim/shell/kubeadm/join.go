@@ -134,6 +134,9 @@ func (r *invocation) join() error {
 	j := &joinRun{invocation: r}
 	w := j.workflow()
 	single, err := r.takePhaseOperands(w)
+	if err == nil && len(r.operands) > 1 {
+		err = fmt.Errorf("accepts at most 1 arg(s), received %d", len(r.operands))
+	}
 	if err == nil {
 		err = r.configureJoin()
 	}

@@ -3,6 +3,7 @@ package kubeadm
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -129,6 +130,9 @@ func (r *invocation) main() int {
 		r.command, r.operands = name, words[n:]
 		err := r.checkFlags(name)
 		if err == nil {
+			err = checkOperands(words)
+		}
+		if err == nil {
 			err = do()
 		}
 		status := r.reportError(err)
@@ -147,6 +151,20 @@ func (r *invocation) main() int {
 		return r.reportError(errors.New("subcommand is required"))
 	}
 	return r.reportError(fmt.Errorf("unknown command %q for \"kubeadm %s\"", words[1], words[0]))
+}
+
+// commandsWithoutOperands matches the beginning of a command line whose command takes no operands (cobra.NoArgs). The commands
+// with phases check their operands themselves.
+var commandsWithoutOperands = regexp.MustCompile(`^(version|token (list|generate)|` +
+	`config (validate|migrate|print \S+-defaults|images (list|pull))|(alpha )?certs (check-expiration|certificate-key|renew \S+)) `)
+
+// checkOperands refuses an operand after a command that takes none.
+func checkOperands(words []string) error {
+	command := strings.Fields(commandsWithoutOperands.FindString(strings.Join(words, " ")))
+	if len(command) == 0 || len(command) >= len(words) {
+		return nil
+	}
+	return fmt.Errorf("unknown command %q for \"kubeadm %s\"", words[len(command)], strings.Join(command, " "))
 }
 
 // isUnmodeledCommand reports whether words begin with a command of the real kubeadm that ksim lacks.

@@ -113,7 +113,9 @@ func (u *upgrade) chooseTarget() (err error) {
 		if u.targetRelease, err = parseFullVersion(u.operands[0]); err != nil {
 			return err
 		}
-	case len(u.operands) > 1 || u.chosenPhase == "":
+	case len(u.operands) > 1:
+		return errors.New("too many arguments. Required arguments: [version]")
+	case u.chosenPhase == "":
 		return &statusError{exitCodeValidation, errors.New("missing one or more required arguments. Required arguments: [version]")}
 	}
 	if err := u.readClusterConfig(); err != nil || u.targetRelease != nil {
