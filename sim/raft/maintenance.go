@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"ksim/sim"
+	"ksim/sim/hardware"
 	"ksim/sim/raft/logline"
 	"ksim/sim/raft/mvcc"
 )
@@ -129,16 +130,36 @@ func (s *Server) defragment(call *serverCall) {
 		s.watches.blockedReads = append(s.watches.blockedReads, func() { s.defragment(call) })
 		return
 	}
+	s.log.info("v3rpc/maintenance.go:117", "starting defragment")
+	if err := CheckRoomToDefragment(s.process.Machine(), s.config.dbPath(), s.store.DefragmentedSize()); err != nil {
+		s.log.warn("v3rpc/maintenance.go:121", "failed to defragment", "error", err.Error())
+		if !versionAtLeast(s.config.Version, 5, 17) {
+			s.process.ReportUnmodeled("etcd keeps running after a failed defragmentation",
+				"before v3.5.17, a real member may crash at its next write")
+		}
+		call.respond(nil, &Error{CodeUnknown, err.Error(), false})
+		return
+	}
 	s.process.WakePeriodicCheckers()
 	s.backendBlocked = true
 	took := 10*time.Millisecond + time.Duration(s.store.SizeInUse())*time.Second/defragBandwidth
-	s.log.info("v3rpc/maintenance.go:117", "starting defragment")
 	s.scope.After(took, "defragment", func() {
 		s.store.Defragment()
 		s.log.info("v3rpc/maintenance.go:125", "finished defragment")
 		s.resumeAfterBackendUnblocked()
 		call.respond(&DefragmentResponse{s.header()}, nil)
 	})
+}
+
+// CheckRoomToDefragment returns etcd's error if a machine has no room for the copy, of the given size in bytes, that a defragmentation
+// writes next to the database file (storage/backend/backend.go, v3.6).
+func CheckRoomToDefragment(m *hardware.Machine, file string, size int64) error {
+	m.Disk().MeasureSpace()
+	if m.Disk().AvailableBytes() >= size {
+		return nil
+	}
+	suffix := uint32(m.Clock().Now().UnixNano()) // stands for the random number of os.CreateTemp
+	return fmt.Errorf("write %s.tmp.%d: %w", file, suffix, hardware.ErrNoSpace)
 }
 
 func (s *Server) moveLeader(call *serverCall, r *MoveLeaderRequest) {

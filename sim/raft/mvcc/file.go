@@ -247,6 +247,11 @@ func (s *Store) Commit() { s.size.file.commit() }
 // Defragment rewrites the file without its unused space.
 func (s *Store) Defragment() { s.size.file = s.history.defragmentedFile() }
 
+// DefragmentedSize returns the size in bytes that the file would have after Defragment.
+func (s *Store) DefragmentedSize() int64 {
+	return s.history.defragmentedFile().totalPages * filePageSize
+}
+
 // defragmentedFile returns a new file that contains all versions in full leaves.
 func (h *history) defragmentedFile() dbFileModel {
 	var all []*KeyValue
