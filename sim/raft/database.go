@@ -71,7 +71,7 @@ func (d *Database) Version() string { return minorRelease(minorOf(d.version)) }
 // Hash returns the checksum that etcdutl snapshot status prints.
 func (d *Database) Hash() uint32 {
 	s := d.store.NewStore()
-	hash, _, err := s.HashKV(0)
+	hash, err := s.HashKeys(0)
 	if err != nil {
 		return 0
 	}
@@ -85,7 +85,7 @@ func (d *Database) Hash() uint32 {
 // restore, v3.6).
 var ErrKeyHasLease = errors.New("no lessor to attach lease")
 
-// HashKV returns the key-value hash at a revision, or at the latest one if revision is 0. Members with the same content
+// HashKV returns the key-value hash at a revision, or at the latest one if revision is 0. Members with the same history
 // have the same hash.
 func (d *Database) HashKV(revision int64) (*HashKVResponse, error) {
 	s := d.store.NewStore()

@@ -26,6 +26,10 @@ func (s *Server) serveMaintenance(call *serverCall, request any) {
 		call.respond(s.status(), nil)
 	case *HashKVRequest:
 		hash, at, err := s.store.HashKV(r.Revision)
+		// older members also refuse the revision of the last compaction (etcd-io/etcd#16048)
+		if r.Revision > 0 && r.Revision == s.store.CompactRevision() && !versionAtLeast(s.config.Version, 5, 10) {
+			err = mvcc.ErrCompacted
+		}
 		call.respond(&HashKVResponse{s.header(), hash, compactedRevision(s.store), at}, toGRPCError(err))
 	case *HashRequest:
 		call.respond(&HashResponse{s.header(), s.database().Hash()}, nil)

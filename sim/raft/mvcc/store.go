@@ -140,26 +140,52 @@ func (s *Store) Compact(revision int64) error {
 	return nil
 }
 
-// HashKV returns a hash of all keys at a revision (0 means the latest), and the revision used. Members with the same
-// history have the same hash. It returns ErrCompacted or ErrFutureRev if the revision is not available.
+// HashKV returns a hash of the versions up to a revision (0 means the latest) that have not been compacted, and the revision used.
+// Members with the same history and the same last compaction have the same hash. It returns ErrCompacted or ErrFutureRev if the
+// revision is not available.
 func (s *Store) HashKV(revision int64) (hash uint32, at int64, err error) {
 	if revision == 0 {
 		revision = s.revision
 	}
-	kvs, _, err := s.Range([]byte{0}, []byte{0}, RangeOptions{Revision: revision})
-	if err != nil {
+	if hash, err = s.HashKeys(revision); err != nil {
 		return 0, 0, err
 	}
-	table := crc32.MakeTable(crc32.Castagnoli)
-	hash = crc32.Checksum([]byte("key"), table) // etcd hashes the bucket name first (storage/mvcc/hash.go)
-	for _, kv := range kvs {
-		hash = crc32.Update(hash, table, kv.Key)
-		hash = crc32.Update(hash, table, kv.Value)
-		for _, n := range [...]int64{kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease} {
-			hash = bits.RotateLeft32(hash, 7) ^ uint32(n) ^ uint32(n>>32)
+	s.history.each(s.compacted+1, func(c *keyChange) {
+		if c.revision() > revision {
+			return
 		}
-	}
+		if c.prev != nil && c.prev.ModRevision > s.compacted {
+			hash = hashVersion(hash, c.prev)
+		}
+		if c.isDelete() {
+			hash = hashVersion(hash, c.kv)
+		}
+	})
 	return hash, revision, nil
+}
+
+// HashKeys is like HashKV, but covers only the keys that exist at the revision, and not their earlier versions.
+func (s *Store) HashKeys(revision int64) (uint32, error) {
+	kvs, _, err := s.Range([]byte{0}, []byte{0}, RangeOptions{Revision: revision})
+	if err != nil {
+		return 0, err
+	}
+	hash := crc32.Checksum([]byte("key"), crc32.MakeTable(crc32.Castagnoli)) // etcd hashes the bucket name first (storage/mvcc/hash.go)
+	for _, kv := range kvs {
+		hash = hashVersion(hash, kv)
+	}
+	return hash, nil
+}
+
+// hashVersion adds a version of a key to a hash.
+func hashVersion(hash uint32, kv *KeyValue) uint32 {
+	table := crc32.MakeTable(crc32.Castagnoli)
+	hash = crc32.Update(hash, table, kv.Key)
+	hash = crc32.Update(hash, table, kv.Value)
+	for _, n := range [...]int64{kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease} {
+		hash = bits.RotateLeft32(hash, 7) ^ uint32(n) ^ uint32(n>>32)
+	}
+	return hash
 }
 
 // keyRange is the key range [start, end). An empty end means that the range is unbounded.
