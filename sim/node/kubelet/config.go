@@ -47,6 +47,7 @@ type Options struct {
 type config struct {
 	kubeconfig            string
 	configFile            string
+	configDir             string
 	nodeName              string
 	nodeIP                string
 	staticPodPath         string
@@ -180,13 +181,21 @@ func loadConfig(p *hardware.Process, argv []string, release *api.Release) (confi
 	return c.withMachineDefaults(p), nil
 }
 
-// matchesDisk reports whether the process's machine has the same configuration file as the cached one.
+// matchesDisk reports whether the process's machine has the cached configuration's file, with the same content, and its directory.
 func (r *cachedConfig) matchesDisk(p *hardware.Process) bool {
+	if r.config.isConfigDirMissing(p) {
+		return false
+	}
 	if r.filePath == "" {
 		return true
 	}
 	text, err := p.Machine().Disk().ReadFile(r.filePath)
 	return err == nil && string(text) == r.fileContent
+}
+
+// isConfigDirMissing reports whether --config-dir names a directory that the process's machine lacks.
+func (c *config) isConfigDirMissing(p *hardware.Process) bool {
+	return c.configDir != "" && !p.Machine().Disk().IsDir(c.configDir)
 }
 
 // withMachineDefaults fills in the defaults that depend on the machine, such as the node name.
@@ -217,9 +226,10 @@ func (c *config) load(p *hardware.Process, argv []string, minor int) error {
 			return err
 		}
 	}
-	if dir := flags.Value("config-dir"); dir != "" && !p.Machine().Disk().IsDir(dir) {
+	c.configDir = flags.Value("config-dir")
+	if c.isConfigDirMissing(p) {
 		return fmt.Errorf("failed to merge kubelet configs: failed to walk through kubelet dropin directory %q: lstat %[1]s: no such file "+
-			"or directory", dir)
+			"or directory", c.configDir)
 	}
 	if err := c.validate(flags, minor); err != nil {
 		return err

@@ -47,6 +47,17 @@ func TestKubeletExitsOnInvalidConfigFile(t *testing.T) {
 	}
 }
 
+func TestEveryStartChecksTheConfigDir(t *testing.T) {
+	p := newProcessWithConfig(t, packages.KubeletConfig)
+	argv := []string{"--config=/config", "--config-dir=/etc/drop-ins"}
+	p.Machine().Disk().MakeDir("/etc/drop-ins")
+	_, err := loadConfig(p, argv, api.ReleaseOf(36))
+	require.NoError(t, err)
+	p.Machine().Disk().Remove("/etc/drop-ins")
+	_, err = loadConfig(p, argv, api.ReleaseOf(36))
+	assert.ErrorContains(t, err, "failed to walk through kubelet dropin directory")
+}
+
 func TestKubeletToleratesUnknownConfigFields(t *testing.T) {
 	c, err := loadConfig(newProcessWithConfig(t, packages.KubeletConfig+"maxPod: 7\nmaxPods: 8\n"), []string{"--config=/config"},
 		api.ReleaseOf(36))
