@@ -262,7 +262,7 @@ func (kl *Kubelet) generateContainerConfig(o *containerStartSpec, attempt int,
 		TerminationMessageFromLog: spec.TerminationMessagePolicy == corev1.TerminationMessageFallbackToLogsOnError,
 		User:                      containerUserAndGroups(pod, spec), SharesProcessNamespace: sharesProcessNamespace(pod, spec.Name),
 		ResolvConf:        func() string { return kl.resolvConf(worker.pod, sandbox) },
-		WriteKubeletFiles: func(hostPath func(string) string) { kl.writeContainerFiles(worker.pod, sandbox, hostPath) }}
+		WriteKubeletFiles: worker.containerFilesWriter(sandbox)}
 	if r := pod.Spec.Resources; r != nil && len(r.Limits) > 0 && len(pod.Spec.Containers) > 1 && !kl.runtime.AssumesPodWorks(pod) {
 		kl.machine.ReportUnmodeled("pod-level limits apply to each container separately", "they also limit what the containers use together")
 	}

@@ -44,6 +44,7 @@ func (kl *Kubelet) syncPod(p *sim.Proc, w *podWorker, o *updatePodOptions, statu
 	if err := kl.waitForMount(p, w, pod); err != nil || w.terminating {
 		return false, false, err
 	}
+	w.adoptContainers(status)
 	if !w.tokenTimer.Pending() && slices.ContainsFunc(status.Containers, (*containerd.Container).ImageUnpacked) {
 		kl.refreshToken(w) // an earlier kubelet has written the files
 	}

@@ -80,11 +80,12 @@ type podWorker struct {
 	runtimeChangeCount int             // the number of container changes that the runtime has reported
 	plegChangeCount    int             // the number of container changes that PLEG has processed
 
-	volumesMounted   bool
-	mount            *mountOperation          // nil unless the volumes are being mounted
-	tokenTimer       sim.Timer                // refreshes the ServiceAccount token file; armed once a container's files are on disk
-	refreshesVolumes bool                     // a container has used files from API volumes, so each sync refreshes them
-	waitingReasons   map[string]waitingReason // why each container failed to start (reasonCache)
+	volumesMounted    bool
+	adoptedContainers bool                     // the containers of earlier kubelets get their files from this one
+	mount             *mountOperation          // nil unless the volumes are being mounted
+	tokenTimer        sim.Timer                // refreshes the ServiceAccount token file; armed once a container's files are on disk
+	refreshesVolumes  bool                     // a container has used files from API volumes, so each sync refreshes them
+	waitingReasons    map[string]waitingReason // why each container failed to start (reasonCache)
 }
 
 // waitingReason is the reason and message in a waiting container's status.

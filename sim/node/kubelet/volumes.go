@@ -287,6 +287,36 @@ func (kl *Kubelet) writeVolumes(pod *corev1.Pod) {
 	}
 }
 
+// writeMissingVolumes is like writeVolumes, but skips the volumes that already have files.
+func (kl *Kubelet) writeMissingVolumes(pod *corev1.Pod) {
+	for i := range pod.Spec.Volumes {
+		if v := &pod.Spec.Volumes[i]; isAPIBackedVolume(v) && len(kl.machine.Disk().List(volumeDir(pod, v))) == 0 {
+			_ = kl.writeVolume(pod, v, "", volumeDir(pod, v)) // on a full disk, the files are simply missing
+		}
+	}
+}
+
+// containerFilesWriter returns the value of ContainerConfig.WriteKubeletFiles for a container in the given sandbox.
+func (w *podWorker) containerFilesWriter(sandbox *containerd.Sandbox) func(hostPath func(string) string) {
+	return func(hostPath func(string) string) { w.kubelet.writeContainerFiles(w.pod, sandbox, hostPath) }
+}
+
+// adoptContainers makes this kubelet write the files of the containers that an earlier one has started, because what that one knew
+// goes stale. The pod's volumes must be mounted, so that their ConfigMaps and Secrets are in the cache.
+func (w *podWorker) adoptContainers(status containerd.PodStatus) {
+	if w.adoptedContainers {
+		return
+	}
+	w.adoptedContainers = true
+	for _, sandbox := range status.Sandboxes {
+		for _, c := range status.Containers {
+			if c.SandboxID == sandbox.ID {
+				c.WriteKubeletFiles = w.containerFilesWriter(sandbox)
+			}
+		}
+	}
+}
+
 // writeContainerFiles writes the files that the kubelet provides to a container, when a command or server in it first
 // needs them. From then on, each pod sync refreshes the pod's volumes.
 func (kl *Kubelet) writeContainerFiles(pod *corev1.Pod, sandbox *containerd.Sandbox, hostPath func(string) string) {
@@ -296,7 +326,11 @@ func (kl *Kubelet) writeContainerFiles(pod *corev1.Pod, sandbox *containerd.Sand
 			_ = kl.machine.Disk().WriteFile(at, []byte(file[1])) // on a full disk, the file is simply missing
 		}
 	}
-	if w := kl.workers.get(pod.UID); w != nil && kl.scope.Alive() {
+	if !kl.scope.Alive() { // a later kubelet may have written newer files
+		kl.writeMissingVolumes(pod)
+		return
+	}
+	if w := kl.workers.get(pod.UID); w != nil {
 		pod = w.pod
 		kl.refreshToken(w)
 		if hasNonTokenAPIVolumes(pod) {
