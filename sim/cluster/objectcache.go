@@ -157,6 +157,26 @@ func (w *groundTruth) ObjectChangesSince(res *api.Resource, position uint64) (ch
 	return w.cacheOf(res).changesSince(position)
 }
 
+// lookUpObject returns one object from the store of the most up-to-date etcd member, or nil if it does not exist. If known, which may be
+// nil, is that version of the object, or if the store cannot be read, it returns known.
+func (w *groundTruth) lookUpObject(res *api.Resource, key api.Key, known api.Object) api.Object {
+	if w.newestEtcdStore == nil {
+		return known
+	}
+	kv := w.newestEtcdStore.Get([]byte(res.Key(key.Namespace, key.Name)))
+	switch {
+	case kv == nil:
+		return nil
+	case known != nil && api.EtcdRevisionOf(known) == kv.ModRevision:
+		return known
+	}
+	object, err := w.codec.Decode(res, kv.Value, kv.ModRevision)
+	if err != nil {
+		return known
+	}
+	return object
+}
+
 // cacheOf returns the up-to-date object cache of a resource.
 func (w *groundTruth) cacheOf(res *api.Resource) *objectCache {
 	decode := func(kv, was *mvcc.KeyValue, object api.Object) api.Object {

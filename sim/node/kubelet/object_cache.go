@@ -44,13 +44,16 @@ func (k *configMapOrSecretKey) String() string {
 	return "configmap"
 }
 
+func (k *configMapOrSecretKey) resource() *api.Resource {
+	if k.isSecret {
+		return api.Secrets
+	}
+	return api.ConfigMaps
+}
+
 // getRequest returns a request for the object.
 func (k *configMapOrSecretKey) getRequest() *api.Request {
-	resource := api.ConfigMaps
-	if k.isSecret {
-		resource = api.Secrets
-	}
-	return &api.Request{Verb: api.Get, Resource: resource, Namespace: k.namespace, Name: k.name}
+	return &api.Request{Verb: api.Get, Resource: k.resource(), Namespace: k.namespace, Name: k.name}
 }
 
 // cachedConfigMapOrSecret is what the kubelet knows about a ConfigMap or Secret, with the pods that reference it.
@@ -59,6 +62,7 @@ type cachedConfigMapOrSecret struct {
 	isAbsent   bool               // the object does not exist now
 	isSynced   bool               // the API server has answered since the watch was started
 	isFetching bool               // a request is in flight in the background
+	hasChanged bool               // the object may have changed since updateUnreadVolumes last saw it
 	lastRead   sim.Time           // when a pod last needed the object
 	pods       map[types.UID]bool // true for the pods that use the object in a volume
 }
@@ -67,9 +71,21 @@ type cachedConfigMapOrSecret struct {
 func (c *cachedConfigMapOrSecret) store(resp *api.Response, err error) {
 	switch {
 	case err == nil:
-		c.object, c.isAbsent, c.isSynced = resp.Object, false, true
+		c.set(resp.Object)
 	case api.IsNotFound(err):
-		c.isAbsent, c.isSynced = true, true
+		c.set(nil)
+	}
+}
+
+// set records the current version of the object, which is nil if the object does not exist.
+func (c *cachedConfigMapOrSecret) set(object api.Object) {
+	isAbsent := object == nil
+	if c.isSynced && (isAbsent != c.isAbsent || !isAbsent && object != c.object) {
+		c.hasChanged = true
+	}
+	c.isAbsent, c.isSynced = isAbsent, true
+	if !isAbsent {
+		c.object = object
 	}
 }
 
@@ -169,6 +185,13 @@ func (r *objectReader) fetch(key configMapOrSecretKey) {
 			held.isFetching = false
 			held.store(resp, err)
 		})
+	}
+}
+
+// lookUp updates an object's entry in the cache without a request.
+func (kl *Kubelet) lookUp(key configMapOrSecretKey, held *cachedConfigMapOrSecret) {
+	if !isImmutable(held.object) {
+		held.set(kl.options.LookUpObject(key.resource(), api.Key{Namespace: key.namespace, Name: key.name}, held.object))
 	}
 }
 

@@ -20,8 +20,9 @@ import (
 )
 
 // Models the files in volumes (pkg/volume/configmap, secret, downwardapi and projected, v1.36): each pod sync updates
-// them, except for those mounted with subPath. Leaves out: file owners, modes other than the executable bit,
-// the ..data symlinks, and the expiry of tokens.
+// them, except for those mounted with subPath. Until a command runs in an add-on or an unknown image, its volumes are updated at a
+// heartbeat instead, about as often. Leaves out: file owners, modes other than the executable bit, the ..data symlinks, and the expiry
+// of tokens.
 
 // podDir returns the host directory for a pod's files (pkg/kubelet/kubelet_getters.go).
 func podDir(pod *corev1.Pod) string { return "/var/lib/kubelet/pods/" + string(pod.UID) }
@@ -368,11 +369,43 @@ func hasNonTokenAPIVolumes(pod *corev1.Pod) bool {
 }
 
 // needsVolumeRefresh reports whether pod syncs must keep the pod's volumes up to date. To save requests, add-ons and
-// unknown images are skipped until a command runs in them.
+// unknown images are left to updateUnreadVolumes until a command runs in them.
 func needsVolumeRefresh(pod *corev1.Pod, status containerd.PodStatus) bool {
 	return hasNonTokenAPIVolumes(pod) && slices.ContainsFunc(status.Containers, func(c *containerd.Container) bool {
 		return c.ImageUnpacked() || c.ImageContentsKnown() && pod.Namespace != metav1.NamespaceSystem
 	})
+}
+
+// updateUnreadVolumes updates the ConfigMaps and Secrets of the pods whose syncs do not, so that the first command in such a pod finds
+// current files. It sends no requests and needs no timer: it is called when the API server confirms a heartbeat, which shows that
+// watches would work too, and acts once per syncFrequency.
+func (kl *Kubelet) updateUnreadVolumes() {
+	now := kl.kernel.Now()
+	if kl.options.LookUpObject == nil || now.Sub(kl.lastUnreadVolumeUpdate) < kl.config.syncFrequency {
+		return
+	}
+	kl.lastUnreadVolumeUpdate = now
+	hasChanges := false
+	for key, held := range kl.configMapSecretCache { // any order: each cache entry is updated independently
+		for uid, inVolume := range held.pods { // any order: one match is enough
+			if w := kl.workers.get(uid); inVolume && w != nil && w.hasUnreadVolumes() {
+				kl.lookUp(key, held)
+				hasChanges = hasChanges || held.hasChanged
+				held.hasChanged = false
+				break
+			}
+		}
+	}
+	for _, w := range kl.workers.inCreationOrder {
+		if hasChanges && w.hasUnreadVolumes() {
+			_, _ = kl.writeConfigMapVolumes(w.pod) // on a full disk, the files keep their old content
+		}
+	}
+}
+
+// hasUnreadVolumes reports whether a pod has mounted volumes that its syncs do not refresh.
+func (w *podWorker) hasUnreadVolumes() bool {
+	return w.volumesMounted && !w.refreshesVolumes && !w.terminating
 }
 
 // refreshVolumeFiles fetches a pod's ConfigMaps and Secrets again and rewrites its volumes. It runs in the background,
