@@ -38,9 +38,8 @@ type deploymentController struct {
 // cachedPodTemplateMatch caches whether a ReplicaSet has its Deployment's pod template. The comparison is expensive and its
 // result rarely changes.
 type cachedPodTemplateMatch struct {
-	deploymentGeneration, replicaSetGeneration int64 // generations of the two objects when they were compared
-	deploymentUID                              types.UID
-	equal                                      bool
+	deploymentTemplate, replicaSetTemplate *corev1.PodTemplateSpec // the templates that were compared
+	equal                                  bool
 }
 
 func newDeploymentController(m *manager) *deploymentController {
@@ -143,7 +142,7 @@ func (dc *deploymentController) sync(p *sim.Proc, key api.Key) error {
 	if err != nil {
 		return err
 	}
-	r := &rollout{deploymentController: dc, deployment: d, ownedReplicaSets: sets}
+	r := &rollout{deploymentController: dc, deployment: d, template: &cached.Spec.Template, ownedReplicaSets: sets}
 	if d.DeletionTimestamp != nil {
 		if err := r.splitReplicaSets(p, false); err != nil {
 			return err
@@ -195,19 +194,18 @@ func compareReplicaSetAge(a, b *appsv1.ReplicaSet) int {
 }
 
 // hasTemplate reports whether rs has the Deployment's pod template, ignoring the pod-template-hash label.
-func (dc *deploymentController) hasTemplate(d *appsv1.Deployment, rs *appsv1.ReplicaSet) bool {
-	c, ok := dc.podTemplateMatchCache[rs.UID]
-	if ok && c.deploymentUID == d.UID && c.deploymentGeneration == d.Generation && c.replicaSetGeneration == rs.Generation {
-		return c.equal
-	}
+func (r *rollout) hasTemplate(rs *appsv1.ReplicaSet) bool {
 	withoutHash := func(template corev1.PodTemplateSpec) *corev1.PodTemplateSpec {
 		template.Labels = maps.Clone(template.Labels)
 		delete(template.Labels, appsv1.DefaultDeploymentUniqueLabelKey)
 		return &template
 	}
-	c = cachedPodTemplateMatch{deploymentGeneration: d.Generation, replicaSetGeneration: rs.Generation, deploymentUID: d.UID,
-		equal: equality.Semantic.DeepEqual(withoutHash(rs.Spec.Template), withoutHash(d.Spec.Template))}
-	dc.podTemplateMatchCache[rs.UID] = c
+	c := r.podTemplateMatchCache[rs.UID]
+	if !isTemplateUnchanged(c.deploymentTemplate, r.template) || !isTemplateUnchanged(c.replicaSetTemplate, &rs.Spec.Template) {
+		c.equal = equality.Semantic.DeepEqual(withoutHash(rs.Spec.Template), withoutHash(*r.template))
+	}
+	c.deploymentTemplate, c.replicaSetTemplate = r.template, &rs.Spec.Template
+	r.podTemplateMatchCache[rs.UID] = c
 	return c.equal
 }
 
@@ -216,8 +214,9 @@ type rollout struct {
 	*deploymentController
 	// shallow copy: only the status and top-level metadata may be modified; the rest is shared with the informer cache
 	deployment       *appsv1.Deployment
-	ownedReplicaSets []*appsv1.ReplicaSet // the Deployment's ReplicaSets, oldest first
-	newReplicaSet    *appsv1.ReplicaSet   // the ReplicaSet with the current template, or nil if it does not exist yet
+	template         *corev1.PodTemplateSpec // the template in the informer cache; unlike deployment, it outlives the sync
+	ownedReplicaSets []*appsv1.ReplicaSet    // the Deployment's ReplicaSets, oldest first
+	newReplicaSet    *appsv1.ReplicaSet      // the ReplicaSet with the current template, or nil if it does not exist yet
 	oldReplicaSets   []*appsv1.ReplicaSet
 
 	annotationsUpToDate bool // the new ReplicaSet's annotations and the Deployment's revision are up to date

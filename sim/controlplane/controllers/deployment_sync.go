@@ -77,7 +77,7 @@ func (r *rollout) splitReplicaSets(p *sim.Proc, create bool) error {
 	}
 	r.newReplicaSet, r.oldReplicaSets = nil, nil
 	for _, rs := range r.ownedReplicaSets {
-		if r.newReplicaSet == nil && r.hasTemplate(r.deployment, rs) {
+		if r.newReplicaSet == nil && r.hasTemplate(rs) {
 			r.newReplicaSet = rs // choose the oldest; in rare cases several match
 		} else {
 			r.oldReplicaSets = append(r.oldReplicaSets, rs)
@@ -274,7 +274,7 @@ func (r *rollout) handleNameCollision(p *sim.Proc, name string, failure error) e
 	if !ok {
 		return failure
 	}
-	if controllerUID(rs) == string(r.deployment.UID) && r.hasTemplate(r.deployment, rs) {
+	if controllerUID(rs) == string(r.deployment.UID) && r.hasTemplate(rs) {
 		r.newReplicaSet = rs
 		return nil
 	}

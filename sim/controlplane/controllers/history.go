@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -33,12 +34,18 @@ type revisionHistory struct {
 	podTemplatesByRevision map[types.UID]*corev1.PodTemplateSpec // decoded pod templates, by ControllerRevision UID
 }
 
-// cachedControllerRevision is the revision computed for one generation of an owner. It is cached because hashing a template is
-// slow.
+// cachedControllerRevision is the revision computed for an owner's template. It is cached because hashing a template is slow.
 type cachedControllerRevision struct {
-	generation int64
+	template   *corev1.PodTemplateSpec
 	name, hash string
 	data       []byte
+}
+
+// isTemplateUnchanged reports whether what was computed from the template cached, which may be nil, is valid for current. The owner's
+// generation cannot tell, because after a restore of etcd the same generation can have another template. The comparison is usually
+// fast, since the versions of an object share memory.
+func isTemplateUnchanged(cached, current *corev1.PodTemplateSpec) bool {
+	return cached == current || reflect.DeepEqual(cached, current)
 }
 
 func newRevisionHistory(m *manager) *revisionHistory {
@@ -76,16 +83,17 @@ func (h *revisionHistory) revisionsOf(p *sim.Proc, owner api.Object,
 // daemonSetRevision returns the hash of a DaemonSet's template, after ensuring that its ControllerRevision exists and
 // is the newest.
 func (h *revisionHistory) daemonSetRevision(p *sim.Proc, ds *appsv1.DaemonSet) (string, error) {
-	k, ok := h.cache[ds.UID]
-	if !ok || k.generation != ds.Generation {
+	k := h.cache[ds.UID]
+	if !isTemplateUnchanged(k.template, &ds.Spec.Template) {
 		data, err := api.ControllerRevisionData(&ds.Spec.Template)
 		if err != nil {
 			return "", fmt.Errorf("revision of %s: %w", api.KeyOf(ds), err)
 		}
 		hash := api.ComputeHash(&ds.Spec.Template, ds.Status.CollisionCount)
-		k = cachedControllerRevision{generation: ds.Generation, name: ds.Name + "-" + hash, hash: hash, data: data}
-		h.cache[ds.UID] = k
+		k = cachedControllerRevision{name: ds.Name + "-" + hash, hash: hash, data: data}
 	}
+	k.template = &ds.Spec.Template
+	h.cache[ds.UID] = k
 	revisions, err := h.revisionsOf(p, ds, ds.Spec.Selector)
 	if err != nil {
 		return "", err
@@ -98,8 +106,8 @@ func (h *revisionHistory) daemonSetRevision(p *sim.Proc, ds *appsv1.DaemonSet) (
 // update revision for its template. It ensures that the update revision exists and is the newest.
 func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.StatefulSet) (all []*appsv1.ControllerRevision,
 	current, update *appsv1.ControllerRevision, err error) {
-	k, ok := h.cache[set.UID]
-	if !ok || k.generation != set.Generation {
+	k := h.cache[set.UID]
+	if !isTemplateUnchanged(k.template, &set.Spec.Template) {
 		data, err := api.ControllerRevisionData(&set.Spec.Template)
 		if err != nil {
 			return nil, nil, nil, fmt.Errorf("revision of %s: %w", api.KeyOf(set), err)
@@ -109,9 +117,10 @@ func (h *revisionHistory) statefulSetRevisions(p *sim.Proc, set *appsv1.Stateful
 			collisions = *set.Status.CollisionCount
 		}
 		hash := api.RevisionHash(data, &collisions)
-		k = cachedControllerRevision{generation: set.Generation, name: set.Name + "-" + hash, hash: hash, data: data}
-		h.cache[set.UID] = k
+		k = cachedControllerRevision{name: set.Name + "-" + hash, hash: hash, data: data}
 	}
+	k.template = &set.Spec.Template
+	h.cache[set.UID] = k
 	if all, err = h.revisionsOf(p, set, set.Spec.Selector); err != nil {
 		return nil, nil, nil, err
 	}

@@ -1,6 +1,7 @@
 package kubelet
 
 import (
+	"reflect"
 	"slices"
 	"sort"
 
@@ -187,7 +188,8 @@ func podsDifferSemantically(a, b *corev1.Pod) bool {
 	if a.DeletionTimestamp.Equal(b.DeletionTimestamp) && ptr.Equal(a.DeletionGracePeriodSeconds,
 		b.DeletionGracePeriodSeconds) &&
 		api.SameLabels(a.Labels, b.Labels) && api.SameLabels(a.Annotations, b.Annotations) {
-		return a.Generation != b.Generation || a.Generation == 0 && !apiequality.Semantic.DeepEqual(a.Spec, b.Spec)
+		// After a restore of etcd, the same generation can have another spec. The first comparison is much faster than the second.
+		return a.Generation != b.Generation || !reflect.DeepEqual(&a.Spec, &b.Spec) && !apiequality.Semantic.DeepEqual(a.Spec, b.Spec)
 	}
 	return true
 }

@@ -154,3 +154,13 @@ func TestPodsLeftOverFromARestoredEtcdAreKilled(t *testing.T) {
 	b.runFor(20 * time.Second)
 	assert.Empty(t, slices.Collect(b.runtime.ContainerSummaries()))
 }
+
+// After a restore of etcd, a pod can reach a generation a second time.
+func TestNewImageWithTheSameGenerationStartsAtOnce(t *testing.T) {
+	b := newFixtureWithPod(t, 1)
+	pod := b.pod("a").DeepCopy()
+	pod.Spec.Containers[0].Image = "registry.local/app:2"
+	b.putPod(pod)
+	b.runFor(45 * time.Second)
+	assert.Equal(t, "registry.local/app:2", b.runtime.FindContainer("default", "a", "c").Image)
+}
