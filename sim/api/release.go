@@ -110,6 +110,7 @@ type BugFixes struct {
 	GCHandlesLateFinalizers       bool // the garbage collector handles finalizers that are added after deletion has begun
 	StatefulSetHealthUsesMinReady bool // a StatefulSet pod counts as healthy only after minReadySeconds
 	LastAPIServerEndpointRemoved  bool // the last API server removes its address from the kubernetes Service on shutdown
+	EndpointsDetectStaleCache     bool // the Endpoints controller retries if its cache has the version that it last overwrote
 }
 
 func bugFixesOf(minor, patch int) BugFixes {
@@ -134,6 +135,8 @@ func bugFixesOf(minor, patch int) BugFixes {
 		StatefulSetHealthUsesMinReady: from(34),
 		// fixed by Kubernetes PR 116685
 		LastAPIServerEndpointRemoved: from(28),
+		// fixed by Kubernetes PR 125675
+		EndpointsDetectStaleCache: from(31, valueSinceMinor(28, 12), valueSinceMinor(29, 7), valueSinceMinor(30, 3)),
 	}
 }
 

@@ -83,7 +83,7 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 	current, exists := c.endpoints.Get(key)
 	if !exists {
 		current = &corev1.Endpoints{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}}
-	} else if c.resourceVersionsByKey[key].overwritten == current.ResourceVersion {
+	} else if c.release.EndpointsDetectStaleCache && c.resourceVersionsByKey[key].overwritten == current.ResourceVersion {
 		return fmt.Errorf("endpoints informer cache is out of date, resource version %s already processed for endpoints %s",
 			current.ResourceVersion, key)
 	}

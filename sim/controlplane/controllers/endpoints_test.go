@@ -66,6 +66,29 @@ func TestEndpointsFollowTheirService(t *testing.T) {
 	require.Nil(t, b.server.Get(api.Endpoints, "default", "web"))
 }
 
+// A pod that disappears again before the cache has the Endpoints that list it stays listed, unless the controller notices that
+// its cache is stale.
+func TestOnlyFixedReleasesDetectAStaleEndpointsCache(t *testing.T) {
+	for version, want := range map[string]int{"v1.27": 2, "v1.30.2": 2, "v1.30.3": 1, "v1.36": 1} { // any order: the cases are independent
+		b := newFixture(t, 1, version)
+		b.addNodes(1)
+		b.addBackendPod(1)
+		b.addService("web", map[string]string{"app": "web"})
+		b.start()
+		b.advanceTo(10 * time.Second)
+		b.server.FailRequest = func(r *api.Request) error {
+			if pod := b.server.Get(api.Pods, "default", "web-2"); pod != nil && r.Resource == api.Endpoints && r.Verb == api.Update {
+				b.server.Remove(pod)
+			}
+			return nil
+		}
+		b.server.WatchDelay = map[*api.Resource]time.Duration{api.Endpoints: time.Second}
+		b.addBackendPod(2)
+		b.advanceTo(20 * time.Second)
+		assert.Len(t, b.server.Get(api.Endpoints, "default", "web").(*corev1.Endpoints).Subsets[0].Addresses, want, version)
+	}
+}
+
 // Since v1.19, manually created Endpoints of a Service without a selector are mirrored to an EndpointSlice, which is
 // deleted with them.
 func TestManualEndpointsAreMirrored(t *testing.T) {

@@ -33,6 +33,8 @@ type Server struct {
 	Kernel   *sim.Kernel
 	Revision int64
 	Latency  time.Duration
+	// WatchDelay is added to the latency of the watch events of a resource.
+	WatchDelay map[*api.Resource]time.Duration
 	// FailRequest, if set, is called before each request. If it returns an error, the request fails with that error.
 	FailRequest func(*api.Request) error
 	// ShouldHang, if set, is called before each request. If it returns true, the request never gets a response.
@@ -197,7 +199,7 @@ func (s *Server) notifyWatch(w *watch, c objectChange) {
 	case !now:
 		return
 	}
-	w.client.scope.After(s.Latency, "watch event", func() {
+	w.client.scope.After(s.Latency+s.WatchDelay[c.resource], "watch event", func() {
 		if !w.done {
 			w.onEvent(event)
 		}
