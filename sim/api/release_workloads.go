@@ -20,6 +20,7 @@ type WorkloadBehavior struct {
 	JobTTL                         bool // Jobs support ttlSecondsAfterFinished
 	CronJobsUseWorkQueue           bool // each CronJob is synced when it is due; if false, all are polled every 10s
 	CronJobAnnotatesScheduledTime  bool // a CronJob's Jobs are annotated with their scheduled time
+	CronJobEventSaysCondition      bool // the SawCompletedJob Event has the word condition instead of status
 	StatefulSetMaxUnavailable      bool
 	DaemonSetMaxSurge              bool
 	DaemonSetIgnoresOldUnavailable bool // a rolling update does not count unavailable old pods against maxUnavailable
@@ -115,6 +116,8 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		StatefulSetPVCPolicy:          minor >= 27, // gate StatefulSetAutoDeletePVC: beta in v1.27, GA in v1.32
 		StatefulSetStartOrdinal:       minor >= 27, // gate StatefulSetStartOrdinal: beta in v1.27, GA in v1.31
 		StatefulSetPodIndexLabel:      minor >= 28, // gate PodIndexLabel: beta in v1.28, GA in v1.32
+		// Source: pkg/controller/cronjob/cronjob_controllerv2.go in v1.30 and v1.31.
+		CronJobEventSaysCondition: minor >= 31,
 		// Source: pkg/controller/statefulset/stateful_set_control.go in v1.27 and v1.28.
 		StatefulSetParallelBatches: minor >= 28,
 		// Source: pkg/controller/statefulset/stateful_set_control.go in v1.26 and v1.27.

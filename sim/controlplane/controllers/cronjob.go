@@ -234,7 +234,11 @@ func (s *cronJobSync) reconcileActive(p *sim.Proc) error {
 			}
 			s.removeActive(job.UID)
 			s.setTraceCause(job)
-			s.recordEvent(corev1.EventTypeNormal, "SawCompletedJob", "Saw completed job: %s, condition: %v", job.Name, condition)
+			label := "status"
+			if s.release.CronJobEventSaysCondition {
+				label = "condition"
+			}
+			s.recordEvent(corev1.EventTypeNormal, "SawCompletedJob", "Saw completed job: %s, %s: %v", job.Name, label, condition)
 		}
 		last, done := s.cronJob.Status.LastSuccessfulTime, job.Status.CompletionTime
 		if hasJobCondition(job, batchv1.JobComplete) && done != nil && (last == nil || done.After(last.Time)) {
