@@ -35,7 +35,9 @@ type leaseController struct {
 	kubelet     *Kubelet
 	random      *sim.RandomStream
 	latest      *coordinationv1.Lease
-	lastRenewed sim.Time // when the API server last confirmed a renewal
+	lastRenewed sim.Time      // when the API server last confirmed a renewal
+	sentAt      sim.Time      // when the latest renewal was sent
+	roundTrip   time.Duration // how long the last successful renewal took
 	tries       int
 	backoff     time.Duration
 	timeout     time.Duration
@@ -87,12 +89,14 @@ func (c *leaseController) update(fallBackToEnsure bool) {
 	r.request = api.Request{Verb: api.Update, Resource: api.Leases, Namespace: nodeLeaseNamespace, Name: c.latest.Name,
 		Object: &r.lease, Timeout: c.timeout}
 	c.recreateOnFailure = fallBackToEnsure
+	c.sentAt = c.kubelet.kernel.Now()
 	c.kubelet.heartbeatClient.Start(&r.request, c.updateCallback)
 }
 
 func (c *leaseController) onUpdateResponse(answer *api.Response, err error) {
 	fallBackToEnsure := c.recreateOnFailure
 	if err == nil {
+		c.roundTrip = c.kubelet.kernel.Now().Sub(c.sentAt)
 		c.onWritten(answer)
 		return
 	}

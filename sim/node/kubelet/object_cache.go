@@ -17,7 +17,8 @@ import (
 // Models the kubelet's cache of ConfigMaps and Secrets (pkg/kubelet/util/manager/watch_based_manager.go, v1.36): during an outage
 // it answers with what it knows, unless it has stopped watching an object that only environment variables use and that no
 // container start has needed for five minutes. Leaves out: the watches themselves. An object is read again at each use. If the
-// API server does not answer within a second (ten at a pod's first use), the use misses the changes since the previous one.
+// API server does not answer within a second (up to ten at a pod's first use, or if Lease renewals are slow), the use misses the
+// changes since the previous one.
 
 const (
 	objectSyncTimeout    = time.Second // how long a reader waits for the cache (objectCache.Get)
@@ -30,6 +31,12 @@ const (
 // pod's objects before it needs them, whereas ksim fetches each on demand. With the short timeout, a slow API server would cause stale
 // values, or one failed sync per object.
 const firstReadTimeout = 10 * time.Second
+
+// rereadTimeout returns how long to wait for an object that a pod has used before. A heuristic: a slow link delays a watch but does not
+// make it miss changes, so the timeout is at least twice the time that the last Lease renewal took.
+func (kl *Kubelet) rereadTimeout() time.Duration {
+	return min(max(objectSyncTimeout, 2*kl.lease.roundTrip), firstReadTimeout)
+}
 
 // configMapOrSecretKey identifies a ConfigMap or a Secret.
 type configMapOrSecretKey struct {
@@ -163,7 +170,7 @@ func (r *objectReader) fetch(key configMapOrSecretKey) {
 	request.Timeout = firstReadTimeout
 	if held := kl.configMapSecretCache[key]; held != nil {
 		if _, hasRead := held.pods[r.pod.UID]; hasRead {
-			request.Timeout = objectSyncTimeout
+			request.Timeout = kl.rereadTimeout()
 		}
 		if kl.hasStoppedWatching(held) {
 			held.isSynced = false

@@ -70,6 +70,18 @@ func TestRestartedContainerReadsConfigMapAgain(t *testing.T) {
 	}
 }
 
+func TestContainerRestartOverSlowLinkGetsCurrentValues(t *testing.T) {
+	b := newFixture(t, 1)
+	b.putConfigMap("old")
+	b.putPod(podWithEnv("runs=60s exits=1", false))
+	b.runFor(20 * time.Second)
+	b.datacenter.SlowLink(b.machine, b.apiMachine, 1500*time.Millisecond, 0)
+	b.putConfigMap("new")
+	b.runFor(70 * time.Second)
+	require.True(t, b.hasRestarted())
+	assert.Equal(t, "new", b.runtime.FindContainer("default", "a", "c").Env()["A"])
+}
+
 func TestContainerRestartDuringOutage(t *testing.T) {
 	tests := []struct {
 		name                string
