@@ -111,6 +111,7 @@ type BugFixes struct {
 	StatefulSetHealthUsesMinReady bool // a StatefulSet pod counts as healthy only after minReadySeconds
 	LastAPIServerEndpointRemoved  bool // the last API server removes its address from the kubernetes Service on shutdown
 	EndpointsDetectStaleCache     bool // the Endpoints controller retries if its cache has the version that it last overwrote
+	EvictionHonorsEmptySelector   bool // eviction applies a PDB with an empty selector to all pods of its namespace
 }
 
 func bugFixesOf(minor, patch int) BugFixes {
@@ -137,6 +138,8 @@ func bugFixesOf(minor, patch int) BugFixes {
 		LastAPIServerEndpointRemoved: from(28),
 		// fixed by Kubernetes PR 125675
 		EndpointsDetectStaleCache: from(31, valueSinceMinor(28, 12), valueSinceMinor(29, 7), valueSinceMinor(30, 3)),
+		// backported by Kubernetes PRs 121132 and 121131
+		EvictionHonorsEmptySelector: from(29, valueSinceMinor(27, 7), valueSinceMinor(28, 3)),
 	}
 }
 

@@ -41,7 +41,6 @@ type WorkloadBehavior struct {
 	EvictionIgnoresTerminal      bool // a terminal pod is evicted without checking its PDB
 	EvictionIgnoresPending       bool // a pending or terminating pod is evicted without checking its PDB
 	EvictionIgnoresUnready       bool // an unready pod can be evicted as long as enough other pods are healthy
-	EvictionSkipsEmptySelector   bool // eviction ignores a PDB with an empty selector
 	EvictionReportsCondition     bool // an eviction error may include the message of the PDB's condition
 	NamespaceConditions          bool // a terminating namespace reports its remaining content in conditions
 	OrderedNamespaceDeletion     bool // namespace deletion removes pods before all other objects
@@ -126,11 +125,10 @@ func workloadBehaviorOf(minor int) WorkloadBehavior {
 		StatefulSetAwaitsDeletion: minor >= 31,
 		// Source: pkg/registry/core/pod/storage/eviction.go in v1.12 and v1.13.
 		EvictionIgnoresTerminal: minor >= 13,
-		// Source: pkg/registry/core/pod/storage/eviction.go in v1.18 to v1.20, v1.27, v1.28, v1.34 and v1.35.
-		EvictionIgnoresPending:     minor >= 19,
-		EvictionIgnoresUnready:     minor >= 20,
-		EvictionSkipsEmptySelector: minor <= 27,
-		EvictionReportsCondition:   minor >= 35,
+		// Source: pkg/registry/core/pod/storage/eviction.go in v1.18 to v1.20, v1.34 and v1.35.
+		EvictionIgnoresPending:   minor >= 19,
+		EvictionIgnoresUnready:   minor >= 20,
+		EvictionReportsCondition: minor >= 35,
 		// Source: pkg/controller/namespace/deletion in v1.15 and v1.16.
 		NamespaceConditions: minor >= 16,
 		// Feature gate OrderedNamespaceDeletion: on by default in v1.33, GA in v1.34 (pkg/features/kube_features.go).

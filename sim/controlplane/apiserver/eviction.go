@@ -145,7 +145,7 @@ func (e *evictionRequest) findPDB(p *sim.Proc) (*policyv1.PodDisruptionBudget, e
 		pdb := item.(*policyv1.PodDisruptionBudget)
 		selector, err := metav1.LabelSelectorAsSelector(pdb.Spec.Selector)
 		if err != nil || !selector.Matches(labels.Set(e.pod.Labels)) ||
-			selector.Empty() && e.server.release.EvictionSkipsEmptySelector ||
+			selector.Empty() && !e.server.release.EvictionHonorsEmptySelector ||
 			e.server.kernel.Broken("disruption budget") {
 			continue
 		}
