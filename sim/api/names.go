@@ -14,6 +14,7 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/dump"
@@ -212,9 +213,22 @@ func IsClaimBound(claim *corev1.PersistentVolumeClaim) bool {
 // ZoneSeparator separates the zones in the zone label of a regional PersistentVolume (cloud-provider LabelMultiZoneDelimiter).
 const ZoneSeparator = "__"
 
+// CSIDriverName returns the name of the CSIDriver that would apply to a volume. It returns "" for a volume without a CSI driver, and for
+// one of ksim's own driver, whose behavior is fixed.
+func CSIDriverName(volume *corev1.PersistentVolume) string {
+	if volume.Spec.CSI == nil || volume.Spec.CSI.Driver == provisioner.StandIn {
+		return ""
+	}
+	return volume.Spec.CSI.Driver
+}
+
 // VolumeNeedsAttach reports whether a volume must be attached to a node before it is mounted. Disks must be; host directories
-// and network file systems need not.
-func VolumeNeedsAttach(volume *corev1.PersistentVolume) bool {
+// and network file systems need not. driver is the CSIDriver that CSIDriverName names, or nil if there is none. If it exists, it
+// decides (pkg/volume/csi/csi_plugin.go skipAttach, v1.36).
+func VolumeNeedsAttach(volume *corev1.PersistentVolume, driver *storagev1.CSIDriver) bool {
+	if driver != nil {
+		return driver.Spec.AttachRequired == nil || *driver.Spec.AttachRequired
+	}
 	s := &volume.Spec.PersistentVolumeSource
 	if s.CSI != nil {
 		return !provisioner.SkipsAttach(s.CSI.Driver)

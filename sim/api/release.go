@@ -112,6 +112,7 @@ type BugFixes struct {
 	LastAPIServerEndpointRemoved  bool // the last API server removes its address from the kubernetes Service on shutdown
 	EndpointsDetectStaleCache     bool // the Endpoints controller retries if its cache has the version that it last overwrote
 	EvictionHonorsEmptySelector   bool // eviction applies a PDB with an empty selector to all pods of its namespace
+	VolumesWaitForAllContainers   bool // a deleted pod also keeps its volumes while an init or ephemeral container runs
 }
 
 func bugFixesOf(minor, patch int) BugFixes {
@@ -140,6 +141,8 @@ func bugFixesOf(minor, patch int) BugFixes {
 		EndpointsDetectStaleCache: from(31, valueSinceMinor(28, 12), valueSinceMinor(29, 7), valueSinceMinor(30, 3)),
 		// backported by Kubernetes PRs 121132 and 121131
 		EvictionHonorsEmptySelector: from(29, valueSinceMinor(27, 7), valueSinceMinor(28, 3)),
+		// IsPodTerminated in pkg/volume/util, in v1.21.14 and v1.22.17
+		VolumesWaitForAllContainers: from(22),
 	}
 }
 

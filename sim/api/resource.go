@@ -82,7 +82,9 @@ func (r *Resource) UnmodeledBehavior() string {
 		return ""
 	}
 	switch r {
-	case CSIDrivers, CSINodes, CSIStorageCapacities, VolumeAttributesClasses:
+	case CSIDrivers:
+		return "only attachRequired has an effect, and not on ksim's own driver"
+	case CSINodes, CSIStorageCapacities, VolumeAttributesClasses:
 		return "the drivers of volumes are alike"
 	case Ingresses, IngressClasses:
 		return "no ingress controller runs"

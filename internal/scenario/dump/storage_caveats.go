@@ -9,7 +9,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
-	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
 	"ksim/sim/api/provisioner"
@@ -30,7 +29,7 @@ func (d *Dump) noteStorageCaveats(notes *caveatSet) {
 				api.KeyOf(claim).String())
 		}
 		d.noteAttachment(volume, notes)
-		if api.VolumeNeedsAttach(volume) {
+		if d.needsAttach(volume) {
 			for _, node := range nodes {
 				attachedByNode[node.Name]++
 			}
@@ -40,24 +39,24 @@ func (d *Dump) noteStorageCaveats(notes *caveatSet) {
 	d.noteHostPaths(notes)
 }
 
-// noteAttachment records a caveat if ksim does not know whether a volume's CSI driver requires attachment, or if the CSIDriver
-// object contradicts ksim's assumption. It skips volumes that several nodes can attach at once.
+// noteAttachment records a caveat if ksim does not know whether a volume's CSI driver requires attachment. It skips volumes that
+// several nodes can attach at once.
 func (d *Dump) noteAttachment(volume *corev1.PersistentVolume, notes *caveatSet) {
 	modes := volume.Spec.AccessModes
 	if volume.Spec.CSI == nil || slices.Contains(modes, corev1.ReadWriteMany) || slices.Contains(modes, corev1.ReadOnlyMany) {
 		return
 	}
-	name, attaches := volume.Spec.CSI.Driver, api.VolumeNeedsAttach(volume)
-	driver, isInFiles := d.objectStore.find(api.CSIDrivers, "", name).(*storagev1.CSIDriver)
-	switch {
-	case !isInFiles && attaches && provisioner.ReachOf(&storagev1.StorageClass{Provisioner: name}, nil) == provisioner.Unknown:
+	name := volume.Spec.CSI.Driver
+	if d.objectStore.find(api.CSIDrivers, "", name) == nil && d.needsAttach(volume) &&
+		provisioner.ReachOf(&storagev1.StorageClass{Provisioner: name}, nil) == provisioner.Unknown {
 		notes.assume("the volumes of unknown CSI drivers (%s) are disks, which stay attached to a lost node", name)
-	case !isInFiles || ptr.Deref(driver.Spec.AttachRequired, true) == attaches:
-	case attaches:
-		notes.add("attachRequired: false of CSIDrivers (%s) has no effect: their volumes stay attached to a lost node, unlike real ones", name)
-	default:
-		notes.add("attachRequired: true of CSIDrivers (%s) has no effect: real volumes may stay attached to a lost node", name)
 	}
+}
+
+// needsAttach is api.VolumeNeedsAttach with the volume's CSIDriver, if the files have it.
+func (d *Dump) needsAttach(volume *corev1.PersistentVolume) bool {
+	driver, _ := d.objectStore.find(api.CSIDrivers, "", api.CSIDriverName(volume)).(*storagev1.CSIDriver)
+	return api.VolumeNeedsAttach(volume, driver)
 }
 
 // noteVolumeLimit records a caveat if moving one node's pods to another node could exceed a limit on attached volumes.

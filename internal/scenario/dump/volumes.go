@@ -119,7 +119,8 @@ func (d *Dump) placeMissingVolume(volume *corev1.PersistentVolume, claim *corev1
 	if !ok {
 		class = &storagev1.StorageClass{Provisioner: provisioner.StandIn}
 	}
-	if driver := cmp.Or(provisionerOfClaim(claim), class.Provisioner); provisioner.SkipsAttach(driver) {
+	driver := cmp.Or(provisionerOfClaim(claim), class.Provisioner)
+	if provisioner.SkipsAttach(driver) || d.objectStore.find(api.CSIDrivers, "", driver) != nil {
 		volume.Spec.CSI.Driver = driver
 	}
 	reach := provisioner.ReachOf(class, claim.Spec.AccessModes)
@@ -134,7 +135,7 @@ func (d *Dump) placeMissingVolume(volume *corev1.PersistentVolume, claim *corev1
 	volume.Spec.NodeAffinity = provisioner.NodeAffinity(reach, slices.Concat(users, d.nodes))
 	where := "stay in the zone of their pod"
 	switch {
-	case volume.Spec.NodeAffinity == nil && !api.VolumeNeedsAttach(volume):
+	case volume.Spec.NodeAffinity == nil && !d.needsAttach(volume):
 		where = "can be mounted on every node"
 	case volume.Spec.NodeAffinity == nil:
 		where = "can be attached to every node"

@@ -21,7 +21,8 @@ import (
 // ReadWriteOnce volume is attached to one node at a time, and is detached when no pod on that node uses it: from a healthy
 // node once it has unmounted the volume, and from an unhealthy one after six minutes or, since v1.26, once it has the
 // out-of-service taint. A Ready node counts as having unmounted a volume when its kubelet has stopped the pod or, after a
-// forced deletion, at its next heartbeat. Leaves out: per-node volume limits, volumes without a claim, status.volumesInUse (so a
+// forced deletion, at its next heartbeat. A CSIDriver's attachRequired decides whether its volumes are attached; without one, drivers that
+// are known as file storage skip the attachment. Leaves out: per-node volume limits, volumes without a claim, status.volumesInUse (so a
 // new controller manager does not know of earlier forced deletions), the time a healthy node takes to unmount, forced detaches
 // from Ready nodes up to v1.23, and holding back a retry when a pod or claim changes during the backoff.
 
@@ -35,6 +36,7 @@ type attachDetachController struct {
 	claims              *controlplane.Informer[*corev1.PersistentVolumeClaim]
 	volumes             *controlplane.Informer[*corev1.PersistentVolume]
 	attachments         *controlplane.Informer[*storagev1.VolumeAttachment]
+	drivers             *controlplane.Informer[*storagev1.CSIDriver] // nil until syncCSIDrivers starts it
 	attachmentsByVolume *controlplane.Index[*storagev1.VolumeAttachment]
 	queue               *controlplane.WorkQueue[string] // names of PersistentVolumes to sync
 	events              *controlplane.EventRecorder
@@ -73,7 +75,7 @@ func newAttachDetachController(m *manager) *attachDetachController {
 		OnUpdate: func(_, pod *corev1.Pod) { c.podChanged(pod) },
 		OnDelete: func(pod *corev1.Pod, _ bool) {
 			delete(c.multiAttachCauseByPod, string(pod.UID))
-			if _, exists := c.nodes.GetByName("", pod.Spec.NodeName); exists && usesClaim(pod, "") { // the kubelet has not stopped it
+			if _, exists := c.nodes.GetByName("", pod.Spec.NodeName); exists && c.usesClaim(pod, "") { // the kubelet has not stopped it
 				c.awaitingHeartbeat[pod.Spec.NodeName] = true
 			}
 			c.podChanged(pod)
@@ -166,21 +168,59 @@ func (c *attachDetachController) attachmentChanged(a *storagev1.VolumeAttachment
 
 // usesClaim reports whether pod needs the claim's volume on its node, which it does until it has terminated
 // (pkg/volume/util IsPodTerminated).
-func usesClaim(pod *corev1.Pod, claim string) bool {
-	running := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
-		return c.State.Running != nil
-	})
+func (c *attachDetachController) usesClaim(pod *corev1.Pod, claim string) bool {
+	isRunning := func(s corev1.ContainerStatus) bool { return s.State.Running != nil }
+	running := slices.ContainsFunc(pod.Status.ContainerStatuses, isRunning)
+	if c.release.VolumesWaitForAllContainers {
+		running = running || slices.ContainsFunc(pod.Status.InitContainerStatuses, isRunning) ||
+			slices.ContainsFunc(pod.Status.EphemeralContainerStatuses, isRunning)
+	}
 	return pod.Spec.NodeName != "" && !isPodTerminal(pod) && (pod.DeletionTimestamp == nil || running) &&
 		api.UsesClaim(pod, claim)
 }
 
+// syncCSIDrivers waits for the informer on CSIDrivers, if one of them may apply to v. Most clusters have no such volume, so the informer
+// is started on first use.
+func (c *attachDetachController) syncCSIDrivers(p *sim.Proc, v *corev1.PersistentVolume) {
+	if v == nil || api.CSIDriverName(v) == "" || !c.release.Serves(api.CSIDrivers) {
+		return
+	}
+	if c.drivers == nil {
+		c.drivers = controlplane.NewInformer[*storagev1.CSIDriver](c.sharedInformers.client,
+			controlplane.InformerConfig{Resource: api.CSIDrivers})
+		c.drivers.AddHandler(controlplane.InformerHandler[*storagev1.CSIDriver]{OnAdd: c.driverChanged,
+			OnUpdate: func(_, driver *storagev1.CSIDriver) { c.driverChanged(driver) },
+			OnDelete: func(driver *storagev1.CSIDriver, _ bool) { c.driverChanged(driver) }})
+		c.drivers.Start()
+	}
+	controlplane.WaitForSync(p, c.drivers)
+}
+
+// driverChanged queues the volumes of a CSI driver.
+func (c *attachDetachController) driverChanged(driver *storagev1.CSIDriver) {
+	for i := range c.volumes.Len() {
+		if v := c.volumes.At(i); api.CSIDriverName(v) == driver.Name {
+			c.queue.Add(v.Name)
+		}
+	}
+}
+
+// needsAttach is api.VolumeNeedsAttach with the cached CSIDriver of v.
+func (c *attachDetachController) needsAttach(v *corev1.PersistentVolume) bool {
+	var driver *storagev1.CSIDriver
+	if c.drivers != nil {
+		driver, _ = c.drivers.GetByName("", api.CSIDriverName(v))
+	}
+	return api.VolumeNeedsAttach(v, driver)
+}
+
 // podsUsingVolume returns the pods that need volume v attached, sorted by name.
 func (c *attachDetachController) podsUsingVolume(v *corev1.PersistentVolume) []*corev1.Pod {
-	if v == nil || v.Spec.ClaimRef == nil || !api.VolumeNeedsAttach(v) {
+	if v == nil || v.Spec.ClaimRef == nil || !c.needsAttach(v) {
 		return nil
 	}
 	users := slices.DeleteFunc(c.podsWithClaims.Get(v.Spec.ClaimRef.Namespace), func(pod *corev1.Pod) bool {
-		return !usesClaim(pod, v.Spec.ClaimRef.Name)
+		return !c.usesClaim(pod, v.Spec.ClaimRef.Name)
 	})
 	slices.SortFunc(users, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) })
 	return users
@@ -188,7 +228,10 @@ func (c *attachDetachController) podsUsingVolume(v *corev1.PersistentVolume) []*
 
 func (c *attachDetachController) sync(p *sim.Proc, name string) error {
 	v, _ := c.volumes.GetByName("", name)
-	users, cause := c.podsUsingVolume(v), c.kernel.Cause()
+	cause := c.kernel.Cause()
+	c.syncCSIDrivers(p, v)
+	p.SetCause(cause)
+	users := c.podsUsingVolume(v)
 	var attachedNodes []string // nodes that the volume is attached to
 	detaching := false         // whether the volume is being detached from one of those nodes
 	for _, a := range c.attachmentsByVolume.Get(name) {

@@ -270,7 +270,7 @@ func (r *objectReader) checkVolumeItemKeys(key configMapOrSecretKey, items []cor
 
 // Models what the kubelet's volume manager waits for before it starts a pod with PersistentVolumeClaims
 // (pkg/kubelet/volumemanager, pkg/volume/csi/csi_attacher.go WaitForAttach, v1.36): each claim must be bound, and its
-// volume attached to this node.
+// volume attached to this node, unless its driver needs no attachment.
 
 // errVolumeNotAttached means that a volume is not attached yet. The kubelet records no Event for it until the mount times
 // out.
@@ -294,8 +294,8 @@ func (kl *Kubelet) checkPVCAttached(p *sim.Proc, pod *corev1.Pod, v *corev1.Volu
 		return err
 	}
 	kl.recordPVCHostDir(api.KeyOf(claim), volume)
-	if !api.VolumeNeedsAttach(volume) {
-		return nil
+	if needed, err := kl.needsAttach(p, volume); err != nil || !needed {
+		return err
 	}
 	a, err := api.GetObject[*storagev1.VolumeAttachment](p, kl.client, "", api.AttachmentName(volume, kl.config.nodeName))
 	// The Node authorizer returns Forbidden for a VolumeAttachment that does not exist.
@@ -303,6 +303,19 @@ func (kl *Kubelet) checkPVCAttached(p *sim.Proc, pod *corev1.Pod, v *corev1.Volu
 		return errVolumeNotAttached
 	}
 	return err
+}
+
+// needsAttach is api.VolumeNeedsAttach with the volume's CSIDriver. Upstream reads that from an informer.
+func (kl *Kubelet) needsAttach(p *sim.Proc, volume *corev1.PersistentVolume) (bool, error) {
+	name := api.CSIDriverName(volume)
+	if name == "" || !kl.options.Release.Serves(api.CSIDrivers) {
+		return api.VolumeNeedsAttach(volume, nil), nil
+	}
+	driver, err := api.GetObject[*storagev1.CSIDriver](p, kl.client, "", name)
+	if err != nil && !api.IsNotFound(err) {
+		return false, err
+	}
+	return api.VolumeNeedsAttach(volume, driver), nil
 }
 
 // checkPersistentVolume checks that a pod uses a PersistentVolume according to its mode (createVolumeSpec), and that a path on the
