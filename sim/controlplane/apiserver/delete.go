@@ -76,17 +76,12 @@ func (q *request) deleteOrMarkTerminating(p *sim.Proc) (api.Object, error) {
 // planDeletion returns the change that a delete request makes to an object. removeNext is true if the object is marked
 // with a zero grace period and must be removed by a second write.
 func (q *request) planDeletion(existing api.Object) (c updateAction, removeNext bool, err error) {
+	if existing.GetDeletionTimestamp() != nil {
+		return q.planDeletionOfTerminating(existing)
+	}
 	finalizers, changed := q.finalizersFor(existing)
 	hasFinalizers := len(finalizers) > 0
 	pod, graceful := existing.(*corev1.Pod)
-	if existing.GetDeletionTimestamp() != nil {
-		if graceful || !changed || !hasFinalizers {
-			return q.planDeletionOfTerminating(existing, hasFinalizers)
-		}
-		next := api.ShallowCopy(existing) // the latest request's propagation policy wins
-		next.SetFinalizers(finalizers)
-		return updateAction{object: next}, false, nil
-	}
 	if !graceful && !hasFinalizers {
 		return updateAction{remove: true}, false, nil
 	}
@@ -102,24 +97,30 @@ func (q *request) planDeletion(existing api.Object) (c updateAction, removeNext 
 	return updateAction{object: next}, graceful && grace == 0 && !hasFinalizers, nil
 }
 
-// planDeletionOfTerminating handles a delete of an object that is already terminating. It can only shorten the grace period.
-func (q *request) planDeletionOfTerminating(existing api.Object, hasFinalizers bool) (c updateAction, removeNext bool, err error) {
+// planDeletionOfTerminating handles a delete of an object that is already terminating. It can only shorten the grace period. Its
+// propagation policy replaces the earlier one, unless a grace period is running and stays the same.
+func (q *request) planDeletionOfTerminating(existing api.Object) (c updateAction, removeNext bool, err error) {
+	finalizers, changed := q.finalizersFor(existing)
+	hasFinalizers := len(finalizers) > 0
+	next := api.ShallowCopy(existing)
+	if changed {
+		next.SetFinalizers(finalizers)
+	}
 	old := existing.GetDeletionGracePeriodSeconds()
 	_, graceful := existing.(*corev1.Pod)
 	switch {
-	case !graceful || old == nil:
+	case !graceful || old == nil || *old == 0:
+		if changed && hasFinalizers {
+			return updateAction{object: next}, false, nil
+		}
 		return updateAction{keepExisting: hasFinalizers, remove: !hasFinalizers}, false, nil
 	case q.GracePeriodSeconds == nil || *q.GracePeriodSeconds >= *old:
-		if *old == 0 && !hasFinalizers {
-			return updateAction{remove: true}, false, nil
-		}
 		return updateAction{keepExisting: true}, false, nil
 	}
 	grace := *q.GracePeriodSeconds
 	if grace < 0 {
 		grace = min(1, *old) // a negative grace period counts as one second
 	}
-	next := api.ShallowCopy(existing)
 	at := metav1.NewTime(existing.GetDeletionTimestamp().Add(time.Duration(grace-*old) * time.Second))
 	// the shorter grace period has already expired; do not set a deletionTimestamp in the past
 	if at.Time.Before(q.server.process.Machine().Clock().Now()) {
