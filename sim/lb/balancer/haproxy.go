@@ -32,8 +32,8 @@ func runHAProxy(p *hardware.Process, argv []string, trustsFirstCheck bool) {
 	}
 }
 
-// ErrNotACheck is returned by CheckHAProxy for a command line without -c.
-var ErrNotACheck = errors.New("the command line has no -c")
+// ErrNotACheck is returned by CheckHAProxy and CheckNginx for a command line that asks for more than a check of the configuration.
+var ErrNotACheck = errors.New("the command line is not a check")
 
 // CheckHAProxy does the work of haproxy -c -f FILE, and returns HAProxy's error if the configuration is invalid. resolve turns the
 // file names on the command line into absolute paths.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,7 +41,7 @@ func (c *Config) NginxText() string {
 // RunNginx runs nginx. It exits with status 1 if the arguments or the configuration are invalid, or if it cannot bind an
 // address.
 func RunNginx(p *hardware.Process, argv []string) {
-	options, err := parseNginxArguments(p, argv)
+	options, err := parseNginxArguments(argv, p.ReportUnmodeled)
 	if err != nil {
 		p.Exit(1, "nginx: "+err.Error())
 		return
@@ -50,6 +51,25 @@ func RunNginx(p *hardware.Process, argv []string) {
 	}
 }
 
+// CheckNginx does the work of nginx -t. It returns what nginx prints, which is an error if the configuration is invalid. For other uses of
+// nginx it returns ErrNotACheck. resolve turns the file name on the command line into an absolute path.
+func CheckNginx(m *hardware.Machine, argv []string, resolve func(string) string) (string, error) {
+	isModeled := !slices.Contains(argv, "-T")
+	options, err := parseNginxArguments(argv, func(string, string) { isModeled = false })
+	if err != nil {
+		return "", fmt.Errorf("nginx: %w", err)
+	}
+	if !options.checkOnly || !isModeled {
+		return "", ErrNotACheck
+	}
+	options.file = resolve(options.file)
+	if _, err := readNginxConfig(m, options, func(string, string) {}); err != nil { // unmodeled settings matter only once nginx runs
+		return "", fmt.Errorf("nginx: [emerg] %w\nnginx: configuration file %s test failed", err, options.file)
+	}
+	return fmt.Sprintf("nginx: the configuration file %[1]s syntax is ok\nnginx: configuration file %[1]s test is successful",
+		options.file), nil
+}
+
 // nginxOptions holds nginx's command line.
 type nginxOptions struct {
 	file       string
@@ -57,7 +77,7 @@ type nginxOptions struct {
 	checkOnly  bool
 }
 
-func parseNginxArguments(p *hardware.Process, argv []string) (nginxOptions, error) {
+func parseNginxArguments(argv []string, notice func(what, realEffect string)) (nginxOptions, error) {
 	options := nginxOptions{file: NginxConfigPath}
 	for len(argv) > 0 {
 		flag, value := argv[0], ""
@@ -79,7 +99,7 @@ func parseNginxArguments(p *hardware.Process, argv []string) (nginxOptions, erro
 			options.checkOnly = true
 		case "-e", "-q":
 		case "-p", "-s", "-v", "-V", "-h", "-?":
-			p.ReportUnmodeled("nginx "+flag+" has no effect", "a real nginx obeys it")
+			notice("nginx "+flag+" has no effect", "a real nginx obeys it")
 		default:
 			if len(flag) > 1 && flag[0] == '-' {
 				flag = flag[1:2]
@@ -90,21 +110,26 @@ func parseNginxArguments(p *hardware.Process, argv []string) (nginxOptions, erro
 	return options, nil
 }
 
-func startNginx(p *hardware.Process, options nginxOptions) error {
-	text, err := p.Machine().Disk().ReadFile(options.file)
+// readNginxConfig returns a configuration for each server block in nginx's file and command line.
+func readNginxConfig(m *hardware.Machine, options nginxOptions, notice func(what, realEffect string)) ([]*Config, error) {
+	text, err := m.Disk().ReadFile(options.file)
 	if err != nil {
-		return fmt.Errorf("open() %q failed (2: No such file or directory)", options.file)
+		return nil, fmt.Errorf("open() %q failed (2: No such file or directory)", options.file)
 	}
 	fromArguments, err := splitDirectives("command line", options.directives)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	fromFile, err := splitDirectives(options.file, string(text))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	parser := &nginxParser{notice: p.ReportUnmodeled, resolves: func(host string) bool { return resolves(p.Machine(), host) }}
-	configs, err := parser.parse(append(fromArguments, fromFile...))
+	parser := &nginxParser{notice: notice, resolves: func(host string) bool { return resolves(m, host) }}
+	return parser.parse(append(fromArguments, fromFile...))
+}
+
+func startNginx(p *hardware.Process, options nginxOptions) error {
+	configs, err := readNginxConfig(p.Machine(), options, p.ReportUnmodeled)
 	if err != nil {
 		return err
 	}
@@ -113,7 +138,8 @@ func startNginx(p *hardware.Process, options nginxOptions) error {
 		return nil
 	}
 	for _, config := range configs {
-		b := newNodeLocalProxy(p, config, balancerBehavior{failTimeout: DefaultFailTimeout, failureDetectionMethod: "ConnectionFailed"})
+		b := newNodeLocalProxy(p, config, balancerBehavior{failTimeout: DefaultFailTimeout, usesAllBackups: true,
+			failureDetectionMethod: "ConnectionFailed"})
 		if failed, err := b.listen(); err != nil {
 			errno := 99
 			if errors.Is(err, hardware.ErrAddressInUse) {

@@ -281,6 +281,9 @@ func (n *nginxParser) parseUpstream(upstream directive) (err error) {
 	if len(c.Servers) == 0 {
 		return upstream.errorf("no servers are inside upstream")
 	}
+	if !slices.ContainsFunc(c.Servers, func(s ServerConfig) bool { return !s.backup }) {
+		return upstream.errorf("no servers in upstream %q", upstream.words[1])
+	}
 	n.upstreams[upstream.words[1]] = c
 	return nil
 }

@@ -19,6 +19,7 @@ type balancerBehavior struct {
 	stickToOneServer       bool          // new connections go to the same server until it fails
 	failTimeout            time.Duration // how long a server is skipped after a failed connection; 0 disables skipping
 	fixedRateChecks        bool          // the check interval is measured from the start of the previous check, not its end
+	usesAllBackups         bool          // connections are spread over the backup servers; if false, the first gets them all
 	failsOpen              bool          // if no server is up, all servers receive connections
 	onServerDown           func(*server) // called when a server goes down, to close its connections; if nil, they stay open
 	trustsFirstCheck       bool          // a server whose first check fails is down at once
@@ -308,9 +309,9 @@ func (b *balancer) pickServer(avoid *server) *server {
 // usable reports whether the server may get a new connection.
 func (s *server) usable() bool {
 	b := s.balancer
-	if s.backup { // only the first available backup is used, and only while no other server is available
+	if s.backup { // backups are used only while no other server is available
 		first := slices.IndexFunc(b.servers, func(other *server) bool { return other.backup && other.available() })
-		return first >= 0 && b.servers[first] == s &&
+		return s.available() && (b.usesAllBackups || b.servers[first] == s) &&
 			!slices.ContainsFunc(b.servers, func(other *server) bool { return !other.backup && other.available() })
 	}
 	return s.available()

@@ -39,3 +39,20 @@ func runHAProxyCommand(c *programCall) int {
 	}
 	return 0
 }
+
+// runNginxCommand implements nginx -t, which checks a configuration without starting the daemon.
+func runNginxCommand(c *programCall) int {
+	if !c.Env.Machine.Disk().IsExecutable("/usr/sbin/nginx") {
+		return c.Failf(program.ExitNotFound, "bash: nginx: command not found")
+	}
+	result, err := balancer.CheckNginx(c.Env.Machine, c.Args[1:], c.Env.PathOnMachine)
+	switch {
+	case errors.Is(err, balancer.ErrNotACheck):
+		return c.Refusef(1, "ksim runs nginx only as a service; there are nginx -t and systemctl restart nginx")
+	case err != nil:
+		return c.Failf(1, "%v", err)
+	case slices.Contains(c.Args, "-q"):
+		return 0
+	}
+	return c.Failf(0, "%s", result) // nginx also reports success on standard error
+}

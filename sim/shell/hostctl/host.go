@@ -29,6 +29,7 @@ func processAndNetworkPrograms() []*program.Program {
 			Run: runContainerdCommand},
 		{Name: "kubelet", Usage: "kubelet --version", Help: "print the release of the installed kubelet", Run: runKubeletCommand},
 		{Name: "haproxy", Usage: "haproxy -c -f FILE", Help: "check a configuration of HAProxy", Run: runHAProxyCommand},
+		{Name: "nginx", Usage: "nginx -t [-c FILE]", Help: "check a configuration of nginx", Run: runNginxCommand},
 		{Name: "netplan", Usage: "netplan apply|generate", Help: "set the addresses that /etc/netplan names, as a boot does",
 			Run: runNetplan},
 	}

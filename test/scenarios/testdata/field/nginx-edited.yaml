@@ -18,3 +18,17 @@ steps:
     on: worker-1
     run: try s/127.0.0.1://; curl -sk https://worker-1:6443/healthz
     output: ^ok
+  - name: nginx -t accepts a valid file
+    on: worker-1
+    run: nginx -t 2>&1
+    output: configuration file /etc/nginx/nginx.conf test is successful
+  - name: an upstream needs a server that is not a backup
+    on: worker-1
+    run: cd /root; sed '/server .*:6443/s/;/ backup;/' nginx.conf > new.conf; nginx -t -c /root/new.conf 2>&1
+    exit: 1
+    output: '\[emerg\] no servers in upstream "kube_apiserver" in /root/new.conf:4\n.* test failed'
+  - {on: worker-1, run: nginx -s reload, exit: 1, output: only as a service}
+  - name: connections are spread over the backups
+    on: worker-1
+    run: try 's/11:6443;/11:6443 down;/; s/\(1[23]:6443\);/\1 backup;/'; systemctl restart kubelet; sleep 30; ss -tnp | grep nginx
+    output: '(?s)12:6443.*13:6443|13:6443.*12:6443'
