@@ -3,7 +3,7 @@ package apiserver
 import (
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,9 +18,29 @@ import (
 
 // Models the aggregation layer (kube-aggregator pkg/apiserver/handler_proxy.go, pkg/controllers/status, v1.36):
 // requests for metrics.k8s.io are proxied to a ready endpoint of the APIService's Service, as with
-// --enable-aggregator-routing. The Available condition is computed when an APIService is read. Leaves out: other
-// aggregated groups, the APIServices of built-in groups, watching the Available condition, and the informer on APIServices, so that
-// ksim's proxy needs etcd.
+// --enable-aggregator-routing. The Available condition is computed when an APIService is read. From its first use on, each API server
+// also checks every 30 s that it can reach the metrics server. Leaves out: other aggregated groups, which are available if they have
+// a ready endpoint or an ExternalName Service; failing the check because of a refused connection or an HTTP error; the APIServices of
+// built-in groups; watching the Available condition; and the informer on APIServices, so that ksim's proxy needs etcd.
+
+// The check of an aggregated API server (kube-aggregator pkg/controllers/status).
+const (
+	availabilityCheckInterval = 30 * time.Second
+	availabilityCheckTimeout  = 5 * time.Second
+	availabilityCheckAttempts = 5 // made in parallel; one success is enough
+)
+
+// Reasons of the condition Available=True.
+const (
+	reasonLocal  = "Local"
+	reasonPassed = "Passed"
+)
+
+// metricsCheck is the state of an API server's periodic check of the metrics server.
+type metricsCheck struct {
+	apiService *unstructured.Unstructured // as last read; nil while no checks are running
+	failure    string                     // why the latest check failed, or ""
+}
 
 // proxyMetrics forwards a metrics API request to the metrics server.
 func (s *Server) proxyMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) {
@@ -32,7 +52,7 @@ func (s *Server) proxyMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) 
 	}
 	address := ""
 	if err == nil {
-		address, _, _ = s.apiServiceBackendAddress(p, service.(*unstructured.Unstructured))
+		address, _, _ = s.apiServiceStatus(p, service.(*unstructured.Unstructured))
 	}
 	if address == "" {
 		call.Reply(unavailable)
@@ -52,6 +72,71 @@ func (s *Server) proxyMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) 
 	}
 }
 
+// apiServiceStatus is like apiServiceBackendAddress, but also applies the latest check of the metrics server. If no checks are running,
+// it starts them and waits for the first.
+func (s *Server) apiServiceStatus(p *sim.Proc, apiService *unstructured.Unstructured) (address, reason, message string) {
+	address, reason, message = s.apiServiceBackendAddress(p, apiService)
+	if address == "" || apiService.GetName() != metrics.APIService {
+		return address, reason, message
+	}
+	c := &s.metricsCheck
+	isRunning := c.apiService != nil
+	c.apiService = apiService
+	if !isRunning {
+		first := sim.NewFuture[any]()
+		s.scope.Go("availability check", func(p *sim.Proc) {
+			hasEndpoints := s.checkMetricsServer(p)
+			first.Resolve(nil, nil)
+			for hasEndpoints {
+				p.Sleep(availabilityCheckInterval)
+				hasEndpoints = s.checkMetricsServer(p)
+			}
+			c.apiService = nil
+		})
+		_, _ = first.Await(p, sim.NoTimeout) // the result is in c
+	}
+	if c.failure != "" {
+		return "", "FailedDiscoveryCheck", c.failure
+	}
+	return address, reason, message
+}
+
+// checkMetricsServer connects to the metrics server and records the result in s.metricsCheck. A refused connection passes, because a
+// program that ksim does not simulate may be listening in reality.
+func (s *Server) checkMetricsServer(p *sim.Proc) (hasEndpoints bool) {
+	c := &s.metricsCheck
+	var addresses []string
+	for range availabilityCheckAttempts {
+		if address, _, _ := s.apiServiceBackendAddress(p, c.apiService); address != "" && !slices.Contains(addresses, address) {
+			addresses = append(addresses, address)
+		}
+	}
+	if addresses == nil {
+		c.failure = ""
+		return false
+	}
+	failure := sim.NewFuture[string]()
+	remaining := len(addresses)
+	for _, address := range addresses {
+		s.process.Dial(address, availabilityCheckTimeout, func(conn *hardware.Conn, err error) {
+			if err == nil {
+				conn.Close()
+			}
+			if err == nil || errors.Is(err, hardware.ErrRefused) {
+				failure.Resolve("", nil)
+				return
+			}
+			remaining--
+			if remaining == 0 {
+				url := "https://" + address + "/apis/" + metrics.GroupVersion
+				failure.Resolve(fmt.Sprintf("failing or missing response from %s: Get %q: %v", url, url, err), nil)
+			}
+		})
+	}
+	c.failure, _ = failure.Await(p, sim.NoTimeout) // each connection has its own timeout
+	return true
+}
+
 // apiServiceBackendAddress returns the address of a ready endpoint of an APIService, or "" if there is none, and the reason and
 // message for its Available condition.
 func (s *Server) apiServiceBackendAddress(p *sim.Proc, apiService *unstructured.Unstructured) (address, reason, message string) {
@@ -62,19 +147,22 @@ func (s *Server) apiServiceBackendAddress(p *sim.Proc, apiService *unstructured.
 		port = 443
 	}
 	if name == "" {
-		return "", "Local", "Local APIServices are always available"
+		return "", reasonLocal, "Local APIServices are always available"
 	}
 	where := fmt.Sprintf("service/%s in %q", name, namespace)
 	service := s.getAsInformer(p, api.Services, namespace, name)
 	if service == nil {
 		return "", "ServiceNotFound", where + " is not present"
 	}
+	if service.(*corev1.Service).Spec.Type == corev1.ServiceTypeExternalName { // the server is outside the simulation
+		return "", reasonPassed, "all checks passed"
+	}
 	for _, served := range service.(*corev1.Service).Spec.Ports {
 		if int64(served.Port) != port {
 			continue
 		}
 		if address, err := s.pickEndpoint(service.(*corev1.Service), served.Name); err == nil {
-			return address, "Passed", "all checks passed"
+			return address, reasonPassed, "all checks passed"
 		}
 		return "", "MissingEndpoints", fmt.Sprintf("endpoints for %s have no addresses with port name %q", where, served.Name)
 	}
@@ -85,9 +173,9 @@ func (s *Server) apiServiceBackendAddress(p *sim.Proc, apiService *unstructured.
 func (s *Server) setAPIServiceAvailability(p *sim.Proc, resp *api.Response) {
 	with := func(obj api.Object) api.Object {
 		u := obj.(*unstructured.Unstructured).DeepCopy()
-		address, reason, message := s.apiServiceBackendAddress(p, u)
+		_, reason, message := s.apiServiceStatus(p, u)
 		status := corev1.ConditionFalse
-		if address != "" || strings.HasPrefix(reason, "Local") {
+		if reason == reasonPassed || reason == reasonLocal {
 			status = corev1.ConditionTrue
 		}
 		u.Object["status"] = map[string]any{"conditions": []any{map[string]any{"type": "Available",

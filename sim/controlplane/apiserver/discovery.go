@@ -103,14 +103,14 @@ func (s *Server) aggregatedAPIServices(p *sim.Proc) []discovery.APIService {
 			continue
 		}
 		u := c.decodeObject(v).(*unstructured.Unstructured)
-		address, reason, _ := s.apiServiceBackendAddress(p, u)
-		if reason == "Local" {
+		_, reason, _ := s.apiServiceStatus(p, u)
+		if reason == reasonLocal {
 			continue
 		}
 		spec, _ := u.Object["spec"].(map[string]any)
 		groupPriority, _ := spec["groupPriorityMinimum"].(int64)
 		priority, _ := spec["versionPriority"].(int64)
-		service := discovery.APIService{GroupPriority: int(groupPriority), Priority: int(priority), Available: address != ""}
+		service := discovery.APIService{GroupPriority: int(groupPriority), Priority: int(priority), Available: reason == reasonPassed}
 		service.Group, _ = spec["group"].(string)
 		service.Version, _ = spec["version"].(string)
 		services = append(services, service)

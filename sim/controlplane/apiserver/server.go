@@ -56,6 +56,7 @@ type Server struct {
 	registries            map[*api.Resource]*registry
 	crdState              crdState // state of CRDs and custom resources
 	discoveryState        discoveryState
+	metricsCheck          metricsCheck
 	caches                []*watchCache // all watch caches, in resource order
 	unreadyCaches         int
 	eventLeases           eventLeaseManager
