@@ -20,7 +20,7 @@ func (d *Dump) extractWebhooks(notes *caveatSet) error {
 		case conditions > 0:
 			notes.add("webhooks with matchConditions (%s) are not called: a real one whose pods are lost may block "+
 				"replacements", name)
-		case !d.hasWebhookBackend(client.Service):
+		case client.Service == nil || !d.hasBackend(client.Service.Namespace, client.Service.Name):
 			notes.add("webhooks whose Service or pods are not in the files (%s) are not called: a real one that is down may "+
 				"block replacements", name)
 		default:
@@ -65,15 +65,12 @@ func (d *Dump) extractWebhooks(notes *caveatSet) error {
 	return err
 }
 
-// hasWebhookBackend reports whether the dump contains a webhook's Service and at least one pod behind it.
-func (d *Dump) hasWebhookBackend(to *admissionv1.ServiceReference) bool {
-	if to == nil {
-		return false
-	}
-	service, found := d.objectStore.find(api.Services, to.Namespace, to.Name).(*corev1.Service)
+// hasBackend reports whether the dump contains a Service and at least one pod behind it.
+func (d *Dump) hasBackend(namespace, name string) bool {
+	service, found := d.objectStore.find(api.Services, namespace, name).(*corev1.Service)
 	return found && len(service.Spec.Selector) > 0 &&
 		slices.ContainsFunc(objectsOfType[*corev1.Pod](d.objectStore), func(pod *corev1.Pod) bool {
-			return pod.Namespace == to.Namespace && !isTerminated(pod) &&
+			return pod.Namespace == namespace && !isTerminated(pod) &&
 				labels.SelectorFromSet(service.Spec.Selector).Matches(labels.Set(pod.Labels))
 		})
 }

@@ -9,6 +9,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/discovery"
 	"ksim/sim/controlplane"
 )
 
@@ -28,8 +29,9 @@ const (
 // namespaceController deletes the contents of terminating namespaces.
 type namespaceController struct {
 	*manager
-	namespaces *controlplane.Informer[*corev1.Namespace]
-	queue      *controlplane.WorkQueue[string]
+	namespaces     *controlplane.Informer[*corev1.Namespace]
+	queue          *controlplane.WorkQueue[string]
+	builtinCatalog *discovery.Catalog // created on first use
 }
 
 func newNamespaceController(m *manager) *namespaceController {

@@ -12,11 +12,12 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/api/discovery"
 )
 
 // Models namespace deletion (pkg/controller/namespace/deletion, v1.36): the namespace's contents are deleted, pods
-// first since v1.33, and its finalizer is removed when nothing is left. Resources are processed in a fixed order,
-// whereas upstream iterates over a map.
+// first since v1.33, and its finalizer is removed when nothing is left and discovery is complete, so an unavailable APIService keeps the
+// namespace Terminating. Resources are processed in a fixed order, whereas upstream iterates over a map.
 
 // remainingNamespaceContent describes what is left in a namespace after a deletion pass.
 type remainingNamespaceContent struct {
@@ -24,6 +25,7 @@ type remainingNamespaceContent struct {
 	objects               map[string]int // number of remaining objects, by "resource.group"
 	finalizers            map[string]int
 	failures              []string
+	discoveryErr          error // why resources may have been overlooked
 }
 
 // deleteNamespace deletes everything in a terminating namespace and removes its finalizer when nothing is left.
@@ -45,6 +47,8 @@ func (nm *namespaceController) deleteNamespace(p *sim.Proc, name string) error {
 		return err
 	}
 	switch {
+	case left.discoveryErr != nil:
+		return left.discoveryErr
 	case len(left.failures) > 0:
 		return errors.New(strings.Join(left.failures, ", "))
 	case left.estimatedDeletionTime > 0:
@@ -66,15 +70,14 @@ func (nm *namespaceController) deleteNamespace(p *sim.Proc, name string) error {
 func (nm *namespaceController) deleteContent(p *sim.Proc, ns *corev1.Namespace, left *remainingNamespaceContent) (podsFirst bool) {
 	cause := nm.kernel.Cause()
 	ordered := nm.release.OrderedNamespaceDeletion
+	resources, err := nm.discoverNamespacedResources(p)
+	left.discoveryErr = err // the known resources are deleted even if discovery failed
 	if ordered {
+		nm.kernel.SetCause(cause)
 		nm.deleteAll(p, ns, api.Pods, left)
 		if left.objects[api.Pods.Plural+"."] > 0 {
 			return true
 		}
-	}
-	resources, err := nm.discoverNamespacedResources(p)
-	if err != nil { // delete the known resources even if discovery failed
-		left.failures = append(left.failures, err.Error())
 	}
 	for _, resource := range resources {
 		if !ordered || resource != api.Pods {
@@ -85,7 +88,8 @@ func (nm *namespaceController) deleteContent(p *sim.Proc, ns *corev1.Namespace, 
 	return false
 }
 
-// discoverNamespacedResources returns all namespaced resources, both built-in and custom.
+// discoverNamespacedResources returns all namespaced resources, both built-in and custom. With an error, it returns those
+// that it has found.
 func (nm *namespaceController) discoverNamespacedResources(p *sim.Proc) ([]*api.Resource, error) {
 	var all []*api.Resource
 	for _, resource := range api.Resources() {
@@ -99,7 +103,18 @@ func (nm *namespaceController) discoverNamespacedResources(p *sim.Proc) ([]*api.
 			all = append(all, resource)
 		}
 	}
-	return all, err
+	if err != nil {
+		return all, err
+	}
+	if nm.builtinCatalog == nil {
+		nm.builtinCatalog = discovery.BuiltinCatalog(nm.release)
+	}
+	services, err := discovery.FetchAPIServices(nm.builtinCatalog.WithAPIExtensions(custom, nil),
+		func(r *api.Request) (*api.Response, error) { return nm.client.Do(p, r) })
+	if err != nil {
+		return all, err
+	}
+	return all, nm.builtinCatalog.WithAPIExtensions(nil, services).CheckComplete()
 }
 
 // deleteAll deletes all objects of one resource in a namespace and records in left what remains.
@@ -179,6 +194,14 @@ func (nm *namespaceController) updateConditions(p *sim.Proc, ns *corev1.Namespac
 		return ns, nil
 	}
 	problems := map[corev1.NamespaceConditionType][2]string{}
+	if left.discoveryErr != nil {
+		message := left.discoveryErr.Error()
+		var incomplete *discovery.IncompleteError
+		if errors.As(left.discoveryErr, &incomplete) {
+			message = fmt.Sprintf("Discovery failed for some groups, %d failing: %s", len(incomplete.Failures), message)
+		}
+		problems[corev1.NamespaceDeletionDiscoveryFailure] = [2]string{"DiscoveryFailed", message}
+	}
 	if n := len(left.failures); n > 0 {
 		problems[corev1.NamespaceDeletionContentFailure] = [2]string{"ContentDeletionFailed",
 			fmt.Sprintf("Failed to delete all resource types, %d remaining: %s", n, strings.Join(left.failures, ", "))}

@@ -2,7 +2,6 @@ package kubectl
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -43,49 +42,8 @@ func (k *kubectl) discoveryCatalog() (*discovery.Catalog, error) {
 		}
 	}
 	builtin := discovery.BuiltinCatalog(k.serverRelease())
-	services, err := k.aggregatedAPIServices(builtin.WithAPIExtensions(custom, nil))
+	services, err := discovery.FetchAPIServices(builtin.WithAPIExtensions(custom, nil), k.sendRequest)
 	return builtin.WithAPIExtensions(custom, services), err
-}
-
-// aggregatedAPIServices returns the group versions that the server lists but that are missing from the known catalog. Those are served
-// by APIServices.
-func (k *kubectl) aggregatedAPIServices(known *discovery.Catalog) (services []discovery.APIService, err error) {
-	resp, err := k.sendRequest(&api.Request{Verb: api.Get, Path: "/apis"})
-	if err != nil {
-		return nil, err
-	}
-	var list metav1.APIGroupList
-	_ = json.Unmarshal([]byte(resp.Body), &list) // an error response yields an empty list
-	for _, group := range list.Groups {
-		for i, v := range group.Versions {
-			gv := schema.GroupVersion{Group: group.Name, Version: v.Version}
-			if known.Version(gv) != nil {
-				continue
-			}
-			if resp, err = k.sendRequest(&api.Request{Verb: api.Get, Path: discovery.GroupVersionPath(gv)}); err != nil {
-				return nil, err
-			}
-			services = append(services, discovery.APIService{GroupVersion: gv, Priority: -i, Available: resp.Status == 200})
-		}
-	}
-	return services, nil
-}
-
-// incompleteDiscoveryError returns kubectl's error for unavailable APIServices, or nil if all are available.
-func (k *kubectl) incompleteDiscoveryError(c *discovery.Catalog) error {
-	var reasons []string
-	for _, v := range c.Versions {
-		if v.Stale && k.serverRelease().AggregatedDiscovery {
-			reasons = append(reasons, v.String()+": stale GroupVersion discovery: "+v.String())
-		} else if v.Stale {
-			reasons = append(reasons, v.String()+": the server is currently unable to handle the request")
-		}
-	}
-	slices.Sort(reasons)
-	if reasons == nil {
-		return nil
-	}
-	return usageErrorf("unable to retrieve the complete list of server APIs: %s", strings.Join(reasons, ", "))
 }
 
 // preferredResources returns each resource in its preferred version, sorted by group and name.
@@ -138,7 +96,10 @@ func runAPIResources(k *kubectl, args []string) error {
 	for i := range all {
 		printResource(w, &all[i], format)
 	}
-	return k.incompleteDiscoveryError(c)
+	if err := c.CheckComplete(); err != nil {
+		return usageErrorf("%v", err)
+	}
+	return nil
 }
 
 func (k *kubectl) matchesAPIResourceFlags(s *servedResource) bool {
@@ -174,7 +135,9 @@ func runAPIVersions(k *kubectl, args []string) error {
 	}
 	var names []string
 	for _, v := range c.Versions {
-		names = append(names, v.String())
+		if !v.Stale || !c.Release.AggregatedDiscovery { // the older list of groups does not mark stale versions
+			names = append(names, v.String())
+		}
 	}
 	slices.Sort(names)
 	k.Printf("%s\n", strings.Join(names, "\n"))
