@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -15,19 +16,19 @@ import (
 
 // The timing of waitUntilPodsAreKnown. These are heuristics.
 const (
-	// statusQuietPeriod is how long workloads must not have changed for their status to count as complete. At the default
-	// kube-api-qps, a controller that has work sends a request every 50 ms.
+	// statusQuietPeriod is how long workloads must not have changed. It leaves time for the writes that the wait does not check, such
+	// as the status of PodDisruptionBudgets. At the default kube-api-qps, a controller that has work sends a request every 50 ms.
 	statusQuietPeriod = 200 * time.Millisecond
-	// endpointsProgressTimeout is how long to wait without progress. It is far more than a healthy cluster needs, and covers a
+	// catchUpProgressTimeout is how long to wait without progress. It is far more than a healthy cluster needs, and covers a
 	// kube-proxy whose minSyncPeriod has been raised to 10 s.
-	endpointsProgressTimeout = 15 * time.Second
+	catchUpProgressTimeout = 15 * time.Second
 )
 
 // waitUntilPodsAreKnown runs the cluster until the other components have caught up with the pods: each ready pod is an endpoint of
 // the Services that select it, each running kube-proxy has written the rules for those endpoints, and controllers have updated the
-// status of workloads and PodDisruptionBudgets. Otherwise, a fault at time zero could freeze a Service without endpoints, or a budget
-// that allows no disruption. It gives up without an error when there is no more progress, because a scenario may have switched a
-// controller off, or have pods that keep changing.
+// status of workloads. Otherwise, a fault at time zero could freeze a Service without endpoints, or a PodDisruptionBudget that allows no
+// disruption. It gives up without an error when there is no more progress, because a scenario may have switched a controller off, or
+// have pods that keep changing.
 func (r *ScenarioRun) waitUntilPodsAreKnown() error {
 	release, err := api.ParseRelease(r.Scenario.Spec.KubernetesVersion)
 	if err != nil {
@@ -37,33 +38,66 @@ func (r *ScenarioRun) waitUntilPodsAreKnown() error {
 	if release.EndpointSliceProxying {
 		endpoints = api.EndpointSlices
 	}
+	countBacklog := func() int { return r.countUnlistedPods(endpoints) + r.countOutdatedWorkloads() }
 	now := r.Kernel.Now()
+	backlog := countBacklog()
+	smallestBacklog := backlog
 	progressAt := now
-	fewestUnlisted := r.countUnlistedPods(endpoints)
-	changedAt := now
 	changes := r.countWorkloadChanges()
+	changedAt := now
 	// Poll at fixed times, because the rules take effect without a change in the cluster's state that pollUntilEmpty would see.
-	for now.Sub(progressAt) < endpointsProgressTimeout {
-		if latest := r.countWorkloadChanges(); latest != changes {
-			changes = latest
-			changedAt = now
-		}
-		unlisted := r.countUnlistedPods(endpoints)
-		if unlisted < fewestUnlisted {
-			fewestUnlisted = unlisted
-			progressAt = now
-		}
-		isStatusComplete := len(r.awaited.refs) == 0 || now.Sub(changedAt) >= statusQuietPeriod
-		if isStatusComplete && unlisted == 0 && r.areProxyRulesCurrent(endpoints) {
+	for now.Sub(progressAt) < catchUpProgressTimeout {
+		isQuiet := len(r.awaited.refs) == 0 || now.Sub(changedAt) >= statusQuietPeriod
+		if isQuiet && backlog == 0 && r.areProxyRulesCurrent(endpoints) {
 			return nil
 		}
 		now = now.Add(readyPollInterval)
 		if err := r.runEventsUntil(now); err != nil {
 			return err
 		}
+		if latest := r.countWorkloadChanges(); latest != changes {
+			changes = latest
+			changedAt = now
+			backlog = countBacklog()
+		}
+		if backlog < smallestBacklog {
+			smallestBacklog = backlog
+			progressAt = now
+		}
 	}
 	return nil
 }
+
+// countOutdatedWorkloads returns how many awaited workloads have more ready pods than their status says.
+func (r *ScenarioRun) countOutdatedWorkloads() int {
+	count := 0
+	for _, w := range r.awaitedWorkloads() {
+		var ready int32
+		for _, pod := range w.pods {
+			if isServing(pod) {
+				ready++
+			}
+		}
+		reported := ready
+		switch obj := w.object.(type) {
+		case *appsv1.Deployment:
+			reported = obj.Status.ReadyReplicas
+		case *appsv1.ReplicaSet:
+			reported = obj.Status.ReadyReplicas
+		case *appsv1.StatefulSet:
+			reported = obj.Status.ReadyReplicas
+		case *appsv1.DaemonSet:
+			reported = obj.Status.NumberReady
+		}
+		if reported < ready {
+			count++
+		}
+	}
+	return count
+}
+
+// isServing reports whether a pod is ready and not being deleted.
+func isServing(pod *corev1.Pod) bool { return isPodReady(pod) && pod.DeletionTimestamp == nil }
 
 // serviceBackend identifies a pod behind a Service.
 type serviceBackend struct {
@@ -74,23 +108,55 @@ type serviceBackend struct {
 // countUnlistedPods returns how many ready pods are missing from the endpoints of a Service that selects them. endpoints is the
 // resource that kube-proxy watches: EndpointSlices or Endpoints.
 func (r *ScenarioRun) countUnlistedPods(endpoints *api.Resource) int {
+	pods := servingPodsByLabel{}
+	for _, obj := range r.actualClusterState.Objects(api.Pods) {
+		pods.add(obj.(*corev1.Pod))
+	}
 	listed := readyBackends(r.actualClusterState.Objects(endpoints))
 	count := 0
 	for _, obj := range r.actualClusterState.Objects(api.Services) {
 		service := obj.(*corev1.Service)
-		if len(service.Spec.Selector) == 0 || service.Spec.Type == corev1.ServiceTypeExternalName {
+		if service.Spec.Type == corev1.ServiceTypeExternalName {
 			continue
 		}
-		selector := labels.ValidatedSetSelector(service.Spec.Selector)
-		for _, obj := range r.actualClusterState.Objects(api.Pods) {
-			pod := obj.(*corev1.Pod)
-			isSelected := pod.Namespace == service.Namespace && selector.Matches(labels.Set(pod.Labels))
-			if isSelected && isPodReady(pod) && pod.DeletionTimestamp == nil && !listed[serviceBackend{api.KeyOf(service), pod.Name}] {
+		for _, pod := range pods.selectedBy(service) {
+			if !listed[serviceBackend{api.KeyOf(service), pod.Name}] {
 				count++
 			}
 		}
 	}
 	return count
+}
+
+// servingPodsByLabel is an index of the pods that can be ready endpoints, so that not every Service is matched against every pod.
+type servingPodsByLabel map[namespacedLabel][]*corev1.Pod
+
+type namespacedLabel struct{ namespace, key, value string }
+
+func (index servingPodsByLabel) add(pod *corev1.Pod) {
+	if !isServing(pod) {
+		return
+	}
+	for key, value := range pod.Labels { // any order: each label has its own list
+		label := namespacedLabel{pod.Namespace, key, value}
+		index[label] = append(index[label], pod)
+	}
+}
+
+// selectedBy returns the pods that a Service selects. A Service without a selector selects none.
+func (index servingPodsByLabel) selectedBy(service *corev1.Service) []*corev1.Pod {
+	var candidates []*corev1.Pod
+	for key, value := range service.Spec.Selector { // any order: each list contains all selected pods, and the shortest is fastest
+		pods := index[namespacedLabel{service.Namespace, key, value}]
+		if len(pods) == 0 {
+			return nil
+		}
+		if candidates == nil || len(pods) < len(candidates) {
+			candidates = pods
+		}
+	}
+	selector := labels.ValidatedSetSelector(service.Spec.Selector)
+	return slices.DeleteFunc(slices.Clone(candidates), func(pod *corev1.Pod) bool { return !selector.Matches(labels.Set(pod.Labels)) })
 }
 
 // readyBackends returns the pods that EndpointSlices or Endpoints objects list as ready.
