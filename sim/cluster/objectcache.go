@@ -157,24 +157,15 @@ func (w *groundTruth) ObjectChangesSince(res *api.Resource, position uint64) (ch
 	return w.cacheOf(res).changesSince(position)
 }
 
-// lookUpObject returns one object from the store of the most up-to-date etcd member, or nil if it does not exist. If known, which may be
-// nil, is that version of the object, or if the store cannot be read, it returns known.
-func (w *groundTruth) lookUpObject(res *api.Resource, key api.Key, known api.Object) api.Object {
+// storedRevision returns the revision at which an object was last written to the most up-to-date etcd member, or 0 if it is not there.
+func (w *groundTruth) storedRevision(res *api.Resource, key api.Key) int64 {
 	if w.newestEtcdStore == nil {
-		return known
+		return 0
 	}
-	kv := w.newestEtcdStore.Get([]byte(res.Key(key.Namespace, key.Name)))
-	switch {
-	case kv == nil:
-		return nil
-	case known != nil && api.EtcdRevisionOf(known) == kv.ModRevision:
-		return known
+	if kv := w.newestEtcdStore.Get([]byte(res.Key(key.Namespace, key.Name))); kv != nil {
+		return kv.ModRevision
 	}
-	object, err := w.codec.Decode(res, kv.Value, kv.ModRevision)
-	if err != nil {
-		return known
-	}
-	return object
+	return 0
 }
 
 // cacheOf returns the up-to-date object cache of a resource.

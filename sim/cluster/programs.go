@@ -203,7 +203,7 @@ func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd
 			c.versionSkewChecker.onStart(componentInstance{component: "kubelet", process: p, release: release, argv: argv})
 			c.recordKubeletStart(h, p, release)
 			o := kubelet.Options{Runtime: h.runtime, TokenSource: c.apiServers.TokenSource, Release: release, Capacity: h.capacity(),
-				LookUpObject: c.groundTruth.lookUpObject}
+				StoredRevision: c.groundTruth.storedRevision}
 			if was := c.originalNodeStatus(h); was != nil {
 				o.Capacity, o.Allocatable = was.Capacity, was.Allocatable
 				o.OS = corev1.OSName(was.NodeInfo.OperatingSystem)

@@ -39,9 +39,9 @@ type Options struct {
 	// TokenSource replaces the kubelet's TokenRequests. It returns a function that yields the current ServiceAccount token of a pod
 	// that the kubelet has managed since the given time.
 	TokenSource func(pod *corev1.Pod, since sim.Time) func() string
-	// LookUpObject, if set, returns an object as it is stored now, or nil if there is none. It sends no request. If known is still the
-	// current version, known is returned.
-	LookUpObject func(r *api.Resource, key api.Key, known api.Object) api.Object
+	// StoredRevision, if set, returns the etcd revision at which an object was last written, or 0 if there is no such object. It sends
+	// no request. It replaces the watches that tell the kubelet that a ConfigMap or Secret has changed.
+	StoredRevision func(r *api.Resource, key api.Key) int64
 	// Client, if set, replaces the client built from the kubeconfig. It is used in tests.
 	Client func(p *hardware.Process) api.Client
 }

@@ -69,31 +69,31 @@ type cachedConfigMapOrSecret struct {
 	isAbsent   bool               // the object does not exist now
 	isSynced   bool               // the API server has answered since the watch was started
 	isFetching bool               // a request is in flight in the background
-	hasChanged bool               // the object may have changed since updateUnreadVolumes last saw it
+	hasChanged bool               // the object has changed since updateUnreadVolumes last saw it
 	lastRead   sim.Time           // when a pod last needed the object
 	pods       map[types.UID]bool // true for the pods that use the object in a volume
 }
 
 // store records the API server's answer. A request that failed changes nothing.
 func (c *cachedConfigMapOrSecret) store(resp *api.Response, err error) {
+	wasSynced, before := c.isSynced, c.revision()
 	switch {
 	case err == nil:
-		c.set(resp.Object)
+		c.object, c.isAbsent, c.isSynced = resp.Object, false, true
 	case api.IsNotFound(err):
-		c.set(nil)
+		c.isAbsent, c.isSynced = true, true
+	}
+	if wasSynced && c.revision() != before {
+		c.hasChanged = true
 	}
 }
 
-// set records the current version of the object, which is nil if the object does not exist.
-func (c *cachedConfigMapOrSecret) set(object api.Object) {
-	isAbsent := object == nil
-	if c.isSynced && (isAbsent != c.isAbsent || !isAbsent && object != c.object) {
-		c.hasChanged = true
+// revision returns the etcd revision of the cached object, or 0 if there is none.
+func (c *cachedConfigMapOrSecret) revision() int64 {
+	if c.isAbsent || c.object == nil {
+		return 0
 	}
-	c.isAbsent, c.isSynced = isAbsent, true
-	if !isAbsent {
-		c.object = object
-	}
+	return api.EtcdRevisionOf(c.object)
 }
 
 // hasStoppedWatching reports whether the real kubelet would have stopped an object's watch because it was idle (stopIfIdle).
@@ -195,11 +195,10 @@ func (r *objectReader) fetch(key configMapOrSecretKey) {
 	}
 }
 
-// lookUp updates an object's entry in the cache without a request.
-func (kl *Kubelet) lookUp(key configMapOrSecretKey, held *cachedConfigMapOrSecret) {
-	if !isImmutable(held.object) {
-		held.set(kl.options.LookUpObject(key.resource(), api.Key{Namespace: key.namespace, Name: key.name}, held.object))
-	}
+// isOutdated reports whether a watch would have news about a cached object. It sends no request.
+func (kl *Kubelet) isOutdated(key configMapOrSecretKey, held *cachedConfigMapOrSecret) bool {
+	stored := kl.options.StoredRevision(key.resource(), api.Key{Namespace: key.namespace, Name: key.name})
+	return !isImmutable(held.object) && stored != held.revision()
 }
 
 // releaseConfigMapsAndSecrets drops the cached objects that only this pod referenced (pkg/kubelet/util/manager, UnregisterPod).

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 
 	"ksim/sim"
@@ -377,28 +378,27 @@ func needsVolumeRefresh(pod *corev1.Pod, status containerd.PodStatus) bool {
 }
 
 // updateUnreadVolumes updates the ConfigMaps and Secrets of the pods whose syncs do not, so that the first command in such a pod finds
-// current files. It sends no requests and needs no timer: it is called when the API server confirms a heartbeat, which shows that
-// watches would work too, and acts once per syncFrequency.
+// current files. It sends requests only for pods whose objects have changed. It needs no timer: it is called when the API server
+// confirms a heartbeat, and acts once per syncFrequency.
 func (kl *Kubelet) updateUnreadVolumes() {
 	now := kl.kernel.Now()
-	if kl.options.LookUpObject == nil || now.Sub(kl.lastUnreadVolumeUpdate) < kl.config.syncFrequency {
+	if kl.options.StoredRevision == nil || now.Sub(kl.lastUnreadVolumeUpdate) < kl.config.syncFrequency {
 		return
 	}
 	kl.lastUnreadVolumeUpdate = now
-	hasChanges := false
-	for key, held := range kl.configMapSecretCache { // any order: each cache entry is updated independently
-		for uid, inVolume := range held.pods { // any order: one match is enough
-			if w := kl.workers.get(uid); inVolume && w != nil && w.hasUnreadVolumes() {
-				kl.lookUp(key, held)
-				hasChanges = hasChanges || held.hasChanged
-				held.hasChanged = false
-				break
-			}
+	needsRefresh := map[types.UID]bool{}
+	for key, held := range kl.configMapSecretCache { // any order: this only collects pods
+		if !held.hasChanged && !kl.isOutdated(key, held) {
+			continue
+		}
+		held.hasChanged = false
+		for uid, inVolume := range held.pods { // any order: this only collects pods
+			needsRefresh[uid] = needsRefresh[uid] || inVolume
 		}
 	}
 	for _, w := range kl.workers.inCreationOrder {
-		if hasChanges && w.hasUnreadVolumes() {
-			_, _ = kl.writeConfigMapVolumes(w.pod) // on a full disk, the files keep their old content
+		if w.hasUnreadVolumes() && needsRefresh[w.pod.UID] {
+			kl.refreshVolumeFiles(w.pod)
 		}
 	}
 }
