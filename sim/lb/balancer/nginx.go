@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,8 +12,9 @@ import (
 
 // Models nginx as the TCP proxy that kubespray installs on each worker (ngx_stream_upstream_module and
 // ngx_stream_proxy_module, nginx 1.27; kubespray's nginx.conf.j2, v2.28). It has no health checks: after a failed
-// connection, a server is skipped for its fail_timeout. Leaves out: weights, max_fails, include, HTTP, and multiple worker
-// processes. kubespray runs nginx as a static pod; ksim runs it as a service.
+// connection, a server is skipped for its fail_timeout. Leaves out: weights, max_fails, include, HTTP, multiple worker
+// processes, and checking the values of directives that do not affect balancing, such as load_module. kubespray runs nginx as a static
+// pod; ksim runs it as a service.
 
 // NginxConfigPath is nginx's configuration file.
 const NginxConfigPath = "/etc/nginx/nginx.conf"
@@ -54,7 +54,7 @@ func RunNginx(p *hardware.Process, argv []string) {
 // CheckNginx does the work of nginx -t. It returns what nginx prints, which is an error if the configuration is invalid. For other uses of
 // nginx it returns ErrNotACheck. resolve turns the file name on the command line into an absolute path.
 func CheckNginx(m *hardware.Machine, argv []string, resolve func(string) string) (string, error) {
-	isModeled := !slices.Contains(argv, "-T")
+	isModeled := true
 	options, err := parseNginxArguments(argv, func(string, string) { isModeled = false })
 	if err != nil {
 		return "", fmt.Errorf("nginx: %w", err)
@@ -63,8 +63,11 @@ func CheckNginx(m *hardware.Machine, argv []string, resolve func(string) string)
 		return "", ErrNotACheck
 	}
 	options.file = resolve(options.file)
-	if _, err := readNginxConfig(m, options, func(string, string) {}); err != nil { // unmodeled settings matter only once nginx runs
+	if _, err := readNginxConfig(m, options, m.ReportUnmodeled); err != nil {
 		return "", fmt.Errorf("nginx: [emerg] %w\nnginx: configuration file %s test failed", err, options.file)
+	}
+	if options.quiet {
+		return "", nil
 	}
 	return fmt.Sprintf("nginx: the configuration file %[1]s syntax is ok\nnginx: configuration file %[1]s test is successful",
 		options.file), nil
@@ -75,6 +78,7 @@ type nginxOptions struct {
 	file       string
 	directives string
 	checkOnly  bool
+	quiet      bool // a successful check prints nothing
 }
 
 func parseNginxArguments(argv []string, notice func(what, realEffect string)) (nginxOptions, error) {
@@ -82,6 +86,9 @@ func parseNginxArguments(argv []string, notice func(what, realEffect string)) (n
 	for len(argv) > 0 {
 		flag, value := argv[0], ""
 		argv = argv[1:]
+		if len(flag) > 2 && isOneOf(flag[:2], "-t -T -q") { // further options follow in the same word
+			flag, argv = flag[:2], append([]string{"-" + flag[2:]}, argv...)
+		}
 		if len(flag) > 2 && isOneOf(flag[:2], "-c -g -e -p -s") {
 			flag, value = flag[:2], flag[2:]
 		} else if isOneOf(flag, "-c -g -e -p -s") {
@@ -95,9 +102,14 @@ func parseNginxArguments(argv []string, notice func(what, realEffect string)) (n
 			options.file = path.Clean(value)
 		case "-g":
 			options.directives = value
-		case "-t", "-T":
+		case "-t":
 			options.checkOnly = true
-		case "-e", "-q":
+		case "-T":
+			options.checkOnly = true
+			notice("nginx -T does not print the configuration", "a real nginx does")
+		case "-q":
+			options.quiet = true
+		case "-e":
 		case "-p", "-s", "-v", "-V", "-h", "-?":
 			notice("nginx "+flag+" has no effect", "a real nginx obeys it")
 		default:

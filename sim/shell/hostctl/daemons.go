@@ -51,7 +51,7 @@ func runNginxCommand(c *programCall) int {
 		return c.Refusef(1, "ksim runs nginx only as a service; there are nginx -t and systemctl restart nginx")
 	case err != nil:
 		return c.Failf(1, "%v", err)
-	case slices.Contains(c.Args, "-q"):
+	case result == "":
 		return 0
 	}
 	return c.Failf(0, "%s", result) // nginx also reports success on standard error

@@ -27,6 +27,7 @@ steps:
     run: cd /root; sed '/server .*:6443/s/;/ backup;/' nginx.conf > new.conf; nginx -t -c /root/new.conf 2>&1
     exit: 1
     output: '\[emerg\] no servers in upstream "kube_apiserver" in /root/new.conf:4\n.* test failed'
+  - {on: worker-1, run: 'echo "[$(nginx -qt 2>&1)]"', output: '^\[\]'}
   - {on: worker-1, run: nginx -s reload, exit: 1, output: only as a service}
   - name: connections are spread over the backups
     on: worker-1
