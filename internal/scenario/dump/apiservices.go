@@ -3,6 +3,7 @@ package dump
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"ksim/sim/api"
@@ -18,7 +19,9 @@ func (d *Dump) dropUnservedAPIServices(notes *caveatSet) {
 		}
 		namespace, _, _ := unstructured.NestedString(u.Object, "spec", "service", "namespace")
 		name, _, _ := unstructured.NestedString(u.Object, "spec", "service", "name")
-		if name != "" && !d.hasBackend(namespace, name) {
+		service, _ := d.objectStore.find(api.Services, namespace, name).(*corev1.Service)
+		isExternal := service != nil && service.Spec.Type == corev1.ServiceTypeExternalName
+		if name != "" && !isExternal && !d.hasBackend(namespace, name) {
 			notes.add("APIServices whose Service or pods are not in the files (%s) are left out: a real one that is down blocks "+
 				"the deletion of namespaces", u.GetName())
 			unserved = append(unserved, u)

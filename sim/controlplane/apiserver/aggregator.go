@@ -40,6 +40,7 @@ const (
 type metricsCheck struct {
 	apiService *unstructured.Unstructured // as last read; nil while no checks are running
 	failure    string                     // why the latest check failed, or ""
+	addresses  []string                   // the endpoints that the latest check tried
 }
 
 // proxyMetrics forwards a metrics API request to the metrics server.
@@ -73,7 +74,7 @@ func (s *Server) proxyMetrics(p *sim.Proc, call *hardware.Call, r *api.Request) 
 }
 
 // apiServiceStatus is like apiServiceBackendAddress, but also applies the latest check of the metrics server. If no checks are running,
-// it starts them and waits for the first.
+// it starts them and waits for the first. After a failure, it checks again at once if there is a new endpoint, as upstream does.
 func (s *Server) apiServiceStatus(p *sim.Proc, apiService *unstructured.Unstructured) (address, reason, message string) {
 	address, reason, message = s.apiServiceBackendAddress(p, apiService)
 	if address == "" || apiService.GetName() != metrics.APIService {
@@ -85,15 +86,18 @@ func (s *Server) apiServiceStatus(p *sim.Proc, apiService *unstructured.Unstruct
 	if !isRunning {
 		first := sim.NewFuture[any]()
 		s.scope.Go("availability check", func(p *sim.Proc) {
-			hasEndpoints := s.checkMetricsServer(p)
+			hasEndpoints := s.checkMetricsServer(p, c.apiService)
 			first.Resolve(nil, nil)
 			for hasEndpoints {
 				p.Sleep(availabilityCheckInterval)
-				hasEndpoints = s.checkMetricsServer(p)
+				hasEndpoints = s.checkMetricsServer(p, c.apiService)
 			}
 			c.apiService = nil
 		})
 		_, _ = first.Await(p, sim.NoTimeout) // the result is in c
+	}
+	if c.failure != "" && !slices.Contains(c.addresses, address) {
+		s.checkMetricsServer(p, apiService)
 	}
 	if c.failure != "" {
 		return "", "FailedDiscoveryCheck", c.failure
@@ -103,11 +107,11 @@ func (s *Server) apiServiceStatus(p *sim.Proc, apiService *unstructured.Unstruct
 
 // checkMetricsServer connects to the metrics server and records the result in s.metricsCheck. A refused connection passes, because a
 // program that ksim does not simulate may be listening in reality.
-func (s *Server) checkMetricsServer(p *sim.Proc) (hasEndpoints bool) {
+func (s *Server) checkMetricsServer(p *sim.Proc, apiService *unstructured.Unstructured) (hasEndpoints bool) {
 	c := &s.metricsCheck
 	var addresses []string
 	for range availabilityCheckAttempts {
-		if address, _, _ := s.apiServiceBackendAddress(p, c.apiService); address != "" && !slices.Contains(addresses, address) {
+		if address, _, _ := s.apiServiceBackendAddress(p, apiService); address != "" && !slices.Contains(addresses, address) {
 			addresses = append(addresses, address)
 		}
 	}
@@ -134,6 +138,7 @@ func (s *Server) checkMetricsServer(p *sim.Proc) (hasEndpoints bool) {
 		})
 	}
 	c.failure, _ = failure.Await(p, sim.NoTimeout) // each connection has its own timeout
+	c.addresses = addresses
 	return true
 }
 

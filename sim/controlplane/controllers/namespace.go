@@ -15,7 +15,7 @@ import (
 
 // Models kube-controller-manager's namespace controller (pkg/controller/namespace, v1.36): namespace deletion, the
 // conditions that list the remaining objects, and each namespace's default ServiceAccount
-// (pkg/controller/serviceaccount). Leaves out: tokens, resource discovery and its failures.
+// (pkg/controller/serviceaccount). Leaves out: tokens.
 
 const (
 	// namespaceDeletionGracePeriod is the delay before a terminating namespace is processed (pkg/controller/namespace
