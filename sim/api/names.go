@@ -223,8 +223,8 @@ func CSIDriverName(volume *corev1.PersistentVolume) string {
 }
 
 // VolumeNeedsAttach reports whether a volume must be attached to a node before it is mounted. Disks must be; host directories
-// and network file systems need not. driver is the CSIDriver that CSIDriverName names, or nil if there is none. If it exists, it
-// decides (pkg/volume/csi/csi_plugin.go skipAttach, v1.36).
+// and network file systems need not. driver is the volume's CSIDriver (see CSIDriverName), or nil if there is none. If it is not nil, its
+// attachRequired field decides (pkg/volume/csi/csi_plugin.go skipAttach, v1.36).
 func VolumeNeedsAttach(volume *corev1.PersistentVolume, driver *storagev1.CSIDriver) bool {
 	if driver != nil {
 		return driver.Spec.AttachRequired == nil || *driver.Spec.AttachRequired

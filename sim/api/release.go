@@ -110,7 +110,7 @@ type BugFixes struct {
 	GCHandlesLateFinalizers       bool // the garbage collector handles finalizers that are added after deletion has begun
 	StatefulSetHealthUsesMinReady bool // a StatefulSet pod counts as healthy only after minReadySeconds
 	LastAPIServerEndpointRemoved  bool // the last API server removes its address from the kubernetes Service on shutdown
-	EndpointsDetectStaleCache     bool // the Endpoints controller retries if its cache has the version that it last overwrote
+	EndpointsDetectStaleCache     bool // the Endpoints controller retries if its cache still has a version that it has overwritten
 	EvictionHonorsEmptySelector   bool // eviction applies a PDB with an empty selector to all pods of its namespace
 	VolumesWaitForAllContainers   bool // a deleted pod also keeps its volumes while an init or ephemeral container runs
 }

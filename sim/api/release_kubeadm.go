@@ -76,8 +76,8 @@ type KubeadmBehavior struct {
 	// renewal includes the certificates in kubeconfig files and says what it has renewed; check-expiration exists
 	RenewalManager    bool
 	RenewalReplacesCA bool // renewing the certificate in a kubeconfig file also replaces the file's CA
-	// new certificate files and all renewed certificates are valid from just before their creation; if false, and in new kubeconfig
-	// files, they are valid from when their CA is
+	// new certificate files and all renewed certificates are valid from just before their creation; if false, they get their CA's
+	// NotBefore, as the certificates in new kubeconfig files always do
 	CertsStartAtCreation      bool
 	KubeconfigNeedsCAKey      bool // ca.key is loaded whenever the certificate in a kubeconfig file is read
 	CertsReadClusterConfig    bool // the certs commands read the cluster's configuration

@@ -20,7 +20,7 @@ type WorkloadBehavior struct {
 	JobTTL                         bool // Jobs support ttlSecondsAfterFinished
 	CronJobsUseWorkQueue           bool // each CronJob is synced when it is due; if false, all are polled every 10s
 	CronJobAnnotatesScheduledTime  bool // a CronJob's Jobs are annotated with their scheduled time
-	CronJobEventSaysCondition      bool // the SawCompletedJob Event has the word condition instead of status
+	CronJobEventSaysCondition      bool // the SawCompletedJob Event says "condition" instead of "status"
 	StatefulSetMaxUnavailable      bool
 	DaemonSetMaxSurge              bool
 	DaemonSetIgnoresOldUnavailable bool // a rolling update does not count unavailable old pods against maxUnavailable

@@ -131,8 +131,8 @@ func ParseEmbeddedCredentials(path string, text []byte) (*EmbeddedCredentials, e
 	return &EmbeddedCredentials{Certificate: chain.First(), text: text, cluster: cluster, user: user}, nil
 }
 
-// Replace returns the file with a new client certificate and key, and with new CAs unless id has none. It keeps the other settings,
-// but not comments.
+// Replace returns the file's text with the client certificate and key from id. It also replaces the CAs if id has any. Other settings are
+// kept, but comments are lost.
 func (e *EmbeddedCredentials) Replace(id KubeconfigCredentials) ([]byte, error) {
 	var file map[string]any
 	if err := yaml.Unmarshal(e.text, &file); err != nil {
@@ -149,7 +149,7 @@ func (e *EmbeddedCredentials) Replace(id KubeconfigCredentials) ([]byte, error) 
 	}
 	cluster := entry("cluster", e.cluster)
 	user := entry("user", e.user)
-	if cluster == nil || user == nil { // ParseEmbeddedCredentials ignores the case of keys
+	if cluster == nil || user == nil { // possible because ParseEmbeddedCredentials matches YAML keys case-insensitively
 		return nil, errors.New("invalid kubeConfig file: missing cluster or authInfo")
 	}
 	if len(id.RootCAs) > 0 {

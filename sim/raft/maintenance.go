@@ -155,8 +155,8 @@ func (s *Server) defragment(call *serverCall) {
 	})
 }
 
-// CheckRoomToDefragment returns etcd's error if a machine has no room for the copy, of the given size in bytes, that a defragmentation
-// writes next to the database file (storage/backend/backend.go, v3.6).
+// CheckRoomToDefragment returns etcd's error if the machine's disk has fewer than size bytes free. A defragmentation needs that space for
+// the copy that it writes next to the database file (storage/backend/backend.go, v3.6).
 func CheckRoomToDefragment(m *hardware.Machine, file string, size int64) error {
 	m.Disk().MeasureSpace()
 	if m.Disk().AvailableBytes() >= size {

@@ -114,7 +114,7 @@ func LastVersionOn(m *hardware.Machine) string {
 
 type lastVersionsKey struct{}
 
-// lastVersionsOf returns the results of LastVersionOn by machine name.
+// lastVersionsOf returns the map behind LastVersionOn, from machine name to etcd version.
 func lastVersionsOf(k *sim.Kernel) map[string]string {
 	return k.Memoize(lastVersionsKey{}, func() any { return map[string]string{} }).(map[string]string)
 }

@@ -53,7 +53,7 @@ func (d *Dump) noteAttachment(volume *corev1.PersistentVolume, notes *caveatSet)
 	}
 }
 
-// needsAttach is api.VolumeNeedsAttach with the volume's CSIDriver, if the files have it.
+// needsAttach reports whether a volume must be attached to a node. It uses the volume's CSIDriver if the dump contains it.
 func (d *Dump) needsAttach(volume *corev1.PersistentVolume) bool {
 	driver, _ := d.objectStore.find(api.CSIDrivers, "", api.CSIDriverName(volume)).(*storagev1.CSIDriver)
 	return api.VolumeNeedsAttach(volume, driver)

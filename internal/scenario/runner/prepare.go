@@ -118,8 +118,8 @@ func (r *ScenarioRun) Prepare() error {
 	return nil
 }
 
-// letComponentsCatchUp waits until the controllers and kube-proxies have reacted to the pods that have started. The fast start ends
-// with a longer wait, which includes that.
+// letComponentsCatchUp waits until the controllers and kube-proxies have reacted to the pods that have started. If the fast start is on,
+// the longer wait in finishFastStart covers this.
 func (r *ScenarioRun) letComponentsCatchUp() error {
 	if r.isFastStartOn() {
 		return r.finishFastStart()

@@ -16,8 +16,8 @@ import (
 
 // The timing of waitUntilPodsAreKnown. These are heuristics.
 const (
-	// statusQuietPeriod is how long workloads must not have changed. It leaves time for the writes that the wait does not check, such
-	// as the status of PodDisruptionBudgets. At the default kube-api-qps, a controller that has work sends a request every 50 ms.
+	// statusQuietPeriod is how long workloads must stay unchanged before the wait ends. It leaves time for writes that the wait does not
+	// check, such as the status of PodDisruptionBudgets. At the default kube-api-qps, a busy controller sends a request every 50 ms.
 	statusQuietPeriod = 200 * time.Millisecond
 	// catchUpProgressTimeout is how long to wait without progress. It is far more than a healthy cluster needs, and covers a
 	// kube-proxy whose minSyncPeriod has been raised to 10 s.
@@ -45,7 +45,7 @@ func (r *ScenarioRun) waitUntilPodsAreKnown() error {
 	progressAt := now
 	changes := r.countWorkloadChanges()
 	changedAt := now
-	// Poll at fixed times, because the rules take effect without a change in the cluster's state that pollUntilEmpty would see.
+	// Poll at a fixed interval: kube-proxy's rules take effect without changing the cluster's state, so pollUntilEmpty would miss them.
 	for now.Sub(progressAt) < catchUpProgressTimeout {
 		isQuiet := len(r.awaited.refs) == 0 || now.Sub(changedAt) >= statusQuietPeriod
 		if isQuiet && backlog == 0 && r.areProxyRulesCurrent(endpoints) {

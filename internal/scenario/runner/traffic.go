@@ -64,7 +64,7 @@ type ProbeOutcome struct {
 const probeUser = "kubernetes-admin"
 
 // serviceProbeDelay is how long after time zero Service probes start. A heuristic: a pod that has just started
-// may pass its first readiness probe only after time zero, and that takes up to 1.5s to reach kube-proxy.
+// may pass its first readiness probe only after time zero, and its readiness takes up to 1.5s to reach kube-proxy.
 const serviceProbeDelay = 2 * time.Second
 
 // startProbes starts all of the scenario's probes at time zero.

@@ -205,7 +205,7 @@ func (c *Certificate) issue(m *hardware.Machine, dir string, template hardware.C
 }
 
 // CABackdateDuration is how long before its creation a CA becomes valid, to tolerate clock skew (constants.go
-// CertificateBackdate, v1.36). For the certificates that it signs, see ValidityPeriods.
+// CertificateBackdate, v1.36). ValidityPeriods.StartsAtCreation applies it to leaf certificates too.
 const CABackdateDuration = 5 * time.Minute
 
 // NewCA returns a self-signed CA with a new key.

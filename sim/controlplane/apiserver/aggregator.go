@@ -18,12 +18,13 @@ import (
 
 // Models the aggregation layer (kube-aggregator pkg/apiserver/handler_proxy.go, pkg/controllers/status, v1.36):
 // requests for metrics.k8s.io are proxied to a ready endpoint of the APIService's Service, as with
-// --enable-aggregator-routing. The Available condition is computed when an APIService is read. From its first use on, each API server
-// also checks every 30 s that it can reach the metrics server. Leaves out: other aggregated groups, which are available if they have
-// a ready endpoint or an ExternalName Service; failing the check because of a refused connection or an HTTP error; the APIServices of
-// built-in groups; watching the Available condition; and the informer on APIServices, so that ksim's proxy needs etcd.
+// --enable-aggregator-routing. The Available condition is computed when an APIService is read. Once an API server has used the metrics
+// APIService, it also checks every 30 s that it can reach the metrics server. Leaves out: proxying to other aggregated groups (they count
+// as available if they have a ready endpoint or an ExternalName Service); failing the check because of a refused connection or an HTTP
+// error; the APIServices of built-in groups; watching the Available condition; and the informer on APIServices, so that ksim's proxy needs
+// etcd.
 
-// The check of an aggregated API server (kube-aggregator pkg/controllers/status).
+// Parameters of the availability check of an aggregated API server (kube-aggregator pkg/controllers/status).
 const (
 	availabilityCheckInterval = 30 * time.Second
 	availabilityCheckTimeout  = 5 * time.Second
@@ -105,8 +106,8 @@ func (s *Server) apiServiceStatus(p *sim.Proc, apiService *unstructured.Unstruct
 	return address, reason, message
 }
 
-// checkMetricsServer connects to the metrics server and records the result in s.metricsCheck. A refused connection passes, because a
-// program that ksim does not simulate may be listening in reality.
+// checkMetricsServer connects to the metrics server and records the result in s.metricsCheck. A refused connection counts as a success,
+// because in a real cluster a program that ksim does not simulate might be listening.
 func (s *Server) checkMetricsServer(p *sim.Proc, apiService *unstructured.Unstructured) (hasEndpoints bool) {
 	c := &s.metricsCheck
 	var addresses []string

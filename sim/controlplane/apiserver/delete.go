@@ -97,8 +97,8 @@ func (q *request) planDeletion(existing api.Object) (c updateAction, removeNext 
 	return updateAction{object: next}, graceful && grace == 0 && !hasFinalizers, nil
 }
 
-// planDeletionOfTerminating handles a delete of an object that is already terminating. It can only shorten the grace period. Its
-// propagation policy replaces the earlier one, unless a grace period is running and stays the same.
+// planDeletionOfTerminating handles a delete of an object that is already terminating. The request can shorten the grace period, but not
+// extend it. Its propagation policy replaces the earlier one, unless a grace period is running and the request does not shorten it.
 func (q *request) planDeletionOfTerminating(existing api.Object) (c updateAction, removeNext bool, err error) {
 	finalizers, changed := q.finalizersFor(existing)
 	hasFinalizers := len(finalizers) > 0

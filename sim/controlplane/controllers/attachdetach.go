@@ -179,8 +179,8 @@ func (c *attachDetachController) usesClaim(pod *corev1.Pod, claim string) bool {
 		api.UsesClaim(pod, claim)
 }
 
-// syncCSIDrivers waits for the informer on CSIDrivers, if one of them may apply to v. Most clusters have no such volume, so the informer
-// is started on first use.
+// syncCSIDrivers waits until the CSIDriver informer has synced, if v could have a CSIDriver. Most clusters have no such volume, so the
+// informer is started on first use.
 func (c *attachDetachController) syncCSIDrivers(p *sim.Proc, v *corev1.PersistentVolume) {
 	if v == nil || api.CSIDriverName(v) == "" || !c.release.Serves(api.CSIDrivers) {
 		return
@@ -205,7 +205,7 @@ func (c *attachDetachController) driverChanged(driver *storagev1.CSIDriver) {
 	}
 }
 
-// needsAttach is api.VolumeNeedsAttach with the cached CSIDriver of v.
+// needsAttach reports whether v must be attached to a node. It uses v's CSIDriver if the informer has it.
 func (c *attachDetachController) needsAttach(v *corev1.PersistentVolume) bool {
 	var driver *storagev1.CSIDriver
 	if c.drivers != nil {

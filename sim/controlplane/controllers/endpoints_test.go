@@ -66,8 +66,8 @@ func TestEndpointsFollowTheirService(t *testing.T) {
 	require.Nil(t, b.server.Get(api.Endpoints, "default", "web"))
 }
 
-// A pod that disappears again before the cache has the Endpoints that list it stays listed, unless the controller notices that
-// its cache is stale.
+// If a pod is added to the Endpoints and then deleted before the controller's cache has seen that update, the pod stays listed, unless the
+// controller detects that its cache is stale.
 func TestOnlyFixedReleasesDetectAStaleEndpointsCache(t *testing.T) {
 	for version, want := range map[string]int{"v1.27": 2, "v1.30.2": 2, "v1.30.3": 1, "v1.36": 1} { // any order: the cases are independent
 		b := newFixture(t, 1, version)

@@ -41,9 +41,9 @@ type cachedControllerRevision struct {
 	data       []byte
 }
 
-// isTemplateUnchanged reports whether what was computed from the template cached, which may be nil, is valid for current. The owner's
-// generation cannot tell, because after a restore of etcd the same generation can have another template. The comparison is usually
-// fast, since the versions of an object share memory.
+// isTemplateUnchanged reports whether the cached template, which may be nil, equals the current one. Comparing the owner's generation is
+// not enough, because after an etcd restore the same generation can have a different template. The comparison is usually fast, since the
+// versions of an object share memory.
 func isTemplateUnchanged(cached, current *corev1.PodTemplateSpec) bool {
 	return cached == current || reflect.DeepEqual(cached, current)
 }

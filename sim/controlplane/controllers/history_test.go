@@ -13,7 +13,7 @@ import (
 	"ksim/sim/api"
 )
 
-// After a restore of etcd, a workload can reach a generation a second time.
+// After an etcd restore, a workload can reuse a generation number with a different template.
 func TestNewTemplateWithTheSameGenerationGetsARevision(t *testing.T) {
 	meta := metav1.ObjectMeta{Namespace: "default", Name: "web", Generation: 2}
 	selector := &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}}

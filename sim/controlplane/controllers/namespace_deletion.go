@@ -25,7 +25,7 @@ type remainingNamespaceContent struct {
 	objects               map[string]int // number of remaining objects, by "resource.group"
 	finalizers            map[string]int
 	failures              []string
-	discoveryErr          error // why resources may have been overlooked
+	discoveryErr          error // set if discovery failed, so some resources may have been missed
 }
 
 // deleteNamespace deletes everything in a terminating namespace and removes its finalizer when nothing is left.
@@ -88,8 +88,8 @@ func (nm *namespaceController) deleteContent(p *sim.Proc, ns *corev1.Namespace, 
 	return false
 }
 
-// discoverNamespacedResources returns all namespaced resources, both built-in and custom. With an error, it returns those
-// that it has found.
+// discoverNamespacedResources returns all namespaced resources, both built-in and custom. On error, it also returns the resources found so
+// far.
 func (nm *namespaceController) discoverNamespacedResources(p *sim.Proc) ([]*api.Resource, error) {
 	var all []*api.Resource
 	for _, resource := range api.Resources() {

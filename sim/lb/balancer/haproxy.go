@@ -32,7 +32,7 @@ func runHAProxy(p *hardware.Process, argv []string, trustsFirstCheck bool) {
 	}
 }
 
-// ErrNotACheck is returned by CheckHAProxy and CheckNginx for a command line that asks for more than a check of the configuration.
+// ErrNotACheck is returned by CheckHAProxy and CheckNginx for a command line that does anything other than check the configuration.
 var ErrNotACheck = errors.New("the command line is not a check")
 
 // CheckHAProxy does the work of haproxy -c -f FILE, and returns HAProxy's error if the configuration is invalid. resolve turns the

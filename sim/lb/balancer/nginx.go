@@ -51,8 +51,8 @@ func RunNginx(p *hardware.Process, argv []string) {
 	}
 }
 
-// CheckNginx does the work of nginx -t. It returns what nginx prints, which is an error if the configuration is invalid. For other uses of
-// nginx it returns ErrNotACheck. resolve turns the file name on the command line into an absolute path.
+// CheckNginx does the work of nginx -t. It returns nginx's output, as an error if the configuration is invalid. For any other use of nginx,
+// or an option that ksim does not model, it returns ErrNotACheck. resolve turns the file name on the command line into an absolute path.
 func CheckNginx(m *hardware.Machine, argv []string, resolve func(string) string) (string, error) {
 	isModeled := true
 	options, err := parseNginxArguments(argv, func(string, string) { isModeled = false })

@@ -3,8 +3,8 @@
 //
 // Models keepalived 2.2: a single VRRP version 2 instance (keepalived/vrrp/vrrp.c, vrrp_scheduler.c; RFC 3768). Leaves
 // out: sync groups, unicast peers, IPSEC-AH, IPv6, LVS with its health checks, the faster start of an instance with
-// priority 255, the child process, which releases the VIP when only its parent is killed, and the quicker takeover after the
-// interface loses its own address.
+// priority 255, the child process (which releases the VIP if only its parent is killed), and the quicker takeover after the interface loses
+// its own address.
 //
 // A machine takes the VIP when it receives no advertisements of equal or higher priority. Both machines therefore hold
 // the VIP while the network between them is partitioned.

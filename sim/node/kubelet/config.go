@@ -184,7 +184,8 @@ func loadConfig(p *hardware.Process, argv []string, release *api.Release) (confi
 	return c.withMachineDefaults(p), nil
 }
 
-// matchesDisk reports whether the process's machine has the cached configuration's file, with the same content, and its directory.
+// matchesDisk reports whether the cached configuration is valid on the process's machine: the configuration file has the same content, and
+// the --config-dir directory, if any, exists.
 func (r *cachedConfig) matchesDisk(p *hardware.Process) bool {
 	if r.config.isConfigDirMissing(p) {
 		return false

@@ -305,7 +305,8 @@ func (kl *Kubelet) checkPVCAttached(p *sim.Proc, pod *corev1.Pod, v *corev1.Volu
 	return err
 }
 
-// needsAttach is api.VolumeNeedsAttach with the volume's CSIDriver. Upstream reads that from an informer.
+// needsAttach reports whether a volume must be attached to the node. It gets the volume's CSIDriver from the API server, whereas upstream
+// reads it from an informer.
 func (kl *Kubelet) needsAttach(p *sim.Proc, volume *corev1.PersistentVolume) (bool, error) {
 	name := api.CSIDriverName(volume)
 	if name == "" || !kl.options.Release.Serves(api.CSIDrivers) {

@@ -16,9 +16,9 @@ import (
 
 // Models the kubelet's cache of ConfigMaps and Secrets (pkg/kubelet/util/manager/watch_based_manager.go, v1.36): during an outage
 // it answers with what it knows, unless it has stopped watching an object that only environment variables use and that no
-// container start has needed for five minutes. Leaves out: the watches themselves. An object is read again at each use. If the
-// API server does not answer within a second (up to ten at a pod's first use, or if Lease renewals are slow), the use misses the
-// changes since the previous one.
+// container start has needed for five minutes. Leaves out: the watches themselves. An object is read again at each use. If the API server
+// does not answer within a second (up to ten at a pod's first use, or if Lease renewals are slow), the kubelet uses the cached version,
+// which may be stale.
 
 const (
 	objectSyncTimeout    = time.Second // how long a reader waits for the cache (objectCache.Get)
@@ -195,7 +195,7 @@ func (r *objectReader) fetch(key configMapOrSecretKey) {
 	}
 }
 
-// isOutdated reports whether a watch would have news about a cached object. It sends no request.
+// isOutdated reports whether a cached object is mutable and has changed in etcd. It sends no request.
 func (kl *Kubelet) isOutdated(key configMapOrSecretKey, held *cachedConfigMapOrSecret) bool {
 	stored := kl.options.StoredRevision(key.resource(), api.Key{Namespace: key.namespace, Name: key.name})
 	return !isImmutable(held.object) && stored != held.revision()

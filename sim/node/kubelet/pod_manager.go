@@ -188,7 +188,7 @@ func podsDifferSemantically(a, b *corev1.Pod) bool {
 	if a.DeletionTimestamp.Equal(b.DeletionTimestamp) && ptr.Equal(a.DeletionGracePeriodSeconds,
 		b.DeletionGracePeriodSeconds) &&
 		api.SameLabels(a.Labels, b.Labels) && api.SameLabels(a.Annotations, b.Annotations) {
-		// After a restore of etcd, the same generation can have another spec. The first comparison is much faster than the second.
+		// After an etcd restore, the same generation can have a different spec. reflect.DeepEqual runs first because it is much faster.
 		return a.Generation != b.Generation || !reflect.DeepEqual(&a.Spec, &b.Spec) && !apiequality.Semantic.DeepEqual(a.Spec, b.Spec)
 	}
 	return true

@@ -81,7 +81,7 @@ type podWorker struct {
 	plegChangeCount    int             // the number of container changes that PLEG has processed
 
 	volumesMounted    bool
-	adoptedContainers bool                     // the containers of earlier kubelets get their files from this one
+	adoptedContainers bool                     // adoptContainers has taken over the containers of earlier kubelet processes
 	mount             *mountOperation          // nil unless the volumes are being mounted
 	tokenTimer        sim.Timer                // refreshes the ServiceAccount token file; armed once a container's files are on disk
 	refreshesVolumes  bool                     // a container has used files from API volumes, so each sync refreshes them

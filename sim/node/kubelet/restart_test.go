@@ -155,7 +155,7 @@ func TestPodsLeftOverFromARestoredEtcdAreKilled(t *testing.T) {
 	assert.Empty(t, slices.Collect(b.runtime.ContainerSummaries()))
 }
 
-// After a restore of etcd, a pod can reach a generation a second time.
+// After an etcd restore, a pod can reuse a generation number with a different spec.
 func TestNewImageWithTheSameGenerationStartsAtOnce(t *testing.T) {
 	b := newFixtureWithPod(t, 1)
 	pod := b.pod("a").DeepCopy()

@@ -21,9 +21,9 @@ import (
 )
 
 // Models the files in volumes (pkg/volume/configmap, secret, downwardapi and projected, v1.36): each pod sync updates
-// them, except for those mounted with subPath. Until a command runs in an add-on or an unknown image, its volumes are updated at a
-// heartbeat instead, about as often. Leaves out: file owners, modes other than the executable bit, the ..data symlinks, and the expiry
-// of tokens.
+// them, except for those mounted with subPath. For an add-on or an unknown image in which no command has run yet, updateUnreadVolumes does
+// this instead, about as often. Leaves out: file owners, modes other than the executable bit, the ..data symlinks, and the expiry of
+// tokens.
 
 // podDir returns the host directory for a pod's files (pkg/kubelet/kubelet_getters.go).
 func podDir(pod *corev1.Pod) string { return "/var/lib/kubelet/pods/" + string(pod.UID) }
@@ -303,8 +303,8 @@ func (w *podWorker) containerFilesWriter(sandbox *containerd.Sandbox) func(hostP
 	return func(hostPath func(string) string) { w.kubelet.writeContainerFiles(w.pod, sandbox, hostPath) }
 }
 
-// adoptContainers makes this kubelet write the files of the containers that an earlier one has started, because what that one knew
-// goes stale. The pod's volumes must be mounted, so that their ConfigMaps and Secrets are in the cache.
+// adoptContainers makes this kubelet write the files of containers that an earlier kubelet process started, because that process's cache is
+// no longer updated. The pod's volumes must be mounted, so that their ConfigMaps and Secrets are in the cache.
 func (w *podWorker) adoptContainers(status containerd.PodStatus) {
 	if w.adoptedContainers {
 		return
@@ -377,9 +377,9 @@ func needsVolumeRefresh(pod *corev1.Pod, status containerd.PodStatus) bool {
 	})
 }
 
-// updateUnreadVolumes updates the ConfigMaps and Secrets of the pods whose syncs do not, so that the first command in such a pod finds
-// current files. It sends requests only for pods whose objects have changed. It needs no timer: it is called when the API server
-// confirms a heartbeat, and acts once per syncFrequency.
+// updateUnreadVolumes refreshes the ConfigMap and Secret volumes that pod syncs skip (see needsVolumeRefresh), so that the first command in
+// such a pod finds current files. It sends requests only for pods whose objects have changed. It needs no timer: it is called when the API
+// server confirms a heartbeat, and runs at most once per syncFrequency.
 func (kl *Kubelet) updateUnreadVolumes() {
 	now := kl.kernel.Now()
 	if kl.options.StoredRevision == nil || now.Sub(kl.lastUnreadVolumeUpdate) < kl.config.syncFrequency {
@@ -417,7 +417,7 @@ func (kl *Kubelet) refreshVolumeFiles(pod *corev1.Pod) {
 			_ = reader.checkVolumeSourcesExist(&pod.Spec.Volumes[i]) // if a fetch fails, the cached object is kept
 		}
 		switch w := kl.workers.get(pod.UID); {
-		case w == nil || w.terminated: // the pod has ended during the reads, which have registered it in the cache again
+		case w == nil || w.terminated: // the pod ended during the reads; remove the cache references that they added
 			kl.releaseConfigMapsAndSecrets(pod)
 		case w.volumesMounted:
 			kl.writeVolumes(pod)

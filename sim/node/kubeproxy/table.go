@@ -108,8 +108,8 @@ func (t *RuleTable) LastSync() sim.Time {
 	return t.lastSync
 }
 
-// IsWaitingFor reports whether a kube-proxy is running whose rules do not yet include this version of an object. The object is a
-// Service, or the kind of endpoints that the proxy watches.
+// IsWaitingFor reports whether kube-proxy is running and its rules do not yet include this version of an object. The object must be a
+// Service, or an EndpointSlice or Endpoints object, whichever the proxy watches.
 func (t *RuleTable) IsWaitingFor(object api.Object) bool {
 	t.update()
 	if t.writer == nil {

@@ -76,8 +76,8 @@ func Programs() []*program.Program {
 	}
 }
 
-// programVersion returns the version of one of etcd's programs. If it is not installed, ksim supplies one that matches the etcd
-// that last ran on the machine, or else that of the scenario's release.
+// programVersion returns the version of one of etcd's programs. If it is not installed, ksim supplies one with the version of the installed
+// etcd, or else of the etcd that last ran on the machine, or else of the etcd in the scenario's Kubernetes release.
 func programVersion(env *program.Environment, name string) string {
 	for _, name := range []string{name, "etcd"} {
 		for _, dir := range []string{packages.BinDir, packages.UsrBin} { // in the order of PATH

@@ -11,7 +11,7 @@ import (
 
 // Models how kubeadm checks a CA before it lists or renews a certificate (IsExternallyManaged in
 // cmd/kubeadm/app/phases/certs/renewal/manager.go, UsingExternalCA and its siblings in phases/certs/certs.go, v1.21 to v1.36).
-// Leaves out: differences in the checks of earlier releases, other than that they refuse expired certificates.
+// Leaves out: differences in the checks of earlier releases, except for their rejection of expired certificates.
 
 // certFile is a certificate's path in the certificate directory, without the extension, and its name in kubeadm's messages.
 type certFile struct{ file, label string }

@@ -106,7 +106,7 @@ func yesOrNo(yes bool) string {
 	return "no"
 }
 
-// renewUsingLocalCA renews the certificate, and reports whether it did. It does not if the CA's key is kept elsewhere.
+// renewUsingLocalCA renews the certificate, and reports whether it did. It skips the renewal if the CA is external.
 func (c *renewableCert) renewUsingLocalCA(r *invocation) (bool, error) {
 	if external, err := r.isExternallyManaged(c.caFile()); err != nil || external {
 		return false, err

@@ -56,7 +56,7 @@ type invocation struct {
 	operands     []string            // the positional arguments
 	certDir      string              // where certificates are checked and renewed; ends with a slash
 	certValidity pki.ValidityPeriods // certificate validity periods from the cluster's configuration
-	warnedCerts  []string            // the certificates about whose dates a warning has been logged
+	warnedCerts  []string            // labels of the certificates that have already caused a validity warning
 	// the --config of an upgrade, which replaces the cluster's stored configuration
 	configOverride *config.ClusterConfiguration
 	storedConfig   *config.ClusterConfiguration // the cluster's configuration, once it has been read

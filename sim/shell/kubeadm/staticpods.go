@@ -363,7 +363,7 @@ func (s *manifestUpgrader) renewAdminCertificates() error {
 	return nil
 }
 
-// renewUnlessExternal renews a certificate, or says that its CA is external.
+// renewUnlessExternal renews a certificate, or prints a message and skips it if its CA is external.
 func (s *manifestUpgrader) renewUnlessExternal(c *renewableCert) error {
 	renewed, err := c.renewUsingLocalCA(s.invocation)
 	if err == nil && !renewed {

@@ -22,8 +22,8 @@ import (
 
 // Models kubeadm upgrade apply and node (cmd/kubeadm/app/cmd/upgrade, cmd/phases/upgrade, phases/upgrade, v1.13 and
 // v1.36; the wording changes with v1.32): checks, the version policy, upgrading etcd and then each static pod in turn,
-// and rollback. Leaves out: patches, that renewals by v1.29 take the API server's and etcd's client certificates out of the group
-// system:masters, and that releases up to v1.18 ask etcd for its version instead of reading its manifest.
+// and rollback. Leaves out: patches; v1.29's removal of the API server's and etcd's client certificates from the group system:masters when
+// it renews them; and asking etcd for its version, which releases up to v1.18 do instead of reading its manifest.
 
 // upgrade is an upgrade of this machine's control plane or node to a target release.
 type upgrade struct {

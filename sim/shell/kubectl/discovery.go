@@ -135,7 +135,7 @@ func runAPIVersions(k *kubectl, args []string) error {
 	}
 	var names []string
 	for _, v := range c.Versions {
-		if !v.Stale || !c.Release.AggregatedDiscovery { // the older list of groups does not mark stale versions
+		if !v.Stale || !c.Release.AggregatedDiscovery { // only aggregated discovery marks versions as stale
 			names = append(names, v.String())
 		}
 	}

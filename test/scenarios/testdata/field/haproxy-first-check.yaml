@@ -1,4 +1,5 @@
-# A restarted HAProxy drops a dead server after one check. The first one, which boots with the cluster, does not drop them all.
+# A restarted HAProxy drops a dead server after one check. The HAProxy that boots with the cluster does not, or it would drop every server
+# before the API servers are up.
 ksim: 1
 name: haproxy-first-check
 cluster: {controlPlanes: 3, workers: 0}

@@ -1,4 +1,4 @@
-# A repeated delete of a pod applies its propagation policy, unless a grace period is running and stays the same.
+# A repeated delete of a pod applies its propagation policy, unless a grace period is running and the delete does not shorten it.
 ksim: 1
 name: repeated-pod-delete
 cluster: {topology: single, workers: 1}

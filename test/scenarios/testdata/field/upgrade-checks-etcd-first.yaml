@@ -1,4 +1,4 @@
-# An upgrade stops before it changes anything if it cannot back up etcd's data or tell etcd's versions.
+# An upgrade stops before it changes anything if it cannot back up etcd's data or determine the current and desired etcd versions.
 # Source: performEtcdStaticPodUpgrade in cmd/kubeadm/app/phases/upgrade/staticpods.go, v1.34
 ksim: 1
 name: upgrade-checks-etcd-first

@@ -1,4 +1,4 @@
-# An upgrade compares the Pods in the old and new manifests, so a comment is no change to wait for.
+# An upgrade compares the Pods in the old and new manifests, so an added comment does not count as a change.
 # Source: ManifestFilesAreEqual in cmd/kubeadm/app/util/staticpod/utils.go, v1.34
 ksim: 1
 name: upgrade-ignores-comments
