@@ -18,7 +18,7 @@ type Kernel struct {
 	randomStreams           map[string]*RandomStream
 	trace                   *Trace
 	observers               []func(Event)
-	memoizedValues          map[any]any
+	singletons              map[any]any
 	notices                 []Notice
 	noticed                 map[string]bool // the What of each notice
 	closed                  bool
@@ -110,17 +110,17 @@ func (k *Kernel) checkInvariants() {
 	k.dirtyInvariants = k.dirtyInvariants[:0]
 }
 
-// Memoize returns the value stored under key in this simulation, calling make to create it on first use. It is meant for values that
+// Singleton returns the value stored under key in this simulation, calling make to create it on first use. It is meant for values that
 // would be package-level variables if simulations did not run in parallel: mostly caches, such as one that decodes the same bytes only
 // once, and a few records that outlive processes and machines. As with context keys, key should be of a type defined by the caller.
-func (k *Kernel) Memoize(key any, make func() any) any {
-	value, ok := k.memoizedValues[key]
+func (k *Kernel) Singleton(key any, make func() any) any {
+	value, ok := k.singletons[key]
 	if !ok {
 		value = make()
-		if k.memoizedValues == nil {
-			k.memoizedValues = map[any]any{}
+		if k.singletons == nil {
+			k.singletons = map[any]any{}
 		}
-		k.memoizedValues[key] = value
+		k.singletons[key] = value
 	}
 	return value
 }

@@ -196,7 +196,7 @@ type codecKey struct{}
 
 // CodecOf returns the codec of a simulation, which its API servers and its observers share.
 func CodecOf(k *sim.Kernel) *Codec {
-	return k.Memoize(codecKey{}, func() any { return NewCodec() }).(*Codec)
+	return k.Singleton(codecKey{}, func() any { return NewCodec() }).(*Codec)
 }
 
 // Decode is a caching version of the Decode function. The result is shared and must not be modified, and value must

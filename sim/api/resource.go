@@ -102,7 +102,7 @@ func (r *Resource) UnmodeledBehavior() string {
 	case DeviceClasses, DeviceTaintRules, ResourceClaims, ResourceClaimTemplates, ResourceSlices:
 		return "there are no devices"
 	case APIServices:
-		return "API servers pass on only the requests of metrics.k8s.io, but an unavailable one still blocks the deletion of namespaces"
+		return "only requests for metrics.k8s.io are passed on, but any unavailable APIService blocks the deletion of namespaces"
 	case CustomResourceDefinitions:
 		return "API servers serve its kind, and no operator acts on that"
 	}

@@ -68,7 +68,7 @@ func NewClient(p *hardware.Process, config ClientConfig) api.Client {
 		address += defaultPort
 	}
 	config.TLS = config.TLS.To(p.Machine(), address)
-	pool := p.Kernel().Memoize(requestPoolKey{}, func() any { return new(requestPool) })
+	pool := p.Kernel().Singleton(requestPoolKey{}, func() any { return new(requestPool) })
 	_, version, _ := strings.Cut(config.UserAgent, "/")
 	release, err := api.ParseRelease(version) // some User-Agents have no version
 	old := err == nil && !release.HTTP2HealthCheck

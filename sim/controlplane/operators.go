@@ -9,7 +9,7 @@ import (
 type operatedKindsKey struct{}
 
 func operatedKinds(k *sim.Kernel) map[schema.GroupKind]bool {
-	return k.Memoize(operatedKindsKey{}, func() any { return map[schema.GroupKind]bool{} }).(map[schema.GroupKind]bool)
+	return k.Singleton(operatedKindsKey{}, func() any { return map[schema.GroupKind]bool{} }).(map[schema.GroupKind]bool)
 }
 
 // DeclareOperator records that the user has added a controller for a kind to the simulation. That only suppresses the notice

@@ -59,7 +59,7 @@ type DelayLog struct {
 type delayLogsKey struct{}
 
 func delayLogsOf(k *sim.Kernel) *[]*DelayLog {
-	return k.Memoize(delayLogsKey{}, func() any { return new([]*DelayLog) }).(*[]*DelayLog)
+	return k.Singleton(delayLogsKey{}, func() any { return new([]*DelayLog) }).(*[]*DelayLog)
 }
 
 // NewDelayLog returns an empty log for a limiter that lives in the given scope, and adds it to the simulation's DelayLogs.

@@ -127,7 +127,7 @@ type pendingEvent struct {
 // NewEventRecorder returns a recorder whose Events name component as their source.
 func NewEventRecorder(client api.Client, component string) *EventRecorder {
 	scope := client.Scope()
-	pool := scope.Kernel().Memoize(eventPoolKey{}, func() any { return new(eventPool) })
+	pool := scope.Kernel().Singleton(eventPoolKey{}, func() any { return new(eventPool) })
 	return &EventRecorder{client: client, component: component, timestampOffsetNanos: int64(hashStrings(component) % 1000),
 		pool: pool.(*eventPool), random: scope.Rand(scope.Path() + "/events"),
 		seenEvents: map[uint64]seenEvent{}, spamBucketFullAt: map[uint64]sim.Time{},

@@ -19,7 +19,7 @@ type settlingKey struct{}
 // SettlingOf returns a simulation's switch for the fast start of a large cluster. All its components share it, and it is
 // off at first.
 func SettlingOf(k *sim.Kernel) *Settling {
-	return k.Memoize(settlingKey{}, func() any { return new(Settling) }).(*Settling)
+	return k.Singleton(settlingKey{}, func() any { return new(Settling) }).(*Settling)
 }
 
 // SettlingBatchPeriod is how long controllers collect the changes of pods while a cluster is settling. A heuristic: most pods that

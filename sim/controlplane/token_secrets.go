@@ -34,7 +34,7 @@ type tokenHistoryKey struct{}
 
 // TokenHistoryOf returns the history of a simulation.
 func TokenHistoryOf(k *sim.Kernel) *TokenHistory {
-	return k.Memoize(tokenHistoryKey{}, func() any {
+	return k.Singleton(tokenHistoryKey{}, func() any {
 		return &TokenHistory{keys: map[types.UID]hardware.KeyID{}, tokens: map[api.Key][]accountToken{}}
 	}).(*TokenHistory)
 }

@@ -354,7 +354,7 @@ const entryCacheSize = 1 << 7
 type entryCacheKey struct{}
 
 func entryCacheOf(k *sim.Kernel) *entryCache {
-	return k.Memoize(entryCacheKey{}, func() any { return new(entryCache) }).(*entryCache)
+	return k.Singleton(entryCacheKey{}, func() any { return new(entryCache) }).(*entryCache)
 }
 
 // decode returns the request in a non-empty entry. The request is shared, so it must not be modified or retained after

@@ -127,7 +127,7 @@ type sharedMVCCHistoryKey struct{}
 
 // sharedMVCCHistoryOf returns the key versions that all members of a simulation share, since they are identical on every member.
 func sharedMVCCHistoryOf(k *sim.Kernel) *mvcc.SharedHistory {
-	return k.Memoize(sharedMVCCHistoryKey{}, func() any { return mvcc.NewSharedHistory() }).(*mvcc.SharedHistory)
+	return k.Singleton(sharedMVCCHistoryKey{}, func() any { return mvcc.NewSharedHistory() }).(*mvcc.SharedHistory)
 }
 
 // verifyInitialCluster validates the initial cluster flags, like etcd's VerifyBootstrap and VerifyJoinExisting

@@ -135,7 +135,7 @@ func (s *Server) defragment(call *serverCall) {
 		return
 	}
 	s.log.info("v3rpc/maintenance.go:117", "starting defragment")
-	if err := CheckRoomToDefragment(s.process.Machine(), s.config.dbPath(), s.store.DefragmentedSize()); err != nil {
+	if err := CheckDefragSpace(s.process.Machine(), s.config.dbPath(), s.store.DefragmentedSize()); err != nil {
 		s.log.warn("v3rpc/maintenance.go:121", "failed to defragment", "error", err.Error())
 		if !versionAtLeast(s.config.Version, 5, 17) {
 			s.process.ReportUnmodeled("etcd keeps running after a failed defragmentation",
@@ -155,9 +155,9 @@ func (s *Server) defragment(call *serverCall) {
 	})
 }
 
-// CheckRoomToDefragment returns etcd's error if the machine's disk has fewer than size bytes free. A defragmentation needs that space for
+// CheckDefragSpace returns etcd's error if the machine's disk has fewer than size bytes free. A defragmentation needs that space for
 // the copy that it writes next to the database file (storage/backend/backend.go, v3.6).
-func CheckRoomToDefragment(m *hardware.Machine, file string, size int64) error {
+func CheckDefragSpace(m *hardware.Machine, file string, size int64) error {
 	m.Disk().MeasureSpace()
 	if m.Disk().AvailableBytes() >= size {
 		return nil

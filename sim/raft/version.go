@@ -116,5 +116,5 @@ type lastVersionsKey struct{}
 
 // lastVersionsOf returns the map behind LastVersionOn, from machine name to etcd version.
 func lastVersionsOf(k *sim.Kernel) map[string]string {
-	return k.Memoize(lastVersionsKey{}, func() any { return map[string]string{} }).(map[string]string)
+	return k.Singleton(lastVersionsKey{}, func() any { return map[string]string{} }).(map[string]string)
 }

@@ -96,7 +96,7 @@ func unsupportedCommands() []*command {
 // on every call, it uses a map cached per cluster.
 func cachedCommandLookup(cluster Cluster) func(name string) *command {
 	type key struct{}
-	byName := cluster.Kernel().Memoize(key{}, func() any {
+	byName := cluster.Kernel().Singleton(key{}, func() any {
 		all := map[string]*command{}
 		for _, c := range commands() {
 			sim.Assert(all[c.Name] == nil, "two commands are named %s", c.Name)

@@ -19,7 +19,7 @@ type programRegistryKey struct{}
 
 // FindProgram returns the named program, or nil if there is none.
 func FindProgram(k *sim.Kernel, name string) *program.Program {
-	return k.Memoize(programRegistryKey{}, func() any {
+	return k.Singleton(programRegistryKey{}, func() any {
 		all := map[string]*program.Program{}
 		for _, p := range slices.Concat(shellutils.WrapperPrograms(), shellutils.Builtins(), bash.Builtins(), coreutils.Programs()) {
 			all[p.Name] = p

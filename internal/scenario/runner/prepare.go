@@ -124,7 +124,7 @@ func (r *ScenarioRun) letComponentsCatchUp() error {
 	if r.isFastStartOn() {
 		return r.finishFastStart()
 	}
-	return r.waitUntilPodsAreKnown()
+	return r.waitForControllersAndProxies()
 }
 
 // waitUntilReady runs the simulation until missing returns an empty list. It returns a *ClusterNotReadyError if that takes longer

@@ -14,7 +14,7 @@ import (
 	"ksim/sim/api"
 )
 
-// The timing of waitUntilPodsAreKnown. These are heuristics.
+// The timing of waitForControllersAndProxies. These are heuristics.
 const (
 	// statusQuietPeriod is how long workloads must stay unchanged before the wait ends. It leaves time for writes that the wait does not
 	// check, such as the status of PodDisruptionBudgets. At the default kube-api-qps, a busy controller sends a request every 50 ms.
@@ -24,12 +24,12 @@ const (
 	catchUpProgressTimeout = 15 * time.Second
 )
 
-// waitUntilPodsAreKnown runs the cluster until the other components have caught up with the pods: each ready pod is an endpoint of
+// waitForControllersAndProxies runs the cluster until the other components have caught up with the pods: each ready pod is an endpoint of
 // the Services that select it, each running kube-proxy has written the rules for those endpoints, and controllers have updated the
 // status of workloads. Otherwise, a fault at time zero could freeze a Service without endpoints, or a PodDisruptionBudget that allows no
 // disruption. It gives up without an error when there is no more progress, because a scenario may have switched a controller off, or
 // have pods that keep changing.
-func (r *ScenarioRun) waitUntilPodsAreKnown() error {
+func (r *ScenarioRun) waitForControllersAndProxies() error {
 	release, err := api.ParseRelease(r.Scenario.Spec.KubernetesVersion)
 	if err != nil {
 		return err
@@ -38,7 +38,7 @@ func (r *ScenarioRun) waitUntilPodsAreKnown() error {
 	if release.EndpointSliceProxying {
 		endpoints = api.EndpointSlices
 	}
-	countBacklog := func() int { return r.countUnlistedPods(endpoints) + r.countOutdatedWorkloads() }
+	countBacklog := func() int { return r.countPodsNotInEndpoints(endpoints) + r.countOutdatedWorkloads() }
 	now := r.Kernel.Now()
 	backlog := countBacklog()
 	smallestBacklog := backlog
@@ -105,9 +105,9 @@ type serviceBackend struct {
 	podName string
 }
 
-// countUnlistedPods returns how many ready pods are missing from the endpoints of a Service that selects them. endpoints is the
+// countPodsNotInEndpoints returns how many ready pods are missing from the endpoints of a Service that selects them. endpoints is the
 // resource that kube-proxy watches: EndpointSlices or Endpoints.
-func (r *ScenarioRun) countUnlistedPods(endpoints *api.Resource) int {
+func (r *ScenarioRun) countPodsNotInEndpoints(endpoints *api.Resource) int {
 	pods := servingPodsByLabel{}
 	for _, obj := range r.actualClusterState.Objects(api.Pods) {
 		pods.add(obj.(*corev1.Pod))
@@ -198,7 +198,7 @@ func (r *ScenarioRun) areProxyRulesCurrent(endpoints *api.Resource) bool {
 		}
 		latest := slices.MaxFunc(objects, func(a, b api.Object) int { return cmp.Compare(api.EtcdRevisionOf(a), api.EtcdRevisionOf(b)) })
 		for _, name := range machines {
-			if table := r.Cluster.KubeProxyRules(name); table != nil && table.IsWaitingFor(latest) {
+			if table := r.Cluster.KubeProxyRules(name); table != nil && table.LagsBehind(latest) {
 				return false
 			}
 		}

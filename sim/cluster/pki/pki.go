@@ -29,7 +29,7 @@ const (
 // ValidityPeriods holds the validity periods of new leaf and CA certificates. Zero means kubeadm's default.
 type ValidityPeriods struct {
 	Certificate, CA time.Duration
-	// StartsAtCreation makes a leaf certificate valid from CABackdateDuration before its creation, and not from its CA's NotBefore.
+	// StartsAtCreation makes a leaf certificate valid from CertificateBackdate before its creation, and not from its CA's NotBefore.
 	StartsAtCreation bool
 }
 
@@ -204,15 +204,15 @@ func (c *Certificate) issue(m *hardware.Machine, dir string, template hardware.C
 	return WriteKeyPair(m, dir+c.File, Issue(m, ca, template, validity))
 }
 
-// CABackdateDuration is how long before its creation a CA becomes valid, to tolerate clock skew (constants.go
+// CertificateBackdate is how long before its creation a CA becomes valid, to tolerate clock skew (constants.go
 // CertificateBackdate, v1.36). ValidityPeriods.StartsAtCreation applies it to leaf certificates too.
-const CABackdateDuration = 5 * time.Minute
+const CertificateBackdate = 5 * time.Minute
 
 // NewCA returns a self-signed CA with a new key.
 func NewCA(m *hardware.Machine, name string, validity ValidityPeriods) hardware.Certificate {
 	now := m.Clock().Now().Truncate(time.Second)
 	ca := hardware.Certificate{Subject: name, Key: m.NewKey(), IsCA: true, AltNames: []string{name},
-		NotBefore: now.Add(-CABackdateDuration), NotAfter: now.Add(cmp.Or(validity.CA, DefaultCAValidity))}
+		NotBefore: now.Add(-CertificateBackdate), NotAfter: now.Add(cmp.Or(validity.CA, DefaultCAValidity))}
 	return ca.Sign(ca)
 }
 
@@ -221,7 +221,7 @@ func Issue(m *hardware.Machine, ca, template hardware.Certificate, validity Vali
 	template.Key = m.NewKey()
 	template.NotBefore = ca.NotBefore
 	if validity.StartsAtCreation {
-		template.NotBefore = m.Clock().Now().Add(-CABackdateDuration).Truncate(time.Second)
+		template.NotBefore = m.Clock().Now().Add(-CertificateBackdate).Truncate(time.Second)
 	}
 	template.NotAfter = m.Clock().Now().Add(cmp.Or(validity.Certificate, DefaultValidity)).Truncate(time.Second)
 	return ca.Sign(template)

@@ -219,5 +219,5 @@ func leaseHolderChanged(obj, old api.Object) bool {
 // defaultRoles returns the default roles and bindings of the server's release. They are shared and must not be modified.
 func (s *Server) defaultRoles() roles.ObjectsByResource {
 	type key struct{ minor int }
-	return s.kernel.Memoize(key{s.release.Minor}, func() any { return roles.BuiltIn(s.release.Minor) }).(roles.ObjectsByResource)
+	return s.kernel.Singleton(key{s.release.Minor}, func() any { return roles.BuiltIn(s.release.Minor) }).(roles.ObjectsByResource)
 }

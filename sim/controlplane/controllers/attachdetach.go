@@ -36,7 +36,7 @@ type attachDetachController struct {
 	claims              *controlplane.Informer[*corev1.PersistentVolumeClaim]
 	volumes             *controlplane.Informer[*corev1.PersistentVolume]
 	attachments         *controlplane.Informer[*storagev1.VolumeAttachment]
-	drivers             *controlplane.Informer[*storagev1.CSIDriver] // nil until syncCSIDrivers starts it
+	drivers             *controlplane.Informer[*storagev1.CSIDriver] // nil until waitForCSIDrivers starts it
 	attachmentsByVolume *controlplane.Index[*storagev1.VolumeAttachment]
 	queue               *controlplane.WorkQueue[string] // names of PersistentVolumes to sync
 	events              *controlplane.EventRecorder
@@ -179,9 +179,9 @@ func (c *attachDetachController) usesClaim(pod *corev1.Pod, claim string) bool {
 		api.UsesClaim(pod, claim)
 }
 
-// syncCSIDrivers waits until the CSIDriver informer has synced, if v could have a CSIDriver. Most clusters have no such volume, so the
+// waitForCSIDrivers waits until the CSIDriver informer has synced, if v could have a CSIDriver. Most clusters have no such volume, so the
 // informer is started on first use.
-func (c *attachDetachController) syncCSIDrivers(p *sim.Proc, v *corev1.PersistentVolume) {
+func (c *attachDetachController) waitForCSIDrivers(p *sim.Proc, v *corev1.PersistentVolume) {
 	if v == nil || api.CSIDriverName(v) == "" || !c.release.Serves(api.CSIDrivers) {
 		return
 	}
@@ -229,7 +229,7 @@ func (c *attachDetachController) podsUsingVolume(v *corev1.PersistentVolume) []*
 func (c *attachDetachController) sync(p *sim.Proc, name string) error {
 	v, _ := c.volumes.GetByName("", name)
 	cause := c.kernel.Cause()
-	c.syncCSIDrivers(p, v)
+	c.waitForCSIDrivers(p, v)
 	p.SetCause(cause)
 	users := c.podsUsingVolume(v)
 	var attachedNodes []string // nodes that the volume is attached to

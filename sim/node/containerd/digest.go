@@ -11,7 +11,7 @@ import (
 // the content; ksim hashes the name instead.
 func (r *Runtime) ImageDigestReference(image string) string {
 	type key struct{}
-	known := r.kernel.Memoize(key{}, func() any { return map[string]string{} }).(map[string]string)
+	known := r.kernel.Singleton(key{}, func() any { return map[string]string{} }).(map[string]string)
 	if reference := known[image]; reference != "" {
 		return reference
 	}

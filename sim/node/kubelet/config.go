@@ -165,7 +165,7 @@ type cachedConfig struct {
 // loadConfig returns the configuration of a kubelet that is started with the given arguments.
 func loadConfig(p *hardware.Process, argv []string, release *api.Release) (config, error) {
 	key := strings.Join(argv, "\x00")
-	known := p.Kernel().Memoize(configCacheKey{}, func() any { return map[string]*cachedConfig{} }).(map[string]*cachedConfig)
+	known := p.Kernel().Singleton(configCacheKey{}, func() any { return map[string]*cachedConfig{} }).(map[string]*cachedConfig)
 	if have := known[key]; have != nil && have.minorVersion == release.Minor && have.matchesDisk(p) {
 		return have.config.withMachineDefaults(p), nil
 	}

@@ -71,7 +71,7 @@ type Kubelet struct {
 	restartBackoff         backoff // the restart backoff for containers
 	pullBackoff            backoff // the backoff for image pulls
 	configMapSecretCache   map[configMapOrSecretKey]*cachedConfigMapOrSecret
-	lastUnreadVolumeUpdate sim.Time           // when updateUnreadVolumes last checked for changes
+	lastSkippedVolumeCheck sim.Time           // when refreshSkippedVolumes last checked for changes
 	pvcHostDirs            map[api.Key]string // the host directory of each PersistentVolumeClaim's volume
 	plegRelistQueue        relistQueue
 	shutdown               nodeShutdown

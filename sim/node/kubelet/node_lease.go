@@ -216,6 +216,6 @@ func (c *leaseController) createForNode(node *corev1.Node) {
 
 func (c *leaseController) onWritten(answer *api.Response) {
 	c.latest, c.lastRenewed = answer.Object.(*coordinationv1.Lease), c.kubelet.kernel.Now()
-	c.kubelet.updateUnreadVolumes()
+	c.kubelet.refreshSkippedVolumes()
 	c.scheduleNext()
 }

@@ -424,7 +424,7 @@ func (n *nodeStatusUpdater) onPosted(node *corev1.Node, changed bool) {
 	first := !n.hasReportedStatus
 	n.hasReportedStatus = true
 	n.lastReport = n.kubelet.kernel.Now()
-	n.kubelet.updateUnreadVolumes()
+	n.kubelet.refreshSkippedVolumes()
 	n.reportJitter = 0
 	if changed || first {
 		// Jitter of -50% to +50% of the report frequency (calculateDelay, pkg/kubelet/kubelet.go).

@@ -69,7 +69,7 @@ type cachedConfigMapOrSecret struct {
 	isAbsent   bool               // the object does not exist now
 	isSynced   bool               // the API server has answered since the watch was started
 	isFetching bool               // a request is in flight in the background
-	hasChanged bool               // the object has changed since updateUnreadVolumes last saw it
+	hasChanged bool               // the object has changed since refreshSkippedVolumes last saw it
 	lastRead   sim.Time           // when a pod last needed the object
 	pods       map[types.UID]bool // true for the pods that use the object in a volume
 }

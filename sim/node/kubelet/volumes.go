@@ -21,8 +21,8 @@ import (
 )
 
 // Models the files in volumes (pkg/volume/configmap, secret, downwardapi and projected, v1.36): each pod sync updates
-// them, except for those mounted with subPath. For an add-on or an unknown image in which no command has run yet, updateUnreadVolumes does
-// this instead, about as often. Leaves out: file owners, modes other than the executable bit, the ..data symlinks, and the expiry of
+// them, except for those mounted with subPath. For an add-on or an unknown image in which no command has run yet, refreshSkippedVolumes
+// does this instead, about as often. Leaves out: file owners, modes other than the executable bit, the ..data symlinks, and the expiry of
 // tokens.
 
 // podDir returns the host directory for a pod's files (pkg/kubelet/kubelet_getters.go).
@@ -370,22 +370,22 @@ func hasNonTokenAPIVolumes(pod *corev1.Pod) bool {
 }
 
 // needsVolumeRefresh reports whether pod syncs must keep the pod's volumes up to date. To save requests, add-ons and
-// unknown images are left to updateUnreadVolumes until a command runs in them.
+// unknown images are left to refreshSkippedVolumes until a command runs in them.
 func needsVolumeRefresh(pod *corev1.Pod, status containerd.PodStatus) bool {
 	return hasNonTokenAPIVolumes(pod) && slices.ContainsFunc(status.Containers, func(c *containerd.Container) bool {
 		return c.ImageUnpacked() || c.ImageContentsKnown() && pod.Namespace != metav1.NamespaceSystem
 	})
 }
 
-// updateUnreadVolumes refreshes the ConfigMap and Secret volumes that pod syncs skip (see needsVolumeRefresh), so that the first command in
-// such a pod finds current files. It sends requests only for pods whose objects have changed. It needs no timer: it is called when the API
-// server confirms a heartbeat, and runs at most once per syncFrequency.
-func (kl *Kubelet) updateUnreadVolumes() {
+// refreshSkippedVolumes refreshes the ConfigMap and Secret volumes that pod syncs skip (see needsVolumeRefresh), so that the first command
+// in such a pod finds current files. It sends requests only for pods whose objects have changed. It needs no timer: it is called when the
+// API server confirms a heartbeat, and runs at most once per syncFrequency.
+func (kl *Kubelet) refreshSkippedVolumes() {
 	now := kl.kernel.Now()
-	if kl.options.StoredRevision == nil || now.Sub(kl.lastUnreadVolumeUpdate) < kl.config.syncFrequency {
+	if kl.options.StoredRevision == nil || now.Sub(kl.lastSkippedVolumeCheck) < kl.config.syncFrequency {
 		return
 	}
-	kl.lastUnreadVolumeUpdate = now
+	kl.lastSkippedVolumeCheck = now
 	needsRefresh := map[types.UID]bool{}
 	for key, held := range kl.configMapSecretCache { // any order: this only collects pods
 		if !held.hasChanged && !kl.isOutdated(key, held) {
@@ -397,14 +397,14 @@ func (kl *Kubelet) updateUnreadVolumes() {
 		}
 	}
 	for _, w := range kl.workers.inCreationOrder {
-		if w.hasUnreadVolumes() && needsRefresh[w.pod.UID] {
+		if w.hasSkippedVolumes() && needsRefresh[w.pod.UID] {
 			kl.refreshVolumeFiles(w.pod)
 		}
 	}
 }
 
-// hasUnreadVolumes reports whether a pod has mounted volumes that its syncs do not refresh.
-func (w *podWorker) hasUnreadVolumes() bool {
+// hasSkippedVolumes reports whether a pod has mounted volumes that its syncs do not refresh.
+func (w *podWorker) hasSkippedVolumes() bool {
 	return w.volumesMounted && !w.refreshesVolumes && !w.terminating
 }
 

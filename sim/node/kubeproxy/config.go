@@ -230,7 +230,7 @@ func readConfigFile(p *hardware.Process, path string) (*configFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := p.Kernel().Memoize(configFileKey{string(text)}, func() any {
+	d := p.Kernel().Singleton(configFileKey{string(text)}, func() any {
 		d := &decodedConfigFile{}
 		d.strictErr, d.err = controlplane.DecodeConfig(text, "KubeProxyConfiguration", &d.file)
 		if d.err == nil && d.file.APIVersion != "kubeproxy.config.k8s.io/v1alpha1" {

@@ -108,9 +108,9 @@ func (t *RuleTable) LastSync() sim.Time {
 	return t.lastSync
 }
 
-// IsWaitingFor reports whether kube-proxy is running and its rules do not yet include this version of an object. The object must be a
+// LagsBehind reports whether kube-proxy is running and its rules do not yet include this version of an object. The object must be a
 // Service, or an EndpointSlice or Endpoints object, whichever the proxy watches.
-func (t *RuleTable) IsWaitingFor(object api.Object) bool {
+func (t *RuleTable) LagsBehind(object api.Object) bool {
 	t.update()
 	if t.writer == nil {
 		return false

@@ -96,7 +96,7 @@ func (s *Manager) readUnitFile(name string) (*unitFile, error) {
 	for _, source := range sources {
 		key.WriteString(source.path + "\x00" + source.text + "\x00")
 	}
-	known := s.machine.Datacenter().Kernel().Memoize(unitCacheKey{}, func() any { return map[string]*unitFile{} }).(map[string]*unitFile)
+	known := s.machine.Datacenter().Kernel().Singleton(unitCacheKey{}, func() any { return map[string]*unitFile{} }).(map[string]*unitFile)
 	if known[key.String()] == nil {
 		known[key.String()] = parseUnit(name, sources)
 	}

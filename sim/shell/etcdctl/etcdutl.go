@@ -397,7 +397,7 @@ func (c *invocation) defragFile(dir string) error {
 	c.logInfo("backend/backend.go:522", "defragmenting", fmt.Sprintf(`{"path": %q, %s}`, file, before))
 	c.logDBOpening("backend/backend.go:574", file, defaultMmapSize)
 	smaller := db.Defragmented()
-	if err := raft.CheckRoomToDefragment(c.Env.Machine, file, smaller.Size()); err != nil {
+	if err := raft.CheckDefragSpace(c.Env.Machine, file, smaller.Size()); err != nil {
 		return err
 	}
 	c.proc.Sleep(time.Duration(smaller.Size()) * time.Second / restoreBytesPerSecond)

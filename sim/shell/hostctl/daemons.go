@@ -29,7 +29,7 @@ func runHAProxyCommand(c *programCall) int {
 	}
 	err := balancer.CheckHAProxy(c.Env.Machine, c.Args[1:], c.Env.PathOnMachine)
 	if errors.Is(err, balancer.ErrNotACheck) {
-		return c.Refusef(1, "ksim runs HAProxy only as a service; there are haproxy -c -f FILE and systemctl start haproxy")
+		return c.Refusef(1, "ksim runs HAProxy only as a service; use haproxy -c -f FILE or systemctl start haproxy")
 	}
 	if err != nil {
 		return c.Failf(1, "%v", err)
@@ -48,7 +48,7 @@ func runNginxCommand(c *programCall) int {
 	result, err := balancer.CheckNginx(c.Env.Machine, c.Args[1:], c.Env.PathOnMachine)
 	switch {
 	case errors.Is(err, balancer.ErrNotACheck):
-		return c.Refusef(1, "ksim runs nginx only as a service; there are nginx -t and systemctl restart nginx")
+		return c.Refusef(1, "ksim runs nginx only as a service; use nginx -t or systemctl restart nginx")
 	case err != nil:
 		return c.Failf(1, "%v", err)
 	case result == "":

@@ -33,7 +33,7 @@ var authorityByFile = map[string]authority{
 // isExternallyManaged reports whether the key of a CA, such as "etcd/ca", is kept elsewhere. It fails if the CA is unusable, or if it
 // is external and a certificate that it must have signed is missing or invalid.
 func (r *invocation) isExternallyManaged(caFile string) (bool, error) {
-	if err := r.checkAuthority(caFile); err != nil {
+	if err := r.checkCA(caFile); err != nil {
 		return false, fmt.Errorf("Error checking external CA condition for %s certificate authority: %w", caFile, err)
 	}
 	return r.hasExternalCA(caFile), nil
@@ -45,7 +45,7 @@ func (r *invocation) hasExternalCA(file string) bool {
 	return disk.Exists(r.certDir+file+".crt") && !disk.Exists(r.certDir+file+".key")
 }
 
-func (r *invocation) checkAuthority(caFile string) error {
+func (r *invocation) checkCA(caFile string) error {
 	ca := authorityByFile[caFile]
 	roots, err := r.loadChain(certFile{caFile, ca.label})
 	switch {

@@ -17,7 +17,7 @@ type store struct {
 type storeKey struct{}
 
 func storeOf(k *sim.Kernel) *store {
-	return k.Memoize(storeKey{}, func() any { return &store{} }).(*store)
+	return k.Singleton(storeKey{}, func() any { return &store{} }).(*store)
 }
 
 // The phases of backups and restores (pkg/apis/velero/v1, v1.17).

@@ -20,7 +20,7 @@ type referencedContents struct{ all []hardware.FileContent }
 
 func referencedContentsOf(k *sim.Kernel) *referencedContents {
 	type key struct{}
-	return k.Memoize(key{}, func() any { return &referencedContents{} }).(*referencedContents)
+	return k.Singleton(key{}, func() any { return &referencedContents{} }).(*referencedContents)
 }
 
 // EncodeContent returns the bytes that stand for a file's content in a pipe.

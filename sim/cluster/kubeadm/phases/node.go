@@ -158,7 +158,7 @@ func (n *Node) WriteKubeletCredentials(authority hardware.Certificate) error {
 	kernel := n.Machine.Datacenter().Kernel()
 	signed := kernel.WallClockTime(kernel.Now()) // the controller manager signs, so this machine's clock does not count
 	own := authority.Sign(hardware.Certificate{Subject: pki.Subject(nodeUserPrefix+name, n.KubeadmRelease), Key: n.Machine.NewKey(),
-		Usage: hardware.ClientAuth, NotBefore: signed.Add(-pki.CABackdateDuration), NotAfter: signed.Add(pki.DefaultValidity)})
+		Usage: hardware.ClientAuth, NotBefore: signed.Add(-pki.CertificateBackdate), NotAfter: signed.Add(pki.DefaultValidity)})
 	serving := pki.Issue(n.Machine, pki.NewCA(n.Machine, name+"-ca", pki.ValidityPeriods{}),
 		hardware.Certificate{Subject: name, Usage: hardware.ServerAuth, AltNames: []string{name}}, pki.ValidityPeriods{})
 	pem := hardware.FileBytes(slices.Concat(own.PEM(), hardware.PrivateKeyPEM(own.Key)))

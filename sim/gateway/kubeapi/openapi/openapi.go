@@ -50,7 +50,7 @@ type releaseCacheKey struct{ minorVersion int }
 
 // ForRelease returns the documents of a release. They are shared by all API servers in a run.
 func ForRelease(k *sim.Kernel, release *api.Release) *Documents {
-	return k.Memoize(releaseCacheKey{release.Minor}, func() any {
+	return k.Singleton(releaseCacheKey{release.Minor}, func() any {
 		return &Documents{builtinCatalog: discovery.BuiltinCatalog(release), typeDefinitions: explain.ReadDefinitions(), fieldMarkers: markers.LoadTable(),
 			stableAPITypes: stableAPITypes(), cache: map[string]document{}}
 	}).(*Documents)

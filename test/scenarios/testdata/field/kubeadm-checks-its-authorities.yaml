@@ -9,7 +9,7 @@ steps:
     run: cp -r /etc/kubernetes/pki /root/a; rm /root/a/etcd/ca.crt; kubeadm certs check-expiration --cert-dir /root/a
     exit: 1
     output: 'external CA condition for etcd/ca certificate authority: failure loading certificate for etcd CA'
-  - name: a CA that is none
+  - name: ca.crt is not a CA certificate
     on: cp-1
     run: cd /root/a; cp apiserver.crt ca.crt; cp apiserver.key ca.key; kubeadm certs renew apiserver --cert-dir /root/a
     exit: 1

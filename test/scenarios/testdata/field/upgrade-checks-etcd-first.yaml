@@ -8,7 +8,7 @@ steps:
     run: |
       sed -i s/v1.33/v1.34/ /etc/apt/sources.list.d/kubernetes.list
       apt-get update; apt-mark unhold kubeadm; apt-get install -y kubeadm=1.34.0-1.1
-  - name: a tag that is no version
+  - name: the image tag is not a version
     on: cp-1
     run: |
       configure() { kubectl -n kube-system get cm kubeadm-config -o yaml | sed "$1" | kubectl replace -f -; }
