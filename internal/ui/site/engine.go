@@ -51,19 +51,22 @@ func loadOrBuildEngine(s *cli.Streams, level int) (*wasmEngine, error) {
 	return e, nil
 }
 
-// packagesWithoutInlining lists packages in which a run spends little time. Disabling inlining in them makes the engine 1 MB
-// smaller.
+// packagesWithoutInlining lists packages in which a run spends little time. Disabling inlining in them makes the engine over
+// 1 MB smaller.
 const packagesWithoutInlining = `ksim/sim/shell/... ksim/sim/userland/... github.com/goccy/... github.com/itchyny/...
 github.com/benhoyt/... github.com/google/... github.com/go-openapi/... github.com/coredns/... github.com/gogo/...
 github.com/antlr4-go/... github.com/fxamacker/... github.com/json-iterator/... google.golang.org/...
 k8s.io/kube-openapi/... mvdan.cc/... go.yaml.in/... crypto/tls crypto/x509 net/... golang.org/x/net/...
-cel.dev/cel-go/parser/... github.com/spf13/... github.com/olekukonko/... ksim/sim/raft/dbfile ksim/sim/gateway
+cel.dev/cel-go/parser/... github.com/spf13/... github.com/olekukonko/... ksim/sim/raft/dbfile
 ksim/sim/api/discovery ksim/internal/report/pages ksim/sim/api/crd/... cel.dev/cel-go/ext cel.dev/cel-go/cel
 cel.dev/cel-go/checker/... cel.dev/cel-go/common/cost cel.dev/cel-go/common/ast golang.org/x/text/... sigs.k8s.io/structured-merge-diff/...
 k8s.io/api/resource/... k8s.io/api/autoscaling/... k8s.io/api/admissionregistration/... k8s.io/api/scheduling/...
 k8s.io/api/networking/... k8s.io/api/storage/... k8s.io/api/flowcontrol/... k8s.io/api/certificates/... k8s.io/api/rbac/...
 k8s.io/pod-security-admission/... github.com/DataDog/... ksim/sim/api/table ksim/sim/api/managed ksim/sim/api/validation
-ksim/internal/plan/... ksim/internal/scenario/dump ksim/internal/teach/... ksim/internal/report/steps`
+ksim/internal/plan/... ksim/internal/scenario/dump ksim/internal/teach/... ksim/internal/report/steps
+ksim/internal/scenario ksim/internal/scenario/source ksim/internal/scenario/manifest ksim/internal/scenario/availability
+ksim/internal/report/debrief ksim/internal/ui/cli ksim/internal/ui/prompt ksim/sim/cluster/kubeadm/... ksim/sim/gateway/...
+github.com/pelletier/... go/... encoding/xml text/template/... html/... archive/... mime/... crypto/internal/fips140/nistec/...`
 
 // buildWasmEngine compiles the engine with Go in ksim's source tree: the directory where this program was built, or else
 // the current one.
