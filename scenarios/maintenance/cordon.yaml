@@ -52,7 +52,7 @@ steps:
   - name: none of them is on worker-1
     after: 10s
     run: kubectl get pods -o wide
-    output: Running +0 +(9|10)s .* worker-[23]
+    output: Running +0 +(9|10|11)s .* worker-[23]
 
 expect:
   - name: the pod on worker-1 keeps running

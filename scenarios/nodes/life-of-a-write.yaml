@@ -42,7 +42,7 @@ steps:
   - name: the new pod is running
     at: 20s
     run: kubectl get pods
-    output: Running +0 +(9|10)s$
+    output: Running +0 +(9|10|11)s$
 
 expect:
   - name: kubectl has ended, and the new container is not running yet

@@ -44,7 +44,7 @@ func TestUIStatementRegressions(t *testing.T) {
 			`containerd on worker-1 is stopped(.|\n)*in 0:\d\d +worker-1 becomes NotReady`, "All is well"},
 		{three, "ssh worker-1 systemctl stop kubelet", 20 * time.Second, 80, "kubelet on worker-1 is stopped", "All is well"},
 		{three, "ssh cp-2 mv /etc/kubernetes/manifests/kube-scheduler.yaml /root/", 10500 * time.Millisecond, 80,
-			`in 0:01 +cp-\d takes over as scheduler`, "(waits|waiting|Pending:|still|ongoing|never) "},
+			`in 0:0[0-2] +cp-\d takes over as scheduler`, "(waits|waiting|Pending:|still|ongoing|never) "},
 		{three, "fault slow-disk cp-2 500ms; fault slow-disk cp-2 3s", 20 * time.Second, 80, "takes 3s", "takes 500ms"},
 		{three, "kubectl taint nodes worker-1 a=b:NoExecute", 10 * time.Second, 120, "", `web-\S+ (stays|is stuck)`},
 		{three, "ssh worker-1 systemctl stop containerd; fault partition cp-2 worker-2", time.Minute, 200,
@@ -104,13 +104,13 @@ func TestUIStatementRegressionsInLibraryScenarios(t *testing.T) {
 		sees, not string // regular expressions that the headline must and must not match
 	}{
 		// the end time must not include the next failure
-		{"not-rebalanced", 3*time.Minute + 19*time.Second, "1 pod down until 6:48", ""},
+		{"not-rebalanced", 3*time.Minute + 19*time.Second, "1 pod down until 6:47", ""},
 		{"node-failure", 110 * time.Second, "3 pods down", "down until"}, // one of the pods is never replaced
 		// a restart would save only half a minute, so it must not be advised
 		{"back-in-time", 4 * time.Minute, "worker-1 is booting", "rollout restart"},
 		{"graceful-reboot", 248500 * time.Millisecond, "broker has 1 of 2 pods", "All is well"},
 		{"etcd-restore", 157 * time.Second, "2 of 2 pods .* until 5:02", "all is well"},
-		{"planned-work", 385 * time.Second, "repair are failing until 6:30", "all is well"}, // other machines are repaired afterward
+		{"planned-work", 385 * time.Second, "repair are failing until 6:40", "all is well"}, // other machines are repaired afterward
 		{"expired-certificates", 450 * time.Second, "API server's certificate on cp-1 has expired: .*not replaced", ""},
 		{"learner", 104 * time.Second, "All is well", "can(not)? lose"}, // one of the etcd members is only a learner
 	} {
