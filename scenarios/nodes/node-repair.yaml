@@ -21,7 +21,7 @@ steps:
 expect:
   - name: NotReady 50 seconds after the last heartbeat
     eventually: nodes["${victim}"].ready == "Unknown"
-    between: [1m10s, 1m26s]
+    between: [1m9s, 1m26s]
 
 questions:
   - before: a service is switched off

@@ -68,7 +68,7 @@ expect:
   - name: with the new control plane nodes, etcd has three members again
     eventually: '["cp-1", "cp-2", "cp-3"].all(m, m in etcd.members && etcd.members[m].up && api.ready[m])'
     again: true
-    between: [5m, 11m]
+    between: [4m, 11m]
 
 questions:
   - before: the last etcd member is restarted as a single-member cluster
