@@ -163,7 +163,8 @@ func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 	switch {
 	case p.RemovedAt == neverHappenedTime:
 		return ""
-	case objectKind(p.Owner) == "node" && (!m.removedByKubelet(p) || slices.ContainsFunc(m.podsByName[p.Name], returns)):
+	case objectKind(p.Owner) == "node" &&
+		(!m.removedByKubelet(p) || slices.ContainsFunc(m.podsByName[p.Name], returns) || m.outlivesMirrorPod(p)):
 		return ""
 	case objectKind(p.Owner) == "node":
 		return "Withdrawn"
@@ -180,6 +181,22 @@ func (m *runIndex) podRemovalPhraseKey(p *PodLifecycle) string {
 		return "Stopped"
 	}
 	return "Confirmed"
+}
+
+// outlivesMirrorPod reports whether a static pod's container is running soon after its mirror pod was removed. That happens when the
+// manifest has changed, but the API server is unavailable before the kubelet can create the new mirror pod.
+func (m *runIndex) outlivesMirrorPod(p *PodLifecycle) bool {
+	log := m.run.FullTrace
+	if log == nil {
+		return false
+	}
+	last := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= p.RemovedAt.Add(time.Minute) })
+	for id := sim.EventID(last); id > 0; id-- {
+		if e := log.Event(id); e.Object == p.Name && slices.Contains([]string{"ContainerStarted", "Killing", "ContainerDied"}, e.Reason) {
+			return e.Reason == "ContainerStarted"
+		}
+	}
+	return false
 }
 
 // removedByKubelet reports whether the pod's own kubelet deleted the pod object. If anyone else deletes a mirror pod,
