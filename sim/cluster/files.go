@@ -75,6 +75,7 @@ var fileUses = []fileUse{
 	{path: "/etc/default/grub", realEffect: "it sets the command line of a real kernel, such as the version of cgroups"},
 	{path: "/etc/network/", realEffect: "a real machine may configure its interfaces from it"},
 	{path: "/etc/systemd/", realEffect: "a real systemd reads its own settings from it"},
+	{path: "/etc/tmpfiles.d/", realEffect: "it decides which files a real machine creates and removes when it boots"},
 	{path: "/etc/iptables/", realEffect: "a real machine may load these rules when it boots"},
 	{path: "/etc/nftables.conf", realEffect: "a real machine may load these rules when it boots"},
 	{path: "/etc/crontab", realEffect: cronEffect},

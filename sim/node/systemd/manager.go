@@ -104,6 +104,7 @@ func (s *Manager) StoppedServices() []string {
 func (s *Manager) boot() {
 	s.shuttingDown = false
 	s.loadedServices, s.loadOrder = map[string]*service{}, nil
+	s.emptyTmp()
 	s.activateSwap()
 	var enabled []string
 	for _, unit := range s.enabledUnits() {

@@ -156,3 +156,16 @@ func TestInhibitorLockDelaysShutdownUpToItsLimit(t *testing.T) {
 		require.Equal(t, want[name], off)
 	}
 }
+
+func TestTmpIsEmptiedAtEveryBootButTheFirst(t *testing.T) {
+	k, s, _ := newMachine(t, restartAlwaysUnit, 0)
+	disk := s.Machine().Disk()
+	require.NoError(t, disk.WriteFileSync("/tmp/backup.db", []byte("data")))
+	runUntil(t, k, time.Second)
+	require.True(t, disk.Exists("/tmp/backup.db"))
+	s.Machine().PowerOff()
+	s.Machine().PowerOn()
+	runUntil(t, k, time.Minute)
+	require.False(t, disk.Exists("/tmp/backup.db"))
+	require.True(t, disk.IsDir("/tmp"))
+}
