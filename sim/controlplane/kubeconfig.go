@@ -1,6 +1,8 @@
 package controlplane
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -80,6 +82,20 @@ func ClusterInfoKubeconfig(server string, authority hardware.Certificate) []byte
 	return fmt.Appendf(nil, "apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: %s\n    server: "+
 		"%s\n  name: \"\"\ncontexts: null\ncurrent-context: \"\"\nkind: Config\nusers: null\n",
 		base64.StdEncoding.EncodeToString(authority.PEM()), server)
+}
+
+// ClusterInfoSignaturePrefix, followed by the ID of a bootstrap token, is the key of that token's signature in the cluster-info
+// ConfigMap.
+const ClusterInfoSignaturePrefix = "jws-kubeconfig-"
+
+// SignClusterInfo signs the kubeconfig file of the cluster-info ConfigMap with a bootstrap token. It returns a JSON Web Signature
+// with the payload omitted (RFC 7515, appendix F).
+func SignClusterInfo(kubeconfig, tokenID, tokenSecret string) string {
+	encode := base64.RawURLEncoding.EncodeToString
+	header := encode([]byte(`{"alg":"HS256","kid":"` + tokenID + `"}`))
+	mac := hmac.New(sha256.New, []byte(tokenSecret))
+	mac.Write([]byte(header + "." + encode([]byte(kubeconfig))))
+	return header + ".." + encode(mac.Sum(nil))
 }
 
 // ReadClusterInfoCA returns the CA certificate in a cluster-info kubeconfig, or the zero Certificate if it has none.

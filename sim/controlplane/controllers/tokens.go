@@ -1,9 +1,6 @@
 package controllers
 
 import (
-	"crypto/hmac"
-	"crypto/sha256"
-	"encoding/base64"
 	"maps"
 	"strings"
 
@@ -114,13 +111,13 @@ func newBootstrapSigner(m *manager) controller {
 		if old == nil || old.Data["kubeconfig"] == "" {
 			return nil
 		}
-		const prefix = "jws-kubeconfig-"
+		const prefix = controlplane.ClusterInfoSignaturePrefix
 		next := old.DeepCopy()
 		maps.DeleteFunc(next.Data, func(key, _ string) bool { return strings.HasPrefix(key, prefix) })
 		secrets.EachAny(func(obj api.Object) {
 			if data := obj.(*corev1.Secret).Data; isToken(obj) && string(data["usage-bootstrap-signing"]) == "true" {
 				id := string(data["token-id"])
-				next.Data[prefix+id] = computeDetachedJWS(old.Data["kubeconfig"], id, data["token-secret"])
+				next.Data[prefix+id] = controlplane.SignClusterInfo(old.Data["kubeconfig"], id, string(data["token-secret"]))
 			}
 		})
 		if maps.Equal(old.Data, next.Data) {
@@ -130,13 +127,4 @@ func newBootstrapSigner(m *manager) controller {
 		return err
 	}
 	return c
-}
-
-// computeDetachedJWS returns a JSON Web Signature of content with the payload omitted (RFC 7515, appendix F).
-func computeDetachedJWS(content, id string, key []byte) string {
-	text := base64.RawURLEncoding.EncodeToString
-	header := text([]byte(`{"alg":"HS256","kid":"` + id + `"}`))
-	mac := hmac.New(sha256.New, key)
-	mac.Write([]byte(header + "." + text([]byte(content))))
-	return header + ".." + text(mac.Sum(nil))
 }

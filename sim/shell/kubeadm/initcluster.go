@@ -294,14 +294,3 @@ func (r *invocation) createOrUpdate(requests []*api.Request) error {
 	}
 	return nil
 }
-
-// readClusterInfo returns the kubeconfig file in the cluster-info ConfigMap.
-func (r *invocation) readClusterInfo() []byte {
-	// a missing ConfigMap is treated as empty
-	object, _ := r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo)
-	var text string
-	if info, ok := object.(*corev1.ConfigMap); ok {
-		text = info.Data["kubeconfig"]
-	}
-	return []byte(text)
-}

@@ -79,10 +79,10 @@ func (r *invocation) discoverCluster() (server string, authority hardware.Certif
 	user := "system:bootstrap:" + r.discoveryToken()[:6]
 	client := controlplane.ClientConfig{Server: server, User: user, UserAgent: "kubeadm/" + r.version.Version()}
 	r.client = admin.ClusterOf(r.Env).Client(r.process, client)
-	if err := r.checkToken(r.discoveryToken()); err != nil {
-		return "", authority, err
+	info, err := r.fetchSignedClusterInfo()
+	if err != nil {
+		return "", authority, fmt.Errorf("couldn't validate the identity of the API Server: %w", err)
 	}
-	info := r.readClusterInfo()
 	authority = controlplane.ReadClusterInfoCA(info)
 	hashes := r.listFlag("discovery-token-ca-cert-hash")
 	if pin := caHash(authority); len(hashes) > 0 && !slices.Contains(hashes, pin) {
@@ -99,6 +99,9 @@ func (r *invocation) discoverCluster() (server string, authority hardware.Certif
 	}) {
 		return "", authority, fmt.Errorf("couldn't validate the identity of the API Server: "+
 			"failed to request the cluster-info ConfigMap: %w", err)
+	}
+	if err := r.authenticateWithToken(); err != nil {
+		return "", authority, fmt.Errorf("unable to fetch the kubeadm-config ConfigMap: failed to get config map: %w", err)
 	}
 	// From here on, kubeadm uses the address in cluster-info. With a proxy on each node, the real installers switch back to the proxy
 	// afterward, so ksim keeps its address.
@@ -308,6 +311,9 @@ func (j *joinRun) startKubelet() error {
 		return fmt.Errorf("a Node with name %q and status \"Ready\" already exists in the cluster. You must delete the existing Node "+
 			"or change the name of this new joining Node", j.nodeName)
 	}
+	if err := j.waitForCertificateSigner(); err != nil {
+		return err
+	}
 	if err := cmp.Or(j.node.WriteKubeletFiles(), j.node.WriteKubeletCredentials(j.authority)); err != nil {
 		return err
 	}
@@ -324,12 +330,30 @@ func (j *joinRun) startKubelet() error {
 	return j.waitForNode()
 }
 
+// tlsBootstrapTimeout is how long kubeadm join waits for the kubelet's certificate (TLSBootstrapTimeout in constants.go).
+const tlsBootstrapTimeout = 5 * time.Minute
+
+const waitingForTLSBootstrapMessage = "[kubelet-start] Waiting for the kubelet to perform the TLS Bootstrap\n"
+
+// waitForCertificateSigner waits until a controller manager is active. It stands in for the kubelet's certificate signing request,
+// which only the controller manager approves and signs.
+func (j *joinRun) waitForCertificateSigner() error {
+	world := admin.ClusterOf(j.Env).World()
+	if j.pollUntil(tlsBootstrapTimeout, time.Second, func() bool { return len(world.ActingLeaders("kube-controller-manager")) > 0 }) {
+		return nil
+	}
+	j.Printf(waitingForTLSBootstrapMessage)
+	j.process.ReportUnmodeled("kubeadm join leaves no kubelet running if no controller manager signs its certificate",
+		"a real kubelet keeps waiting for the certificate, and may register its Node later")
+	return errWaitTimeout
+}
+
 // waitForNode waits until the kubelet has registered its Node.
 func (j *joinRun) waitForNode() error {
 	if err := j.waitForKubelet(); err != nil {
 		return err
 	}
-	j.Printf("[kubelet-start] Waiting for the kubelet to perform the TLS Bootstrap\n")
+	j.Printf(waitingForTLSBootstrapMessage)
 	if !j.pollUntil(4*time.Minute, time.Second, func() bool { // upstream constants KubernetesAPICall and TLSBootstrapTimeout
 		_, err := j.getObject(api.Nodes, "", j.nodeName)
 		return err == nil

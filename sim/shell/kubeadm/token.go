@@ -235,28 +235,51 @@ func (r *invocation) listTokens() error {
 
 func textOrNone(text string) string { return cmp.Or(text, "<none>") }
 
-// checkToken verifies that a bootstrap token exists in the cluster. It does not check expiry: the controller manager
-// deletes expired tokens, so the joining machine's clock is irrelevant.
-func (r *invocation) checkToken(token string) error {
-	id, secret, _ := strings.Cut(token, ".")
-	var found api.Object
-	var err error
+// fetchSignedClusterInfo waits until the controller manager has signed the cluster-info ConfigMap with the discovery token, and
+// returns the kubeconfig file in it. A token that does not exist never gets a signature, so it fails only after the whole timeout
+// (getClusterInfo and validateClusterInfoToken in discovery/token/token.go, v1.21 to v1.36).
+func (r *invocation) fetchSignedClusterInfo() (kubeconfig []byte, err error) {
+	id, secret, _ := strings.Cut(r.discoveryToken(), ".")
+	signatureKey := controlplane.ClusterInfoSignaturePrefix + id
+	var info map[string]string
 	r.pollUntil(discoveryTimeout, discoveryRetryInterval, func() bool {
-		found, err = r.getObject(api.Secrets, metav1.NamespaceSystem, phases.TokenPrefix+id)
-		return err == nil || !isConnectionError(err)
+		var object api.Object
+		if object, err = r.getObject(api.ConfigMaps, metav1.NamespacePublic, phases.ClusterInfo); err != nil {
+			return false
+		}
+		if info = object.(*corev1.ConfigMap).Data; info[signatureKey] == "" {
+			err = fmt.Errorf("could not find a JWS signature in the cluster-info ConfigMap for token ID %q", id)
+		}
+		return err == nil
 	})
-	s, _ := found.(*corev1.Secret)
-	valid := s != nil && string(s.Data["token-secret"]) == secret && string(s.Data["usage-bootstrap-signing"]) == "true"
-	switch {
-	case valid:
-		r.noteIfTokenLacksPermissions(s)
-		return nil
-	case err != nil && isConnectionError(err):
-		return fmt.Errorf("couldn't validate the identity of the API Server: %w", err)
+	if err != nil {
+		return nil, err
 	}
-	return fmt.Errorf("couldn't validate the identity of the API Server: could not find a JWS signature in the "+
-		"cluster-info "+
-		"ConfigMap for token ID %q", id)
+	if info[signatureKey] != controlplane.SignClusterInfo(info["kubeconfig"], id, secret) {
+		return nil, errors.New("failed to verify JWS signature of received cluster info object, can't trust this API Server")
+	}
+	return []byte(info["kubeconfig"]), nil
+}
+
+// authenticateWithToken returns an error if the discovery token has been deleted or has expired. Such a token still has a signature
+// while no controller manager runs. Expiry is judged by the true time, since the joining machine's clock is irrelevant.
+func (r *invocation) authenticateWithToken() error {
+	id, _, _ := strings.Cut(r.discoveryToken(), ".")
+	errUnauthorized := errors.New("Unauthorized")
+	object, err := r.getObjectWithRetries(api.Secrets, metav1.NamespaceSystem, phases.TokenPrefix+id)
+	if api.IsNotFound(err) {
+		return errUnauthorized
+	}
+	if err != nil {
+		return err
+	}
+	token := object.(*corev1.Secret)
+	now := r.Env.Machine.Datacenter().Kernel().WallClockTime(r.proc.Now())
+	if expiry, err := time.Parse(time.RFC3339, string(token.Data["expiration"])); err == nil && now.After(expiry) {
+		return errUnauthorized
+	}
+	r.noteIfTokenLacksPermissions(token)
+	return nil
 }
 
 // noteIfTokenLacksPermissions gives a notice if kubeadm's default role bindings would not let a node join with a token.

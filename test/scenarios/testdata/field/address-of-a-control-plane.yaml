@@ -23,6 +23,7 @@ steps:
       rm pki/apiserver.{crt,key} pki/etcd/{server,peer}.{crt,key}
       for cert in apiserver etcd-server etcd-peer; do kubeadm init phase certs $cert; done
       systemctl restart kubelet
+      crictl stop $(crictl ps -q --name 'kube-controller-manager|kube-scheduler') # they read their kubeconfig files only at startup
       cp admin.conf ~/.kube/config
       sleep 120
       kubectl get configmap kept

@@ -1,8 +1,7 @@
 # With an expired token, `kubeadm join` hung after its preflight line without a word; only -v 3 showed that the token was invalid or had
 # expired (the release is my choice, by the date).
 # Source: https://github.com/kubernetes/kubernetes/issues/86936
-# differs: The join does not hang: it exits with 1 within a second, as it finds no JWS signature for the token. The only notice is that --v
-# has no effect.
+# differs: The join hangs as reported, but -v 3 does not show why. A notice says that --v has no effect.
 ksim: 1
 name: expired-token-hangs-quietly
 cluster: {kubernetes: v1.17.0, topology: single, workers: 1}
