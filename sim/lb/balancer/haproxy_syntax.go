@@ -82,6 +82,9 @@ func checkLog(words []string) error {
 	if !isOneOf(words[0], syslogFacilities) {
 		return fmt.Errorf("log : unknown log facility '%s'", words[0])
 	}
+	if len(words) > 3 {
+		return fmt.Errorf("log : cannot handle unexpected argument '%s'", words[3])
+	}
 	for _, level := range words[1:] {
 		if !isOneOf(level, "emerg alert crit err warning notice info debug") {
 			return fmt.Errorf("log : unknown optional log level '%s'", level)

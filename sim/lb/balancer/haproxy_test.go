@@ -228,6 +228,7 @@ func TestEachHAProxyDirectiveIsAcceptedRefusedOrReported(t *testing.T) {
 		"log-format %ci %b":                         "'log-format' cannot handle unexpected argument '%b'",
 		"log stdout format raw local0 info":         "",
 		"log /dev/log banana":                       "unknown log facility 'banana'",
+		"log /dev/log local0 info err debug":        "cannot handle unexpected argument 'debug'",
 		"errorfile 503":                             "expects <status_code> and <file>",
 		"stats junk":                                "unknown stats parameter 'junk'",
 		"option tcplog yes":                         "cannot handle unexpected argument 'yes'",
