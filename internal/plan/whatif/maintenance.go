@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -26,6 +27,8 @@ type MaintenancePlan struct {
 	First []string `json:"first"`
 	// commands to run after all stages, which undo temporary changes made by First
 	Last []string `json:"last"`
+	// the StatefulSets whose additional replica gets new, empty volumes
+	StartEmpty []string `json:"startEmpty,omitempty"`
 	// blocked evictions for which ksim has no command to suggest, one for each workload and PodDisruptionBudget
 	NoCommandFor []BlockedEviction `json:"noCommandFor"`
 	// the commands of First and Last that failed in the simulation
@@ -193,10 +196,10 @@ func countWorkloadsHitByBoth(a, b *DisruptionResult) (n int) {
 }
 
 // addUnblockCommands sets First to the commands that let blocked drains finish, and Last to the commands that undo them. If
-// other nodes can take pods, the blocked nodes are cordoned and each Deployment is restarted, which starts new pods elsewhere
-// before the old ones stop. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the drains.
-// Pods of other kinds cannot be moved in these ways, and a workload gets no extra replica if its budgets would still allow no
-// eviction. It returns the names of the workloads that are scaled up.
+// other nodes can take pods, the blocked nodes are cordoned and each Deployment is restarted, provided that this causes no
+// outage. Otherwise, and for StatefulSets, the workload is scaled up by one replica during the drains. Pods of other kinds cannot
+// be moved in these ways, nor can pods that share a volume which is tied to one node. A workload gets no extra replica if its
+// budgets would still allow no eviction. It returns the names of the workloads that are scaled up.
 func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClusterState, cases []*DisruptionResult) []string {
 	p.First, p.Last = []string{}, []string{}
 	p.NoCommandFor = []BlockedEviction{}
@@ -233,17 +236,19 @@ func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClu
 			name := strings.TrimPrefix(node, "node/")
 			return !slices.Contains(blockedNodes, name) && !d.IsCordoned(name)
 		})
-	if len(blockedNodes) > 0 && hasOtherNodes {
-		p.First = append(p.First, "kubectl cordon "+strings.Join(blockedNodes, " "))
-	}
 	for _, workload := range workloads {
+		controller := controllerNamed(state, workload)
+		canAddPod := hasKind(workload, "deployment", "statefulset") && controller != nil && !sharesSingleNodeClaim(state, controller)
 		switch {
-		case hasKind(workload, "deployment") && hasOtherNodes:
+		case canAddPod && hasOtherNodes && restartsWithoutOutage(controller):
 			what := kubectlArguments(workload)
 			p.First = append(p.First, "kubectl rollout restart "+what, "kubectl rollout status "+what+" --timeout 5m")
-		case hasKind(workload, "deployment", "statefulset") && !slices.Contains(scalingIsUseless, workload):
+		case canAddPod && !slices.Contains(scalingIsUseless, workload):
 			p.addScaleCommands(state, d.Release(), workload)
 			scaledUp = append(scaledUp, workload)
+			if set, isSet := controller.(*appsv1.StatefulSet); isSet && len(set.Spec.VolumeClaimTemplates) > 0 {
+				p.StartEmpty = append(p.StartEmpty, workload)
+			}
 		default:
 			for _, b := range blocks {
 				if b.Workload == workload {
@@ -251,6 +256,9 @@ func (p *MaintenancePlan) addUnblockCommands(d *dump.Dump, state truth.ActualClu
 				}
 			}
 		}
+	}
+	if len(p.First) > 0 && hasOtherNodes {
+		p.First = slices.Insert(p.First, 0, "kubectl cordon "+strings.Join(blockedNodes, " "))
 	}
 	return scaledUp
 }

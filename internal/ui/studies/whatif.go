@@ -166,6 +166,7 @@ func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Ba
 		if report.Plan, err = runs.maintenancePlan(c, b, report.Cases); err != nil {
 			return nil, cli.InternalError(err)
 		}
+		report.Assumed = whatif.AssumedForMaintenance(c, report.Assumed)
 	}
 	report.Verdict = strings.Join(verdictSentences(report), " ")
 	return report, nil

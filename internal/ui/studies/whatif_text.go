@@ -57,6 +57,8 @@ type whatifText struct {
 	Cordoned   []string // nodes that stay cordoned
 	PlanFails  bool     // at least one node's stage failed
 	LeaderLast bool     // a node comes after the other control plane nodes because it is the etcd leader
+	// LateControlPlanes lists the control plane nodes that come after a worker, because a PDB blocks their drain.
+	LateControlPlanes []string
 }
 
 // problemsByCause is one cause of problems, with the names and cases that it affects.
@@ -246,7 +248,13 @@ func (t *whatifText) addMissingPodReasons(cases []*whatif.DisruptionResult) {
 
 // addUpgradePlan summarizes the effects of upgrading all nodes.
 func (t *whatifText) addUpgradePlan() {
+	afterWorker := false
 	for i, s := range t.Plan.Stages {
+		if !s.ControlPlane {
+			afterWorker = true
+		} else if afterWorker {
+			t.LateControlPlanes = append(t.LateControlPlanes, s.Node)
+		}
 		if len(s.Budgets) > 0 {
 			t.Blocked = append(t.Blocked, s.Node)
 		}

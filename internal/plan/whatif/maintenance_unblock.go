@@ -1,0 +1,73 @@
+package whatif
+
+import (
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
+
+	"ksim/sim/api"
+	"ksim/sim/api/provisioner"
+	"ksim/sim/cluster/truth"
+)
+
+// controllerNamed returns the controller of a workload, named as KIND/NAMESPACE/NAME, or nil if countReplicas does not list it.
+func controllerNamed(state truth.ActualClusterState, workload string) api.Object {
+	for _, count := range countReplicas(state) {
+		if count.name() == workload {
+			return count.controller
+		}
+	}
+	return nil
+}
+
+// restartsWithoutOutage reports whether a controller is a Deployment that keeps at least one pod during kubectl rollout restart. A
+// rollout is not an eviction, so no PodDisruptionBudget restrains it.
+func restartsWithoutOutage(controller api.Object) bool {
+	d, isDeployment := controller.(*appsv1.Deployment)
+	if !isDeployment || d.Spec.Paused || d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType {
+		return false
+	}
+	limits := ptr.Deref(d.Spec.Strategy.RollingUpdate, appsv1.RollingUpdateDeployment{})
+	byDefault := intstr.FromString("25%")
+	replicas := int(ptr.Deref(d.Spec.Replicas, 1))
+	surge, errSurge := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(limits.MaxSurge, byDefault), replicas, true)
+	unavailable, err := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(limits.MaxUnavailable, byDefault), replicas, false)
+	if errSurge != nil || err != nil {
+		return false
+	}
+	if surge == 0 { // The rollout can make progress only by stopping a pod.
+		unavailable = max(unavailable, 1)
+	}
+	return unavailable < replicas
+}
+
+// sharesSingleNodeClaim reports whether all pods of a controller mount the same claim, and only one node at a time can use its volume.
+// An additional pod then either cannot start, or writes to the same files on the same node.
+func sharesSingleNodeClaim(state truth.ActualClusterState, controller api.Object) bool {
+	for _, claim := range listObjects[*corev1.PersistentVolumeClaim](state, api.PersistentVolumeClaims) {
+		isMounted := slices.ContainsFunc(api.PodTemplateOf(controller).Spec.Volumes, func(v corev1.Volume) bool {
+			return v.PersistentVolumeClaim != nil && v.PersistentVolumeClaim.ClaimName == claim.Name
+		})
+		if claim.Namespace == controller.GetNamespace() && isMounted && isSingleNodeClaim(state, claim) {
+			return true
+		}
+	}
+	return false
+}
+
+func isSingleNodeClaim(state truth.ActualClusterState, claim *corev1.PersistentVolumeClaim) bool {
+	modes := claim.Spec.AccessModes
+	if slices.Contains(modes, corev1.ReadWriteOncePod) {
+		return true
+	}
+	if slices.Contains(modes, corev1.ReadWriteMany) || slices.Contains(modes, corev1.ReadOnlyMany) {
+		return false
+	}
+	// Nothing enforces ReadWriteOnce for a volume that is mounted without being attached.
+	return !slices.ContainsFunc(listObjects[*corev1.PersistentVolume](state, api.PersistentVolumes), func(v *corev1.PersistentVolume) bool {
+		return v.Name == claim.Spec.VolumeName && (v.Spec.NFS != nil || v.Spec.CSI != nil && provisioner.SkipsAttach(v.Spec.CSI.Driver))
+	})
+}
