@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
+	"ksim/internal/scenario/runner"
 )
 
 // maxNames is how many names a sentence lists before it counts the rest.
@@ -43,7 +45,7 @@ func (c *checker) result(found []regression) *Result {
 	}
 	if c.isChange() {
 		r.Notes = slices.Concat(r.Notes, c.improvementNote(), c.scaledToZeroNote(), c.notComparedNote(), c.unusedPDBNote(),
-			c.leftOutNote())
+			c.recreateNote(), c.leftOutNote())
 	}
 	for _, failed := range c.report.FailedRequirements {
 		message := fmt.Sprintf("The requirement %s is not met with %s.", failed.Condition, layout.JoinTruncatedList(failed.Cases, maxNames))
@@ -236,7 +238,7 @@ func (c *checker) blame(workload string, worseNeeds []string, why string) culpri
 // in the PodScheduled condition, as in "0/3 nodes are available: 1 Too many pods, 2 Insufficient cpu."
 func lackingResources(why string) []corev1.ResourceName {
 	var names []corev1.ResourceName
-	why = whatif.WithoutSchedulerAttempts(why)
+	why = runner.WithoutSchedulerAttempts(why)
 	if strings.Contains(why, "Too many pods") {
 		names = append(names, corev1.ResourcePods)
 	}
@@ -290,6 +292,20 @@ func (c *checker) unusedPDBNote() []string {
 		}
 	}
 	return note("No pod is selected by the PodDisruptionBudget %s; check its selector and namespace.", names)
+}
+
+// recreateNote names the Deployments that the rollout of the change itself takes down. The cases begin after the rollouts, so they do
+// not show that.
+func (c *checker) recreateNote() []string {
+	var names []string
+	for _, m := range c.manifests.all {
+		d, isDeployment := m.Object.(*appsv1.Deployment)
+		if isDeployment && d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType && m.replacesPods() && c.workloadBefore(m.name) != nil {
+			names = append(names, whatif.WorkloadLabel(m.name))
+		}
+	}
+	return note("Applying the change takes down %s until the new pods are ready, because the strategy Recreate stops all old pods first. "+
+		"That is not a finding.", names)
 }
 
 // leftOutNote names the workloads and PodDisruptionBudgets that are in the old manifests but not in the change. A pull request may have

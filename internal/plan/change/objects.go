@@ -38,6 +38,11 @@ func (m *manifest) location() Location {
 	return Location{File: file, Line: m.Line, HelmSource: m.HelmSource}
 }
 
+// replacesPods reports whether the change alters the pod template of an existing object.
+func (m *manifest) replacesPods() bool {
+	return m.changed && m.Previous != nil && !equality.Semantic.DeepEqual(podTemplate(m.Previous), podTemplate(m.Object))
+}
+
 // manifests holds the objects of a cluster's manifests, and finds those that concern a workload.
 type manifests struct {
 	all       []*manifest
@@ -257,10 +262,7 @@ const restartAnnotation = "kubectl.kubernetes.io/restartedAt"
 func (all *manifests) restarts() ([]byte, error) {
 	var text []byte
 	for _, m := range all.all {
-		if !m.changed || m.Previous == nil || m.Kind != "Deployment" && m.Kind != "StatefulSet" {
-			continue
-		}
-		if equality.Semantic.DeepEqual(podTemplate(m.Previous), podTemplate(m.Object)) {
+		if m.Kind != "Deployment" && m.Kind != "StatefulSet" || !m.replacesPods() {
 			continue
 		}
 		data, err := restartManifest(m)

@@ -12,6 +12,7 @@ import (
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
 )
 
 // describe returns the sentence of a regression, without the final period.
@@ -69,7 +70,7 @@ func (c *checker) describeCasesWithReasons(r regression) string {
 // reasonFor says why an outage does not end, or why it affects nodes that were not lost. It returns "" for any other outage.
 func (c *checker) reasonFor(o outage) string {
 	if why := o.whyNotRecovered(); why != "" && c.lastsWholeRun(o.Down) {
-		return strings.TrimSuffix(whatif.WithoutSchedulerAttempts(why), ".")
+		return strings.TrimSuffix(runner.WithoutSchedulerAttempts(why), ".")
 	}
 	return o.SideEffect
 }
@@ -135,7 +136,7 @@ func (o outage) whyNotRecovered() string {
 	if len(o.NotRescheduled) == 0 {
 		return ""
 	}
-	return whatif.WithoutSchedulerAttempts(o.NotRescheduled[0].Why)
+	return runner.WithoutSchedulerAttempts(o.NotRescheduled[0].Why)
 }
 
 // disruptions returns the cases that show a regression, sorted by name.

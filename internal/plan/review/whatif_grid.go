@@ -10,6 +10,7 @@ import (
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/story"
+	"ksim/internal/scenario/runner"
 )
 
 // Heuristic limits that keep the matrix readable on a phone and in print.
@@ -175,7 +176,7 @@ func impactOfDegradation(w *whatif.DegradedWorkload) impact {
 	}
 	result := "It has not fully recovered when the run ends."
 	if len(w.NotRescheduled) > 0 {
-		why := whatif.WithoutSchedulerAttempts(w.NotRescheduled[0].Why)
+		why := runner.WithoutSchedulerAttempts(w.NotRescheduled[0].Why)
 		result = "It has not fully recovered when the run ends: " + strings.TrimSuffix(why, ".") + "."
 	}
 	add("not recovered", result)

@@ -65,14 +65,6 @@ func whyUnschedulable(pod *corev1.Pod) string {
 	return ""
 }
 
-// WithoutSchedulerAttempts shortens the scheduler's message about an unschedulable pod. It removes the final part, which reports the
-// attempts to deallocate ResourceClaims and to preempt other pods.
-func WithoutSchedulerAttempts(why string) string {
-	why, _, _ = strings.Cut(why, " no new claims")
-	why, _, _ = strings.Cut(why, " preemption:")
-	return why
-}
-
 // whyNotServing explains why a pod is not serving. It returns "" if the pod is being replaced by another.
 func (t *Tracker) whyNotServing(pod *corev1.Pod) string {
 	if why := whyUnschedulable(pod); why != "" {

@@ -11,6 +11,7 @@ import (
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/dump"
+	"ksim/internal/scenario/runner"
 	"ksim/sim/api"
 )
 
@@ -129,7 +130,7 @@ func (v *inventory) whyNotReady(pods []*corev1.Pod) string {
 	for _, pod := range pods {
 		switch latest := v.latestVersionOf(pod); {
 		case !isServing(latest):
-			return WithoutSchedulerAttempts(v.whyNotServing(latest))
+			return runner.WithoutSchedulerAttempts(v.whyNotServing(latest))
 		case !isServing(pod):
 			return "on " + latest.Spec.NodeName + ", not ready yet when the losses begin"
 		}

@@ -257,12 +257,19 @@ func (r *ScenarioRun) podObstacle(namespace string, selector *metav1.LabelSelect
 	}
 	for _, c := range newest.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			message, _, _ := strings.Cut(c.Message, " preemption:")
-			return strings.TrimSuffix(message, ".")
+			return strings.TrimSuffix(WithoutSchedulerAttempts(c.Message), ".")
 		}
 	}
 	if failure := containerFailure(newest); failure != "" {
 		return failure
 	}
 	return "a pod does not become ready"
+}
+
+// WithoutSchedulerAttempts shortens the scheduler's message about an unschedulable pod. It removes the final part, which reports the
+// attempts to deallocate ResourceClaims and to preempt other pods.
+func WithoutSchedulerAttempts(why string) string {
+	why, _, _ = strings.Cut(why, " no new claims")
+	why, _, _ = strings.Cut(why, " preemption:")
+	return why
 }

@@ -239,7 +239,7 @@ func (t *whatifText) addMissingPodReasons(cases []*whatif.DisruptionResult) {
 	for _, c := range cases {
 		for _, w := range c.Workloads {
 			if len(w.NotRescheduled) > 0 {
-				why := whatif.WithoutSchedulerAttempts(w.NotRescheduled[0].Why)
+				why := runner.WithoutSchedulerAttempts(w.NotRescheduled[0].Why)
 				addToProblemGroup(&t.Missing, digitsPattern.ReplaceAllString(why, ""), why, whatif.WorkloadLabel(w.Name), c.Name())
 			}
 		}
