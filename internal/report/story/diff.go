@@ -165,12 +165,12 @@ func comparableMetrics(before, now []RunMetric) []RunMetric {
 	for _, figure := range before {
 		if same := findMetric(all, figure.keyOrName()); same != nil {
 			same.redundant = same.redundant && figure.redundant
-			same.misleadingWhenCompared = same.misleadingWhenCompared || figure.misleadingWhenCompared
+			same.whyMisleading = cmp.Or(same.whyMisleading, figure.whyMisleading)
 		} else {
 			all = append(all, figure)
 		}
 	}
-	return slices.DeleteFunc(all, func(o RunMetric) bool { return o.redundant || o.misleadingWhenCompared })
+	return slices.DeleteFunc(all, func(o RunMetric) bool { return o.redundant || o.whyMisleading != "" })
 }
 
 // metricValuesOf returns the values of a metric in the runs that have it.

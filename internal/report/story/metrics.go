@@ -74,9 +74,9 @@ type RunMetric struct {
 
 	comparisonKey   string        // identifies the metric across runs of the scenario, if Name does not
 	outcomeIfAbsent metricOutcome // the outcome of a run that lacks the metric; if unset, such runs cannot be compared
-	// misleadingWhenCompared is set if the value is correct but would be misread next to that of another run.
-	misleadingWhenCompared bool
-	redundant              bool // another metric conveys the same, or this one is too noisy for a short comparison
+	// whyMisleading is a sentence, set if the value is correct but would be misread next to that of another run.
+	whyMisleading string
+	redundant     bool // another metric conveys the same, or this one is too noisy for a short comparison
 }
 
 func (o *RunMetric) keyOrName() string { return cmp.Or(o.comparisonKey, o.Name) }
@@ -103,6 +103,25 @@ type MetricValue struct {
 // omitted.
 func RunMetrics(run *RunRecord) []RunMetric {
 	return slices.DeleteFunc(measureRun(run), func(o RunMetric) bool { return o.isTrivial() })
+}
+
+// ComparisonCaveats returns a sentence for each reason why the metrics of a run would be misread next to those of another run.
+func ComparisonCaveats(run *RunRecord) []string {
+	var all []string
+	for _, metric := range measureRun(run) {
+		if metric.whyMisleading != "" && !slices.Contains(all, metric.whyMisleading) {
+			all = append(all, metric.whyMisleading)
+		}
+	}
+	return all
+}
+
+// ControlPlaneWasInterrupted reports whether the cluster was ever without an API server or a leader, or lost writes.
+func (r *RunRecord) ControlPlaneWasInterrupted() bool {
+	if r.After == nil {
+		return false
+	}
+	return slices.ContainsFunc(newRunIndex(r).controlPlaneMetrics(), func(metric RunMetric) bool { return !metric.isTrivial() })
 }
 
 // measureRun returns all metrics of a run, with the user-facing ones first.
@@ -148,13 +167,15 @@ func latencyMetrics(run *RunRecord) []RunMetric {
 		if probe.OK == 0 {
 			continue
 		}
+		whyMisleading := ""
+		if probe.Failed > probe.OK/10 {
+			whyMisleading = "The latencies of " + probe.Name + " look better than they are, because they leave out the many requests that failed."
+		}
 		for _, p := range percentiles(&probe) {
 			// Around an outage, p99 depends on whether the slowest requests just succeeded or just failed.
 			informative := p.name == "p50" || p.name == "p99" && probe.Failed == 0
 			all = append(all, RunMetric{Name: probe.Name + ": " + p.name, Unit: unitLatency,
-				MetricValue: MetricValue{Value: p.latency.Seconds()}, redundant: !informative,
-				// only successful requests are measured, so a failing run looks fast
-				misleadingWhenCompared: probe.Failed > probe.OK/10})
+				MetricValue: MetricValue{Value: p.latency.Seconds()}, redundant: !informative, whyMisleading: whyMisleading})
 		}
 	}
 	return all
@@ -180,8 +201,10 @@ func (m *runIndex) nodeFailureMetrics() []RunMetric {
 		evicted = MetricValue{Value: m.sinceScenarioStart(eviction.T).Seconds()}
 	}
 	marked := newCountMetric("nodes marked NotReady", len(notReady))
-	// Without a controller manager, a dead node stays Ready, and the run would look better for it.
-	marked.misleadingWhenCompared = m.timeWithoutLeader("kube-controller-manager").Value > time.Minute.Seconds()
+	if m.timeWithoutLeader("kube-controller-manager").Value > time.Minute.Seconds() {
+		marked.whyMisleading = "The number of nodes marked NotReady may be too low, because a dead node stays Ready while the " +
+			"controller manager has no leader."
+	}
 	return []RunMetric{
 		{Name: "first worker marked NotReady", Unit: unitTimeSinceStart, MetricValue: noticed},
 		{Name: "first pod evicted from a lost node", Unit: unitTimeSinceStart, MetricValue: evicted},

@@ -63,7 +63,8 @@ type metricSummary struct {
 	Metric                   RunMetric
 	Outcome, OutcomeIfAbsent metricOutcome
 	ComparisonKey            string
-	Misleading, Redundant    bool
+	WhyMisleading            string
+	Redundant                bool
 }
 
 // Summarize returns the summary of a run that has ended.
@@ -145,7 +146,7 @@ func summarizeMetrics(metrics []RunMetric) []metricSummary {
 	var all []metricSummary
 	for _, m := range metrics {
 		all = append(all, metricSummary{Metric: m, Outcome: m.outcome, OutcomeIfAbsent: m.outcomeIfAbsent, ComparisonKey: m.comparisonKey,
-			Misleading: m.misleadingWhenCompared, Redundant: m.redundant})
+			WhyMisleading: m.whyMisleading, Redundant: m.redundant})
 	}
 	return all
 }
@@ -157,7 +158,7 @@ func restoreMetrics(summaries []metricSummary) []RunMetric {
 		m.outcome = s.Outcome
 		m.outcomeIfAbsent = s.OutcomeIfAbsent
 		m.comparisonKey = s.ComparisonKey
-		m.misleadingWhenCompared = s.Misleading
+		m.whyMisleading = s.WhyMisleading
 		m.redundant = s.Redundant
 		all = append(all, m)
 	}

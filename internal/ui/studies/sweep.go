@@ -56,8 +56,10 @@ func settingCombinations(set []string) ([][]string, error) {
 		}
 		var next [][]string
 		for _, before := range all {
-			for _, value := range values {
-				next = append(next, append(slices.Clone(before), name+"="+value))
+			for i, value := range values {
+				if !slices.Contains(values[:i], value) {
+					next = append(next, append(slices.Clone(before), name+"="+value))
+				}
 			}
 		}
 		all = next
@@ -65,7 +67,23 @@ func settingCombinations(set []string) ([][]string, error) {
 			return nil, fmt.Errorf("--set: more than %d combinations", maxSweepCombinations)
 		}
 	}
-	return slices.CompactFunc(all, slices.Equal[[]string]), nil
+	return all, nil
+}
+
+// settingLabel returns the name of one of several settings, which are given as name=value. It leaves out everything up to the last dot,
+// unless that is needed to tell the settings apart.
+func settingLabel(settings []string, index int) string {
+	names := func(setting string) (full, short string) {
+		full, _, _ = strings.Cut(setting, "=")
+		return full, full[strings.LastIndexByte(full, '.')+1:]
+	}
+	full, short := names(settings[index])
+	for i, other := range settings {
+		if _, otherShort := names(other); i != index && otherShort == short {
+			return full
+		}
+	}
+	return short
 }
 
 // joinBracketed joins the values that a comma inside brackets or braces has split, so that [a,b],[c] are two values. If a bracket
@@ -181,8 +199,10 @@ type sweepResult struct {
 	// SetupError says why the run could not begin with these settings. There are no metrics then.
 	SetupError string `json:"setupError,omitempty"`
 	// ProbeGaps has a sentence for each probe whose figures are incomplete, because it could not send for some time.
-	ProbeGaps []string        `json:"probeGaps,omitempty"`
-	Unmodeled []runner.Notice `json:"unmodelled"`
+	ProbeGaps []string `json:"probeGaps,omitempty"`
+	// Misleading has a sentence for each figure that would be misread next to those of other runs.
+	Misleading []string        `json:"misleading,omitempty"`
+	Unmodeled  []runner.Notice `json:"unmodelled"`
 }
 
 type sweepMetric struct {
@@ -225,6 +245,7 @@ func runSweepCombination(s *scenario.Scenario, seed uint64, progress func(time.D
 	for _, f := range story.RunMetrics(o) {
 		c.Metrics = append(c.Metrics, sweepMetric{f, false})
 	}
+	c.Misleading = story.ComparisonCaveats(o)
 	for i := range o.Traffic {
 		probe := &o.Traffic[i]
 		if gaps := o.ProbeGaps(probe); len(gaps) > 0 {
@@ -308,7 +329,7 @@ func printSweep(page layout.Page, scenario string, columns []*sweepResult) {
 	}
 	for i, set := range columns[0].Settings {
 		name, _, _ := strings.Cut(set, "=")
-		row(name[strings.LastIndexByte(name, '.')+1:], func(c *sweepResult) string { return c.Settings[i][len(name)+1:] })
+		row(settingLabel(columns[0].Settings, i), func(c *sweepResult) string { return c.Settings[i][len(name)+1:] })
 	}
 	for _, costs := range []bool{false, true} {
 		rows = append(rows, []string{""})
@@ -347,9 +368,9 @@ func printSweep(page layout.Page, scenario string, columns []*sweepResult) {
 	page.Print("\nTo see the first of the runs:\n  %s", layout.WithNonBreakingSpaces(columns[0].RunCommand))
 }
 
-// caveats returns a sentence for each gap in the run's probes and for each input that is not modelled.
+// caveats returns a sentence for each gap in the run's probes, each misleading figure and each input that is not modelled.
 func (c *sweepResult) caveats() []string {
-	all := slices.Clone(c.ProbeGaps)
+	all := slices.Concat(c.ProbeGaps, c.Misleading)
 	for _, n := range c.Unmodeled {
 		// The machine on which an input is first met can differ from column to column.
 		n.Machine = ""

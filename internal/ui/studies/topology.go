@@ -327,7 +327,7 @@ func (o *TopologyCompareOptions) topologyVariants(s *cli.Streams, topologies []*
 				field, value, _ := strings.Cut(setting, "=")
 				params = append(params, scenario.Param{Name: field, Value: value})
 				if slices.ContainsFunc(sets, func(other []string) bool { return other[i] != setting }) {
-					name = append(name, setting[strings.LastIndexByte(field, '.')+1:])
+					name = append(name, settingLabel(set, i)+"="+value)
 				}
 			}
 			variant, ignored, err := outage.WithOverrides(t, params)
