@@ -48,7 +48,7 @@ func TestEveryScenarioTakesChangedSettings(t *testing.T) {
 				})
 			}
 
-			suggested := original.SuggestedOverride(unchanged.SettingsAffectingTimeline())
+			suggested := original.SuggestedOverride(unchanged.SettingsAffectingTimeline(), unchanged.ControlPlaneWasInterrupted())
 			require.NotEmpty(t, suggested, "each report ends with a setting to try")
 			for _, change := range append(slices.Clone(original.SuggestedOverrides), suggested) {
 				variant, _, err := runWithSettings(name, change)

@@ -117,9 +117,9 @@ func (s Setting) Scaled(numerator, denominator int) (value string, ok bool) {
 }
 
 // SuggestedOverride returns an override worth trying next, as NAME=VALUE. It prefers the scenario's own suggestions, then a
-// shorter timeout for one of the decisive settings (see Settings), then a larger cluster. It skips settings that are
-// already overridden, and returns "" if none remain.
-func (s *Scenario) SuggestedOverride(decisive []string) string {
+// shorter timeout for one of the decisive settings (see Settings), then a larger cluster: more control plane nodes only if
+// the control plane was interrupted in the run. It skips settings that are already overridden, and returns "" if none remain.
+func (s *Scenario) SuggestedOverride(decisive []string, controlPlaneWasInterrupted bool) string {
 	candidates := slices.DeleteFunc(slices.Clone(s.SuggestedOverrides), s.conflictsWithOverrides)
 	for _, name := range []string{"tolerationSeconds", podEvictionTimeoutFlag, "node-monitor-grace-period",
 		"leaseDurationSeconds", "election-timeout"} {
@@ -138,7 +138,8 @@ func (s *Scenario) SuggestedOverride(decisive []string) string {
 		}
 	}
 	if s.Dump == nil && len(s.Cluster.Machines) == 0 {
-		if planes := len(s.Spec.ControlPlanes()); planes < 5 && !s.Cluster.Managed && len(s.Cluster.ControlPlanes.List) == 0 {
+		planes := len(s.Spec.ControlPlanes())
+		if controlPlaneWasInterrupted && planes < 5 && !s.Cluster.Managed && len(s.Cluster.ControlPlanes.List) == 0 {
 			nextOdd := planes + 1 + planes%2
 			candidates = append(candidates, "controlPlanes="+strconv.Itoa(nextOdd))
 		}

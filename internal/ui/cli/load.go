@@ -182,7 +182,7 @@ func (in *ScenarioInput) suggestSettingChange(run *story.RunRecord) string {
 	if in.holdsKubernetesObjects || len(in.sources) > 1 || run.Duration == 0 || run.Interruption != "" {
 		return ""
 	}
-	change := in.SuggestedOverride(run.SettingsAffectingTimeline())
+	change := in.SuggestedOverride(run.SettingsAffectingTimeline(), run.ControlPlaneWasInterrupted())
 	if change == "" {
 		return ""
 	}
