@@ -21,7 +21,10 @@ func (n *narrator) explainLeases() {
 	for _, all := range n.groupEvents(events, together) {
 		// The step is placed at the controller manager's event, if there is one, because the following steps show that component's work.
 		main := all[max(slices.IndexFunc(all, func(e *sim.Event) bool { return e.Component == film.ControllerManager }), 0)]
-		covered := filter(all, func(e *sim.Event) bool { return e.T <= main.T })
+		// One sentence and one reason fit two components only if they follow the same holder in the same way.
+		covered := filter(all, func(e *sim.Event) bool {
+			return e.T <= main.T && e.Name == main.Name && leaseChange(e, 1) == leaseChange(main, 1)
+		})
 		d := &draft{lens: film.LensLeases, importance: major, at: n.timeOf(main)}
 		for _, e := range covered {
 			d.focus = append(d.focus, endpoints(e.Component, nameOf(e.Related))...)
@@ -34,7 +37,7 @@ func (n *narrator) explainLeases() {
 		d.id += "/" + strings.TrimPrefix(main.Component, "kube-")
 		n.add(d, covered...)
 
-		for _, e := range filter(all, func(e *sim.Event) bool { return e.T > main.T }) {
+		for _, e := range filter(all, func(e *sim.Event) bool { return !slices.Contains(covered, e) }) {
 			n.add(&draft{id: d.kind() + "/" + strings.TrimPrefix(e.Component, "kube-"), lens: film.LensLeases, importance: minor,
 				at: n.timeOf(e), focus: endpoints(e.Component, nameOf(e.Related)),
 				sentence: instanceList([]*sim.Event{e}) + " " + leaseChange(e, 1),
@@ -83,12 +86,17 @@ func (n *narrator) describeTakeover(d *draft, main *sim.Event, events []*sim.Eve
 	if write := n.event(main.Cause); write != nil && isAPIWrite(write) {
 		d.hops = []hop{n.requestFor(write)}
 	}
+	expiry := n.leaseExpiry(main)
 	switch {
 	case main.How == "Released":
 		d.importance = notable
 		d.reason = "the last holder released the Lease when it stopped, so there is no wait"
 	case main.How != "Expired":
 		d.importance = minor
+	case n.apiOutage(expiry) != "":
+		d.reason = fmt.Sprintf("the old Lease expired at %s, but nobody can take it while the API is unavailable", clock(expiry))
+	case d.at-expiry > longestLeasePoll:
+		d.reason = fmt.Sprintf("the old Lease expired at %s, but no attempt to take it has succeeded until now", clock(expiry))
 	case main.Name == nameOf(main.Related):
 		d.importance = notable
 		d.lead = main.Wait.Seconds()
@@ -100,6 +108,28 @@ func (n *narrator) describeTakeover(d *draft, main *sim.Event, events []*sim.Eve
 			main.Name)
 		n.addLeaseWait(main)
 	}
+}
+
+// longestLeasePoll is how soon after the expiry of a Lease, in seconds, a standby normally takes it. It tries every 2 to 4.4 s.
+const longestLeasePoll = 6.0
+
+// leaseExpiry returns when the Lease expired by the timer of the component that took it over. Each candidate counts from when it last
+// saw the Lease change. If the timer was not recorded, it returns the time of the takeover.
+func (n *narrator) leaseExpiry(takeover *sim.Event) float64 {
+	at := n.timeOf(takeover)
+	expiry := at
+	owner := film.NewEndpoint(nameOf(takeover.Related), takeover.Component)
+	for _, timer := range n.recording.Timers {
+		if timer.Owner != owner || timer.Setting != "leader-elect-lease-duration" {
+			continue
+		}
+		for _, sample := range timer.Countdowns {
+			if sample.T < at && sample.Value.Deadline > 0 {
+				expiry = min(sample.Value.Deadline, at)
+			}
+		}
+	}
+	return expiry
 }
 
 // addLeaseWait adds the step before a takeover, in which the Lease still names an instance that is no longer active.

@@ -1,0 +1,71 @@
+package steps
+
+// These tests check that a sentence stays true in circumstances that differ a little from those of the lessons.
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"ksim/internal/report/layout"
+	"ksim/internal/report/story"
+)
+
+const (
+	oneControlPlane    = "{workers: 2}"
+	threeControlPlanes = "{topology: stacked, controlPlanes: 3, workers: 3}" // cp-2 leads etcd, and holds both Leases
+)
+
+// recordFaults runs a cluster with a Service, whose users are on worker-1. Each action is a time and a command, as in "20s fault heal".
+func recordFaults(t *testing.T, cluster, duration string, actions ...string) *story.RunRecord {
+	t.Helper()
+	text := fmt.Sprintf(`ksim: 1
+name: f
+duration: %s
+cluster: %s
+manifests:
+  - |
+    apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec:
+      replicas: 3
+      selector: {matchLabels: {app: web}}
+      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, image: nginx, ports: [{containerPort: 80}]}]}}
+    ---
+    {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}
+traffic:
+  - {name: users, service: web}
+  - {name: writes, api: write}
+steps:
+`, duration, cluster)
+	for _, action := range actions {
+		at, command, _ := strings.Cut(action, " ")
+		text += fmt.Sprintf("  - {at: %s, run: %q}\n", at, command)
+	}
+	return recordText(t, text)
+}
+
+// captionOf returns the sentence and the reason of a step.
+func captionOf(t *testing.T, run *story.RunRecord, id string) string {
+	t.Helper()
+	step := stepWithID(t, Derive(run), id)
+	return strings.ReplaceAll(strings.TrimSpace(step.Sentence+" "+step.Reason), layout.NBSP, " ")
+}
+
+func TestATakeoverAfterAnOutageIsNotBlamedOnTheLeaseDuration(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, threeControlPlanes, "2m", "20s fault isolate cp-2", "30s fault crash cp-3", "90s fault heal")
+	assert.Regexp(t, `takes over\. The old Lease expired at 0:3\d, but nobody can take it while the API is unavailable`,
+		captionOf(t, run, "takeover/controller-manager"))
+	assert.NotContains(t, idsOf(Derive(run)), "lease-wait/controller-manager")
+}
+
+func TestARestartedLeaderIsNotSaidToTakeOver(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, threeControlPlanes, "3m", "20s fault crash cp-1 cp-3", "100s fault start cp-3")
+	assert.Contains(t, captionOf(t, run, "takeover/controller-manager"), "The controller manager on cp-3 takes over. A standby waits 15 s")
+	assert.Contains(t, captionOf(t, run, "takeover/scheduler"), "The scheduler on cp-2 becomes active.")
+}
