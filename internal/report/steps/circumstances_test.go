@@ -69,3 +69,9 @@ func TestARestartedLeaderIsNotSaidToTakeOver(t *testing.T) {
 	assert.Contains(t, captionOf(t, run, "takeover/controller-manager"), "The controller manager on cp-3 takes over. A standby waits 15 s")
 	assert.Contains(t, captionOf(t, run, "takeover/scheduler"), "The scheduler on cp-2 becomes active.")
 }
+
+func TestAReplacedLeaderThatWakesUpDoesNotEndAnOutage(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, threeControlPlanes, "2m", "20s fault pause cp-2 --for 70s", "30s fault crash cp-3")
+	assert.Regexp(t, `Nothing could be written for 6\d s`, captionOf(t, run, "quorum-back"))
+}

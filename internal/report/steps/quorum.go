@@ -81,7 +81,7 @@ type etcdStatus struct {
 	voters    int     // members that count for the quorum
 	up        int     // those of them that run
 	connected int     // the largest number of running voters that any one of them can reach, including itself
-	leader    *member // the leader, if it can reach a quorum
+	leader    *member // the leader, if it can reach a quorum and has not been replaced
 }
 
 func (s etcdStatus) hasQuorum() bool { return s.connected >= story.QuorumSize(s.voters) }
@@ -150,11 +150,15 @@ func (n *narrator) etcdStatusAt(t float64) etcdStatus {
 	up := filter(voters, func(m *member) bool { return n.isUp(m, t) })
 	status := etcdStatus{voters: len(voters), up: len(up)}
 	for _, m := range up {
-		reached := len(filter(up, func(other *member) bool {
+		reached := filter(up, func(other *member) bool {
 			return m.roles.At(t).ClusterID == other.roles.At(t).ClusterID && !n.isCut(m.endpoint.Machine(), other.endpoint.Machine(), t)
-		}))
-		status.connected = max(status.connected, reached)
-		if m.roles.At(t).Role == "leader" && reached >= story.QuorumSize(len(voters)) {
+		})
+		status.connected = max(status.connected, len(reached))
+		// A leader that was frozen or cut off keeps its role until it hears of the later term.
+		isReplaced := slices.ContainsFunc(reached, func(other *member) bool {
+			return other.raft.At(t).Term > m.raft.At(t).Term && other.roles.At(t).Role != "candidate"
+		})
+		if m.roles.At(t).Role == "leader" && !isReplaced && len(reached) >= story.QuorumSize(len(voters)) {
 			status.leader = m
 		}
 	}
