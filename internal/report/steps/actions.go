@@ -294,6 +294,9 @@ func (n *narrator) consequenceOfFault(faults []*sim.Event, t float64) string {
 	case "MachineStarted":
 		return inflect(len(machines), "{it has|they have} to boot before anything runs there")
 	case "NetworkPartitioned", "MachineIsolated":
+		if strings.HasSuffix(last(faults).Message, "connections are refused") {
+			return "every program keeps running, and gets an error at once when it tries to connect"
+		}
 		return "every program keeps running, and packets are lost without an error"
 	case "ProcessPaused", "MachinePaused":
 		return "its connections stay open, but it answers nothing"
@@ -318,6 +321,9 @@ func (n *narrator) consequenceOfFault(faults []*sim.Event, t float64) string {
 func (n *narrator) consequenceOfPowerLoss(machines []string, t float64) string {
 	before, after := n.etcd.At(t-secondsBeforeAction), n.etcd.At(t)
 	switch {
+	case after.up < before.up && after.up >= story.QuorumSize(after.voters) && !after.hasQuorum():
+		return fmt.Sprintf("%s of etcd's %s members are left, but too few of them can reach each other for a quorum", number(after.up),
+			number(after.voters))
 	case after.up < before.up && after.voters > 1:
 		return inflect(after.up, "{n} of etcd's %s members {is|are} left, and the quorum is %s", number(after.voters),
 			number(story.QuorumSize(after.voters)))

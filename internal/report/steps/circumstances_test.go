@@ -75,3 +75,24 @@ func TestAReplacedLeaderThatWakesUpDoesNotEndAnOutage(t *testing.T) {
 	run := recordFaults(t, threeControlPlanes, "2m", "20s fault pause cp-2 --for 70s", "30s fault crash cp-3")
 	assert.Regexp(t, `Nothing could be written for 6\d s`, captionOf(t, run, "quorum-back"))
 }
+
+func TestAPartitionThatRejectsIsNotCalledSilent(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, oneControlPlane, "30s", "20s fault partition worker-2 cp-1 --reject")
+	assert.Contains(t, captionOf(t, run, "do/fault-partition-worker-2-cp-1-reject"), "gets an error at once")
+}
+
+func TestMembersThatAreCutOffDoNotMakeAQuorum(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, threeControlPlanes, "50s", "20s fault isolate cp-2", "30s fault crash cp-3")
+	assert.Contains(t, captionOf(t, run, "do/fault-crash-cp-3"), "too few of them can reach each other")
+	assert.Contains(t, captionOf(t, run, "quorum-lost"), "no member of etcd can reach another")
+}
+
+func TestFailedRequestsAreBlamedOnTheMachineThatIsCutOff(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, oneControlPlane, "1m", "20s fault isolate worker-1")
+	assert.Contains(t, captionOf(t, run, "failing/users"), "They come from worker-1, which is cut off")
+	run = recordFaults(t, oneControlPlane, "1m", "20s fault isolate worker-2")
+	assert.Contains(t, captionOf(t, run, "failing/users"), "sends requests to worker-2, which is cut off")
+}

@@ -261,6 +261,11 @@ func (n *narrator) isCut(a, b string, t float64) bool {
 	})
 }
 
+// countCuts returns the number of machines from which a machine is cut off.
+func (n *narrator) countCuts(machine string, t float64) int {
+	return len(filter(n.recording.Machines, func(other film.Machine) bool { return n.isCut(machine, other.Name, t) }))
+}
+
 // apiOutage says why no client can use the API at time t, or returns "" if no reason is known.
 func (n *narrator) apiOutage(t float64) string {
 	if len(n.machinesRunning(film.APIServer, t)) == 0 {

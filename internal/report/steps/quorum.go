@@ -209,6 +209,9 @@ func (n *narrator) describeLostQuorum(d *draft, status etcdStatus) {
 	case status.connected < status.up && status.up >= story.QuorumSize(status.voters):
 		d.sentence = fmt.Sprintf("no side has a quorum: at most %s of etcd's %s members can reach each other",
 			number(status.connected), number(status.voters))
+		if status.connected == 1 {
+			d.sentence = "no side has a quorum: no member of etcd can reach another"
+		}
 		d.reason = "an election and a write both need " + quorum
 	default:
 		d.sentence = inflect(status.up, "etcd has no quorum: only {n} of its %s members {runs|run}", number(status.voters))

@@ -158,12 +158,14 @@ func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t fl
 		return ""
 	}
 	request := n.message(failed[0])
-	target := last(request.Path).Machine()
+	source, target := request.Path[0].Machine(), last(request.Path).Machine()
 	switch {
 	case probe.Service != "" && len(request.Path) > 1 && !n.isOn(target, t):
 		return fmt.Sprintf("the Service still sends requests to %s, which is down", target)
-	case probe.Service != "" && n.isCut(request.Path[0].Machine(), target, t):
+	case probe.Service != "" && n.isCut(source, target, t) && n.countCuts(target, t) > n.countCuts(source, t):
 		return fmt.Sprintf("the Service still sends requests to %s, which is cut off", target)
+	case probe.Service != "" && n.isCut(source, target, t):
+		return fmt.Sprintf("they come from %s, which is cut off from the pod on %s", source, target)
 	case probe.Service != "" && len(request.Path) > 1 && n.hasEnded(last(request.Path), t):
 		return "the Service's rules still lead to a pod that has ended"
 	case probe.Service == "" && n.etcd.At(t).leader == nil:
