@@ -96,3 +96,12 @@ func TestFailedRequestsAreBlamedOnTheMachineThatIsCutOff(t *testing.T) {
 	run = recordFaults(t, oneControlPlane, "1m", "20s fault isolate worker-2")
 	assert.Contains(t, captionOf(t, run, "failing/users"), "sends requests to worker-2, which is cut off")
 }
+
+func TestWhatIsFrozenIsNotCalledStopped(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, oneControlPlane, "3m", "20s fault pause etcd@cp-1 --for 30s", "90s fault pause kube-apiserver@cp-1 --for 30s",
+		"150s fault pause worker-2 --for 20s")
+	assert.Contains(t, captionOf(t, run, "etcd-down"), "etcd does not answer.")
+	assert.Contains(t, captionOf(t, run, "failing/writes/2"), "No API server answers.")
+	assert.Contains(t, captionOf(t, run, "failing/users"), "worker-2, which is frozen")
+}

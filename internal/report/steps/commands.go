@@ -298,7 +298,7 @@ func (n *narrator) explainOutput(step *runner.StepResult, lines []string) string
 	}
 	for _, m := range n.recording.Machines {
 		if slices.Contains(words, m.Name) && slices.Contains(words, "Ready") && m.Node.At(t).Ready == "True" && !n.isOn(m.Name, t) {
-			return "the API is out of date: " + m.Name + " is down"
+			return "the API is out of date: " + m.Name + " is " + n.downOrFrozen(m.Name, t)
 		}
 	}
 	return ""
@@ -314,7 +314,7 @@ func (n *narrator) explainPodStatus(p *film.Pod, t float64) string {
 	api, runs := p.API.At(t), p.Runs.At(t).Containers > 0
 	switch {
 	case api.Status == "Running" && !runs && !n.isOn(api.Node, t):
-		return fmt.Sprintf("only the kubelet updates that status, and %s is down", api.Node)
+		return fmt.Sprintf("only the kubelet updates that status, and %s is %s", api.Node, n.downOrFrozen(api.Node, t))
 	case api.Status == "Running" && !runs:
 		return fmt.Sprintf("the API is wrong: no container of %s runs on %s", p.Workload, api.Node)
 	case api.Status == "Terminating" && !n.isOn(api.Node, t):

@@ -229,6 +229,22 @@ func (n *narrator) isRunning(machine, component string, t float64) bool {
 	return n.isOn(machine, t) && state.Running && !state.Frozen
 }
 
+// isFrozenAnywhere reports whether a component is frozen on some machine, alone or with its machine.
+func (n *narrator) isFrozenAnywhere(component string, t float64) bool {
+	return slices.ContainsFunc(n.recording.Machines, func(m film.Machine) bool {
+		state := n.stateOf(m.Name, component, t)
+		return state.Running && (state.Frozen || m.Power.At(t) == film.PowerFrozen)
+	})
+}
+
+// downOrFrozen returns the word for the state of a machine that is not on.
+func (n *narrator) downOrFrozen(machine string, t float64) string {
+	if m := n.machines[machine]; m != nil && m.Power.At(t) == film.PowerFrozen {
+		return "frozen"
+	}
+	return "down"
+}
+
 // machinesRunning returns the machines on which a component runs.
 func (n *narrator) machinesRunning(component string, t float64) []string {
 	var names []string
@@ -269,10 +285,13 @@ func (n *narrator) countCuts(machine string, t float64) int {
 // apiOutage says why no client can use the API at time t, or returns "" if no reason is known.
 func (n *narrator) apiOutage(t float64) string {
 	if len(n.machinesRunning(film.APIServer, t)) == 0 {
+		if n.isFrozenAnywhere(film.APIServer, t) {
+			return "no API server answers"
+		}
 		return "no API server is running"
 	}
 	if status := n.etcd.At(t); status.up == 0 {
-		return "etcd is not running"
+		return n.describeEtcdDown(t)
 	} else if !status.hasQuorum() {
 		return "etcd has no quorum"
 	}

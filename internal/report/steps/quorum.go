@@ -200,7 +200,7 @@ func (n *narrator) describeLostQuorum(d *draft, status etcdStatus) {
 	switch {
 	case status.up == 0:
 		d.id = "etcd-down"
-		d.sentence = "etcd is not running"
+		d.sentence = n.describeEtcdDown(d.at)
 		d.reason = "the cluster's state can be neither read nor changed"
 		d.importance = notable
 		if len(n.machinesRunning(film.APIServer, d.at)) == 0 {
@@ -217,6 +217,14 @@ func (n *narrator) describeLostQuorum(d *draft, status etcdStatus) {
 		d.sentence = inflect(status.up, "etcd has no quorum: only {n} of its %s members {runs|run}", number(status.voters))
 		d.reason = "an election and a write both need " + quorum
 	}
+}
+
+// describeEtcdDown returns a sentence for a time at which no member of etcd is up.
+func (n *narrator) describeEtcdDown(t float64) string {
+	if n.isFrozenAnywhere(film.Etcd, t) {
+		return "etcd does not answer"
+	}
+	return "etcd is not running"
 }
 
 // explainMembers adds steps for etcd members that are added or removed, step down, lose their leader, serve clients again, or stop.

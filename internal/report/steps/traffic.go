@@ -161,7 +161,7 @@ func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t fl
 	source, target := request.Path[0].Machine(), last(request.Path).Machine()
 	switch {
 	case probe.Service != "" && len(request.Path) > 1 && !n.isOn(target, t):
-		return fmt.Sprintf("the Service still sends requests to %s, which is down", target)
+		return fmt.Sprintf("the Service still sends requests to %s, which is %s", target, n.downOrFrozen(target, t))
 	case probe.Service != "" && n.isCut(source, target, t) && n.countCuts(target, t) > n.countCuts(source, t):
 		return fmt.Sprintf("the Service still sends requests to %s, which is cut off", target)
 	case probe.Service != "" && n.isCut(source, target, t):
