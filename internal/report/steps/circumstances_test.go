@@ -105,3 +105,16 @@ func TestWhatIsFrozenIsNotCalledStopped(t *testing.T) {
 	assert.Contains(t, captionOf(t, run, "failing/writes/2"), "No API server answers.")
 	assert.Contains(t, captionOf(t, run, "failing/users"), "worker-2, which is frozen")
 }
+
+func TestAFailureRateDoesNotIncludeTheFailuresOfALaterFault(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, threeControlPlanes, "2m", "20s fault pause cp-2 --for 70s", "30s fault crash cp-3")
+	assert.Contains(t, captionOf(t, run, "failing/writes"), "30% of the API writes now fail")
+}
+
+func TestAFrozenClientIsNotAnOutageOfTheService(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, oneControlPlane, "90s", "20s fault pause worker-1 --for 40s")
+	assert.Equal(t, "One of the requests to web fails. The requests come from worker-1, which is frozen.", captionOf(t, run, "failing/users"))
+	assert.NotContains(t, idsOf(Derive(run)), "recovered/users")
+}

@@ -69,9 +69,10 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 		longestShort = 15.0 // seconds
 		fewFailures  = 3
 	)
-	phases := story.OutagePhases(probe, outage)
 	from, to := toSeconds(outage.From), toSeconds(outage.End())
-	if !outage.Ongoing && to-from <= longestShort {
+	// If the probe's machine stops, the outage lasts until it is back, although only the requests in flight have failed.
+	onlyInFlight := outage.Failed < fewFailures && n.gapDuring(probe, outage) != nil
+	if !outage.Ongoing && to-from <= longestShort || onlyInFlight {
 		d := n.addFailures(probe, outage, interval{from, to})
 		d.sentence = fmt.Sprintf("for %s, %s fail", duration(to-from), failedOutOf(outage.Failed, outage.Sent, describeProbeRequests(probe)))
 		if outage.Failed < fewFailures {
@@ -80,6 +81,7 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 		}
 		return
 	}
+	phases := n.run.TimelinePhases(probe, outage)
 	for i, phase := range phases {
 		if !phase.State.Failing() || i > 0 && phase.State == phases[i-1].State {
 			continue
@@ -93,6 +95,16 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 	if !outage.Ongoing {
 		n.addRecovery(probe, outage)
 	}
+}
+
+// gapDuring returns the first interval during an outage in which the probe sent no requests, or nil.
+func (n *narrator) gapDuring(probe *runner.TrafficResult, outage *runner.Outage) *story.ProbeGap {
+	for _, gap := range n.run.ProbeGaps(probe) {
+		if gap.From < outage.End() && outage.From < gap.To {
+			return &gap
+		}
+	}
+	return nil
 }
 
 // addFailures adds the step in which requests begin to fail. It has no sentence yet.
@@ -140,6 +152,9 @@ func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outag
 	d.sentence = describeProbeRequests(probe) + " succeed again"
 	d.reason = fmt.Sprintf("during this outage of %s, %s failed", duration(end-toSeconds(outage.From)),
 		failedOutOf(outage.Failed, outage.Sent, "requests"))
+	if gap := n.gapDuring(probe, outage); gap != nil {
+		d.reason += fmt.Sprintf("; %s sent none from %s to %s", probe.From, story.FormatClock(gap.From), story.FormatClock(gap.To))
+	}
 	// The step shows a slightly later request, so that it comes after the step for the repair that ended the outage.
 	request := firstOf(n.sentBetween(end+defaultHold, end+longestBinding, ofKind(film.UserRequest), about(probe.Name)))
 	if response := n.responseTo(request); len(response) > 0 && !n.message(request[0]).Failed {
@@ -153,6 +168,9 @@ func (n *narrator) addRecovery(probe *runner.TrafficResult, outage *runner.Outag
 func (n *narrator) whyRequestsFail(probe *runner.TrafficResult, failed hop, t float64) string {
 	if outage := n.apiOutage(t); probe.Service == "" && outage != "" {
 		return outage
+	}
+	if n.machines[probe.From] != nil && !n.isOn(probe.From, t) {
+		return fmt.Sprintf("the requests come from %s, which is %s", probe.From, n.downOrFrozen(probe.From, t))
 	}
 	if len(failed) == 0 {
 		return ""

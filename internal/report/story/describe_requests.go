@@ -70,6 +70,11 @@ func (m *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Ou
 	return append(entries, newTrafficEntry(probe, outage.End(), Line{ToneRecovery, again + FormatDuration(outage.LongestGap)}))
 }
 
+// TimelinePhases returns the phases of an outage as the timeline reports them: like OutagePhases, but a later fault begins a new phase.
+func (r *RunRecord) TimelinePhases(probe *runner.TrafficResult, outage *runner.Outage) []OutagePhase {
+	return newRunIndex(r).splitAtNewFaults(probe, outage, OutagePhases(probe, outage))
+}
+
 // splitAtNewFaults splits the phases in which only some requests fail. If a fault is injected during such a phase, a new phase begins with
 // the first request that is sent afterward and fails because of it. Otherwise, the timeline would show the failures of a later fault at the
 // time of an earlier one.
