@@ -118,3 +118,21 @@ func TestAFrozenClientIsNotAnOutageOfTheService(t *testing.T) {
 	assert.Equal(t, "One of the requests to web fails. The requests come from worker-1, which is frozen.", captionOf(t, run, "failing/users"))
 	assert.NotContains(t, idsOf(Derive(run)), "recovered/users")
 }
+
+func TestAControllerManagerThatWasAlwaysActiveDoesNotBecomeActive(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, oneControlPlane, "70s", "0s fault crash worker-2")
+	assert.Contains(t, captionOf(t, run, "not-ready/worker-2"), "It has seen no heartbeat for 50 s")
+}
+
+func TestTheEvictionTimeoutOfOldReleasesCountsFromTheLastHeartbeat(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, "{workers: 2, kubernetes: v1.12}", "6m", "20s fault crash worker-2")
+	assert.Contains(t, captionOf(t, run, "evicted/web"), "After 300 s without a heartbeat")
+}
+
+func TestAVirtualIPThatReturnsToItsMachineDoesNotMove(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, "{topology: stacked, controlPlanes: 3, workers: 2, loadBalancer: {count: 2}}", "2m", "20s fault crash lb-1 lb-2", "30s fault start lb-1")
+	assert.Contains(t, captionOf(t, run, "virtual-ip/lb-1"), "lb-1 has the virtual IP again")
+}

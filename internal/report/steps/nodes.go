@@ -76,7 +76,7 @@ func (n *narrator) addNotReady(events []*sim.Event) {
 		return
 	}
 	silentSince := n.timeOf(lastHeartbeat)
-	if since := n.activeSince(e.Machine, film.ControllerManager, d.at); since > silentSince {
+	if since := n.activeSince(e.Machine, film.ControllerManager, d.at); since > max(silentSince, 0) {
 		d.reason = fmt.Sprintf("it became active at %s, and then waited a full %s (%s)", clock(since), duration(grace), e.Setting)
 		silentSince = since
 	}

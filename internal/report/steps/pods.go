@@ -241,7 +241,11 @@ func (n *narrator) describeTaintEviction(d *draft, pods []*story.PodLifecycle, e
 	d.focus = append(d.focus, nodes...)
 	d.importance = importanceOfPods(pods, major)
 	d.sentence = fmt.Sprintf("the controller manager evicts %s from %s", podList(pods, ""), nodeList(nodes))
-	if eviction.Setting != "" {
+	switch {
+	case eviction.Reason == "NodeControllerEviction" && n.nodeAt(nodes[0], d.at).Ready == "Unknown":
+		// Unlike a toleration, pod-eviction-timeout includes the time before the node became NotReady.
+		d.sentence = fmt.Sprintf("after %s without a heartbeat, %s", duration(eviction.Wait.Seconds()), d.sentence)
+	case eviction.Setting != "":
 		d.sentence = fmt.Sprintf("after %s, %s", duration(eviction.Wait.Seconds()), d.sentence)
 	}
 	if n.seconds(pods[0].RemovedAt) > d.at+longestBinding && n.nodeAt(nodes[0], d.at).Ready == "Unknown" {

@@ -308,11 +308,28 @@ func (n *narrator) explainBalancers() {
 		d := &draft{id: "virtual-ip/" + nameOf(e.Object), lens: film.LensWrite, importance: major, at: n.timeOf(e), lead: e.Wait.Seconds(),
 			focus: []string{nameOf(e.Object)}, sentence: nameOf(e.Object) + " takes over the virtual IP",
 			reason: "clients keep using the same address, which now leads to another machine"}
+		if n.lastHolderOfVirtualIP(d.at-shortestWait) == nameOf(e.Object) {
+			d.sentence = nameOf(e.Object) + " has the virtual IP again"
+			d.reason = "no other machine has taken it in the meantime"
+		}
 		n.add(d, e)
 		n.markExplained(filter(n.eventsBetween(d.at-shortDelay, d.at, "LeaderElection"), func(other *sim.Event) bool {
 			return other.Machine == e.Machine && other.Component == e.Component
 		})...)
 	}
+}
+
+// lastHolderOfVirtualIP returns the machine that most recently got a virtual IP before time t, or "".
+func (n *narrator) lastHolderOfVirtualIP(t float64) string {
+	holder, latest := "", math.Inf(-1)
+	for _, m := range n.recording.Machines {
+		for _, sample := range m.VirtualIPs {
+			if len(sample.Value) > 0 && sample.T < t && sample.T > latest {
+				holder, latest = m.Name, sample.T
+			}
+		}
+	}
+	return holder
 }
 
 // lastFailedCheck returns the message that shows the failure of a load balancer's latest health check of a server before time t.
