@@ -3,6 +3,7 @@ package steps
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -29,8 +30,12 @@ func (n *narrator) explainActions() {
 	})
 	origins := n.stepsOfOrigin()
 	hasEffects := n.stepsWithEffects(origins)
+	n.interference = math.Inf(1)
 	for i := range n.run.Steps {
 		step := &n.run.Steps[i]
+		if isTyped(step) && hasEffects[step.Event] {
+			n.interference = min(n.interference, toSeconds(step.T))
+		}
 		own := filter(faults, func(e *sim.Event) bool {
 			return origins[e.Seq] == step.Event && n.timeOf(e)-toSeconds(step.T) < shortDelay
 		})
@@ -57,6 +62,15 @@ func (n *narrator) explainActions() {
 	n.nameActions()
 	n.attachCommands()
 	n.explainWrites()
+}
+
+// isTyped reports whether a step is a command that the user typed in a session, and so has no line in the scenario's file.
+func isTyped(step *runner.StepResult) bool { return step.Line == 0 }
+
+// isUnforeseen reports whether the scenario's author could not know what a draft shows, so that their words for it may be false. That is so
+// after the user has changed the cluster, and for a step of the scenario that did not behave as expected.
+func (n *narrator) isUnforeseen(d *draft) bool {
+	return d.at >= n.interference || d.step != nil && d.step.Failed != ""
 }
 
 // stepsOfOrigin returns a slice indexed by event ID. Each element is the ID of the "Step" event (a step of the scenario) that directly
@@ -90,6 +104,9 @@ func (n *narrator) stepsWithEffects(origins []sim.EventID) map[sim.EventID]bool 
 func (n *narrator) newAction(step *runner.StepResult, faults []*sim.Event, hasEffects bool) *draft {
 	d := &draft{id: "do/" + cmp.Or(slug(step.Name), "step"), importance: major, action: true, step: step,
 		at: toSeconds(step.T), lead: secondsBeforeAction, sentence: step.Headline()}
+	if !isTyped(step) && n.isUnforeseen(d) {
+		d.sentence = ""
+	}
 	if len(faults) > 0 {
 		happened := n.timeOf(last(faults))
 		d.stillDelay = happened - d.at + defaultHold/4

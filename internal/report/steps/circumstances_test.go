@@ -136,3 +136,31 @@ func TestAVirtualIPThatReturnsToItsMachineDoesNotMove(t *testing.T) {
 	run := recordFaults(t, "{topology: stacked, controlPlanes: 3, workers: 2, loadBalancer: {count: 2}}", "2m", "20s fault crash lb-1 lb-2", "30s fault start lb-1")
 	assert.Contains(t, captionOf(t, run, "virtual-ip/lb-1"), "lb-1 has the virtual IP again")
 }
+
+func TestTheAuthorsWordsAreDroppedWhereTheRunDepartsFromTheScenario(t *testing.T) {
+	t.Parallel()
+	run := recordText(t, `ksim: 1
+name: mine
+duration: 1m
+cluster: {workers: 2}
+steps:
+  - {name: all is well, at: 5s, run: kubectl get nodes}
+  - {name: there is a third worker, at: 10s, run: kubectl get node worker-3}
+`)
+	assert.Equal(t, "All is well.", captionOf(t, run, "do/all-is-well"))
+	assert.Equal(t, "You run kubectl get node worker-3.", captionOf(t, run, "do/there-is-a-third-worker"))
+
+	run = recordText(t, `ksim: 1
+name: mine
+duration: 1m
+cluster: {workers: 2}
+steps:
+  - {name: all is well, at: 5s, run: kubectl get nodes}
+  - {at: 10s, run: kubectl cordon worker-1}
+  - {name: nothing has changed, at: 20s, run: kubectl get nodes}
+stage: {steps: [{step: do/nothing-has-changed, reason: Nobody has done anything.}]}
+`)
+	run.Steps[1].Line = 0 // as if the user had typed it
+	assert.Equal(t, "All is well.", captionOf(t, run, "do/all-is-well"))
+	assert.Equal(t, "You run kubectl get nodes.", captionOf(t, run, "do/nothing-has-changed"))
+}

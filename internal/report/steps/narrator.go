@@ -31,6 +31,9 @@ type narrator struct {
 	changeTimes []float64 // the start times of the actions that change the cluster, in order
 	answers     []*answer // in the order in which the questions are asked
 	lens        film.Lens // the main lens, which is the run's main topic
+
+	// interference is when a command that the user typed first changed the cluster, or infinity. The author's words may be false from then on.
+	interference float64
 }
 
 func newNarrator(run *story.RunRecord) *narrator {

@@ -351,8 +351,10 @@ func (n *narrator) applyStageSection() {
 		if d == nil {
 			continue // Check reports it
 		}
-		d.sentence = cmp.Or(printable.EscapeLine(change.Sentence), d.sentence)
-		d.reason = cmp.Or(printable.EscapeLine(change.Reason), d.reason)
+		if !n.isUnforeseen(d) {
+			d.sentence = cmp.Or(printable.EscapeLine(change.Sentence), d.sentence)
+			d.reason = cmp.Or(printable.EscapeLine(change.Reason), d.reason)
+		}
 		if change.InLesson != nil {
 			d.required = *change.InLesson
 			d.excluded = !*change.InLesson
