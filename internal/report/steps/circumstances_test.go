@@ -58,7 +58,7 @@ func captionOf(t *testing.T, run *story.RunRecord, id string) string {
 func TestATakeoverAfterAnOutageIsNotBlamedOnTheLeaseDuration(t *testing.T) {
 	t.Parallel()
 	run := recordFaults(t, threeControlPlanes, "2m", "20s fault isolate cp-2", "30s fault crash cp-3", "90s fault heal")
-	assert.Regexp(t, `takes over\. The old Lease expired at 0:3\d, but nobody can take it while the API is unavailable`,
+	assert.Regexp(t, `takes over\. The old Lease expired at 0:3\d, but nobody could take it while the API was unavailable`,
 		captionOf(t, run, "takeover/controller-manager"))
 	assert.NotContains(t, idsOf(Derive(run)), "lease-wait/controller-manager")
 }

@@ -94,7 +94,7 @@ func (n *narrator) describeTakeover(d *draft, main *sim.Event, events []*sim.Eve
 	case main.How != "Expired":
 		d.importance = minor
 	case n.apiOutage(expiry) != "":
-		d.reason = fmt.Sprintf("the old Lease expired at %s, but nobody can take it while the API is unavailable", clock(expiry))
+		d.reason = fmt.Sprintf("the old Lease expired at %s, but nobody could take it while the API was unavailable", clock(expiry))
 	case d.at-expiry > longestLeasePoll:
 		d.reason = fmt.Sprintf("the old Lease expired at %s, but no attempt to take it has succeeded until now", clock(expiry))
 	case main.Name == nameOf(main.Related):
