@@ -148,7 +148,7 @@ steps:
   - {name: there is a third worker, at: 10s, run: kubectl get node worker-3}
 `)
 	assert.Equal(t, "All is well.", captionOf(t, run, "do/all-is-well"))
-	assert.Equal(t, "You run kubectl get node worker-3.", captionOf(t, run, "do/there-is-a-third-worker"))
+	assert.Equal(t, "You run kubectl get node worker-3, which fails.", captionOf(t, run, "do/there-is-a-third-worker"))
 
 	run = recordText(t, `ksim: 1
 name: mine
