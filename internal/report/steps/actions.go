@@ -310,10 +310,9 @@ func (n *narrator) consequenceOfFault(faults []*sim.Event, t float64) string {
 		return n.consequenceOfPowerLoss(machines, t)
 	case "MachineStarted":
 		return inflect(len(machines), "{it has|they have} to boot before anything runs there")
-	case "NetworkPartitioned", "MachineIsolated":
-		if strings.HasSuffix(last(faults).Message, "connections are refused") {
-			return "every program keeps running, and gets an error at once when it tries to connect"
-		}
+	case "NetworkPartitioned": // it may drop packets, or reject them
+		return "every program keeps running: only the network between them is cut"
+	case "MachineIsolated":
 		return "every program keeps running, and packets are lost without an error"
 	case "ProcessPaused", "MachinePaused":
 		return "its connections stay open, but it answers nothing"

@@ -79,7 +79,7 @@ func TestAReplacedLeaderThatWakesUpDoesNotEndAnOutage(t *testing.T) {
 func TestAPartitionThatRejectsIsNotCalledSilent(t *testing.T) {
 	t.Parallel()
 	run := recordFaults(t, oneControlPlane, "30s", "20s fault partition worker-2 cp-1 --reject")
-	assert.Contains(t, captionOf(t, run, "do/fault-partition-worker-2-cp-1-reject"), "gets an error at once")
+	assert.NotContains(t, captionOf(t, run, "do/fault-partition-worker-2-cp-1-reject"), "without an error")
 }
 
 func TestMembersThatAreCutOffDoNotMakeAQuorum(t *testing.T) {
@@ -115,7 +115,8 @@ func TestAFailureRateDoesNotIncludeTheFailuresOfALaterFault(t *testing.T) {
 func TestAFrozenClientIsNotAnOutageOfTheService(t *testing.T) {
 	t.Parallel()
 	run := recordFaults(t, oneControlPlane, "90s", "20s fault pause worker-1 --for 40s")
-	assert.Equal(t, "One of the requests to web fails. The requests come from worker-1, which is frozen.", captionOf(t, run, "failing/users"))
+	assert.Equal(t, "One of the requests to web fails. The requests come from worker-1, which is frozen.",
+		captionOf(t, run, "failing/users"))
 	assert.NotContains(t, idsOf(Derive(run)), "recovered/users")
 }
 
@@ -133,7 +134,8 @@ func TestTheEvictionTimeoutOfOldReleasesCountsFromTheLastHeartbeat(t *testing.T)
 
 func TestAVirtualIPThatReturnsToItsMachineDoesNotMove(t *testing.T) {
 	t.Parallel()
-	run := recordFaults(t, "{topology: stacked, controlPlanes: 3, workers: 2, loadBalancer: {count: 2}}", "2m", "20s fault crash lb-1 lb-2", "30s fault start lb-1")
+	run := recordFaults(t, "{topology: stacked, controlPlanes: 3, workers: 2, loadBalancer: {count: 2}}", "2m",
+		"20s fault crash lb-1 lb-2", "30s fault start lb-1")
 	assert.Contains(t, captionOf(t, run, "virtual-ip/lb-1"), "lb-1 has the virtual IP again")
 }
 

@@ -32,7 +32,7 @@ type narrator struct {
 	answers     []*answer // in the order in which the questions are asked
 	lens        film.Lens // the main lens, which is the run's main topic
 
-	// interference is when a command that the user typed first changed the cluster, or infinity. The author's words may be false from then on.
+	// interference is when a command that the user typed first changed the cluster, or infinity. See isUnforeseen.
 	interference float64
 }
 
