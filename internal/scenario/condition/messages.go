@@ -1,6 +1,7 @@
 package condition
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -14,6 +15,7 @@ import (
 	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/types"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 
 	"ksim/internal/scenario/source"
 	"ksim/sim/api"
@@ -196,7 +198,7 @@ func (l *Language) findInvalidEnumValue(checked *celast.AST, call celast.CallExp
 	return nil, ""
 }
 
-// DescribeState describes the pods, probes and nodes that a failed condition refers to. It returns "" if it has nothing to add to the
+// DescribeState describes the parts of the cluster that a failed condition refers to. It returns "" if it has nothing to add to the
 // condition's value. For a && b, it leaves out an operand that holds, which readers would mistake for the reason.
 func (o *Observer) DescribeState(c *Condition) string {
 	var parts []string
@@ -251,7 +253,117 @@ func (o *Observer) describeReferences(c *Condition, images []string) []string {
 			}
 		}
 	}
-	return append(parts, o.describeUpgrades(c.Text)...)
+	return slices.Concat(parts, o.describeAPIServers(c), o.describeEtcd(c), o.describeLeaders(c), o.describePDBs(c),
+		o.describeReleases(c), o.describeUpgrades(c.Text))
+}
+
+// describeAPIServers names the API servers that are not ready, if the condition reads api.
+func (o *Observer) describeAPIServers(c *Condition) []string {
+	if !c.References.HasVariable("api") {
+		return nil
+	}
+	var parts []string
+	for _, server := range o.World.APIReady() {
+		if !server.Ready {
+			parts = append(parts, "the API server on "+server.Machine+" is not ready")
+		}
+	}
+	return parts
+}
+
+// describeEtcd describes a lost quorum and the members of etcd, as far as the condition reads them.
+func (o *Observer) describeEtcd(c *Condition) []string {
+	if !c.References.HasVariable("etcd") {
+		return nil
+	}
+	var parts []string
+	etcd := o.World.Etcd()
+	if c.References.HasField("quorum") && !etcd.Quorum {
+		parts = append(parts, "etcd has no quorum")
+	}
+	if !c.References.HasField("members") || len(etcd.Members) == 0 {
+		return parts
+	}
+	var members []string
+	for _, member := range etcd.Members {
+		name := cmp.Or(member.Name, "one that has never started")
+		switch {
+		case member.Name != "" && !member.Up:
+			name += " (down)"
+		case member.Role == "learner":
+			name += " (learner)"
+		}
+		members = append(members, name)
+	}
+	slices.Sort(members)
+	return append(parts, "members of etcd: "+strings.Join(members, ", "))
+}
+
+// describeLeaders says where a component is active, if the condition asks about its leader election and there is not exactly one leader.
+func (o *Observer) describeLeaders(c *Condition) []string {
+	if !strings.Contains(c.Text, "leaders(") {
+		return nil
+	}
+	var parts []string
+	for _, component := range []string{"kube-controller-manager", "kube-scheduler"} {
+		if !slices.Contains(c.References.literals, component) {
+			continue
+		}
+		switch leaders := o.World.ActingLeaders(component); {
+		case len(leaders) == 0:
+			parts = append(parts, "no "+component+" is active")
+		case len(leaders) > 1:
+			parts = append(parts, component+" is active on several machines: "+strings.Join(leaders, ", "))
+		}
+	}
+	return parts
+}
+
+// describePDBs describes the PodDisruptionBudgets, if the condition reads them.
+func (o *Observer) describePDBs(c *Condition) []string {
+	if !c.References.HasVariable("pdbs") {
+		return nil
+	}
+	var parts []string
+	for _, object := range o.World.Objects(api.PodDisruptionBudgets) {
+		pdb := object.(*policyv1.PodDisruptionBudget)
+		parts = append(parts, fmt.Sprintf("the PDB %s requires %d of %d pods, and finds %d ready",
+			pdb.Name, pdb.Status.DesiredHealthy, pdb.Status.ExpectedPods, pdb.Status.CurrentHealthy))
+	}
+	if len(parts) == 0 {
+		return []string{"there is no PodDisruptionBudget"}
+	}
+	return parts
+}
+
+// describeReleases lists the components that run none of the releases which the condition mentions. If the condition names machines, it
+// looks only at those.
+func (o *Observer) describeReleases(c *Condition) []string {
+	mentioned := slices.DeleteFunc(slices.Clone(c.References.literals), func(text string) bool { return !strings.HasPrefix(text, "v1.") })
+	if !c.References.HasField("releases") || len(mentioned) == 0 {
+		return nil
+	}
+	var machines []string
+	for _, machine := range o.World.Machines() {
+		machines = append(machines, machine.Name)
+	}
+	if slices.ContainsFunc(machines, c.References.HasObjectName) {
+		machines = slices.DeleteFunc(machines, func(name string) bool { return !c.References.HasObjectName(name) })
+	}
+	var parts []string
+	for _, machine := range machines {
+		var others []string
+		for component, release := range o.World.InspectMachine(machine).Releases { // any order: sorted below
+			if !slices.ContainsFunc(mentioned, func(prefix string) bool { return strings.HasPrefix(release, prefix) }) {
+				others = append(others, component+" "+release)
+			}
+		}
+		if len(others) > 0 {
+			slices.Sort(others)
+			parts = append(parts, machine+" runs "+strings.Join(others, ", "))
+		}
+	}
+	return parts
 }
 
 // describeUpgrades describes the machines whose kubelet was upgraded without a drain or without "kubeadm upgrade". It reports these

@@ -298,8 +298,8 @@ func (d *Drill) Finish() (*Result, error) {
 	after := d.ScenarioRun.Finish()
 	result := &Result{Scenario: d.scenario.Name, Seed: d.Seed, Student: d.options.Student, Duration: runner.Seconds(d.promptOpenFor),
 		Kubernetes: d.scenario.Release(), Digest: after.Digest, After: after, Unmodeled: d.unmodeledInputs(),
-		Grade: criterionResults(d.scenario.Grade, after, false),
-		Harm:  criterionResults(d.scenario.Harm, d.harmCheckResult, true)}
+		Grade: criterionResults(d.scenario.Grade, after),
+		Harm:  criterionResults(d.scenario.Harm, d.harmCheckResult)}
 	for _, failure := range d.SetupFailures {
 		result.SetupFailures = append(result.SetupFailures, fmt.Sprintf("step %q: %s", failure.FailedStep, failure.Detail))
 	}

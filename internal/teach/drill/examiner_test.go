@@ -364,3 +364,32 @@ func TestAFailedEntryAboutAnOutageGivesItsLength(t *testing.T) {
 	result := replayScript(t, s, "kubectl scale deployment shop --replicas 0", Options{})
 	assert.Regexp(t, `^requests failed for at least 2\.\ds: `, result.Harm[0].Saw)
 }
+
+func TestFailedEntriesDescribeTheControlPlane(t *testing.T) {
+	s := mustParseScenario(t, `
+grade:
+  - {name: api, points: 1, finally: 'api.ready["cp-1"]'}
+  - {name: quorum, points: 1, finally: etcd.quorum}
+  - {name: members, points: 1, finally: 'etcd.members.all(m, etcd.members[m].up)'}
+  - {name: leader, points: 1, finally: 'leaders("kube-scheduler").size() == 1'}
+  - {name: pdb, points: 1, finally: 'pdbs.exists(b, b.status.disruptionsAllowed > 0)'}
+  - {name: release, points: 1, finally: 'machines["worker-1"].releases["kubelet"] == "v1.99.0"'}
+`)
+	grade := replayScript(t, s, "ssh cp-1 mv /etc/kubernetes/manifests/etcd.yaml /root/; sleep 60", Options{}).Grade
+	assert.Equal(t, "the API server on cp-1 is not ready", grade[0].Saw)
+	assert.Equal(t, "etcd has no quorum", grade[1].Saw)
+	assert.Equal(t, "members of etcd: cp-1 (down)", grade[2].Saw)
+	assert.Equal(t, "no kube-scheduler is active", grade[3].Saw)
+	assert.Equal(t, "there is no PodDisruptionBudget", grade[4].Saw)
+	assert.Regexp(t, `^worker-1 runs [^;]*kubelet v1\.\d+\.\d+$`, grade[5].Saw)
+}
+
+func TestHarmIsNotBlamedOnTheLastCommand(t *testing.T) {
+	s := mustParseScenario(t, `
+grade: [{name: anything, points: 1, finally: "true"}]
+harm: [{name: the worker stays Ready, points: 1, always: 'nodes["worker-1"].ready == "True"'}]
+`)
+	harm := replayScript(t, s, "ssh worker-1 systemctl stop kubelet\nsleep 90", Options{}).Harm[0]
+	assert.False(t, harm.Held)
+	assert.NotContains(t, harm.Detail, "sleep")
+}

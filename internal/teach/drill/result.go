@@ -79,18 +79,8 @@ func criterionPoints(g *scenario.GradeCriterion) int {
 	return *g.Points
 }
 
-// describeLastStep names the learner's command or the scenario step that started last before an entry failed.
-func describeLastStep(step *runner.StepResult, typed bool) string {
-	if !typed {
-		return "last step: " + step.Name
-	}
-	command, _, _ := strings.Cut(step.Command, "\n")
-	return "last command: " + command
-}
-
-// criterionResults returns the verdicts on a list of grade or harm entries. typed is set if the phase's steps were the
-// learner's commands.
-func criterionResults(list []scenario.GradeCriterion, result *runner.Result, typed bool) []CriterionResult {
+// criterionResults returns the verdicts on a list of grade or harm entries.
+func criterionResults(list []scenario.GradeCriterion, result *runner.Result) []CriterionResult {
 	all := []CriterionResult{}
 	for i, g := range list {
 		verdict := result.Expectations[i]
@@ -102,9 +92,6 @@ func criterionResults(list []scenario.GradeCriterion, result *runner.Result, typ
 		e.Fatal = g.Fatal && !e.Held
 		if !e.Held {
 			e.Saw = cmp.Or(verdict.Saw, verdict.Detail)
-		}
-		if !e.Held && verdict.StepsStarted > 0 {
-			e.Detail += "; " + describeLastStep(&result.Steps[verdict.StepsStarted-1], typed)
 		}
 		all = append(all, e)
 	}
