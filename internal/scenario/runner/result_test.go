@@ -43,3 +43,8 @@ func TestAnswerToRequiresEvidenceFromRun(t *testing.T) {
 		})
 	}
 }
+
+func TestAWarningIsNotTakenForTheReasonOfAFailure(t *testing.T) {
+	require.Equal(t, "error: unable to drain", firstErrorLine("Warning: ignoring DaemonSet-managed Pods\nerror: unable to drain\n"))
+	require.Equal(t, "Warning: nothing else", firstErrorLine("Warning: nothing else\n"))
+}

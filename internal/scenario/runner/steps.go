@@ -313,10 +313,10 @@ func describeFailedLine(line *shell.FailedLine, status int) string {
 // klogPrefix matches the start of a k8s.io/klog log line, as opposed to a message addressed to the user.
 var klogPrefix = regexp.MustCompile(`^[EWI][0-9]{4} `)
 
-// firstErrorLine returns the most informative line of stderr: the first one that is not a log line.
+// firstErrorLine returns the most informative line of stderr: the first one that is neither a log line nor a warning.
 func firstErrorLine(text string) string {
 	for line := range strings.Lines(strings.TrimSpace(text)) {
-		if !klogPrefix.MatchString(line) {
+		if !klogPrefix.MatchString(line) && !strings.HasPrefix(line, "Warning:") {
 			return strings.TrimSpace(line)
 		}
 	}
