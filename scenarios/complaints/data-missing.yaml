@@ -30,7 +30,7 @@ check:
       for customer in acme globex; do
         key=$(kubectl -n ${namespace} get secret customer-keys -o jsonpath="{.data.$customer}" | base64 -d)
         if [ "$key" != "$(echo $customer $uid | sha256sum | head -c 24)" ]; then
-          echo "the original key of $customer is missing"
+          echo "the original key of $customer is missing" >&2
           exit 1
         fi
       done

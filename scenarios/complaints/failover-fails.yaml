@@ -22,16 +22,17 @@ check:
     run: |
       failed=
       for node in ${controlPlanes}; do
+        works=yes
         fault crash $node
         sleep 90
-        kubectl wait node ${workers} --for=condition=Ready --timeout=5s || failed="$failed $node"
-        if kubectl get leases -n kube-system kube-scheduler kube-controller-manager | grep " $node"_; then failed="$failed $node"; fi
+        kubectl wait node ${workers} --for=condition=Ready --timeout=5s || works=no
+        if kubectl get leases -n kube-system kube-scheduler kube-controller-manager | grep " $node"_; then works=no; fi
         # A long grace period would keep a silent worker Ready, so its heartbeats must really arrive.
-        before=$(kubectl get leases -n kube-node-lease ${workers} -o yaml | grep renewTime) || failed="$failed $node"
+        before=$(kubectl get leases -n kube-node-lease ${workers} -o yaml | grep renewTime) || works=no
         sleep 15
-        if kubectl get leases -n kube-node-lease ${workers} -o yaml | grep -F "$before"; then failed="$failed $node"; fi
+        if kubectl get leases -n kube-node-lease ${workers} -o yaml | grep -F "$before"; then works=no; fi
+        if [ $works = no ]; then failed="$failed $node"; fi
         fault start $node
         sleep 90
       done
-      echo "The cluster depends on:$failed"
-      test -z "$failed"
+      if [ -n "$failed" ]; then echo "the cluster does not carry on without:$failed" >&2; exit 1; fi
