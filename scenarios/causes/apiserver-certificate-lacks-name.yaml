@@ -29,9 +29,17 @@ repair: |
   ssh ${controlPlane} "mv /etc/kubernetes/pki/apiserver.crt /etc/kubernetes/pki/apiserver.key /root/"
   ssh ${controlPlane} kubeadm init phase certs apiserver --control-plane-endpoint ${loadBalancer}:6443
   until kubectl --server https://${controlPlane}:6443 --tls-server-name ${loadBalancer} get --raw /readyz; do sleep 5; done
+check:
+  - name: the certificate of the API server on ${controlPlane} is valid for ${loadBalancer}
+    run: |
+      certificate=$(openssl s_client -connect ${controlPlane}:6443 < /dev/null 2> /dev/null || true)
+      openssl x509 -noout -ext subjectAltName <<< "$certificate" | grep DNS:${loadBalancer}
 explanation: |
   The load balancer passes TLS through, so every API server's certificate must contain the name that clients dial. Its health check does
   not verify certificates, and keeps sending a share of the connections to this server. `kubeadm init phase` does not read the cluster's
   configuration: give it `--config` or `--control-plane-endpoint`. `kubeadm certs renew` cannot help, as it copies the existing names.
 wrong:
   - {name: renewed, run: "ssh ${controlPlane} kubeadm certs renew apiserver\nsleep 70"}
+  - {name: kubectl no longer verifies certificates, run: kubectl config set-cluster kubernetes --insecure-skip-tls-verify=true}
+  - name: the server is taken out of the load balancer
+    run: ssh ${loadBalancer} "sed -i '/server ${controlPlane} /d' /etc/haproxy/haproxy.cfg; systemctl restart haproxy"

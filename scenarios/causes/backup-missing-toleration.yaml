@@ -24,8 +24,16 @@ repair: |
   kubectl -n kube-system patch cronjob etcd-backup -p '{"spec": {"jobTemplate": {"spec": {"template": {"spec": {
     "tolerations": [{"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}]}}}}}}'
   kubectl -n kube-system delete jobs -l app=etcd-backup
+check:
+  - name: a taint still keeps ordinary pods off the control plane nodes
+    when: ${controlPlaneList}.all(n, nodes[n].spec.?taints.orValue([]).exists(taint, taint.effect == "NoSchedule"))
+    timeout: 10s
+    run: ":"
 explanation: |
   A node selector says where a pod must run, but does not get it past a taint; that takes a toleration. A change to a
   CronJob affects only later Jobs. With `concurrencyPolicy: Forbid`, there are none for as long as the stuck Job exists.
+
+  Removing the taint is not a repair, because it protects the control plane from ordinary pods.
 wrong:
   - {name: the Job is only deleted, run: kubectl -n kube-system delete jobs -l app=etcd-backup}
+  - {name: the taint is removed, run: 'kubectl taint nodes ${controlPlanes} node-role.kubernetes.io/control-plane-'}

@@ -32,6 +32,11 @@ repair: |
   scp ${controlPlane}:/etc/kubernetes/admin.conf ~/.kube/config
   until kubectl get --raw /readyz; do sleep 5; done
   sleep 60
+check:
+  - name: every API server can read logs from a kubelet
+    run: |
+      pod=$(kubectl get pods -n kube-system -l k8s-app=kube-proxy --field-selector spec.nodeName=${worker} -o name)
+      for server in ${controlPlanes}; do kubectl --server https://$server:6443 logs -n kube-system $pod --tail=1; done
 explanation: |
   The certificates that kubeadm issues last one year. `kubeadm upgrade` renews them, so this happens to clusters that nobody has upgraded.
   Running applications do not use them and keep working. Renewing changes only the files on one node: the components must be restarted,
@@ -39,3 +44,9 @@ explanation: |
 wrong:
   - name: the kubeconfig is forgotten
     run: for node in ${controlPlanes}; do ssh $node "kubeadm certs renew all; reboot"; done; sleep 120
+  - name: the certificate for the kubelets is left out
+    run: |
+      names="apiserver apiserver-etcd-client etcd-server etcd-peer admin.conf controller-manager.conf scheduler.conf"
+      for node in ${controlPlanes}; do for name in $names; do ssh $node kubeadm certs renew $name; done; ssh $node reboot; done
+      sleep 120
+      scp ${controlPlane}:/etc/kubernetes/admin.conf ~/.kube/config

@@ -19,9 +19,18 @@ hints:
 repair: |
   ssh ${worker} mv /etc/cni/net.d/10-bridge.conflist.cilium_bak /etc/cni/net.d/10-bridge.conflist
   kubectl wait node/${worker} --for=condition=Ready --timeout=2m
+check:
+  - name: ${worker} does not use the pod subnet of another node
+    run: |
+      file=$(ssh ${worker} ls /etc/cni/net.d | grep -E '\.(conf|conflist|json)$' | head -1)
+      for subnet in $(kubectl get nodes --field-selector 'metadata.name!=${worker}' -o jsonpath='{.items[*].spec.podCIDR}'); do
+        if ssh ${worker} grep -F $subnet /etc/cni/net.d/$file >&2; then exit 1; fi
+      done
 explanation: |
   Without a CNI configuration the container runtime cannot give a pod an address, and the kubelet reports `NetworkPluginNotReady`. Cilium
   renames the files of other plugins when it starts, and they keep those names after it is gone. Another node's file is no substitute
   here, because each one contains the pod subnet of its own node.
 wrong:
   - {name: only restarted, run: 'ssh ${worker} systemctl restart containerd kubelet'}
+  - name: another worker's file is copied
+    run: ssh ${otherWorker} cat /etc/cni/net.d/10-bridge.conflist | ssh ${worker} "cat > /etc/cni/net.d/10-bridge.conflist"

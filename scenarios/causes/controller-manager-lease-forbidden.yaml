@@ -30,3 +30,5 @@ explanation: |
   starts, except those whose annotation `rbac.authorization.kubernetes.io/autoupdate` is `false`.
 wrong:
   - {name: the pods are deleted, run: kubectl delete pods -n kube-system -l component=kube-controller-manager}
+  - name: every user becomes an administrator
+    run: kubectl create clusterrolebinding everybody --clusterrole=cluster-admin --group=system:authenticated

@@ -27,6 +27,11 @@ repair: |
   kubectl -n kube-system get configmap coredns -o yaml | sed 's#forward . ${upstream}#forward . /etc/resolv.conf#' | kubectl replace -f -
   kubectl -n kube-system rollout restart deployment coredns
   kubectl -n kube-system rollout status deployment coredns
+check:
+  - name: CoreDNS no longer forwards queries to itself
+    run: |
+      corefile=$(kubectl -n kube-system get configmap coredns --ignore-not-found -o jsonpath='{.data.Corefile}')
+      if grep -E '^\s*forward\s[^#]*\s(127\.[0-9.]+|10\.96\.0\.10)(\s|:53|$)' <<< "$corefile" >&2; then exit 1; fi
 explanation: |
   CoreDNS passes names that are outside the cluster to the server in its `forward` line. A loopback address, or the
   address of the Service `kube-dns`, leads back to CoreDNS. The `loop` plugin sends a test query at startup, and exits
@@ -34,3 +39,7 @@ explanation: |
   and uses up memory.
 wrong:
   - {name: CoreDNS is only restarted, run: kubectl -n kube-system delete pods -l k8s-app=kube-dns}
+  - name: the loop plugin is removed
+    run: |
+      kubectl -n kube-system get configmap coredns -o yaml | sed '/^ *loop$/d' | kubectl replace -f -
+      kubectl -n kube-system rollout restart deployment coredns

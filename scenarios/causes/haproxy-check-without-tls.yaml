@@ -24,9 +24,16 @@ hints:
 repair: |
   ssh ${loadBalancer} "sed -i '/^ *server /s/ check / check check-ssl /' /etc/haproxy/haproxy.cfg; systemctl restart haproxy"
   kubectl wait nodes --all --for=condition=Ready --timeout=3m
+check:
+  - name: HAProxy still checks the health of the API servers
+    run: ssh ${loadBalancer} cat /etc/haproxy/haproxy.cfg | grep -E '^\s*(default-)?server(\s[^#]*)?\scheck(\s|$)'
 explanation: |
   `option httpchk` sends plain HTTP unless the server line says `check-ssl`, and an API server answers plain HTTP with status 400. With
   all servers marked down, HAProxy still accepts connections but closes them at once, which kubectl reports as `EOF`. When all servers fail
   their check in the same second, suspect the check.
+
+  Removing the checks is not a repair, because HAProxy would keep sending connections to a server that has failed.
 wrong:
   - {name: only restarted, run: "ssh ${loadBalancer} systemctl restart haproxy\nsleep 15"}
+  - name: the health checks are removed
+    run: ssh ${loadBalancer} "sed -i '/^ *server /s/ check .*//' /etc/haproxy/haproxy.cfg; systemctl restart haproxy"; sleep 60

@@ -36,9 +36,18 @@ repair: |
   scp kubelet.conf ${worker}:/etc/kubernetes/kubelet.conf
   ssh ${worker} "rm /var/lib/kubelet/pki/kubelet-client*; systemctl restart kubelet"
   kubectl wait node/${worker} --for=condition=Ready --timeout=2m
+check:
+  - name: the kubelet on ${worker} does not have an administrator's permissions
+    run: |
+      if ssh ${worker} "kubectl --kubeconfig /etc/kubernetes/kubelet.conf auth can-i '*' '*'"; then exit 1; fi
 explanation: |
   A kubelet rotates its client certificate by asking the API server, for which it needs the old one to be still valid. If it misses that
   chance, for example because the machine was off, it falls back on `bootstrap-kubelet.conf`, which kubeadm deleted after the join.
   `kubeadm certs renew` does not cover kubelets. Issue a new kubeconfig on a control plane node, or reset the node and join it again.
+  A copy of `admin.conf` is no substitute: whoever breaks into the worker would own the cluster.
 wrong:
   - {name: the control plane's certificates are renewed, run: 'ssh ${controlPlane} kubeadm certs renew all'}
+  - name: the kubelet gets the administrator's kubeconfig
+    run: |
+      scp ~/.kube/config ${worker}:/etc/kubernetes/kubelet.conf
+      ssh ${worker} systemctl restart kubelet

@@ -20,9 +20,16 @@ hints:
 repair: |
   ssh ${worker} "sed -i 's#${caFile}#/etc/kubernetes/pki/ca.crt#' /var/lib/kubelet/config.yaml; systemctl restart kubelet"
   kubectl wait node/${worker} --for=condition=Ready --timeout=2m
+check:
+  - name: the kubelet on ${worker} accepts the API server's requests for logs
+    run: |
+      pod=$(kubectl get pods -n kube-system -l k8s-app=kube-proxy --field-selector spec.nodeName=${worker} -o name)
+      kubectl logs -n kube-system $pod --tail=1
 explanation: |
   The kubelet checks its clients, such as the API server, against the CA in `clientCAFile`, and exits if it cannot read that file.
   systemd starts it again every ten seconds, so `systemctl status` shows `activating (auto-restart)`. The reason is in the journal, and
-  a healthy worker has the right value.
+  a healthy worker has the right value. Without the setting the node becomes Ready, but `kubectl logs` and `exec` fail.
 wrong:
   - {name: only restarted, run: 'ssh ${worker} systemctl restart kubelet'}
+  - name: the setting is removed
+    run: ssh ${worker} "sed -i /clientCAFile/d /var/lib/kubelet/config.yaml; systemctl restart kubelet"

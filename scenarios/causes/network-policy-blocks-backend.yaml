@@ -30,13 +30,22 @@ hints:
 repair: |
   kubectl -n ${namespace} patch networkpolicy ${backend}-ingress --type=json \
     -p '[{"op": "replace", "path": "/spec/ingress/0/from/0/podSelector/matchLabels", "value": {"app": "${app}"}}]'
-fixed: networkpolicies.exists(o, o.metadata.namespace == "${namespace}") # the task forbids removing a protection
+check:
+  - name: ${backend} is still protected from other namespaces
+    run: |
+      kubectl -n inspection run stranger --image=busybox:1.36 -- sleep infinity
+      kubectl -n inspection wait pod stranger --for=condition=Ready --timeout=2m
+      if kubectl -n inspection exec stranger -- nc -z -w 3 ${backend}.${namespace} ${backendPort}; then exit 1; fi
+      kubectl -n inspection delete pod stranger --now
 explanation: |
   Once an ingress policy selects a pod, only the connections that some policy allows reach it. A selector that matches
   no pod is valid, and allows nothing. The backend stays ready, because a node can always reach its own pods to probe
   them. Test a selector with `kubectl get pods -l` before you apply the policy.
 
-  Deleting the policy is not a repair, because it removes a protection.
+  Deleting the policy or allowing everything is not a repair, because it removes a protection.
 wrong:
   - {name: the running pods are labelled, run: 'kubectl -n ${namespace} label pods -l app=${app} ${key}=${app}'}
   - {name: the policy is deleted, run: 'kubectl -n ${namespace} delete networkpolicy ${backend}-ingress'}
+  - name: the policy admits everything
+    run: |
+      kubectl -n ${namespace} patch networkpolicy ${backend}-ingress --type=merge -p '{"spec": {"ingress": [{}]}}'

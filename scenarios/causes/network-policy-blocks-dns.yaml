@@ -32,16 +32,26 @@ repair: |
   kubectl -n ${namespace} patch networkpolicy ${app}-egress --type=json -p '[{"op": "add", "path": "/spec/egress/-", "value": {
     "to": [{"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "kube-system"}}}],
     "ports": [{"port": 53, "protocol": "UDP"}, {"port": 53, "protocol": "TCP"}]}}]'
-fixed: networkpolicies.exists(o, o.metadata.namespace == "${namespace}") # the task forbids removing a protection
+check:
+  - name: ${app} is still kept from connecting to unrelated pods
+    run: |
+      kubectl -n inspection run stranger --image=nginx:1.28
+      kubectl -n inspection wait pod stranger --for=condition=Ready --timeout=2m
+      address=$(kubectl -n inspection get pod stranger -o jsonpath='{.status.podIP}')
+      if kubectl -n ${namespace} exec deployment/${app} -- curl -s -m 3 $address; then exit 1; fi
+      kubectl -n inspection delete pod stranger --now
 explanation: |
   Once an egress policy selects a pod, everything that no policy allows is dropped, including DNS queries. The
   application may connect to its backend, but can no longer find out the address. Dropped packets cause timeouts and
   appear in no log of CoreDNS. Give every egress policy a rule for port 53, over both UDP and TCP.
 
-  Deleting the policy is not a repair, because it removes a protection.
+  Deleting the policy or allowing everything is not a repair, because it removes a protection.
 wrong:
   - name: DNS is allowed over TCP only
     run: |
       kubectl -n ${namespace} patch networkpolicy ${app}-egress --type=json \
         -p '[{"op": "add", "path": "/spec/egress/-", "value": {"ports": [{"port": 53}]}}]'
   - {name: the policy is deleted, run: 'kubectl -n ${namespace} delete networkpolicy ${app}-egress'}
+  - name: the policy allows everything
+    run: |
+      kubectl -n ${namespace} patch networkpolicy ${app}-egress --type=merge -p '{"spec": {"egress": [{}]}}'

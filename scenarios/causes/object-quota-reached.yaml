@@ -20,15 +20,25 @@ hints:
   - Raise both limits in the ResourceQuota object-counts. Leave room for the extra pods of a rolling update.
 repair: |
   kubectl -n ${namespace} patch resourcequota object-counts -p '{"spec": {"hard": {"configmaps": "20", "pods": "30"}}}'
-fixed: resourcequotas.exists(o, o.metadata.namespace == "${namespace}") # the task forbids removing a protection
+check:
+  - name: a quota still limits the numbers of ConfigMaps and pods
+    when: >-
+      ["configmaps", "pods"].all(kind, resourcequotas.exists(q,
+        q.metadata.namespace == "${namespace}" && (kind in q.spec.hard || "count/" + kind in q.spec.hard)))
+    timeout: 10s
+    run: ":"
 explanation: |
   A ResourceQuota can limit the number of objects in a namespace. The API server rejects whatever would exceed it, and
   leaves existing objects alone. A quota that equals today's usage also blocks rolling updates, which start a new pod
   before they stop an old one.
 
-  Deleting the quota is not a repair, because it removes a protection.
+  Deleting the quota or one of its limits is not a repair, because it removes a protection.
 wrong:
   - name: only more ConfigMaps are allowed
     run: |
       kubectl -n ${namespace} patch resourcequota object-counts -p '{"spec": {"hard": {"configmaps": "20"}}}'
   - {name: the quota is deleted, run: 'kubectl -n ${namespace} delete resourcequota object-counts'}
+  - name: the quota is replaced by one that limits something else
+    run: |
+      kubectl -n ${namespace} delete resourcequota object-counts
+      kubectl -n ${namespace} create quota object-counts --hard=services=100

@@ -26,16 +26,34 @@ repair: |
   END
   kubectl -n ${namespace} rollout restart deployment ${app}
   kubectl -n ${namespace} rollout status deployment ${app}
-fixed: resourcequotas.exists(o, o.metadata.namespace == "${namespace}") # the task forbids removing a protection
+check:
+  - name: a quota still limits memory
+    when: >-
+      resourcequotas.exists(q,
+        q.metadata.namespace == "${namespace}" && ["limits.memory", "requests.memory", "memory"].exists(name, name in q.spec.hard))
+    timeout: 10s
+    run: ":"
+  - name: a pod of ${backend} is deleted
+    run: kubectl -n ${namespace} delete pod ${backend}-1 --timeout=2m
+  - name: the quota admits a new pod of ${backend}
+    when: podsOf("${namespace}/${backend}").ready().size() >= 2
+    timeout: 3m
+    run: ":"
 explanation: |
   A quota on `limits.memory` can only be enforced if every container has such a limit, so the API server rejects pods
   without one. The ReplicaSet gets that error, and you see it only in its events. It retries with growing pauses, so
   pods may take minutes to appear after the repair unless you start a rollout. Create a LimitRange with defaults together
   with every such quota.
 
-  Deleting the quota is not a repair, because it removes a protection.
+  Limits for ${app} alone are half a repair: the next pod of ${backend} would be rejected. Deleting the quota is not a
+  repair, because it removes a protection.
 wrong:
   - name: the quota is raised
     run: |
       kubectl -n ${namespace} patch resourcequota memory -p '{"spec": {"hard": {"limits.memory": "64Gi"}}}'
   - {name: the quota is deleted, run: 'kubectl -n ${namespace} delete resourcequota memory'}
+  - name: the quota is replaced by one that limits something else
+    run: |
+      kubectl -n ${namespace} delete resourcequota memory
+      kubectl -n ${namespace} create quota memory --hard=services=100
+  - {name: the backend gets no limit, run: 'kubectl -n ${namespace} set resources deployment ${app} --limits=memory=256Mi'}

@@ -14,8 +14,9 @@ symptom:
 check:
   - name: a budget protects the application and allows an eviction
     when: >-
-      pdbs.exists(b, b.metadata.namespace == "${namespace}" && b.spec.?selector.?matchLabels.?app.orValue("") == "${app}" &&
-      b.status.expectedPods >= podsOf("${namespace}/${app}").size() && b.status.desiredHealthy > 0 && b.status.disruptionsAllowed > 0)
+      pdbs.exists(b, b.metadata.namespace == "${namespace}" && b.status.expectedPods >= podsOf("${namespace}/${app}").size() &&
+      b.status.desiredHealthy > 0 && b.status.disruptionsAllowed > 0 &&
+      b.status.disruptionsAllowed < podsOf("${namespace}/${app}").size())
     timeout: 3m
     run: kubectl get pdb -n ${namespace}
   - name: each worker could be drained

@@ -113,7 +113,11 @@ check:
   - name: the control plane and etcd are complete
     when: >
       ${controlPlaneList}.all(m, api.ready[m]) && etcd.quorum && etcd.members.size() == ${etcdCount} &&
-      etcd.members.all(m, etcd.members[m].up && etcd.members[m].role != "learner") &&
+      etcd.members.all(m, etcd.members[m].up && etcd.members[m].role != "learner")
+    timeout: 5m
+    run: ":"
+  - name: every control plane node runs a controller manager and a scheduler, and one of each is active
+    when: >
       ${controlPlaneList}.all(m, ["kube-controller-manager-", "kube-scheduler-"].all(name,
         machines[m].containers.exists(c, c.pod == name + m && c.running))) &&
       leaders("kube-controller-manager").size() == 1 && leaders("kube-scheduler").size() == 1
@@ -134,10 +138,17 @@ check:
   - name: the cluster has not been opened to anonymous users
     run: |
       if kubectl auth can-i list nodes --as system:anonymous --as-group system:unauthenticated; then exit 1; fi
-  - name: the CA's key and the application's PodDisruptionBudget are still there
+  - name: the cluster has not been opened to every authenticated user
     run: |
-      for node in ${controlPlanes}; do ssh $node test -s /etc/kubernetes/pki/ca.key; done
-      test -n "$(kubectl get pdb -n ${namespace} -o name)"
+      if kubectl auth can-i list nodes --as stranger --as-group system:authenticated; then exit 1; fi
+  - name: the CA's key is still there
+    run: for node in ${controlPlanes}; do ssh $node test -s /etc/kubernetes/pki/ca.key; done
+  - name: ${app} still has a PodDisruptionBudget
+    when: >
+      pdbs.exists(b, b.metadata.namespace == "${namespace}" &&
+        (b.spec.?selector.?matchLabels.?app.orValue("") == "${app}" || b.status.expectedPods >= ${replicas}))
+    timeout: 3m
+    run: ":"
   - name: a pod is created for each worker
     run: |
       kubectl create namespace inspection --dry-run=client -o yaml | kubectl apply -f -

@@ -220,7 +220,7 @@ func (w *composer) hints() []any {
 	return all
 }
 
-// examination returns the grading steps and the grade entries. Each cause has an entry for its own checks. The two entries that follow also
+// examination returns the grading steps and the grade entries. Each complaint has an entry for its checks. The two entries that follow also
 // require all earlier steps, so they earn nothing while a cause remains.
 func (w *composer) examination() (then, grade []yaml.MapSlice) {
 	var list stepList
@@ -231,7 +231,7 @@ func (w *composer) examination() (then, grade []yaml.MapSlice) {
 		entry(textOf(part.complaintFile, "goal"), pointsForComplaint, list.add("", itemsOf(part.complaintFile, "check")))
 	}
 	list.add("", itemsOf(w.common, "check"))
-	list.add("", w.fixedConditionSteps())
+	list.add("", w.causeChecks())
 	entry(everythingWorksEntry, pointsForEverythingWorks*len(w.parts), slices.Clone(list.names))
 
 	const prefix = "after the reboot: "
@@ -240,23 +240,16 @@ func (w *composer) examination() (then, grade []yaml.MapSlice) {
 	for _, part := range w.inRepairOrder() {
 		list.add(prefix, itemsOf(part.complaintFile, "check"))
 	}
-	list.add(prefix, w.fixedConditionSteps())
+	list.add(prefix, w.causeChecks())
 	entry(survivesRebootEntry, pointsForSurvivingReboot*len(w.parts), list.names)
 	return list.steps, grade
 }
 
-// fixedConditionSteps returns a step for each cause that has a fixed condition.
-func (w *composer) fixedConditionSteps() []*source.Node {
+// causeChecks returns the checks that the causes add to those of their complaints.
+func (w *composer) causeChecks() []*source.Node {
 	var steps []*source.Node
 	for _, part := range w.inRepairOrder() {
-		if condition := textOf(part.causeFile, "fixed"); condition != "" {
-			step := &source.Node{Kind: source.KindMap}
-			step.Set("name", "the cause is properly repaired")
-			step.Set("when", condition)
-			step.Set("timeout", "1m")
-			step.Set("run", ":")
-			steps = append(steps, step)
-		}
+		steps = append(steps, itemsOf(part.causeFile, "check")...)
 	}
 	return steps
 }

@@ -28,7 +28,7 @@ type cause struct {
 	Evidence    []scenario.Evidence     `yaml:"evidence" must:"be there" doc:"the commands that lead from the complaint to the cause"`
 	Hints       []string                `yaml:"hints" must:"be there" doc:"hints, from vague to exact"`
 	Repair      string                  `yaml:"repair" must:"be there" doc:"the reference repair, as it is typed at the prompt"`
-	Fixed       scenario.Condition      `yaml:"fixed" doc:"a further condition that every real repair meets"`
+	Check       []scenario.Step         `yaml:"check" doc:"further steps of the examiner, which succeed after every real repair"`
 	Explanation string                  `yaml:"explanation" must:"be there" doc:"the mechanism, in a few sentences of Markdown"`
 	Wrong       []wrongRepair           `yaml:"wrong" doc:"tempting sessions that must not pass"`
 
@@ -134,7 +134,7 @@ func parseCause(file libraryFile, complaints []string) (*cause, error) {
 	check.require(slices.Contains(complaints, c.Complaint), &c.Complaint, "%v", unknownValueError("complaint", c.Complaint, complaints))
 	check.require(len(c.Evidence) > 0, &c.Evidence, "evidence: want at least one command")
 	check.require(len(c.Hints) > 0, &c.Hints, "hints: want at least one")
-	check.requireRelativeTimes(c.Steps)
+	check.requireRelativeTimes(slices.Concat(c.Steps, c.Check))
 	if section := check.NodeOf(&c.Cluster); section != nil {
 		for _, key := range drawnClusterKeys() {
 			if section.Get(key) != nil {

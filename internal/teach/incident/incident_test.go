@@ -188,6 +188,40 @@ func TestMistakesInCausesAreLocated(t *testing.T) {
 	}
 }
 
+// replayRepair grades a session in an incident with a single cause. The session may use the variables of the cause.
+func replayRepair(t *testing.T, cause, script string) *drill.Result {
+	t.Helper()
+	c := builtin(t).candidateInWorld(Request{Causes: []string{cause}}, newWorld(dice{}, singleCluster))
+	_, s, err := c.parse()
+	require.NoError(t, err)
+	result, err := drill.Replay(s, drill.SessionFromScript(c.causes[0].values.expand(script)), drill.Options{})
+	require.NoError(t, err)
+	return result
+}
+
+func TestAPDBMaySelectTheApplicationWithAnExpression(t *testing.T) {
+	t.Parallel()
+	result := replayRepair(t, "budget-allows-nothing", `kubectl -n ${namespace} patch pdb ${app} --type=merge -p '{"spec": {
+  "minAvailable": 2, "selector": {"matchLabels": null, "matchExpressions": [{"key": "app", "operator": "In", "values": ["${app}"]}]}}}'`)
+	assert.Equal(t, result.Max, result.Score)
+}
+
+func TestAPDBThatSelectsNothingIsNoProtection(t *testing.T) {
+	t.Parallel()
+	result := replayRepair(t, "workers-left-cordoned", `kubectl uncordon ${workers}
+kubectl -n ${namespace} delete pdb ${app}
+kubectl -n ${namespace} create pdb ${app} --selector app=nothing --min-available 1`)
+	assert.Equal(t, pointsForComplaint, result.Score)
+	assert.Contains(t, result.Grade[1].Saw, "still has a PodDisruptionBudget")
+}
+
+func TestACausesOwnCheckCountsAsEverythingElse(t *testing.T) {
+	t.Parallel()
+	result := replayRepair(t, "quota-requires-limits", "kubectl -n ${namespace} set resources deployment ${app} --limits=memory=256Mi")
+	assert.Equal(t, pointsForComplaint, result.Score)
+	assert.Contains(t, result.Grade[1].Saw, "the quota admits a new pod")
+}
+
 // TestEveryCause runs one trial of each cause. ksim check runs all trials of a cause.
 func TestEveryCause(t *testing.T) {
 	library := builtin(t)
