@@ -129,27 +129,35 @@ func (m *runIndex) isNotableLeaderChange(e *sim.Event) bool {
 // withCircumstances returns e, unless its usual wording would be misleading in the cluster's state at that time. It then returns a copy
 // that selects another variant in phrases.yaml.
 func (m *runIndex) withCircumstances(e *sim.Event) *sim.Event {
-	if e.Reason == "LeaderElection" && eventWordingVariant(e) == "Expired" && m.waitedForAPI(e) {
-		late := *e
-		late.How = "ExpiredInOutage"
-		late.Setting = ""
-		return &late
+	if e.Reason != "LeaderElection" {
+		return e
 	}
-	return e
+	const longestRetryPeriod = 4400 * time.Millisecond // a candidate tries again after 2 s, plus up to 120% of jitter
+	late := *e
+	late.Setting = ""
+	switch variant := eventWordingVariant(e); {
+	case variant == "Expired" && m.waitedForAPI(e):
+		late.How = "ExpiredInOutage"
+	case variant == "Own" && m.hasNoReadyAPIServer(e.T.Add(-longestRetryPeriod)) && !m.hasNoReadyAPIServer(e.T.Add(longestRetryPeriod)):
+		late.How = "OwnAfterOutage"
+	default:
+		return e
+	}
+	return &late
+}
+
+// hasNoReadyAPIServer reports whether the cluster has API servers, and none of them is ready at time t.
+func (m *runIndex) hasNoReadyAPIServer(t sim.Time) bool {
+	servers := m.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
+	isReady := func(server string) bool { return m.At(APIServerChange, server, t).State == APIServerReady }
+	return len(servers) > 0 && !slices.ContainsFunc(servers, isReady)
 }
 
 // waitedForAPI reports whether the takeover e was held up by an outage of the API rather than by the duration of the Lease: the Lease
 // expired during an outage, and the API has been back for less than that duration.
 func (m *runIndex) waitedForAPI(e *sim.Event) bool {
 	renewal := m.run.EventByID(e.Since)
-	if renewal == nil {
-		return false
-	}
-	servers := m.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
-	isOutage := func(t sim.Time) bool {
-		return !slices.ContainsFunc(servers, func(server string) bool { return m.At(APIServerChange, server, t).State == APIServerReady })
-	}
-	return len(servers) > 0 && isOutage(renewal.T.Add(e.Wait)) && isOutage(e.T.Add(-e.Wait))
+	return renewal != nil && m.hasNoReadyAPIServer(renewal.T.Add(e.Wait)) && m.hasNoReadyAPIServer(e.T.Add(-e.Wait))
 }
 
 // eventCategory defines how related events are grouped into timeline entries and described.

@@ -187,22 +187,37 @@ func (m *runIndex) replacesOtherTaint(e *sim.Event) bool {
 // timeoutStartTime returns when a controller started timing the wait that ended with e: at the event since, or when the
 // controller became leader if that was later.
 func (m *runIndex) timeoutStartTime(e, since *sim.Event) sim.Time {
-	if took := m.At(LeaderChange, e.Component, e.T); !took.Leaderless() && took.Time > m.run.Start {
-		return max(since.T, took.Time)
+	if took := m.leaderSince(e); took > m.run.Start {
+		return max(since.T, took)
 	}
 	return since.T
+}
+
+// leaderSince returns when the component that emitted e became a leader, or the start of the scenario if it has been one all along or
+// is none. The previous leader may have stopped only later.
+func (m *runIndex) leaderSince(e *sim.Event) sim.Time {
+	since := m.run.Start
+	for _, change := range slices.Backward(m.changesByProperty[changeSeriesKey{LeaderChange, e.Component}]) {
+		if change.Time > e.T {
+			continue
+		}
+		if !slices.Contains(change.Leaders, e.Machine) {
+			break
+		}
+		since = change.Time
+	}
+	return since
 }
 
 // leaderChangeDelayNote explains why a node became NotReady long after its grace period: a new controller manager restarts the
 // timer when it takes over. It returns "" if that was not the case.
 func (m *runIndex) leaderChangeDelayNote(e *sim.Event) string {
 	since := m.run.EventByID(e.Since)
-	took := m.At(LeaderChange, e.Component, e.T)
 	if since == nil || m.timeoutStartTime(e, since) == since.T {
 		return ""
 	}
 	return fmt.Sprintf("the controller manager on %s took over at %s and restarted the timer", e.Machine,
-		FormatClock(m.sinceScenarioStart(took.Time)))
+		FormatClock(m.sinceScenarioStart(m.leaderSince(e))))
 }
 
 // describeNodeReady reports that a node is Ready again, and that its former pods do not move back.

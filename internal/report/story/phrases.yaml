@@ -127,6 +127,8 @@ LeaderElection/Own: # after a restart
   next: becomes the active $lock again
   past: is active again after waiting $wait for the old Lease to expire
   said: *leader
+LeaderElection/OwnAfterOutage: # see withCircumstances in describe_control_plane.go
+  past: is active again, now that the API is back
 LeaderElection/Again: {next: continues as $lock, past: stays active, said: *leader}
 LeaderElection/NotRenewed: # it keeps working until it exits
   next: steps down as $lock

@@ -337,3 +337,20 @@ func TestFailuresDoNotEndBeforeTheyBegin(t *testing.T) {
 		assert.Less(t, phase[1], phase[2], phase[0])
 	}
 }
+
+func TestTakeoverIsDatedFromTheNewLeaderWhileTheOldOneIsStillActive(t *testing.T) {
+	timeline := simulatedTimeline(t, "{controlPlanes: 3, workers: 1}", nil,
+		"20s fault pause kube-controller-manager@holder/kube-controller-manager --for 40s", "25s fault crash worker-1")
+	assert.Contains(t, timeline, "its controller manager stops")
+	takeover := regexp.MustCompile(`(\d:\d\d) its controller manager takes over`).FindStringSubmatch(timeline)
+	require.NotNil(t, takeover, timeline)
+	assert.Contains(t, timeline, "took over at "+takeover[1]+" and restarted the timer")
+}
+
+func TestRestartedLeaderThatWaitedForTheAPIDoesNotBlameTheLease(t *testing.T) {
+	timeline := simulatedTimeline(t, "{topology: single, workers: 1}", nil,
+		"20s fault kill kube-controller-manager@cp-1", "28s ssh cp-1 mv /etc/kubernetes/manifests/kube-apiserver.yaml /root",
+		"90s ssh cp-1 mv /root/kube-apiserver.yaml /etc/kubernetes/manifests")
+	assert.Contains(t, timeline, "its controller manager is active again, now that the API is back")
+	assert.Contains(t, timeline, "its scheduler is active again after waiting 15 s", "it restarted only after the API was back")
+}
