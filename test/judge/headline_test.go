@@ -141,6 +141,7 @@ var faultEffectStatementRules = []statementRule{
 			m.setCondition(func(s *clusterState) bool {
 				return !s.acceptsWrites() || slices.ContainsFunc(s.etcd.Members, func(e truth.EtcdMember) bool { return e.Alarm != "" })
 			})
+			m.endTime = m.endOfWriteOutage
 			return cmp.Or(errorIf(!m.condition(m.currentState()), "etcd and an API server work"),
 				errorIf(words[0] != "" && !m.currentState().etcd.Quorum, "there is no majority"))
 		}},
@@ -261,20 +262,40 @@ func (m *sentenceCheck) setPodShortageCondition() {
 		}
 		return slices.ContainsFunc(short(s), func(name string) bool { return slices.Contains(now, name) })
 	})
-	m.endTime = func() (at time.Duration, ends bool) {
-		const moment = 10 * time.Second // a recovery shorter than this goes unnoticed
-		for again := m.shownAt; ; {
-			at, ends = m.firstTimeConditionHolds(again, func(s *clusterState) bool { return !m.condition(s) })
-			if !ends {
-				return 0, false
-			}
-			if next, back := m.firstTimeConditionHolds(at, m.condition); !back || next > at+moment {
-				return at, true
-			} else {
-				again = next
-			}
+	m.endTime = m.lastingEndOfCondition
+}
+
+// lastingEndOfCondition returns when the recorded condition stops holding for more than a moment.
+func (m *sentenceCheck) lastingEndOfCondition() (at time.Duration, ends bool) {
+	const moment = 10 * time.Second // a recovery shorter than this goes unnoticed
+	for again := m.shownAt; ; {
+		at, ends = m.firstTimeConditionHolds(again, func(s *clusterState) bool { return !m.condition(s) })
+		if !ends {
+			return 0, false
 		}
+		next, back := m.firstTimeConditionHolds(at, m.condition)
+		if !back || next > at+moment {
+			return at, true
+		}
+		again = next
 	}
+}
+
+// endOfWriteOutage returns when the control plane works again or, if a probe's writes still fail then, when the first one succeeds.
+func (m *sentenceCheck) endOfWriteOutage() (at time.Duration, ends bool) {
+	at, ends = m.lastingEndOfCondition()
+	for _, t := range m.traffic {
+		next := slices.IndexFunc(t.Requests, func(r runner.Request) bool { return r.SentAt > at })
+		if !ends || t.APIRequestKind != "write" || next < 1 || !t.Requests[next-1].Failed() {
+			continue
+		}
+		success := slices.IndexFunc(t.Requests[next:], func(r runner.Request) bool { return !r.Failed() })
+		if success < 0 {
+			return 0, false
+		}
+		at = t.Requests[next+success].SentAt
+	}
+	return at, ends
 }
 
 // checkExactMachineSet checks that a predicate holds for the named machines and no others. names is empty if the sentence gave

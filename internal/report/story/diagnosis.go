@@ -141,23 +141,17 @@ func (d *diagnosis) checkControlPlane() {
 			about = "etcdmember/" + m.Name
 		}
 	}
-	writable := func(at sim.Time) bool {
-		etcd := d.futureStates.run.History.Etcd(at)
-		return etcd.Quorum && etcd.Leader != "" && slices.ContainsFunc(servers, func(server string) bool {
-			return d.futureStates.At(APIServerChange, server, at).State == APIServerReady
-		})
-	}
 	switch {
 	case all > 0 && !etcd.Quorum:
 		why := fmt.Sprintf("etcd has %d of %d members but needs %d", up, all, needed)
 		if up >= needed {
 			why = "the etcd members cannot reach each other"
 		}
-		d.add(Problem{What: "API writes fail", Why: why, EndsAt: d.firstTimeWhen(writable), Causes: causes, Object: about})
+		d.add(Problem{What: "API writes fail", Why: why, EndsAt: d.writesResumeAt(servers), Causes: causes, Object: about})
 	case all > 0 && etcd.Leader == "":
 		d.add(Problem{What: "API writes fail while etcd elects a leader", Causes: causes, Object: about})
 	case len(down) > 0 && len(down) == len(servers):
-		d.add(Problem{What: "no API server is ready, so writes fail", EndsAt: d.firstTimeWhen(writable),
+		d.add(Problem{What: "no API server is ready, so writes fail", EndsAt: d.writesResumeAt(servers),
 			Causes: d.blameAPIServers(down)})
 	case up < all:
 		spare, noun := "cannot lose another", "member"
@@ -171,6 +165,46 @@ func (d *diagnosis) checkControlPlane() {
 		d.add(Problem{Severity: SeverityClusterImpact, What: "the API server on " + JoinNames(down) + " is not ready; the others are still serving",
 			Causes: d.blameAPIServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
 	}
+}
+
+// writesResumeAt returns when the API accepts writes again, or NeverTime. If a probe sends writes, their outcome decides, as it does in
+// the timeline: a load balancer takes a few seconds to notice that an API server is ready.
+func (d *diagnosis) writesResumeAt(servers []string) time.Duration {
+	ready := d.controlPlaneRecoversAt(servers)
+	end := ready
+	for probe := range elementPointers(d.futureStates.run.Traffic) {
+		if probe.APIRequestKind != "write" {
+			continue
+		}
+		for outage := range elementPointers(probe.Outages) {
+			for _, phase := range OutagePhases(probe, outage) {
+				if phase.State != AllRequestsFail || phase.From > ready || phase.To <= ready {
+					continue
+				}
+				if phase.Ongoing {
+					return NeverTime
+				}
+				end = max(end, phase.To)
+			}
+		}
+	}
+	return end
+}
+
+// controlPlaneRecoversAt returns when etcd has a leader and one of the API servers is ready for more than a moment, or NeverTime.
+func (d *diagnosis) controlPlaneRecoversAt(servers []string) time.Duration {
+	const moment = 10 * time.Second // A heuristic: with slow disks, readiness comes and goes every few seconds while all writes fail.
+	future := d.futureStates.run
+	works := func(at sim.Time) bool {
+		etcd := future.History.Etcd(at)
+		return etcd.Quorum && etcd.Leader != "" && slices.ContainsFunc(servers, func(server string) bool {
+			return d.futureStates.At(APIServerChange, server, at).State == APIServerReady
+		})
+	}
+	return d.firstTimeWhen(func(at sim.Time) bool {
+		failsAgain := func(c StateChange) bool { return c.Time > at && c.Time.Sub(at) < moment && !works(c.Time) }
+		return d.sinceScenarioStart(at)+moment <= future.Duration && works(at) && !slices.ContainsFunc(future.Changes, failsAgain)
+	})
 }
 
 // checkRequests reports the probes whose requests are failing.

@@ -1,0 +1,67 @@
+package cockpit
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/live/session"
+	"ksim/internal/report/story"
+	"ksim/internal/scenario"
+)
+
+const (
+	oneControlPlane    = "cluster: {topology: single, workers: 3}\n"
+	threeControlPlanes = "cluster: {topology: stacked, controlPlanes: 3, workers: 3}\n"
+	writeProbe         = "traffic: [{name: writes, api: write, every: 1s}]\n"
+	userProbe          = "traffic: [{name: users, service: web, every: 500ms}]\n"
+	webApplication     = `manifests:
+  - "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 3, selector: {matchLabels: {app: web}},
+    template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, image: nginx, ports: [{containerPort: 80}]}]}}}}"
+  - "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}"
+`
+)
+
+// simulateSteps runs a scenario for three minutes. fields holds its cluster and further fields, and each step has the form
+// "10s fault crash worker-1".
+func simulateSteps(t *testing.T, fields string, steps ...string) *story.RunRecord {
+	t.Helper()
+	text := "ksim: 1\nname: test\nduration: 4m\n" + fields + "steps:\n"
+	for _, step := range steps {
+		at, command, _ := strings.Cut(step, " ")
+		text += fmt.Sprintf("  - {at: %s, run: %q}\n", at, command)
+	}
+	parsed, err := scenario.Parse(scenario.Source{Name: "test.yaml", Data: []byte(text)})
+	require.NoError(t, err)
+	s, err := session.New(parsed, session.Options{Seed: 1})
+	require.NoError(t, err)
+	t.Cleanup(s.Close)
+	s.Advance(3*time.Minute, func() bool { return false })
+	return s.Report()
+}
+
+// headlineAt returns the longest form of the status line.
+func headlineAt(run *story.RunRecord, at time.Duration) string {
+	return newFrame(run, at, nil).headlineVariants[0]
+}
+
+// changeTime returns the time of the last change of the given kind to a machine or node.
+func changeTime(run *story.RunRecord, kind story.ChangeKind, name string) time.Duration {
+	return run.IndexStates().At(kind, name, run.Start.Add(run.Duration)).Time.Sub(run.Start)
+}
+
+func TestAnAPIOutageEndsWhenWritesSucceed(t *testing.T) {
+	t.Run("the load balancer notices late", func(t *testing.T) {
+		run := simulateSteps(t, threeControlPlanes+writeProbe, "10s fault crash cp-2 cp-3", "1m fault start cp-2")
+		end := story.FormatClock(run.Traffic[0].Outages[0].End())
+		assert.Contains(t, headlineAt(run, 40*time.Second), "API writes fail until "+end)
+	})
+	t.Run("readiness comes and goes", func(t *testing.T) {
+		run := simulateSteps(t, threeControlPlanes, "10s fault slow-disk role/etcd 3s")
+		assert.Contains(t, headlineAt(run, 40*time.Second), "so writes fail.")
+	})
+}
