@@ -210,7 +210,9 @@ var faultEffectStatementRules = []statementRule{
 			return errorIf(m.currentState().hasLeader(component), component+" works on "+strings.Join(m.currentState().leaders[component], ", "))
 		}},
 	{nameListPattern + isOrArePattern + `NotReady`, func(m *sentenceCheck, words []string) string {
-		m.setCondition(func(s *clusterState) bool { return s.nodeReadyStatus(expandNameList(words[0])[0]) != "True" })
+		m.setCondition(func(s *clusterState) bool {
+			return slices.ContainsFunc(expandNameList(words[0]), func(name string) bool { return s.nodeReadyStatus(name) != "True" })
+		})
 		return m.checkExactMachineSet(words[0], "NotReady", func(s *clusterState, name string) bool {
 			m := s.machines[name] // for a machine with a fault, the UI names the fault instead
 			return s.node(name) != nil && s.nodeReadyStatus(name) != "True" && m.Up && len(m.Faults) == 0

@@ -430,7 +430,10 @@ func (d *diagnosis) checkNodes() {
 			What:     JoinNames(lost) + InflectForCount(len(lost), " {is|are} NotReady"),
 			Causes:   causesIfAllKnown(causes),
 			Object:   "node/" + lost[0],
-			EndsAt:   d.firstTimeWhen(func(at sim.Time) bool { return d.futureStates.At(NodeChange, lost[0], at).State == NodeReady }),
+		}
+		for _, node := range lost {
+			ready := func(at sim.Time) bool { return d.futureStates.At(NodeChange, node, at).State == NodeReady }
+			t.EndsAt = max(t.EndsAt, d.firstTimeWhen(ready))
 		}
 		if origin, known := d.rootCauseEvent(d.notReadyEvent(lost[0])); known {
 			t.Trigger = describeRootCauseEvent(&origin)

@@ -65,3 +65,8 @@ func TestAnAPIOutageEndsWhenWritesSucceed(t *testing.T) {
 		assert.Contains(t, headlineAt(run, 40*time.Second), "so writes fail.")
 	})
 }
+
+func TestNodesAreNotReadyUntilTheLastOneIsReady(t *testing.T) {
+	run := simulateSteps(t, threeControlPlanes, "10s fault crash lb-1", "75s fault crash worker-3", "80s fault start lb-1")
+	assert.Contains(t, headlineAt(run, 70*time.Second), "worker-1..3 are NotReady.", "worker-3 never returns")
+}
