@@ -129,6 +129,11 @@ var machineFaultStatementRules = []statementRule{
 			return !isPoweredOff(s, name) && s.hasFault(name, "cut off from") && !s.hasFault(name, "cut off from every")
 		})
 	}},
+	{nameListPattern + isOrArePattern + `cut off from ([\w.-]*\d(?:(?:, | and )[\w.-]*\d)*)`, func(m *sentenceCheck, words []string) string {
+		return m.checkExactMachineSet(words[0]+", "+words[1], "cut off", func(s *clusterState, name string) bool {
+			return !isPoweredOff(s, name) && s.hasFault(name, "cut off from") && !s.hasFault(name, "cut off from every")
+		})
+	}},
 	{nameListPattern + `(?: is| are)? ((?:cut off from|receives nothing from|sends nothing to) ` +
 		`(?:every machine|` + nameListPattern[1:len(nameListPattern)-1] + `))(?P<rest>(?:(?:, and |: | until |\. ).*|\.)?)$`,
 		func(m *sentenceCheck, words []string) string { return m.checkFault(words[0], words[1]) }},

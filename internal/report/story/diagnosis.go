@@ -502,10 +502,40 @@ func (d *diagnosis) checkMachines() {
 	for _, t := range d.faults {
 		t.EndsAt = d.faultEndsAt(t)
 		t.What, t.ShortDescription = describeFault(t.Fault, t.FaultyMachines)
+		if smaller, larger, found := d.sidesOfPartition(t); found {
+			verb := InflectForCount(len(smaller), " {is|are} cut off from ")
+			t.What = JoinNames(smaller) + verb + JoinNames(larger)
+			t.ShortDescription = NamesOrCount(smaller) + verb + NamesOrCount(larger)
+		}
 		if t.Fault.Kind == hardware.FaultPoweredOff && len(t.FaultyMachines) == 1 {
 			t.What = t.FaultyMachines[0] + " has been off since " + FormatClock(d.sinceScenarioStart(d.At(PowerChange, t.FaultyMachines[0], neverHappenedTime).Time))
 		}
 	}
+}
+
+// sidesOfPartition returns the two groups of machines that a partition separates. found is false for other faults, and for overlapping
+// partitions, which have no two sides.
+func (d *diagnosis) sidesOfPartition(t *Problem) (smaller, larger []string, found bool) {
+	if t.Fault.Kind != hardware.FaultPartitioned {
+		return nil, nil, false
+	}
+	peersOf := func(machine string) []string {
+		for _, fault := range d.currentFaults(machine) {
+			if fault.Kind == hardware.FaultPartitioned {
+				return filter(t.FaultyMachines, func(peer string) bool { return slices.Contains(fault.Peers, peer) })
+			}
+		}
+		return nil
+	}
+	larger = peersOf(t.FaultyMachines[0])
+	smaller = filter(t.FaultyMachines, func(machine string) bool { return !slices.Contains(larger, machine) })
+	if len(smaller) > len(larger) {
+		smaller, larger = larger, smaller
+	}
+	isCutFrom := func(side, other []string) bool {
+		return !slices.ContainsFunc(side, func(machine string) bool { return !slices.Equal(peersOf(machine), other) })
+	}
+	return smaller, larger, len(smaller) > 0 && isCutFrom(smaller, larger) && isCutFrom(larger, smaller)
 }
 
 // addFault adds a machine to the Problem for a fault, creating the Problem if necessary.

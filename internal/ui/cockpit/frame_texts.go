@@ -109,7 +109,7 @@ func narrowFaultHeadline(t *story.Problem) string {
 	if t.Fault.Kind != hardware.FaultPartitioned {
 		return ""
 	}
-	return story.NamesOrCount(t.FaultyMachines) + story.InflectForCount(len(t.FaultyMachines), " {is|are} cut off.")
+	return "The network is partitioned."
 }
 
 // toSentence capitalizes text, unless it starts with a name, and appends a period.

@@ -70,3 +70,9 @@ func TestNodesAreNotReadyUntilTheLastOneIsReady(t *testing.T) {
 	run := simulateSteps(t, threeControlPlanes, "10s fault crash lb-1", "75s fault crash worker-3", "80s fault start lb-1")
 	assert.Contains(t, headlineAt(run, 70*time.Second), "worker-1..3 are NotReady.", "worker-3 never returns")
 }
+
+func TestAPartitionIsDescribedByItsSides(t *testing.T) {
+	run := simulateSteps(t, threeControlPlanes, "10s fault partition cp-1,cp-2 cp-3", "30s fault partition cp-1 cp-2")
+	assert.Contains(t, headlineAt(run, 20*time.Second), "cp-3 is cut off from cp-1 and cp-2: ")
+	assert.Contains(t, headlineAt(run, 40*time.Second), "cp-1..3 are cut off from other machines: ")
+}
