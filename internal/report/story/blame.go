@@ -110,6 +110,13 @@ func (d *diagnosis) faultInjectedBy(e *sim.Event) *Problem {
 	})
 }
 
+// faultHasEnded reports whether an event injected a lasting kind of fault that no machine has any longer.
+func (d *diagnosis) faultHasEnded(e *sim.Event) bool {
+	injects := func(kind faultDescription) bool { return slices.Contains(kind.eventReasons, e.Reason) }
+	return slices.ContainsFunc(faultDescriptions[:], injects) &&
+		!slices.ContainsFunc(d.faults, func(t *Problem) bool { return injects(faultDescriptions[t.Fault.Kind]) })
+}
+
 // rootCauseEvent returns the injected fault or user command that is the root cause of an event. known is false if there is
 // none, or if the diagnosis must not reveal causes.
 func (d *diagnosis) rootCauseEvent(id sim.EventID) (origin sim.Event, known bool) {

@@ -437,6 +437,9 @@ func (d *diagnosis) checkNodes() {
 		}
 		if origin, known := d.rootCauseEvent(d.notReadyEvent(lost[0])); known {
 			t.Trigger = describeRootCauseEvent(&origin)
+			if d.faultHasEnded(&origin) { // The event's message is in the present tense.
+				t.Trigger = "an earlier fault (at " + FormatClock(d.sinceScenarioStart(origin.T)) + ")"
+			}
 		}
 		d.add(t)
 	}
@@ -496,7 +499,7 @@ func (d *diagnosis) checkMachines() {
 	}
 	for m := range elementPointers(d.run.After.Etcd.Members) {
 		if m.Machine != "" && !m.Up && d.blameEtcdMember(m) == nil {
-			d.addFault(hardware.Fault{Kind: hardware.FaultEtcdFailing, Message: d.startupError(m.Name)}, m.Machine)
+			d.addFault(hardware.Fault{Kind: hardware.FaultEtcdFailing, Message: d.startupError(m)}, m.Machine)
 		}
 	}
 	for _, t := range d.faults {
@@ -578,13 +581,17 @@ func (d *diagnosis) faultPersistsAt(fault hardware.Fault, machine string, at sim
 	return !d.futureStates.isPoweredOn(machine, at) || faults.Includes(fault)
 }
 
-// startupError returns why an etcd member does not start, or "" if it has not logged a reason recently.
-func (d *diagnosis) startupError(member string) string {
+// startupError returns why an etcd member does not start, or "" if it has not logged a reason recently. A reason from the time when the disk
+// was full no longer counts once there is space: the member may only be waiting for its next restart.
+func (d *diagnosis) startupError(member *truth.EtcdMember) string {
 	e := d.lastRecentEventMatching(d.now, func(e *sim.Event) bool {
-		return e.Reason == "MemberFailed" && e.Object == "etcdmember/"+member
+		return e.Reason == "MemberFailed" && e.Object == "etcdmember/"+member.Name
 	})
+	hasEnded := func(f hardware.Fault) bool {
+		return f.Kind == hardware.FaultDiskFull && !d.currentFaults(member.Machine).Includes(f)
+	}
 	switch {
-	case e == nil:
+	case e == nil || slices.ContainsFunc(d.At(FaultChange, member.Machine, e.T).Faults, hasEnded):
 		return ""
 	case e.Name != "":
 		return e.Name + " is missing"

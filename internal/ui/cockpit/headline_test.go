@@ -76,3 +76,15 @@ func TestAPartitionIsDescribedByItsSides(t *testing.T) {
 	assert.Contains(t, headlineAt(run, 20*time.Second), "cp-3 is cut off from cp-1 and cp-2: ")
 	assert.Contains(t, headlineAt(run, 40*time.Second), "cp-1..3 are cut off from other machines: ")
 }
+
+func TestHealedFaultsAreNotReportedAsPresent(t *testing.T) {
+	t.Run("partition", func(t *testing.T) {
+		run := simulateSteps(t, threeControlPlanes, "10s fault partition cp-1 cp-2,cp-3", "2m fault heal")
+		justBeforeReady := changeTime(run, story.NodeChange, "cp-1") - 100*time.Millisecond
+		assert.Contains(t, headlineAt(run, justBeforeReady), "after an earlier fault (at 0:10).")
+	})
+	t.Run("full disk", func(t *testing.T) {
+		run := simulateSteps(t, threeControlPlanes, "10s fault full-disk cp-1 cp-2", "2m fault heal")
+		assert.Contains(t, headlineAt(run, 121*time.Second), "etcd on cp-1 and cp-2 does not run: ")
+	})
+}
