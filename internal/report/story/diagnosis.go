@@ -213,7 +213,7 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 	for i := range d.run.Traffic {
 		probe := &d.run.Traffic[i]
 		status := d.run.RequestsAt(probe, at)
-		if status.Outage == nil || status.Phase.State == RequestsSucceed {
+		if status.Outage == nil || status.Now == RequestsSucceed || status.Now == NoRequestsSent {
 			continue
 		}
 		if probe.Service == "" && !apiAvailable { // checkControlPlane reports an unavailable API.
@@ -279,7 +279,8 @@ func (d *diagnosis) checkApplications() {
 	works := 0
 	until := d.workloadsRecoverAt()
 	runs := func(p *PodLifecycle) bool {
-		return p.TerminatedAt == 0 && p.ReadyAt != neverHappenedTime && p.WaitReason == "" && d.ContainersRunning(p.Name, p.Node, d.now) && !d.Evicted(p.Name)
+		return p.TerminatedAt == 0 && p.ReadyAt != neverHappenedTime && p.WaitReason == "" && !d.Evicted(p.Name) &&
+			d.ContainersRunning(p.Name, p.Node, d.now) && !d.currentFaults(p.Node).Has(hardware.FaultMachinePaused)
 	}
 	for _, p := range d.run.Pods {
 		switch {

@@ -88,3 +88,10 @@ func TestHealedFaultsAreNotReportedAsPresent(t *testing.T) {
 		assert.Contains(t, headlineAt(run, 121*time.Second), "etcd on cp-1 and cp-2 does not run: ")
 	})
 }
+
+func TestAPausedMachineSendsNoRequestsAndRunsNoPods(t *testing.T) {
+	run := simulateSteps(t, oneControlPlane+webApplication+userProbe, "10s fault pause worker-1 --for 100s")
+	require.Equal(t, "worker-1", run.Traffic[0].From)
+	assert.NotContains(t, headlineAt(run, 12*time.Second), "are failing")
+	assert.Contains(t, headlineAt(run, 90*time.Second), "worker-1 is paused until 1:50: 1 pod down")
+}
