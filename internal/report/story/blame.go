@@ -223,6 +223,13 @@ func (d *diagnosis) blameFailedRequests(outage *runner.Outage) []*Problem {
 	return causes
 }
 
+// failedLongBefore reports whether all requests were already failing when a command ran. The command is then not their cause, even if it
+// was the last to change the Service's endpoints.
+func (d *diagnosis) failedLongBefore(phase *OutagePhase, command *sim.Event) bool {
+	const inFlight = 10 * time.Second // A heuristic: a command can break requests that were sent this much earlier.
+	return phase.State == AllRequestsFail && phase.From+inFlight < d.sinceScenarioStart(command.T)
+}
+
 // notReadyEvent returns the event that marked a node NotReady, or 0 if the node is Ready.
 func (d *diagnosis) notReadyEvent(node string) sim.EventID {
 	current := d.At(NodeChange, node, neverHappenedTime)

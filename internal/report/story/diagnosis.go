@@ -231,7 +231,7 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 		switch act, known := d.rootCauseEvent(s.CauseAt(at)); {
 		case d.scaledToZero(probe.Service):
 			t.Why = "the Service has no pods"
-		case known && act.IsUserAction():
+		case known && act.IsUserAction() && !d.failedLongBefore(status.Phase, &act):
 			t.Trigger = describeRootCauseEvent(&act)
 		default:
 			t.Causes = d.blameFailedRequests(s)

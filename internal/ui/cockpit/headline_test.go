@@ -95,3 +95,9 @@ func TestAPausedMachineSendsNoRequestsAndRunsNoPods(t *testing.T) {
 	assert.NotContains(t, headlineAt(run, 12*time.Second), "are failing")
 	assert.Contains(t, headlineAt(run, 90*time.Second), "worker-1 is paused until 1:50: 1 pod down")
 }
+
+func TestACommandIsNotBlamedForAnOutageThatPrecedesIt(t *testing.T) {
+	run := simulateSteps(t, oneControlPlane+webApplication+userProbe, "10s kubectl scale deploy web --replicas=0",
+		"30s kubectl set image deploy/web c=nginx:nope", "1m kubectl scale deploy web --replicas=2")
+	assert.Regexp(t, `^All requests from users are failing: .*\(no endpoints\)\.$`, headlineAt(run, 90*time.Second))
+}
