@@ -334,7 +334,9 @@ func (s *clusterState) hasSlowEtcd() bool {
 func (s *clusterState) hasLeader(component string) bool {
 	return slices.ContainsFunc(s.leaders[component], func(name string) bool {
 		return s.machines[name].Up && !s.hasFault(name, "paused machine") && !s.hasFault(name, "paused "+component) &&
-			!s.hasFault(name, "cut off from every")
+			(!s.hasFault(name, "cut off from every") || slices.ContainsFunc(s.etcd.Members, func(e truth.EtcdMember) bool {
+				return e.Machine == name && e.Connected
+			}))
 	})
 }
 

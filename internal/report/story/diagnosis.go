@@ -391,7 +391,9 @@ func (d *diagnosis) checkLeader(component, consequence string) {
 	leaders := d.At(LeaderChange, component, neverHappenedTime).Leaders
 	works := func(machine string) bool {
 		faults := d.currentFaults(machine)
-		return !faults.Has(hardware.FaultPoweredOff, hardware.FaultIsolated) && !faults.PausesProcess(component)
+		// An isolated machine that holds etcd's quorum by itself needs no network to stay the leader.
+		hasQuorum := slices.ContainsFunc(d.run.After.Etcd.Members, func(m truth.EtcdMember) bool { return m.Machine == machine && m.Connected })
+		return !faults.Has(hardware.FaultPoweredOff) && !faults.PausesProcess(component) && (hasQuorum || !faults.Has(hardware.FaultIsolated))
 	}
 	if slices.ContainsFunc(leaders, works) {
 		return

@@ -101,3 +101,11 @@ func TestACommandIsNotBlamedForAnOutageThatPrecedesIt(t *testing.T) {
 		"30s kubectl set image deploy/web c=nginx:nope", "1m kubectl scale deploy web --replicas=2")
 	assert.Regexp(t, `^All requests from users are failing: .*\(no endpoints\)\.$`, headlineAt(run, 90*time.Second))
 }
+
+func TestTheControllersOfAnIsolatedSingleControlPlaneStayActive(t *testing.T) {
+	run := simulateSteps(t, oneControlPlane, "10s fault isolate cp-1")
+	require.NotEmpty(t, run.IndexStates().NamesInState(story.NodeChange, story.NodeUnknown), "the controller manager marks the workers")
+	for _, effect := range newFrame(run, 90*time.Second, nil).faultEffects {
+		assert.NotContains(t, effect.Why, "is active")
+	}
+}
