@@ -173,6 +173,25 @@ func (d *diagnosis) blameEtcdMember(m *truth.EtcdMember) *Problem {
 	return cmp.Or(d.faultBehindSymptom(s), d.findFault(m.Machine, faultKindPredicate(hardware.FaultEtcdFailing)))
 }
 
+// blameSlowElection returns the faults of the connected etcd members that are severe enough to hold up a leader election.
+func (d *diagnosis) blameSlowElection() []*Problem {
+	// A heuristic: TCP hides a smaller loss, and a vote has time to cross a link or reach a disk that delays it by less than half of the
+	// election timeout.
+	const severeLossPercent = 20
+	connected := filter(d.run.After.Etcd.Members, func(m truth.EtcdMember) bool { return m.Connected })
+	var causes []*Problem
+	for _, m := range connected {
+		for _, f := range d.currentFaults(m.Machine) {
+			severe := f.LossPercent >= severeLossPercent || f.Delay > 0 && f.Delay >= m.ElectionTimeout/2
+			isPeer := func(peer truth.EtcdMember) bool { return slices.Contains(f.Peers, peer.Machine) }
+			if severe && (f.Kind == hardware.FaultSlowDisk || slices.ContainsFunc(connected, isPeer)) {
+				causes = append(causes, d.problemForFaults(m.Machine, []hardware.Fault{f}))
+			}
+		}
+	}
+	return causes
+}
+
 // blameAPIServers returns the faults that keep the API servers on the given machines from being ready.
 func (d *diagnosis) blameAPIServers(machines []string) []*Problem {
 	var causes []*Problem

@@ -149,6 +149,7 @@ func (d *diagnosis) checkControlPlane() {
 		}
 		d.add(Problem{What: "API writes fail", Why: why, EndsAt: d.writesResumeAt(servers), Causes: causes, Object: about})
 	case all > 0 && etcd.Leader == "":
+		causes = append(causes, d.blameSlowElection()...)
 		d.add(Problem{What: "API writes fail while etcd elects a leader", Causes: causes, Object: about})
 	case len(down) > 0 && len(down) == len(servers):
 		d.add(Problem{What: "no API server is ready, so writes fail", EndsAt: d.writesResumeAt(servers),

@@ -109,3 +109,16 @@ func TestTheControllersOfAnIsolatedSingleControlPlaneStayActive(t *testing.T) {
 		assert.NotContains(t, effect.Why, "is active")
 	}
 }
+
+func TestAnElectionIsBlamedOnWhatHoldsItUp(t *testing.T) {
+	run := simulateSteps(t, threeControlPlanes, "10s fault drop-link cp-1 cp-2 60%", "10s fault slow-disk cp-1 5ms", "10s fault crash cp-3")
+	elections := 0
+	for at := 15 * time.Second; at < time.Minute; at += 5 * time.Second {
+		if headline := headlineAt(run, at); strings.Contains(headline, "elects a leader") {
+			elections++
+			assert.Contains(t, headline, "cp-1 has a lossy link to cp-2")
+			assert.NotContains(t, headline, "fsync")
+		}
+	}
+	assert.Positive(t, elections)
+}
