@@ -181,7 +181,7 @@ func (o *forecaster) addEvents() {
 		if e.Reason == "SteppedDown" && !o.At(LeaderChange, "etcd", e.T.Add(-time.Second)).IsSoleLeader(objectBaseName(e.Object)) {
 			continue // The member was replaced as leader long before it noticed.
 		}
-		if f := o.add(at, rank, e.Object, name, phrase); len(f.names) == 1 && e.Setting != "" {
+		if f := o.add(at, rank, e.Object, name, phrase); len(f.names) == 1 && o.withCircumstances(e).Setting != "" {
 			f.Setting, f.Value = e.Setting, e.Wait
 		}
 	}

@@ -122,3 +122,18 @@ func TestAnElectionIsBlamedOnWhatHoldsItUp(t *testing.T) {
 	}
 	assert.Positive(t, elections)
 }
+
+func TestATakeoverThatWaitsForTheAPIIsNotForecastWithTheLeaseDuration(t *testing.T) {
+	run := simulateSteps(t, threeControlPlanes, "10s fault pause etcd@cp-1 --for 60s", "10s fault pause etcd@cp-2 --for 100s")
+	var timeline, forecast strings.Builder
+	for _, entry := range story.BuildTimeline(run) {
+		fmt.Fprintln(&timeline, entry.Lines)
+	}
+	for _, entry := range story.Forecast(run, 30*time.Second) {
+		fmt.Fprintln(&forecast, entry.What, entry.Setting)
+	}
+	require.Contains(t, timeline.String(), "whose Lease expired while no API server was ready")
+	require.NotContains(t, timeline.String(), "leaseDurationSeconds")
+	assert.Contains(t, forecast.String(), "takes over as")
+	assert.NotContains(t, forecast.String(), "leaseDurationSeconds")
+}
