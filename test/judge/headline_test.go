@@ -22,6 +22,8 @@ const (
 	namePattern      = `([\w.-]*\w)`
 	nameListPattern  = `([\w.-]*\w(?:(?:, | and )[\w.-]*\w)*?)`
 	isOrArePattern   = ` (?:is|are) `
+
+	numberedNamesPattern = `([\w.-]*\d(?:(?:, | and )[\w.-]*\d)*)` // a whole list of names such as cp-1
 )
 
 // headlineStatementRules match the parts of the headline: machine faults, their effects and duration, their causes, and the
@@ -129,7 +131,7 @@ var machineFaultStatementRules = []statementRule{
 			return !isPoweredOff(s, name) && s.hasFault(name, "cut off from") && !s.hasFault(name, "cut off from every")
 		})
 	}},
-	{nameListPattern + isOrArePattern + `cut off from ([\w.-]*\d(?:(?:, | and )[\w.-]*\d)*)`, func(m *sentenceCheck, words []string) string {
+	{nameListPattern + isOrArePattern + `cut off from ` + numberedNamesPattern, func(m *sentenceCheck, words []string) string {
 		return m.checkExactMachineSet(words[0]+", "+words[1], "cut off", func(s *clusterState, name string) bool {
 			return !isPoweredOff(s, name) && s.hasFault(name, "cut off from") && !s.hasFault(name, "cut off from every")
 		})

@@ -393,8 +393,11 @@ func (d *diagnosis) checkLeader(component, consequence string) {
 	works := func(machine string) bool {
 		faults := d.currentFaults(machine)
 		// An isolated machine that holds etcd's quorum by itself needs no network to stay the leader.
-		hasQuorum := slices.ContainsFunc(d.run.After.Etcd.Members, func(m truth.EtcdMember) bool { return m.Machine == machine && m.Connected })
-		return !faults.Has(hardware.FaultPoweredOff) && !faults.PausesProcess(component) && (hasQuorum || !faults.Has(hardware.FaultIsolated))
+		inQuorum := func(m truth.EtcdMember) bool { return m.Machine == machine && m.Connected }
+		if faults.Has(hardware.FaultIsolated) && !slices.ContainsFunc(d.run.After.Etcd.Members, inQuorum) {
+			return false
+		}
+		return !faults.Has(hardware.FaultPoweredOff) && !faults.PausesProcess(component)
 	}
 	if slices.ContainsFunc(leaders, works) {
 		return
@@ -585,8 +588,8 @@ func (d *diagnosis) faultPersistsAt(fault hardware.Fault, machine string, at sim
 	return !d.futureStates.isPoweredOn(machine, at) || faults.Includes(fault)
 }
 
-// startupError returns why an etcd member does not start, or "" if it has not logged a reason recently. A reason from the time when the disk
-// was full no longer counts once there is space: the member may only be waiting for its next restart.
+// startupError returns why an etcd member does not start, or "" if it has not logged a reason recently. A reason from the time when the
+// disk was full no longer counts once there is space: the member may only be waiting for its next restart.
 func (d *diagnosis) startupError(member *truth.EtcdMember) string {
 	e := d.lastRecentEventMatching(d.now, func(e *sim.Event) bool {
 		return e.Reason == "MemberFailed" && e.Object == "etcdmember/"+member.Name
