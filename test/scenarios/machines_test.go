@@ -95,8 +95,8 @@ func TestMistakesInMachinesAndLinksAreExplained(t *testing.T) {
 }
 
 func TestSuggestedSettingFitsTheChosenTopology(t *testing.T) {
-	assert.Equal(t, "fail=lb-1", parseScenarioWithOverrides(t, "lose", "topology=stacked-5").SuggestedOverride(nil))
-	assert.NotEqual(t, "fail=lb-1", parseScenarioWithOverrides(t, "lose", "topology=all-in-one-3").SuggestedOverride(nil))
+	assert.Equal(t, "fail=lb-1", parseScenarioWithOverrides(t, "lose", "topology=stacked-5").SuggestedOverride(nil, true))
+	assert.NotEqual(t, "fail=lb-1", parseScenarioWithOverrides(t, "lose", "topology=all-in-one-3").SuggestedOverride(nil, true))
 }
 
 // The cluster has every combination of the roles control-plane, etcd and worker.

@@ -253,6 +253,8 @@ func TestMirrorPodIsNotStoppedWhenItsNodeReturns(t *testing.T) {
 // The pods of a lost node outlast their tolerationSeconds if another controller manager takes over.
 func TestEvictionSaysThatANewLeaderRestartedTheTimer(t *testing.T) {
 	run := nodeFailureRun()
+	run.Changes = append(run.Changes, StateChange{Time: run.Start.Add(110500 * time.Millisecond), Kind: LeaderChange,
+		Name: "kube-controller-manager"})
 	run.Changes = append(run.Changes, StateChange{Time: run.Start.Add(111 * time.Second), Kind: LeaderChange,
 		Name: "kube-controller-manager", Leaders: []string{"cp-1"}})
 	assert.Subset(t, timelineText(run), []string{

@@ -21,7 +21,8 @@ func TestNodeWaitsCoverGracePeriodAndToleration(t *testing.T) {
 	const second = "worker-1 1:50-6:50 300\u00a0s tolerationSeconds"
 	run := nodeFailureRun()
 	assert.Equal(t, []string{"worker-1 0:59-1:50 51\u00a0s node-monitor-grace-period", second}, formatNodeTimeouts(run))
-	run.Changes = append(run.Changes, StateChange{Time: run.Start.Add(80 * time.Second), Kind: LeaderChange,
-		Name: "kube-controller-manager", Leaders: []string{"cp-2"}})
+	run.Changes = append(run.Changes,
+		StateChange{Time: run.Start.Add(65 * time.Second), Kind: LeaderChange, Name: "kube-controller-manager"},
+		StateChange{Time: run.Start.Add(80 * time.Second), Kind: LeaderChange, Name: "kube-controller-manager", Leaders: []string{"cp-1"}})
 	assert.Equal(t, []string{"worker-1 1:20-1:50 30\u00a0s node-monitor-grace-period", second}, formatNodeTimeouts(run))
 }
