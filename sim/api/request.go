@@ -147,6 +147,9 @@ func (r *Request) IsLongRunning() bool {
 // HTTPPath implements hardware.HTTPGet.
 func (r *Request) HTTPPath() string { return r.Path }
 
+// TLSClient implements hardware.HTTPSGet.
+func (r *Request) TLSClient() *hardware.TLSClient { return r.TLS }
+
 // Response is the result of a successful Request. Failures are returned as errors, usually apimachinery's
 // *errors.StatusError.
 type Response struct {

@@ -42,6 +42,7 @@ type HealthServer struct {
 	// CheckReadiness, if not nil, is an additional check for /readyz.
 	CheckReadiness func() error
 
+	process         *hardware.Process
 	check           func() error
 	serving         bool
 	pendingRequests []*hardware.Call
@@ -51,7 +52,7 @@ type HealthServer struct {
 // because the real components listen before they have loaded their serving configuration. If check returns an error, the
 // endpoints return 500 instead of 200. The process exits with status 1 if it cannot listen.
 func ListenHealth(p *hardware.Process, host string, port int, check func() error) *HealthServer {
-	h := &HealthServer{check: check}
+	h := &HealthServer{process: p, check: check}
 	h.Listen(p, host, port)
 	return h
 }
@@ -90,6 +91,9 @@ func (h *HealthServer) respond(call *hardware.Call) {
 		return
 	}
 	path, _, _ := strings.Cut(request.Path, "?")
+	if strings.HasPrefix(path, "/metrics") || path == "/configz" || strings.HasPrefix(path, "/debug/") {
+		h.process.ReportUnmodeled(h.process.Name+" does not serve "+path, "the real one serves it to authorized clients")
+	}
 	response := &api.Response{Status: 200, Body: "ok"}
 	if path != "/healthz" && (h.OnlyHealthz || path != "/livez" && path != "/readyz") {
 		response = &api.Response{Status: 404, Body: "404 page not found"}

@@ -37,6 +37,13 @@ func (o *inFlightStreams[T]) take(id uint32) *T {
 // kind of server.
 type HTTPGet interface{ HTTPPath() string }
 
+// HTTPSGet is an HTTPGet that can use TLS.
+type HTTPSGet interface {
+	HTTPGet
+	// TLSClient returns the client's side of the handshake, or nil for a request without TLS.
+	TLSClient() *TLSClient
+}
+
 // HTTPResponse is implemented by responses to an HTTPGet, which have an HTTP status and a body.
 type HTTPResponse interface {
 	HTTPStatus() (status int, body string)
@@ -108,6 +115,34 @@ func (s *Server) Accept(conn *Conn) {
 	conn.setReceiver(sc)
 	if s.draining {
 		conn.send(frame{kind: frameGoAway})
+	}
+}
+
+// ShareConn serves a connection on a port that has a second protocol. The first thing that the client sends decides. If it is an HTTP
+// request, ShareConn calls onHTTP and then Accept. Otherwise, onMessage gets all messages, as with Conn.OnMessage.
+func (s *Server) ShareConn(conn *Conn, onHTTP func(), onMessage func(any)) {
+	conn.setReceiver(&protocolDetector{server: s, conn: conn, onHTTP: onHTTP, onMessage: onMessage})
+}
+
+// protocolDetector receives the first frame of a connection, and replaces itself with the receiver for that frame's protocol.
+type protocolDetector struct {
+	server    *Server
+	conn      *Conn
+	onHTTP    func()
+	onMessage func(any)
+}
+
+func (d *protocolDetector) receive(f frame) {
+	switch {
+	case d.conn.receiver != frameReceiver(d): // a further frame that was buffered together with the first one
+	case f.kind == frameRequest:
+		d.onHTTP()
+		d.server.Accept(d.conn)
+	default:
+		d.conn.OnMessage(d.onMessage)
+	}
+	if d.conn.receiver != nil {
+		d.conn.receiver.receive(f)
 	}
 }
 

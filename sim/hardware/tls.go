@@ -58,6 +58,9 @@ type TLSServer struct {
 	ClientCAs         Certificates
 }
 
+// ErrNotTLS is the error of a handshake with a peer that does not use TLS.
+var ErrNotTLS = errors.New("tls: first record does not look like a TLS handshake")
+
 // HandshakeError is a failed handshake. Its text is the error that the client sees.
 type HandshakeError struct {
 	Client, Server error // the error on each side

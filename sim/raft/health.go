@@ -11,18 +11,88 @@ import (
 	"ksim/sim/hardware"
 )
 
-// Models etcd's HTTP health endpoints (server/etcdserver/api/etcdhttp/health.go, v3.6): /health, /livez, /readyz,
-// /version.
+// Models etcd's HTTP endpoints (server/etcdserver/api/etcdhttp, v3.6): /health, /livez and /readyz on the ports for clients and for
+// metrics, and /version on the ports for clients and peers. Leaves out: /metrics, /debug, /members and the JSON APIs, which give a
+// notice.
 
-// serveHTTP serves a --listen-metrics-urls port. Requests are hardware.HTTPGet values and responses are
-// *HealthResponse.
-func (s *Server) serveHTTP(call *hardware.Call) {
-	r, ok := call.Request.(hardware.HTTPGet)
-	if !ok {
-		call.Reply(&HealthResponse{404, "404 page not found\n"})
+// serveMetricsPort serves a request on a --listen-metrics-urls port. On all ports, requests are hardware.HTTPGet values and
+// responses are *HealthResponse.
+func (s *Server) serveMetricsPort(call *hardware.Call) {
+	switch path := requestedPath(call); path {
+	case "/version":
+		call.Reply(notFoundResponse())
+	case "/metrics":
+		s.replyNotModeled(call, path)
+	default:
+		s.health(path, func(h *HealthResponse) { call.Reply(h) })
+	}
+}
+
+// serveClientPort serves an HTTP request on the client port. Like a gRPC request, it waits until the member serves clients.
+func (s *Server) serveClientPort(call *hardware.Call) {
+	if !s.rpcServer.memberPublished {
+		s.rpcServer.waitingHTTPCalls = append(s.rpcServer.waitingHTTPCalls, call)
 		return
 	}
-	s.health(r.HTTPPath(), func(h *HealthResponse) { call.Reply(h) })
+	if !s.acceptHTTPClient(call, "client", &s.config.clientTLS, s.config.ListenClientURLs) {
+		return
+	}
+	path := requestedPath(call)
+	if path == "/metrics" || strings.HasPrefix(path, "/debug/") || strings.HasPrefix(path, "/v2") || strings.HasPrefix(path, "/v3") {
+		s.replyNotModeled(call, path)
+		return
+	}
+	s.health(path, func(h *HealthResponse) { call.Reply(h) })
+}
+
+// servePeerPort serves an HTTP request on the peer port that does not come from another member.
+func (s *Server) servePeerPort(call *hardware.Call) {
+	if !s.acceptHTTPClient(call, "peer", &s.config.peerTLS, s.config.ListenPeerURLs) {
+		return
+	}
+	switch path := requestedPath(call); path {
+	case "/version":
+		s.health(path, func(h *HealthResponse) { call.Reply(h) })
+	case "/members":
+		s.replyNotModeled(call, path)
+	default:
+		call.Reply(notFoundResponse())
+	}
+}
+
+// acceptHTTPClient does the TLS handshake of an HTTP request on the "client" or "peer" port, and reports whether it succeeded. If not,
+// the call fails with a *hardware.HandshakeError, or with hardware.ErrClosed if the client does not use TLS.
+func (s *Server) acceptHTTPClient(call *hardware.Call, port string, files *TLSFiles, urls []string) bool {
+	hello := &clientHello{}
+	if request, ok := call.Request.(hardware.HTTPSGet); ok {
+		hello.tls = request.TLSClient()
+	}
+	failure := s.handshake(files, urls, hello)
+	if failure == nil {
+		return true
+	}
+	s.logRejected(port, call.RemoteAddress(), hello, failure.Server)
+	if hello.tls == nil {
+		call.Fail(hardware.ErrClosed)
+	} else {
+		call.Fail(failure)
+	}
+	return false
+}
+
+// requestedPath returns the path and query of an HTTP request, or "" if it is not a GET.
+func requestedPath(call *hardware.Call) string {
+	if request, ok := call.Request.(hardware.HTTPGet); ok {
+		return request.HTTPPath()
+	}
+	return ""
+}
+
+func notFoundResponse() *HealthResponse { return &HealthResponse{404, "404 page not found\n"} }
+
+func (s *Server) replyNotModeled(call *hardware.Call, path string) {
+	s.process.ReportUnmodeled("etcd does not serve "+path+" over HTTP", "the real one may answer with data")
+	call.Reply(notFoundResponse())
 }
 
 func (s *Server) health(path string, done func(*HealthResponse)) {
@@ -48,7 +118,7 @@ func (s *Server) health(path string, done func(*HealthResponse)) {
 	case checks != nil:
 		(&healthEvaluation{server: s, path: at, query: values, checks: checks, done: done}).runRemainingChecks()
 	default:
-		done(&HealthResponse{404, "404 page not found\n"})
+		done(notFoundResponse())
 	}
 }
 

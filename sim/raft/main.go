@@ -392,7 +392,7 @@ func (s *Server) listen() error {
 		return err
 	}
 	metrics := func(host string, port int) error {
-		m, err := s.process.ServeOn(host, port, s.serveHTTP)
+		m, err := s.process.ServeOn(host, port, s.serveMetricsPort)
 		s.rpcServer.metrics = append(s.rpcServer.metrics, m)
 		return err
 	}

@@ -305,7 +305,7 @@ func (p *peerTransport) onRejected(x *peer, r *peerRejection) {
 
 // accept serves a connection on the peer port.
 func (p *peerTransport) accept(c *hardware.Conn) {
-	c.OnMessage(func(msg any) {
+	hardware.NewServer(p.server.servePeerPort).ShareConn(c, func() {}, func(msg any) {
 		if hello, ok := msg.(*peerHello); ok {
 			if !p.server.acceptPeer(c, hello.clientHello) {
 				return

@@ -23,6 +23,8 @@ type clientRPCServer struct {
 	onDrained       func() // while draining, called when the last call has finished
 	settings        *settingsFrame
 
+	waitingHTTPCalls []*hardware.Call // HTTP requests that arrived before the member had published its attributes
+
 	callPool         sim.FreeList[serverCall]
 	watchMessagePool sim.FreeList[watchMessage]
 }
@@ -104,8 +106,8 @@ var (
 func (v *clientRPCServer) accept(c *hardware.Conn) {
 	cc := &clientConn{rpcServer: v, conn: c}
 	v.conns = append(v.conns, cc)
-	c.OnMessage(cc.receive)
 	c.OnClose(func(error) { cc.end() })
+	hardware.NewServer(v.server.serveClientPort).ShareConn(c, cc.end, cc.receive)
 	if v.memberPublished {
 		c.Send(v.settings)
 	}
@@ -118,6 +120,12 @@ func (v *clientRPCServer) open() {
 	for _, cc := range v.conns {
 		cc.conn.Send(v.settings)
 	}
+	for _, call := range v.waitingHTTPCalls {
+		if !call.Done() {
+			s.serveClientPort(call)
+		}
+	}
+	v.waitingHTTPCalls = nil
 }
 
 // drain works like gRPC's GracefulStop. It refuses new connections and requests, and calls onDrained once all requests have

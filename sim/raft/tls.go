@@ -132,12 +132,9 @@ func (c *Credentials) hello(p *hardware.Process, url string) *clientHello {
 	return hello
 }
 
-// Errors of clients and servers that disagree about the protocol.
-var (
-	errNotTLS  = errors.New("tls: first record does not look like a TLS handshake")
-	errNotGRPC = errors.New("error reading server preface: http2: failed reading the frame payload: http2: " +
-		"frame too large, note that the frame header looked like an HTTP/1.1 header")
-)
+// errNotGRPC is the error of a gRPC client whose server speaks only HTTP/1.1.
+var errNotGRPC = errors.New("error reading server preface: http2: failed reading the frame payload: http2: " +
+	"frame too large, note that the frame header looked like an HTTP/1.1 header")
 
 // handshake returns the failure of a handshake on a port with the given files and URLs, or nil if it succeeds.
 func (s *Server) handshake(files *TLSFiles, urls []string, hello *clientHello) *hardware.HandshakeError {
@@ -145,9 +142,9 @@ func (s *Server) handshake(files *TLSFiles, urls []string, hello *clientHello) *
 	case hello.tls == nil && slices.ContainsFunc(urls, func(url string) bool { return !isHTTPS(url) }):
 		return nil
 	case hello.tls == nil:
-		return &hardware.HandshakeError{Client: errors.New("connection reset by peer"), Server: errNotTLS}
+		return &hardware.HandshakeError{Client: errors.New("connection reset by peer"), Server: hardware.ErrNotTLS}
 	case !slices.ContainsFunc(urls, isHTTPS):
-		return &hardware.HandshakeError{Client: errNotTLS, ByClient: true}
+		return &hardware.HandshakeError{Client: hardware.ErrNotTLS, ByClient: true}
 	}
 	server := hardware.TLSServer{ClientCAs: files.CA.Loaded(),
 		RequireClientCert: files.KeyPair.IsSet() && (files.clientCertAuth || files.CA.Path != "")}

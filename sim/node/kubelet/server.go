@@ -71,7 +71,7 @@ func (kl *Kubelet) serve() {
 // serveHealth opens the health endpoint that kubeadm checks: the default --healthz-port, on localhost only.
 func (kl *Kubelet) serveHealth() {
 	const healthPort = 10248
-	_, _ = kl.process.Serve(healthPort, func(call *hardware.Call) { // as in serve, an error is not fatal
+	_, _ = kl.process.ServeOn("127.0.0.1", healthPort, func(call *hardware.Call) { // as in serve, an error is not fatal
 		answer := &api.Response{Status: statusOK, Body: "ok"}
 		if r, ok := call.Request.(hardware.HTTPGet); !ok || !strings.HasPrefix(r.HTTPPath(), "/healthz") {
 			answer = &api.Response{Status: statusNotFound, Body: "404 page not found\n"}

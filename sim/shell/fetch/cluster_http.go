@@ -19,6 +19,7 @@ import (
 	"ksim/sim/api"
 	"ksim/sim/hardware"
 	"ksim/sim/node/containerd"
+	"ksim/sim/raft"
 	"ksim/sim/shell/admin"
 	"ksim/sim/shell/kubectl"
 )
@@ -63,6 +64,11 @@ type httpResponse struct {
 type certificateProblem string
 
 func (p certificateProblem) Error() string { return string(p) }
+
+// tlsAlert is why a server rejects the client's certificate, in OpenSSL's words.
+type tlsAlert string
+
+func (a tlsAlert) Error() string { return string(a) }
 
 // errUnknownCA is returned when the client does not trust the CA that signed the server's certificate.
 var errUnknownCA = certificateProblem("SSL certificate problem: unable to get local issuer certificate")
@@ -111,7 +117,7 @@ func isTLSPort(port int) bool {
 }
 
 // do sends the request from a process on the machine and waits for the response. It fails with a network error from
-// package hardware, sim.ErrTimeout, errUnknownCA, errNotTLS, or an error for a missing certificate file.
+// package hardware, sim.ErrTimeout, a certificateProblem, a tlsAlert, errNotTLS, or an error for a missing certificate file.
 func (a *httpRequest) do() (r httpResponse, err error) {
 	request, write, err := a.apiRequest()
 	if err != nil {
@@ -128,14 +134,22 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 		transport.Close()
 		return 0
 	})
+	ReportUnmodeledPort(a.Env.Machine, strconv.Itoa(a.port()), err)
 	if _, isAPIServer := answer.(*api.Response); err == nil && isAPIServer && a.rejection != nil {
 		err = a.rejection
 	}
 	var refused *apierrors.StatusError
 	var rejected *hardware.HandshakeError
 	tls := isTLSPort(a.port())
+	if _, isEtcd := answer.(*raft.HealthResponse); isEtcd && tls { // etcd has checked the scheme against its own URLs
+		tls = a.url.Scheme == "https"
+	}
 	switch {
-	case errors.As(err, &rejected):
+	case errors.Is(err, hardware.ErrNotTLS):
+		return r, errNotTLS
+	case errors.As(err, &rejected) && !rejected.ByClient:
+		return r, a.alertFor(rejected.Server)
+	case rejected != nil:
 		return r, a.certificateError(err)
 	case err != nil && !errors.As(err, &refused):
 		return r, err
@@ -179,6 +193,20 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 		return r, hardware.ErrClosed
 	}
 	return r, nil
+}
+
+// ReportUnmodeledPort gives a notice if a TCP connection from machine m was refused on a port that only real machines have open. err is
+// the result of connecting, and may be nil.
+func ReportUnmodeledPort(m *hardware.Machine, port string, err error) {
+	if !errors.Is(err, hardware.ErrRefused) {
+		return
+	}
+	switch port {
+	case "22":
+		m.ReportUnmodeled("nothing listens on port 22, although ssh works", "on a real machine, sshd accepts the connection")
+	case "10249":
+		m.ReportUnmodeled("nothing listens on port 10249", "a real kube-proxy serves its metrics and /proxyMode there, on localhost")
+	}
 }
 
 // apiRequest converts the request to an api.Request, which the other simulated servers also accept. It also returns a function that
@@ -251,6 +279,19 @@ func (a *httpRequest) certificateError(err error) error {
 		return certificateProblem("SSL certificate problem: unsuitable certificate purpose")
 	}
 	return certificateProblem("SSL: no alternative certificate subject name matches target host name '" + a.url.Hostname() + "'")
+}
+
+// alertFor returns the alert that a client receives from a server which has rejected it with err.
+func (a *httpRequest) alertFor(err error) tlsAlert {
+	switch {
+	case a.cert == "":
+		return "error:0A00045C:SSL routines::tlsv13 alert certificate required"
+	case errors.Is(err, hardware.ErrUnknownAuthority):
+		return "error:0A000418:SSL routines::tlsv1 alert unknown ca"
+	case errors.Is(err, hardware.ErrCertificateExpired):
+		return "error:0A000415:SSL routines::sslv3 alert certificate expired"
+	}
+	return "error:0A000412:SSL routines::sslv3 alert bad certificate"
 }
 
 // header returns the status line and headers of the response, as curl -i prints them.

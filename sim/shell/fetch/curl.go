@@ -219,6 +219,8 @@ func (x *curlRun) reportRequestError(err error, host string, port int, took time
 		x.reportError(60, "%v\nMore details here: https://curl.se/docs/sslcerts.html\n\ncurl failed to "+
 			"verify the legitimacy of the server and therefore could not\nestablish a secure connection to it. To learn more "+
 			"about this situation and\nhow to fix it, please visit the web page mentioned above.", err)
+	case errors.As(err, new(tlsAlert)):
+		x.reportError(56, "OpenSSL SSL_read: OpenSSL/3.0.13: %v, errno 0", err)
 	case errors.Is(err, hardware.ErrReset):
 		x.reportError(56, "Recv failure: Connection reset by peer")
 	case errors.Is(err, hardware.ErrClosed), errors.Is(err, hardware.ErrConnectionLost), errors.Is(err, sim.ErrTimeout):

@@ -131,6 +131,8 @@ func (w *wgetRequest) run() int {
 			w.logf("Connecting to %s... connected.", where)
 			return w.Failf(5, "ERROR: cannot verify %s's certificate, issued by ‘CN=kubernetes’:\n  Unable to locally verify "+
 				"the issuer's authority.\nTo connect to %[1]s insecurely, use `--no-check-certificate'.", w.url.Hostname())
+		case errors.As(err, new(tlsAlert)):
+			return w.Failf(4, "OpenSSL: %v", err)
 		case errors.Is(err, errNotTLS):
 			return w.Failf(4, "OpenSSL: error:0A00010B:SSL routines::wrong version number\nUnable to establish SSL connection.")
 		case errors.Is(err, hardware.ErrDialTimeout), errors.Is(err, sim.ErrTimeout):

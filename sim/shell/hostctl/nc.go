@@ -49,8 +49,8 @@ func runNetcat(c *programCall) int {
 			return c.Failf(1, "nc: port number too large: %s", port)
 		}
 		err := try(c, address+":"+port, time.Duration(*seconds)*time.Second)
-		if port == "22" && !*udp && errors.Is(err, hardware.ErrRefused) {
-			c.Env.Machine.ReportUnmodeled("nothing listens on port 22, although ssh works", "on a real machine, sshd accepts the connection")
+		if !*udp {
+			fetch.ReportUnmodeledPort(c.Env.Machine, port, err)
 		}
 		switch {
 		case !*verbose:
