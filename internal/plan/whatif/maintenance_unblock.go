@@ -5,11 +5,11 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
 	"ksim/sim/api"
-	"ksim/sim/api/provisioner"
 	"ksim/sim/cluster/truth"
 )
 
@@ -66,8 +66,22 @@ func isSingleNodeClaim(state truth.ActualClusterState, claim *corev1.PersistentV
 	if slices.Contains(modes, corev1.ReadWriteMany) || slices.Contains(modes, corev1.ReadOnlyMany) {
 		return false
 	}
-	// Nothing enforces ReadWriteOnce for a volume that is mounted without being attached.
 	return !slices.ContainsFunc(listObjects[*corev1.PersistentVolume](state, api.PersistentVolumes), func(v *corev1.PersistentVolume) bool {
-		return v.Name == claim.Spec.VolumeName && (v.Spec.NFS != nil || v.Spec.CSI != nil && provisioner.SkipsAttach(v.Spec.CSI.Driver))
+		return v.Name == claim.Spec.VolumeName && isNetworkFileSystem(state, v)
 	})
+}
+
+// isNetworkFileSystem reports whether nodes mount a volume over the network without attaching it. Nothing enforces ReadWriteOnce for
+// such a volume.
+func isNetworkFileSystem(state truth.ActualClusterState, volume *corev1.PersistentVolume) bool {
+	if volume.Spec.HostPath != nil || volume.Spec.Local != nil {
+		return false
+	}
+	for _, driver := range listObjects[*storagev1.CSIDriver](state, api.CSIDrivers) {
+		// Drivers for local disks do not attach their volumes either, but they give them a node affinity.
+		if driver.Name == api.CSIDriverName(volume) && volume.Spec.NodeAffinity == nil {
+			return !api.VolumeNeedsAttach(volume, driver)
+		}
+	}
+	return !api.VolumeNeedsAttach(volume, nil)
 }
