@@ -8,6 +8,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"ksim/internal/plan/whatif"
 	"ksim/internal/report/layout"
@@ -300,7 +301,10 @@ func (c *checker) recreateNote() []string {
 	var names []string
 	for _, m := range c.manifests.all {
 		d, isDeployment := m.Object.(*appsv1.Deployment)
-		if isDeployment && d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType && m.replacesPods() && c.workloadBefore(m.name) != nil {
+		if !isDeployment || d.Spec.Paused || ptr.Deref(d.Spec.Replicas, 1) == 0 {
+			continue
+		}
+		if d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType && m.replacesPods() && c.workloadBefore(m.name) != nil {
 			names = append(names, whatif.WorkloadLabel(m.name))
 		}
 	}
