@@ -19,8 +19,10 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/cluster/kubeadm/phases"
+	"ksim/sim/cluster/truth"
 	"ksim/sim/controlplane"
 	"ksim/sim/hardware"
+	"ksim/sim/shell/admin"
 	"ksim/sim/userland/program"
 )
 
@@ -262,7 +264,7 @@ func (r *invocation) fetchSignedClusterInfo() (kubeconfig []byte, err error) {
 }
 
 // authenticateWithToken returns an error if the discovery token has been deleted or has expired. Such a token still has a signature
-// while no controller manager runs. Expiry is judged by the true time, since the joining machine's clock is irrelevant.
+// while no controller manager runs.
 func (r *invocation) authenticateWithToken() error {
 	id, _, _ := strings.Cut(r.discoveryToken(), ".")
 	errUnauthorized := errors.New("Unauthorized")
@@ -274,12 +276,21 @@ func (r *invocation) authenticateWithToken() error {
 		return err
 	}
 	token := object.(*corev1.Secret)
-	now := r.Env.Machine.Datacenter().Kernel().WallClockTime(r.proc.Now())
-	if expiry, err := time.Parse(time.RFC3339, string(token.Data["expiration"])); err == nil && now.After(expiry) {
+	if expiry, err := time.Parse(time.RFC3339, string(token.Data["expiration"])); err == nil && r.hasPassedOnAllAPIServers(expiry) {
 		return errUnauthorized
 	}
 	r.noteIfTokenLacksPermissions(token)
 	return nil
+}
+
+// hasPassedOnAllAPIServers reports whether a time has passed on the clock of every running control plane machine. Each API server
+// judges a token by its own clock, and kubeadm tries again until one accepts it.
+func (r *invocation) hasPassedOnAllAPIServers(t time.Time) bool {
+	cluster := admin.ClusterOf(r.Env)
+	return !slices.ContainsFunc(cluster.World().APIReady(), func(server truth.APIServerReadiness) bool {
+		machine := cluster.Machine(server.Machine)
+		return machine != nil && machine.Up() && !machine.Clock().Now().After(t)
+	})
 }
 
 // noteIfTokenLacksPermissions gives a notice if kubeadm's default role bindings would not let a node join with a token.
