@@ -82,6 +82,14 @@ func causesIfAllKnown(causes []*Problem) []*Problem {
 	return causes
 }
 
+// withSameFaults adds to causes the same faults on the given machines. It is for evidence that names only some of the machines to blame.
+func (d *diagnosis) withSameFaults(causes []*Problem, machines []string) []*Problem {
+	return filter(d.faults, func(t *Problem) bool {
+		isSame := func(cause *Problem) bool { return cause != nil && cause.Fault.Equal(t.Fault) }
+		return slices.Contains(causes, t) || slices.Contains(machines, t.FaultyMachines[0]) && slices.ContainsFunc(causes, isSame)
+	})
+}
+
 // findFault returns the first diagnosed fault on a machine that matches, or nil.
 func (d *diagnosis) findFault(machine string, matches func(hardware.Fault) bool) *Problem {
 	for _, t := range d.faults {
@@ -198,7 +206,13 @@ func (d *diagnosis) blameAPIServers(machines []string) []*Problem {
 	for _, machine := range machines {
 		causes = append(causes, d.blameAPIServer(machine))
 	}
-	return causesIfAllKnown(causes)
+	causes = causesIfAllKnown(causes)
+	var members []string
+	for _, m := range d.run.After.Etcd.Members {
+		members = append(members, m.Machine)
+	}
+	slowDisks := filter(causes, func(t *Problem) bool { return t.Fault.Kind == hardware.FaultSlowDisk })
+	return append(causes, d.withSameFaults(slowDisks, members)...)
 }
 
 func (d *diagnosis) blameAPIServer(machine string) *Problem {
@@ -230,7 +244,7 @@ func (d *diagnosis) blameAPIServer(machine string) *Problem {
 }
 
 // blameFailedRequests returns the faults behind the most recent failed requests of an outage.
-func (d *diagnosis) blameFailedRequests(outage *runner.Outage) []*Problem {
+func (d *diagnosis) blameFailedRequests(probe *runner.TrafficResult, outage *runner.Outage) []*Problem {
 	// A heuristic: in this time, each of a few backends gets some of the requests.
 	const window = 10 * time.Second
 	var causes []*Problem
@@ -239,7 +253,17 @@ func (d *diagnosis) blameFailedRequests(outage *runner.Outage) []*Problem {
 			causes = append(causes, d.faultInjectedBy(&origin))
 		}
 	}
-	return causes
+	// The sampled requests may have missed some of the machines that could have answered them.
+	if probe.Service == "" {
+		return d.withSameFaults(causes, d.NamesInState(APIServerChange, APIServerNotReady))
+	}
+	var hosts []string
+	for _, p := range d.run.Pods {
+		if p.Exists() && !isSystemPod(p) {
+			hosts = append(hosts, p.Node)
+		}
+	}
+	return d.withSameFaults(causes, hosts)
 }
 
 // failedLongBefore reports whether all requests were already failing when a command ran. The command is then not their cause, even if it

@@ -21,7 +21,7 @@ type Problem struct {
 	Severity       Severity
 	Fault          hardware.Fault // has kind NoFault if the problem is an effect
 	FaultyMachines []string       // the machines that have the fault
-	Causes         []*Problem     // the faults that are known to lead to the effect
+	Causes         []*Problem     // the faults that are known to lead to the effect, machine by machine; see GroupFaults
 	EndsAt         time.Duration  // when the problem ends by itself; NeverTime if it does not; 0 to show no end time
 	Object         string         // the object to pass to ksim why
 
@@ -29,14 +29,21 @@ type Problem struct {
 	ShortDescription string // short form of What; empty if What has no details to omit
 	Why              string // reason, such as "etcd has 1 of 3 members but needs 2"; empty if unknown
 	Trigger          string // the command or event that led to the effect; shown instead of Why
+
+	position int  // of a fault in the order of the machines
+	endsVary bool // some of FaultyMachines recover before EndsAt
 }
 
 // Text describes the problem and, if known, when it ends.
 func (t *Problem) Text() string {
-	if t.EndsAt > 0 && t.EndsAt != NeverTime {
-		return cmp.Or(t.ShortDescription, t.What) + " until " + FormatClock(t.EndsAt.Round(100*time.Millisecond))
+	if t.EndsAt <= 0 || t.EndsAt == NeverTime {
+		return t.What
 	}
-	return t.What
+	until := "until " + FormatClock(t.EndsAt.Round(100*time.Millisecond))
+	if t.endsVary {
+		until = "(the last " + until + ")"
+	}
+	return cmp.Or(t.ShortDescription, t.What) + " " + until
 }
 
 // TextWithReason returns Text followed by the reason, if one is known.
@@ -65,7 +72,7 @@ type diagnosis struct {
 	now             sim.Time
 	futureStates    *StateIndex // states of the same run, simulated beyond now
 	findCauses      bool        // whether effects are traced back to faults and commands
-	faults          []*Problem
+	faults          []*Problem  // one for each fault of each machine, except that all partitioned machines share one
 	observedEffects []*Problem
 }
 
@@ -93,7 +100,31 @@ func Diagnose(run, future *RunRecord, findCauses bool) (effects, faults []*Probl
 	}
 	d.checkDrains()
 	slices.SortStableFunc(d.observedEffects, func(a, b *Problem) int { return cmp.Compare(a.Severity, b.Severity) })
-	return d.observedEffects, d.faults
+	return d.observedEffects, GroupFaults(d.faults)
+}
+
+// GroupFaults merges the causes of effects into one Problem for all machines that have the same fault.
+func GroupFaults(faults []*Problem) (groups []*Problem) {
+	byPosition := func(a, b *Problem) int { return cmp.Compare(a.position, b.position) }
+	for _, t := range slices.Compact(slices.SortedFunc(slices.Values(faults), byPosition)) {
+		i := slices.IndexFunc(groups, func(group *Problem) bool { return group.Fault.Equal(t.Fault) })
+		if i < 0 {
+			group := *t
+			group.FaultyMachines = slices.Clone(t.FaultyMachines)
+			groups = append(groups, &group)
+			continue
+		}
+		group := groups[i]
+		group.FaultyMachines = append(group.FaultyMachines, t.FaultyMachines...)
+		group.endsVary = group.endsVary || FormatClock(group.EndsAt) != FormatClock(t.EndsAt)
+		group.EndsAt = max(group.EndsAt, t.EndsAt)
+	}
+	for _, group := range groups {
+		if len(group.FaultyMachines) > 1 && group.Fault.Kind != hardware.FaultPartitioned {
+			group.What, group.ShortDescription = describeFault(group.Fault, group.FaultyMachines)
+		}
+	}
+	return groups
 }
 
 // add records an effect. Its causes are put in the order of d.faults, without duplicates and nil entries.
@@ -235,7 +266,7 @@ func (d *diagnosis) checkRequests(apiAvailable bool) {
 		case known && act.IsUserAction() && !d.failedLongBefore(status.Phase, &act):
 			t.Trigger = describeRootCauseEvent(&act)
 		default:
-			t.Causes = d.blameFailedRequests(s)
+			t.Causes = d.blameFailedRequests(probe, s)
 		}
 		d.add(t)
 	}
@@ -404,10 +435,11 @@ func (d *diagnosis) checkLeader(component, consequence string) {
 	}
 	// Each instance uses the API server on its own machine, so expired certificates only explain a missing leader if
 	// all API servers have one.
-	readyServers := len(d.NamesInState(APIServerChange, APIServerReady))
-	causes := filter(d.faults, func(t *Problem) bool {
-		return t.Fault.Kind == hardware.FaultCertificateExpired && len(t.FaultyMachines) >= readyServers
-	})
+	var causes []*Problem
+	for _, machine := range d.NamesInState(APIServerChange, APIServerReady) {
+		causes = append(causes, d.findFault(machine, faultKindPredicate(hardware.FaultCertificateExpired)))
+	}
+	causes = causesIfAllKnown(causes)
 	for _, machine := range leaders {
 		causes = append(causes, d.faultBehindSymptom(symptom{machine: machine, program: component}))
 	}
@@ -494,7 +526,7 @@ func normalizeFaultForGrouping(fault hardware.Fault) hardware.Fault {
 	return fault
 }
 
-// checkMachines reports machine faults, with one Problem for all machines that have the same fault.
+// checkMachines reports machine faults.
 func (d *diagnosis) checkMachines() {
 	for _, m := range d.run.Before.Machines {
 		if m.Name == spec.AdminMachineName {
@@ -548,12 +580,14 @@ func (d *diagnosis) sidesOfPartition(t *Problem) (smaller, larger []string, foun
 	return smaller, larger, len(smaller) > 0 && isCutFrom(smaller, larger) && isCutFrom(larger, smaller)
 }
 
-// addFault adds a machine to the Problem for a fault, creating the Problem if necessary.
+// addFault records a fault of a machine. A partition is one fault of the machines on all its sides.
 func (d *diagnosis) addFault(fault hardware.Fault, machine string) {
-	i := slices.IndexFunc(d.faults, func(t *Problem) bool { return t.Fault.Equal(fault) })
+	i := slices.IndexFunc(d.faults, func(t *Problem) bool {
+		return t.Fault.Equal(fault) && (fault.Kind == hardware.FaultPartitioned || t.FaultyMachines[0] == machine)
+	})
 	if i < 0 {
 		i = len(d.faults)
-		d.faults = append(d.faults, &Problem{Severity: SeverityClusterImpact, Fault: fault, Object: "machine/" + machine})
+		d.faults = append(d.faults, &Problem{Severity: SeverityClusterImpact, Fault: fault, Object: "machine/" + machine, position: i})
 	}
 	if t := d.faults[i]; !slices.Contains(t.FaultyMachines, machine) {
 		t.FaultyMachines = append(t.FaultyMachines, machine)
@@ -568,12 +602,26 @@ func (d *diagnosis) faultEndsAt(t *Problem) time.Duration {
 	case hardware.FaultShuttingDown: // A shutdown ends with the machine off, which is not a recovery.
 		return 0
 	}
-	end := d.firstTimeWhen(func(at sim.Time) bool {
-		return !slices.ContainsFunc(t.FaultyMachines, func(machine string) bool { return d.faultPersistsAt(t.Fault, machine, at) })
-	})
+	var end time.Duration
+	for _, machine := range t.FaultyMachines {
+		end = max(end, d.faultEndsOnMachineAt(t.Fault, machine))
+	}
 	for _, step := range d.futureStates.run.Steps {
 		if step.T > d.run.Duration && step.T <= end { // The step may be what ends the fault.
 			return NeverTime
+		}
+	}
+	return end
+}
+
+// faultEndsOnMachineAt returns when a machine is rid of a fault, or NeverTime.
+func (d *diagnosis) faultEndsOnMachineAt(fault hardware.Fault, machine string) time.Duration {
+	end := NeverTime
+	for _, kind := range []ChangeKind{PowerChange, FaultChange} {
+		for _, c := range d.futureStates.changesByProperty[changeSeriesKey{kind, machine}] {
+			if c.Time > d.now && !d.faultPersistsAt(fault, machine, c.Time) {
+				end = min(end, d.sinceScenarioStart(c.Time))
+			}
 		}
 	}
 	return end

@@ -64,21 +64,25 @@ func (f *clusterFrame) describeFaultEffects() (forms []string) {
 	if len(worst.Causes) == 0 {
 		return f.noteAppsUnaffected([]string{toSentence(worst.TextWithReason()), toSentence(brief[0]), toSentence(brief[2])})
 	}
-	var causes, briefly, effects []string
-	for _, t := range worst.Causes {
-		causes, briefly = append(causes, t.Text()), append(briefly, t.ShortDescription)
+	causes := story.GroupFaults(worst.Causes)
+	isOtherFault := func(t *story.Problem) bool {
+		return !slices.ContainsFunc(causes, func(cause *story.Problem) bool { return cause.Fault.Equal(t.Fault) })
 	}
-	other := func(cause *story.Problem) bool { return !slices.Contains(worst.Causes, cause) }
+	var effects []*story.Problem
 	for _, t := range f.faultEffects {
-		if len(t.Causes) > 0 && !slices.ContainsFunc(t.Causes, other) {
-			effects = append(effects, t.Text())
+		if len(t.Causes) > 0 && !slices.ContainsFunc(t.Causes, isOtherFault) {
+			effects = append(effects, t)
 		}
 	}
 	const most = 3
 	for n := min(len(effects), most); n > 0; n-- {
-		forms = append(forms, toSentence(strings.Join(causes, ", and ")+": "+strings.Join(effects[:n], ", ")))
+		forms = append(forms, describeCausesAndEffects(effects[:n]))
 	}
-	first := worst.Causes[0]
+	var briefly []string
+	for _, t := range causes {
+		briefly = append(briefly, t.ShortDescription)
+	}
+	first := causes[0]
 	if len(causes) == 1 && first.Fault.Kind == hardware.FaultEtcdFailing && first.Fault.Message != "" {
 		// The reason for etcd's failure is more useful than one of its effects.
 		forms = append(forms, toSentence(first.What))
@@ -90,6 +94,20 @@ func (f *clusterFrame) describeFaultEffects() (forms []string) {
 		forms = append(forms, toSentence(worst.TextWithReason()), toSentence(brief[0]), toSentence(brief[2]))
 	}
 	return f.noteAppsUnaffected(append(forms, toSentence(first.ShortDescription)))
+}
+
+// describeCausesAndEffects returns a sentence that names the faults behind the given effects, and then the effects.
+func describeCausesAndEffects(effects []*story.Problem) string {
+	var causes []*story.Problem
+	var causeTexts, effectTexts []string
+	for _, t := range effects {
+		causes = append(causes, t.Causes...)
+		effectTexts = append(effectTexts, t.Text())
+	}
+	for _, t := range story.GroupFaults(causes) {
+		causeTexts = append(causeTexts, t.Text())
+	}
+	return toSentence(strings.Join(causeTexts, ", and ") + ": " + strings.Join(effectTexts, ", "))
 }
 
 // noteAppsUnaffected adds a variant that says that applications keep running, if only the control plane is down.

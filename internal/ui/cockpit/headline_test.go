@@ -137,3 +137,14 @@ func TestATakeoverThatWaitsForTheAPIIsNotForecastWithTheLeaseDuration(t *testing
 	assert.Contains(t, forecast.String(), "takes over as")
 	assert.NotContains(t, forecast.String(), "leaseDurationSeconds")
 }
+
+func TestOnlyTheMachinesBehindAnEffectAreBlamed(t *testing.T) {
+	run := simulateSteps(t, "cluster: {topology: external, workers: 3}\n", "10s fault crash cp-1 cp-2 etcd-1")
+	assert.Equal(t, "etcd-1 has been off since 0:10: etcd has 2 of 3 members and cannot lose another.", headlineAt(run, 30*time.Second))
+}
+
+func TestPausesOfDifferentLengthsDoNotShareAnEnd(t *testing.T) {
+	run := simulateSteps(t, oneControlPlane, "10s fault pause worker-1 --for 20s", "10s fault pause worker-2 worker-3 --for 30s")
+	assert.Contains(t, headlineAt(run, 20*time.Second), "worker-1..3 are paused (the last until 0:40).")
+	assert.Contains(t, headlineAt(run, 35*time.Second), "worker-2 and worker-3 are paused until 0:40.")
+}
