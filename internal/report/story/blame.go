@@ -12,6 +12,7 @@ import (
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/cluster/spec"
 	"ksim/sim/cluster/truth"
 	"ksim/sim/hardware"
 )
@@ -284,19 +285,57 @@ func (d *diagnosis) notReadyEvent(node string) sim.EventID {
 	return e.Seq
 }
 
-// blameNode returns the fault that has kept a node, or a pod on it, from working since the given time, or nil.
-func (d *diagnosis) blameNode(node string, since sim.Time) *Problem {
-	return d.faultBehindSymptom(symptom{machine: node, since: since, event: d.notReadyEvent(node), couldBeCausedBy: canBreakNode})
+// blameEndpoint returns the known faults that keep the API endpoint from answering.
+func (d *diagnosis) blameEndpoint() []*Problem {
+	if !d.endpoint.isDead(d.StateIndex, d.now) {
+		return nil
+	}
+	machines, program := d.endpoint.owners(d.StateIndex, d.now), d.endpoint.program
+	if len(machines) == 0 {
+		machines, program = d.endpoint.machines, "keepalived"
+	}
+	if program == "kube-apiserver" {
+		return d.blameAPIServers(machines)
+	}
+	var causes []*Problem
+	for _, machine := range machines {
+		s := symptom{machine: machine, program: program, since: d.now, couldBeCausedBy: faultKindPredicate(hardware.FaultShuttingDown)}
+		if cause := d.faultBehindSymptom(s); cause != nil {
+			causes = append(causes, cause)
+		}
+	}
+	return causes
 }
 
-func canBreakNode(f hardware.Fault) bool {
+// blameNode returns the faults that have kept a node, or a pod on it, from working since the given time. A nil entry stands for an
+// unknown cause.
+func (d *diagnosis) blameNode(node string, since sim.Time) []*Problem {
+	cause := d.faultBehindSymptom(symptom{machine: node, since: since, event: d.notReadyEvent(node), couldBeCausedBy: d.canBreakNode})
+	status := d.At(NodeChange, node, neverHappenedTime)
+	if cause == nil && status.State == NodeUnknown && d.endpoint.isDead(d.StateIndex, status.Time) {
+		if causes := d.blameEndpoint(); len(causes) > 0 {
+			return causes
+		}
+	}
+	return []*Problem{cause}
+}
+
+// localProxy returns the program on each worker through which it reaches the API, or "" if there is none.
+func (d *diagnosis) localProxy() string {
+	if s := d.run.Scenario; s != nil && s.Spec.LoadBalancerKind() == spec.BalancerPerNode {
+		return s.Spec.LoadBalancer.PerNodeProxyProgram
+	}
+	return ""
+}
+
+func (d *diagnosis) canBreakNode(f hardware.Fault) bool {
 	switch f.Kind {
 	case hardware.FaultShuttingDown, hardware.FaultDiskFull:
 		return true
 	case hardware.FaultFirewall:
 		return blocksPort(f, 6443)
 	case hardware.FaultProcessPaused, hardware.FaultServiceStopped:
-		return f.Process == "kubelet" || f.Process == "containerd"
+		return f.Process == "kubelet" || f.Process == "containerd" || f.Process == d.localProxy()
 	}
 	return false
 }
@@ -313,7 +352,7 @@ func (d *diagnosis) blamePods(pods []*PodLifecycle) []*Problem {
 		f := failure{p.Node, p.lastStatus().Time}
 		if !seen[f] {
 			seen[f] = true
-			causes = append(causes, d.blameNode(f.node, f.since))
+			causes = append(causes, d.blameNode(f.node, f.since)...)
 		}
 	}
 	return causesIfAllKnown(causes)

@@ -70,6 +70,7 @@ func NamesOrCount(machines []string) string {
 type diagnosis struct {
 	*runIndex
 	now             sim.Time
+	endpoint        apiEndpoint
 	futureStates    *StateIndex // states of the same run, simulated beyond now
 	findCauses      bool        // whether effects are traced back to faults and commands
 	faults          []*Problem  // one for each fault of each machine, except that all partitioned machines share one
@@ -88,11 +89,14 @@ func Diagnose(run, future *RunRecord, findCauses bool) (effects, faults []*Probl
 		futureStates: future.IndexStates(),
 		findCauses:   findCauses,
 	}
+	if run.Scenario != nil {
+		d.endpoint = findAPIEndpoint(run.Scenario.Spec)
+	}
 	etcd := &run.After.Etcd
 	apiAvailable := etcd.Quorum && etcd.Leader != "" && len(d.NamesInState(APIServerChange, APIServerReady)) > 0
 	d.checkMachines()
 	d.checkControlPlane()
-	d.checkRequests(apiAvailable)
+	d.checkRequests(apiAvailable && !d.endpoint.isDead(d.StateIndex, d.now))
 	d.checkApplications()
 	if apiAvailable { // An unavailable API already explains missing leaders and NotReady nodes.
 		d.checkLeaders()
@@ -152,7 +156,7 @@ func (d *diagnosis) firstTimeWhen(holds func(at sim.Time) bool) time.Duration {
 	return NeverTime
 }
 
-// checkControlPlane reports the worst problem of etcd and the API servers. One is enough: an outage explains the lesser
+// checkControlPlane reports the worst problem of etcd, the API servers and their endpoint. One is enough: an outage explains the lesser
 // problems, and a lost member and a lost API server are usually the same machine.
 func (d *diagnosis) checkControlPlane() {
 	etcd := &d.run.After.Etcd
@@ -185,6 +189,8 @@ func (d *diagnosis) checkControlPlane() {
 	case len(down) > 0 && len(down) == len(servers):
 		d.add(Problem{What: "no API server is ready, so writes fail", EndsAt: d.writesResumeAt(servers),
 			Causes: d.blameAPIServers(down)})
+	case len(servers) > 0 && d.endpoint.isDead(d.StateIndex, d.now):
+		d.addDeadEndpoint(servers)
 	case up < all:
 		spare, noun := "cannot lose another", "member"
 		if up > needed {
@@ -197,6 +203,18 @@ func (d *diagnosis) checkControlPlane() {
 		d.add(Problem{Severity: SeverityClusterImpact, What: "the API server on " + JoinNames(down) + " is not ready; the others are still serving",
 			Causes: d.blameAPIServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
 	}
+}
+
+// addDeadEndpoint reports that the API cannot be reached although one of the given API servers is ready.
+func (d *diagnosis) addDeadEndpoint(servers []string) {
+	t := Problem{What: "the API is unreachable at " + d.endpoint.address, ShortDescription: "the API is unreachable",
+		EndsAt: d.writesResumeAt(servers), Causes: d.blameEndpoint(), Object: "machine/" + d.endpoint.machines[0]}
+	if len(t.Causes) > 0 {
+		t.Object = t.Causes[0].Object
+	} else if d.findCauses && d.endpoint.isVirtual {
+		t.Why = "no machine has the virtual IP"
+	}
+	d.add(t)
 }
 
 // writesResumeAt returns when the API accepts writes again, or NeverTime. If a probe sends writes, their outcome decides, as it does in
@@ -223,11 +241,15 @@ func (d *diagnosis) writesResumeAt(servers []string) time.Duration {
 	return end
 }
 
-// controlPlaneRecoversAt returns when etcd has a leader and one of the API servers is ready for more than a moment, or NeverTime.
+// controlPlaneRecoversAt returns when etcd has a leader, the endpoint answers and one of the API servers is ready for more than a moment,
+// or NeverTime.
 func (d *diagnosis) controlPlaneRecoversAt(servers []string) time.Duration {
 	const moment = 10 * time.Second // A heuristic: with slow disks, readiness comes and goes every few seconds while all writes fail.
 	future := d.futureStates.run
 	works := func(at sim.Time) bool {
+		if d.endpoint.isDead(d.futureStates, at) {
+			return false
+		}
 		etcd := future.History.Etcd(at)
 		return etcd.Quorum && etcd.Leader != "" && slices.ContainsFunc(servers, func(server string) bool {
 			return d.futureStates.At(APIServerChange, server, at).State == APIServerReady
@@ -462,7 +484,7 @@ func (d *diagnosis) checkNodes() {
 	if lost := slices.DeleteFunc(d.NamesInState(NodeChange, NodeNotReady, NodeUnknown), d.hasFault); len(lost) > 0 {
 		var causes []*Problem
 		for _, node := range lost {
-			causes = append(causes, d.blameNode(node, d.now))
+			causes = append(causes, d.blameNode(node, d.now)...)
 		}
 		t := Problem{
 			Severity: SeverityClusterImpact,

@@ -382,8 +382,10 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	w := run.Cluster.World()
 	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
 		keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{}}
+	endpoint := findAPIEndpoint(run.Scenario.Spec)
 	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
-		return slices.Contains(m.Processes, "keepalived") || slices.Contains(m.Processes, "kube-vip")
+		return slices.Contains(m.Processes, "keepalived") || slices.Contains(m.Processes, "kube-vip") ||
+			endpoint.isVirtual && slices.Contains(endpoint.machines, m.Name)
 	})
 	r.history = history.New(w, keepHistory, map[*api.Resource]func(string, api.Object){api.Pods: r.onPodChange,
 		api.Nodes: r.onNodeChange})

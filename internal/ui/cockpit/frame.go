@@ -78,8 +78,8 @@ func newFrame(whole *story.RunRecord, at time.Duration, drill *session.Drill) *c
 	f.addMachines()
 	f.addWorkloads()
 	f.addTrafficProbeRows()
-	f.computeHeaderCounters()
 	f.faultEffects, f.faults = story.Diagnose(run, whole, !drill.HidesRootCauses())
+	f.computeHeaderCounters()
 	f.buildUpcomingEvents()
 	f.buildHeadline()
 	f.collapseWorkers()
@@ -180,7 +180,8 @@ func (f *clusterFrame) computeHeaderCounters() {
 	voters, all := f.stateHistory.CountEtcdVoters(&f.etcd)
 	add("etcd", voters, all, f.etcd.Leader == "")
 	servers := f.machineNamesInState(story.APIServerChange, story.APIServerReady)
-	add("API", len(servers), len(f.machineNamesInState(story.APIServerChange, story.APIServerReady, story.APIServerNotReady)), false)
+	apiIsDown := len(f.faultEffects) > 0 && f.faultEffects[0].Severity == story.SeverityAPIDown
+	add("API", len(servers), len(f.machineNamesInState(story.APIServerChange, story.APIServerReady, story.APIServerNotReady)), apiIsDown)
 	nodes := f.machineNamesInState(story.NodeChange, story.NodeReady, story.NodeNotReady, story.NodeUnknown)
 	add("nodes", len(f.machineNamesInState(story.NodeChange, story.NodeReady)), len(nodes), false)
 	add("pods", countFunc(f.pods, func(p *podRow) bool { return p.ready && !p.IsCompletedOrReplaced() }),

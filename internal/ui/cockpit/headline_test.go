@@ -148,3 +148,43 @@ func TestPausesOfDifferentLengthsDoNotShareAnEnd(t *testing.T) {
 	assert.Contains(t, headlineAt(run, 20*time.Second), "worker-1..3 are paused (the last until 0:40).")
 	assert.Contains(t, headlineAt(run, 35*time.Second), "worker-2 and worker-3 are paused until 0:40.")
 }
+
+func clusterWithBalancer(balancer string) string {
+	return "cluster: {topology: stacked, workers: 3, loadBalancer: " + balancer + "}\n"
+}
+
+func TestADeadEndpointMakesTheAPIUnreachable(t *testing.T) {
+	t.Run("machine off", func(t *testing.T) {
+		run := simulateSteps(t, threeControlPlanes, "10s fault crash lb-1", "20s fault pause kube-apiserver@cp-1 --for 20s")
+		assert.Equal(t, "lb-1 has been off since 0:10: the API is unreachable at lb-1:6443.", headlineAt(run, 30*time.Second))
+		assert.Equal(t, "API 3/3 !", newFrame(run, 15*time.Second, nil).headerCounters["API"].text)
+	})
+	t.Run("haproxy stopped", func(t *testing.T) {
+		run := simulateSteps(t, threeControlPlanes+webApplication, "10s ssh lb-1 systemctl stop haproxy")
+		assert.Regexp(t, "^haproxy on lb-1 is stopped: the API is unreachable.*3 pods are running but not ready", headlineAt(run, 90*time.Second))
+	})
+	t.Run("no load balancer", func(t *testing.T) {
+		run := simulateSteps(t, clusterWithBalancer("false"), "10s fault crash cp-1")
+		assert.Contains(t, headlineAt(run, 30*time.Second), "the API is unreachable at cp-1:6443")
+	})
+	t.Run("pair", func(t *testing.T) {
+		run := simulateSteps(t, clusterWithBalancer("{count: 2}"), "10s ssh lb-2 systemctl stop haproxy", "30s fault crash lb-1",
+			"1m ssh lb-2 systemctl start haproxy", "90s ssh lb-2 systemctl stop keepalived")
+		assert.NotContains(t, headlineAt(run, 20*time.Second), "unreachable", "only the standby is broken")
+		assert.Contains(t, headlineAt(run, 40*time.Second), "haproxy on lb-2 is stopped: the API is unreachable until 1:00.")
+		assert.NotContains(t, headlineAt(run, 80*time.Second), "unreachable", "the standby has taken over")
+		assert.Contains(t, headlineAt(run, 100*time.Second), "keepalived on lb-2 is stopped: the API is unreachable")
+	})
+	for _, kind := range []string{"kube-vip", "keepalived", "per-node", "dns", "aws"} {
+		t.Run(kind+" survives a machine", func(t *testing.T) {
+			run := simulateSteps(t, clusterWithBalancer("{kind: "+kind+"}"), "10s fault crash cp-1")
+			assert.NotContains(t, headlineAt(run, 5*time.Second), "unreachable")
+			assert.NotContains(t, headlineAt(run, time.Minute), "unreachable")
+		})
+	}
+}
+
+func TestAStoppedLocalProxyIsBlamedForItsNodeOnly(t *testing.T) {
+	run := simulateSteps(t, clusterWithBalancer("{kind: per-node}")+webApplication, "10s ssh worker-1 systemctl stop nginx")
+	assert.Equal(t, "nginx on worker-1 is stopped: 1 pod is running but not ready.", headlineAt(run, 90*time.Second))
+}
