@@ -244,6 +244,21 @@ func (d *diagnosis) blameAPIServer(machine string) *Problem {
 	return nil
 }
 
+// blameExpiredCertificate returns the fault that makes the programs on a machine reject the certificate of its API server, or nil.
+// Either the certificate has expired, or it looks expired because the machine's clock is ahead.
+func (d *diagnosis) blameExpiredCertificate(machine string) *Problem {
+	if expired := d.findFault(machine, faultKindPredicate(hardware.FaultCertificateExpired)); expired != nil {
+		return expired
+	}
+	rejected := d.latestEvent("machine/"+machine, d.now, "CertificateExpired")
+	if rejected == nil {
+		return nil
+	}
+	return d.findFault(machine, func(f hardware.Fault) bool {
+		return f.Skew > 0 && d.At(FaultChange, machine, rejected.T).Faults.Includes(f)
+	})
+}
+
 // blameFailedRequests returns the faults behind the most recent failed requests of an outage.
 func (d *diagnosis) blameFailedRequests(probe *runner.TrafficResult, outage *runner.Outage) []*Problem {
 	// A heuristic: in this time, each of a few backends gets some of the requests.

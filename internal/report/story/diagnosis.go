@@ -459,7 +459,7 @@ func (d *diagnosis) checkLeader(component, consequence string) {
 	// all API servers have one.
 	var causes []*Problem
 	for _, machine := range d.NamesInState(APIServerChange, APIServerReady) {
-		causes = append(causes, d.findFault(machine, faultKindPredicate(hardware.FaultCertificateExpired)))
+		causes = append(causes, d.blameExpiredCertificate(machine))
 	}
 	causes = causesIfAllKnown(causes)
 	for _, machine := range leaders {

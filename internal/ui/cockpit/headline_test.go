@@ -188,3 +188,8 @@ func TestAStoppedLocalProxyIsBlamedForItsNodeOnly(t *testing.T) {
 	run := simulateSteps(t, clusterWithBalancer("{kind: per-node}")+webApplication, "10s ssh worker-1 systemctl stop nginx")
 	assert.Equal(t, "nginx on worker-1 is stopped: 1 pod is running but not ready.", headlineAt(run, 90*time.Second))
 }
+
+func TestAClockThatMakesCertificatesLookExpiredIsBlamedForMissingLeaders(t *testing.T) {
+	run := simulateSteps(t, threeControlPlanes, "10s fault skew-clock role/control-plane 9000h")
+	assert.Regexp(t, "^The clock on cp-1..3 is off by .*: failed pods are not replaced", headlineAt(run, time.Minute))
+}
