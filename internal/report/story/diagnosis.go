@@ -39,7 +39,7 @@ func (t *Problem) Text() string {
 	if t.EndsAt <= 0 || t.EndsAt == NeverTime {
 		return t.What
 	}
-	until := "until " + FormatClock(t.EndsAt.Round(100*time.Millisecond))
+	until := "until " + FormatClock(t.EndsAt)
 	if t.endsVary {
 		until = "(the last " + until + ")"
 	}

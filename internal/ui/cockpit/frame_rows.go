@@ -402,9 +402,9 @@ func (f *clusterFrame) describeRequests(probe *runner.TrafficResult, status stor
 	case story.RequestsDelayed:
 		return "delayed"
 	case story.SomeRequestsFail:
-		return status.Phase.FailureRate() + " failing for " + formatClock(f.viewTime-status.Phase.From)
+		return status.Phase.FailureRate() + " failing for " + formatInterval(f.viewTime-status.Phase.From)
 	case story.AllRequestsFail:
-		return "down " + formatClock(f.viewTime-status.Phase.From)
+		return "down " + formatInterval(f.viewTime-status.Phase.From)
 	}
 	if status.HasFailed {
 		return "OK again"

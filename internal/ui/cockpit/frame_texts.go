@@ -144,7 +144,7 @@ func (f *clusterFrame) addAdvice(a *session.RepairAdvice) {
 	if a == nil || !f.unhealthy || f.drill.HidesRootCauses() {
 		return
 	}
-	what := cmp.Or(a.Part, "all is well") + " in " + formatClock(a.After)
+	what := cmp.Or(a.Part, "all is well") + " in " + formatInterval(a.After)
 	if a.After.Round(100*time.Millisecond) < time.Second { // The time would be shown as 0:00.
 		what = "all is well immediately"
 		if a.Part != "" { // that part is already healthy, so use generic wording
@@ -269,7 +269,7 @@ func (f *clusterFrame) upcomingEventLines(width, room int) []screenLine {
 			text += " " + layout.WithNonBreakingSpaces("("+why+")")
 		}
 		// pad the label so that the descriptions line up
-		when = layout.Pad(cmp.Or(when, "in "+formatClock(n.T-f.viewTime)), len("in 0:00"))
+		when = layout.Pad(cmp.Or(when, "in "+formatInterval(n.T-f.viewTime)), len("in 0:00"))
 		next = append(next, timelineEntry{when, []story.Line{{Text: text, Tone: styleForHealth(n.T >= timeStillOngoing)}}})
 	}
 	return f.layoutTimelineEntries(next, width, room)

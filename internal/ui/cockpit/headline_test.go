@@ -193,3 +193,8 @@ func TestAClockThatMakesCertificatesLookExpiredIsBlamedForMissingLeaders(t *test
 	run := simulateSteps(t, threeControlPlanes, "10s fault skew-clock role/control-plane 9000h")
 	assert.Regexp(t, "^The clock on cp-1..3 is off by .*: failed pods are not replaced", headlineAt(run, time.Minute))
 }
+
+func TestTimesAreTruncatedAsInTheStory(t *testing.T) {
+	run := simulateSteps(t, oneControlPlane, "10s fault pause worker-1 --for 19970ms")
+	assert.Equal(t, "worker-1 is paused until 0:29. At 0:29 worker-1 resumes.", headlineAt(run, 20*time.Second))
+}

@@ -76,8 +76,13 @@ func (c *Cockpit) drawHeader(f *clusterFrame) {
 	c.drawText(1, 1, cmp.Or(styleForHealth(f.unhealthy), styleRecovery), cmp.Or(firstTextThatFits(forms, c.width-2), truncateToWidth(last, c.width-2)))
 }
 
-// formatClock formats a time in whole seconds. It rounds first, so that an event just before 0:45 is shown at 0:45.
-func formatClock(t time.Duration) string { return story.FormatClock(t.Round(100 * time.Millisecond)) }
+// formatClock formats a time since the start as the story does.
+func formatClock(t time.Duration) string { return story.FormatClock(t) }
+
+// formatInterval formats the length of an interval in whole seconds. It rounds first, so that just under 45 seconds is shown as 0:45.
+func formatInterval(d time.Duration) string {
+	return story.FormatClock(d.Round(100 * time.Millisecond))
+}
 
 // firstTextThatFits returns the first variant of a text that fits in width, or "" if none does.
 func firstTextThatFits(forms []string, width int) string {

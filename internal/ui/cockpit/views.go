@@ -278,9 +278,9 @@ func (f *clusterFrame) formatLeaseRenewalAndExpiry(o api.Object) (renewed, ends 
 	age := f.runSoFar.WallClockAt(f.viewTime).Sub(lease.Spec.RenewTime.Time)
 	ends = "EXPIRED"
 	if !f.leaseExpired(lease) {
-		ends = "in " + formatClock(time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second-age)
+		ends = "in " + formatInterval(time.Duration(*lease.Spec.LeaseDurationSeconds)*time.Second-age)
 	}
-	return formatClock(age) + " ago", ends
+	return formatInterval(age) + " ago", ends
 }
 
 func (f *clusterFrame) isUnhealthy(o api.Object) bool {
