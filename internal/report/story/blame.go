@@ -244,6 +244,26 @@ func (d *diagnosis) blameAPIServer(machine string) *Problem {
 	return nil
 }
 
+// blameRejectedCertificates returns the faults that leave a component without a leader by making certificates invalid.
+func (d *diagnosis) blameRejectedCertificates(component string) []*Problem {
+	// Each instance uses the API server on its own machine, so one rejected certificate does not stop the others.
+	servers := d.NamesInState(APIServerChange, APIServerReady)
+	var causes []*Problem
+	for _, machine := range servers {
+		causes = append(causes, d.blameExpiredCertificate(machine))
+	}
+	if causesIfAllKnown(causes) != nil {
+		return causes
+	}
+	// A certificate is only seen to be rejected on a new connection. The last leader makes one when it restarts; the others may not.
+	for _, c := range slices.Backward(d.changesByProperty[changeSeriesKey{LeaderChange, component}]) {
+		if !c.Leaderless() {
+			return d.withSameFaults([]*Problem{d.blameExpiredCertificate(c.Leaders[0])}, servers)
+		}
+	}
+	return nil
+}
+
 // blameExpiredCertificate returns the fault that makes the programs on a machine reject the certificate of its API server, or nil.
 // Either the certificate has expired, or it looks expired because the machine's clock is ahead.
 func (d *diagnosis) blameExpiredCertificate(machine string) *Problem {

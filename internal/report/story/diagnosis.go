@@ -455,13 +455,7 @@ func (d *diagnosis) checkLeader(component, consequence string) {
 	if slices.ContainsFunc(leaders, works) {
 		return
 	}
-	// Each instance uses the API server on its own machine, so expired certificates only explain a missing leader if
-	// all API servers have one.
-	var causes []*Problem
-	for _, machine := range d.NamesInState(APIServerChange, APIServerReady) {
-		causes = append(causes, d.blameExpiredCertificate(machine))
-	}
-	causes = causesIfAllKnown(causes)
+	causes := d.blameRejectedCertificates(component)
 	for _, machine := range leaders {
 		causes = append(causes, d.faultBehindSymptom(symptom{machine: machine, program: component}))
 	}

@@ -198,3 +198,15 @@ func TestTimesAreTruncatedAsInTheStory(t *testing.T) {
 	run := simulateSteps(t, oneControlPlane, "10s fault pause worker-1 --for 19970ms")
 	assert.Equal(t, "worker-1 is paused until 0:29. At 0:29 worker-1 resumes.", headlineAt(run, 20*time.Second))
 }
+
+func TestACertificateThatOnlyLooksExpiredIsNotCalledExpired(t *testing.T) {
+	run := simulateSteps(t, oneControlPlane, "10s fault skew-clock cp-1 9000h")
+	for at := 30 * time.Second; at < time.Minute; at += 4 * time.Second {
+		assert.Regexp(t, "^The clock on cp-1 is off by .*: failed pods are not replaced", headlineAt(run, at))
+	}
+}
+
+func TestExpiredCertificatesAreBlamedForMissingLeadersOnSeveralControlPlaneNodes(t *testing.T) {
+	run := simulateSteps(t, "cluster: {topology: stacked, workers: 3, certificateAge: 8759h58m}\n", "10s kubectl get nodes")
+	assert.Regexp(t, "certificates? on .* expired: failed pods are not replaced", headlineAt(run, 2*time.Minute))
+}

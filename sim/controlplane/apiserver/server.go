@@ -109,8 +109,10 @@ func (v *ObservableState) LastEtcdCheckTime() sim.Time {
 	return min(v.server.etcdHealth.lastReadAt, v.server.etcdReadiness.lastReadAt)
 }
 
-// CertExpired reports whether clients reject the server's certificate as expired.
-func (v *ObservableState) CertExpired() bool { return v.server.certExpired }
+// CertExpired reports whether clients reject the serving certificate because it has expired. A client whose clock is ahead does not count.
+func (v *ObservableState) CertExpired() bool {
+	return v.server.certExpired && !v.server.certExpiredByClockSkew
+}
 
 // EtcdClusterID returns the ID of the etcd cluster that stores the server's data, or 0 before the first response.
 func (v *ObservableState) EtcdClusterID() uint64 { return v.server.etcdClusterID }
