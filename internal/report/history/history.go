@@ -125,7 +125,7 @@ func etcdChanged(a, b *truth.Etcd) bool {
 	return a.Leader != b.Leader || a.Quorum != b.Quorum ||
 		!slices.EqualFunc(a.Members, b.Members, func(a, b truth.EtcdMember) bool {
 			return a.Name == b.Name && a.Up == b.Up && a.Connected == b.Connected && a.Role == b.Role && a.Term == b.Term &&
-				a.ElectionDeadline == b.ElectionDeadline
+				a.ElectionDeadline == b.ElectionDeadline && a.Alarm == b.Alarm
 		})
 }
 
