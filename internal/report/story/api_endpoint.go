@@ -43,7 +43,8 @@ func findAPIEndpoint(cluster *spec.ClusterSpec) apiEndpoint {
 func (e *apiEndpoint) owners(states *StateIndex, at sim.Time) []string {
 	return filter(e.machines, func(machine string) bool {
 		hasAddress := !e.isVirtual || len(states.At(VirtualIPChange, machine, at).VirtualIPs) > 0
-		return hasAddress && states.isPoweredOn(machine, at) && !slices.ContainsFunc(states.At(FaultChange, machine, at).Faults, haltsMachine)
+		isHalted := slices.ContainsFunc(states.At(FaultChange, machine, at).Faults, haltsMachine)
+		return hasAddress && states.isPoweredOn(machine, at) && !isHalted
 	})
 }
 

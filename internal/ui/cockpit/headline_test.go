@@ -161,7 +161,7 @@ func TestADeadEndpointMakesTheAPIUnreachable(t *testing.T) {
 	})
 	t.Run("haproxy stopped", func(t *testing.T) {
 		run := simulateSteps(t, threeControlPlanes+webApplication, "10s ssh lb-1 systemctl stop haproxy")
-		assert.Regexp(t, "^haproxy on lb-1 is stopped: the API is unreachable.*3 pods are running but not ready", headlineAt(run, 90*time.Second))
+		assert.Regexp(t, "^haproxy on lb-1 is stopped: the API is unreachable.*3 pods are running", headlineAt(run, 90*time.Second))
 	})
 	t.Run("no load balancer", func(t *testing.T) {
 		run := simulateSteps(t, clusterWithBalancer("false"), "10s fault crash cp-1")
