@@ -96,7 +96,7 @@ func Diagnose(run, future *RunRecord, findCauses bool) (effects, faults []*Probl
 	apiAvailable := etcd.Quorum && etcd.Leader != "" && len(d.NamesInState(APIServerChange, APIServerReady)) > 0
 	d.checkMachines()
 	d.checkControlPlane()
-	d.checkRequests(apiAvailable && !d.endpoint.isDead(d.StateIndex, d.now))
+	d.checkRequests(apiAvailable && !d.endpointBlocksClients())
 	d.checkApplications()
 	if apiAvailable { // An unavailable API already explains missing leaders and NotReady nodes.
 		d.checkLeaders()
@@ -189,7 +189,7 @@ func (d *diagnosis) checkControlPlane() {
 	case len(down) > 0 && len(down) == len(servers):
 		d.add(Problem{What: "no API server is ready, so writes fail", EndsAt: d.writesResumeAt(servers),
 			Causes: d.blameAPIServers(down)})
-	case len(servers) > 0 && d.endpoint.isDead(d.StateIndex, d.now):
+	case len(servers) > 0 && d.endpointBlocksClients():
 		d.addDeadEndpoint(servers)
 	case up < all:
 		spare, noun := "cannot lose another", "member"
@@ -203,6 +203,23 @@ func (d *diagnosis) checkControlPlane() {
 		d.add(Problem{Severity: SeverityClusterImpact, What: "the API server on " + JoinNames(down) + " is not ready; the others are still serving",
 			Causes: d.blameAPIServers(down), Object: "pod/kube-system/kube-apiserver-" + down[0]})
 	}
+}
+
+// endpointBlocksClients reports whether the API endpoint is dead, and nothing shows that it has been replaced. An administrator may have
+// started another balancer, or given its name to another machine.
+func (d *diagnosis) endpointBlocksClients() bool {
+	if !d.endpoint.isDead(d.StateIndex, d.now) {
+		return false
+	}
+	const longestGracePeriod = 2 * time.Minute // A heuristic: a silent worker does not stay Ready for this long.
+	longDead := d.run.Duration > longestGracePeriod && d.endpoint.isDead(d.StateIndex, d.now.Add(-longestGracePeriod))
+	servers := d.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
+	reachesAPI := func(node string) bool {
+		readySince := d.At(NodeChange, node, d.now).Time
+		recovered := readySince > d.run.Start && d.endpoint.isDead(d.StateIndex, readySince)
+		return !slices.Contains(servers, node) && (longDead || recovered)
+	}
+	return !slices.ContainsFunc(d.NamesInState(NodeChange, NodeReady), reachesAPI)
 }
 
 // addDeadEndpoint reports that the API cannot be reached although one of the given API servers is ready.

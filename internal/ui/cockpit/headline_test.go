@@ -184,6 +184,19 @@ func TestADeadEndpointMakesTheAPIUnreachable(t *testing.T) {
 	}
 }
 
+func TestAnEndpointThatHasBeenReplacedIsNotCalledUnreachable(t *testing.T) {
+	const redirect = `for m in admin worker-1 worker-2 worker-3; do ssh $m "echo 10.0.0.11 lb-1 >> /etc/hosts; systemctl restart kubelet"; done`
+	t.Run("the workers become Ready again", func(t *testing.T) {
+		run := simulateSteps(t, threeControlPlanes, "10s fault crash lb-1", "80s "+redirect)
+		assert.Contains(t, headlineAt(run, 75*time.Second), "unreachable")
+		assert.NotContains(t, headlineAt(run, 110*time.Second), "unreachable")
+	})
+	t.Run("the workers stay Ready", func(t *testing.T) {
+		run := simulateSteps(t, threeControlPlanes, "10s fault crash lb-1", "15s "+redirect)
+		assert.NotContains(t, headlineAt(run, 140*time.Second), "unreachable")
+	})
+}
+
 func TestAStoppedLocalProxyIsBlamedForItsNodeOnly(t *testing.T) {
 	run := simulateSteps(t, clusterWithBalancer("{kind: per-node}")+webApplication, "10s ssh worker-1 systemctl stop nginx")
 	assert.Equal(t, "nginx on worker-1 is stopped: 1 pod is running but not ready.", headlineAt(run, 90*time.Second))
