@@ -272,6 +272,7 @@ var faultPredicates = map[string]string{
 	"MachinePaused":    "{freezes|freeze}",
 	"MachineResumed":   "{wakes|wake} up",
 	"MachineIsolated":  "{is|are} cut off from every other machine",
+	"DiskLost":         "{loses everything on its disk|lose everything on their disks}",
 	"ProcessKilled":    "is killed",
 	"ProcessPaused":    "freezes",
 	"ProcessResumed":   "wakes up",

@@ -166,3 +166,20 @@ stage: {steps: [{step: do/nothing-has-changed, reason: Nobody has done anything.
 	assert.Equal(t, "All is well.", captionOf(t, run, "do/all-is-well"))
 	assert.Equal(t, "You run kubectl get nodes.", captionOf(t, run, "do/nothing-has-changed"))
 }
+
+const (
+	externalEtcd = "{install: systemd, topology: external, controlPlanes: 1, etcd: 1, workers: 2}"
+	etcdctl      = "ssh etcd-1 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/etcd-server.crt --key /etc/etcd/etcd-server.key"
+)
+
+func TestLostDataIsNotCalledAnEarlierState(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, externalEtcd, "1m",
+		"10s ssh etcd-1 'systemctl stop etcd; rm -rf /var/lib/etcd/member; systemctl start etcd'")
+	assert.Contains(t, captionOf(t, run, "data-lost"), "etcd starts with an empty database")
+
+	run = recordFaults(t, threeControlPlanes, "30s", "10s fault lose-disk cp-1 cp-2 cp-3")
+	assert.Contains(t, captionOf(t, run, "data-lost"), "No member of etcd has the cluster's data")
+	assert.Contains(t, captionOf(t, run, "do/fault-lose-disk-cp-1-cp-2-cp-3"), "cp-1, cp-2 and cp-3 lose everything on their disks")
+	assert.NotContains(t, idsOf(Derive(run)), "restored")
+}

@@ -8,6 +8,7 @@ import (
 	"ksim/internal/report/film"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario/condition"
+	"ksim/sim"
 )
 
 // A disagreement is an interval in which the API is wrong about whether a pod runs, although the pod's machine is on.
@@ -39,21 +40,52 @@ func (n *narrator) explainDisagreements() {
 	}
 }
 
-// explainRestores adds a step for each time that etcd forgets acknowledged writes, and returns those times.
+// explainRestores adds a step for each time that etcd's data is lost or replaced, and returns those times. The number of lost writes
+// can also fall, when a snapshot brings some of them back.
 func (n *narrator) explainRestores() []float64 {
 	var times []float64
 	var lost int64
+	var previous string
 	for _, c := range n.run.Changes {
-		if c.Kind != story.LostWritesChange || c.LostWrites <= lost {
+		if c.Kind != story.LostWritesChange || c.LostWrites == lost {
 			continue
 		}
 		at := n.seconds(c.Time)
-		n.add(&draft{id: "restored", lens: film.LensWrite, importance: major, at: at, focus: n.memberFocus(at),
-			sentence: "etcd starts from an earlier state", reason: n.describeRestoredState(at)})
+		d := &draft{id: "restored", lens: film.LensWrite, importance: major, at: at, focus: n.memberFocus(at),
+			sentence: "etcd starts from an earlier state", reason: n.describeRestoredState(at)}
+		switch {
+		case n.followsLossOfDisk(c.Time):
+			d.id = "data-lost"
+			d.sentence = "no member of etcd has the cluster's data any longer"
+			d.reason = "only a snapshot can bring it back"
+		case !n.hasNodes(at + defaultHold/2):
+			d.id = "data-lost"
+			d.sentence = "etcd starts with an empty database"
+			d.reason = "it has none of the objects that were stored before"
+		}
+		if d.sentence != previous || !n.followsLossOfDisk(c.Time) { // members without a disk can still accept a few writes
+			n.add(d)
+		}
+		previous = d.sentence
 		lost = c.LostWrites
 		times = append(times, at)
 	}
 	return times
+}
+
+// followsLossOfDisk reports whether a disk has been lost by time t, and no member of etcd has started since.
+func (n *narrator) followsLossOfDisk(t sim.Time) bool {
+	for i := range slices.Backward(n.trace) {
+		if e := &n.trace[i]; e.T <= t && (e.Reason == "DiskLost" || e.Reason == "MemberStarted") {
+			return e.Reason == "DiskLost"
+		}
+	}
+	return false
+}
+
+// hasNodes reports whether etcd holds any Node at time t, as every snapshot of a working cluster does.
+func (n *narrator) hasNodes(t float64) bool {
+	return slices.ContainsFunc(n.recording.Machines, func(m film.Machine) bool { return m.Node.At(t).Ready != "" })
 }
 
 // describeRestoredState says which workloads a restore at time t has brought back, and which it has lost.
