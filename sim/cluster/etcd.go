@@ -124,6 +124,9 @@ func (w *groundTruth) readEtcd() truth.Etcd {
 		m.Name = s.name
 		m.Machine = s.machine
 		m.Connected = w.areConnected(s.runningMember, quorumMember)
+		if s.voter {
+			e.Voters++
+		}
 	}
 	for i := range e.Members {
 		if m := &e.Members[i]; m.Role == "leader" && m.Term == e.Term {

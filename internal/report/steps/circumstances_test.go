@@ -183,3 +183,9 @@ func TestLostDataIsNotCalledAnEarlierState(t *testing.T) {
 	assert.Contains(t, captionOf(t, run, "do/fault-lose-disk-cp-1-cp-2-cp-3"), "cp-1, cp-2 and cp-3 lose everything on their disks")
 	assert.NotContains(t, idsOf(Derive(run)), "restored")
 }
+
+func TestAMemberThatHasNeverStartedCountsForTheQuorum(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, externalEtcd, "1m", "10s "+etcdctl+" member add etcd-2 --peer-urls https://etcd-2:2380")
+	assert.Contains(t, captionOf(t, run, "quorum-lost"), "only one of its two members runs")
+}

@@ -97,6 +97,9 @@ func (n *narrator) etcdHistory() film.Series[etcdStatus] {
 	for _, cut := range n.recording.Cuts {
 		times = append(times, cut.Begin, cut.End)
 	}
+	for _, c := range n.run.VoterChanges {
+		times = append(times, max(n.seconds(c.Time), 0))
+	}
 	history := sampleAt(times, n.etcdStatusAt)
 	if len(history) > 0 {
 		history[0].T = -1 // the cluster ran before the scenario started
@@ -148,7 +151,7 @@ func intervalsWhere[T any](series film.Series[T], end float64, fits func(T) bool
 func (n *narrator) etcdStatusAt(t float64) etcdStatus {
 	voters := filter(n.members, func(m *member) bool { return n.isVoter(m, t) })
 	up := filter(voters, func(m *member) bool { return n.isUp(m, t) })
-	status := etcdStatus{voters: len(voters), up: len(up)}
+	status := etcdStatus{voters: max(len(voters), n.listedVoters(t)), up: len(up)}
 	for _, m := range up {
 		reached := filter(up, func(other *member) bool {
 			return m.roles.At(t).ClusterID == other.roles.At(t).ClusterID && !n.isCut(m.endpoint.Machine(), other.endpoint.Machine(), t)
@@ -158,11 +161,21 @@ func (n *narrator) etcdStatusAt(t float64) etcdStatus {
 		isReplaced := slices.ContainsFunc(reached, func(other *member) bool {
 			return other.raft.At(t).Term > m.raft.At(t).Term && other.roles.At(t).Role != "candidate"
 		})
-		if m.roles.At(t).Role == "leader" && !isReplaced && len(reached) >= story.QuorumSize(len(voters)) {
+		if m.roles.At(t).Role == "leader" && !isReplaced && len(reached) >= story.QuorumSize(status.voters) {
 			status.leader = m
 		}
 	}
 	return status
+}
+
+// listedVoters returns the number of voters in etcd's member list at time t. The recording lacks those that have never started.
+func (n *narrator) listedVoters(t float64) int {
+	for _, c := range slices.Backward(n.run.VoterChanges) {
+		if n.seconds(c.Time) <= t {
+			return c.Voters
+		}
+	}
+	return 0
 }
 
 // memberFocus returns the endpoints of the members that count for the quorum.
@@ -299,6 +312,9 @@ func (n *narrator) explainMembership(m *member) {
 		if change.Value {
 			d.id = "member-added/" + m.name()
 			d.sentence = m.name() + " becomes a voting member of etcd"
+			if n.listedVoters(change.T-settled) >= voters { // it has counted since it was added
+				d.sentence = m.name() + " starts as a voting member of etcd"
+			}
 		}
 		d.reason = inflect(voters, "with {n} {member|members}, the quorum is %s", number(story.QuorumSize(voters)))
 		n.add(d, filter(n.eventsBetween(change.T-settled, change.T+settled, "MemberRemoved", "MemberReady"),

@@ -23,6 +23,7 @@ const (
 	LostWritesChange  // Name is "etcd"; the value is in LostWrites
 	EtcdRestoreChange // Name is a pod brought back by an etcd restore; ResourceVersion is that of the restored pod
 	TaintChange       // Name is a Node; the value is in State
+	VotersChange      // Name is "etcd"; the value is in Voters
 )
 
 // State is the state of a machine, a Node or an API server.
@@ -63,6 +64,7 @@ type StateChange struct {
 	// all instances that believe they are the leader; a paused leader may not know that it was replaced
 	Leaders         []string
 	LostWrites      int64 // total number of acknowledged writes that etcd has lost
+	Voters          int   // number of etcd members that count for the quorum
 	ResourceVersion string
 }
 
@@ -80,6 +82,7 @@ func (c StateChange) sameValue(other StateChange) bool {
 		slices.Equal(c.VirtualIPs, other.VirtualIPs) &&
 		slices.Equal(c.Leaders, other.Leaders) &&
 		c.LostWrites == other.LostWrites &&
+		c.Voters == other.Voters &&
 		c.ResourceVersion == other.ResourceVersion
 }
 

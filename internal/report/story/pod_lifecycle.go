@@ -364,6 +364,7 @@ type Recorder struct {
 	now                sim.Time
 	changes            []StateChange
 	taintChanges       []StateChange
+	voterChanges       []StateChange
 	latestChanges      map[changeSeriesKey]StateChange
 	pods               []*PodLifecycle
 	podsByKey          map[string]*PodLifecycle // existing pods by namespace/name
@@ -490,6 +491,7 @@ func (r *Recorder) Sample(now sim.Time) {
 		}
 		r.record(StateChange{Kind: LeaderChange, Name: "etcd", Leaders: leaders})
 		r.record(StateChange{Kind: LostWritesChange, Name: "etcd", LostWrites: etcd.LostWrites})
+		r.record(StateChange{Kind: VotersChange, Name: "etcd", Voters: etcd.Voters})
 	}
 	if fresh(truth.CategoryComponentLeaders) {
 		for _, component := range leaderElectedComponents {
@@ -509,9 +511,12 @@ func (r *Recorder) record(c StateChange) {
 	}
 	c.Time = r.now
 	r.latestChanges[key] = c
-	if c.Kind == TaintChange {
+	switch c.Kind {
+	case TaintChange:
 		r.taintChanges = append(r.taintChanges, c)
-	} else {
+	case VotersChange:
+		r.voterChanges = append(r.voterChanges, c)
+	default:
 		r.changes = append(r.changes, c)
 	}
 }
@@ -632,6 +637,7 @@ func (r *Recorder) FillRunRecord(run *RunRecord) {
 	run.Before, run.After = r.initialSnapshot, TakeSnapshot(r.clusterState)
 	run.Changes, run.Pods = r.changes, r.pods
 	run.TaintChanges = r.taintChanges
+	run.VoterChanges = r.voterChanges
 	if r.keepHistory {
 		run.History = r.history
 	}

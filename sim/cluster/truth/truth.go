@@ -162,6 +162,7 @@ type Etcd struct {
 	Leader     string // name of the raft leader with the highest term, or "" if there is none
 	Term       uint64
 	Quorum     bool // a majority of voting members is up and connected, whether or not there is a leader
+	Voters     int  // the members that count for the quorum, including those that have never started
 	Revision   int64
 	LostWrites int64        // acknowledged writes that no member has any longer, for example after a restore
 	ClusterID  string       // the etcd cluster ID in hexadecimal
