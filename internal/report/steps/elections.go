@@ -79,7 +79,8 @@ func (n *narrator) addResult(el *election, e *sim.Event) {
 	d.lead = el.at - max(el.leaderless, el.quorate)
 	d.sentence = fmt.Sprintf("with %s votes of %s, %s becomes the leader of etcd", number(story.QuorumSize(status.voters)),
 		number(status.voters), el.winner.name())
-	without := duration(el.at - el.leaderless)
+	// Writes may fail for longer, such as during an alarm or until the API servers are back.
+	noLeader := "etcd had no working leader for " + duration(el.at-el.leaderless)
 	switch {
 	case status.voters == 1:
 		d.id = "etcd-up"
@@ -92,7 +93,7 @@ func (n *narrator) addResult(el *election, e *sim.Event) {
 	case el.quorate > el.leaderless:
 		d.id = "quorum-back"
 		d.sentence = fmt.Sprintf("etcd has a quorum again, and elects %s", el.winner.name())
-		d.reason = "nothing could be written for " + without
+		d.reason = noLeader
 	case len(el.votes) > 0 && len(el.preVotes) == 0 && el.at-el.leaderless < 0.1:
 		d.id = "handed-over"
 		d.importance = notable
@@ -103,7 +104,7 @@ func (n *narrator) addResult(el *election, e *sim.Event) {
 			d.reason = ""
 		}
 	case el.leaderless < el.at:
-		d.reason = "nothing could be written for " + without
+		d.reason = noLeader
 	}
 	n.add(d, e)
 	n.markExplained(n.eventsBetween(el.at-settled, el.at+settled, "MemberReady", "QuorumRegained")...)
