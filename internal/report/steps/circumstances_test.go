@@ -4,11 +4,13 @@ package steps
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
+	"ksim/internal/report/film"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/story"
 )
@@ -188,4 +190,15 @@ func TestAMemberThatHasNeverStartedCountsForTheQuorum(t *testing.T) {
 	t.Parallel()
 	run := recordFaults(t, externalEtcd, "1m", "10s "+etcdctl+" member add etcd-2 --peer-urls https://etcd-2:2380")
 	assert.Contains(t, captionOf(t, run, "quorum-lost"), "only one of its two members runs")
+}
+
+func TestAVirtualIPOnTwoMachinesIsNotCalledAFailover(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, "{controlPlanes: 3, workers: 2, loadBalancer: {count: 2}}", "2m",
+		"20s fault isolate lb-1", "50s fault heal", "80s fault crash lb-1")
+	assert.Contains(t, captionOf(t, run, "virtual-ip/lb-2"), "lb-1 has not given it up, so two machines have the same address")
+	assert.Contains(t, captionOf(t, run, "virtual-ip/lb-2/2"), "lb-2 takes over the virtual IP. Clients keep")
+	assert.True(t, slices.ContainsFunc(Derive(run), func(step film.Step) bool {
+		return step.Sentence == "The load balancer on lb-1 has no healthy API server left."
+	}))
 }

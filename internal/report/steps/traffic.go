@@ -279,17 +279,18 @@ func (n *narrator) explainBalancers() {
 		e, servers := last(events), objectNames(events)
 		d := &draft{id: "balancer-drops/" + servers[0], lens: film.LensWrite, importance: minor, at: n.timeOf(e),
 			focus: append(endpoints(film.APIServer, servers...), e.Machine)}
+		balancer := n.describeBalancer(events)
 		switch {
 		case e.Reason == "ServerUp":
 			d.id = "balancer-uses/" + servers[0]
-			d.sentence = "the load balancer sends connections to " + machineList(servers) + " again"
+			d.sentence = balancer + " sends connections to " + machineList(servers) + " again"
 		case e.How == "FailsOpen":
-			d.sentence = "no API server is healthy, so the load balancer uses all of them"
+			d.sentence = "no API server is healthy, so " + balancer + " uses all of them"
 		case e.Count == 0:
-			d.sentence = "the load balancer has no healthy API server left"
+			d.sentence = balancer + " has no healthy API server left"
 		default:
 			d.importance = notable
-			d.sentence = "the load balancer sends no more connections to " + machineList(servers)
+			d.sentence = balancer + " sends no more connections to " + machineList(servers)
 			d.reason = "it has failed to reach that API server"
 			if e.How == "" {
 				d.reason = "several health checks in a row have failed (" + e.Setting + ")"
@@ -308,7 +309,12 @@ func (n *narrator) explainBalancers() {
 		d := &draft{id: "virtual-ip/" + nameOf(e.Object), lens: film.LensWrite, importance: major, at: n.timeOf(e), lead: e.Wait.Seconds(),
 			focus: []string{nameOf(e.Object)}, sentence: nameOf(e.Object) + " takes over the virtual IP",
 			reason: "clients keep using the same address, which now leads to another machine"}
-		if n.lastHolderOfVirtualIP(d.at-shortestWait) == nameOf(e.Object) {
+		others := n.otherHoldersOfVirtualIP(nameOf(e.Object), d.at+shortDelay)
+		switch {
+		case len(others) > 0:
+			d.reason = inflect(len(others), "%s {has|have} not given it up, so %s machines have the same address", machineList(others),
+				number(len(others)+1))
+		case n.lastHolderOfVirtualIP(d.at-shortestWait) == nameOf(e.Object):
 			d.sentence = nameOf(e.Object) + " has the virtual IP again"
 			d.reason = "no other machine has taken it in the meantime"
 		}
@@ -319,13 +325,29 @@ func (n *narrator) explainBalancers() {
 	}
 }
 
-// lastHolderOfVirtualIP returns the machine that most recently got a virtual IP before time t, or "".
+// describeBalancer returns the subject of a sentence about health checks. It names the machine if only one of several load balancers
+// has seen the change.
+func (n *narrator) describeBalancer(events []*sim.Event) string {
+	balancers := filter(n.recording.Machines, func(m film.Machine) bool { return slices.Contains(m.Roles, film.RoleBalancer) })
+	if machines := distinct(events, func(e *sim.Event) string { return e.Machine }); len(machines) == 1 && len(balancers) > 1 {
+		return "the load balancer on " + machines[0]
+	}
+	return "the load balancer"
+}
+
+// otherHoldersOfVirtualIP returns the machines besides the given one that have a virtual IP at time t.
+func (n *narrator) otherHoldersOfVirtualIP(machine string, t float64) []string {
+	others := filter(n.recording.Machines, func(m film.Machine) bool { return m.Name != machine && len(m.VirtualIPs.At(t)) > 0 })
+	return distinct(others, func(m film.Machine) string { return m.Name })
+}
+
+// lastHolderOfVirtualIP returns the machine that most recently had a virtual IP before time t, or "".
 func (n *narrator) lastHolderOfVirtualIP(t float64) string {
 	holder, latest := "", math.Inf(-1)
 	for _, m := range n.recording.Machines {
-		for _, sample := range m.VirtualIPs {
-			if len(sample.Value) > 0 && sample.T < t && sample.T > latest {
-				holder, latest = m.Name, sample.T
+		for _, held := range intervalsWhere(m.VirtualIPs, n.recording.Length, func(ips []string) bool { return len(ips) > 0 }) {
+			if held.from < t && held.to > latest {
+				holder, latest = m.Name, held.to
 			}
 		}
 	}

@@ -354,3 +354,9 @@ func TestRestartedLeaderThatWaitedForTheAPIDoesNotBlameTheLease(t *testing.T) {
 	assert.Contains(t, timeline, "its controller manager is active again, now that the API is back")
 	assert.Contains(t, timeline, "its scheduler is active again after waiting 15 s", "it restarted only after the API was back")
 }
+
+func TestTheEndOfASharedVirtualIPIsReported(t *testing.T) {
+	timeline := simulatedTimeline(t, "{controlPlanes: 3, workers: 1, loadBalancer: {count: 2}}", nil,
+		"20s fault isolate lb-1", "50s fault heal")
+	assert.Regexp(t, `(?s)now both have it.*0:5\d gives the virtual IP up to lb-1`, timeline)
+}

@@ -145,7 +145,8 @@ var timestampPattern = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
 const repeatedEventWindow = 330 * time.Second
 
 // syntheticEvents derives events that the trace lacks from the recorded state: pods removed long after they were marked
-// for deletion, API servers that their kubelet stopped, and machine failures that went undetected because no controller manager was active.
+// for deletion, API servers that their kubelet stopped, virtual IPs that two machines no longer share, and machine failures that went
+// undetected because no controller manager was active.
 func (m *runIndex) syntheticEvents() []*sim.Event {
 	var all []*sim.Event
 	for _, p := range m.run.Pods {
@@ -159,6 +160,9 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 		if stop := m.apiServerStop(c); stop != nil {
 			all = append(all, stop)
 		}
+		if end := m.endOfSharedVirtualIP(c); end != nil {
+			all = append(all, end)
+		}
 		later := c.Time.Add(soon)
 		if c.Kind != PowerChange || c.State != MachineDown || c.Time <= m.run.Start || m.sinceScenarioStart(later) > m.run.Duration {
 			continue
@@ -170,6 +174,32 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 		}
 	}
 	return all
+}
+
+// endOfSharedVirtualIP returns an event if the change c means that a machine gave up a virtual IP that another machine had too. Otherwise
+// it returns nil. The trace has such events only as details, because most of them follow a takeover at once.
+func (m *runIndex) endOfSharedVirtualIP(c StateChange) *sim.Event {
+	log := m.run.FullTrace
+	if c.Kind != VirtualIPChange || len(c.VirtualIPs) > 0 || c.Time <= m.run.Start || log == nil {
+		return nil
+	}
+	earlier := c.Time.Add(-time.Second)
+	holders := 0
+	for key := range m.changesByProperty { // any order: the machines are only counted
+		if key.kind == VirtualIPChange && len(m.At(key.kind, key.name, earlier).VirtualIPs) > 0 {
+			holders++
+		}
+	}
+	if holders < 2 {
+		return nil
+	}
+	before := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) >= earlier })
+	for id := sim.EventID(before + 1); int(id) <= log.Len() && log.TimeOf(id) <= c.Time; id++ {
+		if e := log.Event(id); e.Reason == "BecameBackup" && e.Machine == c.Name && e.Level < sim.LevelSignificant {
+			return &e
+		}
+	}
+	return nil
 }
 
 // staticPodDelay is an upper bound on how long a kubelet takes to act on a changed manifest. A heuristic.
