@@ -202,3 +202,10 @@ func TestAVirtualIPOnTwoMachinesIsNotCalledAFailover(t *testing.T) {
 		return step.Sentence == "The load balancer on lb-1 has no healthy API server left."
 	}))
 }
+
+func TestAnUnnoticedPowerLossIsNotDatedAMinuteBack(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, "{workers: 2, flags: {kube-controller-manager: {node-monitor-grace-period: 110s}}}", "3m",
+		"10s fault crash worker-2", "100s fault crash cp-1")
+	assert.Contains(t, captionOf(t, run, "unnoticed/worker-2"), "still stored as Ready, although it has no power")
+}

@@ -31,7 +31,7 @@ func (n *narrator) explainNodes() {
 		nodes := objectNames(events)
 		n.add(&draft{id: "unnoticed/" + nodes[0], lens: film.LensHeartbeats, importance: n.importanceOfNodes(nodes, notable),
 			at: n.timeOf(last(events)), lead: 60, focus: nodes,
-			sentence: inflect(len(nodes), "%s {is|are} still stored as Ready, a minute after losing power", nodeList(nodes)),
+			sentence: inflect(len(nodes), "%s {is|are} still stored as Ready, although {it has|they have} no power", nodeList(nodes)),
 			reason:   "no controller manager is active to notice the missing heartbeats"}, events...)
 	}
 	n.explainDeadConnections()

@@ -360,3 +360,9 @@ func TestTheEndOfASharedVirtualIPIsReported(t *testing.T) {
 		"20s fault isolate lb-1", "50s fault heal")
 	assert.Regexp(t, `(?s)now both have it.*0:5\d gives the virtual IP up to lb-1`, timeline)
 }
+
+func TestARebootedMachineIsNotCalledGone(t *testing.T) {
+	timeline := simulatedTimeline(t, "{topology: single, workers: 1}", nil,
+		"10s ssh cp-1 mv /etc/kubernetes/manifests/kube-controller-manager.yaml /root", "40s fault reboot cp-1 --for 1s", "3m true")
+	assert.NotContains(t, timeline, "is not marked NotReady")
+}

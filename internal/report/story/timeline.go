@@ -167,7 +167,8 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 		if c.Kind != PowerChange || c.State != MachineDown || c.Time <= m.run.Start || m.sinceScenarioStart(later) > m.run.Duration {
 			continue
 		}
-		staysOff := m.At(PowerChange, c.Name, later).Time == c.Time
+		power := m.At(PowerChange, c.Name, later)
+		staysOff := power.State == MachineDown && power.Time == c.Time // a reboot can power it off and on at the same moment
 		leader := m.At(LeaderChange, "kube-controller-manager", later)
 		if staysOff && m.At(NodeChange, c.Name, later).State == NodeReady && leader.Leaderless() {
 			all = append(all, &sim.Event{T: max(c.Time.Add(time.Minute), leader.Time), Reason: "NodeUnnoticed", Object: "node/" + c.Name})
