@@ -184,7 +184,7 @@ func isKubeletNodeStatus(e *sim.Event) bool {
 }
 
 // withAPIArrivalTime returns a copy of a kubelet's node status event with the time at which the API server received the
-// status. It returns nil if the status never arrived or the node was already not Ready.
+// status. It returns nil if the status never arrived, arrived before the scenario started, or the node was already not Ready.
 func (m *runIndex) withAPIArrivalTime(e *sim.Event) *sim.Event {
 	next := neverHappenedTime
 	for _, o := range slices.Backward(m.eventsFor(e.Reason, e.Object)) {
@@ -194,8 +194,8 @@ func (m *runIndex) withAPIArrivalTime(e *sim.Event) *sim.Event {
 	}
 	before := NodeReady
 	for _, c := range m.changesByProperty[changeSeriesKey{NodeChange, objectBaseName(e.Object)}] {
-		if (c.State == NodeReady) == (e.Reason == "NodeReady") && c.Time > m.run.Start && c.Time >= e.T && c.Time < next {
-			if c.State != NodeReady && before != NodeReady {
+		if (c.State == NodeReady) == (e.Reason == "NodeReady") && c.Time >= e.T && c.Time < next {
+			if c.Time <= m.run.Start || c.State != NodeReady && before != NodeReady {
 				return nil
 			}
 			eventCopy := *e

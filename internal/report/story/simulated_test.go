@@ -366,3 +366,15 @@ func TestARebootedMachineIsNotCalledGone(t *testing.T) {
 		"10s ssh cp-1 mv /etc/kubernetes/manifests/kube-controller-manager.yaml /root", "40s fault reboot cp-1 --for 1s", "3m true")
 	assert.NotContains(t, timeline, "is not marked NotReady")
 }
+
+const (
+	externalEtcd = "{install: systemd, topology: external, controlPlanes: 1, etcd: 1, workers: 1}"
+	etcdctl      = "ssh etcd-1 etcdctl --cacert /etc/etcd/ca.crt --cert /etc/etcd/etcd-server.crt --key /etc/etcd/etcd-server.key"
+)
+
+func TestANodeThatComesBackWithASnapshotDoesNotBecomeReady(t *testing.T) {
+	timeline := simulatedTimeline(t, externalEtcd, nil, "10s "+etcdctl+" snapshot save /root/s.db", "20s kubectl delete node worker-1",
+		"30s ssh etcd-1 'systemctl stop etcd; rm -rf /var/lib/etcd; etcdutl snapshot restore /root/s.db --data-dir /var/lib/etcd; "+
+			"systemctl start etcd'")
+	assert.NotRegexp(t, `(?m)^0:\d\d Ready`, timeline)
+}
