@@ -136,6 +136,8 @@ func (m *runIndex) withCircumstances(e *sim.Event) *sim.Event {
 	late := *e
 	late.Setting = ""
 	switch variant := eventWordingVariant(e); {
+	case (variant == "Expired" || variant == "Own") && m.waitedForDisarm(e, longestRetryPeriod):
+		late.How = variant + "AfterAlarm"
 	case variant == "Expired" && m.waitedForAPI(e):
 		late.How = "ExpiredInOutage"
 	case variant == "Own" && m.hasNoReadyAPIServer(e.T.Add(-longestRetryPeriod)) && !m.hasNoReadyAPIServer(e.T.Add(longestRetryPeriod)):
@@ -158,6 +160,18 @@ func (m *runIndex) hasNoReadyAPIServer(t sim.Time) bool {
 func (m *runIndex) waitedForAPI(e *sim.Event) bool {
 	renewal := m.run.EventByID(e.Since)
 	return renewal != nil && m.hasNoReadyAPIServer(renewal.T.Add(e.Wait)) && m.hasNoReadyAPIServer(e.T.Add(-e.Wait))
+}
+
+// waitedForDisarm reports whether the takeover e was held up by an alarm of etcd, which was disarmed after the Lease had expired and at
+// most one retry period before e.
+func (m *runIndex) waitedForDisarm(e *sim.Event, retryPeriod time.Duration) bool {
+	renewal := m.run.EventByID(e.Since)
+	for o := range elementPointers(m.run.Trace) {
+		if o.Reason == "AlarmDisarmed" && o.T <= e.T && e.T.Sub(o.T) <= retryPeriod && (renewal == nil || o.T.Sub(renewal.T) > e.Wait) {
+			return true
+		}
+	}
+	return false
 }
 
 // eventCategory defines how related events are grouped into timeline entries and described.

@@ -123,12 +123,20 @@ LeaderElection/Expired:
   said: *leader
 LeaderElection/ExpiredInOutage: # see withCircumstances in describe_control_plane.go
   past: takes over from $name, whose Lease expired while no API server was ready
+  said: *leader
+LeaderElection/ExpiredAfterAlarm:
+  past: takes over from $name, now that etcd accepts writes again
+  said: *leader
 LeaderElection/Own: # after a restart
   next: becomes the active $lock again
   past: is active again after waiting $wait for the old Lease to expire
   said: *leader
 LeaderElection/OwnAfterOutage: # see withCircumstances in describe_control_plane.go
   past: is active again, now that the API is back
+  said: *leader
+LeaderElection/OwnAfterAlarm:
+  past: is active again, now that etcd accepts writes
+  said: *leader
 LeaderElection/Again: {next: continues as $lock, past: stays active, said: *leader}
 LeaderElection/NotRenewed: # it keeps working until it exits
   next: steps down as $lock

@@ -26,6 +26,12 @@ func simulatedTimeline(t *testing.T, cluster string, manifests []string, steps .
 // simulatedTimelineWith is like simulatedTimeline. fields holds the scenario's cluster and further fields.
 func simulatedTimelineWith(t *testing.T, fields string, manifests []string, steps ...string) string {
 	t.Helper()
+	return timelineOf(simulatedRun(t, fields, manifests, steps...))
+}
+
+// simulatedRun is like simulatedTimelineWith, but returns the run.
+func simulatedRun(t *testing.T, fields string, manifests []string, steps ...string) *RunRecord {
+	t.Helper()
 	text := "ksim: 1\nname: test\n" + fields + "\nmanifests:\n"
 	for _, manifest := range manifests {
 		text += fmt.Sprintf("  - %q\n", manifest)
@@ -40,6 +46,20 @@ func simulatedTimelineWith(t *testing.T, fields string, manifests []string, step
 	run, err := Simulate(s, 1, runner.Options{OmitEvents: true})
 	require.NoError(t, err)
 	require.True(t, run.Passed)
+	return run
+}
+
+// explanationOf returns what ksim why says about an object at the end of a run.
+func explanationOf(t *testing.T, run *RunRecord, object string) string {
+	t.Helper()
+	explanation, err := run.Explain(object, run.Duration, false)
+	require.NoError(t, err)
+	var text strings.Builder
+	explanation.Write(&text, run, Style{Width: 300})
+	return strings.ReplaceAll(text.String(), layout.NBSP, " ")
+}
+
+func timelineOf(run *RunRecord) string {
 	var timeline strings.Builder
 	for _, entry := range BuildTimeline(run) {
 		if entry.Act {
@@ -377,4 +397,20 @@ func TestANodeThatComesBackWithASnapshotDoesNotBecomeReady(t *testing.T) {
 		"30s ssh etcd-1 'systemctl stop etcd; rm -rf /var/lib/etcd; etcdutl snapshot restore /root/s.db --data-dir /var/lib/etcd; "+
 			"systemctl start etcd'")
 	assert.NotRegexp(t, `(?m)^0:\d\d Ready`, timeline)
+}
+
+func TestATakeoverAfterAnAlarmIsNotBlamedOnTheLease(t *testing.T) {
+	const cluster = "cluster: {install: systemd, topology: external, controlPlanes: %d, etcd: 1, workers: 1, " +
+		"flags: {etcd: {quota-backend-bytes: 4194304}}}"
+	for _, controlPlanes := range []int{1, 3} {
+		run := simulatedRun(t, fmt.Sprintf(cluster, controlPlanes), nil,
+			"10s head -c 400000 /dev/zero | tr '\\0' x > data; for i in $(seq 20); do kubectl create cm c$i --from-file=data || break; done",
+			"60s kubectl delete cm c1 c2 c3 c4",
+			"70s "+etcdctl+" compact $("+etcdctl+" endpoint status -w json | jq .[0].Status.header.revision); "+etcdctl+" defrag",
+			"90s "+etcdctl+" alarm disarm")
+		for _, text := range []string{timelineOf(run), explanationOf(t, run, "lease/kube-system/kube-scheduler")} {
+			assert.Contains(t, text, "now that etcd accepts writes")
+			assert.NotContains(t, text, "after waiting 15 s")
+		}
+	}
 }

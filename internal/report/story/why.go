@@ -45,6 +45,9 @@ func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 		if !all {
 			shown = descriptiveEventFor(run.Trace, e)
 		}
+		if shown.Reason == "LeaderElection" {
+			shown = newRunIndex(run).withCircumstances(shown)
+		}
 		first, last := i == 0, i == len(chain)-1
 		if all || first || last || shown.Level >= sim.LevelSignificant || hasDelayedEffect(chain, i) ||
 			slices.ContainsFunc(chain[:i], func(later *sim.Event) bool { return later.Since == e.Seq }) {
