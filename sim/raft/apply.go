@@ -309,6 +309,7 @@ func (s *Server) applyConfChange(e *pb.Entry) {
 		sim.Assert(err == nil, "configuration change %d: %v", e.GetIndex(), err)
 	}
 	s.changeMembership(cc, about)
+	s.confChangeCause, s.confChangedAt = s.kernel.Cause(), s.kernel.Now()
 	s.raftLog.confState = s.confState
 	s.proposals.finish(cc.GetId(), applyResult{s.cluster.list(), nil})
 	if cc.GetType() == pb.ConfChangeRemoveNode && cc.GetNodeId() == s.id {

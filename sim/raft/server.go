@@ -68,6 +68,8 @@ type Server struct {
 	confState        *pb.ConfState
 	alarms           []AlarmMember
 	alarmCause       sim.EventID // the trace event that caused the most recent alarm
+	confChangeCause  sim.EventID // the trace event that caused the most recent change of membership
+	confChangedAt    sim.Time
 	unappliedEntries []*pb.Entry // committed entries waiting for the database to be unblocked
 	backendBlocked   bool        // the database is being committed or defragmented
 	backend          backendCommitter

@@ -38,6 +38,10 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 		default:
 			text = name + " stepped down: it did not hear from a majority of the members within an election timeout"
 			event.Cause = s.stallCause(s.kernel.Now().Add(-s.config.ElectionTimeout))
+			// A new member counts as active in the first check of the quorum, so the second one fails if it has not started.
+			if s.kernel.Now().Sub(s.confChangedAt) <= 2*s.config.ElectionTimeout {
+				event.Cause = max(event.Cause, s.confChangeCause) // the later of the two
+			}
 			event.Setting, event.Wait = "election-timeout", s.config.ElectionTimeout
 		}
 		event.Reason, event.Message = reason, text

@@ -414,3 +414,8 @@ func TestATakeoverAfterAnAlarmIsNotBlamedOnTheLease(t *testing.T) {
 		}
 	}
 }
+
+func TestAQuorumThatIsLostByAddingAMemberIsTracedToTheCommand(t *testing.T) {
+	run := simulatedRun(t, "cluster: "+externalEtcd, nil, "10s "+etcdctl+" member add etcd-2 --peer-urls https://worker-1:2380")
+	assert.Contains(t, explanationOf(t, run, "etcdmember/etcd-1"), "member add etcd-2")
+}
