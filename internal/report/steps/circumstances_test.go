@@ -209,3 +209,10 @@ func TestAnUnnoticedPowerLossIsNotDatedAMinuteBack(t *testing.T) {
 		"10s fault crash worker-2", "100s fault crash cp-1")
 	assert.Contains(t, captionOf(t, run, "unnoticed/worker-2"), "still stored as Ready, although it has no power")
 }
+
+func TestTheHeartbeatPeriodKeepsItsFraction(t *testing.T) {
+	t.Parallel()
+	for wait, period := range map[float64]float64{9.99: 10, 10.39: 10, 7.5: 7.5, 7.79: 7.5, 15.55: 15, 0.51: 0.5} {
+		assert.InDelta(t, period, withoutJitter(wait), 0.001, "a wait of %v s", wait)
+	}
+}

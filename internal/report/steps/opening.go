@@ -109,12 +109,26 @@ func (n *narrator) explainNodeHeartbeats(end float64) {
 		if timer.Owner != kubelet || timer.Setting != "nodeLeaseDurationSeconds" || countdown.Deadline == 0 {
 			continue
 		}
-		period := max(math.Floor(countdown.Deadline-countdown.Start+0.1), 1) // a kubelet adds a few percent of jitter
+		period := withoutJitter(countdown.Deadline - countdown.Start)
 		n.addOpening(&draft{lens: film.LensHeartbeats,
 			sentence: "each kubelet sends a heartbeat every " + duration(period) + ": it renews the Lease of its node",
 			reason:   "every renewal resets a timer in the controller manager"}, 2*period, renewal)
 		return
 	}
+}
+
+// withoutJitter returns the period at which a kubelet renews its Lease, given one of its waits. The period is a quarter of a whole
+// number of seconds, and the kubelet adds up to 4%.
+func withoutJitter(wait float64) float64 {
+	const jitter, tolerance = 1.04, 0.1
+	var period float64
+	for _, unit := range []float64{1, 0.5, 0.25} {
+		period = math.Floor((wait+tolerance)/unit) * unit
+		if wait <= period*jitter+tolerance {
+			break
+		}
+	}
+	return period
 }
 
 // explainStoredHeartbeat adds a step that shows the path of a write through an API server to etcd. Its example is a kubelet's renewal
