@@ -216,3 +216,12 @@ func TestTheHeartbeatPeriodKeepsItsFraction(t *testing.T) {
 		assert.InDelta(t, period, withoutJitter(wait), 0.001, "a wait of %v s", wait)
 	}
 }
+
+func TestPodsThatAreDeletedForDifferentReasonsDoNotShareOne(t *testing.T) {
+	t.Parallel()
+	run := recordFaults(t, oneControlPlane, "40s", "5s kubectl create deployment other --image=nginx",
+		"20s kubectl scale deployment web --replicas=1; kubectl delete deployment other")
+	caption := captionOf(t, run, "deleted/web")
+	assert.Contains(t, caption, "one other pod")
+	assert.NotContains(t, caption, "scaled a ReplicaSet down")
+}

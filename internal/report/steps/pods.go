@@ -167,6 +167,9 @@ func (n *narrator) explainDeletions() {
 		case deletedByController:
 			d.sentence = "the controller manager deletes " + podList(pods, "")
 			d.reason = n.whyControllerDeletes(all[0])
+			if slices.ContainsFunc(all, func(c podChange) bool { return n.whyControllerDeletes(c) != d.reason }) {
+				d.reason = ""
+			}
 		default:
 			d.importance = minor // the step for the user's command already says this
 			d.sentence = inflect(len(pods), "%s {is|are} deleted", podList(pods, ""))
