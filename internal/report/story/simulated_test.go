@@ -419,3 +419,10 @@ func TestAQuorumThatIsLostByAddingAMemberIsTracedToTheCommand(t *testing.T) {
 	run := simulatedRun(t, "cluster: "+externalEtcd, nil, "10s "+etcdctl+" member add etcd-2 --peer-urls https://worker-1:2380")
 	assert.Contains(t, explanationOf(t, run, "etcdmember/etcd-1"), "member add etcd-2")
 }
+
+func TestTheLongestOfTwoGapsIsNotCalledTheOnlyOne(t *testing.T) {
+	timeline := simulatedTimelineWith(t, "cluster: {workers: 1}\ntraffic: [{name: reads, api: read, every: 500ms, timeout: 1s}]", nil,
+		"10s fault pause kube-apiserver@cp-1 --for 20s", "34s fault pause kube-apiserver@cp-1 --for 10s")
+	assert.Contains(t, timeline, "no request fails until")
+	assert.Contains(t, timeline, "at worst, none did for")
+}
