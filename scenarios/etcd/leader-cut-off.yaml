@@ -94,7 +94,7 @@ stage:
     - {step: do/a-write-to-etcd-2-succeeds, lesson: true}
     - step: do/the-network-is-repaired
       lesson: true
-      reason: Meanwhile, API requests that went to etcd-1 have hung, so the controller manager and the scheduler have lost their Leases.
+      reason: Meanwhile, API requests that went to etcd-1 have hung, which can cost the controller manager and the scheduler their Leases.
     - step: following/etcd-1
       lesson: true
       reason: It sees the higher term, and copies the new leader's log.

@@ -104,7 +104,7 @@ questions:
 stage:
   steps:
     - step: too-many/web
-      reason: Each creates four. Then they delete one too many between them, and create another.
+      reason: Neither knows what the other is creating. Then the extra pods are deleted.
     - {step: do/many-pods-were-created-and-four-are-left, lesson: true}
     - {step: too-many/payment, lesson: true}
     - {step: deleted/payment, lesson: false}
