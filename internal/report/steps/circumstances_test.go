@@ -75,7 +75,7 @@ func TestARestartedLeaderIsNotSaidToTakeOver(t *testing.T) {
 func TestAReplacedLeaderThatWakesUpDoesNotEndAnOutage(t *testing.T) {
 	t.Parallel()
 	run := recordFaults(t, threeControlPlanes, "2m", "20s fault pause cp-2 --for 70s", "30s fault crash cp-3")
-	assert.Regexp(t, `etcd had no working leader for 6\d s`, captionOf(t, run, "quorum-back"))
+	assert.Regexp(t, `no working leader for 6\d s`, captionOf(t, run, "quorum-back"))
 }
 
 func TestAPartitionThatRejectsIsNotCalledSilent(t *testing.T) {

@@ -80,7 +80,7 @@ func (n *narrator) addResult(el *election, e *sim.Event) {
 	d.sentence = fmt.Sprintf("with %s votes of %s, %s becomes the leader of etcd", number(story.QuorumSize(status.voters)),
 		number(status.voters), el.winner.name())
 	// Writes may fail for longer, such as during an alarm or until the API servers are back.
-	noLeader := "etcd had no working leader for " + duration(el.at-el.leaderless)
+	noLeader := "there was no working leader for " + duration(el.at-el.leaderless)
 	switch {
 	case status.voters == 1:
 		d.id = "etcd-up"
