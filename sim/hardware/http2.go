@@ -118,8 +118,8 @@ func (s *Server) Accept(conn *Conn) {
 	}
 }
 
-// ShareConn serves a connection on a port that has a second protocol. The first thing that the client sends decides. If it is an HTTP
-// request, ShareConn calls onHTTP and then Accept. Otherwise, onMessage gets all messages, as with Conn.OnMessage.
+// ShareConn serves a connection on a port that HTTP shares with another protocol. The client's first frame selects the protocol. If it is
+// an HTTP request, onHTTP is called and then Accept. Otherwise, onMessage gets all messages, as with Conn.OnMessage.
 func (s *Server) ShareConn(conn *Conn, onHTTP func(), onMessage func(any)) {
 	conn.setReceiver(&protocolDetector{server: s, conn: conn, onHTTP: onHTTP, onMessage: onMessage})
 }
@@ -134,7 +134,7 @@ type protocolDetector struct {
 
 func (d *protocolDetector) receive(f frame) {
 	switch {
-	case d.conn.receiver != frameReceiver(d): // a further frame that was buffered together with the first one
+	case d.conn.receiver != frameReceiver(d): // already detected: this frame was buffered along with the first one
 	case f.kind == frameRequest:
 		d.onHTTP()
 		d.server.Accept(d.conn)

@@ -38,7 +38,7 @@ func (s *Server) emitLeadershipChange(wasRole etcdraft.StateType, wasLead uint64
 		default:
 			text = name + " stepped down: it did not hear from a majority of the members within an election timeout"
 			event.Cause = s.stallCause(s.kernel.Now().Add(-s.config.ElectionTimeout))
-			// A new member counts as active in the first check of the quorum, so the second one fails if it has not started.
+			// A new member counts as active in the first quorum check. If it has not started, only the second check fails.
 			if s.kernel.Now().Sub(s.confChangedAt) <= 2*s.config.ElectionTimeout {
 				event.Cause = max(event.Cause, s.confChangeCause) // the later of the two
 			}

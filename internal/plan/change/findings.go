@@ -295,8 +295,8 @@ func (c *checker) unusedPDBNote() []string {
 	return note("No pod is selected by the PodDisruptionBudget %s; check its selector and namespace.", names)
 }
 
-// recreateNote names the Deployments that the rollout of the change itself takes down. The cases begin after the rollouts, so they do
-// not show that.
+// recreateNote names the Deployments that go down while the change is rolled out, because they use the Recreate strategy. The cases
+// begin after the rollouts, so they do not show this outage.
 func (c *checker) recreateNote() []string {
 	var names []string
 	for _, m := range c.manifests.all {

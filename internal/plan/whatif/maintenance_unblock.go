@@ -31,11 +31,11 @@ func restartsWithoutOutage(controller api.Object) bool {
 		return false
 	}
 	limits := ptr.Deref(d.Spec.Strategy.RollingUpdate, appsv1.RollingUpdateDeployment{})
-	byDefault := intstr.FromString("25%")
+	defaultLimit := intstr.FromString("25%")
 	replicas := int(ptr.Deref(d.Spec.Replicas, 1))
-	surge, errSurge := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(limits.MaxSurge, byDefault), replicas, true)
-	unavailable, err := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(limits.MaxUnavailable, byDefault), replicas, false)
-	if errSurge != nil || err != nil {
+	surge, surgeErr := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(limits.MaxSurge, defaultLimit), replicas, true)
+	unavailable, err := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(limits.MaxUnavailable, defaultLimit), replicas, false)
+	if surgeErr != nil || err != nil {
 		return false
 	}
 	if surge == 0 { // The rollout can make progress only by stopping a pod.

@@ -151,11 +151,11 @@ func assumedPlacement(c *scenario.Copy) []string {
 // AssumedForMaintenance adapts a baseline's assumptions to a maintenance plan. The plan is a single run that drains every node, so no
 // placement is the worst for all of its drains.
 func AssumedForMaintenance(c *scenario.Copy, assumed []string) []string {
-	ofSeparateRuns := assumedPlacement(c)
-	if ofSeparateRuns == nil {
+	perCase := assumedPlacement(c)
+	if perCase == nil {
 		return assumed
 	}
-	others := slices.DeleteFunc(slices.Clone(assumed), func(sentence string) bool { return slices.Contains(ofSeparateRuns, sentence) })
+	others := slices.DeleteFunc(slices.Clone(assumed), func(sentence string) bool { return slices.Contains(perCase, sentence) })
 	return append(others, "pods that have no node yet get one of the placements that the scheduler can produce; only the list of "+
 		"drains that PDBs can block assumes the worst one")
 }

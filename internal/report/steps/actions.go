@@ -30,11 +30,11 @@ func (n *narrator) explainActions() {
 	})
 	origins := n.stepsOfOrigin()
 	hasEffects := n.stepsWithEffects(origins)
-	n.interference = math.Inf(1)
+	n.firstUserChange = math.Inf(1)
 	for i := range n.run.Steps {
 		step := &n.run.Steps[i]
 		if isTyped(step) && hasEffects[step.Event] {
-			n.interference = min(n.interference, toSeconds(step.T))
+			n.firstUserChange = min(n.firstUserChange, toSeconds(step.T))
 		}
 		own := filter(faults, func(e *sim.Event) bool {
 			return origins[e.Seq] == step.Event && n.timeOf(e)-toSeconds(step.T) < shortDelay
@@ -67,10 +67,10 @@ func (n *narrator) explainActions() {
 // isTyped reports whether a step is a command that the user typed in a session, and so has no line in the scenario's file.
 func isTyped(step *runner.StepResult) bool { return step.Line == 0 }
 
-// isUnforeseen reports whether the scenario's author could not know what a draft shows, so that their words for it may be false. That is so
-// after the user has changed the cluster, and for a step of the scenario that did not behave as expected.
+// isUnforeseen reports whether the run has departed from the scenario at a draft, so that the author's caption may be false. This is the
+// case after the user has changed the cluster, and for a scenario step that failed its check.
 func (n *narrator) isUnforeseen(d *draft) bool {
-	return d.at >= n.interference || d.step != nil && d.step.Failed != ""
+	return d.at >= n.firstUserChange || d.step != nil && d.step.Failed != ""
 }
 
 // stepsOfOrigin returns a slice indexed by event ID. Each element is the ID of the "Step" event (a step of the scenario) that directly
@@ -311,7 +311,7 @@ func (n *narrator) consequenceOfFault(faults []*sim.Event, t float64) string {
 		return n.consequenceOfPowerLoss(machines, t)
 	case "MachineStarted":
 		return inflect(len(machines), "{it has|they have} to boot before anything runs there")
-	case "NetworkPartitioned": // it may drop packets, or reject them
+	case "NetworkPartitioned": // a partition may reject packets, so do not say that they are lost silently
 		return "every program keeps running: only the network between them is cut"
 	case "MachineIsolated":
 		return "every program keeps running, and packets are lost without an error"

@@ -21,7 +21,7 @@ func (n *narrator) explainLeases() {
 	for _, all := range n.groupEvents(events, together) {
 		// The step is placed at the controller manager's event, if there is one, because the following steps show that component's work.
 		main := all[max(slices.IndexFunc(all, func(e *sim.Event) bool { return e.Component == film.ControllerManager }), 0)]
-		// One sentence and one reason fit two components only if they follow the same holder in the same way.
+		// Components share a step only if their events name the same Lease holder and the same kind of change.
 		covered := filter(all, func(e *sim.Event) bool {
 			return e.T <= main.T && e.Name == main.Name && leaseChange(e, 1) == leaseChange(main, 1)
 		})
@@ -95,7 +95,7 @@ func (n *narrator) describeTakeover(d *draft, main *sim.Event, events []*sim.Eve
 		d.importance = minor
 	case n.apiOutage(expiry) != "":
 		d.reason = fmt.Sprintf("the old Lease expired at %s, but nobody could take it while the API was unavailable", clock(expiry))
-	case d.at-expiry > longestLeasePoll:
+	case d.at-expiry > maxTakeoverDelay:
 		d.reason = fmt.Sprintf("the old Lease expired at %s, but no attempt to take it has succeeded until now", clock(expiry))
 	case main.Name == nameOf(main.Related):
 		d.importance = notable
@@ -110,11 +110,11 @@ func (n *narrator) describeTakeover(d *draft, main *sim.Event, events []*sim.Eve
 	}
 }
 
-// longestLeasePoll is how soon after the expiry of a Lease, in seconds, a standby normally takes it. It tries every 2 to 4.4 s.
-const longestLeasePoll = 6.0
+// maxTakeoverDelay is the longest that a standby normally needs to acquire an expired Lease, in seconds. It retries every 2 to 4.4 s.
+const maxTakeoverDelay = 6.0
 
-// leaseExpiry returns when the Lease expired by the timer of the component that took it over. Each candidate counts from when it last
-// saw the Lease change. If the timer was not recorded, it returns the time of the takeover.
+// leaseExpiry returns when the Lease expired according to the component that took it over. Each candidate counts from when it last
+// saw the Lease change. If that timer was not recorded, leaseExpiry returns the time of the takeover.
 func (n *narrator) leaseExpiry(takeover *sim.Event) float64 {
 	at := n.timeOf(takeover)
 	expiry := at

@@ -32,8 +32,8 @@ type narrator struct {
 	answers     []*answer // in the order in which the questions are asked
 	lens        film.Lens // the main lens, which is the run's main topic
 
-	// interference is when a command that the user typed first changed the cluster, or infinity. See isUnforeseen.
-	interference float64
+	// firstUserChange is the time of the first typed command that changed the cluster, or +Inf. See isUnforeseen.
+	firstUserChange float64
 }
 
 func newNarrator(run *story.RunRecord) *narrator {
@@ -232,7 +232,7 @@ func (n *narrator) isRunning(machine, component string, t float64) bool {
 	return n.isOn(machine, t) && state.Running && !state.Frozen
 }
 
-// isFrozenAnywhere reports whether a component is frozen on some machine, alone or with its machine.
+// isFrozenAnywhere reports whether a component is frozen on some machine, either by itself or because the machine is frozen.
 func (n *narrator) isFrozenAnywhere(component string, t float64) bool {
 	return slices.ContainsFunc(n.recording.Machines, func(m film.Machine) bool {
 		state := n.stateOf(m.Name, component, t)

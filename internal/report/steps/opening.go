@@ -117,8 +117,8 @@ func (n *narrator) explainNodeHeartbeats(end float64) {
 	}
 }
 
-// withoutJitter returns the period at which a kubelet renews its Lease, given one of its waits. The period is a quarter of a whole
-// number of seconds, and the kubelet adds up to 4%.
+// withoutJitter returns the period at which a kubelet renews its Lease, given one observed wait between renewals. The period is
+// a multiple of 0.25 s, and the kubelet adds up to 4% of jitter.
 func withoutJitter(wait float64) float64 {
 	const jitter, tolerance = 1.04, 0.1
 	var period float64

@@ -168,7 +168,8 @@ func (n *narrator) etcdStatusAt(t float64) etcdStatus {
 	return status
 }
 
-// listedVoters returns the number of voters in etcd's member list at time t. The recording lacks those that have never started.
+// listedVoters returns the number of voters in etcd's member list at time t. Unlike n.members, it includes those that have never
+// started.
 func (n *narrator) listedVoters(t float64) int {
 	for _, c := range slices.Backward(n.run.VoterChanges) {
 		if n.seconds(c.Time) <= t {
@@ -312,7 +313,7 @@ func (n *narrator) explainMembership(m *member) {
 		if change.Value {
 			d.id = "member-added/" + m.name()
 			d.sentence = m.name() + " becomes a voting member of etcd"
-			if n.listedVoters(change.T-settled) >= voters { // it has counted since it was added
+			if n.listedVoters(change.T-settled) >= voters { // it has counted for the quorum since member add
 				d.sentence = m.name() + " starts as a voting member of etcd"
 			}
 		}

@@ -70,7 +70,7 @@ func (n *narrator) addOutage(probe *runner.TrafficResult, outage *runner.Outage)
 		fewFailures  = 3
 	)
 	from, to := toSeconds(outage.From), toSeconds(outage.End())
-	// If the probe's machine stops, the outage lasts until it is back, although only the requests in flight have failed.
+	// If the probe's machine stops, the recorded outage lasts until the machine is back, although only the requests in flight failed.
 	onlyInFlight := outage.Failed < fewFailures && n.gapDuring(probe, outage) != nil
 	if !outage.Ongoing && to-from <= longestShort || onlyInFlight {
 		d := n.addFailures(probe, outage, interval{from, to})

@@ -63,7 +63,7 @@ func (n *narrator) explainRestores() []float64 {
 			d.sentence = "etcd starts with an empty database"
 			d.reason = "it has none of the objects that were stored before"
 		}
-		if d.sentence != previous || !n.followsLossOfDisk(c.Time) { // members without a disk can still accept a few writes
+		if d.sentence != previous || !n.followsLossOfDisk(c.Time) { // report a disk loss once, even if more writes are lost
 			n.add(d)
 		}
 		previous = d.sentence

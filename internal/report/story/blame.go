@@ -83,7 +83,8 @@ func causesIfAllKnown(causes []*Problem) []*Problem {
 	return causes
 }
 
-// withSameFaults adds to causes the same faults on the given machines. It is for evidence that names only some of the machines to blame.
+// withSameFaults returns causes plus any identical faults on the given machines. Use it when the evidence names only some of the
+// machines that are to blame.
 func (d *diagnosis) withSameFaults(causes []*Problem, machines []string) []*Problem {
 	return filter(d.faults, func(t *Problem) bool {
 		isSame := func(cause *Problem) bool { return cause != nil && cause.Fault.Equal(t.Fault) }
@@ -119,7 +120,7 @@ func (d *diagnosis) faultInjectedBy(e *sim.Event) *Problem {
 	})
 }
 
-// faultHasEnded reports whether an event injected a lasting kind of fault that no machine has any longer.
+// faultHasEnded reports whether e injected a persistent fault, and no machine still has a fault of that kind.
 func (d *diagnosis) faultHasEnded(e *sim.Event) bool {
 	injects := func(kind faultDescription) bool { return slices.Contains(kind.eventReasons, e.Reason) }
 	return slices.ContainsFunc(faultDescriptions[:], injects) &&
@@ -184,8 +185,8 @@ func (d *diagnosis) blameEtcdMember(m *truth.EtcdMember) *Problem {
 
 // blameSlowElection returns the faults of the connected etcd members that are severe enough to hold up a leader election.
 func (d *diagnosis) blameSlowElection() []*Problem {
-	// A heuristic: TCP hides a smaller loss, and a vote has time to cross a link or reach a disk that delays it by less than half of the
-	// election timeout.
+	// A heuristic: TCP retransmission hides a lower packet loss, and a vote still arrives in time if a link or disk delays it by less
+	// than half the election timeout.
 	const severeLossPercent = 20
 	connected := filter(d.run.After.Etcd.Members, func(m truth.EtcdMember) bool { return m.Connected })
 	var causes []*Problem
@@ -255,7 +256,7 @@ func (d *diagnosis) blameRejectedCertificates(component string) []*Problem {
 	if causesIfAllKnown(causes) != nil {
 		return causes
 	}
-	// A certificate is only seen to be rejected on a new connection. The last leader makes one when it restarts; the others may not.
+	// Certificates are checked only on new connections. The last leader reconnects when it restarts, but the standbys may not.
 	for _, c := range slices.Backward(d.changesByProperty[changeSeriesKey{LeaderChange, component}]) {
 		if !c.Leaderless() {
 			return d.withSameFaults([]*Problem{d.blameExpiredCertificate(c.Leaders[0])}, servers)

@@ -162,7 +162,7 @@ func (m *runIndex) waitedForAPI(e *sim.Event) bool {
 	return renewal != nil && m.hasNoReadyAPIServer(renewal.T.Add(e.Wait)) && m.hasNoReadyAPIServer(e.T.Add(-e.Wait))
 }
 
-// waitedForDisarm reports whether the takeover e was held up by an alarm of etcd, which was disarmed after the Lease had expired and at
+// waitedForDisarm reports whether the takeover e was held up by an etcd alarm, which was disarmed after the Lease had expired and at
 // most one retry period before e.
 func (m *runIndex) waitedForDisarm(e *sim.Event, retryPeriod time.Duration) bool {
 	renewal := m.run.EventByID(e.Since)

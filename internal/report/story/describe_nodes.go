@@ -193,8 +193,8 @@ func (m *runIndex) timeoutStartTime(e, since *sim.Event) sim.Time {
 	return since.T
 }
 
-// leaderSince returns when the component that emitted e became a leader, or the start of the scenario if it has been one all along or
-// is none. The previous leader may have stopped only later.
+// leaderSince returns when the component that emitted e became the leader, even if the previous leader was still active then. It
+// returns a time no later than the start of the scenario if the component has led all along or is not a leader.
 func (m *runIndex) leaderSince(e *sim.Event) sim.Time {
 	since := m.run.Start
 	for _, change := range slices.Backward(m.changesByProperty[changeSeriesKey{LeaderChange, e.Component}]) {

@@ -64,10 +64,10 @@ func (m *runIndex) describeOutage(probe *runner.TrafficResult, outage *runner.Ou
 		return entries
 	}
 	again := "requests succeed again; none did for "
-	isInterruption := func(p OutagePhase) bool {
+	hasSuccesses := func(p OutagePhase) bool {
 		return p.State == SomeRequestsFail || p.State == RequestsSucceed && p.To < outage.End()
 	}
-	if slices.ContainsFunc(phases, isInterruption) {
+	if slices.ContainsFunc(phases, hasSuccesses) {
 		again = "all requests succeed again; at worst, none did for "
 	}
 	return append(entries, newTrafficEntry(probe, outage.End(), Line{ToneRecovery, again + FormatDuration(outage.LongestGap)}))

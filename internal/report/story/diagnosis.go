@@ -30,7 +30,7 @@ type Problem struct {
 	Why              string // reason, such as "etcd has 1 of 3 members but needs 2"; empty if unknown
 	Trigger          string // the command or event that led to the effect; shown instead of Why
 
-	position int  // of a fault in the order of the machines
+	index    int  // the fault's index in diagnosis.faults, which sets the order of reporting
 	endsVary bool // some of FaultyMachines recover before EndsAt
 }
 
@@ -107,10 +107,10 @@ func Diagnose(run, future *RunRecord, findCauses bool) (effects, faults []*Probl
 	return d.observedEffects, GroupFaults(d.faults)
 }
 
-// GroupFaults merges the causes of effects into one Problem for all machines that have the same fault.
+// GroupFaults merges per-machine faults, such as an effect's Causes, into one Problem for all machines that have the same fault.
 func GroupFaults(faults []*Problem) (groups []*Problem) {
-	byPosition := func(a, b *Problem) int { return cmp.Compare(a.position, b.position) }
-	for _, t := range slices.Compact(slices.SortedFunc(slices.Values(faults), byPosition)) {
+	byIndex := func(a, b *Problem) int { return cmp.Compare(a.index, b.index) }
+	for _, t := range slices.Compact(slices.SortedFunc(slices.Values(faults), byIndex)) {
 		i := slices.IndexFunc(groups, func(group *Problem) bool { return group.Fault.Equal(t.Fault) })
 		if i < 0 {
 			group := *t
@@ -206,12 +206,12 @@ func (d *diagnosis) checkControlPlane() {
 }
 
 // endpointBlocksClients reports whether the API endpoint is dead, and nothing shows that it has been replaced. An administrator may have
-// started another balancer, or given its name to another machine.
+// started another balancer, or pointed the endpoint's host name at another machine.
 func (d *diagnosis) endpointBlocksClients() bool {
 	if !d.endpoint.isDead(d.StateIndex, d.now) {
 		return false
 	}
-	const longestGracePeriod = 2 * time.Minute // A heuristic: a silent worker does not stay Ready for this long.
+	const longestGracePeriod = 2 * time.Minute // A heuristic: without heartbeats, a worker does not stay Ready for this long.
 	longDead := d.run.Duration > longestGracePeriod && d.endpoint.isDead(d.StateIndex, d.now.Add(-longestGracePeriod))
 	servers := d.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
 	reachesAPI := func(node string) bool {
@@ -620,7 +620,7 @@ func (d *diagnosis) addFault(fault hardware.Fault, machine string) {
 	})
 	if i < 0 {
 		i = len(d.faults)
-		d.faults = append(d.faults, &Problem{Severity: SeverityClusterImpact, Fault: fault, Object: "machine/" + machine, position: i})
+		d.faults = append(d.faults, &Problem{Severity: SeverityClusterImpact, Fault: fault, Object: "machine/" + machine, index: i})
 	}
 	if t := d.faults[i]; !slices.Contains(t.FaultyMachines, machine) {
 		t.FaultyMachines = append(t.FaultyMachines, machine)
@@ -647,7 +647,7 @@ func (d *diagnosis) faultEndsAt(t *Problem) time.Duration {
 	return end
 }
 
-// faultEndsOnMachineAt returns when a machine is rid of a fault, or NeverTime.
+// faultEndsOnMachineAt returns when a fault ends on one machine, or NeverTime.
 func (d *diagnosis) faultEndsOnMachineAt(fault hardware.Fault, machine string) time.Duration {
 	end := NeverTime
 	for _, kind := range []ChangeKind{PowerChange, FaultChange} {
@@ -669,8 +669,8 @@ func (d *diagnosis) faultPersistsAt(fault hardware.Fault, machine string, at sim
 	return !d.futureStates.isPoweredOn(machine, at) || faults.Includes(fault)
 }
 
-// startupError returns why an etcd member does not start, or "" if it has not logged a reason recently. A reason from the time when the
-// disk was full no longer counts once there is space: the member may only be waiting for its next restart.
+// startupError returns why an etcd member does not start, or "" if it has not logged a reason recently. A reason logged while the
+// disk was full is ignored once there is space again: the member may just be waiting for its next restart.
 func (d *diagnosis) startupError(member *truth.EtcdMember) string {
 	e := d.lastRecentEventMatching(d.now, func(e *sim.Event) bool {
 		return e.Reason == "MemberFailed" && e.Object == "etcdmember/"+member.Name

@@ -74,7 +74,7 @@ type RunMetric struct {
 
 	comparisonKey   string        // identifies the metric across runs of the scenario, if Name does not
 	outcomeIfAbsent metricOutcome // the outcome of a run that lacks the metric; if unset, such runs cannot be compared
-	// whyMisleading is a sentence, set if the value is correct but would be misread next to that of another run.
+	// whyMisleading is a sentence that says why the value, although correct, would be misread next to that of another run, or "".
 	whyMisleading string
 	redundant     bool // another metric conveys the same, or this one is too noisy for a short comparison
 }

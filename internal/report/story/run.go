@@ -75,7 +75,7 @@ type RunRecord struct {
 	Pods         []*PodLifecycle
 	Changes      []StateChange
 	TaintChanges []StateChange           // like Changes; TruncatedAt does not shorten it
-	VoterChanges []StateChange           // like TaintChanges
+	VoterChanges []StateChange           // like Changes; TruncatedAt does not shorten it
 	DelayLogs    []controlplane.DelayLog `text:"-"` // when rate limits held work back, in trace time
 	History      *history.History        `text:"-"` // nil if no history was kept
 	FullTrace    *sim.Trace              `text:"-"` // all events, including those after Duration

@@ -178,7 +178,7 @@ func (m *runIndex) syntheticEvents() []*sim.Event {
 }
 
 // endOfSharedVirtualIP returns an event if the change c means that a machine gave up a virtual IP that another machine had too. Otherwise
-// it returns nil. The trace has such events only as details, because most of them follow a takeover at once.
+// it returns nil. The trace records such events below LevelSignificant, because most of them directly follow a takeover.
 func (m *runIndex) endOfSharedVirtualIP(c StateChange) *sim.Event {
 	log := m.run.FullTrace
 	if c.Kind != VirtualIPChange || len(c.VirtualIPs) > 0 || c.Time <= m.run.Start || log == nil {

@@ -257,7 +257,7 @@ func (o *Observer) describeReferences(c *Condition, images []string) []string {
 		o.describeReleases(c), o.describeUpgrades(c.Text))
 }
 
-// describeAPIServers names the API servers that are not ready, if the condition reads api.
+// describeAPIServers names the API servers that are not ready, if the condition uses the variable "api".
 func (o *Observer) describeAPIServers(c *Condition) []string {
 	if !c.References.HasVariable("api") {
 		return nil
@@ -271,7 +271,7 @@ func (o *Observer) describeAPIServers(c *Condition) []string {
 	return parts
 }
 
-// describeEtcd describes a lost quorum and the members of etcd, as far as the condition reads them.
+// describeEtcd describes a lost quorum and the members of etcd, each only if the condition refers to it.
 func (o *Observer) describeEtcd(c *Condition) []string {
 	if !c.References.HasVariable("etcd") {
 		return nil

@@ -70,8 +70,8 @@ func settingCombinations(set []string) ([][]string, error) {
 	return all, nil
 }
 
-// settingLabel returns the name of one of several settings, which are given as name=value. It leaves out everything up to the last dot,
-// unless that is needed to tell the settings apart.
+// settingLabel returns the name of settings[index], where each setting has the form name=value. It leaves out everything up to the last
+// dot, unless that is needed to tell the settings apart.
 func settingLabel(settings []string, index int) string {
 	names := func(setting string) (full, short string) {
 		full, _, _ = strings.Cut(setting, "=")

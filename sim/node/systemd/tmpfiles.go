@@ -10,7 +10,7 @@ import (
 // Models how systemd-tmpfiles empties /tmp at boot (tmpfiles.d(5), v255, with the line "D /tmp" of Debian 12 and Ubuntu 24.04).
 // Leaves out: the removal of old files from a running machine, and other lines in tmpfiles.d, which give a notice.
 
-// emptyTmp removes everything in /tmp, except at the first boot: a scenario's files stand for what was written since that boot.
+// emptyTmp removes everything in /tmp, except at the first boot: files that a scenario puts there count as written after that boot.
 func (s *Manager) emptyTmp() {
 	disk := s.machine.Disk()
 	names := disk.DirEntries("/tmp")

@@ -195,8 +195,8 @@ func (a *httpRequest) do() (r httpResponse, err error) {
 	return r, nil
 }
 
-// ReportUnmodeledPort gives a notice if a TCP connection from machine m was refused on a port that only real machines have open. err is
-// the result of connecting, and may be nil.
+// ReportUnmodeledPort gives a notice if a TCP connection from machine m was refused on a port that would be open on a real machine.
+// err is the result of connecting, and may be nil.
 func ReportUnmodeledPort(m *hardware.Machine, port string, err error) {
 	if !errors.Is(err, hardware.ErrRefused) {
 		return

@@ -263,8 +263,8 @@ func (r *invocation) fetchSignedClusterInfo() (kubeconfig []byte, err error) {
 	return []byte(info["kubeconfig"]), nil
 }
 
-// authenticateWithToken returns an error if the discovery token has been deleted or has expired. Such a token still has a signature
-// while no controller manager runs.
+// authenticateWithToken returns an error if the discovery token has been deleted or has expired. Such a token keeps its signature in
+// cluster-info until a controller manager removes it.
 func (r *invocation) authenticateWithToken() error {
 	id, _, _ := strings.Cut(r.discoveryToken(), ".")
 	errUnauthorized := errors.New("Unauthorized")
@@ -284,7 +284,7 @@ func (r *invocation) authenticateWithToken() error {
 }
 
 // hasPassedOnAllAPIServers reports whether a time has passed on the clock of every running control plane machine. Each API server
-// judges a token by its own clock, and kubeadm tries again until one accepts it.
+// checks a token's expiry against its own clock, and kubeadm retries until one accepts the token.
 func (r *invocation) hasPassedOnAllAPIServers(t time.Time) bool {
 	cluster := admin.ClusterOf(r.Env)
 	return !slices.ContainsFunc(cluster.World().APIReady(), func(server truth.APIServerReadiness) bool {
