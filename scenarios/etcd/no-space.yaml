@@ -12,7 +12,7 @@ lesson: |
      being defragmented.
   4. `etcdctl alarm disarm` allows writes again.
 
-  If you skip a step, the next write raises the alarm again. A larger quota also helps, but only until you reach it.
+  If you skip one of the first three steps, the alarm soon returns. A larger quota also helps, but only until you reach it.
 
   `etcdctl endpoint status -w table` shows the database size. Monitor it so that you can act before the alarm is raised.
 

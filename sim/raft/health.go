@@ -24,7 +24,7 @@ func (s *Server) serveMetricsPort(call *hardware.Call) {
 	case "/metrics":
 		s.replyNotModeled(call, path)
 	default:
-		s.health(path, func(h *HealthResponse) { call.Reply(h) })
+		s.replyWithHealth(call)
 	}
 }
 
@@ -42,7 +42,7 @@ func (s *Server) serveClientPort(call *hardware.Call) {
 		s.replyNotModeled(call, path)
 		return
 	}
-	s.health(path, func(h *HealthResponse) { call.Reply(h) })
+	s.replyWithHealth(call)
 }
 
 // servePeerPort serves an HTTP request on the peer port that does not come from another member.
@@ -52,7 +52,7 @@ func (s *Server) servePeerPort(call *hardware.Call) {
 	}
 	switch path := requestedPath(call); path {
 	case "/version":
-		s.health(path, func(h *HealthResponse) { call.Reply(h) })
+		s.replyWithHealth(call)
 	case "/members":
 		s.replyNotModeled(call, path)
 	default:
@@ -80,8 +80,17 @@ func (s *Server) acceptHTTPClient(call *hardware.Call, port string, files *TLSFi
 	return false
 }
 
-// requestedPath returns the path and query of an HTTP request, or "" if it is not a GET.
+func (s *Server) replyWithHealth(call *hardware.Call) {
+	s.health(requestedPathAndQuery(call), func(h *HealthResponse) { call.Reply(h) })
+}
+
 func requestedPath(call *hardware.Call) string {
+	path, _, _ := strings.Cut(requestedPathAndQuery(call), "?")
+	return path
+}
+
+// requestedPathAndQuery returns what an HTTP request asks for, or "" if it is not a GET.
+func requestedPathAndQuery(call *hardware.Call) string {
 	if request, ok := call.Request.(hardware.HTTPGet); ok {
 		return request.HTTPPath()
 	}

@@ -60,3 +60,18 @@ func (e *apiEndpoint) isDead(states *StateIndex, at sim.Time) bool {
 	}
 	return len(e.machines) > 0 && !slices.ContainsFunc(e.owners(states, at), answers)
 }
+
+// deadSince returns the beginning of the outage of an endpoint that is dead at a given time.
+func (e *apiEndpoint) deadSince(states *StateIndex, at sim.Time) sim.Time {
+	since := at
+	for _, c := range slices.Backward(states.run.Changes) {
+		if c.Time > at || !slices.Contains(e.machines, c.Name) {
+			continue
+		}
+		if !e.isDead(states, c.Time) {
+			break
+		}
+		since = c.Time
+	}
+	return max(since, states.run.Start)
+}

@@ -212,12 +212,11 @@ func (d *diagnosis) endpointBlocksClients() bool {
 		return false
 	}
 	const longestGracePeriod = 2 * time.Minute // A heuristic: without heartbeats, a worker does not stay Ready for this long.
-	longDead := d.run.Duration > longestGracePeriod && d.endpoint.isDead(d.StateIndex, d.now.Add(-longestGracePeriod))
+	deadSince := d.endpoint.deadSince(d.StateIndex, d.now)
 	servers := d.NamesInState(APIServerChange, APIServerReady, APIServerNotReady)
 	reachesAPI := func(node string) bool {
-		readySince := d.At(NodeChange, node, d.now).Time
-		recovered := readySince > d.run.Start && d.endpoint.isDead(d.StateIndex, readySince)
-		return !slices.Contains(servers, node) && (longDead || recovered)
+		recovered := d.At(NodeChange, node, d.now).Time > deadSince
+		return !slices.Contains(servers, node) && (recovered || d.now.Sub(deadSince) > longestGracePeriod)
 	}
 	return !slices.ContainsFunc(d.NamesInState(NodeChange, NodeReady), reachesAPI)
 }

@@ -163,6 +163,11 @@ func TestADeadEndpointMakesTheAPIUnreachable(t *testing.T) {
 		run := simulateSteps(t, threeControlPlanes+webApplication, "10s ssh lb-1 systemctl stop haproxy")
 		assert.Regexp(t, "^haproxy on lb-1 is stopped: the API is unreachable.*3 pods are running", headlineAt(run, 90*time.Second))
 	})
+	t.Run("a second time", func(t *testing.T) {
+		run := simulateSteps(t, threeControlPlanes, "10s ssh lb-1 systemctl stop haproxy", "30s ssh lb-1 systemctl start haproxy",
+			"130s ssh lb-1 systemctl stop haproxy")
+		assert.Contains(t, headlineAt(run, 140*time.Second), "the API is unreachable")
+	})
 	t.Run("no load balancer", func(t *testing.T) {
 		run := simulateSteps(t, clusterWithBalancer("false"), "10s fault crash cp-1")
 		assert.Contains(t, headlineAt(run, 30*time.Second), "the API is unreachable at cp-1:6443")

@@ -354,7 +354,7 @@ func (j *joinRun) waitForNode() error {
 		return err
 	}
 	j.Printf(waitingForTLSBootstrapMessage)
-	if !j.pollUntil(4*time.Minute, time.Second, func() bool { // upstream constants KubernetesAPICall and TLSBootstrapTimeout
+	if !j.pollUntil(tlsBootstrapTimeout, time.Second, func() bool {
 		_, err := j.getObject(api.Nodes, "", j.nodeName)
 		return err == nil
 	}) {

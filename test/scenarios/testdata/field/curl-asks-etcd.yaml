@@ -12,7 +12,7 @@ steps:
       $CURL https://127.0.0.1:2379/health
     output: '"health":"true"'
   - {name: the client port has the version, on: cp-1, run: "$CURL https://cp-2:2379/version", output: '"etcdserver":"3\.'}
-  - {name: so has the peer port, on: cp-1, run: "$CURL https://cp-2:2380/version", output: '"etcdserver":"3\.'}
+  - {name: so has the peer port, on: cp-1, run: "$CURL 'https://cp-2:2380/version?x=1'", output: '"etcdserver":"3\.'}
   - {name: the peer port has no health, on: cp-1, run: "$CURL https://cp-2:2380/health", output: 404 page not found}
   - {name: the port for metrics has no version, on: cp-1, run: "curl -s http://127.0.0.1:2381/version", output: 404 page not found}
   - {name: the server is verified, run: "curl -sS -m 20 https://cp-1:2379/health", exit: 60}
