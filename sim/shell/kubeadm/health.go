@@ -1,24 +1,16 @@
 package kubeadm
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/sim/api"
 )
-
-// isConnectionError reports whether err is a transport error rather than a response from the API server.
-func isConnectionError(err error) bool {
-	var status *apierrors.StatusError
-	return err != nil && !errors.As(err, &status)
-}
 
 // checkHealth mirrors CheckClusterHealth (phases/upgrade/health.go). It checks that a Job can run (since v1.25), that
 // the control plane nodes are Ready and that the manifests exist, and reports all failures together.
