@@ -325,10 +325,9 @@ func TestOutputPageAutoScrolls(t *testing.T) {
 // The status line reports the worst problem, its cause and its fix, even when there are other problems.
 func TestStatusLineShowsRootCause(t *testing.T) {
 	for i, c := range []struct{ commands, at, sees string }{
-		// All requests fail now, but only some do in the last seconds before 10:10.
+		// Some requests still fail until 10:09, but the API can be reached from 10:00.
 		{"fault crash cp-2; fault pause haproxy@lb-1 --for 10m", "2:00",
-			"haproxy on lb-1 is paused until 10:00: requests from writes are failing until 10:09, 3 pods are running but not " +
-				"ready until 10:00."},
+			"haproxy on lb-1 is paused until 10:00: the API is unreachable until 10:00, 3 pods are running but not ready until 10:00."},
 		{"fault full-disk cp-2", "0:20",
 			"The disk on cp-2 is full: etcd has 2 of 3 members and cannot lose another. Press a: fault heal (all is well in 0:20)."},
 		{"ssh worker-1 systemctl stop kubelet", "0:20", "kubelet on worker-1 is stopped. At 0:51 worker-1 becomes " +
@@ -337,7 +336,7 @@ func TestStatusLineShowsRootCause(t *testing.T) {
 			"kubelet on worker-1 is stopped: 1 pod is running but not ready until 5:52. Press a: ssh worker-1 systemctl " +
 				"start kubelet (all is well in 0:01)."},
 		{"fault crash worker-1; fault crash lb-1", "0:20",
-			"lb-1 and worker-1 are off: 26% of requests from users are failing, all requests from writes are failing, 1 pod down. " +
+			"lb-1 and worker-1 are off: the API is unreachable at lb-1:6443, 26% of requests from users are failing, 1 pod down. " +
 				"Press a: fault start worker-1 lb-1."},
 		{"fault crash cp-1; fault start cp-1", "0:10",
 			"cp-1 is booting until 0:29: etcd has 2 of 3 members and cannot lose another."},
