@@ -12,8 +12,8 @@ import (
 )
 
 // Models etcd's HTTP endpoints (server/etcdserver/api/etcdhttp, v3.6): /health, /livez and /readyz on the ports for clients and for
-// metrics, and /version on the ports for clients and peers. Leaves out: /metrics, /debug, /members and the JSON APIs, which give a
-// notice.
+// metrics, and /version on the ports for clients and peers. Leaves out: /metrics, /debug, /members, /raft/probing and the JSON
+// APIs, which give a notice.
 
 // serveMetricsPort serves a request on a --listen-metrics-urls port. On all ports, requests are hardware.HTTPGet values and
 // responses are *HealthResponse.
@@ -53,7 +53,7 @@ func (s *Server) servePeerPort(call *hardware.Call) {
 	switch path := requestedPath(call); path {
 	case "/version":
 		s.replyWithHealth(call)
-	case "/members":
+	case "/members", "/raft/probing":
 		s.replyNotModeled(call, path)
 	default:
 		call.Reply(notFoundResponse())

@@ -7,7 +7,6 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/hardware"
-	"ksim/sim/raft"
 )
 
 // Models openssl s_client (OpenSSL 3.0) as a way to see the certificate that an API server, a kubelet or etcd presents. Leaves
@@ -56,19 +55,10 @@ func (c *opensslCall) connect() int {
 	return 0
 }
 
-// serverCertificate returns the certificate chain that the server at address presents in a TLS handshake. It uses the etcd client for
-// port 2379, and an HTTP request for any other port.
+// serverCertificate returns the certificate chain that the server at address presents in a TLS handshake.
 func (c *opensslCall) serverCertificate(address string) (chain hardware.Certificates, err error) {
-	const etcdClientPort = 2379
 	client := hardware.TLSClient{SkipVerify: true, OnServerCertificate: func(presented hardware.Certificates) { chain = presented }}
 	c.RunAsProcess("openssl", func(p *hardware.Process, proc *sim.Proc) int {
-		if _, port, _ := hardware.SplitAddress(address); port == etcdClientPort {
-			etcd := raft.NewClient(p, raft.ClientConfig{Endpoints: []string{address}, Credentials: &raft.Credentials{TLS: true, TLSClient: client},
-				OnDialFailed: func(_ string, failure error) { err = failure }})
-			_ = etcd.WaitConnected(proc, time.Second) // a member refuses a client without a certificate, but shows its own first
-			etcd.Close()
-			return 0
-		}
 		transport := hardware.NewTransport(p, hardware.TransportConfig{})
 		_, err = transport.Do(proc, address, &api.Request{Verb: api.Get, Path: "/healthz", TLS: client.To(p.Machine(), address)}, connectTimeout)
 		transport.Close()

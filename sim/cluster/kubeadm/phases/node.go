@@ -19,7 +19,7 @@ import (
 
 // Models the phases of kubeadm init and join that write the kubelet's files
 // (cmd/kubeadm/app/phases/kubelet, v1.12 to v1.36). Leaves out: the kubelet's certificate signing
-// request; the kubelet gets its certificate immediately.
+// request; the kubelet gets its certificate immediately, for which kubeadm join first waits for an active controller manager.
 
 // Paths of the files that kubeadm manages.
 const (
