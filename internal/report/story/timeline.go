@@ -123,7 +123,7 @@ func groupEventsIntoEntries(m *runIndex, done *stepTimelineEntries) (scenes []*T
 		if s == nil || e.T.Sub(s.lastEventTime()) > repeatedEventWindow {
 			s = open[of]
 			if s == nil || e.T.Sub(s.lastEventTime()) > t.groupingWindow || phrase != "" && now-s.T > t.groupingWindow ||
-				t == &rolloutCategory && reversesScaling(s, e) {
+				t == &rolloutCategory && reversesScaling(s, e) || t != &upgradeCategory && m.run.followsFromLaterStep(e, s) {
 				s = &TimelineEntry{T: now, Who: who, category: t}
 				open[of] = s
 				scenes = append(scenes, s)
@@ -135,6 +135,22 @@ func groupEventsIntoEntries(m *runIndex, done *stepTimelineEntries) (scenes []*T
 		s.events = append(s.events, e)
 	}
 	return scenes
+}
+
+// followsFromLaterStep reports whether e was caused by a step that began after the entry s. In that entry, e would be listed before its
+// cause.
+func (r *RunRecord) followsFromLaterStep(e *sim.Event, s *TimelineEntry) bool {
+	if r.FullTrace == nil {
+		return false
+	}
+	for id := e.Cause; id > 0 && r.FullTrace.TimeOf(id) > s.events[0].T; {
+		cause := r.FullTrace.Event(id)
+		if cause.Reason == "Step" {
+			return true
+		}
+		id = min(cause.Cause, id-1) // A cause must precede its effect; this guards against cycles.
+	}
+	return false
 }
 
 // timestampPattern matches the times in a program's message, which make each repetition of an error look new.
