@@ -111,13 +111,15 @@ func (m *runIndex) matchReplacementPods() {
 			continue
 		}
 		left := lost[slotOf(p)]
-		if len(left) > 1 && left[0] == p { // A pod does not replace itself.
-			left[0], left[1] = left[1], left[0]
+		// A pod does not replace itself.
+		i := slices.IndexFunc(left, func(old *PodLifecycle) bool { return old != p })
+		if i < 0 || left[i].becameInactiveAt() > p.CreatedAt {
+			continue
 		}
-		if len(left) > 0 && left[0] != p && left[0].becameInactiveAt() <= p.CreatedAt {
-			m.predecessorByPod[p], m.replacementByPod[left[0]] = left[0], p
-			lost[slotOf(p)] = left[1:]
-		}
+		m.predecessorByPod[p] = left[i]
+		m.replacementByPod[left[i]] = p
+		left[i] = left[0]
+		lost[slotOf(p)] = left[1:]
 	}
 }
 
