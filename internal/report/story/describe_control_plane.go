@@ -244,13 +244,13 @@ func nodeNameOfEvent(m *runIndex, e *sim.Event) string {
 
 // workloadNameOfEvent returns the user-facing name of the workload that an event is about, such as "web".
 func workloadNameOfEvent(m *runIndex, e *sim.Event) string {
-	if objectKind(e.Object) == "pod" {
-		if p := m.podAt(e.Object, e.T); p != nil {
-			return p.Workload
-		}
-		return objectBaseName(e.Object)
+	name := objectBaseName(e.Object)
+	if objectKind(e.Object) != "pod" {
+		name = m.workloadName(e.Object)
+	} else if p := m.podAt(e.Object, e.T); p != nil {
+		name = p.Workload
 	}
-	return m.workloadName(e.Object)
+	return m.qualifiedName(objectNamespace(e.Object), name)
 }
 
 func constantSubjectFunc(who string) func(*runIndex, *sim.Event) string {
@@ -285,7 +285,8 @@ func objectNameOfEvent(m *runIndex, e *sim.Event) string {
 	case of == "controller": // of the controller manager's controllers, only the node lifecycle controller emits such events
 		return "nodes"
 	}
-	return cmp.Or(displayName(objectBaseName(e.Object)), e.Machine, displayName(e.Component))
+	name := m.qualifiedName(objectNamespace(e.Object), objectBaseName(e.Object))
+	return cmp.Or(displayName(name), e.Machine, displayName(e.Component))
 }
 
 // describeEventMessages describes an entry's events using phrases.yaml or their own messages. Events with the same text
@@ -376,7 +377,7 @@ func (s *TimelineEntry) eventText(e *sim.Event) (name, text string) {
 		return displayName(part), expandWordingPlaceholders(p.Past, e)
 	case p.Fault != "" && s.Who == name:
 		return "", InflectForCount(1, p.Fault)
-	case objectKind(e.Object) == "pod" && s.Who != name && part == name:
+	case objectKind(e.Object) == "pod" && objectBaseName(s.Who) != name && part == name:
 		return name, text
 	}
 	return "", text

@@ -403,7 +403,8 @@ func (d *diagnosis) checkApplications() {
 		existing := filter(pods, func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })
 		ready := filter(existing, func(p *PodLifecycle) bool { return d.isServing(p, d.now) })
 		if len(pods) > 0 && len(existing) < w.Wanted {
-			add(fmt.Sprintf("%s has %d of %d pods", w.Name, len(ready), w.Wanted), webhooks[workloadKey{w.Namespace, w.Name}], pods[len(pods)-1].Name)
+			what := fmt.Sprintf("%s has %d of %d pods", d.qualifiedName(w.Namespace, w.Name), len(ready), w.Wanted)
+			add(what, webhooks[workloadKey{w.Namespace, w.Name}], pods[len(pods)-1].Name)
 		}
 	}
 	if len(replaced) > 0 {
@@ -778,7 +779,7 @@ func (m *runIndex) podWaitReason(p *PodLifecycle, now sim.Time) (since sim.Time,
 		return 0, ""
 	case node.State == NodeNotReady && p.NotReadyToleration == tolerateForever,
 		node.State != NodeNotReady && p.UnreachableToleration == tolerateForever:
-		return node.Time, "is waiting for " + p.Node
+		return node.Time, "is not evicted from " + p.Node + ", which is NotReady: the taint is tolerated forever"
 	}
 	return node.Time, m.evictionBlocker(p, now)
 }

@@ -199,8 +199,9 @@ func (o *forecaster) addWorkloadRecoveries() {
 		}
 		over := func(p Period) bool { return p.To <= o.startTime }
 		if left := slices.DeleteFunc(o.podShortagePeriods(w), over); len(left) > 0 && left[0].To != NeverTime {
-			what := w.Name + InflectForCount(w.Wanted, " has {its pod|all {n} pods} again")
-			o.add(o.run.Start.Add(left[0].To), SeverityWorkloadImpact, w.Name, what, "")
+			name := o.qualifiedName(w.Namespace, w.Name)
+			what := name + InflectForCount(w.Wanted, " has {its pod|all {n} pods} again")
+			o.add(o.run.Start.Add(left[0].To), SeverityWorkloadImpact, name, what, "")
 		}
 	}
 }

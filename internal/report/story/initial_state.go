@@ -166,6 +166,7 @@ func describeInitialState(run *RunRecord, explainComponents bool) []string {
 // workloadPods holds the pods of a workload at the start of the run.
 type workloadPods struct {
 	Workload
+	label              string          // the name that reports use
 	pods, notReadyPods []*PodLifecycle // all pods, and those that are not ready
 }
 
@@ -202,7 +203,7 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 			waits := func(p *PodLifecycle) bool {
 				return p.ReadyAt.Sub(run.Start) > time.Second && !p.hadCompletedAt(run.Start)
 			}
-			all = append(all, &workloadPods{*w, pods, filter(pods, waits)})
+			all = append(all, &workloadPods{*w, states.qualifiedName(w.Namespace, w.Name), pods, filter(pods, waits)})
 		}
 	}
 	return all
@@ -232,11 +233,11 @@ func (run *RunRecord) describePlacement(g *workloadPods) string {
 	}
 	slices.Sort(nodes)
 	nodes = slices.Compact(nodes)
-	text := fmt.Sprintf("%s %d/%d", g.Name, len(g.pods)-len(g.notReadyPods), max(g.Wanted, len(g.pods)))
+	text := fmt.Sprintf("%s %d/%d", g.label, len(g.pods)-len(g.notReadyPods), max(g.Wanted, len(g.pods)))
 	if completed := filter(g.pods, func(p *PodLifecycle) bool { return p.hadCompletedAt(run.Start) }); len(completed) > 0 {
 		text += " completed"
 		if len(completed) < len(g.pods) {
-			text = fmt.Sprintf("%s %d/%d and %d completed", g.Name, len(g.pods)-len(g.notReadyPods)-len(completed),
+			text = fmt.Sprintf("%s %d/%d and %d completed", g.label, len(g.pods)-len(g.notReadyPods)-len(completed),
 				len(g.pods)-len(completed), len(completed))
 		}
 	}

@@ -237,14 +237,6 @@ func (m *runIndex) isWorker(name string) bool {
 	return true
 }
 
-// labelAmong returns the workload's name, with its namespace if one of the others has that name in another namespace.
-func (w *Workload) labelAmong(others []Workload) string {
-	if slices.ContainsFunc(others, func(other Workload) bool { return other.Name == w.Name && other.Namespace != w.Namespace }) {
-		return w.Namespace + "/" + w.Name
-	}
-	return w.Name
-}
-
 // workloadMetrics returns, for each workload, when it had all its pods again and how many are missing at the end.
 func (m *runIndex) workloadMetrics() []RunMetric {
 	var all []RunMetric
@@ -264,7 +256,7 @@ func (m *runIndex) workloadMetrics() []RunMetric {
 			working = tallies[len(tallies)-1].Serving
 		}
 		key := w.Namespace + "/" + w.Name
-		label := w.labelAmong(m.run.After.Workloads)
+		label := m.qualifiedName(w.Namespace, w.Name)
 		missing := newCountMetric(label+": pods missing at the end", max(w.Wanted-working, 0))
 		missing.comparisonKey = key + " missing"
 		recovered := RunMetric{Name: label + " has all its pods again", Unit: unitTimeSinceStart, MetricValue: complete, comparisonKey: key}
@@ -416,8 +408,9 @@ func abbreviateCommand(command string) string {
 // survivingWorkloadMetrics returns which workloads exist at the end.
 func survivingWorkloadMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
+	states := run.IndexStates()
 	for _, w := range run.After.Workloads {
-		label := w.labelAmong(run.After.Workloads)
+		label := states.qualifiedName(w.Namespace, w.Name)
 		all = append(all, RunMetric{Name: label + " at the end", Unit: unitCommandResult, MetricValue: outcomeExisted.metricValue(),
 			comparisonKey: w.Namespace + "/" + w.Name + " exists", outcomeIfAbsent: outcomeDidNotExist})
 	}

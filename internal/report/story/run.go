@@ -156,6 +156,7 @@ type StateIndex struct {
 	containerStarts map[string][]sim.Time
 	evictedAt       map[string]sim.Time             // time of the latest kubelet eviction by pod; built lazily
 	podsByWorkload  map[workloadKey][]*PodLifecycle // built lazily
+	isSharedName    map[string]bool                 // names that are used in several namespaces; built lazily
 }
 
 // IndexStates returns an index of the run's state changes.

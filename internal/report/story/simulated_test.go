@@ -304,8 +304,9 @@ func TestPodWaitsForItsNodeOnlyIfItToleratesThatNodesTaint(t *testing.T) {
 		_, what := m.podWaitReason(p, 1)
 		return what
 	}
-	assert.Equal(t, "is waiting for worker-1", waitOf(&PodLifecycle{UnreachableToleration: tolerateForever}, NodeUnknown))
-	assert.Equal(t, "is waiting for worker-1", waitOf(&PodLifecycle{NotReadyToleration: tolerateForever}, NodeNotReady))
+	const stays = "is not evicted from worker-1, which is NotReady: the taint is tolerated forever"
+	assert.Equal(t, stays, waitOf(&PodLifecycle{UnreachableToleration: tolerateForever}, NodeUnknown))
+	assert.Equal(t, stays, waitOf(&PodLifecycle{NotReadyToleration: tolerateForever}, NodeNotReady))
 	assert.Empty(t, waitOf(&PodLifecycle{UnreachableToleration: tolerateForever}, NodeNotReady))
 }
 

@@ -1,0 +1,49 @@
+package story
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"ksim/sim"
+)
+
+func TestEffectsOfAStepAreListedAfterIt(t *testing.T) {
+	got := simulatedTimeline(t, threeWorkers, nil,
+		"1s kubectl create deployment web --image=nginx --replicas=2", "20s kubectl scale deployment web --replicas=5")
+	assert.Regexp(t, `0:01 ReplicaSet \S+ scales from 0 to 2 pods\n`, got)
+	assert.Regexp(t, `0:20 ReplicaSet \S+ scales from 2 to 5 pods\n`, got)
+}
+
+func TestEachDeletedPodHasItsOwnReplacement(t *testing.T) {
+	life := func(created, marked sim.Time) *PodLifecycle {
+		return &PodLifecycle{Owner: "replicaset/default/web-7c9d", CreatedAt: created, MarkedForDeletionAt: marked}
+	}
+	// The younger pod is deleted first, and is replaced before the older one is deleted.
+	older, younger := life(1, 30), life(2, 10)
+	first, second := life(20, neverHappenedTime), life(40, neverHappenedTime)
+	m := newRunIndex(&RunRecord{Pods: []*PodLifecycle{older, younger, first, second}})
+	assert.Same(t, younger, m.predecessorByPod[first])
+	assert.Same(t, older, m.predecessorByPod[second])
+}
+
+func TestWorkloadsWithOneNameInTwoNamespacesAreKeptApart(t *testing.T) {
+	inTest := strings.Replace(workloadManifest("Deployment", "web", ""), "name: web", "name: web, namespace: test", 1)
+	run := simulatedRun(t, "cluster: "+threeWorkers, []string{"{apiVersion: v1, kind: Namespace, metadata: {name: test}}",
+		workloadManifest("Deployment", "web", ""), inTest, workloadManifest("Deployment", "api", "")},
+		"10s kubectl scale deployment web api --replicas=4; kubectl -n test scale deployment web --replicas=3")
+
+	scalings := map[string]string{}
+	for _, entry := range BuildTimeline(run) {
+		if entry.category == &rolloutCategory {
+			_, scalings[entry.Who], _ = strings.Cut(entry.Lines[0].Text, " scales ")
+		}
+	}
+	assert.Equal(t, map[string]string{"default/web": "from 1 to 4 pods", "test/web": "from 1 to 3 pods", "api": "from 1 to 4 pods"}, scalings)
+
+	start := strings.Join(DescribeInitialState(run), "\n")
+	assert.Contains(t, start, "\ndefault/web 1/1")
+	assert.Contains(t, start, "\ntest/web 1/1")
+	assert.Contains(t, start, "\napi 1/1")
+}
