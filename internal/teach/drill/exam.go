@@ -216,12 +216,16 @@ func (e *Exam) Result(results []*Result) *Result {
 	return whole
 }
 
-// scaledScore returns the score, rounded, on a scale whose maximum is points.
+// scaledScore returns the score, rounded, on a scale whose maximum is points. Only a full score becomes the maximum.
 func (r *Result) scaledScore(points int) int {
-	if r.Max == 0 && r.Passed {
+	if r.Score == r.Max && r.Passed {
 		return points
 	}
-	return (2*r.Score*points + r.Max) / max(2*r.Max, 1)
+	if r.Max == 0 {
+		return 0
+	}
+	rounded := int((2*int64(r.Score)*int64(points) + int64(r.Max)) / (2 * int64(r.Max)))
+	return min(rounded, points-1)
 }
 
 // failureSummary lists on one line the entries that failed and what was observed instead.

@@ -1,0 +1,16 @@
+package drill
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestRoundingNeverGivesFullPointsForAPartialRepair(t *testing.T) {
+	for _, test := range []struct{ score, max, points, want int }{
+		{2, 4, 1, 0}, {3, 4, 2, 1}, {19, 20, 10, 9}, {7, 10, 25, 18}, {1, 3, 10, 3}, {0, 4, 10, 0}, {4, 4, 1, 1}, {0, 0, 5, 5},
+	} {
+		result := &Result{Score: test.score, Max: test.max, Passed: 2*test.score >= test.max}
+		assert.Equal(t, test.want, result.scaledScore(test.points), "%+v", test)
+	}
+}
