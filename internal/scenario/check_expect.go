@@ -35,6 +35,8 @@ func (c *validator) checkExpectations() {
 				c.errorf(g, "points is missing; only an entry with fatal: true needs none")
 			case g.Points != nil && *g.Points < 0:
 				c.errorf(g.Points, "points: %d, want 0 or more", *g.Points)
+			case g.Points != nil && *g.Points > MaxPoints:
+				c.errorf(g.Points, "points: %d, want at most %d", *g.Points, MaxPoints)
 			}
 		}
 	}

@@ -339,6 +339,9 @@ func (e *Expectation) AsMeasurement() Expectation {
 	return measurement
 }
 
+// MaxPoints limits what an entry of a drill or an exam is worth, so that sums and shares of points cannot overflow.
+const MaxPoints = 1_000_000
+
 // GradeCriterion is a drill expectation that is worth points or, if Fatal is set, fails the whole drill when it does not hold.
 type GradeCriterion struct {
 	Points *int     `yaml:"points" doc:"what it is worth"`

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"ksim/internal/scenario"
 )
 
 func TestRoundingNeverGivesFullPointsForAPartialRepair(t *testing.T) {
@@ -13,4 +15,9 @@ func TestRoundingNeverGivesFullPointsForAPartialRepair(t *testing.T) {
 		result := &Result{Score: test.score, Max: test.max, Passed: 2*test.score >= test.max}
 		assert.Equal(t, test.want, result.scaledScore(test.points), "%+v", test)
 	}
+}
+
+func TestPointsThatCouldOverflowAreRefused(t *testing.T) {
+	_, err := scenario.Parse(scenario.Source{Data: []byte(smallScenario + "grade: [{name: a, points: 10000000000000, finally: 'true'}]")})
+	assert.ErrorContains(t, err, "points: 10000000000000, want at most 1000000")
 }

@@ -146,6 +146,7 @@ func TestSlotsWithFewerThanFiveCausesGetAWarning(t *testing.T) {
 
 func TestMistakesInAnExamAreReportedWithTheirPlace(t *testing.T) {
 	for _, test := range [][2]string{
+		{"drills: [{drill: a, points: 9000000000000000000}]", "3:29: points: 9000000000000000000, want at most 1000000"},
 		{"drills: [{points: 1}]", "3:10: drill is missing"},
 		{"drills: [{drill: a, topic: etcd, points: 1}]", "3:28: topic: works only with drill: random"},
 		{"drills: [{drill: a, pick: 1, from: [b], points: 1}]", "3:10: drill and pick"},

@@ -128,6 +128,7 @@ func (v *validator) checkPlan() {
 
 func (v *validator) checkEntry(e *Entry) {
 	v.check(e.Points > 0, &e.Points, "points: %d, want a number above 0", e.Points)
+	v.check(e.Points <= scenario.MaxPoints, &e.Points, "points: %d, want at most %d", e.Points, scenario.MaxPoints)
 	isSealed := e.LearnerCopy != ""
 	v.check(isSealed == v.plan.IsLearnerCopy() && !(isSealed && e.IsDrawn()), e,
 		"sealed: in a learner's copy every entry is one sealed drill, and in the instructor's file none is")
