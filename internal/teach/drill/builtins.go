@@ -32,10 +32,7 @@ help all lists every command, help COMMAND explains one.
 // RunBuiltin handles the drill's built-in commands, and reports whether line was one. No virtual time passes and
 // nothing is sent to the cluster.
 func (d *Drill) RunBuiltin(line string) (text string, answered bool) {
-	words := strings.Fields(line)
-	if comment := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); comment > 0 {
-		words = words[:comment]
-	}
+	words := wordsBeforeComment(line)
 	if len(words) == 0 {
 		return "", true
 	}
@@ -67,6 +64,25 @@ func (d *Drill) RunBuiltin(line string) (text string, answered bool) {
 	}
 	d.inputLines = append(d.inputLines, inputLine{builtin: runner.RecordedCommand{Run: words[0], At: at}})
 	return text, true
+}
+
+// wordsBeforeComment returns the words of a line, without the comment that follows a command.
+func wordsBeforeComment(line string) []string {
+	words := strings.Fields(line)
+	if comment := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); comment > 0 {
+		return words[:comment]
+	}
+	return words
+}
+
+// isDone reports whether RunBuiltin takes a line for "done".
+func isDone(line string) bool { return slices.Equal(wordsBeforeComment(line), []string{"done"}) }
+
+// isClusterCommand reports whether a line is a command for the cluster, unlike a comment or a command such as hint and done.
+func isClusterCommand(line runner.RecordedCommand) bool {
+	command := strings.Join(wordsBeforeComment(line.Run), " ")
+	isComment := strings.HasPrefix(command, "#") && !strings.Contains(strings.TrimSpace(line.Run), "\n")
+	return !isComment && !slices.Contains(builtinCommands, command) && !slices.Contains([]string{"", "help", "exit", "logout"}, command)
 }
 
 // OwnCommands lists the commands that a drill adds to the shell, for its greeting. The list includes "hint" only if the drill has hints.

@@ -79,7 +79,8 @@ type Drill struct {
 	learnerGrant             *program.Grant
 	learnerJobs              []*hardware.Process // the background jobs that were started from the prompt
 	inputLines               []inputLine
-	hintGiven                []bool // whether each hint has been given
+	skippedLines             []runner.RecordedCommand // the lines that RunLine got after the drill was over
+	hintGiven                []bool                   // whether each hint has been given
 	done                     bool
 	harmCheckResult          *runner.Result
 	promptOpenedAt           sim.Time
@@ -130,6 +131,7 @@ func (d *Drill) TypeSession(session *SavedSession) error {
 // EndAndGrade closes the prompt after TypeSession, and grades the drill.
 func (d *Drill) EndAndGrade() (*Result, error) {
 	open := !d.done && !d.Shell().Closed()
+	skipped := d.DescribeSkipped(d.skippedLines)
 	idle := d.options.IdleBeforeGrading
 	if d.IsOver() {
 		idle = 0
@@ -138,10 +140,14 @@ func (d *Drill) EndAndGrade() (*Result, error) {
 		return nil, err
 	}
 	result, err := d.Finish()
-	if err == nil {
-		result.Unfinished = open
+	if err != nil {
+		return nil, err
 	}
-	return result, err
+	result.Unfinished = open
+	if skipped != "" {
+		result.addNote("%s", skipped)
+	}
+	return result, nil
 }
 
 // CheckDrill returns ErrSessionDrillMismatch if the session was recorded in a different drill. A plain script matches any drill.
@@ -259,11 +265,15 @@ func (d *Drill) AdvanceToCommandTime(line runner.RecordedCommand) error {
 	return nil
 }
 
-// RunLine enters a line at its recorded time. A line without a time is run to completion. Lines are ignored once the
-// drill is over.
+// RunLine enters a line at its recorded time. A line without a time is run to completion. Once the drill is over, lines
+// are skipped, and EndAndGrade reports them.
 func (d *Drill) RunLine(line runner.RecordedCommand) error {
-	if err := d.AdvanceToCommandTime(line); err != nil || d.IsOver() {
+	if err := d.AdvanceToCommandTime(line); err != nil {
 		return err
+	}
+	if d.IsOver() {
+		d.skippedLines = append(d.skippedLines, line)
+		return nil
 	}
 	if _, answered := d.RunBuiltin(line.Run); answered {
 		return nil

@@ -90,19 +90,24 @@ func (e *Exam) SessionFor(session *SavedSession, drill int) *SavedSession {
 		part.Drill = e.Drills[drill].Scenario.Name
 		return &part
 	}
-	lines := session.Typed
-	for ; ; drill-- {
-		end := 1 + slices.IndexFunc(lines, func(t savedCommand) bool { return strings.TrimSpace(t.Run) == "done" })
+	parts := splitAfterDone(session.Typed)
+	if drill >= len(parts) {
+		return nil
+	}
+	return &SavedSession{Kubernetes: session.Kubernetes, Typed: parts[drill]}
+}
+
+// splitAfterDone splits a script into parts that each end with "done", except perhaps the last.
+func splitAfterDone(lines []savedCommand) (parts [][]savedCommand) {
+	for len(lines) > 0 {
+		end := 1 + slices.IndexFunc(lines, func(line savedCommand) bool { return isDone(line.Run) })
 		if end == 0 {
 			end = len(lines)
 		}
-		if drill == 0 && end > 0 {
-			return &SavedSession{Kubernetes: session.Kubernetes, Typed: lines[:end]}
-		} else if end == 0 {
-			return nil
-		}
+		parts = append(parts, lines[:end])
 		lines = lines[end:]
 	}
+	return parts
 }
 
 // findPart returns the index in session.Drills of the commands for the given drill, or -1. It first matches the drill's own name, then its
@@ -158,6 +163,12 @@ func (e *Exam) SessionMismatches(session *SavedSession) []string {
 		remarks = append(remarks, fmt.Sprintf("needs a review, because the commands for %s belong to none of this student's drills, "+
 			"and are not graded", session.Drills[i].Drill))
 	}
+	if parts := splitAfterDone(session.Typed); len(parts) > len(e.Drills) {
+		rest := &SavedSession{Typed: slices.Concat(parts[len(e.Drills):]...)}
+		if skipped := describeSkipped(rest.RecordedCommands(), "the last drill's done"); skipped != "" {
+			remarks = append(remarks, "is longer than the exam: "+skipped)
+		}
+	}
 	return remarks
 }
 
@@ -203,7 +214,9 @@ func (e *Exam) Result(results []*Result) *Result {
 			whole.Duration += r.Duration
 			whole.Hints += r.Hints
 			whole.Drills = append(whole.Drills, r)
-			whole.Notes = append(whole.Notes, r.Notes...)
+			for _, note := range r.Notes {
+				whole.addNote("drill %d: %s", i+1, note)
+			}
 			whole.Unmodeled = runner.MergeNotices(whole.Unmodeled, r.Unmodeled)
 			for _, failure := range r.SetupFailures {
 				whole.SetupFailures = append(whole.SetupFailures, fmt.Sprintf("drill %d, %s", i+1, failure))

@@ -2,12 +2,9 @@ package drill
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/goccy/go-yaml"
-
-	"ksim/internal/scenario/runner"
 )
 
 // Progress is what ksim needs besides the commands to resume a drill or an exam. Grading ignores it.
@@ -32,8 +29,5 @@ func (p *Progress) yamlFields() yaml.MapSlice {
 
 // IsEmpty reports whether the session has no command for the cluster. Commands such as hint and done do not count.
 func (s *SavedSession) IsEmpty() bool {
-	return !slices.ContainsFunc(s.RecordedCommands(), func(line runner.RecordedCommand) bool {
-		command := strings.TrimSpace(line.Run)
-		return !slices.Contains(builtinCommands, command) && !slices.Contains([]string{"", "help", "exit", "logout"}, command)
-	})
+	return !slices.ContainsFunc(s.RecordedCommands(), isClusterCommand)
 }

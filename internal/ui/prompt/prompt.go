@@ -127,7 +127,13 @@ func (p *Prompt) RunOn(input Terminal) {
 // RunScript runs the lines of a script and returns the exit status of the last command.
 func (p *Prompt) RunScript(script []runner.RecordedCommand) (status int) {
 	p.attachToSession(nil)
-	for _, line := range script {
+	for i, line := range script {
+		if d := p.Session.Drill; d != nil && p.Session.PromptClosed() {
+			if skipped := d.Attempt.DescribeSkipped(script[i:]); skipped != "" {
+				p.PrintNote("warning: %s", printable.EscapeLine(skipped))
+			}
+			break
+		}
 		p.runLine(line)
 	}
 	if p.Session.Drill != nil { // add "done" automatically, so that the saved session is recognizably complete
