@@ -69,12 +69,19 @@ func SessionFromScript(text string) *SavedSession {
 	return s
 }
 
-// ksimYAMLPattern matches the start of a ksim YAML file, which may begin with comments. Any other file is treated as a
-// script.
-var ksimYAMLPattern = regexp.MustCompile(`^(?:(?:#.*|---)?\n)*ksim:`)
+// A file that matches neither of these patterns is treated as a script.
+var (
+	// ksimYAMLPattern matches the start of a ksim YAML file, which may begin with comments.
+	ksimYAMLPattern = regexp.MustCompile(`^(?:[ \t]*(?:#.*|---)?\n)*ksim:`)
+	// sessionKeysPattern matches a session in which an editor has put something before "ksim", or sorted the keys.
+	sessionKeysPattern = regexp.MustCompile(`(?ms)^ksim: 1$.*^drill: |^drill: .*^ksim: 1$`)
+)
 
 // IsKsimYAML reports whether text is a ksim YAML file, such as a saved session, rather than a script or other content.
-func IsKsimYAML(text []byte) bool { return ksimYAMLPattern.MatchString(source.NormalizeText(text)) }
+func IsKsimYAML(text []byte) bool {
+	normalized := source.NormalizeText(text)
+	return ksimYAMLPattern.MatchString(normalized) || sessionKeysPattern.MatchString(normalized)
+}
 
 // ReadSession parses a session saved by a drill or by ksim shell, or a plain script. The error is a *source.Problems that
 // names the file.
@@ -130,6 +137,9 @@ func ReadSession(file string, text []byte) (*SavedSession, error) {
 	source.NewDecoder(problems).Decode(root, s)
 	if s.Drill == "" {
 		problems.AddAt(root, "drill is missing: the name of the scenario")
+	}
+	if len(s.Typed) > 0 && len(s.Drills) > 0 {
+		problems.AddAt(root.Get("typed"), "typed: in the session of an exam, want all commands under drills, each in its drill")
 	}
 	return s, problems.Err()
 }
