@@ -81,6 +81,9 @@ func (c *validator) checkFilePaths(files []source.MapEntry) {
 // ReferencedFiles returns the files that were read from the scenario's directory while parsing it.
 func (s *Scenario) ReferencedFiles() []string { return s.referencedFiles }
 
+// ReferencedData returns the contents of ReferencedFiles, in the same order.
+func (s *Scenario) ReferencedData() [][]byte { return s.referencedData }
+
 // readTextFile reads a file from the scenario's directory, and reports an error if it is an etcd snapshot.
 func (c *validator) readTextFile(at *source.Node, name string) (data []byte, ok bool) {
 	data, ok = c.readReferencedFile(at, name)
@@ -109,6 +112,7 @@ func (c *validator) readReferencedFile(at *source.Node, name string) (data []byt
 		return nil, false
 	}
 	c.Scenario.referencedFiles = append(c.Scenario.referencedFiles, name)
+	c.Scenario.referencedData = append(c.Scenario.referencedData, data)
 	return data, true
 }
 

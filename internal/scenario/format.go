@@ -67,6 +67,7 @@ type Scenario struct {
 	OpenEnded        bool          // true for interactive sessions, whose end time is not known in advance
 	PromptAt         time.Duration // time at which the interactive prompt opens and no further steps start; 0 if unset
 	referencedFiles  []string      // files that were read from the scenario's directory
+	referencedData   [][]byte      // the contents of referencedFiles
 	sourceFile       Source
 	overrides        []Param // --set values that override those in the file
 	variedParamsSeed *uint64 // the seed that selected the values of the "vary" parameters; nil means the scenario's own seed

@@ -148,11 +148,15 @@ func anonymousName(s *scenario.Scenario, number int) string {
 	return fmt.Sprintf("drill-%d-%s", number, fingerprint(s))
 }
 
-// fingerprint returns a short hash of the sections that set up a drill's cluster. A session records it, so the grader notices if the drill
-// has changed since the student took it. Changes to the grading do not affect it.
+// fingerprint returns a short hash of the sections that set up a drill's cluster, and of the files that its default variant reads. A
+// session records it, so the grader notices if the drill has changed since the student took it. Changes to the grading do not affect it.
 func fingerprint(s *scenario.Scenario) string {
-	sum := sha256.Sum256([]byte(blockYAML(reduceDrill(s, stagingKeys))))
-	return fmt.Sprintf("%x", sum[:3])
+	hash := sha256.New()
+	fmt.Fprint(hash, blockYAML(reduceDrill(s, stagingKeys)))
+	for _, data := range s.ReferencedData() {
+		fmt.Fprintf(hash, "%q\n", source.NormalizeText(data))
+	}
+	return fmt.Sprintf("%x", hash.Sum(nil)[:3])
 }
 
 // isAnonymousNameOf reports whether name is what a learner's copy calls the drill, under any number.

@@ -167,3 +167,18 @@ func TestSessionsOfACopyFindTheirDrills(t *testing.T) {
 	shortened := &Exam{Drills: []ExamDrill{a}}
 	assert.Contains(t, shortened.SessionMismatches(session)[0], "belong to none of this student's drills")
 }
+
+func TestAChangedFileOfADrillIsADifferentCluster(t *testing.T) {
+	examWith := func(content string) *Exam {
+		from, _ := parseMarkedDrill(t, markedDrillYAML)
+		from.ReadFile = func(string) ([]byte, error) { return []byte(content), nil }
+		s, err := scenario.Parse(from)
+		require.NoError(t, err)
+		return &Exam{Drills: []ExamDrill{{Scenario: s}}}
+	}
+	session := &SavedSession{Drills: []SavedSession{{Drill: anonymousName(examWith("old\n").Drills[0].Scenario, 1)}}}
+	assert.Empty(t, examWith("old\r\n").SessionMismatches(session))
+	mismatches := examWith("new\n").SessionMismatches(session)
+	require.Len(t, mismatches, 1)
+	assert.Contains(t, mismatches[0], "drill 1 was typed in a different cluster")
+}
