@@ -221,6 +221,20 @@ func TestAnExamResumesAfterAClosedTerminal(t *testing.T) {
 	assert.Equal(t, finished, readText(t, "ann.yaml"))
 }
 
+func TestResumingAChangedExamSaysWhatIsNotReplayed(t *testing.T) {
+	enterStudentFolder(t)
+	k := startOnTerminal(t, "drill", "../exam.yaml", "--student", "ann")
+	k.waitFor(promptEnd)
+	k.run("fault start worker-1")
+	k.hangUp()
+	require.NoError(t, os.WriteFile("../small.yaml", []byte(strings.Replace(journalDrill, "small", "third", 1)), 0o644))
+
+	k = startOnTerminal(t, "drill", "../exam.yaml", "--student", "ann")
+	assert.Contains(t, k.waitFor(promptEnd), "the exam has changed since then, and no longer has small")
+	k.hangUp()
+	assert.Contains(t, readText(t, "ann.yaml"), "fault start worker-1")
+}
+
 func TestAnEmptySessionNeverCountsInsteadOfARealOne(t *testing.T) {
 	enterStudentFolder(t)
 	const head = "ksim: 1\ndrill: small\nstudent: ann\n"

@@ -175,6 +175,12 @@ func (at *examAttempt) resume() error {
 		howToStartAfresh = fmt.Sprintf("To start afresh: ksim drill %s --fresh", at.Name)
 	}
 	at.streams.PrintNote("Resuming the exam from %s. %s\n", printable.ShellQuote(found.From), howToStartAfresh)
+	for _, part := range at.sessions {
+		if !slices.ContainsFunc(at.Drills, func(d drill.ExamDrill) bool { return d.Scenario.Name == part.Drill }) {
+			at.streams.PrintNote("warning: the exam has changed since then, and no longer has %s. What you typed there stays in the file, "+
+				"but is not replayed.\n", printable.EscapeLine(part.Drill))
+		}
+	}
 	return nil
 }
 
