@@ -91,12 +91,13 @@ func debriefHTML(d *debrief.Debrief) (htmltemplate.HTML, error) {
 	return htmltemplate.HTML(html), err
 }
 
-// writeDebriefs writes a page for each student who has debriefs into a folder.
+// writeDebriefs writes a page for each student who has debriefs into a folder. It replaces only pages that ksim grade has written.
 func writeDebriefs(s *cli.Streams, folder string, all []*submission) error {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return fmt.Errorf("--debriefs: %s: %s", folder, files.ErrorTextWithoutPath(err))
 	}
 	var names []string
+	var pages [][]byte
 	for _, h := range all {
 		if len(h.Debriefs) == 0 {
 			continue
@@ -107,9 +108,16 @@ func writeDebriefs(s *cli.Streams, folder string, all []*submission) error {
 			return err
 		}
 		name := unusedFileName(h.Student, names)
-		names = append(names, name)
 		path := filepath.Join(folder, name+".html")
-		if err := files.Replace(path, page.Bytes()); err != nil {
+		if _, err := os.Lstat(path); err == nil && !isGradingReport(path) {
+			return fmt.Errorf("--debriefs: %s is not a page of ksim grade, and would be overwritten; move it, or name another folder", path)
+		}
+		names = append(names, name)
+		pages = append(pages, page.Bytes())
+	}
+	for i, name := range names {
+		path := filepath.Join(folder, name+".html")
+		if err := files.Replace(path, pages[i]); err != nil {
 			return fmt.Errorf("--debriefs: %s: %s", path, files.ErrorTextWithoutPath(err))
 		}
 	}
