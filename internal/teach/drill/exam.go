@@ -1,8 +1,8 @@
 package drill
 
 import (
-	"bytes"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +12,7 @@ import (
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	"ksim/internal/scenario/source"
 )
 
 // Exam is the drills that one student gets, and submits as one file. Package exam draws them from the instructor's file.
@@ -34,8 +35,15 @@ type ExamDrill struct {
 
 // IsExam reports whether data is an exam file.
 func IsExam(data []byte) bool {
-	return bytes.HasPrefix(data, []byte("exam:")) || bytes.Contains(data, []byte("\nexam:"))
+	text := source.NormalizeText(data)
+	if strings.Contains("\n"+text, "\nexam:") { // true even if the file has a syntax error
+		return true
+	}
+	return examKeyPattern.MatchString(text) && source.Parse(data, &source.Problems{}).Get("exam") != nil
 }
+
+// examKeyPattern matches the key "exam" at any depth, also in JSON. It saves parsing the files that do not have it.
+var examKeyPattern = regexp.MustCompile(`\bexam["']? *:`)
 
 // IsLearnerCopy reports whether the exam was read from a sealed copy for learners.
 func (e *Exam) IsLearnerCopy() bool { return e.Drills[0].Scenario.IsHiddenFromLearner() }

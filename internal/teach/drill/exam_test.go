@@ -21,3 +21,16 @@ func TestPointsThatCouldOverflowAreRefused(t *testing.T) {
 	_, err := scenario.Parse(scenario.Source{Data: []byte(smallScenario + "grade: [{name: a, points: 10000000000000, finally: 'true'}]")})
 	assert.ErrorContains(t, err, "points: 10000000000000, want at most 1000000")
 }
+
+func TestAnExamIsRecognizedInAnyNotation(t *testing.T) {
+	for text, want := range map[string]bool{
+		"\ufeffexam: final\r\nksim: 1\r\n": true,
+		`{"ksim": 1, "exam": "final"}`:     true,
+		"  ksim: 1\n  exam: final\n":       true,
+		"ksim: 1\nexam: [\n":               true,
+		"ksim: 1\nparams: {exam: final}\n": false,
+		"ksim: 1\nparams: {exam: \n":       false,
+	} {
+		assert.Equal(t, want, IsExam([]byte(text)), text)
+	}
+}
