@@ -83,11 +83,16 @@ func ParseExam(path string, data []byte, learner bool) (*ExamFile, error) {
 	}
 	f := &ExamFile{Plan: plan, Path: path, drillByName: map[string]ScenarioInput{}, catalog: exam.Catalog{Causes: map[string][]string{}}}
 	errs := []error{f.loadLibrary()}
-	for _, entry := range plan.Entries {
-		for _, name := range entry.Names() {
-			if _, loaded := f.drillByName[name]; !loaded && !incident.IsName(name) {
-				errs = append(errs, f.loadDrill(name, entry.LearnerCopy))
+	for i, entry := range plan.Entries {
+		for j, name := range entry.Names() {
+			if _, loaded := f.drillByName[name]; loaded || incident.IsName(name) {
+				continue
 			}
+			place := fmt.Sprintf("drills[%d].drill", i)
+			if entry.Pick > 0 {
+				place = fmt.Sprintf("drills[%d].from[%d]", i, j)
+			}
+			errs = append(errs, f.loadDrill(name, entry.LearnerCopy, place))
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -124,18 +129,21 @@ func (f *ExamFile) loadLibrary() (err error) {
 }
 
 // loadDrill loads a drill that the exam names. If the exam was sealed for learners, sealed is the drill's embedded text.
-// For the instructor's file, sealed is "".
-func (f *ExamFile) loadDrill(name, sealed string) error {
+// For the instructor's file, sealed is "". place is the path of the name in the exam's file, such as drills[2].drill.
+func (f *ExamFile) loadDrill(name, sealed, place string) error {
 	in, err := loadDrillInput(name, sealed, f.Path)
-	if err != nil {
+	if err == nil {
+		err = in.CheckDrill()
+	}
+	var problems *source.Problems
+	if errors.As(err, &problems) { // These have their own places.
 		return err
 	}
-	if err := in.CheckDrill(); err != nil {
-		return err
+	if err != nil {
+		return f.ErrorAt(place, "%v", err)
 	}
 	if slices.ContainsFunc(f.NamedDrills, func(other ScenarioInput) bool { return other.Name == in.Name }) {
-		return fmt.Errorf("%s: two of its drills are called %s; want unique names, so that their sessions can be told apart",
-			f.Path, in.Name)
+		return f.ErrorAt(place, "two of the exam's drills are called %s; want unique names, so that their sessions can be told apart", in.Name)
 	}
 	f.NamedDrills = append(f.NamedDrills, in)
 	f.drillByName[name] = in
@@ -155,7 +163,7 @@ func loadDrillInput(name, sealed, examPath string) (ScenarioInput, error) {
 	}
 	from, isSealed, err := drill.DecodeSealedDrill(examPath, []byte("\n"+sealed))
 	if !isSealed {
-		return ScenarioInput{}, fmt.Errorf("%s: the copy of the drill %s is damaged; ask for the exam again", examPath, name)
+		return ScenarioInput{}, fmt.Errorf("the copy of the drill %s is damaged; ask for the exam again", name)
 	}
 	if err != nil {
 		return ScenarioInput{}, err
@@ -187,11 +195,11 @@ func locateDrill(name, examPath string) (string, error) {
 	info, err := folder.Stat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && scenario.ValidName(name):
-		return "", fmt.Errorf("%s: %w", examPath, scenario.UnknownScenarioError(name))
+		return "", scenario.UnknownScenarioError(name)
 	case err != nil:
-		return "", fmt.Errorf("%s: drill %s: %s; want a file inside the exam's folder", examPath, name, files.ErrorTextWithoutPath(err))
+		return "", fmt.Errorf("drill %s: %s; want a file inside the exam's folder", name, files.ErrorTextWithoutPath(err))
 	case !info.Mode().IsRegular():
-		return "", fmt.Errorf("%s: drill %s is not a regular file", examPath, name)
+		return "", fmt.Errorf("drill %s is not a regular file", name)
 	}
 	return filepath.Join(filepath.Dir(examPath), name), nil
 }
