@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/csv"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -55,7 +56,7 @@ func readClassList(file string) (class []rosterEntry, err error) {
 	if file == "" {
 		return nil, nil
 	}
-	rows, err := readCSVRows(file)
+	rows, lines, err := readCSVRows(file)
 	if err != nil {
 		return nil, err
 	}
@@ -76,9 +77,11 @@ func readClassList(file string) (class []rosterEntry, err error) {
 			file, strings.Join(rows[0], ","))
 	}
 	isBrightspace := len(cells(rows[0], "orgdefinedid", "endoflineindicator")) > 0
+	var classLines []int // the line of each student in class
 	for i, row := range rows[1:] {
+		line := lines[i+1]
 		if len(row) > len(rows[0]) && !isBlank(row[len(rows[0]):]) {
-			return nil, fmt.Errorf("%s: row %d: %d cells, but only %d headings; put a name that has a comma in quotes", file, i+2,
+			return nil, fmt.Errorf("%s: row %d: %d cells, but only %d headings; put a name that has a comma in quotes", file, line,
 				len(row), len(rows[0]))
 		}
 		c := rosterEntry{Name: first(row, columnHeaders.name), Email: first(row, columnHeaders.email),
@@ -101,17 +104,17 @@ func readClassList(file string) (class []rosterEntry, err error) {
 			continue
 		}
 		if len(found) == 0 {
-			return nil, fmt.Errorf("%s: row %d: %s has no id", file, i+2, cmp.Or(c.Name, strconv.Quote(strings.Join(row, ","))))
+			return nil, fmt.Errorf("%s: row %d: %s has no id", file, line, cmp.Or(c.Name, strconv.Quote(strings.Join(row, ","))))
 		}
 		c.ID, c.otherIDs = found[0], found[1:]
 		if strings.Contains(c.ID+c.Name+c.Email, "\n") {
-			return nil, fmt.Errorf("%s: row %d: an id, name or email address has several lines; is a closing quote missing?", file, i+2)
+			return nil, fmt.Errorf("%s: row %d: an id, name or email address has several lines; is a closing quote missing?", file, line)
 		}
-		twice := slices.ContainsFunc(class, func(other rosterEntry) bool { return sameName(other.ID, c.ID) })
-		if twice {
-			return nil, fmt.Errorf("%s: row %d: the id %q appears twice", file, i+2, c.ID)
+		if other := slices.IndexFunc(class, func(other rosterEntry) bool { return sameName(other.ID, c.ID) }); other >= 0 {
+			return nil, fmt.Errorf("%s: row %d: the id %q appears twice; row %d has %q", file, line, c.ID, classLines[other], class[other].ID)
 		}
 		class = append(class, c)
+		classLines = append(classLines, line)
 	}
 	if len(class) == 0 {
 		return nil, fmt.Errorf("%s: the class list has no students; want a row for each below the headings", file)
@@ -146,20 +149,20 @@ func ReadStudentIDs(file string) ([]string, error) {
 }
 
 // readCSVRows reads the rows of a CSV file, in the encodings and with the separators that spreadsheets use. It returns at
-// least one row.
-func readCSVRows(file string) ([][]string, error) {
+// least one row, and the line on which each begins. Empty lines are not rows.
+func readCSVRows(file string) (rows [][]string, lines []int, err error) {
 	if slices.Contains([]string{".xlsx", ".xls", ".ods", ".numbers"}, strings.ToLower(filepath.Ext(file))) {
-		return nil, fmt.Errorf("%s is a spreadsheet; save the class list as CSV", file)
+		return nil, nil, fmt.Errorf("%s is a spreadsheet; save the class list as CSV", file)
 	}
 	list, err := cli.ReadFile(file, "a class list")
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	text := bytes.TrimPrefix(list.Data, []byte("\ufeff"))
 	if !utf8.Valid(text) { // Excel on Windows writes Windows-1252
 		text, err = charmap.Windows1252.NewDecoder().Bytes(text)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
@@ -169,14 +172,23 @@ func readCSVRows(file string) ([][]string, error) {
 	head, _, _ := bytes.Cut(text, []byte("\n"))
 	table.Comma = guessSeparator(string(head))
 	table.TrimLeadingSpace = table.Comma != '\t' // it would take the tab after an empty cell for a space
-	rows, err := table.ReadAll()
-	if err != nil {
-		return nil, fmt.Errorf("%s: %v", file, err)
+	for {
+		row, err := table.Read()
+		if err == io.EOF {
+			break
+		}
+		if err != nil { // Only quotes can be wrong.
+			return nil, nil, fmt.Errorf(`%s: %v; put a cell that has quotes in quotes, and double those inside, as in "Robert ""Bob"" Lee"`,
+				file, err)
+		}
+		line, _ := table.FieldPos(0)
+		rows = append(rows, row)
+		lines = append(lines, line)
 	}
 	if len(rows) == 0 {
-		return nil, fmt.Errorf("%s: the class list is empty", file)
+		return nil, nil, fmt.Errorf("%s: the class list is empty", file)
 	}
-	return rows, nil
+	return rows, lines, nil
 }
 
 // guessSeparator returns the separator of a CSV file: the one that divides its first line into the most known headings.
