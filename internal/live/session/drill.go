@@ -40,7 +40,7 @@ type Drill struct {
 // openDrill runs a drill up to the point where its prompt opens.
 func (s *Session) openDrill(build runner.ClusterBuilder) (*InteractiveRun, error) {
 	d, err := drill.Open(s.Scenario, drill.Options{Seed: &s.options.Seed, Student: s.options.Student,
-		Progress: s.onRunProgress, BuildCluster: build})
+		InExam: s.options.ExamName != "", Progress: s.onRunProgress, BuildCluster: build})
 	if err != nil {
 		return nil, err
 	}

@@ -146,7 +146,7 @@ func (d *Drill) Status() string {
 	for _, g := range d.scenario.Grade {
 		most += criterionPoints(&g)
 	}
-	if most > 0 {
+	if most > 0 && !d.options.InExam {
 		fmt.Fprintf(&b, "to pass: %s of the %d points\n", formatMillionthsAsPercent(d.passThreshold()), most)
 	}
 	return b.String()

@@ -33,6 +33,8 @@ type Options struct {
 	// Seed is the random seed. If it is nil, the seed comes from Student, the session or the scenario, in that order.
 	Seed    *uint64
 	Student string
+	// InExam is set if the drill is part of an exam, where its own pass mark has no effect.
+	InExam bool
 	// GradingSeed reseeds the simulation after "done"; nil keeps the same seed. It has no effect before "done".
 	GradingSeed *uint64
 	// IdleBeforeGrading is how long Replay lets the cluster run between the last command and "done". It is capped by the time limit.

@@ -37,6 +37,7 @@ func (o *DrillOptions) runExam(s *cli.Streams, file *cli.ExamFile) error {
 		return err
 	}
 	o.Student = exam.Student
+	o.Exam = exam.Name
 	at := &examAttempt{Exam: exam, options: o, streams: s, shown: o.interactiveStreams(s), script: script,
 		began: time.Now(), file: session.NewDrillFile(exam.Name, exam.Student, exam.Seed), results: make([]*drill.Result, len(exam.Drills)),
 		isMock: file.IsMock, debriefs: make([]*debrief.Debrief, len(exam.Drills))}
