@@ -173,7 +173,8 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 		"id\n\nann\n\nANN\n":              `row 5: the id "ANN" appears twice; row 3 has "ann"`,
 		"id,name\n7,Robert \"Bob\" Lee\n": "put a cell that has quotes in quotes",
 		"id,name\n7,\"Ann\n8,Bob\"\n":     "row 2: an id, name or email address has several lines",
-		"id,name\n,Ann\n":                 "row 2: Ann has no id", "id\nann\nAnn\n": "appears twice", "": "is empty", "id,name\n": "has no students"} {
+		"id,name\n,Ann\n":                 "row 2: Ann has no id", "id\nann\nAnn\n": "appears twice",
+		"": "is empty", "id,name\n": "has no students"} {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 		_, err := readClassList(file)
 		assert.ErrorContains(t, err, wrong, text)

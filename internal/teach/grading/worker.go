@@ -234,7 +234,8 @@ func (t *workerTask) perform(s *cli.Streams, p *workerResult) error {
 	p.Anomalies = p.Result.Notes
 	// A file that is cut off between two drills still ends with "done".
 	if e := r.exam; e != nil && session.Drill != "" && !p.Unfinished && e.SessionFor(session, len(e.Drills)-1) == nil {
-		p.Anomalies = append(p.Anomalies, "the file has nothing for the last drill: either it was cut off, or the student did not start that drill")
+		p.Anomalies = append(p.Anomalies,
+			"the file has nothing for the last drill: either it was cut off, or the student did not start that drill")
 	}
 	return p.recordCommandsAndAnomalies(session, r.drills())
 }
