@@ -94,7 +94,7 @@ func (c *validator) checkStep(s *Step, last *time.Duration) {
 		c.warn(&s.Machine, 0, "on: the value is empty, so it has no effect; name a machine, or leave it out")
 	}
 	if c.isEmptyText(&s.Output) {
-		c.warn(&s.Output, 0, "output: an empty pattern matches any output; to require that there is none, write '^$'")
+		c.warn(&s.Output, 0, `output: an empty pattern matches any output; to require that there is none, write '\A\z'`)
 	}
 	if s.Output != "" {
 		if _, err := regexp.Compile(s.Output); err != nil {
