@@ -30,6 +30,9 @@ func (c *validator) checkExpectations() {
 		for i := range list {
 			g := &list[i]
 			c.checkExpectation(&g.Expectation, seen, c.NodeOf(g), len(g.Steps) == 0 && !c.IsHiddenFromLearner())
+			if g.Steady {
+				c.warn(&g.Steady, 0, "steady: it has an effect only in expect")
+			}
 			switch {
 			case g.Points == nil && !g.Fatal && c.NodeOf(g).Kind == source.KindMap:
 				c.errorf(g, "points is missing; only an entry with fatal: true needs none")
@@ -147,6 +150,9 @@ func (c *validator) checkQuestions() {
 			continue
 		}
 		c.checkNameExists(&q.BeforeStep, "before", "step", steps)
+		if first := slices.Index(steps, q.BeforeStep); first >= 0 && slices.Contains(steps[first+1:], q.BeforeStep) {
+			c.errorf(&q.BeforeStep, "before: several steps are called %q; give the one that you mean a name", q.BeforeStep)
+		}
 		c.checkNameExists(&q.DemonstratingExpectation, "shown", "expectation", expected)
 		c.checkNameExists(&q.MeasuredExpectation, "measured", "eventually", measurable)
 		switch {
@@ -172,6 +178,25 @@ func (c *validator) checkQuestions() {
 		}
 		c.checkQuizChoiceConditions(q)
 		c.checkQuizChoiceTimes(q, measurable)
+		c.checkQuizAnswerIsUnique(q)
+	}
+}
+
+// checkQuizAnswerIsUnique rejects a choice that has the same text or time as the right one, because a learner who picks it would be
+// told that it is wrong.
+func (c *validator) checkQuizAnswerIsUnique(q *Question) {
+	right := ptr.Deref(q.Answer, 0) - 1
+	if right < 0 || right >= len(q.Choices) {
+		return
+	}
+	for n, choice := range q.Choices {
+		switch {
+		case n == right:
+		case choice == q.Choices[right]:
+			c.errorf(&q.Choices[n], "choices: %q is listed twice, but only one of them is the answer", choice)
+		case len(q.ChoiceTimes) == len(q.Choices) && q.ChoiceTimes[n] != nil && ptr.Equal(q.ChoiceTimes[n], q.ChoiceTimes[right]):
+			c.errorf(q.ChoiceTimes[n], "times: %q has the same time as the answer; write ~ if the time cannot decide it", choice)
+		}
 	}
 }
 
@@ -179,11 +204,17 @@ func (c *validator) checkQuestions() {
 // choice.
 func (c *validator) checkQuizChoiceConditions(q *Question) {
 	for i := range q.ChoiceConditions {
-		c.checkCondition(&q.ChoiceConditions[i].Condition)
+		holds := &q.ChoiceConditions[i].Condition
+		if cond := c.checkCondition(holds); cond != nil && cond.IsConstant && !c.NodeOf(holds).HasSubstitutions() {
+			c.warn(holds, 0, "holds: this checks nothing, because it does not depend on the cluster; write ~ if there is no condition")
+		}
 	}
 	for i := range q.ChoiceOutputPatterns {
 		if _, err := regexp.Compile(string(q.ChoiceOutputPatterns[i])); err != nil {
 			c.errorf(&q.ChoiceOutputPatterns[i], "prints: %v", err)
+		}
+		if c.isEmptyText(&q.ChoiceOutputPatterns[i]) {
+			c.errorf(&q.ChoiceOutputPatterns[i], `prints: an empty pattern matches any output; for no output, write '\A\z'`)
 		}
 	}
 	switch {
@@ -219,6 +250,9 @@ func (c *validator) checkMeasuredQuizAnswer(q *Question) {
 	if c.NodeOf(&q.Choices) != nil || q.Answer != nil {
 		c.errorf(&q.MeasuredExpectation, "measured: the answer is a time from the run, so leave out choices and answer")
 	}
+	if q.DemonstratingExpectation != "" && q.DemonstratingExpectation != q.MeasuredExpectation {
+		c.warn(&q.DemonstratingExpectation, 0, "shown: it has no effect, because the expectation in measured shows the answer")
+	}
 	if q.Within == nil {
 		c.errorf(&q.MeasuredExpectation, "within is missing: the tolerance of the answer")
 	} else if *q.Within == 0 {
@@ -252,6 +286,9 @@ func (c *validator) checkDrill() {
 	c.checkGradedSteps()
 	c.checkGradeTimes()
 	c.warnDrillSectionsWithoutGrade()
+	if len(c.Grade) > 0 && strings.TrimSpace(c.Task) == "" && !c.IsHiddenFromLearner() {
+		c.warn(&c.Grade, 0, "task is missing, so the learner is not told what to do")
+	}
 	entries := append(namesOf(c.Grade, func(g *GradeCriterion) string { return g.Name }),
 		namesOf(c.Harm, func(g *GradeCriterion) string { return g.Name })...)
 	for _, list := range [][]Solution{c.Solutions, c.WrongSolutions} {
@@ -322,7 +359,11 @@ func (c *validator) checkGradedSteps() {
 	names := namesOf(c.PostDrillSteps, func(s *Step) string { return s.Name })
 	for i := range c.Grade {
 		for j := range c.Grade[i].Steps {
-			c.checkNameExists(&c.Grade[i].Steps[j], "steps", "step of then", names)
+			name := &c.Grade[i].Steps[j]
+			c.checkNameExists(name, "steps", "step of then", names)
+			if c.isEmptyText(name) {
+				c.errorf(name, "steps: the name is empty; available: %s", joinOrNone(names))
+			}
 		}
 	}
 	for i := range c.Harm {

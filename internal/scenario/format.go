@@ -15,7 +15,7 @@ import (
 // Scenario is a parsed and validated scenario file, with all parameters substituted.
 type Scenario struct {
 	FormatVersion         int              `yaml:"ksim" must:"be there" doc:"format version: 1"`
-	Name                  string           `yaml:"name" must:"be there" doc:"the name for ksim run: letters, digits, dashes"`
+	Name                  string           `yaml:"name" must:"have text" doc:"the name for ksim run: letters, digits, dashes"`
 	Title                 string           `yaml:"title" doc:"one line that says what happens"`
 	SavedByVersion        string           `yaml:"savedBy" doc:"in a saved session: the version of ksim that wrote it"`
 	Level                 string           `yaml:"level" oneof:"beginner|intermediate|advanced" doc:"how difficult it is"`
@@ -263,7 +263,7 @@ type FileText struct {
 
 // Traffic configures a black-box probe that sends periodic requests to a Service or to the API server.
 type Traffic struct {
-	Name          string         `yaml:"name" must:"be there" doc:"its name, for traffic[...]"`
+	Name          string         `yaml:"name" must:"have text" doc:"its name, for traffic[...]"`
 	Service       string         `yaml:"service" doc:"the Service to probe: name, namespace/name, with :port (number or name)"`
 	APIOperation  string         `yaml:"api" oneof:"write|read|repair|schedule|heartbeat" doc:"what to ask the API for"`
 	Interval      *time.Duration `yaml:"every" doc:"time between probes; default 1s"`
@@ -294,7 +294,7 @@ type Step struct {
 // Note is an author's comment that reports show at a given time. It has no effect on the cluster.
 type Note struct {
 	At   time.Duration `yaml:"at" must:"be there" doc:"when, since the start"`
-	Text string        `yaml:"text" must:"be there" doc:"the note, in one line"`
+	Text string        `yaml:"text" must:"have text" doc:"the note, in one line"`
 }
 
 // ExpectedExit is the exit status that a step must return, unless Any is set.
@@ -315,7 +315,7 @@ type Window struct{ From, To time.Duration }
 
 // Expectation is an assertion about a run. Exactly one of Eventually, Always, Never, Finally and HoldsAtTime is set.
 type Expectation struct {
-	Name                string         `yaml:"name" must:"be there" doc:"what is expected, as a sentence"`
+	Name                string         `yaml:"name" must:"have text" doc:"what is expected, as a sentence"`
 	Eventually          Condition      `yaml:"eventually" doc:"must become true; with between, first within that window"`
 	Always              Condition      `yaml:"always" doc:"must hold all the time, or throughout between"`
 	Never               Condition      `yaml:"never" doc:"must not hold at any time, or not inside between"`
@@ -353,15 +353,15 @@ type GradeCriterion struct {
 
 // Solution is a sequence of commands that "ksim check" runs as an attempt at a drill.
 type Solution struct {
-	Name  string `yaml:"name" must:"be there" doc:"what is done, in a few words"`
+	Name  string `yaml:"name" must:"have text" doc:"what is done, in a few words"`
 	Run   string `yaml:"run" must:"be there" doc:"what is typed"`
 	Fails string `yaml:"fails" doc:"for wrong: the grade or harm entry that must fail"`
 }
 
 // RootCause describes one thing that is wrong when a drill begins. The learner sees it only after the drill.
 type RootCause struct {
-	Name        string     `yaml:"name" must:"be there" doc:"its name: letters, digits, dashes"`
-	Title       string     `yaml:"title" must:"be there" doc:"what is wrong, in one line"`
+	Name        string     `yaml:"name" must:"have text" doc:"its name: letters, digits, dashes"`
+	Title       string     `yaml:"title" must:"have text" doc:"what is wrong, in one line"`
 	Explanation string     `yaml:"explanation" doc:"why that has these effects, in a few sentences of Markdown"`
 	Evidence    []Evidence `yaml:"evidence" doc:"the commands that lead to it, in the order in which one would try them"`
 	Repair      string     `yaml:"repair" doc:"if there are several causes: what repairs this one; the next one's evidence is taken after that"`
@@ -369,20 +369,20 @@ type RootCause struct {
 
 // Evidence is a command whose output points to a root cause. It is typed on the admin machine before the cause is repaired.
 type Evidence struct {
-	Run   string `yaml:"run" must:"be there" doc:"a command that changes nothing"`
+	Run   string `yaml:"run" must:"have text" doc:"a command that changes nothing"`
 	Shows string `yaml:"shows" must:"be there" doc:"a regular expression for the lines of its output that matter"`
 }
 
 // Hint is a tip that a learner can request during a drill.
 type Hint struct {
 	When Condition `yaml:"when" doc:"the hint is given only if this holds"`
-	Text string    `yaml:"say" must:"be there" doc:"the hint"`
+	Text string    `yaml:"say" must:"have text" doc:"the hint"`
 }
 
 // Question is a quiz question that "ksim learn" asks before a step runs.
 type Question struct {
-	BeforeStep               string   `yaml:"before" must:"be there" doc:"name of the step"`
-	Ask                      string   `yaml:"ask" must:"be there" doc:"the question"`
+	BeforeStep               string   `yaml:"before" must:"have text" doc:"name of the step"`
+	Ask                      string   `yaml:"ask" must:"have text" doc:"the question"`
 	Choices                  []Scalar `yaml:"choices" doc:"the answers to choose from"`
 	Answer                   *int     `yaml:"answer" doc:"the right choice, from 1"`
 	DemonstratingExpectation string   `yaml:"shown" doc:"the expectation that demonstrates this answer"`
@@ -432,7 +432,7 @@ type Stage struct {
 
 // StageStep overrides one step of the animation, as opposed to a scenario Step. Unset fields keep their derived values.
 type StageStep struct {
-	ID       string `yaml:"step" must:"be there" doc:"its ID, such as not-ready/worker-1; ksim run -o film lists them"`
+	ID       string `yaml:"step" must:"have text" doc:"its ID, such as not-ready/worker-1; ksim run -o film lists them"`
 	Sentence string `yaml:"sentence" doc:"what happens, in one sentence"`
 	Reason   string `yaml:"reason" doc:"why, in another"`
 	InLesson *bool  `yaml:"lesson" doc:"true: the lesson must have this step; false: it must not"`

@@ -260,6 +260,9 @@ func (h *Hint) DecodeNode(d *source.Decoder, n *source.Node) {
 		d.Decode(n, (*plainHint)(h))
 	} else if d.ExpectKind(n, source.KindScalar, "hints", "text, or {when, say}") {
 		h.Text = n.Text
+		if strings.TrimSpace(h.Text) == "" {
+			d.Problems.AddAt(n, "hints: this one is empty; want text, or {when, say}")
+		}
 	}
 }
 

@@ -10,14 +10,17 @@ import (
 
 // Decoder strictly decodes Nodes into Go values: any key that the Go type lacks is reported as a problem.
 //
-// Struct fields are named by their `yaml` tag. The tag `must:"be there"` marks a required field, `oneof:"a|b"` lists
-// the allowed values, and `doc` holds the description for the schema. A type can customize decoding by implementing
-// Decodable.
+// Struct fields are named by their `yaml` tag. The tag `must:"be there"` marks a required field, and `must:"have text"` a required
+// string that may not be empty. `oneof:"a|b"` lists the allowed values, and `doc` holds the description for the schema. A type can
+// customize decoding by implementing Decodable.
 type Decoder struct {
 	Problems      *Problems
 	nodeByPointer map[any]*Node
 	currentKey    string
 }
+
+// mustHaveText is the value of the `must` tag for a string that may not be empty.
+const mustHaveText = "have text"
 
 // Decodable is implemented by types that decode themselves from a Node and provide their own JSON Schema.
 type Decodable interface {
@@ -111,6 +114,9 @@ func (d *Decoder) decodeStruct(n *Node, v reflect.Value, what string) {
 		}
 		field := fields[i]
 		d.decodeValue(p.Value, v.FieldByIndex(field.Index), p.Key.Text)
+		if field.Tag.Get("must") == mustHaveText && p.Value.Kind == KindScalar && strings.TrimSpace(p.Value.Text) == "" {
+			d.Problems.AddAt(p.Value, "%s is empty: %s", p.Key.Text, field.Tag.Get("doc"))
+		}
 		if choices := field.Tag.Get("oneof"); choices != "" && p.Value.Kind == KindScalar {
 			list := strings.Split(choices, "|")
 			if !slices.Contains(list, p.Value.Text) {

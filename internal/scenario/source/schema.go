@@ -75,6 +75,9 @@ func structSchema(t reflect.Type) map[string]any {
 		if doc := f.Tag.Get("doc"); doc != "" {
 			schema["description"] = doc
 		}
+		if f.Tag.Get("must") == mustHaveText {
+			schema["minLength"] = 1
+		}
 		if f.Tag.Get("must") != "" {
 			required = append(required, key)
 		}
