@@ -249,9 +249,9 @@ func (f *Flags) DecodeNode(d *source.Decoder, n *source.Node) {
 func (f *Flags) Schema() map[string]any {
 	components := map[string]any{}
 	for _, c := range ComponentsWithSettableFlags() {
-		components[c] = map[string]any{"type": "object", "additionalProperties": scalarSchema()}
+		components[c] = map[string]any{"type": []string{"object", "null"}, "additionalProperties": scalarSchema()}
 	}
-	return map[string]any{"type": "object", "properties": components, "additionalProperties": false}
+	return map[string]any{"type": []string{"object", "null"}, "properties": components, "additionalProperties": false}
 }
 
 // DecodeNode decodes a hint from either a string or a {when, say} map.

@@ -27,7 +27,7 @@ func (p *Params) DecodeNode(d *source.Decoder, n *source.Node) {
 }
 
 // Schema returns the JSON Schema of the "params" section.
-func (p *Params) Schema() map[string]any { return map[string]any{"type": "object"} }
+func (p *Params) Schema() map[string]any { return map[string]any{"type": []string{"object", "null"}} }
 
 func checkParamName(d *source.Decoder, key *source.Node, section string) {
 	if !paramNamePattern.MatchString(key.Text) {
@@ -58,7 +58,7 @@ func (v *VariedParams) DecodeNode(d *source.Decoder, n *source.Node) {
 
 // Schema returns the JSON Schema of the "vary" section.
 func (v *VariedParams) Schema() map[string]any {
-	return map[string]any{"type": "object", "additionalProperties": map[string]any{"type": "array", "minItems": 1,
+	return map[string]any{"type": []string{"object", "null"}, "additionalProperties": map[string]any{"type": "array", "minItems": 1,
 		"maxItems": maxVariedParamValues}}
 }
 

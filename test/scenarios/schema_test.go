@@ -53,6 +53,8 @@ cluster:
 traffic: [{name: r, api: "${api}"}]
 steps: [{run: "true", background: "${yes}", exit: "${n}"}]
 `, "balancer": "ksim: 1\nname: balancer\nparams: {balanced: true}\ncluster: {loadBalancer: \"${balanced}\"}\n"}
+	texts["empty sections"] = "ksim: 1\nname: empty\nparams:\nvary:\ncluster:\n  flags:\n"
+	texts["empty flags"] = "ksim: 1\nname: empty\ncluster:\n  flags:\n    kubelet:\n"
 	files, err := filepath.Glob(scenarioDir + "/*.yaml")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
