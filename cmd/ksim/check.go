@@ -19,9 +19,9 @@ Each expectation must hold with every seed, and fail when the steps are left
 out. Those that hold in both cases, such as "the application never stops", need
 steady: true.
 
-For each question, an expectation must show the answer, and only after the
-question was asked. If the question has at: and holds:, times: or prints:, only
-the correct choice may match the run.
+For each question, the run must show the answer, and only after the question was
+asked: by an expectation, or by holds: or prints:. If the question has at: and
+holds:, times: or prints:, only the correct choice may match the run.
 
 A drill must fail if the learner does nothing, but without violating any entry
 under harm:. Each of its solutions must earn all points without being marked for

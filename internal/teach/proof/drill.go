@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/utils/ptr"
+
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/teach/drill"
@@ -113,9 +115,38 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 			case r.Passed:
 				add(path, p.Seed, "give more points to what it misses, or make that fatal: true",
 					"the wrong solution %q passes with %s", w.Name, formatScore(r))
-			case !fails && r.Examined:
+			case fails:
+			case !r.Examined:
+				add(path, p.Seed, "name an entry that it fails", "%q does not fail because of %q, which holds, but because of %s",
+					w.Name, w.Fails, r.Reason)
+			default:
 				add(path, p.Seed, "", "%q does not fail because of %q, which holds; %s", w.Name, w.Fails, describeFailedEntries(r))
 			}
+		}
+	}
+	return findings
+}
+
+// checkGradeTimesAreReached returns a finding for each grade entry whose time comes after the examination of every solution. Such an
+// "always" or "never" earns its points untested, and a "that" is judged earlier than it says.
+func (c *ScenarioVerifier) checkGradeTimesAreReached() []Finding {
+	var findings []Finding
+	for i, entry := range c.Scenario.Grade {
+		var begins, end time.Duration
+		reached := false
+		for _, p := range c.Runs {
+			e := &p.Scenario.Grade[i]
+			begins = ptr.Deref(e.At, ptr.Deref(e.Between, scenario.Window{}).From)
+			for _, r := range p.drillResults.solutions {
+				end = time.Duration(r.After.Duration)
+				reached = reached || begins <= end || !r.Examined // an examination that fails is reported for its step
+			}
+		}
+		if !reached && len(c.Scenario.Solutions) > 0 {
+			findings = append(findings, c.newFinding(fmt.Sprintf("grade[%d]", i), 0,
+				"times in grade: count from the start of the examination; a later step under then: makes it longer",
+				"%q is about %s, but the examination ends at %s", entry.Name,
+				scenario.FormatScenarioTime(begins), scenario.FormatScenarioTime(end)))
 		}
 	}
 	return findings

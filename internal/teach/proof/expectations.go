@@ -2,37 +2,62 @@ package proof
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
 )
 
 // checkSteps returns one finding for each step that did not end as the file specifies.
 func (c *ScenarioVerifier) checkSteps() []Finding {
 	var findings []Finding
-	seen := map[string]int{}
+	seen := map[int]bool{} // by index, because steps without a name are called by their command, which may repeat
 	for _, p := range c.Runs {
 		for _, e := range p.Result.Expectations {
-			name := e.FailedStep
-			i := slices.IndexFunc(p.Scenario.Steps, func(s scenario.Step) bool { return s.Name == name })
-			if name == "" || i < 0 {
+			i := e.FailedStepIndex
+			if e.FailedStep == "" || seen[i] {
 				continue
 			}
-			seen[name]++
-			if seen[name] == 1 {
-				findings = append(findings, c.newFinding(fmt.Sprintf("steps[%d]", i), p.Seed, suggestExitStatus(p, &p.Scenario.Steps[i]),
-					"step %q: %s", name, e.Detail))
-			}
+			seen[i] = true
+			findings = append(findings, c.newFinding(fmt.Sprintf("steps[%d]", i), p.Seed, suggestExitStatus(p, i),
+				"step %q: %s", e.FailedStep, e.Detail))
 		}
 	}
 	return findings
 }
 
-// suggestExitStatus says how to accept a step's exit status, or returns "" if the exit status is not the problem.
-func suggestExitStatus(p *SeedRun, wanted *scenario.Step) string {
+// checkTimesAreReached returns a finding for each note and probe whose time comes after the end of every run. Validation can catch
+// these only if the end is known in advance.
+func (c *ScenarioVerifier) checkTimesAreReached() []Finding {
+	if drill.IsDrill(c.Scenario) { // a drill goes on after its steps
+		return nil
+	}
+	var end time.Duration
+	for _, p := range c.Runs {
+		end = max(end, time.Duration(p.Result.Duration))
+	}
+	const fix = "choose an earlier time, or set duration: to make the run longer"
+	var findings []Finding
+	for _, note := range c.Scenario.Notes {
+		if note.At > end { // the notes have been sorted, so their indexes are not those in the file
+			findings = append(findings, c.newFinding("notes", 0, fix, "the note at %s is never shown, because the run ends at %s",
+				scenario.FormatScenarioTime(note.At), scenario.FormatScenarioTime(end)))
+		}
+	}
+	for i, probe := range c.Scenario.Traffic {
+		if probe.StartAt > end {
+			findings = append(findings, c.newFinding(fmt.Sprintf("traffic[%d].begins", i), 0, fix,
+				"the probe %q sends nothing, because the run ends at %s", probe.Name, scenario.FormatScenarioTime(end)))
+		}
+	}
+	return findings
+}
+
+// suggestExitStatus says how to accept the exit status of step i, or returns "" if the exit status is not the problem.
+func suggestExitStatus(p *SeedRun, i int) string {
+	wanted := &p.Scenario.Steps[i]
 	for _, step := range p.Result.Steps {
-		if step.Name == wanted.Name && step.ExitCode > 0 && !wanted.Exit.Any && step.ExitCode != wanted.Exit.Status {
+		if step.Index == i && step.ExitCode > 0 && !wanted.Exit.Any && step.ExitCode != wanted.Exit.Status {
 			return fmt.Sprintf("if the step should show this, add exit: %d next to run:", step.ExitCode)
 		}
 	}

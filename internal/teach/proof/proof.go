@@ -224,6 +224,7 @@ func (c *ScenarioVerifier) Findings() []Finding {
 			"all expectations are steady, so none shows what the steps do"))
 	}
 	findings = append(findings, c.checkSteps()...)
+	findings = append(findings, c.checkTimesAreReached()...)
 	for i := range c.Scenario.Expect {
 		findings = append(findings, c.checkExpectation(i)...)
 	}
@@ -231,6 +232,7 @@ func (c *ScenarioVerifier) Findings() []Finding {
 		findings = append(findings, c.checkQuestion(i)...)
 	}
 	findings = append(findings, c.checkDrill()...)
+	findings = append(findings, c.checkGradeTimesAreReached()...)
 	findings = append(findings, c.checkCheats()...)
 	findings = append(findings, c.checkEvidence()...)
 	slices.SortStableFunc(findings, func(a, b Finding) int {

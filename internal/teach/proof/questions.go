@@ -21,6 +21,9 @@ func (c *ScenarioVerifier) checkQuestion(i int) []Finding {
 func (c *ScenarioVerifier) checkAnswerHasEvidence(i int) []Finding {
 	path := fmt.Sprintf("questions[%d]", i)
 	if q := &c.Scenario.Questions[i]; q.MeasuredExpectation == "" && q.DemonstratingExpectation == "" {
+		if len(q.ChoiceConditions) > 0 || len(q.ChoiceOutputPatterns) > 0 {
+			return nil // checkAnswerKey tests these against the run
+		}
 		return []Finding{c.newFinding(path, 0, "add shown: with the name of the expectation that shows it",
 			"nothing shows that the answer to this question is right")}
 	}
@@ -54,8 +57,8 @@ func (c *ScenarioVerifier) checkAnswerHasEvidence(i int) []Finding {
 	return nil
 }
 
-// expectationDemonstratedAt returns when the run demonstrates the named expectation: when an "eventually" becomes true, or at the time of
-// a "that". Expectations that hold over an interval have no such time.
+// expectationDemonstratedAt returns when the run demonstrates the named expectation: when an "eventually" becomes true, at the time of
+// a "that", or at the end of the window of an "always" or "never". Expectations that last until the end of the run have no such time.
 func (p *SeedRun) expectationDemonstratedAt(name string) (at time.Duration, known bool) {
 	i := slices.IndexFunc(p.Scenario.Expect, func(e scenario.Expectation) bool { return e.Name == name })
 	switch e := &p.Scenario.Expect[i]; {
@@ -63,6 +66,8 @@ func (p *SeedRun) expectationDemonstratedAt(name string) (at time.Duration, know
 		return p.BecameTrueAt(i)
 	case e.At != nil:
 		return *e.At, true
+	case e.Between != nil:
+		return e.Between.To, true
 	}
 	return 0, false
 }
