@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -52,7 +53,7 @@ type timelineBuilder struct {
 }
 
 // PredictTimeline builds the expected timeline from runs of the same scenario with different seeds. It returns an error if the
-// steps differ between runs or if no step changes the cluster.
+// scenario differs between runs or if no step changes the cluster.
 func PredictTimeline(name string, runs []*RecordedRun) (*Timeline, error) {
 	s := runs[0].scenario
 	p := &timelineBuilder{runs: runs, stepTimes: make([][]stepTime, len(runs)), Timeline: &Timeline{FormatVersion: 1, Scenario: name,
@@ -63,14 +64,18 @@ func PredictTimeline(name string, runs []*RecordedRun) (*Timeline, error) {
 		}
 	}
 	for _, r := range runs {
-		if !slices.EqualFunc(s.Steps, r.scenario.Steps, func(a, b scenario.Step) bool { return a.Run == b.Run }) {
-			return nil, errors.New("its steps differ from seed to seed; give each parameter of vary a value with --set")
+		if part := differingPart(s, r.scenario); part != "" {
+			return nil, fmt.Errorf("its %s differ from seed to seed; give each parameter of vary a value with --set", part)
 		}
 		p.Workloads = append(p.Workloads, r.workloads...)
 	}
 	slices.Sort(p.Workloads)
 	p.Workloads = slices.Compact(p.Workloads)
 	stepStarts := p.findSteps()
+	if stopAt := runs[0].stopAt; p.Steps == nil && stopAt > 0 {
+		return nil, fmt.Errorf("none of its steps changes the cluster until %s, where the run is stopped",
+			scenario.FormatScenarioTime(stopAt))
+	}
 	if p.Steps == nil {
 		return nil, errors.New("none of its steps changes the cluster, so there is nothing to try")
 	}
@@ -86,6 +91,28 @@ func PredictTimeline(name string, runs []*RecordedRun) (*Timeline, error) {
 		}
 	}
 	return p.Timeline, nil
+}
+
+// differingPart names a part in which two variants of a scenario differ, so that one script cannot stand for both. It returns "" if they
+// differ only in what an experiment does not use.
+func differingPart(a, b *scenario.Scenario) string {
+	sameStep := func(a, b scenario.Step) bool {
+		a.Name = b.Name
+		return reflect.DeepEqual(a, b)
+	}
+	switch {
+	case !slices.EqualFunc(a.Steps, b.Steps, sameStep):
+		return "steps"
+	case !reflect.DeepEqual(a.Cluster, b.Cluster):
+		return "cluster settings"
+	case !slices.Equal(a.Bundle, b.Bundle):
+		return "manifests"
+	case !reflect.DeepEqual(a.Files, b.Files):
+		return "files"
+	case !reflect.DeepEqual(a.Traffic, b.Traffic):
+		return "probes"
+	}
+	return ""
 }
 
 // controllerManagerTimeouts returns the controller manager settings that most often explain a difference between ksim and a real

@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 	words "mvdan.cc/sh/v3/shell"
 
 	"ksim/internal/scenario"
@@ -24,6 +25,7 @@ type RecordedRun struct {
 	scenario      *scenario.Scenario
 	result        *runner.Result
 	start, end    time.Time
+	stopAt        time.Duration // the time at which the run was told to stop, or 0
 	commands      []*executedCommand
 	workloads     []string
 	eventVersions []*corev1.Event // every version of every Event written during the run
@@ -31,6 +33,27 @@ type RecordedRun struct {
 
 // Notices returns the inputs of the run that ksim does not model.
 func (r *RecordedRun) Notices() []runner.Notice { return r.result.Unmodeled }
+
+// StepFailures describes each step that did not end as its scenario specifies in some of the runs.
+func StepFailures(runs []*RecordedRun) []string {
+	var failures []string
+	for i, step := range runs[0].scenario.Steps {
+		var details []string
+		for _, r := range runs {
+			n := slices.IndexFunc(r.result.Expectations, func(e runner.ExpectationResult) bool {
+				return e.FailedStep != "" && e.FailedStepIndex == i
+			})
+			if n >= 0 {
+				details = append(details, r.result.Expectations[n].Detail)
+			}
+		}
+		if details != nil {
+			failures = append(failures, fmt.Sprintf("%s (%s) fails in %d of %d runs of ksim: %s", stepID(i), oneLine(step.Name),
+				len(details), len(runs), oneLine(details[0])))
+		}
+	}
+	return failures
+}
 
 // executedCommand is a shell command that a scenario step executed, after word expansion.
 type executedCommand struct {
@@ -44,12 +67,17 @@ type executedCommand struct {
 
 // RecordScenarioRun runs a scenario and observes it in the same way that the experiment script observes a real cluster.
 func RecordScenarioRun(s *scenario.Scenario, options runner.Options) (*RecordedRun, error) {
-	r := &RecordedRun{Observation: NewObservation()}
+	r := &RecordedRun{Observation: NewObservation(), stopAt: options.StopAt}
 	options.OmitEvents = true
 	options.OnProbeResult = func(name string, sent, took time.Duration, ok bool) {
 		r.samplesByProbe[name] = append(r.samplesByProbe[name], probeSample{r.start.Add(sent), took, ok})
 	}
+	s, err := s.ForSeed(ptr.Deref(options.Seed, s.DefaultSeed()))
+	if err != nil {
+		return nil, err
+	}
 	probed := *s
+	probed.Vary = nil // otherwise the run would parse the file again, and lose the change to the probes
 	probed.Traffic = slices.Clone(s.Traffic)
 	for i := range probed.Traffic { // start probes early, as the script does, to get a baseline before the first step
 		probed.Traffic[i].StartAt = 0

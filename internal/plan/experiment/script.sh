@@ -307,7 +307,7 @@ step() { # N NAME EXPECTED-STATUS
   log step "$1" "# $2"
   "step_$1"
   set -- "$1" "$?" "$3"
-  if [ "$3" != any ] && [ "$2" != "$3" ]; then echo "step $1 ended with status $2, not $3 as in ksim" >&2; fi
+  if [ "$3" != any ] && [ "$2" != "$3" ]; then echo "step $1 ended with status $2, not $3 as the scenario expects" >&2; fi
 }
 
 finish() {

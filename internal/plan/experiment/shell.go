@@ -28,7 +28,8 @@ var (
 // RenderBashScript renders an experiment as a bash script, with the timeline embedded in its comments. The error lists every part
 // of the scenario that the script cannot reproduce.
 func RenderBashScript(runs []*RecordedRun, t *Timeline) (string, error) {
-	w := &scriptWriter{RecordedRun: runs[0], timeline: t}
+	w := &scriptWriter{RecordedRun: runs[0], timeline: t, caveats: StepFailures(runs)}
+	w.noteAssumedFlags()
 	for _, r := range runs {
 		w.checkReproducible(r)
 	}
@@ -59,9 +60,32 @@ func (w *scriptWriter) reportUnsupported(step int, format string, args ...any) {
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
+// noteAssumedFlags adds a caveat for each component whose flags the scenario sets.
+func (w *scriptWriter) noteAssumedFlags() {
+	for _, component := range slices.Sorted(maps.Keys(w.scenario.Cluster.Flags)) {
+		var flags []string
+		for _, flag := range w.scenario.Cluster.Flags[component] {
+			flags = append(flags, "--"+flag.Name+"="+oneLine(flag.Value))
+		}
+		appendUnique(&w.caveats, "the timeline assumes that %s runs with %s; the script does not set that.",
+			component, strings.Join(flags, " "))
+	}
+}
+
 // checkReproducible records an error for everything in the run that the script cannot reproduce, and a caveat for everything it
 // reproduces differently.
 func (w *scriptWriter) checkReproducible(r *RecordedRun) {
+	for i, s := range r.scenario.Steps {
+		if r.stopAt > 0 && i >= len(r.result.Steps) {
+			break // the script ends before this step
+		}
+		if s.When != "" {
+			w.reportUnsupported(i, "when: needs the true state of the cluster, which only ksim has; use at: or after:")
+		}
+		if s.InterruptAfter != nil {
+			w.reportUnsupported(i, "interrupt: has no equivalent in a script; use the timeout command")
+		}
+	}
 	for _, p := range r.result.Traffic {
 		if !worksOnRealCluster(&p) {
 			appendUnique(&w.caveats, "the probe %s is left out: only ksim can see the heartbeats inside a kubelet.", oneLine(p.Name))
@@ -183,16 +207,12 @@ func (w *scriptWriter) renderSteps() string {
 			fmt.Fprintf(&calls, "  renamed >%s %s", shellQuote(name), hereDocument(w.scenario.Files[machine][name].Text))
 		}
 	}
-	for i, result := range w.result.Steps {
+	for _, result := range w.result.Steps {
+		i := result.Index
 		s := &w.scenario.Steps[i]
 		body := strings.TrimSpace(s.Run) + "\n"
 		wanted := fmt.Sprint(s.Exit.Status)
 		switch {
-		case s.When != "":
-			w.reportUnsupported(i, "when: needs the true state of the cluster, which only ksim has; use at: or after:")
-			return "" // stop here: later steps may not have started
-		case s.InterruptAfter != nil:
-			w.reportUnsupported(i, "interrupt: has no equivalent in a script; use the timeout command")
 		case s.At != nil:
 			fmt.Fprintf(&calls, "  at %s\n", formatSeconds(*s.At))
 		case s.After != nil:

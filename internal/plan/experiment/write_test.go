@@ -170,3 +170,11 @@ func TestUntranslatableStepsAreRejected(t *testing.T) {
 		assert.ErrorContains(t, err, c.said)
 	}
 }
+
+// The script starts every probe before the first step, whatever its "begins" says, so the recorded runs must do so, too.
+func TestProbesOfVariedScenarioBeginAtOnce(t *testing.T) {
+	t.Parallel()
+	run := recordRuns(t, mustParse(t, `{ksim: 1, name: x, duration: 10s, vary: {word: [a, b]}, title: "${word}",
+  traffic: [{name: reads, api: read, begins: 8s}], steps: [{at: 5s, run: fault crash worker-1}]}`), 1, 1)[0]
+	assert.Greater(t, len(run.samplesByProbe["reads"]), 5)
+}

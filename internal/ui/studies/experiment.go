@@ -12,6 +12,7 @@ import (
 	"ksim/internal/host/files"
 	"ksim/internal/plan/experiment"
 	"ksim/internal/report/layout"
+	"ksim/internal/report/printable"
 	"ksim/internal/scenario/runner"
 	"ksim/internal/ui/cli"
 )
@@ -71,6 +72,9 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	}
 	if _, err := io.WriteString(cli.RawWriter(s.Out, s.OutIsTerminal), document); err != nil {
 		return err
+	}
+	for _, failure := range experiment.StepFailures(runs) {
+		s.PrintNote("%s", printable.EscapeLine(in.Name+": warning: "+failure))
 	}
 	var notices []runner.Notice
 	for _, run := range runs {
