@@ -47,3 +47,16 @@ func TestWorkloadsWithOneNameInTwoNamespacesAreKeptApart(t *testing.T) {
 	assert.Contains(t, start, "\ntest/web 1/1")
 	assert.Contains(t, start, "\napi 1/1")
 }
+
+func TestRollingUpdateDoesNotSeemToDeleteAllPodsAtOnce(t *testing.T) {
+	got := simulatedTimeline(t, threeWorkers, []string{workloadManifest("DaemonSet", "agent", "")},
+		"10s kubectl rollout restart daemonset agent")
+	assert.Regexp(t, `0:10 3 pods deleted by their controller, the last at 0:1[1-9]: `, got)
+}
+
+func TestRefusedPodsShareOneLine(t *testing.T) {
+	got := simulatedTimeline(t, threeWorkers, []string{workloadManifest("Deployment", "web", "")},
+		"5s kubectl create quota small --hard=pods=1", "10s kubectl scale deployment web --replicas=3")
+	assert.Equal(t, 1, strings.Count(got, "exceeded quota"), got)
+	assert.Regexp(t, `pods "web-\w+-\.\.\." is forbidden: exceeded quota.* \(\d+ times, last at \d:\d\d\)`, got)
+}

@@ -280,6 +280,8 @@ func objectNameOfEvent(m *runIndex, e *sim.Event) string {
 		return ""
 	case e.Component == "systemd":
 		return e.Machine
+	case of == "replicaset":
+		return workloadNameOfEvent(m, e)
 	case of == "persistentvolume": // generated volume names are long and uninformative
 		return "volume"
 	case of == "controller": // of the controller manager's controllers, only the node lifecycle controller emits such events

@@ -100,12 +100,18 @@ func reversesScaling(s *TimelineEntry, e *sim.Event) bool {
 	})
 }
 
-func describePodRemoval(_ *runIndex, s *TimelineEntry) []Line {
+// describePodRemoval reports the pods that a controller deleted. It says when the last one was deleted, because a rolling update deletes
+// them one after another.
+func describePodRemoval(m *runIndex, s *TimelineEntry) []Line {
 	var names []string
 	for _, e := range s.events {
 		names = append(names, objectBaseName(e.Related))
 	}
-	return []Line{{TonePlain, InflectForCount(len(names), "{1 pod|{n} pods} deleted by {its|their} controller: ") + joinTruncatedList(names, 4)}}
+	text := InflectForCount(len(names), "{1 pod|{n} pods} deleted by {its|their} controller")
+	if last := FormatClock(m.sinceScenarioStart(s.lastEventTime())); last != FormatClock(s.T) {
+		text += ", the last at " + last
+	}
+	return []Line{{TonePlain, text + ": " + joinTruncatedList(names, 4)}}
 }
 
 // podPendingThreshold is how long a pod may wait for a node before the timeline calls it Pending. A heuristic.

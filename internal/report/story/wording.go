@@ -319,8 +319,20 @@ func expandWordingPlaceholders(words string, e *sim.Event) string {
 // eventSentence describes an event in one sentence. timeoutSettingSuffix describes the wait that preceded it.
 func eventSentence(e *sim.Event) string {
 	p, _ := wordingForEvent(e)
-	return cmp.Or(strings.TrimSuffix(strings.TrimSpace(cmp.Or(expandWordingPlaceholders(p.Said, e), e.Message)), "."),
+	return cmp.Or(strings.TrimSuffix(strings.TrimSpace(cmp.Or(expandWordingPlaceholders(p.Said, e), messageOf(e))), "."),
 		strings.TrimSpace(e.Reason+" "+objectBaseName(e.Object)))
+}
+
+// generatedPodName matches the name in an API error about a pod, with the part before its random suffix as a group.
+var generatedPodName = regexp.MustCompile(`pods "([^"]+-)[a-z0-9]{5}"`)
+
+// messageOf returns an event's message. For a pod that could not be created, it leaves out the random suffix of the name, so that all
+// attempts read the same.
+func messageOf(e *sim.Event) string {
+	if e.Reason == "FailedCreate" && objectKind(e.Object) != "statefulset" {
+		return generatedPodName.ReplaceAllString(e.Message, `pods "$1..."`)
+	}
+	return e.Message
 }
 
 // textToneForEvent returns the tone in which an event is displayed.
