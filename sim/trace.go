@@ -84,6 +84,7 @@ func (e *Event) IsFault() bool { return e.Level == LevelFault && !e.IsUserAction
 //	BecameLeader           Count: the term
 //	MemberFailed           Name: the missing file, if that is the cause
 //	FailedScheduling       Name: why no node fits, without the preemption details; "" after an error
+//	OutOfcpu, NodePorts... How: Rejected, for every reason with which a kubelet refuses to admit a pod
 type Details struct {
 	How          string // tells apart events with the same Reason, such as Acquired and Expired for LeaderElection
 	Name         string // a name that is not an API object, such as a container or taint

@@ -60,3 +60,17 @@ func TestRefusedPodsShareOneLine(t *testing.T) {
 	assert.Equal(t, 1, strings.Count(got, "exceeded quota"), got)
 	assert.Regexp(t, `pods "web-\w+-\.\.\." is forbidden: exceeded quota.* \(\d+ times, last at \d:\d\d\)`, got)
 }
+
+func TestPodsThatAKubeletRejectsAreReported(t *testing.T) {
+	run := tracedRun(t, "cluster: "+threeWorkers, "1s kubectl label node worker-1 disk=ssd",
+		"2s echo '"+workloadManifest("Deployment", "web", "nodeSelector: {disk: ssd}")+"' | kubectl apply -f -",
+		"10s kubectl label node worker-1 disk-", "20s ssh worker-1 sudo systemctl restart kubelet")
+	assert.Regexp(t, `0:2\d web-\S+: rejected by the kubelet: Predicate NodeAffinity failed`, timelineOf(run))
+	assert.Regexp(t, `(?s)rejected by the kubelet.*▶ .*systemctl restart kubelet`, explanationOf(t, run, "deployment/web"))
+}
+
+func TestWaitIsNotShownAsTheValueOfTheSchedulersSetting(t *testing.T) {
+	run := tracedRun(t, "cluster: "+threeWorkers,
+		"1s echo '"+workloadManifest("Deployment", "web", "nodeSelector: {disk: ssd}")+"' | kubectl apply -f -", "5m true")
+	assert.Regexp(t, `after 5 min \d+ s, per pod-max-in-unschedulable-pods-duration`, explanationOf(t, run, "deployment/web"))
+}

@@ -161,7 +161,7 @@ func (p *TimelineEntryPair) difference() string {
 	var sentences []string
 	for _, e := range p.A.events {
 		i := slices.IndexFunc(p.B.events, func(o *sim.Event) bool { return o.Setting == e.Setting })
-		if i < 0 || isRateOrBackoffSetting(e.Setting) || p.B.events[i].Wait == 0 || p.B.events[i].Wait == e.Wait {
+		if i < 0 || waitDiffersFromSetting(e.Setting) || p.B.events[i].Wait == 0 || p.B.events[i].Wait == e.Wait {
 			continue
 		}
 		text := fmt.Sprintf("%s is %s in A, %s in B", e.Setting, FormatDuration(e.Wait), FormatDuration(p.B.events[i].Wait))

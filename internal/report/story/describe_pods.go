@@ -187,5 +187,5 @@ func (m *runIndex) isStartupEvent(e *sim.Event) bool {
 		return m.eventsFor("ContainerDied", e.Object) != nil ||
 			p.ReadyAt != neverHappenedTime && p.ReadyAt > e.T && p.ReadyAt.Sub(p.CreatedAt) < time.Minute
 	}
-	return textToneForEvent(e) != ToneFailure && e.T.Sub(p.CreatedAt) < time.Minute
+	return textToneForEvent(e) != ToneFailure && e.T.Sub(p.CreatedAt) < time.Minute && e.T <= p.ReadyAt
 }

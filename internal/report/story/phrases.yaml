@@ -75,6 +75,11 @@ WebhookFails:
 WebhookSkipped: {tone: loss, said: "the webhook $name is not responding; its failurePolicy lets requests through unchecked"}
 WebhookAnswers: {tone: repair, rank: applications, next: "{admits|admit} requests again"}
 Evicted: {tone: loss, rank: applications, next: "is evicted by {its kubelet|their kubelets}"}
+Rejected: # any reason with which a kubelet refuses to admit a pod
+  tone: loss
+  rank: applications
+  next: "is rejected by {its kubelet|their kubelets}"
+  said: "rejected by the kubelet: $message"
 JobFailing: {tone: loss}
 BackoffLimitExceeded: {tone: loss, rank: applications, next: fails permanently}
 DetachWaits: {said: "stays attached to $related, which is not healthy and so cannot unmount it"}

@@ -259,6 +259,9 @@ var eventWordingsByReason = sync.OnceValue(func() map[string]eventWording {
 // wordingForEvent returns the wording for an event. Fields that its variant does not set are taken from its reason. known is
 // false if phrases.yaml does not list the reason.
 func wordingForEvent(e *sim.Event) (p eventWording, known bool) {
+	if e.How == "Rejected" { // A kubelet rejects pods with many different reasons, such as OutOfcpu.
+		return eventWordingsByReason()["Rejected"], true
+	}
 	p, known = eventWordingsByReason()[e.Reason]
 	if v, special := eventWordingsByReason()[e.Reason+"/"+eventWordingVariant(e)]; special {
 		p.Said = cmp.Or(v.Said, p.Said)
@@ -340,7 +343,7 @@ func textToneForEvent(e *sim.Event) TextTone {
 	if e.Level == sim.LevelFault {
 		return ToneAction
 	}
-	switch eventWordingsByReason()[e.Reason].Tone {
+	switch wording, _ := wordingForEvent(e); wording.Tone {
 	case "loss":
 		return ToneFailure
 	case "repair":
@@ -398,14 +401,16 @@ func timeoutSettingSuffix(e *sim.Event) string {
 	return " (" + formatWaitWithSetting(e.Setting, FormatDuration(e.Wait)) + ")"
 }
 
-// isRateOrBackoffSetting reports whether a setting is a rate or a backoff, so that the resulting wait differs from the setting's value.
-func isRateOrBackoffSetting(setting string) bool {
-	return strings.HasSuffix(setting, "-rate") || strings.HasSuffix(setting, "BackoffSeconds")
+// waitDiffersFromSetting reports whether the wait that a setting causes differs from its value. That is so for rates, backoffs and a limit
+// that is only checked periodically.
+func waitDiffersFromSetting(setting string) bool {
+	return strings.HasSuffix(setting, "-rate") || strings.HasSuffix(setting, "BackoffSeconds") ||
+		setting == "pod-max-in-unschedulable-pods-duration"
 }
 
 // formatWaitWithSetting formats a wait together with the setting that determined it.
 func formatWaitWithSetting(name, wait string) string {
-	if isRateOrBackoffSetting(name) {
+	if waitDiffersFromSetting(name) {
 		return "after " + wait + ", per " + name
 	}
 	return name + ": " + wait

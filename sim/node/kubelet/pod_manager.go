@@ -233,7 +233,10 @@ func (kl *Kubelet) mirrorPodChanged(mirror *corev1.Pod, gone bool) {
 
 // rejectPod marks a pod that failed admission as Failed (rejectPod).
 func (kl *Kubelet) rejectPod(pod *corev1.Pod, rejected *admissionRejection) {
-	kl.recordPodEvent(pod, corev1.EventTypeWarning, rejected.reason, rejected.message, sim.Event{Level: traceLevelFor(pod)})
+	// A kubelet that starts checks all its pods again. If a pod is older than that start, the start is what caused its rejection.
+	kl.kernel.SetCause(max(kl.kernel.Cause(), kl.startTraceEvent))
+	trace := sim.Event{Level: traceLevelFor(pod), Details: sim.Details{How: "Rejected"}}
+	kl.kernel.SetCause(kl.recordPodEvent(pod, corev1.EventTypeWarning, rejected.reason, rejected.message, trace))
 	message := kl.options.Release.RejectedPodPrefix + rejected.message
 	status := corev1.PodStatus{Phase: corev1.PodFailed, Reason: rejected.reason, QOSClass: pod.Status.QOSClass,
 		Message: message, ObservedGeneration: pod.Generation}
