@@ -103,7 +103,7 @@ func (v *validator) checkPlan() {
 	p := v.plan
 	v.check(p.Format == 1, &p.Format, "ksim: %d, want 1, the format version", p.Format)
 	v.check(scenario.ValidName(p.Name), &p.Name, "exam: %q, want lower-case letters, digits and dashes", p.Name)
-	v.check(p.Minutes >= 0, &p.Minutes, "minutes: %d, want a number above 0", p.Minutes)
+	v.check(p.Minutes > 0 || !v.has(&p.Minutes), &p.Minutes, "minutes: %d, want a number above 0; leave it out for no limit", p.Minutes)
 	v.check(len(p.Entries) > 0, &p.Entries, "drills: want at least one")
 	if len(p.Entries) == 0 {
 		return

@@ -170,6 +170,7 @@ func TestClassListsOfOtherProgramsAreRead(t *testing.T) {
 	}
 	for text, wrong := range map[string]string{"Matrikel,Name\n7,Ann\n": "The first line is: Matrikel,Name",
 		"id,Vorname\n7,Ann\n,Bob\n": `row 3: ",Bob" has no id`, "name,id\nSmith, Ann,7\n": "row 2: 3 cells, but only 2 headings",
+		"id,name,ID\n1,Ann,ann\n":         "two columns are called ID",
 		"id\n\nann\n\nANN\n":              `row 5: the id "ANN" appears twice; row 3 has "ann"`,
 		"id,name\n7,Robert \"Bob\" Lee\n": "put a cell that has quotes in quotes",
 		"id,name\n7,\"Ann\n8,Bob\"\n":     "row 2: an id, name or email address has several lines",

@@ -76,6 +76,9 @@ func readClassList(file string) (class []rosterEntry, err error) {
 			"%s:1:1: no column is called id. Give this heading to the column with the students' IDs. The first line is: %s",
 			file, strings.Join(rows[0], ","))
 	}
+	if heading := repeatedIDHeading(rows[0]); heading != "" {
+		return nil, fmt.Errorf("%s:1:1: two columns are called %s; rename the one that does not hold the students' IDs", file, heading)
+	}
 	isBrightspace := len(cells(rows[0], "orgdefinedid", "endoflineindicator")) > 0
 	var classLines []int // the line of each student in class
 	for i, row := range rows[1:] {
@@ -120,6 +123,19 @@ func readClassList(file string) (class []rosterEntry, err error) {
 		return nil, fmt.Errorf("%s: the class list has no students; want a row for each below the headings", file)
 	}
 	return class, nil
+}
+
+// repeatedIDHeading returns the heading of a column with IDs that has the same name as an earlier column, or "" if there is none.
+func repeatedIDHeading(headings []string) string {
+	seen := map[string]bool{}
+	for _, heading := range headings {
+		name := normalizeHeader(heading)
+		if seen[name] && slices.Contains(columnHeaders.id, name) {
+			return heading
+		}
+		seen[name] = true
+	}
+	return ""
 }
 
 func isBlank(cells []string) bool { return strings.TrimSpace(strings.Join(cells, "")) == "" }

@@ -66,6 +66,7 @@ func (o *DrillOptions) Do(s *cli.Streams, args []string) error {
 	}
 	if in.IsHiddenFromLearner() {
 		fmt.Fprintln(shown.Out, f.SubmissionInstructions())
+		o.noteMissingGrade(s)
 		return nil
 	}
 	f.FinishDrill()
@@ -79,6 +80,13 @@ func (o *DrillOptions) Do(s *cli.Streams, args []string) error {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return o.CheckNotices(f.Drill.Result.Unmodeled)
+}
+
+// noteMissingGrade says why standard output is empty, if it was meant to hold the grade of a sealed copy.
+func (o *DrillOptions) noteMissingGrade(s *cli.Streams) {
+	if o.Output != "text" {
+		s.PrintNote("-o %s prints nothing, because a sealed copy is graded by the instructor.\n", o.Output)
+	}
 }
 
 // interactiveStreams returns the streams for interacting with the learner. They use standard error if standard output is

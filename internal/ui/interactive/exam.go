@@ -54,6 +54,7 @@ func (o *DrillOptions) runExam(s *cli.Streams, file *cli.ExamFile) error {
 	}
 	if exam.IsLearnerCopy() {
 		fmt.Fprintln(at.shown.Out, at.file.SubmissionInstructions())
+		o.noteMissingGrade(s)
 		return nil
 	}
 	result := exam.Result(at.results)
