@@ -211,7 +211,8 @@ func (q *request) listCached() (*api.Response, error) {
 		snapshot := c.sharedWatchesFor(q.Subscription).snapshot
 		return &api.Response{Snapshot: snapshot, ResourceVersion: formatRevision(c.revision), Status: 200}, nil
 	}
-	l := &listBuilder{request: q, filter: f, revision: c.revision}
+	prefix := q.keyPrefix(scope)
+	l := &listBuilder{request: q, filter: f, keyPrefix: prefix, revision: c.revision}
 	if q.ResourceVersion != "0" { // the limit is ignored for resourceVersion 0
 		l.limit = q.Limit
 	}
@@ -220,7 +221,6 @@ func (q *request) listCached() (*api.Response, error) {
 		l.items = items
 		return l.response(), nil
 	}
-	prefix := q.keyPrefix(scope)
 	switch {
 	case scope.name != "" && (scope.namespace != "" || !q.Resource.Namespaced):
 		if v := c.getByName(scope.namespace, scope.name); v != nil {
@@ -286,6 +286,7 @@ func sortedKeys(on map[string]*cacheEntry) []string {
 type listBuilder struct {
 	request   *request
 	filter    selectorFilter
+	keyPrefix string
 	limit     int64
 	revision  int64
 	items     []api.Object
@@ -319,8 +320,8 @@ func isOnNode(obj api.Object, node string) bool {
 func (l *listBuilder) response() *api.Response {
 	resp := &api.Response{Items: l.items, ResourceVersion: formatRevision(l.revision), Status: 200}
 	if l.remaining > 0 {
-		resp.Continue = continueToken(l.revision, l.lastKey)
-		if l.filter.empty() {
+		resp.Continue = continueToken(l.revision, strings.TrimPrefix(l.lastKey, l.keyPrefix))
+		if l.filter.empty() && (l.request.FieldSelector == nil || l.request.FieldSelector.Empty()) {
 			resp.RemainingItems = &l.remaining
 		}
 	}
@@ -341,7 +342,7 @@ func (q *request) listEtcd(p *sim.Proc, wanted int64, exact bool) (*api.Response
 		if err != nil {
 			return nil, err
 		}
-		r.Key, r.Revision = []byte(after+"\x00"), revision
+		r.Key, r.Revision = []byte(prefix+after+"\x00"), max(revision, 0)
 	} else if exact {
 		r.Revision = wanted
 	}
@@ -350,7 +351,7 @@ func (q *request) listEtcd(p *sim.Proc, wanted int64, exact bool) (*api.Response
 	}
 	resp, err := q.etcdClient.Range(p, r, q.timeLeft())
 	if err != nil {
-		return nil, q.listError(err)
+		return nil, q.listError(err, r.Revision)
 	}
 	p.SetCause(q.traceCause)
 	if q.cache == nil {
@@ -363,7 +364,8 @@ func (q *request) listEtcd(p *sim.Proc, wanted int64, exact bool) (*api.Response
 	if r.Revision > 0 {
 		revision = r.Revision
 	}
-	l := &listBuilder{request: q, filter: f, limit: q.Limit, revision: revision, remaining: resp.Count - int64(len(resp.Kvs))}
+	l := &listBuilder{request: q, filter: f, keyPrefix: prefix, limit: q.Limit, revision: revision,
+		remaining: resp.Count - int64(len(resp.Kvs))}
 	for _, kv := range resp.Kvs {
 		if !l.add(&objectVersion{keyValue: kv}, q.server.decode(q.Resource, kv), scope) {
 			break
@@ -372,20 +374,22 @@ func (q *request) listEtcd(p *sim.Proc, wanted int64, exact bool) (*api.Response
 	return l.response(), nil
 }
 
-// listError converts an etcd error from a list into an API error (etcd3/errors.go).
-func (q *request) listError(err error) error {
+// listError converts an etcd error from a list at a revision into an API error (etcd3/errors.go).
+func (q *request) listError(err error, revision int64) error {
 	switch {
 	case err == error(raft.ErrCompacted) && q.Continue != "":
-		return apierrors.NewResourceExpired("The provided continue parameter is too old to display a consistent list " +
+		expired := apierrors.NewResourceExpired("The provided continue parameter is too old to display a consistent list " +
 			"result. You can start a new list without the continue parameter, or use the continue token in this response " +
 			"to retrieve the remainder of the results. Continuing with the provided token results in an inconsistent " +
 			"list - objects that were created, modified, or deleted between the time the first chunk was returned and " +
 			"now may show up in the list.")
+		after, _, _ := parseContinue(q.Continue) // cannot fail: the token was parsed earlier
+		expired.ErrStatus.Continue = continueToken(continueAtLatest, after)
+		return expired
 	case err == error(raft.ErrCompacted):
 		return apierrors.NewResourceExpired("The resourceVersion for the provided list is too old.")
 	case err == error(raft.ErrFutureRev):
-		wanted, _ := parseRevision(q.ResourceVersion) // cannot fail: the revision was parsed earlier
-		return tooLargeRevisionError(wanted, q.cacheRevision())
+		return tooLargeRevisionError(revision, q.cacheRevision())
 	}
 	return q.etcdError(err)
 }
@@ -397,7 +401,11 @@ func (q *request) cacheRevision() int64 {
 	return q.cache.revision
 }
 
-// continueToken returns an opaque token that holds a list's revision and last key (apiserver pkg/storage/continue.go).
+// continueAtLatest is the revision in a token that continues an expired list with the current objects.
+const continueAtLatest = -1
+
+// continueToken returns an opaque token that holds a list's revision and last key (apiserver pkg/storage/continue.go). The key lacks the
+// list's prefix, so that no token can make a list read the keys of another resource or namespace.
 func continueToken(revision int64, key string) string {
 	return base64.RawURLEncoding.EncodeToString([]byte(formatRevision(revision) + " " + key))
 }
