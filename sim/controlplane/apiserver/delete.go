@@ -194,11 +194,12 @@ func orphansDependentsByDefault(r *api.Resource) bool {
 	return r == api.Jobs || r == api.ReplicationControllers
 }
 
-// deleteCollection lists the matching objects and deletes them one at a time.
+// deleteCollection lists the matching objects and deletes them one at a time. With a limit, it deletes only that page.
 func (q *request) deleteCollection(p *sim.Proc) (*api.Response, error) {
 	list := *q
 	list.Request = &api.Request{Verb: api.List, Resource: q.Resource, Namespace: q.Namespace,
-		LabelSelector: q.LabelSelector, FieldSelector: q.FieldSelector, User: q.User, UserAgent: q.UserAgent}
+		LabelSelector: q.LabelSelector, FieldSelector: q.FieldSelector, Limit: q.Limit, Continue: q.Continue,
+		ResourceVersion: q.ResourceVersion, ResourceVersionMatch: q.ResourceVersionMatch, User: q.User, UserAgent: q.UserAgent}
 	found, err := list.list(p)
 	if err != nil {
 		return nil, err
@@ -219,7 +220,7 @@ func (q *request) deleteCollection(p *sim.Proc) (*api.Response, error) {
 			return nil, err
 		}
 	}
-	return &api.Response{Items: found.Items, ResourceVersion: found.ResourceVersion, Status: 200}, nil
+	return found, nil
 }
 
 // deleteNamespace marks a Namespace as Terminating. The namespace controller then empties and finalizes it
