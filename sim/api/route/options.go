@@ -11,12 +11,13 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/utils/ptr"
+	kjson "sigs.k8s.io/json"
 
 	"ksim/sim/api"
 )
 
-// parseOptions fills in the request options from the URL query. Delete options can also be in the body, so the caller
-// parses those.
+// parseOptions fills in the request options from the URL query. Delete options can also be in the body, so they are
+// left to ReadDeleteOptions.
 func (r *Route) parseOptions(q *api.Request, release *api.Release) (err error) {
 	if text := r.Query.Get("timeout"); text != "" {
 		if q.Timeout, err = time.ParseDuration(text); err != nil {
@@ -84,6 +85,37 @@ func (r *Route) parseListOptions(q *api.Request, release *api.Release) error {
 		q.Timeout = 0
 	}
 	return nil
+}
+
+// ReadDeleteOptions sets the options of a delete request from its JSON body, or from the query if it has no body, and returns them.
+// It returns a 400 or 422 error for invalid options.
+func (r *Route) ReadDeleteOptions(q *api.Request, body []byte) (*metav1.DeleteOptions, error) {
+	o := &metav1.DeleteOptions{}
+	var err error
+	if len(body) == 0 {
+		err = metav1.Convert_url_Values_To_v1_DeleteOptions(&r.Query, o, nil)
+	} else {
+		err = kjson.UnmarshalCaseSensitivePreserveInts(body, o)
+	}
+	if err != nil {
+		return nil, apierrors.NewBadRequest(err.Error())
+	}
+	SetDeleteOptions(q, o)
+	q.DryRun = len(o.DryRun) > 0
+	return o, InvalidOptions("DeleteOptions", validation.ValidateDeleteOptions(o))
+}
+
+// SetDeleteOptions copies the grace period, the preconditions and the propagation policy to a request.
+func SetDeleteOptions(q *api.Request, o *metav1.DeleteOptions) {
+	q.GracePeriodSeconds = o.GracePeriodSeconds
+	q.Preconditions = o.Preconditions
+	q.PropagationPolicy = o.PropagationPolicy
+	//lint:ignore SA1019 old clients still send it
+	if orphan := o.OrphanDependents; orphan != nil && *orphan {
+		q.PropagationPolicy = ptr.To(metav1.DeletePropagationOrphan)
+	} else if orphan != nil {
+		q.PropagationPolicy = ptr.To(metav1.DeletePropagationBackground)
+	}
 }
 
 // InvalidOptions returns an Invalid error for an options kind such as ListOptions, or nil if errs is empty.

@@ -1,7 +1,7 @@
 // Package route parses the URLs of Kubernetes API requests.
 //
 // It models RequestInfoFactory (apiserver pkg/endpoints/request/requestinfo.go, v0.36) and the query options read by
-// the handlers in pkg/endpoints/handlers. It leaves out request bodies and headers.
+// the handlers in pkg/endpoints/handlers. It leaves out headers, and request bodies other than delete options.
 //
 // Start reading at Parse.
 package route

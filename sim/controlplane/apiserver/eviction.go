@@ -284,9 +284,7 @@ func (e *evictionRequest) delete(p *sim.Proc, guarded bool) error {
 	r := *e.Request
 	del.Request = &r
 	r.Verb = api.Delete
-	r.GracePeriodSeconds = e.options.GracePeriodSeconds
-	r.Preconditions = e.options.Preconditions
-	r.PropagationPolicy = e.options.PropagationPolicy
+	route.SetDeleteOptions(&r, &e.options)
 	if guarded && (r.Preconditions == nil || r.Preconditions.ResourceVersion == nil) {
 		pre := metav1.Preconditions{ResourceVersion: &e.pod.ResourceVersion}
 		if r.Preconditions != nil {

@@ -12,7 +12,6 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
@@ -20,7 +19,6 @@ import (
 
 	"ksim/sim/api"
 	"ksim/sim/api/fields"
-	"ksim/sim/api/route"
 )
 
 // Models how an API server decodes request bodies (apiserver pkg/endpoints/handlers: create.go, update.go, patch.go,
@@ -186,29 +184,18 @@ func (x *httpExchange) applyFieldValidation(read *api.DecodeResult) error {
 
 // readDeleteOptions reads the DeleteOptions from the body, or from the query if there is no body.
 func (x *httpExchange) readDeleteOptions() error {
-	var o metav1.DeleteOptions
-	var decodeErr error
-	if x.call.Body == "" {
-		decodeErr = metav1.Convert_url_Values_To_v1_DeleteOptions(&x.route.Query, &o, nil)
-	} else if text, _, err := x.bodyAsJSON(&metav1.DeleteOptions{}); err != nil {
+	var text []byte
+	if x.call.Body != "" {
+		var err error
+		if text, _, err = x.bodyAsJSON(&metav1.DeleteOptions{}); err != nil {
+			return err
+		}
+	}
+	o, err := x.route.ReadDeleteOptions(x.request, text)
+	if err != nil {
 		return err
-	} else {
-		decodeErr = json.Unmarshal(text, &o)
 	}
-	if decodeErr != nil {
-		return apierrors.NewBadRequest(decodeErr.Error())
-	}
-	r := x.request
-	r.GracePeriodSeconds = o.GracePeriodSeconds
-	r.Preconditions = o.Preconditions
-	r.PropagationPolicy = o.PropagationPolicy
-	r.DryRun = len(o.DryRun) > 0
 	//lint:ignore SA1019 old clients still send it
-	if orphan := o.OrphanDependents; orphan != nil && *orphan {
-		r.PropagationPolicy = ptr.To(metav1.DeletePropagationOrphan)
-	} else if orphan != nil {
-		x.orphanDependentsFalse = true
-		r.PropagationPolicy = ptr.To(metav1.DeletePropagationBackground)
-	}
-	return route.InvalidOptions("DeleteOptions", validation.ValidateDeleteOptions(&o))
+	x.orphanDependentsFalse = !ptr.Deref(o.OrphanDependents, true)
+	return nil
 }

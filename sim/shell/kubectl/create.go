@@ -181,7 +181,7 @@ func (k *kubectl) postRaw(path string) error {
 	}
 	asked, _ := route.Parse("POST", path) // cannot fail: requestForPath has parsed it
 	mapping := asked.KindMapping(k.serverRelease(), nil)
-	if err := setRequestBody(r, mapping, "application/yaml", []byte(text)); err != nil {
+	if err := setRequestBody(r, asked, mapping, "application/yaml", []byte(text)); err != nil {
 		return err
 	}
 	resp, err := k.sendRequest(r)

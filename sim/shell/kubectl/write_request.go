@@ -35,7 +35,7 @@ func NewWriteRequest(c *program.Call, method, path, contentType, body string) (*
 	}
 	asked, _ := route.Parse(method, path) // cannot fail: requestForPath has parsed it
 	mediaType, _, _ := strings.Cut(contentType, ";")
-	if err := setRequestBody(r, asked.KindMapping(k.serverRelease(), nil), strings.TrimSpace(mediaType), []byte(body)); err != nil {
+	if err := setRequestBody(r, asked, asked.KindMapping(k.serverRelease(), nil), strings.TrimSpace(mediaType), []byte(body)); err != nil {
 		return nil, nil, err
 	}
 	return r, func(resp *api.Response) string {
@@ -50,13 +50,14 @@ func NewWriteRequest(c *program.Call, method, path, contentType, body string) (*
 }
 
 // setRequestBody decodes a body into a request, as the API server's handlers do (apiserver pkg/endpoints/handlers, v0.36).
-func setRequestBody(r *api.Request, m *api.KindMapping, mediaType string, body []byte) error {
+func setRequestBody(r *api.Request, asked *route.Route, m *api.KindMapping, mediaType string, body []byte) error {
 	switch {
 	case r.Verb == api.Patch:
 		r.Patch, r.PatchType = body, types.PatchType(mediaType)
 		return nil
 	case len(body) == 0 && (r.Verb == api.Delete || r.Verb == api.DeleteCollection):
-		return nil
+		_, err := asked.ReadDeleteOptions(r, nil)
+		return err
 	case mediaType != "" && mediaType != "application/json" && mediaType != "application/yaml":
 		return &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 415,
 			Reason: metav1.StatusReasonUnsupportedMediaType, Message: "the body of the request was in an unknown format - accepted " +
@@ -65,15 +66,12 @@ func setRequestBody(r *api.Request, m *api.KindMapping, mediaType string, body [
 		return apierrors.NewBadRequest(fmt.Sprintf("the object provided is unrecognized (must be of type %s): couldn't get version/kind; "+
 			"json parse error: %v", m.GVK.Kind, json.Unmarshal(body, new(any))))
 	case r.Verb == api.Delete || r.Verb == api.DeleteCollection:
-		var o metav1.DeleteOptions
-		if err := yaml.Unmarshal(body, &o); err != nil {
+		text, err := yaml.YAMLToJSON(body)
+		if err != nil {
 			return apierrors.NewBadRequest(err.Error())
 		}
-		r.GracePeriodSeconds = o.GracePeriodSeconds
-		r.Preconditions = o.Preconditions
-		r.PropagationPolicy = o.PropagationPolicy
-		r.DryRun = len(o.DryRun) > 0
-		return nil
+		_, err = asked.ReadDeleteOptions(r, text)
+		return err
 	}
 	obj, err := decodeRequestObject(m, r.Subresource, body)
 	switch {
