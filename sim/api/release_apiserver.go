@@ -26,6 +26,8 @@ type APIServerBehavior struct {
 	TopologySpreadConstraints bool // pods can have topologySpreadConstraints; if false, they are rejected or dropped
 	DynamicKubeletConfig      bool // a Node keeps spec.configSource and status.config
 	BindingClearsNomination   bool // binding a pod clears its nominatedNodeName
+	BindingChecksVersion      bool // the resourceVersion of a Binding is a precondition
+	RejectsLogStream          bool // the stream option of a pod's log is an error; if false, it is unknown and ignored
 	IPAddressObjects          bool // allocated cluster IPs are IPAddress objects, and the size of the Service IP range has no limit
 	RetriesIPAllocation       bool // if a random cluster IP cannot be stored, another is tried until the request times out
 	IPAllocationErrorInvalid  bool // if a random cluster IP cannot be stored, the Service is reported as invalid
@@ -119,6 +121,10 @@ func apiServerBehaviorOf(minor int) APIServerBehavior {
 		DynamicKubeletConfig: minor <= 21,
 		// Feature gate ClearingNominatedNodeNameAfterBinding: beta in v1.35.
 		BindingClearsNomination: minor >= 35,
+		// pkg/registry/core/pod/storage/storage.go, v1.23.
+		BindingChecksVersion: minor >= 23,
+		// Feature gate PodLogsQuerySplitStreams: alpha since v1.32.
+		RejectsLogStream: minor >= 32,
 		// Feature gate MultiCIDRServiceAllocator: GA in v1.33 (pkg/features).
 		IPAddressObjects: minor >= 33,
 		// allocateFromRange and allocIPs in pkg/registry/core/service.

@@ -41,6 +41,8 @@ func (q *request) bindPod(p *sim.Proc) (*api.Response, error) {
 		switch {
 		case binding.UID != "" && binding.UID != old.UID:
 			return updateAction{}, q.conflictError(uidMismatch(binding.UID, old.UID))
+		case q.server.release.BindingChecksVersion && binding.ResourceVersion != "" && binding.ResourceVersion != old.ResourceVersion:
+			return updateAction{}, q.conflictError(versionMismatch(binding.ResourceVersion, old.ResourceVersion))
 		case old.DeletionTimestamp != nil:
 			return refuse("pod %s is being deleted, cannot be assigned to a host", old.Name)
 		case old.Spec.NodeName != "":

@@ -359,10 +359,13 @@ func (q *request) checkPreconditions(obj api.Object) error {
 		return q.conflictError(uidMismatch(*uid, obj.GetUID()))
 	}
 	if version := q.Preconditions.ResourceVersion; version != nil && *version != obj.GetResourceVersion() {
-		return q.conflictError(fmt.Sprintf("Precondition failed: ResourceVersion in precondition: %v, "+
-			"ResourceVersion in object meta: %v", *version, obj.GetResourceVersion()))
+		return q.conflictError(versionMismatch(*version, obj.GetResourceVersion()))
 	}
 	return nil
+}
+
+func versionMismatch(wanted, actual string) string {
+	return fmt.Sprintf("Precondition failed: ResourceVersion in precondition: %v, ResourceVersion in object meta: %v", wanted, actual)
 }
 
 // now returns the server's clock in UTC, truncated to seconds as API timestamps are when serialized.

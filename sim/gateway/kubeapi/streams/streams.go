@@ -35,6 +35,8 @@ type Stream struct {
 	Call  *gateway.Call
 	Pod   string
 	Query url.Values
+	// RejectsLogStream is the field of that name in the API server's release.
+	RejectsLogStream bool
 	// WriteHeader sends the response header.
 	WriteHeader func(status int, header gateway.Header)
 	// OpenAPIServerStream sends the request to the API server. path has the format of api.Request.Path.
@@ -166,6 +168,9 @@ func (s *Stream) logOptions() (url.Values, error) {
 			errs = append(errs, field.Forbidden(field.NewPath(""),
 				"at most one of `sinceTime` or `sinceSeconds` may be specified"))
 		}
+	}
+	if s.RejectsLogStream && s.Query.Has("stream") {
+		errs = append(errs, field.Forbidden(field.NewPath("stream"), "may not be specified"))
 	}
 	if len(errs) > 0 {
 		return nil, apierrors.NewInvalid(schema.GroupKind{Kind: "PodLogOptions"}, s.Pod, errs)
