@@ -123,9 +123,21 @@ func (s *Server) serveNonResourceURL(call *hardware.Call, r *api.Request) {
 		call.Reply(s.metrics())
 	case name == "healthz" || s.release.LivezReadyz && (name == "livez" || name == "readyz"):
 		s.scope.GoInline("health", func(p *sim.Proc) { call.Reply(s.runHealthChecks(p, parseHealthQuery(name, single, query))) })
+	case r.FromRealClient && isUnmodeledPath(path):
+		s.process.ReportUnmodeled("the API server does not serve "+path, "a real one serves it to authorized clients")
+		call.Reply(&api.Response{Status: 501, Body: sim.Refusalf("ksim does not model %s", path).Error()})
 	default:
 		call.Reply(&api.Response{Status: 404, Body: "404 page not found"})
 	}
+}
+
+// isUnmodeledPath reports whether only a real API server serves a path.
+func isUnmodeledPath(path string) bool {
+	switch path {
+	case "/.well-known/openid-configuration", "/openid/v1/jwks", "/metrics/slis", "/debug/pprof":
+		return true
+	}
+	return strings.HasPrefix(path, "/debug/pprof/") || strings.HasPrefix(path, "/debug/api_priority_and_fairness/")
 }
 
 // healthQuery is a parsed health check request.
