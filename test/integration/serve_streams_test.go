@@ -209,6 +209,18 @@ func TestStreamsDependOnKubeletButNotEtcd(t *testing.T) {
 	startInteractive(t, c, kubectl, "exec", "web", "--", "true").sendAndExpect("", "error dialing backend")
 }
 
+func TestStreamsDependOnTheContainerRuntime(t *testing.T) {
+	kubectl := findProgramsOnPath(t, "kubectl")[0]
+	c := newStreamingTestCluster(t, kubectl)
+	shell := startInteractive(t, c, kubectl, "exec", "-i", "web", "--", "sh")
+	shell.sendAndExpect("echo here\n", "here\n")
+
+	c.Run("ssh worker-1 systemctl stop containerd; wait 1s")
+	startInteractive(t, c, kubectl, "exec", "web", "--", "true").sendAndExpect("", "containerd.sock")
+	assert.NotZero(t, shell.exitStatus())
+	assert.Contains(t, runRealProgram(t, c, kubectl, "logs", "tick"), "unable to retrieve container logs for containerd://")
+}
+
 func TestImpersonationNamesAUID(t *testing.T) {
 	kubectl := findProgramsOnPath(t, "kubectl")[0]
 	out := runRealProgram(t, newStreamingTestCluster(t, kubectl), kubectl, "auth", "whoami", "--as=ann", "--as-uid=7")

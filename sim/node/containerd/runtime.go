@@ -230,6 +230,14 @@ func (r *Runtime) Up() (up bool, since sim.Time) {
 	return r.daemon != nil, r.stateChangedAt
 }
 
+// DaemonScope returns the lifetime of the daemon that serves the CRI, or nil if there is none. The daemon may be paused.
+func (r *Runtime) DaemonScope() *sim.Scope {
+	if r.daemon == nil {
+		return nil
+	}
+	return r.daemon.Scope()
+}
+
 // UnavailableError returns the error of CRI calls while the daemon is not Up.
 func (r *Runtime) UnavailableError() error {
 	if r.isCRIDisabled {

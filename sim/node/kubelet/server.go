@@ -18,7 +18,8 @@ import (
 
 // Models the kubelet's HTTP server (pkg/kubelet/server/server.go, v1.36): health checks, container logs, exec and port
 // forwarding. ksim's built-in kubectl follows a log by polling for chunks, whereas real clients get streams
-// (streams.go). Leaves out: authorization, and the stats and pods endpoints.
+// (streams.go). Leaves out: authorization, the stats and pods endpoints, requests that hang while containerd is paused, and the end
+// of the built-in kubectl's open sessions when containerd exits.
 
 // HTTP status codes.
 const (
@@ -55,6 +56,9 @@ func (kl *Kubelet) serve() {
 			call.Reply(kl.runtime.ScrapeResourceUsage(kl.node.capacity))
 		case parts[0] == "healthz":
 			call.Reply(&api.Response{Status: statusOK, Body: "ok"})
+		case len(parts) == 4 && isServedByRuntime(parts[0]) && !options.Has("run") && kl.runtime.DaemonScope() == nil:
+			call.Reply(&api.Response{Status: statusInternalError,
+				Body: "unable to upgrade connection: " + kl.runtime.UnavailableError().Error()})
 		case r.IsStreaming && len(parts) == 4:
 			kl.openStream(call, parts[0], parts[1:], options)
 		case len(parts) == 4 && (parts[0] == "containerLogs" || parts[0] == "attach" && options.Has("follow")):
@@ -72,6 +76,17 @@ func (kl *Kubelet) serve() {
 			call.Reply(&api.Response{Status: statusNotFound, Body: "404 page not found"})
 		}
 	})
+}
+
+// isServedByRuntime reports whether the kubelet only proxies the streams of an endpoint to the container runtime.
+func isServedByRuntime(endpoint string) bool {
+	return endpoint == "exec" || endpoint == "attach" || endpoint == "portForward"
+}
+
+// unavailableLogText is what a client gets in place of a log while the runtime is down, which knows where the log is. The kubelet has
+// already sent status 200 by then (GetKubeletContainerLogs and kuberuntime's GetContainerLogs, v1.36).
+func unavailableLogText(run *containerd.Container) string {
+	return "unable to retrieve container logs for " + run.IDInPodStatus
 }
 
 // serveHealth opens the health endpoint that kubeadm checks: the default --healthz-port, on localhost only.
@@ -93,11 +108,17 @@ func (kl *Kubelet) logs(call *hardware.Call, target []string, options url.Values
 		call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
 		return
 	}
-	if options.Get("follow") != "true" {
+	switch follows, runtimeIsDown := options.Get("follow") == "true", kl.runtime.DaemonScope() == nil; {
+	case !follows && runtimeIsDown:
+		call.Reply(&api.Response{Status: statusOK, Body: unavailableLogText(run)})
+	case !follows:
 		call.Reply(&api.Response{Status: statusOK, Body: selectContainerLog(run, options, kl.machine.Clock().Now())})
-		return
+	case runtimeIsDown && !options.Has("run"): // a log that is already being followed is read from its file
+		text, _ := json.Marshal(containerd.LogChunk{ContainerID: run.ID, Text: unavailableLogText(run), Ended: true}) // cannot fail
+		call.Reply(&api.Response{Status: statusOK, Body: string(text)})
+	default:
+		kl.process.Go("log", func(p *sim.Proc) { kl.followLog(p, call, run, options) })
 	}
-	kl.process.Go("log", func(p *sim.Proc) { kl.followLog(p, call, run, options) })
 }
 
 // followLog responds with the log lines added since the previous chunk as soon as there are any, or after the time in the

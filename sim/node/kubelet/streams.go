@@ -77,6 +77,8 @@ func (kl *Kubelet) openStream(call *hardware.Call, action string, target []strin
 	case "containerLogs":
 		if run, err := kl.findContainerForLogs(target, s.boolOption("previous")); err != nil {
 			call.Reply(&api.Response{Status: statusBadRequest, Body: err.Error()})
+		} else if kl.runtime.DaemonScope() == nil {
+			s.open(kl, StreamOpened{}, func(*sim.Proc) { s.write(false, unavailableLogText(run)) })
 		} else {
 			s.open(kl, StreamOpened{}, func(p *sim.Proc) { s.sendLog(p, run, kl.machine.Clock().Now()) })
 		}
@@ -95,6 +97,19 @@ func (kl *Kubelet) openStream(call *hardware.Call, action string, target []strin
 			s.open(kl, StreamOpened{}, func(p *sim.Proc) { s.exec(p, run) })
 		}
 	}
+	if isServedByRuntime(action) && s.scope != nil && s.scope.Alive() {
+		s.endWith(kl.runtime.DaemonScope())
+	}
+}
+
+// endWith ends the open stream, without an exit status, when the runtime's daemon exits.
+func (s *containerStream) endWith(daemon *sim.Scope) {
+	s.scope.OnKill(daemon.OnKill(func() {
+		if s.scope.Alive() {
+			s.call.Reply(&api.Response{Status: statusOK})
+			s.scope.Kill("the container runtime has exited")
+		}
+	}))
 }
 
 func (s *containerStream) boolOption(option string) bool { return s.options.Get(option) == "true" }
