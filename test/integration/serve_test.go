@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -46,6 +47,29 @@ func TestRealPortMirrorsSimulatedPort(t *testing.T) {
 
 	c.Run("ssh cp-2 systemctl start kubelet; sleep 60")
 	assert.Equal(t, "ok", direct.mustDo(t, "GET", "/readyz", ""), "the same port is open again")
+}
+
+func TestPortThatAnotherProgramHasTakenGivesOneWarning(t *testing.T) {
+	l := newServedSession(t)
+	direct := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "cp-2")
+	run := func(command string) {
+		l.session.TypeCommand(command)
+		l.advance(time.Minute)
+		l.DeliverClientMessages()
+	}
+	run("ssh cp-2 systemctl stop kubelet && fault kill kube-apiserver@cp-2")
+	other, err := net.Listen("tcp", strings.TrimPrefix(direct.url, "https://"))
+	require.NoError(t, err)
+	defer other.Close()
+	run("ssh cp-2 systemctl start kubelet")
+	l.DeliverClientMessages()
+	messages := l.session.TakeMessages()
+	require.Len(t, messages, 1)
+	assert.Contains(t, messages[0], other.Addr().String())
+
+	require.NoError(t, other.Close())
+	l.DeliverClientMessages()
+	l.serveDuringClientCall(func() { assert.Equal(t, "ok", direct.mustDo(t, "GET", "/readyz", "")) })
 }
 
 // kubectl shows the body of a failed discovery request only if it is plain text. The cp-1 context exists even without a

@@ -16,6 +16,7 @@ type Port struct {
 	gateway.Port
 	ListenAddr string // the real listen address, such as 127.0.0.1:41234
 	listener   net.Listener
+	isTaken    bool // the last attempt to reopen the port failed, and the user has been told
 }
 
 // clusterPorts lists the ports of a cluster. The first one is the endpoint that administrators use.
@@ -67,6 +68,15 @@ func (p *Port) open(s *Server) error {
 		}
 	}()
 	return nil
+}
+
+// reopen opens the port again. Another program may have taken it while it was closed, so a failure gives a warning, once.
+func (p *Port) reopen(s *Server) {
+	err := p.open(s)
+	if err != nil && !p.isTaken {
+		s.session.AddMessage(fmt.Sprintf("warning: %v. Clients cannot reach it until that port is free; ksim keeps trying.", err))
+	}
+	p.isTaken = err != nil
 }
 
 func (p *Port) close() {

@@ -116,7 +116,7 @@ func (s *Server) DeliverClientMessages() {
 		if s.session.RefusesConnectionTo(p.Address) {
 			p.close()
 		} else {
-			_ = p.open(s) // if another program has taken the port in the meantime, the next call retries
+			p.reopen(s)
 		}
 	}
 	for _, simulated := range s.session.ConnectedClients().OpenConnections() {
