@@ -170,9 +170,12 @@ func (cs *Clients) Receive(m *ClientMessage) {
 func (cs *Clients) OpenConnections() []*Connection { return cs.openConnections }
 
 // AnyWaiting reports whether any client is waiting for a connection or response, and whether any is waiting for an object
-// to change.
-func (cs *Clients) AnyWaiting() (forResponse, forChange bool) {
+// to change. It ignores the connections with numbers up to lastIgnored.
+func (cs *Clients) AnyWaiting(lastIgnored int) (forResponse, forChange bool) {
 	for _, c := range cs.openConnections {
+		if c.Number <= lastIgnored {
+			continue
+		}
 		forResponse = forResponse || c.SimulatedConn == nil || c.awaitingServerHandshake
 		for _, call := range c.calls {
 			forResponse, forChange = forResponse || call.WaitKind == WaitForResponse, forChange || call.WaitKind == WaitForObjectChange

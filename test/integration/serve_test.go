@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strconv"
 	"strings"
@@ -151,8 +152,13 @@ type servedSession struct {
 
 func newServedSession(t *testing.T) *servedSession {
 	t.Helper()
+	return serveScenario(t, "playground")
+}
+
+func serveScenario(t *testing.T, word string) *servedSession {
+	t.Helper()
 	driver := &cli.SessionOptions{}
-	in, err := driver.LoadForRealClients("playground", true)
+	in, err := driver.LoadForRealClients(word, true)
 	require.NoError(t, err)
 	f, err := driver.Open(in)
 	require.NoError(t, err)
@@ -254,7 +260,7 @@ func TestAtSpeedZeroTimePassesOnlyForClientsThatWait(t *testing.T) {
 	c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
 	l.serveDuringClientCall(func() { _, _ = c.openResponseStream(t.Context(), "GET", "/api/v1/nodes?watch=true", "") })
 	assert.Less(t, l.session.Now(), 100*time.Millisecond)
-	forAnswer, forChange := l.session.ConnectedClients().AnyWaiting()
+	forAnswer, forChange := l.session.ConnectedClients().AnyWaiting(0)
 	assert.False(t, forAnswer || forChange, "an informer only listens")
 
 	l.session.TypeCommand("sleep 5; kubectl create configmap awaited")
@@ -267,6 +273,38 @@ func TestAtSpeedZeroTimePassesOnlyForClientsThatWait(t *testing.T) {
 		}
 	})
 	assert.Greater(t, l.session.Now(), 5*time.Second)
+}
+
+// saveSessionWithOpenWatch saves a session that ends while a client waits for a change of the ConfigMap "saved".
+func saveSessionWithOpenWatch(t *testing.T) (file string) {
+	l := newServedSession(t)
+	c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
+	l.serveDuringClientCall(func() {
+		c.mustDo(t, "POST", configMapsPath, configMap("saved", ""))
+		_, err := c.openResponseStream(t.Context(), "GET", configMapsPath+"?watch=true&fieldSelector=metadata.name=saved", "")
+		assert.NoError(t, err)
+	})
+	l.advance(time.Minute)
+	file = filepath.Join(t.TempDir(), "session.yaml")
+	require.NoError(t, l.session.SaveOverwriting(file))
+	return file
+}
+
+func TestServingARecordingSaysHowToStartAfterIt(t *testing.T) {
+	file := saveSessionWithOpenWatch(t)
+	suffix := regexp.MustCompile(`@\S+`).FindString(strings.Join(serveScenario(t, file).session.TakeMessages(), " "))
+	require.NotEmpty(t, suffix)
+	l := serveScenario(t, file+suffix)
+	assert.Empty(t, l.session.TakeMessages())
+	c := clientForKubeconfigContext(t, l.ClientConfig.Kubeconfig, "ksim")
+	l.serveDuringClientCall(func() { c.mustDo(t, "GET", configMapsPath+"/saved", "") })
+}
+
+func TestAtSpeedZeroNoTimePassesForRecordedClients(t *testing.T) {
+	l := serveScenario(t, saveSessionWithOpenWatch(t)+"@30s")
+	ctx, stop := context.WithCancel(t.Context())
+	l.Run(ctx, 0, stop)
+	assert.Equal(t, 30*time.Second, l.session.Now())
 }
 
 func TestUserKubeconfigIsNotOverwritten(t *testing.T) {

@@ -15,12 +15,14 @@ package serve
 import (
 	"crypto/rand"
 	"crypto/tls"
+	"fmt"
 	"io"
 	"log"
 	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"ksim/internal/live/session"
 	"ksim/sim/gateway"
@@ -48,6 +50,8 @@ type Server struct {
 	unsentBytes    atomic.Int64 // the sum of the backlogs of all calls
 	newestRevision int64        // the highest etcd revision that any run has reached
 	rewinds        rewindGuard
+	// lastRecordedConnectionID is the highest number of a connection from before Listen. Nobody waits at the other end of those.
+	lastRecordedConnectionID int
 
 	lock             sync.Mutex
 	connections      map[int]*connection
@@ -63,6 +67,7 @@ func Listen(f *session.Session, folder string) (*Server, error) {
 	for _, m := range slices.Concat(f.Scenario.Messages, f.ReceivedClientMessages()) {
 		s.lastConnectionID = max(s.lastConnectionID, m.Connection)
 	}
+	s.lastRecordedConnectionID = s.lastConnectionID
 	keys, err := newTLSCredentials()
 	if err != nil {
 		return nil, err
@@ -86,7 +91,20 @@ func Listen(f *session.Session, folder string) (*Server, error) {
 		return nil, err
 	}
 	s.DeliverClientMessages()
+	s.warnAboutUnfinishedRecording()
 	return s, nil
+}
+
+// warnAboutUnfinishedRecording warns if recorded clients will run alongside the real ones. A recorded client leaves at its recorded time
+// even if it has no response yet, so a small delay can cancel a write that succeeded in the saved session.
+func (s *Server) warnAboutUnfinishedRecording() {
+	recorded := s.session.Scenario.Messages
+	if len(recorded) == 0 || recorded[len(recorded)-1].At <= s.session.Now() {
+		return
+	}
+	end := recorded[len(recorded)-1].At.Truncate(time.Millisecond) + time.Millisecond
+	s.session.AddMessage(fmt.Sprintf("warning: the scenario's recorded clients run until %s, and your requests can make theirs fail. "+
+		"To start after them, add @%[1]s to the scenario's name.", end))
 }
 
 // Close closes all ports and connections. It must be called from the session's goroutine.

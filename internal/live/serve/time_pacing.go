@@ -95,7 +95,7 @@ func (s *Server) advanceVirtualTime(c *virtualTimePacer, speed float64, shouldSt
 // advanceWhileClientsWait is the equivalent of advanceVirtualTime for speed 0: it advances time only while a client or command is waiting.
 func (s *Server) advanceWhileClientsWait(c *virtualTimePacer) (rest time.Duration) {
 	waiting := func() bool {
-		forAnswer, forChange := s.session.ConnectedClients().AnyWaiting()
+		forAnswer, forChange := s.session.ConnectedClients().AnyWaiting(s.lastRecordedConnectionID)
 		return forAnswer || s.session.IsCommandRunning() && !s.CallerDrivesTypedCommands || forChange && time.Since(c.lastResponse) >= pauseAfterClientResponse
 	}
 	if !waiting() {

@@ -153,7 +153,7 @@ func (r *fixture) mustCall(method, message string, metadata ...string) string {
 }
 
 func (r *fixture) describeClientWait() string {
-	forAnswer, forChange := r.clients.AnyWaiting()
+	forAnswer, forChange := r.clients.AnyWaiting(0)
 	return fmt.Sprint(forAnswer, forChange)
 }
 
