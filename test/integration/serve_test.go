@@ -360,6 +360,10 @@ func TestWatchFromAnAbandonedFutureExpires(t *testing.T) {
 	c.transport.CloseIdleConnections()
 	l.advance(10 * time.Second) // the new future has reached the revision of the ghost, but not the end of the old one
 	l.serveDuringClientCall(func() {
+		for _, path := range []string{configMapsPath + "?watch&", "/api/v1/watch/namespaces/default/configmaps?"} {
+			_, err := c.do(t.Context(), "GET", path+"timeoutSeconds=1&resourceVersion=2&fieldSelector=metadata.name=ghost", "")
+			assert.ErrorContains(t, err, "the simulation was rewound", path)
+		}
 		assert.ErrorContains(t, watchFrom(ghost), "410 Gone")
 		assert.NoError(t, watchFrom(c.mustDo(t, "GET", configMapsPath, "")))
 	})

@@ -9,6 +9,10 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"ksim/sim/api"
+	"ksim/sim/api/route"
 )
 
 // rewindGuard makes clients list again after the session has been rewound.
@@ -25,7 +29,12 @@ type rewindGuard struct {
 }
 
 // listerKey stands for an informer, which has no identity of its own. Two instances of one program count as one.
-type listerKey struct{ userAgent, path, labelSelector, fieldSelector string }
+type listerKey struct {
+	userAgent                    string
+	resource                     schema.GroupVersionResource
+	namespace, name              string
+	labelSelector, fieldSelector string
+}
 
 // noteRewind records that a run has been abandoned, and the highest revision that any run has reached so far.
 func (g *rewindGuard) noteRewind(newestRevision int64) {
@@ -42,13 +51,16 @@ func (g *rewindGuard) checkRequest(r *http.Request) *apierrors.StatusError {
 	if g.newestAbandoned == 0 || r.Method != http.MethodGet {
 		return nil
 	}
-	query := r.URL.Query()
-	key := listerKey{r.UserAgent(), r.URL.Path, query.Get("labelSelector"), query.Get("fieldSelector")}
-	isWatch, _ := strconv.ParseBool(query.Get("watch"))
-	sendsAllObjects, _ := strconv.ParseBool(query.Get("sendInitialEvents"))
+	asked, err := route.Parse(r.Method, r.URL.RequestURI())
+	if err != nil { // the API server refuses the request
+		return nil
+	}
+	query := asked.Query
+	key := listerKey{r.UserAgent(), asked.GroupVersionResource, asked.Namespace, asked.Name,
+		query.Get("labelSelector"), query.Get("fieldSelector")}
 	from, _ := strconv.ParseInt(query.Get("resourceVersion"), 10, 64) // the API server refuses a malformed one
 	switch {
-	case !isWatch || sendsAllObjects || from == 0:
+	case asked.Verb != api.Watch || asked.BoolParam("sendInitialEvents") || from == 0:
 		g.listed[key] = true
 	case from <= g.newestAbandoned && !g.listed[key]:
 		return apierrors.NewResourceExpired(fmt.Sprintf("too old resource version: %d (the simulation was rewound)", from))
