@@ -334,6 +334,9 @@ func TestUserKubeconfigIsNotOverwritten(t *testing.T) {
 	kept, err := os.ReadFile(own)
 	require.NoError(t, err)
 	assert.Equal(t, "users: [{name: me}]", string(kept))
+	require.NoError(t, os.Remove(own))
+	_, err = serve.Listen(l.session, folder)
+	assert.ErrorContains(t, err, "ca.crt would be overwritten")
 }
 
 func TestWatchFromAnAbandonedFutureExpires(t *testing.T) {

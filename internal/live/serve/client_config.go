@@ -136,9 +136,14 @@ func writeClientConfigDir(path string, ports []*Port, k *tlsCredentials) (f *Cli
 	}{{f.Kubeconfig, kubeconfig(ports, k)}, {etcd("ca.crt"), k.caCert}, {etcd("client.crt"), k.clientCert},
 		{etcd("client.key"), k.clientKey}, {etcd("env"), []byte(exportCommand(f.EtcdctlEnv) + "\n")}}
 	for _, file := range contents {
-		if _, err := os.Lstat(file.path); err == nil && !isGeneratedKubeconfig(f.Kubeconfig) {
-			return nil, fmt.Errorf("%s exists and is not from ksim, or the kubeconfig has been edited; name another folder", file.path)
+		if _, err := os.Lstat(file.path); err != nil || isGeneratedKubeconfig(f.Kubeconfig) {
+			continue
 		}
+		if file.path == f.Kubeconfig {
+			return nil, fmt.Errorf("%s exists and is not from ksim, or has been edited; name another folder", file.path)
+		}
+		return nil, fmt.Errorf("%s would be overwritten, and no kubeconfig in the folder shows that ksim wrote it; "+
+			"remove it, or name another folder", file.path)
 	}
 	unlock, isFree := files.TryLock(f.Kubeconfig)
 	if !isFree {
