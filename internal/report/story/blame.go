@@ -429,7 +429,7 @@ func (d *diagnosis) scaledToZero(service string) bool {
 	}
 	selector := labels.SelectorFromSet(s.Spec.Selector)
 	return !slices.ContainsFunc(d.run.Pods, func(p *PodLifecycle) bool {
-		wants := func(w Workload) bool { return p.belongsTo(&w) && w.Wanted > 0 }
+		wants := func(w Workload) bool { return p.workloadObject() == w.object() && w.Wanted > 0 }
 		wanted := p.hasNoController() || p.Exists() && !p.IsCompletedOrReplaced() || slices.ContainsFunc(d.run.After.Workloads, wants)
 		if !wanted || objectNamespace(p.Name) != in {
 			return false

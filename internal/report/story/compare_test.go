@@ -17,7 +17,7 @@ import (
 func TestComparisonReportsRealDifferences(t *testing.T) {
 	a, b := nodeFailureRun(), nodeFailureRun()
 	a.Source, b.Source = "the other try", "this try"
-	a.After = &Snapshot{Workloads: []Workload{{Name: "web", Namespace: "default", Wanted: 4}}}
+	a.After = &Snapshot{Workloads: []Workload{{Kind: "deployment", Name: "web", Namespace: "default", Wanted: 4}}}
 	b.After = a.After
 	for _, run := range []*RunRecord{a, b} {
 		for _, p := range run.Pods {

@@ -244,13 +244,10 @@ func nodeNameOfEvent(m *runIndex, e *sim.Event) string {
 
 // workloadNameOfEvent returns the user-facing name of the workload that an event is about, such as "web".
 func workloadNameOfEvent(m *runIndex, e *sim.Event) string {
-	name := objectBaseName(e.Object)
-	if objectKind(e.Object) != "pod" {
-		name = m.workloadName(e.Object)
-	} else if p := m.podAt(e.Object, e.T); p != nil {
-		name = p.Workload
+	if p := m.podAt(e.Object, e.T); p != nil {
+		return m.workloadLabel(p.workloadObject())
 	}
-	return m.qualifiedName(objectNamespace(e.Object), name)
+	return m.workloadLabel(m.workloadOf(e.Object))
 }
 
 func constantSubjectFunc(who string) func(*runIndex, *sim.Event) string {
@@ -287,7 +284,7 @@ func objectNameOfEvent(m *runIndex, e *sim.Event) string {
 	case of == "controller": // of the controller manager's controllers, only the node lifecycle controller emits such events
 		return "nodes"
 	}
-	name := m.qualifiedName(objectNamespace(e.Object), objectBaseName(e.Object))
+	name := m.workloadLabel(e.Object)
 	return cmp.Or(displayName(name), e.Machine, displayName(e.Component))
 }
 

@@ -313,7 +313,7 @@ func (m *runIndex) orphanedPods(node string, back sim.Time) []string {
 			continue
 		}
 		if p.Running && p.RemovedAt > lost && p.RemovedAt < back && !m.wasOff(node, p.ScheduledAt, back) {
-			names = append(names, objectBaseName(p.Name))
+			names = append(names, m.ObjectLabel(p.Name))
 		}
 	}
 	return names
@@ -329,7 +329,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	var lastWritten sim.Time
 	taints := map[string]string{} // the key of the taint, by node
 	for _, e := range s.events {
-		name, p := objectBaseName(e.Object), m.podAt(e.Object, e.T)
+		name, p := m.ObjectLabel(e.Object), m.podAt(e.Object, e.T)
 		// the pod was already marked for deletion much earlier
 		again := p != nil && e.T.Sub(p.MarkedForDeletionAt) > evictionBatchWindow
 		if e.How != evictionCanceled && !again && !isMarked[e.Object] {
@@ -368,7 +368,7 @@ func describeEviction(m *runIndex, s *TimelineEntry) []Line {
 	}
 	var fates namesByKey[string]
 	for _, p := range m.podsOn(s.subjects(), s.events[0].T) {
-		name, owner := objectBaseName(p.Name), objectKind(p.Owner)
+		name, owner := m.ObjectLabel(p.Name), objectKind(p.Owner)
 		toleration := p.tolerationOf(cmp.Or(taints[p.Node], corev1.TaintNodeUnreachable))
 		// An eviction event names only one of the node's taints, and the pod may tolerate another one for a limited time.
 		forever := toleration == tolerateForever && !m.isEvictedByTaint(p)

@@ -397,14 +397,14 @@ func (d *diagnosis) checkApplications() {
 		}
 		add(what, d.describePodWaits(waiting), waiting[0].Name)
 	}
-	webhooks := d.run.blockingWebhooks()
+	webhooks := d.blockingWebhooks()
 	for w := range elementPointers(d.run.After.Workloads) {
 		pods := d.podsOf(w)
 		existing := filter(pods, func(p *PodLifecycle) bool { return p.Exists() && !p.IsCompletedOrReplaced() })
 		ready := filter(existing, func(p *PodLifecycle) bool { return d.isServing(p, d.now) })
 		if len(pods) > 0 && len(existing) < w.Wanted {
-			what := fmt.Sprintf("%s has %d of %d pods", d.qualifiedName(w.Namespace, w.Name), len(ready), w.Wanted)
-			add(what, webhooks[workloadKey{w.Namespace, w.Name}], pods[len(pods)-1].Name)
+			what := fmt.Sprintf("%s has %d of %d pods", d.workloadLabel(w.object()), len(ready), w.Wanted)
+			add(what, webhooks[w.object()], pods[len(pods)-1].Name)
 		}
 	}
 	if len(replaced) > 0 {
@@ -417,7 +417,7 @@ func (d *diagnosis) checkApplications() {
 func (d *diagnosis) describePodWaits(pods []*PodLifecycle) string {
 	var waits namesByKey[string]
 	for _, p := range pods {
-		waits.add(d.describePodWait(p), p.ShortName())
+		waits.add(d.describePodWait(p), d.ShortPodLabel(p))
 	}
 	var all []string
 	for _, g := range waits {
@@ -542,7 +542,7 @@ func (d *diagnosis) checkDrains() {
 		}
 		blocked := e.Reason == "EvictionRefused" && p != nil && p.Exists() && !p.IsCompletedOrReplaced()
 		if blocked && slices.ContainsFunc(d.run.Steps, running) {
-			d.add(Problem{Severity: SeverityOther, What: p.ShortName() + " stays on " + p.Node, Object: e.Object,
+			d.add(Problem{Severity: SeverityOther, What: d.ShortPodLabel(p) + " stays on " + p.Node, Object: e.Object,
 				Why: fmt.Sprintf("its PDB needs %d ready and has %d", e.Total, e.Count)})
 			return
 		}
@@ -717,18 +717,16 @@ func (d *diagnosis) lastRecentEventMatching(until sim.Time, fits func(*sim.Event
 	return nil
 }
 
-type workloadKey struct{ namespace, name string }
-
 // podsOf returns the pods that a workload had at any time, in creation order. The caller must not modify the slice.
 func (s *StateIndex) podsOf(w *Workload) []*PodLifecycle {
 	if s.podsByWorkload == nil {
-		s.podsByWorkload = map[workloadKey][]*PodLifecycle{}
+		s.podsByWorkload = map[string][]*PodLifecycle{}
 		for _, p := range s.run.Pods {
-			key := workloadKey{objectNamespace(p.Name), p.Workload}
+			key := p.workloadObject()
 			s.podsByWorkload[key] = append(s.podsByWorkload[key], p)
 		}
 	}
-	return s.podsByWorkload[workloadKey{w.Namespace, w.Name}]
+	return s.podsByWorkload[w.object()]
 }
 
 // stuckTerminating reports whether a pod is marked for deletion and is not expected to be removed soon.

@@ -199,7 +199,7 @@ func (o *forecaster) addWorkloadRecoveries() {
 		}
 		over := func(p Period) bool { return p.To <= o.startTime }
 		if left := slices.DeleteFunc(o.podShortagePeriods(w), over); len(left) > 0 && left[0].To != NeverTime {
-			name := o.qualifiedName(w.Namespace, w.Name)
+			name := o.workloadLabel(w.object())
 			what := name + InflectForCount(w.Wanted, " has {its pod|all {n} pods} again")
 			o.add(o.run.Start.Add(left[0].To), SeverityWorkloadImpact, name, what, "")
 		}
@@ -223,7 +223,7 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 		if pod == nil || isSystemPod(pod) || o.isStartupEvent(e) {
 			return 0, "", ""
 		}
-		name, predicate = pod.ShortName(), o.podVerbPhrase(pod, e, predicate)
+		name, predicate = o.ShortPodLabel(pod), o.podVerbPhrase(pod, e, predicate)
 	case "lease", "endpoints", "configmap": // a component's leader election lock; its kind depends on the release
 		name = objectBaseName(e.Related)
 		if e.How == "Released" && !o.isNotableLeaderChange(e) {
@@ -234,7 +234,7 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 	case "controller": // only the node lifecycle controller emits such events
 		name = "evictions"
 	case "job":
-		name = "Job " + name
+		name = "Job " + strings.TrimPrefix(o.ObjectLabel(about), "job/")
 	case "persistentvolume": // generated volume names are long and uninformative
 		name = "a volume"
 	}
@@ -280,8 +280,8 @@ func (o *forecaster) podVerbPhrase(p *PodLifecycle, e *sim.Event, phrase string)
 
 func isSystemPod(p *PodLifecycle) bool { return objectNamespace(p.Name) == "kube-system" }
 
-// ShortName returns an abbreviated pod name, such as web-..nn7g9.
-func (p *PodLifecycle) ShortName() string {
+// shortName returns an abbreviated pod name, such as web-..nn7g9.
+func (p *PodLifecycle) shortName() string {
 	name := objectBaseName(p.Name)
 	family := p.TopLevelWorkload()
 	if i := strings.LastIndexByte(name, '-'); p.Owner != "" && i > len(family)+1 && strings.HasPrefix(name, family+"-") {

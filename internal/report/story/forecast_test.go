@@ -66,7 +66,7 @@ func TestDiagnoseReportsPermanentPodLoss(t *testing.T) {
 			{Kind: NodeChange, Name: "worker-2", State: NodeNotReady},
 			{Kind: APIServerChange, Name: "cp-1", State: APIServerReady}},
 		Before: &Snapshot{}, After: &Snapshot{Etcd: truth.Etcd{Quorum: true, Leader: "cp-1"},
-			Workloads: []Workload{{Name: "agent", Namespace: "default", Wanted: 2}}}}
+			Workloads: []Workload{{Kind: "daemonset", Name: "agent", Namespace: "default", Wanted: 2}}}}
 	for _, component := range leaderElectedComponents {
 		run.Changes = append(run.Changes, StateChange{Kind: LeaderChange, Name: component, Leaders: []string{"cp-1"}})
 	}
@@ -86,7 +86,7 @@ func TestForecastIgnoresBriefRecovery(t *testing.T) {
 	pod := &PodLifecycle{Name: "pod/default/web-1", Owner: "statefulset/default/web", Workload: "web",
 		MarkedForDeletionAt: neverHappenedTime, RemovedAt: neverHappenedTime, StatusChanges: []PodStatusChange{{0, "Pending", false}, {at(10), "Running", true},
 			{at(12), "Running", false}, {at(40), "Running", true}}}
-	exists := &Snapshot{Workloads: []Workload{{Name: "web", Namespace: "default", Wanted: 1}}}
+	exists := &Snapshot{Workloads: []Workload{{Kind: "statefulset", Name: "web", Namespace: "default", Wanted: 1}}}
 	next := Forecast(&RunRecord{Duration: time.Minute, Pods: []*PodLifecycle{pod}, Before: exists, After: exists}, 5*time.Second)
 	require.Len(t, next, 1)
 	assert.Equal(t, "web has its pod again", next[0].What)

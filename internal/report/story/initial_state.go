@@ -19,9 +19,13 @@ import (
 
 // Workload identifies a set of pods by its user-facing name, and holds the desired number of pods.
 type Workload struct {
+	Kind            string // in lower case, as in a trace name
 	Name, Namespace string
 	Wanted          int
 }
+
+// object returns the workload's trace name, such as deployment/default/web.
+func (w *Workload) object() string { return w.Kind + "/" + w.Namespace + "/" + w.Name }
 
 // listWorkloads returns the Deployments, StatefulSets and DaemonSets outside kube-system.
 func listWorkloads(objects func(*api.Resource) []api.Object) []Workload {
@@ -30,7 +34,7 @@ func listWorkloads(objects func(*api.Resource) []api.Object) []Workload {
 		for _, object := range objects(resource) {
 			if object.GetNamespace() != "kube-system" {
 				_, _, wanted := WorkloadSpec(object)
-				all = append(all, Workload{Name: object.GetName(), Namespace: object.GetNamespace(), Wanted: wanted})
+				all = append(all, Workload{Kind: resource.Singular, Name: object.GetName(), Namespace: object.GetNamespace(), Wanted: wanted})
 			}
 		}
 	}
@@ -170,19 +174,14 @@ type workloadPods struct {
 	pods, notReadyPods []*PodLifecycle // all pods, and those that are not ready
 }
 
-// belongsTo reports whether the pod belongs to a workload.
-func (p *PodLifecycle) belongsTo(w *Workload) bool {
-	return p.Workload == w.Name && objectNamespace(p.Name) == w.Namespace
-}
-
 // initialWorkloads returns the workloads at the start of the run: first those with a desired pod count, then the
 // others.
 func (run *RunRecord) initialWorkloads() []*workloadPods {
 	var all []*workloadPods
 	known := slices.Clone(run.Before.Workloads)
-	isKnown := map[workloadKey]bool{}
+	isKnown := map[string]bool{}
 	for _, w := range known {
-		isKnown[workloadKey{w.Namespace, w.Name}] = true
+		isKnown[w.object()] = true
 	}
 	isThere := func(p *PodLifecycle) bool {
 		// A dump of a real cluster often contains evicted pods that their controller replaced long ago.
@@ -190,9 +189,9 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 		return p.CreatedAt <= run.Start && !isLeftover
 	}
 	for _, p := range filter(run.Pods, isThere) {
-		if key := (workloadKey{objectNamespace(p.Name), p.Workload}); !isSystemPod(p) && !isKnown[key] {
+		if key := p.workloadObject(); !isSystemPod(p) && !isKnown[key] {
 			isKnown[key] = true
-			known = append(known, Workload{Name: p.Workload, Namespace: objectNamespace(p.Name)})
+			known = append(known, Workload{Kind: objectKind(key), Name: p.Workload, Namespace: objectNamespace(p.Name)})
 		}
 	}
 	states := run.IndexStates()
@@ -203,7 +202,7 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 			waits := func(p *PodLifecycle) bool {
 				return p.ReadyAt.Sub(run.Start) > time.Second && !p.hadCompletedAt(run.Start)
 			}
-			all = append(all, &workloadPods{*w, states.qualifiedName(w.Namespace, w.Name), pods, filter(pods, waits)})
+			all = append(all, &workloadPods{*w, states.workloadLabel(w.object()), pods, filter(pods, waits)})
 		}
 	}
 	return all
@@ -266,8 +265,9 @@ func (run *RunRecord) describePlacement(g *workloadPods) string {
 
 // podCreationFailure returns why a workload's pods could not be created at the start, or "" if that is unknown.
 func (run *RunRecord) podCreationFailure(w *Workload) string {
+	states := run.IndexStates()
 	for _, e := range slices.Backward(run.Trace) {
-		if e.Reason == "FailedCreate" && e.T <= run.Start && w.owns(e.Object) {
+		if e.Reason == "FailedCreate" && e.T <= run.Start && states.workloadOf(e.Object) == w.object() {
 			return "; no pod can be created: " + e.Message
 		}
 	}
@@ -275,33 +275,19 @@ func (run *RunRecord) podCreationFailure(w *Workload) string {
 }
 
 // blockingWebhooks describes, for each workload, the webhook failure that blocked its latest pod creation, if there was one.
-func (run *RunRecord) blockingWebhooks() map[workloadKey]string {
-	failures := map[workloadKey]string{}
-	for e := range elementPointers(run.Trace) {
+func (s *StateIndex) blockingWebhooks() map[string]string {
+	failures := map[string]string{}
+	for e := range elementPointers(s.run.Trace) {
 		if e.Reason != "FailedCreate" && e.Reason != "SuccessfulCreate" {
 			continue
 		}
-		key := workloadKey{objectNamespace(e.Object), objectBaseName(workloadOf(e.Object))}
+		key := s.workloadOf(e.Object)
 		delete(failures, key)
-		if cause := run.EventByID(e.Cause); cause != nil && cause.Reason == "WebhookFails" {
+		if cause := s.run.EventByID(e.Cause); cause != nil && cause.Reason == "WebhookFails" {
 			failures[key] = "the webhook " + cause.Name + " did not respond"
 		}
 	}
 	return failures
-}
-
-// owns reports whether object names the workload or one of its ReplicaSets.
-func (w *Workload) owns(object string) bool {
-	return objectBaseName(workloadOf(object)) == w.Name && objectNamespace(object) == w.Namespace
-}
-
-// workloadOf returns the Deployment that a ReplicaSet is named after. Any other object is returned unchanged.
-func workloadOf(object string) string {
-	name, isSet := strings.CutPrefix(object, "replicaset/")
-	if at := strings.LastIndexByte(name, '-'); isSet && at > 0 {
-		return "deployment/" + name[:at]
-	}
-	return object
 }
 
 // Snapshot is the cluster state at one moment. Reports use one for the start of a run and one for the end.

@@ -237,6 +237,16 @@ func (m *runIndex) isWorker(name string) bool {
 	return true
 }
 
+// comparisonKeyOf returns the key that pairs a workload with its counterpart in another run. It has the kind only where that is needed, so
+// that a Deployment can be compared with a StatefulSet that takes its place.
+func (s *StateIndex) comparisonKeyOf(w *Workload) string {
+	hasSameName := func(o Workload) bool { return o.Name == w.Name && o.Namespace == w.Namespace && o.Kind != w.Kind }
+	if s.NeedsKind(w.object()) && slices.ContainsFunc(s.run.After.Workloads, hasSameName) {
+		return w.object()
+	}
+	return w.Namespace + "/" + w.Name
+}
+
 // workloadMetrics returns, for each workload, when it had all its pods again and how many are missing at the end.
 func (m *runIndex) workloadMetrics() []RunMetric {
 	var all []RunMetric
@@ -255,8 +265,8 @@ func (m *runIndex) workloadMetrics() []RunMetric {
 		if tallies := m.PodCounts(m.podsOf(w)); len(tallies) > 0 {
 			working = tallies[len(tallies)-1].Serving
 		}
-		key := w.Namespace + "/" + w.Name
-		label := m.qualifiedName(w.Namespace, w.Name)
+		key := m.comparisonKeyOf(w)
+		label := m.workloadLabel(w.object())
 		missing := newCountMetric(label+": pods missing at the end", max(w.Wanted-working, 0))
 		missing.comparisonKey = key + " missing"
 		recovered := RunMetric{Name: label + " has all its pods again", Unit: unitTimeSinceStart, MetricValue: complete, comparisonKey: key}
@@ -410,9 +420,9 @@ func survivingWorkloadMetrics(run *RunRecord) []RunMetric {
 	var all []RunMetric
 	states := run.IndexStates()
 	for _, w := range run.After.Workloads {
-		label := states.qualifiedName(w.Namespace, w.Name)
+		label := states.workloadLabel(w.object())
 		all = append(all, RunMetric{Name: label + " at the end", Unit: unitCommandResult, MetricValue: outcomeExisted.metricValue(),
-			comparisonKey: w.Namespace + "/" + w.Name + " exists", outcomeIfAbsent: outcomeDidNotExist})
+			comparisonKey: states.comparisonKeyOf(&w) + " exists", outcomeIfAbsent: outcomeDidNotExist})
 	}
 	return all
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
@@ -33,7 +32,6 @@ type runIndex struct {
 	podsByNode              map[string][]int           // indexes into the run's pod list, by node
 	predecessorByPod        map[*PodLifecycle]*PodLifecycle
 	replacementByPod        map[*PodLifecycle]*PodLifecycle // maps a pod to the pod that replaced it
-	workloadNames           map[string]string               // user-facing workload name by owner object
 	eventsByObject          map[string][]*sim.Event         // significant events by their Object and Related names, in order
 	// set once the report has noted that kubectl still shows lost pods as Running
 	stalePodStatusReported bool
@@ -41,12 +39,11 @@ type runIndex struct {
 
 func newRunIndex(run *RunRecord) *runIndex {
 	m := &runIndex{StateIndex: run.IndexStates(), podsByNode: map[string][]int{},
-		predecessorByPod: map[*PodLifecycle]*PodLifecycle{}, replacementByPod: map[*PodLifecycle]*PodLifecycle{}, workloadNames: map[string]string{},
+		predecessorByPod: map[*PodLifecycle]*PodLifecycle{}, replacementByPod: map[*PodLifecycle]*PodLifecycle{},
 		eventsByObject: map[string][]*sim.Event{}, podsByName: map[string][]*PodLifecycle{}, evictionScheduledEvents: map[string][]*sim.Event{}}
 	for i, p := range run.Pods {
 		m.podsByName[p.Name] = append(m.podsByName[p.Name], p)
 		m.podsByNode[p.Node] = append(m.podsByNode[p.Node], i)
-		m.workloadNames[p.Owner] = cmp.Or(m.workloadNames[p.Owner], p.Workload)
 	}
 	for e := range elementPointers(run.Trace) {
 		switch e.Reason {
@@ -121,15 +118,6 @@ func (m *runIndex) matchReplacementPods() {
 		left[i] = left[0]
 		lost[slotOf(p)] = left[1:]
 	}
-}
-
-// workloadName returns the user-facing name of a pod owner, such as "web" for replicaset/default/web-7c9d.
-func (m *runIndex) workloadName(owner string) string {
-	name := objectBaseName(owner)
-	if i := strings.LastIndexByte(name, '-'); i > 0 && objectKind(owner) == "replicaset" {
-		name = name[:i]
-	}
-	return cmp.Or(m.workloadNames[owner], name)
 }
 
 // podsOn returns the pods on the given nodes at time t, in creation order.
@@ -221,6 +209,7 @@ type PodLifecycle struct {
 	Node                string      // "" while the pod is unscheduled
 	Owner               string      // the controlling owner, such as replicaset/default/web-7c9d; "" for a bare pod
 	Workload            string      // "web" for a pod of Deployment web; the pod's own name for a bare pod
+	ownerIsTopLevel     bool        // the owner is a ReplicaSet without a Deployment, or a Job that is only named like one of a CronJob
 	Running             bool        // the kubelet has reported a running container
 	WaitReason          string      // why the pod is not ready; "" if it is ready
 	InitialWaitReason   string      // why the pod was not ready when the scenario started
@@ -370,7 +359,8 @@ type Recorder struct {
 	etcdLeaderChanges  []StateChange // all of kind WorkingEtcdLeaderChange
 	latestChanges      map[changeSeriesKey]StateChange
 	pods               []*PodLifecycle
-	podsByKey          map[string]*PodLifecycle // existing pods by namespace/name
+	podsByKey          map[string]*PodLifecycle          // existing pods by namespace/name
+	controllers        map[string]*metav1.OwnerReference // cache of controllerOf, by trace name
 	initialSnapshot    *Snapshot
 	vipMachines        []truth.Machine // machines that share a virtual IP
 	history            *history.History
@@ -385,7 +375,7 @@ type nodeTaint struct{ node, key string }
 func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	w := run.Cluster.World()
 	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
-		keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{}}
+		keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{}, controllers: map[string]*metav1.OwnerReference{}}
 	endpoint := findAPIEndpoint(run.Scenario.Spec)
 	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
 		return slices.Contains(m.Processes, "keepalived") || slices.Contains(m.Processes, "kube-vip") ||
@@ -403,7 +393,7 @@ func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	if r.observer != nil {
 		r.observer.Start(run, observer.Wording{
 			FaultLabel: func(f hardware.Fault) string { return ShortFaultLabel(f) },
-			Workload:   topLevelWorkloadOf,
+			Workload:   r.topLevelWorkloadOf,
 		})
 		run.AfterEvent = func(now sim.Time) {
 			r.Sample(now)
@@ -420,12 +410,6 @@ func (r *Recorder) Recording(length time.Duration) *film.Recording {
 		return nil
 	}
 	return r.observer.Recording(length)
-}
-
-func topLevelWorkloadOf(pod *corev1.Pod) string {
-	var p PodLifecycle
-	p.Owner, p.Workload = ownerOf(pod)
-	return p.TopLevelWorkload()
 }
 
 // recordVolumeWaits records which pods are waiting for a volume. Only Event objects carry that information.
@@ -571,7 +555,7 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 	if p == nil {
 		p = &PodLifecycle{Name: api.TraceObjectName(pod), CreatedAt: now, ScheduledAt: neverHappenedTime, ReadyAt: neverHappenedTime, MarkedForDeletionAt: neverHappenedTime, RemovedAt: neverHappenedTime,
 			UnreachableToleration: tolerationTime(pod, corev1.TaintNodeUnreachable), NotReadyToleration: tolerationTime(pod, corev1.TaintNodeNotReady)}
-		p.Owner, p.Workload = ownerOf(pod)
+		r.recordOwner(p, pod)
 		p.tolerations = pod.Spec.Tolerations
 		p.schedulerName = pod.Spec.SchedulerName
 		p.hasMountableVolumes = slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
@@ -617,19 +601,6 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 	if p.TerminatedAt == 0 && (succeeded || pod.Status.Phase == corev1.PodFailed) {
 		p.TerminatedAt = now
 	}
-}
-
-// ownerOf returns a pod's controlling owner and its user-facing workload name.
-func ownerOf(pod *corev1.Pod) (owner, workload string) {
-	by := metav1.GetControllerOf(pod)
-	switch {
-	case by == nil:
-		return "", pod.Name
-	case by.Kind == "Node":
-		return "node/" + by.Name, by.Name
-	}
-	version := "-" + pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] // the suffix that a Deployment gives its ReplicaSets
-	return strings.ToLower(by.Kind) + "/" + pod.Namespace + "/" + by.Name, strings.TrimSuffix(by.Name, version)
 }
 
 // setTimeOnce sets *moment to now the first time that holds is true.

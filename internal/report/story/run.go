@@ -19,7 +19,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
@@ -154,9 +153,10 @@ type StateIndex struct {
 	changesByProperty map[changeSeriesKey][]StateChange // changes by property, oldest first
 	// container start times by pod, after the first power-on or restore; built lazily
 	containerStarts map[string][]sim.Time
-	evictedAt       map[string]sim.Time             // time of the latest kubelet eviction by pod; built lazily
-	podsByWorkload  map[workloadKey][]*PodLifecycle // built lazily
-	isSharedName    map[string]bool                 // names that are used in several namespaces; built lazily
+	evictedAt       map[string]sim.Time        // time of the latest kubelet eviction by pod; built lazily
+	podsByWorkload  map[string][]*PodLifecycle // by trace name; built lazily
+	workloadByOwner map[string]string          // trace names; built lazily
+	shared          *sharedNames               // built lazily
 }
 
 // IndexStates returns an index of the run's state changes.
@@ -430,17 +430,6 @@ func (r *RunRecord) NodeTimeouts() (all []NodeTimeout) {
 		}
 	}
 	return all
-}
-
-// cronJobSuffix matches the timestamp, in minutes, that a CronJob appends to the name of each Job.
-var cronJobSuffix = regexp.MustCompile(`-\d{8}$`)
-
-// TopLevelWorkload returns the name of the pod's workload, or of the CronJob if a CronJob created the pod's Job.
-func (p *PodLifecycle) TopLevelWorkload() string {
-	if objectKind(p.Owner) == "job" {
-		return cronJobSuffix.ReplaceAllString(p.Workload, "")
-	}
-	return p.Workload
 }
 
 // ReplacedPods maps the name of each replacement pod to the name of the pod that it replaced.

@@ -204,7 +204,7 @@ func TestDurationsAndNamesAreHumanReadable(t *testing.T) {
 }
 
 func TestWorkloadWithoutPodsReportsCreateFailure(t *testing.T) {
-	missing := Workload{Name: "web", Namespace: "default", Wanted: 2}
+	missing := Workload{Kind: "deployment", Name: "web", Namespace: "default", Wanted: 2}
 	lines := DescribeInitialState(&RunRecord{Duration: time.Minute, Before: &Snapshot{Workloads: []Workload{missing, {Name: "off"}}},
 		Trace: []sim.Event{{Seq: 1, Reason: "FailedCreate", Object: "replicaset/default/web-7c9d",
 			Message: `pods "web-" is forbidden: service account default/web not found`}}})
@@ -215,7 +215,7 @@ func TestWorkloadWithoutPodsReportsCreateFailure(t *testing.T) {
 func TestPodReadyBeforeFirstStepOmitsWaitReason(t *testing.T) {
 	pod := &PodLifecycle{Name: "pod/default/web-1", Owner: "statefulset/default/web", Workload: "web", Node: "worker-1",
 		InitialWaitReason: "container web is not ready", ReadyAt: sim.Time(15 * time.Second)}
-	workloads := []Workload{{Name: "web", Namespace: "default", Wanted: 1}}
+	workloads := []Workload{{Kind: "statefulset", Name: "web", Namespace: "default", Wanted: 1}}
 	for first, want := range map[time.Duration]string{time.Minute: "web 0/1 on worker-1, ready at 0:15",
 		10 * time.Second: "web 0/1 on worker-1; 1 pod: container web is not ready"} {
 		lines := DescribeInitialState(&RunRecord{Duration: time.Hour, Steps: []runner.StepResult{{T: first}},
@@ -230,7 +230,7 @@ func TestEvictedPodThatWasReplacedBeforeTheStartIsNotCounted(t *testing.T) {
 	evicted := &PodLifecycle{Name: "pod/default/web-1", Owner: running.Owner, Workload: "web", Node: "worker-2",
 		ReadyAt: neverHappenedTime, TerminatedAt: start}
 	lines := DescribeInitialState(&RunRecord{Start: start, Duration: time.Hour, Pods: []*PodLifecycle{evicted, running},
-		Before: &Snapshot{Workloads: []Workload{{Name: "web", Namespace: "default", Wanted: 1}}}})
+		Before: &Snapshot{Workloads: []Workload{{Kind: "deployment", Name: "web", Namespace: "default", Wanted: 1}}}})
 	assert.Equal(t, "web 1/1 on worker-1", lines[len(lines)-1])
 }
 

@@ -292,6 +292,7 @@ func matchObjects(name string, subjects []string) []string {
 // prefers timeline events to routine ones. For example, worker-1 names a machine, a Node and a Lease, and the result is
 // its power loss or its Node becoming NotReady. last is nil if there is no such event.
 func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *sim.Event, object string) {
+	states := run.IndexStates()
 	isMarked := map[string]bool{}
 	for e := range elementPointers(run.Trace) {
 		switch e.Reason {
@@ -308,7 +309,7 @@ func lastEventAbout(run *RunRecord, objects []string, at time.Duration) (last *s
 			about = e.Related // the PodDisruptionBudget
 		}
 		if (e.Reason == "FailedCreate" || e.Reason == "SuccessfulCreate") && !slices.Contains(objects, about) {
-			about = workloadOf(about)
+			about = states.workloadOf(about)
 		}
 		if slices.Contains(objects, about) && e.T.Sub(run.Start) <= at && (last == nil || eventImportance(e) >= eventImportance(last)) {
 			last, object = e, about
@@ -374,7 +375,7 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 
 // describeMissingPods says which pods of a workload do not work or are not replaced. cause is the event that explains the first of them.
 func (m *runIndex) describeMissingPods(object string, now sim.Time) (text string, cause *sim.Event) {
-	if !slices.Contains([]string{"deployment", "statefulset", "daemonset"}, objectKind(object)) {
+	if !slices.Contains([]string{"deployment", "statefulset", "daemonset", "replicaset"}, objectKind(object)) {
 		return "", nil
 	}
 	manager := m.At(LeaderChange, "kube-controller-manager", now)
@@ -382,7 +383,7 @@ func (m *runIndex) describeMissingPods(object string, now sim.Time) (text string
 	for _, p := range m.run.Pods {
 		lostAt := min(p.becameInactiveAt(), p.RemovedAt)
 		switch {
-		case workloadOf(p.Owner) != object || p.CreatedAt > now:
+		case p.workloadObject() != object || p.CreatedAt > now:
 		case lostAt > now && !m.isServing(p, now):
 			broken = append(broken, p)
 		case lostAt <= now && manager.Leaderless() && lostAt > manager.Time:

@@ -108,7 +108,7 @@ func (f *clusterFrame) addMachines() {
 		counts := ""
 		names := []string(nil)
 		for _, p := range pods[m.Name] {
-			names = append(names, p.ShortName())
+			names = append(names, f.stateHistory.ShortPodLabel(p.PodLifecycle))
 			counts = formatRatio(ready, len(names))
 		}
 		r.readyPods = counts
@@ -275,25 +275,30 @@ func (f *clusterFrame) describeRole(machine truth.Machine) (rank int, role, wide
 
 // addWorkloads adds a row for each workload, with the number of its ready pods.
 func (f *clusterFrame) addWorkloads() {
-	families := map[string][]*story.PodLifecycle{} // pods by namespace/name of their workload
+	families := map[string][]*story.PodLifecycle{} // pods by the trace name of their workload
 	for _, p := range f.runSoFar.Pods {
 		kind, _, _ := strings.Cut(p.Owner, "/")
 		if isSystemPod(p) || kind == "job" || kind == "" || kind == "node" {
 			continue
 		}
-		key := strings.Split(p.Name, "/")[1] + "/" + p.TopLevelWorkload()
+		key := p.TopLevelObject()
 		families[key] = append(families[key], p)
 	}
-	for _, key := range slices.Sorted(maps.Keys(families)) {
-		namespace, name, _ := strings.Cut(key, "/")
+	for _, key := range slices.SortedFunc(maps.Keys(families), compareByNamespaceAndName) {
 		pods := families[key]
-		r := &overviewRow{name: strings.TrimPrefix(key, "default/"), object: pods[len(pods)-1].Name, displayPriority: rowPriorityWorkload}
+		parts := strings.Split(key, "/")
+		kind, namespace, name := parts[0], parts[1], parts[2]
+		label := strings.TrimPrefix(namespace+"/"+name, "default/")
+		if f.stateHistory.NeedsKind(key) {
+			label = kind + "/" + label
+		}
+		r := &overviewRow{name: label, object: pods[len(pods)-1].Name, displayPriority: rowPriorityWorkload}
 		for _, p := range pods {
 			if p.Exists() && !p.IsTerminating() {
 				r.object = p.Name
 			}
 		}
-		workload := f.workloadAt(pods[0].Owner, namespace, name, f.now)
+		workload := f.workloadAt(key, f.now)
 		if workload != nil {
 			selector, _, _ := story.WorkloadSpec(workload)
 			r.workload = api.TraceObjectName(workload)
@@ -304,7 +309,7 @@ func (f *clusterFrame) addWorkloads() {
 		last.Time = f.now // the replica count may have changed since the last pod event
 		for _, is := range append(steps, last) {
 			wanted, dead := is.NotTerminating, is.Ready-is.Serving
-			if workloadThen := f.workloadAt(pods[0].Owner, namespace, name, is.Time); workloadThen != nil {
+			if workloadThen := f.workloadAt(key, is.Time); workloadThen != nil {
 				_, _, wanted = story.WorkloadSpec(workloadThen)
 				if _, everywhere := workloadThen.(*appsv1.DaemonSet); everywhere { // a DaemonSet's status does not count lost nodes
 					wanted = max(wanted, is.NotTerminating)
@@ -327,22 +332,20 @@ func (f *clusterFrame) addWorkloads() {
 	}
 }
 
-// workloadAt returns the workload of a pod owner at the given time, preferring the Deployment of a ReplicaSet. It
-// returns nil if the workload does not exist.
-func (f *clusterFrame) workloadAt(owner, namespace, name string, at sim.Time) api.Object {
-	kind, _, _ := strings.Cut(owner, "/")
-	var resources []*api.Resource
-	switch kind {
-	case "replicaset":
-		resources = []*api.Resource{api.Deployments, api.ReplicaSets}
-	case "statefulset":
-		resources = []*api.Resource{api.StatefulSets}
-	case "daemonset":
-		resources = []*api.Resource{api.DaemonSets}
-	}
-	for _, res := range resources {
-		if o := f.history.Object(res, namespace, name, at); o != nil {
-			return o
+// compareByNamespaceAndName orders trace names by what follows their kind, and then by their kind.
+func compareByNamespaceAndName(a, b string) int {
+	kindA, restA, _ := strings.Cut(a, "/")
+	kindB, restB, _ := strings.Cut(b, "/")
+	return cmp.Or(cmp.Compare(restA, restB), cmp.Compare(kindA, kindB))
+}
+
+// workloadAt returns the Deployment, ReplicaSet, StatefulSet or DaemonSet with a trace name at the given time, or nil if there is none.
+func (f *clusterFrame) workloadAt(workload string, at sim.Time) api.Object {
+	kind, rest, _ := strings.Cut(workload, "/")
+	namespace, name, _ := strings.Cut(rest, "/")
+	for _, res := range []*api.Resource{api.Deployments, api.ReplicaSets, api.StatefulSets, api.DaemonSets} {
+		if res.Singular == kind {
+			return f.history.Object(res, namespace, name, at)
 		}
 	}
 	return nil

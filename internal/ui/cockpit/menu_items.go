@@ -297,7 +297,7 @@ func (f *clusterFrame) workloadMenu(p *story.PodLifecycle) []menuSection {
 		faultItem("kill", "pod/"+name+session.NamespaceFlag(namespace), "its container crashes; the kubelet starts it again"),
 		deletePodItem(namespace, name),
 	}
-	object := f.workloadAt(p.Owner, namespace, p.TopLevelWorkload(), f.now)
+	object := f.workloadAt(p.TopLevelObject(), f.now)
 	if object == nil {
 		return []menuSection{{"BREAK", podItems}}
 	}

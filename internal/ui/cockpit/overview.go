@@ -136,7 +136,7 @@ func (c *Cockpit) drawOverview(f *clusterFrame) {
 		lines := []screenLine{headerLine("PODS", "NODE", "KUBECTL SAYS", "ACTUAL")}
 		for _, p := range f.pods {
 			lines = append(lines, screenLine{objectName: p.Name, style: styleForHealth(!p.ready && !p.IsCompletedOrReplaced()),
-				tableCells: []string{baseName(p.Name), f.shortenNames(p.Node), p.status, p.actualState.String()}})
+				tableCells: []string{f.stateHistory.ObjectLabel(p.Name), f.shortenNames(p.Node), p.status, p.actualState.String()}})
 		}
 		lines, c.pods.filter = alignColumns(lines, c.width/2), c.overviewList.filter
 		c.pods.refresh(lines, left.height)

@@ -1,0 +1,158 @@
+package story
+
+import (
+	"slices"
+
+	"ksim/sim"
+)
+
+// Reports call an object by its name alone, as in "web", as long as that tells it apart from everything else in the run. Otherwise they
+// add its namespace, its kind or both: prod/web, statefulset/web, statefulset/prod/web. ksim why accepts all these forms.
+
+// sharedNames holds the names that do not identify an object by themselves.
+type sharedNames struct {
+	acrossNamespaces map[string]bool // names of workloads and other objects that occur in several namespaces
+	podNames         map[string]bool // the same for pods, including all pods of such workloads
+	reserved         map[string]bool // names of machines and control plane components
+	needsKind        map[string]bool // trace names of the workloads that are named like another workload, a machine or a component
+}
+
+func (s *StateIndex) sharedNames() *sharedNames {
+	if s.shared == nil {
+		s.shared = findSharedNames(s.run)
+	}
+	return s.shared
+}
+
+// ObjectLabel returns what reports call the object with the given trace name, such as deployment/prod/web or pod/prod/db-0.
+func (s *StateIndex) ObjectLabel(object string) string {
+	if objectKind(object) == "pod" {
+		return s.podPrefix(object) + objectBaseName(object)
+	}
+	return s.workloadLabel(object)
+}
+
+// WorkloadLabel returns what reports call the top-level workload of a pod.
+func (s *StateIndex) WorkloadLabel(p *PodLifecycle) string {
+	return s.workloadLabel(p.TopLevelObject())
+}
+
+// ShortPodLabel returns an abbreviated label for a pod, such as web-..nn7g9.
+func (s *StateIndex) ShortPodLabel(p *PodLifecycle) string {
+	return s.podPrefix(p.Name) + p.shortName()
+}
+
+// NeedsKind reports whether the label of the workload with the given trace name includes its kind.
+func (s *StateIndex) NeedsKind(workload string) bool { return s.sharedNames().needsKind[workload] }
+
+// podPrefix returns what a pod's label has before its name.
+func (s *StateIndex) podPrefix(pod string) string {
+	prefix := ""
+	if s.sharedNames().reserved[objectBaseName(pod)] {
+		prefix = "pod/"
+	}
+	if s.sharedNames().podNames[objectBaseName(pod)] {
+		prefix += objectNamespace(pod) + "/"
+	}
+	return prefix
+}
+
+// workloadLabel is like ObjectLabel, but treats a pod as a workload of its own, which must be told apart from other workloads.
+func (s *StateIndex) workloadLabel(object string) string {
+	shared, label := s.sharedNames(), objectBaseName(object)
+	if namespace := objectNamespace(object); namespace != "" && shared.acrossNamespaces[label] {
+		label = namespace + "/" + label
+	}
+	if shared.needsKind[object] {
+		label = objectKind(object) + "/" + label
+	}
+	return label
+}
+
+func findSharedNames(run *RunRecord) *sharedNames {
+	var workloads, pods []string
+	for _, snapshot := range []*Snapshot{run.Before, run.After} {
+		if snapshot == nil {
+			continue
+		}
+		for _, w := range snapshot.Workloads {
+			workloads = append(workloads, w.object())
+		}
+	}
+	for _, p := range run.Pods {
+		if objectKind(p.Owner) != "node" { // A static pod's workload is named after its node.
+			workloads = append(workloads, p.workloadObject(), p.TopLevelObject())
+			pods = append(pods, p.Name)
+		}
+	}
+	objects := slices.Clone(workloads)
+	for e := range elementPointers(run.Trace) {
+		// Pods and ReplicaSets are reported under their workload's name. The middle part of a process's name is its machine.
+		if e.Level < sim.LevelSignificant || slices.Contains([]string{"pod", "replicaset", "lease", "process"}, objectKind(e.Object)) {
+			continue
+		}
+		if objectNamespace(e.Object) != "" && !e.IsUserAction() {
+			objects = append(objects, e.Object)
+		}
+	}
+	shared := &sharedNames{
+		acrossNamespaces: namesInSeveralNamespaces(objects),
+		podNames:         namesInSeveralNamespaces(pods),
+		reserved:         reservedNames(run),
+	}
+	shared.needsKind = workloadsThatNeedKind(workloads, shared.reserved)
+	for _, p := range run.Pods {
+		// The generated names of such pods differ only in their random suffixes.
+		if objectKind(p.Owner) != "node" && shared.acrossNamespaces[p.Workload] {
+			shared.podNames[objectBaseName(p.Name)] = true
+		}
+	}
+	return shared
+}
+
+// namesInSeveralNamespaces returns the base names that occur in more than one namespace among the given trace names.
+func namesInSeveralNamespaces(objects []string) map[string]bool {
+	shared := map[string]bool{}
+	namespaceOf := map[string]string{}
+	for _, object := range objects {
+		name, namespace := objectBaseName(object), objectNamespace(object)
+		if first, isKnown := namespaceOf[name]; !isKnown {
+			namespaceOf[name] = namespace
+		} else if first != namespace {
+			shared[name] = true
+		}
+	}
+	return shared
+}
+
+func reservedNames(run *RunRecord) map[string]bool {
+	reserved := map[string]bool{"kube-apiserver": true}
+	for _, component := range componentsWithLeader {
+		reserved[component] = true
+	}
+	if run.Before != nil {
+		for _, m := range run.Before.Machines {
+			reserved[m.Name] = true
+		}
+	}
+	return reserved
+}
+
+// workloadsThatNeedKind returns the workloads that have a reserved name, or that of a workload of another kind in their namespace.
+func workloadsThatNeedKind(workloads []string, reserved map[string]bool) map[string]bool {
+	needsKind := map[string]bool{}
+	firstWithName := map[[2]string]string{}
+	for _, object := range workloads {
+		key := [2]string{objectNamespace(object), objectBaseName(object)}
+		if first, isKnown := firstWithName[key]; !isKnown {
+			firstWithName[key] = object
+		} else if first != object {
+			needsKind[first] = true
+			needsKind[object] = true
+		}
+		if reserved[objectBaseName(object)] {
+			needsKind[object] = true
+		}
+	}
+	return needsKind
+}

@@ -1,0 +1,103 @@
+package story
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+)
+
+const (
+	testNamespace = "{apiVersion: v1, kind: Namespace, metadata: {name: test}}"
+	pinned        = "nodeSelector: {kubernetes.io/hostname: worker-1}"
+)
+
+// pinnedWorkload returns the manifest of a workload with one pod on worker-1. Its selector matches no workload of another kind.
+func pinnedWorkload(kind, namespace, name string) string {
+	manifest := strings.ReplaceAll(workloadManifest(kind, name, pinned), "app: ", "app: "+kind+"-")
+	return strings.Replace(manifest, "name: "+name, "name: "+name+", namespace: "+namespace, 1)
+}
+
+func TestWorkloadsOfTwoKindsWithOneNameAreKeptApart(t *testing.T) {
+	run := simulatedRun(t, "cluster: "+threeWorkers,
+		[]string{pinnedWorkload("Deployment", "default", "web"), pinnedWorkload("StatefulSet", "default", "web")},
+		"10s kubectl patch statefulset web -p '{\"spec\": {\"template\": {\"spec\": {\"schedulerName\": \"none\"}}}}'")
+
+	assert.Subset(t, DescribeInitialState(run), []string{"deployment/web 1/1 on worker-1", "statefulset/web 1/1 on worker-1"})
+	missing := map[string]float64{}
+	keys := map[string]bool{}
+	for _, metric := range newRunIndex(run).workloadMetrics() {
+		if label, isCount := strings.CutSuffix(metric.Name, ": pods missing at the end"); isCount {
+			missing[label] = metric.Value
+			keys[metric.comparisonKey] = true
+		}
+	}
+	assert.Equal(t, map[string]float64{"deployment/web": 0, "statefulset/web": 1}, missing)
+	assert.Len(t, keys, 2)
+}
+
+func TestAWorkloadIsNotMistakenForAMachineOrAComponent(t *testing.T) {
+	run := simulatedRun(t, "cluster: "+threeWorkers,
+		[]string{pinnedWorkload("Deployment", "default", "worker-2"), pinnedWorkload("Deployment", "default", "etcd")},
+		"10s kubectl scale deployment worker-2 etcd --replicas=2")
+
+	subjects := map[string]bool{}
+	for _, entry := range BuildTimeline(run) {
+		if !entry.Act {
+			subjects[entry.Who] = true
+		}
+	}
+	assert.Equal(t, map[string]bool{"deployment/worker-2": true, "deployment/etcd": true}, subjects)
+}
+
+func TestAPodIsNotMistakenForAMachine(t *testing.T) {
+	got := simulatedTimeline(t, threeWorkers, []string{podOnWorker1("worker-2", "")}, "10s fault crash worker-1", "5m true")
+	assert.Contains(t, got, "pod/worker-2 is not replaced")
+}
+
+func TestPodsWithOneNameInTwoNamespacesAreKeptApart(t *testing.T) {
+	run := simulatedRun(t, "cluster: "+threeWorkers,
+		[]string{testNamespace, pinnedWorkload("StatefulSet", "default", "db"), pinnedWorkload("StatefulSet", "test", "db")},
+		"10s fault crash worker-1", "7m true")
+
+	assert.Contains(t, timelineOf(run), "2 pods marked for deletion: default/db-0 and test/db-0\n")
+	assert.Contains(t, timelineOf(run), "default/db-0 and test/db-0 are not replaced yet")
+	assert.Contains(t, diagnosisOf(run), "default/db-0 and test/db-0 are stuck Terminating")
+	assert.Contains(t, fmt.Sprint(Forecast(run, 3*time.Minute)), "default/db-0 and test/db-0 are marked for deletion")
+}
+
+func TestABareReplicaSetDoesNotBelongToTheDeploymentThatItsNameBeginsWith(t *testing.T) {
+	run := simulatedRun(t, "cluster: "+threeWorkers,
+		[]string{pinnedWorkload("Deployment", "default", "web"), pinnedWorkload("ReplicaSet", "default", "web-old")},
+		"10s kubectl scale replicaset web-old --replicas=2; kubectl scale deployment web --replicas=2", "20s fault crash worker-1")
+
+	assert.Contains(t, explanationOf(t, run, "deployment/web"), "deployment/default/web has 2 pods that do not work")
+	assert.Contains(t, explanationOf(t, run, "replicaset/web-old"), "replicaset/default/web-old has 2 pods that do not work")
+}
+
+func TestAnAdoptedReplicaSetBelongsToItsDeployment(t *testing.T) {
+	set := strings.Replace(workloadManifest("ReplicaSet", "web", ""), "name: web", "name: legacy, labels: {app: web}", 1)
+	run := simulatedRun(t, "cluster: "+threeWorkers, []string{set, workloadManifest("Deployment", "web", "")}, "1s true")
+
+	start := strings.Join(DescribeInitialState(run), "\n")
+	assert.Contains(t, start, "\nweb 1/1")
+	assert.NotContains(t, start, "legacy")
+}
+
+func TestOnlyTheJobsOfACronJobAreNamedAfterIt(t *testing.T) {
+	const spec = "{template: {spec: {restartPolicy: Never, containers: [{name: c, image: busybox, command: [sleep, '600']}]}}}"
+	run := simulatedRun(t, "cluster: "+threeWorkers, []string{
+		"{apiVersion: batch/v1, kind: Job, metadata: {name: report-20240101}, spec: " + spec + "}",
+		"{apiVersion: batch/v1, kind: CronJob, metadata: {name: backup}, spec: {schedule: '* * * * *', jobTemplate: {spec: " + spec + "}}}",
+	}, "1s true")
+
+	workloads := map[string]bool{}
+	for _, p := range run.Pods {
+		if !isSystemPod(p) {
+			workloads[p.TopLevelWorkload()] = true
+		}
+	}
+	assert.Equal(t, map[string]bool{"report-20240101": true, "backup": true}, workloads)
+}

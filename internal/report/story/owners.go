@@ -1,0 +1,117 @@
+package story
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"ksim/sim/api"
+)
+
+// recordOwner records the owner and the workload of a pod.
+func (r *Recorder) recordOwner(p *PodLifecycle, pod *corev1.Pod) {
+	by := metav1.GetControllerOfNoCopy(pod)
+	switch {
+	case by == nil:
+		p.Workload = pod.Name
+		return
+	case by.Kind == "Node":
+		p.Owner, p.Workload = "node/"+by.Name, by.Name
+		return
+	}
+	p.Owner = strings.ToLower(by.Kind) + "/" + pod.Namespace + "/" + by.Name
+	version := "-" + pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] // the suffix that a Deployment gives its ReplicaSets
+	p.Workload = strings.TrimSuffix(by.Name, version)
+	switch {
+	case by.Kind == "ReplicaSet" && p.Workload == by.Name: // A Deployment may have adopted it.
+		if parent := r.controllerOf(api.ReplicaSets, pod.Namespace, by.Name); parent != nil && parent.Kind == "Deployment" {
+			p.Workload = parent.Name
+		} else {
+			p.ownerIsTopLevel = true
+		}
+	case by.Kind == "Job" && cronJobSuffix.MatchString(by.Name): // The suffix may also be a date, as in report-20240101.
+		parent := r.controllerOf(api.Jobs, pod.Namespace, by.Name)
+		p.ownerIsTopLevel = parent == nil || parent.Kind != "CronJob"
+	}
+}
+
+// controllerOf returns the controller that an object had when the recorder first asked, or nil if it had none or did not exist.
+func (r *Recorder) controllerOf(resource *api.Resource, namespace, name string) *metav1.OwnerReference {
+	object := api.TraceNameForResource(resource, namespace, name)
+	controller, isKnown := r.controllers[object]
+	if !isKnown {
+		all := r.clusterState.Objects(resource)
+		if i := slices.IndexFunc(all, func(o api.Object) bool { return o.GetName() == name && o.GetNamespace() == namespace }); i >= 0 {
+			controller = metav1.GetControllerOf(all[i])
+		}
+		r.controllers[object] = controller
+	}
+	return controller
+}
+
+func (r *Recorder) topLevelWorkloadOf(pod *corev1.Pod) string {
+	var p PodLifecycle
+	r.recordOwner(&p, pod)
+	return p.TopLevelWorkload()
+}
+
+// workloadObject returns the trace name of the pod's workload, such as deployment/default/web. A bare pod is its own workload.
+func (p *PodLifecycle) workloadObject() string {
+	switch {
+	case p.hasNoController():
+		return p.Name
+	case objectKind(p.Owner) == "replicaset" && !p.ownerIsTopLevel:
+		return "deployment/" + objectNamespace(p.Owner) + "/" + p.Workload
+	}
+	return p.Owner
+}
+
+// cronJobSuffix matches the timestamp, in minutes, that a CronJob appends to the name of each Job.
+var cronJobSuffix = regexp.MustCompile(`-\d{8}$`)
+
+// TopLevelWorkload returns the name of the pod's workload, or of the CronJob if a CronJob created the pod's Job. Several workloads can
+// have the same name; TopLevelObject tells them apart.
+func (p *PodLifecycle) TopLevelWorkload() string {
+	if objectKind(p.Owner) == "job" && !p.ownerIsTopLevel {
+		return cronJobSuffix.ReplaceAllString(p.Workload, "")
+	}
+	return p.Workload
+}
+
+// TopLevelObject is like TopLevelWorkload, but returns a trace name, such as cronjob/prod/backup.
+func (p *PodLifecycle) TopLevelObject() string {
+	if name := p.TopLevelWorkload(); name != p.Workload {
+		return "cronjob/" + objectNamespace(p.Owner) + "/" + name
+	}
+	return p.workloadObject()
+}
+
+// templateHashSuffix matches the suffix that a Deployment gives its ReplicaSets: a decimal hash, whose digits are usually mapped to 4 to 9,
+// b, c, d and f.
+var templateHashSuffix = regexp.MustCompile(`-[0-9bcdf]{4,10}$`)
+
+// workloadOf returns the Deployment of a ReplicaSet. Any other object, including a bare ReplicaSet, is returned unchanged. If the
+// ReplicaSet never had a pod, its name decides.
+func (s *StateIndex) workloadOf(object string) string {
+	name, isSet := strings.CutPrefix(object, "replicaset/")
+	if !isSet {
+		return object
+	}
+	if s.workloadByOwner == nil {
+		s.workloadByOwner = map[string]string{}
+		for _, p := range s.run.Pods {
+			s.workloadByOwner[p.Owner] = p.workloadObject()
+		}
+	}
+	if workload, isKnown := s.workloadByOwner[object]; isKnown {
+		return workload
+	}
+	if templateHashSuffix.MatchString(name) {
+		return "deployment/" + templateHashSuffix.ReplaceAllString(name, "")
+	}
+	return object
+}
