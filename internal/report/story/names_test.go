@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"ksim/internal/scenario/runner"
 )
 
 const (
@@ -100,4 +103,23 @@ func TestOnlyTheJobsOfACronJobAreNamedAfterIt(t *testing.T) {
 		}
 	}
 	assert.Equal(t, map[string]bool{"report-20240101": true, "backup": true}, workloads)
+}
+
+func TestWhyDoesNotGuessBetweenObjectsWithOneName(t *testing.T) {
+	run := simulatedRunWith(t, runner.Options{OmitEvents: true, AllEvents: true}, "cluster: "+threeWorkers, []string{testNamespace,
+		pinnedWorkload("Deployment", "default", "web"), pinnedWorkload("StatefulSet", "default", "web"),
+		pinnedWorkload("Deployment", "default", "db"), pinnedWorkload("StatefulSet", "test", "db"),
+		pinnedWorkload("Deployment", "default", "api"), pinnedWorkload("Deployment", "default", "worker-2"),
+	}, "1s kubectl expose deployment api --port=80", "10s fault crash worker-2", "20s kubectl scale deployment worker-2 --replicas=2")
+
+	for _, name := range []string{"web", "db"} {
+		_, err := run.Explain(name, run.Duration, false)
+		assert.ErrorContains(t, err, "is ambiguous", name)
+	}
+	for name, want := range map[string]string{"sts/web": "^statefulset/", "test/db": "^statefulset/", "api": "/default/api$",
+		"worker-2": "^(machine|node)/", "deploy/worker-2": "^deployment/"} {
+		explanation, err := run.Explain(name, 30*time.Second, false)
+		require.NoError(t, err)
+		assert.Regexp(t, want, explanation.Object)
+	}
 }

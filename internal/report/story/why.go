@@ -283,7 +283,7 @@ func matchObjects(name string, subjects []string) []string {
 		}
 	}
 	if len(exact) > 0 {
-		return exact
+		return withoutNamesakesOfMachine(exact)
 	}
 	return begins
 }
@@ -538,8 +538,8 @@ func (a *Explanation) Write(w io.Writer, run *RunRecord, style Style) {
 	}
 }
 
-// isAmbiguous reports whether the objects that match a name are different things. A machine, its Node and its Lease count as one, but
-// objects of one kind in two namespaces do not.
+// isAmbiguous reports whether the objects that match a name are different things. A machine, its Node and its Lease count as one, and so do
+// a workload and the Service or PodDisruptionBudget next to it. Two workloads do not, nor do objects of one kind in two namespaces.
 func isAmbiguous(objects []string) bool {
 	kinds := map[string]bool{}
 	for _, object := range objects {
@@ -548,7 +548,26 @@ func isAmbiguous(objects []string) bool {
 		}
 		kinds[objectKind(object)] = true
 	}
-	return false
+	workloads := filter(objects, func(object string) bool { return slices.Contains(workloadKinds, objectKind(object)) })
+	if len(workloads) != 1 {
+		return len(workloads) > 1
+	}
+	return slices.ContainsFunc(objects, func(object string) bool {
+		return objectNamespace(object) != "" && objectNamespace(object) != objectNamespace(workloads[0])
+	})
+}
+
+// workloadKinds lists the built-in kinds that run containers, as trace names spell them.
+var workloadKinds = []string{"pod", "deployment", "replicaset", "replicationcontroller", "statefulset", "daemonset", "job", "cronjob"}
+
+// withoutNamesakesOfMachine leaves out the pods, Services and other namespaced objects that are only named like a machine among the
+// objects. As in reports, the bare name means the machine.
+func withoutNamesakesOfMachine(objects []string) []string {
+	return filter(objects, func(object string) bool {
+		resource := api.ResourceFor(objectKind(object))
+		return resource == nil || !resource.Namespaced || objectNamespace(object) == corev1.NamespaceNodeLease ||
+			!slices.Contains(objects, "machine/"+objectBaseName(object))
+	})
 }
 
 // Explain resolves an object name and returns the causal chain of the last event about that object up to the given time. If the object is
