@@ -20,5 +20,5 @@ func ReportedEvents(run *RunRecord) []*sim.Event {
 // Events returns the events that the entry describes. It returns none for a note or the outage of a probe.
 func (s *TimelineEntry) Events() []*sim.Event { return s.events }
 
-// IsHealthCheck reports whether a traffic probe or kubeadm has created the pod only to check the cluster.
-func (p *PodLifecycle) IsHealthCheck() bool { return isHealthCheckEvent(&sim.Event{Object: p.Name}) }
+// IsHealthCheck reports whether kubeadm has created the pod only to check the cluster. The pods of traffic probes are not recorded.
+func (p *PodLifecycle) IsHealthCheck() bool { return isUpgradeHealthCheck(p.Name) }

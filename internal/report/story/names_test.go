@@ -123,3 +123,11 @@ func TestWhyDoesNotGuessBetweenObjectsWithOneName(t *testing.T) {
 		assert.Regexp(t, want, explanation.Object)
 	}
 }
+
+func TestOnlyThePodsOfRealProbesAreHidden(t *testing.T) {
+	got := simulatedTimelineWith(t, "cluster: "+threeWorkers+"\ntraffic: [{name: pods, api: repair, every: 20s}]",
+		[]string{pinnedWorkload("Deployment", "kube-system", "probe-exporter")},
+		"10s kubectl -n kube-system scale deployment probe-exporter --replicas=2")
+	assert.Regexp(t, `probe-exporter-\S+ is created`, got)
+	assert.NotContains(t, got, "probe-pods")
+}

@@ -14,6 +14,7 @@ import (
 	"ksim/internal/report/film"
 	"ksim/internal/report/history"
 	"ksim/internal/report/observer"
+	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 	"ksim/sim/api"
@@ -160,7 +161,7 @@ func (m *runIndex) timelineEvents() iter.Seq[*sim.Event] {
 				e = m.withAPIArrivalTime(e)
 			}
 			if e != nil && e.T >= m.run.Start && e.Level >= sim.LevelSignificant && objectKind(e.Object) != "scenario" &&
-				objectKind(e.Object) != "traffic" && !isHealthCheckEvent(e) && // traffic is reported from the probes' outages instead
+				objectKind(e.Object) != "traffic" && !m.run.isHealthCheckEvent(e) && // traffic is reported from the probes' outages instead
 				!yield(e) {
 				return
 			}
@@ -349,6 +350,7 @@ func (p *PodLifecycle) becameInactiveAt() sim.Time {
 // Recorder samples a run's true state from the start of the scenario, so that reports can say when pods became ready or
 // were removed, which no event records. Call Sample between simulation events; more calls give more precise times.
 type Recorder struct {
+	scenario           *scenario.Scenario
 	clusterState       truth.ActualClusterState
 	lastChangeCounters truth.ChangeCounters
 	started            bool
@@ -375,7 +377,8 @@ type nodeTaint struct{ node, key string }
 func NewRecorder(run *runner.ScenarioRun, keepHistory bool) *Recorder {
 	w := run.Cluster.World()
 	r := &Recorder{clusterState: w, latestChanges: map[changeSeriesKey]StateChange{}, podsByKey: map[string]*PodLifecycle{}, initialSnapshot: TakeSnapshot(w),
-		keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{}, controllers: map[string]*metav1.OwnerReference{}}
+		scenario: run.Scenario, keepHistory: keepHistory, initialTaints: map[nodeTaint]bool{},
+		controllers: map[string]*metav1.OwnerReference{}}
 	endpoint := findAPIEndpoint(run.Scenario.Spec)
 	r.vipMachines = filter(r.initialSnapshot.Machines, func(m truth.Machine) bool {
 		return slices.Contains(m.Processes, "keepalived") || slices.Contains(m.Processes, "kube-vip") ||
@@ -562,7 +565,7 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 			return v.EmptyDir == nil && v.HostPath == nil && v.Projected == nil
 		})
 		r.podsByKey[key] = p
-		if !isProbeObject(p.Name) {
+		if !isProbeObject(r.scenario, p.Name) {
 			r.pods = append(r.pods, p)
 		}
 	}

@@ -231,7 +231,7 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 		e := findFirst(run.Trace, func(e *sim.Event) bool {
 			isFallback := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading"
 			return e.T >= run.Start && e.Level == sim.LevelSignificant && (isFallback || e.Reason == ask.reason) && e.How != evictionCanceled &&
-				(ask.wording == "" || eventWordingVariant(e) == ask.wording) && !isHealthCheckEvent(e) &&
+				(ask.wording == "" || eventWordingVariant(e) == ask.wording) && !run.isHealthCheckEvent(e) &&
 				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) &&
 				(objectKind(e.Object) != "pod" || objectNamespace(e.Object) != "kube-system")
 		})

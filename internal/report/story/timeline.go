@@ -360,14 +360,23 @@ func (m *runIndex) isCrashLooping(pod string) bool {
 
 // isHealthCheckEvent reports whether an event belongs to a probe, or is a non-failure event of kubeadm's pre-upgrade
 // health check Job. Probes report their own failures.
-func isHealthCheckEvent(e *sim.Event) bool {
-	return isProbeObject(e.Object) || objectNamespace(e.Object) == "kube-system" && textToneForEvent(e) != ToneFailure &&
-		strings.HasPrefix(objectBaseName(e.Object), "upgrade-health-check-")
+func (r *RunRecord) isHealthCheckEvent(e *sim.Event) bool {
+	return isProbeObject(r.Scenario, e.Object) || isUpgradeHealthCheck(e.Object) && textToneForEvent(e) != ToneFailure
 }
 
-// isProbeObject reports whether an object was created by a probe.
-func isProbeObject(object string) bool {
-	return objectNamespace(object) == "kube-system" && strings.HasPrefix(objectBaseName(object), "probe-")
+func isUpgradeHealthCheck(object string) bool {
+	return objectNamespace(object) == "kube-system" && strings.HasPrefix(objectBaseName(object), "upgrade-health-check-")
+}
+
+// isProbeObject reports whether an object was created by one of a scenario's probes. s may be nil.
+func isProbeObject(s *scenario.Scenario, object string) bool {
+	if s == nil || objectNamespace(object) != "kube-system" {
+		return false
+	}
+	return slices.ContainsFunc(s.Traffic, func(probe scenario.Traffic) bool {
+		createsPods := probe.APIOperation == "repair" || probe.APIOperation == "schedule"
+		return createsPods && strings.HasPrefix(objectBaseName(object)+"-", "probe-"+probe.Name+"-")
+	})
 }
 
 // sortTimelineEntries sorts timeline entries by time. A step comes before its effects but after the condition that it waited for, even
