@@ -316,7 +316,7 @@ func (n *narrator) explainPodStatus(p *film.Pod, t float64) string {
 	case api.Status == "Running" && !runs && !n.isOn(api.Node, t):
 		return fmt.Sprintf("only the kubelet updates that status, and %s is %s", api.Node, n.downOrFrozen(api.Node, t))
 	case api.Status == "Running" && !runs:
-		return fmt.Sprintf("the API is wrong: no container of %s runs on %s", p.Workload, api.Node)
+		return fmt.Sprintf("the API is wrong: no container of %s runs on %s", n.workloadLabel(p), api.Node)
 	case api.Status == "Terminating" && !n.isOn(api.Node, t):
 		return fmt.Sprintf("only the kubelet on %s could confirm that the pod has ended", api.Node)
 	case api.Status == "Pending" && api.Node == "" && len(n.activeMachines(film.Scheduler, t)) == 0:

@@ -87,12 +87,12 @@ func (n *narrator) explainSimpleEvents() {
 			first := all[0]
 			events := filter(all, func(e *sim.Event) bool { return n.timeOf(e)-n.timeOf(first) < podWindow })
 			d := &draft{id: simple.kind, lens: simple.lens, importance: simple.importance, at: n.timeOf(last(events))}
-			names := objectNames(events)
+			names := distinct(events, func(e *sim.Event) string { return n.states.ObjectLabel(e.Object) })
 			subject := list(names)
 			if pods := n.podsOf(events); len(pods) > 0 {
 				d = newPodStep(simple.kind, pods, simple.importance, d.at)
 				d.lens = simple.lens
-				subject = podList(pods, "")
+				subject = n.podList(pods, "")
 				if (first.Reason == "Failed" || first.Reason == "Unhealthy") && n.becomesReadySoon(pods[0], d.at) {
 					d.importance = minor
 				}
@@ -119,7 +119,7 @@ func (n *narrator) explainSimpleEvents() {
 // workload if the event is about a pod.
 func (n *narrator) timeAndWorkload(e *sim.Event) (float64, string) {
 	if pods := n.podsOf([]*sim.Event{e}); len(pods) > 0 {
-		return n.timeOf(e), pods[0].TopLevelWorkload() + "/" + e.How
+		return n.timeOf(e), pods[0].TopLevelObject() + "/" + e.How
 	}
 	return n.timeOf(e), e.How
 }

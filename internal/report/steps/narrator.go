@@ -13,13 +13,15 @@ import (
 
 // A narrator collects the drafts of one run. Its times are those of package film: seconds since the scenario started.
 type narrator struct {
-	run       *story.RunRecord
-	original  *narrator // if this run has a changed setting: the narrator of the unchanged run
-	recording *film.Recording
-	machines  map[string]*film.Machine
-	members   []*member
-	etcd      film.Series[etcdStatus]
-	pods      []*story.PodLifecycle // excluding static pods and health check pods
+	run        *story.RunRecord
+	original   *narrator // if this run has a changed setting: the narrator of the unchanged run
+	states     *story.StateIndex
+	recording  *film.Recording
+	machines   map[string]*film.Machine
+	members    []*member
+	etcd       film.Series[etcdStatus]
+	pods       []*story.PodLifecycle          // excluding static pods and health check pods
+	podsByName map[string]*story.PodLifecycle // the latest of these pods with each trace name
 
 	trace     []sim.Event             // all events; the event with ID i has index i-1
 	writes    map[string][]*sim.Event // the API writes since the scenario started, by object
@@ -38,14 +40,16 @@ type narrator struct {
 
 func newNarrator(run *story.RunRecord) *narrator {
 	n := &narrator{
-		run:       run,
-		recording: run.Recording,
-		machines:  map[string]*film.Machine{},
-		trace:     run.FullTrace.Events(),
-		writes:    map[string][]*sim.Event{},
-		carriers:  map[sim.EventID][]int{},
-		reported:  story.ReportedEvents(run),
-		explained: map[sim.Event]bool{},
+		run:        run,
+		states:     run.IndexStates(),
+		recording:  run.Recording,
+		machines:   map[string]*film.Machine{},
+		trace:      run.FullTrace.Events(),
+		podsByName: map[string]*story.PodLifecycle{},
+		writes:     map[string][]*sim.Event{},
+		carriers:   map[sim.EventID][]int{},
+		reported:   story.ReportedEvents(run),
+		explained:  map[sim.Event]bool{},
 	}
 	for i := range n.recording.Machines {
 		m := &n.recording.Machines[i]
@@ -64,6 +68,7 @@ func newNarrator(run *story.RunRecord) *narrator {
 	for _, p := range run.Pods {
 		if kindOf(p.Owner) != "node" && !p.IsHealthCheck() {
 			n.pods = append(n.pods, p)
+			n.podsByName[p.Name] = p
 		}
 	}
 	n.members = membersOf(n.recording)

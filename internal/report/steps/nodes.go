@@ -156,9 +156,9 @@ func (n *narrator) addToleration(events []*sim.Event) {
 	}
 	waits = slices.Compact(slices.Sorted(slices.Values(waits)))
 	first := tolerating(waits[0])
-	clauses := []string{inflect(len(first), "%s {tolerates|tolerate} that for %s", podList(first, ""), duration(waits[0]))}
+	clauses := []string{inflect(len(first), "%s {tolerates|tolerate} that for %s", n.podList(first, ""), duration(waits[0]))}
 	for _, wait := range waits[1:] {
-		clauses = append(clauses, podList(tolerating(wait), "")+" for "+duration(wait))
+		clauses = append(clauses, n.podList(tolerating(wait), "")+" for "+duration(wait))
 	}
 	d := &draft{id: "tolerated/" + nodes[0], lens: film.LensHeartbeats, focus: append(podFocus(waiting), nodes...),
 		sentence: inflect(len(nodes), "%s {is|are} tainted, and ", nodeList(nodes)) + strings.Join(clauses, ", "),

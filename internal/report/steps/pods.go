@@ -162,17 +162,17 @@ func (n *narrator) explainDeletions() {
 		case deletedByEviction:
 			d.id = "evicted/" + pods[0].TopLevelWorkload()
 			d.importance = importanceOfPods(pods, major)
-			d.sentence = inflect(len(pods), "%s {is|are} evicted from %s", podList(pods, ""), nodeList(nodesOf(pods)))
-			d.reason = cmp.Or(describeUnreplacedPods(pods), "a pod is never moved: it is deleted, and its controller creates another")
+			d.sentence = inflect(len(pods), "%s {is|are} evicted from %s", n.podList(pods, ""), nodeList(nodesOf(pods)))
+			d.reason = cmp.Or(n.describeUnreplacedPods(pods), "a pod is never moved: it is deleted, and its controller creates another")
 		case deletedByController:
-			d.sentence = "the controller manager deletes " + podList(pods, "")
+			d.sentence = "the controller manager deletes " + n.podList(pods, "")
 			d.reason = n.whyControllerDeletes(all[0])
 			if slices.ContainsFunc(all, func(c podChange) bool { return n.whyControllerDeletes(c) != d.reason }) {
 				d.reason = ""
 			}
 		default:
 			d.importance = minor // the step for the user's command already says this
-			d.sentence = inflect(len(pods), "%s {is|are} deleted", podList(pods, ""))
+			d.sentence = inflect(len(pods), "%s {is|are} deleted", n.podList(pods, ""))
 		}
 		n.add(d)
 		n.addStuckStatefulPods(pods, d.at)
@@ -204,7 +204,7 @@ func (n *narrator) explainRefusedEvictions() {
 		}
 		// The step comes after the eviction that has used up the budget, which may be stored a moment later.
 		d := newPodStep("eviction-refused", pods, major, n.timeOf(e)+defaultHold/4)
-		d.sentence = fmt.Sprintf("the PodDisruptionBudget %s blocks the eviction of %s", nameOf(e.Related), podList(pods, ""))
+		d.sentence = fmt.Sprintf("the PodDisruptionBudget %s blocks the eviction of %s", n.states.ObjectLabel(e.Related), n.podList(pods, ""))
 		d.reason = inflect(int(e.Total), "it requires {n} healthy {pod|pods}, and has none to spare")
 		n.markExplained(events...)
 		refusal := firstOf(n.sentBetween(d.at, d.at+nextTry, ofKind(film.APIResponse), about(e.Object),
@@ -228,12 +228,12 @@ func (n *narrator) becomesReadySoon(p *story.PodLifecycle, t float64) bool {
 
 // describeUnreplacedPods returns a sentence about the evicted pods that will not be replaced because they have no controller,
 // or "" if there are none.
-func describeUnreplacedPods(pods []*story.PodLifecycle) string {
+func (n *narrator) describeUnreplacedPods(pods []*story.PodLifecycle) string {
 	bare := filter(pods, func(p *story.PodLifecycle) bool { return p.Owner == "" })
 	if len(bare) == 0 {
 		return ""
 	}
-	return inflect(len(bare), "nothing will replace %s, because {it has|they have} no controller", podList(bare, ""))
+	return inflect(len(bare), "nothing will replace %s, because {it has|they have} no controller", n.podList(bare, ""))
 }
 
 func (n *narrator) describeTaintEviction(d *draft, pods []*story.PodLifecycle, eviction *sim.Event) {
@@ -243,7 +243,7 @@ func (n *narrator) describeTaintEviction(d *draft, pods []*story.PodLifecycle, e
 	d.lead = eviction.Wait.Seconds()
 	d.focus = append(d.focus, nodes...)
 	d.importance = importanceOfPods(pods, major)
-	d.sentence = fmt.Sprintf("the controller manager evicts %s from %s", podList(pods, ""), nodeList(nodes))
+	d.sentence = fmt.Sprintf("the controller manager evicts %s from %s", n.podList(pods, ""), nodeList(nodes))
 	switch {
 	case eviction.Reason == "NodeControllerEviction" && n.nodeAt(nodes[0], d.at).Ready == "Unknown":
 		// Unlike a toleration, pod-eviction-timeout includes the time before the node became NotReady.
@@ -254,7 +254,7 @@ func (n *narrator) describeTaintEviction(d *draft, pods []*story.PodLifecycle, e
 	if n.seconds(pods[0].RemovedAt) > d.at+longestBinding && n.nodeAt(nodes[0], d.at).Ready == "Unknown" {
 		d.reason = inflect(len(pods), "{it stays|they stay} Terminating, because only the kubelet can confirm that {it has|they have} ended")
 	}
-	d.reason = cmp.Or(describeUnreplacedPods(pods), d.reason)
+	d.reason = cmp.Or(n.describeUnreplacedPods(pods), d.reason)
 }
 
 // addStuckStatefulPods adds a step if a StatefulSet's pods stay Terminating for long after time t.
@@ -270,7 +270,7 @@ func (n *narrator) addStuckStatefulPods(deleted []*story.PodLifecycle, t float64
 	d.isReferencedBy = func(r condition.References) bool {
 		return r.HasObjectName(nameOf(stuck[0].Name)) || r.HasWorkload(stuck[0].Workload)
 	}
-	d.sentence = "nothing replaces " + podList(stuck, "")
+	d.sentence = "nothing replaces " + n.podList(stuck, "")
 	d.reason = "a StatefulSet never runs two pods with one name, and the old one might still be running"
 	n.addWait(d, t, n.seconds(stuck[0].RemovedAt))
 }
@@ -338,7 +338,7 @@ func (n *narrator) explainLateStarts() {
 	for _, all := range n.groupChanges(changes, nodeWindow) {
 		pods := podsIn(all)
 		d := newPodStep("finally-running", pods, major, last(all).at)
-		d.sentence = inflect(len(pods), "%s finally {runs|run} on %s", podList(pods, ""), nodeList(nodesOf(pods)))
+		d.sentence = inflect(len(pods), "%s finally {runs|run} on %s", n.podList(pods, ""), nodeList(nodesOf(pods)))
 		d.reason = "the start has taken " + duration(d.at-n.seconds(pods[0].ScheduledAt))
 		n.add(d)
 	}
@@ -386,7 +386,7 @@ func (n *narrator) addStarted(all []podChange) *draft {
 		d.hops = nil
 		d.lens = film.LensLeases
 		d.focus = append(d.focus, creators...)
-		d.sentence = fmt.Sprintf("%s controller managers create %s between them", number(len(creators)), podList(pods, ""))
+		d.sentence = fmt.Sprintf("%s controller managers create %s between them", number(len(creators)), n.podList(pods, ""))
 		d.reason = "all are active, and none knows what the others have just done"
 		if len(creators) == 2 {
 			d.reason = "both are active, and neither knows what the other has just done"
@@ -394,14 +394,14 @@ func (n *narrator) addStarted(all []podChange) *draft {
 	case len(kept) == 0 || len(ready) == 0:
 		d.id = "created/" + pods[0].TopLevelWorkload()
 		d.importance = min(d.importance, notable)
-		d.sentence = inflect(len(pods), "%s {is|are} created", podList(pods, "new "))
+		d.sentence = inflect(len(pods), "%s {is|are} created", n.podList(pods, "new "))
 		if len(kept) == len(pods) && n.seconds(last(pods).ScheduledAt) < d.at+longestBinding {
 			d.at = max(d.at, n.seconds(last(pods).ScheduledAt))
-			d.sentence = inflect(len(pods), "%s {is|are} assigned to %s", podList(pods, "new "), nodeList(nodesOf(pods)))
+			d.sentence = inflect(len(pods), "%s {is|are} assigned to %s", n.podList(pods, "new "), nodeList(nodesOf(pods)))
 		}
 	default:
 		d.focus = podFocus(kept)
-		d.sentence = inflect(len(kept), "%s {runs|run} on %s", podList(kept, "new "), nodeList(nodesOf(kept)))
+		d.sentence = inflect(len(kept), "%s {runs|run} on %s", n.podList(kept, "new "), nodeList(nodesOf(kept)))
 		d.reason = n.describeStart(kept[0])
 		isFirst := !slices.ContainsFunc(n.drafts, func(d *draft) bool { return d.kind() == "running" && d.importance > minor })
 		if d.reason == "" && isFirst {
@@ -488,7 +488,7 @@ func (n *narrator) addPending(all []podChange) {
 	d.hops = n.reactionHops(all[0].write)
 	d.isReferencedBy = func(r condition.References) bool { return r.HasWorkload(pods[0].Workload) }
 	d.until = n.seconds(min(pods[0].ScheduledAt, pods[0].RemovedAt))
-	d.sentence = inflect(len(pods), "%s {stays|stay} Pending", podList(pods, "new "))
+	d.sentence = inflect(len(pods), "%s {stays|stay} Pending", n.podList(pods, "new "))
 	if len(n.activeMachines(film.Scheduler, d.at)) == 0 {
 		d.reason = "no scheduler is active to choose a node"
 	}
@@ -517,7 +517,7 @@ func (n *narrator) explainRestarts() {
 			continue
 		}
 		d := newPodStep("exited", pods, notable, n.timeOf(last(events)))
-		d.sentence = inflect(len(pods), "the {container|containers} of %s {exits|exit} with status %d", podList(pods, ""), e.Count)
+		d.sentence = inflect(len(pods), "the {container|containers} of %s {exits|exit} with status %d", n.podList(pods, ""), e.Count)
 		if e.How != "" {
 			d.reason = "the kubelet gives the reason " + e.How
 		}
@@ -529,7 +529,7 @@ func (n *narrator) explainRestarts() {
 		d.lens = ""
 		d.focus = append(d.focus, endpoints(film.Kubelet, nodesOf(pods)...)...)
 		d.sentence = inflect(len(nodesOf(pods)), "the {kubelet restarts|kubelets restart} ") +
-			inflect(len(pods), "the {container|containers} of %s", podList(pods, ""))
+			inflect(len(pods), "the {container|containers} of %s", n.podList(pods, ""))
 		d.reason = inflect(len(pods), "{it is the same pod, with the same name and node|they are the same pods, with the same names and nodes}")
 		if n.apiOutage(d.at) != "" {
 			d.reason = "a kubelet knows its pods, and needs no control plane for that"
@@ -556,7 +556,7 @@ func (n *narrator) explainRemovals() {
 		d := newPodStep("removed", pods, notable, n.timeOf(last(events)))
 		d.lens = film.LensHeartbeats
 		d.focus = nodesOf(pods)
-		d.sentence = inflect(len(pods), "%s {disappears|disappear} from the API", podList(pods, ""))
+		d.sentence = inflect(len(pods), "%s {disappears|disappear} from the API", n.podList(pods, ""))
 		d.reason = inflect(len(pods), removalReasons[events[0].How])
 		n.add(d, events...)
 	}

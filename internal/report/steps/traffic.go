@@ -233,12 +233,14 @@ func (n *narrator) stoppedWorkload(request hop, t float64) string {
 	}
 	pods := n.recording.Pods
 	target := slices.IndexFunc(pods, func(p film.Pod) bool { return podObject(&p) == last(n.message(request[0]).Path).Name() })
-	if target < 0 || slices.ContainsFunc(pods, func(p film.Pod) bool {
-		return p.Workload == pods[target].Workload && p.Runs.At(t).Containers > 0
-	}) {
+	if target < 0 {
 		return ""
 	}
-	return pods[target].Workload
+	workload := n.workloadLabel(&pods[target])
+	if slices.ContainsFunc(pods, func(p film.Pod) bool { return p.Runs.At(t).Containers > 0 && n.workloadLabel(&p) == workload }) {
+		return ""
+	}
+	return workload
 }
 
 // hasEnded reports whether an endpoint is a pod of which no container runs.

@@ -100,7 +100,7 @@ func (n *narrator) hasNodes(t float64) bool {
 func (n *narrator) describeRestoredState(t float64) string {
 	workloads := func(t float64) []string {
 		listed := filter(n.recording.Pods, func(p film.Pod) bool { return p.Namespace != systemNamespace && p.API.At(t).Status != "" })
-		return distinct(listed, func(p film.Pod) string { return p.Workload })
+		return distinct(listed, func(p film.Pod) string { return n.workloadLabel(&p) })
 	}
 	before, after := workloads(t-shortDelay), workloads(t+defaultHold/2)
 	back := filter(after, func(name string) bool { return !slices.Contains(before, name) })
@@ -147,7 +147,7 @@ func (n *narrator) disagreementsAbout(p *film.Pod) []disagreement {
 func (n *narrator) addDisagreement(all []disagreement, during interval, restored bool) {
 	workloads := func(orphan bool) []string {
 		return distinct(filter(all, func(d disagreement) bool { return d.orphan == orphan }),
-			func(d disagreement) string { return d.pod.Workload })
+			func(d disagreement) string { return n.workloadLabel(d.pod) })
 	}
 	running, listed := workloads(true), workloads(false)
 	machines := distinct(all, func(d disagreement) string { return d.machine })

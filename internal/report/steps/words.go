@@ -83,20 +83,20 @@ func componentName(component string) string {
 }
 
 // podList describes pods by their workloads, as in "two web pods and db-1". adjective, such as "new ", may be empty.
-func podList(pods []*story.PodLifecycle, adjective string) string {
-	workloads := distinct(pods, (*story.PodLifecycle).TopLevelWorkload)
+func (n *narrator) podList(pods []*story.PodLifecycle, adjective string) string {
+	workloads := distinct(pods, n.states.WorkloadLabel)
 	if len(workloads) > 3 {
 		return number(len(pods)) + " " + adjective + "pods"
 	}
 	var parts, named []string
 	for _, workload := range workloads {
-		own := filter(pods, func(p *story.PodLifecycle) bool { return p.TopLevelWorkload() == workload })
+		own := filter(pods, func(p *story.PodLifecycle) bool { return n.states.WorkloadLabel(p) == workload })
 		hasFixedName := own[0].Owner == "" || kindOf(own[0].Owner) == "statefulset"
 		switch {
 		case len(own) > 1:
 			parts = append(parts, fmt.Sprintf("%s %s%s pods", number(len(own)), adjective, workload))
 		case hasFixedName:
-			named = append(named, "the "+adjective+"pod "+nameOf(own[0].Name))
+			named = append(named, "the "+adjective+"pod "+strings.TrimPrefix(n.states.ObjectLabel(own[0].Name), "pod/"))
 		case adjective != "":
 			parts = append(parts, "a "+adjective+workload+" pod")
 		default:
@@ -104,6 +104,14 @@ func podList(pods []*story.PodLifecycle, adjective string) string {
 		}
 	}
 	return list(append(parts, named...))
+}
+
+// workloadLabel returns what the report calls the workload of a recorded pod.
+func (n *narrator) workloadLabel(p *film.Pod) string {
+	if lifecycle := n.podsByName[podObject(p)]; lifecycle != nil {
+		return n.states.WorkloadLabel(lifecycle)
+	}
+	return p.Workload
 }
 
 var notInID = regexp.MustCompile(`[^\pL\pN]+`)
