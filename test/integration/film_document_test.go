@@ -54,3 +54,26 @@ func TestFilmSaysWhatRunsAndWhatTheAPIReports(t *testing.T) {
 	}
 	assert.True(t, seen["blog"] && seen["shop"] && seen["cp-1"], "%v", seen)
 }
+
+func TestFilmLabelsPodsWithOneName(t *testing.T) {
+	s, err := scenario.Parse(scenario.Source{Name: "twins.yaml", Data: []byte(`ksim: 1
+name: twins
+duration: 10s
+manifests:
+  - "{apiVersion: v1, kind: Namespace, metadata: {name: test}}"
+  - "{apiVersion: v1, kind: Pod, metadata: {name: db}, spec: {containers: [{name: c, image: nginx}]}}"
+  - "{apiVersion: v1, kind: Pod, metadata: {name: db, namespace: test}, spec: {containers: [{name: c, image: nginx}]}}"
+`)})
+	require.NoError(t, err)
+	run, err := story.Simulate(s, s.DefaultSeed(), runner.Options{Record: true, OmitEvents: true})
+	require.NoError(t, err)
+	colors := map[int]string{}
+	for _, p := range pages.NewFilmDocument(run).Pods {
+		if p.Name == "db" {
+			assert.Equal(t, p.Namespace+"/db", p.Label)
+			assert.Equal(t, p.Namespace+"/db", p.WorkloadLabel)
+			colors[p.ColorIndex] = p.Label
+		}
+	}
+	assert.Len(t, colors, 2)
+}

@@ -131,7 +131,8 @@
   function podNameBar(pod, length) {
     const leastWidth = length / 5;
     const end = pod.gone ?? length;
-    const bar = {from: pod.on, to: end, kind: 'pod-name', text: pod.name, title: `${pod.name} ${describePeriod(pod.on, end)}`};
+    const name = pod.label ?? pod.name;
+    const bar = {from: pod.on, to: end, kind: 'pod-name', text: name, title: `${name} ${describePeriod(pod.on, end)}`};
     if (pod.replaces) {
       bar.title += `, replaces ${pod.replaces}`;
     }
@@ -261,7 +262,7 @@
   /** Explains the colors of the workloads, and the looks of pods that are not simply ready. */
   function createKey(timeline) {
     const pods = timeline.pods.filter(pod => pod.node && !pod.system);
-    const workloads = [...new Map(pods.map(pod => [pod.workload, pod.hue ?? 0]))];
+    const workloads = [...new Map(pods.map(pod => [pod.workloadLabel ?? pod.workload, pod.hue ?? 0]))];
     const key = createElement('ul', 'key');
     for (const [name, hue] of workloads.slice(0, MOST_WORKLOADS_IN_KEY)) {
       key.append(createElement('li', 'ready hue' + hue, name));

@@ -47,6 +47,8 @@ type playbackMachine struct {
 type playbackPod struct {
 	Name          string            `json:"name"`
 	Workload      string            `json:"workload"`
+	Label         string            `json:"label,omitempty"`         // what reports call the pod, if that is not Name
+	WorkloadLabel string            `json:"workloadLabel,omitempty"` // what reports call the workload, if that is not Workload
 	ColorIndex    int               `json:"hue,omitempty"`
 	InKubeSystem  bool              `json:"system,omitempty"` // the pod is in kube-system
 	Node          string            `json:"node"`             // "" if the pod was never scheduled
@@ -91,15 +93,23 @@ func NewPlayback(run *story.RunRecord) *Playback {
 	}
 	f.addMachines(run, at)
 	replaced := run.ReplacedPods()
+	states := run.IndexStates()
 	var workloads []string
 	for _, p := range run.Pods {
-		hue := slices.Index(workloads, p.TopLevelWorkload())
+		workload := states.WorkloadLabel(p)
+		hue := slices.Index(workloads, workload)
 		if hue < 0 {
-			hue, workloads = len(workloads), append(workloads, p.TopLevelWorkload())
+			hue, workloads = len(workloads), append(workloads, workload)
 		}
 		one := playbackPod{Name: p.Name[strings.LastIndexByte(p.Name, '/')+1:], Node: p.Node, ScheduledAt: at(p.ScheduledAt),
 			Workload: p.TopLevelWorkload(), ColorIndex: hue % workloadColorCount, InKubeSystem: strings.HasPrefix(p.Name, "pod/kube-system/"),
 			Replaces: replaced[p.Name], StatusChanges: []podStatusChange{}}
+		if label := states.ObjectLabel(p.Name); label != one.Name {
+			one.Label = label
+		}
+		if workload != one.Workload {
+			one.WorkloadLabel = workload
+		}
 		if gone := p.RemovedAt.Sub(run.Start); gone < run.Duration {
 			one.DeletedAt = at(p.RemovedAt)
 		}

@@ -36,6 +36,7 @@ func (s podState) withAPI(status string) podState {
 type podHistory struct {
 	pod    *film.Pod
 	states film.Series[podState]
+	prefix string // the pod's namespace and a slash, if another namespace has a workload of the same name
 }
 
 func (s podHistory) name() string { return "pod/" + s.pod.Namespace + "/" + s.pod.Name }
@@ -53,10 +54,28 @@ type podSlot struct {
 	during interval
 }
 
+// workloadsInSeveralNamespaces returns the workload names that occur in more than one namespace.
+func workloadsInSeveralNamespaces(pods []film.Pod) map[string]bool {
+	shared := map[string]bool{}
+	namespaceOf := map[string]string{}
+	for _, pod := range pods {
+		if other, isKnown := namespaceOf[pod.Workload]; isKnown && other != pod.Namespace {
+			shared[pod.Workload] = true
+		}
+		namespaceOf[pod.Workload] = pod.Namespace
+	}
+	return shared
+}
+
 func (c *pictureParts) addPods() {
+	isShared := workloadsInSeveralNamespaces(c.recording.Pods)
 	histories := map[*card][]podHistory{} // under nil, those in the tray
 	for i := range c.recording.Pods {
 		pod := &c.recording.Pods[i]
+		prefix := ""
+		if isShared[pod.Workload] {
+			prefix = pod.Namespace + "/"
+		}
 		for _, place := range c.placesOf(pod) {
 			times := [][]float64{changeTimes(pod.Runs), changeTimes(pod.API)}
 			if place != nil {
@@ -64,7 +83,7 @@ func (c *pictureParts) addPods() {
 			}
 			states := sample(func(t float64) podState { return c.podStateAt(pod, place, t) }, times...)
 			if ever(states, func(s podState) bool { return s != podState{} }) {
-				histories[place] = append(histories[place], podHistory{pod, states})
+				histories[place] = append(histories[place], podHistory{pod, states, prefix})
 			}
 		}
 	}
@@ -175,7 +194,7 @@ func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []po
 		if len(workload) == 1 {
 			contents = append(contents, newPodContent(workload[0]))
 		} else {
-			contents = append(contents, c.newCountContent(workload[0].pod.Workload, workload))
+			contents = append(contents, c.newCountContent(workload[0].prefix+workload[0].pod.Workload, workload))
 		}
 	}
 	return contents
@@ -207,7 +226,7 @@ func newPodContent(s podHistory) podsInSlot {
 		if state == (podState{}) {
 			return appearance{}
 		}
-		f := appearance{style: state.style(), title: withShortPodNames(s.pod.Name), lines: []line{{text: state.truth}}}
+		f := appearance{style: state.style(), title: s.prefix + withShortPodNames(s.pod.Name), lines: []line{{text: state.truth}}}
 		if state.api != "" {
 			f.lines = append(f.lines, line{state.api, apiSays})
 		}
@@ -222,7 +241,7 @@ func newBadgeContent(s podHistory) podsInSlot {
 		if state == (podState{}) {
 			return appearance{}
 		}
-		return appearance{style: state.style() + " modest", title: s.pod.Workload}
+		return appearance{style: state.style() + " modest", title: s.prefix + s.pod.Workload}
 	}, changeTimes(s.states)))
 }
 

@@ -274,3 +274,18 @@ steps:
 	assert.Equal(t, "etcd: its only member is up", textsOf(drawnAt(scene, 5, "", "caption")))
 	assert.Equal(t, "etcd has no quorum: 1 of 2 members up · quorum is 2", textsOf(drawnAt(scene, 11, "", "caption")))
 }
+
+func TestPodsWithOneNameShowTheirNamespaces(t *testing.T) {
+	scene := recordText(t, `ksim: 1
+name: twins
+duration: 10s
+cluster: {workers: 1}
+manifests:
+  - "{apiVersion: v1, kind: Namespace, metadata: {name: test}}"
+  - "{apiVersion: v1, kind: Pod, metadata: {name: db}, spec: {containers: [{name: c, image: nginx}]}}"
+  - "{apiVersion: v1, kind: Pod, metadata: {name: db, namespace: test}, spec: {containers: [{name: c, image: nginx}]}}"
+`).scene()
+	texts := textsOf(drawnAt(scene, 5, "worker-1", "pod"))
+	assert.Contains(t, texts, "default/db")
+	assert.Contains(t, texts, "test/db")
+}
