@@ -63,6 +63,19 @@ func TestIneffectiveSettingsWarnOnceWithAllPositions(t *testing.T) {
 	}
 }
 
+func TestPodsOfWarnsIfTwoWorkloadsHaveTheName(t *testing.T) {
+	text := "ksim: 1\nname: twins\nexpect: [{name: up, finally: 'podsOf(\"web\").size() == 1'}]\nmanifests:\n"
+	for _, kind := range []string{"Deployment", "StatefulSet"} {
+		text += `  - "{apiVersion: apps/v1, kind: ` + kind + `, metadata: {name: web}, spec: {selector: {matchLabels: {app: web}},
+    template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, image: nginx}]}}}}"` + "\n"
+	}
+	s, err := Parse(Source{Name: "twins.yaml", Data: []byte(text)})
+	require.NoError(t, err)
+	require.Len(t, s.Warnings, 1)
+	require.Equal(t, `podsOf("web"): several workloads have that name (Deployment, StatefulSet), and their pods are counted together`,
+		s.Warnings[0].Message)
+}
+
 func TestOversizedFileIsRejected(t *testing.T) {
 	_, err := Parse(Source{Name: "big.yaml", Data: make([]byte, 10<<20)})
 	require.EqualError(t, err, "big.yaml:1:1: the document has 10485760 bytes; at most 1048576 are allowed")

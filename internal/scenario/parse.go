@@ -353,6 +353,19 @@ func (c *validator) lookupWorkload(name string) (hint string, known bool) {
 	return hint, false
 }
 
+// workloadKindsNamed returns the kinds of the workloads in the manifests that podsOf selects by a name.
+func (c *validator) workloadKindsNamed(name string) []string {
+	var kinds []string
+	for _, o := range c.manifestObjects {
+		isWorkload := o.Resource.Plural != "pods" && readyCondition(o.Resource.Plural, "", "") != ""
+		hasName := o.Namespace+"/"+o.Name == name || o.Namespace == "default" && o.Name == name
+		if kind := o.Resource.GVK.Kind; isWorkload && hasName && !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+		}
+	}
+	return kinds
+}
+
 // checkCondition compiles a condition and reports any errors with their positions. It returns nil if the condition is
 // empty, invalid or prevalidated.
 func (c *validator) checkCondition(text *Condition) *condition.Condition {
@@ -372,6 +385,9 @@ func (c *validator) checkCondition(text *Condition) *condition.Condition {
 	for _, workload := range cond.MentionedWorkloads {
 		if hint, known := c.lookupWorkload(workload.Name); !known {
 			c.warn(text, workload.Offset, "podsOf(%q): no workload of that name%s", workload.Name, hint)
+		} else if kinds := c.workloadKindsNamed(workload.Name); len(kinds) > 1 {
+			c.warn(text, workload.Offset, "podsOf(%q): several workloads have that name (%s), and their pods are counted together",
+				workload.Name, strings.Join(kinds, ", "))
 		}
 	}
 	return cond
