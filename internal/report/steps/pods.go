@@ -204,7 +204,8 @@ func (n *narrator) explainRefusedEvictions() {
 		}
 		// The step comes after the eviction that has used up the budget, which may be stored a moment later.
 		d := newPodStep("eviction-refused", pods, major, n.timeOf(e)+defaultHold/4)
-		d.sentence = fmt.Sprintf("the PodDisruptionBudget %s blocks the eviction of %s", n.states.ObjectLabel(e.Related), n.podList(pods, ""))
+		d.sentence = fmt.Sprintf("the PodDisruptionBudget %s blocks the eviction of %s", n.states.ObjectLabel(e.Related),
+			n.podList(pods, ""))
 		d.reason = inflect(int(e.Total), "it requires {n} healthy {pod|pods}, and has none to spare")
 		n.markExplained(events...)
 		refusal := firstOf(n.sentBetween(d.at, d.at+nextTry, ofKind(film.APIResponse), about(e.Object),

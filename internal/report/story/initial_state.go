@@ -34,7 +34,8 @@ func listWorkloads(objects func(*api.Resource) []api.Object) []Workload {
 		for _, object := range objects(resource) {
 			if object.GetNamespace() != "kube-system" {
 				_, _, wanted := WorkloadSpec(object)
-				all = append(all, Workload{Kind: resource.Singular, Name: object.GetName(), Namespace: object.GetNamespace(), Wanted: wanted})
+				all = append(all, Workload{Kind: resource.Singular, Name: object.GetName(), Namespace: object.GetNamespace(),
+					Wanted: wanted})
 			}
 		}
 	}
