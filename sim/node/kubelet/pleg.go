@@ -1,6 +1,7 @@
 package kubelet
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -37,6 +38,9 @@ func (kl *Kubelet) runtimeChanged(uid types.UID) {
 		}
 	}
 	r.pending = append(r.pending, uid)
+	if w != nil {
+		w.runtimeChangeCause = kl.kernel.Cause()
+	}
 	if !r.timer.Pending() {
 		due := tickAtOrAfter(kl.syncLoopStartTime, kl.kernel.Now().Add(time.Nanosecond), relistPeriod)
 		r.timer = kl.scope.At(due, "PLEG", kl.relist)
@@ -52,12 +56,14 @@ func (kl *Kubelet) relist() {
 	}
 	pending := r.pending
 	r.pending = nil
+	firstChange := kl.kernel.Cause()
 	for _, uid := range pending {
 		w := kl.workers.get(uid)
 		if w == nil {
 			kl.scheduleHousekeeping()
 			continue
 		}
+		kl.kernel.SetCause(cmp.Or(w.runtimeChangeCause, firstChange)) // one relist finds the unrelated changes of several pods
 		kl.dispatchPLEGEvents(w)
 	}
 }

@@ -78,6 +78,7 @@ type podWorker struct {
 	loopFunc           func(*sim.Proc) // the loop method value, cached to avoid an allocation
 	needsSync          bool            // something has changed since the last sync, or that sync failed
 	runtimeChangeCount int             // the number of container changes that the runtime has reported
+	runtimeChangeCause sim.EventID     // the cause of the change that queued the pod for a relist
 	plegChangeCount    int             // the number of container changes that PLEG has processed
 
 	volumesMounted    bool
