@@ -1,6 +1,7 @@
 package story
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -22,4 +23,69 @@ func TestFailureOfAPodIsNotBlamedOnItsNeighbor(t *testing.T) {
 	got := explanationOf(t, run, "pod/web")
 	assert.Contains(t, got, `configmap "missing" not found`)
 	assert.NotContains(t, got, "crash")
+}
+
+func TestVolumeThatCannotBeMountedIsReported(t *testing.T) {
+	run := tracedRun(t, "cluster: "+threeWorkers, "1s "+applyCommand(deploymentWith("web",
+		"image: nginx, volumeMounts: [{name: v, mountPath: /v}]", "volumes: [{name: v, secret: {secretName: key}}]")))
+	assert.Contains(t, timelineOf(run), `secret "key" not found`)
+	assert.Contains(t, explanationOf(t, run, "deployment/web"), `secret "key" not found`)
+}
+
+func TestClaimThatGetsNoVolumeIsReported(t *testing.T) {
+	got := simulatedTimeline(t, threeWorkers, nil, "1s "+applyCommand("{apiVersion: v1, kind: PersistentVolumeClaim, "+
+		"metadata: {name: data}, spec: {storageClassName: fast, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}"),
+		"1m true")
+	assert.Equal(t, 1, strings.Count(got, `the claim gets no volume: storageclass.storage.k8s.io "fast" not found`), got)
+}
+
+func TestDiskPressureIsReported(t *testing.T) {
+	run := tracedRun(t, "cluster: "+threeWorkers, "1s "+applyCommand(podOnWorker1("web", "")),
+		"10s ssh worker-1 sudo fallocate -l 95G /var/big")
+	assert.Contains(t, timelineOf(run), "evicted by the kubelet: The node was low on resource")
+	assert.Regexp(t, `(?s)the kubelet reports DiskPressure.*▶ .*fallocate`, explanationOf(t, run, "node/worker-1"))
+}
+
+func TestMissedProgressDeadlineIsReported(t *testing.T) {
+	manifest := strings.Replace(workloadManifest("Deployment", "web", ""), "spec: {", "spec: {progressDeadlineSeconds: 60, ", 1)
+	run := tracedRun(t, "cluster: "+threeWorkers, "1s "+applyCommand(manifest), "10s kubectl set image deployment/web c=nginx:1.91")
+	assert.Regexp(t, `1:1\d the rollout exceeds its progress deadline.*progressDeadlineSeconds: 60 s\)\n`, timelineOf(run))
+	assert.Contains(t, explanationOf(t, run, "deployment/web"), "Failed to pull image")
+}
+
+func TestReadinessProbeThatBeginsToFail(t *testing.T) {
+	const container = `image: busybox, command: [sh, -c, "touch /tmp/ok; sleep %d; exit 1"], ` +
+		`readinessProbe: {exec: {command: [cat, /tmp/ok]}}`
+	runFor := func(t *testing.T, seconds int) *RunRecord {
+		return tracedRun(t, "cluster: "+threeWorkers, "1s "+applyCommand(deploymentWith("web", fmt.Sprintf(container, seconds), "")),
+			"30s kubectl exec deployment/web -- rm /tmp/ok", "70s kubectl exec deployment/web -- touch /tmp/ok")
+	}
+	t.Run("the effect and the recovery are reported", func(t *testing.T) {
+		run := runFor(t, 9999)
+		assert.Regexp(t, `(?s)0:3\d \S+ Readiness probe failed.*0:5\d \S+ marked not ready.*1:1\d \S+ ready again`, timelineOf(run))
+		assert.Regexp(t, `has recovered from this failure: it became ready at 1:1\d`, explanationOf(t, run, "pod/web"))
+	})
+	t.Run("a later exit does not hide the failure", func(t *testing.T) {
+		assert.Regexp(t, `0:3\d \S+ Readiness probe failed`, timelineOf(runFor(t, 100)))
+	})
+}
+
+func TestFirstRestartOfANewPodIsReported(t *testing.T) {
+	got := simulatedTimeline(t, threeWorkers, nil,
+		"1s "+applyCommand(deploymentWith("web", "image: nginx, startupProbe: {httpGet: {port: 81}}", "")))
+	assert.Contains(t, got, "started again, restart 1")
+}
+
+func TestWhySaysWhatDelaysADeletion(t *testing.T) {
+	steps := []string{"1s kubectl create namespace a",
+		"2s " + applyCommand("{apiVersion: v1, kind: ConfigMap, metadata: {name: k, namespace: a, finalizers: [example.com/keep]}}"),
+		"10s kubectl delete namespace a --wait=false"}
+	run := tracedRun(t, "cluster: "+threeWorkers, steps...)
+	assert.Contains(t, explanationOf(t, run, "namespace/a"), "is Terminating: waiting for the removal of configmap/a/k, since 0:10")
+	assert.Contains(t, explanationOf(t, run, "configmap/k"), "is Terminating: waiting for the removal of its finalizers")
+
+	steps = append(steps, `30s kubectl -n a patch configmap k -p '{"metadata":{"finalizers":null}}'`)
+	run = tracedRun(t, "cluster: "+threeWorkers, steps...)
+	assert.NotContains(t, explanationOf(t, run, "namespace/a"), "Terminating")
+	assert.NotContains(t, explanationOf(t, run, "configmap/k"), "Terminating")
 }

@@ -3,6 +3,7 @@ package story
 import (
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -184,8 +185,67 @@ func (m *runIndex) isStartupEvent(e *sim.Event) bool {
 	case "FailedScheduling":
 		return m.initialSchedulingFailure(p) == e || p.ScheduledAt != neverHappenedTime && p.ScheduledAt.Sub(e.T) <= podPendingThreshold
 	case "Unhealthy": // Probe failures are expected during startup and after a container exit, which is reported anyway.
-		return m.eventsFor("ContainerDied", e.Object) != nil ||
+		exits := m.eventsFor("ContainerDied", e.Object)
+		lastExit := lastEventUntil(exits, e.T)
+		wasWorking := p.readyAt(e.T) && (lastExit == nil || p.nextReadyTime(lastExit.T) <= e.T)
+		return exits != nil && !wasWorking ||
 			p.ReadyAt != neverHappenedTime && p.ReadyAt > e.T && p.ReadyAt.Sub(p.CreatedAt) < time.Minute
+	case "Started": // Only restarts are significant.
+		return false
 	}
 	return textToneForEvent(e) != ToneFailure && e.T.Sub(p.CreatedAt) < time.Minute && e.T <= p.ReadyAt
+}
+
+// isBriefMountFailure reports whether e is a failure to mount a volume that hardly delayed the start of its pod.
+func (m *runIndex) isBriefMountFailure(e *sim.Event) bool {
+	if e.Reason != "FailedMount" {
+		return false
+	}
+	p := m.podAt(e.Object, e.T)
+	return p != nil && p.leftPendingAt > e.T && p.leftPendingAt.Sub(p.ScheduledAt) <= podPendingThreshold
+}
+
+// isRetriedProvisioning reports whether e repeats a recent failure to provision a volume. The controller retries several times a minute.
+func (m *runIndex) isRetriedProvisioning(e *sim.Event) bool {
+	if e.Reason != "ProvisioningFailed" {
+		return false
+	}
+	last := lastEventUntil(m.eventsFor(e.Reason, e.Object), e.T-1)
+	return last != nil && last.T >= m.run.Start && last.Message == e.Message && e.T.Sub(last.T) < repeatedEventWindow
+}
+
+// readinessEvents returns events for the times at which a readiness probe made a running pod not ready, and at which the pod was ready
+// again. The trace has only the failures of the probe, of which a pod tolerates several.
+func (m *runIndex) readinessEvents(p *PodLifecycle) []*sim.Event {
+	if m.run.FullTrace == nil || m.eventsFor("Unhealthy", p.Name) == nil {
+		return nil
+	}
+	var events []*sim.Event
+	for i, c := range p.StatusChanges {
+		if i == 0 || c.Ready || !p.StatusChanges[i-1].Ready || c.Status != "Running" {
+			continue
+		}
+		failure := m.readinessFailureJustBefore(p, c.Time)
+		if failure == 0 {
+			continue
+		}
+		events = append(events, &sim.Event{T: c.Time, Reason: "ReadinessLost", Object: p.Name, Cause: failure})
+		if again := p.nextReadyTime(c.Time); again != neverHappenedTime {
+			events = append(events, &sim.Event{T: again, Reason: "ReadinessRegained", Object: p.Name})
+		}
+	}
+	return events
+}
+
+// readinessFailureJustBefore returns the failure of a pod's readiness probe that directly preceded the time t, or 0 if there is none.
+func (m *runIndex) readinessFailureJustBefore(p *PodLifecycle, t sim.Time) sim.EventID {
+	const near = time.Second // A heuristic: longer than the latency of an API write.
+	log := m.run.FullTrace
+	last := sort.Search(log.Len(), func(i int) bool { return log.TimeOf(sim.EventID(i+1)) > t })
+	for id := sim.EventID(last); id > 0 && t.Sub(log.TimeOf(id)) < near; id-- {
+		if e := log.Event(id); e.Object == p.Name && e.Reason == "Unhealthy" && e.How == "Readiness" {
+			return id
+		}
+	}
+	return 0
 }

@@ -19,6 +19,10 @@ NodeUnnoticed: # see syntheticEvents in timeline.go
   past: "{is|are} not marked NotReady: no controller manager is active to notice that {it is|they are} gone"
 NodeReady: {tone: repair, rank: cluster, next: becomes Ready, said: "$object is Ready: $reported"}
 RegisteredNode: {rank: cluster, next: joins the cluster}
+NodeHasDiskPressure: {tone: loss, rank: cluster, next: reports DiskPressure, said: the kubelet reports DiskPressure}
+NodeHasNoDiskPressure: {tone: repair, said: the kubelet reports no DiskPressure}
+NodeHasInsufficientMemory: {tone: loss, rank: cluster, next: reports MemoryPressure, said: the kubelet reports MemoryPressure}
+NodeHasSufficientMemory: {tone: repair, said: the kubelet reports no MemoryPressure}
 PodsMarkedNotReady: {tone: loss}
 TaintAdded: {said: taint $taint added}
 TaintRemoved: {said: taint $taint removed}
@@ -53,6 +57,8 @@ InspectFailed: {tone: loss, rank: applications, next: fails to start}
 Killing: {tone: loss, rank: applications, next: "is restarted: {its probe fails|their probes fail}"}
 Killing/DefinitionChanged: {next: "is restarted: {its definition has|their definitions have} changed"}
 Unhealthy: {tone: loss, rank: applications, next: "fails {its probe|their probes}"}
+ReadinessLost: {tone: loss, said: marked not ready} # see readinessEvents in describe_pods.go
+ReadinessRegained: {tone: repair, said: ready again}
 Preempted: {rank: applications, next: is preempted by a higher-priority pod}
 EvictionRefused:
   tone: loss
@@ -64,6 +70,7 @@ EvictionRefused/NotCounted:
 FailedAttachVolume: {tone: loss, rank: applications, next: "waits for {its volume|their volumes}"}
 SuccessfulAttachVolume: {rank: applications, next: "gets {its volume|their volumes}"}
 FailedMount: {tone: loss, rank: applications, next: "{cannot mount its volume|cannot mount their volumes}"}
+ProvisioningFailed: {tone: loss, said: "the claim gets no volume: $message"}
 FailedDaemonPod: {tone: loss} # the pod is deleted
 SucceededDaemonPod: {}
 FailedCreate: {tone: loss, rank: applications, next: cannot create pods}
@@ -74,7 +81,11 @@ WebhookFails:
   said: "the webhook $name is not responding, so API servers reject the requests that it must admit"
 WebhookSkipped: {tone: loss, said: "the webhook $name is not responding; its failurePolicy lets requests through unchecked"}
 WebhookAnswers: {tone: repair, rank: applications, next: "{admits|admit} requests again"}
-Evicted: {tone: loss, rank: applications, next: "is evicted by {its kubelet|their kubelets}"}
+Evicted:
+  tone: loss
+  rank: applications
+  next: "is evicted by {its kubelet|their kubelets}"
+  said: "evicted by the kubelet: $message"
 Rejected: # any reason with which a kubelet refuses to admit a pod
   tone: loss
   rank: applications
@@ -90,6 +101,11 @@ ForceDetach:
 Completed: {rank: applications, next: completes}
 DeadlineExceeded: {rank: applications, next: "is terminated: deadline exceeded"}
 ScalingReplicaSet: {}
+ProgressDeadlineExceeded:
+  tone: loss
+  rank: applications
+  next: "exceeds {its progress deadline|their progress deadlines}"
+  said: "the rollout exceeds its progress deadline, but is not rolled back"
 SuccessfulRescale: {rank: applications, next: changes the number of replicas}
 SuccessfulCreate: {rank: applications, next: is created}
 SuccessfulDelete: {rank: applications, next: "is deleted by {its|their} controller"}

@@ -339,6 +339,16 @@ func (p *PodLifecycle) tolerationOf(key string) time.Duration {
 // lastStatus returns the pod's most recent status.
 func (p *PodLifecycle) lastStatus() PodStatusChange { return p.StatusChanges[len(p.StatusChanges)-1] }
 
+// nextReadyTime returns when the pod first became ready after the time t, or neverHappenedTime.
+func (p *PodLifecycle) nextReadyTime(t sim.Time) sim.Time {
+	for i, c := range p.StatusChanges {
+		if c.Time > t && c.Ready && (i == 0 || !p.StatusChanges[i-1].Ready) {
+			return c.Time
+		}
+	}
+	return neverHappenedTime
+}
+
 // becameInactiveAt returns when the pod's controller stopped counting it: when it terminated or was marked for deletion.
 func (p *PodLifecycle) becameInactiveAt() sim.Time {
 	if p.TerminatedAt > 0 {

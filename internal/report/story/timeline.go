@@ -160,12 +160,13 @@ var timestampPattern = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ`)
 // image pulls is five minutes.
 const repeatedEventWindow = 330 * time.Second
 
-// syntheticEvents derives events that the trace lacks from the recorded state: pods removed long after they were marked
-// for deletion, API servers that their kubelet stopped, virtual IPs that two machines no longer share, and machine failures that went
-// undetected because no controller manager was active.
+// syntheticEvents derives events that the trace lacks from the recorded state: the effects of readiness probes, pods removed long after
+// they were marked for deletion, API servers that their kubelet stopped, virtual IPs that two machines no longer share, and machine
+// failures that went undetected because no controller manager was active.
 func (m *runIndex) syntheticEvents() []*sim.Event {
 	var all []*sim.Event
 	for _, p := range m.run.Pods {
+		all = append(all, m.readinessEvents(p)...)
 		if how := m.podRemovalPhraseKey(p); how != "" {
 			all = append(all, &sim.Event{T: p.RemovedAt, Reason: "PodRemoved", Object: p.Name, Related: "node/" + p.Node,
 				Details: sim.Details{How: how, Name: describeFinalizers(p.lastingFinalizers())}})
@@ -338,6 +339,7 @@ func (m *runIndex) isOmittedFromTimeline(e *sim.Event) bool {
 		e.Reason == "LeaderElection" && e.How == "Released" && !m.isNotableLeaderChange(e) ||
 		e.Reason == "MemberStopping" || // a MemberStopped event follows
 		m.isRepeatedFailure(e) || m.isRepeatedRemoval(e) || m.isTransientExit(e) || m.isUpgradeRestart(e) ||
+		m.isBriefMountFailure(e) || m.isRetriedProvisioning(e) ||
 		eventCategoryOf(e) == &podLifecycleCategory && m.isStartupEvent(e)
 }
 

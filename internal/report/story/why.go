@@ -370,7 +370,56 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 			return "is not renewed: its machine is off", cause
 		}
 	}
+	if text := m.describePendingDeletion(object, now); text != "" {
+		return text, nil
+	}
 	return m.describeMissingPods(object, now)
+}
+
+// describePendingDeletion says what delays the removal of an object other than a pod. It returns "" unless the object is marked for
+// deletion.
+func (m *runIndex) describePendingDeletion(object string, now sim.Time) string {
+	markedAt := map[string]sim.Time{}
+	for e := range elementPointers(m.run.Trace) {
+		_, isMarked := markedAt[e.Object]
+		switch {
+		case e.T > now:
+		case e.Reason == "MarkedForDeletion" && !isMarked:
+			markedAt[e.Object] = e.T
+		case e.Reason == "Deleted":
+			delete(markedAt, e.Object)
+		}
+	}
+	since, isMarked := markedAt[object]
+	if !isMarked || objectKind(object) == "pod" {
+		return ""
+	}
+	what := "its finalizers"
+	switch objectKind(object) {
+	case "namespace":
+		contents := filter(slices.Sorted(maps.Keys(markedAt)), func(o string) bool { // any order: the keys are sorted
+			return o != object && objectNamespace(o) == objectBaseName(object)
+		})
+		what = cmp.Or(joinTruncatedList(contents, 3), "its contents and finalizers")
+	case "persistentvolumeclaim":
+		what += " (kubernetes.io/pvc-protection stays while a pod uses the claim)"
+	}
+	return "is Terminating: waiting for the removal of " + what + ", since " + FormatClock(m.sinceScenarioStart(since))
+}
+
+// describeRecovery says since when a pod has been ready, if that began after the failure that the event e reports. Otherwise it returns "".
+// Becoming ready emits no event, so the failure is still the pod's last one.
+func describeRecovery(run *RunRecord, e *sim.Event, at time.Duration) string {
+	if objectKind(e.Object) != "pod" || textToneForEvent(e) != ToneFailure {
+		return ""
+	}
+	m := newRunIndex(run)
+	now := run.Start.Add(min(at, run.Duration))
+	p := m.podAt(e.Object, now)
+	if p == nil || p.RemovedAt <= now || !m.isServing(p, now) || p.nextReadyTime(e.T) > now {
+		return ""
+	}
+	return "has recovered from this failure: it became ready at " + FormatClock(m.sinceScenarioStart(p.nextReadyTime(e.T)))
 }
 
 // describeMissingPods says which pods of a workload do not work or are not replaced. cause is the event that explains the first of them.
@@ -521,7 +570,7 @@ func (m *runIndex) isTaintedAt(node string, t sim.Time) bool {
 // Explanation is the result of "ksim why" for one object.
 type Explanation struct {
 	Object             string
-	WaitingFor         string // what the object is waiting for, if anything
+	WaitingFor         string // what the object is waiting for, or that it has recovered; "" if neither
 	CausalChain        []CausalChainStep
 	FailureCausalChain []CausalChainStep // the causes of the earlier failure, if CausalChain explains a recovery
 }
@@ -595,9 +644,12 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 	if isGone := event.Reason == "Deleted" && objectKind(object) == "statefulset"; !isGone { // Its pods can outlive it.
 		var cause *sim.Event
 		a.WaitingFor, cause = describeObjectWait(r, object, at)
-		// An event that is older than the wait cannot explain it, nor can the creation of some other pod.
-		if cause != nil && (cause.Seq > event.Seq || event.Reason == "SuccessfulCreate") {
+		// An event that is older than the wait cannot explain it, nor can the creation of some other pod or a missed deadline.
+		if cause != nil && (cause.Seq > event.Seq || event.Reason == "SuccessfulCreate" || event.Reason == "ProgressDeadlineExceeded") {
 			event = cause
+		}
+		if a.WaitingFor == "" {
+			a.WaitingFor = describeRecovery(r, event, at)
 		}
 	}
 	a.CausalChain = CausalChain(r, event.Seq, verbose)

@@ -226,7 +226,7 @@ func (q *request) deleteCollection(p *sim.Proc) (*api.Response, error) {
 // deleteNamespace marks a Namespace as Terminating. The namespace controller then empties and finalizes it
 // (pkg/registry/core/namespace/storage/storage.go Delete).
 func (q *request) deleteNamespace(p *sim.Proc) (*api.Response, error) {
-	obj, err := q.guaranteedUpdate(p, "Updated", func(existing api.Object) (updateAction, error) {
+	obj, err := q.guaranteedUpdate(p, "MarkedForDeletion", func(existing api.Object) (updateAction, error) {
 		if err := q.checkPreconditions(existing); err != nil {
 			return updateAction{}, err
 		}

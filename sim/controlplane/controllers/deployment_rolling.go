@@ -244,8 +244,19 @@ func (r *rollout) syncRolloutStatus(p *sim.Proc) error {
 		r.requeueStuck(status)
 		return nil
 	}
+	timesOut := !hasExceededDeadline(&r.deployment.Status) && hasExceededDeadline(status)
 	r.deployment.Status = *status
-	return r.saveStatus(p)
+	err := r.saveStatus(p)
+	if err == nil && timesOut { // Kubernetes records no Event for this.
+		r.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: reasonProgressDeadlineExceeded,
+			Object: api.TraceObjectName(r.deployment), Setting: "progressDeadlineSeconds", Wait: r.progressDeadline()})
+	}
+	return err
+}
+
+func hasExceededDeadline(status *appsv1.DeploymentStatus) bool {
+	c := deploymentCondition(status, appsv1.DeploymentProgressing)
+	return c != nil && c.Reason == reasonProgressDeadlineExceeded
 }
 
 // replicaFailure returns the first ReplicaFailure condition of the Deployment's ReplicaSets, checking the new one

@@ -390,8 +390,12 @@ func (c *volumeController) defaultClass() string {
 }
 
 func (c *volumeController) recordEvent(obj api.Object, kind, reason, message string) {
+	level := sim.LevelDetail
+	if reason == "ProvisioningFailed" { // The scheduler only says that the claim is unbound.
+		level = sim.LevelSignificant
+	}
 	c.events.Record(controlplane.Event{Resource: api.ResourceOf(obj), Object: obj, Type: kind, Reason: reason,
-		Message: message, TraceEvent: sim.Event{Level: sim.LevelDetail}})
+		Message: message, TraceEvent: sim.Event{Level: level}})
 }
 
 func (c *volumeController) classOf(claim *corev1.PersistentVolumeClaim) *storagev1.StorageClass {

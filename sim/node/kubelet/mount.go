@@ -106,7 +106,7 @@ func (kl *Kubelet) tryMount(p *sim.Proc, w *podWorker, pod *corev1.Pod, m *mount
 	}
 	if !errors.Is(err, errVolumeNotAttached) {
 		kl.recordPodEvent(pod, corev1.EventTypeWarning, "FailedMount",
-			fmt.Sprintf("MountVolume.SetUp failed for volume %q : %v", volume, err), sim.Event{Level: sim.LevelDetail})
+			fmt.Sprintf("MountVolume.SetUp failed for volume %q : %v", volume, err), sim.Event{Level: traceLevelFor(pod)})
 	}
 	isClaim := slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 		claim, _ := api.ClaimName(pod, &v)

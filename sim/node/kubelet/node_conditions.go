@@ -65,10 +65,14 @@ func (n *nodeStatusUpdater) computeStatus(current *corev1.Node, problem string) 
 			"kubelet has disk pressure", "NodeHasDiskPressure"}
 	}
 	for _, c := range pressures {
+		level := sim.LevelDetail
+		if (conditionStatusIn(status, c.kind) == corev1.ConditionTrue) != (c.status == corev1.ConditionTrue) {
+			level = sim.LevelSignificant // pressure begins or ends
+		}
 		set := n.setCondition(status, now, corev1.NodeCondition{Type: c.kind, Status: c.status, Reason: c.reason,
 			Message: c.message})
 		if (set || !n.hasReportedStatus) && n.registered {
-			n.recordStatusEvent(c.eventReason)
+			n.recordStatusEvent(c.eventReason, level)
 		}
 		changed = changed || set
 	}
@@ -98,7 +102,7 @@ func (n *nodeStatusUpdater) computeStatus(current *corev1.Node, problem string) 
 		if now {
 			reason = "NodeNotSchedulable"
 		}
-		n.recordStatusEvent(reason)
+		n.recordStatusEvent(reason, sim.LevelDetail)
 	}
 	return status, changed
 }
@@ -117,9 +121,9 @@ func (n *nodeStatusUpdater) recordReadyChange(ready corev1.NodeCondition, after 
 		"Node "+n.kubelet.config.nodeName+" status is now: "+reason, event)) // this Event becomes the cause of the status write
 }
 
-func (n *nodeStatusUpdater) recordStatusEvent(event string) {
+func (n *nodeStatusUpdater) recordStatusEvent(event string, level sim.Level) {
 	n.kubelet.recordNodeEvent(corev1.EventTypeNormal, event, "Node "+n.kubelet.config.nodeName+" status is now: "+event,
-		sim.Event{Level: sim.LevelDetail})
+		sim.Event{Level: level})
 }
 
 // setCondition sets a node condition, and reports whether anything other than its heartbeat time changed.
