@@ -89,3 +89,8 @@ func TestWhySaysWhatDelaysADeletion(t *testing.T) {
 	assert.NotContains(t, explanationOf(t, run, "namespace/a"), "Terminating")
 	assert.NotContains(t, explanationOf(t, run, "configmap/k"), "Terminating")
 }
+
+func TestSuggestedWhyCommandNamesACronJob(t *testing.T) {
+	run := simulatedRun(t, "cluster: "+threeWorkers, nil, `1s kubectl create cronjob tick --image=busybox --schedule="* * * * *" -- true`)
+	assert.Contains(t, fmt.Sprint(suggestWhyCommands(run, "")), "cronjob/default/tick")
+}

@@ -240,7 +240,7 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 		}
 		object := e.Object
 		if e.Reason == "SuccessfulCreate" {
-			object = e.Related
+			object = cmp.Or(e.Related, object) // A CronJob's event does not name its Job.
 		}
 		return []Hint{{ask.question, fmt.Sprintf("ksim why %s %s%s", run.scenarioArgForEvent(e, object), object, seed)}}
 	}
