@@ -32,7 +32,7 @@ func (c *checker) result(found []regression) *Result {
 	var waived []string
 	for _, f := range slices.Concat(c.notReadyFindings(), c.caseFindings(found)) {
 		if slices.Contains(c.report.Ignored, f.Workload) {
-			waived = appendMissing(waived, whatif.WorkloadLabel(f.Workload))
+			waived = appendMissing(waived, c.report.Label(f.Workload))
 		} else {
 			r.Findings = append(r.Findings, f)
 		}
@@ -64,6 +64,7 @@ func (c *checker) notExamined() []NotExamined {
 	var all []NotExamined
 	for _, w := range c.report.NotExamined {
 		entry := NotExamined{Name: w.Name, Why: strings.TrimSuffix(w.Why, "."), Location: c.manifests.definitionOf(w.Name).location()}
+		entry.label = c.report.Label(w.Name)
 		switch {
 		case slices.Contains(c.report.Ignored, w.Name):
 			entry.Excuse = "--ignore waives it"
@@ -89,7 +90,7 @@ func (c *checker) notReadyFindings() []Finding {
 	var all []Finding
 	add := func(workload, problem, why string) {
 		culprit := c.blame(workload, nil, why)
-		subject := whatif.WorkloadLabel(workload)
+		subject := c.report.Label(workload)
 		if c.isChange() {
 			subject = "With this change, " + subject
 		}
@@ -222,7 +223,7 @@ func (c *checker) blame(workload string, worseNeeds []string, why string) culpri
 		if itself != nil && !changesOnlyImages(itself) { // Either may be the cause, so the finding points to one and names the other.
 			blamed = itself
 		}
-		return culprit{location: blamed.location(), hint: fmt.Sprintf("; %s takes the most new room", whatif.WorkloadLabel(m.name))}
+		return culprit{location: blamed.location(), hint: fmt.Sprintf("; %s takes the most new room", c.report.Label(m.name))}
 	}
 	if m := cmp.Or(itself, c.manifests.changedPDB(workload)); m != nil {
 		return culprit{location: m.location()}
@@ -256,7 +257,7 @@ func (c *checker) improvementNote() []string {
 	var better []string
 	for _, r := range regressions(exposuresOf(c.compared), exposuresIn(c.cases, c.before...)) {
 		if r.rule != LongerOutage && c.report.Find(r.workload) != nil && c.manifests.touches(r.workload) {
-			better = appendMissing(better, whatif.WorkloadLabel(r.workload))
+			better = appendMissing(better, c.report.Label(r.workload))
 		}
 	}
 	return note("The change improves %s in at least one respect.", better)
@@ -267,7 +268,7 @@ func (c *checker) scaledToZeroNote() []string {
 	var names []string
 	for _, w := range c.report.Idle {
 		if c.workloadBefore(w.Name) != nil {
-			names = append(names, whatif.WorkloadLabel(w.Name))
+			names = append(names, c.report.Label(w.Name))
 		}
 	}
 	return note("The change scales %s to zero, which is not a finding.", names)
@@ -278,7 +279,7 @@ func (c *checker) notComparedNote() []string {
 	var names []string
 	for _, w := range c.report.Workloads {
 		if c.wasNotExamined(w.Name) {
-			names = append(names, whatif.WorkloadLabel(w.Name))
+			names = append(names, c.report.Label(w.Name))
 		}
 	}
 	return note("The outages of %s are no findings, because there is nothing to compare them with from before the change.", names)
@@ -289,7 +290,7 @@ func (c *checker) unusedPDBNote() []string {
 	var names []string
 	for _, m := range c.manifests.all {
 		if m.changed && slices.Contains(c.report.UnusedPDBs, m.name) {
-			names = append(names, whatif.WorkloadLabel(m.name))
+			names = append(names, whatif.ShortName(m.name))
 		}
 	}
 	return note("No pod is selected by the PodDisruptionBudget %s; check its selector and namespace.", names)
@@ -305,7 +306,7 @@ func (c *checker) recreateNote() []string {
 			continue
 		}
 		if d.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType && m.replacesPods() && c.workloadBefore(m.name) != nil {
-			names = append(names, whatif.WorkloadLabel(m.name))
+			names = append(names, c.report.Label(m.name))
 		}
 	}
 	return note("Applying the change takes down %s until the new pods are ready, because the strategy Recreate stops all old pods first. "+

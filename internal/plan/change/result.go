@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,6 +46,8 @@ type NotExamined struct {
 	Fails  bool   // whether it fails the check
 	Excuse string // why the entry is exempt from failing the check, such as "--ignore waives it", or ""
 	Location
+
+	label string // what sentences call the workload; the default is its short name
 }
 
 // UnmetRequirement is a condition of --require that does not hold.
@@ -162,7 +165,7 @@ func (w NotExamined) Sentence() string {
 	if w.IsFile {
 		return fmt.Sprintf("The file %s was skipped%s: %s.", w.Name, excuse, w.Why)
 	}
-	return fmt.Sprintf("%s was not examined%s: %s.", whatif.WorkloadLabel(w.Name), excuse, w.Why)
+	return fmt.Sprintf("%s was not examined%s: %s.", cmp.Or(w.label, whatif.ShortName(w.Name)), excuse, w.Why)
 }
 
 // unmetRequirementMessages returns the sentences of the unmet requirements.

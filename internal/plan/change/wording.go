@@ -17,7 +17,7 @@ import (
 
 // describe returns the sentence of a regression, without the final period.
 func (c *checker) describe(r regression) string {
-	name := whatif.WorkloadLabel(r.workload)
+	name := c.report.Label(r.workload)
 	if r.rule == BlockedDrain {
 		return c.describeBlockedDrain(name, r)
 	}
@@ -30,7 +30,7 @@ func (c *checker) describe(r regression) string {
 	if c.isChange() {
 		subject = "This change leaves " + name + " "
 	}
-	return subject + describeState(worst) + " for " + c.describeLength(r) + when
+	return subject + c.describeState(worst) + " for " + c.describeLength(r) + when
 }
 
 // maxReasons is how many different reasons the sentence of a finding gives.
@@ -94,10 +94,10 @@ func (c *checker) describeBlockedDrain(name string, r regression) string {
 
 // describeState returns a phrase that says how a workload is down, such as "without a ready pod". The reported duration covers every
 // way of being down, so ", and down" is appended if the workload may have been down in other ways for part of that time.
-func describeState(o outage) string {
+func (c *checker) describeState(o outage) string {
 	var needs []string
 	for _, name := range o.Needs {
-		needs = append(needs, whatif.WorkloadLabel(name))
+		needs = append(needs, c.report.Label(name))
 	}
 	switch {
 	case o.State == whatif.StateDependencyDown:

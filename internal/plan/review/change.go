@@ -29,7 +29,7 @@ func (d *WhatifDocument) ChangeHTML(w io.Writer, c *change.Result) error {
 		return !slices.ContainsFunc(c.Findings, func(f change.Finding) bool { return f.Workload == w.Name })
 	})
 	if len(worse) > 0 && len(p.Report.Cases) > 0 {
-		g := newWhatifGrid(p.Report.Cases)
+		g := newWhatifGrid(p.Report)
 		g.addGroup("Made worse", worse)
 		p.Grid = g.finish()
 	}

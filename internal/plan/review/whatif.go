@@ -96,7 +96,7 @@ func (p *whatifPage) addCluster() {
 	p.addCoverageCaveats(r.Automation)
 	p.addMatrixOfCluster()
 	for _, c := range r.Cases {
-		p.Runs = append(p.Runs, replay{Case: describeCase(c), Results: summarizeCase(c), Command: c.Run})
+		p.Runs = append(p.Runs, replay{Case: describeCase(c), Results: summarizeCase(&r.Baseline, c), Command: c.Run})
 	}
 }
 
@@ -134,7 +134,7 @@ func (p *whatifPage) addMatrixOfCluster() {
 	for _, w := range workloadsWorstFirst(p.Report) {
 		switch {
 		case w.worst.severity == severityUnaffected:
-			p.Unaffected = append(p.Unaffected, whatif.WorkloadLabel(w.Name))
+			p.Unaffected = append(p.Unaffected, p.Report.Label(w.Name))
 		case slices.Contains(p.Report.Ignored, w.Name):
 			waived = append(waived, w)
 		case w.worst.severity.rank() >= severityDown.rank():
@@ -143,7 +143,7 @@ func (p *whatifPage) addMatrixOfCluster() {
 			degraded = append(degraded, w)
 		}
 	}
-	g := newWhatifGrid(p.Report.Cases)
+	g := newWhatifGrid(p.Report)
 	g.Groups = []rowGroup{{Rows: []gridRow{g.newRow(heading{"The API", "and the quorum of etcd"}, impactOnAPI)}}}
 	g.addGroup("Down in some case", down)
 	g.addGroup("Never down", degraded)
@@ -172,12 +172,12 @@ func workloadsWorstFirst(r *whatif.Report) []rankedWorkload {
 }
 
 // summarizeCase says in a few sentences what one case does.
-func summarizeCase(c *whatif.DisruptionResult) []string {
+func summarizeCase(b *whatif.Baseline, c *whatif.DisruptionResult) []string {
 	results := impactOnAPI(c).results
 	var down, budgets []string
 	for _, w := range c.Workloads {
 		if w.State != whatif.StateDegraded {
-			down = append(down, whatif.WorkloadLabel(w.Name))
+			down = append(down, b.Label(w.Name))
 		}
 	}
 	if down != nil {

@@ -203,11 +203,12 @@ func impactsOf(cases []*whatif.DisruptionResult, impactOf impactFunc) []impact {
 // whatifGrid builds the matrix of workloads against losses and drains.
 type whatifGrid struct {
 	*grid
+	report  *whatif.Report
 	columns []*caseColumn
 }
 
-func newWhatifGrid(cases []*whatif.DisruptionResult) *whatifGrid {
-	g := &whatifGrid{grid: &grid{Corner: "Workload"}, columns: columnsOfCases(cases)}
+func newWhatifGrid(r *whatif.Report) *whatifGrid {
+	g := &whatifGrid{grid: &grid{Corner: "Workload"}, report: r, columns: columnsOfCases(r.Cases)}
 	for _, column := range g.columns {
 		g.Columns = append(g.Columns, column.heading)
 	}
@@ -221,7 +222,7 @@ func (g *whatifGrid) addGroup(title string, workloads []rankedWorkload) {
 	}
 	group := rowGroup{Title: fmt.Sprintf("%s (%d)", title, len(workloads))}
 	for _, w := range workloads {
-		group.Rows = append(group.Rows, g.newRow(heading{whatif.WorkloadLabel(w.Name), describeWorkload(w.Workload)}, impactOnWorkload(w.Name)))
+		group.Rows = append(group.Rows, g.newRow(heading{g.report.Label(w.Name), describeWorkload(w.Workload)}, impactOnWorkload(w.Name)))
 	}
 	g.Groups = append(g.Groups, group)
 }

@@ -304,7 +304,7 @@ func (v *inventory) assumedQuorums() []string {
 	var names []string
 	for _, c := range v.candidates {
 		if c.QuorumIsInferred {
-			names = append(names, fmt.Sprintf("%s (%d of %d)", WorkloadLabel(c.Name), c.Quorum, c.Replicas))
+			names = append(names, fmt.Sprintf("%s (%d of %d)", v.label(c.Name), c.Quorum, c.Replicas))
 		}
 	}
 	if names == nil {

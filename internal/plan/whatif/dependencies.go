@@ -168,9 +168,9 @@ func (v *inventory) excludeDependents() {
 			if c.why != "" || i < 0 {
 				continue
 			}
-			c.why = fmt.Sprintf("it needs the Service %s, which selects no workload", WorkloadLabel(c.Needs[i].Name))
+			c.why = fmt.Sprintf("it needs the Service %s, which selects no workload", ShortName(c.Needs[i].Name))
 			if providers := c.Needs[i].AnyOf; len(providers) > 0 {
-				c.why = fmt.Sprintf("it needs %s, which is not examined", WorkloadLabel(providers[0]))
+				c.why = fmt.Sprintf("it needs %s, which is not examined", v.label(providers[0]))
 			}
 			examined[c.Name] = false
 			spreading = true

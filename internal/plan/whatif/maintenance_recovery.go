@@ -116,13 +116,18 @@ func (r *recoveryRule) condition(lost []string) []string {
 
 // describeUnmet says what a plan that has stopped in the given state was waiting for. It names the first controller that lacks pods.
 func (r *recoveryRule) describeUnmet(state truth.ActualClusterState) string {
-	for _, count := range countReplicas(state) {
+	counts := countReplicas(state)
+	var names []string
+	for _, count := range counts {
+		names = append(names, count.name())
+	}
+	for _, count := range counts {
 		required := count.desired
 		if enough, isException := r.exceptions[api.ResourceOf(count.controller)][api.KeyOf(count.controller).String()]; isException {
 			required = min(required, enough)
 		}
 		if count.ready < required {
-			return fmt.Sprintf("%s had only %d of %d pods ready", WorkloadLabel(count.name()), count.ready, required)
+			return fmt.Sprintf("%s had only %d of %d pods ready", labelAmong(names, count.name()), count.ready, required)
 		}
 	}
 	return "some pods, API servers or etcd members were not ready in time"

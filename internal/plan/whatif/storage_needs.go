@@ -66,7 +66,7 @@ func (v *inventory) findStorageNeeds(c *candidate) {
 		case podsByServer[server] < len(pods):
 			v.notices = append(v.notices, runner.Notice{
 				What: fmt.Sprintf("only some pods of %s use the file server %s, which is in the cluster; its loss has no effect on them",
-					WorkloadLabel(c.Name), server),
+					v.label(c.Name), server),
 				RealEffect: "they hang until the server is back"})
 		case service != nil:
 			v.addServiceNeed(c, service)

@@ -33,8 +33,37 @@ type NotExamined struct {
 	Why  string `json:"why"`
 }
 
-// WorkloadLabel returns a workload's name without its kind. A standalone pod keeps the kind, and so does the node of a Need.
-func WorkloadLabel(name string) string {
+// Label returns what reports call a workload or a Need: its ShortName, or its full name if several workloads have that ShortName.
+func (b *Baseline) Label(name string) string { return labelAmong(b.WorkloadNames(), name) }
+
+// label is like Baseline.Label, for texts that are written before the Baseline exists.
+func (v *inventory) label(name string) string {
+	var names []string
+	for _, c := range v.candidates {
+		names = append(names, c.Name)
+	}
+	for _, w := range v.absent {
+		names = append(names, w.Name)
+	}
+	return labelAmong(names, name)
+}
+
+func labelAmong(workloads []string, name string) string {
+	short, matches := ShortName(name), 0
+	for _, other := range workloads {
+		if strings.HasSuffix(other, short) && ShortName(other) == short {
+			matches++
+		}
+	}
+	if matches > 1 {
+		return name
+	}
+	return short
+}
+
+// ShortName returns an object's name without its kind. A standalone pod keeps the kind, and so does the node of a Need. Use
+// Baseline.Label unless the text around the name gives the kind.
+func ShortName(name string) string {
 	if hasKind(name, "pod", "node") {
 		return strings.Replace(name, "/", " ", 1)
 	}

@@ -39,7 +39,7 @@ func (t *whatifText) addCapacities() {
 		}
 		t.Capacity.Rows = append(t.Capacity.Rows, row)
 		for _, o := range k.Obstacles {
-			name := whatif.WorkloadLabel(o.Workload)
+			name := t.Label(o.Workload)
 			if o.PVCName != "" {
 				name += " with the claim " + o.PVCName
 			}
@@ -129,7 +129,7 @@ func (t *whatifText) capacityNotes(k *whatif.Capacity) (all []string) {
 	addSentence := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	var names, lacks, nodes []string
 	for _, w := range k.NoRoomReasons {
-		names = appendUnique(names, whatif.WorkloadLabel(w.Workload))
+		names = appendUnique(names, t.Label(w.Workload))
 		lacks = appendUnique(lacks, string(w.Rule))
 	}
 	enough := true

@@ -20,7 +20,8 @@ import (
 )
 
 // templateFuncs holds the functions available to all report templates.
-var templateFuncs = template.FuncMap{"count": story.FormatCountWithNoun, "span": formatSeconds, "short": whatif.WorkloadLabel, "node": shortenNodeName, "exposed": formatWorkloadsAtRisk,
+var templateFuncs = template.FuncMap{"count": story.FormatCountWithNoun, "span": formatSeconds, "label": (*whatif.Report).Label,
+	"node": shortenNodeName, "exposed": formatWorkloadsAtRisk,
 	"some": layout.JoinTruncatedList, "join": strings.Join, "upper": strings.ToUpper, "quoted": printable.ShellQuote, "whole": layout.WithNonBreakingSpaces,
 	"notice": runner.Notice.String, "withoutRepeatedAdvice": withoutRepeatedAdvice,
 	"explainCause": explainCause, "groupByCases": groupByCases, "countAffected": countAffected,
@@ -150,7 +151,7 @@ func (t *whatifText) addCoverage() {
 	}
 	for _, w := range t.Workloads {
 		if w.Missing != "" {
-			addToProblemGroup(&t.Partial, w.Missing, w.Missing, fmt.Sprintf("%s (%d of %d)", whatif.WorkloadLabel(w.Name), w.Wanted, w.Replicas), "")
+			addToProblemGroup(&t.Partial, w.Missing, w.Missing, fmt.Sprintf("%s (%d of %d)", t.Label(w.Name), w.Wanted, w.Replicas), "")
 		}
 	}
 	for _, w := range t.Idle {
@@ -163,20 +164,20 @@ func (t *whatifText) addCoverage() {
 func (t *whatifText) addIndirectOutages(c *whatif.DisruptionResult) {
 	for _, w := range c.Workloads {
 		if w.SideEffect != "" {
-			addToProblemGroup(&t.SideEffects, w.SideEffect, w.SideEffect, whatif.WorkloadLabel(w.Name), c.Name())
+			addToProblemGroup(&t.SideEffects, w.SideEffect, w.SideEffect, t.Label(w.Name), c.Name())
 		}
 		var reasons, needs []string
 		if w.State == whatif.StateBelowQuorum {
 			reasons = append(reasons, fmt.Sprintf("below its quorum of %d, with %d of %d pods", w.Quorum, w.Lowest, w.Wanted))
 		}
 		for _, name := range w.Needs {
-			needs = append(needs, whatif.WorkloadLabel(name))
+			needs = append(needs, t.Label(name))
 		}
 		if needs != nil {
 			reasons = append(reasons, fmt.Sprintf("it needs %s, which %s down", layout.JoinTruncatedList(needs, 4), verbFor(len(needs), "is", "are")))
 		}
 		for _, why := range reasons {
-			addToProblemGroup(&t.DownDespiteReadyPods, w.Name+why, why, whatif.WorkloadLabel(w.Name), c.Name())
+			addToProblemGroup(&t.DownDespiteReadyPods, w.Name+why, why, t.Label(w.Name), c.Name())
 		}
 	}
 }
@@ -240,7 +241,7 @@ func (t *whatifText) addMissingPodReasons(cases []*whatif.DisruptionResult) {
 		for _, w := range c.Workloads {
 			if len(w.NotRescheduled) > 0 {
 				why := runner.WithoutSchedulerAttempts(w.NotRescheduled[0].Why)
-				addToProblemGroup(&t.Missing, digitsPattern.ReplaceAllString(why, ""), why, whatif.WorkloadLabel(w.Name), c.Name())
+				addToProblemGroup(&t.Missing, digitsPattern.ReplaceAllString(why, ""), why, t.Label(w.Name), c.Name())
 			}
 		}
 	}
@@ -271,17 +272,17 @@ func (t *whatifText) addUpgradePlan() {
 	for _, w := range t.Plan.Workloads {
 		// bare pods are never replaced, so they are listed as missing instead
 		if w.Down > 0 && !strings.HasPrefix(w.Name, "pod/") {
-			t.Gone = append(t.Gone, whatif.WorkloadLabel(w.Name)+" ("+describeDowntime(w)+")")
+			t.Gone = append(t.Gone, t.Label(w.Name)+" ("+describeDowntime(w)+")")
 		}
 	}
 	t.addMissingPodReasons([]*whatif.DisruptionResult{{Workloads: t.Plan.Workloads}})
 }
 
 // formatWorkloadsAtRisk lists the workloads that have no spare replica during a stage, and for how long.
-func formatWorkloadsAtRisk(s whatif.MaintenanceStage) string {
+func formatWorkloadsAtRisk(r *whatif.Report, s whatif.MaintenanceStage) string {
 	var all []string
 	for _, e := range s.RedundancyGaps {
-		all = append(all, layout.WithNonBreakingSpaces(whatif.WorkloadLabel(e.Workload)+" for "+formatSeconds(e.To-e.From)))
+		all = append(all, layout.WithNonBreakingSpaces(r.Label(e.Workload)+" for "+formatSeconds(e.To-e.From)))
 	}
 	return cmp.Or(strings.Join(all, ", "), "-")
 }

@@ -59,7 +59,7 @@ func describeLosses(r *whatif.Report) []string {
 		}
 	}
 	for i, c := range combined {
-		if rest := withoutEffectsOfSingleLosses(c, single); describeOutage(rest) != "" {
+		if rest := withoutEffectsOfSingleLosses(c, single); describeOutage(&r.Baseline, rest) != "" {
 			combined[i] = rest
 		}
 	}
@@ -89,7 +89,7 @@ func withoutEffectsOfSingleLosses(combined *whatif.DisruptionResult, cases []*wh
 
 // describeOutages says how many of the cases, which are sorted worst first, cause an outage, and what the worst one does.
 func describeOutages(b *whatif.Baseline, cases []*whatif.DisruptionResult, noun string) []string {
-	outages := slices.DeleteFunc(slices.Clone(cases), func(c *whatif.DisruptionResult) bool { return describeOutage(c) == "" })
+	outages := slices.DeleteFunc(slices.Clone(cases), func(c *whatif.DisruptionResult) bool { return describeOutage(b, c) == "" })
 	switch {
 	case len(cases) == 0 || len(outages) == 0 && b.Examined == 0:
 		return nil
@@ -98,7 +98,7 @@ func describeOutages(b *whatif.Baseline, cases []*whatif.DisruptionResult, noun 
 	case len(outages) == 0:
 		return []string{fmt.Sprintf("Every %s survives each of the %d %s.", workloadNoun(b), len(cases), noun)}
 	}
-	worst := fmt.Sprintf("Without %s, %s.", outages[0].Name(), describeOutage(outages[0]))
+	worst := fmt.Sprintf("Without %s, %s.", outages[0].Name(), describeOutage(b, outages[0]))
 	if len(cases) == 1 {
 		return []string{worst}
 	}
@@ -106,7 +106,7 @@ func describeOutages(b *whatif.Baseline, cases []*whatif.DisruptionResult, noun 
 }
 
 // describeOutage says what is down in a case, as in "the API is down for 10 min". It returns "" if nothing is.
-func describeOutage(c *whatif.DisruptionResult) string {
+func describeOutage(b *whatif.Baseline, c *whatif.DisruptionResult) string {
 	var clauses []string
 	switch {
 	case c.Quorum > 0:
@@ -114,19 +114,19 @@ func describeOutage(c *whatif.DisruptionResult) string {
 	case c.API > 0:
 		clauses = append(clauses, "the API is down for "+formatSeconds(c.API))
 	}
-	if down := describeDownWorkloads(c.Workloads); down != "" {
+	if down := describeDownWorkloads(b, c.Workloads); down != "" {
 		clauses = append(clauses, down)
 	}
 	return strings.Join(clauses, ", and ")
 }
 
 // describeDownWorkloads names the workloads that are down and says for how long. It returns "" if there are none.
-func describeDownWorkloads(workloads []whatif.DegradedWorkload) string {
+func describeDownWorkloads(b *whatif.Baseline, workloads []whatif.DegradedWorkload) string {
 	var names, lengths []string
 	var longest whatif.DegradedWorkload
 	for _, w := range workloads {
 		if w.Down > 0 {
-			names = appendUnique(names, whatif.WorkloadLabel(w.Name))
+			names = appendUnique(names, b.Label(w.Name))
 			lengths = appendUnique(lengths, describeDowntime(w))
 		}
 		if w.Down > longest.Down {
@@ -181,7 +181,7 @@ func describeDrains(r *whatif.Report) []string {
 		}
 		drains = append(drains, c.Name())
 		hit = append(hit, c.Workloads...)
-		if describeDownWorkloads(c.Workloads) != "" {
+		if describeDownWorkloads(&r.Baseline, c.Workloads) != "" {
 			harmful = append(harmful, c.Name())
 		}
 		if len(c.BlockedDrains) > 0 {
@@ -208,7 +208,7 @@ func describeDrains(r *whatif.Report) []string {
 	if len(blocked) == 0 && len(r.UnusedPDBs) > 0 && len(r.NotExamined) == 0 {
 		var names []string
 		for _, name := range r.UnusedPDBs {
-			names = append(names, whatif.WorkloadLabel(name))
+			names = append(names, whatif.ShortName(name))
 		}
 		sentence += fmt.Sprintf(" No pod is selected by the PDB %s.", layout.JoinTruncatedList(names, 3))
 	}
@@ -217,9 +217,9 @@ func describeDrains(r *whatif.Report) []string {
 	case 0:
 		return []string{sentence}
 	case 1:
-		return []string{sentence, fmt.Sprintf("During %s, %s.", harmful[0], describeDownWorkloads(hit))}
+		return []string{sentence, fmt.Sprintf("During %s, %s.", harmful[0], describeDownWorkloads(&r.Baseline, hit))}
 	}
-	return []string{sentence, fmt.Sprintf("Depending on which node is drained, %s.", describeDownWorkloads(hit))}
+	return []string{sentence, fmt.Sprintf("Depending on which node is drained, %s.", describeDownWorkloads(&r.Baseline, hit))}
 }
 
 // describeMaintenance says whether a maintenance plan works, and which workloads it takes down.
@@ -242,7 +242,7 @@ func describeMaintenance(r *whatif.Report) []string {
 	if r.Plan.API > 0 {
 		sentences = append(sentences, "During the upgrade, the API is down for "+formatSeconds(r.Plan.API)+".")
 	}
-	if down := describeDownWorkloads(r.Plan.Workloads); down != "" {
+	if down := describeDownWorkloads(&r.Baseline, r.Plan.Workloads); down != "" {
 		return append(sentences, "During the upgrade, "+down+".")
 	}
 	if failed == nil && r.Examined > 0 {
