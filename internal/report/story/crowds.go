@@ -136,7 +136,7 @@ func (c *crowd) splitAtLongPauses() [][]*sim.Event {
 func newSummaryEntry(m *runIndex, category *eventCategory, events []*sim.Event) *TimelineEntry {
 	var subjects namesWithSameKey[string]
 	for _, e := range events {
-		subjects.recordEvent(category.subjectOfEvent(m, e), nil)
+		subjects.recordEvent(m.countedSubject(category, category.subjectOfEvent(m, e)), nil)
 	}
 	s := &TimelineEntry{T: m.sinceScenarioStart(events[0].T), category: category, events: events, mergedSubjects: subjects.names,
 		isSummary: true}
@@ -153,6 +153,22 @@ func newSummaryEntry(m *runIndex, category *eventCategory, events []*sim.Event) 
 		s.Who = FormatCountWithNoun(n, noun)
 	}
 	return s
+}
+
+// countedSubject returns what a subject counts as in a summary. All Jobs of a CronJob count as one workload, the CronJob.
+func (m *runIndex) countedSubject(category *eventCategory, subject string) string {
+	if category.subjectNoun != "workload" {
+		return subject
+	}
+	if m.cronJobByJob == nil {
+		m.cronJobByJob = map[string]string{}
+		for _, p := range m.run.Pods {
+			if p.TopLevelWorkload() != p.Workload {
+				m.cronJobByJob[m.workloadLabel(p.Owner)] = m.WorkloadLabel(p)
+			}
+		}
+	}
+	return cmp.Or(m.cronJobByJob[subject], subject)
 }
 
 // describeSummary describes an entry that holds many events of one kind.
@@ -342,10 +358,14 @@ func (m *runIndex) contentKey(s *TimelineEntry) string {
 func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 	subjects, pods := map[string]bool{}, map[string]bool{}
 	var until time.Duration
-	for _, s := range all {
+	shown := 0 // the number of subjects of the first entry
+	for i, s := range all {
 		until = max(until, s.T)
 		for _, who := range s.subjects() {
-			subjects[who] = true
+			subjects[m.countedSubject(s.category, who)] = true
+		}
+		if i == 0 {
+			shown = len(subjects)
 		}
 		for _, e := range s.events {
 			until = max(until, m.sinceScenarioStart(e.T))
@@ -357,7 +377,7 @@ func (m *runIndex) summarizeCollapsedEntries(all []*TimelineEntry) string {
 		}
 	}
 	text := "and so on"
-	if others := len(subjects) - len(all[0].subjects()); others > 0 {
+	if others := len(subjects) - shown; others > 0 {
 		text = "and the same for "
 		first := m.contentKey(all[0])
 		if slices.ContainsFunc(all[1:], func(s *TimelineEntry) bool { return m.contentKey(s) != first }) {

@@ -36,6 +36,8 @@ type runIndex struct {
 	eventsByObject          map[string][]*sim.Event         // significant events by their Object and Related names, in order
 	// set once the report has noted that kubectl still shows lost pods as Running
 	stalePodStatusReported bool
+
+	cronJobByJob map[string]string // maps the label of a Job to that of its CronJob; filled by countedSubject
 }
 
 func newRunIndex(run *RunRecord) *runIndex {
