@@ -79,6 +79,12 @@ var simpleEvents = []simpleEvent{
 	}},
 }
 
+// describeUnusedVolumeNotAttached describes a FailedAttachVolume event of pods that do not mount the volume.
+func describeUnusedVolumeNotAttached(_ *sim.Event, pods string, count int) (sentence, reason string) {
+	return inflect(count, "the {volume|volumes} of %s cannot be attached yet", pods),
+		inflect(count, "no container mounts {it|them}, so the {pod does|pods do} not wait")
+}
+
 // explainSimpleEvents adds the steps of simpleEvents. An event that keeps recurring, as a retry does, gets one step.
 func (n *narrator) explainSimpleEvents() {
 	const recurring = 330.0 // seconds; a little more than the longest backoff of a kubelet
@@ -89,7 +95,11 @@ func (n *narrator) explainSimpleEvents() {
 			d := &draft{id: simple.kind, lens: simple.lens, importance: simple.importance, at: n.timeOf(last(events))}
 			names := distinct(events, func(e *sim.Event) string { return n.states.ObjectLabel(e.Object) })
 			subject := list(names)
+			describe := simple.describe
 			if pods := n.podsOf(events); len(pods) > 0 {
+				if first.Reason == "FailedAttachVolume" && !slices.ContainsFunc(pods, func(p *story.PodLifecycle) bool { return p.MountsPVC }) {
+					describe = describeUnusedVolumeNotAttached
+				}
 				d = newPodStep(simple.kind, pods, simple.importance, d.at)
 				d.lens = simple.lens
 				subject = n.podList(pods, "")
@@ -108,7 +118,7 @@ func (n *narrator) explainSimpleEvents() {
 			if m := n.memberNamed(names[0]); first.Reason == "MemberFailed" && m != nil && n.isUp(m, d.at+longestBinding) {
 				d.importance = minor // its next start succeeds
 			}
-			d.sentence, d.reason = simple.describe(first, subject, len(names))
+			d.sentence, d.reason = describe(first, subject, len(names))
 			d.reason = abbreviate(d.reason)
 			n.add(d, all...)
 		}

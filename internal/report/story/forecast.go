@@ -220,7 +220,7 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 	switch objectKind(about) {
 	case "pod":
 		pod := o.podAt(about, e.T)
-		if pod == nil || isSystemPod(pod) || o.isStartupEvent(e) {
+		if pod == nil || isSystemPod(pod) || o.isStartupEvent(e) || e.Reason == "FailedAttachVolume" && !pod.MountsPVC {
 			return 0, "", ""
 		}
 		name, predicate = o.ShortPodLabel(pod), o.podVerbPhrase(pod, e, predicate)

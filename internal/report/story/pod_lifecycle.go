@@ -218,6 +218,7 @@ type PodLifecycle struct {
 	InitialWaitReason   string      // why the pod was not ready when the scenario started
 	waitKind            podWaitKind // classifies WaitReason
 	hasMountableVolumes bool        // the pod has volumes that can fail to mount, not just its token
+	MountsPVC           bool        // a container uses a PVC; the kubelet does not wait for volumes that no container uses
 	// How long the pod tolerates the unreachable and not-ready taints; tolerateForever if there is no limit.
 	UnreachableToleration, NotReadyToleration time.Duration
 	tolerations                               []corev1.Toleration // shared with the pod object
@@ -427,6 +428,21 @@ func (r *Recorder) Recording(length time.Duration) *film.Recording {
 	return r.observer.Recording(length)
 }
 
+// mountsPVC reports whether a container of the pod mounts a PersistentVolumeClaim, or uses one as a block device.
+func mountsPVC(pod *corev1.Pod) bool {
+	for _, v := range pod.Spec.Volumes {
+		uses := func(c corev1.Container) bool {
+			return slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == v.Name }) ||
+				slices.ContainsFunc(c.VolumeDevices, func(d corev1.VolumeDevice) bool { return d.Name == v.Name })
+		}
+		isClaim := v.PersistentVolumeClaim != nil || v.Ephemeral != nil
+		if isClaim && (slices.ContainsFunc(pod.Spec.InitContainers, uses) || slices.ContainsFunc(pod.Spec.Containers, uses)) {
+			return true
+		}
+	}
+	return false
+}
+
 // recordVolumeWaits records which pods are waiting for a volume. Only Event objects carry that information.
 func (r *Recorder) recordVolumeWaits() {
 	begins := func(p *PodLifecycle) bool { // the pod is starting and has no other wait reason
@@ -439,7 +455,7 @@ func (r *Recorder) recordVolumeWaits() {
 	for _, object := range r.clusterState.Objects(api.Events) {
 		e := object.(*corev1.Event)
 		p := r.podsByKey[e.InvolvedObject.Namespace+"/"+e.InvolvedObject.Name]
-		if begins(p) && (e.Reason == "FailedMount" || e.Reason == "FailedAttachVolume") {
+		if begins(p) && (e.Reason == "FailedMount" || e.Reason == "FailedAttachVolume" && p.MountsPVC) {
 			p.WaitReason = "waiting for a volume: " + e.Message
 			p.waitKind = podWaitVolume
 		}
@@ -576,6 +592,7 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 		p.hasMountableVolumes = slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 			return v.EmptyDir == nil && v.HostPath == nil && v.Projected == nil
 		})
+		p.MountsPVC = mountsPVC(pod)
 		r.podsByKey[key] = p
 		if !isProbeObject(r.scenario, p.Name) {
 			r.pods = append(r.pods, p)
