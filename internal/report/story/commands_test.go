@@ -74,3 +74,9 @@ func TestWaitIsNotShownAsTheValueOfTheSchedulersSetting(t *testing.T) {
 		"1s echo '"+workloadManifest("Deployment", "web", "nodeSelector: {disk: ssd}")+"' | kubectl apply -f -", "5m true")
 	assert.Regexp(t, `after 5 min \d+ s, per pod-max-in-unschedulable-pods-duration`, explanationOf(t, run, "deployment/web"))
 }
+
+func TestNewJobsAreNotSummarizedWithNewPods(t *testing.T) {
+	newJob := &sim.Event{Reason: "SuccessfulCreate", Object: "cronjob/default/backup"}
+	newPod := &sim.Event{Reason: "SuccessfulCreate", Object: "job/default/migrate", Related: "pod/default/migrate-zvvpk"}
+	assert.NotEqual(t, kindOfEvent(newJob), kindOfEvent(newPod))
+}

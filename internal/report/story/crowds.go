@@ -28,6 +28,8 @@ func kindOfEvent(e *sim.Event) eventKind {
 		k.detail = kubeletReadyReason(e)
 	case k.category == &evictionCategory:
 		k.detail = fmt.Sprint(e.Name, e.Wait)
+	case e.Reason == "SuccessfulCreate": // A CronJob creates Jobs, and a StatefulSet also creates claims.
+		k.detail = objectKind(e.Related)
 	}
 	return k
 }
