@@ -280,11 +280,13 @@ func (s *Server) changeMembershipAndReply(reply func(any, error), kind pb.ConfCh
 	if kind != pb.ConfChangeRemoveNode {
 		cc.Context = encodeConfChangeContext(about)
 	}
+	name := s.traceNameOfMember(about.Member)
 	s.proposeConfChange(cc, responderFunc(func(response any, err error) {
 		if err != nil {
 			reply(nil, err)
 			return
 		}
+		s.emitMembershipChange(name, kind, about.IsPromote)
 		reply(answer(response.([]Member)), nil)
 	}))
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	etcdraft "go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 
 	"ksim/sim"
 	"ksim/sim/hardware"
@@ -119,6 +120,43 @@ func (s *Server) emitAlarmEvent(a AlarmMember, reason, what string) {
 	}
 	s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: reason, Object: "etcdmember/" + name,
 		Message: fmt.Sprintf("the alarm %s of %s %s", a.Alarm, name, what), Details: sim.Details{Name: a.Alarm.String()}})
+}
+
+// traceNameOfMember returns the name of a member. One that has never run has none, and is named by its own machine or else its ID.
+func (s *Server) traceNameOfMember(m Member) string {
+	if known := s.cluster.members.find(m.ID); known != nil {
+		m = *known
+	}
+	machine := s.peerMachine(&peer{urls: m.PeerURLs})
+	sharesMachine := slices.ContainsFunc(s.cluster.members, func(other *Member) bool {
+		return other.ID != m.ID && s.peerMachine(&peer{urls: other.PeerURLs}) == machine
+	})
+	if m.Name == "" && machine != nil && !sharesMachine {
+		return machine.Name
+	}
+	return cmp.Or(m.Name, logline.FormatID(m.ID))
+}
+
+// emitMembershipChange emits a trace event for a change of the member list. Only the member that got the request emits it.
+func (s *Server) emitMembershipChange(name string, kind pb.ConfChangeType, isPromotion bool) {
+	var what string
+	switch {
+	case kind == pb.ConfChangeUpdateNode:
+		return
+	case kind == pb.ConfChangeRemoveNode:
+		what = "is removed from the member list"
+	case isPromotion:
+		what = "is promoted to a voting member"
+	case kind == pb.ConfChangeAddLearnerNode:
+		what = "is added as a learner"
+	default:
+		what = "is added as a voting member"
+	}
+	if voters := s.cluster.voters(); kind != pb.ConfChangeAddLearnerNode || isPromotion {
+		what += fmt.Sprintf(": a quorum is now %d of %d", voters/2+1, voters)
+	}
+	s.scope.Emit(sim.Event{Level: sim.LevelSignificant, Reason: "MembershipChanged", Object: "etcdmember/" + name,
+		Message: name + " " + what})
 }
 
 // peerMachine returns the machine that a peer's URL points to, nil if there is none.

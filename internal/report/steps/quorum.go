@@ -318,7 +318,7 @@ func (n *narrator) explainMembership(m *member) {
 			}
 		}
 		d.reason = inflect(voters, "with {n} {member|members}, the quorum is %s", number(story.QuorumSize(voters)))
-		n.add(d, filter(n.eventsBetween(change.T-settled, change.T+settled, "MemberRemoved", "MemberReady"),
+		n.add(d, filter(n.eventsBetween(change.T-settled, change.T+settled, "MembershipChanged", "MemberRemoved", "MemberReady"),
 			func(e *sim.Event) bool { return nameOf(e.Object) == m.name() })...)
 	}
 }

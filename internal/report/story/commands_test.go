@@ -80,3 +80,15 @@ func TestNewJobsAreNotSummarizedWithNewPods(t *testing.T) {
 	newPod := &sim.Event{Reason: "SuccessfulCreate", Object: "job/default/migrate", Related: "pod/default/migrate-zvvpk"}
 	assert.NotEqual(t, kindOfEvent(newJob), kindOfEvent(newPod))
 }
+
+func TestChangeOfEtcdMembershipIsReported(t *testing.T) {
+	got := simulatedTimeline(t, "{controlPlanes: 3, workers: 1}", nil, "10s ssh cp-3 sudo kubeadm reset -f")
+	assert.Contains(t, got, "cp-3 is removed from the member list: a quorum is now 2 of 2")
+}
+
+func TestNewEtcdMemberIsNotNamedLikeAnotherOnItsMachine(t *testing.T) {
+	got := simulatedTimeline(t, "{controlPlanes: 3, workers: 1}", nil, "10s ssh cp-1 sudo etcdctl --cacert /etc/kubernetes/pki/etcd/ca.crt "+
+		"--cert /etc/kubernetes/pki/etcd/server.crt --key /etc/kubernetes/pki/etcd/server.key "+
+		"member add x --peer-urls=https://10.0.0.11:2382")
+	assert.Regexp(t, `0:10 [0-9a-f]{12,} is added as a voting member: a quorum is now 3 of 4`, got)
+}

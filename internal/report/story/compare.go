@@ -144,7 +144,7 @@ func (s *TimelineEntry) matchKey() string {
 		return fmt.Sprint(s.category.name, s.Who, s.Lines[0].Tone)
 	case s.category == &leaderElectionCategory: // which instance becomes leader is random
 		return "leadership " + s.events[0].Object + " " + s.events[0].How
-	case s.category == &etcdCategory, s.category == &defaultEventCategory:
+	case s.category == &etcdCategory, s.category == &membershipCategory, s.category == &defaultEventCategory:
 		return s.category.name + " " + s.events[0].Reason
 	}
 	return s.category.name + " " + s.Who

@@ -91,6 +91,14 @@ func (m *runIndex) isRepeatedRemoval(e *sim.Event) bool {
 	return false
 }
 
+// precedesMemberExit reports whether e is the removal of an etcd member that shuts down because of it, which is reported instead.
+func (m *runIndex) precedesMemberExit(e *sim.Event) bool {
+	const soon = 3 * time.Second // A heuristic: the member waits for one election timeout.
+	return e.Reason == "MembershipChanged" && slices.ContainsFunc(m.eventsFor("MemberRemoved", e.Object), func(o *sim.Event) bool {
+		return o.T >= e.T && o.T.Sub(e.T) < soon
+	})
+}
+
 // isTransientExit reports whether an exit can be left out of the timeline because a control plane component exited once or twice and its
 // supervisor restarted it. A heuristic: three exits indicate a lasting problem. A Killing event, as after a failed probe, does not count as
 // an exit: it stays in the timeline because it explains the outage that follows.
@@ -206,6 +214,7 @@ var eventCategoriesByReason = map[string]*eventCategory{
 	"TaintManagerEviction": &evictionCategory, "NodeControllerEviction": &evictionCategory,
 	"SuccessfulCreate": &podReplacementCategory, "ScalingReplicaSet": &rolloutCategory, "SuccessfulDelete": &workloadPodRemovalCategory,
 	"LeaderElection": &leaderElectionCategory, "ServerUp": &loadBalancerCategory, "ServerDown": &loadBalancerCategory, "Upgrading": &upgradeCategory,
+	"MembershipChanged": &membershipCategory,
 }
 
 var (
@@ -224,6 +233,7 @@ var (
 	loadBalancerCategory       = eventCategory{"balancing", 5 * time.Second, balancerNameOfEvent, describeLoadBalancer, ""}
 	upgradeCategory            = eventCategory{"upgrading", 90 * time.Second, machineNameOfEvent, describeUpgrade, ""}
 	etcdCategory               = eventCategory{"etcd", 2 * time.Second, constantSubjectFunc("etcd"), describeEtcd, "member"}
+	membershipCategory         = eventCategory{"membership", 0, constantSubjectFunc("etcd"), describeEventMessages, ""}
 	defaultEventCategory       = eventCategory{"plain", 2 * time.Second, objectNameOfEvent, describeEventMessages, ""}
 
 	// Categories for timeline entries whose lines are set when they are created.

@@ -190,6 +190,7 @@ MemberFailed: {tone: loss, rank: cluster, past: "cannot run: $message"}
 MemberStopping: {}
 MemberStopped: {tone: loss, rank: cluster, past: has stopped, next: stops running etcd}
 MemberRemoved: {rank: cluster, next: "finds out that {it was|they were} removed from etcd"} # a new one may have its name
+MembershipChanged: {}
 ClusterIDMismatch:
   rank: cluster
   past: "is ignored by members of another cluster: cluster ID mismatch"

@@ -229,7 +229,7 @@ func suggestWhyCommands(run *RunRecord, seed string) []Hint {
 	}
 	for _, ask := range whyCommandSuggestions {
 		e := findFirst(run.Trace, func(e *sim.Event) bool {
-			isFallback := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading"
+			isFallback := ask.reason == "" && e.Cause != 0 && e.Reason != "Upgrading" && e.Reason != "MembershipChanged"
 			return e.T >= run.Start && e.Level == sim.LevelSignificant && (isFallback || e.Reason == ask.reason) && e.How != evictionCanceled &&
 				(ask.wording == "" || eventWordingVariant(e) == ask.wording) && !run.isHealthCheckEvent(e) &&
 				!slices.Contains([]string{"", "scenario"}, objectKind(e.Object)) &&
