@@ -74,6 +74,7 @@ func (e *Event) IsFault() bool { return e.Level == LevelFault && !e.IsUserAction
 //	                       candidate's machine; Name: the other candidate's machine
 //	ZoneStateChanged       Name: the zone; How: its state; Count of Total nodes are not ready
 //	ContainerDied          Name: the container; Count: its exit status; How: the cause if known, such as OOMKilled
+//	BackOff                How: CrashLoop if the container Name is not restarted until Wait after its exit
 //	Killing                How: DefinitionChanged if the container's spec has changed
 //	Unhealthy              Name: the container; How: Liveness, Readiness, Startup
 //	ServerDown, ServerUp   Count of Total servers accept new connections; How: ConnectionFailed or TunnelBroken

@@ -77,6 +77,7 @@ type Disk struct {
 	busyUntil           sim.Time
 	watches             []*diskWatch
 	changeObserver      func(path string)
+	changeCauses        map[string]sim.EventID // by path; see ChangeCause
 	pendingSyncFreeList *pendingSync
 	journal             journal
 }
@@ -429,7 +430,21 @@ func (d *Disk) Watch(dir string, s *sim.Scope, fn func(path string)) (cancel fun
 // machine is on. Unlike Watch it is for observers, and must not change the simulation.
 func (d *Disk) ObserveChanges(fn func(path string)) { d.changeObserver = fn }
 
+// ChangeCause returns the trace event that caused the last write or removal of a file. The disk records this only after the first call for
+// the path, so that call returns 0.
+func (d *Disk) ChangeCause(path string) sim.EventID {
+	if d.changeCauses == nil {
+		d.changeCauses = map[string]sim.EventID{}
+	}
+	cause := d.changeCauses[path]
+	d.changeCauses[path] = cause
+	return cause
+}
+
 func (d *Disk) notifyWatches(path string) {
+	if _, isTracked := d.changeCauses[path]; isTracked {
+		d.changeCauses[path] = d.machine.datacenter.kernel.Cause()
+	}
 	if d.changeObserver != nil && d.machine.up {
 		d.changeObserver(path)
 	}

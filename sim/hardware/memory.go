@@ -53,13 +53,14 @@ type memoryClaim struct {
 
 // memory is the state of a machine's memory during one boot.
 type memory struct {
-	claims   []memoryClaim
-	claimed  int64       // the sum of the claims, which may exceed the machine's memory until the OOM killer runs
-	cause    sim.EventID // the trace event of the most recent large claim
-	oomTimer sim.Timer
-	oomAt    sim.Time
-	swaps    []SwapArea
-	watchers []resourceWatcher
+	claims       []memoryClaim
+	claimed      int64       // the sum of the claims, which may exceed the machine's memory until the OOM killer runs
+	cause        sim.EventID // the trace event of the most recent large claim
+	releaseCause sim.EventID // see MemoryReleaseCause
+	oomTimer     sim.Timer
+	oomAt        sim.Time
+	swaps        []SwapArea
+	watchers     []resourceWatcher
 
 	podsClaimed int64 // the part of claimed that is in the pods' cgroup
 	podsLimit   int64 // the limit of that cgroup; 0 means none
@@ -122,6 +123,9 @@ func (m *Machine) LimitPodMemory(bytes int64) {
 // MemoryUsageCause returns the trace event that last claimed a large part of the memory.
 func (m *Machine) MemoryUsageCause() sim.EventID { return m.memory.cause }
 
+// MemoryReleaseCause returns the trace event that last released a large part of the memory, or 0 if it has been claimed again since.
+func (m *Machine) MemoryReleaseCause() sim.EventID { return m.memory.releaseCause }
+
 func (m *Machine) isOutOfMemory() bool {
 	return m.SystemMemory()+m.memory.demand() > m.MemoryCapacity()
 }
@@ -160,11 +164,14 @@ func (m *Machine) claimMemory(claim memoryClaim, growth time.Duration) {
 	if !m.needsOOMKiller() {
 		mem.oomTimer.Stop()
 	}
+	if grows < 0 && -grows > m.MemoryCapacity()/50 {
+		mem.releaseCause = m.datacenter.kernel.Cause()
+	}
 	if grows <= 0 {
 		return
 	}
 	if grows > m.MemoryCapacity()/50 {
-		mem.cause = m.datacenter.kernel.Cause()
+		mem.cause, mem.releaseCause = m.datacenter.kernel.Cause(), 0
 	}
 	m.scheduleOOMKiller(growth)
 	m.notifyResourceWatchers(nil)

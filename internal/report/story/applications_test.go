@@ -63,7 +63,8 @@ func TestReadinessProbeThatBeginsToFail(t *testing.T) {
 	t.Run("the effect and the recovery are reported", func(t *testing.T) {
 		run := runFor(t, 9999)
 		assert.Regexp(t, `(?s)0:3\d \S+ Readiness probe failed.*0:5\d \S+ marked not ready.*1:1\d \S+ ready again`, timelineOf(run))
-		assert.Regexp(t, `has recovered from this failure: it became ready at 1:1\d`, explanationOf(t, run, "pod/web"))
+		assert.Regexp(t, `(?s)has recovered: it became ready at 1:1\d.*▶ [^\n]*touch /tmp/ok\n.*earlier failure.*▶ [^\n]*rm /tmp/ok\n$`,
+			explanationOf(t, run, "pod/web"))
 	})
 	t.Run("a later exit does not hide the failure", func(t *testing.T) {
 		assert.Regexp(t, `0:3\d \S+ Readiness probe failed`, timelineOf(runFor(t, 100)))
@@ -93,4 +94,50 @@ func TestWhySaysWhatDelaysADeletion(t *testing.T) {
 func TestSuggestedWhyCommandNamesACronJob(t *testing.T) {
 	run := simulatedRun(t, "cluster: "+threeWorkers, nil, `1s kubectl create cronjob tick --image=busybox --schedule="* * * * *" -- true`)
 	assert.Contains(t, fmt.Sprint(suggestWhyCommands(run, "")), "cronjob/default/tick")
+}
+
+func TestLivenessRestartIsTracedToItsCause(t *testing.T) {
+	const container = `image: busybox, command: [sh, -c, "touch /tmp/ok; sleep 9999"], livenessProbe: {exec: {command: [cat, /tmp/ok]}}`
+	run := tracedRun(t, "cluster: "+threeWorkers, "1s "+applyCommand(deploymentWith("web", container, "")),
+		"30s kubectl exec deployment/web -- rm /tmp/ok", "31s kubectl exec deployment/web -- touch /tmp/other", "2m true")
+	for _, object := range []string{"pod/web", "deployment/web"} {
+		assert.Regexp(t, `(?s)restart 1.*Liveness probe failed.*▶ [^\n]*rm /tmp/ok\n$`, explanationOf(t, run, object))
+	}
+}
+
+func TestProbeFailureWithAnUnknownCauseBlamesNoCommand(t *testing.T) {
+	const container = `image: busybox, command: [sh, -c, "mkdir /tmp/d; sleep 9999"], readinessProbe: {exec: {command: [ls, /tmp/d]}}`
+	run := tracedRun(t, "cluster: "+threeWorkers, "1s "+applyCommand(deploymentWith("web", container, "")),
+		"30s kubectl exec deployment/web -- rm -r /tmp/d")
+	got := explanationOf(t, run, "pod/web")
+	assert.Contains(t, got, "no fault or command is known")
+	assert.NotContains(t, got, "kubectl apply")
+}
+
+func TestRecoveryIsTracedToTheCreationOfWhatWasMissing(t *testing.T) {
+	run := tracedRun(t, "cluster: "+threeWorkers,
+		"1s "+applyCommand(deploymentWith("env", "image: nginx, envFrom: [{configMapRef: {name: c}}]", "")),
+		"2s "+applyCommand(deploymentWith("vol", "image: nginx, volumeMounts: [{name: v, mountPath: /v}]",
+			"volumes: [{name: v, secret: {secretName: s}}]")),
+		"40s kubectl create configmap c", "41s kubectl create secret generic s", "42s kubectl label secret s a=b", "2m true")
+	assert.Regexp(t, `(?s)has recovered.*▶ kubectl create configmap c\n.*earlier failure.*not found`, explanationOf(t, run, "pod/env"))
+	assert.Regexp(t, `(?s)has recovered.*▶ kubectl create secret generic s\n.*earlier failure`, explanationOf(t, run, "deployment/vol"))
+}
+
+func TestCrashLoopIsFoldedAndNamesTheBackoff(t *testing.T) {
+	run := tracedRun(t, "cluster: "+threeWorkers,
+		"1s "+applyCommand(deploymentWith("web", `image: busybox, command: [sh, -c, "sleep 5; exit 1"]`, "")), "4m true")
+	for _, object := range []string{"pod/web", "deployment/web"} {
+		got := explanationOf(t, run, object)
+		assert.Contains(t, got, "is in CrashLoopBackOff: container c is not restarted until")
+		assert.Regexp(t, `exited with status 1.*\(\d times since 0:0\d\)`, got)
+		assert.Equal(t, 1, strings.Count(got, "exited with status"), got)
+	}
+}
+
+func TestEndOfMemoryPressureIsTracedToTheEviction(t *testing.T) {
+	run := tracedRun(t, "cluster: "+threeWorkers, "1s "+applyCommand("{apiVersion: v1, kind: Pod, metadata: {name: hog}, spec: "+
+		`{nodeName: worker-1, containers: [{name: c, image: polinux/stress, command: [stress, --vm, "1", --vm-bytes, 15850M]}]}}`),
+		"6m true")
+	assert.Regexp(t, `(?s)reports no MemoryPressure.*evicted by the kubelet`, explanationOf(t, run, "node/worker-1"))
 }

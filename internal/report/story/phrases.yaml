@@ -52,6 +52,8 @@ Scheduled: {rank: applications, said: assigned to $related}
 FailedScheduling: {tone: loss, said: $name}
 ContainerDied: {tone: loss, rank: applications, next: exits, said: container $name exited with status $count$how}
 Started: {tone: repair, rank: applications, next: starts again}
+BackOff/CrashLoop: {tone: loss, said: "CrashLoopBackOff: container $name is not restarted until $wait after its exit"}
+FailureEnded: {tone: repair}
 Failed: {tone: loss, rank: applications, next: fails to start}
 InspectFailed: {tone: loss, rank: applications, next: fails to start}
 Killing: {tone: loss, rank: applications, next: "is restarted: {its probe fails|their probes fail}"}

@@ -32,7 +32,9 @@ type CausalChainStep struct {
 	TimerDuration time.Duration
 	TimerSetting  string
 
-	eventID sim.EventID // ID of the event on the chain; Event may be a more descriptive equivalent
+	repeats         int           // the number of earlier events like this one that the chain leaves out
+	firstRepeatTime time.Duration // the time of the earliest of them
+	eventID         sim.EventID   // ID of the event on the chain; Event may be a more descriptive equivalent
 }
 
 // CausalChain follows the causes of an event back to the command, fault or scenario start that it originates from.
@@ -63,7 +65,32 @@ func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 	if n := len(links); n > 1 && !all && links[n-1].Event.IsUserAction() && links[n-2].Event.IsFault() {
 		links = links[:n-1] // the fault's link already names its command
 	}
+	if !all {
+		links = foldRestarts(links)
+	}
 	return insertTimerStartEvents(run, links)
+}
+
+// foldRestarts keeps only the latest round of a container that fails again and again in the same way.
+func foldRestarts(links []CausalChainStep) []CausalChainStep {
+	var kept []CausalChainStep
+	loopStart := 0 // the index in kept of the first of the consecutive links about one pod
+	for _, link := range links {
+		e := &link.Event
+		if len(kept) > 0 && kept[loopStart].Event.Object != e.Object {
+			loopStart = len(kept)
+		}
+		i := slices.IndexFunc(kept[loopStart:], func(later CausalChainStep) bool {
+			return later.Event.Reason == e.Reason && later.Event.Details == e.Details
+		})
+		if i < 0 || !slices.Contains([]string{"ContainerDied", "BackOff", "Started", "ContainerStarted", "Killing", "Unhealthy"}, e.Reason) {
+			kept = append(kept, link)
+		} else if e.Reason == "ContainerDied" || e.Reason == "Killing" {
+			kept[loopStart+i].repeats++
+			kept[loopStart+i].firstRepeatTime = link.Time
+		}
+	}
+	return kept
 }
 
 // failureResolvedBy returns the latest failure event that the recovery event end resolved for the same object. It
@@ -159,10 +186,11 @@ func insertTimerStartEvents(run *RunRecord, links []CausalChainStep) []CausalCha
 // WriteCausalChain writes a causal chain, latest event first.
 func WriteCausalChain(w io.Writer, run *RunRecord, links []CausalChainStep, style Style) {
 	var rows [][]string
+	unknown := []string{"", "", style.Colorize(ToneDetail, "no fault or command is known to have caused this")}
 	for i, l := range links {
 		if l.Event.Reason == "Starting" && objectKind(l.Event.Object) == "scenario" && links[0].Time >= 0 {
 			// Every event descends from the start of the cluster, so reaching it explains nothing.
-			rows = append(rows, []string{"", "", style.Colorize(ToneDetail, "no fault or command is known to have caused this")})
+			rows = append(rows, unknown)
 			continue
 		}
 		after := ""
@@ -170,6 +198,9 @@ func WriteCausalChain(w io.Writer, run *RunRecord, links []CausalChainStep, styl
 			after = fmt.Sprintf("+ %5.1f s", l.DelayToEffect.Seconds())
 		}
 		rows = append(rows, []string{fmt.Sprintf("%7s", formatClockTenths(l.Time)), after, l.text(run, links[0].Event.Object, style)})
+		if i == len(links)-1 && l.Event.Reason == "Unhealthy" {
+			rows = append(rows, unknown)
+		}
 	}
 	layout.Page{Writer: w, Width: style.Width}.Table(rows)
 }
@@ -193,6 +224,9 @@ func (l *CausalChainStep) text(run *RunRecord, subject string, style Style) stri
 		text += " (" + formatWaitWithSetting(l.TimerSetting, FormatDuration(l.TimerDuration)) + ")"
 	} else if l.Event.Since == 0 {
 		text += timeoutSettingSuffix(&l.Event)
+	}
+	if l.repeats > 0 {
+		text += fmt.Sprintf(" (%d times since %s)", l.repeats+1, FormatClock(l.firstRepeatTime))
 	}
 	if l.OnlyStartedTimer {
 		tone = ToneDetail
@@ -346,6 +380,9 @@ func describeObjectWait(run *RunRecord, object string, at time.Duration) (text s
 			if why := m.whyDefaultSchedulerSkips(p, now); why != "" {
 				since, what = p.CreatedAt, why
 			}
+			if backoff := m.currentBackoff(p, now); what == "" && backoff != nil {
+				return "is in " + eventSentence(backoff), nil
+			}
 			if what == "" {
 				continue
 			}
@@ -419,7 +456,7 @@ func describeRecovery(run *RunRecord, e *sim.Event, at time.Duration) string {
 	if p == nil || p.RemovedAt <= now || !m.isServing(p, now) || p.nextReadyTime(e.T) > now {
 		return ""
 	}
-	return "has recovered from this failure: it became ready at " + FormatClock(m.sinceScenarioStart(p.nextReadyTime(e.T)))
+	return "it became ready at " + FormatClock(m.sinceScenarioStart(p.nextReadyTime(e.T)))
 }
 
 // describeMissingPods says which pods of a workload do not work or are not replaced. cause is the event that explains the first of them.
@@ -464,7 +501,52 @@ func (m *runIndex) describeBrokenPod(p *PodLifecycle, now sim.Time) (what string
 	if cause == nil {
 		cause, _ = lastEventAbout(m.run, []string{p.Name}, m.sinceScenarioStart(now))
 	}
+	if backoff := m.currentBackoff(p, now); what == "" && backoff != nil {
+		what = "is in " + eventSentence(backoff)
+	}
 	return cmp.Or(what, "is not ready"), cause
+}
+
+// currentBackoff returns the event of the backoff that delays the restart of one of a pod's containers, or nil if there is none.
+func (m *runIndex) currentBackoff(p *PodLifecycle, now sim.Time) *sim.Event {
+	if m.isServing(p, now) || !m.isPoweredOn(p.Node, now) || m.isOnLostNode(p, now) {
+		return nil
+	}
+	last := lastPodEvent(m.run, p.Name, now, "BackOff", "Started", "Failed")
+	if last == nil || last.How != "CrashLoop" || last.T < p.CreatedAt || now.Sub(last.T) > last.Wait {
+		return nil
+	}
+	return last
+}
+
+// lastPodEvent returns a pod's last event of any level that has one of the reasons and is not later than t, or nil.
+func lastPodEvent(run *RunRecord, pod string, t sim.Time, reasons ...string) *sim.Event {
+	for i := len(run.Trace) - 1; i >= 0; i-- {
+		if e := &run.Trace[i]; e.Object == pod && e.T <= t && slices.Contains(reasons, e.Reason) {
+			return e
+		}
+	}
+	return nil
+}
+
+// lastPastTrouble returns the latest restart or failure among the pods that a workload has at a time, or nil. It ignores what is part of a
+// normal start.
+func lastPastTrouble(run *RunRecord, workload string, at time.Duration) (last *sim.Event) {
+	m := newRunIndex(run)
+	now := run.Start.Add(min(at, run.Duration))
+	for _, p := range run.Pods {
+		if p.workloadObject() != workload || p.Name == workload || p.RemovedAt <= now || !m.isServing(p, now) {
+			continue
+		}
+		for _, e := range m.eventsByObject[p.Name] {
+			isTrouble := slices.Contains([]string{"Started", "Unhealthy", "Failed", "FailedMount"}, e.Reason)
+			if isTrouble && e.T >= p.CreatedAt && e.T <= now && (last == nil || e.Seq > last.Seq) &&
+				!m.isStartupEvent(e) && !m.isBriefMountFailure(e) {
+				last = e
+			}
+		}
+	}
+	return last
 }
 
 // powerLossEvent returns the fault that turned a machine off. It returns nil if the machine is on at that time, or if no fault did.
@@ -619,6 +701,34 @@ func withoutNamesakesOfMachine(objects []string) []string {
 	})
 }
 
+// explainPastTrouble describes a failure that an object, or a pod of a workload, has overcome. last is the object's last event. It returns
+// the event to explain, which is the end of the failure if its cause is known.
+func (a *Explanation) explainPastTrouble(run *RunRecord, last *sim.Event, at time.Duration, verbose bool) *sim.Event {
+	trouble := lastPastTrouble(run, a.Object, at)
+	isOfPod := trouble != nil && trouble.Seq > last.Seq
+	if isOfPod {
+		last = trouble
+	}
+	end := lastPodEvent(run, last.Object, run.Start.Add(min(at, run.Duration)), "FailureEnded")
+	switch ready := describeRecovery(run, last, at); {
+	case ready == "":
+	case end == nil || end.Seq < last.Seq:
+		a.WaitingFor = "has recovered from this failure: " + ready
+	default:
+		a.WaitingFor = "has recovered: " + ready
+		a.FailureCausalChain = CausalChain(run, last.Seq, verbose)
+		last = end
+	}
+	if isOfPod {
+		what := "had a failure"
+		if trouble.Reason == "Started" {
+			what = "was restarted"
+		}
+		a.WaitingFor = "has a pod, " + objectBaseName(last.Object) + ", that " + cmp.Or(a.WaitingFor, what)
+	}
+	return last
+}
+
 // Explain resolves an object name and returns the causal chain of the last event about that object up to the given time. If the object is
 // waiting for another one because of a later event, it returns the chain of that event instead.
 func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Explanation, error) {
@@ -649,7 +759,7 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 			event = cause
 		}
 		if a.WaitingFor == "" {
-			a.WaitingFor = describeRecovery(r, event, at)
+			event = a.explainPastTrouble(r, event, at, verbose)
 		}
 	}
 	a.CausalChain = CausalChain(r, event.Seq, verbose)

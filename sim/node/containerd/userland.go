@@ -51,7 +51,7 @@ func (c *Container) runMain(argv []string) {
 	c.shellProcess = r.machine.StartContainerInit(path.Base(argv[0]), func(p *hardware.Process) {
 		p.OnSIGTERM(func() {}) // the kernel does not deliver unhandled signals to a container's PID 1
 		p.Go(p.Name, func(proc *sim.Proc) {
-			shell := c.newShell(p, argv, c.findMainCommandProgram)
+			shell := c.newShell(p, argv, c.findMainCommandProgram, nil)
 			c.trackScriptCPU(p, shell.Budget)
 			status := c.run(proc, shell, argv, program.Streams{Stdin: c.stdin, Stdout: log, Stderr: log})
 			log.flush()
@@ -86,8 +86,17 @@ func (c *Container) Interrupt() {
 }
 
 // newShell returns a shell that runs a command as process p in the container.
-func (c *Container) newShell(p *hardware.Process, argv []string, find func(string) *program.Program) *bash.Shell {
-	shell := bash.New(c.ScriptEnvironment(argv), find)
+func (c *Container) newShell(p *hardware.Process, argv []string, find func(string) *program.Program,
+	fileCauses map[string]sim.EventID) *bash.Shell {
+	env := c.ScriptEnvironment(argv)
+	if toHostPath := env.ContainerToHostPath; fileCauses != nil {
+		env.ContainerToHostPath = func(file string) string {
+			onHost := toHostPath(file)
+			fileCauses[onHost] = c.runtime.machine.Disk().ChangeCause(onHost)
+			return onHost
+		}
+	}
+	shell := bash.New(env, find)
 	shell.AttachProcess(p)
 	return shell
 }
@@ -217,17 +226,21 @@ func (w *logWriter) flush() {
 type ExecResult struct {
 	Stdout, Stderr string
 	Status         int
+	// FileCauses holds, for each path that a hook or probe has used, the cause of the file's last change, or 0 if that is unknown.
+	FileCauses map[string]sim.EventID
 }
 
 // Spawn starts a user's command as an additional process in the container. The process is killed when the container exits.
 func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Process {
-	return c.spawn(argv, streams, c.FindProgram)
+	return c.spawn(argv, streams, c.FindProgram, nil)
 }
 
-func (c *Container) spawn(argv []string, streams program.Streams, find func(string) *program.Program) *hardware.Process {
+// spawn starts a process in the container. If fileCauses is not nil, it is filled as described for ExecResult.
+func (c *Container) spawn(argv []string, streams program.Streams, find func(string) *program.Program,
+	fileCauses map[string]sim.EventID) *hardware.Process {
 	process := c.runtime.machine.StartProcess(path.Base(argv[0]), func(process *hardware.Process) {
 		process.Go(process.Name, func(proc *sim.Proc) {
-			shell := c.newShell(process, argv, find)
+			shell := c.newShell(process, argv, find, fileCauses)
 			c.trackScriptCPU(process, shell.Budget)
 			process.Exit(c.run(proc, shell, argv, streams), "")
 		})
@@ -254,15 +267,16 @@ func (c *Container) Exec(p *sim.Proc, argv []string, stdin string, onOutput func
 	out, errs := observedBuffer{onWrite: onOutput}, observedBuffer{onWrite: onOutput}
 	process := c.Spawn(argv, program.Streams{Stdin: program.NewPipeFromText(stdin), Stdout: &out, Stderr: &errs})
 	status, _ := awaitExit(p, process, sim.NoTimeout)
-	return ExecResult{out.text.String(), errs.text.String(), status}
+	return ExecResult{Stdout: out.text.String(), Stderr: errs.text.String(), Status: status}
 }
 
 // ExecHook is like Exec for a lifecycle hook. If the command has not exited after timeout, it is killed and ok is false.
 func (c *Container) ExecHook(p *sim.Proc, argv []string, timeout time.Duration) (e ExecResult, ok bool) {
 	var out, errs bytes.Buffer
-	process := c.spawn(argv, program.Streams{Stdin: program.NewPipeFromText(""), Stdout: &out, Stderr: &errs}, c.findHookProgram)
+	fileCauses := map[string]sim.EventID{}
+	process := c.spawn(argv, program.Streams{Stdin: program.NewPipeFromText(""), Stdout: &out, Stderr: &errs}, c.findHookProgram, fileCauses)
 	status, ok := awaitExit(p, process, timeout)
-	return ExecResult{out.String(), errs.String(), status}, ok
+	return ExecResult{out.String(), errs.String(), status, fileCauses}, ok
 }
 
 // awaitExit blocks p until a process exits, and returns its exit status. After timeout, it kills the process and ok is false.
@@ -285,7 +299,7 @@ func (c *Container) ExecProbe(p *sim.Proc, argv []string, timeout time.Duration)
 	case e.Status == 0:
 		c.passedExecProbes = append(c.passedExecProbes, command)
 	case !slices.Contains(c.passedExecProbes, command) && c.IsLiveAt(p.Now()):
-		e = ExecResult{}
+		e = ExecResult{FileCauses: e.FileCauses}
 	}
 	return e, ok
 }

@@ -341,10 +341,10 @@ func (kl *Kubelet) checkCrashLoopBackoff(pod *corev1.Pod, spec *corev1.Container
 	now := kl.kernel.Now()
 	if kl.restartBackoff.remaining(key, last.FinishedSimTime, now) > 0 {
 		wait := kl.restartBackoff.delay(key)
-		kl.recordContainerEvent(containerRef{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",
-			fmt.Sprintf("Back-off restarting failed container %s in pod %s", spec.Name, formatPod(pod)),
-			sim.Event{Level: sim.LevelDetail, Message: fmt.Sprintf("waits %s since the exit before it starts container %s again",
-				wait, spec.Name)})
+		trace := sim.Event{Level: sim.LevelDetail, Wait: wait, Details: sim.Details{How: "CrashLoop", Name: spec.Name},
+			Message: fmt.Sprintf("waits %s since the exit before it starts container %s again", wait, spec.Name)}
+		kl.kernel.SetCause(kl.recordContainerEvent(containerRef{pod, spec.Name}, corev1.EventTypeWarning, "BackOff",
+			fmt.Sprintf("Back-off restarting failed container %s in pod %s", spec.Name, formatPod(pod)), trace))
 		return &backoffError{until: last.FinishedSimTime.Add(wait),
 			message: fmt.Sprintf("back-off %s restarting failed container=%s pod=%s",
 				wait, spec.Name, formatPod(pod))}

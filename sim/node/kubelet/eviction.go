@@ -160,9 +160,13 @@ func (m *evictionManager) observe() (anyMet bool, due *evictionThreshold) {
 		}
 		if met := m.available(t) < wanted; met != t.met {
 			t.met, t.firstMetAt = met, now
-			m.changeEvent = machine.Disk().LastSpaceChange()
-			if t.resource == corev1.ResourceMemory {
+			switch {
+			case t.resource != corev1.ResourceMemory:
+				m.changeEvent = machine.Disk().LastSpaceChange()
+			case met:
 				m.changeEvent = machine.MemoryUsageCause()
+			default:
+				m.changeEvent = machine.MemoryReleaseCause()
 			}
 		}
 		if !t.met {

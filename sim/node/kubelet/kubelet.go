@@ -329,6 +329,11 @@ func (kl *Kubelet) recordNodeEvent(kind, reason, message string, trace sim.Event
 		TraceEvent: trace})
 }
 
+// emitFailureEnded records that the current cause has removed an obstacle for a pod, and makes that event the cause of what follows.
+func (kl *Kubelet) emitFailureEnded(pod *corev1.Pod, message string) {
+	kl.kernel.SetCause(kl.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "FailureEnded", Object: podEventName(pod), Message: message}))
+}
+
 // traceLevelFor returns the trace level for a pod's events. Pods in kube-system are reported only as detail.
 func traceLevelFor(pod *corev1.Pod) sim.Level {
 	if pod.Namespace == metav1.NamespaceSystem {

@@ -72,6 +72,14 @@ type cachedConfigMapOrSecret struct {
 	hasChanged bool               // the object has changed since refreshSkippedVolumes last saw it
 	lastRead   sim.Time           // when a pod last needed the object
 	pods       map[types.UID]bool // true for the pods that use the object in a volume
+	// lacking holds the uses that have failed for lack of the object or a key, with the newest trace event at their last failure.
+	lacking map[objectUse]sim.EventID
+}
+
+// objectUse is a pod's use of one key of a ConfigMap or Secret, or of the whole object if dataKey is empty.
+type objectUse struct {
+	pod     types.UID
+	dataKey string
 }
 
 // store records the API server's answer. A request that failed changes nothing.
@@ -139,10 +147,38 @@ func (r *objectReader) read(key configMapOrSecretKey, dataKey string, optional *
 		return false, fmt.Errorf("failed to sync %s cache: timed out waiting for the condition", key.String())
 	case ptr.Deref(optional, false):
 		return true, nil
-	case held.isAbsent:
+	}
+	has = !held.isAbsent && hasDataKey(held.object, dataKey)
+	r.traceAvailability(key, dataKey, has)
+	if held.isAbsent {
 		return false, fmt.Errorf("%s %q not found", key.String(), key.name)
 	}
-	return hasDataKey(held.object, dataKey), nil
+	return has, nil
+}
+
+// traceAvailability attributes a read that succeeds after a failure to the creation of the object, or else to its last change.
+func (r *objectReader) traceAvailability(key configMapOrSecretKey, dataKey string, has bool) {
+	k, held, use := r.kubelet.kernel, r.kubelet.configMapSecretCache[key], objectUse{r.pod.UID, dataKey}
+	failedAt, hasFailed := held.lacking[use]
+	switch {
+	case !has && r.purpose != readForRefresh:
+		held.lacking[use] = sim.EventID(k.Trace().Len())
+	case has && hasFailed:
+		delete(held.lacking, use)
+		write := api.TraceEventOfWrite(k, held.object)
+		if write == 0 {
+			return
+		}
+		k.SetCause(write)
+		name := api.TraceNameForResource(key.resource(), key.namespace, key.name)
+		for id := write; id > failedAt && dataKey == ""; id-- {
+			if e := k.Trace().Event(id); e.Reason == "Created" && e.Object == name {
+				k.SetCause(id)
+				break
+			}
+		}
+		r.kubelet.emitFailureEnded(r.pod, fmt.Sprintf("the next attempt finds %s %q", key.String(), key.name))
+	}
 }
 
 // needsFetch reports whether the API server must be asked for an object.
@@ -180,7 +216,7 @@ func (r *objectReader) fetch(key configMapOrSecretKey) {
 	resp, err := kl.client.Do(r.proc, request)
 	held := kl.configMapSecretCache[key]
 	if held == nil {
-		held = &cachedConfigMapOrSecret{pods: map[types.UID]bool{}}
+		held = &cachedConfigMapOrSecret{pods: map[types.UID]bool{}, lacking: map[objectUse]sim.EventID{}}
 		kl.configMapSecretCache[key] = held
 	}
 	held.store(resp, err)

@@ -157,6 +157,7 @@ func (w *probeWorker) Resume() {
 func (w *probeWorker) runExecProbe(pod *corev1.Pod, run *containerd.Container) {
 	w.probing = true
 	w.kubelet.process.Go("probe", func(p *sim.Proc) {
+		causeOfTick := w.kubelet.kernel.Cause()
 		e, ended := run.ExecProbe(p, w.spec.Exec.Command, w.timeout())
 		result, message := probeSuccess, ""
 		switch {
@@ -166,9 +167,42 @@ func (w *probeWorker) runExecProbe(pod *corev1.Pod, run *containerd.Container) {
 			result, message = probeFailure, e.Stdout+e.Stderr
 		}
 		w.probing = false
+		w.traceResultChange(pod, execProbeRun{run, result, e.FileCauses}, causeOfTick)
 		w.handleResult(pod, result, message)
 		w.scheduleNextProbe(run, result)
 	})
+}
+
+// execProbeRun is one run of an exec probe.
+type execProbeRun struct {
+	container  *containerd.Container
+	result     probeResult
+	fileCauses map[string]sim.EventID // see containerd.ExecResult
+}
+
+// traceResultChange sets the cause of a result that differs from the previous one: a change of a file that the probe uses, or else what
+// the command has met, such as a network fault. causeOfTick only started the probe's timer, so it does not explain the difference.
+func (w *probeWorker) traceResultChange(pod *corev1.Pod, now execProbeRun, causeOfTick sim.EventID) {
+	k, before := w.kubelet.kernel, w.lastExec
+	w.lastExec = now
+	if before.container != now.container || before.result == now.result {
+		return
+	}
+	var change sim.EventID
+	for file, cause := range now.fileCauses { // any order: the latest is chosen
+		if earlier, wasUsed := before.fileCauses[file]; wasUsed && cause != earlier {
+			change = max(change, cause)
+		}
+	}
+	switch {
+	case change != 0:
+		k.SetCause(change)
+		if now.result == probeSuccess {
+			w.kubelet.emitFailureEnded(pod, w.kind.String()+" probe succeeded")
+		}
+	case k.Cause() == causeOfTick && now.result == probeFailure:
+		k.ClearCause()
+	}
 }
 
 // computeResult returns the probe's result for an unsimulated server, based on its configured behavior.

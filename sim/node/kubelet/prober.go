@@ -57,6 +57,7 @@ type probeWorker struct {
 	containerID        string   // the ID of the container run being probed
 	lastResult         probeResult
 	consecutiveResults int // how many consecutive probes have returned lastResult
+	lastExec           execProbeRun
 	onHold             bool
 	stopped            bool
 	probing            bool
