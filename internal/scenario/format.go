@@ -340,7 +340,7 @@ func (e *Expectation) AsMeasurement() Expectation {
 	return measurement
 }
 
-// MaxPoints limits what an entry of a drill or an exam is worth, so that sums and shares of points cannot overflow.
+// MaxPoints is the most that an entry of a drill or an exam can be worth. It prevents overflow when scores are summed or scaled.
 const MaxPoints = 1_000_000
 
 // GradeCriterion is a drill expectation that is worth points or, if Fatal is set, fails the whole drill when it does not hold.

@@ -27,7 +27,7 @@ type APIServerBehavior struct {
 	DynamicKubeletConfig      bool // a Node keeps spec.configSource and status.config
 	BindingClearsNomination   bool // binding a pod clears its nominatedNodeName
 	BindingChecksVersion      bool // the resourceVersion of a Binding is a precondition
-	RejectsLogStream          bool // the stream option of a pod's log is an error; if false, it is unknown and ignored
+	RejectsLogStream          bool // the "stream" option of a log request is an error; if false, it is ignored
 	IPAddressObjects          bool // allocated cluster IPs are IPAddress objects, and the size of the Service IP range has no limit
 	RetriesIPAllocation       bool // if a random cluster IP cannot be stored, another is tried until the request times out
 	IPAllocationErrorInvalid  bool // if a random cluster IP cannot be stored, the Service is reported as invalid

@@ -430,8 +430,8 @@ func (d *Disk) Watch(dir string, s *sim.Scope, fn func(path string)) (cancel fun
 // machine is on. Unlike Watch it is for observers, and must not change the simulation.
 func (d *Disk) ObserveChanges(fn func(path string)) { d.changeObserver = fn }
 
-// ChangeCause returns the trace event that caused the last write or removal of a file. The disk records this only after the first call for
-// the path, so that call returns 0.
+// ChangeCause returns the trace event that caused the last write or removal of a file. The first call for a path starts tracking it, and
+// returns 0.
 func (d *Disk) ChangeCause(path string) sim.EventID {
 	if d.changeCauses == nil {
 		d.changeCauses = map[string]sim.EventID{}

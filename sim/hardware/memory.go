@@ -123,7 +123,7 @@ func (m *Machine) LimitPodMemory(bytes int64) {
 // MemoryUsageCause returns the trace event that last claimed a large part of the memory.
 func (m *Machine) MemoryUsageCause() sim.EventID { return m.memory.cause }
 
-// MemoryReleaseCause returns the trace event that last released a large part of the memory, or 0 if it has been claimed again since.
+// MemoryReleaseCause returns the trace event that last released a large part of the memory, or 0 if a large claim has followed it.
 func (m *Machine) MemoryReleaseCause() sim.EventID { return m.memory.releaseCause }
 
 func (m *Machine) isOutOfMemory() bool {

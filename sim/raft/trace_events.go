@@ -122,7 +122,8 @@ func (s *Server) emitAlarmEvent(a AlarmMember, reason, what string) {
 		Message: fmt.Sprintf("the alarm %s of %s %s", a.Alarm, name, what), Details: sim.Details{Name: a.Alarm.String()}})
 }
 
-// traceNameOfMember returns the name of a member. One that has never run has none, and is named by its own machine or else its ID.
+// traceNameOfMember returns a member's name for trace events. A member that has never started has no name yet. It gets its machine's name,
+// or its ID if the machine is unknown or hosts another member.
 func (s *Server) traceNameOfMember(m Member) string {
 	if known := s.cluster.members.find(m.ID); known != nil {
 		m = *known

@@ -70,7 +70,7 @@ func (p *Port) open(s *Server) error {
 	return nil
 }
 
-// reopen opens the port again. Another program may have taken it while it was closed, so a failure gives a warning, once.
+// reopen opens the port again. If that fails, as when another program has taken the port, it warns the user once until the port reopens.
 func (p *Port) reopen(s *Server) {
 	err := p.open(s)
 	if err != nil && !p.isTaken {

@@ -50,7 +50,7 @@ type Server struct {
 	unsentBytes    atomic.Int64 // the sum of the backlogs of all calls
 	newestRevision int64        // the highest etcd revision that any run has reached
 	rewinds        rewindGuard
-	// lastRecordedConnectionID is the highest number of a connection from before Listen. Nobody waits at the other end of those.
+	// lastRecordedConnectionID is the highest connection number used before Listen. Those connections have no real client.
 	lastRecordedConnectionID int
 
 	lock             sync.Mutex
@@ -95,8 +95,8 @@ func Listen(f *session.Session, folder string) (*Server, error) {
 	return s, nil
 }
 
-// warnAboutUnfinishedRecording warns if recorded clients will run alongside the real ones. A recorded client leaves at its recorded time
-// even if it has no response yet, so a small delay can cancel a write that succeeded in the saved session.
+// warnAboutUnfinishedRecording warns if recorded clients will run alongside the real ones. A recorded client disconnects at its recorded
+// time even if it has no response yet, so a small delay can cancel a write that succeeded in the saved session.
 func (s *Server) warnAboutUnfinishedRecording() {
 	recorded := s.session.Scenario.Messages
 	if len(recorded) == 0 || recorded[len(recorded)-1].At <= s.session.Now() {

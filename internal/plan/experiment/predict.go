@@ -93,8 +93,8 @@ func PredictTimeline(name string, runs []*RecordedRun) (*Timeline, error) {
 	return p.Timeline, nil
 }
 
-// differingPart names a part in which two variants of a scenario differ, so that one script cannot stand for both. It returns "" if they
-// differ only in what an experiment does not use.
+// differingPart returns the first part in which two variants of a scenario differ, such as "steps". One script cannot represent such
+// variants. It returns "" if they agree in everything that an experiment uses.
 func differingPart(a, b *scenario.Scenario) string {
 	sameStep := func(a, b scenario.Step) bool {
 		a.Name = b.Name

@@ -48,6 +48,7 @@ func (v *inventory) label(name string) string {
 	return labelAmong(names, name)
 }
 
+// labelAmong returns the ShortName of name, or name itself if several of the workloads have that ShortName.
 func labelAmong(workloads []string, name string) string {
 	short, matches := ShortName(name), 0
 	for _, other := range workloads {

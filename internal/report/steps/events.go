@@ -79,7 +79,7 @@ var simpleEvents = []simpleEvent{
 	}},
 }
 
-// describeUnusedVolumeNotAttached describes a FailedAttachVolume event of pods that do not mount the volume.
+// describeUnusedVolumeNotAttached describes a FailedAttachVolume event for pods that do not mount the volume, and so do not wait for it.
 func describeUnusedVolumeNotAttached(_ *sim.Event, pods string, count int) (sentence, reason string) {
 	return inflect(count, "the {volume|volumes} of %s cannot be attached yet", pods),
 		inflect(count, "no container mounts {it|them}, so the {pod does|pods do} not wait")

@@ -157,7 +157,7 @@ func newSummaryEntry(m *runIndex, category *eventCategory, events []*sim.Event) 
 	return s
 }
 
-// countedSubject returns what a subject counts as in a summary. All Jobs of a CronJob count as one workload, the CronJob.
+// countedSubject returns the name under which a summary counts a subject. All Jobs of a CronJob count as one workload, the CronJob.
 func (m *runIndex) countedSubject(category *eventCategory, subject string) string {
 	if category.subjectNoun != "workload" {
 		return subject

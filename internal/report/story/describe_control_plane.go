@@ -91,7 +91,7 @@ func (m *runIndex) isRepeatedRemoval(e *sim.Event) bool {
 	return false
 }
 
-// precedesMemberExit reports whether e is the removal of an etcd member that shuts down because of it, which is reported instead.
+// precedesMemberExit reports whether e removes an etcd member that shuts down soon afterwards. The timeline then shows only the shutdown.
 func (m *runIndex) precedesMemberExit(e *sim.Event) bool {
 	const soon = 3 * time.Second // A heuristic: the member waits for one election timeout.
 	return e.Reason == "MembershipChanged" && slices.ContainsFunc(m.eventsFor("MemberRemoved", e.Object), func(o *sim.Event) bool {

@@ -214,8 +214,8 @@ func (m *runIndex) isRetriedProvisioning(e *sim.Event) bool {
 	return last != nil && last.T >= m.run.Start && last.Message == e.Message && e.T.Sub(last.T) < repeatedEventWindow
 }
 
-// readinessEvents returns events for the times at which a readiness probe made a running pod not ready, and at which the pod was ready
-// again. The trace has only the failures of the probe, of which a pod tolerates several.
+// readinessEvents returns a ReadinessLost event for each time that a readiness probe made a running pod not ready, and a ReadinessRegained
+// event for each recovery. The trace records only probe failures, and a single failure need not change readiness.
 func (m *runIndex) readinessEvents(p *PodLifecycle) []*sim.Event {
 	if m.run.FullTrace == nil || m.eventsFor("Unhealthy", p.Name) == nil {
 		return nil

@@ -237,8 +237,8 @@ func (m *runIndex) isWorker(name string) bool {
 	return true
 }
 
-// comparisonKeyOf returns the key that pairs a workload with its counterpart in another run. It has the kind only where that is needed, so
-// that a Deployment can be compared with a StatefulSet that takes its place.
+// comparisonKeyOf returns the key that pairs a workload with its counterpart in another run. The key includes the kind only if namespace
+// and name are ambiguous, so that a Deployment can be compared with a StatefulSet that takes its place.
 func (s *StateIndex) comparisonKeyOf(w *Workload) string {
 	hasSameName := func(o Workload) bool { return o.Name == w.Name && o.Namespace == w.Namespace && o.Kind != w.Kind }
 	if s.NeedsKind(w.object()) && slices.ContainsFunc(s.run.After.Workloads, hasSameName) {

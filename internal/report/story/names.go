@@ -45,7 +45,7 @@ func (s *StateIndex) ShortPodLabel(p *PodLifecycle) string {
 // NeedsKind reports whether the label of the workload with the given trace name includes its kind.
 func (s *StateIndex) NeedsKind(workload string) bool { return s.sharedNames().needsKind[workload] }
 
-// podPrefix returns what a pod's label has before its name.
+// podPrefix returns the prefix that makes a pod's name unambiguous: "pod/", its namespace and a slash, both, or "".
 func (s *StateIndex) podPrefix(pod string) string {
 	prefix := ""
 	if s.sharedNames().reserved[objectBaseName(pod)] {
@@ -102,7 +102,7 @@ func findSharedNames(run *RunRecord) *sharedNames {
 	}
 	shared.needsKind = workloadsThatNeedKind(workloads, shared.reserved)
 	for _, p := range run.Pods {
-		// The generated names of such pods differ only in their random suffixes.
+		// Pods of workloads with the same name may differ only in their random suffixes, so they also get a namespace.
 		if objectKind(p.Owner) != "node" && shared.acrossNamespaces[p.Workload] {
 			shared.podNames[objectBaseName(p.Name)] = true
 		}
@@ -125,6 +125,7 @@ func namesInSeveralNamespaces(objects []string) map[string]bool {
 	return shared
 }
 
+// reservedNames returns the names that mean a machine or a control plane component when a report uses them without a kind.
 func reservedNames(run *RunRecord) map[string]bool {
 	reserved := map[string]bool{"kube-apiserver": true}
 	for _, component := range componentsWithLeader {
@@ -138,7 +139,7 @@ func reservedNames(run *RunRecord) map[string]bool {
 	return reserved
 }
 
-// workloadsThatNeedKind returns the workloads that have a reserved name, or that of a workload of another kind in their namespace.
+// workloadsThatNeedKind returns the workloads that have a reserved name, or share their namespace and name with a workload of another kind.
 func workloadsThatNeedKind(workloads []string, reserved map[string]bool) map[string]bool {
 	needsKind := map[string]bool{}
 	firstWithName := map[[2]string]string{}

@@ -39,7 +39,7 @@ func (r *Recorder) recordOwner(p *PodLifecycle, pod *corev1.Pod) {
 	}
 }
 
-// controllerOf returns the controller that an object had when the recorder first asked, or nil if it had none or did not exist.
+// controllerOf returns an object's controlling owner, or nil if it has none or does not exist. The first result is cached for the run.
 func (r *Recorder) controllerOf(resource *api.Resource, namespace, name string) *metav1.OwnerReference {
 	object := api.TraceNameForResource(resource, namespace, name)
 	controller, isKnown := r.controllers[object]
@@ -95,7 +95,7 @@ func (p *PodLifecycle) TopLevelObject() string {
 var templateHashSuffix = regexp.MustCompile(`-[0-9bcdf]{4,10}$`)
 
 // workloadOf returns the Deployment of a ReplicaSet. Any other object, including a bare ReplicaSet, is returned unchanged. If the
-// ReplicaSet never had a pod, its name decides.
+// ReplicaSet never had a pod, its Deployment is inferred from its name.
 func (s *StateIndex) workloadOf(object string) string {
 	name, isSet := strings.CutPrefix(object, "replicaset/")
 	if !isSet {

@@ -212,7 +212,7 @@ type PodLifecycle struct {
 	Node                string      // "" while the pod is unscheduled
 	Owner               string      // the controlling owner, such as replicaset/default/web-7c9d; "" for a bare pod
 	Workload            string      // "web" for a pod of Deployment web; the pod's own name for a bare pod
-	ownerIsTopLevel     bool        // the owner is a ReplicaSet without a Deployment, or a Job that is only named like one of a CronJob
+	ownerIsTopLevel     bool        // the owner is a bare ReplicaSet, or a Job that only looks like a CronJob's by its name
 	Running             bool        // the kubelet has reported a running container
 	WaitReason          string      // why the pod is not ready; "" if it is ready
 	InitialWaitReason   string      // why the pod was not ready when the scenario started

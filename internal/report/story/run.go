@@ -154,8 +154,8 @@ type StateIndex struct {
 	// container start times by pod, after the first power-on or restore; built lazily
 	containerStarts map[string][]sim.Time
 	evictedAt       map[string]sim.Time        // time of the latest kubelet eviction by pod; built lazily
-	podsByWorkload  map[string][]*PodLifecycle // by trace name; built lazily
-	workloadByOwner map[string]string          // trace names; built lazily
+	podsByWorkload  map[string][]*PodLifecycle // by the workload's trace name; built lazily
+	workloadByOwner map[string]string          // workload by pod owner, both as trace names; built lazily
 	shared          *sharedNames               // built lazily
 }
 

@@ -137,8 +137,8 @@ func groupEventsIntoEntries(m *runIndex, done *stepTimelineEntries) (scenes []*T
 	return scenes
 }
 
-// followsFromLaterStep reports whether e was caused by a step that began after the entry s. In that entry, e would be listed before its
-// cause.
+// followsFromLaterStep reports whether e was caused by a step that began after the first event of the entry s. Adding e to s would list it
+// before its cause.
 func (r *RunRecord) followsFromLaterStep(e *sim.Event, s *TimelineEntry) bool {
 	if r.FullTrace == nil {
 		return false

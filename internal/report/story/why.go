@@ -71,7 +71,8 @@ func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 	return insertTimerStartEvents(run, links)
 }
 
-// foldRestarts keeps only the latest round of a container that fails again and again in the same way.
+// foldRestarts collapses the repeated failures and restarts of a container in a causal chain. It keeps the latest event of each kind, and
+// counts the earlier exits and kills in its repeats field.
 func foldRestarts(links []CausalChainStep) []CausalChainStep {
 	var kept []CausalChainStep
 	loopStart := 0 // the index in kept of the first of the consecutive links about one pod
@@ -444,8 +445,8 @@ func (m *runIndex) describePendingDeletion(object string, now sim.Time) string {
 	return "is Terminating: waiting for the removal of " + what + ", since " + FormatClock(m.sinceScenarioStart(since))
 }
 
-// describeRecovery says since when a pod has been ready, if that began after the failure that the event e reports. Otherwise it returns "".
-// Becoming ready emits no event, so the failure is still the pod's last one.
+// describeRecovery says when a pod became ready after the failure e. It returns "" if e is not a pod's failure, or if the pod has not
+// recovered at the given time. Becoming ready emits no event, so the last event of a healthy pod can be a failure.
 func describeRecovery(run *RunRecord, e *sim.Event, at time.Duration) string {
 	if objectKind(e.Object) != "pod" || textToneForEvent(e) != ToneFailure {
 		return ""
@@ -507,7 +508,7 @@ func (m *runIndex) describeBrokenPod(p *PodLifecycle, now sim.Time) (what string
 	return cmp.Or(what, "is not ready"), cause
 }
 
-// currentBackoff returns the event of the backoff that delays the restart of one of a pod's containers, or nil if there is none.
+// currentBackoff returns the BackOff event of a pod that is in CrashLoopBackOff at the time now, or nil if it is not.
 func (m *runIndex) currentBackoff(p *PodLifecycle, now sim.Time) *sim.Event {
 	if m.isServing(p, now) || !m.isPoweredOn(p.Node, now) || m.isOnLostNode(p, now) {
 		return nil
@@ -529,8 +530,8 @@ func lastPodEvent(run *RunRecord, pod string, t sim.Time, reasons ...string) *si
 	return nil
 }
 
-// lastPastTrouble returns the latest restart or failure among the pods that a workload has at a time, or nil. It ignores what is part of a
-// normal start.
+// lastPastTrouble returns the latest restart or failure among a workload's pods that are serving at the given time, or nil. It ignores
+// events that are part of a normal startup.
 func lastPastTrouble(run *RunRecord, workload string, at time.Duration) (last *sim.Event) {
 	m := newRunIndex(run)
 	now := run.Start.Add(min(at, run.Duration))
@@ -670,7 +671,7 @@ func (a *Explanation) Write(w io.Writer, run *RunRecord, style Style) {
 }
 
 // isAmbiguous reports whether the objects that match a name are different things. A machine, its Node and its Lease count as one, and so do
-// a workload and the Service or PodDisruptionBudget next to it. Two workloads do not, nor do objects of one kind in two namespaces.
+// a workload and a Service or PodDisruptionBudget in its namespace. Two workloads do not, nor do objects of one kind in two namespaces.
 func isAmbiguous(objects []string) bool {
 	kinds := map[string]bool{}
 	for _, object := range objects {
@@ -691,8 +692,8 @@ func isAmbiguous(objects []string) bool {
 // workloadKinds lists the built-in kinds that run containers, as trace names spell them.
 var workloadKinds = []string{"pod", "deployment", "replicaset", "replicationcontroller", "statefulset", "daemonset", "job", "cronjob"}
 
-// withoutNamesakesOfMachine leaves out the pods, Services and other namespaced objects that are only named like a machine among the
-// objects. As in reports, the bare name means the machine.
+// withoutNamesakesOfMachine drops each namespaced object, such as a pod or Service, that has the same name as a machine in the list. The
+// node's Lease is kept. As in reports, the bare name means the machine.
 func withoutNamesakesOfMachine(objects []string) []string {
 	return filter(objects, func(object string) bool {
 		resource := api.ResourceFor(objectKind(object))
@@ -701,8 +702,9 @@ func withoutNamesakesOfMachine(objects []string) []string {
 	})
 }
 
-// explainPastTrouble describes a failure that an object, or a pod of a workload, has overcome. last is the object's last event. It returns
-// the event to explain, which is the end of the failure if its cause is known.
+// explainPastTrouble updates the explanation if its object, or a pod of that workload, has recovered from a failure. last is the object's
+// last event. The result is the event whose causal chain to show: the recovery if its cause is known, otherwise the failure, or last if
+// there was no failure.
 func (a *Explanation) explainPastTrouble(run *RunRecord, last *sim.Event, at time.Duration, verbose bool) *sim.Event {
 	trouble := lastPastTrouble(run, a.Object, at)
 	isOfPod := trouble != nil && trouble.Seq > last.Seq

@@ -326,7 +326,7 @@ func eventSentence(e *sim.Event) string {
 		strings.TrimSpace(e.Reason+" "+objectBaseName(e.Object)))
 }
 
-// generatedPodName matches the name in an API error about a pod, with the part before its random suffix as a group.
+// generatedPodName matches a generated pod name in an API error. It captures the part before the random suffix.
 var generatedPodName = regexp.MustCompile(`pods "([^"]+-)[a-z0-9]{5}"`)
 
 // messageOf returns an event's message. For a pod that could not be created, it leaves out the random suffix of the name, so that all
@@ -401,8 +401,8 @@ func timeoutSettingSuffix(e *sim.Event) string {
 	return " (" + formatWaitWithSetting(e.Setting, FormatDuration(e.Wait)) + ")"
 }
 
-// waitDiffersFromSetting reports whether the wait that a setting causes differs from its value. That is so for rates, backoffs and a limit
-// that is only checked periodically.
+// waitDiffersFromSetting reports whether the wait that a setting causes can differ from the setting's value, as with rates, backoffs and
+// limits that are only checked periodically.
 func waitDiffersFromSetting(setting string) bool {
 	return strings.HasSuffix(setting, "-rate") || strings.HasSuffix(setting, "BackoffSeconds") ||
 		setting == "pod-max-in-unschedulable-pods-duration"

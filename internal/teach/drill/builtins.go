@@ -75,10 +75,10 @@ func wordsBeforeComment(line string) []string {
 	return words
 }
 
-// isDone reports whether RunBuiltin takes a line for "done".
+// isDone reports whether a line is the command "done", with or without a trailing comment.
 func isDone(line string) bool { return slices.Equal(wordsBeforeComment(line), []string{"done"}) }
 
-// isClusterCommand reports whether a line is a command for the cluster, unlike a comment or a command such as hint and done.
+// isClusterCommand reports whether a line is a command for the cluster, rather than a comment or a built-in command such as hint or done.
 func isClusterCommand(line runner.RecordedCommand) bool {
 	command := strings.Join(wordsBeforeComment(line.Run), " ")
 	isComment := strings.HasPrefix(command, "#") && !strings.Contains(strings.TrimSpace(line.Run), "\n")

@@ -42,7 +42,7 @@ func IsExam(data []byte) bool {
 	return examKeyPattern.MatchString(text) && source.Parse(data, &source.Problems{}).Get("exam") != nil
 }
 
-// examKeyPattern matches the key "exam" at any depth, also in JSON. It saves parsing the files that do not have it.
+// examKeyPattern matches the key "exam" at any depth, in YAML or JSON. IsExam uses it to avoid parsing files that lack the key.
 var examKeyPattern = regexp.MustCompile(`\bexam["']? *:`)
 
 // IsLearnerCopy reports whether the exam was read from a sealed copy for learners.
@@ -237,7 +237,7 @@ func (e *Exam) Result(results []*Result) *Result {
 	return whole
 }
 
-// scaledScore returns the score, rounded, on a scale whose maximum is points. Only a full score becomes the maximum.
+// scaledScore scales the score to a maximum of points, and rounds it. A partial score is never rounded up to the maximum.
 func (r *Result) scaledScore(points int) int {
 	if r.Score == r.Max && r.Passed {
 		return points

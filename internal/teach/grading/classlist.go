@@ -125,7 +125,7 @@ func readClassList(file string) (class []rosterEntry, err error) {
 	return class, nil
 }
 
-// repeatedIDHeading returns the heading of a column with IDs that has the same name as an earlier column, or "" if there is none.
+// repeatedIDHeading returns the first ID column heading that appears twice, or "" if there is none.
 func repeatedIDHeading(headings []string) string {
 	seen := map[string]bool{}
 	for _, heading := range headings {

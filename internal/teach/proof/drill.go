@@ -127,8 +127,8 @@ func (c *ScenarioVerifier) checkDrill() []Finding {
 	return findings
 }
 
-// checkGradeTimesAreReached returns a finding for each grade entry whose time comes after the examination of every solution. Such an
-// "always" or "never" earns its points untested, and a "that" is judged earlier than it says.
+// checkGradeTimesAreReached returns a finding for each grade entry that begins after the examination has ended, for all solutions. An
+// "always" or "never" entry would then earn its points untested, and a "that" entry would be evaluated too early.
 func (c *ScenarioVerifier) checkGradeTimesAreReached() []Finding {
 	var findings []Finding
 	for i, entry := range c.Scenario.Grade {

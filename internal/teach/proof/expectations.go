@@ -11,7 +11,7 @@ import (
 // checkSteps returns one finding for each step that did not end as the file specifies.
 func (c *ScenarioVerifier) checkSteps() []Finding {
 	var findings []Finding
-	seen := map[int]bool{} // by index, because steps without a name are called by their command, which may repeat
+	seen := map[int]bool{} // by index, because the default name of a step is its command, which may repeat
 	for _, p := range c.Runs {
 		for _, e := range p.Result.Expectations {
 			i := e.FailedStepIndex

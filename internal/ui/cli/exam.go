@@ -136,7 +136,7 @@ func (f *ExamFile) loadDrill(name, sealed, place string) error {
 		err = in.CheckDrill()
 	}
 	var problems *source.Problems
-	if errors.As(err, &problems) { // These have their own places.
+	if errors.As(err, &problems) { // These errors already have a file and a line.
 		return err
 	}
 	if err != nil {

@@ -91,7 +91,7 @@ func CheckStudentID(id string) error {
 	if id != "" && (id != filepath.Base(id) || strings.HasPrefix(id, ".") || id != printable.EscapeLine(id) || len(id) > 200) {
 		return fmt.Errorf("%q, want an ID that is a valid file name", id)
 	}
-	if id != strings.TrimSpace(id) { // A class list cannot have such an ID, so the student would be graded in another variant.
+	if id != strings.TrimSpace(id) { // Class lists trim IDs, so the student would be graded on a different variant.
 		return fmt.Errorf("%q, want an ID without spaces at its start or end", id)
 	}
 	return nil

@@ -332,7 +332,7 @@ func (f *clusterFrame) addWorkloads() {
 	}
 }
 
-// compareByNamespaceAndName orders trace names by what follows their kind, and then by their kind.
+// compareByNamespaceAndName orders trace names by namespace/name, and then by kind.
 func compareByNamespaceAndName(a, b string) int {
 	kindA, restA, _ := strings.Cut(a, "/")
 	kindB, restB, _ := strings.Cut(b, "/")

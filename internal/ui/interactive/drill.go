@@ -82,7 +82,7 @@ func (o *DrillOptions) Do(s *cli.Streams, args []string) error {
 	return o.CheckNotices(f.Drill.Result.Unmodeled)
 }
 
-// noteMissingGrade says why standard output is empty, if it was meant to hold the grade of a sealed copy.
+// noteMissingGrade tells the user that a sealed copy has no grade to print, if -o asks for a format other than text.
 func (o *DrillOptions) noteMissingGrade(s *cli.Streams) {
 	if o.Output != "text" {
 		s.PrintNote("-o %s prints nothing, because a sealed copy is graded by the instructor.\n", o.Output)

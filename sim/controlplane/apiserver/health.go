@@ -131,7 +131,7 @@ func (s *Server) serveNonResourceURL(call *hardware.Call, r *api.Request) {
 	}
 }
 
-// isUnmodeledPath reports whether only a real API server serves a path.
+// isUnmodeledPath reports whether path is one that a real API server serves but ksim does not model.
 func isUnmodeledPath(path string) bool {
 	switch path {
 	case "/.well-known/openid-configuration", "/openid/v1/jwks", "/metrics/slis", "/debug/pprof":

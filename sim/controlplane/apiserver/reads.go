@@ -401,11 +401,11 @@ func (q *request) cacheRevision() int64 {
 	return q.cache.revision
 }
 
-// continueAtLatest is the revision in a token that continues an expired list with the current objects.
+// continueAtLatest, as the revision of a continue token, resumes an expired list at the latest revision.
 const continueAtLatest = -1
 
-// continueToken returns an opaque token that holds a list's revision and last key (apiserver pkg/storage/continue.go). The key lacks the
-// list's prefix, so that no token can make a list read the keys of another resource or namespace.
+// continueToken returns an opaque token that holds a list's revision and last key (apiserver pkg/storage/continue.go). The key is
+// relative to the list's prefix, so that no token can make a list read the keys of another resource or namespace.
 func continueToken(revision int64, key string) string {
 	return base64.RawURLEncoding.EncodeToString([]byte(formatRevision(revision) + " " + key))
 }

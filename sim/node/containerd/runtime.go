@@ -230,7 +230,8 @@ func (r *Runtime) Up() (up bool, since sim.Time) {
 	return r.daemon != nil, r.stateChangedAt
 }
 
-// DaemonScope returns the lifetime of the daemon that serves the CRI, or nil if there is none. The daemon may be paused.
+// DaemonScope returns the scope of the daemon that serves the CRI, which ends when the daemon exits, or nil if there is no such daemon. The
+// daemon may be paused.
 func (r *Runtime) DaemonScope() *sim.Scope {
 	if r.daemon == nil {
 		return nil

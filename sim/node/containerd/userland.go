@@ -226,7 +226,7 @@ func (w *logWriter) flush() {
 type ExecResult struct {
 	Stdout, Stderr string
 	Status         int
-	// FileCauses holds, for each path that a hook or probe has used, the cause of the file's last change, or 0 if that is unknown.
+	// FileCauses maps the host path of each file that a hook or probe used to the trace event that last changed it, or to 0 if unknown.
 	FileCauses map[string]sim.EventID
 }
 
@@ -235,7 +235,7 @@ func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Proc
 	return c.spawn(argv, streams, c.FindProgram, nil)
 }
 
-// spawn starts a process in the container. If fileCauses is not nil, it is filled as described for ExecResult.
+// spawn starts a process in the container. If fileCauses is not nil, the process fills it in as described for ExecResult.FileCauses.
 func (c *Container) spawn(argv []string, streams program.Streams, find func(string) *program.Program,
 	fileCauses map[string]sim.EventID) *hardware.Process {
 	process := c.runtime.machine.StartProcess(path.Base(argv[0]), func(process *hardware.Process) {

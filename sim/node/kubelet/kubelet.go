@@ -329,7 +329,8 @@ func (kl *Kubelet) recordNodeEvent(kind, reason, message string, trace sim.Event
 		TraceEvent: trace})
 }
 
-// emitFailureEnded records that the current cause has removed an obstacle for a pod, and makes that event the cause of what follows.
+// emitFailureEnded emits a trace event for the end of a pod's failure, such as a failing probe or a missing Secret, and makes that event
+// the current cause.
 func (kl *Kubelet) emitFailureEnded(pod *corev1.Pod, message string) {
 	kl.kernel.SetCause(kl.scope.Emit(sim.Event{Level: sim.LevelDetail, Reason: "FailureEnded", Object: podEventName(pod), Message: message}))
 }

@@ -72,8 +72,8 @@ type cachedConfigMapOrSecret struct {
 	hasChanged bool               // the object has changed since refreshSkippedVolumes last saw it
 	lastRead   sim.Time           // when a pod last needed the object
 	pods       map[types.UID]bool // true for the pods that use the object in a volume
-	// lacking holds the uses that have failed for lack of the object or a key, with the newest trace event at their last failure.
-	lacking map[objectUse]sim.EventID
+	// failedUses maps each use that failed because the object or key was missing to the newest trace event when it last failed.
+	failedUses map[objectUse]sim.EventID
 }
 
 // objectUse is a pod's use of one key of a ConfigMap or Secret, or of the whole object if dataKey is empty.
@@ -156,15 +156,16 @@ func (r *objectReader) read(key configMapOrSecretKey, dataKey string, optional *
 	return has, nil
 }
 
-// traceAvailability attributes a read that succeeds after a failure to the creation of the object, or else to its last change.
+// traceAvailability records a read that finds the object or key missing. When a later read succeeds, it emits FailureEnded, caused by the
+// object's creation if the whole object was needed, and otherwise by its last change.
 func (r *objectReader) traceAvailability(key configMapOrSecretKey, dataKey string, has bool) {
 	k, held, use := r.kubelet.kernel, r.kubelet.configMapSecretCache[key], objectUse{r.pod.UID, dataKey}
-	failedAt, hasFailed := held.lacking[use]
+	failedAt, hasFailed := held.failedUses[use]
 	switch {
 	case !has && r.purpose != readForRefresh:
-		held.lacking[use] = sim.EventID(k.Trace().Len())
+		held.failedUses[use] = sim.EventID(k.Trace().Len())
 	case has && hasFailed:
-		delete(held.lacking, use)
+		delete(held.failedUses, use)
 		write := api.TraceEventOfWrite(k, held.object)
 		if write == 0 {
 			return
@@ -216,7 +217,7 @@ func (r *objectReader) fetch(key configMapOrSecretKey) {
 	resp, err := kl.client.Do(r.proc, request)
 	held := kl.configMapSecretCache[key]
 	if held == nil {
-		held = &cachedConfigMapOrSecret{pods: map[types.UID]bool{}, lacking: map[objectUse]sim.EventID{}}
+		held = &cachedConfigMapOrSecret{pods: map[types.UID]bool{}, failedUses: map[objectUse]sim.EventID{}}
 		kl.configMapSecretCache[key] = held
 	}
 	held.store(resp, err)

@@ -63,7 +63,7 @@ func (kl *Kubelet) relist() {
 			kl.scheduleHousekeeping()
 			continue
 		}
-		kl.kernel.SetCause(cmp.Or(w.runtimeChangeCause, firstChange)) // one relist finds the unrelated changes of several pods
+		kl.kernel.SetCause(cmp.Or(w.runtimeChangeCause, firstChange)) // each pod in a relist has its own cause
 		kl.dispatchPLEGEvents(w)
 	}
 }

@@ -233,7 +233,7 @@ func (kl *Kubelet) mirrorPodChanged(mirror *corev1.Pod, gone bool) {
 
 // rejectPod marks a pod that failed admission as Failed (rejectPod).
 func (kl *Kubelet) rejectPod(pod *corev1.Pod, rejected *admissionRejection) {
-	// A kubelet that starts checks all its pods again. If a pod is older than that start, the start is what caused its rejection.
+	// A starting kubelet runs admission again for all its pods, so its start is the cause of rejecting a pod that was already there.
 	kl.kernel.SetCause(max(kl.kernel.Cause(), kl.startTraceEvent))
 	trace := sim.Event{Level: traceLevelFor(pod), Details: sim.Details{How: "Rejected"}}
 	kl.kernel.SetCause(kl.recordPodEvent(pod, corev1.EventTypeWarning, rejected.reason, rejected.message, trace))

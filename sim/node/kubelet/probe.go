@@ -180,8 +180,9 @@ type execProbeRun struct {
 	fileCauses map[string]sim.EventID // see containerd.ExecResult
 }
 
-// traceResultChange sets the cause of a result that differs from the previous one: a change of a file that the probe uses, or else what
-// the command has met, such as a network fault. causeOfTick only started the probe's timer, so it does not explain the difference.
+// traceResultChange sets the trace cause when an exec probe's result differs from the previous one. The cause is a change to a file that
+// the probe uses, or else whatever the command ran into, such as a network fault. A failure with neither gets no cause: causeOfTick, the
+// event that started the probe's timer, does not explain it.
 func (w *probeWorker) traceResultChange(pod *corev1.Pod, now execProbeRun, causeOfTick sim.EventID) {
 	k, before := w.kubelet.kernel, w.lastExec
 	w.lastExec = now

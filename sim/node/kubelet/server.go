@@ -83,8 +83,8 @@ func isServedByRuntime(endpoint string) bool {
 	return endpoint == "exec" || endpoint == "attach" || endpoint == "portForward"
 }
 
-// unavailableLogText is what a client gets in place of a log while the runtime is down, which knows where the log is. The kubelet has
-// already sent status 200 by then (GetKubeletContainerLogs and kuberuntime's GetContainerLogs, v1.36).
+// unavailableLogText returns what a client gets instead of a log while the runtime is down, because only the runtime knows the log's path.
+// The kubelet has already sent status 200 by then (GetKubeletContainerLogs and kuberuntime's GetContainerLogs, v1.36).
 func unavailableLogText(run *containerd.Container) string {
 	return "unable to retrieve container logs for " + run.IDInPodStatus
 }

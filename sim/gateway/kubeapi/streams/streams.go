@@ -35,7 +35,7 @@ type Stream struct {
 	Call  *gateway.Call
 	Pod   string
 	Query url.Values
-	// RejectsLogStream is the field of that name in the API server's release.
+	// RejectsLogStream makes the "stream" option of a log request an error. It depends on the API server's release.
 	RejectsLogStream bool
 	// WriteHeader sends the response header.
 	WriteHeader func(status int, header gateway.Header)
