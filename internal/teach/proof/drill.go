@@ -138,7 +138,7 @@ func (c *ScenarioVerifier) checkGradeTimesAreReached() []Finding {
 			e := &p.Scenario.Grade[i]
 			begins = ptr.Deref(e.At, ptr.Deref(e.Between, scenario.Window{}).From)
 			for _, r := range p.drillResults.solutions {
-				end = time.Duration(r.After.Duration)
+				end = max(end, time.Duration(r.After.Duration))
 				reached = reached || begins <= end || !r.Examined // an examination that fails is reported for its step
 			}
 		}

@@ -3,6 +3,7 @@ package kubelet
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -242,6 +243,7 @@ func (kl *Kubelet) isOutdated(key configMapOrSecretKey, held *cachedConfigMapOrS
 func (kl *Kubelet) releaseConfigMapsAndSecrets(pod *corev1.Pod) {
 	for key, held := range kl.configMapSecretCache { // any order: each cache entry is updated independently
 		delete(held.pods, pod.UID)
+		maps.DeleteFunc(held.failedUses, func(use objectUse, _ sim.EventID) bool { return use.pod == pod.UID })
 		if len(held.pods) == 0 {
 			delete(kl.configMapSecretCache, key)
 		}
