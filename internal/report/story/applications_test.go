@@ -141,3 +141,13 @@ func TestEndOfMemoryPressureIsTracedToTheEviction(t *testing.T) {
 		"6m true")
 	assert.Regexp(t, `(?s)reports no MemoryPressure.*evicted by the kubelet`, explanationOf(t, run, "node/worker-1"))
 }
+
+func TestCommandsOfContainersAndProbesAreNotTheUsers(t *testing.T) {
+	const container = `image: busybox, command: [sh, -c, "sleep 20; touch /tmp/ok; sleep 9999"], ` +
+		`readinessProbe: {exec: {command: [cat, /tmp/ok]}}`
+	run := tracedRun(t, "cluster: "+threeWorkers, "1s "+applyCommand(deploymentWith("web", container, "nodeName: worker-1")),
+		"1m fault reboot worker-1 --for 10s", "3m true")
+	got := explanationOf(t, run, "deployment/web")
+	assert.Regexp(t, `(?s)has recovered.*▶ fault reboot.*earlier failure.*▶ fault reboot`, got)
+	assert.NotRegexp(t, `▶ (touch|cat)`, got)
+}

@@ -52,6 +52,7 @@ func (c *Container) runMain(argv []string) {
 		p.OnSIGTERM(func() {}) // the kernel does not deliver unhandled signals to a container's PID 1
 		p.Go(p.Name, func(proc *sim.Proc) {
 			shell := c.newShell(p, argv, c.findMainCommandProgram, nil)
+			shell.IsUnattended = true
 			c.trackScriptCPU(p, shell.Budget)
 			status := c.run(proc, shell, argv, program.Streams{Stdin: c.stdin, Stdout: log, Stderr: log})
 			log.flush()
@@ -235,12 +236,14 @@ func (c *Container) Spawn(argv []string, streams program.Streams) *hardware.Proc
 	return c.spawn(argv, streams, c.FindProgram, nil)
 }
 
-// spawn starts a process in the container. If fileCauses is not nil, the process fills it in as described for ExecResult.FileCauses.
+// spawn starts a process in the container. fileCauses is nil for a user's command. For a hook or probe, the process fills it in as
+// described for ExecResult.FileCauses.
 func (c *Container) spawn(argv []string, streams program.Streams, find func(string) *program.Program,
 	fileCauses map[string]sim.EventID) *hardware.Process {
 	process := c.runtime.machine.StartProcess(path.Base(argv[0]), func(process *hardware.Process) {
 		process.Go(process.Name, func(proc *sim.Proc) {
 			shell := c.newShell(process, argv, find, fileCauses)
+			shell.IsUnattended = fileCauses != nil
 			c.trackScriptCPU(process, shell.Budget)
 			process.Exit(c.run(proc, shell, argv, streams), "")
 		})

@@ -487,11 +487,11 @@ func (r *runner) runProgram(args []string, io program.Streams) {
 	}
 }
 
-// traceCommand records a command in the trace and makes it the cause of subsequent events. Commands that a scenario
-// runs to set up its cluster are not recorded, because no user typed them; they keep the existing cause.
+// traceCommand records a command in the trace and makes it the cause of subsequent events. Commands that a container runs by itself, or
+// a scenario to set up its cluster, are not recorded, because no user typed them; they keep the existing cause.
 func (r *runner) traceCommand(args []string) (cause sim.EventID) {
 	r.proc.SetCause(r.causeEventID)
-	if r.causeEventID != 0 && r.proc.Kernel().Trace().Event(r.causeEventID).Level != sim.LevelFault {
+	if r.IsUnattended || r.causeEventID != 0 && r.proc.Kernel().Trace().Event(r.causeEventID).Level != sim.LevelFault {
 		return r.causeEventID
 	}
 	cause = r.Budget.TraceCommand(func() sim.EventID {

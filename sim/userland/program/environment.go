@@ -35,6 +35,8 @@ type Environment struct {
 	Origin ScriptOrigin
 	// StopsAtFailure makes the shells that start in this environment stop at the first command that fails.
 	StopsAtFailure bool
+	// IsUnattended is set for a container's main command, hooks and probes, whose commands the trace must not attribute to a user.
+	IsUnattended bool
 	// ExportsAssignments makes every assignment export its variable, as after set -a.
 	ExportsAssignments bool
 	// MainProcess is the process that the next shell started in this environment takes over, so that the shell's traps
