@@ -151,3 +151,10 @@ func TestCommandsOfContainersAndProbesAreNotTheUsers(t *testing.T) {
 	assert.Regexp(t, `(?s)has recovered.*▶ fault reboot.*earlier failure.*▶ fault reboot`, got)
 	assert.NotRegexp(t, `▶ (touch|cat)`, got)
 }
+
+func TestFoldedRestartsKeepTheirBeginning(t *testing.T) {
+	const container = `image: busybox, command: [sleep, "9999"], livenessProbe: {exec: {command: [nslookup, db.default.svc.cluster.local]}}`
+	run := tracedRun(t, "cluster: "+threeWorkers, "1s kubectl create service clusterip db --tcp 80",
+		"2s "+applyCommand(deploymentWith("web", container, "")), "30s kubectl delete service db", "5m true")
+	assert.Regexp(t, `(?s)times since.*0:3\d.*Liveness probe failed.*no fault or command is known`, explanationOf(t, run, "pod/web"))
+}

@@ -72,11 +72,11 @@ func CausalChain(run *RunRecord, id sim.EventID, all bool) []CausalChainStep {
 }
 
 // foldRestarts collapses the repeated failures and restarts of a container in a causal chain. It keeps the latest event of each kind, and
-// counts the earlier exits and kills in its repeats field.
+// counts the earlier exits and kills in its repeats field. The last link stays, because it shows how the failures began.
 func foldRestarts(links []CausalChainStep) []CausalChainStep {
 	var kept []CausalChainStep
 	loopStart := 0 // the index in kept of the first of the consecutive links about one pod
-	for _, link := range links {
+	for n, link := range links {
 		e := &link.Event
 		if len(kept) > 0 && kept[loopStart].Event.Object != e.Object {
 			loopStart = len(kept)
@@ -84,7 +84,8 @@ func foldRestarts(links []CausalChainStep) []CausalChainStep {
 		i := slices.IndexFunc(kept[loopStart:], func(later CausalChainStep) bool {
 			return later.Event.Reason == e.Reason && later.Event.Details == e.Details
 		})
-		if i < 0 || !slices.Contains([]string{"ContainerDied", "BackOff", "Started", "ContainerStarted", "Killing", "Unhealthy"}, e.Reason) {
+		recurs := slices.Contains([]string{"ContainerDied", "BackOff", "Started", "ContainerStarted", "Killing", "Unhealthy"}, e.Reason)
+		if i < 0 || !recurs || n == len(links)-1 {
 			kept = append(kept, link)
 		} else if e.Reason == "ContainerDied" || e.Reason == "Killing" {
 			kept[loopStart+i].repeats++
