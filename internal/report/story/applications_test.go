@@ -66,6 +66,11 @@ func TestReadinessProbeThatBeginsToFail(t *testing.T) {
 		assert.Regexp(t, `(?s)has recovered: it became ready at 1:1\d.*▶ [^\n]*touch /tmp/ok\n.*earlier failure.*▶ [^\n]*rm /tmp/ok\n$`,
 			explanationOf(t, run, "pod/web"))
 	})
+	t.Run("a pod that ends not ready does not seem to have recovered", func(t *testing.T) {
+		got := simulatedTimeline(t, threeWorkers, []string{deploymentWith("web", fmt.Sprintf(container, 9999), "")},
+			"30s kubectl exec deployment/web -- sh -c 'rm /tmp/ok; sleep 40; touch /tmp/ok; sleep 20; rm /tmp/ok'")
+		assert.Regexp(t, `(?s)ready again.*marked not ready again\n$`, got)
+	})
 	t.Run("a later exit does not hide the failure", func(t *testing.T) {
 		assert.Regexp(t, `0:3\d \S+ Readiness probe failed`, timelineOf(runFor(t, 100)))
 	})
@@ -157,4 +162,11 @@ func TestFoldedRestartsKeepTheirBeginning(t *testing.T) {
 	run := tracedRun(t, "cluster: "+threeWorkers, "1s kubectl create service clusterip db --tcp 80",
 		"2s "+applyCommand(deploymentWith("web", container, "")), "30s kubectl delete service db", "5m true")
 	assert.Regexp(t, `(?s)times since.*0:3\d.*Liveness probe failed.*no fault or command is known`, explanationOf(t, run, "pod/web"))
+}
+
+func TestUsersStaticPodIsListedAtTheStart(t *testing.T) {
+	const files = `files: {worker-1: {/etc/kubernetes/manifests/agent.yaml: ` +
+		`"{apiVersion: v1, kind: Pod, metadata: {name: agent}, spec: {containers: [{name: c, image: nginx}]}}"}}`
+	run := simulatedRun(t, "cluster: "+threeWorkers+"\n"+files, nil, "1s true")
+	assert.Contains(t, DescribeInitialState(run), "agent-worker-1 1/1 on worker-1")
 }

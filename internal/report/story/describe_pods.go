@@ -229,9 +229,13 @@ func (m *runIndex) readinessEvents(p *PodLifecycle) []*sim.Event {
 		if failure == 0 {
 			continue
 		}
-		events = append(events, &sim.Event{T: c.Time, Reason: "ReadinessLost", Object: p.Name, Cause: failure})
+		lost := &sim.Event{T: c.Time, Reason: "ReadinessLost", Object: p.Name, Cause: failure}
+		events = append(events, lost)
 		if again := p.nextReadyTime(c.Time); again != neverHappenedTime {
 			events = append(events, &sim.Event{T: again, Reason: "ReadinessRegained", Object: p.Name})
+		} else if len(events) > 1 {
+			// Repeats join the first line with the same text, which would leave "ready again" as the last line about the pod.
+			lost.How = "Again"
 		}
 	}
 	return events

@@ -190,20 +190,25 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 		return p.CreatedAt <= run.Start && !isLeftover
 	}
 	for _, p := range filter(run.Pods, isThere) {
-		if key := p.workloadObject(); !isSystemPod(p) && !isKnown[key] {
+		if key := p.workloadObject(); !isSystemPod(p) && objectKind(p.Owner) != "node" && !isKnown[key] {
 			isKnown[key] = true
 			known = append(known, Workload{Kind: objectKind(key), Name: p.Workload, Namespace: objectNamespace(p.Name)})
 		}
+	}
+	waits := func(p *PodLifecycle) bool { // Shorter delays are not worth reporting.
+		return p.ReadyAt.Sub(run.Start) > time.Second && !p.hadCompletedAt(run.Start)
 	}
 	states := run.IndexStates()
 	for w := range elementPointers(known) {
 		pods := filter(states.podsOf(w), isThere)
 		if w.Wanted > 0 || len(pods) > 0 {
-			// shorter delays are not worth reporting
-			waits := func(p *PodLifecycle) bool {
-				return p.ReadyAt.Sub(run.Start) > time.Second && !p.hadCompletedAt(run.Start)
-			}
 			all = append(all, &workloadPods{*w, states.workloadLabel(w.object()), pods, filter(pods, waits)})
+		}
+	}
+	for _, p := range filter(run.Pods, isThere) {
+		if !isSystemPod(p) && objectKind(p.Owner) == "node" { // A user's static pod is listed under its own name.
+			pods := []*PodLifecycle{p}
+			all = append(all, &workloadPods{label: states.ObjectLabel(p.Name), pods: pods, notReadyPods: filter(pods, waits)})
 		}
 	}
 	return all

@@ -60,6 +60,7 @@ Killing: {tone: loss, rank: applications, next: "is restarted: {its probe fails|
 Killing/DefinitionChanged: {next: "is restarted: {its definition has|their definitions have} changed"}
 Unhealthy: {tone: loss, rank: applications, next: "fails {its probe|their probes}"}
 ReadinessLost: {tone: loss, said: marked not ready} # see readinessEvents in describe_pods.go
+ReadinessLost/Again: {said: marked not ready again}
 ReadinessRegained: {tone: repair, said: ready again}
 Preempted: {rank: applications, next: is preempted by a higher-priority pod}
 EvictionRefused:
