@@ -97,6 +97,7 @@ func namedSettings() []namedSetting {
 			"flag changes; the taint node.kubernetes.io/out-of-service ends the wait (ksim run out-of-service)"),
 		readOnlySetting("podInitialBackoffSeconds", noSchedulerFlagMessage),
 		readOnlySetting("podMaxBackoffSeconds", noSchedulerFlagMessage),
+		readOnlySetting("progressDeadlineSeconds", "it is a field of each Deployment, so change it in the manifest"),
 	}
 }
 
