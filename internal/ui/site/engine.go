@@ -65,6 +65,7 @@ k8s.io/api/networking/... k8s.io/api/storage/... k8s.io/api/flowcontrol/... k8s.
 k8s.io/pod-security-admission/... github.com/DataDog/... ksim/sim/api/table ksim/sim/api/managed ksim/sim/api/validation
 ksim/internal/plan/... ksim/internal/scenario/dump ksim/internal/teach/... ksim/internal/report/steps
 ksim/internal/scenario ksim/internal/scenario/source ksim/internal/scenario/manifest ksim/internal/scenario/availability
+ksim/internal/report/story ksim/internal/report/stage ksim/internal/report/sequence ksim/internal/live/...
 ksim/internal/report/debrief ksim/internal/ui/cli ksim/internal/ui/prompt ksim/sim/cluster/kubeadm/... ksim/sim/gateway/...
 github.com/pelletier/... go/... encoding/xml text/template/... html/... archive/... mime/... crypto/internal/fips140/nistec/...`
 
