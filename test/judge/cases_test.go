@@ -70,7 +70,7 @@ func TestUIStatementRegressions(t *testing.T) {
 			`server.crt is missing\): .*cp-2 is NotReady`, ""},
 		{three, "fault slow-disk cp-2 500ms", 136 * time.Second, 200, "An fsync on cp-2 takes 500ms: the API server on", ""},
 		{"{workers: 2}", "fault full-disk worker-1; fault partition worker-1 cp-1", 80 * time.Second, 200,
-			`pods? down(.|\n)*worker-1 +1/1 Running +stopped`, "running but not ready|evicted by"},
+			`pods? down(.|\n)*worker-1 +1/1 Running +stopped`, `running but not ready|is evicted by|in \d:\d\d +worker-1 reports DiskPressure`},
 	} {
 		if i%8 > 0 && !thorough.FullSuiteEnabled() {
 			continue

@@ -422,3 +422,23 @@ func (m *runIndex) describeEvictionWait(e *sim.Event, waits []time.Duration) []L
 // evictionBatchWindow is the longest time between the first and the last eviction on a node whose pods all have the same
 // tolerationSeconds. An estimate; not measured.
 const evictionBatchWindow = 2 * time.Second
+
+// isRepeatedPressureReport reports whether e repeats a kubelet's last report of disk or memory pressure, or of its end. A kubelet that
+// cannot write its node's status records the change again at each attempt.
+func (m *runIndex) isRepeatedPressureReport(e *sim.Event) bool {
+	var reasons []string
+	switch e.Reason {
+	case "NodeHasDiskPressure", "NodeHasNoDiskPressure":
+		reasons = []string{"NodeHasDiskPressure", "NodeHasNoDiskPressure"}
+	case "NodeHasInsufficientMemory", "NodeHasSufficientMemory":
+		reasons = []string{"NodeHasInsufficientMemory", "NodeHasSufficientMemory"}
+	default:
+		return false
+	}
+	for _, earlier := range slices.Backward(m.eventsByObject[e.Object]) {
+		if earlier.Seq < e.Seq && slices.Contains(reasons, earlier.Reason) {
+			return earlier.Reason == e.Reason
+		}
+	}
+	return false
+}

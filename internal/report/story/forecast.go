@@ -168,7 +168,7 @@ func (o *forecaster) addEvents() {
 			at = max(at, p.ScheduledAt) // The entry names the pod's node, so it cannot precede scheduling.
 		}
 		acted := e.Level == sim.LevelFault && (e.IsUserAction() || cause == nil || e.T.Sub(cause.T) < faultAttributionWindow)
-		if acted || at == neverHappenedTime || o.sinceScenarioStart(at) <= o.startTime || o.isTransientExit(e) {
+		if acted || at == neverHappenedTime || o.sinceScenarioStart(at) <= o.startTime || o.isTransientExit(e) || o.isRepeatedPressureReport(e) {
 			continue
 		}
 		if e.Reason == "FullDisruption" && !o.At(LeaderChange, e.Component, e.T).IsSoleLeader(e.Machine) {

@@ -339,7 +339,7 @@ func (m *runIndex) isOmittedFromTimeline(e *sim.Event) bool {
 		e.Reason == "LeaderElection" && e.How == "Released" && !m.isNotableLeaderChange(e) ||
 		e.Reason == "MemberStopping" || // a MemberStopped event follows
 		m.isRepeatedFailure(e) || m.isRepeatedRemoval(e) || m.isTransientExit(e) || m.isUpgradeRestart(e) ||
-		m.isBriefMountFailure(e) || m.isRetriedProvisioning(e) || m.precedesMemberExit(e) ||
+		m.isBriefMountFailure(e) || m.isRetriedProvisioning(e) || m.precedesMemberExit(e) || m.isRepeatedPressureReport(e) ||
 		eventCategoryOf(e) == &podLifecycleCategory && m.isStartupEvent(e)
 }
 
