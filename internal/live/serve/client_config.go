@@ -78,6 +78,7 @@ func issueCertificate(template *x509.Certificate, issuer *tls.Certificate) (*tls
 type ClientConfigDir struct {
 	Path       string   // the directory's absolute path
 	Kubeconfig string   // the path of the kubeconfig file
+	Files      []string // the paths of all files that the server has written
 	KubectlEnv []string // environment variables for kubectl and client-go, as NAME=value
 	EtcdctlEnv []string // environment variables for etcdctl, as NAME=value
 	temporary  bool
@@ -152,6 +153,7 @@ func writeClientConfigDir(path string, ports []*Port, k *tlsCredentials) (f *Cli
 	unlock() // The file may not exist yet, so the lock is taken again below.
 	err = os.MkdirAll(etcd(""), 0o700)
 	for _, file := range contents {
+		f.Files = append(f.Files, file.path)
 		if err == nil {
 			err = os.WriteFile(file.path, file.text, 0o600)
 		}

@@ -56,6 +56,12 @@ func (o *realClientOptions) listen(s *cli.Streams, word, folder string,
 		f.Close()
 		return nil, nil, err
 	}
+	// This is checked once the files exist, so that links to them are recognized too.
+	if file := cli.WouldOverwrite(o.SaveFile.Path, server.ClientConfig.Files); file != "" {
+		server.Close()
+		f.Close()
+		return nil, nil, fmt.Errorf("--save: clients need %s, which must not be overwritten", file)
+	}
 	if o.SimulationSpeed > 1 {
 		s.PrintNote("warning: at --speed %g the cluster's clocks run ahead of yours. %s", o.SimulationSpeed, cockpit.FasterThanRealTimeWarning)
 	}
