@@ -13,6 +13,7 @@ import (
 
 	"ksim/internal/live/serve"
 	"ksim/internal/live/session"
+	"ksim/internal/report/printable"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/teach/drill"
@@ -110,15 +111,19 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 	}
 	screen := &transcript{streams: s, session: f}
 	f.Terminal = &shell.LiveIO{Stdout: screen, Stderr: screen}
-	typed, used := make(chan string), false
+	typed := make(chan string, maxQueuedCommands)
+	used, exited := false, false
 	go readCommands(ctx, s, typed)
 	server.Run(ctx, float64(o.SimulationSpeed), func() {
 		f.UpdateJournal()
 		screen.printNewSteps()
 		printNotices(s, f)
 		switch {
+		case pressed() || len(ended) > 0:
+			stop()
 		// only the user's exit stops the cluster, not one in a step
-		case pressed() || len(ended) > 0, used && f.PromptClosed() && !f.IsCommandRunning():
+		case used && f.PromptClosed() && !f.IsCommandRunning():
+			exited = true
 			stop()
 		case !f.IsCommandRunning():
 			used = false
@@ -131,6 +136,9 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 		}
 	})
 	screen.closed = true
+	if !exited {
+		warnAboutQueuedCommands(s, typed)
+	}
 	journal.isCutOff = len(ended) > 0 && <-ended == syscall.SIGHUP
 	if err := o.saveSession(s, f); err != nil {
 		return err
@@ -139,6 +147,30 @@ func (o *ServeOptions) Do(s *cli.Streams, args []string) error {
 		return cli.StatusErrorf(cli.ExitFailed, "%v", err)
 	}
 	return nil
+}
+
+// maxQueuedCommands is how many commands are read ahead while one runs. Without reading ahead, they could not be reported after
+// Ctrl-C, at which a terminal discards its unread input. A heuristic: more than anybody pastes.
+const maxQueuedCommands = 1000
+
+// warnAboutQueuedCommands lists the commands that were typed but never started.
+func warnAboutQueuedCommands(s *cli.Streams, typed <-chan string) {
+	const mostListed = 10 // A heuristic: the warning stays on the screen.
+	queued := len(typed)
+	if queued == 0 {
+		return
+	}
+	count := story.FormatCountWithNoun(queued, "queued command")
+	if queued == cap(typed) {
+		count = "at least " + count
+	}
+	s.PrintNote("warning: %s did not run:", count)
+	for range min(queued, mostListed) {
+		s.PrintNote("  %s", printable.EscapeLine(story.FirstLine(<-typed)))
+	}
+	if queued > mostListed {
+		s.PrintNote("  and %d more", queued-mostListed)
+	}
 }
 
 // printNotices prints the session's new notices about inputs that are not modelled.
