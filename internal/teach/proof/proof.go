@@ -87,13 +87,18 @@ func withoutTimeWindows(list []scenario.Expectation) []scenario.Expectation {
 
 // RunWithoutSteps runs the same cluster with the same seed and duration, but without the steps.
 func (p *SeedRun) RunWithoutSteps(progress func(time.Duration) bool) (*SeedRun, error) {
+	return p.runWithoutSteps(p.Seed, progress)
+}
+
+// runWithoutSteps is like RunWithoutSteps, but with the given seed. The variants remain those of p.
+func (p *SeedRun) runWithoutSteps(seed uint64, progress func(time.Duration) bool) (*SeedRun, error) {
 	idle := *p.Scenario
 	length := time.Duration(p.Result.Duration)
 	idle.Vary = nil
 	idle.Steps = nil
 	idle.Questions = nil
 	idle.Duration = &length
-	return simulate(&idle, &idle, p.Seed, progress)
+	return simulate(&idle, &idle, seed, progress)
 }
 
 // RunLonger runs the same scenario with the same seed, without its drill, and for extra simulated time after the end of p.
@@ -159,14 +164,33 @@ func (p *SeedRun) stepResult(name string) *runner.StepResult {
 	return &p.Result.Steps[i]
 }
 
-// RunWithoutSteps adds control runs, at most one per seed, until each expectation has behaved as it should without the
-// steps. Call it after the runs with steps.
-func (c *ScenarioVerifier) RunWithoutSteps(progress func(time.Duration) bool) error {
+// minControlSeeds is how many seeds are tried without the steps before an expectation is reported. With fewer, it may hold by
+// chance, for example because of who wins the first election. It equals the default of ksim check --seeds.
+const minControlSeeds = 5
+
+// controlSeeds returns the seeds of the runs with steps, followed by others if there are fewer than minControlSeeds.
+func (c *ScenarioVerifier) controlSeeds() []uint64 {
+	var seeds []uint64
 	for _, p := range c.Runs {
+		seeds = append(seeds, p.Seed)
+	}
+	for seed := c.Scenario.DefaultSeed(); len(seeds) < minControlSeeds; seed++ {
+		if !slices.Contains(seeds, seed) {
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds
+}
+
+// RunWithoutSteps adds control runs, at most one per seed, until each expectation has behaved as it should without the
+// steps. Call it after the runs with steps, of which there must be at least one.
+func (c *ScenarioVerifier) RunWithoutSteps(progress func(time.Duration) bool) error {
+	for i, seed := range c.controlSeeds() {
+		p := c.Runs[i%len(c.Runs)]
 		if !p.ClusterStarted() || !c.needsControlRun() {
 			return nil
 		}
-		idle, err := p.RunWithoutSteps(progress)
+		idle, err := p.runWithoutSteps(seed, progress)
 		if err != nil {
 			return err
 		}
