@@ -50,7 +50,7 @@ type playbackPod struct {
 	Label         string            `json:"label,omitempty"`         // what reports call the pod, if that is not Name
 	WorkloadLabel string            `json:"workloadLabel,omitempty"` // what reports call the workload, if that is not Workload
 	ColorIndex    int               `json:"hue,omitempty"`
-	InKubeSystem  bool              `json:"system,omitempty"` // the pod is in kube-system
+	IsSystemPod   bool              `json:"system,omitempty"` // the pod is part of the cluster itself
 	Node          string            `json:"node"`             // "" if the pod was never scheduled
 	ScheduledAt   float64           `json:"on"`               // when the pod was bound to the node
 	DeletedAt     float64           `json:"gone,omitempty"`
@@ -102,7 +102,7 @@ func NewPlayback(run *story.RunRecord) *Playback {
 			hue, workloads = len(workloads), append(workloads, workload)
 		}
 		one := playbackPod{Name: p.Name[strings.LastIndexByte(p.Name, '/')+1:], Node: p.Node, ScheduledAt: at(p.ScheduledAt),
-			Workload: p.TopLevelWorkload(), ColorIndex: hue % workloadColorCount, InKubeSystem: strings.HasPrefix(p.Name, "pod/kube-system/"),
+			Workload: p.TopLevelWorkload(), ColorIndex: hue % workloadColorCount, IsSystemPod: p.IsSystemPod(),
 			Replaces: replaced[p.Name], StatusChanges: []podStatusChange{}}
 		if label := states.ObjectLabel(p.Name); label != one.Name {
 			one.Label = label

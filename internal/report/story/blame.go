@@ -299,7 +299,7 @@ func (d *diagnosis) blameFailedRequests(probe *runner.TrafficResult, outage *run
 	}
 	var hosts []string
 	for _, p := range d.run.Pods {
-		if p.Exists() && !isSystemPod(p) {
+		if p.Exists() && !p.IsSystemPod() {
 			hosts = append(hosts, p.Node)
 		}
 	}

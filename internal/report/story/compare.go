@@ -288,7 +288,7 @@ func MeasureRecovery(run *RunRecord) *RecoveryTimes {
 	r.FullyStableSince = r.ClusterHealthySince
 	for _, p := range run.Pods {
 		switch {
-		case isSystemPod(p):
+		case p.IsSystemPod():
 		case p.IsTerminating():
 			r.FullyStableSince = NeverTime
 		case p.Exists():

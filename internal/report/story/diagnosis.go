@@ -364,7 +364,7 @@ func (d *diagnosis) checkApplications() {
 	}
 	for _, p := range d.run.Pods {
 		switch {
-		case isSystemPod(p) || !p.Exists():
+		case p.IsSystemPod() || !p.Exists():
 		case p.IsCompletedOrReplaced():
 			if p.TerminatedAt == 0 && !p.unschedulable() && d.stuckTerminating(p, d.now) {
 				replaced = append(replaced, p)

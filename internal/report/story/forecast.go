@@ -220,7 +220,7 @@ func (o *forecaster) describeEvent(e *sim.Event) (rank Severity, name, predicate
 	switch objectKind(about) {
 	case "pod":
 		pod := o.podAt(about, e.T)
-		if pod == nil || isSystemPod(pod) || o.isStartupEvent(e) || e.Reason == "FailedAttachVolume" && !pod.MountsPVC {
+		if pod == nil || pod.IsSystemPod() || o.isStartupEvent(e) || e.Reason == "FailedAttachVolume" && !pod.MountsPVC {
 			return 0, "", ""
 		}
 		name, predicate = o.ShortPodLabel(pod), o.podVerbPhrase(pod, e, predicate)
@@ -277,8 +277,6 @@ func (o *forecaster) podVerbPhrase(p *PodLifecycle, e *sim.Event, phrase string)
 	}
 	return phrase
 }
-
-func isSystemPod(p *PodLifecycle) bool { return objectNamespace(p.Name) == "kube-system" }
 
 // shortName returns an abbreviated pod name, such as web-..nn7g9.
 func (p *PodLifecycle) shortName() string {

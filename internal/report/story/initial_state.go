@@ -27,19 +27,22 @@ type Workload struct {
 // object returns the workload's trace name, such as deployment/default/web.
 func (w *Workload) object() string { return w.Kind + "/" + w.Namespace + "/" + w.Name }
 
-// listWorkloads returns the Deployments, StatefulSets and DaemonSets outside kube-system.
+// listWorkloads returns the user's Deployments, StatefulSets and DaemonSets. Those in kube-system come last, so that the many add-ons
+// in a dump do not push the applications out of a shortened list.
 func listWorkloads(objects func(*api.Resource) []api.Object) []Workload {
-	var all []Workload
+	var applications, inKubeSystem []Workload
 	for _, resource := range []*api.Resource{api.Deployments, api.StatefulSets, api.DaemonSets} {
 		for _, object := range objects(resource) {
-			if object.GetNamespace() != "kube-system" {
-				_, _, wanted := WorkloadSpec(object)
-				all = append(all, Workload{Kind: resource.Singular, Name: object.GetName(), Namespace: object.GetNamespace(),
-					Wanted: wanted})
+			_, _, wanted := WorkloadSpec(object)
+			w := Workload{Kind: resource.Singular, Name: object.GetName(), Namespace: object.GetNamespace(), Wanted: wanted}
+			if w.Namespace != metav1.NamespaceSystem {
+				applications = append(applications, w)
+			} else if !isSystemWorkload(w.object()) {
+				inKubeSystem = append(inKubeSystem, w)
 			}
 		}
 	}
-	return all
+	return append(applications, inKubeSystem...)
 }
 
 // WorkloadSpec returns a workload's selector, pod template and desired number of pods.
@@ -190,7 +193,7 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 		return p.CreatedAt <= run.Start && !isLeftover
 	}
 	for _, p := range filter(run.Pods, isThere) {
-		if key := p.workloadObject(); !isSystemPod(p) && objectKind(p.Owner) != "node" && !isKnown[key] {
+		if key := p.workloadObject(); !p.IsSystemPod() && objectKind(p.Owner) != "node" && !isKnown[key] {
 			isKnown[key] = true
 			known = append(known, Workload{Kind: objectKind(key), Name: p.Workload, Namespace: objectNamespace(p.Name)})
 		}
@@ -206,7 +209,7 @@ func (run *RunRecord) initialWorkloads() []*workloadPods {
 		}
 	}
 	for _, p := range filter(run.Pods, isThere) {
-		if !isSystemPod(p) && objectKind(p.Owner) == "node" { // A user's static pod is listed under its own name.
+		if !p.IsSystemPod() && objectKind(p.Owner) == "node" { // A user's static pod is listed under its own name.
 			pods := []*PodLifecycle{p}
 			all = append(all, &workloadPods{label: states.ObjectLabel(p.Name), pods: pods, notReadyPods: filter(pods, waits)})
 		}

@@ -274,7 +274,7 @@ func (m *runIndex) workloadMetrics() []RunMetric {
 	}
 	created, replaced := 0, 0
 	for _, pod := range m.run.Pods {
-		if pod.CreatedAt > m.run.Start && !isSystemPod(pod) {
+		if pod.CreatedAt > m.run.Start && !pod.IsSystemPod() {
 			created++
 			if m.predecessorByPod[pod] != nil {
 				replaced++

@@ -98,7 +98,7 @@ func TestOnlyTheJobsOfACronJobAreNamedAfterIt(t *testing.T) {
 
 	workloads := map[string]bool{}
 	for _, p := range run.Pods {
-		if !isSystemPod(p) {
+		if !p.IsSystemPod() {
 			workloads[p.TopLevelWorkload()] = true
 		}
 	}

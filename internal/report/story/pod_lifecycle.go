@@ -213,6 +213,7 @@ type PodLifecycle struct {
 	Owner               string      // the controlling owner, such as replicaset/default/web-7c9d; "" for a bare pod
 	Workload            string      // "web" for a pod of Deployment web; the pod's own name for a bare pod
 	ownerIsTopLevel     bool        // the owner is a bare ReplicaSet, or a Job that only looks like a CronJob's by its name
+	isMirror            bool        // the pod mirrors a static pod; in a dump of an old release, it has no Owner
 	Running             bool        // the kubelet has reported a running container
 	WaitReason          string      // why the pod is not ready; "" if it is ready
 	InitialWaitReason   string      // why the pod was not ready when the scenario started
@@ -587,6 +588,7 @@ func (r *Recorder) onPodChange(key string, object api.Object) {
 		p = &PodLifecycle{Name: api.TraceObjectName(pod), CreatedAt: now, ScheduledAt: neverHappenedTime, ReadyAt: neverHappenedTime, MarkedForDeletionAt: neverHappenedTime, RemovedAt: neverHappenedTime,
 			UnreachableToleration: tolerationTime(pod, corev1.TaintNodeUnreachable), NotReadyToleration: tolerationTime(pod, corev1.TaintNodeNotReady)}
 		r.recordOwner(p, pod)
+		p.isMirror = metav1.HasAnnotation(pod.ObjectMeta, corev1.MirrorPodAnnotationKey)
 		p.tolerations = pod.Spec.Tolerations
 		p.schedulerName = pod.Spec.SchedulerName
 		p.hasMountableVolumes = slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {

@@ -19,7 +19,7 @@ import (
 // ready replacement; the "schedule" probe creates a pod and waits for it to get a node. Their requests go through the
 // API like a user's, but the outcome is read directly from the cluster's state.
 
-// Probe pods run in kube-system, whose pods reports do not mention.
+// Probe pods run in kube-system. Reports recognize them by name, and do not mention them.
 
 // podPollInterval is how often a pod probe checks for its pod. A heuristic: about as often as a person watching would
 // notice.

@@ -35,7 +35,7 @@ type clusterFrame struct {
 	upcomingEventsAreStale bool                  // the forecast was simulated before the latest requests of real clients
 	timelineEntries        []story.TimelineEntry
 	initialState           []string
-	pods                   []*podRow // pods sorted by name, excluding kube-system
+	pods                   []*podRow // pods sorted by name, excluding the cluster's own
 
 	awaitsFirstAnswer  bool // a probe has had no answer and no failure so far
 	requestsAreDelayed bool // a probe has waited long for an answer
@@ -111,13 +111,11 @@ func (f *clusterFrame) elapsed(t sim.Time) time.Duration { return max(t.Sub(f.ru
 
 func baseName(object string) string { return object[strings.LastIndexByte(object, '/')+1:] }
 
-func isSystemPod(p *story.PodLifecycle) bool { return strings.HasPrefix(p.Name, "pod/kube-system/") }
-
 func (f *clusterFrame) addPods() {
 	for _, p := range f.runSoFar.Pods {
 		parts := strings.Split(p.Name, "/") // a pod name has the form pod/default/web-1
 		pod, _ := f.history.Object(api.Pods, parts[1], parts[2], f.now).(*corev1.Pod)
-		if pod == nil || !p.Exists() || isSystemPod(p) {
+		if pod == nil || !p.Exists() || p.IsSystemPod() {
 			continue
 		}
 		now := p.StatusChanges[len(p.StatusChanges)-1]

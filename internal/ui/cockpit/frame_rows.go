@@ -278,7 +278,7 @@ func (f *clusterFrame) addWorkloads() {
 	families := map[string][]*story.PodLifecycle{} // pods by the trace name of their workload
 	for _, p := range f.runSoFar.Pods {
 		kind, _, _ := strings.Cut(p.Owner, "/")
-		if isSystemPod(p) || kind == "job" || kind == "" || kind == "node" {
+		if p.IsSystemPod() || kind == "job" || kind == "" || kind == "node" {
 			continue
 		}
 		key := p.TopLevelObject()

@@ -21,3 +21,16 @@ func TestWorkloadsOfTwoKindsWithOneNameHaveARowEach(t *testing.T) {
 	}
 	assert.Equal(t, map[string]string{"deployment/web": "2/2", "statefulset/web": "1/1"}, states)
 }
+
+func TestAUsersWorkloadInKubeSystemHasARow(t *testing.T) {
+	run := simulateSteps(t, oneControlPlane, "1s kubectl -n kube-system create deployment mine --image=nginx")
+	frame := newFrame(run, time.Minute, nil)
+	var names []string
+	for _, r := range frame.rows {
+		if r.workload != "" {
+			names = append(names, r.name)
+		}
+	}
+	assert.Equal(t, []string{"kube-system/mine"}, names)
+	assert.Len(t, frame.pods, 1)
+}
