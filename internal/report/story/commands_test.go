@@ -69,6 +69,12 @@ func TestPodsThatAKubeletRejectsAreReported(t *testing.T) {
 	assert.Regexp(t, `(?s)rejected by the kubelet.*▶ .*systemctl restart kubelet`, explanationOf(t, run, "deployment/web"))
 }
 
+func TestRejectedPodsOfOneWorkloadShareOneLine(t *testing.T) {
+	manifest := workloadManifest("Deployment", "web", "nodeName: worker-1, nodeSelector: {disk: ssd}")
+	got := simulatedTimelineWith(t, "duration: 8s\ncluster: "+threeWorkers, nil, "1s echo '"+manifest+"' | kubectl apply -f -")
+	assert.Equal(t, 1, strings.Count(got, "rejected by the kubelet"), got)
+}
+
 func TestWaitIsNotShownAsTheValueOfTheSchedulersSetting(t *testing.T) {
 	run := tracedRun(t, "cluster: "+threeWorkers,
 		"1s echo '"+workloadManifest("Deployment", "web", "nodeSelector: {disk: ssd}")+"' | kubectl apply -f -", "5m true")

@@ -117,7 +117,7 @@ func groupEventsIntoEntries(m *runIndex, done *stepTimelineEntries) (scenes []*T
 		of := fmt.Sprint(t.name, who, now < m.run.From)
 		// these categories have recurring events, such as a crash-looping container or a flapping service
 		if t == &defaultEventCategory || t == &podLifecycleCategory {
-			phrase = of + e.Object + timestampPattern.ReplaceAllString(eventSentence(e), "")
+			phrase = of + repetitionKey(e)
 		}
 		s := byMessage[phrase]
 		if s == nil || e.T.Sub(s.lastEventTime()) > repeatedEventWindow {
@@ -151,6 +151,15 @@ func (r *RunRecord) followsFromLaterStep(e *sim.Event, s *TimelineEntry) bool {
 		id = min(cause.Cause, id-1) // A cause must precede its effect; this guards against cycles.
 	}
 	return false
+}
+
+// repetitionKey returns a key that is equal for two events about one subject if the later one only repeats the earlier one.
+func repetitionKey(e *sim.Event) string {
+	sentence := timestampPattern.ReplaceAllString(eventSentence(e), "")
+	if e.How == "Rejected" { // A rejected pod is replaced and not retried, so each repetition is about another pod.
+		return sentence
+	}
+	return e.Object + sentence
 }
 
 // timestampPattern matches the times in a program's message, which make each repetition of an error look new.
