@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/report/layout"
+	"ksim/sim"
 )
 
 // diagnosisOf returns the effects at the end of a run, one per line, each followed by the faults that cause it.
@@ -151,4 +152,15 @@ func TestARolledBackUpgradeIsReported(t *testing.T) {
 			"apt-get install -y --allow-change-held-packages kubeadm'",
 		"30s ssh cp-1 kubeadm upgrade apply --yes v1.36.0 | tail -1 &", "45s ssh cp-1 systemctl stop kubelet")
 	assert.Contains(t, timeline, "kubeadm fails to upgrade etcd, and restores the old manifests")
+}
+
+func TestWhySuggestsANameInTheFormThatWasTyped(t *testing.T) {
+	run := &RunRecord{Trace: []sim.Event{{Object: "deployment/prod/web"}, {Object: "node/worker-1"}}}
+	for typed, want := range map[string]string{"prod/wbe": "prod/web", "wbe": "web", "deploy/wbe": "deployment/web",
+		"deployment/prod/wbe": "deployment/prod/web", "wroker-1": "worker-1"} {
+		_, err := run.Explain(typed, 0, false)
+		assert.ErrorContains(t, err, `did you mean "`+want+`"?`)
+	}
+	_, err := run.Explain("database", 0, false)
+	assert.NotContains(t, err.Error(), "did you mean")
 }

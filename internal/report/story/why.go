@@ -300,18 +300,43 @@ func queryableObjects(run *RunRecord) []string {
 	})
 }
 
+// nameForms returns the names by which a user can refer to an object.
+func nameForms(object string) []string {
+	name := objectBaseName(object)
+	forms := []string{name, objectKind(object) + "/" + name, object}
+	if namespace := objectNamespace(object); namespace != "" {
+		forms = append(forms, namespace+"/"+name)
+	}
+	return forms
+}
+
+// withSingularKind spells the kind in a user-supplied name as trace names do: po/web-1 becomes pod/web-1.
+func withSingularKind(name string) string {
+	if typed, rest, ok := strings.Cut(name, "/"); ok {
+		if r := api.ResourceFor(typed); r != nil {
+			return r.Singular + "/" + rest
+		}
+	}
+	return name
+}
+
+// suggestObject returns a "did you mean" suffix for a name that matches none of the objects, or "" if none is close.
+func suggestObject(name string, objects []string) string {
+	var names []string
+	for _, object := range objects {
+		names = append(names, nameForms(object)...)
+	}
+	return source.SuggestClosestWord(withSingularKind(name), names)
+}
+
 // matchObjects returns the objects that match a user-supplied name: pod/default/web-1, pod/web-1 (any namespace),
 // web-1, or a prefix of one of these. Kinds may use kubectl's names, as in po/web-1 or deployments.apps/web. Exact
 // matches take precedence.
 func matchObjects(name string, subjects []string) []string {
-	if typed, rest, ok := strings.Cut(name, "/"); ok {
-		if r := api.ResourceFor(typed); r != nil {
-			name = r.Singular + "/" + rest
-		}
-	}
+	name = withSingularKind(name)
 	var exact, begins []string
 	for _, object := range subjects {
-		forms := []string{objectBaseName(object), objectKind(object) + "/" + objectBaseName(object), objectNamespace(object) + "/" + objectBaseName(object), object}
+		forms := nameForms(object)
 		if slices.Contains(forms, name) {
 			exact = append(exact, object)
 		} else if slices.ContainsFunc(forms, func(f string) bool { return strings.HasPrefix(f, name) }) {
@@ -742,7 +767,7 @@ func (r *RunRecord) Explain(name string, at time.Duration, verbose bool) (*Expla
 			return slices.Contains([]string{"machine", "node", "pod"}, objectKind(object))
 		})
 		examples := slices.CompactFunc(known, func(a, b string) bool { return objectKind(a) == objectKind(b) })
-		return nil, fmt.Errorf("no object %q in this run%s; examples: %s", name, source.SuggestClosestWord(name, all),
+		return nil, fmt.Errorf("no object %q in this run%s; examples: %s", name, suggestObject(name, all),
 			layout.JoinTruncatedList(examples, 3))
 	}
 	if isAmbiguous(found) {
