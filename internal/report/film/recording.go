@@ -140,6 +140,9 @@ type Pod struct {
 	Workload  string         `json:"workload"` // name of the top-level owner, or the pod's own name if it has none
 	Runs      Series[PodRun] `json:"runs"`     // what really runs
 	API       Series[PodAPI] `json:"api"`      // what the API reports
+
+	// WorkloadKind is the kind of Workload, in lower case: "deployment", or "pod" if the pod has no owner.
+	WorkloadKind string `json:"workloadKind"`
 }
 
 // PodRun is the true state of a pod's containers. The zero value means that none runs.

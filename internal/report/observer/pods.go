@@ -25,7 +25,7 @@ type pod struct {
 func (s *clusterState) pod(uid types.UID, namespace, name string) *pod {
 	p := s.podsByUID[uid]
 	if p == nil {
-		p = &pod{Pod: film.Pod{Namespace: sanitized(namespace), Name: sanitized(name), Workload: sanitized(name)}}
+		p = &pod{Pod: film.Pod{Namespace: sanitized(namespace), Name: sanitized(name), Workload: sanitized(name), WorkloadKind: "pod"}}
 		s.podsByUID[uid] = p
 		s.pods = append(s.pods, p)
 	}
@@ -53,7 +53,8 @@ func (s *clusterState) recordPodObject(key string, object api.Object) {
 			is = s.pod(types.UID(staticUID), listed.Namespace, listed.Name)
 		} else {
 			is = s.pod(listed.UID, listed.Namespace, listed.Name)
-			is.Workload = sanitized(s.wording.Workload(listed))
+			kind, name := s.wording.Workload(listed)
+			is.WorkloadKind, is.Workload = sanitized(kind), sanitized(name)
 		}
 		s.podsInAPI[key] = is
 		setValue(&is.API, s.now, describePod(listed))

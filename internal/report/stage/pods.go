@@ -37,6 +37,8 @@ type podHistory struct {
 	pod    *film.Pod
 	states film.Series[podState]
 	prefix string // the pod's namespace and a slash, if another namespace has a workload of the same name
+	// workload is the label of the pod's workload. It includes the kind and the namespace where they are needed to make it unique.
+	workload string
 }
 
 func (s podHistory) name() string { return "pod/" + s.pod.Namespace + "/" + s.pod.Name }
@@ -67,7 +69,22 @@ func workloadsInSeveralNamespaces(pods []film.Pod) map[string]bool {
 	return shared
 }
 
+// workloadsOfSeveralKinds returns each namespace/name that is used by workloads of more than one kind.
+func workloadsOfSeveralKinds(pods []film.Pod) map[string]bool {
+	shared := map[string]bool{}
+	kindOf := map[string]string{}
+	for _, pod := range pods {
+		key := pod.Namespace + "/" + pod.Workload
+		if other, isKnown := kindOf[key]; isKnown && other != pod.WorkloadKind {
+			shared[key] = true
+		}
+		kindOf[key] = pod.WorkloadKind
+	}
+	return shared
+}
+
 func (c *pictureParts) addPods() {
+	needsKind := workloadsOfSeveralKinds(c.recording.Pods)
 	isShared := workloadsInSeveralNamespaces(c.recording.Pods)
 	histories := map[*card][]podHistory{} // under nil, those in the tray
 	for i := range c.recording.Pods {
@@ -76,6 +93,10 @@ func (c *pictureParts) addPods() {
 		if isShared[pod.Workload] {
 			prefix = pod.Namespace + "/"
 		}
+		workload := prefix + pod.Workload
+		if needsKind[pod.Namespace+"/"+pod.Workload] {
+			workload = pod.WorkloadKind + "/" + workload
+		}
 		for _, place := range c.placesOf(pod) {
 			times := [][]float64{changeTimes(pod.Runs), changeTimes(pod.API)}
 			if place != nil {
@@ -83,7 +104,7 @@ func (c *pictureParts) addPods() {
 			}
 			states := sample(func(t float64) podState { return c.podStateAt(pod, place, t) }, times...)
 			if ever(states, func(s podState) bool { return s != podState{} }) {
-				histories[place] = append(histories[place], podHistory{pod, states, prefix})
+				histories[place] = append(histories[place], podHistory{pod, states, prefix, workload})
 			}
 		}
 	}
@@ -185,7 +206,7 @@ func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []po
 			counted = append(counted, s)
 		}
 	}
-	workloads := groupBy(counted, func(s podHistory) string { return s.pod.Namespace + "/" + s.pod.Workload })
+	workloads := groupBy(counted, func(s podHistory) string { return s.workload })
 	room := max(capacity-len(assignSlots(contents)), 1)
 	for i, workload := range workloads {
 		if i == room-1 && len(workloads) > room {
@@ -194,7 +215,7 @@ func (c *pictureParts) slotContentsOf(histories []podHistory, capacity int) []po
 		if len(workload) == 1 {
 			contents = append(contents, newPodContent(workload[0]))
 		} else {
-			contents = append(contents, c.newCountContent(workload[0].prefix+workload[0].pod.Workload, workload))
+			contents = append(contents, c.newCountContent(workload[0].workload, workload))
 		}
 	}
 	return contents
@@ -241,7 +262,7 @@ func newBadgeContent(s podHistory) podsInSlot {
 		if state == (podState{}) {
 			return appearance{}
 		}
-		return appearance{style: state.style() + " modest", title: s.prefix + s.pod.Workload}
+		return appearance{style: state.style() + " modest", title: s.workload}
 	}, changeTimes(s.states)))
 }
 

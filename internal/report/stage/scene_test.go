@@ -289,3 +289,19 @@ manifests:
 	assert.Contains(t, texts, "default/db")
 	assert.Contains(t, texts, "test/db")
 }
+
+func TestWorkloadsOfTwoKindsWithOneNameAreCountedApart(t *testing.T) {
+	scene := recordText(t, `ksim: 1
+name: twins
+duration: 10s
+cluster: {workers: 1}
+manifests:
+  - "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 5, selector: {matchLabels: {app: a}},
+    template: {metadata: {labels: {app: a}}, spec: {containers: [{name: c, image: nginx}]}}}}"
+  - "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: web}, spec: {replicas: 2, selector: {matchLabels: {app: b}},
+    template: {metadata: {labels: {app: b}}, spec: {containers: [{name: c, image: nginx}]}}}}"
+`).scene()
+	texts := textsOf(drawnAt(scene, 5, "worker-1", "pod"))
+	assert.Contains(t, texts, "5 deployment/web pods")
+	assert.Contains(t, texts, "2 statefulset/web pods")
+}

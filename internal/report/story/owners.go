@@ -53,10 +53,10 @@ func (r *Recorder) controllerOf(resource *api.Resource, namespace, name string) 
 	return controller
 }
 
-func (r *Recorder) topLevelWorkloadOf(pod *corev1.Pod) string {
-	var p PodLifecycle
+func (r *Recorder) topLevelWorkloadOf(pod *corev1.Pod) (kind, name string) {
+	p := PodLifecycle{Name: api.TraceObjectName(pod)}
 	r.recordOwner(&p, pod)
-	return p.TopLevelWorkload()
+	return objectKind(p.TopLevelObject()), p.TopLevelWorkload()
 }
 
 // workloadObject returns the trace name of the pod's workload, such as deployment/default/web. A bare pod is its own workload.
