@@ -75,6 +75,17 @@ func TestRejectedPodsOfOneWorkloadShareOneLine(t *testing.T) {
 	assert.Equal(t, 1, strings.Count(got, "rejected by the kubelet"), got)
 }
 
+func TestPodThatIsDeletedRepeatedlyIsNamedOnce(t *testing.T) {
+	manifest := workloadManifest("StatefulSet", "web", "nodeName: worker-1, nodeSelector: {disk: ssd}")
+	timeline := func(manifest string) string {
+		return simulatedTimelineWith(t, "duration: 4s\ncluster: "+threeWorkers, nil, "1s echo '"+manifest+"' | kubectl apply -f -")
+	}
+	assert.Regexp(t, `web-0 is deleted by its controller \(\d+ times, last at 0:0[34]\)`, timeline(manifest))
+
+	parallel := strings.Replace(manifest, "spec: {", "spec: {replicas: 2, podManagementPolicy: Parallel, ", 1)
+	assert.Regexp(t, `web-\d and web-\d are deleted by their controller \(\d+ times in total, last at 0:0[34]\)`, timeline(parallel))
+}
+
 func TestWaitIsNotShownAsTheValueOfTheSchedulersSetting(t *testing.T) {
 	run := tracedRun(t, "cluster: "+threeWorkers,
 		"1s echo '"+workloadManifest("Deployment", "web", "nodeSelector: {disk: ssd}")+"' | kubectl apply -f -", "5m true")

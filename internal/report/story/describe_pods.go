@@ -102,17 +102,28 @@ func reversesScaling(s *TimelineEntry, e *sim.Event) bool {
 }
 
 // describePodRemoval reports the pods that a controller deleted. It says when the last one was deleted, because a rolling update deletes
-// them one after another.
+// them one after another. A StatefulSet reuses the names of its pods, so there can be more deletions than names.
 func describePodRemoval(m *runIndex, s *TimelineEntry) []Line {
 	var names []string
+	seen := map[string]bool{} // by trace name, because an entry can cover several namespaces
 	for _, e := range s.events {
-		names = append(names, objectBaseName(e.Related))
+		if !seen[e.Related] {
+			seen[e.Related] = true
+			names = append(names, objectBaseName(e.Related))
+		}
 	}
-	text := InflectForCount(len(names), "{1 pod|{n} pods} deleted by {its|their} controller")
-	if last := FormatClock(m.sinceScenarioStart(s.lastEventTime())); last != FormatClock(s.T) {
+	n := len(names)
+	list := joinTruncatedList(names, 4)
+	last := FormatClock(m.sinceScenarioStart(s.lastEventTime()))
+	if len(s.events) > n {
+		return []Line{{TonePlain, InflectForCount(n, "%s {is|are} deleted by {its|their} controller (%d {times|times in total}, last at %s)",
+			list, len(s.events), last)}}
+	}
+	text := InflectForCount(n, "{1 pod|{n} pods} deleted by {its|their} controller")
+	if last != FormatClock(s.T) {
 		text += ", the last at " + last
 	}
-	return []Line{{TonePlain, text + ": " + joinTruncatedList(names, 4)}}
+	return []Line{{TonePlain, text + ": " + list}}
 }
 
 // podPendingThreshold is how long a pod may wait for a node before the timeline calls it Pending. A heuristic.
