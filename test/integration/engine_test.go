@@ -1,4 +1,4 @@
-package engine
+package integration_test
 
 import (
 	"os"
@@ -11,6 +11,7 @@ import (
 
 	"ksim/internal/scenario"
 	"ksim/internal/teach/drill"
+	"ksim/internal/ui/engine"
 )
 
 const (
@@ -23,23 +24,32 @@ grade: [{name: worker-1 is on, points: 2, finally: 'machines["worker-1"].up'}]
 `
 )
 
+// What the page's terminal sends for these keys.
+const (
+	keyCtrlC  = "\x03"
+	keyCtrlR  = "\x12"
+	keyEnter  = "\r"
+	keyEscape = "\x1b"
+	keyEnd    = "\x1b[F"
+)
+
 // testPage plays the part of the web page.
 type testPage struct {
 	t        *testing.T
-	requests chan Request
-	replies  chan Reply
-	output   string // what has been written since the last call of waitForOutput
-	state    State  // the latest one
-	scenes   int    // how many have arrived
+	requests chan engine.Request
+	replies  chan engine.Reply
+	output   string       // what has been written since the last call of waitForOutput
+	state    engine.State // the latest one
+	scenes   int          // how many have arrived
 }
 
 // openPage starts an engine and opens a session. The file small.yaml has the given scenario.
-func openPage(t *testing.T, scenarioText string, open OpenRequest) *testPage {
+func openPage(t *testing.T, scenarioText string, open engine.OpenRequest) *testPage {
 	t.Chdir(t.TempDir())
-	p := &testPage{t: t, requests: make(chan Request, 100), replies: make(chan Reply, 100_000)}
+	p := &testPage{t: t, requests: make(chan engine.Request, 100), replies: make(chan engine.Reply, 100_000)}
 	go func() {
 		defer close(p.replies)
-		Serve(p.requests, func(r Reply) { p.replies <- r })
+		engine.Serve(p.requests, func(r engine.Reply) { p.replies <- r })
 	}()
 	t.Cleanup(func() {
 		close(p.requests)
@@ -47,13 +57,13 @@ func openPage(t *testing.T, scenarioText string, open OpenRequest) *testPage {
 		}
 	})
 	open.Files = map[string]string{"small.yaml": scenarioText}
-	p.requests <- Request{Open: &open}
-	p.waitFor(func(r Reply) bool { return r.State != nil })
+	p.requests <- engine.Request{Open: &open}
+	p.waitFor(func(r engine.Reply) bool { return r.State != nil })
 	return p
 }
 
 // waitFor reads replies until one fits, and returns that.
-func (p *testPage) waitFor(fits func(Reply) bool) Reply {
+func (p *testPage) waitFor(fits func(engine.Reply) bool) engine.Reply {
 	p.t.Helper()
 	timeout := time.After(time.Minute)
 	for {
@@ -80,7 +90,7 @@ func (p *testPage) waitFor(fits func(Reply) bool) Reply {
 func (p *testPage) waitForOutput(text string) string {
 	p.t.Helper()
 	if !strings.Contains(p.output, text) {
-		p.waitFor(func(Reply) bool { return strings.Contains(p.output, text) })
+		p.waitFor(func(engine.Reply) bool { return strings.Contains(p.output, text) })
 	}
 	before, after, _ := strings.Cut(p.output, text)
 	p.output = after
@@ -90,7 +100,7 @@ func (p *testPage) waitForOutput(text string) string {
 // press sends each argument as one piece of input: a key, or pasted text.
 func (p *testPage) press(keys ...string) {
 	for _, key := range keys {
-		p.requests <- Request{Keys: key}
+		p.requests <- engine.Request{Keys: key}
 	}
 }
 
@@ -98,7 +108,7 @@ func (p *testPage) press(keys ...string) {
 func (p *testPage) enter(keys ...string) {
 	p.t.Helper()
 	p.press(keys...)
-	p.waitFor(func(r Reply) bool { return r.State != nil })
+	p.waitFor(func(r engine.Reply) bool { return r.State != nil })
 }
 
 // commands returns the commands in the session's link.
@@ -112,7 +122,7 @@ func (p *testPage) commands() []string {
 }
 
 func TestLinesCanBeEditedRecalledAndCompleted(t *testing.T) {
-	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml", History: []string{"echo earlier"}})
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml", History: []string{"echo earlier"}})
 	const up, left = "\x1b[A", "\x1b[D"
 	p.enter(up, keyEnter)
 	p.enter("echo ac", left, "b", keyEscape, "\ufffd", keyEnter)
@@ -126,14 +136,14 @@ func TestLinesCanBeEditedRecalledAndCompleted(t *testing.T) {
 }
 
 func TestPastedHereDocumentKeepsItsTabs(t *testing.T) {
-	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml"})
 	p.enter("cat > note <<EOF\r\tkubec\tx\rEOF\r")
 	p.press("cat note | tr '\\t' _\r")
 	p.waitForOutput("_kubec_x\n")
 }
 
 func TestAWatchStreamsUntilCtrlC(t *testing.T) {
-	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml"})
 	p.enter("kubectl run web --image nginx\r")
 	p.press("kubectl get pods -w\r")
 	p.waitForOutput("Running")
@@ -145,13 +155,13 @@ func TestAWatchStreamsUntilCtrlC(t *testing.T) {
 
 // A reload opens the link of the last state, so the link must repeat everything: input, edits and Ctrl-C.
 func TestALinkContinuesTheSameRun(t *testing.T) {
-	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml@0:30"})
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml@0:30"})
 	p.enter("cat > note\r", "100% & #1\r", "\x04")
 	p.press("vi note\r")
-	edit := p.waitFor(func(r Reply) bool { return r.Edit != nil }).Edit
-	assert.Equal(t, &EditRequest{Program: "vi", Name: "note", Text: "100% & #1\n"}, edit)
-	p.requests <- Request{Edited: new(edit.Text + "edited\n")}
-	p.waitFor(func(r Reply) bool { return r.State != nil })
+	edit := p.waitFor(func(r engine.Reply) bool { return r.Edit != nil }).Edit
+	assert.Equal(t, &engine.EditRequest{Program: "vi", Name: "note", Text: "100% & #1\n"}, edit)
+	p.requests <- engine.Request{Edited: new(edit.Text + "edited\n")}
+	p.waitFor(func(r engine.Reply) bool { return r.State != nil })
 	p.press("kubectl get nodes -w\r")
 	p.waitForOutput("worker-1")
 	p.enter(keyCtrlC)
@@ -161,8 +171,8 @@ func TestALinkContinuesTheSameRun(t *testing.T) {
 	p.press("save first.yaml\r")
 	p.waitForOutput("saved")
 
-	p.requests <- Request{Open: &OpenRequest{Link: before.Link}}
-	p.waitFor(func(r Reply) bool { return r.State != nil })
+	p.requests <- engine.Request{Open: &engine.OpenRequest{Link: before.Link}}
+	p.waitFor(func(r engine.Reply) bool { return r.State != nil })
 	assert.Equal(t, before, p.state)
 	p.press("save second.yaml\r", "kubectl get configmap note -o yaml\r")
 	p.waitForOutput("100% & #1\n    edited\n")
@@ -174,29 +184,29 @@ func TestALinkContinuesTheSameRun(t *testing.T) {
 }
 
 func TestAReloadDuringAWatchResumesWithTimeLeft(t *testing.T) {
-	p := openPage(t, smallDrill, OpenRequest{Link: "small.yaml", Drill: true})
+	p := openPage(t, smallDrill, engine.OpenRequest{Link: "small.yaml", Drill: true})
 	assert.True(t, p.state.Drill.Empty)
 	p.press("fault start worker-1; kubectl get nodes -w\r")
 	p.waitForOutput("VERSION")
-	journal := p.waitFor(func(r Reply) bool { return r.Journal != nil }).Journal
+	journal := p.waitFor(func(r engine.Reply) bool { return r.Journal != nil }).Journal
 	assert.False(t, journal.Drill.Empty)
 	assert.Contains(t, journal.Drill.Session, "interrupt: ")
 
-	p.requests <- Request{Open: &OpenRequest{Link: journal.Link, Drill: true}}
+	p.requests <- engine.Request{Open: &engine.OpenRequest{Link: journal.Link, Drill: true}}
 	p.waitForOutput("The session resumes here. To start afresh, click Start again.")
-	p.requests <- Request{Command: "done"}
-	assert.True(t, p.waitFor(func(r Reply) bool { return r.Grade != nil }).Grade.Passed)
+	p.requests <- engine.Request{Command: "done"}
+	assert.True(t, p.waitFor(func(r engine.Reply) bool { return r.Grade != nil }).Grade.Passed)
 	assert.NotEqual(t, "0:00", p.state.Drill.TimeLeft)
 }
 
 func TestAClickOnAMachineTypesTheCommandForItsPlug(t *testing.T) {
-	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
-	p.waitFor(func(r Reply) bool { return r.Scene != nil }) // There is something to click before any time has passed.
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml"})
+	p.waitFor(func(r engine.Reply) bool { return r.Scene != nil }) // There is something to click before any time has passed.
 	p.press("half a line")
 	for range 2 {
-		p.requests <- Request{Plug: "worker-1"}
-		p.waitFor(func(r Reply) bool { return r.State != nil })
-		p.waitFor(func(r Reply) bool { return r.Scene != nil })
+		p.requests <- engine.Request{Plug: "worker-1"}
+		p.waitFor(func(r engine.Reply) bool { return r.State != nil })
+		p.waitFor(func(r engine.Reply) bool { return r.Scene != nil })
 	}
 	assert.Equal(t, []string{"fault crash worker-1", "fault start worker-1"}, p.commands())
 	p.enter("undo\r")
@@ -204,36 +214,36 @@ func TestAClickOnAMachineTypesTheCommandForItsPlug(t *testing.T) {
 }
 
 func TestThePlaygroundSurvivesExit(t *testing.T) {
-	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml"})
 	p.enter("exit\r", "\x04", "hostname\r")
 	assert.Equal(t, []string{"hostname"}, p.commands())
 }
 
 func TestTheCockpitAndThePromptShareTheSession(t *testing.T) {
-	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml"})
 	p.enter("fault crash worker-1\r")
-	p.requests <- Request{View: ViewCockpit}
+	p.requests <- engine.Request{View: engine.ViewCockpit}
 	p.waitForOutput("worker-1 has been off")
 	p.press("$", "kubectl get nodes -w", keyEnter)
 	p.waitForOutput("STATUS")
-	p.requests <- Request{View: ViewPrompt}
+	p.requests <- engine.Request{View: engine.ViewPrompt}
 	p.waitForOutput("interrupted: kubectl get nodes -w")
 	p.press("ssh cp-1 hostname\r")
 	p.waitForOutput("\ncp-1\n")
 }
 
 func TestADrillShowsItsSceneOnlyWithItsGrade(t *testing.T) {
-	p := openPage(t, smallDrill, OpenRequest{Link: "small.yaml", Drill: true, Student: "ann"})
+	p := openPage(t, smallDrill, engine.OpenRequest{Link: "small.yaml", Drill: true, Student: "ann"})
 	p.enter("hint\r")
 	p.enter("fault start worker-1; sleep 60\r")
 	assert.Equal(t, []string{"It has no power."}, p.state.Drill.Hints)
 	assert.Equal(t, "19:00", p.state.Drill.TimeLeft)
-	p.requests <- Request{Command: "done"}
-	grade := p.waitFor(func(r Reply) bool { return r.Grade != nil }).Grade
+	p.requests <- engine.Request{Command: "done"}
+	grade := p.waitFor(func(r engine.Reply) bool { return r.Grade != nil }).Grade
 	assert.Zero(t, p.scenes)
-	assert.Equal(t, &Grade{Score: 2, Max: 2, Passed: true, Debrief: grade.Debrief}, grade)
+	assert.Equal(t, &engine.Grade{Score: 2, Max: 2, Passed: true, Debrief: grade.Debrief}, grade)
 	assert.Regexp(t, `(?s)"Passed:".*worker-1 is on.*\$ fault start worker-1; sleep 60`, grade.Debrief)
-	p.waitFor(func(r Reply) bool { return r.Ended })
+	p.waitFor(func(r engine.Reply) bool { return r.Ended })
 	assert.Equal(t, 1, p.scenes)
 
 	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(smallDrill)})
@@ -246,8 +256,8 @@ func TestADrillShowsItsSceneOnlyWithItsGrade(t *testing.T) {
 	assert.Equal(t, 1, result.Hints)
 	assert.False(t, result.Unfinished)
 
-	p.requests <- Request{Open: &OpenRequest{Link: p.state.Link, Drill: true, Student: "ann"}}
-	assert.Equal(t, grade, p.waitFor(func(r Reply) bool { return r.Grade != nil }).Grade, "after a reload")
+	p.requests <- engine.Request{Open: &engine.OpenRequest{Link: p.state.Link, Drill: true, Student: "ann"}}
+	assert.Equal(t, grade, p.waitFor(func(r engine.Reply) bool { return r.Grade != nil }).Grade, "after a reload")
 }
 
 func TestASealedDrillRevealsNothing(t *testing.T) {
@@ -256,9 +266,9 @@ func TestASealedDrillRevealsNothing(t *testing.T) {
 	require.NoError(t, err)
 	sealed, err := drill.SealForLearners(source, s)
 	require.NoError(t, err)
-	p := openPage(t, string(sealed), OpenRequest{Link: "small.yaml", Drill: true, Student: "ann"})
+	p := openPage(t, string(sealed), engine.OpenRequest{Link: "small.yaml", Drill: true, Student: "ann"})
 	p.press("done\r")
-	p.waitFor(func(r Reply) bool {
+	p.waitFor(func(r engine.Reply) bool {
 		assert.Nil(t, r.Grade)
 		return r.Ended
 	})
@@ -269,12 +279,12 @@ func TestASealedDrillRevealsNothing(t *testing.T) {
 }
 
 func TestABadLinkIsReportedAndTheEngineGoesOn(t *testing.T) {
-	requests := make(chan Request, 2)
-	requests <- Request{Open: &OpenRequest{Link: "playground?do=interrupt 5s"}}
-	requests <- Request{Open: &OpenRequest{Link: "playground?do=0:00 $ sleep 9&do=interrupt soon"}}
+	requests := make(chan engine.Request, 2)
+	requests <- engine.Request{Open: &engine.OpenRequest{Link: "playground?do=interrupt 5s"}}
+	requests <- engine.Request{Open: &engine.OpenRequest{Link: "playground?do=0:00 $ sleep 9&do=interrupt soon"}}
 	close(requests)
 	var messages []string
-	Serve(requests, func(r Reply) {
+	engine.Serve(requests, func(r engine.Reply) {
 		if r.Error != "" {
 			messages = append(messages, r.Error)
 		}
@@ -285,7 +295,7 @@ func TestABadLinkIsReportedAndTheEngineGoesOn(t *testing.T) {
 }
 
 func TestALongPastedLineIsNotCut(t *testing.T) {
-	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml"})
 	p.press("echo " + strings.Repeat("x", 5000) + " | wc -c\r")
 	p.waitForOutput("5001\n")
 }
@@ -294,33 +304,33 @@ func TestALongPastedLineIsNotCut(t *testing.T) {
 func (p *testPage) edit(command string) string {
 	p.t.Helper()
 	p.press(command + keyEnter)
-	return p.waitFor(func(r Reply) bool { return r.Edit != nil }).Edit.Text
+	return p.waitFor(func(r engine.Reply) bool { return r.Edit != nil }).Edit.Text
 }
 
 func TestKubectlEditOpensTheEditorInAllItsUsualForms(t *testing.T) {
-	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml"})
 	p.enter("kubectl -n kube-system create configmap notes --from-literal count=x" + keyEnter)
 	for _, start := range []string{"kubectl -n kube-system", "k --namespace=kube-system", "EDITOR=nano kubectl -nkube-system",
 		"sudo kubectl -n kube-system"} {
 		text := strings.Replace(p.edit(start+" edit cm notes"), "count: x", "count: xx", 1)
-		p.requests <- Request{Edited: &text}
+		p.requests <- engine.Request{Edited: &text}
 		p.waitForOutput("configmap/notes edited")
 	}
 }
 
 func TestTheEditorDoesNotOpenAFileThatCannotBeSaved(t *testing.T) {
-	p := openPage(t, smallCluster, OpenRequest{Link: "small.yaml"})
+	p := openPage(t, smallCluster, engine.OpenRequest{Link: "small.yaml"})
 	for _, start := range []string{"vi", "sudo vi", "ssh worker-1 nano", "ssh worker-1 sudo vi"} {
 		p.press(start + " /etc/missing/file" + keyEnter)
 		p.waitForOutput("its directory does not exist")
 		text := p.edit(start + " /etc/new-file")
 		assert.Empty(t, text)
-		p.requests <- Request{Edited: &text}
+		p.requests <- engine.Request{Edited: &text}
 	}
 }
 
 func TestADrillSaysWhenItsTimeIsUsedUp(t *testing.T) {
-	p := openPage(t, smallDrill, OpenRequest{Link: "small.yaml", Drill: true})
+	p := openPage(t, smallDrill, engine.OpenRequest{Link: "small.yaml", Drill: true})
 	p.press("sleep 1h" + keyEnter)
 	p.waitForOutput("The cluster's time of 20:00 is used up.")
 }
