@@ -81,8 +81,12 @@ func (s *Store[T]) AddIndex(valueOf func(T) string) *Index[T] {
 }
 
 // AddDeltaCallback registers fn to be called, before any handler, for every object version that is added to (sign +1) or removed
-// from (sign -1) the store. This lets callers maintain sums over all objects incrementally.
+// from (sign -1) the store. This lets callers maintain sums over all objects incrementally. fn is called at once
+// for the objects that the store already has.
 func (s *Store[T]) AddDeltaCallback(fn func(object T, sign int)) {
+	for _, e := range s.allEntries.entries {
+		fn(e.object, 1)
+	}
 	s.deltaCallbacks = append(s.deltaCallbacks, fn)
 }
 

@@ -81,9 +81,6 @@ func (s *Store[T]) AddSelectorIndex(requiredBy func(T) (required map[string]stri
 			index.selectors.Remove(object, object.GetNamespace(), required)
 		}
 	}
-	for _, e := range s.allEntries.entries {
-		update(e.object, 1)
-	}
 	s.AddDeltaCallback(update)
 	return index
 }

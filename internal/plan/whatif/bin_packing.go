@@ -100,7 +100,7 @@ func newPodBinPacker(s *nodeLossRun) *podBinPacker {
 		PersistentVolume: func(name string) *corev1.PersistentVolume { return volumes("", name) },
 		StorageClass:     func(name string) *storagev1.StorageClass { return classes("", name) },
 		Namespaces:       func() []*corev1.Namespace { return listObjects[*corev1.Namespace](s.clusterState, api.Namespaces) },
-		PersistentVolumes: func() []*corev1.PersistentVolume {
+		CandidateVolumes: func(*corev1.PersistentVolumeClaim) []*corev1.PersistentVolume {
 			return listObjects[*corev1.PersistentVolume](s.clusterState, api.PersistentVolumes)
 		}}
 	p.framework = fwk.New(p.cache, p.listers)

@@ -1,7 +1,6 @@
 package controllers
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -41,8 +40,8 @@ type attachDetachController struct {
 	attachmentsByVolume *controlplane.Index[*storagev1.VolumeAttachment]
 	queue               *controlplane.WorkQueue[string] // names of PersistentVolumes to sync
 	events              *controlplane.EventRecorder
-	podsWithClaims      *controlplane.Index[*corev1.Pod] // pods that use claims, by namespace
-	detachRequestedAt   map[string]sim.Time              // time at which each attachment became unneeded, by attachment name
+	podsByClaim         podNamesByClaim
+	detachRequestedAt   map[string]sim.Time // time at which each attachment became unneeded, by attachment name
 	// the DetachWaits trace event of each attachment whose detach is delayed
 	delayedDetachEventIDs map[string]sim.EventID
 	// by pod UID: pods that got a Multi-Attach error, and the trace event of the delayed detach
@@ -59,13 +58,8 @@ func newAttachDetachController(m *manager) *attachDetachController {
 		queue:       controlplane.NewWorkQueue[string](m.scope, limits),
 		events:      m.recorder("attachdetach-controller"), detachRequestedAt: map[string]sim.Time{},
 		multiAttachCauseByPod: map[string]sim.EventID{}, delayedDetachEventIDs: map[string]sim.EventID{},
-		awaitingHeartbeat: map[string]bool{}}
-	c.podsWithClaims = m.pods.AddIndex(func(pod *corev1.Pod) string {
-		if api.UsesClaim(pod, "") {
-			return pod.Namespace
-		}
-		return ""
-	})
+		awaitingHeartbeat: map[string]bool{}, podsByClaim: podNamesByClaim{}}
+	m.pods.AddDeltaCallback(c.podsByClaim.update)
 	c.attachmentsByVolume = c.attachments.AddIndex(func(a *storagev1.VolumeAttachment) string {
 		if a.Spec.Source.PersistentVolumeName == nil {
 			return ""
@@ -220,10 +214,13 @@ func (c *attachDetachController) podsUsingVolume(v *corev1.PersistentVolume) []*
 	if v == nil || v.Spec.ClaimRef == nil || !c.needsAttach(v) {
 		return nil
 	}
-	users := slices.DeleteFunc(c.podsWithClaims.Get(v.Spec.ClaimRef.Namespace), func(pod *corev1.Pod) bool {
-		return !c.usesClaim(pod, v.Spec.ClaimRef.Name)
-	})
-	slices.SortFunc(users, func(a, b *corev1.Pod) int { return cmp.Compare(a.Name, b.Name) })
+	claim := api.Key{Namespace: v.Spec.ClaimRef.Namespace, Name: v.Spec.ClaimRef.Name}
+	var users []*corev1.Pod
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(c.podsByClaim[claim]))) {
+		if pod, ok := c.pods.GetByName(claim.Namespace, name); ok && c.usesClaim(pod, claim.Name) {
+			users = append(users, pod)
+		}
+	}
 	return users
 }
 

@@ -39,9 +39,10 @@ type volumeController struct {
 	queue   *controlplane.WorkQueue[api.Key] // keys of claims and volumes; a volume's key has no namespace
 	events  *controlplane.EventRecorder
 
+	bindableVolumes controlplane.VolumeIndex
 	volumesByClaim  *controlplane.Index[*corev1.PersistentVolume]      // by the UID in spec.claimRef
 	claimsByVolume  *controlplane.Index[*corev1.PersistentVolumeClaim] // by spec.volumeName
-	unscheduledPods map[api.Key][]string                               // names of the pods that use a claim and wait for a node
+	unscheduledPods podNamesByClaim                                    // names of the pods that use a claim and wait for a node
 }
 
 func newVolumeController(m *manager) *volumeController {
@@ -50,10 +51,11 @@ func newVolumeController(m *manager) *volumeController {
 		classes: informerFor[*storagev1.StorageClass](m, api.StorageClasses),
 		queue: controlplane.NewWorkQueue[api.Key](m.scope,
 			controlplane.RetryRateLimits{BaseDelay: 5 * time.Millisecond, MaxDelay: pvResyncPeriod}),
-		events: m.recorder("persistentvolume-controller"), unscheduledPods: map[api.Key][]string{}}
+		events: m.recorder("persistentvolume-controller"), unscheduledPods: podNamesByClaim{}}
 	if m.release.WaitForPodScheduledEvent {
 		m.pods.AddDeltaCallback(c.updateUnscheduledPods)
 	}
+	c.bindableVolumes = controlplane.AddVolumeIndex(c.volumes.Store)
 	c.volumesByClaim = c.volumes.AddIndex(func(v *corev1.PersistentVolume) string {
 		if v.Spec.ClaimRef == nil {
 			return ""
@@ -225,7 +227,7 @@ func (c *volumeController) syncClaim(p *sim.Proc, key api.Key) error {
 	}
 	class := c.classOf(claim)
 	_, selected := claim.Annotations[api.SelectedNodeAnnotation]
-	v := api.FindMatchingVolume(claim, c.volumes.List(), nil)
+	v := api.FindMatchingVolume(claim, c.bindableVolumes.Candidates(claim), nil)
 	delaysBinding := class != nil && ptr.Deref(class.VolumeBindingMode, "") == storagev1.VolumeBindingWaitForFirstConsumer
 	waits := delaysBinding && !selected
 	if v != nil && (!delaysBinding || v.Spec.ClaimRef != nil) { // with delayed binding, only the scheduler chooses among existing volumes
@@ -268,23 +270,7 @@ func (c *volumeController) updateUnscheduledPods(pod *corev1.Pod, sign int) {
 	if pod.Spec.NodeName != "" || isPodTerminal(pod) || pod.DeletionTimestamp != nil {
 		return
 	}
-	for i := range pod.Spec.Volumes {
-		name, _ := api.ClaimName(pod, &pod.Spec.Volumes[i])
-		if name == "" {
-			continue
-		}
-		key := api.Key{Namespace: pod.Namespace, Name: name}
-		names := c.unscheduledPods[key]
-		if sign > 0 {
-			names = append(names, pod.Name)
-		} else if at := slices.Index(names, pod.Name); at >= 0 {
-			names = slices.Delete(names, at, at+1)
-		}
-		c.unscheduledPods[key] = names
-		if len(names) == 0 {
-			delete(c.unscheduledPods, key)
-		}
-	}
+	c.unscheduledPods.update(pod, sign)
 }
 
 // recordDelayedBinding records what a claim with WaitForFirstConsumer is waiting for (emitEventForUnboundDelayBindingClaim).

@@ -25,13 +25,17 @@ func (c *volumeController) nodeAffinityFor(claim *corev1.PersistentVolumeClaim, 
 	if reach == provisioner.Anywhere {
 		return nil
 	}
+	selected, hasSelected := c.nodes.GetByName("", claim.Annotations[api.SelectedNodeAnnotation])
+	if hasSelected && (reach == provisioner.OneNode || reach == provisioner.OneZone) { // the other nodes do not matter
+		return provisioner.NodeAffinity(reach, []*corev1.Node{selected})
+	}
 	nodes := rotateForClaim(c.nodesByTopology(class, reach), claim.Name)
 	if reach == provisioner.Unknown && len(nodes) > 1 {
 		c.process.ReportUnmodeled("every node can use the volumes of the unknown provisioner "+class.Provisioner,
 			"real ones may stay in their zone or on their node: if so, annotate the StorageClass with "+
 				provisioner.ReachAnnotation+"=zone or node")
 	}
-	if selected, ok := c.nodes.GetByName("", claim.Annotations[api.SelectedNodeAnnotation]); ok {
+	if hasSelected {
 		nodes = slices.Insert(nodes, 0, selected)
 	}
 	return provisioner.NodeAffinity(reach, nodes)

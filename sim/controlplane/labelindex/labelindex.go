@@ -68,6 +68,9 @@ func (s *Selectors[V]) removeFrom(label Label, value V) bool {
 	return true
 }
 
+// Empty reports whether the index has no values.
+func (s *Selectors[V]) Empty() bool { return len(s.byLabel) == 0 }
+
 // Candidates yields every value whose selector may match an object with the given namespace and labels. The caller must still
 // match each selector. The order differs from run to run.
 func (s *Selectors[V]) Candidates(namespace string, objectLabels map[string]string) iter.Seq[V] {

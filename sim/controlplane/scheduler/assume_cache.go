@@ -18,7 +18,7 @@ func newAssumeCache[T api.Object](informer *controlplane.Informer[T]) *assumeCac
 	return &assumeCache[T]{informer: informer, assumed: map[api.Key]T{}}
 }
 
-// assume makes get and list return a changed copy of an object, until the informer has another version or restore is called.
+// assume makes get and latest return a changed copy of an object, until the informer has another version or restore is called.
 func (c *assumeCache[T]) assume(changed T) { c.assumed[api.KeyOf(changed)] = changed }
 
 // restore drops the assumed version of an object.
@@ -31,19 +31,6 @@ func (c *assumeCache[T]) get(namespace, name string) T {
 		return obj
 	}
 	return c.latest(obj)
-}
-
-// list returns all objects. The caller must not modify the slice.
-func (c *assumeCache[T]) list() []T {
-	stored := c.informer.List()
-	if len(c.assumed) == 0 {
-		return stored
-	}
-	all := make([]T, len(stored))
-	for i, obj := range stored {
-		all[i] = c.latest(obj)
-	}
-	return all
 }
 
 // latest returns the assumed version of an informer's object if it is still valid, and otherwise the object.

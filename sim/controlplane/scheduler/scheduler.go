@@ -69,6 +69,7 @@ type Scheduler struct {
 
 	claimCache  *assumeCache[*corev1.PersistentVolumeClaim]
 	volumeCache *assumeCache[*corev1.PersistentVolume]
+	volumeIndex controlplane.VolumeIndex
 
 	nextStartNodeIndex int
 	tieBreakCounter    int
@@ -112,6 +113,7 @@ func New(client api.Client, release *api.Release, options Options, now func() ti
 	s.cache = cache.New(s.features)
 	s.newInformers(client)
 	s.claimCache = newAssumeCache(s.informers.claims)
+	s.volumeIndex = controlplane.AddVolumeIndex(s.informers.volumes.Store)
 	s.volumeCache = newAssumeCache(s.informers.volumes)
 	s.framework = fwk.New(s.cache, s.listers())
 	s.framework.RegisterPlugins(slices.DeleteFunc(plugins.DefaultPlugins(s.framework, s.features), func(p fwk.WeightedPlugin) bool {
@@ -202,7 +204,7 @@ func (s *Scheduler) listers() *fwk.Listers {
 		},
 		PodDisruptionBudgets:  inf.pdbs.List,
 		PersistentVolumeClaim: s.claimCache.get,
-		PersistentVolumes:     s.volumeCache.list,
+		CandidateVolumes:      s.candidateVolumes,
 		PersistentVolume:      func(name string) *corev1.PersistentVolume { return s.volumeCache.get("", name) },
 		StorageClass: func(name string) *storagev1.StorageClass {
 			class, _ := inf.storageClasses.GetByName("", name)

@@ -59,6 +59,15 @@ func (s *Scheduler) preBind(info *queue.QueuedPodInfo, node *corev1.Node) {
 	})
 }
 
+// candidateVolumes returns a superset of the volumes that a claim can be bound to, with the scheduler's assumed reservations.
+func (s *Scheduler) candidateVolumes(claim *corev1.PersistentVolumeClaim) []*corev1.PersistentVolume {
+	volumes := s.volumeIndex.Candidates(claim)
+	for i, v := range volumes {
+		volumes[i] = s.volumeCache.latest(v)
+	}
+	return volumes
+}
+
 // assumePodVolumes chooses an available volume that node can reach for each unbound claim of a pod, or else has one provisioned
 // there. Later scheduling cycles see these choices at once.
 func (s *Scheduler) assumePodVolumes(pod *corev1.Pod, node *corev1.Node) volumeBindings {
@@ -76,7 +85,7 @@ func (s *Scheduler) assumePodVolumes(pod *corev1.Pod, node *corev1.Node) volumeB
 			b.unbound = append(b.unbound, unboundClaim{claim: claim})
 			continue
 		}
-		free := api.FindMatchingVolume(claim, s.volumeCache.list(), func(v *corev1.PersistentVolume) bool {
+		free := api.FindMatchingVolume(claim, s.candidateVolumes(claim), func(v *corev1.PersistentVolume) bool {
 			return fwk.CanAccessVolume(node, v)
 		})
 		b.unbound = append(b.unbound, unboundClaim{claim: claim, volume: free})

@@ -8,6 +8,7 @@ import (
 
 	"ksim/sim"
 	"ksim/sim/api"
+	"ksim/sim/controlplane/labelindex"
 	fwk "ksim/sim/controlplane/scheduler/framework"
 )
 
@@ -22,16 +23,14 @@ type Cache struct {
 	nodeTree                  nodeTree
 	nodeCountByImage          map[string]int // number of nodes that have each image
 	podCounters               matchingPodCounters
+	affinityRules             labelindex.Selectors[podAffinityRule]
 	lastParsedPodRequirements *fwk.PodRequirements // requirements of the most recently parsed pod, for sharing
 	nodeSlotCount             int
 	freeNodeSlots             []int32
 	topologyDomains           map[string]*fwk.TopologyDomains // cached topology domains, by topology key
 
-	nodeList              []*fwk.NodeInfo // all nodes, in nodeTree order
-	nodesWithAffinity     []*fwk.NodeInfo
-	nodesWithAntiAffinity []*fwk.NodeInfo
-	nodeListStale         bool // nodes were added, removed or moved to another zone since nodeList was built
-	affinityListsStale    bool // the lists of nodes with affinity pods must be rebuilt
+	nodeList      []*fwk.NodeInfo // all nodes, in nodeTree order
+	nodeListStale bool            // nodes were added, removed or moved to another zone since nodeList was built
 }
 
 type podState struct {
@@ -56,7 +55,9 @@ func New(features *fwk.Features) *Cache {
 
 // Nodes implements fwk.Handle.
 func (c *Cache) Nodes() []*fwk.NodeInfo {
-	c.refreshNodeLists()
+	if c.nodeListStale {
+		c.rebuildNodeList()
+	}
 	return c.nodeList
 }
 
@@ -68,18 +69,6 @@ func (c *Cache) Node(name string) *fwk.NodeInfo {
 	return nil
 }
 
-// NodesWithAffinity implements fwk.Handle.
-func (c *Cache) NodesWithAffinity() []*fwk.NodeInfo {
-	c.refreshNodeLists()
-	return c.nodesWithAffinity
-}
-
-// NodesWithRequiredAntiAffinity implements fwk.Handle.
-func (c *Cache) NodesWithRequiredAntiAffinity() []*fwk.NodeInfo {
-	c.refreshNodeLists()
-	return c.nodesWithAntiAffinity
-}
-
 // CountNodesWithImage implements fwk.Handle.
 func (c *Cache) CountNodesWithImage(image string) int { return c.nodeCountByImage[image] }
 
@@ -88,32 +77,11 @@ func (c *Cache) CountPods(namespace string, selector fwk.Selector) []int32 {
 	return c.podCounters.countsPerNode(c, namespace, selector)
 }
 
-func (c *Cache) refreshNodeLists() {
-	if c.nodeListStale {
-		c.rebuildNodeList()
-	}
-	if !c.affinityListsStale {
-		return
-	}
-	c.affinityListsStale = false
-	c.nodesWithAffinity = nil
-	c.nodesWithAntiAffinity = nil
-	for _, info := range c.nodeList {
-		if len(info.PodsWithAffinity) > 0 {
-			c.nodesWithAffinity = append(c.nodesWithAffinity, info)
-		}
-		if len(info.PodsWithRequiredAntiAffinity) > 0 {
-			c.nodesWithAntiAffinity = append(c.nodesWithAntiAffinity, info)
-		}
-	}
-}
-
 // rebuildNodeList rebuilds the node list, storing the NodeInfos contiguously in iteration order.
 func (c *Cache) rebuildNodeList() {
 	names := c.nodeTree.list()
 	infos := make([]fwk.NodeInfo, len(names))
 	c.nodeListStale = false
-	c.affinityListsStale = true
 	c.nodeList = make([]*fwk.NodeInfo, len(names))
 	for i, name := range names {
 		info := &infos[i]
@@ -299,27 +267,16 @@ func sameResourceRequests(old, pod *corev1.Pod) bool {
 
 func (c *Cache) addToNode(info *fwk.PodInfo, name string) {
 	node := c.getOrCreateNode(name)
-	affinity, anti := len(node.PodsWithAffinity), len(node.PodsWithRequiredAntiAffinity)
 	node.AddPod(info)
-	c.invalidateAffinityListsIfNeeded(node, affinity, anti)
+	c.addAffinityRules(info, name)
 	c.podCounters.adjustCountsForPod(info.Pod, node.CacheSlotIndex, 1)
 }
 
 func (c *Cache) removeFromNode(uid types.UID, state *podState) {
 	node := c.nodes[state.node]
-	affinity, anti := len(node.PodsWithAffinity), len(node.PodsWithRequiredAntiAffinity)
 	node.RemovePod(state.info)
-	c.invalidateAffinityListsIfNeeded(node, affinity, anti)
+	c.removeAffinityRules(state.info, state.node)
 	c.podCounters.adjustCountsForPod(state.info.Pod, node.CacheSlotIndex, -1)
 	delete(c.pods, uid)
 	c.dropNodeIfEmpty(state.node, node)
-}
-
-// invalidateAffinityListsIfNeeded marks the affinity lists stale if node gained its first or lost its last pod with affinity or
-// anti-affinity. affinity and anti are the previous counts.
-func (c *Cache) invalidateAffinityListsIfNeeded(node *fwk.NodeInfo, affinity, anti int) {
-	if (affinity == 0) != (len(node.PodsWithAffinity) == 0) ||
-		(anti == 0) != (len(node.PodsWithRequiredAntiAffinity) == 0) {
-		c.affinityListsStale = true
-	}
 }

@@ -33,10 +33,8 @@ type NodeInfo struct {
 	NonZeroRequested Resource
 	Requested        Resource // total requests of the node's pods, including assumed pods
 
-	PodsWithAffinity             []*PodInfo
-	PodsWithRequiredAntiAffinity []*PodInfo
-	UsedPorts                    []HostPort
-	Images                       map[string]int64 // image sizes in bytes, by image name
+	UsedPorts []HostPort
+	Images    map[string]int64 // image sizes in bytes, by image name
 
 	hostname cachedNodeLabel
 	zone     cachedNodeLabel
@@ -144,12 +142,6 @@ func (n *NodeInfo) HasSoftTaints() bool { return n.hasSoftTaints }
 // AddPod adds a pod to the node and its totals.
 func (n *NodeInfo) AddPod(pod *PodInfo) {
 	n.Pods = append(n.Pods, pod)
-	if pod.hasAffinity() {
-		n.PodsWithAffinity = append(n.PodsWithAffinity, pod)
-	}
-	if len(pod.RequiredAntiAffinity) > 0 {
-		n.PodsWithRequiredAntiAffinity = append(n.PodsWithRequiredAntiAffinity, pod)
-	}
 	n.updateTotals(pod, 1)
 	n.UsedPorts = append(n.UsedPorts, pod.HostPorts...)
 }
@@ -158,12 +150,6 @@ func (n *NodeInfo) AddPod(pod *PodInfo) {
 func (n *NodeInfo) RemovePod(pod *PodInfo) {
 	i := slices.Index(n.Pods, pod)
 	n.Pods = swapRemove(n.Pods, i)
-	if j := slices.Index(n.PodsWithAffinity, pod); j >= 0 {
-		n.PodsWithAffinity = swapRemove(n.PodsWithAffinity, j)
-	}
-	if j := slices.Index(n.PodsWithRequiredAntiAffinity, pod); j >= 0 {
-		n.PodsWithRequiredAntiAffinity = swapRemove(n.PodsWithRequiredAntiAffinity, j)
-	}
 	n.updateTotals(pod, -1)
 	for _, port := range pod.HostPorts {
 		if j := slices.Index(n.UsedPorts, port); j >= 0 {
@@ -174,10 +160,8 @@ func (n *NodeInfo) RemovePod(pod *PodInfo) {
 
 // ReplacePod replaces old with a newer version of the pod that has the same requirements.
 func (n *NodeInfo) ReplacePod(old, pod *PodInfo) {
-	for _, list := range [...][]*PodInfo{n.Pods, n.PodsWithAffinity, n.PodsWithRequiredAntiAffinity} {
-		if i := slices.Index(list, old); i >= 0 {
-			list[i] = pod
-		}
+	if i := slices.Index(n.Pods, old); i >= 0 {
+		n.Pods[i] = pod
 	}
 }
 
@@ -203,8 +187,6 @@ func (n *NodeInfo) updateTotals(pod *PodInfo, sign int64) {
 func (n *NodeInfo) Snapshot() *NodeInfo {
 	c := *n
 	c.Pods = slices.Clone(n.Pods)
-	c.PodsWithAffinity = slices.Clone(n.PodsWithAffinity)
-	c.PodsWithRequiredAntiAffinity = slices.Clone(n.PodsWithRequiredAntiAffinity)
 	c.UsedPorts = slices.Clone(n.UsedPorts)
 	c.Requested, c.NonZeroRequested = n.Requested.clone(), n.NonZeroRequested.clone()
 	return &c

@@ -1,6 +1,7 @@
 package framework
 
 import (
+	"iter"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -231,10 +232,14 @@ type Handle interface {
 	Nodes() []*NodeInfo
 	// Node returns the named node, or nil if it does not exist.
 	Node(name string) *NodeInfo
-	// NodesWithAffinity returns the nodes that have pods with inter-pod affinity or anti-affinity.
-	NodesWithAffinity() []*NodeInfo
-	// NodesWithRequiredAntiAffinity returns the nodes that have pods with required anti-affinity.
-	NodesWithRequiredAntiAffinity() []*NodeInfo
+	// PodsMatching yields the pods that an affinity term selects, each with its node, in an order that differs from run to run.
+	// The term's namespace selector must match all namespaces or none.
+	PodsMatching(term *AffinityTerm) iter.Seq2[*PodInfo, *NodeInfo]
+	// AffinityRulesMatching yields the rules of existing pods that select pod, each with the node of the pod that has the rule,
+	// in an order that differs from run to run. namespaceLabels are the labels of pod's namespace.
+	AffinityRulesMatching(pod *corev1.Pod, namespaceLabels map[string]string) iter.Seq2[AffinityRule, *NodeInfo]
+	// HasAffinityRules reports whether any existing pod has inter-pod affinity or anti-affinity.
+	HasAffinityRules() bool
 	// CountNodesWithImage returns the number of nodes that have the image.
 	CountNodesWithImage(image string) int
 	// CountPods returns the number of pods in namespace that match selector on each node, indexed by NodeInfo.CacheSlotIndex.
@@ -275,7 +280,7 @@ type Listers struct {
 	PodDisruptionBudgets  func() []*policyv1.PodDisruptionBudget
 	PersistentVolumeClaim func(namespace, name string) *corev1.PersistentVolumeClaim
 	StorageClass          func(name string) *storagev1.StorageClass
-	PersistentVolumes     func() []*corev1.PersistentVolume
+	CandidateVolumes      func(*corev1.PersistentVolumeClaim) []*corev1.PersistentVolume // includes all that the claim can bind to
 	PersistentVolume      func(name string) *corev1.PersistentVolume
 
 	// NominatedPodsOnNode returns the pods that are nominated to a node.

@@ -6,6 +6,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"ksim/sim/controlplane/labelindex"
 )
 
 // PodInfo is a pod with its precomputed scheduling requirements. The pod is shared and must not be modified.
@@ -31,9 +33,10 @@ type PodRequirements struct {
 
 // AffinityTerm is a parsed inter-pod affinity term.
 type AffinityTerm struct {
-	Namespaces        []string
+	Namespaces        []string // without duplicates
 	NamespaceSelector labels.Selector
 	Selector          labels.Selector
+	RequiredLabels    map[string]string // labels that every pod matching Selector has
 	TopologyKey       string
 }
 
@@ -41,6 +44,34 @@ type AffinityTerm struct {
 type WeightedAffinityTerm struct {
 	AffinityTerm
 	Weight int64
+}
+
+// AffinityRule is an inter-pod affinity or anti-affinity term of a pod, whether required or preferred.
+type AffinityRule struct {
+	*AffinityTerm
+	Anti     bool // the term is an anti-affinity
+	Required bool
+	Weight   int64 // the weight of a preferred term
+}
+
+// AffinityRules returns all of the pod's inter-pod affinity and anti-affinity terms. Repeated calls return equal values.
+func (d *PodRequirements) AffinityRules() []AffinityRule {
+	var rules []AffinityRule
+	for i := range d.RequiredAffinity {
+		rules = append(rules, AffinityRule{AffinityTerm: &d.RequiredAffinity[i], Required: true})
+	}
+	for i := range d.RequiredAntiAffinity {
+		rules = append(rules, AffinityRule{AffinityTerm: &d.RequiredAntiAffinity[i], Required: true, Anti: true})
+	}
+	for i := range d.PreferredAffinity {
+		term := &d.PreferredAffinity[i]
+		rules = append(rules, AffinityRule{AffinityTerm: &term.AffinityTerm, Weight: term.Weight})
+	}
+	for i := range d.PreferredAntiAffinity {
+		term := &d.PreferredAntiAffinity[i]
+		rules = append(rules, AffinityRule{AffinityTerm: &term.AffinityTerm, Weight: term.Weight, Anti: true})
+	}
+	return rules
 }
 
 // HostPort is a port that a pod occupies on its node.
@@ -186,8 +217,9 @@ func parseWeightedAffinityTerms(pod *corev1.Pod, terms []corev1.WeightedPodAffin
 }
 
 func parseAffinityTerm(pod *corev1.Pod, term *corev1.PodAffinityTerm) AffinityTerm {
-	t := AffinityTerm{Namespaces: term.Namespaces, NamespaceSelector: labels.Nothing(),
+	t := AffinityTerm{Namespaces: slices.Compact(slices.Sorted(slices.Values(term.Namespaces))), NamespaceSelector: labels.Nothing(),
 		Selector: SelectorOf(term.LabelSelector), TopologyKey: term.TopologyKey}
+	t.RequiredLabels = labelindex.Required(t.Selector)
 	switch {
 	case term.NamespaceSelector != nil:
 		t.NamespaceSelector = SelectorOf(term.NamespaceSelector)
@@ -204,6 +236,12 @@ func SelectorOf(s *metav1.LabelSelector) labels.Selector {
 		return labels.Nothing()
 	}
 	return selector
+}
+
+// HasNamespaceSelector reports whether the term can select pods outside its list of namespaces.
+func (t *AffinityTerm) HasNamespaceSelector() bool {
+	_, selectable := t.NamespaceSelector.Requirements()
+	return selectable
 }
 
 // Matches reports whether the term selects pod. namespaceLabels are the labels of the pod's namespace.

@@ -2,6 +2,7 @@ package plugins
 
 import (
 	"math"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -77,6 +78,7 @@ type affinityFilterState struct {
 	affinity, antiAffinity     []fwk.AffinityTerm     // the pod's required terms, with namespace selectors resolved
 	namespaceLabels            map[string]string      // labels of the pod's namespace
 	existingAntiAffinityCounts affinityCountsByDomain // existing pods whose anti-affinity matches the pod
+	existingAntiAffinityKeys   []string               // includes all topology keys of existingAntiAffinityCounts
 	// existing pods that match the pod's affinity and anti-affinity terms
 	affinityCounts, antiAffinityCounts affinityCountsByDomain
 }
@@ -85,6 +87,7 @@ type affinityFilterState struct {
 func (s *affinityFilterState) Clone() fwk.StateData {
 	c := *s
 	c.existingAntiAffinityCounts = s.existingAntiAffinityCounts.clone()
+	c.existingAntiAffinityKeys = slices.Clone(s.existingAntiAffinityKeys)
 	c.affinityCounts = s.affinityCounts.clone()
 	c.antiAffinityCounts = s.antiAffinityCounts.clone()
 	return &c
@@ -93,14 +96,18 @@ func (s *affinityFilterState) Clone() fwk.StateData {
 // adjustCountsForPod adds an existing pod on node to the counts (n is 1) or removes it (n is -1).
 func (s *affinityFilterState) adjustCountsForPod(pod, existing *fwk.PodInfo, node *fwk.NodeInfo, n int64) {
 	s.countExistingAntiAffinity(pod, existing, node, n)
-	if fwk.MatchesAllAffinityTerms(s.affinity, existing.Pod, nil) {
-		for i := range s.affinity {
-			s.affinityCounts.add(node, s.affinity[i].TopologyKey, n)
-		}
-	}
+	s.countAffinity(existing, node, n)
 	for i := range s.antiAffinity {
 		if s.antiAffinity[i].Matches(existing.Pod, nil) {
 			s.antiAffinityCounts.add(node, s.antiAffinity[i].TopologyKey, n)
+		}
+	}
+}
+
+func (s *affinityFilterState) countAffinity(existing *fwk.PodInfo, node *fwk.NodeInfo, n int64) {
+	if fwk.MatchesAllAffinityTerms(s.affinity, existing.Pod, nil) {
+		for i := range s.affinity {
+			s.affinityCounts.add(node, s.affinity[i].TopologyKey, n)
 		}
 	}
 }
@@ -109,38 +116,45 @@ func (s *affinityFilterState) countExistingAntiAffinity(pod, existing *fwk.PodIn
 	for i := range existing.RequiredAntiAffinity {
 		term := &existing.RequiredAntiAffinity[i]
 		if term.Matches(pod.Pod, s.namespaceLabels) {
-			s.existingAntiAffinityCounts.add(node, term.TopologyKey, n)
+			s.addExistingAntiAffinity(node, term.TopologyKey, n)
 		}
+	}
+}
+
+func (s *affinityFilterState) addExistingAntiAffinity(node *fwk.NodeInfo, topologyKey string, n int64) {
+	s.existingAntiAffinityCounts.add(node, topologyKey, n)
+	if !slices.Contains(s.existingAntiAffinityKeys, topologyKey) {
+		s.existingAntiAffinityKeys = append(s.existingAntiAffinityKeys, topologyKey)
 	}
 }
 
 // PreFilter counts the relevant existing pods in each topology domain.
 func (pl *InterPodAffinity) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) ([]string, *fwk.Status) {
-	antiAffinityNodes := pl.NodesWithRequiredAntiAffinity()
 	own := len(pod.RequiredAffinity)+len(pod.RequiredAntiAffinity) > 0
-	if len(antiAffinityNodes) == 0 && !own {
+	if !own && !pl.HasAffinityRules() {
 		return nil, statusSkipPodAffinity
 	}
 	s := &affinityFilterState{affinity: pl.resolveNamespaceSelectors(pod.RequiredAffinity), antiAffinity: pl.resolveNamespaceSelectors(pod.RequiredAntiAffinity),
 		namespaceLabels: pl.namespaceLabels(pod.Pod.Namespace), existingAntiAffinityCounts: affinityCountsByDomain{}, affinityCounts: affinityCountsByDomain{},
 		antiAffinityCounts: affinityCountsByDomain{}}
-	for _, node := range antiAffinityNodes {
-		for _, existing := range node.PodsWithRequiredAntiAffinity {
-			s.countExistingAntiAffinity(pod, existing, node, 1)
+	for rule, node := range pl.AffinityRulesMatching(pod.Pod, s.namespaceLabels) {
+		if rule.Required && rule.Anti {
+			s.addExistingAntiAffinity(node, rule.TopologyKey, 1)
 		}
 	}
 	if !own && len(s.existingAntiAffinityCounts) == 0 {
 		return nil, statusSkipPodAffinity
 	}
-	if own {
-		existingCounts := s.existingAntiAffinityCounts
-		s.existingAntiAffinityCounts = affinityCountsByDomain{} // discard this pass's counts, which were already computed above
-		for _, node := range pl.Nodes() {
-			for _, existing := range node.Pods {
-				s.adjustCountsForPod(pod, existing, node, 1)
-			}
+	if len(s.affinity) > 0 { // an existing pod counts only if it matches all terms, and so the first
+		for existing, node := range pl.PodsMatching(&s.affinity[0]) {
+			s.countAffinity(existing, node, 1)
 		}
-		s.existingAntiAffinityCounts = existingCounts
+	}
+	for i := range s.antiAffinity {
+		term := &s.antiAffinity[i]
+		for _, node := range pl.PodsMatching(term) {
+			s.antiAffinityCounts.add(node, term.TopologyKey, 1)
+		}
 	}
 	state.Write(fwk.PodAffinityFilterStateKey, s)
 	return nil, nil
@@ -165,12 +179,12 @@ func (pl *InterPodAffinity) resolveNamespaceSelectors(terms []fwk.AffinityTerm) 
 }
 
 func (pl *InterPodAffinity) resolveTermNamespaces(term fwk.AffinityTerm) fwk.AffinityTerm {
-	if _, selects := term.NamespaceSelector.Requirements(); !selects || term.NamespaceSelector.Empty() {
+	if !term.HasNamespaceSelector() || term.NamespaceSelector.Empty() {
 		return term // the selector matches no namespaces or all of them
 	}
 	names := append([]string(nil), term.Namespaces...)
 	for _, namespace := range pl.listers.Namespaces() {
-		if term.NamespaceSelector.Matches(labels.Set(namespace.Labels)) {
+		if term.NamespaceSelector.Matches(labels.Set(namespace.Labels)) && !slices.Contains(term.Namespaces, namespace.Name) {
 			names = append(names, namespace.Name)
 		}
 	}
@@ -229,8 +243,8 @@ func (s *affinityFilterState) anyTermMatchesInDomain(counts affinityCountsByDoma
 }
 
 func (s *affinityFilterState) violatesExistingAntiAffinity(node *fwk.NodeInfo) bool {
-	for pair, n := range s.existingAntiAffinityCounts { // any order: any single match gives the same result
-		if value, has := node.Label(pair.key); has && value == pair.value && n > 0 {
+	for _, key := range s.existingAntiAffinityKeys {
+		if value, has := node.Label(key); has && s.existingAntiAffinityCounts[topologyPair{key, value}] > 0 {
 			return true
 		}
 	}
@@ -239,87 +253,58 @@ func (s *affinityFilterState) violatesExistingAntiAffinity(node *fwk.NodeInfo) b
 
 // affinityScoreState holds the summed affinity weights of each topology domain.
 type affinityScoreState struct {
-	topologyKeys []string // topology keys, in order of first use
+	topologyKeys []string // the keys that occur in scores
 	scores       affinityCountsByDomain
 }
 
 // Clone implements fwk.StateData.
 func (s *affinityScoreState) Clone() fwk.StateData { return s }
 
-func (s *affinityScoreState) addWeight(term *fwk.AffinityTerm, pod *corev1.Pod, nsLabels map[string]string,
-	node *fwk.NodeInfo, weight int64) {
-	value, has := node.Label(term.TopologyKey)
-	if !has || !term.Matches(pod, nsLabels) {
+// addWeight adds the weight of a matching rule to the score of the node's domain.
+func (s *affinityScoreState) addWeight(rule fwk.AffinityRule, node *fwk.NodeInfo) {
+	value, has := node.Label(rule.TopologyKey)
+	if !has {
 		return
 	}
-	pair := topologyPair{term.TopologyKey, value}
-	if _, known := s.scores[pair]; !known {
-		s.addTopologyKey(term.TopologyKey)
+	weight := rule.Weight
+	switch {
+	case rule.Required && rule.Anti: // only filters
+		return
+	case rule.Required:
+		weight = hardPodAffinityWeight
+	case rule.Anti:
+		weight = -weight
 	}
-	s.scores[pair] += weight
-}
-
-func (s *affinityScoreState) addTopologyKey(key string) {
-	for _, known := range s.topologyKeys {
-		if known == key {
-			return
-		}
+	if !slices.Contains(s.topologyKeys, rule.TopologyKey) {
+		s.topologyKeys = append(s.topologyKeys, rule.TopologyKey)
 	}
-	s.topologyKeys = append(s.topologyKeys, key)
+	s.scores[topologyPair{rule.TopologyKey, value}] += weight
 }
 
 // PreScore sums the weights of the pod's preferences for existing pods and of their preferences for the pod.
 func (pl *InterPodAffinity) PreScore(state *fwk.CycleState, pod *fwk.PodInfo, _ []*fwk.NodeInfo) *fwk.Status {
 	own := len(pod.PreferredAffinity)+len(pod.PreferredAntiAffinity) > 0
-	nodes := pl.NodesWithAffinity()
-	if own {
-		nodes = pl.Nodes()
-	}
-	if len(nodes) == 0 {
+	if !own && !pl.HasAffinityRules() {
 		return statusSkipPodAffinity
 	}
 	s := &affinityScoreState{scores: affinityCountsByDomain{}}
-	preferred, avoided := pl.resolveWeightedTermNamespaces(pod.PreferredAffinity), pl.resolveWeightedTermNamespaces(pod.PreferredAntiAffinity)
-	nsLabels := pl.namespaceLabels(pod.Pod.Namespace)
-	for _, node := range nodes {
-		pods := node.PodsWithAffinity
-		if own {
-			pods = node.Pods
+	for _, rule := range pod.AffinityRules() {
+		if rule.Required {
+			continue
 		}
-		for _, existing := range pods {
-			for i := range preferred {
-				s.addWeight(&preferred[i].AffinityTerm, existing.Pod, nil, node, preferred[i].Weight)
-			}
-			for i := range avoided {
-				s.addWeight(&avoided[i].AffinityTerm, existing.Pod, nil, node, -avoided[i].Weight)
-			}
-			for i := range existing.RequiredAffinity {
-				s.addWeight(&existing.RequiredAffinity[i], pod.Pod, nsLabels, node, hardPodAffinityWeight)
-			}
-			for i := range existing.PreferredAffinity {
-				term := &existing.PreferredAffinity[i]
-				s.addWeight(&term.AffinityTerm, pod.Pod, nsLabels, node, term.Weight)
-			}
-			for i := range existing.PreferredAntiAffinity {
-				term := &existing.PreferredAntiAffinity[i]
-				s.addWeight(&term.AffinityTerm, pod.Pod, nsLabels, node, -term.Weight)
-			}
+		term := pl.resolveTermNamespaces(*rule.AffinityTerm)
+		for _, node := range pl.PodsMatching(&term) {
+			s.addWeight(rule, node)
 		}
+	}
+	for rule, node := range pl.AffinityRulesMatching(pod.Pod, pl.namespaceLabels(pod.Pod.Namespace)) {
+		s.addWeight(rule, node)
 	}
 	if len(s.scores) == 0 {
 		return statusSkipPodAffinity
 	}
 	state.Write(fwk.PodAffinityScoreStateKey, s)
 	return nil
-}
-
-func (pl *InterPodAffinity) resolveWeightedTermNamespaces(terms []fwk.WeightedAffinityTerm) []fwk.WeightedAffinityTerm {
-	var resolved []fwk.WeightedAffinityTerm
-	for i := range terms {
-		resolved = append(resolved, fwk.WeightedAffinityTerm{AffinityTerm: pl.resolveTermNamespaces(terms[i].AffinityTerm),
-			Weight: terms[i].Weight})
-	}
-	return resolved
 }
 
 // Score returns the sum of the scores of the node's topology domains.

@@ -105,7 +105,7 @@ func (pl VolumeBinding) Filter(_ *fwk.CycleState, pod *fwk.PodInfo, node *fwk.No
 		if class == nil || class.Provisioner != api.NoProvisioner && provisioner.AllowsNode(class, node.Node()) {
 			continue
 		}
-		free := api.FindMatchingVolume(claim, pl.listers.PersistentVolumes(), func(v *corev1.PersistentVolume) bool {
+		free := api.FindMatchingVolume(claim, pl.listers.CandidateVolumes(claim), func(v *corev1.PersistentVolume) bool {
 			return (matched[v] == "" || matched[v] == name) && fwk.CanAccessVolume(node.Node(), v)
 		})
 		if free == nil {

@@ -1,0 +1,26 @@
+package controlplane
+
+import corev1 "k8s.io/api/core/v1"
+
+// VolumeIndex looks up the PersistentVolumes of a Store that a claim could be bound to.
+type VolumeIndex struct {
+	byClaim *Index[*corev1.PersistentVolume] // by NAMESPACE/NAME of spec.claimRef, or else by unclaimedVolumes
+}
+
+// unclaimedVolumes is the index value of the volumes without a spec.claimRef.
+const unclaimedVolumes = "unclaimed"
+
+// AddVolumeIndex adds a VolumeIndex to a store.
+func AddVolumeIndex(volumes *Store[*corev1.PersistentVolume]) VolumeIndex {
+	return VolumeIndex{volumes.AddIndex(func(v *corev1.PersistentVolume) string {
+		if ref := v.Spec.ClaimRef; ref != nil {
+			return ref.Namespace + "/" + ref.Name
+		}
+		return unclaimedVolumes
+	})}
+}
+
+// Candidates returns the volumes that are reserved for a claim of this name or for no claim, in a new slice.
+func (index VolumeIndex) Candidates(claim *corev1.PersistentVolumeClaim) []*corev1.PersistentVolume {
+	return append(index.byClaim.Get(claim.Namespace+"/"+claim.Name), index.byClaim.Get(unclaimedVolumes)...)
+}
