@@ -35,6 +35,9 @@ type daemonSetController struct {
 	nodeQueue         *controlplane.WorkQueue[string]
 	expectations      *controlplane.Expectations
 	failedPodBackoffs map[string]*podBackoff // backoff for failed pods, by DaemonSet UID, generation and node
+
+	counters               map[api.Key]*daemonCounter
+	podsByDaemonSetAndNode *controlplane.Index[*corev1.Pod]
 }
 
 type podBackoff struct {
@@ -47,7 +50,9 @@ func newDaemonSetController(m *manager) *daemonSetController {
 		history:      newRevisionHistory(m),
 		queue:        controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		nodeQueue:    controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits()),
-		expectations: controlplane.NewExpectations(m.kernel), failedPodBackoffs: map[string]*podBackoff{}}
+		expectations: controlplane.NewExpectations(m.kernel), failedPodBackoffs: map[string]*podBackoff{},
+		counters: map[api.Key]*daemonCounter{}}
+	dsc.trackStaleCounts()
 	m.daemonSets.AddHandler(controlplane.InformerHandler[*appsv1.DaemonSet]{
 		OnAdd: func(ds *appsv1.DaemonSet) { dsc.queue.Add(api.KeyOf(ds)) },
 		OnUpdate: func(old, ds *appsv1.DaemonSet) {
@@ -247,6 +252,7 @@ func (dsc *daemonSetController) sync(p *sim.Proc, key api.Key) error {
 	ds, ok := dsc.daemonSets.Get(key)
 	if !ok {
 		dsc.expectations.Delete(key)
+		delete(dsc.counters, key)
 		return nil
 	}
 	if ds.DeletionTimestamp != nil {
@@ -256,8 +262,7 @@ func (dsc *daemonSetController) sync(p *sim.Proc, key api.Key) error {
 	if err != nil {
 		return err
 	}
-	mine := func(pod *corev1.Pod) bool { return selectorMatchesLabels(ds.Spec.Selector, pod.Labels) }
-	if _, err = dsc.claimPods(p, ds, mine); err != nil {
+	if err := dsc.adoptAndReleasePods(p, ds, hash); err != nil {
 		return err
 	}
 	if !dsc.expectations.Satisfied(key) {
@@ -280,12 +285,29 @@ func (dsc *daemonSetController) sync(p *sim.Proc, key api.Key) error {
 	return err
 }
 
+// adoptAndReleasePods adopts the orphans that match the DaemonSet's selector, and releases its pods that no longer do.
+func (dsc *daemonSetController) adoptAndReleasePods(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
+	matches := func(pod *corev1.Pod) bool { return selectorMatchesLabels(ds.Spec.Selector, pod.Labels) }
+	orphans := dsc.podsByOwner.Get(orphanIndexKey(ds.Namespace))
+	if dsc.counts(ds, hash).unselectedPods == 0 && !slices.ContainsFunc(orphans, matches) {
+		return nil
+	}
+	_, err := dsc.claimPods(p, ds, matches)
+	return err
+}
+
+// ignoresPod reports whether a pod does not count, because it has terminated and is only awaiting removal.
+func (dsc *daemonSetController) ignoresPod(pod *corev1.Pod) bool {
+	return isPodTerminal(pod) && pod.DeletionTimestamp != nil && dsc.release.DaemonSetIgnoresTerminal
+}
+
 // podsByTargetNode returns the DaemonSet's pods, grouped by the node that they are bound or pinned to.
 func (dsc *daemonSetController) podsByTargetNode(ds *appsv1.DaemonSet) map[string][]*corev1.Pod {
-	byNode := map[string][]*corev1.Pod{}
-	for _, pod := range dsc.podsByOwner.Get(string(ds.UID)) {
-		if isPodTerminal(pod) && pod.DeletionTimestamp != nil && dsc.release.DaemonSetIgnoresTerminal {
-			continue // the pod has terminated and is only awaiting removal
+	pods := dsc.podsByOwner.Get(string(ds.UID))
+	byNode := make(map[string][]*corev1.Pod, len(pods))
+	for _, pod := range pods {
+		if dsc.ignoresPod(pod) {
+			continue
 		}
 		name := targetNode(pod)
 		byNode[name] = append(byNode[name], pod)
@@ -314,6 +336,9 @@ func targetNode(pod *corev1.Pod) string {
 
 // createAndDeletePods creates pods on nodes that need one and deletes pods from nodes that should have none.
 func (dsc *daemonSetController) createAndDeletePods(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
+	if dsc.counts(ds, hash).nodesToReconcile == 0 {
+		return nil
+	}
 	byNode := dsc.podsByTargetNode(ds)
 	var needing []string
 	var victims []*corev1.Pod

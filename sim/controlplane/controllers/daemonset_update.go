@@ -130,6 +130,9 @@ func (dsc *daemonSetController) collectNodeStates(ds *appsv1.DaemonSet, hash str
 
 // rollingUpdate replaces outdated pods within the limits of maxSurge and maxUnavailable.
 func (dsc *daemonSetController) rollingUpdate(p *sim.Proc, ds *appsv1.DaemonSet, hash string) error {
+	if dsc.counts(ds, hash).outdatedPods == 0 {
+		return nil
+	}
 	nodes, desired := dsc.collectNodeStates(ds, hash)
 	surge, unavailable := dsc.rollingUpdateLimits(ds, desired)
 	switch {
@@ -258,40 +261,14 @@ func (dsc *daemonSetController) cleanupHistory(p *sim.Proc, ds *appsv1.DaemonSet
 }
 
 func (dsc *daemonSetController) updateStatus(p *sim.Proc, ds *appsv1.DaemonSet, hash string, observed bool) error {
-	byNode := dsc.podsByTargetNode(ds)
+	counts := dsc.counts(ds, hash)
 	status := *ds.Status.DeepCopy()
-	status.DesiredNumberScheduled = 0
-	status.CurrentNumberScheduled = 0
-	status.NumberMisscheduled = 0
-	status.NumberReady = 0
-	status.UpdatedNumberScheduled = 0
-	status.NumberAvailable = 0
-	now := dsc.now()
-	for i := range dsc.nodes.Len() {
-		node := dsc.nodes.At(i)
-		run, _ := ShouldRunDaemonPod(node, ds)
-		pods := byNode[node.Name]
-		switch {
-		case run:
-			status.DesiredNumberScheduled++
-			if len(pods) == 0 {
-				continue
-			}
-			status.CurrentNumberScheduled++
-			slices.SortStableFunc(pods, comparePodsScheduledThenAge)
-			if isPodReady(pods[0]) {
-				status.NumberReady++
-				if isPodAvailable(pods[0], ds.Spec.MinReadySeconds, now) {
-					status.NumberAvailable++
-				}
-			}
-			if pods[0].Labels[appsv1.DefaultDaemonSetUniqueLabelKey] == hash {
-				status.UpdatedNumberScheduled++
-			}
-		case len(pods) > 0:
-			status.NumberMisscheduled++
-		}
-	}
+	status.DesiredNumberScheduled = counts.desired
+	status.CurrentNumberScheduled = counts.current
+	status.NumberMisscheduled = counts.misscheduled
+	status.NumberReady = counts.ready
+	status.UpdatedNumberScheduled = counts.updated
+	status.NumberAvailable = counts.available
 	status.NumberUnavailable = status.DesiredNumberScheduled - status.NumberAvailable
 	if observed {
 		status.ObservedGeneration = ds.Generation
