@@ -61,6 +61,7 @@ type hpaController struct {
 	queue          *controlplane.WorkQueue[api.Key]
 	events         *controlplane.EventRecorder
 	scaleHistories map[api.Key]*scaleHistory
+	byPodSelector  labelindex.Selectors[api.Key] // the HPAs whose scaleHistory has a podSelector
 }
 
 func newHPAController(m *manager, podsByLabel *controlplane.LabelIndex[*corev1.Pod]) *hpaController {
@@ -69,7 +70,10 @@ func newHPAController(m *manager, podsByLabel *controlplane.LabelIndex[*corev1.P
 		events: m.recorder("horizontal-pod-autoscaler"), scaleHistories: map[api.Key]*scaleHistory{}}
 	c.autoscalers.HandleAny(controlplane.InformerHandler[api.Object]{OnAdd: func(h api.Object) { c.enqueueAfterPeriod(api.KeyOf(h)) },
 		OnUpdate: func(_, _ api.Object) {}, // every HPA is already queued for its next period
-		OnDelete: func(h api.Object, _ bool) { delete(c.scaleHistories, api.KeyOf(h)) }})
+		OnDelete: func(h api.Object, _ bool) {
+			c.setPodSelector(api.KeyOf(h), nil)
+			delete(c.scaleHistories, api.KeyOf(h))
+		}})
 	return c
 }
 
@@ -246,6 +250,35 @@ func (s *hpaSync) computeReplicasForMetrics(scale *autoscalingv1.Scale) (replica
 	return replicas, metric, nil
 }
 
+// setPodSelector records which pods an HPA controls. A nil selector stands for none.
+func (c *hpaController) setPodSelector(key api.Key, selector labels.Selector) {
+	history := c.scaleHistories[key]
+	if history == nil { // the HPA has never been synced, or has been deleted
+		return
+	}
+	if history.podSelector != nil {
+		c.byPodSelector.Remove(key, key.Namespace, labelindex.Required(history.podSelector))
+	}
+	history.podSelector = selector
+	if selector != nil {
+		c.byPodSelector.Add(key, key.Namespace, labelindex.Required(selector))
+	}
+}
+
+// autoscalersOf returns the HPAs that control any of the pods, as NAMESPACE/NAME and sorted.
+func (c *hpaController) autoscalersOf(pods []*corev1.Pod) []string {
+	var names []string
+	for _, pod := range pods {
+		for key := range c.byPodSelector.Candidates(pod.Namespace, pod.Labels) {
+			if _, exists := c.autoscalers.GetAny(key); exists && c.scaleHistories[key].podSelector.Matches(labels.Set(pod.Labels)) {
+				names = append(names, key.String())
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // podsOf returns the pods of the HPA's target, or an error if another HPA selects any of them
 // (validateAndParseSelector).
 func (s *hpaSync) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
@@ -253,18 +286,11 @@ func (s *hpaSync) podsOf(scale *autoscalingv1.Scale) ([]*corev1.Pod, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.scaleHistories[api.KeyOf(s.hpa)].podSelector = selector
+	s.setPodSelector(api.KeyOf(s.hpa), selector)
 	pods := slices.DeleteFunc(s.podsByLabel.Get(s.hpa.Namespace, labelindex.Required(selector)), func(pod *corev1.Pod) bool {
 		return !selector.Matches(labels.Set(pod.Labels))
 	})
-	var rivals []string
-	s.autoscalers.EachAny(func(other api.Object) {
-		h := s.scaleHistories[api.KeyOf(other)]
-		if other.GetNamespace() == s.hpa.Namespace && h != nil && h.podSelector != nil &&
-			slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return h.podSelector.Matches(labels.Set(pod.Labels)) }) {
-			rivals = append(rivals, api.KeyOf(other).String())
-		}
-	})
+	rivals := s.autoscalersOf(pods)
 	if len(rivals) < 2 || !s.release.HPARefusesOverlap {
 		return pods, nil
 	}
