@@ -197,3 +197,15 @@ func TestLeaderElectionDoesNotMakeRulesOutOfDate(t *testing.T) {
 		assert.Equal(t, []string{"at 0:00, ready pods are missing from the endpoints of service/default/web"}, result.StartWarnings())
 	}
 }
+
+func TestScenarioMayHaveMoreThanAThousandManifests(t *testing.T) {
+	var manifests []string
+	for i := range 1010 {
+		manifests = append(manifests, fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: s%d}}", i))
+	}
+	r, err := NewRun(scenarioWithManifests(t, "cluster: {topology: single, workers: 0}", manifests...), Options{})
+	require.NoError(t, err)
+	defer r.Kernel.Close()
+	require.NoError(t, r.Prepare())
+	assert.Len(t, r.currentObjects(r.Scenario.ManifestObjects()), len(manifests))
+}

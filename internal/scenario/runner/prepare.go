@@ -219,6 +219,10 @@ func leadTimeAbove(took time.Duration) time.Duration {
 	return 2 * took.Truncate(time.Hour)
 }
 
+// maxCommandsPerScript is how many commands applyManifests joins with &&. The simulated bash counts each as a level of nesting,
+// and allows 1,000 levels.
+const maxCommandsPerScript = 500
+
 // applyManifests applies the scenario's manifests with kubectl on the admin machine. After a manifest with
 // CustomResourceDefinitions, it waits until they are established.
 func (r *ScenarioRun) applyManifests() error {
@@ -236,7 +240,7 @@ func (r *ScenarioRun) applyManifests() error {
 		}
 		commands = append(commands, apply+" -f '"+strings.ReplaceAll(path.Join(scenario.ManifestDir, m.Name), "'", `'\''`)+"'")
 		defines := strings.Contains(m.Text, api.CustomResourceDefinitions.GVK.Kind)
-		if i < len(r.Scenario.Bundle)-1 && !defines {
+		if i < len(r.Scenario.Bundle)-1 && !defines && len(commands) < maxCommandsPerScript {
 			continue
 		}
 		if err := r.applyWithRetry(session, strings.Join(commands, " && "), applying); err != nil {
