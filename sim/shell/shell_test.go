@@ -77,6 +77,8 @@ func (l *fakeCluster) Machines() []truth.Machine                   { return nil 
 func (l *fakeCluster) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectChange, uint64, bool) {
 	return nil, 0, false
 }
+func (l *fakeCluster) MachineFaults(string) hardware.Faults { return nil }
+
 func (l *fakeCluster) InspectMachine(string) truth.Machine  { return truth.Machine{} }
 func (l *fakeCluster) ActingLeaders(string) []string        { return nil }
 func (l *fakeCluster) LastNodeHeartbeat(string) sim.Time    { return 0 }

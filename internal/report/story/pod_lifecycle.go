@@ -484,7 +484,7 @@ func (r *Recorder) Sample(now sim.Time) {
 	}
 	if fresh(truth.CategoryMachineFaults) {
 		for _, m := range r.initialSnapshot.Machines {
-			r.record(StateChange{Kind: FaultChange, Name: m.Name, Faults: r.clusterState.InspectMachine(m.Name).Faults})
+			r.record(StateChange{Kind: FaultChange, Name: m.Name, Faults: r.clusterState.MachineFaults(m.Name)})
 		}
 	}
 	if fresh(truth.CategoryMachines) {

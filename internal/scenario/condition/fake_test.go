@@ -10,6 +10,7 @@ import (
 	"ksim/sim"
 	"ksim/sim/api"
 	"ksim/sim/cluster/truth"
+	"ksim/sim/hardware"
 )
 
 // fakeWorld is a static truth.ActualClusterState that changes only when a test modifies it.
@@ -32,6 +33,8 @@ func (w *fakeWorld) Etcd() truth.Etcd                                { return w.
 func (w *fakeWorld) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectChange, uint64, bool) {
 	return nil, 0, false
 }
+func (w *fakeWorld) MachineFaults(string) hardware.Faults { return nil }
+
 func (w *fakeWorld) InspectMachine(name string) truth.Machine {
 	for _, m := range w.Machines() {
 		if m.Name == name {

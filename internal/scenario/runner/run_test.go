@@ -62,6 +62,8 @@ func (c *fakeCluster) PublishedObjects(*api.Resource) []api.Object { return nil 
 func (c *fakeCluster) ObjectChangesSince(*api.Resource, uint64) ([]truth.ObjectChange, uint64, bool) {
 	return nil, 0, false
 }
+func (c *fakeCluster) MachineFaults(string) hardware.Faults { return nil }
+
 func (c *fakeCluster) InspectMachine(name string) truth.Machine {
 	for _, m := range c.Machines() {
 		if m.Name == name {

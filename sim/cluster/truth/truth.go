@@ -27,6 +27,8 @@ type ActualClusterState interface {
 	Machines() []Machine
 	// InspectMachine returns a machine with its containers and processes, or the zero Machine if it does not exist.
 	InspectMachine(machine string) Machine
+	// MachineFaults returns only the Faults of InspectMachine, at a fraction of the cost.
+	MachineFaults(machine string) hardware.Faults
 	Etcd() Etcd
 	// ActingLeaders returns, sorted, the machines on which a component currently believes that it is the leader.
 	ActingLeaders(component string) []string

@@ -95,10 +95,13 @@ func (s *Manager) StoppedServices() []string {
 	if s.shuttingDown || !s.machine.Booted() {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(s.initiallyEnabled), func(name string) bool {
-		u := s.loadedServices[name]
-		return u != nil && u.process != nil
-	})
+	var stopped []string
+	for _, name := range s.initiallyEnabled {
+		if u := s.loadedServices[name]; u == nil || u.process == nil {
+			stopped = append(stopped, name)
+		}
+	}
+	return stopped
 }
 
 func (s *Manager) boot() {
