@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -226,6 +227,15 @@ func (f *faultInjector) Isolate(machine string) error {
 	return nil
 }
 
+// listMachines joins the names of machines for a trace event. Of a long list, such as a large zone, it names only the first few.
+func listMachines(names []string) string {
+	const longestFullList, namedInLongList = 16, 8 // A heuristic: a list fills at most three lines of a report.
+	if len(names) <= longestFullList {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:namedInLongList], ", "), len(names)-namedInLongList)
+}
+
 // Partition blocks traffic between two groups of machines, or only from a to b if oneWay is set. With reject,
 // connections are refused instead of timing out.
 func (f *faultInjector) Partition(a, b []string, oneWay, reject bool) error {
@@ -248,9 +258,8 @@ func (f *faultInjector) Partition(a, b []string, oneWay, reject bool) error {
 	case len(a) == 1:
 		cut = "is cut off from"
 	}
-	for _, name := range append(append([]string(nil), a...), b...) {
-		f.emit("machine/"+name, "NetworkPartitioned", "%s %s %s: %s", strings.Join(a, ", "), cut,
-			strings.Join(b, ", "), how)
+	for _, name := range slices.Concat(a, b) {
+		f.emit("machine/"+name, "NetworkPartitioned", "%s %s %s: %s", listMachines(a), cut, listMachines(b), how)
 	}
 	for _, from := range left {
 		for _, to := range right {
@@ -397,7 +406,7 @@ func (f *faultInjector) Heal(machines []string) error {
 	}
 	object, scopeText := "cluster/faults", "everywhere"
 	if len(machines) > 0 {
-		object, scopeText = "machine/"+machines[0], "on "+strings.Join(machines, ", ")
+		object, scopeText = "machine/"+machines[0], "on "+listMachines(machines)
 	}
 	f.emit(object, "Healed", "network, disks and clocks are healed %s", scopeText)
 	f.cluster.datacenter.HealNetwork(chosen...)
