@@ -35,8 +35,11 @@ func (a *snapshotEntry) less(b *snapshotEntry) bool {
 	return cmp.Or(strings.Compare(a.key.Namespace, b.key.Namespace), strings.Compare(a.key.Name, b.key.Name)) < 0
 }
 
-// NewSnapshot returns a snapshot of the given objects.
+// NewSnapshot returns a snapshot of the given objects. index may be nil.
 func NewSnapshot(index IndexFunc, objects []Object) *Snapshot {
+	if index == nil {
+		index = func(Object) []string { return nil }
+	}
 	// The degree is low because each change copies the nodes on its path.
 	s := &Snapshot{index: index, entries: btree.NewBTreeGOptions((*snapshotEntry).less, btree.Options{NoLocks: true, Degree: 4})}
 	for _, object := range objects {

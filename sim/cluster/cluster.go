@@ -47,10 +47,10 @@ type Cluster struct {
 
 	worstPlacement *scheduler.WorstPlacement // nil if the schedulers break ties at random
 
-	proxiesShareWatches bool // see kubeproxy.Options.ShareWatches
+	nodesShareWatches bool // kube-proxies and kubelets use an api.Subscription
 }
 
-// maxMachinesWithoutSharedWatches is the cluster size up to which each kube-proxy receives its own copy of every watch event. A
+// maxMachinesWithoutSharedWatches is the cluster size up to which each node receives its own copy of every watch event. A
 // heuristic: that costs little in a small cluster, and lets an observer show each message.
 const maxMachinesWithoutSharedWatches = 30
 
@@ -96,7 +96,7 @@ func New(k *sim.Kernel, s *spec.ClusterSpec) (*Cluster, error) {
 		c.addHost(h)
 		c.hosts = append(c.hosts, h)
 	}
-	c.proxiesShareWatches = len(c.hosts) > maxMachinesWithoutSharedWatches
+	c.nodesShareWatches = len(c.hosts) > maxMachinesWithoutSharedWatches
 	c.clusterConfiguration = c.kubeadmConfig()
 	for _, h := range c.hosts {
 		c.installRoles(h)

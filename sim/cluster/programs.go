@@ -94,7 +94,7 @@ func (c *Cluster) containerizedKubeProxy(release *api.Release) containerd.Progra
 		ca, _ := h.machine.Disk().ReadFile(pki.Dir + "ca.crt") // the kubelet gives pods this file, or an empty one
 		roots, _ := hardware.ParseCertificates(ca)
 		options := kubeproxy.Options{Table: h.kubeProxyRules, Release: release, PodTLS: &hardware.TLSClient{RootCAs: roots},
-			PodToken: c.apiServers.TokenSource(pod, p.Started()), ShareWatches: c.proxiesShareWatches}
+			PodToken: c.apiServers.TokenSource(pod, p.Started()), ShareWatches: c.nodesShareWatches}
 		main := func() { kubeproxy.Main(p, argv, options) }
 		if !h.systemdManager.Enabled(kubeProxyProgram) {
 			main()
@@ -204,6 +204,9 @@ func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd
 			c.recordKubeletStart(h, p, release)
 			o := kubelet.Options{Runtime: h.runtime, TokenSource: c.apiServers.TokenSource, Release: release, Capacity: h.capacity(),
 				StoredRevision: c.groundTruth.storedRevision}
+			if c.nodesShareWatches {
+				o.SharedServiceIndex = kubeproxy.IndexValues
+			}
 			if was := c.originalNodeStatus(h); was != nil {
 				o.Capacity, o.Allocatable = was.Capacity, was.Allocatable
 				o.OS = corev1.OSName(was.NodeInfo.OperatingSystem)
@@ -215,7 +218,7 @@ func (c *Cluster) nodePrograms(h *host, release *api.Release) map[string]systemd
 			}
 		},
 		kubeProxyProgram: func(p *hardware.Process, argv []string) {
-			kubeproxy.Main(p, argv, kubeproxy.Options{Table: h.kubeProxyRules, Release: release, ShareWatches: c.proxiesShareWatches})
+			kubeproxy.Main(p, argv, kubeproxy.Options{Table: h.kubeProxyRules, Release: release, ShareWatches: c.nodesShareWatches})
 		},
 	}
 }

@@ -83,8 +83,21 @@ func injectRandomFault(c *Cluster, random *rand.Rand, workers int) {
 	c.kernel.RunExternalAction(func() { _ = fault() })
 }
 
-// rulesOverTime runs random writes and faults, and returns the rules of each worker at random times, and the number of kernel
-// events. It looks at the rules rarely enough that proxies have several syncs to replay.
+// serviceVariablesOn returns the addresses of the test's Services in the environment of the pod that is named after its node.
+func serviceVariablesOn(c *Cluster, node string) string {
+	container := c.hostsByName[node].runtime.FindContainer("default", node, "app")
+	if container == nil {
+		return ""
+	}
+	text := "variables:"
+	for service := range 4 {
+		text += " " + container.Env()[fmt.Sprintf("APP_%d_SERVICE_HOST", service)]
+	}
+	return text
+}
+
+// rulesOverTime runs random writes and faults, and returns the rules and Service variables of each worker at random times, and the
+// number of kernel events. It looks at the rules rarely enough that proxies have several syncs to replay.
 func rulesOverTime(t *testing.T, seed uint64, share bool) (samples [][]string, events uint64) {
 	const workers = 5
 	s := newClusterSpec(spec.TopologyStacked, spec.InstallSystemd, workers)
@@ -95,8 +108,13 @@ func rulesOverTime(t *testing.T, seed uint64, share bool) (samples [][]string, e
 	defer k.Close()
 	c, err := New(k, s)
 	require.NoError(t, err)
-	c.proxiesShareWatches = share
+	c.nodesShareWatches = share
 	runFor(t, c, time.Minute)
+	for i := range workers { // Each restart of these containers shows which Services their kubelet knows.
+		node := fmt.Sprint("worker-", i+1)
+		mustCreate(t, c, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: node, Namespace: "default"}, Spec: corev1.PodSpec{NodeName: node,
+			Containers: []corev1.Container{{Name: "app", Image: "busybox", Command: []string{"sleep", "5"}}}}})
+	}
 
 	writes := rand.New(rand.NewPCG(seed, 1))
 	c.Machine(spec.AdminMachineName).StartProcess("writer", func(p *hardware.Process) {
@@ -119,6 +137,7 @@ func rulesOverTime(t *testing.T, seed uint64, share bool) (samples [][]string, e
 				rule, _ := table.Lookup(newNodePortService(service).Spec.ClusterIP + ":80")
 				sample[i] += fmt.Sprintln(rule.Name, rule.Endpoints)
 			}
+			sample[i] += serviceVariablesOn(c, fmt.Sprint("worker-", i+1))
 		}
 		samples = append(samples, sample)
 		if random.IntN(8) == 0 {
@@ -142,6 +161,7 @@ func TestSharedWatchesGiveEveryNodeTheSameRulesAsItsOwnWatches(t *testing.T) {
 					require.Equal(t, own[i][worker], shared[i][worker], "worker-%d in sample %d of %d", worker+1, i, len(own))
 				}
 			}
+			assert.Regexp(t, `variables: +10\.96\.1\.`, fmt.Sprint(shared))
 			assert.Less(t, sharedEvents, ownEvents)
 		})
 	}

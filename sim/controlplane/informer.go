@@ -62,7 +62,6 @@ type Informer[T api.Object] struct {
 	library  *api.LibraryBehavior
 	random   *sim.RandomStream
 	onSync   []func()
-	lazy     *LazyInformer[T] // if not nil, it gets the objects instead of the store
 
 	resourceVersion         string // resource version of the last event or list
 	resourceVersionRejected bool   // the server rejected the resource version as too old or too new
@@ -250,11 +249,7 @@ func (inf *Informer[T]) handleListResult(answer *api.Response, err error) {
 	}
 	inf.resourceVersionRejected = false
 	inf.resourceVersion = answer.ResourceVersion
-	if inf.lazy != nil {
-		inf.lazy.replace(answer.Items)
-	} else {
-		inf.replaceStoreContents(answer.Items)
-	}
+	inf.replaceStoreContents(answer.Items)
 	if !inf.synced {
 		inf.synced = true
 		waiting := inf.onSync
@@ -350,10 +345,6 @@ func (inf *Informer[T]) handleWatchEvent(event api.WatchEvent) {
 		inf.kernel.SetCause(event.Cause)
 	} else {
 		inf.setTraceCause(object)
-	}
-	if inf.lazy != nil {
-		inf.lazy.record(object, event.Type == api.Deleted)
-		return
 	}
 	if event.Type == api.Deleted {
 		if _, existed := inf.remove(api.KeyOf(object)); existed {

@@ -4,6 +4,8 @@ import (
 	"sort"
 	"strconv"
 
+	"k8s.io/apimachinery/pkg/fields"
+
 	"ksim/sim"
 	"ksim/sim/api"
 )
@@ -11,7 +13,9 @@ import (
 // SnapshotInformerConfig configures a SnapshotInformer.
 type SnapshotInformerConfig struct {
 	Resource *api.Resource
-	Index    api.IndexFunc
+	Index    api.IndexFunc // may be nil unless Share is set
+	// Fields, if set, spares the informer the objects that its reader would skip anyway. It has no effect if Share is set.
+	Fields fields.Selector
 	// Share makes the informer use the API server's snapshots, and lets the server elide watch events; see api.Subscription.
 	Share bool
 	// OnChange is called after a message has changed the cache, and after the first list. It is not called for elided changes.
@@ -34,10 +38,29 @@ type SnapshotInformer struct {
 // NewSnapshotInformer returns an informer that does nothing until Start is called. T is the type of the resource's objects.
 func NewSnapshotInformer[T api.Object](client api.Client, config SnapshotInformerConfig) *SnapshotInformer {
 	s := &SnapshotInformer{config: config}
-	reflector := NewInformer[T](client, InformerConfig{Resource: config.Resource})
+	watched := InformerConfig{Resource: config.Resource}
+	if !config.Share {
+		watched.Fields = config.Fields
+	}
+	reflector := NewInformer[T](client, watched)
 	reflector.client = &snapshotClient{Client: client, informer: s}
 	s.start = reflector.Start
 	return s
+}
+
+// StartPassiveInformer starts a SnapshotInformer for a component that does not react to changes, and replaces the callbacks of
+// config. The returned function gives the current cache, or nil until the first list has arrived.
+func StartPassiveInformer[T api.Object](client api.Client, config SnapshotInformerConfig) func() *api.Snapshot {
+	var s *SnapshotInformer
+	catchUp := func() { s.ReadElidedUntil(client.Scope().Now()) }
+	config.OnChange = func() {}
+	config.CatchUp, config.Settle = catchUp, catchUp
+	s = NewSnapshotInformer[T](client, config)
+	s.Start()
+	return func() *api.Snapshot {
+		catchUp()
+		return s.snapshot
+	}
 }
 
 // Start starts listing and watching.

@@ -46,22 +46,3 @@ func TestLabelAndSelectorIndexesAgreeWithAScan(t *testing.T) {
 		}
 	})
 }
-
-func TestSnapshotOfLazyInformerIgnoresLaterChanges(t *testing.T) {
-	service := func(name string, version int) *corev1.Service {
-		return &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: name, ResourceVersion: fmt.Sprint(version)}}
-	}
-	shared := []api.Object{service("a", 1), service("b", 1)}
-	var l LazyInformer[*corev1.Service]
-	l.replace(shared)
-	l.record(service("c", 2), false)
-	early := l.Snapshot()
-	l.record(service("a", 3), true)
-	for version := 4; version <= 3000; version++ {
-		l.record(service("b", version), false)
-	}
-	require.ElementsMatch(t, []*corev1.Service{service("b", 3000), service("c", 2)}, l.Snapshot().List())
-	require.Less(t, len(l.Snapshot().changes), 2*minChangesToApply)
-	require.Equal(t, []*corev1.Service{service("a", 1), service("b", 1), service("c", 2)}, early.List())
-	require.Equal(t, []api.Object{service("a", 1), service("b", 1)}, shared)
-}

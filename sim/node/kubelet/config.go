@@ -42,6 +42,9 @@ type Options struct {
 	// StoredRevision, if set, returns the etcd revision at which an object was last written, or 0 if there is no such object. It sends
 	// no request. It replaces the watches that tell the kubelet that a ConfigMap or Secret has changed.
 	StoredRevision func(r *api.Resource, key api.Key) int64
+	// SharedServiceIndex, if set, makes the kubelet share its list and watch of Services with the other clients, which must all use
+	// this index; see api.Subscription.
+	SharedServiceIndex api.IndexFunc
 	// Client, if set, replaces the client built from the kubeconfig. It is used in tests.
 	Client func(p *hardware.Process) api.Client
 }

@@ -32,7 +32,7 @@ var errServicesNotRead = errors.New("services have not yet been read at least on
 
 // checkEnvSources checks that the Services, ConfigMaps and Secrets for a container's environment are available.
 func (kl *Kubelet) checkEnvSources(p *sim.Proc, pod *corev1.Pod, spec *corev1.Container) error {
-	if kl.options.Release.WaitsForServices && !kl.services.HasSynced() && !isStaticPod(pod) {
+	if kl.options.Release.WaitsForServices && kl.services() == nil && !isStaticPod(pod) {
 		return errServicesNotRead
 	}
 	reader := objectReader{kubelet: kl, proc: p, pod: pod, purpose: readForEnv}

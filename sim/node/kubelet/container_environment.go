@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
-	"ksim/sim/controlplane"
+	"ksim/sim/api"
 	"ksim/sim/node/containerd"
 	"ksim/sim/userland/program"
 )
@@ -50,6 +50,7 @@ func (kl *Kubelet) configMapOrSecretData(key configMapOrSecretKey, optional *boo
 // come from objects that could change in the meantime.
 func (w *podWorker) environ(o *containerStartSpec) func() map[string]string {
 	spec, sandbox := o.spec, o.sandbox
+	services := w.kubelet.services() // a container never learns of Services that are created after it
 	var variables func() map[string]string
 	collect := func(pod *corev1.Pod) {
 		if pod.Status.PodIP == "" || pod.Status.HostIP == "" { // the addresses may not be in the status before the container has started
@@ -58,7 +59,7 @@ func (w *podWorker) environ(o *containerStartSpec) func() map[string]string {
 			known.Status.PodIP = cmp.Or(pod.Status.PodIP, sandbox.IP, known.Status.HostIP)
 			pod = &known
 		}
-		variables = w.kubelet.environmentVariables(pod, spec)
+		variables = w.kubelet.environmentVariables(pod, spec, services)
 	}
 	if len(spec.EnvFrom) > 0 || slices.ContainsFunc(spec.Env, func(v corev1.EnvVar) bool { return v.ValueFrom != nil }) {
 		collect(o.pod)
@@ -73,9 +74,8 @@ func (w *podWorker) environ(o *containerStartSpec) func() map[string]string {
 
 // environmentVariables returns a function that yields the environment variables that a container would get now. The variables
 // of Services are added only when it is called, because a large namespace has tens of thousands.
-func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container) func() map[string]string {
+func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container, services *api.Snapshot) func() map[string]string {
 	hostname := kl.hostname(pod)
-	services := kl.services.Snapshot()
 	all := map[string]string{}
 	complete := false
 	withDefaults := func() map[string]string {
@@ -129,11 +129,15 @@ func (kl *Kubelet) environmentVariables(pod *corev1.Pod, spec *corev1.Container)
 }
 
 // defaultEnvVars returns the environment variables that a container has unless its spec overrides them.
-func defaultEnvVars(pod *corev1.Pod, hostname string, services controlplane.Snapshot[*corev1.Service]) map[string]string {
+func defaultEnvVars(pod *corev1.Pod, hostname string, services *api.Snapshot) map[string]string {
 	all := map[string]string{"HOSTNAME": hostname, "HOME": "/root",
 		"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+	if services == nil { // a static pod can start before the kubelet has listed the Services
+		return all
+	}
 	links := pod.Spec.EnableServiceLinks == nil || *pod.Spec.EnableServiceLinks
-	for _, service := range services.List() {
+	for object := range services.All() {
+		service := object.(*corev1.Service)
 		if service.Namespace == metav1.NamespaceDefault && service.Name == "kubernetes" ||
 			links && service.Namespace == pod.Namespace {
 			addServiceEnvVars(all, service)

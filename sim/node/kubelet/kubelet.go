@@ -46,7 +46,7 @@ type Kubelet struct {
 	heartbeatClient api.Client
 
 	nodes    *controlplane.Informer[*corev1.Node]
-	services *controlplane.LazyInformer[*corev1.Service]
+	services func() *api.Snapshot // the Services that the kubelet knows; nil until it has listed them
 	pods     *controlplane.Informer[*corev1.Pod]
 
 	startedAt         sim.Time // when Main was called
@@ -215,11 +215,12 @@ func (kl *Kubelet) run() {
 		Fields: selector})
 	kl.node.watch(kl.nodes)
 	kl.nodes.Start()
-	services := controlplane.InformerConfig{Resource: api.Services}
+	services := controlplane.SnapshotInformerConfig{Resource: api.Services, Index: kl.options.SharedServiceIndex,
+		Share: kl.options.SharedServiceIndex != nil}
 	if kl.options.Release.ServiceFieldSelectors { // headless Services give no environment variables
 		services.Fields = fields.OneTermNotEqualSelector("spec.clusterIP", corev1.ClusterIPNone)
 	}
-	kl.services = controlplane.StartLazyInformer[*corev1.Service](kl.client, services)
+	kl.services = controlplane.StartPassiveInformer[*corev1.Service](kl.client, services)
 	kl.scope.After(apiServerSyncWaitPeriod, "api source", kl.waitForNode)
 	kl.recordNodeEvent(corev1.EventTypeNormal, "Starting", "Starting kubelet.", sim.Event{Level: sim.LevelDetail})
 	kl.recordNodeEvent(corev1.EventTypeNormal, "NodeAllocatableEnforced", "Updated Node Allocatable limit across pods",

@@ -85,7 +85,7 @@ func newEndpointSlices(ends ...testEndpoint) []api.Object {
 
 // newRuleSet returns the rules that a proxy writes for one Service.
 func newRuleSet(x *proxy, s *corev1.Service, slices []api.Object) ruleSet {
-	return ruleSet{services: api.NewSnapshot(indexValues, []api.Object{s}), endpoints: api.NewSnapshot(indexValues, slices),
+	return ruleSet{services: api.NewSnapshot(IndexValues, []api.Object{s}), endpoints: api.NewSnapshot(IndexValues, slices),
 		release: x.options.Release, kernel: x.scope.Kernel()}
 }
 

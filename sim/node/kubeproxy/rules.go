@@ -71,8 +71,8 @@ type ruleSet struct {
 	kernel    *sim.Kernel
 }
 
-// indexValues indexes a Service by its cluster IP and node ports, and an EndpointSlice by its Service.
-func indexValues(object api.Object) []string {
+// IndexValues indexes a Service by its cluster IP and node ports, and an EndpointSlice by its Service.
+func IndexValues(object api.Object) []string {
 	var values []string
 	switch o := object.(type) {
 	case *corev1.Service:
