@@ -11,7 +11,7 @@ import (
 //   - Clients have no rate limits.
 //   - Events of the type Normal are not written.
 //   - Kubelets do not report the statuses through which a starting pod passes.
-//   - The controllers of ReplicaSets and endpoints handle the changes of pods in batches.
+//   - The controllers of ReplicaSets, PodDisruptionBudgets and endpoints handle the changes of pods in batches.
 type Settling struct{ On bool }
 
 type settlingKey struct{}

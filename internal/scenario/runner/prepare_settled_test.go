@@ -12,6 +12,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"ksim/internal/scenario"
@@ -52,6 +53,9 @@ func summarizeWorkloads(t *testing.T, r *ScenarioRun) map[string]int {
 	for _, obj := range r.actualClusterState.Objects(api.Deployments) {
 		counts["available in "+obj.GetName()] = int(obj.(*appsv1.Deployment).Status.AvailableReplicas)
 	}
+	for _, obj := range r.actualClusterState.Objects(api.PodDisruptionBudgets) {
+		counts["healthy in "+obj.GetName()] = int(obj.(*policyv1.PodDisruptionBudget).Status.CurrentHealthy)
+	}
 	return counts
 }
 
@@ -91,6 +95,7 @@ const (
 func TestManifestsReachTheSameStateWithASettledStart(t *testing.T) {
 	s := scenarioWithManifests(t, "duration: 10m\ncluster: {topology: single, workers: 11}\nsteps: [{at: 1m, run: fault crash worker-1}]",
 		webService,
+		"{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, spec: {minAvailable: 1, selector: {matchLabels: {app: web}}}}",
 		workloadManifest("Deployment", "web", "replicas: 550,", evenSpread, ""),
 		workloadManifest("DaemonSet", "unready", "", "", "ready=1h"),
 		workloadManifest("DaemonSet", "image", "", "", "pulls=fail"),

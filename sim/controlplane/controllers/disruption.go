@@ -100,7 +100,7 @@ func (dc *disruptionController) podChanged(pod *corev1.Pod) {
 		}
 		if first == nil {
 			first = b
-			dc.queue.Add(api.KeyOf(b))
+			dc.queue.AddAfter(api.KeyOf(b), controlplane.SettlingOf(dc.kernel).BatchPeriod())
 			continue
 		}
 		dc.recordEvent(pod, corev1.EventTypeWarning, "MultiplePodDisruptionBudgets", fmt.Sprintf(

@@ -153,7 +153,7 @@ func (pl *DefaultPreemption) findCandidates(state *fwk.CycleState, pod *fwk.PodI
 	var harmless, violating []preemptionCandidate
 	for i := range nodes {
 		node := nodes[(offset+i)%len(nodes)]
-		victims, violations, s := pl.selectVictimsOnNode(state.Clone(), pod, node.Snapshot(), budgets)
+		victims, violations, s := pl.selectVictimsOnNode(state, pod, node, budgets)
 		switch {
 		case s != nil:
 			statuses.Set(node.NodeListIndex, s)
@@ -170,7 +170,7 @@ func (pl *DefaultPreemption) findCandidates(state *fwk.CycleState, pod *fwk.PodI
 	return append(harmless, violating...)
 }
 
-// selectVictimsOnNode removes all lower-priority pods from node, which must be a snapshot, then adds back as many as
+// selectVictimsOnNode removes all lower-priority pods from a copy of node, then adds back as many as
 // possible. It tries pods that would violate a PDB first, and more important pods before less important ones.
 func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk.PodInfo,
 	node *fwk.NodeInfo, budgets []*policyv1.PodDisruptionBudget) (victims []*corev1.Pod, violations int, s *fwk.Status) {
@@ -183,6 +183,8 @@ func (pl *DefaultPreemption) selectVictimsOnNode(state *fwk.CycleState, pod *fwk
 	if len(potential) == 0 {
 		return nil, 0, statusNoVictims
 	}
+	// Most nodes have no victims, and the state can be as large as the cluster, so copy only now.
+	state, node = state.Clone(), node.Snapshot()
 	remove := func(p *fwk.PodInfo) {
 		node.RemovePod(p)
 		pl.RunPreFilterExtensionRemovePod(state, pod, p, node)
