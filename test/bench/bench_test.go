@@ -226,12 +226,22 @@ func BenchmarkZoneLoss5000(b *testing.B) {
 
 // BenchmarkServices starts 200 and 400 nodes, with a Service and a Deployment of 20 pods for each, and fails one zone. The larger
 // cluster should take about twice the time.
-func BenchmarkServices(b *testing.B) {
+func BenchmarkServices(b *testing.B) { benchmarkGrowth(b, "", deploymentWithService) }
+
+// BenchmarkMixedWorkloads is like BenchmarkServices, and adds what real components handle with a scan of all pods or nodes: a
+// DaemonSet, anti-affinity, volumes and autoscalers.
+func BenchmarkMixedWorkloads(b *testing.B) {
+	benchmarkGrowth(b, agentDaemonSet, deploymentWithService+statefulSetWithAutoscaler)
+}
+
+// benchmarkGrowth fails a zone in clusters of two sizes. The manifests in perNode are a format, which gets the number of each node.
+func benchmarkGrowth(b *testing.B, perCluster, perNode string) {
 	for _, nodes := range []int{200, 400} {
 		b.Run(fmt.Sprint(nodes), func(b *testing.B) {
 			var manifests strings.Builder
+			manifests.WriteString(perCluster)
 			for i := range nodes {
-				fmt.Fprintf(&manifests, deploymentWithService, i)
+				fmt.Fprintf(&manifests, perNode, i)
 			}
 			scenario, err := scenario.Parse(scenario.Source{Name: "services.yaml", Data: fmt.Appendf(nil, `ksim: 1
 name: services
@@ -272,6 +282,41 @@ const deploymentWithService = `
     kind: Service
     metadata: {name: app-%[1]d}
     spec: {selector: {app: app-%[1]d}, ports: [{port: 80}]}`
+
+const agentDaemonSet = `
+  - |
+    apiVersion: apps/v1
+    kind: DaemonSet
+    metadata: {name: agent}
+    spec:
+      selector: {matchLabels: {app: agent}}
+      template:
+        metadata: {labels: {app: agent}}
+        spec: {containers: [{name: agent, image: registry.local/agent}]}`
+
+const statefulSetWithAutoscaler = `
+  - |
+    apiVersion: apps/v1
+    kind: StatefulSet
+    metadata: {name: db-%[1]d}
+    spec:
+      replicas: 3
+      selector: {matchLabels: {app: db-%[1]d}}
+      volumeClaimTemplates:
+        - {metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
+      template:
+        metadata: {labels: {app: db-%[1]d}}
+        spec:
+          containers: [{name: db, image: registry.local/db}]
+          affinity:
+            podAntiAffinity:
+              requiredDuringSchedulingIgnoredDuringExecution:
+                - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: db-%[1]d}}}
+    ---
+    apiVersion: autoscaling/v2
+    kind: HorizontalPodAutoscaler
+    metadata: {name: db-%[1]d}
+    spec: {minReplicas: 3, maxReplicas: 5, scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: db-%[1]d}}`
 
 // BenchmarkLargeScenario runs a 500-node scenario file from power-on to its verdict, with expectations that inspect all
 // pods after every change. It reports the speed relative to real time.
