@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -216,11 +215,6 @@ func (q *request) listCached() (*api.Response, error) {
 	if q.ResourceVersion != "0" { // the limit is ignored for resourceVersion 0
 		l.limit = q.Limit
 	}
-	selector, shared := q.sharedListKey(scope)
-	if items := c.sharedLists[selector]; shared && items != nil {
-		l.items = items
-		return l.response(), nil
-	}
 	switch {
 	case scope.name != "" && (scope.namespace != "" || !q.Resource.Namespaced):
 		if v := c.getByName(scope.namespace, scope.name); v != nil {
@@ -245,27 +239,7 @@ func (q *request) listCached() (*api.Response, error) {
 			return l.add(v, c.decodeObject(v), scope)
 		})
 	}
-	if shared {
-		l.items = slices.Clip(l.items)
-		if c.sharedLists == nil {
-			c.sharedLists = map[string][]api.Object{}
-		}
-		c.sharedLists[selector] = l.items
-	}
 	return l.response(), nil
-}
-
-// sharedListKey reports whether the request is an informer's list of all Services, which every kubelet sends, and returns its
-// field selector. Informers do not modify the items of a response, so all of them get the same slice.
-func (q *request) sharedListKey(scope selectorScope) (selector string, shared bool) {
-	isInformer := q.ResourceVersion != "" || q.SendInitialEvents
-	if q.Resource != api.Services || !isInformer || q.Limit > 0 || scope != (selectorScope{}) || q.LabelSelector != nil {
-		return "", false
-	}
-	if q.FieldSelector == nil {
-		return "", true
-	}
-	return q.FieldSelector.String(), true
 }
 
 // selectsAll reports whether a list matches every object under its key prefix.

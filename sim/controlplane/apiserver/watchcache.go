@@ -63,8 +63,6 @@ type watchCache struct {
 	lastRevisionByNode          map[string]int64                  // revision of the latest pod event for each node
 	eventHistory                []cacheEvent                      // ring buffer of recent events
 	historyStart, historyLength int
-	// sharedLists holds the items of lists that all nodes request, by field selector, until an object changes.
-	sharedLists map[string][]api.Object
 
 	firstErrorAt         sim.Time // start of the current run of etcd watch errors
 	lastErrorAt          sim.Time
@@ -126,7 +124,6 @@ func (c *watchCache) replace(kvs []*raft.KeyValue, revision int64) {
 	}
 	c.objects = make(map[string]*cacheEntry, len(kvs))
 	c.keyOrder = sortedKeySet{}
-	c.sharedLists = nil
 	c.lastRevisionByNode = map[string]int64{}
 	if c.podsByNode != nil {
 		c.podsByNode = map[string]map[string]*cacheEntry{}
@@ -235,7 +232,6 @@ func (c *watchCache) processEvent(e *raft.Event) {
 		from = ev.previous.keyValue.ModRevision
 	}
 	c.revision = max(c.revision, ev.revision)
-	c.sharedLists = nil
 	if e.Type == raft.EventDelete {
 		ev.cause, _ = shared.attributeKeyChange(key, nil, from, ev.revision)
 		if place == nil {
