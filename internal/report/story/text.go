@@ -123,7 +123,7 @@ func describeSimulationSpeed(run *RunRecord) string {
 		return "the scenario could not start"
 	}
 	text := fmt.Sprintf("simulated %s in %.2f s", FormatDuration(run.Duration), run.Wall.Seconds())
-	if run.Wall > 0 {
+	if run.Wall > 0 && run.Wall <= run.Duration { // the factor of a slower run would be rounded down to 0
 		text += fmt.Sprintf(", %sx real time", formatThousands(roundDownToTwoDigits(int(run.Duration/run.Wall))))
 	}
 	return text
