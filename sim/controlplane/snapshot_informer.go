@@ -14,7 +14,7 @@ import (
 type SnapshotInformerConfig struct {
 	Resource *api.Resource
 	Index    api.IndexFunc // may be nil unless Share is set
-	// Fields, if set, spares the informer the objects that its reader would skip anyway. It has no effect if Share is set.
+	// Fields is an optional field selector. It is not applied if Share is set, so callers must filter the objects themselves.
 	Fields fields.Selector
 	// Share makes the informer use the API server's snapshots, and lets the server elide watch events; see api.Subscription.
 	Share bool

@@ -280,7 +280,7 @@ type Listers struct {
 	PodDisruptionBudgets  func() []*policyv1.PodDisruptionBudget
 	PersistentVolumeClaim func(namespace, name string) *corev1.PersistentVolumeClaim
 	StorageClass          func(name string) *storagev1.StorageClass
-	CandidateVolumes      func(*corev1.PersistentVolumeClaim) []*corev1.PersistentVolume // includes all that the claim can bind to
+	CandidateVolumes      func(*corev1.PersistentVolumeClaim) []*corev1.PersistentVolume // a superset of the volumes that fit the claim
 	PersistentVolume      func(name string) *corev1.PersistentVolume
 
 	// NominatedPodsOnNode returns the pods that are nominated to a node.

@@ -145,7 +145,7 @@ func (pl *InterPodAffinity) PreFilter(state *fwk.CycleState, pod *fwk.PodInfo) (
 	if !own && len(s.existingAntiAffinityCounts) == 0 {
 		return nil, statusSkipPodAffinity
 	}
-	if len(s.affinity) > 0 { // an existing pod counts only if it matches all terms, and so the first
+	if len(s.affinity) > 0 { // an existing pod counts only if it matches all terms, so looking up the first is enough
 		for existing, node := range pl.PodsMatching(&s.affinity[0]) {
 			s.countAffinity(existing, node, 1)
 		}
@@ -268,7 +268,7 @@ func (s *affinityScoreState) addWeight(rule fwk.AffinityRule, node *fwk.NodeInfo
 	}
 	weight := rule.Weight
 	switch {
-	case rule.Required && rule.Anti: // only filters
+	case rule.Required && rule.Anti: // required anti-affinity filters nodes, and does not affect their scores
 		return
 	case rule.Required:
 		weight = hardPodAffinityWeight
