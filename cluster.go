@@ -51,14 +51,15 @@ func Start(s *Scenario, o Options) (cluster *Cluster, err error) {
 		return nil, err
 	}
 	c := &Cluster{execTimeout: cmp.Or(o.ExecTimeout, scenario.StepTimeLimit)}
-	c.scenarioRun, err = newScenarioRun(parsed.InteractiveCopy(0), o, c.isClosed)
+	c.scenarioRun, err = runner.NewRun(parsed.InteractiveCopy(0), o.runnerOptions(c.isClosed))
 	if err != nil {
 		return nil, err
 	}
-	if _, err := startRunAndControllers(c.scenarioRun, o); err != nil {
+	if err := c.scenarioRun.Prepare(); err != nil {
 		c.Close()
 		return nil, err
 	}
+	startControllers(c.scenarioRun, o.Controllers)
 	return c, nil
 }
 
@@ -185,7 +186,7 @@ func (c *Cluster) Close() {
 	c.closed = true
 	c.mu.Unlock()
 	if idle { // If a call is in progress, endExclusiveCall closes the kernel when that call returns.
-		c.scenarioRun.Kernel.Close()
+		c.scenarioRun.Close()
 	}
 }
 
@@ -233,6 +234,6 @@ func (c *Cluster) endExclusiveCall() {
 	closed := c.closed
 	c.mu.Unlock()
 	if closed {
-		c.scenarioRun.Kernel.Close()
+		c.scenarioRun.Close()
 	}
 }

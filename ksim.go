@@ -25,6 +25,8 @@ import (
 	"ksim/internal/scenario/runner"
 	"ksim/internal/teach/drill"
 	"ksim/sim"
+	"ksim/sim/cluster/spec"
+	"ksim/sim/shell"
 )
 
 // Scenario describes a cluster, its workloads, the steps that happen to it and what is expected of it. It is immutable,
@@ -148,37 +150,38 @@ func validateArgs(s *Scenario, o Options) (*scenario.Scenario, error) {
 	return parsed, validateControllers(o.Controllers, parsed.Spec)
 }
 
-// newScenarioRun builds the cluster of a scenario. The run calls stopped about every thousand events, and fails with
+// runnerOptions translates o for the runner. The run calls stopped about every thousand events, and fails with
 // runner.ErrInterrupted once that returns true.
-func newScenarioRun(s *scenario.Scenario, o Options, stopped func() bool) (*runner.ScenarioRun, error) {
-	options := runner.Options{Progress: func(time.Duration) bool { return !stopped() }}
+func (o Options) runnerOptions(stopped func() bool) runner.Options {
+	options := runner.Options{
+		Progress: func(time.Duration) bool { return !stopped() },
+		BuildCluster: func(kernel *sim.Kernel, cluster *spec.ClusterSpec) (shell.Cluster, error) {
+			declareOperators(kernel, o.Controllers)
+			return runner.BuildCluster(kernel, cluster)
+		},
+	}
 	if o.Seed != 0 {
 		options.Seed = &o.Seed
 	}
-	return runner.NewRun(s, options)
+	return options
 }
 
-// startRunAndControllers brings a run to time zero, and starts the caller's controllers.
-func startRunAndControllers(run *runner.ScenarioRun, o Options) ([]*controllerStatus, error) {
-	declareOperators(run.Kernel, o.Controllers)
-	if err := run.Prepare(); err != nil {
-		return nil, err
-	}
-	declareOperators(run.Kernel, o.Controllers) // Prepare may have replaced the kernel.
+// startControllers starts the caller's controllers in a run that has reached time zero.
+func startControllers(run *runner.ScenarioRun, controllers []Controller) []*controllerStatus {
 	var statuses []*controllerStatus
 	run.Kernel.RunExternalAction(func() {
-		for _, controller := range o.Controllers {
+		for _, controller := range controllers {
 			statuses = append(statuses, installController(run.Cluster, controller))
 		}
 	})
-	return statuses, nil
+	return statuses
 }
 
 // withScenarioTime makes the time in the error of a panic count from time zero, like all other times of this package. The
 // kernel counts from the moment at which the machines are switched on.
 func withScenarioTime(err error, run *runner.ScenarioRun) error {
 	panicked, ok := err.(*sim.Panic)
-	if !ok || panicked.At < run.Start {
+	if !ok || run == nil || panicked.At < run.Start {
 		return err
 	}
 	shifted := *panicked

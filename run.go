@@ -95,29 +95,23 @@ func Run(ctx context.Context, s *Scenario, o Options) (result *Result, err error
 	if err != nil {
 		return nil, err
 	}
-	run, err := newScenarioRun(parsed, o, func() bool { return ctx.Err() != nil })
-	if err != nil {
-		return nil, err
+	options := o.runnerOptions(func() bool { return ctx.Err() != nil })
+	var controllers []*controllerStatus
+	options.AtStart = func(run *runner.ScenarioRun) error {
+		controllers = startControllers(run, o.Controllers)
+		return nil
 	}
-	defer func() { run.Kernel.Close() }() // Prepare may replace run.Kernel, so read the field only on return
-
-	controllers, err := startRunAndControllers(run, o)
-	for err == nil && !run.Ended() {
-		err = run.Step()
-	}
-	if err == nil {
-		if err := checkControllersStarted(controllers); err != nil {
-			return nil, err
-		}
-		return newResult(run.Finish()), nil
-	}
+	run, outcome, err := runner.Execute(parsed, options)
 	if errors.Is(err, runner.ErrInterrupted) {
 		return nil, ctx.Err()
 	}
-	if setupFailure := run.SetupFailureResult(err); setupFailure != nil {
-		return newResult(setupFailure), nil
+	if err != nil {
+		return nil, withScenarioTime(err, run)
 	}
-	return nil, withScenarioTime(err, run)
+	if err := checkControllersStarted(controllers); err != nil {
+		return nil, err
+	}
+	return newResult(outcome), nil
 }
 
 func newResult(from *runner.Result) *Result {

@@ -223,7 +223,7 @@ func (s *Session) startRun(record bool) (*InteractiveRun, error) {
 		return nil, err
 	}
 	if err := r.Prepare(); err != nil {
-		r.Kernel.Close()
+		r.Close()
 		return nil, err
 	}
 	r.ShellSession(spec.AdminMachineName).Interactive = !s.options.NonInteractive
@@ -466,7 +466,7 @@ type InteractiveRun struct {
 
 func (r *InteractiveRun) close() {
 	if r != nil {
-		r.run.Kernel.Close()
+		r.run.Close()
 	}
 }
 

@@ -86,7 +86,7 @@ func RecordScenarioRun(s *scenario.Scenario, options runner.Options) (*RecordedR
 	if err != nil {
 		return nil, err
 	}
-	defer func() { run.Kernel.Close() }()
+	defer run.Close()
 	if err := run.Prepare(); err != nil {
 		return nil, err
 	}

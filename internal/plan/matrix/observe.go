@@ -44,7 +44,7 @@ func (s *Study) CheckSetup(progress func(time.Duration) bool) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.topology.Name, err)
 	}
-	defer run.Kernel.Close()
+	defer run.Close()
 	if s.structure.workloads != nil {
 		_, err = whatif.FindWorkloads(run) // called only to validate the workloads' annotations
 	}
@@ -62,7 +62,7 @@ func (r FailureRun) prepare(progress func(time.Duration) bool) (*runner.Scenario
 		return nil, err
 	}
 	if err := run.Prepare(); err != nil {
-		run.Kernel.Close()
+		run.Close()
 		return nil, err
 	}
 	return run, nil
@@ -74,7 +74,7 @@ func (r FailureRun) Simulate(progress func(time.Duration) bool) (*Observation, e
 	if err != nil {
 		return nil, err
 	}
-	defer run.Kernel.Close()
+	defer run.Close()
 	steps := run.Scenario.Steps
 	faultTime := *steps[len(steps)-1].At
 	if err := run.RunUntil(faultTime - time.Nanosecond); err != nil {

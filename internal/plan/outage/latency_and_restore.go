@@ -163,7 +163,7 @@ func observeRestore(s *scenario.Scenario, options runner.Options) (*Observation,
 	if err != nil {
 		return nil, err
 	}
-	defer run.Kernel.Close()
+	defer run.Close()
 	result, err := run.finish()
 	if result == nil {
 		return nil, err

@@ -177,7 +177,7 @@ func observeMaintenance(s *scenario.Scenario, options runner.Options) (*Observat
 	if err != nil {
 		return nil, err
 	}
-	defer run.Kernel.Close()
+	defer run.Close()
 	result, err := run.finish()
 	if err != nil {
 		return nil, err
@@ -215,7 +215,7 @@ func runFailureScenario(s *scenario.Scenario, options runner.Options, failing []
 	if err != nil {
 		return nil, err
 	}
-	defer run.Kernel.Close()
+	defer run.Close()
 	o := &Observation{}
 	for i := range o.MachineRoles {
 		if err := run.runUntil(*s.Steps[0].At + time.Duration(i)*settle - time.Millisecond); err != nil {

@@ -40,7 +40,7 @@ func newWorkerNodeMonitor(s *scenario.Scenario, options runner.Options, failing 
 		return nil, err
 	}
 	if err := run.Prepare(); err != nil {
-		run.Kernel.Close()
+		run.Close()
 		return nil, err
 	}
 	return &workerNodeMonitor{ScenarioRun: run, failingMachines: failing, notReady: map[string]bool{}}, nil

@@ -58,7 +58,7 @@ func RunBaseline(c *scenario.Copy, addNodes string, observeFor time.Duration, pr
 	if err != nil {
 		return nil, err
 	}
-	defer r.Kernel.Close()
+	defer r.Close()
 	v := takeInventory(r)
 	v.notReadyPods = v.unexpectedlyNotReady(c.Dump)
 	r.EndAfter(observeFor)

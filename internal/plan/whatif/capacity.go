@@ -183,7 +183,7 @@ func (s *capacitySearch) simulateOnce(e Disruption, nodes []extraNode) (*Disrupt
 	if err != nil {
 		return nil, nil, err
 	}
-	defer t.run.Kernel.Close()
+	defer t.run.Close()
 	a := newCapacityResult(t, d, e)
 	a.addedNodes = nodes
 	// The run must not end early, because the capacity is read from its last state.

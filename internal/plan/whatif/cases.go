@@ -115,7 +115,7 @@ func workersChosenForNewPods(c *scenario.Copy, anyWorker string) ([]string, erro
 	if err != nil {
 		return nil, err
 	}
-	defer r.Kernel.Close()
+	defer r.Close()
 	chosen := map[string]bool{}
 	for _, pod := range listObjects[*corev1.Pod](r.Cluster.World(), api.Pods) {
 		if isServing(pod) && !isPerNodePod(pod) && !c.Dump.PodWasReady(pod) {

@@ -157,7 +157,7 @@ func (e Disruption) simulateOnce(c *scenario.Copy, b *Baseline, observeFor time.
 	if err != nil {
 		return nil, err
 	}
-	defer t.run.Kernel.Close()
+	defer t.run.Close()
 	if err := t.observe(observeFor, t.isOutcomeFinal); err != nil {
 		return nil, err
 	}
@@ -191,11 +191,11 @@ func runUntilDisruption(s *scenario.Scenario, progress func(time.Duration) bool)
 		return nil, err
 	}
 	if err := r.Prepare(); err != nil {
-		r.Kernel.Close()
+		r.Close()
 		return nil, fmt.Errorf("the copy of the cluster does not come up: %w", err)
 	}
 	if err := r.RunUntil(scenario.DumpScenarioFaultTime - time.Nanosecond); err != nil {
-		r.Kernel.Close()
+		r.Close()
 		return nil, err
 	}
 	return r, nil

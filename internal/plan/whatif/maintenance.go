@@ -97,7 +97,7 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 	if err != nil {
 		return nil, err
 	}
-	defer before.Kernel.Close()
+	defer before.Close()
 	p := &MaintenancePlan{FailedCommands: []FailedCommand{}, EtcdLeader: etcdLeaderMachine(before.Cluster.World())}
 	p.Stages = orderStages(d, cases, p.EtcdLeader)
 	scaledUp := p.addUnblockCommands(d, before.Cluster.World(), cases)
@@ -115,7 +115,7 @@ func PlanMaintenance(c *scenario.Copy, b *Baseline, cases []*DisruptionResult, o
 		return nil, err
 	}
 	w := newRedundancyGapTracker(NewTracker(r, b))
-	defer r.Kernel.Close()
+	defer r.Close()
 	for !r.Ended() {
 		if err := r.Step(); err != nil {
 			return nil, err

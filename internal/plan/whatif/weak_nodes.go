@@ -47,7 +47,7 @@ func FindWeakNodes(c *scenario.Copy, b *Baseline, addNodes string, progress func
 		if err != nil {
 			return nil, err
 		}
-		defer t.run.Kernel.Close()
+		defer t.run.Close()
 		return new(WorkloadsAtRisk(t.workloadsAtRisk(groups[i]))), nil
 	})
 	if err != nil {

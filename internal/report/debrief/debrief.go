@@ -153,7 +153,7 @@ func Replay(s *scenario.Scenario, session *drill.SavedSession, o drill.Options) 
 	if err != nil {
 		return nil, err
 	}
-	defer d.Kernel.Close()
+	defer d.Close()
 	recorder := NewRecorder(d, story.NewRecorder(d.ScenarioRun, false))
 	if err := d.TypeSession(session); err != nil {
 		return nil, err

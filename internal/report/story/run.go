@@ -17,7 +17,6 @@ package story
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -449,37 +448,28 @@ func Simulate(s *scenario.Scenario, seed uint64, o runner.Options) (*RunRecord, 
 	if o.Record {
 		o.BuildCluster = observer.Attach(o.BuildCluster)
 	}
-	r, err := runner.NewRun(s, o)
-	if err != nil {
-		return nil, err
+	var recorder *Recorder
+	o.AtStart = func(r *runner.ScenarioRun) error {
+		recorder = NewRecorder(r, false)
+		return nil
 	}
-	defer r.Kernel.Close()
-	err = r.Prepare()
-	result := r.SetupFailureResult(err) // nil if the run started, or if the error is internal to ksim
-	if err != nil && result == nil {
-		return nil, err
-	}
-	started := result == nil
-	recorder := NewRecorder(r, false)
-	for result == nil && !r.Ended() {
-		err := r.Step()
-		if o.KeepPartialResult && errors.Is(err, runner.ErrInterrupted) {
-			result = r.FinishInterrupted()
-		} else if err != nil {
-			return nil, err
+	var run *RunRecord
+	o.AtEnd = func(r *runner.ScenarioRun, result *runner.Result) {
+		if recorder != nil {
+			run = NewRunRecord(r, result, recorder)
+			run.Recording = recorder.Recording(run.Duration)
+		} else { // The cluster has failed to start.
+			run = NewRunRecord(r, result, NewRecorder(r, false))
+			if o.Record {
+				run.Recording = &film.Recording{}
+			}
+		}
+		if o.AllEvents {
+			run.Trace = r.Kernel.Trace().Events()
 		}
 	}
-	if result == nil {
-		result = r.Finish()
-	}
-	run := NewRunRecord(r, result, recorder)
-	if started {
-		run.Recording = recorder.Recording(run.Duration)
-	} else if o.Record {
-		run.Recording = &film.Recording{}
-	}
-	if o.AllEvents {
-		run.Trace = r.Kernel.Trace().Events()
+	if _, _, err := runner.Execute(s, o); err != nil {
+		return nil, err
 	}
 	run.Wall = time.Since(began)
 	return run, nil

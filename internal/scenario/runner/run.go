@@ -34,7 +34,12 @@ type Options struct {
 	// Progress, if set, is called about every thousand events with the scenario time, which is negative during setup.
 	// Returning false aborts the run with ErrInterrupted.
 	Progress func(t time.Duration) bool
-	// KeepPartialResult asks story.Simulate to report a run that Progress aborts after time zero, instead of failing.
+	// AtStart, if set, is called by Execute at time zero, to attach observers or controllers to the run. It is not called if the
+	// cluster fails to start. An error aborts the run.
+	AtStart func(*ScenarioRun) error
+	// AtEnd, if set, is called by Execute with the result, while the cluster is still running.
+	AtEnd func(*ScenarioRun, *Result)
+	// KeepPartialResult asks Execute to report a run that Progress aborts after time zero, instead of failing.
 	KeepPartialResult bool
 	// OmitEvents leaves the trace events out of the Result.
 	OmitEvents bool
@@ -93,7 +98,7 @@ type ScenarioRun struct {
 	expectationsDependOnTime bool // true if any expectation reads the scenario time t
 	timeAdvancedTo           time.Duration
 	eventCount               int
-	interrupted              bool           // true once FinishInterrupted has ended the run
+	interrupted              bool           // true once finishInterrupted has ended the run
 	pastFirstPhase           bool           // true once StartPhase has begun a later phase of the run
 	rollouts                 rolloutSet     // the workloads of a copy's manifests
 	awaited                  awaitedObjects // the objects whose pods should be up at time zero
@@ -113,20 +118,41 @@ func Execute(s *scenario.Scenario, options Options) (*ScenarioRun, *Result, erro
 	if err != nil {
 		return nil, nil, err
 	}
-	defer r.Kernel.Close()
+	defer r.Close()
+	result, err := r.runToEnd()
+	if err == nil && options.AtEnd != nil {
+		options.AtEnd(r, result)
+	}
+	return r, result, err
+}
+
+// runToEnd starts the cluster and runs the scenario's steps. A cluster that fails to start gives a failed Result.
+func (r *ScenarioRun) runToEnd() (*Result, error) {
 	if err := r.Prepare(); err != nil {
 		if result := r.SetupFailureResult(err); result != nil {
-			return r, result, nil
+			return result, nil
 		}
-		return r, nil, err
+		return nil, err
+	}
+	if r.options.AtStart != nil {
+		if err := r.options.AtStart(r); err != nil {
+			return nil, err
+		}
 	}
 	for !r.Ended() {
-		if err := r.Step(); err != nil {
-			return r, nil, err
+		err := r.Step()
+		if r.options.KeepPartialResult && errors.Is(err, ErrInterrupted) {
+			return r.finishInterrupted(), nil
+		}
+		if err != nil {
+			return nil, err
 		}
 	}
-	return r, r.Finish(), nil
+	return r.Finish(), nil
 }
+
+// Close ends the simulation and frees its goroutines. Defer it rather than Kernel.Close, because Prepare may replace the kernel.
+func (r *ScenarioRun) Close() { r.Kernel.Close() }
 
 // NewRun builds the cluster and writes the scenario's files to its machines. It does not execute any events; call
 // Prepare next.
@@ -501,9 +527,9 @@ func (r *ScenarioRun) Finish() *Result {
 	return result
 }
 
-// FinishInterrupted ends a run at its current time, after Step has returned ErrInterrupted. Pending expectations stay
+// finishInterrupted ends a run at its current time, after Step has returned ErrInterrupted. Pending expectations stay
 // undecided, and so does the run, unless something has already failed.
-func (r *ScenarioRun) FinishInterrupted() *Result {
+func (r *ScenarioRun) finishInterrupted() *Result {
 	r.interrupted = true
 	result := r.Finish()
 	result.Interrupted = true

@@ -113,7 +113,7 @@ func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, er
 	if err != nil {
 		return nil, err
 	}
-	defer d.Kernel.Close()
+	defer d.Close()
 	if err := d.TypeSession(session); err != nil {
 		return nil, err
 	}
@@ -206,7 +206,7 @@ func Open(s *scenario.Scenario, o Options) (*Drill, error) {
 	}
 	d := &Drill{ScenarioRun: r, Task: strings.TrimSpace(s.Task), scenario: s, options: o, hintGiven: make([]bool, len(s.Hints))}
 	if err := d.setUp(); err != nil {
-		r.Kernel.Close()
+		r.Close()
 		return nil, err
 	}
 	return d, nil

@@ -38,7 +38,7 @@ func GatherEvidence(s *scenario.Scenario, o Options) ([][]EvidenceOutput, error)
 	if err != nil {
 		return nil, err
 	}
-	defer d.Kernel.Close()
+	defer d.Close()
 	for i, cause := range d.scenario.Causes {
 		// Each repair gets the learner's time limit, since it may wait forever for something that another cause prevents.
 		d.EndAfter(time.Duration(len(cause.Evidence))*evidenceTimeout + d.TimeLimit())

@@ -99,7 +99,7 @@ func verifyUntouched(s *scenario.Scenario, wait time.Duration) error {
 	if err != nil {
 		return err
 	}
-	defer d.Kernel.Close()
+	defer d.Close()
 	if len(d.SetupFailures) > 0 {
 		return fmt.Errorf("the %s fails: %s", d.SetupFailures[0].Name, d.SetupFailures[0].Detail)
 	}

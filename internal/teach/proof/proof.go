@@ -115,7 +115,7 @@ func simulate(s, as *scenario.Scenario, seed uint64, progress func(time.Duration
 	if err != nil {
 		return nil, err
 	}
-	defer run.Kernel.Close()
+	defer run.Close()
 	seedRun := &SeedRun{Seed: seed, Scenario: as}
 	if err := run.Prepare(); err != nil {
 		seedRun.Result = run.SetupFailureResult(err)
