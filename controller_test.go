@@ -2,6 +2,7 @@ package ksim_test
 
 import (
 	"errors"
+	"fmt"
 	"runtime"
 	"slices"
 	"sync"
@@ -86,6 +87,21 @@ func TestOwnedObjectChangeReconcilesOwner(t *testing.T) {
 	mustExec(t, cluster, "sleep 1; kubectl get secret one")
 }
 
+const widgetDefinition = `apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: widgets.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Widget, plural: widgets}
+  versions:
+    - name: v1
+      served: true
+      storage: true
+      subresources: {status: {}}
+      schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+`
+
 func TestAControllerReconcilesCustomResources(t *testing.T) {
 	newWidget := func() *unstructured.Unstructured { return unstructuredOf("example.com/v1", "Widget") }
 	cluster := startTestCluster(t, ksim.Options{Controllers: []ksim.Controller{{
@@ -101,20 +117,7 @@ func TestAControllerReconcilesCustomResources(t *testing.T) {
 		},
 	}}})
 	phase := mustExec(t, cluster, `kubectl apply -f - > /dev/null <<END
-apiVersion: apiextensions.k8s.io/v1
-kind: CustomResourceDefinition
-metadata: {name: widgets.example.com}
-spec:
-  group: example.com
-  scope: Namespaced
-  names: {kind: Widget, plural: widgets}
-  versions:
-    - name: v1
-      served: true
-      storage: true
-      subresources: {status: {}}
-      schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
-END
+`+widgetDefinition+`END
 sleep 15
 echo '{"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": "one"}}' | kubectl create -f - > /dev/null
 sleep 1
@@ -123,6 +126,24 @@ kubectl get widget one -o jsonpath='{.status.phase}'`)
 	notices, err := cluster.Unmodeled()
 	require.NoError(t, err)
 	assert.Empty(t, notices, "Widgets have an operator")
+}
+
+// The slow pod makes the cluster miss the scenario's clock, so the runner starts over with another kernel.
+func TestAControllerCountsAsOperatorAfterALateStart(t *testing.T) {
+	const widget = `{apiVersion: example.com/v1, kind: Widget, metadata: {name: one}}`
+	const slowPod = `{apiVersion: v1, kind: Pod, metadata: {name: slow, annotations: {container.ksim.dev/c: ready=3m}},
+  spec: {containers: [{name: c, image: nginx, readinessProbe: {httpGet: {port: 80}}}]}}`
+	text := fmt.Appendf([]byte(smallScenario), "manifests: [%q, %q, %q]", widgetDefinition, slowPod, widget+"\n")
+	s, err := ksim.Parse(text, "clock=2026-03-14T09:00:00Z")
+	require.NoError(t, err)
+	result, err := ksim.Run(t.Context(), s, ksim.Options{Controllers: []ksim.Controller{{
+		Name:      "widgets",
+		For:       unstructuredOf("example.com/v1", "Widget"),
+		Reconcile: func(*ksim.Client, types.NamespacedName) (time.Duration, error) { return 0, nil },
+	}}})
+	require.NoError(t, err)
+	require.True(t, result.Passed, result.Expectations)
+	assert.Empty(t, result.Unmodeled)
 }
 
 func TestRunFailsIfAControllersKindIsNeverDefined(t *testing.T) {

@@ -19,7 +19,6 @@ import (
 	"slices"
 	"time"
 
-	"ksim/internal/host/version"
 	"ksim/internal/load"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
@@ -57,10 +56,7 @@ func Load(nameOrPath string, settings ...string) (s *Scenario, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if file.Builtin {
-		file.Prevalidated = true
-		file.OverrideMode = scenario.OverrideKeepExpectations
-	}
+	file.Prevalidated = file.Builtin
 	return parse(file, settings)
 }
 
@@ -76,21 +72,13 @@ func Parse(data []byte, settings ...string) (s *Scenario, err error) {
 
 func parse(file scenario.Source, settings []string) (*Scenario, error) {
 	if file.HiddenFromLearner {
-		return nil, fmt.Errorf("%s is sealed for learners: only ksim drill and ksim play open it", file.Name)
+		return nil, load.SealedDrillError(file.Name)
 	}
-	if drill.IsExam(file.Data) {
-		return nil, fmt.Errorf("%s is an exam of several drills, not a scenario", file.Name)
-	}
-	params, err := load.ParseSettings(settings)
-	if err != nil {
+	if err := load.CheckIsScenario(file.Name, file.Data); err != nil {
 		return nil, err
 	}
-	var parsed *scenario.Scenario
-	if scenario.IsManifest(file.Data) {
-		parsed, err = scenario.FromKubernetesObjects([]scenario.Source{file}, nil, params...)
-	} else {
-		parsed, err = scenario.Parse(file, params...)
-	}
+	options := load.ParseOptions{Settings: settings, BuiltinMode: scenario.OverrideKeepExpectations}
+	parsed, err := load.ParseScenario([]scenario.Source{file}, options)
 	if err != nil {
 		return nil, err
 	}
@@ -104,10 +92,6 @@ func (s *Scenario) Warnings() []string {
 	parsed := load.UnwrapScenario(s)
 	var all []string
 	for _, warning := range parsed.WarningsBesidesNotices() {
-		all = append(all, warning.String())
-	}
-	if savedBy := parsed.SavedByVersion; savedBy != "" && savedBy != version.Stamp() {
-		warning := parsed.ProblemAtYAMLPath("savedBy", "saved by %q, but this is %s: times and results may differ", savedBy, version.Stamp())
 		all = append(all, warning.String())
 	}
 	if parsed.Dump != nil {

@@ -110,6 +110,8 @@ func TestInvalidScenariosAreErrors(t *testing.T) {
 	assert.ErrorContains(t, err, "scenario.yaml:1:1")
 	_, err = ksim.Parse([]byte("exam: 1"))
 	assert.ErrorContains(t, err, "is an exam")
+	_, err = ksim.Load("scenarios/causes/admin-certificate-expired.yaml")
+	assert.ErrorContains(t, err, "is a part of incidents")
 	_, err = ksim.Run(t.Context(), nil, ksim.Options{})
 	assert.ErrorContains(t, err, "no scenario")
 	_, err = ksim.Start(&ksim.Scenario{}, ksim.Options{})
@@ -254,5 +256,5 @@ func TestWarningsAndAssumptionsReachTheCaller(t *testing.T) {
 func TestSessionOfAnotherVersionGivesAWarning(t *testing.T) {
 	s, err := ksim.Parse([]byte("ksim: 1\nname: saved\nsavedBy: ksim v0.0.1\nsteps: [{run: kubectl get nodes}]\n"))
 	require.NoError(t, err)
-	assert.Contains(t, strings.Join(s.Warnings(), "\n"), `scenario.yaml:3:10: saved by "ksim v0.0.1", but this is ksim `)
+	assert.Contains(t, strings.Join(s.Warnings(), "\n"), `scenario.yaml:3:10: saved by ksim v0.0.1, but this is ksim `)
 }

@@ -1,5 +1,5 @@
-// Package load finds scenarios and topologies by name or by path, and reads their files. The Go API and the commands
-// share it, so that a name means the same to both. Start reading at FindScenario.
+// Package load finds scenarios and topologies by name or by path, and parses their files. The Go API and the commands
+// share it, so that an input means the same to both. Start reading at FindScenario and ParseScenario.
 package load
 
 import (
@@ -130,9 +130,9 @@ func Topology(nameOrPath string) (*scenario.Topology, error) {
 	return topology, nil
 }
 
-// ParseSettings parses the NAME=VALUE arguments of the --set flag. If the value of "topology" is a path, it is replaced
+// parseSettings parses the NAME=VALUE arguments of the --set flag. If the value of "topology" is a path, it is replaced
 // by the cluster section of that file. Giving one name two different values is an error.
-func ParseSettings(pairs []string) ([]scenario.Param, error) {
+func parseSettings(pairs []string) ([]scenario.Param, error) {
 	var params []scenario.Param
 	for _, pair := range pairs {
 		name, value, ok := strings.Cut(pair, "=")

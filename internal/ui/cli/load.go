@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"ksim/internal/host/version"
 	"ksim/internal/live/session"
 	"ksim/internal/load"
 	"ksim/internal/report/layout"
@@ -111,13 +110,8 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 	if err != nil {
 		return ScenarioInput{}, err
 	}
-	if incident.IsCause(from.Data) || incident.IsComplaint(from.Data) {
-		return ScenarioInput{}, fmt.Errorf("%s is a part of incidents, not a scenario; ksim check tests a cause, and "+
-			"ksim drill --random --causes FOLDER draws it", moment.ScenarioName)
-	}
-	if drill.IsExam(from.Data) {
-		return ScenarioInput{}, fmt.Errorf("%s is an exam of several drills, for ksim drill, grade, check, lint, seal and site",
-			moment.ScenarioName)
+	if err := load.CheckIsScenario(moment.ScenarioName, from.Data); err != nil {
+		return ScenarioInput{}, err
 	}
 	if r.PinFiles && from.ReadFile != nil {
 		from.ReadFile = readEachFileOnce(from.ReadFile)
@@ -129,32 +123,17 @@ func (r *LoadOptions) read(word string) (ScenarioInput, error) {
 // parse builds the scenario from the files that were read.
 func (in *ScenarioInput) parse(r *LoadOptions) error {
 	in.setFlagValues = r.Set
-	params, err := load.ParseSettings(slices.Concat(in.Moment.ParamOverrides, r.Set))
+	parsed, err := load.ParseScenario(in.sources, load.ParseOptions{
+		Settings:    slices.Concat(in.Moment.ParamOverrides, r.Set),
+		BuiltinMode: r.builtinMode(),
+		ParallelFor: ParallelFor,
+	})
 	if err != nil {
 		return err
 	}
-	if from := &in.sources[0]; from.Builtin && len(params) > 0 && !r.KeepAllSections {
-		from.OverrideMode = scenario.OverrideDropExpectations
-		if r.Expect {
-			from.OverrideMode = scenario.OverrideKeepExpectations
-		}
-	}
-	switch {
-	case in.holdsKubernetesObjects:
-		in.Scenario, err = scenario.FromKubernetesObjects(in.sources, ParallelFor, params...)
-	case len(in.sources) > 1:
-		in.Scenario, err = parseWorstCase(in.sources[1:], in.sources[0].OverrideMode, params)
-	default:
-		in.Scenario, err = scenario.Parse(in.sources[0], params...)
-	}
-	if err != nil {
-		return err
-	}
-	in.parsed = in.Scenario
+	in.Scenario = parsed
+	in.parsed = parsed
 	in.Scenario.Seed = cmp.Or(in.Moment.ExplicitSeed, in.Scenario.Seed)
-	if in.SavedByVersion != "" && in.SavedByVersion != version.Stamp() {
-		in.Warnings = append(in.Warnings, in.ProblemAtYAMLPath("savedBy", "%s", session.VersionMismatchWarning(in.SavedByVersion)))
-	}
 	for _, from := range in.sources {
 		if from.ReadFile != nil { // only sources on disk have a ReadFile function
 			in.Files = append(in.Files, from.Name)
@@ -167,14 +146,16 @@ func (in *ScenarioInput) parse(r *LoadOptions) error {
 	return nil
 }
 
-// parseWorstCase builds the built-in scenario "worst-case", with the workloads of the files in place of its own application.
-func parseWorstCase(files []scenario.Source, mode scenario.OverrideMode, params []scenario.Param) (*scenario.Scenario, error) {
-	from, _, err := scenario.WorstCaseWith(files)
-	if err != nil {
-		return nil, err
+// builtinMode returns which sections a built-in scenario keeps when its settings are changed.
+func (r *LoadOptions) builtinMode() scenario.OverrideMode {
+	switch {
+	case r.KeepAllSections:
+		return scenario.OverrideKeepAll
+	case r.Expect:
+		return scenario.OverrideKeepExpectations
+	default:
+		return scenario.OverrideDropExpectations
 	}
-	from.OverrideMode = mode
-	return scenario.Parse(from, params...)
 }
 
 // suggestSettingChange returns a command that runs the input with one more setting changed, or "" if none is worth trying.
@@ -358,7 +339,7 @@ func (r *LoadOptions) Load(words ...string) ([]ScenarioInput, error) {
 	for i := range loaded {
 		in := &loaded[i]
 		if in.IsHiddenFromLearner() && !r.AllowSealedDrills {
-			return nil, fmt.Errorf("%s is sealed for learners: only ksim drill and ksim play open it", in.Word)
+			return nil, load.SealedDrillError(in.Word)
 		}
 		in.Source = session.AppendSettingsToLink(in.Word, r.Set)
 		in.Moment.Seed = in.DefaultSeed()

@@ -7,6 +7,7 @@ import (
 
 	"ksim/internal/host/version"
 	"ksim/internal/live/session"
+	"ksim/internal/load"
 	"ksim/internal/teach/drill"
 	"ksim/internal/ui/cli"
 )
@@ -62,7 +63,7 @@ func (o *sessionOptions) readSession(s *cli.Streams, from string, in cli.Scenari
 		return nil, fmt.Errorf("%s: %v", name, err)
 	}
 	if other := typed.MismatchedKsimVersion(version.Stamp()); other != "" {
-		s.PrintNote("warning: %s was %s", name, session.VersionMismatchWarning(other))
+		s.PrintNote("warning: %s was %s", name, load.VersionMismatchWarning(other))
 	}
 	if o.Seed == nil && in.Moment.ExplicitSeed == nil && o.Student == "" {
 		o.Seed = typed.RecordedSeed(in.Scenario)
