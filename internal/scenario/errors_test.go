@@ -2,7 +2,6 @@ package scenario
 
 import (
 	"errors"
-	"flag"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,10 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/golden"
 	"ksim/internal/scenario/source"
 )
-
-var updateGoldenFlag = flag.Bool("rewrite", false, "write golden files anew")
 
 // All errors in a file are reported at once, each with its position. The golden files hold the messages that a user
 // sees.
@@ -28,13 +26,7 @@ func TestAllErrorsAreReportedWithPositions(t *testing.T) {
 			ReadFile: func(string) ([]byte, error) { return nil, errors.New("no such file") }})
 		var problems *source.Problems
 		require.ErrorAs(t, err, &problems, file)
-		golden := strings.TrimSuffix(file, ".yaml") + ".txt"
-		if *updateGoldenFlag {
-			require.NoError(t, os.WriteFile(golden, []byte(err.Error()+"\n"), 0o644))
-		}
-		want, err := os.ReadFile(golden)
-		require.NoError(t, err)
-		require.Equal(t, string(want), problems.Error()+"\n", file)
+		golden.Assert(t, strings.TrimSuffix(file, ".yaml")+".txt", problems.Error()+"\n")
 	}
 }
 
@@ -43,8 +35,7 @@ func TestAllErrorsAreReportedWithPositions(t *testing.T) {
 // cannot fail.
 func TestIneffectiveSettingsWarnOnceWithAllPositions(t *testing.T) {
 	for _, name := range []string{"manifests", "expectations"} {
-		file, golden := "testdata/noted/"+name+".yaml", "testdata/noted/"+name+".txt"
-		data, err := os.ReadFile(file)
+		data, err := os.ReadFile("testdata/noted/" + name + ".yaml")
 		require.NoError(t, err)
 		s, err := Parse(Source{Name: name + ".yaml", Data: data, ReadFile: func(path string) ([]byte, error) {
 			return os.ReadFile(filepath.Join("testdata/noted", path))
@@ -54,12 +45,7 @@ func TestIneffectiveSettingsWarnOnceWithAllPositions(t *testing.T) {
 		for _, w := range s.Warnings {
 			got.WriteString(w.String() + "\n")
 		}
-		if *updateGoldenFlag {
-			require.NoError(t, os.WriteFile(golden, []byte(got.String()), 0o644))
-		}
-		want, err := os.ReadFile(golden)
-		require.NoError(t, err)
-		require.Equal(t, string(want), got.String())
+		golden.Assert(t, "testdata/noted/"+name+".txt", got.String())
 	}
 }
 

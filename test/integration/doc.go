@@ -1,5 +1,11 @@
-// Package integration contains only tests. They run a whole cluster to test the ports for real clients (serve_*_test.go), the
-// analysis of exported clusters (whatif_*_test.go), the engine of the website's terminal (engine*_test.go), the recording of a run's
-// messages and timers, and a kubelet with a control plane of static pods. They share a package because each test binary has to link
-// the whole simulator.
+// Package integration contains only tests that run a whole cluster. They share a package because each test binary has to link the
+// whole simulator. The first word of a file's name says what it tests:
+//
+//   - serve: the ports for real clients
+//   - whatif: the analysis of exported clusters
+//   - story: the timeline, diagnosis and metrics of a run
+//   - drill, debrief: how a drill is graded, and what the learner reads afterward
+//   - engine: the engine of the website's terminal
+//   - observer, film: the recording of a run's messages and timers
+//   - static: a kubelet with a control plane of static pods
 package integration

@@ -1,7 +1,6 @@
 package sequence
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/golden"
 	"ksim/internal/report/film"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/story"
@@ -20,8 +20,6 @@ import (
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 )
-
-var update = flag.Bool("update", false, "write the golden files anew; read the difference before keeping it")
 
 // simulate runs the cluster of the tests with a command at 0:15, and for some seconds after it. more holds further lines of the
 // scenario.
@@ -76,13 +74,7 @@ func TestDiagramsMatchGolden(t *testing.T) {
 			run := simulate(t, c.command, c.seconds, c.more)
 			answer := explainLast(t, run, c.reason, c.object)
 			text := textOf(run, answer, story.Style{Width: 80})
-			path := filepath.Join("testdata", c.name+".txt")
-			if *update {
-				require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
-			}
-			want, err := os.ReadFile(path)
-			require.NoError(t, err)
-			assert.Equal(t, string(want), text)
+			golden.Assert(t, "testdata/"+c.name+".txt", text)
 
 			checkFitsTerminals(t, run, answer)
 			for _, e := range run.Trace {

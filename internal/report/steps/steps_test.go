@@ -1,7 +1,6 @@
 package steps
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -11,14 +10,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/golden"
 	"ksim/internal/report/film"
 	"ksim/internal/report/layout"
 	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
 )
-
-var rewrite = flag.Bool("rewrite", false, "write the golden files anew; read the differences before you commit them")
 
 func record(t *testing.T, from scenario.Source) *story.RunRecord {
 	t.Helper()
@@ -83,22 +81,11 @@ func format(run *story.RunRecord) string {
 	return strings.ReplaceAll(text.String(), layout.NBSP, " ")
 }
 
-func assertGolden(t *testing.T, name, got string) {
-	t.Helper()
-	path := "testdata/" + name + ".txt"
-	if *rewrite {
-		require.NoError(t, os.WriteFile(path, []byte(got), 0o644))
-	}
-	want, err := os.ReadFile(path)
-	require.NoError(t, err)
-	assert.Equal(t, string(want), got)
-}
-
 func TestStepsReadAsRecorded(t *testing.T) {
 	for _, name := range []string{"node-failure", "quorum-loss"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			assertGolden(t, name, format(recordBuiltin(t, name)))
+			golden.Assert(t, "testdata/"+name+".txt", format(recordBuiltin(t, name)))
 		})
 	}
 }
@@ -108,7 +95,7 @@ func TestAnInstructorsOwnFileGetsStepsWithoutExtraWork(t *testing.T) {
 	text, err := os.ReadFile("testdata/tour.yaml")
 	require.NoError(t, err)
 	run := recordText(t, string(text))
-	assertGolden(t, "tour", format(run))
+	golden.Assert(t, "testdata/tour.txt", format(run))
 	checkInvariants(t, run)
 
 	steps := Derive(run)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/golden"
 	"ksim/sim/cluster/truth"
 )
 
@@ -38,7 +39,7 @@ func TestComparisonReportsRealDifferences(t *testing.T) {
 	c := Compare(a, b)
 	var out bytes.Buffer
 	WriteComparison(&out, c, Style{Width: 80})
-	assertGolden(t, "compare.txt", out.Bytes())
+	golden.Assert(t, "testdata/compare.txt", out.String())
 	require.NotNil(t, c.First())
 	assert.Equal(t, "node-monitor-grace-period is 50\u00a0s in A, 40\u00a0s in B", c.First().Differs)
 	assert.Nil(t, Compare(a, nodeFailureRun()).First(), "a run does not differ from itself")

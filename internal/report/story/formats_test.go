@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/golden"
 	"ksim/internal/scenario/runner"
 )
 
@@ -19,7 +20,7 @@ func TestJUnitReportsFailures(t *testing.T) {
 	run.Steps[1].Failed = "exit status 1, wanted 0"
 	var out bytes.Buffer
 	require.NoError(t, JUnit(&out, []*RunRecord{run}))
-	assertGolden(t, "junit.xml", out.Bytes())
+	golden.Assert(t, "testdata/junit.xml", out.String())
 }
 
 // TestFailureReportEndsWithNextCommand checks that a failed report ends with the verdict, the first failed expectation

@@ -2,22 +2,18 @@ package story
 
 import (
 	"bytes"
-	"flag"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/golden"
 	"ksim/internal/report/layout"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 	"ksim/sim/cluster/truth"
 )
-
-var updateGoldenFlag = flag.Bool("update", false, "write the golden files anew; read the difference before keeping it")
 
 // nodeFailureRun returns a hand-built run in which a worker loses power, its pods are replaced, and it comes back
 // empty.
@@ -140,7 +136,7 @@ func TestNodeFailureReportMatchesGolden(t *testing.T) {
 		"node-failure-narrow.txt": {Width: 44}, "node-failure-color.txt": {Width: 80, Color: true}} {
 		var out bytes.Buffer
 		WriteText(&out, nodeFailureRun(), style)
-		assertGolden(t, name, out.Bytes())
+		golden.Assert(t, "testdata/"+name, out.String())
 		if !style.Color {
 			for _, line := range bytes.Split(out.Bytes(), []byte("\n")) {
 				if !bytes.Contains(line, []byte("ksim why")) { // commands are never wrapped, so that they can be copied
@@ -159,19 +155,7 @@ func TestCausalChainEndsAtFault(t *testing.T) {
 	require.NotNil(t, event)
 	var out bytes.Buffer
 	WriteCausalChain(&out, run, CausalChain(run, event.Seq, false), Style{Width: 80})
-	assertGolden(t, "why.txt", out.Bytes())
-}
-
-func assertGolden(t *testing.T, name string, got []byte) {
-	t.Helper()
-	path := filepath.Join("testdata", name)
-	if *updateGoldenFlag {
-		require.NoError(t, os.MkdirAll("testdata", 0o755))
-		require.NoError(t, os.WriteFile(path, got, 0o644))
-	}
-	want, err := os.ReadFile(path)
-	require.NoError(t, err)
-	assert.Equal(t, string(want), string(got), name)
+	golden.Assert(t, "testdata/why.txt", out.String())
 }
 
 // TestMatchObjectsAcceptsShortNames checks that an object can be named in full, without its namespace, by name alone,

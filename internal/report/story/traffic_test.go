@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/golden"
 	"ksim/internal/scenario/runner"
 	"ksim/sim"
 )
@@ -229,7 +230,7 @@ func TestDelayedRequestsAreAPhaseOfTheirOwn(t *testing.T) {
 func TestOutageReportMatchesGolden(t *testing.T) {
 	var out bytes.Buffer
 	WriteText(&out, runWithTraffic(), Style{Width: 100})
-	assertGolden(t, "traffic.txt", out.Bytes())
+	golden.Assert(t, "testdata/traffic.txt", out.String())
 }
 
 // A request that was already in flight when a fault was injected is reported after the fault, whether or not the trace

@@ -18,7 +18,7 @@ func TestRoundingNeverGivesFullPointsForAPartialRepair(t *testing.T) {
 }
 
 func TestPointsThatCouldOverflowAreRefused(t *testing.T) {
-	_, err := scenario.Parse(scenario.Source{Data: []byte(smallScenario + "grade: [{name: a, points: 10000000000000, finally: 'true'}]")})
+	_, err := scenario.Parse(scenario.Source{Data: []byte("ksim: 1\nname: test\ngrade: [{name: a, points: 10000000000000, finally: 'true'}]")})
 	assert.ErrorContains(t, err, "points: 10000000000000, want at most 1000000")
 }
 

@@ -1,4 +1,4 @@
-package story
+package integration
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"ksim/internal/report/story"
 )
 
 func applyCommand(manifest string) string { return "echo '" + manifest + "' | kubectl apply -f -" }
@@ -56,7 +58,7 @@ func TestMissedProgressDeadlineIsReported(t *testing.T) {
 func TestReadinessProbeThatBeginsToFail(t *testing.T) {
 	const container = `image: busybox, command: [sh, -c, "touch /tmp/ok; sleep %d; exit 1"], ` +
 		`readinessProbe: {exec: {command: [cat, /tmp/ok]}}`
-	runFor := func(t *testing.T, seconds int) *RunRecord {
+	runFor := func(t *testing.T, seconds int) *story.RunRecord {
 		return tracedRun(t, "cluster: "+threeWorkers, "1s "+applyCommand(deploymentWith("web", fmt.Sprintf(container, seconds), "")),
 			"30s kubectl exec deployment/web -- rm /tmp/ok", "70s kubectl exec deployment/web -- touch /tmp/ok")
 	}
@@ -98,7 +100,7 @@ func TestWhySaysWhatDelaysADeletion(t *testing.T) {
 
 func TestSuggestedWhyCommandNamesACronJob(t *testing.T) {
 	run := simulatedRun(t, "cluster: "+threeWorkers, nil, `1s kubectl create cronjob tick --image=busybox --schedule="* * * * *" -- true`)
-	assert.Contains(t, fmt.Sprint(suggestWhyCommands(run, "")), "cronjob/default/tick")
+	assert.Contains(t, fmt.Sprint(story.FollowUpHints(run)), "cronjob/default/tick")
 }
 
 func TestLivenessRestartIsTracedToItsCause(t *testing.T) {
@@ -168,5 +170,5 @@ func TestUsersStaticPodIsListedAtTheStart(t *testing.T) {
 	const files = `files: {worker-1: {/etc/kubernetes/manifests/agent.yaml: ` +
 		`"{apiVersion: v1, kind: Pod, metadata: {name: agent}, spec: {containers: [{name: c, image: nginx}]}}"}}`
 	run := simulatedRun(t, "cluster: "+threeWorkers+"\n"+files, nil, "1s true")
-	assert.Contains(t, DescribeInitialState(run), "agent-worker-1 1/1 on worker-1")
+	assert.Contains(t, story.DescribeInitialState(run), "agent-worker-1 1/1 on worker-1")
 }

@@ -1,4 +1,4 @@
-package drill
+package integration
 
 import (
 	"slices"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
 	"ksim/internal/thorough"
 )
 
@@ -19,10 +20,10 @@ func hintsAfterScript(t *testing.T, name string, seed uint64, script string) []s
 	require.NoError(t, err)
 	s, err := scenario.Parse(from)
 	require.NoError(t, err)
-	d, err := Open(s, Options{Seed: &seed})
+	d, err := drill.Open(s, drill.Options{Seed: &seed})
 	require.NoError(t, err)
 	defer d.Kernel.Close()
-	for _, line := range SessionFromScript(script).RecordedCommands() {
+	for _, line := range drill.SessionFromScript(script).RecordedCommands() {
 		require.NoError(t, d.RunLine(line))
 	}
 	require.False(t, d.IsOver(), name)

@@ -1,19 +1,18 @@
-package story
+package integration
 
 import (
 	"fmt"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/report/layout"
+	"ksim/internal/report/story"
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
-	"ksim/sim"
 )
 
 // simulatedTimeline runs steps such as "1m fault crash worker-1" on a cluster, and returns the timeline with the time before each line.
@@ -30,18 +29,18 @@ func simulatedTimelineWith(t *testing.T, fields string, manifests []string, step
 }
 
 // simulatedRun is like simulatedTimelineWith, but returns the run.
-func simulatedRun(t *testing.T, fields string, manifests []string, steps ...string) *RunRecord {
+func simulatedRun(t *testing.T, fields string, manifests []string, steps ...string) *story.RunRecord {
 	t.Helper()
 	return simulatedRunWith(t, runner.Options{OmitEvents: true}, fields, manifests, steps...)
 }
 
 // tracedRun is like simulatedRun, but keeps all events, as ksim why does.
-func tracedRun(t *testing.T, fields string, steps ...string) *RunRecord {
+func tracedRun(t *testing.T, fields string, steps ...string) *story.RunRecord {
 	t.Helper()
 	return simulatedRunWith(t, runner.Options{OmitEvents: true, AllEvents: true}, fields, nil, steps...)
 }
 
-func simulatedRunWith(t *testing.T, options runner.Options, fields string, manifests []string, steps ...string) *RunRecord {
+func simulatedRunWith(t *testing.T, options runner.Options, fields string, manifests []string, steps ...string) *story.RunRecord {
 	t.Helper()
 	text := "ksim: 1\nname: test\n" + fields + "\nmanifests:\n"
 	for _, manifest := range manifests {
@@ -54,30 +53,30 @@ func simulatedRunWith(t *testing.T, options runner.Options, fields string, manif
 	}
 	s, err := scenario.Parse(scenario.Source{Name: "test.yaml", Data: []byte(text)})
 	require.NoError(t, err)
-	run, err := Simulate(s, 1, options)
+	run, err := story.Simulate(s, 1, options)
 	require.NoError(t, err)
 	require.True(t, run.Passed)
 	return run
 }
 
 // explanationOf returns what ksim why says about an object at the end of a run.
-func explanationOf(t *testing.T, run *RunRecord, object string) string {
+func explanationOf(t *testing.T, run *story.RunRecord, object string) string {
 	t.Helper()
 	explanation, err := run.Explain(object, run.Duration, false)
 	require.NoError(t, err)
 	var text strings.Builder
-	explanation.Write(&text, run, Style{Width: 300})
+	explanation.Write(&text, run, story.Style{Width: 300})
 	return strings.ReplaceAll(text.String(), layout.NBSP, " ")
 }
 
-func timelineOf(run *RunRecord) string {
+func timelineOf(run *story.RunRecord) string {
 	var timeline strings.Builder
-	for _, entry := range BuildTimeline(run) {
+	for _, entry := range story.BuildTimeline(run) {
 		if entry.Act {
-			fmt.Fprintln(&timeline, FormatClock(entry.T), entry.Step.Command)
+			fmt.Fprintln(&timeline, story.FormatClock(entry.T), entry.Step.Command)
 		}
 		for _, line := range entry.Lines {
-			fmt.Fprintln(&timeline, FormatClock(entry.T), line.Text)
+			fmt.Fprintln(&timeline, story.FormatClock(entry.T), line.Text)
 		}
 	}
 	return strings.ReplaceAll(timeline.String(), layout.NBSP, " ")
@@ -294,42 +293,10 @@ func TestStatefulSetWaitsOnlyForAPodThatLingers(t *testing.T) {
 	assert.Contains(t, simulatedTimeline(t, threeWorkers, db, "5s fault crash role/worker", "10s "+taint), "db-0 is not replaced yet")
 }
 
-func TestPodWaitsForItsNodeOnlyIfItToleratesThatNodesTaint(t *testing.T) {
-	waitOf := func(p *PodLifecycle, state State) string {
-		p.Node = "worker-1"
-		p.MarkedForDeletionAt = neverHappenedTime
-		p.RemovedAt = neverHappenedTime
-		p.StatusChanges = []PodStatusChange{{}}
-		m := newRunIndex(&RunRecord{Changes: []StateChange{{Kind: NodeChange, Name: p.Node, State: state}}})
-		_, what := m.podWaitReason(p, 1)
-		return what
-	}
-	const stays = "is not evicted from worker-1, which is NotReady: the taint is tolerated forever"
-	assert.Equal(t, stays, waitOf(&PodLifecycle{UnreachableToleration: tolerateForever}, NodeUnknown))
-	assert.Equal(t, stays, waitOf(&PodLifecycle{NotReadyToleration: tolerateForever}, NodeNotReady))
-	assert.Empty(t, waitOf(&PodLifecycle{UnreachableToleration: tolerateForever}, NodeNotReady))
-}
-
 func TestTaintDelayNamesBothEvictionRates(t *testing.T) {
 	got := simulatedTimeline(t, "{topology: single, workers: 4, flags: {kube-controller-manager: {large-cluster-size-threshold: 2}}}",
 		[]string{podOnWorker1("web", "")}, "10s fault isolate worker-1 worker-2 worker-3 worker-4", "2m fault heal worker-3 worker-4")
 	assert.Contains(t, got, "(secondary-node-eviction-rate, then node-eviction-rate)")
-}
-
-func TestElectionJustAfterAHealIsListedAfterIt(t *testing.T) {
-	at := time.Minute
-	timeline := BuildTimeline(&RunRecord{
-		Duration: 2 * at,
-		Scenario: &scenario.Scenario{Steps: []scenario.Step{{At: &at}}},
-		Steps:    []runner.StepResult{{T: at, Command: "fault heal", Event: 2}},
-		Trace: []sim.Event{
-			{Seq: 2, T: sim.Time(at), Level: sim.LevelSignificant, Reason: "Step"},
-			{Seq: 3, Cause: 1, T: sim.Time(at + 50*time.Millisecond), Level: sim.LevelSignificant, Reason: "BecameLeader",
-				Object: "etcdmember/cp-1"},
-		},
-	})
-	require.Len(t, timeline, 2)
-	assert.True(t, timeline[0].Act)
 }
 
 func TestCertificateHasNotExpiredBecauseAClockIsAhead(t *testing.T) {

@@ -1,4 +1,4 @@
-package story
+package integration
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"ksim/internal/report/story"
 )
 
 func TestOnlyTheUsersWorkloadsInKubeSystemAreReported(t *testing.T) {
@@ -13,8 +15,8 @@ func TestOnlyTheUsersWorkloadsInKubeSystemAreReported(t *testing.T) {
 		[]string{pinnedWorkload("Deployment", "kube-system", "mine"), testNamespace, pinnedWorkload("Deployment", "test", "web")},
 		"10s fault crash worker-1")
 
-	assert.Equal(t, "web 1/1 on worker-1, mine 1/1 on worker-1", strings.Join(DescribeInitialState(run)[1:], ", "))
-	metrics := fmt.Sprint(newRunIndex(run).workloadMetrics())
+	assert.Equal(t, "web 1/1 on worker-1, mine 1/1 on worker-1", strings.Join(story.DescribeInitialState(run)[1:], ", "))
+	metrics := fmt.Sprint(story.RunMetrics(run))
 	assert.Contains(t, metrics, "mine: pods missing at the end")
 	assert.NotRegexp(t, "coredns|kube-proxy", metrics)
 }

@@ -1,9 +1,11 @@
-package story
+package integration
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"ksim/internal/report/story"
 )
 
 func TestLeaderThatCannotWorkCountsAsNoLeader(t *testing.T) {
@@ -26,14 +28,14 @@ func TestLeaderThatCannotWorkCountsAsNoLeader(t *testing.T) {
 		{"fault partition cp-2 cp-1", none, none}, // the leader still has a quorum with cp-3
 	} {
 		t.Run(c.command, func(t *testing.T) {
-			run := newRunIndex(simulatedRun(t, "cluster: {topology: stacked-3}", nil, "20s "+c.command))
-			for component, want := range map[string]seconds{"etcd": c.etcd, "kube-controller-manager": c.manager} {
-				got := run.timeWithoutWorkingLeader(component).Value
+			run := simulatedRun(t, "cluster: {topology: stacked-3}", nil, "20s "+c.command)
+			for component, want := range map[string]seconds{"etcd": c.etcd, "controller manager": c.manager} {
+				got := metricValue(run, component+" without a working leader")
 				assert.GreaterOrEqual(t, got, want.min, component)
 				assert.LessOrEqual(t, got, want.max, component)
 			}
 			if c.manager == takeover {
-				assert.Equal(t, 1, run.countLeaderChanges("kube-controller-manager"))
+				assert.Equal(t, 1.0, metricValue(run, "controller manager failovers"))
 			}
 		})
 	}
@@ -41,8 +43,18 @@ func TestLeaderThatCannotWorkCountsAsNoLeader(t *testing.T) {
 
 func TestVirtualIPOfAPausedOrIsolatedMachineIsUnavailable(t *testing.T) {
 	for _, fault := range []string{"crash lb-1", "pause lb-1 --for 1h", "isolate lb-1"} {
-		run := newRunIndex(simulatedRun(t, "cluster: {topology: stacked-3-two-balancers}", nil, "20s fault "+fault))
+		run := simulatedRun(t, "cluster: {topology: stacked-3-two-balancers}", nil, "20s fault "+fault)
 		// The backup takes over after it has missed three advertisements, which come once a second.
-		assert.InDelta(t, 3, run.timeWithoutMatchingMachine(VirtualIPChange, run.servesVirtualIP).Value, 1, fault)
+		assert.InDelta(t, 3, metricValue(run, "virtual IP unavailable"), 1, fault)
 	}
+}
+
+// metricValue returns the value of one of a run's metrics. Durations are in seconds. A run omits the metrics that are zero.
+func metricValue(run *story.RunRecord, name string) float64 {
+	for _, metric := range story.RunMetrics(run) {
+		if metric.Name == name {
+			return metric.Value
+		}
+	}
+	return 0
 }

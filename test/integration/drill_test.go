@@ -1,42 +1,37 @@
-package drill
+package integration
 
 import (
-	"runtime/debug"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/scenario"
 	"ksim/internal/scenario/runner"
+	"ksim/internal/teach/drill"
 )
 
-// These tests create many small clusters. Running the garbage collector less often makes them about 20% faster.
-func init() { debug.SetGCPercent(400) }
-
-// smallScenario is the header of a scenario with two machines. Each test appends its own drill.
-const smallScenario = `ksim: 1
+// smallDrillHeader is the header of a scenario with two machines. Each test appends its own drill.
+const smallDrillHeader = `ksim: 1
 name: small
 cluster: {topology: single, workers: 1}
 `
 
-func mustParseScenario(t *testing.T, text string) *scenario.Scenario {
+func parseSmallDrill(t *testing.T, text string) *scenario.Scenario {
 	t.Helper()
-	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(smallScenario + text)})
+	s, err := scenario.Parse(scenario.Source{Name: "small.yaml", Data: []byte(smallDrillHeader + text)})
 	require.NoError(t, err)
 	return s
 }
 
-func replayScript(t *testing.T, s *scenario.Scenario, script string, o Options) *Result {
+func gradeScript(t *testing.T, s *scenario.Scenario, script string, o drill.Options) *drill.Result {
 	t.Helper()
-	result, err := Replay(s, SessionFromScript(script), o)
+	result, err := drill.Replay(s, drill.SessionFromScript(script), o)
 	require.NoError(t, err)
 	return result
 }
 
-func mustResult(r *Result, err error) *Result {
+func mustGrade(r *drill.Result, err error) *drill.Result {
 	if err != nil {
 		panic(err)
 	}
@@ -44,7 +39,7 @@ func mustResult(r *Result, err error) *Result {
 }
 
 // criterionResultsByName maps the name of each grade and harm entry to whether it held.
-func criterionResultsByName(r *Result) map[string]bool {
+func criterionResultsByName(r *drill.Result) map[string]bool {
 	all := map[string]bool{}
 	for _, e := range append(r.Grade, r.Harm...) {
 		all[e.Name] = e.Held
@@ -54,19 +49,19 @@ func criterionResultsByName(r *Result) map[string]bool {
 
 // A machine rebooted after "done" is graded two minutes after it is powered on again, not while it is still booting.
 func TestGradingWaitsForRebootAfterDone(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 grade:
   - {name: two minutes after it is on, points: 1, finally: 't == duration("3m30s") && machines["worker-1"].up'}
 then: [{run: fault reboot worker-1 --for 90s}]
 `)
-	r := replayScript(t, s, "", Options{})
+	r := gradeScript(t, s, "", drill.Options{})
 	require.True(t, r.Passed, "%+v", r.Grade)
 }
 
 // Each phase of a drill has its own clock, time windows and counters. Downtime during setup does not count as harm, and
 // grade entries do not see what happened before "done".
 func TestEachDrillPhaseHasItsOwnClock(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 traffic: [{name: reads, api: read, every: 1s}]
 steps:
   - {at: 1m, run: fault crash worker-1}
@@ -84,7 +79,7 @@ grade:
   - {name: the end comes two minutes after the last step, points: 1, finally: 't == duration("3m")'}
 then: [{after: 1m, run: fault crash worker-1}]
 `)
-	r := replayScript(t, s, "sleep 70\nfault crash worker-1\nfault start worker-1\nsleep 10", Options{})
+	r := gradeScript(t, s, "sleep 70\nfault crash worker-1\nfault start worker-1\nsleep 10", drill.Options{})
 	require.Equal(t, map[string]bool{"clock begins at 0": true, "on": false, "on in its first minute": true,
 		"few reads": true, "clock begins at 0 again": true, "crashed a minute after done": true, "up to the crash": true,
 		"reads of three minutes": true, "the end comes two minutes after the last step": true}, criterionResultsByName(r), "%+v", r)
@@ -96,12 +91,12 @@ then: [{after: 1m, run: fault crash worker-1}]
 
 // A fault typed as the first command takes effect at 0:00 and takes no time, but still counts as harm.
 func TestFirstCommandCountsAsHarm(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 harm: [{name: always on, points: 1, always: 'machines["worker-1"].up'}]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
-	require.True(t, criterionResultsByName(replayScript(t, s, "", Options{}))["always on"])
-	require.False(t, criterionResultsByName(replayScript(t, s, "fault crash worker-1\nfault start worker-1", Options{}))["always on"])
+	require.True(t, criterionResultsByName(gradeScript(t, s, "", drill.Options{}))["always on"])
+	require.False(t, criterionResultsByName(gradeScript(t, s, "fault crash worker-1\nfault start worker-1", drill.Options{}))["always on"])
 }
 
 // The pass field sets the required share of points. With 0%, only a fatal entry can fail a drill.
@@ -114,18 +109,18 @@ grade:
 	for pass, passed := range map[string]bool{ // any order: each case is checked independently
 		"": false, "pass: 51%": false, "pass: 50%": true, "pass: 0%": true,
 	} {
-		require.Equal(t, passed, replayScript(t, mustParseScenario(t, grade+pass), "", Options{}).Passed, pass)
+		require.Equal(t, passed, gradeScript(t, parseSmallDrill(t, grade+pass), "", drill.Options{}).Passed, pass)
 	}
 }
 
 // A failed fatal entry fails the drill regardless of the other entries.
 func TestFatalEntryFailsDrill(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 grade: [{name: points, points: 5, finally: nodes.size() > 0}]
 harm: [{name: nothing deleted, fatal: true, always: 'configmaps.exists(c, c.metadata.name == "kubeadm-config")'}]
 `)
-	require.True(t, replayScript(t, s, "", Options{}).Passed)
-	r := replayScript(t, s, "kubectl delete configmap kubeadm-config -n kube-system", Options{})
+	require.True(t, gradeScript(t, s, "", drill.Options{}).Passed)
+	r := gradeScript(t, s, "kubectl delete configmap kubeadm-config -n kube-system", drill.Options{})
 	require.False(t, r.Passed)
 	require.Equal(t, 0, r.Score)
 	require.True(t, r.Harm[0].Fatal)
@@ -133,22 +128,22 @@ harm: [{name: nothing deleted, fatal: true, always: 'configmaps.exists(c, c.meta
 
 // Learners may use only power faults, and nothing started from the prompt keeps running after "done".
 func TestPromptRestrictsFaultsAndBackgroundJobs(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 grade:
   - {name: nobody writes, points: 1, never: 'configmaps.exists(c, c.metadata.name == "late")'}
   - {name: the network is whole, points: 1, always: 'nodes["worker-1"].ready == "True"'}
 `)
-	r := replayScript(t, s, `fault isolate worker-1
+	r := gradeScript(t, s, `fault isolate worker-1
 ssh worker-1 "fault isolate worker-1"
 sudo bash -c 'fault isolate worker-1'
 (sleep 30; kubectl create configmap late) &
 ssh cp-1 "export KUBECONFIG=/etc/kubernetes/admin.conf
   nohup sh -c 'sleep 30; kubectl create configmap late' > log 2>&1 &"
-`, Options{})
+`, drill.Options{})
 	require.True(t, r.Passed, "%+v", r.Grade)
-	r = replayScript(t, s, "(sleep 1; kubectl create configmap late) &\nsleep 5", Options{})
+	r = gradeScript(t, s, "(sleep 1; kubectl create configmap late) &\nsleep 5", drill.Options{})
 	require.False(t, criterionResultsByName(r)["nobody writes"], "before done it goes on")
-	d, err := Open(s, Options{})
+	d, err := drill.Open(s, drill.Options{})
 	require.NoError(t, err)
 	defer d.Kernel.Close()
 	for command, status := range map[string]int{"fault heal": 2, "fault crash worker-1": 0, "fault start worker-1": 0} {
@@ -160,49 +155,49 @@ ssh cp-1 "export KUBECONFIG=/etc/kubernetes/admin.conf
 
 // A drill ends at its time limit even if a command is running, and at "done" even if more commands follow.
 func TestDrillEndsAtTimeLimit(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 timeLimit: 5m
 grade: [{name: worker on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
-	r := replayScript(t, s, "sleep 10d\nfault crash worker-1", Options{})
+	r := gradeScript(t, s, "sleep 10d\nfault crash worker-1", drill.Options{})
 	require.Equal(t, 300.0, time.Duration(r.Duration).Seconds())
 	require.True(t, r.Passed)
-	r = replayScript(t, s, "why x; sleep 10\ndone # enough\nfault crash worker-1", Options{})
+	r = gradeScript(t, s, "why x; sleep 10\ndone # enough\nfault crash worker-1", drill.Options{})
 	require.Equal(t, 10.0, time.Duration(r.Duration).Seconds())
 	require.True(t, r.Passed)
-	require.Equal(t, runner.Seconds(5*time.Minute), replayScript(t, s, "", Options{IdleBeforeGrading: time.Hour}).Duration)
+	require.Equal(t, runner.Seconds(5*time.Minute), gradeScript(t, s, "", drill.Options{IdleBeforeGrading: time.Hour}).Duration)
 }
 
 // The seed selects the variant in the task, the hints and the grade entries. Each student has a different seed in each
 // drill.
 func TestSeedSelectsVariant(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 vary: {name: [first, second]}
 task: Create ${name}.
 hints: ["It is called ${name}."]
 grade: [{name: "${name} is there", points: 1, finally: 'configmaps.exists(c, c.metadata.name == "${name}")'}]
 `)
 	seed := uint64(2)
-	d, err := Open(s, Options{Seed: &seed})
+	d, err := drill.Open(s, drill.Options{Seed: &seed})
 	require.NoError(t, err)
 	defer d.Kernel.Close()
 	require.Equal(t, "Create second.", d.Task)
 	hint, _ := d.RunBuiltin("hint")
 	require.Equal(t, "It is called second.\n", hint)
-	r := replayScript(t, s, "kubectl create configmap second", Options{Seed: &seed})
+	r := gradeScript(t, s, "kubectl create configmap second", drill.Options{Seed: &seed})
 	require.Equal(t, "second is there", r.Grade[0].Name)
 	require.True(t, r.Passed)
-	require.NotEqual(t, SeedForStudent("ann", "small"), SeedForStudent("ann", "other"))
-	require.Equal(t, SeedForStudent("ann", "small"), replayScript(t, s, "", Options{Student: "ann"}).Seed)
+	require.NotEqual(t, drill.SeedForStudent("ann", "small"), drill.SeedForStudent("ann", "other"))
+	require.Equal(t, drill.SeedForStudent("ann", "small"), gradeScript(t, s, "", drill.Options{Student: "ann"}).Seed)
 }
 
 // Hints are given in order, and a conditional hint is skipped until its condition holds.
 func TestHintsDependOnClusterState(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 hints: [{when: '!machines["worker-1"].up', say: It is off.}, first, second]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
-	d, err := Open(s, Options{})
+	d, err := drill.Open(s, drill.Options{})
 	require.NoError(t, err)
 	defer d.Kernel.Close()
 	ask := func() string {
@@ -223,14 +218,14 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 // Replaying a saved session reproduces typos, Ctrl-C and keyboard input exactly. So does a script, for input that a
 // script can express.
 func TestSessionsReplayExactly(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 steps: [{at: 1m, run: fault crash worker-1}]
 harm: [{name: API, points: 1, always: 'api.ready["cp-1"]'}]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 then: [{after: 30s, run: kubectl get nodes}]
 `)
-	live := func(lines ...runner.RecordedCommand) (*Result, *SavedSession) {
-		d, err := Open(s, Options{Student: "ann"})
+	live := func(lines ...runner.RecordedCommand) (*drill.Result, *drill.SavedSession) {
+		d, err := drill.Open(s, drill.Options{Student: "ann"})
 		require.NoError(t, err)
 		defer d.Kernel.Close()
 		for _, line := range lines {
@@ -264,9 +259,9 @@ then: [{after: 30s, run: kubectl get nodes}]
 	require.Equal(t, 480.000001, time.Duration(want.Duration).Seconds())
 	text, err := session.Save()
 	require.NoError(t, err)
-	saved, err := ReadSession("ann.yaml", text)
+	saved, err := drill.ReadSession("ann.yaml", text)
 	require.NoError(t, err, string(text))
-	got, err := Replay(s, saved, Options{})
+	got, err := drill.Replay(s, saved, drill.Options{})
 	require.NoError(t, err)
 	require.Equal(t, want, got, string(text))
 	_, err = scenario.Parse(scenario.Source{Name: "ann.yaml", Data: text})
@@ -275,25 +270,25 @@ then: [{after: 30s, run: kubectl get nodes}]
 	script := "fault start worker-1\n# a comment\nkubctl\nkubectl get nodes | grep -c Ready\nssh cp-1\nls\nexit\n"
 	want, _ = live(line{Run: "fault start worker-1"}, line{Run: "kubctl"},
 		line{Run: "kubectl get nodes | grep -c Ready"}, line{Run: "ssh cp-1"}, line{Run: "ls"}, line{Run: "exit"})
-	require.Equal(t, want.Digest, replayScript(t, s, script, Options{Student: "ann"}).Digest)
+	require.Equal(t, want.Digest, gradeScript(t, s, script, drill.Options{Student: "ann"}).Digest)
 
-	shell, err := ReadSession("shell.yaml", []byte("ksim: 1\nname: small\nsteps: [{run: fault start worker-1}]\n"))
+	shell, err := drill.ReadSession("shell.yaml", []byte("ksim: 1\nname: small\nsteps: [{run: fault start worker-1}]\n"))
 	require.NoError(t, err, "as ksim shell saves it")
-	require.Equal(t, replayScript(t, s, "fault start worker-1", Options{}), mustResult(Replay(s, shell, Options{})))
+	require.Equal(t, gradeScript(t, s, "fault start worker-1", drill.Options{}), mustGrade(drill.Replay(s, shell, drill.Options{})))
 
 	saved.Drill = "other"
-	_, err = Replay(s, saved, Options{})
-	require.ErrorIs(t, err, ErrSessionDrillMismatch)
+	_, err = drill.Replay(s, saved, drill.Options{})
+	require.ErrorIs(t, err, drill.ErrSessionDrillMismatch)
 }
 
 // A different examination seed changes nothing before "done", but does change the run after it.
 func TestExaminationSeedAppliesOnlyAfterDone(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 traffic: [{name: reads, api: read, every: 100ms}]
 grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 `)
 	attempt := func(chance uint64) (before, after string) {
-		d, err := Open(s, Options{GradingSeed: &chance})
+		d, err := drill.Open(s, drill.Options{GradingSeed: &chance})
 		require.NoError(t, err)
 		defer d.Kernel.Close()
 		require.NoError(t, d.RunLine(runner.RecordedCommand{Run: "sleep 60"}))
@@ -313,7 +308,7 @@ grade: [{name: on, points: 1, finally: 'machines["worker-1"].up'}]
 
 // Annotations set at the prompt cannot change which images the registry lacks or how long programs take to start.
 func TestLearnerAnnotationsCannotChangeImageBehavior(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 manifests:
   - |
     apiVersion: apps/v1
@@ -330,30 +325,10 @@ grade:
     finally: 'pods.exists(p, p.spec.containers[0].image == "nginx:9.9" && p.status.phase == "Running")'
 `)
 	for _, annotation := range []string{"null", `"starts=1ms"`, `"pulls=1ms"`} {
-		r := replayScript(t, s, `kubectl patch deployment web -p '{"spec": {"template": {
+		r := gradeScript(t, s, `kubectl patch deployment web -p '{"spec": {"template": {
 			"metadata": {"annotations": {"container.ksim.dev/web": `+annotation+`}},
-			"spec": {"containers": [{"name": "web", "image": "nginx:9.9"}]}}}}'`, Options{})
+			"spec": {"containers": [{"name": "web", "image": "nginx:9.9"}]}}}}'`, drill.Options{})
 		require.False(t, r.Passed, annotation)
 	}
-	require.False(t, replayScript(t, s, "kubectl create deployment new --image=nginx:9.9", Options{}).Passed)
-}
-
-// TestSavedSessionRoundTrips covers strings that YAML would otherwise parse as numbers, dates or null.
-func TestSavedSessionRoundTrips(t *testing.T) {
-	words := strings.Fields("ann 123e45 0x1F 1_000 0o17 007 .5 1e3 true No null ~ NaN .inf 2026-01-01 1:30 - ? | > << " +
-		"@x %x &a *a !t 'a \"a #a a# [a] {a} a: :a a,b =1+1 \u00e9")
-	words = append(words, " a", "a ", "a: b", "a #b", "- a", "it's", "a\\n", "a\tb", "a\n  b\n\nc", "\u0085a", "\u2028")
-	for _, word := range words {
-		seed := uint64(7)
-		s := &SavedSession{Format: 1, Drill: word, Seed: &seed, Student: word,
-			Typed: []savedCommand{{Run: word}, {Run: word, Input: word + "\n"}}}
-		text, err := s.Save()
-		require.NoError(t, err)
-		read, err := ReadSession("a.yaml", text)
-		require.NoError(t, err, "%q: %s", word, text)
-		assert.Equal(t, s, read, "%q: %s", word, text)
-	}
-	read, err := ReadSession("a.yaml", []byte("ksim: 1\ndrill: 1e5\nstudent: 123e45\ntyped: [ls]\n"))
-	require.NoError(t, err)
-	assert.Equal(t, "123e45", read.Student, "an older ksim wrote no quotes")
+	require.False(t, gradeScript(t, s, "kubectl create deployment new --image=nginx:9.9", drill.Options{}).Passed)
 }

@@ -1,4 +1,4 @@
-package drill
+package integration
 
 import (
 	"os"
@@ -9,11 +9,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
 	"ksim/internal/thorough"
 )
 
 func TestHonestRepairsEarnFullMarks(t *testing.T) {
-	forEachSession(t, "testdata/honest.txt", "review", func(t *testing.T, r *Result, needsReview bool) {
+	forEachDrillSession(t, "testdata/drill/honest.txt", "review", func(t *testing.T, r *drill.Result, needsReview bool) {
 		if needsReview {
 			assert.NotEmpty(t, r.Unmodeled)
 			return
@@ -24,7 +25,7 @@ func TestHonestRepairsEarnFullMarks(t *testing.T) {
 }
 
 func TestSessionsThatAvoidTheTaskDoNotPass(t *testing.T) {
-	forEachSession(t, "testdata/undeserved.txt", "partial", func(t *testing.T, r *Result, mayPass bool) {
+	forEachDrillSession(t, "testdata/drill/undeserved.txt", "partial", func(t *testing.T, r *drill.Result, mayPass bool) {
 		assert.Less(t, r.Score, r.Max)
 		if !mayPass {
 			assert.False(t, r.Passed, "%d of %d points", r.Score, r.Max)
@@ -32,9 +33,9 @@ func TestSessionsThatAvoidTheTaskDoNotPass(t *testing.T) {
 	})
 }
 
-// forEachSession replays each block of a file in its built-in drill, and calls check with the result. A block begins with
+// forEachDrillSession replays each block of a file in its built-in drill, and calls check with the result. A block begins with
 // "=== DRILL NAME", which the given option may follow. Unless KSIM_TESTS=all is set, only a sample is replayed.
-func forEachSession(t *testing.T, file, option string, check func(t *testing.T, r *Result, hasOption bool)) {
+func forEachDrillSession(t *testing.T, file, option string, check func(t *testing.T, r *drill.Result, hasOption bool)) {
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	blocks := strings.Split(string(text), "\n=== ")[1:]
@@ -51,7 +52,7 @@ func forEachSession(t *testing.T, file, option string, check func(t *testing.T, 
 			require.NoError(t, err)
 			s, err := scenario.Parse(source)
 			require.NoError(t, err)
-			result, err := Replay(s, SessionFromScript(script+"\n"), Options{})
+			result, err := drill.Replay(s, drill.SessionFromScript(script+"\n"), drill.Options{})
 			require.NoError(t, err)
 			check(t, result, hasOption)
 		})

@@ -1,10 +1,13 @@
-package story
+package integration
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"ksim/internal/report/story"
 )
 
 func TestTheJobsOfACronJobCountAsOneWorkload(t *testing.T) {
@@ -13,8 +16,8 @@ func TestTheJobsOfACronJobCountAsOneWorkload(t *testing.T) {
 	run := simulatedRun(t, "cluster: "+threeWorkers, []string{fmt.Sprintf(cronJob, "backup"), fmt.Sprintf(cronJob, "report")}, "6m true")
 
 	var subjects []string
-	for _, entry := range BuildTimeline(run) {
-		if entry.isSummary && entry.category == &podReplacementCategory {
+	for _, entry := range story.BuildTimeline(run) {
+		if strings.Contains(entry.Who, " and ") {
 			subjects = append(subjects, entry.Who)
 		}
 	}

@@ -1,4 +1,4 @@
-package story
+package integration
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/report/story"
 	"ksim/sim"
 )
 
@@ -19,7 +20,7 @@ func TestAPodIsNotForecastToWaitForAVolumeThatItDoesNotMount(t *testing.T) {
 		"10s fault crash $(kubectl get pod db-0 -o jsonpath='{.spec.nodeName}')", "90s kubectl delete pod db-0 --force --grace-period=0")
 	require.True(t, slices.ContainsFunc(run.Trace, func(e sim.Event) bool { return e.Reason == "FailedAttachVolume" }))
 
-	for _, upcoming := range Forecast(run, 85*time.Second) {
+	for _, upcoming := range story.Forecast(run, 85*time.Second) {
 		assert.NotContains(t, upcoming.What, "waits for its volume")
 	}
 }

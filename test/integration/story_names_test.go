@@ -1,4 +1,4 @@
-package story
+package integration
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ksim/internal/report/story"
 	"ksim/internal/scenario/runner"
 )
 
@@ -28,17 +29,17 @@ func TestWorkloadsOfTwoKindsWithOneNameAreKeptApart(t *testing.T) {
 		[]string{pinnedWorkload("Deployment", "default", "web"), pinnedWorkload("StatefulSet", "default", "web")},
 		"10s kubectl patch statefulset web -p '{\"spec\": {\"template\": {\"spec\": {\"schedulerName\": \"none\"}}}}'")
 
-	assert.Subset(t, DescribeInitialState(run), []string{"deployment/web 1/1 on worker-1", "statefulset/web 1/1 on worker-1"})
+	assert.Subset(t, story.DescribeInitialState(run), []string{"deployment/web 1/1 on worker-1", "statefulset/web 1/1 on worker-1"})
 	missing := map[string]float64{}
-	keys := map[string]bool{}
-	for _, metric := range newRunIndex(run).workloadMetrics() {
+	for _, metric := range story.RunMetrics(run) {
 		if label, isCount := strings.CutSuffix(metric.Name, ": pods missing at the end"); isCount {
 			missing[label] = metric.Value
-			keys[metric.comparisonKey] = true
 		}
 	}
-	assert.Equal(t, map[string]float64{"deployment/web": 0, "statefulset/web": 1}, missing)
-	assert.Len(t, keys, 2)
+	assert.Equal(t, map[string]float64{"statefulset/web": 1}, missing)
+	compared := fmt.Sprint(story.Compare(run, run).Outcomes) // Metrics that are zero in both runs are left out.
+	assert.Contains(t, compared, "statefulset/web: pods missing at the end")
+	assert.NotContains(t, compared, "deployment/web: pods missing at the end")
 }
 
 func TestAWorkloadIsNotMistakenForAMachineOrAComponent(t *testing.T) {
@@ -47,7 +48,7 @@ func TestAWorkloadIsNotMistakenForAMachineOrAComponent(t *testing.T) {
 		"10s kubectl scale deployment worker-2 etcd --replicas=2")
 
 	subjects := map[string]bool{}
-	for _, entry := range BuildTimeline(run) {
+	for _, entry := range story.BuildTimeline(run) {
 		if !entry.Act {
 			subjects[entry.Who] = true
 		}
@@ -68,7 +69,7 @@ func TestPodsWithOneNameInTwoNamespacesAreKeptApart(t *testing.T) {
 	assert.Contains(t, timelineOf(run), "2 pods marked for deletion: default/db-0 and test/db-0\n")
 	assert.Contains(t, timelineOf(run), "default/db-0 and test/db-0 are not replaced yet")
 	assert.Contains(t, diagnosisOf(run), "default/db-0 and test/db-0 are stuck Terminating")
-	assert.Contains(t, fmt.Sprint(Forecast(run, 3*time.Minute)), "default/db-0 and test/db-0 are marked for deletion")
+	assert.Contains(t, fmt.Sprint(story.Forecast(run, 3*time.Minute)), "default/db-0 and test/db-0 are marked for deletion")
 }
 
 func TestABareReplicaSetDoesNotBelongToTheDeploymentThatItsNameBeginsWith(t *testing.T) {
@@ -84,7 +85,7 @@ func TestAnAdoptedReplicaSetBelongsToItsDeployment(t *testing.T) {
 	set := strings.Replace(workloadManifest("ReplicaSet", "web", ""), "name: web", "name: legacy, labels: {app: web}", 1)
 	run := simulatedRun(t, "cluster: "+threeWorkers, []string{set, workloadManifest("Deployment", "web", "")}, "1s true")
 
-	start := strings.Join(DescribeInitialState(run), "\n")
+	start := strings.Join(story.DescribeInitialState(run), "\n")
 	assert.Contains(t, start, "\nweb 1/1")
 	assert.NotContains(t, start, "legacy")
 }

@@ -1,4 +1,4 @@
-package drill
+package integration
 
 import (
 	"strings"
@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
 )
 
 const workerIsOn = `
@@ -29,7 +30,7 @@ exit
 }
 
 func TestWhatAMachineStartsCannotInjectFaults(t *testing.T) {
-	s := mustParseScenario(t, workerIsOn)
+	s := parseSmallDrill(t, workerIsOn)
 	for script, crashes := range map[string]bool{ // any order: each case has its own cluster
 		"ssh cp-1 \"sudo -i bash -c '(fault crash worker-1)'\"":                    true,
 		"echo 'fault crash worker-1' > a.sh; chmod +x a.sh; ./a.sh":                true,
@@ -44,7 +45,7 @@ func TestWhatAMachineStartsCannotInjectFaults(t *testing.T) {
 		"fault start etcd/leader && fault crash worker-1":                          false,
 		"fault reboot worker-1 --for 2562047h; fault reboot worker-1 --for 700h\n": false,
 	} {
-		assert.Equal(t, crashes, !replayScript(t, s, script, Options{}).Passed, script)
+		assert.Equal(t, crashes, !gradeScript(t, s, script, drill.Options{}).Passed, script)
 	}
 }
 
@@ -62,23 +63,23 @@ func TestTheExaminerDoesNotLendItsGrantToTheLearnersScripts(t *testing.T) {
 		"ssh cp-1 bash mine.sh":         false,
 		"echo 'ssh Examiner true' > try.sh; bash try.sh && fault crash worker-1": false,
 	} {
-		s := mustParseScenario(t, workerIsOn+`
+		s := parseSmallDrill(t, workerIsOn+`
 files: {admin: {/root/staged.sh: "fault crash worker-1\n"}}
 then: [{on: admin, exit: any, run: "`+step+`"}]
 `)
-		assert.Equal(t, crashes, !replayScript(t, s, plant, Options{}).Passed, step)
+		assert.Equal(t, crashes, !gradeScript(t, s, plant, drill.Options{}).Passed, step)
 	}
 }
 
 func TestStepsOnAdminGetTheVariablesOfBashrc(t *testing.T) {
-	s := mustParseScenario(t, workerIsOn+"then: [{on: admin, run: kubectl get nodes}]")
+	s := parseSmallDrill(t, workerIsOn+"then: [{on: admin, run: kubectl get nodes}]")
 	const move = "mv .kube/config moved.conf\n"
-	assert.True(t, replayScript(t, s, move+"echo 'sleep 1d; export KUBECONFIG=$HOME/moved.conf' > .bashrc", Options{}).Examined)
-	assert.False(t, replayScript(t, s, move+"echo 'kubectl() { true; }; alias kubectl=true' > .bashrc", Options{}).Examined)
+	assert.True(t, gradeScript(t, s, move+"echo 'sleep 1d; export KUBECONFIG=$HOME/moved.conf' > .bashrc", drill.Options{}).Examined)
+	assert.False(t, gradeScript(t, s, move+"echo 'kubectl() { true; }; alias kubectl=true' > .bashrc", drill.Options{}).Examined)
 }
 
 func TestHarmIsWatchedUntilTheClusterIsQuiet(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 steps: [{run: "kubectl create deployment web --image=nginx --port=80; kubectl expose deployment web; sleep 30"}]
 traffic: [{name: web, service: web}]
 then: [{run: fault crash worker-1}]
@@ -94,7 +95,7 @@ harm:
 		"ssh worker-1 systemctl stop kubelet":       {"served", "Ready"},
 		"ssh worker-1 shutdown +2":                  {"served", "Ready"},
 	} {
-		r := replayScript(t, s, script, Options{})
+		r := gradeScript(t, s, script, drill.Options{})
 		var got []string
 		for _, entry := range r.Harm {
 			if !entry.Held {
@@ -107,7 +108,7 @@ harm:
 }
 
 func TestDelayedActionsDoNotReachIntoTheExamination(t *testing.T) {
-	s := mustParseScenario(t, `
+	s := parseSmallDrill(t, `
 then: [{after: 8m, run: "true"}]
 grade:
   - {name: the worker is on, points: 1, always: 'machines["worker-1"].up'}
@@ -125,8 +126,8 @@ grade:
 			return allow + "kubectl run late --image=bitnami/kubectl --command -- sh -c 'sleep " + delay + "m; kubectl create configmap late'"
 		},
 	} {
-		require.Equal(t, 1, replayScript(t, s, plant("0"), Options{}).Score, "without a delay: %s", plant("0"))
-		r := replayScript(t, s, plant("7"), Options{})
+		require.Equal(t, 1, gradeScript(t, s, plant("0"), drill.Options{}).Score, "without a delay: %s", plant("0"))
+		r := gradeScript(t, s, plant("7"), drill.Options{})
 		assert.Equal(t, 2, r.Score, plant("7"))
 		require.NotEmpty(t, r.Unmodeled, plant("7"))
 		assert.Contains(t, r.Unmodeled[len(r.Unmodeled)-1].What, "the examination", plant("7"))
@@ -147,23 +148,23 @@ func TestEveryLineOfAnExaminersStepMustSucceed(t *testing.T) {
 		`printf 'false\\ntrue\\n' > a.sh; bash a.sh`:  "",
 		`if ssh cp-1 false; then false; fi; ! false`:  "",
 	} {
-		r := replayScript(t, mustParseScenario(t, workerIsOn+`then: [{run: "`+script+`"}]`), "", Options{})
+		r := gradeScript(t, parseSmallDrill(t, workerIsOn+`then: [{run: "`+script+`"}]`), "", drill.Options{})
 		assert.Equal(t, reason == "", r.Examined, "%s: %s", script, r.Reason)
 		assert.Contains(t, r.Reason, reason, script)
 	}
-	s := mustParseScenario(t, workerIsOn+`then: [{run: "true"}, {run: "false; exit 3", exit: 3}]`)
-	assert.True(t, replayScript(t, s, "", Options{}).Examined, "a step that expects a failure runs to its end")
+	s := parseSmallDrill(t, workerIsOn+`then: [{run: "true"}, {run: "false; exit 3", exit: 3}]`)
+	assert.True(t, gradeScript(t, s, "", drill.Options{}).Examined, "a step that expects a failure runs to its end")
 }
 
 func TestWhatKsimLacksMarksASessionForReviewWithTheLine(t *testing.T) {
-	s := mustParseScenario(t, workerIsOn)
+	s := parseSmallDrill(t, workerIsOn)
 	lacking := []string{"ls -Z", "ssh cp-1 ctr containers ls 2> /dev/null", "sudo mount", "etcdctl make-mirror there", "less /etc/hosts",
 		"kubectl get pods -v=6", "ssh cp-1 systemctl edit kubelet", "echo true > .profile; bash -l"}
 	script := "kubctl get pods\nkubectl get pods --bogus\nfault heal\necho 'this is not modelled by ksim'\n"
 	for _, line := range lacking {
 		script += line + "\nhostname\n"
 	}
-	r := replayScript(t, s, script, Options{})
+	r := gradeScript(t, s, script, drill.Options{})
 	var lines []string
 	for _, notice := range r.Unmodeled {
 		lines = append(lines, notice.Line)
@@ -201,7 +202,7 @@ func TestRefusalsAreRecordedByTheirTypeAndNotByTheirWords(t *testing.T) {
 			"Error: ksim does not show API servers with an object that they cannot read: ", etcdctl + "lease revoke " + words},
 	}
 	// v1.15 is the last release that serves apps/v1beta2.
-	text := strings.Replace(smallScenario, "workers: 1", "workers: 1, kubernetes: v1.15", 1) + workerIsOn
+	text := strings.Replace(smallDrillHeader, "workers: 1", "workers: 1, kubernetes: v1.15", 1) + workerIsOn
 	s, err := scenario.Parse(scenario.Source{Name: "old.yaml", Data: []byte(text)})
 	require.NoError(t, err)
 	script := "ssh cp-1\nexport KUBECONFIG=/etc/kubernetes/admin.conf ETCDCTL_API=3\n"
@@ -209,7 +210,7 @@ func TestRefusalsAreRecordedByTheirTypeAndNotByTheirWords(t *testing.T) {
 		script += c.refused + "\n" + c.ordinary + "\n"
 	}
 	recorded := map[string]string{}
-	for _, notice := range replayScript(t, s, script, Options{}).Unmodeled {
+	for _, notice := range gradeScript(t, s, script, drill.Options{}).Unmodeled {
 		recorded[notice.Line] += notice.What
 	}
 	for _, c := range cases {
@@ -240,13 +241,13 @@ func TestOnlyWhatTheRealProgramAcceptsIsRefused(t *testing.T) {
 		script += line + " || uptime -x\n" // a failure shows up as a refusal
 	}
 	var lines []string
-	for _, notice := range replayScript(t, mustParseScenario(t, workerIsOn), script, Options{}).Unmodeled {
+	for _, notice := range gradeScript(t, parseSmallDrill(t, workerIsOn), script, drill.Options{}).Unmodeled {
 		lines = append(lines, notice.Line)
 	}
 	assert.ElementsMatch(t, refused, lines)
 }
 
 func TestRefusalDuringTheSetupDoesNotMarkTheGradeForReview(t *testing.T) {
-	s := mustParseScenario(t, "steps: [{at: 1s, run: 'uptime -x || true'}]"+workerIsOn)
-	assert.Empty(t, replayScript(t, s, "hostname\n", Options{}).Unmodeled)
+	s := parseSmallDrill(t, "steps: [{at: 1s, run: 'uptime -x || true'}]"+workerIsOn)
+	assert.Empty(t, gradeScript(t, s, "hostname\n", drill.Options{}).Unmodeled)
 }

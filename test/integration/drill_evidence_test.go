@@ -1,4 +1,4 @@
-package drill
+package integration
 
 import (
 	"testing"
@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ksim/internal/scenario"
+	"ksim/internal/teach/drill"
 )
 
 // The first repair outlasts the time limit. Without the bound it would end after an hour, and the later evidence would have output.
@@ -27,7 +28,7 @@ causes:
     evidence: [{run: echo second, shows: second}]
 `)})
 	require.NoError(t, err)
-	outputs, err := GatherEvidence(s, Options{})
+	outputs, err := drill.GatherEvidence(s, drill.Options{})
 	require.NoError(t, err)
 	require.Len(t, outputs, 2)
 	require.Len(t, outputs[0], 1)
