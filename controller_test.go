@@ -131,8 +131,8 @@ kubectl get widget one -o jsonpath='{.status.phase}'`)
 // The slow pod makes the cluster miss the scenario's clock, so the runner starts over with another kernel.
 func TestAControllerCountsAsOperatorAfterALateStart(t *testing.T) {
 	const widget = `{apiVersion: example.com/v1, kind: Widget, metadata: {name: one}}`
-	const slowPod = `{apiVersion: v1, kind: Pod, metadata: {name: slow, annotations: {container.ksim.dev/c: ready=3m}},
-  spec: {containers: [{name: c, image: nginx, readinessProbe: {httpGet: {port: 80}}}]}}`
+	const slowPod = `{apiVersion: v1, kind: Pod, metadata: {name: slow},
+  spec: {initContainers: [{name: wait, image: busybox, command: [sleep, "150"]}], containers: [{name: c, image: nginx}]}}`
 	text := fmt.Appendf([]byte(smallScenario), "manifests: [%q, %q, %q]", widgetDefinition, slowPod, widget+"\n")
 	s, err := ksim.Parse(text, "clock=2026-03-14T09:00:00Z")
 	require.NoError(t, err)

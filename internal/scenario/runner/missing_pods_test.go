@@ -121,6 +121,7 @@ func TestASlowStatefulSetIsAwaitedEvenBeyondTheLongestLeadTime(t *testing.T) {
 	assert.Empty(t, result.MissingPods)
 	assert.Greater(t, time.Duration(r.Start), 2*time.Hour)
 	assert.Equal(t, "09:00:00", r.Kernel.WallClockTime(r.Start).UTC().Format(time.TimeOnly))
+	assert.False(t, r.Kernel.Root().Alive(), "the kernel of the last attempt is closed")
 }
 
 func TestStartDoesNotWaitForPodsThatASuspendedOrPausedWorkloadNeverCreates(t *testing.T) {
