@@ -12,6 +12,35 @@ import (
 
 // Compare builds the comparison of studies whose runs have all been recorded.
 func Compare(studies []*Study) *Comparison {
+	c := newMatrix(studies)
+	for i, s := range studies {
+		c.Columns[i].API = s.cutSets(s.searches[0])
+		c.Columns[i].Application = s.cutSets(s.searches[1])
+	}
+	c.Verdict = verdict(c, studies)
+	return c
+}
+
+// CompareFinished builds the comparison of studies of which some runs are missing. It has no verdict and no cut sets, and a cell is
+// Unfinished unless all its cases have been recorded. A study is left out if its run without a failure is missing. If that leaves
+// none, the result is nil. The studies cannot be continued afterward.
+func CompareFinished(studies []*Study) *Comparison {
+	var begun []*Study
+	for _, s := range studies {
+		if s.baseline() != nil {
+			s.updateAddressHolder()
+			s.runs = slices.DeleteFunc(s.runs, FailureRun.isMissing)
+			begun = append(begun, s)
+		}
+	}
+	if begun == nil {
+		return nil
+	}
+	return newMatrix(begun)
+}
+
+// newMatrix returns a comparison without its verdict and its cut sets.
+func newMatrix(studies []*Study) *Comparison {
 	c := &Comparison{}
 	for _, s := range studies {
 		baseline := s.baseline()
@@ -21,8 +50,6 @@ func Compare(studies []*Study) *Comparison {
 			Machines:     len(s.structure.machines),
 			Run:          s.commandPrefix(),
 			WriteSeconds: baseline.WriteSecondsBefore,
-			API:          s.cutSets(s.searches[0]),
-			Application:  s.cutSets(s.searches[1]),
 			Examined:     baseline.Examined,
 			NotExamined:  s.notExamined(),
 		})
@@ -34,7 +61,6 @@ func Compare(studies []*Study) *Comparison {
 		}
 		c.Rows = append(c.Rows, row)
 	}
-	c.Verdict = verdict(c, studies)
 	c.Preconditions = preconditions(studies)
 	c.Application = describeApplication(studies[0])
 	c.Legend = legend(c, studies[0])
@@ -67,6 +93,10 @@ func (s *Study) cell(row rowKind) Cell {
 	var runs []FailureRun
 	for _, f := range cases {
 		runs = append(runs, s.runOf(f))
+	}
+	if slices.ContainsFunc(runs, FailureRun.isMissing) {
+		note := []string{string(Unfinished)}
+		return Cell{Outcome: Unfinished, Lines: note, Notes: note}
 	}
 	worst := slices.MaxFunc(runs, func(a, b FailureRun) int { return slices.Compare(severity(a.observation()), severity(b.observation())) })
 	cell := Cell{Outcome: Unaffected, Case: worst.failure.description, Run: worst.command}

@@ -16,7 +16,7 @@ import "slices"
 
 // Comparison is the failure matrix of one or more topologies. Its fields are in the order in which a report shows them.
 type Comparison struct {
-	Verdict []string `json:"verdict"` // the conclusion, in a few sentences
+	Verdict []string `json:"verdict,omitempty"` // the conclusion, in a few sentences; nil if runs are missing
 	// Preconditions are sentences about what must be true in the real world for the verdict to hold.
 	Preconditions []string `json:"preconditions"`
 	// Application is a sentence that says which workloads the cells are about.
@@ -39,9 +39,9 @@ type Column struct {
 	// WriteSeconds is the median latency of an API write while nothing has failed.
 	WriteSeconds float64 `json:"writeSeconds"`
 	// API and Application are the minimal cut sets: the smallest sets of failures that stop API writes, or the application,
-	// until a repair.
-	API         CutSets `json:"api"`
-	Application CutSets `json:"application"`
+	// until a repair. They are unset if runs are missing.
+	API         CutSets `json:"api,omitzero"`
+	Application CutSets `json:"application,omitzero"`
 	// Examined is the number of the user's workloads that were running before any failure. NotExamined lists the other workloads, which
 	// the matrix does not cover.
 	Examined    int           `json:"examined,omitempty"`
@@ -88,7 +88,7 @@ type Row struct {
 
 // Cell describes the worst impact of one kind of failure on one topology.
 type Cell struct {
-	// Outcome is the worst outcome among the effects, or NotApplicable.
+	// Outcome is the worst outcome among the effects, NotApplicable or Unfinished.
 	Outcome Outcome `json:"outcome"`
 	// Lines is the text of the cell as a few short lines, such as "API DOWN" and "app 50 s". It is never empty: it may be "ok", or say why
 	// the row does not apply.
@@ -143,6 +143,9 @@ const (
 	Down          Outcome = "down"        // all requests fail until the repair
 	NeedsRestore  Outcome = "restore"     // etcd's data is lost, and must be restored from a backup
 )
+
+// Unfinished is the outcome of a cell of which some runs are missing. Only CompareFinished returns such cells.
+const Unfinished Outcome = "not finished"
 
 // rank orders outcomes from best to worst.
 func (o Outcome) rank() int {

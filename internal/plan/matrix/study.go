@@ -46,7 +46,7 @@ func (s *Study) FirstRuns() []FailureRun {
 // RemainingRuns returns the runs for the rows of the matrix, and those that confirm the cut sets, unless FirstRuns has already returned
 // them. The results of FirstRuns must have been recorded.
 func (s *Study) RemainingRuns() []FailureRun {
-	s.structure.addressHolder = cmp.Or(s.baseline().AddressHolder, s.structure.addressHolder)
+	s.updateAddressHolder()
 	failures := casesOfAllRows(s.structure)
 	for _, search := range s.searches {
 		for _, set := range search.cutSets(s.outcomesByClass(search)) {
@@ -54,6 +54,11 @@ func (s *Study) RemainingRuns() []FailureRun {
 		}
 	}
 	return s.plan(failures)
+}
+
+// updateAddressHolder takes the holder of the virtual IP from the run without a failure. The cases of some rows depend on it.
+func (s *Study) updateAddressHolder() {
+	s.structure.addressHolder = cmp.Or(s.baseline().AddressHolder, s.structure.addressHolder)
 }
 
 // RunsKnownInAdvance returns the runs that are needed regardless of the results of other runs, so that they can be split among several
@@ -161,6 +166,8 @@ func (r FailureRun) Topology() *scenario.Topology { return r.study.topology }
 func (r FailureRun) Record(o *Observation) { r.study.observations[r.command] = o }
 
 func (r FailureRun) observation() *Observation { return r.study.observations[r.command] }
+
+func (r FailureRun) isMissing() bool { return r.observation() == nil }
 
 // runOf returns the worst-case run for a failure: the leaders and as many pods as possible are put on the failing machines first.
 func (s *Study) runOf(f failure) FailureRun {

@@ -10,7 +10,10 @@ import (
 
 // Text writes the comparison as plain text: the answer, the matrix, the cut sets, and the commands that replay them.
 func (c *Comparison) Text(page layout.Page) {
-	page.Print("%s\n", strings.Join(c.Verdict, "\n"))
+	complete := c.Verdict != nil
+	if complete {
+		page.Print("%s\n", strings.Join(c.Verdict, "\n"))
+	}
 	c.printNotExamined(page)
 	printList(page, "Preconditions:", c.Preconditions)
 	c.printMatrix(page)
@@ -21,9 +24,11 @@ func (c *Comparison) Text(page layout.Page) {
 	}
 	page.Table(legend)
 	c.printWorkloads(page)
-	page.Print("\nThe smallest sets of lost machines and zones that break each topology")
-	for i := range c.Columns {
-		c.printCutSets(page, &c.Columns[i])
+	if complete {
+		page.Print("\nThe smallest sets of lost machines and zones that break each topology")
+		for i := range c.Columns {
+			c.printCutSets(page, &c.Columns[i])
+		}
 	}
 	page.Print("\nTo replay a numbered line, add its settings to the command of its topology")
 	for i := range c.Columns {

@@ -10,8 +10,8 @@ import (
 
 // drawExams draws the drills for each readable submission. It runs in the main process, so it does not count toward a worker's CPU limit.
 // That is safe because the only value that it takes from a session is the seed.
-func drawExams(s *cli.Streams, exam *cli.ExamFile, all []*submission) error {
-	return (&cli.Executor{Streams: s}).ForEachParallel(len(all), "exams", func(i int) error {
+func drawExams(work *cli.Executor, exam *cli.ExamFile, all []*submission) error {
+	return work.ForEachParallel(len(all), "exams", func(i int) error {
 		h := all[i]
 		if h.Error != "" {
 			h.Seed = exam.SeedFor(h.Student)

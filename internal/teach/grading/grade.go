@@ -54,6 +54,7 @@ type submission struct {
 	IdenticalToStudent      string   `json:"sameAs,omitempty"`  // another student whose session is the same or nearly so
 	Notes                   []string `json:"notes,omitempty"`   // remarks for the instructor; they do not affect the score
 
+	isFinished bool   // a worker has graded the file, or found that it cannot be graded
 	copiedFrom string // the student with the same commands or nearly, if a coincidence is unlikely
 	// the folder names in the argument that the file was found in, except those that all arguments have in common
 	argumentParts []string
@@ -124,28 +125,15 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	if err := o.identifySubmitters(s, class, all); err != nil {
 		return err
 	}
-	g := &grader{Options: o, streams: s, scenario: scenario, exam: exam}
-	if err := g.gradeAll(class, all); err != nil {
-		return cli.InternalError(err)
-	}
+	g := &grader{Options: o, work: &cli.Executor{Streams: s}, scenario: scenario, exam: exam}
+	release := g.work.StopGracefully()
+	defer release()
+	err = g.gradeAll(class, all)
 	for _, h := range all {
-		h.noteUnexpectedSeed(exam)
-		for _, failure := range h.SetupFailures {
-			h.addNote("needs a review, because the drill's setup failed: %s", failure)
-		}
-		for _, note := range h.Anomalies {
-			h.addNote("%s", note)
-		}
-		for _, notice := range h.Unmodeled {
-			h.addNote("needs a review, because this is not modelled: %s", printable.EscapeLine(notice.String()))
-		}
-		h.MismatchedKsimVersion = printable.EscapeLine(h.MismatchedKsimVersion)
-		if h.MismatchedKsimVersion != "" {
-			h.addNote("was saved by %s, which might grade it differently from this %s", h.MismatchedKsimVersion, version.Stamp())
-		}
-		if exam != nil && exam.Minutes > 0 && h.ExamDurationMinutes > exam.Minutes {
-			h.addNote("took %d minutes; the exam allows %d (as the file says; this does not change the score)", h.ExamDurationMinutes, exam.Minutes)
-		}
+		h.addReviewNotes(exam)
+	}
+	if err != nil {
+		return g.endEarly(all, err)
 	}
 	failed := slices.ContainsFunc(all, func(h *submission) bool { return h.ReplayFailed })
 	all, others := separateNonSubmissions(all)
@@ -156,7 +144,7 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 	flagCopiesOfEarlierAttempts(all, attempts)
 	if o.wantsDebriefs(exam != nil) {
 		if err := g.addDebriefs(all); err != nil {
-			return cli.InternalError(err)
+			return g.endEarly(all, err)
 		}
 	}
 	if o.isForPlatform() && len(all) > 1 {
@@ -182,6 +170,27 @@ func (o *Options) GradeSubmissions(s *cli.Streams, args []string) error {
 		notices = runner.MergeNotices(notices, h.Unmodeled)
 	}
 	return o.CheckNotices(notices)
+}
+
+// addReviewNotes adds the remarks that do not depend on other submissions. exam is nil for a single drill.
+func (h *submission) addReviewNotes(exam *cli.ExamFile) {
+	h.noteUnexpectedSeed(exam)
+	for _, failure := range h.SetupFailures {
+		h.addNote("needs a review, because the drill's setup failed: %s", failure)
+	}
+	for _, note := range h.Anomalies {
+		h.addNote("%s", note)
+	}
+	for _, notice := range h.Unmodeled {
+		h.addNote("needs a review, because this is not modelled: %s", printable.EscapeLine(notice.String()))
+	}
+	h.MismatchedKsimVersion = printable.EscapeLine(h.MismatchedKsimVersion)
+	if h.MismatchedKsimVersion != "" {
+		h.addNote("was saved by %s, which might grade it differently from this %s", h.MismatchedKsimVersion, version.Stamp())
+	}
+	if exam != nil && exam.Minutes > 0 && h.ExamDurationMinutes > exam.Minutes {
+		h.addNote("took %d minutes; the exam allows %d (as the file says; this does not change the score)", h.ExamDurationMinutes, exam.Minutes)
+	}
 }
 
 // loadDrillOrExam loads what is graded. An exam is also returned as a scenario with one grade entry for each of its drills.

@@ -64,13 +64,13 @@ type workerTask struct {
 // can affect the others.
 type grader struct {
 	*Options
-	streams     *cli.Streams
+	work        *cli.Executor
 	scenario    *scenario.Scenario // the drill that is graded; for an exam, a placeholder from cli.ExamFile.AsScenario
 	exam        *cli.ExamFile      // nil for a single drill
 	gcHeapBytes int
 }
 
-// gradeAll determines the author and the result of each submission. An error means that ksim itself failed.
+// gradeAll determines the author and the result of each submission. An error means that ksim itself failed, or was stopped.
 func (g *grader) gradeAll(class []rosterEntry, all []*submission) error {
 	// A heuristic: the workers share one process's memory budget, with a minimum that avoids constant garbage collection.
 	g.gcHeapBytes = max(memory.DefaultHeapBudget/max(min(runtime.GOMAXPROCS(0), len(all)), 1), 96<<20)
@@ -81,17 +81,15 @@ func (g *grader) gradeAll(class []rosterEntry, all []*submission) error {
 	if g.exam != nil { // the drills depend on the author, who is known only after the file has been read
 		firstJob = jobRead
 	}
-	if err := g.runWorkers(firstJob, all); err != nil {
-		return err
-	}
+	err := g.runWorkers(firstJob, all)
 	for _, h := range all {
 		h.resolveAuthor(class)
 	}
 	reassignMisattributedFiles(all)
-	if g.exam == nil {
-		return nil
+	if err != nil || g.exam == nil {
+		return err
 	}
-	if err := drawExams(g.streams, g.exam, all); err != nil {
+	if err := drawExams(g.work, g.exam, all); err != nil {
 		return err
 	}
 	return g.runWorkers(jobGrade, all)
@@ -106,17 +104,22 @@ func (g *grader) runWorkers(job workerJob, all []*submission) error {
 		}
 		report.Result = cmp.Or(report.Result, h.Result)
 		h.workerResult = report
+		h.isFinished = job == jobGrade || report.Error != ""
 		return nil
 	})
 }
 
 // forEachReadable calls do in parallel for the submissions that have no error so far. what names them in the progress line.
 func (g *grader) forEachReadable(all []*submission, what string, do func(*submission) error) error {
-	return (&cli.Executor{Streams: g.streams}).ForEachParallel(len(all), what, func(i int) error {
+	return g.work.ForEachParallel(len(all), what, func(i int) error {
 		if all[i].Error != "" {
 			return nil
 		}
-		return do(all[i])
+		err := do(all[i])
+		if errors.Is(err, runner.ErrInterrupted) {
+			g.work.Interrupt()
+		}
+		return err
 	})
 }
 
@@ -142,7 +145,7 @@ func (g *grader) newTask(job workerJob, h *submission) *workerTask {
 }
 
 // run does the task in a worker process and returns its report. If the worker crashes or exceeds its limits, the report
-// says so. An error means that no worker could be started.
+// says so. The error is runner.ErrInterrupted if Ctrl-C ended the worker. Any other means that no worker could be started.
 func (t *workerTask) run(limits rlimit.Limits) (workerResult, error) {
 	var p workerResult
 	var in, out bytes.Buffer
@@ -154,6 +157,9 @@ func (t *workerTask) run(limits rlimit.Limits) (workerResult, error) {
 		return p, err
 	}
 	ended := worker.Wait()
+	if worker.ExitStatus() == cli.ExitInterrupted { // A terminal sends Ctrl-C to the workers, too.
+		return p, runner.ErrInterrupted
+	}
 	var over *rlimit.LimitError
 	if errors.As(ended, &over) {
 		p.Error = over.Error() + ", and was killed (see ksim help limits)"

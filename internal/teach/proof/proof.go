@@ -230,11 +230,8 @@ func (c *ScenarioVerifier) failingRuns(i int) []*SeedRun {
 
 // Findings returns the claims that the runs do not support, in file order.
 func (c *ScenarioVerifier) Findings() []Finding {
-	for _, p := range c.Runs {
-		if !p.ClusterStarted() {
-			e := p.verdict(0)
-			return []Finding{c.newFinding("", p.Seed, "", "%q fails: %s", e.Name, e.Detail)}
-		}
+	if findings := c.checkClusterStarts(); findings != nil {
+		return findings
 	}
 	var findings []Finding
 	changes := func(e scenario.Expectation) bool { return !e.Steady }
@@ -263,6 +260,32 @@ func (c *ScenarioVerifier) Findings() []Finding {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
 	return findings
+}
+
+// FindingsSoFar is for a check that was stopped. It returns the failures of steps, expectations and solutions in Runs, which
+// further runs cannot undo.
+func (c *ScenarioVerifier) FindingsSoFar() []Finding {
+	if findings := c.checkClusterStarts(); findings != nil || len(c.Runs) == 0 {
+		return findings
+	}
+	findings := c.checkSteps()
+	for i := range c.Scenario.Expect {
+		if len(c.failingRuns(i)) > 0 {
+			findings = append(findings, c.checkExpectation(i)...)
+		}
+	}
+	return append(findings, c.checkDrill()...)
+}
+
+// checkClusterStarts returns a finding for the first run whose cluster did not start, if there is one.
+func (c *ScenarioVerifier) checkClusterStarts() []Finding {
+	for _, p := range c.Runs {
+		if !p.ClusterStarted() {
+			e := p.verdict(0)
+			return []Finding{c.newFinding("", p.Seed, "", "%q fails: %s", e.Name, e.Detail)}
+		}
+	}
+	return nil
 }
 
 // newFinding returns a Finding for the element at the given path in the scenario file.

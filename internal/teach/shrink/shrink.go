@@ -79,7 +79,7 @@ type shrinker struct {
 	failingSteps    []string        // the names of the steps that fail in the original
 	triedCandidates map[string]bool // whether each candidate, keyed by its text, failed in the same way
 	progress        func(time.Duration) bool
-	err             error      // the first internal error of the simulator
+	err             error      // the first internal error of the simulator, or runner.ErrInterrupted
 	best            *candidate // the smallest candidate that still fails
 }
 
@@ -92,15 +92,14 @@ type candidate struct {
 
 // Minimize shrinks a scenario that fails with the given seed. progress is called periodically with the number of
 // candidates tried. The error is ErrScenarioPasses, ErrCopiedCluster, ErrNotSelfContained or an internal error.
-func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int)) (*Result, error) {
+//
+// If progress returns false, the error is runner.ErrInterrupted, and the result is the smallest failing scenario so far, if any.
+func Minimize(s *scenario.Scenario, seed uint64, progress func(tried int) bool) (*Result, error) {
 	if len(s.Cluster.Dump) > 0 || s.Cluster.EtcdSnapshotFile != "" {
 		return nil, ErrCopiedCluster
 	}
 	f := &shrinker{seed: seed, triedCandidates: map[string]bool{}}
-	f.progress = func(time.Duration) bool {
-		progress(len(f.triedCandidates))
-		return true
-	}
+	f.progress = func(time.Duration) bool { return progress(len(f.triedCandidates)) }
 	whole, err := proof.RunSeed(s, seed, f.progress)
 	if err != nil {
 		return nil, err
@@ -167,8 +166,11 @@ func sizeOf(p *proof.SeedRun) ScenarioSize {
 
 // stillFails runs the current candidate and reports whether it fails in the same way as the original.
 func (f *shrinker) stillFails() bool {
+	if f.err != nil {
+		return false
+	}
 	text, err := marshalFile(f.candidateYAML)
-	if err != nil || f.err != nil {
+	if err != nil {
 		return false
 	}
 	if failed, known := f.triedCandidates[string(text)]; known {

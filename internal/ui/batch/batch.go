@@ -138,6 +138,14 @@ func (b *Batch) KeepsResults() bool { return b.store != nil }
 // then return the result of EndShard.
 func (b *Batch) IsShard() bool { return b.shards > 0 }
 
+// StopGracefully is like that of cli.Executor, but does nothing in a shard, which has no report.
+func (b *Batch) StopGracefully() (release func()) {
+	if b.IsShard() {
+		return func() {}
+	}
+	return b.Executor.StopGracefully()
+}
+
 // assignToShard assigns a run to a shard, round robin, unless the run is already assigned. It reports whether the run was newly
 // assigned to this process.
 func (b *Batch) assignToShard(run RunIdentity) bool {
@@ -168,8 +176,12 @@ func (b *Batch) EndShard() error {
 }
 
 // PrintSummary prints how many runs were simulated and how many were found in the folder. It prints nothing if all were
-// found, or in a shard.
+// found, or in a shard. If the runs were stopped, it says how to continue.
 func (b *Batch) PrintSummary() {
+	if b.folder != nil && b.StopReason() != nil {
+		b.PrintNote("%s", b.describeKeptRuns())
+		return
+	}
 	if made := int(b.made.Load()); made > 0 && b.folder != nil && !b.IsShard() {
 		b.PrintNote("made %s and found %d in %s", story.FormatCountWithNoun(made, "run"), b.found.Load(), b.folder.path)
 	}

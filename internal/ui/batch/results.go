@@ -25,16 +25,31 @@ func Digest(parts ...string) string {
 //
 // A shard may call Results for runs whose results all shards need. Every shard then simulates these runs, but only one saves them.
 //
-// The returned error joins the errors of simulate. The result of a run that failed is nil.
+// The returned error joins the errors of simulate. The result of a run that failed or was stopped is nil.
 func Results[T any](b *Batch, what string, runs []RunIdentity, simulate func(i int) (*T, error)) ([]*T, error) {
 	results, missing, err := Load[T](b, runs)
 	if err != nil {
 		return results, err
 	}
 	return results, simulateAndSave(b, what, runs, missing, func(i int) (result *T, err error) {
-		results[i], err = simulate(i)
-		return results[i], err
+		result, err = simulate(i)
+		if err != nil || b.StopReason() != nil { // A result may consist of several runs, of which one was cut short.
+			return nil, err
+		}
+		results[i] = result
+		return result, nil
 	})
+}
+
+// Finished returns the results that are not nil.
+func Finished[T any](results []*T) []*T {
+	finished := []*T{}
+	for _, result := range results {
+		if result != nil {
+			finished = append(finished, result)
+		}
+	}
+	return finished
 }
 
 // SimulateShardRuns simulates and saves those of the runs that are assigned to this shard and have no stored result. Its arguments are the

@@ -17,14 +17,14 @@ import (
 // Executor runs simulations on all cores without exceeding the available memory, and shows their progress on a terminal.
 //
 // Ctrl-C or a lack of memory ends the process at once, so that nothing is concluded from runs that were cut short. A command
-// that can report such runs calls StopGracefully.
+// that can report the finished part of its work calls StopGracefully.
 type Executor struct {
 	*Streams
 	gcTuner *memory.GCTuner
 	batch   atomic.Pointer[batch] // the outermost call of ForEachParallel; nil if there is none
 
 	graceful   atomic.Bool // StopGracefully is in effect
-	hasResults atomic.Bool // a run has reached time zero, so that there is something to report
+	hasResults atomic.Bool // a run has reached time zero or a call has finished, so that there is something to report
 	stopReason atomic.Pointer[StatusError]
 }
 
@@ -90,8 +90,24 @@ func (w *Executor) StopGracefully() (release func()) {
 	}
 }
 
+// Interrupt has the effect of a first Ctrl-C. It is for a command that learns of one from a child process, which may get the
+// signal sooner.
+func (w *Executor) Interrupt() {
+	if !w.stop(ErrInterrupted) {
+		w.Abort(ErrInterrupted)
+	}
+}
+
+// noteResult records that there is something to report.
+func (w *Executor) noteResult() {
+	w.hasResults.Store(true)
+	if k := w.Interrupts; k != nil && k.PressedInTest != nil && w.graceful.Load() && k.PressedInTest() {
+		w.Interrupt()
+	}
+}
+
 // stop tells all runs to stop and returns true if the command can report partial results: StopGracefully is in effect, and
-// a run has reached time zero. Otherwise it does nothing and returns false.
+// there is something to report. Otherwise it does nothing and returns false.
 func (w *Executor) stop(reason *StatusError) bool {
 	if !w.graceful.Load() || !w.hasResults.Load() {
 		return false
@@ -112,7 +128,7 @@ func (w *Executor) StopReason() error {
 // and returns false if the run must stop.
 func (w *Executor) OnProgress(now time.Duration) bool {
 	if now >= 0 {
-		w.hasResults.Store(true)
+		w.noteResult()
 	}
 	if w.StopReason() != nil {
 		return false
@@ -158,6 +174,9 @@ func (w *Executor) ForEachParallel(n int, what string, do func(i int) error) err
 		b.throttle.Begin()
 		if w.StopReason() == nil {
 			failed[i] = CallRecoveringPanic(func() error { return do(i) })
+		}
+		if failed[i] == nil {
+			w.noteResult()
 		}
 		stopped := w.StopReason() != nil
 		if stopped && errors.Is(failed[i], runner.ErrInterrupted) {

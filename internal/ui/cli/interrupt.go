@@ -18,6 +18,8 @@ const repeatDelay = 100 * time.Millisecond
 type InterruptRouter struct {
 	// IgnoreRepeats keeps a second Ctrl-C from ending the process. It is set in a child process, whose parent handles the second Ctrl-C.
 	IgnoreRepeats bool
+	// PressedInTest lets a test press Ctrl-C at a repeatable point. An Executor polls it while it could stop gracefully.
+	PressedInTest func() bool
 
 	captured, interruptPending atomic.Bool
 	onFirst                    atomic.Pointer[func() bool]

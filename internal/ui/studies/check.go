@@ -45,6 +45,17 @@ type checkResult struct {
 	// Warnings and notices do not fail the check.
 	Warnings  []source.Problem `json:"warnings"`
 	Unmodeled []runner.Notice  `json:"unmodelled"` // the notices of the runs with the scenario's steps
+	// Interrupted means that some runs are missing. Seeds then counts those that finished, and the verdict is "fail" or "open".
+	Interrupted bool `json:"interrupted,omitempty"`
+}
+
+// markInterrupted records that the check was stopped after the given number of seeds, so that it cannot pass.
+func (r *checkResult) markInterrupted(seeds int) {
+	r.Interrupted = true
+	r.Seeds = seeds
+	if r.Verdict == runner.VerdictPass {
+		r.Verdict = runner.VerdictUndecided
+	}
 }
 
 // Do runs the scenarios to test whether they teach what they claim, and reports where they do not.
@@ -86,6 +97,8 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 		return err
 	}
 	defer b.PrintSummary()
+	release := b.StopGracefully()
+	defer release()
 	var all []*checkResult
 	for _, check := range examsAndCauses {
 		result, err := check(b)
@@ -95,13 +108,34 @@ func (o *CheckOptions) Do(s *cli.Streams, words []string) error {
 		all = append(all, result)
 	}
 	results, err := checkScenarios(b, loaded, o.Seeds)
+	release()
+	all = append(all, results...)
+	if b.StopReason() != nil {
+		return b.ReportPartial(o.Output, partialCheck(s, all), cli.InternalError(err))
+	}
 	if err != nil {
 		return cli.InternalError(err)
 	}
 	if b.IsShard() {
 		return b.EndShard()
 	}
-	return o.writeResults(s, append(all, results...))
+	return o.writeResults(s, all)
+}
+
+// partialCheck returns the result of a command that was stopped.
+func partialCheck(s *cli.Streams, all []*checkResult) cli.PartialResult {
+	finished := 0
+	for _, result := range all {
+		if !result.Interrupted {
+			finished++
+		}
+	}
+	fillEmptyLists(all)
+	return cli.PartialResult{
+		Summary:   fmt.Sprintf("%d of %s finished.", finished, story.FormatCountWithNoun(len(all), "check")),
+		Finished:  all,
+		WriteText: func(layout.Page) error { return writeCheckText(s, all) },
+	}
 }
 
 // loadScenarios loads the scenarios to check, and prints their warnings.
@@ -154,39 +188,55 @@ func checkScenarios(b *batch.Batch, loaded []cli.ScenarioInput, count int) ([]*c
 	for n, i := range missing {
 		cases[n].Scenario = loaded[i].Scenario
 	}
-	return results, runScenarioVerifiers(b.Executor, cases, count, func(n int) error {
+	err = runScenarioVerifiers(b.Executor, cases, count, func(n int) error {
 		i := missing[n]
-		results[i] = newCheckResult(&cases[n], &loaded[i], count)
+		results[i] = newCheckResult(&cases[n], &loaded[i], count, cases[n].Findings())
 		if err := results[i].checkStage(loaded[i].Scenario); err != nil {
 			return err
 		}
 		return b.Save(identities[i], results[i])
 	})
+	for n, i := range missing {
+		if results[i] == nil && b.StopReason() != nil {
+			c := &cases[n]
+			c.Runs = batch.Finished(c.Runs)
+			results[i] = newCheckResult(c, &loaded[i], len(c.Runs), c.FindingsSoFar())
+			results[i].markInterrupted(len(c.Runs))
+		}
+	}
+	return results, err
 }
 
 // writeResults prints the results, and returns an exit status if any check has failed.
 func (o *CheckOptions) writeResults(s *cli.Streams, all []*checkResult) error {
 	if o.Output == "json" {
-		for _, result := range all {
-			if result.Unmodeled == nil { // It is unset for exams and root causes, but the JSON must have a list.
-				result.Unmodeled = []runner.Notice{}
-			}
-		}
+		fillEmptyLists(all)
 		if err := cli.WriteDocuments(s.Out, "json", all); err != nil {
 			return err
 		}
-	} else {
-		for _, result := range all {
-			s.PrintNotices(result.Scenario, result.Unmodeled)
-		}
-		if err := writeReport(layout.Page{Writer: s.Out, Width: math.MaxInt}, "check", all); err != nil {
-			return err
-		}
+	} else if err := writeCheckText(s, all); err != nil {
+		return err
 	}
 	if slices.ContainsFunc(all, func(c *checkResult) bool { return c.Verdict != runner.VerdictPass }) {
 		return cli.ExitStatus(cli.ExitFailed)
 	}
 	return nil
+}
+
+// fillEmptyLists prepares results for JSON, which must have a list of notices even for exams and root causes.
+func fillEmptyLists(all []*checkResult) {
+	for _, result := range all {
+		if result.Unmodeled == nil {
+			result.Unmodeled = []runner.Notice{}
+		}
+	}
+}
+
+func writeCheckText(s *cli.Streams, all []*checkResult) error {
+	for _, result := range all {
+		s.PrintNotices(result.Scenario, result.Unmodeled)
+	}
+	return writeReport(layout.Page{Writer: s.Out, Width: math.MaxInt}, "check", all)
 }
 
 // withoutRepeatedAdvice returns a copy of the findings in which a Fix or See is empty if it repeats the last one shown.
@@ -234,13 +284,16 @@ func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier, co
 	ended := make([]atomic.Int64, len(cases)) // number of finished runs with steps, per scenario
 	return work.ForEachParallel(len(jobs), "runs", func(i int) (err error) {
 		c, seed := &cases[jobs[i].caseIndex], jobs[i].seed
-		c.Runs[jobs[i].runIndex], err = proof.RunSeed(c.Scenario, seed, work.OnProgress)
+		run, err := proof.RunSeed(c.Scenario, seed, work.OnProgress)
+		if err == nil && work.StopReason() == nil {
+			c.Runs[jobs[i].runIndex] = run
+		}
 		// After a scenario's last run, repeat it without its steps as a control, and try to earn its drill's points by cheating.
 		if ended[jobs[i].caseIndex].Add(1) == int64(len(c.Runs)) && err == nil && !slices.Contains(c.Runs, nil) {
 			if err = c.RunWithoutSteps(work.OnProgress); err == nil {
 				err = c.TryCheats(work.OnProgress)
 			}
-			if err == nil {
+			if err == nil && work.StopReason() == nil {
 				return done(jobs[i].caseIndex)
 			}
 		}
@@ -251,7 +304,7 @@ func runScenarioVerifiers(work *cli.Executor, cases []proof.ScenarioVerifier, co
 	})
 }
 
-func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput, seeds int) *checkResult {
+func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput, seeds int, findings []proof.Finding) *checkResult {
 	r := &checkResult{Scenario: in.Name, File: in.File(), Seeds: seeds, Verdict: runner.VerdictPass,
 		Expectations: len(in.Expect), Questions: len(in.Questions), SolutionCount: len(in.Solutions),
 		WrongSolutionCount: len(in.Scenario.WrongSolutions), Findings: []proof.Finding{}, Warnings: in.Warnings}
@@ -261,7 +314,7 @@ func newCheckResult(c *proof.ScenarioVerifier, in *cli.ScenarioInput, seeds int)
 	for _, run := range c.Runs[seeds:] {
 		r.VariantSeeds = append(r.VariantSeeds, run.Seed)
 	}
-	for _, f := range c.Findings() {
+	for _, f := range findings {
 		if f.Seed != 0 {
 			f.See = fmt.Sprintf("ksim %s %s --seed %d", f.Subcommand, printable.ShellQuote(in.Word), f.Seed)
 			if f.Subcommand == "run" && in.IsChangedBuiltin() { // otherwise ksim run leaves out the expectations
@@ -318,14 +371,26 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 	stop := s.ShowProgress(func() string { return fmt.Sprintf("%s: %d changes tried", in.Name, tried.Load()) })
 	var small *shrink.Result
 	seed := in.Moment.Seed
+	release := work.StopGracefully()
 	err = cli.CallRecoveringPanic(func() (err error) {
-		small, err = shrink.Minimize(in.Scenario, seed, func(n int) {
+		small, err = shrink.Minimize(in.Scenario, seed, func(n int) bool {
 			tried.Store(int64(n))
-			work.OnProgress(0)
+			return work.OnProgress(0)
 		})
 		return err
 	})
+	release()
 	stop()
+	if errors.Is(err, runner.ErrInterrupted) {
+		if small == nil {
+			s.PrintNote("%s: stopped before the failure was reproduced, so nothing is written", in.Word)
+			return work.StopReason()
+		}
+		const mark = "PARTIAL RESULT: ksim shrink was stopped. This is the smallest failing scenario so far."
+		s.PrintNote("%s", mark)
+		small.Text = append([]byte("# "+mark+"\n"), small.Text...)
+		err = nil
+	}
 	if errors.Is(err, shrink.ErrScenarioPasses) {
 		return fmt.Errorf("%s passes with seed %d; shrink needs a scenario that fails (%s --runs 50 looks for a seed)",
 			in.Word, seed, runCommand(&in, o.Set))
@@ -353,8 +418,8 @@ func (o *ShrinkOptions) Do(s *cli.Streams, words []string) error {
 		story.FormatCountWithNoun(before.Machines, "machine"), scenario.FormatScenarioTime(after.Length), scenario.FormatScenarioTime(before.Length))
 	s.PrintNotices(in.Name, small.Unmodeled)
 	if o.Output.Path != "" {
-		return o.Output.Write(small.Text)
+		return cmp.Or(o.Output.Write(small.Text), work.StopReason())
 	}
 	_, err = cli.RawWriter(s.Out, s.OutIsTerminal).Write(small.Text)
-	return err
+	return cmp.Or(err, work.StopReason())
 }

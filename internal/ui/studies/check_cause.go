@@ -1,6 +1,7 @@
 package studies
 
 import (
+	"errors"
 	"fmt"
 	"os"
 
@@ -46,18 +47,21 @@ func checkCause(b *batch.Batch, file scenario.Source, count int) (*checkResult, 
 		return nil, cli.InternalError(batch.SimulateShardRuns(b, "incidents", identities, simulate))
 	}
 	outcomes, err := batch.Results(b, "incidents", identities, simulate)
-	if err != nil {
+	if err != nil && !errors.Is(err, b.StopReason()) {
 		return nil, cli.InternalError(err)
 	}
 	result := &checkResult{Scenario: file.Name, File: file.Name, Seeds: len(trials), Verdict: runner.VerdictPass, SolutionCount: 1,
 		Findings: []proof.Finding{}, Warnings: []source.Problem{}}
 	for i, outcome := range outcomes {
-		if outcome.Failure == "" {
+		if outcome == nil || outcome.Failure == "" {
 			continue
 		}
 		problem := source.Problem{File: file.Name, Line: 1, Column: 1, Message: fmt.Sprintf("%s: %v", trials[i].Description, outcome.Failure)}
 		result.Verdict = runner.VerdictFail
 		result.Findings = append(result.Findings, proof.Finding{Problem: problem, See: commandThatOpens(trials[i])})
+	}
+	if finished := len(batch.Finished(outcomes)); finished < len(trials) {
+		result.markInterrupted(finished)
 	}
 	return result, nil
 }

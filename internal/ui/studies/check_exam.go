@@ -23,6 +23,10 @@ func checkExam(b *batch.Batch, exam *cli.ExamFile) (*checkResult, error) {
 	cli.Warn(b.Err, warnings)
 	result := &checkResult{Scenario: exam.Name, File: exam.Path, Seeds: 1, Verdict: runner.VerdictPass, Findings: []proof.Finding{},
 		Warnings: append([]source.Problem{}, warnings...)}
+	if b.StopReason() != nil {
+		result.markInterrupted(0)
+		return result, nil
+	}
 	_, err = exam.Seal("")
 	var problems *source.Problems
 	if !errors.As(err, &problems) {

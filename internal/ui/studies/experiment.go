@@ -14,6 +14,7 @@ import (
 	"ksim/internal/report/layout"
 	"ksim/internal/report/printable"
 	"ksim/internal/scenario/runner"
+	"ksim/internal/ui/batch"
 	"ksim/internal/ui/cli"
 )
 
@@ -37,9 +38,12 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 		}
 		runs = make([]*experiment.RecordedRun, o.Runs)
 	}
-	record := func(i int) (err error) {
-		runs[i], err = experiment.RecordScenarioRun(in.Scenario, runner.Options{Seed: new(in.Moment.Seed + uint64(i)),
+	record := func(i int) error {
+		run, err := experiment.RecordScenarioRun(in.Scenario, runner.Options{Seed: new(in.Moment.Seed + uint64(i)),
 			StopAt: in.Moment.StartAt, Progress: work.OnProgress})
+		if err == nil {
+			runs[i] = run
+		}
 		return err
 	}
 	write := func(runs []*experiment.RecordedRun) (string, error) {
@@ -63,7 +67,13 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	if _, err := write(runs[:1]); err != nil { // reject untranslatable scenarios before spending time on the other runs
 		return err
 	}
-	if err := work.ForEachParallel(len(runs)-1, in.Name, func(i int) error { return record(i + 1) }); err != nil {
+	release := work.StopGracefully()
+	err = work.ForEachParallel(len(runs)-1, in.Name, func(i int) error { return record(i + 1) })
+	release()
+	if work.StopReason() != nil {
+		return work.ReportPartial(o.Experiment, partialExperiment(in.Source, runs), cli.InternalError(err))
+	}
+	if err != nil {
 		return cli.InternalError(err)
 	}
 	document, err := write(runs)
@@ -82,6 +92,32 @@ func (o *RunOptions) writeExperiment(s *cli.Streams, work *cli.Executor, loaded 
 	}
 	s.PrintNotices(in.Name, notices)
 	return o.CheckNotices(notices)
+}
+
+// partialExperiment returns the times that the finished runs predict. The other runs are nil, but the first never is.
+func partialExperiment(source string, runs []*experiment.RecordedRun) cli.PartialResult {
+	finished := batch.Finished(runs)
+	summary := fmt.Sprintf("%d of %d runs finished. Their times are shown without tolerances, which could be too narrow. "+
+		"To accept fewer runs, use --runs.", len(finished), len(runs))
+	return cli.PartialResult{Summary: summary, WriteText: func(page layout.Page) error {
+		timeline, err := experiment.PredictTimeline(source, finished)
+		if err != nil {
+			return err
+		}
+		rows := [][]string{{"", "", "TIME", "AFTER"}}
+		for _, step := range timeline.Steps {
+			for _, e := range step.Expect {
+				what := describeVerdictRow(experiment.ReportRow{Event: e.Event, Subject: e.Subject, Probe: e.Probe, Metric: e.Metric})
+				if e.Optional {
+					what += " (optional)"
+				}
+				expected := formatTenthsOfSecond((*runner.Seconds)(cmp.Or(e.ExpectedDelay, e.ExpectedValue)))
+				rows = append(rows, []string{e.ID, what, cmp.Or(expected, "any"), cmp.Or(e.AfterEntryID, step.ID)})
+			}
+		}
+		page.Table(rows)
+		return nil
+	}}
 }
 
 // VerifyOptions holds the options of `ksim verify`.

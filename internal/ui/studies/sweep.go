@@ -156,12 +156,19 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 		}
 		return b.EndShard()
 	}
+	release := b.StopGracefully()
 	columns, err := batch.Results(b, "runs", identities, simulate)
+	release()
+	for i, c := range columns {
+		if c != nil {
+			c.Settings, c.RunCommand = all[i], runs[i]
+		}
+	}
+	if b.StopReason() != nil {
+		return b.ReportPartial(o.Output, partialSweep(words[0], columns), cli.InternalError(err))
+	}
 	if err != nil {
 		return cli.InternalError(err)
-	}
-	for i, c := range columns {
-		c.Settings, c.RunCommand = all[i], runs[i]
 	}
 	if o.Output != "json" {
 		printSweep(layout.Page{Writer: s.Out, Width: s.Style("auto").Width}, words[0], columns)
@@ -175,6 +182,21 @@ func (o *SweepOptions) Do(s *cli.Streams, words []string) error {
 		}
 	}
 	return errors.Join(notStarted...)
+}
+
+// partialSweep returns the result of a sweep that was stopped. The columns that have not finished are nil.
+func partialSweep(scenario string, columns []*sweepResult) cli.PartialResult {
+	finished := batch.Finished(columns)
+	return cli.PartialResult{
+		Summary:  fmt.Sprintf("%d of %d combinations of values finished.", len(finished), len(columns)),
+		Finished: finished,
+		WriteText: func(page layout.Page) error {
+			if len(finished) > 0 {
+				printSweep(page, scenario, finished)
+			}
+			return nil
+		},
+	}
 }
 
 // distinctWarnings returns the warnings of all inputs, each once.

@@ -37,7 +37,8 @@ type TopologyCompareOptions struct {
 
 	workloadsDigest string // a hash of the files of -f, as they were read
 
-	availabilityRefused bool // the command line has --availability=false
+	availabilityRefused  bool // the command line has --availability=false
+	reportsPartialResult bool // false for the comparisons of ksim site
 }
 
 // The defaults of --failures and --budget.
@@ -83,6 +84,7 @@ func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 	if o.Question != "" && o.Output != "html" {
 		s.PrintNote("note: --question has no effect without -o html")
 	}
+	o.reportsPartialResult = true
 	d, err := o.compare(s, words, o.Batch.Start)
 	if err != nil {
 		return err
@@ -109,7 +111,7 @@ func (o *TopologyCompareOptions) Do(s *cli.Streams, words []string) error {
 
 // compare compares the named topologies, and simulates the runs that have no stored result. Before the first run, it calls
 // start with the names of the input files to obtain the batch. With --shard, it simulates only the runs assigned to this
-// shard, and returns batch.ErrNoReport.
+// shard, and returns batch.ErrNoReport. If the runs are stopped, it prints the partial result and returns the reason.
 func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 	start func(work *cli.Executor, listInputs func() []string) (*batch.Batch, error)) (*review.Document, error) {
 	rates, err := readFailureRates(o.FailureRatesFile)
@@ -152,7 +154,16 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 		return nil, o.simulateShardRuns(b, matrixStudies, outageStudies)
 	}
 	d := &review.Document{Designs: topologies, Question: o.Question, Command: o.commandLine(words), Version: version.Current()}
-	if d.Matrix, err = o.runMatrix(b, matrixStudies); err != nil {
+	if o.reportsPartialResult {
+		release := b.StopGracefully()
+		defer release()
+	}
+	d.Matrix, err = o.runMatrix(b, matrixStudies)
+	if b.StopReason() != nil {
+		d.Matrix = matrix.CompareFinished(matrixStudies)
+		return nil, b.ReportPartial(o.Output, partialComparison(d, outageStudies != nil), err)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if outageStudies != nil {
@@ -168,7 +179,11 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 					"estimated. To see why: %s", topologies[i].Name, down, study.CommandWithoutFailure())
 			}
 		}
-		if err := o.runStudies(b, outageStudies, &rates); err != nil {
+		err := o.runStudies(b, outageStudies, &rates)
+		if b.StopReason() != nil {
+			return nil, b.ReportPartial(o.Output, partialComparison(d, true), err)
+		}
+		if err != nil {
 			return nil, err
 		}
 		d.Review = outage.NewReview(outageStudies, rates)
@@ -183,6 +198,37 @@ func (o *TopologyCompareOptions) compare(s *cli.Streams, words []string,
 	}
 	d.Digest = fmt.Sprintf("%x", sha256.Sum256(data.Bytes()))
 	return d, nil
+}
+
+// partialComparison returns the result of a comparison that was stopped. d.Matrix may be complete, incomplete or nil.
+func partialComparison(d *review.Document, wantsAvailability bool) cli.PartialResult {
+	var summary string
+	switch {
+	case d.Matrix == nil:
+		summary = "No cell of the failure matrix finished."
+	case d.Matrix.Verdict == nil:
+		summary = "The failure matrix has only the cells whose runs all finished. There is no verdict, and no list of the smallest " +
+			"losses that break a topology."
+		for _, t := range d.Designs {
+			if !slices.ContainsFunc(d.Matrix.Columns, func(c matrix.Column) bool { return c.Name == t.Name }) {
+				summary += " " + t.Name + " has no results."
+			}
+		}
+	default:
+		summary = "The failure matrix is complete."
+	}
+	if wantsAvailability {
+		summary += " The minutes of downtime a year are left out, because a sum over only some failures would be too low."
+	}
+	if slices.ContainsFunc(d.Designs, hasAvailabilityPolicy) {
+		summary += " No policy is checked."
+	}
+	return cli.PartialResult{Summary: summary, Finished: d.Matrix, WriteText: func(page layout.Page) error {
+		if d.Matrix != nil {
+			d.Matrix.Text(page)
+		}
+		return nil
+	}}
 }
 
 // jsonOfComparison returns what -o json prints: one object with the keys of the matrix, and those of the review if there is one.
@@ -430,14 +476,13 @@ func simulator[T any, R comparisonRun[T]](b *batch.Batch, runs []R) func(i int) 
 	}
 }
 
-// runAndRecord gets the results of runs, and records them in their studies.
+// runAndRecord gets the results of runs, and records them in their studies. After an error, some are missing.
 func runAndRecord[T any, R comparisonRun[T]](b *batch.Batch, runs []R, identities []batch.RunIdentity) error {
 	results, err := batch.Results(b, "runs", identities, simulator(b, runs))
-	if err != nil {
-		return cli.InternalError(err)
-	}
 	for i, run := range runs {
-		run.Record(results[i])
+		if results[i] != nil {
+			run.Record(results[i])
+		}
 	}
-	return nil
+	return cli.InternalError(err)
 }

@@ -100,7 +100,12 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 	if err != nil {
 		return err
 	}
+	release := runs.StopGracefully()
+	defer release()
 	report, err := o.examine(runs, c, b, files, events, measured)
+	if runs.StopReason() != nil && report != nil {
+		return runs.ReportPartial(o.Output, o.partialResult(report, len(events)), err)
+	}
 	if err != nil {
 		return err
 	}
@@ -110,6 +115,9 @@ func (o *WhatifOptions) Do(s *cli.Streams, _ []string) error {
 		return o.writeResults(s, c, report)
 	}
 	result, err := o.findings(runs, original, c, files, report, skipped)
+	if runs.StopReason() != nil {
+		return runs.ReportPartial(o.Output, o.partialResult(report, len(events)), err)
+	}
 	if err != nil {
 		return err
 	}
@@ -144,6 +152,7 @@ func baselineError(err error) error {
 
 // examine simulates the disruptions and, with --maintenance, the upgrade of the nodes one after another. files names the
 // input files, for the commands in the report that reproduce the runs. measured lists the losses that get a capacity analysis.
+// If runs fail or are stopped, it returns the error together with a report that has the finished cases and no verdict.
 func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Baseline, files []string,
 	events, measured []whatif.Disruption) (*whatif.Report, error) {
 	d := c.Dump
@@ -154,17 +163,17 @@ func (o *WhatifOptions) examine(runs *whatifRuns, c *scenario.Copy, b *whatif.Ba
 	report := &whatif.Report{Baseline: *b, Automation: c.Automation(), FailedRequirements: []whatif.FailedRequirement{},
 		Objects: d.Objects, Nodes: d.Nodes(), AddedNodes: enlarged.Dump.Nodes() - d.Nodes()}
 	report.Cases, err = o.runDisruptions(runs, c, b, files, events, measured)
-	if err != nil {
-		return nil, err
-	}
 	if slices.ContainsFunc(events, func(e whatif.Disruption) bool { return e.Action == "drain" }) {
 		report.Assumed = append(slices.Clip(report.Assumed), "a drain also removes pods that have emptyDir data or no controller, "+
 			"as with kubectl drain"+strings.TrimSuffix(d.DrainFlags(), " --timeout="))
 	}
 	report.Unmodeled = collectNotices(d, b, report.Cases)
+	if err != nil {
+		return report, err
+	}
 	if o.Maintenance {
 		if report.Plan, err = runs.maintenancePlan(c, b, report.Cases); err != nil {
-			return nil, cli.InternalError(err)
+			return report, cli.InternalError(err)
 		}
 		report.Assumed = whatif.AssumedForMaintenance(c, report.Assumed)
 	}
@@ -376,7 +385,7 @@ func (o *WhatifOptions) lossesToMeasure(c *scenario.Copy, events []whatif.Disrup
 	return measured, nil
 }
 
-// runDisruptions simulates each loss or drain in a separate run, and returns the results, worst first. With --shard, it
+// runDisruptions simulates each loss or drain in a separate run, and returns the finished cases, worst first. With --shard, it
 // simulates only the runs assigned to this shard, and returns batch.ErrNoReport.
 func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy, b *whatif.Baseline, files []string,
 	events, measured []whatif.Disruption) ([]*whatif.DisruptionResult, error) {
@@ -419,11 +428,9 @@ func (o *WhatifOptions) runDisruptions(runs *whatifRuns, cluster *scenario.Copy,
 		return nil, runs.EndShard()
 	}
 	cases, err := batch.Results(runs.Batch, "runs", identities, simulate)
-	if err != nil {
-		return nil, cli.InternalError(err)
-	}
+	cases = batch.Finished(cases)
 	whatif.SortWorstFirst(cases)
-	return cases, nil
+	return cases, cli.InternalError(err)
 }
 
 // whatifCommand returns the command line that simulates an event and then continues for the given duration.

@@ -34,6 +34,7 @@ var templateFuncs = template.FuncMap{"count": story.FormatCountWithNoun, "span":
 type whatifText struct {
 	*WhatifOptions
 	*whatif.Report
+	Interrupted  bool // some runs are missing, so there is no verdict
 	VerdictLines []string
 	WorkloadNoun string // "workload", or "examined workload" if some could not be examined
 	// Grouped by reason: the workloads and files that were not examined, the workloads that were examined with only some of
@@ -132,7 +133,11 @@ func appendUnique(list []string, name string) []string {
 }
 
 func (t *whatifText) write(page layout.Page) error {
-	t.VerdictLines = verdictSentences(t.Report)
+	if t.Interrupted {
+		t.VerdictLines = []string{describeFinishedCases(t.Cases)}
+	} else {
+		t.VerdictLines = verdictSentences(t.Report)
+	}
 	t.addCoverage()
 	if t.Plan != nil {
 		t.addUpgradePlan()

@@ -1,0 +1,39 @@
+package cli
+
+import (
+	"cmp"
+
+	"ksim/internal/report/layout"
+)
+
+// PartialResult is what a command with many runs prints instead of its report if Ctrl-C or a lack of memory has stopped them.
+// It must hold only what the missing runs cannot change.
+type PartialResult struct {
+	Summary   string                  // how far the command came, and which conclusions are therefore missing
+	Finished  any                     // the finished part, for JSON
+	WriteText func(layout.Page) error // writes the finished part as text
+}
+
+// ReportPartial prints a partial result, and returns the error with which the command must end. Call it only if there is a
+// StopReason. failure is the error of the runs, if any: a failure of ksim is not hidden by the interruption.
+//
+// The JSON differs in shape from that of a complete report, so that a script cannot take one for the other. Formats such as CSV
+// and SARIF are imported by programs that would ignore a mark. For those, the text goes to standard error and the output stays empty.
+func (w *Executor) ReportPartial(format EnumFlagValue, p PartialResult, failure error) error {
+	failure = cmp.Or(failure, w.StopReason())
+	if format == "json" {
+		document := struct {
+			Interrupted bool   `json:"interrupted"`
+			Summary     string `json:"summary"`
+			Finished    any    `json:"finished"`
+		}{true, p.Summary, p.Finished}
+		return cmp.Or(WriteJSON(w.Out, document), failure)
+	}
+	page := layout.Page{Writer: w.Out, Width: w.Style("never").Width}
+	if format != "text" && format != "table" {
+		page.Writer = w.Err
+		p.Summary += " No " + string(format) + " output is written."
+	}
+	page.Print("PARTIAL RESULT: %s\n", p.Summary)
+	return cmp.Or(p.WriteText(page), failure)
+}
