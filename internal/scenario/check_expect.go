@@ -275,7 +275,11 @@ func (c *validator) checkDrill() {
 		}
 	}
 	for i := range c.Hints {
-		c.checkCondition(&c.Hints[i].When)
+		// A condition with a parameter may hold in another variant.
+		when := &c.Hints[i].When
+		if cond := c.checkCondition(when); cond != nil && cond.IsConstant && !cond.ConstantValue && !c.NodeOf(when).HasSubstitutions() {
+			c.warn(when, 0, "when: this can never hold, so the hint is never given")
+		}
 	}
 	seen, last := map[string]bool{}, time.Duration(0)
 	for i := range c.PostDrillSteps {
