@@ -83,6 +83,7 @@ type Drill struct {
 	inputLines               []inputLine
 	skippedLines             []runner.RecordedCommand // the lines that RunLine got after the drill was over
 	hintGiven                []bool                   // whether each hint has been given
+	fingerprint              string                   // the cached result of sessionFingerprint
 	done                     bool
 	harmCheckResult          *runner.Result
 	promptOpenedAt           sim.Time
@@ -117,7 +118,14 @@ func Replay(s *scenario.Scenario, session *SavedSession, o Options) (*Result, er
 	if err := d.TypeSession(session); err != nil {
 		return nil, err
 	}
-	return d.EndAndGrade()
+	result, err := d.EndAndGrade()
+	if err != nil {
+		return nil, err
+	}
+	if session.Fingerprint != "" && session.Fingerprint != sessionFingerprint(d.scenario) {
+		result.addNote("needs a review, because the drill's setup, task or time limit has changed since this session was saved")
+	}
+	return result, nil
 }
 
 // TypeSession enters all lines of a session, and waits until the last command has ended.
@@ -290,8 +298,11 @@ func (d *Drill) RunLine(line runner.RecordedCommand) error {
 
 // Transcript returns the session recorded so far.
 func (d *Drill) Transcript() *SavedSession {
+	if d.fingerprint == "" {
+		d.fingerprint = sessionFingerprint(d.scenario)
+	}
 	s := &SavedSession{Drill: d.scenario.Name, Seed: &d.Seed, Student: d.options.Student,
-		Kubernetes: d.scenario.Release()}
+		Kubernetes: d.scenario.Release(), Fingerprint: d.fingerprint}
 	for _, e := range d.inputLines {
 		if e.command != nil {
 			s.Typed = append(s.Typed, savedCommand(e.command.Recorded()))

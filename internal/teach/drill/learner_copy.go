@@ -150,9 +150,21 @@ func anonymousName(s *scenario.Scenario, number int) string {
 
 // fingerprint returns a short hash of the sections that set up a drill's cluster, and of the files that its default variant reads. A
 // session records it, so the grader notices if the drill has changed since the student took it. Changes to the grading do not affect it.
-func fingerprint(s *scenario.Scenario) string {
+func fingerprint(s *scenario.Scenario) string { return hashSections(s, stagingKeys) }
+
+// sessionFingerprint returns the SavedSession.Fingerprint of a drill's variant. It is the same for the drill and its sealed copy.
+// It is "" for a copy with an anonymous name, which may lack variants, and has a fingerprint in that name.
+func sessionFingerprint(variant *scenario.Scenario) string {
+	if anonymousNamePattern.MatchString(variant.Name) {
+		return ""
+	}
+	return hashSections(variant, slices.Concat(stagingKeys, []string{"task", "timeLimit"}))
+}
+
+// hashSections returns a short hash of the given top-level keys of a drill, and of the files that it reads.
+func hashSections(s *scenario.Scenario, keys []string) string {
 	hash := sha256.New()
-	fmt.Fprint(hash, blockYAML(reduceDrill(s, stagingKeys)))
+	fmt.Fprint(hash, blockYAML(reduceDrill(s, keys)))
 	for _, data := range s.ReferencedData() {
 		fmt.Fprintf(hash, "%q\n", source.NormalizeText(data))
 	}

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -181,4 +182,23 @@ func TestAChangedFileOfADrillIsADifferentCluster(t *testing.T) {
 	mismatches := examWith("new\n").SessionMismatches(session)
 	require.Len(t, mismatches, 1)
 	assert.Contains(t, mismatches[0], "drill 1 was typed in a different cluster")
+}
+
+func TestASealedCopyHasTheSessionFingerprintOfItsDrill(t *testing.T) {
+	for _, name := range scenario.Builtins() {
+		from, err := scenario.Builtin(name)
+		require.NoError(t, err)
+		if !strings.Contains(string(from.Data), "\ngrade:") {
+			continue
+		}
+		original, err := scenario.Parse(from)
+		require.NoError(t, err)
+		file, err := SealForLearners(from, original)
+		require.NoError(t, err)
+		from, _, err = DecodeSealedDrill(name, file)
+		require.NoError(t, err)
+		sealed, err := scenario.Parse(from)
+		require.NoError(t, err)
+		assert.Equal(t, sessionFingerprint(original), sessionFingerprint(sealed), name)
+	}
 }

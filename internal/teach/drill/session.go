@@ -30,6 +30,8 @@ type SavedSession struct {
 	Typed               []savedCommand `yaml:"typed"`
 	ExamDurationMinutes int            `yaml:"minutes"` // for an exam, the wall-clock time that it took
 	Drills              []SavedSession `yaml:"drills"`  // for an exam, the sessions of the drills that were started
+	// Fingerprint is a hash of the drill's setup and task as the learner got them; "" if it is unknown.
+	Fingerprint string `yaml:"fingerprint"`
 	// Unfinished is set in the journal of a drill or exam that can still be resumed.
 	Unfinished *Progress `yaml:"unfinished"`
 }
@@ -129,7 +131,7 @@ func ReadSession(file string, text []byte) (*SavedSession, error) {
 		return s, problems.Err()
 	}
 	// Treat these values as strings even if unquoted: 123e45 is a student ID, not a number.
-	for _, name := range []string{"drill", "student"} {
+	for _, name := range []string{"drill", "student", "fingerprint"} {
 		if n := root.Get(name); n != nil && n.Kind == source.KindScalar {
 			n.Style = source.StyleQuoted
 		}
@@ -186,6 +188,9 @@ func (s *SavedSession) yamlFields() yaml.MapSlice {
 	}
 	if s.SavedBy != "" {
 		file = append(file, yaml.MapItem{Key: "savedBy", Value: yamlString(s.SavedBy)})
+	}
+	if s.Fingerprint != "" {
+		file = append(file, yaml.MapItem{Key: "fingerprint", Value: quotedString(s.Fingerprint)})
 	}
 	if s.ExamDurationMinutes > 0 {
 		file = append(file, yaml.MapItem{Key: "minutes", Value: s.ExamDurationMinutes})
