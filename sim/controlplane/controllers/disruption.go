@@ -43,6 +43,7 @@ type disruptionController struct {
 	replicationControllers *controlplane.Informer[*corev1.ReplicationController]
 	pdbsBySelector         *controlplane.SelectorIndex[*policyv1.PodDisruptionBudget]
 	podsByLabel            *controlplane.LabelIndex[*corev1.Pod]
+	podCounts              *pdbPodCounters
 	queue                  *controlplane.WorkQueue[api.Key]
 	stalePodQueue          *controlplane.WorkQueue[api.Key] // pods whose DisruptionTarget condition may become stale
 	events                 *controlplane.EventRecorder
@@ -58,12 +59,15 @@ func newDisruptionController(m *manager) *disruptionController {
 		queue:                  controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		stalePodQueue:          controlplane.NewWorkQueue[api.Key](m.scope, controlplane.DefaultRateLimits()),
 		events:                 m.recorder("controllermanager")}
+	dc.podCounts = newPDBPodCounters(dc.podsOf, dc.isHealthy)
+	m.pods.AddDeltaCallback(dc.podCounts.update)
 	dc.pdbsBySelector = dc.pdbs.AddSelectorIndex(func(b *policyv1.PodDisruptionBudget) (map[string]string, bool) {
 		return matchLabelsOf(b.Spec.Selector), b.Spec.Selector != nil
 	})
 	dc.pdbs.AddHandler(controlplane.InformerHandler[*policyv1.PodDisruptionBudget]{
 		OnAdd:    func(b *policyv1.PodDisruptionBudget) { dc.queue.Add(api.KeyOf(b)) },
 		OnUpdate: func(_, b *policyv1.PodDisruptionBudget) { dc.queue.Add(api.KeyOf(b)) },
+		OnDelete: func(b *policyv1.PodDisruptionBudget, _ bool) { dc.podCounts.forget(api.KeyOf(b)) },
 	})
 	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{
 		OnAdd: func(pod *corev1.Pod) {
@@ -148,17 +152,24 @@ func (dc *disruptionController) sync(p *sim.Proc, key api.Key) error {
 	return err
 }
 
+// podsOf returns the pods that a PDB selects.
+func (dc *disruptionController) podsOf(budget *policyv1.PodDisruptionBudget) []*corev1.Pod {
+	candidates := dc.podsByLabel.Get(budget.Namespace, matchLabelsOf(budget.Spec.Selector))
+	return slices.DeleteFunc(candidates, func(pod *corev1.Pod) bool { return !pdbSelects(budget.Spec.Selector, pod) })
+}
+
+// isHealthy reports whether a pod is ready and not terminating.
+func (dc *disruptionController) isHealthy(pod *corev1.Pod) bool {
+	leaves := pod.DeletionTimestamp != nil && !dc.kernel.Broken("terminating is not healthy")
+	return !leaves && isPodReady(pod)
+}
+
 func (dc *disruptionController) trySync(p *sim.Proc, budget *policyv1.PodDisruptionBudget) error {
-	var pods []*corev1.Pod
-	for _, pod := range dc.podsByLabel.Get(budget.Namespace, matchLabelsOf(budget.Spec.Selector)) {
-		if pdbSelects(budget.Spec.Selector, pod) {
-			pods = append(pods, pod)
-		}
-	}
-	if len(pods) == 0 {
+	counts := dc.podCounts.of(budget)
+	if counts.selected == 0 {
 		dc.recordEvent(budget, corev1.EventTypeNormal, "NoPods", "No matching pods found")
 	}
-	expected, desired, unmanaged, err := dc.expectedPods(budget, pods)
+	expected, desired, unmanaged, err := dc.expectedPods(budget, counts)
 	if err != nil {
 		dc.recordEvent(budget, corev1.EventTypeWarning, "CalculateExpectedPodCountFailed",
 			fmt.Sprintf("Failed to calculate the number of expected pods: %v", err))
@@ -170,12 +181,11 @@ func (dc *disruptionController) trySync(p *sim.Proc, budget *policyv1.PodDisrupt
 			"calculated correctly, which may result in undefined behavior. To account for these pods please set "+
 			"\".spec.minAvailable\" field of the PDB to an integer value.", budget.Spec.Selector))
 	}
-	disrupted, recheck := dc.disruptedPods(budget, pods)
-	current := int32(0)
-	for _, pod := range pods {
-		leaves := pod.DeletionTimestamp != nil && !dc.kernel.Broken("terminating is not healthy")
-		if _, evicted := disrupted[pod.Name]; !evicted && !leaves && isPodReady(pod) {
-			current++
+	disrupted, recheck := dc.disruptedPods(budget)
+	current := int32(counts.healthy)
+	for name := range disrupted { // any order: the pods are only counted
+		if pod, ok := dc.pods.GetByName(budget.Namespace, name); ok && dc.isHealthy(pod) {
+			current--
 		}
 	}
 	if err := dc.updateStatus(p, budget, policyv1.PodDisruptionBudgetStatus{CurrentHealthy: current,
@@ -228,24 +238,36 @@ func pdbConditionsUpToDate(status *policyv1.PodDisruptionBudgetStatus) bool {
 // expectedPods returns the expected number of pods for a PDB, how many of them must be healthy, and how many have no
 // controller.
 func (dc *disruptionController) expectedPods(budget *policyv1.PodDisruptionBudget,
-	pods []*corev1.Pod) (expected, desired int32, unmanaged int, err error) {
+	counts *pdbPodCounts) (expected, desired int32, unmanaged int, err error) {
 	spec := &budget.Spec
 	switch {
 	case spec.MaxUnavailable != nil:
-		expected, unmanaged, err = dc.expectedScale(pods)
+		expected, unmanaged, err = dc.expectedScale(budget, counts)
 		return expected, max(expected-resolveIntOrPercent(spec.MaxUnavailable, expected, true), 0), unmanaged, err
 	case spec.MinAvailable == nil:
 		return 0, 0, 0, nil
 	case spec.MinAvailable.Type == intstr.Int:
-		return int32(len(pods)), spec.MinAvailable.IntVal, 0, nil
+		return int32(counts.selected), spec.MinAvailable.IntVal, 0, nil
 	}
-	expected, unmanaged, err = dc.expectedScale(pods)
+	expected, unmanaged, err = dc.expectedScale(budget, counts)
 	return expected, resolveIntOrPercent(spec.MinAvailable, expected, true), unmanaged, err
 }
 
 // expectedScale sums the desired replicas of the pods' controllers. For a ReplicaSet that belongs to a Deployment, the
 // Deployment's count is used.
-func (dc *disruptionController) expectedScale(pods []*corev1.Pod) (total int32, unmanaged int, err error) {
+func (dc *disruptionController) expectedScale(budget *policyv1.PodDisruptionBudget,
+	counts *pdbPodCounts) (total int32, unmanaged int, err error) {
+	if pods, allControlled := counts.onePodPerController(); allControlled {
+		if total, _, err := dc.sumScales(pods); err == nil {
+			return total, 0, nil
+		}
+	}
+	// Pods without a controller count individually, and an error names the first pod that it applies to.
+	return dc.sumScales(dc.podsOf(budget))
+}
+
+// sumScales computes expectedScale from a list of pods.
+func (dc *disruptionController) sumScales(pods []*corev1.Pod) (total int32, unmanaged int, err error) {
 	scales := map[string]int32{} // desired replicas, by UID of the scalable owner
 	visited := map[string]bool{} // UIDs of the pod controllers already visited
 	for _, pod := range pods {
@@ -334,15 +356,14 @@ func (dc *disruptionController) scaleOf(pod *corev1.Pod, ref *metav1.OwnerRefere
 }
 
 // disruptedPods returns the evictions that are still in progress, and the time until the first of them times out.
-func (dc *disruptionController) disruptedPods(budget *policyv1.PodDisruptionBudget,
-	pods []*corev1.Pod) (map[string]metav1.Time, time.Duration) {
+func (dc *disruptionController) disruptedPods(budget *policyv1.PodDisruptionBudget) (map[string]metav1.Time, time.Duration) {
 	if len(budget.Status.DisruptedPods) == 0 {
 		return nil, 0
 	}
 	now := dc.process.Machine().Clock().Now()
 	left := map[string]metav1.Time{}
 	recheck := time.Duration(0)
-	for _, pod := range pods {
+	for _, pod := range dc.podsOf(budget) {
 		at, ok := budget.Status.DisruptedPods[pod.Name]
 		if !ok || pod.DeletionTimestamp != nil {
 			continue
