@@ -31,6 +31,8 @@ type endpointsController struct {
 	queue                 *serviceQueue
 	events                *controlplane.EventRecorder
 	resourceVersionsByKey map[api.Key]endpointsResourceVersions
+	// untruncatedSubsets holds all addresses, as of the last sync, of the Endpoints that are over capacity.
+	untruncatedSubsets map[api.Key][]corev1.EndpointSubset
 }
 
 // endpointsResourceVersions tracks the resource versions of an Endpoints object.
@@ -42,7 +44,8 @@ type endpointsResourceVersions struct {
 func newEndpointsController(m *manager, sp *servicePodTracker) *endpointsController {
 	c := &endpointsController{manager: m, servicePodTracker: sp, events: m.recorder("endpoint-controller"),
 		endpoints: informerFor[*corev1.Endpoints](m, api.Endpoints), resourceVersionsByKey: map[api.Key]endpointsResourceVersions{},
-		queue: sp.newQueue(controlplane.DefaultRateLimits(), m.options.EndpointUpdatesBatchPeriod)}
+		untruncatedSubsets: map[api.Key][]corev1.EndpointSubset{},
+		queue:              sp.newQueue(controlplane.DefaultRateLimits(), m.options.EndpointUpdatesBatchPeriod)}
 	c.endpoints.AddHandler(controlplane.InformerHandler[*corev1.Endpoints]{
 		OnDelete: func(e *corev1.Endpoints, _ bool) { c.queue.Add(api.KeyOf(e)) },
 	})
@@ -75,6 +78,7 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 		}
 		delete(c.queue.syncStateByService, key)
 		delete(c.resourceVersionsByKey, key)
+		delete(c.untruncatedSubsets, key)
 		return nil
 	}
 	if service.Spec.Type == corev1.ServiceTypeExternalName || len(service.Spec.Selector) == 0 {
@@ -88,32 +92,44 @@ func (c *endpointsController) sync(p *sim.Proc, key api.Key) error {
 			current.ResourceVersion, key)
 	}
 	pods, trigger := c.takeChangedPods(c.queue, service)
-	_, over := current.Annotations[corev1.EndpointsOverCapacity] // truncated Endpoints cannot be updated incrementally
-	var subsets []corev1.EndpointSubset
-	amended := false
-	if pods.Changed != nil && !over && current.ResourceVersion == c.resourceVersionsByKey[key].lastSynced {
-		subsets, amended = endpointslice.UpdateSubsetsIncrementally(c.release, service, pods, current.Subsets)
-	}
-	if !amended {
-		if pods.Changed != nil {
-			pods.List = c.podsOf(service)
-		}
-		subsets = endpointslice.ComputeSubsets(c.release, service, pods.List)
-	}
+	subsets := c.desiredSubsets(service, pods, current)
+	delete(c.untruncatedSubsets, key)
+	_, over := current.Annotations[corev1.EndpointsOverCapacity]
 	labels := c.labelsForEndpoints(service)
 	if exists && !over && sameSubsets(current.Subsets, subsets) && labelsEqualIgnoringHeadless(current.Labels, labels) {
 		c.resourceVersionsByKey[key] = endpointsResourceVersions{lastSynced: current.ResourceVersion}
 		c.queue.markSynced(service)
 		return nil
 	}
-	next := &corev1.Endpoints{ObjectMeta: *current.ObjectMeta.DeepCopy(), Subsets: subsets}
+	next := &corev1.Endpoints{ObjectMeta: *current.ObjectMeta.DeepCopy(), Subsets: slices.Clone(subsets)}
 	next.Labels, next.Annotations = labels, cloneStringMap(current.Annotations)
 	setTriggerTimeAnnotation(next.Annotations, trigger)
 	delete(next.Annotations, corev1.EndpointsOverCapacity)
 	if c.release.EndpointsTruncated && endpointslice.TruncateSubsets(next.Subsets) {
 		next.Annotations[corev1.EndpointsOverCapacity] = "truncated"
+		c.untruncatedSubsets[key] = subsets
 	}
 	return c.write(p, service, next, exists)
+}
+
+// desiredSubsets returns the subsets of a Service before truncation. If possible, it applies only the changed pods to the result of
+// the last sync.
+func (c *endpointsController) desiredSubsets(service *corev1.Service, pods endpointslice.SelectedPods,
+	current *corev1.Endpoints) []corev1.EndpointSubset {
+	if pods.Changed == nil {
+		return endpointslice.ComputeSubsets(c.release, service, pods.List)
+	}
+	key := api.KeyOf(service)
+	previous, known := c.untruncatedSubsets[key]
+	if !known && current.ResourceVersion == c.resourceVersionsByKey[key].lastSynced {
+		previous, known = current.Subsets, true
+	}
+	if known {
+		if subsets, ok := endpointslice.UpdateSubsetsIncrementally(c.release, service, pods, previous); ok {
+			return subsets
+		}
+	}
+	return endpointslice.ComputeSubsets(c.release, service, c.podsOf(service))
 }
 
 // labelsForEndpoints returns the labels for the Endpoints of service.

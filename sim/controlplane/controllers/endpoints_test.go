@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"ksim/sim/api"
+	"ksim/sim/controlplane/controllers/endpointslice"
 )
 
 func (b *controllerFixture) addService(name string, selector map[string]string) *corev1.Service {
@@ -112,4 +114,37 @@ func TestManualEndpointsAreMirrored(t *testing.T) {
 		b.advanceTo(12 * time.Second)
 		require.Empty(t, b.slicesOf("db"))
 	}
+}
+
+// The number of pods varies at random around the capacity of 1000 addresses.
+func TestTruncatedEndpointsMatchAFullComputation(t *testing.T) {
+	b := newFixture(t, 1, "v1.36")
+	b.addNodes(1)
+	for i := range 1005 {
+		b.addBackendPod(i)
+	}
+	service := b.addService("web", map[string]string{"app": "web"})
+	b.start()
+	b.advanceTo(10 * time.Second)
+	random := rand.New(rand.NewPCG(1, 1))
+	seen := map[bool]bool{}
+	for step := range 80 {
+		i := random.IntN(12)
+		switch pod, exists := b.server.Get(api.Pods, "default", fmt.Sprint("web-", i)).(*corev1.Pod); {
+		case !exists:
+			b.addBackendPod(i)
+		case random.IntN(4) == 0:
+			pod = pod.DeepCopy()
+			setPodCondition(pod, corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionFalse})
+			b.server.Put(pod)
+		default:
+			b.server.Remove(pod)
+		}
+		b.advanceTo(time.Duration(11+step) * time.Second)
+		want := endpointslice.ComputeSubsets(api.ReleaseOf(36), service, b.pods())
+		seen[endpointslice.TruncateSubsets(want)] = true
+		got := b.server.Get(api.Endpoints, "default", "web").(*corev1.Endpoints)
+		require.True(t, sameSubsets(want, got.Subsets), "step %d", step)
+	}
+	require.Len(t, seen, 2, "the test must cover Endpoints with and without truncation")
 }
