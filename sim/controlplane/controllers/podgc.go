@@ -3,6 +3,7 @@ package controllers
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -25,12 +26,14 @@ const (
 // podGC is the controller that force-deletes terminated, orphaned and stuck pods.
 type podGC struct {
 	*manager
-	missingNodeDeadlines   map[string]sim.Time // end of the quarantine for each missing node that still has pods
-	unscheduledTerminating int                 // number of terminating pods that were never scheduled
+	missingNodeDeadlines   map[string]sim.Time    // end of the quarantine for each missing node that still has pods
+	unscheduledTerminating int                    // number of terminating pods that were never scheduled
+	lastEventByNode        map[string]sim.EventID // the last trace event of each node, up to lastScannedEvent
+	lastScannedEvent       sim.EventID
 }
 
 func newPodGC(m *manager) *podGC {
-	gcc := &podGC{manager: m, missingNodeDeadlines: map[string]sim.Time{}}
+	gcc := &podGC{manager: m, missingNodeDeadlines: map[string]sim.Time{}, lastEventByNode: map[string]sim.EventID{}}
 	m.pods.AddDeltaCallback(func(pod *corev1.Pod, sign int) {
 		if isUnscheduledTerminating(pod) {
 			gcc.unscheduledTerminating += sign
@@ -166,11 +169,16 @@ func (gcc *podGC) gcOrphanedLegacy(p *sim.Proc, missing []string) {
 // nodeDeletionEvent returns the last trace event of a deleted node, which is its deletion. It falls back to the pod's last
 // write.
 func (gcc *podGC) nodeDeletionEvent(node string, pod *corev1.Pod) sim.EventID {
-	trace, object := gcc.kernel.Trace(), nodeTraceName(node)
-	for id := sim.EventID(trace.Len()); id > 0; id-- {
-		if trace.Event(id).Object == object {
-			return id
+	trace := gcc.kernel.Trace()
+	prefix := nodeTraceName("")
+	for gcc.lastScannedEvent < sim.EventID(trace.Len()) {
+		gcc.lastScannedEvent++
+		if name, isNode := strings.CutPrefix(trace.Event(gcc.lastScannedEvent).Object, prefix); isNode {
+			gcc.lastEventByNode[name] = gcc.lastScannedEvent
 		}
+	}
+	if id, found := gcc.lastEventByNode[node]; found {
+		return id
 	}
 	return api.TraceEventOfWrite(gcc.kernel, pod)
 }
