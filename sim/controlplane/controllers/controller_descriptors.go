@@ -140,7 +140,7 @@ func (m *manager) knownControllers(services *servicePodTracker, nodes *manager) 
 		{"ephemeral-volume-controller ephemeral-volume", m.firstMinorEnabledIf(m.release.EphemeralVolumes),
 			func(own *manager) controller { return newEphemeralVolumeController(own) }},
 		{"persistentvolumeclaim-protection-controller pvc-protection", 0,
-			func(own *manager) controller { return newPVCProtectionController(own, services.podsByLabel) }},
+			func(own *manager) controller { return newPVCProtectionController(own) }},
 		{"persistentvolume-protection-controller pv-protection", 0,
 			func(own *manager) controller { return newPVProtectionController(own) }},
 		{"resourcequota-controller resourcequota", 0,

@@ -39,15 +39,16 @@ func setProtectionFinalizer[T api.Object](p *sim.Proc, c api.Client, obj T, fina
 type pvcProtectionController struct {
 	*manager
 	claims                   *controlplane.Informer[*corev1.PersistentVolumeClaim]
-	podsByLabel              *controlplane.LabelIndex[*corev1.Pod]
+	podsByClaim              podNamesByClaim
 	pendingClaimsByNamespace map[string][]string
 	queue                    *controlplane.WorkQueue[string]
 }
 
-func newPVCProtectionController(m *manager, podsByLabel *controlplane.LabelIndex[*corev1.Pod]) *pvcProtectionController {
-	c := &pvcProtectionController{manager: m, podsByLabel: podsByLabel, pendingClaimsByNamespace: map[string][]string{},
+func newPVCProtectionController(m *manager) *pvcProtectionController {
+	c := &pvcProtectionController{manager: m, podsByClaim: podNamesByClaim{}, pendingClaimsByNamespace: map[string][]string{},
 		claims: informerFor[*corev1.PersistentVolumeClaim](m, api.PersistentVolumeClaims),
 		queue:  controlplane.NewWorkQueue[string](m.scope, controlplane.DefaultRateLimits())}
+	m.pods.AddDeltaCallback(c.podsByClaim.update)
 	c.claims.AddHandler(controlplane.InformerHandler[*corev1.PersistentVolumeClaim]{OnAdd: c.enqueue,
 		OnUpdate: func(_, claim *corev1.PersistentVolumeClaim) { c.enqueue(claim) }})
 	m.pods.AddHandler(controlplane.InformerHandler[*corev1.Pod]{OnAdd: func(pod *corev1.Pod) { c.podChanged(pod, false) },
@@ -105,7 +106,7 @@ func (c *pvcProtectionController) sync(p *sim.Proc, namespace string) error {
 		p.SetCause(cause)
 		add, leaving := protectionFinalizerState(claim, api.PVCProtectionFinalizer)
 		var err error
-		if leaving && !isClaimInUse(c.podsByLabel.Get(namespace, nil), claim) {
+		if leaving && !isClaimInUse(c.cachedPodsOf(claim), claim) {
 			if live == nil { // list live pods, because the cache may be missing a new one
 				live, _, err = api.ListObjects[*corev1.Pod](p, c.client, namespace, api.ListOptions{})
 			}
@@ -122,6 +123,17 @@ func (c *pvcProtectionController) sync(p *sim.Proc, namespace string) error {
 		}
 	}
 	return failure
+}
+
+// cachedPodsOf returns the pods in the informer's cache that refer to a claim.
+func (c *pvcProtectionController) cachedPodsOf(claim *corev1.PersistentVolumeClaim) []*corev1.Pod {
+	var pods []*corev1.Pod
+	for _, name := range c.podsByClaim[api.KeyOf(claim)] {
+		if pod, exists := c.pods.GetByName(claim.Namespace, name); exists {
+			pods = append(pods, pod)
+		}
+	}
+	return pods
 }
 
 // isClaimInUse reports whether any of pods uses claim. Unscheduled pods do not count, because a kubelet will not start
